@@ -32,7 +32,7 @@ func (r *runner) abandon(ctx context.Context) error {
 		return err
 	}
 	if r.IsSwarmLost() {
-		if err := r.awaitLeader(ctx); err != nil {
+		if err := r.awaitLeaderIfResumed(ctx); err != nil {
 			return err
 		}
 	}
@@ -60,7 +60,7 @@ func (r *runner) abandon(ctx context.Context) error {
 		if !q.Own || !r.Progress.Open(q) {
 			continue
 		}
-		if err := r.backups.Abandon(ctx, q); err != nil {
+		if err := r.backups.AbandonInterruptedBackup(ctx, q); err != nil {
 			return err
 		}
 	}
@@ -83,12 +83,12 @@ func (r *runner) abandon(ctx context.Context) error {
 // secretsAnew makes join tokens and unlock key anew where the recovery has made its cluster and has not come
 // to that: no later plan knows that it is left.
 func (r *runner) secretsAnew(ctx context.Context) error {
-	if r.Plan.Recovery == nil || r.Seen.Swarm == nil || r.Seen.Swarm.Epoch != r.Plan.Recovery.ID {
+	if r.Plan.Recovery == nil || r.LatestObservation.Swarm == nil || r.LatestObservation.Swarm.Epoch != r.Plan.Recovery.ID {
 		return nil
 	}
 	for _, s := range r.Plan.Steps {
 		k := r.kinds.Find(s)
-		if k.ManualRemedy == "" || r.Journal.Done(s.ID) {
+		if k.ManualRemedyDuringAbandon == "" || r.Journal.Done(s.ID) {
 			continue
 		}
 		if err := r.runStep(ctx, s); ctx.Err() != nil || errors.Is(err, ErrInterrupted) {
@@ -106,7 +106,7 @@ func (r *runner) abandoned() error {
 	hasCluster := false
 	for _, s := range r.Plan.Steps {
 		hasCluster = hasCluster || s.Kind == plan.Init && r.Journal.Intended(s.ID)
-		if owed := r.kinds.Find(s).ManualRemedy; hasCluster && owed != "" && !r.Journal.Done(s.ID) {
+		if owed := r.kinds.Find(s).ManualRemedyDuringAbandon; hasCluster && owed != "" && !r.Journal.Done(s.ID) {
 			r.Note(s, "%s", owed)
 		}
 	}
@@ -144,7 +144,7 @@ func GiveUp(ctx context.Context, ports Ports, req Request) error {
 
 // abandonOpen abandons a run unless it is over. With givesUp it also undoes it.
 func abandonOpen(ctx context.Context, ports Ports, req Request, givesUp bool) error {
-	r, err := open(ports, req)
+	r, err := openRunner(ports, req)
 	if err != nil {
 		return err
 	}
@@ -166,7 +166,7 @@ func (r *runner) undo(ctx context.Context) error {
 		return err
 	}
 	r.tellUnseen()
-	left := LeftOnHosts{Cluster: r.Plan.Cluster, Recovery: r.Plan.Recovery.ID, Hosts: r.Seen.Hosts, Token: r.Locks.HighestLock()}
+	left := LeftOnHosts{Cluster: r.Plan.Cluster, Recovery: r.Plan.Recovery.ID, Hosts: r.LatestObservation.Hosts, Token: r.Locks.HighestLock()}
 	if err := left.GiveUp(ctx, r.ports); err != nil {
 		return err
 	}
@@ -195,7 +195,7 @@ func (r *runner) seenAgain(ctx context.Context, left LeftOnHosts) error {
 			continue
 		}
 		for r.Clock.Now().Before(until) {
-			call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+			call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 			is, _, err := r.ports.Hosts.Reachable(call, m.Name, m.NodeID)
 			cancel()
 			if is && err == nil {
@@ -267,7 +267,7 @@ func (r *runner) forgetFetchedInVain(ctx context.Context, err error) {
 		return
 	}
 	left := LeftOnHosts{Cluster: r.Plan.Cluster, Recovery: r.Plan.Recovery.ID, Token: r.Locks.HighestLock()}
-	for _, h := range r.Seen.Hosts {
+	for _, h := range r.LatestObservation.Hosts {
 		left.forgetFetched(ctx, r.ports, h)
 	}
 }
@@ -276,7 +276,7 @@ func (r *runner) forgetFetchedInVain(ctx context.Context, err error) {
 // them. Data that stay are in nobody's way.
 func (l LeftOnHosts) forgetFetched(ctx context.Context, ports Ports, h state.Host) {
 	if len(h.DataRestores) > 0 { // a holder that stays makes ForgetData fail, which is reported
-		_ = runstate.OptionalOf(ports).ReleaseHolders(ctx, h.Name, []state.HolderOwner{{Restore: l.Recovery}})
+		_ = runstate.OptionalPortsWithFallbacks(ports).ReleaseHolders(ctx, h.Name, []state.PlaceholderContainerOwner{{RestoreID: l.Recovery}})
 	}
 	for _, left := range h.DataRestores {
 		source, isOwn := strings.CutPrefix(left.ID, l.Recovery+".")

@@ -26,7 +26,7 @@ func (r *runner) report(ctx context.Context, err error) Result {
 		text := r.doneText(routine)
 		r.Emit(Event{Type: RunDone, Digest: r.Request.Digest, Text: text, Routine: routine, LeftOut: r.Result.LeftOut})
 	}
-	r.Result.LacksData = r.restores.HasFoundMissingData() || len(r.restores.Failures()) > 0
+	r.Result.LacksData = r.restores.HasFoundMissingData() || len(r.restores.FailedApplications()) > 0
 	r.Result.IsRolledBack = r.Plan.Rollback != nil && (err == nil || r.restores.IsHalfRolledBack())
 	return r.Result
 }
@@ -53,7 +53,7 @@ func (r *runner) failedSources() error {
 		mayBeMissing := func(l LeftOut) bool {
 			d := b.Source(l.Source)
 			return d == nil ||
-				!outcome.Source{IsDiscovered: d.Found, IsDisposable: d.Durability.IsDisposable(), LacksSpace: d.NoRoomIn != ""}.FailsRun()
+				!outcome.MissingSource{IsDiscovered: d.Found, IsDisposable: d.Durability.IsDisposable(), IsRepositoryFull: d.NoRoomIn != ""}.FailsApply()
 		}
 		for _, text := range sayLeftOut(b.ID, slices.DeleteFunc(slices.Clone(r.Result.LeftOut[b.ID]), mayBeMissing)) {
 			texts = append(texts, text+".")
@@ -123,7 +123,7 @@ const slowStart = 15 * time.Minute
 // it end as a failure once every step is done. A service that has its tasks by then took long to
 // start, and no more.
 func (r *runner) complaints(ctx context.Context) error {
-	if err := r.restores.ServicesDownError(); err != nil {
+	if err := r.restores.WorkloadsDownOrDataMissingError(); err != nil {
 		if pending := r.recoveries.ServicesWithoutData(); pending != nil {
 			return errors.Join(err, pending)
 		}
@@ -136,7 +136,7 @@ func (r *runner) complaints(ctx context.Context) error {
 			continue
 		}
 		for _, c := range r.Journal.Complaints[s.ID] {
-			if c.Service == "" || !r.services.ForStep(r.NewTask(s)).AwaitTasks(ctx, c.Service, "all steps are done", late) {
+			if c.Service == "" || !r.services.ForStep(r.NewTask(s)).AwaitServiceRunningOrRemoved(ctx, c.Service, "all steps are done", late) {
 				texts = append(texts, words.Sentence(words.Capital(c.Text)))
 			}
 		}
@@ -157,7 +157,7 @@ func (r *runner) neverCame() (names []string) {
 		if s.Kind != plan.Join || !s.OfRecovery() || !r.Plan.LetsBack(s) || !r.Progress.ByStep[s.ID].Met {
 			continue
 		}
-		if h := r.Seen.Host(s.Node); h == nil || h.Looked != state.Present || !h.Engine.Active() {
+		if h := r.LatestObservation.Host(s.Node); h == nil || h.Looked != state.Present || !h.Engine.Active() {
 			names = append(names, s.Node)
 		}
 	}
@@ -201,13 +201,13 @@ func (r *runner) syncDisks(ctx context.Context) error {
 	for _, image := range r.Plan.Images {
 		nodes = append(nodes, image.Nodes...)
 	}
-	nodes = lists.Filter(lists.Set(nodes), func(node string) bool { return !r.IsUnreachable(node) })
+	nodes = lists.Filter(lists.SortedUnique(nodes), func(node string) bool { return !r.IsUnreachable(node) })
 	if len(nodes) == 0 {
 		return nil
 	}
 	call, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
-	err := r.Optional.SyncDisks(call, lists.Map(nodes, r.Host))
+	err := r.Optional.SyncDisks(call, lists.Map(nodes, r.LastObservedHost))
 	if err == nil || errors.Is(err, ports.ErrDisk) || ctx.Err() != nil {
 		return err
 	}

@@ -9,6 +9,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	runtest.SetUp(runstate.WithFault)
+	runtest.SetUp(runstate.WithJournalWriteTestHook)
 	os.Exit(m.Run())
 }

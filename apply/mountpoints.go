@@ -8,17 +8,17 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// mountPointSteps returns the remaining steps that restore a bare mount point: a directory that was backed up from a
+// remainingBareMountPointRestores returns the remaining steps that restore a bare mount point: a directory that was backed up from a
 // host's own disk, where other nodes mount a share.
-func (r *runner) mountPointSteps() []plan.Step {
+func (r *runner) remainingBareMountPointRestores() []plan.Step {
 	return lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
 		return s.DataRestore != nil && s.DataRestore.BareMountPoint != "" && r.Progress.Remains(s)
 	})
 }
 
-// observeMountPoints observes the hosts' storage if detectNewlyMountedShares needs that information.
-func (r *runner) observeMountPoints(ctx context.Context) error {
-	if len(r.mountPointSteps()) == 0 {
+// observeStorageForShareCheck observes the hosts' storage if detectNewlyMountedShares needs that information.
+func (r *runner) observeStorageForShareCheck(ctx context.Context) error {
+	if len(r.remainingBareMountPointRestores()) == 0 {
 		return nil
 	}
 	return r.ObserveWith(ctx, r.Optional.ObserveStorage)
@@ -27,8 +27,8 @@ func (r *runner) observeMountPoints(ctx context.Context) error {
 // detectNewlyMountedShares returns a change for each bare mount point to be restored on which a share is now mounted.
 // The restore would replace the share's files.
 func (r *runner) detectNewlyMountedShares() (changes []plan.Change) {
-	for _, s := range r.mountPointSteps() {
-		storage := r.Host(s.Node).Storage
+	for _, s := range r.remainingBareMountPointRestores() {
+		storage := r.LastObservedHost(s.Node).Storage
 		if storage == nil {
 			continue
 		}

@@ -126,7 +126,7 @@ type (
 	StaleError       = runerr.StaleError
 	LockLostError    = runerr.LockLostError
 	InterruptedError = runerr.InterruptedError
-	NotBackError     = restore.NotBackError
+	NotBackError     = restore.IncompleteRestoreError
 )
 
 // ErrInterrupted is what an interrupted run's error is.
@@ -136,7 +136,7 @@ var ErrInterrupted = runerr.ErrInterrupted
 const DefaultPollEvery = runstate.DefaultPollEvery
 
 // NeedsApproval lists the codes of a plan that must be approved, and "step:N" for a destructive step without one.
-func NeedsApproval(p *plan.Plan) []string { return runstate.NeedsApproval(p) }
+func NeedsApproval(p *plan.Plan) []string { return runstate.CodesNeedingApproval(p) }
 
 // Through returns the managers by which a swarm is asked and told, the leader first.
 func Through(st *state.State) []Manager { return runstate.AvailableManagers(st) }

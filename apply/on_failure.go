@@ -33,15 +33,15 @@ type failurePolicy struct {
 	*stepRunners
 	runStep func(context.Context, plan.Step) error
 
-	postponedNodes  []string // postponedNodes lists the nodes that failed to rejoin, and are retried after the others.
-	hasRetriedNodes bool     // hasRetriedNodes is set once the postponed nodes have had their second attempt.
+	nodesAwaitingRejoinRetry []string // nodesAwaitingRejoinRetry lists the nodes that failed to rejoin, and are retried after the others.
+	hasRetriedNodes          bool     // hasRetriedNodes is set once the postponed nodes have had their second attempt.
 
-	firstFailure  error    // firstFailure is the first failure that the run continued after. The run ends with it.
-	failedBackups []string // failedBackups lists the labels of the blocks whose backups failed.
-	failedNodes   []string // failedNodes lists the nodes that could not be brought back.
-	unmade        []string // unmade becomes Result.Unmade.
+	firstDeferredFailure        error    // firstDeferredFailure is the first failure that the run continued after. The run ends with it.
+	failedBackupBlockLabels     []string // failedBackupBlockLabels lists the labels of the blocks whose backups failed.
+	failedNodes                 []string // failedNodes lists the nodes that could not be brought back.
+	incompleteBackupBlockLabels []string // unmade becomes Result.Unmade.
 
-	skipsCleanup bool // skipsCleanup is set if the run ends without restarting anything, and leaves that to a later plan.
+	leavesRestartsToLaterPlan bool // leavesRestartsToLaterPlan is set if the run ends without restarting anything, and leaves that to a later plan.
 }
 
 // handleStepResult handles the result of a step. It returns the error that ends the run, or nil if the run continues.
@@ -49,14 +49,14 @@ func (f *failurePolicy) handleStepResult(ctx context.Context, s plan.Step, err e
 	if err = f.continueWithoutPart(ctx, s, err); err == nil {
 		return nil
 	}
-	return f.continueWithOthers(ctx, s, err)
+	return f.continueWithIndependentSteps(ctx, s, err)
 }
 
 // continueWithoutPart returns nil if the run can continue without the old copy, host or application of a failed step.
 // Otherwise it returns the error.
 func (f *failurePolicy) continueWithoutPart(ctx context.Context, s plan.Step, err error) error {
-	for _, rule := range []func(context.Context, plan.Step, error) error{f.continueWithoutOldCopy,
-		f.continueWithoutHost, f.continueWithoutApplication} {
+	for _, rule := range []func(context.Context, plan.Step, error) error{f.continueWithoutStoringOldCopy,
+		f.continueWithoutRejoiningHost, f.continueWithoutApplication} {
 		if err != nil {
 			err = rule(ctx, s, err)
 		}
@@ -69,14 +69,14 @@ func (f *failurePolicy) continueWithoutPart(ctx context.Context, s plan.Step, er
 	return err
 }
 
-// continueWithoutOldCopy lets a recovery continue if the copy from an earlier backup can't be stored, as in a full
+// continueWithoutStoringOldCopy lets a recovery continue if the copy from an earlier backup can't be stored, as in a full
 // repository. A later plan finds the copy on its host. It returns any other failure.
-func (f *failurePolicy) continueWithoutOldCopy(ctx context.Context, s plan.Step, failure error) error {
+func (f *failurePolicy) continueWithoutStoringOldCopy(ctx context.Context, s plan.Step, failure error) error {
 	isFailedOldCopy := f.Progress.OldCopy(s) && runerr.IsA[*RunError](failure)
 	if !isFailedOldCopy || ctx.Err() != nil || f.Locks.MayAct() != nil {
 		return failure
 	}
-	return f.NewTask(s).Omit("the recovery continues without this step. The copy from run " + s.Run + " stays on " + s.Node +
+	return f.NewTask(s).JournalStepLeftOut("the recovery continues without this step. The copy from run " + s.Run + " stays on " + s.Node +
 		" for a later plan")
 }
 
@@ -86,7 +86,7 @@ func (f *failurePolicy) continueWithoutApplication(ctx context.Context, s plan.S
 	if !f.restores.AffectsOnlySomeApplications(s) || !runerr.IsA[*RunError](failure) || f.Observe(ctx) != nil {
 		return failure
 	}
-	return f.giveUpParts(ctx, s, failure, f.restores.PartsFailingWith(s))
+	return f.giveUpParts(ctx, s, failure, f.restores.IDsFailingWithStep(s))
 }
 
 // handleStagingFailure removes the application of a step that can't be staged from the run. For a step with several
@@ -97,7 +97,7 @@ func (f *failurePolicy) handleStagingFailure(ctx context.Context, s plan.Step, f
 		return ctx.Err() // only the recovered swarm knows the applications, so the step itself fails
 	}
 	if len(parts) == 0 {
-		parts = restore.PartIDs(s)
+		parts = restore.SourceAndWorkloadIDs(s)
 	}
 	return f.giveUpParts(ctx, s, failure, parts)
 }
@@ -106,7 +106,7 @@ func (f *failurePolicy) giveUpParts(ctx context.Context, s plan.Step, failure er
 	if len(parts) == 0 || f.affectsWholeRun(ctx, s, failure) {
 		return failure
 	}
-	return f.restores.GiveUpApplication(ctx, s, failure, parts)
+	return f.restores.DropFailedApplicationFromRun(ctx, s, failure, parts)
 }
 
 // affectsWholeRun reports whether a failure must end the whole run, rather than only one application's restore. That is
@@ -116,15 +116,15 @@ func (f *failurePolicy) affectsWholeRun(ctx context.Context, s plan.Step, failur
 		slices.Contains([]string{diag.RunTokenRefused, diag.StorageAway}, runerr.CodeOf(failure, ""))
 	var run *RunError
 	isOfJournal := errors.As(failure, &run) && runerr.TraitsOf(run).OfJournal
-	cannotContinue := f.Seen.Swarm == nil || f.Plan.Move != nil || isOfJournal
+	cannotContinue := f.LatestObservation.Swarm == nil || f.Plan.Move != nil || isOfJournal
 	return mustEnd || cannotContinue || f.Optional.EarlyStarter == nil
 }
 
-// continueWithoutHost lets the run continue without a host that was only to rejoin a running swarm, and that is
+// continueWithoutRejoiningHost lets the run continue without a host that was only to rejoin a running swarm, and that is
 // unreachable or fails to rejoin. The applications and the other hosts do not wait for it, and a later plan brings it
 // back. It returns any other failure. If a recovery needs the unreachable host, the remedy explains how to plan without
 // it.
-func (f *failurePolicy) continueWithoutHost(ctx context.Context, s plan.Step, failure error) error {
+func (f *failurePolicy) continueWithoutRejoiningHost(ctx context.Context, s plan.Step, failure error) error {
 	var run *RunError
 	concernsHost := s.OfRecovery() || s.BringsBack()
 	if !concernsHost || !errors.As(failure, &run) {
@@ -144,7 +144,7 @@ func (f *failurePolicy) continueWithoutHost(ctx context.Context, s plan.Step, fa
 		return failure
 	}
 	// In these cases the next attempt leaves the host to a new plan.
-	if f.Seen.Swarm == nil {
+	if f.LatestObservation.Swarm == nil {
 		return failure
 	}
 	if !dead && (run.Step != s.ID || (s.OfRecovery() && f.isUnreachableVoter(s.Node))) {
@@ -152,7 +152,7 @@ func (f *failurePolicy) continueWithoutHost(ctx context.Context, s plan.Step, fa
 	}
 	t := f.NewTask(s)
 	if !dead && !f.hasRetriedNodes {
-		f.postponedNodes = append(f.postponedNodes, s.Node)
+		f.nodesAwaitingRejoinRetry = append(f.nodesAwaitingRejoinRetry, s.Node)
 		t.Note(s, "Continuing with the other nodes first, and then retrying %s", s.Node)
 		return nil
 	}
@@ -163,23 +163,23 @@ func (f *failurePolicy) continueWithoutHost(ctx context.Context, s plan.Step, fa
 	if err := t.Record(journal.Record{Type: journal.Complain, Text: why}); err != nil {
 		return err
 	}
-	return t.Omit(f.skippedHostReason(s))
+	return t.JournalStepLeftOut(f.skippedHostReason(s))
 }
 
 // isUnreachableVoter reports whether a host counts toward the quorum but is unreachable as a manager. A second host
 // that fails in the same way could cost the swarm its leader.
 func (f *failurePolicy) isUnreachableVoter(name string) bool {
-	h := f.Seen.Host(name)
-	return slices.ContainsFunc(f.Seen.Swarm.Nodes, func(n state.SwarmNode) bool {
+	h := f.LatestObservation.Host(name)
+	return slices.ContainsFunc(f.LatestObservation.Swarm.Nodes, func(n state.SwarmNode) bool {
 		address, _, _ := net.SplitHostPort(n.ManagerAddr)
 		own := h.IsNode(n.ID) || address != "" && address == h.Address
 		return own && n.Votes() && !n.Reachable()
 	})
 }
 
-// isPostponed reports whether a step is put off because its host is retried after the others.
-func (f *failurePolicy) isPostponed(s plan.Step) bool {
-	return slices.Contains(f.postponedNodes, s.Node) && f.Plan.LetsBack(s)
+// isPostponedForHostRetry reports whether a step is put off because its host is retried after the others.
+func (f *failurePolicy) isPostponedForHostRetry(s plan.Step) bool {
+	return slices.Contains(f.nodesAwaitingRejoinRetry, s.Node) && f.Plan.LetsBack(s)
 }
 
 // retryPostponedIfDue retries the postponed hosts if next is past the steps that restore a recovery's swarm and data.
@@ -193,8 +193,8 @@ func (f *failurePolicy) retryPostponedIfDue(ctx context.Context, next plan.Step)
 
 // retryPostponedHosts runs the steps of the postponed hosts for a second and last time.
 func (f *failurePolicy) retryPostponedHosts(ctx context.Context) error {
-	steps := lists.Filter(f.Plan.Steps, f.isPostponed)
-	f.postponedNodes = nil
+	steps := lists.Filter(f.Plan.Steps, f.isPostponedForHostRetry)
+	f.nodesAwaitingRejoinRetry = nil
 	f.hasRetriedNodes = f.hasRetriedNodes || len(steps) > 0
 	for _, s := range steps {
 		if err := f.continueWithoutPart(ctx, s, f.runStep(ctx, s)); err != nil {
@@ -222,15 +222,15 @@ func (f *failurePolicy) skippedHostReason(s plan.Step) string {
 
 // isSkippedAfterFailure reports whether a step is skipped because an earlier backup or node has failed.
 func (f *failurePolicy) isSkippedAfterFailure(s plan.Step) bool {
-	return f.firstFailure != nil && !f.mayRunAfterFailure(s)
+	return f.firstDeferredFailure != nil && !f.mayRunAfterFailure(s)
 }
 
-// continueWithOthers returns nil if the plan's other backups, copies, schedules and node restarts can continue after
+// continueWithIndependentSteps returns nil if the plan's other backups, copies, schedules and node restarts can continue after
 // one of them has failed. It first restarts what a failed backup has stopped, and saves the failure as the run's final
 // error. Otherwise it returns the error that ends the run.
-func (f *failurePolicy) continueWithOthers(ctx context.Context, s plan.Step, failure error) error {
-	if f.firstFailure != nil && runerr.IsA[*StaleError](failure) {
-		return f.firstFailure // the first failure is why the rest of the plan is stale
+func (f *failurePolicy) continueWithIndependentSteps(ctx context.Context, s plan.Step, failure error) error {
+	if f.firstDeferredFailure != nil && runerr.IsA[*StaleError](failure) {
+		return f.firstDeferredFailure // the first failure is why the rest of the plan is stale
 	}
 	q := f.Progress.BackupOf(s)
 	standsAlone := q != nil || s.BringsBack() || isIndependentFailure(s, failure)
@@ -244,7 +244,7 @@ func (f *failurePolicy) continueWithOthers(ctx context.Context, s plan.Step, fai
 	if q != nil && !f.restartAfterFailedBackup(ctx, q) {
 		return failure
 	}
-	f.recordFailure(s, q != nil, failure)
+	f.recordDeferredFailure(s, q != nil, failure)
 	f.Note(s, "Continuing with the steps that do not depend on this one")
 	return nil
 }
@@ -253,7 +253,7 @@ func (f *failurePolicy) continueWithOthers(ctx context.Context, s plan.Step, fai
 // all of them run again.
 func (f *failurePolicy) restartAfterFailedBackup(ctx context.Context, q *progress.Sequence) bool {
 	if f.backups.MayHaveStoppedManager(q) {
-		if back, _ := f.backups.AwaitManager(ctx, q, true); !back {
+		if back, _ := f.backups.AwaitStoppedManagerUp(ctx, q, true); !back {
 			return false
 		}
 	}
@@ -267,9 +267,9 @@ func isIndependentFailure(s plan.Step, failure error) bool {
 	return s.Schedules() || s.OnRepository() && runerr.CodeOf(failure, "") != diag.RepositoryEmptied
 }
 
-// recordFailure records the failure of a step that the run continues after.
-func (f *failurePolicy) recordFailure(s plan.Step, makesBackup bool, failure error) {
-	f.firstFailure = cmp.Or(f.firstFailure, failure)
+// recordDeferredFailure records the failure of a step that the run continues after.
+func (f *failurePolicy) recordDeferredFailure(s plan.Step, makesBackup bool, failure error) {
+	f.firstDeferredFailure = cmp.Or(f.firstDeferredFailure, failure)
 	unmade := s.Backup // a node and a schedule have none
 	switch {
 	case s.Kind == plan.PruneBackups:
@@ -277,9 +277,9 @@ func (f *failurePolicy) recordFailure(s plan.Step, makesBackup bool, failure err
 	case s.BringsBack():
 		f.failedNodes = append(f.failedNodes, s.Node)
 	case makesBackup:
-		f.failedBackups = append(f.failedBackups, s.Backup)
+		f.failedBackupBlockLabels = append(f.failedBackupBlockLabels, s.Backup)
 	}
-	f.unmade = append(f.unmade, unmade)
+	f.incompleteBackupBlockLabels = append(f.incompleteBackupBlockLabels, unmade)
 }
 
 // hasIndependentStepsLeft reports whether any remaining step can still run after the failure of s.
@@ -304,5 +304,5 @@ func (f *failurePolicy) mayRunAfterFailure(s plan.Step) bool {
 		return !slices.Contains(f.failedNodes, s.Node)
 	}
 	isForBackup := s.Backup != "" && (s.Purpose() == plan.ForBackup || s.OnRepository())
-	return s.Schedules() || (isForBackup && !slices.Contains(f.failedBackups, s.Backup))
+	return s.Schedules() || (isForBackup && !slices.Contains(f.failedBackupBlockLabels, s.Backup))
 }

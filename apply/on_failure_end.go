@@ -24,15 +24,15 @@ func (f *failurePolicy) endFailedRun(ctx context.Context, err error) error {
 			Remedy: "Work on the hosts continues by itself. To continue this run: requeen apply"})
 		return err
 	}
-	report := f.restartStopped(ctx, err)
-	stale := f.closeIfOver(ctx, err)
+	report := f.restartStoppedAndDescribe(ctx, err)
+	stale := f.closeJournalUnlessResumable(ctx, err)
 	f.services.ReleaseHolders(ctx, false)
 	f.Locks.ReleaseAll(ctx)
 	if errors.Is(err, ErrInterrupted) {
 		return f.endInterrupted(report)
 	}
 	if runerr.CodeOf(err, "") != diag.ApplicationsNotBack {
-		report = strings.Join(append([]string{report}, f.restores.Failures().Messages(f.Plan)...), "\n")
+		report = strings.Join(append([]string{report}, f.restores.FailedApplications().CauseAndRetryMessages(f.Plan)...), "\n")
 	}
 	err = withRestartReport(err, report, stale)
 	d, _ := runerr.DiagnosticOf(err)
@@ -40,11 +40,11 @@ func (f *failurePolicy) endFailedRun(ctx context.Context, err error) error {
 	return err
 }
 
-// restartStopped restarts the managers and services that a backup has stopped, and the applications whose data a
+// restartStoppedAndDescribe restarts the managers and services that a backup has stopped, and the applications whose data a
 // restore has not changed yet. It returns sentences on what runs and what does not. If the run has lost its locks, it
 // only observes.
-func (f *failurePolicy) restartStopped(ctx context.Context, err error) string {
-	if f.skipsCleanup {
+func (f *failurePolicy) restartStoppedAndDescribe(ctx context.Context, err error) string {
+	if f.leavesRestartsToLaterPlan {
 		return ""
 	}
 	mayAct := f.Locks.MayUndo(ctx, err)
@@ -53,16 +53,16 @@ func (f *failurePolicy) restartStopped(ctx context.Context, err error) string {
 	report = strings.TrimSpace(report + " " + f.restores.RestartUnchangedApplications(ctx, mayAct))
 	report = strings.TrimSpace(report + " " + f.maintenance.DescribeNode())
 	if mayAct {
-		f.services.RestartAfterRecovery(ctx)
+		f.services.ResumeServicesAfterRecovery(ctx)
 	}
 	return report
 }
 
-// handleLockFailure returns the error for a run that can't take the named repository's lock. The error closes a resumed
+// repositoryLockFailureError returns the error for a run that can't take the named repository's lock. The error closes a resumed
 // run, unless the repository may be back soon and has no substitute. The application data that was already read is
 // stored there, and should not be read again just because a server was busy.
-func (f *failurePolicy) handleLockFailure(ctx context.Context, name string, err error) error {
-	f.services.RestartLeftByEarlierRun(ctx)
+func (f *failurePolicy) repositoryLockFailureError(ctx context.Context, name string, err error) error {
+	f.services.ResumeServicesAfterLockFailure(ctx)
 	restores := f.restores.RestoresHalf()
 	isUnusable := name != "" && !runerr.IsHeld(err) && !runerr.IsInterrupt(err)
 	canPlanAnew := f.Result.Resumed && (f.Progress.OnlyBacksUp() || restores)
@@ -70,11 +70,11 @@ func (f *failurePolicy) handleLockFailure(ctx context.Context, name string, err 
 		return err
 	}
 	hasConfigChanged := f.Request.ConfigSHA256 != "" && f.Request.ConfigSHA256 != f.Plan.ConfigSHA256
-	changed := f.Seen.Repository(name) == nil || hasConfigChanged
-	if !changed && !f.hasReachableCopyTarget(name) && f.BeganRecently() {
+	changed := f.LatestObservation.Repository(name) == nil || hasConfigChanged
+	if !changed && !f.hasReachableCopyTarget(name) && f.BeganWithinAnHour() {
 		return err
 	}
-	f.skipsCleanup = f.skipsCleanup || restores
+	f.leavesRestartsToLaterPlan = f.leavesRestartsToLaterPlan || restores
 	return runerr.NeedsRepository(name, err)
 }
 
@@ -85,7 +85,7 @@ func (f *failurePolicy) hasReachableCopyTarget(name string) bool {
 		if s.Copy == nil || s.Copy.From != name {
 			return false
 		}
-		other := f.Seen.Repository(s.Repository)
+		other := f.LatestObservation.Repository(s.Repository)
 		return other != nil && other.Looked == state.Present
 	})
 }
@@ -97,7 +97,7 @@ func (f *failurePolicy) hasReachableCopyTarget(name string) bool {
 func (f *failurePolicy) closeIfBlockingNewPlans(err error) error {
 	var run *RunError
 	hasFailed := errors.As(err, &run) && !runerr.IsHeld(err) && !errors.Is(err, ErrInterrupted)
-	mayBeDropped := f.Result.Resumed && !f.skipsCleanup && !f.Progress.Restores()
+	mayBeDropped := f.Result.Resumed && !f.leavesRestartsToLaterPlan && !f.Progress.Restores()
 	if !hasFailed || !mayBeDropped {
 		return err
 	}
@@ -106,7 +106,7 @@ func (f *failurePolicy) closeIfBlockingNewPlans(err error) error {
 	})
 	// No new plan would report again that services are down.
 	isVerdict := run.Diag.Code == diag.ServicesDown && !f.Journal.Unfinished && f.Request.Only == ""
-	if isVerdict || !asked && f.BeganRecently() {
+	if isVerdict || !asked && f.BeganWithinAnHour() {
 		return err
 	}
 	changes := []plan.Change{runerr.Change(plan.RunGone, run.Diag.Node,
@@ -121,12 +121,12 @@ func (f *failurePolicy) closeIfBlockingNewPlans(err error) error {
 	return &StaleError{Step: run.Step, Node: run.Diag.Node, Closed: true, Begun: true, Changes: changes}
 }
 
-// runState classifies a failed attempt: either the run can be resumed, or it is over for a specific reason.
-type runState int
+// attemptOutcome classifies a failed attempt: either the run can be resumed, or it is over for a specific reason.
+type attemptOutcome int
 
 const (
 	// resumable means that the next attempt continues from the journal.
-	resumable runState = iota
+	resumable attemptOutcome = iota
 	// endedNothingBegun means that no step has changed anything.
 	endedNothingBegun
 	// endedStalePlan means that the plan is stale, and a new plan finds everything that is half done.
@@ -139,8 +139,8 @@ const (
 	endedHostRefusedBackup
 	// endedDamagedData means that the archive to be restored is damaged, which no retry can fix.
 	endedDamagedData
-	// endedOtherStepsDone means that all steps are done that do not depend on the failed ones.
-	endedOtherStepsDone
+	// endedIndependentStepsDone means that all steps are done that do not depend on the failed ones.
+	endedIndependentStepsDone
 	// endedEngineCrashed means that an engine that was only to be restarted has crashed.
 	endedEngineCrashed
 	// endedNoLeader means that the engines were started, but elected no leader.
@@ -149,8 +149,8 @@ const (
 	endedNothingToResume
 )
 
-// stateAfter returns the state in which an error leaves the run.
-func (f *failurePolicy) stateAfter(ctx context.Context, err error) runState {
+// attemptOutcomeAfter returns the state in which an error leaves the run.
+func (f *failurePolicy) attemptOutcomeAfter(ctx context.Context, err error) attemptOutcome {
 	var stale *StaleError
 	var run *RunError
 	isFailure := errors.As(err, &run)
@@ -171,7 +171,7 @@ func (f *failurePolicy) stateAfter(ctx context.Context, err error) runState {
 	case f.restores.DamagedData(run):
 		return endedDamagedData
 	case f.Result.Unmade != nil && !f.Progress.AnyOpen():
-		return endedOtherStepsDone
+		return endedIndependentStepsDone
 	case runerr.TraitsOf(run).Crashed && f.Plan.Steps[run.Step-1].BringsBack() && !f.Progress.AnyOpen():
 		return endedEngineCrashed
 	case f.hasStartFailedToElectLeader(ctx):
@@ -182,9 +182,9 @@ func (f *failurePolicy) stateAfter(ctx context.Context, err error) runState {
 	return resumable
 }
 
-// closeIfOver closes the journal of a run that can't be resumed, and reports whether it did.
-func (f *failurePolicy) closeIfOver(ctx context.Context, err error) bool {
-	if f.stateAfter(ctx, err) == resumable || !f.Journal.Unfinished {
+// closeJournalUnlessResumable closes the journal of a run that can't be resumed, and reports whether it did.
+func (f *failurePolicy) closeJournalUnlessResumable(ctx context.Context, err error) bool {
+	if f.attemptOutcomeAfter(ctx, err) == resumable || !f.Journal.Unfinished {
 		return false
 	}
 	return f.Record(journal.Record{Type: journal.Closed, Text: err.Error()}) == nil
@@ -200,7 +200,7 @@ func (f *failurePolicy) hasStartFailedToElectLeader(ctx context.Context) bool {
 	if slices.ContainsFunc(f.Plan.Steps, isBegunOtherStep) {
 		return false
 	}
-	return f.Observe(ctx) == nil && f.Seen.Swarm == nil
+	return f.Observe(ctx) == nil && f.LatestObservation.Swarm == nil
 }
 
 // endInterrupted reports that the run has stopped on request, and returns an error that describes its state and how to

@@ -29,37 +29,37 @@ import (
 
 func newRunner(p Ports, req Request) *runner {
 	run := &runstate.Run{
-		Observer: p.Observer,
-		Clock:    p.Clock,
-		Sink:     p.Sink,
-		Optional: runstate.OptionalOf(p),
-		Request:  req,
-		Plan:     req.Plan,
-		Seen:     &state.State{},
+		Observer:          p.Observer,
+		Clock:             p.Clock,
+		Sink:              p.Sink,
+		Optional:          runstate.OptionalPortsWithFallbacks(p),
+		Request:           req,
+		Plan:              req.Plan,
+		LatestObservation: &state.State{},
 	}
-	shared := &step.Shared{Run: run, Locks: locks.New(run, p)}
-	r := &runner{stepRunners: &stepRunners{Shared: shared, ports: p}, kinds: step.Table{}}
+	shared := &step.SharedRunState{Run: run, Locks: locks.New(run, p)}
+	r := &runner{stepRunners: &stepRunners{SharedRunState: shared, ports: p}, kinds: step.ImplementationTable{}}
 	r.onFailure = &failurePolicy{stepRunners: r.stepRunners, runStep: r.runStep}
-	r.services = &scaling.Services{
-		Shared:       shared,
-		Data:         p.Data,
-		Applications: p.Applications,
-		ImageHolders: p.ImageHolders,
-		Homes:        map[string]state.Home{},
-		SlotHomes:    map[string][]state.Home{},
+	r.services = &scaling.ServiceScaler{
+		SharedRunState:      shared,
+		Data:                p.Data,
+		Applications:        p.Applications,
+		ImageHolders:        p.ImageHolders,
+		VolumeNodeByService: map[string]state.Home{},
+		SlotNodesByService:  map[string][]state.Home{},
 	}
 
-	r.backups = &backup.Runner{Shared: shared, Services: r.services, Hosts: p.Hosts, Archive: p.Archive, Data: p.Data}
-	r.restores = &restore.Runner{Shared: shared, Services: r.services, Recoverer: p.Recoverer, Applications: p.Applications,
-		Containers: p.Containers, Objects: p.Objects, StageFailed: r.onFailure.handleStagingFailure}
-	r.recoveries = &recovery.Runner{Shared: shared, Restores: r.restores, Recoverer: p.Recoverer}
-	r.shapes = &shape.Runner{Shared: shared, Services: r.services, Restores: r.restores, Shaper: p.Shaper, Hosts: p.Hosts}
-	r.schedules = &schedule.Runner{Shared: shared, Scheduler: p.Scheduler}
-	r.maintenance = &maintenance.Runner{Shared: shared, Services: r.services, Restores: r.restores, Shaper: p.Shaper,
+	r.backups = &backup.Runner{SharedRunState: shared, Services: r.services, Hosts: p.Hosts, Archive: p.Archive, Data: p.Data}
+	r.restores = &restore.Runner{SharedRunState: shared, Services: r.services, Recoverer: p.Recoverer, Applications: p.Applications,
+		Containers: p.Containers, Objects: p.Objects, OnStagingFailure: r.onFailure.handleStagingFailure}
+	r.recoveries = &recovery.Runner{SharedRunState: shared, Restores: r.restores, Recoverer: p.Recoverer}
+	r.shapes = &shape.Runner{SharedRunState: shared, Services: r.services, Restores: r.restores, Shaper: p.Shaper, Hosts: p.Hosts}
+	r.schedules = &schedule.Runner{SharedRunState: shared, Scheduler: p.Scheduler}
+	r.maintenance = &maintenance.Runner{SharedRunState: shared, Services: r.services, Restores: r.restores, Shaper: p.Shaper,
 		Hosts: p.Hosts, Maintainer: p.Maintainer}
 	r.Locks.CheckHolds = r.recoveries.VerifyEnginesStillStopped
 
-	for _, addKinds := range []func(step.Table){r.backups.RegisterStepKinds, r.recoveries.RegisterStepKinds,
+	for _, addKinds := range []func(step.ImplementationTable){r.backups.RegisterStepKinds, r.recoveries.RegisterStepKinds,
 		r.shapes.RegisterStepKinds, r.restores.RegisterStepKinds, r.schedules.RegisterStepKinds,
 		r.maintenance.RegisterStepKinds} {
 		addKinds(r.kinds)
@@ -67,8 +67,8 @@ func newRunner(p Ports, req Request) *runner {
 	return r
 }
 
-// open validates a request and its plan, opens the journal, and returns the runner.
-func open(ports Ports, req Request) (*runner, error) {
+// openRunner validates a request and its plan, opens the journal, and returns the runner.
+func openRunner(ports Ports, req Request) (*runner, error) {
 	req, err := runstate.ValidateAndDefault(req)
 	if err != nil {
 		return nil, err
@@ -91,14 +91,14 @@ func open(ports Ports, req Request) (*runner, error) {
 	})
 }
 
-// openApproved is like open, but returns a *NotApprovedError unless the request's approval covers the plan.
-func openApproved(ports Ports, req Request) (*runner, error) {
+// openRunnerIfApproved is like open, but returns a *NotApprovedError unless the request's approval covers the plan.
+func openRunnerIfApproved(ports Ports, req Request) (*runner, error) {
 	if req.Plan != nil && !req.Approval.AtWork {
 		if err := Check(req.Plan, req.Digest, req.Approval); err != nil {
 			return nil, err
 		}
 	}
-	r, err := open(ports, req)
+	r, err := openRunner(ports, req)
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +180,7 @@ func (r *runner) recordAttemptStart(context.Context) error {
 		}
 		event.Type = RunResumed
 		for _, s := range r.Plan.Steps {
-			if r.Journal.Done(s.ID) && !r.HasFinalComplaint(s) {
+			if r.Journal.Done(s.ID) && !r.HasJournalledRunFailingProblem(s) {
 				event.DoneSteps = append(event.DoneSteps, s.ID)
 			}
 		}
@@ -190,19 +190,19 @@ func (r *runner) recordAttemptStart(context.Context) error {
 	return nil
 }
 
-// observeFirst makes the first observation of an attempt. It waits for an election that an earlier attempt has caused.
-func (r *runner) observeFirst(ctx context.Context) error {
-	return inOrder(ctx, r.Observe, r.outOfSight, r.awaitLeader, r.observeMountPoints)
+// makeFirstObservation makes the first observation of an attempt. It waits for an election that an earlier attempt has caused.
+func (r *runner) makeFirstObservation(ctx context.Context) error {
+	return inOrder(ctx, r.Observe, r.outOfSight, r.awaitLeaderIfResumed, r.observeStorageForShareCheck)
 }
 
-// awaitLeader waits until a manager answers, if a resumed run changes the cluster's shape or makes a backup. The leader
+// awaitLeaderIfResumed waits until a manager answers, if a resumed run changes the cluster's shape or makes a backup. The leader
 // may have been demoted right before the interruption, so that an election is still under way.
-func (r *runner) awaitLeader(ctx context.Context) error {
-	areAllEmpty := !slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool { return !h.Fresh() })
+func (r *runner) awaitLeaderIfResumed(ctx context.Context) error {
+	areAllEmpty := !slices.ContainsFunc(r.LatestObservation.Hosts, func(h state.Host) bool { return !h.Fresh() })
 	next, isLeft := r.Progress.Next()
 	continuesWithData := isLeft && r.Progress.ByStep[next.ID].OnData
 	needsLeader := r.Progress.Shapes() || r.IsSwarmLost() || continuesWithData
-	mayElectLeader := r.Seen.Swarm == nil && !areAllEmpty
+	mayElectLeader := r.LatestObservation.Swarm == nil && !areAllEmpty
 	if !r.Result.Resumed || !needsLeader || !mayElectLeader {
 		return nil
 	}
@@ -211,10 +211,10 @@ func (r *runner) awaitLeader(ctx context.Context) error {
 		Text: "No manager answers. Waiting for the managers to elect a leader",
 	})
 	from := r.Clock.Now()
-	if first := r.Seen.FirstLookedAt; !first.IsZero() && first.Before(from) {
+	if first := r.LatestObservation.FirstLookedAt; !first.IsZero() && first.Before(from) {
 		from = first // this command has waited before
 	}
-	for late := from.Add(runstate.ElectionTimeout); r.Seen.Swarm == nil && r.Clock.Now().Before(late); {
+	for late := from.Add(runstate.ElectionTimeout); r.LatestObservation.Swarm == nil && r.Clock.Now().Before(late); {
 		if r.IsStopRequested() {
 			return ErrInterrupted
 		}
@@ -236,10 +236,10 @@ func (r *runner) checkSafeWithoutLocks() error {
 	}
 	for _, s := range r.Plan.Steps {
 		changesNodes := s.Shapes() && !s.BringsBack()
-		if changesNodes && len(r.Seen.Repositories) > 0 && !r.Journal.Done(s.ID) {
+		if changesNodes && len(r.LatestObservation.Repositories) > 0 && !r.Journal.Done(s.ID) {
 			return &LockNeededError{diag.Diagnostic{Severity: diag.Error, Code: diag.LockNeeded,
 				Summary: fmt.Sprintf("Step %d (%s %s) needs the repositories' lock", s.ID, s.Kind,
-					r.NewTask(s).TargetName()),
+					r.NewTask(s).TargetDisplayName()),
 				Detail: "It changes the nodes of the swarm. " +
 					"Without the lock (-lock=false), two runs at once could demote two managers. No step was started.",
 				Remedy: "Run it without -lock=false. " +
@@ -280,7 +280,7 @@ func (r *runner) checkResticAvailable(ctx context.Context) error {
 		if r.Journal.Done(s.ID) {
 			continue
 		}
-		for _, node := range resticNodes(s, r.Seen) {
+		for _, node := range nodesNeedingRestic(s, r.LatestObservation) {
 			if err := r.Optional.ReadyRestic(ctx, node); err != nil && runerr.CodeOf(err, "") == diag.ResticMissing {
 				return err
 			}
@@ -290,8 +290,8 @@ func (r *runner) checkResticAvailable(ctx context.Context) error {
 	return nil
 }
 
-// resticNodes returns the nodes on which a step needs restic. "" stands for the machine that runs requeen.
-func resticNodes(s plan.Step, seen *state.State) (nodes []string) {
+// nodesNeedingRestic returns the nodes on which a step needs restic. "" stands for the machine that runs requeen.
+func nodesNeedingRestic(s plan.Step, seen *state.State) (nodes []string) {
 	if s.Kind == plan.Quiesce && s.Data != nil {
 		for _, d := range s.Data.Sources {
 			if d.Incremental && !d.Continue {
@@ -302,7 +302,7 @@ func resticNodes(s plan.Step, seen *state.State) (nodes []string) {
 	if s.DataRestore == nil || seen == nil {
 		return nodes
 	}
-	switch o := storedObjectOf(s, seen); {
+	switch o := storedObjectRestoredBy(s, seen); {
 	case o.Snapshot.Stream:
 		return []string{""}
 	case o.InRestic() && s.Kind != plan.RestoreFiles && s.DataRestore.Inside == nil: // requeen reads those files itself
@@ -311,13 +311,13 @@ func resticNodes(s plan.Step, seen *state.State) (nodes []string) {
 	return nil
 }
 
-// storedObjectOf returns the stored object that a step restores, or the zero value if it is not found.
-func storedObjectOf(s plan.Step, seen *state.State) state.StoredObject {
+// storedObjectRestoredBy returns the stored object that a step restores, or the zero value if it is not found.
+func storedObjectRestoredBy(s plan.Step, seen *state.State) state.StoredObject {
 	r := seen.Repository(s.Repository)
 	if r == nil {
 		return state.StoredObject{}
 	}
-	source, _ := state.SplitRenamedSource(restore.SourceID(s))
+	source, _ := state.SplitSourceAndRestoreTarget(restore.RestoredSourceID(s))
 	for i := range r.Backups {
 		for _, o := range r.Backups[i].Stored {
 			if r.Backups[i].ID == s.DataRestore.Backup && o.SHA256 == s.DataRestore.ObjectSHA256 {
@@ -369,7 +369,7 @@ func Check(p *plan.Plan, digest string, a Approval) error {
 	if a.Typed {
 		return nil
 	}
-	missing := lists.Filter(runstate.NeedsApproval(p), func(code string) bool { return !slices.Contains(a.Codes, code) })
+	missing := lists.Filter(runstate.CodesNeedingApproval(p), func(code string) bool { return !slices.Contains(a.Codes, code) })
 	if len(missing) > 0 {
 		return &NotApprovedError{Missing: missing}
 	}

@@ -22,7 +22,7 @@ import (
 // runner carries one plan out. It knows no kind of step: each step runner adds its own to the table, in its steps.go.
 type runner struct {
 	*stepRunners
-	kinds     step.Table // for each kind its payload check, probe, guard, effect and wait
+	kinds     step.ImplementationTable // for each kind its payload check, probe, guard, effect and wait
 	onFailure *failurePolicy
 	isClosing bool // it runs none of the remaining steps
 }
@@ -30,9 +30,9 @@ type runner struct {
 // stepRunners holds one Runner for each group of steps. Each keeps its own state, and gets only the ports that it
 // needs.
 type stepRunners struct {
-	*step.Shared
+	*step.SharedRunState
 	ports    Ports
-	services *scaling.Services
+	services *scaling.ServiceScaler
 
 	backups     *backup.Runner
 	recoveries  *recovery.Runner
@@ -46,7 +46,7 @@ type stepRunners struct {
 // that was asked to stop is ErrInterrupted. It is a *StaleError if something has changed that the plan rests on. Unless
 // that says that the journal is closed, the caller ends the run with GiveUp or Abandon.
 func Start(ctx context.Context, ports Ports, req Request) (Result, error) {
-	r, err := openApproved(ports, req)
+	r, err := openRunnerIfApproved(ports, req)
 	if err != nil {
 		return Result{}, err
 	}
@@ -91,7 +91,7 @@ func inOrder(ctx context.Context, phases ...func(context.Context) error) error {
 
 // check journals the try, observes the world, and refuses a plan that no longer fits it.
 func (r *runner) check(ctx context.Context) error {
-	if err := inOrder(ctx, r.recordAttemptStart, r.recordOmissions, r.observeFirst); err != nil {
+	if err := inOrder(ctx, r.recordAttemptStart, r.recordOmissions, r.makeFirstObservation); err != nil {
 		return err
 	}
 	if err := r.compare(); err != nil && !r.awaitsOtherRun(err) {
@@ -103,9 +103,9 @@ func (r *runner) check(ctx context.Context) error {
 // lock takes the locks of the cluster and of the repositories.
 func (r *runner) lock(ctx context.Context) error {
 	if repository, err := r.Locks.Take(ctx); err != nil {
-		return r.onFailure.handleLockFailure(ctx, repository, err)
+		return r.onFailure.repositoryLockFailureError(ctx, repository, err)
 	}
-	r.services.RestartLeftByDeadRun(ctx)
+	r.services.ResumeServicesOfCrashedRun(ctx)
 	if changes := r.outdatedUpkeep(); len(changes) > 0 { // only now is it known which repositories can be locked
 		return &StaleError{Changes: changes, Begun: true}
 	}
@@ -114,9 +114,11 @@ func (r *runner) lock(ctx context.Context) error {
 
 // ready lets the step runners do what can fail before anything is stopped: find keys, stage images and data.
 func (r *runner) ready(ctx context.Context) error {
-	readyBackups := func(ctx context.Context) error { return r.backups.PrepareHosts(ctx, r.onFailure.continueWithOthers) }
-	return inOrder(ctx, r.backups.ReconcileInterrupted, r.restores.SkipExcludedSources, r.checkResticAvailable, r.recoveries.Prepare, r.shapes.ReadyKeyDelivery,
-		r.restores.StageImages, r.restores.PrepareContainers, r.services.ProtectRestoredVolumes, r.restores.StageData,
+	readyBackups := func(ctx context.Context) error {
+		return r.backups.AssignIDsAndPrepareHosts(ctx, r.onFailure.continueWithIndependentSteps)
+	}
+	return inOrder(ctx, r.backups.ReconcileInterruptedBackups, r.restores.SkipExcludedSources, r.checkResticAvailable, r.recoveries.Prepare, r.shapes.ReadyKeyDelivery,
+		r.restores.StageImagesAndNetworks, r.restores.PrepareContainers, r.services.ProtectRestoredVolumes, r.restores.StageDataBeforeStoppingServices,
 		r.shapes.ReadyUnlocks, r.maintenance.ReadyUnlocks, r.schedules.Prepare, readyBackups)
 }
 
@@ -124,7 +126,7 @@ func (r *runner) ready(ctx context.Context) error {
 // not depend on it. So if the restore of one of several applications fails, the others are restored, and finish fails.
 // Either way an application starts again if its data are as they were, and else stays stopped for the next run.
 func (r *runner) runSteps(ctx context.Context) error {
-	r.restores.StartHelperUploads(ctx)
+	r.restores.StartHelperProgramUploads(ctx)
 	for _, s := range r.Plan.Steps {
 		if r.onFailure.isSkippedAfterFailure(s) {
 			continue
@@ -132,7 +134,7 @@ func (r *runner) runSteps(ctx context.Context) error {
 		if err := r.adjustLocks(ctx, s); err != nil {
 			return err
 		}
-		if r.onFailure.isPostponed(s) {
+		if r.onFailure.isPostponedForHostRetry(s) {
 			continue
 		}
 		if err := r.beforeStep(ctx, s); err != nil {
@@ -150,15 +152,15 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 	if r.Journal.Done(s.ID) {
 		return nil
 	}
-	t, k := r.BeginStep(r.restores.Failures().RemoveFromStep(s)), r.kinds.Find(s)
+	t, k := r.BeginStep(r.restores.FailedApplications().StepWithoutFailedWorkloads(s)), r.kinds.Find(s)
 	if t.Sequence.Met {
-		return t.Skip(t.Sequence.MetBy())
+		return t.JournalNothingToDo(t.Sequence.MetBy())
 	}
 	if r.Progress.SkipsData(t.Sequence, s) {
-		return t.Skip(t.Sequence.Of.MetBy())
+		return t.JournalNothingToDo(t.Sequence.Of.MetBy())
 	}
 	if why := cmp.Or(r.onFailure.omissionReason(s), r.Journal.Omitted[s.ID]); why != "" {
-		return t.Omit(why)
+		return t.JournalStepLeftOut(why)
 	}
 	if err := r.mayBegin(ctx, t, k); err != nil {
 		return err
@@ -174,11 +176,11 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 // recordRestored reports the sources of a successful restore before its last step, after which no plan continues it.
 func (r *runner) recordRestored(ctx context.Context, next plan.Step) {
 	endsRestore := next.Kind == plan.Resume && next.DataRestore != nil
-	canRecord := r.Request.RecordRestored != nil && r.Seen.Swarm != nil
-	if !endsRestore || !canRecord || len(r.restores.Failures()) > 0 {
+	canRecord := r.Request.RecordRestored != nil && r.LatestObservation.Swarm != nil
+	if !endsRestore || !canRecord || len(r.restores.FailedApplications()) > 0 {
 		return
 	}
-	r.Request.RecordRestored(ctx, r.Seen, lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
+	r.Request.RecordRestored(ctx, r.LatestObservation, lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.RestoreVolume && r.Journal.Done(s.ID) && r.onFailure.omissionReason(s) == ""
 	}))
 }
@@ -190,17 +192,17 @@ func (r *runner) finish(ctx context.Context) error {
 	if errors.Is(unsynced, ports.ErrDisk) || unsynced != nil && ctx.Err() != nil { // a silent host holds up no other
 		return unsynced
 	}
-	if r.onFailure.firstFailure != nil {
-		r.Result.Unmade = r.onFailure.unmade
-		return r.onFailure.firstFailure
+	if r.onFailure.firstDeferredFailure != nil {
+		r.Result.Unmade = r.onFailure.incompleteBackupBlockLabels
+		return r.onFailure.firstDeferredFailure
 	}
-	r.services.RestartAfterRecovery(ctx)
+	r.services.ResumeServicesAfterRecovery(ctx)
 	r.services.ConstrainToJoinedNodes(ctx)
 	if err := r.services.RemoveRemainingConstraints(ctx); err != nil {
 		return err
 	}
-	r.services.RestoreUpdateConfigs(ctx)
-	if len(r.restores.Failures()) > 0 {
+	r.services.RevertStopFirstOverrides(ctx)
+	if len(r.restores.FailedApplications()) > 0 {
 		r.closeSuperseded()
 		return r.restores.FailedApplicationsError()
 	}
@@ -219,12 +221,12 @@ func (r *runner) finish(ctx context.Context) error {
 // adjustLocks gives back the locks that no remaining step needs, and takes those of the next step.
 func (r *runner) adjustLocks(ctx context.Context, next plan.Step) error {
 	if r.recoveries.IsSwarmBack() {
-		r.services.RestartAfterRecovery(ctx) // before the cluster's lock is given back, and before a command judges the swarm
+		r.services.ResumeServicesAfterRecovery(ctx) // before the cluster's lock is given back, and before a command judges the swarm
 	}
 	r.Locks.RetakeLost(ctx, next)
 	r.services.ConstrainToJoinedNodes(ctx)
-	r.Locks.ReleaseUnneeded(ctx, next)
-	return r.backups.TakeDeferredLock(ctx, next)
+	r.Locks.ReleaseUnneededLocks(ctx, next)
+	return r.backups.TakeDeferredRepositoryLock(ctx, next)
 }
 
 // beforeStep does what is due between two steps.
@@ -232,17 +234,17 @@ func (r *runner) beforeStep(ctx context.Context, next plan.Step) error {
 	if err := r.onFailure.retryPostponedIfDue(ctx, next); err != nil {
 		return err
 	}
-	if err := r.shapes.StopForMove(ctx, next); err != nil {
+	if err := r.shapes.StopApplicationsForMoveIfDue(ctx, next); err != nil {
 		return err
 	}
-	r.restores.PrefetchData(ctx, next)
-	r.services.AwaitBeforeCheck(ctx, next)
+	r.restores.StartPrefetchToNewHosts(ctx, next)
+	r.services.AwaitResumedBeforeCheckCommand(ctx, next)
 	return nil
 }
 
 // mayBegin returns why a step may not begin, or nil. What a backup has stopped is brought back also after an
 // interrupt.
-func (r *runner) mayBegin(ctx context.Context, t *step.Task, k step.Row) error {
+func (r *runner) mayBegin(ctx context.Context, t *step.Task, k step.Implementation) error {
 	if err := r.Locks.Awake(ctx); err != nil {
 		return err
 	}

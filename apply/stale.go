@@ -19,18 +19,18 @@ import (
 // has made meanwhile, and the recovery of a plan that came to its end before, as
 // long as the swarm that it made answers.
 func (r *runner) skipMet() {
-	if r.IsRerunOfFinishedPlan() && plan.Recovered(r.Plan, r.Seen) {
+	if r.IsRerunOfFinishedPlan() && plan.Recovered(r.Plan, r.LatestObservation) {
 		for _, q := range r.Progress.ByStep {
 			q.Met = q.Met || q.Purpose == plan.ForRecovery
 		}
 	}
-	if r.IsRerunOfFinishedPlan() && (r.Plan.Recovery == nil || plan.Recovered(r.Plan, r.Seen)) {
+	if r.IsRerunOfFinishedPlan() && (r.Plan.Recovery == nil || plan.Recovered(r.Plan, r.LatestObservation)) {
 		for _, q := range r.Progress.ByStep { // what was restored has been written to since
 			q.Met = q.Met || q.Purpose == plan.ForData
 		}
 	}
 	for _, q := range r.Progress.Backups {
-		if q.Own && !r.Progress.Begun(q) && plan.Satisfied(r.Plan, r.Seen, q.First().Backup) {
+		if q.Own && !r.Progress.Begun(q) && plan.Satisfied(r.Plan, r.LatestObservation, q.First().Backup) {
 			q.Met = true
 		}
 	}
@@ -44,7 +44,7 @@ func (r *runner) compare() error {
 	if len(changes) == 0 {
 		return nil
 	}
-	r.onFailure.skipsCleanup = r.IsSwarmLost() // nothing can be started before the recovery
+	r.onFailure.leavesRestartsToLaterPlan = r.IsSwarmLost() // nothing can be started before the recovery
 	return &StaleError{Changes: changes, Begun: r.Journal.EverActed}
 }
 
@@ -80,11 +80,11 @@ func (r *runner) outdatedUpkeep() (changes []plan.Change) {
 	if !r.Result.Resumed || !r.Progress.OnlyOnRepositories() {
 		return nil
 	}
-	if !r.BeganRecently() {
+	if !r.BeganWithinAnHour() {
 		return []plan.Change{runerr.Change(plan.Expired, "", "The run is over an hour old, so the backups that are due come first")}
 	}
 	for _, s := range lists.Filter(r.Plan.Steps, r.Progress.Remains) {
-		if repository := r.Seen.Repository(s.Repository); repository == nil || repository.Looked != state.Present || r.Locks.Missed[s.Repository] != nil {
+		if repository := r.LatestObservation.Repository(s.Repository); repository == nil || repository.Looked != state.Present || r.Locks.Missed[s.Repository] != nil {
 			changes = append(changes, runerr.Change(plan.RepositoryGone, "", "Repository %q can't be used any more", s.Repository))
 		}
 	}
@@ -147,7 +147,7 @@ func (r *runner) confirm(ctx context.Context) error {
 	if err := r.compare(); err != nil {
 		return err
 	}
-	return r.Request.Confirm(ctx, r.Seen, r.Journal.EverActed)
+	return r.Request.Confirm(ctx, r.LatestObservation, r.Journal.EverActed)
 }
 
 // recordOmissions journals the steps that the request omits, since the request of a later try may not know of them.
@@ -169,14 +169,14 @@ func (r *runner) recordOmissions(context.Context) error {
 // Outdated tells what has changed of what a plan rests on since it was made, as the next
 // try of its run would find it. It looks, and changes nothing.
 func Outdated(ctx context.Context, ports Ports, req Request) ([]plan.Change, error) {
-	r, err := open(ports, req)
+	r, err := openRunner(ports, req)
 	if err != nil {
 		return nil, err
 	}
 	defer r.Journal.Close()
 	r.Progress.RecallIDs()
 	r.Result.Resumed = r.Journal.EverActed
-	if err := r.observeFirst(ctx); err != nil {
+	if err := r.makeFirstObservation(ctx); err != nil {
 		return nil, err
 	}
 	r.skipMet()
@@ -186,12 +186,12 @@ func Outdated(ctx context.Context, ports Ports, req Request) ([]plan.Change, err
 // changed is what makes the plan stale. One that came to its end is not carried out
 // a second time: a recovery's ID and epoch are for one.
 func (r *runner) changed(done plan.Done) []plan.Change {
-	changes := slices.Concat(runstate.WithoutAlreadyDone(plan.Stale(r.Plan, r.Seen, done)), r.backups.DetectUnjournalledRuns())
+	changes := slices.Concat(runstate.WithoutAlreadyDoneChanges(plan.Stale(r.Plan, r.LatestObservation, done)), r.backups.DetectUnjournalledBackups())
 	if !r.IsRerunOfFinishedPlan() {
 		return changes
 	}
 	if r.Plan.Recovery == nil && r.Progress.Shapes() { // what it made is to be there, not what it was made from
-		changes = append(runstate.WithoutAlreadyDone(plan.Stale(r.Plan, r.Seen, plan.Done{Steps: len(r.Plan.Steps)})), r.backups.DetectUnjournalledRuns()...)
+		changes = append(runstate.WithoutAlreadyDoneChanges(plan.Stale(r.Plan, r.LatestObservation, plan.Done{Steps: len(r.Plan.Steps)})), r.backups.DetectUnjournalledBackups()...)
 	}
 	if r.Plan.Rollback != nil { // its specs would come back without their data
 		return []plan.Change{r.AlreadyAppliedChange()}
@@ -207,12 +207,12 @@ func (r *runner) changed(done plan.Done) []plan.Change {
 // made, so that the journal stays as it is.
 func (r *runner) outOfSight(context.Context) error {
 	looked := func(h state.Host) bool { return h.Looked == state.Present }
-	if !r.Result.Resumed || len(r.Seen.Hosts) == 0 || slices.ContainsFunc(r.Seen.Hosts, looked) || r.Progress.OnlyOnRepositories() {
+	if !r.Result.Resumed || len(r.LatestObservation.Hosts) == 0 || slices.ContainsFunc(r.LatestObservation.Hosts, looked) || r.Progress.OnlyOnRepositories() {
 		return nil
 	}
-	r.onFailure.skipsCleanup = true
+	r.onFailure.leavesRestartsToLaterPlan = true
 	why := ""
-	if h := r.Seen.Hosts[0]; h.Problem != nil {
+	if h := r.LatestObservation.Hosts[0]; h.Problem != nil {
 		why = " " + words.Sentence(h.Name+": "+h.Problem.Text)
 	}
 	return &RunError{Err: errors.New("no host can be reached"), Diag: diag.Diagnostic{Severity: diag.Error, Code: diag.HostUnreachable,

@@ -105,7 +105,7 @@ func (r *runner) closeSuperseded() {
 	mine := map[string]bool{}
 	for _, s := range r.Plan.Steps {
 		mine[s.Run] = true
-		for _, id := range step.RestoreIDsOf(s) {
+		for _, id := range step.OwnAndReplacedRestoreIDs(s) {
 			mine[id] = true
 		}
 		if s.OfRecovery() {

@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/rules/verdict"
 )
 
-// findBackupGaps sets Plan.BackupGaps to the sources that the plan's backups should hold, but that no step can read.
-func (p *planner) findBackupGaps() {
+// recordUnreadableSourcesAsGaps sets Plan.BackupGaps to the sources that the plan's backups should hold, but that no step can read.
+func (p *planner) recordUnreadableSourcesAsGaps() {
 	stores := lists.Filter(p.Plan.Steps, func(s Step) bool { return s.Kind == Verify })
 	if len(stores) == 0 || p.Plan.Recovery != nil || !p.Cluster.Quorum.IsSwarmUsable() {
 		return
@@ -18,9 +18,9 @@ func (p *planner) findBackupGaps() {
 		return
 	}
 	report := verdict.Judge(verdict.Input{Cluster: p.Cluster, Needs: p.BackupNeeds, Now: p.In.Now})
-	for _, flaw := range lists.Filter(report.Flaws, verdict.Flaw.IsBackupGap) {
-		if slices.ContainsFunc(stores, func(s Step) bool { return flaw.Concerns(s.Backup, p.In.Quick) }) {
-			p.Plan.BackupGaps = lists.AppendNew(p.Plan.BackupGaps, flaw.Sources...)
+	for _, flaw := range lists.Filter(report.Flaws, verdict.Flaw.ConcernsUnreachableData) {
+		if slices.ContainsFunc(stores, func(s Step) bool { return flaw.IsRelevantToBackup(s.Backup, p.In.Quick) }) {
+			p.Plan.BackupGaps = lists.AppendIfAbsent(p.Plan.BackupGaps, flaw.Sources...)
 		}
 	}
 }

@@ -21,13 +21,13 @@ func Build(in Input) (*Plan, error) {
 		return nil, err
 	}
 	// If the forecast parts a service from its data, the plan is made again with restraints that prevent it.
-	for restraints := (shape.Restraints{}); ; {
+	for restraints := (shape.NodeChangePrecautions{}); ; {
 		p, err := build(in, restraints)
 		if err != nil {
 			return nil, fmt.Errorf("plan: %w", err)
 		}
 		var isNew bool
-		if restraints, isNew = p.shape.NextRestraints(); !isNew {
+		if restraints, isNew = p.shape.PrecautionsForReplanning(); !isNew {
 			return unlessRefused(in, p)
 		}
 	}
@@ -39,12 +39,12 @@ func unlessRefused(in Input, made *planner) (*Plan, error) {
 	if len(unmatched) == 0 {
 		return made.Plan, nil
 	}
-	p := newPlanner(in, shape.Restraints{})
+	p := newPlanner(in, shape.NodeChangePrecautions{})
 	for _, u := range unmatched {
 		p.AddUnmetGoal(u)
 	}
 	p.addHazardsAndSummary()
-	if err := p.simulateSteps(); err != nil {
+	if err := p.checkInvariantsAndSetPicture(); err != nil {
 		return nil, fmt.Errorf("plan: %w", err)
 	}
 	return p.Plan, nil
@@ -52,7 +52,7 @@ func unlessRefused(in Input, made *planner) (*Plan, error) {
 
 // build makes one plan: it joins the configuration with the observation, chooses the kind of plan, adds its steps,
 // forecasts what they do to the applications, and checks them in a simulation.
-func build(in Input, restraints shape.Restraints) (*planner, error) {
+func build(in Input, restraints shape.NodeChangePrecautions) (*planner, error) {
 	p := newPlanner(in, restraints)
 	kind := kindOf(p.Draft)
 	if kind == cutOver { // its steps stand for plans that are simulated when they are made
@@ -69,10 +69,10 @@ func build(in Input, restraints shape.Restraints) (*planner, error) {
 		}
 	}
 	p.finder.WarnOfChosenCopies()
-	p.shape.AddForecast()
-	p.restores.Data.PlanReplicatedStoreMembers()
+	p.shape.AddWorkloadForecast()
+	p.restores.Data.RecordRevertedDatabaseMembers()
 	p.addHazardsAndSummary()
-	return p, p.simulateSteps()
+	return p, p.checkInvariantsAndSetPicture()
 }
 
 // planKind is what a plan is for.
@@ -103,13 +103,13 @@ func kindOf(d *draft.Draft) planKind {
 		return pruneOnly
 	case in.Create && (in.State.Swarm == nil || in.State.Swarm.CreatedAs != in.Config.Cluster.Name):
 		return creation
-	case d.HasTargets():
+	case d.IsLimitedByTargetFlag():
 		return partial
 	case in.Restore == "":
 		return ordinary
 	case len(in.Files) > 0:
 		return filesRestore
-	case !d.WantsPart(PartSwarm):
+	case !d.FlagsSelectPart(PartSwarm):
 		return partsRestore
 	}
 	return swarmRestore
@@ -126,14 +126,14 @@ type phase func()
 func (p *planner) phasesOf(kind planKind) []phase {
 	switch kind {
 	case moveStage:
-		return []phase{p.refuseWrongClusterOrTime, p.moves.PlanMoveStage}
+		return []phase{p.refuseWrongClusterOrBackupTime, p.moves.PlanMoveStage}
 	case laterSchedules:
-		return []phase{p.refuseWrongClusterOrTime, p.refuseDuringMove, p.schedules.PlanAnnouncedSchedules}
+		return []phase{p.refuseWrongClusterOrBackupTime, p.refuseDuringMove, p.schedules.PlanAnnouncedSchedules}
 	case pruneOnly:
-		return []phase{p.refuseWrongClusterOrTime, p.refuseDuringMove, p.backups.PruneOnly}
+		return []phase{p.refuseWrongClusterOrBackupTime, p.refuseDuringMove, p.backups.PruneOnly}
 	case creation:
-		return []phase{p.refuseWrongClusterOrTime, p.reportUnidentifiedNodes, p.shape.ReportObstaclesToCreation, p.stopIfGoalsUnmet, p.findDueBackups, p.backups.ReportBlockedBackups, p.stopIfGoalsUnmet,
-			p.shape.PlanCreation, p.schedules.AnnounceWithFirstBackups}
+		return []phase{p.refuseWrongClusterOrBackupTime, p.reportUnidentifiedNodes, p.shape.ReportObstaclesToCreation, p.stopIfGoalsUnmet, p.findDueBackups, p.backups.ReportBlockedBackups, p.stopIfGoalsUnmet,
+			p.shape.PlanSwarmCreation, p.schedules.AnnounceFirstBackupsAndSchedules}
 	case filesRestore:
 		return append(p.opening(), p.planFilesRestore, p.reportStateRecordProblem)
 	case partsRestore:
@@ -149,7 +149,7 @@ func (p *planner) phasesOf(kind planKind) []phase {
 // opening finds the backups that are due, and tidies up after interrupted runs.
 func (p *planner) opening() []phase {
 	return []phase{
-		p.refuseWrongClusterOrTime,
+		p.refuseWrongClusterOrBackupTime,
 		p.refuseDuringMove,
 		p.reportUnidentifiedNodes,
 		p.findDueBackups,
@@ -171,8 +171,8 @@ func (p *planner) recovering() []phase {
 		p.recovery.StartWorkersAndAwaitServices,
 		p.recovery.ReportRecreatedSwarm,
 		p.recovery.RejoinNodes,
-		p.restores.ContinueRestores,
-		p.restores.FinishRecovery,
+		p.restores.PlanRestOfInterruptedRestores,
+		p.restores.PlanEndOfInterruptedRecovery,
 	}
 }
 
@@ -182,30 +182,30 @@ func (p *planner) upkeep() []phase {
 		return []phase{
 			p.recovery.StartInactiveNodes,
 			p.recovery.PlanVerifyCommands,
-			p.shape.FindDataForEmptyHosts,
-			p.recovery.ReportNoLeader,
+			p.shape.ChooseRestoresForEmptyHosts,
+			p.recovery.ReportNoLeaderIfUnexplained,
 			p.shape.PlanNodesAndSettings,
-			p.schedules.AnnounceWithFirstBackups,
+			p.schedules.AnnounceFirstBackupsAndSchedules,
 		}
 	}
 	return []phase{
 		p.recovery.StartInactiveNodes,
 		p.backups.MarkDueIfDataNowReadable,
 		p.recovery.PlanVerifyCommands,
-		p.backups.PlanAfterRecovery,
-		p.shape.FindDataForEmptyHosts,
-		p.recovery.ReportNoLeader,
-		p.backups.DeferBackupsUntilAfterRecovery,
+		p.backups.PlanBackupEndingRecovery,
+		p.shape.ChooseRestoresForEmptyHosts,
+		p.recovery.ReportNoLeaderIfUnexplained,
+		p.backups.DeferSafeBackupsPastRecovery,
 		p.backups.ReportBackupsWaitingForSwarm,
-		p.backups.PlanDueBackups,
+		p.backups.PlanDueBackupsUnlessRecovering,
 		p.moves.AnnounceCopyAhead,
 		p.shape.AnnouncePostponedNodes,
 		p.backups.ReportStaleSources,
 		p.shape.PlanNodesAndSettings,
 		p.stopIfRecoveryRefused,
 		p.planSchedules, // before a copy, which can take a day: from then on others may change the cluster
-		p.backups.Repositories.PlanCopies,
-		p.backups.Repositories.PlanPrune,
+		p.backups.CopyAndPrune.PlanCopies,
+		p.backups.CopyAndPrune.PlanPrune,
 		p.reportStateRecordProblem,
 	}
 }

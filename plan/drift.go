@@ -61,13 +61,13 @@ func FindDrift(cfg *schema.Config, st *state.State, now time.Time) *Drift {
 	if c.Membership.Identity.Problem != nil {
 		d.Differs = append(d.Differs, c.Membership.Identity.Problem.Worded())
 	} else {
-		for _, doubt := range c.Membership.Doubts() {
+		for _, doubt := range c.Membership.UnidentifiedNodeReasons() {
 			d.Differs = append(d.Differs, doubt.Worded())
 		}
 		if move := cluster.UnmetForBlockingMove(c.Observed); move != nil { // it has changed nodes on purpose
 			d.Differs = append(d.Differs, move.Worded())
 		} else {
-			d.Differs = slices.Concat(d.Differs, c.Drift.Differences(), c.Drift.KeptLabelDifferences(),
+			d.Differs = slices.Concat(d.Differs, c.Drift.Differences(), c.Drift.NeededUndeclaredLabelDifferences(),
 				c.Drift.EngineDifferences(), c.Drift.UnfinishedMaintenance(), applicationDrift(c))
 		}
 	}
@@ -90,12 +90,12 @@ func applicationDrift(c *cluster.Cluster) (list []Unmet) {
 	if !c.Quorum.IsSwarmUsable() {
 		return nil
 	}
-	for _, f := range health.Failing(health.Judge(c.Observed, forecast.HealthExpectations(c))) {
+	for _, f := range health.FindingsThatFailApply(health.Judge(c.Observed, forecast.HealthExpectations(c))) {
 		t := document.TroubleOf(f)
 		list = append(list, Unmet{Code: t.Code, About: cluster.Goal{Value: "run " + t.Name + " as planned"}, Node: t.Node,
 			Reason: t.Name + " " + t.Text, Remedy: "To see what to do: requeen status"}.Worded())
 	}
-	if problem := c.Homes.RecordProblem(); problem != nil {
+	if problem := c.Homes.StateRecordProblem(); problem != nil {
 		list = append(list, problem.Worded())
 	}
 	return list
@@ -194,7 +194,7 @@ func Freshnesses(cfg *schema.Config, st *state.State, now time.Time) []Freshness
 	c := cluster.Join(cfg, st)
 	var list []Freshness
 	for _, n := range c.DueBackups.Needs(now, nil) {
-		f := Freshness{Block: backup.BlockWithAllSources(c.Sources, n.Block), Goal: n.Goal().String(), About: n.Goal(), Looked: n.Repo != nil, Newest: n.Newest, Due: n.Due || n.Suspect != nil || len(n.Missing) > 0, Lacks: cluster.PlaceNames(n.Missing), Reason: n.Reason}
+		f := Freshness{Block: backup.BlockWithDiscoveredSources(c.Sources, n.Block), Goal: n.Goal().String(), About: n.Goal(), Looked: n.Repo != nil, Newest: n.Newest, Due: n.Due || n.Suspect != nil || len(n.Missing) > 0, Lacks: cluster.PlaceNames(n.Missing), Reason: n.Reason}
 		if n.Repo == nil {
 			u := cluster.UnmetForUnusableRepository(c.Observed, n)
 			f.Reason, f.Remedy = u.Reason, cmp.Or(u.Remedy, diag.Remedy(diag.RepositoryUnusable))
@@ -223,7 +223,7 @@ func NewestWith(st *state.State, like state.Backup, id string) *state.Backup {
 		holds = func(b *state.Backup) bool { return b.CopyOf(*listed) != nil }
 	}
 	selector := lineage.NewSelector(in, &state.Swarm{Epoch: like.Epoch, ParentEpoch: like.ParentEpoch})
-	if best := selector.WithPartial().NewestOnLikeliestBranch(func(b *state.Backup) bool { return b.Backup == like.Backup && holds(b) }); best != nil {
+	if best := selector.AcceptingPartialBackups().NewestOnLikeliestBranch(func(b *state.Backup) bool { return b.Backup == like.Backup && holds(b) }); best != nil {
 		return best.Backup
 	}
 	return nil

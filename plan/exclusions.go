@@ -21,15 +21,15 @@ func (p *planner) refusalsForUnmatchedExcludes(exclude []string) (list []Unmet) 
 		return nil
 	}
 	known := selection.CollectKnownParts(p.Cluster)
-	restored := p.restoredParts()
-	for _, pattern := range lists.Set(exclude) {
-		mayExist := known.MayHave(pattern) || !p.isFullyObservedFor(pattern)
+	restored := p.partIDsToBeRestored()
+	for _, pattern := range lists.SortedUnique(exclude) {
+		mayExist := known.MayMatchUnlistedPart(pattern) || !p.isPartKindFullyObserved(pattern)
 		candidates := lists.Filter(restored, func(part string) bool { return isLikelyTypoOf(pattern, part) })
-		if known.Has(pattern) || mayExist && len(candidates) == 0 {
+		if known.MatchesListedPart(pattern) || mayExist && len(candidates) == 0 {
 			continue
 		}
 		if len(candidates) == 0 {
-			candidates = known.Parts()
+			candidates = known.SortedNames()
 		}
 		list = append(list, Unmet{
 			Code:  diag.NameUnmatched,
@@ -47,13 +47,13 @@ func (p *planner) refusalsForUnmatchedExcludes(exclude []string) (list []Unmet) 
 func isLikelyTypoOf(pattern, part string) bool {
 	const longestShort = 5
 	_, name, _ := strings.Cut(pattern, ".")
-	name = path.Base(state.SourceVolumeOrPath(name))
-	return words.NearestName(pattern, []string{part}) != "" && (len(name) > longestShort || strings.Contains(part, name))
+	name = path.Base(state.UnescapeSourceNameWithoutNode(name))
+	return words.NearestSimilarName(pattern, []string{part}) != "" && (len(name) > longestShort || strings.Contains(part, name))
 }
 
-// isFullyObservedFor reports whether every host and backup was read that could have a part of the kind that pattern
+// isPartKindFullyObserved reports whether every host and backup was read that could have a part of the kind that pattern
 // names.
-func (p *planner) isFullyObservedFor(pattern string) bool {
+func (p *planner) isPartKindFullyObserved(pattern string) bool {
 	seen := p.Cluster.Observed
 	if selection.SelectsSwarmObjects(pattern) {
 		isUnread := func(opened state.Parts) bool { return opened.Problem != nil }
@@ -75,14 +75,14 @@ func (p *planner) isFullyObservedFor(pattern string) bool {
 // isRecoveryBackupOpened reports whether the plan has a recovery whose backup was opened, so that the backup's services
 // are known.
 func (p *planner) isRecoveryBackupOpened() bool {
-	return p.Plan.Recovery != nil && slices.ContainsFunc(p.Cluster.History.Manifests(), func(b state.Backup) bool {
+	return p.Plan.Recovery != nil && slices.ContainsFunc(p.Cluster.History.ReadableManifestsOfSwarm(), func(b state.Backup) bool {
 		return b.ID == p.Plan.Recovery.Backup && b.Opening != nil && b.Opening.Store != nil
 	})
 }
 
-// restoredParts returns the IDs of the sources and containers that the plan's steps or an interrupted restore will
+// partIDsToBeRestored returns the IDs of the sources and containers that the plan's steps or an interrupted restore will
 // restore, without those that -exclude names.
-func (p *planner) restoredParts() (parts []string) {
+func (p *planner) partIDsToBeRestored() (parts []string) {
 	for _, s := range p.Plan.Steps {
 		if s.RestoresSource() {
 			parts = append(parts, s.DataRestore.Kind+"."+s.DataRestore.Name)
@@ -94,5 +94,5 @@ func (p *planner) restoredParts() (parts []string) {
 	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
 		parts = append(parts, r.Sources...)
 	}
-	return lists.Filter(parts, func(part string) bool { return !state.AnyPatternMatches(p.In.Exclude, part) })
+	return lists.Filter(parts, func(part string) bool { return !state.AnyPatternMatchesID(p.In.Exclude, part) })
 }

@@ -72,7 +72,7 @@ func entryPrints(membership *cluster.Membership, p *Plan) []EntryPrint {
 	var list []EntryPrint
 	at := map[string]int{}
 	for _, s := range p.Steps {
-		m := membership.EntryByID(s.Entry)
+		m := membership.SwarmEntryByID(s.Entry)
 		if !s.Shapes() || m == nil {
 			continue
 		}

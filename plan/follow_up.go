@@ -7,16 +7,16 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 )
 
-// markFollowUps sets IsFollowUp on the unmet goals that do not fail a recovery or a restore. Such a run is judged only
+// markFollowUpGoals sets IsFollowUp on the unmet goals that do not fail a recovery or a restore. Such a run is judged only
 // by the quorum and the applications. Backups, nodes and settings are left to status and the next apply.
-func (p *planner) markFollowUps() {
+func (p *planner) markFollowUpGoals() {
 	staysWithoutLeader := slices.ContainsFunc(p.Plan.Unmet, func(u Unmet) bool { return u.About == p.LeaderGoal() })
 	if staysWithoutLeader || !p.recoversOrRestores() {
 		return
 	}
 	for i, u := range p.Plan.Unmet {
 		isAskedFor := p.In.Backup && (u.About.Aspect == cluster.Stored || u.About.Aspect == cluster.Read)
-		p.Plan.Unmet[i].IsFollowUp = !u.Fails && !isAskedFor && isMaintenanceGoal(u)
+		p.Plan.Unmet[i].IsFollowUp = !u.Fails && !isAskedFor && isBackupNodeOrSettingsGoal(u)
 	}
 }
 
@@ -26,12 +26,12 @@ func (p *planner) recoversOrRestores() bool {
 	}
 	awaitsAll := slices.ContainsFunc(p.Plan.Steps, func(s Step) bool { return s.Await != nil && s.Await.All })
 	finishesRecovery := p.In.HasRecovered || awaitsAll && p.restores.UnfinishedRecoveryBackup() != nil
-	return p.recovery.RestoresLeader() || p.In.Restore != "" || finishesRecovery
+	return p.recovery.StepsRestoreLeader() || p.In.Restore != "" || finishesRecovery
 }
 
-// isMaintenanceGoal reports whether the unmet goal u concerns a backup, a node or the swarm's settings, and not the
+// isBackupNodeOrSettingsGoal reports whether the unmet goal u concerns a backup, a node or the swarm's settings, and not the
 // recovery itself.
-func isMaintenanceGoal(u Unmet) bool {
+func isBackupNodeOrSettingsGoal(u Unmet) bool {
 	switch u.About.Aspect {
 	case cluster.KnownSwarm, cluster.Led, cluster.Restored:
 		return false

@@ -57,7 +57,7 @@ func (p *planner) hazards() {
 	if len(p.BackupNeeds) > 0 || p.ChangesClusterShape() || !p.Cluster.Quorum.IsSwarmUsable() {
 		p.hostHazards(p.TargetedBackupNeeds())
 		p.managerHazards()
-		p.backups.WarnOfInterruptedRuns()
+		p.backups.WarnOfInterruptedBackupLeftovers()
 	}
 	p.lockHazard()
 	p.recovery.WarnOfInterruptedRecoveries()
@@ -75,9 +75,9 @@ func (p *planner) hazards() {
 		p.repositoryHazards(r)
 	}
 	for _, n := range p.BackupNeeds {
-		p.backups.WarnOfSuspectBackups(n)
+		p.backups.WarnOfNewerSuspectBackups(n)
 	}
-	p.backups.Data.WarnOfUnprotectedData()
+	p.backups.Data.WarnOfDataNotBackedUp()
 	p.openableHazards()
 	p.strayScheduleHazards()
 	p.withoutLock()
@@ -92,7 +92,7 @@ func (p *planner) stepHazards(s Step) {
 	case Stop:
 		p.backups.AddManagerStopHazards(s)
 	case Verify:
-		p.backups.AddStoredBackupHazards(s)
+		p.backups.AddEncryptionAndKeyHazards(s)
 	case Quiesce:
 		p.backups.Data.QuiesceHazards(s)
 	case ArchiveData:
@@ -100,9 +100,9 @@ func (p *planner) stepHazards(s Step) {
 	case Resume:
 		p.backups.Data.ResumeHazard(s)
 	case PruneBackups:
-		p.backups.Repositories.PruneHazards(s)
+		p.backups.CopyAndPrune.PruneHazards(s)
 	case CopyBackup:
-		p.backups.Repositories.PlaintextHazard(s)
+		p.backups.CopyAndPrune.PlaintextHazard(s)
 	case Join, Promote, Demote:
 		p.shape.SpareHazard(s)
 		p.shape.SnapshotHazard(s)
@@ -348,12 +348,12 @@ func (p *planner) helperHazards(s Step) {
 	}
 	warn := func(n *cluster.Node, consequence string) {
 		p.Plan.Hazards = append(p.Plan.Hazards, Hazard{Code: diag.HelperMissing, Step: s.ID, Node: n.Declared.Name,
-			Text: words.Sentence(fmt.Sprintf("%s: it %s", consequence, p.hosts.DescribeMissingHelper(n))), Remedy: p.hosts.MissingHelperRemedy(n)})
+			Text: words.Sentence(fmt.Sprintf("%s: it %s", consequence, p.hosts.DescribeMissingHelperBinary(n))), Remedy: p.hosts.MissingHelperBinaryRemedy(n)})
 	}
 	for _, n := range p.Cluster.Membership.Nodes {
 		switch name := n.Declared.Name; {
-		case !p.hosts.IsKnownToLackHelper(n):
-		case s.Drill == name && p.hosts.LacksHelperForBecome(n):
+		case !p.hosts.IsKnownToLackHelperBinary(n):
+		case s.Drill == name && p.hosts.LacksBinaryForSudoRelay(n):
 			warn(n, "The drill can't run on "+name)
 		case s.Kind == ArchiveData && isIncrementalOn(s, name):
 			warn(n, "The data of "+name+" is stored as full archives")

@@ -19,20 +19,20 @@ func (p *planner) withMaintenance() (*planner, error) {
 	if !maintenance.NewPlanner(p.Draft, p.hosts).CanBegin() {
 		return p, nil
 	}
-	next := newPlanner(p.In, shape.Restraints{})
+	next := newPlanner(p.In, shape.NodeChangePrecautions{})
 	nodes := maintenance.NewPlanner(next.Draft, next.hosts)
 	phases := []phase{next.reportUnidentifiedNodes}
 	if nodes.NeedsBackup() {
 		phases = next.firstBackupPhases(nodes)
 	}
 	phases = append(phases, nodes.AddSteps)
-	if !p.HasTargets() && nodes.NeedsBackup() {
-		phases = append(phases, next.planSchedules, next.backups.Repositories.PlanCopies, next.backups.Repositories.PlanPrune)
-	} else if !p.HasTargets() {
+	if !p.IsLimitedByTargetFlag() && nodes.NeedsBackup() {
+		phases = append(phases, next.planSchedules, next.backups.CopyAndPrune.PlanCopies, next.backups.CopyAndPrune.PlanPrune)
+	} else if !p.IsLimitedByTargetFlag() {
 		phases = append(phases, next.planSchedules)
 	}
 	err := next.runPhases(append(phases, next.reportStateRecordProblem))
-	next.Plan.Unmet = append(next.Plan.Unmet, p.shape.RemainingDifferences...)
+	next.Plan.Unmet = append(next.Plan.Unmet, p.shape.UnresolvedConfigDifferences...)
 	return next, err
 }
 
@@ -40,7 +40,7 @@ func (p *planner) withMaintenance() (*planner, error) {
 // them can't be made in full.
 func (p *planner) firstBackupPhases(nodes *maintenance.Planner) []phase {
 	p.In.Backup = true
-	if p.HasTargets() {
+	if p.IsLimitedByTargetFlag() {
 		blocks := lists.Map(p.In.Config.Backups, func(b schema.Backup) string { return TargetBackup + b.Name })
 		p.In.Targets = slices.Concat(p.In.Targets, blocks)
 	}
@@ -49,5 +49,5 @@ func (p *planner) firstBackupPhases(nodes *maintenance.Planner) []phase {
 			nodes.ReportMissingBackup()
 		}
 	}
-	return append(p.opening(), p.backups.PlanDueBackups, p.backups.ReportStaleSources, requireBackups)
+	return append(p.opening(), p.backups.PlanDueBackupsUnlessRecovering, p.backups.ReportStaleSources, requireBackups)
 }

@@ -26,7 +26,7 @@ type (
 )
 
 // TargetBackup stands before the name of a backup among the targets of a plan.
-const TargetBackup = draft.TargetBackup
+const TargetBackup = draft.BackupTargetPrefix
 
 // A plan and what it is made of; package document says what each field means.
 type (

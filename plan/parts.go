@@ -32,7 +32,7 @@ const DataNodesAtOnce = backup.NodesAtOnce
 func DeclaresDump(cfg *schema.Config, name string, dump *state.Dump) bool {
 	return slices.ContainsFunc(cfg.Backups, func(b schema.Backup) bool {
 		return slices.ContainsFunc(b.Data, func(d schema.Data) bool {
-			return d.Dump != nil && d.Name == name && reflect.DeepEqual(data.DumpOf(d.Dump), dump)
+			return d.Dump != nil && d.Name == name && reflect.DeepEqual(data.DumpSettingsFromConfig(d.Dump), dump)
 		})
 	})
 }
@@ -61,10 +61,10 @@ func AskedFiles(paths []string) (flags []string) {
 
 // PartMissing is the value of -only that selects every object, volume, directory and image of a backup that the running
 // swarm lacks.
-const PartMissing = selection.PartMissing
+const PartMissing = selection.SelectAllMissingParts
 
 // ObjectKinds lists the kinds of swarm objects that can be restored individually, in dependency order.
-var ObjectKinds = selection.ObjectKinds
+var ObjectKinds = selection.ObjectKindsInDependencyOrder
 
 // IsObject reports whether a value of -only or -exclude selects individual swarm objects, such as secret.NAME,
 // stack.NAME, application.NAME or missing.
@@ -77,8 +77,8 @@ func Renamed(part string) (pattern, as string) { return selection.SplitRename(pa
 // SecretsToCompare returns the secrets of a backup that are requested, directly or through a requested service. It maps
 // each to the name of the existing secret whose value must be compared with it to decide how it is restored.
 func SecretsToCompare(only, exclude []string, parts *state.Parts) map[string]string {
-	return selection.SecretsToCompare(only, exclude, parts)
+	return selection.LiveSecretNameByRequestedSecret(only, exclude, parts)
 }
 
 // NamedBy reports whether any of the patterns matches the name of a backup's part. In a pattern, * matches any text.
-func NamedBy(patterns []string, part string) bool { return state.AnyPatternMatches(patterns, part) }
+func NamedBy(patterns []string, part string) bool { return state.AnyPatternMatchesID(patterns, part) }

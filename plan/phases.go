@@ -12,17 +12,17 @@ import (
 	"github.com/requeen/requeen/plan/simulation"
 )
 
-// refuseAndStop adds the unmet goal u and skips the remaining planning phases. It does nothing if u is nil.
-func (p *planner) refuseAndStop(u *Unmet) {
+// refuseAndStopIfUnmet adds the unmet goal u and skips the remaining planning phases. It does nothing if u is nil.
+func (p *planner) refuseAndStopIfUnmet(u *Unmet) {
 	if u != nil {
 		p.AddUnmetGoal(*u)
 		p.skipRemainingPhases = true
 	}
 }
 
-// refuseWrongClusterOrTime refuses the plan if the observed cluster or swarm is not the configured one, or if no backup
+// refuseWrongClusterOrBackupTime refuses the plan if the observed cluster or swarm is not the configured one, or if no backup
 // exists for the requested time.
-func (p *planner) refuseWrongClusterOrTime() {
+func (p *planner) refuseWrongClusterOrBackupTime() {
 	var otherCluster *Unmet
 	if observed, declared := p.In.State.Cluster, p.In.Config.Cluster.Name; observed != "" && observed != declared {
 		otherCluster = &Unmet{
@@ -33,40 +33,44 @@ func (p *planner) refuseWrongClusterOrTime() {
 				observed, declared),
 		}
 	}
-	p.refuseAndStop(cmp.Or(otherCluster, p.Cluster.Membership.Identity.Problem, p.finder.TimeRefusal()))
+	p.refuseAndStopIfUnmet(cmp.Or(otherCluster, p.Cluster.Membership.Identity.Problem, p.finder.TimeRefusal()))
 }
 
 func (p *planner) refuseDuringMove() {
-	p.refuseAndStop(cluster.UnmetForBlockingMove(p.Cluster.Observed))
+	p.refuseAndStopIfUnmet(cluster.UnmetForBlockingMove(p.Cluster.Observed))
 }
 
 func (p *planner) reportUnidentifiedNodes() {
-	for _, doubt := range p.Cluster.Membership.Doubts() {
+	for _, doubt := range p.Cluster.Membership.UnidentifiedNodeReasons() {
 		p.AddUnmetGoal(*doubt)
 	}
 }
 
 func (p *planner) reportStateRecordProblem() {
-	if problem := p.Cluster.Homes.RecordProblem(); problem != nil {
+	if problem := p.Cluster.Homes.StateRecordProblem(); problem != nil {
 		p.AddUnmetGoal(*problem)
 	}
 }
 
 func (p *planner) stopIfGoalsUnmet() { p.skipRemainingPhases = len(p.Plan.Unmet) > 0 }
 
-func (p *planner) findDueBackups() { p.backups.FindDueBackups(p.moves.FindMoveToCopyAhead()) }
+func (p *planner) findDueBackups() { p.backups.ComputeBackupNeeds(p.moves.SelectMoveToCopyAhead()) }
 
 func (p *planner) refusePartialRecovery() { p.skipRemainingPhases = p.refuseIfTargetsSplitRecovery() }
 
-func (p *planner) planFilesRestore() { p.planRestoreOrDiscardSteps(p.restores.PlanFiles) }
+func (p *planner) planFilesRestore() {
+	p.planRestoreOrDiscardSteps(p.restores.PlanIndividualFilesRestore)
+}
 
-func (p *planner) planPartsRestore() { p.planRestoreOrDiscardSteps(p.restores.PlanParts) }
+func (p *planner) planPartsRestore() {
+	p.planRestoreOrDiscardSteps(p.restores.PlanSelectedPartsRestore)
+}
 
 // planSwarmRestore plans the requested restore of the whole swarm. If that is impossible, it reports the other unmet
 // goals and skips the remaining phases.
 func (p *planner) planSwarmRestore() {
-	if !p.planRestoreOrDiscardSteps(p.recovery.PlanRequestedRestore) {
-		p.recovery.ReportNoLeader()
+	if !p.planRestoreOrDiscardSteps(p.recovery.PlanRequestedSwarmRestore) {
+		p.recovery.ReportNoLeaderIfUnexplained()
 		p.backups.ReportBackupsWaitingForSwarm()
 		p.schedules.ReportMissingPrerequisites()
 		p.skipRemainingPhases = true
@@ -94,7 +98,7 @@ func (p *planner) planRestoreOrDiscardSteps(restore phase) bool {
 // stopIfRecoveryRefused skips the remaining phases if the recovery was refused, because further steps would make the
 // plan look like a recovery.
 func (p *planner) stopIfRecoveryRefused() {
-	if p.recovery.IsRefused() {
+	if p.recovery.IsNeededRecoveryRefused() {
 		p.schedules.ReportMissingPrerequisites()
 		p.skipRemainingPhases = true
 	}
@@ -125,7 +129,7 @@ func normalizeTargets(in Input) (Input, error) {
 // refuseIfTargetsSplitRecovery reports whether -target would run only a part of a recovery, and adds the refusal if so.
 // If the swarm is running and other managers have yet to rejoin, only targets that name one of those nodes are refused.
 func (p *planner) refuseIfTargetsSplitRecovery() bool {
-	if !p.HasTargets() {
+	if !p.IsLimitedByTargetFlag() {
 		return false
 	}
 	whole := p.In
@@ -156,10 +160,10 @@ func (p *planner) refuseIfTargetsSplitRecovery() bool {
 	return true
 }
 
-// withTargetsPrefix returns summary with a prefix that names the targets if the plan is partial, and otherwise
+// prefixSummaryIfTargeted returns summary with a prefix that names the targets if the plan is partial, and otherwise
 // unchanged.
-func (p *planner) withTargetsPrefix(summary string) string {
-	if !p.HasTargets() {
+func (p *planner) prefixSummaryIfTargeted(summary string) string {
+	if !p.IsLimitedByTargetFlag() {
 		return summary
 	}
 	switch {

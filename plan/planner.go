@@ -29,8 +29,8 @@ type planner struct {
 	moves     *shape.Mover
 	schedules *schedule.Planner
 
-	restraints   shape.Restraints
-	restoreFlags []string // restoreFlags holds the flags of the requested restore, before their values are expanded.
+	restraints             shape.NodeChangePrecautions
+	unexpandedRestoreFlags []string // unexpandedRestoreFlags holds the flags of the requested restore, before their values are expanded.
 	// invariantSim and pictureSim are two simulations of the cluster before the first step. One checks the plan's
 	// invariants, and the other draws Plan.Picture.
 	invariantSim, pictureSim *simulation.Simulation
@@ -38,12 +38,12 @@ type planner struct {
 }
 
 // newPlanner returns a planner with an empty draft for the configuration and observation in in.
-func newPlanner(in Input, restraints shape.Restraints) *planner {
+func newPlanner(in Input, restraints shape.NodeChangePrecautions) *planner {
 	in.Config = restraints.ConfigWithoutPostponedChanges(in.Config, in.State)
 	p := &planner{
-		Draft:        draft.New(in),
-		restraints:   restraints,
-		restoreFlags: append(AskedBy(in.Restore, in.Only, in.Exclude), AskedFiles(in.Files)...),
+		Draft:                  draft.New(in),
+		restraints:             restraints,
+		unexpandedRestoreFlags: append(AskedBy(in.Restore, in.Only, in.Exclude), AskedFiles(in.Files)...),
 	}
 	p.finder = latest.NewFinder(p.Draft)
 	p.hosts = hosts.NewChecks(p.Draft, p.finder)
@@ -73,33 +73,33 @@ func (p *planner) runPhases(phases []phase) error {
 			break
 		}
 	}
-	lacking := p.nodesMissingHelper()
-	if len(lacking) == 0 || p.Err != nil {
-		return p.Err
+	lacking := p.nodesMissingRequiredHelperBinary()
+	if len(lacking) == 0 || p.FirstInvariantViolation != nil {
+		return p.FirstInvariantViolation
 	}
 	*p.Plan = empty
 	p.Sim = simulation.Begin(p.Cluster)
-	p.BackupNeeds, p.BusyNodes = nil, nil
+	p.BackupNeeds, p.NodesWithOtherActiveRun = nil, nil
 	p.resetSubplanners()
 	for _, n := range lacking {
-		p.AddUnmetGoal(p.hosts.MissingHelperGoal(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
+		p.AddUnmetGoal(p.hosts.UnmetForMissingHelperBinary(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
 	}
 	return nil
 }
 
-// kindsNeedingDockerAPI lists the kinds of steps that need the Docker API of their own nodes.
-var kindsNeedingDockerAPI = []Kind{Retain, Init, Join, Leave, Unlock, RestoreVolume, LoadImage, MakeMounts,
+// stepKindsNeedingDockerAPI lists the kinds of steps that need the Docker API of their own nodes.
+var stepKindsNeedingDockerAPI = []Kind{Retain, Init, Join, Leave, Unlock, RestoreVolume, LoadImage, MakeMounts,
 	StopContainers, RestoreContainers}
 
-// nodesMissingHelper returns the nodes whose Docker API a step needs, but can't reach without requeen's helper program.
-func (p *planner) nodesMissingHelper() (nodes []*cluster.Node) {
+// nodesMissingRequiredHelperBinary returns the nodes whose Docker API a step needs, but can't reach without requeen's helper program.
+func (p *planner) nodesMissingRequiredHelperBinary() (nodes []*cluster.Node) {
 	for _, s := range p.Plan.Steps {
-		if !slices.Contains(kindsNeedingDockerAPI, s.Kind) {
+		if !slices.Contains(stepKindsNeedingDockerAPI, s.Kind) {
 			continue
 		}
 		for _, name := range append([]string{s.Node}, s.With...) {
-			if n := p.Cluster.Membership.Node(name); p.hosts.LacksHelperForBecome(n) {
-				nodes = lists.AppendNew(nodes, n)
+			if n := p.Cluster.Membership.Node(name); p.hosts.LacksBinaryForSudoRelay(n) {
+				nodes = lists.AppendIfAbsent(nodes, n)
 			}
 		}
 	}
@@ -110,26 +110,26 @@ func (p *planner) nodesMissingHelper() (nodes []*cluster.Node) {
 // and summary.
 func (p *planner) addHazardsAndSummary() {
 	if p.In.Restore != "" {
-		p.Plan.Asked = p.restoreFlags
+		p.Plan.Asked = p.unexpandedRestoreFlags
 	}
-	p.moveLeaderGoalFirst()
-	p.markFollowUps()
-	p.backups.AnnounceFollowUpBackups()
-	p.setExpiry()
+	p.moveLeaderGoalBeforeBackups()
+	p.markFollowUpGoals()
+	p.backups.AnnounceBackupsAfterRestores()
+	p.setExpiryIfRisky()
 	p.Plan.Fingerprint = fingerprint(p.Cluster, p.Plan, p.BackupNeeds)
 	p.hazards()
-	p.recovery.WarnOfBackupBySwarmCopy()
+	p.recovery.WarnOfNewerBackupByClone()
 	p.findAway()
-	p.findBackupGaps()
-	p.findWorkloadProblems()
-	p.backups.Protection.RecordSettingChanges()
-	p.Plan.Summary = p.withTargetsPrefix(p.summary(p.TargetedBackupNeeds())) + p.finder.ResolvedTimeSummary() +
-		p.backups.Protection.ReducedProtectionSummary()
+	p.recordUnreadableSourcesAsGaps()
+	p.recordWorkloadProblems()
+	p.backups.SettingsComparer.RecordSettingChanges()
+	p.Plan.Summary = p.prefixSummaryIfTargeted(p.summary(p.TargetedBackupNeeds())) + p.finder.ResolvedTimeSummary() +
+		p.backups.SettingsComparer.ReducedProtectionSummary()
 }
 
-// simulateSteps simulates the steps, and returns an error if one breaks an invariant. Otherwise it sets Plan.Picture,
+// checkInvariantsAndSetPicture simulates the steps, and returns an error if one breaks an invariant. Otherwise it sets Plan.Picture,
 // which shows the cluster after each step.
-func (p *planner) simulateSteps() error {
+func (p *planner) checkInvariantsAndSetPicture() error {
 	if err := simulation.Check(p.invariantSim, p.Plan, p.Cluster); err != nil {
 		return err
 	}
@@ -139,15 +139,15 @@ func (p *planner) simulateSteps() error {
 
 func (p *planner) planCutOver() {
 	p.moves.PlanCutOver()
-	p.findWorkloadProblems()
-	p.backups.Protection.RecordSettingChanges()
+	p.recordWorkloadProblems()
+	p.backups.SettingsComparer.RecordSettingChanges()
 	p.Plan.Fingerprint = fingerprint(p.Cluster, &Plan{}, nil)
-	p.Plan.Summary = p.moves.CutOverSummary() + p.backups.Protection.ReducedProtectionSummary()
+	p.Plan.Summary = p.moves.CutOverSummary() + p.backups.SettingsComparer.ReducedProtectionSummary()
 }
 
-// moveLeaderGoalFirst moves the unmet goal of a swarm without a leader to the front, if only backups precede it. Those
+// moveLeaderGoalBeforeBackups moves the unmet goal of a swarm without a leader to the front, if only backups precede it. Those
 // backups are waiting for the leader.
-func (p *planner) moveLeaderGoalFirst() {
+func (p *planner) moveLeaderGoalBeforeBackups() {
 	list := p.Plan.Unmet
 	lost := slices.IndexFunc(list, func(u Unmet) bool { return u.About == p.LeaderGoal() })
 	if lost > 0 && !slices.ContainsFunc(list[:lost], func(u Unmet) bool { return u.About.Aspect != cluster.Stored }) {
@@ -155,9 +155,9 @@ func (p *planner) moveLeaderGoalFirst() {
 	}
 }
 
-// setExpiry sets Plan.Expires if the plan has a destructive step or restores swarm objects, unless the plan already has
+// setExpiryIfRisky sets Plan.Expires if the plan has a destructive step or restores swarm objects, unless the plan already has
 // a deadline, as a recovery does. A service or job from the time of the plan must not start unexpectedly weeks later.
-func (p *planner) setExpiry() {
+func (p *planner) setExpiryIfRisky() {
 	bounded := func(s Step) bool { return s.Destroys() || s.BringsObjects() }
 	if slices.ContainsFunc(p.Plan.Steps, bounded) && p.Plan.BegunUntil().IsZero() {
 		p.Plan.Expires = p.Plan.PlannedAt.Add(document.Expiry)

@@ -25,7 +25,7 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	var parts []string
 	for _, n := range needs {
 		if n.Met {
-			parts = append(parts, p.backups.Summarize(n))
+			parts = append(parts, p.backups.SummarizeBackupSteps(n))
 		}
 	}
 	if len(parts) > 1 {
@@ -36,7 +36,7 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	if text := p.recovery.Summary(); text != "" { // the backups are those of the swarm that is back
 		parts = slices.Insert(parts, 0, text)
 	}
-	parts = append(parts, p.restores.DataSummary(), p.shape.CreationSummary())
+	parts = append(parts, p.restores.DataRestoreSummary(), p.shape.CreationSummary())
 	if len(p.Plan.FirstBackups) > 0 && (p.Plan.Recovery != nil || p.Plan.Creates()) {
 		parts = append(parts, "then the first backup")
 	}
@@ -46,21 +46,21 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	if m := p.Plan.Move; m != nil && m.Ahead != "" {
 		parts = append(parts, "then the copy ahead to "+words.Some(m.To))
 	}
-	if text := p.restores.ObjectsSummary(); text != "" && p.Plan.Recovery == nil {
+	if text := p.restores.SwarmObjectsSummary(); text != "" && p.Plan.Recovery == nil {
 		parts = append(parts, text)
 	}
 	parts = append(parts, p.backups.CleanupSummary(needs), p.shape.Summary(), maintenance.Summary(p.Plan),
-		p.backups.Repositories.CopySummary(needs), p.backups.Repositories.PruneSummary(), p.schedules.Summary())
+		p.backups.CopyAndPrune.CopySummary(needs), p.backups.CopyAndPrune.PruneSummary(), p.schedules.Summary())
 	parts = slices.DeleteFunc(parts, func(text string) bool { return text == "" })
 	if len(parts) > 0 && p.Plan.Recovery == nil && !p.Plan.Creates() {
 		parts = append(parts, p.kept())
 	}
-	others := p.Plan.Unmet[:len(p.Plan.Unmet)-len(p.shape.RemainingDifferences)]
+	others := p.Plan.Unmet[:len(p.Plan.Unmet)-len(p.shape.UnresolvedConfigDifferences)]
 	if n := len(others); n > 0 {
-		parts = append(parts, fmt.Sprintf("%s not reached (%s)", words.Count(n, "goal", "goals"), strings.Join(draft.DistinctCodes(others), ", ")))
+		parts = append(parts, fmt.Sprintf("%s not reached (%s)", words.Count(n, "goal", "goals"), strings.Join(draft.DistinctDiagnosticCodes(others), ", ")))
 	}
-	if n := len(p.shape.RemainingDifferences); n > 0 {
-		parts = append(parts, fmt.Sprintf("%s from the configuration (%s)", words.Count(n, "difference", "differences"), strings.Join(draft.DistinctCodes(p.shape.RemainingDifferences), ", ")))
+	if n := len(p.shape.UnresolvedConfigDifferences); n > 0 {
+		parts = append(parts, fmt.Sprintf("%s from the configuration (%s)", words.Count(n, "difference", "differences"), strings.Join(draft.DistinctDiagnosticCodes(p.shape.UnresolvedConfigDifferences), ", ")))
 	}
 	switch {
 	case len(parts) > 0:
@@ -91,7 +91,7 @@ func (p *planner) findAway() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		unseen := n.Host.Looked != state.Present && !n.Declared.Connection.None
 		out := n.Entry != nil && n.Entry.Ails()
-		if (unseen || out) && p.WantsNode(n.Declared.Name) && !slices.Contains(cluster.RecoveryRules(p.Cluster.Declared).AssumeDead, n.Declared.Name) {
+		if (unseen || out) && p.TargetFlagCoversNode(n.Declared.Name) && !slices.Contains(cluster.RecoveryRules(p.Cluster.Declared).AssumeDead, n.Declared.Name) {
 			p.Plan.Away = append(p.Plan.Away, n.Declared.Name)
 		}
 	}

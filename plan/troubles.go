@@ -10,15 +10,15 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// findWorkloadProblems sets Plan.Troubles to the current problems of services and containers, and marks those that will
+// recordWorkloadProblems sets Plan.Troubles to the current problems of services and containers, and marks those that will
 // fail the apply. It also completes Plan.GivenUp.
-func (p *planner) findWorkloadProblems() {
-	p.findGivenUpData()
+func (p *planner) recordWorkloadProblems() {
+	p.giveUpExcludedLostData()
 	isOwnCommand := !p.In.Prune && len(p.In.Schedules) == 0 && p.In.Move.Stage == ""
 	if !isOwnCommand {
 		return
 	}
-	for _, f := range health.SortBySeverity(lists.Filter(p.HealthFindings(), document.IsTrouble)) {
+	for _, f := range health.SortBySeverity(lists.Filter(p.InitialHealthFindings(), document.IsTrouble)) {
 		t := document.TroubleOf(f)
 		t.HasCrashed = f.Node == "" && p.hasCrashOrUnfinishedUpdate(f)
 		if t.Fails && p.mayResolveProblem(f) {
@@ -26,19 +26,19 @@ func (p *planner) findWorkloadProblems() {
 		}
 		p.Plan.Troubles = append(p.Plan.Troubles, t)
 	}
-	if p.ForecastWorld != nil {
-		p.forecastFinalCheck()
+	if p.SwarmAfterSteps != nil {
+		p.addExpectedFinalCheckProblems()
 	}
 }
 
-// forecastFinalCheck adds to the plan the problems that the check after the last step is expected to find.
-func (p *planner) forecastFinalCheck() {
-	p.Plan.Applications = p.ForecastWorld.WithMissingShares(p.Plan.Applications)
+// addExpectedFinalCheckProblems adds to the plan the problems that the check after the last step is expected to find.
+func (p *planner) addExpectedFinalCheckProblems() {
+	p.Plan.Applications = p.SwarmAfterSteps.WithUnmountedShareProblems(p.Plan.Applications)
 	if p.Plan.Recovery != nil || slices.ContainsFunc(p.Plan.Steps, Step.BringsObjects) {
-		p.Plan.Applications = p.ForecastWorld.ForecastsAfterHealthCheck(p.Plan, p.restores.ServiceInBackup)
+		p.Plan.Applications = p.SwarmAfterSteps.ForecastsAfterHealthCheck(p.Plan, p.restores.ServiceInBackup)
 	}
-	if problem := p.ForecastWorld.StateRecordProblem(p.Plan); problem != nil &&
-		!slices.ContainsFunc(p.Plan.Unmet, Unmet.IsUnusableRecord) {
+	if problem := p.SwarmAfterSteps.StateRecordProblem(p.Plan); problem != nil &&
+		!slices.ContainsFunc(p.Plan.Unmet, Unmet.IsUnusableStateRecord) {
 		p.AddUnmetGoal(*problem)
 	}
 }
@@ -46,7 +46,7 @@ func (p *planner) forecastFinalCheck() {
 // hasCrashOrUnfinishedUpdate reports whether the service of f has crashed recently, or has an update that has not
 // completed.
 func (p *planner) hasCrashOrUnfinishedUpdate(f health.Finding) bool {
-	a := p.Cluster.Workloads.Application(f.Name)
+	a := p.Cluster.Workloads.ServiceByName(f.Name)
 	followsCrash := func(t state.PlannedTask) bool { return t.Crashes > 0 }
 	if a == nil {
 		return false
@@ -57,7 +57,7 @@ func (p *planner) hasCrashOrUnfinishedUpdate(f health.Finding) bool {
 // mayResolveProblem reports whether the plan may resolve the problem f, because it restores or restarts the service or
 // container, or gives up its data.
 func (p *planner) mayResolveProblem(f health.Finding) bool {
-	if f.State == health.Differs && f.Debt != nil && p.resolvesAllFaults(f.Debt.AllFaults()) {
+	if f.State == health.Differs && f.Debt != nil && p.restoresSourceOfEachFault(f.Debt.AllFaults()) {
 		return true
 	}
 	if f.State == health.WithoutData {
@@ -80,7 +80,7 @@ func (p *planner) mayResolveProblem(f health.Finding) bool {
 		if slices.ContainsFunc(p.Plan.Applications, isRestored) {
 			return true
 		}
-		return !slices.ContainsFunc(f.Data, func(id string) bool { return !state.AnyPatternMatches(p.Plan.GivenUp, id) })
+		return !slices.ContainsFunc(f.Data, func(id string) bool { return !state.AnyPatternMatchesID(p.Plan.GivenUp, id) })
 	}
 	isStarted := func(s Step) bool {
 		if s.GivesScaleBack() && slices.Contains(s.Data.Services, f.Name) {
@@ -98,8 +98,8 @@ func (p *planner) mayResolveProblem(f health.Finding) bool {
 	return slices.ContainsFunc(p.Plan.Steps, isStarted) || slices.ContainsFunc(p.Plan.Applications, isChanged)
 }
 
-// resolvesAllFaults reports whether the plan restores at least one source of each fault, which resolves that fault.
-func (p *planner) resolvesAllFaults(faults []state.Fault) bool {
+// restoresSourceOfEachFault reports whether the plan restores at least one source of each fault, which resolves that fault.
+func (p *planner) restoresSourceOfEachFault(faults []state.Fault) bool {
 	restoresSource := func(fault state.Fault) bool {
 		return slices.ContainsFunc(p.Plan.Steps, func(s Step) bool {
 			isRestore := s.Kind.Effect() == document.DataArrive && s.Kind != document.RestoreFiles
@@ -109,25 +109,25 @@ func (p *planner) resolvesAllFaults(faults []state.Fault) bool {
 	return lists.Count(faults, restoresSource) == len(faults)
 }
 
-// findGivenUpData adds to Plan.GivenUp the lost data that -exclude names in a recovery, so that its services may run
+// giveUpExcludedLostData adds to Plan.GivenUp the lost data that -exclude names in a recovery, so that its services may run
 // without it. -exclude gives up nothing outside a recovery, nor data that still exists on the node where it belongs.
-func (p *planner) findGivenUpData() {
+func (p *planner) giveUpExcludedLostData() {
 	given := p.Plan.GivenUp
 	if p.Plan.Recovery != nil {
 		excluded := slices.Clone(p.In.Exclude)
-		atHome := p.ForecastWorld.DataStillOnHomeNodes(p.Plan)
+		atHome := p.SwarmAfterSteps.SourceIDsPossiblyStillAtHome(p.Plan)
 		for _, f := range p.Plan.Applications {
-			isExcluded := state.AnyPatternMatches(p.In.Exclude, selection.ApplicationPrefix+f.Application) ||
-				state.AnyPatternMatches(p.In.Exclude, "service."+f.Name)
+			isExcluded := state.AnyPatternMatchesID(p.In.Exclude, selection.ApplicationPrefix+f.Application) ||
+				state.AnyPatternMatchesID(p.In.Exclude, "service."+f.Name)
 			if f.Outcome == document.WithoutData {
 				excluded = append(excluded, lists.Filter(f.Data, func(id string) bool {
-					return isExcluded || state.AnyPatternMatches(p.In.Exclude, id)
+					return isExcluded || state.AnyPatternMatchesID(p.In.Exclude, id)
 				})...)
 			}
 		}
 		given = append(given, lists.Filter(excluded, func(name string) bool {
-			return !slices.ContainsFunc(atHome, func(id string) bool { return state.AnyPatternMatches([]string{name}, id) })
+			return !slices.ContainsFunc(atHome, func(id string) bool { return state.AnyPatternMatchesID([]string{name}, id) })
 		})...)
 	}
-	p.Plan.GivenUp = lists.Set(given)
+	p.Plan.GivenUp = lists.SortedUnique(given)
 }

@@ -122,14 +122,14 @@ func (l *loader) readApplications(c *content, isIncremental bool) *Applications 
 		}
 	}
 	a.Exclude = f.val
-	a.Include = l.readInclude(c)
-	a.MayShrink = l.readMayShrink(c)
+	a.Include = l.readIncludePatterns(c)
+	a.MayShrink = l.readMayShrinkPatterns(c)
 	a.MayShrinkFiles = l.readFilePatterns(c, "may_shrink_files")
 	l.readPauseSettings(c, a, isIncremental)
 	return a
 }
 
-func (l *loader) readMayShrink(c *content) []string {
+func (l *loader) readMayShrinkPatterns(c *content) []string {
 	f := l.strs(c, "may_shrink", scope{})
 	for i, pattern := range f.val {
 		if !isVolumeOrDirectoryPattern(pattern) {

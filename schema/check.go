@@ -13,7 +13,7 @@ import (
 func (l *loader) check() {
 	l.checkNodes()
 	l.checkManagers()
-	l.checkMoves()
+	l.reportInvalidMoves()
 	for _, d := range l.nodes {
 		l.cfg.Nodes = append(l.cfg.Nodes, d.Node)
 	}
@@ -104,7 +104,7 @@ func (l *loader) warnAt(d declared, summary, detail, remedy string) {
 func (l *loader) checkBackup(b Backup, at backupPlaces) {
 	l.checkEscrow(b, at)
 	l.checkCopies(b, at)
-	l.checkDirectRepositories(b, at)
+	l.rejectDirectToFileRepositories(b, at)
 	l.checkScheduledCopies(b, at)
 	l.checkSchedule(b, at.schedule)
 	if b.Drill != nil && at.drill != (hcl.Range{}) {

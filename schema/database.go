@@ -7,12 +7,12 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// dumpKinds are the kinds of databases for which requeen has built-in dump and restore commands.
-var dumpKinds = database.DumpKinds()
+// builtInDumpKinds are the kinds of databases for which requeen has built-in dump and restore commands.
+var builtInDumpKinds = database.DumpableKindNames()
 
-// describeDumpKinds returns dumpKinds in the form that the language reference uses: "a", "b" or "c".
+// describeDumpKinds returns builtInDumpKinds in the form that the language reference uses: "a", "b" or "c".
 func describeDumpKinds() string {
-	quoted := words.Quoted(dumpKinds)
+	quoted := words.Quoted(builtInDumpKinds)
 	return strings.Join(quoted[:len(quoted)-1], ", ") + " or " + quoted[len(quoted)-1]
 }
 
@@ -72,7 +72,7 @@ func (l *loader) readDatabase(c *content) Data {
 	dump := &Dump{
 		SetAside:     true,
 		StackClients: c.attrs["clients"] == nil,
-		Kind:         l.choice(c, "kind", "kind of database", dumpKinds, scope{}),
+		Kind:         l.choice(c, "kind", "kind of database", builtInDumpKinds, scope{}),
 		Command:      l.readProgram(c, "dump", `["pg_dump", "-Fc", "orders"]`),
 		Restore:      l.readProgram(c, "restore", `["pg_restore", "--clean", "-d", "orders"]`),
 	}

@@ -100,7 +100,7 @@ func (l *loader) resolve(t hcl.Traversal, sc scope, vars, locals map[string]cty.
 }
 
 func (l *loader) rootRemedy(root string, at hcl.Range) string {
-	switch n := words.NearestName(root, []string{"var", "local", "each"}); {
+	switch n := words.NearestSimilarName(root, []string{"var", "local", "each"}); {
 	case l.variables[root] != nil:
 		return fmt.Sprintf("Write var.%s for the variable, or %q for a string.", root, root)
 	case l.localDefs[root] != nil:
@@ -108,7 +108,7 @@ func (l *loader) rootRemedy(root string, at hcl.Range) string {
 	case n != "":
 		return fmt.Sprintf("Did you mean %s? A string needs quotes: %q.", n, root)
 	}
-	if word := l.sourceWordAround(at); word != "" {
+	if word := l.hostOrPathTextAround(at); word != "" {
 		root = word
 	}
 	return fmt.Sprintf("A string needs quotes: %q.", root)
@@ -168,7 +168,7 @@ func (l *loader) resolveEach(name string, at hcl.Range, sc scope) bool {
 
 // suggestOr is suggest where something is near, else otherwise.
 func (l *loader) suggestOr(name string, known []string, otherwise string) string {
-	if words.NearestName(name, known) != "" {
+	if words.NearestSimilarName(name, known) != "" {
 		return suggest(name, known)
 	}
 	return otherwise
@@ -241,7 +241,7 @@ func (l *loader) value(c *content, name string, want cty.Type, sc scope) field[c
 		l.err(f.at, "Value of the wrong type", fmt.Sprintf("%s in %s: %s.", name, c.title(), why), fmt.Sprintf("Expected type: %s.", spec.typ))
 		return f
 	}
-	f.known, f.unset = v.IsWhollyKnown(), unsetEnvVariables(marks)
+	f.known, f.unset = v.IsWhollyKnown(), unsetEnvVariableNames(marks)
 	if !f.known && !f.sensitive {
 		l.unknownHere(f.at, name, f.unset)
 		return f

@@ -141,7 +141,7 @@ func (l *loader) parse(name string, data []byte) *hclsyntax.Body {
 		l.err(at, "Brackets nested too deeply", fmt.Sprintf("More than %d brackets are open here.", maxNesting), "Close the open brackets, or use locals.")
 		return &hclsyntax.Body{}
 	}
-	readable := l.replaceUnquotedStrings(name, l.replaceLookalikeCharacters(name, data))
+	readable := l.reportAndReplaceUnquotedStrings(name, l.reportAndReplaceLookalikes(name, data))
 	f, ds := hclsyntax.ParseConfig(readable, name, hcl.InitialPos)
 	if ds.HasErrors() || !bytes.Equal(readable, data) {
 		l.spoil(name)

@@ -21,7 +21,7 @@ func (b Backup) Included() []string {
 // TakesAllApplications reports whether the backup has an applications block that is not limited by include.
 func (b Backup) TakesAllApplications() bool { return b.Applications != nil && len(b.Included()) == 0 }
 
-func (l *loader) readInclude(c *content) []string {
+func (l *loader) readIncludePatterns(c *content) []string {
 	f := l.strs(c, "include", scope{})
 	if f.ok && len(f.val) == 0 {
 		l.err(c.attrs["include"].Expr.Range(), "Empty include", "An empty include list would back up no application.",

@@ -37,7 +37,7 @@ var pauseAttrs = []attrSpec{
 		misuse: []string{"less than a second, or more than an hour", "with consistency set to `live`"}},
 }
 
-const incrementalRemedy = "Add incremental = true to the backup block, or remove this line."
+const requiresIncrementalRemedy = "Add incremental = true to the backup block, or remove this line."
 
 // readIncremental reads a backup block's attributes incremental and direct into out, and the position of direct into
 // at.
@@ -48,13 +48,13 @@ func (l *loader) readIncremental(c *content, out *Backup, at *backupPlaces) {
 	at.direct = direct.at
 	if out.Direct && !out.Incremental {
 		l.err(direct.at, "direct without incremental",
-			"Hosts write to the storage themselves only in an incremental backup.", incrementalRemedy)
+			"Hosts write to the storage themselves only in an incremental backup.", requiresIncrementalRemedy)
 	}
 }
 
-// checkDirectRepositories reports an error for each file:// repository of a backup with direct = true, because the
+// rejectDirectToFileRepositories reports an error for each file:// repository of a backup with direct = true, because the
 // hosts can't write to such a repository themselves.
-func (l *loader) checkDirectRepositories(b Backup, at backupPlaces) {
+func (l *loader) rejectDirectToFileRepositories(b Backup, at backupPlaces) {
 	if !b.Direct {
 		return
 	}
@@ -75,13 +75,13 @@ func (l *loader) readPauseSettings(c *content, a *Applications, isIncremental bo
 	switch {
 	case consistency == ConsistencyPaused && !isIncremental:
 		l.err(c.attrs["consistency"].Expr.Range(), "Pause without incremental",
-			"A full archive would keep the containers paused for the whole read.", incrementalRemedy)
+			"A full archive would keep the containers paused for the whole read.", requiresIncrementalRemedy)
 	case limit.ok && consistency == ConsistencyLive:
 		l.err(limit.at, "pause_max without a pause", `Nothing is paused with consistency = "live".`,
 			"Remove one of the two lines.")
 	case limit.ok && !isIncremental:
 		l.err(limit.at, "pause_max without a pause", "Only an incremental backup pauses containers for their files.",
-			incrementalRemedy)
+			requiresIncrementalRemedy)
 	case limit.ok:
 		d, ok := l.duration(limit, "pause_max")
 		if ok && (d < time.Second || d > time.Hour) {

@@ -11,12 +11,12 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
-// replaceLookalikeCharacters finds non-ASCII spaces and curly quotes, which text pasted from a web page or a word
+// reportAndReplaceLookalikes finds non-ASCII spaces and curly quotes, which text pasted from a web page or a word
 // processor often has, and which HCL can't parse. For each of the two kinds, it records one syntax error with the first
 // position and the total count. It returns the file with plain characters in their place, so that HCL can parse the
 // rest at unchanged byte offsets.
-func (l *loader) replaceLookalikeCharacters(name string, data []byte) []byte {
-	if !bytes.ContainsFunc(data, isLookalike) {
+func (l *loader) reportAndReplaceLookalikes(name string, data []byte) []byte {
+	if !bytes.ContainsFunc(data, looksLikeSpaceOrQuote) {
 		return data
 	}
 	out := bytes.Clone(data)
@@ -38,7 +38,7 @@ func (l *loader) replaceLookalikeCharacters(name string, data []byte) []byte {
 				invalid = true
 			}
 			r, size := utf8.DecodeRune(data[at:])
-			if !invalid || !isLookalike(r) {
+			if !invalid || !looksLikeSpaceOrQuote(r) {
 				continue
 			}
 			kind, like, plain := lookalikeSpaceSummary, "a space", strings.Repeat(" ", size)
@@ -81,8 +81,8 @@ const (
 	lookalikeQuoteSummary = "Not a normal quote"
 )
 
-// isLookalike reports whether r looks like an ASCII space or double quote, but is another character.
-func isLookalike(r rune) bool { return isNonASCIISpace(r) || isCurlyQuote(r) }
+// looksLikeSpaceOrQuote reports whether r looks like an ASCII space or double quote, but is another character.
+func looksLikeSpaceOrQuote(r rune) bool { return isNonASCIISpace(r) || isCurlyQuote(r) }
 
 func isNonASCIISpace(r rune) bool { return r > unicode.MaxASCII && unicode.IsSpace(r) }
 

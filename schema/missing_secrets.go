@@ -23,9 +23,9 @@ var missingSecretConsequences = map[string]string{
 	"heartbeat":  "A backup that is made here sends no heartbeat.",
 }
 
-// unsetEnvVariables returns the sorted names of the unset environment variables that a value depends on, given the
+// unsetEnvVariableNames returns the sorted names of the unset environment variables that a value depends on, given the
 // value's marks.
-func unsetEnvVariables(marks cty.ValueMarks) []string {
+func unsetEnvVariableNames(marks cty.ValueMarks) []string {
 	var unset []string
 	for m := range marks {
 		if u, is := m.(unsetEnv); is {

@@ -125,9 +125,9 @@ func (c *Config) withNodeReferencesRenamed(names map[string]string) *Config {
 	return &next
 }
 
-// checkMoves reports an error for a node that is replaced twice, an application that is taken twice, and a replacement
+// reportInvalidMoves reports an error for a node that is replaced twice, an application that is taken twice, and a replacement
 // that can't be carried out.
-func (l *loader) checkMoves() {
+func (l *loader) reportInvalidMoves() {
 	findNode := func(name string) *declared {
 		return lists.FindPointer(l.nodes, func(o *declared) bool { return o.Name == name })
 	}

@@ -129,7 +129,7 @@ func (l *loader) iterable(v cty.Value, at hcl.Range) bool {
 		l.err(at, "for_each over null", "for_each has no value.", remedy)
 	case !v.IsKnown() || t.IsSetType() && !v.IsWhollyKnown():
 		_, marks := v.UnmarkDeep()
-		l.unknownHere(at, "for_each", unsetEnvVariables(marks))
+		l.unknownHere(at, "for_each", unsetEnvVariableNames(marks))
 	case t.IsMapType() || t.IsObjectType() || t.IsSetType() && t.ElementType() == cty.String:
 		return true
 	case t.IsSetType() && v.LengthInt() == 0:

@@ -61,14 +61,14 @@ func (l *loader) readNotify(c *content) *Notify {
 	firstDiagnostic := len(l.diags)
 	firstVariable := len(l.environmentAsked)
 	urls := l.value(c, "urls", cty.List(cty.String), scope{})
-	n.URLVariables = lists.Set(l.environmentAsked[firstVariable:])
+	n.URLVariables = lists.SortedUnique(l.environmentAsked[firstVariable:])
 	firstVariable = len(l.environmentAsked)
 	if urls.ok {
 		n.URLs = l.toSecretURLs(urls.val)
 		l.warnIfSecretMissing(field[string]{at: urls.at, ok: !urls.known, unset: urls.unset}, "urls")
 	}
 	heartbeat := l.value(c, "heartbeat", cty.String, scope{})
-	n.HeartbeatVariables = lists.Set(l.environmentAsked[firstVariable:])
+	n.HeartbeatVariables = lists.SortedUnique(l.environmentAsked[firstVariable:])
 	if heartbeat.ok {
 		n.Heartbeat = l.toSecretURL(heartbeat.val)
 		l.warnIfSecretMissing(

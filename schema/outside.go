@@ -47,7 +47,7 @@ func (l *loader) found(path string, text []byte) {
 
 // outsideOf is what was noted.
 func (l *loader) outsideOf() Outside {
-	o := Outside{Environment: lists.Set(l.environmentAsked), Unneeded: l.inside(l.filesUnneeded)}
+	o := Outside{Environment: lists.SortedUnique(l.environmentAsked), Unneeded: l.inside(l.filesUnneeded)}
 	texts := map[string][]byte{}
 	for _, f := range l.filesFound {
 		for _, name := range l.inside([]string{f.Name}) {
@@ -55,7 +55,7 @@ func (l *loader) outsideOf() Outside {
 		}
 	}
 	for _, name := range keysOf(texts) {
-		if o.Files = append(o.Files, name); l.isSafeToStore(string(texts[name])) {
+		if o.Files = append(o.Files, name); l.isSafeToStoreInBackup(string(texts[name])) {
 			o.Public = append(o.Public, File{Name: name, Bytes: texts[name]})
 		}
 	}
@@ -78,5 +78,5 @@ func (l *loader) inside(paths []string) []string {
 			list = append(list, filepath.ToSlash(rel))
 		}
 	}
-	return lists.Set(list)
+	return lists.SortedUnique(list)
 }

@@ -22,7 +22,7 @@ func recipientError(s string) error {
 		return errors.New("it is more than one line")
 	case strings.HasPrefix(s, "#"):
 		return errors.New("it is a comment")
-	case strings.Contains(recipients.Key(s), "…"): // as the manual writes it
+	case strings.Contains(recipients.KeyWithoutComment(s), "…"): // as the manual writes it
 		return errors.New("the dots are a placeholder for the rest of the key")
 	case strings.HasPrefix(s, "age1"):
 		return ageError(s)

@@ -80,14 +80,14 @@ func (r Relocation) Rewrite(files []File) ([]string, error) {
 			if next < 0 {
 				return nil, missingNodeBlockError(h.Successor, nodes)
 			}
-			if err := mergeNodeBlocks(nodes[at], nodes[next], slices.Collect(maps.Values(parsed))); err != nil {
+			if err := mergeLostNodeIntoSuccessor(nodes[at], nodes[next], slices.Collect(maps.Values(parsed))); err != nil {
 				return nil, err
 			}
 			changes = append(changes,
 				fmt.Sprintf("Node %s is gone. %s takes its place, and gets its data.", h.Node, h.Successor))
 			continue
 		}
-		former := nodes[at].stringLiteral("address")
+		former := nodes[at].constantStringAttribute("address")
 		h.rewriteNodeBlock(nodes[at])
 		changes = append(changes, fmt.Sprintf("Node %s is now at %s.", h.Node, h.Address))
 		if !isClusterRewritten { // only once, because a later node's former address may be this node's new one
@@ -126,11 +126,11 @@ func (r Relocation) rewriteRepository(all []editedBlock) (changes []string) {
 	if r.URL == "" {
 		return nil
 	}
-	target, found := findRepositoryBlock(r.URL, all)
+	target, found := guessRepositoryBlockForURL(r.URL, all)
 	if !found {
 		return []string{"requeen can't tell which repository block has this URL. Check url and identity in each."}
 	}
-	if target.stringLiteral("url") != r.URL {
+	if target.constantStringAttribute("url") != r.URL {
 		target.SetAttributeValue("url", cty.StringVal(r.URL))
 		changes = append(changes,
 			fmt.Sprintf("Repository %q is now at %s. New backups are stored there too.", target.name, r.URL))
@@ -138,10 +138,10 @@ func (r Relocation) rewriteRepository(all []editedBlock) (changes []string) {
 	if r.Identity == "" {
 		return changes
 	}
-	former := target.attributeSource("identity")
+	former := target.attributeSourceText("identity")
 	for _, b := range all {
-		hasSameIdentity := b.name == target.name || former != "" && b.attributeSource("identity") == former
-		if hasSameIdentity && b.stringLiteral("identity") != r.Identity {
+		hasSameIdentity := b.name == target.name || former != "" && b.attributeSourceText("identity") == former
+		if hasSameIdentity && b.constantStringAttribute("identity") != r.Identity {
 			b.SetAttributeValue("identity", cty.StringVal(r.Identity))
 			changes = append(changes, fmt.Sprintf("The identity of repository %q is now %s.", b.name, r.Identity))
 		}
@@ -149,16 +149,16 @@ func (r Relocation) rewriteRepository(all []editedBlock) (changes []string) {
 	return changes
 }
 
-// findRepositoryBlock returns the repository block that a URL most likely belongs to: the only block, the only one with
+// guessRepositoryBlockForURL returns the repository block that a URL most likely belongs to: the only block, the only one with
 // that URL, or the only one that may have its scheme. It returns false if that is ambiguous.
-func findRepositoryBlock(url string, all []editedBlock) (editedBlock, bool) {
+func guessRepositoryBlockForURL(url string, all []editedBlock) (editedBlock, bool) {
 	scheme, _, _ := strings.Cut(url, ":")
 	for _, fits := range []func(declared string) bool{
 		func(string) bool { return true },
 		func(declared string) bool { return strings.TrimRight(declared, "/") == strings.TrimRight(url, "/") },
 		func(declared string) bool { return declared == "" || strings.HasPrefix(declared, scheme+":") },
 	} {
-		if list := lists.Filter(all, func(b editedBlock) bool { return fits(b.stringLiteral("url")) }); len(list) == 1 {
+		if list := lists.Filter(all, func(b editedBlock) bool { return fits(b.constantStringAttribute("url")) }); len(list) == 1 {
 			return list[0], true
 		}
 	}
@@ -199,7 +199,7 @@ func (h NewHost) rewriteClusterAddresses(blocks []editedBlock, former string) (c
 	}
 	for _, b := range lists.Filter(blocks, func(b editedBlock) bool { return b.kind == "cluster" }) {
 		for _, name := range []string{"listen_addr", "data_path_addr"} {
-			address, value := b.stringLiteral(name), h.Address
+			address, value := b.constantStringAttribute(name), h.Address
 			if host, port, err := net.SplitHostPort(address); err == nil {
 				address, value = host, net.JoinHostPort(h.Address, port)
 			}
@@ -212,8 +212,8 @@ func (h NewHost) rewriteClusterAddresses(blocks []editedBlock, former string) (c
 	return changes
 }
 
-// attributeSource returns the source text of the named attribute's expression, or "" if the block lacks the attribute.
-func (b editedBlock) attributeSource(name string) string {
+// attributeSourceText returns the source text of the named attribute's expression, or "" if the block lacks the attribute.
+func (b editedBlock) attributeSourceText(name string) string {
 	a := b.GetAttribute(name)
 	if a == nil {
 		return ""
@@ -221,9 +221,9 @@ func (b editedBlock) attributeSource(name string) string {
 	return strings.TrimSpace(string(a.Expr().BuildTokens(nil).Bytes()))
 }
 
-// stringLiteral returns the named attribute's value if it is a constant string, or "" if it is computed or missing.
-func (b editedBlock) stringLiteral(name string) string {
-	e, ds := hclsyntax.ParseExpression([]byte(b.attributeSource(name)), name, hcl.InitialPos)
+// constantStringAttribute returns the named attribute's value if it is a constant string, or "" if it is computed or missing.
+func (b editedBlock) constantStringAttribute(name string) string {
+	e, ds := hclsyntax.ParseExpression([]byte(b.attributeSourceText(name)), name, hcl.InitialPos)
 	if ds.HasErrors() {
 		return ""
 	}

@@ -16,11 +16,11 @@ import (
 // nodeReferenceAttributes are the names of the attributes whose value is the name of one node.
 var nodeReferenceAttributes = []string{"from", "node", "on", "restore_onto"}
 
-// mergeNodeBlocks removes a lost node's block, adds that node to its successor's attribute replaces, and redirects all
+// mergeLostNodeIntoSuccessor removes a lost node's block, adds that node to its successor's attribute replaces, and redirects all
 // references to the successor.
-func mergeNodeBlocks(lost, successor editedBlock, files []*hclwrite.File) error {
-	own, isOwnKnown := successor.stringListLiteral("replaces")
-	inherited, isInheritedKnown := lost.stringListLiteral("replaces")
+func mergeLostNodeIntoSuccessor(lost, successor editedBlock, files []*hclwrite.File) error {
+	own, isOwnKnown := successor.constantStringListAttribute("replaces")
+	inherited, isInheritedKnown := lost.constantStringListAttribute("replaces")
 	if !isOwnKnown || !isInheritedKnown {
 		return diag.Diagnostic{
 			Severity: diag.Error,
@@ -29,7 +29,7 @@ func mergeNodeBlocks(lost, successor editedBlock, files []*hclwrite.File) error 
 			Remedy:   "leave out this -host, and correct the node blocks in the files",
 		}
 	}
-	successor.SetAttributeValue("replaces", stringList(lists.Set(slices.Concat(own, inherited, []string{lost.name}))))
+	successor.SetAttributeValue("replaces", stringList(lists.SortedUnique(slices.Concat(own, inherited, []string{lost.name}))))
 	for _, file := range files {
 		file.Body().RemoveBlock(file.Body().FirstMatchingBlock("node", []string{lost.name}))
 		renameNodeReferences(file.Body(), lost.name, successor.name)
@@ -46,7 +46,7 @@ func renameNodeReferences(body *hclwrite.Body, from, to string) {
 			continue
 		}
 		for _, name := range nodeReferenceAttributes {
-			if b.stringLiteral(name) == from {
+			if b.constantStringAttribute(name) == from {
 				b.SetAttributeValue(name, cty.StringVal(to))
 			}
 		}
@@ -54,13 +54,13 @@ func renameNodeReferences(body *hclwrite.Body, from, to string) {
 	}
 }
 
-// stringListLiteral returns the named attribute's value if it is a constant list of strings, or nil if the attribute is
+// constantStringListAttribute returns the named attribute's value if it is a constant list of strings, or nil if the attribute is
 // missing. ok is false for any other value.
-func (b editedBlock) stringListLiteral(name string) (list []string, ok bool) {
-	if b.attributeSource(name) == "" {
+func (b editedBlock) constantStringListAttribute(name string) (list []string, ok bool) {
+	if b.attributeSourceText(name) == "" {
 		return nil, true
 	}
-	e, ds := hclsyntax.ParseExpression([]byte(b.attributeSource(name)), name, hcl.InitialPos)
+	e, ds := hclsyntax.ParseExpression([]byte(b.attributeSourceText(name)), name, hcl.InitialPos)
 	if ds.HasErrors() {
 		return nil, false
 	}

@@ -87,11 +87,11 @@ func (l *loader) readRecipients(c *content, r *Repository) {
 		s = strings.TrimSpace(s)
 		at := itemRange(c.attrs["recipients"].Expr, i, len(rec.val))
 		l.checkRecipient(s, at)
-		if seen[recipients.Key(s)] {
+		if seen[recipients.KeyWithoutComment(s)] {
 			l.warn(at, "Duplicate recipient", fmt.Sprintf("%q is named twice.", s), "Remove one.")
 			continue
 		}
-		seen[recipients.Key(s)] = true
+		seen[recipients.KeyWithoutComment(s)] = true
 		r.Recipients = append(r.Recipients, s)
 	}
 	isLater := func(s string) bool { return strings.HasPrefix(s, "age1pq1") }

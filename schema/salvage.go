@@ -10,9 +10,9 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// blockHeaderPattern matches the first line of a block that SalvageNotify needs, and captures the block's type and
+// salvagedBlockHeaderPattern matches the first line of a block that SalvageNotify needs, and captures the block's type and
 // label.
-var blockHeaderPattern = regexp.MustCompile(`(?m)^[ \t]*(cluster|backup|variable|locals|notify)[ \t]*` +
+var salvagedBlockHeaderPattern = regexp.MustCompile(`(?m)^[ \t]*(cluster|backup|variable|locals|notify)[ \t]*` +
 	`(?:"?([\w.-]+)"?)?[ \t]*(?:\{|$)`)
 
 // SalvageNotify reads as much of an invalid configuration as is needed to send a failure notification. It returns the
@@ -31,7 +31,7 @@ func SalvageNotify(dir string, opts Options, backup string) (cluster string, n *
 	isDeclared := false
 	for _, f := range files {
 		text, currentBackup := l.src[f.name], ""
-		for _, at := range blockHeaderPattern.FindAllSubmatchIndex(text, -1) {
+		for _, at := range salvagedBlockHeaderPattern.FindAllSubmatchIndex(text, -1) {
 			kind, label := string(text[at[2]:at[3]]), ""
 			if at[4] >= 0 {
 				label = string(text[at[4]:at[5]])

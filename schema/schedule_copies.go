@@ -34,5 +34,5 @@ func sameForm(a, b *Repository) bool {
 	if a.Plaintext || b.Plaintext {
 		return a.Plaintext && b.Plaintext
 	}
-	return recipients.Same(a.Recipients, b.Recipients)
+	return recipients.HaveSameKeys(a.Recipients, b.Recipients)
 }

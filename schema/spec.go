@@ -166,7 +166,7 @@ func (l *loader) missing(c *content, a attrSpec, at hcl.Range) {
 }
 
 func (l *loader) unknownName(c *content, what, name string, at hcl.Range) {
-	c.meant[words.NearestName(name, c.spec.names())] = true
+	c.meant[words.NearestSimilarName(name, c.spec.names())] = true
 	l.err(at, "Unknown "+what, fmt.Sprintf("%s blocks have no %s %q.", c.spec.name, what, name), suggest(name, c.spec.names()))
 }
 

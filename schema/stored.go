@@ -14,9 +14,9 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// omittedFilesListName is the name of a file in a backup's stored configuration. It lists the files that the
+// omittedFilesListFilename is the name of a file in a backup's stored configuration. It lists the files that the
 // configuration reads but that the backup does not contain.
-const omittedFilesListName = ".not-in-backup"
+const omittedFilesListFilename = ".not-in-backup"
 
 // secretContentPattern matches content that must never be stored with a backup: private keys, the swarm's keys and
 // tokens, sensitive values from terraform output -json, and Terraform state.
@@ -30,9 +30,9 @@ var privateKeyPattern = regexp.MustCompile(`AGE-SECRET-KEY-[0-9A-Z-]+|` +
 // privateKeyPlaceholder replaces each private key in a variable file that is stored with a backup.
 const privateKeyPlaceholder = "KEY-WITHHELD-FROM-THE-BACKUP"
 
-// isSafeToStore reports whether a file's text is safe to store with a backup: it contains no key, and the configuration
+// isSafeToStoreInBackup reports whether a file's text is safe to store with a backup: it contains no key, and the configuration
 // has passed all of it through nonsensitive().
-func (l *loader) isSafeToStore(text string) bool {
+func (l *loader) isSafeToStoreInBackup(text string) bool {
 	if secretContentPattern.MatchString(text) {
 		return false
 	}
@@ -56,7 +56,7 @@ func (c *Config) StoredFiles() []File {
 			files[i].Bytes = privateKeyPattern.ReplaceAllLiteral(f.Bytes, []byte(privateKeyPlaceholder))
 		}
 	}
-	read := lists.Set(slices.Concat(c.Outside.Files, c.Outside.Unneeded))
+	read := lists.SortedUnique(slices.Concat(c.Outside.Files, c.Outside.Unneeded))
 	for _, f := range c.Outside.Public {
 		if !hasFile(files, f.Name) {
 			files = append(files, f)
@@ -66,7 +66,7 @@ func (c *Config) StoredFiles() []File {
 		return files
 	}
 	lacking := lists.Filter(read, func(name string) bool { return !hasFile(files, name) })
-	return append(files, File{Name: omittedFilesListName, Bytes: []byte(strings.Join(lacking, "\n"))})
+	return append(files, File{Name: omittedFilesListFilename, Bytes: []byte(strings.Join(lacking, "\n"))})
 }
 
 func hasFile(files []File, name string) bool {
@@ -77,7 +77,7 @@ func hasFile(files []File, name string) bool {
 // configuration reads but the backup lacks. Older backups have no such list, so the names are then the arguments of
 // file(), as written in the source.
 func SplitStored(stored []File) (files []File, lacking []string) {
-	if at := slices.IndexFunc(stored, func(f File) bool { return f.Name == omittedFilesListName }); at >= 0 {
+	if at := slices.IndexFunc(stored, func(f File) bool { return f.Name == omittedFilesListFilename }); at >= 0 {
 		lacking = strings.FieldsFunc(string(stored[at].Bytes), func(r rune) bool { return r == '\n' })
 		return slices.Concat(stored[:at], stored[at+1:]), lacking
 	}
@@ -93,7 +93,7 @@ func SplitStored(stored []File) (files []File, lacking []string) {
 			return nil
 		})
 	}
-	return stored, lists.Filter(lists.Set(lacking), func(name string) bool { return !hasFile(stored, name) })
+	return stored, lists.Filter(lists.SortedUnique(lacking), func(name string) bool { return !hasFile(stored, name) })
 }
 
 // NeedsVarFileFlag reports whether the named file is a variable file that is not loaded automatically, and so must be

@@ -10,7 +10,7 @@ import (
 
 // suggest is the remedy for a name that is not known.
 func suggest(name string, known []string) string {
-	if n := words.NearestName(name, known); n != "" {
+	if n := words.NearestSimilarName(name, known); n != "" {
 		text := fmt.Sprintf("Did you mean %q?", n)
 		if levenshtein.Distance(name, n, nil)*2 >= len(name) && len(known) > 1 {
 			text += " Valid here: " + words.Few(known, 12) + "."

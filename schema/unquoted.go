@@ -25,10 +25,10 @@ var unquotedAttributePattern = regexp.MustCompile(`(?m)^[ \t]*(?:[\w-]+[ \t]*\{[
 // unquoted string.
 var referencePrefixPattern = regexp.MustCompile(`^(var|local|each)\b`)
 
-// replaceUnquotedStrings finds unquoted strings that HCL can't parse, such as 24h, and records a syntax error for each.
+// reportAndReplaceUnquotedStrings finds unquoted strings that HCL can't parse, such as 24h, and records a syntax error for each.
 // It returns the file with numbers of the same length in their place, so that HCL can parse the rest at unchanged
 // positions.
-func (l *loader) replaceUnquotedStrings(name string, data []byte) []byte {
+func (l *loader) reportAndReplaceUnquotedStrings(name string, data []byte) []byte {
 	found := unquotedAttributePattern.FindAllSubmatchIndex(data, -1)
 	found = slices.DeleteFunc(found, func(at []int) bool {
 		word := data[at[4]:at[5]]
@@ -67,9 +67,9 @@ func (l *loader) replaceUnquotedStrings(name string, data []byte) []byte {
 	return out
 }
 
-// sourceWordAround returns the source text of a range, extended in both directions over the characters that a hostname
+// hostOrPathTextAround returns the source text of a range, extended in both directions over the characters that a hostname
 // or a path can contain. It returns "" if the range is outside its file.
-func (l *loader) sourceWordAround(at hcl.Range) string {
+func (l *loader) hostOrPathTextAround(at hcl.Range) string {
 	src := l.src[at.Filename]
 	if at.End.Byte > len(src) {
 		return ""

@@ -106,7 +106,7 @@ func (w *World) seenStorage(h *host) *state.Storage {
 	}
 	for _, tag := range slices.Sorted(slices.Values(w.Images[h.name])) {
 		image := state.LocalImage{ID: imageID(tag), Tags: []string{tag}, Bytes: 4096}
-		if state.IsPinnedImage(tag) {
+		if state.IsImmutableImageReference(tag) {
 			image.Tags, image.Digests = nil, image.Tags
 		}
 		s.Images = append(s.Images, image)
@@ -132,7 +132,7 @@ func (p *Process) LoadImage(_ context.Context, l ports.ImageLoad, _ func(ports.S
 		if at < 0 {
 			return cmp.Or(w.repos[l.Repository].there(l.Repository), fmt.Errorf("backup %s is not there any more", l.Backup))
 		}
-		tag := state.LoadedImageTag(b.Data[at].Image.Reference)
+		tag := state.TagForRestoredImage(b.Data[at].Image.Reference)
 		switch out.Present = slices.Contains(w.Images[h.name], tag); {
 		case out.Present:
 		case w.Damaged == l.Name:
@@ -164,7 +164,7 @@ func (p *Process) SendHelper(context.Context, string) error { return nil }
 // AdaptService changes the constraints and the image of a service.
 func (p *Process) AdaptService(_ context.Context, change ports.Adaptation) (changes []string, err error) {
 	err = p.application("AdaptService", change.Shape, true, func(a *App) error {
-		if next := placement.WithSuccessors(a.constraints(), change.Successors); !slices.Equal(next, a.constraints()) {
+		if next := placement.RewriteConstraintsToSuccessors(a.constraints(), change.Successors); !slices.Equal(next, a.constraints()) {
 			a.Constraint, changes = next[0], append(changes, "other constraints")
 		}
 		if change.Tie != nil {

@@ -11,14 +11,16 @@ import (
 
 // These calls go to all nodes at once, so they are no points of the hook.
 
-func serviceHolders(services []string) []state.HolderOwner {
-	return lists.Map(services, func(name string) state.HolderOwner { return state.HolderOwner{Service: name} })
+func serviceHolders(services []string) []state.PlaceholderContainerOwner {
+	return lists.Map(services, func(name string) state.PlaceholderContainerOwner {
+		return state.PlaceholderContainerOwner{TemporarilyStoppedService: name}
+	})
 }
 
-func (p *Process) addHolders(node string, owners ...state.HolderOwner) error {
+func (p *Process) addHolders(node string, owners ...state.PlaceholderContainerOwner) error {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
-	p.w.holders[node] = lists.AppendNew(p.w.holders[node], owners...)
+	p.w.holders[node] = lists.AppendIfAbsent(p.w.holders[node], owners...)
 	return nil
 }
 
@@ -30,8 +32,8 @@ func (p *Process) HoldImages(_ context.Context, node string, services []string) 
 // HeldImages is ports.ImageHolders'.
 func (p *Process) HeldImages(ctx context.Context, node string) ([]string, error) {
 	owners, err := p.ListHolders(ctx, node)
-	owners = lists.Filter(owners, func(h state.HolderOwner) bool { return h.Service != "" })
-	return lists.Map(owners, func(h state.HolderOwner) string { return h.Service }), err
+	owners = lists.Filter(owners, func(h state.PlaceholderContainerOwner) bool { return h.TemporarilyStoppedService != "" })
+	return lists.Map(owners, func(h state.PlaceholderContainerOwner) string { return h.TemporarilyStoppedService }), err
 }
 
 // ReleaseImages is ports.ImageHolders'.
@@ -40,21 +42,21 @@ func (p *Process) ReleaseImages(ctx context.Context, node string, services []str
 }
 
 // StartHolders is ports.Holders'.
-func (p *Process) StartHolders(_ context.Context, node string, h ports.Hold) error {
+func (p *Process) StartHolders(_ context.Context, node string, h ports.PruneProtectionRequest) error {
 	return p.addHolders(node, h.Owner())
 }
 
 // ListHolders is ports.Holders'.
-func (p *Process) ListHolders(_ context.Context, node string) ([]state.HolderOwner, error) {
+func (p *Process) ListHolders(_ context.Context, node string) ([]state.PlaceholderContainerOwner, error) {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
 	return slices.Clone(p.w.holders[node]), nil
 }
 
 // ReleaseHolders is ports.Holders'.
-func (p *Process) ReleaseHolders(_ context.Context, node string, owners []state.HolderOwner) error {
+func (p *Process) ReleaseHolders(_ context.Context, node string, owners []state.PlaceholderContainerOwner) error {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
-	p.w.holders[node] = slices.DeleteFunc(p.w.holders[node], func(h state.HolderOwner) bool { return slices.Contains(owners, h) })
+	p.w.holders[node] = slices.DeleteFunc(p.w.holders[node], func(h state.PlaceholderContainerOwner) bool { return slices.Contains(owners, h) })
 	return nil
 }

@@ -88,7 +88,7 @@ type World struct {
 	// ScaledUp is the service that somebody scales up while data is read.
 	ScaledUp string
 	commands []string
-	holders  map[string][]state.HolderOwner // by node
+	holders  map[string][]state.PlaceholderContainerOwner // by node
 }
 
 // The stages of a call.
@@ -110,7 +110,7 @@ type Call struct {
 func New(managers int) *World {
 	w := &World{
 		Clock: NewClock(time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)),
-		Index: 100, DownMax: 120 * time.Second, repos: map[string]*repo{}, epochs: map[string][]string{}, holders: map[string][]state.HolderOwner{},
+		Index: 100, DownMax: 120 * time.Second, repos: map[string]*repo{}, epochs: map[string][]string{}, holders: map[string][]state.PlaceholderContainerOwner{},
 		appData: appData{disturbed: map[string]bool{}},
 	}
 	for i := 1; i <= managers; i++ {

@@ -10,7 +10,7 @@ import (
 // Applications loads the images and changes the specs that services need to run after a restore. Every method is
 // idempotent, even after an interruption.
 type Applications interface {
-	// LoadImage loads an image from a backup into one node's engine, and tags it with the state.LoadedImageTag of its
+	// LoadImage loads an image from a backup into one node's engine, and tags it with the state.TagForRestoredImage of its
 	// reference. It may be called concurrently for several nodes.
 	LoadImage(ctx context.Context, l ImageLoad, progress func(StoreProgress)) (ImageLoaded, error)
 	// AdaptService changes the placement constraints, the image and the volumes of a service, and returns a description
@@ -30,7 +30,7 @@ type ImageLoad struct {
 	// Replace moves the tag if it points to another image, which keeps a tag with the restore's ID. Without Replace,
 	// nothing is loaded if the engine can resolve the reference.
 	Replace bool
-	// Tag, if set, is the tag that the image gets instead of its state.LoadedImageTag.
+	// Tag, if set, is the tag that the image gets instead of its state.TagForRestoredImage.
 	Tag string
 }
 

@@ -55,7 +55,7 @@ func (s Standing) Directories() (dirs []string) {
 			}
 		}
 	}
-	return lists.Set(dirs)
+	return lists.SortedUnique(dirs)
 }
 
 func applicationKey(a *state.Application) string { return cmp.Or(a.Stack, "service "+a.Name) }
@@ -68,23 +68,23 @@ func (s Standing) Needs(a *state.Application, source *plan.DataRestore) bool {
 	case source.Dump != nil:
 		return source.Dump.Service == a.Name
 	case source.Volume != "":
-		return a.MountsVolume(source.Volume) || bindsVolume(a, source.Volume)
+		return a.MountsVolume(source.Volume) || mountsVolumeByHostPath(a, source.Volume)
 	case source.Path != "":
-		return s.withAliases(a).UsesPath(source.Path)
+		return s.mountsWithAliasPaths(a).UsesPath(source.Path)
 	}
 	return false
 }
 
-// bindsVolume reports whether a service mounts a volume's files by their path below an engine's data root.
-func bindsVolume(a *state.Application, volume string) bool {
+// mountsVolumeByHostPath reports whether a service mounts a volume's files by their path below an engine's data root.
+func mountsVolumeByHostPath(a *state.Application, volume string) bool {
 	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
 		return strings.Contains(m.Directory()+"/", "/volumes/"+volume+"/")
 	})
 }
 
-// withAliases returns an application that has only the mounts of a, plus a bind mount for each alias of their
+// mountsWithAliasPaths returns an application that has only the mounts of a, plus a bind mount for each alias of their
 // directories.
-func (s Standing) withAliases(a *state.Application) *state.Application {
+func (s Standing) mountsWithAliasPaths(a *state.Application) *state.Application {
 	mounts := slices.Clone(a.Mounts)
 	for _, m := range a.Mounts {
 		for _, alias := range s.Aliases[m.Directory()] {
@@ -97,10 +97,10 @@ func (s Standing) withAliases(a *state.Application) *state.Application {
 const (
 	// WorthUnpacking is the minimum size in bytes at which a single source is unpacked ahead of its step.
 	WorthUnpacking = 32 << 20
-	// largeSourceBytes is the size in bytes from which a source is unpacked on its own, so that no small application
+	// unpackAloneThresholdBytes is the size in bytes from which a source is unpacked on its own, so that no small application
 	// waits for it.
-	largeSourceBytes = 256 << 20
-	maxBatchBytes    = 1 << 30
+	unpackAloneThresholdBytes = 256 << 20
+	maxBatchBytes             = 1 << 30
 	// maxBatchSources is the maximum number of sources that are unpacked together. It limits the length of restic's
 	// command line.
 	maxBatchSources = 200
@@ -126,6 +126,6 @@ func Waves(steps []plan.Step) map[string][][]plan.Step {
 }
 
 func canJoinBatch(wave []plan.Step, s plan.Step) bool {
-	areSmall := max(wave[0].DataRestore.Bytes, s.DataRestore.Bytes) < largeSourceBytes
+	areSmall := max(wave[0].DataRestore.Bytes, s.DataRestore.Bytes) < unpackAloneThresholdBytes
 	return areSmall && len(wave) < maxBatchSources && wave[0].Repository == s.Repository
 }

@@ -17,7 +17,7 @@ func TestApprovalsAsTheyAreCopied(t *testing.T) {
 	if have := normalizeDigest(" "); have == "" {
 		t.Error("a digest of blanks is taken for none, so that the plan would run without it")
 	}
-	if have := normalizeApprovals([]string{"RQ120", " rq121", "122", "step:7"}); !slices.Equal(have, []string{"RQ120", "RQ121", "RQ122", "step:7"}) {
+	if have := normalizeApprovalCodes([]string{"RQ120", " rq121", "122", "step:7"}); !slices.Equal(have, []string{"RQ120", "RQ121", "RQ122", "step:7"}) {
 		t.Error(have)
 	}
 }

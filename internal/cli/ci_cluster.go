@@ -31,26 +31,26 @@ const ciLockTimeout = 30 * time.Minute
 type ciCluster struct {
 	parent        *app
 	mergeApproves bool
-	// journal is a journal directory that is deleted when the job ends. No later job resumes an interrupted run, so a
+	// tempJournalDir is a journal directory that is deleted when the job ends. No later job resumes an interrupted run, so a
 	// journal that stayed on a permanent runner would make status fail forever.
-	journal  string
-	planFile string
-	approval operation.ApplyOptions // approves the plan in planFile
+	tempJournalDir   string
+	planFilePath     string
+	planFileApproval operation.ApplyOptions // approves the plan in planFilePath
 }
 
 // digestLinePattern matches the digest line that ends a plan. CI output omits that line, because users would mistake it
 // for the digest that approves a manual run.
 var digestLinePattern = regexp.MustCompile(`(?m)^Digest: sha256:\w+\n`)
 
-// transcript is an io.Writer that copies a command's output to the job's log and keeps it in memory, without digest
+// jobLogRecorder is an io.Writer that copies a command's output to the job's log and keeps it in memory, without digest
 // lines.
-type transcript struct {
+type jobLogRecorder struct {
 	lock sync.Mutex
 	log  io.Writer
 	text strings.Builder
 }
 
-func (t *transcript) Write(data []byte) (int, error) {
+func (t *jobLogRecorder) Write(data []byte) (int, error) {
 	t.lock.Lock()
 	defer t.lock.Unlock()
 	shown := digestLinePattern.ReplaceAll(data, nil)
@@ -59,19 +59,19 @@ func (t *transcript) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
-// captureRun calls command with a new app that never prompts, and returns the output, which it also writes to log.
-func (c *ciCluster) captureRun(log io.Writer, command func(*app) error) ci.Result {
-	output := &transcript{log: log}
+// runAndCaptureOutput calls command with a new app that never prompts, and returns the output, which it also writes to log.
+func (c *ciCluster) runAndCaptureOutput(log io.Writer, command func(*app) error) ci.Result {
+	output := &jobLogRecorder{log: log}
 	a := newApp(c.parent.Dependencies, strings.NewReader(""), output, output)
-	a.Journal, a.NoInput, a.LockTimeout = c.journal, true, ciLockTimeout
-	status := a.reportResult(command(a))
+	a.JournalDir, a.NoInput, a.LockTimeout = c.tempJournalDir, true, ciLockTimeout
+	status := a.printResultAndGetExitStatus(command(a))
 	a.Close()
 	return ci.Result{Output: output.text.String(), Failed: status != diag.ExitOK}
 }
 
 // runCommandLine runs a requeen command line in this process, and returns the output, which it also writes to log.
 func (c *ciCluster) runCommandLine(ctx context.Context, log io.Writer, args ...string) ci.Result {
-	return c.captureRun(log, func(a *app) error { return a.execute(ctx, newRootCommand(a), args) })
+	return c.runAndCaptureOutput(log, func(a *app) error { return a.execute(ctx, newRootCommand(a), args) })
 }
 
 // Validate runs requeen validate, and prints its output only if it fails. The warnings are left to the plan, because
@@ -81,7 +81,7 @@ func (c *ciCluster) Validate(ctx context.Context) ci.Result {
 	if !result.Failed {
 		result.Output = "The configuration is valid.\n"
 	}
-	c.parent.Printf("%s", result.Output)
+	c.parent.PrintfUnlessJSON("%s", result.Output)
 	return result
 }
 
@@ -90,50 +90,50 @@ func (c *ciCluster) CheckFormat(ctx context.Context) ci.Result {
 	if result.Failed {
 		result.Output = "Error: These files are not formatted:\n" + result.Output + "To format them: requeen fmt\n"
 	}
-	c.parent.Printf("%s", result.Output)
+	c.parent.PrintfUnlessJSON("%s", result.Output)
 	return result
 }
 
-// Check fails if the swarm has drifted from the configuration, or if requeen status fails. The drift check ignores due
+// CheckDriftAndStatus fails if the swarm has drifted from the configuration, or if requeen status fails. The drift check ignores due
 // backups and leaves them to status, because any new volume makes a backup due.
-func (c *ciCluster) Check(ctx context.Context) ci.Result {
-	drift := c.captureRun(c.parent.Out, func(a *app) error {
+func (c *ciCluster) CheckDriftAndStatus(ctx context.Context) ci.Result {
+	drift := c.runAndCaptureOutput(c.parent.Out, func(a *app) error {
 		return a.operations.Plan(ctx, operation.PlanOptions{RefreshOnly: true, DetailedExitCode: true,
 			IgnoreDueBackups: true})
 	})
-	status := c.runCommandLine(ctx, c.parent.Out, "status", "-journal", c.journal)
+	status := c.runCommandLine(ctx, c.parent.Out, "status", "-journal", c.tempJournalDir)
 	return ci.Result{Failed: drift.Failed || status.Failed}
 }
 
 // Plan makes the plan for a request, and saves it for Apply and Judge. It returns a nil plan if none was saved.
 func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed review.Effects) (*ci.Plan, ci.Result) {
 	var planned *ci.Plan
-	result := c.captureRun(c.parent.Out, func(a *app) error {
+	result := c.runAndCaptureOutput(c.parent.Out, func(a *app) error {
 		opts, err := a.parseCIRequest(request)
 		if err != nil {
 			return err
 		}
-		opts.Request = opts.WithBackupOf(reviewed)
-		saved, err := a.operations.PlanForReview(ctx, opts, c.planFile)
+		opts.Request = opts.WithReviewedBackupChoice(reviewed)
+		saved, err := a.operations.PlanForReview(ctx, opts, c.planFilePath)
 		if saved == nil {
 			return err
 		}
 		p, digest := saved.Plan, saved.Digest
-		c.approval = operation.ApplyOptions{Digest: digest, Approve: opts.Approve}
+		c.planFileApproval = operation.ApplyOptions{ApprovedPlanDigest: digest, ApprovedCodes: opts.ApprovedCodes}
 		effects := review.EffectsOf(p)
 		page := planning.NewReview(p, digest, "FILE", a.Chdir)
 		for _, accepted := range saved.Acceptances { // listed, so that the review does not approve a later loss
 			effects.Losses = append(effects.Losses, "accepts that "+accepted.Clause)
 		}
-		expected := p.ExpectedResult()
+		expected := p.ExpectedResultIfStepsSucceed()
 		page.IsApprovedByReview = true
 		page.HowToApply = ci.HowToApply(request, effects, expected, c.mergeApproves)
 		planned = &ci.Plan{
-			Effects: effects, Outcome: expected, Markdown: page.Markdown(),
+			Effects: effects, ExpectedOutcome: expected, Markdown: page.Markdown(),
 			HasSteps: len(p.Steps) > 0, PlannedAt: p.PlannedAt,
 		}
-		planned.OmitsConfiguration = !review.AppliesConfiguration(p)
-		planned.Inputs = configurationFilePaths(a.Config())
+		planned.OnlyRestoresOrBacksUp = !review.AppliesConfiguration(p)
+		planned.ConfigInputFiles = configurationFilePaths(a.Config())
 		if until := p.BegunUntil(); !until.IsZero() {
 			planned.Lifetime = until.Sub(p.PlannedAt)
 		}
@@ -161,24 +161,26 @@ func configurationFilePaths(cfg *schema.Config) []string {
 // Apply applies the plan that Plan has saved. It detaches from the context's cancellation, because ApplyFile handles a
 // cancelled job by ending the run after its current step.
 func (c *ciCluster) Apply(ctx context.Context, reviewed review.Effects) ci.Result {
-	c.approval.Reviewed = &reviewed
-	return c.captureRun(c.parent.Out, func(a *app) error {
-		return a.storeSummary(a.operations.ApplyFile(context.WithoutCancel(ctx), c.approval, observation.Knowledge{},
-			c.planFile))
+	c.planFileApproval.EarlierReviewedEffects = &reviewed
+	return c.runAndCaptureOutput(c.parent.Out, func(a *app) error {
+		return a.keepSummaryForFinalReport(a.operations.ApplyFile(context.WithoutCancel(ctx), c.planFileApproval, observation.Knowledge{},
+			c.planFilePath))
 	})
 }
 
-// Judge checks the applications for the plan that Plan has saved, without running its steps.
-func (c *ciCluster) Judge(ctx context.Context) ci.Result {
-	return c.captureRun(c.parent.Out, func(a *app) error { return a.storeSummary(a.operations.CheckFile(ctx, c.planFile)) })
+// CheckApplicationsWithoutApplying checks the applications for the plan that Plan has saved, without running its steps.
+func (c *ciCluster) CheckApplicationsWithoutApplying(ctx context.Context) ci.Result {
+	return c.runAndCaptureOutput(c.parent.Out, func(a *app) error {
+		return a.keepSummaryForFinalReport(a.operations.CheckApplicationsForPlanFile(ctx, c.planFilePath))
+	})
 }
 
 // parseCIRequest parses the flags of a CI request. It accepts only the flags that select what to plan and approve,
 // because other flags could name files on the runner.
 func (a *app) parseCIRequest(request ci.Request) (opts operation.ApplyOptions, err error) {
 	cmd := new(cobra.Command)
-	addRequestFlags(cmd, &opts.Request, "")
-	cmd.Flags().StringSliceVar(&opts.Approve, "approve", nil, "")
+	addPlanRequestFlags(cmd, &opts.Request, "")
+	cmd.Flags().StringSliceVar(&opts.ApprovedCodes, "approve", nil, "")
 	cmd.Flags().StringVar(&a.AsOf, "as-of", "", "")
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "-"+f.Name) })
@@ -192,6 +194,6 @@ func (a *app) parseCIRequest(request ci.Request) (opts operation.ApplyOptions, e
 			Detail: singleDash(err.Error()),
 			Remedy: "use only " + words.List(names)}
 	}
-	opts.Approve = normalizeApprovals(opts.Approve)
+	opts.ApprovedCodes = normalizeApprovalCodes(opts.ApprovedCodes)
 	return opts, checkEmpty(cmd, nil)
 }

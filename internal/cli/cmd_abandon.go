@@ -22,7 +22,7 @@ error, or if something can't be given up.`,
 		Example: "  requeen abandon\n  requeen abandon -auto-approve",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.storeSummary(a.operations.Abandon(cmd.Context(), undoesMove))
+			return a.keepSummaryForFinalReport(a.operations.Abandon(cmd.Context(), undoesMove))
 		},
 	}
 	a.varFlags(cmd)

@@ -68,27 +68,27 @@ restore does not fail because it postpones a backup or a change to a node.`,
   requeen apply -digest sha256:… reviewed.plan`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			opts.Approve = normalizeApprovals(opts.Approve)
-			if opts.Digest != "" {
-				opts.Digest = normalizeDigest(opts.Digest)
+			opts.ApprovedCodes = normalizeApprovalCodes(opts.ApprovedCodes)
+			if opts.ApprovedPlanDigest != "" {
+				opts.ApprovedPlanDigest = normalizeDigest(opts.ApprovedPlanDigest)
 			}
 			var known observation.Knowledge
-			err := opts.Check(a.NoLock)
+			err := opts.ValidateFlags(a.NoLock)
 			if err == nil {
-				known, err = a.operations.ValidateApprovals(cmd.Context(), opts.Approve)
+				known, err = a.operations.ValidateApprovals(cmd.Context(), opts.ApprovedCodes)
 			}
 			switch {
 			case err != nil:
-			case strings.ContainsAny(opts.Digest, "./"):
+			case strings.ContainsAny(opts.ApprovedPlanDigest, "./"):
 				err = diag.Diagnostic{Severity: diag.Error, Summary: "The value of -digest is a file name, not a digest",
 					Detail: "Nothing was changed.",
 					Remedy: "copy the line from the end of the plan: requeen apply -digest sha256:… FILE"}
 			case len(args) == 1:
-				err = a.storeSummary(a.operations.ApplyFile(cmd.Context(), opts, known, args[0]))
+				err = a.keepSummaryForFinalReport(a.operations.ApplyFile(cmd.Context(), opts, known, args[0]))
 			default:
-				err = a.storeSummary(a.operations.Apply(cmd.Context(), opts, known))
+				err = a.keepSummaryForFinalReport(a.operations.Apply(cmd.Context(), opts, known))
 			}
-			return a.writeErrorAsJSON(err)
+			return a.writeErrorIfJSONMode(err)
 		},
 	}
 	a.varFlags(cmd)
@@ -96,13 +96,13 @@ restore does not fail because it postpones a backup or a change to a node.`,
 	a.addTimeoutFlag(cmd)
 	a.addLockFlag(cmd)
 	a.addLockTimeoutFlag(cmd)
-	addRequestFlags(cmd, &opts.Request, "without FILE: ")
+	addPlanRequestFlags(cmd, &opts.Request, "without FILE: ")
 	a.addCompactWarningsFlag(cmd)
 	a.addVerboseFlag(cmd)
 	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false,
 		"without FILE: skip the confirmation (does not approve destructive steps)")
-	cmd.Flags().StringVar(&opts.Digest, "digest", "", "run only the plan with this `DIGEST`, and approve all of its steps")
-	cmd.Flags().StringSliceVar(&opts.Approve, "approve", nil,
+	cmd.Flags().StringVar(&opts.ApprovedPlanDigest, "digest", "", "run only the plan with this `DIGEST`, and approve all of its steps")
+	cmd.Flags().StringSliceVar(&opts.ApprovedCodes, "approve", nil,
 		"approve destructive steps by their `CODES`, separated by commas; some codes accept a problem: "+
 			"RQ188:SOURCE (the copy of the data that a service now uses), RQ191:SOURCE (a suspect copy), "+
 			"RQ451:service.NAME or RQ451:container.NAME@NODE (not running as planned), "+
@@ -121,15 +121,15 @@ func normalizeDigest(typed string) string {
 	return "sha256:" + strings.TrimPrefix(text, "sha256:")
 }
 
-// codePattern matches an RQ code in any letter case, with or without its "RQ" prefix.
-var codePattern = regexp.MustCompile(`(?i)^(rq)?\d+$`)
+// rqCodePattern matches an RQ code in any letter case, with or without its "RQ" prefix.
+var rqCodePattern = regexp.MustCompile(`(?i)^(rq)?\d+$`)
 
-// normalizeApprovals returns the values of -approve with their codes in canonical form: rq121 and 121 both become RQ121.
-func normalizeApprovals(typed []string) []string {
+// normalizeApprovalCodes returns the values of -approve with their codes in canonical form: rq121 and 121 both become RQ121.
+func normalizeApprovalCodes(typed []string) []string {
 	var list []string
 	for _, code := range typed {
 		code, source, hasSource := strings.Cut(strings.TrimSpace(code), ":")
-		if codePattern.MatchString(code) {
+		if rqCodePattern.MatchString(code) {
 			code = codeOf(code)
 		}
 		if hasSource {

@@ -6,7 +6,7 @@ import (
 )
 
 func newBackupDrillCommand(a *app) *cobra.Command {
-	opts := drill.Options{Report: a.notifier.ReportDrill}
+	opts := drill.Options{OnWholeBackupResult: a.notifier.NotifyIfManualDrillFailed}
 	cmd := &cobra.Command{
 		Use:   "drill [ID|latest]",
 		Short: "Test a backup by restoring it in isolation",
@@ -47,11 +47,11 @@ Exit status: 0 if everything started or was found; 1 if not, or if the test coul
 	a.addRepositoryFlags(cmd)
 	a.addJSONFlag(cmd)
 	a.addJournalFlag(cmd)
-	cmd.Flags().StringVar(&opts.On, "on", "",
+	cmd.Flags().StringVar(&opts.NodeName, "on", "",
 		"run the test on `NODE` (default this machine; with -only, the node with the application's data)")
-	cmd.Flags().StringSliceVar(&opts.Only, "only", nil,
+	cmd.Flags().StringSliceVar(&opts.ApplicationPatterns, "only", nil,
 		"start these `APPLICATIONS` from the backup, as application.NAME (* is a wildcard)")
-	cmd.Flags().BoolVar(&opts.Keep, "keep", false,
+	cmd.Flags().BoolVar(&opts.KeepTestCopyRunning, "keep", false,
 		"with -only: leave a test copy running, with its ports on 127.0.0.1, until Ctrl-C")
 	return cmd
 }

@@ -36,10 +36,10 @@ Exit status: 0 if the dump is complete; 1 if not.`,
 		},
 	}
 	a.addRepositoryFlags(cmd)
-	cmd.Flags().StringVar(&opts.Out, "out", "", "write to the new file `FILE`, or to standard output with - (required)")
+	cmd.Flags().StringVar(&opts.OutputPath, "out", "", "write to the new file `FILE`, or to standard output with - (required)")
 	cmd.Flags().StringVar(&opts.Database, "database", "", "dump only the database `NAME`")
 	cmd.Flags().StringVar(&opts.Table, "table", "", "with -database: dump only the table or collection `NAME`")
-	cmd.Flags().StringVar(&opts.On, "on", "",
+	cmd.Flags().StringVar(&opts.ServerNodeName, "on", "",
 		"start the server on `NODE`, which must have the server's image (default the database's node)")
 	return cmd
 }

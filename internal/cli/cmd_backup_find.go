@@ -30,12 +30,12 @@ searched.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			opts.Text = args[0]
+			opts.NamePattern = args[0]
 			return a.backups.FindFiles(cmd.Context(), opts)
 		},
 	}
 	a.addRepositoryFlags(cmd)
 	cmd.Flags().StringVar(&opts.Source, "in", "", "search only this `VOLUME` or directory")
-	cmd.Flags().BoolVar(&opts.All, "all", false, "show every version, even if there are more than 40")
+	cmd.Flags().BoolVar(&opts.ShowAllVersions, "all", false, "show every version, even if there are more than 40")
 	return cmd
 }

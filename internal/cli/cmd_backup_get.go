@@ -90,7 +90,7 @@ func (a *app) validateGetFlags(opts backup.GetOptions, hasConfigFlag bool) error
 	case opts.URL == "" && hasFlagThatNeedsURL:
 		return refuse("-identity, -cluster and -verify-key need -url",
 			"Without -url, requeen takes them from the configuration.", "add -url, or remove them")
-	case opts.URL != "" && (a.Repository != "" || len(a.Inputs) > 0):
+	case opts.URL != "" && (a.OnlyRepositoryName != "" || len(a.VariableInputs) > 0):
 		return refuse("-url can't be used with -repository, -var or -var-file",
 			"With -url, requeen reads no configuration.", "remove them")
 	}

@@ -38,7 +38,7 @@ and writes it to imported.rq.hcl.`,
 	a.varFlags(cmd)
 	a.addLockTimeoutFlag(cmd)
 	a.addJournalFlag(cmd)
-	cmd.Flags().StringVar(&a.Repository, "repository", "",
+	cmd.Flags().StringVar(&a.OnlyRepositoryName, "repository", "",
 		"store the backup in the repository `NAME` (default the first backup block's repository, or else the first one)")
 	cmd.Flags().StringVar(&opts.UnlockKey, "unlock-key", "",
 		"decrypt the copy with the unlock key in `FILE`; - reads standard input")

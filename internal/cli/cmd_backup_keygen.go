@@ -41,7 +41,7 @@ backups are ignored too, as long as verify_key is set.`,
 					SignKey   string `json:"sign_key"`
 				}{public, out})
 			}
-			a.Sayf("The private key is in %s.\nDon't store it in the repository, and keep a copy on another machine.", out)
+			a.PrintfWrappedUnlessJSON("The private key is in %s.\nDon't store it in the repository, and keep a copy on another machine.", out)
 			_, _ = fmt.Fprintf(a.Out, "In the repository block:\n  verify_key = [%q]\n  sign_key   = %q\n", public, out)
 			return nil
 		},

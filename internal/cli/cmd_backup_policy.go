@@ -53,7 +53,7 @@ Exit status: 0 if the text was printed; 1 after an error.`,
 					"give the ARN of your own key with -reader, and that of the server's key with -principal")
 			}
 			prefix := strings.TrimPrefix(strings.Trim(u.Path, "/")+"/", "/")
-			text := bucketpolicy.Policy(u.Host, prefix, principal, readers...)
+			text := bucketpolicy.VersionProtectingPolicyJSON(u.Host, prefix, principal, readers...)
 			if expiry {
 				text = bucketpolicy.LifecycleRuleJSON(prefix)
 			}

@@ -19,7 +19,7 @@ Exit status: 0 on success; 1 after an error, or if no backups may be deleted now
 		Example: "  requeen backup prune -dry-run\n  requeen backup prune",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.writeErrorAsJSON(a.storeSummary(a.operations.Prune(cmd.Context(), dryRun)))
+			return a.writeErrorIfJSONMode(a.keepSummaryForFinalReport(a.operations.Prune(cmd.Context(), dryRun)))
 		},
 	}
 	a.varFlags(cmd)

@@ -29,12 +29,12 @@ be decrypted.`,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			opts.Text = strings.Join(args, "")
-			return a.backups.ShowRows(cmd.Context(), opts)
+			opts.NamePattern = strings.Join(args, "")
+			return a.backups.ShowRowCountHistory(cmd.Context(), opts)
 		},
 	}
 	a.addRepositoryFlags(cmd)
 	cmd.Flags().StringVar(&opts.Source, "in", "", "search only this `VOLUME`, directory or dump")
-	cmd.Flags().BoolVar(&opts.All, "all", false, "show every count, including older ones")
+	cmd.Flags().BoolVar(&opts.ShowAllVersions, "all", false, "show every count, including older ones")
 	return cmd
 }

@@ -43,7 +43,7 @@ suspect, if copying it or deleting old ones failed, or if a service runs without
 			if !cmd.Flags().Changed("wait") {
 				opts.Wait = -1
 			}
-			return a.storeSummary(a.schedule.RunBackup(cmd.Context(), opts))
+			return a.keepSummaryForFinalReport(a.schedule.RunBackup(cmd.Context(), opts))
 		},
 	}
 	a.varFlags(cmd)

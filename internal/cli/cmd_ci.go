@@ -58,9 +58,9 @@ The job needs the file known_hosts beside the configuration, and these secrets:
 			switch {
 			case err != nil && ctx.Err() != nil:
 				_, _ = fmt.Fprintln(a.Err, "The job was cancelled.")
-				return terminal.ExitStatus(diag.ExitInterrupted)
-			case errors.Is(err, ci.ErrFailed):
-				return terminal.ExitStatus(diag.ExitError)
+				return terminal.SilentExitStatus(diag.ExitInterrupted)
+			case errors.Is(err, ci.ErrJobFailedAndLogged):
+				return terminal.SilentExitStatus(diag.ExitError)
 			}
 			return err
 		},
@@ -78,7 +78,7 @@ The job needs the file known_hosts beside the configuration, and these secrets:
 // directory until the job ends. Pull requests from forks and from Dependabot are only validated.
 func (a *app) runCI(ctx context.Context, cluster *ciCluster, validateOnly bool) (err error) {
 	secrets, missingSecret := ci.ReadSecrets(a.Getenv)
-	for _, name := range ci.SecretVariables {
+	for _, name := range ci.HiddenSecretEnvNames {
 		if err := os.Unsetenv(name); err != nil {
 			return err
 		}
@@ -95,20 +95,20 @@ func (a *app) runCI(ctx context.Context, cluster *ciCluster, validateOnly bool) 
 			Detail: err.Error() + ".",
 			Remedy: "run it in a workflow for pull requests, pushes, schedules and manual runs. Outside CI: " +
 				"requeen plan"}
-	case job.IsFork:
-		a.Printf("A pull request from a fork is only validated. For a plan, push its commits to a branch.\n")
+	case job.IsPullRequestFromFork:
+		a.PrintfUnlessJSON("A pull request from a fork is only validated. For a plan, push its commits to a branch.\n")
 		return ci.Validate(ctx, cluster).Err()
 	case job.IsDependabot:
-		a.Printf("A pull request from Dependabot is only validated, since its job has no secrets.\n")
+		a.PrintfUnlessJSON("A pull request from Dependabot is only validated, since its job has no secrets.\n")
 		return ci.Validate(ctx, cluster).Err()
 	case missingSecret != nil:
 		return missingSecret
 	}
-	directory, err := workingDirInCheckout(job.Workspace)
+	directory, err := workingDirInCheckout(job.CheckoutDir)
 	if err != nil {
 		return err
 	}
-	client, err := forge.Connect(job, secrets.Token, a.Err)
+	client, err := forge.NewClient(job, secrets.Token, a.Err)
 	if err != nil {
 		return err
 	}
@@ -117,20 +117,20 @@ func (a *app) runCI(ctx context.Context, cluster *ciCluster, validateOnly bool) 
 		return err
 	}
 	defer func() { err = errors.Join(err, private.Close()) }()
-	keys, err := secrets.Write(private.Dir(), "known_hosts", a.Getenv("RQ_SSH_CONFIG"))
+	keys, err := secrets.WriteKeysAndSSHConfig(private.Dir(), "known_hosts", a.Getenv("RQ_SSH_CONFIG"))
 	if err != nil {
 		return err
 	}
-	if err := os.Setenv("RQ_SSH_CONFIG", keys.SSHConfig); err != nil {
+	if err := os.Setenv("RQ_SSH_CONFIG", keys.SSHConfigPath); err != nil {
 		return err
 	}
-	a.IdentityFile, a.Cancelled = keys.Identity, ctx.Done()
-	cluster.journal = filepath.Join(private.Dir(), "journal")
-	cluster.planFile = filepath.Join(private.Dir(), "requeen.plan")
+	a.IdentityFileOverride, a.Cancelled = keys.IdentityPath, ctx.Done()
+	cluster.tempJournalDir = filepath.Join(private.Dir(), "journal")
+	cluster.planFilePath = filepath.Join(private.Dir(), "requeen.plan")
 	runner := ci.Runner{
-		Job: job, Forge: client, Cluster: cluster, Directory: directory, Files: os.DirFS("."),
-		Secret: secrets.CommentSecret, MergeApproves: cluster.mergeApproves,
-		Request: a.Getenv(ci.RequestVariable), Digest: a.Getenv(ci.DigestVariable),
+		Job: job, Forge: client, Cluster: cluster, ConfigDir: directory, ConfigDirFS: os.DirFS("."),
+		CommentSigningKey: secrets.CommentSecret, MergeCountsAsApproval: cluster.mergeApproves,
+		ManualRunRequestText: a.Getenv(ci.RequestEnvName), ManualRunDigestText: a.Getenv(ci.DigestEnvName),
 		Log: a.Out, Now: a.Now, After: time.After,
 	}
 	return runner.Run(ctx)

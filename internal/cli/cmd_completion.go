@@ -52,7 +52,7 @@ Permanently, as root:
 				return root.GenFishCompletion(a.Out, true)
 			}
 			return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no script for the shell %q", args[0]),
-				Remedy: words.SuggestOneOf(args[0], shells)}
+				Remedy: words.SuggestAndListKnownNames(args[0], shells)}
 		},
 	}
 }

@@ -31,7 +31,7 @@ When the input is a pipe, the exit status is 1 if an expression failed.`,
 }
 
 func (a *app) console() error {
-	c, ds := schema.OpenConsole(".", schema.Options{Inputs: a.Inputs, Environ: a.Environ()})
+	c, ds := schema.OpenConsole(".", schema.Options{Inputs: a.VariableInputs, Environ: a.Environ()})
 	terminal.ScreenOf(a.Err).Diagnostics(ds)
 	person := terminal.IsTerminal(a.In)
 	prompt := func(text string) {
@@ -92,7 +92,7 @@ func (a *app) evaluate(c *schema.Console, text string) bool {
 
 func consoleStatus(failed bool) error {
 	if failed {
-		return terminal.ExitStatus(diag.ExitError)
+		return terminal.SilentExitStatus(diag.ExitError)
 	}
 	return nil
 }

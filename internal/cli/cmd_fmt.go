@@ -70,7 +70,7 @@ func (a *app) fmt(args []string, f fmtFlags) error {
 	case len(mistakes) > 0:
 		return mistakes
 	case changed && f.check:
-		return terminal.ExitStatus(diag.ExitFormat)
+		return terminal.SilentExitStatus(diag.ExitFormat)
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func (a *app) fmtInput(f fmtFlags) error {
 		}
 	}
 	if f.check && !bytes.Equal(old, text) {
-		return terminal.ExitStatus(diag.ExitFormat)
+		return terminal.SilentExitStatus(diag.ExitFormat)
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ a terminal, it asks for confirmation.`,
 			if !force && terminal.IsTerminal(a.In) {
 				question := fmt.Sprintf("If the run that holds lock %d is still active, "+
 					"it stops after its current step.\nType yes to remove the lock: ", number)
-				if err := a.Confirm(question, "yes", "Nothing was removed.", "-force"); err != nil {
+				if err := a.RequireTypedAnswer(question, "yes", "Nothing was removed.", "-force"); err != nil {
 					return err
 				}
 			}

@@ -41,7 +41,7 @@ dot is for Graphviz; mermaid is for markdown on GitHub and GitLab.`,
 	}
 	a.varFlags(cmd)
 	a.addLockFlag(cmd)
-	addRequestFlags(cmd, &w, "without FILE: ")
+	addPlanRequestFlags(cmd, &w, "without FILE: ")
 	a.addStateFlag(cmd, "without FILE: ")
 	cmd.Flags().StringVar(&format, "format", formatDot, "output `LANGUAGE`: dot or mermaid")
 	mayBe(cmd, "format", cobra.CompletionWithDesc(formatDot, "for Graphviz"), cobra.CompletionWithDesc(formatMermaid, "for markdown"))
@@ -69,7 +69,7 @@ func (a *app) graphed(ctx context.Context, w planning.Request, args []string) (*
 	if len(args) == 0 {
 		return a.operations.BuildPlan(ctx, w)
 	}
-	if w.IsSet() || a.State != "" {
+	if w.HasAnyFlag() || a.ObservationFilePath != "" {
 		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-backup, -restore, -target and -state can't be used with a plan file",
 			Detail: "graph draws a plan file as it is.", Remedy: "remove those flags, or the file"}
 	}

@@ -106,7 +106,7 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	ctx, stop := terminal.CancelOnInterrupt(cmd.Context())
 	defer stop()
 	if hasConfiguration := roomFor(f.out) != nil; hasConfiguration && (f.ci != "" || f.ciArchive != "") {
-		return a.initPipelineOnly(ctx, cmd, f)
+		return a.initCIFilesOnly(ctx, cmd, f)
 	}
 	from, err := f.connection()
 	if err != nil {
@@ -116,7 +116,7 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	if !isNamed {
 		f.name = defaultClusterName
 	}
-	if err := cmp.Or(f.judge(), f.validateVariableNames(), roomFor(f.out)); err != nil {
+	if err := cmp.Or(f.judge(), f.validateNotificationEnvNames(), roomFor(f.out)); err != nil {
 		return err
 	}
 	schedule, err := f.parseSchedule(f.repository)
@@ -130,7 +130,7 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	if err := f.checkCompleteForCI(); err != nil {
 		return err
 	}
-	setup, err := f.preparePipeline(ctx)
+	setup, err := f.prepareCIFilesIfRequested(ctx)
 	if err != nil {
 		return err
 	}
@@ -149,7 +149,7 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 		return made.Diagnostics
 	}
 	text, err := initText(made, schema.SourceOptions{Comments: made.Comments, Header: initHeader(in, f),
-		UnlockKeyVariable: initialize.UnlockKeyVariable, NotifyVariable: f.notify, HeartbeatVariable: f.heartbeat})
+		UnlockKeyVariable: initialize.UnlockKeyEnvName, NotifyVariable: f.notifyEnvName, HeartbeatVariable: f.heartbeatEnvName})
 	if err != nil {
 		return err
 	}
@@ -159,7 +159,7 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 		if err != nil {
 			return err
 		}
-		used = status.UnprotectedSources(made.Config, st, a.Now())
+		used = status.SourcesBeforeFirstBackup(made.Config, st, a.Now())
 	}
 	if newKey != "" {
 		if err := writeNewKey(f.newIdentity, newKey); err != nil {
@@ -172,7 +172,7 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	terminal.ScreenOf(a.Err).Diagnostics(made.Diagnostics)
 	var ci *pipeline.Result
 	if setup != nil {
-		ci, err = a.writePipeline(ctx, setup, f.out)
+		ci, err = a.writeCIFiles(ctx, setup, f.out)
 	}
 	a.saidInit(ctx, made, in, f, used, ci) // also after an error, since the configuration is written
 	return err
@@ -251,7 +251,7 @@ func (f *initFlags) judge() error {
 	var list []string
 	for _, r := range f.recipients {
 		r = strings.TrimSpace(string(savedtext.ToUTF8([]byte(r))))
-		if !slices.ContainsFunc(list, func(other string) bool { return recipients.Key(other) == recipients.Key(r) }) {
+		if !slices.ContainsFunc(list, func(other string) bool { return recipients.KeyWithoutComment(other) == recipients.KeyWithoutComment(r) }) {
 			list = append(list, r)
 		}
 	}
@@ -338,18 +338,18 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 		}
 	}
 	path := filepath.Join(f.out, initFile)
-	a.Sayf("Wrote %s: the swarm %s with %s and %s.\n\n", path, made.Config.Cluster.ID, words.Count(managers, "manager", "managers"), words.Count(len(made.Config.Nodes)-managers, "worker", "workers"))
+	a.PrintfWrappedUnlessJSON("Wrote %s: the swarm %s with %s and %s.\n\n", path, made.Config.Cluster.ID, words.Count(managers, "manager", "managers"), words.Count(len(made.Config.Nodes)-managers, "worker", "workers"))
 	if !in.ForRecovery {
-		terminal.WideScreen(a.Out).FirstSources(used)
+		terminal.FullWidthScreen(a.Out).WriteFirstBackupSources(used)
 		notes := append([]string{retentionSummary(made.Config.Backups[0].Keep)}, oneTimeSetupAdvice(made.Config, managers)...)
 		if used != nil {
-			if d := status.EstimateInitialDownloads(made.Config, used); d.IsNotable() {
+			if d := status.EstimateInitialDownloads(made.Config, used); d.IsWorthReducing() {
 				notes = append(notes, d.String())
 			}
 		}
 		name := made.Config.Backups[0].Repository
 		notes = append(notes, safetyFromHere(name, a.schedule.ProbeSafety(ctx, made.Config, name)))
-		a.Sayf("%s\n\n", strings.Join(notes, "\n"))
+		a.PrintfWrappedUnlessJSON("%s\n\n", strings.Join(notes, "\n"))
 	}
 	chdir := ""
 	if filepath.Clean(f.out) != "." {
@@ -361,14 +361,14 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 		step++
 	}
 	if note := scheduleRepositoryAdvice(made.Config); note != "" {
-		a.Sayf("%s\n\n", note)
+		a.PrintfWrappedUnlessJSON("%s\n\n", note)
 	}
 	fmt.Fprintln(a.Out, "Next:")
 	if f.identity != "" {
 		next("keep a copy of %s outside the swarm,\n     for example in a password manager: "+
 			"without it no backup can be decrypted", f.identity)
 	}
-	for _, name := range []string{f.notify, f.heartbeat} {
+	for _, name := range []string{f.notifyEnvName, f.heartbeatEnvName} {
 		if name != "" && os.Getenv(name) == "" {
 			next("export %s='the URL'", name)
 		}
@@ -376,8 +376,8 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 	if len(made.Config.Repositories) > 0 && (f.repository == "" || len(f.recipients) == 0) {
 		next("complete the repository block in %s", path)
 	}
-	if made.Config.Cluster.UnlockKey.Set() && os.Getenv(initialize.UnlockKeyVariable) == "" {
-		next("export %s=SWMKEY-1-…    # the swarm is auto-locked: this is its unlock key", initialize.UnlockKeyVariable)
+	if made.Config.Cluster.UnlockKey.Set() && os.Getenv(initialize.UnlockKeyEnvName) == "" {
+		next("export %s=SWMKEY-1-…    # the swarm is auto-locked: this is its unlock key", initialize.UnlockKeyEnvName)
 	}
 	if in.ForRecovery {
 		// A saved plan, because each planning may wait two minutes for an election.
@@ -385,13 +385,13 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 		next("read the plan, then type the requeen apply command at its end")
 	}
 	if ci != nil {
-		a.printPipelineSteps(ci, step)
+		a.printCISetupInstructions(ci, step)
 	}
 	if in.ForRecovery || ci != nil {
 		return
 	}
 	next("requeen%s apply    # shows the plan, and asks before it changes anything", chdir)
-	if f.notify != "" {
+	if f.notifyEnvName != "" {
 		next("requeen%s notify test", chdir)
 	}
 }

@@ -32,7 +32,7 @@ Signing backups needs another key: requeen backup keygen`,
 				return diag.Diagnostic{Severity: diag.Error, Summary: "-out is missing",
 					Detail: "The private key (identity) is written to a file and never shown.", Remedy: "add -out FILE"}
 			}
-			text, recipient, err := newIdentityFile()
+			text, recipient, err := generateIdentityFileText()
 			if err != nil {
 				return err
 			}
@@ -45,7 +45,7 @@ Signing backups needs another key: requeen backup keygen`,
 					Identity  string `json:"identity"`
 				}{recipient, out})
 			}
-			a.Sayf("The private key (identity) is in %s.\n"+
+			a.PrintfWrappedUnlessJSON("The private key (identity) is in %s.\n"+
 				"Keep a copy on another machine: without it, you can't restore any backup.", out)
 			_, _ = fmt.Fprintf(a.Out, "In the repository block:\n  recipients = [%q]\n  identity   = %q\n", recipient, out)
 			return nil

@@ -33,9 +33,9 @@ or files.`,
 	return cmd
 }
 
-// labNameArgument returns the " -name NAME" flag that a suggested command needs to select a lab, or "" for the default
+// labNameFlagUnlessDefault returns the " -name NAME" flag that a suggested command needs to select a lab, or "" for the default
 // lab.
-func labNameArgument(name string) string {
+func labNameFlagUnlessDefault(name string) string {
 	if name == lab.DefaultName {
 		return ""
 	}

@@ -25,7 +25,7 @@ is given. It is added to the lab's SSH configuration, but not to its requeen con
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "Node %s is up at %s. To log in: requeen lab ssh%s %s\n", n.Name, n.Address,
-				labNameArgument(l.Name()), n.Name)
+				labNameFlagUnlessDefault(l.Name()), n.Name)
 			return nil
 		}),
 	}

@@ -34,7 +34,7 @@ func newLabBreakCommand() *cobra.Command {
 			if err := l.Break(cmd.Context(), args[0], lab.How(how), o); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "Node %s is broken: %s. To undo it: requeen lab heal%s %s\n", args[0], how, labNameArgument(l.Name()), args[0])
+			fmt.Fprintf(cmd.OutOrStdout(), "Node %s is broken: %s. To undo it: requeen lab heal%s %s\n", args[0], how, labNameFlagUnlessDefault(l.Name()), args[0])
 			return nil
 		}),
 	}

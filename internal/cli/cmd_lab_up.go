@@ -51,7 +51,7 @@ that is stored next to the swarm protects nothing.`,
 			fmt.Fprintf(cmd.OutOrStdout(), "Lab %s is up after %.1f s. Its configuration is in %s:\n\n  export "+
 				"RQ_SSH_CONFIG=%s\n  requeen -chdir=%s plan\n\nIts tasks start within half a minute. "+
 				"To log in to a node: requeen lab ssh%s m1\n",
-				l.Name(), time.Since(start).Seconds(), l.Dir(), l.SSHConfig(), l.Dir(), labNameArgument(l.Name()))
+				l.Name(), time.Since(start).Seconds(), l.Dir(), l.SSHConfig(), l.Dir(), labNameFlagUnlessDefault(l.Name()))
 			return nil
 		},
 	}

@@ -67,7 +67,7 @@ func (a *app) addNodes(ctx context.Context, names []string, address string) erro
 		_, _ = fmt.Fprintln(a.Out, "There is no node to add.")
 		return nil
 	}
-	return a.storeSummary(a.schedule.AddNodes(ctx, files))
+	return a.keepSummaryForFinalReport(a.schedule.AddNodesAndUpdateSchedules(ctx, files))
 }
 
 // buildNodeFiles observes the nodes that are to be added, and returns a configuration file with a node block for each.
@@ -90,7 +90,7 @@ func (a *app) buildNodeFiles(ctx context.Context, names []string, target schema.
 	}
 	cfg := schema.Config{Cluster: declared.Cluster, Nodes: slices.Clone(declared.Nodes)}
 	for _, n := range chosen {
-		made, err := a.buildNodeBlock(ctx, &cfg, *n, target)
+		made, err := a.verifyHostAndBuildNodeBlock(ctx, &cfg, *n, target)
 		if err != nil {
 			return nil, err
 		}
@@ -148,8 +148,8 @@ func (a *app) selectUndeclaredNodes(
 	return chosen, nil
 }
 
-// buildNodeBlock logs in to an undeclared swarm node, verifies that the host is that node, and returns its node block.
-func (a *app) buildNodeBlock(
+// verifyHostAndBuildNodeBlock logs in to an undeclared swarm node, verifies that the host is that node, and returns its node block.
+func (a *app) verifyHostAndBuildNodeBlock(
 	ctx context.Context, cfg *schema.Config, n state.SwarmNode, target schema.Target,
 ) (initialize.Adopted, error) {
 	name, login := initialize.UnusedNodeName(cfg, n), initialize.GuessConnection(cfg, n)
@@ -175,7 +175,7 @@ func (a *app) buildNodeBlock(
 		if st, retry, err = a.observeWithSudoFallback(ctx, cfg.Cluster.Name, retry); err != nil {
 			return initialize.Adopted{}, err
 		}
-		if initialize.IsBetterPort(*st.Host(placeholderNodeName), *h) {
+		if initialize.SecondAttemptGotFurther(*st.Host(placeholderNodeName), *h) {
 			h, login = st.Host(placeholderNodeName), retry
 		}
 	}

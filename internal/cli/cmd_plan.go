@@ -86,17 +86,17 @@ func newPlanCommand(a *app) *cobra.Command {
   requeen -chdir=clusters/prod plan -detailed-exitcode`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.writeErrorAsJSON(a.operations.Plan(cmd.Context(), opts))
+			return a.writeErrorIfJSONMode(a.operations.Plan(cmd.Context(), opts))
 		},
 	}
 	a.varFlags(cmd)
 	a.addJournalFlag(cmd)
 	a.addTimeoutFlag(cmd)
 	a.addLockFlag(cmd)
-	addRequestFlags(cmd, &opts.Request, "")
+	addPlanRequestFlags(cmd, &opts.Request, "")
 	a.addCompactWarningsFlag(cmd)
 	a.addVerboseFlag(cmd)
-	cmd.Flags().StringVar(&opts.Out, "out", "", "save the plan in `FILE`, for show and apply")
+	cmd.Flags().StringVar(&opts.OutputPath, "out", "", "save the plan in `FILE`, for show and apply")
 	a.addStateFlag(cmd, "")
 	cmd.Flags().BoolVar(&opts.RefreshOnly, "refresh-only", false, "only show differences from the configuration")
 	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON lines (see requeen schema -for=plan-stream)")

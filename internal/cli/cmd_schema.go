@@ -57,7 +57,7 @@ func (a *app) documentSchema(name string) error {
 	text, ok := schemas.Get(name)
 	if !ok {
 		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no schema of %q", name),
-			Remedy: words.SuggestOneOf(name, schemas.Names())}
+			Remedy: words.SuggestAndListKnownNames(name, schemas.Names())}
 	}
 	_, err := fmt.Fprint(a.Out, text)
 	return err

@@ -98,5 +98,5 @@ func oneOf(flag, value string, known ...string) error {
 		}
 	}
 	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not a valid value for -%s", value, flag),
-		Remedy: words.SuggestOneOf(value, known)}
+		Remedy: words.SuggestAndListKnownNames(value, known)}
 }

@@ -29,7 +29,7 @@ Exit status: 0 after Ctrl-C; 1 if the page can't be served.`,
 	a.varFlags(cmd)
 	a.addJournalFlag(cmd)
 	a.addTimeoutFlag(cmd)
-	cmd.Flags().StringVar(&opts.Listen, "listen", "127.0.0.1:0",
+	cmd.Flags().StringVar(&opts.ListenAddress, "listen", "127.0.0.1:0",
 		"serve on `ADDRESS`, which must be a loopback address; port 0 picks a free port")
 	addNegatedBoolFlag(cmd, &opts.NoBrowser, "browser", "open the page in the browser")
 	return cmd

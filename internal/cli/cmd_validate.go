@@ -34,7 +34,7 @@ Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 		Example: "  requeen validate\n  requeen validate -repository\n  requeen -chdir=clusters/prod validate -json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			cfg, ds := schema.Load(".", schema.Options{Inputs: a.Inputs, Environ: a.Environ(), WarnMissing: true})
+			cfg, ds := schema.Load(".", schema.Options{Inputs: a.VariableInputs, Environ: a.Environ(), WarnMissing: true})
 			if cfg != nil {
 				ds = append(ds, notify.ValidateURLs(cfg, diag.Error)...)
 			}
@@ -60,8 +60,8 @@ Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 				return ds
 			}
 			terminal.ScreenOf(a.Err).Diagnostics(ds)
-			managers := len(planning.Managers(cfg))
-			a.Sayf("The configuration is valid: cluster %q with %s and %s, %s, in %s.\n", cfg.Cluster.Name,
+			managers := len(planning.ManagerNames(cfg))
+			a.PrintfWrappedUnlessJSON("The configuration is valid: cluster %q with %s and %s, %s, in %s.\n", cfg.Cluster.Name,
 				words.Count(managers, "manager", "managers"), words.Count(len(cfg.Nodes)-managers, "worker", "workers"), words.Count(len(cfg.Backups), "backup", "backups"), words.Count(len(cfg.Files), "file", "files"))
 			return a.sayRepositories(found)
 		},
@@ -82,12 +82,12 @@ func (a *app) sayRepositories(found []backup.RepositoryCheck) error {
 			broken = append(broken, ds...)
 			continue
 		}
-		a.Sayf("%s", r.Summary())
+		a.PrintfWrappedUnlessJSON("%s", r.Summary())
 		if r.Safety != nil {
-			a.Sayf("%s", safetyFromHere(r.Name, *r.Safety))
+			a.PrintfWrappedUnlessJSON("%s", safetyFromHere(r.Name, *r.Safety))
 		}
 		if r.Safety != nil && !r.Safety.CheckedAt.IsZero() {
-			a.Sayf("requeen did not test changes to the bucket's settings, or other keys on the server. " +
+			a.PrintfWrappedUnlessJSON("requeen did not test changes to the bucket's settings, or other keys on the server. " +
 				"For the result with the schedule's key: requeen status -all")
 		}
 		terminal.ScreenOf(a.Err).Diagnostics(ds)
@@ -101,9 +101,9 @@ func (a *app) sayRepositories(found []backup.RepositoryCheck) error {
 // safetyFromHere returns the line on a repository, and says whose key a probe has used.
 func safetyFromHere(name string, s state.Safety) string {
 	if s.CheckedAt.IsZero() {
-		return status.SafetyLine(name, s, "")
+		return status.DeletionSafetyLine(name, s, "")
 	}
-	return status.SafetyLine(name, s, ", if the server has this machine's key")
+	return status.DeletionSafetyLine(name, s, ", if the server has this machine's key")
 }
 
 func (a *app) validateJSON(ds diag.Diagnostics, found []backup.RepositoryCheck) error {
@@ -131,7 +131,7 @@ func (a *app) validateJSON(ds diag.Diagnostics, found []backup.RepositoryCheck) 
 		return err
 	}
 	if !out.Valid || slices.ContainsFunc(found, func(r backup.RepositoryCheck) bool { return !r.Usable }) {
-		return terminal.ExitStatus(diag.ExitError)
+		return terminal.SilentExitStatus(diag.ExitError)
 	}
 	return nil
 }

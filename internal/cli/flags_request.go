@@ -11,11 +11,11 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// addRequestFlags adds the flags that select what to plan, such as -backup and -restore. helpPrefix is a prefix for
+// addPlanRequestFlags adds the flags that select what to plan, such as -backup and -restore. helpPrefix is a prefix for
 // their help texts, such as "without FILE: ".
-func addRequestFlags(cmd *cobra.Command, request *planning.Request, helpPrefix string) {
+func addPlanRequestFlags(cmd *cobra.Command, request *planning.Request, helpPrefix string) {
 	cmd.Flags().BoolVar(&request.Backup, "backup", false, helpPrefix+"make all backups now, even if they are not due")
-	cmd.Flags().BoolVar(&request.Create, "create", false,
+	cmd.Flags().BoolVar(&request.CreateSwarm, "create", false,
 		helpPrefix+"create the declared swarm from empty hosts, if the cluster has no backups")
 	cmd.Flags().StringVar(&request.Restore, "restore", "",
 		helpPrefix+"restore the backup `ID`, or latest, or the newest before a time such as yesterday or 3d; "+
@@ -32,7 +32,7 @@ func addRequestFlags(cmd *cobra.Command, request *planning.Request, helpPrefix s
 			"restore to another location. To restore objects into a running swarm: secret.NAME, "+
 			"config.NAME, network.NAME, service.NAME, stack.NAME or missing. * is a wildcard")
 	cmd.Flags().StringSliceVar(&request.Exclude, "exclude", nil, helpPrefix+"don't restore these `PARTS` (names as in -only)")
-	cmd.Flags().BoolVar(&request.SkipBackup, "skip-backup", false,
+	cmd.Flags().BoolVar(&request.SkipBackupBeforeRollback, "skip-backup", false,
 		"with -only=application.NAME: skip the backup before the rollback, which then can't be undone")
 	cmd.Flags().StringArrayVar(&request.Files, "files", nil,
 		"with -restore and one volume or directory in -only: restore only this file or folder, "+
@@ -40,7 +40,7 @@ func addRequestFlags(cmd *cobra.Command, request *planning.Request, helpPrefix s
 	cmd.Flags().StringArrayVar(&request.Targets, "target", nil,
 		helpPrefix+"plan only for `TARGET`: a node's name or backup.NAME; may be repeated")
 	mayBe(cmd, "restore", cobra.CompletionWithDesc("latest", "the newest verified backup"))
-	kinds := map[string]completionKind{"only": partValues, "exclude": partValues, "target": targetValues, "onto": managerValues}
+	kinds := map[string]completionKind{"only": completionOfRestoreParts, "exclude": completionOfRestoreParts, "target": completionOfTargets, "onto": completionOfManagers}
 	for flag, kind := range kinds {
 		annotateFlag(cmd, flag, valueKindAnnotation, string(kind))
 	}
@@ -50,9 +50,9 @@ func addRequestFlags(cmd *cobra.Command, request *planning.Request, helpPrefix s
 type completionKind string
 
 const (
-	partValues    completionKind = "parts"
-	targetValues  completionKind = "targets"
-	managerValues completionKind = "managers"
+	completionOfRestoreParts completionKind = "parts"
+	completionOfTargets      completionKind = "targets"
+	completionOfManagers     completionKind = "managers"
 )
 
 // completeRestoreParts completes the last item of the comma-separated list in -only or -exclude.
@@ -73,20 +73,20 @@ func completeRestoreParts(_ *cobra.Command, _ []string, typed string) ([]string,
 // completionFunc returns the shell completion function for a kind of flag value. The function offers no nodes or backups
 // if the configuration does not load.
 func (a *app) completionFunc(kind completionKind) cobra.CompletionFunc {
-	if kind == partValues {
+	if kind == completionOfRestoreParts {
 		return completeRestoreParts
 	}
 	return func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-		if a.changeDirectory() != nil {
+		if a.applyChdirFlag() != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		switch cfg, _ := schema.Load(".", schema.Options{Inputs: a.Inputs, Environ: a.Environ()}); {
+		switch cfg, _ := schema.Load(".", schema.Options{Inputs: a.VariableInputs, Environ: a.Environ()}); {
 		case cfg == nil:
 			return nil, cobra.ShellCompDirectiveNoFileComp
-		case kind == managerValues:
-			return planning.Managers(cfg), cobra.ShellCompDirectiveNoFileComp
+		case kind == completionOfManagers:
+			return planning.ManagerNames(cfg), cobra.ShellCompDirectiveNoFileComp
 		default:
-			return planning.Targets(cfg), cobra.ShellCompDirectiveNoFileComp
+			return planning.ValidTargetValues(cfg), cobra.ShellCompDirectiveNoFileComp
 		}
 	}
 }

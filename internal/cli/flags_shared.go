@@ -14,7 +14,7 @@ import (
 // addRepositoryFlags adds -repository, -var and -var-file to a command that works on repositories.
 func (a *app) addRepositoryFlags(cmd *cobra.Command) {
 	a.varFlags(cmd)
-	cmd.Flags().StringVar(&a.Repository, "repository", "", "use only the repository `NAME`")
+	cmd.Flags().StringVar(&a.OnlyRepositoryName, "repository", "", "use only the repository `NAME`")
 }
 
 func (a *app) addJSONFlag(cmd *cobra.Command) {
@@ -23,13 +23,13 @@ func (a *app) addJSONFlag(cmd *cobra.Command) {
 
 // addTimeoutFlag adds -timeout to a command that observes hosts.
 func (a *app) addTimeoutFlag(cmd *cobra.Command) {
-	durationVar(cmd.Flags(), &a.Timeout, "timeout", 0,
+	durationVar(cmd.Flags(), &a.HostTimeoutOverride, "timeout", 0,
 		"wait up to `DURATION` for slow hosts (default connection { timeout }, or 2m)")
 }
 
 // addJournalFlag adds -journal to a command that runs a plan or looks for interrupted runs.
 func (a *app) addJournalFlag(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&a.Journal, "journal", "",
+	cmd.Flags().StringVar(&a.JournalDir, "journal", "",
 		"keep journals in `DIR` (default $XDG_STATE_HOME/requeen, or ~/.local/state/requeen)")
 }
 
@@ -47,12 +47,12 @@ func (a *app) addLockTimeoutFlag(cmd *cobra.Command) {
 
 // addStateFlag adds -state to a command that makes a plan. helpPrefix is a prefix for the flag's help text.
 func (a *app) addStateFlag(cmd *cobra.Command, helpPrefix string) {
-	cmd.Flags().StringVar(&a.State, "state", "", helpPrefix+"plan from `FILE`, written by requeen observe; contact nothing")
+	cmd.Flags().StringVar(&a.ObservationFilePath, "state", "", helpPrefix+"plan from `FILE`, written by requeen observe; contact nothing")
 }
 
 // addCompactWarningsFlag adds -compact-warnings to a command that shows a plan.
 func (a *app) addCompactWarningsFlag(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&a.Compact, "compact-warnings", false, "show each warning in one line, unless it needs approval")
+	cmd.Flags().BoolVar(&a.CompactWarnings, "compact-warnings", false, "show each warning in one line, unless it needs approval")
 }
 
 // addVerboseFlag adds -verbose to a command that shows a plan.

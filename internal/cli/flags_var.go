@@ -11,8 +11,8 @@ import (
 
 // varFlags is for the commands that read the configuration.
 func (a *app) varFlags(cmd *cobra.Command) {
-	cmd.Flags().Var(&inputFlag{inputs: &a.Inputs}, "var", "set a variable, as `NAME=VALUE`; may be repeated")
-	cmd.Flags().Var(&inputFlag{inputs: &a.Inputs, file: true}, "var-file", "read variables from `FILE`; may be repeated")
+	cmd.Flags().Var(&inputFlag{inputs: &a.VariableInputs}, "var", "set a variable, as `NAME=VALUE`; may be repeated")
+	cmd.Flags().Var(&inputFlag{inputs: &a.VariableInputs, file: true}, "var-file", "read variables from `FILE`; may be repeated")
 }
 
 // inputFlag collects -var and -var-file in one list, since their order decides

@@ -15,12 +15,12 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// preparePipeline prepares the CI files that -ci or -ci-archive ask for. It returns nil if neither flag is set.
-func (f initFlags) preparePipeline(ctx context.Context) (*pipeline.Setup, error) {
+// prepareCIFilesIfRequested prepares the CI files that -ci or -ci-archive ask for. It returns nil if neither flag is set.
+func (f initFlags) prepareCIFilesIfRequested(ctx context.Context) (*pipeline.Setup, error) {
 	if f.ci == "" && f.ciArchive == "" {
 		return nil, nil
 	}
-	return pipeline.Prepare(ctx, pipeline.Options{Forge: f.ci, Dir: f.out, Archive: f.ciArchive, Version: version})
+	return pipeline.Prepare(ctx, pipeline.Options{Forge: f.ci, ConfigDir: f.out, ArchiveURL: f.ciArchive, RunningVersion: version})
 }
 
 // checkCompleteForCI refuses to set up CI for a configuration that init would leave incomplete.
@@ -34,8 +34,8 @@ func (f initFlags) checkCompleteForCI() error {
 		Remedy: "add -repository URL -new-identity FILE"}
 }
 
-// initPipelineOnly implements init -ci in a directory that already has a configuration. It writes only the CI files.
-func (a *app) initPipelineOnly(ctx context.Context, cmd *cobra.Command, f initFlags) error {
+// initCIFilesOnly implements init -ci in a directory that already has a configuration. It writes only the CI files.
+func (a *app) initCIFilesOnly(ctx context.Context, cmd *cobra.Command, f initFlags) error {
 	var unused []string
 	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
 		if flag.Changed && !slices.Contains([]string{"out", "ci", "ci-archive"}, flag.Name) {
@@ -46,23 +46,23 @@ func (a *app) initPipelineOnly(ctx context.Context, cmd *cobra.Command, f initFl
 		return diag.Diagnostic{Severity: diag.Error, Summary: "A configuration already exists",
 			Detail: "init -ci does not change it. Nothing was written.", Remedy: "remove " + words.List(unused)}
 	}
-	setup, err := f.preparePipeline(ctx)
+	setup, err := f.prepareCIFilesIfRequested(ctx)
 	if err != nil {
 		return err
 	}
-	result, err := a.writePipeline(ctx, setup, f.out)
+	result, err := a.writeCIFiles(ctx, setup, f.out)
 	if err != nil {
 		return err
 	}
-	if len(result.Steps) > 0 {
+	if len(result.UserInstructions) > 0 {
 		_, _ = fmt.Fprintln(a.Out, "\nNext:")
 	}
-	a.printPipelineSteps(result, 1)
+	a.printCISetupInstructions(result, 1)
 	return nil
 }
 
-// writePipeline writes the CI files for the configuration in dir, and prints their names.
-func (a *app) writePipeline(ctx context.Context, setup *pipeline.Setup, dir string) (*pipeline.Result, error) {
+// writeCIFiles writes the CI files for the configuration in dir, and prints their names.
+func (a *app) writeCIFiles(ctx context.Context, setup *pipeline.Setup, dir string) (*pipeline.Result, error) {
 	cfg, ds := schema.Load(dir, schema.Options{Environ: a.Environ()})
 	if ds.HasErrors() {
 		return nil, ds
@@ -71,20 +71,20 @@ func (a *app) writePipeline(ctx context.Context, setup *pipeline.Setup, dir stri
 	if err != nil {
 		return nil, err
 	}
-	if len(result.Written) == 0 {
+	if len(result.WrittenPaths) == 0 {
 		_, err = fmt.Fprintln(a.Out, "No file has changed.")
 	} else {
-		_, err = fmt.Fprintf(a.Out, "Wrote %s.\n", words.List(result.Written))
+		_, err = fmt.Fprintf(a.Out, "Wrote %s.\n", words.List(result.WrittenPaths))
 	}
 	return &result, err
 }
 
-// printPipelineSteps prints what the user must still do to set up CI, as a list whose numbers start at first.
-func (a *app) printPipelineSteps(result *pipeline.Result, first int) {
-	for i, step := range result.Steps {
+// printCISetupInstructions prints what the user must still do to set up CI, as a list whose numbers start at first.
+func (a *app) printCISetupInstructions(result *pipeline.Result, first int) {
+	for i, step := range result.UserInstructions {
 		_, _ = fmt.Fprintf(a.Out, "%3d. %s\n", first+i, strings.ReplaceAll(step, "\n", "\n     "))
 	}
-	if result.Warning != "" {
-		_, _ = fmt.Fprintf(a.Out, "\n%s\n", result.Warning)
+	if result.HostAccessWarning != "" {
+		_, _ = fmt.Fprintf(a.Out, "\n%s\n", result.HostAccessWarning)
 	}
 }

@@ -28,7 +28,7 @@ func newCIClone(t *testing.T) ciClone {
 	t.Chdir(dir)
 	t.Setenv("EXAMPLE", example)
 	t.Setenv("RQ_SSH_CONFIG", filepath.Join(dir, "ssh_config"))
-	_, others := pipeline.StorageVariables("s3://bucket")
+	_, others := pipeline.StorageEnvNames("s3://bucket")
 	for _, name := range others {
 		t.Setenv(name, "")
 	}

@@ -32,7 +32,7 @@ func (a *app) discoverSwarm(ctx context.Context, from schema.Connection, f initF
 	switch {
 	case st.Swarm != nil:
 		in.Swarm = *st.Swarm
-	case initialize.HasManagerState(first):
+	case initialize.HasManagerStateOnDisk(first):
 		in.ForRecovery, in.FromDisks = true, true
 		fmt.Fprintf(a.Err, "No swarm answers on %s, so requeen reads the nodes from its disk.\n", f.from)
 	default:
@@ -79,7 +79,7 @@ func (a *app) observeWithSudoFallback(
 	if err != nil {
 		return plain, from, err
 	}
-	if from.Become != "" || !needsRootAccess(plain.Host(placeholderNodeName)) {
+	if from.Become != "" || !failedForLackOfRoot(plain.Host(placeholderNodeName)) {
 		return plain, from, nil
 	}
 	sudo := from
@@ -91,8 +91,8 @@ func (a *app) observeWithSudoFallback(
 	return st, sudo, err
 }
 
-// needsRootAccess reports whether a part of a host could not be observed for lack of root access.
-func needsRootAccess(h *state.Host) bool {
+// failedForLackOfRoot reports whether a part of a host could not be observed for lack of root access.
+func failedForLackOfRoot(h *state.Host) bool {
 	return slices.ContainsFunc([]*state.Problem{h.Problem, h.SwarmDir.Problem, h.Engine.Problem},
 		func(p *state.Problem) bool { return p != nil && p.Code == diag.NotRoot })
 }
@@ -102,10 +102,10 @@ func (a *app) observeUndeclaredNodes(
 	ctx context.Context, cluster string, nodes []schema.Node, o observe.Options,
 ) (*state.State, error) {
 	cfg := &schema.Config{Cluster: schema.Cluster{Name: cluster}, Nodes: nodes}
-	if key := a.Getenv(initialize.UnlockKeyVariable); key != "" {
+	if key := a.Getenv(initialize.UnlockKeyEnvName); key != "" {
 		cfg.Cluster.UnlockKey = schema.NewSecret(key)
 	}
-	pool, err := a.Connect(observe.Targets(cfg))
+	pool, err := a.PrepareConnections(observe.Targets(cfg))
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +126,7 @@ func noSwarmError(from string, h *state.Host, why *state.Problem) error {
 		d.Detail, d.Remedy = "Docker is not installed on that host.", "Install Docker on that host. "+existingSwarmWarning
 	case h.SwarmDir.Role == schema.RoleWorker || h.Engine.Active() && !h.Engine.ControlAvailable:
 		d.Detail = "That host is a worker, and only managers know the swarm."
-		if managers := managerAddresses(h); len(managers) > 0 {
+		if managers := managerAddressesFromDisk(h); len(managers) > 0 {
 			d.Remedy = "use one of its managers in -from: " + strings.Join(managers, ", ")
 		}
 	case h.SwarmDir.Problem != nil:
@@ -163,8 +163,8 @@ func swarmInitAdvice(h *state.Host) string {
 		liveRestore + " Then type this on the host, and run requeen init again:\n$ docker swarm init"
 }
 
-// managerAddresses returns the sorted addresses, without ports, of the managers that a node has recorded on its disk.
-func managerAddresses(h *state.Host) (list []string) {
+// managerAddressesFromDisk returns the sorted addresses, without ports, of the managers that a node has recorded on its disk.
+func managerAddressesFromDisk(h *state.Host) (list []string) {
 	for _, p := range h.SwarmDir.Managers {
 		if address, _, err := net.SplitHostPort(p.Addr); err == nil {
 			list = append(list, address)

@@ -28,13 +28,13 @@ func (f *initFlags) resolveRecipients() (newKey string, err error) {
 				"Nothing was done.", f.newIdentity),
 			Remedy: "to use that key: -identity " + f.newIdentity}
 	}
-	text, recipient, err := newIdentityFile()
+	text, recipient, err := generateIdentityFileText()
 	f.identity, f.recipients = f.newIdentity, append(f.recipients, recipient)
 	return text, err
 }
 
-// newIdentityFile returns the text of a new identity file, and its public key.
-func newIdentityFile() (text, recipient string, err error) {
-	identity, recipient, err := encryption.NewIdentity()
+// generateIdentityFileText returns the text of a new identity file, and its public key.
+func generateIdentityFileText() (text, recipient string, err error) {
+	identity, recipient, err := encryption.GenerateKeyPair()
 	return fmt.Sprintf("# public key: %s\n%s\n", recipient, identity), recipient, err
 }

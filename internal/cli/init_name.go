@@ -21,12 +21,12 @@ import (
 // none.
 const defaultClusterName = "swarm"
 
-// nameLookupTimeout limits how long init searches the repository for the swarm's existing backups.
-const nameLookupTimeout = time.Minute
+// clusterNameLookupTimeout limits how long init searches the repository for the swarm's existing backups.
+const clusterNameLookupTimeout = time.Minute
 
 // assignClusterName sets in.Name when init runs without -name, and tells the user if the name is new.
 func (a *app) assignClusterName(ctx context.Context, in *initialize.Input) {
-	ctx, cancel := context.WithTimeout(ctx, nameLookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, clusterNameLookupTimeout)
 	defer cancel()
 	// The error is ignored here, because adoptWithRepository reports an unusable repository.
 	stored, _ := backup.StoredClusters(ctx, cmp.Or(in.Repository, initialize.DefaultRepository), "")
@@ -49,13 +49,13 @@ func (a *app) assignClusterName(ctx context.Context, in *initialize.Input) {
 // prune another cluster's backups on a disk that is mounted later.
 func chooseClusterName(in initialize.Input, swarmID string, stored []backup.StoredCluster) (name string, isNew bool) {
 	for _, c := range stored {
-		if swarmID != "" && c.Newest.SwarmID == swarmID {
+		if swarmID != "" && c.NewestReadableBackup.SwarmID == swarmID {
 			return c.Name, false
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(in.Hosts)) {
 		for _, s := range in.Hosts[id].Schedules {
-			hasBackupsUnderName := func(c backup.StoredCluster) bool { return c.Name == s.Cluster && c.Newest.ID != "" }
+			hasBackupsUnderName := func(c backup.StoredCluster) bool { return c.Name == s.Cluster && c.NewestReadableBackup.ID != "" }
 			if !slices.ContainsFunc(stored, hasBackupsUnderName) {
 				return s.Cluster, false
 			}

@@ -12,7 +12,7 @@ import (
 
 func TestClusterName(t *testing.T) {
 	backupsOf := func(id string) []backup.StoredCluster {
-		return []backup.StoredCluster{{Name: "swarm", Newest: state.Backup{ID: "b", SwarmID: id}}}
+		return []backup.StoredCluster{{Name: "swarm", NewestReadableBackup: state.Backup{ID: "b", SwarmID: id}}}
 	}
 	scheduled := state.Host{Hostname: "vps", Schedules: []state.HostSchedule{{Cluster: "swarm"}}}
 	for title, c := range map[string]struct {

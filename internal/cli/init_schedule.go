@@ -18,28 +18,28 @@ import (
 )
 
 // scheduleFlags holds the flags of init that set up scheduled backups and their notifications.
-type scheduleFlags struct{ schedule, scheduleOn, notify, heartbeat string }
+type scheduleFlags struct{ schedule, scheduleNodeName, notifyEnvName, heartbeatEnvName string }
 
 func (f *scheduleFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.schedule, "schedule", "",
 		"make backups automatically at `TIME`, such as 03:10 or \"Sun 03:10\", or at an interval, such as hourly or 6h")
-	cmd.Flags().StringVar(&f.scheduleOn, "schedule-on", "",
+	cmd.Flags().StringVar(&f.scheduleNodeName, "schedule-on", "",
 		"`NODE` that runs the schedule (default: the manager given by -from)")
-	cmd.Flags().StringVar(&f.notify, "notify", "", "report failures to the URL in the environment variable `NAME`")
-	cmd.Flags().StringVar(&f.heartbeat, "heartbeat", "",
+	cmd.Flags().StringVar(&f.notifyEnvName, "notify", "", "report failures to the URL in the environment variable `NAME`")
+	cmd.Flags().StringVar(&f.heartbeatEnvName, "heartbeat", "",
 		"after each successful backup, request the URL in the environment variable `NAME`")
 }
 
 // parseSchedule returns the schedule that the flags ask for, or nil.
 func (f scheduleFlags) parseSchedule(repository string) (*schema.Schedule, error) {
 	if f.schedule == "" {
-		if f.scheduleOn != "" {
+		if f.scheduleNodeName != "" {
 			return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-schedule-on needs -schedule",
 				Detail: "Nothing was done.", Remedy: "add -schedule 03:10"}
 		}
 		return nil, nil
 	}
-	s := &schema.Schedule{On: f.scheduleOn, Environment: credentialVariables(repository)}
+	s := &schema.Schedule{On: f.scheduleNodeName, Environment: presentCredentialEnvNames(repository)}
 	if f.schedule == "hourly" {
 		s.Every = time.Hour
 		return s, nil
@@ -59,13 +59,13 @@ func (f scheduleFlags) parseSchedule(repository string) (*schema.Schedule, error
 		Remedy: `use -schedule hourly, -schedule 03:10, -schedule "Sun 03:10" or -schedule 6h`}
 }
 
-// credentialVariables returns the sorted names of the environment variables that hold a repository's credentials and
+// presentCredentialEnvNames returns the sorted names of the environment variables that hold a repository's credentials and
 // are set on this machine. It returns nil for temporary AWS credentials.
-func credentialVariables(repository string) []string {
+func presentCredentialEnvNames(repository string) []string {
 	if strings.HasPrefix(repository, "s3:") && os.Getenv("AWS_SESSION_TOKEN") != "" {
 		return nil // temporary credentials would pass the preflight check, and then expire
 	}
-	names := slices.Concat(pipeline.StorageVariables(repository))
+	names := slices.Concat(pipeline.StorageEnvNames(repository))
 	slices.Sort(names)
 	names = slices.DeleteFunc(names, func(name string) bool { return os.Getenv(name) == "" })
 	if len(names) == 0 {
@@ -74,16 +74,16 @@ func credentialVariables(repository string) []string {
 	return names
 }
 
-var isVariableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`).MatchString
+var isValidEnvName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`).MatchString
 
-// validateVariableNames returns an error if -notify or -heartbeat is not the name of an environment variable. The
+// validateNotificationEnvNames returns an error if -notify or -heartbeat is not the name of an environment variable. The
 // error omits the value, which may be a secret URL.
-func (f scheduleFlags) validateVariableNames() error {
+func (f scheduleFlags) validateNotificationEnvNames() error {
 	for _, given := range []struct{ flag, value, example string }{
-		{"-notify", f.notify, "ALERT_URL"},
-		{"-heartbeat", f.heartbeat, "HEARTBEAT_URL"},
+		{"-notify", f.notifyEnvName, "ALERT_URL"},
+		{"-heartbeat", f.heartbeatEnvName, "HEARTBEAT_URL"},
 	} {
-		if given.value != "" && !isVariableName(given.value) {
+		if given.value != "" && !isValidEnvName(given.value) {
 			return diag.Diagnostic{Severity: diag.Error, Summary: given.flag + " takes the name of an environment variable",
 				Detail: "The URL is a secret, so it is not written into the configuration. Nothing was done.",
 				Remedy: fmt.Sprintf("export %[1]s='the URL', then use %[2]s %[1]s, without a $", given.example, given.flag)}
@@ -101,7 +101,7 @@ func (f scheduleFlags) applyToInput(in *initialize.Input, schedule *schema.Sched
 			Detail:  "No swarm answers on the manager given by -from. Nothing was written.",
 			Remedy:  "run requeen init without -schedule, -notify and -heartbeat"}
 	}
-	in.Schedule, in.HasNotifyURL, in.HasHeartbeat = schedule, f.notify != "", f.heartbeat != ""
+	in.Schedule, in.HasNotifyURL, in.HasHeartbeat = schedule, f.notifyEnvName != "", f.heartbeatEnvName != ""
 	return nil
 }
 

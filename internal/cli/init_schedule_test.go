@@ -25,14 +25,14 @@ func TestScheduleTakesLastingCredentials(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "hush")
 	t.Setenv("AWS_SESSION_TOKEN", "")
 	t.Setenv("AWS_REGION", "")
-	if names := credentialVariables("s3://bucket"); !slices.Contains(names, "AWS_SECRET_ACCESS_KEY") || slices.Contains(names, "AWS_REGION") {
+	if names := presentCredentialEnvNames("s3://bucket"); !slices.Contains(names, "AWS_SECRET_ACCESS_KEY") || slices.Contains(names, "AWS_REGION") {
 		t.Errorf("for a bucket: %v", names)
 	}
-	if names := credentialVariables("file:///backups"); names != nil {
+	if names := presentCredentialEnvNames("file:///backups"); names != nil {
 		t.Errorf("for a directory: %v", names)
 	}
 	t.Setenv("AWS_SESSION_TOKEN", "until tonight")
-	if names := credentialVariables("s3://bucket"); names != nil {
+	if names := presentCredentialEnvNames("s3://bucket"); names != nil {
 		t.Errorf("with a token that expires: %v", names)
 	}
 }

@@ -70,7 +70,7 @@ type app struct {
 
 func newApp(dependencies workspace.Dependencies, in io.Reader, out, errOut io.Writer) *app {
 	ws := workspace.New(workspace.Options{Terminal: terminal.Terminal{In: in, Out: out, Err: errOut},
-		Dependencies: dependencies, Version: version, LintConfig: notify.ConfigWarnings})
+		Dependencies: dependencies, Version: version, LintConfig: notify.InvalidURLWarnings})
 	runner := workflow.NewRunner(ws)
 	return &app{
 		Workspace:  ws,
@@ -97,19 +97,19 @@ func Run(ctx context.Context, dependencies workspace.Dependencies, args []string
 	root.SetIn(in)
 	root.SetOut(out)
 	root.SetErr(errOut)
-	return a.reportResult(a.execute(ctx, root, args))
+	return a.printResultAndGetExitStatus(a.execute(ctx, root, args))
 }
 
-// storeSummary stores a command's summary, which reportResult prints after any error, and returns err unchanged.
-func (a *app) storeSummary(s summary.Summary, err error) error {
+// keepSummaryForFinalReport stores a command's summary, which printResultAndGetExitStatus prints after any error, and returns err unchanged.
+func (a *app) keepSummaryForFinalReport(s summary.Summary, err error) error {
 	a.summary = s
 	return err
 }
 
-// reportResult prints a command's error and its summary, and returns its exit status.
-func (a *app) reportResult(err error) int {
+// printResultAndGetExitStatus prints a command's error and its summary, and returns its exit status.
+func (a *app) printResultAndGetExitStatus(err error) int {
 	switch {
-	case err == nil, errors.As(err, new(terminal.ExitStatus)): // there is no error, or the command has printed it
+	case err == nil, errors.As(err, new(terminal.SilentExitStatus)): // there is no error, or the command has printed it
 	case errors.Is(err, apply.ErrInterrupted):
 		a.Noticef("%v", err)
 	default:
@@ -130,7 +130,7 @@ func (a *app) execute(ctx context.Context, root *cobra.Command, args []string) e
 	if err := checkKeys(root, args); err != nil {
 		return err
 	}
-	a.Arguments = args
+	a.ArgsForAsOfSuggestion = args
 	root.SetArgs(normalizeArgs(root, args))
 	return root.ExecuteContext(ctx)
 }
@@ -155,12 +155,12 @@ If the swarm is lost: requeen explain recovery`,
 			return err
 		}
 		if cmd.Flags().Lookup("as-of") == nil || a.AsOf != "" {
-			a.Arguments = nil
+			a.ArgsForAsOfSuggestion = nil
 		}
-		if err := a.changeDirectory(); err != nil {
+		if err := a.applyChdirFlag(); err != nil {
 			return err
 		}
-		return a.startDebugLog()
+		return a.startDebugLogIfRequested()
 	}
 	root.PersistentFlags().Var(noColorFlag{}, "no-color", "disable colours (the same as NO_COLOR=1)")
 	root.PersistentFlags().Lookup("no-color").NoOptDefVal = "true"
@@ -199,8 +199,8 @@ If the swarm is lost: requeen explain recovery`,
 	return root
 }
 
-// changeDirectory changes the process's working directory to the value of -chdir, if that flag is set.
-func (a *app) changeDirectory() error {
+// applyChdirFlag changes the process's working directory to the value of -chdir, if that flag is set.
+func (a *app) applyChdirFlag() error {
 	if a.Chdir == "" {
 		return nil
 	}
@@ -235,14 +235,14 @@ func flagError(cmd *cobra.Command, err error) error {
 	}
 }
 
-// writeErrorAsJSON also writes err to standard output as JSON lines if -json is set, because programs that read the
+// writeErrorIfJSONMode also writes err to standard output as JSON lines if -json is set, because programs that read the
 // stream do not read standard error. It skips an interrupt, which has its own event, and a bare exit status. It
 // returns err, joined with any error from writing.
-func (a *app) writeErrorAsJSON(err error) error {
+func (a *app) writeErrorIfJSONMode(err error) error {
 	if !a.JSON || err == nil {
 		return err
 	}
-	if errors.As(err, new(terminal.ExitStatus)) || errors.Is(err, apply.ErrInterrupted) {
+	if errors.As(err, new(terminal.SilentExitStatus)) || errors.Is(err, apply.ErrInterrupted) {
 		return err
 	}
 	if failed := terminal.WriteJSONLines(a.Out, view.DiagnosticLines(terminal.ErrorDiagnostics(err), a.Now())...); failed != nil {
@@ -251,8 +251,8 @@ func (a *app) writeErrorAsJSON(err error) error {
 	return err
 }
 
-// startDebugLog starts the debug log that RQ_LOG asks for, if any. A log file stays open until the process exits.
-func (a *app) startDebugLog() error {
+// startDebugLogIfRequested starts the debug log that RQ_LOG asks for, if any. A log file stays open until the process exits.
+func (a *app) startDebugLogIfRequested() error {
 	name := a.Getenv("RQ_LOG")
 	switch strings.ToLower(name) {
 	case "", "0", "false", "off":

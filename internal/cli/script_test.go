@@ -148,7 +148,7 @@ func storeBackup(t *testing.T, dir, recipient string, o raftdirtest.Options, age
 	}
 	defer repo.Close()
 	taken := time.Now().Add(-age).UTC()
-	b := state.Backup{ID: layout.NewID(taken, rand.Reader), FormatVersion: 1, Kind: state.KindRegular, Cluster: "prod",
+	b := state.Backup{ID: layout.NewBackupID(taken, rand.Reader), FormatVersion: 1, Kind: state.KindRegular, Cluster: "prod",
 		Backup: "state", SwarmID: report.ClusterID, Node: "m2", NodeID: report.NodeID, EngineVersion: "28.5.2",
 		Consistency: "stopped", TakenAt: taken, UploadedAt: taken, Raft: report, Verified: "raft", VerifiedAt: taken,
 		Recipients: []string{recipient}}

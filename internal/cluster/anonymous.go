@@ -8,21 +8,21 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// anonymousVolumePath matches a host path inside an anonymous volume, and captures the volume's generated name.
-var anonymousVolumePath = regexp.MustCompile(`/volumes/([0-9a-f]{64})/_data(/|$)`)
+// anonymousVolumePathPattern matches a host path inside an anonymous volume, and captures the volume's generated name.
+var anonymousVolumePathPattern = regexp.MustCompile(`/volumes/([0-9a-f]{64})/_data(/|$)`)
 
-// AnonymousDatabase is a service's database in an anonymous volume. The engine deletes that volume when the
+// AnonymousVolumeDatabase is a service's database in an anonymous volume. The engine deletes that volume when the
 // service is scaled to 0, and the next task starts with an empty one.
-type AnonymousDatabase struct {
+type AnonymousVolumeDatabase struct {
 	Service, Node, Volume string
 	Server                state.LocalDatabase
-	// IsUnconfirmed reports that the search for databases has failed on the node. Server is empty then.
-	IsUnconfirmed bool
+	// HasFailedDatabaseSearch reports that the search for databases has failed on the node. Server is empty then.
+	HasFailedDatabaseSearch bool
 }
 
-// Reason returns why the service must not be scaled to 0, as a clause.
-func (d *AnonymousDatabase) Reason() string {
-	if d.IsUnconfirmed {
+// ReasonNotToStop returns why the service must not be scaled to 0, as a clause.
+func (d *AnonymousVolumeDatabase) ReasonNotToStop() string {
+	if d.HasFailedDatabaseSearch {
 		return fmt.Sprintf("%s might lose a database if it were scaled to 0: "+
 			"it has the anonymous volume %s on %s, and requeen could not search that node for databases", d.Service, d.Volume,
 			d.Node)
@@ -31,9 +31,9 @@ func (d *AnonymousDatabase) Reason() string {
 		d.Service, d.Volume, d.Node)
 }
 
-// Remedy returns what the operator has to do before the service can be scaled to 0.
-func (d *AnonymousDatabase) Remedy() string {
-	if d.IsUnconfirmed {
+// RemedyBeforeStop returns what the operator has to do before the service can be scaled to 0.
+func (d *AnonymousVolumeDatabase) RemedyBeforeStop() string {
+	if d.HasFailedDatabaseSearch {
 		return "Check that " + d.Node + " is reachable, then plan again"
 	}
 	return fmt.Sprintf("Dump the database, mount a named volume at %s, and load the dump. "+
@@ -43,8 +43,8 @@ func (d *AnonymousDatabase) Remedy() string {
 
 // AnonymousDatabaseOf returns a database that the service keeps in an anonymous volume, or nil. Caches and
 // services that opt out of backups are meant to start empty.
-func (w *Workloads) AnonymousDatabaseOf(service string) *AnonymousDatabase {
-	if a := w.Application(service); a != nil && a.Excluded {
+func (w *Workloads) AnonymousDatabaseOf(service string) *AnonymousVolumeDatabase {
+	if a := w.ServiceByName(service); a != nil && a.Excluded {
 		return nil
 	}
 	for _, h := range w.Observed.Hosts {
@@ -59,9 +59,9 @@ func (w *Workloads) AnonymousDatabaseOf(service string) *AnonymousDatabase {
 				continue
 			}
 			for _, path := range server.Paths {
-				match := anonymousVolumePath.FindStringSubmatch(path)
+				match := anonymousVolumePathPattern.FindStringSubmatch(path)
 				if match != nil && !w.durability.isDisposableAnonymousVolume(h.Storage, match[1]) {
-					return &AnonymousDatabase{Service: service, Node: h.Name, Volume: match[1], Server: server}
+					return &AnonymousVolumeDatabase{Service: service, Node: h.Name, Volume: match[1], Server: server}
 				}
 			}
 		}
@@ -75,16 +75,16 @@ func (dur *DurabilityRules) isDisposableAnonymousVolume(storage *state.Storage, 
 	for _, task := range storage.Containers {
 		for _, m := range task.Mounts {
 			if m.Source == volume && task.Service != "" {
-				return dur.IsDisposable(state.DataVolume + "." + state.SourceName(task.Service+":"+m.AnonymousAt, ""))
+				return dur.IsDisposable(state.DataVolume + "." + state.DiscoveredSourceName(task.Service+":"+m.AnonymousAt, ""))
 			}
 		}
 	}
 	return false
 }
 
-// AnonymousVolume returns the generated name of the anonymous volume that a service's task has on the node, or "" if
+// AnonymousVolumeName returns the generated name of the anonymous volume that a service's task has on the node, or "" if
 // there is none.
-func (n *Node) AnonymousVolume(v state.ServiceVolume) string {
+func (n *Node) AnonymousVolumeName(v state.ServiceVolume) string {
 	if n.Host.Storage == nil {
 		return ""
 	}

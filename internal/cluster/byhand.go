@@ -162,7 +162,7 @@ func (q *Quorum) forkRemedy() string {
 // leaderGroupsByEpoch returns descriptions of the groups in older epochs, and the group in the newest one. older is
 // empty if the epochs don't decide that.
 func (q *Quorum) leaderGroupsByEpoch() (older []string, newer side) {
-	newest := q.recoveries.Lineage().NewestEpochs()
+	newest := q.recoveries.Lineage().EpochsWithoutSuccessor()
 	if len(newest) != 1 {
 		return nil, side{}
 	}

@@ -28,7 +28,7 @@ type Cluster struct {
 	Workloads  *Workloads
 	Homes      *DataHomes
 	Sources    *Sources
-	Locator    *Locator
+	Locator    *BackupDataLocator
 	DueBackups *DueBackups
 	Moves      *MoveResolver
 }
@@ -65,7 +65,7 @@ func JoinAs(cfg *schema.Config, st *state.State, id Identity) *Cluster {
 		homes: homes,
 	}
 	sources.resolveAll()
-	locator := &Locator{membership: membership, quorum: quorum, workloads: workloads, homes: homes, sources: sources}
+	locator := &BackupDataLocator{membership: membership, quorum: quorum, workloads: workloads, homes: homes, sources: sources}
 
 	return &Cluster{
 		Declared:   cfg,

@@ -97,8 +97,8 @@ func TestContentOfAPlace(t *testing.T) {
 			s = &cluster.Source{Kind: state.DataDirectory, Path: subject}
 		}
 		with, without := cluster.Node{Host: state.Host{Volumes: asked, Storage: listed}}, cluster.Node{Host: state.Host{Volumes: asked}}
-		if with.Content(s) != want.listed || without.Content(s) != want.unlisted {
-			t.Errorf("%s: %d, and %d without the host's list; want %+v", subject, with.Content(s), without.Content(s), want)
+		if with.ContentAt(s) != want.listed || without.ContentAt(s) != want.unlisted {
+			t.Errorf("%s: %d, and %d without the host's list; want %+v", subject, with.ContentAt(s), without.ContentAt(s), want)
 		}
 	}
 }
@@ -123,7 +123,7 @@ func TestAVolumeThatAwaitsItsDataIsEmpty(t *testing.T) {
 		"a record of other data": {[]state.HostRestore{{ID: "1.volume.other", Phase: state.RestoreBegun, WasEmpty: true}}, nil, cluster.ContentData},
 	} {
 		n := cluster.Node{Host: state.Host{DataRestores: c.records, Storage: &state.Storage{Volumes: []state.LocalVolume{{Name: "db"}}, Containers: c.containers}}}
-		if got := n.Content(&cluster.Source{Kind: state.DataVolume, Name: "db", Volume: "db"}); got != c.want {
+		if got := n.ContentAt(&cluster.Source{Kind: state.DataVolume, Name: "db", Volume: "db"}); got != c.want {
 			t.Errorf("%s: got %d, want %d", name, got, c.want)
 		}
 	}

@@ -132,7 +132,7 @@ func (q *Quorum) checkHealthyOrDegraded() (ConditionName, string) {
 	if len(none) > 0 {
 		gone = append(gone, words.List(none)+words.Plural(len(none), " is not a manager", " are not managers")+" of the swarm")
 	}
-	gone = append(gone, q.managerRisks()...)
+	gone = append(gone, q.describeImminentManagerFailures()...)
 	tally := q.Tally()
 	up := fmt.Sprintf("%s leads; %d of %s reachable, quorum %d", leader.Label(), tally.Up,
 		words.Count(tally.Managers, "manager is", "managers are"), tally.Needed())

@@ -29,7 +29,7 @@ func (ss *Sources) StandaloneContainersOf(block schema.Backup) (list []state.Bac
 			if applications.IncludesContainer(block.Applications, o.Name, n.Declared.Name) {
 				list = append(list, state.BackupContainer{
 					Name: o.Name, Node: n.Declared.Name, NodeID: n.NodeID(), Machine: state.MachineMark(n.Host.MachineID),
-					Origin: o.Origin, Application: o.Application(), Image: imageReference(o, n, newest), Mounts: o.Mounts,
+					Origin: o.Origin, Application: o.Application(), Image: backupImageReference(o, n, newest), Mounts: o.Mounts,
 					Running: o.Running || o.Restarting, Restarting: o.Restarting, Unhealthy: o.Unhealthy,
 					Guest: o.GuestOf != "", Ports: o.Ports,
 				})
@@ -44,7 +44,7 @@ func (ss *Sources) StandaloneContainersOf(block schema.Backup) (list []state.Bac
 	}
 	for _, held := range newest.Containers {
 		n := ss.membership.Successor(held.Node, held.NodeID)
-		isUnchecked := n != nil && n.mayHaveUnobservedData()
+		isUnchecked := n != nil && n.cannotProveDataRemoved()
 		if slices.ContainsFunc(list, func(o state.BackupContainer) bool { return o.ID() == held.ID() }) {
 			continue
 		}
@@ -57,15 +57,15 @@ func (ss *Sources) StandaloneContainersOf(block schema.Backup) (list []state.Bac
 	return list
 }
 
-// mayHaveUnobservedData reports whether the observation of a node is no proof that something in its last backup was
+// cannotProveDataRemoved reports whether the observation of a node is no proof that something in its last backup was
 // removed: the node can't be identified, its storage was not observed, or its host is in no swarm.
-func (n *Node) mayHaveUnobservedData() bool {
+func (n *Node) cannotProveDataRemoved() bool {
 	return n.Doubt != nil || n.Host.Storage == nil || n.Fresh()
 }
 
-// imageReference returns the reference under which backups store a container's image. It falls back to the reference in
+// backupImageReference returns the reference under which backups store a container's image. It falls back to the reference in
 // the newest backup, because an engine that has lost the image shows only its ID. newest may be nil.
-func imageReference(o *state.LocalContainer, n *Node, newest *state.Backup) string {
+func backupImageReference(o *state.LocalContainer, n *Node, newest *state.Backup) string {
 	if newest == nil || n.Host.Storage.Resolve(o.ImageID) != nil {
 		return o.Image
 	}
@@ -83,7 +83,7 @@ func isContainerBeingRestored(st *state.State, container string) bool {
 }
 
 // ContainerPresence reports whether a backed-up container exists, by its name, on the node where it now belongs.
-func (loc *Locator) ContainerPresence(held state.BackupContainer) state.Presence {
+func (loc *BackupDataLocator) ContainerPresence(held state.BackupContainer) state.Presence {
 	switch n := loc.membership.Successor(held.Node, held.NodeID); {
 	case n == nil:
 		return state.Absent

@@ -19,7 +19,7 @@ func chooseRepositories(st *state.State, n *Need) {
 			n.Unlooked = append(n.Unlooked, name)
 		}
 	}
-	if at := slices.IndexFunc(n.Places, n.hasFreeSpaceIn); at > 0 {
+	if at := slices.IndexFunc(n.Places, n.mayFitNextBackupIn); at > 0 {
 		n.Places = slices.Concat(n.Places[at:], n.Places[:at])
 	}
 	if len(n.Places) > 0 {

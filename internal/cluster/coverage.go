@@ -48,7 +48,7 @@ func (due *DueBackups) coverageOf(n *Need, now time.Time) []Coverage {
 	if len(n.Sources) == 0 {
 		return list
 	}
-	selector := due.history.Selector(n.Places, now).ForSources()
+	selector := due.history.LatestSelector(n.Places, now).ForSingleSources()
 	newest := func(holds func(*state.Backup, string) bool, id string) (*state.Backup, *state.Repository) {
 		best := selector.NewestOnLikeliestBranch(func(b *state.Backup) bool { return holds(b, id) && m.Sound(b) })
 		if best == nil {
@@ -60,7 +60,7 @@ func (due *DueBackups) coverageOf(n *Need, now time.Time) []Coverage {
 		s := Coverage{Source: d}
 		s.Newest, s.In = newest((*state.Backup).Holds, d.ID())
 		if s.Last = s.Newest; s.Newest == nil || s.Newest != n.Newest {
-			s.Last, _ = newest(func(b *state.Backup, _ string) bool { return d.CopyIn(b) != nil }, d.ID())
+			s.Last, _ = newest(func(b *state.Backup, _ string) bool { return d.CopyInBackup(b) != nil }, d.ID())
 		}
 		s.Elsewhere = cmp.Or(due.sources.describeMisplacedService(d), due.homes.describeMovedHome(d))
 		s.Late = s.Newest == nil || now.Sub(s.Newest.TakenAt) >= n.Block.MaxAge || s.Elsewhere != ""
@@ -78,7 +78,7 @@ func (due *DueBackups) coverageOf(n *Need, now time.Time) []Coverage {
 // NewestSoundBackup returns the newest sound backup of a block that has something, or nil.
 func (due *DueBackups) NewestSoundBackup(n *Need, now time.Time, has func(*state.Backup) bool) *state.Backup {
 	m := due.MeasureFor(n.Block.Name, now)
-	selector := due.history.Selector(n.Places, now).WithPartial()
+	selector := due.history.LatestSelector(n.Places, now).AcceptingPartialBackups()
 	if best := selector.NewestOnLikeliestBranch(func(b *state.Backup) bool { return has(b) && m.Sound(b) }); best != nil {
 		return best.Backup
 	}
@@ -87,7 +87,7 @@ func (due *DueBackups) NewestSoundBackup(n *Need, now time.Time, has func(*state
 
 // IsNewSince reports whether a found source has appeared since a backup, and the next one can take it.
 func (ss *Sources) IsNewSince(d *Source, newest *state.Backup) bool {
-	if !d.Found || newest == nil || newest.Source(d.ID()) != nil {
+	if !d.IsDiscovered || newest == nil || newest.Source(d.ID()) != nil {
 		return false
 	}
 	wasOverlooked := newest.Omitted != nil && slices.Contains(newest.Omitted.NotChecked, d.Node)
@@ -125,7 +125,7 @@ func (due *DueBackups) MarkDueForData(n *Need, now time.Time) {
 	for _, s := range n.Coverage {
 		d := n.Newest.Source(s.ID())
 		switch {
-		case (due.homes.HasNewDirectory(s.Source, n.Newest) || due.homes.IsNewlyAccepted(s.Source)) &&
+		case (due.homes.HasLegitimateNewDirectory(s.Source, n.Newest) || due.homes.IsAcceptedSinceLastBackup(s.Source)) &&
 			due.sources.ReadObstacle(s.Source).Code == "":
 			lacks = append(lacks, s.ID())
 		case d != nil && (!d.Missing || !d.Skipped || !s.Late && !d.Found):

@@ -12,58 +12,58 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Repair is the action that lets a Docker engine start after its last attempt has failed.
-type Repair int
+// EngineRepair is the action that lets a Docker engine start after its last attempt has failed.
+type EngineRepair int
 
 // These are the repairs.
 const (
-	NoRepair     Repair = iota // no attempt has failed
-	StartAgain                 // something has changed since, so another attempt may succeed
-	SetAsideFile               // a database file is damaged, and the engine recreates it once it is moved aside
-	ReplaceLog                 // the raft log is unusable; the other managers or a backup have the state
-	FixByHand                  // requeen has no repair, and does not try again
+	NoRepair     EngineRepair = iota // no attempt has failed
+	StartAgain                       // something has changed since, so another attempt may succeed
+	SetAsideFile                     // a database file is damaged, and the engine recreates it once it is moved aside
+	ReplaceLog                       // the raft log is unusable; the other managers or a backup have the state
+	FixByHand                        // requeen has no repair, and does not try again
 )
 
-// FailureOrigin is the part of a host or swarm that causes an engine's failure. It decides which recovery strategy fixes the
+// EngineFailureOrigin is the part of a host or swarm that causes an engine's failure. It decides which recovery strategy fixes the
 // failure.
-type FailureOrigin int
+type EngineFailureOrigin int
 
 // These are the origins.
 const (
-	CausedByHost           FailureOrigin = iota // anything outside the swarm directory, or an unknown cause
-	CausedBySwarmDirectory                      // the swarm directory, which a forced cluster and a restore replace
-	CausedBySwarmObjects                        // the swarm's objects, which only a restore replaces
+	CausedByHost           EngineFailureOrigin = iota // anything outside the swarm directory, or an unknown cause
+	CausedBySwarmDirectory                            // the swarm directory, which a forced cluster and a restore replace
+	CausedBySwarmObjects                              // the swarm's objects, which only a restore replaces
 )
 
 // Diagnosis describes why a Docker engine's last attempt to start has failed. It is zero if no attempt has failed.
 type Diagnosis struct {
 	EngineError string // the engine's error message
 	Crashed     bool   // the engine's process ended; otherwise it still runs, but without its swarm
-	Repair      Repair
-	Origin      FailureOrigin
+	Repair      EngineRepair
+	Origin      EngineFailureOrigin
 	// These fields are set for SetAsideFile: the damaged file's path, a description of its content, and of what
 	// is lost without it, which is "" if nothing is lost.
-	File, FileContent, LostWithFile string
+	DamagedFilePath, DamagedFileDescription, LossDescription string
 }
 
-// knownCause describes a known reason why an engine fails to start. It applies if the error message contains one of
+// knownEngineFailure describes a known reason why an engine fails to start. It applies if the error message contains one of
 // errorPhrases or the stack trace one of stackFrames, and isConfirmed finds evidence for it on the host.
-type knownCause struct {
+type knownEngineFailure struct {
 	errorPhrases, stackFrames []string
 	isConfirmed               func(h *state.Host, words string) bool // nil if no evidence is needed
-	repair                    Repair
-	origin                    FailureOrigin
+	repair                    EngineRepair
+	origin                    EngineFailureOrigin
 	// These fields are set for SetAsideFile, as in Diagnosis. file is relative to the data root of Docker.
-	file, fileContent, lostWithFile string
+	damagedFilePath, damagedFileDescription, lossDescription string
 }
 
-// knownCauses lists the known start failures of Docker 20.10 to 29. The first entry that applies is used.
-var knownCauses = []knownCause{
+// knownEngineFailures lists the known start failures of Docker 20.10 to 29. The first entry that applies is used.
+var knownEngineFailures = []knownEngineFailure{
 	// A host can come up with a wrong clock, before it has its address, or with a full disk.
 	{errorPhrases: []string{"not valid before", "not valid after"}, isConfirmed: isClockCorrectNow,
 		repair: StartAgain, origin: CausedBySwarmDirectory},
 	{errorPhrases: []string{"cannot assign requested address"}, isConfirmed: hasListenAddressNow, repair: StartAgain},
-	{errorPhrases: []string{"WAL error cannot be repaired"}, isConfirmed: canRepairLog, repair: StartAgain,
+	{errorPhrases: []string{"WAL error cannot be repaired"}, isConfirmed: canTruncateTornRaftLog, repair: StartAgain,
 		origin: CausedBySwarmDirectory},
 
 	// Swarmkit reports the first two for a damaged log, and etcd the others for a log that ends too early.
@@ -81,24 +81,24 @@ var knownCauses = []knownCause{
 	// Bolt names no file when it panics. The swarm's agent calls the other parts, so it comes last.
 	{errorPhrases: []string{"local-kv.db", "network controller"}, stackFrames: []string{"/libnetwork"},
 		isConfirmed: isBoltCorruption,
-		repair:      SetAsideFile, file: "network/files/local-kv.db", fileContent: "the host's own networks",
-		lostWithFile: "Networks that were created on this host with docker network create or Compose are lost, " +
+		repair:      SetAsideFile, damagedFilePath: "network/files/local-kv.db", damagedFileDescription: "the host's own networks",
+		lossDescription: "Networks that were created on this host with docker network create or Compose are lost, " +
 			"and their containers don't start until you recreate the networks and the containers. " +
 			"The swarm's networks come back"},
 	{errorPhrases: []string{"volume store metadata"}, stackFrames: []string{"/volume/service."},
 		isConfirmed: isBoltCorruption,
-		repair:      SetAsideFile, file: "volumes/metadata.db", fileContent: "the labels and options of volumes",
-		lostWithFile: "Volumes lose their labels, and docker volume inspect no longer shows their options. " +
+		repair:      SetAsideFile, damagedFilePath: "volumes/metadata.db", damagedFileDescription: "the labels and options of volumes",
+		lossDescription: "Volumes lose their labels, and docker volume inspect no longer shows their options. " +
 			"Their data is kept"},
 	{errorPhrases: []string{"buildkit"}, stackFrames: []string{"/builder-next", "moby/buildkit/"},
 		isConfirmed: isBoltCorruption,
-		repair:      SetAsideFile, file: "buildkit", fileContent: "the build cache",
-		lostWithFile: "The build cache and the history of builds are lost. Images are kept"},
+		repair:      SetAsideFile, damagedFilePath: "buildkit", damagedFileDescription: "the build cache",
+		lossDescription: "The build cache and the history of builds are lost. Images are kept"},
 	{stackFrames: []string{"swarmkit/node.", "swarmkit/v2/node.", "swarmkit/agent.", "swarmkit/v2/agent."},
-		isConfirmed: isBoltCorruption, repair: SetAsideFile, origin: CausedBySwarmDirectory, file: tasksFile,
-		fileContent: tasksFileContent},
+		isConfirmed: isBoltCorruption, repair: SetAsideFile, origin: CausedBySwarmDirectory, damagedFilePath: tasksDatabasePath,
+		damagedFileDescription: tasksDatabaseDescription},
 	{errorPhrases: boltCorruptionErrors, isConfirmed: hasEngineFailed, repair: SetAsideFile, origin: CausedBySwarmDirectory,
-		file: tasksFile, fileContent: tasksFileContent},
+		damagedFilePath: tasksDatabasePath, damagedFileDescription: tasksDatabaseDescription},
 
 	{errorPhrases: []string{"live-restore"}, repair: FixByHand},
 	{stackFrames: []string{"/manager/orchestrator", "/manager/scheduler", "/manager/allocator"},
@@ -109,8 +109,8 @@ var knownCauses = []knownCause{
 }
 
 const (
-	tasksFile        = "swarm/worker/tasks.db"
-	tasksFileContent = "the node's copy of its tasks, which the managers send again"
+	tasksDatabasePath        = "swarm/worker/tasks.db"
+	tasksDatabaseDescription = "the node's copy of its tasks, which the managers send again"
 )
 
 // boltCorruptionErrors are bolt's errors for a file whose first pages are damaged.
@@ -133,9 +133,9 @@ func hasListenAddressNow(h *state.Host, message string) bool {
 	return h.Engine.Failed() && namesAddress && strings.HasSuffix(h.Target, "@"+h.Address)
 }
 
-// canRepairLog reports whether the raft log only has an incomplete last entry, and the disk has space for the copy that
+// canTruncateTornRaftLog reports whether the raft log only has an incomplete last entry, and the disk has space for the copy that
 // the engine makes before it truncates the log.
-func canRepairLog(h *state.Host, _ string) bool {
+func canTruncateTornRaftLog(h *state.Host, _ string) bool {
 	log := h.SwarmDir.Raft
 	isOnlyTorn := log != nil && log.Torn && log.Damage == nil
 	return h.Engine.Failed() && isOnlyTorn && (&Node{Host: *h}).LacksRoom().Code == ""
@@ -176,35 +176,35 @@ func DiagnoseEngine(h *state.Host) Diagnosis {
 	default:
 		return Diagnosis{}
 	}
-	applies := func(k knownCause) bool {
+	applies := func(k knownEngineFailure) bool {
 		matches := containsAny(d.EngineError, k.errorPhrases...) || containsAny(stack, k.stackFrames...)
 		return matches && (k.isConfirmed == nil || k.isConfirmed(h, d.EngineError))
 	}
-	if at := slices.IndexFunc(knownCauses, applies); at >= 0 {
-		k := knownCauses[at]
-		d.Repair, d.Origin, d.FileContent, d.LostWithFile = k.repair, k.origin, k.fileContent, k.lostWithFile
+	if at := slices.IndexFunc(knownEngineFailures, applies); at >= 0 {
+		k := knownEngineFailures[at]
+		d.Repair, d.Origin, d.DamagedFileDescription, d.LossDescription = k.repair, k.origin, k.damagedFileDescription, k.lossDescription
 		if k.repair == SetAsideFile {
-			d.File = engineDatabasePath(h, k.file)
+			d.DamagedFilePath = databasePathIfUnchanged(h, k.damagedFilePath)
 		}
 	}
-	isReplaced := d.Repair == SetAsideFile && d.File == ""
+	isReplaced := d.Repair == SetAsideFile && d.DamagedFilePath == ""
 	if isReplaced || d.NeedsManualRepair() && h.Service.ChangedSince {
 		return Diagnosis{EngineError: d.EngineError, Crashed: d.Crashed, Repair: StartAgain, Origin: d.Origin}
 	}
 	return d
 }
 
-// engineDatabasePath returns the full path of one of the engine's database files, or "" if somebody has moved or
+// databasePathIfUnchanged returns the full path of one of the engine's database files, or "" if somebody has moved or
 // replaced the file since the failure.
-func engineDatabasePath(h *state.Host, file string) string {
+func databasePathIfUnchanged(h *state.Host, file string) string {
 	return lists.Find(h.Service.Databases, func(path string) bool { return strings.HasSuffix(path, "/"+file) })
 }
 
 // Diagnosis returns why the last start of the node's Docker engine has failed, or the zero value.
 func (n *Node) Diagnosis() Diagnosis { return DiagnoseEngine(&n.Host) }
 
-// IsPersistent reports whether another attempt to start the engine would fail in the same way.
-func (d Diagnosis) IsPersistent() bool { return d.Repair != NoRepair && d.Repair != StartAgain }
+// WouldFailAgain reports whether another attempt to start the engine would fail in the same way.
+func (d Diagnosis) WouldFailAgain() bool { return d.Repair != NoRepair && d.Repair != StartAgain }
 
 // NeedsManualRepair reports whether the engine has crashed for a cause that no step repairs.
 func (d Diagnosis) NeedsManualRepair() bool { return d.Crashed && d.Repair == FixByHand }
@@ -216,7 +216,7 @@ func (d Diagnosis) Text() string {
 		text = fmt.Sprintf("Docker reports an error: %q.", d.EngineError)
 	}
 	if d.Repair == SetAsideFile {
-		text += fmt.Sprintf(" %s is damaged. It holds %s.", d.File, d.FileContent)
+		text += fmt.Sprintf(" %s is damaged. It holds %s.", d.DamagedFilePath, d.DamagedFileDescription)
 	}
 	return text
 }
@@ -228,10 +228,10 @@ func (d Diagnosis) Remedy(s state.Service) string {
 	start := fmt.Sprintf("systemctl reset-failed %s; systemctl start %s", unit, unit)
 	switch {
 	case d.Repair == SetAsideFile:
-		file := words.Argument(d.File)
-		return strings.TrimSpace(words.Sentence(d.LostWithFile) +
+		file := words.Argument(d.DamagedFilePath)
+		return strings.TrimSpace(words.Sentence(d.LossDescription) +
 			fmt.Sprintf(" To set the file aside, run on that host: systemctl stop %s; mv -T --backup=numbered %s %s; %s",
-				strings.TrimSpace(unit+" "+s.Socket), file, words.Argument(d.File+".damaged"), start))
+				strings.TrimSpace(unit+" "+s.Socket), file, words.Argument(d.DamagedFilePath+".damaged"), start))
 	case s.Runs():
 		start = "systemctl restart " + unit
 	}

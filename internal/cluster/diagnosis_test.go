@@ -16,7 +16,7 @@ func TestACauseThatHasPassedKeepsNoEngineDown(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		host state.Host
-		want Repair
+		want EngineRepair
 	}{
 		"a disk that is still full":     {stopped(full, 0), FixByHand},
 		"a disk that was freed":         {stopped(full, 1<<33), StartAgain},

@@ -73,24 +73,24 @@ func (dr *Drift) nodeDifferences(n *Node) []Unmet {
 		list = append(list, Unmet{Code: diag.NodeDiffers, About: goal, Node: n.Declared.Name, Reason: reason, Remedy: OnManager(command)})
 	}
 	if reason := RoleDifference(n); reason != "" {
-		command := "docker node promote " + dr.membership.NodeArgument(m)
+		command := "docker node promote " + dr.membership.UniqueHostnameOrID(m)
 		if n.Declared.Role == schema.RoleWorker {
-			command = "docker node demote " + dr.membership.NodeArgument(m)
+			command = "docker node demote " + dr.membership.UniqueHostnameOrID(m)
 		}
 		add(GoalRole(n), reason, command)
 	}
 	if want := n.Declared.Availability; want != "" && m.Availability != want {
 		add(GoalAvailability(n), fmt.Sprintf("%s has the availability %s, but %s is declared.", n.Declared.Name, m.Availability, want),
-			"docker node update --availability "+want+" "+dr.membership.NodeArgument(m))
+			"docker node update --availability "+want+" "+dr.membership.UniqueHostnameOrID(m))
 	}
 	if want, have := dr.WantedAndActualLabels(n); want != nil {
 		if text, flags := labelDifferences(want, have); text != "" {
 			add(GoalLabels(n), fmt.Sprintf("The labels of %s differ from the configuration: %s.", n.Declared.Name, text),
-				"docker node update "+flags+" "+dr.membership.NodeArgument(m))
-			if dr.HasOnlyAddedLabels(n) {
+				"docker node update "+flags+" "+dr.membership.UniqueHostnameOrID(m))
+			if dr.DiffersOnlyByUndeclaredLabels(n) {
 				added := &list[len(list)-1]
-				added.Remedy = LabelAdvice(n) + "\nTo remove them instead, on a manager: docker node update " + flags + " " +
-					dr.membership.NodeArgument(m)
+				added.Remedy = UndeclaredLabelAdvice(n) + "\nTo remove them instead, on a manager: docker node update " + flags + " " +
+					dr.membership.UniqueHostnameOrID(m)
 			}
 		}
 	}
@@ -172,7 +172,7 @@ func labelDifferences(want, have map[string]string) (text, flags string) {
 			parts = append(parts, fmt.Sprintf("the label %q is missing", k))
 		case v != want[k]:
 			parts = append(parts, fmt.Sprintf("the label %q is %q instead of %q",
-				k, sensitive.MaskLabel(k, v), sensitive.MaskLabel(k, want[k])))
+				k, sensitive.MaskLabelIfSecret(k, v), sensitive.MaskLabelIfSecret(k, want[k])))
 		default:
 			continue
 		}

@@ -15,7 +15,7 @@ import (
 )
 
 // MaxSkew is how far clocks may differ (safety rule 25).
-const MaxSkew = lineage.MaxSkew
+const MaxSkew = lineage.MaxClockSkew
 
 // DueBackups decides which backup blocks need a new backup, and how well the existing backups cover their sources.
 type DueBackups struct {

@@ -13,7 +13,7 @@ import (
 func (ss *Sources) dumpObstacle(d *Source) Obstacle {
 	name := d.Dump.Service
 	unusable := func(text string) Obstacle { return Obstacle{Code: diag.DataUnusable, Text: text} }
-	switch a, n := ss.workloads.Application(name), ss.workloads.nodeOfOnlyTask(name); {
+	switch a, n := ss.workloads.ServiceByName(name), ss.workloads.nodeOfOnlyTask(name); {
 	case !ss.quorum.IsSwarmUsable():
 		return unusable("no manager reports where " + name + " runs")
 	case a == nil:
@@ -35,19 +35,19 @@ func (ss *Sources) dumpObstacle(d *Source) Obstacle {
 // PossibleDatabaseMounts returns the mounts in which a service may keep a database. It returns nil if the database is
 // known to be outside the service's named volumes and bind mounts.
 func (ss *Sources) PossibleDatabaseMounts(service string) []state.DataMount {
-	a := ss.workloads.Application(service)
-	isHomeless := slices.ContainsFunc(ss.DatabasesInNoSource(), func(db state.Database) bool { return db.Name == service })
+	a := ss.workloads.ServiceByName(service)
+	isHomeless := slices.ContainsFunc(ss.DatabasesOutsideAnyMount(), func(db state.Database) bool { return db.Name == service })
 	if a == nil || isHomeless || ss.workloads.AnonymousDatabaseOf(service) != nil {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(a.Mounts), func(m state.DataMount) bool {
-		return m.ReadOnly || m.Type == state.MountBind && !applications.IsDataPath(m.Source, "")
+		return m.ReadOnly || m.Type == state.MountBind && !applications.MayHoldApplicationData(m.Source, "")
 	})
 }
 
 // DumpedFilesPresence reports whether the files from which a dump was made are still there. They are Present if the
 // dump's node has all of its mounts, and Absent if no host has any of them.
-func (loc *Locator) DumpedFilesPresence(held state.BackupData) state.Presence {
+func (loc *BackupDataLocator) DumpedFilesPresence(held state.BackupData) state.Presence {
 	own, mounts := loc.membership.Successor(held.Node, held.NodeID), held.Dump.Mounts
 	isSameMachine := own != nil && held.Machine == state.MachineMark(own.Host.MachineID)
 	isLacking := func(m state.DataMount) bool { return !m.Shared && (!isSameMachine || !own.mayHaveMountSource(m, held)) }
@@ -76,7 +76,7 @@ func (n *Node) mayHaveMountSource(m state.DataMount, held state.BackupData) bool
 		isMountSource := func(v state.LocalVolume) bool { return state.MountSourceMatches(m.Source, v.Name) }
 		return slices.ContainsFunc(s.Volumes, isMountSource)
 	case s != nil && s.Path(m.Source) != nil:
-		return !n.Content(&Source{Kind: state.DataDirectory, Path: m.Source}).IsMissingOrEmpty()
+		return !n.ContentAt(&Source{Kind: state.DataDirectory, Path: m.Source}).IsMissingOrEmpty()
 	}
 	return held.Machine == state.MachineMark(n.Host.MachineID) || n.Host.Storage == nil && n.Host.NodeID() != ""
 }

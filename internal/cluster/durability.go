@@ -20,12 +20,12 @@ type DurabilityRules struct {
 	Declared *schema.Config
 	Observed *state.State
 
-	stores func() *dataStoreIndex // builds the index on first use
+	dataStores func() *dataStoreIndex // builds the index on first use
 }
 
 func newDurabilityRules(cfg *schema.Config, st *state.State) *DurabilityRules {
 	dur := &DurabilityRules{Declared: cfg, Observed: st}
-	dur.stores = sync.OnceValue(dur.indexStores)
+	dur.dataStores = sync.OnceValue(dur.indexDataStores)
 	return dur
 }
 
@@ -40,14 +40,14 @@ func (dur *DurabilityRules) Of(id string) state.Durability {
 	if place.Volume == "" && place.Path == "" {
 		return state.Durable
 	}
-	block := lists.Find(declaredData(dur.Declared), func(d schema.Data) bool {
+	block := lists.Find(declaredDataBlocks(dur.Declared), func(d schema.Data) bool {
 		return d.ID() == id || d.Volume == place.Volume && d.Path == place.Path
 	})
 	if block.Kind != "" {
 		place.Volume, place.Path = block.Volume, block.Path
 	}
 	isNamedBy := func(patterns []string) bool {
-		return place.matchesAnyPattern(patterns) || block.Kind != "" && state.AnyPatternMatches(patterns, block.ID())
+		return place.matchesAnyPattern(patterns) || block.Kind != "" && state.AnyPatternMatchesID(patterns, block.ID())
 	}
 	subject := cmp.Or(place.Volume, place.Path)
 	switch {
@@ -55,9 +55,9 @@ func (dur *DurabilityRules) Of(id string) state.Durability {
 		return state.DeclaredDurable
 	case isNamedBy(dur.Declared.Cluster.Disposable) && !dur.enclosesDurableMount(place.Path):
 		return state.DeclaredDisposable
-	case block.Kind != "", !state.IsLogOrCacheName(subject) && !dur.stores().cacheVolumes[subject]:
+	case block.Kind != "", !state.IsLogOrCacheName(subject) && !dur.dataStores().redisCacheVolumes[subject]:
 		return state.Durable
-	case dur.stores().hasStoreIn(place), dur.isNamedLikeDataStore(place):
+	case dur.dataStores().hasDataStoreIn(place), dur.isNamedLikeDataStore(place):
 		return state.DurableStore
 	case dur.enclosesDurableMount(place.Path):
 		return state.Durable
@@ -68,8 +68,8 @@ func (dur *DurabilityRules) Of(id string) state.Durability {
 // matchesAnyPattern reports whether a pattern names the source, a directory that contains it, or the anonymous volume
 // that it replaces.
 func (s *Source) matchesAnyPattern(patterns []string) bool {
-	id := s.Kind + "." + state.SourceName(cmp.Or(s.Volume, s.Path), "")
-	return state.AnyPatternMatches(patterns, id) || slices.ContainsFunc(patterns, func(pattern string) bool {
+	id := s.Kind + "." + state.DiscoveredSourceName(cmp.Or(s.Volume, s.Path), "")
+	return state.AnyPatternMatchesID(patterns, id) || slices.ContainsFunc(patterns, func(pattern string) bool {
 		named := SourceFromID(pattern)
 		return s.isWithin(named.Path) || strings.Contains(named.Volume, ":") && state.SafeFileName(named.Volume) == s.Volume
 	})
@@ -100,15 +100,15 @@ func (dur *DurabilityRules) isNamedLikeDataStore(place *Source) bool {
 
 // enclosesDurableMount reports whether an application has durable data below a directory, as on a disk at /mnt/cache.
 func (dur *DurabilityRules) enclosesDurableMount(dir string) bool {
-	return dir != "" && slices.ContainsFunc(dur.stores().mountedPaths, func(inner string) bool {
+	return dir != "" && slices.ContainsFunc(dur.dataStores().mountedPaths, func(inner string) bool {
 		isBelow := len(inner) > len(dir) && state.IsPathWithin(inner, dir)
-		return isBelow && !dur.IsDisposable(state.DataDirectory+"."+state.SourceName(inner, ""))
+		return isBelow && !dur.IsDisposable(state.DataDirectory+"."+state.DiscoveredSourceName(inner, ""))
 	})
 }
 
-// IsDisposableCopy reports whether a source in a backup is disposable. A directory that was durable at the time of the
+// IsDisposableInBackup reports whether a source in a backup is disposable. A directory that was durable at the time of the
 // backup stays so unless it is declared otherwise, because it may contain the data of services that can't be seen now.
-func (dur *DurabilityRules) IsDisposableCopy(held state.BackupData) bool {
+func (dur *DurabilityRules) IsDisposableInBackup(held state.BackupData) bool {
 	now := dur.Of(held.ID())
 	if now == state.DeclaredDisposable {
 		return true
@@ -120,14 +120,14 @@ func (dur *DurabilityRules) IsDisposableCopy(held state.BackupData) bool {
 // service can start on any node.
 func (dur *DurabilityRules) HasOnlyDisposableVolumes(a *state.Application) bool {
 	mounts := lists.Filter(a.Mounts, func(m state.DataMount) bool {
-		return MayHoldData(m) || applications.IsDataPath(m.Directory(), "")
+		return MayHoldNodeLocalData(m) || applications.MayHoldApplicationData(m.Directory(), "")
 	})
 	return len(mounts) > 0 && !slices.ContainsFunc(mounts, func(m state.DataMount) bool {
-		return m.Directory() != "" || !dur.IsDisposable(state.DataVolume+"."+state.SourceName(m.Source, ""))
+		return m.Directory() != "" || !dur.IsDisposable(state.DataVolume+"."+state.DiscoveredSourceName(m.Source, ""))
 	})
 }
 
-// UncoveredVolumes returns the IDs of the durable anonymous volumes that can't be backed up.
-func (ss *Sources) UncoveredVolumes() []string {
-	return slices.DeleteFunc(ss.Inventory().PerTaskVolumeIDs(), ss.durability.IsDisposable)
+// UncoveredAnonymousVolumeIDs returns the IDs of the durable anonymous volumes that can't be backed up.
+func (ss *Sources) UncoveredAnonymousVolumeIDs() []string {
+	return slices.DeleteFunc(ss.Inventory().PerTaskAnonymousVolumeIDs(), ss.durability.IsDisposable)
 }

@@ -100,8 +100,8 @@ func (dr *Drift) DeadNodeDifference(n *Node) Unmet {
 	return Unmet{Code: diag.NodeDiffers, About: GoalRemoved(dr.membership, n.Entry), Node: n.Declared.Name,
 		Reason: fmt.Sprintf("%s has been down for at least %s, longer than cluster.remove_down_after (%s), and its host can't be reached.",
 			n.Declared.Name, words.Span(dr.minimumDowntime(n.Entry)), words.Span(dr.Declared.Cluster.RemoveDownAfter)),
-		Remedy: OnManager("docker node demote " + dr.membership.NodeArgument(n.Entry) + "; docker node rm --force " +
-			dr.membership.NodeArgument(n.Entry))}
+		Remedy: OnManager("docker node demote " + dr.membership.UniqueHostnameOrID(n.Entry) + "; docker node rm --force " +
+			dr.membership.UniqueHostnameOrID(n.Entry))}
 }
 
 // IsFormerEntry reports whether a node had an entry under another ID: the entry is down, and has the node's role and

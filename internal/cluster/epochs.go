@@ -10,7 +10,9 @@ import (
 )
 
 // Lineage reads the epochs from backups and hosts. Term and index compare logs of one epoch only (safety rule 5).
-func (rec *Recoveries) Lineage() lineage.Lineage { return rec.lineageWithTrials().WithoutTrials() }
+func (rec *Recoveries) Lineage() lineage.Lineage {
+	return rec.lineageWithTrials().WithoutTrialRestores()
+}
 
 func (rec *Recoveries) lineageWithTrials() lineage.Lineage {
 	l := lineage.New(LineageInput(rec.Declared, rec.membership.Identity.ID, rec.history.ObservedRepositories(),
@@ -31,7 +33,7 @@ func LineageInput(cfg *schema.Config, swarmID string, repositories []*state.Repo
 	isDeclared := func(address string) bool {
 		return slices.ContainsFunc(cfg.Nodes, func(n schema.Node) bool { return Canonical(n.Address) == Canonical(address) })
 	}
-	return lineage.Input{Cluster: cfg.Cluster.Name, SwarmID: swarmID, Repositories: repositories, IsDeclared: isDeclared, Now: now}
+	return lineage.Input{Cluster: cfg.Cluster.Name, SwarmID: swarmID, Repositories: repositories, IsDeclaredAddress: isDeclared, Now: now}
 }
 
 // Opened tells whether a log was read with its key: else its epoch is not known.
@@ -95,7 +97,7 @@ func (rec *Recoveries) joinedLastRecoveryFunc(left map[string]bool) func(*Node) 
 			named[m.NodeID] = true
 		}
 	}
-	for _, b := range rec.history.Manifests() {
+	for _, b := range rec.history.ReadableManifestsOfSwarm() {
 		if b.Problem != nil || cut[b.Epoch] {
 			continue
 		}

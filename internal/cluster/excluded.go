@@ -11,14 +11,14 @@ func (ss *Sources) ExcludedPathsOf(block schema.Backup) (list []state.ExcludedPa
 	if block.Applications == nil {
 		return nil
 	}
-	for _, e := range ss.Inventory().PathsExcludedBy(block) {
+	for _, e := range ss.Inventory().LocalMountPathsExcludedBy(block) {
 		n := ss.membership.Node(e.Node)
 		e.NodeID, e.Machine = n.NodeID(), state.MachineMark(n.Host.MachineID)
 		list = append(list, e)
 	}
 	if newest := ss.history.newestOfBlock(block.Name); newest != nil {
 		for _, e := range newest.Excluded {
-			if n := ss.membership.Successor(e.Node, e.NodeID); n != nil && n.mayHaveUnobservedData() {
+			if n := ss.membership.Successor(e.Node, e.NodeID); n != nil && n.cannotProveDataRemoved() {
 				list = append(list, e)
 			}
 		}

@@ -8,11 +8,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// LiveNodeNames returns the names of the nodes that hold the current data of a backup's volume or directory, if no plan
+// NodeNamesWithCurrentData returns the names of the nodes that hold the current data of a backup's volume or directory, if no plan
 // restores it. Without a recorded data home, that is the node of place, or the node to which a later restore has
 // brought the data.
-func (dh *DataHomes) LiveNodeNames(b *state.Backup, held state.BackupData, place *Source) []string {
-	id := held.Kind + "." + state.SourceName(cmp.Or(place.Volume, place.Path), "")
+func (dh *DataHomes) NodeNamesWithCurrentData(b *state.Backup, held state.BackupData, place *Source) []string {
+	id := held.Kind + "." + state.DiscoveredSourceName(cmp.Or(place.Volume, place.Path), "")
 	hosts, _ := dh.homeAndMisplacedHosts(id)
 	homes := lists.Map(hosts, dh.membership.NodeOfHost)
 	switch {
@@ -24,7 +24,7 @@ func (dh *DataHomes) LiveNodeNames(b *state.Backup, held state.BackupData, place
 	}
 	home, newest := place.Node, cmp.Or(held.Earlier, b.ID)
 	for _, n := range dh.membership.Nodes {
-		if restore := n.Host.LastRestoreOf(held.ID()); restore > newest && !n.Content(place).IsMissingOrEmpty() {
+		if restore := n.Host.LastRestoreOf(held.ID()); restore > newest && !n.ContentAt(place).IsMissingOrEmpty() {
 			home, newest = n.Declared.Name, restore
 		}
 	}
@@ -33,10 +33,10 @@ func (dh *DataHomes) LiveNodeNames(b *state.Backup, held state.BackupData, place
 
 // hostsOfPendingCheck returns the hosts on which a pending check expects a service to find a volume.
 func (f *homeFinder) hostsOfPendingCheck(service, id string) (hosts []state.HomeHost) {
-	debts := state.PendingIn(f.Observed.Swarm).Debts
+	debts := state.PendingWorkInSwarm(f.Observed.Swarm).Debts
 	for _, v := range lists.Find(debts, func(d state.Debt) bool { return d.Name == service && d.Node == "" }).Volumes {
 		if n := f.membership.Node(v.Node); n != nil && v.Volume == SourceFromID(id).Volume {
-			hosts = lists.AppendNew(hosts, homeHostOf(n))
+			hosts = lists.AppendIfAbsent(hosts, homeHostOf(n))
 		}
 	}
 	return hosts

@@ -10,7 +10,7 @@ import (
 // WouldLackShare reports whether a task on the node would get a local directory instead of the network share that holds
 // the service's data. restored are the nodes that get the data from a backup first.
 func (dh *DataHomes) WouldLackShare(h Home, n *Node, restored []*Node) bool {
-	if n == nil || !h.IsShare() || dh.workloads.Application(h.Service) == nil {
+	if n == nil || !h.IsShare() || dh.workloads.ServiceByName(h.Service) == nil {
 		return false
 	}
 	hasShare := func(other *Node) bool { return other.networkShareOf(h.ID) != "" }
@@ -18,9 +18,9 @@ func (dh *DataHomes) WouldLackShare(h Home, n *Node, restored []*Node) bool {
 	if isChosenByRestore {
 		return false
 	}
-	f := &homeFinder{DataHomes: dh, recorded: Homes{h}}
+	f := &homeFinder{DataHomes: dh, recordedHomes: Homes{h}}
 	expected, _ := f.resolveHome(serviceData{
-		service: dh.workloads.Application(h.Service), id: h.ID, assignedHosts: []state.HomeHost{homeHostOf(n)},
+		service: dh.workloads.ServiceByName(h.Service), sourceID: h.ID, assignedHosts: []state.HomeHost{homeHostOf(n)},
 	})
 	isOnNode := func(d state.HomeDirectory) bool { return d.Node == n.Declared.Name }
 	return lists.Find(expected.FaultyDirectories, isOnNode).Fault == state.DirectoryNotMounted

@@ -9,10 +9,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// FormerNames returns the node IDs and hostnames that the declared hosts have had in the swarm, according to the
-// recorded data homes, all backups and the old entries in the node list. Unlike FormerNodes, it ignores the names of
+// FormerNodeIdentities returns the node IDs and hostnames that the declared hosts have had in the swarm, according to the
+// recorded data homes, all backups and the old entries in the node list. Unlike BackupNodesWithSuccessors, it ignores the names of
 // node blocks, which may have passed to other hosts since.
-func (ms *Membership) FormerNames() (list []FormerNode) {
+func (ms *Membership) FormerNodeIdentities() (list []FormerNode) {
 	seen := map[[2]string]bool{}
 	add := func(id, hostname string, n *Node) {
 		if key := [2]string{id, hostname}; n != nil && id != "" && !seen[key] {
@@ -20,7 +20,7 @@ func (ms *Membership) FormerNames() (list []FormerNode) {
 			list = append(list, FormerNode{state.BackupNode{Name: n.Declared.Name, NodeID: id, Hostname: hostname}, n})
 		}
 	}
-	for _, h := range recordedHosts(ms.Observed) {
+	for _, h := range hostsInHomesAndBackups(ms.Observed) {
 		add(h.NodeID, h.Hostname, ms.nodeWithSameHost(h))
 	}
 	for _, n := range ms.Nodes {
@@ -37,10 +37,10 @@ func (ms *Membership) FormerNames() (list []FormerNode) {
 	return list
 }
 
-// RejoinedAs returns the declared node whose host once had the given node ID, and is now in the swarm under another
+// RejoinedNodeByFormerID returns the declared node whose host once had the given node ID, and is now in the swarm under another
 // one. It returns nil if there is none.
-func (ms *Membership) RejoinedAs(nodeID string) *Node {
-	for _, h := range lists.Filter(recordedHosts(ms.Observed), func(h state.HomeHost) bool { return h.NodeID == nodeID }) {
+func (ms *Membership) RejoinedNodeByFormerID(nodeID string) *Node {
+	for _, h := range lists.Filter(hostsInHomesAndBackups(ms.Observed), func(h state.HomeHost) bool { return h.NodeID == nodeID }) {
 		n := ms.nodeWithSameHost(h)
 		if n == nil || n.Entry == nil {
 			continue
@@ -52,8 +52,8 @@ func (ms *Membership) RejoinedAs(nodeID string) *Node {
 	return nil
 }
 
-// recordedHosts returns each distinct description of a host in the swarm's recorded data homes and in the backups.
-func recordedHosts(st *state.State) (hosts []state.HomeHost) {
+// hostsInHomesAndBackups returns each distinct description of a host in the swarm's recorded data homes and in the backups.
+func hostsInHomesAndBackups(st *state.State) (hosts []state.HomeHost) {
 	seen := map[state.HomeHost]bool{}
 	add := func(h state.HomeHost) {
 		if !seen[h] {

@@ -9,9 +9,9 @@ import (
 // sizeEstimateBackupCount is the number of recent backups from which the size of the next one is estimated.
 const sizeEstimateBackupCount = 7
 
-// UsualBackupSize returns the median number of bytes that the block's recent backups have added to a repository, or 0 if that
+// MedianBytesAddedPerBackup returns the median number of bytes that the block's recent backups have added to a repository, or 0 if that
 // is not known. It ignores the oldest incremental backup, whose size does not predict that of later ones.
-func (n *Need) UsualBackupSize(r *state.Repository) int64 {
+func (n *Need) MedianBytesAddedPerBackup(r *state.Repository) int64 {
 	var sizes []int64
 	for i := range r.Backups {
 		b := &r.Backups[i]
@@ -30,10 +30,10 @@ func (n *Need) UsualBackupSize(r *state.Repository) int64 {
 	return sizes[(len(sizes)-1)/2]
 }
 
-// hasFreeSpaceIn reports whether a repository may have enough free space for the block's next backup. A repository that
+// mayFitNextBackupIn reports whether a repository may have enough free space for the block's next backup. A repository that
 // was full during its last backup counts as full until it has accepted a copy, because a bucket does not report its
 // quota.
-func (n *Need) hasFreeSpaceIn(r *state.Repository) bool {
+func (n *Need) mayFitNextBackupIn(r *state.Repository) bool {
 	var newest state.Backup
 	for _, b := range r.Backups {
 		counts := b.Backup == n.Block.Name && b.Kind == state.KindRegular && b.Problem == nil
@@ -42,5 +42,5 @@ func (n *Need) hasFreeSpaceIn(r *state.Repository) bool {
 		}
 	}
 	wasFull := slices.ContainsFunc(newest.Data, func(d state.BackupData) bool { return d.NoRoomIn == r.Name })
-	return !wasFull && (r.Room == nil || r.Room.FreeBytes >= n.UsualBackupSize(r)+state.ReservedRepositoryBytes)
+	return !wasFull && (r.Room == nil || r.Room.FreeBytes >= n.MedianBytesAddedPerBackup(r)+state.MinFreeRepositoryBytes)
 }

@@ -26,15 +26,15 @@ type BackupHistory struct {
 func newBackupHistory(cfg *schema.Config, st *state.State, swarmID string) *BackupHistory {
 	bh := &BackupHistory{Declared: cfg, Observed: st, swarmID: swarmID}
 	bh.newestSelector = sync.OnceValue(func() lineage.Selector {
-		return bh.Selector(bh.UsedRepositories(), st.ObservedAt).WithPartial()
+		return bh.LatestSelector(bh.UsedRepositories(), st.ObservedAt).AcceptingPartialBackups()
 	})
 	return bh
 }
 
-// NewestSince returns the newest usable backup in the swarm's history that was taken after since and that fits accepts,
+// NewestUsableBackupSince returns the newest usable backup in the swarm's history that was taken after since and that fits accepts,
 // or nil. It may belong to any backup block, and may be a quick backup.
-func (bh *BackupHistory) NewestSince(since, now time.Time, fits func(*state.Backup) bool) *state.Backup {
-	selector := bh.Selector(bh.ObservedRepositories(), now).WithPartial()
+func (bh *BackupHistory) NewestUsableBackupSince(since, now time.Time, fits func(*state.Backup) bool) *state.Backup {
+	selector := bh.LatestSelector(bh.ObservedRepositories(), now).AcceptingPartialBackups()
 	found := selector.NewestOnLikeliestBranch(func(b *state.Backup) bool { return b.TakenAt.After(since) && fits(b) })
 	if found != nil {
 		return found.Backup
@@ -44,7 +44,7 @@ func (bh *BackupHistory) NewestSince(since, now time.Time, fits func(*state.Back
 
 // newestOfBlock returns the newest backup of a block, or nil.
 func (bh *BackupHistory) newestOfBlock(block string) *state.Backup {
-	return applications.NewestBackups(bh.Declared.Cluster.Name, bh.Observed.OwnRepositories())[block]
+	return applications.NewestValidBackupByBlock(bh.Declared.Cluster.Name, bh.Observed.OwnRepositories())[block]
 }
 
 // HadSQLiteLogInContainer reports whether a source of a block's newest backup has a SQLite file whose latest writes
@@ -93,23 +93,23 @@ func (bh *BackupHistory) UsedRepositories() []*state.Repository {
 	return list
 }
 
-// Selector returns the selector that resolves "latest" among the backups in the repositories. It ignores a running
+// LatestSelector returns the selector that resolves "latest" among the backups in the repositories. It ignores a running
 // swarm that was created after one of its own backups: a manager has then started without its raft log, and only the
 // backups have the swarm's earlier state.
-func (bh *BackupHistory) Selector(repositories []*state.Repository, now time.Time) lineage.Selector {
+func (bh *BackupHistory) LatestSelector(repositories []*state.Repository, now time.Time) lineage.Selector {
 	live := bh.Observed.Swarm
 	isBefore := func(b state.Backup) bool {
 		return b.Problem == nil && b.Kind == state.KindRegular && live.CreatedAt.After(b.TakenAt.Add(MaxSkew))
 	}
-	if live != nil && (live.ID != bh.swarmID || slices.ContainsFunc(bh.Manifests(), isBefore)) {
+	if live != nil && (live.ID != bh.swarmID || slices.ContainsFunc(bh.ReadableManifestsOfSwarm(), isBefore)) {
 		live = nil
 	}
 	return lineage.NewSelector(LineageInput(bh.Declared, bh.swarmID, repositories, now), live)
 }
 
-// Manifests returns the readable manifests of this swarm in all repositories. It leaves out those of another swarm with
+// ReadableManifestsOfSwarm returns the readable manifests of this swarm in all repositories. It leaves out those of another swarm with
 // the same cluster name.
-func (bh *BackupHistory) Manifests() []state.Backup {
+func (bh *BackupHistory) ReadableManifestsOfSwarm() []state.Backup {
 	var list []state.Backup
 	for _, r := range bh.Observed.Repositories {
 		list = slices.Grow(list, len(r.Backups))
@@ -122,8 +122,8 @@ func (bh *BackupHistory) Manifests() []state.Backup {
 	return list
 }
 
-// NewestBackup returns the newest usable backup in the swarm's history that has accepts, or nil.
-func (bh *BackupHistory) NewestBackup(has func(*state.Backup) bool) *state.Backup {
+// NewestUsableBackup returns the newest usable backup in the swarm's history that has accepts, or nil.
+func (bh *BackupHistory) NewestUsableBackup(has func(*state.Backup) bool) *state.Backup {
 	if found := bh.newestSelector().NewestOnLikeliestBranch(has); found != nil {
 		return found.Backup
 	}
@@ -143,21 +143,21 @@ func (bh *BackupHistory) NewestCopy(id string, counts func(*state.BackupData) bo
 			return place.isWithin(volumeOrPathOf(bh.Declared, d)) && !isOmitted && counts(d)
 		})
 	}
-	if b := bh.NewestBackup(func(b *state.Backup) bool { return find(b) != nil }); b != nil {
+	if b := bh.NewestUsableBackup(func(b *state.Backup) bool { return find(b) != nil }); b != nil {
 		return &BackupCopy{b, find(b)}
 	}
 	return nil
 }
 
-// hasSuspectCopy reports whether the newest backed-up copy of a volume or directory is suspect.
-func (bh *BackupHistory) hasSuspectCopy(id string) bool {
+// isNewestCopySuspect reports whether the newest backed-up copy of a volume or directory is suspect.
+func (bh *BackupHistory) isNewestCopySuspect(id string) bool {
 	newest := bh.NewestCopy(id, func(held *state.BackupData) bool { return !held.IsLeftBehind })
 	return newest != nil && newest.Data.IsSuspect()
 }
 
-// isBackedUpBefore reports whether the newest good backup of a source was taken before a time. It is false for the zero
+// isLastGoodBackupBefore reports whether the newest good backup of a source was taken before a time. It is false for the zero
 // time.
-func (bh *BackupHistory) isBackedUpBefore(d *Source, at time.Time) bool {
+func (bh *BackupHistory) isLastGoodBackupBefore(d *Source, at time.Time) bool {
 	if at.IsZero() {
 		return false
 	}
@@ -166,7 +166,7 @@ func (bh *BackupHistory) isBackedUpBefore(d *Source, at time.Time) bool {
 }
 
 func (bh *BackupHistory) newestGoodBackup(d *Source) *state.Backup {
-	return bh.NewestBackup(func(b *state.Backup) bool {
+	return bh.NewestUsableBackup(func(b *state.Backup) bool {
 		if b.Backup != d.Block || b.Kind == state.KindQuick {
 			return false
 		}
@@ -174,9 +174,9 @@ func (bh *BackupHistory) newestGoodBackup(d *Source) *state.Backup {
 	})
 }
 
-// unlistedRepository returns the repository of a backup block that backs up data, if none of the block's repositories
+// repositoryOfUnlistableBlock returns the repository of a backup block that backs up data, if none of the block's repositories
 // could be listed. It returns "" if there is no such block.
-func (bh *BackupHistory) unlistedRepository() string {
+func (bh *BackupHistory) repositoryOfUnlistableBlock() string {
 	isListed := func(name string) bool {
 		r := bh.Observed.Repository(name)
 		return r != nil && r.Looked == state.Present

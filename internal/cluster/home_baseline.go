@@ -11,9 +11,9 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// minLostBytes is the number of bytes that a directory must have lost before its size alone counts as a sign of
+// minBytesIndicatingLoss is the number of bytes that a directory must have lost before its size alone counts as a sign of
 // lost data.
-const minLostBytes = 1 << 20
+const minBytesIndicatingLoss = 1 << 20
 
 func isGoodCopy(held *state.BackupData) bool { return !held.IsSuspect() && !held.IsLeftBehind }
 
@@ -26,10 +26,10 @@ func (n *Node) directoryCreatedAt(id string) time.Time {
 	return time.Time{}
 }
 
-// BaselineCopy returns the backed-up copy whose files the node's volume or directory is expected to have, or nil. A
+// CopyWithExpectedFiles returns the backed-up copy whose files the node's volume or directory is expected to have, or nil. A
 // backup of that very directory proves nothing, so a copy from before the directory was created is preferred, unless an
 // operator has accepted the loss.
-func (bh *BackupHistory) BaselineCopy(id string, n *Node) *BackupCopy {
+func (bh *BackupHistory) CopyWithExpectedFiles(id string, n *Node) *BackupCopy {
 	bornAt := n.directoryCreatedAt(id)
 	isOfNode := func(held *state.BackupData) bool { return held.Node == n.Declared.Name || held.Shared }
 	isOnlyCopy := func(held *state.BackupData) bool { return !strings.Contains(held.Name, "@") }
@@ -49,14 +49,14 @@ func (bh *BackupHistory) BaselineCopy(id string, n *Node) *BackupCopy {
 	return nil
 }
 
-// hasBackedUpFiles reports whether a directory has most of the files in a backed-up copy. It returns Present if no such
+// presenceOfBackedUpFiles reports whether a directory has most of the files in a backed-up copy. It returns Present if no such
 // copy exists. files is nil if the directory was not listed.
-func (bh *BackupHistory) hasBackedUpFiles(id string, files *state.DirectoryFiles, baseline *BackupCopy) state.Presence {
+func (bh *BackupHistory) presenceOfBackedUpFiles(id string, files *state.DirectoryFiles, baseline *BackupCopy) state.Presence {
 	isUnread := func(r state.Repository) bool { return r.Looked != state.Present }
 	if baseline == nil && (len(bh.Observed.Repositories) == 0 || slices.ContainsFunc(bh.Observed.Repositories, isUnread)) {
 		return state.Unknown
 	}
-	was, instances := contentOfCopy(bh.Declared, id, baseline)
+	was, instances := filesAndDatabasesOfCopy(bh.Declared, id, baseline)
 	switch {
 	case was.Files == 0:
 		return state.Present
@@ -70,16 +70,16 @@ func (bh *BackupHistory) hasBackedUpFiles(id string, files *state.DirectoryFiles
 	isBackedUp := func(i state.Instance) bool { return slices.Contains(files.Instances, i.Mark) }
 	hasOtherDatabase := len(instances) > 0 && len(files.Instances) > 0 && !slices.ContainsFunc(instances, isBackedUp)
 	lacksFiles := files.Count*2 < was.Files || files.Sample.Lacking(was.Sample)*2 > was.Sample.Len()
-	lacksBytes := files.Bytes*2 < was.Bytes && was.Bytes-files.Bytes >= minLostBytes
+	lacksBytes := files.Bytes*2 < was.Bytes && was.Bytes-files.Bytes >= minBytesIndicatingLoss
 	if hasOtherDatabase || lacksFiles || lacksBytes {
 		return state.Absent
 	}
 	return state.Present
 }
 
-// contentOfCopy returns the files and database instances that a backed-up copy has of the data with an ID, which may be
+// filesAndDatabasesOfCopy returns the files and database instances that a backed-up copy has of the data with an ID, which may be
 // a directory inside the copy. held may be nil.
-func contentOfCopy(cfg *schema.Config, id string, held *BackupCopy) (state.Lasting, []state.Instance) {
+func filesAndDatabasesOfCopy(cfg *schema.Config, id string, held *BackupCopy) (state.Lasting, []state.Instance) {
 	if held == nil {
 		return state.Lasting{}, nil
 	}
@@ -104,12 +104,12 @@ func (bh *BackupHistory) IsCopiedByHand(id string, home, n *Node) bool {
 	if here == nil || here.Files == nil || !here.Files.IsCopied {
 		return false
 	}
-	isCurrent := home.HasNoCopy(id)
+	isCurrent := home.IsSeenWithoutFiles(id)
 	if left != nil && !left.ChangedAt.IsZero() {
 		isCurrent = here.Files.Bytes >= left.Bytes &&
 			!left.ChangedAt.Add(-home.Host.ClockSkew).After(n.directoryCreatedAt(id))
 	}
-	return isCurrent && bh.hasBackedUpFiles(id, here.Files, bh.NewestCopy(id, isGoodCopy)) == state.Present
+	return isCurrent && bh.presenceOfBackedUpFiles(id, here.Files, bh.NewestCopy(id, isGoodCopy)) == state.Present
 }
 
 // mayBeCopiedByHand is like IsCopiedByHand, but may also report true if the backups or the data home could not be
@@ -118,7 +118,7 @@ func (bh *BackupHistory) mayBeCopiedByHand(id string, home, n *Node) bool {
 	switch {
 	case n == nil:
 		return false
-	case bh.unlistedRepository() != "" && bh.NewestCopy(id, isGoodCopy) == nil:
+	case bh.repositoryOfUnlistableBlock() != "" && bh.NewestCopy(id, isGoodCopy) == nil:
 		return true
 	case home == nil || home.Host.Storage == nil:
 		here := n.Host.Storage.Directory(id)
@@ -130,28 +130,28 @@ func (bh *BackupHistory) mayBeCopiedByHand(id string, home, n *Node) bool {
 // compareWithBackups compares a node's volume or directory with the backups. isRestored is true after a restore, which
 // may have brought the node another node's copy.
 func (f *homeFinder) compareWithBackups(d serviceData, n *Node, isRestored bool) binding.Comparison {
-	files, baseline := &state.DirectoryFiles{}, f.history.BaselineCopy(d.id, n)
-	if directory := n.Host.Storage.Directory(d.id); directory != nil {
+	files, baseline := &state.DirectoryFiles{}, f.history.CopyWithExpectedFiles(d.sourceID, n)
+	if directory := n.Host.Storage.Directory(d.sourceID); directory != nil {
 		files = directory.Files
-	} else if n.Content(SourceFromID(d.id)) != ContentMissing {
+	} else if n.ContentAt(SourceFromID(d.sourceID)) != ContentMissing {
 		return binding.Comparison{}
 	}
 	c := binding.Comparison{
-		BackedUpFiles:      f.history.hasBackedUpFiles(d.id, files, baseline),
-		HadNoBackedUpFiles: backsUpFilesOf(f.Declared, d.service),
-		AreBackupsUnlisted: f.history.unlistedRepository() != "" && f.history.NewestCopy(d.id, isGoodCopy) == nil,
+		BackedUpFiles:      f.history.presenceOfBackedUpFiles(d.sourceID, files, baseline),
+		HadNoBackedUpFiles: backsUpFilesWithoutDump(f.Declared, d.service),
+		AreBackupsUnlisted: f.history.repositoryOfUnlistableBlock() != "" && f.history.NewestCopy(d.sourceID, isGoodCopy) == nil,
 	}
-	isOfFormerDirectory := baseline != nil && baseline.Data.TakenAt.Before(n.directoryCreatedAt(d.id))
+	isOfFormerDirectory := baseline != nil && baseline.Data.TakenAt.Before(n.directoryCreatedAt(d.sourceID))
 	if isOfFormerDirectory {
 		c.HadNoBackedUpFiles = baseline.Data.Empty()
 	}
 	isLocal := func(held *state.BackupData) bool { return isGoodCopy(held) && !held.Shared }
-	c.HasFilesOfHome = n.networkShareOf(d.id) != "" &&
-		f.history.hasBackedUpFiles(d.id, files, f.history.NewestCopy(d.id, isLocal)) == state.Present
+	c.IsShareWithHomeFiles = n.networkShareOf(d.sourceID) != "" &&
+		f.history.presenceOfBackedUpFiles(d.sourceID, files, f.history.NewestCopy(d.sourceID, isLocal)) == state.Present
 	isOfNode := func(held *state.BackupData) bool { return isGoodCopy(held) && held.Node == n.Declared.Name }
-	if newest := f.history.NewestCopy(d.id, isOfNode); newest != nil {
+	if newest := f.history.NewestCopy(d.sourceID, isOfNode); newest != nil {
 		c.BackedUpAt = newest.Data.TakenAt
-		c.IsBackedUp = f.history.hasBackedUpFiles(d.id, files, newest) == state.Present
+		c.MatchesLastGoodBackup = f.history.presenceOfBackedUpFiles(d.sourceID, files, newest) == state.Present
 	} else if isRestored && baseline != nil {
 		c.BackedUpAt = baseline.Data.TakenAt
 	}
@@ -162,16 +162,16 @@ func (f *homeFinder) compareWithBackups(d serviceData, n *Node, isRestored bool)
 // This must hold for all volumes and directories of the same tasks, since they stay on one node together.
 func (f *homeFinder) haveNeverHadFiles(d serviceData, hosts []state.HomeHost) bool {
 	hasFiles := func(held *state.BackupData) bool { return !held.Empty() && !held.IsLeftBehind }
-	all := f.dataOf(d.service)
-	own := lists.Find(all, func(o serviceData) bool { return o.id == d.id })
+	all := f.dataEligibleForHome(d.service)
+	own := lists.Find(all, func(o serviceData) bool { return o.sourceID == d.sourceID })
 	return !slices.ContainsFunc(all, func(o serviceData) bool {
 		mayHaveFiles := func(host state.HomeHost) bool {
 			n := f.membership.NodeOfHost(host)
-			return n == nil || !state.IsCopyKnownEmpty(n.Host.Storage, o.id)
+			return n == nil || !state.IsCopyKnownEmpty(n.Host.Storage, o.sourceID)
 		}
 		if !slices.Equal(o.assignedHosts, own.assignedHosts) {
 			return false
 		}
-		return slices.ContainsFunc(hosts, mayHaveFiles) || f.history.NewestCopy(o.id, hasFiles) != nil
+		return slices.ContainsFunc(hosts, mayHaveFiles) || f.history.NewestCopy(o.sourceID, hasFiles) != nil
 	})
 }

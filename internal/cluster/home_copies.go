@@ -17,9 +17,9 @@ type OldCopy struct {
 	Node *Node
 }
 
-// OldCopies returns the unused copies of volumes and directories whose services all run on their data homes. Such a
+// UnusedCopiesOutsideHomes returns the unused copies of volumes and directories whose services all run on their data homes. Such a
 // copy may still have the newest writes. Shared storage is never an old copy.
-func (loc *Locator) OldCopies() (list []OldCopy) {
+func (loc *BackupDataLocator) UnusedCopiesOutsideHomes() (list []OldCopy) {
 	for _, h := range loc.homes.All() {
 		homes, misplaced := loc.homes.homeAndMisplacedHosts(h.ID)
 		if len(homes) == 0 || len(misplaced)+len(h.ConflictingCopies) > 0 {
@@ -31,7 +31,7 @@ func (loc *Locator) OldCopies() (list []OldCopy) {
 			if isListed || !n.hasLocalFiles(h.ID) {
 				continue
 			}
-			if !loc.membership.isOneOfHosts(n, slices.Concat(homes, h.Spares)) && !loc.isPlaceInUse(n, place) {
+			if !loc.membership.isOneOfHosts(n, slices.Concat(homes, h.Spares)) && !loc.overlapsFilesInUse(n, place) {
 				list = append(list, OldCopy{Home: h, Node: n})
 			}
 		}
@@ -42,10 +42,10 @@ func (loc *Locator) OldCopies() (list []OldCopy) {
 // hasLocalFiles reports whether the node is seen to have files in a volume or directory on its own disks.
 func (n *Node) hasLocalFiles(id string) bool {
 	place := SourceFromID(id)
-	if n.Host.Storage == nil || n.Content(place) != ContentData {
+	if n.Host.Storage == nil || n.ContentAt(place) != ContentData {
 		return false
 	}
-	return !n.HasNoCopy(id) && IsOnOwnDisk(n.Host.Storage, place)
+	return !n.IsSeenWithoutFiles(id) && MayBeOnLocalDisk(n.Host.Storage, place)
 }
 
 // currentCopiesIn returns the services' volumes and directories that are inside a source, and whose data home is the
@@ -62,7 +62,7 @@ func (dh *DataHomes) currentCopiesIn(d *Source) (list []state.MovedCopy) {
 		if !isInSource || isFile {
 			continue
 		}
-		if dh.workloads.Application(h.Service) != nil && dh.membership.isOneOfHosts(n, h.Hosts) {
+		if dh.workloads.ServiceByName(h.Service) != nil && dh.membership.isOneOfHosts(n, h.Hosts) {
 			list = append(list, state.MovedCopy{Source: h.ID, Node: d.Node})
 		}
 	}
@@ -78,11 +78,11 @@ func (mr *MoveResolver) ReasonToKeepOldCopy(m *state.Move, old state.MovedCopy) 
 		return "its data was not part of the move"
 	case from == nil || from.Host.Storage == nil:
 		return "its host can't be checked"
-	case from.HasNoCopy(old.Source):
+	case from.IsSeenWithoutFiles(old.Source):
 		return "it is empty, missing, or an anonymous volume" // an observation omits anonymous volumes that nothing mounts
 	case to == nil || !mr.membership.isOneOfHosts(to, homes) || !to.hasLocalFiles(old.Source):
 		return "the data was not found on the new node"
-	case !slices.ContainsFunc(mr.locator.OldCopies(), func(o OldCopy) bool {
+	case !slices.ContainsFunc(mr.locator.UnusedCopiesOutsideHomes(), func(o OldCopy) bool {
 		return o.ID == old.Source && o.Node == from
 	}):
 		return "a service, a container or a declared source may still need it"
@@ -90,12 +90,12 @@ func (mr *MoveResolver) ReasonToKeepOldCopy(m *state.Move, old state.MovedCopy) 
 	return ""
 }
 
-// isPlaceInUse reports whether a volume or directory on a node overlaps with files that are still needed: those of a
+// overlapsFilesInUse reports whether a volume or directory on a node overlaps with files that are still needed: those of a
 // running or standalone container, of a service whose data home is the node, or of a declared source.
-func (loc *Locator) isPlaceInUse(n *Node, place *Source) bool {
+func (loc *BackupDataLocator) overlapsFilesInUse(n *Node, place *Source) bool {
 	overlaps := func(volume, path string) bool {
-		isAround := path != "" && place.isWithin(path) && applications.IsDataPath(path, "")
-		return place.Volume != "" && place.Volume == volume || place.encloses(path) || isAround
+		isAround := path != "" && place.isWithin(path) && applications.MayHoldApplicationData(path, "")
+		return place.Volume != "" && place.Volume == volume || place.equalsOrContains(path) || isAround
 	}
 	isMounted := slices.ContainsFunc(n.Host.Storage.Containers, func(o state.LocalContainer) bool {
 		isOverlapping := func(m state.DataMount) bool { return overlaps(m.Source, m.Directory()) }
@@ -105,19 +105,21 @@ func (loc *Locator) isPlaceInUse(n *Node, place *Source) bool {
 		other := SourceFromID(h.ID)
 		return overlaps(other.Volume, other.Path) && loc.membership.isOneOfHosts(n, slices.Concat(h.Hosts, h.Spares))
 	})
-	isDeclared := func(d *Source) bool { return !d.Found && d.Node == n.Declared.Name && overlaps(d.Volume, d.Path) }
+	isDeclared := func(d *Source) bool {
+		return !d.IsDiscovered && d.Node == n.Declared.Name && overlaps(d.Volume, d.Path)
+	}
 	return isMounted || isOtherHome || slices.ContainsFunc(loc.sources.All, isDeclared)
 }
 
 // inventoryHomes converts the data homes of the existing services to the input of package applications.
-func (dh *DataHomes) inventoryHomes() (list []applications.Home) {
-	for _, h := range lists.Filter(dh.All(), func(h Home) bool { return dh.workloads.Application(h.Service) != nil }) {
+func (dh *DataHomes) inventoryHomes() (list []applications.CurrentDataLocation) {
+	for _, h := range lists.Filter(dh.All(), func(h Home) bool { return dh.workloads.ServiceByName(h.Service) != nil }) {
 		place := SourceFromID(h.ID)
 		for _, host := range slices.Concat(h.Hosts, h.Spares) {
 			isGone := dh.membership.NodeOfHost(host) == nil &&
-				(dh.membership.isHostGone(host) || dh.membership.Node(host.Name) != nil)
-			list = append(list, applications.Home{
-				Service: h.Service, Kind: place.Kind, Subject: state.SourceVolumeOrPath(place.Name),
+				(dh.membership.isHostUndeclaredAndDown(host) || dh.membership.Node(host.Name) != nil)
+			list = append(list, applications.CurrentDataLocation{
+				Service: h.Service, Kind: place.Kind, VolumeNameOrPath: state.UnescapeSourceNameWithoutNode(place.Name),
 				Node: host.Name, IsHostLost: isGone,
 			})
 		}
@@ -125,14 +127,14 @@ func (dh *DataHomes) inventoryHomes() (list []applications.Home) {
 	return list
 }
 
-// IsNewlyAccepted reports whether an operator has accepted a source's current data in place of the copy that the newest
+// IsAcceptedSinceLastBackup reports whether an operator has accepted a source's current data in place of the copy that the newest
 // backup has.
-func (dh *DataHomes) IsNewlyAccepted(d *Source) bool {
-	if slices.ContainsFunc(dh.homesOfSource(d), func(h Home) bool { return dh.history.isBackedUpBefore(d, h.AcceptedAt) }) {
+func (dh *DataHomes) IsAcceptedSinceLastBackup(d *Source) bool {
+	if slices.ContainsFunc(dh.homesOfSource(d), func(h Home) bool { return dh.history.isLastGoodBackupBefore(d, h.AcceptedAt) }) {
 		return true
 	}
 	n := dh.membership.Node(d.Node)
-	return n != nil && !d.inventoryEntry.IsLeftBehind && slices.ContainsFunc(dh.All(), func(h Home) bool {
+	return n != nil && !d.inventoryEntry.IsOutdatedCopyOnOtherNode && slices.ContainsFunc(dh.All(), func(h Home) bool {
 		if !h.IsAccepted {
 			return false
 		}
@@ -147,14 +149,14 @@ func (dh *DataHomes) IsNewlyAccepted(d *Source) bool {
 }
 
 // IsOldCopy reports whether a source is an old copy of a service's data, on a node that is not the data home.
-func (s *Source) IsOldCopy() bool { return s.inventoryEntry.IsLeftBehind }
+func (s *Source) IsOldCopy() bool { return s.inventoryEntry.IsOutdatedCopyOnOtherNode }
 
 // describeMovedHome returns a sentence if a declared source is an old copy, because its service's data has moved to
 // another node. It returns "" otherwise.
 func (dh *DataHomes) describeMovedHome(d *Source) string {
-	id := d.Kind + "." + state.SourceName(cmp.Or(d.Volume, d.Path), "")
+	id := d.Kind + "." + state.DiscoveredSourceName(cmp.Or(d.Volume, d.Path), "")
 	n := dh.membership.Node(d.Node)
-	if d.Found || len(d.Containers) > 0 {
+	if d.IsDiscovered || len(d.Containers) > 0 {
 		return ""
 	}
 	for _, h := range dh.All() {

@@ -27,49 +27,49 @@ func (s *Source) isWithin(subject string) bool {
 // configuration, and is "" if the block no longer exists.
 func volumeOrPathOf(cfg *schema.Config, d *state.BackupData) string {
 	if d.Found {
-		return state.SourceVolumeOrPath(d.Name)
+		return state.UnescapeSourceNameWithoutNode(d.Name)
 	}
-	block := lists.Find(declaredData(cfg), func(o schema.Data) bool { return o.ID() == d.ID() })
+	block := lists.Find(declaredDataBlocks(cfg), func(o schema.Data) bool { return o.ID() == d.ID() })
 	return cmp.Or(block.Volume, block.Path)
 }
 
-func declaredData(cfg *schema.Config) (list []schema.Data) {
+func declaredDataBlocks(cfg *schema.Config) (list []schema.Data) {
 	for _, b := range cfg.Backups {
 		list = append(list, lists.Filter(b.Data, func(d schema.Data) bool { return !d.Found })...)
 	}
 	return list
 }
 
-// recordedHomeOf returns the recorded data home of a service's volume or directory, or nil. A service that uses the
+// recordedOrInheritedHome returns the recorded data home of a service's volume or directory, or nil. A service that uses the
 // data of a removed service inherits its record.
-func (f *homeFinder) recordedHomeOf(d serviceData) *Home {
-	isOfRemoved := func(o *Home) bool { return o.ID == d.id && f.workloads.Application(o.Service) == nil }
-	if own := f.recorded.Of(d.service.Name, d.id); own != nil {
+func (f *homeFinder) recordedOrInheritedHome(d serviceData) *Home {
+	isOfRemoved := func(o *Home) bool { return o.ID == d.sourceID && f.workloads.ServiceByName(o.Service) == nil }
+	if own := f.recordedHomes.Of(d.service.Name, d.sourceID); own != nil {
 		return own
 	}
-	return lists.FindPointer(f.recorded, isOfRemoved)
+	return lists.FindPointer(f.recordedHomes, isOfRemoved)
 }
 
-// initialLocation returns the location of data that has no recorded home. It relies on the backups first, then on a
+// originOfUnrecordedData returns the location of data that has no recorded home. It relies on the backups first, then on a
 // pending check, and last on the tasks.
-func (f *homeFinder) initialLocation(d serviceData, restores []binding.Restore) *binding.Origin {
-	origin, hosts := &binding.Origin{}, f.hostsOfPendingCheck(d.service.Name, d.id)
+func (f *homeFinder) originOfUnrecordedData(d serviceData, restores []binding.Restore) *binding.InitialLocation {
+	origin, hosts := &binding.InitialLocation{}, f.hostsOfPendingCheck(d.service.Name, d.sourceID)
 	for _, r := range restores {
 		origin.LastRestoreID = r.ID
 	}
-	if held := f.backedUpCopyOfHome(d); held != nil {
+	if held := f.backupCopyShowingHome(d); held != nil {
 		node := lists.Find(held.Backup.Nodes, func(n state.BackupNode) bool { return n.NodeID == held.Data.NodeID })
 		hosts = []state.HomeHost{{Name: held.Data.Node, NodeID: held.Data.NodeID, Machine: held.Data.Machine,
 			Hostname: node.Hostname, Address: node.Setup.Address}}
 		origin.LastRestoreID = held.Backup.TakenAt.UTC().Format(state.IDTime)
 		origin.LastBackupBeforeRecovery = f.lastBackupBeforeRecovery(d)
 	} else if len(hosts) == 0 {
-		hosts = f.taskHostsWithData(d)
+		hosts = f.taskHostsIfAllHaveData(d)
 	}
 	for _, host := range hosts {
 		origin.Copies = append(origin.Copies, binding.Copy{Host: host})
 	}
-	newest := f.history.NewestCopy(d.id, isGoodCopy)
+	newest := f.history.NewestCopy(d.sourceID, isGoodCopy)
 	if newest != nil && newest.Data.Layout != nil && newest.Data.Layout.Server != "" {
 		share := state.DirectoryIdentity{Share: newest.Data.Layout.Server}
 		for _, name := range newest.Data.Layout.Nodes {
@@ -79,12 +79,12 @@ func (f *homeFinder) initialLocation(d serviceData, restores []binding.Restore) 
 	return origin
 }
 
-// taskHostsWithData returns the hosts of a service's tasks. It returns nil unless the hosts of all running tasks are
+// taskHostsIfAllHaveData returns the hosts of a service's tasks. It returns nil unless the hosts of all running tasks are
 // seen to have the data.
-func (f *homeFinder) taskHostsWithData(d serviceData) []state.HomeHost {
+func (f *homeFinder) taskHostsIfAllHaveData(d serviceData) []state.HomeHost {
 	isUnconfirmed := func(host state.HomeHost) bool {
 		n := f.membership.NodeOfHost(host)
-		return n == nil || n.Host.Storage == nil || n.Content(SourceFromID(d.id)) == ContentMissing
+		return n == nil || n.Host.Storage == nil || n.ContentAt(SourceFromID(d.sourceID)) == ContentMissing
 	}
 	switch {
 	case len(d.assignedHosts) == 0:
@@ -92,7 +92,7 @@ func (f *homeFinder) taskHostsWithData(d serviceData) []state.HomeHost {
 	case len(d.runningHosts) == 0, slices.ContainsFunc(d.runningHosts, isUnconfirmed):
 		return nil
 	}
-	return slices.Concat(d.assignedHosts, lists.Map(d.lastNodeIDs, f.hostWithID))
+	return slices.Concat(d.assignedHosts, lists.Map(d.unplacedTasksLastNodeIDs, f.hostByNodeID))
 }
 
 // lastBackupBeforeRecovery returns the time of the last backup of the data before a recovery that has yet to check the
@@ -103,21 +103,21 @@ func (f *homeFinder) lastBackupBeforeRecovery(d serviceData) time.Time {
 	if swarm.Owed == nil || !slices.ContainsFunc(swarm.Owed.Debts, isOfService) {
 		return time.Time{}
 	}
-	before := f.history.NewestBackup(func(b *state.Backup) bool { return b.Epoch != swarm.Epoch && b.Holds(d.id) })
+	before := f.history.NewestUsableBackup(func(b *state.Backup) bool { return b.Epoch != swarm.Epoch && b.Holds(d.sourceID) })
 	if before == nil {
 		return time.Time{}
 	}
 	return before.TakenAt.UTC()
 }
 
-// backedUpCopyOfHome returns the backed-up copy that shows where the data home of a service with a single copy is, or
+// backupCopyShowingHome returns the backed-up copy that shows where the data home of a service with a single copy is, or
 // nil if the backups don't show that.
-func (f *homeFinder) backedUpCopyOfHome(d serviceData) *BackupCopy {
+func (f *homeFinder) backupCopyShowingHome(d serviceData) *BackupCopy {
 	application := cmp.Or(d.service.Stack, d.service.Name)
-	held := f.history.NewestCopy(d.id, func(o *state.BackupData) bool {
+	held := f.history.NewestCopy(d.sourceID, func(o *state.BackupData) bool {
 		return o.NodeID != "" && !o.IsSuspect() && !o.IsLeftBehind
 	})
-	hasSeveralCopies := len(d.assignedHosts)+min(len(d.assignedHosts), len(d.lastNodeIDs)) > 1
+	hasSeveralCopies := len(d.assignedHosts)+min(len(d.assignedHosts), len(d.unplacedTasksLastNodeIDs)) > 1
 	if held == nil || hasSeveralCopies || d.service.Mode == state.ModeGlobal {
 		return nil
 	}
@@ -126,7 +126,7 @@ func (f *homeFinder) backedUpCopyOfHome(d serviceData) *BackupCopy {
 		if plain == nil || plain.Missing || !plain.IsSuspect() {
 			return nil
 		}
-		held = f.history.NewestCopy(d.id, func(o *state.BackupData) bool {
+		held = f.history.NewestCopy(d.sourceID, func(o *state.BackupData) bool {
 			return o.ID() == plain.ID() && o.NodeID != "" && !o.IsSuspect()
 		})
 	}
@@ -141,7 +141,7 @@ func (f *homeFinder) backedUpCopyOfHome(d serviceData) *BackupCopy {
 		if o.Name == d.service.Name || !isThere || len(d.runningHosts) == 0 {
 			return false
 		}
-		return o.MountsVolume(SourceFromID(d.id).Volume) || o.UsesPath(SourceFromID(d.id).Path)
+		return o.MountsVolume(SourceFromID(d.sourceID).Volume) || o.UsesPath(SourceFromID(d.sourceID).Path)
 	})
 	wasCarried := len(d.runningHosts) == 1 && f.Observed.Swarm.Move.HasCarried(data.ID(), data.Node, d.runningHosts[0].Name)
 	switch {
@@ -154,13 +154,13 @@ func (f *homeFinder) backedUpCopyOfHome(d serviceData) *BackupCopy {
 // hostsWithDataOfIdleService returns the hosts that hold the data of a service without tasks: the hosts that ran it
 // last, or else the only host that has the volume.
 func (f *homeFinder) hostsWithDataOfIdleService(d serviceData) []state.HomeHost {
-	place := SourceFromID(d.id)
+	place := SourceFromID(d.sourceID)
 	holders := lists.Filter(f.membership.Nodes, func(n *Node) bool {
-		return n.Host.Storage != nil && n.Content(place) == ContentData && !n.HasNoCopy(d.id)
+		return n.Host.Storage != nil && n.ContentAt(place) == ContentData && !n.IsSeenWithoutFiles(d.sourceID)
 	})
-	if len(d.lastNodeIDs) > 0 {
-		last := lists.Filter(holders, func(n *Node) bool { return slices.Contains(d.lastNodeIDs, n.NodeID()) })
-		if len(last) < len(d.lastNodeIDs) {
+	if len(d.unplacedTasksLastNodeIDs) > 0 {
+		last := lists.Filter(holders, func(n *Node) bool { return slices.Contains(d.unplacedTasksLastNodeIDs, n.NodeID()) })
+		if len(last) < len(d.unplacedTasksLastNodeIDs) {
 			return nil
 		}
 		return lists.Map(last, homeHostOf)

@@ -16,20 +16,20 @@ func homeHostOf(n *Node) state.HomeHost {
 	}
 }
 
-// hostWithID describes the host with a node ID. If the host was not observed, the details come from the recorded data
+// hostByNodeID describes the host with a node ID. If the host was not observed, the details come from the recorded data
 // homes and the swarm's node list.
-func (f *homeFinder) hostWithID(id string) state.HomeHost {
+func (f *homeFinder) hostByNodeID(id string) state.HomeHost {
 	if n := f.membership.NodeByEntryID(id); n != nil && n.Host.IsNode(id) {
 		return homeHostOf(n)
 	}
 	host := state.HomeHost{NodeID: id}
-	for _, h := range f.recorded {
+	for _, h := range f.recordedHomes {
 		if at := slices.IndexFunc(h.Hosts, func(o state.HomeHost) bool { return o.NodeID == id }); at >= 0 {
 			host = h.Hosts[at]
 			break
 		}
 	}
-	if entry := f.membership.EntryByID(id); entry != nil {
+	if entry := f.membership.SwarmEntryByID(id); entry != nil {
 		host.Hostname = entry.Hostname
 	}
 	if n := f.membership.NodeByEntryID(id); n != nil {
@@ -39,16 +39,16 @@ func (f *homeFinder) hostWithID(id string) state.HomeHost {
 	return host
 }
 
-// currentHost returns the up-to-date description of a recorded host of the data with an ID. It returns host unchanged if
+// refreshRecordedHost returns the up-to-date description of a recorded host of the data with an ID. It returns host unchanged if
 // the host can't be found.
-func (f *homeFinder) currentHost(id string, host state.HomeHost) state.HomeHost {
+func (f *homeFinder) refreshRecordedHost(id string, host state.HomeHost) state.HomeHost {
 	if n := lists.Find(f.membership.Nodes, func(n *Node) bool { return n.Host.IsNode(host.NodeID) }); n != nil {
 		return homeHostOf(n)
 	}
-	if entry := f.membership.EntryByID(host.NodeID); entry != nil && !entry.Down() {
-		return f.hostWithID(entry.ID)
+	if entry := f.membership.SwarmEntryByID(host.NodeID); entry != nil && !entry.Down() {
+		return f.hostByNodeID(entry.ID)
 	}
-	if n := f.nodeOnSameMachine(host); n != nil && !n.Content(SourceFromID(id)).IsMissingOrEmpty() {
+	if n := f.nodeOnSameMachine(host); n != nil && !n.ContentAt(SourceFromID(id)).IsMissingOrEmpty() {
 		now := homeHostOf(n)
 		now.NodeID = cmp.Or(now.NodeID, host.NodeID)
 		return now
@@ -59,8 +59,8 @@ func (f *homeFinder) currentHost(id string, host state.HomeHost) state.HomeHost 
 // hostList collects the hosts that are relevant to one volume or directory, each only once.
 type hostList struct {
 	*homeFinder
-	id   string
-	list []listedHost
+	sourceID string
+	list     []listedHost
 }
 
 type listedHost struct {
@@ -74,7 +74,7 @@ func (l *hostList) add(host state.HomeHost) state.HomeHost {
 	if n := l.membership.Node(host.Name); n != nil && host == (state.HomeHost{Name: host.Name}) {
 		return l.addNode(n)
 	}
-	host = l.currentHost(l.id, host)
+	host = l.refreshRecordedHost(l.sourceID, host)
 	return l.addListed(listedHost{host, l.membership.NodeOfHost(host)})
 }
 
@@ -97,7 +97,7 @@ func (f *homeFinder) nodeOnSameMachine(host state.HomeHost) *Node {
 	alike := lists.Filter(f.membership.Nodes, func(n *Node) bool {
 		return host.Machine != "" && state.MachineMark(n.Host.MachineID) == host.Machine
 	})
-	hasTwin := len(alike) > 1 || slices.ContainsFunc(f.recorded, func(h Home) bool {
+	hasTwin := len(alike) > 1 || slices.ContainsFunc(f.recordedHomes, func(h Home) bool {
 		return slices.ContainsFunc(h.Hosts, func(o state.HomeHost) bool {
 			return o.Machine == host.Machine && o.Name != host.Name
 		})
@@ -126,15 +126,15 @@ func (ms *Membership) NodeOfHost(host state.HomeHost) *Node {
 	return nil
 }
 
-// isHostGone reports whether a host is neither declared nor a working node of the swarm.
-func (ms *Membership) isHostGone(host state.HomeHost) bool {
-	entry := ms.EntryByID(host.NodeID)
+// isHostUndeclaredAndDown reports whether a host is neither declared nor a working node of the swarm.
+func (ms *Membership) isHostUndeclaredAndDown(host state.HomeHost) bool {
+	entry := ms.SwarmEntryByID(host.NodeID)
 	return ms.NodeOfHost(host) == nil && (entry == nil || entry.Down())
 }
 
-// HasNoCopy reports whether the node is seen to have no files in a volume or directory.
-func (n *Node) HasNoCopy(id string) bool {
-	return n.Content(SourceFromID(id)).IsMissingOrEmpty() || state.IsCopyKnownEmpty(n.Host.Storage, id)
+// IsSeenWithoutFiles reports whether the node is seen to have no files in a volume or directory.
+func (n *Node) IsSeenWithoutFiles(id string) bool {
+	return n.ContentAt(SourceFromID(id)).IsMissingOrEmpty() || state.IsCopyKnownEmpty(n.Host.Storage, id)
 }
 
 // networkShareOf returns the network share on which the node keeps a volume or directory, or "". n may be nil.

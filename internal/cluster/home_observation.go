@@ -16,44 +16,44 @@ import (
 // which package binding derives its events.
 func (f *homeFinder) bindingAndObservation(d serviceData) (binding.Binding, binding.Observation) {
 	swarm := f.Observed.Swarm
-	place := SourceFromID(d.id)
-	hosts := &hostList{homeFinder: f, id: d.id}
+	place := SourceFromID(d.sourceID)
+	hosts := &hostList{homeFinder: f, sourceID: d.sourceID}
 	var record state.DataHome // Its ID stays empty if no home is recorded yet.
-	if home := f.recordedHomeOf(d); home != nil {
+	if home := f.recordedOrInheritedHome(d); home != nil {
 		record = home.DataHome
 	}
 	b := binding.FromRecord(record).WithCurrentHosts(hosts.add)
-	b.Service, b.ID = d.service.Name, d.id
+	b.Service, b.SourceID = d.service.Name, d.sourceID
 	d.assignedHosts, d.runningHosts = lists.Map(d.assignedHosts, hosts.add), lists.Map(d.runningHosts, hosts.add)
 
 	o := binding.Observation{
-		At:              f.Observed.ObservedAt,
-		IsVolume:        place.Volume != "",
-		Service:         f.serviceFacts(d.service),
-		Restores:        f.restoresOf(d, hosts),
-		IsApproved:      state.AnyPatternMatches(state.PendingIn(swarm).GivenUp, d.id),
-		IsMoving:        swarm.Move.IsOpen(),
-		IsMoveReturning: swarm.Move != nil && swarm.Move.Phase == state.MoveReturning,
+		At:                 f.Observed.ObservedAt,
+		IsVolume:           place.Volume != "",
+		Service:            f.serviceFacts(d.service),
+		Restores:           f.finishedRestoresOf(d, hosts),
+		IsUsedCopyApproved: state.AnyPatternMatchesID(state.PendingWorkInSwarm(swarm).GivenUp, d.sourceID),
+		IsMoving:           swarm.Move.IsOpen(),
+		IsMoveRollingBack:  swarm.Move != nil && swarm.Move.Phase == state.MoveReturning,
 	}
 	homes := b.HomeHosts()
 	if record.ID == "" {
-		o.Origin = f.initialLocation(d, o.Restores)
+		o.Origin = f.originOfUnrecordedData(d, o.Restores)
 		for i, c := range o.Origin.Copies {
 			o.Origin.Copies[i].Host = hosts.add(c.Host)
 			homes = append(homes, o.Origin.Copies[i].Host)
 		}
 	}
 	if d.service.CreatedAt.After(b.ServiceCreatedAt) {
-		o.HasReportedLoss = f.history.hasSuspectCopy(d.id) || awaitsUncheckedData(f.Observed, d.service)
-		if newest := f.history.NewestCopy(d.id, isGoodCopy); newest != nil {
-			o.BackedUpAt = newest.Data.TakenAt
+		o.HasReportedLoss = f.history.isNewestCopySuspect(d.sourceID) || awaitsUncheckedData(f.Observed, d.service)
+		if newest := f.history.NewestCopy(d.sourceID, isGoodCopy); newest != nil {
+			o.LastGoodBackupAt = newest.Data.TakenAt
 		}
 	}
 	sentBackFrom := d.service.SentBack.Nodes(record)
 	for _, n := range f.membership.Nodes {
 		isSentBackFrom := len(sentBackFrom) > 0 && n.Entry != nil &&
 			slices.Contains(sentBackFrom, f.Observed.NodeArgument(n.Entry))
-		if isSentBackFrom || n.Host.Storage.Directory(d.id) != nil || n.Host.Storage.Copy(d.id) != nil {
+		if isSentBackFrom || n.Host.Storage.Directory(d.sourceID) != nil || n.Host.Storage.Copy(d.sourceID) != nil {
 			hosts.addNode(n)
 		}
 	}
@@ -69,34 +69,34 @@ func (f *homeFinder) bindingAndObservation(d serviceData) (binding.Binding, bind
 		if h.node != nil && needsComparison {
 			n.Comparison = f.compareWithBackups(d, h.node, isRestored)
 		}
-		isOfInterest := n.ChangedAt.After(b.WritesReviewedAt) || n.HasLocalFiles && b.Writers == "" && !o.IsVolume
+		isOfInterest := n.LastWriteAt.After(b.WritesReviewedAt) || n.HasLocalFiles && b.Writers == "" && !o.IsVolume
 		if isOfInterest && !n.HasAssignedTask && !isHome {
 			n.IsUsedByOthers, n.MayBeUsedByOthers = f.isUsedByOthers(d, h.node)
 		}
 		if n.HasAssignedTask && len(homes) > 0 && !isHome {
-			n.MayBeCopiedFromHome = f.history.mayBeCopiedByHand(d.id, f.membership.NodeOfHost(homes[0]), h.node)
-			n.IsHomeUnused = f.haveNeverHadFiles(d, homes)
+			n.MayBeCopiedFromHome = f.history.mayBeCopiedByHand(d.sourceID, f.membership.NodeOfHost(homes[0]), h.node)
+			n.HaveHomesNeverHadFiles = f.haveNeverHadFiles(d, homes)
 		}
 		o.Nodes = append(o.Nodes, n)
 	}
 	return b, o
 }
 
-func (f *homeFinder) serviceFacts(a *state.Application) binding.Service {
+func (f *homeFinder) serviceFacts(a *state.Application) binding.ServiceFacts {
 	deployedAt := a.CreatedAt
 	if manager := f.Observed.Host(f.Observed.Swarm.SeenFrom); manager != nil {
 		deployedAt = deployedAt.Add(-manager.ClockSkew)
 	}
-	s := binding.Service{CreatedAt: a.CreatedAt.UTC(), DeployedAt: deployedAt,
-		DefinedAt:      slices.MaxFunc([]time.Time{a.CreatedAt.UTC(), f.lastRecoveryAt()}, time.Time.Compare),
-		IsGlobal:       a.Mode == state.ModeGlobal,
-		ExpectsNoTask:  a.Mode == state.ModeReplicated && a.Replicas == 0,
-		HasAllReplicas: a.Replicas == uint64(len(a.Tasks)), RunningReplicas: len(a.Tasks)}
+	s := binding.ServiceFacts{CreatedAtBySwarmClock: a.CreatedAt.UTC(), CreatedAtByLocalClock: deployedAt,
+		CreatedOrRecoveredAt: slices.MaxFunc([]time.Time{a.CreatedAt.UTC(), f.lastRecoveryAt()}, time.Time.Compare),
+		IsGlobal:             a.Mode == state.ModeGlobal,
+		ExpectsNoTask:        a.Mode == state.ModeReplicated && a.Replicas == 0,
+		HasAllReplicas:       a.Replicas == uint64(len(a.Tasks)), TaskCountIfAllRunning: len(a.Tasks)}
 	for _, t := range a.Tasks {
 		s.ExpectsNoTask = s.ExpectsNoTask || t.IsBetweenRuns
 		s.HasPlacedTask = s.HasPlacedTask || t.NodeID != ""
 		if !t.Running {
-			s.RunningReplicas = 0
+			s.TaskCountIfAllRunning = 0
 		}
 	}
 	return s
@@ -104,47 +104,47 @@ func (f *homeFinder) serviceFacts(a *state.Application) binding.Service {
 
 // lastRecoveryAt returns when the swarm was last recovered, or the zero time.
 func (dh *DataHomes) lastRecoveryAt() time.Time {
-	return cmp.Or(dh.expectedRecoveryAt, lineage.EpochStart(dh.Observed.Swarm.Epoch))
+	return cmp.Or(dh.forecastRecoveryAt, lineage.EpochStart(dh.Observed.Swarm.Epoch))
 }
 
 // awaitsUncheckedData reports whether a restore has created a service while its data could not be checked, and the
 // service has not run as planned since. The service is then still expected to find that data.
 func awaitsUncheckedData(st *state.State, a *state.Application) bool {
-	return slices.ContainsFunc(state.PendingIn(st.Swarm).Debts, func(d state.Debt) bool {
+	return slices.ContainsFunc(state.PendingWorkInSwarm(st.Swarm).Debts, func(d state.Debt) bool {
 		return d.Name == a.Name && d.HasUncheckedData
 	})
 }
 
 // nodeFacts returns the facts about a host's copy that can be observed without a backup. sentBackFrom are the nodes
-// that the service's state.SentBackLabel names.
+// that the service's state.ReturnedToDataNodeLabel names.
 func (f *homeFinder) nodeFacts(d serviceData, h listedHost, sentBackFrom []string) binding.Node {
-	facts := binding.Node{Host: h.HomeHost, IsDeclared: h.node != nil, IsGone: f.membership.isHostGone(h.HomeHost),
+	facts := binding.Node{Host: h.HomeHost, IsDeclared: h.node != nil, IsUndeclaredAndDown: f.membership.isHostUndeclaredAndDown(h.HomeHost),
 		HasAssignedTask: slices.Contains(d.assignedHosts, h.HomeHost),
 		HasRunningTask:  slices.Contains(d.runningHosts, h.HomeHost)}
-	if entry := f.membership.EntryByID(h.NodeID); entry != nil {
+	if entry := f.membership.SwarmEntryByID(h.NodeID); entry != nil {
 		facts.IsSwarmMember = true
 		facts.MeetsConstraints = len(placement.UnsatisfiedConstraints(entry, state.OwnConstraints(d.service.Constraints))) == 0
-		facts.IsSentBackFrom = len(sentBackFrom) > 0 && slices.Contains(sentBackFrom, f.Observed.NodeArgument(entry))
+		facts.IsNamedBySentBackLabel = len(sentBackFrom) > 0 && slices.Contains(sentBackFrom, f.Observed.NodeArgument(entry))
 	}
-	n, place := h.node, SourceFromID(d.id)
+	n, place := h.node, SourceFromID(d.sourceID)
 	if n == nil {
 		return facts
 	}
-	facts.IsDirectoryAbsent = n.Content(place) == ContentMissing
-	facts.HasNoCopy = n.HasNoCopy(d.id) || n.networkShareOf(d.id) != ""
+	facts.IsDirectoryAbsent = n.ContentAt(place) == ContentMissing
+	facts.IsAbsentEmptyOrShared = n.IsSeenWithoutFiles(d.sourceID) || n.networkShareOf(d.sourceID) != ""
 	storage := n.Host.Storage
 	if storage == nil {
 		return facts
 	}
-	facts.Directory = storage.Directory(d.id)
-	facts.DirectoryCreatedAt = n.directoryCreatedAt(d.id)
-	facts.HasLocalFiles = n.hasLocalFiles(d.id)
-	facts.IsOnOwnDisk = IsOnOwnDisk(storage, place)
+	facts.Directory = storage.Directory(d.sourceID)
+	facts.DirectoryCreatedAt = n.directoryCreatedAt(d.sourceID)
+	facts.HasLocalFiles = n.hasLocalFiles(d.sourceID)
+	facts.WouldCreateOnLocalDisk = MayBeOnLocalDisk(storage, place)
 	facts.IsDirectoryUnanswered = storage.Path(place.Path) != nil && storage.Path(place.Path).Kind == ""
-	if c := storage.Copy(d.id); c != nil && !c.ChangedAt.IsZero() {
+	if c := storage.Copy(d.sourceID); c != nil && !c.ChangedAt.IsZero() {
 		// A file that is dated in the future is no evidence of a recent write.
 		if at := c.ChangedAt.Add(-n.Host.ClockSkew); at.Before(f.Observed.ObservedAt.Add(MaxSkew)) {
-			facts.ChangedAt = at
+			facts.LastWriteAt = at
 		}
 	}
 	addContainerFacts(&facts, d, n, f.Observed.ObservedAt)
@@ -154,7 +154,7 @@ func (f *homeFinder) nodeFacts(d serviceData, h listedHost, sentBackFrom []strin
 // addContainerFacts sets the fields of facts that describe whether and when the service's containers used the copy on
 // an observed node.
 func addContainerFacts(facts *binding.Node, d serviceData, n *Node, now time.Time) {
-	storage, place := n.Host.Storage, SourceFromID(d.id)
+	storage, place := n.Host.Storage, SourceFromID(d.sourceID)
 	isWriter := func(o state.LocalContainer) bool {
 		return o.Service == d.service.Name && writesTo(o, place.hasVolumeOrPath)
 	}
@@ -166,26 +166,26 @@ func addContainerFacts(facts *binding.Node, d serviceData, n *Node, now time.Tim
 		if o.CreatedAt.IsZero() {
 			startedAt = now
 		}
-		facts.HasRunService = true
-		facts.LastStartedAt = slices.MaxFunc([]time.Time{facts.LastStartedAt, startedAt}, time.Time.Compare)
+		facts.HasServiceUsedCopy = true
+		facts.NewestContainerCreatedAt = slices.MaxFunc([]time.Time{facts.NewestContainerCreatedAt, startedAt}, time.Time.Compare)
 	}
 }
 
 // isUsedByOthers reports whether anything but the service certainly uses its copy on an observed node, and whether
 // anything may. See binding.Node.IsUsedByOthers and MayBeUsedByOthers.
 func (f *homeFinder) isUsedByOthers(d serviceData, n *Node) (isUsed, mayBeUsed bool) {
-	place := SourceFromID(d.id)
+	place := SourceFromID(d.sourceID)
 	for _, o := range n.Host.Storage.Containers {
 		if o.Service != d.service.Name {
 			isUsed = isUsed || o.Running && writesTo(o, place.hasVolumeOrPath)
-			mayBeUsed = mayBeUsed || writesTo(o, place.encloses)
+			mayBeUsed = mayBeUsed || writesTo(o, place.equalsOrContains)
 		}
 	}
-	for _, h := range f.recorded {
+	for _, h := range f.recordedHomes {
 		other := SourceFromID(h.ID)
-		isInside := place.encloses(cmp.Or(other.Volume, other.Path))
+		isInside := place.equalsOrContains(cmp.Or(other.Volume, other.Path))
 		if isInside && f.membership.isOneOfHosts(n, slices.Concat(h.Hosts, h.Spares)) {
-			isUsed = isUsed || h.ID == d.id
+			isUsed = isUsed || h.ID == d.sourceID
 			mayBeUsed = true
 		}
 	}
@@ -201,7 +201,7 @@ func writesTo(o state.LocalContainer, matches func(subject string) bool) bool {
 // hasVolumeOrPath reports whether subject is the source's volume name or path.
 func (s *Source) hasVolumeOrPath(subject string) bool { return subject == cmp.Or(s.Volume, s.Path) }
 
-// encloses reports whether subject is the source's volume name or path, or a path below the source's directory.
-func (s *Source) encloses(subject string) bool {
+// equalsOrContains reports whether subject is the source's volume name or path, or a path below the source's directory.
+func (s *Source) equalsOrContains(subject string) bool {
 	return s.hasVolumeOrPath(subject) || s.Path != "" && subject != "" && state.IsPathWithin(subject, s.Path)
 }

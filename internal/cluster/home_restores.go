@@ -11,10 +11,10 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// restoresOf returns the finished restores that have filled a service's volume or directory, oldest first. It adds
+// finishedRestoresOf returns the finished restores that have filled a service's volume or directory, oldest first. It adds
 // their hosts to hosts.
-func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.Restore) {
-	place, ownKey := SourceFromID(d.id), state.SourceKeyOnHost(d.id)
+func (f *homeFinder) finishedRestoresOf(d serviceData, hosts *hostList) (list []binding.Restore) {
+	place, ownKey := SourceFromID(d.sourceID), state.SourceKeyOnHost(d.sourceID)
 	for _, n := range f.membership.Nodes {
 		for _, r := range n.Host.DataRestores {
 			id, key, _ := strings.Cut(r.ID, ".")
@@ -27,15 +27,15 @@ func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.
 				continue
 			}
 			restore := binding.Restore{ID: id, Host: hosts.addNode(n), IsOfHomeCopy: key == ownKey,
-				ReplacedNodes:    append([]string{n.Declared.Name}, n.Declared.Replaces...),
-				IsUnfinished:     f.isStillToRestore(place, id),
-				IsBeforeRecovery: !r.IsDoneSince(f.lastRecoveryAt())}
+				ReplacedNodes:        append([]string{n.Declared.Name}, n.Declared.Replaces...),
+				IsPendingOnOtherHost: f.isStillToRestore(place, id),
+				IsBeforeRecovery:     !r.IsDoneSince(f.lastRecoveryAt())}
 			isFile := state.ObservedPathKind(n.Host.Storage, place.Path) == state.PathFile
 			if isInPlace && !isFile {
 				restore.Directory = r.Directory
 			}
 			for _, h := range hosts.list {
-				if key == state.SourceKeyOnHost(d.id+"@"+h.Name) {
+				if key == state.SourceKeyOnHost(d.sourceID+"@"+h.Name) {
 					restore.ReplacedNodes = append(restore.ReplacedNodes, h.Name)
 				}
 			}
@@ -64,12 +64,12 @@ func (f *homeFinder) isDumpOf(d serviceData, n *Node, key string) bool {
 	isDump := func(o schema.Data) bool {
 		return o.Dump != nil && o.Dump.Service == d.service.Name && state.SourceKeyOnHost(o.ID()) == key
 	}
-	if !strings.HasPrefix(key, state.DataDatabase) || !slices.ContainsFunc(declaredData(f.Declared), isDump) {
+	if !strings.HasPrefix(key, state.DataDatabase) || !slices.ContainsFunc(declaredDataBlocks(f.Declared), isDump) {
 		return false
 	}
-	place, storage := SourceFromID(d.id), n.Host.Storage
+	place, storage := SourceFromID(d.sourceID), n.Host.Storage
 	if storage == nil { // No database server was observed.
-		return len(f.dataOf(d.service)) == 1
+		return len(f.dataEligibleForHome(d.service)) == 1
 	}
 	directory := hostDirectoryOf(storage, place.Volume, place.Path)
 	servers := lists.Filter(storage.Databases, func(db state.LocalDatabase) bool {
@@ -78,7 +78,7 @@ func (f *homeFinder) isDumpOf(d serviceData, n *Node, key string) bool {
 		})
 	})
 	if len(servers) == 0 {
-		return len(f.dataOf(d.service)) == 1
+		return len(f.dataEligibleForHome(d.service)) == 1
 	}
 	return directory != "" && slices.ContainsFunc(servers, func(db state.LocalDatabase) bool { return db.In(directory) != "" })
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// IsReportedAsReplaced reports whether the only copy of a volume or directory was replaced by another directory, and a
+// IsReplacementAlreadyReported reports whether the only copy of a volume or directory was replaced by another directory, and a
 // suspect backup has already reported the loss.
-func (dh *DataHomes) IsReportedAsReplaced(id string) bool {
+func (dh *DataHomes) IsReplacementAlreadyReported(id string) bool {
 	isReplaced := func(d state.HomeDirectory) bool { return d.Fault.IsOtherDirectory() }
 	homes := lists.Filter(dh.All(), func(h Home) bool { return h.ID == id })
 	isOtherCase := func(h Home) bool { // the approval of one copy must not decide about other copies
@@ -18,7 +18,7 @@ func (dh *DataHomes) IsReportedAsReplaced(id string) bool {
 			len(h.MisplacedHosts)+len(h.ConflictingCopies) == 0
 		return !hasOneCopy || !slices.ContainsFunc(h.FaultyDirectories, isReplaced)
 	}
-	return len(homes) > 0 && !slices.ContainsFunc(homes, isOtherCase) && dh.history.hasSuspectCopy(id)
+	return len(homes) > 0 && !slices.ContainsFunc(homes, isOtherCase) && dh.history.isNewestCopySuspect(id)
 }
 
 // homesOfSource returns the data homes of the volume or directory that a source reads on its node. For a dump, it
@@ -27,10 +27,10 @@ func (dh *DataHomes) homesOfSource(d *Source) Homes {
 	if d.Dump != nil {
 		return dh.All().OfService(d.Dump.Service)
 	}
-	id := d.Kind + "." + state.SourceName(cmp.Or(d.Volume, d.Path), "")
+	id := d.Kind + "." + state.DiscoveredSourceName(cmp.Or(d.Volume, d.Path), "")
 	isRead := func(o state.HomeDirectory) bool { return dh.readsDirectory(d, id, o) }
 	return lists.Filter(dh.All(), func(h Home) bool {
-		return h.ID == id && dh.workloads.Application(h.Service) != nil && slices.ContainsFunc(h.Directories, isRead)
+		return h.ID == id && dh.workloads.ServiceByName(h.Service) != nil && slices.ContainsFunc(h.Directories, isRead)
 	})
 }
 
@@ -60,13 +60,13 @@ func (dh *DataHomes) DirectoryFault(d *Source) state.DirectoryFault {
 // copy.
 func (dh *DataHomes) WasRedeployedWithNewData(d *Source) bool {
 	return slices.ContainsFunc(dh.homesOfSource(d), func(h Home) bool {
-		return dh.history.isBackedUpBefore(d, h.RenewedAt)
+		return dh.history.isLastGoodBackupBefore(d, h.RenewedAt)
 	})
 }
 
-// HasNewDirectory reports whether a source's data is legitimately in another directory than the one that the newest
+// HasLegitimateNewDirectory reports whether a source's data is legitimately in another directory than the one that the newest
 // backup read: a wrong directory was repaired, or the service was redeployed with new data.
-func (dh *DataHomes) HasNewDirectory(d *Source, newest *state.Backup) bool {
+func (dh *DataHomes) HasLegitimateNewDirectory(d *Source, newest *state.Backup) bool {
 	held := newest.Source(d.ID())
 	wasWrongDirectory := held != nil && held.IsOtherDirectory
 	isRepaired := wasWrongDirectory && dh.quorum.IsSwarmUsable() && dh.DirectoryFault(d) == ""

@@ -24,10 +24,10 @@ type DataHomes struct {
 	quorum     *Quorum
 	workloads  *Workloads
 
-	// expectedRecoveryAt is the time of the recovery that will lead to a forecast swarm. It is zero otherwise.
-	expectedRecoveryAt time.Time
-	// resolved caches the result of All. It is nil until the first call.
-	resolved *Homes
+	// forecastRecoveryAt is the time of the recovery that will lead to a forecast swarm. It is zero otherwise.
+	forecastRecoveryAt time.Time
+	// cachedHomes caches the result of All. It is nil until the first call.
+	cachedHomes *Homes
 }
 
 // Home is the data home of one volume or directory of a service: the record of which nodes hold its current data, and
@@ -43,7 +43,7 @@ type Homes []Home
 // Of returns the home of a service's volume or directory, or nil.
 func (all Homes) Of(service, id string) *Home {
 	wanted := Home{DataHome: state.DataHome{Service: service, ID: id}}
-	if at, found := slices.BinarySearchFunc(all, wanted, byServiceAndID); found {
+	if at, found := slices.BinarySearchFunc(all, wanted, compareByServiceAndID); found {
 		return &all[at]
 	}
 	return nil
@@ -59,22 +59,22 @@ func (all Homes) OfService(service string) (homes Homes) {
 	return homes
 }
 
-// Record returns the homes in the form in which the state record stores them.
-func (all Homes) Record() []state.DataHome {
+// ToRecord returns the homes in the form in which the state record stores them.
+func (all Homes) ToRecord() []state.DataHome {
 	return lists.Map(all, func(h Home) state.DataHome { return h.DataHome })
 }
 
-func byServiceAndID(a, b Home) int {
+func compareByServiceAndID(a, b Home) int {
 	return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.ID, b.ID))
 }
 
 // All returns the data homes of all services. It updates the recorded homes with the restores and approvals since they
 // were written, and adds a first home for data that has none. It is empty unless the swarm answers.
 func (dh *DataHomes) All() Homes {
-	if dh.resolved == nil {
-		dh.resolved = new(dh.resolveAll())
+	if dh.cachedHomes == nil {
+		dh.cachedHomes = new(dh.resolveAll())
 	}
-	return *dh.resolved
+	return *dh.cachedHomes
 }
 
 func (dh *DataHomes) resolveAll() (all Homes) {
@@ -82,53 +82,53 @@ func (dh *DataHomes) resolveAll() (all Homes) {
 		return nil
 	}
 	recorded := Homes(lists.Map(dh.Observed.Swarm.Homes, func(d state.DataHome) Home { return Home{DataHome: d} }))
-	slices.SortFunc(recorded, byServiceAndID)
-	f := &homeFinder{DataHomes: dh, recorded: recorded}
+	slices.SortFunc(recorded, compareByServiceAndID)
+	f := &homeFinder{DataHomes: dh, recordedHomes: recorded}
 	for i := range dh.Observed.Swarm.Applications {
 		a := &dh.Observed.Swarm.Applications[i]
-		for _, d := range f.dataOf(a) {
+		for _, d := range f.dataEligibleForHome(a) {
 			if h, hasHome := f.resolveHome(d); hasHome {
 				all = append(all, h)
 			}
 		}
 	}
 	for _, h := range recorded { // a stack that is removed and deployed again finds its home
-		if dh.workloads.Application(h.Service) != nil || dh.durability.IsDisposable(h.ID) {
+		if dh.workloads.ServiceByName(h.Service) != nil || dh.durability.IsDisposable(h.ID) {
 			continue
 		}
 		if h = f.homeOfRemovedService(h.DataHome); f.hasUnclaimedData(h, all) {
 			all = append(all, h)
 		}
 	}
-	slices.SortFunc(all, byServiceAndID)
+	slices.SortFunc(all, compareByServiceAndID)
 	return all
 }
 
 // homeFinder resolves the homes of one observation.
 type homeFinder struct {
 	*DataHomes
-	recorded Homes
+	recordedHomes Homes
 }
 
 // hasUnclaimedData reports whether the home of a removed service still has data that no other service has taken over.
 func (f *homeFinder) hasUnclaimedData(h Home, others Homes) bool {
 	isKept := func(host state.HomeHost) bool {
 		node := f.membership.NodeOfHost(host)
-		return node != nil && !node.Content(SourceFromID(h.ID)).IsMissingOrEmpty()
+		return node != nil && !node.ContentAt(SourceFromID(h.ID)).IsMissingOrEmpty()
 	}
 	return slices.ContainsFunc(h.Hosts, isKept) && !slices.ContainsFunc(others, func(o Home) bool { return o.ID == h.ID })
 }
 
 // homeOfRemovedService returns the data home of a removed service. No events apply to it while no service uses the data.
 func (f *homeFinder) homeOfRemovedService(record state.DataHome) Home {
-	hosts := &hostList{homeFinder: f, id: record.ID}
+	hosts := &hostList{homeFinder: f, sourceID: record.ID}
 	b := binding.FromRecord(record).WithCurrentHosts(hosts.add)
-	o := binding.Observation{Service: binding.Service{IsRemoved: true}}
+	o := binding.Observation{Service: binding.ServiceFacts{IsRemoved: true}}
 	for _, h := range hosts.list {
 		o.Nodes = append(o.Nodes, binding.Node{Host: h.HomeHost, IsDeclared: h.node != nil})
 	}
 	verdict := b.Verdict(o)
-	return Home{b.Record(verdict), verdict}
+	return Home{b.ToRecord(verdict), verdict}
 }
 
 // resolveHome returns the data home of a service's volume or directory, and reports whether it has one.
@@ -138,41 +138,41 @@ func (f *homeFinder) resolveHome(d serviceData) (h Home, hasHome bool) {
 		b = b.Apply(event)
 	}
 	verdict := b.Verdict(o)
-	h = Home{b.Record(verdict), verdict}
-	if b.IsShare() {
-		return h, !f.areExcluded(d, d.assignedHosts)
+	h = Home{b.ToRecord(verdict), verdict}
+	if b.IsOnNetworkShare() {
+		return h, !f.areCopiesExcludedFromBackups(d, d.assignedHosts)
 	}
 	isOnUnidentifiedStorage := slices.ContainsFunc(slices.Concat(h.Hosts, d.assignedHosts), func(host state.HomeHost) bool {
 		return f.isOnSharedStorage(d, f.membership.NodeOfHost(host)) &&
-			f.membership.NodeOfHost(host).networkShareOf(d.id) == ""
+			f.membership.NodeOfHost(host).networkShareOf(d.sourceID) == ""
 	})
 	isUnplaced := o.Origin != nil && len(b.Copies) == 0
 	if isUnplaced || d.isPerNode || isOnUnidentifiedStorage {
 		return h, false
 	}
-	return h, !f.areExcluded(d, h.Hosts)
+	return h, !f.areCopiesExcludedFromBackups(d, h.Hosts)
 }
 
-// areExcluded reports whether hosts is not empty, and the copies on all of them are excluded from the backups on
+// areCopiesExcludedFromBackups reports whether hosts is not empty, and the copies on all of them are excluded from the backups on
 // purpose.
-func (f *homeFinder) areExcluded(d serviceData, hosts []state.HomeHost) bool {
-	return len(hosts) > 0 && !slices.ContainsFunc(hosts, func(host state.HomeHost) bool { return !f.isExcluded(d, host) })
+func (f *homeFinder) areCopiesExcludedFromBackups(d serviceData, hosts []state.HomeHost) bool {
+	return len(hosts) > 0 && !slices.ContainsFunc(hosts, func(host state.HomeHost) bool { return !f.isCopyExcludedFromBackups(d, host) })
 }
 
 // homeAndMisplacedHosts returns the homes of a volume or directory, and the other hosts on which its services have
 // tasks. It ignores removed services.
 func (dh *DataHomes) homeAndMisplacedHosts(id string) (homes, misplaced []state.HomeHost) {
 	for _, h := range dh.All() {
-		if h.ID == id && dh.workloads.Application(h.Service) != nil {
-			homes, misplaced = lists.AppendNew(homes, h.Hosts...), lists.AppendNew(misplaced, h.MisplacedHosts...)
+		if h.ID == id && dh.workloads.ServiceByName(h.Service) != nil {
+			homes, misplaced = lists.AppendIfAbsent(homes, h.Hosts...), lists.AppendIfAbsent(misplaced, h.MisplacedHosts...)
 		}
 	}
 	return homes, misplaced
 }
 
-// MisplacedOn returns the node on which the services of a volume or directory run instead of on its data home. It
+// OnlyMisplacedNode returns the node on which the services of a volume or directory run instead of on its data home. It
 // returns nil unless there is exactly one home and one such node, and no task runs on the home.
-func (dh *DataHomes) MisplacedOn(id string) *Node {
+func (dh *DataHomes) OnlyMisplacedNode(id string) *Node {
 	homes, misplaced := dh.homeAndMisplacedHosts(id)
 	if len(homes) != 1 || len(misplaced) != 1 {
 		return nil
@@ -182,7 +182,7 @@ func (dh *DataHomes) MisplacedOn(id string) *Node {
 		if h.ID != id {
 			return false
 		}
-		a := dh.workloads.Application(h.Service)
+		a := dh.workloads.ServiceByName(h.Service)
 		return a != nil && slices.ContainsFunc(a.Tasks, isThere)
 	}
 	if slices.ContainsFunc(dh.All(), isAtHome) {
@@ -194,8 +194,8 @@ func (dh *DataHomes) MisplacedOn(id string) *Node {
 // misplacedNodeOfCopy returns the node on which the services of a backed-up source run instead of on its data home, or
 // to which an unfinished restore brings it. It returns nil if there is none, or if the source is not the home's copy.
 func (dh *DataHomes) misplacedNodeOfCopy(held state.BackupData) *Node {
-	id := dataIDOfSource(held.ID())
-	misplaced := cmp.Or(dh.MisplacedOn(id), dh.restoreTarget(held))
+	id := sourceIDWithoutNode(held.ID())
+	misplaced := cmp.Or(dh.OnlyMisplacedNode(id), dh.unfinishedRestoreTargetNode(held))
 	if misplaced == nil || held.ID() == id {
 		return misplaced
 	}
@@ -205,10 +205,10 @@ func (dh *DataHomes) misplacedNodeOfCopy(held state.BackupData) *Node {
 	return misplaced
 }
 
-// restoreTarget returns the node to which an unfinished restore brings a source that has one data home, or nil. The
+// unfinishedRestoreTargetNode returns the node to which an unfinished restore brings a source that has one data home, or nil. The
 // service is on no node at that time, because the restore has scaled it to 0.
-func (dh *DataHomes) restoreTarget(held state.BackupData) *Node {
-	if homes, _ := dh.homeAndMisplacedHosts(dataIDOfSource(held.ID())); len(homes) != 1 {
+func (dh *DataHomes) unfinishedRestoreTargetNode(held state.BackupData) *Node {
+	if homes, _ := dh.homeAndMisplacedHosts(sourceIDWithoutNode(held.ID())); len(homes) != 1 {
 		return nil
 	}
 	for _, r := range PendingRestores(dh.Observed) {
@@ -223,19 +223,19 @@ func (dh *DataHomes) restoreTarget(held state.BackupData) *Node {
 	return nil
 }
 
-// dataIDOfSource returns a source's ID without the suffix that names a node. Data homes are recorded under that ID.
-func dataIDOfSource(source string) string {
+// sourceIDWithoutNode returns a source's ID without the suffix that names a node. Data homes are recorded under that ID.
+func sourceIDWithoutNode(source string) string {
 	kind, name, _ := strings.Cut(source, ".")
-	return kind + "." + state.SourceName(state.SourceVolumeOrPath(name), "")
+	return kind + "." + state.DiscoveredSourceName(state.UnescapeSourceNameWithoutNode(name), "")
 }
 
-// IsOldCopy reports whether a source in a backup is a copy that its services no longer used. Older releases did not
+// IsOldCopyInBackup reports whether a source in a backup is a copy that its services no longer used. Older releases did not
 // mark such copies, so an additional copy of data with a single home also counts.
-func (dh *DataHomes) IsOldCopy(b *state.Backup, held state.BackupData) bool {
+func (dh *DataHomes) IsOldCopyInBackup(b *state.Backup, held state.BackupData) bool {
 	if held.IsLeftBehind || !b.IsLeftOver(held) || len(held.Containers) > 0 {
 		return held.IsLeftBehind
 	}
-	id := held.Kind + "." + state.SourceName(held.Subject(), "")
+	id := held.Kind + "." + state.DiscoveredSourceName(held.Subject(), "")
 	homes, _ := dh.homeAndMisplacedHosts(id)
 	hasNoHome := func(a state.Application) bool {
 		if a.IsJob() || a.Finished {

@@ -152,7 +152,7 @@ func unanimous(seen []sighting) bool {
 func places(seen []sighting) string {
 	at := map[string][]string{}
 	for _, s := range seen {
-		at[s.id] = lists.AppendNew(at[s.id], s.where)
+		at[s.id] = lists.AppendIfAbsent(at[s.id], s.where)
 	}
 	ids := slices.Sorted(maps.Keys(at))
 	parts := lists.Map(ids, func(id string) string { return id + " on " + words.List(at[id]) })

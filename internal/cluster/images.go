@@ -7,26 +7,26 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// TaskImages returns the digests of the images that tasks run, for services that name only a tag. It leaves out an
+// ImageDigestsOfUnpinnedTags returns the digests of the images that tasks run, for services that name only a tag. It leaves out an
 // image without a digest, which can only be restored from the backup, where its ID is recorded.
-func (w *Workloads) TaskImages() (list []state.TaskImage) {
+func (w *Workloads) ImageDigestsOfUnpinnedTags() (list []state.TaskImage) {
 	for _, n := range w.membership.Nodes {
 		if n.Host.Storage == nil {
 			continue
 		}
 		for _, task := range n.Host.Storage.Containers {
-			a, image := w.Application(task.Service), n.Host.Storage.Resolve(task.ImageID)
-			if a == nil || image == nil || !runsUnpinnedTag(task, a.ImageIn(task)) {
+			a, image := w.ServiceByName(task.Service), n.Host.Storage.Resolve(task.ImageID)
+			if a == nil || image == nil || !runsTagWithoutDigest(task, a.ImageIn(task)) {
 				continue
 			}
-			prefix := state.ImageRepository(state.LoadedImageTag(a.ImageIn(task))) + "@"
+			prefix := state.ImageRepository(state.TagForRestoredImage(a.ImageIn(task))) + "@"
 			repoDigest := lists.Find(image.Digests, func(d string) bool { return strings.HasPrefix(d, prefix) })
 			digest := strings.TrimPrefix(repoDigest, prefix)
 			if n.Host.Engine.ContainerdImages {
 				digest = image.ID
 			}
 			if digest != "" {
-				list = lists.AppendNew(list,
+				list = lists.AppendIfAbsent(list,
 					state.TaskImage{Service: a.Name, Reference: a.ImageIn(task), ID: image.ID, Digest: digest})
 			}
 		}
@@ -34,9 +34,9 @@ func (w *Workloads) TaskImages() (list []state.TaskImage) {
 	return list
 }
 
-// runsUnpinnedTag reports whether a task is running, and was created from a tag that is not pinned to a digest. The
+// runsTagWithoutDigest reports whether a task is running, and was created from a tag that is not pinned to a digest. The
 // engine shows an image ID in place of a tag that has moved to another image.
-func runsUnpinnedTag(task state.LocalContainer, reference string) bool {
-	isSameTag := state.IsImageID(task.Image) || state.LoadedImageTag(task.Image) == state.LoadedImageTag(reference)
-	return task.Running && !state.IsPinnedImage(reference) && isSameTag
+func runsTagWithoutDigest(task state.LocalContainer, reference string) bool {
+	isSameTag := state.IsImageID(task.Image) || state.TagForRestoredImage(task.Image) == state.TagForRestoredImage(reference)
+	return task.Running && !state.IsImmutableImageReference(reference) && isSameTag
 }

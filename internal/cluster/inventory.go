@@ -11,18 +11,18 @@ import (
 // Inventory returns the volumes, directories and images that the applications use. It is empty unless the swarm
 // answers.
 func (ss *Sources) Inventory() *applications.Inventory {
-	if ss.inventory == nil {
-		in := applications.Input{
-			Config:          ss.Declared,
-			Nodes:           ss.inventoryNodes(),
-			BackedUpSources: applications.NewestDiscoveredSources(ss.Declared.Cluster.Name, ss.Observed.OwnRepositories()),
+	if ss.cachedInventory == nil {
+		in := applications.DiscoveryInput{
+			Config:                      ss.Declared,
+			Nodes:                       ss.inventoryNodes(),
+			PreviouslyDiscoveredSources: applications.DiscoveredSourcesOfNewestBackups(ss.Declared.Cluster.Name, ss.Observed.OwnRepositories()),
 		}
 		if ss.quorum.IsSwarmUsable() {
-			in.Swarm, in.Homes = ss.Observed.Swarm, ss.homes.inventoryHomes()
+			in.Swarm, in.CurrentDataLocations = ss.Observed.Swarm, ss.homes.inventoryHomes()
 		}
-		ss.inventory = applications.Find(in)
+		ss.cachedInventory = applications.DiscoverSources(in)
 	}
-	return ss.inventory
+	return ss.cachedInventory
 }
 
 // inventoryNodes returns the declared nodes, and the swarm's undeclared nodes that are not down.
@@ -30,7 +30,7 @@ func (ss *Sources) inventoryNodes() (list []applications.Node) {
 	for _, n := range ss.membership.Nodes {
 		out := applications.Node{
 			Name: n.Declared.Name, Hostname: n.Host.Hostname, Address: n.Declared.Address,
-			HasConnection: !n.Declared.Connection.None,
+			HasConfiguredConnection: !n.Declared.Connection.None,
 		}
 		if n.Doubt == nil {
 			out.Host = &n.Host
@@ -45,7 +45,7 @@ func (ss *Sources) inventoryNodes() (list []applications.Node) {
 	}
 	for i := range ss.Observed.Swarm.Nodes {
 		m := &ss.Observed.Swarm.Nodes[i]
-		if ss.membership.NodeByEntryID(m.ID) == nil && !m.Down() && !ss.membership.isIncomingEntry(m) {
+		if ss.membership.NodeByEntryID(m.ID) == nil && !m.Down() && !ss.membership.wasJoinedByUnfinishedCutOver(m) {
 			list = append(list, applications.Node{
 				Name: ss.membership.DescribeEntry(m, nil), ID: m.ID, Hostname: m.Hostname, Address: placeOf(m),
 			})
@@ -57,12 +57,12 @@ func (ss *Sources) inventoryNodes() (list []applications.Node) {
 // Protection describes whether and how a source that applications use is backed up.
 type Protection struct {
 	applications.Source
-	// Block is a backup block that backs up the source, and IDInBlock is the source's ID in that block. Both are empty if no
+	// BackupBlockName is a backup block that backs up the source, and IDInBlock is the source's ID in that block. Both are empty if no
 	// block does.
-	Block, IDInBlock string
-	// IsExcluded reports that no block backs up the source on purpose: because of a label, the attributes exclude or
+	BackupBlockName, IDInBlock string
+	// IsExcludedOnPurpose reports that no block backs up the source on purpose: because of a label, the attributes exclude or
 	// images, or because a registry has the image.
-	IsExcluded bool
+	IsExcludedOnPurpose bool
 	// NewestBackup is the newest usable backup of Block that holds the source, or nil.
 	NewestBackup *state.Backup
 	// IsInBackup reports that a usable backup holds the source, possibly under an earlier name.
@@ -70,27 +70,27 @@ type Protection struct {
 }
 
 // IsUnprotected reports whether no block backs up the source, and it is not excluded on purpose.
-func (p Protection) IsUnprotected() bool { return p.Block == "" && !p.IsExcluded }
+func (p Protection) IsUnprotected() bool { return p.BackupBlockName == "" && !p.IsExcludedOnPurpose }
 
 // Protections returns how each source of the inventory is backed up, in the inventory's order. needs must include all
 // backup blocks.
 func (ss *Sources) Protections(needs []*Need) (list []Protection) {
 	inventory := ss.Inventory()
 	for _, s := range inventory.Sources {
-		p := Protection{Source: s, IsExcluded: inventory.IsExcluded(s, nil)}
+		p := Protection{Source: s, IsExcludedOnPurpose: inventory.IsExcluded(s, nil)}
 		for _, n := range needs {
-			p.IsExcluded = p.IsExcluded || n.Block.TakesAllApplications() && inventory.IsExcluded(s, n.Block.Applications)
+			p.IsExcludedOnPurpose = p.IsExcludedOnPurpose || n.Block.TakesAllApplications() && inventory.IsExcluded(s, n.Block.Applications)
 			id := ss.idInBlock(n, s)
 			if id == "" || p.NewestBackup != nil {
 				continue
 			}
-			p.Block, p.IDInBlock = n.Block.Name, id
+			p.BackupBlockName, p.IDInBlock = n.Block.Name, id
 			if at := slices.IndexFunc(n.Coverage, func(o Coverage) bool { return o.ID() == id }); at >= 0 {
 				p.NewestBackup = n.Coverage[at].Newest
 				p.IsInBackup = p.IsInBackup || n.Coverage[at].Last != nil
 			}
 		}
-		p.IsExcluded = p.IsExcluded && p.Block == ""
+		p.IsExcludedOnPurpose = p.IsExcludedOnPurpose && p.BackupBlockName == ""
 		if p.NewestBackup != nil && p.IDInBlock == s.ID() {
 			p.Bytes = cmp.Or(p.Bytes, p.NewestBackup.Source(p.IDInBlock).Bytes)
 		}
@@ -102,14 +102,14 @@ func (ss *Sources) Protections(needs []*Need) (list []Protection) {
 // idInBlock returns the ID under which a backup block backs up a source, or "" if it does not.
 func (ss *Sources) idInBlock(n *Need, s applications.Source) string {
 	block := n.Block
-	if d := s.DeclaringBlock(block); d != nil {
+	if d := s.ExplicitlyDeclaringDataBlock(block); d != nil {
 		return d.ID()
 	}
 	if block.Applications == nil || s.NodeLacksConnection || ss.Inventory().IsExcluded(s, block.Applications) {
 		return ""
 	}
 	for _, d := range n.Sources {
-		if d.inventoryEntry.ArchiveContains(s) {
+		if d.inventoryEntry.DirectoryArchiveContains(s) {
 			return d.ID()
 		}
 	}

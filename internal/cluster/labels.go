@@ -15,11 +15,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// WithNeededLabels returns the declared labels of a node, and those of its actual labels without which one of the
+// DeclaredAndNeededLabels returns the declared labels of a node, and those of its actual labels without which one of the
 // services would have no node. It returns nil if the node's block leaves the labels as they are.
-func (dr *Drift) WithNeededLabels(n *Node, actual map[string]string, services []state.Application) map[string]string {
+func (dr *Drift) DeclaredAndNeededLabels(n *Node, actual map[string]string, services []state.Application) map[string]string {
 	labels := maps.Clone(n.Declared.Labels)
-	for key := range dr.servicesNeedingLabels(n, actual, services) {
+	for key := range dr.serviceNamesByNeededLabel(n, actual, services) {
 		labels[key] = actual[key]
 	}
 	return labels
@@ -37,11 +37,11 @@ func (dr *Drift) WantedLabels(n *Node, predecessors ...*state.SwarmNode) map[str
 			maps.Copy(actual, entry.Labels)
 		}
 	}
-	return dr.WithNeededLabels(n, actual, dr.Observed.Swarm.Applications)
+	return dr.DeclaredAndNeededLabels(n, actual, dr.Observed.Swarm.Applications)
 }
 
-// servicesNeedingLabels returns the names of the services that need undeclared labels of a node, by the labels' keys.
-func (dr *Drift) servicesNeedingLabels(n *Node, actual map[string]string,
+// serviceNamesByNeededLabel returns the names of the services that need undeclared labels of a node, by the labels' keys.
+func (dr *Drift) serviceNamesByNeededLabel(n *Node, actual map[string]string,
 	services []state.Application) map[string][]string {
 	undeclared := undeclaredLabelKeys(n, actual)
 	if len(undeclared) == 0 {
@@ -52,11 +52,11 @@ func (dr *Drift) servicesNeedingLabels(n *Node, actual map[string]string,
 		constraints := state.OwnConstraints(a.Constraints)
 		for _, text := range constraints {
 			constraint := placement.Parse(text)
-			key := constraint.Label()
-			asksForLabel := constraint.IsEqual && slices.Contains(undeclared, key) &&
+			key := constraint.NodeLabelKey()
+			asksForLabel := constraint.IsEqualsOperator && slices.Contains(undeclared, key) &&
 				strings.EqualFold(actual[key], constraint.Value)
 			if asksForLabel && !dr.anyDeclaredNodeFits(constraints) {
-				users[key] = lists.AppendNew(users[key], a.Name)
+				users[key] = lists.AppendIfAbsent(users[key], a.Name)
 			}
 		}
 	}
@@ -87,14 +87,14 @@ func (dr *Drift) anyDeclaredNodeFits(constraints []string) bool {
 	})
 }
 
-// KeptLabelDifferences returns a difference for each node with undeclared labels that services need. No plan removes
+// NeededUndeclaredLabelDifferences returns a difference for each node with undeclared labels that services need. No plan removes
 // such labels.
-func (dr *Drift) KeptLabelDifferences() (list []Unmet) {
+func (dr *Drift) NeededUndeclaredLabelDifferences() (list []Unmet) {
 	if !dr.quorum.IsSwarmUsable() {
 		return nil
 	}
 	for _, n := range lists.Filter(dr.membership.Nodes, func(n *Node) bool { return n.Entry != nil && n.Doubt == nil }) {
-		users := dr.servicesNeedingLabels(n, n.Entry.Labels, dr.Observed.Swarm.Applications)
+		users := dr.serviceNamesByNeededLabel(n, n.Entry.Labels, dr.Observed.Swarm.Applications)
 		var reasons []string
 		for _, key := range slices.Sorted(maps.Keys(users)) {
 			reasons = append(reasons, fmt.Sprintf("The label %q of %s is not in the configuration. "+
@@ -103,25 +103,25 @@ func (dr *Drift) KeptLabelDifferences() (list []Unmet) {
 		}
 		if len(reasons) > 0 {
 			list = append(list, Unmet{Code: diag.NodeDiffers, About: GoalLabels(n), Node: n.Declared.Name,
-				Reason: strings.Join(reasons, " "), Remedy: LabelAdvice(n)}.Worded())
+				Reason: strings.Join(reasons, " "), Remedy: UndeclaredLabelAdvice(n)}.Worded())
 		}
 	}
 	return list
 }
 
-// HasOnlyAddedLabels reports whether a node's labels differ from the wanted ones only by additional, undeclared labels.
-func (dr *Drift) HasOnlyAddedLabels(n *Node) bool {
+// DiffersOnlyByUndeclaredLabels reports whether a node's labels differ from the wanted ones only by additional, undeclared labels.
+func (dr *Drift) DiffersOnlyByUndeclaredLabels(n *Node) bool {
 	want, have := dr.WantedAndActualLabels(n)
 	all := Unmarked(have)
 	maps.Copy(all, want)
 	return len(undeclaredLabelKeys(n, have)) > 0 && maps.Equal(all, have)
 }
 
-// unquotedHCLKey matches the object keys that HCL accepts without quotes, unless they are keywords.
-var unquotedHCLKey = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+// unquotedHCLKeyPattern matches the object keys that HCL accepts without quotes, unless they are keywords.
+var unquotedHCLKeyPattern = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
-// LabelAdvice returns a sentence with the HCL line that declares a node's undeclared labels, or "" if it has none.
-func LabelAdvice(n *Node) string {
+// UndeclaredLabelAdvice returns a sentence with the HCL line that declares a node's undeclared labels, or "" if it has none.
+func UndeclaredLabelAdvice(n *Node) string {
 	if len(undeclaredLabelKeys(n, n.Entry.Labels)) == 0 {
 		return ""
 	}
@@ -139,7 +139,7 @@ func (dr *Drift) NeededLabelAdvice(n *Node, constraints []string) string {
 	}
 	lacksLabel := false
 	for _, constraint := range lists.Map(state.OwnConstraints(constraints), placement.Parse) {
-		if key := constraint.Label(); key != "" && constraint.IsEqual && labels[key] == "" {
+		if key := constraint.NodeLabelKey(); key != "" && constraint.IsEqualsOperator && labels[key] == "" {
 			labels[key] = constraint.Value
 			lacksLabel = true
 		}
@@ -153,10 +153,10 @@ func (dr *Drift) NeededLabelAdvice(n *Node, constraints []string) string {
 func labelsBlockAdvice(n *Node, labels map[string]string) string {
 	items := lists.Map(SortedKeys(labels), func(key string) string {
 		value := labels[key]
-		if sensitive.MaskLabel(key, value) == sensitive.Mask {
+		if sensitive.MaskLabelIfSecret(key, value) == sensitive.Mask {
 			value = "VALUE"
 		}
-		if !unquotedHCLKey.MatchString(key) || key == "for" {
+		if !unquotedHCLKeyPattern.MatchString(key) || key == "for" {
 			key = fmt.Sprintf("%q", key)
 		}
 		return fmt.Sprintf("%s = %q", key, value)

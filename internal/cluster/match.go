@@ -290,7 +290,7 @@ func (ms *Membership) buildIndex() {
 			}
 		}
 	}
-	x.recordedNames = ms.recordedNames(x.lost)
+	x.recordedNames = ms.recordedNamesByNodeID(x.lost)
 	ms.index = x
 }
 

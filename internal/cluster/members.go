@@ -168,7 +168,7 @@ func (dr *Drift) blockedPruneDifferences() []Unmet {
 // removalDifference returns the difference of an entry to prune. Its remedy demotes a manager while it is up, because
 // one that is stopped first counts for the quorum until it is removed.
 func (dr *Drift) removalDifference(m *state.SwarmNode) Unmet {
-	name, entry := cmp.Or(m.Hostname, m.ID), dr.membership.NodeArgument(m)
+	name, entry := cmp.Or(m.Hostname, m.ID), dr.membership.UniqueHostnameOrID(m)
 	var steps []string
 	if m.Role == schema.RoleManager {
 		steps = append(steps, "type docker node demote "+entry+" on a manager", "wait until docker node ls shows no manager status for it")
@@ -191,7 +191,7 @@ func GoalManager(name string) Goal { return Goal{Value: name + " is a manager of
 
 // GoalRemoved is the goal that an entry is out of the swarm.
 func GoalRemoved(ms *Membership, m *state.SwarmNode) Goal {
-	return Goal{OutOfSwarm, m.ID, ms.NodeArgument(m)}
+	return Goal{OutOfSwarm, m.ID, ms.UniqueHostnameOrID(m)}
 }
 
 // UnobservedManagers returns the managers whose state is unknown and that are not assumed to be dead. They may be

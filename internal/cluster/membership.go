@@ -20,8 +20,8 @@ type Membership struct {
 	Identity Identity
 	Nodes    []*Node // the declared nodes, sorted by name
 
-	index                index
-	redirectedSuccessors map[string]string // old node names to new ones; see RedirectSuccessors
+	index                  index
+	successorNameByOldName map[string]string // old node names to new ones; see RedirectSuccessors
 }
 
 // newMembership matches the declared nodes. It does not set their State, which also depends on the raft logs.
@@ -67,24 +67,24 @@ func (ms *Membership) Managers() []*Node {
 func (ms *Membership) DescribeEntries(ids []string) string {
 	var list []string
 	for _, id := range ids {
-		if m := ms.EntryByID(id); m != nil {
+		if m := ms.SwarmEntryByID(id); m != nil {
 			list = append(list, ms.DescribeEntry(m, ms.NodeByEntryID(id)))
 		}
 	}
 	return cmp.Or(words.Some(list), "another node")
 }
 
-// NodeArgument returns the argument that names an entry in a docker command: its hostname if that is unique, or else
+// UniqueHostnameOrID returns the argument that names an entry in a docker command: its hostname if that is unique, or else
 // its ID.
-func (ms *Membership) NodeArgument(m *state.SwarmNode) string {
+func (ms *Membership) UniqueHostnameOrID(m *state.SwarmNode) string {
 	if m.Hostname == "" || ms.index.hostnames[strings.ToLower(m.Hostname)] != 1 {
 		return m.ID
 	}
 	return words.Argument(m.Hostname)
 }
 
-// EntryByID returns the entry with a node ID in the swarm's node list, or nil.
-func (ms *Membership) EntryByID(id string) *state.SwarmNode { return ms.index.entries[id] }
+// SwarmEntryByID returns the entry with a node ID in the swarm's node list, or nil.
+func (ms *Membership) SwarmEntryByID(id string) *state.SwarmNode { return ms.index.entries[id] }
 
 // DescribeEntry returns the name of an entry for use in a sentence. n is the declared node that has or had the entry,
 // or nil.

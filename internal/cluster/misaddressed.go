@@ -15,10 +15,10 @@ import (
 // MisaddressedHost is a node's host that answers at the address of another node block, for example because DHCP has
 // exchanged two addresses.
 type MisaddressedHost struct {
-	// Recorded is the node as the newest backup describes it. Its block still has that name and that address.
-	Recorded state.BackupNode
-	// Found is the observation of the host, which has the name and the address of the other block.
-	Found *state.Host
+	// NodeInBackup is the node as the newest backup describes it. Its block still has that name and that address.
+	NodeInBackup state.BackupNode
+	// ObservedHost is the observation of the host, which has the name and the address of the other block.
+	ObservedHost *state.Host
 }
 
 // MisaddressedHosts returns the hosts that answer at the address of another node block. Blocks that were renamed or
@@ -27,7 +27,7 @@ func MisaddressedHosts(st *state.State) []MisaddressedHost {
 	if st.Swarm == nil {
 		return nil
 	}
-	records := newestNodeRecords(st)
+	records := newestBackupNodesByID(st)
 	var candidates []MisaddressedHost
 	for i := range st.Hosts {
 		h := &st.Hosts[i]
@@ -41,14 +41,14 @@ func MisaddressedHosts(st *state.State) []MisaddressedHost {
 	}
 	return lists.Filter(candidates, func(m MisaddressedHost) bool {
 		// If a new host answers at the old address, the operator has given both blocks their hosts on purpose.
-		own := st.Host(m.Recorded.Name)
-		reachesOtherNode := slices.ContainsFunc(candidates, func(o MisaddressedHost) bool { return o.Found == own })
+		own := st.Host(m.NodeInBackup.Name)
+		reachesOtherNode := slices.ContainsFunc(candidates, func(o MisaddressedHost) bool { return o.ObservedHost == own })
 		return reachesOtherNode || own.Looked != state.Present
 	})
 }
 
-// newestNodeRecords returns the newest description of each node in the swarm's backups, by node ID.
-func newestNodeRecords(st *state.State) map[string]state.BackupNode {
+// newestBackupNodesByID returns the newest description of each node in the swarm's backups, by node ID.
+func newestBackupNodesByID(st *state.State) map[string]state.BackupNode {
 	var backups []*state.Backup
 	for _, r := range st.Repositories {
 		for i := range r.Backups {
@@ -78,7 +78,7 @@ func isSameMachine(recorded state.BackupNode, h *state.Host) bool {
 // otherwise give each host the labels and the role of the other. All of them share one Unmet.
 func (ms *Membership) markMisaddressedNodes() {
 	hosts := lists.Filter(MisaddressedHosts(ms.Observed), func(m MisaddressedHost) bool {
-		own, other := ms.Node(m.Recorded.Name), ms.Node(m.Found.Name)
+		own, other := ms.Node(m.NodeInBackup.Name), ms.Node(m.ObservedHost.Name)
 		return own != nil && other != nil && other.Doubt == nil
 	})
 	if len(hosts) == 0 {
@@ -86,8 +86,8 @@ func (ms *Membership) markMisaddressedNodes() {
 	}
 	var clauses, edits []string
 	for _, m := range hosts {
-		name, address := m.Recorded.Name, m.Found.Address
-		clauses = append(clauses, fmt.Sprintf("%s now answers at the address of %s (%s)", name, m.Found.Name, address))
+		name, address := m.NodeInBackup.Name, m.ObservedHost.Address
+		clauses = append(clauses, fmt.Sprintf("%s now answers at the address of %s (%s)", name, m.ObservedHost.Name, address))
 		edits = append(edits, fmt.Sprintf("In node %q, set address = %q.", name, address))
 	}
 	slices.Sort(clauses)
@@ -99,7 +99,7 @@ func (ms *Membership) markMisaddressedNodes() {
 		Remedy: strings.Join(edits, "\n"),
 	}
 	for _, m := range hosts {
-		for _, n := range []*Node{ms.Node(m.Found.Name), ms.Node(m.Recorded.Name)} {
+		for _, n := range []*Node{ms.Node(m.ObservedHost.Name), ms.Node(m.NodeInBackup.Name)} {
 			n.Doubt = cmp.Or(n.Doubt, doubt)
 		}
 	}
@@ -110,11 +110,11 @@ func (n *Node) IsMisaddressed() bool {
 	return n != nil && n.Doubt != nil && n.Doubt.Code == diag.AddressesExchanged
 }
 
-// Doubts returns each distinct reason why a declared node can't be identified.
-func (ms *Membership) Doubts() (list []*Unmet) {
+// UnidentifiedNodeReasons returns each distinct reason why a declared node can't be identified.
+func (ms *Membership) UnidentifiedNodeReasons() (list []*Unmet) {
 	for _, n := range ms.Nodes {
 		if n.Doubt != nil {
-			list = lists.AppendNew(list, n.Doubt)
+			list = lists.AppendIfAbsent(list, n.Doubt)
 		}
 	}
 	return list

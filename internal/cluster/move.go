@@ -26,7 +26,7 @@ type MoveResolver struct {
 	workloads  *Workloads
 	homes      *DataHomes
 	sources    *Sources
-	locator    *Locator
+	locator    *BackupDataLocator
 }
 
 // Move is a declared move of applications to other nodes, resolved against the current observation.
@@ -72,16 +72,16 @@ func UnmetForBlockingMove(st *state.State) *Unmet {
 	return nil
 }
 
-// isIncomingEntry reports whether an entry in the swarm's node list belongs to a target node that an unfinished
+// wasJoinedByUnfinishedCutOver reports whether an entry in the swarm's node list belongs to a target node that an unfinished
 // cut-over has joined to the swarm.
-func (ms *Membership) isIncomingEntry(m *state.SwarmNode) bool {
+func (ms *Membership) wasJoinedByUnfinishedCutOver(m *state.SwarmNode) bool {
 	isIt := func(n schema.Node) bool { return Canonical(n.Address) == Canonical(placeOf(m)) }
 	return ms.Observed.Swarm != nil && ms.Observed.Swarm.Move.IsOpen() && slices.ContainsFunc(ms.Declared.Incoming, isIt)
 }
 
-// DeclaredMove returns the next move that the configuration declares, or nil. Replacements of nodes come first. After
+// NextDeclaredMove returns the next move that the configuration declares, or nil. Replacements of nodes come first. After
 // them, each node with a takes attribute gets a move of its own.
-func (mr *MoveResolver) DeclaredMove() *Move {
+func (mr *MoveResolver) NextDeclaredMove() *Move {
 	if !mr.quorum.IsSwarmUsable() || !mr.Declared.DeclaresMove() {
 		return nil
 	}
@@ -90,7 +90,7 @@ func (mr *MoveResolver) DeclaredMove() *Move {
 	for _, n := range mr.membership.Nodes {
 		// The takes attribute of a node that is down may be left over from a finished move.
 		if isDown := n.Entry != nil && n.Entry.Down(); len(successors) == 0 && !isDown {
-			m.Applications, successors = mr.applicationsTakenBy(n)
+			m.Applications, successors = mr.applicationsToMoveTo(n)
 		}
 	}
 	if len(successors) == 0 {
@@ -109,17 +109,17 @@ func (mr *MoveResolver) DeclaredMove() *Move {
 		mr.addMovedSources(m)
 		mr.addMovedContainers(m, *block)
 	}
-	m.AffectedApplications, m.NotTransferred = lists.Set(m.AffectedApplications), lists.Set(m.NotTransferred)
+	m.AffectedApplications, m.NotTransferred = lists.SortedUnique(m.AffectedApplications), lists.SortedUnique(m.NotTransferred)
 	return m
 }
 
-// applicationsTakenBy returns the applications in the target's takes attribute that run on other nodes. successors maps
+// applicationsToMoveTo returns the applications in the target's takes attribute that run on other nodes. successors maps
 // the names of those nodes to the target's name.
-func (mr *MoveResolver) applicationsTakenBy(target *Node) (names []string, successors map[string]string) {
+func (mr *MoveResolver) applicationsToMoveTo(target *Node) (names []string, successors map[string]string) {
 	successors = map[string]string{}
 	add := func(application string, n *Node) {
 		if n != nil && n != target && slices.Contains(target.Declared.Takes, application) {
-			names = lists.AppendNew(names, application)
+			names = lists.AppendIfAbsent(names, application)
 			successors[n.Declared.Name] = target.Declared.Name
 		}
 	}
@@ -154,8 +154,8 @@ func standaloneContainers(n *Node) []state.LocalContainer {
 	return lists.Filter(n.Host.Storage.Containers, func(o state.LocalContainer) bool { return o.IsStandalone() })
 }
 
-// includesAny reports whether the move includes one of the applications or services.
-func (m *Move) includesAny(applications ...string) bool {
+// includesAnyApplication reports whether the move includes one of the applications or services.
+func (m *Move) includesAnyApplication(applications ...string) bool {
 	isNamed := func(name string) bool { return slices.Contains(m.Applications, name) }
 	return len(m.Applications) == 0 || slices.ContainsFunc(applications, isNamed)
 }
@@ -172,7 +172,7 @@ func (mr *MoveResolver) addMovedServices(m *Move) {
 		application := cmp.Or(a.Stack, a.Name)
 		staysEverywhere := len(m.Applications) > 0 && a.Mode == state.ModeGlobal
 		switch {
-		case !m.includesAny(application, a.Name), a.IsJob(), a.HasEnded(), staysEverywhere:
+		case !m.includesAnyApplication(application, a.Name), a.IsJob(), a.HasEnded(), staysEverywhere:
 			continue
 		}
 		awaitsNewNode := a.IsToRun() && len(m.Applications) > 0 && a.IsUnplaced()
@@ -180,11 +180,11 @@ func (mr *MoveResolver) addMovedServices(m *Move) {
 			Name: a.Name, Ran: a.Ran() || awaitsNewNode, Constraints: state.OwnConstraints(a.Constraints),
 			Image: a.Image, Anonymous: map[string]string{},
 		}
-		nodes := lists.Set(lists.Map(a.Tasks, state.PlannedTask.LastNodeID))
+		nodes := lists.SortedUnique(lists.Map(a.Tasks, state.PlannedTask.LastNodeID))
 		left := lists.Filter(m.Nodes, func(n state.MovedNode) bool { return slices.Contains(nodes, n.ID) })
 		data := lists.Filter(mr.sources.OfBlock(m.Block), func(d *Source) bool {
 			isLeft := slices.ContainsFunc(left, func(n state.MovedNode) bool { return n.Name == d.Node })
-			isLocalData := !d.IsOldCopy() && d.Image == nil && !d.Shared
+			isLocalData := !d.IsOldCopy() && d.Image == nil && !d.IsShared
 			return isLeft && isLocalData && slices.Contains(d.Services, a.Name)
 		})
 		isAllThere := len(left) > 0 && len(left) == len(nodes) && a.Mode == state.ModeReplicated
@@ -231,8 +231,8 @@ func (m *Move) CanReadAfterStop(d *Source) bool {
 func (mr *MoveResolver) addMovedSources(m *Move) {
 	successors := m.Successors()
 	for _, d := range mr.MovableSources(m) {
-		isOnShare := d.Shared && !m.Whole // every node of the swarm can read it
-		isLeaving := successors[d.Node] != "" && m.includesAny(slices.Concat(d.Applications, d.Services)...)
+		isOnShare := d.IsShared && !m.Whole // every node of the swarm can read it
+		isLeaving := successors[d.Node] != "" && m.includesAnyApplication(slices.Concat(d.Applications, d.Services)...)
 		switch {
 		case !isLeaving, d.IsOldCopy(), d.Image != nil, d.Dump != nil, isOnShare:
 		case mr.sources.ReadObstacle(d).Code != "":
@@ -241,13 +241,13 @@ func (mr *MoveResolver) addMovedSources(m *Move) {
 			m.Sources = append(m.Sources, d.ID())
 			m.AffectedApplications = append(m.AffectedApplications, d.Applications...)
 			if !m.Whole { // after a move of the whole swarm, the old one keeps its data for a rollback
-				m.OldCopies = lists.AppendNew(m.OldCopies, mr.homes.currentCopiesIn(d)...)
+				m.OldCopies = lists.AppendIfAbsent(m.OldCopies, mr.homes.currentCopiesIn(d)...)
 			}
-			if d.Found && d.inventoryEntry.ID() != d.ID() {
-				m.Divided = lists.AppendNew(m.Divided, d.inventoryEntry.ID())
+			if d.IsDiscovered && d.inventoryEntry.ID() != d.ID() {
+				m.Divided = lists.AppendIfAbsent(m.Divided, d.inventoryEntry.ID())
 				m.Inner = append(m.Inner, d.ID())
 			}
-			if !d.Found && len(d.Exclude) > 0 {
+			if !d.IsDiscovered && len(d.Exclude) > 0 {
 				m.NotTransferred = append(m.NotTransferred, words.List(d.Exclude)+" in "+d.ID())
 			}
 		}
@@ -257,22 +257,22 @@ func (mr *MoveResolver) addMovedSources(m *Move) {
 	}
 	for _, d := range mr.sources.All { // the sources that only other blocks declare
 		isSame := func(o *Source) bool { return o.Node == d.Node && o.Volume == d.Volume && o.Path == d.Path }
-		isLeaving := successors[d.Node] != "" && m.includesAny(slices.Concat(d.Applications, d.Services)...)
-		isDeclaredPath := !d.Found && d.Dump == nil
+		isLeaving := successors[d.Node] != "" && m.includesAnyApplication(slices.Concat(d.Applications, d.Services)...)
+		isDeclaredPath := !d.IsDiscovered && d.Dump == nil
 		if isLeaving && isDeclaredPath && !slices.ContainsFunc(mr.sources.OfBlock(m.Block), isSame) {
 			m.NotTransferred = append(m.NotTransferred, d.ID())
 		}
 	}
 	need := &Need{Block: *mr.Declared.Backup(m.Block), Sources: mr.sources.OfBlock(m.Block)}
 	for _, s := range mr.sources.Inventory().Sources {
-		isLocalData := !s.IsLeftBehind && s.Kind != state.DataImage && !s.IsOnNetworkShare
-		isMeant := successors[s.Node] != "" && isLocalData &&
-			m.includesAny(slices.Concat(mr.workloads.ApplicationsOf(s), s.Services)...)
+		isLocalData := !s.IsOutdatedCopyOnOtherNode && s.Kind != state.DataImage && !s.IsOnNetworkShare
+		isMeant := successors[s.ReadFromNodeName] != "" && isLocalData &&
+			m.includesAnyApplication(slices.Concat(mr.workloads.ApplicationsOf(s), s.Services)...)
 		if isMeant && mr.sources.idInBlock(need, s) == "" {
 			m.NotTransferred = append(m.NotTransferred, s.ID())
 		}
 	}
-	for _, id := range mr.sources.UncoveredVolumes() {
+	for _, id := range mr.sources.UncoveredAnonymousVolumeIDs() {
 		volume := state.BackupData{Kind: state.DataVolume, Name: id[len(state.DataVolume)+1:], Anonymous: id}
 		if v, isOfService := volume.ServiceVolume(); !isOfService || m.StopsService(v.Service) {
 			m.LostAnonymousVolumes = append(m.LostAnonymousVolumes, id)
@@ -287,7 +287,7 @@ func (mr *MoveResolver) addMovedContainers(m *Move, block schema.Backup) {
 	held := mr.sources.StandaloneContainersOf(block)
 	for _, n := range m.Nodes {
 		for _, o := range standaloneContainers(mr.membership.Node(n.Name)) {
-			if !m.includesAny(o.Application()) {
+			if !m.includesAnyApplication(o.Application()) {
 				continue
 			}
 			id := state.ContainerID(o.Name, n.Name)

@@ -14,7 +14,7 @@ func (mr *MoveResolver) MovableSources(m *Move) (list []*Source) {
 	taken := lists.Map(m.Applications, mr.workloads.ApplicationOf) // a single service takes the paths of its stack
 	for _, d := range mr.sources.OfBlock(m.Block) {
 		isWhole := slices.ContainsFunc(taken, func(name string) bool { return mr.workloads.mountsWholeDirectory(name, d) })
-		isDivisible := len(m.Applications) > 0 && len(d.OwnedPaths) > 0 && d.Found
+		isDivisible := len(m.Applications) > 0 && len(d.OwnedPaths) > 0 && d.IsDiscovered
 		if !isDivisible || isWhole || mr.sources.ReadObstacle(d).Code != "" {
 			list = append(list, d)
 			continue
@@ -22,7 +22,7 @@ func (mr *MoveResolver) MovableSources(m *Move) (list []*Source) {
 		outer := state.BackupData{Kind: d.Kind, Name: d.Name, Path: d.Path}
 		isMoved := func(o state.OwnedPath) bool {
 			isOwner := func(name string) bool { return slices.Contains(o.Applications, name) }
-			return slices.ContainsFunc(taken, isOwner) && mr.storesFilesAt(d, path.Join(d.Path, o.Path))
+			return slices.ContainsFunc(taken, isOwner) && mr.backsUpUsedFilesUnder(d, path.Join(d.Path, o.Path))
 		}
 		for _, o := range state.OutermostPaths(lists.Filter(d.OwnedPaths, isMoved)) {
 			inner, held := *d, outer.Inner(o)
@@ -33,15 +33,15 @@ func (mr *MoveResolver) MovableSources(m *Move) (list []*Source) {
 	return list
 }
 
-// storesFilesAt reports whether the backup of the directory d includes files that an application uses at dir or below
+// backsUpUsedFilesUnder reports whether the backup of the directory d includes files that an application uses at dir or below
 // it.
-func (mr *MoveResolver) storesFilesAt(d *Source, dir string) bool {
+func (mr *MoveResolver) backsUpUsedFilesUnder(d *Source, dir string) bool {
 	block := mr.Declared.Backup(d.Block)
 	for _, s := range mr.sources.Inventory().Sources {
-		if !d.inventoryEntry.ArchiveContains(s) || !state.IsPathWithin(s.Subject, dir) {
+		if !d.inventoryEntry.DirectoryArchiveContains(s) || !state.IsPathWithin(s.VolumePathOrImageReference, dir) {
 			continue
 		}
-		if s.DeclaringBlock(*block) == nil && !mr.sources.Inventory().IsExcluded(s, block.Applications) {
+		if s.ExplicitlyDeclaringDataBlock(*block) == nil && !mr.sources.Inventory().IsExcluded(s, block.Applications) {
 			return true
 		}
 	}

@@ -189,7 +189,7 @@ func classifyAnsweringEngine(st *state.State, n *Node) (NodeStateName, string) {
 			return name, strings.TrimSuffix(reason, ".") + ". The cause is gone, but Docker does not retry by itself; " + disk
 		case d.Repair == SetAsideFile:
 			name, disk := byDisk(n, NodeOrphaned, NodeUnknown)
-			return name, strings.TrimSuffix(reason, ".") + ". " + d.File + " is damaged; " + disk
+			return name, strings.TrimSuffix(reason, ".") + ". " + d.DamagedFilePath + " is damaged; " + disk
 		}
 		switch skew := n.Host.ClockSkew; {
 		case skew > MaxSkew:

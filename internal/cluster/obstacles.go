@@ -21,7 +21,7 @@ func (ss *Sources) ReadObstacle(d *Source) Obstacle {
 	}
 	n := ss.membership.Node(d.Node)
 	switch {
-	case n == nil && !d.Found:
+	case n == nil && !d.IsDiscovered:
 		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the configuration has no node %q", d.Node)}
 	case n == nil:
 	case n.Host.Looked != state.Present && n.Host.Problem != nil:
@@ -38,11 +38,11 @@ func (ss *Sources) ReadObstacle(d *Source) Obstacle {
 	if lack := ss.ResticProblem(d); lack.Exists() {
 		return Obstacle{Code: diag.ResticMissing, Text: lack.Words()}
 	}
-	if d.Found {
+	if d.IsDiscovered {
 		return discoveredSourceObstacle(ss.Observed, d)
 	}
 	isNotReady := func() bool { return (n.Entry == nil || !n.Entry.Ready()) && !ss.quorum.isBroughtBackByPlan(n) }
-	if ss.Observed.Swarm != nil && d.usesServices() && isNotReady() {
+	if ss.Observed.Swarm != nil && d.stopsOrExecsInServices() && isNotReady() {
 		// A task on a node that is gone never reports that it has ended, so the wait for its service would never end.
 		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the swarm does not see %s as ready, "+
 			"so requeen can't confirm that its services have stopped; "+
@@ -69,7 +69,7 @@ func (ss *Sources) serviceObstacle(d *Source) Obstacle {
 	}
 	for _, name := range d.Quiesce {
 		if db := ss.workloads.DatabaseLostByStop(name); db != nil {
-			return Obstacle{Code: diag.DataUnusable, Text: db.Reason() + ". " + db.Remedy()}
+			return Obstacle{Code: diag.DataUnusable, Text: db.ReasonNotToStop() + ". " + db.RemedyBeforeStop()}
 		}
 		for _, h := range lists.Filter(ss.Observed.Hosts, func(h state.Host) bool { return h.Storage != nil }) {
 			hasLoneLog := func(o state.LocalContainer) bool { return o.Service == name && o.SQLiteLog != "" }
@@ -95,17 +95,17 @@ func (ss *Sources) serviceObstacle(d *Source) Obstacle {
 		case s.Job():
 			return Obstacle{Code: diag.NoSuchService,
 				Text: fmt.Sprintf("%s is a job, which can't be stopped and started again", name)}
-		case ss.membership.EntryByID(LoneNode(s)) != nil:
-			if n := ss.membership.EntryByID(s.RunsOn[0]); !n.TakesTasks() && !n.Down() {
+		case ss.membership.SwarmEntryByID(LoneNode(s)) != nil:
+			if n := ss.membership.SwarmEntryByID(s.RunsOn[0]); !n.TakesTasks() && !n.Down() {
 				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s could not restart after the backup, "+
 					"because its volume is on %s, which accepts no new tasks. "+
 					"The next plan backs it up once %[2]s accepts tasks again. "+
 					"To allow that now, run on a manager: docker node update --availability active %s",
-					name, n.Hostname, ss.membership.NodeArgument(n))}
+					name, n.Hostname, ss.membership.UniqueHostnameOrID(n))}
 			}
 		}
 	}
-	for _, command := range []*schema.Command{d.Before, d.After} {
+	for _, command := range []*schema.Command{d.BeforeCommand, d.AfterCommand} {
 		if command != nil && command.Service != "" && sw.Service(command.Service) == nil {
 			return Obstacle{Code: diag.NoSuchService,
 				Text: fmt.Sprintf("service %q does not exist, but a before or after command is configured to run in it",

@@ -7,20 +7,20 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// OwnedPathsIn returns the paths inside a directory source that belong to particular applications now.
-func (w *Workloads) OwnedPathsIn(s *Source) []state.OwnedPath {
+// ApplicationOwnedPathsIn returns the paths inside a directory source that belong to particular applications now.
+func (w *Workloads) ApplicationOwnedPathsIn(s *Source) []state.OwnedPath {
 	n := w.membership.Node(s.Node)
-	if s.Kind != state.DataDirectory || s.File {
+	if s.Kind != state.DataDirectory || s.IsFile {
 		return nil
 	}
 	if n == nil || w.Observed.Swarm == nil {
 		return nil
 	}
-	owners := applications.Owners{
+	owners := applications.CandidateFileOwners{
 		Services: w.Observed.Swarm.Applications, Containers: standaloneContainers(n), NodeID: n.NodeID(),
 		Hostname: n.Host.Hostname,
 	}
-	return owners.OwnedPathsIn(s.Path)
+	return owners.ApplicationOwnedPathsBelow(s.Path)
 }
 
 // hasFilesOfApplications reports whether a source has data of an application that the patterns name.
@@ -40,9 +40,9 @@ func hasPathAwaitingRestore(st *state.State, s *Source) bool {
 func (w *Workloads) mountsWholeDirectory(application string, s *Source) bool {
 	isUser := func(name string) bool {
 		var mounts []state.DataMount
-		if slices.Contains(s.Services, name) && w.Application(name) != nil {
-			mounts = w.Application(name).Mounts
-		} else if container := w.containerNamed(name, s.Node); container != nil {
+		if slices.Contains(s.Services, name) && w.ServiceByName(name) != nil {
+			mounts = w.ServiceByName(name).Mounts
+		} else if container := w.findContainerPreferringNode(name, s.Node); container != nil {
 			mounts = container.Mounts
 		}
 		return applications.MountsWholeDirectory(mounts, s.Path) && w.ApplicationOf(name) == application

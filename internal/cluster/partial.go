@@ -10,18 +10,18 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// IncludedApplications returns the patterns of the applications that the block's next backup is limited to, or nil for all
+// ApplicationFilterPatterns returns the patterns of the applications that the block's next backup is limited to, or nil for all
 // applications.
-func (n *Need) IncludedApplications() []string {
+func (n *Need) ApplicationFilterPatterns() []string {
 	if len(n.Quick) > 0 {
 		return n.Quick
 	}
 	return n.Block.Included()
 }
 
-// MakeQuick turns the needed backup into a quick backup of some applications. Such a backup stops no manager, is
+// ConvertToQuickBackup turns the needed backup into a quick backup of some applications. Such a backup stops no manager, is
 // neither drilled nor copied, and deletes nothing.
-func (n *Need) MakeQuick(only []string) {
+func (n *Need) ConvertToQuickBackup(only []string) {
 	n.Quick = only
 	n.Reason = "you asked for a quick backup of " + words.List(only)
 	n.Sources = lists.Filter(n.Sources, func(s *Source) bool { return s.hasFilesOfApplications(only) })
@@ -50,12 +50,12 @@ func (ss *Sources) ApplicationNames() (names []string) {
 	for _, s := range ss.All {
 		names = append(names, s.Applications...)
 	}
-	return lists.Set(names)
+	return lists.SortedUnique(names)
 }
 
-// UnmatchedPatterns returns the patterns that match none of the included applications. It returns nil if the
+// UnmatchedApplicationPatterns returns the patterns that match none of the included applications. It returns nil if the
 // applications were not observed.
-func (ss *Sources) UnmatchedPatterns(patterns, included []string) []string {
+func (ss *Sources) UnmatchedApplicationPatterns(patterns, included []string) []string {
 	hasStorage := func(n *Node) bool { return n.Host.Storage != nil }
 	if len(patterns) == 0 || !ss.quorum.IsSwarmUsable() || !slices.ContainsFunc(ss.membership.Nodes, hasStorage) {
 		return nil

@@ -12,8 +12,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Locator finds the nodes on which the data in a backup belongs now, and the hosts that still have copies of it.
-type Locator struct {
+// BackupDataLocator finds the nodes on which the data in a backup belongs now, and the hosts that still have copies of it.
+type BackupDataLocator struct {
 	membership *Membership
 	quorum     *Quorum
 	workloads  *Workloads
@@ -21,20 +21,20 @@ type Locator struct {
 	sources    *Sources
 }
 
-// PlaceOf returns a new Source that describes where a backed-up source belongs now. ok is false if that is not known.
+// CurrentLocationOf returns a new Source that describes where a backed-up source belongs now. ok is false if that is not known.
 //
 // A block that declares a source of the same name decides, preferably one in the backup's own backup block. A
 // discovered source belongs on the node where its services run instead of on its data home, else on that home, else on
 // the successor of the node that it was read on.
-func (loc *Locator) PlaceOf(b *state.Backup, held state.BackupData) (place *Source, ok bool) {
-	if _, into := state.SplitRenamedSource(held.Name); into != "" {
+func (loc *BackupDataLocator) CurrentLocationOf(b *state.Backup, held state.BackupData) (place *Source, ok bool) {
+	if _, into := state.SplitSourceAndRestoreTarget(held.Name); into != "" {
 		return loc.renamedRestoreTarget(held, into), true
 	}
 	var declared, found *Source
 	for _, s := range loc.sources.All {
 		switch {
 		case s.Kind != held.Kind || s.Name != held.Name:
-		case s.Found:
+		case s.IsDiscovered:
 			found = s
 		case declared == nil || s.Block == b.Backup:
 			declared = s
@@ -42,7 +42,7 @@ func (loc *Locator) PlaceOf(b *state.Backup, held state.BackupData) (place *Sour
 	}
 	if declared != nil {
 		own := *declared
-		own.Node = cmp.Or(loc.membership.redirectedSuccessors[own.Node], own.Node)
+		own.Node = cmp.Or(loc.membership.successorNameByOldName[own.Node], own.Node)
 		return &own, true
 	}
 	if !held.Found {
@@ -50,7 +50,7 @@ func (loc *Locator) PlaceOf(b *state.Backup, held state.BackupData) (place *Sour
 	}
 	node, subject := "", held.Subject()
 	misplaced := loc.homes.misplacedNodeOfCopy(held)
-	isRedirected := loc.membership.redirectedSuccessors != nil
+	isRedirected := loc.membership.successorNameByOldName != nil
 	isFoundReadable := found != nil && found.inventoryEntry.UnreadableReason == ""
 	former := loc.membership.Successor(held.Node, held.NodeID)
 	switch {
@@ -93,24 +93,24 @@ func fitsRestoredConstraints(b *state.Backup, place *Source, n *Node) bool {
 	})
 }
 
-// Presence reports whether a backed-up source still exists on the hosts. It returns Unknown if the host on which the
+// PresenceOnHosts reports whether a backed-up source still exists on the hosts. It returns Unknown if the host on which the
 // source belongs was not observed.
-func (loc *Locator) Presence(b *state.Backup, held state.BackupData) state.Presence {
+func (loc *BackupDataLocator) PresenceOnHosts(b *state.Backup, held state.BackupData) state.Presence {
 	if held.Image != nil {
 		return loc.imagePresence(held.Image.Reference)
 	}
-	if held.Dump != nil && loc.workloads.Application(held.Dump.Service) == nil {
+	if held.Dump != nil && loc.workloads.ServiceByName(held.Dump.Service) == nil {
 		return state.Absent
 	} else if held.Dump != nil {
 		return state.Present
 	}
-	d, placed := loc.PlaceOf(b, held)
+	d, placed := loc.CurrentLocationOf(b, held)
 	switch {
-	case d.ReplacedAnonymousVolume != nil && loc.workloads.Application(d.ReplacedAnonymousVolume.Service) == nil:
+	case d.ReplacedAnonymousVolume != nil && loc.workloads.ServiceByName(d.ReplacedAnonymousVolume.Service) == nil:
 		return state.Absent
 	case d.ReplacedAnonymousVolume != nil: // each task of the service has a volume at that path
 		return state.Present
-	case len(loc.NodesHolding(b, held)) > 0:
+	case len(loc.NodesStillHolding(b, held)) > 0:
 		return state.Present
 	case !placed && held.Found: // the source's node is gone
 		return state.Absent
@@ -120,14 +120,14 @@ func (loc *Locator) Presence(b *state.Backup, held state.BackupData) state.Prese
 	return loc.membership.Node(d.Node).PresenceOf(d, held)
 }
 
-// NodesHolding returns the nodes that still have a backed-up source: the node on which it belongs, or else all nodes to
+// NodesStillHolding returns the nodes that still have a backed-up source: the node on which it belongs, or else all nodes to
 // which a discovered volume may have moved.
-func (loc *Locator) NodesHolding(b *state.Backup, held state.BackupData) (list []*Node) {
-	d, _ := loc.PlaceOf(b, held)
+func (loc *BackupDataLocator) NodesStillHolding(b *state.Backup, held state.BackupData) (list []*Node) {
+	d, _ := loc.CurrentLocationOf(b, held)
 	if n := loc.membership.Node(d.Node); n != nil && n.PresenceOf(d, held) == state.Present {
 		return []*Node{n}
 	}
-	if !d.Found || d.Kind != schema.DataVolume || b.HoldsPerNode(held) {
+	if !d.IsDiscovered || d.Kind != schema.DataVolume || b.HoldsPerNode(held) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(loc.membership.Nodes), func(n *Node) bool {
@@ -151,7 +151,7 @@ const (
 // IsMissingOrEmpty reports whether the volume or path is known to be missing or empty, so that a restore would replace nothing.
 func (c Content) IsMissingOrEmpty() bool { return c == ContentMissing || c == ContentEmpty }
 
-var pathContents = map[string]Content{
+var contentByPathState = map[string]Content{
 	state.PathMissing:   ContentMissing,
 	state.PathEmpty:     ContentEmpty,
 	state.PathSpecial:   ContentSpecial,
@@ -159,9 +159,9 @@ var pathContents = map[string]Content{
 	state.PathFile:      ContentData,
 }
 
-// Content returns what the node has at a source's volume or path. Every check of whether data still exists is based on
+// ContentAt returns what the node has at a source's volume or path. Every check of whether data still exists is based on
 // it.
-func (n *Node) Content(s *Source) Content {
+func (n *Node) ContentAt(s *Source) Content {
 	storage, v := n.Host.Storage, n.Host.Volume(s.Volume)
 	wasAsked := s.Kind == state.DataVolume && v != nil && v.Looked != state.Unknown
 	switch {
@@ -176,7 +176,7 @@ func (n *Node) Content(s *Source) Content {
 	case s.Kind == state.DataDirectory && storage.Path(s.Path) == nil:
 		return ContentUnknown
 	case s.Kind == state.DataDirectory:
-		return pathContents[storage.Path(s.Path).Kind]
+		return contentByPathState[storage.Path(s.Path).Kind]
 	case storage.Volume(s.Volume) == nil:
 		return ContentMissing
 	}
@@ -211,8 +211,8 @@ func (n *Node) RestoresOf(source string) []state.HostRestore {
 	})
 }
 
-// RestoresSince returns the restores of a source that the node has begun and finished since a time. n may be nil.
-func (n *Node) RestoresSince(source string, since time.Time) []state.HostRestore {
+// FinishedRestoresSince returns the restores of a source that the node has begun and finished since a time. n may be nil.
+func (n *Node) FinishedRestoresSince(source string, since time.Time) []state.HostRestore {
 	if n == nil || since.IsZero() {
 		return nil
 	}
@@ -222,7 +222,7 @@ func (n *Node) RestoresSince(source string, since time.Time) []state.HostRestore
 // PresenceOf reports whether the node has a source's volume or path. An empty directory counts only if the backed-up copy is
 // empty too.
 func (n *Node) PresenceOf(s *Source, held state.BackupData) state.Presence {
-	switch content := n.Content(s); {
+	switch content := n.ContentAt(s); {
 	case content == ContentUnknown:
 		return state.Unknown
 	case content == ContentMissing, content == ContentEmpty && !held.Empty():
@@ -232,13 +232,13 @@ func (n *Node) PresenceOf(s *Source, held state.BackupData) state.Presence {
 }
 
 // imagePresence reports whether any node has an image, also under the tag that a restore gives it.
-func (loc *Locator) imagePresence(reference string) state.Presence {
+func (loc *BackupDataLocator) imagePresence(reference string) state.Presence {
 	presence := state.Absent
 	for _, n := range loc.membership.Nodes {
 		switch s := n.Host.Storage; {
 		case s == nil:
 			presence = state.Unknown
-		case s.Resolve(reference) != nil || s.Resolve(state.LoadedImageTag(reference)) != nil:
+		case s.Resolve(reference) != nil || s.Resolve(state.TagForRestoredImage(reference)) != nil:
 			return state.Present
 		}
 	}

@@ -44,5 +44,5 @@ func (dr *Drift) closedPortDifference(n *Node) Unmet {
 		Reason: fmt.Sprintf("%s is not taking part in the swarm: %s.", name, describeUnfinishedPromotion(n)),
 		Remedy: fmt.Sprintf("Open TCP port %s on %s to the other managers, and it will become a manager by itself. "+
 			"Or let the next plan join it again. To prepare that, run on %[2]s: docker swarm leave --force. %s",
-			n.Host.SwarmDir.Port(), name, OnManager("docker node rm --force "+dr.membership.NodeArgument(n.Entry)))}
+			n.Host.SwarmDir.Port(), name, OnManager("docker node rm --force "+dr.membership.UniqueHostnameOrID(n.Entry)))}
 }

@@ -17,26 +17,26 @@ func (dh *DataHomes) ToRecord() []state.DataHome {
 	if !dh.quorum.IsSwarmUsable() || mayReturn {
 		return swarm.Homes
 	}
-	return slices.DeleteFunc(dh.All().Record(), dh.isUnconfirmed)
+	return slices.DeleteFunc(dh.All().ToRecord(), dh.awaitsUnlistedRepository)
 }
 
-// isUnconfirmed reports whether a data home is not recorded yet, and the only backups that could confirm it may be in a
+// awaitsUnlistedRepository reports whether a data home is not recorded yet, and the only backups that could confirm it may be in a
 // repository that can't be listed.
-func (dh *DataHomes) isUnconfirmed(h state.DataHome) bool {
-	if dh.history.unlistedRepository() == "" {
+func (dh *DataHomes) awaitsUnlistedRepository(h state.DataHome) bool {
+	if dh.history.repositoryOfUnlistableBlock() == "" {
 		return false
 	}
 	swarm := dh.Observed.Swarm
-	isApproved := swarm.Owed != nil && state.AnyPatternMatches(swarm.Owed.GivenUp, h.ID)
+	isApproved := swarm.Owed != nil && state.AnyPatternMatchesID(swarm.Owed.GivenUp, h.ID)
 	isRecorded := slices.ContainsFunc(swarm.Homes, func(o state.DataHome) bool {
-		return o.ID == h.ID && (o.Service == h.Service || dh.workloads.Application(o.Service) == nil)
+		return o.ID == h.ID && (o.Service == h.Service || dh.workloads.ServiceByName(o.Service) == nil)
 	})
 	isAnyCopy := func(*state.BackupData) bool { return true }
 	return !isApproved && !isRecorded && dh.history.NewestCopy(h.ID, isAnyCopy) == nil
 }
 
-// RecordProblem returns why the state record can't show whether the services run on their current data, or nil.
-func (dh *DataHomes) RecordProblem() *Unmet {
+// StateRecordProblem returns why the state record can't show whether the services run on their current data, or nil.
+func (dh *DataHomes) StateRecordProblem() *Unmet {
 	if !dh.quorum.IsSwarmUsable() {
 		return nil
 	}
@@ -49,22 +49,22 @@ func (dh *DataHomes) RecordProblem() *Unmet {
 // UnconfirmedHomesProblem returns an unmet goal if new data homes can't be recorded because a repository can't be listed, or
 // nil.
 func (dh *DataHomes) UnconfirmedHomesProblem() *Unmet {
-	ids := lists.Map(lists.Filter(dh.All().Record(), dh.isUnconfirmed), func(h state.DataHome) string { return h.ID })
+	ids := lists.Map(lists.Filter(dh.All().ToRecord(), dh.awaitsUnlistedRepository), func(h state.DataHome) string { return h.ID })
 	if len(ids) == 0 {
 		return nil
 	}
 	return &Unmet{Code: diag.RecordUnusable, About: Goal{Value: "record the homes of the services' data"},
-		Reason: "Repository " + strconv.Quote(dh.history.unlistedRepository()) +
+		Reason: "Repository " + strconv.Quote(dh.history.repositoryOfUnlistableBlock()) +
 			" can't be listed, and no data home is recorded for " +
-			words.Few(lists.Set(ids), 4) + ". The backups may show that the data belongs on another node.",
+			words.Few(lists.SortedUnique(ids), 4) + ". The backups may show that the data belongs on another node.",
 		Remedy: "Make the repository available, and then: requeen apply"}
 }
 
 const goalReadRecord = "read the state record"
 
-// IsUnusableRecord reports whether the goal is unmet because the state record is unreadable, or was written by a newer
+// IsUnusableStateRecord reports whether the goal is unmet because the state record is unreadable, or was written by a newer
 // release.
-func (u Unmet) IsUnusableRecord() bool { return u.About == Goal{Value: goalReadRecord} }
+func (u Unmet) IsUnusableStateRecord() bool { return u.About == Goal{Value: goalReadRecord} }
 
 // UnmetForUnusableRecord returns the unmet goal for a state record that is unreadable, or was written by a newer release.
 func UnmetForUnusableRecord(info state.RecordInfo) *Unmet {

@@ -122,7 +122,7 @@ func mayBeSuperseded(ms *Membership, q *Quorum, l LeftRecovery, by string) bool 
 // LongBefore tells whether a recovery came before another one by their IDs, whatever the
 // clocks of those who planned them.
 func LongBefore(id, other string) bool {
-	return lineage.EpochStart(other).Sub(lineage.EpochStart(id)) > lineage.MaxOperatorSkew
+	return lineage.EpochStart(other).Sub(lineage.EpochStart(id)) > lineage.MaxOperatorClockSkew
 }
 
 // describeUnobservedCandidate returns a sentence about an unobserved manager that may have become the new cluster of a
@@ -244,7 +244,7 @@ func (rec *Recoveries) Interrupted() map[string]bool {
 // backup of it, or a log that one of its managers has written.
 func (rec *Recoveries) hasCreatedCluster(epoch string) bool {
 	isOfEpoch := func(b state.Backup) bool { return b.Epoch == epoch && b.Kind == state.KindRegular }
-	return slices.ContainsFunc(rec.history.Manifests(), isOfEpoch) ||
+	return slices.ContainsFunc(rec.history.ReadableManifestsOfSwarm(), isOfEpoch) ||
 		slices.ContainsFunc(rec.membership.Nodes, func(n *Node) bool {
 			of, known := n.Epoch()
 			return known && of == epoch && (n.Host.SwarmDir.HasStateFile || len(n.Host.SwarmDir.Raft.Members) > 1)

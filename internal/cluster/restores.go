@@ -99,7 +99,7 @@ func HasNoEarlierData(nodes []*Node, r *PendingRestore) bool {
 func IsRestorePending(st *state.State, source string) bool {
 	fills := func(id string) bool {
 		kind, _, _ := strings.Cut(id, ".")
-		_, into := state.SplitRenamedSource(id)
+		_, into := state.SplitSourceAndRestoreTarget(id)
 		return id == source || kind+"."+into == source
 	}
 	return slices.ContainsFunc(PendingRestores(st), func(r *PendingRestore) bool {

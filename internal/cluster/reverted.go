@@ -9,10 +9,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// RecoveryBackupOf returns the backup from which a recovery would take a source or an application, or nil.
-func (bh *BackupHistory) RecoveryBackupOf(part string, now time.Time) *state.Backup {
+// BackupThatRecoveryWouldUse returns the backup from which a recovery would take a source or an application, or nil.
+func (bh *BackupHistory) BackupThatRecoveryWouldUse(part string, now time.Time) *state.Backup {
 	application, isApplication := strings.CutPrefix(part, "application.")
-	found := bh.Selector(bh.ObservedRepositories(), now).WithPartial().NewestOnLikeliestBranch(func(b *state.Backup) bool {
+	found := bh.LatestSelector(bh.ObservedRepositories(), now).AcceptingPartialBackups().NewestOnLikeliestBranch(func(b *state.Backup) bool {
 		if !isApplication {
 			return b.Holds(part) && b.Grade(part).CanStart()
 		}
@@ -28,14 +28,14 @@ func (bh *BackupHistory) RecoveryBackupOf(part string, now time.Time) *state.Bac
 // HasBackupSinceRestore reports whether a backup is known to hold a source or application as it is since it was
 // restored to an older state.
 func (bh *BackupHistory) HasBackupSinceRestore(part state.RevertedPart, now time.Time) bool {
-	b := bh.RecoveryBackupOf(part.ID, now)
+	b := bh.BackupThatRecoveryWouldUse(part.ID, now)
 	return b != nil && b.TakenAt.After(part.OutdatedAt)
 }
 
-// RevertedParts returns the sources and applications that were restored to an older state and not backed up since, so
+// RestoredPartsAwaitingBackup returns the sources and applications that were restored to an older state and not backed up since, so
 // that a recovery would undo the restore. It leaves out those that are no longer backed up, and those whose restore is
 // unfinished.
-func (ss *Sources) RevertedParts(now time.Time) []state.RevertedPart {
+func (ss *Sources) RestoredPartsAwaitingBackup(now time.Time) []state.RevertedPart {
 	if ss.Observed.Swarm == nil || ss.Observed.Swarm.Owed == nil {
 		return nil
 	}
@@ -51,8 +51,8 @@ func (ss *Sources) HasSourceOrApplication(part string) bool {
 		slices.Contains(state.ApplicationIDs(ss.ApplicationNames()), part)
 }
 
-// RestoredFrom returns the ID of the backup to which a source was reverted since its last backup, or "".
-func (bh *BackupHistory) RestoredFrom(s *Source, now time.Time) string {
+// RevertedToBackupID returns the ID of the backup to which a source was reverted since its last backup, or "".
+func (bh *BackupHistory) RevertedToBackupID(s *Source, now time.Time) string {
 	if bh.Observed.Swarm == nil || bh.Observed.Swarm.Owed == nil {
 		return ""
 	}

@@ -12,13 +12,13 @@ func IsDataRootLowOnInodes(d state.SwarmDir) bool {
 	return d.RootTotalInodes > 0 && d.RootFreeInodes < freeInodes
 }
 
-// IsCopyDiskLowOnInodes reports whether the file system on which the swarm directory is copied has almost no free inodes.
-func IsCopyDiskLowOnInodes(d state.SwarmDir) bool {
+// IsStagingDiskLowOnInodes reports whether the file system on which the swarm directory is copied has almost no free inodes.
+func IsStagingDiskLowOnInodes(d state.SwarmDir) bool {
 	return d.TotalBytes > 0 && d.FreeInode >= 0 && d.FreeInode < freeInodes
 }
 
-// managerRisks returns a clause for each manager that works now, and will fail at its next write or start.
-func (q *Quorum) managerRisks() (list []string) {
+// describeImminentManagerFailures returns a clause for each manager that works now, and will fail at its next write or start.
+func (q *Quorum) describeImminentManagerFailures() (list []string) {
 	for _, n := range q.membership.Managers() {
 		if d := n.Host.SwarmDir; IsDataRootLowOnSpace(d) || IsDataRootLowOnInodes(d) {
 			list = append(list, "Docker's disk on "+n.Declared.Name+" is nearly full")

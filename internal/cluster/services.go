@@ -18,7 +18,7 @@ func ServicesLeftStopped(st *state.State) []string {
 // is over.
 func (w *Workloads) ServicesWithStopTraces() []string {
 	return servicesMatching(w.Observed, func(s state.ServiceScale) bool {
-		a := w.Application(s.Name)
+		a := w.ServiceByName(s.Name)
 		hasNeedlessOverride := s.HasUpdateOverride && s.Scale == "" && a != nil && a.HasSettled()
 		return (s.ScaledBack || s.FormerAtRest || hasNeedlessOverride) && !isPinnedToUnavailableNode(w.Observed, &s)
 	})

@@ -26,24 +26,24 @@ type Sources struct {
 	workloads  *Workloads
 	homes      *DataHomes
 
-	// inventory caches the result of Inventory. It is nil until the first call.
-	inventory *applications.Inventory
+	// cachedInventory caches the result of Inventory. It is nil until the first call.
+	cachedInventory *applications.Inventory
 }
 
 // Source is a volume, a directory, an image or a dump that a backup block backs up. Join resolves each one once, from
 // what was discovered and what is declared. document.DataSource and the schema.Data of a plan.Freshness are derived
 // from it.
 type Source struct {
-	Kind, Name string
-	Block      string // the name of the backup block
-	Found      bool   // an applications block has discovered the source, and no block declares it
+	Kind, Name   string
+	Block        string // the name of the backup block
+	IsDiscovered bool   // an applications block has discovered the source, and no block declares it
 
 	// Node, Volume and Path locate the source. For a dump, Node is the node that runs its service now.
 	Node, Volume, Path string
 	Image              *state.BackupImage
 	Dump               *schema.Dump
 	// File, Shared and Bytes are set only for a discovered source, as in applications.Source.
-	File, Shared            bool
+	IsFile, IsShared        bool
 	Bytes                   int64
 	Layout                  *state.Layout
 	IsAnonymous             bool // the source is an anonymous volume
@@ -53,17 +53,17 @@ type Source struct {
 
 	// Users and OwnedPaths describe whose data the source holds. They are empty if the backup block has no applications
 	// block.
-	Users
+	SourceUsers
 	OwnedPaths []state.OwnedPath
 
 	// Consistency is how the source is kept consistent while it is read.
 	Consistency string // state.DataLive, DataPaused, DataQuiesced or DataCommands
 	// HasAutomaticConsistency reports that requeen chooses how to keep the source consistent: by the method of each
 	// database in it, and by pausing its users.
-	HasAutomaticConsistency bool
-	MaxPause                time.Duration // the longest time for which users may be paused; 0 for no pause
-	Quiesce                 []string
-	Before, After           *schema.Command
+	HasAutomaticConsistency     bool
+	MaxPause                    time.Duration // the longest time for which users may be paused; 0 for no pause
+	Quiesce                     []string
+	BeforeCommand, AfterCommand *schema.Command
 
 	// Incremental and Direct are the backup block's settings for storing the source.
 	Incremental, Direct bool
@@ -71,9 +71,9 @@ type Source struct {
 	Timeout             time.Duration
 	IsOptional          bool // the backup is made without the source if the source can't be read
 
-	// Shrinking describes the files in the source that are declared as logs or caches, and so may shrink.
-	Shrinking  applications.ShrinkAllowance
-	Durability state.Durability
+	// ShrinkAllowance describes the files in the source that are declared as logs or caches, and so may shrink.
+	ShrinkAllowance applications.ShrinkAllowance
+	Durability      state.Durability
 
 	inventoryEntry applications.Source // the inventory's entry for a discovered source
 }
@@ -81,9 +81,9 @@ type Source struct {
 // ID returns the name by which plans and flags refer to the source, such as volume.pgdata.
 func (s *Source) ID() string { return s.Kind + "." + s.Name }
 
-// CopyIn returns the copy that a backup holds of the source, also under an earlier name, or nil.
-func (s *Source) CopyIn(b *state.Backup) *state.BackupData {
-	mayBeRenamed := s.Found && s.Kind != state.DataImage // another image may have had its tag
+// CopyInBackup returns the copy that a backup holds of the source, also under an earlier name, or nil.
+func (s *Source) CopyInBackup(b *state.Backup) *state.BackupData {
+	mayBeRenamed := s.IsDiscovered && s.Kind != state.DataImage // another image may have had its tag
 	return b.CopyOf(state.BackupData{
 		Kind: s.Kind, Name: s.Name, Node: s.Node, Found: mayBeRenamed, IsLeftBehind: s.IsOldCopy(),
 	})
@@ -105,8 +105,8 @@ func (ss *Sources) resolveAll() {
 		if b.Applications != nil {
 			for _, found := range ss.Inventory().SourcesIncludedBy(*b) {
 				isListed := true
-				if found.IsPruned {
-					found, isListed = found.PrunedImageFromBackup(ss.history.newestOfBlock(b.Name))
+				if found.IsImageOnlyInBackups {
+					found, isListed = found.PrunedImageForNextBackup(ss.history.newestOfBlock(b.Name))
 				}
 				if s := ss.discoveredSource(b, found); isListed && s.hasFilesOfApplications(b.Included()) {
 					ss.All = append(ss.All, s)
@@ -119,7 +119,7 @@ func (ss *Sources) resolveAll() {
 // newDiscoveredSource returns a discovered source of which only the name and the location are set. subject is the
 // volume's name or the path.
 func newDiscoveredSource(kind, name, subject, node string) *Source {
-	s := &Source{Kind: kind, Name: name, Node: node, Found: true}
+	s := &Source{Kind: kind, Name: name, Node: node, IsDiscovered: true}
 	switch kind {
 	case state.DataVolume:
 		s.Volume = subject
@@ -130,16 +130,16 @@ func newDiscoveredSource(kind, name, subject, node string) *Source {
 }
 
 func (ss *Sources) discoveredSource(b *schema.Backup, found applications.Source) *Source {
-	s := newDiscoveredSource(found.Kind, found.Name, found.Subject, found.Node)
-	s.inventoryEntry, s.File, s.Shared, s.Bytes = found, found.IsFile, found.IsOnNetworkShare, found.Bytes
-	s.Layout = found.Layout()
+	s := newDiscoveredSource(found.Kind, found.Name, found.VolumePathOrImageReference, found.ReadFromNodeName)
+	s.inventoryEntry, s.IsFile, s.IsShared, s.Bytes = found, found.IsFile, found.IsOnNetworkShare, found.Bytes
+	s.Layout = found.HostPathLayout()
 	s.IsAnonymous = found.AnonymousVolumeOwner != ""
-	s.Exclude = found.ExcludeFiles
+	s.Exclude = found.ExcludeFilePatterns
 	s.Timeout = b.Applications.Timeout
 	s.IsOptional = true
-	s.Users = Users{Services: found.Services, Containers: found.Containers, Databases: found.Databases}
+	s.SourceUsers = SourceUsers{Services: found.Services, Containers: found.Containers, Databases: found.Databases}
 	if s.Kind == state.DataImage {
-		s.Image = &state.BackupImage{Reference: found.Subject, ID: found.ImageID}
+		s.Image = &state.BackupImage{Reference: found.VolumePathOrImageReference, ID: found.ImageID}
 	}
 	ss.applyDefaults(s, b)
 	return s
@@ -150,9 +150,9 @@ func (ss *Sources) discoveredSource(b *schema.Backup, found applications.Source)
 func (ss *Sources) declaredSource(b *schema.Backup, d schema.Data) *Source {
 	s := &Source{
 		Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Dump: d.Dump,
-		Quiesce: d.Quiesce, Before: d.Before, After: d.After,
+		Quiesce: d.Quiesce, BeforeCommand: d.Before, AfterCommand: d.After,
 		Exclude: d.Exclude, Timeout: d.Timeout, IsOptional: d.OnError == schema.OnErrorContinue,
-		Shrinking: applications.ShrinkAllowance{CoversWholeSource: d.MayShrink, FilePatterns: d.MayShrinkFiles},
+		ShrinkAllowance: applications.ShrinkAllowance{MayEntireSourceShrink: d.MayShrink, FilePatterns: d.MayShrinkFiles},
 	}
 	if d.Dump != nil {
 		if n := cmp.Or(ss.workloads.nodeOfOnlyTask(d.Dump.Service), ss.quorum.PreferredManager()); n != nil {
@@ -160,7 +160,7 @@ func (ss *Sources) declaredSource(b *schema.Backup, d schema.Data) *Source {
 		}
 	}
 	if b.Applications != nil {
-		s.Users = ss.declaredUsers(d)
+		s.SourceUsers = ss.usersOfDeclaredSource(d)
 	}
 	ss.applyDefaults(s, b)
 	return s
@@ -172,20 +172,20 @@ func (ss *Sources) applyDefaults(s *Source, b *schema.Backup) {
 	s.Applications = ss.workloads.applicationsOfSource(s)
 	s.Consistency = state.DataLive
 	others := s.Applications[min(1, len(s.Applications)):]
-	asBackedUp := state.BackupData{Kind: s.Kind, Path: s.Path, Found: s.Found, OtherApplications: others}
+	asBackedUp := state.BackupData{Kind: s.Kind, Path: s.Path, Found: s.IsDiscovered, OtherApplications: others}
 	if applications.MayHoldSeveralApplications(asBackedUp) {
-		s.OwnedPaths = slices.DeleteFunc(ss.workloads.OwnedPathsIn(s), func(o state.OwnedPath) bool {
-			return state.IsPathWithinAny(path.Join(s.Path, o.Path), s.inventoryEntry.NestedPaths())
+		s.OwnedPaths = slices.DeleteFunc(ss.workloads.ApplicationOwnedPathsIn(s), func(o state.OwnedPath) bool {
+			return state.IsPathWithinAny(path.Join(s.Path, o.Path), s.inventoryEntry.SeparatelyBackedUpSubpaths())
 		})
 	}
-	ss.resolveShrinking(s, b)
+	ss.resolveShrinkAllowance(s, b)
 	s.Durability = ss.durability.Of(s.ID())
 	switch {
 	case len(s.Quiesce) > 0 && s.Dump == nil:
 		s.Consistency = state.DataQuiesced
-	case s.Before != nil || s.Dump != nil:
+	case s.BeforeCommand != nil || s.Dump != nil:
 		s.Consistency = state.DataCommands
-	case s.Found || len(s.Applications) > 0:
+	case s.IsDiscovered || len(s.Applications) > 0:
 		s.HasAutomaticConsistency = true
 		if s.Image == nil && b.Applications.PauseMax > 0 {
 			s.Consistency, s.MaxPause = state.DataPaused, b.Applications.PauseMax
@@ -193,18 +193,18 @@ func (ss *Sources) applyDefaults(s *Source, b *schema.Backup) {
 	}
 }
 
-// resolveShrinking adds to s.Shrinking the files that the applications block and labels allow to shrink.
-func (ss *Sources) resolveShrinking(s *Source, b *schema.Backup) {
+// resolveShrinkAllowance adds to s.Shrinking the files that the applications block and labels allow to shrink.
+func (ss *Sources) resolveShrinkAllowance(s *Source, b *schema.Backup) {
 	if b.Applications == nil || s.Kind != state.DataVolume && s.Kind != state.DataDirectory {
 		return
 	}
 	data := schema.Data{Kind: s.Kind, Name: s.Name, Node: s.Node, Volume: s.Volume, Path: s.Path}
 	more := ss.Inventory().ShrinkAllowanceOf(data, b.Applications)
-	s.Shrinking.CoversWholeSource = s.Shrinking.CoversWholeSource || more.CoversWholeSource
-	s.Shrinking.FilePatterns = slices.Concat(s.Shrinking.FilePatterns, more.FilePatterns)
+	s.ShrinkAllowance.MayEntireSourceShrink = s.ShrinkAllowance.MayEntireSourceShrink || more.MayEntireSourceShrink
+	s.ShrinkAllowance.FilePatterns = slices.Concat(s.ShrinkAllowance.FilePatterns, more.FilePatterns)
 }
 
-// usesServices reports whether services are stopped for the source, or run a command for it.
-func (s *Source) usesServices() bool {
-	return schema.Data{Quiesce: s.Quiesce, Before: s.Before, After: s.After}.UsesServices()
+// stopsOrExecsInServices reports whether services are stopped for the source, or run a command for it.
+func (s *Source) stopsOrExecsInServices() bool {
+	return schema.Data{Quiesce: s.Quiesce, Before: s.BeforeCommand, After: s.AfterCommand}.UsesServices()
 }

@@ -14,16 +14,16 @@ import (
 // the backups. Its keys are volume names, SERVICE:PATH for anonymous volumes, and paths. The inventory can't provide
 // this, since it depends on the data homes.
 type dataStoreIndex struct {
-	// durable is the set of volumes and paths that have, or once had, the files of a database or another data store.
-	durable map[string]bool
-	// cacheVolumes are the volumes of Redis services that declare no mount, also under the name that a restore gives them.
-	cacheVolumes map[string]bool
+	// storeVolumesAndPaths is the set of volumes and paths that have, or once had, the files of a database or another data store.
+	storeVolumesAndPaths map[string]bool
+	// redisCacheVolumes are the volumes of Redis services that declare no mount, also under the name that a restore gives them.
+	redisCacheVolumes map[string]bool
 	// mountedPaths are the directories that services and containers mount.
 	mountedPaths []string
 }
 
-func (dur *DurabilityRules) indexStores() *dataStoreIndex {
-	index := &dataStoreIndex{durable: map[string]bool{}, cacheVolumes: map[string]bool{}}
+func (dur *DurabilityRules) indexDataStores() *dataStoreIndex {
+	index := &dataStoreIndex{storeVolumesAndPaths: map[string]bool{}, redisCacheVolumes: map[string]bool{}}
 	if dur.Observed.Swarm != nil {
 		for _, a := range dur.Observed.Swarm.Applications {
 			index.addMounts(a.Mounts)
@@ -43,13 +43,13 @@ func (dur *DurabilityRules) indexStores() *dataStoreIndex {
 			}
 		}
 	}
-	index.mountedPaths = lists.Set(index.mountedPaths)
+	index.mountedPaths = lists.SortedUnique(index.mountedPaths)
 	return index
 }
 
-// hasStoreIn reports whether a data store has files in a volume or directory.
-func (x *dataStoreIndex) hasStoreIn(place *Source) bool {
-	for subject := range x.durable {
+// hasDataStoreIn reports whether a data store has files in a volume or directory.
+func (x *dataStoreIndex) hasDataStoreIn(place *Source) bool {
+	for subject := range x.storeVolumesAndPaths {
 		if subject == place.Volume || place.Path != "" && state.IsPathWithin(subject, place.Path) {
 			return true
 		}
@@ -86,22 +86,22 @@ func (x *dataStoreIndex) addDatabaseServer(storage *state.Storage, container sta
 		if !server.Spread && server.In(dir) == "" {
 			continue
 		}
-		x.durable[m.Source] = true
+		x.storeVolumesAndPaths[m.Source] = true
 		if m.AnonymousAt != "" {
-			x.durable[cmp.Or(container.Service, container.Name)+":"+m.AnonymousAt] = true
+			x.storeVolumesAndPaths[cmp.Or(container.Service, container.Name)+":"+m.AnonymousAt] = true
 		}
 	}
 }
 
 func (x *dataStoreIndex) addCacheVolume(v state.ServiceVolume) {
-	x.cacheVolumes[v.String()], x.cacheVolumes[v.Named()] = true, true
+	x.redisCacheVolumes[v.String()], x.redisCacheVolumes[v.Named()] = true, true
 }
 
 func (x *dataStoreIndex) addBackedUpSource(d *state.BackupData) {
 	if !d.Found || d.Image != nil {
 		return
 	}
-	subject := state.SourceVolumeOrPath(d.Name)
+	subject := state.UnescapeSourceNameWithoutNode(d.Name)
 	isCache := func(db state.Database) bool { // a server with an append-only file is paused
 		return database.KindByName(db.Kind).IsCache && db.Method != state.ByPause && path.Clean(db.Directory) == "."
 	}
@@ -113,14 +113,14 @@ func (x *dataStoreIndex) addBackedUpSource(d *state.BackupData) {
 	v, isOfService := d.ServiceVolume()
 	switch {
 	case d.Durability == state.DurableStore, hasDatabase, hadDatabaseFiles:
-		x.durable[subject] = true
+		x.storeVolumesAndPaths[subject] = true
 		for _, instance := range d.Instances {
-			x.durable[path.Join(subject, instance.Directory)] = true
+			x.storeVolumesAndPaths[path.Join(subject, instance.Directory)] = true
 		}
 	case isOfService && (hasCache || d.Durability == state.LogOrCache):
 		x.addCacheVolume(v)
 	case d.Kind == state.DataVolume && d.Durability == state.LogOrCache:
-		x.cacheVolumes[subject] = true
+		x.redisCacheVolumes[subject] = true
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 // Successor returns the declared node that corresponds to a node named in a backup, or nil. That is the node whose host
 // still has the ID, else the node that replaces it, else the node with the same name.
 func (ms *Membership) Successor(name, nodeID string) *Node {
-	if target := ms.redirectedSuccessors[name]; target != "" {
+	if target := ms.successorNameByOldName[name]; target != "" {
 		return ms.Node(target)
 	}
 	for _, is := range []func(*Node) bool{
@@ -32,9 +32,9 @@ type FormerNode struct {
 	Successor *Node
 }
 
-// FormerNodes returns the nodes in a backup that have a successor among the declared nodes. store is the backup's swarm
+// BackupNodesWithSuccessors returns the nodes in a backup that have a successor among the declared nodes. store is the backup's swarm
 // state, or nil if the backup was not opened. A node that the manifest does not name is identified by its hostname.
-func (ms *Membership) FormerNodes(b *state.Backup, store *state.Store) (list []FormerNode) {
+func (ms *Membership) BackupNodesWithSuccessors(b *state.Backup, store *state.Store) (list []FormerNode) {
 	for _, n := range nodesOfBackup(b, store) {
 		if successor := ms.Successor(n.Name, n.NodeID); successor != nil {
 			list = append(list, FormerNode{n, successor})
@@ -43,17 +43,17 @@ func (ms *Membership) FormerNodes(b *state.Backup, store *state.Store) (list []F
 	return list
 }
 
-// FormerNodesOfSwarm is like FormerNodes, for the restore of a whole swarm, which brings removed nodes back. A node
+// FormerNodesForSwarmRestore is like BackupNodesWithSuccessors, for the restore of a whole swarm, which brings removed nodes back. A node
 // block need not list its predecessor forever: if only one node lacks a successor, the newer node that holds all its
 // data takes its place.
-func (loc *Locator) FormerNodesOfSwarm(b *state.Backup, store *state.Store) []FormerNode {
-	list := loc.membership.FormerNodes(b, store)
+func (loc *BackupDataLocator) FormerNodesForSwarmRestore(b *state.Backup, store *state.Store) []FormerNode {
+	list := loc.membership.BackupNodesWithSuccessors(b, store)
 	lacksSuccessor := func(n state.BackupNode) bool { return loc.membership.Successor(n.Name, n.NodeID) == nil }
 	orphans := lists.Filter(nodesOfBackup(b, store), lacksSuccessor)
-	if len(orphans) != 1 || !loc.quorum.IsSwarmUsable() || loc.membership.EntryByID(orphans[0].NodeID) != nil {
+	if len(orphans) != 1 || !loc.quorum.IsSwarmUsable() || loc.membership.SwarmEntryByID(orphans[0].NodeID) != nil {
 		return list
 	}
-	holder := loc.holderOfAllData(b, orphans[0].NodeID)
+	holder := loc.nodeWithAllDataOf(b, orphans[0].NodeID)
 	if holder == nil || slices.ContainsFunc(list, func(f FormerNode) bool { return f.Successor == holder }) {
 		return list
 	}
@@ -84,17 +84,17 @@ func nodesOfBackup(b *state.Backup, store *state.Store) (list []state.BackupNode
 	return list
 }
 
-// holderOfAllData returns the node that now holds all the data that a backup read from the local disks of the node with
+// nodeWithAllDataOf returns the node that now holds all the data that a backup read from the local disks of the node with
 // an ID. It returns nil if there is no single such node.
-func (loc *Locator) holderOfAllData(b *state.Backup, nodeID string) *Node {
+func (loc *BackupDataLocator) nodeWithAllDataOf(b *state.Backup, nodeID string) *Node {
 	var holders []*Node
 	for _, held := range b.Data {
 		isOnItsDisk := held.NodeID == nodeID && held.Found && !held.Shared && held.Kind != state.DataImage
 		if !isOnItsDisk {
 			continue
 		}
-		if place, isPlaced := loc.PlaceOf(b, held); isPlaced {
-			holders = lists.AppendNew(holders, loc.membership.Node(place.Node))
+		if place, isPlaced := loc.CurrentLocationOf(b, held); isPlaced {
+			holders = lists.AppendIfAbsent(holders, loc.membership.Node(place.Node))
 		}
 	}
 	if len(holders) != 1 {
@@ -105,11 +105,11 @@ func (loc *Locator) holderOfAllData(b *state.Backup, nodeID string) *Node {
 
 // hasOtherCopyForNode reports whether a backup has another copy of the same volume or directory that is in use and
 // belongs on the named node.
-func (loc *Locator) hasOtherCopyForNode(b *state.Backup, held state.BackupData, node string) bool {
+func (loc *BackupDataLocator) hasOtherCopyForNode(b *state.Backup, held state.BackupData, node string) bool {
 	return slices.ContainsFunc(b.Data, func(o state.BackupData) bool {
 		isCopy := o.Kind == held.Kind && o.Name != held.Name &&
-			state.SourceVolumeOrPath(o.Name) == state.SourceVolumeOrPath(held.Name)
-		if !isCopy || o.Missing || loc.homes.IsOldCopy(b, o) {
+			state.UnescapeSourceNameWithoutNode(o.Name) == state.UnescapeSourceNameWithoutNode(held.Name)
+		if !isCopy || o.Missing || loc.homes.IsOldCopyInBackup(b, o) {
 			return false
 		}
 		return loc.membership.Successor(o.Node, o.NodeID) == loc.membership.Node(node)
@@ -123,15 +123,15 @@ func (ms *Membership) wasRecordedAs(n *Node, nodeID string) bool {
 	return slices.ContainsFunc(ms.index.recordedNames[nodeID], isOfNode)
 }
 
-// recordedNames maps the ID of each entry to the node names under which the data homes and the backups of applications
+// recordedNamesByNodeID maps the ID of each entry to the node names under which the data homes and the backups of applications
 // list it. A node that joined after the last backup appears only in the data homes.
-func (ms *Membership) recordedNames(entries []*state.SwarmNode) map[string][]string {
+func (ms *Membership) recordedNamesByNodeID(entries []*state.SwarmNode) map[string][]string {
 	names := map[string][]string{}
 	for _, m := range entries {
 		names[m.ID] = nil
 		for _, home := range ms.Observed.Swarm.Homes {
 			if at := slices.IndexFunc(home.Hosts, func(h state.HomeHost) bool { return h.NodeID == m.ID }); at >= 0 {
-				names[m.ID] = lists.AppendNew(names[m.ID], home.Hosts[at].Name)
+				names[m.ID] = lists.AppendIfAbsent(names[m.ID], home.Hosts[at].Name)
 			}
 		}
 	}
@@ -143,7 +143,7 @@ func (ms *Membership) recordedNames(entries []*state.SwarmNode) map[string][]str
 			}
 			for _, listed := range r.Backups[i].Nodes {
 				if known, isWanted := names[listed.NodeID]; isWanted {
-					names[listed.NodeID] = lists.AppendNew(known, listed.Name)
+					names[listed.NodeID] = lists.AppendIfAbsent(known, listed.Name)
 				}
 			}
 		}
@@ -154,5 +154,5 @@ func (ms *Membership) recordedNames(entries []*state.SwarmNode) map[string][]str
 // RedirectSuccessors makes the data and containers of some nodes belong on other nodes, for all later calls. successors
 // maps the old nodes' names to the new ones.
 func (ms *Membership) RedirectSuccessors(successors map[string]string) {
-	ms.redirectedSuccessors = successors
+	ms.successorNameByOldName = successors
 }

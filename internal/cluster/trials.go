@@ -26,14 +26,14 @@ func (rec *Recoveries) ranOnOtherHosts(l lineage.Lineage, epoch string) bool {
 	return l.RanOnOtherHosts(epoch, rec.isOwnAddress)
 }
 
-// NewestBackupBySwarmCopy returns the newest backup that a copy of the swarm on other hosts has made since the swarm's
+// NewerBackupByClonedSwarm returns the newest backup that a copy of the swarm on other hosts has made since the swarm's
 // own last one, or nil.
-func (c *Cluster) NewestBackupBySwarmCopy() (newest *state.Backup) {
+func (c *Cluster) NewerBackupByClonedSwarm() (newest *state.Backup) {
 	if !c.Quorum.IsSwarmUsable() {
 		return nil
 	}
 	l, live := c.Recoveries.lineageWithTrials(), c.Observed.Swarm.Epoch
-	for _, b := range c.History.Manifests() {
+	for _, b := range c.History.ReadableManifestsOfSwarm() {
 		isSince := b.TakenAt.After(l[live].LastBackupAt) && b.TakenAt.After(lineage.EpochStart(live))
 		isOfCopy := isSince && b.Epoch != live && c.Recoveries.ranOnOtherHosts(l, b.Epoch)
 		if isOfCopy && (newest == nil || b.TakenAt.After(newest.TakenAt)) {

@@ -6,21 +6,21 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// UncheckedNodes are nodes whose application data was not observed for the same reason.
-type UncheckedNodes struct {
+// UncheckedNodeGroup are nodes whose application data was not observed for the same reason.
+type UncheckedNodeGroup struct {
 	Names  []string
 	Remedy string
-	// UnreachableHost is the only one of Names if that node's host can't be reached, and otherwise "".
-	UnreachableHost string
+	// OnlyUnreachableNodeName is the only one of Names if that node's host can't be reached, and otherwise "".
+	OnlyUnreachableNodeName string
 }
 
-// GroupUnchecked groups nodes whose application data was not observed by the remedy that applies to them.
-func (ms *Membership) GroupUnchecked(names []string) (groups []UncheckedNodes) {
+// GroupUncheckedNodesByRemedy groups nodes whose application data was not observed by the remedy that applies to them.
+func (ms *Membership) GroupUncheckedNodesByRemedy(names []string) (groups []UncheckedNodeGroup) {
 	for _, alike := range words.GroupBy(names, func(name string) string { return uncheckedRemedy(ms.Node(name), "") }) {
 		n := ms.Node(alike[0])
-		group := UncheckedNodes{Names: alike, Remedy: uncheckedRemedy(n, words.Some(alike))}
+		group := UncheckedNodeGroup{Names: alike, Remedy: uncheckedRemedy(n, words.Some(alike))}
 		if len(alike) == 1 && n != nil && n.Host.Looked != state.Present && !n.Declared.Connection.None {
-			group.UnreachableHost = alike[0]
+			group.OnlyUnreachableNodeName = alike[0]
 		}
 		groups = append(groups, group)
 	}

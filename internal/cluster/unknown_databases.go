@@ -11,18 +11,18 @@ import (
 
 // DatabaseLostByStop returns the database that a service loses if it is scaled to 0, or nil. On a host where the search
 // for databases has failed, each anonymous volume of the service may hold one.
-func (w *Workloads) DatabaseLostByStop(service string) *AnonymousDatabase {
-	if a := w.Application(service); a != nil && a.Excluded {
+func (w *Workloads) DatabaseLostByStop(service string) *AnonymousVolumeDatabase {
+	if a := w.ServiceByName(service); a != nil && a.Excluded {
 		return nil
 	}
 	if db := w.AnonymousDatabaseOf(service); db != nil {
 		return db
 	}
 	for _, h := range w.Observed.Hosts {
-		for _, task := range unsearchedContainers(h, service) {
+		for _, task := range containersIfDatabaseSearchFailed(h, service) {
 			for _, m := range task.Mounts {
 				if m.AnonymousAt != "" && !w.durability.isDisposableAnonymousVolume(h.Storage, m.Source) {
-					return &AnonymousDatabase{Service: service, Node: h.Name, Volume: m.Source, IsUnconfirmed: true}
+					return &AnonymousVolumeDatabase{Service: service, Node: h.Name, Volume: m.Source, HasFailedDatabaseSearch: true}
 				}
 			}
 		}
@@ -30,26 +30,28 @@ func (w *Workloads) DatabaseLostByStop(service string) *AnonymousDatabase {
 	return nil
 }
 
-// DatabasesInNoSource returns the databases whose files are in no volume or directory that could be backed up. For a
+// DatabasesOutsideAnyMount returns the databases whose files are in no volume or directory that could be backed up. For a
 // host where the search for databases has failed, it uses the findings of the newest backups.
-func (ss *Sources) DatabasesInNoSource() []state.Database {
+func (ss *Sources) DatabasesOutsideAnyMount() []state.Database {
 	list := slices.Clone(ss.Inventory().DatabasesWithoutVolume)
-	for _, h := range lists.Filter(ss.Observed.Hosts, hasUnknownDatabases) {
-		newest := applications.NewestBackups(ss.Observed.Cluster, ss.Observed.OwnRepositories())
-		runsHere := func(db state.Database) bool { return len(unsearchedContainers(h, db.Name)) > 0 }
+	for _, h := range lists.Filter(ss.Observed.Hosts, hasFailedDatabaseSearch) {
+		newest := applications.NewestValidBackupByBlock(ss.Observed.Cluster, ss.Observed.OwnRepositories())
+		runsHere := func(db state.Database) bool { return len(containersIfDatabaseSearchFailed(h, db.Name)) > 0 }
 		for _, block := range slices.Sorted(maps.Keys(newest)) {
-			list = lists.AppendNew(list, lists.Filter(newest[block].Homeless, runsHere)...)
+			list = lists.AppendIfAbsent(list, lists.Filter(newest[block].Homeless, runsHere)...)
 		}
 	}
 	return list
 }
 
-func hasUnknownDatabases(h state.Host) bool { return h.Storage != nil && h.Storage.AreDatabasesUnknown }
+func hasFailedDatabaseSearch(h state.Host) bool {
+	return h.Storage != nil && h.Storage.AreDatabasesUnknown
+}
 
-// unsearchedContainers returns the running containers of a service, or with a name, if the search for databases has
+// containersIfDatabaseSearchFailed returns the running containers of a service, or with a name, if the search for databases has
 // failed on the host. It returns nil otherwise.
-func unsearchedContainers(h state.Host, name string) []state.LocalContainer {
-	if !hasUnknownDatabases(h) {
+func containersIfDatabaseSearchFailed(h state.Host, name string) []state.LocalContainer {
+	if !hasFailedDatabaseSearch(h) {
 		return nil
 	}
 	return lists.Filter(h.Storage.Containers, func(o state.LocalContainer) bool {

@@ -10,9 +10,9 @@ import (
 
 // UnmetError returns the error for an unmet goal. Its summary says what is wrong.
 func UnmetError(u Unmet) diag.Diagnostic {
-	headline, detail := goaltext.SplitReason(u.Reason)
-	if goaltext.NamesWork(u.Goal) {
-		detail = strings.TrimSpace(detail + " " + goaltext.NotPlanned(u.Goal))
+	headline, detail := goaltext.SplitHeadlineAndDetail(u.Reason)
+	if goaltext.DescribesUnplannedWork(u.Goal) {
+		detail = strings.TrimSpace(detail + " " + goaltext.NotPlannedMessage(u.Goal))
 	}
 	row, _ := diag.Lookup(u.Code)
 	return diag.Diagnostic{

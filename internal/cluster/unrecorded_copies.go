@@ -13,18 +13,18 @@ import (
 // written to them.
 func (dh *DataHomes) NodesWithUnrecordedCopies(h state.DataHome) []*Node {
 	return lists.Filter(dh.membership.Nodes, func(n *Node) bool {
-		if slices.ContainsFunc(slices.Concat(h.Hosts, h.Spares), n.isRecordedAs) {
+		if slices.ContainsFunc(slices.Concat(h.Hosts, h.Spares), n.isSameInstallationAs) {
 			return false
 		}
 		containers := lists.Filter(n.Host.Containers, func(o state.Container) bool { return o.ServiceName == h.Service })
 		if slices.ContainsFunc(containers, func(o state.Container) bool { return o.State == "running" }) {
 			return true
 		}
-		if slices.ContainsFunc(h.Others, n.isRecordedAs) {
+		if slices.ContainsFunc(h.Others, n.isSameInstallationAs) {
 			return false
 		}
 		if len(containers) > 0 {
-			return !n.HasNoCopy(h.ID)
+			return !n.IsSeenWithoutFiles(h.ID)
 		}
 		return n.hasLocalFiles(h.ID) && !dh.history.hasBackedUpOldCopy(h.ID, n)
 	})
@@ -34,8 +34,10 @@ func (dh *DataHomes) NodesWithUnrecordedCopies(h state.DataHome) []*Node {
 // backup is "", it uses the newest backup that holds the data.
 func (bh *BackupHistory) HomeInBackup(service, id, backup string) state.DataHome {
 	home := state.DataHome{Service: service, ID: id}
-	isInUse := func(d state.BackupData) bool { return !d.IsLeftBehind && !d.Shared && dataIDOfSource(d.ID()) == id }
-	b := bh.NewestBackup(func(b *state.Backup) bool {
+	isInUse := func(d state.BackupData) bool {
+		return !d.IsLeftBehind && !d.Shared && sourceIDWithoutNode(d.ID()) == id
+	}
+	b := bh.NewestUsableBackup(func(b *state.Backup) bool {
 		return (backup == "" || b.ID == backup) && slices.ContainsFunc(b.Data, isInUse)
 	})
 	if b == nil {
@@ -47,8 +49,8 @@ func (bh *BackupHistory) HomeInBackup(service, id, backup string) state.DataHome
 	return home
 }
 
-// isRecordedAs reports whether the node is a recorded host, and has not been reinstalled since.
-func (n *Node) isRecordedAs(host state.HomeHost) bool {
+// isSameInstallationAs reports whether the node is a recorded host, and has not been reinstalled since.
+func (n *Node) isSameInstallationAs(host state.HomeHost) bool {
 	isSameMachine := host.Machine == "" || host.Machine == state.MachineMark(n.Host.MachineID)
 	hasNameOrAddress := host.Name == n.Declared.Name || host.Address == n.Declared.Address
 	return n.Host.IsNode(host.NodeID) || isSameMachine && hasNameOrAddress
@@ -57,20 +59,20 @@ func (n *Node) isRecordedAs(host state.HomeHost) bool {
 // hasBackedUpOldCopy reports whether a backup has marked the node's copy of a volume or directory as no longer used.
 func (bh *BackupHistory) hasBackedUpOldCopy(id string, n *Node) bool {
 	isOldCopy := func(d state.BackupData) bool {
-		return d.IsLeftBehind && d.Node == n.Declared.Name && dataIDOfSource(d.ID()) == id
+		return d.IsLeftBehind && d.Node == n.Declared.Name && sourceIDWithoutNode(d.ID()) == id
 	}
-	return bh.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isOldCopy) }) != nil
+	return bh.NewestUsableBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isOldCopy) }) != nil
 }
 
-// MayHaveCurrentCopy reports whether a reachable host may still have the current copy of a volume or directory. It
+// MayReachCurrentCopy reports whether a reachable host may still have the current copy of a volume or directory. It
 // works without a running swarm.
-func (dh *DataHomes) MayHaveCurrentCopy(h state.DataHome) bool {
+func (dh *DataHomes) MayReachCurrentCopy(h state.DataHome) bool {
 	place := SourceFromID(h.ID)
 	return slices.ContainsFunc(binding.FromRecord(h).Copies, func(home binding.Copy) bool {
 		return home.Role == binding.Home && slices.ContainsFunc(dh.membership.Nodes, func(n *Node) bool {
-			isSeenOnOwnDisk := n.Host.Storage != nil && n.Content(place) != ContentUnknown && IsOnOwnDisk(n.Host.Storage, place)
-			lacksData := n.HasNoCopy(h.ID) || home.Directory.Share != "" && isSeenOnOwnDisk
-			return n.Host.Looked == state.Present && n.isRecordedAs(home.Host) && !lacksData
+			isSeenOnOwnDisk := n.Host.Storage != nil && n.ContentAt(place) != ContentUnknown && MayBeOnLocalDisk(n.Host.Storage, place)
+			lacksData := n.IsSeenWithoutFiles(h.ID) || home.Directory.Share != "" && isSeenOnOwnDisk
+			return n.Host.Looked == state.Present && n.isSameInstallationAs(home.Host) && !lacksData
 		})
 	})
 }

@@ -15,8 +15,8 @@ func (ss *Sources) StartFirstWarnings() (list []state.Problem) {
 	for _, s := range ss.Inventory().Sources {
 		for _, db := range s.Databases {
 			sharesFiles := db.Kind != state.SQLite && s.AnonymousVolumeOwner == "" // a new task gets a new anonymous volume
-			if a := ss.workloads.Application(db.Name); a != nil && a.StartsFirst && sharesFiles {
-				list = lists.AppendNew(list, state.Problem{Code: diag.DatabaseStartsFirst,
+			if a := ss.workloads.ServiceByName(db.Name); a != nil && a.StartsFirst && sharesFiles {
+				list = lists.AppendIfAbsent(list, state.Problem{Code: diag.DatabaseStartsFirst,
 					Text: "A deployment can corrupt " + db.Words() +
 						". Its update order is start-first, so two servers write to the same files.",
 					Remedy: "Set stop-first in the panel or stack file. To change the running service now: " +

@@ -12,8 +12,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Users are the services, containers and databases that were seen to use a source.
-type Users struct {
+// SourceUsers are the services, containers and databases that were seen to use a source.
+type SourceUsers struct {
 	Services, Containers []string // sorted; the containers are outside the swarm
 	Databases            []state.Database
 	// Applications are the applications of the services and containers. The one that owns the source comes first, and
@@ -21,21 +21,21 @@ type Users struct {
 	Applications []string
 }
 
-// declaredUsers returns the users of all discovered sources that a volume or directory block covers. For a dump, it
+// usersOfDeclaredSource returns the users of all discovered sources that a volume or directory block covers. For a dump, it
 // returns the dumped service.
-func (ss *Sources) declaredUsers(d schema.Data) (u Users) {
+func (ss *Sources) usersOfDeclaredSource(d schema.Data) (u SourceUsers) {
 	if d.Dump != nil {
-		return Users{Services: []string{d.Dump.Service}}
+		return SourceUsers{Services: []string{d.Dump.Service}}
 	}
 	alone := schema.Backup{Data: []schema.Data{d}}
 	var databases []state.Database
 	for _, s := range ss.Inventory().Sources {
-		if s.DeclaringBlock(alone) == nil {
+		if s.ExplicitlyDeclaringDataBlock(alone) == nil {
 			continue
 		}
-		u.Services = lists.AppendNew(u.Services, s.Services...)
-		u.Containers = lists.AppendNew(u.Containers, s.Containers...)
-		if s.Node == d.Node { // a share's database may run on another node
+		u.Services = lists.AppendIfAbsent(u.Services, s.Services...)
+		u.Containers = lists.AppendIfAbsent(u.Containers, s.Containers...)
+		if s.ReadFromNodeName == d.Node { // a share's database may run on another node
 			databases = append(databases, s.Databases...)
 		}
 	}
@@ -46,15 +46,15 @@ func (ss *Sources) declaredUsers(d schema.Data) (u Users) {
 			databases = append(databases, state.Database{Kind: db.Kind, Name: db.Name, Method: state.ByPause})
 		}
 	}
-	u.Databases = lists.AppendNew(nil, databases...)
+	u.Databases = lists.AppendIfAbsent(nil, databases...)
 	slices.Sort(u.Services)
 	slices.Sort(u.Containers)
 	return u
 }
 
-// WritersOf returns the running containers on a node that have a writable mount of the volume, or of the path if volume
+// RunningContainersWritingTo returns the running containers on a node that have a writable mount of the volume, or of the path if volume
 // is "".
-func WritersOf(st *state.State, node, volume, path string) []state.LocalContainer {
+func RunningContainersWritingTo(st *state.State, node, volume, path string) []state.LocalContainer {
 	isWritten := func(m state.DataMount) bool { return !m.ReadOnly && m.Source == cmp.Or(volume, path) }
 	for _, h := range st.Hosts {
 		if h.Name == node && h.Storage != nil {
@@ -73,7 +73,7 @@ func (w *Workloads) applicationsOfSource(d *Source) (names []string) {
 		names = append(names, cmp.Or(stackOf(w.Observed, service), service))
 	}
 	for _, name := range d.Containers {
-		if container := w.containerNamed(name, d.Node); container != nil {
+		if container := w.findContainerPreferringNode(name, d.Node); container != nil {
 			names = append(names, container.Application())
 		} else { // the container was removed, and its source is still listed
 			names = append(names, cmp.Or(w.history.newestBackupEntry(d.ID(), d.Node).Application, name))
@@ -91,7 +91,7 @@ func (w *Workloads) applicationsOfSource(d *Source) (names []string) {
 
 // ApplicationsOf returns the applications that use a source of the inventory.
 func (w *Workloads) ApplicationsOf(s applications.Source) []string {
-	d := newDiscoveredSource(s.Kind, s.Name, s.Subject, s.Node)
+	d := newDiscoveredSource(s.Kind, s.Name, s.VolumePathOrImageReference, s.ReadFromNodeName)
 	d.Services, d.Containers = s.Services, s.Containers
 	return w.applicationsOfSource(d)
 }
@@ -99,7 +99,7 @@ func (w *Workloads) ApplicationsOf(s applications.Source) []string {
 // ApplicationOf returns the application of a service, or of a container outside the swarm.
 func (w *Workloads) ApplicationOf(user string) string {
 	isService := w.Observed.Swarm != nil && w.Observed.Swarm.Application(user) != nil
-	if container := w.containerNamed(user, ""); container != nil && !isService {
+	if container := w.findContainerPreferringNode(user, ""); container != nil && !isService {
 		return container.Application()
 	}
 	return cmp.Or(stackOf(w.Observed, user), user)
@@ -108,7 +108,7 @@ func (w *Workloads) ApplicationOf(user string) string {
 // UnprotectedDatabases returns the databases that no backup holds, because their files are in no source and no block
 // dumps them.
 func (ss *Sources) UnprotectedDatabases() []state.Database {
-	return lists.Filter(ss.DatabasesInNoSource(), func(db state.Database) bool {
+	return lists.Filter(ss.DatabasesOutsideAnyMount(), func(db state.Database) bool {
 		return !slices.ContainsFunc(ss.All, func(d *Source) bool { return d.Dump != nil && d.Dump.Service == db.Name })
 	})
 }
@@ -123,9 +123,9 @@ func stackOf(st *state.State, service string) string {
 	return ""
 }
 
-// containerNamed returns the container with a name on a node, or else on any other node, since a network share has
+// findContainerPreferringNode returns the container with a name on a node, or else on any other node, since a network share has
 // users elsewhere. It returns nil if there is none.
-func (w *Workloads) containerNamed(name, node string) (found *state.LocalContainer) {
+func (w *Workloads) findContainerPreferringNode(name, node string) (found *state.LocalContainer) {
 	for _, n := range w.membership.Nodes {
 		if n.Host.Storage == nil || found != nil && n.Declared.Name != node {
 			continue
@@ -136,25 +136,25 @@ func (w *Workloads) containerNamed(name, node string) (found *state.LocalContain
 	return found
 }
 
-// CrashingUsers returns the services and containers that use a source and should be running, but have exited with an
+// CrashingWorkloadsUsing returns the services and containers that use a source and should be running, but have exited with an
 // error.
-func (w *Workloads) CrashingUsers(d *Source) []string {
+func (w *Workloads) CrashingWorkloadsUsing(d *Source) []string {
 	services := lists.Filter(d.Services, func(name string) bool { return health.JudgeService(w.Observed, name).HasCrashed })
 	return slices.Concat(services, lists.Filter(d.Containers, func(name string) bool {
-		container := w.containerNamed(name, d.Node)
+		container := w.findContainerPreferringNode(name, d.Node)
 		return container != nil && health.JudgeContainer(d.Node, *container).HasCrashed
 	}))
 }
 
-// IsSourceUnused reports whether a discovered source is backed up only for containers that no longer exist.
-func (w *Workloads) IsSourceUnused(d *Source) bool {
+// HasOnlyRemovedContainers reports whether a discovered source is backed up only for containers that no longer exist.
+func (w *Workloads) HasOnlyRemovedContainers(d *Source) bool {
 	n := w.membership.Node(d.Node)
 	if n == nil || n.Host.Storage == nil {
 		return false
 	}
-	exists := func(name string) bool { return w.containerNamed(name, d.Node) != nil }
+	exists := func(name string) bool { return w.findContainerPreferringNode(name, d.Node) != nil }
 	if len(d.Services) > 0 || slices.ContainsFunc(d.Containers, exists) {
 		return false
 	}
-	return d.Found && len(d.Containers) > 0
+	return d.IsDiscovered && len(d.Containers) > 0
 }

@@ -103,7 +103,7 @@ func (n *Node) isMember(m state.Member) bool {
 // MayBeDeclared tells whether an entry could be a declared node's, though it was
 // matched to none: then it is not called undeclared.
 func (ms *Membership) MayBeDeclared(m *state.SwarmNode) bool {
-	return ms.index.places[Canonical(placeOf(m))] || ms.index.rivals[m.ID] || ms.isIncomingEntry(m)
+	return ms.index.places[Canonical(placeOf(m))] || ms.index.rivals[m.ID] || ms.wasJoinedByUnfinishedCutOver(m)
 }
 
 // VoterOf is a declared node as a voter, nil where it is none.

@@ -12,8 +12,8 @@ type Workloads struct {
 	quorum     *Quorum
 }
 
-// Application returns the service with a name, or nil if it does not exist or the swarm is not usable.
-func (w *Workloads) Application(name string) *state.Application {
+// ServiceByName returns the service with a name, or nil if it does not exist or the swarm is not usable.
+func (w *Workloads) ServiceByName(name string) *state.Application {
 	if !w.quorum.IsSwarmUsable() {
 		return nil
 	}
@@ -22,7 +22,7 @@ func (w *Workloads) Application(name string) *state.Application {
 
 // nodeOfOnlyTask returns the declared node that runs the only task of a service, or nil.
 func (w *Workloads) nodeOfOnlyTask(service string) *Node {
-	if id := w.Application(service).OnlyNode(); id != "" {
+	if id := w.ServiceByName(service).OnlyNode(); id != "" {
 		return w.membership.NodeByEntryID(id)
 	}
 	return nil

@@ -24,15 +24,15 @@ const (
 	maxPrunedAbsenceRecords = 100
 )
 
-func (r *Repository) absenceKey(a state.Absence) string {
-	return r.clusterPrefix() + absenceRecordDir + a.SeenAt.UTC().Format(state.IDTime) + "." + a.ID + "." + a.Cause
+func (r *Repository) absenceRecordKey(a state.Absence) string {
+	return r.clusterKeyPrefix() + absenceRecordDir + a.SeenAt.UTC().Format(state.IDTime) + "." + a.ID + "." + a.Cause
 }
 
 // parseAbsenceRecords parses the records of removed and lost backups from a listing of the cluster's objects, oldest
 // first.
 func (r *Repository) parseAbsenceRecords(objects []store.Object) (list []state.Absence) {
 	for _, o := range objects {
-		parts := strings.Split(strings.TrimPrefix(o.Key, r.clusterPrefix()+absenceRecordDir), ".")
+		parts := strings.Split(strings.TrimPrefix(o.Key, r.clusterKeyPrefix()+absenceRecordDir), ".")
 		if at, err := time.Parse(state.IDTime, parts[0]); err == nil && len(parts) == 3 && layout.IsBackupID(parts[1]) {
 			list = append(list, state.Absence{ID: parts[1], Cause: parts[2], SeenAt: at})
 		}
@@ -42,7 +42,7 @@ func (r *Repository) parseAbsenceRecords(objects []store.Object) (list []state.A
 }
 
 func (r *Repository) writeAbsenceRecord(ctx context.Context, a state.Absence) error {
-	return store.WriteAll(ctx, r.store, r.absenceKey(a), []byte(a.Cause+"\n"))
+	return store.WriteAll(ctx, r.store, r.absenceRecordKey(a), []byte(a.Cause+"\n"))
 }
 
 // RecordBackupRemoval records in the repository that requeen has removed a backup, so that no machine reports it as lost.
@@ -59,9 +59,9 @@ func (r *Repository) RecordBackupRemoval(ctx context.Context, id, cause string, 
 	_ = r.writeAbsenceRecord(ctx, state.Absence{ID: id, Cause: cause, SeenAt: r.clock.Now()})
 }
 
-// UpdateAbsences stores those of the wanted records of absent backups that the observation seen lacks. It then deletes
+// SyncAbsenceRecords stores those of the wanted records of absent backups that the observation seen lacks. It then deletes
 // the records that are outdated, and those whose backups have reappeared.
-func (r *Repository) UpdateAbsences(ctx context.Context, seen *state.Repository, wanted []state.Absence) error {
+func (r *Repository) SyncAbsenceRecords(ctx context.Context, seen *state.Repository, wanted []state.Absence) error {
 	has := func(list []state.Absence, a state.Absence) bool {
 		return slices.ContainsFunc(list, func(o state.Absence) bool { return o.ID == a.ID && o.Cause == a.Cause })
 	}
@@ -78,7 +78,7 @@ func (r *Repository) UpdateAbsences(ctx context.Context, seen *state.Repository,
 			isOutdated = pruned > maxPrunedAbsenceRecords
 		}
 		isBack := slices.ContainsFunc(seen.Backups, func(b state.Backup) bool { return b.ID == a.ID && b.Problem == nil })
-		if (isOutdated || isBack) && r.store.Remove(ctx, r.absenceKey(a)) != nil {
+		if (isOutdated || isBack) && r.store.Remove(ctx, r.absenceRecordKey(a)) != nil {
 			break // the storage may forbid deletions
 		}
 	}

@@ -30,10 +30,10 @@ var errAsOfIsReadOnly = repoerr.Plain("-as-of is read-only", "run it without -as
 // time are cached separately.
 func (o Options) urlWithAsOf() string { return strings.TrimSuffix(o.URL+"#"+o.AsOf, "#") }
 
-// asOfStore is a read-only view of a store at an earlier time, which comes from a file system snapshot or from a
+// readOnlyAsOfStore is a read-only view of a store at an earlier time, which comes from a file system snapshot or from a
 // bucket's object versions. It hides the lock. It implements none of the optional store interfaces, so no host can
 // bypass it and read the current objects.
-type asOfStore struct {
+type readOnlyAsOfStore struct {
 	store.Store
 	opts Options
 }
@@ -42,19 +42,23 @@ type asOfStore struct {
 // already point to it.
 func newAsOfStore(live store.Store, o Options) store.Store {
 	if path.IsAbs(o.AsOf) {
-		return asOfStore{live, o}
+		return readOnlyAsOfStore{live, o}
 	}
 	at, _ := time.Parse(time.RFC3339, o.AsOf)
-	return asOfStore{bucketVersionsStore{live, o, at}, o}
+	return readOnlyAsOfStore{bucketVersionsStore{live, o, at}, o}
 }
 
-func (asOfStore) Create(context.Context, string) (store.Writer, error) { return nil, errAsOfIsReadOnly }
-func (asOfStore) CreateOnce(context.Context, string, []byte) error     { return errAsOfIsReadOnly }
-func (asOfStore) Remove(context.Context, string) error                 { return errAsOfIsReadOnly }
-func (asOfStore) SyncDirectory(context.Context, string) error          { return errAsOfIsReadOnly }
-func (asOfStore) RemoveEmptyDirectory(context.Context, string) error   { return errAsOfIsReadOnly }
+func (readOnlyAsOfStore) Create(context.Context, string) (store.Writer, error) {
+	return nil, errAsOfIsReadOnly
+}
+func (readOnlyAsOfStore) CreateOnce(context.Context, string, []byte) error { return errAsOfIsReadOnly }
+func (readOnlyAsOfStore) Remove(context.Context, string) error             { return errAsOfIsReadOnly }
+func (readOnlyAsOfStore) SyncDirectory(context.Context, string) error      { return errAsOfIsReadOnly }
+func (readOnlyAsOfStore) RemoveEmptyDirectory(context.Context, string) error {
+	return errAsOfIsReadOnly
+}
 
-func (p asOfStore) List(ctx context.Context, prefix string) ([]store.Object, error) {
+func (p readOnlyAsOfStore) List(ctx context.Context, prefix string) ([]store.Object, error) {
 	if prefix == p.opts.Cluster+"/"+layout.LockDir+"/" {
 		return nil, nil
 	}

@@ -15,21 +15,21 @@ import (
 )
 
 const (
-	// lossSearchTimeout is the time limit for searching a bucket's old versions for lost backups.
-	lossSearchTimeout = 30 * time.Second
+	// lostBackupSearchTimeout is the time limit for searching a bucket's old versions for lost backups.
+	lostBackupSearchTimeout = 30 * time.Second
 	// lossIncidentWindow is the period before the latest loss of a backup in which other losses count as the same
 	// incident.
 	lossIncidentWindow = 24 * time.Hour
-	// recentBackupMaxAge is the age below which a backup lets an otherwise healthy repository skip the search for lost
+	// skipLossSearchMaxBackupAge is the age below which a backup lets an otherwise healthy repository skip the search for lost
 	// backups. An hourly schedule, whose bucket has very many versions to list, always has such a backup.
-	recentBackupMaxAge = 2 * time.Hour
+	skipLossSearchMaxBackupAge = 2 * time.Hour
 )
 
 // AsOfTimeBeforeLoss returns the time to pass to -as-of in order to see the backups that a versioned bucket has lost. It
 // returns "" if the bucket has no old versions of lost backups. A backup that requeen has removed, or whose loss the
 // user has accepted, does not count as lost.
 func (r *Repository) AsOfTimeBeforeLoss(ctx context.Context) string {
-	return timeBeforeLoss(ctx, r.store, r.clusterPrefix(), r.clock.Now(), r.ListWithAbsences)
+	return lastBackupTimeBeforeLoss(ctx, r.store, r.clusterKeyPrefix(), r.clock.Now(), r.ListWithAbsences)
 }
 
 // AsOfTimeBeforeEmptied returns the time to pass to -as-of for a bucket URL under which no cluster has any backups left. It
@@ -41,13 +41,13 @@ func AsOfTimeBeforeEmptied(ctx context.Context, url string) string {
 	}
 	defer func() { _ = s.Close() }()
 	noBackups := func(context.Context) ([]state.Backup, []state.Absence, error) { return nil, nil, nil }
-	return timeBeforeLoss(ctx, s, "", time.Now(), noBackups)
+	return lastBackupTimeBeforeLoss(ctx, s, "", time.Now(), noBackups)
 }
 
-// timeBeforeLoss returns, in RFC 3339, when the last backup before the latest loss was stored, or "" if it finds no
+// lastBackupTimeBeforeLoss returns, in RFC 3339, when the last backup before the latest loss was stored, or "" if it finds no
 // loss. The moment just before the first manifest disappeared would be too late, because the backup's data may have
 // been deleted minutes earlier. list returns the current backups and the records of absent ones.
-func timeBeforeLoss(
+func lastBackupTimeBeforeLoss(
 	ctx context.Context, s store.Store, prefix string, now time.Time,
 	list func(context.Context) ([]state.Backup, []state.Absence, error),
 ) string {
@@ -55,7 +55,7 @@ func timeBeforeLoss(
 	if !ok {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, lossSearchTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lostBackupSearchTimeout)
 	defer cancel()
 	present, notes, err := list(ctx)
 	isLost, isRemoved := map[string]bool{}, map[string]bool{}
@@ -67,7 +67,7 @@ func timeBeforeLoss(
 		}
 	}
 	whole := lists.Filter(present, func(b state.Backup) bool { return b.Problem == nil || b.Problem.Code != diag.BackupDamaged })
-	hasRecent := slices.ContainsFunc(whole, func(b state.Backup) bool { return now.Sub(b.TakenAt) < recentBackupMaxAge })
+	hasRecent := slices.ContainsFunc(whole, func(b state.Backup) bool { return now.Sub(b.TakenAt) < skipLossSearchMaxBackupAge })
 	isHealthy := hasRecent && len(whole) == len(present) && len(isLost) == 0
 	if err != nil || isHealthy {
 		return ""
@@ -78,7 +78,7 @@ func timeBeforeLoss(
 	for key, versions := range all {
 		id, first := path.Base(path.Dir(key)), versions[len(versions)-1]
 		isKept := !first.IsDeleteMarker && (len(versions) > 1 || first.ID != store.NullVersionID)
-		if taken, err := layout.ParseID(id); err == nil && path.Base(key) == layout.ManifestName && isKept {
+		if taken, err := layout.ParseBackupIDTime(id); err == nil && path.Base(key) == layout.ManifestName && isKept {
 			isDeleted[id] = versions[0].IsDeleteMarker
 			stored[id] = first.Modified
 			changed[id] = versions[0].Modified

@@ -153,7 +153,7 @@ func TestTimeBeforeLoss(t *testing.T) {
 		if test.want > 0 {
 			want = at(test.want).Format(time.RFC3339)
 		}
-		if have := timeBeforeLoss(t.Context(), history, "prod/", at(10000), func(context.Context) ([]state.Backup, []state.Absence, error) { return present, notes, nil }); have != want {
+		if have := lastBackupTimeBeforeLoss(t.Context(), history, "prod/", at(10000), func(context.Context) ([]state.Backup, []state.Absence, error) { return present, notes, nil }); have != want {
 			t.Errorf("%s: %q, want %q", name, have, want)
 		}
 	}

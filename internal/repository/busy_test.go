@@ -29,7 +29,7 @@ func TestAStorageThatIsBusyForSomeSecondsIsAskedAgain(t *testing.T) {
 	})
 	r.store, _ = openStore(Options{URL: r.opts.URL, Patient: true})
 	began := time.Now()
-	if _, err := r.Get(ctx, "20260301T030000Z-0a1b2c"); !errors.Is(err, repoerr.ErrNotFound) {
+	if _, err := r.GetBackup(ctx, "20260301T030000Z-0a1b2c"); !errors.Is(err, repoerr.ErrNotFound) {
 		t.Errorf("after %d requests in %s: %v", asked.Load(), time.Since(began).Round(100*time.Millisecond), err)
 	}
 }

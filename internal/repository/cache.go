@@ -12,18 +12,18 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Cache keeps the parts of a backup that are needed again for each of its sources: the manifest, the list of its data,
+// BackupMetadataCache keeps the parts of a backup that are needed again for each of its sources: the manifest, the list of its data,
 // restic's passwords and the locations of images. It lives in memory, and never keeps a failed or damaged read. It does
 // not notice later changes in the storage, so it suits restores, which verify the data that they read, but not checks
 // or removals. The zero value is ready to use, and is safe for concurrent use.
-type Cache struct {
-	backups onceCache[state.Backup]
-	objects onceCache[[]byte]
-	images  onceCache[*restic.StreamIndex]
+type BackupMetadataCache struct {
+	backups            onceCache[state.Backup]
+	decodedObjects     onceCache[[]byte]
+	imageStreamIndexes onceCache[*restic.StreamIndex]
 }
 
 // cacheKey identifies a cached value, such as a backup or one of its objects. Fields that don't apply are empty.
-type cacheKey struct{ url, cluster, backup, objectSHA256 string }
+type cacheKey struct{ url, cluster, backupID, objectSHA256 string }
 
 // onceCache is a cache that loads each value only once. Concurrent callers for the same key wait for the running load.
 type onceCache[V any] struct {
@@ -68,17 +68,17 @@ func (m *onceCache[V]) getOrLoad(
 // from the storage exactly once. The copy shares r's connection, and need not be closed.
 func (r *Repository) WithNewCache() *Repository {
 	cached := *r
-	cached.opts.Cache, cached.opts.Manifests = new(Cache), nil
+	cached.opts.Cache, cached.opts.Manifests = new(BackupMetadataCache), nil
 	return &cached
 }
 
-// Get returns one backup, in the same form as List. It returns ErrNotFound if the manifest does not exist, and
+// GetBackup returns one backup, in the same form as List. It returns ErrNotFound if the manifest does not exist, and
 // ErrManifest if it is invalid. With a Cache, the backup's slices are shared between callers, who must not modify them.
-func (r *Repository) Get(ctx context.Context, id string) (state.Backup, error) {
+func (r *Repository) GetBackup(ctx context.Context, id string) (state.Backup, error) {
 	if r.opts.Cache == nil {
 		return r.get(ctx, id)
 	}
-	key := cacheKey{url: r.opts.URL, cluster: r.cluster, backup: id}
+	key := cacheKey{url: r.opts.URL, cluster: r.cluster, backupID: id}
 	return r.opts.Cache.backups.getOrLoad(ctx, key, func() (state.Backup, bool, error) {
 		b, err := r.get(ctx, id)
 		return b, err == nil && b.Problem == nil, err
@@ -88,18 +88,18 @@ func (r *Repository) Get(ctx context.Context, id string) (state.Backup, error) {
 // maxCachedObjectBytes is the size in bytes of the largest decoded object that a Cache holds.
 const maxCachedObjectBytes = 32 << 20
 
-// openArchive returns the decrypted and decompressed content of a stored object. For an object that refers to a restic
+// openArchiveCached returns the decrypted and decompressed content of a stored object. For an object that refers to a restic
 // snapshot, that is the password archive and not the snapshot's data. Password archives and the list of a backup's data
 // come from the Cache, if there is one.
-func (r *Repository) openArchive(
+func (r *Repository) openArchiveCached(
 	ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string,
 ) (io.ReadCloser, error) {
-	isCacheable := o.InRestic() || layout.PlainName(o.Name) == state.DataObject
+	isCacheable := o.InRestic() || layout.NameWithoutSuffixes(o.Name) == state.DataObject
 	if r.opts.Cache == nil || !isCacheable {
 		return r.decodeWithFallback(ctx, id, o, plain, recipients)
 	}
 	key := cacheKey{r.opts.URL, r.cluster, id, o.SHA256}
-	content, err := r.opts.Cache.objects.getOrLoad(ctx, key, func() ([]byte, bool, error) {
+	content, err := r.opts.Cache.decodedObjects.getOrLoad(ctx, key, func() ([]byte, bool, error) {
 		in, err := r.decodeWithFallback(ctx, id, o, plain, recipients)
 		if err != nil {
 			return nil, false, err

@@ -32,9 +32,9 @@ const (
 	coarsestModTimeResolution = 2 * time.Second
 )
 
-// readManifest returns the content of a backup's manifest, from the cache if it is unchanged. listing must be a fresh
+// readManifestCached returns the content of a backup's manifest, from the cache if it is unchanged. listing must be a fresh
 // list of the backup's objects.
-func (r *Repository) readManifest(ctx context.Context, id string, listing []store.Object) ([]byte, error) {
+func (r *Repository) readManifestCached(ctx context.Context, id string, listing []store.Object) ([]byte, error) {
 	m, key := r.opts.Manifests, r.backupFileKey(id, layout.ManifestName)
 	at := slices.IndexFunc(listing, func(o store.Object) bool { return o.Key == key })
 	isCacheable := m != nil && at >= 0 && r.hasStableTimestamp(listing[at])

@@ -15,8 +15,8 @@ import (
 func TestACacheReadsTheCommonPartsOnce(t *testing.T) {
 	r, root := newRepository(t)
 	list := []byte("the list of its data")
-	r.opts.Cache = new(Cache)
-	if _, err := r.Get(t.Context(), testID); err == nil {
+	r.opts.Cache = new(BackupMetadataCache)
+	if _, err := r.GetBackup(t.Context(), testID); err == nil {
 		t.Fatal("a backup is found before it is stored")
 	}
 	store1(t, r, testID, map[string][]byte{state.DataObject: list, "volume-a.tar": []byte("files")})
@@ -39,7 +39,7 @@ func TestACacheReadsTheCommonPartsOnce(t *testing.T) {
 		t.Error("a source's archive is not read from the storage")
 	}
 	r.opts.Cache = nil
-	if _, err := r.Get(t.Context(), testID); err == nil {
+	if _, err := r.GetBackup(t.Context(), testID); err == nil {
 		t.Error("without a cache the removal is not seen")
 	}
 }
@@ -63,7 +63,7 @@ func TestAManifestIsReadAgainWhenItsListingDiffers(t *testing.T) {
 		if list, err := r.List(t.Context()); err != nil || len(list) != 1 || (list[0].Problem == nil) != c.isGood {
 			t.Errorf("listing %d: %+v, %v", i, list, err)
 		}
-		if _, err := r.WithNewCache().Get(t.Context(), testID); (err == nil) != bytes.Equal(c.content, good) {
+		if _, err := r.WithNewCache().GetBackup(t.Context(), testID); (err == nil) != bytes.Equal(c.content, good) {
 			t.Errorf("check %d: %v", i, err)
 		}
 	}

@@ -73,7 +73,7 @@ func notedAt(o store.Object) time.Time {
 // newNote is a name that nobody else has, and newer than those that are there: the clocks of two machines differ.
 func (r *Repository) newNote(id string, there []store.Object) string {
 	at := r.clock.Now().UTC().Truncate(time.Millisecond)
-	if all := notes(r.backupPrefix(id), there); len(all) > 0 && !at.After(notedAt(all[0])) {
+	if all := notes(r.backupKeyPrefix(id), there); len(all) > 0 && !at.After(notedAt(all[0])) {
 		at = notedAt(all[0]).Add(time.Millisecond)
 	}
 	var own [4]byte
@@ -91,7 +91,7 @@ func (r *Repository) dropNotes(ctx context.Context, prefix string, there []store
 			continue
 		}
 		err := r.store.Remove(ctx, o.Key)
-		if errors.Is(err, store.ErrDeclined) { // as with credentials that may only add: each listing would read it
+		if errors.Is(err, store.ErrChangeDeclined) { // as with credentials that may only add: each listing would read it
 			err = store.WriteAll(ctx, r.store, o.Key, nil)
 		}
 		if err != nil {
@@ -103,7 +103,7 @@ func (r *Repository) dropNotes(ctx context.Context, prefix string, there []store
 // addChecks adds what stands beside a manifest to what is in it, and gives which damage that takes back. On add-only
 // storage a note is the only record of damage, so a note that the storage does not return is an error.
 func (r *Repository) addChecks(ctx context.Context, b *state.Backup, id string, there []store.Object) (takenBack time.Time, _ error) {
-	all := notes(r.backupPrefix(id), there)
+	all := notes(r.backupKeyPrefix(id), there)
 	for _, o := range all {
 		if !sameMoment(all[0], o) {
 			continue
@@ -128,7 +128,7 @@ func (r *Repository) addChecks(ctx context.Context, b *state.Backup, id string, 
 
 // readNote returns the checks in a note. A corrupt note counts as damage until a later check finds the backup whole.
 func (r *Repository) readNote(ctx context.Context, o store.Object) (c laterChecks, _ error) {
-	data, err := store.ReadAll(ctx, r.store, o.Key, store.MaxRecordSize)
+	data, err := store.ReadAll(ctx, r.store, o.Key, store.MaxMetadataObjectBytes)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), err == nil && len(data) == 0: // see dropNotes: the manifest has it by now
 		return c, nil

@@ -50,7 +50,7 @@ func TestDamageThatIsTakenBackStaysSo(t *testing.T) {
 	if err := r.RecordChecked(ctx, testID, state.LevelRaft, true, at); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := r.Get(ctx, testID); err != nil || b.StoredDamaged() || !b.OpenedAt.Equal(at) || s.removes != 0 {
+	if b, err := r.GetBackup(ctx, testID); err != nil || b.StoredDamaged() || !b.OpenedAt.Equal(at) || s.removes != 0 {
 		t.Errorf("%+v, %+v, %v", b, b.Checked, err)
 	}
 }
@@ -85,7 +85,7 @@ func TestChecksCostListingsNothing(t *testing.T) {
 	t.Parallel()
 	r, _ := newRepository(t)
 	storedIn(t, r)
-	s := &clinging{Store: r.store, refusal: store.ErrDeclined}
+	s := &clinging{Store: r.store, refusal: store.ErrChangeDeclined}
 	r.store = s
 	for day := range 3 {
 		at := openedAt.AddDate(0, 0, day)
@@ -125,17 +125,17 @@ func TestAnUnreadableNoteIsNotSkipped(t *testing.T) {
 		t.Error("a backup with an unread note counts as good")
 	}
 	r.store = failingNotes{working, fs.ErrNotExist}
-	if b, err := r.Get(ctx, testID); err != nil || b.StoredDamaged() {
+	if b, err := r.GetBackup(ctx, testID); err != nil || b.StoredDamaged() {
 		t.Errorf("with a note that was just removed: %+v, %v", b.Checked, err)
 	}
 	r.store = working
-	if b, err := r.Get(ctx, testID); err != nil || !b.StoredDamaged() {
+	if b, err := r.GetBackup(ctx, testID); err != nil || !b.StoredDamaged() {
 		t.Errorf("with a corrupt note: %+v, %v", b.Checked, err)
 	}
 	if err := r.RecordChecked(ctx, testID, state.LevelRaft, true, r.clock.Now().Add(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := r.Get(ctx, testID); err != nil || b.StoredDamaged() || len(b.Suspect) > 0 {
+	if b, err := r.GetBackup(ctx, testID); err != nil || b.StoredDamaged() || len(b.Suspect) > 0 {
 		t.Errorf("after a new check: %+v, %v", b.Checked, err)
 	}
 }

@@ -46,7 +46,7 @@ func (w *Writer) Commit(ctx context.Context, manifest state.Backup) error {
 }
 
 func (w *Writer) commit(ctx context.Context, data []byte) error {
-	r, prefix := w.repo, w.repo.backupPrefix(w.id)
+	r, prefix := w.repo, w.repo.backupKeyPrefix(w.id)
 	if err := w.complete(ctx); err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (w *Writer) commit(ctx context.Context, data []byte) error {
 		return err
 	}
 	if len(sharedObjects(w.stored)) > 0 {
-		if err := r.store.SyncDirectory(ctx, r.sharedPrefix()); err != nil {
+		if err := r.store.SyncDirectory(ctx, r.sharedImagesKeyPrefix()); err != nil {
 			return err
 		}
 	}
@@ -80,16 +80,16 @@ func (w *Writer) commit(ctx context.Context, data []byte) error {
 
 // complete looks once more that what was put, and nothing else of a backup, is there.
 func (w *Writer) complete(ctx context.Context) error {
-	store.RefreshCachedListing(ctx, w.repo.store, w.repo.clusterPrefix())
+	store.RefreshCachedListing(ctx, w.repo.store, w.repo.clusterKeyPrefix())
 	if err := w.lostLock(ctx); err != nil {
 		return err
 	}
 	r := w.repo
-	objects, err := r.store.List(ctx, r.backupPrefix(w.id))
+	objects, err := r.store.List(ctx, r.backupKeyPrefix(w.id))
 	if err != nil {
 		return err
 	}
-	if hasManifest(r.backupPrefix(w.id), objects) {
+	if hasManifest(r.backupKeyPrefix(w.id), objects) {
 		return r.occupied(w.id, objects)
 	}
 	problem, err := r.checkObjectsPresent(ctx, w.id, w.stored, objects)
@@ -100,7 +100,7 @@ func (w *Writer) complete(ctx context.Context) error {
 		return r.refuse(repoerr.ErrDigest, problem.Text, "Something else is changing the repository", problem.Remedy, nil)
 	}
 	own := len(w.stored) - len(sharedObjects(w.stored))
-	if objects = withoutUnrelatedFiles(r.backupPrefix(w.id), objects); len(objects) != own {
+	if objects = withoutUnrelatedFiles(r.backupKeyPrefix(w.id), objects); len(objects) != own {
 		return r.refuse(repoerr.ErrIncomplete,
 			fmt.Sprintf("there are %d objects under %s, but this run stored %d", len(objects), w.id, own),
 			"Something else is writing to the repository",

@@ -41,7 +41,7 @@ func (r *Repository) Copy(ctx context.Context, from *Repository, id string, prog
 	if err != nil {
 		return b, err
 	}
-	if there, err := r.Get(ctx, id); err == nil {
+	if there, err := r.GetBackup(ctx, id); err == nil {
 		if there, err = r.copied(b, there); err != nil {
 			return there, err
 		}
@@ -66,7 +66,7 @@ func (r *Repository) Copy(ctx context.Context, from *Repository, id string, prog
 	if err != nil {
 		return state.Backup{}, errors.Join(err, w.Abort(context.WithoutCancel(ctx)))
 	}
-	there, err := r.Get(ctx, id)
+	there, err := r.GetBackup(ctx, id)
 	if err != nil {
 		return there, err
 	}
@@ -158,7 +158,7 @@ func (r *Repository) takesAsIs(b state.Backup) bool {
 	case b.PlainStored || r.opts.Plaintext:
 		return b.PlainStored && r.opts.Plaintext
 	}
-	return recipients.Same(b.Recipients, r.recipients.Texts)
+	return recipients.HaveSameKeys(b.Recipients, r.recipients.Texts)
 }
 
 // copied judges what is there under the ID already.
@@ -248,7 +248,7 @@ func (w *Writer) putAsIs(ctx context.Context, from *Repository, o state.StoredOb
 	}
 	defer in.Close()
 	key := w.repo.objectKey(w.id, o)
-	out, err := w.repo.store.Create(store.WithSize(ctx, o.Size), key)
+	out, err := w.repo.store.Create(store.WithExactSize(ctx, o.Size), key)
 	if err != nil {
 		return err
 	}
@@ -301,7 +301,7 @@ func (w *Writer) copyAnew(ctx context.Context, from *Repository, b state.Backup,
 			}
 			continue
 		}
-		stored, err := w.putAnew(ctx, from, o, layout.PlainName(o.Name), progress)
+		stored, err := w.putAnew(ctx, from, o, layout.NameWithoutSuffixes(o.Name), progress)
 		if err != nil {
 			return err
 		}
@@ -318,7 +318,7 @@ func (w *Writer) copyAnew(ctx context.Context, from *Repository, b state.Backup,
 
 // copyImage encrypts an image anew unless this repository has it, and notes in d where it is.
 func (w *Writer) copyImage(ctx context.Context, from *Repository, o state.StoredObject, d *state.BackupData, progress func(CopyProgress)) error {
-	stored, found, err := w.repo.FindImage(ctx, d)
+	stored, found, err := w.repo.ReuseIntactSharedImage(ctx, d)
 	if found {
 		w.include(stored)
 	} else if err == nil {
@@ -334,5 +334,5 @@ func (w *Writer) putAnew(ctx context.Context, from *Repository, o state.StoredOb
 		return state.StoredObject{}, err
 	}
 	defer in.Close()
-	return w.add(store.WithSize(ctx, o.Size), name, o.Shared, in, func(n int64) { progress(CopyProgress{Object: o.Name, Bytes: n, Total: o.Size}) })
+	return w.add(store.WithExactSize(ctx, o.Size), name, o.Shared, in, func(n int64) { progress(CopyProgress{Object: o.Name, Bytes: n, Total: o.Size}) })
 }

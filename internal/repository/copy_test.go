@@ -54,7 +54,7 @@ func storedIn(t *testing.T, r *Repository) state.Backup {
 	if err := w.Commit(ctx, m); err != nil {
 		t.Fatal(err)
 	}
-	b, err := r.Get(ctx, testID)
+	b, err := r.GetBackup(ctx, testID)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,8 +17,8 @@ func (u DailyTaskDir) ObjectCacheDir() string {
 	return filepath.Join(string(u), "copies")
 }
 
-// reset makes all daily tasks due again.
-func (u DailyTaskDir) reset() {
+// markAllTasksDue makes all daily tasks due again.
+func (u DailyTaskDir) markAllTasksDue() {
 	records, _ := os.ReadDir(string(u)) // the path "" yields no records
 	for _, record := range records {
 		if !record.IsDir() {

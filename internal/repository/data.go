@@ -32,7 +32,7 @@ func (r *Repository) putAhead(ctx context.Context, id, name string, src io.Reade
 		return state.StoredObject{}, err
 	}
 	w.later = true
-	key := r.backupFileKey(id, layout.StoredName(name, r.opts.Plaintext))
+	key := r.backupFileKey(id, layout.StoredFileName(name, r.opts.Plaintext))
 	for _, o := range there {
 		if o.Key == key {
 			if err := r.store.Remove(ctx, key); err != nil {
@@ -65,7 +65,7 @@ func (r *Repository) Continue(ctx context.Context, id string, ahead []state.Stor
 			problem.Remedy, nil)
 	}
 	for _, o := range ahead {
-		if o.Shared { // PutImage or FindImage has read it back
+		if o.Shared { // PutSharedImage or ReuseImageSnapshot has read it back
 			continue
 		}
 		if err := r.checkStored(ctx, id, o); err != nil {
@@ -81,7 +81,7 @@ func (r *Repository) Continue(ctx context.Context, id string, ahead []state.Stor
 
 // writer is one of a backup that has no manifest, with what lies under its ID.
 func (r *Repository) writer(ctx context.Context, id string) (*Writer, []store.Object, error) {
-	if _, err := layout.ParseID(id); err != nil {
+	if _, err := layout.ParseBackupIDTime(id); err != nil {
 		return nil, nil, r.refuse(repoerr.ErrManifest, "a backup can't be stored under this ID", "",
 			"use an ID that requeen generated", err)
 	}
@@ -93,12 +93,12 @@ func (r *Repository) writer(ctx context.Context, id string) (*Writer, []store.Ob
 	if _, err := r.opts.signer(); err != nil {
 		return nil, nil, err
 	}
-	there, err := r.store.List(ctx, r.backupPrefix(id))
+	there, err := r.store.List(ctx, r.backupKeyPrefix(id))
 	if err != nil {
 		return nil, nil, repoerr.Failed(r.url, "it can't be listed", "No backup can be stored there",
 			"check read access to the repository, then run the command again", err)
 	}
-	if hasManifest(r.backupPrefix(id), there) {
+	if hasManifest(r.backupKeyPrefix(id), there) {
 		return nil, nil, r.occupied(id, there)
 	}
 	_, locked, err := r.Lock().LockedBy(ctx)
@@ -112,7 +112,7 @@ func (r *Repository) writer(ctx context.Context, id string) (*Writer, []store.Ob
 // removeOthers removes what lies under the ID and was not stored ahead.
 func (w *Writer) removeOthers(ctx context.Context, there []store.Object) error {
 	r := w.repo
-	for _, o := range withoutUnrelatedFiles(r.backupPrefix(w.id), there) {
+	for _, o := range withoutUnrelatedFiles(r.backupKeyPrefix(w.id), there) {
 		if slices.ContainsFunc(w.ahead, func(a state.StoredObject) bool { return r.objectKey(w.id, a) == o.Key }) {
 			continue
 		}

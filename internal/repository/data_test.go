@@ -97,7 +97,7 @@ func TestForeignFilesKeepNoBackupFromBeingMade(t *testing.T) {
 	if err := w.Commit(t.Context(), manifest()); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := r.Get(t.Context(), testID); err != nil || b.Problem != nil || len(b.Stored) != 2 {
+	if b, err := r.GetBackup(t.Context(), testID); err != nil || b.Problem != nil || len(b.Stored) != 2 {
 		t.Errorf("%+v, %v", b, err)
 	}
 	if _, err := os.Stat(desktop); err != nil {
@@ -171,7 +171,7 @@ func TestPutAheadEndsThoughItsShareHangs(t *testing.T) {
 	}
 	close(s.until)
 	eventually(t, "nothing is left", func() bool {
-		there, err := r.store.List(t.Context(), r.backupPrefix(testID))
+		there, err := r.store.List(t.Context(), r.backupKeyPrefix(testID))
 		return err == nil && len(there) == 0
 	})
 }

@@ -33,7 +33,7 @@ func TestWhereAHostsResticFindsTheStorage(t *testing.T) {
 			defer func() { _ = s.Close() }()
 			shared, _ := store.As[store.DirectWritable](s)
 			settings, err := shared.ResticSettings(ctx, "prod.restic/db")
-			if got := settings[store.ResticRepository]; got != c.want && (err == nil || !strings.Contains(err.Error(), c.want)) {
+			if got := settings[store.ResticRepositoryEnv]; got != c.want && (err == nil || !strings.Contains(err.Error(), c.want)) {
 				t.Errorf("%q, %v; want %q", got, err, c.want)
 			}
 		})

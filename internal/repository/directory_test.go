@@ -70,7 +70,7 @@ func TestARepositoryWhoseDiskIsGone(t *testing.T) {
 	}
 	for name, do := range map[string]func() error{
 		"list":      func() error { _, err := r.List(ctx); return err },
-		"get":       func() error { _, err := r.Get(ctx, testID); return err },
+		"get":       func() error { _, err := r.GetBackup(ctx, testID); return err },
 		"read lock": func() error { _, err := r.Lock().ReadLock(ctx); return err },
 		"lock":      func() error { _, err := r.Lock().Acquire(ctx, lock.Options{}); return err },
 		"store":     func() error { _, err := r.Create(ctx, testID); return err },
@@ -135,7 +135,7 @@ func TestAHungShareKeepsNobody(t *testing.T) {
 	look("verified", func(c context.Context) error { return r.VerifyObjects(c, testID) })
 	hang(t, filepath.Join(place, layout.ManifestName))
 	look("copied", func(c context.Context) error { _, err := other.Copy(c, r, testID, nil); return err })
-	look("looked at", func(c context.Context) error { _, err := r.Get(c, testID); return err })
+	look("looked at", func(c context.Context) error { _, err := r.GetBackup(c, testID); return err })
 	if err := r.Close(); err != nil {
 		t.Error(err)
 	}

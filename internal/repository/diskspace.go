@@ -13,7 +13,7 @@ const diskSpaceTimeout = 5 * time.Second
 // Room returns the size and the free space of the repository's file system. It returns nil for a bucket, and if the
 // storage does not answer in time.
 func (r *Repository) Room(ctx context.Context) *state.Room {
-	files, ok := store.As[store.Directory](r.store)
+	files, ok := store.As[store.FileSystemStore](r.store)
 	if !ok {
 		return nil
 	}

@@ -61,7 +61,7 @@ func TestABackupThatFailedItsDrillIsSuspect(t *testing.T) {
 		if err := r.RecordDrill(ctx, testID, c.drill); err != nil {
 			t.Fatal(err)
 		}
-		if b, err := r.Get(ctx, testID); err != nil || !slices.Equal(b.Suspect, c.want) {
+		if b, err := r.GetBackup(ctx, testID); err != nil || !slices.Equal(b.Suspect, c.want) {
 			t.Errorf("after %+v: suspect for %q, want %q, %v", c.drill, b.Suspect, c.want, err)
 		}
 	}
@@ -96,13 +96,13 @@ func TestADoubtThatWasStoredIsTakenBack(t *testing.T) {
 	if err = errors.Join(err, w.Commit(ctx, m)); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := r.Get(ctx, testID); err != nil || len(b.Suspect) != 1 {
+	if b, err := r.GetBackup(ctx, testID); err != nil || len(b.Suspect) != 1 {
 		t.Errorf("suspect for %q, %v", b.Suspect, err)
 	}
 	if err := r.RecordDrill(ctx, testID, state.Drill{At: taken.Add(time.Hour), Node: "w1"}); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := r.Get(ctx, testID); err != nil || len(b.Suspect) != 0 {
+	if b, err := r.GetBackup(ctx, testID); err != nil || len(b.Suspect) != 0 {
 		t.Errorf("it came back whole, and is suspect for %q, %v", b.Suspect, err)
 	}
 }

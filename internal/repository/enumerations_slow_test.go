@@ -24,7 +24,7 @@ func TestEveryFaultWhileCopying(t *testing.T) {
 		to.recipients = from.recipients
 		_, err := to.Copy(ctx, from, testID, nil)
 		to.store = f.Store
-		b, found := to.Get(ctx, testID)
+		b, found := to.GetBackup(ctx, testID)
 		switch {
 		case err == nil && (found != nil || b.Problem != nil):
 			t.Fatalf("copied, and there is none: %v, %+v", found, b.Problem)
@@ -179,7 +179,7 @@ func TestEveryFaultWhileRecording(t *testing.T) {
 				}
 				break
 			}
-			b, unread := r.Get(ctx, testID)
+			b, unread := r.GetBackup(ctx, testID)
 			if err == nil && (!strings.HasPrefix(f.failed, "remove "+checksPrefix) || !b.OpenedAt.Equal(openedAt)) { // a note that stays does no harm
 				t.Errorf("%s failed, and nobody noticed", f.failed)
 			}

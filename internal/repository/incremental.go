@@ -29,13 +29,13 @@ import (
 // with one folder for each source. In format 3, each source had its own restic repository. The manifests are the only
 // record of which snapshots are still needed.
 
-// nodeRepositoryKind is the first word in the name of a restic repository that belongs to a node.
-const nodeRepositoryKind = "node"
+// nodeResticNameKind is the first word in the name of a restic repository that belongs to a node.
+const nodeResticNameKind = "node"
 
 // isInNodeResticRepository reports whether an object refers to a snapshot in a node's restic repository, as opposed to
 // the per-source repositories of format 3.
 func isInNodeResticRepository(o state.StoredObject) bool {
-	return strings.HasPrefix(o.Snapshot.Repository, nodeRepositoryKind+"-")
+	return strings.HasPrefix(o.Snapshot.Repository, nodeResticNameKind+"-")
 }
 
 // SnapshotFolderName returns the name of the top-level directory that holds a source in a restic snapshot.
@@ -45,8 +45,8 @@ func SnapshotFolderName(d state.BackupData) string {
 
 var isValidFolderName = regexp.MustCompile(`^[a-z]+-[A-Za-z0-9._-]+$`).MatchString
 
-// passwordFile is the name of the tar entry in which a backup stores the password of a restic repository.
-const passwordFile = "password"
+// passwordTarEntryName is the name of the tar entry in which a backup stores the password of a restic repository.
+const passwordTarEntryName = "password"
 
 var resticNamePattern = regexp.MustCompile(`^[a-z]+-[A-Za-z0-9._-]+\.[0-9a-f]{8}\.[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$`)
 
@@ -55,17 +55,17 @@ func isValidSnapshotReference(s state.Snapshot) bool {
 	return resticNamePattern.MatchString(s.Repository) && restic.IsID(s.ID)
 }
 
-func (r *Repository) resticPrefix() string { return r.cluster + layout.ResticSuffix + "/" }
+func (r *Repository) resticKeyPrefix() string { return r.cluster + layout.ResticDirSuffix + "/" }
 
 // resticRepository returns the cluster's restic repository with the given name. password may be "" for operations that
 // decrypt nothing.
 func (r *Repository) resticRepository(name, password string) restic.Repository {
-	return restic.Repository{Store: r.store, Prefix: r.resticPrefix() + name + "/", Password: password}
+	return restic.Repository{Store: r.store, Prefix: r.resticKeyPrefix() + name + "/", Password: password}
 }
 
 // nodeResticNamePrefix returns the prefix that the names of a node's restic repositories share: "node-<name>.".
 func nodeResticNamePrefix(node string) string {
-	return strings.TrimSuffix(state.DataArchive(nodeRepositoryKind, node), "tar")
+	return strings.TrimSuffix(state.DataArchive(nodeResticNameKind, node), "tar")
 }
 
 // shortFingerprint returns a fingerprint of the texts: the first eight hexadecimal digits of their SHA-256.
@@ -108,7 +108,7 @@ func (r *Repository) ReuseOrCreateResticPassword(ctx context.Context, nodes ...s
 			isReusable := !slices.Contains(otherNodesFingerprints, passwordFingerprint) &&
 				r.takesAsIs(b) && !r.mayPasswordBeExposed(ctx, o)
 			if isReusable {
-				if password, err := r.resticPassword(ctx, b.ID, o, b.PlainStored, b.Recipients); err == nil {
+				if password, err := r.resticPasswordWithFallback(ctx, b.ID, o, b.PlainStored, b.Recipients); err == nil {
 					return password
 				}
 			}
@@ -137,11 +137,11 @@ func (r *Repository) findNewestBackupWithSnapshot(
 	return state.Backup{}, state.StoredObject{}, false
 }
 
-// decodePassword decrypts a backup's password object, and returns the restic password in it.
-func (r *Repository) decodePassword(
+// decryptResticPassword decrypts a backup's password object, and returns the restic password in it.
+func (r *Repository) decryptResticPassword(
 	ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string,
 ) (string, error) {
-	in, err := r.openArchive(ctx, id, o, plain, recipients)
+	in, err := r.openArchiveCached(ctx, id, o, plain, recipients)
 	if err != nil {
 		return "", err
 	}
@@ -152,7 +152,7 @@ func (r *Repository) decodePassword(
 	}
 	files, _ := archive.ReadTar(bytes.NewReader(content))
 	for _, f := range files {
-		if password := strings.TrimSpace(string(f.Data)); f.Name == passwordFile && restic.IsPassword(password) {
+		if password := strings.TrimSpace(string(f.Data)); f.Name == passwordTarEntryName && restic.IsPassword(password) {
 			return password, nil
 		}
 	}
@@ -160,8 +160,8 @@ func (r *Repository) decodePassword(
 		"Its data can't be read", "use another backup", nil)
 }
 
-// Incremental is one node's restic repository, opened for adding snapshots.
-type Incremental struct {
+// NodeResticRepository is one node's restic repository, opened for adding snapshots.
+type NodeResticRepository struct {
 	// ParentSnapshotID is the ID of the repository's snapshot in the newest backup, or "" if there is none. restic reads only the
 	// files that differ from this snapshot.
 	ParentSnapshotID string
@@ -178,14 +178,14 @@ type Incremental struct {
 	restic        restic.Repository
 }
 
-// OpenIncremental opens the newest usable restic repository that has the node's password, or creates one. An existing
+// OpenOrCreateNodeRestic opens the newest usable restic repository that has the node's password, or creates one. An existing
 // repository may be named after a node that this one has replaced.
-func (r *Repository) OpenIncremental(ctx context.Context, node, password string) (*Incremental, error) {
+func (r *Repository) OpenOrCreateNodeRestic(ctx context.Context, node, password string) (*NodeResticRepository, error) {
 	if !restic.IsPassword(password) {
 		return nil, fmt.Errorf("the password that %s keeps for restic is damaged: remove /var/lib/requeen/restic/%s there",
 			node, r.HostPasswordFileName(node))
 	}
-	in := &Incremental{
+	in := &NodeResticRepository{
 		repo: r, node: node, newNamePrefix: nodeResticNamePrefix(node) + shortFingerprint(password) + ".",
 		restic: restic.Repository{Password: password},
 	}
@@ -195,15 +195,15 @@ func (r *Repository) OpenIncremental(ctx context.Context, node, password string)
 	return in, nil
 }
 
-func (in *Incremental) openOrCreate(ctx context.Context) error {
+func (in *NodeResticRepository) openOrCreate(ctx context.Context) error {
 	r := in.repo
-	names, err := r.store.ListNames(ctx, r.resticPrefix())
+	names, err := r.store.ListNames(ctx, r.resticKeyPrefix())
 	if err != nil {
 		return err
 	}
 	slices.SortStableFunc(names, func(a, b string) int { return strings.Compare(path.Ext(a), path.Ext(b)) })
 	for _, name := range slices.Backward(names) {
-		if !resticNamePattern.MatchString(name) || !strings.HasPrefix(name, nodeRepositoryKind+"-") {
+		if !resticNamePattern.MatchString(name) || !strings.HasPrefix(name, nodeResticNameKind+"-") {
 			continue
 		}
 		if _, passwordFingerprint := splitResticName(name); passwordFingerprint != shortFingerprint(in.restic.Password) {
@@ -219,8 +219,8 @@ func (in *Incremental) openOrCreate(ctx context.Context) error {
 
 // createResticRepository initializes a new restic repository for the node, and marks it as having an upload in
 // progress.
-func (in *Incremental) createResticRepository(ctx context.Context, at time.Time) error {
-	in.resticName = in.newNamePrefix + layout.NewID(at, rand.Reader)
+func (in *NodeResticRepository) createResticRepository(ctx context.Context, at time.Time) error {
+	in.resticName = in.newNamePrefix + layout.NewBackupID(at, rand.Reader)
 	in.ParentSnapshotID = ""
 	in.restic = in.repo.resticRepository(in.resticName, in.restic.Password)
 	if err := in.restic.Create(ctx); err != nil {
@@ -231,16 +231,16 @@ func (in *Incremental) createResticRepository(ctx context.Context, at time.Time)
 
 // ServeBackup lets the restic that run starts on a host add one snapshot, and returns that snapshot. Unless
 // HostUploadsDirectly is set, that restic sees only the snapshot parent, and can't delete anything.
-func (in *Incremental) ServeBackup(ctx context.Context, parent string, run restic.RemoteRunner) (state.Snapshot, error) {
+func (in *NodeResticRepository) ServeBackup(ctx context.Context, parent string, run restic.RemoteRunner) (state.Snapshot, error) {
 	var hostErr error // the error of the host, as opposed to the storage
 	serve := in.restic.RunDirectBackup
 	if !in.HostUploadsDirectly {
 		serve = func(ctx context.Context, run restic.RemoteRunner) (restic.AddedData, error) {
 			access := restic.Access{
-				MayAdd: true, VisibleSnapshots: []string{parent},
+				MayAdd: true, VisibleSnapshotIDs: []string{parent},
 				OtherHostsUploadConcurrently: in.OtherHostsUploadConcurrently,
 			}
-			return in.restic.Serve(ctx, access, run)
+			return in.restic.ServeToHost(ctx, access, run)
 		}
 	}
 	added, err := serve(ctx, func(ctx context.Context, password string, conn io.ReadWriter) error {
@@ -262,28 +262,28 @@ func StreamFileName(d state.BackupData) string {
 	return restic.StreamFileName
 }
 
-// Compose assembles a new snapshot from parts of existing ones, as c describes. It records any damage that it finds.
-func (in *Incremental) Compose(ctx context.Context, c *restic.Composition) (state.Snapshot, error) {
+// ComposeSnapshot assembles a new snapshot from parts of existing ones, as c describes. It records any damage that it finds.
+func (in *NodeResticRepository) ComposeSnapshot(ctx context.Context, c *restic.Composition) (state.Snapshot, error) {
 	in.restic.FileCache = new(restic.FileCache)
-	added, err := in.restic.Compose(ctx, c)
+	added, err := in.restic.ComposeSnapshot(ctx, c)
 	return in.singleAddedSnapshot(added, in.recordIfDamage(ctx, err))
 }
 
 // singleAddedSnapshot returns the single snapshot that restic has added. It returns an error for the user if err is not
 // nil, or if restic has not added exactly one.
-func (in *Incremental) singleAddedSnapshot(added restic.AddedData, err error) (state.Snapshot, error) {
-	if err == nil && len(added.Snapshots) != 1 {
-		err = fmt.Errorf("restic has stored %d snapshots instead of one", len(added.Snapshots))
+func (in *NodeResticRepository) singleAddedSnapshot(added restic.AddedData, err error) (state.Snapshot, error) {
+	if err == nil && len(added.SnapshotIDs) != 1 {
+		err = fmt.Errorf("restic has stored %d snapshots instead of one", len(added.SnapshotIDs))
 	}
 	if err != nil {
 		return state.Snapshot{}, in.repo.wrapResticError("storing the data of "+in.node, err)
 	}
-	return state.Snapshot{Repository: in.resticName, ID: added.Snapshots[0], Added: added.Bytes}, nil
+	return state.Snapshot{Repository: in.resticName, ID: added.SnapshotIDs[0], Added: added.Bytes}, nil
 }
 
-// PutAhead checks a snapshot, and stores the object with its password under the ID of a backup that is not yet
+// PutUncommittedSnapshot checks a snapshot, and stores the object with its password under the ID of a backup that is not yet
 // committed. Repository.Continue later adds that object to the backup.
-func (in *Incremental) PutAhead(ctx context.Context, id string, s state.Snapshot) (state.StoredObject, error) {
+func (in *NodeResticRepository) PutUncommittedSnapshot(ctx context.Context, id string, s state.Snapshot) (state.StoredObject, error) {
 	store.RefreshCachedListing(ctx, in.repo.store, in.restic.Prefix)
 	err := in.recordIfDamage(ctx, in.restic.CheckSnapshotStructure(ctx, s.ID))
 	in.restic.FileCache = nil
@@ -292,8 +292,8 @@ func (in *Incremental) PutAhead(ctx context.Context, id string, s state.Snapshot
 	}
 	var small bytes.Buffer
 	err = archive.WriteTar(&small, []archive.File{
-		{Name: passwordFile, Data: []byte(in.restic.Password + "\n"), Mode: 0o600},
-		{Name: "repository", Data: []byte(in.repo.resticPrefix() + s.Repository + "\n"), Mode: 0o600},
+		{Name: passwordTarEntryName, Data: []byte(in.restic.Password + "\n"), Mode: 0o600},
+		{Name: "repository", Data: []byte(in.repo.resticKeyPrefix() + s.Repository + "\n"), Mode: 0o600},
 		{Name: "snapshot", Data: []byte(s.ID + "\n"), Mode: 0o600},
 	})
 	if err != nil {
@@ -312,22 +312,22 @@ func (r *Repository) objectAndResticPassword(
 ) (o state.StoredObject, password string, _ error) {
 	b, o, err := r.object(ctx, id, name)
 	if err == nil {
-		password, err = r.resticPassword(ctx, id, o, b.PlainStored, b.Recipients)
+		password, err = r.resticPasswordWithFallback(ctx, id, o, b.PlainStored, b.Recipients)
 	}
 	return o, password, err
 }
 
-// ServeSnapshot lets the restic that run starts on a host read the snapshot to which a backup's object name refers.
+// ServeSnapshotToHost lets the restic that run starts on a host read the snapshot to which a backup's object name refers.
 // reads is called with the bytes read so far.
-func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads func(int64), run restic.RemoteRunner) error {
+func (r *Repository) ServeSnapshotToHost(ctx context.Context, id, name string, reads func(int64), run restic.RemoteRunner) error {
 	o, password, err := r.objectAndResticPassword(ctx, id, name)
 	if err != nil {
 		return err
 	}
 	var hostErr error // the first error of the host, as opposed to the storage
 	serve := func(mayUseLinks bool) (restic.AddedData, error) {
-		access := restic.Access{VisibleSnapshots: []string{o.Snapshot.ID}, OnBytesRead: reads, MayUsePresignedURLs: mayUseLinks}
-		return r.resticRepository(o.Snapshot.Repository, password).Serve(ctx, access,
+		access := restic.Access{VisibleSnapshotIDs: []string{o.Snapshot.ID}, OnBytesRead: reads, MayUsePresignedURLs: mayUseLinks}
+		return r.resticRepository(o.Snapshot.Repository, password).ServeToHost(ctx, access,
 			func(ctx context.Context, password string, conn io.ReadWriter) error {
 				err := run(ctx, password, conn)
 				hostErr = cmp.Or(hostErr, err)
@@ -348,7 +348,7 @@ func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads f
 		r.recordResticDamageOnce(ctx, o.Snapshot.Repository, err))
 }
 
-// RunDirectRestore is like ServeSnapshot, but hands the storage's credentials to the host, which then downloads directly
+// RunDirectRestore is like ServeSnapshotToHost, but hands the storage's credentials to the host, which then downloads directly
 // and has all their permissions. written is called with the bytes restored so far.
 func (r *Repository) RunDirectRestore(ctx context.Context, id, name string, written func(int64), run restic.RemoteRunner) error {
 	o, password, err := r.objectAndResticPassword(ctx, id, name)
@@ -358,11 +358,11 @@ func (r *Repository) RunDirectRestore(ctx context.Context, id, name string, writ
 	return r.resticRepository(o.Snapshot.Repository, password).RunDirectRestore(ctx, written, run)
 }
 
-// openSnapshot returns the data of the restic snapshot that an object refers to, as a tar archive.
-func (r *Repository) openSnapshot(
+// openSnapshotAsTar returns the data of the restic snapshot that an object refers to, as a tar archive.
+func (r *Repository) openSnapshotAsTar(
 	ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string,
 ) (io.ReadCloser, error) {
-	password, err := r.resticPassword(ctx, id, o, plain, recipients)
+	password, err := r.resticPasswordWithFallback(ctx, id, o, plain, recipients)
 	if err != nil {
 		return nil, err
 	}
@@ -384,7 +384,7 @@ func (r *Repository) openSnapshotFolderAsTar(
 	if !s.Dump {
 		return repo.OpenAsTar(ctx, s.ID, s.Folder, s.Stream, r.opts.Reads)
 	}
-	at, _ := layout.ParseID(id) // the ID is valid, because the backup was found by it
+	at, _ := layout.ParseBackupIDTime(id) // the ID is valid, because the backup was found by it
 	return repo.OpenDatabaseDump(ctx, s.ID, s.Folder, r.opts.Reads, func(to io.Writer, dump io.Reader) error {
 		return archive.WriteDumpAsTar(to, dump, at)
 	})

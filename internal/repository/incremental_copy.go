@@ -40,7 +40,7 @@ func (r *Repository) copySnapshots(ctx context.Context, origin *Repository, b st
 			}
 			// restic may have failed for a reason other than damage.
 			if exit := new(restic.ExitError); errors.As(err, &exit) {
-				err = cmp.Or(target.RunCheck(ctx, []string{o.Snapshot.ID}), error(exit))
+				err = cmp.Or(target.RunStructureCheck(ctx, []string{o.Snapshot.ID}), error(exit))
 			}
 			err = r.recordResticDamage(ctx, name, password, err)
 		}
@@ -77,7 +77,7 @@ func (r *Repository) copySnapshot(ctx context.Context, source, target restic.Rep
 	if err := target.CopySnapshot(ctx, source, h.object.Snapshot.ID, reads); err != nil {
 		return err
 	}
-	if err := cmp.Or(target.RecordedDamage(ctx), target.VerifyKeyAndSnapshotFile(ctx, h.object.Snapshot.ID)); err != nil {
+	if err := cmp.Or(target.RecordedDamageError(ctx), target.VerifyKeyAndSnapshotFile(ctx, h.object.Snapshot.ID)); err != nil {
 		return target.MarkIfDamaged(ctx, err)
 	}
 	if err := r.verifyFullyIfSuspect(ctx, target); err != nil {

@@ -17,15 +17,15 @@ import (
 // that finds damage therefore closes the restic repository, and marks the affected sources in every backup's manifest.
 // The node then starts a new restic repository.
 
-// DamageFinding describes damage that was found in a node's restic repository, and the backups that it affects.
-type DamageFinding struct {
-	Repository, Node, Cause string
-	// DamageByBackup holds the damage record of each backup that has lost data, keyed by backup ID.
-	DamageByBackup map[string]state.Damage
-	// IsPartial reports that only some packs were read, so more data may be lost than this finding lists.
-	IsPartial bool
-	// RecordErr is the error that prevented writing the damage to a manifest, or nil if all were updated.
-	RecordErr error
+// ResticDamageFinding describes damage that was found in a node's restic repository, and the backups that it affects.
+type ResticDamageFinding struct {
+	ResticName, Node, Cause string
+	// DamageByBackupID holds the damage record of each backup that has lost data, keyed by backup ID.
+	DamageByBackupID map[string]state.Damage
+	// IsScanPartial reports that only some packs were read, so more data may be lost than this finding lists.
+	IsScanPartial bool
+	// ManifestUpdateErr is the error that prevented writing the damage to a manifest, or nil if all were updated.
+	ManifestUpdateErr error
 }
 
 // maxFullDamageScanBytes is the size in bytes of the largest restic repository in which all packs are read to find the
@@ -48,31 +48,31 @@ func (r *Repository) recordResticDamage(ctx context.Context, name, password stri
 	if password == "" {
 		repo.Password = r.passwordFromIdentityOrHosts(ctx, refs)
 	}
-	f := DamageFinding{
-		Repository: r.name, Node: refs[0].nodeName(),
-		Cause: strings.TrimPrefix(damageErr.Error(), restic.ErrDamaged.Error()+": "), DamageByBackup: map[string]state.Damage{},
+	f := ResticDamageFinding{
+		ResticName: r.name, Node: refs[0].nodeName(),
+		Cause: strings.TrimPrefix(damageErr.Error(), restic.ErrDamaged.Error()+": "), DamageByBackupID: map[string]state.Damage{},
 	}
-	messages := fmt.Sprint(damageErr, " ", repo.RecordedDamage(ctx), " ", relatedErrs)
+	messages := fmt.Sprint(damageErr, " ", repo.RecordedDamageError(ctx), " ", relatedErrs)
 	scan, _ := repo.ScanDamage(ctx, messages, maxFullDamageScanBytes)
-	f.IsPartial = scan != nil && scan.IsPartial
+	f.IsScanPartial = scan != nil && scan.SkippedSomePacks
 	for _, h := range refs {
 		d := state.Damage{At: r.clock.Now().UTC(), Cause: f.Cause, Sources: damagedSourceIDs(ctx, scan, h)}
 		if ctx.Err() != nil {
 			return damageErr
 		}
 		if h.backup.AddDamage(d) {
-			if err := r.updateManifestChecks(ctx, h.backup.ID, func(m *state.Backup) bool { return m.AddDamage(d) }); err != nil {
-				f.RecordErr = err
+			if err := r.updateManifestCheckResults(ctx, h.backup.ID, func(m *state.Backup) bool { return m.AddDamage(d) }); err != nil {
+				f.ManifestUpdateErr = err
 			}
 		}
 		if len(d.Sources) > 0 {
-			f.DamageByBackup[h.backup.ID] = *h.backup.Checked.Damage
+			f.DamageByBackupID[h.backup.ID] = *h.backup.Checked.Damage
 		}
 	}
 	if r.opts.OnDamage != nil {
 		r.opts.OnDamage(f)
 	}
-	if f.RecordErr != nil {
+	if f.ManifestUpdateErr != nil {
 		return fmt.Errorf("%w (%w)", damageErr, errDamageNotRecorded)
 	}
 	return damageErr
@@ -106,7 +106,7 @@ func damagedSourceIDs(ctx context.Context, scan *restic.DamageScan, h snapshotRe
 // recordResticDamageOnce records damage that a read has run into, as recordResticDamage does, and returns damageErr. It
 // skips a restic repository whose damage is already known, so that the analysis is not repeated for each source.
 func (r *Repository) recordResticDamageOnce(ctx context.Context, name string, damageErr error) error {
-	if !errors.Is(damageErr, restic.ErrDamaged) || r.resticRepository(name, "").RecordedDamage(ctx) != nil {
+	if !errors.Is(damageErr, restic.ErrDamaged) || r.resticRepository(name, "").RecordedDamageError(ctx) != nil {
 		return damageErr
 	}
 	if s := r.opts.Salvage; s != nil { // a read-only repository can't store the marker, so remember it in memory
@@ -119,17 +119,17 @@ func (r *Repository) recordResticDamageOnce(ctx context.Context, name string, da
 
 // recordIfDamage records err in the node's restic repository and in the affected manifests if it reports damage. It
 // returns err.
-func (in *Incremental) recordIfDamage(ctx context.Context, err error) error {
+func (in *NodeResticRepository) recordIfDamage(ctx context.Context, err error) error {
 	return in.repo.recordResticDamage(ctx, in.resticName, in.restic.Password, err)
 }
 
-// IsDamaged checks the restic repository after a failed upload, and reports whether it is damaged. If so, the next
-// OpenIncremental creates a new one.
-func (in *Incremental) IsDamaged(ctx context.Context) bool {
+// CheckIfDamaged checks the restic repository after a failed upload, and reports whether it is damaged. If so, the next
+// OpenOrCreateNodeRestic creates a new one.
+func (in *NodeResticRepository) CheckIfDamaged(ctx context.Context) bool {
 	store.InvalidateCache(in.repo.store, in.restic.Prefix)
-	err := in.restic.RecordedDamage(ctx)
+	err := in.restic.RecordedDamageError(ctx)
 	if err == nil {
-		err = in.recordIfDamage(ctx, in.restic.RunCheck(ctx, []string{in.ParentSnapshotID}))
+		err = in.recordIfDamage(ctx, in.restic.RunStructureCheck(ctx, []string{in.ParentSnapshotID}))
 	}
 	return errors.Is(err, restic.ErrDamaged)
 }
@@ -155,7 +155,7 @@ func (r *Repository) readBackNodeData(ctx context.Context, node string) error {
 	if !found {
 		return errNoBackupToReadBack
 	}
-	if errors.Is(repo.RecordedDamage(ctx), restic.ErrDamaged) {
+	if errors.Is(repo.RecordedDamageError(ctx), restic.ErrDamaged) {
 		return nil
 	}
 	err := r.verifyFullyIfSuspect(ctx, repo)
@@ -171,23 +171,23 @@ func (r *Repository) readBackNodeData(ctx context.Context, node string) error {
 // errDamageNotRecorded reports that damage was found, but could not be recorded in the affected manifests.
 var errDamageNotRecorded = errors.New("the damage could not be recorded in the repository")
 
-// IsRecordedResticDamage reports whether err consists only of restic damage that is already recorded for the affected
+// IsOnlyRecordedResticDamage reports whether err consists only of restic damage that is already recorded for the affected
 // sources. The rest of their backups is still usable.
-func IsRecordedResticDamage(err error) bool {
-	return errors.Is(err, restic.ErrDamaged) && !errors.Is(err, errDamageNotRecorded) && !hasArchiveDamage(err)
+func IsOnlyRecordedResticDamage(err error) bool {
+	return errors.Is(err, restic.ErrDamaged) && !errors.Is(err, errDamageNotRecorded) && !hasNonResticDamage(err)
 }
 
-// hasArchiveDamage reports whether err, or any error that it wraps, reports a damaged object outside a restic
+// hasNonResticDamage reports whether err, or any error that it wraps, reports a damaged object outside a restic
 // repository.
-func hasArchiveDamage(err error) bool {
+func hasNonResticDamage(err error) bool {
 	if !errors.Is(err, restic.ErrDamaged) {
 		return errors.Is(err, repoerr.ErrDigest)
 	}
 	switch e := err.(type) {
 	case *repoerr.Error: // its Kind is ErrDigest for restic's damage too, so only the cause counts
-		return hasArchiveDamage(e.Cause)
+		return hasNonResticDamage(e.Cause)
 	case interface{ Unwrap() []error }:
-		return slices.ContainsFunc(e.Unwrap(), hasArchiveDamage)
+		return slices.ContainsFunc(e.Unwrap(), hasNonResticDamage)
 	}
-	return hasArchiveDamage(errors.Unwrap(err))
+	return hasNonResticDamage(errors.Unwrap(err))
 }

@@ -18,14 +18,14 @@ import (
 // backUpStream makes a backup whose one source is d, in its folder, and returns its object.
 func backUpStream(t *testing.T, r *Repository, id, password string, d state.BackupData, content []byte) state.StoredObject {
 	t.Helper()
-	in, err := r.OpenIncremental(ctx, d.Node, password)
+	in, err := r.OpenOrCreateNodeRestic(ctx, d.Node, password)
 	succeeds(t, err)
 	alone, err := putStream(in, d, bytes.NewReader(content))
 	succeeds(t, err)
-	s, err := in.Compose(ctx, &restic.Composition{Time: time.Now(), Folders: []restic.Folder{{Name: SnapshotFolderName(d), Snapshot: alone.ID, RequiredEntry: StreamFileName(d)}}})
+	s, err := in.ComposeSnapshot(ctx, &restic.Composition{Time: time.Now(), Folders: []restic.ComposedFolder{{Name: SnapshotFolderName(d), SourceSnapshotID: alone.ID, RequiredEntryName: StreamFileName(d)}}})
 	succeeds(t, err)
 	s.Added += alone.Added
-	o, err := in.PutAhead(ctx, id, s)
+	o, err := in.PutUncommittedSnapshot(ctx, id, s)
 	succeeds(t, err)
 	d.Object, d.Folder, d.Stream, d.Bytes = o.Name, SnapshotFolderName(d), true, int64(len(content))
 	commit(t, r, id, o, d)
@@ -44,7 +44,7 @@ func commit(t *testing.T, r *Repository, id string, o state.StoredObject, d stat
 // readSource returns the archive of a backup's one source.
 func readSource(t *testing.T, r *Repository, id string) []byte {
 	t.Helper()
-	b, err := r.Get(ctx, id)
+	b, err := r.GetBackup(ctx, id)
 	succeeds(t, err)
 	in, err := r.OpenSource(ctx, id, b.Data[0])
 	succeeds(t, err)
@@ -56,7 +56,7 @@ func readSource(t *testing.T, r *Repository, id string) []byte {
 func TestAnUnchangedImageIsFoundUnderAnyTag(t *testing.T) {
 	t.Parallel()
 	image := func(reference string, id int) state.BackupData {
-		return state.BackupData{Kind: state.DataImage, Name: state.SourceName(reference, ""), Node: "w1",
+		return state.BackupData{Kind: state.DataImage, Name: state.DiscoveredSourceName(reference, ""), Node: "w1",
 			Image: &state.BackupImage{Reference: reference, ID: fmt.Sprintf("sha256:%064d", id)}}
 	}
 	r, _ := newRepository(t)
@@ -64,15 +64,15 @@ func TestAnUnchangedImageIsFoundUnderAnyTag(t *testing.T) {
 	first := backUpStream(t, r, testID, password, image("panel:5000/shop:v1", 1), []byte("layers"))
 
 	retagged, rebuilt := image("panel:5000/shop:v2", 1), image("panel:5000/shop:v1", 2)
-	in, err := r.OpenIncremental(ctx, "w1", password)
+	in, err := r.OpenOrCreateNodeRestic(ctx, "w1", password)
 	succeeds(t, err)
 	earlier, err := in.LoadRecentBackups(ctx)
 	succeeds(t, err)
-	s, found := earlier.FindImage(&retagged)
+	s, found := earlier.ReuseImageSnapshot(&retagged)
 	if !found || s.ID != first.Snapshot.ID || s.Folder != SnapshotFolderName(rebuilt) || retagged.Bytes != 6 || retagged.Image.Reference != "panel:5000/shop:v2" {
 		t.Errorf("%+v of %+v", s, retagged)
 	}
-	if _, found := earlier.FindImage(&rebuilt); found {
+	if _, found := earlier.ReuseImageSnapshot(&rebuilt); found {
 		t.Error("another image under the old tag is found")
 	}
 }
@@ -81,9 +81,9 @@ func TestADumpInResticIsReadAsItsArchive(t *testing.T) {
 	t.Parallel()
 	r, _ := newRepository(t)
 	d := state.BackupData{Kind: state.DataDatabase, Name: "orders", Node: "w1", Dump: &state.Dump{Service: "shop_db"}}
-	rows := bytes.Repeat([]byte("1\tone\n"), archive.DumpEntrySize/5)
+	rows := bytes.Repeat([]byte("1\tone\n"), archive.DumpTarEntryBytes/5)
 	backUpStream(t, r, testID, restic.NewPassword(), d, rows)
-	at, _ := layout.ParseID(testID)
+	at, _ := layout.ParseBackupIDTime(testID)
 	var want bytes.Buffer
 	succeeds(t, archive.WriteDumpAsTar(&want, bytes.NewReader(rows), at))
 	if got := readSource(t, r, testID); !bytes.Equal(got, want.Bytes()) {
@@ -113,7 +113,7 @@ func TestAReaderMayStallNearTheEnd(t *testing.T) {
 	r, _ := newRepository(t)
 	rows := storetest.Content(1, 40_000)
 	backUpStream(t, r, testID, restic.NewPassword(), ordersDump, rows)
-	b, err := r.Get(ctx, testID)
+	b, err := r.GetBackup(ctx, testID)
 	succeeds(t, err)
 	in, err := r.OpenSource(ctx, testID, b.Data[0])
 	succeeds(t, err)

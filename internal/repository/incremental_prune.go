@@ -21,15 +21,15 @@ import (
 )
 
 const (
-	// uploadGracePeriod is how long after the last write of an interrupted upload its data is protected from pruning,
+	// interruptedUploadGracePeriod is how long after the last write of an interrupted upload its data is protected from pruning,
 	// so that the next attempt can continue the upload.
-	uploadGracePeriod = time.Hour
-	// firstUploadGracePeriod replaces uploadGracePeriod for a restic repository that no backup refers to yet.
+	interruptedUploadGracePeriod = time.Hour
+	// firstUploadGracePeriod replaces interruptedUploadGracePeriod for a restic repository that no backup refers to yet.
 	firstUploadGracePeriod = 7 * 24 * time.Hour
 
-	// unreferencedSnapshotLimit is the number of snapshots that belong to no backup at which a restic repository is
+	// unreferencedPruneThreshold is the number of snapshots that belong to no backup at which a restic repository is
 	// pruned, even if no backup was removed.
-	unreferencedSnapshotLimit = 30
+	unreferencedPruneThreshold = 30
 
 	// maxResticAgeUnderRetention is the longest time for which new snapshots are added to a restic repository whose
 	// storage has a retention policy.
@@ -69,11 +69,11 @@ func splitResticName(name string) (namePrefix, passwordFingerprint string) {
 // pruner holds the state of one pruning pass over all restic repositories of a cluster.
 type pruner struct {
 	*Repository
-	wereBackupsRemoved bool // the caller has just removed backups
-	now                time.Time
-	referencesByRestic map[string]resticReferences // keyed by the name of the restic repository
-	uncommittedObjects map[string]bool             // the names of the objects of backups that have no manifest yet
-	notes              []string
+	wereBackupsRemoved     bool // the caller has just removed backups
+	now                    time.Time
+	referencesByResticName map[string]resticReferences // keyed by the name of the restic repository
+	uncommittedObjectNames map[string]bool             // the names of the objects of backups that have no manifest yet
+	notes                  []string
 }
 
 // PruneSnapshots removes the restic snapshots and data that no manifest refers to. The caller must hold the
@@ -82,7 +82,7 @@ type pruner struct {
 func (r *Repository) PruneSnapshots(ctx context.Context, wereBackupsRemoved bool) (notes []string, _ error) {
 	p := &pruner{
 		Repository: r, wereBackupsRemoved: wereBackupsRemoved, now: r.clock.Now(),
-		referencesByRestic: map[string]resticReferences{}, uncommittedObjects: map[string]bool{},
+		referencesByResticName: map[string]resticReferences{}, uncommittedObjectNames: map[string]bool{},
 	}
 	if err := r.runOncePerDay(fmt.Sprint("prune ", wereBackupsRemoved), func() error { return p.run(ctx) }); err != nil {
 		return p.notes, repoerr.Failed(r.url, "data that no backup needs can't be removed",
@@ -97,7 +97,7 @@ func (p *pruner) notef(format string, args ...any) {
 }
 
 func (p *pruner) run(ctx context.Context) error {
-	names, err := p.store.ListNames(ctx, p.resticPrefix())
+	names, err := p.store.ListNames(ctx, p.resticKeyPrefix())
 	names = slices.DeleteFunc(names, func(name string) bool { return !resticNamePattern.MatchString(name) })
 	if err != nil || len(names) == 0 {
 		return err
@@ -107,7 +107,7 @@ func (p *pruner) run(ctx context.Context) error {
 	}
 	var failures []error
 	for _, name := range names {
-		if err := p.pruneOrRemoveRestic(ctx, name); err != nil && !errors.Is(err, store.ErrDeclined) {
+		if err := p.pruneOrRemoveRestic(ctx, name); err != nil && !errors.Is(err, store.ErrChangeDeclined) {
 			failures = append(failures, fmt.Errorf("%s: %w", name, err))
 		}
 		if ctx.Err() != nil {
@@ -116,7 +116,7 @@ func (p *pruner) run(ctx context.Context) error {
 	}
 	if parts, has := store.As[store.UploadSweeper](p.store); has {
 		// Errors are ignored, because the credentials may not permit aborting multipart uploads.
-		_, _ = parts.AbortAbandonedUploads(ctx, p.resticPrefix(), func(_ string, begun time.Time) bool {
+		_, _ = parts.AbortAbandonedUploads(ctx, p.resticKeyPrefix(), func(_ string, begun time.Time) bool {
 			return p.now.Sub(begun) > longUpload
 		})
 	}
@@ -126,15 +126,15 @@ func (p *pruner) run(ctx context.Context) error {
 // loadSnapshotReferences reads all manifests, and records which snapshots they refer to. It returns false if a manifest
 // is unreadable or not validly signed. Nothing may be pruned then, because that backup could need any snapshot.
 func (p *pruner) loadSnapshotReferences(ctx context.Context) (known bool, _ error) {
-	objects, err := p.store.List(ctx, p.clusterPrefix())
+	objects, err := p.store.List(ctx, p.clusterKeyPrefix())
 	if err != nil {
 		return false, err
 	}
 	places, shared := p.byPlace(objects)
 	for id, there := range places {
-		if !hasManifest(p.backupPrefix(id), there) {
+		if !hasManifest(p.backupKeyPrefix(id), there) {
 			for _, o := range there {
-				p.uncommittedObjects[layout.PlainName(path.Base(o.Key))] = true
+				p.uncommittedObjectNames[layout.NameWithoutSuffixes(path.Base(o.Key))] = true
 			}
 		}
 	}
@@ -149,8 +149,8 @@ func (p *pruner) loadSnapshotReferences(ctx context.Context) (known bool, _ erro
 			return false, ctx.Err()
 		}
 		for _, o := range b.Stored {
-			if n := p.referencesByRestic[o.Snapshot.Repository]; o.InRestic() {
-				p.referencesByRestic[o.Snapshot.Repository] = resticReferences{append(n.refs, snapshotRef{&list[i], o})}
+			if n := p.referencesByResticName[o.Snapshot.Repository]; o.InRestic() {
+				p.referencesByResticName[o.Snapshot.Repository] = resticReferences{append(n.refs, snapshotRef{&list[i], o})}
 			}
 		}
 	}
@@ -161,10 +161,10 @@ func (p *pruner) loadSnapshotReferences(ctx context.Context) (known bool, _ erro
 // the repository is damaged, and skips one that an unfinished upload may need.
 func (p *pruner) pruneOrRemoveRestic(ctx context.Context, name string) error {
 	repo := p.resticRepository(name, "")
-	n, isReferenced := p.referencesByRestic[name]
-	c, err := repo.List(ctx)
+	n, isReferenced := p.referencesByResticName[name]
+	c, err := repo.ListContents(ctx)
 	if err == nil {
-		err = repo.RemoveStaleTempFiles(ctx, c, p.now.Add(-uploadGracePeriod))
+		err = repo.RemoveStaleTempFiles(ctx, c, p.now.Add(-interruptedUploadGracePeriod))
 	}
 	switch {
 	case err != nil:
@@ -175,13 +175,13 @@ func (p *pruner) pruneOrRemoveRestic(ctx context.Context, name string) error {
 		}
 		return nil
 	case !isReferenced:
-		return repo.Remove(ctx, c)
+		return repo.RemoveRepository(ctx, c)
 	}
 	for _, h := range n.refs {
 		err = cmp.Or(p.recordResticDamageOnce(ctx, name, c.CheckSnapshotsExist([]string{h.object.Snapshot.ID})), err)
 	}
 	if err == nil && c.Marks.Has(restic.MarkDamaged) {
-		err = repo.RecordedDamage(ctx)
+		err = repo.RecordedDamageError(ctx)
 	}
 	if err == nil {
 		err = p.pruneUnreferencedIfDue(ctx, name, c)
@@ -197,10 +197,10 @@ func (p *pruner) pruneOrRemoveRestic(ctx context.Context, name string) error {
 
 // hasUnfinishedUpload reports whether an unfinished backup or copy, which has no manifest yet, may need the data in a
 // restic repository.
-func (p *pruner) hasUnfinishedUpload(name string, c restic.Contents) bool {
+func (p *pruner) hasUnfinishedUpload(name string, c restic.ContentsSummary) bool {
 	gracePeriod := firstUploadGracePeriod
-	if _, isReferenced := p.referencesByRestic[name]; isReferenced {
-		gracePeriod = uploadGracePeriod
+	if _, isReferenced := p.referencesByResticName[name]; isReferenced {
+		gracePeriod = interruptedUploadGracePeriod
 	}
 	stem, _ := splitResticName(name)
 	isUploading := c.Marks.Has(restic.MarkUploading) && !c.Marks.IsClosedToNewSnapshots() && p.now.Sub(c.LastWrite) < gracePeriod
@@ -209,18 +209,18 @@ func (p *pruner) hasUnfinishedUpload(name string, c restic.Contents) bool {
 	if strings.HasPrefix(stem, state.DataImage+"-") {
 		object = "password-" + state.DataImage + "-"
 	}
-	return isUploading || slices.ContainsFunc(slices.Collect(maps.Keys(p.uncommittedObjects)), func(name string) bool {
+	return isUploading || slices.ContainsFunc(slices.Collect(maps.Keys(p.uncommittedObjectNames)), func(name string) bool {
 		return strings.HasPrefix(name, object)
 	})
 }
 
 // pruneUnreferencedIfDue removes the unreferenced snapshots and their data from a restic repository that backups still
 // use, if a prune is due.
-func (p *pruner) pruneUnreferencedIfDue(ctx context.Context, name string, c restic.Contents) error {
-	repo, n := p.resticRepository(name, ""), p.referencesByRestic[name]
-	unreferenced := len(c.UnneededSnapshots(n.snapshotIDsToKeep()))
+func (p *pruner) pruneUnreferencedIfDue(ctx context.Context, name string, c restic.ContentsSummary) error {
+	repo, n := p.resticRepository(name, ""), p.referencesByResticName[name]
+	unreferenced := len(c.UnneededSnapshotIDs(n.snapshotIDsToKeep()))
 	hasUnusedData := unreferenced > 0 || c.HasPendingPrune()
-	isDue := unreferenced >= unreferencedSnapshotLimit || p.wereBackupsRemoved && hasUnusedData
+	isDue := unreferenced >= unreferencedPruneThreshold || p.wereBackupsRemoved && hasUnusedData
 	if !isDue {
 		return nil
 	}
@@ -233,7 +233,7 @@ func (p *pruner) pruneUnreferencedIfDue(ctx context.Context, name string, c rest
 		return nil
 	}
 	if err = repo.Prune(ctx, c, n.snapshotIDsToKeep(), p.opts.Reads); errors.As(err, new(*restic.ExitError)) {
-		err = cmp.Or(repo.RunCheck(ctx, n.snapshotIDsToKeep()), err) // the check shows whether damage was the cause
+		err = cmp.Or(repo.RunStructureCheck(ctx, n.snapshotIDsToKeep()), err) // the check shows whether damage was the cause
 	}
 	return p.recordResticDamage(ctx, name, repo.Password, err)
 }
@@ -247,7 +247,7 @@ func (h snapshotRef) nodeName() string {
 // password with the identity, or else asks the hosts that made the backups. It returns "" if both fail.
 func (r *Repository) passwordFromIdentityOrHosts(ctx context.Context, refs []snapshotRef) string {
 	newest := refs[0]
-	password, err := r.resticPassword(ctx, newest.backup.ID, newest.object, newest.backup.PlainStored, newest.backup.Recipients)
+	password, err := r.resticPasswordWithFallback(ctx, newest.backup.ID, newest.object, newest.backup.PlainStored, newest.backup.Recipients)
 	if err == nil {
 		return password
 	}
@@ -275,10 +275,10 @@ func (r *Repository) passwordFromIdentityOrHosts(ctx context.Context, refs []sna
 // starts a new restic repository after half of the retention period, or after maxResticAgeUnderRetention if that is
 // shorter. declined is the error with which the storage has refused to delete a new file.
 func (r *Repository) retireIfOldUnderRetention(ctx context.Context, repo restic.Repository, declined error) {
-	if !errors.Is(declined, store.ErrProtected) {
+	if !errors.Is(declined, store.ErrUnderRetention) {
 		return
 	}
-	c, err := repo.List(ctx)
+	c, err := repo.ListContents(ctx)
 	use := maxResticAgeUnderRetention
 	if !c.KeyFile.RetainedUntil.IsZero() {
 		use = min(use, c.KeyFile.RetainedUntil.Sub(c.KeyFile.Modified)/2)

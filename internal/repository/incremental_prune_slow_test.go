@@ -72,10 +72,10 @@ func (n *nights) backUp(i int) state.StoredObject {
 }
 
 // upload stores a snapshot that no backup names.
-func (n *nights) upload(i int) (*Incremental, state.Snapshot) {
+func (n *nights) upload(i int) (*NodeResticRepository, state.Snapshot) {
 	n.t.Helper()
 	n.begin()
-	in, err := n.OpenIncremental(ctx, "w1", n.password)
+	in, err := n.OpenOrCreateNodeRestic(ctx, "w1", n.password)
 	succeeds(n.t, err)
 	s, err := putStream(in, ordersDump, bytes.NewReader(rowsOf(i)))
 	succeeds(n.t, err)
@@ -89,7 +89,7 @@ func (n *nights) files(pattern string) []string {
 }
 
 func (n *nights) size() (total int64) {
-	objects, err := n.store.List(ctx, n.resticPrefix())
+	objects, err := n.store.List(ctx, n.resticKeyPrefix())
 	succeeds(n.t, err)
 	for _, o := range objects {
 		total += o.Size
@@ -196,7 +196,7 @@ func TestPruneLeavesAnInterruptedBackup(t *testing.T) {
 
 	n.backUp(1)
 	in, s := n.upload(2)
-	ahead, err := in.PutAhead(ctx, night(2), s)
+	ahead, err := in.PutUncommittedSnapshot(ctx, night(2), s)
 	succeeds(t, err)
 	n.prune()
 	n.holdsNights(2)
@@ -212,10 +212,10 @@ func TestStraySnapshotsAreBoundedWithoutKeepRules(t *testing.T) {
 	n := newNights(t, 0)
 	_, warm := n.upload(9)
 	n.backUp(1)
-	for i := range unreferencedSnapshotLimit {
+	for i := range unreferencedPruneThreshold {
 		_, err := n.PruneSnapshots(ctx, false)
 		succeeds(t, err)
-		if i < unreferencedSnapshotLimit-1 {
+		if i < unreferencedPruneThreshold-1 {
 			n.holdsNights(2)
 			succeeds(t, os.WriteFile(filepath.Join(n.files("snapshots")[0], fmt.Sprintf("%064x", i)), []byte(warm.ID), 0o600))
 		}
@@ -229,7 +229,7 @@ func TestPruneKeepsTheNextParent(t *testing.T) {
 	_, parent := n.upload(9)
 	in, s := n.upload(1)
 	s.Parent = parent.ID
-	ahead, err := in.PutAhead(ctx, night(1), s)
+	ahead, err := in.PutUncommittedSnapshot(ctx, night(1), s)
 	succeeds(t, err)
 	w, err := n.Continue(ctx, night(1), []state.StoredObject{ahead})
 	succeeds(t, err)
@@ -337,7 +337,7 @@ func TestPruneWhereTheStorageKeepsFiles(t *testing.T) {
 		succeeds(t, n.Remove(ctx, night(1)))
 		n.store = refusing{n.store, func(removes bool, key string) error {
 			if removes && strings.Contains(key, kept) {
-				return store.ErrDeclined
+				return store.ErrChangeDeclined
 			}
 			return nil
 		}}

@@ -6,17 +6,17 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// RecentBackups holds the most recent undamaged backups, so that a new backup can find data to reuse in a node's restic
+// RecentUndamagedBackups holds the most recent undamaged backups, so that a new backup can find data to reuse in a node's restic
 // repository.
-type RecentBackups struct {
+type RecentUndamagedBackups struct {
 	resticName string         // the name of the node's restic repository
 	backups    []state.Backup // newest first
 }
 
 // LoadRecentBackups returns the undamaged ones among the last few backups. The result is empty if no backup uses the node's
 // restic repository yet.
-func (in *Incremental) LoadRecentBackups(ctx context.Context) (RecentBackups, error) {
-	e := RecentBackups{resticName: in.resticName}
+func (in *NodeResticRepository) LoadRecentBackups(ctx context.Context) (RecentUndamagedBackups, error) {
+	e := RecentUndamagedBackups{resticName: in.resticName}
 	if in.ParentSnapshotID == "" {
 		return e, nil
 	}
@@ -33,17 +33,17 @@ func (in *Incremental) LoadRecentBackups(ctx context.Context) (RecentBackups, er
 			continue
 		}
 		seen++
-		if seen == recentBackupCount-1 {
+		if seen == individuallyReadBackupCount-1 {
 			break
 		}
 	}
 	return e, ctx.Err()
 }
 
-// BestParentSnapshot returns the ID of the best parent snapshot for backing up sources, or "" if there is none. That is a recent
+// BestParentSnapshotID returns the ID of the best parent snapshot for backing up sources, or "" if there is none. That is a recent
 // snapshot which holds the most of their bytes. The choice is needed because a node has several snapshots in a backup
 // that stops services for some of its sources.
-func (e RecentBackups) BestParentSnapshot(sources []state.BackupData) (parent string) {
+func (e RecentUndamagedBackups) BestParentSnapshotID(sources []state.BackupData) (parent string) {
 	most := int64(0)
 	for _, b := range e.backups {
 		bytes := map[string]int64{}
@@ -62,9 +62,9 @@ func (e RecentBackups) BestParentSnapshot(sources []state.BackupData) (parent st
 	return parent
 }
 
-// FindImage returns a snapshot in the node's restic repository that already holds the Docker image d. If it finds one,
+// ReuseImageSnapshot returns a snapshot in the node's restic repository that already holds the Docker image d. If it finds one,
 // it copies that backup's metadata of the image into d.
-func (e RecentBackups) FindImage(d *state.BackupData) (_ state.Snapshot, found bool) {
+func (e RecentUndamagedBackups) ReuseImageSnapshot(d *state.BackupData) (_ state.Snapshot, found bool) {
 	for _, b := range e.backups {
 		for _, held := range b.Data {
 			if s := b.SnapshotOf(held); s.Repository == e.resticName && isSameImage(d.Image, held.Image) {

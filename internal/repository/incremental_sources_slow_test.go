@@ -22,7 +22,7 @@ import (
 // last have in common.
 func backUpVolumes(t *testing.T, r *Repository, root string) (volumes []state.BackupData, shared string) {
 	t.Helper()
-	in, err := r.OpenIncremental(ctx, "w1", restic.NewPassword())
+	in, err := r.OpenOrCreateNodeRestic(ctx, "w1", restic.NewPassword())
 	succeeds(t, err)
 	c, common := &restic.Composition{Time: time.Now()}, storetest.Content(1, 200_000)
 	for i, content := range [][]byte{common, storetest.Content(2, 50_000), common} {
@@ -30,11 +30,11 @@ func backUpVolumes(t *testing.T, r *Repository, root string) (volumes []state.Ba
 		alone, err := putStream(in, d, bytes.NewReader(content))
 		succeeds(t, err)
 		d.Folder = SnapshotFolderName(d)
-		volumes, c.Folders = append(volumes, d), append(c.Folders, restic.Folder{Name: d.Folder, Snapshot: alone.ID, RequiredEntry: StreamFileName(d)})
+		volumes, c.Folders = append(volumes, d), append(c.Folders, restic.ComposedFolder{Name: d.Folder, SourceSnapshotID: alone.ID, RequiredEntryName: StreamFileName(d)})
 	}
-	s, err := in.Compose(ctx, c)
+	s, err := in.ComposeSnapshot(ctx, c)
 	succeeds(t, err)
-	o, err := in.PutAhead(ctx, testID, s)
+	o, err := in.PutUncommittedSnapshot(ctx, testID, s)
 	succeeds(t, err)
 	for i := range volumes {
 		volumes[i].Object = o.Name
@@ -71,11 +71,11 @@ func TestVerifyNamesTheDamagedSources(t *testing.T) {
 			if !errors.Is(err, repoerr.ErrDigest) || !strings.Contains(err.Error(), "2 of its 3 sources can't be read: volume.uploads, volume.mirror") {
 				t.Errorf("verify returns %v", err)
 			}
-			if b, _ := r.Get(ctx, testID); !IsRecordedResticDamage(err) || !slices.Equal(b.DamagedSources(), []string{"volume.mirror", "volume.uploads"}) {
+			if b, _ := r.GetBackup(ctx, testID); !IsOnlyRecordedResticDamage(err) || !slices.Equal(b.DamagedSources(), []string{"volume.mirror", "volume.uploads"}) {
 				t.Errorf("the marked sources are %q", b.DamagedSources())
 			}
 			for _, d := range volumes {
-				if err := r.VerifySource(ctx, testID, d); (err == nil) != (d.Name == "mail") {
+				if err := r.VerifySourceBeforeRestore(ctx, testID, d); (err == nil) != (d.Name == "mail") {
 					t.Errorf("before a restore of %s: %v", d.ID(), err)
 				}
 			}
@@ -97,7 +97,7 @@ func TestVerifyMarksEveryUnreadableSourceOfALargeRepository(t *testing.T) {
 	}
 	succeeds(t, r.resticRepository(filepath.Base(filepath.Join(packs[0], "../../..")), "").SetMark(ctx, restic.MarkDamaged, "another pack"))
 	_, err = r.VerifySnapshots(ctx, testID, true, false)
-	if b, _ := r.Get(ctx, testID); len(b.DamagedSources()) != len(volumes) {
+	if b, _ := r.GetBackup(ctx, testID); len(b.DamagedSources()) != len(volumes) {
 		t.Errorf("the marked sources are %q after: %v", b.DamagedSources(), err)
 	}
 }

@@ -8,10 +8,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// OpenStream returns a source's tar archive, like OpenSource. If restic stores the source as one tar stream, OpenStream
+// OpenSourceTarStream returns a source's tar archive, like OpenSource. If restic stores the source as one tar stream, OpenSourceTarStream
 // reads it without running restic, and the reader also has a Skip method. Unlike those of OpenSource, that reader's
 // errors have no remedy for the user, and record no damage.
-func (r *Repository) OpenStream(ctx context.Context, id string, d state.BackupData) (io.ReadCloser, error) {
+func (r *Repository) OpenSourceTarStream(ctx context.Context, id string, d state.BackupData) (io.ReadCloser, error) {
 	b, o, err := r.object(ctx, id, d.Object)
 	if err != nil {
 		return nil, err
@@ -19,7 +19,7 @@ func (r *Repository) OpenStream(ctx context.Context, id string, d state.BackupDa
 	if !isStoredAsTarStream(o, d) {
 		return r.OpenSource(ctx, id, d)
 	}
-	password, err := r.resticPassword(ctx, id, o, b.PlainStored, b.Recipients)
+	password, err := r.resticPasswordWithFallback(ctx, id, o, b.PlainStored, b.Recipients)
 	if err != nil {
 		return nil, err
 	}
@@ -27,9 +27,9 @@ func (r *Repository) OpenStream(ctx context.Context, id string, d state.BackupDa
 	key := cacheKey{r.opts.URL, r.cluster, id, o.SHA256}
 	cache := r.opts.Cache
 	if cache == nil { // Caching is off, so the index lasts only for this call.
-		cache = new(Cache)
+		cache = new(BackupMetadataCache)
 	}
-	streams, err := cache.images.getOrLoad(ctx, key, func() (*restic.StreamIndex, bool, error) {
+	streams, err := cache.imageStreamIndexes.getOrLoad(ctx, key, func() (*restic.StreamIndex, bool, error) {
 		var folders []string
 		for _, held := range b.Data {
 			if held.Object == o.Name && isStoredAsTarStream(o, held) {
@@ -42,7 +42,7 @@ func (r *Repository) OpenStream(ctx context.Context, id string, d state.BackupDa
 	if err != nil {
 		return nil, err
 	}
-	stream, err := streams.Open(ctx, repo, d.Folder)
+	stream, err := streams.OpenFolderTar(ctx, repo, d.Folder)
 	if err != nil {
 		return nil, err
 	}

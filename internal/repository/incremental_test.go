@@ -22,11 +22,11 @@ import (
 var ordersDump = state.BackupData{Kind: state.DataDatabase, Name: "orders", Node: "w1"}
 
 // putStream stores a stream at the top of a snapshot, as format 3 has it, by this machine's restic.
-func putStream(in *Incremental, d state.BackupData, src io.Reader) (state.Snapshot, error) {
+func putStream(in *NodeResticRepository, d state.BackupData, src io.Reader) (state.Snapshot, error) {
 	if d.Dump == nil {
 		src = restic.ZeroSwapReader{Reader: src}
 	}
-	s, err := in.singleAddedSnapshot(in.restic.Run(ctx, restic.Access{MayAdd: true}, restic.Command{Stdin: src,
+	s, err := in.singleAddedSnapshot(in.restic.RunLocally(ctx, restic.Access{MayAdd: true}, restic.Command{Stdin: src,
 		Args: []string{"backup", "--quiet", "--stdin", "--stdin-filename=" + StreamFileName(d)}}))
 	s.Stream, s.Dump = true, d.Dump != nil
 	return s, err
@@ -40,11 +40,11 @@ func backUpOrders(t *testing.T, r *Repository, id, password string, content []by
 
 func backUpOrdersOn(t *testing.T, r *Repository, node, id, password string, content []byte) state.StoredObject {
 	t.Helper()
-	in, err := r.OpenIncremental(ctx, node, password)
+	in, err := r.OpenOrCreateNodeRestic(ctx, node, password)
 	succeeds(t, err)
 	s, err := putStream(in, ordersDump, bytes.NewReader(content))
 	succeeds(t, err)
-	o, err := in.PutAhead(ctx, id, s)
+	o, err := in.PutUncommittedSnapshot(ctx, id, s)
 	succeeds(t, err)
 	d := ordersDump
 	d.Node, d.Object = node, o.Name
@@ -66,7 +66,7 @@ func TestASecondNightAddsOnlyItsChanges(t *testing.T) {
 	if !bytes.Equal(readObject(t, r, testID, first.Name), rows) || !bytes.Equal(readObject(t, r, secondID, second.Name), more) {
 		t.Error("a backup has other bytes than were stored")
 	}
-	if b, err := r.Get(ctx, secondID); err != nil || b.FormatVersion != layout.PerNodeResticFormatVersion {
+	if b, err := r.GetBackup(ctx, secondID); err != nil || b.FormatVersion != layout.PerNodeResticFormatVersion {
 		t.Errorf("an earlier release would read format %d, and take the password for the data: %v", b.FormatVersion, err)
 	}
 
@@ -102,7 +102,7 @@ func TestASuccessorContinuesTheResticRepository(t *testing.T) {
 	if r.ReuseOrCreateResticPassword(ctx, "w1") == password {
 		t.Error("a new node with the old name gets the successor's password")
 	}
-	b, err := r.Get(ctx, secondID)
+	b, err := r.GetBackup(ctx, secondID)
 	succeeds(t, err)
 	r.identity, r.opts.HostPasswords = "", func(_ context.Context, node, prefix string) []string {
 		if node != "w2" || !strings.HasPrefix(r.HostPasswordFileName("w2"), prefix) {
@@ -120,19 +120,19 @@ func TestABackupOfFormat3StaysWhole(t *testing.T) {
 	t.Parallel()
 	r, root := newRepository(t)
 	password, d := restic.NewPassword(), ordersDump
-	in := &Incremental{repo: r, node: "w1", newNamePrefix: "database-orders." + shortFingerprint(password) + ".", restic: restic.Repository{Password: password}}
+	in := &NodeResticRepository{repo: r, node: "w1", newNamePrefix: "database-orders." + shortFingerprint(password) + ".", restic: restic.Repository{Password: password}}
 	succeeds(t, in.openOrCreate(ctx))
 	s, err := putStream(in, d, strings.NewReader("old rows"))
 	succeeds(t, err)
-	o, err := in.PutAhead(ctx, testID, s)
+	o, err := in.PutUncommittedSnapshot(ctx, testID, s)
 	succeeds(t, err)
 	d.Object = o.Name
 	commit(t, r, testID, o, d)
 	backUpStream(t, r, "20260302T040506Z-0a1b2d", restic.NewPassword(), ordersDump, []byte("new rows"))
 	_, err = r.PruneSnapshots(ctx, true)
 	succeeds(t, err)
-	succeeds(t, r.VerifySource(ctx, testID, d))
-	if b, err := r.Get(ctx, testID); err != nil || b.FormatVersion != layout.PerSourceResticFormatVersion || string(readSource(t, r, testID)) != "old rows" {
+	succeeds(t, r.VerifySourceBeforeRestore(ctx, testID, d))
+	if b, err := r.GetBackup(ctx, testID); err != nil || b.FormatVersion != layout.PerSourceResticFormatVersion || string(readSource(t, r, testID)) != "old rows" {
 		t.Errorf("format %d: %v", b.FormatVersion, err)
 	}
 	succeeds(t, r.Remove(ctx, testID))
@@ -159,7 +159,7 @@ func TestPageRestoresASnapshot(t *testing.T) {
 func TestMarksDoNotCoverADamagedArchive(t *testing.T) {
 	pack, archive := &repoerr.Error{Kind: repoerr.ErrDigest, Cause: restic.ErrDamaged}, &repoerr.Error{Kind: repoerr.ErrDigest}
 	for other, want := range map[error]bool{pack: true, repoerr.ErrUnavailable: true, archive: false} {
-		if IsRecordedResticDamage(fmt.Errorf("checking: %w", errors.Join(pack, other))) != want {
+		if IsOnlyRecordedResticDamage(fmt.Errorf("checking: %w", errors.Join(pack, other))) != want {
 			t.Errorf("with %#v, want %v", other, want)
 		}
 	}

@@ -12,28 +12,28 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/staging"
 )
 
-// Tree returns a reader of the directories and chunks of the source d, which the backup id stores in restic. It
+// SourceTree returns a reader of the directories and chunks of the source d, which the backup id stores in restic. It
 // accesses the storage only when it is first used.
-func (r *Repository) Tree(id string, d state.BackupData) staging.Source {
+func (r *Repository) SourceTree(id string, d state.BackupData) staging.Source {
 	return &sourceTree{repo: r, backupID: id, source: d}
 }
 
-// Tree returns a reader of the directories and chunks of the source d that could be salvaged.
-func (s *Salvaged) Tree(d state.BackupData) staging.Source {
+// SourceTree returns a reader of the directories and chunks of the source d that could be salvaged.
+func (s *SalvagedSource) SourceTree(d state.BackupData) staging.Source {
 	return &sourceTree{repo: s.repo, backupID: s.backup.ID, source: d, salvaged: s}
 }
 
-// Trees is like Tree for several sources in the same snapshot. The trees share one index, and may be read concurrently.
+// SourceTreesAndVersions is like Tree for several sources in the same snapshot. The trees share one index, and may be read concurrently.
 // versions has an opaque value for each source, which changes whenever its files do. That value is nil if the backup
 // holds the source only as a tar stream.
-func (r *Repository) Trees(
+func (r *Repository) SourceTreesAndVersions(
 	ctx context.Context, id string, list []state.BackupData,
 ) (trees []staging.Source, versions [][]byte, err error) {
 	first := &sourceTree{repo: r, backupID: id, source: list[0]}
 	err = first.withOpenTree(ctx, func() error {
 		for _, d := range list {
 			opened := first.tree.ForFolder(d.Folder)
-			opened.IsFile, opened.HasStream = d.File, d.Stream
+			opened.IsFile, opened.HasIgnoredTarStream = d.File, d.Stream
 			version, err := opened.RootEntryJSON(ctx)
 			if err != nil {
 				return err
@@ -48,11 +48,11 @@ func (r *Repository) Trees(
 
 // sourceTree implements staging.Source for one source of a backup. It opens the restic snapshot on first use.
 type sourceTree struct {
-	salvaged *Salvaged // nil unless the source is read from a salvaged snapshot
+	salvaged *SalvagedSource // nil unless the source is read from a salvaged snapshot
 	repo     *Repository
 	backupID string
 	source   state.BackupData
-	tree     *restic.Tree
+	tree     *restic.SourceReader
 	object   state.StoredObject // set when the snapshot is opened
 }
 
@@ -78,16 +78,16 @@ func (t *sourceTree) withOpenTree(ctx context.Context, use func() error) (err er
 		var b state.Backup
 		var password string
 		if b, t.object, err = t.repo.object(ctx, t.backupID, t.source.Object); err == nil {
-			password, err = t.repo.resticPassword(ctx, t.backupID, t.object, b.PlainStored, b.Recipients)
+			password, err = t.repo.resticPasswordWithFallback(ctx, t.backupID, t.object, b.PlainStored, b.Recipients)
 		}
 		switch {
 		case err != nil:
 			return err
 		case t.salvaged != nil:
-			t.tree, err = t.salvaged.Repository.Tree(ctx, t.salvaged.ID, t.source.Folder)
+			t.tree, err = t.salvaged.Repository.OpenSourceReader(ctx, t.salvaged.SnapshotID, t.source.Folder)
 		default:
 			repo := t.repo.resticRepository(t.object.Snapshot.Repository, password)
-			t.tree, err = repo.Tree(ctx, t.object.Snapshot.ID, t.source.Folder)
+			t.tree, err = repo.OpenSourceReader(ctx, t.object.Snapshot.ID, t.source.Folder)
 		}
 	}
 	if err == nil {

@@ -19,13 +19,13 @@ func (r *Repository) RetireCompromisedResticRepositories(ctx context.Context) er
 // MarkResticRepositoriesSuspect marks all restic repositories of the cluster as possibly overwritten. No new backup
 // builds on one until all of its files have been read back.
 func (r *Repository) MarkResticRepositoriesSuspect(ctx context.Context) error {
-	r.opts.Upkeep.reset()
+	r.opts.Upkeep.markAllTasksDue()
 	return r.markAllResticRepositories(ctx, "backups have vanished, or were restored with -as-of", restic.MarkSuspect)
 }
 
 // markAllResticRepositories sets the markers in every restic repository of the cluster, with why as their content.
-func (r *Repository) markAllResticRepositories(ctx context.Context, why string, marks ...restic.Mark) error {
-	names, err := r.store.ListNames(ctx, r.resticPrefix())
+func (r *Repository) markAllResticRepositories(ctx context.Context, why string, marks ...restic.MarkerFileName) error {
+	names, err := r.store.ListNames(ctx, r.resticKeyPrefix())
 	for _, name := range lists.Filter(names, resticNamePattern.MatchString) {
 		for _, m := range marks {
 			err = errors.Join(err, r.resticRepository(name, "").SetMark(ctx, m, why))

@@ -19,17 +19,17 @@ import (
 const (
 	// maxFullCheckBytes is the size in bytes up to which a check reads a restic repository or a source completely.
 	maxFullCheckBytes = 1 << 30
-	// largeCheckPortions is the number of daily portions into which VerifySnapshots divides a larger restic repository.
-	largeCheckPortions = 8
+	// largeRepositoryPortionCount is the number of daily portions into which VerifySnapshots divides a larger restic repository.
+	largeRepositoryPortionCount = 8
 )
 
-// checkPortionCount returns the number of daily portions in which VerifySnapshots reads a restic repository of a given
+// dailyPortionCount returns the number of daily portions in which VerifySnapshots reads a restic repository of a given
 // size.
-func checkPortionCount(bytes int64) int64 {
+func dailyPortionCount(bytes int64) int64 {
 	if bytes <= maxFullCheckBytes {
 		return 1
 	}
-	return largeCheckPortions
+	return largeRepositoryPortionCount
 }
 
 // readBackDuePortions reads back today's portion of a restic repository's files. It also makes up for the days since
@@ -84,15 +84,15 @@ func (r *Repository) VerifySnapshots(ctx context.Context, id string, useIdentity
 		}
 		password := ""
 		if useIdentity {
-			if password, err = r.resticPassword(ctx, id, o, b.PlainStored, b.Recipients); err != nil {
+			if password, err = r.resticPasswordWithFallback(ctx, id, o, b.PlainStored, b.Recipients); err != nil {
 				return nil, err
 			}
 		}
 		sources := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Object == o.Name })
-		check, err := r.verifySnapshot(ctx, r.resticRepository(o.Snapshot.Repository, password), o.Snapshot.ID, all)
+		check, err := r.verifySnapshotAndPortion(ctx, r.resticRepository(o.Snapshot.Repository, password), o.Snapshot.ID, all)
 		if err == nil && check.Damage != "" { // this snapshot is intact, but other backups may have lost data
 			_ = r.recordResticDamage(ctx, o.Snapshot.Repository, password,
-				r.resticRepository(o.Snapshot.Repository, "").RecordedDamage(ctx))
+				r.resticRepository(o.Snapshot.Repository, "").RecordedDamageError(ctx))
 		}
 		if err != nil {
 			damage := r.recordDamageAndNameSources(ctx, r.resticRepository(o.Snapshot.Repository, password), o, sources, err)
@@ -132,18 +132,18 @@ func (r *Repository) recordDamageAndNameSources(
 		damageErr, len(names), len(sources), strings.Join(names, ", "))
 }
 
-// VerifySource verifies one source in restic before it is restored, which needs the identity. It reads a small source
+// VerifySourceBeforeRestore verifies one source in restic before it is restored, which needs the identity. It reads a small source
 // completely. For a large source it only checks the snapshot's structure, unless damage is known. It does not read the
 // daily portion of files, because that covers the whole node.
-func (r *Repository) VerifySource(ctx context.Context, id string, d state.BackupData) error {
+func (r *Repository) VerifySourceBeforeRestore(ctx context.Context, id string, d state.BackupData) error {
 	o, password, err := r.objectAndResticPassword(ctx, id, d.Object)
 	if err != nil {
 		return err
 	}
 	switch repo := r.resticRepository(o.Snapshot.Repository, password); {
 	case d.Folder == "":
-		_, err = r.verifySnapshot(ctx, repo, o.Snapshot.ID, false)
-	case d.Bytes <= maxFullCheckBytes || repo.RecordedDamage(ctx) != nil ||
+		_, err = r.verifySnapshotAndPortion(ctx, repo, o.Snapshot.ID, false)
+	case d.Bytes <= maxFullCheckBytes || repo.RecordedDamageError(ctx) != nil ||
 		repo.CheckSnapshotStructure(ctx, o.Snapshot.ID) != nil:
 		err = r.recordResticDamageOnce(ctx, o.Snapshot.Repository, repo.VerifyAllData(ctx, o.Snapshot.ID, d.Folder, r.opts.Reads))
 	}
@@ -153,13 +153,13 @@ func (r *Repository) VerifySource(ctx context.Context, id string, d state.Backup
 	return nil
 }
 
-// verifySnapshot verifies one snapshot and today's portion of its restic repository, or all files if all is set. Damage
+// verifySnapshotAndPortion verifies one snapshot and today's portion of its restic repository, or all files if all is set. Damage
 // anywhere in the restic repository is an error, unless the password is known and all data of this snapshot can still
 // be decrypted.
-func (r *Repository) verifySnapshot(
+func (r *Repository) verifySnapshotAndPortion(
 	ctx context.Context, repo restic.Repository, snapshot string, all bool,
 ) (SnapshotCheck, error) {
-	shares := checkPortionCount
+	shares := dailyPortionCount
 	if all {
 		shares = func(int64) int64 { return 1 }
 	}
@@ -189,7 +189,7 @@ func (r *Repository) verifySnapshot(
 func (r *Repository) verifySnapshotFileAndPortion(
 	ctx context.Context, repo restic.Repository, snapshot string, shares func(int64) int64,
 ) (share restic.ReadBackPortion, err error) {
-	if err = repo.RecordedDamage(ctx); err == nil {
+	if err = repo.RecordedDamageError(ctx); err == nil {
 		err = repo.VerifyKeyAndSnapshotFile(ctx, snapshot)
 	}
 	if err == nil {
@@ -220,7 +220,7 @@ func (r *Repository) verifyUncommittedSnapshot(ctx context.Context, o state.Stor
 	}
 	repo := r.resticRepository(o.Snapshot.Repository, "")
 	// A failure is not recorded as damage: the snapshot may have been pruned since, which harms no other backup.
-	if err := cmp.Or(repo.VerifyKeyAndSnapshotFile(ctx, o.Snapshot.ID), repo.RecordedDamage(ctx)); err != nil {
+	if err := cmp.Or(repo.VerifyKeyAndSnapshotFile(ctx, o.Snapshot.ID), repo.RecordedDamageError(ctx)); err != nil {
 		return r.wrapResticError("reading "+o.Snapshot.Repository+" back", err)
 	}
 	return nil
@@ -229,9 +229,9 @@ func (r *Repository) verifyUncommittedSnapshot(ctx context.Context, o state.Stor
 // reuseIfUsable reports whether the node can keep using the restic repository in.resticName. If so, it chooses the
 // parent snapshot and marks the start of an upload. If the previous upload did not result in a backup, restic checks
 // the repository first, because damage may have been the cause.
-func (in *Incremental) reuseIfUsable(ctx context.Context) (bool, error) {
+func (in *NodeResticRepository) reuseIfUsable(ctx context.Context) (bool, error) {
 	store.RefreshCachedListing(ctx, in.repo.store, in.restic.Prefix)
-	store.RefreshCachedListing(ctx, in.repo.store, in.repo.clusterPrefix())
+	store.RefreshCachedListing(ctx, in.repo.store, in.repo.clusterKeyPrefix())
 	marks, err := in.restic.Marks(ctx)
 	if err != nil || !marks.HasConfig() || marks.IsClosedToNewSnapshots() {
 		return false, err
@@ -244,7 +244,7 @@ func (in *Incremental) reuseIfUsable(ctx context.Context) (bool, error) {
 		err = in.restic.VerifyKeyAndSnapshotFile(ctx, in.ParentSnapshotID)
 	}
 	if err == nil && marks.Has(restic.MarkUploading) {
-		err = in.restic.RunCheck(ctx, []string{in.ParentSnapshotID})
+		err = in.restic.RunStructureCheck(ctx, []string{in.ParentSnapshotID})
 	}
 	if errors.Is(in.recordIfDamage(ctx, err), restic.ErrDamaged) {
 		return false, nil
@@ -268,7 +268,7 @@ func (r *Repository) flagBackupsWithMissingRestic(ctx context.Context, list []st
 	if !slices.ContainsFunc(list, usesRestic) {
 		return
 	}
-	names, err := r.store.ListNames(ctx, r.resticPrefix())
+	names, err := r.store.ListNames(ctx, r.resticKeyPrefix())
 	isThere := map[string]bool{}
 	for _, name := range names {
 		isThere[name] = true
@@ -282,12 +282,12 @@ func (r *Repository) flagBackupsWithMissingRestic(ctx context.Context, list []st
 		case at < 0 || b.Problem != nil:
 		case err != nil:
 			b.Problem = &state.Problem{
-				Code: diag.BackupUnread, Text: r.resticPrefix() + " can't be listed now: " + err.Error(),
+				Code: diag.BackupUnread, Text: r.resticKeyPrefix() + " can't be listed now: " + err.Error(),
 				Remedy: diag.Remedy(diag.BackupUnread),
 			}
 		default:
 			b.Problem = &state.Problem{
-				Code: diag.BackupDamaged, Text: r.resticPrefix() + b.Stored[at].Snapshot.Repository + " is missing",
+				Code: diag.BackupDamaged, Text: r.resticKeyPrefix() + b.Stored[at].Snapshot.Repository + " is missing",
 				Remedy: "don't rely on this backup; find out what changed the repository",
 			}
 		}

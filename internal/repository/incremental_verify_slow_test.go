@@ -119,7 +119,7 @@ func TestNoDamageFailsTwoNights(t *testing.T) {
 					succeeds(t, os.WriteFile(path, c.damage(content), 0o600))
 				}
 			}
-			in, err := n.OpenIncremental(ctx, "w1", n.password)
+			in, err := n.OpenOrCreateNodeRestic(ctx, "w1", n.password)
 			succeeds(t, err)
 			_, _ = putStream(in, ordersDump, bytes.NewReader(rowsOf(1))) // the night ends here, whatever came of it
 			if n.backUp(3).Snapshot.Repository == first {
@@ -162,7 +162,7 @@ func TestABackupWithoutItsResticRepositoryIsDamaged(t *testing.T) {
 	succeeds(t, os.RemoveAll(n.files("")[0]))
 	_ = n.VerifyObjects(ctx, night(1))
 	list, err := n.List(ctx)
-	if b, _ := n.Get(ctx, night(1)); err != nil || list[0].Problem == nil || b.Problem == nil {
+	if b, _ := n.GetBackup(ctx, night(1)); err != nil || list[0].Problem == nil || b.Problem == nil {
 		t.Errorf("%+v, %v", list, err)
 	}
 }
@@ -259,7 +259,7 @@ func TestDamageOnEitherSideOfACopyHeals(t *testing.T) {
 
 func (n *nights) isMarked(i int) bool {
 	n.t.Helper()
-	b, err := n.Get(ctx, night(i))
+	b, err := n.GetBackup(ctx, night(i))
 	if err != nil || len(b.Suspect) > 0 {
 		n.t.Errorf("night %d is lost as a whole: %q, %v", i, b.Suspect, err)
 	}
@@ -275,10 +275,10 @@ func TestANightMarksEveryBackupThatSharesTheDamage(t *testing.T) {
 	succeeds(t, os.Rename(pack, pack+".away"))
 	identity := n.identity
 	n.identity = "" // as in a schedule's run
-	var found DamageFinding
-	n.opts.OnDamage = func(f DamageFinding) { found = f }
+	var found ResticDamageFinding
+	n.opts.OnDamage = func(f ResticDamageFinding) { found = f }
 	in, s := n.upload(1)
-	if _, err := in.PutAhead(ctx, night(4), s); err == nil || !in.IsDamaged(ctx) {
+	if _, err := in.PutUncommittedSnapshot(ctx, night(4), s); err == nil || !in.CheckIfDamaged(ctx) {
 		t.Fatalf("the upload builds on a missing pack: %v", err)
 	}
 	backUpOrders(t, n.Repository, night(4), n.password, rowsOf(1))
@@ -287,7 +287,7 @@ func TestANightMarksEveryBackupThatSharesTheDamage(t *testing.T) {
 	if marks := []bool{n.isMarked(1), n.isMarked(2), n.isMarked(3), n.isMarked(4)}; !slices.Equal(marks, []bool{true, true, false, false}) {
 		t.Errorf("the marks are %v", marks)
 	}
-	if len(found.DamageByBackup) != 2 || !strings.Contains(found.Cause, filepath.Base(pack)[:8]) {
+	if len(found.DamageByBackupID) != 2 || !strings.Contains(found.Cause, filepath.Base(pack)[:8]) {
 		t.Errorf("the finding is %+v", found)
 	}
 	succeeds(t, os.Rename(pack+".away", pack))

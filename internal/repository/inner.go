@@ -17,11 +17,11 @@ func (r *Repository) MeasurePathsInSource(
 ) (held []state.OwnedPath, err error) {
 	choice := archive.NewSelection(lists.Map(paths, func(o state.OwnedPath) string { return o.Path }))
 	err = r.WriteSelectedFiles(ctx, id, outer, choice, nil)
-	if err != nil && !errors.As(err, new(*archive.MissingPathsError)) && !errors.As(err, new(*archive.HardLinkTargetError)) {
+	if err != nil && !errors.As(err, new(*archive.MissingPathsError)) && !errors.As(err, new(*archive.UnselectedLinkTargetError)) {
 		return nil, err
 	}
 	for i, o := range paths {
-		size := choice.Sizes[i]
+		size := choice.SizePerPath[i]
 		if size.Entries <= 0 || size.Kind == archive.EntryLink || size.Kind == archive.EntryOther {
 			continue
 		}

@@ -8,12 +8,12 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-func (r *Repository) clusterPrefix() string { return r.cluster + "/" }
+func (r *Repository) clusterKeyPrefix() string { return r.cluster + "/" }
 
-func (r *Repository) backupPrefix(id string) string { return r.cluster + "/" + id + "/" }
+func (r *Repository) backupKeyPrefix(id string) string { return r.cluster + "/" + id + "/" }
 
 // backupFileKey returns the storage key of the file name in the directory of the backup id.
-func (r *Repository) backupFileKey(id, name string) string { return r.backupPrefix(id) + name }
+func (r *Repository) backupFileKey(id, name string) string { return r.backupKeyPrefix(id) + name }
 
 // withoutUnrelatedFiles returns the manifest, the archives and the temporary files from a listing of a backup's
 // directory. It drops all other files, such as those that a NAS or a desktop adds.

@@ -35,7 +35,7 @@ func (r *Repository) List(ctx context.Context) ([]state.Backup, error) {
 
 // ListWithAbsences is List, and also returns the notes on absent backups.
 func (r *Repository) ListWithAbsences(ctx context.Context) ([]state.Backup, []state.Absence, error) {
-	objects, err := r.store.List(ctx, r.clusterPrefix())
+	objects, err := r.store.List(ctx, r.clusterKeyPrefix())
 	if err != nil {
 		return nil, nil, repoerr.Failed(r.url, "it can't be listed", "It may hold backups that requeen can't see",
 			"check read access to the repository", err)
@@ -62,7 +62,7 @@ func (r *Repository) ListWithAbsences(ctx context.Context) ([]state.Backup, []st
 func (r *Repository) byPlace(objects []store.Object) (places map[string][]store.Object, shared []store.Object) {
 	places = map[string][]store.Object{}
 	for _, o := range objects {
-		id, _, _ := strings.Cut(strings.TrimPrefix(o.Key, r.clusterPrefix()), "/")
+		id, _, _ := strings.Cut(strings.TrimPrefix(o.Key, r.clusterKeyPrefix()), "/")
 		if id == layout.SharedImagesDir {
 			shared = append(shared, o)
 		} else if layout.IsBackupID(id) {
@@ -88,7 +88,7 @@ func inTime(ctx context.Context) (context.Context, context.CancelFunc) {
 // readEach reads the manifests of the places that have one, the newest first.
 func (r *Repository) readEach(ctx context.Context, places map[string][]store.Object, shared []store.Object) (list []state.Backup) {
 	var mu sync.Mutex
-	ids := lists.Filter(slices.Sorted(maps.Keys(places)), func(id string) bool { return hasManifest(r.backupPrefix(id), places[id]) })
+	ids := lists.Filter(slices.Sorted(maps.Keys(places)), func(id string) bool { return hasManifest(r.backupKeyPrefix(id), places[id]) })
 	slices.Reverse(ids)
 	parallel.Each(ids, store.MaxConcurrentReads, func(id string) {
 		there := places[id]
@@ -126,7 +126,7 @@ func unreadable(id, cluster string, err error) state.Backup {
 	var silent *unread
 	if errors.As(err, &silent) {
 		row, _ := diag.Lookup(diag.BackupUnread)
-		taken, _ := layout.ParseID(id)
+		taken, _ := layout.ParseBackupIDTime(id)
 		return state.Backup{ID: id, Cluster: cluster, TakenAt: taken, Problem: &state.Problem{
 			Code: diag.BackupUnread, Text: "its manifest can't be read now: " + err.Error(), Remedy: repoerr.RemedyOf(err, row.Remedy),
 		}}
@@ -143,18 +143,18 @@ func (r *Repository) get(ctx context.Context, id string) (state.Backup, error) {
 		return r.refuse(repoerr.ErrNotFound, fmt.Sprintf("there is no backup %s of cluster %q", id, r.cluster), "",
 			"requeen backup list shows all backups", nil)
 	}
-	if _, err := layout.ParseID(id); err != nil {
+	if _, err := layout.ParseBackupIDTime(id); err != nil {
 		return state.Backup{}, missing()
 	}
-	there, err := r.store.List(ctx, r.backupPrefix(id))
+	there, err := r.store.List(ctx, r.backupKeyPrefix(id))
 	if err != nil {
 		return state.Backup{}, repoerr.Failed(r.url, "backup "+id+" can't be listed",
 			"It is unknown whether the backup exists", "check read access to the repository", err)
 	}
-	if !hasManifest(r.backupPrefix(id), there) {
+	if !hasManifest(r.backupKeyPrefix(id), there) {
 		return state.Backup{}, missing()
 	}
-	b, err := r.read(ctx, id, there, func() ([]store.Object, error) { return r.store.List(ctx, r.sharedPrefix()) })
+	b, err := r.read(ctx, id, there, func() ([]store.Object, error) { return r.store.List(ctx, r.sharedImagesKeyPrefix()) })
 	if errors.Is(err, fs.ErrNotExist) { // somebody has removed it since the listing
 		return state.Backup{}, missing()
 	}
@@ -190,7 +190,7 @@ func (u *unread) Unwrap() error { return u.error }
 // read decodes a manifest and compares it with what is there. listShared is called only where the
 // manifest names a shared object.
 func (r *Repository) read(ctx context.Context, id string, there []store.Object, listShared func() ([]store.Object, error)) (state.Backup, error) {
-	data, err := r.readManifest(ctx, id, there)
+	data, err := r.readManifestCached(ctx, id, there)
 	if err != nil && !errors.Is(err, repoerr.ErrTooLong) && !errors.Is(err, fs.ErrNotExist) {
 		err = &unread{err}
 	}
@@ -210,8 +210,8 @@ func (r *Repository) read(ctx context.Context, id string, there []store.Object, 
 			return state.Backup{}, &unread{err}
 		}
 	}
-	b.Problem, b.KeptUntil = r.checkSizes(id, b.Stored, slices.Concat(there, shared)), manifestKept(r.backupPrefix(id), there)
-	b.RemovalRefusedAt = removalRefused(r.backupPrefix(id), there)
+	b.Problem, b.KeptUntil = r.checkSizes(id, b.Stored, slices.Concat(there, shared)), manifestKept(r.backupKeyPrefix(id), there)
+	b.RemovalRefusedAt = removalRefused(r.backupKeyPrefix(id), there)
 	if _, err := r.addChecks(ctx, &b, id, there); err != nil {
 		return state.Backup{}, &unread{err}
 	}
@@ -257,16 +257,16 @@ func checkManifest(b state.Backup, id, cluster string) error {
 	seen := map[string]bool{}
 	for _, o := range b.Stored {
 		digest, err := hex.DecodeString(o.SHA256)
-		if !layout.IsStoredName(o.Name) || seen[layout.PlainName(o.Name)] || o.Size < 0 || err != nil || len(digest) != 32 {
+		if !layout.IsStoredName(o.Name) || seen[layout.NameWithoutSuffixes(o.Name)] || o.Size < 0 || err != nil || len(digest) != 32 {
 			return fmt.Errorf("it lists an invalid object: %q", o.Name)
 		}
-		if strings.HasSuffix(o.Name, layout.PlainSuffix) != b.PlainStored {
+		if strings.HasSuffix(o.Name, layout.UnencryptedSuffix) != b.PlainStored {
 			return fmt.Errorf("its encryption flag for %q does not match the object's name", o.Name)
 		}
 		if o.Snapshot != (state.Snapshot{}) && !isValidSnapshotReference(o.Snapshot) {
 			return fmt.Errorf("it lists an invalid snapshot: %q in %q", o.Snapshot.ID, o.Snapshot.Repository)
 		}
-		seen[layout.PlainName(o.Name)] = true
+		seen[layout.NameWithoutSuffixes(o.Name)] = true
 	}
 	for _, d := range b.Data {
 		if d.Folder != "" && !isValidFolderName(d.Folder) {

@@ -96,7 +96,7 @@ func TestTheNewestManifestsAreReadFirst(t *testing.T) {
 	r, _ := newRepository(t)
 	storeMany(t, r, 2*store.MaxConcurrentReads)
 	newest := "20260301T031014Z-0a1b2c"
-	r.store = &tired{Store: r.store, first: r.backupPrefix(newest)}
+	r.store = &tired{Store: r.store, first: r.backupKeyPrefix(newest)}
 	call, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	list, err := r.List(call)

@@ -100,10 +100,10 @@ func TestListOrderAndProblems(t *testing.T) {
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
-	if _, err := r.Get(ctx, dayID(2)); !errors.Is(err, repoerr.ErrManifest) {
+	if _, err := r.GetBackup(ctx, dayID(2)); !errors.Is(err, repoerr.ErrManifest) {
 		t.Errorf("Get of what can't be read: %v", err)
 	}
-	if b, err := r.Get(ctx, dayID(3)); err != nil || b.Problem == nil {
+	if b, err := r.GetBackup(ctx, dayID(3)); err != nil || b.Problem == nil {
 		t.Errorf("%+v, %v", b, err)
 	}
 	if err := errors.Join(os.Mkdir(filepath.Join(root, "photos"), 0o700), os.WriteFile(filepath.Join(root, "notes.txt"), nil, 0o600)); err != nil {

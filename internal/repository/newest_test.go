@@ -21,7 +21,7 @@ func (s *listedPrefixes) List(ctx context.Context, prefix string) ([]store.Objec
 
 func TestSearchListsTheClusterOnlyForOldBackups(t *testing.T) {
 	onEveryStore(t, func(t *testing.T, r *Repository) {
-		const nights = recentBackupCount + 2
+		const nights = individuallyReadBackupCount + 2
 		for n := 1; n <= nights; n++ {
 			backUpImage(t, r, night(n), uint64(n))
 		}
@@ -29,10 +29,10 @@ func TestSearchListsTheClusterOnlyForOldBackups(t *testing.T) {
 		for n := 1; n <= nights; n++ {
 			listed, d := &listedPrefixes{Store: plain}, imageOf(uint64(n))
 			r.store = listed
-			if _, found, err := r.FindImage(ctx, &d); !found || err != nil {
+			if _, found, err := r.ReuseIntactSharedImage(ctx, &d); !found || err != nil {
 				t.Errorf("the image of night %d is not found: %v", n, err)
 			}
-			if isOld := n <= nights-recentBackupCount; slices.Contains(listed.prefixes, r.clusterPrefix()) != isOld {
+			if isOld := n <= nights-individuallyReadBackupCount; slices.Contains(listed.prefixes, r.clusterKeyPrefix()) != isOld {
 				t.Errorf("the search for the image of night %d lists %q", n, listed.prefixes)
 			}
 		}

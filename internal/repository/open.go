@@ -74,19 +74,19 @@ type Options struct {
 	// copying ask for them where there is no identity. It may be nil.
 	HostPasswords func(ctx context.Context, node, prefix string) []string
 	// Cache is shared by the repositories from which one run restores. It may be nil.
-	Cache *Cache
+	Cache *BackupMetadataCache
 	// Manifests is shared by the repositories with which one run observes and stores. It may be nil.
 	Manifests *ManifestCache
 	// Salvage lets readers get past damage. With nil they report it.
-	Salvage *Salvage
+	Salvage *SalvageContext
 	// OnDamage is called when damage is found in a restic repository. It may be nil.
-	OnDamage func(DamageFinding)
+	OnDamage func(ResticDamageFinding)
 	// Outage is shared by all that one run opens of this repository. With it a storage that goes away is waited for.
 	Outage *Outage
 }
 
 // Outage is the store's.
-type Outage = store.Outage
+type Outage = store.OutageTracker
 
 // Repository is one cluster's part of a repository. Its methods may be called
 // from several goroutines.
@@ -112,7 +112,7 @@ func Open(_ context.Context, o Options) (*Repository, error) {
 	}
 	r := &Repository{
 		name: o.Name, url: redactURL(o.URL), cluster: o.Cluster, opts: o,
-		store:       store.WithCache(o.Outage.Wrap(store.Logged(s, o.Name)), o.Upkeep.ObjectCacheDir()),
+		store:       store.WithCache(o.Outage.WrapWithRetries(store.Logged(s, o.Name)), o.Upkeep.ObjectCacheDir()),
 		compressors: archive.Compressors(), clock: wait.RealClock, identity: o.IdentityFile,
 	}
 	r.opts.URL = o.urlWithAsOf()
@@ -153,7 +153,7 @@ func (r *Repository) URL() string { return r.url }
 // FirstUse tells where a file:// repository would begin in which nothing was ever stored;
 // nil of any other.
 func (r *Repository) FirstUse() (*state.FirstUse, error) {
-	files, ok := store.As[store.Directory](r.store)
+	files, ok := store.As[store.FileSystemStore](r.store)
 	if !ok {
 		return nil, nil
 	}
@@ -167,7 +167,7 @@ func (r *Repository) FirstUse() (*state.FirstUse, error) {
 
 // MakeRoot makes the missing directory of a new repository, and reports whether it did. It makes no bucket.
 func (r *Repository) MakeRoot(ctx context.Context) (bool, error) {
-	files, ok := store.As[store.Directory](r.store)
+	files, ok := store.As[store.FileSystemStore](r.store)
 	if !ok {
 		return false, nil
 	}
@@ -196,7 +196,7 @@ func Clusters(ctx context.Context, raw, asOf string) ([]string, error) {
 		return nil, err
 	}
 	list := lists.Filter(all, func(label string) bool {
-		return layout.CheckClusterLabel(label) == nil && !strings.HasSuffix(label, layout.ResticSuffix)
+		return layout.CheckClusterLabel(label) == nil && !strings.HasSuffix(label, layout.ResticDirSuffix)
 	})
 	if len(list) > 1 { // beside a cluster's directory there may be others, and files
 		list = slices.DeleteFunc(list, func(label string) bool {

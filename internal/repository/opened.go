@@ -15,7 +15,7 @@ import (
 // opened says that an identity was needed for it (safety rule 24). Times that are not later than
 // the recorded ones change nothing. What a check had found damaged is whole then.
 func (r *Repository) RecordChecked(ctx context.Context, id, level string, opened bool, at time.Time) error {
-	return r.updateManifestChecks(ctx, id, func(m *state.Backup) (changed bool) {
+	return r.updateManifestCheckResults(ctx, id, func(m *state.Backup) (changed bool) {
 		var c state.Checks
 		if m.Checked != nil {
 			c = *m.Checked
@@ -46,7 +46,7 @@ func (r *Repository) RecordChecked(ctx context.Context, id, level string, opened
 // is noted after a later one; where the newest could not judge what an earlier one found bad, that one stays.
 func (r *Repository) RecordDrill(ctx context.Context, id string, d state.Drill) error {
 	d = d.Public()
-	return r.updateManifestChecks(ctx, id, func(m *state.Backup) bool {
+	return r.updateManifestCheckResults(ctx, id, func(m *state.Backup) bool {
 		var c state.Checks
 		if m.Checked != nil {
 			c = *m.Checked

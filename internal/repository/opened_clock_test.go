@@ -15,7 +15,7 @@ func TestATimeOfAWrongClockGivesWay(t *testing.T) {
 		if err := r.RecordChecked(ctx, testID, "raft", true, at); err != nil {
 			t.Fatal(err)
 		}
-		b, err := r.Get(ctx, testID)
+		b, err := r.GetBackup(ctx, testID)
 		if err != nil || !b.OpenedAt.Equal(at) || !b.Checked.Raft.Equal(at) || !b.Checked.Objects.Equal(at) {
 			t.Errorf("at %s: opened %s, %+v (%v)", at, b.OpenedAt, b.Checked, err)
 		}

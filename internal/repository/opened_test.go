@@ -24,7 +24,7 @@ func TestRecordOpened(t *testing.T) {
 		if err := r.RecordChecked(ctx, testID, "", true, at); err != nil {
 			t.Fatal(err)
 		}
-		b, err := r.Get(ctx, testID)
+		b, err := r.GetBackup(ctx, testID)
 		if err != nil || b.Problem != nil || !b.OpenedAt.Equal(openedAt) {
 			t.Errorf("%+v, %v", b, err)
 		}

@@ -54,11 +54,11 @@ func TestAStorageIsWaitedForOnceItHasAnswered(t *testing.T) {
 		_, err := s.List(ctx, "prod/")
 		succeeds(t, err)
 		var news []string
-		s = (&Outage{Report: func(text string) {
+		s = (&Outage{OnBeginOrEnd: func(text string) {
 			if news = append(news, text); len(news) == 1 {
 				setAway(false)
 			}
-		}}).Wrap(s)
+		}}).WrapWithRetries(s)
 		read := func() error { _, err := store.ReadAll(ctx, s, "prod/a", 1); return err }
 		if setAway(true); read() == nil || len(news) > 0 {
 			t.Fatalf("a storage that never answered is waited for: %q", news)
@@ -77,7 +77,7 @@ func TestAnInterruptEndsTheWaitForAStorage(t *testing.T) {
 	s, setAway := removableDirectory(t)
 	r, _ := newRepository(t)
 	interrupt := make(chan struct{})
-	r.store = (&Outage{Interrupt: interrupt, Report: func(string) { close(interrupt) }}).Wrap(s)
+	r.store = (&Outage{Interrupt: interrupt, OnBeginOrEnd: func(string) { close(interrupt) }}).WrapWithRetries(s)
 	held, err := r.Lock().Acquire(ctx, lock.Options{HeartbeatEvery: time.Minute, StaleAfter: time.Hour})
 	succeeds(t, err)
 	setAway(true)

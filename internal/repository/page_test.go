@@ -64,7 +64,7 @@ func TestPageTellsEveryKey(t *testing.T) {
 		}
 	}
 	for _, name := range []string{layout.ManifestName, layout.LockDir + "/", "000012.json", "000012.heartbeat", "000012.released",
-		layout.StoredName("swarm.tar", false), layout.StoredName("config.tar", false)} {
+		layout.StoredFileName("swarm.tar", false), layout.StoredFileName("config.tar", false)} {
 		data, err := os.ReadFile(formatPage)
 		if err != nil || !strings.Contains(string(data), name) {
 			t.Errorf("docs/reference/backup-format.md does not tell %s (%v)", name, err)

@@ -49,12 +49,12 @@ func pinTold(prefix string, there []store.Object) (name string, at time.Time, al
 // pinOf is the pin of a backup, nil where it has none. One whose object can't be read keeps the backup
 // all the same.
 func (r *Repository) pinOf(ctx context.Context, id string, there []store.Object) *state.Pin {
-	name, at, _ := pinTold(r.backupPrefix(id), there)
+	name, at, _ := pinTold(r.backupKeyPrefix(id), there)
 	if !strings.HasPrefix(name, pinPrefix) {
 		return nil
 	}
 	pin := state.Pin{At: at}
-	if data, err := store.ReadAll(ctx, r.store, r.backupFileKey(id, name), store.MaxRecordSize); err == nil {
+	if data, err := store.ReadAll(ctx, r.store, r.backupFileKey(id, name), store.MaxMetadataObjectBytes); err == nil {
 		_ = json.Unmarshal(data, &pin)
 	}
 	if !pin.Until.IsZero() && r.clock.Now().After(pin.Until) {
@@ -79,7 +79,7 @@ func (r *Repository) Unpin(ctx context.Context, id string) error {
 }
 
 func (r *Repository) tellPin(ctx context.Context, id, prefix string, text []byte) error {
-	b, err := r.Get(ctx, id)
+	b, err := r.GetBackup(ctx, id)
 	if err != nil || prefix == unpinPrefix && b.Pinned == nil {
 		return err
 	}
@@ -87,11 +87,11 @@ func (r *Repository) tellPin(ctx context.Context, id, prefix string, text []byte
 		return repoerr.Failed(r.url, "the pin of backup "+id+" can't be changed",
 			"The backup and its pin are unchanged", "check write access to the repository, then run the command again", err)
 	}
-	there, err := r.store.List(ctx, r.backupPrefix(id))
+	there, err := r.store.List(ctx, r.backupKeyPrefix(id))
 	if err != nil {
 		return wrong(err)
 	}
-	_, last, old := pinTold(r.backupPrefix(id), there)
+	_, last, old := pinTold(r.backupKeyPrefix(id), there)
 	at := r.clock.Now().UTC().Truncate(time.Millisecond)
 	if !at.After(last) { // told by a clock that is ahead of this one
 		at = last.Add(time.Millisecond)
@@ -110,7 +110,7 @@ func (r *Repository) tellPin(ctx context.Context, id, prefix string, text []byte
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return wrong(err)
 	}
-	if err := r.store.SyncDirectory(ctx, r.backupPrefix(id)); err != nil {
+	if err := r.store.SyncDirectory(ctx, r.backupKeyPrefix(id)); err != nil {
 		return wrong(err)
 	}
 	var stays error // what stays does not count beside the newer one

@@ -24,20 +24,20 @@ import (
 // so writers need no lock.
 
 const (
-	// maxProofFilesRead is the number of newest result files that are read. The limit matters on storages that forbid
+	// maxDrillResultFilesRead is the number of newest result files that are read. The limit matters on storages that forbid
 	// deletions. No more writers than this are expected at the same time.
-	maxProofFilesRead = 4
-	// keepAllProofsPeriod is the period for which every drill result is kept. A schedule computes its budget for drills
+	maxDrillResultFilesRead = 4
+	// keepAllDrillResultsPeriod is the period for which every drill result is kept. A schedule computes its budget for drills
 	// from them.
-	keepAllProofsPeriod = 48 * time.Hour
+	keepAllDrillResultsPeriod = 48 * time.Hour
 )
 
-func (r *Repository) proofPrefix() string { return r.clusterPrefix() + "proofs/" }
+func (r *Repository) drillResultsKeyPrefix() string { return r.clusterKeyPrefix() + "proofs/" }
 
-// proofFileSequenceNumber returns the sequence number in the name of a file of drill results, or 0 for any other
+// drillFileSequenceNumber returns the sequence number in the name of a file of drill results, or 0 for any other
 // object.
-func (r *Repository) proofFileSequenceNumber(o store.Object) int {
-	text, _, _ := strings.Cut(strings.TrimPrefix(o.Key, r.proofPrefix()), "-")
+func (r *Repository) drillFileSequenceNumber(o store.Object) int {
+	text, _, _ := strings.Cut(strings.TrimPrefix(o.Key, r.drillResultsKeyPrefix()), "-")
 	if n, err := strconv.Atoi(text); err == nil && strings.HasSuffix(o.Key, ".json") {
 		return n
 	}
@@ -46,9 +46,9 @@ func (r *Repository) proofFileSequenceNumber(o store.Object) int {
 
 // Proofs returns the stored results of application drills, newest first.
 func (r *Repository) Proofs(ctx context.Context) ([]state.Proof, error) {
-	proofs, _, err := r.readProofs(ctx)
+	proofs, _, err := r.readDrillResults(ctx)
 	if errors.Is(err, fs.ErrNotExist) { // a writer has replaced a file since the listing
-		proofs, _, err = r.readProofs(ctx)
+		proofs, _, err = r.readDrillResults(ctx)
 	}
 	if err != nil {
 		return nil, repoerr.Failed(r.url, "the results of drills can't be read", "",
@@ -57,13 +57,13 @@ func (r *Repository) Proofs(ctx context.Context) ([]state.Proof, error) {
 	return proofs, nil
 }
 
-// readProofs returns the merged drill results of the newest result files, and those files.
-func (r *Repository) readProofs(ctx context.Context) (proofs []state.Proof, files []store.Object, err error) {
-	if files, err = r.store.List(ctx, r.proofPrefix()); err != nil {
+// readDrillResults returns the merged drill results of the newest result files, and those files.
+func (r *Repository) readDrillResults(ctx context.Context) (proofs []state.Proof, files []store.Object, err error) {
+	if files, err = r.store.List(ctx, r.drillResultsKeyPrefix()); err != nil {
 		return nil, nil, err
 	}
-	files = lists.Filter(files, func(o store.Object) bool { return r.proofFileSequenceNumber(o) > 0 && o.Size <= manifestLimit })
-	files = files[max(0, len(files)-maxProofFilesRead):]
+	files = lists.Filter(files, func(o store.Object) bool { return r.drillFileSequenceNumber(o) > 0 && o.Size <= manifestLimit })
+	files = files[max(0, len(files)-maxDrillResultFilesRead):]
 	for _, o := range files {
 		data, err := store.ReadAll(ctx, r.store, o.Key, manifestLimit)
 		if err != nil {
@@ -74,23 +74,23 @@ func (r *Repository) readProofs(ctx context.Context) (proofs []state.Proof, file
 			proofs = append(some, proofs...)
 		}
 	}
-	return proofsToKeep(proofs), files, nil
+	return drillResultsToKeep(proofs), files, nil
 }
 
-// RecordProof stores the result of an application drill, without its log. It replaces any result with the same
+// RecordDrillResult stores the result of an application drill, without its log. It replaces any result with the same
 // application and time.
-func (r *Repository) RecordProof(ctx context.Context, p state.Proof) error {
+func (r *Repository) RecordDrillResult(ctx context.Context, p state.Proof) error {
 	p.Log = nil
 	p.At = p.At.UTC()
-	proofs, files, err := r.readProofs(ctx)
+	proofs, files, err := r.readDrillResults(ctx)
 	if err == nil {
 		number := 1
 		if len(files) > 0 {
-			number += r.proofFileSequenceNumber(files[len(files)-1])
+			number += r.drillFileSequenceNumber(files[len(files)-1])
 		}
 		proofs = lists.Filter(proofs, func(o state.Proof) bool { return o.At.Sub(p.At) < wrongClock })
-		data, _ := json.Marshal(proofsToKeep(slices.Insert(proofs, 0, p))) // this type always encodes
-		err = store.WriteAll(ctx, r.store, fmt.Sprintf("%s%010d-%s.json", r.proofPrefix(), number, rand.Text()[:8]), data)
+		data, _ := json.Marshal(drillResultsToKeep(slices.Insert(proofs, 0, p))) // this type always encodes
+		err = store.WriteAll(ctx, r.store, fmt.Sprintf("%s%010d-%s.json", r.drillResultsKeyPrefix(), number, rand.Text()[:8]), data)
 	}
 	if err != nil {
 		return repoerr.Failed(r.url, "the result of the drill can't be stored", "The status command will not show it",
@@ -102,9 +102,9 @@ func (r *Repository) RecordProof(ctx context.Context, p state.Proof) error {
 	return nil
 }
 
-// proofsToKeep returns the drill results that are worth keeping, newest first and without duplicates. These are all
-// results within keepAllProofsPeriod of the newest, and each application's last two results of each outcome.
-func proofsToKeep(proofs []state.Proof) []state.Proof {
+// drillResultsToKeep returns the drill results that are worth keeping, newest first and without duplicates. These are all
+// results within keepAllDrillResultsPeriod of the newest, and each application's last two results of each outcome.
+func drillResultsToKeep(proofs []state.Proof) []state.Proof {
 	order := func(a, b state.Proof) int {
 		return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.Application, b.Application))
 	}
@@ -114,6 +114,6 @@ func proofsToKeep(proofs []state.Proof) []state.Proof {
 	return lists.Filter(proofs, func(p state.Proof) bool {
 		kind := fmt.Sprintln(p.Application, p.Result, p.Certain)
 		seen[kind]++
-		return seen[kind] <= 2 || proofs[0].At.Sub(p.At) < keepAllProofsPeriod
+		return seen[kind] <= 2 || proofs[0].At.Sub(p.At) < keepAllDrillResultsPeriod
 	})
 }

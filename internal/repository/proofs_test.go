@@ -12,7 +12,7 @@ import (
 
 type addOnlyStore struct{ store.Store }
 
-func (addOnlyStore) Remove(context.Context, string) error { return store.ErrDeclined }
+func (addOnlyStore) Remove(context.Context, string) error { return store.ErrChangeDeclined }
 
 func TestTheLastProofOutlivesLaterResults(t *testing.T) {
 	for _, mayRemove := range []bool{true, false} {
@@ -24,15 +24,15 @@ func TestTheLastProofOutlivesLaterResults(t *testing.T) {
 		if !mayRemove {
 			r.store = addOnlyStore{r.store}
 		}
-		err = r.RecordProof(ctx, state.Proof{Application: "shop", At: began, Result: state.ProofPassed})
+		err = r.RecordDrillResult(ctx, state.Proof{Application: "shop", At: began, Result: state.ProofPassed})
 		for day := 1; day < 12; day++ {
 			for _, result := range []string{state.ProofInconclusive, state.ProofFailed} { // the second replaces the first
-				err = errors.Join(err, r.RecordProof(ctx, state.Proof{Application: "shop", At: began.AddDate(0, 0, day), Result: result, Log: []string{"secret"}}))
+				err = errors.Join(err, r.RecordDrillResult(ctx, state.Proof{Application: "shop", At: began.AddDate(0, 0, day), Result: result, Log: []string{"secret"}}))
 			}
 		}
 		_, errSweep := r.Sweep(ctx, nil, 0, time.Now().Add(time.Hour))
 		got, errRead := r.Proofs(ctx)
-		files, errList := r.store.List(ctx, r.proofPrefix())
+		files, errList := r.store.List(ctx, r.drillResultsKeyPrefix())
 		if err := errors.Join(err, errSweep, errRead, errList); err != nil || len(got) != 3 || mayRemove && len(files) != 1 {
 			t.Fatalf("%+v in %d files: %v", got, len(files), err)
 		}

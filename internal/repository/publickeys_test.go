@@ -26,7 +26,7 @@ func TestWrongIdentityNamesPublicKeys(t *testing.T) {
 	edKey, rsaKey := sshKeys(t)
 	edFile, edLine := sshPair(t, edKey, "")
 	rsaFile, rsaLine := sshPair(t, rsaKey, "")
-	identity, ageLine, err := encryption.NewIdentity()
+	identity, ageLine, err := encryption.GenerateKeyPair()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +34,7 @@ func TestWrongIdentityNamesPublicKeys(t *testing.T) {
 	if err := os.WriteFile(bare, []byte(identity), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for file, public := range map[string]string{bare: ageLine, edFile: recipients.Key(edLine), rsaFile: recipients.Key(rsaLine)} {
+	for file, public := range map[string]string{bare: ageLine, edFile: recipients.KeyWithoutComment(edLine), rsaFile: recipients.KeyWithoutComment(rsaLine)} {
 		r.identity = file
 		_, err := r.OpenObject(ctx, testID, "swarm.tar")
 		if !errors.Is(err, repoerr.ErrWrongIdentity) || !strings.Contains(err.Error(), "decrypts backups that are encrypted to "+public+". The backup is encrypted to "+wanted) {

@@ -56,7 +56,7 @@ func (r *Repository) OpenSource(ctx context.Context, id string, d state.BackupDa
 		if err != nil {
 			return nil, err
 		}
-		return s.Open(ctx), nil
+		return s.OpenAsTar(ctx), nil
 	}}, nil
 }
 
@@ -66,7 +66,7 @@ func (r *Repository) OpenOwn(ctx context.Context, id, name string) (io.ReadClose
 	if err != nil {
 		return nil, err
 	}
-	return r.openArchive(ctx, id, object, b.PlainStored, b.Recipients)
+	return r.openArchiveCached(ctx, id, object, b.PlainStored, b.Recipients)
 }
 
 // object returns a backup that can be trusted, and one of its objects.
@@ -74,7 +74,7 @@ func (r *Repository) object(ctx context.Context, id, name string) (state.Backup,
 	b, err := r.getTrusted(ctx, id)
 	object, ok := find(b, name)
 	if err == nil && !ok {
-		err = r.refuse(repoerr.ErrNotFound, "backup "+id+" has no "+layout.PlainName(name), "",
+		err = r.refuse(repoerr.ErrNotFound, "backup "+id+" has no "+layout.NameWithoutSuffixes(name), "",
 			"requeen backup show "+id+" lists its contents", nil)
 	}
 	return b, object, err
@@ -87,12 +87,12 @@ func (r *Repository) OpenAhead(ctx context.Context, id string, object state.Stor
 
 func (r *Repository) openObject(ctx context.Context, id string, object state.StoredObject, plain bool, recipients []string) (io.ReadCloser, error) {
 	if object.InRestic() {
-		return r.openSnapshot(ctx, id, object, plain, recipients)
+		return r.openSnapshotAsTar(ctx, id, object, plain, recipients)
 	}
-	return r.openArchive(ctx, id, object, plain, recipients)
+	return r.openArchiveCached(ctx, id, object, plain, recipients)
 }
 
-// decodeArchive is openArchive without the Cache.
+// decodeArchive is openArchiveCached without the Cache.
 func (r *Repository) decodeArchive(ctx context.Context, id string, object state.StoredObject, plain bool, recipients []string) (_ io.ReadCloser, err error) {
 	var ids *encryption.Identities
 	if !plain {
@@ -115,7 +115,7 @@ func (r *Repository) decodeArchive(ctx context.Context, id string, object state.
 
 func find(b state.Backup, name string) (state.StoredObject, bool) {
 	for _, o := range b.Stored {
-		if o.Name == name || layout.PlainName(o.Name) == name {
+		if o.Name == name || layout.NameWithoutSuffixes(o.Name) == name {
 			return o, true
 		}
 	}

@@ -93,7 +93,7 @@ func TestPlaintextRepository(t *testing.T) {
 	if got := readObject(t, again, testID, "swarm.tar"); string(got) != "content" {
 		t.Errorf("%q", got)
 	}
-	if b, err := again.Get(ctx, testID); err != nil || !b.PlainStored || b.Recipients != nil {
+	if b, err := again.GetBackup(ctx, testID); err != nil || !b.PlainStored || b.Recipients != nil {
 		t.Errorf("%+v, %v", b, err)
 	}
 	if _, err := again.Create(ctx, "20260301T040506Z-ffffff"); !errors.Is(err, repoerr.ErrRecipients) {
@@ -167,7 +167,7 @@ func TestMissingThings(t *testing.T) {
 		t.Error(err)
 	}
 	for _, id := range []string{"20260301T040506Z-000000", "nonsense", "../prod", ""} {
-		if _, err := r.Get(ctx, id); !errors.Is(err, repoerr.ErrNotFound) {
+		if _, err := r.GetBackup(ctx, id); !errors.Is(err, repoerr.ErrNotFound) {
 			t.Errorf("%q: %v", id, err)
 		}
 	}
@@ -242,7 +242,7 @@ func TestIdentities(t *testing.T) {
 		t.Fatal(err)
 	}
 	store1(t, r, testID, map[string][]byte{"swarm.tar": []byte("content")})
-	if b, err := r.Get(ctx, testID); err != nil || len(b.Recipients) != 3 || strings.Contains(strings.Join(b.Recipients, ""), "somebody") {
+	if b, err := r.GetBackup(ctx, testID); err != nil || len(b.Recipients) != 3 || strings.Contains(strings.Join(b.Recipients, ""), "somebody") {
 		t.Errorf("recipients in the manifest: %v, %v", b.Recipients, err)
 	}
 	small, err := encryption.EncryptSmall([]string{ageLine, edLine, rsaLine}, []byte("SWMKEY"))

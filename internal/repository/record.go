@@ -19,18 +19,18 @@ import (
 // therefore must not rewrite.
 var errManifestFromOtherVersion = errors.New("it was written by another version of requeen, and is left as it is")
 
-// updateManifestChecks updates the check results in a backup's manifest by applying change, which reports whether it
+// updateManifestCheckResults updates the check results in a backup's manifest by applying change, which reports whether it
 // has modified anything. The fields from the backup's creation and the signature stay the same. The manifest is
 // replaced atomically: a concurrent reader sees the old or the new one, and after an error the old one remains.
 //
 // Two processes may do this at once, and the later write would undo the earlier one. Each process therefore stores its
 // results in a note next to the manifest, before it reads the manifest for rewriting. After writing it lists the notes,
 // and if there is a new one, it writes the manifest again with that note's results.
-func (r *Repository) updateManifestChecks(ctx context.Context, id string, change func(*state.Backup) bool) error {
+func (r *Repository) updateManifestCheckResults(ctx context.Context, id string, change func(*state.Backup) bool) error {
 	if r.opts.AsOf != "" {
 		return errAsOfIsReadOnly
 	}
-	w := manifestUpdate{repo: r, backupID: id, change: change}
+	w := manifestChecksUpdate{repo: r, backupID: id, change: change}
 	again, err := w.writeNoteIfChanged(ctx)
 	for again && err == nil {
 		again, err = w.rewriteManifest(ctx)
@@ -44,8 +44,8 @@ func (r *Repository) updateManifestChecks(ctx context.Context, id string, change
 		"check write access to the repository, then verify the backup again", err)
 }
 
-// manifestUpdate holds the state of one update of the check results in a backup's manifest.
-type manifestUpdate struct {
+// manifestChecksUpdate holds the state of one update of the check results in a backup's manifest.
+type manifestChecksUpdate struct {
 	repo        *Repository
 	backupID    string
 	change      func(*state.Backup) bool
@@ -55,18 +55,18 @@ type manifestUpdate struct {
 }
 
 // writeNoteIfChanged stores this update's note if the change modifies the manifest, and reports whether it does.
-func (w *manifestUpdate) writeNoteIfChanged(ctx context.Context) (changed bool, err error) {
+func (w *manifestChecksUpdate) writeNoteIfChanged(ctx context.Context) (changed bool, err error) {
 	_, c, changed, err := w.readAndApplyChange(ctx)
 	if err != nil || !changed {
 		return false, err
 	}
-	return true, w.writeNote(ctx, c)
+	return true, w.writeCheckResultsNote(ctx, c)
 }
 
 // readAndApplyChange returns the manifest with the notes of other processes and w.change applied. It also returns the
 // resulting check results for this update's note, and whether w.change has modified anything.
-func (w *manifestUpdate) readAndApplyChange(ctx context.Context) (m state.Backup, c laterChecks, changed bool, err error) {
-	if w.listing, err = w.repo.store.List(ctx, w.repo.backupPrefix(w.backupID)); err != nil {
+func (w *manifestChecksUpdate) readAndApplyChange(ctx context.Context) (m state.Backup, c laterChecks, changed bool, err error) {
+	if w.listing, err = w.repo.store.List(ctx, w.repo.backupKeyPrefix(w.backupID)); err != nil {
 		return m, c, false, err
 	}
 	data, err := store.ReadAll(ctx, w.repo.store, w.repo.backupFileKey(w.backupID, layout.ManifestName), manifestLimit)
@@ -92,9 +92,9 @@ func (w *manifestUpdate) readAndApplyChange(ctx context.Context) (m state.Backup
 	return m, c, changed, nil
 }
 
-// writeNote stores the check results in a note that is newer than all existing ones. It does nothing if this update's
+// writeCheckResultsNote stores the check results in a note that is newer than all existing ones. It does nothing if this update's
 // previous note has the same content.
-func (w *manifestUpdate) writeNote(ctx context.Context, c laterChecks) error {
+func (w *manifestChecksUpdate) writeCheckResultsNote(ctx context.Context, c laterChecks) error {
 	text, err := c.encode()
 	if err != nil || bytes.Equal(text, w.noteContent) {
 		return err
@@ -107,8 +107,8 @@ func (w *manifestUpdate) writeNote(ctx context.Context, c laterChecks) error {
 // rewriteManifest rewrites the manifest, and reports whether it must be called again because another process has added
 // a note since the manifest was read. If the storage forbids replacing the manifest, it stores all results in a note
 // instead.
-func (w *manifestUpdate) rewriteManifest(ctx context.Context) (again bool, err error) {
-	prefix := w.repo.backupPrefix(w.backupID)
+func (w *manifestChecksUpdate) rewriteManifest(ctx context.Context) (again bool, err error) {
+	prefix := w.repo.backupKeyPrefix(w.backupID)
 	m, c, _, err := w.readAndApplyChange(ctx)
 	if err != nil {
 		return false, err
@@ -117,9 +117,9 @@ func (w *manifestUpdate) rewriteManifest(ctx context.Context) (again bool, err e
 	if err == nil {
 		err = store.WriteAll(ctx, w.repo.store, prefix+layout.ManifestName, data)
 	}
-	isReplacementDeclined := errors.Is(err, store.ErrDeclined)
+	isReplacementDeclined := errors.Is(err, store.ErrChangeDeclined)
 	if isReplacementDeclined {
-		err = w.writeNote(ctx, c)
+		err = w.writeCheckResultsNote(ctx, c)
 	}
 	if err != nil {
 		return false, err
@@ -147,14 +147,14 @@ func (w *manifestUpdate) rewriteManifest(ctx context.Context) (again bool, err e
 
 // removeOwnNote removes the note of a failed update. It also removes the backup's directory if that is now empty,
 // because the backup was deleted.
-func (w *manifestUpdate) removeOwnNote(ctx context.Context) {
+func (w *manifestChecksUpdate) removeOwnNote(ctx context.Context) {
 	if w.noteKey == "" {
 		return
 	}
 	ctx, cancel := wait.Cleanup(ctx)
 	defer cancel()
 	if w.repo.store.Remove(ctx, w.noteKey) == nil {
-		_ = w.repo.store.RemoveEmptyDirectory(ctx, w.repo.backupPrefix(w.backupID))
+		_ = w.repo.store.RemoveEmptyDirectory(ctx, w.repo.backupKeyPrefix(w.backupID))
 	}
 }
 

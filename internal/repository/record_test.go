@@ -163,7 +163,7 @@ func TestNobodysResultIsLost(t *testing.T) {
 				})
 			}
 			interleaved(seed, r.store, all...)
-			b, err := r.Get(ctx, testID)
+			b, err := r.GetBackup(ctx, testID)
 			if err != nil || b.Checked == nil {
 				t.Fatalf("%s, order %d: %+v, %v", kind, seed, b, err)
 			}

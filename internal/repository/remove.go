@@ -48,12 +48,12 @@ func (r *Repository) RemoveWithoutRoom(ctx context.Context, id string, o lock.Op
 // removeWith removes a backup, and its manifest once more where somebody has noted meanwhile what a check of it has
 // proved: it would be listed as damaged for ever.
 func (r *Repository) removeWith(ctx context.Context, id string, remove remover) error {
-	b, _ := r.Get(ctx, id) // the shared objects of a manifest that can't be read go with a Sweep
+	b, _ := r.GetBackup(ctx, id) // the shared objects of a manifest that can't be read go with a Sweep
 	err := r.removeAll(ctx, id, remove)
 	if err != nil && !errors.Is(err, repoerr.ErrExists) {
 		return err
 	}
-	if there, unlisted := r.store.List(ctx, r.backupPrefix(id)); unlisted == nil && hasManifest(r.backupPrefix(id), there) {
+	if there, unlisted := r.store.List(ctx, r.backupKeyPrefix(id)); unlisted == nil && hasManifest(r.backupKeyPrefix(id), there) {
 		err = r.removeAll(ctx, id, remove)
 	}
 	if err != nil {
@@ -63,10 +63,10 @@ func (r *Repository) removeWith(ctx context.Context, id string, remove remover) 
 }
 
 func (r *Repository) removeAll(ctx context.Context, id string, remove remover) error {
-	if _, err := layout.ParseID(id); err != nil {
+	if _, err := layout.ParseBackupIDTime(id); err != nil {
 		return r.refuse(repoerr.ErrNotFound, "there is nothing to remove", "", "use an ID that requeen generated", err)
 	}
-	prefix := r.backupPrefix(id)
+	prefix := r.backupKeyPrefix(id)
 	there, err := r.store.List(ctx, prefix)
 	if err != nil {
 		return repoerr.Failed(r.url, "backup "+id+" can't be listed", "The backup was not removed",
@@ -77,7 +77,7 @@ func (r *Repository) removeAll(ctx context.Context, id string, remove remover) e
 		if err == nil {
 			err = r.store.SyncDirectory(ctx, prefix)
 		}
-		if errors.Is(err, store.ErrProtected) {
+		if errors.Is(err, store.ErrUnderRetention) {
 			until := manifestKept(prefix, there)
 			if until.IsZero() {
 				r.noteRefused(ctx, id)

@@ -37,7 +37,7 @@ func TestABackupThatIsRemovedMeanwhileIsNotDamaged(t *testing.T) {
 			return repoerr.ErrNotFound
 		},
 		"looked at": func(r *Repository) error {
-			_, err := r.Get(ctx, testID)
+			_, err := r.GetBackup(ctx, testID)
 			return err
 		},
 	} {

@@ -139,7 +139,7 @@ func TestPutListOpen(t *testing.T) {
 	}
 
 	want := []string{
-		"-rw------- " + layout.MarkerName, "drwx------ prod", "drwx------ prod/" + testID,
+		"-rw------- " + layout.RootMarkerFileName, "drwx------ prod", "drwx------ prod/" + testID,
 		"-rw------- prod/" + testID + "/config.tar.zst.age",
 		"-rw------- prod/" + testID + "/manifest.json",
 		"-rw------- prod/" + testID + "/swarm.tar.zst.age",

@@ -21,5 +21,5 @@ func (r *Repository) ProbeDeletionProtection(ctx context.Context) state.Safety {
 	if !ok || r.opts.AsOf != "" { // the test writes an object, which -as-of forbids
 		return state.Safety{Result: state.SafetyUnknown}
 	}
-	return prober.ProbeSafety(ctx, r.cluster+"/.requeen-versions", r.cluster+"/", r.cluster+layout.ResticSuffix+"/")
+	return prober.ProbeSafety(ctx, r.cluster+"/.requeen-versions", r.cluster+"/", r.cluster+layout.ResticDirSuffix+"/")
 }

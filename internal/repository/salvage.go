@@ -13,10 +13,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Salvage lets reads work around damage, by using copies in other repositories and data of other backups. It does
+// SalvageContext lets reads work around damage, by using copies in other repositories and data of other backups. It does
 // nothing until a read has failed. Checks and drills don't use it, because they must report damage. It is safe for
 // concurrent use.
-type Salvage struct {
+type SalvageContext struct {
 	FallbackRepositories []Options    // the repositories that may hold the same backups; may include the one being read
 	Notify               func(string) // gets one message for each damaged repository and each replaced archive; may be nil
 
@@ -28,14 +28,14 @@ type Salvage struct {
 
 // WithSalvage returns a copy of the repository whose reads use s to work around damage. The copy shares r's connection,
 // and need not be closed.
-func (r *Repository) WithSalvage(s *Salvage) *Repository {
+func (r *Repository) WithSalvage(s *SalvageContext) *Repository {
 	with := *r
 	with.opts.Salvage = s
 	return &with
 }
 
 // openRepositoryOnce returns the repository that o describes, for reading only. Each URL is opened once.
-func (s *Salvage) openRepositoryOnce(ctx context.Context, o Options) (*Repository, error) {
+func (s *SalvageContext) openRepositoryOnce(ctx context.Context, o Options) (*Repository, error) {
 	return s.openRepositories.getOrLoad(ctx, cacheKey{url: o.URL}, func() (*Repository, bool, error) {
 		o.Salvage, o.Cache, o.Reads = nil, nil, nil
 		o.NoNewBackups = true
@@ -71,12 +71,12 @@ func (r *Repository) notifyDamageOnce(subject, format string, args ...any) {
 	}
 }
 
-// Loss is a backed-up file or directory that can't be read completely from any copy of the repository.
-type Loss = restic.Loss
+// LostEntry is a backed-up file or directory that can't be read completely from any copy of the repository.
+type LostEntry = restic.LostEntry
 
-// Salvaged is the part of a source that can still be read from a damaged restic repository and its copies.
-type Salvaged struct {
-	restic.Salvaged
+// SalvagedSource is the part of a source that can still be read from a damaged restic repository and its copies.
+type SalvagedSource struct {
+	restic.SalvagedSnapshot
 	repo   *Repository
 	backup state.Backup
 	object state.StoredObject // the source's object, with Snapshot.Folder set to the source's folder
@@ -84,19 +84,19 @@ type Salvaged struct {
 
 // IsAllLost reports whether nothing of the source is readable. A source that is stored as one stream is either intact
 // or completely lost.
-func (s *Salvaged) IsAllLost() bool { return len(s.Lost) > 0 && s.Lost[0].Path == "." }
+func (s *SalvagedSource) IsAllLost() bool { return len(s.Lost) > 0 && s.Lost[0].Path == "." }
 
-// Serve lets the restic that run starts on a host read the salvaged snapshot s.ID. reads is called with the bytes read
+// ServeSnapshotToHost lets the restic that run starts on a host read the salvaged snapshot s.ID. reads is called with the bytes read
 // so far.
-func (s *Salvaged) Serve(ctx context.Context, reads func(int64), run restic.RemoteRunner) error {
-	_, err := s.Salvaged.Serve(ctx, restic.Access{VisibleSnapshots: []string{s.ID}, OnBytesRead: reads}, run)
+func (s *SalvagedSource) ServeSnapshotToHost(ctx context.Context, reads func(int64), run restic.RemoteRunner) error {
+	_, err := s.SalvagedSnapshot.ServeToHost(ctx, restic.Access{VisibleSnapshotIDs: []string{s.SnapshotID}, OnBytesRead: reads}, run)
 	return err
 }
 
-// Open returns the readable files as a tar archive.
-func (s *Salvaged) Open(ctx context.Context) io.ReadCloser {
+// OpenAsTar returns the readable files as a tar archive.
+func (s *SalvagedSource) OpenAsTar(ctx context.Context) io.ReadCloser {
 	at := s.object.Snapshot
-	at.ID = s.ID
+	at.ID = s.SnapshotID
 	return s.repo.openSnapshotFolderAsTar(ctx, s.Repository, s.backup.ID, at)
 }
 
@@ -104,7 +104,7 @@ func (s *Salvaged) Open(ctx context.Context) io.ReadCloser {
 // failure itself if salvaging is off or if the source is not damaged.
 func (r *Repository) SalvageSource(
 	ctx context.Context, id string, d state.BackupData, failure error, reads func(int64),
-) (*Salvaged, error) {
+) (*SalvagedSource, error) {
 	return r.salvageAfterReadFailure(ctx, failure, id, d, restic.SalvageScope{}, reads)
 }
 
@@ -112,7 +112,7 @@ func (r *Repository) SalvageSource(
 // user and records the damage.
 func (r *Repository) salvageAfterReadFailure(
 	ctx context.Context, failure error, id string, d state.BackupData, scope restic.SalvageScope, reads func(int64),
-) (*Salvaged, error) {
+) (*SalvagedSource, error) {
 	if r.opts.Salvage == nil || ctx.Err() != nil || errors.Is(failure, repoerr.ErrAway) {
 		return nil, failure
 	}
@@ -121,15 +121,15 @@ func (r *Repository) salvageAfterReadFailure(
 		return nil, err
 	}
 	explained := new(repoerr.Error)
-	if s.Damage == nil && errors.Is(failure, restic.ErrDamaged) && errors.As(failure, &explained) {
+	if s.FirstDamageErr == nil && errors.Is(failure, restic.ErrDamaged) && errors.As(failure, &explained) {
 		// The failed read took a whole pack, and the damage is in a part of it that this source does not use.
-		s.Damage = explained.Cause
+		s.FirstDamageErr = explained.Cause
 	}
-	if s.Damage == nil {
+	if s.FirstDamageErr == nil {
 		return nil, failure
 	}
 	r.notifyDamageOnce("", "%s. Using everything that is readable in this repository or in other copies.", s.damageCause())
-	_ = r.recordResticDamageOnce(ctx, s.object.Snapshot.Repository, s.Damage)
+	_ = r.recordResticDamageOnce(ctx, s.object.Snapshot.Repository, s.FirstDamageErr)
 	return s, nil
 }
 
@@ -137,7 +137,7 @@ func (r *Repository) salvageAfterReadFailure(
 // if any file within the scope is lost.
 func (r *Repository) salvageWithoutLoss(
 	ctx context.Context, failure error, id string, d state.BackupData, scope restic.SalvageScope,
-) (*Salvaged, error) {
+) (*SalvagedSource, error) {
 	s, err := r.salvageAfterReadFailure(ctx, failure, id, d, scope, r.opts.Reads)
 	if err == nil && len(s.Lost) > 0 {
 		err = s.LossError(ctx, d)
@@ -149,16 +149,16 @@ func (r *Repository) salvageWithoutLoss(
 // copies. It does not record or report damage.
 func (r *Repository) buildSalvagedSnapshot(
 	ctx context.Context, id string, d state.BackupData, scope restic.SalvageScope, reads func(int64),
-) (*Salvaged, error) {
+) (*SalvagedSource, error) {
 	b, o, err := r.object(ctx, id, d.Object)
 	if err != nil {
 		return nil, err
 	}
 	o.Snapshot = o.Snapshot.Of(d)
 	name := o.Snapshot.Repository
-	key := cacheKey{url: r.opts.URL, backup: name}
+	key := cacheKey{url: r.opts.URL, backupID: name}
 	salvager, err := r.opts.Salvage.salvagers.getOrLoad(ctx, key, func() (*restic.Salvager, bool, error) {
-		password, err := r.resticPassword(ctx, id, o, b.PlainStored, b.Recipients)
+		password, err := r.resticPasswordWithFallback(ctx, id, o, b.PlainStored, b.Recipients)
 		if err != nil {
 			return nil, false, err
 		}
@@ -176,7 +176,7 @@ func (r *Repository) buildSalvagedSnapshot(
 	if err != nil {
 		return nil, err
 	}
-	scope.Folder, scope.IsStream = o.Snapshot.Folder, o.Snapshot.Stream
+	scope.Folder, scope.OnlyStreamOrDump = o.Snapshot.Folder, o.Snapshot.Stream
 	readable, err := salvager.Salvage(ctx, o.Snapshot.ID, scope, reads)
 	if err != nil {
 		return nil, r.wrapResticError("reading "+name+" for backup "+id, err)
@@ -187,15 +187,15 @@ func (r *Repository) buildSalvagedSnapshot(
 	}
 	lasting := *r // the result may be used after r is closed, so it needs a store that stays open
 	lasting.store = own.store
-	return &Salvaged{Salvaged: readable, repo: &lasting, backup: b, object: o}, nil
+	return &SalvagedSource{SalvagedSnapshot: readable, repo: &lasting, backup: b, object: o}, nil
 }
 
-// resticPassword returns the restic password that a backup's object holds. If that object is damaged and salvaging is
+// resticPasswordWithFallback returns the restic password that a backup's object holds. If that object is damaged and salvaging is
 // on, it takes the password from another backup in the same restic repository, since they all have the same one.
-func (r *Repository) resticPassword(
+func (r *Repository) resticPasswordWithFallback(
 	ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string,
 ) (string, error) {
-	password, failure := r.decodePassword(ctx, id, o, plain, recipients)
+	password, failure := r.decryptResticPassword(ctx, id, o, plain, recipients)
 	if r.opts.Salvage == nil || !errors.Is(failure, repoerr.ErrDigest) {
 		return password, failure
 	}
@@ -210,7 +210,7 @@ func (r *Repository) resticPassword(
 		if at < 0 || r.trusted(b) != nil {
 			continue
 		}
-		if password, err := r.decodePassword(ctx, b.ID, b.Stored[at], b.PlainStored, b.Recipients); err == nil {
+		if password, err := r.decryptResticPassword(ctx, b.ID, b.Stored[at], b.PlainStored, b.Recipients); err == nil {
 			r.notifyDamageOnce(o.SHA256, "%s of backup %s can't be read. Using the same password from backup %s.",
 				o.Name, id, b.ID)
 			return password, nil

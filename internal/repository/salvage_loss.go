@@ -24,18 +24,18 @@ const (
 // PartialLossError is the ErrDigest for a source of which only some files are lost. It gives access to the readable files.
 type PartialLossError struct {
 	error
-	Readable *Salvaged
+	Readable *SalvagedSource
 }
 
 func (e *PartialLossError) Unwrap() error { return e.error }
 
 // damageCause returns the description of the damage, without the generic prefix of restic.ErrDamaged.
-func (s *Salvaged) damageCause() string {
-	return strings.TrimPrefix(s.Damage.Error(), restic.ErrDamaged.Error()+": ")
+func (s *SalvagedSource) damageCause() string {
+	return strings.TrimPrefix(s.FirstDamageErr.Error(), restic.ErrDamaged.Error()+": ")
 }
 
 // QuotedLostPath returns the quoted path of a lost file for messages. A directory's path ends in a slash.
-func QuotedLostPath(l Loss) string {
+func QuotedLostPath(l LostEntry) string {
 	if l.IsDirectory {
 		l.Path += "/"
 	}
@@ -44,13 +44,13 @@ func QuotedLostPath(l Loss) string {
 
 // DescribeLoss returns a message that lists the lost files of the source d, and the other repositories that could not be
 // read.
-func (s *Salvaged) DescribeLoss(d state.BackupData) string {
+func (s *SalvagedSource) DescribeLoss(d state.BackupData) string {
 	text := "No copy of backup " + s.backup.ID + " has an undamaged version of " +
 		words.Few(lists.Map(s.Lost, QuotedLostPath), maxLostFilesListed) + "."
 	if s.IsAllLost() {
 		text = "No copy of backup " + s.backup.ID + " has an undamaged version of this data: " + s.damageCause() + "."
 	}
-	for _, err := range s.CopyErrors {
+	for _, err := range s.CopyAccessErrors {
 		text += " Another repository could not be read: " + words.Sentence(err.Error())
 	}
 	if len(s.Lost) > maxLostFilesListed {
@@ -61,7 +61,7 @@ func (s *Salvaged) DescribeLoss(d state.BackupData) string {
 
 // LossError returns the error that reports the lost files of the source d, with the commands that retrieve older
 // versions. It is a *PartialLossError unless the whole source is lost.
-func (s *Salvaged) LossError(ctx context.Context, d state.BackupData) error {
+func (s *SalvagedSource) LossError(ctx context.Context, d state.BackupData) error {
 	if s.IsAllLost() {
 		return s.repo.refuse(repoerr.ErrDigest, d.ID()+" can't be read", s.DescribeLoss(d),
 			s.SuggestLastIntactBackup(ctx, d), nil)
@@ -84,26 +84,26 @@ func (r *Repository) olderBackupsWithSource(ctx context.Context, reference state
 
 // salvageFromOlderBackup salvages the given paths of a source from the older backup b. It returns nil if b does not
 // store the source in restic, or if salvaging fails.
-func (s *Salvaged) salvageFromOlderBackup(ctx context.Context, b state.Backup, source string, paths []string) *Salvaged {
+func (s *SalvagedSource) salvageFromOlderBackup(ctx context.Context, b state.Backup, source string, paths []string) *SalvagedSource {
 	d, scope := *b.Source(source), restic.SalvageScope{Paths: paths}
 	switch b.SnapshotOf(d).Repository {
 	case "":
 		return nil
 	case s.object.Snapshot.Repository:
-		scope.KnownLostBlobs = s.LostBlobs
+		scope.KnownLostBlobIDs = s.LostBlobIDs
 	}
 	older, _ := s.repo.buildSalvagedSnapshot(ctx, b.ID, d, scope, s.repo.opts.Reads)
 	return older
 }
 
 // listedLostPaths returns the paths of those lost files that DescribeLoss lists by name.
-func (s *Salvaged) listedLostPaths() []string {
-	return lists.Map(s.Lost[:min(len(s.Lost), maxLostFilesListed)], func(l Loss) string { return l.Path })
+func (s *SalvagedSource) listedLostPaths() []string {
+	return lists.Map(s.Lost[:min(len(s.Lost), maxLostFilesListed)], func(l LostEntry) string { return l.Path })
 }
 
 // SuggestOlderVersions returns a message with the commands that retrieve the newest readable versions of the lost files that
 // DescribeLoss lists. command formats one such command for a backup and its paths.
-func (s *Salvaged) SuggestOlderVersions(
+func (s *SalvagedSource) SuggestOlderVersions(
 	ctx context.Context, d state.BackupData, command func(backup string, d state.BackupData, paths []string) string,
 ) string {
 	var offers []string
@@ -133,7 +133,7 @@ func downloadFilesCommand(backup string, d state.BackupData, paths []string) str
 
 // SuggestLastIntactBackup returns a message with the command that restores the source d from the newest older backup in which it
 // is completely readable, or a message that there is none.
-func (s *Salvaged) SuggestLastIntactBackup(ctx context.Context, d state.BackupData) string {
+func (s *SalvagedSource) SuggestLastIntactBackup(ctx context.Context, d state.BackupData) string {
 	for _, b := range s.repo.olderBackupsWithSource(ctx, s.backup, d.ID()) {
 		isWhole := func(paths []string) bool {
 			older := s.salvageFromOlderBackup(ctx, b, d.ID(), paths)
@@ -157,7 +157,7 @@ func (r *Repository) VerifySnapshotOpenable(ctx context.Context, id string, o st
 	if errors.Is(failure, restic.ErrDamaged) && r.opts.Salvage != nil {
 		noFiles := restic.SalvageScope{Paths: []string{""}, NamesOnly: true}
 		s, err := r.buildSalvagedSnapshot(ctx, id, state.BackupData{Object: o.Name}, noFiles, nil)
-		if err != nil || s.ID != "" {
+		if err != nil || s.SnapshotID != "" {
 			return err
 		}
 	}
@@ -167,9 +167,9 @@ func (r *Repository) VerifySnapshotOpenable(ctx context.Context, id string, o st
 	return nil
 }
 
-// VerifyAnySnapshotOpenable returns an ErrDigest if every restic snapshot of a backup has lost its key or snapshot file, while an
+// ErrIfOnlyOlderBackupOpens returns an ErrDigest if every restic snapshot of a backup has lost its key or snapshot file, while an
 // older backup still has a usable snapshot. It returns nil in all other cases.
-func (r *Repository) VerifyAnySnapshotOpenable(ctx context.Context, b state.Backup) (lost error) {
+func (r *Repository) ErrIfOnlyOlderBackupOpens(ctx context.Context, b state.Backup) (lost error) {
 	for _, o := range lists.Filter(b.Stored, state.StoredObject.InRestic) {
 		if lost = r.VerifySnapshotOpenable(ctx, b.ID, o); !errors.Is(lost, repoerr.ErrDigest) {
 			return nil

@@ -87,10 +87,10 @@ func newDamageFixture(t *testing.T) *damageFixture {
 }
 
 func (f *damageFixture) storeNight(t *testing.T, n int, dir string) {
-	in, err := f.OpenIncremental(ctx, "w1", f.password)
+	in, err := f.OpenOrCreateNodeRestic(ctx, "w1", f.password)
 	succeeds(t, errors.Join(err, f.plainRestic(f.root, dir, "backup", "volume-uploads", "volume-db")))
 	added := slices.DeleteFunc(f.nights.files("snapshots/*"), func(p string) bool { return path.Base(p) == f.last.Snapshot.ID })
-	f.last, err = in.PutAhead(ctx, night(n), state.Snapshot{Repository: in.resticName, ID: path.Base(added[0])})
+	f.last, err = in.PutUncommittedSnapshot(ctx, night(n), state.Snapshot{Repository: in.resticName, ID: path.Base(added[0])})
 	succeeds(t, err)
 	w, err := f.Continue(ctx, night(n), []state.StoredObject{f.last})
 	succeeds(t, err)
@@ -179,7 +179,7 @@ func (f *damageFixture) checkUploads(t *testing.T, r *Repository) (map[string]st
 		got = filesOfTar(t, content)
 	case errors.As(err, &partial):
 		dir, rest := t.TempDir(), partial.Readable
-		_, failure := rest.Run(ctx, restic.Access{VisibleSnapshots: []string{rest.ID}}, restic.Command{Args: []string{"restore", "--no-lock", "--target=" + dir, rest.ID}})
+		_, failure := rest.RunLocally(ctx, restic.Access{VisibleSnapshotIDs: []string{rest.SnapshotID}}, restic.Command{Args: []string{"restore", "--no-lock", "--target=" + dir, rest.SnapshotID}})
 		succeeds(t, failure)
 		got = filesBelow(dir + "/volume-uploads/_data")
 		for _, l := range rest.Lost {
@@ -215,7 +215,7 @@ func (f *damageFixture) checkAlone(t *testing.T, r *Repository, root, name, how 
 			t.Errorf("the first night shares the damage: %v, but the message is: %v", f.ofFirst[name], err)
 		}
 	}
-	if isLost := r.VerifyAnySnapshotOpenable(ctx, state.Backup{ID: night(2), SwarmID: "s1", TakenAt: taken.AddDate(0, 0, 2), Stored: []state.StoredObject{f.last},
+	if isLost := r.ErrIfOnlyOlderBackupOpens(ctx, state.Backup{ID: night(2), SwarmID: "s1", TakenAt: taken.AddDate(0, 0, 2), Stored: []state.StoredObject{f.last},
 		Data: []state.BackupData{f.uploads}}) != nil; isLost != strings.Contains(name, "/snapshots/") {
 		t.Errorf("a recovery turns to the first night: %v", isLost)
 	}
@@ -244,10 +244,10 @@ func (f *damageFixture) checkWithCopy(t *testing.T, r *Repository) {
 	var chosen bytes.Buffer
 	choice := archive.NewSelection([]string{"a", "b", "c/report", "empty", "four"})
 	succeeds(t, r.WriteSelectedFiles(ctx, night(2), f.uploads, choice, &chosen))
-	if !maps.Equal(filesOfTar(t, chosen.Bytes()), f.files) || choice.Files != int64(len(f.files)) {
-		t.Errorf("the %d chosen files differ", choice.Files)
+	if !maps.Equal(filesOfTar(t, chosen.Bytes()), f.files) || choice.FileCount != int64(len(f.files)) {
+		t.Errorf("the %d chosen files differ", choice.FileCount)
 	}
-	b, err := r.Get(ctx, night(2))
+	b, err := r.GetBackup(ctx, night(2))
 	succeeds(t, err)
 	if found, err := r.NewSearch(func(name string) bool { return name == "three" }).FindInSource(ctx, &b, f.uploads); len(found) != 1 {
 		t.Errorf("found %v: %v", found, err)
@@ -270,15 +270,15 @@ func TestDamageCostsOnlyTheDamagedFiles(t *testing.T) {
 				if _, err := r.VerifySnapshots(ctx, night(2), false, true); how == "flipped" && !strings.HasSuffix(name, "/config") && errors.Join(err, r.VerifyObjects(ctx, night(2))) == nil {
 					t.Error("a check finds no damage")
 				}
-				f.checkWithCopy(t, r.WithSalvage(&Salvage{FallbackRepositories: []Options{f.second.opts}}))
-				f.checkAlone(t, r.WithSalvage(&Salvage{}), root, name, how)
+				f.checkWithCopy(t, r.WithSalvage(&SalvageContext{FallbackRepositories: []Options{f.second.opts}}))
+				f.checkAlone(t, r.WithSalvage(&SalvageContext{}), root, name, how)
 			})
 		}
 	}
 	for how := range damages { // commands choose another copy or backup by the listing
 		t.Run("manifest "+how, func(t *testing.T) {
 			r, _ := f.damaged(t, "prod/"+night(2)+"/manifest.json", how)
-			if got, err := drained(r.WithSalvage(&Salvage{}).OpenSource(ctx, night(2), f.stream)); err == nil && !bytes.Equal(got, rowsOf(2)) {
+			if got, err := drained(r.WithSalvage(&SalvageContext{}).OpenSource(ctx, night(2), f.stream)); err == nil && !bytes.Equal(got, rowsOf(2)) {
 				t.Error("wrong bytes come back")
 			}
 			list, err := r.List(ctx)

@@ -91,14 +91,14 @@ func (r *Repository) decodeFromOtherRepository(
 	if !errors.Is(failure, repoerr.ErrDigest) && !errors.Is(failure, syscall.EIO) {
 		return nil, failure
 	}
-	own, err := r.Get(ctx, id)
+	own, err := r.GetBackup(ctx, id)
 	if err != nil {
 		return nil, failure
 	}
 	for _, other := range r.fallbackRepositories(ctx) {
 		other = other.WithSalvage(nil)
 		other.opts.Reads = r.opts.Reads
-		b, copied, err := other.object(ctx, id, layout.PlainName(o.Name))
+		b, copied, err := other.object(ctx, id, layout.NameWithoutSuffixes(o.Name))
 		isIdentical := copied.SHA256 == o.SHA256
 		if isIdentical {
 			other.identity = r.identity

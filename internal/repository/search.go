@@ -21,14 +21,14 @@ var ErrNoDirectory = restic.ErrNoDirectory
 
 // Search finds files by name, and lists directories, in the backups of a repository.
 type Search struct {
-	repo             *Repository
-	matchesName      func(name string) bool
-	searchesByRestic map[string]*restic.Search
+	repo                 *Repository
+	matchesName          func(name string) bool
+	searchesByResticName map[string]*restic.Search
 }
 
 // NewSearch returns a search for the files and directories whose base names accepts approves.
 func (r *Repository) NewSearch(accepts func(name string) bool) *Search {
-	return &Search{repo: r, matchesName: accepts, searchesByRestic: map[string]*restic.Search{}}
+	return &Search{repo: r, matchesName: accepts, searchesByResticName: map[string]*restic.Search{}}
 }
 
 // FindInSource returns the matching entries in the volume or directory d of the backup b. A source that is stored as one archive
@@ -84,7 +84,7 @@ func (s *Search) searchSource(
 	if err != nil {
 		return nil, err
 	}
-	snapshot.ID = salvaged.ID
+	snapshot.ID = salvaged.SnapshotID
 	return inSnapshot(search, snapshot)
 }
 
@@ -95,12 +95,12 @@ func (s *Search) searchSnapshot(
 ) ([]Match, error) {
 	snapshot := b.SnapshotOf(d)
 	doing := "reading " + snapshot.Repository + " for backup " + b.ID
-	if s.searchesByRestic[snapshot.Repository] == nil {
+	if s.searchesByResticName[snapshot.Repository] == nil {
 		trusted, o, err := s.repo.object(ctx, b.ID, d.Object)
 		if err != nil {
 			return nil, err
 		}
-		password, err := s.repo.resticPassword(ctx, b.ID, o, trusted.PlainStored, trusted.Recipients)
+		password, err := s.repo.resticPasswordWithFallback(ctx, b.ID, o, trusted.PlainStored, trusted.Recipients)
 		if err != nil {
 			return nil, err
 		}
@@ -108,9 +108,9 @@ func (s *Search) searchSnapshot(
 		if err != nil {
 			return nil, s.repo.wrapResticError(doing, err)
 		}
-		s.searchesByRestic[snapshot.Repository] = search
+		s.searchesByResticName[snapshot.Repository] = search
 	}
-	list, err := inSnapshot(s.searchesByRestic[snapshot.Repository], snapshot)
+	list, err := inSnapshot(s.searchesByResticName[snapshot.Repository], snapshot)
 	if err != nil {
 		return nil, s.repo.wrapResticError(doing, err)
 	}

@@ -31,9 +31,9 @@ func (r *Repository) WriteSelectedFiles(
 		if to == nil {
 			to = io.Discard
 		}
-		return choice.Copy(to, stream)
+		return choice.CopySelectedEntries(to, stream)
 	}
-	password, err := r.resticPassword(ctx, id, o, b.PlainStored, b.Recipients)
+	password, err := r.resticPasswordWithFallback(ctx, id, o, b.PlainStored, b.Recipients)
 	if err != nil {
 		return err
 	}
@@ -54,11 +54,11 @@ func (r *Repository) WriteSelectedFiles(
 	if err = copyFrom(r.resticRepository(o.Snapshot.Repository, password), o.Snapshot.ID); err == nil || out.err != nil {
 		return cmp.Or(err, choice.Err())
 	}
-	s, err := r.salvageWithoutLoss(ctx, err, id, d, restic.SalvageScope{Paths: choice.Paths(), NamesOnly: to == nil})
+	s, err := r.salvageWithoutLoss(ctx, err, id, d, restic.SalvageScope{Paths: choice.RequestedPaths(), NamesOnly: to == nil})
 	if err != nil {
 		return err
 	}
-	*choice = *archive.NewSelection(choice.Paths())
+	*choice = *archive.NewSelection(choice.RequestedPaths())
 	out.Rewind()
-	return cmp.Or(copyFrom(s.Repository, s.ID), choice.Err())
+	return cmp.Or(copyFrom(s.Repository, s.SnapshotID), choice.Err())
 }

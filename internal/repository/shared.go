@@ -26,13 +26,15 @@ import (
 // bytes in every repository. The manifests are the only record of which objects are still needed. If an object is
 // deleted before a run commits its backup, the commit fails, and the image is read again.
 
-func (r *Repository) sharedPrefix() string { return r.cluster + "/" + layout.SharedImagesDir + "/" }
+func (r *Repository) sharedImagesKeyPrefix() string {
+	return r.cluster + "/" + layout.SharedImagesDir + "/"
+}
 
 // objectKey returns the storage key of an object of the backup id. A shared object is in the cluster's image directory,
 // and any other is in the backup's directory.
 func (r *Repository) objectKey(id string, o state.StoredObject) string {
 	if o.Shared {
-		return r.sharedPrefix() + o.Name
+		return r.sharedImagesKeyPrefix() + o.Name
 	}
 	return r.backupFileKey(id, o.Name)
 }
@@ -75,7 +77,7 @@ func minManifestFormat(stored []state.StoredObject) int {
 	if len(sharedObjects(stored)) > 0 {
 		return layout.SharedImagesFormatVersion
 	}
-	return layout.FormatVersion
+	return layout.BaseFormatVersion
 }
 
 // checkObjectsPresent returns a Problem if any of the objects in want is missing or has the wrong size, and nil
@@ -84,7 +86,7 @@ func (r *Repository) checkObjectsPresent(
 	ctx context.Context, id string, want []state.StoredObject, listing []store.Object,
 ) (*state.Problem, error) {
 	if len(sharedObjects(want)) > 0 {
-		shared, err := r.store.List(ctx, r.sharedPrefix())
+		shared, err := r.store.List(ctx, r.sharedImagesKeyPrefix())
 		if err != nil {
 			return nil, err
 		}
@@ -96,7 +98,7 @@ func (r *Repository) checkObjectsPresent(
 // allBackupsNewestFirst returns an iterator over all backups, including unreadable ones, in descending order of their
 // IDs. It reads the manifests in batches, and only as far as the caller iterates.
 func (r *Repository) allBackupsNewestFirst(ctx context.Context) (iter.Seq[state.Backup], error) {
-	objects, err := r.store.List(ctx, r.clusterPrefix())
+	objects, err := r.store.List(ctx, r.clusterKeyPrefix())
 	if err != nil {
 		return nil, repoerr.Failed(r.url, "it can't be listed", "It is unknown which images the repository holds",
 			"check read access to the repository, then run the command again", err)
@@ -121,9 +123,9 @@ func (r *Repository) allBackupsNewestFirst(ctx context.Context) (iter.Seq[state.
 	}, nil
 }
 
-// PutImage stores a Docker image's archive as a shared object for a backup that is not yet committed. Unlike PutAhead,
+// PutSharedImage stores a Docker image's archive as a shared object for a backup that is not yet committed. Unlike PutAhead,
 // it reads the object back at once. source is the image's name in the backup.
-func (r *Repository) PutImage(
+func (r *Repository) PutSharedImage(
 	ctx context.Context, id, source string, src io.Reader, progress func(int64),
 ) (state.StoredObject, error) {
 	return wait.UnlessHung(ctx, func() (state.StoredObject, error) {
@@ -135,10 +137,10 @@ func (r *Repository) PutImage(
 	}, nil)
 }
 
-// FindImage searches the undamaged backups for a shared object that already holds the Docker image d, and copies that
+// ReuseIntactSharedImage searches the undamaged backups for a shared object that already holds the Docker image d, and copies that
 // backup's metadata of the image into d. It verifies the whole object first, because damage must not carry over to all
 // later backups.
-func (r *Repository) FindImage(ctx context.Context, d *state.BackupData) (_ state.StoredObject, found bool, _ error) {
+func (r *Repository) ReuseIntactSharedImage(ctx context.Context, d *state.BackupData) (_ state.StoredObject, found bool, _ error) {
 	all, err := r.readableBackupsNewestFirst(ctx)
 	if err != nil {
 		return state.StoredObject{}, false, err
@@ -212,7 +214,7 @@ func (r *Repository) hasIntactSharedObject(ctx context.Context, id string, o sta
 // them.
 func (r *Repository) removeUnusedSharedObjects(ctx context.Context, stored []state.StoredObject, remove remover) error {
 	objects := lists.Map(sharedObjects(stored), func(o state.StoredObject) store.Object {
-		return store.Object{Key: r.sharedPrefix() + o.Name}
+		return store.Object{Key: r.sharedImagesKeyPrefix() + o.Name}
 	})
 	_, err := r.removeUnreferencedObjects(ctx, objects, remove)
 	return err
@@ -230,7 +232,7 @@ func (r *Repository) removeUnreferencedObjects(
 	for _, key := range keys {
 		if err := remove(ctx, key); err == nil {
 			removed = append(removed, key)
-		} else if !errors.Is(err, store.ErrDeclined) {
+		} else if !errors.Is(err, store.ErrChangeDeclined) {
 			return removed, repoerr.Failed(r.url, "an image that no backup needs can't be removed", "It uses space",
 				"check write access to the repository; requeen apply removes it later", err)
 		}

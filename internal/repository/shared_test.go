@@ -43,9 +43,9 @@ func imageOf(build uint64) state.BackupData {
 func imageAhead(t *testing.T, r *Repository, id string, build uint64) (state.BackupData, state.StoredObject) {
 	t.Helper()
 	d := imageOf(build)
-	o, found, err := r.FindImage(ctx, &d)
+	o, found, err := r.ReuseIntactSharedImage(ctx, &d)
 	if err == nil && !found {
-		o, err = r.PutImage(ctx, id, d.Name, bytes.NewReader(storetest.Content(build, 5000)), nil)
+		o, err = r.PutSharedImage(ctx, id, d.Name, bytes.NewReader(storetest.Content(build, 5000)), nil)
 		d.Object, d.Bytes = o.Name, 5000
 	}
 	if err != nil {
@@ -83,14 +83,14 @@ func succeeds(t *testing.T, err error) {
 
 func holdsImages(t *testing.T, r *Repository, want int) {
 	t.Helper()
-	if got := strings.Fields(storetest.Keys(t, r.store, r.sharedPrefix())); len(got) != want {
+	if got := strings.Fields(storetest.Keys(t, r.store, r.sharedImagesKeyPrefix())); len(got) != want {
 		t.Fatalf("want %d shared objects: %q", want, got)
 	}
 }
 
 func opensImage(t *testing.T, r *Repository, id string, build uint64) {
 	t.Helper()
-	b, err := r.Get(ctx, id)
+	b, err := r.GetBackup(ctx, id)
 	if err != nil || b.Problem != nil || b.FormatVersion != layout.SharedImagesFormatVersion || b.Data[0].Bytes != 5000 {
 		t.Fatalf("%+v, %v", b, err)
 	}
@@ -134,7 +134,7 @@ func TestMissingImageDamagesEveryBackupThatNamesIt(t *testing.T) {
 		list, err := r.List(ctx)
 		succeeds(t, err)
 		for _, listed := range list {
-			got, err := r.Get(ctx, listed.ID)
+			got, err := r.GetBackup(ctx, listed.ID)
 			succeeds(t, err)
 			if whole := listed.ID == night(3); (listed.Problem == nil) != whole || (got.Problem == nil) != whole {
 				t.Errorf("%s: listed with %v, got with %v", listed.ID, listed.Problem, got.Problem)
@@ -177,7 +177,7 @@ func TestImageOfAnotherPlatformIsNotReused(t *testing.T) {
 	for platform, want := range map[string]bool{"linux/arm64": false, "linux/amd64": true, "": true} {
 		d := imageOf(1)
 		d.Image.Platform = platform
-		if _, found, err := r.FindImage(ctx, &d); found != want || err != nil {
+		if _, found, err := r.ReuseIntactSharedImage(ctx, &d); found != want || err != nil {
 			t.Errorf("%q: %v, %v", platform, found, err)
 		}
 	}
@@ -186,7 +186,7 @@ func TestImageOfAnotherPlatformIsNotReused(t *testing.T) {
 func TestSweepOfImages(t *testing.T) {
 	onEveryStore(t, func(t *testing.T, r *Repository) {
 		d, o := imageAhead(t, r, night(1), 1)
-		succeeds(t, store.WriteAll(ctx, r.store, r.sharedPrefix()+"Thumbs.db", []byte("not requeen's")))
+		succeeds(t, store.WriteAll(ctx, r.store, r.sharedImagesKeyPrefix()+"Thumbs.db", []byte("not requeen's")))
 		_, err := r.Sweep(ctx, nil, time.Hour, time.Now())
 		succeeds(t, err)
 		sweepLater(t, r, night(1))

@@ -52,7 +52,7 @@ func notSigned(why string) *state.Problem {
 
 // getTrusted is Get of a backup whose signature holds.
 func (r *Repository) getTrusted(ctx context.Context, id string) (state.Backup, error) {
-	b, err := r.Get(ctx, id)
+	b, err := r.GetBackup(ctx, id)
 	return b, cmp.Or(err, r.trusted(b))
 }
 

@@ -57,7 +57,7 @@ func TestSignedBackup(t *testing.T) {
 		if err := r.RecordChecked(ctx, testID, level, level == state.LevelPlan, openedAt); err != nil {
 			t.Fatal(err)
 		}
-		b, err := r.Get(ctx, testID)
+		b, err := r.GetBackup(ctx, testID)
 		if err != nil || b.Problem != nil || b.Signature == nil || b.Signature.Key != public || !b.Checked.Objects.Equal(openedAt) {
 			t.Fatalf("after %s: %+v, %v", level, b, err)
 		}
@@ -70,11 +70,11 @@ func TestSignedBackup(t *testing.T) {
 	}
 	// Who reads needs the public key alone, and one of several.
 	_, other, _ := encryption.NewSignKey(rand.Reader)
-	if b, err := withKeys(t, r, "", other, public).Get(ctx, testID); err != nil || b.Problem != nil {
+	if b, err := withKeys(t, r, "", other, public).GetBackup(ctx, testID); err != nil || b.Problem != nil {
 		t.Errorf("%+v, %v", b.Problem, err)
 	}
 	// Without verify keys it is a backup like any other.
-	if b, err := withKeys(t, r, "").Get(ctx, testID); err != nil || b.Problem != nil {
+	if b, err := withKeys(t, r, "").GetBackup(ctx, testID); err != nil || b.Problem != nil {
 		t.Errorf("%+v, %v", b.Problem, err)
 	}
 }
@@ -185,7 +185,7 @@ func TestKeyThatStandsTwice(t *testing.T) {
 	if err := os.WriteFile(path, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	b, err := r.Get(ctx, testID)
+	b, err := r.GetBackup(ctx, testID)
 	if err != nil || b.Problem == nil && (b.Raft.Epoch != "" || b.Raft.ExternalCA) || b.Opening != nil {
 		t.Errorf("%+v, %v", b, err)
 	}

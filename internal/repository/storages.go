@@ -46,7 +46,7 @@ func openStore(o Options) (store.Store, error) {
 	}
 	s := open(store.Options{
 		URL: u, RedactedURL: redactURL(o.URL), SeenRepositoriesDir: o.Seen,
-		NoNewBackups: o.NoNewBackups, RetryBusyListings: o.Patient,
+		WillStoreNoBackup: o.NoNewBackups, RetryBusyListings: o.Patient,
 	})
 	if o.AsOf != "" {
 		s = newAsOfStore(s, o)

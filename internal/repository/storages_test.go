@@ -17,7 +17,7 @@ import (
 func newMemoryStore(prefix string) *object.Store {
 	bucket := memblob.OpenBucket(nil)
 	silent := func(error) (object.Answer, bool) { return object.Answer{}, false }
-	return &object.Store{BucketLocation: object.BucketLocation{Prefix: prefix}, Service: object.Service{Answered: silent}, OpenBucket: func(context.Context) (*blob.Bucket, error) { return bucket, nil }}
+	return &object.Store{BucketLocation: object.BucketLocation{KeyPrefix: prefix}, Service: object.Service{Answered: silent}, OpenBucket: func(context.Context) (*blob.Bucket, error) { return bucket, nil }}
 }
 
 // The lab runs this at real servers: see elsewhereVar.

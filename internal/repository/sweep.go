@@ -17,7 +17,7 @@ import (
 // RemoveIncomplete removes what lies under a backup's ID, and refuses when a
 // manifest is there.
 func (r *Repository) RemoveIncomplete(ctx context.Context, id string) error {
-	if _, err := layout.ParseID(id); err != nil {
+	if _, err := layout.ParseBackupIDTime(id); err != nil {
 		return r.refuse(repoerr.ErrNotFound, "there is nothing to remove", "", "use an ID that requeen generated", err)
 	}
 	_, err := r.removeIncomplete(ctx, id, r.store.Remove)
@@ -25,7 +25,7 @@ func (r *Repository) RemoveIncomplete(ctx context.Context, id string) error {
 }
 
 func (r *Repository) removeIncomplete(ctx context.Context, id string, remove remover) ([]string, error) {
-	prefix := r.backupPrefix(id)
+	prefix := r.backupKeyPrefix(id)
 	there, err := r.store.List(ctx, prefix)
 	if err != nil {
 		return nil, r.notRemoved(id, err)
@@ -37,7 +37,7 @@ func (r *Repository) removeIncomplete(ctx context.Context, id string, remove rem
 	var kept error
 	for _, o := range there {
 		err := remove(ctx, o.Key)
-		if errors.Is(err, store.ErrDeclined) {
+		if errors.Is(err, store.ErrChangeDeclined) {
 			kept = err
 			continue
 		}
@@ -60,7 +60,7 @@ func (r *Repository) removeIncomplete(ctx context.Context, id string, remove rem
 
 // notRemoved is an ErrRetained where the storage keeps what is there.
 func (r *Repository) notRemoved(id string, err error) error {
-	if errors.Is(err, store.ErrDeclined) {
+	if errors.Is(err, store.ErrChangeDeclined) {
 		return r.refuse(repoerr.ErrRetained, "leftovers under "+id+" can't be removed, "+
 			"because the storage's retention policy protects them", "They use space, but are not a backup",
 			"no action is needed: they are removed when the retention period ends", err)
@@ -75,10 +75,10 @@ func (r *Repository) notRemoved(id string, err error) error {
 // keeps stays too, and keeps nobody from storing a backup. It gives
 // the keys that it removed, also with an error.
 func (r *Repository) Sweep(ctx context.Context, keep func(id string) bool, olderThan time.Duration, now time.Time) ([]string, error) {
-	objects, err := r.store.List(ctx, r.clusterPrefix())
+	objects, err := r.store.List(ctx, r.clusterKeyPrefix())
 	var found []string
 	if err == nil {
-		found, err = r.store.ListNames(ctx, r.clusterPrefix())
+		found, err = r.store.ListNames(ctx, r.clusterKeyPrefix())
 	}
 	if err != nil {
 		return nil, repoerr.Failed(r.url, "it can't be listed", "Leftovers were not removed",
@@ -88,10 +88,10 @@ func (r *Repository) Sweep(ctx context.Context, keep func(id string) bool, older
 	places, newest := map[string][]store.Object{}, map[string]time.Time{}
 	for _, place := range found { // also those with nothing in them
 		places[place] = nil
-		newest[place], _ = layout.ParseID(place)
+		newest[place], _ = layout.ParseBackupIDTime(place)
 	}
 	for _, o := range objects {
-		place, _, _ := strings.Cut(strings.TrimPrefix(o.Key, r.clusterPrefix()), "/")
+		place, _, _ := strings.Cut(strings.TrimPrefix(o.Key, r.clusterKeyPrefix()), "/")
 		places[place] = append(places[place], o)
 		if o.Modified.After(newest[place]) {
 			newest[place] = o.Modified
@@ -133,12 +133,12 @@ func (r *Repository) sweepParts(ctx context.Context, keep func(string) bool, lim
 	if !ok {
 		return nil, nil
 	}
-	ended, err := s.AbortAbandonedUploads(ctx, r.clusterPrefix(), func(key string, begun time.Time) bool {
-		id, _, _ := strings.Cut(strings.TrimPrefix(key, r.clusterPrefix()), "/")
+	ended, err := s.AbortAbandonedUploads(ctx, r.clusterKeyPrefix(), func(key string, begun time.Time) bool {
+		id, _, _ := strings.Cut(strings.TrimPrefix(key, r.clusterKeyPrefix()), "/")
 		if id == layout.SharedImagesDir {
 			id = backupIDOfSharedImage(key)
 		}
-		_, err := layout.ParseID(id)
+		_, err := layout.ParseBackupIDTime(id)
 		return err == nil && begun.Before(limit) && (keep == nil || !keep(id))
 	})
 	if err != nil {
@@ -150,7 +150,7 @@ func (r *Repository) sweepParts(ctx context.Context, keep func(string) bool, lim
 }
 
 func (r *Repository) sweepPlace(ctx context.Context, place string, there []store.Object, old bool, keep func(string) bool, limit time.Time) ([]string, error) {
-	_, err := layout.ParseID(place)
+	_, err := layout.ParseBackupIDTime(place)
 	isBackup := err == nil
 	if !isBackup && place != layout.LockDir {
 		return nil, nil // not requeen's
@@ -158,7 +158,7 @@ func (r *Repository) sweepPlace(ctx context.Context, place string, there []store
 	if isBackup && keep != nil && keep(place) {
 		return nil, nil
 	}
-	if isBackup && !hasManifest(r.backupPrefix(place), there) {
+	if isBackup && !hasManifest(r.backupKeyPrefix(place), there) {
 		if !old {
 			return nil, nil
 		}

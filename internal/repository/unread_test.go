@@ -26,7 +26,7 @@ func TestAManifestThatIsNotGivenIsNotDamaged(t *testing.T) {
 	r, _ := newRepository(t)
 	storedIn(t, r)
 	r.store = unreachable{r.store}
-	_, err := r.Get(ctx, testID)
+	_, err := r.GetBackup(ctx, testID)
 	var told diag.Diagnostic
 	if !errors.Is(err, repoerr.ErrUnavailable) || errors.Is(err, repoerr.ErrManifest) || !errors.As(err, &told) || told.Code == diag.BackupDamaged || !strings.Contains(told.Remedy, "run it again later") {
 		t.Errorf("%v; %+v", err, told)

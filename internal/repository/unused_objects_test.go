@@ -52,7 +52,7 @@ func TestBackupsMarkedForUnusedObjectsCountAgain(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		single, err := r.Get(ctx, dayID(3))
+		single, err := r.GetBackup(ctx, dayID(3))
 		if err != nil {
 			t.Fatal(err)
 		}

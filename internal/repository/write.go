@@ -44,14 +44,14 @@ type Writer struct {
 // an upload that was cut go by RemoveIncomplete first.
 func (r *Repository) Create(ctx context.Context, id string) (*Writer, error) {
 	w, there, err := r.writer(ctx, id)
-	if there = withoutUnrelatedFiles(r.backupPrefix(id), there); len(there) > 0 {
+	if there = withoutUnrelatedFiles(r.backupKeyPrefix(id), there); len(there) > 0 {
 		return nil, r.occupied(id, there)
 	}
 	return w, err
 }
 
 func (r *Repository) occupied(id string, objects []store.Object) error {
-	if hasManifest(r.backupPrefix(id), objects) {
+	if hasManifest(r.backupKeyPrefix(id), objects) {
 		return r.refuse(repoerr.ErrExists, "backup "+id+" exists already", "A backup is never overwritten",
 			"plan again: nothing more needs to be done for this one", nil)
 	}
@@ -94,7 +94,7 @@ func (w *Writer) reserve(name string) error {
 	defer w.mu.Unlock()
 	taken := w.busy[name]
 	for _, o := range w.stored {
-		taken = taken || layout.PlainName(o.Name) == name
+		taken = taken || layout.NameWithoutSuffixes(o.Name) == name
 	}
 	if taken || w.done {
 		return w.repo.refuse(repoerr.ErrExists, name+" of backup "+w.id+" was stored already", "", "give each archive a name of its own", nil)
@@ -105,7 +105,7 @@ func (w *Writer) reserve(name string) error {
 
 func (w *Writer) put(ctx context.Context, name string, shared bool, src io.Reader, progress func(int64)) (state.StoredObject, error) {
 	r := w.repo
-	stored := state.StoredObject{Name: layout.StoredName(name, r.opts.Plaintext), Shared: shared}
+	stored := state.StoredObject{Name: layout.StoredFileName(name, r.opts.Plaintext), Shared: shared}
 	key := r.objectKey(w.id, stored)
 	out, err := r.store.Create(store.WithSizeEstimate(ctx, r.estimateOf(stored.Name)), key)
 	if err != nil {
@@ -141,7 +141,7 @@ func (w *Writer) overtaken(ctx context.Context) error {
 	if w.locked { // no other run has written while this one has the lock
 		return w.lostLock(ctx)
 	}
-	prefix := w.repo.backupPrefix(w.id)
+	prefix := w.repo.backupKeyPrefix(w.id)
 	store.InvalidateCache(w.repo.store, prefix)
 	there, err := w.repo.store.List(ctx, prefix)
 	if err == nil && hasManifest(prefix, there) {
@@ -170,7 +170,7 @@ func (w *Writer) drop(ctx context.Context, key string) error {
 	if over, err := w.takenOver(ctx); err != nil || over {
 		return errors.Join(err, lock.ErrBeaten)
 	}
-	if prefix := w.repo.backupPrefix(w.id); key != prefix+layout.ManifestName {
+	if prefix := w.repo.backupKeyPrefix(w.id); key != prefix+layout.ManifestName {
 		there, err := w.repo.store.List(ctx, prefix)
 		if err != nil || hasManifest(prefix, there) {
 			return errors.Join(err, lock.ErrBeaten)
@@ -182,7 +182,7 @@ func (w *Writer) drop(ctx context.Context, key string) error {
 // takenOver tells whether what lies under the ID may be another run's: one has the lock, or has had it
 // meanwhile, and may have finished the same copy. Where that can't be seen nothing is to be removed.
 func (w *Writer) takenOver(ctx context.Context) (bool, error) {
-	store.InvalidateCache(w.repo.store, w.repo.clusterPrefix())
+	store.InvalidateCache(w.repo.store, w.repo.clusterKeyPrefix())
 	anybody, us, err := w.repo.Lock().LockedBy(ctx)
 	return !us && (anybody || w.locked), err
 }
@@ -202,7 +202,7 @@ func (w *Writer) Abort(ctx context.Context) error {
 		return nil
 	}
 	if len(w.ahead) > 0 {
-		there, err := w.repo.store.List(ctx, w.repo.backupPrefix(w.id))
+		there, err := w.repo.store.List(ctx, w.repo.backupKeyPrefix(w.id))
 		if err == nil {
 			err = w.removeOthers(ctx, there)
 		}
@@ -289,9 +289,9 @@ func (r *Repository) seal(dst io.Writer, src io.Reader) error {
 // full or read-only, and credentials may be good for reading alone.
 func (r *Repository) TryStore(ctx context.Context) error {
 	var err error
-	if files, ok := store.As[store.Directory](r.store); ok {
+	if files, ok := store.As[store.FileSystemStore](r.store); ok {
 		err = files.CheckWritable(ctx, r.cluster)
-	} else if err = r.addNote(ctx, store.ProbeKey(r.cluster), []byte(rand.Text())); err == nil {
+	} else if err = r.addNote(ctx, store.ProbeObjectKey(r.cluster), []byte(rand.Text())); err == nil {
 		store.RemoveProbeObject(ctx, r.store, r.cluster)
 	}
 	if err == nil || errors.Is(err, fs.ErrExist) {
@@ -306,8 +306,8 @@ func (r *Repository) TryStore(ctx context.Context) error {
 func (r *Repository) estimateOf(name string) store.SizeEstimator {
 	return func(ctx context.Context) int64 {
 		var last int64
-		objects, _ := r.store.List(ctx, r.clusterPrefix()) // the upload reports a storage that fails
-		for _, o := range objects {                        // IDs sort by time
+		objects, _ := r.store.List(ctx, r.clusterKeyPrefix()) // the upload reports a storage that fails
+		for _, o := range objects {                           // IDs sort by time
 			if path.Base(o.Key) == name {
 				last = o.Size
 			}

@@ -23,18 +23,18 @@ import (
 
 func TestIDs(t *testing.T) {
 	at := time.Date(2026, 3, 1, 5, 5, 6, 7, time.FixedZone("", 3600))
-	id := layout.NewID(at, bytes.NewReader([]byte{0x0a, 0x1b, 0x2c}))
+	id := layout.NewBackupID(at, bytes.NewReader([]byte{0x0a, 0x1b, 0x2c}))
 	if id != testID {
 		t.Error(id)
 	}
-	if got, err := layout.ParseID(id); err != nil || !got.Equal(taken) {
+	if got, err := layout.ParseBackupIDTime(id); err != nil || !got.Equal(taken) {
 		t.Error(got, err)
 	}
-	if first := layout.NewID(at, rand.Reader); first == layout.NewID(at, rand.Reader) {
+	if first := layout.NewBackupID(at, rand.Reader); first == layout.NewBackupID(at, rand.Reader) {
 		t.Error("two backups of one second have one ID")
 	}
 	for _, bad := range []string{"", "lock", "20261301T040506Z-0a1b2c", "20260301T040506Z-0A1B2C", testID + "/", testID + "\n", "../" + testID} {
-		if _, err := layout.ParseID(bad); err == nil {
+		if _, err := layout.ParseBackupIDTime(bad); err == nil {
 			t.Errorf("%q is an ID", bad)
 		}
 	}
@@ -43,7 +43,7 @@ func TestIDs(t *testing.T) {
 			t.Error("an ID without randomness")
 		}
 	}()
-	layout.NewID(at, iotest.ErrReader(io.ErrUnexpectedEOF))
+	layout.NewBackupID(at, iotest.ErrReader(io.ErrUnexpectedEOF))
 }
 
 func TestCreateRefusesWhatIsThere(t *testing.T) {
@@ -310,7 +310,7 @@ func TestTheManifestOfAnotherRunStays(t *testing.T) {
 	if err := w.drop(ctx, r.backupFileKey(testID, layout.ManifestName)); !errors.Is(err, lock.ErrBeaten) {
 		t.Errorf("it is taken back: %v", err)
 	}
-	if _, err := r.Get(ctx, testID); err != nil {
+	if _, err := r.GetBackup(ctx, testID); err != nil {
 		t.Error(err)
 	}
 }

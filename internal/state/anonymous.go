@@ -21,7 +21,7 @@ func (v ServiceVolume) Named() string { return SafeFileName(v.String()) }
 // ServiceVolume returns the service and the mount path if the source is a service's anonymous volume. It returns false
 // for any other source, including an anonymous volume of a standalone container.
 func (d BackupData) ServiceVolume() (ServiceVolume, bool) {
-	owner, target, _ := strings.Cut(SourceVolumeOrPath(d.Name), ":")
+	owner, target, _ := strings.Cut(UnescapeSourceNameWithoutNode(d.Name), ":")
 	if d.Anonymous == "" || slices.Contains(d.Containers, owner) {
 		return ServiceVolume{}, false
 	}

@@ -10,8 +10,8 @@ func TestSourceNamesAreReversibleAndDistinct(t *testing.T) {
 	long := strings.Repeat("x", 200)
 	for _, subject := range []string{"data", "data.new", "/srv/a b", "/srv/a_b", "/srv/a@b", "/srv/a%40b", "/a,b=*[", "/ü\n", "/", "..", long + "1", long + "2"} {
 		for _, node := range []string{"", "w1"} {
-			name := SourceName(subject, node)
-			if got := SourceVolumeOrPath(name); got != subject || strings.ContainsAny(name, " ,*[\n") {
+			name := DiscoveredSourceName(subject, node)
+			if got := UnescapeSourceNameWithoutNode(name); got != subject || strings.ContainsAny(name, " ,*[\n") {
 				t.Errorf("%q is named %q, which stands for %q", subject, name, got)
 			}
 			file := SafeFileName(name)
@@ -28,7 +28,7 @@ func TestSourceNamesAreReversibleAndDistinct(t *testing.T) {
 
 func TestPatternsAndTemplates(t *testing.T) {
 	for pattern, want := range map[string]bool{"directory.*": true, "directory./srv/a": true, "directory./srv/a@w1": true, "directory./srv/a@w2": false, "directory./srv": false, "[": false} {
-		if AnyPatternMatches([]string{pattern}, "directory./srv/a@w1") != want {
+		if AnyPatternMatchesID([]string{pattern}, "directory./srv/a@w1") != want {
 			t.Errorf("%s: want %v", pattern, want)
 		}
 	}
@@ -49,7 +49,7 @@ func TestLocalTags(t *testing.T) {
 		"docker.io/library/app": "app:latest", "r:5000/app": "r:5000/app:latest",
 		"r:5000/app:1@" + digest: "r:5000/app:requeen-0123456789ab", digest: "localhost/requeen:0123456789ab",
 	} {
-		if got := LoadedImageTag(reference); got != want || IsPinnedImage(got) || LoadedImageTag(got) != got {
+		if got := TagForRestoredImage(reference); got != want || IsImmutableImageReference(got) || TagForRestoredImage(got) != got {
 			t.Errorf("%s gets the tag %s, want %s", reference, got, want)
 		}
 	}

@@ -2,9 +2,9 @@ package state
 
 import "time"
 
-// EntryOverheadBytes is the overhead that BackupData.Bytes counts for each file or directory of an incremental copy, in
+// IncrementalFileOverheadBytes is the overhead that BackupData.Bytes counts for each file or directory of an incremental copy, in
 // addition to its content.
-const EntryOverheadBytes = 1792
+const IncrementalFileOverheadBytes = 1792
 
 // FirstRead returns the earliest time at which the backup read the swarm's state or a source. Images, and copies that a
 // restore takes from earlier backups, do not count.

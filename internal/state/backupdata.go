@@ -38,7 +38,7 @@ const DataFile = "data.json"
 // BackupData is what a backup holds of one data source.
 type BackupData struct {
 	Kind string `json:"kind"` // DataVolume, DataDirectory, DataImage or DataDatabase
-	Name string `json:"name"` // the label of its block, or the SourceName of one that was found
+	Name string `json:"name"` // the label of its block, or the DiscoveredSourceName of one that was found
 	Node string `json:"node"` // the node's name in the configuration
 	// Object is its name in Stored, such as volume-pgdata.tar.zst.age; empty where
 	// Missing.
@@ -192,7 +192,9 @@ type BackupData struct {
 func (d BackupData) ID() string { return d.Kind + "." + d.Name }
 
 // Subject returns the volume's name for the engine, or the path, of a found source.
-func (d BackupData) Subject() string { return cmp.Or(d.Anonymous, SourceVolumeOrPath(d.Name)) }
+func (d BackupData) Subject() string {
+	return cmp.Or(d.Anonymous, UnescapeSourceNameWithoutNode(d.Name))
+}
 
 // HasLoneSQLite reports whether a SQLite file in it is mounted alone, so that its latest writes were in a container.
 func (d BackupData) HasLoneSQLite() bool {
@@ -225,7 +227,7 @@ func (b *Backup) CopyOf(d BackupData) *BackupData {
 	}
 	for i := range b.Data {
 		o := &b.Data[i]
-		isSame := o.Kind == d.Kind && o.Node == d.Node && SourceVolumeOrPath(o.Name) == SourceVolumeOrPath(d.Name)
+		isSame := o.Kind == d.Kind && o.Node == d.Node && UnescapeSourceNameWithoutNode(o.Name) == UnescapeSourceNameWithoutNode(d.Name)
 		if isSame && o.Found && d.Found && !o.Missing && (!o.IsLeftBehind || d.IsLeftBehind) {
 			return o
 		}
@@ -254,7 +256,7 @@ func (b *Backup) HoldsWhole(id string) bool { return b.HoldsAny(id) && b.Grade(i
 // HoldsPerNode reports whether a backup has live copies of a found source from several nodes.
 func (b *Backup) HoldsPerNode(d BackupData) bool {
 	for _, o := range b.Data {
-		if o.Found && !o.IsLeftBehind && o.Kind == d.Kind && o.Name != d.Name && SourceVolumeOrPath(o.Name) == SourceVolumeOrPath(d.Name) {
+		if o.Found && !o.IsLeftBehind && o.Kind == d.Kind && o.Name != d.Name && UnescapeSourceNameWithoutNode(o.Name) == UnescapeSourceNameWithoutNode(d.Name) {
 			return d.Found
 		}
 	}
@@ -263,7 +265,7 @@ func (b *Backup) HoldsPerNode(d BackupData) bool {
 
 // IsLeftOver reports whether a source is a further copy of one that the backup holds under its plain name.
 func (b *Backup) IsLeftOver(d BackupData) bool {
-	return d.Name != SourceVolumeOrPath(d.Name) && b.Holds(d.Kind+"."+SourceVolumeOrPath(d.Name))
+	return d.Name != UnescapeSourceNameWithoutNode(d.Name) && b.Holds(d.Kind+"."+UnescapeSourceNameWithoutNode(d.Name))
 }
 
 // SamePlace tells whether two copies were read on the same machine. A node that was renamed has its ID still, and one

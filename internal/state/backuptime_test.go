@@ -24,7 +24,7 @@ func TestTimeNamed(t *testing.T) {
 		"2026-02-30":                "",
 		"latest":                    "",
 	} {
-		at, isTime := ParseBackupTime(typed, now)
+		at, isTime := ParseBackupCutoffTime(typed, now)
 		if isTime != (want != "") || isTime && at.UTC().Format(time.DateTime) != want {
 			t.Errorf("%s is %s (%v), want %q", typed, at.UTC(), isTime, want)
 		}

@@ -2,9 +2,9 @@ package state
 
 import "github.com/requeen/requeen/internal/base/words"
 
-// WithCleanupAdvice appends to a remedy for low disk space how much old data restores have set aside (renamed and kept)
+// WithSetAsideCleanupAdvice appends to a remedy for low disk space how much old data restores have set aside (renamed and kept)
 // on the host, and the command that deletes them. It returns the remedy unchanged if there are no such data.
-func WithCleanupAdvice(remedy string, asides []SetAside) string {
+func WithSetAsideCleanupAdvice(remedy string, asides []SetAside) string {
 	var bytes int64
 	qualifier := ""
 	for _, a := range asides {

@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// ContainerIDKind is the prefix by which flags and patterns refer to a standalone container, as in container.traefik.
-const ContainerIDKind = "container"
+// ContainerIDPrefix is the prefix by which flags and patterns refer to a standalone container, as in container.traefik.
+const ContainerIDPrefix = "container"
 
 // ContainerOriginLabel is the label of a container that a restore has created. Its value is the ID of the container that was
 // backed up, an @, and the engine's time in seconds. The time is needed because tools that replace a container copy its
@@ -16,10 +16,10 @@ const ContainerIDKind = "container"
 const ContainerOriginLabel = "io.requeen.origin"
 
 const (
-	// ContainersObject is the name of the encrypted archive that holds the definitions of a backup's containers.
-	ContainersObject = "containers.tar"
-	// ContainersFile is the name of the only file in ContainersObject.
-	ContainersFile = "containers.json"
+	// ContainerDefinitionsArchiveName is the name of the encrypted archive that holds the definitions of a backup's containers.
+	ContainerDefinitionsArchiveName = "containers.tar"
+	// ContainerDefinitionsFileName is the name of the only file in ContainerDefinitionsArchiveName.
+	ContainerDefinitionsFileName = "containers.json"
 )
 
 // BackupContainer is a manifest's entry for a standalone container, that is, one outside the swarm. The container's
@@ -53,11 +53,11 @@ type BackupContainer struct {
 func (c BackupContainer) ID() string { return ContainerID(c.Name, c.Node) }
 
 // ContainerID returns the ID of a standalone container on a node, in the form container.NAME@NODE.
-func ContainerID(name, node string) string { return ContainerIDKind + "." + name + "@" + node }
+func ContainerID(name, node string) string { return ContainerIDPrefix + "." + name + "@" + node }
 
 // SplitContainerID returns the container name and the node name from an ID of the form container.NAME@NODE.
 func SplitContainerID(id string) (name, node string) {
-	name, node, _ = strings.Cut(strings.TrimPrefix(id, ContainerIDKind+"."), "@")
+	name, node, _ = strings.Cut(strings.TrimPrefix(id, ContainerIDPrefix+"."), "@")
 	return name, node
 }
 
@@ -89,14 +89,14 @@ type ContainerState struct {
 }
 
 const (
-	// UnfinishedNameSuffix is the suffix of a container's name while a restore is still creating the container.
-	UnfinishedNameSuffix = "-requeen-new"
-	// SetAsideNameInfix separates a container's name from the ID of the restore that has renamed it to keep the old container.
-	SetAsideNameInfix = "-before-"
+	// UnfinishedContainerNameSuffix is the suffix of a container's name while a restore is still creating the container.
+	UnfinishedContainerNameSuffix = "-requeen-new"
+	// ReplacedContainerNameInfix separates a container's name from the ID of the restore that has renamed it to keep the old container.
+	ReplacedContainerNameInfix = "-before-"
 )
 
 // restoreSuffixPattern matches the suffixes that a restore adds to the name of an unfinished or replaced container.
-var restoreSuffixPattern = regexp.MustCompile(UnfinishedNameSuffix + `$|` + SetAsideNameInfix + `\d{8}T\d{6}Z-[0-9a-f]{6}$`)
+var restoreSuffixPattern = regexp.MustCompile(UnfinishedContainerNameSuffix + `$|` + ReplacedContainerNameInfix + `\d{8}T\d{6}Z-[0-9a-f]{6}$`)
 
 // IsRestoreLeftoverName reports whether a container's name shows that a restore has not finished creating the container, or
 // has replaced it and kept it under a new name.

@@ -53,7 +53,7 @@ func (b *Backup) ImageChange(source BackupData, imageOf func(name string) string
 
 // isSameMajorVersion reports whether two references are known to name the same major version of an image.
 func isSameMajorVersion(was, now string) bool {
-	if was == now || now == LoadedImageTag(was) {
+	if was == now || now == TagForRestoredImage(was) {
 		return true
 	}
 	wasTag, _ := SplitImage(was)

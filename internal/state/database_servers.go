@@ -13,7 +13,7 @@ import (
 // Servers returns the databases in the source that have a server process, which excludes embedded ones such as SQLite.
 func (d BackupData) Servers() []Database {
 	return lists.Filter(d.Databases, func(db Database) bool {
-		return len(database.KindByName(db.Kind).Server.ProcessNames) > 0
+		return len(database.KindByName(db.Kind).RecognitionRules.ProcessNames) > 0
 	})
 }
 
@@ -23,10 +23,10 @@ func (b *Backup) ServerNames() []string {
 	names := slices.Clone(b.StoppedServers)
 	for _, d := range append(slices.Clip(b.Data), BackupData{Databases: b.Homeless}) {
 		for _, db := range d.Servers() {
-			names = lists.AppendNew(names, db.Name)
+			names = lists.AppendIfAbsent(names, db.Name)
 		}
 		if d.Dump != nil {
-			names = lists.AppendNew(names, d.Dump.Service)
+			names = lists.AppendIfAbsent(names, d.Dump.Service)
 		}
 	}
 	return names
@@ -35,26 +35,26 @@ func (b *Backup) ServerNames() []string {
 // ServerNames returns the names of the services and containers that any backup knows to be database servers.
 func (s *State) ServerNames() (names []string) {
 	for _, r := range s.Repositories {
-		names = lists.AppendNew(names, databaseServerNames(r.Backups)...)
+		names = lists.AppendIfAbsent(names, databaseServerNames(r.Backups)...)
 	}
 	return names
 }
 
 func databaseServerNames(backups []Backup) (names []string) {
 	for i := range backups {
-		names = lists.AppendNew(names, backups[i].ServerNames()...)
+		names = lists.AppendIfAbsent(names, backups[i].ServerNames()...)
 	}
 	return names
 }
 
-// StoppedDatabaseServers returns the names of the services that are database servers, but were not found running on any of a
+// DatabaseServersNotFoundRunning returns the names of the services that are database servers, but were not found running on any of a
 // new backup's copies. A service counts as a server if an earlier backup says so, or if it is the only writer of a
 // source with a database's files.
-func StoppedDatabaseServers(services []Application, copies []BackupData, earlier []Backup) (names []string) {
+func DatabaseServersNotFoundRunning(services []Application, copies []BackupData, earlier []Backup) (names []string) {
 	known := databaseServerNames(earlier)
 	running := (&Backup{Data: copies}).ServerNames()
 	for _, d := range copies {
-		if name := d.PresumedDatabaseServer(services); name != "" && len(d.Containers) == 0 {
+		if name := d.SoleWriterOfIdleDatabaseFiles(services); name != "" && len(d.Containers) == 0 {
 			known = append(known, name)
 		}
 	}
@@ -66,13 +66,13 @@ func StoppedDatabaseServers(services []Application, copies []BackupData, earlier
 	return names
 }
 
-// PresumedDatabaseServer returns the name of the only service or container that writes to the source, if the source has a
+// SoleWriterOfIdleDatabaseFiles returns the name of the only service or container that writes to the source, if the source has a
 // database's files but no server was found running on them. Otherwise it returns "".
-func (d BackupData) PresumedDatabaseServer(services []Application) string {
+func (d BackupData) SoleWriterOfIdleDatabaseFiles(services []Application) string {
 	if len(d.Instances) == 0 || len(d.Servers()) > 0 {
 		return ""
 	}
-	writers := lists.Filter(services, func(a Application) bool { return a.writesTo(d) })
+	writers := lists.Filter(services, func(a Application) bool { return a.hasExactWritableMountOf(d) })
 	names := append(lists.Map(writers, func(a Application) string { return a.Name }), d.Containers...)
 	if len(names) != 1 {
 		return ""
@@ -80,15 +80,15 @@ func (d BackupData) PresumedDatabaseServer(services []Application) string {
 	return names[0]
 }
 
-// IsUsedBy reports whether the named service or container mounts the source of a new copy, or a directory inside or
+// MayBeMountedBy reports whether the named service or container mounts the source of a new copy, or a directory inside or
 // around it. The containers of a source that the configuration declares are not recorded, so every container counts as
 // its user.
-func (d BackupData) IsUsedBy(name string, services []Application) bool {
+func (d BackupData) MayBeMountedBy(name string, services []Application) bool {
 	a := FindApplication(services, name)
 	if a == nil {
 		return !d.Found || slices.Contains(d.Containers, name)
 	}
-	return a.writesTo(d) || slices.ContainsFunc(a.Mounts, func(m DataMount) bool {
+	return a.hasExactWritableMountOf(d) || slices.ContainsFunc(a.Mounts, func(m DataMount) bool {
 		dir := m.Directory()
 		if dir == "" || d.Path == "" {
 			return false
@@ -97,8 +97,8 @@ func (d BackupData) IsUsedBy(name string, services []Application) bool {
 	})
 }
 
-// writesTo reports whether the service has a writable mount of exactly the volume or path of source d.
-func (a *Application) writesTo(d BackupData) bool {
+// hasExactWritableMountOf reports whether the service has a writable mount of exactly the volume or path of source d.
+func (a *Application) hasExactWritableMountOf(d BackupData) bool {
 	return slices.ContainsFunc(a.Mounts, func(m DataMount) bool {
 		if m.ReadOnly {
 			return false
@@ -110,10 +110,10 @@ func (a *Application) writesTo(d BackupData) bool {
 	})
 }
 
-// MarkDatabaseServers marks ended database servers as stopped, not finished, because a server never completes its work.
+// MarkEndedDatabaseServersStopped marks ended database servers as stopped, not finished, because a server never completes its work.
 // servers holds the names of the services that are database servers. The services are changed in place, and jobs are
 // skipped.
-func MarkDatabaseServers(services []Application, servers []string) {
+func MarkEndedDatabaseServersStopped(services []Application, servers []string) {
 	for i := range services {
 		a := &services[i]
 		if a.IsJob() || !slices.Contains(servers, a.Name) {

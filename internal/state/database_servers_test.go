@@ -16,11 +16,11 @@ func TestABackupKnowsTheServersThatDoNotRun(t *testing.T) {
 	copies := []state.BackupData{{Volume: "a", Instances: files}, {Volume: "b", Instances: files}}
 	earlier := []state.Backup{{StoppedServers: []string{"known", "removed"},
 		Data: []state.BackupData{{Databases: []state.Database{{Kind: state.PostgreSQL, Name: "db"}, {Kind: state.SQLite, Name: "import"}}}}}}
-	servers := state.StoppedDatabaseServers(services, copies, earlier)
+	servers := state.DatabaseServersNotFoundRunning(services, copies, earlier)
 	if want := []string{"alone", "db", "known"}; !slices.Equal(servers, want) {
 		t.Fatalf("the servers are %v, want %v", servers, want)
 	}
-	state.MarkDatabaseServers(services, servers)
+	state.MarkEndedDatabaseServersStopped(services, servers)
 	for _, a := range services {
 		if isServer := slices.Contains(servers, a.Name); a.Finished == isServer || a.StoppedServer != isServer {
 			t.Errorf("%s: finished %t, stopped server %t", a.Name, a.Finished, a.StoppedServer)

@@ -24,9 +24,9 @@ const (
 	ByReading     = database.ByReading     // the files are read while the server may write, so they may be inconsistent
 )
 
-// DatabaseIDKind is the prefix in database.SERVICE, by which -only and -exclude select the source that holds a service's
+// DatabaseIDPrefix is the prefix in database.SERVICE, by which -only and -exclude select the source that holds a service's
 // database.
-const DatabaseIDKind = "database"
+const DatabaseIDPrefix = "database"
 
 // LocalDatabase is a database server that was found running in a container on a host.
 type LocalDatabase struct {

@@ -2,8 +2,8 @@ package state
 
 import "time"
 
-// DataChangeRetention is how long retention keeps the last backup from before a DataChange.
-const DataChangeRetention = 30 * 24 * time.Hour
+// PreChangeBackupRetention is how long retention keeps the last backup from before a DataChange.
+const PreChangeBackupRetention = 30 * 24 * time.Hour
 
 // These constants are the values of DataChange.Kind.
 const (
@@ -51,4 +51,4 @@ type DataChange struct {
 }
 
 // RetainedUntil returns the time until which retention keeps the backup from before the change.
-func (c DataChange) RetainedUntil() time.Time { return c.At.Add(DataChangeRetention) }
+func (c DataChange) RetainedUntil() time.Time { return c.At.Add(PreChangeBackupRetention) }

@@ -34,7 +34,7 @@ type ServiceScale struct {
 	// FormerAtRest tells that it carries no label of a rest, and that docker service
 	// rollback would take its tasks away or bring such a label back.
 	FormerAtRest bool `json:"former_at_rest,omitempty"`
-	// HasUpdateOverride reports that it carries StopFirstLabel.
+	// HasUpdateOverride reports that it carries StopFirstOverrideLabel.
 	HasUpdateOverride bool `json:"has_update_override,omitempty"`
 	// StopGraceSeconds is how long a task of its own may take to end before it is killed;
 	// 0 where the service does not say, which is 10 seconds.

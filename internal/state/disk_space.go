@@ -1,7 +1,7 @@
 package state
 
-// ReservedRepositoryBytes is the number of bytes that writes of large objects must leave free on a repository's disk.
-const ReservedRepositoryBytes = 256 << 20
+// MinFreeRepositoryBytes is the number of bytes that writes of large objects must leave free on a repository's disk.
+const MinFreeRepositoryBytes = 256 << 20
 
 // Room is the total and the free space of the file system that holds a repository. A user's quota may be smaller.
 type Room struct {

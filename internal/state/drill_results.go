@@ -98,7 +98,7 @@ func PropagateDrillResults(repositories []Repository) {
 	drills := map[string][]Backup{} // by the backup's ID
 	for _, r := range repositories {
 		for _, b := range r.Backups {
-			if b.sharesDrillResults() && b.Checked != nil && b.Checked.Drill != nil {
+			if b.isIntactForSharingDrillResults() && b.Checked != nil && b.Checked.Drill != nil {
 				drills[b.ID] = append(drills[b.ID], b)
 			}
 		}
@@ -107,7 +107,7 @@ func PropagateDrillResults(repositories []Repository) {
 		for i := range r.Backups {
 			b := &r.Backups[i]
 			for _, drilled := range drills[b.ID] {
-				if b.sharesDrillResults() && b.SameAs(&drilled) {
+				if b.isIntactForSharingDrillResults() && b.SameAs(&drilled) {
 					b.Drilled(*drilled.Checked.Drill)
 				}
 			}
@@ -115,9 +115,9 @@ func PropagateDrillResults(repositories []Repository) {
 	}
 }
 
-// sharesDrillResults reports whether this copy of a backup is intact, so that the drill results of other copies apply
+// isIntactForSharingDrillResults reports whether this copy of a backup is intact, so that the drill results of other copies apply
 // to it, and its own to them.
-func (b *Backup) sharesDrillResults() bool { return b.Problem == nil && !b.StoredDamaged() }
+func (b *Backup) isIntactForSharingDrillResults() bool { return b.Problem == nil && !b.StoredDamaged() }
 
 // SameAs reports whether b and o are copies of the same backup, such as in two repositories.
 func (b *Backup) SameAs(o *Backup) bool {

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// SourceProblems returns "SOURCE: PROBLEM" for each source that failed the drill, in the form that Drill.Problem uses.
-func (d *Drill) SourceProblems() (list []string) {
+// FailedSourceMessages returns "SOURCE: PROBLEM" for each source that failed the drill, in the form that Drill.Problem uses.
+func (d *Drill) FailedSourceMessages() (list []string) {
 	for _, source := range d.Data {
 		if source.Problem != "" {
 			list = append(list, source.Source+": "+source.Problem)
@@ -15,8 +15,8 @@ func (d *Drill) SourceProblems() (list []string) {
 	return list
 }
 
-// HasFailedDrill reports whether the backup's last drill found a problem in the copy of the source with the given ID.
-func (b *Backup) HasFailedDrill(source string) bool {
+// HasSourceFailedDrill reports whether the backup's last drill found a problem in the copy of the source with the given ID.
+func (b *Backup) HasSourceFailedDrill(source string) bool {
 	if b.Checked == nil || b.Checked.Drill == nil {
 		return false
 	}
@@ -32,5 +32,5 @@ func (b *Backup) IsSuspectOnlyForSources() bool {
 		return false
 	}
 	d := b.Checked.Drill
-	return slices.Equal(b.Suspect, []string{d.Doubt()}) && d.Problem == strings.Join(d.SourceProblems(), "; ")
+	return slices.Equal(b.Suspect, []string{d.Doubt()}) && d.Problem == strings.Join(d.FailedSourceMessages(), "; ")
 }

@@ -28,14 +28,14 @@ const (
 // IsDisposable reports whether losing the data is harmless, by declaration or because they are logs or caches.
 func (d Durability) IsDisposable() bool { return d == DeclaredDisposable || d == LogOrCache }
 
-// DisposableAdvice returns a sentence, without a full stop, that shows the configuration line which declares the given
+// DeclareDisposableAdvice returns a sentence, without a full stop, that shows the configuration line which declares the given
 // sources as disposable. It returns "" if none of the IDs names a volume or a directory.
-func DisposableAdvice(ids ...string) string {
+func DeclareDisposableAdvice(ids ...string) string {
 	var patterns []string
 	for _, id := range ids {
 		if kind, _, _ := strings.Cut(id, "."); kind == DataVolume || kind == DataDirectory {
 			onAnyNode, _, _ := strings.Cut(id, "@")
-			patterns = lists.AppendNew(patterns, strconv.Quote(onAnyNode))
+			patterns = lists.AppendIfAbsent(patterns, strconv.Quote(onAnyNode))
 		}
 	}
 	if len(patterns) == 0 {

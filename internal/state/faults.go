@@ -58,9 +58,9 @@ func (f Fault) IsOfData() bool {
 	return !slices.Contains(taskFaults, f.Kind)
 }
 
-// FaultTexts returns the texts of the faults, in order and without duplicates.
-func FaultTexts(faults []Fault) []string {
-	return lists.AppendNew(nil, lists.Map(faults, func(f Fault) string { return f.Text })...)
+// UniqueFaultTexts returns the texts of the faults, in order and without duplicates.
+func UniqueFaultTexts(faults []Fault) []string {
+	return lists.AppendIfAbsent(nil, lists.Map(faults, func(f Fault) string { return f.Text })...)
 }
 
 // AllFaults returns the faults of the pending check, and converts those that an earlier release stored as text only.
@@ -68,7 +68,7 @@ func (d Debt) AllFaults() []Fault {
 	if len(d.Faults) > 0 || d.Fault == "" {
 		return d.Faults
 	}
-	return lists.Map(strings.Split(d.Fault, FaultSeparator), func(text string) Fault {
+	return lists.Map(strings.Split(d.Fault, FaultTextSeparator), func(text string) Fault {
 		return ParseLegacyFault(text, d.IsFaultOfData)
 	})
 }
@@ -77,7 +77,7 @@ func (d Debt) AllFaults() []Fault {
 // which earlier releases read.
 func (d Debt) WithFaults(faults ...Fault) Debt {
 	d.Faults = append([]Fault(nil), faults...)
-	d.Fault = strings.Join(FaultTexts(faults), FaultSeparator)
+	d.Fault = strings.Join(UniqueFaultTexts(faults), FaultTextSeparator)
 	d.IsFaultOfData = slices.ContainsFunc(faults, Fault.IsOfData)
 	return d
 }

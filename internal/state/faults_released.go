@@ -24,12 +24,12 @@ func ParseLegacyFault(text string, isOfData bool) Fault {
 		f.Kind = FaultNotRestored
 	}
 	for _, match := range legacySourceIDPattern.FindAllStringSubmatch(text, -1) {
-		f.Sources = lists.AppendNew(f.Sources, strings.TrimRight(match[1], ".:"))
+		f.Sources = lists.AppendIfAbsent(f.Sources, strings.TrimRight(match[1], ".:"))
 	}
 	addPlace := func(kind, subject, node string) {
 		f.Kind = FaultOwner
 		f.Node = node
-		f.Sources = lists.AppendNew(f.Sources, kind+"."+SourceName(subject, ""), kind+"."+SourceName(subject, node))
+		f.Sources = lists.AppendIfAbsent(f.Sources, kind+"."+DiscoveredSourceName(subject, ""), kind+"."+DiscoveredSourceName(subject, node))
 	}
 	if match := legacyUnmappedOwnerPattern.FindStringSubmatch(text); match != nil {
 		addPlace(DataVolume, match[2], match[1])

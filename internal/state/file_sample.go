@@ -17,9 +17,9 @@ import (
 type FileSample string
 
 const (
-	sampleNameDigits      = 6  // hexadecimal digits for the hash of a file's name
-	sampleEntryDigits     = 8  // hexadecimal digits of a whole entry
-	maxBackupSampleLength = 16 // the most entries in the sample of a backup
+	sampleNameDigits       = 6  // hexadecimal digits for the hash of a file's name
+	sampleEntryDigits      = 8  // hexadecimal digits of a whole entry
+	maxBackupSampleEntries = 16 // the most entries in the sample of a backup
 )
 
 // SampledFile is one entry of a FileSample: a hash of a file's base name, followed by its approximate size.
@@ -81,11 +81,11 @@ func (s FileSample) With(f SampledFile) FileSample {
 
 // Offer returns the sample with f added, truncated to the sixteen entries that a backup keeps.
 func (s FileSample) Offer(f SampledFile) FileSample {
-	if index, _ := s.searchByName(f); index >= maxBackupSampleLength {
+	if index, _ := s.searchByName(f); index >= maxBackupSampleEntries {
 		return s
 	}
 	s = s.With(f)
-	return s[:min(s.Len(), maxBackupSampleLength)*sampleEntryDigits]
+	return s[:min(s.Len(), maxBackupSampleEntries)*sampleEntryDigits]
 }
 
 // Lacking returns how many files of an earlier sample are missing from s, or have shrunk to about a third of their size
@@ -102,7 +102,7 @@ func (s FileSample) Lacking(earlier FileSample) (count int) {
 // TruncatedToRangeOf returns the entries of s that the sample of a later backup would contain if their files still existed.
 // It drops the entries that new files have pushed off the end of the later sample, if that sample is full.
 func (s FileSample) TruncatedToRangeOf(later FileSample) FileSample {
-	if later.Len() < maxBackupSampleLength {
+	if later.Len() < maxBackupSampleEntries {
 		return s
 	}
 	end, found := s.searchByName(later.entryAt(later.Len() - 1))

@@ -14,11 +14,11 @@ func TestFileSample(t *testing.T) {
 		grown, truncated = grown.With(NewSampledFile(name, 90000)), truncated.With(NewSampledFile(name, 100))
 		others = others.With(NewSampledFile(name+".new", 5000))
 	}
-	if forwards != backwards || forwards.Len() != maxBackupSampleLength {
+	if forwards != backwards || forwards.Len() != maxBackupSampleEntries {
 		t.Errorf("the order or the top directory matters: %s and %s", forwards, backwards)
 	}
 	got := [3]int{grown.Lacking(forwards), truncated.Lacking(forwards), others.Lacking(forwards)}
-	if got != [3]int{0, maxBackupSampleLength, maxBackupSampleLength} {
+	if got != [3]int{0, maxBackupSampleEntries, maxBackupSampleEntries} {
 		t.Errorf("grown, truncated and other files lack %v", got)
 	}
 }

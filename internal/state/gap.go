@@ -35,14 +35,14 @@ func RecentBackupGaps(block string, maxAge time.Duration, backups []Backup, now 
 	if now.Sub(newest.TakenAt) > max(minBackupGap, maxAge*3/2) {
 		gaps = append(gaps, Gap{From: newest.TakenAt, To: now})
 	}
-	if len(gaps) == 0 || now.Sub(gaps[len(gaps)-1].To) > DataChangeRetention {
+	if len(gaps) == 0 || now.Sub(gaps[len(gaps)-1].To) > PreChangeBackupRetention {
 		return nil
 	}
 	return gaps[max(0, len(gaps)-maxRecordedGaps):]
 }
 
-// TimeWithoutGaps returns the time at, moved back as if each gap before it had lasted no longer than interval.
-func TimeWithoutGaps(at time.Time, gaps []Gap, interval time.Duration) time.Time {
+// TimeWithGapsShortened returns the time at, moved back as if each gap before it had lasted no longer than interval.
+func TimeWithGapsShortened(at time.Time, gaps []Gap, interval time.Duration) time.Time {
 	for _, g := range slices.Backward(gaps) {
 		if end := g.From.Add(interval); at.After(end) {
 			at = at.Add(-min(at.Sub(end), max(0, g.To.Sub(end))))
@@ -55,7 +55,7 @@ func TimeWithoutGaps(at time.Time, gaps []Gap, interval time.Duration) time.Time
 func FutureDatedBackupIDs(backups []Backup, now time.Time) (ids []string) {
 	var recorded []string
 	for i := range backups {
-		recorded = lists.AppendNew(recorded, backups[i].Misdated...)
+		recorded = lists.AppendIfAbsent(recorded, backups[i].Misdated...)
 	}
 	for i := range backups {
 		if b := &backups[i]; b.TakenAt.Sub(now) > clockSkewTolerance || slices.Contains(recorded, b.ID) {

@@ -74,7 +74,7 @@ func (d *BackupData) Grade() Grade {
 func (b *Backup) Grade(source string) Grade {
 	d := b.Source(source)
 	grade := d.Grade()
-	if b.HasFailedDrill(source) {
+	if b.HasSourceFailedDrill(source) {
 		grade = min(grade, GradeRuined)
 	}
 	if d == nil || d.Missing || !b.IsDamaged(source) {
@@ -98,7 +98,7 @@ func (b *Backup) Doubt(source string) string {
 	case GradeDamaged, GradeIncomplete:
 		return "its stored copy is damaged"
 	}
-	if b.HasFailedDrill(source) {
+	if b.HasSourceFailedDrill(source) {
 		return "it failed a drill"
 	}
 	return b.Source(source).Doubt()

@@ -75,8 +75,8 @@ type DirectoryWriters string
 
 // These constants are the values of DirectoryWriters.
 const (
-	WrittenByService DirectoryWriters = "service" // no other program is known to keep copies
-	WrittenBySeveral DirectoryWriters = "several" // another program, such as rsync, keeps copies
+	WrittenByService       DirectoryWriters = "service" // no other program is known to keep copies
+	WrittenByOtherPrograms DirectoryWriters = "several" // another program, such as rsync, keeps copies
 )
 
 // KnownWriters returns the hosts on which writes to the data raise no new alarm: the hosts with current or spare data
@@ -140,5 +140,5 @@ func (c LocalCopy) Words() string {
 // of the source with the given ID.
 func SetAsideSourceID(id string) string {
 	kind, name, _ := strings.Cut(id, ".")
-	return kind + "." + SourceName(SourceVolumeOrPath(name), SetAsidePseudoNode)
+	return kind + "." + DiscoveredSourceName(UnescapeSourceNameWithoutNode(name), SetAsidePseudoNode)
 }

@@ -41,9 +41,9 @@ func SplitImage(reference string) (tag, digest string) {
 	return tag, digest
 }
 
-// LoadedImageTag returns the tag that a restore gives to an image when it loads it. Loading may not preserve a digest or an
+// TagForRestoredImage returns the tag that a restore gives to an image when it loads it. Loading may not preserve a digest or an
 // ID, so a reference with one gets a special tag, which no registry has.
-func LoadedImageTag(reference string) string {
+func TagForRestoredImage(reference string) string {
 	tag, digest := SplitImage(reference)
 	switch {
 	case IsImageID(reference):
@@ -54,8 +54,8 @@ func LoadedImageTag(reference string) string {
 	return tag
 }
 
-// IsPinnedImage reports whether an image reference contains a digest or is an image ID, so that it can't change like a tag.
-func IsPinnedImage(reference string) bool {
+// IsImmutableImageReference reports whether an image reference contains a digest or is an image ID, so that it can't change like a tag.
+func IsImmutableImageReference(reference string) bool {
 	return strings.Contains(reference, "@") || IsImageID(reference)
 }
 
@@ -80,9 +80,9 @@ type RegistryAnswer struct {
 	Digest string   // the digest that the reference resolves to, if the registry serves it
 }
 
-// IsLocalImage reports whether an image reference can't be pulled from any registry: it is an ID, begins with
-// localhost/, or has a tag that LoadedImageTag created.
-func IsLocalImage(reference string) bool {
+// IsUnpullableImageReference reports whether an image reference can't be pulled from any registry: it is an ID, begins with
+// localhost/, or has a tag that TagForRestoredImage created.
+func IsUnpullableImageReference(reference string) bool {
 	return IsImageID(reference) ||
 		strings.HasPrefix(reference, "localhost/") ||
 		strings.Contains(reference, ":requeen-")
@@ -94,15 +94,15 @@ func HasRegistryHost(reference string) bool {
 	return hasPath && strings.ContainsAny(host, ".:")
 }
 
-// IsPinnedFormOfTag reports whether pin is a reference by which a restore may have pinned tag to an exact image: either the tag
-// with a digest, or a tag of the same repository that LoadedImageTag created.
-func IsPinnedFormOfTag(pin, tag string) bool {
-	if IsPinnedImage(tag) || IsLocalImage(tag) {
+// IsExactImageFormOfTag reports whether pin is a reference by which a restore may have pinned tag to an exact image: either the tag
+// with a digest, or a tag of the same repository that TagForRestoredImage created.
+func IsExactImageFormOfTag(pin, tag string) bool {
+	if IsImmutableImageReference(tag) || IsUnpullableImageReference(tag) {
 		return false
 	}
 	name, _ := SplitImage(pin)
-	localTag := LoadedImageTag(tag)
-	if name == localTag && IsPinnedImage(pin) {
+	localTag := TagForRestoredImage(tag)
+	if name == localTag && IsImmutableImageReference(pin) {
 		return true
 	}
 	return strings.HasPrefix(name, ImageRepository(localTag)+":requeen-")

@@ -32,13 +32,13 @@ func (h *Host) LinkedPath(path string) *LinkedPath {
 	return lists.FindPointer(h.LinkedPaths, func(p *LinkedPath) bool { return p.Path == path })
 }
 
-// ChangedLinks returns the symbolic links on the way to a path that are new or have another target than when the source
+// SymlinksChangedSinceBackup returns the symbolic links on the way to a path that are new or have another target than when the source
 // was backed up. backupID identifies the backup that holds the source.
 //
 // A backup records no links for a path inside a directory, or for a path that was declared later, and older releases
 // recorded none for a declared source. A link that the backup can't have recorded counts as unchanged if it is older
 // than the backup.
-func (d BackupData) ChangedLinks(observed LinkedPath, backupID string) (moved []Link) {
+func (d BackupData) SymlinksChangedSinceBackup(observed LinkedPath, backupID string) (moved []Link) {
 	if d.Resolved.isForPath(observed.Path) {
 		return d.Resolved.changedLinks(observed)
 	}
@@ -51,27 +51,27 @@ func (d BackupData) ChangedLinks(observed LinkedPath, backupID string) (moved []
 			continue
 		}
 		isRecorded := slices.ContainsFunc(d.Links(), func(o Link) bool { return o.Path == l.Path })
-		if isRecorded || areAllRecorded || l.ModifiedAt.After(d.readTime(backupID)) {
+		if isRecorded || areAllRecorded || l.ModifiedAt.After(d.readTimeOrBackupTime(backupID)) {
 			moved = append(moved, l.Link)
 		}
 	}
 	return moved
 }
 
-// NeedsLinkApproval reports whether a restore needs an approval to write through symbolic links that have changed since
+// NeedsApprovalForChangedSymlinks reports whether a restore needs an approval to write through symbolic links that have changed since
 // the backup. A missing or empty target needs one only on the machine that was backed up, where it may be the mount
 // point of an unmounted disk. A target with data needs one if the restore replaces data; other restores do not write
 // there.
-func (d BackupData) NeedsLinkApproval(observed LinkedPath, machineID string, replacesData bool) bool {
+func (d BackupData) NeedsApprovalForChangedSymlinks(observed LinkedPath, machineID string, replacesData bool) bool {
 	if observed.IsMissingOrEmpty() {
 		return d.Machine != "" && d.Machine == MachineMark(machineID)
 	}
 	return replacesData
 }
 
-// readTime returns when the source was read. If that is not recorded, it returns the time at the start of the backup's
+// readTimeOrBackupTime returns when the source was read. If that is not recorded, it returns the time at the start of the backup's
 // ID.
-func (d BackupData) readTime(backupID string) time.Time {
+func (d BackupData) readTimeOrBackupTime(backupID string) time.Time {
 	if !d.TakenAt.IsZero() {
 		return d.TakenAt
 	}

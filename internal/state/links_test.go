@@ -41,7 +41,7 @@ func TestWhichLinksHaveMoved(t *testing.T) {
 		"of a declared source, and younger":    {declared, "/srv/app", "/other", "/other", after, true},
 	} {
 		now := LinkedPath{Path: "/srv/app", Real: c.to, Links: []SeenLink{{Link{c.link, c.target}, c.at}}}
-		if moved := c.held.ChangedLinks(now, readAt.Format(IDTime)+"-abcdef"); len(moved) > 0 != c.isMoved {
+		if moved := c.held.SymlinksChangedSinceBackup(now, readAt.Format(IDTime)+"-abcdef"); len(moved) > 0 != c.isMoved {
 			t.Errorf("%s: moved are %v", name, moved)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 // shrinking is no loss. The value "true" covers all data; any other value is a comma-separated list of file patterns.
 const MayShrinkLabel = "io.requeen.may_shrink"
 
-// ParseMayShrink parses a value of MayShrinkLabel. It returns whether all data may shrink, or else the file patterns.
-func ParseMayShrink(value string) (isWhole bool, patterns []string) {
+// ParseMayShrinkLabel parses a value of MayShrinkLabel. It returns whether all data may shrink, or else the file patterns.
+func ParseMayShrinkLabel(value string) (isWhole bool, patterns []string) {
 	if isWhole, err := strconv.ParseBool(strings.TrimSpace(value)); err == nil {
 		return isWhole, nil
 	}
@@ -24,8 +24,8 @@ func ParseMayShrink(value string) (isWhole bool, patterns []string) {
 	return false, patterns
 }
 
-// LogAndCacheNames returns the lower-case directory names that requeen takes for logs and caches.
-func LogAndCacheNames() []string {
+// LogAndCacheDirectoryNames returns the lower-case directory names that requeen takes for logs and caches.
+func LogAndCacheDirectoryNames() []string {
 	return []string{"log", "logs", "cache", "caches", ".cache", "tmp", "temp"}
 }
 
@@ -33,7 +33,7 @@ func LogAndCacheNames() []string {
 func (d BackupData) HasLogOrCacheName() bool {
 	name := d.Path
 	if d.Anonymous != "" {
-		name = SourceVolumeOrPath(d.Name)
+		name = UnescapeSourceNameWithoutNode(d.Name)
 	} else if d.Kind == DataVolume {
 		name = d.Volume
 	}
@@ -49,5 +49,5 @@ func IsLogOrCacheName(name string) bool {
 	}
 	base := strings.ToLower(path.Base(name))
 	lastWord := base[strings.LastIndexAny(base, "_-.")+1:]
-	return slices.Contains(LogAndCacheNames(), lastWord) || IsPathWithin(name, "/var/log") || IsPathWithin(name, "/var/cache")
+	return slices.Contains(LogAndCacheDirectoryNames(), lastWord) || IsPathWithin(name, "/var/log") || IsPathWithin(name, "/var/cache")
 }

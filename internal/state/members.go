@@ -63,9 +63,9 @@ func (d Database) IsAskedAtBackup() bool {
 	return database.KindByName(d.Kind).SupportsReplication && d.Kind != PostgreSQL
 }
 
-// memberships returns a Membership for each of the source's servers that may belong to a replicated store. For a backup
+// replicatedStoreMemberships returns a Membership for each of the source's servers that may belong to a replicated store. For a backup
 // from an older release, which recorded only the databases, it derives the memberships from those.
-func (d *BackupData) memberships() (list []*Membership) {
+func (d *BackupData) replicatedStoreMemberships() (list []*Membership) {
 	if d.Missing || d.IsLeftBehind {
 		return nil
 	}
@@ -96,7 +96,7 @@ func (d *BackupData) AsMember() *Membership {
 	if d.Member != nil && d.Member.Kind != "" {
 		return d.Member
 	}
-	return cmp.Or(d.memberships()...)
+	return cmp.Or(d.replicatedStoreMemberships()...)
 }
 
 // ReplicatedStore lists the sources of a backup that are members of one replicated database, such as a primary and its
@@ -109,7 +109,7 @@ func (b *Backup) ReplicatedStores() (list []ReplicatedStore) {
 	var members []*BackupData
 	key := func(d *BackupData) string { return d.AsMember().StoreKey(d.Application) }
 	for i := range b.Data {
-		for _, m := range b.Data[i].memberships() {
+		for _, m := range b.Data[i].replicatedStoreMemberships() {
 			d := b.Data[i]
 			d.Member = m
 			if key(&d) != "" {
@@ -140,7 +140,7 @@ func (s ReplicatedStore) splitClonedApplications() (stores []ReplicatedStore) {
 			return d.Application == application && d.AsMember().Role == role && d.AsMember().Label == ""
 		})
 	}
-	for _, application := range lists.Set(lists.Map(s, func(d *BackupData) string { return d.Application })) {
+	for _, application := range lists.SortedUnique(lists.Map(s, func(d *BackupData) string { return d.Application })) {
 		if hasRole(application, database.Primary) && hasRole(application, database.Secondary) {
 			stores = append(stores, lists.Filter(s, func(d *BackupData) bool {
 				return d.Application == application || !hasRole(d.Application, database.Primary)
@@ -171,7 +171,7 @@ func (s ReplicatedStore) mayReplicate() bool {
 
 // reportsSameGroup reports whether all members have reported the same Membership.Group.
 func (s ReplicatedStore) reportsSameGroup() bool {
-	groups := lists.Set(lists.Map(s, func(d *BackupData) string { return d.AsMember().Group }))
+	groups := lists.SortedUnique(lists.Map(s, func(d *BackupData) string { return d.AsMember().Group }))
 	return len(groups) == 1 && groups[0] != ""
 }
 
@@ -244,18 +244,18 @@ func (s ReplicatedStore) IsApart() bool {
 	if len(asFiles) <= 1 || database.RestoreRebuildsSecondaries(s.Kind()) {
 		return false
 	}
-	moments := lists.Set(lists.Map(asFiles, func(d *BackupData) string { return d.AsMember().Moment }))
+	moments := lists.SortedUnique(lists.Map(asFiles, func(d *BackupData) string { return d.AsMember().Moment }))
 	return len(moments) > 1 || moments[0] == ""
 }
 
 // Nodes returns the sorted, distinct names of the members' nodes.
 func (s ReplicatedStore) Nodes() []string {
-	return lists.Set(lists.Map(s, func(d *BackupData) string { return d.Node }))
+	return lists.SortedUnique(lists.Map(s, func(d *BackupData) string { return d.Node }))
 }
 
 // Size returns the number of members. It may be less than len(s), because one member may have several sources.
 func (s ReplicatedStore) Size() int {
-	return len(lists.Set(lists.Map(s, func(d *BackupData) string { return d.AsMember().Service + "@" + d.Node })))
+	return len(lists.SortedUnique(lists.Map(s, func(d *BackupData) string { return d.AsMember().Service + "@" + d.Node })))
 }
 
 // Kind returns the kind of database, such as redis, or "" for a store that is only known from a label.

@@ -124,9 +124,9 @@ func (m *Move) Label() string {
 	return string(text)
 }
 
-// ParseMove parses a value of MoveLabel, given the swarm's current epoch. It returns nil for an invalid value, and for
+// ParseMoveLabel parses a value of MoveLabel, given the swarm's current epoch. It returns nil for an invalid value, and for
 // the record of a whole-swarm move from another epoch: a new swarm inherits that record from the old swarm's backup.
-func ParseMove(value, epoch string) *Move {
+func ParseMoveLabel(value, epoch string) *Move {
 	var m Move
 	if json.Unmarshal([]byte(value), &m) != nil || m.ID == "" {
 		return nil
@@ -184,7 +184,7 @@ func (m *Move) Origins() []string {
 
 // Targets returns the sorted names of the nodes that the applications move to.
 func (m *Move) Targets() []string {
-	return lists.Set(lists.Map(m.Nodes, func(n MovedNode) string { return n.To }))
+	return lists.SortedUnique(lists.Map(m.Nodes, func(n MovedNode) string { return n.To }))
 }
 
 // ReplacesNodes reports whether the move replaces some nodes within the same swarm, as opposed to moving single

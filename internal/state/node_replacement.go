@@ -15,8 +15,8 @@ type Succession struct {
 // Rewrite returns a placement constraint with its reference to the lost node replaced by one to the new node. It
 // returns any other constraint unchanged. key, operator and value are the parsed parts of constraint.
 func (s Succession) Rewrite(constraint, key, operator, value string) string {
-	isNewID := isRenamed(s.FormerID, s.ID)
-	isNewHostname := isRenamed(s.FormerHostname, s.Hostname)
+	isNewID := areKnownAndDifferentNames(s.FormerID, s.ID)
+	isNewHostname := areKnownAndDifferentNames(s.FormerHostname, s.Hostname)
 	if !isNewID && !isNewHostname {
 		return constraint
 	}
@@ -40,7 +40,7 @@ func (s Succession) Rewrite(constraint, key, operator, value string) string {
 	return constraint
 }
 
-// isRenamed reports whether both names are known, and differ by more than case.
-func isRenamed(former, next string) bool {
+// areKnownAndDifferentNames reports whether both names are known, and differ by more than case.
+func areKnownAndDifferentNames(former, next string) bool {
 	return former != "" && next != "" && !strings.EqualFold(former, next)
 }

@@ -73,7 +73,7 @@ func (d BackupData) InnerID(relative string) string {
 // innerSourceName returns the source name for a path inside the directory d, with the same @NODE suffix as d.
 func (d BackupData) innerSourceName(relative string) string {
 	_, node, _ := strings.Cut(d.Name, "@")
-	return SourceName(path.Join(d.Path, relative), node)
+	return DiscoveredSourceName(path.Join(d.Path, relative), node)
 }
 
 // Inner returns an application's path inside the directory d as a separate source. d.Path must be set.
@@ -95,7 +95,7 @@ func (d BackupData) Narrowed(name string, in Inside) BackupData {
 	inner := d
 	inner.Kind = DataDirectory
 	inner.Name = name
-	inner.Path = SourceVolumeOrPath(name)
+	inner.Path = UnescapeSourceNameWithoutNode(name)
 	inner.Volume = ""
 	inner.Inside = &in
 	inner.Found = true

@@ -14,7 +14,7 @@ const applicationPrefix = "application."
 // patterns includes everything.
 func IncludesApplication(patterns []string, applications ...string) bool {
 	return len(patterns) == 0 || slices.ContainsFunc(applications, func(name string) bool {
-		return AnyPatternMatches(patterns, applicationPrefix+name)
+		return AnyPatternMatchesID(patterns, applicationPrefix+name)
 	})
 }
 
@@ -30,9 +30,9 @@ func (b *Backup) HoldsParts(parts []string) bool {
 			return true
 		}
 		if strings.HasPrefix(part, applicationPrefix) {
-			return !AnyPatternMatches(b.Only, part)
+			return !AnyPatternMatchesID(b.Only, part)
 		}
-		isNamed := func(c BackupContainer) bool { return AnyPatternMatches([]string{part}, c.ID()) }
+		isNamed := func(c BackupContainer) bool { return AnyPatternMatchesID([]string{part}, c.ID()) }
 		return !b.Holds(part) && !slices.ContainsFunc(b.Containers, isNamed)
 	}
 	return len(parts) > 0 && !slices.ContainsFunc(parts, lacks)

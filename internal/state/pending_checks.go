@@ -20,9 +20,9 @@ type Owed struct {
 	Reverted []RevertedPart `json:"reverted,omitempty"`
 }
 
-// PendingIn returns what earlier runs have left pending in an observed swarm. A swarm has no Owed if nothing is
+// PendingWorkInSwarm returns what earlier runs have left pending in an observed swarm. A swarm has no Owed if nothing is
 // pending. s must not be nil, because what is pending in an unobserved swarm is unknown.
-func PendingIn(s *Swarm) Owed {
+func PendingWorkInSwarm(s *Swarm) Owed {
 	if s.Owed == nil {
 		return Owed{}
 	}
@@ -99,8 +99,8 @@ type NodeVolume struct {
 	Node   string `json:"node"`   // the node's name in the configuration
 }
 
-// FaultSeparator separates the texts of the faults in Debt.Fault.
-const FaultSeparator = "\n\n"
+// FaultTextSeparator separates the texts of the faults in Debt.Fault.
+const FaultTextSeparator = "\n\n"
 
 // ID returns the ID by which flags refer to the checked service or container: service.NAME or container.NAME@NODE. It
 // returns "restore" for the entry about the data that a restore has left out.

@@ -1,8 +1,8 @@
 package state
 
-// StoppedConstraint is a placement constraint that no node satisfies. A rollback adds it to stop a global service, and
+// UnsatisfiableStopConstraint is a placement constraint that no node satisfies. A rollback adds it to stop a global service, and
 // it stays until a person removes it.
-const StoppedConstraint = "node.id==io.requeen.stopped"
+const UnsatisfiableStopConstraint = "node.id==io.requeen.stopped"
 
 // RollbackRecord is the swarm's record of an unfinished rollback, which restores applications' definitions together
 // with their data.

@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// SentBackLabel is the service label that the suggested docker service update command sets when it returns a service to
+// ReturnedToDataNodeLabel is the service label that the suggested docker service update command sets when it returns a service to
 // the node with its current data. It shows the next run that a person knows about the service's writes on other nodes,
 // for example if no run has recorded them yet.
-const SentBackLabel = "io.requeen.sent_back"
+const ReturnedToDataNodeLabel = "io.requeen.sent_back"
 
 // SentBack is a value of the label io.requeen.sent_back. It consists of the comma-separated names of the nodes that the
 // service was taken from, an @, and DataHome.ReviewedAt in Unix seconds.
 type SentBack string
 
-// NewSentBack returns the value of SentBackLabel for a service that is taken off the named nodes. reviewedAt is the
+// NewReturnedToDataNodeValue returns the value of ReturnedToDataNodeLabel for a service that is taken off the named nodes. reviewedAt is the
 // current DataHome.ReviewedAt.
-func NewSentBack(nodes []string, reviewedAt time.Time) SentBack {
+func NewReturnedToDataNodeValue(nodes []string, reviewedAt time.Time) SentBack {
 	return SentBack(strings.Join(nodes, ",") + "@" + strconv.FormatInt(reviewedAt.Unix(), 10))
 }
 

@@ -65,14 +65,14 @@ func (h *Host) Setup() Setup {
 	return s
 }
 
-// remappedDirectoryPattern matches the subdirectory UID.GID that Docker uses in its data root with userns-remap. It
+// usernsRemapDirectoryPattern matches the subdirectory UID.GID that Docker uses in its data root with userns-remap. It
 // captures the host IDs that a container's root is mapped to.
-var remappedDirectoryPattern = regexp.MustCompile(`^([0-9]{4,})\.([0-9]+)$`)
+var usernsRemapDirectoryPattern = regexp.MustCompile(`^([0-9]{4,})\.([0-9]+)$`)
 
-// SplitDataRoot splits the data root that Docker reports into the configured data-root and, with userns-remap, the host
+// SplitUsernsDataRoot splits the data root that Docker reports into the configured data-root and, with userns-remap, the host
 // user and group IDs of root in containers. Without userns-remap, both IDs are "".
-func SplitDataRoot(reported string) (root, user, group string) {
-	if ids := remappedDirectoryPattern.FindStringSubmatch(path.Base(reported)); ids != nil {
+func SplitUsernsDataRoot(reported string) (root, user, group string) {
+	if ids := usernsRemapDirectoryPattern.FindStringSubmatch(path.Base(reported)); ids != nil {
 		return path.Dir(reported), ids[1], ids[2]
 	}
 	return reported, "", ""
@@ -81,9 +81,9 @@ func SplitDataRoot(reported string) (root, user, group string) {
 // firstEphemeralPort is the start of the ephemeral port range, from which the kernel and Docker choose ports.
 const firstEphemeralPort = 32768
 
-// FormatFixedPort formats a host port as 80/tcp, or as 127.0.0.1:80/tcp if it is bound to one address. It returns "" for port
+// FormatNonEphemeralPort formats a host port as 80/tcp, or as 127.0.0.1:80/tcp if it is bound to one address. It returns "" for port
 // 0 and for a port in the ephemeral range, which may have been chosen at random.
-func FormatFixedPort(address string, number uint16, protocol string) string {
+func FormatNonEphemeralPort(address string, number uint16, protocol string) string {
 	if number == 0 || number >= firstEphemeralPort {
 		return ""
 	}
@@ -93,7 +93,7 @@ func FormatFixedPort(address string, number uint16, protocol string) string {
 	return strconv.Itoa(int(number)) + "/" + protocol
 }
 
-// SplitPort splits a result of FormatFixedPort into the address, which is "" for all addresses, and the port, such as 80/tcp.
+// SplitPort splits a result of FormatNonEphemeralPort into the address, which is "" for all addresses, and the port, such as 80/tcp.
 func SplitPort(fixed string) (address, port string) {
 	at := strings.LastIndexByte(fixed, ':')
 	return strings.Trim(fixed[:max(at, 0)], "[]"), fixed[at+1:]

@@ -14,10 +14,10 @@ import (
 // A source that an applications block discovers is named after its subject: the volume's name, the directory's path or
 // the image's reference. If that is ambiguous, "@" and the name of its node follow.
 
-// SourceName returns the name of a discovered source, given its volume name, path or image reference. A suffix that is
+// DiscoveredSourceName returns the name of a discovered source, given its volume name, path or image reference. A suffix that is
 // not empty, usually a node's name, is appended after an @. Characters that would act as separators or wildcards in a
 // list of names are escaped as %XX.
-func SourceName(subject, suffix string) string {
+func DiscoveredSourceName(subject, suffix string) string {
 	var name strings.Builder
 	for _, b := range []byte(subject) {
 		if b <= ' ' || b >= 0x7f || strings.IndexByte(`%@,=*?[]\"'`, b) >= 0 {
@@ -32,9 +32,9 @@ func SourceName(subject, suffix string) string {
 	return name.String()
 }
 
-// SourceVolumeOrPath returns the volume name, path or image reference in a discovered source's name. It reverses SourceName,
+// UnescapeSourceNameWithoutNode returns the volume name, path or image reference in a discovered source's name. It reverses DiscoveredSourceName,
 // and drops the @NODE suffix.
-func SourceVolumeOrPath(name string) string {
+func UnescapeSourceNameWithoutNode(name string) string {
 	escaped, _, _ := strings.Cut(name, "@")
 	subject, err := url.PathUnescape(escaped)
 	if err != nil {
@@ -43,10 +43,10 @@ func SourceVolumeOrPath(name string) string {
 	return subject
 }
 
-// SplitRenamedSource splits the name or ID OLD=NEW of a source that is restored into another volume or directory. Plans,
+// SplitSourceAndRestoreTarget splits the name or ID OLD=NEW of a source that is restored into another volume or directory. Plans,
 // records and hosts use that form of the -only flag, so that none of them mistakes the source for OLD. into is "" for
 // any other source.
-func SplitRenamedSource(source string) (old, into string) {
+func SplitSourceAndRestoreTarget(source string) (old, into string) {
 	old, into, _ = strings.Cut(source, "=")
 	return old, into
 }
@@ -88,17 +88,17 @@ func SourceKeyOnHost(id string) string {
 	return kind + "." + SafeFileName(name)
 }
 
-// AnyPatternMatches reports whether one of the patterns matches the ID of a part of a backup, such as volume.pgdata@m1. A *
+// AnyPatternMatchesID reports whether one of the patterns matches the ID of a part of a backup, such as volume.pgdata@m1. A *
 // matches any text, and a pattern without @NODE matches the source on every node.
-func AnyPatternMatches(patterns []string, part string) bool {
+func AnyPatternMatchesID(patterns []string, part string) bool {
 	withoutNode, _, _ := strings.Cut(part, "@")
 	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		return matchesGlob(pattern, part) || matchesGlob(pattern, withoutNode)
+		return matchesGlobAcrossSlashes(pattern, part) || matchesGlobAcrossSlashes(pattern, withoutNode)
 	})
 }
 
-// matchesGlob is like path.Match, except that wildcards also match slashes. A pattern always matches its own text.
-func matchesGlob(pattern, text string) bool {
+// matchesGlobAcrossSlashes is like path.Match, except that wildcards also match slashes. A pattern always matches its own text.
+func matchesGlobAcrossSlashes(pattern, text string) bool {
 	isMatch, err := path.Match(strings.ReplaceAll(pattern, "/", "\x00"), strings.ReplaceAll(text, "/", "\x00"))
 	return pattern == text || err == nil && isMatch
 }

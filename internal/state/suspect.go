@@ -59,7 +59,7 @@ func (b *Backup) HoldsGoodDatabase(id, service string) bool {
 	if !b.HoldsAny(id) || b.Source(id).IsSuspect() {
 		return false
 	}
-	if b.Grade(id) == GradeDamaged || b.HasFailedDrill(id) {
+	if b.Grade(id) == GradeDamaged || b.HasSourceFailedDrill(id) {
 		return false
 	}
 	if b.HoldsWhole(id) {

@@ -8,35 +8,35 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// These constants are the thresholds of HasCountCollapsed.
+// These constants are the thresholds of HasCountFallenBelowFifth.
 const (
 	minCountForCollapse = 5 // an earlier count below this is too small for a ratio to be meaningful
 	collapseFactor      = 5 // a count has collapsed if it fell by more than this factor
 )
 
-// CountSuspicionPrefix is the prefix of each reason in Backup.Suspect that is based on the number of services or nodes. Signed
+// ObjectCountSuspicionPrefix is the prefix of each reason in Backup.Suspect that is based on the number of services or nodes. Signed
 // manifests mark such reasons in no other way, so this text must never change.
-const CountSuspicionPrefix = "it holds "
+const ObjectCountSuspicionPrefix = "it holds "
 
 // legacyCountSuspicionPattern matches the reason for which releases up to 682e5215 marked a backup as suspect, when
 // they also counted unused secrets and configs. It captures the ID of the backup that they compared with.
 var legacyCountSuspicionPattern = regexp.MustCompile(`^it holds \d+ services, secrets and configs, backup (\S+) held \d+$`)
 
-// HasCountCollapsed reports whether a count of at least 5 has fallen to less than a fifth.
-func HasCountCollapsed(was, is int) bool {
+// HasCountFallenBelowFifth reports whether a count of at least 5 has fallen to less than a fifth.
+func HasCountFallenBelowFifth(was, is int) bool {
 	return was >= minCountForCollapse && is*collapseFactor < was
 }
 
-// LooksEmptied reports whether the swarm has lost more than half of its services since an earlier count, and nearly all
+// HasLostMostServicesAndObjects reports whether the swarm has lost more than half of its services since an earlier count, and nearly all
 // of its services, secrets and configs together. Losing only secrets and configs never counts, because Docker removes
 // only those that no service uses.
-func (o Objects) LooksEmptied(earlier Objects) bool {
+func (o Objects) HasLostMostServicesAndObjects(earlier Objects) bool {
 	if o.Services*2 >= earlier.Services {
 		return false
 	}
 	was := earlier.Services + earlier.Secrets + earlier.Configs
 	is := o.Services + o.Secrets + o.Configs
-	return is == 0 || HasCountCollapsed(was, is)
+	return is == 0 || HasCountFallenBelowFifth(was, is)
 }
 
 // MayBeSuspectForUnusedObjects reports whether an earlier release marked the backup as suspect by a count that included
@@ -75,7 +75,7 @@ func swarmLooksEmptiedSince(b *Backup, id string, earlier []Backup) bool {
 	if baseline == nil {
 		return b.Raft.Objects.Services == 0
 	}
-	return b.Raft.Objects.LooksEmptied(baseline.Raft.Objects)
+	return b.Raft.Objects.HasLostMostServicesAndObjects(baseline.Raft.Objects)
 }
 
 // IsSourceUnaffectedBySuspicion reports whether the backup's copy of a source is unaffected by all reasons for which
@@ -86,7 +86,7 @@ func (b *Backup) IsSourceUnaffectedBySuspicion(source string) bool {
 		if strings.HasPrefix(reason, drillSuspicionPrefix) || strings.HasPrefix(reason, checkSuspicionPrefix) {
 			return !b.isUnaffectedByDrillFailure(source)
 		}
-		return !strings.HasPrefix(reason, CountSuspicionPrefix)
+		return !strings.HasPrefix(reason, ObjectCountSuspicionPrefix)
 	})
 }
 

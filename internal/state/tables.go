@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// RowCountLimit is the number of rows at which a backup stops counting a table exactly.
-	RowCountLimit = 10000
+	// ExactRowCountLimit is the number of rows at which a backup stops counting a table exactly.
+	ExactRowCountLimit = 10000
 	// maxTablesInManifest is the maximum number of tables that a manifest lists for one database. The largest tables
 	// are listed.
 	maxTablesInManifest = 100
@@ -61,7 +61,7 @@ func (t Table) IsExact() bool { return !t.Estimated && !t.Unknown }
 // LeastRows returns a lower bound on the table's number of rows, which does not rely on an estimate.
 func (t Table) LeastRows() int64 {
 	if t.Estimated {
-		return min(t.Rows, RowCountLimit)
+		return min(t.Rows, ExactRowCountLimit)
 	}
 	return t.Rows
 }
@@ -187,7 +187,7 @@ func (t Table) RowsWords() string {
 	switch {
 	case t.Unknown:
 		return "not counted"
-	case t.Estimated && t.Rows <= RowCountLimit:
+	case t.Estimated && t.Rows <= ExactRowCountLimit:
 		return number + " or more"
 	case t.Estimated:
 		return "about " + number

@@ -2,10 +2,10 @@ package state
 
 import "slices"
 
-// StopFirstLabel is the label of a service whose update settings requeen has overridden, so that an old task stops
+// StopFirstOverrideLabel is the label of a service whose update settings requeen has overridden, so that an old task stops
 // before its replacement starts. Its value lists the original settings: order=start-first, failure-action=rollback, or
 // both.
-const StopFirstLabel = "io.requeen.stop-first"
+const StopFirstOverrideLabel = "io.requeen.stop-first"
 
 // IsUpdating reports whether Swarm is still replacing or monitoring the tasks of an update or a rollback.
 func (a *Application) IsUpdating() bool { return a.Update != "" && !a.IsUpdatePaused() }

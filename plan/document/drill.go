@@ -28,7 +28,7 @@ func (p Plan) WithRowCheck(clients []string) (_ *Plan, containers []string) {
 		for i, c := range s.Containers {
 			if c.Start && slices.Contains(clients, c.Name) {
 				s.Containers[i].Start = false
-				containers = lists.AppendNew(containers, c.Name)
+				containers = lists.AppendIfAbsent(containers, c.Name)
 			}
 		}
 		ids[s.ID] = len(steps) + 1

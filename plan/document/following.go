@@ -34,9 +34,9 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 	}
 	add := func(part state.RevertedPart, restored string) {
 		mayHideNewer := p.AsOf != ""
-		if b := c.History.RecoveryBackupOf(part.ID, now); b != nil && (b.ID != restored || mayHideNewer) {
+		if b := c.History.BackupThatRecoveryWouldUse(part.ID, now); b != nil && (b.ID != restored || mayHideNewer) {
 			part.OutdatedAt = b.TakenAt
-			parts = lists.AppendNew(parts, part)
+			parts = lists.AppendIfAbsent(parts, part)
 		}
 	}
 	if r := p.Rollback; r != nil {
@@ -52,7 +52,7 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 		if mayKeepData := p.Recovery != nil && !d.Replace && !d.Gone; mayKeepData {
 			continue
 		}
-		if _, into := state.SplitRenamedSource(d.Name); into != "" { // No backup has this data under its new name.
+		if _, into := state.SplitSourceAndRestoreTarget(d.Name); into != "" { // No backup has this data under its new name.
 			for _, target := range lists.Filter(c.Sources.All, s.restoresInto) {
 				add(state.RevertedPart{ID: target.ID()}, "")
 			}
@@ -68,7 +68,7 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 		if s.Kind == RestoreVolume {
 			part.From = d.Backup
 		}
-		if id, node, hasNode := strings.Cut(part.ID, "@"); hasNode && s.restoresIntoDataHome(c, id) {
+		if id, node, hasNode := strings.Cut(part.ID, "@"); hasNode && s.restoresIntoCurrentCopy(c, id) {
 			part.ID = id
 			if part.From != "" {
 				part.From += "@" + node
@@ -77,8 +77,8 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 			continue
 		}
 		isSamePart := func(earlier state.RevertedPart) bool { return earlier.ID == part.ID }
-		mixesRestores := s.Kind == RestoreFiles && slices.ContainsFunc(c.Sources.RevertedParts(now), isSamePart)
-		if mixesRestores || s.restoresToDifferentNode(c.Membership, c.History.RecoveryBackupOf(part.ID, now), part.ID) {
+		mixesRestores := s.Kind == RestoreFiles && slices.ContainsFunc(c.Sources.RestoredPartsAwaitingBackup(now), isSamePart)
+		if mixesRestores || s.targetsOtherNodeThanRecovery(c.Membership, c.History.BackupThatRecoveryWouldUse(part.ID, now), part.ID) {
 			add(part, "") // Not even the restored backup has this state.
 			continue
 		}
@@ -87,9 +87,9 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 	return parts
 }
 
-// restoresToDifferentNode reports whether the step restores the source id to a different node than a recovery from
+// targetsOtherNodeThanRecovery reports whether the step restores the source id to a different node than a recovery from
 // backup b would. b may be nil.
-func (s Step) restoresToDifferentNode(membership *cluster.Membership, b *state.Backup, id string) bool {
+func (s Step) targetsOtherNodeThanRecovery(membership *cluster.Membership, b *state.Backup, id string) bool {
 	if b == nil || s.Kind != RestoreVolume {
 		return false
 	}
@@ -114,11 +114,11 @@ func (s Step) overwritesNestedSource(source *cluster.Source) bool {
 	return !isOwnCopy && state.IsPathWithin(source.Path, d.Path) && !state.IsPathWithinAny(source.Path, d.Nested)
 }
 
-// restoresIntoDataHome reports whether the step restores into the copy that holds the current data of the source id
+// restoresIntoCurrentCopy reports whether the step restores into the copy that holds the current data of the source id
 // afterwards, and so is named without a node. If a service runs on another node than its data, a complete restore to
 // that node makes it the new home of the data.
-func (s Step) restoresIntoDataHome(c *cluster.Cluster, id string) bool {
-	away := c.Homes.MisplacedOn(id)
+func (s Step) restoresIntoCurrentCopy(c *cluster.Cluster, id string) bool {
+	away := c.Homes.OnlyMisplacedNode(id)
 	movesHome := s.Kind == RestoreVolume && away != nil && away.Declared.Name == s.Node
 	isHome := func(source *cluster.Source) bool { return source.ID() == id && s.restoresInto(source) }
 	return movesHome || slices.ContainsFunc(c.Sources.All, isHome)
@@ -141,8 +141,8 @@ func (p *Plan) CompletelyRestored() (parts []string) {
 		if s.Kind != RestoreVolume {
 			continue
 		}
-		name, into := state.SplitRenamedSource(s.DataRestore.Name)
+		name, into := state.SplitSourceAndRestoreTarget(s.DataRestore.Name)
 		parts = append(parts, s.DataRestore.Kind+"."+cmp.Or(into, name))
 	}
-	return lists.Set(parts)
+	return lists.SortedUnique(parts)
 }

@@ -42,7 +42,7 @@ type StoreMember struct {
 
 // MemberServices returns the sorted names of the members' services, without duplicates.
 func MemberServices(members []StoreMember) []string {
-	return lists.Set(lists.Map(members, func(m StoreMember) string { return m.Member.Service }))
+	return lists.SortedUnique(lists.Map(members, func(m StoreMember) string { return m.Member.Service }))
 }
 
 // CopyIn returns the member's data in the later backup b, or nil if b does not hold it. The source's ID may name a
@@ -50,6 +50,6 @@ func MemberServices(members []StoreMember) []string {
 func (m StoreMember) CopyIn(b *state.Backup) *state.BackupData {
 	name, _, _ := strings.Cut(m.Source, "@")
 	return lists.FindPointer(b.Data, func(d *state.BackupData) bool {
-		return !d.Missing && d.Node == m.Node && state.AnyPatternMatches([]string{name}, d.ID())
+		return !d.Missing && d.Node == m.Node && state.AnyPatternMatchesID([]string{name}, d.ID())
 	})
 }

@@ -11,26 +11,26 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// ExpectedResult returns the result that applying the plan has if all its steps succeed.
-func (p *Plan) ExpectedResult() outcome.Result {
+// ExpectedResultIfStepsSucceed returns the result that applying the plan has if all its steps succeed.
+func (p *Plan) ExpectedResultIfStepsSucceed() outcome.Result {
 	lacksRecord := func(u cluster.Unmet) bool { return u.Code == diag.RecordUnusable && !u.IsFollowUp }
 	return outcome.Decide(outcome.Facts{
-		Unmet:           p.Unmet,
-		IsUnverified:    slices.ContainsFunc(p.Unmet, lacksRecord),
-		OmittedSources:  p.omittedSources(),
-		UnrestoredParts: p.unrestoredParts(),
-		Workloads:       p.expectedWorkloads(),
+		UnmetGoals:            p.Unmet,
+		IsSwarmUnverifiable:   slices.ContainsFunc(p.Unmet, lacksRecord),
+		OmittedSources:        p.sourcesOmittedFromBackups(),
+		UnrestoredPartTexts:   p.unrestoredParts(),
+		WorkloadsWithProblems: p.expectedWorkloads(),
 	})
 }
 
-// omittedSources returns the sources that will be missing from the backups that the plan makes.
-func (p *Plan) omittedSources() (omitted []outcome.Source) {
+// sourcesOmittedFromBackups returns the sources that will be missing from the backups that the plan makes.
+func (p *Plan) sourcesOmittedFromBackups() (omitted []outcome.MissingSource) {
 	for _, step := range p.Steps {
 		if step.Kind != ArchiveData || step.Data == nil {
 			continue
 		}
 		for _, s := range lists.Filter(step.Data.Sources, func(s DataSource) bool { return s.LeftOut != "" }) {
-			omitted = append(omitted, outcome.Source{
+			omitted = append(omitted, outcome.MissingSource{
 				ID:           s.ID(),
 				IsDiscovered: s.Found,
 				IsDisposable: s.Durability.IsDisposable(),
@@ -38,7 +38,7 @@ func (p *Plan) omittedSources() (omitted []outcome.Source) {
 		}
 	}
 	for _, id := range p.BackupGaps {
-		omitted = append(omitted, outcome.Source{ID: id, IsDiscovered: true})
+		omitted = append(omitted, outcome.MissingSource{ID: id, IsDiscovered: true})
 	}
 	return omitted
 }
@@ -55,12 +55,12 @@ func (p *Plan) unrestoredParts() []string {
 
 // expectedWorkloads returns the expected state after the plan of each service and container that has a problem now, is
 // affected by the steps, or restarts slowly.
-func (p *Plan) expectedWorkloads() (workloads []outcome.Workload) {
+func (p *Plan) expectedWorkloads() (workloads []outcome.ProblemWorkload) {
 	for _, t := range p.Troubles {
-		workloads = append(workloads, p.expectedAfterProblem(t))
+		workloads = append(workloads, p.expectedStateOfTroubledWorkload(t))
 	}
 	for _, f := range lists.Filter(p.Applications, func(f Forecast) bool { return !f.Refused }) {
-		workloads = append(workloads, p.expectedAfterForecast(f))
+		workloads = append(workloads, p.expectedStateFromForecast(f))
 	}
 	for _, step := range lists.Filter(p.Steps, func(s Step) bool { return s.Await != nil }) {
 		likelihood := outcome.Possible
@@ -68,15 +68,15 @@ func (p *Plan) expectedWorkloads() (workloads []outcome.Workload) {
 			likelihood = outcome.Likely
 		}
 		for _, name := range lists.Filter(step.Await.SlowToRestart, func(name string) bool { return !p.MayForce(name) }) {
-			workloads = append(workloads, outcome.Workload{Name: name, Blame: health.Requeen, Likelihood: likelihood})
+			workloads = append(workloads, outcome.ProblemWorkload{Name: name, Blame: health.Requeen, Likelihood: likelihood})
 		}
 	}
 	return workloads
 }
 
-// expectedAfterProblem returns the expected state after the plan of a workload that has the problem t now.
-func (p *Plan) expectedAfterProblem(t Trouble) outcome.Workload {
-	w := outcome.Workload{Name: t.Name, Blame: health.Itself}
+// expectedStateOfTroubledWorkload returns the expected state after the plan of a workload that has the problem t now.
+func (p *Plan) expectedStateOfTroubledWorkload(t Trouble) outcome.ProblemWorkload {
+	w := outcome.ProblemWorkload{Name: t.Name, Blame: health.Itself}
 	mayComeUp := t.State == string(health.Starting) || t.State == string(health.Crashes)
 	switch {
 	case t.Fails && mayComeUp:
@@ -90,9 +90,9 @@ func (p *Plan) expectedAfterProblem(t Trouble) outcome.Workload {
 	return w
 }
 
-// expectedAfterForecast returns the expected state after the plan of the workload with the forecast f.
-func (p *Plan) expectedAfterForecast(f Forecast) outcome.Workload {
-	w := outcome.Workload{Name: f.Name, Blame: health.Itself}
+// expectedStateFromForecast returns the expected state after the plan of the workload with the forecast f.
+func (p *Plan) expectedStateFromForecast(f Forecast) outcome.ProblemWorkload {
+	w := outcome.ProblemWorkload{Name: f.Name, Blame: health.Itself}
 	wait := p.findServiceWait(f.Name)
 	isDown := (f.Outcome == Waits || f.Outcome == NoNode) && len(f.After) == 0
 	switch {
@@ -133,5 +133,5 @@ func (p *Plan) recoveryRestartsService(service string) bool {
 
 // acceptsLossOfAll reports whether the plan accepts the loss of every source in data.
 func (p *Plan) acceptsLossOfAll(data []string) bool {
-	return !slices.ContainsFunc(data, func(id string) bool { return !state.AnyPatternMatches(p.GivenUp, id) })
+	return !slices.ContainsFunc(data, func(id string) bool { return !state.AnyPatternMatchesID(p.GivenUp, id) })
 }

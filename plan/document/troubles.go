@@ -56,7 +56,7 @@ func TroubleOf(f health.Finding) Trouble {
 	}
 	switch {
 	case f.State == health.WithoutData:
-		t.Code, t.IfDisposable = diag.DataLeftBehind, state.DisposableAdvice(f.Data...)
+		t.Code, t.IfDisposable = diag.DataLeftBehind, state.DeclareDisposableAdvice(f.Data...)
 	case f.State == health.Waits, f.Fails() && f.Debt.MayWait && f.Unplaced > 0:
 		t.Code = diag.ServiceWaits
 	case f.Fails():
@@ -70,10 +70,10 @@ func TroubleOf(f health.Finding) Trouble {
 
 // OpenGoals returns the unmet goals that fail an apply regardless of the applications' state. Goals about a service's
 // data and about the state record are left out, because they are judged after the steps.
-func (p *Plan) OpenGoals() []cluster.Unmet { return outcome.OpenGoals(p.Unmet) }
+func (p *Plan) OpenGoals() []cluster.Unmet { return outcome.GoalsThatFailApply(p.Unmet) }
 
 // WillFail reports whether applying the plan exits with status 1 even if all its steps succeed.
-func (p *Plan) WillFail() bool { return p.ExpectedResult().Fails() }
+func (p *Plan) WillFail() bool { return p.ExpectedResultIfStepsSucceed().Fails() }
 
 // AnyFails reports whether any problem in list fails an apply.
 func AnyFails(list []Trouble) bool {

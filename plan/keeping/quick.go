@@ -23,7 +23,7 @@ func decideQuickBackupRetention(
 			continue
 		}
 		v := retention.Verdict{ID: b.ID, At: b.TakenAt, Keep: true}
-		last := sourcesWithoutNewerCopy(m, l, list, &b, forget)
+		last := sourceIDsWithoutNewerRegularCopy(m, l, list, &b, forget)
 		switch newest, _, _ := m.Newest(list); {
 		case b.Pinned != nil:
 			v.Reason = retention.Kept + "pinned"
@@ -43,9 +43,9 @@ func decideQuickBackupRetention(
 	return verdicts
 }
 
-// sourcesWithoutNewerCopy returns the IDs of the sources in the backup quick for which no newer regular backup has an
+// sourceIDsWithoutNewerRegularCopy returns the IDs of the sources in the backup quick for which no newer regular backup has an
 // equally good copy.
-func sourcesWithoutNewerCopy(
+func sourceIDsWithoutNewerRegularCopy(
 	m cluster.Measure, l lineage.Lineage, list []state.Backup, quick *state.Backup, forget []string,
 ) []string {
 	return slices.DeleteFunc(cluster.HeldBy(quick, forget), func(id string) bool {

@@ -178,7 +178,7 @@ func (h holding) sources(place string) []string {
 	for _, id := range slices.Sorted(maps.Keys(h[place])) {
 		list = append(list, h[place][id]...)
 	}
-	return lists.Set(list)
+	return lists.SortedUnique(list)
 }
 
 // prune takes out what a step removes, and tells when the last backup goes that holds some

@@ -56,7 +56,7 @@ func quiesce(ctx context.Context, t *dataTask) error {
 			}
 		}
 	}
-	return t.stopNeededServices(ctx)
+	return t.stopServicesOrOmitSources(ctx)
 }
 
 // toRead are the step's sources that are not left out.
@@ -124,7 +124,7 @@ func (t *dataTask) backupData(s plan.DataSource) state.BackupData {
 		image := *s.Image // the reading adds to it
 		d.Image = &image
 	}
-	if h := t.Seen.Host(s.Node); h != nil {
+	if h := t.LatestObservation.Host(s.Node); h != nil {
 		d.Machine, d.NodeID = state.MachineMark(h.MachineID), h.NodeID()
 	}
 	return d
@@ -137,13 +137,13 @@ func (t *dataTask) serviceUp(ctx context.Context, name string) error {
 	if name == "" {
 		return nil
 	}
-	if _, _, err := t.services.IsQuiesced(ctx, name); err != nil { // it is not at rest, or nobody knows
+	if _, _, err := t.services.HasNoTasksLeft(ctx, name); err != nil { // it is not at rest, or nobody knows
 		return ctx.Err()
 	}
-	if err := t.services.ChangeService(ctx, "Scaling service "+name+" back up", name, t.services.Resume); err != nil {
+	if err := t.services.ChangeService(ctx, "Scaling service "+name+" back up", name, t.services.ScaleBackUp); err != nil {
 		return err
 	}
-	return t.awaitTasks(ctx, name)
+	return t.awaitSchedulableTasks(ctx, name)
 }
 
 // readAnew forgets what a cut try has read of data that are to be of one moment, and was cut
@@ -190,19 +190,19 @@ func (r *Runner) RestartStoppedServices(ctx context.Context, effects bool) strin
 			continue
 		}
 		t := r.dataTask(s)
-		if !r.Progress.Begun(q) && (!effects || !r.Result.Resumed || !t.hasStoppedService(ctx)) {
+		if !r.Progress.Begun(q) && (!effects || !r.Result.Resumed || !t.hasServiceLeftAtZero(ctx)) {
 			continue
 		}
 		asleep, err := s.Data.Services, runerr.ErrNoEffects
 		if effects {
-			asleep, err = t.services.ResumeAll(ctx)
+			asleep, err = t.services.ScaleAllBackUp(ctx)
 		}
 		if len(asleep) > 0 {
 			t.Note(s, "%s may still be scaled to 0: %v", strings.Join(asleep, ", "), err)
 		}
 		if effects {
 			if err == nil {
-				_ = t.awaitServices(ctx) // it has told what it found
+				_ = t.awaitTasksAndJournalMissing(ctx) // it has told what it found
 			}
 			// Where the journal can't be written the next try finds one that was cut, and
 			// begins anew by itself.
@@ -270,9 +270,9 @@ func (t *dataTask) dataCommand(ctx context.Context, c plan.DataCommand) error {
 	if err := t.Locks.StillHolds(ctx); err != nil {
 		return err
 	}
-	call, cancel := context.WithTimeout(ctx, time.Duration(c.TimeoutSeconds)*time.Second+runstate.CallTimeout)
+	call, cancel := context.WithTimeout(ctx, time.Duration(c.TimeoutSeconds)*time.Second+runstate.HostCallTimeout)
 	defer cancel()
-	cmd := ports.DataCommand{Cluster: t.Plan.Cluster, Token: t.Locks.HighestLock(), Node: c.Node, Service: c.Service, Args: c.Args, Seconds: c.TimeoutSeconds, Host: t.Host(c.Node)}
+	cmd := ports.DataCommand{Cluster: t.Plan.Cluster, Token: t.Locks.HighestLock(), Node: c.Node, Service: c.Service, Args: c.Args, Seconds: c.TimeoutSeconds, Host: t.LastObservedHost(c.Node)}
 	t.Note(t.Step, "Running %q for %s", strings.Join(c.Args, " "), c.Source)
 	if err := t.runner.Data.RunDataCommand(call, cmd); err != nil {
 		return fmt.Errorf("the command %q of %s: %w", strings.Join(c.Args, " "), c.Source, err)

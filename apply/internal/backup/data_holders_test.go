@@ -14,13 +14,13 @@ import (
 func TestARunRemovesTheHolderOfARestoreThatIsOver(t *testing.T) {
 	w, p := runtest.WithData(nil)
 	process := w.Process()
-	if err := process.StartHolders(t.Context(), "m2", ports.Hold{Restore: "over"}); err != nil {
+	if err := process.StartHolders(t.Context(), "m2", ports.PruneProtectionRequest{RestoreID: "over"}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := apply.Start(t.Context(), process.Ports(), runtest.Request(p, t.TempDir())); err != nil {
 		t.Fatal(err)
 	}
-	if left, err := process.ListHolders(t.Context(), "m2"); err != nil || slices.Contains(left, state.HolderOwner{Restore: "over"}) {
+	if left, err := process.ListHolders(t.Context(), "m2"); err != nil || slices.Contains(left, state.PlaceholderContainerOwner{RestoreID: "over"}) {
 		t.Errorf("left are %v, with the error %v", left, err)
 	}
 }

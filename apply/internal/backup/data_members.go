@@ -14,12 +14,12 @@ import (
 func (r *reading) possibleMembership(s plan.DataSource) *state.Membership {
 	isOnOwnDisk := !s.Shared && (s.Kind == state.DataVolume || s.Kind == state.DataDirectory)
 	isInUse := len(s.Services) > 0 && !s.IsLeftBehind
-	if !isOnOwnDisk || !isInUse || r.t.Seen.Swarm == nil {
+	if !isOnOwnDisk || !isInUse || r.t.LatestObservation.Swarm == nil {
 		return nil
 	}
 	m := &state.Membership{Service: s.Services[0]}
 	for _, name := range s.Services {
-		if a := r.t.Seen.Swarm.Application(name); a != nil && a.Store != "" {
+		if a := r.t.LatestObservation.Swarm.Application(name); a != nil && a.Store != "" {
 			m.Service, m.Label = name, a.Store
 		}
 	}
@@ -32,11 +32,11 @@ func (r *reading) possibleMembership(s plan.DataSource) *state.Membership {
 	return m
 }
 
-// storePrefixes returns the key prefixes of the replicated stores that the listed sources may belong to.
-func (r *reading) storePrefixes(list []plan.DataSource) (prefixes []string) {
+// replicatedStoreKeyPrefixes returns the key prefixes of the replicated stores that the listed sources may belong to.
+func (r *reading) replicatedStoreKeyPrefixes(list []plan.DataSource) (prefixes []string) {
 	for _, s := range list {
 		if key := r.possibleMembership(s).StoreKey(s.Application); key != "" {
-			prefixes = lists.AppendNew(prefixes, key)
+			prefixes = lists.AppendIfAbsent(prefixes, key)
 		}
 	}
 	return prefixes

@@ -36,7 +36,7 @@ func archiveData(ctx context.Context, t *dataTask) error {
 	if len(t.unread()) == 0 {
 		return nil
 	}
-	if err := t.stopNeededServices(ctx); err != nil {
+	if err := t.stopServicesOrOmitSources(ctx); err != nil {
 		return err
 	}
 	nodes := map[string][]plan.DataSource{}
@@ -98,15 +98,17 @@ func (r *reading) all(ctx context.Context, nodes map[string][]plan.DataSource) {
 	if r.sideBySide {
 		atOnce = max(atOnce, r.t.Optional.NodesAtOnce(slices.ContainsFunc(r.t.Step.Data.Sources, func(s plan.DataSource) bool { return !s.Incremental })))
 	}
-	names, meetings := slices.Sorted(maps.Keys(nodes)), &rendezvous{id: r.t.Clock.Now().UTC().Format(state.IDTime), changed: make(chan struct{})}
-	parties := lists.Map(names, func(name string) *participant { return meetings.addParticipant(r.storePrefixes(nodes[name])) })
+	names, meetings := slices.Sorted(maps.Keys(nodes)), &nodeBarrier{id: r.t.Clock.Now().UTC().Format(state.IDTime), changed: make(chan struct{})}
+	parties := lists.Map(names, func(name string) *barrierNode {
+		return meetings.addParticipant(r.replicatedStoreKeyPrefixes(nodes[name]))
+	})
 	slots := make(chan struct{}, atOnce)
 	var reading sync.WaitGroup
 	for i, name := range names {
 		slots <- struct{}{}
-		parties[i].freeSlot = sync.OnceFunc(func() { <-slots })
+		parties[i].releaseConcurrencySlot = sync.OnceFunc(func() { <-slots })
 		read := func() {
-			defer parties[i].freeSlot()
+			defer parties[i].releaseConcurrencySlot()
 			defer parties[i].leave()
 			r.node(ctx, nodes[name], parties[i])
 		}
@@ -119,10 +121,10 @@ func (r *reading) all(ctx context.Context, nodes map[string][]plan.DataSource) {
 	reading.Wait()
 }
 
-func (r *reading) node(ctx context.Context, list []plan.DataSource, own *participant) {
+func (r *reading) node(ctx context.Context, list []plan.DataSource, own *barrierNode) {
 	mounts := r.mountsOf(ctx, list)
 	defer mounts()
-	for _, group := range splitIntoBatches(list) {
+	for _, group := range splitIntoReadBatches(list) {
 		if ctx.Err() != nil {
 			return
 		}
@@ -130,9 +132,9 @@ func (r *reading) node(ctx context.Context, list []plan.DataSource, own *partici
 		if !group[0].Incremental || stopsServices { // the helper alone can hold a pause, and no stopped service waits for other nodes
 			own.leave()
 		}
-		results := r.readBatch(ctx, group, own)
+		results := r.backUpSourceBatch(ctx, group, own)
 		own.leave()
-		r.notePauses(results)
+		r.notePausedContainers(results)
 		for i, result := range results {
 			d := &result.Stored.Data
 			d.Places, d.MissedWrites = mountedPlaces(*d, list, mounts()), missedWrites(*d, list, mounts())
@@ -146,7 +148,7 @@ func (r *reading) node(ctx context.Context, list []plan.DataSource, own *partici
 func (r *reading) request(s plan.DataSource) ports.DataRequest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return ports.DataRequest{ID: r.t.Sequence.ID, Repository: r.t.Step.Repository, Source: r.t.backupData(s), SideBySide: r.sideBySide, Host: r.t.Host(s.Node),
+	return ports.DataRequest{ID: r.t.Sequence.ID, Repository: r.t.Step.Repository, Source: r.t.backupData(s), SideBySide: r.sideBySide, Host: r.t.LastObservedHost(s.Node),
 		Member: r.possibleMembership(s), IsAhead: r.t.Step.Data.Ahead, MayShrinkFiles: s.MayShrinkFiles, Incremental: s.Incremental, Direct: s.Direct, Pause: time.Duration(s.PauseSeconds) * time.Second}
 }
 
@@ -162,7 +164,7 @@ func (r *reading) progress(subject string, p ports.StoreProgress) {
 	if now := r.t.Clock.Now(); now.Sub(r.told) >= runstate.ProgressInterval {
 		r.told = now
 		r.t.Emit(ports.Event{Type: ports.StepProgress, Stage: p.Stage, Bytes: p.Bytes,
-			Text: "reading " + subject, Overall: r.meter.Overall()})
+			Text: "reading " + subject, Overall: r.meter.OverallProgress()})
 	}
 }
 
@@ -240,7 +242,7 @@ func (r *reading) ended(ctx context.Context, s plan.DataSource, stored ports.Sto
 // of one moment.
 func (t *dataTask) tellDisturbed(ctx context.Context, nodes map[string][]plan.DataSource) error {
 	up := map[string]string{}
-	for _, name := range t.servicesToStop() {
+	for _, name := range t.servicesToStopForUnreadSources() {
 		why, err := t.disturbed(ctx, name)
 		if err != nil {
 			return err
@@ -277,7 +279,7 @@ const disturbedPatience = 5 * time.Minute
 func (t *dataTask) disturbed(ctx context.Context, name string) (why string, err error) {
 	defer t.OverrideTimeout(disturbedPatience)()
 	err = t.Poll(ctx, name+" is confirmed to be still stopped", func(ctx context.Context) (bool, error) {
-		down, _, err := t.services.IsQuiesced(ctx, name)
+		down, _, err := t.services.HasNoTasksLeft(ctx, name)
 		switch {
 		case runerr.IsA[*ports.NoServiceError](err), err == nil && down:
 			return true, nil
@@ -371,27 +373,27 @@ func (r *Runner) readingMeter() *meter.Meter {
 	if r.meter != nil {
 		return r.meter
 	}
-	m := r.AddMeter()
+	m := r.AddProgressMeter()
 	m.Estimated = true
 	for _, s := range r.Plan.Steps {
 		if s.Kind != plan.ArchiveData || !r.WillRun(s) {
 			continue
 		}
 		for _, source := range r.dataTask(s).unread() {
-			m.Expect(readPart(s, source), expectedSize(source, r.lastStored(s.Repository, source.ID())))
+			m.AddExpectedBytes(readPart(s, source), expectedSize(source, r.lastStored(s.Repository, source.ID())))
 		}
 	}
 	r.meter = m
 	return m
 }
 
-func readPart(s plan.Step, source plan.DataSource) meter.Part {
-	return meter.Part{Step: s.ID, Source: source.ID(), Node: source.Node}
+func readPart(s plan.Step, source plan.DataSource) meter.SourceTransferKey {
+	return meter.SourceTransferKey{StepID: s.ID, Source: source.ID(), Node: source.Node}
 }
 
 // lastStored returns a source as the newest backup of a repository has it, or nil.
 func (r *Runner) lastStored(repository, source string) *state.BackupData {
-	if repo := r.Seen.Repository(repository); repo != nil {
+	if repo := r.LatestObservation.Repository(repository); repo != nil {
 		for i := range repo.Backups {
 			if d := repo.Backups[i].Source(source); d != nil && !d.Missing {
 				return d

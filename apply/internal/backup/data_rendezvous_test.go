@@ -10,12 +10,12 @@ import (
 // TestAMemberWaitsOnlyForNodesThatMayHaveOne has a third node of the application, and a fourth of another one that never begins.
 func TestAMemberWaitsOnlyForNodesThatMayHaveOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &rendezvous{changed: make(chan struct{})}
+		r := &nodeBarrier{changed: make(chan struct{})}
 		first, second, third := r.addParticipant([]string{"kv/"}), r.addParticipant([]string{"kv/"}), r.addParticipant([]string{"kv/"})
 		r.addParticipant([]string{"shop/"})
 		met := make(chan ports.Meeting, 2)
-		for _, p := range []*participant{first, second} {
-			p.freeSlot = func() {}
+		for _, p := range []*barrierNode{first, second} {
+			p.releaseConcurrencySlot = func() {}
 			p.Announce([]string{"kv/etcd"})
 			go func() { met <- p.Meet(t.Context(), "kv/etcd", true) }()
 		}

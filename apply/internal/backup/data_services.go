@@ -18,8 +18,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// servicesToStop returns the step's services that must be stopped for a source that is still to be read.
-func (t *dataTask) servicesToStop() []string {
+// servicesToStopForUnreadSources returns the step's services that must be stopped for a source that is still to be read.
+func (t *dataTask) servicesToStopForUnreadSources() []string {
 	sources := t.toRead()
 	return slices.DeleteFunc(slices.Clone(t.Step.Data.Services), func(name string) bool {
 		return !slices.ContainsFunc(sources, func(s plan.DataSource) bool { return slices.Contains(s.Quiesce, name) })
@@ -34,18 +34,18 @@ type scaleDownError struct {
 
 func (e *scaleDownError) Unwrap() error { return e.error }
 
-// stopNeededServices scales the services to 0 that the sources need stopped, and waits until their tasks are gone. The
+// stopServicesOrOmitSources scales the services to 0 that the sources need stopped, and waits until their tasks are gone. The
 // wait has its own limit, independent of the time allowed for reading. If a service can't be stopped, its sources are
 // left out where that is permitted, and services that were stopped only for them start again.
-func (t *dataTask) stopNeededServices(ctx context.Context) error {
-	if err := t.services.PrepareStop(ctx, t.servicesToStop()); err != nil {
+func (t *dataTask) stopServicesOrOmitSources(ctx context.Context) error {
+	if err := t.services.RecordSlotsAndProtectFromPrune(ctx, t.servicesToStopForUnreadSources()); err != nil {
 		return err
 	}
 	defer t.OverrideTimeout(t.Step.Data.StopTime())()
-	t.recordDataNodes()
+	t.recordServiceVolumeNodes()
 	retried := map[string]bool{}
 	for {
-		err := t.stopServicesAndWait(ctx, t.servicesToStop())
+		err := t.stopServicesAndWait(ctx, t.servicesToStopForUnreadSources())
 		var scaleErr *scaleDownError
 		if !errors.As(err, &scaleErr) {
 			return err
@@ -70,7 +70,7 @@ func (t *dataTask) stopNeededServices(ctx context.Context) error {
 // stopServicesAndWait scales services to 0, clients before their databases, and waits until their tasks are gone.
 func (t *dataTask) stopServicesAndWait(ctx context.Context, services []string) error {
 	var scaled []string
-	err := t.services.Stop(ctx, ports.Workloads{Services: services}, func(ctx context.Context, some ports.Workloads) error {
+	err := t.services.StopClientsThenDatabases(ctx, ports.Workloads{Services: services}, func(ctx context.Context, some ports.Workloads) error {
 		defer func() { scaled = some.Services }()
 		return t.scaleDown(ctx, slices.DeleteFunc(slices.Clone(some.Services), func(name string) bool {
 			return slices.Contains(scaled, name)
@@ -91,7 +91,7 @@ func (t *dataTask) scaleDown(ctx context.Context, services []string) error {
 		if err := t.Locks.StillHolds(ctx); err != nil {
 			return err
 		}
-		err := t.services.ChangeService(ctx, "Scaling service "+name+" to 0", name, t.scaleToZero)
+		err := t.services.ChangeService(ctx, "Scaling service "+name+" to 0", name, t.scaleToZeroAndJournal)
 		if runerr.IsA[*ports.UpdatingError](err) {
 			t.Deadline = t.Deadline.Add(t.Clock.Now().Sub(began)) // the remaining services may continue without this one
 		}
@@ -103,9 +103,9 @@ func (t *dataTask) scaleDown(ctx context.Context, services []string) error {
 	return nil
 }
 
-// scaleToZero scales a service to 0 and journals its former scale, because a deployment may replace the labels that
+// scaleToZeroAndJournal scales a service to 0 and journals its former scale, because a deployment may replace the labels that
 // record the scale.
-func (t *dataTask) scaleToZero(ctx context.Context, s ports.Shape) error {
+func (t *dataTask) scaleToZeroAndJournal(ctx context.Context, s ports.Shape) error {
 	scale, err := t.runner.Data.QuiesceService(ctx, s)
 	if err != nil || scale == "" || scale == t.Journal.Rested[s.Service] {
 		return err
@@ -124,7 +124,7 @@ func (t *dataTask) awaitNoTasks(ctx context.Context, services []string) error {
 		func(ctx context.Context) (bool, error) {
 			var left, seen []string
 			for _, name := range services {
-				done, text, err := t.services.IsQuiesced(ctx, name)
+				done, text, err := t.services.HasNoTasksLeft(ctx, name)
 				switch {
 				case runerr.IsA[*ports.NoServiceError](err), runerr.IsA[*ports.NotAtRestError](err):
 					pending = []string{name}
@@ -138,7 +138,7 @@ func (t *dataTask) awaitNoTasks(ctx context.Context, services []string) error {
 					left, seen = append(left, name), append(seen, text)
 				}
 			}
-			pending, t.LastSeen = left, strings.Join(seen, "; ")
+			pending, t.LastPollDescription = left, strings.Join(seen, "; ")
 			return len(left) == 0, nil
 		})
 	if err != nil {
@@ -155,13 +155,13 @@ func (t *dataTask) awaitNoTasks(ctx context.Context, services []string) error {
 // resumeUnneededServices scales the services back up that no remaining source needs stopped. A failure is only noted,
 // because the resume step tries again.
 func (t *dataTask) resumeUnneededServices(ctx context.Context) {
-	needed := t.servicesToStop()
+	needed := t.servicesToStopForUnreadSources()
 	for _, name := range t.Step.Data.Services {
 		if slices.Contains(needed, name) || ctx.Err() != nil {
 			continue
 		}
-		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
-		err := t.services.Resume(call, t.services.ServiceRequest(name))
+		call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
+		err := t.services.ScaleBackUp(call, t.services.ServiceRequest(name))
 		cancel()
 		if err != nil && !runerr.IsA[*ports.NoServiceError](err) {
 			t.Note(t.Step, "%s can't be scaled back up yet: %v", name, err)
@@ -169,68 +169,68 @@ func (t *dataTask) resumeUnneededServices(ctx context.Context) {
 	}
 }
 
-// hasStoppedService reports whether an earlier attempt has left a service of the step scaled to 0.
-func (t *dataTask) hasStoppedService(ctx context.Context) bool {
+// hasServiceLeftAtZero reports whether an earlier attempt has left a service of the step scaled to 0.
+func (t *dataTask) hasServiceLeftAtZero(ctx context.Context) bool {
 	return slices.ContainsFunc(t.Step.Data.Services, func(name string) bool {
-		_, _, err := t.services.IsQuiesced(ctx, name)
+		_, _, err := t.services.HasNoTasksLeft(ctx, name)
 		return err == nil
 	})
 }
 
-// awaitServices waits for the services' tasks to run again, and journals a complaint for each service whose tasks do
+// awaitTasksAndJournalMissing waits for the services' tasks to run again, and journals a complaint for each service whose tasks do
 // not. Missing tasks do not end the run, since every service has its scale and the data has been read.
-func (t *dataTask) awaitServices(ctx context.Context) error {
+func (t *dataTask) awaitTasksAndJournalMissing(ctx context.Context) error {
 	had := t.alreadyResumedServices()
 	for _, name := range t.Step.Data.Services {
 		if slices.Contains(had, name) {
 			continue
 		}
-		err := t.awaitTasks(ctx, name)
+		err := t.awaitSchedulableTasks(ctx, name)
 		if err == nil || runerr.IsA[*ports.NoServiceError](err) {
 			continue
 		}
 		if ctx.Err() != nil || t.Locks.MayAct() != nil {
 			return nil
 		}
-		t.Note(t.Step, "All services are scaled back up, but some tasks do not run yet: %s", t.LastSeen)
-		if t.LastSeen == "" {
+		t.Note(t.Step, "All services are scaled back up, but some tasks do not run yet: %s", t.LastPollDescription)
+		if t.LastPollDescription == "" {
 			continue
 		}
 		if err := t.Record(journal.Record{
 			Type:    journal.Complain,
 			Service: name,
-			Text:    t.LastSeen + ", although it was scaled back up",
+			Text:    t.LastPollDescription + ", although it was scaled back up",
 		}); err != nil {
 			return err
 		}
 	}
-	if err := t.services.RemoveNodeConstraints(ctx, had, t.EmitNote); err != nil {
+	if err := t.services.RemoveTemporaryNodeConstraints(ctx, had, t.EmitNote); err != nil {
 		return err
 	}
-	return t.services.RemoveNodeConstraints(ctx,
+	return t.services.RemoveTemporaryNodeConstraints(ctx,
 		slices.DeleteFunc(slices.Clone(t.Step.Data.Services), func(name string) bool {
 			return slices.Contains(had, name)
-		}), t.RecordComplaint)
+		}), t.JournalDeferredFailure)
 }
 
 // alreadyResumedServices returns the services that were already scaled back before the step, which only removes their
 // leftover labels and constraints. The step does not wait for their tasks, because a node that has just joined gets
 // them a moment later.
 func (t *dataTask) alreadyResumedServices() []string {
-	if t.Seen.Swarm == nil || !t.Step.GivesScaleBack() {
+	if t.LatestObservation.Swarm == nil || !t.Step.GivesScaleBack() {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(t.Step.Data.Services), func(name string) bool {
-		s := t.Seen.Swarm.Service(name)
+		s := t.LatestObservation.Swarm.Service(name)
 		return s == nil || !s.ScaledBack
 	})
 }
 
-// awaitTasks waits until a service runs its tasks again, except those that fit on no node.
-func (t *dataTask) awaitTasks(ctx context.Context, name string) error {
+// awaitSchedulableTasks waits until a service runs its tasks again, except those that fit on no node.
+func (t *dataTask) awaitSchedulableTasks(ctx context.Context, name string) error {
 	shortfall := ""
 	err := t.Poll(ctx, name+" runs its tasks again", func(ctx context.Context) (bool, error) {
-		done, seen, err := t.SaveLastSeen(t.services.IsResumed(ctx, name))
+		done, seen, err := t.SaveDescriptionUnlessDone(t.services.RunsTasksAgain(ctx, name))
 		if done {
 			shortfall = seen
 		}
@@ -248,12 +248,12 @@ func (t *dataTask) awaitTasks(ctx context.Context, name string) error {
 // resumeAfterBackup scales every service back up, waits for its tasks, and runs the sources' after commands. A service
 // whose tasks do not return is reported at the end of the run.
 func resumeAfterBackup(ctx context.Context, t *dataTask) error {
-	stopped, err := t.services.ResumeAll(ctx)
+	stopped, err := t.services.ScaleAllBackUp(ctx)
 	if over := errors.Join(ctx.Err(), t.Locks.MayAct()); over != nil {
 		return over
 	}
 	if err == nil {
-		if err := t.awaitServices(ctx); err != nil {
+		if err := t.awaitTasksAndJournalMissing(ctx); err != nil {
 			return err
 		}
 	}
@@ -269,19 +269,19 @@ func resumeAfterBackup(ctx context.Context, t *dataTask) error {
 	return ctx.Err()
 }
 
-// recordDataNodes records the current node of each service of the step that has its volumes on a single node, so that
+// recordServiceVolumeNodes records the current node of each service of the step that has its volumes on a single node, so that
 // the service starts there again.
-func (t *dataTask) recordDataNodes() {
-	if t.Seen.Swarm == nil {
+func (t *dataTask) recordServiceVolumeNodes() {
+	if t.LatestObservation.Swarm == nil {
 		return
 	}
 	for _, name := range t.Step.Data.Services {
-		s := t.Seen.Swarm.Service(name)
+		s := t.LatestObservation.Swarm.Service(name)
 		if s == nil || cluster.LoneNode(s) == "" || t.readsVolumeOnOtherNode(s) {
 			continue
 		}
-		t.runner.Services.Homes[name] = state.Home(cluster.LoneNode(s))
-		delete(t.runner.Services.OnlyDisposable, name)
+		t.runner.Services.VolumeNodeByService[name] = state.Home(cluster.LoneNode(s))
+		delete(t.runner.Services.HasOnlyDisposableDataByService, name)
 	}
 }
 
@@ -289,7 +289,7 @@ func (t *dataTask) recordDataNodes() {
 // service runs. That happens if a deployment has moved the service to an empty volume since the plan was made.
 func (t *dataTask) readsVolumeOnOtherNode(s *state.ServiceScale) bool {
 	return slices.ContainsFunc(t.Step.Data.Sources, func(d plan.DataSource) bool {
-		h := t.Seen.Host(d.Node)
+		h := t.LatestObservation.Host(d.Node)
 		isVolumeOfService := state.AnyMountSourceMatches(s.OwnVolumes, d.Volume) && slices.Contains(d.Quiesce, s.Name)
 		if !isVolumeOfService || h == nil {
 			return false

@@ -23,7 +23,7 @@ func groupByPointInTime(list []plan.DataSource) (groups [][]plan.DataSource) {
 		rest = rest[1:]
 		for i := 0; i < len(group); i++ {
 			rest = slices.DeleteFunc(rest, func(s plan.DataSource) bool {
-				belongs := pauseSameWorkload(group[i], s)
+				belongs := sharePausedWorkload(group[i], s)
 				if belongs {
 					group = append(group, s)
 				}
@@ -35,8 +35,8 @@ func groupByPointInTime(list []plan.DataSource) (groups [][]plan.DataSource) {
 	return groups
 }
 
-// pauseSameWorkload reports whether two sources on the same node pause a common service or container.
-func pauseSameWorkload(a, b plan.DataSource) bool {
+// sharePausedWorkload reports whether two sources on the same node pause a common service or container.
+func sharePausedWorkload(a, b plan.DataSource) bool {
 	if a.Node != b.Node || a.PauseSeconds == 0 || b.PauseSeconds == 0 {
 		return false
 	}
@@ -46,10 +46,10 @@ func pauseSameWorkload(a, b plan.DataSource) bool {
 	return shares(a.Services, b.Services) || shares(a.Containers, b.Containers)
 }
 
-// splitIntoBatches splits a node's sources into the groups that are read in one call. All incremental sources on local
+// splitIntoReadBatches splits a node's sources into the groups that are read in one call. All incremental sources on local
 // disks form the first batch. Full archives, and sources on a file server that may hang, get one batch for each point
 // in time.
-func splitIntoBatches(list []plan.DataSource) (all [][]plan.DataSource) {
+func splitIntoReadBatches(list []plan.DataSource) (all [][]plan.DataSource) {
 	var together []plan.DataSource
 	for _, group := range groupByPointInTime(list) {
 		if slices.ContainsFunc(group, func(s plan.DataSource) bool { return !s.Incremental || s.Shared }) {
@@ -64,9 +64,9 @@ func splitIntoBatches(list []plan.DataSource) (all [][]plan.DataSource) {
 	return all
 }
 
-// readBatch stores a batch of sources, and returns one result for each. If the timeout covers the whole transfer, the
+// backUpSourceBatch stores a batch of sources, and returns one result for each. If the timeout covers the whole transfer, the
 // batch gets the sum of its sources' timeouts. If it covers only stalls, the batch gets the longest.
-func (r *reading) readBatch(
+func (r *reading) backUpSourceBatch(
 	ctx context.Context,
 	group []plan.DataSource,
 	others ports.Rendezvous,
@@ -88,11 +88,11 @@ func (r *reading) readBatch(
 			limit += own
 		}
 	}
-	call, moves, cancel := withReadLimit(ctx, limit, group[0])
+	call, moves, cancel := withSourceReadTimeout(ctx, limit, group[0])
 	defer cancel()
-	parts := lists.Map(group, func(s plan.DataSource) meter.Part { return readPart(r.t.Step, s) })
+	parts := lists.Map(group, func(s plan.DataSource) meter.SourceTransferKey { return readPart(r.t.Step, s) })
 	transfer := r.meter.NewTransfer(meter.TransferName(parts), parts...)
-	defer transfer.End()
+	defer transfer.FinishAllPartsExcept()
 	progress := func(i int, p ports.StoreProgress) {
 		moves(p.Bytes)
 		if p.Stage != ports.StageCheck {
@@ -123,9 +123,9 @@ func (r *reading) readBatch(
 // transfer.
 func hasIdleTimeout(s plan.DataSource) bool { return s.Incremental && len(s.Quiesce) == 0 }
 
-// withReadLimit returns a context that limits the time for reading a source. A first incremental upload may take days.
+// withSourceReadTimeout returns a context that limits the time for reading a source. A first incremental upload may take days.
 // So if no service is stopped for the source, the limit starts again whenever onProgress gets a new byte count.
-func withReadLimit(
+func withSourceReadTimeout(
 	ctx context.Context,
 	limit time.Duration,
 	s plan.DataSource,
@@ -145,12 +145,12 @@ func withReadLimit(
 	return call, onProgress, func() { stalled.Stop(); end(nil) }
 }
 
-// notePauses emits one note that lists the containers that were paused, and for how long.
-func (r *reading) notePauses(results []ports.DataResult) {
+// notePausedContainers emits one note that lists the containers that were paused, and for how long.
+func (r *reading) notePausedContainers(results []ports.DataResult) {
 	var pauses []string
 	for _, result := range results {
 		if s := result.Stored; s.Paused > 0 {
-			pauses = lists.AppendNew(pauses,
+			pauses = lists.AppendIfAbsent(pauses,
 				fmt.Sprintf("%s for %.1f s", words.Few(s.PausedContainers, 4), s.Paused.Seconds()))
 		}
 	}

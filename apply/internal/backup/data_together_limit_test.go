@@ -20,7 +20,7 @@ func TestAnIncrementalUploadLastsWhileItMoves(t *testing.T) {
 		"archive":  {plan.DataSource{}, 1, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			call, moves, cancel := withReadLimit(t.Context(), time.Hour, c.source)
+			call, moves, cancel := withSourceReadTimeout(t.Context(), time.Hour, c.source)
 			defer cancel()
 			for i := range int64(5) {
 				<-time.After(40 * time.Minute)

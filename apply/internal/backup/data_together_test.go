@@ -16,7 +16,7 @@ func TestAHalfRecordedMomentIsReadAgain(t *testing.T) {
 	source := func(name, node string, pause int, services ...string) plan.DataSource {
 		return plan.DataSource{Kind: "volume", Name: name, Node: node, PauseSeconds: pause, Services: services}
 	}
-	reading := &dataTask{Task: &step.Task{Shared: &step.Shared{Run: &runstate.Run{Journal: &journal.File{Progress: &journal.Progress{}}}}, Sequence: &progress.Sequence{}, Step: plan.Step{ID: 1, Data: &plan.DataWork{Sources: []plan.DataSource{
+	reading := &dataTask{Task: &step.Task{SharedRunState: &step.SharedRunState{Run: &runstate.Run{Journal: &journal.File{Progress: &journal.Progress{}}}}, Sequence: &progress.Sequence{}, Step: plan.Step{ID: 1, Data: &plan.DataWork{Sources: []plan.DataSource{
 		source("index", "w1", 30, "search"), source("mail", "w1", 30, "mail"), source("uploads", "w1", 30, "web"),
 		source("cache", "w1", 0, "web"), source("replica", "w2", 30, "web"), source("pages", "w1", 30, "web", "search")}}}}}
 	reading.Journal.Data = map[int]map[string]ports.StoredData{1: {"volume.index": {}, "volume.mail": {}, "volume.cache": {}, "volume.replica": {}, "volume.pages": {}}}

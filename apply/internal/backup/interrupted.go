@@ -17,12 +17,12 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// AwaitManager waits, within the steps' timeouts, until the manager that a backup has stopped is up again. It reports
+// AwaitStoppedManagerUp waits, within the steps' timeouts, until the manager that a backup has stopped is up again. It reports
 // whether the manager is up, with a sentence for the operator. If mayAct is true it starts and unlocks the engine as
 // the steps would, and otherwise it only observes.
-func (r *Runner) AwaitManager(ctx context.Context, q *progress.Sequence, mayAct bool) (bool, string) {
+func (r *Runner) AwaitStoppedManagerUp(ctx context.Context, q *progress.Sequence, mayAct bool) (bool, string) {
 	seen := ""
-	waits := map[plan.Kind]func(context.Context, *task) (string, error){plan.Start: waitStarted, plan.Unlock: waitUnlocked}
+	waits := map[plan.Kind]func(context.Context, *managerBackupTask) (string, error){plan.Start: waitStarted, plan.Unlock: waitUnlocked}
 	for _, k := range []plan.Kind{plan.Start, plan.Unlock} {
 		s, ok := q.Step(k)
 		if !ok || r.Journal.Done(s.ID) {
@@ -51,16 +51,16 @@ func (r *Runner) AwaitManager(ctx context.Context, q *progress.Sequence, mayAct 
 
 // manualStartCommand returns the commands with which the operator can start and unlock a backup's manager.
 func (r *Runner) manualStartCommand(q *progress.Sequence) string {
-	s := "systemctl start " + r.Host(q.First().Node).Service.Typed() + " on " + q.First().Node
+	s := "systemctl start " + r.LastObservedHost(q.First().Node).Service.Typed() + " on " + q.First().Node
 	if _, ok := q.Step(plan.Unlock); ok {
 		s += " and docker swarm unlock"
 	}
 	return s
 }
 
-// ReconcileInterrupted finds out how far each interrupted backup has come on its host and in its repository. It resets
+// ReconcileInterruptedBackups finds out how far each interrupted backup has come on its host and in its repository. It resets
 // the backups that can't be continued, so that they start over.
-func (r *Runner) ReconcileInterrupted(ctx context.Context) error {
+func (r *Runner) ReconcileInterruptedBackups(ctx context.Context) error {
 	for _, q := range r.Progress.Backups {
 		if q.Own && r.Progress.Begun(q) && !r.Progress.Open(q) {
 			r.addFinishedBackupToResult(ctx, q)
@@ -83,7 +83,7 @@ func (r *Runner) reconcileBackup(ctx context.Context, q *progress.Sequence) erro
 	if err != nil {
 		return err
 	}
-	st, onHost, err := t.interruptedRunStatus(ctx)
+	st, onHost, err := t.interruptedBackupHostStatus(ctx)
 	switch {
 	case err != nil && t.isCancelledOrLockLost(ctx, err):
 		return err
@@ -91,11 +91,11 @@ func (r *Runner) reconcileBackup(ctx context.Context, q *progress.Sequence) erro
 		q.Gone = true // a later plan removes any leftovers from an unreachable host
 		r.Result.Backups = append(r.Result.Backups, backup)
 	case err != nil:
-		return t.markHostLost(err)
+		return t.markBackupHostLost(err)
 	case stored:
 		q.OnHost = true
 	case slices.ContainsFunc(q.Steps, func(s plan.Step) bool { return r.Journal.Again[s.ID] }):
-		return t.startOver(ctx, "the earlier attempt could not be finished")
+		return t.discardAndResetBackup(ctx, "the earlier attempt could not be finished")
 	case !onHost && !r.Journal.Done(q.First().ID):
 		// The intent was journalled, but the backup never began. Its step begins it now.
 	case !onHost:
@@ -103,7 +103,7 @@ func (r *Runner) reconcileBackup(ctx context.Context, q *progress.Sequence) erro
 			runerr.Change(plan.RunGone, t.Step.Node,
 				"Node %s no longer has run %s, and its backup is not in repository %q", t.Step.Node, q.ID, t.Step.Repository)}}
 	case !copied(st) && !st.UnitActive:
-		return t.startOver(ctx, "the earlier attempt ended before its copy was complete")
+		return t.discardAndResetBackup(ctx, "the earlier attempt ended before its copy was complete")
 	default:
 		q.OnHost = true
 	}
@@ -118,16 +118,16 @@ func (r *Runner) addFinishedBackupToResult(ctx context.Context, q *progress.Sequ
 	}
 }
 
-// interruptedRunStatus returns the state of an interrupted backup on its host. It accepts that the backup's systemd
+// interruptedBackupHostStatus returns the state of an interrupted backup on its host. It accepts that the backup's systemd
 // unit has ended only after seeing so for a while.
-func (t *task) interruptedRunStatus(ctx context.Context) (st state.HostRun, found bool, err error) {
+func (t *managerBackupTask) interruptedBackupHostStatus(ctx context.Context) (st state.HostRun, found bool, err error) {
 	return t.awaitRun(ctx, func(st state.HostRun) bool { return st.UnitActive || copied(st) || t.dead(st) })
 }
 
-// startOver brings the manager back, removes the unfinished backup from its host and resets its steps in the journal.
+// discardAndResetBackup brings the manager back, removes the unfinished backup from its host and resets its steps in the journal.
 // The backup then begins again with a new ID.
-func (t *task) startOver(ctx context.Context, why string) error {
-	back, seen := t.runner.AwaitManager(ctx, t.Sequence, true)
+func (t *managerBackupTask) discardAndResetBackup(ctx context.Context, why string) error {
+	back, seen := t.runner.AwaitStoppedManagerUp(ctx, t.Sequence, true)
 	if !back {
 		return runerr.OfStep(t.Step, "", "The backup on "+t.Step.Node+" can't be restarted",
 			words.Capital(why)+". "+seen,
@@ -144,18 +144,18 @@ func (t *task) startOver(ctx context.Context, why string) error {
 	return nil
 }
 
-// cleanUp removes the files that an earlier backup has left on a host.
-func cleanUp(ctx context.Context, t *task) (string, error) {
+// removeEarlierBackupFiles removes the files that an earlier backup has left on a host.
+func removeEarlierBackupFiles(ctx context.Context, t *managerBackupTask) (string, error) {
 	return "Removed the files of the earlier run from " + t.Step.Node, t.removeRun(ctx)
 }
 
-func probeCleanedUp(ctx context.Context, t *task) (bool, string, error) {
+func probeCleanedUp(ctx context.Context, t *managerBackupTask) (bool, string, error) {
 	_, found, err := t.knownRun(ctx)
 	return err == nil && !found, "the files of the earlier run are already removed", err
 }
 
 // guardCleanUp refuses the clean-up while the earlier backup is still running, or has yet to restart the engine.
-func guardCleanUp(ctx context.Context, t *task) error {
+func guardCleanUp(ctx context.Context, t *managerBackupTask) error {
 	var why string
 	err := t.Poll(ctx, t.Step.Node+" can be reached", func(ctx context.Context) (bool, error) {
 		st, found, err := t.lookRun(ctx)
@@ -169,7 +169,7 @@ func guardCleanUp(ctx context.Context, t *task) error {
 		hasStoppedEngine := !st.StoppedAt.IsZero() && st.StartedAt.IsZero()
 		if found && st.UnitActive {
 			why = "the run " + t.Sequence.ID + " on " + t.Step.Node + " is still active"
-		} else if !t.Seen.Host(t.Step.Node).Service.Runs() && hasStoppedEngine {
+		} else if !t.LatestObservation.Host(t.Step.Node).Service.Runs() && hasStoppedEngine {
 			why = "Docker is down on " + t.Step.Node + ", and run " + t.Sequence.ID + " has yet to start it again"
 		}
 		return true, nil
@@ -177,19 +177,19 @@ func guardCleanUp(ctx context.Context, t *task) error {
 	if err != nil || why == "" {
 		return err
 	}
-	return t.StaleError([]plan.Change{runerr.Change(plan.HostChanged, t.Step.Node, "%s", why)})
+	return t.StalePlanError([]plan.Change{runerr.Change(plan.HostChanged, t.Step.Node, "%s", why)})
 }
 
 // DescribeAutoRestart returns a clause that describes when the host restarts its engine without requeen, or "" if that
 // is unknown.
-func (t *task) DescribeAutoRestart() string {
+func (t *managerBackupTask) DescribeAutoRestart() string {
 	by, ok := t.autoRestartDeadline()
 	switch {
 	case !ok:
 		return ""
 	case by.Before(t.Clock.Now()):
 		return "the host should have restarted Docker by itself by " + step.TimeOfDay(by)
-	case t.BackupRequest(t.Step).Autolocked:
+	case t.ManagerBackupRequest(t.Step).Autolocked:
 		return "the host restarts and unlocks Docker by itself, " +
 			"starting no later than " + step.TimeOfDay(by)
 	}
@@ -200,24 +200,24 @@ func (t *task) DescribeAutoRestart() string {
 // It closes the journal, and a new plan continues from the state of the hosts: a stopped engine is started by its own
 // host, and a complete copy is stored in any repository that is available.
 
-// isCancelledOrLockLost reports whether an error of interruptedRunStatus is due to cancellation or a lost lock, rather
+// isCancelledOrLockLost reports whether an error of interruptedBackupHostStatus is due to cancellation or a lost lock, rather
 // than to an unreachable host.
-func (t *task) isCancelledOrLockLost(ctx context.Context, err error) bool {
+func (t *managerBackupTask) isCancelledOrLockLost(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || runerr.IsA[*runerr.LockLostError](err)
 }
 
 // unreachableReason returns the reason why a host does not answer, on one line. It prefers the last polling error to
 // err.
-func (t *task) unreachableReason(err error) string {
-	if t.LastErr != nil {
-		err = t.LastErr
+func (t *managerBackupTask) unreachableReason(err error) string {
+	if t.LastPollError != nil {
+		err = t.LastPollError
 	}
 	return runerr.OneText(err)
 }
 
-// markHostLost marks an interrupted backup as lost because its host is unreachable, and returns the error that closes
+// markBackupHostLost marks an interrupted backup as lost because its host is unreachable, and returns the error that closes
 // the run.
-func (t *task) markHostLost(err error) error {
+func (t *managerBackupTask) markBackupHostLost(err error) error {
 	t.Sequence.Lost = true
 	return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: []plan.Change{
 		runerr.Change(plan.HostGone, t.Step.Node, "Run %s was interrupted on %s, which can't be reached now: %s",
@@ -232,7 +232,7 @@ func (r *Runner) RestartStoppedManagers(ctx context.Context, err error, mayAct b
 	var texts []string
 	for _, q := range r.Progress.Backups {
 		if r.IsOldCopyUnusable(e) && mayAct && r.Progress.ByStep[e.Step] == q {
-			r.removeUnfinishedRun(ctx, q)
+			r.tryRemoveUnfinishedBackup(ctx, q)
 		}
 		if !r.MayHaveStoppedManager(q) {
 			continue
@@ -243,13 +243,13 @@ func (r *Runner) RestartStoppedManagers(ctx context.Context, err error, mayAct b
 				q.First().Node+" is not confirmed to be back. If it stays down, run "+r.manualStartCommand(q)+".")
 			continue
 		}
-		back, text := r.AwaitManager(ctx, q, mayAct)
+		back, text := r.AwaitStoppedManagerUp(ctx, q, mayAct)
 		if text != "" {
 			texts = append(texts, text)
 		}
 		mustStartOver := e != nil && runerr.TraitsOf(e).Again && r.Progress.ByStep[e.Step] == q
 		if back && mayAct && mustStartOver {
-			r.removeUnfinishedRun(ctx, q)
+			r.tryRemoveUnfinishedBackup(ctx, q)
 		}
 	}
 	return strings.Join(texts, " ")
@@ -261,8 +261,8 @@ func (r *Runner) MayHaveStoppedManager(q *progress.Sequence) bool {
 	return q.Own && r.Progress.Open(q) && isOnHost
 }
 
-// removeUnfinishedRun removes a backup that can't be finished from its host. A failure is only noted.
-func (r *Runner) removeUnfinishedRun(ctx context.Context, q *progress.Sequence) {
+// tryRemoveUnfinishedBackup removes a backup that can't be finished from its host. A failure is only noted.
+func (r *Runner) tryRemoveUnfinishedBackup(ctx context.Context, q *progress.Sequence) {
 	t := r.task(q.First())
 	if err := t.removeRun(ctx); err != nil {
 		t.Note(t.Step, "the run's files on %s could not be removed, so the next apply removes them: %v", t.Step.Node, err)
@@ -285,11 +285,11 @@ func (r *Runner) HasHostRefusedBackup(e *runerr.RunError) bool {
 	return q != nil && q.Refused && (r.Result.Resumed || runerr.Permanent(e.Err))
 }
 
-// Abandon gives up an interrupted backup: it brings the manager back and removes the backup's files from the host. A
+// AbandonInterruptedBackup gives up an interrupted backup: it brings the manager back and removes the backup's files from the host. A
 // complete copy that is not stored yet stays on the host for a new plan.
-func (r *Runner) Abandon(ctx context.Context, q *progress.Sequence) error {
+func (r *Runner) AbandonInterruptedBackup(ctx context.Context, q *progress.Sequence) error {
 	t := r.task(q.First())
-	_, found, err := t.interruptedRunStatus(ctx)
+	_, found, err := t.interruptedBackupHostStatus(ctx)
 	switch {
 	case err != nil && t.isCancelledOrLockLost(ctx, err):
 		return err
@@ -300,8 +300,8 @@ func (r *Runner) Abandon(ctx context.Context, q *progress.Sequence) error {
 	case !found:
 		return nil
 	}
-	back, seen := r.AwaitManager(ctx, q, true)
-	if !back && ctx.Err() == nil && r.observesQuorum(ctx) {
+	back, seen := r.AwaitStoppedManagerUp(ctx, q, true)
+	if !back && ctx.Err() == nil && r.reobserveAndCheckQuorum(ctx) {
 		t.Note(t.Step, "the other managers have a quorum, so the run ends without %s. %s", t.Step.Node, seen)
 		return nil
 	}
@@ -324,20 +324,20 @@ func (r *Runner) Abandon(ctx context.Context, q *progress.Sequence) error {
 	return t.removeRun(ctx)
 }
 
-// observesQuorum observes the cluster again, and reports whether a manager answers for the swarm.
-func (r *Runner) observesQuorum(ctx context.Context) bool {
-	return r.Observe(ctx) == nil && r.Seen.Swarm != nil && !r.IsSwarmLost()
+// reobserveAndCheckQuorum observes the cluster again, and reports whether a manager answers for the swarm.
+func (r *Runner) reobserveAndCheckQuorum(ctx context.Context) bool {
+	return r.Observe(ctx) == nil && r.LatestObservation.Swarm != nil && !r.IsSwarmLost()
 }
 
 // autoRestartDeadline returns the latest time at which the host restarts its engine without requeen, or false if that
 // is unknown or the engine is not stopped. The archive step's timeout is the host's own limit (engine.down_max).
-func (t *task) autoRestartDeadline() (time.Time, bool) {
+func (t *managerBackupTask) autoRestartDeadline() (time.Time, bool) {
 	archive, ok := t.Sequence.Step(plan.Archive)
 	if !ok || archive.Live {
 		return time.Time{}, false
 	}
-	if !t.status.StoppedAt.IsZero() {
-		return t.status.StoppedAt.Add(archive.Timeout()), true
+	if !t.lastHostStatus.StoppedAt.IsZero() {
+		return t.lastHostStatus.StoppedAt.Add(archive.Timeout()), true
 	}
 	if in, ok := t.Journal.Intents[t.Sequence.First().ID]; ok {
 		stop, _ := t.Sequence.Step(plan.Stop)

@@ -18,48 +18,48 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// repositoryTask holds the state of a running step that copies or removes backups.
-type repositoryTask struct {
+// copyOrPruneTask holds the state of a running step that copies or removes backups.
+type copyOrPruneTask struct {
 	*step.Task
 	runner *Runner
 
-	pruneDecision plan.Pruning // pruneDecision is the guard's latest decision on which backups must stay.
-	removedCount  int          // removedCount counts the backups that a prune step has removed.
-	retainedCount int          // retainedCount counts the backups that the storage's retention policy protects.
-	backupID      string       // backupID is the ID of the backup that a copy step copies.
+	pruneDecision         plan.Pruning // pruneDecision is the guard's latest decision on which backups must stay.
+	removedCount          int          // removedCount counts the backups that a prune step has removed.
+	storageProtectedCount int          // storageProtectedCount counts the backups that the storage's retention policy protects.
+	copiedBackupID        string       // copiedBackupID is the ID of the backup that a copy step copies.
 }
 
-func (r *Runner) newRepositoryTask(t *step.Task) *repositoryTask {
-	return &repositoryTask{Task: t, runner: r}
+func (r *Runner) newCopyOrPruneTask(t *step.Task) *copyOrPruneTask {
+	return &copyOrPruneTask{Task: t, runner: r}
 }
 
-func describeCopyOutcome(_ context.Context, t *repositoryTask) (string, error) {
-	return fmt.Sprintf("Copied backup %s from repository %q to repository %q", t.backupID, t.Step.Copy.From,
+func describeCopyOutcome(_ context.Context, t *copyOrPruneTask) (string, error) {
+	return fmt.Sprintf("Copied backup %s from repository %q to repository %q", t.copiedBackupID, t.Step.Copy.From,
 		t.Step.Repository), nil
 }
 
 // guardCopy determines which backup the step copies. It fails if there is none, or if the run has lost a lock.
-func guardCopy(ctx context.Context, t *repositoryTask) error {
-	if t.backupID = cmp.Or(t.Step.Copy.ID, t.Progress.MadeFor(t.Step)); t.backupID == "" {
+func guardCopy(ctx context.Context, t *copyOrPruneTask) error {
+	if t.copiedBackupID = cmp.Or(t.Step.Copy.ID, t.Progress.MadeFor(t.Step)); t.copiedBackupID == "" {
 		if err := t.Observe(ctx); err != nil {
 			return err
 		}
-		t.backupID = plan.CopyNow(t.Plan, t.Step, t.Seen)
+		t.copiedBackupID = plan.CopyNow(t.Plan, t.Step, t.LatestObservation)
 	}
-	if t.backupID == "" {
-		return t.StaleError([]plan.Change{runerr.Change(plan.RepositoryGone, "",
+	if t.copiedBackupID == "" {
+		return t.StalePlanError([]plan.Change{runerr.Change(plan.RepositoryGone, "",
 			"Repository %q has no verified backup from backup %q to copy", t.Step.Copy.From, t.Step.Backup)})
 	}
 	return t.Locks.StillHolds(ctx)
 }
 
-func copyBackup(ctx context.Context, t *repositoryTask) error {
-	copied, err := runTransfer(ctx, t.Task,
+func copyBackup(ctx context.Context, t *copyOrPruneTask) error {
+	copied, err := runTransferWithStallTimeout(ctx, t.Task,
 		func(call context.Context, tell func(ports.StoreProgress)) (state.Backup, error) {
 			return t.runner.Archive.Copy(call, ports.CopyRequest{
 				Repository: t.Step.Repository,
 				From:       t.Step.Copy.From,
-				ID:         t.backupID,
+				ID:         t.copiedBackupID,
 				Backup:     t.Step.Backup,
 				SwarmID:    t.Plan.SwarmID,
 			}, tell)
@@ -73,7 +73,7 @@ func copyBackup(ctx context.Context, t *repositoryTask) error {
 	if lost := t.Locks.MayAct(); lost != nil {
 		return lost
 	}
-	return copyFailedError(t.Step, t.backupID, err)
+	return copyFailedError(t.Step, t.copiedBackupID, err)
 }
 
 // copyFailedError returns the error for a backup that is stored in its first repository but could not be copied to the
@@ -103,10 +103,10 @@ func (r *Runner) MissingLockError(s plan.Step) error {
 	return copyFailedError(s, r.Progress.MadeFor(s), err)
 }
 
-func describePruneOutcome(_ context.Context, t *repositoryTask) (string, error) {
+func describePruneOutcome(_ context.Context, t *copyOrPruneTask) (string, error) {
 	kept := ""
-	if t.retainedCount > 0 {
-		kept = fmt.Sprintf(". A retention policy still protects %d", t.retainedCount)
+	if t.storageProtectedCount > 0 {
+		kept = fmt.Sprintf(". A retention policy still protects %d", t.storageProtectedCount)
 	}
 	return fmt.Sprintf("Deleted %d of %d backups%s. Backup %s is kept", t.removedCount, len(t.Step.Prune.Remove),
 		kept, t.pruneDecision.Newest), nil
@@ -114,14 +114,14 @@ func describePruneOutcome(_ context.Context, t *repositoryTask) (string, error) 
 
 // guardPrune applies the retention rules again to a new observation. It refuses the step if the swarm has changed, or
 // if no verified backup would remain.
-func guardPrune(ctx context.Context, t *repositoryTask) error {
+func guardPrune(ctx context.Context, t *copyOrPruneTask) error {
 	return t.CheckPreconditions(ctx, func() []plan.Change {
-		r := t.Seen.Repository(t.Step.Repository)
+		r := t.LatestObservation.Repository(t.Step.Repository)
 		if r == nil || r.Looked != state.Present {
 			return []plan.Change{runerr.Change(plan.RepositoryGone, "", "Repository %q can't be read any more",
 				t.Step.Repository)}
 		}
-		now, err := plan.PruneNow(t.Plan, t.Step, t.Seen)
+		now, err := plan.PruneNow(t.Plan, t.Step, t.LatestObservation)
 		switch {
 		case err != nil:
 			return []plan.Change{runerr.Change(plan.BackupNeeded, "", "The retention rules can't be checked again: %v",
@@ -138,8 +138,8 @@ func guardPrune(ctx context.Context, t *repositoryTask) error {
 	})
 }
 
-// prune removes the step's backups one by one, and then the leftovers of interrupted uploads.
-func prune(ctx context.Context, t *repositoryTask) error {
+// removeBackupsAndUploadLeftovers removes the step's backups one by one, and then the leftovers of interrupted uploads.
+func removeBackupsAndUploadLeftovers(ctx context.Context, t *copyOrPruneTask) error {
 	stays := map[string]bool{}
 	for _, j := range t.pruneDecision.Stay {
 		stays[j.ID] = true
@@ -169,11 +169,11 @@ func prune(ctx context.Context, t *repositoryTask) error {
 	if err := t.runner.Archive.Sweep(call, t.Step.Repository); err != nil && ctx.Err() == nil {
 		t.Note(t.Step, "the leftovers of interrupted uploads could not be removed, so the next backup removes them: %v", err)
 	}
-	t.pruneSnapshots(ctx, true)
+	t.tryPruneUnusedSnapshots(ctx, true)
 	return ctx.Err()
 }
 
-func (t *repositoryTask) removeBackup(ctx context.Context, id string) error {
+func (t *copyOrPruneTask) removeBackup(ctx context.Context, id string) error {
 	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
 	removed, err := t.runner.Archive.Remove(call, ports.Removal{
@@ -189,7 +189,7 @@ func (t *repositoryTask) removeBackup(ctx context.Context, id string) error {
 		t.Result.Removed = append(t.Result.Removed, id)
 	}
 	if stays, is := errors.AsType[*ports.RetainedError](err); is {
-		t.retainedCount++
+		t.storageProtectedCount++
 		t.Note(t.Step, "%v. A later plan deletes it", stays)
 		return nil
 	}
@@ -210,8 +210,8 @@ func (t *repositoryTask) removeBackup(ctx context.Context, id string) error {
 		runerr.SentencesOf(err)+" "+done, "Once this is fixed, continue: requeen apply", err)
 }
 
-// validateRepositoryStep returns an error if a copy or prune step lacks a required field.
-func (r *Runner) validateRepositoryStep(s plan.Step) error {
+// validateCopyOrPruneStep returns an error if a copy or prune step lacks a required field.
+func (r *Runner) validateCopyOrPruneStep(s plan.Step) error {
 	of := s.Repository != "" && s.Backup != "" && r.Plan.SwarmID != ""
 	switch {
 	case s.Kind == plan.PruneBackups && (!of || s.Prune == nil):
@@ -222,13 +222,13 @@ func (r *Runner) validateRepositoryStep(s plan.Step) error {
 	return nil
 }
 
-// pruneSnapshots removes the incremental data that no backup needs. A failure only wastes space, so it is noted and
+// tryPruneUnusedSnapshots removes the incremental data that no backup needs. A failure only wastes space, so it is noted and
 // does not fail the step.
-func (t *repositoryTask) pruneSnapshots(ctx context.Context, released bool) {
+func (t *copyOrPruneTask) tryPruneUnusedSnapshots(ctx context.Context, released bool) {
 	if t.Locks.MayAct() != nil {
 		return
 	}
-	notes, err := runTransfer(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) ([]string, error) {
+	notes, err := runTransferWithStallTimeout(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) ([]string, error) {
 		return t.Optional.PruneSnapshots(call, t.Step.Repository, released, tell)
 	})
 	for _, note := range notes {
@@ -242,29 +242,29 @@ func (t *repositoryTask) pruneSnapshots(ctx context.Context, released bool) {
 
 // pruneSnapshotsAfterBackup prunes unused snapshots after an incremental backup is stored, unless a later step does so.
 // A backup block without keep rules has no prune step.
-func (t *repositoryTask) pruneSnapshotsAfterBackup(ctx context.Context, b state.Backup) {
+func (t *copyOrPruneTask) pruneSnapshotsAfterBackup(ctx context.Context, b state.Backup) {
 	prunesLater := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.PruneBackups && s.Repository == t.Step.Repository && s.ID > t.Step.ID
 	})
 	if !prunesLater && slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) {
-		t.pruneSnapshots(ctx, false)
+		t.tryPruneUnusedSnapshots(ctx, false)
 	}
 }
 
-// TakeDeferredLock takes the repository lock that the run has put off until this step. If another run holds the lock, a
+// TakeDeferredRepositoryLock takes the repository lock that the run has put off until this step. If another run holds the lock, a
 // prune step is omitted, and a copy step waits up to its timeout and then fails. The next plan catches up on both.
-func (r *Runner) TakeDeferredLock(ctx context.Context, s plan.Step) error {
+func (r *Runner) TakeDeferredRepositoryLock(ctx context.Context, s plan.Step) error {
 	if !r.Locks.Deferred[s.Repository] || r.Journal.Done(s.ID) {
 		return nil
 	}
 	var held *ports.HeldError
 	for late, told := r.Clock.Now().Add(s.Timeout()), false; ; told = true {
-		err := r.Locks.TakeDeferred(ctx, s.Repository)
+		err := r.Locks.TryDeferredRepositoryLock(ctx, s.Repository)
 		if !errors.As(err, &held) {
 			return err
 		}
 		if s.Kind != plan.CopyBackup {
-			return r.NewTask(s).Omit("Another run is using repository " + strconv.Quote(s.Repository) +
+			return r.NewTask(s).JournalStepLeftOut("Another run is using repository " + strconv.Quote(s.Repository) +
 				", so the next plan deletes these backups")
 		}
 		if !r.Clock.Now().Before(late) {
@@ -289,9 +289,9 @@ func (r *Runner) TakeDeferredLock(ctx context.Context, s plan.Step) error {
 // lockRetryInterval is the interval between attempts to take a lock that another run holds.
 const lockRetryInterval = 10 * time.Second
 
-// runTransfer runs a transfer and reports its progress. It cancels the transfer if the run loses a lock, or if there is
+// runTransferWithStallTimeout runs a transfer and reports its progress. It cancels the transfer if the run loses a lock, or if there is
 // no progress for the step's timeout.
-func runTransfer[T any](
+func runTransferWithStallTimeout[T any](
 	ctx context.Context,
 	t *step.Task,
 	transfer func(call context.Context, report func(ports.StoreProgress)) (T, error),

@@ -21,7 +21,7 @@ const nudgeAfter = 20 * time.Second
 const restartAfter = time.Minute
 
 // probeBack tells that a run is past its start, or gone, and the manager back.
-func probeBack(ctx context.Context, t *task) (done bool, seen string, err error) {
+func probeBack(ctx context.Context, t *managerBackupTask) (done bool, seen string, err error) {
 	st, found, err := t.knownRun(ctx)
 	if err != nil {
 		return false, "", err
@@ -29,7 +29,7 @@ func probeBack(ctx context.Context, t *task) (done bool, seen string, err error)
 	if found && (!atLeast(st.Phase, state.PhaseStarted) || st.UnitActive) {
 		return false, "", nil
 	}
-	if found && t.BackupRequest(t.Step).Autolocked && st.Phase != state.PhaseUnlocked {
+	if found && t.ManagerBackupRequest(t.Step).Autolocked && st.Phase != state.PhaseUnlocked {
 		return false, "", nil
 	}
 	ok, seen, err := t.isBack(ctx)
@@ -39,7 +39,7 @@ func probeBack(ctx context.Context, t *task) (done bool, seen string, err error)
 	return true, seen, nil
 }
 
-func waitStarted(ctx context.Context, t *task) (string, error) {
+func waitStarted(ctx context.Context, t *managerBackupTask) (string, error) {
 	seen := t.Routine.Mark("the backup's systemd unit started Docker on " + t.Step.Node)
 	began := t.Clock.Now()
 	err := t.Poll(ctx, t.Step.Node+" is back", func(ctx context.Context) (bool, error) {
@@ -51,7 +51,7 @@ func waitStarted(ctx context.Context, t *task) (string, error) {
 			if !t.dead(st) {
 				return false, nil
 			}
-			if err := t.startEngine(ctx); err != nil || !t.hasStartedEngine {
+			if err := t.startEngine(ctx); err != nil || !t.isEngineStartHandled {
 				return false, err
 			}
 		}
@@ -77,27 +77,27 @@ func waitStarted(ctx context.Context, t *task) (string, error) {
 // restartUnseen restarts, once, an engine that has run for a while without the swarm seeing its node
 // back. An engine can start so (seen on 28.5.2): the manager takes part, and the node stays down with
 // all its tasks until the engine is started anew.
-func (t *task) restartUnseen(ctx context.Context) error {
-	if t.hasRestartedEngine || t.IsObserveOnly {
+func (t *managerBackupTask) restartUnseen(ctx context.Context) error {
+	if t.hasRestartedEngineToRejoin || t.IsObserveOnly {
 		return nil
 	}
 	now := t.Clock.Now()
-	if t.unreachableSince.IsZero() { // a slow host may have taken most of the step's time to start its engine
-		t.unreachableSince = now
-		if enough := now.Add(restartAfter + runstate.CallTimeout); t.Deadline.Before(enough) {
+	if t.runningButUnreachableSince.IsZero() { // a slow host may have taken most of the step's time to start its engine
+		t.runningButUnreachableSince = now
+		if enough := now.Add(restartAfter + runstate.HostCallTimeout); t.Deadline.Before(enough) {
 			t.Deadline = enough
 		}
 	}
-	if now.Sub(t.unreachableSince) < restartAfter {
+	if now.Sub(t.runningButUnreachableSince) < restartAfter {
 		return nil
 	}
 	if err := t.bound(ctx); err != nil {
 		return err
 	}
-	if h := t.Seen.Host(t.Step.Node); !h.Service.Runs() || h.Engine.Locked() || !t.quorumWithout() {
+	if h := t.LatestObservation.Host(t.Step.Node); !h.Service.Runs() || h.Engine.Locked() || !t.quorumWithout() {
 		return nil
 	}
-	t.hasRestartedEngine, t.hasStartedEngine, t.hasUnlocked = true, false, false
+	t.hasRestartedEngineToRejoin, t.isEngineStartHandled, t.isUnlockHandled = true, false, false
 	t.Deadline = t.Clock.Now().Add(t.Step.Timeout())
 	return t.fromHere(ctx, "Docker runs on %s, but the swarm still lists the node as down. Restarting Docker",
 		func(ctx context.Context, run ports.Run) error {
@@ -106,10 +106,10 @@ func (t *task) restartUnseen(ctx context.Context) error {
 		})
 }
 
-func (t *task) Phase() state.Phase { return t.status.Phase }
+func (t *managerBackupTask) Phase() state.Phase { return t.lastHostStatus.Phase }
 
-func (t *task) HasTriedEngine() bool {
-	return (t.hasStartedEngine || t.hasUnlocked || engineUp(t.status)) && !t.status.UnitActive
+func (t *managerBackupTask) HasTriedEngine() bool {
+	return (t.isEngineStartHandled || t.isUnlockHandled || engineUp(t.lastHostStatus)) && !t.lastHostStatus.UnitActive
 }
 
 // engineUp tells whether the run has started the engine, or never stopped it.
@@ -121,33 +121,33 @@ func engineUp(st state.HostRun) bool {
 }
 
 // unlockFollows tells that the manager only becomes reachable in a later step.
-func (t *task) unlockFollows() bool {
+func (t *managerBackupTask) unlockFollows() bool {
 	s, ok := t.Sequence.Step(plan.Unlock)
 	return ok && s.ID != t.Step.ID && !t.Journal.Done(s.ID)
 }
 
 // startEngine starts the engine of a cut run, once, unless it is up.
-func (t *task) startEngine(ctx context.Context) error {
-	if t.hasStartedEngine || t.IsObserveOnly {
+func (t *managerBackupTask) startEngine(ctx context.Context) error {
+	if t.isEngineStartHandled || t.IsObserveOnly {
 		return nil
 	}
 	if err := t.bound(ctx); err != nil {
 		return err
 	}
-	if t.Seen.Host(t.Step.Node).Service.Runs() {
-		t.hasStartedEngine = true
+	if t.LatestObservation.Host(t.Step.Node).Service.Runs() {
+		t.isEngineStartHandled = true
 		return nil
 	}
 	if err := t.fromHere(ctx, "the backup's systemd unit on %s ended while Docker was down. Starting Docker",
 		t.runner.Hosts.StartEngine); err != nil {
 		return err
 	}
-	t.hasStartedEngine = true
+	t.isEngineStartHandled = true
 	return nil
 }
 
 // fromHere does what the host's own unit was to do, and tells why with the node's name.
-func (t *task) fromHere(ctx context.Context, why string, do func(context.Context, ports.Run) error) error {
+func (t *managerBackupTask) fromHere(ctx context.Context, why string, do func(context.Context, ports.Run) error) error {
 	if err := t.Locks.MayAct(); err != nil {
 		return step.NonRetryable(err)
 	}
@@ -157,7 +157,7 @@ func (t *task) fromHere(ctx context.Context, why string, do func(context.Context
 	return do(call, t.run())
 }
 
-func waitUnlocked(ctx context.Context, t *task) (string, error) {
+func waitUnlocked(ctx context.Context, t *managerBackupTask) (string, error) {
 	seen := ""
 	err := t.Poll(ctx, t.Step.Node+" is unlocked and back", func(ctx context.Context) (bool, error) {
 		st, found, err := t.lookRun(ctx)
@@ -168,7 +168,7 @@ func waitUnlocked(ctx context.Context, t *task) (string, error) {
 			if !t.dead(st) {
 				return false, nil
 			}
-			if err := t.unlockEngine(ctx); err != nil || !t.hasUnlocked {
+			if err := t.unlockEngine(ctx); err != nil || !t.isUnlockHandled {
 				return false, err
 			}
 		}
@@ -181,7 +181,7 @@ func waitUnlocked(ctx context.Context, t *task) (string, error) {
 		if seen = text; ok || err != nil {
 			return ok, err
 		}
-		if t.hasRestartedEngine {
+		if t.hasRestartedEngineToRejoin {
 			return false, t.unlockEngine(ctx)
 		}
 		return false, t.restartUnseen(ctx)
@@ -190,48 +190,48 @@ func waitUnlocked(ctx context.Context, t *task) (string, error) {
 }
 
 // unlockEngine unlocks the engine of a cut run, once, if it is locked.
-func (t *task) unlockEngine(ctx context.Context) error {
-	if t.hasUnlocked || t.IsObserveOnly {
+func (t *managerBackupTask) unlockEngine(ctx context.Context) error {
+	if t.isUnlockHandled || t.IsObserveOnly {
 		return nil
 	}
 	if err := t.bound(ctx); err != nil {
 		return err
 	}
-	h := t.Seen.Host(t.Step.Node)
+	h := t.LatestObservation.Host(t.Step.Node)
 	switch {
 	case !h.Service.Runs():
 		return t.startEngine(ctx)
 	case h.Engine.Active() && h.Engine.ControlAvailable:
-		t.hasUnlocked = true
+		t.isUnlockHandled = true
 		return nil
 	case !h.Engine.Locked():
 		return nil // it is on its way up
-	case !t.WouldHaveQuorum():
-		return step.ErrNoQuorum
+	case !t.WouldHaveQuorumWithStepManager():
+		return step.ErrNoQuorumForUnlock
 	}
 	if err := t.fromHere(ctx, "the backup's systemd unit on %s ended before it unlocked the manager. Unlocking the "+
 		"manager", t.runner.Hosts.Unlock); err != nil {
 		return err
 	}
-	t.hasUnlocked = true
+	t.isUnlockHandled = true
 	return nil
 }
 
 // isBack asks whether the manager is seen again.
-func (t *task) isBack(ctx context.Context) (ok bool, seen string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+func (t *managerBackupTask) isBack(ctx context.Context) (ok bool, seen string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 	defer cancel()
 	ok, seen, err = t.runner.Hosts.Reachable(ctx, t.Step.Node, t.Step.NodeID)
-	return t.SaveLastSeen(ok, t.Routine.Mark(seen), err)
+	return t.SaveDescriptionUnlessDone(ok, t.Routine.Mark(seen), err)
 }
 
 // quorumWithout tells whether the other managers are a quorum by themselves. It counts those that
 // are seen now, as a guard before a restart.
-func (t *task) quorumWithout() bool {
-	if t.Seen.Swarm == nil {
+func (t *managerBackupTask) quorumWithout() bool {
+	if t.LatestObservation.Swarm == nil {
 		return false
 	}
-	others := cluster.Counted(t.Seen.Swarm.Nodes)
+	others := cluster.Counted(t.LatestObservation.Swarm.Nodes)
 	if me := t.SwarmNode(t.Step.NodeID); me != nil && me.Reachable() {
 		others.Up--
 	}

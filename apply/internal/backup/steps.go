@@ -17,8 +17,8 @@ import (
 
 // Runner runs the backup, copy and prune steps of one plan.
 type Runner struct {
-	*step.Shared
-	Services *scaling.Services
+	*step.SharedRunState
+	Services *scaling.ServiceScaler
 	Hosts    ports.Hosts
 	Archive  ports.Archive
 	Data     ports.Data
@@ -26,70 +26,70 @@ type Runner struct {
 	meter *meter.Meter // meter sums the bytes read. It is nil until the first transfer.
 }
 
-// task holds the state of a running step that backs up a manager.
-type task struct {
+// managerBackupTask holds the state of a running step that backs up a manager.
+type managerBackupTask struct {
 	*step.Task
 	runner *Runner
 
-	status           state.HostRun // status is the last observed state of the backup on its host.
-	unitEndedSince   time.Time     // unitEndedSince is when the backup's systemd unit was first seen to have ended.
-	hasStartedEngine bool          // hasStartedEngine is set once StartEngine was called or found unnecessary.
-	hasUnlocked      bool          // hasUnlocked is set once Unlock was called or found unnecessary.
-	// hasRestartedEngine is set once the engine was restarted because it did not rejoin the swarm.
-	hasRestartedEngine bool
-	// unreachableSince is when the engine was first seen running while the swarm still listed the manager as
+	lastHostStatus       state.HostRun // status is the last observed state of the backup on its host.
+	unitEndedSince       time.Time     // unitEndedSince is when the backup's systemd unit was first seen to have ended.
+	isEngineStartHandled bool          // isEngineStartHandled is set once StartEngine was called or found unnecessary.
+	isUnlockHandled      bool          // isUnlockHandled is set once Unlock was called or found unnecessary.
+	// hasRestartedEngineToRejoin is set once the engine was restarted because it did not rejoin the swarm.
+	hasRestartedEngineToRejoin bool
+	// runningButUnreachableSince is when the engine was first seen running while the swarm still listed the manager as
 	// unreachable.
-	unreachableSince time.Time
+	runningButUnreachableSince time.Time
 }
 
-type kind = step.Kind[*task]
+type kind = step.Kind[*managerBackupTask]
 
-func (r *Runner) newTask(base *step.Task) *task {
-	t := &task{Task: base, runner: r}
-	t.Unit = t
+func (r *Runner) newTask(base *step.Task) *managerBackupTask {
+	t := &managerBackupTask{Task: base, runner: r}
+	t.ManagerBackupUnit = t
 	return t
 }
 
-func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
+func (r *Runner) task(s plan.Step) *managerBackupTask { return r.newTask(r.NewTask(s)) }
 
 // RegisterStepKinds registers the backup, copy and prune steps in the table.
-func (r *Runner) RegisterStepKinds(table step.Table) {
+func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 	step.Register(table, plan.ForBackup, r.newTask, map[plan.Kind]kind{
 		// This step starts a detached unit on the manager's host, which stops the engine, copies the swarm state, and
 		// starts and unlocks the engine by itself. The step ends once the unit has stopped the engine.
-		plan.Stop: {Probe: probeOnlyIfResumed(probeStored), Guard: guardLaunch, Act: beginBackup, Wait: waitStopped},
+		plan.Stop: {IsAlreadyDone: probeOnlyIfResumed(probeStored), CheckPreconditions: guardLaunch, Act: beginBackup, Wait: waitStopped},
 		// These steps wait for that unit, and for the leader to see the manager again. If the unit has ended early,
 		// they start or unlock the engine themselves.
-		plan.Archive: {Probe: probeOnlyIfResumed(probeStored), Wait: waitCopied, RunsAfterInterrupt: true},
-		plan.Start:   {Probe: probeOnlyIfResumed(probeBack), Wait: waitStarted, RunsAfterInterrupt: true},
-		plan.Unlock:  {Probe: probeOnlyIfResumed(probeBack), Wait: waitUnlocked, RunsAfterInterrupt: true},
-		plan.Verify:  {Probe: probeStored, Act: storeCopy, Wait: removeStoredCopy},
-		plan.CleanUp: {Probe: probeOnlyIfResumed(probeCleanedUp), Guard: guardCleanUp, Wait: cleanUp},
+		plan.Archive: {IsAlreadyDone: probeOnlyIfResumed(probeStored), Wait: waitCopied, RunsAfterInterrupt: true},
+		plan.Start:   {IsAlreadyDone: probeOnlyIfResumed(probeBack), Wait: waitStarted, RunsAfterInterrupt: true},
+		plan.Unlock:  {IsAlreadyDone: probeOnlyIfResumed(probeBack), Wait: waitUnlocked, RunsAfterInterrupt: true},
+		plan.Verify:  {IsAlreadyDone: probeStored, Act: storeCopy, Wait: removeStoredCopy},
+		plan.CleanUp: {IsAlreadyDone: probeOnlyIfResumed(probeCleanedUp), CheckPreconditions: guardCleanUp, Wait: removeEarlierBackupFiles},
 	})
 	step.Register(table, step.ForLiveBackup, r.newTask, map[plan.Kind]kind{
 		// The host's unit copies the swarm directory while the engine keeps running.
-		plan.Archive: {Probe: probeOnlyIfResumed(probeStored), Guard: guardLaunch, Act: beginBackup, Wait: waitCopied},
+		plan.Archive: {IsAlreadyDone: probeOnlyIfResumed(probeStored), CheckPreconditions: guardLaunch, Act: beginBackup, Wait: waitCopied},
 	})
 	step.Register(table, plan.ForBackup, r.newDataTask, map[plan.Kind]step.Kind[*dataTask]{
-		plan.Quiesce:     {Validate: readingPayload, Guard: guardData, Act: quiesce},
-		plan.ArchiveData: {Validate: readingPayload, Guard: guardData, Act: archiveData, Wait: dataSeen},
-		plan.Resume:      {Validate: readingPayload, Guard: guardData, Act: resumeAfterBackup, RunsAfterInterrupt: true},
+		plan.Quiesce:     {Validate: readingPayload, CheckPreconditions: guardData, Act: quiesce},
+		plan.ArchiveData: {Validate: readingPayload, CheckPreconditions: guardData, Act: archiveData, Wait: dataSeen},
+		plan.Resume:      {Validate: readingPayload, CheckPreconditions: guardData, Act: resumeAfterBackup, RunsAfterInterrupt: true},
 	})
-	step.Register(table, plan.ForKeeping, r.newRepositoryTask, map[plan.Kind]step.Kind[*repositoryTask]{
+	step.Register(table, plan.ForKeeping, r.newCopyOrPruneTask, map[plan.Kind]step.Kind[*copyOrPruneTask]{
 		// A copy between repositories depends on no host, and not on the swarm.
-		plan.CopyBackup: {Validate: r.validateRepositoryStep, Guard: guardCopy, Act: copyBackup, Wait: describeCopyOutcome},
+		plan.CopyBackup: {Validate: r.validateCopyOrPruneStep, CheckPreconditions: guardCopy, Act: copyBackup, Wait: describeCopyOutcome},
 		// The guard applies the retention rules again, so that no backup is removed that has become necessary. Removal
 		// is requested even for a backup that seems gone, since an interrupted attempt may have left a part of it.
-		plan.PruneBackups: {Validate: r.validateRepositoryStep, Guard: guardPrune, Act: prune, Wait: describePruneOutcome},
+		plan.PruneBackups: {Validate: r.validateCopyOrPruneStep, CheckPreconditions: guardPrune, Act: removeBackupsAndUploadLeftovers, Wait: describePruneOutcome},
 	})
 }
 
-// probe reports whether a step's effect is already in place, with a description of the evidence.
-type probe = func(context.Context, *task) (done bool, seen string, err error)
+// stepDoneProbe reports whether a step's effect is already in place, with a description of the evidence.
+type stepDoneProbe = func(context.Context, *managerBackupTask) (done bool, seen string, err error)
 
 // probeOnlyIfResumed wraps a probe so that it runs only for a backup that an earlier run or attempt has begun.
-func probeOnlyIfResumed(p probe) probe {
-	return func(ctx context.Context, t *task) (bool, string, error) {
+func probeOnlyIfResumed(p stepDoneProbe) stepDoneProbe {
+	return func(ctx context.Context, t *managerBackupTask) (bool, string, error) {
 		if t.Step.Run == "" && !t.Result.Resumed {
 			return false, "", nil
 		}
@@ -97,9 +97,9 @@ func probeOnlyIfResumed(p probe) probe {
 	}
 }
 
-// PrepareHosts assigns an ID to each remaining backup, and prepares its host. continueWithOthers decides whether a host
+// AssignIDsAndPrepareHosts assigns an ID to each remaining backup, and prepares its host. continueWithOthers decides whether a host
 // that can't be prepared ends the run.
-func (r *Runner) PrepareHosts(ctx context.Context, continueWithOthers func(context.Context, plan.Step, error) error) error {
+func (r *Runner) AssignIDsAndPrepareHosts(ctx context.Context, continueWithOthers func(context.Context, plan.Step, error) error) error {
 	for _, q := range r.Progress.Backups {
 		isOnHostOrStored := q.OnHost || q.Gone
 		if q.Met || isOnHostOrStored || r.Journal.Done(q.Last().ID) || q.First().Kind == plan.CleanUp {
@@ -112,7 +112,7 @@ func (r *Runner) PrepareHosts(ctx context.Context, continueWithOthers func(conte
 		if err := r.readAnew(q); err != nil {
 			return err
 		}
-		run := r.BackupRequest(q.First())
+		run := r.ManagerBackupRequest(q.First())
 		run.Later = r.Plan.Recovery != nil
 		if err := r.Hosts.Ready(ctx, run); err != nil {
 			if run.Later && r.Progress.Restores() && ctx.Err() == nil {
@@ -166,8 +166,8 @@ func (r *Runner) checkNodeSnapshots(ctx context.Context, s plan.Step, node strin
 	}
 }
 
-// sweepTimeout limits the search of one repository for the leftovers of failed backups.
-const sweepTimeout = 2 * time.Minute
+// failedUploadSearchTimeout limits the search of one repository for the leftovers of failed backups.
+const failedUploadSearchTimeout = 2 * time.Minute
 
 // removeFailedUploads removes the data that failed backups have uploaded, before the run uploads more. Nothing else
 // removes that data until a backup succeeds, and it could fill the repository. Nothing is removed during a recovery, or
@@ -185,7 +185,7 @@ func (r *Runner) removeFailedUploads(ctx context.Context) {
 			continue
 		}
 		swept[s.Repository] = true
-		call, cancel := context.WithTimeout(ctx, sweepTimeout)
+		call, cancel := context.WithTimeout(ctx, failedUploadSearchTimeout)
 		if err := r.Archive.Sweep(call, s.Repository); err != nil {
 			r.Note(s, "the leftovers of failed backups could not be removed, so the next backup removes them: %v", err)
 		}
@@ -193,9 +193,9 @@ func (r *Runner) removeFailedUploads(ctx context.Context) {
 	}
 }
 
-// DetectUnjournalledRuns returns a change for each backup that began on one of the plan's hosts after the plan was
+// DetectUnjournalledBackups returns a change for each backup that began on one of the plan's hosts after the plan was
 // made, and is not in the journal. Either another machine has partly applied the plan, or the journal is lost.
-func (r *Runner) DetectUnjournalledRuns() []plan.Change {
+func (r *Runner) DetectUnjournalledBackups() []plan.Change {
 	known := map[string]bool{}
 	for _, q := range r.Progress.Backups {
 		known[q.ID] = true
@@ -203,7 +203,7 @@ func (r *Runner) DetectUnjournalledRuns() []plan.Change {
 	planned := r.Plan.PlannedAt.UTC().Format(state.IDTime)
 	var list []plan.Change
 	for _, print := range r.Plan.Fingerprint.Hosts {
-		h := r.Seen.Host(print.Name)
+		h := r.LatestObservation.Host(print.Name)
 		if h == nil {
 			continue
 		}

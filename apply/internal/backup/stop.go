@@ -21,12 +21,12 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-func probeStored(_ context.Context, t *task) (bool, string, error) {
+func probeStored(_ context.Context, t *managerBackupTask) (bool, string, error) {
 	return t.Sequence.Gone, "the backup is already stored", nil
 }
 
 // guardLaunch is guardStop, which may take long. After an interrupt no backup begins.
-func guardLaunch(ctx context.Context, t *task) error {
+func guardLaunch(ctx context.Context, t *managerBackupTask) error {
 	err := guardStop(ctx, t)
 	if err == nil && t.Step.BeginsBackup() && t.IsStopRequested() {
 		return runerr.ErrInterrupted
@@ -35,24 +35,24 @@ func guardLaunch(ctx context.Context, t *task) error {
 }
 
 // guardStop looks whether the manager may be stopped now, or copied while it runs.
-func guardStop(ctx context.Context, t *task) error {
+func guardStop(ctx context.Context, t *managerBackupTask) error {
 	if t.Sequence.OnHost {
 		return nil
 	}
 	if err := t.PollHost(ctx, t.CheckHostReachable); err != nil {
 		return err
 	}
-	if plan.Satisfied(t.Plan, t.Seen, t.Step.Backup) {
-		return step.ErrGoalAlreadyMet
+	if plan.Satisfied(t.Plan, t.LatestObservation, t.Step.Backup) {
+		return step.ErrBackupAlreadyMade
 	}
 	unfit := t.unstoppable
 	if t.Step.Live {
 		unfit = t.unreachable
 	}
 	if list := unfit(); len(list) > 0 {
-		return t.StaleError(list)
+		return t.StalePlanError(list)
 	}
-	h := t.Seen.Host(t.Step.Node)
+	h := t.LatestObservation.Host(t.Step.Node)
 	if token := t.Locks.HighestLock(); h.RunToken > token {
 		return runerr.OfStep(t.Step, diag.RunTokenRefused, "A newer run has used "+t.Step.Node,
 			fmt.Sprintf("Another run has taken over the lock (run token %d, this run has %d). Nothing was stopped.", h.RunToken, token),
@@ -75,14 +75,14 @@ func guardStop(ctx context.Context, t *task) error {
 
 // beforeCopy notes how the swarm is right before it is copied, and anew for each copy: what was written
 // since an earlier try has to be in this one.
-func (t *task) beforeCopy() {
-	h := t.Seen.Host(t.Step.Node)
-	t.Sequence.Facts = journal.Facts{MinIndex: t.Seen.Swarm.VersionIndex, EngineVersion: h.Engine.Version, Address: cmp.Or(h.Engine.NodeAddr, h.Address), SeenAt: t.Seen.ObservedAt}
+func (t *managerBackupTask) beforeCopy() {
+	h := t.LatestObservation.Host(t.Step.Node)
+	t.Sequence.Facts = journal.Facts{MinIndex: t.LatestObservation.Swarm.VersionIndex, EngineVersion: h.Engine.Version, Address: cmp.Or(h.Engine.NodeAddr, h.Address), SeenAt: t.LatestObservation.ObservedAt}
 }
 
 // beginBackup launches the run. An error may come after the host took over, as
 // when the connection drops: then the host knows the run.
-func beginBackup(ctx context.Context, t *task) error {
+func beginBackup(ctx context.Context, t *managerBackupTask) error {
 	if t.Sequence.OnHost {
 		return nil
 	}
@@ -111,7 +111,7 @@ func beginBackup(ctx context.Context, t *task) error {
 }
 
 // pollRun waits until the host's run has come far enough. A run that the host does not know any more is an error.
-func (t *task) pollRun(ctx context.Context, what string, hasReached func(state.HostRun) (bool, error)) error {
+func (t *managerBackupTask) pollRun(ctx context.Context, what string, hasReached func(state.HostRun) (bool, error)) error {
 	return t.Poll(ctx, what, func(ctx context.Context) (bool, error) {
 		st, found, err := t.lookRun(ctx)
 		switch {
@@ -126,7 +126,7 @@ func (t *task) pollRun(ctx context.Context, what string, hasReached func(state.H
 	})
 }
 
-func waitStopped(ctx context.Context, t *task) (string, error) {
+func waitStopped(ctx context.Context, t *managerBackupTask) (string, error) {
 	err := t.pollRun(ctx, "Docker has stopped on "+t.Step.Node, func(st state.HostRun) (bool, error) {
 		switch st.Phase {
 		case state.PhaseFailed:
@@ -142,7 +142,7 @@ func waitStopped(ctx context.Context, t *task) (string, error) {
 	return t.Routine.Mark("the backup's systemd unit stopped Docker on " + t.Step.Node), err
 }
 
-func waitCopied(ctx context.Context, t *task) (string, error) {
+func waitCopied(ctx context.Context, t *managerBackupTask) (string, error) {
 	err := t.pollRun(ctx, "the swarm state of "+t.Step.Node+" is copied", func(st state.HostRun) (bool, error) {
 		switch {
 		case copied(st):
@@ -180,7 +180,7 @@ func atLeast(have, want state.Phase) bool { return phaseOrder[have] >= phaseOrde
 
 // runFailed is the final error of a run that failed before its copy was whole,
 // nil for one whose copy is good.
-func (t *task) runFailed(st state.HostRun) error {
+func (t *managerBackupTask) runFailed(st state.HostRun) error {
 	if copied(st) {
 		return nil
 	}
@@ -193,7 +193,7 @@ func (t *task) runFailed(st state.HostRun) error {
 		"Once this is fixed, run requeen apply again to make a new copy.")
 }
 
-func (t *task) notIntact() error {
+func (t *managerBackupTask) notIntact() error {
 	if t.Step.Live {
 		return t.again("The copy on "+t.Step.Node+" can't be trusted", "The host was restarted before the copy was safely on its disk. No backup was made.",
 			"To make a new copy: requeen apply")
@@ -203,46 +203,46 @@ func (t *task) notIntact() error {
 		"Make sure that nothing starts Docker during the backup (docker.socket, configuration management, an upgrade). Then make a new copy: requeen apply")
 }
 
-func (t *task) unitEnded(when string) error {
+func (t *managerBackupTask) unitEnded(when string) error {
 	return t.again("The backup's systemd unit on "+t.Step.Node+" ended "+when,
 		"The host may have been restarted, or the unit was killed. No backup was made.",
 		"To make a new copy: requeen apply")
 }
 
 // again is the final error of a run that can only be started over.
-func (t *task) again(summary, detail, remedy string) error {
+func (t *managerBackupTask) again(summary, detail, remedy string) error {
 	e := runerr.OfStep(t.Step, "", summary, detail, remedy, nil)
 	runerr.TraitsOf(e).Again = true
 	return step.NonRetryable(e)
 }
 
 // vanished is the error of a run that the host had and does not know any more.
-func vanished(t *task) error {
+func vanished(t *managerBackupTask) error {
 	return runerr.OfStep(t.Step, diag.PlanStale, t.Step.Node+" no longer has run "+t.Sequence.ID,
 		"The run's files were removed from the host, and the repository has no backup from it.",
 		"Make a new plan: requeen plan", nil)
 }
 
 // run is the port's word for the step's run.
-func (t *task) run() ports.Run {
-	run := t.BackupRequest(t.Step)
-	run.Backup, run.Repository = cmp.Or(run.Backup, t.status.Backup), cmp.Or(run.Repository, t.status.Repository)
+func (t *managerBackupTask) run() ports.Run {
+	run := t.ManagerBackupRequest(t.Step)
+	run.Backup, run.Repository = cmp.Or(run.Backup, t.lastHostStatus.Backup), cmp.Or(run.Repository, t.lastHostStatus.Repository)
 	return run
 }
 
 // lookRun asks how far the host's run has come.
-func (t *task) lookRun(ctx context.Context) (state.HostRun, bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+func (t *managerBackupTask) lookRun(ctx context.Context) (state.HostRun, bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 	defer cancel()
 	st, found, err := t.runner.Hosts.RunStatus(ctx, t.Step.Node, t.Sequence.ID)
 	if err == nil && found {
-		t.status = st
+		t.lastHostStatus = st
 	}
 	return st, found, err
 }
 
 // dead tells that the unit has ended, seen over a few seconds.
-func (t *task) dead(st state.HostRun) bool {
+func (t *managerBackupTask) dead(st state.HostRun) bool {
 	if st.UnitActive {
 		t.unitEndedSince = time.Time{}
 		return false
@@ -250,16 +250,16 @@ func (t *task) dead(st state.HostRun) bool {
 	if t.unitEndedSince.IsZero() {
 		t.unitEndedSince = t.Clock.Now()
 	}
-	return t.Clock.Now().Sub(t.unitEndedSince) >= runstate.InactiveGracePeriod
+	return t.Clock.Now().Sub(t.unitEndedSince) >= runstate.SystemdUnitInactiveGracePeriod
 }
 
 // knownRun polls until the host has said whether it knows the run.
-func (t *task) knownRun(ctx context.Context) (state.HostRun, bool, error) {
+func (t *managerBackupTask) knownRun(ctx context.Context) (state.HostRun, bool, error) {
 	return t.awaitRun(ctx, func(state.HostRun) bool { return true })
 }
 
 // awaitRun polls until the host has said that it does not know the run, or that it is in a state to be believed.
-func (t *task) awaitRun(ctx context.Context, isSure func(state.HostRun) bool) (st state.HostRun, found bool, err error) {
+func (t *managerBackupTask) awaitRun(ctx context.Context, isSure func(state.HostRun) bool) (st state.HostRun, found bool, err error) {
 	err = t.Poll(ctx, t.Step.Node+" reports the state of its backup", func(ctx context.Context) (done bool, err error) {
 		st, found, err = t.lookRun(ctx)
 		return err == nil && (!found || isSure(st)), err
@@ -269,19 +269,19 @@ func (t *task) awaitRun(ctx context.Context, isSure func(state.HostRun) bool) (s
 
 // moved tells what about the step's host is not as the plan has it: the
 // machine, its key, the node and the swarm (safety rule 17).
-func (t *task) moved() []plan.Change {
-	all := plan.Stale(t.Plan, t.Seen, plan.Done{Steps: t.Step.ID - 1, Node: t.Step.Node, Replaced: true})
+func (t *managerBackupTask) moved() []plan.Change {
+	all := plan.Stale(t.Plan, t.LatestObservation, plan.Done{Steps: t.Step.ID - 1, Node: t.Step.Node, Replaced: true})
 	return lists.Filter(all, func(c plan.Change) bool { return c.Kind == plan.HostChanged && c.Node == t.Step.Node })
 }
 
 // unstoppable tells what is in the way of stopping the step's manager now. It counts by itself, apart
 // from the planner: a fault of the plan must not cost the quorum.
-func (t *task) unstoppable() []plan.Change {
+func (t *managerBackupTask) unstoppable() []plan.Change {
 	list := t.unreachable()
-	if t.Seen.Swarm == nil {
+	if t.LatestObservation.Swarm == nil {
 		return list
 	}
-	tally := cluster.Counted(t.Seen.Swarm.Nodes)
+	tally := cluster.Counted(t.LatestObservation.Swarm.Nodes)
 	alone := tally.Managers == 1 && t.Step.Margin.Managers <= 1
 	if tally.Spare() < 1 && !alone {
 		list = append(list, runerr.Change(plan.ManagerLost, t.Step.Node,
@@ -292,9 +292,9 @@ func (t *task) unstoppable() []plan.Change {
 
 // unreachable tells what is in the way of copying the step's manager now: without a leader nobody can
 // say how much of the swarm's state the copy has to hold.
-func (t *task) unreachable() []plan.Change {
-	list := runstate.WithoutAlreadyDone(plan.Stale(t.Plan, t.Seen, plan.Done{Steps: t.Step.ID - 1, Replaced: true}))
-	if t.Seen.Swarm == nil {
+func (t *managerBackupTask) unreachable() []plan.Change {
+	list := runstate.WithoutAlreadyDoneChanges(plan.Stale(t.Plan, t.LatestObservation, plan.Done{Steps: t.Step.ID - 1, Replaced: true}))
+	if t.LatestObservation.Swarm == nil {
 		return append(list, runerr.Change(plan.SwarmGone, "", "No manager answers for the swarm"))
 	}
 	if me := t.SwarmNode(t.Step.NodeID); me == nil || !me.Reachable() {
@@ -304,12 +304,12 @@ func (t *task) unreachable() []plan.Change {
 }
 
 // bound looks again and is a final error when the host is not the plan's.
-func (t *task) bound(ctx context.Context) error {
+func (t *managerBackupTask) bound(ctx context.Context) error {
 	if err := t.CheckHostReachable(ctx); err != nil {
 		return err
 	}
 	if list := t.moved(); len(list) > 0 {
-		return step.NonRetryable(t.StaleError(list))
+		return step.NonRetryable(t.StalePlanError(list))
 	}
 	return nil
 }

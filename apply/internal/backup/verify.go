@@ -20,12 +20,12 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-func removeStoredCopy(ctx context.Context, t *task) (string, error) {
+func removeStoredCopy(ctx context.Context, t *managerBackupTask) (string, error) {
 	return fmt.Sprintf("Stored backup %s in repository %q", t.Sequence.ID, t.Step.Repository), t.removeRun(ctx)
 }
 
 // storeCopy stores the backup unless its manifest is there.
-func storeCopy(ctx context.Context, t *task) error {
+func storeCopy(ctx context.Context, t *managerBackupTask) error {
 	backup, found, err := t.find(ctx)
 	if err != nil {
 		return err
@@ -63,7 +63,7 @@ func storeCopy(ctx context.Context, t *task) error {
 	return t.Record(journal.Record{Type: journal.Stored})
 }
 
-func (t *task) find(ctx context.Context) (state.Backup, bool, error) {
+func (t *managerBackupTask) find(ctx context.Context) (state.Backup, bool, error) {
 	backup, found, err := t.runner.Archive.Find(ctx, t.Step.Repository, t.Sequence.ID)
 	if err != nil && ctx.Err() == nil {
 		err = runerr.OfStep(t.Step, diag.RepositoryUnusable, fmt.Sprintf("Repository %q can't be read", t.Step.Repository),
@@ -76,7 +76,7 @@ func (t *task) find(ctx context.Context) (state.Backup, bool, error) {
 // liveTries is how often a running manager is copied until a copy holds all that it has to.
 const liveTries = 5
 
-func (t *task) store(ctx context.Context) (state.Backup, error) {
+func (t *managerBackupTask) store(ctx context.Context) (state.Backup, error) {
 	for try := 1; ; try++ {
 		copied, err := t.wholeCopy(ctx)
 		if err != nil {
@@ -95,12 +95,12 @@ func (t *task) store(ctx context.Context) (state.Backup, error) {
 }
 
 // copyAgain has the host copy a running manager once more, for the same backup.
-func (t *task) copyAgain(ctx context.Context) error {
+func (t *managerBackupTask) copyAgain(ctx context.Context) error {
 	if err := t.Locks.MayAct(); err != nil {
 		return err
 	}
 	t.Sequence.OnHost = false
-	if t.Seen.Swarm != nil {
+	if t.LatestObservation.Swarm != nil {
 		t.beforeCopy()
 	}
 	if err := beginBackup(ctx, t); err != nil {
@@ -111,7 +111,7 @@ func (t *task) copyAgain(ctx context.Context) error {
 }
 
 // wholeCopy finds the run's copy on the host, and that the host is the plan's.
-func (t *task) wholeCopy(ctx context.Context) (state.HostRun, error) {
+func (t *managerBackupTask) wholeCopy(ctx context.Context) (state.HostRun, error) {
 	st, found, err := t.knownRun(ctx)
 	if err != nil {
 		return st, err
@@ -126,7 +126,7 @@ func (t *task) wholeCopy(ctx context.Context) (state.HostRun, error) {
 }
 
 // callStore stores for as long as anything of it moves, and stops when a lock is lost.
-func (t *task) callStore(ctx context.Context, st state.HostRun) (state.Backup, error) {
+func (t *managerBackupTask) callStore(ctx context.Context, st state.HostRun) (state.Backup, error) {
 	if err := t.Locks.MayAct(); err != nil {
 		return state.Backup{}, err
 	}
@@ -135,30 +135,30 @@ func (t *task) callStore(ctx context.Context, st state.HostRun) (state.Backup, e
 		ctx, end = context.WithTimeout(ctx, oldCopyTime)
 		defer end()
 	}
-	backup, err := runTransfer(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) (state.Backup, error) {
+	backup, err := runTransferWithStallTimeout(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) (state.Backup, error) {
 		return t.runner.Archive.Store(call, t.storeRequest(st), tell)
 	})
 	if err == nil {
-		t.runner.newRepositoryTask(t.Task).pruneSnapshotsAfterBackup(ctx, backup)
+		t.runner.newCopyOrPruneTask(t.Task).pruneSnapshotsAfterBackup(ctx, backup)
 	}
 	t.Deadline = t.Clock.Now().Add(t.Step.Timeout()) // for what is left to do
 	return backup, err
 }
 
-func (t *task) storeRequest(st state.HostRun) ports.StoreRequest {
+func (t *managerBackupTask) storeRequest(st state.HostRun) ports.StoreRequest {
 	req := ports.StoreRequest{Run: t.run(), Status: st, MinIndex: t.Sequence.Facts.MinIndex, SeenAt: t.Sequence.Facts.SeenAt,
 		EngineVersion: t.Sequence.Facts.EngineVersion, Address: t.Sequence.Facts.Address, ToolVersion: t.Request.ToolVersion,
-		DataRoots: dataRoots(t.Seen), Data: t.Progress.DataOf(t.Sequence), Emptied: slices.Contains(t.Request.Approval.Codes, diag.SuspectBackup), Drill: t.Step.Drill,
-		DrillCommands: t.drillCommands(), Nodes: backupNodes(t.Seen), Omitted: omissions(t.Plan), Containers: t.Step.StoredContainers, Excluded: t.Step.Excluded,
+		DataRoots: dataRoots(t.LatestObservation), Data: t.Progress.DataOf(t.Sequence), Emptied: slices.Contains(t.Request.Approval.Codes, diag.SuspectBackup), Drill: t.Step.Drill,
+		DrillCommands: t.drillCommands(), Nodes: backupNodes(t.LatestObservation), Omitted: omissions(t.Plan), Containers: t.Step.StoredContainers, Excluded: t.Step.Excluded,
 		Homeless: t.Step.Homeless, TaskImages: t.Step.TaskImages, Only: t.Step.Only, Quick: t.Step.Quick,
 		AfterRestore: t.Step.AfterRestore, Managers: t.ManagersToCall()}
-	if t.Seen.Swarm != nil {
-		req.Services = t.Seen.Swarm.Applications
+	if t.LatestObservation.Swarm != nil {
+		req.Services = t.LatestObservation.Swarm.Applications
 	}
 	req.TaskImages = slices.DeleteFunc(slices.Clone(req.TaskImages), func(i state.TaskImage) bool { return t.isReplacedImage(i.ID, req.Data) })
 	t.markAccepted(req.Data)
 	req.Accepted = lists.Filter(lists.Map(req.Data, func(d ports.StoredData) string { return d.Data.ID() }), t.Request.Approval.Accepts)
-	h := t.Seen.Host(t.Step.Node)
+	h := t.LatestObservation.Host(t.Step.Node)
 	if h != nil && st.Live { // it may have been upgraded since, and a copy of it is for no older engine
 		req.EngineVersion = cmp.Or(h.Engine.Version, req.EngineVersion)
 	}
@@ -169,7 +169,7 @@ func (t *task) storeRequest(st state.HostRun) ports.StoreRequest {
 }
 
 // isReplacedImage reports whether a deployment removed a planned image, so that its successor was stored.
-func (t *task) isReplacedImage(id string, stored []ports.StoredData) bool {
+func (t *managerBackupTask) isReplacedImage(id string, stored []ports.StoredData) bool {
 	return slices.ContainsFunc(t.Plan.Steps, func(step plan.Step) bool {
 		return step.Data != nil && slices.ContainsFunc(step.Data.Sources, func(s plan.DataSource) bool {
 			isOther := func(d ports.StoredData) bool {
@@ -188,10 +188,12 @@ func backupNodes(seen *state.State) (list []state.BackupNode) {
 	}
 	misaddressed := cluster.MisaddressedHosts(seen)
 	for _, m := range misaddressed { // Recording the wrong block would hide the problem from later runs.
-		list = append(list, m.Recorded)
+		list = append(list, m.NodeInBackup)
 	}
 	for _, h := range seen.Hosts {
-		isInvolved := func(m cluster.MisaddressedHost) bool { return m.Found.Name == h.Name || m.Recorded.Name == h.Name }
+		isInvolved := func(m cluster.MisaddressedHost) bool {
+			return m.ObservedHost.Name == h.Name || m.NodeInBackup.Name == h.Name
+		}
 		if slices.ContainsFunc(misaddressed, isInvolved) {
 			continue
 		}
@@ -221,7 +223,7 @@ func dataRoots(seen *state.State) map[string]string {
 
 // storeFailed says what becomes of the copy: one that does not verify is
 // removed, any other is kept, so that the next try needs no second stop.
-func (t *task) storeFailed(ctx context.Context, err error) error {
+func (t *managerBackupTask) storeFailed(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
@@ -249,7 +251,7 @@ func (t *task) storeFailed(ctx context.Context, err error) error {
 		"Once this is fixed, run requeen apply again. It does not stop a manager a second time.", err)
 }
 
-func (t *task) copyStays() string {
+func (t *managerBackupTask) copyStays() string {
 	if t.Step.Live {
 		return "The copy stays on " + t.Step.Node + ", where a later apply finds it."
 	}
@@ -257,7 +259,7 @@ func (t *task) copyStays() string {
 }
 
 // removeRun removes what the run left on its host.
-func (t *task) removeRun(ctx context.Context) error {
+func (t *managerBackupTask) removeRun(ctx context.Context) error {
 	return t.Poll(ctx, t.Step.Node+" is cleaned up", func(ctx context.Context) (bool, error) {
 		if err := t.Locks.MayAct(); err != nil {
 			return false, step.NonRetryable(err)
@@ -270,14 +272,14 @@ func (t *task) removeRun(ctx context.Context) error {
 }
 
 // drillCommands are those of the step that judge the backup's data.
-func (t *task) drillCommands() (list []ports.DrillCommand) {
+func (t *managerBackupTask) drillCommands() (list []ports.DrillCommand) {
 	return lists.Map(t.Step.DrillCommands, func(c plan.DataCommand) ports.DrillCommand {
 		return ports.DrillCommand{Source: c.Source, Args: c.Args, Seconds: c.TimeoutSeconds}
 	})
 }
 
 // noteDrill tells what a drill before the storing could not try, and what the commands wrote that ended badly.
-func (t *task) noteDrill(id string, d state.Drill) {
+func (t *managerBackupTask) noteDrill(id string, d state.Drill) {
 	if d.Untried != "" {
 		t.Note(t.Step, "Backup %s was stored without a drill on %s: %s", id, t.Step.Drill, d.Untried)
 	}
@@ -294,11 +296,11 @@ func (t *task) noteDrill(id string, d state.Drill) {
 }
 
 // acceptedCopy returns the suspect copy before a new one, if the run's approval covers it.
-func (t *task) acceptedCopy(b state.Backup, d state.BackupData) *state.BackupData {
+func (t *managerBackupTask) acceptedCopy(b state.Backup, d state.BackupData) *state.BackupData {
 	if d.Missing || !t.Request.Approval.Accepts(d.ID()) {
 		return nil
 	}
-	if last := plan.NewestWith(t.Seen, b, d.ID()); last != nil && last.Holds(d.ID()) && last.Source(d.ID()).IsSuspect() {
+	if last := plan.NewestWith(t.LatestObservation, b, d.ID()); last != nil && last.Holds(d.ID()) && last.Source(d.ID()).IsSuspect() {
 		return last.Source(d.ID())
 	}
 	return nil
@@ -326,14 +328,14 @@ func omissions(p *plan.Plan) *state.BackupOmissions {
 
 // leftOut is what a backup that was stored just now does not hold, by what was journalled
 // while it was read.
-func (t *task) leftOut(b state.Backup) []ports.LeftOut {
+func (t *managerBackupTask) leftOut(b state.Backup) []ports.LeftOut {
 	var list []ports.LeftOut
 	for _, d := range t.Progress.DataOf(t.Sequence) {
 		if !d.Data.Missing {
 			continue
 		}
 		out := ports.LeftOut{Source: d.Data.ID(), Node: d.Data.Node, Reason: d.Data.Failure}
-		if last := plan.NewestWith(t.Seen, b, out.Source); last != nil {
+		if last := plan.NewestWith(t.LatestObservation, b, out.Source); last != nil {
 			out.LastBackup, out.LastAt = last.ID, last.TakenAt
 		}
 		list = append(list, out)
@@ -346,7 +348,7 @@ func (t *task) leftOut(b state.Backup) []ports.LeftOut {
 const oldCopyTime = 5 * time.Minute
 
 // markAccepted marks the copies for which a person has given up the earlier ones, by an approval or by a restore.
-func (t *task) markAccepted(list []ports.StoredData) {
+func (t *managerBackupTask) markAccepted(list []ports.StoredData) {
 	planned := map[string]plan.DataSource{}
 	for _, s := range t.Plan.Steps {
 		if s.Data == nil || s.Backup != t.Step.Backup {
@@ -359,7 +361,7 @@ func (t *task) markAccepted(list []ports.StoredData) {
 	for i := range list {
 		d := &list[i].Data
 		source := planned[d.ID()]
-		id := source.Kind + "." + state.SourceName(cmp.Or(source.Volume, source.Path), "")
+		id := source.Kind + "." + state.DiscoveredSourceName(cmp.Or(source.Volume, source.Path), "")
 		isApproved := source.IsOtherDirectory && slices.Contains(t.Request.Approval.Codes, diag.DataLeftBehind+":"+id)
 		d.IsOtherDirectory, d.IsRenewed = source.IsOtherDirectory && !isApproved, source.IsRenewed
 		startsNewHistory := source.IsAccepted || source.IsRenewed

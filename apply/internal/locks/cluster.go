@@ -14,9 +14,9 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// lockCluster takes the cluster lock if the run needs it, and waits out a leader election. If no manager answers for
+// lockClusterOrMarkPending takes the cluster lock if the run needs it, and waits out a leader election. If no manager answers for
 // the swarm, it marks the lock as pending and returns nil.
-func (r *Set) lockCluster(ctx context.Context) error {
+func (r *Set) lockClusterOrMarkPending(ctx context.Context) error {
 	if _, isNeeded := r.lockNeed(""); !isNeeded || r.Locker == nil || r.cluster != nil {
 		return nil
 	}
@@ -25,13 +25,13 @@ func (r *Set) lockCluster(ctx context.Context) error {
 		lock, err := r.lockOnce(ctx, "", func(ctx context.Context) (ports.Lock, error) {
 			return r.Locker.LockCluster(ctx, ports.LockRequest{
 				Cluster:             r.Plan.Cluster,
-				SwarmID:             r.lockedSwarmID(),
+				SwarmID:             r.swarmIDStoringClusterLock(),
 				Run:                 r.Request.Digest,
 				Owner:               r.Request.Owner,
 				Above:               max(r.HighestLock(), r.highestToken()),
 				Through:             through,
 				Locked:              r.repositoriesLockedByOthers(),
-				AreSchedulesCurrent: r.Seen.SchedulesRunOnly(r.Request.ToolVersion),
+				AreSchedulesCurrent: r.LatestObservation.SchedulesRunOnly(r.Request.ToolVersion),
 			})
 		})
 		if err == nil {
@@ -39,7 +39,7 @@ func (r *Set) lockCluster(ctx context.Context) error {
 			r.held = append(r.held, heldLock{"", lock})
 			return nil
 		}
-		if errors.Is(err, ports.ErrNoManager) && (r.Seen.Swarm == nil || len(through) == 0) {
+		if errors.Is(err, ports.ErrNoManager) && (r.LatestObservation.Swarm == nil || len(through) == 0) {
 			r.clusterPending = true
 			return nil
 		}
@@ -55,10 +55,10 @@ func (r *Set) lockCluster(ctx context.Context) error {
 	}
 }
 
-// lockedSwarmID returns the ID of the swarm that stores the cluster lock. That is normally the plan's swarm. If a
+// swarmIDStoringClusterLock returns the ID of the swarm that stores the cluster lock. That is normally the plan's swarm. If a
 // restore replaces a swarm that was created in the meantime, it is the latter until the replacement.
-func (r *Set) lockedSwarmID() string {
-	if seen := r.Seen.Swarm; seen != nil && seen.ID == r.Plan.Fingerprint.SwarmID {
+func (r *Set) swarmIDStoringClusterLock() string {
+	if seen := r.LatestObservation.Swarm; seen != nil && seen.ID == r.Plan.Fingerprint.SwarmID {
 		return seen.ID
 	}
 	return r.Plan.SwarmID
@@ -67,7 +67,7 @@ func (r *Set) lockedSwarmID() string {
 // repositoriesLockedByOthers returns the repositories that this run needs and that were locked when last observed.
 func (r *Set) repositoriesLockedByOthers() []string {
 	return slices.DeleteFunc(r.repositories(), func(name string) bool {
-		return !slices.ContainsFunc(r.Seen.Repositories, func(repo state.Repository) bool {
+		return !slices.ContainsFunc(r.LatestObservation.Repositories, func(repo state.Repository) bool {
 			return repo.Name == name && repo.Lock != nil
 		})
 	})
@@ -77,11 +77,11 @@ func (r *Set) repositoriesLockedByOthers() []string {
 // started come first, since no observation shows them yet. The result is empty if no manager answers, or if the run is
 // about to replace the swarm that answers.
 func (r *Set) managersForLocking() []ports.Manager {
-	if r.Seen.Swarm == nil && len(r.finishedSwarmStartSteps()) == 0 || r.IsReplacingSwarm() {
+	if r.LatestObservation.Swarm == nil && len(r.finishedSwarmOrEngineStarts()) == 0 || r.IsReplacingSwarm() {
 		return nil
 	}
-	list := lists.Map(r.finishedSwarmStartSteps(), func(s plan.Step) ports.Manager { return ports.Manager{Name: s.Node} })
-	for _, m := range runstate.AvailableManagers(r.Seen) {
+	list := lists.Map(r.finishedSwarmOrEngineStarts(), func(s plan.Step) ports.Manager { return ports.Manager{Name: s.Node} })
+	for _, m := range runstate.AvailableManagers(r.LatestObservation) {
 		if !slices.ContainsFunc(list, func(have ports.Manager) bool { return have.Name == m.Name }) {
 			list = append(list, m)
 		}
@@ -94,12 +94,12 @@ func (r *Set) TakePendingClusterLock(ctx context.Context) error {
 	if !r.clusterPending || len(r.managersForLocking()) == 0 {
 		return nil
 	}
-	return r.lockCluster(ctx)
+	return r.lockClusterOrMarkPending(ctx)
 }
 
-// takeNewSwarmLock takes the lock of a new swarm whose creation seems to have failed, so that the lock can be released.
+// takeNewSwarmLockForRelease takes the lock of a new swarm whose creation seems to have failed, so that the lock can be released.
 // Such a swarm is locked for this run from the start, and perhaps only the reply was lost.
-func (r *Set) takeNewSwarmLock(ctx context.Context) {
+func (r *Set) takeNewSwarmLockForRelease(ctx context.Context) {
 	for _, s := range r.Plan.Steps {
 		isUnconfirmed := s.Kind == plan.Init && r.Journal.Intended(s.ID) && !r.Journal.Done(s.ID)
 		if !r.clusterPending || !isUnconfirmed {
@@ -114,23 +114,25 @@ func (r *Set) takeNewSwarmLock(ctx context.Context) {
 	}
 }
 
-// OwnsCluster reports whether the run may assume that no other run acts on the swarm: it holds the cluster lock, or was
+// HoldsOrSkipsClusterLock reports whether the run may assume that no other run acts on the swarm: it holds the cluster lock, or was
 // started with -lock=false.
-func (r *Set) OwnsCluster() bool { return r.cluster != nil || r.Request.NoLock }
+func (r *Set) HoldsOrSkipsClusterLock() bool { return r.cluster != nil || r.Request.NoLock }
 
 // IsReplacingSwarm reports whether a recovery is in the middle of replacing the swarm, so that a manager that still
 // answers belongs to the old swarm.
 func (r *Set) IsReplacingSwarm() bool {
-	return r.leftOldSwarm && r.isStoppingOldSwarm() || r.isRecoveryInProgress(plan.Restore, plan.Init)
+	return r.leftOldSwarm && r.isStoppingOldSwarm() || r.hasRecoveryBegunWithoutNewSwarm(plan.Restore, plan.Init)
 }
 
 // isStoppingOldSwarm reports whether a recovery has begun to stop the managers of the swarm that it replaces. The old
 // swarm keeps answering until a majority of them is down.
-func (r *Set) isStoppingOldSwarm() bool { return r.isRecoveryInProgress(plan.Hold, plan.Fence) }
+func (r *Set) isStoppingOldSwarm() bool {
+	return r.hasRecoveryBegunWithoutNewSwarm(plan.Hold, plan.Fence)
+}
 
-// isRecoveryInProgress reports whether a recovery has begun a step of one of the kinds, and has not yet created the new
+// hasRecoveryBegunWithoutNewSwarm reports whether a recovery has begun a step of one of the kinds, and has not yet created the new
 // swarm.
-func (r *Set) isRecoveryInProgress(kinds ...plan.Kind) bool {
+func (r *Set) hasRecoveryBegunWithoutNewSwarm(kinds ...plan.Kind) bool {
 	begun, made := false, true
 	for _, s := range r.Plan.Steps {
 		if !s.OfRecovery() {
@@ -144,8 +146,8 @@ func (r *Set) isRecoveryInProgress(kinds ...plan.Kind) bool {
 	return begun && !made && !r.IsAbandoning
 }
 
-// finishedSwarmStartSteps returns the finished steps that have created a swarm or started an engine.
-func (r *Set) finishedSwarmStartSteps() []plan.Step {
+// finishedSwarmOrEngineStarts returns the finished steps that have created a swarm or started an engine.
+func (r *Set) finishedSwarmOrEngineStarts() []plan.Step {
 	return lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return startsSwarmOrEngine(s) && r.Journal.Done(s.ID) })
 }
 
@@ -161,11 +163,11 @@ func (r *Set) DropOldSwarmLock() {
 	}
 }
 
-// ReleaseUnneeded releases the cluster lock once the remaining steps use only repositories, because a copy to a remote
+// ReleaseUnneededLocks releases the cluster lock once the remaining steps use only repositories, because a copy to a remote
 // repository can take hours. Before such a copy it also releases the locks of other repositories in which only pruning
 // is left, and defers them until needed.
-func (r *Set) ReleaseUnneeded(ctx context.Context, next plan.Step) {
-	if actsOnCluster(r.Plan, r.Progress, r.unlockable) {
+func (r *Set) ReleaseUnneededLocks(ctx context.Context, next plan.Step) {
+	if remainingStepsNeedClusterLock(r.Plan, r.Progress, r.unlockable) {
 		return
 	}
 	if r.cluster != nil {
@@ -185,8 +187,8 @@ func (r *Set) ReleaseUnneeded(ctx context.Context, next plan.Step) {
 	})
 }
 
-// TakeDeferred makes one attempt to take a repository lock that the run has put off until now.
-func (r *Set) TakeDeferred(ctx context.Context, name string) error {
+// TryDeferredRepositoryLock makes one attempt to take a repository lock that the run has put off until now.
+func (r *Set) TryDeferredRepositoryLock(ctx context.Context, name string) error {
 	err := r.takeLock(ctx, name, r.HighestLock()-1)
 	r.Deferred[name] = err != nil
 	return err

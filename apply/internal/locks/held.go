@@ -17,7 +17,7 @@ import (
 // highestToken is the highest run token that any host has seen.
 func (r *Set) highestToken() uint64 {
 	highest := uint64(0)
-	for _, h := range r.Seen.Hosts {
+	for _, h := range r.LatestObservation.Hosts {
 		highest = max(highest, h.RunToken)
 	}
 	return highest
@@ -52,7 +52,7 @@ func (r *Set) counting() []heldLock {
 		if h.repository == "" || h.repository == r.stepRepository {
 			return false
 		}
-		return r.stepRepository != "" || (r.cluster != nil && getsOnlyCopies(r.Plan, r.Progress, h.repository))
+		return r.stepRepository != "" || (r.cluster != nil && repositoryReceivesOnlyCopies(r.Plan, r.Progress, h.repository))
 	})
 }
 
@@ -173,7 +173,7 @@ func (r *Set) RetakeLost(ctx context.Context, s plan.Step) {
 		return
 	}
 	for _, h := range slices.Clone(r.held) {
-		if !isLost(h.lock) || h.repository == "" || !getsOnlyCopies(r.Plan, r.Progress, h.repository) {
+		if !isLost(h.lock) || h.repository == "" || !repositoryReceivesOnlyCopies(r.Plan, r.Progress, h.repository) {
 			continue
 		}
 		_ = h.lock.Release(ctx) // where nobody has taken it over
@@ -193,7 +193,7 @@ const releaseTime = 15 * time.Second
 func (r *Set) ReleaseAll(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTime)
 	defer cancel()
-	r.takeNewSwarmLock(ctx)
+	r.takeNewSwarmLockForRelease(ctx)
 	if err := r.TakePendingClusterLock(ctx); err != nil { // of a swarm that was made locked
 		r.Emit(ports.Event{Type: ports.Note,
 			Text: runerr.LockName("") + " could not be checked. It expires in a minute", Error: err.Error()})

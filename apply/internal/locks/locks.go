@@ -60,18 +60,18 @@ func lockPlace(repository string) string {
 
 // lockTable returns the locks that the run needs as it stands now.
 func (r *Set) lockTable() []lockRequirement {
-	return requiredLocks(r.Plan, r.Progress, lockSituation{resumed: r.Result.Resumed, givenUp: r.IsAbandoning, repositories: r.Seen.Repositories,
-		unlockable: r.unlockable, clusterHeld: r.cluster != nil, clusterPending: r.clusterPending})
+	return requiredLocks(r.Plan, r.Progress, lockDecisionInputs{resumed: r.Result.Resumed, givenUp: r.IsAbandoning, repositories: r.LatestObservation.Repositories,
+		repositoriesWithoutLockSupport: r.unlockable, holdsClusterLock: r.cluster != nil, isClusterLockPending: r.clusterPending})
 }
 
 // lockNeed returns the table's row for a repository, or for the cluster. A lock without a row is optional.
 func (r *Set) lockNeed(repository string) (need lockRequirement, found bool) {
 	for _, need := range r.lockTable() {
-		if need.repository == repository {
+		if need.repositoryName == repository {
 			return need, true
 		}
 	}
-	return lockRequirement{repository: repository, optional: true, reason: toExcludeOlderReleases}, false
+	return lockRequirement{repositoryName: repository, optional: true, reason: toExcludeOlderReleases}, false
 }
 
 // Take takes the locks of the table, all with one number: it is the token that the hosts compare, and
@@ -84,7 +84,7 @@ func (r *Set) Take(ctx context.Context) (repository string, err error) {
 		return "", nil
 	}
 	onlyReleases := r.Progress.AllDone()
-	if err := r.lockCluster(ctx); err != nil && !onlyReleases {
+	if err := r.lockClusterOrMarkPending(ctx); err != nil && !onlyReleases {
 		return "", err
 	}
 	names := r.repositories()
@@ -206,7 +206,7 @@ func (r *Set) lockRepository(ctx context.Context, name string, number uint64) (p
 // run of this cluster away from it too.
 func (r *Set) lockInstead(ctx context.Context, name, why string, err error) error {
 	r.unlockable[name] = true
-	if err := r.lockCluster(ctx); err != nil {
+	if err := r.lockClusterOrMarkPending(ctx); err != nil {
 		return err
 	}
 	if !r.coversCluster() {
@@ -267,7 +267,7 @@ func (r *Set) askLock(ctx context.Context, name string, ask func(context.Context
 
 // repositories returns the names of those in the table.
 func (r *Set) repositories() []string {
-	names := lists.Map(r.lockTable(), func(need lockRequirement) string { return need.repository })
+	names := lists.Map(r.lockTable(), func(need lockRequirement) string { return need.repositoryName })
 	return lists.Filter(names, func(name string) bool { return name != "" })
 }
 

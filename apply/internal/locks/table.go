@@ -11,18 +11,18 @@ import (
 
 // lockRequirement describes one lock that a run needs, and when and why it needs the lock.
 type lockRequirement struct {
-	repository string // repository is "" for the cluster lock.
-	optional   bool   // optional lets the run continue if the repository can't be used.
-	deadline   lockDeadline
-	reason     lockReason
+	repositoryName string // repository is "" for the cluster lock.
+	optional       bool   // optional lets the run continue if the repository can't be used.
+	deadline       lockNeededBy
+	reason         lockReason
 }
 
-// lockDeadline is the latest point at which a run must hold a lock. The run requests all locks at its start.
-type lockDeadline int
+// lockNeededBy is the latest point at which a run must hold a lock. The run requests all locks at its start.
+type lockNeededBy int
 
 const (
 	// atStart requires the lock before the first step.
-	atStart lockDeadline = iota
+	atStart lockNeededBy = iota
 	// onceSwarmAnswers requires the lock as soon as a manager answers. Until then only the hosts fence the run, by
 	// refusing a lower token.
 	onceSwarmAnswers
@@ -47,31 +47,31 @@ const (
 	toExcludeOlderReleases
 )
 
-// lockSituation holds the facts that decide which locks a run needs, besides the plan and its progress.
-type lockSituation struct {
-	resumed, givenUp bool
-	repositories     []state.Repository // repositories are the declared repositories, as last observed.
-	unlockable       map[string]bool    // unlockable names the repositories whose storage can't hold a lock.
-	// clusterHeld is set if the run holds the cluster lock, and clusterPending if it can't yet because no manager
+// lockDecisionInputs holds the facts that decide which locks a run needs, besides the plan and its progress.
+type lockDecisionInputs struct {
+	resumed, givenUp               bool
+	repositories                   []state.Repository // repositories are the declared repositories, as last observed.
+	repositoriesWithoutLockSupport map[string]bool    // unlockable names the repositories whose storage can't hold a lock.
+	// holdsClusterLock is set if the run holds the cluster lock, and clusterPending if it can't yet because no manager
 	// answers.
-	clusterHeld, clusterPending bool
+	holdsClusterLock, isClusterLockPending bool
 }
 
 // requiredLocks returns the locks that the rest of a run needs, in the order in which they are taken: the cluster lock,
 // then the repositories' locks by name. A run whose steps are all done takes locks only to release those that its
 // interrupted attempt has left.
-func requiredLocks(p *plan.Plan, run *progress.Tracker, at lockSituation) (table []lockRequirement) {
-	if actsOnCluster(p, run, at.unlockable) || run.AllDone() {
+func requiredLocks(p *plan.Plan, run *progress.Tracker, at lockDecisionInputs) (table []lockRequirement) {
+	if remainingStepsNeedClusterLock(p, run, at.repositoriesWithoutLockSupport) || run.AllDone() {
 		table = []lockRequirement{{deadline: atStart}}
-		if at.clusterPending {
+		if at.isClusterLockPending {
 			table[0].deadline = onceSwarmAnswers
 		}
 	}
-	isCovered := at.clusterHeld || at.clusterPending
+	isCovered := at.holdsClusterLock || at.isClusterLockPending
 	swarmComesFirst := at.resumed && !at.givenUp && isReplacingSwarm(run)
 	for _, name := range repositoriesToLock(p, run, at) {
-		need := lockRequirement{repository: name}
-		if getsOnlyCopies(p, run, name) {
+		need := lockRequirement{repositoryName: name}
+		if repositoryReceivesOnlyCopies(p, run, name) {
 			need.reason, need.deadline = forCopiesOnly, beforeFirstUse
 		}
 		isUsed := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Repository == name && !run.IsDone(s) })
@@ -92,7 +92,7 @@ func requiredLocks(p *plan.Plan, run *progress.Tracker, at lockSituation) (table
 // Steps that change the cluster's shape use no repository but lock every declared one, because a run of an older
 // release locks at least one of them and knows no other lock. Steps that begin while no manager answers lock every
 // reachable one, since nothing else makes them visible to another run.
-func repositoriesToLock(p *plan.Plan, run *progress.Tracker, at lockSituation) []string {
+func repositoriesToLock(p *plan.Plan, run *progress.Tracker, at lockDecisionInputs) []string {
 	names := map[string]bool{}
 	for _, s := range p.Steps {
 		if run.Remains(s) || (at.resumed && !run.ByStep[s.ID].Met) {
@@ -100,7 +100,7 @@ func repositoriesToLock(p *plan.Plan, run *progress.Tracker, at lockSituation) [
 		}
 	}
 	locksAll := run.Shapes() || (at.resumed && run.Shaped())
-	locksPresent := at.clusterPending || (at.resumed && p.Recovery != nil)
+	locksPresent := at.isClusterLockPending || (at.resumed && p.Recovery != nil)
 	for _, repo := range at.repositories {
 		if locksAll || (locksPresent && repo.Looked == state.Present) {
 			names[repo.Name] = true
@@ -110,17 +110,17 @@ func repositoriesToLock(p *plan.Plan, run *progress.Tracker, at lockSituation) [
 	return slices.Sorted(maps.Keys(names))
 }
 
-// actsOnCluster reports whether a remaining step needs the cluster lock, because it touches more than a repository or
+// remainingStepsNeedClusterLock reports whether a remaining step needs the cluster lock, because it touches more than a repository or
 // uses a repository that can't be locked.
-func actsOnCluster(p *plan.Plan, run *progress.Tracker, unlockable map[string]bool) bool {
+func remainingStepsNeedClusterLock(p *plan.Plan, run *progress.Tracker, unlockable map[string]bool) bool {
 	return slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
 		return run.Remains(s) && (!s.OnRepository() || unlockable[s.Repository])
 	})
 }
 
-// getsOnlyCopies reports whether a run can continue without the named repository, because its backups are stored in
+// repositoryReceivesOnlyCopies reports whether a run can continue without the named repository, because its backups are stored in
 // another repository first.
-func getsOnlyCopies(p *plan.Plan, run *progress.Tracker, name string) bool {
+func repositoryReceivesOnlyCopies(p *plan.Plan, run *progress.Tracker, name string) bool {
 	direct := map[string]bool{}
 	for _, s := range p.Steps {
 		if s.Repository != "" && !s.OnRepository() {

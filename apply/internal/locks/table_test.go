@@ -57,7 +57,7 @@ func TestLockTable(t *testing.T) {
 
 	cluster, clusterLater := lockRequirement{deadline: atStart}, lockRequirement{deadline: onceSwarmAnswers}
 	required := func(name string) lockRequirement { return lockRequirement{name, false, atStart, forRemainingSteps} }
-	optional := func(name string, when lockDeadline, why lockReason) lockRequirement {
+	optional := func(name string, when lockNeededBy, why lockReason) lockRequirement {
 		return lockRequirement{name, true, when, why}
 	}
 	unused := func(name string) lockRequirement { return optional(name, atStart, toExcludeOlderReleases) }
@@ -67,34 +67,34 @@ func TestLockTable(t *testing.T) {
 		name string
 		plan *plan.Plan
 		done int
-		at   lockSituation
+		at   lockDecisionInputs
 		want []lockRequirement
 	}{
-		{"a backup can do without the repository of its copy", backup, 0, lockSituation{clusterHeld: true},
+		{"a backup can do without the repository of its copy", backup, 0, lockDecisionInputs{holdsClusterLock: true},
 			[]lockRequirement{cluster, copies, required("nas")}},
-		{"a copy alone leaves the cluster to others", onlyCopy, 0, lockSituation{},
+		{"a copy alone leaves the cluster to others", onlyCopy, 0, lockDecisionInputs{},
 			[]lockRequirement{required("bucket")}},
-		{"the cluster's lock stands in for a storage that has none", onlyCopy, 0, lockSituation{unlockable: map[string]bool{"bucket": true}},
+		{"the cluster's lock stands in for a storage that has none", onlyCopy, 0, lockDecisionInputs{repositoriesWithoutLockSupport: map[string]bool{"bucket": true}},
 			[]lockRequirement{cluster, required("bucket")}},
-		{"an interrupted try may have left a lock where it has finished", backup, 2, lockSituation{resumed: true},
+		{"an interrupted try may have left a lock where it has finished", backup, 2, lockDecisionInputs{resumed: true},
 			[]lockRequirement{copies, required("nas")}},
-		{"a finished run takes its locks to release them", backup, 3, lockSituation{resumed: true, clusterHeld: true},
+		{"a finished run takes its locks to release them", backup, 3, lockDecisionInputs{resumed: true, holdsClusterLock: true},
 			[]lockRequirement{cluster, optional("bucket", beforeFirstUse, toExcludeOlderReleases), unused("nas")}},
-		{"reshaping locks every repository against older releases", reshaping, 0, lockSituation{clusterHeld: true},
+		{"reshaping locks every repository against older releases", reshaping, 0, lockDecisionInputs{holdsClusterLock: true},
 			[]lockRequirement{cluster, unused("away"), unused("bucket"), unused("nas")}},
-		{"without the cluster's lock it needs all of them", reshaping, 0, lockSituation{},
+		{"without the cluster's lock it needs all of them", reshaping, 0, lockDecisionInputs{},
 			[]lockRequirement{cluster, required("away"), required("bucket"), required("nas")}},
-		{"reshaping needs the repository of a copy too", reshapingWithBackup, 0, lockSituation{clusterHeld: true},
+		{"reshaping needs the repository of a copy too", reshapingWithBackup, 0, lockDecisionInputs{holdsClusterLock: true},
 			[]lockRequirement{cluster, unused("away"), required("bucket"), required("nas")}},
-		{"without a manager every repository that answers is locked", planOf(recovery.Recovery, recovery.Steps[:3]...), 0, lockSituation{clusterPending: true},
+		{"without a manager every repository that answers is locked", planOf(recovery.Recovery, recovery.Steps[:3]...), 0, lockDecisionInputs{isClusterLockPending: true},
 			[]lockRequirement{clusterLater, optional("bucket", beforeFirstUse, toExcludeOlderReleases), required("nas")}},
-		{"a recovery that has replaced nothing waits for its repository", recovery, 1, lockSituation{resumed: true, clusterPending: true},
+		{"a recovery that has replaced nothing waits for its repository", recovery, 1, lockDecisionInputs{resumed: true, isClusterLockPending: true},
 			[]lockRequirement{clusterLater, copies, required("nas")}},
-		{"once it has, the swarm comes first", recovery, 2, lockSituation{resumed: true, clusterPending: true},
+		{"once it has, the swarm comes first", recovery, 2, lockDecisionInputs{resumed: true, isClusterLockPending: true},
 			[]lockRequirement{clusterLater, optional("bucket", beforeFirstUse, forStepsAfterRecovery), optional("nas", atStart, forStepsAfterRecovery)}},
-		{"unless it is given up", recovery, 2, lockSituation{resumed: true, givenUp: true, clusterPending: true},
+		{"unless it is given up", recovery, 2, lockDecisionInputs{resumed: true, givenUp: true, isClusterLockPending: true},
 			[]lockRequirement{clusterLater, copies, required("nas")}},
-		{"the backup after a recovery needs its repository", recovery, 3, lockSituation{resumed: true, clusterHeld: true},
+		{"the backup after a recovery needs its repository", recovery, 3, lockDecisionInputs{resumed: true, holdsClusterLock: true},
 			[]lockRequirement{cluster, copies, required("nas")}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

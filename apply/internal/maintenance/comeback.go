@@ -29,19 +29,19 @@ func awaitDocker(ctx context.Context, t *task) (string, error) {
 		return "", err
 	}
 	startAt, hasStarted := t.Clock.Now().Add(selfStartPeriod), false
-	return t.PollSeen(ctx, t.Step.Node+" is back in the swarm", func(ctx context.Context) (_ bool, _ string, err error) {
+	return t.PollWithDescription(ctx, t.Step.Node+" is back in the swarm", func(ctx context.Context) (_ bool, _ string, err error) {
 		info, unanswered := t.engineInfo(ctx)
 		switch wanted := t.work.EngineVersion; {
 		case unanswered != nil || info.Failed():
 			if !hasStarted && !t.Clock.Now().Before(startAt) {
 				hasStarted, err = t.startDocker(ctx)
 			}
-			return t.SaveLastSeen(false, "Docker does not answer, or has not found its swarm", err)
+			return t.SaveDescriptionUnlessDone(false, "Docker does not answer, or has not found its swarm", err)
 		case wanted != "" && state.CompareEngines(info.Version, wanted) != 0:
 			return false, "", step.NonRetryable(t.failure(t.Step.Node+" runs Docker "+info.Version+" instead of "+wanted,
 				"The install command has succeeded.", "Check that maintenance.install installs $REQUEEN_ENGINE_VERSION.", nil))
 		case info.Locked():
-			return t.SaveLastSeen(t.sibling(plan.Unlock).ID != 0, "Docker waits for the unlock key", nil)
+			return t.SaveDescriptionUnlessDone(t.sibling(plan.Unlock).ID != 0, "Docker waits for the unlock key", nil)
 		}
 		return t.isReady(ctx)
 	})
@@ -53,7 +53,7 @@ func (t *task) startDocker(ctx context.Context) (bool, error) {
 	if err := t.CheckHostReachable(ctx); err != nil {
 		return false, err
 	}
-	run := t.BackupRequest(t.Step)
+	run := t.ManagerBackupRequest(t.Step)
 	if !run.Host.IsNode(t.Step.NodeID) {
 		return false, errors.New("its swarm directory lacks the node's certificate")
 	}
@@ -69,7 +69,7 @@ func (t *task) startDocker(ctx context.Context) (bool, error) {
 
 // isReady reports whether the swarm has the node as ready and, if it is a manager, as reachable.
 func (t *task) isReady(ctx context.Context) (bool, string, error) {
-	return t.SaveLastSeen(t.QuerySwarm(ctx, func(ctx context.Context) (bool, string, error) {
+	return t.SaveDescriptionUnlessDone(t.QueryOnceAndRefreshManagers(ctx, func(ctx context.Context) (bool, string, error) {
 		request := t.PortRequest()
 		if slices.ContainsFunc(t.Plan.Fingerprint.Managers, func(m plan.ManagerPrint) bool { return m.NodeID == t.Step.NodeID }) {
 			request.Role = state.RoleManager
@@ -85,7 +85,7 @@ func (t *task) isReady(ctx context.Context) (bool, string, error) {
 // unlock gives a locked manager its key, and waits until it is ready. An unlock without a quorum would hang Docker.
 func unlock(ctx context.Context, t *task) (string, error) {
 	hasUnlocked := false
-	return t.PollSeen(ctx, t.Step.Node+" is back in the swarm", func(ctx context.Context) (bool, string, error) {
+	return t.PollWithDescription(ctx, t.Step.Node+" is back in the swarm", func(ctx context.Context) (bool, string, error) {
 		info, err := t.engineInfo(ctx)
 		if err != nil {
 			return false, "", err
@@ -96,15 +96,15 @@ func unlock(ctx context.Context, t *task) (string, error) {
 		if err := t.CheckHostReachable(ctx); err != nil {
 			return false, "", err
 		}
-		if !t.WouldHaveQuorum() {
-			return false, "", step.ErrNoQuorum
+		if !t.WouldHaveQuorumWithStepManager() {
+			return false, "", step.ErrNoQuorumForUnlock
 		}
 		if err := t.Locks.MayAct(); err != nil {
 			return false, "", step.NonRetryable(err)
 		}
 		call, cancel := t.WithStepDeadline(ctx)
 		defer cancel()
-		err = t.runner.Hosts.Unlock(call, t.BackupRequest(t.Step))
+		err = t.runner.Hosts.Unlock(call, t.ManagerBackupRequest(t.Step))
 		hasUnlocked = err == nil
 		return false, "", err
 	})
@@ -116,7 +116,7 @@ func (r *Runner) ReadyUnlocks(ctx context.Context) error {
 		if s.Kind != plan.Unlock || !s.Maintains() || r.Journal.Done(s.ID) || r.IsUnreachable(s.Node) {
 			continue
 		}
-		if err := r.Hosts.Ready(ctx, r.BackupRequest(s)); err != nil {
+		if err := r.Hosts.Ready(ctx, r.ManagerBackupRequest(s)); err != nil {
 			return runerr.Unready(s, err, "The unlock key for "+s.Node+" is not available", runerr.FixAndApply,
 				"No further node was restarted.")
 		}
@@ -132,7 +132,7 @@ func awaitMounts(ctx context.Context, t *task) (string, error) {
 		defer cancel()
 		missing, err := t.runner.Maintainer.MissingMounts(call, t.Step.Node, t.runner.record.Current.Mounts)
 		if err != nil || len(missing) > 0 {
-			t.LastSeen = "nothing is mounted on " + words.List(missing)
+			t.LastPollDescription = "nothing is mounted on " + words.List(missing)
 			return false, err
 		}
 		if t.IsUnreachable(t.Step.Node) { // The last observation is from while the host was down.
@@ -147,7 +147,7 @@ func awaitMounts(ctx context.Context, t *task) (string, error) {
 // of other plans, it stops the run at once if one of them does not run.
 func awaitServices(ctx context.Context, t *task) (string, error) {
 	earlier := len(t.Journal.Complaints[t.Step.ID])
-	tally, err := t.runner.Restores.AwaitServices(ctx, t.Task)
+	tally, err := t.runner.Restores.AwaitPreviouslyRunningWorkloads(ctx, t.Task)
 	if err != nil {
 		return "", err
 	}
@@ -156,7 +156,7 @@ func awaitServices(ctx context.Context, t *task) (string, error) {
 		return "", t.failure("Not all applications run after the restart of "+t.Step.Node, strings.Join(texts, "\n"),
 			"Fix them, or remove them.", nil)
 	}
-	return tally, t.runner.Services.ForStep(t.Task).RemoveNodeConstraints(ctx, t.Step.Await.Services, t.EmitNote)
+	return tally, t.runner.Services.ForStep(t.Task).RemoveTemporaryNodeConstraints(ctx, t.Step.Await.Services, t.EmitNote)
 }
 
 func verify(ctx context.Context, t *task) error {

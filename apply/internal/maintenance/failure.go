@@ -41,7 +41,7 @@ func (t *task) explainFailure(ctx context.Context, err error) error {
 
 // defaultHint returns a sentence on where to look for the cause of a timeout or an unexpected error.
 func (t *task) defaultHint() string {
-	unit := t.Host(t.Step.Node).Service.Typed()
+	unit := t.LastObservedHost(t.Step.Node).Service.Typed()
 	switch t.Step.Kind {
 	case document.Reboot:
 		return "Check the console of " + t.Step.Node + ". If the host is only slow, raise maintenance.timeout."
@@ -94,7 +94,7 @@ func (r *Runner) DescribeNode() string {
 		sentences = append(sentences, "The manager may be locked.")
 	}
 	sentences = append(sentences, r.describeAvailability(name, steps), "No further node was touched.")
-	return strings.Join(lists.AppendNew(nil, sentences...), " ")
+	return strings.Join(lists.AppendIfAbsent(nil, sentences...), " ")
 }
 
 // mayBeLocked reports whether a step may have restarted Docker, and the unlock step after it has not finished.

@@ -22,12 +22,12 @@ import (
 func probeEnter(ctx context.Context, t *task) (isDone bool, seen string, err error) {
 	err = t.Poll(ctx, "the swarm and "+t.Step.Node+" answer", func(ctx context.Context) (bool, error) {
 		err := t.CheckHostReachable(ctx)
-		return err == nil && t.Seen.Swarm != nil, err
+		return err == nil && t.LatestObservation.Swarm != nil, err
 	})
 	if err != nil {
 		return false, "", err
 	}
-	t.runner.record = new(t.Seen.UnfinishedMaintenance())
+	t.runner.record = new(t.LatestObservation.UnfinishedMaintenance())
 	if t.isCurrentNode() || t.needsRestart() {
 		return false, "", nil
 	}
@@ -37,7 +37,7 @@ func probeEnter(ctx context.Context, t *task) (isDone bool, seen string, err err
 
 // guardEnter checks that the node may be taken down, unless an earlier run has already begun with it.
 func guardEnter(ctx context.Context, t *task) error {
-	if t.sibling(document.Reboot).ID != 0 && t.runner.Maintainer.IsOwnHost(t.Host(t.Step.Node)) {
+	if t.sibling(document.Reboot).ID != 0 && t.runner.Maintainer.IsOwnHost(t.LastObservedHost(t.Step.Node)) {
 		return t.failure("requeen runs on "+t.Step.Node+", so it can't reboot that host", "",
 			"Run requeen on another machine.", nil)
 	}
@@ -45,7 +45,7 @@ func guardEnter(ctx context.Context, t *task) error {
 		return t.CheckPreconditions(ctx, func() []plan.Change { return nil })
 	}
 	if other := t.runner.record.Current; other != nil {
-		return t.StaleError(t.NodeChange(plan.RunBegun, "Another run has begun the maintenance of %s", other.Name))
+		return t.StalePlanError(t.SingleNodeChangeList(plan.RunBegun, "Another run has begun the maintenance of %s", other.Name))
 	}
 	if missing := t.sourcesMissingFromBackups(); len(missing) > 0 {
 		return t.failure("The backup before the maintenance is incomplete", "It lacks "+words.Some(missing)+".",
@@ -61,7 +61,7 @@ func (t *task) sourcesMissingFromBackups() (ids []string) {
 	for _, b := range t.Result.Backups {
 		for _, left := range t.Result.LeftOut[b.ID] {
 			d := cmp.Or(b.Source(left.Source), &state.BackupData{})
-			if (outcome.Source{IsDiscovered: d.Found, IsDisposable: d.Durability.IsDisposable()}).FailsRun() {
+			if (outcome.MissingSource{IsDiscovered: d.Found, IsDisposable: d.Durability.IsDisposable()}).FailsApply() {
 				ids = append(ids, left.Source)
 			}
 		}
@@ -80,12 +80,12 @@ func (t *task) awaitHealthySwarm(ctx context.Context) error {
 		if t.IsStopRequested() {
 			return false, step.NonRetryable(runerr.ErrInterrupted)
 		}
-		if t.Seen.Swarm != nil {
-			ailing := lists.Find(t.Seen.Swarm.Nodes, isInTheWay)
+		if t.LatestObservation.Swarm != nil {
+			ailing := lists.Find(t.LatestObservation.Swarm.Nodes, isInTheWay)
 			if ailing.ID == "" {
 				return true, nil
 			}
-			t.LastSeen = "the node " + ailing.Hostname + " is not ready"
+			t.LastPollDescription = "the node " + ailing.Hostname + " is not ready"
 		}
 		return false, t.Observe(ctx)
 	})
@@ -96,9 +96,9 @@ func (t *task) availabilityChanges() []plan.Change {
 	n, drain := t.SwarmNode(t.Step.NodeID), lists.Find(t.Sequence.Steps, isDrain)
 	switch {
 	case n == nil:
-		return t.NodeChange(plan.EntryGone, "The swarm no longer has the node %s", t.Step.Node)
+		return t.SingleNodeChangeList(plan.EntryGone, "The swarm no longer has the node %s", t.Step.Node)
 	case drain.OldNode != nil && drain.OldNode.Availability != n.Availability:
-		return t.NodeChange(plan.HostChanged, "%s has the availability %s now", t.Step.Node, n.Availability)
+		return t.SingleNodeChangeList(plan.HostChanged, "%s has the availability %s now", t.Step.Node, n.Availability)
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func enter(ctx context.Context, t *task) error {
 	next := state.Maintenance{Boots: map[string]string{}, Current: t.runner.record.Current}
 	maps.Copy(next.Boots, t.Plan.Boots())
 	maps.Copy(next.Boots, t.runner.record.Boots)
-	h := t.Host(t.Step.Node)
+	h := t.LastObservedHost(t.Step.Node)
 	if next.Current == nil {
 		next.Current = &state.NodeInMaintenance{Name: t.Step.Node, NodeID: t.Step.NodeID,
 			Availability: t.SwarmNode(t.Step.NodeID).Availability}
@@ -135,8 +135,8 @@ func enter(ctx context.Context, t *task) error {
 }
 
 func (t *task) writeRecord(ctx context.Context, next state.Maintenance) error {
-	err := t.ChangeSwarm(ctx, "Recording the maintenance", func(ctx context.Context) error {
-		return t.runner.Maintainer.RecordMaintenance(ctx, t.Seen, next)
+	err := t.ChangeSwarmWithRetry(ctx, "Recording the maintenance", func(ctx context.Context) error {
+		return t.runner.Maintainer.RecordMaintenance(ctx, t.LatestObservation, next)
 	})
 	if err == nil {
 		t.runner.record = &next
@@ -151,7 +151,7 @@ func awaitScheduledRuns(ctx context.Context, t *task) (string, error) {
 		return "", nil
 	}
 	return "", t.Poll(ctx, "no scheduled run is active on "+t.Step.Node, func(ctx context.Context) (bool, error) {
-		h := t.Host(t.Step.Node)
+		h := t.LastObservedHost(t.Step.Node)
 		isRunning := slices.ContainsFunc(h.Schedules, func(s state.HostSchedule) bool { return s.Running })
 		if h.Looked == state.Present && !isRunning || t.IsStopRequested() {
 			return true, nil
@@ -170,7 +170,7 @@ func probeLeave(_ context.Context, t *task) (isDone bool, seen string, err error
 func leave(ctx context.Context, t *task) error {
 	err := t.Poll(ctx, "the swarm answers", func(ctx context.Context) (bool, error) {
 		err := t.Observe(ctx)
-		return err == nil && t.Seen.Swarm != nil, err
+		return err == nil && t.LatestObservation.Swarm != nil, err
 	})
 	if err == nil && t.isCurrentNode() {
 		err = t.removeConstraints(ctx)
@@ -192,10 +192,10 @@ func (t *task) removeConstraints(ctx context.Context) (err error) {
 		return nil
 	}
 	services := t.runner.Services.ForStep(t.Task)
-	for _, s := range t.Seen.Swarm.Services {
+	for _, s := range t.LatestObservation.Swarm.Services {
 		if s.Home.Is(n) && s.Scale == "" {
 			untie := ports.Adaptation{Tie: new(state.Home)}
-			_, failure := services.AdaptService(ctx, "Changing the constraints of", s.Name, untie)
+			_, failure := services.AdaptServiceIfExists(ctx, "Changing the constraints of", s.Name, untie)
 			err = errors.Join(err, failure)
 		}
 	}

@@ -15,11 +15,11 @@ import (
 )
 
 func withCallTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, runstate.CallTimeout)
+	return context.WithTimeout(ctx, runstate.HostCallTimeout)
 }
 
 func (t *task) restartRequest() ports.Restart {
-	return ports.Restart{Cluster: t.Plan.Cluster, Host: t.Host(t.Step.Node), Token: t.Locks.HighestLock(),
+	return ports.Restart{Cluster: t.Plan.Cluster, Host: t.LastObservedHost(t.Step.Node), Token: t.Locks.HighestLock(),
 		Confirm: t.Locks.Confirmation()}
 }
 
@@ -56,11 +56,11 @@ func guardRestart(ctx context.Context, t *task) error {
 	return t.CheckPreconditions(ctx, func() []plan.Change {
 		switch n := t.SwarmNode(t.Step.NodeID); {
 		case n == nil:
-			return t.NodeChange(plan.EntryGone, "The swarm no longer has the node %s", t.Step.Node)
+			return t.SingleNodeChangeList(plan.EntryGone, "The swarm no longer has the node %s", t.Step.Node)
 		case t.work.NeedsDrain && !n.Drained():
-			return t.NodeChange(plan.HostChanged, "%s is no longer drained", t.Step.Node)
-		case !t.work.NeedsDrain && len(t.Seen.Swarm.Nodes) > 1:
-			return t.NodeChange(plan.HostChanged, "%s is no longer the only node, so it has to be drained", t.Step.Node)
+			return t.SingleNodeChangeList(plan.HostChanged, "%s is no longer drained", t.Step.Node)
+		case !t.work.NeedsDrain && len(t.LatestObservation.Swarm.Nodes) > 1:
+			return t.SingleNodeChangeList(plan.HostChanged, "%s is no longer the only node, so it has to be drained", t.Step.Node)
 		}
 		return t.missingManagers()
 	})
@@ -68,7 +68,7 @@ func guardRestart(ctx context.Context, t *task) error {
 
 // probeReboot matters when a run resumes: the swarm may not answer until the rebooted manager is unlocked.
 func probeReboot(ctx context.Context, t *task) (isDone bool, seen string, err error) {
-	if h := t.Host(t.Step.Node); !h.HasRebootedSince(t.work.BootID) && !t.Journal.Intended(t.Step.ID) {
+	if h := t.LastObservedHost(t.Step.Node); !h.HasRebootedSince(t.work.BootID) && !t.Journal.Intended(t.Step.ID) {
 		return false, "", nil
 	}
 	err = t.PollHost(ctx, func(ctx context.Context) error {
@@ -89,12 +89,12 @@ func reboot(ctx context.Context, t *task) (string, error) {
 		case runerr.Permanent(err):
 			return false, err
 		case err != nil: // That is expected, so it is only shown after a timeout.
-			t.LastSeen = "the host does not answer"
+			t.LastPollDescription = "the host does not answer"
 			return false, nil
 		case status.BootID != t.work.BootID:
 			return true, nil
 		case isOrdered:
-			t.LastSeen = "the host still has its old boot ID"
+			t.LastPollDescription = "the host still has its old boot ID"
 			return false, nil
 		}
 		err = t.changeHost(ctx, "to reboot", func(ctx context.Context, r ports.Restart) error {

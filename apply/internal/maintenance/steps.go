@@ -23,8 +23,8 @@ import (
 
 // Runner runs the maintenance steps of one plan.
 type Runner struct {
-	*step.Shared
-	Services   *scaling.Services
+	*step.SharedRunState
+	Services   *scaling.ServiceScaler
 	Restores   *restore.Runner
 	Shaper     ports.Shaper
 	Hosts      ports.Hosts
@@ -51,17 +51,17 @@ func (r *Runner) newTask(t *step.Task) *task {
 
 // RegisterStepKinds registers the maintenance steps in the table, which must already have the steps that change nodes.
 // Once a node has restarted, even an interrupted run lets it take tasks again.
-func (r *Runner) RegisterStepKinds(table step.Table) {
+func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 	step.Register(table, document.ForMaintenance, r.newTask, map[plan.Kind]kind{
-		document.EnterMaintenance: {Probe: probeEnter, Guard: guardEnter, Act: enter, Wait: awaitScheduledRuns},
-		document.Install:          {Probe: probeInstall, Guard: guardRestart, Wait: install},
-		document.Reboot:           {Probe: probeReboot, Guard: guardRestart, Wait: reboot},
+		document.EnterMaintenance: {IsAlreadyDone: probeEnter, CheckPreconditions: guardEnter, Act: enter, Wait: awaitScheduledRuns},
+		document.Install:          {IsAlreadyDone: probeInstall, CheckPreconditions: guardRestart, Wait: install},
+		document.Reboot:           {IsAlreadyDone: probeReboot, CheckPreconditions: guardRestart, Wait: reboot},
 		plan.Start:                {Wait: awaitDocker, RunsAfterInterrupt: true},
 		plan.Unlock:               {Wait: unlock, RunsAfterInterrupt: true},
 		document.CheckMounts:      {Wait: awaitMounts, RunsAfterInterrupt: true},
 		plan.AwaitServices:        {Wait: awaitServices},
 		plan.Check:                {Act: verify},
-		document.LeaveMaintenance: {Probe: probeLeave, Act: leave},
+		document.LeaveMaintenance: {IsAlreadyDone: probeLeave, Act: leave},
 	})
 	for _, name := range plan.Kinds() {
 		if !slices.Contains(name.Purposes(), document.ForMaintenance) {
@@ -77,7 +77,7 @@ func (r *Runner) RegisterStepKinds(table step.Table) {
 }
 
 // withMaintenanceChecks extends a step's implementation with what all steps of a maintenance have in common.
-func (r *Runner) withMaintenanceChecks(row step.Row) step.Row {
+func (r *Runner) withMaintenanceChecks(row step.Implementation) step.Implementation {
 	validate, run := row.Validate, row.Run
 	row.Validate = func(s plan.Step) error {
 		if validate == nil {
@@ -91,7 +91,7 @@ func (r *Runner) withMaintenanceChecks(row step.Row) step.Row {
 		case err != nil:
 			return t.RecordFailure(t.explainFailure(ctx, err))
 		case !isNeeded:
-			return t.Skip(t.Step.Node + " needs no restart any more")
+			return t.JournalNothingToDo(t.Step.Node + " needs no restart any more")
 		}
 		return t.explainFailure(ctx, run(ctx, base))
 	}
@@ -124,7 +124,7 @@ func (t *task) isNeeded(ctx context.Context) (bool, error) {
 		if err := t.Observe(ctx); err != nil {
 			return false, err
 		}
-		r.record = new(t.Seen.UnfinishedMaintenance())
+		r.record = new(t.LatestObservation.UnfinishedMaintenance())
 	}
 	switch {
 	case t.Step.Kind == document.EnterMaintenance || t.Step.Kind == document.LeaveMaintenance:
@@ -132,7 +132,7 @@ func (t *task) isNeeded(ctx context.Context) (bool, error) {
 	case slices.Contains(r.doneNodes, t.Step.Node):
 		return false, nil
 	case !t.isCurrentNode():
-		return false, t.StaleError(t.NodeChange(plan.RunGone, "Another run has ended the maintenance of %s", t.Step.Node))
+		return false, t.StalePlanError(t.SingleNodeChangeList(plan.RunGone, "Another run has ended the maintenance of %s", t.Step.Node))
 	case t.Step.Kind != plan.TieService && !isDrain(t.Step):
 		return true, nil
 	case !t.needsRestart():
@@ -160,7 +160,7 @@ func (t *task) sibling(k plan.Kind) plan.Step {
 
 // needsRestart reports whether, by the latest observation, the plan may still have to reboot or upgrade the node.
 func (t *task) needsRestart() bool {
-	h, reboot, install := t.Host(t.Step.Node), t.sibling(document.Reboot), t.sibling(document.Install)
+	h, reboot, install := t.LastObservedHost(t.Step.Node), t.sibling(document.Reboot), t.sibling(document.Install)
 	needsReboot := reboot.ID != 0 && !h.HasRebootedSince(reboot.Maintenance.BootID)
 	needsInstall := install.ID != 0 && state.CompareEngines(h.Engine.Version, install.Maintenance.EngineVersion) != 0
 	return needsReboot || needsInstall
@@ -173,11 +173,11 @@ func (t *task) guardDrain(ctx context.Context) error {
 		return runerr.ErrInterrupted
 	}
 	return t.CheckPreconditions(ctx, func() (changes []plan.Change) {
-		for _, a := range t.Seen.Swarm.Applications {
+		for _, a := range t.LatestObservation.Swarm.Applications {
 			isHere := slices.ContainsFunc(a.Tasks, func(task state.PlannedTask) bool { return task.NodeID == t.Step.NodeID })
 			isSafe := len(a.Mounts) == 0 || a.Mode != state.ModeReplicated || slices.Contains(t.work.Unconstrained, a.Name)
 			if isHere && !isSafe && state.HomeIn(a.Constraints) != state.Home(t.Step.NodeID) {
-				changes = append(changes, t.NodeChange(plan.ServicesMoved,
+				changes = append(changes, t.SingleNodeChangeList(plan.ServicesMoved,
 					"%s was deployed or moved to %s after the plan was made, so the drain could separate it from its data",
 					a.Name, t.Step.Node)...)
 			}
@@ -188,9 +188,9 @@ func (t *task) guardDrain(ctx context.Context) error {
 
 // missingManagers returns a change for each other manager that is not fully up.
 func (t *task) missingManagers() (changes []plan.Change) {
-	for _, n := range t.Seen.Swarm.Nodes {
+	for _, n := range t.LatestObservation.Swarm.Nodes {
 		if n.Votes() && n.ID != t.Step.NodeID && !n.Manages() {
-			changes = append(changes, t.NodeChange(plan.ManagerLost, "The manager %s is not reachable", n.Hostname)...)
+			changes = append(changes, t.SingleNodeChangeList(plan.ManagerLost, "The manager %s is not reachable", n.Hostname)...)
 		}
 	}
 	return changes

@@ -15,13 +15,13 @@ import (
 // UnknownSize is the expected size of a part whose size is not known in advance.
 const UnknownSize = -1
 
-// overheadDivisor is the divisor that lets a byte count exceed its expected total by a fiftieth, because restic also
+// byteOverrunToleranceDivisor is the divisor that lets a byte count exceed its expected total by a fiftieth, because restic also
 // transfers its index and its directories.
-const overheadDivisor = 50
+const byteOverrunToleranceDivisor = 50
 
-// Part identifies the data of one source that one step transfers from or to one node.
-type Part struct {
-	Step         int
+// SourceTransferKey identifies the data of one source that one step transfers from or to one node.
+type SourceTransferKey struct {
+	StepID       int
 	Source, Node string
 }
 
@@ -29,42 +29,46 @@ type Part struct {
 type Meter struct {
 	Estimated, Compressed bool // Estimated and Compressed are copied to ports.Overall.
 
-	mu      sync.Mutex
-	sizes   map[Part]int64 // sizes holds the expected bytes of each part.
-	waiting map[Part]bool  // waiting holds the parts whose transfer has not begun.
-	running []*transfer
+	mu                  sync.Mutex
+	expectedBytesByPart map[SourceTransferKey]int64 // sizes holds the expected bytes of each part.
+	unstartedParts      map[SourceTransferKey]bool  // waiting holds the parts whose transfer has not begun.
+	running             []*transfer
 	// finishedBytes is the size of the completed transfers, and transferredBytes counts the bytes that were actually
 	// transferred.
 	finishedBytes, transferredBytes int64
 }
 
-func New() *Meter { return &Meter{sizes: map[Part]int64{}, waiting: map[Part]bool{}} }
+func New() *Meter {
+	return &Meter{expectedBytesByPart: map[SourceTransferKey]int64{}, unstartedParts: map[SourceTransferKey]bool{}}
+}
 
-// Expect adds a part to the total. size may be UnknownSize.
-func (m *Meter) Expect(p Part, size int64) { m.sizes[p], m.waiting[p] = size, true }
+// AddExpectedBytes adds a part to the total. size may be UnknownSize.
+func (m *Meter) AddExpectedBytes(p SourceTransferKey, size int64) {
+	m.expectedBytesByPart[p], m.unstartedParts[p] = size, true
+}
 
-// DropPendingParts removes the parts from the total that a step has not begun to transfer.
-func (m *Meter) DropPendingParts(step int) {
+// DropUnstartedPartsOfStep removes the parts from the total that a step has not begun to transfer.
+func (m *Meter) DropUnstartedPartsOfStep(step int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	maps.DeleteFunc(m.waiting, func(p Part, _ bool) bool { return p.Step == step })
+	maps.DeleteFunc(m.unstartedParts, func(p SourceTransferKey, _ bool) bool { return p.StepID == step })
 }
 
 // expectedSize returns the sum of the parts' expected sizes, and whether all of these sizes are known.
-func (m *Meter) expectedSize(parts []Part) (size int64, isKnown bool) {
+func (m *Meter) expectedSize(parts []SourceTransferKey) (size int64, isKnown bool) {
 	isKnown = true
 	for _, p := range parts {
-		size, isKnown = size+max(0, m.sizes[p]), isKnown && m.sizes[p] != UnknownSize
+		size, isKnown = size+max(0, m.expectedBytesByPart[p]), isKnown && m.expectedBytesByPart[p] != UnknownSize
 	}
 	return size, isKnown
 }
 
-// Overall returns the combined progress of all transfers. Its Total is 0 while a size is unknown, or once the expected
+// OverallProgress returns the combined progress of all transfers. Its Total is 0 while a size is unknown, or once the expected
 // total is clearly exceeded.
-func (m *Meter) Overall() *ports.Overall {
+func (m *Meter) OverallProgress() *ports.Overall {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	total, isKnown := m.expectedSize(slices.Collect(maps.Keys(m.waiting)))
+	total, isKnown := m.expectedSize(slices.Collect(maps.Keys(m.unstartedParts)))
 	o := &ports.Overall{
 		Bytes:      m.finishedBytes,
 		Total:      m.finishedBytes + total,
@@ -74,10 +78,10 @@ func (m *Meter) Overall() *ports.Overall {
 	}
 	for _, t := range m.running {
 		size, has := t.size()
-		o.Bytes, o.Total, isKnown = o.Bytes+t.bytes, o.Total+size, isKnown && has
-		o.Current = lists.AppendNew(o.Current, t.Name)
+		o.Bytes, o.Total, isKnown = o.Bytes+t.accumulatedBytes, o.Total+size, isKnown && has
+		o.Current = lists.AppendIfAbsent(o.Current, t.Name)
 	}
-	isOutgrown := o.Bytes > o.Total+o.Total/overheadDivisor
+	isOutgrown := o.Bytes > o.Total+o.Total/byteOverrunToleranceDivisor
 	if o.Total = max(o.Total, o.Bytes); !isKnown || isOutgrown {
 		o.Total = 0
 	}
@@ -89,21 +93,21 @@ func (m *Meter) Overall() *ports.Overall {
 type transfer struct {
 	Meter *Meter
 	Name  string
-	parts []Part
+	parts []SourceTransferKey
 
-	hasBegun     bool
-	bytes        int64 // bytes is the sum of all increases of the count.
-	lastCount    int64 // lastCount is the most recent count.
-	measuredSize int64 // measuredSize replaces the expected size, unless it is 0.
+	hasBegun           bool
+	accumulatedBytes   int64 // bytes is the sum of all increases of the count.
+	lastReportedBytes  int64 // lastReportedBytes is the most recent count.
+	measuredTotalBytes int64 // measuredTotalBytes replaces the expected size, unless it is 0.
 }
 
-func (m *Meter) NewTransfer(name string, parts ...Part) *transfer {
+func (m *Meter) NewTransfer(name string, parts ...SourceTransferKey) *transfer {
 	return &transfer{Meter: m, Name: name, parts: parts}
 }
 
 func (t *transfer) size() (size int64, isKnown bool) {
 	size, isKnown = t.Meter.expectedSize(t.parts)
-	return cmp.Or(t.measuredSize, size), isKnown || t.measuredSize > 0
+	return cmp.Or(t.measuredTotalBytes, size), isKnown || t.measuredTotalBytes > 0
 }
 
 // SetByteCount records the transfer's cumulative byte count, which may start again from zero.
@@ -114,11 +118,11 @@ func (t *transfer) SetByteCount(bytes int64) {
 	if !t.hasBegun {
 		t.hasBegun, m.running = true, append(m.running, t)
 		for _, p := range t.parts {
-			delete(m.waiting, p)
+			delete(m.unstartedParts, p)
 		}
 	}
-	more := max(0, bytes-t.lastCount)
-	t.lastCount, t.bytes, m.transferredBytes = bytes, t.bytes+more, m.transferredBytes+more
+	more := max(0, bytes-t.lastReportedBytes)
+	t.lastReportedBytes, t.accumulatedBytes, m.transferredBytes = bytes, t.accumulatedBytes+more, m.transferredBytes+more
 }
 
 // WrapProgress returns a progress callback that records the byte count and then calls next.
@@ -133,30 +137,30 @@ func (t *transfer) WrapProgress(next func(ports.StoreProgress)) func(ports.Store
 func (t *transfer) SetTotalSize(total int64) {
 	t.Meter.mu.Lock()
 	defer t.Meter.mu.Unlock()
-	t.measuredSize = cmp.Or(total, t.measuredSize)
+	t.measuredTotalBytes = cmp.Or(total, t.measuredTotalBytes)
 }
 
-// End counts the transfer's parts as done, except those in left, which wait for another transfer.
-func (t *transfer) End(left ...Part) {
+// FinishAllPartsExcept counts the transfer's parts as done, except those in left, which wait for another transfer.
+func (t *transfer) FinishAllPartsExcept(left ...SourceTransferKey) {
 	m := t.Meter
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	t.parts = slices.DeleteFunc(slices.Clone(t.parts), func(p Part) bool {
-		return slices.Contains(left, p) || !t.hasBegun && !m.waiting[p]
+	t.parts = slices.DeleteFunc(slices.Clone(t.parts), func(p SourceTransferKey) bool {
+		return slices.Contains(left, p) || !t.hasBegun && !m.unstartedParts[p]
 	})
 	for _, p := range t.parts {
-		delete(m.waiting, p)
+		delete(m.unstartedParts, p)
 	}
 	for _, p := range left {
-		m.waiting[p] = true
+		m.unstartedParts[p] = true
 	}
 	size, _ := t.size()
-	m.finishedBytes += max(size, t.bytes)
+	m.finishedBytes += max(size, t.accumulatedBytes)
 	m.running = slices.DeleteFunc(m.running, func(o *transfer) bool { return o == t })
 }
 
 // TransferName returns the display name of a transfer: its only source, or the number of sources and their node.
-func TransferName(parts []Part) string {
+func TransferName(parts []SourceTransferKey) string {
 	if len(parts) == 1 {
 		return parts[0].Source
 	}

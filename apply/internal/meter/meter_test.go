@@ -6,22 +6,22 @@ import (
 )
 
 var (
-	partA = Part{1, "volume.a", "m1"}
-	partB = Part{2, "volume.b", "m1"}
-	partC = Part{3, "volume.c", "w1"}
+	partA = SourceTransferKey{1, "volume.a", "m1"}
+	partB = SourceTransferKey{2, "volume.b", "m1"}
+	partC = SourceTransferKey{3, "volume.c", "w1"}
 )
 
 func meterOf(a, b, c int64) *Meter {
 	m := New()
-	m.Expect(partA, a)
-	m.Expect(partB, b)
-	m.Expect(partC, c)
+	m.AddExpectedBytes(partA, a)
+	m.AddExpectedBytes(partB, b)
+	m.AddExpectedBytes(partC, c)
 	return m
 }
 
 func wantSum(t *testing.T, m *Meter, bytes, total, moved int64) {
 	t.Helper()
-	if o := m.Overall(); o.Bytes != bytes || o.Total != total || o.Moved != moved {
+	if o := m.OverallProgress(); o.Bytes != bytes || o.Total != total || o.Moved != moved {
 		t.Errorf("%d of %d with %d moved, want %d of %d with %d", o.Bytes, o.Total, o.Moved, bytes, total, moved)
 	}
 }
@@ -32,12 +32,12 @@ func TestTheMeterSumsNodesSideBySide(t *testing.T) {
 	first.SetByteCount(50)
 	second.SetByteCount(300)
 	wantSum(t, m, 350, 1000, 350)
-	if got := m.Overall().Current; !slices.Equal(got, []string{"m1", "w1"}) {
+	if got := m.OverallProgress().Current; !slices.Equal(got, []string{"m1", "w1"}) {
 		t.Errorf("current are %q", got)
 	}
-	first.End() // the rest needed no transfer
+	first.FinishAllPartsExcept() // the rest needed no transfer
 	wantSum(t, m, 600, 1000, 350)
-	m.NewTransfer("its own step", partA).End()
+	m.NewTransfer("its own step", partA).FinishAllPartsExcept()
 	wantSum(t, m, 600, 1000, 350)
 	second.SetByteCount(0) // it starts over
 	second.SetByteCount(100)
@@ -55,7 +55,7 @@ func TestTheMeterHasNoTotalThatItDoesNotKnow(t *testing.T) {
 	wantSum(t, m, 404, 404, 404)
 	batch.SetByteCount(500)
 	wantSum(t, m, 500, 0, 500)
-	batch.End()
+	batch.FinishAllPartsExcept()
 	wantSum(t, m, 500, 500, 500)
 }
 
@@ -63,10 +63,10 @@ func TestWhatAWaveLeavesOutIsCountedOnce(t *testing.T) {
 	m := meterOf(100, 200, 700)
 	wave := m.NewTransfer("m1", partA, partB)
 	wave.SetByteCount(100)
-	wave.End(partB)
+	wave.FinishAllPartsExcept(partB)
 	wantSum(t, m, 100, 1000, 100)
 	m.NewTransfer("volume.b", partB).SetByteCount(150)
 	wantSum(t, m, 250, 1000, 250)
-	m.DropPendingParts(partC.Step)
+	m.DropUnstartedPartsOfStep(partC.StepID)
 	wantSum(t, m, 250, 300, 250)
 }

@@ -23,7 +23,7 @@ import (
 // but the live managers knows it. A run that is cut in between asks them again.
 func rotateUnlockKey(ctx context.Context, t *task) error {
 	op := t.joinOperation()
-	if err := t.RunAction(ctx, "Creating a new unlock key", func(ctx context.Context) error { return t.runner.Recoverer.RotateUnlockKey(ctx, op) }); err != nil {
+	if err := t.RunActionWithDeadline(ctx, "Creating a new unlock key", func(ctx context.Context) error { return t.runner.Recoverer.RotateUnlockKey(ctx, op) }); err != nil {
 		return err
 	}
 	call, cancel := t.WithStepDeadline(ctx)
@@ -44,9 +44,9 @@ func rotateUnlockKey(ctx context.Context, t *task) error {
 func waitResealed(ctx context.Context, t *task) (string, error) {
 	source := t.joinOperation().Source
 	var ops []ports.Operation
-	for _, h := range t.Seen.Hosts {
+	for _, h := range t.LatestObservation.Hosts {
 		if h.Looked == state.Present {
-			op := t.operation(h.Name)
+			op := t.recovererRequest(h.Name)
 			op.Source = source
 			ops = append(ops, op)
 		}
@@ -58,8 +58,8 @@ func waitResealed(ctx context.Context, t *task) (string, error) {
 // valid. A recovery opens the keys of an auto-locked swarm on the disk, and is not over
 // while one lies there in clear (safety rule 23).
 func (t *task) sealed(ctx context.Context, what string, ops []ports.Operation) (string, error) {
-	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) {
-		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+	return t.PollWithDescription(ctx, what, func(ctx context.Context) (bool, string, error) {
+		call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 		defer cancel()
 		return t.runner.Recoverer.Resealed(call, ops)
 	})
@@ -69,7 +69,7 @@ func (t *task) sealed(ctx context.Context, what string, ops []ports.Operation) (
 func runCheck(ctx context.Context, t *task) error {
 	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
-	err := t.runner.Recoverer.RunCheck(call, t.operation(t.Step.Node), func(line string) { t.Note(t.Step, "%s", line) })
+	err := t.runner.Recoverer.RunCheck(call, t.recovererRequest(t.Step.Node), func(line string) { t.Note(t.Step, "%s", line) })
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
@@ -81,14 +81,14 @@ func runCheck(ctx context.Context, t *task) error {
 // names those that are not when the step's time is over. That is no failure: a
 // worker that is down does not keep a swarm from being recovered.
 func waitWorkers(ctx context.Context, t *task) (string, error) {
-	source, ops := t.joinOperation(), t.operations()
+	source, ops := t.joinOperation(), t.recovererRequestPerNode()
 	var absent []string
 	for i := range ops {
 		ops[i].Source, ops[i].Address = source.Source, source.Address
 		absent = append(absent, ops[i].Node)
 	}
 	err := t.Poll(ctx, "the workers are ready", func(ctx context.Context) (bool, error) {
-		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+		call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 		defer cancel()
 		names, err := t.runner.Recoverer.NotReady(call, ops)
 		if err == nil {
@@ -124,7 +124,7 @@ func (r *Runner) ServicesWithoutData() error {
 		return nil
 	}
 	var texts []string
-	seen := *r.Seen
+	seen := *r.LatestObservation
 	seen.Swarm = cmp.Or(seen.Swarm, r.LastKnownSwarm)
 	for _, p := range cluster.PendingRestores(&seen) {
 		if len(p.Waiting) > 0 {
@@ -132,9 +132,9 @@ func (r *Runner) ServicesWithoutData() error {
 				words.List(p.Waiting), words.Plural(len(p.Waiting), "has", "have"), p.Backup))
 		}
 		isOwed := func(source string) bool {
-			return !p.Ending && !p.Declined && strings.HasPrefix(source, state.ContainerIDKind+".")
+			return !p.Ending && !p.Declined && strings.HasPrefix(source, state.ContainerIDPrefix+".")
 		}
-		if containers := lists.AppendNew(lists.Filter(p.Sources, isOwed), p.Stopped...); len(containers) > 0 {
+		if containers := lists.AppendIfAbsent(lists.Filter(p.Sources, isOwed), p.Stopped...); len(containers) > 0 {
 			texts = append(texts, fmt.Sprintf("The restore from backup %s is not finished for %s.", p.Backup, words.List(containers)))
 		}
 	}

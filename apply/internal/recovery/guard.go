@@ -22,23 +22,23 @@ import (
 // dead. It runs before anything is stopped, and again before the new cluster is forced. A forced cluster evicts every
 // old manager that it can reach, even a live majority that only its own host fails to hear (safety rules 8, 10).
 func guardOldManagersDown(ctx context.Context, t *task) error {
-	ops := t.managerProbeRequests()
+	ops := t.oldManagerProbeRequests()
 	if len(ops[0].Unfenced) == 0 {
 		return t.Locks.StillHolds(ctx)
 	}
 	reports := t.runner.Recoverer.Answering(ctx, ops)
 	isSilent := func(h ports.Hearing) bool { return h.Err != nil }
-	isInconclusive := t.runner.describeLiveManagers(reports) == "" && slices.ContainsFunc(reports, isSilent)
+	isInconclusive := t.runner.describeAnsweringOldManagers(reports) == "" && slices.ContainsFunc(reports, isSilent)
 	if isInconclusive && t.runner.Restores.CancelPrefetches() { // a data transfer may have delayed a node's report
 		reports = t.runner.Recoverer.Answering(ctx, ops)
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if answers := t.runner.describeLiveManagers(reports); answers != "" {
+	if answers := t.runner.describeAnsweringOldManagers(reports); answers != "" {
 		row, _ := diag.Lookup(diag.ManagerAnswers)
 		return runerr.OfStep(t.Step, diag.ManagerAnswers, row.Title, answers+". "+row.Meaning,
-			t.runner.liveManagerRemedy(reports), nil)
+			t.runner.answeringOldManagersRemedy(reports), nil)
 	}
 	if err := reports[0].Err; err != nil {
 		return runerr.OfStep(t.Step, diag.HostUnreachable, "requeen could not check if an old manager is still running",
@@ -56,17 +56,17 @@ func guardOldManagersDown(ctx context.Context, t *task) error {
 // probeWorkerRejoined reports whether a worker has joined the recovered swarm while the run was interrupted. Fencing
 // that worker would give it yet another node ID, which no constraint names.
 func probeWorkerRejoined(_ context.Context, t *task) (bool, string, error) {
-	n := t.SwarmNode(t.Host(t.Step.Node).Engine.NodeID)
+	n := t.SwarmNode(t.LastObservedHost(t.Step.Node).Engine.NodeID)
 	isNewWorker := n != nil && n.ID != t.Step.NodeID && n.Role == state.RoleWorker
-	isRecovered := t.Plan.Recovery.MakesCluster() && t.Seen.Swarm != nil && t.Seen.Swarm.Epoch == t.Plan.Recovery.ID
+	isRecovered := t.Plan.Recovery.MakesCluster() && t.LatestObservation.Swarm != nil && t.LatestObservation.Swarm.Epoch == t.Plan.Recovery.ID
 	isUntouched := t.Result.Resumed && !t.Journal.Intended(t.Step.ID)
 	hasJoined := isNewWorker && isRecovered && n.Ready()
 	return hasJoined && isUntouched, t.Step.Node + " has already joined the swarm", nil
 }
 
-// guardFence checks that a manager may be stopped and have its swarm state set aside. It calls guardOldManagersDown if
+// guardStopOldManager checks that a manager may be stopped and have its swarm state set aside. It calls guardOldManagersDown if
 // no earlier step of the plan stops an engine, as in a plan that continues an interrupted recovery.
-func guardFence(ctx context.Context, t *task) error {
+func guardStopOldManager(ctx context.Context, t *task) error {
 	if t.Plan.Recovery.Rung == plan.RungGrow {
 		return guardManagerNotRejoined(ctx, t)
 	}
@@ -87,37 +87,37 @@ func guardFence(ctx context.Context, t *task) error {
 // the plan was made, and the quorum may need it. A manager that leads may have a quorum of its own, even if the
 // managers that answer for the swarm can't reach it.
 func guardManagerNotRejoined(ctx context.Context, t *task) error {
-	if h := t.Seen.Host(t.Step.Node); h != nil && h.SwarmDir.Role == state.RoleWorker {
+	if h := t.LatestObservation.Host(t.Step.Node); h != nil && h.SwarmDir.Role == state.RoleWorker {
 		return nil
 	}
 	if err := t.Observe(ctx); err != nil {
 		return err
 	}
-	h, sw := t.Seen.Host(t.Step.Node), t.Seen.Swarm
+	h, sw := t.LatestObservation.Host(t.Step.Node), t.LatestObservation.Swarm
 	if h == nil || sw == nil || sw.ID != t.Plan.SwarmID {
 		return nil
 	}
 	for _, n := range sw.Nodes {
 		if n.ID == h.Engine.NodeID && (n.Leader || n.Reachable()) {
-			return t.StaleError([]plan.Change{runerr.Change(plan.EntryBack, t.Step.Node,
+			return t.StalePlanError([]plan.Change{runerr.Change(plan.EntryBack, t.Step.Node,
 				"Node %s is active in the swarm again, and the plan would stop it", t.Step.Node)})
 		}
 	}
 	return nil
 }
 
-// managerProbeRequests returns an operation for each reachable node, the step's own node first. Each lists the manager
+// oldManagerProbeRequests returns an operation for each reachable node, the step's own node first. Each lists the manager
 // addresses that must not answer: those in the plan, and those of unobserved managers that a node has contacted since.
-func (t *task) managerProbeRequests() []ports.Operation {
-	ops := []ports.Operation{t.operation(t.Step.Node)}
+func (t *task) oldManagerProbeRequests() []ports.Operation {
+	ops := []ports.Operation{t.recovererRequest(t.Step.Node)}
 	unfenced := ops[0].Unfenced
-	for _, p := range t.Seen.OutOfSight(t.Plan.SwarmID) {
-		unfenced = lists.AppendNew(unfenced, p.Addr)
+	for _, p := range t.LatestObservation.OutOfSight(t.Plan.SwarmID) {
+		unfenced = lists.AppendIfAbsent(unfenced, p.Addr)
 	}
 	ops[0].Unfenced = unfenced
-	for _, h := range t.Seen.Hosts {
+	for _, h := range t.LatestObservation.Hosts {
 		if h.Looked == state.Present && h.Name != t.Step.Node {
-			op := t.operation(h.Name)
+			op := t.recovererRequest(h.Name)
 			op.Unfenced = unfenced
 			ops = append(ops, op)
 		}
@@ -125,12 +125,12 @@ func (t *task) managerProbeRequests() []ports.Operation {
 	return ops
 }
 
-// liveManagerRemedy returns the remedy for old managers that still answer. A new plan helps only if they are declared,
+// answeringOldManagersRemedy returns the remedy for old managers that still answer. A new plan helps only if they are declared,
 // so that it can observe them.
-func (r *Runner) liveManagerRemedy(heard []ports.Hearing) string {
+func (r *Runner) answeringOldManagersRemedy(heard []ports.Hearing) string {
 	var undeclared []string
 	for _, h := range heard {
-		undeclared = lists.AppendNew(undeclared, lists.Filter(h.Answers, func(address string) bool {
+		undeclared = lists.AppendIfAbsent(undeclared, lists.Filter(h.Answers, func(address string) bool {
 			return !slices.ContainsFunc(r.Plan.Recovery.Unfenced, func(u plan.Unfenced) bool {
 				return u.Address == address && u.Node != ""
 			})
@@ -143,9 +143,9 @@ func (r *Runner) liveManagerRemedy(heard []ports.Hearing) string {
 		"If it is to be replaced, switch it off. " + cluster.RunningOldManagersAdvice(undeclared)
 }
 
-// describeLiveManagers returns a message that names the old managers that answer and the nodes that hear them, or "" if
+// describeAnsweringOldManagers returns a message that names the old managers that answer and the nodes that hear them, or "" if
 // none answers.
-func (r *Runner) describeLiveManagers(heard []ports.Hearing) string {
+func (r *Runner) describeAnsweringOldManagers(heard []ports.Hearing) string {
 	by := map[string][]string{}
 	var addresses []string
 	for _, h := range heard {
@@ -209,7 +209,7 @@ func (r *Runner) DetectAbandonedElsewhere() []plan.Change {
 		if !s.OfRecovery() || !preparesOrStops || !r.Journal.Done(s.ID) {
 			continue
 		}
-		h := r.Seen.Host(s.Node)
+		h := r.LatestObservation.Host(s.Node)
 		if h == nil || h.Looked != state.Present {
 			continue
 		}
@@ -230,7 +230,7 @@ func (r *Runner) DetectContinuedElsewhere() []plan.Change {
 		if !s.Kind.HoldsEngine() || !r.Journal.Done(s.ID) || r.Progress.LeftBehind(s) {
 			continue
 		}
-		h := r.Seen.Host(s.Node)
+		h := r.LatestObservation.Host(s.Node)
 		if h == nil || h.Looked != state.Present {
 			continue
 		}
@@ -253,7 +253,7 @@ func (r *Runner) DetectContinuedElsewhere() []plan.Change {
 // The epochs that the plan knew are older. Any other epoch is newer if this run has already created its cluster.
 // Otherwise the timestamps in the IDs decide, with a margin for the clocks of the planning machines.
 func (r *Runner) DetectNewerRecovery() []plan.Change {
-	rec, sw := r.Plan.Recovery, r.Seen.Swarm
+	rec, sw := r.Plan.Recovery, r.LatestObservation.Swarm
 	if !rec.MakesCluster() || sw == nil || !r.Journal.EverActed {
 		return nil
 	}

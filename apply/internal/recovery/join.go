@@ -24,14 +24,14 @@ func probeJoined(ctx context.Context, t *task) (bool, string, error) {
 	if err != nil || !joined {
 		return false, seen, nil
 	}
-	return t.runner.Recoverer.Lift(ctx, t.operation(t.Step.Node)) == nil, seen, nil
+	return t.runner.Recoverer.Lift(ctx, t.recovererRequest(t.Step.Node)) == nil, seen, nil
 }
 
 // guardClocks refuses a host whose clock is far from its manager's: to it the certificate
 // that it gets is not good yet or no more, and a join that fails erases the swarm directory
 // (safety rules 2, 25).
 func guardClocks(_ context.Context, t *task) error {
-	h, m := t.Seen.Host(t.Step.Node), t.Seen.Host(t.joinOperation().Source)
+	h, m := t.LatestObservation.Host(t.Step.Node), t.LatestObservation.Host(t.joinOperation().Source)
 	if h == nil || m == nil || h.Looked != state.Present || m.Looked != state.Present || (h.ClockSkew-m.ClockSkew).Abs() <= cluster.MaxSkew {
 		return nil
 	}
@@ -43,12 +43,12 @@ func guardClocks(_ context.Context, t *task) error {
 // joinOperation names the manager through which a host joins: the one out of
 // which the cluster was made, else any that the swarm has.
 func (t *task) joinOperation() ports.Operation {
-	op := t.operation(t.Step.Node)
-	if op.Source != "" || t.Seen.Swarm == nil {
+	op := t.recovererRequest(t.Step.Node)
+	if op.Source != "" || t.LatestObservation.Swarm == nil {
 		return op
 	}
-	n := state.Leader(t.Seen.Swarm.Nodes)
-	for _, h := range t.Seen.Hosts {
+	n := state.Leader(t.LatestObservation.Swarm.Nodes)
+	for _, h := range t.LatestObservation.Hosts {
 		if n != nil && h.Engine.NodeID == n.ID && h.Looked == state.Present {
 			op.Source, op.SourceMachineID, op.Address = h.Name, h.MachineID, n.ManagerAddr
 		}
@@ -65,21 +65,21 @@ func joinSwarm(ctx context.Context, t *task) error {
 	if _, _, err := net.SplitHostPort(op.Address); err != nil {
 		return fmt.Errorf("%s: %q is not a valid manager address: %w", t.Step.Node, op.Address, err)
 	}
-	return t.RunAction(ctx, "Joining the swarm", func(ctx context.Context) error { return t.runner.Recoverer.JoinSwarm(ctx, op) })
+	return t.RunActionWithDeadline(ctx, "Joining the swarm", func(ctx context.Context) error { return t.runner.Recoverer.JoinSwarm(ctx, op) })
 }
 
 func waitJoined(ctx context.Context, t *task) (string, error) {
 	op := t.joinOperation()
-	seen, err := t.PollSeen(ctx, t.Step.Node+" is in the swarm", func(ctx context.Context) (bool, string, error) {
-		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+	seen, err := t.PollWithDescription(ctx, t.Step.Node+" is in the swarm", func(ctx context.Context) (bool, string, error) {
+		call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 		defer cancel()
 		joined, text, err := t.runner.Recoverer.Joined(call, op)
 		if left, is := errors.AsType[*ports.NotJoinedError](err); is {
 			return false, left.Error(), t.joinsAnew(ctx, op, left)
 		}
-		return t.SaveLastSeen(joined, text, err)
+		return t.SaveDescriptionUnlessDone(joined, text, err)
 	})
-	locked := op.Autolock || t.Seen.Swarm != nil && t.Seen.Swarm.Autolock
+	locked := op.Autolock || t.LatestObservation.Swarm != nil && t.LatestObservation.Swarm.Autolock
 	if err != nil || !locked || op.Role != state.RoleManager {
 		return seen, err
 	}
@@ -90,7 +90,7 @@ func waitJoined(ctx context.Context, t *task) (string, error) {
 // joinsAnew asks again for a join that the engine gave up: the swarm had no leader for a
 // while, and an engine does not try again by itself.
 func (t *task) joinsAnew(ctx context.Context, op ports.Operation, left *ports.NotJoinedError) error {
-	if t.LastErr == nil {
+	if t.LastPollError == nil {
 		t.Note(t.Step, "%v. Joining again", left)
 	}
 	call, cancel := t.WithStepDeadline(ctx)
@@ -99,19 +99,19 @@ func (t *task) joinsAnew(ctx context.Context, op ports.Operation, left *ports.No
 }
 
 func takeOver(ctx context.Context, t *task) error {
-	return t.RunWithRetry(ctx, "Restoring labels and availability", func(ctx context.Context) error {
+	return t.RetryWhileSwarmBusy(ctx, "Restoring labels and availability", func(ctx context.Context) error {
 		return t.runner.Recoverer.TakeOver(ctx, t.joinOperation())
 	})
 }
 
 func removeEntry(ctx context.Context, t *task) error {
-	return t.RunWithRetry(ctx, "Removing the old entry", func(ctx context.Context) error {
+	return t.RetryWhileSwarmBusy(ctx, "Removing the old entry", func(ctx context.Context) error {
 		return t.runner.Recoverer.RemoveEntry(ctx, t.joinOperation())
 	})
 }
 
 func rotateJoinTokens(ctx context.Context, t *task) error {
-	return t.RunWithRetry(ctx, "Creating new join tokens", func(ctx context.Context) error {
+	return t.RetryWhileSwarmBusy(ctx, "Creating new join tokens", func(ctx context.Context) error {
 		return t.runner.Recoverer.RotateJoinTokens(ctx, t.joinOperation())
 	})
 }
@@ -120,9 +120,11 @@ func rotateJoinTokens(ctx context.Context, t *task) error {
 // directory was replaced.
 func letStart(ctx context.Context, t *task) error {
 	if t.Plan.Recovery.Rung != plan.RungStart {
-		return t.RunAction(ctx, "Starting Docker", func(ctx context.Context) error { return t.runner.Recoverer.Lift(ctx, t.operation(t.Step.Node)) })
+		return t.RunActionWithDeadline(ctx, "Starting Docker", func(ctx context.Context) error { return t.runner.Recoverer.Lift(ctx, t.recovererRequest(t.Step.Node)) })
 	}
-	err := t.RunAction(ctx, "Starting Docker", func(ctx context.Context) error { return t.runner.Recoverer.StartEngines(ctx, t.operations()) })
+	err := t.RunActionWithDeadline(ctx, "Starting Docker", func(ctx context.Context) error {
+		return t.runner.Recoverer.StartEngines(ctx, t.recovererRequestPerNode())
+	})
 	if run, is := errors.AsType[*runerr.RunError](err); is {
 		run.Diag.Remedy += t.withoutEngines(ctx)
 	}
@@ -133,10 +135,10 @@ func letStart(ctx context.Context, t *task) error {
 // as their state lies in its place every plan starts them. Where no manager's engine runs, as after
 // an upgrade that broke all of them, that state is all that there is, and it stays where it is.
 func (t *task) withoutEngines(ctx context.Context) (text string) {
-	if t.Observe(ctx) != nil || !slices.ContainsFunc(t.Seen.Hosts, runsManager) {
+	if t.Observe(ctx) != nil || !slices.ContainsFunc(t.LatestObservation.Hosts, runsManager) {
 		return ""
 	}
-	for _, op := range t.operations() {
+	for _, op := range t.recovererRequestPerNode() {
 		dir := op.Host.SwarmDir.Path
 		if op.Host.Looked != state.Present || op.Host.Service.Runs() || dir == "" {
 			continue
@@ -158,14 +160,16 @@ func runsManager(h state.Host) bool {
 // mayBeAhead tells whether the log of a manager that is down reaches further than that of each one
 // which runs, as where those had been off for long. A quorum that answers has every write.
 func (r *Runner) mayBeAhead(down state.Host) bool {
-	return r.Seen.Swarm == nil && !slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool {
+	return r.LatestObservation.Swarm == nil && !slices.ContainsFunc(r.LatestObservation.Hosts, func(h state.Host) bool {
 		have, log := h.SwarmDir.Raft, down.SwarmDir.Raft
 		return runsManager(h) && have != nil && log != nil && (have.Term > log.Term || have.Term == log.Term && have.Index >= log.Index)
 	})
 }
 
 func unlockTogether(ctx context.Context, t *task) error {
-	return t.RunAction(ctx, "Unlocking", func(ctx context.Context) error { return t.runner.Recoverer.UnlockEngines(ctx, t.operations()) })
+	return t.RunActionWithDeadline(ctx, "Unlocking", func(ctx context.Context) error {
+		return t.runner.Recoverer.UnlockEngines(ctx, t.recovererRequestPerNode())
+	})
 }
 
 // lastUp is the last step that starts or unlocks engines for the recovery.
@@ -184,9 +188,9 @@ func waitLeader(ctx context.Context, t *task) (string, error) {
 	if t.Plan.Recovery.Rung != plan.RungStart || t.Step.ID != lastUp(t.Plan) {
 		return t.Routine.Mark("Docker is running on " + t.Step.Node), nil
 	}
-	return t.PollSeen(ctx, "a leader answers", func(ctx context.Context) (bool, string, error) {
-		for _, op := range t.operations() {
-			call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+	return t.PollWithDescription(ctx, "a leader answers", func(ctx context.Context) (bool, string, error) {
+		for _, op := range t.recovererRequestPerNode() {
+			call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 			_, text, err := t.runner.Recoverer.Leads(call, op)
 			cancel()
 			if err == nil && text != "" {

@@ -24,12 +24,12 @@ import (
 
 // Runner runs the steps of one plan that recover a swarm.
 type Runner struct {
-	*step.Shared
+	*step.SharedRunState
 	Restores  *restore.Runner
 	Recoverer ports.Recoverer
 
-	// fenceResults holds, by step ID, the results of fences that ran concurrently with an earlier step.
-	fenceResults map[int]fenceResult
+	// fenceResultsByStepID holds, by step ID, the results of fences that ran concurrently with an earlier step.
+	fenceResultsByStepID map[int]fenceResult
 }
 
 // task holds the state of a running recovery step.
@@ -49,39 +49,39 @@ func (r *Runner) newTask(base *step.Task) *task {
 func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
 func awaitServices(ctx context.Context, t *task) (string, error) {
-	return t.runner.Restores.AwaitServices(ctx, t.Task)
+	return t.runner.Restores.AwaitPreviouslyRunningWorkloads(ctx, t.Task)
 }
 
 // RegisterStepKinds registers the recovery steps in the table. Their effects are idempotent, so only steps that take
 // long or talk to a swarm have a probe.
-func (r *Runner) RegisterStepKinds(table step.Table) {
+func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 	step.Register(table, plan.ForRecovery, r.newTask, map[plan.Kind]kind{
-		plan.Retain:     {Act: retainVolumes},
-		plan.Hold:       {Guard: guardOldManagersDown, Act: stopAndHoldEngine},
-		plan.Fence:      {Probe: probeWorkerRejoined, Guard: guardFence, Act: fenceManager},
-		plan.Save:       {Act: storeSafetyCopy},
+		plan.Retain:     {Act: protectAnonymousVolumes},
+		plan.Hold:       {CheckPreconditions: guardOldManagersDown, Act: stopEngineAndKeepStopped},
+		plan.Fence:      {IsAlreadyDone: probeWorkerRejoined, CheckPreconditions: guardStopOldManager, Act: stopManagerAndSetStateAside},
+		plan.Save:       {Act: storeSurvivorSwarmStateCopy},
 		plan.Prepare:    {Act: prepareSwarmDirectory},
 		plan.Restore:    {Act: swapSwarmDirectory},
 		plan.Start:      {Act: letStart, Wait: waitLeader, RunsAfterInterrupt: true},
 		plan.Unlock:     {Act: unlockTogether, Wait: waitLeader, RunsAfterInterrupt: true},
-		plan.Init:       {Probe: probeIsLeader, Guard: guardOldManagersDown, Act: forceCluster, Wait: awaitForcedCluster},
+		plan.Init:       {IsAlreadyDone: probeIsLeader, CheckPreconditions: guardOldManagersDown, Act: forceCluster, Wait: awaitLeaderAndVerifyObjects},
 		plan.UpdateNode: {Act: takeOver},
 		plan.RemoveNode: {Act: removeEntry},
 		plan.Await:      {Wait: waitWorkers},
 
 		plan.RotateJoinTokens: {Act: rotateJoinTokens,
-			ManualRemedy: "the join tokens from the backup are still valid. " +
+			ManualRemedyDuringAbandon: "the join tokens from the backup are still valid. " +
 				"On a manager: docker swarm join-token --rotate worker && docker swarm join-token --rotate manager"},
 		plan.RotateUnlockKey: {Act: rotateUnlockKey, Wait: waitResealed,
-			ManualRemedy: "the old unlock key is still valid. On a manager: docker swarm unlock-key --rotate"},
+			ManualRemedyDuringAbandon: "the old unlock key is still valid. On a manager: docker swarm unlock-key --rotate"},
 		plan.Check:         {Act: runCheck},
 		plan.AwaitServices: {Validate: restore.ValidateApplicationStep, Wait: awaitServices},
-		plan.Join:          {Probe: probeJoined, Guard: guardClocks, Act: joinSwarm, Wait: waitJoined},
+		plan.Join:          {IsAlreadyDone: probeJoined, CheckPreconditions: guardClocks, Act: joinSwarm, Wait: waitJoined},
 	})
 }
 
-// operation returns the request that the Recoverer port gets for one node of the step.
-func (t *task) operation(node string) ports.Operation {
+// recovererRequest returns the request that the Recoverer port gets for one node of the step.
+func (t *task) recovererRequest(node string) ports.Operation {
 	r := t.Plan.Recovery
 	op := ports.Operation{
 		ID:            r.ID,
@@ -103,8 +103,8 @@ func (t *task) operation(node string) ports.Operation {
 		ToolVersion:   t.Request.ToolVersion,
 		Routine:       t.Routine,
 	}
-	op.Serves = r.Backup != "" && t.Seen.Swarm != nil
-	op.ReplacesLocked = op.Serves && t.Seen.Swarm.Autolock
+	op.Serves = r.Backup != "" && t.LatestObservation.Swarm != nil
+	op.ReplacesLocked = op.Serves && t.LatestObservation.Swarm.Autolock
 	op.Withheld = t.runner.Restores.ServicesToKeepStopped()
 	op.Unfenced = lists.Map(r.Unfenced, func(u plan.Unfenced) string { return u.Address })
 	if node == t.Step.Node {
@@ -113,27 +113,27 @@ func (t *task) operation(node string) ports.Operation {
 	if j := t.Step.Join; j != nil {
 		op.Role, op.Keep, op.Labels, op.Availability = j.Role, j.Keep, j.Labels, j.Availability
 	}
-	op.Entry, op.Command, op.SetAside = t.Step.Entry, t.Step.Command, t.DamagedFile(node)
+	op.Entry, op.Command, op.SetAside = t.Step.Entry, t.Step.Command, t.DamagedFileToSetAside(node)
 	if to := t.Step.KeyTo; to != nil {
 		op.KeyTo = *to
 	}
 	op.SourceMachineID = t.runner.machineIDOf(r.Node)
-	op.Host = t.Host(node)
+	op.Host = t.LastObservedHost(node)
 	op.NodeID = cmp.Or(op.NodeID, op.Host.SwarmDir.NodeID)
 	return op
 }
 
 // machineIDOf returns the machine ID of a node's host from the last observation, or else from the plan.
 func (r *Runner) machineIDOf(node string) string {
-	if h := r.Seen.Host(node); h != nil && h.MachineID != "" {
+	if h := r.LatestObservation.Host(node); h != nil && h.MachineID != "" {
 		return h.MachineID
 	}
 	return lists.Find(r.Plan.Fingerprint.Hosts, func(f plan.HostPrint) bool { return f.Name == node }).MachineID
 }
 
-// operations returns one Recoverer request for each node of the step.
-func (t *task) operations() []ports.Operation {
-	return lists.Map(append([]string{t.Step.Node}, t.Step.With...), t.operation)
+// recovererRequestPerNode returns one Recoverer request for each node of the step.
+func (t *task) recovererRequestPerNode() []ports.Operation {
+	return lists.Map(append([]string{t.Step.Node}, t.Step.With...), t.recovererRequest)
 }
 
 // Prepare has the Recoverer port check and fetch what the recovery needs, before any step changes a host.
@@ -145,9 +145,9 @@ func (r *Runner) Prepare(ctx context.Context) error {
 		if r.Plan.LetsBack(s) && r.IsUnreachable(s.Node) {
 			continue
 		}
-		op := r.task(s).operation(s.Node)
-		op.KeyTo, op.Saves = r.unlockKeyDestination(), r.isSafetyCopyPending()
-		op.Autolock = op.Autolock && !isNodeKeyUnencrypted(r.Seen.Host(op.Source))
+		op := r.task(s).recovererRequest(s.Node)
+		op.KeyTo, op.Saves = r.unlockKeyDestination(), r.isSwarmStateCopyPending()
+		op.Autolock = op.Autolock && !isNodeKeyUnencrypted(r.LatestObservation.Host(op.Source))
 		if err := r.Recoverer.ReadyRecovery(ctx, op); err != nil {
 			return recoveryNotReadyError(s, err)
 		}
@@ -167,14 +167,14 @@ func isNodeKeyUnencrypted(h *state.Host) bool {
 func (r *Runner) unlockKeyDestination() ports.KeyTo {
 	for _, s := range r.Plan.Steps {
 		if s.KeyTo != nil && !r.Journal.Done(s.ID) {
-			return r.task(s).operation(s.Node).KeyTo
+			return r.task(s).recovererRequest(s.Node).KeyTo
 		}
 	}
 	return ports.KeyTo{}
 }
 
-// isSafetyCopyPending reports whether a safety copy of the surviving manager is still to be stored.
-func (r *Runner) isSafetyCopyPending() bool {
+// isSwarmStateCopyPending reports whether a safety copy of the surviving manager is still to be stored.
+func (r *Runner) isSwarmStateCopyPending() bool {
 	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Save && !r.Journal.Done(s.ID) })
 }
 
@@ -193,43 +193,43 @@ func (t *task) describeHostAfterFailure() string {
 // earlier one.
 func (r *Runner) MayKeepEngineStopped() bool {
 	isHeldByStep := func(s plan.Step) bool {
-		return s.Kind.HoldsEngine() && r.Journal.Intended(s.ID) && !r.hasRestartedNode(s.Node)
+		return s.Kind.HoldsEngine() && r.Journal.Intended(s.ID) && !r.hasRestartedOrJoinedNode(s.Node)
 	}
-	return slices.ContainsFunc(r.Plan.Steps, isHeldByStep) || slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool {
-		return !r.hasRestartedNode(h.Name) &&
+	return slices.ContainsFunc(r.Plan.Steps, isHeldByStep) || slices.ContainsFunc(r.LatestObservation.Hosts, func(h state.Host) bool {
+		return !r.hasRestartedOrJoinedNode(h.Name) &&
 			slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.Held })
 	})
 }
 
-// hasRestartedNode reports whether the recovery has started a node's engine again, or has joined the node to the swarm.
-func (r *Runner) hasRestartedNode(node string) bool {
+// hasRestartedOrJoinedNode reports whether the recovery has started a node's engine again, or has joined the node to the swarm.
+func (r *Runner) hasRestartedOrJoinedNode(node string) bool {
 	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		startsEngine := s.Kind.StartsEngine() || s.Kind.Effect() == document.NodeJoins
 		return s.OfRecovery() && s.Node == node && startsEngine && r.Journal.Done(s.ID)
 	})
 }
 
-// stopOperation returns the step's Recoverer request, with a callback that confirms the run's locks right before the
+// stopRequestWithLockCheck returns the step's Recoverer request, with a callback that confirms the run's locks right before the
 // host stops its engine.
-func (t *task) stopOperation() ports.Operation {
-	op := t.operation(t.Step.Node)
+func (t *task) stopRequestWithLockCheck() ports.Operation {
+	op := t.recovererRequest(t.Step.Node)
 	op.Confirm = t.Locks.Confirmation()
 	return op
 }
 
-func stopAndHoldEngine(ctx context.Context, t *task) error {
-	return t.RunAction(ctx, "Stopping Docker", func(ctx context.Context) error {
-		return t.runner.Recoverer.Hold(ctx, t.stopOperation())
+func stopEngineAndKeepStopped(ctx context.Context, t *task) error {
+	return t.RunActionWithDeadline(ctx, "Stopping Docker", func(ctx context.Context) error {
+		return t.runner.Recoverer.Hold(ctx, t.stopRequestWithLockCheck())
 	})
 }
 
-// storeSafetyCopy stores a safety copy of the surviving manager's swarm state. Its error explains how to continue
+// storeSurvivorSwarmStateCopy stores a safety copy of the surviving manager's swarm state. Its error explains how to continue
 // without the copy, because an unusable or full repository need not keep the swarm down.
-func storeSafetyCopy(ctx context.Context, t *task) error {
-	err := t.RunAction(ctx, "Storing the safety copy", func(ctx context.Context) error {
+func storeSurvivorSwarmStateCopy(ctx context.Context, t *task) error {
+	err := t.RunActionWithDeadline(ctx, "Storing the safety copy", func(ctx context.Context) error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		b, err := t.runner.Recoverer.Save(ctx, t.operation(t.Step.Node), t.StoreProgressReporter(cancel))
+		b, err := t.runner.Recoverer.Save(ctx, t.recovererRequest(t.Step.Node), t.StoreProgressReporter(cancel))
 		if err == nil {
 			t.Result.Backups = append(t.Result.Backups, b)
 			t.Note(t.Step, "Stored the safety copy as backup %s in repository %q", b.ID, t.Step.Repository)
@@ -251,7 +251,7 @@ func prepareSwarmDirectory(ctx context.Context, t *task) error {
 		call, cancel := context.WithCancel(call)
 		defer cancel()
 		tell := t.StoreProgressReporter(cancel)
-		return t.runner.Recoverer.Prepare(call, t.operation(t.Step.Node), func(p ports.StoreProgress) {
+		return t.runner.Recoverer.Prepare(call, t.recovererRequest(t.Step.Node), func(p ports.StoreProgress) {
 			if p.Stage == ports.StageStore {
 				reached.Store(true)
 			}
@@ -277,8 +277,8 @@ func prepareSwarmDirectory(ctx context.Context, t *task) error {
 }
 
 func swapSwarmDirectory(ctx context.Context, t *task) error {
-	return t.RunAction(ctx, "Replacing the swarm state", func(ctx context.Context) error {
-		aside, err := t.runner.Recoverer.Swap(ctx, t.operation(t.Step.Node))
+	return t.RunActionWithDeadline(ctx, "Replacing the swarm state", func(ctx context.Context) error {
+		aside, err := t.runner.Recoverer.Swap(ctx, t.recovererRequest(t.Step.Node))
 		if err == nil && aside != "" {
 			t.Note(t.Step, "the previous swarm state of %s is set aside in %s", t.Step.Node, aside)
 		}
@@ -287,7 +287,7 @@ func swapSwarmDirectory(ctx context.Context, t *task) error {
 }
 
 func probeIsLeader(ctx context.Context, t *task) (bool, string, error) {
-	leads, seen, err := t.runner.Recoverer.Leads(ctx, t.operation(t.Step.Node))
+	leads, seen, err := t.runner.Recoverer.Leads(ctx, t.recovererRequest(t.Step.Node))
 	if err != nil || !leads {
 		return false, "", nil // if in doubt, the step runs
 	}
@@ -295,17 +295,17 @@ func probeIsLeader(ctx context.Context, t *task) (bool, string, error) {
 }
 
 func forceCluster(ctx context.Context, t *task) error {
-	return t.RunAction(ctx, "Creating the new cluster", func(ctx context.Context) error {
-		return t.runner.Recoverer.Force(ctx, t.operation(t.Step.Node))
+	return t.RunActionWithDeadline(ctx, "Creating the new cluster", func(ctx context.Context) error {
+		return t.runner.Recoverer.Force(ctx, t.recovererRequest(t.Step.Node))
 	})
 }
 
-// awaitForcedCluster waits until the node leads the new cluster, and checks that the swarm has all objects of the state
+// awaitLeaderAndVerifyObjects waits until the node leads the new cluster, and checks that the swarm has all objects of the state
 // that it was created from.
-func awaitForcedCluster(ctx context.Context, t *task) (string, error) {
-	op := t.operation(t.Step.Node)
-	seen, err := t.PollSeen(ctx, t.Step.Node+" is the leader", func(ctx context.Context) (bool, string, error) {
-		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+func awaitLeaderAndVerifyObjects(ctx context.Context, t *task) (string, error) {
+	op := t.recovererRequest(t.Step.Node)
+	seen, err := t.PollWithDescription(ctx, t.Step.Node+" is the leader", func(ctx context.Context) (bool, string, error) {
+		call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 		defer cancel()
 		return t.runner.Recoverer.Leads(call, op)
 	})
@@ -336,10 +336,10 @@ func awaitForcedCluster(ctx context.Context, t *task) (string, error) {
 	return t.Routine.Mark(seen + ", and the swarm has all objects of the original state"), nil
 }
 
-// retainVolumes protects the anonymous volumes of the containers that the recovery removes from the step's node.
-func retainVolumes(ctx context.Context, t *task) error {
-	return t.RunAction(ctx, "Protecting anonymous volumes", func(ctx context.Context) error {
-		op := t.operation(t.Step.Node)
+// protectAnonymousVolumes protects the anonymous volumes of the containers that the recovery removes from the step's node.
+func protectAnonymousVolumes(ctx context.Context, t *task) error {
+	return t.RunActionWithDeadline(ctx, "Protecting anonymous volumes", func(ctx context.Context) error {
+		op := t.recovererRequest(t.Step.Node)
 		for _, e := range t.Plan.Recovery.Containers {
 			if e.Node != t.Step.Node || len(e.AnonymousVolumes) == 0 {
 				continue
@@ -378,19 +378,19 @@ type fenceResult struct {
 	err          error
 }
 
-// fenceManager stops an old manager and sets its swarm state aside. If the step's host is in no swarm, the following
+// stopManagerAndSetStateAside stops an old manager and sets its swarm state aside. If the step's host is in no swarm, the following
 // hosts that are in no swarm are fenced at the same time.
-func fenceManager(ctx context.Context, t *task) error {
-	f, done := t.runner.fenceResults[t.Step.ID]
+func stopManagerAndSetStateAside(ctx context.Context, t *task) error {
+	f, done := t.runner.fenceResultsByStepID[t.Step.ID]
 	if !done {
 		all, err := t.beginConcurrentFences()
 		if err != nil {
 			return err
 		}
-		t.fenceAll(ctx, all)
-		f = t.runner.fenceResults[t.Step.ID]
+		t.runFencesConcurrently(ctx, all)
+		f = t.runner.fenceResultsByStepID[t.Step.ID]
 	}
-	delete(t.runner.fenceResults, t.Step.ID) // a retry asks the host again
+	delete(t.runner.fenceResultsByStepID, t.Step.ID) // a retry asks the host again
 	if f.err == nil && f.oldStatePath != "" {
 		t.Note(t.Step, "the old swarm state of %s is set aside in %s", t.Step.Node, f.oldStatePath)
 	}
@@ -413,7 +413,7 @@ func (t *task) beginConcurrentFences() ([]*task, error) {
 			continue
 		}
 		next := t.runner.task(s)
-		if err := next.RecordIntent(false); err != nil {
+		if err := next.JournalStepIntent(false); err != nil {
 			return nil, err
 		}
 		all = append(all, next)
@@ -423,17 +423,17 @@ func (t *task) beginConcurrentFences() ([]*task, error) {
 
 // hasNoSwarmState reports whether a node's host was observed to be in no swarm and to have no swarm state.
 func (r *Runner) hasNoSwarmState(node string) bool {
-	h := r.Seen.Host(node)
+	h := r.LatestObservation.Host(node)
 	return h != nil && h.Fresh()
 }
 
-// fenceAll runs the fence steps concurrently, waits for all of them, and saves their results in the Runner.
-func (t *task) fenceAll(ctx context.Context, all []*task) {
+// runFencesConcurrently runs the fence steps concurrently, waits for all of them, and saves their results in the Runner.
+func (t *task) runFencesConcurrently(ctx context.Context, all []*task) {
 	results, panics := make([]fenceResult, len(all)), make([]any, len(all))
 	var wg sync.WaitGroup
 	var asking sync.Mutex // serializes the hosts' requests to confirm the run's locks
 	for i, one := range all {
-		op := one.stopOperation()
+		op := one.stopRequestWithLockCheck()
 		confirm := op.Confirm
 		op.Confirm = func(ctx context.Context) error {
 			asking.Lock()
@@ -453,10 +453,10 @@ func (t *task) fenceAll(ctx context.Context, all []*task) {
 			panic(p)
 		}
 	}
-	if t.runner.fenceResults == nil {
-		t.runner.fenceResults = map[int]fenceResult{}
+	if t.runner.fenceResultsByStepID == nil {
+		t.runner.fenceResultsByStepID = map[int]fenceResult{}
 	}
 	for i, one := range all {
-		t.runner.fenceResults[one.Step.ID] = results[i]
+		t.runner.fenceResultsByStepID[one.Step.ID] = results[i]
 	}
 }

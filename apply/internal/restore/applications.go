@@ -18,30 +18,30 @@ const (
 	ServicePrefix     = "service."
 )
 
-// SourceID returns the ID of the volume, directory, image or dump that a step restores, such as "volume.pgdata".
-func SourceID(s plan.Step) string { return s.DataRestore.Kind + "." + s.DataRestore.Name }
+// RestoredSourceID returns the ID of the volume, directory, image or dump that a step restores, such as "volume.pgdata".
+func RestoredSourceID(s plan.Step) string { return s.DataRestore.Kind + "." + s.DataRestore.Name }
 
-// PartIDs returns the IDs of the sources, containers or services that a step acts on. It returns nil for a step that
+// SourceAndWorkloadIDs returns the IDs of the sources, containers or services that a step acts on. It returns nil for a step that
 // concerns the whole restore.
-func PartIDs(s plan.Step) (parts []string) {
+func SourceAndWorkloadIDs(s plan.Step) (parts []string) {
 	switch {
 	case s.RestoresSource():
-		return []string{SourceID(s)}
+		return []string{RestoredSourceID(s)}
 	case s.SharedVolume != "":
 		return []string{s.SharedVolume}
-	case definesServices(s):
+	case createsOrUpdatesServices(s):
 		return lists.Map(s.Objects.Objects, func(o plan.ObjectBack) string { return ServicePrefix + o.Name })
 	}
 	return lists.Map(s.Containers, func(c plan.ContainerWork) string { return state.ContainerID(c.Name, s.Node) })
 }
 
-// definesServices reports whether a step creates services or restores their specs.
-func definesServices(s plan.Step) bool {
+// createsOrUpdatesServices reports whether a step creates services or restores their specs.
+func createsOrUpdatesServices(s plan.Step) bool {
 	return s.Objects != nil && s.Objects.Kind == "service" && s.Await == nil
 }
 
-// NamesWithPrefix returns the IDs in parts that begin with the prefix, with the prefix removed.
-func NamesWithPrefix(parts []string, prefix string) (names []string) {
+// FilterAndTrimPrefix returns the IDs in parts that begin with the prefix, with the prefix removed.
+func FilterAndTrimPrefix(parts []string, prefix string) (names []string) {
 	for _, part := range parts {
 		if name, has := strings.CutPrefix(part, prefix); has {
 			names = append(names, name)
@@ -50,9 +50,9 @@ func NamesWithPrefix(parts []string, prefix string) (names []string) {
 	return names
 }
 
-// Dependents maps the ID of each source, service, container and application of a plan to the IDs that can't be restored
+// DependentIDsByID maps the ID of each source, service, container and application of a plan to the IDs that can't be restored
 // without it. An application is a stack, a Compose project, or a standalone service or container.
-type Dependents map[string][]string
+type DependentIDsByID map[string][]string
 
 // workload is a service or a container that a restore stops, defines or starts.
 type workload struct {
@@ -62,11 +62,11 @@ type workload struct {
 	spec        state.Application
 }
 
-// DependentsOf builds the dependency graph of what a plan restores. st.Swarm must not be nil. aliases holds the other
+// BuildDependencyGraph builds the dependency graph of what a plan restores. st.Swarm must not be nil. aliases holds the other
 // paths of the directories that services mount.
-func DependentsOf(p *plan.Plan, st *state.State, aliases map[string][]string) Dependents {
-	d := Dependents{}
-	workloads := append(servicesOf(p, st.Swarm), containersOf(p, st)...)
+func BuildDependencyGraph(p *plan.Plan, st *state.State, aliases map[string][]string) DependentIDsByID {
+	d := DependentIDsByID{}
+	workloads := append(servicesAffectedByPlan(p, st.Swarm), standaloneContainersInPlan(p, st)...)
 	for _, w := range workloads {
 		d.addMutual(w.id, ApplicationPrefix+cmp.Or(w.application, w.spec.Name))
 	}
@@ -84,9 +84,9 @@ func DependentsOf(p *plan.Plan, st *state.State, aliases map[string][]string) De
 		if !s.RestoresSource() {
 			continue
 		}
-		source, r := SourceID(s), s.DataRestore
+		source, r := RestoredSourceID(s), s.DataRestore
 		users := lists.Map(lists.Filter(workloads, func(w workload) bool {
-			return w.usesSource(s, aliases)
+			return w.mayNeedSource(s, aliases)
 		}), func(w workload) string { return w.id })
 		if s.Origin != nil && s.Origin.Application != "" {
 			users = append(users, ApplicationPrefix+s.Origin.Application)
@@ -101,7 +101,7 @@ func DependentsOf(p *plan.Plan, st *state.State, aliases map[string][]string) De
 		}
 		for _, inner := range p.Steps[s.ID:] { // an inner source would make the outer target look non-empty
 			if isTargetInside(inner, s) {
-				d[source] = append(d[source], SourceID(inner))
+				d[source] = append(d[source], RestoredSourceID(inner))
 			}
 		}
 	}
@@ -120,24 +120,24 @@ func isTargetInside(inner, outer plan.Step) bool {
 }
 
 // addMutual records a mutual dependency between part and each of the others.
-func (d Dependents) addMutual(part string, others ...string) {
+func (d DependentIDsByID) addMutual(part string, others ...string) {
 	for _, other := range others {
 		d[part], d[other] = append(d[part], other), append(d[other], part)
 	}
 }
 
-// Affected returns the sorted IDs of the failed parts and of everything that depends on them, directly or indirectly.
-func (d Dependents) Affected(failed ...string) []string {
+// WithTransitiveDependents returns the sorted IDs of the failed parts and of everything that depends on them, directly or indirectly.
+func (d DependentIDsByID) WithTransitiveDependents(failed ...string) []string {
 	parts := slices.Clone(failed)
 	for i := 0; i < len(parts); i++ {
-		parts = lists.AppendNew(parts, d[parts[i]]...)
+		parts = lists.AppendIfAbsent(parts, d[parts[i]]...)
 	}
-	return lists.Set(parts)
+	return lists.SortedUnique(parts)
 }
 
-// usesSource reports whether the workload needs the source that a step restores. A workload of an unknown application
+// mayNeedSource reports whether the workload needs the source that a step restores. A workload of an unknown application
 // is assumed to need it.
-func (w workload) usesSource(s plan.Step, aliases map[string][]string) bool {
+func (w workload) mayNeedSource(s plan.Step, aliases map[string][]string) bool {
 	r := s.DataRestore
 	isElsewhere := w.node != "" && w.node != s.Node && !slices.Contains(s.With, w.node)
 	switch {
@@ -147,14 +147,14 @@ func (w workload) usesSource(s plan.Step, aliases map[string][]string) bool {
 		return false
 	case w.application == "":
 		return true
-	case s.Kind == plan.LoadImage && state.LoadedImageTag(w.spec.Image) == state.LoadedImageTag(state.SourceVolumeOrPath(r.Name)):
+	case s.Kind == plan.LoadImage && state.TagForRestoredImage(w.spec.Image) == state.TagForRestoredImage(state.UnescapeSourceNameWithoutNode(r.Name)):
 		return true
 	}
 	return restoring.Standing{Aliases: aliases}.Needs(&w.spec, r)
 }
 
-// servicesOf returns the services that a plan stops, creates or waits for.
-func servicesOf(p *plan.Plan, swarm *state.Swarm) (list []workload) {
+// servicesAffectedByPlan returns the services that a plan stops, creates or waits for.
+func servicesAffectedByPlan(p *plan.Plan, swarm *state.Swarm) (list []workload) {
 	var names, created, applications []string
 	for _, s := range swarm.Services {
 		if s.Waits != "" && p.Recovery != nil {
@@ -162,7 +162,7 @@ func servicesOf(p *plan.Plan, swarm *state.Swarm) (list []workload) {
 		}
 	}
 	for _, s := range p.Steps {
-		created = append(created, NamesWithPrefix(PartIDs(s), ServicePrefix)...)
+		created = append(created, FilterAndTrimPrefix(SourceAndWorkloadIDs(s), ServicePrefix)...)
 		if s.RestoresData() {
 			names = append(names, s.DataRestore.Services...)
 		}
@@ -176,9 +176,9 @@ func servicesOf(p *plan.Plan, swarm *state.Swarm) (list []workload) {
 	if p.Rollback != nil {
 		applications = append(applications, p.Rollback.Applications...)
 	}
-	applications = lists.Set(applications)
+	applications = lists.SortedUnique(applications)
 	slices.Reverse(applications) // shop_eu before shop
-	for _, name := range lists.Set(append(names, created...)) {
+	for _, name := range lists.SortedUnique(append(names, created...)) {
 		if a := swarm.Application(name); a != nil {
 			list = append(list, workload{id: ServicePrefix + name, application: cmp.Or(a.Stack, name), spec: *a})
 		} else if slices.Contains(created, name) {
@@ -189,9 +189,9 @@ func servicesOf(p *plan.Plan, swarm *state.Swarm) (list []workload) {
 	return list
 }
 
-// containersOf returns the standalone containers that a plan acts on. Their details come from the backups, because a
+// standaloneContainersInPlan returns the standalone containers that a plan acts on. Their details come from the backups, because a
 // run does not observe an engine's containers.
-func containersOf(p *plan.Plan, st *state.State) (list []workload) {
+func standaloneContainersInPlan(p *plan.Plan, st *state.State) (list []workload) {
 	for _, s := range p.Steps {
 		for _, c := range s.Containers {
 			id := state.ContainerID(c.Name, s.Node)
@@ -202,7 +202,7 @@ func containersOf(p *plan.Plan, st *state.State) (list []workload) {
 					if held := b.Container(cmp.Or(c.Source, id)); held != nil &&
 						b.ID >= cmp.Or(c.Backup, s.DataRestore.Backup) {
 						w.application, w.spec.Image = held.Application, cmp.Or(w.spec.Image, held.Image)
-						w.spec.Mounts = lists.AppendNew(w.spec.Mounts, held.Mounts...)
+						w.spec.Mounts = lists.AppendIfAbsent(w.spec.Mounts, held.Mounts...)
 					}
 				}
 			}
@@ -212,9 +212,9 @@ func containersOf(p *plan.Plan, st *state.State) (list []workload) {
 	return list
 }
 
-// BuildRecord returns the record that the swarm keeps of the unfinished restore with the given ID. One plan may
+// BuildUnfinishedRestoreRecord returns the record that the swarm keeps of the unfinished restore with the given ID. One plan may
 // continue several restores.
-func BuildRecord(p *plan.Plan, id string) (r state.RestoreRecord) {
+func BuildUnfinishedRestoreRecord(p *plan.Plan, id string) (r state.RestoreRecord) {
 	backups, targets := map[string]string{}, map[string]string{}
 	for _, s := range p.Steps {
 		d := s.DataRestore
@@ -252,20 +252,20 @@ func BuildRecord(p *plan.Plan, id string) (r state.RestoreRecord) {
 	if maps.DeleteFunc(backups, func(_, backup string) bool { return backup == r.Backup }); len(backups) > 0 {
 		r.Borrowed = backups
 	}
-	r.Stopped = StoppedContainers(p, id)
+	r.Stopped = TemporarilyStoppedContainerIDs(p, id)
 	if p.Rollback != nil {
 		r.Rollback = &state.RollbackRecord{ID: p.Rollback.ID, Parts: p.Rollback.Parts}
 		if len(r.Sources) == 0 {
 			r.ID, r.Backup = id, p.Rollback.Backup
-			r.Repository, r.Sources = updatedServices(p)
+			r.Repository, r.Sources = serviceIDsWithRestoredSpecs(p)
 		}
 	}
 	return r
 }
 
-// updatedServices returns the IDs of the services whose specs a plan restores, and the repository that holds the specs.
+// serviceIDsWithRestoredSpecs returns the IDs of the services whose specs a plan restores, and the repository that holds the specs.
 // The swarm's record of a rollback lists them if the rollback restores nothing else.
-func updatedServices(p *plan.Plan) (repository string, parts []string) {
+func serviceIDsWithRestoredSpecs(p *plan.Plan) (repository string, parts []string) {
 	for _, s := range p.Steps {
 		if s.Kind == plan.UpdateService {
 			repository, parts = s.Repository, append(parts, s.Objects.Kind+"."+s.Objects.Objects[0].Name)
@@ -278,8 +278,8 @@ func ContainerNames(list []plan.ContainerWork) []string {
 	return lists.Map(list, func(c plan.ContainerWork) string { return c.Name })
 }
 
-// StoppedContainers returns the IDs of the containers that a restore stops, and has to start again.
-func StoppedContainers(p *plan.Plan, restore string) (ids []string) {
+// TemporarilyStoppedContainerIDs returns the IDs of the containers that a restore stops, and has to start again.
+func TemporarilyStoppedContainerIDs(p *plan.Plan, restore string) (ids []string) {
 	for _, s := range p.Steps {
 		for _, c := range s.Containers {
 			if s.Kind == plan.StopContainers && s.DataRestore.ID == restore && c.Start {
@@ -296,13 +296,13 @@ func LeavesContainerStopped(s plan.Step, name, node string) bool {
 	return s.Kind == plan.StopContainers && s.Node == node && isListed
 }
 
-// ContainersStartedWith returns the names of the containers that a rollback has stopped but does not restore. They
+// UnrestoredContainersToRestart returns the names of the containers that a rollback has stopped but does not restore. They
 // start together with the containers that the step restores, which may depend on them.
-func ContainersStartedWith(p *plan.Plan, s plan.Step) (names []string) {
+func UnrestoredContainersToRestart(p *plan.Plan, s plan.Step) (names []string) {
 	if p.Rollback == nil {
 		return nil
 	}
-	for _, id := range StoppedContainers(p, s.DataRestore.ID) {
+	for _, id := range TemporarilyStoppedContainerIDs(p, s.DataRestore.ID) {
 		name, node := state.SplitContainerID(id)
 		isAdded := slices.ContainsFunc(p.Steps, func(o plan.Step) bool { return LeavesContainerStopped(o, name, node) })
 		if node == s.Node && !isAdded && !slices.Contains(ContainerNames(s.Containers), name) {

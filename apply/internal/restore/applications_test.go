@@ -34,8 +34,8 @@ func TestWhatAFailureTakesOutOfARun(t *testing.T) {
 		{"", "volume.rows", "application.proxy application.shop service.proxy service.shop_db service.shop_web volume.certs volume.rows"},
 	} {
 		swarm.Epoch = c.epoch
-		d := DependentsOf(p, &state.State{Swarm: swarm}, map[string][]string{"/link": {"/srv/blog"}})
-		if got := strings.Join(d.Affected(c.failed), " "); got != c.want {
+		d := BuildDependencyGraph(p, &state.State{Swarm: swarm}, map[string][]string{"/link": {"/srv/blog"}})
+		if got := strings.Join(d.WithTransitiveDependents(c.failed), " "); got != c.want {
 			t.Errorf("%s in epoch %q:\n got %s\nwant %s", c.failed, c.epoch, got, c.want)
 		}
 	}

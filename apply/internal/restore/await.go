@@ -31,30 +31,30 @@ type awaitTask struct {
 }
 
 func awaitWorkloads(ctx context.Context, t *task) (string, error) {
-	return t.runner.AwaitServices(ctx, t.Task)
+	return t.runner.AwaitPreviouslyRunningWorkloads(ctx, t.Task)
 }
 
-// AwaitServices waits for the services and containers that ran before, and returns a summary of how many run. It
+// AwaitPreviouslyRunningWorkloads waits for the services and containers that ran before, and returns a summary of how many run. It
 // journals a complaint for each that does not run, which fails the run once all other steps are done.
-func (r *Runner) AwaitServices(ctx context.Context, base *step.Task) (string, error) {
+func (r *Runner) AwaitPreviouslyRunningWorkloads(ctx context.Context, base *step.Task) (string, error) {
 	t := &awaitTask{Task: base, runner: r}
-	list, err := t.awaitRunning(ctx)
+	list, err := t.pollWorkloadHealth(ctx)
 	if err != nil {
 		return "", err
 	}
-	t.runner.Services.HasAwaitedAll = true
-	t.ClearFaults(ctx, t.restoredParts())
-	wrong := t.findImageMismatches(ctx)
+	t.runner.Services.HasAwaitedAllServices = true
+	t.ClearFaultsOfRestoredIDs(ctx, t.restoredSourceAndContainerIDs())
+	wrong := t.imageMismatchMessagesByService(ctx)
 	for i, f := range list {
 		if why := wrong[f.Name]; why != "" && f.Node == "" {
 			list[i] = health.Finding{Name: f.Name, State: health.Short, Wanted: 1, Cause: why, Debt: &state.Debt{}}
 			fault := state.Fault{Kind: state.FaultImage, Text: words.Sentence(words.Capital(why))}
-			t.recordFault(ctx, state.Debt{Name: f.Name}.WithFaults(fault))
+			t.recordDifferenceFromBackup(ctx, state.Debt{Name: f.Name}.WithFaults(fault))
 		} else if f.Debt == nil {
 			t.Result.Awaited = append(t.Result.Awaited, f.ID())
 		}
 	}
-	if err := t.reportFailures(ctx, list); err != nil {
+	if err := t.journalWorkloadAndDataFailures(ctx, list); err != nil {
 		return "", err
 	}
 	if len(list) == 0 {
@@ -63,20 +63,20 @@ func (r *Runner) AwaitServices(ctx context.Context, base *step.Task) (string, er
 	return health.DescribeRunningCount(list), t.verifyReplicatedStores(ctx, list)
 }
 
-// awaitRunning polls until all awaited workloads run, further waiting can't help, or the step times out. It returns the
+// pollWorkloadHealth polls until all awaited workloads run, further waiting can't help, or the step times out. It returns the
 // last findings.
-func (t *awaitTask) awaitRunning(ctx context.Context) (list []health.Finding, err error) {
+func (t *awaitTask) pollWorkloadHealth(ctx context.Context) (list []health.Finding, err error) {
 	t.SetStillRunningCheck(t.checkStillRunning)
 	shown := ""
-	err = health.Poll(ctx, t.Clock, t.Deadline, max(t.Request.PollEvery, time.Second), func() (bool, error) {
+	err = health.PollUntilSteady(ctx, t.Clock, t.Deadline, max(t.Request.PollEvery, time.Second), func() (bool, error) {
 		if err := cmp.Or(t.Locks.MayAct(), t.ObserveSwarm(ctx)); err != nil {
 			return false, err
 		}
 		t.addPendingChecks(ctx)
 		list = t.evaluateHealth(ctx)
 		hasRestarted := t.restartStuckServices(ctx, list)
-		canJudge := t.Seen.Swarm != nil && !hasRestarted
-		if canJudge && health.AreSteady(list) && !t.replaceDetachedTasks(ctx, list) {
+		canJudge := t.LatestObservation.Swarm != nil && !hasRestarted
+		if canJudge && health.HaveNothingToAwait(list) && !t.replaceTasksMissingNetworks(ctx, list) {
 			return true, nil
 		}
 		// A log shows only some progress.
@@ -89,7 +89,7 @@ func (t *awaitTask) awaitRunning(ctx context.Context) (list []health.Finding, er
 		}
 		return false, nil
 	})
-	if err == nil && t.Seen.Swarm == nil {
+	if err == nil && t.LatestObservation.Swarm == nil {
 		err = t.servicesUnknownError()
 	}
 	return list, err
@@ -97,31 +97,31 @@ func (t *awaitTask) awaitRunning(ctx context.Context) (list []health.Finding, er
 
 // addPendingChecks records a pending check for each service and container that the step waits for.
 func (t *awaitTask) addPendingChecks(ctx context.Context) {
-	if t.Seen.Swarm == nil {
+	if t.LatestObservation.Swarm == nil {
 		return
 	}
 	var earlier []state.Debt
 	if t.PendingChecks != nil {
 		earlier = t.PendingChecks.Debts
 	}
-	debts := lists.Filter(t.ServiceChecks(t.Step, nil), func(d state.Debt) bool {
-		return !t.runner.Failures().HasService(d.Name)
+	debts := lists.Filter(t.PendingChecksForAwaitedServices(t.Step, nil), func(d state.Debt) bool {
+		return !t.runner.FailedApplications().HasService(d.Name)
 	})
 	for i, d := range debts {
 		debts[i] = lists.Find(append(slices.Clone(earlier), d), func(o state.Debt) bool { return o.ID() == d.ID() })
-		a := t.Seen.Swarm.Application(d.Name)
+		a := t.LatestObservation.Swarm.Application(d.Name)
 		if a == nil {
 			continue
 		}
 		for _, v := range lists.Filter(t.Step.Await.Volumes, func(v plan.VolumeAt) bool {
 			return a.MountsVolume(v.Volume)
 		}) {
-			debts[i].Volumes = lists.AppendNew(slices.Clone(debts[i].Volumes), state.NodeVolume(v))
+			debts[i].Volumes = lists.AppendIfAbsent(slices.Clone(debts[i].Volumes), state.NodeVolume(v))
 		}
 	}
 	for _, c := range t.Step.Await.Containers {
-		if d := t.ContainerCheck(t.Step, c); !state.AnyPatternMatches(t.Request.LeaveOut, d.ID()) &&
-			!t.runner.Failures().Has(d.ID()) {
+		if d := t.PendingCheckForContainer(t.Step, c); !state.AnyPatternMatchesID(t.Request.LeaveOut, d.ID()) &&
+			!t.runner.FailedApplications().ContainsID(d.ID()) {
 			debts = append(debts, d)
 		}
 	}
@@ -143,23 +143,23 @@ func (t *awaitTask) isAwaitedAfterJoin(d state.Debt) bool {
 	})
 }
 
-// recordFault records a pending check whose faults describe how a service or container differs from its backup.
-func (t *awaitTask) recordFault(ctx context.Context, d state.Debt) {
+// recordDifferenceFromBackup records a pending check whose faults describe how a service or container differs from its backup.
+func (t *awaitTask) recordDifferenceFromBackup(ctx context.Context, d state.Debt) {
 	d = d.WithFaults(lists.Map(d.AllFaults(), withoutSecrets)...)
 	d.Action, d.MayBeUnhealthy = state.ActionRestored, true
 	t.AddPendingChecks(ctx, d)
 }
 
-// restoredParts returns the IDs of the sources and containers that the run has restored.
-func (t *awaitTask) restoredParts() (parts []string) {
+// restoredSourceAndContainerIDs returns the IDs of the sources and containers that the run has restored.
+func (t *awaitTask) restoredSourceAndContainerIDs() (parts []string) {
 	for _, s := range t.Plan.Steps {
 		if t.runner.hasRestoredData(s) {
-			parts = append(parts, SourceID(s))
+			parts = append(parts, RestoredSourceID(s))
 		}
 		if s.Kind == plan.RestoreContainers {
 			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
 			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string {
-				return state.ContainerIDKind + "." + c.Name
+				return state.ContainerIDPrefix + "." + c.Name
 			})...)
 		}
 	}
@@ -169,31 +169,31 @@ func (t *awaitTask) restoredParts() (parts []string) {
 // evaluateHealth returns the health of the awaited services and containers, according to the latest observation.
 func (t *awaitTask) evaluateHealth(ctx context.Context) []health.Finding {
 	expected := health.Expected{Owed: state.Owed{Debts: t.pendingChecks, GivenUp: t.Plan.GivenUp}}
-	expected.Containers = health.ContainerStates(t.pendingChecks,
+	expected.ContainerStatesByID = health.QueryPendingContainerStates(t.pendingChecks,
 		func(node string, names []string) (map[string]state.ContainerState, error) {
 			return t.runner.Containers.ContainerStates(ctx, node, names)
 		})
 	for _, d := range lists.Filter(t.pendingChecks, func(d state.Debt) bool {
 		return d.Node != "" && t.isContainerFailureReported(d.Name, d.Node)
 	}) {
-		expected.Containers[d.ID()] = state.ContainerState{} // a running container of that name may be a different one
+		expected.ContainerStatesByID[d.ID()] = state.ContainerState{} // a running container of that name may be a different one
 	}
-	return lists.Filter(t.watch.Judge(t.Seen, expected, t.Clock.Now()), func(f health.Finding) bool {
-		isDropped := f.State == health.Idle || f.Node == "" && t.Seen.Swarm.Application(f.Name).IsJob()
+	return lists.Filter(t.watch.Judge(t.LatestObservation, expected, t.Clock.Now()), func(f health.Finding) bool {
+		isDropped := f.State == health.Idle || f.Node == "" && t.LatestObservation.Swarm.Application(f.Name).IsJob()
 		return !isDropped && slices.ContainsFunc(t.pendingChecks, func(d state.Debt) bool { return d.ID() == f.ID() })
 	})
 }
 
 func (t *awaitTask) servicesUnknownError() error {
 	return runerr.OfStep(t.Step, diag.NotHealthy, "It is not known whether the services run",
-		words.Sentence(words.Capital(runerr.ProblemText(t.Seen.SwarmProblem, "no manager answers for the swarm"))),
+		words.Sentence(words.Capital(runerr.ProblemText(t.LatestObservation.SwarmProblem, "no manager answers for the swarm"))),
 		"To see the state of the swarm: requeen status. To continue: requeen apply", nil)
 }
 
-// replaceDetachedTasks stops the tasks that run without their networks, so that the swarm replaces them, and reports
+// replaceTasksMissingNetworks stops the tasks that run without their networks, so that the swarm replaces them, and reports
 // whether there were any. A busy engine that had to start a container twice may clean up after the first start during
 // the second. The swarm still lists such a task as running.
-func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []health.Finding) (found bool) {
+func (t *awaitTask) replaceTasksMissingNetworks(ctx context.Context, list []health.Finding) (found bool) {
 	services := lists.Filter(list, func(f health.Finding) bool { return f.Node == "" && f.Debt == nil })
 	if len(services) == 0 {
 		return false
@@ -212,9 +212,9 @@ func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []health.Find
 				Failure: cause,
 				Debt:    &state.Debt{},
 			}
-			t.watch.Forget(f.Name)
+			t.watch.ForgetService(f.Name)
 			s := t.PortRequest()
-			s.Node, s.Host = node, t.Host(node)
+			s.Node, s.Host = node, t.LastObservedHost(node)
 			err = errors.Join(err, t.Optional.StopTasks(ctx, s, detached[f.Name]))
 		}
 		if err != nil {
@@ -233,54 +233,54 @@ func (t *awaitTask) isContainerFailureReported(name, node string) bool {
 	})
 }
 
-// reportFailures journals a complaint for each failing workload, and for data that is missing or unusable.
-func (t *awaitTask) reportFailures(ctx context.Context, list []health.Finding) error {
+// journalWorkloadAndDataFailures journals a complaint for each failing workload, and for data that is missing or unusable.
+func (t *awaitTask) journalWorkloadAndDataFailures(ctx context.Context, list []health.Finding) error {
 	isUnreported := func(f health.Finding) bool { return f.Node == "" || !t.isContainerFailureReported(f.Name, f.Node) }
-	for _, f := range lists.Filter(health.Failing(list), isUnreported) {
-		if err := t.Record(complaintOf(f)); err != nil {
+	for _, f := range lists.Filter(health.FindingsThatFailApply(list), isUnreported) {
+		if err := t.Record(failedCheckJournalRecord(f)); err != nil {
 			return err
 		}
 	}
 	t.recordMissingDataFaults(ctx)
-	for _, text := range slices.Concat(t.checkRestoredMounts(ctx), t.reportBlockedRestores(ctx), t.Step.Await.Lacks) {
-		if err := t.RecordComplaint(text); err != nil {
+	for _, text := range slices.Concat(t.checkRestoredMounts(ctx), t.reportOccupiedRestoreTargets(ctx), t.Step.Await.Lacks) {
+		if err := t.JournalDeferredFailure(text); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// complaintOf returns the journal record for a service or container that has failed its check.
-func complaintOf(f health.Finding) journal.Record {
+// failedCheckJournalRecord returns the journal record for a service or container that has failed its check.
+func failedCheckJournalRecord(f health.Finding) journal.Record {
 	if f.State == health.WithoutData {
 		return journal.Record{Type: journal.Complain, Text: "Service " + f.Name + " " + f.Text() + " " + f.Remedy}
 	}
-	complaint := notRunningComplaint(f.Name, f.Node, diag.Hide(f.Reason()))
+	complaint := notRunningJournalRecord(f.Name, f.Node, diag.Hide(f.Reason()))
 	complaint.Text = words.Sentence(complaint.Text)
 	return complaint
 }
 
-// reportBlockedRestores returns a message for each automatically discovered source that was not restored on a new host
+// reportOccupiedRestoreTargets returns a message for each automatically discovered source that was not restored on a new host
 // because its target held other data, such as an installer's defaults. It records a fault for the services that use the
 // source. Shares are exempt, because a file server is expected to have kept its data.
-func (t *awaitTask) reportBlockedRestores(ctx context.Context) (texts []string) {
+func (t *awaitTask) reportOccupiedRestoreTargets(ctx context.Context) (texts []string) {
 	for _, s := range t.Plan.Steps {
 		if s.Kind != plan.RestoreVolume || !t.Journal.Outcomes[s.ID].Kept {
 			continue
 		}
-		held, h := t.runner.sourceInBackup(s.DataRestore.Backup, SourceID(s)), t.Seen.Host(s.Node)
+		held, h := t.runner.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s)), t.LatestObservation.Host(s.Node)
 		isOnNewHost := h != nil && held.Machine != state.MachineMark(h.MachineID)
 		// The IDs begin with their times.
-		wasRestoredSince := h != nil && h.LastRestoreOf(SourceID(s)) > s.DataRestore.Backup
+		wasRestoredSince := h != nil && h.LastRestoreOf(RestoredSourceID(s)) > s.DataRestore.Backup
 		isNeeded := held.Found && !held.Shared && !held.Durability.IsDisposable()
-		if isOnNewHost && !wasRestoredSince && isNeeded && !t.runner.wasRestoredWithParent(s, held) {
+		if isOnNewHost && !wasRestoredSince && isNeeded && !t.runner.wasRestoredWithEnclosingSource(s, held) {
 			texts = append(texts, fmt.Sprintf("%s is not restored, because its target on %s contains other data. "+
 				"To replace that data: requeen plan -restore=%s -only=%s",
-				SourceID(s), s.Node, s.DataRestore.Backup, words.Argument(SourceID(s))))
-			for _, a := range t.Seen.Swarm.Applications {
+				RestoredSourceID(s), s.Node, s.DataRestore.Backup, words.Argument(RestoredSourceID(s))))
+			for _, a := range t.LatestObservation.Swarm.Applications {
 				if a.MountsVolume(s.DataRestore.Volume) || s.DataRestore.Path != "" && a.UsesPath(s.DataRestore.Path) {
-					t.recordFault(ctx,
-						state.Debt{Name: a.Name}.WithFaults(state.NewNotRestoredFault(texts[len(texts)-1], SourceID(s))))
+					t.recordDifferenceFromBackup(ctx,
+						state.Debt{Name: a.Name}.WithFaults(state.NewNotRestoredFault(texts[len(texts)-1], RestoredSourceID(s))))
 				}
 			}
 		}
@@ -307,8 +307,8 @@ func (r *Runner) HasFoundMissingData() bool {
 	})
 }
 
-// notRunningComplaint returns the journal record for a container that does not run, or for a service if node is empty.
-func notRunningComplaint(name, node, why string) journal.Record {
+// notRunningJournalRecord returns the journal record for a container that does not run, or for a service if node is empty.
+func notRunningJournalRecord(name, node, why string) journal.Record {
 	subject := "Service " + name
 	if node != "" {
 		subject = "Container " + name + " on " + node
@@ -320,8 +320,8 @@ func notRunningComplaint(name, node, why string) journal.Record {
 	}
 }
 
-// restoreComplaints returns the journalled complaints of the steps that restore applications or wait for them.
-func (r *Runner) restoreComplaints() (list []journal.Record) {
+// journalledRestoreProblems returns the journalled complaints of the steps that restore applications or wait for them.
+func (r *Runner) journalledRestoreProblems() (list []journal.Record) {
 	for _, s := range r.Plan.Steps {
 		for _, c := range r.Journal.Complaints[s.ID] {
 			if s.Kind == plan.AwaitServices || s.RestoresData() && c.Service == "" {
@@ -332,9 +332,9 @@ func (r *Runner) restoreComplaints() (list []journal.Record) {
 	return list
 }
 
-// complaintTexts returns the texts of the complaints as sentences, without duplicates.
-func complaintTexts(list []journal.Record) []string {
-	return lists.AppendNew(nil, lists.Map(list, func(c journal.Record) string {
+// uniqueProblemSentences returns the texts of the complaints as sentences, without duplicates.
+func uniqueProblemSentences(list []journal.Record) []string {
+	return lists.AppendIfAbsent(nil, lists.Map(list, func(c journal.Record) string {
 		firstWord, _, _ := strings.Cut(c.Text, " ")
 		if isSourceID := strings.Contains(firstWord, "."); isSourceID {
 			return punctuateUnlessCommand(c.Text)
@@ -351,19 +351,19 @@ func punctuateUnlessCommand(text string) string {
 	return words.Sentence(text)
 }
 
-// NotBackError is the cause of a RunError when a restore has finished all its steps, but workloads or data are still
+// IncompleteRestoreError is the cause of a RunError when a restore has finished all its steps, but workloads or data are still
 // missing.
-type NotBackError struct {
+type IncompleteRestoreError struct {
 	error
-	Down    []journal.Workload // Down lists the workloads that do not run. It is empty if only data is missing.
-	Members []string           // Members names the services that run but do not serve in their replicated stores.
+	WorkloadsNotRunning       []journal.Workload // Down lists the workloads that do not run. It is empty if only data is missing.
+	FailedReplicaServiceNames []string           // Members names the services that run but do not serve in their replicated stores.
 }
 
-// ServicesDownError returns the error for a finished restore after which a workload does not run or data is missing. It
+// WorkloadsDownOrDataMissingError returns the error for a finished restore after which a workload does not run or data is missing. It
 // returns nil if there are no complaints.
-func (r *Runner) ServicesDownError() error {
-	complaints := r.restoreComplaints()
-	texts := complaintTexts(complaints)
+func (r *Runner) WorkloadsDownOrDataMissingError() error {
+	complaints := r.journalledRestoreProblems()
+	texts := uniqueProblemSentences(complaints)
 	if len(texts) == 0 {
 		return nil
 	}
@@ -405,7 +405,7 @@ func (r *Runner) ServicesDownError() error {
 	}
 	return &runerr.RunError{
 		Step: len(r.Plan.Steps) + 1,
-		Err:  &NotBackError{errors.New(strings.Join(texts, " ")), down, members},
+		Err:  &IncompleteRestoreError{errors.New(strings.Join(texts, " ")), down, members},
 		Diag: d,
 	}
 }
@@ -414,17 +414,17 @@ func (r *Runner) ServicesDownError() error {
 // Result.CheckStillRunning.
 func (t *awaitTask) checkStillRunning(ctx context.Context) error {
 	var down []health.Finding
-	err := health.Poll(ctx, t.Clock, t.Clock.Now().Add(t.Step.Timeout()), time.Second, func() (bool, error) {
+	err := health.PollUntilSteady(ctx, t.Clock, t.Clock.Now().Add(t.Step.Timeout()), time.Second, func() (bool, error) {
 		if err := t.ObserveSwarm(ctx); err != nil {
 			return false, err
 		}
-		down = health.Failing(t.evaluateHealth(ctx))
-		return t.Seen.Swarm != nil && health.AreSteady(down), nil
+		down = health.FindingsThatFailApply(t.evaluateHealth(ctx))
+		return t.LatestObservation.Swarm != nil && health.HaveNothingToAwait(down), nil
 	})
 	switch {
 	case err != nil:
 		return err
-	case t.Seen.Swarm == nil:
+	case t.LatestObservation.Swarm == nil:
 		return t.servicesUnknownError()
 	case len(down) == 0:
 		return nil
@@ -433,7 +433,7 @@ func (t *awaitTask) checkStillRunning(ctx context.Context) error {
 		Severity: diag.Error,
 		Code:     diag.ServicesDown,
 		Summary:  "All steps are done, but not everything has stayed up",
-		Detail:   strings.Join(complaintTexts(lists.Map(down, complaintOf)), "\n"),
+		Detail:   strings.Join(uniqueProblemSentences(lists.Map(down, failedCheckJournalRecord)), "\n"),
 		Remedy:   diag.Remedy(diag.ServicesDown),
 	}
 }
@@ -444,14 +444,14 @@ func (t *awaitTask) restartStuckServices(ctx context.Context, list []health.Find
 	for _, f := range lists.Filter(list, func(f health.Finding) bool {
 		return f.Node == "" && t.runner.Applications != nil
 	}) {
-		if t.Plan.MayForce(f.Name) && t.watch.NeedsForcedUpdate(t.Seen, f) {
+		if t.Plan.MayForce(f.Name) && t.watch.ClaimForcedUpdateIfNeeded(t.LatestObservation, f) {
 			t.Result.Forced = append(t.Result.Forced, f.Name)
 			t.Note(t.Step, "Swarm has stopped restarting %s, so requeen replaces its tasks", f.Name)
-		} else if !t.watch.NeedsRestart(f.Name, t.Clock.Now()) {
+		} else if !t.watch.ClaimRestartIfStuck(f.Name, t.Clock.Now()) {
 			continue
 		}
 		found = true
-		if _, err := t.runner.Services.ForStep(t.Task).AdaptService(ctx, "Replacing the tasks of", f.Name,
+		if _, err := t.runner.Services.ForStep(t.Task).AdaptServiceIfExists(ctx, "Replacing the tasks of", f.Name,
 			ports.Adaptation{Restart: true}); err != nil {
 			t.Note(t.Step, "the tasks of %s can't be replaced: %s", f.Name, runerr.OneText(err))
 		}
@@ -459,9 +459,9 @@ func (t *awaitTask) restartStuckServices(ctx context.Context, list []health.Find
 	return found
 }
 
-// UnawaitedServices returns the services that a resume step starts in a running swarm, and that no step of the plan
+// ResumedButUnawaitedServices returns the services that a resume step starts in a running swarm, and that no step of the plan
 // waits for. Only plans of older releases have such services.
-func UnawaitedServices(p *plan.Plan, resume plan.Step) []string {
+func ResumedButUnawaitedServices(p *plan.Plan, resume plan.Step) []string {
 	isLivingSwarm := p.Recovery == nil && p.Rollback == nil
 	resumesAfterRestore := resume.Kind == plan.Resume && resume.RestoresData()
 	if !isLivingSwarm || !resumesAfterRestore {

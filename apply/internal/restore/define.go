@@ -31,17 +31,17 @@ func (t *task) containerRequest(list []plan.ContainerWork) ports.ContainerRestor
 // container does not block the others.
 func restoreContainers(ctx context.Context, t *task) error {
 	list := lists.Filter(t.Step.Containers, func(c plan.ContainerWork) bool {
-		return !state.AnyPatternMatches(t.Request.LeaveOut, c.Source)
+		return !state.AnyPatternMatchesID(t.Request.LeaveOut, c.Source)
 	})
-	hold := ports.Hold{Restore: t.Step.DataRestore.ID, Containers: ContainerNames(list)}
+	hold := ports.PruneProtectionRequest{RestoreID: t.Step.DataRestore.ID, ContainerNames: ContainerNames(list)}
 	t.services.ProtectFromPrune(ctx, hold, t.Step.Node) // existing containers with these names are about to be stopped
 	made, err := t.runner.Containers.MakeContainers(ctx, t.containerRequest(list))
 	if err != nil {
 		return t.WrapActionError(ctx, "Creating containers on "+t.Step.Node, err)
 	}
 	t.services.ProtectFromPrune(ctx, hold, t.Step.Node) // the new containers may have to wait for others before they start
-	starting := slices.DeleteFunc(ContainersStartedWith(t.Plan, t.Step), func(name string) bool {
-		return t.runner.Failures().Has(state.ContainerID(name, t.Step.Node))
+	starting := slices.DeleteFunc(UnrestoredContainersToRestart(t.Plan, t.Step), func(name string) bool {
+		return t.runner.FailedApplications().ContainsID(state.ContainerID(name, t.Step.Node))
 	})
 	for i, c := range list {
 		if made[i].Aside != "" {
@@ -58,7 +58,7 @@ func restoreContainers(ctx context.Context, t *task) error {
 		case isLeftover: // a container that was stopped anyway does not fail a recovery
 			t.Note(t.Step, "the stopped container %s was not recreated: %s", c.Name, why)
 		default:
-			if err := t.Record(notRunningComplaint(c.Name, t.Step.Node, why)); err != nil {
+			if err := t.Record(notRunningJournalRecord(c.Name, t.Step.Node, why)); err != nil {
 				return err
 			}
 		}
@@ -69,19 +69,19 @@ func restoreContainers(ctx context.Context, t *task) error {
 	return t.WrapActionError(ctx, "Starting containers on "+t.Step.Node, t.startContainers(ctx, t.Step.Node, starting))
 }
 
-// adaptServices applies the step's changes to the constraints, images and volumes of services. An update would rerun a
+// applyServiceSpecChanges applies the step's changes to the constraints, images and volumes of services. An update would rerun a
 // service that has completed, so such a service is changed only if it gets a restored volume.
-func adaptServices(ctx context.Context, t *task) error {
+func applyServiceSpecChanges(ctx context.Context, t *task) error {
 	if len(t.Step.Adapt.Connections) > 0 {
 		return t.attachToNetworks(ctx)
 	}
-	t.services.ProtectPermanentlyStopped(ctx)
+	t.services.ProtectPermanentlyStoppedVolumes(ctx)
 	successions := t.nodeReplacements()
-	for _, a := range t.Seen.Swarm.Applications {
+	for _, a := range t.LatestObservation.Swarm.Applications {
 		if only := t.Step.DataRestore.Services; len(only) > 0 && !slices.Contains(only, a.Name) {
 			continue
 		}
-		if t.runner.Failures().HasService(a.Name) && t.Plan.Recovery == nil {
+		if t.runner.FailedApplications().HasService(a.Name) && t.Plan.Recovery == nil {
 			continue
 		}
 		change := ports.Adaptation{
@@ -98,16 +98,16 @@ func adaptServices(ctx context.Context, t *task) error {
 			}
 		}
 		if slices.Contains(t.Step.Adapt.Images, a.Image) {
-			change.FormerImage, change.Image = a.Image, state.LoadedImageTag(a.Image)
+			change.FormerImage, change.Image = a.Image, state.TagForRestoredImage(a.Image)
 		}
 		if image := t.Plan.ImageOf(a.Name); image.Pin != "" && a.Image == image.Reference {
 			change.FormerImage, change.Image = a.Image, image.Pin
 		}
 		keepsSpec := change.Image == "" && len(change.Volumes)+len(change.Dropped) == 0 && !change.Stop
-		if keepsSpec && slices.Equal(placement.WithSuccessors(a.Constraints, successions), a.Constraints) {
+		if keepsSpec && slices.Equal(placement.RewriteConstraintsToSuccessors(a.Constraints, successions), a.Constraints) {
 			continue
 		}
-		changes, err := t.services.AdaptService(ctx, "Changing", a.Name, change)
+		changes, err := t.services.AdaptServiceIfExists(ctx, "Changing", a.Name, change)
 		if err != nil {
 			return err
 		}
@@ -123,7 +123,7 @@ func adaptServices(ctx context.Context, t *task) error {
 // adapts them.
 func (t *task) nodeReplacements() (list []state.Succession) {
 	for _, s := range t.Step.Adapt.Successors {
-		h := t.Seen.Host(s.Node)
+		h := t.LatestObservation.Host(s.Node)
 		if h == nil {
 			continue
 		}
@@ -131,7 +131,7 @@ func (t *task) nodeReplacements() (list []state.Succession) {
 		if n := t.SwarmNode(h.Engine.NodeID); n != nil {
 			next.ID, next.Hostname = n.ID, n.Hostname
 		}
-		next.IsHostnameShared = t.Seen.IsHostnameShared(next.Hostname)
+		next.IsHostnameShared = t.LatestObservation.IsHostnameShared(next.Hostname)
 		list = append(list, next)
 	}
 	return list
@@ -143,12 +143,12 @@ func createEmptyMounts(ctx context.Context, t *task) error {
 	d := t.restoreRequest()
 	if source := t.Step.SharedVolume; source != "" {
 		d.Kind, d.Name, _ = strings.Cut(source, ".")
-		d.Volume = state.SourceVolumeOrPath(d.Name)
+		d.Volume = state.UnescapeSourceNameWithoutNode(d.Name)
 		return t.WrapActionError(ctx, "Creating "+source+" on "+t.Step.Node, t.Optional.MakeVolume(ctx, d))
 	}
 	for _, e := range t.Step.Excluded {
 		err := t.Optional.MakeDirectory(ctx, d, e)
-		if err != nil && (t.MustEndRun(ctx, err) || errors.Is(err, runstate.ErrNoPort)) {
+		if err != nil && (t.MustEndRun(ctx, err) || errors.Is(err, runstate.ErrOperationUnsupported)) {
 			return t.WrapActionError(ctx, "Creating "+e.Path+" on "+t.Step.Node, err)
 		}
 		if err != nil {
@@ -158,13 +158,13 @@ func createEmptyMounts(ctx context.Context, t *task) error {
 	return nil
 }
 
-// wasRestoredWithParent reports whether an earlier step has already restored the step's data as part of an enclosing
+// wasRestoredWithEnclosingSource reports whether an earlier step has already restored the step's data as part of an enclosing
 // source, such as the directory that contains a symlink's target.
-func (r *Runner) wasRestoredWithParent(s plan.Step, held state.BackupData) bool {
+func (r *Runner) wasRestoredWithEnclosingSource(s plan.Step, held state.BackupData) bool {
 	return slices.ContainsFunc(r.Plan.Steps[:s.ID-1], func(o plan.Step) bool {
 		isRestored := o.Kind == plan.RestoreVolume && o.Node == s.Node && !r.Journal.Outcomes[o.ID].Kept
 		hasOwnDisk := held.Layout != nil && held.Layout.Mount != ""
-		return isRestored && !hasOwnDisk && held.LiesIn(r.sourceInBackup(o.DataRestore.Backup, SourceID(o)))
+		return isRestored && !hasOwnDisk && held.LiesIn(r.manifestEntryForSource(o.DataRestore.Backup, RestoredSourceID(o)))
 	})
 }
 
@@ -172,14 +172,14 @@ func (r *Runner) wasRestoredWithParent(s plan.Step, held state.BackupData) bool 
 // block any application, but fails the run at its end.
 func (t *task) attachToNetworks(ctx context.Context) error {
 	for _, c := range t.Step.Adapt.Connections {
-		if t.runner.Failures().Has(ApplicationPrefix + c.For) {
+		if t.runner.FailedApplications().ContainsID(ApplicationPrefix + c.For) {
 			continue
 		}
 		a := c.Attachment
-		err := t.ChangeSwarm(ctx, "Connecting "+a.Name, func(ctx context.Context) error {
+		err := t.ChangeSwarmWithRetry(ctx, "Connecting "+a.Name, func(ctx context.Context) error {
 			s := t.PortRequest()
 			if a.Node != "" {
-				s.Node, s.Host = a.Node, t.Host(a.Node)
+				s.Node, s.Host = a.Node, t.LastObservedHost(a.Node)
 			}
 			return t.Optional.Connect(ctx, s, a)
 		})
@@ -187,7 +187,7 @@ func (t *task) attachToNetworks(ctx context.Context) error {
 		case err == nil:
 			t.Note(t.Step, "Reconnected %s to network %s", a.Name, a.Network)
 		case !t.MustEndRun(ctx, err):
-			err = t.RecordComplaint(fmt.Sprintf("Network %s could not be connected to %s: %s. Once that is fixed: %s",
+			err = t.JournalDeferredFailure(fmt.Sprintf("Network %s could not be connected to %s: %s. Once that is fixed: %s",
 				a.Network,
 				a.Name, words.Clause(diag.Hide(runerr.WhatHappened(err))), c.Command()))
 		}
@@ -202,12 +202,12 @@ func guardObjects(ctx context.Context, t *task) error {
 	return t.CheckPreconditions(ctx, func() []plan.Change { return nil })
 }
 
-// restoreObjects creates or updates the step's swarm objects from a backup. It returns a *runerr.StaleError if another
+// restoreSwarmObjects creates or updates the step's swarm objects from a backup. It returns a *runerr.StaleError if another
 // object has taken one of the names.
-func restoreObjects(ctx context.Context, t *task) error {
+func restoreSwarmObjects(ctx context.Context, t *task) error {
 	back := ports.ObjectsBack{Repository: t.Step.Repository, ObjectsBack: *t.Step.Objects}
 	total := len(back.Objects)
-	return t.ChangeSwarm(ctx, "Restoring "+words.Count(total, back.Kind, back.Kind+"s"),
+	return t.ChangeSwarmWithRetry(ctx, "Restoring "+words.Count(total, back.Kind, back.Kind+"s"),
 		func(ctx context.Context) error {
 			back.Shape = t.PortRequest()
 			refused := t.runner.Objects.BringBack(ctx, back, func(done int) {
@@ -232,7 +232,7 @@ func finishObjectsStep(_ context.Context, t *task) (string, error) {
 	o := t.Step.Objects
 	for _, object := range o.Objects {
 		if object.Home != "" {
-			t.runner.Services.Constrained = append(t.runner.Services.Constrained, object.Name)
+			t.runner.Services.TemporarilyConstrainedServices = append(t.runner.Services.TemporarilyConstrainedServices, object.Name)
 		}
 	}
 	if t.Step.Kind == plan.UpdateService {

@@ -45,9 +45,9 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 		if len(steps) == 0 || !r.Journal.Intended(s.ID) || r.Journal.Done(steps[len(steps)-1].ID) {
 			continue
 		}
-		who := strings.Join(slices.Concat(r.withheldBy(s), StoppedContainers(r.Plan, s.DataRestore.ID)), ", ")
+		who := strings.Join(slices.Concat(r.withheldBy(s), TemporarilyStoppedContainerIDs(r.Plan, s.DataRestore.ID)), ", ")
 		reasons := []string{runerr.ErrNoEffects.Error()}
-		if again := restartedServices(r.Seen, s.DataRestore.ID); len(again) > 0 {
+		if again := restartedServices(r.LatestObservation, s.DataRestore.ID); len(again) > 0 {
 			texts = append(texts, "The restore is unfinished, and no data was changed since the services restarted: "+
 				"requeen plan shows the options.")
 			continue
@@ -57,7 +57,7 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 		} else if owed := r.owedContainers(steps); len(owed) > 0 && who == "" {
 			texts = append(texts, "Not restored yet: "+words.Few(owed, 8)+". To continue: requeen apply")
 			continue
-		} else if len(r.Failures().Stopped(s.DataRestore.ID)) > 0 {
+		} else if len(r.FailedApplications().StayingStoppedForRestore(s.DataRestore.ID)) > 0 {
 			reasons = []string{"an application could not be restored"}
 		} else if effects {
 			reasons = r.unlikeBefore(ctx, steps)
@@ -70,7 +70,7 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 			}
 			reasons = []string{err.Error()}
 		}
-		sources := append(r.owedContainers(steps), lists.Map(volumeSteps(steps), SourceID)...)
+		sources := append(r.owedContainers(steps), lists.Map(volumeSteps(steps), RestoredSourceID)...)
 		texts = append(texts, fmt.Sprintf("These stay stopped until their data is restored: %s. Cause: "+
 			"%s. requeen apply continues the restore. To start them with the current data instead: requeen plan "+
 			"-exclude=%s -out now.plan, then requeen apply now.plan.",
@@ -83,14 +83,14 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 // the swarm is seen not to have.
 func (r *Runner) withheldBy(s plan.Step) []string {
 	return slices.DeleteFunc(slices.Clone(s.DataRestore.Services), func(name string) bool {
-		return r.Seen.Swarm != nil && r.Seen.Swarm.Services != nil && r.Seen.Swarm.Service(name) == nil
+		return r.LatestObservation.Swarm != nil && r.LatestObservation.Swarm.Services != nil && r.LatestObservation.Swarm.Service(name) == nil
 	})
 }
 
 // isRestored reports whether the host remembers that a step's restore has put the data in their place.
 func (r *Runner) isRestored(s plan.Step) bool {
-	h := r.Host(s.Node)
-	was := h.Restore(s.DataRestore.ID, SourceID(s))
+	h := r.LastObservedHost(s.Node)
+	was := h.Restore(s.DataRestore.ID, RestoredSourceID(s))
 	return was != nil && was.Phase == state.RestoreDone
 }
 
@@ -99,7 +99,7 @@ func volumeSteps(steps []plan.Step) []plan.Step {
 }
 
 func (r *Runner) observePlace(ctx context.Context, s plan.Step) (ports.DataPlace, error) {
-	ctx, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 	defer cancel()
 	return r.Recoverer.LookData(ctx, r.task(s).restoreRequest())
 }
@@ -118,16 +118,16 @@ func (r *Runner) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons [
 	}
 	for _, s := range volumeSteps(steps) {
 		place, err := r.observePlace(ctx, s)
-		what := SourceID(s) + " on " + s.Node
+		what := RestoredSourceID(s) + " on " + s.Node
 		switch {
 		case r.isDumpPartlyLoaded(s):
-			reasons = append(reasons, s.DataRestore.Dump.Service+" may contain only a part of "+SourceID(s))
+			reasons = append(reasons, s.DataRestore.Dump.Service+" may contain only a part of "+RestoredSourceID(s))
 		case err != nil && !r.Journal.Intended(s.ID) && !s.DataRestore.Gone && r.Plan.Opened(s.DataRestore.ID): // nothing of this restore has been there
 		case err != nil:
 			reasons = append(reasons,
 				"it is not known whether "+what+" is unchanged ("+strings.TrimSuffix(runerr.OneText(err), ".")+")")
 		case place.Replaced && s.DataRestore.Dump != nil:
-			reasons = append(reasons, s.DataRestore.Dump.Service+" may contain only a part of "+SourceID(s))
+			reasons = append(reasons, s.DataRestore.Dump.Service+" may contain only a part of "+RestoredSourceID(s))
 		case place.Replaced:
 			reasons = append(reasons, what+" is already restored")
 		case !place.Filled:
@@ -153,14 +153,14 @@ func (r *Runner) lacksData(ctx context.Context, steps []plan.Step) string {
 		place, err := r.observePlace(ctx, s)
 		switch {
 		case err != nil && s.DataRestore.Gone:
-			return SourceID(s) + " on " + s.Node + " was empty, and its current contents can't be checked"
+			return RestoredSourceID(s) + " on " + s.Node + " was empty, and its current contents can't be checked"
 		case r.isDumpPartlyLoaded(s):
-			return s.DataRestore.Dump.Service + " may contain only a part of " + SourceID(s)
+			return s.DataRestore.Dump.Service + " may contain only a part of " + RestoredSourceID(s)
 		case err != nil: // the host is gone
 		case place.Replaced:
-			return SourceID(s) + " on " + s.Node + " is already restored"
+			return RestoredSourceID(s) + " on " + s.Node + " is already restored"
 		case !place.Filled:
-			return "there is nothing in " + SourceID(s) + " on " + s.Node + ", on which " + strings.Join(s.DataRestore.Services, ", ") + " would start"
+			return "there is nothing in " + RestoredSourceID(s) + " on " + s.Node + ", on which " + strings.Join(s.DataRestore.Services, ", ") + " would start"
 		}
 	}
 	return ""
@@ -175,16 +175,16 @@ func (r *Runner) halfBefore(steps []plan.Step) string {
 	}
 	var back, late []string
 	for _, s := range volumeSteps(steps) {
-		came := slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool {
-			return slices.ContainsFunc(formerRestores(first.DataRestore), func(former string) bool {
-				was := h.Restore(former, SourceID(s))
+		came := slices.ContainsFunc(r.LatestObservation.Hosts, func(h state.Host) bool {
+			return slices.ContainsFunc(supersededRestoreIDs(first.DataRestore), func(former string) bool {
+				was := h.Restore(former, RestoredSourceID(s))
 				return was != nil && (was.Phase == state.RestoreDone || was.Phase == state.RestoreSwapping)
 			})
 		})
 		if came {
-			back = append(back, SourceID(s))
+			back = append(back, RestoredSourceID(s))
 		} else {
-			late = append(late, SourceID(s))
+			late = append(late, RestoredSourceID(s))
 		}
 	}
 	if len(back) == 0 || len(late) == 0 {
@@ -196,7 +196,7 @@ func (r *Runner) halfBefore(steps []plan.Step) string {
 
 // forgetLeft removes what a restore that is given up has unpacked on its hosts.
 func (t *task) forgetLeft(ctx context.Context) {
-	for _, h := range t.Seen.Hosts {
+	for _, h := range t.LatestObservation.Hosts {
 		for _, left := range h.DataRestores {
 			source, is := strings.CutPrefix(left.ID, t.Step.DataRestore.ID+".")
 			if !is || left.Phase == state.RestoreDone || left.Cluster != t.Plan.Cluster {
@@ -223,7 +223,7 @@ func (t *task) forgetLeft(ctx context.Context) {
 // some may have been made or set aside, or their empty host may have joined. Only the swarm's record leads a new plan to them.
 func (r *Runner) owedContainers(steps []plan.Step) (ids []string) {
 	first := steps[0].DataRestore
-	hasBegun := !r.Plan.Opened(first.ID) || len(formerRestores(first)) > 0
+	hasBegun := !r.Plan.Opened(first.ID) || len(supersededRestoreIDs(first)) > 0
 	for _, s := range r.Plan.Steps[steps[0].ID:] {
 		isOwn := s.Kind == plan.RestoreContainers && s.DataRestore.ID == first.ID
 		isIrreversible := isOwn || s.Kind == plan.Join
@@ -255,7 +255,7 @@ func (r *Runner) hasRolledBack(steps []plan.Step) bool {
 
 // giveUpRestore ends a restore that has replaced nothing. The next try begins it anew, with all its applications.
 func (r *Runner) giveUpRestore(ctx context.Context, steps []plan.Step) error {
-	first := r.task(r.Failures().RemoveFromStep(steps[0]))
+	first := r.task(r.FailedApplications().StepWithoutFailedWorkloads(steps[0]))
 	if err := r.forgetUnpacked(ctx, steps); err != nil {
 		return err
 	}
@@ -289,7 +289,7 @@ func (r *Runner) forgetUnpacked(ctx context.Context, steps []plan.Step) error {
 		case err != nil:
 			return err
 		case replaced:
-			return fmt.Errorf("%s on %s is already restored", SourceID(s), s.Node)
+			return fmt.Errorf("%s on %s is already restored", RestoredSourceID(s), s.Node)
 		}
 	}
 	return nil
@@ -298,12 +298,12 @@ func (r *Runner) forgetUnpacked(ctx context.Context, steps []plan.Step) error {
 // keepsUnpacked reports whether a source, named as its host does, is in its place or waits for a later run.
 func (t *task) keepsUnpacked(source string) bool {
 	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-		if s.Kind != plan.RestoreVolume || state.SourceKeyOnHost(SourceID(s)) != source {
+		if s.Kind != plan.RestoreVolume || state.SourceKeyOnHost(RestoredSourceID(s)) != source {
 			return false
 		}
 		outcome, isDone := t.Journal.Outcomes[s.ID]
 		isInPlace := isDone && !outcome.Skipped && !outcome.Kept
-		return isInPlace || t.failuresStayingStopped().Has(SourceID(s))
+		return isInPlace || t.failuresStayingStopped().ContainsID(RestoredSourceID(s))
 	})
 }
 
@@ -311,7 +311,7 @@ func (t *task) keepsUnpacked(source string) bool {
 func (r *Runner) HalfGivenUp(ctx context.Context) string {
 	for _, s := range r.Plan.Steps {
 		if r.IsAbandoning && r.Progress.LetsRun(s) {
-			if r.Seen.Swarm == nil {
+			if r.LatestObservation.Swarm == nil {
 				return "no manager answers, so " + strings.Join(s.DataRestore.Services, ", ") + " can't be started again"
 			}
 			steps := restoreSteps(r.Plan, s.ID)
@@ -348,7 +348,7 @@ func (r *Runner) UndoStops(ctx context.Context) error {
 func (r *Runner) RestoresHalf() bool {
 	_, replaces := r.Progress.Replacing()
 	s, left := r.Progress.Next()
-	return replaces && left && s.RestoresData() && r.Seen.Swarm != nil
+	return replaces && left && s.RestoresData() && r.LatestObservation.Swarm != nil
 }
 
 // FinishedElsewhere reports that another run has finished the restore, before this one had replaced anything.
@@ -356,11 +356,11 @@ func (r *Runner) FinishedElsewhere() []plan.Change {
 	s := lists.Find(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && !r.Journal.Intended(s.ID) })
 	_, hasReplaced := r.Progress.Replacing()
 	wasInterruptedBeforeReplacing := r.Result.Resumed && !hasReplaced && s.ID != 0
-	if !wasInterruptedBeforeReplacing || r.Seen.Swarm == nil {
+	if !wasInterruptedBeforeReplacing || r.LatestObservation.Swarm == nil {
 		return nil
 	}
-	h := r.Host(s.Node)
-	if was := h.Restore(s.DataRestore.ID, SourceID(s)); was == nil || was.Phase != state.RestoreDone || !r.task(s).wasRestoreEndedElsewhere() {
+	h := r.LastObservedHost(s.Node)
+	if was := h.Restore(s.DataRestore.ID, RestoredSourceID(s)); was == nil || was.Phase != state.RestoreDone || !r.task(s).wasRestoreEndedElsewhere() {
 		return nil
 	}
 	return []plan.Change{runerr.Change(plan.ServicesBack, s.Node, "Another run has finished the restore %s", s.DataRestore.ID)}
@@ -374,16 +374,16 @@ func (r *Runner) MissingBackup() []plan.Change {
 		return nil
 	}
 	isNeeded := func(b state.Backup) bool { return b.ID == s.DataRestore.Backup }
-	repo := r.Seen.Repository(s.Repository)
+	repo := r.LatestObservation.Repository(s.Repository)
 	if repo == nil || repo.Looked != state.Present || slices.ContainsFunc(repo.Backups, isNeeded) {
 		return nil
 	}
-	h := r.Host(s.Node)
-	if was := h.Restore(s.DataRestore.ID, SourceID(s)); was != nil && was.Phase != state.RestoreBegun {
+	h := r.LastObservedHost(s.Node)
+	if was := h.Restore(s.DataRestore.ID, RestoredSourceID(s)); was != nil && was.Phase != state.RestoreBegun {
 		return nil
 	}
 	return []plan.Change{runerr.Change(plan.RepositoryGone, s.Node,
-		"Backup %s, which contains %s, is no longer in repository %q", s.DataRestore.Backup, SourceID(s), s.Repository)}
+		"Backup %s, which contains %s, is no longer in repository %q", s.DataRestore.Backup, RestoredSourceID(s), s.Repository)}
 }
 
 // DamagedData tells that the archive of data which were to be put back is damaged. No other try

@@ -13,81 +13,81 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Failures lists the applications whose restore has failed, and that the run continues without.
-type Failures []journal.GivenUp
+// FailedApplications lists the applications whose restore has failed, and that the run continues without.
+type FailedApplications []journal.GivenUp
 
-// Has reports whether the source, service, container or application with the given ID belongs to a failure.
-func (f Failures) Has(part string) bool {
+// ContainsID reports whether the source, service, container or application with the given ID belongs to a failure.
+func (f FailedApplications) ContainsID(part string) bool {
 	return slices.ContainsFunc(f, func(g journal.GivenUp) bool { return slices.Contains(g.Parts, part) })
 }
 
 // HasService reports whether the named service belongs to a failed application.
-func (f Failures) HasService(name string) bool { return f.Has(ServicePrefix + name) }
+func (f FailedApplications) HasService(name string) bool { return f.ContainsID(ServicePrefix + name) }
 
 // OverlapsRestore reports whether an unfinished restore covers a source, container or service of the failed
 // applications.
-func (f Failures) OverlapsRestore(r state.RestoreRecord) bool {
-	return slices.ContainsFunc(slices.Concat(r.Sources, r.Stopped), f.Has) ||
+func (f FailedApplications) OverlapsRestore(r state.RestoreRecord) bool {
+	return slices.ContainsFunc(slices.Concat(r.Sources, r.Stopped), f.ContainsID) ||
 		slices.ContainsFunc(slices.Collect(maps.Keys(r.Services)), f.HasService)
 }
 
-// Stopped returns the failed applications that stay stopped until a later run finishes the given restore.
-func (f Failures) Stopped(restore string) Failures {
+// StayingStoppedForRestore returns the failed applications that stay stopped until a later run finishes the given restore.
+func (f FailedApplications) StayingStoppedForRestore(restore string) FailedApplications {
 	return lists.Filter(f, func(g journal.GivenUp) bool { return g.Stopped && g.Restore == restore })
 }
 
-// Untouched returns the failed applications that the run leaves alone, without stopping them.
-func (f Failures) Untouched() Failures {
+// LeftUntouchedAndUnstopped returns the failed applications that the run leaves alone, without stopping them.
+func (f FailedApplications) LeftUntouchedAndUnstopped() FailedApplications {
 	return lists.Filter(f, func(g journal.GivenUp) bool { return g.Untouched })
 }
 
 // OmitsStep reports whether the run skips a step entirely because of the failed applications.
-func (f Failures) OmitsStep(p *plan.Plan, s plan.Step) bool {
+func (f FailedApplications) OmitsStep(p *plan.Plan, s plan.Step) bool {
 	switch {
 	case len(f) == 0:
 		return false
-	case len(PartIDs(s)) > 0:
-		return f.hasAll(PartIDs(s))
+	case len(SourceAndWorkloadIDs(s)) > 0:
+		return f.hasAll(SourceAndWorkloadIDs(s))
 	case s.RestoresData(): // a restore is not begun if all of its sources have failed
-		sources := BuildRecord(p, s.DataRestore.ID).Sources
-		return f.Untouched().hasAll(sources) && !slices.ContainsFunc(p.Steps, func(o plan.Step) bool {
-			return definesServices(o) && !f.OmitsStep(p, o)
+		sources := BuildUnfinishedRestoreRecord(p, s.DataRestore.ID).Sources
+		return f.LeftUntouchedAndUnstopped().hasAll(sources) && !slices.ContainsFunc(p.Steps, func(o plan.Step) bool {
+			return createsOrUpdatesServices(o) && !f.OmitsStep(p, o)
 		})
 	}
 	// A backup would store the empty targets, and a check would fail because of them.
 	return s.Purpose() == plan.ForBackup || s.Purpose() == plan.ForKeeping || s.Kind == plan.Check
 }
 
-func (f Failures) hasAll(parts []string) bool {
-	return len(parts) > 0 && lists.Count(parts, f.Has) == len(parts)
+func (f FailedApplications) hasAll(parts []string) bool {
+	return len(parts) > 0 && lists.Count(parts, f.ContainsID) == len(parts)
 }
 
-// RemoveFromStep returns a copy of a step without the containers and services of the failed applications.
-func (f Failures) RemoveFromStep(s plan.Step) plan.Step {
+// StepWithoutFailedWorkloads returns a copy of a step without the containers and services of the failed applications.
+func (f FailedApplications) StepWithoutFailedWorkloads(s plan.Step) plan.Step {
 	if len(f) == 0 {
 		return s
 	}
 	s.Containers = without(s.Containers, func(c plan.ContainerWork) bool {
-		return f.Has(state.ContainerID(c.Name, s.Node))
+		return f.ContainsID(state.ContainerID(c.Name, s.Node))
 	})
 	switch {
-	case definesServices(s):
+	case createsOrUpdatesServices(s):
 		objects := *s.Objects
 		objects.Objects = without(objects.Objects, func(o plan.ObjectBack) bool { return f.HasService(o.Name) })
 		s.Objects = &objects
 	case s.RestoresData() && (s.Kind == plan.Quiesce || s.Kind == plan.Resume):
 		r := *s.DataRestore
-		r.Services = without(r.Services, f.Untouched().HasService)
+		r.Services = without(r.Services, f.LeftUntouchedAndUnstopped().HasService)
 		s.DataRestore = &r
 	}
 	return s
 }
 
-// RestoreRecord returns the swarm's record of a restore, without the failed applications that the run leaves untouched.
-func (f Failures) RestoreRecord(p *plan.Plan, id string) state.RestoreRecord {
-	r, isUntouched := BuildRecord(p, id), f.Untouched().Has
-	if f.Untouched().hasAll(r.Sources) && p.Rollback != nil {
-		r.Repository, r.Sources = updatedServices(p)
+// RestoreRecordWithoutUntouched returns the swarm's record of a restore, without the failed applications that the run leaves untouched.
+func (f FailedApplications) RestoreRecordWithoutUntouched(p *plan.Plan, id string) state.RestoreRecord {
+	r, isUntouched := BuildUnfinishedRestoreRecord(p, id), f.LeftUntouchedAndUnstopped().ContainsID
+	if f.LeftUntouchedAndUnstopped().hasAll(r.Sources) && p.Rollback != nil {
+		r.Repository, r.Sources = serviceIDsWithRestoredSpecs(p)
 	}
 	r.Sources = without(r.Sources, isUntouched)
 	r.Gone = without(r.Gone, isUntouched)
@@ -101,16 +101,16 @@ func without[T any](list []T, match func(T) bool) []T {
 }
 
 // RetryFlags returns the -only and -exclude flags that repeat the restore for just the failed applications.
-func (f Failures) RetryFlags(p *plan.Plan) (flags []string) {
+func (f FailedApplications) RetryFlags(p *plan.Plan) (flags []string) {
 	if back := p.Rollback; back != nil {
 		for _, name := range back.Applications {
-			if f.Has(ApplicationPrefix + name) {
+			if f.ContainsID(ApplicationPrefix + name) {
 				flags = append(flags, "-only="+ApplicationPrefix+name)
 			}
 		}
-		return lists.AppendNew(flags, lists.Filter(back.Parts, func(flag string) bool {
+		return lists.AppendIfAbsent(flags, lists.Filter(back.Parts, func(flag string) bool {
 			part, isOnly := strings.CutPrefix(flag, "-only=")
-			return !isOnly || f.Has(part)
+			return !isOnly || f.ContainsID(part)
 		})...)
 	}
 	var parts []string
@@ -118,26 +118,26 @@ func (f Failures) RetryFlags(p *plan.Plan) (flags []string) {
 		if len(s.Containers) > 0 {
 			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
 		} else {
-			parts = append(parts, PartIDs(s)...)
+			parts = append(parts, SourceAndWorkloadIDs(s)...)
 		}
 	}
-	return []string{"-only=" + strings.Join(lists.Set(lists.Filter(parts, f.Has)), ",")}
+	return []string{"-only=" + strings.Join(lists.SortedUnique(lists.Filter(parts, f.ContainsID)), ",")}
 }
 
-// Messages returns one message for each failed application, with the cause and the command that retries its restore.
-func (f Failures) Messages(p *plan.Plan) (lines []string) {
+// CauseAndRetryMessages returns one message for each failed application, with the cause and the command that retries its restore.
+func (f FailedApplications) CauseAndRetryMessages(p *plan.Plan) (lines []string) {
 	names := slices.Concat(lists.Map(f, failedApplicationNames)...)
-	for _, name := range lists.Set(names) {
+	for _, name := range lists.SortedUnique(names) {
 		own := lists.Filter(f, func(g journal.GivenUp) bool { return slices.Contains(failedApplicationNames(g), name) })
 		g, fate := own[0], "is not restored"
-		again := Failures{g}
+		again := FailedApplications{g}
 		if g.Stopped {
-			fate, again = "stays stopped", f.Stopped(g.Restore) // the swarm has one record for all of them
+			fate, again = "stays stopped", f.StayingStoppedForRestore(g.Restore) // the swarm has one record for all of them
 		} else if g.Untouched {
 			fate = "was not touched"
 		}
 		command := "requeen apply"
-		isAllRecorded := g.Stopped && p.Rollback == nil && !slices.ContainsFunc(p.Steps, definesServices)
+		isAllRecorded := g.Stopped && p.Rollback == nil && !slices.ContainsFunc(p.Steps, createsOrUpdatesServices)
 		if !isAllRecorded {
 			command += " -restore=" + backupIDOf(p, g.Restore) + " " +
 				strings.Join(lists.Map(again.RetryFlags(p), words.Argument), " ")
@@ -152,7 +152,7 @@ func (f Failures) Messages(p *plan.Plan) (lines []string) {
 // failedApplicationNames returns the names of a failure's applications, or the IDs of its parts if they belong to no
 // application.
 func failedApplicationNames(g journal.GivenUp) []string {
-	if names := NamesWithPrefix(g.Parts, ApplicationPrefix); len(names) > 0 {
+	if names := FilterAndTrimPrefix(g.Parts, ApplicationPrefix); len(names) > 0 {
 		return names
 	}
 	return g.Parts
@@ -162,5 +162,5 @@ func backupIDOf(p *plan.Plan, restore string) string {
 	if s := lists.Find(p.Steps, plan.Step.BringsObjects); s.Objects != nil {
 		return s.Objects.Backup
 	}
-	return BuildRecord(p, restore).Backup
+	return BuildUnfinishedRestoreRecord(p, restore).Backup
 }

@@ -14,22 +14,22 @@ import (
 // recordMissingDataFaults records faults for the data that the plan does not restore, and for files that were lost
 // without an approval. It leaves out services that wait for a lost node, which have their own health check.
 func (t *awaitTask) recordMissingDataFaults(ctx context.Context) {
-	faults := lists.Filter(t.plannedFaults(), func(f state.Fault) bool { return f.Kind != state.FaultLostNode })
+	faults := lists.Filter(t.faultsAnnouncedByPlan(), func(f state.Fault) bool { return f.Kind != state.FaultLostNode })
 	isLossApproved := slices.Contains(t.Request.Approval.Codes, diag.IncompleteCopy)
 	for _, s := range volumeSteps(t.Plan.Steps) {
 		if loss := t.Journal.Complaints[s.ID]; len(loss) > 0 && t.runner.hasRestoredData(s) && !isLossApproved {
-			faults = append(faults, state.Fault{Kind: state.FaultIncomplete, Sources: []string{SourceID(s)}, Node: s.Node,
-				Text: strings.ReplaceAll(loss[0].Text, state.FaultSeparator, "\n")})
+			faults = append(faults, state.Fault{Kind: state.FaultIncomplete, Sources: []string{RestoredSourceID(s)}, Node: s.Node,
+				Text: strings.ReplaceAll(loss[0].Text, state.FaultTextSeparator, "\n")})
 		}
 	}
 	if len(faults) > 0 {
-		t.recordFault(ctx, state.Debt{}.WithFaults(faults...))
+		t.recordDifferenceFromBackup(ctx, state.Debt{}.WithFaults(faults...))
 	}
 }
 
-// plannedFaults returns the faults that the plan has announced. For a plan of an earlier release, it derives them from
+// faultsAnnouncedByPlan returns the faults that the plan has announced. For a plan of an earlier release, it derives them from
 // their texts.
-func (t *awaitTask) plannedFaults() []state.Fault {
+func (t *awaitTask) faultsAnnouncedByPlan() []state.Fault {
 	if len(t.Step.Await.Faults) > 0 {
 		return t.Step.Await.Faults
 	}

@@ -39,7 +39,7 @@ func guardImageLoad(ctx context.Context, t *task) error {
 	}
 	for _, name := range append([]string{t.Step.Node}, t.Step.With...) {
 		if changes := t.DetectMachineChangeOf(name); len(changes) > 0 {
-			return t.StaleError(changes)
+			return t.StalePlanError(changes)
 		}
 	}
 	return nil
@@ -51,22 +51,22 @@ func loadImage(ctx context.Context, t *task) error {
 		t.startBackgroundUnpack(ctx)
 		t.prefetchImages(ctx)
 	}
-	err := t.loadOnNodes(ctx, t.runner.Applications.LoadImage, t.finalTag)
-	if err != nil && t.Plan.Recovery != nil && t.hasLostNode(ctx) {
-		err = t.loadOnNodes(ctx, t.runner.Applications.LoadImage, t.finalTag)
+	err := t.loadAndProtectImageOnNodes(ctx, t.runner.Applications.LoadImage, t.finalTag)
+	if err != nil && t.Plan.Recovery != nil && t.hasNodeBecomeUnreachable(ctx) {
+		err = t.loadAndProtectImageOnNodes(ctx, t.runner.Applications.LoadImage, t.finalTag)
 	}
-	err = t.WrapActionError(ctx, "Loading "+SourceID(t.Step), err)
+	err = t.WrapActionError(ctx, "Loading "+RestoredSourceID(t.Step), err)
 	if run, is := errors.AsType[*runerr.RunError](err); is {
-		run.Diag.Remedy += ". To continue without the image: requeen apply -exclude=" + SourceID(t.Step)
+		run.Diag.Remedy += ". To continue without the image: requeen apply -exclude=" + RestoredSourceID(t.Step)
 	}
 	return err
 }
 
-// hasLostNode observes the cluster again, and reports whether a node of the step has become unreachable while the swarm
+// hasNodeBecomeUnreachable observes the cluster again, and reports whether a node of the step has become unreachable while the swarm
 // still answers.
-func (t *task) hasLostNode(ctx context.Context) bool {
+func (t *task) hasNodeBecomeUnreachable(ctx context.Context) bool {
 	reached := slices.DeleteFunc(append([]string{t.Step.Node}, t.Step.With...), t.IsUnreachable)
-	return t.Observe(ctx) == nil && t.Seen.Swarm != nil && slices.ContainsFunc(reached, t.IsUnreachable)
+	return t.Observe(ctx) == nil && t.LatestObservation.Swarm != nil && slices.ContainsFunc(reached, t.IsUnreachable)
 }
 
 // imageLoader transfers an image to a node. It is a port's LoadImage or StageImage method.
@@ -84,12 +84,12 @@ func (t *task) imageLoadRequest(node string) ports.ImageLoad {
 		Replace:      r.Replace,
 		Tag:          r.Tag,
 	}
-	l.Node, l.Host = node, *t.Seen.Host(node)
+	l.Node, l.Host = node, *t.LatestObservation.Host(node)
 	return l
 }
 
-// loadOnNodes loads the step's image on all of its reachable nodes, and protects the image from a prune.
-func (t *task) loadOnNodes(ctx context.Context, loader imageLoader, reference imageReference) error {
+// loadAndProtectImageOnNodes loads the step's image on all of its reachable nodes, and protects the image from a prune.
+func (t *task) loadAndProtectImageOnNodes(ctx context.Context, loader imageLoader, reference pruneProtectionReferenceFunc) error {
 	var loads []ports.ImageLoad
 	for _, name := range append([]string{t.Step.Node}, t.Step.With...) {
 		if t.IsUnreachable(name) {
@@ -108,15 +108,15 @@ func (t *task) loadOnNodes(ctx context.Context, loader imageLoader, reference im
 	}
 	loaded, err := step.WithIdleTimeout(ctx, t.Step.Timeout(),
 		func(call context.Context, moved func()) ([]ports.ImageLoaded, error) {
-			report := t.RestoreProgressReporter(SourceID(t.Step), t.runner.progressMeter())
-			return t.loadAll(call, loader, loads, hold, func(p ports.StoreProgress) {
+			report := t.RestoreProgressReporter(RestoredSourceID(t.Step), t.runner.progressMeter())
+			return t.loadImagesConcurrently(call, loader, loads, hold, func(p ports.StoreProgress) {
 				mu.Lock()
 				defer mu.Unlock()
 				moved()
 				report(p)
 			})
 		})
-	image := t.runner.sourceInBackup(t.Step.DataRestore.Backup, SourceID(t.Step)).Image
+	image := t.runner.manifestEntryForSource(t.Step.DataRestore.Backup, RestoredSourceID(t.Step)).Image
 	for i, l := range loaded {
 		if image != nil && l.ID != "" {
 			t.runner.loadedImages = append(t.runner.loadedImages, loadedImage{loads[i].Node, image.Reference, l.ID})
@@ -128,14 +128,14 @@ func (t *task) loadOnNodes(ctx context.Context, loader imageLoader, reference im
 	return err
 }
 
-// loadAll runs the image loads concurrently, and calls hold for each node as soon as that node has the image.
-func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.ImageLoad,
+// loadImagesConcurrently runs the image loads concurrently, and calls hold for each node as soon as that node has the image.
+func (t *task) loadImagesConcurrently(ctx context.Context, loader imageLoader, loads []ports.ImageLoad,
 	hold func(ports.ImageLoad, ports.ImageLoaded), progress func(ports.StoreProgress)) ([]ports.ImageLoaded, error) {
 	m := t.runner.progressMeter()
 	transferImage := func(l ports.ImageLoad) (ports.ImageLoaded, error) {
 		image := meterPart(t.Step, l.Node)
 		transfer := m.NewTransfer(image.Source, image)
-		defer transfer.End()
+		defer transfer.FinishAllPartsExcept()
 		if loaded, is := t.runner.prefetchedImages[image]; is {
 			return loaded, nil
 		}
@@ -173,8 +173,8 @@ func (r *Runner) PrepareContainers(ctx context.Context) error {
 			!slices.Contains(r.NodesWithRunningEngine(), s.Node) {
 			continue
 		}
-		list := lists.Filter(r.Failures().RemoveFromStep(s).Containers, func(c plan.ContainerWork) bool {
-			return c.Start && !state.AnyPatternMatches(r.Request.LeaveOut, c.Source)
+		list := lists.Filter(r.FailedApplications().StepWithoutFailedWorkloads(s).Containers, func(c plan.ContainerWork) bool {
+			return c.Start && !state.AnyPatternMatchesID(r.Request.LeaveOut, c.Source)
 		})
 		if len(list) == 0 {
 			continue
@@ -201,7 +201,7 @@ func (r *Runner) PrepareContainers(ctx context.Context) error {
 	if r.Plan.Recovery != nil { // continuing would stop the whole swarm
 		return err
 	}
-	return r.StageFailed(ctx, failed, err, sources...)
+	return r.OnStagingFailure(ctx, failed, err, sources...)
 }
 
 var errNoImage = errors.New("a container's image is missing")
@@ -222,15 +222,15 @@ func containersNotReadyError(detail, alternative string, err error) error {
 // prefetchImages loads the images of the step and of the image steps directly after it, up to the first that replaces
 // an existing image. Each step later takes its result, or repeats a load that has failed.
 func (t *task) prefetchImages(ctx context.Context) {
-	if t.Step.ID <= t.runner.lastPrefetchedStep {
+	if t.Step.ID <= t.runner.lastImagePrefetchStepID {
 		return
 	}
-	parts, loads := map[string][]meter.Part{}, map[string][]ports.ImageLoad{} // by node
+	parts, loads := map[string][]meter.SourceTransferKey{}, map[string][]ports.ImageLoad{} // by node
 	for _, s := range t.Plan.Steps[t.Step.ID-1:] {
 		if s.Kind != plan.LoadImage || s.Repository != t.Step.Repository || s.DataRestore.Replace {
 			break
 		}
-		t.runner.lastPrefetchedStep = s.ID
+		t.runner.lastImagePrefetchStepID = s.ID
 		isSkipped := t.Journal.Done(s.ID) || t.Progress.ByStep[s.ID].Met || t.Progress.LeftBehind(s)
 		for _, node := range append([]string{s.Node}, s.With...) {
 			if !isSkipped && !t.IsUnreachable(node) && len(t.DetectMachineChangeOf(node)) == 0 {
@@ -239,7 +239,7 @@ func (t *task) prefetchImages(ctx context.Context) {
 			}
 		}
 	}
-	t.runner.prefetchedImages = map[meter.Part]ports.ImageLoaded{}
+	t.runner.prefetchedImages = map[meter.SourceTransferKey]ports.ImageLoaded{}
 	m := t.runner.progressMeter()
 	report := t.RestoreProgressReporter("images", m)
 	var mu sync.Mutex
@@ -253,11 +253,11 @@ func (t *task) prefetchImages(ctx context.Context) {
 					mu.Lock()
 					defer mu.Unlock()
 					if i > current {
-						transfer.End()
+						transfer.FinishAllPartsExcept()
 						current, transfer = i, m.NewTransfer(parts[node][i].Source, parts[node][i])
 					}
 					transfer.WrapProgress(report)(p)
-					if moved(); parts[node][i].Step != t.Step.ID && t.IsStopRequested() {
+					if moved(); parts[node][i].StepID != t.Step.ID && t.IsStopRequested() {
 						cancel()
 					}
 				})
@@ -265,7 +265,7 @@ func (t *task) prefetchImages(ctx context.Context) {
 		t.protectPrefetchedImages(ctx, loads[node], loaded)
 		mu.Lock()
 		defer mu.Unlock()
-		transfer.End()
+		transfer.FinishAllPartsExcept()
 		for i, l := range loaded {
 			t.runner.prefetchedImages[parts[node][i]] = l
 		}

@@ -12,18 +12,18 @@ import (
 // No container uses a loaded image until its workload starts. Until then a holder, which is a placeholder container,
 // protects the image from a prune.
 
-// imageReference returns the tag or ID by which a loaded image is protected from a prune, or "" to leave it
+// pruneProtectionReferenceFunc returns the tag or ID by which a loaded image is protected from a prune, or "" to leave it
 // unprotected.
-type imageReference func(ports.ImageLoad, ports.ImageLoaded) string
+type pruneProtectionReferenceFunc func(ports.ImageLoad, ports.ImageLoaded) string
 
 // finalTag returns the tag that a load gives its image. It does so even if the image was already present, because an
 // interrupted run may have loaded it.
 func (t *task) finalTag(l ports.ImageLoad, _ ports.ImageLoaded) string {
-	reference := state.SourceVolumeOrPath(l.Name)
-	if image := t.runner.sourceInBackup(l.Backup, state.DataImage+"."+l.Name).Image; image != nil {
+	reference := state.UnescapeSourceNameWithoutNode(l.Name)
+	if image := t.runner.manifestEntryForSource(l.Backup, state.DataImage+"."+l.Name).Image; image != nil {
 		reference = image.Reference // with its digest, which the source's name omits
 	}
-	return cmp.Or(l.Tag, state.LoadedImageTag(reference))
+	return cmp.Or(l.Tag, state.TagForRestoredImage(reference))
 }
 
 // stagedImageID returns the ID of a staged image, which has no tag yet.
@@ -35,7 +35,7 @@ func (t *task) protectImagesFromPrune(ctx context.Context, l ports.ImageLoad, re
 	if len(references) == 0 {
 		return nil
 	}
-	return t.Optional.StartHolders(ctx, l.Node, ports.Hold{Restore: l.RestoreID, LoadedImages: references})
+	return t.Optional.StartHolders(ctx, l.Node, ports.PruneProtectionRequest{RestoreID: l.RestoreID, LoadedImages: references})
 }
 
 // protectPrefetchedImages protects the images from a prune that were prefetched to one node.

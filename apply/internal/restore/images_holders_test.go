@@ -25,14 +25,14 @@ type imageHolders struct {
 	held []string
 }
 
-func (h *imageHolders) StartHolders(ctx context.Context, node string, hold ports.Hold) error {
+func (h *imageHolders) StartHolders(ctx context.Context, node string, hold ports.PruneProtectionRequest) error {
 	if len(hold.LoadedImages) > 0 && h.refusal != nil {
 		return h.refusal
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, reference := range hold.LoadedImages {
-		h.held = append(h.held, node+" "+hold.Restore+" "+reference)
+		h.held = append(h.held, node+" "+hold.RestoreID+" "+reference)
 	}
 	return h.Process.StartHolders(ctx, node, hold)
 }

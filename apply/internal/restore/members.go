@@ -23,34 +23,36 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// memberStatus is a member of a replicated store, with the replication status that it reported after a restore.
-type memberStatus struct {
+// memberReplicationStatus is a member of a replicated store, with the replication status that it reported after a restore.
+type memberReplicationStatus struct {
 	state.Membership // Membership is the member's role at the time of the backup.
 	node             string
-	sources          []string // sources are the IDs of the member's data on its node.
+	sourceIDs        []string // sources are the IDs of the member's data on its node.
 	isRestored       bool     // isRestored is set if the plan restores this member.
 	current          database.Standing
 	err              error
 	reseedErr        error // reseedErr is the error from reseeding the member from its primary, or nil.
 }
 
-// isUnchecked reports whether the member's status can't be verified: the query failed, and either it failed at the
+// isUnverifiable reports whether the member's status can't be verified: the query failed, and either it failed at the
 // backup too or requeen has no client for this kind of store.
-func (m memberStatus) isUnchecked() bool {
+func (m memberReplicationStatus) isUnverifiable() bool {
 	isNeverAnswered := m.Role == "" && m.reseedErr == nil
 	return m.err != nil && (isNeverAnswered || errors.Is(m.err, ports.ErrNotAskable))
 }
 
-// isDetached reports whether a former secondary is no longer configured to replicate from another member.
-func (m memberStatus) isDetached() bool { return m.Role == database.Secondary && m.current.IsAlone }
+// isSecondaryWithoutReplication reports whether a former secondary is no longer configured to replicate from another member.
+func (m memberReplicationStatus) isSecondaryWithoutReplication() bool {
+	return m.Role == database.Secondary && m.current.IsAlone
+}
 
 // replicationSetupTimeout is how long a starting secondary may take to set up its replication.
 const replicationSetupTimeout = time.Minute
 
 // isWaitingFutile reports whether further waiting can't improve the member's status.
-func (m memberStatus) isWaitingFutile(waited time.Duration) bool {
+func (m memberReplicationStatus) isWaitingFutile(waited time.Duration) bool {
 	hasNoServer := m.err != nil && errors.Is(m.reseedErr, ports.ErrNoServer)
-	staysDetached := m.isDetached() && waited > replicationSetupTimeout
+	staysDetached := m.isSecondaryWithoutReplication() && waited > replicationSetupTimeout
 	return m.current.IsFinal || hasNoServer || staysDetached
 }
 
@@ -62,7 +64,7 @@ func (t *awaitTask) verifyReplicatedStores(ctx context.Context, findings []healt
 		own := lists.Filter(findings, func(f health.Finding) bool {
 			return slices.Contains(document.MemberServices(s.Returning), f.Name)
 		})
-		if len(own) == 0 || len(health.Failing(own)) > 0 {
+		if len(own) == 0 || len(health.FindingsThatFailApply(own)) > 0 {
 			continue
 		}
 		if err := t.verifyReplicatedStore(ctx, s); err != nil {
@@ -77,15 +79,15 @@ func (t *awaitTask) verifyReplicatedStore(ctx context.Context, s document.StoreR
 	if err != nil {
 		return err
 	}
-	var members []memberStatus
+	var members []memberReplicationStatus
 	var faults []state.Debt
 	began := t.Clock.Now()
-	isFinal := func(m memberStatus) bool { return m.isWaitingFutile(t.Clock.Now().Sub(began)) }
-	err = health.Poll(ctx, t.Clock, t.Deadline, time.Second, func() (bool, error) {
-		if members = t.queryMembers(ctx, s, unfilled); t.IsStopRequested() {
+	isFinal := func(m memberReplicationStatus) bool { return m.isWaitingFutile(t.Clock.Now().Sub(began)) }
+	err = health.PollUntilSteady(ctx, t.Clock, t.Deadline, time.Second, func() (bool, error) {
+		if members = t.queryMemberReplicationStatus(ctx, s, unfilled); t.IsStopRequested() {
 			return false, runerr.ErrInterrupted
 		}
-		if faults = t.storeFaults(s, members); len(faults) > 0 && !slices.ContainsFunc(members, isFinal) {
+		if faults = t.pendingChecksForFailedMembers(s, members); len(faults) > 0 && !slices.ContainsFunc(members, isFinal) {
 			t.Emit(ports.Event{Type: ports.StepProgress, Text: "waiting for the members of " + s.Store})
 			return false, errors.Join(t.Locks.MayAct(), t.ObserveSwarm(ctx))
 		}
@@ -94,17 +96,17 @@ func (t *awaitTask) verifyReplicatedStore(ctx context.Context, s document.StoreR
 	if err != nil {
 		return err
 	}
-	if unchecked := lists.Filter(members, memberStatus.isUnchecked); len(unchecked) > 0 {
+	if unchecked := lists.Filter(members, memberReplicationStatus.isUnverifiable); len(unchecked) > 0 {
 		t.Note(t.Step, "the members of %s could not be checked: %s", s.Store,
 			diag.Hide(runerr.OneText(unchecked[0].err)))
-	} else if serving := lists.Count(members, func(m memberStatus) bool {
+	} else if serving := lists.Count(members, func(m memberReplicationStatus) bool {
 		return !m.current.IsAlone
 	}); len(faults) == 0 && serving > 0 {
 		t.Note(t.Step, "%s of %s %s", words.Count(serving, "member", "members"), s.Store,
 			words.Plural(serving, "is working", "are working"))
 	}
-	for _, d := range append(faults, t.lostWriteFaults(s, members)...) {
-		t.recordFault(ctx, d)
+	for _, d := range append(faults, t.checksForMembersLosingWrites(s, members)...) {
+		t.recordDifferenceFromBackup(ctx, d)
 		if err := t.Record(journal.Record{Type: journal.Complain, Text: diag.Hide(d.Fault), Member: d.Name}); err != nil {
 			return err
 		}
@@ -115,7 +117,7 @@ func (t *awaitTask) verifyReplicatedStore(ctx context.Context, s document.StoreR
 // reseedSecondaries reseeds the just-restored secondaries from their primary, if the kind of store supports that, and
 // returns the result for each. A secondary that was not restored, or whose backup is newer than another member's, may
 // have the newest data and is left unchanged.
-func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreReturn) (map[memberKey]error, error) {
+func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreReturn) (map[replicaMemberKey]error, error) {
 	if t.Optional.StandbyKeeper == nil || !database.RestoreRebuildsSecondaries(s.Kind) {
 		return nil, nil
 	}
@@ -123,10 +125,10 @@ func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreRetur
 		// an earlier run has restored the member, or it stays empty
 		none := plan.Step{DataRestore: &plan.DataRestore{Backup: s.Backup}}
 		return lists.Find(append(slices.Clone(t.Plan.Steps), none), func(step plan.Step) bool {
-			return step.ID == 0 || step.Kind == plan.RestoreVolume && SourceID(step) == m.Source
+			return step.ID == 0 || step.Kind == plan.RestoreVolume && RestoredSourceID(step) == m.Source
 		})
 	}
-	unfilled := map[memberKey]error{}
+	unfilled := map[replicaMemberKey]error{}
 	for _, m := range s.Returning {
 		step := stepOf(m)
 		hasNewerCopy := slices.ContainsFunc(s.Returning, func(o document.StoreMember) bool {
@@ -141,26 +143,26 @@ func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreRetur
 			return nil, err
 		}
 		t.Emit(ports.Event{Type: ports.StepProgress, Text: "reseeding the standbys of " + s.Store + " from their primary"})
-		unfilled[memberKey{m.Member.Service, m.Node}] = t.Optional.StandbyKeeper.RefillStandby(ctx,
+		unfilled[replicaMemberKey{m.Member.Service, m.Node}] = t.Optional.StandbyKeeper.RefillStandby(ctx,
 			t.runner.task(step).restoreRequest(), m.Member.Service)
 	}
 	return unfilled, nil
 }
 
-// memberKey identifies a member of a replicated store by its service and node.
-type memberKey struct{ service, node string }
+// replicaMemberKey identifies a member of a replicated store by its service and node.
+type replicaMemberKey struct{ service, node string }
 
-// queryMembers queries the replication status of each task of a store's services, and of its standalone containers.
-func (t *awaitTask) queryMembers(
+// queryMemberReplicationStatus queries the replication status of each task of a store's services, and of its standalone containers.
+func (t *awaitTask) queryMemberReplicationStatus(
 	ctx context.Context,
 	s document.StoreReturn,
-	unfilled map[memberKey]error,
-) (list []memberStatus) {
+	unfilled map[replicaMemberKey]error,
+) (list []memberReplicationStatus) {
 	all := s.Members()
 	for _, service := range document.MemberServices(all) {
 		own := lists.Filter(all, func(m document.StoreMember) bool { return m.Member.Service == service })
-		a := t.application(service)
-		for _, h := range t.Seen.Hosts {
+		a := t.observedServiceOrEmpty(service)
+		for _, h := range t.LatestObservation.Hosts {
 			at := slices.IndexFunc(own, func(m document.StoreMember) bool { return m.Node == h.Name })
 			runsThere := slices.ContainsFunc(a.Tasks, func(task state.PlannedTask) bool {
 				return task.Running && h.IsNode(task.NodeID)
@@ -171,11 +173,11 @@ func (t *awaitTask) queryMembers(
 			if !runsThere && !isExpectedThere {
 				continue
 			}
-			list = append(list, memberStatus{
+			list = append(list, memberReplicationStatus{
 				Membership: own[max(at, 0)].Member,
 				node:       h.Name,
-				reseedErr:  unfilled[memberKey{service, h.Name}],
-				sources:    sourcesOn(own, h.Name),
+				reseedErr:  unfilled[replicaMemberKey{service, h.Name}],
+				sourceIDs:  sourcesOn(own, h.Name),
 				isRestored: len(sourcesOn(s.Returning, h.Name)) > 0 &&
 					slices.Contains(document.MemberServices(s.Returning), service),
 			})
@@ -184,7 +186,7 @@ func (t *awaitTask) queryMembers(
 	parallel.EachIndex(len(list), parallel.Unlimited, func(i int) {
 		list[i].current, list[i].err = t.Optional.AskMember(ctx, list[i].node, list[i].Membership)
 	})
-	hasOldPrimary := slices.ContainsFunc(list, func(m memberStatus) bool {
+	hasOldPrimary := slices.ContainsFunc(list, func(m memberReplicationStatus) bool {
 		return m.isRestored && m.current.Role == database.Primary
 	})
 	for i, m := range list {
@@ -198,36 +200,36 @@ func (t *awaitTask) queryMembers(
 
 // wasStandaloneContainer reports whether a store's member ran as a standalone container when its backup was made.
 func (t *awaitTask) wasStandaloneContainer(s document.StoreReturn, m document.StoreMember) bool {
-	return slices.ContainsFunc(t.findBackup(s.Backup).Containers, func(c state.BackupContainer) bool {
+	return slices.ContainsFunc(t.backupOrStubByID(s.Backup).Containers, func(c state.BackupContainer) bool {
 		return c.Name == m.Member.Service
 	})
 }
 
-// application returns the named service as last observed, or an empty value if it is unknown.
-func (t *awaitTask) application(name string) *state.Application {
-	if t.Seen.Swarm == nil || t.Seen.Swarm.Application(name) == nil {
+// observedServiceOrEmpty returns the named service as last observed, or an empty value if it is unknown.
+func (t *awaitTask) observedServiceOrEmpty(name string) *state.Application {
+	if t.LatestObservation.Swarm == nil || t.LatestObservation.Swarm.Application(name) == nil {
 		return &state.Application{}
 	}
-	return t.Seen.Swarm.Application(name)
+	return t.LatestObservation.Swarm.Application(name)
 }
 
-// storeFaults returns a pending check, with the cause and remedy, for each member that has not rejoined its replicated
+// pendingChecksForFailedMembers returns a pending check, with the cause and remedy, for each member that has not rejoined its replicated
 // store or does not serve.
-func (t *awaitTask) storeFaults(s document.StoreReturn, members []memberStatus) (faults []state.Debt) {
-	hadSecondary := slices.ContainsFunc(members, func(m memberStatus) bool { return m.Role == database.Secondary })
-	expectsSecondary := slices.ContainsFunc(members, func(m memberStatus) bool {
-		return m.Role != database.Primary && !m.isDetached() && !m.isUnchecked()
+func (t *awaitTask) pendingChecksForFailedMembers(s document.StoreReturn, members []memberReplicationStatus) (faults []state.Debt) {
+	hadSecondary := slices.ContainsFunc(members, func(m memberReplicationStatus) bool { return m.Role == database.Secondary })
+	expectsSecondary := slices.ContainsFunc(members, func(m memberReplicationStatus) bool {
+		return m.Role != database.Primary && !m.isSecondaryWithoutReplication() && !m.isUnverifiable()
 	})
-	lacksPrimary := slices.ContainsFunc(members, func(m memberStatus) bool { return m.Role == database.Primary }) &&
-		!slices.ContainsFunc(members, func(m memberStatus) bool { return m.current.Role != database.Secondary })
-	primaries := lists.Count(members, func(m memberStatus) bool {
+	lacksPrimary := slices.ContainsFunc(members, func(m memberReplicationStatus) bool { return m.Role == database.Primary }) &&
+		!slices.ContainsFunc(members, func(m memberReplicationStatus) bool { return m.current.Role != database.Secondary })
+	primaries := lists.Count(members, func(m memberReplicationStatus) bool {
 		return m.current.Role == database.Primary && !m.current.IsAlone
 	})
-	hasFurtherPrimary := hadSecondary && primaries > max(lists.Count(members, func(m memberStatus) bool {
+	hasFurtherPrimary := hadSecondary && primaries > max(lists.Count(members, func(m memberReplicationStatus) bool {
 		return m.Role == database.Primary
 	}), 1)
 	for _, m := range members {
-		isOfOtherGroup := func(o memberStatus) bool {
+		isOfOtherGroup := func(o memberReplicationStatus) bool {
 			if m.Group == "" || o.Group != m.Group {
 				return false
 			}
@@ -238,14 +240,14 @@ func (t *awaitTask) storeFaults(s document.StoreReturn, members []memberStatus) 
 		hadPeers := m.Group != "" || wasPrimaryWithPeers
 		why := m.current.Fault
 		switch {
-		case m.isUnchecked():
+		case m.isUnverifiable():
 			continue
 		case m.reseedErr != nil && (m.err != nil || why != ""):
 			why = "it can't be filled from its primary (" + runerr.OneText(m.reseedErr) + ")"
 		case m.err != nil:
 			why = "it does not answer (" + runerr.OneText(m.err) + ")"
 		case why != "":
-		case m.isDetached():
+		case m.isSecondaryWithoutReplication():
 			why = "it has no replication settings"
 		case m.current.IsAlone && hadPeers:
 			why = "it runs without its peers"
@@ -261,15 +263,15 @@ func (t *awaitTask) storeFaults(s document.StoreReturn, members []memberStatus) 
 			continue
 		}
 		text := fmt.Sprintf("Member %s on %s does not serve in %s, with %s: %s. %s",
-			m.Service, m.node, s.Store, cmp.Or(words.List(m.sources), "no data of its own"), words.Clause(why),
-			t.memberRemedy(s, m))
+			m.Service, m.node, s.Store, cmp.Or(words.List(m.sourceIDs), "no data of its own"), words.Clause(why),
+			t.memberRejoinInstructions(s, m))
 		d := state.Debt{Name: m.Service}.WithFaults(state.Fault{
 			Kind:    state.FaultMember,
-			Sources: m.sources,
+			Sources: m.sourceIDs,
 			Node:    m.node,
 			Text:    text,
 		})
-		if t.application(m.Service).Name == "" {
+		if t.observedServiceOrEmpty(m.Service).Name == "" {
 			d.Node = m.node
 		}
 		faults = append(faults, d)
@@ -277,8 +279,8 @@ func (t *awaitTask) storeFaults(s document.StoreReturn, members []memberStatus) 
 	return faults
 }
 
-// memberRemedy returns the instructions for bringing a member back into its replicated store.
-func (t *awaitTask) memberRemedy(s document.StoreReturn, m memberStatus) string {
+// memberRejoinInstructions returns the instructions for bringing a member back into its replicated store.
+func (t *awaitTask) memberRejoinInstructions(s document.StoreReturn, m memberReplicationStatus) string {
 	switch {
 	case database.ReplacementMemberStartsEmpty(s.Kind):
 		return "Stop it, and rename its data directory to keep the files. " +
@@ -288,8 +290,8 @@ func (t *awaitTask) memberRemedy(s document.StoreReturn, m memberStatus) string 
 			"If no member serves, bootstrap the one with the newest data first, as the store's manual says"
 	case database.SecondariesMayDivergeSilently(s.Kind):
 		return "Fill the replicas from the primary, and set their replication up again, as the store's manual says"
-	case database.RestoreRebuildsSecondaries(s.Kind) && m.current.Fault != "" && len(m.sources) > 0:
-		arguments := t.findBackup(s.Backup).RestoreArguments(strings.Join(m.sources, ","))
+	case database.RestoreRebuildsSecondaries(s.Kind) && m.current.Fault != "" && len(m.sourceIDs) > 0:
+		arguments := t.backupOrStubByID(s.Backup).RestoreArguments(strings.Join(m.sourceIDs, ","))
 		return "To set its data aside, and fill it from the primary: requeen " +
 			strings.Join(lists.Map(arguments, words.Argument), " ")
 	}
@@ -301,11 +303,11 @@ func sourcesOn(members []document.StoreMember, node string) []string {
 		func(m document.StoreMember) string { return m.Source })
 }
 
-// lostWriteFaults returns a fault for each member that was not restored, and whose replication position is now behind
+// checksForMembersLosingWrites returns a fault for each member that was not restored, and whose replication position is now behind
 // its position in the backup taken before the restore.
-func (t *awaitTask) lostWriteFaults(s document.StoreReturn, members []memberStatus) (faults []state.Debt) {
+func (t *awaitTask) checksForMembersLosingWrites(s document.StoreReturn, members []memberReplicationStatus) (faults []state.Debt) {
 	for _, living := range s.Living {
-		now := lists.Find(members, func(m memberStatus) bool {
+		now := lists.Find(members, func(m memberReplicationStatus) bool {
 			return m.Service == living.Member.Service && m.node == living.Node
 		})
 		b, saved := t.preRestoreBackup(living)
@@ -325,7 +327,7 @@ func (t *awaitTask) lostWriteFaults(s document.StoreReturn, members []memberStat
 // preRestoreBackup returns the backup that was pinned before the restore began, and the member's data in that backup.
 // Both are nil if there is no such backup.
 func (t *awaitTask) preRestoreBackup(m document.StoreMember) (*state.Backup, *state.BackupData) {
-	for _, r := range t.Seen.Repositories {
+	for _, r := range t.LatestObservation.Repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
 			d := m.CopyIn(b)

@@ -33,10 +33,10 @@ func (t *awaitTask) checkRestoredMounts(ctx context.Context) (texts []string) {
 			})
 		}
 		isRestored := func(m state.LiveMount) bool { return len(stepsOf(m)) > 0 }
-		mounts, err := t.Optional.LiveMounts(ctx, node, t.Host(node).MachineID, isRestored)
+		mounts, err := t.Optional.LiveMounts(ctx, node, t.LastObservedHost(node).MachineID, isRestored)
 		if err != nil || slices.ContainsFunc(mounts, func(m state.LiveMount) bool { return m.IsUnreadable }) {
 			// a container may have been exiting
-			mounts, err = t.Optional.LiveMounts(ctx, node, t.Host(node).MachineID, isRestored)
+			mounts, err = t.Optional.LiveMounts(ctx, node, t.LastObservedHost(node).MachineID, isRestored)
 		}
 		if err != nil {
 			text := fmt.Sprintf("It is not known whether the containers on %s see the restored data: %s", node,
@@ -53,10 +53,10 @@ func (t *awaitTask) checkRestoredMounts(ctx context.Context) (texts []string) {
 			if m.Service != "" {
 				debt = state.Debt{Name: m.Service}
 			}
-			if kind, text := mountFault(t.Seen.Swarm, m, node, t.mountsAtBackup(m, stepsOf(m))); kind != "" {
+			if kind, text := diagnoseRestoredMount(t.LatestObservation.Swarm, m, node, t.mountsAtBackup(m, stepsOf(m))); kind != "" {
 				fault := state.Fault{
 					Kind:    kind,
-					Sources: lists.Map(stepsOf(m), SourceID),
+					Sources: lists.Map(stepsOf(m), RestoredSourceID),
 					Node:    node,
 					Target:  m.Target,
 					Text:    text,
@@ -67,8 +67,8 @@ func (t *awaitTask) checkRestoredMounts(ctx context.Context) (texts []string) {
 		return debts
 	})
 	for _, d := range slices.Concat(found...) {
-		if texts = lists.AppendNew(texts, d.Fault); d.Name != "" {
-			t.recordFault(ctx, d)
+		if texts = lists.AppendIfAbsent(texts, d.Fault); d.Name != "" {
+			t.recordDifferenceFromBackup(ctx, d)
 		}
 	}
 	return texts
@@ -84,8 +84,8 @@ func (r *Runner) hasRestoredData(s plan.Step) bool {
 // mountAtBackup describes a mounted path as containers saw it at the time of a backup.
 type mountAtBackup struct {
 	state.MountedPlace
-	backup, source string
-	restoredAt     time.Time // restoredAt is when the path was restored, by the host's clock.
+	backupID, source string
+	restoredAt       time.Time // restoredAt is when the path was restored, by the host's clock.
 }
 
 // mountsAtBackup returns what the backups of the given steps recorded about a mount's path. Older backups record
@@ -93,22 +93,22 @@ type mountAtBackup struct {
 func (t *awaitTask) mountsAtBackup(m state.LiveMount, steps []plan.Step) (places []mountAtBackup) {
 	for _, s := range steps {
 		r := s.DataRestore
-		for _, p := range t.runner.sourceInBackup(r.Backup, SourceID(s)).Places {
+		for _, p := range t.runner.manifestEntryForSource(r.Backup, RestoredSourceID(s)).Places {
 			if p.Path == m.PlaceIn(r.Volume, r.Path) {
 				places = append(places,
-					mountAtBackup{p, r.Backup, SourceID(s), t.Journal.Outcomes[s.ID].At.Add(t.Host(s.Node).ClockSkew)})
+					mountAtBackup{p, r.Backup, RestoredSourceID(s), t.Journal.Outcomes[s.ID].At.Add(t.LastObservedHost(s.Node).ClockSkew)})
 			}
 		}
 	}
 	return places
 }
 
-// mountFault returns the kind of problem that a container has with a restored mount, and a message with the remedy. The
+// diagnoseRestoredMount returns the kind of problem that a container has with a restored mount, and a message with the remedy. The
 // kind is "" if there is no problem.
-func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []mountAtBackup) (state.FaultKind, string) {
+func diagnoseRestoredMount(swarm *state.Swarm, m state.LiveMount, node string, before []mountAtBackup) (state.FaultKind, string) {
 	subject, restart := "Container "+m.Container, "On "+node+":\n$ docker restart "+m.Container
 	if m.Service != "" {
-		subject, restart = "Service "+m.Service, "On a manager:\n$ "+health.RestartCommand(swarm, m.Service)
+		subject, restart = "Service "+m.Service, "On a manager:\n$ "+health.SafeRestartCommand(swarm, m.Service)
 	}
 	if m.IsUnreadable {
 		return state.FaultUnreadableMount,
@@ -140,7 +140,7 @@ func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []mou
 	case before[0].HasFiles && !m.Seen.HasFiles:
 		return state.FaultNoFiles, fmt.Sprintf("%s on %s has no files at %s, and had some at the backup. "+
 			"To restore them again:\n$ requeen apply -restore=%s -only=%s",
-			subject, node, m.Target, before[0].backup, words.Argument(before[0].source))
+			subject, node, m.Target, before[0].backupID, words.Argument(before[0].source))
 	case !hasItsOwner && before[0].Owner != state.UnmappedOwner:
 		return state.FaultOwner, fmt.Sprintf("%s on %s sees another owner of %s than user %d, "+
 			"who had it at the backup. On %[2]s:\n$ chown -hR --from=%[5]d %[6]d %[7]s",
@@ -149,10 +149,10 @@ func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []mou
 	return "", ""
 }
 
-// findBackup returns the backup with the given ID from any observed repository. If there is none, it returns a backup
+// backupOrStubByID returns the backup with the given ID from any observed repository. If there is none, it returns a backup
 // with only the ID set.
-func (t *awaitTask) findBackup(id string) *state.Backup {
-	for _, r := range t.Seen.Repositories {
+func (t *awaitTask) backupOrStubByID(id string) *state.Backup {
+	for _, r := range t.LatestObservation.Repositories {
 		if b := lists.FindPointer(r.Backups, func(b *state.Backup) bool { return b.ID == id }); b != nil {
 			return b
 		}
@@ -160,9 +160,9 @@ func (t *awaitTask) findBackup(id string) *state.Backup {
 	return &state.Backup{ID: id}
 }
 
-// findImageMismatches returns a message, by service name, for each service with a task that runs a different image than
+// imageMismatchMessagesByService returns a message, by service name, for each service with a task that runs a different image than
 // at the backup.
-func (t *awaitTask) findImageMismatches(ctx context.Context) map[string]string {
+func (t *awaitTask) imageMismatchMessagesByService(ctx context.Context) map[string]string {
 	known := lists.Filter(t.Plan.Images, func(image plan.ServiceImage) bool { return len(image.IDs) > 0 })
 	if t.Optional.ImageStager == nil || len(known) == 0 {
 		return nil
@@ -176,7 +176,7 @@ func (t *awaitTask) findImageMismatches(ctx context.Context) map[string]string {
 		}
 		for _, image := range known {
 			for _, id := range storage.RunningImages(image.Service) {
-				if t.isWrongImage(image, id, node, &storage) {
+				if t.imageDiffersFromBackup(image, id, node, &storage) {
 					wrong[image.Service] = fmt.Sprintf("its task on %s has the image %s, not %s as in backup %s. "+
 						"Its tag has moved, so roll its application back to that backup with a new plan",
 						node, state.ShortDigest(id), state.ShortDigest(image.IDs[0]), image.Backup)
@@ -187,9 +187,9 @@ func (t *awaitTask) findImageMismatches(ctx context.Context) map[string]string {
 	return wrong
 }
 
-// isWrongImage reports whether the image with the given ID on a node is known to differ from the image that the service
+// imageDiffersFromBackup reports whether the image with the given ID on a node is known to differ from the image that the service
 // ran at the backup.
-func (t *awaitTask) isWrongImage(image plan.ServiceImage, id, node string, storage *state.Storage) bool {
+func (t *awaitTask) imageDiffersFromBackup(image plan.ServiceImage, id, node string, storage *state.Storage) bool {
 	isIt := func(reference string) bool {
 		found := storage.Resolve(reference)
 		return found != nil && found.ID == id
@@ -202,6 +202,6 @@ func (t *awaitTask) isWrongImage(image plan.ServiceImage, id, node string, stora
 	if loaded := t.runner.loadedImages; slices.ContainsFunc(loaded, isLoadOfImage) {
 		return !slices.Contains(loaded, loadedImage{node, image.Reference, id})
 	}
-	isOtherStore := image.Store != "" && (image.Store == state.ImageStoreContainerd) != t.Host(node).Engine.ContainerdImages
+	isOtherStore := image.Store != "" && (image.Store == state.ImageStoreContainerd) != t.LastObservedHost(node).Engine.ContainerdImages
 	return !isOtherStore
 }

@@ -18,9 +18,9 @@ import (
 // joins. Meanwhile the new hosts prefetch their data. The data is only staged next to its empty targets, until the
 // steps that follow the probes move it into place.
 
-// StartHelperUploads starts uploading requeen's helper program in the background, to the nodes whose data a recovery
+// StartHelperProgramUploads starts uploading requeen's helper program in the background, to the nodes whose data a recovery
 // restores.
-func (r *Runner) StartHelperUploads(ctx context.Context) {
+func (r *Runner) StartHelperProgramUploads(ctx context.Context) {
 	if r.Plan.Recovery == nil {
 		return
 	}
@@ -47,10 +47,10 @@ func (r *Runner) StopTransfers() {
 	r.stopUnpacking()
 }
 
-// PrefetchData starts prefetching data to the new hosts of a recovery, for next and the steps after it. A joining
+// StartPrefetchToNewHosts starts prefetching data to the new hosts of a recovery, for next and the steps after it. A joining
 // manager must receive the swarm state in time, so no data crosses a manager's network link until the last manager has
 // joined.
-func (r *Runner) PrefetchData(ctx context.Context, next plan.Step) {
+func (r *Runner) StartPrefetchToNewHosts(ctx context.Context, next plan.Step) {
 	bringsSwarm := next.OfRecovery() && r.Plan.Recovery.MakesCluster() && r.Plan.Move == nil
 	if !bringsSwarm || r.Journal.Done(next.ID) {
 		return
@@ -66,23 +66,23 @@ func (r *Runner) PrefetchData(ctx context.Context, next plan.Step) {
 		return s.Kind == plan.Join && s.Join.Role == state.RoleManager
 	})
 	isOperatorsManager := func(h state.Host) bool { return !r.joinsAsWorker(h.Name) && r.Optional.IsOperator(h) }
-	if awaitsManager && slices.ContainsFunc(r.Seen.Hosts, isOperatorsManager) {
+	if awaitsManager && slices.ContainsFunc(r.LatestObservation.Hosts, isOperatorsManager) {
 		return
 	}
 	r.startUnpackOnNodes(ctx, r.Plan.Recovery.ID, steps, func(ofNode []plan.Step) bool {
 		node := ofNode[0].Node
 		mayUseLink := !awaitsManager || r.joinsAsWorker(node)
 		hasEmptyTargets := r.isOnNewHost(ofNode[0]) && !slices.ContainsFunc(ofNode, r.mayTargetBeInUse)
-		hasFreeSpace := node != r.Plan.Recovery.Node || r.leavesSpaceForSwarm(ofNode)
+		hasFreeSpace := node != r.Plan.Recovery.Node || r.mayFitDataAndSwarmState(ofNode)
 		return mayUseLink && hasEmptyTargets && hasFreeSpace
 	})
-	r.unpacking.isPrefetch = true
+	r.unpacking.isUnclaimedPrefetch = true
 }
 
-// leavesSpaceForSwarm reports whether a node has enough free space for the steps' data and for the swarm that is to
+// mayFitDataAndSwarmState reports whether a node has enough free space for the steps' data and for the swarm that is to
 // start there. It returns true if the free space is unknown.
-func (r *Runner) leavesSpaceForSwarm(ofNode []plan.Step) bool {
-	free, isKnown := r.Host(ofNode[0].Node).SwarmDir.RootRoom()
+func (r *Runner) mayFitDataAndSwarmState(ofNode []plan.Step) bool {
+	free, isKnown := r.LastObservedHost(ofNode[0].Node).SwarmDir.RootRoom()
 	for _, s := range ofNode {
 		free -= s.DataRestore.Bytes
 	}
@@ -92,7 +92,7 @@ func (r *Runner) leavesSpaceForSwarm(ofNode []plan.Step) bool {
 // CancelPrefetches cancels the prefetches to free the network, and reports whether any may have been running. The next
 // step starts them again.
 func (r *Runner) CancelPrefetches() bool {
-	hasBegun := r.unpacking != nil && len(r.unpacking.batchByStep) > 0
+	hasBegun := r.unpacking != nil && len(r.unpacking.batchByStepID) > 0
 	if hasBegun {
 		r.StopTransfers()
 		r.unpacking = nil
@@ -115,6 +115,6 @@ func (r *Runner) isOnNewHost(s plan.Step) bool {
 // mayTargetBeInUse reports whether a step's target is not known to be empty, or may still be used by the old swarm
 // because it is a share or the device of a volume with driver options.
 func (r *Runner) mayTargetBeInUse(s plan.Step) bool {
-	held := r.sourceInBackup(s.DataRestore.Backup, SourceID(s))
+	held := r.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s))
 	return !s.DataRestore.Gone || held.Shared || held.Mounted
 }

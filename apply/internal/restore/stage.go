@@ -19,21 +19,21 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// StageData stages the data of a restore into a running swarm, before any service is stopped. It skips recoveries,
+// StageDataBeforeStoppingServices stages the data of a restore into a running swarm, before any service is stopped. It skips recoveries,
 // whose prepare step verifies the data if applications are still running.
-func (r *Runner) StageData(ctx context.Context) error {
+func (r *Runner) StageDataBeforeStoppingServices(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == plan.RestoreVolume && r.Plan.Recovery == nil &&
 			r.Plan.Move == nil
 		if !restoresIntoLivingSwarm || r.hasRestoreBegun(s) || r.isSkippedAfterFailure(s) {
 			continue
 		}
-		err := r.task(s).stageData(ctx)
+		err := r.task(s).stageOrVerifyData(ctx)
 		if r.IsStopRequested() {
 			return runerr.ErrInterrupted
 		}
 		if err != nil {
-			if err := r.StageFailed(ctx, s, r.suggestOtherBackup(s, dataNotReadyError(s, err))); err != nil {
+			if err := r.OnStagingFailure(ctx, s, r.withOtherBackupRemedyIfDamaged(s, dataStagingFailedError(s, err))); err != nil {
 				return err
 			}
 		}
@@ -41,10 +41,10 @@ func (r *Runner) StageData(ctx context.Context) error {
 	return nil
 }
 
-// stageData fetches a step's data to a staging directory next to its target. A dump has no target, and a target inside
+// stageOrVerifyData fetches a step's data to a staging directory next to its target. A dump has no target, and a target inside
 // another restored directory does not exist yet, so these are only verified.
-func (t *task) stageData(ctx context.Context) error {
-	source := SourceID(t.Step)
+func (t *task) stageOrVerifyData(ctx context.Context) error {
+	source := RestoredSourceID(t.Step)
 	when := " of backup " + t.Step.DataRestore.Backup + " before anything is stopped"
 	if t.Optional.Stager == nil || t.Step.DataRestore.Dump != nil || t.runner.mayBeInsideOtherTarget(t.Step) {
 		t.Run.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("Checking " + source + when), Routine: t.Routine})
@@ -67,18 +67,18 @@ func (t *task) stageData(ctx context.Context) error {
 				t.Emit(ports.Event{
 					Type:    ports.StepProgress,
 					Text:    "preparing " + source + ", " + words.RoundSize(p.Bytes) + " compared or fetched",
-					Overall: t.runner.progressMeter().Overall(),
+					Overall: t.runner.progressMeter().OverallProgress(),
 				})
 			}
 		}
 		t.startBackgroundUnpack(ctx)
-		if w := t.runner.unpacking.batchByStep[t.Step.ID]; w != nil {
+		if w := t.runner.unpacking.batchByStepID[t.Step.ID]; w != nil {
 			if err := t.awaitUnpacked(call, w, report); err != nil {
 				return struct{}{}, err
 			}
 		}
 		transfer := t.runner.progressMeter().NewTransfer(source, meterPart(t.Step, t.Step.Node))
-		defer transfer.End()
+		defer transfer.FinishAllPartsExcept()
 		return struct{}{}, t.Optional.Stager.StageData(call, t.restoreRequest(), transfer.WrapProgress(report))
 	})
 	return err
@@ -87,14 +87,14 @@ func (t *task) stageData(ctx context.Context) error {
 // areServicesStoppedFor reports whether services are already stopped for a restore, as after an interruption. Staging
 // is skipped then, because reading the archives twice would double the downtime.
 func (r *Runner) areServicesStoppedFor(restore string) bool {
-	return r.Seen.Swarm != nil && slices.ContainsFunc(r.Seen.Swarm.Restores, func(o state.RestoreRecord) bool {
+	return r.LatestObservation.Swarm != nil && slices.ContainsFunc(r.LatestObservation.Swarm.Restores, func(o state.RestoreRecord) bool {
 		return o.ID == restore && !o.WithheldAt.IsZero()
 	})
 }
 
-// dataNotReadyError returns the error for data that could not be staged or verified, before any service was stopped for
+// dataStagingFailedError returns the error for data that could not be staged or verified, before any service was stopped for
 // it.
-func dataNotReadyError(s plan.Step, err error) error {
+func dataStagingFailedError(s plan.Step, err error) error {
 	id := s.DataRestore.Kind + "." + s.DataRestore.Name
 	d, ok := runerr.DiagnosticOf(err)
 	var used *ports.DataUsedError
@@ -114,9 +114,9 @@ func dataNotReadyError(s plan.Step, err error) error {
 	return &runerr.RunError{Step: s.ID, Err: err, Diag: d}
 }
 
-// suggestOtherBackup extends the remedy of an error about a damaged archive with the commands that restore the
+// withOtherBackupRemedyIfDamaged extends the remedy of an error about a damaged archive with the commands that restore the
 // application from another backup. It returns other errors unchanged.
-func (r *Runner) suggestOtherBackup(damaged plan.Step, err error) error {
+func (r *Runner) withOtherBackupRemedyIfDamaged(damaged plan.Step, err error) error {
 	var run *runerr.RunError
 	if !errors.As(err, &run) || !r.DamagedData(run) {
 		return err
@@ -124,20 +124,20 @@ func (r *Runner) suggestOtherBackup(damaged plan.Step, err error) error {
 	if strings.Contains(run.Diag.Remedy, "requeen apply -restore=") { // the remedy already offers another copy
 		return err
 	}
-	own := r.partsAffectedBy(damaged)
+	own := r.droppedIfStepFails(damaged)
 	if r.Plan.Rollback != nil {
 		run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) +
 			" To roll back to another backup: requeen apply -restore=ID " +
 			strings.Join(lists.Map(own.RetryFlags(r.Plan), words.Argument), " ")
 		return err
 	}
-	left := lists.Filter(lists.Map(volumeSteps(r.Plan.Steps), SourceID), own.Has)
+	left := lists.Filter(lists.Map(volumeSteps(r.Plan.Steps), RestoredSourceID), own.ContainsID)
 	run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) +
 		fmt.Sprintf(" To restore from an older backup, "+
 			"which requeen backup list shows: requeen plan -restore=ID -only=%s -out older.plan, "+
 			"then requeen apply older.plan. "+
 			"To continue without %s: requeen plan -exclude=%s -out now.plan, then requeen apply now.plan.",
-			strings.Join(left, ","), SourceID(damaged), SourceID(damaged))
+			strings.Join(left, ","), RestoredSourceID(damaged), RestoredSourceID(damaged))
 	return err
 }
 
@@ -150,9 +150,9 @@ func (r *Runner) hasRestoreBegun(s plan.Step) bool {
 	return r.Progress.ByStep[s.ID].Met || isJournalled || isRecorded
 }
 
-// StageImages transfers images to their nodes and creates the swarm's networks, before a restore into a running swarm
+// StageImagesAndNetworks transfers images to their nodes and creates the swarm's networks, before a restore into a running swarm
 // stops anything. The image steps then only have to set tags.
-func (r *Runner) StageImages(ctx context.Context) error {
+func (r *Runner) StageImagesAndNetworks(ctx context.Context) error {
 	if r.Optional.ImageStager == nil || r.Plan.Recovery != nil || len(r.Plan.Steps) == 0 {
 		return nil
 	}
@@ -160,7 +160,7 @@ func (r *Runner) StageImages(ctx context.Context) error {
 	if stop >= 0 && r.areServicesStoppedFor(r.Plan.Steps[stop].DataRestore.ID) {
 		return nil
 	}
-	if err := r.pullImages(ctx); err != nil || stop < 0 {
+	if err := r.pullImagesForRunningServices(ctx); err != nil || stop < 0 {
 		return err
 	}
 	for _, s := range r.Plan.Steps[stop:] {
@@ -168,7 +168,7 @@ func (r *Runner) StageImages(ctx context.Context) error {
 			return runerr.ErrInterrupted
 		}
 		if err := r.task(s).stageImageOrNetwork(ctx); err != nil {
-			if err := r.StageFailed(ctx, s, err, r.stagedParts(s)...); err != nil {
+			if err := r.OnStagingFailure(ctx, s, err, r.idsDependingOnStagedStep(s)...); err != nil {
 				return err
 			}
 		}
@@ -176,13 +176,13 @@ func (r *Runner) StageImages(ctx context.Context) error {
 	return nil
 }
 
-// stagedParts returns the IDs of a step's parts. For an image step, it adds the services that are to run the image,
+// idsDependingOnStagedStep returns the IDs of a step's parts. For an image step, it adds the services that are to run the image,
 // whose current specs may name another image.
-func (r *Runner) stagedParts(s plan.Step) []string {
-	parts := PartIDs(s)
+func (r *Runner) idsDependingOnStagedStep(s plan.Step) []string {
+	parts := SourceAndWorkloadIDs(s)
 	for _, image := range r.Plan.Images {
 		if s.Kind == plan.LoadImage &&
-			state.LoadedImageTag(image.Reference) == state.LoadedImageTag(state.SourceVolumeOrPath(s.DataRestore.Name)) {
+			state.TagForRestoredImage(image.Reference) == state.TagForRestoredImage(state.UnescapeSourceNameWithoutNode(s.DataRestore.Name)) {
 			parts = append(parts, ServicePrefix+image.Service)
 		}
 	}
@@ -194,15 +194,15 @@ func (r *Runner) stagedParts(s plan.Step) []string {
 func (t *task) stageImageOrNetwork(ctx context.Context) error {
 	switch s := t.Step; {
 	case t.Journal.Intended(s.ID) || t.Journal.Done(s.ID) || t.runner.isSkippedAfterFailure(s):
-	case s.Kind == plan.LoadImage && !state.AnyPatternMatches(t.Request.LeaveOut, SourceID(s)):
+	case s.Kind == plan.LoadImage && !state.AnyPatternMatchesID(t.Request.LeaveOut, RestoredSourceID(s)):
 		t.Emit(ports.Event{
 			Type:    ports.Note,
-			Text:    t.Routine.Mark("Loading " + SourceID(s) + " before anything is stopped"),
+			Text:    t.Routine.Mark("Loading " + RestoredSourceID(s) + " before anything is stopped"),
 			Routine: t.Routine,
 		})
-		if err := t.loadOnNodes(ctx, t.Optional.ImageStager.StageImage, stagedImageID); err != nil {
-			return stagingError(SourceID(s)+" can't be loaded",
-				"Fix that, then run the same command again. To continue without the image, add: -exclude="+SourceID(s), err)
+		if err := t.loadAndProtectImageOnNodes(ctx, t.Optional.ImageStager.StageImage, stagedImageID); err != nil {
+			return stagingError(RestoredSourceID(s)+" can't be loaded",
+				"Fix that, then run the same command again. To continue without the image, add: -exclude="+RestoredSourceID(s), err)
 		}
 	case s.Kind == plan.CreateObjects && s.Objects.Kind == "network":
 		if err := t.runner.Objects.BringBack(ctx, ports.ObjectsBack{
@@ -226,17 +226,17 @@ func stagingError(summary, remedy string, err error) error {
 	}}
 }
 
-// pullImages pulls the images that currently running services will need after the restore. The swarm pulls the images
+// pullImagesForRunningServices pulls the images that currently running services will need after the restore. The swarm pulls the images
 // of other services itself.
-func (r *Runner) pullImages(ctx context.Context) error {
+func (r *Runner) pullImagesForRunningServices(ctx context.Context) error {
 	for _, image := range lists.Filter(r.Plan.Images, func(image plan.ServiceImage) bool {
-		return image.Required && !r.Failures().HasService(image.Service)
+		return image.Required && !r.FailedApplications().HasService(image.Service)
 	}) {
 		if r.IsStopRequested() {
 			return runerr.ErrInterrupted
 		}
 		r.Emit(ports.Event{Type: ports.Note, Text: "Pulling " + image.Pull + " before anything is stopped"})
-		failed := scaling.EachNode(image.Nodes, func(_ int, node string) error {
+		failed := scaling.ForEachNodeConcurrently(image.Nodes, func(_ int, node string) error {
 			pull := ports.RegistryImage{
 				Node:       node,
 				Reference:  image.Pull,
@@ -245,7 +245,7 @@ func (r *Runner) pullImages(ctx context.Context) error {
 				Backup:     image.Backup,
 			}
 			err := r.Optional.ImageStager.PullImage(ctx, pull)
-			pull.Backup = r.newestBackupIn(image.Repository)
+			pull.Backup = r.newestBackupIDIn(image.Repository)
 			if err != nil && pull.Backup > image.Backup { // the older backup's registry login may have expired
 				err = r.Optional.ImageStager.PullImage(ctx, pull)
 			}
@@ -258,19 +258,19 @@ func (r *Runner) pullImages(ctx context.Context) error {
 			"then run the same command again: docker pull %s", words.List(image.Nodes), image.Pull)
 		if r.Plan.Rollback != nil && image.Pin != "" {
 			remedy += ". To keep the current image, add: -exclude=" + state.DataImage + "." +
-				state.SourceName(image.Reference, "")
+				state.DiscoveredSourceName(image.Reference, "")
 		}
 		err := stagingError("The image of service "+image.Service+" can't be pulled", remedy, failed[0])
-		if err := r.StageFailed(ctx, r.Plan.Steps[0], err, ServicePrefix+image.Service); err != nil {
+		if err := r.OnStagingFailure(ctx, r.Plan.Steps[0], err, ServicePrefix+image.Service); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// newestBackupIn returns the ID of a repository's newest backup, or "".
-func (r *Runner) newestBackupIn(repository string) (id string) {
-	if repo := r.Seen.Repository(repository); repo != nil {
+// newestBackupIDIn returns the ID of a repository's newest backup, or "".
+func (r *Runner) newestBackupIDIn(repository string) (id string) {
+	if repo := r.LatestObservation.Repository(repository); repo != nil {
 		for _, b := range repo.Backups {
 			id = max(id, b.ID)
 		}

@@ -24,7 +24,7 @@ func TestDataThatIsNotReady(t *testing.T) {
 		{diag.Diagnostic{Code: diag.DataUnfit, Summary: "of another driver", Remedy: "unpack it yourself"}, diag.DataUnfit, "No service was stopped", "unpack it yourself"},
 	} {
 		var run *runerr.RunError
-		if !errors.As(dataNotReadyError(s, tt.err), &run) {
+		if !errors.As(dataStagingFailedError(s, tt.err), &run) {
 			t.Fatalf("%v is no error of the run", tt.err)
 		}
 		if d := run.Diag; d.Code != tt.code || d.Node != "w1" || !strings.Contains(d.Detail, tt.word) || !strings.HasSuffix(". "+d.Detail, ". No service was stopped for it.") || !strings.Contains(d.Remedy, tt.next) || d.Remedy == "" {

@@ -33,11 +33,11 @@ func resumeWorkloads(ctx context.Context, t *task) error {
 }
 
 // failuresStayingStopped returns the failed applications that stay stopped when the step's restore ends.
-func (t *task) failuresStayingStopped() Failures {
+func (t *task) failuresStayingStopped() FailedApplications {
 	if t.IsAbandoning {
 		return nil
 	}
-	return t.runner.Failures().Stopped(t.Step.DataRestore.ID)
+	return t.runner.FailedApplications().StayingStoppedForRestore(t.Step.DataRestore.ID)
 }
 
 // servicesToResume returns the services that start again when the step's restore ends.
@@ -51,26 +51,26 @@ func (t *task) resumeAllButFailed(ctx context.Context, starter ports.EarlyStarte
 	record := lists.Find(t.LastKnownSwarm.Restores, func(r state.RestoreRecord) bool {
 		return r.ID == t.Step.DataRestore.ID
 	})
-	services := lists.AppendNew(t.servicesToResume(),
+	services := lists.AppendIfAbsent(t.servicesToResume(),
 		slices.DeleteFunc(slices.Sorted(maps.Keys(record.Services)), stopped.HasService)...)
 	return t.changeSwarmForRestore(ctx, "Scaling the services back up", func(ctx context.Context, d ports.DataRestore) error {
 		if d.Services = services; d.Record.Rollback != nil {
 			d.Record.Rollback.Parts = stopped.RetryFlags(t.Plan)
 		}
-		return starter.ReleaseEarly(ctx, d, slices.DeleteFunc(slices.Concat(record.Sources, record.Stopped), stopped.Has))
+		return starter.ReleaseEarly(ctx, d, slices.DeleteFunc(slices.Concat(record.Sources, record.Stopped), stopped.ContainsID))
 	})
 }
 
 // startContainers starts the named containers on a node, and journals a complaint for each that does not start.
 func (t *task) startContainers(ctx context.Context, node string, names []string) error {
 	s := t.PortRequest()
-	s.Node, s.Host = node, t.Host(node)
+	s.Node, s.Host = node, t.LastObservedHost(node)
 	before, unseen := t.runner.Containers.ContainerStates(ctx, node, names)
 	problems, err := t.runner.Containers.StartContainers(ctx, s, names)
 	if err != nil {
 		return err
 	}
-	for _, name := range lists.Set(names) {
+	for _, name := range lists.SortedUnique(names) {
 		_, wasThere := before[name]
 		wasRemoved := unseen == nil && !wasThere
 		remedy := ". Once that is fixed, run on that node: docker start " + name
@@ -79,7 +79,7 @@ func (t *task) startContainers(ctx context.Context, node string, names []string)
 				state.ContainerID(name, node)
 		}
 		if problems[name] != "" {
-			if err := t.Record(notRunningComplaint(name, node,
+			if err := t.Record(notRunningJournalRecord(name, node,
 				words.Clause(problems[name])+t.runner.remedyUnlessMoving(remedy))); err != nil {
 				return err
 			}
@@ -105,11 +105,11 @@ func (r *Runner) remedyUnlessMoving(remedy string) string {
 // service waits for it.
 func (t *task) startStoppedContainers(ctx context.Context) error {
 	r := t.Step.DataRestore
-	ids := StoppedContainers(t.Plan, r.ID)
+	ids := TemporarilyStoppedContainerIDs(t.Plan, r.ID)
 	if t.LastKnownSwarm != nil {
 		for _, record := range t.LastKnownSwarm.Restores {
 			if record.ID == r.ID || slices.Contains(r.InPlaceOf, record.ID) {
-				ids = lists.AppendNew(ids, record.Stopped...)
+				ids = lists.AppendIfAbsent(ids, record.Stopped...)
 			}
 		}
 	}
@@ -118,12 +118,12 @@ func (t *task) startStoppedContainers(ctx context.Context) error {
 		name, node := state.SplitContainerID(id)
 		hasRestored := func(s plan.Step) bool {
 			return s.Kind == plan.RestoreContainers && s.Node == node && t.Journal.Done(s.ID) &&
-				slices.Contains(append(ContainerNames(s.Containers), ContainersStartedWith(t.Plan, s)...), name)
+				slices.Contains(append(ContainerNames(s.Containers), UnrestoredContainersToRestart(t.Plan, s)...), name)
 		}
-		starts := !t.runner.isStoppedPermanently(name, node) &&
-			(!slices.ContainsFunc(t.Plan.Steps, hasRestored) || state.AnyPatternMatches(t.Request.LeaveOut, id))
-		if t.runner.Failures().Has(id) {
-			starts = !t.failuresStayingStopped().Has(id) && !t.runner.Failures().Untouched().Has(id)
+		starts := !t.runner.isContainerStoppedPermanently(name, node) &&
+			(!slices.ContainsFunc(t.Plan.Steps, hasRestored) || state.AnyPatternMatchesID(t.Request.LeaveOut, id))
+		if t.runner.FailedApplications().ContainsID(id) {
+			starts = !t.failuresStayingStopped().ContainsID(id) && !t.runner.FailedApplications().LeftUntouchedAndUnstopped().ContainsID(id)
 		}
 		if starts {
 			byNode[node] = append(byNode[node], name)
@@ -136,7 +136,7 @@ func (t *task) startStoppedContainers(ctx context.Context) error {
 		}
 		if err != nil && !t.MustEndRun(ctx, err) {
 			names := strings.Join(byNode[node], " ")
-			err = t.Record(notRunningComplaint(names, node,
+			err = t.Record(notRunningJournalRecord(names, node,
 				words.Clause(runerr.WhatHappened(err))+t.runner.remedyUnlessMoving(". Run on that node: docker start "+
 					names)))
 		}
@@ -150,8 +150,8 @@ func (t *task) startStoppedContainers(ctx context.Context) error {
 // ErrNoContainers is returned if a plan acts on standalone containers, but the Containers port is nil.
 var ErrNoContainers = errors.New("this program does not support starting or stopping containers")
 
-// isStoppedPermanently reports whether a rollback has stopped a container permanently.
-func (r *Runner) isStoppedPermanently(name, node string) bool {
+// isContainerStoppedPermanently reports whether a rollback has stopped a container permanently.
+func (r *Runner) isContainerStoppedPermanently(name, node string) bool {
 	return r.Plan.Rollback != nil && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		return LeavesContainerStopped(s, name, node) && r.Journal.Done(s.ID)
 	})
@@ -160,18 +160,18 @@ func (r *Runner) isStoppedPermanently(name, node string) bool {
 // awaitResumedServices waits until the services are scaled back up. It also waits for the tasks of services that no
 // later step waits for.
 func awaitResumedServices(ctx context.Context, t *task) (seen string, err error) {
-	t.runner.Services.ReleaseHoldersLater(t.Step.DataRestore.Services...)
+	t.runner.Services.MarkPlaceholdersForRemoval(t.Step.DataRestore.Services...)
 	if len(t.failuresStayingStopped()) == 0 {
 		seen, err = t.pollRestoreCondition(ctx, "the services are scaled back up", t.runner.Recoverer.Released)
 	}
 	if err != nil || t.runner.Services.Data == nil || t.IsAbandoning {
 		return seen, err
 	}
-	t.runner.Services.Constrained = append(t.runner.Services.Constrained, t.servicesToResume()...)
+	t.runner.Services.TemporarilyConstrainedServices = append(t.runner.Services.TemporarilyConstrainedServices, t.servicesToResume()...)
 	if t.Plan.Recovery == nil {
-		t.runner.Services.ReportMisplaced = t.RecordComplaint
+		t.runner.Services.FailRunForMisplacedService = t.JournalDeferredFailure
 	}
-	if names := UnawaitedServices(t.Plan, t.Step); len(names) > 0 {
+	if names := ResumedButUnawaitedServices(t.Plan, t.Step); len(names) > 0 {
 		defer t.OverrideTimeout(t.Request.ServiceTimeout)()
 		t.Step.Await = &plan.ServiceWait{Services: names}
 		return awaitWorkloads(ctx, t)
@@ -179,18 +179,18 @@ func awaitResumedServices(ctx context.Context, t *task) (seen string, err error)
 	return seen, nil
 }
 
-// startRestoredApplications starts the applications of a recovery whose data is already restored, before the step
+// startRestoredApplicationsEarly starts the applications of a recovery whose data is already restored, before the step
 // restores the data of others. A restore into a running swarm starts nothing early, so that it can be abandoned as a
 // whole.
-func (t *task) startRestoredApplications(ctx context.Context) error {
+func (t *task) startRestoredApplicationsEarly(ctx context.Context) error {
 	starter := t.Optional.EarlyStarter
-	if starter == nil || !t.StartsEpoch(t.Step.DataRestore.ID) || t.isDatabasePending() {
+	if starter == nil || !t.IsEpochStartedByPlan(t.Step.DataRestore.ID) || t.isDatabaseRestorePending() {
 		return nil
 	}
-	standing, directories := t.restoreStatus()
+	standing, directories := t.restoreProgressAndDirectories()
 	services, sources := standing.Startable()
 	if dirs := standing.Directories(); len(services) > 0 && len(directories) > 0 && len(dirs) > 0 {
-		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+		call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 		defer cancel()
 		var err error
 		if standing.Aliases, err = starter.Aliases(call, directories, dirs); err != nil {
@@ -211,7 +211,7 @@ func (t *task) startRestoredApplications(ctx context.Context) error {
 		})
 	switch {
 	case err == nil:
-		t.runner.Services.Constrained = append(t.runner.Services.Constrained, services...)
+		t.runner.Services.TemporarilyConstrainedServices = append(t.runner.Services.TemporarilyConstrainedServices, services...)
 		t.Note(t.Step, "Started the services whose data is already restored: %s", words.Some(services))
 	case t.MustEndRun(ctx, err):
 		return err
@@ -221,10 +221,10 @@ func (t *task) startRestoredApplications(ctx context.Context) error {
 	return nil
 }
 
-// isDatabasePending reports whether the step's restore has yet to restore a database server. Any application might use
+// isDatabaseRestorePending reports whether the step's restore has yet to restore a database server. Any application might use
 // that database, so none may start early. A server runs while its dump is loaded, so a restore with a dump counts until
 // its end.
-func (t *task) isDatabasePending() bool {
+func (t *task) isDatabaseRestorePending() bool {
 	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
 		if !s.RestoresSource() || s.DataRestore.ID != t.Step.DataRestore.ID || t.runner.isSkippedAfterFailure(s) {
 			return false
@@ -232,16 +232,16 @@ func (t *task) isDatabasePending() bool {
 		isBack := t.Journal.Done(s.ID) && !t.Journal.Outcomes[s.ID].LeftOut
 		isServer := func(db state.Database) bool { return db.Kind != state.SQLite }
 		return s.DataRestore.Dump != nil ||
-			!isBack && slices.ContainsFunc(t.runner.sourceInBackup(s.DataRestore.Backup, SourceID(s)).Databases, isServer)
+			!isBack && slices.ContainsFunc(t.runner.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s)).Databases, isServer)
 	})
 }
 
-// restoreStatus returns the progress of the step's restore, and the directories that it restores. A source that was
+// restoreProgressAndDirectories returns the progress of the step's restore, and the directories that it restores. A source that was
 // left out counts as pending, because the resume step clears its target first.
-func (t *task) restoreStatus() (s restoring.Standing, directories []ports.DataRestore) {
+func (t *task) restoreProgressAndDirectories() (s restoring.Standing, directories []ports.DataRestore) {
 	id := t.Step.DataRestore.ID
-	s.Services = t.Seen.Swarm.Applications
-	s.Waiting = slices.DeleteFunc(t.runner.servicesStoppedFor(&plan.DataRestore{ID: id}), t.runner.Failures().HasService)
+	s.Services = t.LatestObservation.Swarm.Applications
+	s.Waiting = slices.DeleteFunc(t.runner.servicesStoppedFor(&plan.DataRestore{ID: id}), t.runner.FailedApplications().HasService)
 	for _, step := range t.Plan.Steps {
 		if !step.RestoresSource() || step.DataRestore.ID != id {
 			continue
@@ -253,7 +253,7 @@ func (t *task) restoreStatus() (s restoring.Standing, directories []ports.DataRe
 		}
 		if step.DataRestore.Kind == state.DataDirectory {
 			directories = append(directories, ports.DataRestore{
-				Shape: ports.Shape{Node: step.Node, Host: t.Host(step.Node)},
+				Shape: ports.Shape{Node: step.Node, Host: t.LastObservedHost(step.Node)},
 				Path:  step.DataRestore.Path,
 			})
 		}
@@ -264,7 +264,7 @@ func (t *task) restoreStatus() (s restoring.Standing, directories []ports.DataRe
 // assignServicesToDataNodes selects the nodes that hold the restored data as the nodes on which the services start
 // next.
 func (t *task) assignServicesToDataNodes() {
-	t.runner.Services.Homes, t.runner.Services.OnlyDisposable = t.dataNodesByService(t.Step.DataRestore.ID)
+	t.runner.Services.VolumeNodeByService, t.runner.Services.HasOnlyDisposableDataByService = t.dataNodesByService(t.Step.DataRestore.ID)
 	t.runner.Services.AssignSlotsToVolumeNodes()
 }
 
@@ -272,7 +272,7 @@ func (t *task) assignServicesToDataNodes() {
 // onlyDisposable marks the services for which all of that data is disposable.
 func (t *task) dataNodesByService(restore string) (homes map[string]state.Home, onlyDisposable map[string]bool) {
 	homes, onlyDisposable = map[string]state.Home{}, map[string]bool{}
-	if t.Seen.Swarm == nil {
+	if t.LatestObservation.Swarm == nil {
 		return homes, onlyDisposable
 	}
 	sources := slices.DeleteFunc(t.restoredSources(restore), func(b restoredSource) bool { return b.isDump })
@@ -281,38 +281,38 @@ func (t *task) dataNodesByService(restore string) (homes map[string]state.Home, 
 	slices.SortStableFunc(sources, func(a, b restoredSource) int { return a.placementPriority() - b.placementPriority() })
 	for _, b := range sources {
 		home := state.Home(b.host.Engine.NodeID)
-		if t.runner.Services.HomeNode(home) == nil { // the host joins later, and gets a new node ID then
-			home = t.Seen.ComingHome(b.host.Name, b.host.Hostname)
+		if t.runner.Services.SwarmNodeForHome(home) == nil { // the host joins later, and gets a new node ID then
+			home = t.LatestObservation.ComingHome(b.host.Name, b.host.Hostname)
 		}
 		if b.host.Hostname == "" && home.Comes() {
 			continue
 		}
-		for _, name := range t.runner.servicesFollowingSource(b, home) {
+		for _, name := range t.runner.servicesToStartOnSourceNode(b, home) {
 			homes[name], onlyDisposable[name] = home, b.isDisposable
 		}
 	}
 	return homes, onlyDisposable
 }
 
-// servicesFollowingSource returns the names of the services that must start on the node where a source was restored.
-func (r *Runner) servicesFollowingSource(b restoredSource, home state.Home) (names []string) {
+// servicesToStartOnSourceNode returns the names of the services that must start on the node where a source was restored.
+func (r *Runner) servicesToStartOnSourceNode(b restoredSource, home state.Home) (names []string) {
 	workedThere := func(v *state.ServiceScale) bool { return v.Home != "" && (v.Home == b.originalNode || v.Home == home) }
-	if b.volume != "" {
-		for _, v := range cluster.UsersOf(r.Seen.Swarm, b.services, b.volume, home, b.originalNode) {
+	if b.volumeName != "" {
+		for _, v := range cluster.UsersOf(r.LatestObservation.Swarm, b.stoppedServiceNames, b.volumeName, home, b.originalNode) {
 			if !b.hasCopiesOnOtherNodes || workedThere(v) {
 				names = append(names, v.Name)
 			}
 		}
 		return names
 	}
-	for _, name := range b.services { // a service with volumes stays on their node, as long as that node is ready
-		v := r.Seen.Swarm.Service(name)
+	for _, name := range b.stoppedServiceNames { // a service with volumes stays on their node, as long as that node is ready
+		v := r.LatestObservation.Swarm.Service(name)
 		// The directory may come from a newer backup than the swarm's state, in which the service ran elsewhere.
 		isOnlyHome := func(h state.DataHome) bool { return h.Service == name && h.ID == b.id && len(h.Hosts) == 1 }
-		if v == nil || !workedThere(v) && !slices.ContainsFunc(r.Seen.Swarm.Homes, isOnlyHome) {
+		if v == nil || !workedThere(v) && !slices.ContainsFunc(r.LatestObservation.Swarm.Homes, isOnlyHome) {
 			continue
 		}
-		if was := r.Services.HomeNode(v.Home); len(v.OwnVolumes) == 0 || was == nil || !was.Ready() {
+		if was := r.Services.SwarmNodeForHome(v.Home); len(v.OwnVolumes) == 0 || was == nil || !was.Ready() {
 			names = append(names, name)
 		}
 	}
@@ -324,7 +324,7 @@ func (b restoredSource) placementPriority() int {
 	switch {
 	case b.isDisposable: // a service follows its durable data
 		return -1
-	case b.volume == "":
+	case b.volumeName == "":
 		return 0
 	case b.hasCopiesOnOtherNodes:
 		return 1
@@ -334,11 +334,11 @@ func (b restoredSource) placementPriority() int {
 
 // restoredSource describes a volume, directory or dump that a restore has written.
 type restoredSource struct {
-	id           string
-	host         *state.Host
-	volume       string     // volume is "" for a directory.
-	originalNode state.Home // originalNode is the node where the source was backed up, or "" if unknown.
-	services     []string   // services were stopped for the restore.
+	id                  string
+	host                *state.Host
+	volumeName          string     // volume is "" for a directory.
+	originalNode        state.Home // originalNode is the node where the source was backed up, or "" if unknown.
+	stoppedServiceNames []string   // services were stopped for the restore.
 	// hasCopiesOnOtherNodes is set if the backup has sources of this name from several nodes.
 	hasCopiesOnOtherNodes bool
 	isDump                bool // isDump is set for a database dump, which belongs to no node.
@@ -353,22 +353,22 @@ func (t *task) restoredSources(restore string) (list []restoredSource) {
 		if s.Kind != plan.RestoreVolume || s.DataRestore.ID != restore {
 			continue
 		}
-		h := t.Seen.Host(s.Node)
+		h := t.LatestObservation.Host(s.Node)
 		if h == nil || !t.Journal.Done(s.ID) || t.Journal.Outcomes[s.ID].LeftOut {
 			continue
 		}
 		source := s.DataRestore.Kind + "." + s.DataRestore.Name
 		b := t.runner.restoredSourceFromBackup(s.DataRestore.Backup, source)
-		b.host, b.volume, b.services = h, s.DataRestore.Volume, t.runner.servicesStoppedFor(s.DataRestore)
+		b.host, b.volumeName, b.stoppedServiceNames = h, s.DataRestore.Volume, t.runner.servicesStoppedFor(s.DataRestore)
 		list = append(list, b)
 		planned[state.SourceKeyOnHost(source)] = true
 	}
-	for i := range t.Seen.Hosts {
-		h := &t.Seen.Hosts[i]
+	for i := range t.LatestObservation.Hosts {
+		h := &t.LatestObservation.Hosts[i]
 		for _, r := range h.DataRestores {
 			if source, of := strings.CutPrefix(r.ID, restore+"."); of && r.Phase == state.RestoreDone && !planned[source] {
 				b := t.runner.restoredSourceFromBackup(t.Step.DataRestore.Backup, source)
-				b.host, b.services = h, waited
+				b.host, b.stoppedServiceNames = h, waited
 				list = append(list, b)
 			}
 		}
@@ -380,10 +380,10 @@ func (t *task) restoredSources(restore string) (list []restoredSource) {
 // a recovery has found to use its data.
 func (r *Runner) servicesStoppedFor(d *plan.DataRestore) []string {
 	names := slices.Clone(d.Services)
-	if r.Seen.Swarm == nil {
+	if r.LatestObservation.Swarm == nil {
 		return names
 	}
-	for _, s := range r.Seen.Swarm.Services {
+	for _, s := range r.LatestObservation.Swarm.Services {
 		if waits, _ := state.ParsePendingRestore(s.Waits); waits.ID == d.ID && !slices.Contains(names, s.Name) {
 			names = append(names, s.Name)
 		}
@@ -391,10 +391,10 @@ func (r *Runner) servicesStoppedFor(d *plan.DataRestore) []string {
 	return names
 }
 
-// sourceInBackup returns a backup's manifest entry for a source, given by its ID or by its key on a host. It returns
+// manifestEntryForSource returns a backup's manifest entry for a source, given by its ID or by its key on a host. It returns
 // the zero value if the backup or the source was not observed.
-func (r *Runner) sourceInBackup(backup, source string) state.BackupData {
-	for _, repo := range r.Seen.Repositories {
+func (r *Runner) manifestEntryForSource(backup, source string) state.BackupData {
+	for _, repo := range r.LatestObservation.Repositories {
 		at := slices.IndexFunc(repo.Backups, func(b state.Backup) bool { return b.ID == backup })
 		if at < 0 {
 			continue
@@ -405,8 +405,8 @@ func (r *Runner) sourceInBackup(backup, source string) state.BackupData {
 			}
 		}
 		for _, s := range r.Plan.Steps {
-			if d := s.DataRestore; d != nil && d.Inside != nil && SourceID(s) == source {
-				return r.sourceInBackup(backup, d.Inside.OuterID()).Narrowed(d.Name, *d.Inside)
+			if d := s.DataRestore; d != nil && d.Inside != nil && RestoredSourceID(s) == source {
+				return r.manifestEntryForSource(backup, d.Inside.OuterID()).Narrowed(d.Name, *d.Inside)
 			}
 		}
 	}
@@ -415,14 +415,14 @@ func (r *Runner) sourceInBackup(backup, source string) state.BackupData {
 
 // restoredSourceFromBackup returns a restoredSource with the fields that a backup's manifest provides.
 func (r *Runner) restoredSourceFromBackup(backup, source string) restoredSource {
-	d := r.sourceInBackup(backup, source)
+	d := r.manifestEntryForSource(backup, source)
 	if d.Found && d.Kind == state.DataVolume {
 		d.Volume = d.RestoredSubject()
 	}
 	return restoredSource{
 		id:                    d.ID(),
 		originalNode:          state.Home(d.NodeID),
-		volume:                d.Volume,
+		volumeName:            d.Volume,
 		hasCopiesOnOtherNodes: strings.Contains(d.Name, "@"),
 		isDump:                d.Dump != nil,
 		isDisposable:          d.Durability.IsDisposable(),

@@ -21,27 +21,27 @@ import (
 
 // Runner runs the steps of one plan that restore data, images, containers and swarm objects.
 type Runner struct {
-	*step.Shared
-	Services     *scaling.Services
+	*step.SharedRunState
+	Services     *scaling.ServiceScaler
 	Recoverer    ports.Recoverer
 	Applications ports.Applications
 	Containers   ports.Containers
 	Objects      ports.Objects
-	// StageFailed is called when a step can't be staged. It returns nil if the run continues without the given parts,
+	// OnStagingFailure is called when a step can't be staged. It returns nil if the run continues without the given parts,
 	// and otherwise the error that ends the run.
-	StageFailed func(ctx context.Context, s plan.Step, failure error, parts ...string) error
+	OnStagingFailure func(ctx context.Context, s plan.Step, failure error, parts ...string) error
 
 	meter     *meter.Meter // meter sums the restored bytes. It is nil until the first transfer.
 	unpacking *backgroundUnpack
-	// restoredByStep holds, by step ID, the data that was moved into place together with a whole batch of sources.
-	restoredByStep map[int]ports.DataRestored
+	// batchResultsByStepID holds, by step ID, the data that was moved into place together with a whole batch of sources.
+	batchResultsByStepID map[int]ports.DataRestored
 
-	prefetchedImages map[meter.Part]ports.ImageLoaded // prefetchedImages holds the results of prefetchImages.
-	// lastPrefetchedStep is the ID of the last step whose image prefetchImages has tried.
-	lastPrefetchedStep   int
-	imageGuardObservedAt time.Time     // imageGuardObservedAt is when the guard of an image step last observed the cluster.
-	loadedImages         []loadedImage // loadedImages lists the images that any step has loaded.
-	stopHelperUploads    func()        // stopHelperUploads cancels the uploads of StartHelperUploads, and waits for them.
+	prefetchedImages map[meter.SourceTransferKey]ports.ImageLoaded // prefetchedImages holds the results of prefetchImages.
+	// lastImagePrefetchStepID is the ID of the last step whose image prefetchImages has tried.
+	lastImagePrefetchStepID int
+	imageGuardObservedAt    time.Time     // imageGuardObservedAt is when the guard of an image step last observed the cluster.
+	loadedImages            []loadedImage // loadedImages lists the images that any step has loaded.
+	stopHelperUploads       func()        // stopHelperUploads cancels the uploads of StartHelperProgramUploads, and waits for them.
 }
 
 // task holds the state of a running restore step.
@@ -64,37 +64,37 @@ func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
 // RegisterStepKinds registers the steps that restore data and swarm objects in the table. All of them can be repeated,
 // because each service's label names the restore that it waits for, and each host records what was restored.
-func (r *Runner) RegisterStepKinds(table step.Table) {
+func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 	step.Register(table, plan.ForData, r.newTask, map[plan.Kind]kind{
 		plan.Quiesce: {
-			Validate: ValidateDataStep,
-			Guard:    guardDataRestore,
-			Act:      stopServicesForRestore,
-			Wait:     awaitServicesStopped,
+			Validate:           ValidateDataStep,
+			CheckPreconditions: guardDataRestore,
+			Act:                stopServicesForRestore,
+			Wait:               awaitServicesStopped,
 		},
 		plan.RestoreVolume: {
-			Validate:            ValidateDataStep,
-			Guard:               guardRestoreVolume,
-			Act:                 restoreVolume,
-			Wait:                describeVolumeOutcome,
-			JournalsReplacement: true,
+			Validate:                    ValidateDataStep,
+			CheckPreconditions:          guardRestoreVolume,
+			Act:                         restoreVolumeDirectoryOrDump,
+			Wait:                        describeVolumeOutcome,
+			ActJournalsReplacementStart: true,
 		},
 		plan.RestoreFiles: {
-			Validate:            ValidateDataStep,
-			Guard:               guardRestoreFiles,
-			Act:                 restoreFiles,
-			Wait:                describeFilesOutcome,
-			JournalsReplacement: true,
+			Validate:                    ValidateDataStep,
+			CheckPreconditions:          guardRestoreFiles,
+			Act:                         restoreFiles,
+			Wait:                        describeFilesOutcome,
+			ActJournalsReplacementStart: true,
 		},
-		plan.LoadImage:         {Validate: ValidateDataStep, Guard: guardImageLoad, Act: loadImage},
-		plan.Adapt:             {Validate: ValidateDataStep, Guard: guardDataRestore, Act: adaptServices},
-		plan.MakeMounts:        {Validate: ValidateDataStep, Guard: guardDataRestore, Act: createEmptyMounts},
-		plan.StopContainers:    {Validate: ValidateDataStep, Guard: guardDataRestore, Act: stopContainers},
-		plan.RestoreContainers: {Validate: ValidateDataStep, Guard: guardDataRestore, Act: restoreContainers},
+		plan.LoadImage:         {Validate: ValidateDataStep, CheckPreconditions: guardImageLoad, Act: loadImage},
+		plan.Adapt:             {Validate: ValidateDataStep, CheckPreconditions: guardDataRestore, Act: applyServiceSpecChanges},
+		plan.MakeMounts:        {Validate: ValidateDataStep, CheckPreconditions: guardDataRestore, Act: createEmptyMounts},
+		plan.StopContainers:    {Validate: ValidateDataStep, CheckPreconditions: guardDataRestore, Act: stopContainers},
+		plan.RestoreContainers: {Validate: ValidateDataStep, CheckPreconditions: guardDataRestore, Act: restoreContainers},
 		plan.AwaitServices:     {Validate: ValidateDataStep, Wait: awaitWorkloads},
 		plan.Resume: {
 			Validate:           ValidateDataStep,
-			Guard:              guardDataRestore,
+			CheckPreconditions: guardDataRestore,
 			Act:                resumeWorkloads,
 			Wait:               awaitResumedServices,
 			RunsAfterInterrupt: true,
@@ -102,16 +102,16 @@ func (r *Runner) RegisterStepKinds(table step.Table) {
 	})
 	step.Register(table, plan.ForObjects, r.newTask, map[plan.Kind]kind{
 		plan.CreateObjects: {
-			Validate: validateObjectsStep,
-			Guard:    guardObjects,
-			Act:      restoreObjects,
-			Wait:     finishObjectsStep,
+			Validate:           validateObjectsStep,
+			CheckPreconditions: guardObjects,
+			Act:                restoreSwarmObjects,
+			Wait:               finishObjectsStep,
 		},
 		plan.UpdateService: {
-			Validate: validateObjectsStep,
-			Guard:    guardObjects,
-			Act:      restoreObjects,
-			Wait:     finishObjectsStep,
+			Validate:           validateObjectsStep,
+			CheckPreconditions: guardObjects,
+			Act:                restoreSwarmObjects,
+			Wait:               finishObjectsStep,
 		},
 		plan.AwaitServices: {Validate: validateObjectsStep, Wait: awaitWorkloads},
 	})
@@ -133,18 +133,20 @@ func checkDrillDatabases(ctx context.Context, t *task) error {
 	return t.Request.Drill.StartClients(ctx)
 }
 
-// RestoreRequest returns the port request for a step of a move, which is a restore on other nodes.
-func (r *Runner) RestoreRequest(t *step.Task) ports.DataRestore { return r.newTask(t).restoreRequest() }
+// RestoreRequestForMoveStep returns the port request for a step of a move, which is a restore on other nodes.
+func (r *Runner) RestoreRequestForMoveStep(t *step.Task) ports.DataRestore {
+	return r.newTask(t).restoreRequest()
+}
 
-// Guard checks the preconditions of a restore for a step of a move.
-func (r *Runner) Guard(ctx context.Context, t *step.Task) error {
+// GuardMoveStep checks the preconditions of a restore for a step of a move.
+func (r *Runner) GuardMoveStep(ctx context.Context, t *step.Task) error {
 	return guardDataRestore(ctx, r.newTask(t))
 }
 
 // restoreRequest returns the request that the restore ports get for the step.
 func (t *task) restoreRequest() ports.DataRestore {
 	r := t.Step.DataRestore
-	record := t.runner.Failures().RestoreRecord(t.Plan, r.ID)
+	record := t.runner.FailedApplications().RestoreRecordWithoutUntouched(t.Plan, r.ID)
 	return ports.DataRestore{
 		Shape:        t.PortRequest(),
 		RestoreID:    r.ID,
@@ -153,8 +155,8 @@ func (t *task) restoreRequest() ports.DataRestore {
 		InPlaceOf:    r.InPlaceOf,
 		TakesOver:    r.TakesOver,
 		Services:     r.Services,
-		Homes:        t.runner.Services.Homes,
-		SlotHomes:    t.runner.Services.SlotHomes,
+		Homes:        t.runner.Services.VolumeNodeByService,
+		SlotHomes:    t.runner.Services.SlotNodesByService,
 		Repository:   t.Step.Repository,
 		Backup:       r.Backup,
 		Kind:         r.Kind,
@@ -165,9 +167,9 @@ func (t *task) restoreRequest() ports.DataRestore {
 		ObjectSHA256: r.ObjectSHA256,
 		Replace:      r.Replace,
 		IsNested:     r.Outer != "",
-		Replacing:    t.recordReplacementStart,
+		Replacing:    t.journalDataReplacementStart,
 		Unheld:       t.services.NotePruneProtectionFailure,
-		Incomplete:   t.checkIncompleteRestore,
+		Incomplete:   t.requireApprovalForMissingFiles,
 		Dump:         r.Dump,
 		Gone:         r.Gone,
 		MovedLinks:   r.MovedLinks,
@@ -176,9 +178,9 @@ func (t *task) restoreRequest() ports.DataRestore {
 	}
 }
 
-// recordReplacementStart journals that the step is about to replace existing data. Until then, the run can be
+// journalDataReplacementStart journals that the step is about to replace existing data. Until then, the run can be
 // abandoned.
-func (t *task) recordReplacementStart() error {
+func (t *task) journalDataReplacementStart() error {
 	return t.Record(journal.Record{Type: journal.Replaces})
 }
 
@@ -205,7 +207,7 @@ func guardDataRestore(ctx context.Context, t *task) error {
 
 // guardRestoreVolume runs guardDataRestore, unless the step's data is already in place.
 func guardRestoreVolume(ctx context.Context, t *task) error {
-	if t.isAlreadyInPlace() {
+	if t.wasRestoredWithBatch() {
 		return nil
 	}
 	return guardDataRestore(ctx, t)
@@ -215,11 +217,11 @@ func guardRestoreVolume(ctx context.Context, t *task) error {
 // labels decline the restore, or if services were stopped for it and neither the swarm nor any service records it any
 // more.
 func (t *task) wasRestoreEndedElsewhere() bool {
-	id, sw := t.Step.DataRestore.ID, t.Seen.Swarm
-	if plan.Declined(t.Seen, id) {
+	id, sw := t.Step.DataRestore.ID, t.LatestObservation.Swarm
+	if plan.Declined(t.LatestObservation, id) {
 		return true
 	}
-	withheld := t.StartsEpoch(id) || slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
+	withheld := t.IsEpochStartedByPlan(id) || slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.Quiesce && s.DataRestore != nil && s.DataRestore.ID == id && s.ID < t.Step.ID
 	})
 	isRecorded := func(r state.RestoreRecord) bool { return r.ID == id }
@@ -233,7 +235,7 @@ func (t *task) wasRestoreEndedElsewhere() bool {
 // detectRestartedServices returns a change if services run that the restore had stopped. They may have written data,
 // which must not be set aside unannounced.
 func (t *task) detectRestartedServices() []plan.Change {
-	names := restartedServices(t.Seen, t.Step.DataRestore.ID)
+	names := restartedServices(t.LatestObservation, t.Step.DataRestore.ID)
 	if len(names) == 0 {
 		return nil
 	}
@@ -259,7 +261,7 @@ func (t *task) changeSwarmForRestore(
 	doing string,
 	change func(context.Context, ports.DataRestore) error,
 ) error {
-	return t.ChangeSwarm(ctx, doing, func(ctx context.Context) error { return change(ctx, t.restoreRequest()) })
+	return t.ChangeSwarmWithRetry(ctx, doing, func(ctx context.Context) error { return change(ctx, t.restoreRequest()) })
 }
 
 // pollRestoreCondition polls a port method with the step's request until the method reports success, and returns its
@@ -270,8 +272,8 @@ func (t *task) pollRestoreCondition(
 	isDone func(context.Context, ports.DataRestore) (bool, string, error),
 ) (string, error) {
 	question := func(ctx context.Context) (bool, string, error) { return isDone(ctx, t.restoreRequest()) }
-	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) {
-		return t.SaveLastSeen(t.QuerySwarm(ctx, question))
+	return t.PollWithDescription(ctx, what, func(ctx context.Context) (bool, string, error) {
+		return t.SaveDescriptionUnlessDone(t.QueryOnceAndRefreshManagers(ctx, question))
 	})
 }
 
@@ -307,7 +309,7 @@ func (r *Runner) SkipExcludedSources(context.Context) error {
 		if !s.RestoresSource() {
 			continue
 		}
-		t, part := r.task(s), SourceID(s)
+		t, part := r.task(s), RestoredSourceID(s)
 		if r.Journal.Outcomes[s.ID].LeftOut && slices.Contains(r.Request.Wanted, part) && !r.isSkippedAfterFailure(s) {
 			if err := t.Record(journal.Record{Type: journal.Restart, Steps: []int{s.ID}}); err != nil {
 				return t.RecordFailure(err)
@@ -317,15 +319,15 @@ func (r *Runner) SkipExcludedSources(context.Context) error {
 		if !slices.Contains(r.Request.LeaveOut, part) || isIrrevocable {
 			continue
 		}
-		if err := t.recordLeftOut("Excluded, so the current data stays"); err != nil {
+		if err := t.journalStepLeftOut("Excluded, so the current data stays"); err != nil {
 			return err
 		}
 	}
 	return r.skipStepsOfFailedApplications()
 }
 
-// recordLeftOut journals and reports that the step is left out of its restore.
-func (t *task) recordLeftOut(text string) error {
+// journalStepLeftOut journals and reports that the step is left out of its restore.
+func (t *task) journalStepLeftOut(text string) error {
 	if err := t.Record(journal.Record{Type: journal.Outcome, Text: text, Skipped: true, LeftOut: true}); err != nil {
 		return t.RecordFailure(err)
 	}
@@ -339,16 +341,16 @@ func (r *Runner) progressMeter() *meter.Meter {
 	if r.meter != nil {
 		return r.meter
 	}
-	m := r.AddMeter()
+	m := r.AddProgressMeter()
 	for _, s := range r.Plan.Steps {
 		if transfers := s.RestoresSource() || s.Kind == plan.RestoreFiles; !transfers || !r.WillRun(s) {
 			continue
 		}
 		for _, node := range append([]string{s.Node}, s.With...) {
-			m.Expect(meterPart(s, node), s.DataRestore.Bytes)
+			m.AddExpectedBytes(meterPart(s, node), s.DataRestore.Bytes)
 		}
 		// For files that restic has stored, only the bytes read from the repository can be counted.
-		if s.Kind == plan.RestoreFiles || r.sourceInBackup(s.DataRestore.Backup, SourceID(s)).Estimated {
+		if s.Kind == plan.RestoreFiles || r.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s)).Estimated {
 			m.Estimated, m.Compressed = true, true
 		}
 	}
@@ -356,6 +358,6 @@ func (r *Runner) progressMeter() *meter.Meter {
 	return m
 }
 
-func meterPart(s plan.Step, node string) meter.Part {
-	return meter.Part{Step: s.ID, Source: SourceID(s), Node: node}
+func meterPart(s plan.Step, node string) meter.SourceTransferKey {
+	return meter.SourceTransferKey{StepID: s.ID, Source: RestoredSourceID(s), Node: node}
 }

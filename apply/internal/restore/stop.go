@@ -13,11 +13,11 @@ import (
 
 // ServicesToKeepStopped describes the services that a recovered swarm must keep stopped until their data is restored.
 func (r *Runner) ServicesToKeepStopped() ports.Withheld {
-	record := BuildRecord(r.Plan, r.Plan.Recovery.ID)
+	record := BuildUnfinishedRestoreRecord(r.Plan, r.Plan.Recovery.ID)
 	w := ports.Withheld{
 		Label:   record.Waits(),
 		Record:  record,
-		Servers: r.Seen.ServerNames(),
+		Servers: r.LatestObservation.ServerNames(),
 		Untied:  r.Plan.Recovery.Untied,
 	}
 	for _, s := range r.Plan.Steps {
@@ -29,7 +29,7 @@ func (r *Runner) ServicesToKeepStopped() ports.Withheld {
 			w.Volumes = append(w.Volumes, d.Volume)
 		}
 		if d.Path != "" {
-			w.Paths, w.On = append(w.Paths, d.Path), append(w.On, r.Host(s.Node))
+			w.Paths, w.On = append(w.Paths, d.Path), append(w.On, r.LastObservedHost(s.Node))
 		}
 		w.Services = append(w.Services, d.Services...)
 	}
@@ -52,7 +52,7 @@ func (r *Runner) ServicesToKeepStopped() ports.Withheld {
 // stopServicesForRestore scales the step's services to 0 for a restore. It also stops the containers of the directly
 // following steps, so that all clients stop before their databases.
 func stopServicesForRestore(ctx context.Context, t *task) error {
-	if err := t.services.PrepareStop(ctx, t.Step.DataRestore.Services); err != nil {
+	if err := t.services.RecordSlotsAndProtectFromPrune(ctx, t.Step.DataRestore.Services); err != nil {
 		return err
 	}
 	all := ports.Workloads{Services: t.Step.DataRestore.Services, Containers: map[string][]string{}}
@@ -62,10 +62,10 @@ func stopServicesForRestore(ctx context.Context, t *task) error {
 			break
 		}
 		steps = append(steps, s)
-		all.Containers[s.Node] = lists.AppendNew(all.Containers[s.Node],
-			ContainerNames(t.runner.Failures().RemoveFromStep(s).Containers)...)
+		all.Containers[s.Node] = lists.AppendIfAbsent(all.Containers[s.Node],
+			ContainerNames(t.runner.FailedApplications().StepWithoutFailedWorkloads(s).Containers)...)
 	}
-	return t.services.Stop(ctx, all, func(ctx context.Context, some ports.Workloads) error {
+	return t.services.StopClientsThenDatabases(ctx, all, func(ctx context.Context, some ports.Workloads) error {
 		err := t.changeSwarmForRestore(ctx, "Scaling the services to 0",
 			func(ctx context.Context, d ports.DataRestore) error {
 				d.StopsLater = lists.Filter(d.Services, func(name string) bool {
@@ -89,16 +89,16 @@ func awaitServicesStopped(ctx context.Context, t *task) (string, error) {
 	if err := t.Observe(ctx); err != nil {
 		return "", err
 	}
-	t.ReuseObservation(t.Seen)
+	t.ReuseObservation(t.LatestObservation)
 	return t.pollRestoreCondition(ctx, "no task of "+strings.Join(t.Step.DataRestore.Services, ", ")+" is left",
 		t.runner.Recoverer.Withheld)
 }
 
 func stopContainers(ctx context.Context, t *task) error {
-	t.services.ProtectPermanentlyStopped(ctx)
+	t.services.ProtectPermanentlyStoppedVolumes(ctx)
 	node := t.Step.Node
 	all := ports.Workloads{Containers: map[string][]string{node: ContainerNames(t.Step.Containers)}}
-	return t.services.Stop(ctx, all, func(ctx context.Context, some ports.Workloads) error {
+	return t.services.StopClientsThenDatabases(ctx, all, func(ctx context.Context, some ports.Workloads) error {
 		return t.WrapActionError(ctx, "Stopping containers on "+node,
 			t.runner.Containers.StopContainers(ctx, t.PortRequest(), some.Containers[node]))
 	})

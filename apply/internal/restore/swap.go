@@ -23,14 +23,14 @@ import (
 // targetInUseTimeout is how long a restore waits for the tasks of stopped services to stop using its target.
 const targetInUseTimeout = 3 * time.Minute
 
-// restoreVolume restores one volume, directory or dump. A volume or directory is replaced only once no task uses it.
-func restoreVolume(ctx context.Context, t *task) (err error) {
+// restoreVolumeDirectoryOrDump restores one volume, directory or dump. A volume or directory is replaced only once no task uses it.
+func restoreVolumeDirectoryOrDump(ctx context.Context, t *task) (err error) {
 	what := t.Step.DataRestore.Kind + "." + t.Step.DataRestore.Name
-	if t.isAlreadyInPlace() {
-		t.volumeResult = t.runner.restoredByStep[t.Step.ID]
+	if t.wasRestoredWithBatch() {
+		t.volumeResult = t.runner.batchResultsByStepID[t.Step.ID]
 		return nil
 	}
-	if err := t.startRestoredApplications(ctx); err != nil {
+	if err := t.startRestoredApplicationsEarly(ctx); err != nil {
 		return err
 	}
 	t.volumeResult, err = step.WithIdleTimeout(ctx, t.Step.Timeout(),
@@ -43,22 +43,22 @@ func restoreVolume(ctx context.Context, t *task) (err error) {
 				}
 			}
 			transfer := t.runner.progressMeter().NewTransfer(what, meterPart(t.Step, t.Step.Node))
-			defer transfer.End()
+			defer transfer.FinishAllPartsExcept()
 			if t.Step.DataRestore.Dump != nil {
-				return t.loadDump(call, transfer.WrapProgress(reporter(what)))
+				return t.startDatabaseAndLoadDump(call, transfer.WrapProgress(reporter(what)))
 			}
 			t.startBackgroundUnpack(ctx)
-			if err := t.moveBatchIntoPlace(call, reporter("the data")); err != nil || t.isAlreadyInPlace() {
-				return t.runner.restoredByStep[t.Step.ID], err
+			if err := t.moveBatchIntoPlace(call, reporter("the data")); err != nil || t.wasRestoredWithBatch() {
+				return t.runner.batchResultsByStepID[t.Step.ID], err
 			}
-			return t.restoreOnceUnused(call, transfer.WrapProgress(reporter(what)))
+			return t.restoreWhenTargetUnused(call, transfer.WrapProgress(reporter(what)))
 		})
-	return t.runner.suggestOtherBackup(t.Step, t.WrapActionError(ctx, "Restoring "+what, err))
+	return t.runner.withOtherBackupRemedyIfDamaged(t.Step, t.WrapActionError(ctx, "Restoring "+what, err))
 }
 
-// restoreOnceUnused restores the step's data, and retries while stopped workloads still use the target. It fails at
+// restoreWhenTargetUnused restores the step's data, and retries while stopped workloads still use the target. It fails at
 // once if any other container uses the target.
-func (t *task) restoreOnceUnused(ctx context.Context, tell func(ports.StoreProgress)) (ports.DataRestored, error) {
+func (t *task) restoreWhenTargetUnused(ctx context.Context, tell func(ports.StoreProgress)) (ports.DataRestored, error) {
 	late := t.Clock.Now().Add(targetInUseTimeout)
 	for told := false; ; told = true {
 		restored, err := t.runner.Recoverer.RestoreData(ctx, t.restoreRequest(), tell)
@@ -80,7 +80,7 @@ func (t *task) restoreOnceUnused(ctx context.Context, tell func(ports.StoreProgr
 				return restored, err
 			}
 			if again := t.detectRestartedServices(); len(again) > 0 {
-				return restored, t.StaleError(again)
+				return restored, t.StalePlanError(again)
 			}
 			t.Note(t.Step, "%s. Waiting until %s for them to stop", used.Error(), step.TimeOfDay(late))
 		}
@@ -120,7 +120,7 @@ func describeVolumeOutcome(_ context.Context, t *task) (string, error) {
 		t.Routine.Mark(strings.TrimPrefix(aside, "; "))
 	}
 	switch {
-	case r.Kept && t.runner.wasRestoredWithParent(t.Step, t.runner.sourceInBackup(d.Backup, SourceID(t.Step))):
+	case r.Kept && t.runner.wasRestoredWithEnclosingSource(t.Step, t.runner.manifestEntryForSource(d.Backup, RestoredSourceID(t.Step))):
 		return t.Routine.Mark("it was restored with its parent directory"), nil
 	case r.Kept:
 		return fmt.Sprintf("Not restored, because %s is not empty. To replace its contents: requeen plan "+
@@ -148,17 +148,17 @@ func describeSetAsideData(r ports.DataRestored, isWhole bool) string {
 	return "; the previous data is set aside in " + strings.Join(r.Asides, ", ")
 }
 
-// serverStartTimeout is how long a database server that has just started may take to accept a dump.
-const serverStartTimeout = 3 * time.Minute
+// databaseStartTimeout is how long a database server that has just started may take to accept a dump.
+const databaseStartTimeout = 3 * time.Minute
 
-// loadDump starts a database's service if it is stopped for this restore, and loads the step's dump into it.
-func (t *task) loadDump(ctx context.Context, report func(ports.StoreProgress)) (ports.DataRestored, error) {
+// startDatabaseAndLoadDump starts a database's service if it is stopped for this restore, and loads the step's dump into it.
+func (t *task) startDatabaseAndLoadDump(ctx context.Context, report func(ports.StoreProgress)) (ports.DataRestored, error) {
 	service := t.Step.DataRestore.Dump.Service
 	t.assignServicesToDataNodes()
 	if err := t.changeSwarmForRestore(ctx, "Starting "+service, t.runner.Recoverer.Release); err != nil {
 		return ports.DataRestored{}, err
 	}
-	t.runner.Services.Constrained = lists.AppendNew(t.runner.Services.Constrained, service)
+	t.runner.Services.TemporarilyConstrainedServices = lists.AppendIfAbsent(t.runner.Services.TemporarilyConstrainedServices, service)
 	var late time.Time
 	for {
 		d := t.restoreRequest()
@@ -166,14 +166,14 @@ func (t *task) loadDump(ctx context.Context, report func(ports.StoreProgress)) (
 		if d.RunsOn, err = t.awaitDatabaseTask(ctx, service); err != nil {
 			return ports.DataRestored{}, err
 		}
-		d.RunsOnMachine = t.Host(d.RunsOn).MachineID
+		d.RunsOnMachine = t.LastObservedHost(d.RunsOn).MachineID
 		restored, err := t.runner.Recoverer.RestoreData(ctx, d, report)
 		var starting *ports.StartingError
 		if !errors.As(err, &starting) {
 			return restored, err
 		}
 		if late.IsZero() {
-			late = t.Clock.Now().Add(serverStartTimeout)
+			late = t.Clock.Now().Add(databaseStartTimeout)
 			t.Note(t.Step, "%s may still be starting. Retrying until %s: %s", service, step.TimeOfDay(late),
 				runerr.WhatHappened(starting.Err))
 		}
@@ -193,23 +193,23 @@ func (t *task) loadDump(ctx context.Context, report func(ports.StoreProgress)) (
 func (t *task) awaitDatabaseTask(ctx context.Context, service string) (node string, err error) {
 	defer t.OverrideTimeout(t.Request.ServiceTimeout)()
 	err = t.Poll(ctx, service+" runs one task on a declared node", func(ctx context.Context) (bool, error) {
-		if err := t.Observe(ctx); err != nil || t.Seen.Swarm == nil {
+		if err := t.Observe(ctx); err != nil || t.LatestObservation.Swarm == nil {
 			return false, err
 		}
 		if again := t.detectRestartedServices(); len(again) > 0 {
-			return false, step.NonRetryable(t.StaleError(again))
+			return false, step.NonRetryable(t.StalePlanError(again))
 		}
-		a := t.Seen.Swarm.Application(service)
+		a := t.LatestObservation.Swarm.Application(service)
 		if a == nil {
 			return false, step.NonRetryable(fmt.Errorf("the swarm has no service %s", service))
 		}
-		for _, h := range t.Seen.Hosts {
+		for _, h := range t.LatestObservation.Hosts {
 			if a.OnlyNode() != "" && h.IsNode(a.OnlyNode()) {
-				node, t.LastSeen = h.Name, ""
+				node, t.LastPollDescription = h.Name, ""
 				return true, nil
 			}
 		}
-		t.LastSeen = a.Failure
+		t.LastPollDescription = a.Failure
 		return false, nil
 	})
 	return node, err
@@ -219,10 +219,10 @@ func (t *task) awaitDatabaseTask(ctx context.Context, service string) (node stri
 // left partly loaded.
 func (r *Runner) isDumpPartlyLoaded(s plan.Step) bool {
 	var last state.HostRestore
-	for _, h := range r.Seen.Hosts {
+	for _, h := range r.LatestObservation.Hosts {
 		for _, was := range h.DataRestores {
 			hasChanged := was.Phase == state.RestoreSwapping || was.Phase == state.RestoreDone
-			if hasChanged && was.ID > last.ID && strings.HasSuffix(was.ID, "."+state.SourceKeyOnHost(SourceID(s))) {
+			if hasChanged && was.ID > last.ID && strings.HasSuffix(was.ID, "."+state.SourceKeyOnHost(RestoredSourceID(s))) {
 				last = was
 			}
 		}
@@ -230,15 +230,15 @@ func (r *Runner) isDumpPartlyLoaded(s plan.Step) bool {
 	return s.DataRestore.Dump != nil && last.Phase == state.RestoreSwapping
 }
 
-// checkIncompleteRestore returns nil if the step's source may be restored although the backup lacks some of its files,
+// requireApprovalForMissingFiles returns nil if the step's source may be restored although the backup lacks some of its files,
 // and journals the loss. No plan shows the loss, so neither a plan's digest nor a typed cluster name approves it.
-func (t *task) checkIncompleteRestore(loss string, replacesData bool) error {
-	source := SourceID(t.Step)
+func (t *task) requireApprovalForMissingFiles(loss string, replacesData bool) error {
+	source := RestoredSourceID(t.Step)
 	text := "The copy of " + source + " is incomplete. " + loss
 	refusal := diag.Diagnostic{Severity: diag.Error, Code: diag.IncompleteCopy, Node: t.Step.Node,
 		Summary: "An incomplete copy would replace " + source, Detail: words.Sentence(loss),
 		Remedy: "Use another backup. Or, to restore it without these files, repeat the command with -approve=" +
-			strings.Join(append(runstate.NeedsApproval(t.Plan), diag.IncompleteCopy), ",")}
+			strings.Join(append(runstate.CodesNeedingApproval(t.Plan), diag.IncompleteCopy), ",")}
 	recorded := t.Journal.Complaints[t.Step.ID]
 	switch {
 	// an earlier attempt was allowed
@@ -261,10 +261,10 @@ func (t *task) checkIncompleteRestore(loss string, replacesData bool) error {
 func guardRestoreFiles(ctx context.Context, t *task) error {
 	defer t.OverrideTimeout(min(hostAnswerTimeout, t.Step.Timeout()))()
 	return t.CheckPreconditions(ctx, func() []plan.Change {
-		for _, r := range t.Seen.Swarm.Restores {
-			if plan.NamedBy(r.Sources, SourceID(t.Step)) {
+		for _, r := range t.LatestObservation.Swarm.Restores {
+			if plan.NamedBy(r.Sources, RestoredSourceID(t.Step)) {
 				return []plan.Change{runerr.Change(plan.RunBegun, t.Step.Node,
-					"A restore of all of %s has begun since the plan was made", SourceID(t.Step))}
+					"A restore of all of %s has begun since the plan was made", RestoredSourceID(t.Step))}
 			}
 		}
 		return nil
@@ -274,8 +274,8 @@ func guardRestoreFiles(ctx context.Context, t *task) error {
 // restoreFiles restores individual files. A failure closes the run, because no service waits for the files and the same
 // command can be repeated.
 func restoreFiles(ctx context.Context, t *task) (err error) {
-	transfer := t.runner.progressMeter().NewTransfer("files of "+SourceID(t.Step), meterPart(t.Step, t.Step.Node))
-	defer transfer.End()
+	transfer := t.runner.progressMeter().NewTransfer("files of "+RestoredSourceID(t.Step), meterPart(t.Step, t.Step.Node))
+	defer transfer.FinishAllPartsExcept()
 	r, report := t.Step.DataRestore, transfer.WrapProgress(t.RestoreProgressReporter(transfer.Name, transfer.Meter))
 	t.filesResult, err = step.WithIdleTimeout(ctx, t.Step.Timeout(),
 		func(call context.Context, moved func()) (ports.FilesRestored, error) {
@@ -285,7 +285,7 @@ func restoreFiles(ctx context.Context, t *task) (err error) {
 			})
 		})
 	cause, _ := runerr.DiagnosticOf(err)
-	err = t.WrapActionError(ctx, "Restoring files to "+SourceID(t.Step), err)
+	err = t.WrapActionError(ctx, "Restoring files to "+RestoredSourceID(t.Step), err)
 	if failure := new(runerr.RunError); errors.As(err, &failure) {
 		runerr.TraitsOf(failure).PlansAnew = true
 		if cause.Remedy == "" {

@@ -17,12 +17,12 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// minConcurrentNodes is the minimum number of nodes that receive data and images concurrently, however little memory is
+// nodeConcurrencyFloor is the minimum number of nodes that receive data and images concurrently, however little memory is
 // free.
-const minConcurrentNodes = 4
+const nodeConcurrencyFloor = 4
 
 func (r *Runner) maxConcurrentNodes() int {
-	return max(minConcurrentNodes, r.Optional.NodesAtOnce(true))
+	return max(nodeConcurrencyFloor, r.Optional.NodesAtOnce(true))
 }
 
 var errOnlyUnpacked = errors.New("the data is unpacked, and its step moves it into place")
@@ -31,17 +31,17 @@ var errOnlyUnpacked = errors.New("the data is unpacked, and its step moves it in
 // once. The first step of each batch moves the batch's data into place. Errors are dropped, because each step repeats a
 // transfer that has failed.
 type backgroundUnpack struct {
-	restoreID    string // restoreID is the ID of the restore.
-	meter        *meter.Meter
-	batchByStep  map[int]*unpackBatch // batchByStep maps each step ID to its batch.
-	startedNodes map[string]bool      // startedNodes marks the nodes whose transfers have begun.
-	semaphore    chan struct{}        // semaphore limits the number of concurrent batches.
-	// isPrefetch is set if PrefetchData began the transfers, and no step has needed them yet.
-	isPrefetch      bool
-	bytes           atomic.Int64 // bytes counts the bytes of all transfers.
-	progressReports atomic.Int64 // progressReports counts the progress reports of all transfers.
-	cancels         []context.CancelFunc
-	workers         sync.WaitGroup
+	restoreID     string // restoreID is the ID of the restore.
+	meter         *meter.Meter
+	batchByStepID map[int]*unpackBatch // batchByStepID maps each step ID to its batch.
+	startedNodes  map[string]bool      // startedNodes marks the nodes whose transfers have begun.
+	semaphore     chan struct{}        // semaphore limits the number of concurrent batches.
+	// isUnclaimedPrefetch is set if StartPrefetchToNewHosts began the transfers, and no step has needed them yet.
+	isUnclaimedPrefetch bool
+	transferredBytes    atomic.Int64 // bytes counts the bytes of all transfers.
+	progressReportCount atomic.Int64 // progressReportCount counts the progress reports of all transfers.
+	cancels             []context.CancelFunc
+	workers             sync.WaitGroup
 }
 
 // unpackBatch is a batch of sources that are restored together on one node.
@@ -55,9 +55,9 @@ type unpackBatch struct {
 // startBackgroundUnpack starts staging the remaining data of the step's restore in the background, except data that
 // replaces a running swarm's data.
 func (t *task) startBackgroundUnpack(ctx context.Context) {
-	if u := t.runner.unpacking; u != nil && u.isPrefetch {
-		u.isPrefetch = false
-		u.forgetFailedNodes()
+	if u := t.runner.unpacking; u != nil && u.isUnclaimedPrefetch {
+		u.isUnclaimedPrefetch = false
+		u.allowRetryOnFailedNodes()
 	}
 	t.runner.startUnpackOnNodes(ctx, t.Step.DataRestore.ID, t.Plan.Steps[t.Step.ID-1:],
 		func([]plan.Step) bool { return true })
@@ -74,11 +74,11 @@ func (r *Runner) startUnpackOnNodes(
 	if r.unpacking == nil || r.unpacking.restoreID != id {
 		r.stopUnpacking()
 		r.unpacking = &backgroundUnpack{
-			restoreID:    id,
-			meter:        r.progressMeter(),
-			batchByStep:  map[int]*unpackBatch{},
-			startedNodes: map[string]bool{},
-			semaphore:    make(chan struct{}, r.maxConcurrentNodes()),
+			restoreID:     id,
+			meter:         r.progressMeter(),
+			batchByStepID: map[int]*unpackBatch{},
+			startedNodes:  map[string]bool{},
+			semaphore:     make(chan struct{}, r.maxConcurrentNodes()),
 		}
 	}
 	u := r.unpacking
@@ -92,7 +92,7 @@ func (r *Runner) startUnpackOnNodes(
 			for _, s := range steps {
 				d := r.task(s).restoreRequest()
 				d.LatestToken = r.Locks.LatestToken
-				u.batchByStep[s.ID], w.requests = w, append(w.requests, d)
+				u.batchByStepID[s.ID], w.requests = w, append(w.requests, d)
 			}
 			return w
 		})
@@ -101,18 +101,18 @@ func (r *Runner) startUnpackOnNodes(
 		u.workers.Go(func() {
 			for _, w := range waves {
 				u.semaphore <- struct{}{}
-				u.unpack(ctx, r, w)
+				u.stageBatch(ctx, r, w)
 				<-u.semaphore
 			}
 		})
 	}
 }
 
-// forgetFailedNodes lets a node's transfers start again if all its batches have ended with nothing unpacked. Otherwise
+// allowRetryOnFailedNodes lets a node's transfers start again if all its batches have ended with nothing unpacked. Otherwise
 // its steps would fetch their sources one by one.
-func (u *backgroundUnpack) forgetFailedNodes() {
+func (u *backgroundUnpack) allowRetryOnFailedNodes() {
 	clear(u.startedNodes)
-	for _, w := range u.batchByStep {
+	for _, w := range u.batchByStepID {
 		select {
 		case <-w.done:
 			if !slices.ContainsFunc(w.unpacked, func(u ports.Unpacked) bool { return u.Place != "" }) {
@@ -136,11 +136,11 @@ func (r *Runner) canUnpackAhead(id string, s plan.Step) bool {
 // mayBeNested reports whether a step's target may lie inside the target of another step, which staging would make look
 // non-empty. A target behind symlinks is known only after its step has created them.
 func (r *Runner) mayBeNested(s plan.Step) bool {
-	return len(r.sourceInBackup(s.DataRestore.Backup, SourceID(s)).Links()) > 0 || r.mayBeInsideOtherTarget(s)
+	return len(r.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s)).Links()) > 0 || r.mayBeInsideOtherTarget(s)
 }
 
 func (r *Runner) mayBeInsideOtherTarget(s plan.Step) bool {
-	held := r.sourceInBackup(s.DataRestore.Backup, SourceID(s))
+	held := r.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s))
 	return slices.ContainsFunc(r.Plan.Steps, func(o plan.Step) bool {
 		isDirectory := o.Kind == plan.RestoreVolume && o.DataRestore.Path != ""
 		if !isDirectory || o.ID == s.ID {
@@ -149,7 +149,7 @@ func (r *Runner) mayBeInsideOtherTarget(s plan.Step) bool {
 		if o.Node != s.Node {
 			return isTargetInside(s, o)
 		}
-		targetLiesIn := held.Kind == state.DataDirectory && held.LiesIn(r.sourceInBackup(o.DataRestore.Backup, SourceID(o)))
+		targetLiesIn := held.Kind == state.DataDirectory && held.LiesIn(r.manifestEntryForSource(o.DataRestore.Backup, RestoredSourceID(o)))
 		// A volume with driver options may lie anywhere. If both steps replace live data, its staged copy is at worst
 		// set aside.
 		replacesBoth := o.DataRestore.Replace && s.DataRestore.Replace && r.Plan.Recovery == nil
@@ -158,22 +158,22 @@ func (r *Runner) mayBeInsideOtherTarget(s plan.Step) bool {
 	})
 }
 
-// unpack stages the data of a batch. Large sources that can't be unpacked with the others are staged one by one.
-func (u *backgroundUnpack) unpack(ctx context.Context, r *Runner, w *unpackBatch) {
+// stageBatch stages the data of a batch. Large sources that can't be unpacked with the others are staged one by one.
+func (u *backgroundUnpack) stageBatch(ctx context.Context, r *Runner, w *unpackBatch) {
 	defer close(w.done)
-	parts := lists.Map(w.steps, func(s plan.Step) meter.Part { return meterPart(s, s.Node) })
+	parts := lists.Map(w.steps, func(s plan.Step) meter.SourceTransferKey { return meterPart(s, s.Node) })
 	if ctx.Err() == nil {
 		transfer := u.meter.NewTransfer(meter.TransferName(parts), parts...)
 		w.unpacked, _ = r.Optional.UnpackTogether(ctx, w.requests, transfer.WrapProgress(u.newProgressCallback()))
-		transfer.End(lists.Filter(parts, func(p meter.Part) bool { return !w.isUnpacked(slices.Index(parts, p)) })...)
+		transfer.FinishAllPartsExcept(lists.Filter(parts, func(p meter.SourceTransferKey) bool { return !w.isUnpacked(slices.Index(parts, p)) })...)
 	}
 	for i, d := range w.requests {
 		if ctx.Err() == nil && !w.isUnpacked(i) && w.steps[i].DataRestore.Bytes >= restoring.WorthUnpacking {
 			d.OnlyStage, d.Replacing = true, func() error { return errOnlyUnpacked }
 			d.Incomplete = nil // only its step may write the journal
-			transfer := u.meter.NewTransfer(SourceID(w.steps[i]), parts[i])
+			transfer := u.meter.NewTransfer(RestoredSourceID(w.steps[i]), parts[i])
 			_, _ = r.Recoverer.RestoreData(ctx, d, transfer.WrapProgress(u.newProgressCallback()))
-			transfer.End()
+			transfer.FinishAllPartsExcept()
 		}
 	}
 }
@@ -184,15 +184,15 @@ func (w *unpackBatch) isUnpacked(i int) bool { return i < len(w.unpacked) && w.u
 func (u *backgroundUnpack) newProgressCallback() func(ports.StoreProgress) {
 	var counted atomic.Int64
 	return func(p ports.StoreProgress) {
-		u.bytes.Add(p.Bytes - counted.Swap(p.Bytes))
-		u.progressReports.Add(1)
+		u.transferredBytes.Add(p.Bytes - counted.Swap(p.Bytes))
+		u.progressReportCount.Add(1)
 	}
 }
 
 // moveBatchIntoPlace waits until the step's batch is staged, and moves the data of all its steps into place.
 func (t *task) moveBatchIntoPlace(ctx context.Context, report func(ports.StoreProgress)) error {
 	u := t.runner.unpacking
-	w := u.batchByStep[t.Step.ID]
+	w := u.batchByStepID[t.Step.ID]
 	if w == nil {
 		return nil
 	}
@@ -207,7 +207,7 @@ func (t *task) moveBatchIntoPlace(ctx context.Context, report func(ports.StorePr
 		unpacked []ports.Unpacked
 	)
 	for i, s := range w.steps {
-		delete(u.batchByStep, s.ID)
+		delete(u.batchByStepID, s.ID)
 		if w.isUnpacked(i) && !t.Journal.Done(s.ID) {
 			tasks, unpacked = append(tasks, t.runner.task(s)), append(unpacked, w.unpacked[i])
 		}
@@ -216,7 +216,7 @@ func (t *task) moveBatchIntoPlace(ctx context.Context, report func(ports.StorePr
 		return nil
 	}
 	for _, other := range tasks {
-		if err := other.RecordIntent(true); err != nil {
+		if err := other.JournalStepIntent(true); err != nil {
 			return err
 		}
 	}
@@ -226,7 +226,7 @@ func (t *task) moveBatchIntoPlace(ctx context.Context, report func(ports.StorePr
 	isFilled, _ := t.Optional.FillTogether(ctx, lists.Map(tasks, (*task).restoreRequest), unpacked)
 	for i, is := range isFilled {
 		if is {
-			t.runner.restoredByStep[tasks[i].Step.ID] = ports.DataRestored{
+			t.runner.batchResultsByStepID[tasks[i].Step.ID] = ports.DataRestored{
 				Place: unpacked[i].Place,
 				Files: unpacked[i].Files,
 				Bytes: unpacked[i].Bytes,
@@ -240,7 +240,7 @@ func (t *task) awaitUnpacked(ctx context.Context, w *unpackBatch, report func(po
 	u := t.runner.unpacking
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for reported := u.progressReports.Load(); ; {
+	for reported := u.progressReportCount.Load(); ; {
 		select {
 		case <-w.done:
 			return nil
@@ -251,16 +251,16 @@ func (t *task) awaitUnpacked(ctx context.Context, w *unpackBatch, report func(po
 		if t.IsStopRequested() {
 			return runerr.ErrInterrupted
 		}
-		if moves := u.progressReports.Load(); moves != reported {
+		if moves := u.progressReportCount.Load(); moves != reported {
 			reported = moves
-			report(ports.StoreProgress{Bytes: u.bytes.Load()})
+			report(ports.StoreProgress{Bytes: u.transferredBytes.Load()})
 		}
 	}
 }
 
-// isAlreadyInPlace reports whether the step's data was already moved into place, together with the rest of its batch.
-func (t *task) isAlreadyInPlace() bool {
-	_, is := t.runner.restoredByStep[t.Step.ID]
+// wasRestoredWithBatch reports whether the step's data was already moved into place, together with the rest of its batch.
+func (t *task) wasRestoredWithBatch() bool {
+	_, is := t.runner.batchResultsByStepID[t.Step.ID]
 	return is
 }
 
@@ -272,5 +272,5 @@ func (r *Runner) stopUnpacking() {
 		}
 		r.unpacking.workers.Wait()
 	}
-	r.restoredByStep = map[int]ports.DataRestored{}
+	r.batchResultsByStepID = map[int]ports.DataRestored{}
 }

@@ -15,7 +15,7 @@ func TestServicesWaitForTheirOwnRestore(t *testing.T) {
 	}
 	p := &plan.Plan{Steps: []plan.Step{step("r1", "b1", "pg", true), step("r1", "b1", "etc", true), step("r2", "b2", "redis", false)}}
 	for id, want := range map[string]string{"r1": "r1 b1 nas replace volume.etc,volume.pg", "r2": "r2 b2 nas fill volume.redis", "r3": ""} {
-		if got := BuildRecord(p, id).Waits(); got != want {
+		if got := BuildUnfinishedRestoreRecord(p, id).Waits(); got != want {
 			t.Errorf("%s: %q", id, got)
 		}
 	}

@@ -82,7 +82,7 @@ func (e *StaleError) Diagnostic() diag.Diagnostic {
 	return diag.Diagnostic{
 		Severity: diag.Error, Code: diag.PlanStale, Node: e.Node,
 		Summary: "The plan is out of date: something has changed since it was made",
-		Detail:  strings.Join(append(words.MergeNodeMessages(changes), done), " "),
+		Detail:  strings.Join(append(words.MergeMessagesDifferingByNode(changes), done), " "),
 		Remedy:  "Make a new plan and apply that: requeen plan",
 	}
 }

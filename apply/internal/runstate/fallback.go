@@ -14,19 +14,19 @@ import (
 
 // fallbackPorts is the fallback for all optional ports. Each method uses the released ports instead, does nothing if
 // that only costs time or a check, or returns an error.
-type fallbackPorts struct{ released ports.Ports }
+type fallbackPorts struct{ requiredPorts ports.Ports }
 
 type progressFunc = func(ports.StoreProgress)
 
-// ErrNoPort is returned by the fallback of an optional port that has no substitute.
-var ErrNoPort = errors.New("this program does not support this operation")
+// ErrOperationUnsupported is returned by the fallback of an optional port that has no substitute.
+var ErrOperationUnsupported = errors.New("this program does not support this operation")
 
 func (s *fallbackPorts) ObserveEngines(ctx context.Context) (*state.State, error) {
-	return s.released.Observer.Observe(ctx)
+	return s.requiredPorts.Observer.Observe(ctx)
 }
 
 func (s *fallbackPorts) ObserveStorage(ctx context.Context) (*state.State, error) {
-	return s.released.Observer.Observe(ctx)
+	return s.requiredPorts.Observer.Observe(ctx)
 }
 
 func (s *fallbackPorts) StoreTogether(
@@ -35,7 +35,7 @@ func (s *fallbackPorts) StoreTogether(
 	progress func(int, ports.StoreProgress),
 ) (results []ports.DataResult) {
 	for i, request := range list {
-		stored, err := s.released.Data.StoreData(ctx, request, func(p ports.StoreProgress) { progress(i, p) })
+		stored, err := s.requiredPorts.Data.StoreData(ctx, request, func(p ports.StoreProgress) { progress(i, p) })
 		results = append(results, ports.DataResult{Stored: stored, Err: err})
 	}
 	return results
@@ -52,13 +52,23 @@ func (*fallbackPorts) ReadShare(context.Context, string, string, progressFunc) e
 func (*fallbackPorts) SendHelper(context.Context, string) error                      { return nil }
 func (*fallbackPorts) CheckPort(context.Context, ports.Shape) error                  { return nil }
 func (*fallbackPorts) StopTasks(context.Context, ports.Shape, []string) error        { return nil }
-func (*fallbackPorts) MakeVolume(context.Context, ports.DataRestore) error           { return ErrNoPort }
-func (*fallbackPorts) PullAhead(context.Context, string, string) error               { return ErrNoPort }
-func (*fallbackPorts) DropAhead(context.Context, ports.DataRestore) error            { return ErrNoPort }
-func (*fallbackPorts) CreateSwarm(context.Context, ports.Shape) error                { return ErrNoPort }
-func (*fallbackPorts) Authorize(context.Context, ports.AccessAt) error               { return ErrNoPort }
-func (*fallbackPorts) Revoke(context.Context, ports.AccessAt) error                  { return ErrNoPort }
-func (*fallbackPorts) Connect(context.Context, ports.Shape, state.Attachment) error  { return ErrNoPort }
+func (*fallbackPorts) MakeVolume(context.Context, ports.DataRestore) error {
+	return ErrOperationUnsupported
+}
+func (*fallbackPorts) PullAhead(context.Context, string, string) error {
+	return ErrOperationUnsupported
+}
+func (*fallbackPorts) DropAhead(context.Context, ports.DataRestore) error {
+	return ErrOperationUnsupported
+}
+func (*fallbackPorts) CreateSwarm(context.Context, ports.Shape) error { return ErrOperationUnsupported }
+func (*fallbackPorts) Authorize(context.Context, ports.AccessAt) error {
+	return ErrOperationUnsupported
+}
+func (*fallbackPorts) Revoke(context.Context, ports.AccessAt) error { return ErrOperationUnsupported }
+func (*fallbackPorts) Connect(context.Context, ports.Shape, state.Attachment) error {
+	return ErrOperationUnsupported
+}
 func (*fallbackPorts) DetachedTasks(context.Context, string) (map[string][]string, error) {
 	return nil, nil
 }
@@ -71,20 +81,24 @@ func (*fallbackPorts) KeepVolumes(context.Context, string, []string) ([]ports.An
 	return nil, nil
 }
 
-func (*fallbackPorts) StartHolders(context.Context, string, ports.Hold) error { return nil }
-
-func (s *fallbackPorts) ListHolders(ctx context.Context, node string) ([]state.HolderOwner, error) {
-	services, err := s.released.ImageHolders.HeldImages(ctx, node)
-	return lists.Map(services, func(name string) state.HolderOwner { return state.HolderOwner{Service: name} }), err
+func (*fallbackPorts) StartHolders(context.Context, string, ports.PruneProtectionRequest) error {
+	return nil
 }
 
-func (s *fallbackPorts) ReleaseHolders(ctx context.Context, node string, owners []state.HolderOwner) error {
-	services := slices.DeleteFunc(lists.Map(owners, func(h state.HolderOwner) string { return h.Service }),
+func (s *fallbackPorts) ListHolders(ctx context.Context, node string) ([]state.PlaceholderContainerOwner, error) {
+	services, err := s.requiredPorts.ImageHolders.HeldImages(ctx, node)
+	return lists.Map(services, func(name string) state.PlaceholderContainerOwner {
+		return state.PlaceholderContainerOwner{TemporarilyStoppedService: name}
+	}), err
+}
+
+func (s *fallbackPorts) ReleaseHolders(ctx context.Context, node string, owners []state.PlaceholderContainerOwner) error {
+	services := slices.DeleteFunc(lists.Map(owners, func(h state.PlaceholderContainerOwner) string { return h.TemporarilyStoppedService }),
 		func(name string) bool { return name == "" })
 	if len(services) == 0 {
 		return nil
 	}
-	return s.released.ImageHolders.ReleaseImages(ctx, node, services)
+	return s.requiredPorts.ImageHolders.ReleaseImages(ctx, node, services)
 }
 
 func (*fallbackPorts) LiveMounts(context.Context, string, string, func(state.LiveMount) bool) ([]state.LiveMount, error) {
@@ -96,15 +110,15 @@ func (*fallbackPorts) LoadImages(
 	[]ports.ImageLoad,
 	func(int, ports.StoreProgress),
 ) ([]ports.ImageLoaded, error) {
-	return nil, ErrNoPort
+	return nil, ErrOperationUnsupported
 }
 
 func (*fallbackPorts) UnpackTogether(context.Context, []ports.DataRestore, progressFunc) ([]ports.Unpacked, error) {
-	return nil, ErrNoPort
+	return nil, ErrOperationUnsupported
 }
 
 func (*fallbackPorts) FillTogether(context.Context, []ports.DataRestore, []ports.Unpacked) ([]bool, error) {
-	return nil, ErrNoPort
+	return nil, ErrOperationUnsupported
 }
 
 func (*fallbackPorts) RestoreFiles(
@@ -114,15 +128,15 @@ func (*fallbackPorts) RestoreFiles(
 	int64,
 	progressFunc,
 ) (ports.FilesRestored, error) {
-	return ports.FilesRestored{}, ErrNoPort
+	return ports.FilesRestored{}, ErrOperationUnsupported
 }
 
 func (*fallbackPorts) MakeDirectory(context.Context, ports.DataRestore, state.ExcludedPath) error {
-	return ErrNoPort
+	return ErrOperationUnsupported
 }
 
 func (*fallbackPorts) CopyAhead(context.Context, []ports.DataRestore, progressFunc) (ports.CopiedAhead, error) {
-	return ports.CopiedAhead{}, ErrNoPort
+	return ports.CopiedAhead{}, ErrOperationUnsupported
 }
 
 func (*fallbackPorts) AskMember(context.Context, string, state.Membership) (database.Standing, error) {

@@ -2,9 +2,9 @@ package runstate
 
 import "github.com/requeen/requeen/apply/ports"
 
-// Optional holds the ports that were added after the released interfaces, which can't gain methods. An implementation
+// OptionalPorts holds the ports that were added after the released interfaces, which can't gain methods. An implementation
 // written for an earlier release may lack them. Each missing port gets a fallback, unless its comment allows nil.
-type Optional struct {
+type OptionalPorts struct {
 	ports.EngineObserver
 	ports.StorageObserver
 	ports.Sleeper
@@ -16,7 +16,7 @@ type Optional struct {
 	ports.Stopper
 	ports.DataTogether
 	ports.VolumeKeepers
-	ports.Holders
+	ports.PlaceholderContainers
 	ports.TogetherRestorer
 	ports.FilesRestorer
 	ports.MountMaker
@@ -40,39 +40,39 @@ type Optional struct {
 	Rehearser ports.Rehearser
 }
 
-// OptionalOf returns the optional ports that the given ports implement, with fallbacks for the others.
-func OptionalOf(p ports.Ports) Optional {
+// OptionalPortsWithFallbacks returns the optional ports that the given ports implement, with fallbacks for the others.
+func OptionalPortsWithFallbacks(p ports.Ports) OptionalPorts {
 	none := &fallbackPorts{p}
-	return Optional{
-		EngineObserver:   portOrFallback[ports.EngineObserver](p.Observer, none),
-		StorageObserver:  portOrFallback[ports.StorageObserver](p.Observer, none),
-		Sleeper:          portOrFallback[ports.Sleeper](p.Clock, none),
-		DiskSyncer:       portOrFallback[ports.DiskSyncer](p.Hosts, none),
-		SnapshotPruner:   portOrFallback[ports.SnapshotPruner](p.Archive, none),
-		Operator:         portOrFallback(p.Data, portOrFallback[ports.Operator](p.Recoverer, none)),
-		ResticKeeper:     portOrFallback[ports.ResticKeeper](p.Data, none),
-		ShareReader:      portOrFallback[ports.ShareReader](p.Data, none),
-		Stopper:          portOrFallback[ports.Stopper](p.Data, none),
-		DataTogether:     portOrFallback[ports.DataTogether](p.Data, none),
-		VolumeKeepers:    portOrFallback[ports.VolumeKeepers](p.ImageHolders, none),
-		Holders:          portOrFallback[ports.Holders](p.ImageHolders, none),
-		Stager:           portOrFallback[ports.Stager](p.Recoverer, nil),
-		TogetherRestorer: portOrFallback[ports.TogetherRestorer](p.Recoverer, none),
-		FilesRestorer:    portOrFallback[ports.FilesRestorer](p.Recoverer, none),
-		MountMaker:       portOrFallback[ports.MountMaker](p.Recoverer, none),
-		AheadCopier:      portOrFallback[ports.AheadCopier](p.Recoverer, none),
-		MemberAsker:      portOrFallback[ports.MemberAsker](p.Recoverer, none),
-		StandbyKeeper:    portOrFallback[ports.StandbyKeeper](p.Recoverer, nil),
-		ImageStager:      portOrFallback[ports.ImageStager](p.Applications, nil),
-		Prefetcher:       portOrFallback[ports.Prefetcher](p.Applications, none),
-		Connector:        portOrFallback[ports.Connector](p.Applications, none),
-		TaskInspector:    portOrFallback[ports.TaskInspector](p.Applications, none),
-		MountInspector:   portOrFallback[ports.MountInspector](p.Applications, none),
-		SwarmCreator:     portOrFallback[ports.SwarmCreator](p.Shaper, none),
-		PortChecker:      portOrFallback[ports.PortChecker](p.Shaper, none),
-		Authorizer:       portOrFallback[ports.Authorizer](p.Scheduler, none),
-		EarlyStarter:     portOrFallback[ports.EarlyStarter](p.Recoverer, nil),
-		Rehearser:        portOrFallback[ports.Rehearser](p.Scheduler, nil),
+	return OptionalPorts{
+		EngineObserver:        portOrFallback[ports.EngineObserver](p.Observer, none),
+		StorageObserver:       portOrFallback[ports.StorageObserver](p.Observer, none),
+		Sleeper:               portOrFallback[ports.Sleeper](p.Clock, none),
+		DiskSyncer:            portOrFallback[ports.DiskSyncer](p.Hosts, none),
+		SnapshotPruner:        portOrFallback[ports.SnapshotPruner](p.Archive, none),
+		Operator:              portOrFallback(p.Data, portOrFallback[ports.Operator](p.Recoverer, none)),
+		ResticKeeper:          portOrFallback[ports.ResticKeeper](p.Data, none),
+		ShareReader:           portOrFallback[ports.ShareReader](p.Data, none),
+		Stopper:               portOrFallback[ports.Stopper](p.Data, none),
+		DataTogether:          portOrFallback[ports.DataTogether](p.Data, none),
+		VolumeKeepers:         portOrFallback[ports.VolumeKeepers](p.ImageHolders, none),
+		PlaceholderContainers: portOrFallback[ports.PlaceholderContainers](p.ImageHolders, none),
+		Stager:                portOrFallback[ports.Stager](p.Recoverer, nil),
+		TogetherRestorer:      portOrFallback[ports.TogetherRestorer](p.Recoverer, none),
+		FilesRestorer:         portOrFallback[ports.FilesRestorer](p.Recoverer, none),
+		MountMaker:            portOrFallback[ports.MountMaker](p.Recoverer, none),
+		AheadCopier:           portOrFallback[ports.AheadCopier](p.Recoverer, none),
+		MemberAsker:           portOrFallback[ports.MemberAsker](p.Recoverer, none),
+		StandbyKeeper:         portOrFallback[ports.StandbyKeeper](p.Recoverer, nil),
+		ImageStager:           portOrFallback[ports.ImageStager](p.Applications, nil),
+		Prefetcher:            portOrFallback[ports.Prefetcher](p.Applications, none),
+		Connector:             portOrFallback[ports.Connector](p.Applications, none),
+		TaskInspector:         portOrFallback[ports.TaskInspector](p.Applications, none),
+		MountInspector:        portOrFallback[ports.MountInspector](p.Applications, none),
+		SwarmCreator:          portOrFallback[ports.SwarmCreator](p.Shaper, none),
+		PortChecker:           portOrFallback[ports.PortChecker](p.Shaper, none),
+		Authorizer:            portOrFallback[ports.Authorizer](p.Scheduler, none),
+		EarlyStarter:          portOrFallback[ports.EarlyStarter](p.Recoverer, nil),
+		Rehearser:             portOrFallback[ports.Rehearser](p.Scheduler, nil),
 	}
 }
 

@@ -15,9 +15,9 @@ import (
 func TestTheWorldHasEveryOptionalPort(t *testing.T) {
 	fake, actual := applytest.New(1).Process().Ports(), effects.New(reach.Options{}).Ports()
 	actual.Observer, actual.Clock, actual.Sink = fake.Observer, fake.Clock, fake.Sink // the command adds these
-	standIn := reflect.TypeOf(runstate.OptionalOf(ports.Ports{}).Stopper)
+	standIn := reflect.TypeOf(runstate.OptionalPortsWithFallbacks(ports.Ports{}).Stopper)
 	for name, world := range map[string]ports.Ports{"effects": actual, "applytest": fake} {
-		for _, all := range []reflect.Value{reflect.ValueOf(world), reflect.ValueOf(runstate.OptionalOf(world))} {
+		for _, all := range []reflect.Value{reflect.ValueOf(world), reflect.ValueOf(runstate.OptionalPortsWithFallbacks(world))} {
 			for field, port := range all.Fields() {
 				isOfCommand := field.Name == "EngineObserver" || field.Name == "StorageObserver"
 				if port.IsNil() || port.Elem().Type() == standIn && !isOfCommand {

@@ -38,10 +38,10 @@ func (r *Run) mergePendingChecks(debts []state.Debt) state.Owed {
 	return health.MergePendingChecks(r.PendingChecks, state.Owed{Debts: debts, GivenUp: r.Plan.GivenUp})
 }
 
-// ClearFaults removes the faults that earlier runs have recorded for the given parts, which this run has restored.
-func (r *Run) ClearFaults(ctx context.Context, parts []string) {
+// ClearFaultsOfRestoredIDs removes the faults that earlier runs have recorded for the given parts, which this run has restored.
+func (r *Run) ClearFaultsOfRestoredIDs(ctx context.Context, parts []string) {
 	hasFault := func(d state.Debt) bool { return d.Fault != "" }
-	if len(parts) > 0 && r.Seen.Swarm.Owed != nil && slices.ContainsFunc(r.Seen.Swarm.Owed.Debts, hasFault) {
+	if len(parts) > 0 && r.LatestObservation.Swarm.Owed != nil && slices.ContainsFunc(r.LatestObservation.Swarm.Owed.Debts, hasFault) {
 		r.tryWritePendingChecks(ctx, state.Owed{Restored: parts})
 	}
 }
@@ -54,36 +54,36 @@ func (r *Run) tryWritePendingChecks(ctx context.Context, owed state.Owed) {
 }
 
 func (r *Run) writePendingChecks(ctx context.Context, owed state.Owed) error {
-	if r.Request.RecordOwed == nil || r.Seen.Swarm == nil {
+	if r.Request.RecordOwed == nil || r.LatestObservation.Swarm == nil {
 		return nil
 	}
-	return r.Request.RecordOwed(ctx, r.Seen, owed)
+	return r.Request.RecordOwed(ctx, r.LatestObservation, owed)
 }
 
 // RecordChecksBeforeChange writes the plan's pending checks to the state record, before the first step that changes an
 // application. If it returns an error, the step must not start. It returns no error for the steps of backups and
 // recoveries.
 func (r *Run) RecordChecksBeforeChange(ctx context.Context, next plan.Step) error {
-	isOldSwarm := r.Plan.Recovery.MakesCluster() && r.Seen.Swarm != nil && !r.StartsEpoch(r.Seen.Swarm.Epoch)
-	if r.Seen.Swarm == nil || isOldSwarm || r.hasRecordedChecks {
+	isOldSwarm := r.Plan.Recovery.MakesCluster() && r.LatestObservation.Swarm != nil && !r.IsEpochStartedByPlan(r.LatestObservation.Swarm.Epoch)
+	if r.LatestObservation.Swarm == nil || isOldSwarm || r.hasPersistedPlanChecks {
 		return nil
 	}
 	isChange := next.Shapes() || next.RestoresData() || next.BringsObjects()
 	stopsOrAwaits := next.Kind == plan.Quiesce || next.Kind == plan.Stop || next.Await != nil
 	if !isChange && !stopsOrAwaits {
-		r.restoreStateLabels(ctx)
+		r.rewriteErasedStateRecord(ctx)
 		return nil
 	}
 	isRequired := isChange && !r.isRecovering()
-	if r.hasPlannedChecks && !isRequired {
+	if r.hasMergedPlanChecks && !isRequired {
 		return nil
 	}
-	if !r.hasPlannedChecks {
-		r.PendingChecks = new(r.mergePendingChecks(r.plannedChecks()))
-		r.hasPlannedChecks = true
+	if !r.hasMergedPlanChecks {
+		r.PendingChecks = new(r.mergePendingChecks(r.pendingChecksForPlannedServices()))
+		r.hasMergedPlanChecks = true
 	}
 	err := r.writePendingChecks(ctx, *r.PendingChecks)
-	r.hasRecordedChecks = err == nil
+	r.hasPersistedPlanChecks = err == nil
 	if isRequired {
 		return err
 	}
@@ -99,31 +99,31 @@ func (r *Run) isRecovering() bool {
 	})
 }
 
-// restoreStateLabels rewrites the state record from a manager's copy if its swarm labels were erased. A backup that
+// rewriteErasedStateRecord rewrites the state record from a manager's copy if its swarm labels were erased. A backup that
 // lacks the epoch label would be suspect.
-func (r *Run) restoreStateLabels(ctx context.Context) {
-	if r.Seen.Swarm.Record.CopyFrom != "" && !r.hasRestoredLabels {
+func (r *Run) rewriteErasedStateRecord(ctx context.Context) {
+	if r.LatestObservation.Swarm.Record.CopyFrom != "" && !r.hasRestoredLabels {
 		r.hasRestoredLabels = true
 		_ = r.writePendingChecks(ctx, state.Owed{}) // the end of the command tries again
 	}
 }
 
-// plannedChecks returns a pending check for each service that the plan restarts, stops or waits for.
-func (r *Run) plannedChecks() []state.Debt {
-	before := health.Judge(r.Seen, health.Expected{})
+// pendingChecksForPlannedServices returns a pending check for each service that the plan restarts, stops or waits for.
+func (r *Run) pendingChecksForPlannedServices() []state.Debt {
+	before := health.Judge(r.LatestObservation, health.Expected{})
 	var debts []state.Debt
 	for _, f := range r.Plan.Applications {
-		debts = append(debts, r.checksForForecast(f, before)...)
+		debts = append(debts, r.pendingChecksForServiceForecast(f, before)...)
 	}
 	for _, s := range r.Plan.Steps {
 		if s.Await != nil && !r.Journal.Done(s.ID) {
-			debts = append(debts, r.ServiceChecks(s, before)...)
+			debts = append(debts, r.PendingChecksForAwaitedServices(s, before)...)
 		}
 	}
 	// A task may exit with status 0 when its engine stops.
 	stopsEngine := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind.Effect() == document.EngineStops })
 	for i, d := range debts {
-		a := r.Seen.Swarm.Application(d.Name)
+		a := r.LatestObservation.Swarm.Application(d.Name)
 		hasRunWithoutFinishing := a != nil && a.Ran() && a.Completed == 0
 		endsOnExitZero := a != nil && a.RestartCondition == "on-failure"
 		mayEndWithEngine := stopsEngine && r.Plan.MayForce(d.Name)
@@ -141,14 +141,14 @@ func (r *Run) plannedChecks() []state.Debt {
 // restart delay.
 func (r *Run) stopsSlowRestartingTask(t state.PlannedTask) bool {
 	return t.IsSlowToReplace() && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
-		h := r.Seen.Host(s.Node)
+		h := r.LatestObservation.Host(s.Node)
 		return s.Kind.Effect() == document.EngineStops && h != nil && h.IsNode(t.NodeID)
 	})
 }
 
-// checksForForecast returns the pending check for a service that the plan restarts or leaves waiting, which expects the
+// pendingChecksForServiceForecast returns the pending check for a service that the plan restarts or leaves waiting, which expects the
 // replicas that run now. It returns nil for a service that is already down, since the plan is not the cause.
-func (r *Run) checksForForecast(f plan.Forecast, before []health.Finding) []state.Debt {
+func (r *Run) pendingChecksForServiceForecast(f plan.Forecast, before []health.Finding) []state.Debt {
 	now := lists.Find(before, func(o health.Finding) bool { return o.Name == f.Name && o.Node == "" })
 	isDrained := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		return s.Change != nil && s.Change.Availability == state.AvailabilityDrain && slices.Contains(f.Before, s.Node)
@@ -179,22 +179,22 @@ func (r *Run) checksForForecast(f plan.Forecast, before []health.Finding) []stat
 	return []state.Debt{debt}
 }
 
-// ServiceChecks returns the pending checks for the services that a step waits for. before holds the health findings
+// PendingChecksForAwaitedServices returns the pending checks for the services that a step waits for. before holds the health findings
 // from before the plan's changes, and may be nil.
-func (r *Run) ServiceChecks(s plan.Step, before []health.Finding) (debts []state.Debt) {
-	debt := state.Debt{Action: r.checkAction(s), Replicas: 1, AllPlaced: true, MayWait: s.Await.All}
+func (r *Run) PendingChecksForAwaitedServices(s plan.Step, before []health.Finding) (debts []state.Debt) {
+	debt := state.Debt{Action: r.pendingCheckActionName(s), Replicas: 1, AllPlaced: true, MayWait: s.Await.All}
 	leavesDataUnchecked := func(h plan.Hazard) bool { return h.Code == diag.NodeNotChecked }
 	debt.HasUncheckedData = slices.Contains(r.Plan.Asked, "-only=missing") &&
 		slices.ContainsFunc(r.Plan.Hazards, leavesDataUnchecked)
 	names := s.Await.Services
 	if s.Await.All {
-		if r.Seen.Swarm == nil {
+		if r.LatestObservation.Swarm == nil {
 			return nil // The services are unknown. The step adds their checks once a manager answers.
 		}
 		isToRun := func(a state.Application) bool {
-			return a.IsToRun() || health.JudgeService(r.Seen, a.Name).State == health.Stopped
+			return a.IsToRun() || health.JudgeService(r.LatestObservation, a.Name).State == health.Stopped
 		}
-		names = lists.Map(lists.Filter(r.Seen.Swarm.Applications, isToRun),
+		names = lists.Map(lists.Filter(r.LatestObservation.Swarm.Applications, isToRun),
 			func(a state.Application) string { return a.Name })
 	} else {
 		debt.Since = r.Plan.PlannedAt.Add(-maxClockSkew)
@@ -215,7 +215,7 @@ func (r *Run) ServiceChecks(s plan.Step, before []health.Finding) (debts []state
 func (r *Run) withRestartPolicy(s plan.Step, debt state.Debt) state.Debt {
 	var a *state.Application
 	epoch := ""
-	if swarm := r.Seen.Swarm; swarm != nil {
+	if swarm := r.LatestObservation.Swarm; swarm != nil {
 		a, epoch = swarm.Application(debt.Name), swarm.Epoch
 	}
 	isSlow := slices.Contains(s.Await.SlowToRestart, debt.Name)
@@ -227,13 +227,13 @@ func (r *Run) withRestartPolicy(s plan.Step, debt state.Debt) state.Debt {
 	return debt
 }
 
-// ContainerCheck returns the pending check for a container that a step waits for.
-func (r *Run) ContainerCheck(s plan.Step, c plan.ContainerAt) state.Debt {
-	return state.Debt{Name: c.Name, Node: c.Node, Action: r.checkAction(s), MayBeUnhealthy: c.Unhealthy}
+// PendingCheckForContainer returns the pending check for a container that a step waits for.
+func (r *Run) PendingCheckForContainer(s plan.Step, c plan.ContainerAt) state.Debt {
+	return state.Debt{Name: c.Name, Node: c.Node, Action: r.pendingCheckActionName(s), MayBeUnhealthy: c.Unhealthy}
 }
 
-// checkAction returns the state.Debt action that describes what the plan does to the workloads that a step waits for.
-func (r *Run) checkAction(s plan.Step) string {
+// pendingCheckActionName returns the state.Debt action that describes what the plan does to the workloads that a step waits for.
+func (r *Run) pendingCheckActionName(s plan.Step) string {
 	switch {
 	case s.RestoresData() || s.BringsObjects() || r.Plan.Recovery.MakesCluster():
 		return state.ActionRestored

@@ -74,7 +74,7 @@ type Request struct {
 	// Drill is nil unless the plan has the steps of a drill.
 	Drill ports.Drill
 
-	fault journal.Fault // fault is called around each journal write. Only tests set it.
+	journalWriteTestHook journal.Fault // fault is called around each journal write. Only tests set it.
 }
 
 // ValidateAndDefault validates a request, and returns it with its defaults filled in.
@@ -101,10 +101,10 @@ func ValidateAndDefault(q Request) (Request, error) {
 // CheckStillRunning observes the services and containers again that the run has waited for. It waits only for those
 // that have exited since, and returns an error if they do not stay up. It changes nothing, and needs no lock.
 func (r Result) CheckStillRunning(ctx context.Context) error {
-	if r.recheck == nil {
+	if r.checkStillRunningFunc == nil {
 		return nil
 	}
-	return r.recheck(ctx)
+	return r.checkStillRunningFunc(ctx)
 }
 
 // Result describes what a run did.
@@ -129,7 +129,7 @@ type Result struct {
 	// Forced lists the services whose tasks the run has replaced, because the swarm had stopped restarting them.
 	Forced []string
 
-	recheck func(context.Context) error // recheck implements CheckStillRunning. It is nil if the run waited for nothing.
+	checkStillRunningFunc func(context.Context) error // recheck implements CheckStillRunning. It is nil if the run waited for nothing.
 }
 
 var (
@@ -159,13 +159,13 @@ type Approval struct {
 	AtWork bool
 }
 
-// NeedsApproval returns the sorted codes that must be approved before a plan runs: those of destructive hazards and of
+// CodesNeedingApproval returns the sorted codes that must be approved before a plan runs: those of destructive hazards and of
 // every hazard of a destructive step, and "step:N" for a destructive step without a hazard. The result is empty if
 // nothing is destructive.
-func NeedsApproval(p *plan.Plan) []string {
+func CodesNeedingApproval(p *plan.Plan) []string {
 	var need []string
 	add := func(s string) {
-		need = lists.AppendNew(need, s)
+		need = lists.AppendIfAbsent(need, s)
 	}
 	for _, h := range p.Hazards {
 		if row, ok := diag.Lookup(h.Code); ok && row.Class == diag.Destructive {
@@ -191,8 +191,8 @@ func NeedsApproval(p *plan.Plan) []string {
 	return need
 }
 
-// WithFault returns the request with a hook by which a test can interrupt or fail journal writes.
-func WithFault(q Request, f journal.Fault) Request {
-	q.fault = f
+// WithJournalWriteTestHook returns the request with a hook by which a test can interrupt or fail journal writes.
+func WithJournalWriteTestHook(q Request, f journal.Fault) Request {
+	q.journalWriteTestHook = f
 	return q
 }

@@ -23,7 +23,7 @@ type Run struct {
 	Observer ports.Observer
 	Clock    ports.Clock
 	Sink     ports.Sink
-	Optional Optional
+	Optional OptionalPorts
 
 	Request  Request
 	Plan     *plan.Plan
@@ -31,16 +31,16 @@ type Run struct {
 	Progress *progress.Tracker
 	Result   Result
 
-	Seen           *state.State // Seen is the latest observation.
-	LastKnownSwarm *state.Swarm // LastKnownSwarm is the swarm from the latest observation in which a manager answered.
-	PendingChecks  *state.Owed  // PendingChecks holds the run's pending checks of applications, or nil if there are none.
+	LatestObservation *state.State // Seen is the latest observation.
+	LastKnownSwarm    *state.Swarm // LastKnownSwarm is the swarm from the latest observation in which a manager answered.
+	PendingChecks     *state.Owed  // PendingChecks holds the run's pending checks of applications, or nil if there are none.
 
-	IsAbandoning      bool // IsAbandoning is set while the run is being abandoned and its changes are undone.
-	Interrupted       bool // Interrupted is set once the operator has asked to stop.
-	wasFinishedBefore bool // wasFinishedBefore is set if an earlier run has finished the same plan.
-	hasPlannedChecks  bool // hasPlannedChecks is set once PendingChecks includes the plan's checks.
-	hasRecordedChecks bool // hasRecordedChecks is set once the state record includes the plan's checks.
-	hasRestoredLabels bool
+	IsAbandoning                bool // IsAbandoning is set while the run is being abandoned and its changes are undone.
+	Interrupted                 bool // Interrupted is set once the operator has asked to stop.
+	wasPlanFinishedByEarlierRun bool // wasPlanFinishedByEarlierRun is set if an earlier run has finished the same plan.
+	hasMergedPlanChecks         bool // hasMergedPlanChecks is set once PendingChecks includes the plan's checks.
+	hasPersistedPlanChecks      bool // hasPersistedPlanChecks is set once the state record includes the plan's checks.
+	hasRestoredLabels           bool
 }
 
 // OpenJournal opens the plan's journal. forget returns the IDs of the steps that must be repeated when the step first
@@ -51,8 +51,8 @@ func (r *Run) OpenJournal(sequences *progress.Sequences, forget func(first int) 
 		return runerr.JournalFailed(err)
 	}
 	r.Progress = progress.Track(r.Plan, sequences, r.Journal)
-	r.Journal.Fault = r.Request.fault
-	r.wasFinishedBefore = !r.Journal.FinishedAt.IsZero()
+	r.Journal.Fault = r.Request.journalWriteTestHook
+	r.wasPlanFinishedByEarlierRun = !r.Journal.FinishedAt.IsZero()
 	r.Result.Journal = r.Journal.Dir
 	return nil
 }
@@ -66,36 +66,38 @@ func (r *Run) ObserveWith(ctx context.Context, observe func(context.Context) (*s
 	if err != nil {
 		return err
 	}
-	r.Seen = st
+	r.LatestObservation = st
 	if st.Swarm != nil {
 		r.LastKnownSwarm = st.Swarm
 	}
-	r.learnSwarmID()
+	r.copyCreatedSwarmIDIntoPlan()
 	return nil
 }
 
-// learnSwarmID sets the swarm ID in the run's copy of the plan, once the plan's first step has created the swarm.
-func (r *Run) learnSwarmID() {
+// copyCreatedSwarmIDIntoPlan sets the swarm ID in the run's copy of the plan, once the plan's first step has created the swarm.
+func (r *Run) copyCreatedSwarmIDIntoPlan() {
 	if !r.Plan.Creates() || r.Plan.SwarmID != "" {
 		return
 	}
-	if first := r.Plan.Steps[0]; r.Journal.Intended(first.ID) || r.wasFinishedBefore {
-		known, h := *r.Plan, r.Host(first.Node)
+	if first := r.Plan.Steps[0]; r.Journal.Intended(first.ID) || r.wasPlanFinishedByEarlierRun {
+		known, h := *r.Plan, r.LastObservedHost(first.Node)
 		known.SwarmID = h.SwarmID()
 		r.Plan = &known
 	}
 }
 
-// Host returns a node's host as last observed, or the zero value if the node is unknown.
-func (r *Run) Host(node string) state.Host {
-	if h := r.Seen.Host(node); h != nil {
+// LastObservedHost returns a node's host as last observed, or the zero value if the node is unknown.
+func (r *Run) LastObservedHost(node string) state.Host {
+	if h := r.LatestObservation.Host(node); h != nil {
 		return *h
 	}
 	return state.Host{}
 }
 
 // SwarmNode returns the swarm's entry for a node ID in the latest observation, or nil if there is none.
-func (r *Run) SwarmNode(nodeID string) *state.SwarmNode { return FindSwarmNode(r.Seen, nodeID) }
+func (r *Run) SwarmNode(nodeID string) *state.SwarmNode {
+	return FindSwarmNode(r.LatestObservation, nodeID)
+}
 
 // FindSwarmNode returns the swarm's entry for a node ID in an observation, or nil if there is none.
 func FindSwarmNode(st *state.State, nodeID string) *state.SwarmNode {
@@ -107,18 +109,18 @@ func FindSwarmNode(st *state.State, nodeID string) *state.SwarmNode {
 
 // IsUnreachable reports whether the latest observation failed to reach the named host.
 func (r *Run) IsUnreachable(name string) bool {
-	h := r.Seen.Host(name)
+	h := r.LatestObservation.Host(name)
 	return h == nil || h.Looked != state.Present
 }
 
 // NodesWithRunningEngine returns the nodes whose engines answered when they were last observed.
 func (r *Run) NodesWithRunningEngine() []string {
-	answering := lists.Filter(r.Seen.Hosts, func(h state.Host) bool { return h.Engine.Answered == state.Present })
+	answering := lists.Filter(r.LatestObservation.Hosts, func(h state.Host) bool { return h.Engine.Answered == state.Present })
 	return lists.Map(answering, func(h state.Host) string { return h.Name })
 }
 
-// StartsEpoch reports whether the epoch is the new one that this plan's recovery starts.
-func (r *Run) StartsEpoch(epoch string) bool {
+// IsEpochStartedByPlan reports whether the epoch is the new one that this plan's recovery starts.
+func (r *Run) IsEpochStartedByPlan(epoch string) bool {
 	return r.Plan.Recovery != nil && epoch != "" && r.Plan.Recovery.ID == epoch
 }
 
@@ -142,7 +144,7 @@ func (r *Run) Note(s plan.Step, format string, args ...any) {
 	})
 }
 
-// EmitNote emits the text as a note and returns nil. It can replace Task.RecordComplaint where a problem must not fail
+// EmitNote emits the text as a note and returns nil. It can replace Task.JournalDeferredFailure where a problem must not fail
 // the run.
 func (r *Run) EmitNote(text string) error {
 	r.Emit(ports.Event{Type: ports.Note, Text: text})
@@ -173,11 +175,15 @@ func (r *Run) Sleep(ctx context.Context, d time.Duration) error {
 }
 
 // SetStillRunningCheck sets the function that Result.CheckStillRunning calls.
-func (r *Run) SetStillRunningCheck(recheck func(context.Context) error) { r.Result.recheck = recheck }
+func (r *Run) SetStillRunningCheck(recheck func(context.Context) error) {
+	r.Result.checkStillRunningFunc = recheck
+}
 
 // IsRerunOfFinishedPlan reports whether an earlier run has finished the same plan, and this attempt has not begun any
 // step.
-func (r *Run) IsRerunOfFinishedPlan() bool { return r.wasFinishedBefore && !r.Journal.EverActed }
+func (r *Run) IsRerunOfFinishedPlan() bool {
+	return r.wasPlanFinishedByEarlierRun && !r.Journal.EverActed
+}
 
 // AlreadyAppliedChange returns the change that makes a plan stale because it was already applied.
 func (r *Run) AlreadyAppliedChange() plan.Change {
@@ -185,9 +191,9 @@ func (r *Run) AlreadyAppliedChange() plan.Change {
 		r.Journal.FinishedAt.UTC().Format(time.RFC3339))
 }
 
-// BeganRecently reports whether the run began within an hour of the current time. It uses the absolute difference, so
+// BeganWithinAnHour reports whether the run began within an hour of the current time. It uses the absolute difference, so
 // that a clock that was days ahead does not cause days of waiting.
-func (r *Run) BeganRecently() bool {
+func (r *Run) BeganWithinAnHour() bool {
 	return r.Clock.Now().Sub(r.Journal.BeganAt).Abs() < MaxBackupDataAge
 }
 
@@ -246,34 +252,34 @@ func RestoresData(p *plan.Plan) bool {
 }
 
 const (
-	// CallTimeout limits a single call to a host, so that a hanging connection does not use up the step's whole
+	// HostCallTimeout limits a single call to a host, so that a hanging connection does not use up the step's whole
 	// timeout.
-	CallTimeout = 30 * time.Second
+	HostCallTimeout = 30 * time.Second
 	// ProgressInterval is the minimum interval between progress events.
 	ProgressInterval = time.Second
 	// FastPollingPeriod is how long a restore polls at a higher rate at the start of a wait. Applications are down
 	// then, and most tasks end within this time.
 	FastPollingPeriod = 2 * time.Second
-	// InactiveGracePeriod is how long a systemd unit must be seen inactive before it counts as ended, because systemd
+	// SystemdUnitInactiveGracePeriod is how long a systemd unit must be seen inactive before it counts as ended, because systemd
 	// may report a change slightly early or late.
-	InactiveGracePeriod = 5 * time.Second
+	SystemdUnitInactiveGracePeriod = 5 * time.Second
 )
 
 // IsSwarmLost reports whether no manager answers for the swarm of a resumed run, and no remaining step would bring one
 // back.
 func (r *Run) IsSwarmLost() bool {
-	if !r.Result.Resumed || r.Seen.Swarm != nil {
+	if !r.Result.Resumed || r.LatestObservation.Swarm != nil {
 		return false
 	}
-	if r.hasLostRecoveredState() || r.hasLostAllManagers() {
+	if r.hasLostRecoveredState() || r.haveAllManagersLostSwarmState() {
 		return true
 	}
 	needsSwarm := r.Plan.Recovery != nil || len(r.Plan.Fingerprint.Managers) > 0
-	return needsSwarm && !r.Progress.AllDone() && !slices.ContainsFunc(r.Plan.Steps, r.bringsSwarmUp)
+	return needsSwarm && !r.Progress.AllDone() && !slices.ContainsFunc(r.Plan.Steps, r.isUnfinishedSwarmStartStep)
 }
 
-// bringsSwarmUp reports whether a step is unfinished and may be the reason why no manager answers yet.
-func (r *Run) bringsSwarmUp(s plan.Step) bool {
+// isUnfinishedSwarmStartStep reports whether a step is unfinished and may be the reason why no manager answers yet.
+func (r *Run) isUnfinishedSwarmStartStep(s plan.Step) bool {
 	recovery, q := r.Plan.Recovery, r.Progress.ByStep[s.ID]
 	switch {
 	case r.Journal.Done(s.ID):
@@ -291,9 +297,9 @@ func (r *Run) bringsSwarmUp(s plan.Step) bool {
 	return (copiesOnlyManager || readsDataUnderOneManager) && r.Progress.Open(q)
 }
 
-// WithoutAlreadyDone returns the changes that make a plan stale. It drops those that only mean that somebody else has
+// WithoutAlreadyDoneChanges returns the changes that make a plan stale. It drops those that only mean that somebody else has
 // already done a step.
-func WithoutAlreadyDone(changes []plan.Change) []plan.Change {
+func WithoutAlreadyDoneChanges(changes []plan.Change) []plan.Change {
 	return slices.DeleteFunc(changes, func(c plan.Change) bool { return c.Kind == plan.AlreadyDone })
 }
 
@@ -304,16 +310,16 @@ func (r *Run) hasLostRecoveredState() bool {
 	if r.Plan.Recovery == nil || r.Plan.Recovery.Node == "" || slices.ContainsFunc(r.Plan.Steps, isStateToCome) {
 		return false
 	}
-	h := r.Seen.Host(r.Plan.Recovery.Node)
-	isUndeclared := h == nil && len(r.Seen.Hosts) > 0
+	h := r.LatestObservation.Host(r.Plan.Recovery.Node)
+	isUndeclared := h == nil && len(r.LatestObservation.Hosts) > 0
 	return isUndeclared || h != nil && h.Fresh()
 }
 
-// hasLostAllManagers reports whether all managers of the plan's swarm were observed without swarm state, and the plan
+// haveAllManagersLostSwarmState reports whether all managers of the plan's swarm were observed without swarm state, and the plan
 // has no recovery step.
-func (r *Run) hasLostAllManagers() bool {
+func (r *Run) haveAllManagersLostSwarmState() bool {
 	for _, m := range r.Plan.Fingerprint.Managers {
-		if h := r.Seen.Host(m.Name); h == nil || !h.Fresh() {
+		if h := r.LatestObservation.Host(m.Name); h == nil || !h.Fresh() {
 			return false
 		}
 	}

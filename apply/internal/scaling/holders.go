@@ -24,7 +24,7 @@ import (
 // pruneProtection tracks the placeholder containers that protect the volumes and images of stopped workloads from a
 // prune.
 type pruneProtection struct {
-	protectedServices []string // protectedServices lists the services whose holders this run has started.
+	servicesWithOwnPlaceholders []string // servicesWithOwnPlaceholders lists the services whose holders this run has started.
 	// scaledServices lists the services that this run has scaled. Their holders may be from an earlier run.
 	scaledServices []string
 	protectedNodes []string // protectedNodes lists the nodes on which this run protects the volumes of all tasks.
@@ -42,14 +42,14 @@ func (t *Task) NotePruneProtectionFailure(err error) {
 // be scaled to 0.
 func (t *Task) protectServicesFromPrune(ctx context.Context, services []string) {
 	services = lists.Filter(services, func(name string) bool {
-		return !slices.Contains(t.services.protection.protectedServices, name)
+		return !slices.Contains(t.services.protection.servicesWithOwnPlaceholders, name)
 	})
 	if t.services.ImageHolders == nil || len(services) == 0 {
 		return
 	}
-	t.services.protection.protectedServices = append(t.services.protection.protectedServices, services...)
-	t.services.ReleaseHoldersLater(services...)
-	for _, err := range EachNode(t.NodesWithRunningEngine(), func(_ int, node string) error {
+	t.services.protection.servicesWithOwnPlaceholders = append(t.services.protection.servicesWithOwnPlaceholders, services...)
+	t.services.MarkPlaceholdersForRemoval(services...)
+	for _, err := range ForEachNodeConcurrently(t.NodesWithRunningEngine(), func(_ int, node string) error {
 		return t.services.ImageHolders.HoldImages(ctx, node, services)
 	}) {
 		t.NotePruneProtectionFailure(err)
@@ -58,34 +58,34 @@ func (t *Task) protectServicesFromPrune(ctx context.Context, services []string) 
 
 // ProtectFromPrune starts holder containers on the nodes, which protect the volumes and images in h from a prune. A
 // failure is only noted.
-func (t *Task) ProtectFromPrune(ctx context.Context, h ports.Hold, nodes ...string) {
-	for _, err := range EachNode(nodes, func(_ int, node string) error { return t.Optional.StartHolders(ctx, node, h) }) {
+func (t *Task) ProtectFromPrune(ctx context.Context, h ports.PruneProtectionRequest, nodes ...string) {
+	for _, err := range ForEachNodeConcurrently(nodes, func(_ int, node string) error { return t.Optional.StartHolders(ctx, node, h) }) {
 		t.NotePruneProtectionFailure(err)
 	}
 }
 
-// ProtectPermanentlyStopped protects the volumes from a prune whose services or containers the step stops permanently.
-func (t *Task) ProtectPermanentlyStopped(ctx context.Context) {
+// ProtectPermanentlyStoppedVolumes protects the volumes from a prune whose services or containers the step stops permanently.
+func (t *Task) ProtectPermanentlyStoppedVolumes(ctx context.Context) {
 	for _, c := range t.Step.Containers {
 		if t.Step.Kind == plan.StopContainers && !c.Start {
-			t.ProtectFromPrune(ctx, ports.Hold{StoppedContainer: c.Name, Containers: []string{c.Name}}, t.Step.Node)
+			t.ProtectFromPrune(ctx, ports.PruneProtectionRequest{StoppedContainer: c.Name, ContainerNames: []string{c.Name}}, t.Step.Node)
 		}
 	}
-	if t.Step.Adapt == nil || t.Seen.Swarm == nil {
+	if t.Step.Adapt == nil || t.LatestObservation.Swarm == nil {
 		return
 	}
 	for _, name := range t.Step.Adapt.Stopped {
-		if a := t.Seen.Swarm.Application(name); a != nil {
+		if a := t.LatestObservation.Swarm.Application(name); a != nil {
 			mounts := lists.Filter(a.Mounts, func(m state.DataMount) bool { return m.Type == state.MountVolume })
 			volumes := lists.Map(mounts, func(m state.DataMount) string { return m.Source })
-			t.ProtectFromPrune(ctx, ports.Hold{StoppedService: name, Volumes: volumes}, t.NodesWithRunningEngine()...)
+			t.ProtectFromPrune(ctx, ports.PruneProtectionRequest{StoppedService: name, Volumes: volumes}, t.NodesWithRunningEngine()...)
 		}
 	}
 }
 
 // ProtectRestoredVolumes protects the existing volumes that the plan restores from a prune, with one holder container
 // for each node and restore. A volume that a step creates gets its holder from that step.
-func (r *Services) ProtectRestoredVolumes(ctx context.Context) error {
+func (r *ServiceScaler) ProtectRestoredVolumes(ctx context.Context) error {
 	steps := lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.RestoreVolume && s.DataRestore.Volume != "" &&
 			slices.Contains(r.NodesWithRunningEngine(), s.Node)
@@ -94,14 +94,14 @@ func (r *Services) ProtectRestoredVolumes(ctx context.Context) error {
 	parallel.Each(groups, parallel.Unlimited, func(group []plan.Step) {
 		volumes := lists.Map(group, func(s plan.Step) string { return s.DataRestore.Volume })
 		// The step of each volume tries again, and reports a failure.
-		_ = r.Optional.StartHolders(ctx, group[0].Node, ports.Hold{Restore: group[0].DataRestore.ID, Volumes: volumes})
+		_ = r.Optional.StartHolders(ctx, group[0].Node, ports.PruneProtectionRequest{RestoreID: group[0].DataRestore.ID, Volumes: volumes})
 	})
 	return ctx.Err()
 }
 
 // ProtectVolumesForRecovery protects the volumes of all tasks from a prune before a recovery step. An engine removes
 // its task containers when it leaves its swarm, or finds itself in a new one.
-func (r *Services) ProtectVolumesForRecovery(ctx context.Context, next plan.Step) {
+func (r *ServiceScaler) ProtectVolumesForRecovery(ctx context.Context, next plan.Step) {
 	if !next.OfRecovery() || next.Kind == plan.AwaitServices {
 		return
 	}
@@ -112,32 +112,32 @@ func (r *Services) ProtectVolumesForRecovery(ctx context.Context, next plan.Step
 		return !slices.Contains(r.protection.protectedNodes, node)
 	})
 	r.protection.protectedNodes = append(r.protection.protectedNodes, nodes...)
-	r.task(next).ProtectFromPrune(ctx, ports.Hold{Restore: next.Recovery, AllTasks: true}, nodes...)
+	r.task(next).ProtectFromPrune(ctx, ports.PruneProtectionRequest{RestoreID: next.Recovery, IncludesAllTaskVolumes: true}, nodes...)
 }
 
-// ReleaseHoldersLater marks the services' holder containers for removal at the end of the run.
-func (r *Services) ReleaseHoldersLater(services ...string) {
+// MarkPlaceholdersForRemoval marks the services' holder containers for removal at the end of the run.
+func (r *ServiceScaler) MarkPlaceholdersForRemoval(services ...string) {
 	r.protection.scaledServices = append(r.protection.scaledServices, services...)
 }
 
-// holderReleaseTimeout is how long a successful run waits for services' tasks just to remove their holder containers.
-const holderReleaseTimeout = 30 * time.Second
+// placeholderRemovalTaskTimeout is how long a successful run waits for services' tasks just to remove their holder containers.
+const placeholderRemovalTaskTimeout = 30 * time.Second
 
 // ReleaseHolders removes the holder containers that are no longer needed, including those of earlier runs. If wait is
 // set, it first waits briefly for the tasks of the services that this run has scaled.
-func (r *Services) ReleaseHolders(ctx context.Context, wait bool) {
-	if r.ImageHolders == nil || r.Data == nil || r.Seen == nil || ctx.Err() != nil {
+func (r *ServiceScaler) ReleaseHolders(ctx context.Context, wait bool) {
+	if r.ImageHolders == nil || r.Data == nil || r.LatestObservation == nil || ctx.Err() != nil {
 		return
 	}
 	for _, s := range r.Plan.Steps {
 		// A recovery restores a service's volumes after it has stopped the service.
 		if s.Adapt != nil && r.Journal.Done(s.ID) {
-			r.task(s).ProtectPermanentlyStopped(ctx)
+			r.task(s).ProtectPermanentlyStoppedVolumes(ctx)
 		}
 	}
 	nodes := r.NodesWithRunningEngine()
-	held := make([][]state.HolderOwner, len(nodes))
-	failed := EachNode(nodes, func(i int, node string) (err error) {
+	held := make([][]state.PlaceholderContainerOwner, len(nodes))
+	failed := ForEachNodeConcurrently(nodes, func(i int, node string) (err error) {
 		held[i], err = r.Optional.ListHolders(ctx, node)
 		return err
 	})
@@ -145,10 +145,10 @@ func (r *Services) ReleaseHolders(ctx context.Context, wait bool) {
 	if len(r.protection.scaledServices) == 0 {
 		failed = nil
 	}
-	owners := lists.AppendNew(nil, slices.Concat(held...)...)
-	unneeded, lacking := r.filterHoldersWithTasks(ctx, r.releasableHolders(ctx, owners), wait)
-	failed = append(failed, EachNode(nodes, func(i int, node string) error {
-		released := lists.Filter(held[i], func(h state.HolderOwner) bool { return slices.Contains(unneeded, h) })
+	owners := lists.AppendIfAbsent(nil, slices.Concat(held...)...)
+	unneeded, lacking := r.ownersWhoseServicesHaveTasks(ctx, r.ownersNoLongerKeptStopped(ctx, owners), wait)
+	failed = append(failed, ForEachNodeConcurrently(nodes, func(i int, node string) error {
+		released := lists.Filter(held[i], func(h state.PlaceholderContainerOwner) bool { return slices.Contains(unneeded, h) })
 		if len(released) == 0 {
 			return nil
 		}
@@ -170,21 +170,21 @@ func (r *Services) ReleaseHolders(ctx context.Context, wait bool) {
 	}
 }
 
-func (r *Services) hasScaled(h state.HolderOwner) bool {
-	return slices.Contains(r.protection.scaledServices, h.Service)
+func (r *ServiceScaler) hasScaled(h state.PlaceholderContainerOwner) bool {
+	return slices.Contains(r.protection.scaledServices, h.TemporarilyStoppedService)
 }
 
-// isOwnRestore reports whether a holder belongs to a restore or recovery of this run.
-func (r *Services) isOwnRestore(h state.HolderOwner) bool {
-	return h.Restore != "" && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Recovery == h.Restore || s.RestoresData() && s.DataRestore.ID == h.Restore
+// belongsToThisRunsRestore reports whether a holder belongs to a restore or recovery of this run.
+func (r *ServiceScaler) belongsToThisRunsRestore(h state.PlaceholderContainerOwner) bool {
+	return h.RestoreID != "" && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+		return s.Recovery == h.RestoreID || s.RestoresData() && s.DataRestore.ID == h.RestoreID
 	})
 }
 
-// releasableHolders returns the holders whose workloads neither this run nor another one keeps stopped. The caller has
+// ownersNoLongerKeptStopped returns the holders whose workloads neither this run nor another one keeps stopped. The caller has
 // listed the holders before this method observes the swarm, so a run that started one has either ended or holds the
 // cluster lock.
-func (r *Services) releasableHolders(ctx context.Context, owners []state.HolderOwner) []state.HolderOwner {
+func (r *ServiceScaler) ownersNoLongerKeptStopped(ctx context.Context, owners []state.PlaceholderContainerOwner) []state.PlaceholderContainerOwner {
 	scaled := lists.Filter(owners, r.hasScaled)
 	// A cut-over releases its holders when it ends. A copy ahead can't leave that to a cut-over, which may never follow.
 	isLeftToCutOver := r.Plan.Move != nil && r.Plan.Move.Stage != document.StageAhead
@@ -195,18 +195,18 @@ func (r *Services) releasableHolders(ctx context.Context, owners []state.HolderO
 	if err != nil {
 		return scaled
 	}
-	return lists.Filter(owners, func(h state.HolderOwner) bool {
+	return lists.Filter(owners, func(h state.PlaceholderContainerOwner) bool {
 		swarm := seen.Swarm
 		switch {
 		case r.hasScaled(h):
 			return true
-		case r.isOwnRestore(h) && r.Journal.Unfinished:
+		case r.belongsToThisRunsRestore(h) && r.Journal.Unfinished:
 			return false
 		case swarm == nil:
-			return r.isOwnRestore(h) && (r.IsAbandoning || !r.Journal.EverActed)
-		case swarm.KeepsStopped(h):
+			return r.belongsToThisRunsRestore(h) && (r.IsAbandoning || !r.Journal.EverActed)
+		case swarm.RecordsOwnerAsStopped(h):
 			return false
-		case r.isOwnRestore(h):
+		case r.belongsToThisRunsRestore(h):
 			return true
 		}
 		isOtherRunActive := swarm.Lock != nil && !r.Locks.HoldsCluster() || swarm.Move.IsOpen()
@@ -214,28 +214,28 @@ func (r *Services) releasableHolders(ctx context.Context, owners []state.HolderO
 	})
 }
 
-// filterHoldersWithTasks returns the holders that can be removed because no service of theirs lacks tasks. lacking
+// ownersWhoseServicesHaveTasks returns the holders that can be removed because no service of theirs lacks tasks. lacking
 // names the services that this run has scaled and that still lack tasks.
-func (r *Services) filterHoldersWithTasks(
+func (r *ServiceScaler) ownersWhoseServicesHaveTasks(
 	ctx context.Context,
-	owners []state.HolderOwner,
+	owners []state.PlaceholderContainerOwner,
 	wait bool,
-) (rest []state.HolderOwner, lacking []string) {
+) (rest []state.PlaceholderContainerOwner, lacking []string) {
 	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{}})
 	deadline := r.Clock.Now()
 	if wait {
-		deadline = deadline.Add(holderReleaseTimeout)
+		deadline = deadline.Add(placeholderRemovalTaskTimeout)
 	}
 	for _, h := range owners {
 		switch {
-		case h.StoppedService != "" && !t.isUp(ctx, h.StoppedService):
-		case h.Service == "", !r.hasScaled(h) && t.isUp(ctx, h.Service):
+		case h.PermanentlyStoppedService != "" && !t.isRunningOrRemoved(ctx, h.PermanentlyStoppedService):
+		case h.TemporarilyStoppedService == "", !r.hasScaled(h) && t.isRunningOrRemoved(ctx, h.TemporarilyStoppedService):
 			rest = append(rest, h)
 		case !r.hasScaled(h):
-		case t.AwaitTasks(ctx, h.Service, "a container protects its volumes from pruning", deadline):
+		case t.AwaitServiceRunningOrRemoved(ctx, h.TemporarilyStoppedService, "a container protects its volumes from pruning", deadline):
 			rest = append(rest, h)
 		default:
-			lacking = append(lacking, h.Service)
+			lacking = append(lacking, h.TemporarilyStoppedService)
 		}
 	}
 	slices.Sort(lacking)

@@ -12,25 +12,25 @@ import (
 
 // ConstrainToJoinedNodes constrains the services that wait for a declared node to the node ID that its host got when it
 // joined. If that fails the services stay unscheduled, and the next plan sets their constraints.
-func (r *Services) ConstrainToJoinedNodes(ctx context.Context) {
-	mayAct := r.Applications != nil && r.Seen.Swarm != nil && r.Locks.MayAct() == nil
+func (r *ServiceScaler) ConstrainToJoinedNodes(ctx context.Context) {
+	mayAct := r.Applications != nil && r.LatestObservation.Swarm != nil && r.Locks.MayAct() == nil
 	if !mayAct || !r.mayServiceAwaitNodeJoin() {
 		return
 	}
-	if err := r.Observe(ctx); err != nil || r.Seen.Swarm == nil {
+	if err := r.Observe(ctx); err != nil || r.LatestObservation.Swarm == nil {
 		return
 	}
-	for _, s := range r.Seen.Swarm.Services {
-		h := r.Seen.Host(s.Home.Block())
+	for _, s := range r.LatestObservation.Swarm.Services {
+		h := r.LatestObservation.Host(s.Home.Block())
 		if h == nil {
 			continue
 		}
 		home := state.Home(h.Engine.NodeID)
-		if n := r.HomeNode(home); n == nil || !n.Ready() {
+		if n := r.SwarmNodeForHome(home); n == nil || !n.Ready() {
 			continue
 		}
 		t := r.task(plan.Step{Kind: plan.TieService, TimeoutSeconds: 60})
-		if _, err := t.AdaptService(ctx, "Changing the constraints of", s.Name, ports.Adaptation{Tie: &home}); err != nil {
+		if _, err := t.AdaptServiceIfExists(ctx, "Changing the constraints of", s.Name, ports.Adaptation{Tie: &home}); err != nil {
 			r.Emit(ports.Event{
 				Type: ports.Note,
 				Text: s.Name + " can't be scheduled until the next plan ties it to " + h.Name + ": " + err.Error(),
@@ -41,9 +41,9 @@ func (r *Services) ConstrainToJoinedNodes(ctx context.Context) {
 
 // mayServiceAwaitNodeJoin reports whether a service may be waiting for a declared node to join, according to the
 // observation or the plan.
-func (r *Services) mayServiceAwaitNodeJoin() bool {
-	homes := slices.Collect(maps.Values(r.Homes))
-	for _, s := range r.Seen.Swarm.Services {
+func (r *ServiceScaler) mayServiceAwaitNodeJoin() bool {
+	homes := slices.Collect(maps.Values(r.VolumeNodeByService))
+	for _, s := range r.LatestObservation.Swarm.Services {
 		homes = append(homes, s.Home)
 	}
 	if r.Plan.Recovery != nil {

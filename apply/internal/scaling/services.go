@@ -25,31 +25,31 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Services stops and restarts services for a run, and tracks the services that the run has scaled.
-type Services struct {
-	*step.Shared
+// ServiceScaler stops and restarts services for a run, and tracks the services that the run has scaled.
+type ServiceScaler struct {
+	*step.SharedRunState
 	Data         ports.Data
 	Applications ports.Applications
 	ImageHolders ports.ImageHolders
 
-	// Homes maps each service to the node that holds its volumes. Volumes are local to a node, so a stopped service is
+	// VolumeNodeByService maps each service to the node that holds its volumes. Volumes are local to a node, so a stopped service is
 	// constrained to that node (state.HomeIn) until its tasks run there again.
-	Homes map[string]state.Home
-	// SlotHomes maps each replicated service to the node of each of its slots, in slot order.
-	SlotHomes map[string][]state.Home
-	// Constrained lists the services that are scaled back up but may still have their temporary node constraint.
-	Constrained []string
-	// HasAwaitedAll is set once a step has waited for all services.
-	HasAwaitedAll bool
-	// ReportMisplaced fails the run for a service that has started on a node without its data. The resume step of a
+	VolumeNodeByService map[string]state.Home
+	// SlotNodesByService maps each replicated service to the node of each of its slots, in slot order.
+	SlotNodesByService map[string][]state.Home
+	// TemporarilyConstrainedServices lists the services that are scaled back up but may still have their temporary node constraint.
+	TemporarilyConstrainedServices []string
+	// HasAwaitedAllServices is set once a step has waited for all services.
+	HasAwaitedAllServices bool
+	// FailRunForMisplacedService fails the run for a service that has started on a node without its data. The resume step of a
 	// restore into a running swarm sets it. If it is nil, such a service is only noted.
-	ReportMisplaced func(text string) error
+	FailRunForMisplacedService func(text string) error
 
-	// OnlyDisposable marks the services whose data on their node in Homes is all disposable. They may start elsewhere.
-	OnlyDisposable map[string]bool
+	// HasOnlyDisposableDataByService marks the services whose data on their node in Homes is all disposable. They may start elsewhere.
+	HasOnlyDisposableDataByService map[string]bool
 
-	// resumedAfterCrash lists the services that a crashed run had left at 0, and this run has scaled up.
-	resumedAfterCrash []string
+	// servicesResumedAfterCrashedRun lists the services that a crashed run had left at 0, and this run has scaled up.
+	servicesResumedAfterCrashedRun []string
 	// hasResumedAfterRecovery is set once the stopped services of a recovered swarm were scaled up.
 	hasResumedAfterRecovery bool
 	protection              pruneProtection
@@ -58,13 +58,13 @@ type Services struct {
 // Task stops, restarts and changes services on behalf of one step.
 type Task struct {
 	*step.Task
-	services *Services
+	services *ServiceScaler
 }
 
 // ForStep returns a Task that acts on services on behalf of the given step.
-func (r *Services) ForStep(t *step.Task) *Task { return &Task{t, r} }
+func (r *ServiceScaler) ForStep(t *step.Task) *Task { return &Task{t, r} }
 
-func (r *Services) task(s plan.Step) *Task { return r.ForStep(r.NewTask(s)) }
+func (r *ServiceScaler) task(s plan.Step) *Task { return r.ForStep(r.NewTask(s)) }
 
 // ServiceRequest returns the request that ports get for an operation on the named service.
 func (t *Task) ServiceRequest(name string) ports.Shape {
@@ -76,13 +76,13 @@ func (t *Task) ServiceRequest(name string) ports.Shape {
 		Engines: t.NodesWithRunningEngine(),
 		Service: name,
 		Scale:   t.Journal.Rested[name],
-		Slots:   t.services.SlotHomes[name],
+		Slots:   t.services.SlotNodesByService[name],
 	}
 	if t.Step.Data == nil { // only backup steps list the nodes of their sources
 		return s
 	}
 	for _, d := range t.Step.Data.Sources {
-		if h := t.Seen.Host(d.Node); h != nil && h.Engine.NodeID != "" && !slices.Contains(s.DataOn, h.Engine.NodeID) {
+		if h := t.LatestObservation.Host(d.Node); h != nil && h.Engine.NodeID != "" && !slices.Contains(s.DataOn, h.Engine.NodeID) {
 			s.DataOn = append(s.DataOn, h.Engine.NodeID)
 		}
 	}
@@ -95,12 +95,12 @@ func (t *Task) ChangeService(
 	doing, name string,
 	change func(context.Context, ports.Shape) error,
 ) error {
-	return t.ChangeSwarm(ctx, doing, func(ctx context.Context) error { return change(ctx, t.ServiceRequest(name)) })
+	return t.ChangeSwarmWithRetry(ctx, doing, func(ctx context.Context) error { return change(ctx, t.ServiceRequest(name)) })
 }
 
-// AdaptService applies a change to one service, and returns descriptions of what was changed. A service that no longer
+// AdaptServiceIfExists applies a change to one service, and returns descriptions of what was changed. A service that no longer
 // exists is not an error.
-func (t *Task) AdaptService(
+func (t *Task) AdaptServiceIfExists(
 	ctx context.Context,
 	doing, name string,
 	change ports.Adaptation,
@@ -116,36 +116,36 @@ func (t *Task) AdaptService(
 	return changes, err
 }
 
-// IsQuiesced reports whether a service that was scaled to 0 has no tasks left, with a description of its state.
-func (t *Task) IsQuiesced(ctx context.Context, name string) (bool, string, error) {
-	return t.QuerySwarm(ctx, func(ctx context.Context) (bool, string, error) {
+// HasNoTasksLeft reports whether a service that was scaled to 0 has no tasks left, with a description of its state.
+func (t *Task) HasNoTasksLeft(ctx context.Context, name string) (bool, string, error) {
+	return t.QueryOnceAndRefreshManagers(ctx, func(ctx context.Context) (bool, string, error) {
 		return t.services.Data.ServiceQuiesced(ctx, t.ServiceRequest(name))
 	})
 }
 
-// IsResumed reports whether a service runs its tasks again, with a description of its state.
-func (t *Task) IsResumed(ctx context.Context, name string) (bool, string, error) {
-	return t.QuerySwarm(ctx, func(ctx context.Context) (bool, string, error) {
+// RunsTasksAgain reports whether a service runs its tasks again, with a description of its state.
+func (t *Task) RunsTasksAgain(ctx context.Context, name string) (bool, string, error) {
+	return t.QueryOnceAndRefreshManagers(ctx, func(ctx context.Context) (bool, string, error) {
 		return t.services.Data.ServiceResumed(ctx, t.ServiceRequest(name))
 	})
 }
 
-// Resume scales a service back up, and clears its saved scale in the journal, because its owner may scale it to 0
+// ScaleBackUp scales a service back up, and clears its saved scale in the journal, because its owner may scale it to 0
 // afterwards.
-func (t *Task) Resume(ctx context.Context, s ports.Shape) error {
-	t.services.ReleaseHoldersLater(s.Service)
+func (t *Task) ScaleBackUp(ctx context.Context, s ports.Shape) error {
+	t.services.MarkPlaceholdersForRemoval(s.Service)
 	if err := t.services.Data.ResumeService(ctx, s); err != nil || s.Scale == "" {
 		return err
 	}
 	return t.Run.Record(journal.Record{Type: journal.Rested, Service: s.Service})
 }
 
-// ResumeAll scales every service of the step back up. It returns the services that may still be stopped, and their
+// ScaleAllBackUp scales every service of the step back up. It returns the services that may still be stopped, and their
 // errors.
-func (t *Task) ResumeAll(ctx context.Context) (stopped []string, err error) {
+func (t *Task) ScaleAllBackUp(ctx context.Context) (stopped []string, err error) {
 	var failed []error
 	for i, name := range t.Step.Data.Services {
-		err := t.ChangeService(ctx, "Scaling service "+name+" back up", name, t.Resume)
+		err := t.ChangeService(ctx, "Scaling service "+name+" back up", name, t.ScaleBackUp)
 		switch {
 		case ctx.Err() != nil || t.Locks.MayAct() != nil:
 			return append(stopped, t.Step.Data.Services[i:]...), errors.Join(append(failed, ctx.Err(), t.Locks.MayAct())...)
@@ -162,16 +162,16 @@ func (t *Task) ResumeAll(ctx context.Context) (stopped []string, err error) {
 
 // isScaledUp reports whether a service is observed to be scaled up again.
 func (t *Task) isScaledUp(ctx context.Context, name string) bool {
-	_, _, err := t.IsQuiesced(ctx, name)
+	_, _, err := t.HasNoTasksLeft(ctx, name)
 	return runerr.IsA[*ports.NotAtRestError](err)
 }
 
-// AwaitTasks waits until the deadline for a service to run its tasks or be removed, and reports whether that happened.
+// AwaitServiceRunningOrRemoved waits until the deadline for a service to run its tasks or be removed, and reports whether that happened.
 // why is shown as the reason for the wait. An interrupt ends the wait, since nothing is being changed.
-func (t *Task) AwaitTasks(ctx context.Context, name, why string, deadline time.Time) bool {
+func (t *Task) AwaitServiceRunningOrRemoved(ctx context.Context, name, why string, deadline time.Time) bool {
 	isUp, isAnnounced := false, false
-	_ = health.Poll(ctx, t.Clock, deadline, t.Request.PollEvery, func() (bool, error) { // its only error is the context's
-		if isUp = t.isUp(ctx, name); isUp || t.IsStopRequested() {
+	_ = health.PollUntilSteady(ctx, t.Clock, deadline, t.Request.PollEvery, func() (bool, error) { // its only error is the context's
+		if isUp = t.isRunningOrRemoved(ctx, name); isUp || t.IsStopRequested() {
 			return true, nil
 		}
 		if !isAnnounced && t.Clock.Now().Before(deadline) {
@@ -184,23 +184,23 @@ func (t *Task) AwaitTasks(ctx context.Context, name, why string, deadline time.T
 	return isUp
 }
 
-// isUp reports whether a service runs its tasks or no longer exists.
-func (t *Task) isUp(ctx context.Context, name string) bool {
-	up, _, err := t.IsResumed(ctx, name)
+// isRunningOrRemoved reports whether a service runs its tasks or no longer exists.
+func (t *Task) isRunningOrRemoved(ctx context.Context, name string) bool {
+	up, _, err := t.RunsTasksAgain(ctx, name)
 	return (err == nil && up) || runerr.IsA[*ports.NoServiceError](err)
 }
 
-// RestartLeftByEarlierRun scales up the services that an earlier run has left stopped, when this run can't get a
+// ResumeServicesAfterLockFailure scales up the services that an earlier run has left stopped, when this run can't get a
 // repository's lock. A copy into that repository can take hours, and a run that has released the cluster lock no longer
 // needs any service stopped.
-func (r *Services) RestartLeftByEarlierRun(ctx context.Context) {
+func (r *ServiceScaler) ResumeServicesAfterLockFailure(ctx context.Context) {
 	for _, s := range r.Plan.Steps {
 		onlyScalesBack := s.GivesScaleBack() && s.Repository == ""
 		if !r.Locks.HoldsCluster() || !onlyScalesBack || r.Journal.Done(s.ID) {
 			continue
 		}
 		t := r.task(s)
-		if resting, err := t.ResumeAll(ctx); len(resting) > 0 {
+		if resting, err := t.ScaleAllBackUp(ctx); len(resting) > 0 {
 			t.Note(s, "%s may still be scaled to 0: %v", strings.Join(resting, ", "), err)
 		} else {
 			t.Note(s, "Scaled %s back up, which an earlier run had left at 0",
@@ -209,40 +209,40 @@ func (r *Services) RestartLeftByEarlierRun(ctx context.Context) {
 	}
 }
 
-// RestartLeftByDeadRun scales up the services that a crashed run has left stopped. That run seemed active at planning
+// ResumeServicesOfCrashedRun scales up the services that a crashed run has left stopped. That run seemed active at planning
 // time, so the plan has no steps for them, but it must have died if this run holds the cluster lock. The next plan may
 // be a day away.
-func (r *Services) RestartLeftByDeadRun(ctx context.Context) {
+func (r *ServiceScaler) ResumeServicesOfCrashedRun(ctx context.Context) {
 	if !r.Locks.HoldsCluster() || r.Data == nil || r.Plan.Recovery != nil {
 		return
 	}
 	// A run of an older release takes no cluster lock, so it may still be active.
 	isLockedByOlderRelease := func(repo state.Repository) bool { return repo.Lock != nil && !repo.Lock.Cluster }
-	if slices.ContainsFunc(r.Seen.Repositories, isLockedByOlderRelease) {
+	if slices.ContainsFunc(r.LatestObservation.Repositories, isLockedByOlderRelease) {
 		return
 	}
-	r.resumeOrphanedServices(ctx)
+	r.resumeStoppedServicesOutsidePlan(ctx)
 }
 
-// RestartAfterRecovery scales up stopped services once a recovery has brought the swarm back. The plan could not see
+// ResumeServicesAfterRecovery scales up stopped services once a recovery has brought the swarm back. The plan could not see
 // the services that a run had stopped before the loss of the quorum interrupted it.
-func (r *Services) RestartAfterRecovery(ctx context.Context) {
+func (r *ServiceScaler) ResumeServicesAfterRecovery(ctx context.Context) {
 	if r.Plan.Recovery == nil || r.hasResumedAfterRecovery || r.Data == nil {
 		return
 	}
-	if r.Locks.IsReplacingSwarm() || r.Observe(ctx) != nil || r.Seen.Swarm == nil {
+	if r.Locks.IsReplacingSwarm() || r.Observe(ctx) != nil || r.LatestObservation.Swarm == nil {
 		return
 	}
-	if r.Locks.TakePendingClusterLock(ctx) != nil || !r.Locks.OwnsCluster() {
+	if r.Locks.TakePendingClusterLock(ctx) != nil || !r.Locks.HoldsOrSkipsClusterLock() {
 		return
 	}
 	r.hasResumedAfterRecovery = true
-	r.resumeOrphanedServices(ctx)
+	r.resumeStoppedServicesOutsidePlan(ctx)
 }
 
-// resumeOrphanedServices scales up the services that an earlier run has stopped, and that no step of the plan handles.
-func (r *Services) resumeOrphanedServices(ctx context.Context) {
-	names := slices.DeleteFunc(plan.AtRest(r.Seen), func(name string) bool {
+// resumeStoppedServicesOutsidePlan scales up the services that an earlier run has stopped, and that no step of the plan handles.
+func (r *ServiceScaler) resumeStoppedServicesOutsidePlan(ctx context.Context) {
+	names := slices.DeleteFunc(plan.AtRest(r.LatestObservation), func(name string) bool {
 		return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 			if s.Data != nil && slices.Contains(s.Data.Services, name) {
 				return true
@@ -255,58 +255,58 @@ func (r *Services) resumeOrphanedServices(ctx context.Context) {
 	}
 	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: names}, TimeoutSeconds: 60})
 	text := "Scaled these services back up, which an interrupted run had left at 0: " + strings.Join(names, ", ")
-	if resting, err := t.ResumeAll(ctx); len(resting) > 0 {
+	if resting, err := t.ScaleAllBackUp(ctx); len(resting) > 0 {
 		text = fmt.Sprintf("an interrupted run may have left %s scaled to 0. The next plan scales them back up: %v",
 			strings.Join(resting, ", "), err)
 	}
 	r.Emit(ports.Event{Type: ports.Note, Text: text})
-	r.resumedAfterCrash = names
-	r.Constrained = append(r.Constrained, names...)
+	r.servicesResumedAfterCrashedRun = names
+	r.TemporarilyConstrainedServices = append(r.TemporarilyConstrainedServices, names...)
 }
 
 // resumedTasksTimeout is how long the run waits for restarted services before it runs a check command.
 const resumedTasksTimeout = 2 * time.Minute
 
-// AwaitBeforeCheck waits, if next runs a check command, for the tasks of the services that a crashed run had left
+// AwaitResumedBeforeCheckCommand waits, if next runs a check command, for the tasks of the services that a crashed run had left
 // stopped. If the tasks do not start, the check command reports what is missing.
-func (r *Services) AwaitBeforeCheck(ctx context.Context, next plan.Step) {
+func (r *ServiceScaler) AwaitResumedBeforeCheckCommand(ctx context.Context, next plan.Step) {
 	if next.Kind != plan.Check {
 		return
 	}
-	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.resumedAfterCrash}})
+	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.servicesResumedAfterCrashedRun}})
 	late := r.Clock.Now().Add(resumedTasksTimeout)
-	for _, name := range r.resumedAfterCrash {
-		t.AwaitTasks(ctx, name, "a check command runs next", late)
+	for _, name := range r.servicesResumedAfterCrashedRun {
+		t.AwaitServiceRunningOrRemoved(ctx, name, "a check command runs next", late)
 	}
-	r.resumedAfterCrash = nil
+	r.servicesResumedAfterCrashedRun = nil
 }
 
-// HomeNode returns the swarm node that home refers to, or nil if the swarm has no such node.
-func (r *Services) HomeNode(home state.Home) *state.SwarmNode {
-	return lists.FindPointer(r.Seen.Swarm.Nodes, home.Is)
+// SwarmNodeForHome returns the swarm node that home refers to, or nil if the swarm has no such node.
+func (r *ServiceScaler) SwarmNodeForHome(home state.Home) *state.SwarmNode {
+	return lists.FindPointer(r.LatestObservation.Swarm.Nodes, home.Is)
 }
 
-// RemoveNodeConstraints removes the temporary node constraint from the named services that are scaled back up. It calls
+// RemoveTemporaryNodeConstraints removes the temporary node constraint from the named services that are scaled back up. It calls
 // complain for each service that can't be scheduled, or that runs on a node without its data.
-func (t *Task) RemoveNodeConstraints(ctx context.Context, names []string, complain func(text string) error) error {
+func (t *Task) RemoveTemporaryNodeConstraints(ctx context.Context, names []string, complain func(text string) error) error {
 	tied := func(name string) bool {
-		s := t.Seen.Swarm.Service(name)
+		s := t.LatestObservation.Swarm.Service(name)
 		return s != nil && s.Home != ""
 	}
-	if t.Seen.Swarm == nil {
+	if t.LatestObservation.Swarm == nil {
 		return ctx.Err()
 	}
-	hasWork := len(t.services.Homes) > 0 || slices.ContainsFunc(names, tied)
-	if !hasWork || t.Observe(ctx) != nil || t.Seen.Swarm == nil {
+	hasWork := len(t.services.VolumeNodeByService) > 0 || slices.ContainsFunc(names, tied)
+	if !hasWork || t.Observe(ctx) != nil || t.LatestObservation.Swarm == nil {
 		return ctx.Err()
 	}
 	for _, name := range names {
 		if !tied(name) {
 			continue
 		}
-		s := t.Seen.Swarm.Service(name)
+		s := t.LatestObservation.Swarm.Service(name)
 		if s.Unplaced > 0 && len(s.RunsOn) == 0 {
-			if err := complain(describeFinding(health.JudgeService(t.Seen, name))); err != nil {
+			if err := complain(describeFinding(health.JudgeService(t.LatestObservation, name))); err != nil {
 				return err
 			}
 			continue
@@ -314,7 +314,7 @@ func (t *Task) RemoveNodeConstraints(ctx context.Context, names []string, compla
 		if !s.ScaledBack { // another run has stopped the service since
 			continue
 		}
-		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+		call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 		err := t.services.Data.ResumeService(call, t.ServiceRequest(name))
 		cancel()
 		if err != nil {
@@ -336,51 +336,51 @@ const constrainedTasksTimeout = time.Minute
 // RemoveRemainingConstraints removes the temporary node constraints that remain at the end of a run, as after a
 // recovery. It leaves a constraint to the next plan if the node has yet to join, or if the run has released the cluster
 // lock.
-func (r *Services) RemoveRemainingConstraints(ctx context.Context) error {
+func (r *ServiceScaler) RemoveRemainingConstraints(ctx context.Context) error {
 	if r.Plan.Recovery != nil {
 		for _, tie := range r.Plan.Recovery.Ties {
-			r.Constrained = lists.AppendNew(r.Constrained, tie.Service)
+			r.TemporarilyConstrainedServices = lists.AppendIfAbsent(r.TemporarilyConstrainedServices, tie.Service)
 		}
 	}
-	if len(r.Constrained) == 0 || r.Seen.Swarm == nil || !r.Locks.OwnsCluster() {
+	if len(r.TemporarilyConstrainedServices) == 0 || r.LatestObservation.Swarm == nil || !r.Locks.HoldsOrSkipsClusterLock() {
 		return nil
 	}
-	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.Constrained}})
+	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.TemporarilyConstrainedServices}})
 	late := r.Clock.Now().Add(constrainedTasksTimeout)
-	for _, name := range r.Constrained {
-		if r.Seen.Swarm == nil {
+	for _, name := range r.TemporarilyConstrainedServices {
+		if r.LatestObservation.Swarm == nil {
 			return nil // no manager answers any more
 		}
-		s := r.Seen.Swarm.Service(name)
+		s := r.LatestObservation.Swarm.Service(name)
 		if s == nil || s.Home == "" {
 			continue
 		}
-		if n := t.services.HomeNode(s.Home); n != nil && n.Ready() && !r.HasAwaitedAll {
-			t.AwaitTasks(ctx, name, "the service is tied to the node that has its data", late)
+		if n := t.services.SwarmNodeForHome(s.Home); n != nil && n.Ready() && !r.HasAwaitedAllServices {
+			t.AwaitServiceRunningOrRemoved(ctx, name, "the service is tied to the node that has its data", late)
 		}
 	}
-	if r.ReportMisplaced != nil {
-		return t.RemoveNodeConstraints(ctx, r.Constrained, r.ReportMisplaced)
+	if r.FailRunForMisplacedService != nil {
+		return t.RemoveTemporaryNodeConstraints(ctx, r.TemporarilyConstrainedServices, r.FailRunForMisplacedService)
 	}
-	return t.RemoveNodeConstraints(ctx, r.Constrained, t.EmitNote)
+	return t.RemoveTemporaryNodeConstraints(ctx, r.TemporarilyConstrainedServices, t.EmitNote)
 }
 
 // reportMisplacedServices calls complain for each service that was last observed on another node than the one with its
 // data. It records a pending check that the service returns to its data.
 func (t *Task) reportMisplacedServices(ctx context.Context, complain func(text string) error) error {
 	var debts []state.Debt
-	for _, name := range slices.Sorted(maps.Keys(t.services.Homes)) {
-		if t.services.OnlyDisposable[name] {
+	for _, name := range slices.Sorted(maps.Keys(t.services.VolumeNodeByService)) {
+		if t.services.HasOnlyDisposableDataByService[name] {
 			continue
 		}
-		s, home := t.Seen.Swarm.Service(name), t.services.HomeNode(t.services.Homes[name])
+		s, home := t.LatestObservation.Swarm.Service(name), t.services.SwarmNodeForHome(t.services.VolumeNodeByService[name])
 		if s == nil || home == nil {
 			continue
 		}
-		if current := t.SwarmNode(cluster.LoneNode(s)); current == nil || t.services.Homes[name].Is(current) {
+		if current := t.SwarmNode(cluster.LoneNode(s)); current == nil || t.services.VolumeNodeByService[name].Is(current) {
 			continue
 		}
-		node := cmp.Or(lists.Find(t.Seen.Hosts, func(h state.Host) bool { return h.IsNode(home.ID) }).Name, home.Hostname)
+		node := cmp.Or(lists.Find(t.LatestObservation.Hosts, func(h state.Host) bool { return h.IsNode(home.ID) }).Name, home.Hostname)
 		isOfAllSlots := func(volume string) bool { return s.Replicas <= 1 || !strings.Contains(volume, ".Task.Slot") }
 		volumes := lists.Map(lists.Filter(s.OwnVolumes, isOfAllSlots), func(volume string) state.NodeVolume {
 			return state.NodeVolume{
@@ -391,7 +391,7 @@ func (t *Task) reportMisplacedServices(ctx context.Context, complain func(text s
 		debts = append(debts, state.Debt{Name: name, Action: state.ActionRestarted, Replicas: 1, Volumes: volumes})
 	}
 	t.AddPendingChecks(ctx, debts...)
-	for _, f := range health.Judge(t.Seen, health.Expected{Owed: state.Owed{Debts: debts}}) {
+	for _, f := range health.Judge(t.LatestObservation, health.Expected{Owed: state.Owed{Debts: debts}}) {
 		if f.State != health.WithoutData {
 			continue
 		}

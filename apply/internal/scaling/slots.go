@@ -10,11 +10,11 @@ import (
 )
 
 // recordSlotNodes records the node of each slot of the services that are about to be stopped.
-func (r *Services) recordSlotNodes(services []string) {
-	if r.Seen.Swarm == nil {
+func (r *ServiceScaler) recordSlotNodes(services []string) {
+	if r.LatestObservation.Swarm == nil {
 		return
 	}
-	for _, a := range r.Seen.Swarm.Applications {
+	for _, a := range r.LatestObservation.Swarm.Applications {
 		tasks := lists.Filter(a.Tasks, func(t state.PlannedTask) bool { return t.Slot > 0 && t.NodeID != "" })
 		slices.SortFunc(tasks, func(x, y state.PlannedTask) int { return x.Slot - y.Slot })
 		var homes []state.Home
@@ -25,29 +25,29 @@ func (r *Services) recordSlotNodes(services []string) {
 			}
 		}
 		if len(homes) > 1 && slices.Contains(services, a.Name) {
-			r.SlotHomes[a.Name] = homes
+			r.SlotNodesByService[a.Name] = homes
 		}
 	}
 }
 
 // AssignSlotsToVolumeNodes assigns the slots of replicated services to the nodes where the plan expects their volumes.
-func (r *Services) AssignSlotsToVolumeNodes() {
+func (r *ServiceScaler) AssignSlotsToVolumeNodes() {
 	var volumes []state.NodeVolume
 	for _, s := range lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return s.Await != nil }) {
-		volumes = lists.AppendNew(volumes, lists.Map(s.Await.Volumes, func(v plan.VolumeAt) state.NodeVolume {
+		volumes = lists.AppendIfAbsent(volumes, lists.Map(s.Await.Volumes, func(v plan.VolumeAt) state.NodeVolume {
 			return state.NodeVolume(v)
 		})...)
 	}
-	if r.Seen.Swarm == nil || len(volumes) < 2 {
+	if r.LatestObservation.Swarm == nil || len(volumes) < 2 {
 		return
 	}
-	for i := range r.Seen.Swarm.Applications {
-		a := &r.Seen.Swarm.Applications[i]
-		homes := health.DataNodesBySlot(r.Seen, a, volumes)
+	for i := range r.LatestObservation.Swarm.Applications {
+		a := &r.LatestObservation.Swarm.Applications[i]
+		homes := health.DataNodesBySlot(r.LatestObservation, a, volumes)
 		isKnownOrder := !slices.ContainsFunc(a.Mounts, state.DataMount.IsPerSlot) &&
-			slices.Equal(lists.Set(homes), lists.Set(r.SlotHomes[a.Name]))
+			slices.Equal(lists.SortedUnique(homes), lists.SortedUnique(r.SlotNodesByService[a.Name]))
 		if len(homes) > 1 && !isKnownOrder {
-			r.SlotHomes[a.Name] = homes
+			r.SlotNodesByService[a.Name] = homes
 		}
 	}
 }

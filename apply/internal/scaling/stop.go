@@ -12,9 +12,9 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// PrepareStop records where the services' slots run, and protects their volumes and images, which a prune could remove
+// RecordSlotsAndProtectFromPrune records where the services' slots run, and protects their volumes and images, which a prune could remove
 // while they have no tasks.
-func (t *Task) PrepareStop(ctx context.Context, services []string) error {
+func (t *Task) RecordSlotsAndProtectFromPrune(ctx context.Context, services []string) error {
 	t.services.recordSlotNodes(services)
 	err := t.preserveAnonymousVolumes(ctx, services)
 	if err == nil {
@@ -23,16 +23,16 @@ func (t *Task) PrepareStop(ctx context.Context, services []string) error {
 	return err
 }
 
-// Stop stops workloads by calling halt, clients before their databases. A server that fails to save its data is noted
+// StopClientsThenDatabases stops workloads by calling halt, clients before their databases. A server that fails to save its data is noted
 // and stopped anyway, since that failure may be the reason for a restore. Waiting for clients and saves does not count
 // against the step's timeout.
-func (t *Task) Stop(ctx context.Context, all ports.Workloads, halt func(context.Context, ports.Workloads) error) error {
+func (t *Task) StopClientsThenDatabases(ctx context.Context, all ports.Workloads, halt func(context.Context, ports.Workloads) error) error {
 	if len(all.Services)+len(all.Containers) == 0 {
 		return halt(ctx, all)
 	}
 	left := t.Deadline.Sub(t.Clock.Now())
 	for node, names := range all.Containers {
-		t.ProtectFromPrune(ctx, ports.Hold{Restore: t.Step.DataRestore.ID, Containers: names, Images: true}, node)
+		t.ProtectFromPrune(ctx, ports.PruneProtectionRequest{RestoreID: t.Step.DataRestore.ID, ContainerNames: names, IncludesContainerImages: true}, node)
 	}
 	return t.Optional.Stop(ctx, ports.Stop{Workloads: all, Nodes: t.NodesWithRunningEngine(),
 		Halt: func(ctx context.Context, some ports.Workloads) error {
@@ -48,8 +48,8 @@ func (t *Task) Stop(ctx context.Context, all ports.Workloads, halt func(context.
 		}})
 }
 
-// EachNode calls f concurrently for all nodes, and returns the non-nil errors in the order of the nodes.
-func EachNode(nodes []string, f func(i int, node string) error) []error {
+// ForEachNodeConcurrently calls f concurrently for all nodes, and returns the non-nil errors in the order of the nodes.
+func ForEachNodeConcurrently(nodes []string, f func(i int, node string) error) []error {
 	failed := make([]error, len(nodes))
 	parallel.EachIndex(len(nodes), parallel.Unlimited, func(i int) { failed[i] = f(i, nodes[i]) })
 	return slices.DeleteFunc(failed, func(err error) bool { return err == nil })

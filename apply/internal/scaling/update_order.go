@@ -12,18 +12,18 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// updateTimeout is how long the end of a run waits for Swarm to finish and monitor its updates.
-const updateTimeout = 10 * time.Minute
+// serviceUpdateWaitTimeout is how long the end of a run waits for Swarm to finish and monitor its updates.
+const serviceUpdateWaitTimeout = 10 * time.Minute
 
-// RestoreUpdateConfigs restores the update settings of the services that the run has overridden with stop-first. A
+// RevertStopFirstOverrides restores the update settings of the services that the run has overridden with stop-first. A
 // service whose update does not finish keeps the override, and a later plan has a step for that service.
-func (r *Services) RestoreUpdateConfigs(ctx context.Context) {
-	if r.Data == nil || !slices.ContainsFunc(r.Plan.Steps, mayReplaceTasks) || !r.mayHaveOverrides() {
+func (r *ServiceScaler) RevertStopFirstOverrides(ctx context.Context) {
+	if r.Data == nil || !slices.ContainsFunc(r.Plan.Steps, mayReplaceTasks) || !r.mayHaveUpdateConfigOverrides() {
 		return
 	}
 	t := r.task(plan.Step{Kind: plan.Resume, TimeoutSeconds: 60})
 	var awaited []string
-	err := health.Poll(ctx, r.Clock, r.Clock.Now().Add(updateTimeout), max(r.Request.PollEvery, time.Second),
+	err := health.PollUntilSteady(ctx, r.Clock, r.Clock.Now().Add(serviceUpdateWaitTimeout), max(r.Request.PollEvery, time.Second),
 		func() (bool, error) {
 			if err := t.ObserveSwarm(ctx); err != nil {
 				return false, err
@@ -61,21 +61,21 @@ func mayReplaceTasks(s plan.Step) bool {
 		plan.AwaitServices}, s.Kind)
 }
 
-// mayHaveOverrides reports whether a service may still have overridden update settings, so that another observation is
+// mayHaveUpdateConfigOverrides reports whether a service may still have overridden update settings, so that another observation is
 // worthwhile. An await step has already observed the updates that preceded it.
-func (r *Services) mayHaveOverrides() bool {
+func (r *ServiceScaler) mayHaveUpdateConfigOverrides() bool {
 	steps := lists.Filter(r.Plan.Steps, mayReplaceTasks)
 	return steps[len(steps)-1].Kind != plan.AwaitServices || len(r.servicesWithUpdateOverride()) > 0
 }
 
 // servicesWithUpdateOverride returns the services with overridden update settings. It omits services that are stopped
 // or temporarily constrained to a node, which get their settings back when they are resumed.
-func (r *Services) servicesWithUpdateOverride() []state.Application {
-	if r.Seen.Swarm == nil {
+func (r *ServiceScaler) servicesWithUpdateOverride() []state.Application {
+	if r.LatestObservation.Swarm == nil {
 		return nil
 	}
-	return lists.Filter(r.Seen.Swarm.Applications, func(a state.Application) bool {
-		s := r.Seen.Swarm.Service(a.Name)
+	return lists.Filter(r.LatestObservation.Swarm.Applications, func(a state.Application) bool {
+		s := r.LatestObservation.Swarm.Service(a.Name)
 		if s == nil {
 			return false
 		}

@@ -19,7 +19,7 @@ import (
 
 // Runner runs the steps of one plan that install, remove and authorize backup schedules.
 type Runner struct {
-	*step.Shared
+	*step.SharedRunState
 	Scheduler ports.Scheduler
 }
 
@@ -37,25 +37,25 @@ func (r *Runner) newTask(t *step.Task) *task { return &task{Task: t, runner: r} 
 func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
 // RegisterStepKinds registers the schedule steps in the table.
-func (r *Runner) RegisterStepKinds(table step.Table) {
+func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 	step.Register(table, plan.ForSchedule, r.newTask, map[plan.Kind]kind{
 		plan.PutSchedule: {
-			Validate: validateScheduleStep,
-			Probe:    isScheduled,
-			Guard:    guardSchedule,
-			Act:      installSchedule,
-			Wait:     waitScheduled,
+			Validate:           validateScheduleStep,
+			IsAlreadyDone:      isScheduled,
+			CheckPreconditions: guardScheduleHostIdentity,
+			Act:                installSchedule,
+			Wait:               awaitScheduleReady,
 		},
 		plan.TakeSchedule: {
-			Validate: validateScheduleStep,
-			Probe:    isUnscheduled,
-			Guard:    guardSchedule,
-			Act:      removeSchedule,
-			Wait:     waitUnscheduled,
+			Validate:           validateScheduleStep,
+			IsAlreadyDone:      isUnscheduled,
+			CheckPreconditions: guardScheduleHostIdentity,
+			Act:                removeSchedule,
+			Wait:               waitUnscheduled,
 		},
 		// These effects may be repeated and check their own outcome, so they need neither a probe nor a wait.
-		plan.Authorize: {Validate: validateScheduleStep, Guard: guardAccess, Act: authorize},
-		plan.Revoke:    {Validate: validateScheduleStep, Guard: guardAccess, Act: revoke},
+		plan.Authorize: {Validate: validateScheduleStep, CheckPreconditions: guardSSHEndpointIdentities, Act: authorizeScheduleSSHKey},
+		plan.Revoke:    {Validate: validateScheduleStep, CheckPreconditions: guardSSHEndpointIdentities, Act: revokeScheduleSSHKey},
 	})
 }
 
@@ -82,9 +82,9 @@ func (r *Runner) Prepare(ctx context.Context) error {
 	return nil
 }
 
-// guardSchedule waits for the step's host, and refuses it if it is not the planned machine, because the step stores
+// guardScheduleHostIdentity waits for the step's host, and refuses it if it is not the planned machine, because the step stores
 // keys there.
-func guardSchedule(ctx context.Context, t *task) error {
+func guardScheduleHostIdentity(ctx context.Context, t *task) error {
 	err := t.PollHost(ctx, func(ctx context.Context) error {
 		_, err := t.installedSchedule(ctx)
 		return err
@@ -93,7 +93,7 @@ func guardSchedule(ctx context.Context, t *task) error {
 		return err
 	}
 	if list := t.DetectMachineChange(); len(list) > 0 {
-		return t.StaleError(list)
+		return t.StalePlanError(list)
 	}
 	return t.Locks.StillHolds(ctx)
 }
@@ -104,7 +104,7 @@ func (t *task) installedSchedule(ctx context.Context) (*state.HostSchedule, erro
 	if err := t.Observe(ctx); err != nil {
 		return nil, err
 	}
-	h := t.Seen.Host(t.Step.Node)
+	h := t.LatestObservation.Host(t.Step.Node)
 	if h == nil || h.Looked != state.Present {
 		return nil, fmt.Errorf("%s can't be reached", t.Step.Node)
 	}
@@ -146,22 +146,22 @@ func installSchedule(ctx context.Context, t *task) error {
 func isScheduled(ctx context.Context, t *task) (bool, string, error) {
 	s, err := t.installedSchedule(ctx)
 	isCurrent := s != nil && s.Declared == t.Step.Schedule.Declared && len(s.Stale) == 0 && s.SkippedDay == "" &&
-		hasHelpersFor(s, t.Step.Schedule.Helpers)
+		hasHelperProgramsForPlatforms(s, t.Step.Schedule.Helpers)
 	done := isCurrent && s.Sound() && s.Rehearsal == ""
 	return done, fmt.Sprintf("Installed the timer for backup %q on %s%s", t.Step.Schedule.Backup, t.Step.Node,
 		t.preflightSummary), err
 }
 
-// hasHelpersFor reports whether an installed schedule has helper programs for all of the given platforms.
-func hasHelpersFor(s *state.HostSchedule, systems []string) bool {
+// hasHelperProgramsForPlatforms reports whether an installed schedule has helper programs for all of the given platforms.
+func hasHelperProgramsForPlatforms(s *state.HostSchedule, systems []string) bool {
 	return !slices.ContainsFunc(systems, func(system string) bool { return !slices.Contains(s.Helpers, system) })
 }
 
-// waitScheduled waits until the schedule is completely installed, has passed its preflight check, and has a running
+// awaitScheduleReady waits until the schedule is completely installed, has passed its preflight check, and has a running
 // timer.
-func waitScheduled(ctx context.Context, t *task) (string, error) {
+func awaitScheduleReady(ctx context.Context, t *task) (string, error) {
 	what := fmt.Sprintf("the timer for backup %q is active on %s", t.Step.Schedule.Backup, t.Step.Node)
-	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return isScheduled(ctx, t) })
+	return t.PollWithDescription(ctx, what, func(ctx context.Context) (bool, string, error) { return isScheduled(ctx, t) })
 }
 
 // removeSchedule removes a schedule from its host. A scheduled run that is under way can't hold the lock, since this
@@ -180,7 +180,7 @@ func isUnscheduled(ctx context.Context, t *task) (bool, string, error) {
 
 func waitUnscheduled(ctx context.Context, t *task) (string, error) {
 	what := fmt.Sprintf("the schedule of backup %q is removed from %s", t.Step.Schedule.Backup, t.Step.Node)
-	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return isUnscheduled(ctx, t) })
+	return t.PollWithDescription(ctx, what, func(ctx context.Context) (bool, string, error) { return isUnscheduled(ctx, t) })
 }
 
 // callScheduler calls a Scheduler method for the step, and turns its error into a step failure with the summary what. A
@@ -218,11 +218,11 @@ func (t *task) scheduleRequest() ports.ScheduleAt {
 		Declared:     d.Declared,
 		Version:      t.Request.ToolVersion,
 		Token:        t.Locks.HighestLock(),
-		Host:         t.Host(t.Step.Node),
+		Host:         t.LastObservedHost(t.Step.Node),
 	}
 }
 
-func authorize(ctx context.Context, t *task) error {
+func authorizeScheduleSSHKey(ctx context.Context, t *task) error {
 	remedy := fixAndContinueRemedy
 	if a := t.Step.Schedule.Access; a.On != t.Step.Node {
 		remedy = fmt.Sprintf("Check that %s reaches port %d of %s from the address %s, "+
@@ -233,23 +233,23 @@ func authorize(ctx context.Context, t *task) error {
 	return t.changeAccess(ctx, "authorized", remedy, ports.Authorizer.Authorize)
 }
 
-func revoke(ctx context.Context, t *task) error {
+func revokeScheduleSSHKey(ctx context.Context, t *task) error {
 	return t.changeAccess(ctx, "revoked", fixAndContinueRemedy, ports.Authorizer.Revoke)
 }
 
 const fixAndContinueRemedy = "Once this is fixed, continue: requeen apply"
 
-// guardAccess refuses the step unless both ends of the SSH login are the planned machines.
-func guardAccess(ctx context.Context, t *task) error {
+// guardSSHEndpointIdentities refuses the step unless both ends of the SSH login are the planned machines.
+func guardSSHEndpointIdentities(ctx context.Context, t *task) error {
 	a := t.Step.Schedule.Access
 	if a == nil {
 		return fmt.Errorf("step %d (%s) does not say which login it is for", t.Step.ID, t.Step.Kind)
 	}
-	if err := guardSchedule(ctx, t); err != nil {
+	if err := guardScheduleHostIdentity(ctx, t); err != nil {
 		return err
 	}
 	if list := t.DetectMachineChangeOf(a.On); len(list) > 0 {
-		return t.StaleError(list)
+		return t.StalePlanError(list)
 	}
 	return nil
 }
@@ -267,8 +267,8 @@ func (t *task) changeAccess(
 		Cluster:     t.Plan.Cluster,
 		Backup:      s.Backup,
 		Node:        t.Step.Node,
-		MachineID:   t.Host(t.Step.Node).MachineID,
-		OnMachineID: t.Host(s.Access.On).MachineID,
+		MachineID:   t.LastObservedHost(t.Step.Node).MachineID,
+		OnMachineID: t.LastObservedHost(s.Access.On).MachineID,
 		Token:       t.Locks.HighestLock(),
 	})
 	if err == nil || ctx.Err() != nil {

@@ -13,7 +13,7 @@ import (
 
 // startAgain starts the engine of a node that the swarm lists.
 func startAgain(ctx context.Context, t *task) error {
-	return t.RunAction(ctx,
+	return t.RunActionWithDeadline(ctx,
 		"Starting Docker", func(ctx context.Context) error { return t.runner.Hosts.StartEngine(ctx, t.comingBack()) })
 }
 
@@ -21,7 +21,7 @@ func probeComeBack(ctx context.Context, t *task) (bool, string, error) {
 	if t.Step.Kind == plan.Start && t.unlockComes() {
 		return t.waitsForKey(ctx)
 	}
-	return t.checkChange(ctx, comeBack)
+	return t.checkChangeComplete(ctx, comeBack)
 }
 
 // comeBack tells whether a node takes part. An engine that has just started says of a
@@ -46,7 +46,7 @@ func (t *task) waitsForKey(ctx context.Context) (bool, string, error) {
 	if err := t.CheckHostReachable(ctx); err != nil {
 		return false, "", err
 	}
-	switch e := t.Seen.Host(t.Step.Node).Engine; {
+	switch e := t.LatestObservation.Host(t.Step.Node).Engine; {
 	case e.Locked():
 		return true, "Docker is running on " + t.Step.Node + ", and waits for the unlock key", nil
 	case e.Active():
@@ -59,18 +59,18 @@ func (t *task) waitsForKey(ctx context.Context) (bool, string, error) {
 // swarm knows nothing of any more: started, it would not be what the plan says.
 func guardComeBack(ctx context.Context, t *task) error {
 	return t.CheckPreconditions(ctx, func() []plan.Change {
-		h, n := t.Seen.Host(t.Step.Node), t.SwarmNode(t.Step.NodeID)
+		h, n := t.LatestObservation.Host(t.Step.Node), t.SwarmNode(t.Step.NodeID)
 		holds := slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.Held })
 		switch id := h.NodeID(); {
 		case n == nil:
-			return t.NodeChange(plan.EntryGone, "The swarm has no node %s any more", t.Step.NodeID)
+			return t.SingleNodeChangeList(plan.EntryGone, "The swarm has no node %s any more", t.Step.NodeID)
 		case id != t.Step.NodeID || h.SwarmID() != "" && h.SwarmID() != t.Plan.SwarmID:
-			return t.NodeChange(plan.HostChanged, "%s is now node %q of swarm %q, but was node %s of swarm %s",
+			return t.SingleNodeChangeList(plan.HostChanged, "%s is now node %q of swarm %q, but was node %s of swarm %s",
 				t.Step.Node, id, h.SwarmID(), t.Step.NodeID, t.Plan.SwarmID)
 		case holds:
-			return t.NodeChange(plan.HostChanged, "A recovery keeps Docker stopped on %s", t.Step.Node)
+			return t.SingleNodeChangeList(plan.HostChanged, "A recovery keeps Docker stopped on %s", t.Step.Node)
 		case h.SwarmDir.HasRaft && !n.Votes():
-			return t.NodeChange(plan.VotersChanged,
+			return t.SingleNodeChangeList(plan.VotersChanged,
 				"%s has a manager's state, but the swarm no longer lists it as a manager", t.Step.Node)
 		}
 		return nil
@@ -80,15 +80,15 @@ func guardComeBack(ctx context.Context, t *task) error {
 // comingBack is what the hosts' port is told. An engine that has forgotten its swarm, or gave
 // it up, is restarted: it remembers only when it starts.
 func (t *task) comingBack() ports.Run {
-	run := t.BackupRequest(t.Step)
-	run.Token, run.SetAside = t.Locks.HighestLock(), t.DamagedFile(t.Step.Node)
+	run := t.ManagerBackupRequest(t.Step)
+	run.Token, run.SetAside = t.Locks.HighestLock(), t.DamagedFileToSetAside(t.Step.Node)
 	run.Restart = run.Host.Engine.Answered == state.Present && (run.Host.Engine.Swarmless() || run.Host.Engine.Failed())
 	return run
 }
 
 // waitComeBack waits until the node takes part, and unlocks it once it waits for the key.
 func waitComeBack(ctx context.Context, t *task) (string, error) {
-	return t.PollSeen(ctx, t.Step.Node+" is active in the swarm", func(ctx context.Context) (bool, string, error) {
+	return t.PollWithDescription(ctx, t.Step.Node+" is active in the swarm", func(ctx context.Context) (bool, string, error) {
 		done, seen, err := probeComeBack(ctx, t)
 		if !done && t.Step.Kind == plan.Unlock && !t.hasUnlocked {
 			err = t.unlockAgain(ctx)
@@ -103,11 +103,11 @@ func (t *task) unlockAgain(ctx context.Context) error {
 	if err := t.CheckHostReachable(ctx); err != nil {
 		return err
 	}
-	switch h := t.Seen.Host(t.Step.Node); {
+	switch h := t.LatestObservation.Host(t.Step.Node); {
 	case !h.Engine.Locked():
 		return nil // it is on its way up
-	case !t.WouldHaveQuorum():
-		return step.ErrNoQuorum
+	case !t.WouldHaveQuorumWithStepManager():
+		return step.ErrNoQuorumForUnlock
 	}
 	if err := t.Locks.MayAct(); err != nil {
 		return step.NonRetryable(err)
@@ -131,8 +131,8 @@ func (r *Runner) ReadyUnlocks(ctx context.Context) error {
 		if r.IsUnreachable(s.Node) {
 			continue // the guard tells of that
 		}
-		if err := r.Hosts.Ready(ctx, r.BackupRequest(s)); err != nil {
-			return shapeNotReadyError(s, err)
+		if err := r.Hosts.Ready(ctx, r.ManagerBackupRequest(s)); err != nil {
+			return nodeStepPreparationError(s, err)
 		}
 	}
 	return nil

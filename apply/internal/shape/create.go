@@ -9,15 +9,15 @@ import (
 // createSwarmKind is the step kind that creates a new swarm. The run learns the swarm's ID from its next observation,
 // in Run.ObserveWith.
 var createSwarmKind = kind{
-	Probe: func(_ context.Context, t *task) (bool, string, error) { return t.hasCreatedSwarm() },
-	Guard: guardCreateSwarm,
+	IsAlreadyDone:      func(_ context.Context, t *task) (bool, string, error) { return t.hasCreatedSwarm() },
+	CheckPreconditions: guardCreateSwarm,
 	Act: func(ctx context.Context, t *task) error {
-		return t.RunWithRetry(ctx, "Creating the swarm", func(ctx context.Context) error {
+		return t.RetryWhileSwarmBusy(ctx, "Creating the swarm", func(ctx context.Context) error {
 			return t.Optional.CreateSwarm(ctx, t.PortRequest())
 		})
 	},
 	Wait: func(ctx context.Context, t *task) (string, error) {
-		return t.PollSeen(ctx, t.Step.Node+" is the leader", func(ctx context.Context) (bool, string, error) {
+		return t.PollWithDescription(ctx, t.Step.Node+" is the leader", func(ctx context.Context) (bool, string, error) {
 			if err := t.Observe(ctx); err != nil {
 				return false, "", err
 			}
@@ -29,7 +29,7 @@ var createSwarmKind = kind{
 // hasCreatedSwarm reports whether the latest observation shows the step's node as a ready manager of the swarm that the
 // plan creates.
 func (t *task) hasCreatedSwarm() (bool, string, error) {
-	swarm, n := t.Seen.Swarm, t.SwarmNode(t.Host(t.Step.Node).Engine.NodeID)
+	swarm, n := t.LatestObservation.Swarm, t.SwarmNode(t.LastObservedHost(t.Step.Node).Engine.NodeID)
 	if n == nil || !n.Manages() || !n.Ready() {
 		return false, "", nil
 	}
@@ -46,8 +46,8 @@ func guardCreateSwarm(ctx context.Context, t *task) error {
 		if err := t.Observe(ctx); err != nil {
 			return err
 		}
-		if changes := plan.Stale(t.Plan, t.Seen, plan.Done{}); len(changes) > 0 {
-			return t.StaleError(changes)
+		if changes := plan.Stale(t.Plan, t.LatestObservation, plan.Done{}); len(changes) > 0 {
+			return t.StalePlanError(changes)
 		}
 	}
 	return t.Locks.StillHolds(ctx)

@@ -16,18 +16,18 @@ import (
 // is only waited for.
 func guardJoin(ctx context.Context, t *task) error {
 	return t.CheckPreconditions(ctx, func() []plan.Change {
-		h := t.Seen.Host(t.Step.Node)
+		h := t.LatestObservation.Host(t.Step.Node)
 		switch e := h.Engine; {
 		case e.Answered != state.Present:
-			return t.NodeChange(plan.HostGone, "Docker does not answer on %s", t.Step.Node)
+			return t.SingleNodeChangeList(plan.HostGone, "Docker does not answer on %s", t.Step.Node)
 		case e.InSwarm():
 			return t.otherJoin(h)
 		case !e.Swarmless():
-			return t.NodeChange(plan.HostChanged, "Docker on %s reports the swarm state %q, but must not be in a "+
+			return t.SingleNodeChangeList(plan.HostChanged, "Docker on %s reports the swarm state %q, but must not be in a "+
 				"swarm. If you need nothing of that swarm: docker swarm leave --force on %s",
 				t.Step.Node, e.LocalNodeState, t.Step.Node)
 		case e.LiveRestore:
-			return t.NodeChange(plan.HostChanged, "Docker on %s has live-restore enabled, which Swarm does not "+
+			return t.SingleNodeChangeList(plan.HostChanged, "Docker on %s has live-restore enabled, which Swarm does not "+
 				"support. Remove it from daemon.json", t.Step.Node)
 		}
 		if list := t.holdsState(h); list != nil {
@@ -40,10 +40,10 @@ func guardJoin(ctx context.Context, t *task) error {
 // otherJoin refuses a host that is in another swarm, or in this one in another role.
 func (t *task) otherJoin(h *state.Host) []plan.Change {
 	if id := h.SwarmID(); id != "" && id != t.Plan.SwarmID {
-		return t.NodeChange(plan.HostChanged, "%s is in the swarm %s", t.Step.Node, id)
+		return t.SingleNodeChangeList(plan.HostChanged, "%s is in the swarm %s", t.Step.Node, id)
 	}
 	if n := t.SwarmNode(h.Engine.NodeID); n != nil && n.Role != t.Step.Join.Role {
-		return t.NodeChange(plan.HostChanged, "%s is in the swarm already, as a %s", t.Step.Node, n.Role)
+		return t.SingleNodeChangeList(plan.HostChanged, "%s is in the swarm already, as a %s", t.Step.Node, n.Role)
 	}
 	return nil
 }
@@ -55,14 +55,14 @@ func (t *task) holdsState(h *state.Host) []plan.Change {
 	case d.Presence == state.Absent, d.Bare():
 		return nil
 	case d.Presence != state.Present:
-		return t.NodeChange(plan.HostChanged, "The swarm directory of %s could not be read (%s), and a failed join "+
+		return t.SingleNodeChangeList(plan.HostChanged, "The swarm directory of %s could not be read (%s), and a failed join "+
 			"would erase it", t.Step.Node, runerr.ProblemText(d.Problem, "no reason was given"))
 	}
 	whose := "of a swarm"
 	if d.ClusterID != "" {
 		whose = "of the swarm " + d.ClusterID
 	}
-	return t.NodeChange(plan.HostChanged, "%s on %s contains the state %s, and a failed join would erase it. Move "+
+	return t.SingleNodeChangeList(plan.HostChanged, "%s on %s contains the state %s, and a failed join would erase it. Move "+
 		"the directory aside if you do not need that state", d.Path, t.Step.Node, whose)
 }
 
@@ -70,12 +70,12 @@ func (t *task) holdsState(h *state.Host) []plan.Change {
 // a new certificate is valid from an hour before its time.
 func (t *task) skewed(h *state.Host) []plan.Change {
 	if far(h.ClockSkew) {
-		return t.NodeChange(plan.HostChanged, "The clock of %s differs by %s from this machine's. Synchronize it "+
+		return t.SingleNodeChangeList(plan.HostChanged, "The clock of %s differs by %s from this machine's. Synchronize it "+
 			"with NTP", t.Step.Node, h.ClockSkew.Round(time.Second))
 	}
 	for _, m := range t.ManagersToCall() {
-		if p := t.Seen.Host(m.Name); p != nil && far(h.ClockSkew-p.ClockSkew) {
-			return t.NodeChange(plan.HostChanged, "The clocks of %s and the manager %s differ by %s. Synchronize "+
+		if p := t.LatestObservation.Host(m.Name); p != nil && far(h.ClockSkew-p.ClockSkew) {
+			return t.SingleNodeChangeList(plan.HostChanged, "The clocks of %s and the manager %s differ by %s. Synchronize "+
 				"them with NTP", t.Step.Node, m.Name, (h.ClockSkew - p.ClockSkew).Round(time.Second))
 		}
 	}
@@ -89,10 +89,10 @@ func guardPromote(ctx context.Context, t *task) error {
 	return t.CheckPreconditions(ctx, func() []plan.Change {
 		switch n := t.SwarmNode(t.TargetNodeID()); {
 		case n == nil:
-			return t.NodeChange(plan.HostChanged, "The swarm has no node %s any more", t.TargetNodeID())
+			return t.SingleNodeChangeList(plan.HostChanged, "The swarm has no node %s any more", t.TargetNodeID())
 		case !n.Ready():
-			return t.NodeChange(plan.HostGone, "%s is %s instead of ready. As a manager it would raise the quorum "+
-				"without being able to vote", t.TargetName(), n.Status)
+			return t.SingleNodeChangeList(plan.HostGone, "%s is %s instead of ready. As a manager it would raise the quorum "+
+				"without being able to vote", t.TargetDisplayName(), n.Status)
 		}
 		return nil
 	})
@@ -104,13 +104,13 @@ func guardDemote(ctx context.Context, t *task) error {
 	return t.CheckPreconditions(ctx, func() []plan.Change {
 		n := t.SwarmNode(t.TargetNodeID())
 		if n == nil {
-			return t.NodeChange(plan.VotersChanged, "The swarm has no node %s any more", t.TargetNodeID())
+			return t.SingleNodeChangeList(plan.VotersChanged, "The swarm has no node %s any more", t.TargetNodeID())
 		}
 		if list := t.seenAgain(n); list != nil {
 			return list
 		}
 		rest := cluster.Tally{}
-		for _, m := range t.Seen.Swarm.Nodes {
+		for _, m := range t.LatestObservation.Swarm.Nodes {
 			if !m.Votes() || m.ID == n.ID || m.Role != state.RoleManager {
 				continue // a voter that is being demoted will not count either
 			}
@@ -120,7 +120,7 @@ func guardDemote(ctx context.Context, t *task) error {
 			}
 		}
 		if rest.Managers == 0 || rest.Spare() < 0 {
-			return t.NodeChange(plan.ManagerLost, "Demoting %s would lose the quorum: %d of the %d other managers are up, and they need %d", t.TargetName(), rest.Up, rest.Managers, rest.Needed())
+			return t.SingleNodeChangeList(plan.ManagerLost, "Demoting %s would lose the quorum: %d of the %d other managers are up, and they need %d", t.TargetDisplayName(), rest.Up, rest.Managers, rest.Needed())
 		}
 		return nil
 	})
@@ -130,16 +130,16 @@ func guardDemote(ctx context.Context, t *task) error {
 // consent.
 func guardLeave(ctx context.Context, t *task) error {
 	return t.CheckPreconditions(ctx, func() []plan.Change {
-		h, n := t.Seen.Host(t.Step.Node), t.SwarmNode(t.TargetNodeID())
+		h, n := t.LatestObservation.Host(t.Step.Node), t.SwarmNode(t.TargetNodeID())
 		switch {
 		case h.Engine.Swarmless():
 			return nil
 		case h.Engine.ControlAvailable || n != nil && (n.Votes() || n.Role == state.RoleManager):
-			return t.NodeChange(plan.VotersChanged, "%s is a manager: it has to be demoted before it leaves", t.Step.Node)
+			return t.SingleNodeChangeList(plan.VotersChanged, "%s is a manager: it has to be demoted before it leaves", t.Step.Node)
 		case h.SwarmID() != "" && h.SwarmID() != t.Plan.SwarmID:
-			return t.NodeChange(plan.HostChanged, "%s is in the swarm %s", t.Step.Node, h.SwarmID())
+			return t.SingleNodeChangeList(plan.HostChanged, "%s is in the swarm %s", t.Step.Node, h.SwarmID())
 		case h.Engine.NodeID != "" && h.Engine.NodeID != t.TargetNodeID():
-			return t.NodeChange(plan.HostChanged, "%s is the node %s now; it was %s", t.Step.Node, h.Engine.NodeID, t.TargetNodeID())
+			return t.SingleNodeChangeList(plan.HostChanged, "%s is the node %s now; it was %s", t.Step.Node, h.Engine.NodeID, t.TargetNodeID())
 		}
 		return nil
 	})
@@ -159,10 +159,10 @@ func guardRemove(ctx context.Context, t *task) error {
 			return nil
 		}
 		if n.Votes() {
-			return t.NodeChange(plan.VotersChanged, "%s is a manager: it has to be demoted before its entry is removed", t.TargetName())
+			return t.SingleNodeChangeList(plan.VotersChanged, "%s is a manager: it has to be demoted before its entry is removed", t.TargetDisplayName())
 		}
-		if h := t.Seen.Host(t.Step.Node); h != nil && h.Looked == state.Present && h.Engine.NodeID == n.ID && h.Engine.Active() {
-			return t.NodeChange(plan.HostChanged,
+		if h := t.LatestObservation.Host(t.Step.Node); h != nil && h.Looked == state.Present && h.Engine.NodeID == n.ID && h.Engine.Active() {
+			return t.SingleNodeChangeList(plan.HostChanged,
 				"%s is active in the swarm under the node entry that the plan removes", h.Name)
 		}
 		return t.seenAgain(n)
@@ -176,6 +176,6 @@ func (t *task) seenAgain(n *state.SwarmNode) []plan.Change {
 	if !dead || n.Lost() {
 		return nil
 	}
-	return t.NodeChange(plan.EntryBack,
-		"%s was down and is now %s, but the plan would remove it as a lost node", t.TargetName(), n.Status)
+	return t.SingleNodeChangeList(plan.EntryBack,
+		"%s was down and is now %s, but the plan would remove it as a lost node", t.TargetDisplayName(), n.Status)
 }

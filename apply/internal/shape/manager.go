@@ -19,20 +19,20 @@ import (
 // withManagerSafeguards wraps a step kind that may add a manager. The wrapper checks the node's swarm port first, and
 // reverts the node if the step fails.
 func withManagerSafeguards(k kind) kind {
-	guard, act, wait := k.Guard, k.Act, k.Wait
-	k.Guard = func(ctx context.Context, t *task) error {
+	guard, act, wait := k.CheckPreconditions, k.Act, k.Wait
+	k.CheckPreconditions = func(ctx context.Context, t *task) error {
 		if err := guard(ctx, t); err != nil || !t.addsManager() {
 			return err
 		}
-		t.stateBeforeChange = t.Seen
-		return t.guardPort(ctx)
+		t.observationBeforeAddingManager = t.LatestObservation
+		return t.guardSwarmPortReachable(ctx)
 	}
 	k.Act = func(ctx context.Context, t *task) error {
 		err := act(ctx, t)
-		if err == nil || !t.hasGivenUpJoin(ctx) {
+		if err == nil || !t.isJoiningManagerOutsideSwarm(ctx) {
 			return err // the change may be under way anyway, and the next run waits for it
 		}
-		return t.revertOnFailure(ctx, err)
+		return t.revertFailedManagerAddition(ctx, err)
 	}
 	k.Wait = func(ctx context.Context, t *task) (string, error) {
 		seen, err := wait(ctx, t)
@@ -40,29 +40,29 @@ func withManagerSafeguards(k kind) kind {
 		if err == nil && t.Step.Kind == plan.Promote {
 			err = t.Poll(ctx, "the swarm commits writes", func(ctx context.Context) (bool, error) {
 				err := t.Observe(ctx)
-				return err == nil && t.Seen.Swarm != nil, err
+				return err == nil && t.LatestObservation.Swarm != nil, err
 			})
 		}
-		return seen, t.revertOnFailure(ctx, err)
+		return seen, t.revertFailedManagerAddition(ctx, err)
 	}
 	return k
 }
 
 func (t *task) addsManager() bool { return t.PortRequest().Role == state.RoleManager }
 
-// hasGivenUpJoin observes the cluster again, and reports whether the engine that was to join as a manager is in no
+// isJoiningManagerOutsideSwarm observes the cluster again, and reports whether the engine that was to join as a manager is in no
 // swarm.
-func (t *task) hasGivenUpJoin(ctx context.Context) bool {
+func (t *task) isJoiningManagerOutsideSwarm(ctx context.Context) bool {
 	if t.Step.Kind != plan.Join || !t.addsManager() || t.Observe(ctx) != nil {
 		return false
 	}
-	h := t.Seen.Host(t.Step.Node)
+	h := t.LatestObservation.Host(t.Step.Node)
 	return h != nil && h.Engine.Swarmless()
 }
 
-// guardPort refuses a node whose swarm port the leader can't reach. It skips a node that is already becoming a manager,
+// guardSwarmPortReachable refuses a node whose swarm port the leader can't reach. It skips a node that is already becoming a manager,
 // whose engine needs the port itself.
-func (t *task) guardPort(ctx context.Context) error {
+func (t *task) guardSwarmPortReachable(ctx context.Context) error {
 	if n := t.SwarmNode(t.currentNodeID()); n != nil && n.Role == state.RoleManager {
 		return nil
 	}
@@ -70,7 +70,7 @@ func (t *task) guardPort(ctx context.Context) error {
 	switch err := t.checkPort(ctx); {
 	case errors.As(err, &closed):
 		e := runerr.OfStep(t.Step, diag.PortClosed, closed.Error(),
-			"The managers must reach each other at that port. "+t.TargetName()+" was not changed.",
+			"The managers must reach each other at that port. "+t.TargetDisplayName()+" was not changed.",
 			openPortRemedy(closed), err)
 		runerr.TraitsOf(e).PlansAnew = true
 		return e
@@ -81,7 +81,7 @@ func (t *task) guardPort(ctx context.Context) error {
 }
 
 func (t *task) checkPort(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 	defer cancel()
 	return t.Optional.CheckPort(ctx, t.PortRequest())
 }
@@ -92,41 +92,41 @@ func openPortRemedy(e *ports.PortClosedError) string {
 
 // currentNodeID returns the swarm node ID of the step's node, or "" if its host has not joined yet.
 func (t *task) currentNodeID() string {
-	if h := t.Seen.Host(t.Step.Node); h != nil && t.Step.Kind == plan.Join {
+	if h := t.LatestObservation.Host(t.Step.Node); h != nil && t.Step.Kind == plan.Join {
 		return h.NodeID()
 	}
 	return t.TargetNodeID()
 }
 
-// revertOnFailure reverts a step that has failed to add a manager, and returns err with a description of the node's
+// revertFailedManagerAddition reverts a step that has failed to add a manager, and returns err with a description of the node's
 // resulting state. After an interrupt, a lost lock or a lost host it reverts nothing, so that the next run can
 // continue.
-func (t *task) revertOnFailure(ctx context.Context, err error) error {
+func (t *task) revertFailedManagerAddition(ctx context.Context, err error) error {
 	var e *runerr.RunError
 	hasFailed := errors.As(err, &e) && !t.IsStopRequested() && ctx.Err() == nil
 	if !hasFailed || !t.addsManager() || t.Observe(ctx) != nil {
 		return err
 	}
-	if t.Seen.Stall != nil {
+	if t.LatestObservation.Stall != nil {
 		e.Diag.Code = diag.Stalled
 		runerr.TraitsOf(e).PlansAnew = true
 		e.Diag.Detail = fmt.Sprintf("%s So the change to %s can't be reverted.",
-			words.Sentence(runerr.ProblemText(t.Seen.SwarmProblem, "the swarm commits no writes")), t.TargetName())
+			words.Sentence(runerr.ProblemText(t.LatestObservation.SwarmProblem, "the swarm commits no writes")), t.TargetDisplayName())
 		e.Diag.Remedy = "To see how to return to one manager: requeen plan"
 		return err
 	}
-	n := t.incompleteManager()
+	n := t.nonWorkingNewManager()
 	if n == nil {
 		return err
 	}
-	h := t.Seen.Host(t.Step.Node)
+	h := t.LatestObservation.Host(t.Step.Node)
 	if h.Engine.SwarmError != "" && !strings.Contains(e.Diag.Detail, h.Engine.SwarmError) {
 		e.Diag.Detail += fmt.Sprintf(" Docker reports %q.", h.Engine.SwarmError)
 	}
-	t.Note(t.Step, "%s did not become a manager. Reverting the change", t.TargetName())
-	left, failed := t.revertNode(ctx, *n)
+	t.Note(t.Step, "%s did not become a manager. Reverting the change", t.TargetDisplayName())
+	left, failed := t.demoteOrRemoveNewManager(ctx, *n)
 	if failed != nil {
-		e.Diag.Detail += fmt.Sprintf(" The change to %s could not be reverted: %s.", t.TargetName(),
+		e.Diag.Detail += fmt.Sprintf(" The change to %s could not be reverted: %s.", t.TargetDisplayName(),
 			words.Clause(runerr.OneText(failed)))
 		e.Diag.Remedy = "To see what it needs: requeen plan"
 		runerr.TraitsOf(e).PlansAnew = true
@@ -134,7 +134,7 @@ func (t *task) revertOnFailure(ctx context.Context, err error) error {
 	}
 	e.Diag.Detail += " " + left
 	e.Diag.Remedy = fmt.Sprintf("Find the cause (on %s: journalctl -u %s) and fix it, then run: requeen apply",
-		t.TargetName(), h.Service.Typed())
+		t.TargetDisplayName(), h.Service.Typed())
 	runerr.TraitsOf(e).PlansAnew = true
 	if closed, is := errors.AsType[*ports.PortClosedError](t.checkPort(ctx)); is {
 		e.Diag.Code, e.Diag.Detail, e.Diag.Remedy = diag.PortClosed, closed.Error()+". "+left, openPortRemedy(closed)
@@ -142,37 +142,37 @@ func (t *task) revertOnFailure(ctx context.Context, err error) error {
 	return err
 }
 
-// incompleteManager returns the swarm node that the step has given the manager role, but that does not work as a
+// nonWorkingNewManager returns the swarm node that the step has given the manager role, but that does not work as a
 // manager. It returns nil if there is none, or if the swarm or the node's engine does not answer.
-func (t *task) incompleteManager() *state.SwarmNode {
-	h := t.Seen.Host(t.Step.Node)
-	if t.Seen.Swarm == nil || h == nil || h.Engine.Answered != state.Present {
+func (t *task) nonWorkingNewManager() *state.SwarmNode {
+	h := t.LatestObservation.Host(t.Step.Node)
+	if t.LatestObservation.Swarm == nil || h == nil || h.Engine.Answered != state.Present {
 		return nil
 	}
 	if t.Step.Kind == plan.Promote && h.SwarmDir.Role == state.RoleWorker {
 		return nil // the node waits for its certificate, and runs its tasks meanwhile
 	}
-	at := slices.IndexFunc(t.Seen.Swarm.Nodes, func(n state.SwarmNode) bool {
+	at := slices.IndexFunc(t.LatestObservation.Swarm.Nodes, func(n state.SwarmNode) bool {
 		if id := t.currentNodeID(); id != "" {
 			return n.ID == id
 		}
 		// An engine that gives up a join forgets its ID, and its entry stays.
-		isNew := runstate.FindSwarmNode(t.stateBeforeChange, n.ID) == nil && !n.Votes()
+		isNew := runstate.FindSwarmNode(t.observationBeforeAddingManager, n.ID) == nil && !n.Votes()
 		return isNew && (n.Addr == "" || n.Addr == h.Address)
 	})
 	if at < 0 {
 		return nil
 	}
-	if n := &t.Seen.Swarm.Nodes[at]; n.Role == state.RoleManager && !n.Manages() {
+	if n := &t.LatestObservation.Swarm.Nodes[at]; n.Role == state.RoleManager && !n.Manages() {
 		return n
 	}
 	return nil
 }
 
-// revertNode makes a promoted node a worker again, or removes a joined node, and returns a sentence on the result. A
+// demoteOrRemoveNewManager makes a promoted node a worker again, or removes a joined node, and returns a sentence on the result. A
 // swarm demotes only members of its Raft group, so a promoted node that never became one has to rejoin. Its old entry
 // is removed last, so that a plan after an interruption still finds its labels.
-func (t *task) revertNode(ctx context.Context, n state.SwarmNode) (string, error) {
+func (t *task) demoteOrRemoveNewManager(ctx context.Context, n state.SwarmNode) (string, error) {
 	demote := plan.Step{Kind: plan.Demote, Entry: n.ID}
 	leave := plan.Step{Kind: plan.Leave, Entry: n.ID}
 	remove := plan.Step{Kind: plan.RemoveNode, Entry: n.ID}
@@ -190,14 +190,14 @@ func (t *task) revertNode(ctx context.Context, n state.SwarmNode) (string, error
 	}
 	for _, s := range steps {
 		s.ID, s.Node, s.TimeoutSeconds = t.Step.ID, t.Step.Node, t.Step.TimeoutSeconds
-		if err := t.runner.task(s).runWithoutJournal(ctx); err != nil {
+		if err := t.runner.task(s).runUnplannedStepWithoutJournal(ctx); err != nil {
 			return "", err
 		}
 	}
-	return fmt.Sprintf(left, t.TargetName()), nil
+	return fmt.Sprintf(left, t.TargetDisplayName()), nil
 }
 
-// revertKinds are the step kinds that revertNode uses to revert a node.
+// revertKinds are the step kinds that demoteOrRemoveNewManager uses to revert a node.
 var revertKinds = map[plan.Kind]kind{
 	plan.Demote:     demoteKind,
 	plan.Leave:      leaveKind,
@@ -206,9 +206,9 @@ var revertKinds = map[plan.Kind]kind{
 	plan.RemoveNode: removeNodeKind,
 }
 
-// runWithoutJournal performs a step that is not in the plan, without journalling it, and waits for its outcome. It runs
+// runUnplannedStepWithoutJournal performs a step that is not in the plan, without journalling it, and waits for its outcome. It runs
 // no guard: the engines themselves refuse a demotion that loses the quorum, and the leaving or removal of a manager.
-func (t *task) runWithoutJournal(ctx context.Context) error {
+func (t *task) runUnplannedStepWithoutJournal(ctx context.Context) error {
 	k := revertKinds[t.Step.Kind]
 	if err := errors.Join(t.Locks.MayAct(), t.Observe(ctx)); err != nil {
 		return err

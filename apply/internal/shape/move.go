@@ -13,9 +13,9 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// copyAhead pulls images and updates the data copies on the target node of a move to the state of a backup, before the
+// precopyToMoveTarget pulls images and updates the data copies on the target node of a move to the state of a backup, before the
 // cut-over.
-func copyAhead(ctx context.Context, t *task) error {
+func precopyToMoveTarget(ctx context.Context, t *task) error {
 	if t.Step.Ahead == nil {
 		return fmt.Errorf("step %d: nothing can be copied ahead", t.Step.ID)
 	}
@@ -31,7 +31,7 @@ func copyAhead(ctx context.Context, t *task) error {
 	}
 	var list []ports.DataRestore
 	for _, c := range t.Step.Ahead.Copies {
-		d := t.runner.Restores.RestoreRequest(t.Task)
+		d := t.runner.Restores.RestoreRequestForMoveStep(t.Task)
 		d.Kind, d.Name, d.Volume, d.Path = c.Kind, c.Name, c.Volume, c.Path
 		list = append(list, d)
 	}
@@ -39,9 +39,9 @@ func copyAhead(ctx context.Context, t *task) error {
 		func(call context.Context, moved func()) (ports.CopiedAhead, error) {
 			call, cancel := context.WithCancelCause(call)
 			defer cancel(nil)
-			m, copies := meter.New(), meter.Part{Step: t.Step.ID}
+			m, copies := meter.New(), meter.SourceTransferKey{StepID: t.Step.ID}
 			m.Estimated = true
-			m.Expect(copies, meter.UnknownSize) // until the differences are known
+			m.AddExpectedBytes(copies, meter.UnknownSize) // until the differences are known
 			transfer := m.NewTransfer("the copies on "+t.Step.Node, copies)
 			report := transfer.WrapProgress(t.RestoreProgressReporter("the copies", m))
 			copied, err := t.Optional.CopyAhead(call, list, func(p ports.StoreProgress) {
@@ -68,9 +68,9 @@ func copyAhead(ctx context.Context, t *task) error {
 	return nil
 }
 
-// StopForMove stops the applications during the last backup of a move, if s is the step that follows the copy of the
+// StopApplicationsForMoveIfDue stops the applications during the last backup of a move, if s is the step that follows the copy of the
 // swarm state.
-func (r *Runner) StopForMove(ctx context.Context, s plan.Step) error {
+func (r *Runner) StopApplicationsForMoveIfDue(ctx context.Context, s plan.Step) error {
 	isLastBackup := r.Plan.Move != nil && r.Plan.Move.Stage == plan.StageLast
 	followsSwarmCopy := s.ID > 1 && r.Plan.Steps[s.ID-2].BeginsBackup()
 	if !isLastBackup || !followsSwarmCopy {

@@ -16,16 +16,18 @@ import (
 // knows it; and every manager is waited for until it has sealed its key: one that is
 // stopped before would come back as if there were no auto-lock.
 var updateSwarmKind = kind{
-	Probe: func(ctx context.Context, t *task) (bool, string, error) { return t.checkChange(ctx, t.swarmHas) },
-	Guard: func(ctx context.Context, t *task) error { return t.Locks.StillHolds(ctx) },
-	Act:   changeSwarm,
+	IsAlreadyDone: func(ctx context.Context, t *task) (bool, string, error) {
+		return t.checkChangeComplete(ctx, t.swarmHas)
+	},
+	CheckPreconditions: func(ctx context.Context, t *task) error { return t.Locks.StillHolds(ctx) },
+	Act:                changeSwarm,
 	Wait: func(ctx context.Context, t *task) (string, error) {
 		return t.awaitChange(ctx, "the swarm's settings match the configuration", t.swarmHas)
 	},
 }
 
 func changeSwarm(ctx context.Context, t *task) error {
-	if err := t.requestChange(ctx, "Updating the swarm", ports.Shaper.ChangeSwarm); err != nil || !t.autolocks() {
+	if err := t.requestChangeWithRetry(ctx, "Updating the swarm", ports.Shaper.ChangeSwarm); err != nil || !t.autolocks() {
 		return err
 	}
 	if t.Step.KeyTo == nil {
@@ -53,7 +55,7 @@ func (t *task) swarmHas(p ports.Shaper, ctx context.Context, s ports.Shape) (boo
 	if err != nil || !has || !t.autolocks() {
 		return has, s.Routine.Mark("the swarm's settings match the configuration"), err
 	}
-	hosts := lists.Filter(t.Seen.Hosts, func(h state.Host) bool { return h.Looked == state.Present })
+	hosts := lists.Filter(t.LatestObservation.Hosts, func(h state.Host) bool { return h.Looked == state.Present })
 	return p.Sealed(ctx, s, hosts)
 }
 
@@ -65,7 +67,7 @@ func (r *Runner) ReadyKeyDelivery(ctx context.Context) error {
 			continue
 		}
 		if err := r.Shaper.ReadyShape(ctx, r.task(s).PortRequest()); err != nil {
-			return shapeNotReadyError(s, err)
+			return nodeStepPreparationError(s, err)
 		}
 	}
 	return nil
@@ -74,10 +76,10 @@ func (r *Runner) ReadyKeyDelivery(ctx context.Context) error {
 // updateNodeKind gives an entry its labels and availability. One that is drained is
 // waited for until its tasks have ended: what is removed next would run on unseen.
 var updateNodeKind = kind{
-	Probe: func(ctx context.Context, t *task) (bool, string, error) { return t.checkChange(ctx, nodeHas) },
-	Guard: guardPlacement,
+	IsAlreadyDone:      func(ctx context.Context, t *task) (bool, string, error) { return t.checkChangeComplete(ctx, nodeHas) },
+	CheckPreconditions: guardPlacement,
 	Act: func(ctx context.Context, t *task) error {
-		return t.requestChange(ctx, "Updating the node", ports.Shaper.ChangeNode)
+		return t.requestChangeWithRetry(ctx, "Updating the node", ports.Shaper.ChangeNode)
 	},
 	Wait: waitNode,
 }
@@ -94,10 +96,10 @@ func nodeHas(p ports.Shaper, ctx context.Context, s ports.Shape) (bool, string, 
 }
 
 func waitNode(ctx context.Context, t *task) (string, error) {
-	return t.PollSeen(ctx, t.TargetName()+" matches the configuration", func(ctx context.Context) (bool, string, error) {
-		done, seen, err := t.checkChange(ctx, nodeHas)
+	return t.PollWithDescription(ctx, t.TargetDisplayName()+" matches the configuration", func(ctx context.Context) (bool, string, error) {
+		done, seen, err := t.checkChangeComplete(ctx, nodeHas)
 		if over := !t.Clock.Now().Add(t.Request.PollEvery).Before(t.Deadline); over && err == nil && seen != "" && !done {
-			t.Note(t.Step, "%s is drained, but not empty yet. %s", t.TargetName(), seen)
+			t.Note(t.Step, "%s is drained, but not empty yet. %s", t.TargetDisplayName(), seen)
 			return true, seen, nil
 		}
 		return done, seen, err
@@ -107,10 +109,10 @@ func waitNode(ctx context.Context, t *task) (string, error) {
 // rebalanceKind updates a service with force, once for the step: the swarm keeps by
 // which step it was.
 var rebalanceKind = kind{
-	Probe: func(ctx context.Context, t *task) (bool, string, error) { return t.checkChange(ctx, converged) },
-	Guard: guardPlacement,
+	IsAlreadyDone:      func(ctx context.Context, t *task) (bool, string, error) { return t.checkChangeComplete(ctx, converged) },
+	CheckPreconditions: guardPlacement,
 	Act: func(ctx context.Context, t *task) error {
-		return t.requestChange(ctx, "Force-updating service "+t.Step.Service, ports.Shaper.ForceService)
+		return t.requestChangeWithRetry(ctx, "Force-updating service "+t.Step.Service, ports.Shaper.ForceService)
 	},
 	Wait: func(ctx context.Context, t *task) (string, error) {
 		return t.awaitChange(ctx, "the update of "+t.Step.Service+" has finished", converged)
@@ -130,17 +132,17 @@ func converged(p ports.Shaper, ctx context.Context, s ports.Shape) (bool, string
 
 // tieService keeps a service on the node with its data while nodes change.
 func tieService(ctx context.Context, t *task) error {
-	_, err := t.services.AdaptService(ctx, "Changing the constraints of", t.Step.Tie.Service, ports.Adaptation{Tie: &t.Step.Tie.Home})
+	_, err := t.services.AdaptServiceIfExists(ctx, "Changing the constraints of", t.Step.Tie.Service, ports.Adaptation{Tie: &t.Step.Tie.Home})
 	return err
 }
 
 // awaitPlaced waits for the services that the changes of nodes have started, and unties those that run.
 func awaitPlaced(ctx context.Context, t *task) (string, error) {
-	tally, err := t.runner.Restores.AwaitServices(ctx, t.Task)
+	tally, err := t.runner.Restores.AwaitPreviouslyRunningWorkloads(ctx, t.Task)
 	if err != nil {
 		return "", err
 	}
-	return tally, t.services.RemoveNodeConstraints(ctx, t.Step.Await.Services, t.EmitNote)
+	return tally, t.services.RemoveTemporaryNodeConstraints(ctx, t.Step.Await.Services, t.EmitNote)
 }
 
 // guardPlacement is the guard of a step that needs an observation only for detectPlacementChange.

@@ -20,8 +20,8 @@ import (
 
 // Runner runs the steps of one plan that change a swarm's nodes and settings, or copy data for a move.
 type Runner struct {
-	*step.Shared
-	Services *scaling.Services
+	*step.SharedRunState
+	Services *scaling.ServiceScaler
 	Restores *restore.Runner
 	Shaper   ports.Shaper
 	Hosts    ports.Hosts
@@ -33,9 +33,9 @@ type task struct {
 	runner   *Runner
 	services *scaling.Task
 
-	outsideSwarmSince time.Time    // outsideSwarmSince is when the joining engine was first seen to be in no swarm.
-	hasUnlocked       bool         // hasUnlocked is set once Unlock was called.
-	stateBeforeChange *state.State // stateBeforeChange is the observation from just before the step added a manager.
+	outsideSwarmSince              time.Time    // outsideSwarmSince is when the joining engine was first seen to be in no swarm.
+	hasUnlocked                    bool         // hasUnlocked is set once Unlock was called.
+	observationBeforeAddingManager *state.State // observationBeforeAddingManager is the observation from just before the step added a manager.
 }
 
 type kind = step.Kind[*task]
@@ -48,46 +48,46 @@ func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
 // RegisterStepKinds registers the steps that change a cluster's nodes and settings in the table. All of them can be
 // repeated, and their probes detect finished work, so a run can resume after an interruption at any point.
-func (r *Runner) RegisterStepKinds(table step.Table) {
+func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 	step.Register(table, plan.ForShape, r.newTask, map[plan.Kind]kind{
-		plan.Init:          withCommonChecks(requiresFirstHost, createSwarmKind),
-		plan.Join:          withCommonChecks(requiresJoinRole, withManagerSafeguards(joinNodeKind)),
-		plan.Promote:       withCommonChecks(requiresNodeID, withManagerSafeguards(promoteKind)),
-		plan.Demote:        withCommonChecks(requiresNodeID, demoteKind),
-		plan.Leave:         withCommonChecks(requiresLeavingHost, leaveKind),
-		plan.RemoveNode:    withCommonChecks(requiresNodeID, removeNodeKind),
-		plan.UpdateNode:    withCommonChecks(requiresNodeChange, updateNodeKind),
-		plan.UpdateSwarm:   withCommonChecks(requiresSettings, updateSwarmKind),
-		plan.Rebalance:     withCommonChecks(requiresService, rebalanceKind),
-		plan.TieService:    withCommonChecks(requiresConstraint, kind{Guard: guardPlacement, Act: tieService}),
-		plan.AwaitServices: withCommonChecks(requiresAwait, kind{Wait: awaitPlaced}),
-		plan.Start: withCommonChecks(requiresReturningNode, kind{
-			Probe: probeComeBack,
-			Guard: guardComeBack,
-			Act:   startAgain,
-			Wait:  waitComeBack,
+		plan.Init:          withValidationAndRerunProbe(requiresFirstHost, createSwarmKind),
+		plan.Join:          withValidationAndRerunProbe(requiresJoinRole, withManagerSafeguards(joinNodeKind)),
+		plan.Promote:       withValidationAndRerunProbe(requiresNodeID, withManagerSafeguards(promoteKind)),
+		plan.Demote:        withValidationAndRerunProbe(requiresNodeID, demoteKind),
+		plan.Leave:         withValidationAndRerunProbe(requiresLeavingHost, leaveKind),
+		plan.RemoveNode:    withValidationAndRerunProbe(requiresNodeID, removeNodeKind),
+		plan.UpdateNode:    withValidationAndRerunProbe(requiresNodeChange, updateNodeKind),
+		plan.UpdateSwarm:   withValidationAndRerunProbe(requiresSettings, updateSwarmKind),
+		plan.Rebalance:     withValidationAndRerunProbe(requiresService, rebalanceKind),
+		plan.TieService:    withValidationAndRerunProbe(requiresConstraint, kind{CheckPreconditions: guardPlacement, Act: tieService}),
+		plan.AwaitServices: withValidationAndRerunProbe(requiresAwait, kind{Wait: awaitPlaced}),
+		plan.Start: withValidationAndRerunProbe(requiresReturningNode, kind{
+			IsAlreadyDone:      probeComeBack,
+			CheckPreconditions: guardComeBack,
+			Act:                startAgain,
+			Wait:               waitComeBack,
 		}),
-		plan.Unlock: withCommonChecks(requiresReturningNode, kind{
-			Probe: probeComeBack,
-			Guard: guardComeBack,
-			Wait:  waitComeBack,
+		plan.Unlock: withValidationAndRerunProbe(requiresReturningNode, kind{
+			IsAlreadyDone:      probeComeBack,
+			CheckPreconditions: guardComeBack,
+			Wait:               waitComeBack,
 		}),
 	})
 	step.Register(table, plan.ForData, r.newTask, map[plan.Kind]kind{
 		plan.CopyAhead: {
-			Validate: restore.ValidateDataStep,
-			Guard:    func(ctx context.Context, t *task) error { return r.Restores.Guard(ctx, t.Task) },
-			Act:      copyAhead,
+			Validate:           restore.ValidateDataStep,
+			CheckPreconditions: func(ctx context.Context, t *task) error { return r.Restores.GuardMoveStep(ctx, t.Task) },
+			Act:                precopyToMoveTarget,
 		},
 	})
 }
 
-// withCommonChecks adds payload validation to a step kind, and extends its probe so that a plan that was already
+// withValidationAndRerunProbe adds payload validation to a step kind, and extends its probe so that a plan that was already
 // applied is not applied again.
-func withCommonChecks(needs fieldRequirement, k kind) kind {
-	probe := k.Probe
+func withValidationAndRerunProbe(needs stepFieldRequirement, k kind) kind {
+	probe := k.IsAlreadyDone
 	k.Validate = needs.check
-	k.Probe = func(ctx context.Context, t *task) (bool, string, error) {
+	k.IsAlreadyDone = func(ctx context.Context, t *task) (bool, string, error) {
 		if probe != nil {
 			// If the probe fails, the step runs anyway.
 			done, seen, err := probe(ctx, t)
@@ -102,41 +102,43 @@ func withCommonChecks(needs fieldRequirement, k kind) kind {
 		case t.isUndoneByLaterStep():
 			return true, "This step was already done, and a later step of this plan has undone it", nil
 		}
-		return false, "", t.StaleError([]plan.Change{t.AlreadyAppliedChange()})
+		return false, "", t.StalePlanError([]plan.Change{t.AlreadyAppliedChange()})
 	}
 	return k
 }
 
 var (
-	joinNodeKind = nodeChange{"Joining the swarm", "%s is in the swarm", guardJoin, ports.Shaper.JoinNode,
+	joinNodeKind = polledNodeChange{"Joining the swarm", "%s is in the swarm", guardJoin, ports.Shaper.JoinNode,
 		ports.Shaper.NodeReady}.kind()
-	promoteKind = nodeChange{"Promoting the node", "%s is a reachable manager", guardPromote, ports.Shaper.SetRole,
+	promoteKind = polledNodeChange{"Promoting the node", "%s is a reachable manager", guardPromote, ports.Shaper.SetRole,
 		ports.Shaper.HasRole}.kind()
-	removeNodeKind = nodeChange{"Removing the entry", "the entry of %s is gone", guardRemove, ports.Shaper.RemoveNode,
+	removeNodeKind = polledNodeChange{"Removing the entry", "the entry of %s is gone", guardRemove, ports.Shaper.RemoveNode,
 		ports.Shaper.IsRemoved}.kind()
-	demoteKind = nodeChange{"Demoting the manager", "%s is no longer a manager", guardDemote, ports.Shaper.SetRole,
+	demoteKind = polledNodeChange{"Demoting the manager", "%s is no longer a manager", guardDemote, ports.Shaper.SetRole,
 		ports.Shaper.HasRole}.kind()
-	leaveKind = nodeChange{"Leaving the swarm", "%s has left the swarm", guardLeave, ports.Shaper.LeaveSwarm,
+	leaveKind = polledNodeChange{"Leaving the swarm", "%s has left the swarm", guardLeave, ports.Shaper.LeaveSwarm,
 		ports.Shaper.HasLeft}.kind()
 )
 
-// nodeChange describes a change to a node that is requested once and then polled until it is complete.
-type nodeChange struct {
+// polledNodeChange describes a change to a node that is requested once and then polled until it is complete.
+type polledNodeChange struct {
 	actionName      string // actionName names the action in error messages, as in "Joining the swarm failed".
 	conditionFormat string // conditionFormat formats the awaited condition from the node's name.
 	guard           func(context.Context, *task) error
-	request         func(ports.Shaper, context.Context, ports.Shape) error // request requests the change.
+	sendRequest     func(ports.Shaper, context.Context, ports.Shape) error // request requests the change.
 	// isDone reports whether the change is complete.
 	isDone func(ports.Shaper, context.Context, ports.Shape) (bool, string, error)
 }
 
-func (s nodeChange) kind() kind {
+func (s polledNodeChange) kind() kind {
 	return kind{
-		Guard: s.guard,
-		Probe: func(ctx context.Context, t *task) (bool, string, error) { return t.checkChange(ctx, s.isDone) },
-		Act:   func(ctx context.Context, t *task) error { return t.requestChange(ctx, s.actionName, s.request) },
+		CheckPreconditions: s.guard,
+		IsAlreadyDone:      func(ctx context.Context, t *task) (bool, string, error) { return t.checkChangeComplete(ctx, s.isDone) },
+		Act: func(ctx context.Context, t *task) error {
+			return t.requestChangeWithRetry(ctx, s.actionName, s.sendRequest)
+		},
 		Wait: func(ctx context.Context, t *task) (string, error) {
-			return t.awaitChange(ctx, fmt.Sprintf(s.conditionFormat, t.TargetName()), s.isDone)
+			return t.awaitChange(ctx, fmt.Sprintf(s.conditionFormat, t.TargetDisplayName()), s.isDone)
 		},
 	}
 }
@@ -147,9 +149,9 @@ func (t *task) awaitChange(
 	what string,
 	has func(ports.Shaper, context.Context, ports.Shape) (bool, string, error),
 ) (string, error) {
-	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) {
-		done, seen, err := t.checkChange(ctx, has)
-		return done, seen, t.classifyWaitError(err)
+	return t.PollWithDescription(ctx, what, func(ctx context.Context) (bool, string, error) {
+		done, seen, err := t.checkChangeComplete(ctx, has)
+		return done, seen, t.markNonRetryableIfWaitFutile(err)
 	})
 }
 
@@ -168,34 +170,34 @@ func (t *task) awaitWorkerCertificate(ctx context.Context) error {
 		return nil
 	}
 	until := t.Journal.Outcomes[t.Plan.Steps[at].ID].At.Add(workerCertificateDelay)
-	return t.Poll(ctx, t.TargetName()+" has the certificate of a worker", func(context.Context) (bool, error) {
+	return t.Poll(ctx, t.TargetDisplayName()+" has the certificate of a worker", func(context.Context) (bool, error) {
 		return !t.Clock.Now().Before(until), nil
 	})
 }
 
-// checkChange checks once whether the step's change is complete, and returns a description of what it saw.
-func (t *task) checkChange(
+// checkChangeComplete checks once whether the step's change is complete, and returns a description of what it saw.
+func (t *task) checkChangeComplete(
 	ctx context.Context,
 	has func(ports.Shaper, context.Context, ports.Shape) (bool, string, error),
 ) (bool, string, error) {
-	return t.SaveLastSeen(t.QuerySwarm(ctx, func(ctx context.Context) (bool, string, error) {
+	return t.SaveDescriptionUnlessDone(t.QueryOnceAndRefreshManagers(ctx, func(ctx context.Context) (bool, string, error) {
 		return has(t.runner.Shaper, ctx, t.PortRequest())
 	}))
 }
 
-// requestChange requests the step's change from the Shaper port, and retries while no manager accepts it.
-func (t *task) requestChange(
+// requestChangeWithRetry requests the step's change from the Shaper port, and retries while no manager accepts it.
+func (t *task) requestChangeWithRetry(
 	ctx context.Context,
 	doing string,
 	tell func(ports.Shaper, context.Context, ports.Shape) error,
 ) error {
-	return t.ChangeSwarm(ctx, doing, func(ctx context.Context) error { return tell(t.runner.Shaper, ctx, t.PortRequest()) })
+	return t.ChangeSwarmWithRetry(ctx, doing, func(ctx context.Context) error { return tell(t.runner.Shaper, ctx, t.PortRequest()) })
 }
 
-// classifyWaitError marks an error as non-retryable if waiting can't fix it: the swarm has stopped a service's update,
+// markNonRetryableIfWaitFutile marks an error as non-retryable if waiting can't fix it: the swarm has stopped a service's update,
 // or a joining engine has been in no swarm for a while. It returns nil while that engine may still join, and other
 // errors unchanged.
-func (t *task) classifyWaitError(err error) error {
+func (t *task) markNonRetryableIfWaitFutile(err error) error {
 	if stopped, is := errors.AsType[*ports.UpdateStoppedError](err); is {
 		return step.NonRetryable(runerr.OfStep(t.Step, "",
 			"Swarm has stopped the update of service "+stopped.Service,
@@ -212,12 +214,12 @@ func (t *task) classifyWaitError(err error) error {
 	if t.outsideSwarmSince.IsZero() {
 		t.outsideSwarmSince = t.Clock.Now()
 	}
-	if t.Clock.Now().Sub(t.outsideSwarmSince) < runstate.InactiveGracePeriod {
+	if t.Clock.Now().Sub(t.outsideSwarmSince) < runstate.SystemdUnitInactiveGracePeriod {
 		return nil
 	}
 	return step.NonRetryable(runerr.OfStep(t.Step, "", t.Step.Node+" could not join the swarm",
 		words.Sentence(words.Capital(left.Error()))+" A failed join leaves no swarm state on the host.",
-		"Find the cause in Docker's log (journalctl -u "+t.Host(t.Step.Node).Service.Typed()+" on "+t.Step.Node+
+		"Find the cause in Docker's log (journalctl -u "+t.LastObservedHost(t.Step.Node).Service.Typed()+" on "+t.Step.Node+
 			") and fix it, then run requeen apply again to retry the join.", err))
 }
 
@@ -237,41 +239,41 @@ func (t *task) isUndoneByLaterStep() bool {
 	})
 }
 
-// fieldRequirement describes the fields that a step kind requires.
-type fieldRequirement struct {
+// stepFieldRequirement describes the fields that a step kind requires.
+type stepFieldRequirement struct {
 	description string               // description names the required information in the error message.
 	isMet       func(plan.Step) bool // isMet reports whether a step has the required fields.
 }
 
 var (
-	requiresNodeID = fieldRequirement{"which entry it is for", func(s plan.Step) bool {
+	requiresNodeID = stepFieldRequirement{"which entry it is for", func(s plan.Step) bool {
 		return s.Entry != "" || s.NodeID != ""
 	}}
-	requiresFirstHost = fieldRequirement{"on which host the plan begins", func(s plan.Step) bool {
+	requiresFirstHost = stepFieldRequirement{"on which host the plan begins", func(s plan.Step) bool {
 		return s.Node != "" && s.ID == 1
 	}}
-	requiresLeavingHost = fieldRequirement{"which host leaves", func(s plan.Step) bool {
+	requiresLeavingHost = stepFieldRequirement{"which host leaves", func(s plan.Step) bool {
 		return s.Node != "" && requiresNodeID.isMet(s)
 	}}
-	requiresReturningNode = fieldRequirement{"which node comes back", func(s plan.Step) bool {
+	requiresReturningNode = stepFieldRequirement{"which node comes back", func(s plan.Step) bool {
 		return s.Node != "" && s.NodeID != ""
 	}}
-	requiresNodeChange = fieldRequirement{"what to change on which node", func(s plan.Step) bool {
+	requiresNodeChange = stepFieldRequirement{"what to change on which node", func(s plan.Step) bool {
 		return s.Change != nil && (s.Entry != "" || s.Node != "")
 	}}
-	requiresSettings   = fieldRequirement{"what to change", func(s plan.Step) bool { return s.Settings != nil }}
-	requiresService    = fieldRequirement{"which service it is for", func(s plan.Step) bool { return s.Service != "" }}
-	requiresConstraint = fieldRequirement{"which service it ties", func(s plan.Step) bool {
+	requiresSettings   = stepFieldRequirement{"what to change", func(s plan.Step) bool { return s.Settings != nil }}
+	requiresService    = stepFieldRequirement{"which service it is for", func(s plan.Step) bool { return s.Service != "" }}
+	requiresConstraint = stepFieldRequirement{"which service it ties", func(s plan.Step) bool {
 		return s.Tie != nil && s.Tie.Service != ""
 	}}
-	requiresAwait    = fieldRequirement{"which services it waits for", func(s plan.Step) bool { return s.Await != nil }}
-	requiresJoinRole = fieldRequirement{"which host joins, in which role", func(s plan.Step) bool {
+	requiresAwait    = stepFieldRequirement{"which services it waits for", func(s plan.Step) bool { return s.Await != nil }}
+	requiresJoinRole = stepFieldRequirement{"which host joins, in which role", func(s plan.Step) bool {
 		return s.Node != "" && s.Join != nil && (s.Join.Role == state.RoleManager || s.Join.Role == state.RoleWorker)
 	}}
 )
 
 // check returns an error if a step lacks the required fields, or joins a host in a way that only a recovery may.
-func (needs fieldRequirement) check(s plan.Step) error {
+func (needs stepFieldRequirement) check(s plan.Step) error {
 	switch {
 	case !needs.isMet(s):
 		return fmt.Errorf("step %d (%s %s) does not say %s", s.ID, s.Kind, s.Node, needs.description)
@@ -282,8 +284,8 @@ func (needs fieldRequirement) check(s plan.Step) error {
 	return nil
 }
 
-// shapeNotReadyError returns the error for a node or settings step whose preparation has failed.
-func shapeNotReadyError(s plan.Step, err error) error {
+// nodeStepPreparationError returns the error for a node or settings step whose preparation has failed.
+func nodeStepPreparationError(s plan.Step, err error) error {
 	return runerr.Unready(s, err, fmt.Sprintf("Step %d (%s) can't be prepared", s.ID, s.Kind), runerr.FixAndApply,
 		"This attempt changed nothing.")
 }

@@ -16,25 +16,25 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// CheckPreconditions observes the cluster and returns a *runerr.StaleError if the swarm, the node's machine or the
+// CheckPreconditions observes the cluster and returns a *runerr.StalePlanError if the swarm, the node's machine or the
 // placement differs from the plan, or if check returns changes. It also fails if the run has lost a lock.
 //
 // It waits for a swarm without a leader, since the previous step may have caused an election. It also waits briefly for
 // a missing manager, since a swarm sometimes lists one that has just started as unreachable.
 func (t *Task) CheckPreconditions(ctx context.Context, check func() []plan.Change) error {
 	var list []plan.Change
-	until := t.Clock.Now().Add(missingManagerTimeout)
+	until := t.Clock.Now().Add(unreachableManagerTimeout)
 	err := t.Poll(ctx, "the managers answer", func(ctx context.Context) (bool, error) {
-		if err := t.observeForGuard(ctx); err != nil {
+		if err := t.observeUnlessRecentIsReusable(ctx); err != nil {
 			return false, err
 		}
-		if t.Seen.Swarm == nil {
-			return false, errors.New(runerr.ProblemText(t.Seen.SwarmProblem, "no manager answers for the swarm"))
+		if t.LatestObservation.Swarm == nil {
+			return false, errors.New(runerr.ProblemText(t.LatestObservation.SwarmProblem, "no manager answers for the swarm"))
 		}
-		if h := t.Seen.Host(t.Step.Node); t.TouchesHost() && (h == nil || h.Looked != state.Present) {
+		if h := t.LatestObservation.Host(t.Step.Node); t.TouchesHost() && (h == nil || h.Looked != state.Present) {
 			return false, fmt.Errorf("%s can't be reached", t.Step.Node)
 		}
-		if list = slices.Concat(t.detectSwarmChange(), t.DetectMachineChange(), t.detectPlacementChange()); len(list) == 0 {
+		if list = slices.Concat(t.detectSwarmIDOrEpochChange(), t.DetectMachineChange(), t.detectOutdatedPlacementForecast()); len(list) == 0 {
 			list = check()
 		}
 		missing := slices.ContainsFunc(list, func(c plan.Change) bool { return c.Kind == plan.ManagerLost })
@@ -44,25 +44,25 @@ func (t *Task) CheckPreconditions(ctx context.Context, check func() []plan.Chang
 		return err
 	}
 	if len(list) > 0 {
-		return t.StaleError(list)
+		return t.StalePlanError(list)
 	}
 	return t.Locks.StillHolds(ctx)
 }
 
-// missingManagerTimeout is how long a guard waits for an unreachable manager before it refuses the step.
-const missingManagerTimeout = 15 * time.Second
+// unreachableManagerTimeout is how long a guard waits for an unreachable manager before it refuses the step.
+const unreachableManagerTimeout = 15 * time.Second
 
 // TouchesHost reports whether the step acts on its node's own host or engine, so that the host must be reachable.
 func (t *Task) TouchesHost() bool {
 	return t.Step.Kind.IsOnHost() || len(t.Step.Containers) > 0 || t.Step.BringsBack()
 }
 
-// detectSwarmChange returns a change if the observed swarm's ID or epoch is not the one that the plan expects.
-func (t *Task) detectSwarmChange() []plan.Change {
-	switch sw := t.Seen.Swarm; {
+// detectSwarmIDOrEpochChange returns a change if the observed swarm's ID or epoch is not the one that the plan expects.
+func (t *Task) detectSwarmIDOrEpochChange() []plan.Change {
+	switch sw := t.LatestObservation.Swarm; {
 	case sw.ID != t.Plan.SwarmID:
 		return []plan.Change{runerr.Change(plan.SwarmChanged, "", "The swarm is %s; it was %s", sw.ID, t.Plan.SwarmID)}
-	case sw.Epoch != t.Plan.Epoch && !t.StartsEpoch(sw.Epoch):
+	case sw.Epoch != t.Plan.Epoch && !t.IsEpochStartedByPlan(sw.Epoch):
 		return []plan.Change{runerr.Change(plan.SwarmChanged, "",
 			"The swarm has been recovered since: it is now in %s, and was in %s", cluster.EpochName(sw.Epoch),
 			cluster.EpochName(t.Plan.Epoch))}
@@ -77,13 +77,13 @@ func (t *Task) DetectMachineChange() []plan.Change { return t.DetectMachineChang
 // DetectMachineChangeOf returns a change if a node's host is reachable and is no longer the machine that the plan was
 // made for.
 func (t *Task) DetectMachineChangeOf(node string) []plan.Change {
-	h := t.Seen.Host(node)
+	h := t.LatestObservation.Host(node)
 	if h == nil || h.Looked != state.Present {
 		return nil
 	}
 	for _, f := range t.Plan.Fingerprint.Hosts {
 		if f.Name == h.Name && f.MachineID != "" && !f.SameMachine(h) {
-			return t.NodeChange(plan.HostChanged, "%s is the machine %s with the host key %s; it was %s with %s",
+			return t.SingleNodeChangeList(plan.HostChanged, "%s is the machine %s with the host key %s; it was %s with %s",
 				h.Name, h.MachineID, h.HostKey, f.MachineID, f.HostKey)
 		}
 	}
@@ -99,27 +99,27 @@ func (t *Task) IsFirstPlacementChange() bool {
 	return isFirst && !t.Journal.Intended(t.Step.ID)
 }
 
-// detectPlacementChange returns a change if the step is the first to affect placement and the plan's forecast is
+// detectOutdatedPlacementForecast returns a change if the step is the first to affect placement and the plan's forecast is
 // outdated. That is so if a service with mounts has moved to an affected node or lost its node, or if a service that is
 // to be constrained has left its node.
-func (t *Task) detectPlacementChange() []plan.Change {
+func (t *Task) detectOutdatedPlacementForecast() []plan.Change {
 	if !t.IsFirstPlacementChange() {
 		return nil
 	}
-	was, now := t.Plan.Fingerprint.Placed, t.Plan.Fingerprint.PlacedIn(t.Seen.Swarm)
+	was, now := t.Plan.Fingerprint.Placed, t.Plan.Fingerprint.PlacedIn(t.LatestObservation.Swarm)
 	var moved []string
 	for _, placed := range slices.Concat(was, now) {
 		name, _, _ := strings.Cut(placed, "@")
 		isTied := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool { return s.Tie != nil && s.Tie.Service == name })
 		isNew := !slices.Contains(was, placed) && !t.hasRestoredAndStarted(name)
 		if isNew || isTied && !slices.Contains(now, placed) {
-			moved = lists.AppendNew(moved, name)
+			moved = lists.AppendIfAbsent(moved, name)
 		}
 	}
 	if len(moved) == 0 {
 		return nil
 	}
-	return t.NodeChange(plan.ServicesMoved,
+	return t.SingleNodeChangeList(plan.ServicesMoved,
 		"The tasks of %s have moved to other nodes since the plan was made, "+
 			"so its steps could separate them from their data", words.Some(moved))
 }
@@ -138,7 +138,7 @@ func (t *Task) CheckHostReachable(ctx context.Context) error {
 	if err := t.Observe(ctx); err != nil {
 		return err
 	}
-	h := t.Seen.Host(t.Step.Node)
+	h := t.LatestObservation.Host(t.Step.Node)
 	if h == nil || h.Looked == state.Present {
 		return nil
 	}
@@ -148,19 +148,19 @@ func (t *Task) CheckHostReachable(ctx context.Context) error {
 	return fmt.Errorf("%s can't be reached", t.Step.Node)
 }
 
-// WouldHaveQuorum reports whether the managers that are up would form a quorum together with the step's manager. An
+// WouldHaveQuorumWithStepManager reports whether the managers that are up would form a quorum together with the step's manager. An
 // unlock without a quorum hangs the engine. It uses the latest observation, as a second check after the planner's
 // count.
-func (t *Task) WouldHaveQuorum() bool {
+func (t *Task) WouldHaveQuorumWithStepManager() bool {
 	tally := cluster.Tally{Managers: len(t.Plan.Fingerprint.Managers), Up: 1}
-	if sw := t.Seen.Swarm; sw != nil {
+	if sw := t.LatestObservation.Swarm; sw != nil {
 		tally = cluster.Counted(sw.Nodes)
 		if me := t.SwarmNode(t.Step.NodeID); me == nil || !me.Reachable() {
 			tally.Up++
 		}
 	} else {
 		for _, m := range t.Plan.Fingerprint.Managers {
-			h := t.Seen.Host(m.Name)
+			h := t.LatestObservation.Host(m.Name)
 			if h != nil && m.NodeID != t.Step.NodeID && h.Engine.ControlAvailable {
 				tally.Up++
 			}
@@ -169,8 +169,8 @@ func (t *Task) WouldHaveQuorum() bool {
 	return tally.Spare() >= 0
 }
 
-// ErrNoQuorum is the reason why an unlock waits: without a quorum, the unlock would hang the engine.
-var ErrNoQuorum = errors.New("too few other managers are up for a quorum, and unlocking without one would hang Docker")
+// ErrNoQuorumForUnlock is the reason why an unlock waits: without a quorum, the unlock would hang the engine.
+var ErrNoQuorumForUnlock = errors.New("too few other managers are up for a quorum, and unlocking without one would hang Docker")
 
 // canReuseHostProbes reports whether the step may reuse the host probes of the previous step, because it restores or
 // awaits a recovery's applications. Such a step changes no engine, and its scripts check the machine and the run token
@@ -194,27 +194,27 @@ func (t *Task) ObserveSwarm(ctx context.Context) error {
 // Each guard still checks the locks, and each host checks for users of a target before replacing it.
 const reusedObservationMaxAge = 5 * time.Second
 
-// observeForGuard observes the cluster, unless applications are stopped and the step can reuse a recent observation.
-func (t *Task) observeForGuard(ctx context.Context) error {
-	isRecent := t.Seen == t.reusableObservation && t.Clock.Now().Sub(t.reusableObservationAt) < reusedObservationMaxAge
+// observeUnlessRecentIsReusable observes the cluster, unless applications are stopped and the step can reuse a recent observation.
+func (t *Task) observeUnlessRecentIsReusable(ctx context.Context) error {
+	isRecent := t.LatestObservation == t.reusableObservation && t.Clock.Now().Sub(t.reusableObservationAt) < reusedObservationMaxAge
 	if isRecent && t.canReuseObservation() {
 		return nil
 	}
 	err := t.ObserveSwarm(ctx)
 	if t.reusableObservation != nil && err == nil {
-		t.ReuseObservation(t.Seen)
+		t.ReuseObservation(t.LatestObservation)
 	}
 	return err
 }
 
 // ReuseObservation lets the next guards reuse st while applications are stopped. Passing nil ends the reuse.
-func (r *Shared) ReuseObservation(st *state.State) {
+func (r *SharedRunState) ReuseObservation(st *state.State) {
 	r.reusableObservation, r.reusableObservationAt = st, r.Clock.Now()
 }
 
 // canReuseObservation reports whether the step's guard is independent of what the preceding steps have changed.
 func (t *Task) canReuseObservation() bool {
-	if t.Seen.Swarm == nil || t.IsUnreachable(t.Step.Node) {
+	if t.LatestObservation.Swarm == nil || t.IsUnreachable(t.Step.Node) {
 		return false
 	}
 	switch s := t.Step; {
@@ -222,7 +222,7 @@ func (t *Task) canReuseObservation() bool {
 		return false
 	// the step chooses the nodes on which services start
 	case s.RestoresData() && (s.Kind == plan.Resume || s.DataRestore.Dump != nil):
-		return len(t.Seen.Hosts) == 1 && len(t.Seen.Swarm.Nodes) == 1
+		return len(t.LatestObservation.Hosts) == 1 && len(t.LatestObservation.Swarm.Nodes) == 1
 	}
 	return t.Step.RestoresData() || t.Step.BringsObjects()
 }

@@ -17,10 +17,10 @@ import (
 type Kind[T any] struct {
 	// Validate returns an error if a step lacks a required field. It is called before any step runs.
 	Validate func(plan.Step) error
-	// Probe reports whether the step's effect is already in place, with a description of the evidence.
-	Probe func(context.Context, T) (done bool, seen string, err error)
-	// Guard checks the step's preconditions against a new observation, immediately before Act.
-	Guard func(context.Context, T) error
+	// IsAlreadyDone reports whether the step's effect is already in place, with a description of the evidence.
+	IsAlreadyDone func(context.Context, T) (done bool, seen string, err error)
+	// CheckPreconditions checks the step's preconditions against a new observation, immediately before Act.
+	CheckPreconditions func(context.Context, T) error
 	// Act makes the step's change.
 	Act func(context.Context, T) error
 	// Wait waits for the change to take effect, and returns the step's outcome text.
@@ -29,30 +29,30 @@ type Kind[T any] struct {
 	// RunsAfterInterrupt is set if the step restarts something that earlier steps have stopped, so that it runs even
 	// after an interrupt.
 	RunsAfterInterrupt bool
-	// JournalsReplacement is set if Act itself journals the moment when it begins to replace something. Until then the
+	// ActJournalsReplacementStart is set if Act itself journals the moment when it begins to replace something. Until then the
 	// run can be abandoned.
-	JournalsReplacement bool
-	// ManualRemedy tells the operator what to do by hand if the step fails while a recovery is being abandoned. A kind
+	ActJournalsReplacementStart bool
+	// ManualRemedyDuringAbandon tells the operator what to do by hand if the step fails while a recovery is being abandoned. A kind
 	// that sets it runs even during the abandonment.
-	ManualRemedy string
+	ManualRemedyDuringAbandon string
 }
 
-// run executes a step unless its probe finds it done, and journals the outcome.
-func (k Kind[T]) run(ctx context.Context, t *Task, own T) error {
+// runUnlessAlreadyDone executes a step unless its probe finds it done, and journals the outcome.
+func (k Kind[T]) runUnlessAlreadyDone(ctx context.Context, t *Task, own T) error {
 	t.Emit(ports.Event{Type: ports.StepStarted, Text: t.Step.Reason})
-	if k.Probe != nil {
-		done, seen, err := k.Probe(ctx, own)
+	if k.IsAlreadyDone != nil {
+		done, seen, err := k.IsAlreadyDone(ctx, own)
 		if err != nil {
 			return t.RecordFailure(err)
 		}
 		if done {
-			return t.Skip(seen)
+			return t.JournalNothingToDo(seen)
 		}
 	}
-	seen, err := k.execute(ctx, t, own)
-	if errors.Is(err, ErrGoalAlreadyMet) {
+	seen, err := k.guardActAndWait(ctx, t, own)
+	if errors.Is(err, ErrBackupAlreadyMade) {
 		t.Sequence.Met = true
-		return t.Skip(t.Sequence.MetBy())
+		return t.JournalNothingToDo(t.Sequence.MetBy())
 	}
 	if err == nil {
 		err = t.Record(journal.Record{Type: journal.Outcome, Text: seen, Kept: t.KeptExistingData})
@@ -64,14 +64,14 @@ func (k Kind[T]) run(ctx context.Context, t *Task, own T) error {
 	return nil
 }
 
-// execute runs the guard, journals the intent, acts and waits. It returns the step's outcome text.
-func (k Kind[T]) execute(ctx context.Context, t *Task, own T) (string, error) {
-	if k.Guard != nil {
-		if err := k.Guard(ctx, own); err != nil {
+// guardActAndWait runs the guard, journals the intent, acts and waits. It returns the step's outcome text.
+func (k Kind[T]) guardActAndWait(ctx context.Context, t *Task, own T) (string, error) {
+	if k.CheckPreconditions != nil {
+		if err := k.CheckPreconditions(ctx, own); err != nil {
 			return "", err
 		}
 	}
-	if err := t.RecordIntent(k.JournalsReplacement); err != nil {
+	if err := t.JournalStepIntent(k.ActJournalsReplacementStart); err != nil {
 		return "", err
 	}
 	if k.Act != nil {
@@ -89,11 +89,11 @@ func (k Kind[T]) execute(ctx context.Context, t *Task, own T) (string, error) {
 	return k.Wait(ctx, own)
 }
 
-// Table maps each combination of a step's purpose and kind to its implementation. The runners fill it.
-type Table map[key]Row
+// ImplementationTable maps each combination of a step's purpose and kind to its implementation. The runners fill it.
+type ImplementationTable map[key]Implementation
 
 // Find returns the implementation of a step, or the zero Row if there is none.
-func (table Table) Find(s plan.Step) Row {
+func (table ImplementationTable) Find(s plan.Step) Implementation {
 	purpose := s.Purpose()
 	if purpose == plan.ForBackup && s.Kind == plan.Archive && s.Live {
 		purpose = ForLiveBackup
@@ -102,10 +102,12 @@ func (table Table) Find(s plan.Step) Row {
 }
 
 // Get returns the implementation of a kind for a purpose, or the zero Row if there is none.
-func (table Table) Get(purpose plan.Purpose, kind plan.Kind) Row { return table[key{purpose, kind}] }
+func (table ImplementationTable) Get(purpose plan.Purpose, kind plan.Kind) Implementation {
+	return table[key{purpose, kind}]
+}
 
 // Set adds or replaces the implementation of a kind for a purpose.
-func (table Table) Set(purpose plan.Purpose, kind plan.Kind, row Row) {
+func (table ImplementationTable) Set(purpose plan.Purpose, kind plan.Kind, row Implementation) {
 	table[key{purpose, kind}] = row
 }
 
@@ -114,26 +116,26 @@ type key struct {
 	kind    plan.Kind
 }
 
-// Row is a Kind without its type parameter, as the run loop uses it.
-type Row struct {
-	Validate           func(plan.Step) error
-	Run                func(context.Context, *Task) error
-	RunsAfterInterrupt bool
-	ManualRemedy       string
+// Implementation is a Kind without its type parameter, as the run loop uses it.
+type Implementation struct {
+	Validate                  func(plan.Step) error
+	Run                       func(context.Context, *Task) error
+	RunsAfterInterrupt        bool
+	ManualRemedyDuringAbandon string
 }
 
 // ForLiveBackup is the table's purpose for the step that copies a manager's state without stopping its engine.
 const ForLiveBackup plan.Purpose = "live backup"
 
 // Register registers a runner's step kinds in the table. It ignores kinds that have neither Act nor Wait.
-func Register[T any](table Table, purpose plan.Purpose, newTask func(*Task) T, kinds map[plan.Kind]Kind[T]) {
+func Register[T any](table ImplementationTable, purpose plan.Purpose, newTask func(*Task) T, kinds map[plan.Kind]Kind[T]) {
 	for name, k := range kinds {
 		if k.Act != nil || k.Wait != nil {
-			run := func(ctx context.Context, t *Task) error { return k.run(ctx, t, newTask(t)) }
-			table[key{purpose, name}] = Row{k.Validate, run, k.RunsAfterInterrupt, k.ManualRemedy}
+			run := func(ctx context.Context, t *Task) error { return k.runUnlessAlreadyDone(ctx, t, newTask(t)) }
+			table[key{purpose, name}] = Implementation{k.Validate, run, k.RunsAfterInterrupt, k.ManualRemedyDuringAbandon}
 		}
 	}
 }
 
-// ErrGoalAlreadyMet is returned by a guard if somebody else has just made the backup, so that its steps are skipped.
-var ErrGoalAlreadyMet = errors.New("the goal is met")
+// ErrBackupAlreadyMade is returned by a guard if somebody else has just made the backup, so that its steps are skipped.
+var ErrBackupAlreadyMade = errors.New("the goal is met")

@@ -19,7 +19,7 @@ import (
 // change.
 func (t *Task) PortRequest() ports.Shape {
 	s := ports.Shape{
-		ID:      t.operationID(),
+		ID:      t.recoveryStyleRunID(),
 		Cluster: t.Plan.Cluster,
 		SwarmID: t.Plan.SwarmID,
 		Node:    t.Step.Node,
@@ -31,7 +31,7 @@ func (t *Task) PortRequest() ports.Shape {
 		Routine: t.Routine,
 		Mark:    fmt.Sprintf("%.12s-%d", digestHex(t.Request.Digest), t.Step.ID),
 	}
-	s.Host = t.Host(t.Step.Node)
+	s.Host = t.LastObservedHost(t.Step.Node)
 	switch s.Role = t.Step.Role(); t.Step.Kind.Effect() {
 	case document.NodeJoins:
 		s.Availability = t.Step.Join.Availability
@@ -53,9 +53,9 @@ func (t *Task) PortRequest() ports.Shape {
 	return s
 }
 
-// operationID returns an ID for the run in the format of a recovery's ID, so that either kind of run can continue an
+// recoveryStyleRunID returns an ID for the run in the format of a recovery's ID, so that either kind of run can continue an
 // unlock key rotation that the other has left in the swarm.
-func (t *Task) operationID() string {
+func (t *Task) recoveryStyleRunID() string {
 	return fmt.Sprintf("%s-%.6s", t.Plan.PlannedAt.UTC().Format(state.IDTime), digestHex(t.Request.Digest))
 }
 
@@ -83,9 +83,9 @@ func (t *Task) shortTargetName() string {
 	return t.Step.Entry
 }
 
-// TargetName returns the name of the step's target for messages. For an undeclared node it adds the node ID, because
+// TargetDisplayName returns the name of the step's target for messages. For an undeclared node it adds the node ID, because
 // hostnames are not unique.
-func (t *Task) TargetName() string {
+func (t *Task) TargetDisplayName() string {
 	if name := t.shortTargetName(); t.Step.Node != "" || t.Step.OnRepository() || name == t.Step.Entry {
 		return name
 	}
@@ -98,7 +98,7 @@ func digestHex(digest string) string { return strings.TrimPrefix(digest, "sha256
 // ManagersToCall returns the managers that can take the step's API calls, the leader first. The step's own node comes
 // last, because the change may demote it.
 func (t *Task) ManagersToCall() []ports.Manager {
-	return runstate.AvailableManagersWithLast(t.Seen, func(h *state.Host) bool {
+	return runstate.AvailableManagersWithLast(t.LatestObservation, func(h *state.Host) bool {
 		return t.changesOwnNode() && (h.Name == t.Step.Node || h.Engine.NodeID == t.TargetNodeID())
 	})
 }
@@ -108,31 +108,31 @@ func (t *Task) changesOwnNode() bool {
 	return !t.Step.Kind.IsOnSwarm() && !t.Step.RestoresData() && !t.Step.BringsObjects()
 }
 
-// QuerySwarm runs one query, limited by runstate.CallTimeout. If no manager answers, it observes again to find other
+// QueryOnceAndRefreshManagers runs one query, limited by runstate.EngineCallTimeout. If no manager answers, it observes again to find other
 // managers for the next query.
-func (t *Task) QuerySwarm(ctx context.Context, question func(context.Context) (bool, string, error)) (bool, string, error) {
-	call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+func (t *Task) QueryOnceAndRefreshManagers(ctx context.Context, question func(context.Context) (bool, string, error)) (bool, string, error) {
+	call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 	defer cancel()
 	done, seen, err := question(call)
 	t.observeIfNoManager(ctx, err)
 	return done, seen, err
 }
 
-// ChangeSwarm runs an idempotent change of the swarm like RunWithRetry. It observes again before each retry, because a
+// ChangeSwarmWithRetry runs an idempotent change of the swarm like RetryWhileSwarmBusy. It observes again before each retry, because a
 // demoted or lost leader is succeeded by another.
-func (t *Task) ChangeSwarm(ctx context.Context, doing string, act func(context.Context) error) error {
+func (t *Task) ChangeSwarmWithRetry(ctx context.Context, doing string, act func(context.Context) error) error {
 	var refused error
-	return t.RunWithRetry(ctx, doing, func(ctx context.Context) error {
+	return t.RetryWhileSwarmBusy(ctx, doing, func(ctx context.Context) error {
 		t.observeIfNoManager(ctx, refused)
 		refused = act(ctx)
 		return refused
 	})
 }
 
-// RunWithRetry runs an idempotent action. It retries until the step's deadline while no manager accepts the action, as
+// RetryWhileSwarmBusy runs an idempotent action. It retries until the step's deadline while no manager accepts the action, as
 // during an election, or while the swarm is updating the service to be changed.
-func (t *Task) RunWithRetry(ctx context.Context, doing string, act func(context.Context) error) error {
-	return t.RunAction(ctx, doing, func(ctx context.Context) error {
+func (t *Task) RetryWhileSwarmBusy(ctx context.Context, doing string, act func(context.Context) error) error {
+	return t.RunActionWithDeadline(ctx, doing, func(ctx context.Context) error {
 		for told := false; ; told = true {
 			err := act(ctx)
 			var updating *ports.UpdatingError
@@ -165,12 +165,12 @@ func (t *Task) observeIfNoManager(ctx context.Context, err error) {
 		return
 	}
 	if st, err := t.Observer.Observe(ctx); err == nil {
-		t.Seen = st
+		t.LatestObservation = st
 	}
 }
 
-// RunAction runs an action within the step's deadline, and wraps its error like WrapActionError.
-func (t *Task) RunAction(ctx context.Context, what string, act func(context.Context) error) error {
+// RunActionWithDeadline runs an action within the step's deadline, and wraps its error like WrapActionError.
+func (t *Task) RunActionWithDeadline(ctx context.Context, what string, act func(context.Context) error) error {
 	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
 	return t.WrapActionError(ctx, what, act(call))
@@ -205,7 +205,7 @@ func (t *Task) WrapActionError(ctx context.Context, what string, err error) erro
 	if t.DescribeHostAfterFailure != nil {
 		detail += " " + t.DescribeHostAfterFailure()
 	}
-	return runerr.OfStep(t.Step, d.Code, what+" failed"+onNodeSuffix(t.TargetName()), strings.TrimSpace(detail), remedy,
+	return runerr.OfStep(t.Step, d.Code, what+" failed"+onNodeSuffix(t.TargetDisplayName()), strings.TrimSpace(detail), remedy,
 		err)
 }
 

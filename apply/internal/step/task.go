@@ -18,8 +18,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Shared holds the state, locks and progress meters that all steps of one run use.
-type Shared struct {
+// SharedRunState holds the state, locks and progress meters that all steps of one run use.
+type SharedRunState struct {
 	*runstate.Run
 	Locks *locks.Set
 
@@ -34,25 +34,25 @@ type Shared struct {
 
 // Task holds the state of one running step. Each runner embeds it in a type that adds the state of its own step kinds.
 type Task struct {
-	*Shared
+	*SharedRunState
 	Step        plan.Step
 	Sequence    *progress.Sequence
 	Routine     *ports.Routine
 	Deadline    time.Time
 	waitTimeout time.Duration // waitTimeout is the timeout from which Deadline was computed, or 0 for the step's own.
 
-	IsObserveOnly    bool   // IsObserveOnly is set if the task must only observe, because another run may be active.
-	LastErr          error  // LastErr is the error of the latest poll, or nil if that succeeded.
-	LastSeen         string // LastSeen describes what the latest poll found missing, for the timeout message.
-	KeptExistingData bool   // KeptExistingData is set if the step has left existing data in its target unchanged.
+	IsObserveOnly       bool   // IsObserveOnly is set if the task must only observe, because another run may be active.
+	LastPollError       error  // LastPollError is the error of the latest poll, or nil if that succeeded.
+	LastPollDescription string // LastPollDescription describes what the latest poll found missing, for the timeout message.
+	KeptExistingData    bool   // KeptExistingData is set if the step has left existing data in its target unchanged.
 
-	Unit Unit // Unit is nil unless the step backs up a manager.
+	ManagerBackupUnit BackupSystemdUnit // Unit is nil unless the step backs up a manager.
 	// DescribeHostAfterFailure describes the state in which a failure leaves the host. It may be nil.
 	DescribeHostAfterFailure func() string
 }
 
-// Unit represents the detached systemd unit that backs up a manager on its host, and continues without requeen.
-type Unit interface {
+// BackupSystemdUnit represents the detached systemd unit that backs up a manager on its host, and continues without requeen.
+type BackupSystemdUnit interface {
 	Phase() state.Phase
 	// DescribeAutoRestart returns a clause that describes how the host restarts its engine without requeen, or "".
 	DescribeAutoRestart() string
@@ -60,27 +60,27 @@ type Unit interface {
 	HasTriedEngine() bool
 }
 
-func (r *Shared) NewTask(s plan.Step) *Task {
+func (r *SharedRunState) NewTask(s plan.Step) *Task {
 	return &Task{
-		Shared:   r,
-		Step:     s,
-		Sequence: r.Progress.ByStep[s.ID],
-		Routine:  new(ports.Routine),
-		Deadline: r.Clock.Now().Add(s.Timeout()),
+		SharedRunState: r,
+		Step:           s,
+		Sequence:       r.Progress.ByStep[s.ID],
+		Routine:        new(ports.Routine),
+		Deadline:       r.Clock.Now().Add(s.Timeout()),
 	}
 }
 
 // BeginStep returns the task for the step that runs next, and updates the run's shared state for that step.
-func (r *Shared) BeginStep(s plan.Step) *Task {
+func (r *SharedRunState) BeginStep(s plan.Step) *Task {
 	t := r.NewTask(s)
 	r.areHostProbesCurrent = r.areHostProbesCurrent && t.canReuseHostProbes()
 	r.Locks.CountFor(s)
 	return t
 }
 
-// RecordIntent journals that the step is about to act, unless an earlier attempt has done so. Only the launch of a
+// JournalStepIntent journals that the step is about to act, unless an earlier attempt has done so. Only the launch of a
 // backup is journalled on every attempt, with the facts about its copy.
-func (t *Task) RecordIntent(announces bool) error {
+func (t *Task) JournalStepIntent(announces bool) error {
 	switch {
 	case t.Step.BeginsBackup() && !t.Sequence.OnHost:
 		return t.Record(journal.Record{Type: journal.Intent, Facts: &t.Sequence.Facts})
@@ -90,17 +90,17 @@ func (t *Task) RecordIntent(announces bool) error {
 	return t.Record(journal.Record{Type: journal.Intent, Announces: announces})
 }
 
-// Skip journals that the step has nothing to do. If an earlier attempt began the step, it is reported as done instead
+// JournalNothingToDo journals that the step has nothing to do. If an earlier attempt began the step, it is reported as done instead
 // of skipped.
-func (t *Task) Skip(seen string) error {
+func (t *Task) JournalNothingToDo(seen string) error {
 	if t.Journal.Intended(t.Step.ID) {
 		return t.finishWithoutRunning(ports.Event{Type: ports.StepDone, Text: seen})
 	}
 	return t.finishWithoutRunning(ports.Event{Type: ports.StepSkipped, Text: seen})
 }
 
-// Omit journals that the run continues without a step, which may have failed.
-func (t *Task) Omit(why string) error {
+// JournalStepLeftOut journals that the run continues without a step, which may have failed.
+func (t *Task) JournalStepLeftOut(why string) error {
 	return t.finishWithoutRunning(ports.Event{Type: ports.StepSkipped, Text: why, Omitted: true})
 }
 
@@ -119,7 +119,7 @@ func (t *Task) finishWithoutRunning(e ports.Event) error {
 
 func (t *Task) Record(rec journal.Record) error {
 	rec.Step, rec.Kind, rec.Node, rec.Run = t.Step.ID, t.Step.Kind, t.Step.Node, t.Sequence.ID
-	if of := RestoreIDsOf(t.Step); len(of) > 0 {
+	if of := OwnAndReplacedRestoreIDs(t.Step); len(of) > 0 {
 		rec.Restore = of[0]
 	} else if t.Step.BringsObjects() {
 		rec.Restore = "objects" // no other run finishes this restore, because each plan covers only the requested objects
@@ -135,16 +135,16 @@ func (t *Task) Emit(e ports.Event) {
 	if e.Type == ports.StepDone || e.Type == ports.StepSkipped || e.Type == ports.StepFailed {
 		e.Routine = t.Routine
 		for _, m := range t.meters {
-			m.DropPendingParts(t.Step.ID)
+			m.DropUnstartedPartsOfStep(t.Step.ID)
 		}
 	}
-	e.FailsRun = e.Type == ports.StepDone && t.HasFinalComplaint(t.Step)
+	e.FailsRun = e.Type == ports.StepDone && t.HasJournalledRunFailingProblem(t.Step)
 	t.Run.Emit(e)
 }
 
-// HasFinalComplaint reports whether a step has journalled a problem that fails the run. A complaint about a service's
+// HasJournalledRunFailingProblem reports whether a step has journalled a problem that fails the run. A complaint about a service's
 // missing tasks is not final, because the end of the run waits for these tasks again.
-func (r *Shared) HasFinalComplaint(s plan.Step) bool {
+func (r *SharedRunState) HasJournalledRunFailingProblem(s plan.Step) bool {
 	return slices.ContainsFunc(r.Journal.Complaints[s.ID], func(c journal.Record) bool { return c.Service == "" })
 }
 
@@ -163,19 +163,19 @@ func (t *Task) RecordFailure(err error) error {
 	return err
 }
 
-// RecordComplaint journals a problem that lets the run continue, but fails it once every step is done.
-func (t *Task) RecordComplaint(text string) error {
+// JournalDeferredFailure journals a problem that lets the run continue, but fails it once every step is done.
+func (t *Task) JournalDeferredFailure(text string) error {
 	return t.Record(journal.Record{Type: journal.Complain, Text: text})
 }
 
-// StaleError returns the error that refuses the step because of the listed changes since planning.
-func (t *Task) StaleError(list []plan.Change) error {
+// StalePlanError returns the error that refuses the step because of the listed changes since planning.
+func (t *Task) StalePlanError(list []plan.Change) error {
 	return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Changes: list, Begun: t.Journal.EverActed}
 }
 
-// NodeChange returns a list with a single change for the step's node. Unlike runerr.Change it does not capitalize the
+// SingleNodeChangeList returns a list with a single change for the step's node. Unlike runerr.Change it does not capitalize the
 // text, which may begin with a node's name.
-func (t *Task) NodeChange(kind plan.ChangeKind, format string, args ...any) []plan.Change {
+func (t *Task) SingleNodeChangeList(kind plan.ChangeKind, format string, args ...any) []plan.Change {
 	c := runerr.Change(kind, t.Step.Node, "")
 	c.Text = fmt.Sprintf(format, args...) + "."
 	return []plan.Change{c}
@@ -183,18 +183,18 @@ func (t *Task) NodeChange(kind plan.ChangeKind, format string, args ...any) []pl
 
 // MustEndRun reports whether the whole run must end, because it was cancelled or interrupted or lacks a lock. The error
 // then says nothing about the step's data.
-func (r *Shared) MustEndRun(ctx context.Context, err error) bool {
+func (r *SharedRunState) MustEndRun(ctx context.Context, err error) bool {
 	lacksLock := r.Locks.MayAct() != nil || runerr.IsA[*runerr.LockLostError](err) || runerr.IsHeld(err)
 	return ctx.Err() != nil || lacksLock || errors.Is(err, runerr.ErrInterrupted)
 }
 
-// BackupRequest returns the request that the Hosts port gets for the manager backup that a step belongs to.
-func (r *Shared) BackupRequest(s plan.Step) ports.Run {
+// ManagerBackupRequest returns the request that the Hosts port gets for the manager backup that a step belongs to.
+func (r *SharedRunState) ManagerBackupRequest(s plan.Step) ports.Run {
 	q := r.Progress.ByStep[s.ID]
 	run := ports.Run{
 		ID: q.ID, Cluster: r.Plan.Cluster, Backup: s.Backup, Repository: s.Repository,
 		Node: s.Node, NodeID: s.NodeID, SwarmID: r.Plan.SwarmID,
-		Autolocked: r.Plan.Fingerprint.Autolock, Token: r.Locks.HighestLock(), Host: r.Host(s.Node),
+		Autolocked: r.Plan.Fingerprint.Autolock, Token: r.Locks.HighestLock(), Host: r.LastObservedHost(s.Node),
 	}
 	if _, unlocks := q.Step(plan.Unlock); unlocks || run.Host.SwarmDir.Locked {
 		run.Autolocked = true
@@ -205,17 +205,17 @@ func (r *Shared) BackupRequest(s plan.Step) ports.Run {
 	return run
 }
 
-// AddMeter returns a new progress meter, from which each step's untransferred parts are dropped when the step ends. The
+// AddProgressMeter returns a new progress meter, from which each step's untransferred parts are dropped when the step ends. The
 // expected sizes come from the plan and the last observation, so no host is queried for them.
-func (r *Shared) AddMeter() *meter.Meter {
+func (r *SharedRunState) AddProgressMeter() *meter.Meter {
 	m := meter.New()
 	r.meters = append(r.meters, m)
 	return m
 }
 
-// RestoreIDsOf returns the IDs of the data restores that a step belongs to: its own first, then the earlier restores
+// OwnAndReplacedRestoreIDs returns the IDs of the data restores that a step belongs to: its own first, then the earlier restores
 // that it replaces.
-func RestoreIDsOf(s plan.Step) []string {
+func OwnAndReplacedRestoreIDs(s plan.Step) []string {
 	if s.DataRestore == nil {
 		return nil
 	}
@@ -224,6 +224,6 @@ func RestoreIDsOf(s plan.Step) []string {
 
 // WillRun reports whether a step will still run: it is not done, its goal is not met, and the run has not given up its
 // host.
-func (r *Shared) WillRun(s plan.Step) bool {
+func (r *SharedRunState) WillRun(s plan.Step) bool {
 	return !r.Journal.Done(s.ID) && !r.Progress.ByStep[s.ID].Met && !r.Progress.LeftBehind(s)
 }

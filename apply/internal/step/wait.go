@@ -68,8 +68,8 @@ func (t *Task) Poll(ctx context.Context, what string, check func(context.Context
 	}
 }
 
-// PollSeen is like Poll for a condition that also describes what it has observed. It returns the last description.
-func (t *Task) PollSeen(
+// PollWithDescription is like Poll for a condition that also describes what it has observed. It returns the last description.
+func (t *Task) PollWithDescription(
 	ctx context.Context,
 	what string,
 	observe func(context.Context) (bool, string, error),
@@ -89,15 +89,15 @@ func (t *Task) PollHost(ctx context.Context, observe func(context.Context) error
 	})
 }
 
-// pollOnce evaluates a polled condition one time. It notes a temporary error and stores it in LastErr, instead of
+// pollOnce evaluates a polled condition one time. It notes a temporary error and stores it in LastPollError, instead of
 // returning it.
 func (t *Task) pollOnce(ctx context.Context, check func(context.Context) (bool, error)) (bool, error) {
 	done, err := check(ctx)
 	if err == nil {
-		if t.LastErr != nil {
-			t.Note(t.Step, "%s answers again", t.unresponsiveName(t.LastErr))
+		if t.LastPollError != nil {
+			t.Note(t.Step, "%s answers again", t.unresponsiveSwarmOrNodeName(t.LastPollError))
 		}
-		t.LastErr = nil
+		t.LastPollError = nil
 		return done, nil
 	}
 	if ctx.Err() != nil {
@@ -110,7 +110,7 @@ func (t *Task) pollOnce(ctx context.Context, check func(context.Context) (bool, 
 	if runerr.Permanent(err) {
 		return false, err
 	}
-	if t.LastErr == nil {
+	if t.LastPollError == nil {
 		what := t.describeAutoRestart()
 		if what == "" {
 			what = "retrying until " + TimeOfDay(t.Deadline)
@@ -121,15 +121,15 @@ func (t *Task) pollOnce(ctx context.Context, check func(context.Context) (bool, 
 			Kind:  string(t.Step.Kind),
 			Node:  t.Step.Node,
 			Error: err.Error(),
-			Text:  t.unresponsiveName(err) + " does not answer. " + words.Capital(what),
+			Text:  t.unresponsiveSwarmOrNodeName(err) + " does not answer. " + words.Capital(what),
 		})
 	}
-	t.LastErr = err
+	t.LastPollError = err
 	return false, nil
 }
 
-// unresponsiveName returns the name of what failed to answer: "the swarm" or the step's node.
-func (t *Task) unresponsiveName(err error) string {
+// unresponsiveSwarmOrNodeName returns the name of what failed to answer: "the swarm" or the step's node.
+func (t *Task) unresponsiveSwarmOrNodeName(err error) string {
 	if errors.Is(err, ports.ErrNoManager) || t.Step.Node == "" {
 		return "the swarm"
 	}
@@ -160,18 +160,18 @@ func (t *Task) AcknowledgeInterrupt() {
 		"A second interrupt exits at once, and the host continues by itself"})
 }
 
-// SaveLastSeen returns its arguments unchanged. Unless done is set, it saves seen in LastSeen for the timeout message.
-func (t *Task) SaveLastSeen(done bool, seen string, err error) (bool, string, error) {
-	if t.LastSeen = seen; done {
-		t.LastSeen = ""
+// SaveDescriptionUnlessDone returns its arguments unchanged. Unless done is set, it saves seen in LastPollDescription for the timeout message.
+func (t *Task) SaveDescriptionUnlessDone(done bool, seen string, err error) (bool, string, error) {
+	if t.LastPollDescription = seen; done {
+		t.LastPollDescription = ""
 	}
 	return done, seen, err
 }
 
-// WithStepDeadline returns a context that ends at the step's deadline, but no sooner than runstate.CallTimeout from
+// WithStepDeadline returns a context that ends at the step's deadline, but no sooner than runstate.EngineCallTimeout from
 // now.
 func (t *Task) WithStepDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, max(runstate.CallTimeout, t.Deadline.Sub(t.Clock.Now())))
+	return context.WithTimeout(ctx, max(runstate.HostCallTimeout, t.Deadline.Sub(t.Clock.Now())))
 }
 
 // currentTimeout returns the timeout that currently applies to the step's waits.
@@ -186,28 +186,28 @@ func (t *Task) currentTimeout() time.Duration {
 func (t *Task) timeoutError(what string) error {
 	code, detail, saysRescue := "", "The timeout of "+t.currentTimeout().String()+" has passed.", false
 	remedy := "Run requeen apply again to continue from this step."
-	if t.LastErr != nil {
+	if t.LastPollError != nil {
 		code = diag.HostUnreachable
-		detail = fmt.Sprintf("There was still no answer when the timeout of %s passed: %v.", t.currentTimeout(), t.LastErr)
+		detail = fmt.Sprintf("There was still no answer when the timeout of %s passed: %v.", t.currentTimeout(), t.LastPollError)
 		if by := t.describeAutoRestart(); by != "" {
 			detail += " " + words.Capital(by) + "."
 			saysRescue = true
 		}
-	} else if t.Unit != nil && t.Unit.Phase() != "" {
-		detail += " The backup on the host is in this phase: " + string(t.Unit.Phase()) + "."
+	} else if t.ManagerBackupUnit != nil && t.ManagerBackupUnit.Phase() != "" {
+		detail += " The backup on the host is in this phase: " + string(t.ManagerBackupUnit.Phase()) + "."
 	}
-	if t.LastErr == nil && t.LastSeen != "" {
-		detail += " " + words.Capital(t.LastSeen) + "."
+	if t.LastPollError == nil && t.LastPollDescription != "" {
+		detail += " " + words.Capital(t.LastPollDescription) + "."
 	}
-	if t.Sequence.Purpose == plan.ForData && t.Step.Kind == plan.Quiesce && t.LastErr == nil {
+	if t.Sequence.Purpose == plan.ForData && t.Step.Kind == plan.Quiesce && t.LastPollError == nil {
 		remedy = "docker service ps " + strings.Join(t.Step.DataRestore.Services, " ") +
 			" shows the tasks that are still running. Once they have ended, run requeen apply again to continue " +
 			"from this step."
 	}
 	waitsForEngine := t.Sequence.Purpose != plan.ForShape && !t.Sequence.OnData && t.Sequence.Purpose != plan.ForData
-	if t.LastErr == nil && t.LastSeen != "" && waitsForEngine {
+	if t.LastPollError == nil && t.LastPollDescription != "" && waitsForEngine {
 		remedy += " If this persists while Docker is running, restart Docker: systemctl restart " +
-			t.Host(t.Step.Node).Service.Typed() + " on " + t.Step.Node + "."
+			t.LastObservedHost(t.Step.Node).Service.Typed() + " on " + t.Step.Node + "."
 	}
 	if t.Step.BringsBack() {
 		remedy += t.skipNodeRemedy()
@@ -216,7 +216,7 @@ func (t *Task) timeoutError(what string) error {
 		code = diag.ManagerLeftLocked
 		remedy = "Run requeen apply again, or docker swarm unlock on " + t.Step.Node + "."
 	}
-	e := runerr.OfStep(t.Step, code, "Timed out waiting until "+what, detail, remedy, t.LastErr)
+	e := runerr.OfStep(t.Step, code, "Timed out waiting until "+what, detail, remedy, t.LastPollError)
 	runerr.TraitsOf(e).TimedOut, runerr.TraitsOf(e).SaysRescue = true, saysRescue
 	return e
 }
@@ -280,7 +280,7 @@ func (t *Task) RestoreProgressReporter(what string, m *meter.Meter) func(ports.S
 			t.Emit(ports.Event{
 				Type:    ports.StepProgress,
 				Text:    fmt.Sprintf("restoring %s, %s%s", what, words.RoundSize(p.Bytes), total),
-				Overall: m.Overall(),
+				Overall: m.OverallProgress(),
 			})
 		}
 	}
@@ -292,19 +292,19 @@ const crashCheckInterval = 5 * time.Second
 // detectEngineCrash observes the hosts, and returns an error if the engines that the step starts or unlocks have failed
 // for a lasting reason. It returns nil if none has, or if the other managers form a quorum without them.
 func (t *Task) detectEngineCrash(ctx context.Context) *runerr.RunError {
-	hasTriedEngine := t.Step.Kind.StartsEngine() && (t.Unit == nil || t.Unit.HasTriedEngine())
+	hasTriedEngine := t.Step.Kind.StartsEngine() && (t.ManagerBackupUnit == nil || t.ManagerBackupUnit.HasTriedEngine())
 	if !hasTriedEngine || t.Observe(ctx) != nil {
 		return nil
 	}
 	var names, details, remedies []string
 	for _, name := range append([]string{t.Step.Node}, t.Step.With...) {
-		h := t.Seen.Host(name)
+		h := t.LatestObservation.Host(name)
 		if h == nil {
 			continue
 		}
 		// An engine that reports an unknown error may yet find its swarm.
 		d := cluster.DiagnoseEngine(h)
-		if !d.IsPersistent() || !d.Crashed && d.Repair == cluster.FixByHand {
+		if !d.WouldFailAgain() || !d.Crashed && d.Repair == cluster.FixByHand {
 			continue
 		}
 		remedy := "requeen plan shows how " + name + " comes back."
@@ -335,11 +335,11 @@ func (t *Task) needsNewPlanAfterCrash() bool {
 	return t.Step.BringsBack() || t.Step.OfRecovery() && t.Plan.Recovery.Rung == plan.RungStart
 }
 
-// DamagedFile returns the damaged file that the step must set aside on a node, or "" if the node's engine no longer
+// DamagedFileToSetAside returns the damaged file that the step must set aside on a node, or "" if the node's engine no longer
 // fails on that file. A repeated step must not move the file's replacement.
-func (t *Task) DamagedFile(node string) string {
-	h := t.Seen.Host(node)
-	if file := t.Step.SetAside[node]; h != nil && file == cluster.DiagnoseEngine(h).File {
+func (t *Task) DamagedFileToSetAside(node string) string {
+	h := t.LatestObservation.Host(node)
+	if file := t.Step.SetAside[node]; h != nil && file == cluster.DiagnoseEngine(h).DamagedFilePath {
 		return file
 	}
 	return ""
@@ -348,7 +348,7 @@ func (t *Task) DamagedFile(node string) string {
 // skipNodeRemedy returns a sentence, with a leading space, that explains how to continue without a node that does not
 // come back.
 func (t *Task) skipNodeRemedy() string {
-	return " To continue without this node: systemctl mask " + t.Host(t.Step.Node).Service.Name() + " on " + t.Step.Node +
+	return " To continue without this node: systemctl mask " + t.LastObservedHost(t.Step.Node).Service.Name() + " on " + t.Step.Node +
 		", then plan again."
 }
 
@@ -357,8 +357,8 @@ func TimeOfDay(t time.Time) string { return t.Local().Format("15:04:05") }
 // describeAutoRestart returns a clause on how the backup's host restarts its engine without requeen, or "" for other
 // steps.
 func (t *Task) describeAutoRestart() string {
-	if t.Unit == nil {
+	if t.ManagerBackupUnit == nil {
 		return ""
 	}
-	return t.Unit.DescribeAutoRestart()
+	return t.ManagerBackupUnit.DescribeAutoRestart()
 }

@@ -18,7 +18,7 @@ func hasSeveralTasks(a *state.Application) bool {
 
 // isSoleAnonymousVolume reports whether a mount of a task's container is the only anonymous volume that the service has
 // at that path. It is false for a volume that the service's spec names, even if the name looks anonymous.
-func (f *finder) isSoleAnonymousVolume(c *state.LocalContainer, m state.DataMount) bool {
+func (f *sourceFinder) isSoleAnonymousVolume(c *state.LocalContainer, m state.DataMount) bool {
 	a := f.services[c.Service]
 	if a == nil || a.IsJob() {
 		return false
@@ -30,9 +30,9 @@ func (f *finder) isSoleAnonymousVolume(c *state.LocalContainer, m state.DataMoun
 	return at >= 0 && strings.HasSuffix(c.Name, "."+a.Tasks[at].ID)
 }
 
-// notRunningOwnerOfVolume returns the service that owns a non-empty anonymous volume in a backup, if that service
+// downServiceOwningAnonymousVolume returns the service that owns a non-empty anonymous volume in a backup, if that service
 // should be running but has no running task. Otherwise it returns nil.
-func (f *finder) notRunningOwnerOfVolume(d state.BackupData) *state.Application {
+func (f *sourceFinder) downServiceOwningAnonymousVolume(d state.BackupData) *state.Application {
 	v, isOfService := d.ServiceVolume()
 	a := f.services[v.Service]
 	if !isOfService || d.Empty() || a == nil {
@@ -54,9 +54,9 @@ func (f *finder) notRunningOwnerOfVolume(d state.BackupData) *state.Application 
 
 // perTaskAnonymousVolumes returns the writable anonymous volumes of services with several tasks. No backup includes
 // such volumes.
-func (f *finder) perTaskAnonymousVolumes() (list []state.ServiceVolume) {
+func (f *sourceFinder) perTaskAnonymousVolumes() (list []state.ServiceVolume) {
 	for i := range f.Nodes {
-		storage := f.Nodes[i].storage()
+		storage := f.Nodes[i].observedStorage()
 		if storage == nil {
 			continue
 		}
@@ -67,7 +67,7 @@ func (f *finder) perTaskAnonymousVolumes() (list []state.ServiceVolume) {
 			}
 			for _, m := range c.Mounts {
 				if m.AnonymousAt != "" && !m.ReadOnly && !a.MountsVolume(m.Source) {
-					list = lists.AppendNew(list, state.ServiceVolume{Service: a.Name, Target: m.AnonymousAt})
+					list = lists.AppendIfAbsent(list, state.ServiceVolume{Service: a.Name, Target: m.AnonymousAt})
 				}
 			}
 		}
@@ -75,13 +75,13 @@ func (f *finder) perTaskAnonymousVolumes() (list []state.ServiceVolume) {
 	return list
 }
 
-// PerTaskVolumeIDs returns the sorted IDs of the anonymous volumes that can't be backed up because their service has several
+// PerTaskAnonymousVolumeIDs returns the sorted IDs of the anonymous volumes that can't be backed up because their service has several
 // tasks. It omits volumes that a backup block excludes.
-func (inv *Inventory) PerTaskVolumeIDs() (ids []string) {
+func (inv *Inventory) PerTaskAnonymousVolumeIDs() (ids []string) {
 	for _, v := range inv.perTaskVolumes {
-		id := state.DataVolume + "." + state.SourceName(v.String(), "")
+		id := state.DataVolume + "." + state.DiscoveredSourceName(v.String(), "")
 		isExcluded := func(b schema.Backup) bool {
-			return b.Applications != nil && state.AnyPatternMatches(b.Applications.Exclude, id)
+			return b.Applications != nil && state.AnyPatternMatchesID(b.Applications.Exclude, id)
 		}
 		if !slices.ContainsFunc(inv.config.Backups, isExcluded) {
 			ids = append(ids, id)
@@ -96,6 +96,6 @@ func (inv *Inventory) PerTaskVolumeIDs() (ids []string) {
 func PerTaskVolumesWarning(ids []string) (text, remedy string) {
 	text = "No backup holds " + words.Few(ids, 8) +
 		": the service has several tasks, and each has an anonymous volume of its own."
-	remedy = "If the files matter, mount a named volume at that path. " + state.DisposableAdvice(ids...)
+	remedy = "If the files matter, mount a named volume at that path. " + state.DeclareDisposableAdvice(ids...)
 	return text, remedy
 }

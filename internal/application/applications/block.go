@@ -22,7 +22,7 @@ func (inv *Inventory) SourcesIncludedBy(block schema.Backup) (list []Source) {
 	var excluded []Source
 	for _, s := range inv.Sources {
 		switch {
-		case s.NodeLacksConnection || s.DeclaringBlock(block) != nil:
+		case s.NodeLacksConnection || s.ExplicitlyDeclaringDataBlock(block) != nil:
 		case inv.IsExcluded(s, block.Applications):
 			excluded = append(excluded, s)
 		default:
@@ -33,42 +33,42 @@ func (inv *Inventory) SourcesIncludedBy(block schema.Backup) (list []Source) {
 	// A declared directory is left out of the discovered directory around it, because a restore uses its own copy.
 	for _, d := range block.Data {
 		if !d.Found && d.Kind == schema.DataDirectory {
-			excluded = append(excluded, Source{Kind: state.DataDirectory, Node: d.Node, Subject: d.Path})
+			excluded = append(excluded, Source{Kind: state.DataDirectory, ReadFromNodeName: d.Node, VolumePathOrImageReference: d.Path})
 		}
 	}
 	for i := range list {
 		if s := &list[i]; s.Kind != state.DataImage {
 			excludedPatterns := inv.excludePatternsFor(*s, block.Applications, excluded)
-			s.ExcludeFiles = slices.Concat(block.Applications.ExcludeFiles, excludedPatterns)
+			s.ExcludeFilePatterns = slices.Concat(block.Applications.ExcludeFiles, excludedPatterns)
 		}
 	}
 	return list
 }
 
-// ArchiveContains reports whether the archive of the directory s contains the path of inner. An archive does not extend through
+// DirectoryArchiveContains reports whether the archive of the directory s contains the path of inner. An archive does not extend through
 // symbolic links or into other file systems.
-func (s Source) ArchiveContains(inner Source) bool {
+func (s Source) DirectoryArchiveContains(inner Source) bool {
 	if s.Kind != state.DataDirectory || inner.Kind != state.DataDirectory {
 		return false
 	}
-	if !state.IsPathWithin(inner.Subject, s.Subject) {
+	if !state.IsPathWithin(inner.VolumePathOrImageReference, s.VolumePathOrImageReference) {
 		return false
 	}
 	isOnSameShare := s.IsOnNetworkShare && s.networkShare == inner.networkShare
-	if s.Node != inner.Node && !isOnSameShare {
+	if s.ReadFromNodeName != inner.ReadFromNodeName && !isOnSameShare {
 		return false
 	}
 	if s.mountPoint != inner.mountPoint {
 		return false
 	}
-	hasNoLink := strings.TrimPrefix(inner.Subject, s.Subject) == strings.TrimPrefix(inner.realPath, s.realPath)
+	hasNoLink := strings.TrimPrefix(inner.VolumePathOrImageReference, s.VolumePathOrImageReference) == strings.TrimPrefix(inner.realPath, s.realPath)
 	areRealPathsUnknown := s.realPath == "" && inner.realPath == ""
 	return hasNoLink || areRealPathsUnknown
 }
 
-// DeclaringBlock returns the volume or directory block of a backup block that explicitly covers the source's data, or nil
+// ExplicitlyDeclaringDataBlock returns the volume or directory block of a backup block that explicitly covers the source's data, or nil
 // if there is none.
-func (s Source) DeclaringBlock(block schema.Backup) *schema.Data {
+func (s Source) ExplicitlyDeclaringDataBlock(block schema.Backup) *schema.Data {
 	if at := slices.IndexFunc(block.Data, s.isDeclaredBy); at >= 0 {
 		return &block.Data[at]
 	}
@@ -81,20 +81,20 @@ func (s Source) isDeclaredBy(d schema.Data) bool {
 		return false
 	case d.Found || s.Kind == state.DataImage:
 		return false
-	case d.Node != s.Node && !s.IsOnNetworkShare:
+	case d.Node != s.ReadFromNodeName && !s.IsOnNetworkShare:
 		return false
 	case d.Kind == schema.DataVolume:
-		return s.Kind == state.DataVolume && d.Volume == s.Subject
+		return s.Kind == state.DataVolume && d.Volume == s.VolumePathOrImageReference
 	case s.Kind == state.DataVolume:
 		return s.bindDevicePath == d.Path
-	case s.Subject == d.Path:
+	case s.VolumePathOrImageReference == d.Path:
 		return true
-	case !state.IsPathWithin(s.Subject, d.Path) || len(d.Exclude) > 0:
+	case !state.IsPathWithin(s.VolumePathOrImageReference, d.Path) || len(d.Exclude) > 0:
 		return false
 	}
 	// A directory's archive contains neither the file systems mounted inside it nor the targets of links that leave it.
 	isOnOtherDisk := s.mountPoint != d.Path && state.IsPathWithin(s.mountPoint, d.Path)
-	linksOutside := s.realPath != "" && s.realPath != s.Subject && !state.IsPathWithin(s.realPath, d.Path)
+	linksOutside := s.realPath != "" && s.realPath != s.VolumePathOrImageReference && !state.IsPathWithin(s.realPath, d.Path)
 	return !isOnOtherDisk && !linksOutside
 }
 
@@ -104,13 +104,13 @@ func (inv *Inventory) IsExcluded(s Source, a *schema.Applications) bool {
 	if a == nil {
 		a = &schema.Applications{Images: schema.ImagesLocal}
 	}
-	isContainerIncluded := func(name string) bool { return IncludesContainer(a, name, s.Node) }
+	isContainerIncluded := func(name string) bool { return IncludesContainer(a, name, s.ReadFromNodeName) }
 	switch {
 	case s.IsExcludedByLabel:
 		return true
-	case state.AnyPatternMatches(a.Exclude, s.ID()) || state.AnyPatternMatches(a.Exclude, s.idWithNode()):
+	case state.AnyPatternMatchesID(a.Exclude, s.ID()) || state.AnyPatternMatchesID(a.Exclude, s.idWithNode()):
 		return true
-	case s.isOnlyForRecreation && !slices.ContainsFunc(s.Containers, isContainerIncluded):
+	case s.isOnlyForRecreatingContainers && !slices.ContainsFunc(s.Containers, isContainerIncluded):
 		return true
 	case s.Kind == state.DataImage:
 		if s.OnlyInRegistry || a.Images == schema.ImagesNone {
@@ -121,30 +121,32 @@ func (inv *Inventory) IsExcluded(s Source, a *schema.Applications) bool {
 		return false
 	}
 	containsSource := func(dir string) bool { return state.IsPathWithin(s.hostPath(), dir) }
-	return slices.ContainsFunc(inv.excludedPaths(a, s.Node), containsSource)
+	return slices.ContainsFunc(inv.excludedDirectoriesOnNode(a, s.ReadFromNodeName), containsSource)
 }
 
 // IncludesContainer reports whether an applications block backs up the standalone container with this name on this node.
 func IncludesContainer(a *schema.Applications, name, node string) bool {
-	return !a.NoContainers && !state.AnyPatternMatches(a.Exclude, state.ContainerID(name, node))
+	return !a.NoContainers && !state.AnyPatternMatchesID(a.Exclude, state.ContainerID(name, node))
 }
 
 // idWithNode returns the source's ID in the form KIND.NAME@NODE, even if the source's name does not include its node.
-func (s Source) idWithNode() string { return s.Kind + "." + s.nameWithoutSuffix() + "@" + s.Node }
+func (s Source) idWithNode() string {
+	return s.Kind + "." + s.nameWithoutSuffix() + "@" + s.ReadFromNodeName
+}
 
 // hostPath returns the host path of a directory source, or of a volume that binds a host directory. It returns "" for
 // any other source.
 func (s Source) hostPath() string {
 	if s.Kind == state.DataDirectory {
-		return s.Subject
+		return s.VolumePathOrImageReference
 	}
 	return s.bindDevicePath
 }
 
-// excludedPaths returns the directories on a node that are excluded together with their contents: the file://
+// excludedDirectoriesOnNode returns the directories on a node that are excluded together with their contents: the file://
 // repositories, and the directories that the block's exclude list names without a wildcard.
-func (inv *Inventory) excludedPaths(a *schema.Applications, node string) []string {
-	return append(RepositoryPaths(inv.config), literalDirectoryPaths(a.Exclude, node)...)
+func (inv *Inventory) excludedDirectoriesOnNode(a *schema.Applications, node string) []string {
+	return append(FileRepositoryDirectories(inv.config), literalDirectoryPaths(a.Exclude, node)...)
 }
 
 // literalDirectoryPaths returns the directories on a node that source patterns, such as "directory./srv/data@node1",
@@ -154,14 +156,14 @@ func literalDirectoryPaths(patterns []string, node string) (paths []string) {
 		name, isPath := strings.CutPrefix(pattern, state.DataDirectory+".")
 		_, on, _ := strings.Cut(name, "@")
 		if isPath && !strings.ContainsAny(name, "*?[") && cmp.Or(on, node) == node {
-			paths = append(paths, path.Clean(state.SourceVolumeOrPath(name)))
+			paths = append(paths, path.Clean(state.UnescapeSourceNameWithoutNode(name)))
 		}
 	}
 	return paths
 }
 
-// RepositoryPaths returns the directories of the configuration's file:// repositories.
-func RepositoryPaths(cfg *schema.Config) (paths []string) {
+// FileRepositoryDirectories returns the directories of the configuration's file:// repositories.
+func FileRepositoryDirectories(cfg *schema.Config) (paths []string) {
 	for _, r := range cfg.Repositories {
 		if u, err := url.Parse(r.URL); err == nil && u.Scheme == "file" && path.IsAbs(u.Path) {
 			paths = append(paths, path.Clean(u.Path))
@@ -176,37 +178,37 @@ var globEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`
 // backed up as separate sources. A path that only a label excludes stays in the copy, because the enclosing directory
 // belongs to another application.
 func (inv *Inventory) excludePatternsFor(s Source, a *schema.Applications, excluded []Source) (patterns []string) {
-	paths := slices.Concat(inv.excludedPaths(a, s.Node), s.nestedSourcePaths)
+	paths := slices.Concat(inv.excludedDirectoriesOnNode(a, s.ReadFromNodeName), s.nestedSourcePaths)
 	for _, o := range excluded {
-		if o.Kind == state.DataDirectory && o.Node == s.Node && !o.IsExcludedByLabel {
-			paths = append(paths, o.Subject)
+		if o.Kind == state.DataDirectory && o.ReadFromNodeName == s.ReadFromNodeName && !o.IsExcludedByLabel {
+			paths = append(paths, o.VolumePathOrImageReference)
 		}
 	}
 	for _, p := range paths {
 		if dir := s.hostPath(); dir != "" && p != dir && state.IsPathWithin(p, dir) {
-			patterns = insertSorted(patterns, globEscaper.Replace(strings.TrimPrefix(p, dir)))
+			patterns = insertSortedUnique(patterns, globEscaper.Replace(strings.TrimPrefix(p, dir)))
 		}
 	}
 	return patterns
 }
 
-// NewestDiscoveredSources returns the automatically discovered sources that the newest backup of each block lists,
+// DiscoveredSourcesOfNewestBackups returns the automatically discovered sources that the newest backup of each block lists,
 // including those whose data the backup lacks.
-func NewestDiscoveredSources(cluster string, repositories []state.Repository) []state.BackupData {
+func DiscoveredSourcesOfNewestBackups(cluster string, repositories []state.Repository) []state.BackupData {
 	return slices.DeleteFunc(NewestBackupSources(cluster, repositories), func(d state.BackupData) bool { return !d.Found })
 }
 
 // NewestBackupSources returns all sources that the newest backup of each backup block lists, ordered by block name.
 func NewestBackupSources(cluster string, repositories []state.Repository) (list []state.BackupData) {
-	newest := NewestBackups(cluster, repositories)
+	newest := NewestValidBackupByBlock(cluster, repositories)
 	for _, block := range slices.Sorted(maps.Keys(newest)) {
 		list = append(list, newest[block].Data...)
 	}
 	return list
 }
 
-// NewestBackups returns the newest valid, regular backup of each of a cluster's backup blocks, keyed by block name.
-func NewestBackups(cluster string, repositories []state.Repository) map[string]*state.Backup {
+// NewestValidBackupByBlock returns the newest valid, regular backup of each of a cluster's backup blocks, keyed by block name.
+func NewestValidBackupByBlock(cluster string, repositories []state.Repository) map[string]*state.Backup {
 	newest := map[string]*state.Backup{}
 	for _, r := range repositories {
 		for i := range r.Backups {

@@ -12,10 +12,10 @@ import (
 )
 
 // addVolumes adds a source for each volume on a node that a service's spec names or a container mounts.
-func (f *finder) addVolumes(n *Node) {
-	storage := n.storage()
-	use := func(v *state.LocalVolume, u sourceUser) {
-		isData := v.Type != "tmpfs" && (v.Device == "" || IsDataPath(v.Device, n.dataRoot()))
+func (f *sourceFinder) addVolumes(n *Node) {
+	storage := n.observedStorage()
+	use := func(v *state.LocalVolume, u workloadUsingSource) {
+		isData := v.Type != "tmpfs" && (v.Device == "" || MayHoldApplicationData(v.Device, n.dataRoot()))
 		if !isData {
 			return
 		}
@@ -31,7 +31,7 @@ func (f *finder) addVolumes(n *Node) {
 		}
 		s.addUser(u)
 	}
-	mounted := func(m state.DataMount, u sourceUser) {
+	mounted := func(m state.DataMount, u workloadUsingSource) {
 		switch name := n.mountedVolumeName(m); {
 		case name == "":
 		case state.IsTemplate(name):
@@ -44,7 +44,7 @@ func (f *finder) addVolumes(n *Node) {
 			use(storage.Volume(name), u)
 		}
 	}
-	owned := func(m state.DataMount, owner string, u sourceUser) {
+	owned := func(m state.DataMount, owner string, u workloadUsingSource) {
 		mounted(m, u)
 		if s := f.sources[sourceKey{kind: state.DataVolume, node: n.Name, subject: m.Source}]; s != nil {
 			s.AnonymousVolumeOwner = cmp.Or(s.AnonymousVolumeOwner, owner+":"+m.AnonymousAt)
@@ -76,7 +76,7 @@ func (f *finder) addVolumes(n *Node) {
 			}
 		}
 	}
-	f.forEachRemovedContainerSource(n, state.DataVolume, func(name string, u sourceUser) {
+	f.forEachRemovedContainerSource(n, state.DataVolume, func(name string, u workloadUsingSource) {
 		mounted(state.DataMount{Type: state.MountVolume, Source: name}, u)
 	})
 }
@@ -84,9 +84,9 @@ func (f *finder) addVolumes(n *Node) {
 // forEachRemovedContainerSource calls use for each source of the given kind that, according to the newest backups,
 // belongs to a standalone container that the node no longer has, as after `docker compose down`. It skips anonymous
 // volumes, because no later container would get them.
-func (f *finder) forEachRemovedContainerSource(n *Node, kind string, use func(subject string, u sourceUser)) {
-	for i := range f.BackedUpSources {
-		d := &f.BackedUpSources[i]
+func (f *sourceFinder) forEachRemovedContainerSource(n *Node, kind string, use func(subject string, u workloadUsingSource)) {
+	for i := range f.PreviouslyDiscoveredSources {
+		d := &f.PreviouslyDiscoveredSources[i]
 		if len(d.Containers) == 0 || d.Kind != kind || d.Anonymous != "" {
 			continue
 		}
@@ -94,8 +94,8 @@ func (f *finder) forEachRemovedContainerSource(n *Node, kind string, use func(su
 			continue
 		}
 		for _, name := range d.Containers {
-			if !slices.ContainsFunc(n.storage().Containers, func(c state.LocalContainer) bool { return c.Name == name }) {
-				use(state.SourceVolumeOrPath(d.Name), sourceUser{container: name})
+			if !slices.ContainsFunc(n.observedStorage().Containers, func(c state.LocalContainer) bool { return c.Name == name }) {
+				use(state.UnescapeSourceNameWithoutNode(d.Name), workloadUsingSource{container: name})
 			}
 		}
 	}
@@ -109,7 +109,7 @@ func isPerTaskMount(m state.DataMount) bool {
 
 // isMountOfSingleTask reports whether a mount of a task's container belongs to that task alone. That is true if it
 // comes from a per-task template, or if the task has ended and its service no longer has the mount.
-func (f *finder) isMountOfSingleTask(c *state.LocalContainer, m state.DataMount) bool {
+func (f *sourceFinder) isMountOfSingleTask(c *state.LocalContainer, m state.DataMount) bool {
 	a := f.services[c.Service]
 	if a == nil {
 		return false
@@ -156,14 +156,14 @@ func (n *Node) mountedVolumeName(m state.DataMount) string {
 // bindMount is a host path on one node, together with the service or container that bind-mounts it.
 type bindMount struct {
 	path string
-	user sourceUser
+	user workloadUsingSource
 }
 
-// bindMounts returns the bind-mounted host paths on a node that may hold application data. A service without a task on
+// dataBindMountsOnNode returns the bind-mounted host paths on a node that may hold application data. A service without a task on
 // any node contributes its paths on every node where it could run.
-func (f *finder) bindMounts(n *Node) (list []bindMount) {
-	add := func(source string, u sourceUser) {
-		if path.IsAbs(source) && !state.IsTemplate(source) && IsDataPath(source, n.dataRoot()) {
+func (f *sourceFinder) dataBindMountsOnNode(n *Node) (list []bindMount) {
+	add := func(source string, u workloadUsingSource) {
+		if path.IsAbs(source) && !state.IsTemplate(source) && MayHoldApplicationData(source, n.dataRoot()) {
 			list = append(list, bindMount{source, u})
 		}
 	}
@@ -173,21 +173,21 @@ func (f *finder) bindMounts(n *Node) (list []bindMount) {
 			if m.Type != state.MountBind || isPerTaskMount(m) {
 				continue
 			}
-			for _, t := range f.tasksOn(a, n) {
+			for _, t := range f.tasksOrPlaceholderOnNode(a, n) {
 				add(state.ExpandTaskTemplate(m.Source, t, n.Hostname), userForService(a))
 			}
 		}
 	}
-	for _, h := range f.Homes {
+	for _, h := range f.CurrentDataLocations {
 		if h.Kind == state.DataDirectory && h.Node == n.Name && !h.IsHostLost {
-			add(h.Subject, userForService(f.services[h.Service]))
+			add(h.VolumeNameOrPath, userForService(f.services[h.Service]))
 		}
 	}
-	if n.storage() == nil {
+	if n.observedStorage() == nil {
 		return list
 	}
-	for i := range n.storage().Containers {
-		c := &n.storage().Containers[i]
+	for i := range n.observedStorage().Containers {
+		c := &n.observedStorage().Containers[i]
 		for _, m := range c.Mounts {
 			if m.Type == state.MountBind && !f.isMountOfSingleTask(c, m) {
 				add(m.Source, f.userForContainer(c))
@@ -203,11 +203,11 @@ func (f *finder) bindMounts(n *Node) (list []bindMount) {
 	return list
 }
 
-// tasksOn returns a service's tasks on a node. If the service has no task on any node, it returns a placeholder for the
+// tasksOrPlaceholderOnNode returns a service's tasks on a node. If the service has no task on any node, it returns a placeholder for the
 // first task, provided that the node was observed and satisfies the service's constraints.
-func (f *finder) tasksOn(a *state.Application, n *Node) []state.PlannedTask {
+func (f *sourceFinder) tasksOrPlaceholderOnNode(a *state.Application, n *Node) []state.PlannedTask {
 	placed := slices.DeleteFunc(slices.Clone(a.Tasks), func(t state.PlannedTask) bool { return t.NodeID == "" })
-	if len(placed) > 0 || n.storage() == nil {
+	if len(placed) > 0 || n.observedStorage() == nil {
 		return slices.DeleteFunc(placed, func(t state.PlannedTask) bool { return t.NodeID != n.ID })
 	}
 	at := slices.IndexFunc(f.Swarm.Nodes, func(e state.SwarmNode) bool { return e.ID == n.ID })
@@ -223,28 +223,28 @@ func HostPathsToInspect(swarm *state.Swarm, h *state.Host, listed []state.Backup
 	if swarm == nil {
 		swarm = &state.Swarm{}
 	}
-	paths := possibleDataHomePaths(swarm, h)
-	for _, b := range newFinder(Input{Swarm: swarm}).bindMounts(&Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}) {
-		paths = insertSorted(paths, b.path)
+	paths := bindPathsWithPossibleCopies(swarm, h)
+	for _, b := range newFinder(DiscoveryInput{Swarm: swarm}).dataBindMountsOnNode(&Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}) {
+		paths = insertSortedUnique(paths, b.path)
 	}
 	if h.Storage != nil {
 		for _, v := range h.Storage.Volumes {
-			if IsDataPath(v.Device, h.Engine.DataRoot) {
-				paths = insertSorted(paths, v.Device)
+			if MayHoldApplicationData(v.Device, h.Engine.DataRoot) {
+				paths = insertSortedUnique(paths, v.Device)
 			}
 		}
 	}
 	for _, d := range listed {
-		paths = insertSorted(paths, d.RealPath())
+		paths = insertSortedUnique(paths, d.RealPath())
 		if d.Kind == state.DataDirectory && d.Found {
-			paths = insertSorted(paths, state.SourceVolumeOrPath(d.Name))
+			paths = insertSortedUnique(paths, state.UnescapeSourceNameWithoutNode(d.Name))
 		}
 		if d.Dump == nil {
 			continue
 		}
 		for _, m := range d.Dump.Mounts {
 			if m.Type == state.MountBind && !state.IsTemplate(m.Source) {
-				paths = insertSorted(paths, m.Source)
+				paths = insertSortedUnique(paths, m.Source)
 			}
 		}
 	}
@@ -253,18 +253,18 @@ func HostPathsToInspect(swarm *state.Swarm, h *state.Host, listed []state.Backup
 
 // addBindMountSources adds a source for each bind-mounted file and directory on a node, and for each other file system
 // that is mounted below them.
-func (f *finder) addBindMountSources(n *Node) {
-	nested := lists.Filter(n.storage().Paths, func(p state.LocalPath) bool {
+func (f *sourceFinder) addBindMountSources(n *Node) {
+	nested := lists.Filter(n.observedStorage().Paths, func(p state.LocalPath) bool {
 		return p.Nested || f.layoutOfUnmountedFileSystem(n, p) != nil
 	})
-	for _, b := range slices.Concat(f.bindMounts(n), f.formerBindMounts(n)) {
+	for _, b := range slices.Concat(f.dataBindMountsOnNode(n), f.leftBehindBindMounts(n)) {
 		f.addBindMountSource(n, b)
 		for _, p := range nested {
 			if p.Path == b.path || !state.IsPathWithin(p.Path, b.path) {
 				continue
 			}
 			if s := f.addBindMountSource(n, bindMount{p.Path, b.user}); s != nil && !p.Nested {
-				s.backedUpLayout = f.layoutOfUnmountedFileSystem(n, p)
+				s.lastLayoutIfUnreadable = f.layoutOfUnmountedFileSystem(n, p)
 				s.mountPoint = p.Real // This keeps the enclosing directory's copy from counting as a backup of the path.
 				s.UnreadableReason = "its file system is not mounted on " + n.Name +
 					", so mount it, or remove or exclude the directory if it is empty"
@@ -275,12 +275,12 @@ func (f *finder) addBindMountSources(n *Node) {
 
 // addBindMountSource adds the source for one bind-mounted path, and returns it. It returns nil if the path is missing,
 // is a special file or leads to no application data.
-func (f *finder) addBindMountSource(n *Node, b bindMount) *Source {
-	p := n.storage().Path(b.path)
+func (f *sourceFinder) addBindMountSource(n *Node, b bindMount) *Source {
+	p := n.observedStorage().Path(b.path)
 	if p == nil {
 		p = &state.LocalPath{}
 	}
-	leadsToData := p.Real == "" || IsDataPath(p.Real, n.dataRoot())
+	leadsToData := p.Real == "" || MayHoldApplicationData(p.Real, n.dataRoot())
 	if p.Kind == state.PathMissing || p.Kind == state.PathSpecial || !leadsToData {
 		return nil
 	}
@@ -297,12 +297,12 @@ func (f *finder) addBindMountSource(n *Node, b bindMount) *Source {
 
 // addUnobservedNodeSources adds, as unreadable, the sources that the services' specs imply for a node whose host was
 // not observed.
-func (f *finder) addUnobservedNodeSources(n *Node) {
-	add := func(kind, subject string, shared bool, u sourceUser) {
+func (f *sourceFinder) addUnobservedNodeSources(n *Node) {
+	add := func(kind, subject string, shared bool, u workloadUsingSource) {
 		s := f.ensureSource(sourceKey{kind: kind, node: n.Name, subject: subject})
 		s.IsOnNetworkShare = shared
 		s.UnreadableReason = n.Name + " was not checked"
-		s.NodeLacksConnection = !n.HasConnection
+		s.NodeLacksConnection = !n.HasConfiguredConnection
 		s.addUser(u)
 	}
 	for i := range f.Swarm.Applications {
@@ -311,35 +311,35 @@ func (f *finder) addUnobservedNodeSources(n *Node) {
 			if m.Type != state.MountVolume || isPerTaskMount(m) {
 				continue
 			}
-			if m.Device != "" && !IsDataPath(m.Device, "") {
+			if m.Device != "" && !MayHoldApplicationData(m.Device, "") {
 				continue
 			}
-			for _, t := range f.tasksOn(a, n) {
+			for _, t := range f.tasksOrPlaceholderOnNode(a, n) {
 				u := userForService(a)
 				u.isRunning = t.Running
 				add(state.DataVolume, state.ExpandTaskTemplate(m.Source, t, n.Hostname), m.Shared, u)
 			}
 		}
 	}
-	for _, b := range f.bindMounts(n) {
+	for _, b := range f.dataBindMountsOnNode(n) {
 		add(state.DataDirectory, b.path, false, b.user)
 	}
 }
 
-// addMissingSourcesFromBackups adds, as unreadable, each source of the newest backups whose node can't be observed, or
+// addMissingSourcesAsUnreadable adds, as unreadable, each source of the newest backups whose node can't be observed, or
 // that a service needs although no node has it. New backups then report the source as missing, and retention keeps its
 // last copy.
-func (f *finder) addMissingSourcesFromBackups() {
+func (f *sourceFinder) addMissingSourcesAsUnreadable() {
 	// An unused copy on another node does not replace a source that was lost.
 	anywhere, inUse := map[sourceKey]bool{}, map[sourceKey]bool{}
 	for key, s := range f.sources {
 		key = sourceKey{kind: key.kind, subject: key.subject}
 		anywhere[key] = true
-		if s.inUse || s.IsOnNetworkShare || s.Kind == state.DataImage {
+		if s.isMountedByRunningContainer || s.IsOnNetworkShare || s.Kind == state.DataImage {
 			inUse[key] = true
 		}
 	}
-	for _, d := range slices.DeleteFunc(slices.Clone(f.BackedUpSources), IsSystemDirectory) {
+	for _, d := range slices.DeleteFunc(slices.Clone(f.PreviouslyDiscoveredSources), IsSystemDirectory) {
 		subject := d.Subject()
 		if d.Image != nil {
 			subject = d.Image.Reference
@@ -347,11 +347,11 @@ func (f *finder) addMissingSourcesFromBackups() {
 		key := sourceKey{kind: d.Kind, node: d.Node, subject: subject}
 		onAnyNode := sourceKey{kind: d.Kind, subject: subject}
 		n := f.nodeByName(d.Node)
-		users := f.servicesRequiring(d.Kind, subject)
-		idle := f.notRunningOwnerOfVolume(d)
+		users := f.activeServicesReferencing(d.Kind, subject)
+		idle := f.downServiceOwningAnonymousVolume(d)
 		isOnAnotherNode := inUse[onAnyNode] || (n == nil && anywhere[onAnyNode])
 		isThere := f.sources[key] != nil || isOnAnotherNode
-		isUnchecked := n != nil && n.HasConnection && n.storage() == nil
+		isUnchecked := n != nil && n.HasConfiguredConnection && n.observedStorage() == nil
 		isMissedByContainers := len(d.Containers) > 0 && !isThere
 		switch {
 		case isUnchecked && (d.Kind != state.DataImage || isMissedByContainers):
@@ -360,18 +360,18 @@ func (f *finder) addMissingSourcesFromBackups() {
 			s.IsFile = d.File
 			s.IsOnNetworkShare = d.Shared
 			s.hasNonExcludedUser = true
-			s.backedUpLayout = d.Layout
+			s.lastLayoutIfUnreadable = d.Layout
 			s.Containers = d.Containers
 			if d.Anonymous != "" {
-				s.AnonymousVolumeOwner = state.SourceVolumeOrPath(d.Name)
+				s.AnonymousVolumeOwner = state.UnescapeSourceNameWithoutNode(d.Name)
 			}
 			if v, isOfService := d.ServiceVolume(); isOfService {
-				s.Services = insertSorted(s.Services, v.Service)
+				s.Services = insertSortedUnique(s.Services, v.Service)
 			}
 		case idle != nil && !isThere:
 			s := f.ensureSource(key)
 			s.UnreadableReason = "its service has no running task"
-			s.AnonymousVolumeOwner = state.SourceVolumeOrPath(d.Name)
+			s.AnonymousVolumeOwner = state.UnescapeSourceNameWithoutNode(d.Name)
 			s.addUser(userForService(idle))
 		case isThere || len(users) == 0:
 		default:
@@ -392,9 +392,9 @@ func (f *finder) addMissingSourcesFromBackups() {
 	}
 }
 
-// servicesRequiring returns the services that should be running and whose specs name the given volume, path or image.
+// activeServicesReferencing returns the services that should be running and whose specs name the given volume, path or image.
 // It skips jobs and services that are scaled to zero.
-func (f *finder) servicesRequiring(kind, subject string) (list []*state.Application) {
+func (f *sourceFinder) activeServicesReferencing(kind, subject string) (list []*state.Application) {
 	for i := range f.Swarm.Applications {
 		a := &f.Swarm.Applications[i]
 		isScaledToZero := a.Mode == state.ModeReplicated && a.Replicas == 0

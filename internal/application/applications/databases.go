@@ -9,8 +9,8 @@ import (
 
 // assignDatabasesToSources records each database server on a node in the sources that hold its files. It returns the
 // servers whose files are in no source, except for caches and for those that a label excludes.
-func (f *finder) assignDatabasesToSources(n *Node) (withoutSource []state.Database) {
-	storage := n.storage()
+func (f *sourceFinder) assignDatabasesToSources(n *Node) (withoutSource []state.Database) {
+	storage := n.observedStorage()
 	for _, server := range storage.Databases {
 		at := slices.IndexFunc(storage.Containers, func(c state.LocalContainer) bool { return c.ID == server.Container })
 		if at < 0 {
@@ -22,7 +22,7 @@ func (f *finder) assignDatabasesToSources(n *Node) (withoutSource []state.Databa
 			db.Method = state.ByReading
 		}
 		for _, s := range f.sources {
-			if s.Node == n.Name && server.In(s.filesDirectory(storage)) != "" {
+			if s.ReadFromNodeName == n.Name && server.In(s.hostDirectoryOfFiles(storage)) != "" {
 				s.Databases = append(s.Databases, db)
 				isHeld = true
 			}
@@ -34,18 +34,18 @@ func (f *finder) assignDatabasesToSources(n *Node) (withoutSource []state.Databa
 	return withoutSource
 }
 
-// filesDirectory returns the host directory that contains the source's files.
-func (s *Source) filesDirectory(storage *state.Storage) string {
+// hostDirectoryOfFiles returns the host directory that contains the source's files.
+func (s *Source) hostDirectoryOfFiles(storage *state.Storage) string {
 	if s.Kind == state.DataVolume {
-		return cmp.Or(s.bindDevicePath, storage.Volume(s.Subject).Mountpoint)
+		return cmp.Or(s.bindDevicePath, storage.Volume(s.VolumePathOrImageReference).Mountpoint)
 	}
-	return cmp.Or(s.realPath, s.Subject)
+	return cmp.Or(s.realPath, s.VolumePathOrImageReference)
 }
 
 // addDatabasesFromBackups adds what the newest backups found out about each source's databases: the copy methods that
 // work, and the SQLite files. Finding SQLite files again would take a walk through the whole source.
-func (f *finder) addDatabasesFromBackups() {
-	for _, d := range f.BackedUpSources {
+func (f *sourceFinder) addDatabasesFromBackups() {
+	for _, d := range f.PreviouslyDiscoveredSources {
 		s := f.sources[sourceKey{kind: d.Kind, node: d.Node, subject: d.Subject()}]
 		if s == nil {
 			continue

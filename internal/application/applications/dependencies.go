@@ -18,9 +18,9 @@ type Workload struct {
 	Env, Args      []string
 }
 
-// Dependencies maps each application to the other applications whose host names appear in its environment or arguments,
+// InferApplicationDependencies maps each application to the other applications whose host names appear in its environment or arguments,
 // and with which it shares a network. The result contains only sorted application names, and so no secrets.
-func Dependencies(all []Workload) map[string][]string {
+func InferApplicationDependencies(all []Workload) map[string][]string {
 	type address struct{ network, host string }
 	owners := map[address][]string{}
 	for _, w := range all {
@@ -43,7 +43,7 @@ func Dependencies(all []Workload) map[string][]string {
 			}
 			// Many stacks have a service "db", and each stack means its own.
 			if len(found) > 0 && !slices.Contains(found, w.Application) {
-				uses[w.Application] = lists.Set(append(found, uses[w.Application]...))
+				uses[w.Application] = lists.SortedUnique(append(found, uses[w.Application]...))
 			}
 		}
 	}
@@ -55,9 +55,9 @@ func Dependencies(all []Workload) map[string][]string {
 func TransitiveDependencies(uses map[string][]string, names ...string) []string {
 	all := slices.Clone(names)
 	for i := 0; i < len(all); i++ {
-		all = lists.AppendNew(all, uses[all[i]]...)
+		all = lists.AppendIfAbsent(all, uses[all[i]]...)
 	}
-	return lists.Set(all[len(names):])
+	return lists.SortedUnique(all[len(names):])
 }
 
 var (

@@ -17,7 +17,7 @@ func TestDependenciesNeedAHost(t *testing.T) {
 		for _, text := range texts {
 			for _, w := range []Workload{{Env: []string{text}}, {Args: []string{"sh", "-c", text}}} {
 				w.Application, w.NamesByNetwork = "shop", map[string][]string{"net": {"shop"}}
-				if got := Dependencies([]Workload{w, db})["shop"]; slices.Equal(got, []string{"shop-db"}) != want {
+				if got := InferApplicationDependencies([]Workload{w, db})["shop"]; slices.Equal(got, []string{"shop-db"}) != want {
 					t.Errorf("with %q shop uses %v", text, got)
 				}
 			}

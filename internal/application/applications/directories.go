@@ -9,10 +9,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// DataDirectory is the directory on one host that backs a service's volume or writable bind mount.
-type DataDirectory struct {
-	// ID is the source's ID, such as "volume.pgdata".
-	ID string
+// ServiceDataDirectory is the directory on one host that backs a service's volume or writable bind mount.
+type ServiceDataDirectory struct {
+	// SourceID is the source's ID, such as "volume.pgdata".
+	SourceID string
 	// Path holds what was observed about the directory. For a volume that Docker manages, only Path.Path is set.
 	Path state.LocalPath
 	// TaskContainers are the running service containers that mount the directory.
@@ -21,9 +21,9 @@ type DataDirectory struct {
 
 // DataDirectories returns the directories on a host that back the services' volumes and writable bind mounts, sorted by
 // ID. The host's paths must have been observed.
-func DataDirectories(swarm *state.Swarm, h *state.Host) []DataDirectory {
+func DataDirectories(swarm *state.Swarm, h *state.Host) []ServiceDataDirectory {
 	n := &Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}
-	found := map[string]DataDirectory{}
+	found := map[string]ServiceDataDirectory{}
 	for _, a := range swarm.Applications {
 		for _, m := range a.Mounts {
 			if a.IsJob() || m.Shared || isPerTaskMount(m) {
@@ -33,12 +33,12 @@ func DataDirectories(swarm *state.Swarm, h *state.Host) []DataDirectory {
 				continue
 			}
 			for subject, at := range n.directoriesForMount(m) {
-				id := m.Kind() + "." + state.SourceName(subject, "")
-				found[id] = DataDirectory{ID: id, Path: at, TaskContainers: n.tasksMounting(subject)}
+				id := m.Kind() + "." + state.DiscoveredSourceName(subject, "")
+				found[id] = ServiceDataDirectory{SourceID: id, Path: at, TaskContainers: n.tasksMounting(subject)}
 			}
 		}
 	}
-	return slices.SortedFunc(maps.Values(found), func(a, b DataDirectory) int { return strings.Compare(a.ID, b.ID) })
+	return slices.SortedFunc(maps.Values(found), func(a, b ServiceDataDirectory) int { return strings.Compare(a.SourceID, b.SourceID) })
 }
 
 // directoriesForMount returns the node's directories that a mount resolves to in any task, keyed by volume name or bind
@@ -46,21 +46,21 @@ func DataDirectories(swarm *state.Swarm, h *state.Host) []DataDirectory {
 func (n *Node) directoriesForMount(m state.DataMount) map[string]state.LocalPath {
 	found := map[string]state.LocalPath{}
 	addPath := func(subject, name string) {
-		p := n.storage().Path(name)
+		p := n.observedStorage().Path(name)
 		isDirectory := p != nil && (p.Kind == state.PathDirectory || p.Kind == state.PathEmpty)
-		if isDirectory && IsDataPath(name, n.dataRoot()) {
+		if isDirectory && MayHoldApplicationData(name, n.dataRoot()) {
 			found[subject] = *p
 		}
 	}
 	if m.Type == state.MountBind {
-		for _, p := range n.storage().Paths {
+		for _, p := range n.observedStorage().Paths {
 			if state.MountSourceMatches(m.Source, p.Path) {
 				addPath(p.Path, p.Path)
 			}
 		}
 		return found
 	}
-	for _, v := range n.storage().Volumes {
+	for _, v := range n.observedStorage().Volumes {
 		switch {
 		case !state.MountSourceMatches(m.Source, v.Name):
 		case v.Device != "":
@@ -73,7 +73,7 @@ func (n *Node) directoriesForMount(m state.DataMount) map[string]state.LocalPath
 }
 
 func (n *Node) tasksMounting(subject string) []state.LocalContainer {
-	return lists.Filter(n.storage().Containers, func(c state.LocalContainer) bool {
+	return lists.Filter(n.observedStorage().Containers, func(c state.LocalContainer) bool {
 		mounts := slices.ContainsFunc(c.Mounts, func(m state.DataMount) bool { return m.Source == subject })
 		return c.Running && c.Service != "" && mounts
 	})

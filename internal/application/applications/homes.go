@@ -7,48 +7,48 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Home names a node that holds the current data of a service's volume or directory.
-type Home struct {
-	Service, Kind, Subject, Node string
+// CurrentDataLocation names a node that holds the current data of a service's volume or directory.
+type CurrentDataLocation struct {
+	Service, Kind, VolumeNameOrPath, Node string
 	// IsHostLost reports that the node's host was lost. Another host may have taken the node's name since.
 	IsHostLost bool
 }
 
-func (f *finder) dataHomes(kind, subject string) []Home {
-	return lists.Filter(f.Homes, func(h Home) bool { return h.Kind == kind && h.Subject == subject })
+func (f *sourceFinder) dataHomes(kind, subject string) []CurrentDataLocation {
+	return lists.Filter(f.CurrentDataLocations, func(h CurrentDataLocation) bool { return h.Kind == kind && h.VolumeNameOrPath == subject })
 }
 
 // markCurrentAndStaleCopies marks each source as being on its home, the node that holds its current data, or as left
 // behind on another node. It drops a left-behind copy that nothing uses if the copy is empty or was not observed.
-func (f *finder) markCurrentAndStaleCopies() {
+func (f *sourceFinder) markCurrentAndStaleCopies() {
 	for key, s := range f.sources {
-		homes := f.dataHomes(s.Kind, s.Subject)
+		homes := f.dataHomes(s.Kind, s.VolumePathOrImageReference)
 		if len(homes) == 0 {
 			continue
 		}
-		if s.IsOnNetworkShare && !s.inUse { // A share that is in use is not skipped: it may be another copy than a local home.
+		if s.IsOnNetworkShare && !s.isMountedByRunningContainer { // A share that is in use is not skipped: it may be another copy than a local home.
 			continue
 		}
-		n := f.nodeByName(s.Node)
-		isObserved := n != nil && n.storage() != nil && s.UnreadableReason == ""
-		s.isCurrentCopy = slices.ContainsFunc(homes, func(h Home) bool {
-			return h.Node == s.Node && (!h.IsHostLost || !isObserved)
+		n := f.nodeByName(s.ReadFromNodeName)
+		isObserved := n != nil && n.observedStorage() != nil && s.UnreadableReason == ""
+		s.isCurrentCopy = slices.ContainsFunc(homes, func(h CurrentDataLocation) bool {
+			return h.Node == s.ReadFromNodeName && (!h.IsHostLost || !isObserved)
 		})
 		isUserWithoutHome := func(name string) bool {
 			a := f.services[name]
-			hasHome := slices.ContainsFunc(homes, func(h Home) bool { return h.Service == name })
+			hasHome := slices.ContainsFunc(homes, func(h CurrentDataLocation) bool { return h.Service == name })
 			if n == nil || a == nil || hasHome {
 				return false
 			}
 			// A job counts on the nodes where it has run, unless a misplaced service uses the same copy.
 			if a.IsJob() || a.Finished {
 				isOfJob := func(c state.LocalContainer) bool { return c.Service == name }
-				return isObserved && !s.inUse && slices.ContainsFunc(n.storage().Containers, isOfJob)
+				return isObserved && !s.isMountedByRunningContainer && slices.ContainsFunc(n.observedStorage().Containers, isOfJob)
 			}
-			return len(f.tasksOn(a, n)) > 0
+			return len(f.tasksOrPlaceholderOnNode(a, n)) > 0
 		}
-		s.IsLeftBehind = !s.isCurrentCopy && len(s.Containers) == 0 && !slices.ContainsFunc(s.Services, isUserWithoutHome)
-		isAbandoned := s.IsLeftBehind && !s.inUse
+		s.IsOutdatedCopyOnOtherNode = !s.isCurrentCopy && len(s.Containers) == 0 && !slices.ContainsFunc(s.Services, isUserWithoutHome)
+		isAbandoned := s.IsOutdatedCopyOnOtherNode && !s.isMountedByRunningContainer
 		if isAbandoned && (!isObserved || n.isSourceEmpty(s)) {
 			delete(f.sources, key)
 		}
@@ -56,30 +56,30 @@ func (f *finder) markCurrentAndStaleCopies() {
 }
 
 func (n *Node) isSourceEmpty(s *Source) bool {
-	measured := n.storage().Copy(s.Kind + "." + state.SourceName(s.Subject, ""))
+	measured := n.observedStorage().Copy(s.Kind + "." + state.DiscoveredSourceName(s.VolumePathOrImageReference, ""))
 	if measured != nil && measured.IsEmpty {
 		return true
 	}
-	path := n.storage().Path(s.Subject)
+	path := n.observedStorage().Path(s.VolumePathOrImageReference)
 	return path != nil && path.Kind == state.PathEmpty
 }
 
-// addSourcesMissingFromHome adds an unreadable source for backed-up data whose home node is lost or no longer has them.
+// addSourcesLostFromDataNode adds an unreadable source for backed-up data whose home node is lost or no longer has them.
 // New backups then report the data as missing, retention keeps their last copy, and no copy on another node takes over
 // their name.
-func (f *finder) addSourcesMissingFromHome() {
-	for _, h := range f.Homes {
-		own := f.sources[sourceKey{kind: h.Kind, node: h.Node, subject: h.Subject}]
-		if own != nil && !own.IsLeftBehind {
+func (f *sourceFinder) addSourcesLostFromDataNode() {
+	for _, h := range f.CurrentDataLocations {
+		own := f.sources[sourceKey{kind: h.Kind, node: h.Node, subject: h.VolumeNameOrPath}]
+		if own != nil && !own.IsOutdatedCopyOnOtherNode {
 			continue
 		}
-		isListed := slices.ContainsFunc(f.BackedUpSources, func(d state.BackupData) bool {
-			return d.Kind == h.Kind && d.Subject() == h.Subject && !d.IsLeftBehind
+		isListed := slices.ContainsFunc(f.PreviouslyDiscoveredSources, func(d state.BackupData) bool {
+			return d.Kind == h.Kind && d.Subject() == h.VolumeNameOrPath && !d.IsLeftBehind
 		})
 		if !isListed {
 			continue
 		}
-		s := f.ensureSource(sourceKey{kind: h.Kind, node: h.Node, subject: h.Subject, variant: "home"})
+		s := f.ensureSource(sourceKey{kind: h.Kind, node: h.Node, subject: h.VolumeNameOrPath, variant: "home"})
 		s.isCurrentCopy = true
 		s.UnreadableReason = "its home, " + h.Node + ", does not have it any more"
 		if h.IsHostLost {
@@ -89,16 +89,16 @@ func (f *finder) addSourcesMissingFromHome() {
 	}
 }
 
-// formerBindMounts returns the directories that the newest backups read from this node, although their current data are
+// leftBehindBindMounts returns the directories that the newest backups read from this node, although their current data are
 // on another node. Such copies remain sources after Docker has removed the last container that mounted them.
-func (f *finder) formerBindMounts(n *Node) (list []bindMount) {
-	for _, d := range f.BackedUpSources {
+func (f *sourceFinder) leftBehindBindMounts(n *Node) (list []bindMount) {
+	for _, d := range f.PreviouslyDiscoveredSources {
 		isLocalDirectory := d.Kind == state.DataDirectory && d.Node == n.Name && !d.Shared
-		if !isLocalDirectory || n.storage().Path(d.Subject()) == nil {
+		if !isLocalDirectory || n.observedStorage().Path(d.Subject()) == nil {
 			continue
 		}
 		homes := f.dataHomes(d.Kind, d.Subject())
-		if slices.ContainsFunc(homes, func(h Home) bool { return h.Node == n.Name }) {
+		if slices.ContainsFunc(homes, func(h CurrentDataLocation) bool { return h.Node == n.Name }) {
 			continue
 		}
 		for _, h := range homes {

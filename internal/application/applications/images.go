@@ -14,9 +14,9 @@ import (
 // addImages adds a source for each image that a service or standalone container uses. For a service, these are the
 // images of its running tasks, and the image that a new task would start from, unless a paused update leaves an earlier
 // version running. If nodes have different images under one tag, each image is a separate source.
-func (f *finder) addImages() {
+func (f *sourceFinder) addImages() {
 	read := map[sourceKey]*Source{}
-	use := func(reference string, n *Node, image *state.LocalImage, u sourceUser) {
+	use := func(reference string, n *Node, image *state.LocalImage, u workloadUsingSource) {
 		key := sourceKey{kind: state.DataImage, subject: reference, variant: image.ID}
 		if read[key] == nil {
 			s := f.ensureSource(sourceKey{kind: state.DataImage, node: n.Name, subject: reference, variant: image.ID})
@@ -26,7 +26,7 @@ func (f *finder) addImages() {
 			if image.Incomplete && f.backedUpImage(image.ID) == nil {
 				s.OnlyInRegistry = image.InRegistry
 				s.UnreadableReason = "Docker lacks a layer to save it, and no registry has confirmed that it has the image, " +
-					"so build it again or fetch the layer, with --user NAME before a private image: " + s.FetchLayersCommand()
+					"so build it again or fetch the layer, with --user NAME before a private image: " + s.ContainerdFetchLayersCommand()
 			}
 			read[key] = s
 		}
@@ -35,14 +35,14 @@ func (f *finder) addImages() {
 	running := map[string]bool{}
 	for i := range f.Nodes {
 		n := &f.Nodes[i]
-		if n.storage() == nil {
+		if n.observedStorage() == nil {
 			continue
 		}
-		for _, c := range n.storage().Containers {
+		for _, c := range n.observedStorage().Containers {
 			if c.IsStandalone() {
-				if image := n.storage().Resolve(c.ImageID); image != nil {
+				if image := n.observedStorage().Resolve(c.ImageID); image != nil {
 					use(c.Image, n, image, f.userForRecreation(&c))
-				} else if held := f.backedUpImage(c.ImageID); held != nil && n.storage().Resolve(held.Reference) != nil {
+				} else if held := f.backedUpImage(c.ImageID); held != nil && n.observedStorage().Resolve(held.Reference) != nil {
 					// The tag was rebuilt. The new backup reuses the stored image, under the ID that the container
 					// shows.
 					use(c.Image, n, &state.LocalImage{ID: c.ImageID}, f.userForRecreation(&c))
@@ -50,7 +50,7 @@ func (f *finder) addImages() {
 			}
 			if a := f.services[c.Service]; a != nil && c.Running {
 				reference := a.ImageIn(c)
-				if image := imageOfTaskContainer(reference, c, n.storage()); image != nil {
+				if image := imageOfTaskContainer(reference, c, n.observedStorage()); image != nil {
 					use(reference, n, image, userForService(a))
 					if reference == a.Image || a.IsUpdatePaused() {
 						running[a.Name] = true
@@ -62,8 +62,8 @@ func (f *finder) addImages() {
 	for i := range f.Swarm.Applications {
 		a := &f.Swarm.Applications[i]
 		for k := 0; k < len(f.Nodes) && !running[a.Name]; k++ {
-			if n := &f.Nodes[k]; n.storage() != nil && n.storage().Resolve(a.Image) != nil {
-				use(a.Image, n, n.storage().Resolve(a.Image), userForService(a))
+			if n := &f.Nodes[k]; n.observedStorage() != nil && n.observedStorage().Resolve(a.Image) != nil {
+				use(a.Image, n, n.observedStorage().Resolve(a.Image), userForService(a))
 				break
 			}
 		}
@@ -71,16 +71,16 @@ func (f *finder) addImages() {
 }
 
 // backedUpImage returns the image with the given ID that the newest backups contain, or nil if they have none.
-func (f *finder) backedUpImage(id string) *state.BackupImage {
-	return lists.Find(f.BackedUpSources, func(d state.BackupData) bool {
+func (f *sourceFinder) backedUpImage(id string) *state.BackupImage {
+	return lists.Find(f.PreviouslyDiscoveredSources, func(d state.BackupData) bool {
 		return d.Image != nil && !d.Missing && d.Image.ID == id
 	}).Image
 }
 
-// FetchLayersCommand returns the ctr command that downloads the missing layers of an image into containerd's store. `docker
+// ContainerdFetchLayersCommand returns the ctr command that downloads the missing layers of an image into containerd's store. `docker
 // pull` can't do that, because it skips layers that are already unpacked.
-func (s Source) FetchLayersCommand() string {
-	tag, _ := state.SplitImage(s.Subject)
+func (s Source) ContainerdFetchLayersCommand() string {
+	tag, _ := state.SplitImage(s.VolumePathOrImageReference)
 	name := state.ImageRepository(tag)
 	if !strings.Contains(name, "/") {
 		name = "library/" + name
@@ -95,7 +95,7 @@ func (s Source) FetchLayersCommand() string {
 // from reference, as happens during an update. Docker shows an image ID in place of a tag that now points to another
 // image.
 func imageOfTaskContainer(reference string, c state.LocalContainer, storage *state.Storage) *state.LocalImage {
-	if state.IsPinnedImage(reference) {
+	if state.IsImmutableImageReference(reference) {
 		_, digest := state.SplitImage(reference)
 		// containerd's store does not list the digest of an image without a name, so the digest is also tried as an ID.
 		return cmp.Or(storage.Resolve(reference), storage.Resolve(digest))
@@ -114,7 +114,7 @@ func imageOfTaskContainer(reference string, c state.LocalContainer, storage *sta
 // isInExternalRegistry reports whether a registry outside the swarm is known to have an image. The evidence is a
 // digest, either in the service's spec or in Docker's classic image store, which records digests only for pulled or
 // pushed images. containerd's store is no evidence, because it has a digest for every image.
-func (f *finder) isInExternalRegistry(reference string, n *Node, image *state.LocalImage) bool {
+func (f *sourceFinder) isInExternalRegistry(reference string, n *Node, image *state.LocalImage) bool {
 	tag, digest := state.SplitImage(reference)
 	repository := state.ImageRepository(tag)
 	isRepositoryDigest := func(d string) bool { return strings.HasPrefix(d, repository+"@") }
@@ -144,7 +144,7 @@ var publicRegistryDomains = []string{
 
 // isExternalRegistry reports whether a registry would survive the loss of the swarm. Any host name might resolve to the
 // swarm itself, so if the swarm runs a registry, only the public registry services count.
-func (f *finder) isExternalRegistry(host string) bool {
+func (f *sourceFinder) isExternalRegistry(host string) bool {
 	isInDomain := func(domain string) bool { return host == domain || strings.HasSuffix(host, "."+domain) }
 	if slices.ContainsFunc(publicRegistryDomains, isInDomain) {
 		return true
@@ -162,7 +162,7 @@ var registryImageKeywords = []string{
 	"registry", "distribution", "harbor", "zot", "gitea", "forgejo", "gitlab", "nexus", "artifactory", "quay",
 }
 
-func (f *finder) swarmRunsRegistry() bool {
+func (f *sourceFinder) swarmRunsRegistry() bool {
 	serves := func(reference string) bool {
 		name := path.Base(state.ImageRepository(reference))
 		return slices.ContainsFunc(registryImageKeywords, func(program string) bool {
@@ -174,6 +174,6 @@ func (f *finder) swarmRunsRegistry() bool {
 	}
 	isRegistryContainer := func(c state.LocalContainer) bool { return serves(c.Image) }
 	return slices.ContainsFunc(f.Nodes, func(n Node) bool {
-		return n.storage() != nil && slices.ContainsFunc(n.storage().Containers, isRegistryContainer)
+		return n.observedStorage() != nil && slices.ContainsFunc(n.observedStorage().Containers, isRegistryContainer)
 	})
 }

@@ -19,42 +19,42 @@ type Node struct {
 	ID       string
 	Hostname string
 	Address  string
-	// HasConnection reports that the configuration defines a connection to the node's host.
-	HasConnection bool
+	// HasConfiguredConnection reports that the configuration defines a connection to the node's host.
+	HasConfiguredConnection bool
 	// Host is what was observed on the host, or nil for an undeclared node.
 	Host *state.Host
 }
 
-// storage returns the volumes, paths, images and containers that were observed on the node, or nil if they were not
+// observedStorage returns the volumes, paths, images and containers that were observed on the node, or nil if they were not
 // observed.
-func (n *Node) storage() *state.Storage {
+func (n *Node) observedStorage() *state.Storage {
 	if n.Host == nil {
 		return nil
 	}
 	return n.Host.Storage
 }
 
-// Input holds the configuration and observations in which Find looks for sources.
-type Input struct {
+// DiscoveryInput holds the configuration and observations in which Find looks for sources.
+type DiscoveryInput struct {
 	Config *schema.Config
 	Swarm  *state.Swarm
 	Nodes  []Node
-	// BackedUpSources are the automatically discovered sources of the newest backups. Each stays in the inventory until it is
+	// PreviouslyDiscoveredSources are the automatically discovered sources of the newest backups. Each stays in the inventory until it is
 	// known to be no longer needed.
-	BackedUpSources []state.BackupData
-	Homes           []Home
+	PreviouslyDiscoveredSources []state.BackupData
+	CurrentDataLocations        []CurrentDataLocation
 }
 
 // Source is a volume, file, directory or image that applications use, and that a backup may include.
 type Source struct {
-	// Kind is state.DataVolume, state.DataDirectory or state.DataImage.
+	// Kind is state.DataVolume, state.ServiceDataDirectory or state.DataImage.
 	Kind string
-	// Name is unique among the sources of one kind. state.SourceName defines its form.
+	// Name is unique among the sources of one kind. state.DiscoveredSourceName defines its form.
 	Name string
-	// Subject is the volume's name, the host path or the image's reference.
-	Subject string
-	// Node names the node from which a backup reads the source.
-	Node string
+	// VolumePathOrImageReference is the volume's name, the host path or the image's reference.
+	VolumePathOrImageReference string
+	// ReadFromNodeName names the node from which a backup reads the source.
+	ReadFromNodeName string
 	// IsFile reports that the path is a single file.
 	IsFile bool
 	// IsOnNetworkShare reports that the source is on network storage, so one Source covers all nodes.
@@ -70,8 +70,8 @@ type Source struct {
 	UnreadableReason string
 	// NodeLacksConnection reports that the configuration defines no connection to the source's node.
 	NodeLacksConnection bool
-	// ExcludeFiles are the patterns of the files that a backup block leaves out of the source's copy.
-	ExcludeFiles []string
+	// ExcludeFilePatterns are the patterns of the files that a backup block leaves out of the source's copy.
+	ExcludeFilePatterns []string
 
 	// Databases are the databases whose files are in the source, each with the method that its next copy will probably
 	// use.
@@ -86,21 +86,21 @@ type Source struct {
 	IsInExternalRegistry bool
 	// OnlyInRegistry reports that Docker can't save the image and no backup contains it, but its registry has it.
 	OnlyInRegistry bool
-	// IsPruned reports that no node has the image any more, so that it exists only in backups.
-	IsPruned bool
-	// IsLeftBehind reports that the source is a copy of a service's data on a node other than the data's home, which is
+	// IsImageOnlyInBackups reports that no node has the image any more, so that it exists only in backups.
+	IsImageOnlyInBackups bool
+	// IsOutdatedCopyOnOtherNode reports that the source is a copy of a service's data on a node other than the data's home, which is
 	// the node that holds the current data.
-	IsLeftBehind bool
+	IsOutdatedCopyOnOtherNode bool
 
 	// isCurrentCopy reports that the source is on the node that holds the current data.
 	isCurrentCopy bool
-	// inUse reports that a running container mounts the source.
-	inUse bool
+	// isMountedByRunningContainer reports that a running container mounts the source.
+	isMountedByRunningContainer bool
 	// hasNonExcludedUser reports that the source has a user that no label excludes from backups.
 	hasNonExcludedUser bool
-	// isOnlyForRecreation reports that the source is needed only to recreate standalone containers, as a Compose file
+	// isOnlyForRecreatingContainers reports that the source is needed only to recreate standalone containers, as a Compose file
 	// is.
-	isOnlyForRecreation bool
+	isOnlyForRecreatingContainers bool
 	// bindDevicePath is the host directory behind a volume with the option o=bind.
 	bindDevicePath string
 	// realPath is the source's path with symbolic links resolved.
@@ -118,17 +118,17 @@ type Source struct {
 	owner, mode string
 	// nodesUsingShare are the nodes that use the source on its network share.
 	nodesUsingShare []string
-	// shareWriters are the services and containers that may write to the source. They are set only for a network share.
-	shareWriters []string
+	// workloadsWritingToShare are the services and containers that may write to the source. They are set only for a network share.
+	workloadsWritingToShare []string
 	// nestedSourcePaths are the paths below this directory that are backed up as separate sources.
 	nestedSourcePaths []string
 	// enclosingSourcePath is the path of the enclosing directory whose copy leaves this source out.
 	enclosingSourcePath string
-	// nonRootParents are the directories above the resolved path that root does not own.
-	nonRootParents []state.Parent
-	// backedUpLayout is the layout that the newest backup recorded. It is set only for a source that can't be read now.
-	backedUpLayout *state.Layout
-	shrinkLabels   shrinkLabels
+	// parentsNotOwnedByRoot are the directories above the resolved path that root does not own.
+	parentsNotOwnedByRoot []state.Parent
+	// lastLayoutIfUnreadable is the layout that the newest backup recorded. It is set only for a source that can't be read now.
+	lastLayoutIfUnreadable *state.Layout
+	shrinkLabels           mayShrinkLabelValues
 }
 
 // ID returns the KIND.NAME identifier by which plans and flags refer to the source.
@@ -137,8 +137,8 @@ func (s Source) ID() string { return s.Kind + "." + s.Name }
 // Describe describes the source for a message: its ID, its node, and its size if that is known.
 func (s Source) Describe() string {
 	text := s.ID()
-	if !strings.HasSuffix(text, "@"+s.Node) {
-		text += " on " + s.Node
+	if !strings.HasSuffix(text, "@"+s.ReadFromNodeName) {
+		text += " on " + s.ReadFromNodeName
 	}
 	if s.Bytes > 0 {
 		text += " (" + words.Size(s.Bytes) + ")"
@@ -159,18 +159,18 @@ type Inventory struct {
 	perTaskVolumes []state.ServiceVolume
 }
 
-// finder collects the sources of an Inventory while Find runs.
-type finder struct {
-	Input
+// sourceFinder collects the sources of an Inventory while Find runs.
+type sourceFinder struct {
+	DiscoveryInput
 	services map[string]*state.Application
 	sources  map[sourceKey]*Source
 }
 
 type sourceKey struct{ kind, node, subject, variant string }
 
-// Find discovers the sources that the applications use on all nodes. The inventory is empty if in.Swarm is nil, which
+// DiscoverSources discovers the sources that the applications use on all nodes. The inventory is empty if in.Swarm is nil, which
 // means that no swarm answered.
-func Find(in Input) *Inventory {
+func DiscoverSources(in DiscoveryInput) *Inventory {
 	inv := &Inventory{config: in.Config}
 	if in.Swarm == nil {
 		return inv
@@ -178,30 +178,30 @@ func Find(in Input) *Inventory {
 	f := newFinder(in)
 	for i := range in.Nodes {
 		switch n := &in.Nodes[i]; {
-		case n.storage() != nil:
+		case n.observedStorage() != nil:
 			f.addVolumes(n)
 			f.addBindMountSources(n)
 			inv.DatabasesWithoutVolume = append(inv.DatabasesWithoutVolume, f.assignDatabasesToSources(n)...)
-		case n.ID != "" || n.HasConnection:
+		case n.ID != "" || n.HasConfiguredConnection:
 			inv.UnobservedNodes = append(inv.UnobservedNodes, n.Name)
 			f.addUnobservedNodeSources(n)
 		}
 	}
 	inv.perTaskVolumes = f.perTaskAnonymousVolumes()
 	f.addImages()
-	f.addMissingSourcesFromBackups()
+	f.addMissingSourcesAsUnreadable()
 	f.markCurrentAndStaleCopies()
-	f.addSourcesMissingFromHome()
-	f.addPrunedImages()
+	f.addSourcesLostFromDataNode()
+	f.addImagesOnlyInBackups()
 	f.addUndiscoveredSources()
 	f.addDatabasesFromBackups()
 	f.recordShareWriters()
-	inv.Sources = f.assignNames(f.mergeSharedSources())
+	inv.Sources = f.assignNames(f.mergeNetworkShareDuplicates())
 	return inv
 }
 
-func newFinder(in Input) *finder {
-	f := &finder{Input: in, services: map[string]*state.Application{}, sources: map[sourceKey]*Source{}}
+func newFinder(in DiscoveryInput) *sourceFinder {
+	f := &sourceFinder{DiscoveryInput: in, services: map[string]*state.Application{}, sources: map[sourceKey]*Source{}}
 	for i := range in.Swarm.Applications {
 		f.services[in.Swarm.Applications[i].Name] = &in.Swarm.Applications[i]
 	}
@@ -209,37 +209,37 @@ func newFinder(in Input) *finder {
 }
 
 // ensureSource returns the source with the given key, and adds it first if it does not exist yet.
-func (f *finder) ensureSource(key sourceKey) *Source {
+func (f *sourceFinder) ensureSource(key sourceKey) *Source {
 	if f.sources[key] == nil {
-		f.sources[key] = &Source{Kind: key.kind, Node: key.node, Subject: key.subject}
+		f.sources[key] = &Source{Kind: key.kind, ReadFromNodeName: key.node, VolumePathOrImageReference: key.subject}
 	}
 	return f.sources[key]
 }
 
-func (f *finder) nodeByName(name string) *Node {
+func (f *sourceFinder) nodeByName(name string) *Node {
 	return lists.FindPointer(f.Nodes, func(n *Node) bool { return n.Name == name })
 }
 
-// sourceUser is a Swarm service or a standalone container that uses a source.
-type sourceUser struct {
+// workloadUsingSource is a Swarm service or a standalone container that uses a source.
+type workloadUsingSource struct {
 	service, container           string
 	isRunning, isExcludedByLabel bool
-	// isOnlyForRecreation reports that the container needs the source only in order to be recreated.
-	isOnlyForRecreation bool
-	mayShrinkLabel      string // mayShrinkLabel is the value of the user's state.MayShrinkLabel.
+	// isOnlyForRecreatingContainer reports that the container needs the source only in order to be recreated.
+	isOnlyForRecreatingContainer bool
+	mayShrinkLabel               string // mayShrinkLabel is the value of the user's state.MayShrinkLabel.
 }
 
-func userForService(a *state.Application) sourceUser {
-	return sourceUser{service: a.Name, isExcludedByLabel: a.Excluded, mayShrinkLabel: a.MayShrink}
+func userForService(a *state.Application) workloadUsingSource {
+	return workloadUsingSource{service: a.Name, isExcludedByLabel: a.Excluded, mayShrinkLabel: a.MayShrink}
 }
 
-func (f *finder) userForContainer(c *state.LocalContainer) sourceUser {
+func (f *sourceFinder) userForContainer(c *state.LocalContainer) workloadUsingSource {
 	if c.Service == "" {
-		return sourceUser{
+		return workloadUsingSource{
 			container: c.Name, isRunning: c.Running, isExcludedByLabel: c.Excluded, mayShrinkLabel: c.MayShrink,
 		}
 	}
-	u := sourceUser{service: c.Service, isRunning: c.Running, isExcludedByLabel: c.Excluded, mayShrinkLabel: c.MayShrink}
+	u := workloadUsingSource{service: c.Service, isRunning: c.Running, isExcludedByLabel: c.Excluded, mayShrinkLabel: c.MayShrink}
 	if a := f.services[c.Service]; a != nil {
 		// The service's spec is more current than the labels of a container that has ended.
 		u.isExcludedByLabel, u.mayShrinkLabel = a.Excluded, a.MayShrink
@@ -249,25 +249,25 @@ func (f *finder) userForContainer(c *state.LocalContainer) sourceUser {
 
 // userForRecreation returns a standalone container as the user of a source that it needs only in order to be recreated,
 // such as its image or Compose file.
-func (f *finder) userForRecreation(c *state.LocalContainer) sourceUser {
+func (f *sourceFinder) userForRecreation(c *state.LocalContainer) workloadUsingSource {
 	u := f.userForContainer(c)
-	u.isOnlyForRecreation = true
+	u.isOnlyForRecreatingContainer = true
 	return u
 }
 
-func (s *Source) addUser(u sourceUser) {
+func (s *Source) addUser(u workloadUsingSource) {
 	isFirst := len(s.Services)+len(s.Containers) == 0
-	s.isOnlyForRecreation = u.isOnlyForRecreation && (isFirst || s.isOnlyForRecreation)
-	s.inUse = s.inUse || u.isRunning
+	s.isOnlyForRecreatingContainers = u.isOnlyForRecreatingContainer && (isFirst || s.isOnlyForRecreatingContainers)
+	s.isMountedByRunningContainer = s.isMountedByRunningContainer || u.isRunning
 	s.hasNonExcludedUser = s.hasNonExcludedUser || !u.isExcludedByLabel
-	s.Services = insertSorted(s.Services, u.service)
-	s.Containers = insertSorted(s.Containers, u.container)
-	s.shrinkLabels.onUsers = lists.AppendNew(s.shrinkLabels.onUsers, u.mayShrinkLabel)
+	s.Services = insertSortedUnique(s.Services, u.service)
+	s.Containers = insertSortedUnique(s.Containers, u.container)
+	s.shrinkLabels.distinctValuesOnWorkloads = lists.AppendIfAbsent(s.shrinkLabels.distinctValuesOnWorkloads, u.mayShrinkLabel)
 }
 
-// insertSorted inserts a name into a sorted list, and returns the list. It ignores an empty name and a name that the
+// insertSortedUnique inserts a name into a sorted list, and returns the list. It ignores an empty name and a name that the
 // list already has.
-func insertSorted(list []string, name string) []string {
+func insertSortedUnique(list []string, name string) []string {
 	at, there := slices.BinarySearch(list, name)
 	if there || name == "" {
 		return list
@@ -275,9 +275,9 @@ func insertSorted(list []string, name string) []string {
 	return slices.Insert(list, at, name)
 }
 
-// sortedSources returns the sources in a deterministic order. It also marks a source as excluded if labels exclude all
+// markExcludedAndSortSources returns the sources in a deterministic order. It also marks a source as excluded if labels exclude all
 // its users.
-func (f *finder) sortedSources() []*Source {
+func (f *sourceFinder) markExcludedAndSortSources() []*Source {
 	var list []*Source
 	for _, s := range f.sources {
 		s.IsExcludedByLabel = s.IsExcludedByLabel || !s.hasNonExcludedUser
@@ -286,8 +286,8 @@ func (f *finder) sortedSources() []*Source {
 	slices.SortFunc(list, func(a, b *Source) int {
 		return cmp.Or(
 			cmp.Compare(a.Kind, b.Kind),
-			cmp.Compare(a.Subject, b.Subject),
-			cmp.Compare(a.Node, b.Node),
+			cmp.Compare(a.VolumePathOrImageReference, b.VolumePathOrImageReference),
+			cmp.Compare(a.ReadFromNodeName, b.ReadFromNodeName),
 			cmp.Compare(a.ImageID, b.ImageID),
 			cmp.Compare(a.UnreadableReason, b.UnreadableReason),
 		)
@@ -295,12 +295,12 @@ func (f *finder) sortedSources() []*Source {
 	return list
 }
 
-// mergeSharedSources returns all sources, with the entries that several nodes have for one network share merged into
+// mergeNetworkShareDuplicates returns all sources, with the entries that several nodes have for one network share merged into
 // one. It prefers a node that can read the share, and then a node that uses it.
-func (f *finder) mergeSharedSources() (list []*Source) {
+func (f *sourceFinder) mergeNetworkShareDuplicates() (list []*Source) {
 	first := map[sourceKey]int{}
-	for _, s := range f.sortedSources() {
-		key := sourceKey{kind: s.Kind, subject: s.Subject, variant: s.networkShare}
+	for _, s := range f.markExcludedAndSortSources() {
+		key := sourceKey{kind: s.Kind, subject: s.VolumePathOrImageReference, variant: s.networkShare}
 		if s.networkShare != "" {
 			key.variant += " " + s.bindDevicePath
 		}
@@ -313,39 +313,39 @@ func (f *finder) mergeSharedSources() (list []*Source) {
 			continue
 		}
 		kept, other := list[at], s
-		if other.readPreference() > kept.readPreference() {
+		if other.shareReaderNodeScore() > kept.shareReaderNodeScore() {
 			kept, other = other, kept
 		}
-		isNeededElsewhere := other.inUse && !other.IsLeftBehind
-		kept.IsLeftBehind = kept.IsLeftBehind && !isNeededElsewhere
+		isNeededElsewhere := other.isMountedByRunningContainer && !other.IsOutdatedCopyOnOtherNode
+		kept.IsOutdatedCopyOnOtherNode = kept.IsOutdatedCopyOnOtherNode && !isNeededElsewhere
 		kept.addUsersOf(other)
-		kept.shareWriters = lists.AppendNew(kept.shareWriters, other.shareWriters...)
+		kept.workloadsWritingToShare = lists.AppendIfAbsent(kept.workloadsWritingToShare, other.workloadsWritingToShare...)
 		for _, node := range other.nodesUsingShare {
-			kept.nodesUsingShare = insertSorted(kept.nodesUsingShare, node)
+			kept.nodesUsingShare = insertSortedUnique(kept.nodesUsingShare, node)
 		}
 		kept.IsExcludedByLabel = kept.IsExcludedByLabel && other.IsExcludedByLabel
-		kept.shrinkLabels.onUsers = lists.AppendNew(kept.shrinkLabels.onUsers, other.shrinkLabels.onUsers...)
+		kept.shrinkLabels.distinctValuesOnWorkloads = lists.AppendIfAbsent(kept.shrinkLabels.distinctValuesOnWorkloads, other.shrinkLabels.distinctValuesOnWorkloads...)
 		list[at] = kept
 	}
 	// Drop an unreadable entry for a share that another node can read.
 	return slices.DeleteFunc(list, func(s *Source) bool {
 		return s.IsOnNetworkShare && s.UnreadableReason != "" && slices.ContainsFunc(list, func(o *Source) bool {
-			return o.IsOnNetworkShare && o.UnreadableReason == "" && o.Kind == s.Kind && o.Subject == s.Subject
+			return o.IsOnNetworkShare && o.UnreadableReason == "" && o.Kind == s.Kind && o.VolumePathOrImageReference == s.VolumePathOrImageReference
 		})
 	})
 }
 
-// readPreference scores how suitable the source's node is for reading a network share. The node with the highest score
+// shareReaderNodeScore scores how suitable the source's node is for reading a network share. The node with the highest score
 // is used.
-func (s *Source) readPreference() int {
+func (s *Source) shareReaderNodeScore() int {
 	switch {
 	case s.NodeLacksConnection:
 		return 0
 	case s.UnreadableReason != "":
 		return 1
-	case !s.inUse:
+	case !s.isMountedByRunningContainer:
 		return 2
-	case len(s.shareWriters) == 0:
+	case len(s.workloadsWritingToShare) == 0:
 		return 3
 	case !s.isMountedByDatabaseServer():
 		return 4
@@ -355,12 +355,12 @@ func (s *Source) readPreference() int {
 
 // addUsersOf adds the services and containers that use other to s, because the backup of s will cover both sources.
 func (s *Source) addUsersOf(other *Source) {
-	s.isOnlyForRecreation = s.isOnlyForRecreation && other.isOnlyForRecreation
+	s.isOnlyForRecreatingContainers = s.isOnlyForRecreatingContainers && other.isOnlyForRecreatingContainers
 	s.Services, s.Containers = slices.Clone(s.Services), slices.Clone(s.Containers)
 	for _, name := range other.Services {
-		s.Services = insertSorted(s.Services, name)
+		s.Services = insertSortedUnique(s.Services, name)
 	}
 	for _, name := range other.Containers {
-		s.Containers = insertSorted(s.Containers, name)
+		s.Containers = insertSortedUnique(s.Containers, name)
 	}
 }

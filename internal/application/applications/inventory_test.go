@@ -9,12 +9,12 @@ import (
 )
 
 // stack is a swarm of the nodes a and b, whose hosts were checked.
-type stack struct{ Input }
+type stack struct{ DiscoveryInput }
 
 func newStack() *stack {
-	s := &stack{Input{Config: &schema.Config{}, Swarm: &state.Swarm{}}}
+	s := &stack{DiscoveryInput{Config: &schema.Config{}, Swarm: &state.Swarm{}}}
 	for _, name := range []string{"a", "b"} {
-		s.Nodes = append(s.Nodes, Node{Name: name, ID: "id-" + name, Hostname: name, HasConnection: true, Host: &state.Host{Storage: &state.Storage{}}})
+		s.Nodes = append(s.Nodes, Node{Name: name, ID: "id-" + name, Hostname: name, HasConfiguredConnection: true, Host: &state.Host{Storage: &state.Storage{}}})
 	}
 	return s
 }
@@ -69,7 +69,7 @@ func TestWhatABlockTakes(t *testing.T) {
 		"the host's log, which an older backup holds": {func(s *stack, _ *schema.Backup) {
 			s.run("shipper", bind, "/var/log", "a")
 			s.run("blog", bind, "/var/log/blog", "a")
-			s.BackedUpSources = []state.BackupData{{Kind: state.DataDirectory, Name: "/var/log", Node: "a", Found: true}}
+			s.PreviouslyDiscoveredSources = []state.BackupData{{Kind: state.DataDirectory, Name: "/var/log", Node: "a", Found: true}}
 		}, []string{"directory./var/log/blog on a"}},
 		"a link to the system": {func(s *stack, _ *schema.Backup) {
 			s.run("agent", bind, "/srv/link", "a")
@@ -106,8 +106,8 @@ func TestWhatABlockTakes(t *testing.T) {
 			s, block := newStack(), schema.Backup{Applications: &schema.Applications{Images: schema.ImagesLocal}}
 			c.make(s, &block)
 			var got []string
-			for _, source := range Find(s.Input).SourcesIncludedBy(block) {
-				got = append(got, source.ID()+" on "+source.Node)
+			for _, source := range DiscoverSources(s.DiscoveryInput).SourcesIncludedBy(block) {
+				got = append(got, source.ID()+" on "+source.ReadFromNodeName)
 			}
 			if !slices.Equal(got, c.want) {
 				t.Errorf("takes %q, want %q", got, c.want)
@@ -120,8 +120,8 @@ func TestAnUnreachableNodeIsNotChecked(t *testing.T) {
 	s := newStack()
 	s.run("db", state.MountVolume, "data", "b")
 	s.Nodes[1].Host.Storage = nil
-	s.BackedUpSources = []state.BackupData{{Kind: state.DataVolume, Name: "outside", Node: "b", Found: true}}
-	inv := Find(s.Input)
+	s.PreviouslyDiscoveredSources = []state.BackupData{{Kind: state.DataVolume, Name: "outside", Node: "b", Found: true}}
+	inv := DiscoverSources(s.DiscoveryInput)
 	taken := inv.SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{}})
 	if !slices.Equal(inv.UnobservedNodes, []string{"b"}) || len(taken) != 2 {
 		t.Fatalf("not checked: %q; taken: %+v", inv.UnobservedNodes, taken)
@@ -157,14 +157,14 @@ func TestAStoppedApplicationKeepsItsPrunedImage(t *testing.T) {
 	} {
 		s, have := newStack(), ""
 		held.Missing = c.isMissing
-		s.BackedUpSources = []state.BackupData{held}
+		s.PreviouslyDiscoveredSources = []state.BackupData{held}
 		c.make(s)
-		for _, source := range Find(s.Input).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{Images: schema.ImagesLocal}}) {
-			if source.IsPruned {
-				if _, isListed := source.PrunedImageFromBackup(&state.Backup{}); isListed {
+		for _, source := range DiscoverSources(s.DiscoveryInput).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{Images: schema.ImagesLocal}}) {
+			if source.IsImageOnlyInBackups {
+				if _, isListed := source.PrunedImageForNextBackup(&state.Backup{}); isListed {
 					t.Errorf("%s: a block takes the image over that never had it", name)
 				}
-				source, _ = source.PrunedImageFromBackup(&state.Backup{Data: s.BackedUpSources})
+				source, _ = source.PrunedImageForNextBackup(&state.Backup{Data: s.PreviouslyDiscoveredSources})
 			}
 			have += source.ID() + " " + source.ImageID + " " + source.UnreadableReason
 		}
@@ -195,7 +195,7 @@ func TestWhichImagesARegistryServes(t *testing.T) {
 		s.Swarm.Applications = []state.Application{{Name: "app", Image: c.reference}, {Name: "beside", Image: c.beside}}
 		s.on("a").Images = []state.LocalImage{{ID: "sha256:a", Tags: []string{tag}, Digests: []string{c.digest}}}
 		s.Nodes[0].Host.Engine.ContainerdImages = c.containerd
-		inv := Find(s.Input)
+		inv := DiscoverSources(s.DiscoveryInput)
 		for images, want := range map[string]bool{schema.ImagesLocal: !c.served, schema.ImagesAll: true, schema.ImagesNone: false} {
 			if got := len(inv.SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{Images: images}})) == 1; got != want {
 				t.Errorf("%+v with images = %q: stored is %v", c, images, got)
@@ -208,9 +208,9 @@ func TestAnUnusedCopyDoesNotHideALoss(t *testing.T) {
 	s := newStack()
 	s.run("db", state.MountVolume, "data").Replicas = 1
 	s.on("b").Volumes = []state.LocalVolume{{Name: "data"}}
-	s.BackedUpSources = []state.BackupData{{Kind: state.DataVolume, Name: "data", Node: "a", Found: true}}
-	found := Find(s.Input).Sources
-	if len(found) != 2 || found[0].Name != "data" || found[0].Node != "a" || found[0].UnreadableReason == "" || found[1].Name != "data@b" {
+	s.PreviouslyDiscoveredSources = []state.BackupData{{Kind: state.DataVolume, Name: "data", Node: "a", Found: true}}
+	found := DiscoverSources(s.DiscoveryInput).Sources
+	if len(found) != 2 || found[0].Name != "data" || found[0].ReadFromNodeName != "a" || found[0].UnreadableReason == "" || found[1].Name != "data@b" {
 		t.Errorf("the volume that a has lost is not missed: %+v", found)
 	}
 }
@@ -219,7 +219,7 @@ func TestAMountAboveTheDataRootIsListed(t *testing.T) {
 	s := newStack()
 	s.Nodes[0].Host.Engine.DataRoot = "/data/docker"
 	s.run("app", state.MountBind, "/data", "a")
-	if found := Find(s.Input).Sources; len(found) != 1 || found[0].UnreadableReason == "" {
+	if found := DiscoverSources(s.DiscoveryInput).Sources; len(found) != 1 || found[0].UnreadableReason == "" {
 		t.Errorf("/data is passed over, or read with the engine's files: %+v", found)
 	}
 }
@@ -228,7 +228,7 @@ func TestAFoundDirectoryLeavesOutADeclaredOne(t *testing.T) {
 	s := newStack()
 	s.run("app", state.MountBind, "/srv/app", "a")
 	block := schema.Backup{Applications: &schema.Applications{}, Data: []schema.Data{{Kind: schema.DataDirectory, Name: "db", Node: "a", Path: "/srv/app/db"}}}
-	if taken := Find(s.Input).SourcesIncludedBy(block); len(taken) != 1 || !slices.Equal(taken[0].ExcludeFiles, []string{"/db"}) {
+	if taken := DiscoverSources(s.DiscoveryInput).SourcesIncludedBy(block); len(taken) != 1 || !slices.Equal(taken[0].ExcludeFilePatterns, []string{"/db"}) {
 		t.Errorf("a copy of the running database would take the place of the declared one: %+v", taken)
 	}
 }
@@ -236,9 +236,9 @@ func TestAFoundDirectoryLeavesOutADeclaredOne(t *testing.T) {
 func TestDataOutlastTheirContainer(t *testing.T) {
 	s := newStack()
 	s.on("a").Volumes = []state.LocalVolume{{Name: "notes"}, {Name: "unused"}}
-	s.BackedUpSources = []state.BackupData{{Kind: state.DataVolume, Name: "notes", Node: "a", Found: true, Containers: []string{"notes"}},
+	s.PreviouslyDiscoveredSources = []state.BackupData{{Kind: state.DataVolume, Name: "notes", Node: "a", Found: true, Containers: []string{"notes"}},
 		{Kind: state.DataVolume, Name: "removed", Node: "a", Found: true, Containers: []string{"removed"}}}
-	if found := Find(s.Input).Sources; len(found) != 1 || found[0].Name != "notes" || !slices.Equal(found[0].Containers, []string{"notes"}) {
+	if found := DiscoverSources(s.DiscoveryInput).Sources; len(found) != 1 || found[0].Name != "notes" || !slices.Equal(found[0].Containers, []string{"notes"}) {
 		t.Errorf("the first backup after a recovery takes %+v", found)
 	}
 }

@@ -13,14 +13,14 @@ func TestAFileSystemBelowABindMount(t *testing.T) {
 	s, block := newStack(), schema.Backup{Applications: &schema.Applications{}}
 	s.run("app", state.MountBind, "/srv/app", "a")
 	s.on("a").Paths = append(s.on("a").Paths, state.LocalPath{Path: "/srv/app/disk", Real: "/srv/app/disk", Mount: "/srv/app/disk", Kind: state.PathDirectory, Nested: true})
-	taken := Find(s.Input).SourcesIncludedBy(block)
-	if len(taken) != 2 || taken[0].Layout() != nil || taken[1].Layout() == nil || fmt.Sprint(taken[1].Services) != "[app]" {
+	taken := DiscoverSources(s.DiscoveryInput).SourcesIncludedBy(block)
+	if len(taken) != 2 || taken[0].HostPathLayout() != nil || taken[1].HostPathLayout() == nil || fmt.Sprint(taken[1].Services) != "[app]" {
 		t.Fatalf("taken are %+v", taken)
 	}
 	s.on("a").Paths[1] = state.LocalPath{Path: "/srv/app/disk", Real: "/srv/app/disk", Mount: "/", Kind: state.PathEmpty}
 	for _, isMissing := range []bool{false, true} { // on the first night without the disk, and on later ones
-		s.BackedUpSources = []state.BackupData{{Kind: state.DataDirectory, Name: taken[1].Name, Node: "a", Files: 5, Found: true, Missing: isMissing, Layout: taken[1].Layout()}}
-		if taken = Find(s.Input).SourcesIncludedBy(block); len(taken) != 2 || taken[1].UnreadableReason == "" {
+		s.PreviouslyDiscoveredSources = []state.BackupData{{Kind: state.DataDirectory, Name: taken[1].Name, Node: "a", Files: 5, Found: true, Missing: isMissing, Layout: taken[1].HostPathLayout()}}
+		if taken = DiscoverSources(s.DiscoveryInput).SourcesIncludedBy(block); len(taken) != 2 || taken[1].UnreadableReason == "" {
 			t.Fatalf("without the disk, taken are %+v", taken)
 		}
 	}
@@ -33,8 +33,8 @@ func TestABindVolumeOnAShareIsReadOnce(t *testing.T) {
 		s.on(node).Volumes[0].Device = "/nas/wiki"
 		s.on(node).Paths = []state.LocalPath{{Path: "/nas/wiki", Real: "/nas/wiki", Mount: "/nas", Server: "nfs4 nas:/x /", Kind: state.PathDirectory}}
 	}
-	list := Find(s.Input).Sources
-	if len(list) != 1 || !list[0].IsOnNetworkShare || fmt.Sprint(list[0].Layout().Nodes, list[0].Layout().Mount) != "[a b]/nas" {
+	list := DiscoverSources(s.DiscoveryInput).Sources
+	if len(list) != 1 || !list[0].IsOnNetworkShare || fmt.Sprint(list[0].HostPathLayout().Nodes, list[0].HostPathLayout().Mount) != "[a b]/nas" {
 		t.Errorf("the sources are %+v", list)
 	}
 }
@@ -48,7 +48,7 @@ func TestWhichExcludedPathsABackupRecords(t *testing.T) {
 		s.on("a").Paths[i].Owner, s.on("a").Paths[i].Mode = "70:71", "750"
 	}
 	s.on("a").Paths[2].Server = "nfs4 nas:/x /"
-	have := lists.Map(Find(s.Input).PathsExcludedBy(block), func(e state.ExcludedPath) string { return e.Path + " " + e.Owner + " " + e.Mode })
+	have := lists.Map(DiscoverSources(s.DiscoveryInput).LocalMountPathsExcludedBy(block), func(e state.ExcludedPath) string { return e.Path + " " + e.Owner + " " + e.Mode })
 	if fmt.Sprint(have) != "[/srv/labelled 70:71 750 /srv/log 70:71 750]" {
 		t.Errorf("recorded are %q", have)
 	}
@@ -64,8 +64,8 @@ func TestADiskIsMissedOnceWhereFilesLieInItsMountPoint(t *testing.T) {
 	}{"the first night": {isMissed: true}, "a later night": {listed: state.BackupData{Missing: true}}, "a new host": {listed: state.BackupData{Machine: "lost"}}} {
 		d := c.listed
 		d.Kind, d.Name, d.Node, d.Found, d.Layout = state.DataDirectory, "/srv/app/disk", "a", true, &state.Layout{Real: "/srv/app/disk", Mount: "/srv/app/disk"}
-		s.BackedUpSources = []state.BackupData{d}
-		taken := Find(s.Input).SourcesIncludedBy(block)
+		s.PreviouslyDiscoveredSources = []state.BackupData{d}
+		taken := DiscoverSources(s.DiscoveryInput).SourcesIncludedBy(block)
 		if isMissed := len(taken) == 2 && taken[1].UnreadableReason != ""; isMissed != c.isMissed {
 			t.Errorf("%s: taken are %+v", name, taken)
 		}
@@ -86,8 +86,8 @@ func TestAnAnonymousVolumeIsMissedWhileItsServiceHasNoTask(t *testing.T) {
 		s := newStack()
 		c.service.Name, c.service.Mode = "db", state.ModeReplicated
 		s.Swarm.Applications = []state.Application{c.service}
-		s.BackedUpSources = []state.BackupData{{Kind: state.DataVolume, Name: "db:/data", Node: "a", Found: true, Files: 5, Anonymous: "0123"}}
-		taken := Find(s.Input).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{}})
+		s.PreviouslyDiscoveredSources = []state.BackupData{{Kind: state.DataVolume, Name: "db:/data", Node: "a", Found: true, Files: 5, Anonymous: "0123"}}
+		taken := DiscoverSources(s.DiscoveryInput).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{}})
 		if missed := lists.Filter(taken, func(s Source) bool { return s.Name == "db:/data" && s.UnreadableReason != "" }); len(missed) != c.missed {
 			t.Errorf("%s: missed are %+v", name, missed)
 		}

@@ -11,19 +11,19 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// CopyLocation is the location of one host's copy of a service's volume or directory.
-type CopyLocation struct {
-	ID string // ID is the source's ID, such as "volume.pgdata".
+// HostCopyLocation is the location of one host's copy of a service's volume or directory.
+type HostCopyLocation struct {
+	SourceID string // ID is the source's ID, such as "volume.pgdata".
 	// Directory is the copy's path on the host. It is "" for a volume that is mounted only while a container uses it.
 	Directory string
 }
 
 // InactiveCopyLocations returns, sorted by ID, the locations on a host that hold a copy of data which a service uses on another
 // node. The caller inspects them to fill in state.Storage.Copies. The host's paths must have been observed.
-func InactiveCopyLocations(swarm *state.Swarm, h *state.Host) []CopyLocation {
+func InactiveCopyLocations(swarm *state.Swarm, h *state.Host) []HostCopyLocation {
 	n := &Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}
 	isOther := func(o state.HomeHost) bool { return !h.IsNode(o.NodeID) }
-	found := map[string]CopyLocation{}
+	found := map[string]HostCopyLocation{}
 	for i := range swarm.Applications {
 		a := &swarm.Applications[i]
 		if a.IsJob() {
@@ -35,7 +35,7 @@ func InactiveCopyLocations(swarm *state.Swarm, h *state.Host) []CopyLocation {
 		for _, p := range n.localCopyLocations(a.Mounts) {
 			isLiveElsewhere, isHomeElsewhere := runsElsewhere, false
 			for _, home := range swarm.Homes {
-				if home.ID != p.ID {
+				if home.ID != p.SourceID {
 					continue
 				}
 				others := lists.Count(home.Hosts, isOther)
@@ -43,16 +43,16 @@ func InactiveCopyLocations(swarm *state.Swarm, h *state.Host) []CopyLocation {
 				isHomeElsewhere = isHomeElsewhere || others == len(home.Hosts)
 			}
 			if isHomeElsewhere || (isLiveElsewhere && !n.isMountedByRunningContainer(p)) {
-				found[p.ID] = p
+				found[p.SourceID] = p
 			}
 		}
 	}
-	return slices.SortedFunc(maps.Values(found), func(a, b CopyLocation) int { return strings.Compare(a.ID, b.ID) })
+	return slices.SortedFunc(maps.Values(found), func(a, b HostCopyLocation) int { return strings.Compare(a.SourceID, b.SourceID) })
 }
 
 // localCopyLocations returns the volumes and directories on the node's local disks that the mounts resolve to in any
 // task.
-func (n *Node) localCopyLocations(mounts []state.DataMount) (list []CopyLocation) {
+func (n *Node) localCopyLocations(mounts []state.DataMount) (list []HostCopyLocation) {
 	for _, m := range mounts {
 		if isPerTaskMount(m) || m.Shared {
 			continue
@@ -66,17 +66,17 @@ func (n *Node) localCopyLocations(mounts []state.DataMount) (list []CopyLocation
 	return list
 }
 
-func (n *Node) localVolumeLocations(source string) (list []CopyLocation) {
-	for _, v := range n.storage().Volumes {
+func (n *Node) localVolumeLocations(source string) (list []HostCopyLocation) {
+	for _, v := range n.observedStorage().Volumes {
 		if !state.MountSourceMatches(source, v.Name) || v.Shared || v.Type == "tmpfs" {
 			continue
 		}
-		p := CopyLocation{ID: state.DataVolume + "." + state.SourceName(v.Name, ""), Directory: v.Device}
+		p := HostCopyLocation{SourceID: state.DataVolume + "." + state.DiscoveredSourceName(v.Name, ""), Directory: v.Device}
 		if isPlain := v.Driver == "local" && v.Type == "" && v.Device == ""; isPlain {
 			p.Directory = v.Mountpoint
 		}
 		device := state.LocalPath{Path: v.Device} // A device that was not observed is judged by its path alone.
-		if observed := n.storage().Path(v.Device); observed != nil {
+		if observed := n.observedStorage().Path(v.Device); observed != nil {
 			device = *observed
 		}
 		if v.Device == "" || n.isLocalDataPath(device) {
@@ -86,14 +86,14 @@ func (n *Node) localVolumeLocations(source string) (list []CopyLocation) {
 	return list
 }
 
-func (n *Node) localDirectoryLocations(source string) (list []CopyLocation) {
-	for _, p := range n.storage().Paths {
+func (n *Node) localDirectoryLocations(source string) (list []HostCopyLocation) {
+	for _, p := range n.observedStorage().Paths {
 		if !state.MountSourceMatches(source, p.Path) || !n.isLocalDataPath(p) {
 			continue
 		}
-		id := state.DataDirectory + "." + state.SourceName(p.Path, "")
+		id := state.DataDirectory + "." + state.DiscoveredSourceName(p.Path, "")
 		if p.Kind == state.PathDirectory || p.Kind == state.PathEmpty || n.Host.IsSettingAside(id) {
-			list = append(list, CopyLocation{ID: id, Directory: p.Path})
+			list = append(list, HostCopyLocation{SourceID: id, Directory: p.Path})
 		}
 	}
 	return list
@@ -101,38 +101,40 @@ func (n *Node) localDirectoryLocations(source string) (list []CopyLocation) {
 
 // isLocalDataPath reports whether a path can hold application data and is on a local disk, not on a network share.
 func (n *Node) isLocalDataPath(p state.LocalPath) bool {
-	isData := func(dir string) bool { return IsDataPath(dir, n.dataRoot()) && n.dataRootExclusionReason(dir) == "" }
+	isData := func(dir string) bool {
+		return MayHoldApplicationData(dir, n.dataRoot()) && n.dataRootExclusionReason(dir) == ""
+	}
 	return p.Server == "" && isData(p.Path) && isData(cmp.Or(p.Real, p.Path))
 }
 
 // isMountedByRunningContainer reports whether a running container on the node mounts the volume or directory p.
-func (n *Node) isMountedByRunningContainer(p CopyLocation) bool {
+func (n *Node) isMountedByRunningContainer(p HostCopyLocation) bool {
 	mounts := func(m state.DataMount) bool {
 		if name := n.mountedVolumeName(m); name != "" {
-			return p.ID == state.DataVolume+"."+state.SourceName(name, "")
+			return p.SourceID == state.DataVolume+"."+state.DiscoveredSourceName(name, "")
 		}
 		return path.Clean(m.Source) == p.Directory
 	}
-	return slices.ContainsFunc(n.storage().Containers, func(c state.LocalContainer) bool {
+	return slices.ContainsFunc(n.observedStorage().Containers, func(c state.LocalContainer) bool {
 		return c.Running && slices.ContainsFunc(c.Mounts, mounts)
 	})
 }
 
-// possibleDataHomePaths returns the bind-mounted directories of which any host may have a copy. These are the
+// bindPathsWithPossibleCopies returns the bind-mounted directories of which any host may have a copy. These are the
 // directories with a recorded home, which is the node that holds their current data, and those that may get a home
 // because a service can write to them.
-func possibleDataHomePaths(swarm *state.Swarm, h *state.Host) (paths []string) {
+func bindPathsWithPossibleCopies(swarm *state.Swarm, h *state.Host) (paths []string) {
 	for _, home := range swarm.Homes {
 		if name, isDirectory := strings.CutPrefix(home.ID, state.DataDirectory+"."); isDirectory {
-			paths = insertSorted(paths, state.SourceVolumeOrPath(name))
+			paths = insertSortedUnique(paths, state.UnescapeSourceNameWithoutNode(name))
 		}
 	}
 	for i := range swarm.Applications {
 		for _, m := range swarm.Applications[i].Mounts {
 			isWritableBind := m.Type == state.MountBind && !m.ReadOnly
 			isFixed := path.IsAbs(m.Source) && !state.IsTemplate(m.Source)
-			if isWritableBind && isFixed && IsDataPath(m.Source, h.Engine.DataRoot) {
-				paths = insertSorted(paths, m.Source)
+			if isWritableBind && isFixed && MayHoldApplicationData(m.Source, h.Engine.DataRoot) {
+				paths = insertSortedUnique(paths, m.Source)
 			}
 		}
 	}

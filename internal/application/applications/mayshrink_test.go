@@ -45,7 +45,7 @@ func TestWhatIsDeclaredAsLogsAndCaches(t *testing.T) {
 	} {
 		s, a := newStack(), &schema.Applications{}
 		c.make(s, a)
-		if got := Find(s.Input).ShrinkAllowanceOf(c.of, a); got.CoversWholeSource != c.whole || !slices.Equal(got.FilePatterns, c.files) {
+		if got := DiscoverSources(s.DiscoveryInput).ShrinkAllowanceOf(c.of, a); got.MayEntireSourceShrink != c.whole || !slices.Equal(got.FilePatterns, c.files) {
 			t.Errorf("%s: got %+v, want %v and %q", name, got, c.whole, c.files)
 		}
 	}

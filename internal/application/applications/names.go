@@ -13,7 +13,7 @@ var sourceKindSortOrder = map[string]int{state.DataVolume: 0, state.DataDirector
 // assignNames gives each source a unique name, and returns the sources sorted by kind and name. If a volume or
 // directory exists on several nodes, the copy that holds the current data gets the plain name, or else the copy in use.
 // The names of the other copies end in @NODE.
-func (f *finder) assignNames(list []*Source) []Source {
+func (f *sourceFinder) assignNames(list []*Source) []Source {
 	copies := map[sourceKey][]*Source{}
 	for _, s := range list {
 		key := sourceKey{kind: s.Kind, subject: s.nameWithoutSuffix()}
@@ -21,7 +21,7 @@ func (f *finder) assignNames(list []*Source) []Source {
 	}
 	var named []Source
 	for _, group := range copies {
-		main := f.copyWithPlainName(group)
+		main := f.sourceGettingUnsuffixedName(group)
 		for _, s := range group {
 			switch {
 			case s == main && !f.isNameTakenByBlock(s):
@@ -29,7 +29,7 @@ func (f *finder) assignNames(list []*Source) []Source {
 			case s.Kind == state.DataImage:
 				s.Name = s.nameWithoutSuffix() + "@" + imageNameSuffix(s, group)
 			default:
-				s.Name = s.nameWithoutSuffix() + "@" + s.Node
+				s.Name = s.nameWithoutSuffix() + "@" + s.ReadFromNodeName
 			}
 			named = append(named, *s)
 		}
@@ -42,33 +42,33 @@ func (f *finder) assignNames(list []*Source) []Source {
 
 func (s *Source) nameWithoutSuffix() string {
 	if s.Kind == state.DataImage {
-		tag, _ := state.SplitImage(s.Subject)
-		return state.SourceName(tag, "")
+		tag, _ := state.SplitImage(s.VolumePathOrImageReference)
+		return state.DiscoveredSourceName(tag, "")
 	}
-	return state.SourceName(cmp.Or(s.AnonymousVolumeOwner, s.Subject), "")
+	return state.DiscoveredSourceName(cmp.Or(s.AnonymousVolumeOwner, s.VolumePathOrImageReference), "")
 }
 
 // imageNameSuffix returns the name suffix that distinguishes an image from the others in group, which have the same
 // tag. The suffix is the short digest if the image's reference has one and is unique in group, and otherwise a hash of
 // the reference and the image ID.
 func imageNameSuffix(s *Source, group []*Source) string {
-	_, digest := state.SplitImage(s.Subject)
-	if digest != "" && !slices.ContainsFunc(group, func(o *Source) bool { return o != s && o.Subject == s.Subject }) {
+	_, digest := state.SplitImage(s.VolumePathOrImageReference)
+	if digest != "" && !slices.ContainsFunc(group, func(o *Source) bool { return o != s && o.VolumePathOrImageReference == s.VolumePathOrImageReference }) {
 		return state.ShortDigest(digest)
 	}
-	sum := state.SafeFileName(s.Subject + "@" + s.ImageID)
+	sum := state.SafeFileName(s.VolumePathOrImageReference + "@" + s.ImageID)
 	return sum[len(sum)-12:]
 }
 
-// copyWithPlainName returns the source in a group of equally named ones that gets the plain name, without a suffix. It
+// sourceGettingUnsuffixedName returns the source in a group of equally named ones that gets the plain name, without a suffix. It
 // returns nil if none qualifies, for example because several are in use.
-func (f *finder) copyWithPlainName(group []*Source) *Source {
+func (f *sourceFinder) sourceGettingUnsuffixedName(group []*Source) *Source {
 	if slices.ContainsFunc(group, func(s *Source) bool { return s.isCurrentCopy }) {
-		group = slices.DeleteFunc(slices.Clone(group), func(s *Source) bool { return s.IsLeftBehind })
+		group = slices.DeleteFunc(slices.Clone(group), func(s *Source) bool { return s.IsOutdatedCopyOnOtherNode })
 	}
-	inUse := slices.DeleteFunc(slices.Clone(group), func(s *Source) bool { return !s.inUse && !s.isCurrentCopy })
+	inUse := slices.DeleteFunc(slices.Clone(group), func(s *Source) bool { return !s.isMountedByRunningContainer && !s.isCurrentCopy })
 	switch {
-	case len(group) == 1 && group[0].IsLeftBehind:
+	case len(group) == 1 && group[0].IsOutdatedCopyOnOtherNode:
 		return nil
 	case len(group) == 1 || group[0].Kind == state.DataImage:
 		return group[0]
@@ -80,8 +80,8 @@ func (f *finder) copyWithPlainName(group []*Source) *Source {
 	// No copy is in use, as when the service is scaled to 0, so the copy that had the plain name in the newest backup
 	// keeps it.
 	for _, s := range group {
-		hadPlainName := slices.ContainsFunc(f.BackedUpSources, func(d state.BackupData) bool {
-			return d.Kind == s.Kind && d.Name == s.nameWithoutSuffix() && d.Node == s.Node
+		hadPlainName := slices.ContainsFunc(f.PreviouslyDiscoveredSources, func(d state.BackupData) bool {
+			return d.Kind == s.Kind && d.Name == s.nameWithoutSuffix() && d.Node == s.ReadFromNodeName
 		})
 		if hadPlainName {
 			return s
@@ -92,7 +92,7 @@ func (f *finder) copyWithPlainName(group []*Source) *Source {
 
 // isNameTakenByBlock reports whether the configuration already uses the source's plain name as the label of a volume or
 // directory block for different data.
-func (f *finder) isNameTakenByBlock(s *Source) bool {
+func (f *sourceFinder) isNameTakenByBlock(s *Source) bool {
 	return slices.ContainsFunc(f.Config.Backups, func(b schema.Backup) bool {
 		return slices.ContainsFunc(b.Data, func(d schema.Data) bool {
 			return d.Kind == s.Kind && d.Name == s.nameWithoutSuffix() && !s.isDeclaredBy(d)

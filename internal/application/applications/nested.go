@@ -21,13 +21,13 @@ func mergeNestedSources(list []Source) []Source {
 	included := map[string]bool{}
 	for _, inner := range paths {
 		outer := lists.Find(kept, func(s *Source) bool {
-			return s.canIncludeInBackup(inner) || s.enclosesOnSameShare(inner)
+			return s.canServeAsBackupOf(inner) || s.enclosesOnSameShare(inner)
 		})
 		switch {
 		case outer == nil:
 		case outer.enclosesOnSameShare(inner) && inner.needsSeparateBackup(outer):
 			outer.excludeNestedSource(inner)
-		case outer.canIncludeInBackup(inner):
+		case outer.canServeAsBackupOf(inner):
 			outer.addUsersOf(inner)
 			included[inner.ID()] = true
 			continue
@@ -37,27 +37,27 @@ func mergeNestedSources(list []Source) []Source {
 	return slices.DeleteFunc(list, func(s Source) bool { return included[s.ID()] })
 }
 
-// canIncludeInBackup reports whether the copy of the directory s can serve as the backup of inner. A recovery does not
+// canServeAsBackupOf reports whether the copy of the directory s can serve as the backup of inner. A recovery does not
 // restore a copy that its service has left behind on a former node, so such a copy must not include current data.
-func (s *Source) canIncludeInBackup(inner *Source) bool {
-	return s.ArchiveContains(*inner) && (!s.IsLeftBehind || inner.IsLeftBehind)
+func (s *Source) canServeAsBackupOf(inner *Source) bool {
+	return s.DirectoryArchiveContains(*inner) && (!s.IsOutdatedCopyOnOtherNode || inner.IsOutdatedCopyOnOtherNode)
 }
 
 // enclosesOnSameShare reports whether inner lies below the directory s on the same network share. If either source
 // can't be read, the layout in the newest backup decides.
 func (s *Source) enclosesOnSameShare(inner *Source) bool {
-	if !s.IsOnNetworkShare || !inner.IsOnNetworkShare || inner.hostPath() == s.Subject {
+	if !s.IsOnNetworkShare || !inner.IsOnNetworkShare || inner.hostPath() == s.VolumePathOrImageReference {
 		return false
 	}
 	if s.UnreadableReason != "" || inner.UnreadableReason != "" {
-		if s.backedUpLayout != nil && slices.Contains(s.backedUpLayout.Nested, inner.hostPath()) {
+		if s.lastLayoutIfUnreadable != nil && slices.Contains(s.lastLayoutIfUnreadable.Nested, inner.hostPath()) {
 			return true
 		}
-		return inner.backedUpLayout != nil && inner.backedUpLayout.Outer == s.Subject
+		return inner.lastLayoutIfUnreadable != nil && inner.lastLayoutIfUnreadable.Outer == s.VolumePathOrImageReference
 	}
 	asDirectory := *inner
-	asDirectory.Kind, asDirectory.Subject = state.DataDirectory, inner.hostPath()
-	return s.ArchiveContains(asDirectory)
+	asDirectory.Kind, asDirectory.VolumePathOrImageReference = state.DataDirectory, inner.hostPath()
+	return s.DirectoryArchiveContains(asDirectory)
 }
 
 // needsSeparateBackup reports whether a source on a network share must be read separately from the enclosing directory
@@ -67,8 +67,8 @@ func (s *Source) needsSeparateBackup(outer *Source) bool {
 	if s.UnreadableReason != "" {
 		return true
 	}
-	hasOtherWriter := slices.ContainsFunc(s.shareWriters, func(name string) bool {
-		return !slices.Contains(outer.shareWriters, name)
+	hasOtherWriter := slices.ContainsFunc(s.workloadsWritingToShare, func(name string) bool {
+		return !slices.Contains(outer.workloadsWritingToShare, name)
 	})
 	mayBePartOfDatabase := outer.isMountedByDatabaseServer() && !s.isMountedByDatabaseServer()
 	return hasOtherWriter && !mayBePartOfDatabase
@@ -78,42 +78,42 @@ func (s *Source) needsSeparateBackup(outer *Source) bool {
 // directly, rather than through an enclosing or inner directory.
 func (s *Source) isMountedByDatabaseServer() bool {
 	return slices.ContainsFunc(s.Databases, func(db state.Database) bool {
-		return db.Kind != state.SQLite && slices.Contains(s.shareWriters, db.Name)
+		return db.Kind != state.SQLite && slices.Contains(s.workloadsWritingToShare, db.Name)
 	})
 }
 
 // excludeNestedSource leaves the nested source inner, and the databases that write to it, out of the copy of the
 // directory s.
 func (s *Source) excludeNestedSource(inner *Source) {
-	s.nestedSourcePaths = insertSorted(s.nestedSourcePaths, inner.hostPath())
-	inner.enclosingSourcePath = s.Subject
+	s.nestedSourcePaths = insertSortedUnique(s.nestedSourcePaths, inner.hostPath())
+	inner.enclosingSourcePath = s.VolumePathOrImageReference
 	s.Databases = lists.Filter(s.Databases, func(db state.Database) bool {
-		return !slices.Contains(inner.shareWriters, db.Name)
+		return !slices.Contains(inner.workloadsWritingToShare, db.Name)
 	})
 }
 
-// NestedPaths returns the paths below this directory that are backed up as separate sources, and left out of its copy.
-func (s Source) NestedPaths() []string { return s.nestedSourcePaths }
+// SeparatelyBackedUpSubpaths returns the paths below this directory that are backed up as separate sources, and left out of its copy.
+func (s Source) SeparatelyBackedUpSubpaths() []string { return s.nestedSourcePaths }
 
 // recordShareWriters records, for each source on a network share, which services and containers may write to it.
-func (f *finder) recordShareWriters() {
+func (f *sourceFinder) recordShareWriters() {
 	for _, s := range f.sources {
-		if s.IsOnNetworkShare && !s.isOnlyForRecreation {
+		if s.IsOnNetworkShare && !s.isOnlyForRecreatingContainers {
 			users := slices.Concat(s.Services, s.Containers)
-			s.shareWriters = lists.Filter(users, func(name string) bool { return f.mayWrite(name, s) })
+			s.workloadsWritingToShare = lists.Filter(users, func(name string) bool { return f.mayWrite(name, s) })
 		}
 	}
 }
 
 // mayWrite reports whether the named service or container may write to a source. It returns false only if all its
 // mounts of the source are known to be read-only.
-func (f *finder) mayWrite(user string, s *Source) bool {
+func (f *sourceFinder) mayWrite(user string, s *Source) bool {
 	var mounts []state.DataMount
 	if a := f.services[user]; a != nil {
 		mounts = a.Mounts
-	} else if n := f.nodeByName(s.Node); n != nil && n.storage() != nil && n.storage().Container(user) != nil {
-		mounts = n.storage().Container(user).Mounts
+	} else if n := f.nodeByName(s.ReadFromNodeName); n != nil && n.observedStorage() != nil && n.observedStorage().Container(user) != nil {
+		mounts = n.observedStorage().Container(user).Mounts
 	}
-	mounts = lists.Filter(mounts, func(m state.DataMount) bool { return state.MountSourceMatches(m.Source, s.Subject) })
+	mounts = lists.Filter(mounts, func(m state.DataMount) bool { return state.MountSourceMatches(m.Source, s.VolumePathOrImageReference) })
 	return len(mounts) == 0 || slices.ContainsFunc(mounts, func(m state.DataMount) bool { return !m.ReadOnly })
 }

@@ -42,7 +42,7 @@ func TestSourcesInsideAnotherMountOnAShare(t *testing.T) {
 		"a node that is down": {func(s *stack) {
 			s.runOnShare("db", "/nas/db", "b")
 			s.Nodes[1].Host.Storage = nil
-			s.BackedUpSources = []state.BackupData{{Kind: state.DataDirectory, Name: "/nas/db", Node: "b", Found: true, Shared: true,
+			s.PreviouslyDiscoveredSources = []state.BackupData{{Kind: state.DataDirectory, Name: "/nas/db", Node: "b", Found: true, Shared: true,
 				Layout: &state.Layout{Real: "/nas/db", Outer: "/nas"}}}
 		}, []string{outer + "[/db]", "/nas/db on b for [db], 0 databases, without []"}},
 	} {
@@ -50,8 +50,8 @@ func TestSourcesInsideAnotherMountOnAShare(t *testing.T) {
 		s.runOnShare("tool", "/nas", "a")
 		c.add(s)
 		var got []string
-		for _, d := range Find(s.Input).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{Images: schema.ImagesNone}}) {
-			got = append(got, fmt.Sprintf("%s on %s for %v, %d databases, without %v", d.Name, d.Node, d.Services, len(d.Databases), d.ExcludeFiles))
+		for _, d := range DiscoverSources(s.DiscoveryInput).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{Images: schema.ImagesNone}}) {
+			got = append(got, fmt.Sprintf("%s on %s for %v, %d databases, without %v", d.Name, d.ReadFromNodeName, d.Services, len(d.Databases), d.ExcludeFilePatterns))
 		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
@@ -61,8 +61,8 @@ func TestSourcesInsideAnotherMountOnAShare(t *testing.T) {
 
 func TestACopyThatIsLeftBehindIncludesNoLiveData(t *testing.T) {
 	list := mergeNestedSources([]Source{
-		{Kind: state.DataDirectory, Name: "/srv@a", Subject: "/srv", Node: "a", IsLeftBehind: true},
-		{Kind: state.DataDirectory, Name: "/srv/db", Subject: "/srv/db", Node: "a"},
+		{Kind: state.DataDirectory, Name: "/srv@a", VolumePathOrImageReference: "/srv", ReadFromNodeName: "a", IsOutdatedCopyOnOtherNode: true},
+		{Kind: state.DataDirectory, Name: "/srv/db", VolumePathOrImageReference: "/srv/db", ReadFromNodeName: "a"},
 	})
 	if len(list) != 2 {
 		t.Errorf("the sources are %+v", list)

@@ -13,8 +13,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Owners lists the services and containers that may own files in a directory on one node.
-type Owners struct {
+// CandidateFileOwners lists the services and containers that may own files in a directory on one node.
+type CandidateFileOwners struct {
 	Services []state.Application
 	// Containers are the node's standalone containers.
 	Containers []state.LocalContainer
@@ -25,27 +25,27 @@ type Owners struct {
 	Volume, VolumeDirectory string
 }
 
-// pathClaim records that a host path belongs to an application, because the application mounts it or keeps its project
+// applicationPathClaim records that a host path belongs to an application, because the application mounts it or keeps its project
 // files there.
-type pathClaim struct {
+type applicationPathClaim struct {
 	path, application, workloadName string
 	isMounted, isProjectFolder      bool
 }
 
-func (o Owners) pathClaims() (list []pathClaim) {
-	add := func(c pathClaim, paths ...string) {
+func (o CandidateFileOwners) pathClaims() (list []applicationPathClaim) {
+	add := func(c applicationPathClaim, paths ...string) {
 		for _, p := range paths {
 			c.path = path.Clean(p)
 			if !path.IsAbs(p) || state.IsTemplate(p) {
 				continue
 			}
-			if IsDataPath(c.path, "") || o.Volume != "" {
+			if MayHoldApplicationData(c.path, "") || o.Volume != "" {
 				list = append(list, c)
 			}
 		}
 	}
 	addWorkload := func(application, user string, mounts []state.DataMount, tasks []state.PlannedTask) {
-		add(pathClaim{application: application, isProjectFolder: true}, panels.ApplicationPaths(application)...)
+		add(applicationPathClaim{application: application, isProjectFolder: true}, panels.ApplicationPaths(application)...)
 		if len(tasks) == 0 {
 			tasks = []state.PlannedTask{{Slot: 1}}
 		}
@@ -55,7 +55,7 @@ func (o Owners) pathClaims() (list []pathClaim) {
 				continue
 			}
 			for _, m := range mounts {
-				c := pathClaim{application: application, workloadName: user, isMounted: true}
+				c := applicationPathClaim{application: application, workloadName: user, isMounted: true}
 				source := state.ExpandTaskTemplate(m.Source, t, o.Hostname)
 				if m.Type == state.MountBind {
 					add(c, source)
@@ -70,9 +70,9 @@ func (o Owners) pathClaims() (list []pathClaim) {
 	}
 	for _, c := range o.Containers {
 		addWorkload(c.Application(), c.Name, c.Mounts, nil)
-		add(pathClaim{application: c.Application()}, c.ProjectFiles...)
+		add(applicationPathClaim{application: c.Application()}, c.ProjectFiles...)
 		if isProjectFolder(c.ProjectDirectory, c.Application()) {
-			add(pathClaim{application: c.Application(), isProjectFolder: true}, c.ProjectDirectory)
+			add(applicationPathClaim{application: c.Application(), isProjectFolder: true}, c.ProjectDirectory)
 		}
 	}
 	return list
@@ -92,19 +92,19 @@ func isProjectFolder(dir, project string) bool {
 	return strings.Contains(plain(path.Base(dir)), plain(project)) || plain(path.Base(parent)) == plain(project)
 }
 
-// OwnedPathsIn returns the sorted paths below dir that belong to particular applications. The paths need not exist, and a
+// ApplicationOwnedPathsBelow returns the sorted paths below dir that belong to particular applications. The paths need not exist, and a
 // project's folder is listed as well as the paths in it. A project's folder is omitted if it also contains another
 // application's files.
-func (o Owners) OwnedPathsIn(dir string) []state.OwnedPath {
-	all := lists.Filter(o.pathClaims(), func(c pathClaim) bool { return state.IsPathWithin(c.path, dir) })
+func (o CandidateFileOwners) ApplicationOwnedPathsBelow(dir string) []state.OwnedPath {
+	all := lists.Filter(o.pathClaims(), func(c applicationPathClaim) bool { return state.IsPathWithin(c.path, dir) })
 	owned := map[string]state.OwnedPath{}
 	for _, c := range all {
-		inner := lists.Filter(all, func(i pathClaim) bool { return state.IsPathWithin(i.path, c.path) })
-		isInOwnMount := slices.ContainsFunc(all, func(m pathClaim) bool {
+		inner := lists.Filter(all, func(i applicationPathClaim) bool { return state.IsPathWithin(i.path, c.path) })
+		isInOwnMount := slices.ContainsFunc(all, func(m applicationPathClaim) bool {
 			isOwnMount := m.isMounted && m.application == c.application
 			return isOwnMount && m.path != c.path && state.IsPathWithin(c.path, m.path)
 		})
-		isCommonFolder := c.isProjectFolder && slices.ContainsFunc(inner, func(i pathClaim) bool {
+		isCommonFolder := c.isProjectFolder && slices.ContainsFunc(inner, func(i applicationPathClaim) bool {
 			return i.application != c.application
 		})
 		if c.path == dir || isInOwnMount || isCommonFolder {
@@ -112,13 +112,13 @@ func (o Owners) OwnedPathsIn(dir string) []state.OwnedPath {
 		}
 		p, isKnown := owned[c.path]
 		p.Path = strings.TrimPrefix(c.path, dir+"/")
-		p.Applications = insertSorted(p.Applications, c.application)
+		p.Applications = insertSortedUnique(p.Applications, c.application)
 		p.IsFolder = c.isProjectFolder && (p.IsFolder || !isKnown)
 		p.Neighbours = nil
 		for _, i := range inner {
-			p.Users = insertSorted(p.Users, i.workloadName)
+			p.Users = insertSortedUnique(p.Users, i.workloadName)
 			if !slices.Contains(p.Applications, i.application) {
-				p.Neighbours = insertSorted(p.Neighbours, i.application)
+				p.Neighbours = insertSortedUnique(p.Neighbours, i.application)
 			}
 		}
 		owned[c.path] = p
@@ -146,7 +146,7 @@ func MountsWholeDirectory(mounts []state.DataMount, dir string) bool {
 		if source == "" {
 			return false
 		}
-		isAbove := state.IsPathWithin(dir, source) && IsDataPath(source, "")
+		isAbove := state.IsPathWithin(dir, source) && MayHoldApplicationData(source, "")
 		return isAbove || state.MountSourceMatches(source, dir)
 	})
 }

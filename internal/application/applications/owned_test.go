@@ -30,7 +30,7 @@ func TestOwnedPaths(t *testing.T) {
 		"Dokploy":              {"/etc/dokploy", projects{project("wiki", "/etc/dokploy/compose/wiki/code")}, "applications/wiki[wiki] compose/wiki[wiki] traefik/dynamic/wiki.yml[wiki]"},
 	} {
 		elsewhere := state.Application{Name: "wiki", Tasks: []state.PlannedTask{{NodeID: "other"}}, Mounts: project("", "", c.dir+"/elsewhere").Mounts}
-		owned := state.OutermostPaths(Owners{Containers: c.projects, Services: []state.Application{elsewhere}, NodeID: "own"}.OwnedPathsIn(c.dir))
+		owned := state.OutermostPaths(CandidateFileOwners{Containers: c.projects, Services: []state.Application{elsewhere}, NodeID: "own"}.ApplicationOwnedPathsBelow(c.dir))
 		if got := strings.Join(lists.Map(owned, func(o state.OwnedPath) string { return fmt.Sprint(o.Path, o.Applications) }), " "); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}

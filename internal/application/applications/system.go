@@ -7,9 +7,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// systemPaths are files and directories of the host's operating system. Paths below these directories may still be
+// exactSystemPaths are files and directories of the host's operating system. Paths below these directories may still be
 // application data.
-var systemPaths = []string{
+var exactSystemPaths = []string{
 	"/", "/etc", "/tmp", "/usr", "/var", "/var/lib", "/var/log",
 	"/etc/fstab", "/etc/group", "/etc/hostname", "/etc/hosts", "/etc/localtime", "/etc/lsb-release",
 	"/etc/machine-id", "/etc/mtab", "/etc/os-release", "/etc/passwd", "/etc/resolv.conf", "/etc/shadow",
@@ -25,13 +25,13 @@ var systemDirectoryTrees = []string{
 	"/etc/docker", "/var/lib/docker", "/var/lib/containerd", "/var/lib/requeen", "/var/log/journal",
 }
 
-// IsDataPath reports whether a host path can hold application data, judging only by its name. dataRoot is Docker's data
+// MayHoldApplicationData reports whether a host path can hold application data, judging only by its name. dataRoot is Docker's data
 // root, or "" if that is unknown.
-func IsDataPath(path, dataRoot string) bool {
+func MayHoldApplicationData(path, dataRoot string) bool {
 	switch {
 	case dataRoot != "" && state.IsPathWithin(path, dataRoot):
 		return false
-	case slices.Contains(systemPaths, path):
+	case slices.Contains(exactSystemPaths, path):
 		return false
 	case slices.ContainsFunc(systemDirectoryTrees, func(tree string) bool { return state.IsPathWithin(path, tree) }):
 		return false
@@ -43,5 +43,5 @@ func IsDataPath(path, dataRoot string) bool {
 // backups may contain such a directory, for example /var/log.
 func IsSystemDirectory(d state.BackupData) bool {
 	isDiscoveredDirectory := d.Found && d.Kind == state.DataDirectory && d.Inside == nil
-	return isDiscoveredDirectory && !IsDataPath(state.SourceVolumeOrPath(d.Name), "")
+	return isDiscoveredDirectory && !MayHoldApplicationData(state.UnescapeSourceNameWithoutNode(d.Name), "")
 }

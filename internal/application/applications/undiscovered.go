@@ -8,15 +8,15 @@ import (
 
 // addUndiscoveredSources adds an unreadable source for each volume, path or image that a container needs but that no
 // other search has found, so that the backup's verdict reports it. It must run after all other searches.
-func (f *finder) addUndiscoveredSources() {
+func (f *sourceFinder) addUndiscoveredSources() {
 	for i := range f.Nodes {
 		n := &f.Nodes[i]
-		if n.storage() == nil {
+		if n.observedStorage() == nil {
 			continue
 		}
-		f.addClusterVolumes(n)
-		for k := range n.storage().Containers {
-			c := &n.storage().Containers[k]
+		f.addCSIVolumesAsUnreadable(n)
+		for k := range n.observedStorage().Containers {
+			c := &n.observedStorage().Containers[k]
 			isTask := f.services[c.Service] != nil && c.Running
 			if c.ImageID != "" && (isTask || c.IsStandalone()) {
 				f.addImageIfMissing(n, c)
@@ -28,14 +28,14 @@ func (f *finder) addUndiscoveredSources() {
 	}
 }
 
-// addClusterVolumes adds the CSI cluster volumes of a node's tasks as unreadable sources. Only Swarm can mount such a
+// addCSIVolumesAsUnreadable adds the CSI cluster volumes of a node's tasks as unreadable sources. Only Swarm can mount such a
 // volume, and only for a task.
-func (f *finder) addClusterVolumes(n *Node) {
+func (f *sourceFinder) addCSIVolumesAsUnreadable(n *Node) {
 	for i := range f.Swarm.Applications {
 		a := &f.Swarm.Applications[i]
 		for _, name := range a.ClusterVolumes {
 			key := sourceKey{kind: state.DataVolume, node: n.Name, subject: name}
-			if len(f.tasksOn(a, n)) == 0 {
+			if len(f.tasksOrPlaceholderOnNode(a, n)) == 0 {
 				continue
 			}
 			if f.sources[key] == nil {
@@ -48,7 +48,7 @@ func (f *finder) addClusterVolumes(n *Node) {
 	}
 }
 
-func (f *finder) addImageIfMissing(n *Node, c *state.LocalContainer) {
+func (f *sourceFinder) addImageIfMissing(n *Node, c *state.LocalContainer) {
 	reference, u := c.Image, f.userForRecreation(c)
 	reason := "the engine has dropped the image of container " + c.Name +
 		", so remove the container or make it again, as with docker compose up -d --force-recreate"
@@ -58,7 +58,7 @@ func (f *finder) addImageIfMissing(n *Node, c *state.LocalContainer) {
 	}
 	for _, s := range f.sources {
 		isOfContainer := s.ImageID == c.ImageID && slices.Contains(s.Containers, c.Name)
-		isOfService := s.Subject == reference && slices.Contains(s.Services, c.Service)
+		isOfService := s.VolumePathOrImageReference == reference && slices.Contains(s.Services, c.Service)
 		if s.Kind == state.DataImage && (isOfContainer || isOfService) {
 			return
 		}
@@ -69,14 +69,14 @@ func (f *finder) addImageIfMissing(n *Node, c *state.LocalContainer) {
 	s.addUser(u)
 }
 
-func (f *finder) addMissingMountSources(n *Node, c *state.LocalContainer) {
+func (f *sourceFinder) addMissingMountSources(n *Node, c *state.LocalContainer) {
 	for _, m := range c.Mounts {
 		key := sourceKey{kind: state.DataVolume, node: n.Name, subject: m.Source}
-		isGone := m.AnonymousAt == "" && n.storage().Volume(m.Source) == nil
+		isGone := m.AnonymousAt == "" && n.observedStorage().Volume(m.Source) == nil
 		if m.Type == state.MountBind {
-			p := n.storage().Path(m.Source)
+			p := n.observedStorage().Path(m.Source)
 			key.kind = state.DataDirectory
-			isGone = p != nil && p.Kind == state.PathMissing && IsDataPath(m.Source, n.dataRoot())
+			isGone = p != nil && p.Kind == state.PathMissing && MayHoldApplicationData(m.Source, n.dataRoot())
 		}
 		if !isGone || f.isMountOfSingleTask(c, m) {
 			continue

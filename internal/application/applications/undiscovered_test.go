@@ -31,11 +31,11 @@ func TestNothingInUseIsSkipped(t *testing.T) {
 	} {
 		s := newStack()
 		c.container.Name, c.container.Running = "app", true
-		s.BackedUpSources, s.Swarm.Applications = c.listed, []state.Application{{Name: "web", Image: "web:1"}}
+		s.PreviouslyDiscoveredSources, s.Swarm.Applications = c.listed, []state.Application{{Name: "web", Image: "web:1"}}
 		*s.on("a") = state.Storage{Containers: []state.LocalContainer{c.container}, Images: c.images, Paths: []state.LocalPath{{Path: "/srv/app", Kind: state.PathMissing}}}
 		var subject, reason string
-		for _, taken := range Find(s.Input).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{Images: schema.ImagesAll}}) {
-			subject, reason = subject+taken.Subject, reason+taken.UnreadableReason
+		for _, taken := range DiscoverSources(s.DiscoveryInput).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{Images: schema.ImagesAll}}) {
+			subject, reason = subject+taken.VolumePathOrImageReference, reason+taken.UnreadableReason
 		}
 		if subject != c.subject || (reason == "") != (c.reason == "") || !strings.Contains(reason, c.reason) {
 			t.Errorf("%s: takes %q (%s), want %q (%s)", name, subject, reason, c.subject, c.reason)
@@ -47,11 +47,11 @@ func TestAClusterVolumeIsReportedUntilItIsExcluded(t *testing.T) {
 	s := newStack()
 	*s.on("a") = state.Storage{}
 	s.Swarm.Applications = []state.Application{{Name: "files", ClusterVolumes: []string{"uploads"}, Tasks: []state.PlannedTask{{NodeID: s.Nodes[0].ID}}}}
-	taken := Find(s.Input).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{}})
+	taken := DiscoverSources(s.DiscoveryInput).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{}})
 	if len(taken) != 1 || taken[0].ID() != "volume.uploads" || !strings.Contains(taken[0].UnreadableReason, "CSI") {
 		t.Errorf("takes %+v", taken)
 	}
-	if taken = Find(s.Input).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{Exclude: []string{"volume.uploads"}}}); len(taken) > 0 {
+	if taken = DiscoverSources(s.DiscoveryInput).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{Exclude: []string{"volume.uploads"}}}); len(taken) > 0 {
 		t.Errorf("takes the excluded %+v", taken)
 	}
 }
@@ -71,8 +71,8 @@ func TestAStuckUpdateNeedsTheImageThatServes(t *testing.T) {
 		s.Swarm.Applications = []state.Application{{Name: "web", Image: "web:2", Update: c.update, Tasks: []state.PlannedTask{{ID: "t", Image: "web:1"}}}}
 		*s.on("a") = state.Storage{Images: c.images, Containers: []state.LocalContainer{{Name: "web.1.t", Service: "web", Image: "web:1", ImageID: old.ID, Running: true}}}
 		got := ""
-		for _, taken := range Find(s.Input).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{Images: schema.ImagesAll}}) {
-			if got += taken.Subject + " "; taken.UnreadableReason != "" {
+		for _, taken := range DiscoverSources(s.DiscoveryInput).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{Images: schema.ImagesAll}}) {
+			if got += taken.VolumePathOrImageReference + " "; taken.UnreadableReason != "" {
 				got += "unreadable "
 			}
 		}

@@ -16,9 +16,9 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// Reader returns the content of a file, which is empty if the file does not exist. isKnown is false if the file could
+// ReadFileFunc returns the content of a file, which is empty if the file does not exist. isKnown is false if the file could
 // not be read.
-type Reader func(path string) (content []byte, isKnown bool)
+type ReadFileFunc func(path string) (content []byte, isKnown bool)
 
 // maxComposeFiles limits how many Compose files of one project are read, because symbolic links can make a cycle of
 // includes endless.
@@ -27,8 +27,8 @@ const maxComposeFiles = 200
 // ReferencedFiles returns the sorted paths of the files that the given Compose files refer to, directly or through
 // include and extends. Relative paths are resolved against dir. Each of the problems is a clause about a file that
 // could not be read or a path that could not be resolved.
-func ReferencedFiles(dir string, files []string, read Reader) (paths, problems []string) {
-	p := &referenceCollector{read: read, visited: map[[2]string]bool{}}
+func ReferencedFiles(dir string, files []string, read ReadFileFunc) (paths, problems []string) {
+	p := &referenceCollector{read: read, visitedFileAndDirectoryPairs: map[[2]string]bool{}}
 	for _, file := range files {
 		p.visitFile(file, dir)
 	}
@@ -37,10 +37,10 @@ func ReferencedFiles(dir string, files []string, read Reader) (paths, problems [
 
 // referenceCollector collects the files that a project's Compose files refer to.
 type referenceCollector struct {
-	read Reader
-	// visited holds the pairs of Compose file and project directory that were already read.
-	visited         map[[2]string]bool
-	paths, problems []string
+	read ReadFileFunc
+	// visitedFileAndDirectoryPairs holds the pairs of Compose file and project directory that were already read.
+	visitedFileAndDirectoryPairs map[[2]string]bool
+	paths, problems              []string
 }
 
 // composeFile holds the attributes of a Compose file that refer to other files.
@@ -90,10 +90,10 @@ func (l *pathList) UnmarshalYAML(n *yaml.Node) error {
 }
 
 func (p *referenceCollector) visitFile(file, dir string) {
-	if p.visited[[2]string{file, dir}] || len(p.visited) >= maxComposeFiles {
+	if p.visitedFileAndDirectoryPairs[[2]string{file, dir}] || len(p.visitedFileAndDirectoryPairs) >= maxComposeFiles {
 		return
 	}
-	p.visited[[2]string{file, dir}] = true
+	p.visitedFileAndDirectoryPairs[[2]string{file, dir}] = true
 	content, isKnown := p.read(file)
 	for in := yaml.NewDecoder(bytes.NewReader(content)); isKnown; {
 		var d composeFile
@@ -109,13 +109,13 @@ func (p *referenceCollector) visitFile(file, dir string) {
 			p.addReferences(d, file, dir)
 		}
 	}
-	p.problems = lists.AppendNew(p.problems, file+" can't be read")
+	p.problems = lists.AppendIfAbsent(p.problems, file+" can't be read")
 }
 
 func (p *referenceCollector) addReferences(d composeFile, file, dir string) {
 	add := func(names ...string) []string {
 		paths := p.resolvePaths(file, dir, names...)
-		p.paths = lists.AppendNew(p.paths, paths...)
+		p.paths = lists.AppendIfAbsent(p.paths, paths...)
 		return paths
 	}
 	for _, s := range d.Services {
@@ -138,7 +138,7 @@ func (p *referenceCollector) addReferences(d composeFile, file, dir string) {
 		projectDir := cmp.Or(append(p.resolvePaths(file, dir, i.ProjectDirectory), path.Dir(files[0]))...)
 		add(i.EnvFile...)
 		if len(i.EnvFile) == 0 {
-			p.paths = lists.AppendNew(p.paths, path.Join(projectDir, ".env"))
+			p.paths = lists.AppendIfAbsent(p.paths, path.Join(projectDir, ".env"))
 		}
 		for _, included := range files {
 			p.visitFile(included, projectDir)
@@ -153,7 +153,7 @@ func (p *referenceCollector) resolvePaths(file, dir string, names ...string) (pa
 		switch isRemote := strings.Contains(name, "://") || strings.HasPrefix(name, "git@"); {
 		case name == "" || isRemote:
 		case strings.Contains(name, "$") || strings.HasPrefix(name, "~"):
-			p.problems = lists.AppendNew(p.problems, file+" names "+name)
+			p.problems = lists.AppendIfAbsent(p.problems, file+" names "+name)
 		case path.IsAbs(name):
 			paths = append(paths, path.Clean(name))
 		default:

@@ -18,19 +18,21 @@ type Count struct {
 // Counts maps the name of each table in a database to its row count.
 type Counts map[string]Count
 
-// CountCommand returns the command that counts up to limit rows in each table of a running server. directory is the
+// RowCountCommand returns the command that counts up to limit rows in each table of a running server. directory is the
 // server's data directory, or "" for the server that DumpCommand connects to.
-func (k Kind) CountCommand(limit int64, directory string) []string {
+func (k Kind) RowCountCommand(limit int64, directory string) []string {
 	return k.scriptCommand("count", strconv.FormatInt(limit, 10), directory)
 }
 
-// CountCommand returns the command that counts the server's keys that have no expiry time.
-func (l *Login) CountCommand() []string { return l.kind.scriptCommand("count", l.args...) }
+// CountPersistentKeysCommand returns the command that counts the server's keys that have no expiry time.
+func (l *ServerCommandBuilder) CountPersistentKeysCommand() []string {
+	return l.kind.scriptCommand("count", l.args...)
+}
 
-// ParseCounts parses the output of a CountCommand, which consists of lines "WORD COUNT ESTIMATE NAME" and a final line
+// ParseRowCounts parses the output of a CountPersistentKeysCommand, which consists of lines "WORD COUNT ESTIMATE NAME" and a final line
 // "end". WORD is "table" (the table exists), "skip" (the table stores no rows), "rows" (counted up to the limit) or
 // "keys" (counted completely).
-func ParseCounts(output string, limit int64) (Counts, error) {
+func ParseRowCounts(output string, limit int64) (Counts, error) {
 	if !strings.Contains("\n"+output, "\nend\n") {
 		return nil, errors.New("the list of its tables is incomplete")
 	}

@@ -15,10 +15,10 @@ import (
 func TestCountsAreParsed(t *testing.T) {
 	const output = "Warning: no home\ntable 0 0 locked\ntable 0 0 a view\ntable 0 0 emptied\nskip 0 0 a view\nrows 0 90000 emptied\nrows 100 -1 reset\nrows 100 700 large\nkeys 500 0 db0\n"
 	want := Counts{"locked": {Unknown: true}, "emptied": {}, "reset": {Rows: 100, Estimated: true}, "large": {Rows: 700, Estimated: true}, "db0": {Rows: 500}}
-	if got, err := ParseCounts(output+"end\n", 100); err != nil || !maps.Equal(got, want) {
+	if got, err := ParseRowCounts(output+"end\n", 100); err != nil || !maps.Equal(got, want) {
 		t.Errorf("got %v, %v", got, err)
 	}
-	if _, err := ParseCounts(output, 100); err == nil {
+	if _, err := ParseRowCounts(output, 100); err == nil {
 		t.Error("an interrupted list is accepted")
 	}
 }

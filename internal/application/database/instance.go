@@ -11,9 +11,9 @@ import (
 	"strings"
 )
 
-// Instance identifies one initialisation of a database's data directory. Initialising the directory again creates a
+// DataDirectoryInstance identifies one initialisation of a database's data directory. Initialising the directory again creates a
 // different instance.
-type Instance struct {
+type DataDirectoryInstance struct {
 	Kind      string
 	Directory string // Directory is "." for the root of the searched files, or a path such as "./18/docker".
 	Mark      string // Mark is a digest of the identifier that the database generated when it was initialised.
@@ -103,8 +103,8 @@ func (k Kind) HasInstanceID() bool {
 // InstanceFinder identifies database data directories from their files alone, so no server has to run. The zero value
 // is ready for use.
 type InstanceFinder struct {
-	// idDigests holds the digests of the identifiers, by data directory and then by index in identifierFiles.
-	idDigests map[string][][]string
+	// idDigestsByDirectory holds the digests of the identifiers, by data directory and then by index in identifierFiles.
+	idDigestsByDirectory map[string][][]string
 }
 
 // AddFile records the identifier in a file's content, if there is one. MayHoldInstanceID must be true for the file, and the path
@@ -119,23 +119,23 @@ func (f *InstanceFinder) AddFile(file string, content []byte) {
 	if path.Base(dir) == kind.subdirectory {
 		dir = path.Dir(dir)
 	}
-	if f.idDigests == nil {
-		f.idDigests = map[string][][]string{}
+	if f.idDigestsByDirectory == nil {
+		f.idDigestsByDirectory = map[string][][]string{}
 	}
-	if f.idDigests[dir] == nil {
-		f.idDigests[dir] = make([][]string, len(identifierFiles))
+	if f.idDigestsByDirectory[dir] == nil {
+		f.idDigestsByDirectory[dir] = make([][]string, len(identifierFiles))
 	}
 	sum := sha256.Sum256(append([]byte("requeen\x00"), identifier...))
-	f.idDigests[dir][at] = append(f.idDigests[dir][at], hex.EncodeToString(sum[:6]))
+	f.idDigestsByDirectory[dir][at] = append(f.idDigestsByDirectory[dir][at], hex.EncodeToString(sum[:6]))
 }
 
 // Instances returns the data directories that were found, sorted by path. It omits a directory that contains several
 // identifiers of its kind.
-func (f *InstanceFinder) Instances() (list []Instance) {
-	for _, dir := range slices.Sorted(maps.Keys(f.idDigests)) {
-		at := slices.IndexFunc(f.idDigests[dir], func(marks []string) bool { return len(marks) > 0 })
-		if marks := f.idDigests[dir][at]; len(marks) == 1 {
-			list = append(list, Instance{
+func (f *InstanceFinder) Instances() (list []DataDirectoryInstance) {
+	for _, dir := range slices.Sorted(maps.Keys(f.idDigestsByDirectory)) {
+		at := slices.IndexFunc(f.idDigestsByDirectory[dir], func(marks []string) bool { return len(marks) > 0 })
+		if marks := f.idDigestsByDirectory[dir][at]; len(marks) == 1 {
+			list = append(list, DataDirectoryInstance{
 				Kind:      identifierFiles[at].kind,
 				Directory: strings.TrimSuffix("./"+dir, "/."),
 				Mark:      marks[0],

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func instancesOf(files map[string]string) []Instance {
+func instancesOf(files map[string]string) []DataDirectoryInstance {
 	var f InstanceFinder
 	for file, content := range files {
 		if MayHoldInstanceID(file, int64(len(content))) {

@@ -38,16 +38,18 @@ type Standing struct {
 	IsFinal bool
 }
 
-// MemberStatusCommand returns the command that prints a server's replication status for ParseMemberStatus. The kind must have
-// SupportsReplication set. For PostgreSQL, use StandbyCommand instead.
-func (k Kind) MemberStatusCommand() []string { return k.scriptCommand("member") }
+// ReplicationStatusCommand returns the command that prints a server's replication status for ParseReplicationStatus. The kind must have
+// SupportsReplication set. For PostgreSQL, use StandbyStatusOrRebuildCommand instead.
+func (k Kind) ReplicationStatusCommand() []string { return k.scriptCommand("member") }
 
-// MemberStatusCommand returns the command that prints the server's replication status for ParseMemberStatus.
-func (l *Login) MemberStatusCommand() []string { return l.kind.scriptCommand("member", l.args...) }
+// ReplicationStatusCommand returns the command that prints the server's replication status for ParseReplicationStatus.
+func (l *ServerCommandBuilder) ReplicationStatusCommand() []string {
+	return l.kind.scriptCommand("member", l.args...)
+}
 
-// ParseMemberStatus parses the output of a MemberStatusCommand, which is either "alone" or "member ROLE GROUP[/SHARD] POSITION
+// ParseReplicationStatus parses the output of a ReplicationStatusCommand, which is either "alone" or "member ROLE GROUP[/SHARD] POSITION
 // [FAULT]". A GROUP of "-" means that there is no group.
-func ParseMemberStatus(output string) (Standing, error) {
+func ParseReplicationStatus(output string) (Standing, error) {
 	for line := range strings.Lines(output) {
 		switch fields := strings.Fields(line); {
 		case len(fields) == 1 && fields[0] == "alone":

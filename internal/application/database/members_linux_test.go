@@ -23,7 +23,7 @@ func askStub(t *testing.T, kind Kind, client, script string, env ...string) (Sta
 	if err != nil {
 		return Standing{}, err
 	}
-	return ParseMemberStatus(string(output))
+	return ParseReplicationStatus(string(output))
 }
 
 func TestAReplicaIsAskedWithThePasswordOfItsPrimary(t *testing.T) {

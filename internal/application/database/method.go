@@ -29,14 +29,14 @@ const (
 // BackupTool describes a database's native backup tool, which copies a running server into a data directory that a server can
 // start from.
 type BackupTool struct {
-	// Method is the tool's name in manifests.
-	Method string
-	// Description completes the sentence "It is copied …".
-	Description string
-	// RequiredFiles are glob patterns of the files that a server needs in order to start from the copy.
-	RequiredFiles []string
-	// DiscardedFile is a file to drop from the tool's output, because a restored server would never delete it.
-	DiscardedFile string
+	// ManifestMethodName is the tool's name in manifests.
+	ManifestMethodName string
+	// CopyMethodPhrase completes the sentence "It is copied …".
+	CopyMethodPhrase string
+	// RequiredFilePatterns are glob patterns of the files that a server needs in order to start from the copy.
+	RequiredFilePatterns []string
+	// FileToDropFromOutput is a file to drop from the tool's output, because a restored server would never delete it.
+	FileToDropFromOutput string
 	// FollowedLogSymlink is the name of the log directory, which the tool copies even if the data directory only has a
 	// symbolic link to it.
 	FollowedLogSymlink string
@@ -48,27 +48,27 @@ type BackupTool struct {
 const (
 	// ScratchDirectory is the directory in a server's container where a backup tool may write its temporary copy.
 	ScratchDirectory = "/var/tmp/requeen-copy"
-	// CopyCompleteMarker is the last text that a successful CopyCommand writes to standard error.
+	// CopyCompleteMarker is the last text that a successful BackupToolTarCommand writes to standard error.
 	CopyCompleteMarker = "requeen-whole"
 )
 
-// CopyCommand returns the command that copies a server's data directory with the kind's backup tool, and writes the
+// BackupToolTarCommand returns the command that copies a server's data directory with the kind's backup tool, and writes the
 // copy to standard output as a tar archive. The command must run as the server's user, and exits when its standard
 // input is closed.
-func (k Kind) CopyCommand(directory string) []string {
+func (k Kind) BackupToolTarCommand(directory string) []string {
 	return k.scriptCommand("copy", directory, ScratchDirectory)
 }
 
 // SnapshotMethod describes how to make an in-memory server, such as Redis, write all its data to a file.
 type SnapshotMethod struct {
-	// Login returns the arguments and environment variables that the kind's script needs to connect to the server.
-	Login func(Container) (args, env []string)
+	// ConnectionArgsAndEnv returns the arguments and environment variables that the kind's script needs to connect to the server.
+	ConnectionArgsAndEnv func(ServerContainerInfo) (args, env []string)
 	// FailureRemedy is the advice for a failed snapshot. It consists of sentences, without the final full stop.
 	FailureRemedy string
 }
 
-// Container describes the container of a running server, as far as that is needed to work out how to log in.
-type Container struct {
+// ServerContainerInfo describes the container of a running server, as far as that is needed to work out how to log in.
+type ServerContainerInfo struct {
 	// Command and Env are the container's command line and environment.
 	Command, Env []string
 	// DataDirectory is the server's data directory.
@@ -90,8 +90,8 @@ func ReadFileCommand(name string) []string {
 	}
 }
 
-// MethodFromSnapshotOutput returns the copy method to use for a server, given the output of its SnapshotCommand.
-func MethodFromSnapshotOutput(answer string) string {
+// CopyMethodFromSnapshotOutput returns the copy method to use for a server, given the output of its SnapshotCommand.
+func CopyMethodFromSnapshotOutput(answer string) string {
 	switch strings.TrimSpace(answer) {
 	case "log": // The server would start from its append-only log, so a snapshot can't replace the log.
 		return ByPause
@@ -102,46 +102,52 @@ func MethodFromSnapshotOutput(answer string) string {
 }
 
 // IsInMemory reports whether a server of the kind loses writes if it is killed before it has saved them.
-func (k Kind) IsInMemory() bool { return k.Snapshot.Login != nil }
+func (k Kind) IsInMemory() bool { return k.Snapshot.ConnectionArgsAndEnv != nil }
 
-// Login builds the commands that connect to one running server whose kind has a Snapshot. The commands must run as the
+// ServerCommandBuilder builds the commands that connect to one running server whose kind has a Snapshot. The commands must run as the
 // server's user, with the environment variables in Env.
-type Login struct {
+type ServerCommandBuilder struct {
 	Env  []string
 	kind Kind
 	args []string
 }
 
-// Login works out how to connect to the server in a container. The kind must have a Snapshot.Login function.
-func (k Kind) Login(c Container) *Login {
-	args, env := k.Snapshot.Login(c)
-	return &Login{Env: env, kind: k, args: args}
+// NewCommandBuilder works out how to connect to the server in a container. The kind must have a Snapshot.Login function.
+func (k Kind) NewCommandBuilder(c ServerContainerInfo) *ServerCommandBuilder {
+	args, env := k.Snapshot.ConnectionArgsAndEnv(c)
+	return &ServerCommandBuilder{Env: env, kind: k, args: args}
 }
 
 // SnapshotCommand returns the command that makes the server write a snapshot while it keeps serving requests.
-func (l *Login) SnapshotCommand() []string { return l.kind.scriptCommand("snapshot", l.args...) }
+func (l *ServerCommandBuilder) SnapshotCommand() []string {
+	return l.kind.scriptCommand("snapshot", l.args...)
+}
 
-// WriteBlockDuration is how long a server blocks writes after a SaveCommand. The block expires by itself, because requeen may
+// WriteBlockDuration is how long a server blocks writes after a BlockWritesAndSaveCommand. The block expires by itself, because requeen may
 // be killed before it has stopped the server.
 const WriteBlockDuration = 2 * time.Minute
 
-// SaveCommand returns the command that makes the server block writes and save every write that it has acknowledged.
-func (l *Login) SaveCommand() []string {
+// BlockWritesAndSaveCommand returns the command that makes the server block writes and save every write that it has acknowledged.
+func (l *ServerCommandBuilder) BlockWritesAndSaveCommand() []string {
 	return append(l.kind.scriptCommand("save", strconv.FormatInt(WriteBlockDuration.Milliseconds(), 10)), l.args...)
 }
 
-// UnblockWritesCommand returns the command that lets the server accept writes again after a SaveCommand.
-func (l *Login) UnblockWritesCommand() []string { return l.kind.scriptCommand("unblock", l.args...) }
+// UnblockWritesCommand returns the command that lets the server accept writes again after a BlockWritesAndSaveCommand.
+func (l *ServerCommandBuilder) UnblockWritesCommand() []string {
+	return l.kind.scriptCommand("unblock", l.args...)
+}
 
 // ShutdownCommand returns the command that shuts the server down in the same way as its stop signal.
-func (l *Login) ShutdownCommand() []string { return l.kind.scriptCommand("shut_down", l.args...) }
+func (l *ServerCommandBuilder) ShutdownCommand() []string {
+	return l.kind.scriptCommand("shut_down", l.args...)
+}
 
 // PreferredCopyMethod returns the copy method that a backup tries first for most databases of this kind.
 func (k Kind) PreferredCopyMethod() string {
 	switch {
-	case k.Tool.Method != "":
-		return k.Tool.Method
-	case k.Snapshot.Login != nil:
+	case k.NativeBackupTool.ManifestMethodName != "":
+		return k.NativeBackupTool.ManifestMethodName
+	case k.Snapshot.ConnectionArgsAndEnv != nil:
 		return BySnapshot
 	}
 	return ByPause
@@ -149,12 +155,12 @@ func (k Kind) PreferredCopyMethod() string {
 
 // BackupToolForMethod returns the native backup tool that a copy method uses. found is false if the method uses no tool.
 func BackupToolForMethod(method string) (tool BackupTool, found bool) {
-	if method == backupAPITool.Method {
+	if method == backupAPITool.ManifestMethodName {
 		return backupAPITool, true
 	}
 	for _, k := range supportedKinds {
-		if method != "" && k.Tool.Method == method {
-			return k.Tool, true
+		if method != "" && k.NativeBackupTool.ManifestMethodName == method {
+			return k.NativeBackupTool, true
 		}
 	}
 	return BackupTool{}, false
@@ -163,7 +169,7 @@ func BackupToolForMethod(method string) (tool BackupTool, found bool) {
 // DescribeCopyMethod returns a phrase for a copy method that completes the sentence "It is copied …".
 func DescribeCopyMethod(method string) string {
 	if tool, found := BackupToolForMethod(method); found {
-		return tool.Description
+		return tool.CopyMethodPhrase
 	}
 	switch method {
 	case ByOldSnapshot:
@@ -183,8 +189,8 @@ func DescribeCopyMethod(method string) string {
 // CopyAttempt describes one attempt to copy a running database.
 type CopyAttempt struct {
 	Method string
-	// Containers are the containers that write to the database's files.
-	Containers []string
+	// WriterContainers are the containers that write to the database's files.
+	WriterContainers []string
 	// HasFilesOutsideDataDirectory reports that some of the database's files lie outside its data directory.
 	HasFilesOutsideDataDirectory bool
 }
@@ -194,7 +200,7 @@ type CopyAttempt struct {
 func (a CopyAttempt) FallbackMethod(failed CopyAttempt) string {
 	_, isByTool := BackupToolForMethod(a.Method)
 	switch {
-	case !isByTool && !slices.Equal(a.Containers, failed.Containers):
+	case !isByTool && !slices.Equal(a.WriterContainers, failed.WriterContainers):
 		// The task was replaced, so try the same method on the new task before accepting a flawed copy.
 		return a.Method
 	case failed.Method == BySnapshot && a.Method == BySnapshot: // A pause would find no newer data on disk.

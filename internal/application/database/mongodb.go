@@ -13,14 +13,14 @@ const MongoDB = "mongodb"
 var mongoDBScript string
 
 var mongoDB = Kind{
-	Name: MongoDB, DisplayName: "MongoDB", Script: mongoDBScript, SupportsReplication: true,
-	Server: Server{
+	Name: MongoDB, DisplayName: "MongoDB", ShellFunctions: mongoDBScript, SupportsReplication: true,
+	RecognitionRules: ServerRecognitionRules{
 		ProcessNames:                 []string{"mongod"},
-		LockFile:                     "WiredTiger.lock",
+		OpenFileInDataDirectory:      "WiredTiger.lock",
 		EntriesToInspect:             []string{"WiredTiger", "journal"},
-		MatchesDataDirectory:         func(d DirectoryEntries) bool { return d["WiredTiger"].IsFile },
-		HasFilesOutsideDataDirectory: func(d DirectoryEntries) bool { return d["journal"].IsLink },
+		MatchesDataDirectory:         func(d FileTypesByName) bool { return d["WiredTiger"].IsFile },
+		HasFilesOutsideDataDirectory: func(d FileTypesByName) bool { return d["journal"].IsLink },
 		DataFilePattern:              regexp.MustCompile(`\.wt$|(^|/)WiredTiger[^/]*$`),
 	},
-	DumpMarkers: DumpMarkers{Begin: "\x6d\xe2\x99\x81", End: "\xff\xff\xff\xff"},
+	DumpMarkers: CompleteDumpMarkers{Begin: "\x6d\xe2\x99\x81", End: "\xff\xff\xff\xff"},
 }

@@ -19,37 +19,37 @@ const (
 var mySQLScript string
 
 var mySQL = Kind{
-	Name: MySQL, DisplayName: "MySQL", Script: mySQLScript, SupportsReplication: true,
-	Server: innoDBServer(false),
-	Tool: BackupTool{
-		Method: ByClone, Description: "by its clone plugin",
-		RequiredFiles: []string{"ibdata1", "mysql.ibd"}, UsesScratchDirectory: true,
+	Name: MySQL, DisplayName: "MySQL", ShellFunctions: mySQLScript, SupportsReplication: true,
+	RecognitionRules: innoDBRecognitionRules(false),
+	NativeBackupTool: BackupTool{
+		ManifestMethodName: ByClone, CopyMethodPhrase: "by its clone plugin",
+		RequiredFilePatterns: []string{"ibdata1", "mysql.ibd"}, UsesScratchDirectory: true,
 	},
 	SupportsDump: true,
-	DumpMarkers:  DumpMarkers{Begin: "-- MySQL dump ", End: "-- Dump completed"},
+	DumpMarkers:  CompleteDumpMarkers{Begin: "-- MySQL dump ", End: "-- Dump completed"},
 }
 
 var mariaDB = Kind{
-	Name: MariaDB, DisplayName: "MariaDB", Script: mySQLScript, SupportsReplication: true,
-	Server: innoDBServer(true),
-	Tool: BackupTool{
-		Method: ByMariaDBBackup, Description: "by mariadb-backup", RequiredFiles: []string{"ibdata1", "mysql/*.frm"},
+	Name: MariaDB, DisplayName: "MariaDB", ShellFunctions: mySQLScript, SupportsReplication: true,
+	RecognitionRules: innoDBRecognitionRules(true),
+	NativeBackupTool: BackupTool{
+		ManifestMethodName: ByMariaDBBackup, CopyMethodPhrase: "by mariadb-backup", RequiredFilePatterns: []string{"ibdata1", "mysql/*.frm"},
 		UsesScratchDirectory: true,
 	},
-	SupportsDump: true, DumpAlias: MySQL,
-	DumpMarkers: DumpMarkers{Begin: "-- MariaDB dump ", End: "-- Dump completed"},
+	SupportsDump: true, AlternativeDumpKindName: MySQL,
+	DumpMarkers: CompleteDumpMarkers{Begin: "-- MariaDB dump ", End: "-- Dump completed"},
 }
 
-// innoDBServer returns the rules that recognise a MariaDB server if hasAria is true, and a MySQL server otherwise. Both
+// innoDBRecognitionRules returns the rules that recognise a MariaDB server if hasAria is true, and a MySQL server otherwise. Both
 // use the same process names, but only MariaDB has the Aria storage engine.
-func innoDBServer(hasAria bool) Server {
-	return Server{
+func innoDBRecognitionRules(hasAria bool) ServerRecognitionRules {
+	return ServerRecognitionRules{
 		ProcessNames:     []string{"mysqld", "mariadbd"},
 		EntriesToInspect: []string{"mysql", "aria_log_control", "ibdata1", "ib_logfile0", "#innodb_redo"},
-		MatchesDataDirectory: func(d DirectoryEntries) bool {
+		MatchesDataDirectory: func(d FileTypesByName) bool {
 			return d["mysql"].IsDirectory && d["aria_log_control"].IsFile == hasAria
 		},
-		HasFilesOutsideDataDirectory: func(d DirectoryEntries) bool {
+		HasFilesOutsideDataDirectory: func(d FileTypesByName) bool {
 			hasLog := d["ib_logfile0"].IsFile || d["#innodb_redo"].IsDirectory
 			return !d["ibdata1"].IsFile || !hasLog
 		},

@@ -13,12 +13,12 @@ const (
 	ByBackupAPI  = "pg_backup_start" // The host reads the changed files while the server is in backup mode.
 )
 
-var backupAPITool = BackupTool{Method: ByBackupAPI, Description: "by pg_backup_start"}
+var backupAPITool = BackupTool{ManifestMethodName: ByBackupAPI, CopyMethodPhrase: "by pg_backup_start"}
 
-// BackupSessionCommand returns a command that prints the real paths of PostgreSQL's data directory and WAL directory,
+// PostgreSQLBackupSessionCommand returns a command that prints the real paths of PostgreSQL's data directory and WAL directory,
 // one per line, and then executes the SQL statements from its standard input until one fails. The command must run as
 // the server's user.
-func BackupSessionCommand(directory string) []string {
+func PostgreSQLBackupSessionCommand(directory string) []string {
 	return postgreSQL.scriptCommand("backup_session", directory)
 }
 
@@ -31,20 +31,20 @@ var standbyScript string
 // ReplicationSlotsPhrase is the phrase with which messages and manifests name the replication slots that a copy lacks.
 const ReplicationSlotsPhrase = "its replication slots"
 
-// PrimaryUnreachableOutput is the output of a StandbyCommand that failed because the standby has no network route to its primary.
+// PrimaryUnreachableOutput is the output of a StandbyStatusOrRebuildCommand that failed because the standby has no network route to its primary.
 const PrimaryUnreachableOutput = "unreachable\n"
 
-// StandbyStatusUnknownOutput is the output of a StandbyCommand that failed because no available login can read the
+// StandbyStatusUnknownOutput is the output of a StandbyStatusOrRebuildCommand that failed because no available login can read the
 // standby's replication status.
 const StandbyStatusUnknownOutput = "unknown\n"
 
-// StandbyCommand returns the command that prints the replication status of the PostgreSQL server with the given data
+// StandbyStatusOrRebuildCommand returns the command that prints the replication status of the PostgreSQL server with the given data
 // directory. The command fails for a standby that does not replicate from its primary within a minute. If shouldRebuild
 // is true, the command instead replaces a standby's data with the primary's, and creates the standby's replication
 // slot. The command must run as the server's user.
-func StandbyCommand(directory string, shouldRebuild bool) []string {
+func StandbyStatusOrRebuildCommand(directory string, shouldRebuild bool) []string {
 	kind := postgreSQL
-	kind.Script += standbyScript
+	kind.ShellFunctions += standbyScript
 	if shouldRebuild {
 		return kind.scriptCommand("refill", directory)
 	}
@@ -52,28 +52,28 @@ func StandbyCommand(directory string, shouldRebuild bool) []string {
 }
 
 var postgreSQL = Kind{
-	Name: PostgreSQL, DisplayName: "PostgreSQL", Script: postgreSQLScript, SupportsReplication: true,
-	Server: Server{
+	Name: PostgreSQL, DisplayName: "PostgreSQL", ShellFunctions: postgreSQLScript, SupportsReplication: true,
+	RecognitionRules: ServerRecognitionRules{
 		ProcessNames:         []string{"postgres", "postmaster", ".postgres-wrapp"}, // Nix, and so Supabase, uses the last name.
 		EntriesToInspect:     []string{"PG_VERSION", "base", "pg_wal", "pg_tblspc"},
-		MatchesDataDirectory: func(d DirectoryEntries) bool { return d["PG_VERSION"].IsFile },
-		HasFilesOutsideDataDirectory: func(d DirectoryEntries) bool {
+		MatchesDataDirectory: func(d FileTypesByName) bool { return d["PG_VERSION"].IsFile },
+		HasFilesOutsideDataDirectory: func(d FileTypesByName) bool {
 			return d["base"].IsLink || d["pg_wal"].IsLink || d["pg_tblspc"].HasEntries
 		},
 		DataFilePattern: regexp.MustCompile(
 			`^(base|global|pg_(wal|xlog|xact|clog|multixact|commit_ts|twophase|logical|tblspc))/`),
 	},
-	Tool: BackupTool{
-		Method: ByBaseBackup, Description: "by pg_basebackup",
-		DiscardedFile: "backup_manifest", FollowedLogSymlink: "pg_wal",
-		RequiredFiles: []string{"PG_VERSION", "backup_label", "global/pg_control", "pg_wal/0*"},
+	NativeBackupTool: BackupTool{
+		ManifestMethodName: ByBaseBackup, CopyMethodPhrase: "by pg_basebackup",
+		FileToDropFromOutput: "backup_manifest", FollowedLogSymlink: "pg_wal",
+		RequiredFilePatterns: []string{"PG_VERSION", "backup_label", "global/pg_control", "pg_wal/0*"},
 	},
-	Omissions: []Omission{
+	PossibleCopyOmissions: []OmittedDataCategory{
 		// A server empties its unlogged tables whenever it recovers from its WAL.
 		{SurveyKeyword: "unlogged", Description: "the rows of its unlogged tables"},
 		{SurveyKeyword: "slot", Description: ReplicationSlotsPhrase, AppliesOnlyToBackupTool: true},
 		{SurveyKeyword: "wal", Description: "the link to its separate WAL directory", AppliesOnlyToBackupTool: true},
 	},
 	SupportsDump: true,
-	DumpMarkers:  DumpMarkers{Begin: "-- PostgreSQL database ", End: " dump complete\n"},
+	DumpMarkers:  CompleteDumpMarkers{Begin: "-- PostgreSQL database ", End: " dump complete\n"},
 }

@@ -25,11 +25,11 @@ var (
 
 func redisKind(name, title string, forks ...string) Kind {
 	return Kind{
-		Name: name, DisplayName: title, Script: redisScript, IsCache: true, SupportsReplication: true,
-		Server: Server{ProcessNames: append(forks, name+"-server"), AppendOnlyLogPattern: "*.aof", NeedsListenAddresses: true,
+		Name: name, DisplayName: title, ShellFunctions: redisScript, IsCache: true, SupportsReplication: true,
+		RecognitionRules: ServerRecognitionRules{ProcessNames: append(forks, name+"-server"), AppendOnlyLogPattern: "*.aof", NeedsListenAddresses: true,
 			DatalessProcessTitle: regexp.MustCompile(`\[sentinel\]|\s--sentinel\b`)},
 		Snapshot: SnapshotMethod{
-			Login: redisConnectionArguments,
+			ConnectionArgsAndEnv: redisConnectionArguments,
 			FailureRemedy: "A snapshot needs " + name + "-cli in the container, a socket or a port without TLS, " +
 				"and the password, as in " + strings.ToUpper(name) +
 				"_PASSWORD_FILE. With appendonly yes it needs none of these",
@@ -43,7 +43,7 @@ func redisKind(name, title string, forks ...string) Kind {
 
 // redisConnectionArguments returns the server's addresses as script arguments, and its candidate passwords as the
 // environment variables RQ_PASSWORD_1, RQ_PASSWORD_2 and so on.
-func redisConnectionArguments(c Container) (args, env []string) {
+func redisConnectionArguments(c ServerContainerInfo) (args, env []string) {
 	for i, password := range candidateRedisPasswords(c) {
 		env = append(env, fmt.Sprintf("RQ_PASSWORD_%d=%s", i+1, password))
 	}

@@ -14,12 +14,12 @@ const maxFilesToRead = 32
 // candidateRedisPasswords returns the passwords that a Redis server may have been started with, the likeliest first.
 // Redis overwrites its process's command line and environment with its title, so the passwords are searched for in the
 // container's command, variables, start scripts and configuration files.
-func candidateRedisPasswords(c Container) []string {
+func candidateRedisPasswords(c ServerContainerInfo) []string {
 	s := passwordSearch{
-		Container:          c,
-		variables:          map[string]string{},
-		fileContents:       map[string]string{},
-		workingDirectories: []string{".", c.DataDirectory},
+		ServerContainerInfo: c,
+		variables:           map[string]string{},
+		fileContentsByPath:  map[string]string{},
+		workingDirectories:  []string{".", c.DataDirectory},
 	}
 	for _, variable := range c.Env {
 		name, value, _ := strings.Cut(variable, "=")
@@ -45,9 +45,9 @@ func candidateRedisPasswords(c Container) []string {
 // passwordSearch collects candidate passwords by reading the commands, scripts and configuration files that start a
 // Redis server. It executes none of them.
 type passwordSearch struct {
-	Container
-	variables    map[string]string // variables holds the container's variables, and those that its scripts set.
-	fileContents map[string]string // fileContents caches the content of the files that were read, by path.
+	ServerContainerInfo
+	variables          map[string]string // variables holds the container's variables, and those that its scripts set.
+	fileContentsByPath map[string]string // fileContentsByPath caches the content of the files that were read, by path.
 	// workingDirectories are the directories against which a relative path may resolve.
 	workingDirectories []string
 	scannedConfigs     []string // scannedConfigs are the configuration files that were already scanned.
@@ -63,10 +63,10 @@ func (s *passwordSearch) addPassword(password string) {
 // readFileCached returns the text of a file in the container, without trailing line breaks. It returns "" if the file
 // can't be read, or if maxFilesToRead other files were already read.
 func (s *passwordSearch) readFileCached(file string) string {
-	if _, isRead := s.fileContents[file]; !isRead && file != "" && len(s.fileContents) < maxFilesToRead {
-		s.fileContents[file] = strings.TrimRight(s.ReadFile(file), "\n")
+	if _, isRead := s.fileContentsByPath[file]; !isRead && file != "" && len(s.fileContentsByPath) < maxFilesToRead {
+		s.fileContentsByPath[file] = strings.TrimRight(s.ReadFile(file), "\n")
 	}
-	return s.fileContents[file]
+	return s.fileContentsByPath[file]
 }
 
 func (s *passwordSearch) scanArguments(words []string) {

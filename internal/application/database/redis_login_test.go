@@ -40,7 +40,7 @@ func TestRedisPasswords(t *testing.T) {
 		{[]string{"/entrypoint"}, "REDIS_HOST_PASSWORD=named", "named"},
 		{[]string{"/entrypoint"}, "VALKEY_PASSWORD_FILE=/run/secrets/pw", "secret"},
 	} {
-		have := candidateRedisPasswords(Container{Command: c.command, Env: []string{c.variable, "POSTGRES_PASSWORD=other"}, DataDirectory: "/data",
+		have := candidateRedisPasswords(ServerContainerInfo{Command: c.command, Env: []string{c.variable, "POSTGRES_PASSWORD=other"}, DataDirectory: "/data",
 			ReadFile: func(name string) string { return files[name] }})
 		if !slices.Contains(have, c.want) || slices.Contains(have, "other") || slices.Contains(have, "foobared") {
 			t.Errorf("%q with %q has the passwords %q, want %q", c.command, c.variable, have, c.want)

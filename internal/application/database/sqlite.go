@@ -16,8 +16,8 @@ const SQLite = "sqlite"
 var sqliteScript string
 
 var sqlite = Kind{
-	Name: SQLite, DisplayName: "SQLite", Script: sqliteScript,
-	DumpMarkers: DumpMarkers{Begin: "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n", End: "\nCOMMIT;\n"},
+	Name: SQLite, DisplayName: "SQLite", ShellFunctions: sqliteScript,
+	DumpMarkers: CompleteDumpMarkers{Begin: "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n", End: "\nCOMMIT;\n"},
 	IsDataFile: func(name string, head []byte) bool {
 		_, is := IsSQLiteDatabaseOrLog(name, head)
 		return is

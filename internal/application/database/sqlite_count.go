@@ -123,7 +123,7 @@ func (f *sqliteFile) countRows() (counts Counts, err error) {
 	roots := map[string]uint32{}
 	counts = Counts{}
 	unlimited := int64(1 << 62)
-	f.countTreeRows(1, 0, &unlimited, func(cell []byte) {
+	f.countOrEstimateTreeRows(1, 0, &unlimited, func(cell []byte) {
 		if kind, name, root := f.decodeSchemaRow(cell); kind == "table" && !strings.HasPrefix(name, "sqlite_") {
 			roots[name] = root
 		}
@@ -133,7 +133,7 @@ func (f *sqliteFile) countRows() (counts Counts, err error) {
 		// The index of a virtual table is not counted, because the virtual table compacts it from time to time.
 		isIndex := hasOwner && owner == 0 && !strings.HasSuffix(name, "_content")
 		if left := f.rowLimit; root != 0 && !isIndex {
-			rows := f.countTreeRows(root, 0, &left, nil)
+			rows := f.countOrEstimateTreeRows(root, 0, &left, nil)
 			counts[name] = Count{Rows: rows, Estimated: left <= 0}
 		}
 	}
@@ -191,10 +191,10 @@ func (f *sqliteFile) mustReadPage(number uint32) []byte {
 	return page
 }
 
-// countTreeRows returns the number of rows in the b-tree whose root is the given page, and subtracts the rows that it
+// countOrEstimateTreeRows returns the number of rows in the b-tree whose root is the given page, and subtracts the rows that it
 // reads from *rowBudget. Once the budget is used up, it estimates the remaining subtrees from those that it has read.
 // If visit is not nil, it is called for each leaf cell.
-func (f *sqliteFile) countTreeRows(pageNumber uint32, depth int, rowBudget *int64, visit func(cell []byte)) (rows int64) {
+func (f *sqliteFile) countOrEstimateTreeRows(pageNumber uint32, depth int, rowBudget *int64, visit func(cell []byte)) (rows int64) {
 	const indexBranch, tableBranch, indexLeaf, tableLeaf, maxDepth = 2, 5, 10, 13, 20
 	page := f.mustReadPage(pageNumber)
 	head := page
@@ -222,7 +222,7 @@ func (f *sqliteFile) countTreeRows(pageNumber uint32, depth int, rowBudget *int6
 		if read < cells {
 			child = page[binary.BigEndian.Uint16(head[12+2*read:]):]
 		}
-		below += f.countTreeRows(binary.BigEndian.Uint32(child), depth+1, rowBudget, visit)
+		below += f.countOrEstimateTreeRows(binary.BigEndian.Uint32(child), depth+1, rowBudget, visit)
 	}
 	return rows + below*(cells+1)/read
 }

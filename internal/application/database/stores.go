@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// storeMarkerPatterns are glob patterns of regular files that only a data store creates, relative to the store's
+// dataStoreMarkerPatterns are glob patterns of regular files that only a data store creates, relative to the store's
 // directory. They reveal a store whatever its process is called, and whether or not that process runs.
 // docs/reference/consistency.md lists the stores.
-var storeMarkerPatterns = []string{
+var dataStoreMarkerPatterns = []string{
 	"PG_VERSION",                       // PostgreSQL
 	"ibdata1",                          // MySQL, MariaDB
 	"WiredTiger",                       // MongoDB
@@ -54,9 +54,9 @@ var replicatedKindByMarker = map[string]string{
 	"recovery-point-offset-checkpoint": "Kafka",
 }
 
-// ReplicatedKind returns the kind name of the replicated data store, such as etcd, whose marker file is among files. It
+// ReplicatedKindFromMarkerFiles returns the kind name of the replicated data store, such as etcd, whose marker file is among files. It
 // returns "" if there is no such file.
-func ReplicatedKind(files []string) string {
+func ReplicatedKindFromMarkerFiles(files []string) string {
 	for _, file := range files {
 		if _, marker := matchStoreMarker(file); replicatedKindByMarker[marker] != "" {
 			return replicatedKindByMarker[marker]
@@ -67,7 +67,7 @@ func ReplicatedKind(files []string) string {
 
 // StoreMarkerPatterns returns the glob patterns of the files by which StoreDirectoryOfMarker recognises a data store.
 // No pattern contains white space.
-func StoreMarkerPatterns() []string { return slices.Clone(storeMarkerPatterns) }
+func StoreMarkerPatterns() []string { return slices.Clone(dataStoreMarkerPatterns) }
 
 // StoreDirectoryOfMarker reports whether a regular file is the marker file of a data store, and returns the store's
 // directory. file and dir are relative to the same directory.
@@ -80,7 +80,7 @@ func StoreDirectoryOfMarker(file string) (dir string, isMarker bool) {
 // belongs to. Both are "" if no pattern matches.
 func matchStoreMarker(file string) (dir, pattern string) {
 	name := path.Base(file)
-	for _, marker := range storeMarkerPatterns {
+	for _, marker := range dataStoreMarkerPatterns {
 		if matches, _ := path.Match(path.Base(marker), name); !matches {
 			continue
 		}
@@ -98,6 +98,6 @@ func matchStoreMarker(file string) (dir, pattern string) {
 var housekeepingFilePattern = regexp.MustCompile(`(^|/)\.minio\.sys/` +
 	`(buckets$|(tmp|buckets/([^/]+/)?\.(usage|bloomcycle|background-heal)[^/]*)(/|$))`)
 
-// IsHousekeepingFile reports whether a path is a file or directory that a data store rewrites by itself, without any
+// IsDisposableHousekeepingFile reports whether a path is a file or directory that a data store rewrites by itself, without any
 // client, and does not need after a restore.
-func IsHousekeepingFile(file string) bool { return housekeepingFilePattern.MatchString(file) }
+func IsDisposableHousekeepingFile(file string) bool { return housekeepingFilePattern.MatchString(file) }

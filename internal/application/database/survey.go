@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Omission describes a category of data that a copy of a running server may lack, such as unlogged tables.
-type Omission struct {
+// OmittedDataCategory describes a category of data that a copy of a running server may lack, such as unlogged tables.
+type OmittedDataCategory struct {
 	// SurveyKeyword is the keyword that starts each line about this category in the survey's output.
 	SurveyKeyword string
 	// Description completes the sentence "It is copied without …".
@@ -34,11 +34,13 @@ type Lack struct {
 // Link is a symbolic link in a server's data directory. Path is relative to that directory.
 type Link struct{ Path, Target string }
 
-// SurveyCommand returns the command whose output ParseSurvey parses. The kind must have Omissions, and the command must
+// CopyCoverageSurveyCommand returns the command whose output ParseSurvey parses. The kind must have Omissions, and the command must
 // run as the server's user.
-func (k Kind) SurveyCommand(directory string) []string { return k.scriptCommand("survey", directory) }
+func (k Kind) CopyCoverageSurveyCommand(directory string) []string {
+	return k.scriptCommand("survey", directory)
+}
 
-// ParseSurvey parses the output of a SurveyCommand. The result lists only the omissions that apply to the given copy
+// ParseSurvey parses the output of a CopyCoverageSurveyCommand. The result lists only the omissions that apply to the given copy
 // method.
 func (k Kind) ParseSurvey(output, method string) (s Survey) {
 	values := map[string][]string{}
@@ -48,8 +50,8 @@ func (k Kind) ParseSurvey(output, method string) (s Survey) {
 	}
 	s.Libraries = strings.Join(values["libraries"], ",")
 	s.Role = strings.Join(values["role"], "")
-	for _, o := range k.Omissions {
-		appliesToMethod := !o.AppliesOnlyToBackupTool || method == k.Tool.Method
+	for _, o := range k.PossibleCopyOmissions {
+		appliesToMethod := !o.AppliesOnlyToBackupTool || method == k.NativeBackupTool.ManifestMethodName
 		if names := values[o.SurveyKeyword]; names != nil && appliesToMethod {
 			names = slices.DeleteFunc(names, func(name string) bool { return name == "" })
 			s.Lacks = append(s.Lacks, Lack{Words: o.Description, Names: names})

@@ -10,7 +10,7 @@ import (
 func TestSurveyWithoutALogin(t *testing.T) {
 	dir := t.TempDir()
 	survey := func(setUp, method string) Survey {
-		command := postgreSQL.SurveyCommand(dir)
+		command := postgreSQL.CopyCoverageSurveyCommand(dir)
 		if said, err := exec.Command("sh", "-ec", `cd "$0"; `+setUp, dir).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, said)
 		}

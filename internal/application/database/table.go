@@ -14,11 +14,11 @@ type Kind struct {
 	Name string
 	// DisplayName names the kind in messages, such as "PostgreSQL".
 	DisplayName string
-	// Server holds the rules that recognise a running server. It is empty for SQLite, which has no server.
-	Server Server
-	// SaverProcess is the name of a process that a backup only asks to save its data before the files are read. Such a kind
+	// RecognitionRules holds the rules that recognise a running server. It is empty for SQLite, which has no server.
+	RecognitionRules ServerRecognitionRules
+	// SaveOnlyProcessName is the name of a process that a backup only asks to save its data before the files are read. Such a kind
 	// has no Server, and a manifest lists it only if saving has failed.
-	SaverProcess string
+	SaveOnlyProcessName string
 	// IsCache reports that most servers of this kind are meant to start empty, so a server without a volume needs no
 	// warning.
 	IsCache bool
@@ -27,32 +27,32 @@ type Kind struct {
 	// for its Standing.
 	SupportsReplication bool
 
-	// Script defines the shell functions that run in the database's container. It is appended to common.sh, which lists
+	// ShellFunctions defines the shell functions that run in the database's container. It is appended to common.sh, which lists
 	// the functions.
-	Script string
-	// Tool and Snapshot describe how a running server is copied, and at most one of them is set. If neither is set, the
+	ShellFunctions string
+	// NativeBackupTool and Snapshot describe how a running server is copied, and at most one of them is set. If neither is set, the
 	// server is paused while its files are copied.
-	Tool     BackupTool
-	Snapshot SnapshotMethod
-	// Omissions are the categories of data that a copy may lack. If there are any, Script must define the function
+	NativeBackupTool BackupTool
+	Snapshot         SnapshotMethod
+	// PossibleCopyOmissions are the categories of data that a copy may lack. If there are any, Script must define the function
 	// "survey".
-	Omissions []Omission
+	PossibleCopyOmissions []OmittedDataCategory
 
 	// SupportsDump reports that Script defines the functions "dump" and "restore", so that a database block may use
 	// this kind.
 	SupportsDump bool
-	// DumpAlias is the name of another kind that a database block may use for a server of this kind.
-	DumpAlias string
+	// AlternativeDumpKindName is the name of another kind that a database block may use for a server of this kind.
+	AlternativeDumpKindName string
 	// DumpMarkers are used to check that a dump from the kind's usual dump program is complete.
-	DumpMarkers DumpMarkers
+	DumpMarkers CompleteDumpMarkers
 	// IsDataFile reports whether a file holds the database's data, given its first FileHeaderSize bytes. It is set only for
 	// kinds for which `requeen backup dump` outputs a backed-up file unchanged instead of starting a server.
 	IsDataFile func(name string, head []byte) bool
 }
 
-// DumpMarkers are the texts that a complete dump contains near its beginning and near its end. Begin is at the start of
+// CompleteDumpMarkers are the texts that a complete dump contains near its beginning and near its end. Begin is at the start of
 // a line.
-type DumpMarkers struct{ Begin, End string }
+type CompleteDumpMarkers struct{ Begin, End string }
 
 // Kinds returns all supported kinds of databases.
 func Kinds() []Kind { return slices.Clone(supportedKinds) }
@@ -66,8 +66,8 @@ func KindByName(name string) Kind {
 	return Kind{}
 }
 
-// DumpKinds returns the names of the kinds that can be dumped, which are those that a database block may use.
-func DumpKinds() (names []string) {
+// DumpableKindNames returns the names of the kinds that can be dumped, which are those that a database block may use.
+func DumpableKindNames() (names []string) {
 	for _, k := range supportedKinds {
 		if k.SupportsDump {
 			names = append(names, k.Name)
@@ -78,35 +78,35 @@ func DumpKinds() (names []string) {
 
 // MatchesDumpKind reports whether a database block with the given kind name can dump a server of this kind.
 func (k Kind) MatchesDumpKind(name string) bool {
-	return name != "" && (name == k.Name || name == k.DumpAlias)
+	return name != "" && (name == k.Name || name == k.AlternativeDumpKindName)
 }
 
 //go:embed common.sh
 var commonScript string
 
-// ExitStatusMissingTool is the exit status with which a DrillCommand reports that the image lacks a tool that the test needs.
+// ExitStatusMissingTool is the exit status with which a StartAndTestCopyCommand reports that the image lacks a tool that the test needs.
 const ExitStatusMissingTool = 69
 
 // scriptCommand returns the command line that calls a function of the kind's script.
 func (k Kind) scriptCommand(function string, args ...string) []string {
-	return append([]string{"sh", "-c", commonScript + k.Script + function + ` "$@"`, "requeen", k.Name}, args...)
+	return append([]string{"sh", "-c", commonScript + k.ShellFunctions + function + ` "$@"`, "requeen", k.Name}, args...)
 }
 
 // DumpCommand returns the command that writes a dump of all databases and accounts of a running server to standard
 // output.
 func (k Kind) DumpCommand() []string { return k.scriptCommand("dump") }
 
-// RestoreCommand returns the command that loads a dump from standard input into a running server.
-func (k Kind) RestoreCommand() []string { return k.scriptCommand("restore") }
+// LoadDumpCommand returns the command that loads a dump from standard input into a running server.
+func (k Kind) LoadDumpCommand() []string { return k.scriptCommand("restore") }
 
-// DrillCommand returns the command that starts a server on a copy of its data directory and runs a test query. program
+// StartAndTestCopyCommand returns the command that starts a server on a copy of its data directory and runs a test query. program
 // is the path of the server's executable, and libraries lists the libraries to preload.
-func (k Kind) DrillCommand(program, libraries, directory string) []string {
+func (k Kind) StartAndTestCopyCommand(program, libraries, directory string) []string {
 	return k.scriptCommand("start_copy", program, libraries, directory)
 }
 
-// ExportCommand returns a command that works like DrillCommand, and also writes a dump to standard output. An empty
+// StartAndDumpCopyCommand returns a command that works like StartAndTestCopyCommand, and also writes a dump to standard output. An empty
 // database or table selects all of them.
-func (k Kind) ExportCommand(program, libraries, directory, database, table string) []string {
+func (k Kind) StartAndDumpCopyCommand(program, libraries, directory, database, table string) []string {
 	return k.scriptCommand("start_copy", program, libraries, directory, "dump", database, table)
 }

@@ -13,25 +13,25 @@ func TestEveryKindIsComplete(t *testing.T) {
 		if k.Name == "" || k.DisplayName == "" || KindByName(k.Name).DisplayName != k.DisplayName {
 			t.Errorf("%q needs a name of its own, and a title", k.Name)
 		}
-		for function, isNeeded := range map[string]bool{"drill": k.SaverProcess == "", "copy": k.Tool.Method != "", "snapshot": k.IsInMemory() || k.SaverProcess != "", "save": k.IsInMemory(),
-			"unblock": k.IsInMemory(), "shut_down": k.IsInMemory(), "survey": k.Omissions != nil, "count": k.Server.ProcessNames != nil, "dump": k.SupportsDump, "restore": k.SupportsDump} {
+		for function, isNeeded := range map[string]bool{"drill": k.SaveOnlyProcessName == "", "copy": k.NativeBackupTool.ManifestMethodName != "", "snapshot": k.IsInMemory() || k.SaveOnlyProcessName != "", "save": k.IsInMemory(),
+			"unblock": k.IsInMemory(), "shut_down": k.IsInMemory(), "survey": k.PossibleCopyOmissions != nil, "count": k.RecognitionRules.ProcessNames != nil, "dump": k.SupportsDump, "restore": k.SupportsDump} {
 			command := k.scriptCommand("type", function)
 			said, err := exec.Command(command[0], command[1:]...).CombinedOutput()
 			if isDefined := err == nil && strings.Contains(string(said), "function"); isDefined != isNeeded {
 				t.Errorf("%s: the row needs %s: %v, and the script says: %.200s", k.Name, function, isNeeded, said)
 			}
 		}
-		if k.Tool.Method != "" && (k.Tool.Description == "" || len(k.Tool.RequiredFiles) == 0) {
+		if k.NativeBackupTool.ManifestMethodName != "" && (k.NativeBackupTool.CopyMethodPhrase == "" || len(k.NativeBackupTool.RequiredFilePatterns) == 0) {
 			t.Errorf("%s: a tool needs Words and Parts", k.Name)
 		}
-		s := k.Server
-		for _, word := range slices.Concat(s.ProcessNames, s.EntriesToInspect, StoreMarkerPatterns(), []string{s.LockFile, s.AppendOnlyLogPattern}) {
+		s := k.RecognitionRules
+		for _, word := range slices.Concat(s.ProcessNames, s.EntriesToInspect, StoreMarkerPatterns(), []string{s.OpenFileInDataDirectory, s.AppendOnlyLogPattern}) {
 			if strings.ContainsAny(word, " \t\n;") {
 				t.Errorf("%s: a host would split %q", k.Name, word)
 			}
 		}
-		for _, p := range ProcessProbes() {
-			if slices.Contains(s.ProcessNames, p.Process) && (p.LockFile != s.LockFile || p.AppendOnlyLogPattern != s.AppendOnlyLogPattern || len(p.Process) > 15) {
+		for _, p := range ProcessFactsRequests() {
+			if slices.Contains(s.ProcessNames, p.Process) && (p.OpenFileInDataDirectory != s.OpenFileInDataDirectory || p.AppendOnlyLogPattern != s.AppendOnlyLogPattern || len(p.Process) > 15) {
 				t.Errorf("%s: the name %s is too long, or another kind has it with another Lock or Log", k.Name, p.Process)
 			}
 		}
@@ -64,8 +64,8 @@ func TestTheNextMethod(t *testing.T) {
 		{BySnapshot, "same", ByOldSnapshot},
 		{BySnapshot, "next", BySnapshot},
 	} {
-		next := CopyAttempt{Method: c.failed, Containers: []string{c.container}}
-		if method := next.FallbackMethod(CopyAttempt{Method: c.failed, Containers: []string{"same"}}); method != c.want {
+		next := CopyAttempt{Method: c.failed, WriterContainers: []string{c.container}}
+		if method := next.FallbackMethod(CopyAttempt{Method: c.failed, WriterContainers: []string{"same"}}); method != c.want {
 			t.Errorf("after %s the %s container is copied by %s, want %s", c.failed, c.container, method, c.want)
 		}
 	}
@@ -77,7 +77,7 @@ func TestHousekeeping(t *testing.T) {
 		"./.minio.sys/buckets/photos/.usage-cache.bin.bkp/xl.meta": true, "./.minio.sys/tmp/.trash/1": true,
 		"./.minio.sys/buckets/photos/.metadata.bin/xl.meta": false, "./.minio.sys/config/iam/users": false, "./photos/tmp/xl.meta": false,
 	} {
-		if IsHousekeepingFile(file) != want {
+		if IsDisposableHousekeepingFile(file) != want {
 			t.Errorf("%s is housekeeping: %v", file, !want)
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// UnsupportedStore describes a data store that requeen can't copy consistently: requeen has no method for it, and its
+// UnsafeToCopyDataStore describes a data store that requeen can't copy consistently: requeen has no method for it, and its
 // manual does not allow copying its files while it runs.
-type UnsupportedStore struct {
+type UnsafeToCopyDataStore struct {
 	Title string
 	// ImagePatterns are glob patterns for the last path elements of the store's image names, without a tag.
 	ImagePatterns []string
@@ -24,7 +24,7 @@ const (
 		"own snapshots to another volume, or exclude the source if its index can be rebuilt."
 )
 
-var unsupportedStores = []UnsupportedStore{
+var unsupportedStores = []UnsafeToCopyDataStore{
 	{Title: "Elasticsearch", ImagePatterns: []string{"elasticsearch", "elasticsearch-oss"},
 		Reason: noFileCopyReason, Remedy: ownSnapshotsRemedy},
 	{Title: "OpenSearch", ImagePatterns: []string{"opensearch"}, Reason: noFileCopyReason, Remedy: ownSnapshotsRemedy},
@@ -36,9 +36,9 @@ var unsupportedStores = []UnsupportedStore{
 		Remedy: "Give the source a block with quiesce, or with a before command that runs SAVE."},
 }
 
-// UnsupportedStoreForImage returns the unsupported data store that an image runs, if any. repository is the image's
+// UnsafeToCopyStoreForImage returns the unsupported data store that an image runs, if any. repository is the image's
 // name without a tag.
-func UnsupportedStoreForImage(repository string) (store UnsupportedStore, found bool) {
+func UnsafeToCopyStoreForImage(repository string) (store UnsafeToCopyDataStore, found bool) {
 	parts := strings.Split(repository, "/")
 	matchesImageName := func(pattern string) bool {
 		matches, _ := path.Match(pattern, path.Join(parts[max(0, len(parts)-1-strings.Count(pattern, "/")):]...))
@@ -49,5 +49,5 @@ func UnsupportedStoreForImage(repository string) (store UnsupportedStore, found 
 			return store, true
 		}
 	}
-	return UnsupportedStore{}, false
+	return UnsafeToCopyDataStore{}, false
 }

@@ -8,7 +8,7 @@ func TestUnsupportedStoresByTheirImages(t *testing.T) {
 		"localhost/mssql/server": "SQL Server", "dragonflydb/dragonfly": "Dragonfly", "bitnami/etcd": "", "rabbitmq": "",
 		"opensearchproject/opensearch-dashboards": "", "localhost/elasticsearch/kibana": "", "vaultwarden/server": "", "server": "", "": "",
 	} {
-		if store, _ := UnsupportedStoreForImage(image); store.Title != want {
+		if store, _ := UnsafeToCopyStoreForImage(image); store.Title != want {
 			t.Errorf("%s runs %q, want %q", image, store.Title, want)
 		}
 	}

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// workingFilesByStore describes, for each data store, the files that the store reads at startup and that would corrupt
+// startupFilesByDataStore describes, for each data store, the files that the store reads at startup and that would corrupt
 // a restored older state. Text logs and dumps are not among them. A directory belongs to the store if it contains one
 // of the signs, and the paths are relative to that directory.
-var workingFilesByStore = []struct {
+var startupFilesByDataStore = []struct {
 	signs []string
 	paths *regexp.Regexp
 }{
@@ -34,10 +34,10 @@ var workingFilesByStore = []struct {
 	{[]string{"master.mdf"}, regexp.MustCompile(`\.ldf$`)},
 }
 
-// WorkingFilePatterns returns patterns for the files that the data stores in a directory read at startup, such as write-ahead
+// DataStoreStartupFilePatterns returns patterns for the files that the data stores in a directory read at startup, such as write-ahead
 // logs. The patterns match paths relative to the directory. has reports whether the directory contains an entry.
-func WorkingFilePatterns(has func(name string) bool) (patterns []*regexp.Regexp) {
-	for _, store := range workingFilesByStore {
+func DataStoreStartupFilePatterns(has func(name string) bool) (patterns []*regexp.Regexp) {
+	for _, store := range startupFilesByDataStore {
 		if slices.ContainsFunc(store.signs, has) {
 			patterns = append(patterns, store.paths)
 		}

@@ -13,22 +13,22 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// MiddlewaresFile is the Traefik file in which Dokploy keeps the redirects and logins of all applications that are a
+// DokployMiddlewaresPath is the Traefik file in which Dokploy keeps the redirects and logins of all applications that are a
 // single service. Their route files are in the same directory.
-const MiddlewaresFile = "/etc/dokploy/traefik/dynamic/middlewares.yml"
+const DokployMiddlewaresPath = "/etc/dokploy/traefik/dynamic/middlewares.yml"
 
-// Panel describes one deployment panel, such as Dokploy: how to recognise it, and the advice to print after a restore.
-type Panel struct {
+// DeploymentPanel describes one deployment panel, such as Dokploy: how to recognise it, and the advice to print after a restore.
+type DeploymentPanel struct {
 	Name string
-	// RecordFile and RecordService locate the panel's record of its applications: in a file on the host, or in the data
+	// ApplicationRecordPath and ApplicationRecordService locate the panel's record of its applications: in a file on the host, or in the data
 	// of another service. If both are "", the record is in the data of the panel itself.
-	RecordFile, RecordService string
+	ApplicationRecordPath, ApplicationRecordService string
 	// NewAddressInstruction is the instruction to print when the panel is restored on another host.
 	NewAddressInstruction string
-	// RedeployAction names the action in the panel that would undo a rollback by deploying the newer version again.
-	RedeployAction string
-	// RevertInstruction is the instruction that keeps the panel from undoing a rollback.
-	RevertInstruction string
+	// ActionThatUndoesRollback names the action in the panel that would undo a rollback by deploying the newer version again.
+	ActionThatUndoesRollback string
+	// KeepRollbackInstruction is the instruction that keeps the panel from undoing a rollback.
+	KeepRollbackInstruction string
 	// DeletedApplicationNote describes how the panel treats a restored application that is missing from the panel's record.
 	DeletedApplicationNote string
 	// ReloadInstruction is the end of a sentence that tells the user what to do after the panel's record has been restored.
@@ -38,51 +38,51 @@ type Panel struct {
 	serviceName string
 	// imageSuffixes are suffixes of the panel's image name, for a panel without a fixed service name.
 	imageSuffixes []string
-	// supportServices are the names of the panel's own supporting services and containers.
-	supportServices []string
+	// supportWorkloadNames are the names of the panel's own supporting services and containers.
+	supportWorkloadNames []string
 	// applicationNetwork is the network to which the panel attaches the applications that it deploys as a single
 	// service.
 	applicationNetwork string
 	// projectsDirectory is the directory in which the panel keeps Compose projects. It is "" if the panel deploys
 	// neither projects nor stacks.
 	projectsDirectory string
-	// serviceNamePrefix is a prefix of service names that the panel hides from its users.
-	serviceNamePrefix string
+	// hiddenServiceNamePrefix is a prefix of service names that the panel hides from its users.
+	hiddenServiceNamePrefix string
 	// imageVersionPattern extracts the panel's version number of a deployment from an image name. It may be nil.
 	imageVersionPattern *regexp.Regexp
 	// redefinesOwnServices reports that the panel may redefine its own services whenever it starts.
 	redefinesOwnServices bool
 }
 
-// Known lists the deployment panels that requeen recognises.
-var Known = []Panel{{
+// KnownPanels lists the deployment panels that requeen recognises.
+var KnownPanels = []DeploymentPanel{{
 	Name: "CapRover", redefinesOwnServices: true, serviceName: "captain-captain",
-	supportServices:     []string{"captain-nginx", "captain-certbot", "captain-registry"},
-	applicationNetwork:  "captain-overlay-network",
-	imageVersionPattern: regexp.MustCompile(`(?:^|/)img-captain-[^/:]+:(\d+)$`),
-	serviceNamePrefix:   "srv-captain--", // Only apps that were created before CapRover 1.15 have the prefix.
-	RecordFile:          "/captain/data/config-captain.json",
-	RedeployAction:      "Saving an app in CapRover",
-	RevertInstruction: "Before you save anything in CapRover, revert the app in its Version History, unless this " +
+	supportWorkloadNames:     []string{"captain-nginx", "captain-certbot", "captain-registry"},
+	applicationNetwork:       "captain-overlay-network",
+	imageVersionPattern:      regexp.MustCompile(`(?:^|/)img-captain-[^/:]+:(\d+)$`),
+	hiddenServiceNamePrefix:  "srv-captain--", // Only apps that were created before CapRover 1.15 have the prefix.
+	ApplicationRecordPath:    "/captain/data/config-captain.json",
+	ActionThatUndoesRollback: "Saving an app in CapRover",
+	KeepRollbackInstruction: "Before you save anything in CapRover, revert the app in its Version History, unless this " +
 		"version is already the current one",
 	DeletedApplicationNote: "An app that was deleted in CapRover is not listed, and its site answers 404. " +
 		"Don't create it again: that replaces the restored service.",
 	ReloadInstruction: ", then save the app in CapRover",
 }, {
 	Name: "Dokploy", serviceName: "dokploy",
-	supportServices:    []string{"dokploy-postgres", "dokploy-redis", "dokploy-traefik"},
-	applicationNetwork: "dokploy-network", projectsDirectory: "/etc/dokploy/compose",
-	RecordService: "dokploy-postgres",
+	supportWorkloadNames: []string{"dokploy-postgres", "dokploy-redis", "dokploy-traefik"},
+	applicationNetwork:   "dokploy-network", projectsDirectory: "/etc/dokploy/compose",
+	ApplicationRecordService: "dokploy-postgres",
 	NewAddressInstruction: `If the address has changed, correct "Server IP" in its settings, ` +
 		"or generated domains point to the old host.",
-	RedeployAction:         "Reload or the next deployment, even an automatic one after a push,",
-	RevertInstruction:      "Before that, revert the commit, variables, file mounts and Compose file in Dokploy",
-	DeletedApplicationNote: "An application that was deleted in Dokploy is not listed. Creating it again gives it another name.",
+	ActionThatUndoesRollback: "Reload or the next deployment, even an automatic one after a push,",
+	KeepRollbackInstruction:  "Before that, revert the commit, variables, file mounts and Compose file in Dokploy",
+	DeletedApplicationNote:   "An application that was deleted in Dokploy is not listed. Creating it again gives it another name.",
 }, {
 	Name: "Portainer", imageSuffixes: []string{"/portainer", "/portainer-ce", "/portainer-ee"},
-	projectsDirectory: "/data/compose",
-	RedeployAction:    "Updating a stack in Portainer, even automatically from Git,",
-	RevertInstruction: "Before Portainer updates the stack, correct its file in the editor or in Git",
+	projectsDirectory:        "/data/compose",
+	ActionThatUndoesRollback: "Updating a stack in Portainer, even automatically from Git,",
+	KeepRollbackInstruction:  "Before Portainer updates the stack, correct its file in the editor or in Git",
 	DeletedApplicationNote: "A stack that was deleted in Portainer runs, but Portainer has only limited control " +
 		"of it, and refuses to create a new stack with that name.",
 }}
@@ -92,67 +92,67 @@ var DatabaseServicesByPanel = map[string][]string{"dokploy": {"dokploy-postgres"
 
 // IsRedefinedByPanel reports whether a service is part of a panel that may redefine its own services whenever it starts.
 func IsRedefinedByPanel(service string) bool {
-	return slices.ContainsFunc(Known, func(p Panel) bool {
-		return p.redefinesOwnServices && (service == p.serviceName || slices.Contains(p.supportServices, service))
+	return slices.ContainsFunc(KnownPanels, func(p DeploymentPanel) bool {
+		return p.redefinesOwnServices && (service == p.serviceName || slices.Contains(p.supportWorkloadNames, service))
 	})
 }
 
 // Workload is a Swarm service or a standalone container that a panel may have deployed.
 type Workload struct {
 	Name, Application, Image string
-	// Needs are the objects that the workload refers to, as in state.Spec.
-	Needs []string
+	// ReferencedObjects are the objects that the workload refers to, as in state.Spec.
+	ReferencedObjects []string
 	// ProjectDirectory is its Compose project's directory, or "" if unknown.
 	ProjectDirectory string
-	// ChangedSettings names the settings that a restore changes, never their values.
-	ChangedSettings []string
-	// ChangesImage reports that the restore gives the workload another image.
-	ChangesImage bool
-	// KeepsTag reports that the restored image has the same tag as the current one.
-	KeepsTag bool
+	// ChangedSettingNames names the settings that a restore changes, never their values.
+	ChangedSettingNames []string
+	// RestoreChangesImage reports that the restore gives the workload another image.
+	RestoreChangesImage bool
+	// RestoreKeepsImageTag reports that the restored image has the same tag as the current one.
+	RestoreKeepsImageTag bool
 }
 
 // IsInStackOrProject reports whether the workload is in a stack or a Compose project.
 func (w Workload) IsInStackOrProject() bool { return w.Name != w.Application }
 
 // IsPanelWorkload reports whether a workload runs the panel itself.
-func (p Panel) IsPanelWorkload(w Workload) bool {
+func (p DeploymentPanel) IsPanelWorkload(w Workload) bool {
 	hasImageSuffix := func(suffix string) bool { return strings.HasSuffix(state.ImageRepository(w.Image), suffix) }
 	return w.Name == p.serviceName || slices.ContainsFunc(p.imageSuffixes, hasImageSuffix)
 }
 
-// MayManage reports whether a workload looks as if the panel deployed it. Only the panel's own record could confirm
+// MayHaveDeployed reports whether a workload looks as if the panel deployed it. Only the panel's own record could confirm
 // that.
-func (p Panel) MayManage(w Workload) bool {
+func (p DeploymentPanel) MayHaveDeployed(w Workload) bool {
 	if w.IsInStackOrProject() {
 		return p.projectsDirectory != "" &&
 			(w.ProjectDirectory == "" || state.IsPathWithin(w.ProjectDirectory, p.projectsDirectory))
 	}
-	return slices.Contains(w.Needs, "network."+p.applicationNetwork) && !slices.Contains(p.supportServices, w.Name)
+	return slices.Contains(w.ReferencedObjects, "network."+p.applicationNetwork) && !slices.Contains(p.supportWorkloadNames, w.Name)
 }
 
 // ApplicationName returns the name under which the panel lists a workload's application.
-func (p Panel) ApplicationName(w Workload) string {
-	return strings.TrimPrefix(w.Application, p.serviceNamePrefix)
+func (p DeploymentPanel) ApplicationName(w Workload) string {
+	return strings.TrimPrefix(w.Application, p.hiddenServiceNamePrefix)
 }
 
 // DescribeRestoredVersion describes, in the panel's terms, the version to which a restore changes a workload. It
 // returns "" if there is nothing to report. at is the time of the backup.
-func (p Panel) DescribeRestoredVersion(w Workload, at time.Time) string {
+func (p DeploymentPanel) DescribeRestoredVersion(w Workload, at time.Time) string {
 	image, _, _ := strings.Cut(w.Image, "@")
 	text := ""
 	switch {
 	case p.imageVersionPattern != nil && p.imageVersionPattern.MatchString(image):
 		text = " at version " + p.imageVersionPattern.FindStringSubmatch(image)[1]
-	case w.ChangesImage && w.KeepsTag:
+	case w.RestoreChangesImage && w.RestoreKeepsImageTag:
 		text = " with the last build before " + words.Time(at)
-	case w.ChangesImage:
+	case w.RestoreChangesImage:
 		text = " with the image " + image
-	case len(w.ChangedSettings) == 0:
+	case len(w.ChangedSettingNames) == 0:
 		return ""
 	}
-	if len(w.ChangedSettings) > 0 {
-		text += " (revert " + words.Few(w.ChangedSettings, 8) + ")"
+	if len(w.ChangedSettingNames) > 0 {
+		text += " (revert " + words.Few(w.ChangedSettingNames, 8) + ")"
 	}
-	return strings.TrimPrefix(w.Name, p.serviceNamePrefix) + text
+	return strings.TrimPrefix(w.Name, p.hiddenServiceNamePrefix) + text
 }

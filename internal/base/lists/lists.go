@@ -56,11 +56,13 @@ func FindPointer[T any](list []T, match func(*T) bool) *T {
 	return nil
 }
 
-// Set returns the items sorted and without duplicates, in a new slice.
-func Set[T cmp.Ordered](list []T) []T { return slices.Compact(slices.Sorted(slices.Values(list))) }
+// SortedUnique returns the items sorted and without duplicates, in a new slice.
+func SortedUnique[T cmp.Ordered](list []T) []T {
+	return slices.Compact(slices.Sorted(slices.Values(list)))
+}
 
-// AppendNew appends each item that list does not contain yet, and returns the extended list.
-func AppendNew[T comparable](list []T, items ...T) []T {
+// AppendIfAbsent appends each item that list does not contain yet, and returns the extended list.
+func AppendIfAbsent[T comparable](list []T, items ...T) []T {
 	for _, item := range items {
 		if !slices.Contains(list, item) {
 			list = append(list, item)

@@ -10,14 +10,14 @@ func isEven(n int) bool { return n%2 == 0 }
 
 // Plans and reports are written as JSON, where nil and an empty list differ.
 func TestResultsWithoutItemsAreNil(t *testing.T) {
-	if Map([]int{}, strconv.Itoa) != nil || Filter([]int{1}, isEven) != nil || Set([]int{}) != nil {
+	if Map([]int{}, strconv.Itoa) != nil || Filter([]int{1}, isEven) != nil || SortedUnique([]int{}) != nil {
 		t.Error("a result without items is not nil")
 	}
 }
 
 func TestInputStays(t *testing.T) {
 	list := []int{3, 2, 3, 4}
-	if got := Set(list); !slices.Equal(got, []int{2, 3, 4}) {
+	if got := SortedUnique(list); !slices.Equal(got, []int{2, 3, 4}) {
 		t.Errorf("Set = %v", got)
 	}
 	if got := Filter(list, isEven); !slices.Equal(got, []int{2, 4}) {

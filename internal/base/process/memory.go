@@ -8,23 +8,23 @@ import (
 	"strings"
 )
 
-// AvailableMemory returns the number of bytes that the machine can still provide without swapping. isKnown is false on
+// MachineAvailableBytes returns the number of bytes that the machine can still provide without swapping. isKnown is false on
 // systems other than Linux.
-func AvailableMemory() (bytes int64, isKnown bool) {
+func MachineAvailableBytes() (bytes int64, isKnown bool) {
 	kilo, isKnown := readNumberAfterPrefix(os.DirFS("/"), "proc/meminfo", "MemAvailable:")
 	return kilo << 10, isKnown
 }
 
-// assumedFreeMemory is the number of free bytes that is assumed for a system which does not report its free memory.
-const assumedFreeMemory = 2 << 30
+// assumedFreeMemoryBytes is the number of free bytes that is assumed for a system which does not report its free memory.
+const assumedFreeMemoryBytes = 2 << 30
 
-// FreeMemory returns the number of bytes that this process and its children can still allocate: the machine's available
+// AllocatableBytes returns the number of bytes that this process and its children can still allocate: the machine's available
 // memory, capped by the limits of the process's cgroups.
-func FreeMemory() int64 { return freeMemory(os.DirFS("/")) }
+func AllocatableBytes() int64 { return readAllocatableBytes(os.DirFS("/")) }
 
-// freeMemory implements FreeMemory, and reads /proc and /sys from root.
-func freeMemory(root fs.FS) int64 {
-	free := int64(assumedFreeMemory)
+// readAllocatableBytes implements AllocatableBytes, and reads /proc and /sys from root.
+func readAllocatableBytes(root fs.FS) int64 {
+	free := int64(assumedFreeMemoryBytes)
 	if kilo, isKnown := readNumberAfterPrefix(root, "proc/meminfo", "MemAvailable:"); isKnown {
 		free = kilo << 10
 	}
@@ -32,7 +32,7 @@ func freeMemory(root fs.FS) int64 {
 	for line := range strings.Lines(string(groups)) {
 		_, line, _ = strings.Cut(strings.TrimSpace(line), ":")
 		controller, group, _ := strings.Cut(line, ":")
-		files, limitsMemory := cgroupMemoryFiles[controller]
+		files, limitsMemory := cgroupMemoryFilesByController[controller]
 		for isTop := false; limitsMemory && !isTop; group = path.Dir(group) {
 			dir := path.Join("sys/fs/cgroup", controller, group)
 			if limit, isLimited := readNumberAfterPrefix(root, path.Join(dir, files.limit), ""); isLimited {
@@ -45,9 +45,9 @@ func freeMemory(root fs.FS) int64 {
 	return max(free, 0)
 }
 
-// cgroupMemoryFiles maps a controller's name in /proc/self/cgroup to the file with the memory limit, and to the line of
+// cgroupMemoryFilesByController maps a controller's name in /proc/self/cgroup to the file with the memory limit, and to the line of
 // memory.stat that counts the usage without the page cache. The name is "memory" in cgroup v1, and empty in v2.
-var cgroupMemoryFiles = map[string]struct{ limit, used string }{
+var cgroupMemoryFilesByController = map[string]struct{ limit, used string }{
 	"":       {"memory.max", "anon "},
 	"memory": {"memory.limit_in_bytes", "total_rss "},
 }

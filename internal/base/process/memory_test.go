@@ -11,7 +11,7 @@ func TestFreeMemoryKeepsToTheTightestLimit(t *testing.T) {
 		files map[string]string
 		want  int64
 	}{
-		"another system": {nil, assumedFreeMemory},
+		"another system": {nil, assumedFreeMemoryBytes},
 		"no limit":       {map[string]string{"proc/meminfo": machine, "proc/self/cgroup": "0::/a/b\n", "sys/fs/cgroup/a/b/memory.max": "max\n"}, 4000 << 10},
 		"a parent's limit": {map[string]string{"proc/meminfo": machine, "proc/self/cgroup": "0::/a/b\n", "sys/fs/cgroup/a/b/memory.max": "max\n",
 			"sys/fs/cgroup/a/memory.max": "1000\n", "sys/fs/cgroup/a/memory.stat": "anon_thp 7\nanon 300\nfile 600\n"}, 700},
@@ -22,7 +22,7 @@ func TestFreeMemoryKeepsToTheTightestLimit(t *testing.T) {
 		for file, text := range c.files {
 			root[file] = &fstest.MapFile{Data: []byte(text)}
 		}
-		if free := freeMemory(root); free != c.want {
+		if free := readAllocatableBytes(root); free != c.want {
 			t.Errorf("%s: %d bytes are free, want %d", name, free, c.want)
 		}
 	}

@@ -12,19 +12,19 @@ import (
 // Mask is the placeholder that is shown instead of a secret value.
 const Mask = "(sensitive)"
 
-// MaskLabel returns a label's value for display: Mask if the label looks secret, and otherwise the value itself.
-func MaskLabel(key, value string) string {
+// MaskLabelIfSecret returns a label's value for display: Mask if the label looks secret, and otherwise the value itself.
+func MaskLabelIfSecret(key, value string) string {
 	if IsSecretLabel(key, value) {
 		return Mask
 	}
 	return value
 }
 
-// MaskLabels returns a copy of labels in which the values that look secret are replaced by Mask.
-func MaskLabels(labels map[string]string) map[string]string {
+// MaskSecretLabels returns a copy of labels in which the values that look secret are replaced by Mask.
+func MaskSecretLabels(labels map[string]string) map[string]string {
 	shown := maps.Clone(labels)
 	for key, value := range shown {
-		shown[key] = MaskLabel(key, value)
+		shown[key] = MaskLabelIfSecret(key, value)
 	}
 	return shown
 }
@@ -57,7 +57,7 @@ func isSecretName(name string) bool {
 	if secretSubstringPattern.MatchString(plain) {
 		return true
 	}
-	return secretSuffixPattern.MatchString(plain) && !harmlessSuffixPattern.MatchString(plain)
+	return secretSuffixPattern.MatchString(plain) && !ordinaryWordEndingPattern.MatchString(plain)
 }
 
 // separatorRemover removes hyphens and underscores, so that api-key and api_key both become apikey.
@@ -70,8 +70,8 @@ var (
 	secretSubstringPattern = regexp.MustCompile(`(?i)passw|passphrase|secret|token|credential|` +
 		`basicauth|digestauth|authorization|(api|access|private|encryption|auth|license)key`)
 	secretSuffixPattern = regexp.MustCompile(`(?i)(key|pass|pwd)$`)
-	// harmlessSuffixPattern matches everyday words that end like the name of a secret, such as monkey and bypass.
-	harmlessSuffixPattern = regexp.MustCompile(`(?i)(mon|don|tur|hoc|joc|whis|lac|hic)key$|` +
+	// ordinaryWordEndingPattern matches everyday words that end like the name of a secret, such as monkey and bypass.
+	ordinaryWordEndingPattern = regexp.MustCompile(`(?i)(mon|don|tur|hoc|joc|whis|lac|hic)key$|` +
 		`(by|com|tres|sur|over|under)pass$`)
 	// secretValuePattern matches password hashes, credentials in URLs and headers, settings that include a password,
 	// webhook URLs, and keys.

@@ -13,52 +13,52 @@ const (
 		`(?:docker|systemctl|journalctl|timedatectl|sudo|mv|ip route|sed -i|echo dockremap:\S+|ss -lntup) )`
 	// hclSettingPattern matches an HCL attribute with a list value, or an HCL block, on one line.
 	hclSettingPattern = `\w+ = \[[^\]\n]*\]|\w+ \{[^{}\n]*\}`
-	// argumentsPattern matches a command's arguments, and ends as early as possible. Punctuation only belongs to the
+	// commandArgumentsPattern matches a command's arguments, and ends as early as possible. Punctuation only belongs to the
 	// arguments inside a word or quotes, or before another command.
-	argumentsPattern = `(?:'[^']*'|"[^"]*"|\\.|[^'"()\\\n])*?`
+	commandArgumentsPattern = `(?:'[^']*'|"[^"]*"|\\.|[^'"()\\\n])*?`
 )
 
 var (
 	// suggestedCommandPattern matches a command that begins a text or follows a colon, "then", "run" or "type", up to
 	// the end of its clause. It captures the command.
 	suggestedCommandPattern = regexp.MustCompile(`(?:^|: |\b(?:[Tt]hen|[Rr]un|[Tt]ype) |^or )(` +
-		commandStartPattern + argumentsPattern + `(?:; ` + commandStartPattern + argumentsPattern + `)*|` +
+		commandStartPattern + commandArgumentsPattern + `(?:; ` + commandStartPattern + commandArgumentsPattern + `)*|` +
 		hclSettingPattern + `)(?:[.,;:](?:\s|$)|\n|$| \(| on | there\b)`)
 	parenthesesPattern = regexp.MustCompile(`\(([^()]+)\)`)
-	// proseWordPattern matches a supposed command that contains an English word outside of quotes. Such a clause only
+	// commandWithProsePattern matches a supposed command that contains an English word outside of quotes. Such a clause only
 	// mentions the command, as in "requeen plan shows how".
-	proseWordPattern = regexp.MustCompile(`^(?:'[^']*'|\\.|[^'\\])*? (?:a|again|and|as|by|does|for|if|in|is|it|its|lists|` +
+	commandWithProsePattern = regexp.MustCompile(`^(?:'[^']*'|\\.|[^'\\])*? (?:a|again|and|as|by|does|for|if|in|is|it|its|lists|` +
 		`may|of|or|reads|says|shows|that|the|them|to|where|with|without)(?: |$)`)
 )
 
-// CutCommand splits a message around the first command that it suggests, and drops the punctuation after the command.
+// CutSuggestedCommand splits a message around the first command that it suggests, and drops the punctuation after the command.
 // command is "" if the message suggests none. Use it only for layout, never for decisions.
-func CutCommand(text string) (before, command, after string) {
-	start, end := findSuggestedCommand(text)
+func CutSuggestedCommand(text string) (before, command, after string) {
+	start, end := findSuggestedCommandOffsets(text)
 	if start == end {
 		return text, "", ""
 	}
 	return strings.TrimSpace(text[:start]), text[start:end], strings.TrimLeft(text[end:], ".,;: \n")
 }
 
-// FindCommand returns the byte offsets of the first command that a message suggests or gives in parentheses. If there
+// FindFirstCommandOffsets returns the byte offsets of the first command that a message suggests or gives in parentheses. If there
 // is none, both offsets are len(text).
-func FindCommand(text string) (start, end int) {
-	start, end = findSuggestedCommand(text)
+func FindFirstCommandOffsets(text string) (start, end int) {
+	start, end = findSuggestedCommandOffsets(text)
 	for _, at := range parenthesesPattern.FindAllStringSubmatchIndex(text[:start], -1) {
-		if from, to := findSuggestedCommand(text[at[2]:at[3]]); to-from == at[3]-at[2] {
+		if from, to := findSuggestedCommandOffsets(text[at[2]:at[3]]); to-from == at[3]-at[2] {
 			return at[2], at[3]
 		}
 	}
 	return start, end
 }
 
-// findSuggestedCommand returns the byte offsets of the first command that a message suggests. If there is none, both
+// findSuggestedCommandOffsets returns the byte offsets of the first command that a message suggests. If there is none, both
 // offsets are len(text).
-func findSuggestedCommand(text string) (start, end int) {
+func findSuggestedCommandOffsets(text string) (start, end int) {
 	for _, at := range suggestedCommandPattern.FindAllStringSubmatchIndex(text, -1) {
 		isNegated := strings.HasSuffix(text[:at[0]], "n't ")
-		if !isNegated && !proseWordPattern.MatchString(text[at[2]:at[3]]) {
+		if !isNegated && !commandWithProsePattern.MatchString(text[at[2]:at[3]]) {
 			return at[2], at[3]
 		}
 	}

@@ -7,7 +7,7 @@ func TestTheCommandsForANewHostStayWhole(t *testing.T) {
 		"sed -i /^dockremap:/d /etc/subuid /etc/subgid; echo dockremap:100000:65536 >>/etc/subuid; systemctl restart docker",
 		"docker ps; ss -lntup 'sport = :80 or sport = :443'",
 	} {
-		if _, command, _ := CutCommand("Then type there, as root: " + want + ". Plan again."); command != want {
+		if _, command, _ := CutSuggestedCommand("Then type there, as root: " + want + ". Plan again."); command != want {
 			t.Errorf("got %q, want %q", command, want)
 		}
 	}

@@ -11,21 +11,21 @@ import (
 // DidYouMean returns the remedy for an unknown name. If a known name is similar, the remedy suggests it before the
 // advice in otherwise; if not, the remedy is just otherwise.
 func DidYouMean(name string, known []string, otherwise string) string {
-	meant := NearestName(name, known)
+	meant := NearestSimilarName(name, known)
 	if meant == "" {
 		return otherwise
 	}
 	return "Did you mean " + Argument(meant) + "? If not, " + strings.ToLower(otherwise[:1]) + otherwise[1:]
 }
 
-// SuggestOneOf returns the remedy for an unknown name: a suggestion of a similar known name, if any, and a list of the known
+// SuggestAndListKnownNames returns the remedy for an unknown name: a suggestion of a similar known name, if any, and a list of the known
 // names.
-func SuggestOneOf(name string, known []string) string {
+func SuggestAndListKnownNames(name string, known []string) string {
 	return DidYouMean(name, known, "use one of "+Choices(known))
 }
 
-// NearestName returns the known name that is most similar to a mistyped one, or "" if none is similar.
-func NearestName(name string, known []string) (nearest string) {
+// NearestSimilarName returns the known name that is most similar to a mistyped one, or "" if none is similar.
+func NearestSimilarName(name string, known []string) (nearest string) {
 	var leastCost, leastEdits int
 	for _, other := range known {
 		cost, isNear := nameDistance(strings.ToLower(name), strings.ToLower(other))
@@ -41,12 +41,12 @@ func NearestName(name string, known []string) (nearest string) {
 	return nearest
 }
 
-// These costs rank the candidates of NearestName: the higher the total, the less likely a name was meant.
+// These costs rank the candidates of NearestSimilarName: the higher the total, the less likely a name was meant.
 const (
-	costOfMissingWords = 1 // words were left out or added, as in volume.uploads for volume.shop_uploads
-	costOfOtherKind    = 2 // the prefix differs, as in service.shop for stack.shop
-	costOfEdit         = 4 // one character was inserted, deleted or replaced
-	costOfSubstring    = 9 // only a substring was typed, as in volume.load for volume.uploads
+	costOfMissingWords        = 1 // words were left out or added, as in volume.uploads for volume.shop_uploads
+	costOfDifferentKindPrefix = 2 // the prefix differs, as in service.shop for stack.shop
+	costOfEdit                = 4 // one character was inserted, deleted or replaced
+	costOfSubstring           = 9 // only a substring was typed, as in volume.load for volume.uploads
 )
 
 // nameDistance compares two names of the form [KIND.]NAME[@NODE]. It reports whether they are similar and, if so,
@@ -76,7 +76,7 @@ func nameDistance(typed, known string) (cost int, isNear bool) {
 	isSubstring := len(typed) > 1 && strings.Contains(known, typed)
 	consider(costOfSubstring, typedKind == knownKind && isSubstring)
 	if typedKind != knownKind {
-		cost += costOfOtherKind
+		cost += costOfDifferentKindPrefix
 	}
 	return cost, isNear
 }

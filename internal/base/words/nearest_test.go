@@ -12,7 +12,7 @@ func TestNearest(t *testing.T) {
 		"service.shop": "stack.shop", "image.nginx": "image.nginx:1", "volume.pages": "directory./srv/wiki/pages", "volume.logs": "",
 		"directory./srv/wiki/page": "directory./srv/wiki/pages", "directory./srv/wiki/.env": "",
 	} {
-		if got := NearestName(typed, known); got != want {
+		if got := NearestSimilarName(typed, known); got != want {
 			t.Errorf("%q: %q, want %q", typed, got, want)
 		}
 	}

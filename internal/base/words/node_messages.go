@@ -11,13 +11,13 @@ import (
 // NodeMessage is a message together with the name of the node that it is about.
 type NodeMessage struct{ Node, Text string }
 
-// MergeNodeMessages merges the messages that differ only in their node's name and address. It returns the first message of each
+// MergeMessagesDifferingByNode merges the messages that differ only in their node's name and address. It returns the first message of each
 // group, followed by a sentence that lists the group's other nodes.
-func MergeNodeMessages(list []NodeMessage) []string {
+func MergeMessagesDifferingByNode(list []NodeMessage) []string {
 	var texts []string
 	for _, group := range GroupBy(list, func(t NodeMessage) string { return MaskNodeInMessage(t.Text, t.Node) }) {
-		otherNodes := OtherNodeNames(group, func(t NodeMessage) string { return t.Node })
-		texts = append(texts, AppendAlsoTrueFor(group[0].Text, otherNodes))
+		otherNodes := NodeNamesExceptFirst(group, func(t NodeMessage) string { return t.Node })
+		texts = append(texts, AppendSameForNodesSentence(group[0].Text, otherNodes))
 	}
 	return texts
 }
@@ -39,9 +39,9 @@ func GroupBy[T any](list []T, key func(T) string) [][]T {
 	return groups
 }
 
-// OtherNodeNames returns the distinct node names of a group's items, except that of the first item. The group must not be
+// NodeNamesExceptFirst returns the distinct node names of a group's items, except that of the first item. The group must not be
 // empty.
-func OtherNodeNames[T any](group []T, node func(T) string) []string {
+func NodeNamesExceptFirst[T any](group []T, node func(T) string) []string {
 	var names []string
 	for _, item := range group[1:] {
 		if name := node(item); name != node(group[0]) && !slices.Contains(names, name) {
@@ -51,9 +51,9 @@ func OtherNodeNames[T any](group []T, node func(T) string) []string {
 	return names
 }
 
-// nodeAddressPattern matches the phrases in which a message gives the address that its node is reached at, and captures
+// nodeAddressPhrasePattern matches the phrases in which a message gives the address that its node is reached at, and captures
 // that address. Any other address in a message is part of its content.
-var nodeAddressPattern = regexp.MustCompile(`(?:@|connect to host |declared with )([\w.-]*\w)`)
+var nodeAddressPhrasePattern = regexp.MustCompile(`(?:@|connect to host |declared with )([\w.-]*\w)`)
 
 // MaskNodeInMessage returns a message with the node's name and address replaced by placeholders, so that messages about different
 // nodes can be compared.
@@ -61,7 +61,7 @@ func MaskNodeInMessage(text, node string) string {
 	if node == "" {
 		return text
 	}
-	if own := nodeAddressPattern.FindStringSubmatch(text); own != nil {
+	if own := nodeAddressPhrasePattern.FindStringSubmatch(text); own != nil {
 		text = maskName(text, own[1])
 	}
 	return maskName(text, node)
@@ -88,9 +88,9 @@ func maskName(text, name string) string {
 	}
 }
 
-// AppendAlsoTrueFor appends "The same is true for …" with the given node names to a message. Without names, it returns the
+// AppendSameForNodesSentence appends "The same is true for …" with the given node names to a message. Without names, it returns the
 // message unchanged.
-func AppendAlsoTrueFor(text string, also []string) string {
+func AppendSameForNodesSentence(text string, also []string) string {
 	if len(also) == 0 {
 		return text
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 func TestOnce(t *testing.T) {
-	have := words.MergeNodeMessages([]words.NodeMessage{
+	have := words.MergeMessagesDifferingByNode([]words.NodeMessage{
 		{Node: "m1", Text: "m1: root@10.0.0.11: no route to host"},
 		{Node: "m2", Text: "m2: root@10.0.0.12: no route to host"},
 		{Node: "m3", Text: "m3: root@10.0.0.13: login refused"},

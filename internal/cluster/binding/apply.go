@@ -7,85 +7,85 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Kind is the type of an Event.
-type Kind string
+// EventKind is the type of an Event.
+type EventKind string
 
 // These events change the role of the copy on one host.
 const (
 	// ClaimedAsHome makes a host a home: the first one, that of an additional replica, or one that mounts the share.
-	ClaimedAsHome Kind = "claimed"
-	ScaledDown    Kind = "scaled down" // the service has fewer replicas than homes, and none on this host
-	Restored      Kind = "restored"    // a restore has filled the host's directory
-	Accepted      Kind = "accepted"    // an operator has approved the directory that the service uses
-	Redeployed    Kind = "redeployed"  // the service was removed with its data, and deployed again with this directory
-	Superseded    Kind = "superseded"  // another copy takes the place of this home
-	GivenUp       Kind = "given up"    // an operator has approved that the service runs without this home
-	Found         Kind = "found"       // the host has the recorded directory, or a new one with the same files
-	Lost          Kind = "lost"        // the home's directory is missing, or has other files
-	Used          Kind = "used"        // a task runs on a copy that is not a home
-	UsedCopy      Kind = "used copy"   // like Used, but the files may have been copied from the home by hand
-	Written       Kind = "written"     // the service has written to the copy between two observations
-	Changed       Kind = "changed"     // an unknown program has written to the copy
-	Abandoned     Kind = "abandoned"   // the service has left the copy without an operator's decision
-	SentBack      Kind = "sent back"   // an operator has moved the service from this copy back to its home
-	Dismissed     Kind = "dismissed"   // an approval or a restore has chosen another copy
-	Gone          Kind = "gone"        // the copy or its host no longer exists
+	ClaimedAsHome          EventKind = "claimed"
+	ScaledDown             EventKind = "scaled down" // the service has fewer replicas than homes, and none on this host
+	Restored               EventKind = "restored"    // a restore has filled the host's directory
+	AcceptedByOperator     EventKind = "accepted"    // an operator has approved the directory that the service uses
+	RedeployedWithNewData  EventKind = "redeployed"  // the service was removed with its data, and deployed again with this directory
+	HomeSuperseded         EventKind = "superseded"  // another copy takes the place of this home
+	HomeGivenUp            EventKind = "given up"    // an operator has approved that the service runs without this home
+	DirectoryFound         EventKind = "found"       // the host has the recorded directory, or a new one with the same files
+	DirectoryLost          EventKind = "lost"        // the home's directory is missing, or has other files
+	UsedOutsideHome        EventKind = "used"        // a task runs on a copy that is not a home
+	UsedPossibleManualCopy EventKind = "used copy"   // like Used, but the files may have been copied from the home by hand
+	WrittenByService       EventKind = "written"     // the service has written to the copy between two observations
+	ChangedByUnknownWriter EventKind = "changed"     // an unknown program has written to the copy
+	AbandonedByService     EventKind = "abandoned"   // the service has left the copy without an operator's decision
+	SentBackToHome         EventKind = "sent back"   // an operator has moved the service from this copy back to its home
+	OtherCopyChosen        EventKind = "dismissed"   // an approval or a restore has chosen another copy
+	CopyGone               EventKind = "gone"        // the copy or its host no longer exists
 )
 
 // These events change the binding as a whole.
 const (
-	WritesReviewed     Kind = "reviewed"  // all writes up to Event.At are accounted for
-	ServiceConfirmed   Kind = "confirmed" // the service created at Event.At was seen with the recorded directories
-	RestoresApplied    Kind = "followed"  // all restores up to Event.Restore are accounted for
-	SearchedForMirrors Kind = "surveyed"  // the hosts were first searched for copies that another program keeps
-	Mirrored           Kind = "mirrored"  // another program keeps copies of the directory
+	WritesReviewed         EventKind = "reviewed"  // all writes up to Event.At are accounted for
+	ServiceConfirmed       EventKind = "confirmed" // the service created at Event.At was seen with the recorded directories
+	RestoresApplied        EventKind = "followed"  // all restores up to Event.Restore are accounted for
+	SearchedForMirrors     EventKind = "surveyed"  // the hosts were first searched for copies that another program keeps
+	MirroredByOtherProgram EventKind = "mirrored"  // another program keeps copies of the directory
 )
 
 // Event is something that has happened to a copy or to a binding.
 type Event struct {
-	Kind      Kind
-	Host      state.HomeHost
-	Directory state.DirectoryIdentity // the directory of a host that becomes a home, if it is known
-	Fault     state.DirectoryFault    // set only for Lost
-	At        time.Time
-	Restore   string
+	Kind           EventKind
+	Host           state.HomeHost
+	Directory      state.DirectoryIdentity // the directory of a host that becomes a home, if it is known
+	DirectoryFault state.DirectoryFault    // set only for Lost
+	At             time.Time
+	RestoreID      string
 }
 
-// transition changes a copy with one of the roles in from to the role to. If from is nil, it applies to every role.
-type transition struct {
+// roleTransition changes a copy with one of the roles in from to the role to. If from is nil, it applies to every role.
+type roleTransition struct {
 	from []Role
 	to   Role
 }
 
-// transitions lists the role changes that each event causes. An event does not affect a copy whose role is not listed.
-var transitions = map[Kind][]transition{
-	ClaimedAsHome: {{nil, Home}},
-	Restored:      {{nil, Home}},
-	Accepted:      {{nil, Home}},
-	Redeployed:    {{nil, Home}},
-	ScaledDown:    {{[]Role{Home, Missing}, Spare}},
-	Superseded:    {{[]Role{Home, Missing}, Retired}},
-	GivenUp:       {{[]Role{Home, Missing}, Retired}},
-	Found:         {{[]Role{Home, Missing}, Home}},
-	Lost:          {{[]Role{Home, Missing}, Missing}},
-	Used: {
-		{[]Role{None, Spare, Retired, Visited}, Visited},
-		{[]Role{Moved}, Moved},
-		{[]Role{Unexplained}, Diverged},
+// roleTransitionsByEvent lists the role changes that each event causes. An event does not affect a copy whose role is not listed.
+var roleTransitionsByEvent = map[EventKind][]roleTransition{
+	ClaimedAsHome:         {{nil, Home}},
+	Restored:              {{nil, Home}},
+	AcceptedByOperator:    {{nil, Home}},
+	RedeployedWithNewData: {{nil, Home}},
+	ScaledDown:            {{[]Role{Home, Missing}, FormerReplicaHome}},
+	HomeSuperseded:        {{[]Role{Home, Missing}, WritesGivenUp}},
+	HomeGivenUp:           {{[]Role{Home, Missing}, WritesGivenUp}},
+	DirectoryFound:        {{[]Role{Home, Missing}, Home}},
+	DirectoryLost:         {{[]Role{Home, Missing}, Missing}},
+	UsedOutsideHome: {
+		{[]Role{None, FormerReplicaHome, WritesGivenUp, LastUsedOutsideHome}, LastUsedOutsideHome},
+		{[]Role{PossiblyMovedByHand}, PossiblyMovedByHand},
+		{[]Role{HasUnexplainedWrites}, Diverged},
 	},
-	UsedCopy:  {{[]Role{None, Spare, Retired, Visited, Moved, Unexplained}, Moved}},
-	Written:   {{[]Role{None, Retired, Unexplained}, Diverged}},
-	Changed:   {{[]Role{None, Retired}, Unexplained}},
-	Abandoned: {{[]Role{Visited, Moved}, Diverged}},
-	SentBack:  {{[]Role{None, Visited, Moved, Diverged}, Retired}},
-	Dismissed: {{[]Role{Visited, Moved, Diverged, Unexplained}, Retired}},
-	Gone:      {{[]Role{Spare, Visited, Moved, Diverged, Unexplained, Retired}, None}},
+	UsedPossibleManualCopy: {{[]Role{None, FormerReplicaHome, WritesGivenUp, LastUsedOutsideHome, PossiblyMovedByHand, HasUnexplainedWrites}, PossiblyMovedByHand}},
+	WrittenByService:       {{[]Role{None, WritesGivenUp, HasUnexplainedWrites}, Diverged}},
+	ChangedByUnknownWriter: {{[]Role{None, WritesGivenUp}, HasUnexplainedWrites}},
+	AbandonedByService:     {{[]Role{LastUsedOutsideHome, PossiblyMovedByHand}, Diverged}},
+	SentBackToHome:         {{[]Role{None, LastUsedOutsideHome, PossiblyMovedByHand, Diverged}, WritesGivenUp}},
+	OtherCopyChosen:        {{[]Role{LastUsedOutsideHome, PossiblyMovedByHand, Diverged, HasUnexplainedWrites}, WritesGivenUp}},
+	CopyGone:               {{[]Role{FormerReplicaHome, LastUsedOutsideHome, PossiblyMovedByHand, Diverged, HasUnexplainedWrites, WritesGivenUp}, None}},
 }
 
 // Apply returns the binding after an event.
 func (b Binding) Apply(e Event) Binding {
 	c := b.CopyOn(e.Host)
-	for _, t := range transitions[e.Kind] {
+	for _, t := range roleTransitionsByEvent[e.Kind] {
 		if t.from == nil || slices.Contains(t.from, c.Role) {
 			b = b.withCopy(c.withRole(e, t.to))
 		}
@@ -93,22 +93,22 @@ func (b Binding) Apply(e Event) Binding {
 	switch e.Kind {
 	case Restored:
 		b.NewDataCause, b.NewDataSince = "", time.Time{}
-	case Accepted, GivenUp:
+	case AcceptedByOperator, HomeGivenUp:
 		b.NewDataCause, b.NewDataSince = ByApproval, e.At
-	case Redeployed:
+	case RedeployedWithNewData:
 		b.NewDataCause, b.NewDataSince = ByRedeployment, e.At
-	case Used, UsedCopy:
+	case UsedOutsideHome, UsedPossibleManualCopy:
 		b.ServiceDefinedAt = e.At
 	case WritesReviewed:
 		b.WritesReviewedAt = e.At
 	case ServiceConfirmed:
 		b.ServiceCreatedAt = e.At
 	case RestoresApplied:
-		b.LastRestoreID = e.Restore
+		b.LastRestoreID = e.RestoreID
 	case SearchedForMirrors:
 		b.Writers = state.WrittenByService
-	case Mirrored:
-		b.Writers = state.WrittenBySeveral
+	case MirroredByOtherProgram:
+		b.Writers = state.WrittenByOtherPrograms
 	}
 	return b
 }
@@ -118,8 +118,8 @@ func (c Copy) withRole(e Event, role Role) Copy {
 	switch role {
 	case Home:
 		return Copy{Host: c.Host, Role: role, Directory: e.Directory}
-	case Missing, Spare:
-		return Copy{Host: c.Host, Role: role, Directory: c.Directory, Fault: e.Fault}
+	case Missing, FormerReplicaHome:
+		return Copy{Host: c.Host, Role: role, Directory: c.Directory, Fault: e.DirectoryFault}
 	}
 	return Copy{Host: c.Host, Role: role}
 }

@@ -52,10 +52,10 @@ func cells(line string) (list []string) {
 
 func TestEveryPairOfRoleAndEvent(t *testing.T) {
 	rows := strings.Split(strings.TrimSpace(expectedRoles), "\n")
-	roles, tested := cells(rows[0])[1:], map[Kind]bool{}
+	roles, tested := cells(rows[0])[1:], map[EventKind]bool{}
 	bystander := Copy{Host: w2, Role: Diverged}
 	for _, row := range rows[1:] {
-		kind := Kind(cells(row)[0])
+		kind := EventKind(cells(row)[0])
 		tested[kind] = true
 		for i, want := range cells(row)[1:] {
 			if want == "." {
@@ -71,7 +71,7 @@ func TestEveryPairOfRoleAndEvent(t *testing.T) {
 			}
 		}
 	}
-	for kind := range transitions {
+	for kind := range roleTransitionsByEvent {
 		if !tested[kind] {
 			t.Errorf("%q has no row", kind)
 		}
@@ -84,10 +84,10 @@ func TestOnlyAHomeOrASpareKeepsItsDirectory(t *testing.T) {
 		event Event
 		want  Copy
 	}{
-		{Event{Kind: Lost, Fault: state.DirectoryReplaced}, Copy{w1, Missing, oldDirectory, state.DirectoryReplaced}},
-		{Event{Kind: Found, Directory: newDirectory}, Copy{w1, Home, newDirectory, ""}},
-		{Event{Kind: ScaledDown}, Copy{w1, Spare, oldDirectory, ""}},
-		{Event{Kind: Superseded}, Copy{Host: w1, Role: Retired}},
+		{Event{Kind: DirectoryLost, DirectoryFault: state.DirectoryReplaced}, Copy{w1, Missing, oldDirectory, state.DirectoryReplaced}},
+		{Event{Kind: DirectoryFound, Directory: newDirectory}, Copy{w1, Home, newDirectory, ""}},
+		{Event{Kind: ScaledDown}, Copy{w1, FormerReplicaHome, oldDirectory, ""}},
+		{Event{Kind: HomeSuperseded}, Copy{Host: w1, Role: WritesGivenUp}},
 	} {
 		c.event.Host = w1
 		if diff := cmp.Diff(c.want, home.Apply(c.event).CopyOn(w1)); diff != "" {

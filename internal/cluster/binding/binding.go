@@ -14,24 +14,26 @@ type Role string
 // These are the roles of a copy. Visited, Moved, Diverged and Unexplained are conflicts: such a copy may have writes
 // that the home lacks.
 const (
-	None        Role = ""            // no copy is known on the host
-	Home        Role = "home"        // the copy holds the current data
-	Missing     Role = "missing"     // the host should have the current data, but has another directory or none
-	Spare       Role = "spare"       // the copy was the home of a replica that the service no longer has
-	Visited     Role = "visited"     // the service last ran on this copy; a constraint that excludes the host ends this
-	Moved       Role = "moved"       // like Visited, but the data may have been copied by hand; no constraint ends this
-	Diverged    Role = "diverged"    // the service wrote to the copy, and left it without an operator's decision
-	Unexplained Role = "unexplained" // the service or another program has changed the copy
-	Retired     Role = "retired"     // an operator has given up the writes to the copy
+	None                 Role = ""            // no copy is known on the host
+	Home                 Role = "home"        // the copy holds the current data
+	Missing              Role = "missing"     // the host should have the current data, but has another directory or none
+	FormerReplicaHome    Role = "spare"       // the copy was the home of a replica that the service no longer has
+	LastUsedOutsideHome  Role = "visited"     // the service last ran on this copy; a constraint that excludes the host ends this
+	PossiblyMovedByHand  Role = "moved"       // like Visited, but the data may have been copied by hand; no constraint ends this
+	Diverged             Role = "diverged"    // the service wrote to the copy, and left it without an operator's decision
+	HasUnexplainedWrites Role = "unexplained" // the service or another program has changed the copy
+	WritesGivenUp        Role = "retired"     // an operator has given up the writes to the copy
 )
 
 // IsHome reports whether the service's tasks belong on the copy's host.
 func (r Role) IsHome() bool { return r == Home || r == Missing }
 
 // IsConflict reports whether an operator has to choose between a copy with this role and the home.
-func (r Role) IsConflict() bool { return r.isLastUsedCopy() || r == Diverged || r == Unexplained }
+func (r Role) IsConflict() bool {
+	return r.isLastUsedCopy() || r == Diverged || r == HasUnexplainedWrites
+}
 
-func (r Role) isLastUsedCopy() bool { return r == Visited || r == Moved }
+func (r Role) isLastUsedCopy() bool { return r == LastUsedOutsideHome || r == PossiblyMovedByHand }
 
 // Copy is one host's directory for a service's data. Hosts that mount the same share have the same Directory.
 type Copy struct {
@@ -44,36 +46,36 @@ type Copy struct {
 	Fault state.DirectoryFault
 }
 
-// Cause is the reason why the data of a binding may differ from earlier backups without raising an alarm.
-type Cause string
+// NewDataCause is the reason why the data of a binding may differ from earlier backups without raising an alarm.
+type NewDataCause string
 
 // These are the causes. A binding has none at first, and none after a restore.
 const (
-	ByApproval     Cause = "approval"
-	ByRedeployment Cause = "redeployment"
+	ByApproval     NewDataCause = "approval"
+	ByRedeployment NewDataCause = "redeployment"
 )
 
 // Binding records which hosts have a copy of one service's volume or directory, and the role of each copy.
 type Binding struct {
-	Service, ID string
-	Copies      []Copy // at most one for each host
+	Service, SourceID string
+	Copies            []Copy // at most one for each host
 	// LastRestoreID has the form of a restore's ID. Only restores with a later ID still change the binding.
 	LastRestoreID string
-	NewDataCause  Cause
+	NewDataCause  NewDataCause
 	// NewDataSince is when NewDataCause took effect. It is zero if a backup already had the new data.
 	NewDataSince time.Time
 	// WritesReviewedAt is the time up to which writes to copies other than the homes are accounted for, or were given up.
 	WritesReviewedAt time.Time
 	// ServiceCreatedAt identifies the service that was last seen with the home's directories.
 	ServiceCreatedAt time.Time
-	// ServiceDefinedAt is the value that Service.DefinedAt had when the service was last seen on a host that is not its
+	// ServiceDefinedAt is the value that Service.CreatedOrRecoveredAt had when the service was last seen on a host that is not its
 	// home.
 	ServiceDefinedAt time.Time
 	Writers          state.DirectoryWriters
 }
 
-// IsShare reports whether any host has the current data on a network share.
-func (b Binding) IsShare() bool {
+// IsOnNetworkShare reports whether any host has the current data on a network share.
+func (b Binding) IsOnNetworkShare() bool {
 	return slices.ContainsFunc(b.Copies, func(c Copy) bool { return c.Directory.Share != "" })
 }
 

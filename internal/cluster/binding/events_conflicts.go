@@ -14,27 +14,27 @@ import (
 // mirrored. From then on only a container of the service that is newer than the review counts as proof.
 func (d *eventDeriver) detectWritesToOtherCopies() {
 	hasDirectory := func(n Node) bool { return n.Directory != nil }
-	isFirstObservation := !d.IsVolume && d.b.Writers == "" && slices.ContainsFunc(d.Nodes, hasDirectory)
+	isFirstObservation := !d.IsVolume && d.binding.Writers == "" && slices.ContainsFunc(d.Nodes, hasDirectory)
 	if isFirstObservation {
 		d.emit(Event{Kind: SearchedForMirrors})
 	}
 	// After a recovery without a record, a change since the last backup may be the service's.
 	isRecovered := d.Origin != nil && !d.Origin.LastBackupBeforeRecovery.IsZero()
 	for _, n := range d.nonHomeNodes(d.hasNoKnownWriter) {
-		role := d.b.CopyOn(n.Host).Role
-		isChanged := !d.b.WritesReviewedAt.IsZero() && n.ChangedAt.After(d.b.WritesReviewedAt)
+		role := d.binding.CopyOn(n.Host).Role
+		isChanged := !d.binding.WritesReviewedAt.IsZero() && n.LastWriteAt.After(d.binding.WritesReviewedAt)
 		isUnknownCopy := !isChanged && role == None
 		isMirrorsChange := isChanged && !isRecovered
-		isOfOtherProgram := n.HasLocalFiles && !n.HasRunService && (isUnknownCopy || isMirrorsChange)
+		isOfOtherProgram := n.HasLocalFiles && !n.HasServiceUsedCopy && (isUnknownCopy || isMirrorsChange)
 		switch {
-		case role == Spare, role.isLastUsedCopy(), role == Diverged:
+		case role == FormerReplicaHome, role.isLastUsedCopy(), role == Diverged:
 		case isFirstObservation && isOfOtherProgram:
-			d.emit(Event{Kind: Mirrored})
+			d.emit(Event{Kind: MirroredByOtherProgram})
 		case !isChanged:
-		case n.LastStartedAt.After(d.b.WritesReviewedAt), n.IsSentBackFrom, d.IsVolume && !n.MayBeUsedByOthers:
-			d.emit(Event{Kind: Written, Host: n.Host})
-		case !n.MayBeUsedByOthers && d.b.Writers != state.WrittenBySeveral:
-			d.emit(Event{Kind: Changed, Host: n.Host})
+		case n.NewestContainerCreatedAt.After(d.binding.WritesReviewedAt), n.IsNamedBySentBackLabel, d.IsVolume && !n.MayBeUsedByOthers:
+			d.emit(Event{Kind: WrittenByService, Host: n.Host})
+		case !n.MayBeUsedByOthers && d.binding.Writers != state.WrittenByOtherPrograms:
+			d.emit(Event{Kind: ChangedByUnknownWriter, Host: n.Host})
 		}
 	}
 }
@@ -42,29 +42,29 @@ func (d *eventDeriver) detectWritesToOtherCopies() {
 // hasNoKnownWriter reports whether no task, restore, move or other service accounts for writes to a host's copy.
 func (d *eventDeriver) hasNoKnownWriter(n Node) bool {
 	isRestored := slices.ContainsFunc(d.Restores, func(r Restore) bool { return r.Host == n.Host && d.isNewRestore(r) })
-	return !n.HasAssignedTask && !n.IsUsedByOthers && !isRestored && !d.IsMoving && !d.b.IsShare()
+	return !n.HasAssignedTask && !n.IsUsedByOthers && !isRestored && !d.IsMoving && !d.binding.IsOnNetworkShare()
 }
 
 // detectUseOfOtherCopies emits events for tasks that run on a copy that is not a home, and for copies that the service
 // has left without an operator's decision.
 func (d *eventDeriver) detectUseOfOtherCopies() {
-	otherHosts := d.nonHomeNodes(isAssigned)
-	hasGoneOn := len(otherHosts) > 0 || slices.ContainsFunc(d.Nodes, func(n Node) bool { return n.IsSentBackFrom })
+	otherHosts := d.nonHomeNodes(hasAssignedTask)
+	hasGoneOn := len(otherHosts) > 0 || slices.ContainsFunc(d.Nodes, func(n Node) bool { return n.IsNamedBySentBackLabel })
 	// A recreated service or a recovered swarm may get its constraints from a backup. That is not an operator's choice
 	// of a copy.
-	isRedefined := d.Service.DefinedAt.After(d.b.ServiceDefinedAt)
-	for _, c := range d.b.copiesWithRole(Role.isLastUsedCopy) {
+	isRedefined := d.Service.CreatedOrRecoveredAt.After(d.binding.ServiceDefinedAt)
+	for _, c := range d.binding.copiesWithRole(Role.isLastUsedCopy) {
 		n := d.node(c.Host)
-		isBackOnOlderData := c.Role == Moved && slices.ContainsFunc(d.Nodes, isAssigned)
+		isBackOnOlderData := c.Role == PossiblyMovedByHand && slices.ContainsFunc(d.Nodes, hasAssignedTask)
 		isNobodysChoice := hasGoneOn || isRedefined || isBackOnOlderData || !n.IsSwarmMember
-		if !n.HasAssignedTask && !n.IsSentBackFrom && isNobodysChoice {
-			d.emit(Event{Kind: Abandoned, Host: c.Host})
+		if !n.HasAssignedTask && !n.IsNamedBySentBackLabel && isNobodysChoice {
+			d.emit(Event{Kind: AbandonedByService, Host: c.Host})
 		}
 	}
 	for _, n := range otherHosts {
-		e := Event{Kind: Used, Host: n.Host, At: d.Service.DefinedAt}
+		e := Event{Kind: UsedOutsideHome, Host: n.Host, At: d.Service.CreatedOrRecoveredAt}
 		if len(otherHosts) == 1 && n.MayBeCopiedFromHome {
-			e.Kind = UsedCopy
+			e.Kind = UsedPossibleManualCopy
 		}
 		if n.HasRunningTask {
 			d.emit(e)
@@ -75,9 +75,9 @@ func (d *eventDeriver) detectUseOfOtherCopies() {
 // forgetGoneCopies drops the copies that are empty or whose host is no longer declared. It keeps homes, copies with a
 // task, and empty spares.
 func (d *eventDeriver) forgetGoneCopies() {
-	d.emitFor(Gone, lists.Filter(d.b.Copies, func(c Copy) bool {
+	d.emitFor(CopyGone, lists.Filter(d.binding.Copies, func(c Copy) bool {
 		n := d.node(c.Host)
-		isGone := !n.IsDeclared || n.HasNoCopy && c.Role != Spare
+		isGone := !n.IsDeclared || n.IsAbsentEmptyOrShared && c.Role != FormerReplicaHome
 		return isGone && !n.HasAssignedTask && !c.Role.IsHome()
 	}))
 }
@@ -87,14 +87,14 @@ func (d *eventDeriver) forgetGoneCopies() {
 func (d *eventDeriver) resolveConflictsIfSentHome() {
 	isOpen := func(c Copy) bool {
 		n := d.node(c.Host)
-		isExcluded := !n.MeetsConstraints || len(d.b.homeCopies()) != 1 // no constraint can keep each replica on its own home
-		return c.Role == Unexplained || !n.IsSentBackFrom && (c.Role != Visited || !isExcluded)
+		isExcluded := !n.MeetsConstraints || len(d.binding.homeCopies()) != 1 // no constraint can keep each replica on its own home
+		return c.Role == HasUnexplainedWrites || !n.IsNamedBySentBackLabel && (c.Role != LastUsedOutsideHome || !isExcluded)
 	}
-	if len(d.nonHomeNodes(isAssigned)) > 0 || slices.ContainsFunc(d.b.conflictingCopies(), isOpen) {
+	if len(d.nonHomeNodes(hasAssignedTask)) > 0 || slices.ContainsFunc(d.binding.conflictingCopies(), isOpen) {
 		return
 	}
-	d.emitFor(SentBack, d.b.conflictingCopies())
-	for _, n := range d.nonHomeNodes(func(n Node) bool { return n.IsSentBackFrom }) { // the label counts only once
-		d.emit(Event{Kind: SentBack, Host: n.Host})
+	d.emitFor(SentBackToHome, d.binding.conflictingCopies())
+	for _, n := range d.nonHomeNodes(func(n Node) bool { return n.IsNamedBySentBackLabel }) { // the label counts only once
+		d.emit(Event{Kind: SentBackToHome, Host: n.Host})
 	}
 }

@@ -16,51 +16,53 @@ const (
 	maxFirstStartTime  = 30 * time.Minute // includes pulling the image
 )
 
-// checkDirectories compares the directory that each home has now with the recorded one.
-func (d *eventDeriver) checkDirectories() {
+// checkHomeDirectories compares the directory that each home has now with the recorded one.
+func (d *eventDeriver) checkHomeDirectories() {
 	areConfirmed := true
-	for _, c := range d.b.homeCopies() {
+	for _, c := range d.binding.homeCopies() {
 		n := d.node(c.Host)
-		e := d.checkDirectory(c, n)
+		e := d.homeDirectoryEvent(c, n)
 		if d.isRedeployed && d.wasRedeployedWithNewData(c, n) {
-			e = Event{Kind: Redeployed, Directory: n.directoryIdentity(), At: d.Service.CreatedAt}
+			e = Event{Kind: RedeployedWithNewData, Directory: n.directoryIdentity(), At: d.Service.CreatedAtBySwarmClock}
 		}
 		if e.Host = c.Host; e.Kind != "" {
 			d.emit(e)
 		}
-		isRecorded := !n.directoryIdentity().IsZero() && n.directoryIdentity().Equal(d.b.CopyOn(c.Host).Directory)
+		isRecorded := !n.directoryIdentity().IsZero() && n.directoryIdentity().Equal(d.binding.CopyOn(c.Host).Directory)
 		areConfirmed = areConfirmed && (isRecorded || !n.IsDeclared || d.isIdleHostOfShare(n))
 	}
-	if areConfirmed && !d.Service.CreatedAt.Equal(d.b.ServiceCreatedAt) {
-		d.emit(Event{Kind: ServiceConfirmed, At: d.Service.CreatedAt})
+	if areConfirmed && !d.Service.CreatedAtBySwarmClock.Equal(d.binding.ServiceCreatedAt) {
+		d.emit(Event{Kind: ServiceConfirmed, At: d.Service.CreatedAtBySwarmClock})
 	}
 }
 
 // isIdleHostOfShare reports whether the data is on a network share and the host has no task, so that it does not need
 // the data yet.
-func (d *eventDeriver) isIdleHostOfShare(n Node) bool { return d.b.IsShare() && !n.HasAssignedTask }
+func (d *eventDeriver) isIdleHostOfShare(n Node) bool {
+	return d.binding.IsOnNetworkShare() && !n.HasAssignedTask
+}
 
-// checkDirectory compares a home's directory with the recorded one, and returns the resulting event. The event's Kind
+// homeDirectoryEvent compares a home's directory with the recorded one, and returns the resulting event. The event's Kind
 // is "" if nothing is known to have happened.
-func (d *eventDeriver) checkDirectory(c Copy, n Node) Event {
+func (d *eventDeriver) homeDirectoryEvent(c Copy, n Node) Event {
 	now, wasShare := n.directoryIdentity(), c.Directory.Share != ""
 	switch {
 	case d.isIdleHostOfShare(n):
-		return lostOrFoundEvent(c, wasShare && n.HasLocalFiles && n.HasRunService, state.DirectoryNotMounted)
-	case n.IsDirectoryAbsent && d.b.IsShare(): // a task creates its volume, and a directory below a mounted share is no fault
-		return lostOrFoundEvent(c, wasShare && !d.IsVolume && n.IsOnOwnDisk, state.DirectoryNotMounted)
+		return lostOrFoundEvent(c, wasShare && n.HasLocalFiles && n.HasServiceUsedCopy, state.DirectoryNotMounted)
+	case n.IsDirectoryAbsent && d.binding.IsOnNetworkShare(): // a task creates its volume, and a directory below a mounted share is no fault
+		return lostOrFoundEvent(c, wasShare && !d.IsVolume && n.WouldCreateOnLocalDisk, state.DirectoryNotMounted)
 	case n.IsDirectoryAbsent: // otherwise a task is about to create the directory, or to fail
 		return lostOrFoundEvent(c, d.Service.ExpectsNoTask && n.BackedUpFiles == state.Absent, state.DirectoryRemoved)
 	case n.Directory == nil:
 		return Event{}
 	case wasShare && !n.isOnShare(): // even with the backed-up files, since the mount may have hidden an older copy
-		return Event{Kind: Lost, Fault: state.DirectoryNotMounted}
+		return Event{Kind: DirectoryLost, DirectoryFault: state.DirectoryNotMounted}
 	case now.IsZero(): // missing files prove no loss, since the application may have deleted them
 		return Event{}
 	case now.Equal(c.Directory):
 		return lostOrFoundEvent(c, false, "")
 	}
-	return d.checkReplacedDirectory(c, n)
+	return d.replacedDirectoryEvent(c, n)
 }
 
 // lostOrFoundEvent returns Lost if isLost is true. Otherwise it returns Found for a Missing copy, and no event for any
@@ -68,43 +70,43 @@ func (d *eventDeriver) checkDirectory(c Copy, n Node) Event {
 func lostOrFoundEvent(c Copy, isLost bool, fault state.DirectoryFault) Event {
 	switch {
 	case isLost:
-		return Event{Kind: Lost, Fault: fault}
+		return Event{Kind: DirectoryLost, DirectoryFault: fault}
 	case c.Role == Missing:
-		return Event{Kind: Found, Directory: c.Directory}
+		return Event{Kind: DirectoryFound, Directory: c.Directory}
 	}
 	return Event{}
 }
 
-// checkReplacedDirectory returns the event for a home whose directory is not the recorded one: Found if it has the
+// replacedDirectoryEvent returns the event for a home whose directory is not the recorded one: Found if it has the
 // expected files, Lost if it lacks them, and no event if that is unknown.
-func (d *eventDeriver) checkReplacedDirectory(c Copy, n Node) Event {
+func (d *eventDeriver) replacedDirectoryEvent(c Copy, n Node) Event {
 	hasFiles, fault := n.BackedUpFiles, state.DirectoryReplaced
 	switch {
-	case d.b.IsShare() && !n.isOnShare(): // only the share's server has its files on a local disk
+	case d.binding.IsOnNetworkShare() && !n.isOnShare(): // only the share's server has its files on a local disk
 		fault = state.DirectoryNotMounted
-	case d.isFirstDirectory(c, n) && n.AreBackupsUnlisted:
+	case d.hasNoEarlierDirectory(c, n) && n.AreBackupsUnlisted:
 		hasFiles = state.Unknown
-	case d.isFirstDirectory(c, n):
+	case d.hasNoEarlierDirectory(c, n):
 		hasFiles = state.Present
 	case hasFiles == state.Present:
-		hasFiles, fault = d.filesInRecreatedVolume(c, n), state.DirectoryRecreated
+		hasFiles, fault = d.filePresenceInRecreatedVolume(c, n), state.DirectoryRecreated
 	}
 	return map[state.Presence]Event{
-		state.Present: {Kind: Found, Directory: n.directoryIdentity()},
-		state.Absent:  {Kind: Lost, Fault: fault},
+		state.Present: {Kind: DirectoryFound, Directory: n.directoryIdentity()},
+		state.Absent:  {Kind: DirectoryLost, DirectoryFault: fault},
 	}[hasFiles]
 }
 
-// isFirstDirectory reports whether a home has no recorded directory, and no backup shows that it had an earlier one.
-func (d *eventDeriver) isFirstDirectory(c Copy, n Node) bool {
+// hasNoEarlierDirectory reports whether a home has no recorded directory, and no backup shows that it had an earlier one.
+func (d *eventDeriver) hasNoEarlierDirectory(c Copy, n Node) bool {
 	isNewerThanBackup := !n.BackedUpAt.IsZero() && n.BackedUpAt.Before(n.DirectoryCreatedAt)
-	isBackupGivenUp := d.b.NewDataCause == ByApproval || d.b.NewDataSince.After(n.BackedUpAt)
+	isBackupGivenUp := d.binding.NewDataCause == ByApproval || d.binding.NewDataSince.After(n.BackedUpAt)
 	return c.Role == Home && c.Directory.IsZero() && (!isNewerThanBackup || isBackupGivenUp)
 }
 
-// filesInRecreatedVolume returns Absent if a recreated volume may have lost files that no backup contains. New files in
+// filePresenceInRecreatedVolume returns Absent if a recreated volume may have lost files that no backup contains. New files in
 // the volume show that the service writes to it. A later backup has only those files, so it does not end the alarm.
-func (d *eventDeriver) filesInRecreatedVolume(c Copy, n Node) state.Presence {
+func (d *eventDeriver) filePresenceInRecreatedVolume(c Copy, n Node) state.Presence {
 	files := n.Directory.Files
 	switch {
 	case c.Fault == state.DirectoryRecreated:
@@ -118,18 +120,18 @@ func (d *eventDeriver) filesInRecreatedVolume(c Copy, n Node) state.Presence {
 	return state.Present
 }
 
-// wasServiceRecreated reports whether the service was created after its data was last confirmed or backed up, and no
+// wasRecreatedWithoutOpenAlarm reports whether the service was created after its data was last confirmed or backed up, and no
 // alarm about the data is open.
-func (d *eventDeriver) wasServiceRecreated() bool {
-	since := cmp.Or(d.b.ServiceCreatedAt, d.BackedUpAt)
-	hasOpenAlarm := d.HasReportedLoss || d.b.hasCopyWithRole(Missing) || len(d.b.conflictingCopies()) > 0
-	return !since.IsZero() && d.Service.CreatedAt.After(since) && !hasOpenAlarm
+func (d *eventDeriver) wasRecreatedWithoutOpenAlarm() bool {
+	since := cmp.Or(d.binding.ServiceCreatedAt, d.LastGoodBackupAt)
+	hasOpenAlarm := d.HasReportedLoss || d.binding.hasCopyWithRole(Missing) || len(d.binding.conflictingCopies()) > 0
+	return !since.IsZero() && d.Service.CreatedAtBySwarmClock.After(since) && !hasOpenAlarm
 }
 
 // wasCreatedWithService reports whether a directory is known to have been created with the service. An older one may
 // have replaced the data under the former service.
 func (d *eventDeriver) wasCreatedWithService(n Node) bool {
-	at := d.Service.DeployedAt
+	at := d.Service.CreatedAtByLocalClock
 	return n.DirectoryCreatedAt.After(at.Add(-maxPreparationTime)) && n.DirectoryCreatedAt.Before(at.Add(maxFirstStartTime))
 }
 
@@ -139,7 +141,7 @@ func (d *eventDeriver) wasRedeployedWithNewData(c Copy, n Node) bool {
 	if !d.wasCreatedWithService(n) || n.directoryIdentity().Equal(c.Directory) {
 		return false
 	}
-	if d.isFirstDirectory(c, n) || d.b.IsShare() {
+	if d.hasNoEarlierDirectory(c, n) || d.binding.IsOnNetworkShare() {
 		return false
 	}
 	isNewVolume := d.IsVolume && n.Directory.Files != nil && !n.Directory.Files.IsCopied
@@ -149,10 +151,10 @@ func (d *eventDeriver) wasRedeployedWithNewData(c Copy, n Node) bool {
 // deriveRedeploymentEvents gives a new home to a service that was removed with its data, and deployed again on other
 // nodes.
 func (d *eventDeriver) deriveRedeploymentEvents() {
-	deployedOn, unused := d.nonHomeNodes(isRunning), d.homesWithoutTask()
+	deployedOn, unused := d.nonHomeNodes(hasRunningTask), d.homesWithoutTask()
 	if holders := lists.Filter(d.Nodes, d.wasCreatedWithService); d.IsVolume && len(holders) == 1 {
 		// The service may run nowhere, as after a crash.
-		deployedOn = lists.AppendNew(deployedOn, d.nonHomeNodes(d.wasCreatedWithService)...)
+		deployedOn = lists.AppendIfAbsent(deployedOn, d.nonHomeNodes(d.wasCreatedWithService)...)
 	}
 	mayHaveData := func(c Copy) bool { return !d.node(c.Host).IsDirectoryAbsent }
 	hasMoved := len(deployedOn) > 0 && lists.Count(deployedOn, d.wasCreatedWithService) == len(deployedOn)
@@ -162,8 +164,8 @@ func (d *eventDeriver) deriveRedeploymentEvents() {
 	if len(unused) == 0 || slices.ContainsFunc(unused, mayHaveData) {
 		return
 	}
-	d.emitFor(Superseded, unused)
+	d.emitFor(HomeSuperseded, unused)
 	for _, n := range deployedOn {
-		d.emit(Event{Kind: Redeployed, Host: n.Host, Directory: n.directoryIdentity(), At: d.Service.CreatedAt})
+		d.emit(Event{Kind: RedeployedWithNewData, Host: n.Host, Directory: n.directoryIdentity(), At: d.Service.CreatedAtBySwarmClock})
 	}
 }

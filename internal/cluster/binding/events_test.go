@@ -30,8 +30,8 @@ func after(b Binding, o Observation) Binding {
 }
 
 func TestNothingChangesWithoutEvidence(t *testing.T) {
-	for _, role := range []Role{Spare, Moved, Diverged, Unexplained, Retired} {
-		b := atHome().Apply(Event{Kind: Lost, Host: w1, Fault: state.DirectoryReplaced}).withCopy(Copy{Host: w2, Role: role})
+	for _, role := range []Role{FormerReplicaHome, PossiblyMovedByHand, Diverged, HasUnexplainedWrites, WritesGivenUp} {
+		b := atHome().Apply(Event{Kind: DirectoryLost, Host: w1, DirectoryFault: state.DirectoryReplaced}).withCopy(Copy{Host: w2, Role: role})
 		o := Observation{Nodes: []Node{{Host: w1, IsDeclared: true}, {Host: w2, IsDeclared: true, IsSwarmMember: true}}}
 		if events := DeriveEvents(b, o); len(events) > 0 {
 			t.Errorf("%s: hosts that were not observed cause %+v", role, events)
@@ -73,11 +73,11 @@ func TestARestoreOnAnUnobservedHostKeepsItsShare(t *testing.T) {
 }
 
 func TestAnUpgradeRaisesNoAlarmForAMirror(t *testing.T) {
-	mirror := Node{Host: w2, IsDeclared: true, HasLocalFiles: true, ChangedAt: noon.Add(-time.Minute)}
+	mirror := Node{Host: w2, IsDeclared: true, HasLocalFiles: true, LastWriteAt: noon.Add(-time.Minute)}
 	visited := mirror
-	visited.HasRunService, visited.LastStartedAt = true, noon.Add(-2*time.Minute)
+	visited.HasServiceUsedCopy, visited.NewestContainerCreatedAt = true, noon.Add(-2*time.Minute)
 	reviewed := visited
-	reviewed.LastStartedAt = noon.Add(-2 * time.Hour)
+	reviewed.NewestContainerCreatedAt = noon.Add(-2 * time.Hour)
 	for name, c := range map[string]struct {
 		writers state.DirectoryWriters
 		other   Node
@@ -85,9 +85,9 @@ func TestAnUpgradeRaisesNoAlarmForAMirror(t *testing.T) {
 	}{
 		"an older release has recorded the home":  {"", mirror, None},
 		"but a container shows a failover":        {"", visited, Diverged},
-		"this release has seen no mirror":         {state.WrittenByService, mirror, Unexplained},
-		"a container counts also beside a mirror": {state.WrittenBySeveral, visited, Diverged},
-		"but not one from before the last review": {state.WrittenBySeveral, reviewed, None},
+		"this release has seen no mirror":         {state.WrittenByService, mirror, HasUnexplainedWrites},
+		"a container counts also beside a mirror": {state.WrittenByOtherPrograms, visited, Diverged},
+		"but not one from before the last review": {state.WrittenByOtherPrograms, reviewed, None},
 	} {
 		b := atHome()
 		b.Writers = c.writers
@@ -123,7 +123,7 @@ func TestADirectoryThatAShareHasHiddenIsNoHome(t *testing.T) {
 }
 
 func TestLeavingTheSwarmEndsNoConflict(t *testing.T) {
-	b := atHome().withCopy(Copy{Host: w2, Role: Visited})
+	b := atHome().withCopy(Copy{Host: w2, Role: LastUsedOutsideHome})
 	o := Observation{Nodes: []Node{running(w1, oldDirectory), {Host: w2, IsDeclared: true, HasLocalFiles: true}}}
 	if role := after(b, o).CopyOn(w2).Role; role != Diverged {
 		t.Errorf("the copy is %q", role)
@@ -133,10 +133,10 @@ func TestLeavingTheSwarmEndsNoConflict(t *testing.T) {
 func TestOnlyAnApprovalMarksADirectoryAsMirrored(t *testing.T) {
 	nodes := []Node{running(w1, oldDirectory), {Host: w2, IsDeclared: true, HasLocalFiles: true}}
 	for want, o := range map[state.DirectoryWriters]Observation{
-		state.WrittenBySeveral: {Nodes: nodes, IsApproved: true},
-		state.WrittenByService: {Nodes: nodes, Restores: []Restore{{ID: "1", Host: w1, Directory: oldDirectory}}},
+		state.WrittenByOtherPrograms: {Nodes: nodes, IsUsedCopyApproved: true},
+		state.WrittenByService:       {Nodes: nodes, Restores: []Restore{{ID: "1", Host: w1, Directory: oldDirectory}}},
 	} {
-		if b := after(atHome().withCopy(Copy{Host: w2, Role: Unexplained}), o); b.Writers != want || b.CopyOn(w2).Role != Retired {
+		if b := after(atHome().withCopy(Copy{Host: w2, Role: HasUnexplainedWrites}), o); b.Writers != want || b.CopyOn(w2).Role != WritesGivenUp {
 			t.Errorf("want the writers %q: %+v", want, b)
 		}
 	}
@@ -149,13 +149,13 @@ func TestOnlyAPersonsConstraintSendsAServiceHome(t *testing.T) {
 		isAllowed bool
 		want      Role
 	}{
-		"a new constraint excludes the node":       {seenAt, false, Retired},
-		"the swarm has brought the service back":   {seenAt, true, Visited},
+		"a new constraint excludes the node":       {seenAt, false, WritesGivenUp},
+		"the swarm has brought the service back":   {seenAt, true, LastUsedOutsideHome},
 		"the constraint has come from an old spec": {noon, false, Diverged},
 	} {
-		b := atHome().Apply(Event{Kind: Used, Host: w2, At: seenAt})
+		b := atHome().Apply(Event{Kind: UsedOutsideHome, Host: w2, At: seenAt})
 		other := Node{Host: w2, IsDeclared: true, IsSwarmMember: true, MeetsConstraints: c.isAllowed, HasLocalFiles: true}
-		o := Observation{Service: Service{DefinedAt: c.definedAt}, Nodes: []Node{running(w1, oldDirectory), other}}
+		o := Observation{Service: ServiceFacts{CreatedOrRecoveredAt: c.definedAt}, Nodes: []Node{running(w1, oldDirectory), other}}
 		if got := after(b, o).CopyOn(w2).Role; got != c.want {
 			t.Errorf("%s: the copy is %q, want %q", name, got, c.want)
 		}

@@ -12,40 +12,40 @@ import (
 type Observation struct {
 	At       time.Time
 	IsVolume bool
-	Service  Service
+	Service  ServiceFacts
 	// Nodes are the hosts that have a copy, a task or a restore of the data, and those that the binding names.
 	Nodes    []Node
 	Restores []Restore // the oldest first
 	// Origin is the place of data that has no binding yet. It is nil otherwise.
-	Origin *Origin
-	// IsApproved reports that an operator has approved RQ188, and so accepted the copy that the service uses.
-	IsApproved bool
-	// IsMoving reports that a move to other nodes is in progress, and IsMoveReturning that it is being rolled back.
-	IsMoving, IsMoveReturning bool
-	// BackedUpAt is the time of the newest good backup of the data, from any host. It is set only if the service may
+	Origin *InitialLocation
+	// IsUsedCopyApproved reports that an operator has approved RQ188, and so accepted the copy that the service uses.
+	IsUsedCopyApproved bool
+	// IsMoving reports that a move to other nodes is in progress, and IsMoveRollingBack that it is being rolled back.
+	IsMoving, IsMoveRollingBack bool
+	// LastGoodBackupAt is the time of the newest good backup of the data, from any host. It is set only if the service may
 	// have been created again.
-	BackedUpAt time.Time
+	LastGoodBackupAt time.Time
 	// HasReportedLoss reports that the newest backup is suspect, or that a restore expects data that it could not
 	// check. It is set only if the service may have been created again.
 	HasReportedLoss bool
 }
 
-// Service holds the observed facts about the service that uses the data.
-type Service struct {
+// ServiceFacts holds the observed facts about the service that uses the data.
+type ServiceFacts struct {
 	IsRemoved bool
-	// CreatedAt is the service's creation time by the swarm's clock, and DeployedAt is the same moment by this
+	// CreatedAtBySwarmClock is the service's creation time by the swarm's clock, and CreatedAtByLocalClock is the same moment by this
 	// machine's.
-	CreatedAt, DeployedAt time.Time
-	// DefinedAt is the later of the service's creation and the swarm's last recovery. Both replace its constraints.
-	DefinedAt time.Time
-	IsGlobal  bool
+	CreatedAtBySwarmClock, CreatedAtByLocalClock time.Time
+	// CreatedOrRecoveredAt is the later of the service's creation and the swarm's last recovery. Both replace its constraints.
+	CreatedOrRecoveredAt time.Time
+	IsGlobal             bool
 	// ExpectsNoTask reports that the swarm is not about to start a task: the service has 0 replicas, or is between two
 	// runs.
 	ExpectsNoTask bool
 	// HasPlacedTask reports that a task of the service is assigned to a node.
 	HasPlacedTask bool
-	// RunningReplicas is the number of the service's tasks if all of them run, and otherwise 0.
-	RunningReplicas int
+	// TaskCountIfAllRunning is the number of the service's tasks if all of them run, and otherwise 0.
+	TaskCountIfAllRunning int
 	// HasAllReplicas reports that the service has as many tasks as replicas.
 	HasAllReplicas bool
 }
@@ -53,9 +53,9 @@ type Service struct {
 // Node holds the observed facts about a service's volume or directory on one host.
 type Node struct {
 	Host state.HomeHost
-	// IsDeclared reports that the host has a node block. IsGone reports that it has none, and is not a working node of
+	// IsDeclared reports that the host has a node block. IsUndeclaredAndDown reports that it has none, and is not a working node of
 	// the swarm.
-	IsDeclared, IsGone bool
+	IsDeclared, IsUndeclaredAndDown bool
 	// HasAssignedTask reports that the host has a task that mounts the data, and HasRunningTask that the task runs.
 	HasAssignedTask, HasRunningTask bool
 	// HasRunningContainer reports that a container of the service runs on the data. It is also true while a task is
@@ -63,29 +63,29 @@ type Node struct {
 	HasRunningContainer bool
 	// IsSwarmMember reports that the swarm lists the host, and MeetsConstraints that it fulfils the service's constraints.
 	IsSwarmMember, MeetsConstraints bool
-	// IsSentBackFrom reports that the service's state.SentBackLabel names the host: an operator has moved the service
+	// IsNamedBySentBackLabel reports that the service's state.ReturnedToDataNodeLabel names the host: an operator has moved the service
 	// from this host back to its home.
-	IsSentBackFrom bool
+	IsNamedBySentBackLabel bool
 
-	// IsDirectoryAbsent reports that the directory is seen not to exist, and HasNoCopy that it is absent, empty or on a
+	// IsDirectoryAbsent reports that the directory is seen not to exist, and IsSeenWithoutFiles that it is absent, empty or on a
 	// share.
-	IsDirectoryAbsent, HasNoCopy bool
+	IsDirectoryAbsent, IsAbsentEmptyOrShared bool
 	// HasLocalFiles reports that the directory is seen to have files on the host's own disks.
 	HasLocalFiles bool
-	// IsOnOwnDisk reports that a missing directory would be created on the host's own disks.
-	IsOnOwnDisk bool
+	// WouldCreateOnLocalDisk reports that a missing directory would be created on the host's own disks.
+	WouldCreateOnLocalDisk bool
 	// Directory is nil if none was observed. IsDirectoryUnanswered reports that the host was asked about the directory
 	// and gave no answer.
 	Directory             *state.LocalDirectory
 	IsDirectoryUnanswered bool
-	// DirectoryCreatedAt is the directory's birth time, and ChangedAt its last write. They are zero if they are not known.
-	DirectoryCreatedAt, ChangedAt time.Time
+	// DirectoryCreatedAt is the directory's birth time, and LastWriteAt its last write. They are zero if they are not known.
+	DirectoryCreatedAt, LastWriteAt time.Time
 
-	// HasRunService reports that a running or stopped container shows that the service has used the data on this host.
-	HasRunService bool
-	// LastStartedAt is when the service's newest container on this copy was created. It is the time of the observation
+	// HasServiceUsedCopy reports that a running or stopped container shows that the service has used the data on this host.
+	HasServiceUsedCopy bool
+	// NewestContainerCreatedAt is when the service's newest container on this copy was created. It is the time of the observation
 	// if that is not known.
-	LastStartedAt time.Time
+	NewestContainerCreatedAt time.Time
 	// IsUsedByOthers reports that the copy is another service's home, or that another container runs on it.
 	IsUsedByOthers bool
 	// MayBeUsedByOthers reports that another service, or a stopped container of anything else, mounts the same name, or
@@ -102,23 +102,23 @@ type Node struct {
 type Comparison struct {
 	// BackedUpFiles reports whether the directory has most of the files that were backed up before it was created.
 	BackedUpFiles state.Presence
-	// IsBackedUp reports that the directory has the files of the host's newest good backup, and BackedUpAt is the time
+	// MatchesLastGoodBackup reports that the directory has the files of the host's newest good backup, and BackedUpAt is the time
 	// of that backup.
-	IsBackedUp bool
-	BackedUpAt time.Time
+	MatchesLastGoodBackup bool
+	BackedUpAt            time.Time
 	// AreBackupsUnlisted reports that the only backups may be in a repository that can't be listed.
 	AreBackupsUnlisted bool
 	// HadNoBackedUpFiles reports that the data should be backed up, but no backup had any of its files when the
 	// directory was created.
 	HadNoBackedUpFiles bool
-	// HasFilesOfHome reports that the directory is on a share, and has most of the backed-up files of a home on a local
+	// IsShareWithHomeFiles reports that the directory is on a share, and has most of the backed-up files of a home on a local
 	// disk.
-	HasFilesOfHome bool
+	IsShareWithHomeFiles bool
 	// MayBeCopiedFromHome reports that somebody may have copied the directory from the home after the last write to the
 	// home.
 	MayBeCopiedFromHome bool
-	// IsHomeUnused reports that all homes are empty, and that no backup shows that they ever had files.
-	IsHomeUnused bool
+	// HaveHomesNeverHadFiles reports that all homes are empty, and that no backup shows that they ever had files.
+	HaveHomesNeverHadFiles bool
 }
 
 // Restore is a finished restore of the data on one host.
@@ -132,14 +132,14 @@ type Restore struct {
 	IsOfHomeCopy bool
 	// ReplacedNodes are the names of the nodes whose copy was restored, or that the host has replaced.
 	ReplacedNodes []string
-	// IsUnfinished reports that this restore or an earlier one has yet to bring the data to another host.
-	IsUnfinished bool
+	// IsPendingOnOtherHost reports that this restore or an earlier one has yet to bring the data to another host.
+	IsPendingOnOtherHost bool
 	// IsBeforeRecovery reports that the swarm was recovered after the restore.
 	IsBeforeRecovery bool
 }
 
-// Origin is the location of data that has no binding yet, according to the backups, a pending check or the tasks.
-type Origin struct {
+// InitialLocation is the location of data that has no binding yet, according to the backups, a pending check or the tasks.
+type InitialLocation struct {
 	Copies []Copy // Directory is set only for a network share
 	// LastRestoreID has the form of a restore's ID. Copies already reflects the restores up to that ID.
 	LastRestoreID string
@@ -165,5 +165,5 @@ func (n Node) directoryIdentity() state.DirectoryIdentity {
 
 func (n Node) isOnShare() bool { return n.directoryIdentity().Share != "" }
 
-func isAssigned(n Node) bool { return n.HasAssignedTask }
-func isRunning(n Node) bool  { return n.HasRunningTask }
+func hasAssignedTask(n Node) bool { return n.HasAssignedTask }
+func hasRunningTask(n Node) bool  { return n.HasRunningTask }

@@ -8,26 +8,26 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Record returns the stored form of a binding, with the faults of its verdict. Older releases read and update all its
-// fields except Roles, DefinedAt and Writers.
-func (b Binding) Record(v Verdict) state.DataHome {
-	h := state.DataHome{Service: b.Service, ID: b.ID, Since: b.LastRestoreID, ServiceCreatedAt: b.ServiceCreatedAt,
+// ToRecord returns the stored form of a binding, with the faults of its verdict. Older releases read and update all its
+// fields except Roles, CreatedOrRecoveredAt and Writers.
+func (b Binding) ToRecord(v Verdict) state.DataHome {
+	h := state.DataHome{Service: b.Service, ID: b.SourceID, Since: b.LastRestoreID, ServiceCreatedAt: b.ServiceCreatedAt,
 		ReviewedAt: b.WritesReviewedAt, Writers: b.Writers, IsAccepted: b.NewDataCause == ByApproval,
-		IsUndecided: len(b.conflictingCopies()) > 0, IsMovedByHand: b.hasCopyWithRole(Moved),
-		HasUnseenWrites: b.hasCopyWithRole(Diverged, Unexplained)}
+		IsUndecided: len(b.conflictingCopies()) > 0, IsMovedByHand: b.hasCopyWithRole(PossiblyMovedByHand),
+		HasUnseenWrites: b.hasCopyWithRole(Diverged, HasUnexplainedWrites)}
 	if h.IsAccepted {
 		h.AcceptedAt = b.NewDataSince
 	} else {
 		h.RenewedAt = b.NewDataSince
 	}
-	if b.hasCopyWithRole(Visited, Moved) {
+	if b.hasCopyWithRole(LastUsedOutsideHome, PossiblyMovedByHand) {
 		h.DefinedAt = b.ServiceDefinedAt
 	}
-	if !b.IsShare() {
+	if !b.IsOnNetworkShare() {
 		h.Hosts = b.HomeHosts()
-		h.Spares = hostsOf(b.copiesWithRole(func(r Role) bool { return r == Spare }))
+		h.Spares = hostsOf(b.copiesWithRole(func(r Role) bool { return r == FormerReplicaHome }))
 	}
-	for _, role := range []Role{Visited, Moved, Diverged, Unexplained, Retired} { // the copy that was last used is first
+	for _, role := range []Role{LastUsedOutsideHome, PossiblyMovedByHand, Diverged, HasUnexplainedWrites, WritesGivenUp} { // the copy that was last used is first
 		h.Others = append(h.Others, hostsOf(b.copiesWithRole(func(r Role) bool { return r == role }))...)
 	}
 	for _, c := range b.conflictingCopies() {
@@ -48,7 +48,7 @@ func (b Binding) Record(v Verdict) state.DataHome {
 // FromRecord converts a stored record, written by any release, to a binding. For a network share, the record has only
 // the names of the hosts.
 func FromRecord(h state.DataHome) Binding {
-	b := Binding{Service: h.Service, ID: h.ID, LastRestoreID: h.Since, WritesReviewedAt: h.ReviewedAt,
+	b := Binding{Service: h.Service, SourceID: h.ID, LastRestoreID: h.Since, WritesReviewedAt: h.ReviewedAt,
 		ServiceCreatedAt: h.ServiceCreatedAt, ServiceDefinedAt: h.DefinedAt, Writers: h.Writers}
 	switch {
 	case h.RenewedAt.After(h.AcceptedAt):
@@ -64,7 +64,7 @@ func FromRecord(h state.DataHome) Binding {
 		d := lists.Find(h.Directories, func(d state.HomeDirectory) bool { return d.Node == host.Name })
 		c := Copy{Host: host, Role: Home, Directory: d.Identity, Fault: d.Fault}
 		if slices.Contains(h.Spares, host) {
-			c.Role = Spare
+			c.Role = FormerReplicaHome
 		} else if d.Fault.IsCertain() && d.Fault != state.DirectoryMountedLate {
 			c.Role = Missing
 		}
@@ -84,7 +84,7 @@ func FromRecord(h state.DataHome) Binding {
 func storedCopy(h state.DataHome, host state.HomeHost) Copy {
 	role := Role(lists.Find(h.Roles, func(r state.HomeRole) bool { return r.Node == host.Name }).Role)
 	if !role.IsConflict() {
-		role = Retired
+		role = WritesGivenUp
 	}
 	return Copy{Host: host, Role: role}
 }
@@ -97,22 +97,22 @@ func (b Binding) rolesAgreeWithStoredFlags(h state.DataHome) bool {
 	}
 	isFirstInConflict := len(b.Copies) > 0 && b.Copies[0].Role.IsConflict()
 	return isFirstInConflict &&
-		h.HasUnseenWrites == b.hasCopyWithRole(Diverged, Unexplained) &&
-		h.IsMovedByHand == b.hasCopyWithRole(Moved)
+		h.HasUnseenWrites == b.hasCopyWithRole(Diverged, HasUnexplainedWrites) &&
+		h.IsMovedByHand == b.hasCopyWithRole(PossiblyMovedByHand)
 }
 
 // copiesFromStoredFlags derives the roles of the copies that are not homes from the flags that an older release has
 // stored. Such a release lists the copy that was last used first.
 func copiesFromStoredFlags(h state.DataHome) (copies []Copy) {
 	for i, host := range h.Others {
-		role := Visited
+		role := LastUsedOutsideHome
 		switch {
 		case h.HasUnseenWrites:
 			role = Diverged
 		case !h.IsUndecided, i > 0:
-			role = Retired
+			role = WritesGivenUp
 		case h.IsMovedByHand:
-			role = Moved
+			role = PossiblyMovedByHand
 		}
 		copies = append(copies, Copy{Host: host, Role: role})
 	}

@@ -27,26 +27,26 @@ func TestRecordsOfOlderReleases(t *testing.T) {
 		want   map[string]Role
 	}{
 		"at home":       {onW1, map[string]Role{"w1": Home}},
-		"former homes":  {onW1 + others + `,"is_accepted":true`, map[string]Role{"w1": Home, "w2": Retired, "w3": Retired}},
-		"away":          {onW1 + others + `,"is_undecided":true`, map[string]Role{"w1": Home, "w2": Visited, "w3": Retired}},
-		"moved by hand": {onW1 + others + `,"is_undecided":true,"is_moved_by_hand":true`, map[string]Role{"w1": Home, "w2": Moved, "w3": Retired}},
+		"former homes":  {onW1 + others + `,"is_accepted":true`, map[string]Role{"w1": Home, "w2": WritesGivenUp, "w3": WritesGivenUp}},
+		"away":          {onW1 + others + `,"is_undecided":true`, map[string]Role{"w1": Home, "w2": LastUsedOutsideHome, "w3": WritesGivenUp}},
+		"moved by hand": {onW1 + others + `,"is_undecided":true,"is_moved_by_hand":true`, map[string]Role{"w1": Home, "w2": PossiblyMovedByHand, "w3": WritesGivenUp}},
 		"unseen writes": {onW1 + others + `,"is_undecided":true,"has_unseen_writes":true`, map[string]Role{"w1": Home, "w2": Diverged, "w3": Diverged}},
-		"a spare":       {onW1 + `,"spares":[{"name":"w2","node_id":"2"}]`, map[string]Role{"w1": Home, "w2": Spare}},
+		"a spare":       {onW1 + `,"spares":[{"name":"w2","node_id":"2"}]`, map[string]Role{"w1": Home, "w2": FormerReplicaHome}},
 		"replaced":      {onW1 + `,"directories":[{"node":"w1","identity":{"inode":"1"},"fault":"replaced"}]`, map[string]Role{"w1": Missing}},
 		"mounted late":  {onW1 + `,"directories":[{"node":"w1","identity":{"inode":"1"},"fault":"mounted_late"}]`, map[string]Role{"w1": Home}},
 		"a share": {`"hosts":null,"directories":[{"node":"w1","identity":{"share":"nfs nas:/x"}},{"node":"w2","fault":"not_mounted"}]`,
 			map[string]Role{"w1": Home, "w2": Missing}},
 
-		"its schedule has left the roles alone": {onW1 + others + storedRoles + `,"is_undecided":true`, map[string]Role{"w1": Home, "w2": Visited, "w3": Visited}},
+		"its schedule has left the roles alone": {onW1 + others + storedRoles + `,"is_undecided":true`, map[string]Role{"w1": Home, "w2": LastUsedOutsideHome, "w3": LastUsedOutsideHome}},
 		"its schedule has seen another visit": {onW1 + others + `,"roles":[{"node":"w3","role":"visited"}],"is_undecided":true`,
-			map[string]Role{"w1": Home, "w2": Visited, "w3": Retired}},
+			map[string]Role{"w1": Home, "w2": LastUsedOutsideHome, "w3": WritesGivenUp}},
 		"its schedule has seen a copy made by hand": {onW1 + others + storedRoles + `,"is_undecided":true,"is_moved_by_hand":true`,
-			map[string]Role{"w1": Home, "w2": Moved, "w3": Retired}},
-		"its schedule has ended the alarm": {onW1 + others + storedRoles, map[string]Role{"w1": Home, "w2": Retired, "w3": Retired}},
+			map[string]Role{"w1": Home, "w2": PossiblyMovedByHand, "w3": WritesGivenUp}},
+		"its schedule has ended the alarm": {onW1 + others + storedRoles, map[string]Role{"w1": Home, "w2": WritesGivenUp, "w3": WritesGivenUp}},
 		"its schedule has found unseen writes": {onW1 + others + storedRoles + `,"is_undecided":true,"has_unseen_writes":true`,
 			map[string]Role{"w1": Home, "w2": Diverged, "w3": Diverged}},
 		"a release that knows of no unseen writes has ended the alarm": {
-			onW1 + others + `,"roles":[{"node":"w2","role":"diverged"}],"has_unseen_writes":true`, map[string]Role{"w1": Home, "w2": Diverged, "w3": Retired}},
+			onW1 + others + `,"roles":[{"node":"w2","role":"diverged"}],"has_unseen_writes":true`, map[string]Role{"w1": Home, "w2": Diverged, "w3": WritesGivenUp}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var record state.DataHome
@@ -57,7 +57,7 @@ func TestRecordsOfOlderReleases(t *testing.T) {
 			if diff := cmp.Diff(c.want, rolesOf(b)); diff != "" {
 				t.Error(diff)
 			}
-			stored := b.Record(Verdict{FaultyDirectories: record.Faults()})
+			stored := b.ToRecord(Verdict{FaultyDirectories: record.Faults()})
 			if diff := cmp.Diff(record.Hosts, stored.Hosts) + cmp.Diff(record.Directories, stored.Directories); diff != "" {
 				t.Errorf("an older release would find other homes: %s", diff)
 			}
@@ -69,12 +69,12 @@ func TestRecordsOfOlderReleases(t *testing.T) {
 }
 
 func TestABindingSurvivesItsRecord(t *testing.T) {
-	for _, role := range []Role{Spare, Visited, Moved, Diverged, Unexplained, Retired} {
-		for _, cause := range []Cause{ByApproval, ByRedeployment} {
-			b := Binding{Service: "db", ID: "directory./srv/db", LastRestoreID: "20260105T100000Z", NewDataCause: cause, NewDataSince: noon,
-				WritesReviewedAt: noon, ServiceCreatedAt: noon.Add(-time.Hour), ServiceDefinedAt: noon, Writers: state.WrittenBySeveral,
-				Copies: []Copy{{w1, Missing, oldDirectory, state.DirectoryRecreated}, {Host: w2, Role: role}, {Host: w3, Role: Retired}}}
-			if diff := cmp.Diff(b, FromRecord(b.Record(Verdict{}))); diff != "" {
+	for _, role := range []Role{FormerReplicaHome, LastUsedOutsideHome, PossiblyMovedByHand, Diverged, HasUnexplainedWrites, WritesGivenUp} {
+		for _, cause := range []NewDataCause{ByApproval, ByRedeployment} {
+			b := Binding{Service: "db", SourceID: "directory./srv/db", LastRestoreID: "20260105T100000Z", NewDataCause: cause, NewDataSince: noon,
+				WritesReviewedAt: noon, ServiceCreatedAt: noon.Add(-time.Hour), ServiceDefinedAt: noon, Writers: state.WrittenByOtherPrograms,
+				Copies: []Copy{{w1, Missing, oldDirectory, state.DirectoryRecreated}, {Host: w2, Role: role}, {Host: w3, Role: WritesGivenUp}}}
+			if diff := cmp.Diff(b, FromRecord(b.ToRecord(Verdict{}))); diff != "" {
 				t.Errorf("%s, %s: %s", role, cause, diff)
 			}
 		}

@@ -29,9 +29,9 @@ func (v Verdict) NeedsApproval() bool {
 	return slices.ContainsFunc(v.ConflictingCopies, func(c Copy) bool { return !c.Role.isLastUsedCopy() })
 }
 
-// MayBeMirrored reports whether the only conflicts are changes that another program may have made.
-func (v Verdict) MayBeMirrored() bool {
-	isExplained := func(c Copy) bool { return c.Role != Unexplained }
+// HasOnlyPossibleMirrorConflicts reports whether the only conflicts are changes that another program may have made.
+func (v Verdict) HasOnlyPossibleMirrorConflicts() bool {
+	isExplained := func(c Copy) bool { return c.Role != HasUnexplainedWrites }
 	return len(v.ConflictingCopies) > 0 && !slices.ContainsFunc(v.ConflictingCopies, isExplained)
 }
 
@@ -59,7 +59,7 @@ func (b Binding) Verdict(o Observation) (v Verdict) {
 		v.StartHosts = v.ConflictingHosts()
 	}
 	v.StartsOutsideHome = len(v.StartHosts) > 0
-	if !v.StartsOutsideHome && !b.IsShare() {
+	if !v.StartsOutsideHome && !b.IsOnNetworkShare() {
 		v.StartHosts = hostsOf(homes)
 	}
 	return v
@@ -67,7 +67,7 @@ func (b Binding) Verdict(o Observation) (v Verdict) {
 
 // homeDirectoryFault returns what is wrong with the directory of a home, or "".
 func (b Binding) homeDirectoryFault(c Copy, n Node) state.DirectoryFault {
-	isMissingOnly := n.IsDirectoryAbsent || b.IsShare() && !n.HasAssignedTask
+	isMissingOnly := n.IsDirectoryAbsent || b.IsOnNetworkShare() && !n.HasAssignedTask
 	switch {
 	case !n.IsDeclared, isMissingOnly && c.Role == Home: // a lost host has an alarm of its own
 		return ""

@@ -22,7 +22,7 @@ func TestBackupsMarkedAsDamagedStillServe(t *testing.T) {
 		s := NewSelector(Input{Now: now, Repositories: []*state.Repository{{Backups: []state.Backup{b}}}}, nil)
 		for withDamaged, want := range map[bool]bool{false: c.isLatest, true: c.isLastResort} {
 			s.AcceptsDamaged = withDamaged
-			if got := s.Select(func(*state.Backup) bool { return true }).Latest != nil; got != want {
+			if got := s.SelectLatest(func(*state.Backup) bool { return true }).Latest != nil; got != want {
 				t.Errorf("%s, with damaged ones %v: chosen %v", name, withDamaged, got)
 			}
 		}

@@ -22,30 +22,30 @@ type Candidate struct {
 // BackupPredicate is a predicate that reports whether a backup holds what a command needs.
 type BackupPredicate func(*state.Backup) bool
 
-// CopyQualityTests are the tests for a backup's copy of a data source, from the strictest to the weakest: the copy is good, is
+// CopyTestsStrictestFirst are the tests for a backup's copy of a data source, from the strictest to the weakest: the copy is good, is
 // not empty, or exists.
-var CopyQualityTests = []func(b *state.Backup, source string) bool{
+var CopyTestsStrictestFirst = []func(b *state.Backup, source string) bool{
 	(*state.Backup).HoldsWhole, (*state.Backup).HoldsAny, (*state.Backup).Holds,
 }
 
-// UnusableReason returns why a backup can't be chosen as "latest" and has to be named by its ID, or "" if it can be chosen.
-func UnusableReason(b *state.Backup, now time.Time) string {
+// ReasonUnusableAsLatest returns why a backup can't be chosen as "latest" and has to be named by its ID, or "" if it can be chosen.
+func ReasonUnusableAsLatest(b *state.Backup, now time.Time) string {
 	switch {
 	case b.Problem != nil:
 		return b.Problem.Text
 	case b.Verified == "":
 		return "it was never verified"
-	case len(b.Suspect) > 0 && !isSalvageable(b) && !b.IsSuspectOnlyForSources():
+	case len(b.Suspect) > 0 && !hasOnlyRecoverableDamage(b) && !b.IsSuspectOnlyForSources():
 		return "it is suspect: " + strings.TrimSuffix(strings.ReplaceAll(strings.Join(b.Suspect, "; "), ".; ", "; "), ".")
-	case b.TakenAt.After(now.Add(MaxSkew)):
+	case b.TakenAt.After(now.Add(MaxClockSkew)):
 		return "it is dated " + words.Time(b.TakenAt) + ", which is in the future"
 	}
 	return ""
 }
 
-// isSalvageable reports whether a backup is suspect only for damage that a restore may work around. An incremental
+// hasOnlyRecoverableDamage reports whether a backup is suspect only for damage that a restore may work around. An incremental
 // backup loses single files at most, and a plan reads its swarm state before it relies on that.
-func isSalvageable(b *state.Backup) bool {
+func hasOnlyRecoverableDamage(b *state.Backup) bool {
 	return len(b.Suspect) == 1 && b.StoredDamaged() && slices.ContainsFunc(b.Stored, state.StoredObject.InRestic)
 }
 
@@ -56,20 +56,20 @@ type Selector struct {
 	// AcceptsDamaged also accepts backups whose only fault is that they are marked as damaged. It is for a recovery that
 	// has no other backup.
 	AcceptsDamaged bool
-	// AcceptsPartial selects which backups of only some applications are accepted. If it is nil, none is.
-	AcceptsPartial BackupPredicate
-	// AcceptsAfterRestore selects which of the backups that were made right after a restore are accepted. If it is nil, all
+	// PartialBackupFilter selects which backups of only some applications are accepted. If it is nil, none is.
+	PartialBackupFilter BackupPredicate
+	// PostRestoreBackupFilter selects which of the backups that were made right after a restore are accepted. If it is nil, all
 	// are.
-	AcceptsAfterRestore BackupPredicate
-	// Before excludes the backups that were taken at or after this time, unless it is zero.
-	Before time.Time
+	PostRestoreBackupFilter BackupPredicate
+	// TakenBefore excludes the backups that were taken at or after this time, unless it is zero.
+	TakenBefore time.Time
 
-	now           time.Time
-	epochs        Lineage
-	backups       []Candidate
-	epochSortKeys map[string]string // the sort key of each epoch, by the epoch's name
-	branches      []map[string]bool // the branches that no later epoch has replaced, the likeliest first
-	liveBranch    map[string]bool   // the epochs on the branch of the running swarm, or nil
+	now                time.Time
+	epochs             Lineage
+	backups            []Candidate
+	epochSortKeys      map[string]string // the sort key of each epoch, by the epoch's name
+	unreplacedBranches []map[string]bool // the branches that no later epoch has replaced, the likeliest first
+	runningSwarmEpochs map[string]bool   // the epochs on the branch of the running swarm, or nil
 }
 
 // NewSelector returns the selector for a swarm's backups. live is the running swarm, or nil if none answers or none was
@@ -94,25 +94,25 @@ func NewSelector(in Input, live *state.Swarm) Selector {
 		for _, name := range names {
 			isReplaced := func(later string) bool { return l.replaces(later, name) }
 			if l[name].hasDeclaredHost == declared && !l.anyEpoch(isReplaced) {
-				s.branches = append(s.branches, l.epochsOnBranch(name))
+				s.unreplacedBranches = append(s.unreplacedBranches, l.epochsOnBranch(name))
 			}
 		}
 	}
-	if len(s.branches) == 0 {
-		s.branches = append(s.branches, l.epochsOnBranch(""))
+	if len(s.unreplacedBranches) == 0 {
+		s.unreplacedBranches = append(s.unreplacedBranches, l.epochsOnBranch(""))
 	}
 	if live != nil {
-		return s.InEpoch(live.Epoch, live.ParentEpoch)
+		return s.WithRunningEpoch(live.Epoch, live.ParentEpoch)
 	}
 	return s
 }
 
-// InEpoch returns a selector that treats the given epoch as that of the running swarm, for example the epoch of a certain
+// WithRunningEpoch returns a selector that treats the given epoch as that of the running swarm, for example the epoch of a certain
 // backup.
-func (s Selector) InEpoch(epoch, parent string) Selector {
+func (s Selector) WithRunningEpoch(epoch, parent string) Selector {
 	l := maps.Clone(s.epochs)
 	l.AddObservedHost(epoch, parent, "", false)
-	s.liveBranch = l.epochsOnBranch(epoch)
+	s.runningSwarmEpochs = l.epochsOnBranch(epoch)
 	return s
 }
 
@@ -133,8 +133,8 @@ type Choice struct {
 	OnOtherBranches []Candidate
 	// NewerSkipped are the newer backups that were passed over, newest first. If Latest is nil, it lists all backups.
 	NewerSkipped []Candidate
-	// Unread is a backup in NewerSkipped whose manifest can't be read from any repository now, so it may be the latest.
-	Unread *Candidate
+	// NewerUnreadable is a backup in NewerSkipped whose manifest can't be read from any repository now, so it may be the latest.
+	NewerUnreadable *Candidate
 }
 
 // IsAmbiguous reports whether several branches have backups, so that the operator has to name one.
@@ -155,24 +155,24 @@ func (c Choice) DescribeAmbiguity() string {
 		which + words.List(list)
 }
 
-// Select returns the newest usable backup that the first want accepts, else the second, and so on. The running swarm
+// SelectLatest returns the newest usable backup that the first want accepts, else the second, and so on. The running swarm
 // decides between branches. It never overrules a result that the backups give by themselves, because a command that
 // queries no host has given that result. The choice is ambiguous in that case.
-func (s Selector) Select(wants ...BackupPredicate) Choice {
+func (s Selector) SelectLatest(wants ...BackupPredicate) Choice {
 	var c Choice
 	var answers []*Candidate
-	for _, branch := range s.branches {
-		answers = lists.AppendNew(answers, s.newestMatching(s.isOnBranchFunc(branch), wants))
+	for _, branch := range s.unreplacedBranches {
+		answers = lists.AppendIfAbsent(answers, s.newestMatching(s.isOnBranchFunc(branch), wants))
 	}
 	isAgreed := len(answers) == 1
-	if s.liveBranch != nil {
-		answers = lists.AppendNew([]*Candidate{s.newestMatching(s.isOnBranchFunc(s.liveBranch), wants)}, answers...)
+	if s.runningSwarmEpochs != nil {
+		answers = lists.AppendIfAbsent([]*Candidate{s.newestMatching(s.isOnBranchFunc(s.runningSwarmEpochs), wants)}, answers...)
 	}
-	if liveDecides := s.liveBranch != nil && !isAgreed; liveDecides || len(answers) == 1 {
+	if liveDecides := s.runningSwarmEpochs != nil && !isAgreed; liveDecides || len(answers) == 1 {
 		c.Latest = answers[0]
 	}
 	for _, a := range answers {
-		if a != nil && a != c.Latest && (c.Latest == nil || !s.liveBranch[a.Backup.Epoch]) {
+		if a != nil && a != c.Latest && (c.Latest == nil || !s.runningSwarmEpochs[a.Backup.Epoch]) {
 			c.OnOtherBranches = append(c.OnOtherBranches, *a)
 		}
 	}
@@ -189,7 +189,7 @@ func (s Selector) Select(wants ...BackupPredicate) Choice {
 	}
 	slices.SortStableFunc(c.NewerSkipped, func(a, b Candidate) int { return b.Backup.TakenAt.Compare(a.Backup.TakenAt) })
 	if at := slices.IndexFunc(c.NewerSkipped, s.isManifestUnreadable); at >= 0 {
-		c.Unread = &c.NewerSkipped[at]
+		c.NewerUnreadable = &c.NewerSkipped[at]
 	}
 	return c
 }
@@ -197,16 +197,16 @@ func (s Selector) Select(wants ...BackupPredicate) Choice {
 // NewestOnLikeliestBranch returns the newest usable backup on the running swarm's branch, or else on the likeliest
 // branch, or nil. Unlike Select it is never ambiguous, so it is meant for reports and advice.
 func (s Selector) NewestOnLikeliestBranch(wants ...BackupPredicate) *Candidate {
-	if s.liveBranch != nil {
-		return s.newestMatching(s.isOnBranchFunc(s.liveBranch), wants)
+	if s.runningSwarmEpochs != nil {
+		return s.newestMatching(s.isOnBranchFunc(s.runningSwarmEpochs), wants)
 	}
-	return s.newestMatching(s.isOnBranchFunc(s.branches[0]), wants)
+	return s.newestMatching(s.isOnBranchFunc(s.unreplacedBranches[0]), wants)
 }
 
-// WithPartial returns a selector that also accepts backups of only some applications. It is for choosing single
+// AcceptingPartialBackups returns a selector that also accepts backups of only some applications. It is for choosing single
 // sources.
-func (s Selector) WithPartial() Selector {
-	s.AcceptsPartial = func(*state.Backup) bool { return true }
+func (s Selector) AcceptingPartialBackups() Selector {
+	s.PartialBackupFilter = func(*state.Backup) bool { return true }
 	return s
 }
 
@@ -216,12 +216,12 @@ func (s Selector) isEligible(b *state.Backup) bool {
 		return false
 	case b.IsUndo(): // it holds the state that somebody has rolled back
 		return false
-	case b.AfterRestore != nil && s.AcceptsAfterRestore != nil && !s.AcceptsAfterRestore(b):
+	case b.AfterRestore != nil && s.PostRestoreBackupFilter != nil && !s.PostRestoreBackupFilter(b):
 		return false
-	case b.IsPartial() && (s.AcceptsPartial == nil || !s.AcceptsPartial(b)):
+	case b.IsPartial() && (s.PartialBackupFilter == nil || !s.PartialBackupFilter(b)):
 		return false
 	}
-	return s.Before.IsZero() || b.Taken().Before(s.Before)
+	return s.TakenBefore.IsZero() || b.Taken().Before(s.TakenBefore)
 }
 
 func (s Selector) isUsable(b *state.Backup) bool {
@@ -229,7 +229,7 @@ func (s Selector) isUsable(b *state.Backup) bool {
 		unmarked := *b
 		unmarked.Suspect, b = nil, &unmarked
 	}
-	return UnusableReason(b, s.now) == ""
+	return ReasonUnusableAsLatest(b, s.now) == ""
 }
 
 func (s Selector) isManifestUnreadable(c Candidate) bool {
@@ -248,7 +248,7 @@ func (s Selector) isOnBranchFunc(branch map[string]bool) BackupPredicate {
 // isOfConcurrentEpochFunc returns a predicate that accepts the regular backups that an earlier epoch made after the
 // epoch of other had begun.
 func (s Selector) isOfConcurrentEpochFunc(other *state.Backup) BackupPredicate {
-	since := EpochStart(other.Epoch).Add(MaxSkew)
+	since := EpochStart(other.Epoch).Add(MaxClockSkew)
 	return func(b *state.Backup) bool {
 		isOfEarlierEpoch := s.epochSortKeys[b.Epoch] < s.epochSortKeys[other.Epoch]
 		return b.Kind == state.KindRegular && isOfEarlierEpoch && b.TakenAt.After(since)

@@ -10,11 +10,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// MaxSkew is how far the clocks of hosts may differ (safety rule 25), and MaxOperatorSkew how far those of two operators
+// MaxClockSkew is how far the clocks of hosts may differ (safety rule 25), and MaxOperatorClockSkew how far those of two operators
 // may.
 const (
-	MaxSkew         = 5 * time.Minute
-	MaxOperatorSkew = 24 * time.Hour
+	MaxClockSkew         = 5 * time.Minute
+	MaxOperatorClockSkew = 24 * time.Hour
 )
 
 // EpochStart returns the time at which an epoch's recovery was planned, which it parses from the epoch's name. It returns
@@ -27,20 +27,20 @@ func EpochStart(id string) time.Time {
 
 // Input holds what the repositories and the configuration show of a swarm. It can be built without querying a host.
 type Input struct {
-	Cluster, SwarmID string
-	Repositories     []*state.Repository       // if several hold the same backup, the first is used
-	IsDeclared       func(address string) bool // reports whether a node block has the address; may be nil
-	Now              time.Time                 // if set, backups dated later don't extend an epoch
+	Cluster, SwarmID  string
+	Repositories      []*state.Repository       // if several hold the same backup, the first is used
+	IsDeclaredAddress func(address string) bool // reports whether a node block has the address; may be nil
+	Now               time.Time                 // if set, backups dated later don't extend an epoch
 }
 
 // Epoch describes the period of a swarm between two recoveries.
 type Epoch struct {
-	SeenIn          string    // the name of a host that is in the epoch, or else "backup ID"
-	LogHolders      []string  // the managers whose raft logs belong to the epoch
-	HasObservedHost bool      // an observed host is in the epoch
-	LastBackupAt    time.Time // the time of the epoch's newest backup, not counting safety copies
+	SeenInHostOrBackup  string    // the name of a host that is in the epoch, or else "backup ID"
+	ManagersWithRaftLog []string  // the managers whose raft logs belong to the epoch
+	HasObservedHost     bool      // an observed host is in the epoch
+	LastBackupAt        time.Time // the time of the epoch's newest backup, not counting safety copies
 
-	parent           string
+	parentName       string
 	managerAddresses []string // the addresses of the epoch's managers
 	hasDeclaredHost  bool     // the configuration declares one of the epoch's hosts
 }
@@ -64,18 +64,18 @@ func New(in Input) Lineage {
 }
 
 func (e Epoch) withBackup(b *state.Backup, in Input) Epoch {
-	if e.SeenIn == "" {
-		e.SeenIn = "backup " + b.ID
+	if e.SeenInHostOrBackup == "" {
+		e.SeenInHostOrBackup = "backup " + b.ID
 	}
-	e.parent = cmp.Or(e.parent, b.ParentEpoch, b.Raft.ParentEpoch)
-	isFuture := !in.Now.IsZero() && b.TakenAt.After(in.Now.Add(MaxSkew))
+	e.parentName = cmp.Or(e.parentName, b.ParentEpoch, b.Raft.ParentEpoch)
+	isFuture := !in.Now.IsZero() && b.TakenAt.After(in.Now.Add(MaxClockSkew))
 	if b.Kind != state.KindSafety && !isFuture && b.TakenAt.After(e.LastBackupAt) {
 		e.LastBackupAt = b.TakenAt
 	}
 	add := func(address string) {
 		if address = state.HostOf(address); address != "" && !slices.Contains(e.managerAddresses, address) {
 			e.managerAddresses = append(e.managerAddresses, address)
-			e.hasDeclaredHost = e.hasDeclaredHost || (in.IsDeclared != nil && in.IsDeclared(address))
+			e.hasDeclaredHost = e.hasDeclaredHost || (in.IsDeclaredAddress != nil && in.IsDeclaredAddress(address))
 		}
 	}
 	add(b.Address)
@@ -89,33 +89,33 @@ func (e Epoch) withBackup(b *state.Backup, in Input) Epoch {
 func (l Lineage) AddObservedHost(name, parent, host string, holds bool) {
 	e := l[name]
 	if !e.HasObservedHost {
-		e.SeenIn = host
+		e.SeenInHostOrBackup = host
 	}
 	if holds {
-		e.LogHolders = append(e.LogHolders, host)
+		e.ManagersWithRaftLog = append(e.ManagersWithRaftLog, host)
 	}
 	e.HasObservedHost, e.hasDeclaredHost = true, true
-	e.parent = cmp.Or(parent, e.parent)
+	e.parentName = cmp.Or(parent, e.parentName)
 	l[name] = e
 }
 
 // Ancestors returns the epochs from which the named epoch is known to descend, its parent first.
 func (l Lineage) Ancestors(name string) (list []string) {
-	for e, known := l[name]; known && name != "" && !slices.Contains(list, e.parent); e, known = l[name] {
-		name = e.parent
+	for e, known := l[name]; known && name != "" && !slices.Contains(list, e.parentName); e, known = l[name] {
+		name = e.parentName
 		list = append(list, name)
 	}
 	return list
 }
 
-// NewestEpochs returns the epochs that no other epoch follows. Only their raft logs may survive a recovery. An epoch in which
+// EpochsWithoutSuccessor returns the epochs that no other epoch follows. Only their raft logs may survive a recovery. An epoch in which
 // a host is observed follows the first epoch even if the epochs between them are unknown. If only backups show such an
 // epoch, an operator has to decide.
-func (l Lineage) NewestEpochs() []string {
+func (l Lineage) EpochsWithoutSuccessor() []string {
 	followed := map[string]bool{}
 	for name, e := range l {
 		if name != "" {
-			followed[e.parent] = true
+			followed[e.parentName] = true
 			followed[""] = followed[""] || e.HasObservedHost
 		}
 	}
@@ -124,16 +124,16 @@ func (l Lineage) NewestEpochs() []string {
 	// began, and the later one has continued.
 	return slices.DeleteFunc(slices.Clone(ends), func(name string) bool {
 		return !l[name].HasObservedHost && slices.ContainsFunc(ends, func(later string) bool {
-			since := EpochStart(later).Add(MaxOperatorSkew)
+			since := EpochStart(later).Add(MaxOperatorClockSkew)
 			wentOn := l[later].HasObservedHost || l[later].LastBackupAt.After(since)
 			return later > name && wentOn && !l[name].LastBackupAt.After(since)
 		})
 	})
 }
 
-// IsOutlivedBy reports whether no host is in the epoch name, and the epoch by made backups long after the last one of name.
-func (l Lineage) IsOutlivedBy(name, by string) bool {
-	return !l[name].HasObservedHost && l[by].LastBackupAt.After(l[name].LastBackupAt.Add(MaxOperatorSkew))
+// IsHostlessAndOutlivedBy reports whether no host is in the epoch name, and the epoch by made backups long after the last one of name.
+func (l Lineage) IsHostlessAndOutlivedBy(name, by string) bool {
+	return !l[name].HasObservedHost && l[by].LastBackupAt.After(l[name].LastBackupAt.Add(MaxOperatorClockSkew))
 }
 
 // sortKey returns a key that sorts epochs by age. An epoch's name begins with a time, but the key sorts it after its
@@ -166,14 +166,14 @@ func (l Lineage) replaces(later, earlier string) bool {
 		return false
 	}
 	elsewhere := l.ranOnUndeclaredHosts(later, earlier)
-	margin := MaxSkew
+	margin := MaxClockSkew
 	if elsewhere && l[earlier].hasDeclaredHost {
 		return false
 	}
 	if !elsewhere && slices.Contains(l.Ancestors(later), earlier) {
-		margin = MaxOperatorSkew // this looks like an ordinary recovery, so a short overlap is due to a wrong clock
+		margin = MaxOperatorClockSkew // this looks like an ordinary recovery, so a short overlap is due to a wrong clock
 	}
-	return !l[earlier].LastBackupAt.After(EpochStart(later).Add(margin)) || l.IsOutlivedBy(earlier, later)
+	return !l[earlier].LastBackupAt.After(EpochStart(later).Add(margin)) || l.IsHostlessAndOutlivedBy(earlier, later)
 }
 
 // anyEpoch reports whether the condition holds for any epoch.

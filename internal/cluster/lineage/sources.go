@@ -7,10 +7,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// ForSources returns a selector for single sources, which may come from a backup of only some applications, or from one
+// ForSingleSources returns a selector for single sources, which may come from a backup of only some applications, or from one
 // whose swarm state is suspect. It presents the latter as a usable backup that contains only its good copies.
-func (s Selector) ForSources() Selector {
-	all := s.WithPartial()
+func (s Selector) ForSingleSources() Selector {
+	all := s.AcceptingPartialBackups()
 	s = all
 	s.backups = slices.Clone(all.backups)
 	for i, c := range all.backups {
@@ -39,21 +39,21 @@ func (s Selector) isGoodCopyInSuspectBackup(b *state.Backup, d state.BackupData)
 	if !b.IsSourceUnaffectedBySuspicion(d.ID()) || !b.HoldsWhole(d.ID()) {
 		return false
 	}
-	last := s.InEpoch(b.Epoch, b.ParentEpoch).NewestOnLikeliestBranch(func(o *state.Backup) bool {
+	last := s.WithRunningEpoch(b.Epoch, b.ParentEpoch).NewestOnLikeliestBranch(func(o *state.Backup) bool {
 		return o.TakenAt.Before(b.TakenAt) && o.Holds(d.ID())
 	})
 	return last == nil || d.Shared || d.SamePlace(last.Backup.Source(d.ID()))
 }
 
-// BackupsAfter returns the backups on the swarm's branch that are newer than the given one, newest first. They may be partial
+// NewerBackupsOnBranch returns the backups on the swarm's branch that are newer than the given one, newest first. They may be partial
 // or unusable.
-func (s Selector) BackupsAfter(than *state.Backup) []Candidate {
-	branch := s.liveBranch
+func (s Selector) NewerBackupsOnBranch(than *state.Backup) []Candidate {
+	branch := s.runningSwarmEpochs
 	if branch == nil {
-		branch = s.branches[0]
+		branch = s.unreplacedBranches[0]
 	}
-	s = s.WithPartial()
-	s.AcceptsAfterRestore = nil
+	s = s.AcceptingPartialBackups()
+	s.PostRestoreBackupFilter = nil
 	later := lists.Filter(s.backups, func(c Candidate) bool {
 		if !s.isEligible(c.Backup) || !s.isOnBranchFunc(branch)(c.Backup) {
 			return false

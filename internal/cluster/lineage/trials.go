@@ -17,9 +17,9 @@ func (l Lineage) RanOnOtherHosts(name string, isHere func(address string) bool) 
 	return !l[name].HasObservedHost && len(l[name].managerAddresses) > 0 && !slices.ContainsFunc(l[name].managerAddresses, isHere)
 }
 
-// WithoutTrials returns the lineage without the epochs of trial restores. Such an epoch ran on undeclared hosts, while
+// WithoutTrialRestores returns the lineage without the epochs of trial restores. Such an epoch ran on undeclared hosts, while
 // an earlier epoch on declared hosts kept making backups.
-func (l Lineage) WithoutTrials() Lineage {
+func (l Lineage) WithoutTrialRestores() Lineage {
 	own := maps.Clone(l)
 	for name := range l {
 		isAncestor := l.anyEpoch(func(o string) bool { return l[o].hasDeclaredHost && slices.Contains(l.Ancestors(o), name) })
@@ -27,7 +27,7 @@ func (l Lineage) WithoutTrials() Lineage {
 			if o >= name || !l[o].hasDeclaredHost {
 				return false
 			}
-			return l.ranOnUndeclaredHosts(name, o) && l[o].LastBackupAt.After(EpochStart(name).Add(MaxSkew))
+			return l.ranOnUndeclaredHosts(name, o) && l[o].LastBackupAt.After(EpochStart(name).Add(MaxClockSkew))
 		})
 		if wasOutrun && !isAncestor {
 			delete(own, name)

@@ -13,10 +13,10 @@ import (
 // would refuse. inventory is an observation that includes the hosts' data, or nil. If it is nil, the hosts are
 // contacted only to confirm a refusal, because they show whether a node was renamed or its data has moved.
 func (s *Commands) restoreAdviceRewriter(ctx context.Context, inventory *state.State) func(message string) string {
-	newChecker := func(st *state.State) *advice.Checker {
+	newChecker := func(st *state.State) *advice.RestoreCommandChecker {
 		return advice.NewCheckerForAfterRun(plan.Input{Config: s.Config(), State: st, Now: s.Now().UTC()})
 	}
-	var offline *advice.Checker
+	var offline *advice.RestoreCommandChecker
 	return func(message string) string {
 		if hasNoNodes := s.Config() == nil || len(s.Config().Nodes) == 0; hasNoNodes || s.AsOf != "" {
 			return message

@@ -41,7 +41,7 @@ type RepositoryCheck struct {
 func (s *Commands) CheckRepositories(ctx context.Context, cfg *schema.Config) []RepositoryCheck {
 	journal := s.JournalRoot()
 	var list []RepositoryCheck
-	for _, r := range observe.Repositories(ctx, cfg, observe.Options{Now: s.Now, OpenStore: s.OpenStore, SeenRepositories: catalog.SeenRepositoriesDir(journal), TryLocks: true}) {
+	for _, r := range observe.Repositories(ctx, cfg, observe.Options{Now: s.Now, OpenStore: s.OpenRepositoryStorage, SeenRepositories: catalog.SeenRepositoriesDir(journal), TryLocks: true}) {
 		if r.Looked == state.Present && r.Problem == nil {
 			r.Problem = s.tryStore(ctx, cfg, r.Name, journal)
 		}
@@ -54,7 +54,7 @@ func (s *Commands) CheckRepositories(ctx context.Context, cfg *schema.Config) []
 // MakeRepository makes the missing directory of a new repository, and reports whether it did. Where it can't,
 // CheckRepositories says what is wrong.
 func (s *Commands) MakeRepository(ctx context.Context, cfg *schema.Config, declared schema.Repository) bool {
-	ctx, cancel := context.WithTimeout(ctx, catalog.ProbeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, catalog.WriteProbeTimeout)
 	defer cancel()
 	r, err := repository.Open(ctx, s.RepositoryOptions(cfg, declared, s.JournalRoot()))
 	if err != nil {
@@ -67,7 +67,7 @@ func (s *Commands) MakeRepository(ctx context.Context, cfg *schema.Config, decla
 
 // tryStore is what keeps backups from being stored in a repository that can be read.
 func (s *Commands) tryStore(ctx context.Context, cfg *schema.Config, name, journal string) *state.Problem {
-	ctx, cancel := context.WithTimeout(ctx, catalog.ProbeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, catalog.WriteProbeTimeout)
 	defer cancel()
 	r, err := repository.Open(ctx, s.RepositoryOptions(cfg, *cfg.Repository(name), journal))
 	if err == nil {

@@ -36,7 +36,7 @@ func TestLookAtRepositories(t *testing.T) {
 	}
 	found := map[string]RepositoryCheck{}
 	s := New(workspacetest.New(t, io.Discard, io.Discard))
-	s.Journal = journal
+	s.JournalDir = journal
 	for _, r := range s.CheckRepositories(t.Context(), cfg) {
 		found[r.Name] = r
 	}

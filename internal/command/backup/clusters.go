@@ -17,8 +17,8 @@ import (
 
 // StoredCluster is one of the clusters that share a repository.
 type StoredCluster struct {
-	Name   string
-	Newest state.Backup // zero if no backup can be read
+	Name                 string
+	NewestReadableBackup state.Backup // zero if no backup can be read
 }
 
 // StoredClusters returns the clusters that have backups in the repository at url. The cluster with the newest backup
@@ -28,7 +28,9 @@ func StoredClusters(ctx context.Context, url, asOf string) ([]StoredCluster, err
 	list := lists.Map(names, func(name string) StoredCluster {
 		return StoredCluster{name, newestReadableBackup(ctx, url, asOf, name)}
 	})
-	slices.SortStableFunc(list, func(a, b StoredCluster) int { return b.Newest.TakenAt.Compare(a.Newest.TakenAt) })
+	slices.SortStableFunc(list, func(a, b StoredCluster) int {
+		return b.NewestReadableBackup.TakenAt.Compare(a.NewestReadableBackup.TakenAt)
+	})
 	return list, err
 }
 
@@ -51,36 +53,36 @@ func newestReadableBackup(ctx context.Context, url, asOf, cluster string) (newes
 }
 
 func (c StoredCluster) String() string {
-	if c.Newest.ID == "" {
+	if c.NewestReadableBackup.ID == "" {
 		return c.Name
 	}
-	return terminal.PrintableText(fmt.Sprintf("%s (%s at %s, %s)", c.Name, c.Newest.Node, c.Newest.Address,
-		words.Time(c.Newest.TakenAt)))
+	return terminal.PrintableText(fmt.Sprintf("%s (%s at %s, %s)", c.Name, c.NewestReadableBackup.Node, c.NewestReadableBackup.Address,
+		words.Time(c.NewestReadableBackup.TakenAt)))
 }
 
 // mayIncludeHosts reports whether the cluster's newest backup has a node for each of the hosts. It also returns true if
 // the cluster's nodes are unknown.
 func (c StoredCluster) mayIncludeHosts(hosts []schema.NewHost) bool {
-	names := lists.Map(c.Newest.Nodes, func(n state.BackupNode) string { return n.Name })
+	names := lists.Map(c.NewestReadableBackup.Nodes, func(n state.BackupNode) string { return n.Name })
 	isUnknownNode := func(h schema.NewHost) bool { return !slices.Contains(names, h.Node) }
 	return len(names) == 0 || !slices.ContainsFunc(hosts, isUnknownNode)
 }
 
-// chooseCluster returns the name of the only cluster that has the nodes named in -host, or an error unless exactly one
+// onlyClusterMatchingHosts returns the name of the only cluster that has the nodes named in -host, or an error unless exactly one
 // cluster does.
-func chooseCluster(all []StoredCluster, hosts []schema.NewHost) (string, error) {
+func onlyClusterMatchingHosts(all []StoredCluster, hosts []schema.NewHost) (string, error) {
 	matching := lists.Filter(all, func(c StoredCluster) bool { return c.mayIncludeHosts(hosts) })
 	if len(matching) == 1 {
 		return matching[0].Name, nil
 	}
 	return "", diag.Diagnostic{Severity: diag.Error, Summary: "There are backups of several clusters",
-		Detail: "They are: " + strings.Join(lists.Set(lists.Map(all, StoredCluster.String)), ", ") + ".",
+		Detail: "They are: " + strings.Join(lists.SortedUnique(lists.Map(all, StoredCluster.String)), ", ") + ".",
 		Remedy: "add -cluster NAME"}
 }
 
-// checkSingleSwarm returns an error if several swarms have stored backups under the same cluster name, because requeen
+// checkOneSwarmPerClusterName returns an error if several swarms have stored backups under the same cluster name, because requeen
 // can't tell which swarm is meant.
-func checkSingleSwarm(ctx context.Context, repo *repository.Repository) error {
+func checkOneSwarmPerClusterName(ctx context.Context, repo *repository.Repository) error {
 	backups, err := repo.List(ctx)
 	backups = lists.Filter(backups, func(b state.Backup) bool { return b.Kind == state.KindRegular && holdsConfig(b) })
 	slices.SortFunc(backups, func(a, b state.Backup) int { return b.TakenAt.Compare(a.TakenAt) })

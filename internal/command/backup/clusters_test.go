@@ -24,7 +24,7 @@ func TestChooseCluster(t *testing.T) {
 		"the same nodes": {with("blog", "vps1"), ""},
 		"unreadable":     {StoredCluster{Name: "blog"}, ""},
 	} {
-		name, err := chooseCluster([]StoredCluster{c.other, with("shop", "vps1")}, []schema.NewHost{{Node: "vps1"}})
+		name, err := onlyClusterMatchingHosts([]StoredCluster{c.other, with("shop", "vps1")}, []schema.NewHost{{Node: "vps1"}})
 		if name != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("%s: %q, %v", title, name, err)
 		}
@@ -33,7 +33,7 @@ func TestChooseCluster(t *testing.T) {
 
 func TestNoBackupIsChosenAmongSeveralSwarms(t *testing.T) {
 	repo, _ := putInto(t, "file://"+t.TempDir(), "20260301T031000Z-0a1b2c", "")
-	if err := checkSingleSwarm(t.Context(), repo); err != nil {
+	if err := checkOneSwarmPerClusterName(t.Context(), repo); err != nil {
 		t.Errorf("with one swarm: %v", err)
 	}
 	const other = "20260302T031000Z-0a1b2c"
@@ -48,7 +48,7 @@ func TestNoBackupIsChosenAmongSeveralSwarms(t *testing.T) {
 		t.Fatal(err)
 	}
 	var d diag.Diagnostic
-	if err := checkSingleSwarm(t.Context(), repo); !errors.As(err, &d) || !strings.Contains(d.Detail, other) || !strings.Contains(d.Detail, "20260301T031000Z") {
+	if err := checkOneSwarmPerClusterName(t.Context(), repo); !errors.As(err, &d) || !strings.Contains(d.Detail, other) || !strings.Contains(d.Detail, "20260301T031000Z") {
 		t.Errorf("with two swarms: %v", err)
 	}
 }

@@ -17,8 +17,8 @@ import (
 
 // CopyOptions are the options of CopyBackup. Exactly one of To and ToURL must be set.
 type CopyOptions struct {
-	From, To string // the names of declared repositories
-	ToURL    string
+	FromRepositoryName, ToRepositoryName string // the names of declared repositories
+	ToURL                                string
 }
 
 // copiedBackup is the result of backup copy.
@@ -43,11 +43,11 @@ func (s *Commands) CopyBackup(ctx context.Context, opts CopyOptions, id string) 
 	if err := opts.validate(); err != nil {
 		return err
 	}
-	open, err := s.OpenRepositories(ctx, "", opts.To)
+	open, err := s.OpenRepositories(ctx, "", opts.ToRepositoryName)
 	if err != nil {
 		return err
 	}
-	to, err := opts.openTarget(ctx, open, s.JournalRoot())
+	to, err := opts.openTargetRepository(ctx, open, s.JournalRoot())
 	if err != nil {
 		return err
 	}
@@ -86,12 +86,12 @@ func (opts CopyOptions) validate() error {
 		return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
 	}
 	switch {
-	case opts.To == "" && opts.ToURL == "":
+	case opts.ToRepositoryName == "" && opts.ToURL == "":
 		return refuse("-to is missing", "It names the repository for the copy.", "add -to NAME, or -to-url URL")
-	case opts.To != "" && opts.ToURL != "":
+	case opts.ToRepositoryName != "" && opts.ToURL != "":
 		return refuse("-to and -to-url can't be used together", "Both name the repository for the copy.",
 			"remove one of them")
-	case opts.To != "" && opts.To == opts.From:
+	case opts.ToRepositoryName != "" && opts.ToRepositoryName == opts.FromRepositoryName:
 		return refuse("-from and -to name the same repository", "A copy needs a second repository.",
 			"use two different repositories")
 	}
@@ -109,18 +109,18 @@ func (opts CopyOptions) validate() error {
 	return nil
 }
 
-// openTarget returns the repository that receives the copy.
-func (opts CopyOptions) openTarget(
+// openTargetRepository returns the repository that receives the copy.
+func (opts CopyOptions) openTargetRepository(
 	ctx context.Context, open catalog.Catalog, journal string,
 ) (*repository.Repository, error) {
 	if opts.ToURL != "" {
 		return repository.Open(ctx, repository.Options{Name: opts.ToURL, URL: opts.ToURL,
 			Cluster: open.Config.Cluster.Name, Seen: catalog.SeenRepositoriesDir(journal)})
 	}
-	if r := open.Repositories[opts.To]; r != nil {
+	if r := open.RepositoriesByName[opts.ToRepositoryName]; r != nil {
 		return r, nil
 	}
-	return nil, noRepository(open, opts.To, "-to")
+	return nil, noRepository(open, opts.ToRepositoryName, "-to")
 }
 
 // findSourceBackup finds the backup to copy in the repository of -from. Without -from, it uses the first repository
@@ -128,22 +128,22 @@ func (opts CopyOptions) openTarget(
 func (opts CopyOptions) findSourceBackup(
 	ctx context.Context, open catalog.Catalog, id string,
 ) (*repository.Repository, state.Backup, error) {
-	if opts.From != "" && open.Repositories[opts.From] == nil {
-		return nil, state.Backup{}, noRepository(open, opts.From, "-from")
+	if opts.FromRepositoryName != "" && open.RepositoriesByName[opts.FromRepositoryName] == nil {
+		return nil, state.Backup{}, noRepository(open, opts.FromRepositoryName, "-from")
 	}
 	candidates := map[string]*repository.Repository{}
 	for _, r := range open.Config.Repositories {
-		if r.Name != opts.To && (opts.From == "" || r.Name == opts.From) {
-			candidates[r.Name] = open.Repositories[r.Name]
+		if r.Name != opts.ToRepositoryName && (opts.FromRepositoryName == "" || r.Name == opts.FromRepositoryName) {
+			candidates[r.Name] = open.RepositoriesByName[r.Name]
 		}
 	}
 	if len(candidates) == 0 {
 		return nil, state.Backup{}, diag.Diagnostic{Severity: diag.Error, Summary: "There is no repository to copy from",
-			Detail: fmt.Sprintf("The configuration has only repository %q, and -to names it.", opts.To),
+			Detail: fmt.Sprintf("The configuration has only repository %q, and -to names it.", opts.ToRepositoryName),
 			Remedy: fmt.Sprintf("add a block for the repository to copy from. "+
-				"To copy out of repository %q, use -to-url URL instead of -to", opts.To)}
+				"To copy out of repository %q, use -to-url URL instead of -to", opts.ToRepositoryName)}
 	}
-	open.Repositories = candidates
+	open.RepositoriesByName = candidates
 	return open.FindWhole(ctx, id, func(b *state.Backup) bool { return b.Problem == nil })
 }
 
@@ -152,7 +152,7 @@ func (s *Commands) copyWithLock(
 	ctx context.Context, to, from *repository.Repository, b state.Backup,
 ) (result copiedBackup, err error) {
 	result = copiedBackup{ID: b.ID, From: from.Name(), To: to.Name(), URL: to.URL()}
-	if there, err := to.Get(ctx, b.ID); err == nil {
+	if there, err := to.GetBackup(ctx, b.ID); err == nil {
 		result.AlreadyExisted = there.Problem == nil
 	}
 	err = s.withRepositoryLock(ctx, to, "backup copy "+b.ID, func(ctx context.Context) error {

@@ -35,7 +35,7 @@ func (s *Commands) DiffBackups(ctx context.Context, args []string) error {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Both arguments are the running swarm",
 			Remedy: "use a backup for one of them"}
 	}
-	open, err := s.OpenRepositories(ctx, s.Repository, "")
+	open, err := s.OpenRepositories(ctx, s.OnlyRepositoryName, "")
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (s *Commands) DiffBackups(ctx context.Context, args []string) error {
 	}
 	list := s.withinPartial(specdiff.Compare(specs[0], specs[1]), backups)
 	if len(backups) == 2 {
-		list = withChangedRows(list, &backups[0], &backups[1])
+		list = appendRowCountChanges(list, &backups[0], &backups[1])
 	}
 	if s.JSON {
 		return terminal.WriteJSONLines(s.Out, view.BackupDiff{First: ids[0], Second: ids[1], Objects: list, NotChecked: unchecked})
@@ -69,7 +69,7 @@ func (s *Commands) DiffBackups(ctx context.Context, args []string) error {
 	}) {
 		screen := terminal.ScreenOf(s.Out)
 		screen.CheckAdvice = s.restoreAdviceRewriter(ctx, inventory)
-		screen.Offer("To restore what is missing: requeen plan -restore=" + ids[0] + " -only=missing" + workspace.AsOfFlag(s.AsOf))
+		screen.Offer("To restore what is missing: requeen plan -restore=" + ids[0] + " -only=missing" + workspace.AsOfFlagSuffix(s.AsOf))
 	}
 	if slices.ContainsFunc(backup.Data, func(d state.BackupData) bool { return d.Kind == state.DataVolume || d.Kind == state.DataDirectory }) {
 		_, _ = fmt.Fprintln(s.Err, "Files are not compared. To compare them between two backups, add: -in VOLUME")
@@ -115,7 +115,7 @@ func heldSpecs(ctx context.Context, o catalog.Catalog, id string) (state.Backup,
 	list, _, err := contents.Contents(ctx, repo, b, key, nil)
 	if err == nil {
 		list = append(list, dataSpecs(b)...)
-		b, err = contents.WithTableNames(ctx, repo, b)
+		b, err = contents.WithDecryptedTableNames(ctx, repo, b)
 	}
 	return b, list, err
 }
@@ -173,7 +173,7 @@ func imageInUse(c *cluster.Cluster, source string) string {
 // containerSpecs are containers outside the swarm, which are compared by whether they were made anew.
 func containerSpecs(containers []state.BackupContainer) []state.Spec {
 	return lists.Map(containers, func(c state.BackupContainer) state.Spec {
-		return state.Spec{Kind: state.ContainerIDKind, Name: c.Name + "@" + c.Node, ID: c.Origin}
+		return state.Spec{Kind: state.ContainerIDPrefix, Name: c.Name + "@" + c.Node, ID: c.Origin}
 	})
 }
 
@@ -183,7 +183,7 @@ func (s *Commands) liveSpecs(ctx context.Context, swarmID string, b *state.Backu
 	if err := s.Open(); err != nil {
 		return nil, nil, nil, err
 	}
-	if list, _, err = effects.New(s.Effects()).Contents.LiveSpecs(ctx, swarmID); err != nil {
+	if list, _, err = effects.New(s.EffectsOptions()).Contents.LiveSpecs(ctx, swarmID); err != nil {
 		return nil, nil, nil, err
 	}
 	st, err = s.planner.Observer.Observe(ctx, observe.Options{Storage: true})
@@ -202,10 +202,10 @@ func liveData(c *cluster.Cluster, b *state.Backup) (list []state.Spec, unchecked
 		if d.Missing {
 			continue
 		}
-		if place, ok := c.Locator.PlaceOf(b, d); ok && d.Image == nil {
+		if place, ok := c.Locator.CurrentLocationOf(b, d); ok && d.Image == nil {
 			held.Data = append(held.Data, schema.Data{Kind: place.Kind, Node: place.Node, Volume: place.Volume, Path: place.Path})
 		}
-		presence := c.Locator.Presence(b, d)
+		presence := c.Locator.PresenceOnHosts(b, d)
 		if presence != state.Absent {
 			list = append(list, dataSpec(d, imageInUse(c, d.ID())))
 		}
@@ -219,7 +219,7 @@ func liveData(c *cluster.Cluster, b *state.Backup) (list []state.Spec, unchecked
 	}
 	list = append(list, containerSpecs(lists.Filter(c.Sources.StandaloneContainersOf(*block), func(o state.BackupContainer) bool { return state.IncludesApplication(b.Only, o.Application) }))...)
 	for _, s := range c.Sources.Inventory().SourcesIncludedBy(*block) {
-		isHeld := b.Holds(s.ID()) || s.DeclaringBlock(held) != nil
+		isHeld := b.Holds(s.ID()) || s.ExplicitlyDeclaringDataBlock(held) != nil
 		if !isHeld && s.UnreadableReason == "" && state.IncludesApplication(b.Only, c.Workloads.ApplicationsOf(s)...) {
 			list = append(list, state.Spec{Kind: s.Kind, Name: s.Name, ID: s.ID()})
 		}

@@ -27,14 +27,14 @@ func (s *Commands) DiffFiles(ctx context.Context, args []string, source string) 
 			Remedy: "make a backup now, " +
 				"then type latest in place of live: requeen backup run NAME -only=application.NAME"}
 	}
-	open, err := s.OpenToRead(ctx, s.Repository)
+	open, err := s.OpenRepositoriesWithSalvage(ctx, s.OnlyRepositoryName)
 	if err != nil {
 		return err
 	}
 	var ids [2]string
 	var files [2][]state.Spec
 	for i, id := range args {
-		if ids[i], files[i], err = fileSpecs(ctx, open, id, source); err != nil {
+		if ids[i], files[i], err = comparableFileSpecsOfSource(ctx, open, id, source); err != nil {
 			return err
 		}
 	}
@@ -47,28 +47,28 @@ func (s *Commands) DiffFiles(ctx context.Context, args []string, source string) 
 	return nil
 }
 
-// fileSpecs returns the full ID of a backup, and a comparable description of each file and folder in one of its
+// comparableFileSpecsOfSource returns the full ID of a backup, and a comparable description of each file and folder in one of its
 // sources.
-func fileSpecs(ctx context.Context, o catalog.Catalog, id, source string) (string, []state.Spec, error) {
+func comparableFileSpecsOfSource(ctx context.Context, o catalog.Catalog, id, source string) (string, []state.Spec, error) {
 	repo, b, err := o.FindBackupWithSource(ctx, id, source)
 	if err != nil {
 		return "", nil, err
 	}
-	d, err := catalog.SourceIn(&b, source)
+	d, err := catalog.SingleSourceNamed(&b, source)
 	if err != nil {
 		return "", nil, err
 	}
 	matches, err := repo.NewSearch(func(string) bool { return true }).FindInSource(ctx, &b, *d)
 	list := make([]state.Spec, len(matches))
 	for i, m := range matches {
-		list[i] = fileSpec(m)
+		list[i] = comparableFileSpec(m)
 	}
 	return b.ID, list, err
 }
 
-// fileSpec describes a file or folder for a comparison. It uses whole seconds, because every kind of backup stores
+// comparableFileSpec describes a file or folder for a comparison. It uses whole seconds, because every kind of backup stores
 // those. It omits a folder's time, which only reflects changes to the folder's entries.
-func fileSpec(m repository.Match) state.Spec {
+func comparableFileSpec(m repository.Match) state.Spec {
 	if m.IsDirectory {
 		return state.Spec{Kind: "folder", Name: m.Path}
 	}

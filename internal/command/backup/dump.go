@@ -29,15 +29,15 @@ import (
 
 // DumpOptions are the options of DumpDatabase.
 type DumpOptions struct {
-	Out             string // a new file, or "-" for the standard output
-	On              string // the node that starts the server; "" for the database's own
+	OutputPath      string // a new file, or "-" for the standard output
+	ServerNodeName  string // the node that starts the server; "" for the database's own
 	Database, Table string // to dump only a part
 }
 
-// splitTableAdvice returns a remedy that splits a -table value of the form DATABASE.TABLE, as backup rows prints it,
+// qualifiedTableNameRemedy returns a remedy that splits a -table value of the form DATABASE.TABLE, as backup rows prints it,
 // into two flags. It returns "" for any other value. The name is not split automatically, because its first part may
 // also be a schema.
-func (o DumpOptions) splitTableAdvice() string {
+func (o DumpOptions) qualifiedTableNameRemedy() string {
 	db, table, _ := strings.Cut(o.Table, ".")
 	namesOtherDatabase := o.Database != "" && o.Database != db
 	if db == "" || table == "" || namesOtherDatabase {
@@ -56,23 +56,23 @@ func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name 
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	switch {
-	case opts.Out == "":
+	case opts.OutputPath == "":
 		return dumpError("-out is missing", "requeen needs a new file for the dump.",
 			"add -out FILE, or -out - for the standard output")
 	case opts.Table != "" && opts.Database == "":
 		return dumpError("-table needs -database", "A server may have several databases.",
-			cmp.Or(opts.splitTableAdvice(), "add -database NAME"))
-	case opts.Out != "-":
-		if err := checkFileIsNew(opts.Out); err != nil {
+			cmp.Or(opts.qualifiedTableNameRemedy(), "add -database NAME"))
+	case opts.OutputPath != "-":
+		if err := checkFileDoesNotExist(opts.OutputPath); err != nil {
 			return err
 		}
 	}
-	open, err := s.OpenToRead(ctx, s.Repository)
+	open, err := s.OpenRepositoriesWithSalvage(ctx, s.OnlyRepositoryName)
 	if err != nil {
 		return err
 	}
-	if opts.On != "" {
-		if _, err := drill.Target(open.Config, opts.On); err != nil {
+	if opts.ServerNodeName != "" {
+		if _, err := drill.Target(open.Config, opts.ServerNodeName); err != nil {
 			return err
 		}
 	}
@@ -94,13 +94,13 @@ func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name 
 		case database.KindByName(held.db.Kind).IsDataFile != nil:
 			return held.writeDataFile(ctx, opts, to)
 		default:
-			return s.dumpFromServer(ctx, opts, held, to)
+			return s.dumpViaTemporaryServer(ctx, opts, held, to)
 		}
 	}
-	if opts.Out == "-" {
+	if opts.OutputPath == "-" {
 		err = write(s.Out)
-	} else if err = writeNewFile(opts.Out, write); err == nil {
-		fmt.Fprintf(s.Out, "Wrote %s from backup %s to %s.\n", held.describe(), held.backupID, opts.Out)
+	} else if err = writePrivateFileAtomically(opts.OutputPath, write); err == nil {
+		fmt.Fprintf(s.Out, "Wrote %s from backup %s to %s.\n", held.describe(), held.backupID, opts.OutputPath)
 	}
 	if err != nil && ctx.Err() != nil {
 		return dumpError("The dump was interrupted", "It is incomplete, so no file was kept.", "run the command again")
@@ -129,7 +129,7 @@ func databasesNamed(b state.Backup, name string) []storedDatabase {
 	for i, d := range b.Data {
 		if d.Dump != nil && !d.Missing {
 			held := storedDatabase{backupID: b.ID, source: d, db: state.Database{Kind: d.Dump.Kind, Name: d.Name}}
-			switch strings.TrimPrefix(name, state.DatabaseIDKind+".") {
+			switch strings.TrimPrefix(name, state.DatabaseIDPrefix+".") {
 			case d.Name:
 				byLabel = append(byLabel, held)
 			case "":
@@ -143,7 +143,7 @@ func databasesNamed(b state.Backup, name string) []storedDatabase {
 			isFullName := slices.Contains([]string{d.ID(), d.Name, held.fullName()}, name)
 			switch {
 			case d.Missing, d.IsLeftBehind && name != "" && !isFullName:
-			case slices.Contains([]string{"", db.Name, state.DatabaseIDKind + "." + db.Name, held.fullName()}, name):
+			case slices.Contains([]string{"", db.Name, state.DatabaseIDPrefix + "." + db.Name, held.fullName()}, name):
 				byService = append(byService, held)
 			case slices.Contains(sources, &b.Data[i]):
 				bySource = append(bySource, held)
@@ -199,7 +199,7 @@ func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (stor
 		return storedDatabase{}, err
 	}
 	found, all := databasesNamed(b, name), databasesNamed(b, "")
-	stopped := stoppedSourcesNamed(b, name)
+	stopped := sourceIDsWithStoppedDatabase(b, name)
 	switch {
 	case len(found) == 0 && len(stopped) > 0:
 		remedy := "use a backup that was made while the server was running, such as latest. " +
@@ -227,11 +227,11 @@ func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (stor
 	return found[0], nil
 }
 
-// stoppedSourcesNamed returns the IDs of the sources that match name and contain a database whose server was stopped
+// sourceIDsWithStoppedDatabase returns the IDs of the sources that match name and contain a database whose server was stopped
 // during the backup.
-func stoppedSourcesNamed(b state.Backup, name string) []string {
-	stopped := drill.StoppedDatabaseSources(b)
-	server, sources := strings.TrimPrefix(name, state.DatabaseIDKind+"."), catalog.SourcesNamed(&b, name)
+func sourceIDsWithStoppedDatabase(b state.Backup, name string) []string {
+	stopped := drill.SourceIDsWithStoppedDatabase(b)
+	server, sources := strings.TrimPrefix(name, state.DatabaseIDPrefix+"."), catalog.SourcesNamed(&b, name)
 	if name == "" || slices.Contains(b.StoppedServers, server) {
 		return stopped
 	}
@@ -241,9 +241,9 @@ func stoppedSourcesNamed(b state.Backup, name string) []string {
 	})
 }
 
-// filesCommand returns the backup files command that extracts the named files from the database's source, or all files
+// extractFilesCommand returns the backup files command that extracts the named files from the database's source, or all files
 // if no names are given.
-func (h storedDatabase) filesCommand(names ...string) string {
+func (h storedDatabase) extractFilesCommand(names ...string) string {
 	command := []string{"requeen backup files", h.backupID, words.Argument(h.source.ID())}
 	for _, name := range names {
 		command = append(command, words.Argument(name))
@@ -298,24 +298,24 @@ func (h storedDatabase) writeDataFile(ctx context.Context, opts DumpOptions, to 
 			names = []string{path.Clean(h.db.Directory)}
 		}
 		return dumpError(fmt.Sprintf("The data of %s is in %d files", h.db.Words(), count),
-			"None of them is complete on its own.", "extract them all: "+h.filesCommand(names...))
+			"None of them is complete on its own.", "extract them all: "+h.extractFilesCommand(names...))
 	}
 	return read(func(archive io.Reader) error { return trial.ExtractFile(to, archive, names[0]) })
 }
 
-// dumpFromServer starts a temporary database server from the backup, and dumps it with the server's own tools.
-func (s *Commands) dumpFromServer(ctx context.Context, opts DumpOptions, h storedDatabase, to io.Writer) error {
+// dumpViaTemporaryServer starts a temporary database server from the backup, and dumps it with the server's own tools.
+func (s *Commands) dumpViaTemporaryServer(ctx context.Context, opts DumpOptions, h storedDatabase, to io.Writer) error {
 	err := s.Open()
 	if err != nil {
 		return err
 	}
-	node := cmp.Or(opts.On, h.source.Node)
+	node := cmp.Or(opts.ServerNodeName, h.source.Node)
 	out := &errorRecordingWriter{target: to}
 	fmt.Fprintf(s.Err, "Starting %s from backup %s on %s …\n", h.db.Words(), h.backupID, node)
 	stored := trial.BackedUpDatabase{Source: h.source, Database: h.db, Open: h.openSource, CandidateNodes: []string{node}}
-	err = effects.New(s.Effects()).Drills.DumpDatabase(ctx, stored, opts.Database, opts.Table, out)
+	err = effects.New(s.EffectsOptions()).Drills.DumpDatabase(ctx, stored, opts.Database, opts.Table, out)
 	summary := h.db.Words() + " could not be dumped"
-	remedy := "extract its files: " + h.filesCommand()
+	remedy := "extract its files: " + h.extractFilesCommand()
 	var failure *trial.DatabaseError
 	var repoErr *repoerr.Error
 	switch {
@@ -323,15 +323,15 @@ func (s *Commands) dumpFromServer(ctx context.Context, opts DumpOptions, h store
 		return err
 	case out.err != nil:
 		return dumpWriteError(out.err)
-	case errors.Is(err, trial.ErrNoImage):
+	case errors.Is(err, trial.ErrNoNodeWithImage):
 		return dumpError(summary, fmt.Sprintf("Node %v. The image is %s.", err, h.db.Image),
 			"use -on NODE to choose a node that has the image, or "+remedy)
 	case !errors.As(err, &failure):
 		return dumpError(summary, err.Error()+".", "try again, or use -on NODE to choose another node that has the image")
 	case opts.Database != "" && !failure.CouldNotRun:
-		remedy = cmp.Or(opts.splitTableAdvice(), "check the names in -database and -table, or "+remedy)
+		remedy = cmp.Or(opts.qualifiedTableNameRemedy(), "check the names in -database and -table, or "+remedy)
 	}
-	return dumpError(summary, words.Sentence(diag.Hide(failure.Message)), remedy)
+	return dumpError(summary, words.Sentence(diag.Hide(failure.ErrorOutputTail)), remedy)
 }
 
 // errorRecordingWriter remembers the error of its last write, so that a local write error is not mistaken for a failure
@@ -351,8 +351,8 @@ func dumpWriteError(err error) error {
 		"choose a writable location with enough free space for -out")
 }
 
-// checkFileIsNew returns an error if the file already exists.
-func checkFileIsNew(name string) error {
+// checkFileDoesNotExist returns an error if the file already exists.
+func checkFileDoesNotExist(name string) error {
 	if _, err := os.Lstat(name); err != nil {
 		return nil //nolint:nilerr // the attempt to write the file reports any other problem //
 	}
@@ -360,9 +360,9 @@ func checkFileIsNew(name string) error {
 		"name a new file in -out")
 }
 
-// writeNewFile creates a file with mode 0600. It writes to a temporary file, which gets the final name only once it is
+// writePrivateFileAtomically creates a file with mode 0600. It writes to a temporary file, which gets the final name only once it is
 // complete.
-func writeNewFile(name string, write func(io.Writer) error) error {
+func writePrivateFileAtomically(name string, write func(io.Writer) error) error {
 	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".incomplete-*")
 	if err != nil {
 		return dumpWriteError(fmt.Errorf("can't create a file in %s: %w", filepath.Dir(name), errors.Unwrap(err)))
@@ -377,7 +377,7 @@ func writeNewFile(name string, write func(io.Writer) error) error {
 	if os.Link(file.Name(), name) == nil {
 		return atomicfile.SyncName(name)
 	}
-	if err := checkFileIsNew(name); err != nil {
+	if err := checkFileDoesNotExist(name); err != nil {
 		return err
 	}
 	if err := os.Rename(file.Name(), name); err != nil { // the file system does not support hard links

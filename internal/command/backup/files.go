@@ -30,7 +30,7 @@ func (s *Commands) GetFiles(ctx context.Context, id, source string, paths []stri
 	if err != nil {
 		return err
 	}
-	open, err := s.OpenToRead(ctx, s.Repository)
+	open, err := s.OpenRepositoriesWithSalvage(ctx, s.OnlyRepositoryName)
 	if err != nil {
 		return err
 	}
@@ -38,7 +38,7 @@ func (s *Commands) GetFiles(ctx context.Context, id, source string, paths []stri
 	if err != nil {
 		return err
 	}
-	d, err := catalog.SourceIn(&b, source)
+	d, err := catalog.SingleSourceNamed(&b, source)
 	if err != nil {
 		return err
 	}
@@ -73,9 +73,9 @@ func (s *Commands) GetFiles(ctx context.Context, id, source string, paths []stri
 	err = write(stream)
 	if partial := new(repository.PartialLossError); errors.As(err, &partial) {
 		rest := partial.Readable
-		rest.Lost = slices.DeleteFunc(rest.Lost, func(l repository.Loss) bool { return !picked.includes(l) })
+		rest.Lost = slices.DeleteFunc(rest.Lost, func(l repository.LostEntry) bool { return !picked.includes(l) })
 		if out != "-" || len(rest.Lost) == 0 {
-			err = errors.Join(write(rest.Open(ctx)), s.reportLost(ctx, rest, *d))
+			err = errors.Join(write(rest.OpenAsTar(ctx)), s.reportLost(ctx, rest, *d))
 		}
 	}
 	if err != nil {
@@ -85,7 +85,7 @@ func (s *Commands) GetFiles(ctx context.Context, id, source string, paths []stri
 }
 
 // reportLost prints every lost file, and returns an error if there is one.
-func (s *Commands) reportLost(ctx context.Context, rest *repository.Salvaged, d state.BackupData) error {
+func (s *Commands) reportLost(ctx context.Context, rest *repository.SalvagedSource, d state.BackupData) error {
 	if len(rest.Lost) == 0 {
 		return nil
 	}
@@ -145,7 +145,7 @@ func (p *picks) wants(name string) bool {
 }
 
 // includes reports whether a loss was asked for, or is a directory that may have held such a file.
-func (p *picks) includes(l repository.Loss) bool {
+func (p *picks) includes(l repository.LostEntry) bool {
 	return p.wants(l.Path) || l.IsDirectory && slices.ContainsFunc(p.patterns, func(pattern string) bool {
 		return strings.Contains(pattern, "*") || strings.HasPrefix(pattern, onlyStar.Replace(l.Path)+"/")
 	})

@@ -15,7 +15,7 @@ func TestBackupFilesNamesFoundSources(t *testing.T) {
 		{Kind: "volume", Name: "db@w1", Node: "w1"},
 		{Kind: "volume", Name: "db@w2", Node: "w2"},
 		{Kind: "directory", Name: "/etc/traefik", Node: "m1"},
-		{Kind: "directory", Name: state.SourceName("/srv/my app/a@b.conf", ""), Node: "m1", File: true},
+		{Kind: "directory", Name: state.DiscoveredSourceName("/srv/my app/a@b.conf", ""), Node: "m1", File: true},
 		{Kind: "image", Name: "shop:1", Node: "m1"},
 	}}
 	for name, want := range map[string]string{
@@ -32,7 +32,7 @@ func TestBackupFilesNamesFoundSources(t *testing.T) {
 		"image.shop:1":           "image.shop:1 is an image",
 	} {
 		var refusal diag.Diagnostic
-		d, err := catalog.SourceIn(b, name)
+		d, err := catalog.SingleSourceNamed(b, name)
 		if errors.As(err, &refusal) && refusal.Summary != want || err == nil && d.ID() != want {
 			t.Errorf("%s: %+v, %v", name, d, err)
 		}

@@ -21,11 +21,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// FindOptions are the options of FindFiles and ShowRows.
+// FindOptions are the options of FindFiles and ShowRowCountHistory.
 type FindOptions struct {
-	Text   string // a part of a name, or a pattern with *
-	Source string // limits the search to one volume or directory; "" searches all
-	All    bool   // shows every version, however many there are
+	NamePattern     string // a part of a name, or a pattern with *
+	Source          string // limits the search to one volume or directory; "" searches all
+	ShowAllVersions bool   // shows every version, however many there are
 }
 
 // searchedBackup is a backup with the repository from which it is read.
@@ -39,12 +39,12 @@ type searchedBackup struct {
 func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
-	dir, name := path.Split(strings.Trim(strings.ToLower(opts.Text), "/"))
+	dir, name := path.Split(strings.Trim(strings.ToLower(opts.NamePattern), "/"))
 	if name == "" {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "There is nothing to search for",
 			Remedy: "give part of a file name: requeen backup find invoice"}
 	}
-	open, err := s.OpenToRead(ctx, s.Repository)
+	open, err := s.OpenRepositoriesWithSalvage(ctx, s.OnlyRepositoryName)
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 	if err := checkSourceExists(backups, opts.Source); err != nil {
 		return err
 	}
-	f := &fileSearch{opts: opts, dirSuffix: dir, versions: map[view.Version]*view.FoundFile{}}
+	f := &fileSearch{opts: opts, requiredDirSuffix: dir, versions: map[view.Version]*view.FoundFile{}}
 	lastProgress := s.Now()
 	for i := range backups {
 		if s.Now().Sub(lastProgress) >= searchProgressInterval {
@@ -67,14 +67,14 @@ func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 			return ctx.Err()
 		}
 	}
-	if len(f.skippedSources) > 0 {
+	if len(f.skippedStreamSourceIDs) > 0 {
 		_, _ = fmt.Fprintf(s.Err, "These sources were not searched, because they are stored as streams: %s. "+
-			"To search one, add: -in %s\n", words.Few(f.skippedSources, 5), words.Argument(f.skippedSources[0]))
+			"To search one, add: -in %s\n", words.Few(f.skippedStreamSourceIDs, 5), words.Argument(f.skippedStreamSourceIDs[0]))
 	}
 	screen := s.Screen(s.Out)
 	screen.CheckAdvice = s.restoreAdviceRewriter(ctx, nil)
-	screen.FoundFiles(f.sortedVersions(), opts.All, view.Typed(s.Chdir, "apply"+workspace.AsOfFlag(s.AsOf)))
-	return f.resultError(len(backups))
+	screen.WriteFoundFiles(f.sortedVersions(), opts.ShowAllVersions, view.Typed(s.Chdir, "apply"+workspace.AsOfFlagSuffix(s.AsOf)))
+	return f.errorIfIncompleteOrEmpty(len(backups))
 }
 
 // searchProgressInterval is how often a long search prints its progress.
@@ -97,7 +97,7 @@ func nameMatcher(text string) func(name string) bool {
 // intact copy, if any does. accepts selects the file names that a search will match.
 func listSearchableBackups(ctx context.Context, o catalog.Catalog, accepts func(string) bool) ([]searchedBackup, error) {
 	byID := map[string]searchedBackup{}
-	for _, repo := range o.All() {
+	for _, repo := range o.RepositoriesInConfigOrder() {
 		list, err := repo.List(ctx)
 		if err != nil {
 			return nil, err
@@ -127,7 +127,7 @@ func checkSourceExists(backups []searchedBackup, name string) error {
 	if name == "" {
 		return nil
 	}
-	return unknownSourceError(name, lists.Set(ids))
+	return unknownSourceError(name, lists.SortedUnique(ids))
 }
 
 func unknownSourceError(name string, ids []string) error {
@@ -137,13 +137,13 @@ func unknownSourceError(name string, ids []string) error {
 
 // fileSearch collects the results of a search for files across backups.
 type fileSearch struct {
-	opts           FindOptions
-	dirSuffix      string // the lower-case suffix that a match's directory must have
-	versions       map[view.Version]*view.FoundFile
-	sourceCount    int      // the number of sources searched, summed over all backups
-	skippedSources []string // the IDs of the sources that were skipped because they are streams
-	failedBackups  []string // the IDs of the backups that could not be searched
-	firstErr       error    // the first error of the search
+	opts                   FindOptions
+	requiredDirSuffix      string // the lower-case suffix that a match's directory must have
+	versions               map[view.Version]*view.FoundFile
+	searchedSourceCount    int      // the number of sources searched, summed over all backups
+	skippedStreamSourceIDs []string // the IDs of the sources that were skipped because they are streams
+	unsearchableBackupIDs  []string // the IDs of the backups that could not be searched
+	firstErr               error    // the first error of the search
 }
 
 func (f *fileSearch) searchBackup(ctx context.Context, b *searchedBackup) {
@@ -162,11 +162,11 @@ func (f *fileSearch) searchBackup(ctx context.Context, b *searchedBackup) {
 		}
 		// A stream, such as a database's own copy, has no index: finding its file names means reading all of it.
 		if b.SnapshotOf(*d).Stream && f.opts.Source == "" {
-			f.skippedSources = lists.AppendNew(f.skippedSources, d.ID())
+			f.skippedStreamSourceIDs = lists.AppendIfAbsent(f.skippedStreamSourceIDs, d.ID())
 			continue
 		}
 		matches, err := b.search.FindInSource(ctx, &b.Backup, *d)
-		f.sourceCount++
+		f.searchedSourceCount++
 		if err != nil {
 			f.recordFailure(b.ID, err)
 		}
@@ -177,14 +177,14 @@ func (f *fileSearch) searchBackup(ctx context.Context, b *searchedBackup) {
 }
 
 func (f *fileSearch) recordFailure(backup string, err error) {
-	f.failedBackups = lists.AppendNew(f.failedBackups, backup)
+	f.unsearchableBackupIDs = lists.AppendIfAbsent(f.unsearchableBackupIDs, backup)
 	if f.firstErr == nil {
 		f.firstErr = err
 	}
 }
 
 func (f *fileSearch) addMatch(backup string, d *state.BackupData, m repository.Match) {
-	if dir, _ := path.Split(strings.ToLower(m.Path)); !strings.HasSuffix(dir, f.dirSuffix) {
+	if dir, _ := path.Split(strings.ToLower(m.Path)); !strings.HasSuffix(dir, f.requiredDirSuffix) {
 		return
 	}
 	v := view.Version{Source: d.ID(), IsWholeSource: d.File, Path: m.Path, IsDirectory: m.IsDirectory}
@@ -208,24 +208,24 @@ func (f *fileSearch) sortedVersions() []view.FoundFile {
 	return list
 }
 
-// resultError returns an error if a backup could not be searched or nothing was found, and otherwise nil. backups is
+// errorIfIncompleteOrEmpty returns an error if a backup could not be searched or nothing was found, and otherwise nil. backups is
 // the number of backups in the search.
-func (f *fileSearch) resultError(backups int) error {
+func (f *fileSearch) errorIfIncompleteOrEmpty(backups int) error {
 	d := diag.Diagnostic{Severity: diag.Error}
 	switch {
 	case f.firstErr != nil:
-		d.Summary = words.Count(len(f.failedBackups), "backup", "backups") + " could not be searched"
-		d.Remedy = "to see what is wrong: requeen backup verify " + f.failedBackups[0]
-		d.Detail = fmt.Sprintf("The file may also be in %s.", words.Some(f.failedBackups))
+		d.Summary = words.Count(len(f.unsearchableBackupIDs), "backup", "backups") + " could not be searched"
+		d.Remedy = "to see what is wrong: requeen backup verify " + f.unsearchableBackupIDs[0]
+		d.Detail = fmt.Sprintf("The file may also be in %s.", words.Some(f.unsearchableBackupIDs))
 		if ds := terminal.ErrorDiagnostics(f.firstErr); len(ds) > 0 {
 			d.Code = ds[0].Code
 			d.Detail = strings.TrimSpace(d.Detail + " " + words.Sentence(ds[0].Summary) + " " + ds[0].Detail)
 			d.Remedy = cmp.Or(ds[0].Remedy, d.Remedy)
 		}
-	case f.sourceCount == 0 && f.opts.Source != "":
+	case f.searchedSourceCount == 0 && f.opts.Source != "":
 		return unknownSourceError(f.opts.Source, nil)
 	case len(f.versions) == 0:
-		d.Summary = fmt.Sprintf("No file name matches %q", f.opts.Text)
+		d.Summary = fmt.Sprintf("No file name matches %q", f.opts.NamePattern)
 		d.Detail = words.Count(backups, "backup was", "backups were") + " searched."
 		d.Remedy = "try a shorter part of the name"
 	default:

@@ -30,7 +30,7 @@ func putUploads(t *testing.T, repo *repository.Repository, id string, files ...a
 	}
 	object, err := w.Put(t.Context(), "volume-uploads.tar", &tar, nil)
 	if err == nil {
-		taken, _ := layout.ParseID(id)
+		taken, _ := layout.ParseBackupIDTime(id)
 		err = w.Commit(t.Context(), state.Backup{Kind: state.KindRegular, Verified: "raft", TakenAt: taken, UploadedAt: time.Now(),
 			Data: []state.BackupData{{Kind: state.DataVolume, Name: "uploads", Node: "m1", Object: object.Name}}})
 	}
@@ -54,7 +54,7 @@ func TestFindListsEachVersionOnce(t *testing.T) {
 	s := New(workspacetest.New(t, out, out))
 	s = New(s.WithConfig(&schema.Config{Cluster: schema.Cluster{Name: "prod"}, Repositories: []schema.Repository{{Name: "nas", URL: "file://" + dir, Plaintext: true}}}))
 
-	err := s.FindFiles(t.Context(), FindOptions{Text: "mueller"})
+	err := s.FindFiles(t.Context(), FindOptions{NamePattern: "mueller"})
 	for _, want := range []string{"in 2 backups, " + id(1) + " to " + id(2) + "\n", "13 B", "\nrequeen apply -restore=" + id(3) + " -only=volume.uploads -files=2026/Invoice-Mueller.pdf\n"} {
 		if err != nil || !strings.Contains(out.String(), want) {
 			t.Errorf("%v, and no %q in:\n%s", err, want, out)
@@ -64,7 +64,7 @@ func TestFindListsEachVersionOnce(t *testing.T) {
 	if err := s.GetFiles(t.Context(), "0a1b23", "volume.uploads", []string{"*Mueller*"}, "-"); err != nil || out.String() != "the last word" {
 		t.Errorf("by its short ID: %q, %v", out, err)
 	}
-	for opts, want := range map[FindOptions]string{{Text: "2026/*.PDF"}: "<nil>", {Text: "2025/*.pdf"}: "No file name matches", {Text: "mueller", Source: "typo"}: "No backup holds"} {
+	for opts, want := range map[FindOptions]string{{NamePattern: "2026/*.PDF"}: "<nil>", {NamePattern: "2025/*.pdf"}: "No file name matches", {NamePattern: "mueller", Source: "typo"}: "No backup holds"} {
 		if err := s.FindFiles(t.Context(), opts); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%+v: %v", opts, err)
 		}
@@ -73,7 +73,7 @@ func TestFindListsEachVersionOnce(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, "prod", id(4), last.Name)); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.FindFiles(t.Context(), FindOptions{Text: "other"}); !strings.Contains(fmt.Sprint(err), "1 backup could not be searched") {
+	if err := s.FindFiles(t.Context(), FindOptions{NamePattern: "other"}); !strings.Contains(fmt.Sprint(err), "1 backup could not be searched") {
 		t.Errorf("a damaged backup gives: %v", err)
 	}
 }

@@ -42,7 +42,7 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 	if err := vacant(opts.Out); err != nil {
 		return err
 	}
-	s.Arguments = withOtherOut(s.Arguments, opts.Out)
+	s.ArgsForAsOfSuggestion = withOtherOut(s.ArgsForAsOfSuggestion, opts.Out)
 	open, err := s.placesOf(ctx, opts)
 	if err != nil {
 		return err
@@ -56,7 +56,7 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 			Detail: "Safety copies and imported backups contain only the swarm directory.", Remedy: "use another backup. To list them: requeen backup list"}
 	}
 	if open.Config.Cluster.ID == "" && !state.NamesBackup(id, b.ID) {
-		if err := checkSingleSwarm(ctx, repo); err != nil {
+		if err := checkOneSwarmPerClusterName(ctx, repo); err != nil {
 			return err
 		}
 	}
@@ -93,7 +93,7 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 			Missing []string `json:"missing,omitempty"`
 		}{b.ID, opts.Out, names, missing})
 	}
-	s.Sayf("Wrote the configuration of backup %s (%s, cluster %s) to %s:\n", b.ID, words.Time(b.TakenAt), terminal.PrintableText(b.Cluster), opts.Out)
+	s.PrintfWrappedUnlessJSON("Wrote the configuration of backup %s (%s, cluster %s) to %s:\n", b.ID, words.Time(b.TakenAt), terminal.PrintableText(b.Cluster), opts.Out)
 	for _, name := range names {
 		fmt.Fprintf(s.Out, "  %s\n", terminal.PrintableText(name))
 	}
@@ -101,20 +101,20 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 		_, _ = fmt.Fprintln(s.Out, layout.Plain(change))
 	}
 	if len(missing) > 0 {
-		s.Printf("The configuration also reads these files, which are not in the backup. Provide them first:\n")
+		s.PrintfUnlessJSON("The configuration also reads these files, which are not in the backup. Provide them first:\n")
 	}
 	for _, name := range missing {
-		s.Printf("  %s\n", terminal.PrintableText(name))
+		s.PrintfUnlessJSON("  %s\n", terminal.PrintableText(name))
 	}
 	s.showNextAfterGet(opts, names)
 	return nil
 }
 
 func (s *Commands) showNextAfterGet(opts GetOptions, files []string) {
-	flags := workspace.AsOfFlag(s.AsOf)
+	flags := workspace.AsOfFlagSuffix(s.AsOf)
 	varFiles := lists.Filter(files, schema.NeedsVarFileFlag)
 	if len(varFiles) > 1 {
-		s.Printf("The last -var-file wins, and the backup does not record their order. " +
+		s.PrintfUnlessJSON("The last -var-file wins, and the backup does not record their order. " +
 			"Check the order in the next command.\n")
 	}
 	for _, name := range varFiles {
@@ -125,11 +125,11 @@ func (s *Commands) showNextAfterGet(opts GetOptions, files []string) {
 		next = "apply" + flags + "    # shows the recovery, and asks before it changes anything"
 	}
 	next = "requeen -chdir=" + opts.Out + " " + next
-	if s.AsOfCommand() != "" {
-		s.Printf("Backups were lost, so an intruder may have made this one. Only if there was no break-in: %s\n", next)
-		next = s.AsOfCommand()
+	if s.SuggestedAsOfCommand() != "" {
+		s.PrintfUnlessJSON("Backups were lost, so an intruder may have made this one. Only if there was no break-in: %s\n", next)
+		next = s.SuggestedAsOfCommand()
 	}
-	s.Printf("Next: %s\n", next)
+	s.PrintfUnlessJSON("Next: %s\n", next)
 }
 
 // withOtherOut returns the arguments for a second backup get, which can't use the directory that the first has filled.
@@ -222,7 +222,7 @@ func vacant(dir string) error {
 // one of -url, of which a single cluster may be meant without being named.
 func (s *Commands) placesOf(ctx context.Context, opts GetOptions) (catalog.Catalog, error) {
 	if opts.URL == "" {
-		return s.OpenToRead(ctx, s.Repository)
+		return s.OpenRepositoriesWithSalvage(ctx, s.OnlyRepositoryName)
 	}
 	if err := s.ResolveAsOf([]schema.Repository{{URL: opts.URL}}); err != nil {
 		return catalog.Catalog{}, err
@@ -236,27 +236,27 @@ func (s *Commands) placesOf(ctx context.Context, opts GetOptions) (catalog.Catal
 	case name == "" && len(clusters) == 1:
 		name = clusters[0]
 	case len(clusters) == 0:
-		s.SuggestAsOf("of -url", repository.AsOfTimeBeforeEmptied(ctx, opts.URL))
+		s.SuggestAsOfForLostBackups("of -url", repository.AsOfTimeBeforeEmptied(ctx, opts.URL))
 		return catalog.Catalog{}, diag.Diagnostic{Severity: diag.Error, Summary: "There is no backup at " + opts.URL,
 			Detail: "requeen found no cluster there. Perhaps a disk or share is not mounted.", Remedy: "check the URL, and that the disk or share is mounted"}
 	case name != "" && !slices.Contains(clusters, name):
-		s.SuggestAsOf("of -url", repository.AsOfTimeBeforeEmptied(ctx, opts.URL))
-		return catalog.Catalog{}, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no cluster %q at %s", name, opts.URL), Remedy: words.SuggestOneOf(name, clusters)}
+		s.SuggestAsOfForLostBackups("of -url", repository.AsOfTimeBeforeEmptied(ctx, opts.URL))
+		return catalog.Catalog{}, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no cluster %q at %s", name, opts.URL), Remedy: words.SuggestAndListKnownNames(name, clusters)}
 	case name == "":
 		stored, err := StoredClusters(ctx, opts.URL, s.AsOf)
 		if err == nil {
-			name, err = chooseCluster(stored, opts.Hosts)
+			name, err = onlyClusterMatchingHosts(stored, opts.Hosts)
 		}
 		if err != nil {
 			return catalog.Catalog{}, err
 		}
 	}
-	repo, err := repository.Open(ctx, repository.Options{OpenStore: s.OpenStore, Name: "of -url", URL: opts.URL, AsOf: s.AsOf, Cluster: name, IdentityFile: opts.Identity, VerifyKeys: opts.VerifyKeys, NoNewBackups: true})
+	repo, err := repository.Open(ctx, repository.Options{OpenStore: s.OpenRepositoryStorage, Name: "of -url", URL: opts.URL, AsOf: s.AsOf, Cluster: name, IdentityFile: opts.Identity, VerifyKeys: opts.VerifyKeys, NoNewBackups: true})
 	if err == nil {
-		s.SuggestAsOf(repo.Name(), repo.AsOfTimeBeforeLoss(ctx))
+		s.SuggestAsOfForLostBackups(repo.Name(), repo.AsOfTimeBeforeLoss(ctx))
 	}
 	cfg := &schema.Config{Cluster: schema.Cluster{Name: name}, Repositories: []schema.Repository{{Name: opts.URL}}}
-	return catalog.Catalog{Config: cfg, Repositories: map[string]*repository.Repository{opts.URL: repo}, Now: s.Now, Notes: s.Err}, err
+	return catalog.Catalog{Config: cfg, RepositoriesByName: map[string]*repository.Repository{opts.URL: repo}, Now: s.Now, SkippedBackupNotes: s.Err}, err
 }
 
 func holdsConfig(b state.Backup) bool {

@@ -32,13 +32,13 @@ func putInto(t *testing.T, url, id, private string, verify ...string) (*reposito
 		_, err = w.Put(t.Context(), "config.tar", bytes.NewReader(make([]byte, 1024)), nil)
 	}
 	if err == nil {
-		taken, _ := layout.ParseID(id)
+		taken, _ := layout.ParseBackupIDTime(id)
 		err = w.Commit(t.Context(), state.Backup{Kind: state.KindRegular, TakenAt: taken, UploadedAt: time.Now()})
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := repo.Get(t.Context(), id)
+	b, err := repo.GetBackup(t.Context(), id)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,8 +76,8 @@ func TestASignatureThatIsLeftOut(t *testing.T) {
 func TestGetEndsWithTheCommandForThePast(t *testing.T) {
 	for typed, want := range map[string]string{"-out prod/": "-out prod-before-loss", "--out=prod/": "-out=prod-before-loss"} {
 		s, out := New(workspacetest.New(t, io.Discard, io.Discard)), &strings.Builder{}
-		s.Out, s.Err, s.Arguments = out, io.Discard, withOtherOut(strings.Fields("backup get -cluster prod "+typed), "prod/")
-		s.SuggestAsOf("far", "2026-03-10T03:00:41Z")
+		s.Out, s.Err, s.ArgsForAsOfSuggestion = out, io.Discard, withOtherOut(strings.Fields("backup get -cluster prod "+typed), "prod/")
+		s.SuggestAsOfForLostBackups("far", "2026-03-10T03:00:41Z")
 		s.showNextAfterGet(GetOptions{Out: "prod/"}, nil)
 		if !strings.HasSuffix(out.String(), "\nNext: requeen backup get -cluster prod "+want+" -as-of=2026-03-10T03:00:41Z\n") {
 			t.Error(out)

@@ -48,11 +48,11 @@ func (s *Commands) ImportBackup(ctx context.Context, opts ImportOptions, from st
 	if opts.UnlockKey == "-" && from == "-" {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "The backup and the unlock key can't both come from standard input", Remedy: "write one of them into a file"}
 	}
-	if err := s.Load(); err != nil {
+	if err := s.LoadConfigOnce(); err != nil {
 		return err
 	}
-	if s.Repository != "" && s.Config().Repository(s.Repository) == nil {
-		return noRepository(catalog.Catalog{Config: s.Config()}, s.Repository, "-repository")
+	if s.OnlyRepositoryName != "" && s.Config().Repository(s.OnlyRepositoryName) == nil {
+		return noRepository(catalog.Catalog{Config: s.Config()}, s.OnlyRepositoryName, "-repository")
 	}
 	keys, err := opts.keys(s.In, s.Config())
 	if err != nil {
@@ -174,8 +174,8 @@ func (s *Commands) stored(ctx context.Context, p contents.Proved) (done imported
 // importRepository returns the name of the repository that imports go to.
 func (s *Commands) importRepository() string {
 	switch {
-	case s.Repository != "":
-		return s.Repository
+	case s.OnlyRepositoryName != "":
+		return s.OnlyRepositoryName
 	case len(s.Config().Backups) > 0:
 		return s.Config().Backups[0].Repository
 	}
@@ -201,7 +201,7 @@ func nodeOf(cfg *schema.Config, b state.Backup) string {
 // there and damaged keeps its ID.
 func idOf(p contents.Proved, list []state.Backup) string {
 	for identity := p.Identity(); ; identity = sha256.Sum256(identity[:]) {
-		id := layout.NewID(p.Manifest.TakenAt, bytes.NewReader(identity[:]))
+		id := layout.NewBackupID(p.Manifest.TakenAt, bytes.NewReader(identity[:]))
 		if !slices.ContainsFunc(list, func(b state.Backup) bool { return b.ID == id }) {
 			return id
 		}
@@ -255,7 +255,7 @@ func (s *Commands) showImported(done imported, p contents.Proved) {
 
 // onto is the flag that a restore of an import needs, "" where the configuration says onto which manager.
 func onto(cfg *schema.Config, b state.Backup) string {
-	managers := planning.Managers(cfg)
+	managers := planning.ManagerNames(cfg)
 	switch {
 	case cfg.Recovery != nil && cfg.Recovery.RestoreOnto != "", slices.Contains(managers, b.Node):
 		return ""
@@ -316,8 +316,8 @@ func (s *Commands) placeForImports() error {
 			Remedy: "add a repository block to the configuration, then import again"}
 	}
 	fmt.Fprintf(s.Err, "The configuration had no repository. %s adds one on this machine.\n", importedFile)
-	s.Unload()
-	return s.Load()
+	s.CloseAndForgetConfig()
+	return s.LoadConfigOnce()
 }
 
 const importedText = `# Written by requeen backup import, because there was no repository. The backups
@@ -332,7 +332,7 @@ repository "imported" {
 // recoveryFor lets a plan restore what is imported: onto the manager that is declared, where one alone is.
 func recoveryFor(cfg *schema.Config) string {
 	onto := ""
-	if managers := planning.Managers(cfg); len(managers) == 1 {
+	if managers := planning.ManagerNames(cfg); len(managers) == 1 {
 		onto = "  restore_onto = " + quoted(managers[0]) + "\n"
 	}
 	return "\nrecovery {\n  allow = [\"restore\", \"start\", \"unlock\"]\n" + onto + "}\n"

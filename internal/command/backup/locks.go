@@ -38,7 +38,7 @@ func lockClusterInstead(reason, consequence string, cluster clusterLocker) (lock
 	case held != nil:
 		return held, nil
 	case errors.As(err, &other):
-		return nil, locking.ExplainHeld(err, reason+", so "+consequence, "wait until the other run ends")
+		return nil, locking.ExplainLockHeldError(err, reason+", so "+consequence, "wait until the other run ends")
 	case err != nil && !errors.Is(err, apply.ErrNoManager):
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func (s *Commands) withLock(
 	ctx context.Context, acquire func() (apply.Lock, error), do func(context.Context) error,
 ) (err error) {
 	var lock apply.Lock
-	err = locking.NewWaiter(s.Workspace, s.planner.Interrupts).Retry(ctx, func() (err error) {
+	err = locking.NewWaiter(s.Workspace, s.planner.Interrupts).RetryWhileLocked(ctx, func() (err error) {
 		lock, err = acquire()
 		return err
 	})
@@ -73,7 +73,7 @@ func (s *Commands) withLock(
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Release(context.WithoutCancel(ctx))) }()
-	lockedCtx, cancel := locking.WhileHeld(ctx, lock)
+	lockedCtx, cancel := locking.ContextCancelledOnLockLoss(ctx, lock)
 	defer cancel()
 	if err := do(lockedCtx); err != nil {
 		return errors.Join(err, lock.Check(ctx))
@@ -93,6 +93,6 @@ func (s *Commands) newClusterLocker(ctx context.Context, run string) clusterLock
 		if err != nil {
 			return nil, err
 		}
-		return locking.LockCluster(ctx, s.Workspace, effects.New(s.Effects()).Locks, st, run)
+		return locking.LockClusterIfManagerAnswers(ctx, s.Workspace, effects.New(s.EffectsOptions()).Locks, st, run)
 	}
 }

@@ -18,26 +18,26 @@ import (
 // Pin protects a backup from removal by the keep rules.
 func (s *Commands) Pin(ctx context.Context, id, reason string) error {
 	pin := state.Pin{At: s.Now().UTC().Truncate(time.Second), Reason: reason}
-	return s.changePin(ctx, id, "pinned", func(ctx context.Context, r *repository.Repository, id string) error {
+	return s.changePinInAllRepositories(ctx, id, "pinned", func(ctx context.Context, r *repository.Repository, id string) error {
 		return r.Pin(ctx, id, pin)
 	})
 }
 
 // Unpin removes a backup's pin, so that the keep rules apply to the backup again.
 func (s *Commands) Unpin(ctx context.Context, id string) error {
-	return s.changePin(ctx, id, "not pinned", func(ctx context.Context, r *repository.Repository, id string) error {
+	return s.changePinInAllRepositories(ctx, id, "not pinned", func(ctx context.Context, r *repository.Repository, id string) error {
 		return r.Unpin(ctx, id)
 	})
 }
 
-// changePin calls change for each repository, and prints the repositories in which the backup is now in newState
+// changePinInAllRepositories calls change for each repository, and prints the repositories in which the backup is now in newState
 // ("pinned" or "not pinned"). It continues after a repository fails.
-func (s *Commands) changePin(
+func (s *Commands) changePinInAllRepositories(
 	ctx context.Context, id, newState string, change func(context.Context, *repository.Repository, string) error,
 ) error {
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
-	open, err := s.OpenRepositories(ctx, s.Repository, "")
+	open, err := s.OpenRepositories(ctx, s.OnlyRepositoryName, "")
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (s *Commands) changePin(
 	}
 	var names []string
 	var failures []error
-	for _, repo := range open.All() {
+	for _, repo := range open.RepositoriesInConfigOrder() {
 		err := change(ctx, repo, b.ID)
 		switch {
 		case err == nil:

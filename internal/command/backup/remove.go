@@ -35,11 +35,11 @@ func (s *Commands) RemoveBackup(parent context.Context, id string, force bool) e
 	if err != nil {
 		return err
 	}
-	if s.Repository != "" && open.Repositories[s.Repository] == nil {
-		return noRepository(open, s.Repository, "-repository")
+	if s.OnlyRepositoryName != "" && open.RepositoriesByName[s.OnlyRepositoryName] == nil {
+		return noRepository(open, s.OnlyRepositoryName, "-repository")
 	}
-	r := removal{open: open, force: force, restores: planning.BackupsBeingRestored(s.Workspace, s.Now())}
-	unreached, err := r.find(ctx, s.Repository, id)
+	r := removal{open: open, force: force, restores: planning.BackupIDsOfPendingRestores(s.Workspace, s.Now())}
+	unreached, err := r.find(ctx, s.OnlyRepositoryName, id)
 	if err == nil {
 		err = r.check(ctx)
 	}
@@ -52,14 +52,14 @@ func (s *Commands) RemoveBackup(parent context.Context, id string, force bool) e
 	if !s.AutoApprove {
 		stop() // an interrupt ends the question, and the program
 		cluster := open.Config.Cluster.Name
-		if err := s.Confirm("Type the cluster's name to remove it: ", cluster, "Nothing was removed.", "-auto-approve"); err != nil {
+		if err := s.RequireTypedAnswer("Type the cluster's name to remove it: ", cluster, "Nothing was removed.", "-auto-approve"); err != nil {
 			return err
 		}
 		ctx, stop = terminal.CancelOnInterrupt(parent)
 		defer stop()
 	}
 	for _, name := range r.from {
-		if err := s.removeFrom(ctx, &r, open.Repositories[name]); err != nil {
+		if err := s.removeFrom(ctx, &r, open.RepositoriesByName[name]); err != nil {
 			return errors.Join(err, unreached)
 		}
 		fmt.Fprintf(s.Out, "Removed from repository %q.\n", name)
@@ -91,7 +91,7 @@ func (s *Commands) removeFrom(ctx context.Context, r *removal, repo *repository.
 			return err
 		}
 		if full {
-			err := s.removeFromFullRepository(ctx, repo, &r.backup, lock.Options{Run: run, FindDead: true})
+			err := s.removeFromOutOfSpaceRepository(ctx, repo, &r.backup, lock.Options{Run: run, FindDead: true})
 			repo.RecordBackupRemoval(ctx, id, state.AbsenceRemoved, err)
 			return err
 		}
@@ -100,7 +100,7 @@ func (s *Commands) removeFrom(ctx context.Context, r *removal, repo *repository.
 		if err != nil {
 			return err
 		}
-		s.pruneSnapshots(ctx, repo)
+		s.pruneDataOfRemovedBackups(ctx, repo)
 		return nil
 	})
 }
@@ -119,14 +119,14 @@ func (r *removal) words() string {
 func (r *removal) find(ctx context.Context, only, id string) (unreached, err error) {
 	in := r.open
 	if only != "" {
-		in.Repositories = map[string]*repository.Repository{only: r.open.Repositories[only]}
+		in.RepositoriesByName = map[string]*repository.Repository{only: r.open.RepositoriesByName[only]}
 	}
 	if _, r.backup, err = in.FindBackup(ctx, id); err != nil {
 		return nil, err
 	}
 	var errs []error
-	for _, repo := range in.All() {
-		switch _, err := repo.Get(ctx, r.backup.ID); {
+	for _, repo := range in.RepositoriesInConfigOrder() {
+		switch _, err := repo.GetBackup(ctx, r.backup.ID); {
 		case err == nil, errors.Is(err, repoerr.ErrManifest):
 			r.from = append(r.from, repo.Name())
 		case !errors.Is(err, repoerr.ErrNotFound):
@@ -156,7 +156,7 @@ func (r *removal) check(ctx context.Context) error {
 	var copies []state.Backup // that go
 	var lists []state.Repository
 	for _, c := range r.open.Config.Repositories {
-		list, err := r.open.Repositories[c.Name].List(ctx)
+		list, err := r.open.RepositoriesByName[c.Name].List(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}

@@ -21,12 +21,12 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/contents"
 )
 
-// ShowRows prints the row counts, across all backups, of the tables that match a name, and the command that restores
+// ShowRowCountHistory prints the row counts, across all backups, of the tables that match a name, and the command that restores
 // lost rows. Without a name, it prints the tables that have lost most of their rows.
-func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
+func (s *Commands) ShowRowCountHistory(ctx context.Context, opts FindOptions) error {
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
-	open, err := s.OpenToRead(ctx, s.Repository)
+	open, err := s.OpenRepositoriesWithSalvage(ctx, s.OnlyRepositoryName)
 	if err != nil {
 		return err
 	}
@@ -37,10 +37,10 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 	if err := checkSourceExists(backups, opts.Source); err != nil {
 		return err
 	}
-	search := rowSearch{opts: opts}
+	search := rowCountSearch{opts: opts}
 	var unread []string
 	for _, b := range backups {
-		named, failure := contents.WithTableNames(ctx, b.repo, b.Backup)
+		named, failure := contents.WithDecryptedTableNames(ctx, b.repo, b.Backup)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -58,46 +58,46 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 	if len(search.tables) == 0 {
 		return cmp.Or[error](err,
 			diag.Diagnostic{Severity: diag.Error, Summary: "No backup has row counts for such a table",
-				Remedy: words.DidYouMean(opts.Text, lists.Set(search.unmatchedNames),
+				Remedy: words.DidYouMean(opts.NamePattern, lists.SortedUnique(search.unmatchedTableNames),
 					"to see the tables: requeen backup show latest -all")})
 	}
 	screen := s.Screen(s.Out)
 	shown := search.historiesToShow()
-	screen.All = opts.All
+	screen.All = opts.ShowAllVersions
 	screen.CheckAdvice = s.restoreAdviceRewriter(ctx, nil)
 	if len(shown) == 0 {
 		_, _ = fmt.Fprintln(s.Out, "The row counts show no table that has lost most of its rows. "+
 			"To see the counts of one table: requeen backup rows TABLE")
 	}
 	for _, h := range shown {
-		screen.TableHistory(h)
+		screen.WriteRowCountHistory(h)
 	}
 	for i, h := range shown {
 		before, _, isBack := h.LargestRowLoss()
 		if before == nil || isBack {
 			continue
 		}
-		hasSameCommand := func(o *view.TableHistory) bool {
+		hasSameCommand := func(o *view.RowCountHistory) bool {
 			other, _, isOtherBack := o.LargestRowLoss()
 			isStillLost := other != nil && !isOtherBack
 			return isStillLost && o.Source == h.Source && other.LastBackup == before.LastBackup
 		}
 		if !slices.ContainsFunc(shown[i+1:], hasSameCommand) {
 			lastGood := lists.Find(backups, func(b searchedBackup) bool { return b.ID == before.LastBackup })
-			screen.RestoreBeforeLoss(h, lastGood.Backup, s.Chdir, workspace.AsOfFlag(s.AsOf))
+			screen.WriteTableRestoreCommand(h, lastGood.Backup, s.Chdir, workspace.AsOfFlagSuffix(s.AsOf))
 		}
 	}
 	return err
 }
 
-// rowSearch collects the history of each matching table's row count. Backups must be added oldest first.
-type rowSearch struct {
-	opts           FindOptions
-	tables         []*view.TableHistory
-	unmatchedNames []string // the names of the tables that do not match the search
+// rowCountSearch collects the history of each matching table's row count. Backups must be added oldest first.
+type rowCountSearch struct {
+	opts                FindOptions
+	tables              []*view.RowCountHistory
+	unmatchedTableNames []string // the names of the tables that do not match the search
 }
 
-func (r *rowSearch) addBackup(b *state.Backup) {
+func (r *rowCountSearch) addBackup(b *state.Backup) {
 	for i := range b.Data {
 		if d := &b.Data[i]; r.opts.Source == "" || slices.Contains(catalog.SourcesNamed(b, r.opts.Source), d) {
 			for n := range d.Contents {
@@ -107,7 +107,7 @@ func (r *rowSearch) addBackup(b *state.Backup) {
 	}
 }
 
-func (r *rowSearch) addDatabase(backup string, d *state.BackupData, c *state.Contents) {
+func (r *rowCountSearch) addDatabase(backup string, d *state.BackupData, c *state.Contents) {
 	find := c.Index()
 	source := d.ID()
 	isKnown := map[string]bool{}
@@ -117,7 +117,7 @@ func (r *rowSearch) addDatabase(backup string, d *state.BackupData, c *state.Con
 		}
 		last := &h.Spans[len(h.Spans)-1]
 		t, isGone := find(last.Mark)
-		isRenamed := isGone && looksRenamed(*last, t.Mark, h.Database, *c)
+		isRenamed := isGone && tableLooksRenamed(*last, t.Mark, h.Database, *c)
 		h.Database = *c
 		h.HasAlarm = d.HasLostRows() && (h.HasAlarm || slices.Contains(d.LostTables, t.Mark))
 		isKnown[t.Mark] = true
@@ -125,27 +125,27 @@ func (r *rowSearch) addDatabase(backup string, d *state.BackupData, c *state.Con
 			last.LastBackup = backup
 			last.BackupCount++
 		} else {
-			h.Spans = append(h.Spans, view.RowSpan{Table: t, IsGone: isGone, IsRenamed: isRenamed, FirstBackup: backup,
+			h.Spans = append(h.Spans, view.RowCountSpan{Table: t, IsGone: isGone, IsRenamed: isRenamed, FirstBackup: backup,
 				LastBackup: backup, BackupCount: 1})
 		}
 	}
 	for _, t := range c.Tables {
-		if !matchesTableName(r.opts.Text, t.Name) {
-			r.unmatchedNames = append(r.unmatchedNames, t.Name)
+		if !matchesTableName(r.opts.NamePattern, t.Name) {
+			r.unmatchedTableNames = append(r.unmatchedTableNames, t.Name)
 		} else if !isKnown[t.Mark] {
-			r.tables = append(r.tables, &view.TableHistory{Source: source, Database: *c,
-				Spans: []view.RowSpan{{Table: t, FirstBackup: backup, LastBackup: backup, BackupCount: 1}}})
+			r.tables = append(r.tables, &view.RowCountHistory{Source: source, Database: *c,
+				Spans: []view.RowCountSpan{{Table: t, FirstBackup: backup, LastBackup: backup, BackupCount: 1}}})
 		}
 	}
 }
 
-// looksRenamed reports whether a table that has disappeared between two backups was probably renamed: it had rows that
+// tableLooksRenamed reports whether a table that has disappeared between two backups was probably renamed: it had rows that
 // were meant to last, and their disappearance does not count as a loss. mark identifies the table.
-func looksRenamed(last view.RowSpan, mark string, before, after state.Contents) bool {
+func tableLooksRenamed(last view.RowCountSpan, mark string, before, after state.Contents) bool {
 	if last.Rows <= 0 || last.Transient || database.KindByName(after.Kind).IsCache {
 		return false
 	}
-	return !slices.ContainsFunc(verdict.FindRowDrops(before, after), func(o verdict.RowDrop) bool { return o.Was.Mark == mark })
+	return !slices.ContainsFunc(verdict.FindRowDrops(before, after), func(o verdict.RowDrop) bool { return o.EarlierTable.Mark == mark })
 }
 
 // matchesTableName reports whether text is the table's name, with or without its database prefix. An empty text matches
@@ -158,36 +158,36 @@ func matchesTableName(text, name string) bool {
 
 // historiesToShow returns the matching histories or, if no table was named, those with an unrepaired loss. They are
 // sorted by the time of the loss and then by its size, so the latest and largest loss comes last.
-func (r *rowSearch) historiesToShow() []*view.TableHistory {
-	losses := map[*view.TableHistory]view.RowSpan{}
-	list := lists.Filter(r.tables, func(h *view.TableHistory) bool {
+func (r *rowCountSearch) historiesToShow() []*view.RowCountHistory {
+	losses := map[*view.RowCountHistory]view.RowCountSpan{}
+	list := lists.Filter(r.tables, func(h *view.RowCountHistory) bool {
 		before, after, isBack := h.LargestRowLoss()
 		if before != nil {
 			losses[h] = *before
 		}
-		asContents := func(s *view.RowSpan) state.Contents {
+		asContents := func(s *view.RowCountSpan) state.Contents {
 			return state.NewContents(h.Database.Kind, h.Database.Name, []state.Table{s.Table})
 		}
-		if r.opts.Text != "" {
+		if r.opts.NamePattern != "" {
 			return true
 		}
 		isStillLost := before != nil && !isBack
 		return isStillLost && len(verdict.FindRowDrops(asContents(before), asContents(after))) > 0
 	})
-	slices.SortStableFunc(list, func(a, b *view.TableHistory) int {
+	slices.SortStableFunc(list, func(a, b *view.RowCountHistory) int {
 		return cmp.Or(cmp.Compare(losses[a].LastBackup, losses[b].LastBackup), cmp.Compare(losses[a].Rows, losses[b].Rows))
 	})
 	return list
 }
 
 // hasRowCounts reports whether a backup has recorded the row counts of the database that a table belongs to.
-func hasRowCounts(b *state.Backup, h *view.TableHistory) bool {
+func hasRowCounts(b *state.Backup, h *view.RowCountHistory) bool {
 	return b.Holds(h.Source) && b.Source(h.Source).ContentsLike(h.Database) != nil
 }
 
-// withChangedRows returns list with an added entry for each table whose row count differs between two backups.
-func withChangedRows(list []specdiff.Object, first, second *state.Backup) []specdiff.Object {
-	search := rowSearch{}
+// appendRowCountChanges returns list with an added entry for each table whose row count differs between two backups.
+func appendRowCountChanges(list []specdiff.Object, first, second *state.Backup) []specdiff.Object {
+	search := rowCountSearch{}
 	search.addBackup(first)
 	search.addBackup(second)
 	for _, h := range search.tables {

@@ -20,7 +20,7 @@ func TestTheBackupBeforeALossOfRows(t *testing.T) {
 		"~90000 ~10000 ? x":    "",
 		"900 ? 900 x 900 1000": "",
 	} {
-		search := rowSearch{opts: FindOptions{Text: "Orders"}}
+		search := rowCountSearch{opts: FindOptions{NamePattern: "Orders"}}
 		for i, count := range strings.Fields(counts) {
 			rows, _ := strconv.ParseInt(strings.TrimPrefix(count, "~"), 10, 64)
 			tables := []state.Table{state.NewTable("shop.orders", rows), state.NewTable("shop.old_orders", 1)}

@@ -23,13 +23,13 @@ import (
 func (s *Commands) ListBackups(ctx context.Context, verbose bool) error {
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
-	open, err := s.OpenRepositories(ctx, s.Repository, "")
+	open, err := s.OpenRepositories(ctx, s.OnlyRepositoryName, "")
 	if err != nil {
 		return err
 	}
 	var list []state.Repository
 	var unlisted []error
-	for _, repo := range open.All() {
+	for _, repo := range open.RepositoriesInConfigOrder() {
 		seen := state.Repository{Name: repo.Name(), URL: s.Config().Repository(repo.Name()).URL, Looked: state.Present}
 		seen.Backups, err = repo.List(ctx)
 		if ctx.Err() != nil {
@@ -78,7 +78,7 @@ type ShowOptions struct {
 func (s *Commands) ShowBackup(ctx context.Context, opts ShowOptions, id string) error {
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
-	open, err := s.OpenRepositories(ctx, s.Repository, "")
+	open, err := s.OpenRepositories(ctx, s.OnlyRepositoryName, "")
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (s *Commands) ShowBackup(ctx context.Context, opts ShowOptions, id string) 
 		}
 		shown.Holds, shown.NotOpened, secrets = held(list), why, values
 		if why == "" {
-			if shown.Backup, err = contents.WithTableNames(ctx, repo, b); err != nil {
+			if shown.Backup, err = contents.WithDecryptedTableNames(ctx, repo, b); err != nil {
 				shown.NotOpened = "the names of its tables: " + err.Error()
 			}
 		}
@@ -117,7 +117,7 @@ func (s *Commands) ShowBackup(ctx context.Context, opts ShowOptions, id string) 
 		}
 		return terminal.WriteJSONLines(s.Out, shown)
 	}
-	screen.Tables(shown.Backup)
+	screen.WriteDatabaseTables(shown.Backup)
 	if shown.NotOpened != "" {
 		fmt.Fprintf(s.Out, "  not decrypted: %s\n", shown.NotOpened)
 	}

@@ -15,9 +15,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// pruneSnapshots deletes the incremental data of backups that have been removed. A failure is only printed as a note,
+// pruneDataOfRemovedBackups deletes the incremental data of backups that have been removed. A failure is only printed as a note,
 // because leftover data costs nothing but space.
-func (s *Commands) pruneSnapshots(ctx context.Context, repo *repository.Repository) {
+func (s *Commands) pruneDataOfRemovedBackups(ctx context.Context, repo *repository.Repository) {
 	notes, err := repo.PruneSnapshots(ctx, true)
 	if err != nil {
 		notes = append(notes, err.Error())
@@ -27,10 +27,10 @@ func (s *Commands) pruneSnapshots(ctx context.Context, repo *repository.Reposito
 	}
 }
 
-// removeFromFullRepository removes a backup from a repository that has no space for a lock. The caller must hold the
+// removeFromOutOfSpaceRepository removes a backup from a repository that has no space for a lock. The caller must hold the
 // cluster's lock. If the removal frees enough space for the repository's lock, the backup's incremental data is pruned
 // under that lock.
-func (s *Commands) removeFromFullRepository(
+func (s *Commands) removeFromOutOfSpaceRepository(
 	ctx context.Context, repo *repository.Repository, b *state.Backup, o lock.Options,
 ) error {
 	if err := repo.RemoveWithoutRoom(ctx, b.ID, o); err != nil {
@@ -41,7 +41,7 @@ func (s *Commands) removeFromFullRepository(
 	}
 	acquire := func() (apply.Lock, error) { return repo.Lock().Acquire(ctx, o) }
 	err := s.withLock(ctx, acquire, func(ctx context.Context) error {
-		s.pruneSnapshots(ctx, repo)
+		s.pruneDataOfRemovedBackups(ctx, repo)
 		return nil
 	})
 	if errors.Is(err, repoerr.ErrNoSpace) {

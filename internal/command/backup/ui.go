@@ -18,16 +18,16 @@ import (
 
 // UIOptions are the options of ServeUI.
 type UIOptions struct {
-	Listen    string // a loopback address with a port
-	NoBrowser bool
+	ListenAddress string // a loopback address with a port
+	NoBrowser     bool
 }
 
 // ServeUI serves the web interface for browsing backups until the command is interrupted.
 func (s *Commands) ServeUI(ctx context.Context, opts UIOptions) error {
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
-	if !ui.IsLoopback(opts.Listen) {
-		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not a loopback address", opts.Listen),
+	if !ui.IsLoopback(opts.ListenAddress) {
+		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not a loopback address", opts.ListenAddress),
 			Detail: "The page gives access to every file in your backups.",
 			Remedy: "use -listen=127.0.0.1:8642, and on the machine with the browser: " +
 				"ssh -L 8642:127.0.0.1:8642 THIS_MACHINE"}
@@ -36,9 +36,9 @@ func (s *Commands) ServeUI(ctx context.Context, opts UIOptions) error {
 	if err != nil {
 		return err
 	}
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", opts.Listen)
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", opts.ListenAddress)
 	if err != nil {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't listen on " + opts.Listen,
+		return diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't listen on " + opts.ListenAddress,
 			Detail: err.Error() + ".", Remedy: "name a free port, such as -listen=127.0.0.1:8642"}
 	}
 	page := ui.NewServer(store)

@@ -28,8 +28,8 @@ import (
 const (
 	// overviewMaxAge is how long the page shows an observation before the hosts are observed again.
 	overviewMaxAge = time.Minute
-	// hostWaitTimeout is how long a request waits for the observation of the hosts before it answers without it.
-	hostWaitTimeout = time.Second
+	// hostObservationWaitTimeout is how long a request waits for the observation of the hosts before it answers without it.
+	hostObservationWaitTimeout = time.Second
 )
 
 // uiStore implements ui.Store. Its Commands are not safe for concurrent use, so only one observation of the hosts runs
@@ -39,31 +39,31 @@ type uiStore struct {
 	catalog      catalog.Catalog
 	observeHosts func() // observes the hosts, and adds the result to overview
 
-	mu            sync.Mutex
-	overview      ui.Overview
-	hostsObserved chan struct{} // closed once the hosts have been observed
-	expiresAt     time.Time
-	searches      map[*repository.Repository]*repository.Search
+	mu                  sync.Mutex
+	overview            ui.Overview
+	hostObservationDone chan struct{} // closed once the hosts have been observed
+	overviewExpiresAt   time.Time
+	searches            map[*repository.Repository]*repository.Search
 
-	listMu      sync.Mutex // guards the next two fields, and each Search, which is not safe for concurrent use
-	cachedDir   ui.Place   // the last directory listed, which each of its pages and files requests again
-	cachedFiles []ui.File
+	searchAndDirCacheMu sync.Mutex    // guards the next two fields, and each Search, which is not safe for concurrent use
+	cachedDir           ui.BackupPath // the last directory listed, which each of its pages and files requests again
+	cachedFiles         []ui.DirectoryEntry
 }
 
 func (s *Commands) newUIStore(ctx context.Context) (*uiStore, error) {
 	if err := s.Open(); err != nil {
 		return nil, err
 	}
-	open, err := s.WithConfig(s.Config()).OpenToRead(ctx, "")
+	open, err := s.WithConfig(s.Config()).OpenRepositoriesWithSalvage(ctx, "")
 	u := &uiStore{commands: s, catalog: open}
 	u.observeHosts = func() {
 		r, _, err := statuscommand.New(s.planner).BuildReport(ctx, observation.Knowledge{}, status.Defaults())
 		u.mu.Lock()
 		defer u.mu.Unlock()
 		u.overview.Config = s.Config()
-		u.overview.Report, u.overview.Failure = r, err
-		u.expiresAt = s.Now().Add(overviewMaxAge)
-		close(u.hostsObserved)
+		u.overview.Report, u.overview.HostCheckError = r, err
+		u.overviewExpiresAt = s.Now().Add(overviewMaxAge)
+		close(u.hostObservationDone)
 	}
 	return u, err
 }
@@ -72,22 +72,22 @@ func (s *Commands) newUIStore(ctx context.Context) (*uiStore, error) {
 // time to fail. If mayRenew is set, it replaces an expired observation and waits briefly for the hosts.
 func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
 	s := u.commands
-	timeout := time.After(hostWaitTimeout)
+	timeout := time.After(hostObservationWaitTimeout)
 	u.mu.Lock()
-	isOld := !u.expiresAt.IsZero() && s.Now().After(u.expiresAt)
-	if u.hostsObserved == nil || isOld && mayRenew {
+	isOld := !u.overviewExpiresAt.IsZero() && s.Now().After(u.overviewExpiresAt)
+	if u.hostObservationDone == nil || isOld && mayRenew {
 		found := s.planner.Observer.ObserveRepositories(context.WithoutCancel(ctx))
 		u.overview = ui.Overview{Config: s.Config(), Repositories: found, CommandPrefix: "requeen"}
 		if s.Chdir != "" { // the command may be pasted in any directory
 			u.overview.CommandPrefix = strings.TrimSpace(view.Typed(s.Config().Dir, ""))
 		}
-		u.overview.CommandPrefix += workspace.AsOfFlag(s.AsOf)
-		u.hostsObserved = make(chan struct{})
-		u.expiresAt = time.Time{}
+		u.overview.CommandPrefix += workspace.AsOfFlagSuffix(s.AsOf)
+		u.hostObservationDone = make(chan struct{})
+		u.overviewExpiresAt = time.Time{}
 		u.searches = map[*repository.Repository]*repository.Search{}
 		go u.observeHosts()
 	}
-	checked := u.hostsObserved
+	checked := u.hostObservationDone
 	u.mu.Unlock()
 	if mayRenew {
 		select {
@@ -103,19 +103,19 @@ func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
 
 // findIntactCopy returns an intact copy of the backup that a page refers to, with its repository and the requested
 // source. It searches only the backups in the current overview.
-func (u *uiStore) findIntactCopy(at ui.Place) (*repository.Repository, *state.Backup, state.BackupData, error) {
+func (u *uiStore) findIntactCopy(at ui.BackupPath) (*repository.Repository, *state.Backup, state.BackupData, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, r := range u.overview.Repositories {
-		b := lists.FindPointer(r.Backups, func(b *state.Backup) bool { return b.ID == at.Backup && catalog.IsWhole(*b) })
-		if b != nil && b.Holds(at.Source) {
-			return u.catalog.Repositories[r.Name], b, *b.Source(at.Source), nil
+		b := lists.FindPointer(r.Backups, func(b *state.Backup) bool { return b.ID == at.BackupID && catalog.IsWhole(*b) })
+		if b != nil && b.Holds(at.SourceID) {
+			return u.catalog.RepositoriesByName[r.Name], b, *b.Source(at.SourceID), nil
 		}
 	}
-	return nil, nil, state.BackupData{}, fmt.Errorf("no intact copy of backup %s holds %s", at.Backup, at.Source)
+	return nil, nil, state.BackupData{}, fmt.Errorf("no intact copy of backup %s holds %s", at.BackupID, at.SourceID)
 }
 
-func (u *uiStore) List(ctx context.Context, dir ui.Place) ([]ui.File, error) {
+func (u *uiStore) List(ctx context.Context, dir ui.BackupPath) ([]ui.DirectoryEntry, error) {
 	repo, b, d, err := u.findIntactCopy(dir)
 	if err != nil {
 		return nil, err
@@ -126,8 +126,8 @@ func (u *uiStore) List(ctx context.Context, dir ui.Place) ([]ui.File, error) {
 	}
 	search := u.searches[repo]
 	u.mu.Unlock()
-	u.listMu.Lock()
-	defer u.listMu.Unlock()
+	u.searchAndDirCacheMu.Lock()
+	defer u.searchAndDirCacheMu.Unlock()
 	if dir == u.cachedDir {
 		return u.cachedFiles, nil
 	}
@@ -139,19 +139,19 @@ func (u *uiStore) List(ctx context.Context, dir ui.Place) ([]ui.File, error) {
 		return nil, err
 	}
 	u.cachedDir = dir
-	u.cachedFiles = lists.Map(list, func(m repository.Match) ui.File {
-		return ui.File{Name: m.Path, IsDirectory: m.IsDirectory, IsSpecial: m.IsSpecial, Target: m.Target,
+	u.cachedFiles = lists.Map(list, func(m repository.Match) ui.DirectoryEntry {
+		return ui.DirectoryEntry{Name: m.Path, IsDirectory: m.IsDirectory, IsLinkOrDevice: m.IsSpecial, SymlinkTarget: m.Target,
 			Size: m.Size, Modified: m.Modified}
 	})
 	return u.cachedFiles, nil
 }
 
-func (u *uiStore) Find(ctx context.Context, q ui.Query) (found ui.SearchResult, err error) {
-	dir, name := path.Split(strings.Trim(strings.ToLower(q.Text), "/"))
-	f := &fileSearch{dirSuffix: dir, versions: map[view.Version]*view.FoundFile{}}
+func (u *uiStore) Find(ctx context.Context, q ui.FileSearchQuery) (found ui.SearchResult, err error) {
+	dir, name := path.Split(strings.Trim(strings.ToLower(q.NameSubstring), "/"))
+	f := &fileSearch{requiredDirSuffix: dir, versions: map[view.Version]*view.FoundFile{}}
 	accepts := nameMatcher(name)
-	if q.Path != "" {
-		accepts = func(name string) bool { return name == path.Base(q.Path) }
+	if q.ExactPath != "" {
+		accepts = func(name string) bool { return name == path.Base(q.ExactPath) }
 	}
 	backups, err := listSearchableBackups(ctx, u.catalog, accepts)
 	shown := u.Overview(ctx, false)
@@ -163,7 +163,7 @@ func (u *uiStore) Find(ctx context.Context, q ui.Query) (found ui.SearchResult, 
 	})
 	for i := range backups {
 		backups[i].Data = lists.Filter(backups[i].Data, func(d state.BackupData) bool {
-			return slices.Contains(q.Sources, d.ID())
+			return slices.Contains(q.SourceIDs, d.ID())
 		})
 		f.searchBackup(ctx, &backups[i])
 		if ctx.Err() != nil {
@@ -171,33 +171,33 @@ func (u *uiStore) Find(ctx context.Context, q ui.Query) (found ui.SearchResult, 
 		}
 	}
 	for _, v := range f.sortedVersions() {
-		if q.Path == "" || v.Path == q.Path {
-			found.Versions = append(found.Versions, ui.Version{
-				File: ui.File{Name: v.Path, IsDirectory: v.IsDirectory, Size: v.Size,
+		if q.ExactPath == "" || v.Path == q.ExactPath {
+			found.Versions = append(found.Versions, ui.FileVersion{
+				DirectoryEntry: ui.DirectoryEntry{Name: v.Path, IsDirectory: v.IsDirectory, Size: v.Size,
 					Modified: time.Unix(v.Modified, 0)},
-				Place:       ui.Place{Backup: v.LastBackup, Source: v.Source, Path: v.Path},
-				FirstBackup: v.FirstBackup,
-				BackupCount: v.BackupCount,
+				BackupPath:    ui.BackupPath{BackupID: v.LastBackup, SourceID: v.Source, Path: v.Path},
+				FirstBackupID: v.FirstBackup,
+				BackupCount:   v.BackupCount,
 			})
 		}
 	}
-	found.Unsearched = f.skippedSources
+	found.UnsearchableSources = f.skippedStreamSourceIDs
 	if f.firstErr != nil {
-		err = f.resultError(len(backups))
+		err = f.errorIfIncompleteOrEmpty(len(backups))
 	}
 	return found, err
 }
 
-func (u *uiStore) Contents(ctx context.Context, source ui.Place) ([]state.Contents, error) {
+func (u *uiStore) Contents(ctx context.Context, source ui.BackupPath) ([]state.Contents, error) {
 	repo, b, d, err := u.findIntactCopy(source)
 	if err != nil {
 		return nil, err
 	}
-	named, err := contents.WithTableNames(ctx, repo, *b)
+	named, err := contents.WithDecryptedTableNames(ctx, repo, *b)
 	return named.Source(d.ID()).Contents, err
 }
 
-func (u *uiStore) WriteFolder(ctx context.Context, dir ui.Place, to io.Writer) error {
+func (u *uiStore) WriteFolder(ctx context.Context, dir ui.BackupPath, to io.Writer) error {
 	repo, b, d, err := u.findIntactCopy(dir)
 	if err != nil {
 		return err
@@ -214,7 +214,7 @@ func (u *uiStore) WriteFolder(ctx context.Context, dir ui.Place, to io.Writer) e
 	return err
 }
 
-func (u *uiStore) WriteFile(ctx context.Context, file ui.Place, to io.Writer) error {
+func (u *uiStore) WriteFile(ctx context.Context, file ui.BackupPath, to io.Writer) error {
 	in, out := io.Pipe()
 	defer func() { _ = in.Close() }()
 	go func() { _ = out.CloseWithError(u.WriteFolder(ctx, file, out)) }()
@@ -238,5 +238,5 @@ func (u *uiStore) WriteDump(ctx context.Context, backup, database string, to io.
 	s := New(u.commands.WithConfig(u.overview.Config))
 	u.mu.Unlock()
 	s.Out = to
-	return s.DumpDatabase(ctx, DumpOptions{Out: "-"}, backup, database)
+	return s.DumpDatabase(ctx, DumpOptions{OutputPath: "-"}, backup, database)
 }

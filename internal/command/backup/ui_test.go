@@ -41,7 +41,7 @@ func servedPage(t *testing.T) string {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		_ = out.CloseWithError(New(s).ServeUI(ctx, UIOptions{Listen: "127.0.0.1:0", NoBrowser: true}))
+		_ = out.CloseWithError(New(s).ServeUI(ctx, UIOptions{ListenAddress: "127.0.0.1:0", NoBrowser: true}))
 	}()
 	t.Cleanup(func() { stop(); <-ended; s.Close() })
 	address, err := bufio.NewReader(printed).ReadString('\n')
@@ -112,7 +112,7 @@ func TestPageLeadsToFiles(t *testing.T) {
 
 func TestPageRefusesOtherAddresses(t *testing.T) {
 	for _, address := range []string{":8642", "0.0.0.0:8642", "[::]:8642"} {
-		if ds := terminal.ErrorDiagnostics(new(Commands).ServeUI(t.Context(), UIOptions{Listen: address})); len(ds) != 1 || !strings.Contains(ds[0].Remedy, "ssh -L") {
+		if ds := terminal.ErrorDiagnostics(new(Commands).ServeUI(t.Context(), UIOptions{ListenAddress: address})); len(ds) != 1 || !strings.Contains(ds[0].Remedy, "ssh -L") {
 			t.Errorf("%s: %v", address, ds)
 		}
 	}

@@ -30,9 +30,9 @@ func (s *Commands) VerifyBackup(ctx context.Context, id, level, on string, readA
 		level = state.LevelBoot
 	}
 	if levels := []string{state.LevelObjects, state.LevelRaft, state.LevelPlan, state.LevelBoot}; level != "" && !slices.Contains(levels, level) {
-		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no level %q", level), Remedy: words.SuggestOneOf(level, levels)}
+		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no level %q", level), Remedy: words.SuggestAndListKnownNames(level, levels)}
 	}
-	open, err := s.OpenRepositories(ctx, s.Repository, "")
+	open, err := s.OpenRepositories(ctx, s.OnlyRepositoryName, "")
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (s *Commands) VerifyBackup(ctx context.Context, id, level, on string, readA
 	if err := repo.RecordChecked(ctx, b.ID, done.Level, opened, s.Now()); err != nil {
 		unrecorded = err.Error()
 	} else if done.Drill != nil {
-		unrecorded = open.RecordDrill(ctx, repo, b, *done.Drill)
+		unrecorded = open.RecordDrillWithBackupCopies(ctx, repo, b, *done.Drill)
 	}
 	if s.JSON {
 		err = terminal.WriteJSONLines(s.Out, struct {
@@ -85,7 +85,7 @@ func (s *Commands) VerifyBackup(ctx context.Context, id, level, on string, readA
 // noteDamage notes with a backup what a check found damaged: else it counts on as one that can be restored, and others
 // are removed for it.
 func noteDamage(ctx context.Context, repo *repository.Repository, b state.Backup, now time.Time, found error) error {
-	if !errors.Is(found, repoerr.ErrDigest) || repository.IsRecordedResticDamage(found) || b.Problem != nil { // which every listing tells
+	if !errors.Is(found, repoerr.ErrDigest) || repository.IsOnlyRecordedResticDamage(found) || b.Problem != nil { // which every listing tells
 		return nil
 	}
 	here, err := os.Hostname()
@@ -126,7 +126,7 @@ func (s *Commands) verify(ctx context.Context, repo *repository.Repository, b st
 	default:
 		return done, nil
 	}
-	done.Onto, done.Short, err = s.planner.TryRestore(ctx, workspace.BackupRef{Repository: repo.Name(), ID: b.ID})
+	done.Onto, done.Short, err = s.planner.PlanTrialRestore(ctx, workspace.BackupRef{Repository: repo.Name(), ID: b.ID})
 	if done.Onto != "" {
 		done.Level = state.LevelPlan
 	}

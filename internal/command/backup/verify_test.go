@@ -23,24 +23,24 @@ func TestADrillIsNotedWithEachCopy(t *testing.T) {
 		nas, _ := fixture.Holding(t, "nas", id)
 		offsite, _ := fixture.Holding(t, "offsite", id)
 		other, _ := fixture.Holding(t, "other", "20260302T031000Z-0a1b2c")
-		open := catalog.Catalog{Repositories: map[string]*repository.Repository{"nas": nas.Repo, "offsite": offsite.Repo, "other": other.Repo}}
-		b, err := nas.Repo.Get(t.Context(), id)
+		open := catalog.Catalog{RepositoriesByName: map[string]*repository.Repository{"nas": nas.Repo, "offsite": offsite.Repo, "other": other.Repo}}
+		b, err := nas.Repo.GetBackup(t.Context(), id)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if why := open.RecordDrill(t.Context(), nas.Repo, b, state.Drill{At: time.Now(), Node: "w1", Problem: "bad", Damaged: damaged}); why != "" {
+		if why := open.RecordDrillWithBackupCopies(t.Context(), nas.Repo, b, state.Drill{At: time.Now(), Node: "w1", Problem: "bad", Damaged: damaged}); why != "" {
 			t.Error(why)
 		}
 		for _, repo := range []*repository.Repository{nas.Repo, offsite.Repo} {
-			there, err := repo.Get(t.Context(), id)
+			there, err := repo.GetBackup(t.Context(), id)
 			if want := repo == nas.Repo || !damaged; err != nil || (len(there.Suspect) > 0) != want {
 				t.Errorf("in %s, damaged %v: suspect for %q, %v", repo.Name(), damaged, there.Suspect, err)
 			}
 		}
-		if why := open.RecordDrill(t.Context(), offsite.Repo, b, state.Drill{At: time.Now().Add(time.Hour), Node: "w1"}); why != "" {
+		if why := open.RecordDrillWithBackupCopies(t.Context(), offsite.Repo, b, state.Drill{At: time.Now().Add(time.Hour), Node: "w1"}); why != "" {
 			t.Error(why)
 		}
-		if there, err := nas.Repo.Get(t.Context(), id); err != nil || (len(there.Suspect) > 0) != damaged {
+		if there, err := nas.Repo.GetBackup(t.Context(), id); err != nil || (len(there.Suspect) > 0) != damaged {
 			t.Errorf("its copy came back whole, damaged %v: suspect for %q, %v", damaged, there.Suspect, err)
 		}
 	}
@@ -95,7 +95,7 @@ func TestACheckThatFoundDamageIsNoted(t *testing.T) {
 		t.Fatal(err)
 	}
 	bad := append(good[:len(good)-1:len(good)-1], good[len(good)-1]^1)
-	b, _ := nas.Repo.Get(t.Context(), id)
+	b, _ := nas.Repo.GetBackup(t.Context(), id)
 	for _, c := range []struct {
 		found   error
 		suspect bool
@@ -109,14 +109,14 @@ func TestACheckThatFoundDamageIsNoted(t *testing.T) {
 		if err := noteDamage(t.Context(), nas.Repo, b, at, c.found); err != nil {
 			t.Error(err)
 		}
-		if b, err := nas.Repo.Get(t.Context(), id); err != nil || (len(b.Suspect) == 1) != c.suspect {
+		if b, err := nas.Repo.GetBackup(t.Context(), id); err != nil || (len(b.Suspect) == 1) != c.suspect {
 			t.Errorf("after %v: suspect for %q, %v", c.found, b.Suspect, err)
 		}
 	}
 	if err := nas.Repo.RecordChecked(t.Context(), id, state.LevelObjects, false, at.Add(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := nas.Repo.Get(t.Context(), id); err != nil || len(b.Suspect) > 0 {
+	if b, err := nas.Repo.GetBackup(t.Context(), id); err != nil || len(b.Suspect) > 0 {
 		t.Errorf("it is whole again, and suspect for %q, %v", b.Suspect, err)
 	}
 }

@@ -20,19 +20,19 @@ import (
 
 // Catalog finds backups in the repositories that a command has opened.
 type Catalog struct {
-	Config       *schema.Config
-	Repositories map[string]*repository.Repository // the opened repositories by name
-	Now          func() time.Time
-	Notes        io.Writer             // receives notes about the backups that "latest" skips
-	OnLoss       func(context.Context) // called if a repository seems to have lost backups; may be nil
+	Config                *schema.Config
+	RepositoriesByName    map[string]*repository.Repository // the opened repositories by name
+	Now                   func() time.Time
+	SkippedBackupNotes    io.Writer             // receives notes about the backups that "latest" skips
+	OnSuspectedBackupLoss func(context.Context) // called if a repository seems to have lost backups; may be nil
 
-	readsOneSource bool // allows "latest" to be a backup of only some applications
+	latestMayBePartialBackup bool // allows "latest" to be a backup of only some applications
 }
 
-// All returns the opened repositories, in the order of the configuration.
-func (o Catalog) All() (list []*repository.Repository) {
+// RepositoriesInConfigOrder returns the opened repositories, in the order of the configuration.
+func (o Catalog) RepositoriesInConfigOrder() (list []*repository.Repository) {
 	for _, r := range o.Config.Repositories {
-		if repo := o.Repositories[r.Name]; repo != nil {
+		if repo := o.RepositoriesByName[r.Name]; repo != nil {
 			list = append(list, repo)
 		}
 	}
@@ -56,8 +56,8 @@ func SeenRepositoriesDir(journal string) string {
 	return filepath.Join(journal, ".repositories")
 }
 
-// ProbeTimeout limits how long a test of writing to a repository may take.
-const ProbeTimeout = 30 * time.Second
+// WriteProbeTimeout limits how long a test of writing to a repository may take.
+const WriteProbeTimeout = 30 * time.Second
 
 // signKey returns the file or the value of the private key that signs a repository's backups.
 func signKey(r schema.Repository) encryption.SignKey {
@@ -68,23 +68,23 @@ func signKey(r schema.Repository) encryption.SignKey {
 	return k
 }
 
-// MayHaveLostBackups reports whether a repository could be listed, but has no backups or a damaged one.
-func MayHaveLostBackups(r state.Repository) bool {
+// IsEmptyOrHasDamagedBackup reports whether a repository could be listed, but has no backups or a damaged one.
+func IsEmptyOrHasDamagedBackup(r state.Repository) bool {
 	isDamaged := func(b state.Backup) bool { return b.Problem != nil }
 	return r.Problem == nil && (len(r.Backups) == 0 || slices.ContainsFunc(r.Backups, isDamaged))
 }
 
-// RecordDrill stores a drill's result in the repository that the drill read. Unless the drill found damage, it also
+// RecordDrillWithBackupCopies stores a drill's result in the repository that the drill read. Unless the drill found damage, it also
 // stores the result with every intact copy of the backup, since any copy may one day be the only one left. It returns
 // the text of the errors, or "" on success.
-func (o Catalog) RecordDrill(ctx context.Context, read *repository.Repository, b state.Backup, d state.Drill) string {
+func (o Catalog) RecordDrillWithBackupCopies(ctx context.Context, read *repository.Repository, b state.Backup, d state.Drill) string {
 	failures := []error{read.RecordDrill(ctx, b.ID, d)}
-	for _, name := range slices.Sorted(maps.Keys(o.Repositories)) {
-		repo := o.Repositories[name]
+	for _, name := range slices.Sorted(maps.Keys(o.RepositoriesByName)) {
+		repo := o.RepositoriesByName[name]
 		if repo == read || d.Damaged {
 			continue
 		}
-		stored, err := repo.Get(ctx, b.ID)
+		stored, err := repo.GetBackup(ctx, b.ID)
 		if err == nil && IsWhole(stored) && stored.SameAs(&b) {
 			err = repo.RecordDrill(ctx, b.ID, d)
 		}

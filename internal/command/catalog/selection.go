@@ -24,12 +24,12 @@ var beginsID = regexp.MustCompile(`^([0-9a-f]*|[0-9]{8}T[0-9]*(Z(-[0-9a-f]*)?)?)
 // CheckLatest refuses a word that is no backup's ID and was probably meant to be latest or a time. before is what
 // stands in front of it where it is typed.
 func CheckLatest(typed, before string) error {
-	if _, isTime := state.ParseBackupTime(typed, time.Time{}); isTime || typed == "latest" || beginsID.MatchString(typed) {
+	if _, isTime := state.ParseBackupCutoffTime(typed, time.Time{}); isTime || typed == "latest" || beginsID.MatchString(typed) {
 		return nil
 	}
 	d := diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup %q", typed), Detail: "Nothing was done.",
 		Remedy: `name it by its ID, as latest, or by a time: yesterday, 12h, 3d, 2026-03-10, "2026-03-10 14:00". To see all backups: requeen backup list`}
-	if word := words.NearestName(typed, []string{"latest", "yesterday"}); word != "" {
+	if word := words.NearestSimilarName(typed, []string{"latest", "yesterday"}); word != "" {
 		d.Remedy = fmt.Sprintf("Did you mean %s%s?", before, word)
 	}
 	return d
@@ -56,7 +56,7 @@ func (o Catalog) FindWhole(ctx context.Context, id string, wants ...lineage.Back
 // FindSource finds a backup to read one source from, which may be partial. For held, see byGrade. A copy that its
 // service has left behind comes last, unless the name has its node.
 func (o Catalog) FindSource(ctx context.Context, id, name string, held func(*state.Backup) string) (*repository.Repository, state.Backup, error) {
-	o.readsOneSource = true
+	o.latestMayBePartialBackup = true
 	current := func(b *state.Backup) string {
 		if d := b.Source(held(b)); d != nil && (!d.IsLeftBehind || strings.Contains(name, "@")) {
 			return d.ID()
@@ -71,7 +71,7 @@ func (o Catalog) BestCopy(copies []lineage.Candidate, err error, isGood func(sta
 		return nil, state.Backup{}, err
 	}
 	c := copies[max(0, slices.IndexFunc(copies, func(c lineage.Candidate) bool { return isGood(*c.Backup) }))]
-	return o.Repositories[c.Repository], *c.Backup, nil
+	return o.RepositoriesByName[c.Repository], *c.Backup, nil
 }
 
 // Find returns the copies of one backup, in the order of the configuration. id is its ID, a unique prefix of that, its short ID,
@@ -80,12 +80,12 @@ func (o Catalog) Find(ctx context.Context, id string, checks bool, wants ...line
 	if err := CheckLatest(id, ""); err != nil {
 		return nil, err
 	}
-	before, isTime := state.ParseBackupTime(id, o.Now().Local())
+	before, isTime := state.ParseBackupCutoffTime(id, o.Now().Local())
 	isChosen := isTime || id == "latest"
 	var lists []state.Repository
 	var unlisted error
 	for _, r := range o.Config.Repositories {
-		if repo := o.Repositories[r.Name]; repo != nil {
+		if repo := o.RepositoriesByName[r.Name]; repo != nil {
 			backups, err := repo.List(ctx)
 			if err != nil && (isChosen || ctx.Err() != nil) {
 				return nil, err
@@ -93,8 +93,8 @@ func (o Catalog) Find(ctx context.Context, id string, checks bool, wants ...line
 			lists, unlisted = append(lists, state.Repository{Name: r.Name, Backups: backups}), errors.Join(unlisted, err)
 		}
 	}
-	if o.OnLoss != nil && unlisted == nil && slices.ContainsFunc(lists, MayHaveLostBackups) {
-		o.OnLoss(ctx)
+	if o.OnSuspectedBackupLoss != nil && unlisted == nil && slices.ContainsFunc(lists, IsEmptyOrHasDamagedBackup) {
+		o.OnSuspectedBackupLoss(ctx)
 	}
 	state.PropagateDrillResults(lists)
 	if typed := id; isChosen {
@@ -102,7 +102,7 @@ func (o Catalog) Find(ctx context.Context, id string, checks bool, wants ...line
 			return nil, err
 		}
 		if isTime {
-			_, _ = fmt.Fprintf(o.Notes, "%s means backup %s of %s.\n", words.Argument(typed), id, words.LocalTime(state.Backup{ID: id}.Taken().Local()))
+			_, _ = fmt.Fprintf(o.SkippedBackupNotes, "%s means backup %s of %s.\n", words.Argument(typed), id, words.LocalTime(state.Backup{ID: id}.Taken().Local()))
 		}
 	}
 	ids := map[string]bool{}
@@ -130,19 +130,19 @@ func (o Catalog) Find(ctx context.Context, id string, checks bool, wants ...line
 // Unless before is zero, later backups do not count.
 func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool, wants []lineage.BackupPredicate) (string, error) {
 	selector := o.selector(lists)
-	if selector.Before = before; o.readsOneSource {
-		selector.AcceptsPartial = func(b *state.Backup) bool {
+	if selector.TakenBefore = before; o.latestMayBePartialBackup {
+		selector.PartialBackupFilter = func(b *state.Backup) bool {
 			return slices.ContainsFunc(wants, func(want lineage.BackupPredicate) bool { return want(b) })
 		}
 	}
-	c, now := selector.Select(wants...), o.Now()
+	c, now := selector.SelectLatest(wants...), o.Now()
 	refuse := func(code, summary, detail, remedy string) (string, error) {
 		return "", diag.Diagnostic{Severity: diag.Error, Code: code, Summary: summary, Detail: detail, Remedy: remedy}
 	}
 	const unknown = "requeen can't tell which backup is the latest"
 	switch {
-	case c.Unread != nil:
-		b := c.Unread.Backup
+	case c.NewerUnreadable != nil:
+		b := c.NewerUnreadable.Backup
 		return refuse(diag.BackupUnread, unknown, "It may be "+b.ID+": "+words.Sentence(b.Problem.Text),
 			words.Sentence(b.Problem.Remedy)+" Or use the ID of a verified backup: requeen backup list")
 	case c.IsAmbiguous():
@@ -150,9 +150,9 @@ func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool,
 			"instead of latest, type the ID of the real swarm's backup")
 	case c.Latest == nil: // no plan restores any, but the newest can still be shown, checked or read
 		for _, n := range c.NewerSkipped {
-			fault := lineage.UnusableReason(n.Backup, now)
+			fault := lineage.ReasonUnusableAsLatest(n.Backup, now)
 			if fault != "" && slices.ContainsFunc(wants, func(want lineage.BackupPredicate) bool { return want(n.Backup) }) {
-				fmt.Fprintf(o.Notes, "There is no usable backup. Using %s, though %s\n", n.Backup.ID, words.Sentence(words.Clause(fault)))
+				fmt.Fprintf(o.SkippedBackupNotes, "There is no usable backup. Using %s, though %s\n", n.Backup.ID, words.Sentence(words.Clause(fault)))
 				return n.Backup.ID, nil
 			}
 		}
@@ -165,26 +165,26 @@ func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool,
 				o.Config.Cluster.Name), "to see all backups: requeen backup list")
 	}
 	latest := c.Latest.Backup
-	if at := slices.IndexFunc(c.NewerSkipped, func(n lineage.Candidate) bool { return lineage.UnusableReason(n.Backup, now) != "" }); at >= 0 {
+	if at := slices.IndexFunc(c.NewerSkipped, func(n lineage.Candidate) bool { return lineage.ReasonUnusableAsLatest(n.Backup, now) != "" }); at >= 0 {
 		b := c.NewerSkipped[at].Backup
-		unusable := words.Sentence("Backup " + b.ID + " can't be used: " + words.Clause(lineage.UnusableReason(b, now)))
-		if checks && lineage.UnusableReason(b, b.TakenAt) != "" { // more is wrong with it than its date
+		unusable := words.Sentence("Backup " + b.ID + " can't be used: " + words.Clause(lineage.ReasonUnusableAsLatest(b, now)))
+		if checks && lineage.ReasonUnusableAsLatest(b, b.TakenAt) != "" { // more is wrong with it than its date
 			return refuse(diag.BackupUnfit, "The newest backup is not the one that a restore would use", unusable,
 				fmt.Sprintf("instead of latest, type %s for the newest one, or %s for the one that a restore would use", b.ID, latest.ID))
 		}
-		fmt.Fprintf(o.Notes, "%s Using the older backup %s.\n", unusable, latest.ID)
+		fmt.Fprintf(o.SkippedBackupNotes, "%s Using the older backup %s.\n", unusable, latest.ID)
 	}
 	if latest.IsSuspectOnlyForSources() {
-		fmt.Fprintf(o.Notes, "Backup %s has data that failed a drill: %s\n", latest.ID, words.Sentence(latest.Checked.Drill.Problem))
+		fmt.Fprintf(o.SkippedBackupNotes, "Backup %s has data that failed a drill: %s\n", latest.ID, words.Sentence(latest.Checked.Drill.Problem))
 	}
 	for _, other := range c.OnOtherBranches {
-		fmt.Fprintf(o.Notes, "Backup %s is from another branch of the swarm. Using %s.\n", other.Backup.ID, latest.ID)
+		fmt.Fprintf(o.SkippedBackupNotes, "Backup %s is from another branch of the swarm. Using %s.\n", other.Backup.ID, latest.ID)
 	}
 	lacks := func(n lineage.Candidate) bool {
-		return n.Backup.Backup == latest.Backup && lineage.UnusableReason(n.Backup, now) == ""
+		return n.Backup.Backup == latest.Backup && lineage.ReasonUnusableAsLatest(n.Backup, now) == ""
 	}
 	if at := slices.IndexFunc(c.NewerSkipped, lacks); at >= 0 && len(c.OnOtherBranches) == 0 {
-		fmt.Fprintln(o.Notes, passedOver(c.NewerSkipped[at].Backup, latest))
+		fmt.Fprintln(o.SkippedBackupNotes, passedOver(c.NewerSkipped[at].Backup, latest))
 	}
 	return latest.ID, nil
 }
@@ -217,7 +217,7 @@ func (o Catalog) selector(lists []state.Repository) lineage.Selector {
 
 // byGrade returns the wants for a source of data, the best copy first. held returns the source's ID in a backup, or "".
 func byGrade(held func(*state.Backup) string) (wants []lineage.BackupPredicate) {
-	for _, grade := range lineage.CopyQualityTests {
+	for _, grade := range lineage.CopyTestsStrictestFirst {
 		wants = append(wants, func(b *state.Backup) bool { return grade(b, held(b)) })
 	}
 	return wants

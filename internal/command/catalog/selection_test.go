@@ -76,7 +76,7 @@ func TestATimeNamesABackupForCommands(t *testing.T) {
 	} {
 		var notes strings.Builder
 		o := fixture.OpenedOf(nas)
-		o.Notes = &notes
+		o.SkippedBackupNotes = &notes
 		_, b, err := o.FindWhole(t.Context(), typed, catalog.AnyBackup)
 		var d diag.Diagnostic
 		if errors.As(err, &d); b.ID != want && !strings.Contains(d.Summary+d.Remedy, want) {

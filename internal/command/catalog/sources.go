@@ -26,7 +26,7 @@ func (o Catalog) FindBackupWithSource(
 		if found := SourcesNamed(b, source); len(found) > 1 {
 			return found[0].ID()
 		}
-		d, err := SourceIn(b, source)
+		d, err := SingleSourceNamed(b, source)
 		hasData := len(b.Data) > 0
 		if sourceErr == nil || !hasSeenData && hasData {
 			sourceErr, hasSeenData = err, hasData
@@ -71,12 +71,12 @@ func looselyMatchesSource(name string, d *state.BackupData) bool {
 		name = path.Clean(name)
 	}
 	written, _, _ := strings.Cut(d.Name, "@")
-	return name == written || name == state.SourceVolumeOrPath(d.Name)
+	return name == written || name == state.UnescapeSourceNameWithoutNode(d.Name)
 }
 
-// SourceIn returns the single volume, directory or file in a backup that matches name. It returns an error if there is
+// SingleSourceNamed returns the single volume, directory or file in a backup that matches name. It returns an error if there is
 // no match, several matches, or only an image or a missing source.
-func SourceIn(b *state.Backup, name string) (*state.BackupData, error) {
+func SingleSourceNamed(b *state.Backup, name string) (*state.BackupData, error) {
 	var ids, matchedIDs []string
 	for _, d := range b.Data {
 		if d.Kind != state.DataImage {

@@ -11,16 +11,16 @@ import (
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
-// refusalReason returns why a merged pull request does not approve a plan, or "" if it does.
-func (r *Runner) refusalReason(
+// whyMergeDoesNotApprovePlan returns why a merged pull request does not approve a plan, or "" if it does.
+func (r *Runner) whyMergeDoesNotApprovePlan(
 	ctx context.Context, pull forge.PullRequest, c *comment, request Request, p *Plan,
 ) (string, error) {
-	if len(request) > 0 && c.claimedStatus().hasApplyStarted() {
+	if len(request) > 0 && c.statusIgnoringSignature().hasApplyStarted() {
 		return "An earlier job has started this request, and may have finished. " +
 			"A second restore could overwrite newer data,\nso this plan omits any -restore. " +
 			"If nothing was restored, run the workflow manually with the original request.", nil
 	}
-	if reason := r.commentProblem(pull, c); reason != "" {
+	if reason := r.whyCommentCannotBeApproved(pull, c); reason != "" {
 		return reason, nil
 	}
 	if !slices.Equal(c.Request, request) {
@@ -29,23 +29,23 @@ func (r *Runner) refusalReason(
 	if differences := c.unapprovedEffects(p.Effects); len(differences) > 0 {
 		return describeDifferences(differences), nil
 	}
-	return r.reviewProblem(ctx, pull, c)
+	return r.whyNoReviewApprovesPlan(ctx, pull, c)
 }
 
 func describeDifferences(differences []string) string {
 	return "The effects differ from the reviewed ones:\n" + strings.Join(differences, "\n")
 }
 
-// approvalProblem returns why the effects in a pull request's comment are not approved, or "" if they are.
-func (r *Runner) approvalProblem(ctx context.Context, pull forge.PullRequest, c *comment) (string, error) {
-	if reason := r.commentProblem(pull, c); reason != "" {
+// whyEffectsAreNotApproved returns why the effects in a pull request's comment are not approved, or "" if they are.
+func (r *Runner) whyEffectsAreNotApproved(ctx context.Context, pull forge.PullRequest, c *comment) (string, error) {
+	if reason := r.whyCommentCannotBeApproved(pull, c); reason != "" {
 		return reason, nil
 	}
-	return r.reviewProblem(ctx, pull, c)
+	return r.whyNoReviewApprovesPlan(ctx, pull, c)
 }
 
-// commentProblem returns why a comment can't be the basis of an approval, or "" if it can.
-func (r *Runner) commentProblem(pull forge.PullRequest, c *comment) string {
+// whyCommentCannotBeApproved returns why a comment can't be the basis of an approval, or "" if it can.
+func (r *Runner) whyCommentCannotBeApproved(pull forge.PullRequest, c *comment) string {
 	switch {
 	case c.id != 0 && c.Status == "":
 		return "The comment with the plan was edited, or the secret that signs it has changed."
@@ -57,9 +57,9 @@ func (r *Runner) commentProblem(pull forge.PullRequest, c *comment) string {
 	return ""
 }
 
-// reviewProblem returns why no review approves the plan in a comment, or "" if one does or none is required.
-func (r *Runner) reviewProblem(ctx context.Context, pull forge.PullRequest, c *comment) (string, error) {
-	if r.MergeApproves {
+// whyNoReviewApprovesPlan returns why no review approves the plan in a comment, or "" if one does or none is required.
+func (r *Runner) whyNoReviewApprovesPlan(ctx context.Context, pull forge.PullRequest, c *comment) (string, error) {
+	if r.MergeCountsAsApproval {
 		return "", nil
 	}
 	approver, rejections, err := r.findApprover(ctx, pull, c)
@@ -97,12 +97,12 @@ func (r *Runner) findApprover(
 	return "", rejections, nil
 }
 
-// combineApprovals returns the sum of the approved effects of merges. own is the comment of the job's pull request.
+// combineApprovedEffectsOfMerges returns the sum of the approved effects of merges. own is the comment of the job's pull request.
 // reason says why the merges do not approve the plan, and is "" if they do.
 //
 // Each merge needs its own approval, even if the others cover the plan. The effects do not describe everything that a
 // merge changes, such as the commands that an installed schedule runs.
-func (r *Runner) combineApprovals(
+func (r *Runner) combineApprovedEffectsOfMerges(
 	ctx context.Context, merges []unappliedMerge, own *comment, p *Plan,
 ) (approved review.Effects, reason string, err error) {
 	isRerun := own.Status.hasApplyStarted()
@@ -112,11 +112,11 @@ func (r *Runner) combineApprovals(
 		switch isOwn := merge.comment == own; {
 		case merge.hasRequest:
 			problem = "It has a request, which only its own job or a manual run can apply."
-		case !isOwn && !isRerun && merge.comment.claimedStatus().isAfterMerge():
+		case !isOwn && !isRerun && merge.comment.statusIgnoringSignature().hasApplyStartedOrBeenRefused():
 			// Somebody may be investigating that failure, and would not expect another merge to try again.
 			problem = "An earlier job has refused it, or has not finished it."
 		default:
-			if problem, err = r.approvalProblem(ctx, merge.pull, merge.comment); err != nil {
+			if problem, err = r.whyEffectsAreNotApproved(ctx, merge.pull, merge.comment); err != nil {
 				return review.Effects{}, "", err
 			}
 		}
@@ -129,7 +129,7 @@ func (r *Runner) combineApprovals(
 	if len(problems) > 0 {
 		return review.Effects{}, strings.Join(problems, "\n"), nil
 	}
-	if differences := review.Compare(approved, p.Effects); len(differences) > 0 {
+	if differences := review.DescribeUnapprovedEffects(approved, p.Effects); len(differences) > 0 {
 		return review.Effects{}, describeDifferences(differences), nil
 	}
 	return approved, "", nil

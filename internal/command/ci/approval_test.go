@@ -22,8 +22,8 @@ func TestApprovals(t *testing.T) {
 		plan    = func(w *team, p *apitest.Pull) { w.succeeds(forge.PullRequestEvent, p) }
 		push    = func(w *team, p *apitest.Pull) { w.Push(p) }
 		rebase  = func(w *team, p *apitest.Pull) { w.Rebase(p) }
-		alone   = func(w *team, _ *apitest.Pull) { w.runner.MergeApproves = true }
-		rotate  = func(w *team, _ *apitest.Pull) { w.runner.Secret += "2" }
+		alone   = func(w *team, _ *apitest.Pull) { w.runner.MergeCountsAsApproval = true }
+		rotate  = func(w *team, _ *apitest.Pull) { w.runner.CommentSigningKey += "2" }
 		edit    = func(w *team, p *apitest.Pull) {
 			w.Edit(p.Comments[0], strings.ReplaceAll(p.Comments[0].Body, "drain", "label"))
 		}
@@ -38,9 +38,9 @@ func TestApprovals(t *testing.T) {
 			p.Comments, other.Comments = other.Comments, nil
 		}
 		planStaging = func(w *team, p *apitest.Pull) {
-			w.runner.Directory, p.Added = "staging", append(p.Added, "staging/cluster.rq.hcl")
+			w.runner.ConfigDir, p.Added = "staging", append(p.Added, "staging/cluster.rq.hcl")
 			plan(w, p)
-			w.runner.Directory = "prod"
+			w.runner.ConfigDir = "prod"
 			w.Edit(p.Comments[0], strings.Replace(p.Comments[0].Body, "staging", "prod", 1))
 		}
 		failToPlan = func(w *team, p *apitest.Pull) {
@@ -154,7 +154,7 @@ func TestAnOutdatedApprovalStopsAnAutomaticMerge(t *testing.T) {
 		w.succeeds(forge.PullRequestEvent, p) // A plan without effects needs no approval.
 		w.changes = []string{"drain w1"}
 		w.fails(forge.PullRequestEvent, p, "before these effects")
-		w.runner.MergeApproves = true
+		w.runner.MergeCountsAsApproval = true
 		w.succeeds(forge.PullRequestEvent, p)
 	})
 }

@@ -32,10 +32,10 @@ type Cluster interface {
 	// Apply runs the most recent plan, and deletes only the backups that the reviewed effects list. After a
 	// cancellation, it finishes the current step.
 	Apply(ctx context.Context, reviewed review.Effects) Result
-	// Judge checks the applications as an apply of the most recent plan would, without running any step.
-	Judge(ctx context.Context) Result
-	// Check fails if the swarm has drifted from the configuration, or if requeen status fails.
-	Check(ctx context.Context) Result
+	// CheckApplicationsWithoutApplying checks the applications as an apply of the most recent plan would, without running any step.
+	CheckApplicationsWithoutApplying(ctx context.Context) Result
+	// CheckDriftAndStatus fails if the swarm has drifted from the configuration, or if requeen status fails.
+	CheckDriftAndStatus(ctx context.Context) Result
 }
 
 // Result is the output of a command, and whether the command has failed.
@@ -47,40 +47,40 @@ type Result struct {
 // Plan holds the parts of a plan that a job needs.
 type Plan struct {
 	Effects review.Effects
-	// Outcome is the result that an apply will have if all steps succeed.
-	Outcome outcome.Result
+	// ExpectedOutcome is the result that an apply will have if all steps succeed.
+	ExpectedOutcome outcome.Result
 	// Markdown is the plan as a comment shows it.
 	Markdown string
-	// Inputs lists the files that the configuration reads, relative to its directory.
-	Inputs   []string
-	HasSteps bool
-	// OmitsConfiguration is set if the plan only restores the parts, or makes the backups, that its request names.
-	OmitsConfiguration bool
-	PlannedAt          time.Time
+	// ConfigInputFiles lists the files that the configuration reads, relative to its directory.
+	ConfigInputFiles []string
+	HasSteps         bool
+	// OnlyRestoresOrBacksUp is set if the plan only restores the parts, or makes the backups, that its request names.
+	OnlyRestoresOrBacksUp bool
+	PlannedAt             time.Time
 	// Lifetime is how long after PlannedAt an apply may start. It is 0 if the plan does not expire.
 	Lifetime time.Duration
 }
 
-// ErrFailed is the error of a failed job whose log already shows the cause.
-var ErrFailed = errors.New("the job has failed")
+// ErrJobFailedAndLogged is the error of a failed job whose log already shows the cause.
+var ErrJobFailedAndLogged = errors.New("the job has failed")
 
 // Runner runs one CI job.
 type Runner struct {
-	Job     forge.Job
+	Job     forge.CIJob
 	Forge   forge.Client
 	Cluster Cluster
 
-	// Directory is the configuration's directory, relative to the root of the checkout.
-	Directory string
-	// Files holds the contents of Directory.
-	Files fs.FS
-	// Secret is the key that signs comments.
-	Secret string
+	// ConfigDir is the configuration's directory, relative to the root of the checkout.
+	ConfigDir string
+	// ConfigDirFS holds the contents of Directory.
+	ConfigDirFS fs.FS
+	// CommentSigningKey is the key that signs comments.
+	CommentSigningKey string
 
-	// MergeApproves is set by -approval=merge, with which a merge needs no reviewer.
-	MergeApproves bool
-	// Request and Digest are the inputs of a manual run, as the user has typed them.
-	Request, Digest string
+	// MergeCountsAsApproval is set by -approval=merge, with which a merge needs no reviewer.
+	MergeCountsAsApproval bool
+	// ManualRunRequestText and Digest are the inputs of a manual run, as the user has typed them.
+	ManualRunRequestText, ManualRunDigestText string
 
 	Log   io.Writer
 	Now   func() time.Time
@@ -104,14 +104,14 @@ func (r *Runner) handleEvent(ctx context.Context) error {
 	case r.Job.Event == forge.PullRequestEvent:
 		return r.planPullRequest(ctx)
 	case r.Job.Event == forge.MergeQueueEvent:
-		return r.checkQueuedPullRequest(ctx)
+		return r.checkApprovalInMergeQueue(ctx)
 	case r.Job.Branch != branch.Name:
 		return newDiagnostic(fmt.Sprintf("This %s is not on the default branch", r.Job.Event), nothingChangedMessage,
 			fmt.Sprintf("open a pull request, or run the workflow on %s", branch.Name))
 	case r.Job.Event == forge.PushEvent:
 		return r.handlePush(ctx)
 	case r.Job.Event == forge.ManualEvent:
-		return r.runManually(ctx)
+		return r.planOrApplyManualRun(ctx)
 	}
 	return r.runScheduledCheck(ctx)
 }
@@ -124,10 +124,10 @@ func Validate(ctx context.Context, cluster Cluster) Result {
 	return cluster.CheckFormat(ctx)
 }
 
-// Err returns ErrFailed if the command has failed, and otherwise nil.
+// Err returns ErrJobFailedAndLogged if the command has failed, and otherwise nil.
 func (r Result) Err() error {
 	if r.Failed {
-		return ErrFailed
+		return ErrJobFailedAndLogged
 	}
 	return nil
 }
@@ -142,17 +142,17 @@ func newDiagnostic(summary, detail, remedy string) error {
 
 // explainForgeError converts a failed API request into a diagnostic with a remedy. It returns other errors unchanged.
 func explainForgeError(err error) error {
-	var failure *forge.Error
+	var failure *forge.RequestError
 	switch {
 	case !errors.As(err, &failure):
 		return err
 	case failure.IsTemporary():
 		return newDiagnostic(fmt.Sprintf("The API of %s is unavailable", failure.Forge), failure.Error(),
 			"rerun the job later. In an emergency, use a machine that reaches the hosts: requeen apply")
-	case failure.Status == http.StatusUnauthorized:
+	case failure.HTTPStatus == http.StatusUnauthorized:
 		return newDiagnostic(fmt.Sprintf("%s does not accept the token", failure.Forge), failure.Error(),
-			"renew "+TokenVariable)
+			"renew "+TokenEnvName)
 	}
 	return newDiagnostic(fmt.Sprintf("%s has refused a request", failure.Forge), failure.Error(),
-		"check the permissions of "+TokenVariable+": requeen ci -help")
+		"check the permissions of "+TokenEnvName+": requeen ci -help")
 }

@@ -14,11 +14,11 @@ import (
 const (
 	// maxCommentBytes is below GitHub's limit of 65536 characters, the lowest of the forges.
 	maxCommentBytes = 65000
-	// maxOwnEditDelay is how much later than WrittenAt the forge may date an edit that a job has made. A later edit is
+	// maxJobEditTimestampLag is how much later than WrittenAt the forge may date an edit that a job has made. A later edit is
 	// somebody else's.
-	maxOwnEditDelay = 30 * time.Second
-	// reportTimeout limits the time for writing a result to the comment, which continues after a cancellation.
-	reportTimeout = 6 * time.Minute
+	maxJobEditTimestampLag = 30 * time.Second
+	// resultCommentTimeout limits the time for writing a result to the comment, which continues after a cancellation.
+	resultCommentTimeout = 6 * time.Minute
 )
 
 // comment is the comment that jobs maintain on a pull request for one configuration directory.
@@ -30,18 +30,20 @@ type comment struct {
 	id int64
 	// planMarkdown is the Markdown of the plan, or "" if the comment shows none.
 	planMarkdown string
-	// title is the heading of the last plan that the comment has shown, or "" if there was none.
-	title string
+	// lastPlanTitle is the heading of the last plan that the comment has shown, or "" if there was none.
+	lastPlanTitle string
 	// unverifiedStatus is the status in a comment whose signature is wrong. It never permits an apply.
-	unverifiedStatus status
+	unverifiedStatus pullRequestStatus
 }
 
-// claimedStatus returns the comment's status even if the signature is wrong, so the result must never permit an apply.
-func (c *comment) claimedStatus() status { return cmp.Or(c.Status, c.unverifiedStatus) }
+// statusIgnoringSignature returns the comment's status even if the signature is wrong, so the result must never permit an apply.
+func (c *comment) statusIgnoringSignature() pullRequestStatus {
+	return cmp.Or(c.Status, c.unverifiedStatus)
+}
 
 // hasAppliedConfiguration reports whether a job has applied the whole configuration of this merge or of a later commit.
 func (c *comment) hasAppliedConfiguration() bool {
-	return c.claimedStatus().hasSucceeded() && !c.OmitsConfiguration
+	return c.statusIgnoringSignature().hasSucceeded() && !c.OmitsConfiguration
 }
 
 // showedPlanBeforeMerge reports whether the comment has the plan of the pull request's last commit, and already had it
@@ -53,7 +55,7 @@ func (c *comment) showedPlanBeforeMerge(pull forge.PullRequest) bool {
 	return pull.MergedAt.IsZero() || !pull.MergedAt.Before(c.ShownAt)
 }
 
-var statusHeadlines = map[status]string{
+var statusHeadlines = map[pullRequestStatus]string{
 	statusPlanned: "Planned.", statusPlanFailed: "The plan failed.", statusApplying: "Applying.",
 	statusApplied: "Applied.", statusRefused: "Not applied.", statusApplyFailed: "The apply failed.",
 	statusNotRepeated: "Not repeated.",
@@ -61,13 +63,13 @@ var statusHeadlines = map[status]string{
 
 // commentMarker returns the hidden text with which every comment for the job's directory starts.
 func (r *Runner) commentMarker() string {
-	return "<!-- requeen ci " + url.QueryEscape(r.Directory) + " "
+	return "<!-- requeen ci " + url.QueryEscape(r.ConfigDir) + " "
 }
 
-// findComment returns the authentic comment that a job has written last. There can be several if the token's account
+// findLatestJobComment returns the authentic comment that a job has written last. There can be several if the token's account
 // has changed. If the jobs' account has only a comment with a wrong signature, the result is an empty comment that will
 // replace that one.
-func (r *Runner) findComment(ctx context.Context, number int64) (*comment, error) {
+func (r *Runner) findLatestJobComment(ctx context.Context, number int64) (*comment, error) {
 	all, err := r.Forge.Comments(ctx, number)
 	if err != nil {
 		return nil, err
@@ -79,11 +81,11 @@ func (r *Runner) findComment(ctx context.Context, number int64) (*comment, error
 		switch {
 		case c == nil:
 		case c.Status != "":
-			hasOwnAuthentic = hasOwnAuthentic || found.IsByCIAccount
+			hasOwnAuthentic = hasOwnAuthentic || found.IsKnownToBeByCIAccount
 			if !c.WrittenAt.Before(current.WrittenAt) {
 				current = c
 			}
-		case found.IsByCIAccount && !hasOwnAuthentic:
+		case found.IsKnownToBeByCIAccount && !hasOwnAuthentic:
 			current = c
 		}
 	}
@@ -100,22 +102,22 @@ func (r *Runner) parseComment(number int64, found forge.Comment) *comment {
 	header, text, _ := strings.Cut(rest, " -->\n")
 	encoded, signature, _ := strings.Cut(header, " ")
 	stored, err := decodeRecord(encoded)
-	if err != nil || !hmac.Equal([]byte(signature), []byte(r.signComment(number, found.ID, encoded, text))) {
+	if err != nil || !hmac.Equal([]byte(signature), []byte(r.commentSignature(number, found.ID, encoded, text))) {
 		return &comment{pullNumber: number, id: found.ID, unverifiedStatus: stored.Status}
 	}
 	// Somebody who edits a comment and restores it may have shown the reviewer another text in between.
-	wasRestored := found.EditedAt.After(stored.WrittenAt.Add(maxOwnEditDelay))
+	wasRestored := found.EditedAt.After(stored.WrittenAt.Add(maxJobEditTimestampLag))
 	if wasRestored && !stored.ShownAt.IsZero() {
 		stored.ShownAt = found.EditedAt
 	}
 	title, _ := cutTitle(text)
 	plan := text[len(text)-stored.PlanBytes:]
-	return &comment{record: stored, pullNumber: number, id: found.ID, title: title, planMarkdown: plan}
+	return &comment{record: stored, pullNumber: number, id: found.ID, lastPlanTitle: title, planMarkdown: plan}
 }
 
 // writeComment stores a comment with a new status and message. If the token may not edit the existing comment, as on
 // GitLab after the token was replaced, writeComment creates another one.
-func (r *Runner) writeComment(ctx context.Context, c *comment, s status, message string) error {
+func (r *Runner) writeComment(ctx context.Context, c *comment, s pullRequestStatus, message string) error {
 	c.Status = s
 	if c.id != 0 {
 		if err := r.Forge.EditComment(ctx, c.pullNumber, c.id, r.renderComment(c, message)); !forge.IsForbidden(err) {
@@ -131,9 +133,9 @@ func (r *Runner) writeComment(ctx context.Context, c *comment, s status, message
 	return r.Forge.EditComment(ctx, c.pullNumber, c.id, r.renderComment(c, message))
 }
 
-// reportResult writes the result of a merge to its comment, even if the job was cancelled.
-func (r *Runner) reportResult(ctx context.Context, c *comment, s status, message string) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
+// writeMergeResultToComment writes the result of a merge to its comment, even if the job was cancelled.
+func (r *Runner) writeMergeResultToComment(ctx context.Context, c *comment, s pullRequestStatus, message string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), resultCommentTimeout)
 	defer cancel()
 	_, err := r.Forge.PullRequest(ctx, c.pullNumber) // This updates the server's time after a long apply.
 	if err == nil {
@@ -149,34 +151,34 @@ func (r *Runner) reportResult(ctx context.Context, c *comment, s status, message
 func (r *Runner) renderComment(c *comment, message string) string {
 	title, plan := cutTitle(normalizeCommentText(c.planMarkdown))
 	plan = normalizeCommentText(plan)
-	c.title = cmp.Or(title, c.title, r.defaultTitle())
+	c.lastPlanTitle = cmp.Or(title, c.lastPlanTitle, r.commentTitleWithoutPlan())
 	result := "**" + statusHeadlines[c.Status] + "**"
 	if !strings.HasPrefix(message, "\n") {
 		result += " "
 	}
-	text := normalizeCommentText(c.title + "\n\n" + result + message)
-	if plan != "" && c.Status.isAfterMerge() {
+	text := normalizeCommentText(c.lastPlanTitle + "\n\n" + result + message)
+	if plan != "" && c.Status.hasApplyStartedOrBeenRefused() {
 		text += "\n\n### The plan before the merge"
 	}
 	c.WrittenAt = r.Forge.ServerTime()
 	const reserve = 500 // The signature and the truncation warning need this space.
-	freeBytes := maxCommentBytes - len(r.commentMarker()) - len(c.encode()) - len(text) - reserve
+	freeBytes := maxCommentBytes - len(r.commentMarker()) - len(c.encodeWithinSizeLimit()) - len(text) - reserve
 	if len(plan) > freeBytes {
 		plan = plan[:max(strings.LastIndex(plan[:max(freeBytes, 0)], "\n"), 0)]
 		plan = normalizeCommentText(truncationWarning + strings.TrimPrefix(plan, truncationWarning))
 	}
 	c.PlanBytes = len(plan)
 	text = strings.TrimSpace(text + "\n\n" + plan)
-	encoded := c.encode()
-	return r.commentMarker() + encoded + " " + r.signComment(c.pullNumber, c.id, encoded, text) + " -->\n" + text
+	encoded := c.encodeWithinSizeLimit()
+	return r.commentMarker() + encoded + " " + r.commentSignature(c.pullNumber, c.id, encoded, text) + " -->\n" + text
 }
 
-// defaultTitle returns the heading of a comment without a plan, which would name the cluster.
-func (r *Runner) defaultTitle() string {
-	if r.Directory == "." {
+// commentTitleWithoutPlan returns the heading of a comment without a plan, which would name the cluster.
+func (r *Runner) commentTitleWithoutPlan() string {
+	if r.ConfigDir == "." {
 		return "## requeen plan"
 	}
-	return "## requeen plan: `" + r.Directory + "`"
+	return "## requeen plan: `" + r.ConfigDir + "`"
 }
 
 const truncationWarning = "> [!WARNING]\n> The end of this plan does not fit in a comment. Read it in the job's log.\n\n"

@@ -42,7 +42,7 @@ func TestAFailedApplyShowsItsErrorAboveTheFoldedLog(t *testing.T) {
 func TestACommentOfAnEarlierReleaseStillApproves(t *testing.T) {
 	onEachForge(t, func(w *team) {
 		p := w.propose("drain w1")
-		current, err := w.runner.findComment(w.ctx, 1)
+		current, err := w.runner.findLatestJobComment(w.ctx, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -51,8 +51,8 @@ func TestACommentOfAnEarlierReleaseStillApproves(t *testing.T) {
 		encoded := record{
 			Status: "planned", Commit: p.Head, Effects: current.Effects,
 			ShownAt: w.Now, WrittenAt: w.Now, PlanBytes: len(plan),
-		}.encode()
-		signature := w.runner.signComment(1, current.id, encoded, text)
+		}.encodeWithinSizeLimit()
+		signature := w.runner.commentSignature(1, current.id, encoded, text)
 		p.Comments[0].Body = fmt.Sprintf("<!-- requeen ci prod %s %s -->\n%s", encoded, signature, text)
 		w.approveAndMerge(p)
 		w.succeeds(forge.PushEvent, p)

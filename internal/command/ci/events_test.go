@@ -97,7 +97,7 @@ func TestOldRequestsAndDueBackupsNeedNoApproval(t *testing.T) {
 
 func TestDirectPush(t *testing.T) {
 	onEachForge(t, func(w *team) {
-		w.runner.MergeApproves = true
+		w.runner.MergeCountsAsApproval = true
 		w.succeeds(forge.PushEvent, nil)
 		w.changes = []string{"drain w1"}
 		w.fails(forge.PushEvent, nil, "no pull request")
@@ -112,7 +112,7 @@ func TestARestoreUsesTheReviewedBackupOnce(t *testing.T) {
 	onEachForge(t, func(w *team) {
 		p := w.mergeRestore()
 		w.latest = "tuesday"
-		for _, event := range []forge.Event{forge.PushEvent, forge.PullRequestEvent, forge.PushEvent} {
+		for _, event := range []forge.JobTrigger{forge.PushEvent, forge.PullRequestEvent, forge.PushEvent} {
 			w.succeeds(event, p)
 		}
 		w.wantComment(p, "**Applied.**", restoreRequest)
@@ -135,7 +135,7 @@ func TestAnExpiredMergeIsAppliedManually(t *testing.T) {
 		w.Now, w.latest = w.Now.Add(time.Hour), "tuesday"
 		w.fails(forge.PushEvent, p, "expired")
 		w.copyDigest()
-		w.runner.Request = restoreRequest
+		w.runner.ManualRunRequestText = restoreRequest
 		w.succeeds(forge.ManualEvent, nil)
 		w.wantComment(p, "**Applied.** A manual run")
 		w.succeeds(forge.PushEvent, p)
@@ -146,14 +146,14 @@ func TestAnExpiredMergeIsAppliedManually(t *testing.T) {
 
 func TestADigestCoversOnePlan(t *testing.T) {
 	for cause, change := range map[string]func(*team){
-		"another request": func(w *team) { w.runner.Request += " -approve=RQ189" },
+		"another request": func(w *team) { w.runner.ManualRunRequestText += " -approve=RQ189" },
 		"another commit":  func(w *team) { w.PushToMain() },
 		"other effects":   func(w *team) { w.changes = []string{"stop pay"} },
 		"expired":         func(w *team) { w.Now = w.Now.Add(61 * time.Minute) },
-		"not the digest":  func(w *team) { w.runner.Digest = "sha256:abc" },
+		"not the digest":  func(w *team) { w.runner.ManualRunDigestText = "sha256:abc" },
 	} {
 		onEachForge(t, func(w *team) {
-			w.runner.Request = restoreRequest
+			w.runner.ManualRunRequestText = restoreRequest
 			w.succeeds(forge.ManualEvent, nil)
 			w.copyDigest()
 			change(w)
@@ -261,7 +261,7 @@ func TestARenamedInputIsNoDrift(t *testing.T) {
 func TestAManualRunMarksTheMergeBeforeItApplies(t *testing.T) {
 	onEachForge(t, func(w *team) {
 		p := w.mergeRestore()
-		w.runner.Request = "-auto-approve -approve RQ191:volume.shop,RQ189 --restore latest"
+		w.runner.ManualRunRequestText = "-auto-approve -approve RQ191:volume.shop,RQ189 --restore latest"
 		w.succeeds(forge.ManualEvent, nil)
 		w.copyDigest()
 		w.onApply, w.outcome.Failed = func() { w.wantComment(p, "**Applying.**") }, true
@@ -273,7 +273,7 @@ func TestAManualRunMarksTheMergeBeforeItApplies(t *testing.T) {
 
 func TestOnlyARestoreIsContinuedWithoutItsFlags(t *testing.T) {
 	for flag, want := range map[string]int{"--cut-over": 1, "-exclude=volume.logs": 1, "-restore=latest": 0} {
-		if got := (Request{flag}).continuation(); len(got) != want {
+		if got := (Request{flag}).requestAfterInterruption(); len(got) != want {
 			t.Errorf("%s is continued with %q", flag, got)
 		}
 	}

@@ -24,9 +24,9 @@ func (r *Runner) recentMerges(ctx context.Context) ([]forge.PullRequest, error) 
 	return merged, err
 }
 
-// placeholderMergedAt returns a placeholder for a pull request, with which a job that has no merge can call
+// placeholderPullMergedAt returns a placeholder for a pull request, with which a job that has no merge can call
 // mergesBefore.
-func placeholderMergedAt(t time.Time) forge.PullRequest { return forge.PullRequest{MergedAt: t} }
+func placeholderPullMergedAt(t time.Time) forge.PullRequest { return forge.PullRequest{MergedAt: t} }
 
 // mergesBefore returns the recent merges that precede pull, newest first.
 func (r *Runner) mergesBefore(ctx context.Context, pull forge.PullRequest) ([]forge.PullRequest, error) {
@@ -56,7 +56,7 @@ func (r *Runner) findMergeOfJob(ctx context.Context) (forge.PullRequest, error) 
 			return pull, err
 		}
 		if attempt == maxMergeLookups {
-			return pull, r.checkMergeCommit(ctx, merged)
+			return pull, r.checkNewestMergeNamesCommit(ctx, merged)
 		}
 		<-r.After(mergeLookupDelay)
 	}
@@ -73,13 +73,13 @@ func (r *Runner) findMergeOfCommit(
 	return lists.Find(merged, func(p forge.PullRequest) bool { return p.Number == number }), err
 }
 
-// checkMergeCommit fails if the forge names no commit for the newest merge, so that the job's commit may belong to it.
-func (r *Runner) checkMergeCommit(ctx context.Context, merged []forge.PullRequest) error {
+// checkNewestMergeNamesCommit fails if the forge names no commit for the newest merge, so that the job's commit may belong to it.
+func (r *Runner) checkNewestMergeNamesCommit(ctx context.Context, merged []forge.PullRequest) error {
 	if len(merged) == 0 || merged[0].MergeCommit != "" {
 		return nil
 	}
 	number := merged[0].Number
-	if c, err := r.findComment(ctx, number); err != nil || c.claimedStatus().hasMergeResult() {
+	if c, err := r.findLatestJobComment(ctx, number); err != nil || c.statusIgnoringSignature().hasMergeResult() {
 		return err
 	}
 	return newDiagnostic(fmt.Sprintf("%s names no merge commit for pull request %d", r.Job.Forge, number),

@@ -7,16 +7,16 @@ import (
 
 const failingPlanWarning = "\n\n> [!CAUTION]\n> An apply of this plan would fail, so this job has failed."
 
-// failureWarning returns the alert for the top of a comment if an apply of the plan would fail, and otherwise "".
-func (p *Plan) failureWarning() string {
-	if p.Outcome.Fails() {
+// warningIfApplyWouldFail returns the alert for the top of a comment if an apply of the plan would fail, and otherwise "".
+func (p *Plan) warningIfApplyWouldFail() string {
+	if p.ExpectedOutcome.Fails() {
 		return failingPlanWarning
 	}
 	return ""
 }
 
-// expectedFailure returns ErrFailed if an apply of the plan would fail, which also fails the pull request's job.
-func (p *Plan) expectedFailure() error { return Result{Failed: p.Outcome.Fails()}.Err() }
+// errorIfApplyWouldFail returns ErrJobFailedAndLogged if an apply of the plan would fail, which also fails the pull request's job.
+func (p *Plan) errorIfApplyWouldFail() error { return Result{Failed: p.ExpectedOutcome.Fails()}.Err() }
 
 // HowToApply returns the instructions at the end of a plan's comment.
 func HowToApply(request Request, effects review.Effects, expected outcome.Result, mergeApproves bool) string {

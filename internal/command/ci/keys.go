@@ -11,16 +11,16 @@ import (
 
 // The environment variables that a workflow sets.
 const (
-	TokenVariable    = "REQUEEN_CI_TOKEN"
-	SecretVariable   = "REQUEEN_CI_SECRET"
-	SSHKeyVariable   = "REQUEEN_SSH_KEY"
-	IdentityVariable = "REQUEEN_IDENTITY"
-	RequestVariable  = "REQUEEN_REQUEST"
-	DigestVariable   = "REQUEEN_DIGEST"
+	TokenEnvName         = "REQUEEN_CI_TOKEN"
+	CommentSecretEnvName = "REQUEEN_CI_SECRET"
+	SSHKeyEnvName        = "REQUEEN_SSH_KEY"
+	IdentityEnvName      = "REQUEEN_IDENTITY"
+	RequestEnvName       = "REQUEEN_REQUEST"
+	DigestEnvName        = "REQUEEN_DIGEST"
 )
 
-// SecretVariables lists the variables that are hidden from the configuration and from the programs that requeen starts.
-var SecretVariables = []string{TokenVariable, SecretVariable, SSHKeyVariable, IdentityVariable}
+// HiddenSecretEnvNames lists the variables that are hidden from the configuration and from the programs that requeen starts.
+var HiddenSecretEnvNames = []string{TokenEnvName, CommentSecretEnvName, SSHKeyEnvName, IdentityEnvName}
 
 // Secrets holds a job's API token, the key that signs its comments, and its private keys.
 type Secrets struct {
@@ -30,26 +30,26 @@ type Secrets struct {
 
 // ReadSecrets reads the job's secrets from its environment.
 func ReadSecrets(getenv func(string) string) (s Secrets, err error) {
-	if s.sshKey, err = readKey(getenv, SSHKeyVariable); err != nil {
+	if s.sshKey, err = readKeyFromEnvOrFile(getenv, SSHKeyEnvName); err != nil {
 		return s, err
 	}
-	if s.identity, err = readKey(getenv, IdentityVariable); err != nil {
+	if s.identity, err = readKeyFromEnvOrFile(getenv, IdentityEnvName); err != nil {
 		return s, err
 	}
-	s.Token, s.CommentSecret = strings.TrimSpace(getenv(TokenVariable)), cmp.Or(getenv(SecretVariable), s.sshKey)
+	s.Token, s.CommentSecret = strings.TrimSpace(getenv(TokenEnvName)), cmp.Or(getenv(CommentSecretEnvName), s.sshKey)
 	const remedy = "create the secret in the repository's settings, and pass it to the job in this variable"
 	if s.Token == "" {
-		return s, newDiagnostic(TokenVariable+" is empty", "The job needs a token for the forge's API.", remedy)
+		return s, newDiagnostic(TokenEnvName+" is empty", "The job needs a token for the forge's API.", remedy)
 	}
 	if s.sshKey == "" {
-		return s, newDiagnostic(SSHKeyVariable+" is empty", "The job needs a private key to log in to the hosts.", remedy)
+		return s, newDiagnostic(SSHKeyEnvName+" is empty", "The job needs a private key to log in to the hosts.", remedy)
 	}
 	return s, nil
 }
 
-// readKey returns the key in an environment variable. If the value is an absolute path, as in a GitLab variable of the
+// readKeyFromEnvOrFile returns the key in an environment variable. If the value is an absolute path, as in a GitLab variable of the
 // type File, the key is read from that file.
-func readKey(getenv func(string) string, variable string) (string, error) {
+func readKeyFromEnvOrFile(getenv func(string) string, variable string) (string, error) {
 	key := getenv(variable)
 	if filepath.IsAbs(key) {
 		data, err := os.ReadFile(key)
@@ -63,9 +63,9 @@ func readKey(getenv func(string) string, variable string) (string, error) {
 
 // KeyFiles holds the paths of the files that Secrets.Write has created.
 type KeyFiles struct {
-	SSHConfig string
-	// Identity is "" if the job has no identity for decrypting backups.
-	Identity string
+	SSHConfigPath string
+	// IdentityPath is "" if the job has no identity for decrypting backups.
+	IdentityPath string
 }
 
 const sshConfigTemplate = `IdentityFile %q
@@ -76,9 +76,9 @@ StrictHostKeyChecking yes
 Include %q
 `
 
-// Write stores the keys in a private directory, with an SSH configuration that trusts only the hosts in the file
+// WriteKeysAndSSHConfig stores the keys in a private directory, with an SSH configuration that trusts only the hosts in the file
 // knownHosts. That configuration includes runnerConfig, or else ~/.ssh/config, for users, ports and jump hosts.
-func (s Secrets) Write(directory, knownHosts, runnerConfig string) (KeyFiles, error) {
+func (s Secrets) WriteKeysAndSSHConfig(directory, knownHosts, runnerConfig string) (KeyFiles, error) {
 	hostKeys, err := os.ReadFile(knownHosts)
 	if err != nil {
 		return KeyFiles{}, newDiagnostic("The file with the SSH host keys can't be read", err.Error()+".",
@@ -95,9 +95,9 @@ func (s Secrets) Write(directory, knownHosts, runnerConfig string) (KeyFiles, er
 		return path
 	}
 	config := fmt.Sprintf(sshConfigTemplate, write("ssh_key", s.sshKey), write("known_hosts", string(hostKeys)), include)
-	files := KeyFiles{SSHConfig: write("ssh_config", config)}
+	files := KeyFiles{SSHConfigPath: write("ssh_config", config)}
 	if s.identity != "" {
-		files.Identity = write("identity", s.identity)
+		files.IdentityPath = write("identity", s.identity)
 	}
 	return files, err
 }

@@ -16,23 +16,23 @@ func TestSSHUsesTheKeysOfTheJob(t *testing.T) {
 		}
 		return filepath.Join(checkout, name)
 	}
-	env := map[string]string{TokenVariable: "token", SSHKeyVariable: "pasted\r\nkey", IdentityVariable: file("variable", "identity")}
+	env := map[string]string{TokenEnvName: "token", SSHKeyEnvName: "pasted\r\nkey", IdentityEnvName: file("variable", "identity")}
 	secrets, err := ReadSecrets(func(name string) string { return env[name] })
 	if err != nil {
 		t.Fatal(err)
 	}
 	runnerConfig := file("runner config", "Host localhost\n Port 2222\n StrictHostKeyChecking no\n UserKnownHostsFile /dev/null\n")
-	keys, err := secrets.Write(private, file("known_hosts", "host key"), runnerConfig)
+	keys, err := secrets.WriteKeysAndSSHConfig(private, file("known_hosts", "host key"), runnerConfig)
 	if err != nil {
 		t.Fatal(err)
 	}
 	sshKey, knownHosts := filepath.Join(private, "ssh_key"), filepath.Join(private, "known_hosts")
-	for path, want := range map[string]string{sshKey: "pasted\nkey\n", knownHosts: "host key\n", keys.Identity: "identity\n"} {
+	for path, want := range map[string]string{sshKey: "pasted\nkey\n", knownHosts: "host key\n", keys.IdentityPath: "identity\n"} {
 		if got, err := os.ReadFile(path); string(got) != want {
 			t.Errorf("%s has %q, want %q (%v)", path, got, want, err)
 		}
 	}
-	settings, err := exec.Command("ssh", "-G", "-F", keys.SSHConfig, "localhost").CombinedOutput() // -G does not connect
+	settings, err := exec.Command("ssh", "-G", "-F", keys.SSHConfigPath, "localhost").CombinedOutput() // -G does not connect
 	for _, want := range []string{"port 2222", "stricthostkeychecking true", "identityfile " + sshKey, "userknownhostsfile " + knownHosts} {
 		if !strings.Contains(string(settings), want+"\n") {
 			t.Errorf("the settings of ssh lack %q (%v):\n%s", want, err, settings)

@@ -17,13 +17,13 @@ import (
 // manualRunDigest identifies the plan of a manual run, as HASH.TIME or HASH.TIME.TIME.BACKUP. Nothing is stored between
 // the run that plans and the run that applies, so the digest carries the time of the plan and the choice of its backup.
 type manualRunDigest struct {
-	// hash covers the directory, the commit, the request, the effects and plannedAt.
-	hash string
-	// deletionsHash is a hash of the backups that the plan deletes, or "". In the text, it follows hash after a dash.
-	deletionsHash string
-	// interruptionHashes holds a hash for each interruption. In the text, each is appended after an underscore.
-	interruptionHashes []string
-	plannedAt          time.Time
+	// requestAndEffectsHash covers the directory, the commit, the request, the effects and plannedAt.
+	requestAndEffectsHash string
+	// deletedBackupsHash is a hash of the backups that the plan deletes, or "". In the text, it follows hash after a dash.
+	deletedBackupsHash string
+	// downtimeHashes holds a hash for each interruption. In the text, each is appended after an underscore.
+	downtimeHashes []string
+	plannedAt      time.Time
 	// backupChoice holds the choice of the backup. Only its fields Backup and BackupsAsOf are set.
 	backupChoice review.Effects
 }
@@ -31,26 +31,26 @@ type manualRunDigest struct {
 // digestTimeRadix is the radix in which a digest writes Unix times.
 const digestTimeRadix = 36
 
-func (r *Runner) computeDigest(request Request, effects review.Effects, plannedAt time.Time) manualRunDigest {
+func (r *Runner) computeManualRunDigest(request Request, effects review.Effects, plannedAt time.Time) manualRunDigest {
 	interruptions := effects.InterruptionDigests()
 	effects.Interruptions = nil // A scheduled backup may make some of them unnecessary, so the hash omits them.
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %s %q %s %d",
-		r.Directory, r.Job.Commit, []string(request), effects.Digest(), plannedAt.Unix()))
+		r.ConfigDir, r.Job.Commit, []string(request), effects.Digest(), plannedAt.Unix()))
 	backups := review.Effects{Backup: effects.Backup, BackupsAsOf: effects.BackupsAsOf}
 	return manualRunDigest{
-		hash: fmt.Sprintf("%x", sum[:16]), deletionsHash: effects.DeletionsDigest(),
-		interruptionHashes: interruptions, plannedAt: plannedAt, backupChoice: backups,
+		requestAndEffectsHash: fmt.Sprintf("%x", sum[:16]), deletedBackupsHash: effects.DeletionsDigest(),
+		downtimeHashes: interruptions, plannedAt: plannedAt, backupChoice: backups,
 	}
 }
 
 // covers reports whether other has the same effects as d, and no additional interruptions.
 func (d manualRunDigest) covers(other manualRunDigest) bool {
-	isNew := func(interruption string) bool { return !slices.Contains(d.interruptionHashes, interruption) }
-	return d.hash == other.hash && !slices.ContainsFunc(other.interruptionHashes, isNew)
+	isNew := func(interruption string) bool { return !slices.Contains(d.downtimeHashes, interruption) }
+	return d.requestAndEffectsHash == other.requestAndEffectsHash && !slices.ContainsFunc(other.downtimeHashes, isNew)
 }
 
 func (d manualRunDigest) String() string {
-	hashes := append([]string{strings.TrimSuffix(d.hash+"-"+d.deletionsHash, "-")}, d.interruptionHashes...)
+	hashes := append([]string{strings.TrimSuffix(d.requestAndEffectsHash+"-"+d.deletedBackupsHash, "-")}, d.downtimeHashes...)
 	text := strings.Join(hashes, "_") + "." + strconv.FormatInt(d.plannedAt.Unix(), digestTimeRadix)
 	if d.backupChoice.Backup != "" {
 		text += "." + strconv.FormatInt(d.backupChoice.BackupsAsOf.Unix(), digestTimeRadix) + "." + d.backupChoice.Backup
@@ -73,12 +73,12 @@ func parseDigest(text string) (manualRunDigest, error) {
 	var fields [4]string
 	copy(fields[:], strings.SplitN(text, ".", len(fields)))
 	hashes := strings.Split(fields[0], "_")
-	d := manualRunDigest{interruptionHashes: hashes[1:], plannedAt: parseTime(fields[1])}
-	d.hash, d.deletionsHash, _ = strings.Cut(hashes[0], "-")
+	d := manualRunDigest{downtimeHashes: hashes[1:], plannedAt: parseTime(fields[1])}
+	d.requestAndEffectsHash, d.deletedBackupsHash, _ = strings.Cut(hashes[0], "-")
 	if fields[3] != "" {
 		d.backupChoice = review.Effects{BackupsAsOf: parseTime(fields[2]), Backup: fields[3]}
 	}
-	if d.hash == "" || d.String() != text {
+	if d.requestAndEffectsHash == "" || d.String() != text {
 		return manualRunDigest{}, newDiagnostic("This is not the digest of a manual run", nothingChangedMessage,
 			"run the workflow without a digest, and copy the digest from the last line of its log")
 	}
@@ -93,34 +93,34 @@ func (r *Runner) manualRunInstructions(request Request, p *Plan) string {
 	} else {
 		text += "  an empty request\n"
 	}
-	return text + "  digest:  " + r.computeDigest(request, p.Effects, p.PlannedAt).String()
+	return text + "  digest:  " + r.computeManualRunDigest(request, p.Effects, p.PlannedAt).String()
 }
 
-// runManually runs a job that a user has started. Without a digest, it only plans. With a valid and unused digest, it
+// planOrApplyManualRun runs a job that a user has started. Without a digest, it only plans. With a valid and unused digest, it
 // applies the plan.
-func (r *Runner) runManually(ctx context.Context) error {
-	request, err := parseRequest(r.Request)
+func (r *Runner) planOrApplyManualRun(ctx context.Context) error {
+	request, err := parseRequest(r.ManualRunRequestText)
 	if err != nil {
 		return err
 	}
-	given, err := parseDigest(r.Digest)
+	given, err := parseDigest(r.ManualRunDigestText)
 	if err != nil {
 		return err
 	}
 	p, result := r.Cluster.Plan(ctx, request, given.backupChoice)
 	if p == nil {
-		return ErrFailed
+		return ErrJobFailedAndLogged
 	}
 	// The merges are read before the branch, so that the job's commit contains them all.
 	merged, err := r.recentMerges(ctx)
 	if err != nil {
 		return err
 	}
-	if branch, err := r.Forge.DefaultBranch(ctx); err != nil || branch.Commit != r.Job.Commit {
+	if branch, err := r.Forge.DefaultBranch(ctx); err != nil || branch.HeadCommit != r.Job.Commit {
 		return cmp.Or(err, newDiagnostic("A later commit has superseded this run", nothingChangedMessage,
 			"start a new manual run"))
 	}
-	if given.hash == "" {
+	if given.requestAndEffectsHash == "" {
 		r.logf("\n%s %s", nothingChangedMessage, r.manualRunInstructions(request, p))
 		return result.Err()
 	}
@@ -129,20 +129,20 @@ func (r *Runner) runManually(ctx context.Context) error {
 		return err
 	}
 	var reason string
-	note := "A manual run of requeen has used the digest " + given.hash
+	note := "A manual run of requeen has used the digest " + given.requestAndEffectsHash
 	switch {
 	case slices.Contains(notes, note):
 		reason = "An earlier run has already used this digest."
-	case !given.covers(r.computeDigest(request, p.Effects, given.plannedAt)):
+	case !given.covers(r.computeManualRunDigest(request, p.Effects, given.plannedAt)):
 		reason = "The digest is for another commit, another request, or other effects than this plan has."
 	case p.Lifetime > 0 && r.Now().After(given.plannedAt.Add(p.Lifetime)):
 		reason = "The plan of this digest has expired."
 	}
 	if reason != "" {
 		r.logf("\n%s %s\n%s", reason, nothingChangedMessage, r.manualRunInstructions(request, p))
-		return ErrFailed
+		return ErrJobFailedAndLogged
 	}
-	waiting, err := r.findWaitingMerges(ctx, merged, request)
+	waiting, err := r.findUnappliedMergesWithRequest(ctx, merged, request)
 	if err != nil {
 		return err
 	}
@@ -150,28 +150,28 @@ func (r *Runner) runManually(ctx context.Context) error {
 		return err
 	}
 	reviewed := p.Effects
-	if given.deletionsHash != reviewed.DeletionsDigest() {
+	if given.deletedBackupsHash != reviewed.DeletionsDigest() {
 		reviewed.Deletions = nil
 	}
 	for _, merge := range waiting {
-		merge.comment.OmitsConfiguration = p.OmitsConfiguration
+		merge.comment.OmitsConfiguration = p.OnlyRestoresOrBacksUp
 	}
 	return r.applyManually(ctx, waiting, reviewed)
 }
 
-// waitingMerge is a merged pull request whose comment will get the result of a manual run.
-type waitingMerge struct {
+// mergeAwaitingManualRun is a merged pull request whose comment will get the result of a manual run.
+type mergeAwaitingManualRun struct {
 	comment *comment
-	// isContinued is set if the run has only the continuation of the pull request's request.
-	isContinued bool
-	hasRequest  bool
+	// runOnlyContinuesRequest is set if the run has only the continuation of the pull request's request.
+	runOnlyContinuesRequest bool
+	hasRequest              bool
 }
 
 // applyManually applies the plan, and writes the result to the comments of the waiting merges. It first marks their
 // requests as started, so that no rerun of their jobs repeats a request if this job is killed.
-func (r *Runner) applyManually(ctx context.Context, waiting []waitingMerge, reviewed review.Effects) error {
+func (r *Runner) applyManually(ctx context.Context, waiting []mergeAwaitingManualRun, reviewed review.Effects) error {
 	for _, merge := range waiting {
-		if mayBeRepeated := merge.hasRequest && !merge.isContinued; !mayBeRepeated {
+		if mayBeRepeated := merge.hasRequest && !merge.runOnlyContinuesRequest; !mayBeRepeated {
 			continue
 		}
 		if err := r.writeComment(ctx, merge.comment, statusApplying, applyingMessage); err != nil {
@@ -179,55 +179,55 @@ func (r *Runner) applyManually(ctx context.Context, waiting []waitingMerge, revi
 		}
 	}
 	result := r.Cluster.Apply(ctx, reviewed)
-	log := foldedBlock("Log", result.Output)
+	log := collapsedCodeBlock("Log", result.Output)
 	if result.Failed {
-		log = failureLog(result.Output)
+		log = failedOutputMarkdown(result.Output)
 	}
 	var unreported error
 	for _, merge := range waiting {
 		outcome, message := statusApplied, "A manual run has applied commit "+r.Job.Commit+"."
 		if result.Failed {
 			outcome, message = statusApplyFailed, "A manual run of commit "+r.Job.Commit+" has failed."
-		} else if merge.isContinued {
+		} else if merge.runOnlyContinuesRequest {
 			outcome = statusNotRepeated
 			message += " That run has not repeated the request. " +
 				"The earlier job may have ended before it changed anything, so check the applications and their data."
 			r.logf("Pull request %d: %s", merge.comment.pullNumber, message)
 		}
-		unreported = cmp.Or(unreported, r.reportResult(ctx, merge.comment, outcome, message+log))
+		unreported = cmp.Or(unreported, r.writeMergeResultToComment(ctx, merge.comment, outcome, message+log))
 	}
 	return cmp.Or(unreported, result.Err())
 }
 
-// findWaitingMerges returns the unapplied merges that have the same request, or whose started request is continued by
+// findUnappliedMergesWithRequest returns the unapplied merges that have the same request, or whose started request is continued by
 // it.
-func (r *Runner) findWaitingMerges(
+func (r *Runner) findUnappliedMergesWithRequest(
 	ctx context.Context, merged []forge.PullRequest, request Request,
-) ([]waitingMerge, error) {
-	var waiting []waitingMerge
+) ([]mergeAwaitingManualRun, error) {
+	var waiting []mergeAwaitingManualRun
 	for _, pull := range merged {
-		c, err := r.findComment(ctx, pull.Number)
+		c, err := r.findLatestJobComment(ctx, pull.Number)
 		if err != nil {
 			return nil, err
 		}
 		isUnrelated := c.id == 0 && len(request) == 0
-		if isUnrelated || c.claimedStatus() == statusApplied {
+		if isUnrelated || c.statusIgnoringSignature() == statusApplied {
 			continue
 		}
-		files, err := r.findRequestFiles(ctx, pull.Number)
+		files, err := r.findAddedOrEditedRequestFiles(ctx, pull.Number)
 		if err != nil {
 			return nil, err
 		}
-		own, err := r.readRequest(files)
+		own, err := r.readSingleRequestFile(files)
 		isWithdrawn := len(own) == 0 && len(c.Request) > 0
 		if err != nil || isWithdrawn {
 			continue
 		}
 		isSame := own.isEquivalent(request)
-		isUnfinished := c.claimedStatus().hasApplyStarted() && c.claimedStatus() != statusNotRepeated
-		isContinuation := isUnfinished && own.continuation().isEquivalent(request)
+		isUnfinished := c.statusIgnoringSignature().hasApplyStarted() && c.statusIgnoringSignature() != statusNotRepeated
+		isContinuation := isUnfinished && own.requestAfterInterruption().isEquivalent(request)
 		if isSame || isContinuation {
-			waiting = append(waiting, waitingMerge{comment: c, isContinued: !isSame, hasRequest: len(own) > 0})
+			waiting = append(waiting, mergeAwaitingManualRun{comment: c, runOnlyContinuesRequest: !isSame, hasRequest: len(own) > 0})
 		}
 	}
 	return waiting, nil

@@ -21,11 +21,11 @@ func normalizeCommentText(text string) string {
 	}, text))
 }
 
-// codeBlock returns Markdown that shows text literally, without secrets. It omits the middle of a long text.
+// redactedCodeBlock returns Markdown that shows text literally, without secrets. It omits the middle of a long text.
 //
 // The block is indented instead of fenced, so no text can close it, and no line starts with the slash of a GitLab quick
 // action.
-func codeBlock(text string) string {
+func redactedCodeBlock(text string) string {
 	text = "    " + strings.ReplaceAll(normalizeCommentText(diag.Hide(text)), "\n", "\n    ")
 	if len(text) > maxCodeBlockBytes {
 		start, end := text[:maxCodeBlockBytes/4], text[len(text)-maxCodeBlockBytes*3/4:]
@@ -34,21 +34,21 @@ func codeBlock(text string) string {
 	return "\n\n" + text + "\n\n"
 }
 
-// foldedBlock returns a code block that stays collapsed until the reader clicks its summary.
-func foldedBlock(summary, text string) string {
-	return "\n\n<details>\n<summary>" + summary + "</summary>" + codeBlock(text) + "</details>\n\n"
+// collapsedCodeBlock returns a code block that stays collapsed until the reader clicks its summary.
+func collapsedCodeBlock(summary, text string) string {
+	return "\n\n<details>\n<summary>" + summary + "</summary>" + redactedCodeBlock(text) + "</details>\n\n"
 }
 
 var errorLine = regexp.MustCompile(`(?m)^Error: `)
 
-// failureLog returns the output of a failed command from its first error on, followed by the whole output folded. If no
+// failedOutputMarkdown returns the output of a failed command from its first error on, followed by the whole output folded. If no
 // text precedes the error, or no error is recognised, it returns the whole output unfolded.
-func failureLog(output string) string {
+func failedOutputMarkdown(output string) string {
 	at := errorLine.FindStringIndex(output)
 	if at == nil || strings.TrimSpace(output[:at[0]]) == "" {
-		return codeBlock(output)
+		return redactedCodeBlock(output)
 	}
-	return strings.TrimSuffix(codeBlock(output[at[0]:]), "\n\n") + foldedBlock("Log", output)
+	return strings.TrimSuffix(redactedCodeBlock(output[at[0]:]), "\n\n") + collapsedCodeBlock("Log", output)
 }
 
 // titlePattern matches the heading of a plan, with the hidden marker above it and the empty lines below it.

@@ -22,7 +22,7 @@ func (r *Runner) planPullRequest(ctx context.Context) error {
 		r.logf("This pull request is only validated, since its target is not %s.", r.defaultBranch)
 		return Validate(ctx, r.Cluster).Err()
 	}
-	files, err := r.findRequestFiles(ctx, pull.Number)
+	files, err := r.findAddedOrEditedRequestFiles(ctx, pull.Number)
 	if err != nil {
 		return err
 	}
@@ -36,30 +36,30 @@ func (r *Runner) planPullRequest(ctx context.Context) error {
 	if pull, isCurrent, err = r.fetchCurrentPullRequest(ctx); !isCurrent {
 		return err
 	}
-	c, err := r.findComment(ctx, pull.Number)
+	c, err := r.findLatestJobComment(ctx, pull.Number)
 	if err != nil {
 		return err
 	}
 	if p == nil {
 		c.planMarkdown = "" // The record stays, so that an approval outlasts a temporary failure.
-		message := fmt.Sprintf("requeen could not plan commit %s.%s", r.Job.Commit, failureLog(result.Output))
-		return cmp.Or(r.writeComment(ctx, c, statusPlanFailed, message), ErrFailed)
+		message := fmt.Sprintf("requeen could not plan commit %s.%s", r.Job.Commit, failedOutputMarkdown(result.Output))
+		return cmp.Or(r.writeComment(ctx, c, statusPlanFailed, message), ErrJobFailedAndLogged)
 	}
-	isUnrelated, err := r.hasUnrelatedEffects(ctx, pull.Number, files, p)
+	isUnrelated, err := r.hasEffectsWithoutInputChange(ctx, pull.Number, files, p)
 	if err != nil {
 		return err
 	}
 	if isUnrelated {
-		return cmp.Or(r.showUnrelatedEffects(ctx, c, p, result.Output), p.expectedFailure())
+		return cmp.Or(r.commentOnUnrelatedEffects(ctx, c, p, result.Output), p.errorIfApplyWouldFail())
 	}
 	renamed, err := r.findChangedRequestFiles(ctx, pull.Number, isOnlyRenamed)
 	if err != nil {
 		return err
 	}
 	if len(renamed) > 0 {
-		p.Markdown = renamedRequestMessage + codeBlock(words.List(renamed)) + p.Markdown
+		p.Markdown = renamedRequestMessage + redactedCodeBlock(words.List(renamed)) + p.Markdown
 	}
-	return cmp.Or(r.showPlan(ctx, pull, c, request, p), p.expectedFailure())
+	return cmp.Or(r.writePlanToComment(ctx, pull, c, request, p), p.errorIfApplyWouldFail())
 }
 
 // fetchCurrentPullRequest fetches the job's pull request. isCurrent reports whether it is still open and has no newer
@@ -80,22 +80,22 @@ func (r *Runner) fetchCurrentPullRequest(ctx context.Context) (pull forge.PullRe
 func (r *Runner) planRequestFiles(
 	ctx context.Context, files []string, reviewed review.Effects, hasStarted bool,
 ) (Request, *Plan, Result) {
-	request, err := r.readRequest(files)
+	request, err := r.readSingleRequestFile(files)
 	if err != nil {
 		r.logf("Error: %v", err)
 		return nil, nil, Result{Failed: true, Output: "Error: " + err.Error()}
 	}
 	toPlan := request
 	if hasStarted && len(request) > 0 {
-		toPlan, reviewed = request.continuation(), review.Effects{Boots: reviewed.Boots}
+		toPlan, reviewed = request.requestAfterInterruption(), review.Effects{Boots: reviewed.Boots}
 	}
 	p, result := r.Cluster.Plan(ctx, toPlan, reviewed)
 	return request, p, result
 }
 
-// showPlan writes a plan to the comment. Earlier approvals stay valid if the commit, the request and the effects are
+// writePlanToComment writes a plan to the comment. Earlier approvals stay valid if the commit, the request and the effects are
 // unchanged.
-func (r *Runner) showPlan(ctx context.Context, pull forge.PullRequest, c *comment, request Request, p *Plan) error {
+func (r *Runner) writePlanToComment(ctx context.Context, pull forge.PullRequest, c *comment, request Request, p *Plan) error {
 	previous := c.record
 	c.record = record{Commit: r.Job.Commit, Request: request, Effects: p.Effects}
 	c.planMarkdown = p.Markdown
@@ -103,7 +103,7 @@ func (r *Runner) showPlan(ctx context.Context, pull forge.PullRequest, c *commen
 		c.ExpiresAt = p.PlannedAt.Add(p.Lifetime)
 	}
 	if len(request) > 0 {
-		c.planMarkdown = "The request is:" + codeBlock(request.String()) + c.planMarkdown
+		c.planMarkdown = "The request is:" + redactedCodeBlock(request.String()) + c.planMarkdown
 	}
 	message := fmt.Sprintf("This is the plan of commit %s.", c.Commit)
 	if previous.Commit == c.Commit {
@@ -115,21 +115,21 @@ func (r *Runner) showPlan(ctx context.Context, pull forge.PullRequest, c *commen
 			message += " Its effects have changed since the last plan, so earlier approvals do not count."
 		}
 	}
-	message += p.failureWarning()
+	message += p.warningIfApplyWouldFail()
 	if c.ShownAt.IsZero() { // The time at which the effects became visible is known only from the forge's response.
 		if err := r.writeComment(ctx, c, statusPlanned, message); err != nil {
 			return err
 		}
 		c.ShownAt = r.Forge.ServerTime()
 	}
-	warning, err := r.checkApprovals(ctx, pull, c)
+	warning, err := r.warnIfNoApprovalCounts(ctx, pull, c)
 	return cmp.Or(r.writeComment(ctx, c, statusPlanned, message+warning), err)
 }
 
-// checkApprovals returns a warning for the comment if the pull request has approvals of which none counts. If the forge
-// would then merge it automatically, nobody might read the warning, so checkApprovals also returns an error.
-func (r *Runner) checkApprovals(ctx context.Context, pull forge.PullRequest, c *comment) (warning string, err error) {
-	if r.MergeApproves || !needsApproval(c.Request, c.Effects) {
+// warnIfNoApprovalCounts returns a warning for the comment if the pull request has approvals of which none counts. If the forge
+// would then merge it automatically, nobody might read the warning, so warnIfNoApprovalCounts also returns an error.
+func (r *Runner) warnIfNoApprovalCounts(ctx context.Context, pull forge.PullRequest, c *comment) (warning string, err error) {
+	if r.MergeCountsAsApproval || !needsApproval(c.Request, c.Effects) {
 		return "", nil
 	}
 	_, rejections, err := r.findApprover(ctx, pull, c)
@@ -142,17 +142,17 @@ func (r *Runner) checkApprovals(ctx context.Context, pull forge.PullRequest, c *
 	}
 	if pull.HasAutoMerge {
 		remedy += " To prevent an automatic merge, this job fails. Rerun it after the approval."
-		err = ErrFailed
+		err = ErrJobFailedAndLogged
 	}
 	const summary = "No approval so far counts, so a merge would not be applied."
 	r.logf("\n%s\n%s\n%s", summary, strings.Join(rejections, "\n"), remedy)
-	return "\n\n> [!WARNING]\n> " + summary + " " + remedy + codeBlock(strings.Join(rejections, "\n")), err
+	return "\n\n> [!WARNING]\n> " + summary + " " + remedy + redactedCodeBlock(strings.Join(rejections, "\n")), err
 }
 
-// showUnrelatedEffects writes the comment of a pull request that has not caused the effects of its plan. The record
+// commentOnUnrelatedEffects writes the comment of a pull request that has not caused the effects of its plan. The record
 // gets no effects, so an approval of this pull request covers none.
-func (r *Runner) showUnrelatedEffects(ctx context.Context, c *comment, p *Plan, output string) error {
-	earlier, err := r.findEarlierMergesInPlan(ctx, placeholderMergedAt(r.Forge.ServerTime()), p)
+func (r *Runner) commentOnUnrelatedEffects(ctx context.Context, c *comment, p *Plan, output string) error {
+	earlier, err := r.findEarlierMergesInPlan(ctx, placeholderPullMergedAt(r.Forge.ServerTime()), p)
 	if err != nil {
 		return err
 	}
@@ -164,12 +164,12 @@ func (r *Runner) showUnrelatedEffects(ctx context.Context, c *comment, p *Plan, 
 	}
 	r.logf("\n%s", message)
 	c.record = record{Commit: r.Job.Commit}
-	c.title, _ = cutTitle(p.Markdown)
+	c.lastPlanTitle, _ = cutTitle(p.Markdown)
 	c.planMarkdown = ""
-	return r.writeComment(ctx, c, statusPlanned, message+p.failureWarning()+foldedBlock("The plan", output))
+	return r.writeComment(ctx, c, statusPlanned, message+p.warningIfApplyWouldFail()+collapsedCodeBlock("The plan", output))
 }
 
 // needsApproval reports whether a plan does more than a scheduled backup does.
 func needsApproval(request Request, effects review.Effects) bool {
-	return len(request) > 0 || !effects.IsEmpty()
+	return len(request) > 0 || !effects.HasOnlyRoutineBackups()
 }

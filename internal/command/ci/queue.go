@@ -6,10 +6,10 @@ import (
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
-// checkQueuedPullRequest fails if the pull request in a merge queue needs an approval and has none that counts, so that
+// checkApprovalInMergeQueue fails if the pull request in a merge queue needs an approval and has none that counts, so that
 // the forge removes it from the queue. It does not plan: the checkout includes the pull requests that are ahead in the
 // queue, so a new plan would replace the reviewed one with other effects.
-func (r *Runner) checkQueuedPullRequest(ctx context.Context) error {
+func (r *Runner) checkApprovalInMergeQueue(ctx context.Context) error {
 	if err := Validate(ctx, r.Cluster).Err(); err != nil {
 		return err
 	}
@@ -17,7 +17,7 @@ func (r *Runner) checkQueuedPullRequest(ctx context.Context) error {
 	if err != nil || pull.TargetBranch != r.defaultBranch {
 		return err
 	}
-	c, err := r.findComment(ctx, pull.Number)
+	c, err := r.findLatestJobComment(ctx, pull.Number)
 	if err != nil {
 		return err
 	}
@@ -25,7 +25,7 @@ func (r *Runner) checkQueuedPullRequest(ctx context.Context) error {
 	if err != nil || !mayHaveEffects {
 		return err
 	}
-	reason, err := r.approvalProblem(ctx, pull, c)
+	reason, err := r.whyEffectsAreNotApproved(ctx, pull, c)
 	if err != nil || reason == "" {
 		return err
 	}
@@ -39,8 +39,8 @@ func (r *Runner) mayHaveEffects(ctx context.Context, pull forge.PullRequest, c *
 	if c.Status == statusPlanned && c.Commit == pull.HeadCommit {
 		return len(c.Request) > 0 || c.hasEffects(), nil
 	}
-	if files, err := r.findRequestFiles(ctx, pull.Number); err != nil || len(files) > 0 {
+	if files, err := r.findAddedOrEditedRequestFiles(ctx, pull.Number); err != nil || len(files) > 0 {
 		return true, err
 	}
-	return r.changesInput(ctx, pull.Number, nil)
+	return r.pullChangesPlanInputFile(ctx, pull.Number, nil)
 }

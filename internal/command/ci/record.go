@@ -15,40 +15,44 @@ import (
 	"github.com/requeen/requeen/internal/rules/review"
 )
 
-// status is the stage that a pull request has reached. Its values are stored in comments.
-type status string
+// pullRequestStatus is the stage that a pull request has reached. Its values are stored in comments.
+type pullRequestStatus string
 
 const (
-	statusPlanned     status = "planned"
-	statusPlanFailed  status = "plan-failed"
-	statusApplying    status = "applying"
-	statusApplied     status = "applied"
-	statusRefused     status = "refused"
-	statusApplyFailed status = "apply-failed"
+	statusPlanned     pullRequestStatus = "planned"
+	statusPlanFailed  pullRequestStatus = "plan-failed"
+	statusApplying    pullRequestStatus = "applying"
+	statusApplied     pullRequestStatus = "applied"
+	statusRefused     pullRequestStatus = "refused"
+	statusApplyFailed pullRequestStatus = "apply-failed"
 	// statusNotRepeated means that a manual run has finished an interrupted request without repeating its restore.
-	statusNotRepeated status = "not-repeated"
+	statusNotRepeated pullRequestStatus = "not-repeated"
 )
 
 // hasApplyStarted reports whether a job has started to apply the merge, so that the swarm may have changed.
-func (s status) hasApplyStarted() bool { return s.isAfterMerge() && s != statusRefused }
-
-// hasMergeResult reports whether a job has reported the result of the merge.
-func (s status) hasMergeResult() bool {
-	return slices.Contains([]status{statusApplied, statusRefused, statusApplyFailed, statusNotRepeated}, s)
+func (s pullRequestStatus) hasApplyStarted() bool {
+	return s.hasApplyStartedOrBeenRefused() && s != statusRefused
 }
 
-// isAfterMerge reports whether a job has started to apply the merge, or has refused to.
-func (s status) isAfterMerge() bool { return s == statusApplying || s.hasMergeResult() }
+// hasMergeResult reports whether a job has reported the result of the merge.
+func (s pullRequestStatus) hasMergeResult() bool {
+	return slices.Contains([]pullRequestStatus{statusApplied, statusRefused, statusApplyFailed, statusNotRepeated}, s)
+}
+
+// hasApplyStartedOrBeenRefused reports whether a job has started to apply the merge, or has refused to.
+func (s pullRequestStatus) hasApplyStartedOrBeenRefused() bool {
+	return s == statusApplying || s.hasMergeResult()
+}
 
 // hasSucceeded reports whether the last apply has ended without an error.
-func (s status) hasSucceeded() bool { return s == statusApplied || s == statusNotRepeated }
+func (s pullRequestStatus) hasSucceeded() bool { return s == statusApplied || s == statusNotRepeated }
 
 // record is the hidden, signed part of a comment. Later releases must be able to read it.
 type record struct {
-	Status  status         `json:"status"`
-	Commit  string         `json:"commit"`
-	Request Request        `json:"request,omitempty"`
-	Effects review.Effects `json:"effects"`
+	Status  pullRequestStatus `json:"status"`
+	Commit  string            `json:"commit"`
+	Request Request           `json:"request,omitempty"`
+	Effects review.Effects    `json:"effects"`
 	// EffectsDigest replaces effects that are too large for a comment. Effects then names only the backup.
 	EffectsDigest string    `json:"effects_digest,omitempty"`
 	ExpiresAt     time.Time `json:"expires_at,omitzero"`
@@ -66,7 +70,7 @@ type record struct {
 	EarlierRequestsConcluded bool `json:"earlier_requests_concluded,omitempty"`
 }
 
-func (r record) hasEffects() bool { return !r.Effects.IsEmpty() || r.EffectsDigest != "" }
+func (r record) hasEffects() bool { return !r.Effects.HasOnlyRoutineBackups() || r.EffectsDigest != "" }
 
 // listsAllChangesOf reports whether the effects name every change that a commit needs. A goal that the plan could not
 // reach may need further changes.
@@ -75,24 +79,24 @@ func (r record) listsAllChangesOf(commit string) bool {
 }
 
 const (
-	maxRecordBytes  = 24000
-	maxDecodedBytes = 16 << 20
+	maxRecordBytes        = 24000
+	maxDecodedRecordBytes = 16 << 20
 )
 
 // unapprovedEffects returns a sentence for each effect of a new plan that an approval of the record does not cover.
 func (r record) unapprovedEffects(now review.Effects) []string {
 	switch r.EffectsDigest {
 	case "":
-		return review.Compare(r.Effects, now)
+		return review.DescribeUnapprovedEffects(r.Effects, now)
 	case now.Digest():
 		return nil
 	}
 	return []string{"The plan is too large to list the differences."}
 }
 
-// encode returns the record as compressed JSON in base64. If that exceeds maxRecordBytes, a digest replaces the
+// encodeWithinSizeLimit returns the record as compressed JSON in base64. If that exceeds maxRecordBytes, a digest replaces the
 // effects.
-func (r record) encode() string {
+func (r record) encodeWithinSizeLimit() string {
 	var packed bytes.Buffer
 	compressor, _ := flate.NewWriter(&packed, flate.BestCompression) // Only an invalid level fails.
 	_ = json.NewEncoder(compressor).Encode(r)
@@ -101,7 +105,7 @@ func (r record) encode() string {
 	if len(text) > maxRecordBytes && r.EffectsDigest == "" {
 		r.EffectsDigest = r.Effects.Digest()
 		r.Effects = review.Effects{Backup: r.Effects.Backup, BackupsAsOf: r.Effects.BackupsAsOf}
-		return r.encode()
+		return r.encodeWithinSizeLimit()
 	}
 	return text
 }
@@ -109,15 +113,15 @@ func (r record) encode() string {
 func decodeRecord(text string) (r record, err error) {
 	packed, err := base64.StdEncoding.DecodeString(text)
 	if err == nil {
-		err = json.NewDecoder(io.LimitReader(flate.NewReader(bytes.NewReader(packed)), maxDecodedBytes)).Decode(&r)
+		err = json.NewDecoder(io.LimitReader(flate.NewReader(bytes.NewReader(packed)), maxDecodedRecordBytes)).Decode(&r)
 	}
 	return r, err
 }
 
-// signComment returns the HMAC of a record and the visible text. It is valid for only one comment of one pull request.
-func (r *Runner) signComment(number, commentID int64, encodedRecord, text string) string {
-	mac := hmac.New(sha256.New, []byte(r.Secret))
+// commentSignature returns the HMAC of a record and the visible text. It is valid for only one comment of one pull request.
+func (r *Runner) commentSignature(number, commentID int64, encodedRecord, text string) string {
+	mac := hmac.New(sha256.New, []byte(r.CommentSigningKey))
 	_, _ = fmt.Fprintf(mac, "requeen ci comment 1 %q %q %d %d %s\n%s",
-		r.Job.Repository, r.Directory, number, commentID, encodedRecord, text)
+		r.Job.RepositoryPathOrID, r.ConfigDir, number, commentID, encodedRecord, text)
 	return fmt.Sprintf("%x", mac.Sum(nil))
 }

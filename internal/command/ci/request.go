@@ -60,18 +60,18 @@ func (r Request) canonicalFlags() []string {
 		}
 	}
 	if len(goals) == 0 {
-		return lists.Set(approvals)
+		return lists.SortedUnique(approvals)
 	}
-	return lists.Set(goals)
+	return lists.SortedUnique(goals)
 }
 
 func (r Request) isEquivalent(other Request) bool {
 	return slices.Equal(r.canonicalFlags(), other.canonicalFlags())
 }
 
-// continuation returns the request that finishes r after an interruption without repeating it. That is the empty
+// requestAfterInterruption returns the request that finishes r after an interruption without repeating it. That is the empty
 // request for a restore, and otherwise r.
-func (r Request) continuation() Request {
+func (r Request) requestAfterInterruption() Request {
 	if slices.ContainsFunc(r.canonicalFlags(), func(goal string) bool { return strings.HasPrefix(goal, "restore=") }) {
 		return nil
 	}
@@ -96,8 +96,8 @@ func parseRequest(text string) (Request, error) {
 	return request, nil
 }
 
-// findRequestFiles returns the request files that a pull request adds or edits, and that the checkout still has.
-func (r *Runner) findRequestFiles(ctx context.Context, number int64) ([]string, error) {
+// findAddedOrEditedRequestFiles returns the request files that a pull request adds or edits, and that the checkout still has.
+func (r *Runner) findAddedOrEditedRequestFiles(ctx context.Context, number int64) ([]string, error) {
 	return r.findChangedRequestFiles(ctx, number, func(file forge.ChangedFile) bool { return file.HasNewContent })
 }
 
@@ -117,11 +117,11 @@ func (r *Runner) findChangedRequestFiles(
 	changed, err := r.Forge.ChangedFiles(ctx, number)
 	for _, change := range lists.Filter(changed, matches) {
 		name := change.Path
-		file := strings.TrimPrefix(name, r.Directory+"/")
-		if !strings.HasPrefix(name, path.Join(r.Directory, requestsDirectory)+"/") || isMarkdownOrHidden(file) {
+		file := strings.TrimPrefix(name, r.ConfigDir+"/")
+		if !strings.HasPrefix(name, path.Join(r.ConfigDir, requestsDirectory)+"/") || isMarkdownOrHidden(file) {
 			continue
 		}
-		if _, err := fs.Lstat(r.Files, file); !errors.Is(err, fs.ErrNotExist) {
+		if _, err := fs.Lstat(r.ConfigDirFS, file); !errors.Is(err, fs.ErrNotExist) {
 			files = append(files, file)
 		}
 	}
@@ -132,18 +132,18 @@ func isMarkdownOrHidden(file string) bool {
 	return path.Ext(file) == ".md" || strings.HasPrefix(path.Base(file), ".")
 }
 
-// readRequest parses the only file in files. It returns nil if there is none, and an error if there are several.
-func (r *Runner) readRequest(files []string) (Request, error) {
+// readSingleRequestFile parses the only file in files. It returns nil if there is none, and an error if there are several.
+func (r *Runner) readSingleRequestFile(files []string) (Request, error) {
 	if len(files) == 0 {
 		return nil, nil
 	}
 	if len(files) > 1 {
 		return nil, fmt.Errorf("a pull request can have only one request, but this one has %s", words.List(files))
 	}
-	if info, err := fs.Lstat(r.Files, files[0]); err == nil && !info.Mode().IsRegular() {
+	if info, err := fs.Lstat(r.ConfigDirFS, files[0]); err == nil && !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file", files[0])
 	}
-	data, err := fs.ReadFile(r.Files, files[0])
+	data, err := fs.ReadFile(r.ConfigDirFS, files[0])
 	if err != nil {
 		return nil, err
 	}

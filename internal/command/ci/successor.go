@@ -6,40 +6,40 @@ import (
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
-// successor classifies the commits that follow the job's commit on the default branch.
-type successor int
+// laterCommitKind classifies the commits that follow the job's commit on the default branch.
+type laterCommitKind int
 
 const (
-	// noSuccessor means that the job's commit is the newest, or that only merges follow whose jobs have changed nothing
+	// noSupersedingCommit means that the job's commit is the newest, or that only merges follow whose jobs have changed nothing
 	// yet. Merges in quick succession are therefore applied one by one, each with its own approval.
-	noSuccessor successor = iota
-	// appliedMerge is a merge whose job has applied the whole configuration, or is applying now.
-	appliedMerge
-	// incompleteMerge is a merge whose apply has failed, or has omitted the configuration.
-	incompleteMerge
-	// directPush is a newest commit that belongs to no pull request.
-	directPush
+	noSupersedingCommit laterCommitKind = iota
+	// laterAppliedMerge is a merge whose job has applied the whole configuration, or is applying now.
+	laterAppliedMerge
+	// laterIncompleteMerge is a merge whose apply has failed, or has omitted the configuration.
+	laterIncompleteMerge
+	// laterDirectPush is a newest commit that belongs to no pull request.
+	laterDirectPush
 )
 
 // supersededMessages explains, for each successor, why a merge is left unapplied.
-var supersededMessages = map[successor]string{
-	appliedMerge: "A later merge has superseded this one, and has not run its request. " +
+var supersededMessages = map[laterCommitKind]string{
+	laterAppliedMerge: "A later merge has superseded this one, and has not run its request. " +
 		"To run the request, start the workflow manually with it.",
-	incompleteMerge: "A later merge has superseded this one, and has not applied the whole configuration. " +
+	laterIncompleteMerge: "A later merge has superseded this one, and has not applied the whole configuration. " +
 		"To plan and apply the newest commit, run the workflow manually.",
-	directPush: "A direct push has superseded this merge, and no job has applied that push. " +
+	laterDirectPush: "A direct push has superseded this merge, and no job has applied that push. " +
 		"To plan and apply the newest commit, run the workflow manually.",
 }
 
-// isSuperseded reports whether the job must leave the swarm to a later commit, and logs that. It also returns an error
+// isSupersededByLaterCommit reports whether the job must leave the swarm to a later commit, and logs that. It also returns an error
 // if the pull request's request or reviewed effects then remain unapplied. pull is zero for a direct push.
-func (r *Runner) isSuperseded(ctx context.Context, pull forge.PullRequest) (bool, error) {
-	next, err := r.findSuccessor(ctx, pull)
-	for attempt := 1; next == directPush && attempt < maxMergeLookups; attempt++ {
+func (r *Runner) isSupersededByLaterCommit(ctx context.Context, pull forge.PullRequest) (bool, error) {
+	next, err := r.classifyLaterCommits(ctx, pull)
+	for attempt := 1; next == laterDirectPush && attempt < maxMergeLookups; attempt++ {
 		<-r.After(mergeLookupDelay)
-		next, err = r.findSuccessor(ctx, pull)
+		next, err = r.classifyLaterCommits(ctx, pull)
 	}
-	if next == noSuccessor || err != nil {
+	if next == noSupersedingCommit || err != nil {
 		return false, err
 	}
 	r.logf("A later commit on %s has superseded this one. %s", r.Job.Branch, nothingChangedMessage)
@@ -49,8 +49,8 @@ func (r *Runner) isSuperseded(ctx context.Context, pull forge.PullRequest) (bool
 	return true, r.checkSupersededMerge(ctx, pull, next)
 }
 
-func (r *Runner) checkSupersededMerge(ctx context.Context, pull forge.PullRequest, next successor) error {
-	c, err := r.findComment(ctx, pull.Number)
+func (r *Runner) checkSupersededMerge(ctx context.Context, pull forge.PullRequest, next laterCommitKind) error {
+	c, err := r.findLatestJobComment(ctx, pull.Number)
 	if err != nil || c.Status.hasSucceeded() {
 		return err
 	}
@@ -60,44 +60,44 @@ func (r *Runner) checkSupersededMerge(ctx context.Context, pull forge.PullReques
 	}
 	if unfinished != "" { // The comment keeps its status, so that later jobs also report the request.
 		r.logf("\nError: %s", unfinished)
-		return ErrFailed
+		return ErrJobFailedAndLogged
 	}
-	if len(c.Request) == 0 && (next == appliedMerge || !c.hasEffects()) {
+	if len(c.Request) == 0 && (next == laterAppliedMerge || !c.hasEffects()) {
 		return nil
 	}
 	r.logf("\nError: Not applied. %s", supersededMessages[next])
 	return r.reportRefusal(ctx, c, supersededMessages[next])
 }
 
-func (r *Runner) findSuccessor(ctx context.Context, pull forge.PullRequest) (successor, error) {
+func (r *Runner) classifyLaterCommits(ctx context.Context, pull forge.PullRequest) (laterCommitKind, error) {
 	branch, err := r.Forge.DefaultBranch(ctx)
-	if err != nil || branch.Commit == r.Job.Commit {
-		return noSuccessor, err
+	if err != nil || branch.HeadCommit == r.Job.Commit {
+		return noSupersedingCommit, err
 	}
 	merged, err := r.recentMerges(ctx)
 	if err != nil {
-		return noSuccessor, err
+		return noSupersedingCommit, err
 	}
-	newest, err := r.findMergeOfCommit(ctx, merged, branch.Commit)
+	newest, err := r.findMergeOfCommit(ctx, merged, branch.HeadCommit)
 	if err != nil {
-		return noSuccessor, err
+		return noSupersedingCommit, err
 	}
-	next := noSuccessor
+	next := noSupersedingCommit
 	if newest.Number == 0 {
-		next = directPush
+		next = laterDirectPush
 	}
 	for _, other := range merged {
 		if !r.isMergedAfter(other, pull, newest) {
 			continue
 		}
-		c, err := r.findComment(ctx, other.Number)
+		c, err := r.findLatestJobComment(ctx, other.Number)
 		switch {
 		case err != nil:
-			return noSuccessor, err
-		case c.hasAppliedConfiguration() || c.claimedStatus() == statusApplying:
-			return appliedMerge, nil
-		case c.claimedStatus().hasApplyStarted():
-			next = incompleteMerge
+			return noSupersedingCommit, err
+		case c.hasAppliedConfiguration() || c.statusIgnoringSignature() == statusApplying:
+			return laterAppliedMerge, nil
+		case c.statusIgnoringSignature().hasApplyStarted():
+			next = laterIncompleteMerge
 		}
 	}
 	return next, nil

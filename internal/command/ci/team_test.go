@@ -33,19 +33,19 @@ type fakeCluster struct {
 	applied []string
 }
 
-func (c *fakeCluster) Validate(context.Context) Result    { return c.validation }
-func (c *fakeCluster) CheckFormat(context.Context) Result { return c.format }
-func (c *fakeCluster) Judge(context.Context) Result       { return c.check }
-func (c *fakeCluster) Check(context.Context) Result       { return c.check }
+func (c *fakeCluster) Validate(context.Context) Result                         { return c.validation }
+func (c *fakeCluster) CheckFormat(context.Context) Result                      { return c.format }
+func (c *fakeCluster) CheckApplicationsWithoutApplying(context.Context) Result { return c.check }
+func (c *fakeCluster) CheckDriftAndStatus(context.Context) Result              { return c.check }
 
 func (c *fakeCluster) Plan(_ context.Context, request Request, reviewed review.Effects) (*Plan, Result) {
-	p, changes := &Plan{HasSteps: true, PlannedAt: *c.now, Inputs: []string{"recipients.txt"}}, c.changes
+	p, changes := &Plan{HasSteps: true, PlannedAt: *c.now, ConfigInputFiles: []string{"recipients.txt"}}, c.changes
 	if len(request) > 0 {
 		p.Lifetime, p.Effects = time.Hour, review.Effects{Backup: c.latest, BackupsAsOf: *c.now}
 		if reviewed.Backup != "" {
 			p.Effects.Backup, p.Effects.BackupsAsOf = reviewed.Backup, reviewed.BackupsAsOf
 		}
-		if p.OmitsConfiguration = c.restoresOnly; c.restoresOnly {
+		if p.OnlyRestoresOrBacksUp = c.restoresOnly; c.restoresOnly {
 			changes = nil
 		}
 		changes = append([]string{"restore " + p.Effects.Backup}, changes...)
@@ -87,7 +87,7 @@ func onEachForge(t *testing.T, test func(*team)) {
 			w := &team{Server: apitest.New(t, kind), t: t, ctx: t.Context(), files: fstest.MapFS{}}
 			w.fakeCluster = fakeCluster{now: &w.Now, latest: "monday", outcome: Result{Output: "All steps are done."}}
 			w.runner = Runner{
-				Cluster: &w.fakeCluster, Directory: "prod", Files: w.files, Secret: "secret", Log: &w.log,
+				Cluster: &w.fakeCluster, ConfigDir: "prod", ConfigDirFS: w.files, CommentSigningKey: "secret", Log: &w.log,
 				Now: func() time.Time { return w.Now }, After: func(time.Duration) <-chan time.Time { return time.After(0) },
 			}
 			test(w)
@@ -95,26 +95,26 @@ func onEachForge(t *testing.T, test func(*team)) {
 	}
 }
 
-func (w *team) job(event forge.Event, p *apitest.Pull) (err error) {
+func (w *team) job(event forge.JobTrigger, p *apitest.Pull) (err error) {
 	env := w.Environment(event, p, "/checkout")
 	if w.runner.Job, err = forge.DetectJob(func(name string) string { return env[name] }); err != nil {
 		w.t.Fatal(err)
 	}
-	if w.runner.Forge, err = forge.Connect(w.runner.Job, apitest.Token, io.Discard); err != nil {
+	if w.runner.Forge, err = forge.NewClient(w.runner.Job, apitest.Token, io.Discard); err != nil {
 		w.t.Fatal(err)
 	}
 	w.log.Reset()
 	return w.runner.Run(w.ctx)
 }
 
-func (w *team) succeeds(event forge.Event, p *apitest.Pull) {
+func (w *team) succeeds(event forge.JobTrigger, p *apitest.Pull) {
 	w.t.Helper()
 	if err := w.job(event, p); err != nil {
 		w.t.Fatalf("the %s has failed: %v\n%s", event, err, &w.log)
 	}
 }
 
-func (w *team) fails(event forge.Event, p *apitest.Pull, cause string) {
+func (w *team) fails(event forge.JobTrigger, p *apitest.Pull, cause string) {
 	w.t.Helper()
 	if err := w.job(event, p); err == nil || !strings.Contains(w.log.String()+err.Error(), cause) {
 		w.t.Fatalf("the %s should fail with %q, but gave %v:\n%s", event, cause, err, &w.log)
@@ -156,7 +156,7 @@ func (w *team) approveAndMerge(p *apitest.Pull) {
 // copyDigest copies the digest from the last log, with the white space around it.
 func (w *team) copyDigest() {
 	w.t.Helper()
-	if _, w.runner.Digest, _ = strings.Cut(w.log.String(), "digest:"); w.runner.Digest == "" {
+	if _, w.runner.ManualRunDigestText, _ = strings.Cut(w.log.String(), "digest:"); w.runner.ManualRunDigestText == "" {
 		w.t.Fatalf("the log has no digest:\n%s", &w.log)
 	}
 }

@@ -31,7 +31,7 @@ func describeUnappliedMerges(merges []unappliedMerge) string {
 // mayHaveChangesIn reports whether a plan may contain changes of the merge. It returns false if the merge's reviewed
 // changes were made in another way, such as from a workstation, so that drift is not blamed on the merge.
 func (m unappliedMerge) mayHaveChangesIn(p *Plan) bool {
-	if p.Effects.IsEmpty() {
+	if p.Effects.HasOnlyRoutineBackups() {
 		return false
 	}
 	reviewed := m.comment.record
@@ -45,14 +45,14 @@ func (m unappliedMerge) mayHaveChangesIn(p *Plan) bool {
 
 // findEarlierMergesInPlan returns the unapplied merges before pull whose changes the plan may contain.
 func (r *Runner) findEarlierMergesInPlan(ctx context.Context, pull forge.PullRequest, p *Plan) ([]unappliedMerge, error) {
-	if p.Effects.IsEmpty() || p.OmitsConfiguration {
+	if p.Effects.HasOnlyRoutineBackups() || p.OnlyRestoresOrBacksUp {
 		return nil, nil
 	}
 	earlier, err := r.mergesBefore(ctx, pull)
 	if err != nil {
 		return nil, err
 	}
-	unapplied, err := r.findUnappliedMerges(ctx, earlier, p.Inputs)
+	unapplied, err := r.findUnappliedMerges(ctx, earlier, p.ConfigInputFiles)
 	return lists.Filter(unapplied, func(m unappliedMerge) bool { return m.mayHaveChangesIn(p) }), err
 }
 
@@ -61,21 +61,21 @@ func (r *Runner) findUnappliedMerges(
 	ctx context.Context, merged []forge.PullRequest, inputs []string,
 ) (unapplied []unappliedMerge, err error) {
 	for _, pull := range merged {
-		c, err := r.findComment(ctx, pull.Number)
+		c, err := r.findLatestJobComment(ctx, pull.Number)
 		if err != nil {
 			return nil, err
 		}
 		if c.hasAppliedConfiguration() || c.FoundOnlyDrift { // That job has accounted for all earlier merges.
 			break
 		}
-		changesInput, err := r.changesInput(ctx, pull.Number, inputs)
+		changesInput, err := r.pullChangesPlanInputFile(ctx, pull.Number, inputs)
 		if err != nil {
 			return nil, err
 		}
 		if !changesInput {
 			continue
 		}
-		files, err := r.findRequestFiles(ctx, pull.Number)
+		files, err := r.findAddedOrEditedRequestFiles(ctx, pull.Number)
 		if err != nil {
 			return nil, err
 		}
@@ -85,9 +85,9 @@ func (r *Runner) findUnappliedMerges(
 	return unapplied, nil
 }
 
-// checkAppliedMerge fails if the applied plan of pull has omitted the configuration, as the restore of one volume does,
+// checkNoConfigLeftUnapplied fails if the applied plan of pull has omitted the configuration, as the restore of one volume does,
 // and pull or an earlier merge has changes that are therefore still unapplied.
-func (r *Runner) checkAppliedMerge(ctx context.Context, pull forge.PullRequest, c *comment, inputs []string) error {
+func (r *Runner) checkNoConfigLeftUnapplied(ctx context.Context, pull forge.PullRequest, c *comment, inputs []string) error {
 	if !c.OmitsConfiguration {
 		return nil
 	}
@@ -102,23 +102,23 @@ func (r *Runner) checkAppliedMerge(ctx context.Context, pull forge.PullRequest, 
 	r.logf("\nThe request has not applied the configuration. Planning again, without the request.")
 	p, _ := r.Cluster.Plan(ctx, nil, review.Effects{})
 	if p == nil {
-		return ErrFailed
+		return ErrJobFailedAndLogged
 	}
 	unapplied = lists.Filter(unapplied, func(m unappliedMerge) bool { return m.mayHaveChangesIn(p) })
 	if len(unapplied) == 0 {
 		return nil
 	}
 	r.logf("\nError: %s\n%s", describeUnappliedMerges(unapplied), r.manualRunInstructions(nil, p))
-	return ErrFailed
+	return ErrJobFailedAndLogged
 }
 
-// reportToEarlierMerges writes the result of the job of pull request number to the comments of the merges whose
+// commentResultOnEarlierMerges writes the result of the job of pull request number to the comments of the merges whose
 // changes that job has included. It skips merges with a request, which the job has not run.
-func (r *Runner) reportToEarlierMerges(ctx context.Context, earlier []unappliedMerge, number int64, s status) (err error) {
+func (r *Runner) commentResultOnEarlierMerges(ctx context.Context, earlier []unappliedMerge, number int64, s pullRequestStatus) (err error) {
 	message := fmt.Sprintf("The job of pull request %d included these changes. Its comment has the log.", number)
 	for _, merge := range earlier {
 		if !merge.hasRequest {
-			err = cmp.Or(err, r.reportResult(ctx, merge.comment, s, message))
+			err = cmp.Or(err, r.writeMergeResultToComment(ctx, merge.comment, s, message))
 		}
 	}
 	return err

@@ -12,17 +12,17 @@ import (
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
-// maxQueueTime is how long a scheduled job assumes that the job of a merge is still waiting or running.
-const maxQueueTime = time.Hour
+// maxAssumedMergeJobDuration is how long a scheduled job assumes that the job of a merge is still waiting or running.
+const maxAssumedMergeJobDuration = time.Hour
 
 func (r *Runner) runScheduledCheck(ctx context.Context) error {
-	result := r.Cluster.Check(ctx)
-	return cmp.Or(r.checkEarlierRequests(ctx, placeholderMergedAt(r.Forge.ServerTime().Add(-maxQueueTime))), result.Err())
+	result := r.Cluster.CheckDriftAndStatus(ctx)
+	return cmp.Or(r.checkEarlierRequestsHaveResults(ctx, placeholderPullMergedAt(r.Forge.ServerTime().Add(-maxAssumedMergeJobDuration))), result.Err())
 }
 
-// checkEarlierRequests fails if a request that was merged before pull has no result, for example because its job was
+// checkEarlierRequestsHaveResults fails if a request that was merged before pull has no result, for example because its job was
 // cancelled.
-func (r *Runner) checkEarlierRequests(ctx context.Context, pull forge.PullRequest) error {
+func (r *Runner) checkEarlierRequestsHaveResults(ctx context.Context, pull forge.PullRequest) error {
 	unfinished, err := r.findUnfinishedRequests(ctx, pull)
 	for _, message := range unfinished {
 		r.logf("\nError: %s", message)
@@ -35,7 +35,7 @@ func (r *Runner) checkEarlierRequests(ctx context.Context, pull forge.PullReques
 // To stay within the forge's rate limit, the search ends at the newest merge whose job found no such request. Only a
 // scheduled job searches on, because a manual run may since have started an older request and been killed.
 func (r *Runner) findUnfinishedRequests(ctx context.Context, pull forge.PullRequest) (messages []string, err error) {
-	if _, err := fs.Stat(r.Files, requestsDirectory); errors.Is(err, fs.ErrNotExist) {
+	if _, err := fs.Stat(r.ConfigDirFS, requestsDirectory); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	earlier, err := r.mergesBefore(ctx, pull)
@@ -47,7 +47,7 @@ func (r *Runner) findUnfinishedRequests(ctx context.Context, pull forge.PullRequ
 		if other.MergedAt.Before(checkedUntil) {
 			break
 		}
-		c, err := r.findComment(ctx, other.Number)
+		c, err := r.findLatestJobComment(ctx, other.Number)
 		if err != nil {
 			return messages, err
 		}
@@ -68,24 +68,24 @@ func (r *Runner) findUnfinishedRequests(ctx context.Context, pull forge.PullRequ
 // describeUnfinishedRequest returns an error message if the merged pull request of a comment has a request without a
 // result, and otherwise "".
 func (r *Runner) describeUnfinishedRequest(ctx context.Context, c *comment) (string, error) {
-	if c.claimedStatus().hasMergeResult() {
+	if c.statusIgnoringSignature().hasMergeResult() {
 		return "", nil
 	}
-	files, err := r.findRequestFiles(ctx, c.pullNumber)
+	files, err := r.findAddedOrEditedRequestFiles(ctx, c.pullNumber)
 	if err != nil {
 		return "", err
 	}
-	request, err := r.readRequest(files)
+	request, err := r.readSingleRequestFile(files)
 	if err == nil && len(request) == 0 {
 		return "", nil
 	}
-	if c.claimedStatus().hasApplyStarted() {
+	if c.statusIgnoringSignature().hasApplyStarted() {
 		return fmt.Sprintf("The request of pull request %d has started, and may have finished: %s\n"+
 			"Repeating the request could overwrite newer data. "+
 			"To finish the remaining steps, run the workflow manually with %s.",
-			c.pullNumber, request, cmp.Or(request.continuation().String(), "an empty request")), nil
+			c.pullNumber, request, cmp.Or(request.requestAfterInterruption().String(), "an empty request")), nil
 	}
 	return fmt.Sprintf("Pull request %d was merged, but no job has finished its request: %s\n"+
 		"To apply the request, run the workflow manually with those flags. To withdraw it, delete %q.",
-		c.pullNumber, request, path.Join(r.Directory, files[0])), nil
+		c.pullNumber, request, path.Join(r.ConfigDir, files[0])), nil
 }

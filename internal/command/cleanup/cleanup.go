@@ -51,7 +51,7 @@ func (s *Cleaner) CleanHosts(ctx context.Context, nodes []string, withoutCopy bo
 			return err
 		}
 	} else {
-		observation.ReportUncheckedHosts(s.Workspace, st, nodes)
+		observation.ReportHostsUncheckedForLeftovers(s.Workspace, st, nodes)
 		terminal.ScreenOf(s.Out).Asides(list.asides, s.Now())
 		terminal.ScreenOf(s.Out).Holders(list.holders, s.Now())
 	}
@@ -60,13 +60,13 @@ func (s *Cleaner) CleanHosts(ctx context.Context, nodes []string, withoutCopy bo
 	}
 	if !s.AutoApprove {
 		question, answer := may.question(s.Config().Cluster.Name)
-		if err := s.Confirm(question, answer, fmt.Sprintf("Nothing was deleted on the hosts of cluster %q.",
+		if err := s.RequireTypedAnswer(question, answer, fmt.Sprintf("Nothing was deleted on the hosts of cluster %q.",
 			s.Config().Cluster.Name), "-auto-approve"); err != nil {
 			return err
 		}
 	}
 	waiter := locking.NewWaiter(s.Workspace, interrupt.NewHandler(s.Cancelled))
-	return waiter.Retry(ctx, func() error { return s.removeLeftovers(ctx, st, may, nodes, withoutCopy) })
+	return waiter.RetryWhileLocked(ctx, func() error { return s.removeLeftovers(ctx, st, may, nodes, withoutCopy) })
 }
 
 // leftovers are what recoveries have left on hosts.
@@ -143,18 +143,18 @@ func (l leftovers) write(out io.Writer) error {
 // backups which count, or of all of them for a container, which rests on no backup and must not go
 // while another recovery begins; looks again, and removes what still may go.
 func (s *Cleaner) removeLeftovers(ctx context.Context, st *state.State, may leftovers, nodes []string, withoutCopy bool) error {
-	world := effects.New(s.Effects())
+	world := effects.New(s.EffectsOptions())
 	var repositories []string
 	for _, r := range s.Config().Repositories {
 		if len(may.holders) > 0 || holdsAny(st, r.Name, may.asides) {
 			repositories = append(repositories, r.Name)
 		}
 	}
-	token, release, err := locking.LockAll(ctx, s.Workspace, world.Locks, st,
-		locking.Request{Run: "host cleanup", Repositories: repositories})
+	token, release, err := locking.LockClusterAndRepositories(ctx, s.Workspace, world.Locks, st,
+		locking.Request{RunDescription: "host cleanup", Repositories: repositories})
 	defer release()
 	if err != nil {
-		return locking.ExplainHeld(err, "That run may need these files, so nothing was deleted",
+		return locking.ExplainLockHeldError(err, "That run may need these files, so nothing was deleted",
 			"wait until the other run ends")
 	}
 	again, err := s.observeWithVolumeHolders(ctx)

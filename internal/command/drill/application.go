@@ -30,37 +30,37 @@ import (
 
 // drillRequest describes a drill of one application from one backup.
 type drillRequest struct {
-	Backup                  state.Backup
-	Repository, Application string
-	On                      string // the node for the sandbox; "" selects the node with most of the application's data
-	Path, Text              string // a URL path that the application must serve, and a text that the page must contain
-	// keepRunning is called once the result is known, while the application still runs. It may be nil.
-	keepRunning func(*drillRun)
+	Backup                            state.Backup
+	Repository, Application           string
+	SandboxNodeName                   string // the node for the sandbox; "" selects the node with most of the application's data
+	ExpectedURLPath, ExpectedPageText string // a URL path that the application must serve, and a text that the page must contain
+	// onResultWhileStillRunning is called once the result is known, while the application still runs. It may be nil.
+	onResultWhileStillRunning func(*drillRun)
 
 	// Only a scheduled drill sets the remaining fields.
 
 	// budgetTimer cancels the drill when its time is up. It is stopped once the data is restored, because otherwise no
 	// drill could wait for a health check.
 	budgetTimer *time.Timer
-	// maxBytes is the size of the largest application that may be drilled. 0 means no limit.
-	maxBytes int64
-	// provedFingerprint is the hash of the application's definitions, images and data locations in an earlier drill
+	// maxApplicationBytes is the size of the largest application that may be drilled. 0 means no limit.
+	maxApplicationBytes int64
+	// fingerprintWithProvedImages is the hash of the application's definitions, images and data locations in an earlier drill
 	// that proved that the backup's images start.
-	provedFingerprint string
+	fingerprintWithProvedImages string
 }
 
 // drillRun is the state of one application's drill.
 type drillRun struct {
 	drillRequest
-	driller         *Driller
-	previousProblem *drillProblem // the result of the previous attempt, which stands if the next attempt can't start
-	contents        *drill.BackupApplications
-	rowComparisons  map[databaseKey]drill.RowComparison
-	subject         *drill.Selection
-	sandbox         *host.Sandbox
-	checker         *healthcheck.Checker // checks the workloads in the sandbox
-	sandboxEffects  *effects.World       // reaches only the sandbox
-	proof           state.Proof
+	driller                *Driller
+	previousAttemptProblem *drillProblem // the result of the previous attempt, which stands if the next attempt can't start
+	backupApplications     *drill.BackupApplications
+	rowComparisons         map[databaseKey]drill.RowComparison
+	selection              *drill.RestoreSelection
+	sandbox                *host.Sandbox
+	checker                *healthcheck.Checker // checks the workloads in the sandbox
+	sandboxEffects         *effects.World       // reaches only the sandbox
+	proof                  state.Proof
 }
 
 // drillApplication restores an application into a sandbox, checks it, and returns the result without storing it. The
@@ -69,58 +69,58 @@ func (s *Driller) drillApplication(ctx context.Context, request drillRequest) (s
 	d := &drillRun{drillRequest: request, driller: s, proof: state.Proof{Application: request.Application,
 		Backup: request.Backup.ID, At: s.Now().UTC()}}
 	var err error
-	if d.contents, err = s.readBackupContents(ctx, request.Repository, request.Backup); err != nil {
-		d.setResult(readProblem(err))
+	if d.backupApplications, err = s.readBackupContents(ctx, request.Repository, request.Backup); err != nil {
+		d.setProofFromProblem(problemFromBackupReadError(err))
 		return d.proof, ctx.Err()
 	}
-	d.proof.Fingerprint = d.contents.SelectForDrill(request.Application).Fingerprint(request.Path, request.Text)
+	d.proof.Fingerprint = d.backupApplications.SelectForDrill(request.Application).Fingerprint(request.ExpectedURLPath, request.ExpectedPageText)
 	// The applications that this one forwards to (upstreams) are started only after a failure, because most proxies
 	// start without them, and name every application on the server.
-	for upstreams := d.attempt(ctx, nil); upstreams != nil; {
+	for upstreams := d.attemptAndSuggestUpstreams(ctx, nil); upstreams != nil; {
 		d.proof.At = s.Now().UTC()
-		upstreams = d.attempt(ctx, upstreams)
+		upstreams = d.attemptAndSuggestUpstreams(ctx, upstreams)
 	}
 	return d.proof, ctx.Err()
 }
 
-// attempt runs the drill in a new sandbox, together with the given upstream applications. It returns nil when the drill
+// attemptAndSuggestUpstreams runs the drill in a new sandbox, together with the given upstream applications. It returns nil when the drill
 // is finished, or a longer list of upstreams for another attempt.
-func (d *drillRun) attempt(ctx context.Context, upstreams []string) []string {
-	d.subject = d.contents.SelectForDrill(d.Application, upstreams...)
+func (d *drillRun) attemptAndSuggestUpstreams(ctx context.Context, upstreams []string) []string {
+	d.selection = d.backupApplications.SelectForDrill(d.Application, upstreams...)
 	d.rowComparisons = map[databaseKey]drill.RowComparison{}
-	if obstacle := d.problemBeforeStart(); obstacle != nil {
-		d.setResult(cmp.Or(d.previousProblem, obstacle))
+	if obstacle := d.problemEvidentFromBackup(); obstacle != nil {
+		d.setProofFromProblem(cmp.Or(d.previousAttemptProblem, obstacle))
 		return nil
 	}
 	if err := d.startSandbox(ctx); err != nil {
-		d.setResult(cmp.Or(d.previousProblem, notJudged("%s", workspace.DescribeError(err))))
+		d.setProofFromProblem(cmp.Or(d.previousAttemptProblem, inconclusiveProblem("%s", workspace.DescribeErrorWithoutRemedy(err))))
 		return nil
 	}
 	defer func() { _ = d.sandbox.Close() }() // Shortage has already reported why a sandbox stopped early
-	found := d.restore(ctx)
+	found := d.restoreIntoSandbox(ctx)
 	if found == nil {
 		found = d.retryCheck(ctx, d.checkTimeout(), func() *drillProblem { return d.checkApplication(ctx) })
 	}
 	if ctx.Err() != nil {
 		return nil
 	}
-	found = d.reviewResult(ctx, found)
-	if more := lists.AppendNew(upstreams, d.missingUpstreams(ctx, found)...); len(more) > len(upstreams) {
-		d.previousProblem = found
+	found = d.finalProblemOfAttempt(ctx, found)
+	if more := lists.AppendIfAbsent(upstreams, d.unstartedUpstreamApplications(ctx, found)...); len(more) > len(upstreams) {
+		d.previousAttemptProblem = found
 		return more
 	}
-	d.setResult(found)
-	if d.keepRunning != nil {
-		d.keepRunning(d)
+	d.setProofFromProblem(found)
+	if d.onResultWhileStillRunning != nil {
+		d.onResultWhileStillRunning(d)
 	}
 	return nil
 }
 
-// missingUpstreams returns the applications that the failed workloads refer to and that the drill has not started. It
+// unstartedUpstreamApplications returns the applications that the failed workloads refer to and that the drill has not started. It
 // ignores a workload that runs without something it needs, such as the Docker socket, because that workload would fail
 // again.
-func (d *drillRun) missingUpstreams(ctx context.Context, found *drillProblem) (names []string) {
-	if found == nil || found.isCertain {
+func (d *drillRun) unstartedUpstreamApplications(ctx context.Context, found *drillProblem) (names []string) {
+	if found == nil || found.isNotCausedBySandbox {
 		return nil
 	}
 	for _, w := range found.failedWorkloads {
@@ -128,11 +128,11 @@ func (d *drillRun) missingUpstreams(ctx context.Context, found *drillProblem) (n
 			continue
 		}
 		networkErrors := lists.Filter(found.log, networkErrorPattern.MatchString)
-		upstream := d.sandboxEffects.Drills.FindUpstreamApplications(ctx, d.proof.Node, d.contents, w, networkErrors)
+		upstream := d.sandboxEffects.Drills.FindUpstreamApplications(ctx, d.proof.Node, d.backupApplications, w, networkErrors)
 		names = append(names, upstream...)
 	}
 	return lists.Filter(names, func(name string) bool {
-		return !slices.Contains(d.startedApplications(), name) && len(d.contents.SelectForDrill(name).NotStarted) == 0
+		return !slices.Contains(d.startedApplications(), name) && len(d.backupApplications.SelectForDrill(name).SkippedWorkloadPhrases) == 0
 	})
 }
 
@@ -154,13 +154,13 @@ func (d *drillRun) printProgress(format string, args ...any) {
 	}
 }
 
-// chooseNode returns the node for the sandbox: the requested one, or else the node with a connection that has most of
+// chooseSandboxNode returns the node for the sandbox: the requested one, or else the node with a connection that has most of
 // the application's data.
-func (d *drillRun) chooseNode() string {
+func (d *drillRun) chooseSandboxNode() string {
 	best, most := "", int64(-1)
 	for _, n := range d.driller.Config().Nodes {
 		var bytes int64
-		for _, held := range d.subject.Backup.Data {
+		for _, held := range d.selection.Backup.Data {
 			if held.Node == n.Name || slices.Contains(n.Replaces, held.Node) {
 				bytes += held.Bytes
 			}
@@ -169,28 +169,28 @@ func (d *drillRun) chooseNode() string {
 			best, most = n.Name, bytes
 		}
 	}
-	return cmp.Or(d.On, best)
+	return cmp.Or(d.SandboxNodeName, best)
 }
 
-// slowStartThreshold is how long a failed start of the sandbox must have taken to be retried. A slow host can cause
+// minFailedStartDurationForRetry is how long a failed start of the sandbox must have taken to be retried. A slow host can cause
 // such a failure, because dockerd gives containerd only 15 s.
-const slowStartThreshold = 10 * time.Second
+const minFailedStartDurationForRetry = 10 * time.Second
 
 // startSandbox chooses a node, checks the size limit, and starts the sandbox on that node.
 func (d *drillRun) startSandbox(ctx context.Context) (err error) {
-	b, bytes := d.subject.Backup, d.subject.Bytes
-	d.proof.Node = d.chooseNode()
+	b, bytes := d.selection.Backup, d.selection.Bytes
+	d.proof.Node = d.chooseSandboxNode()
 	h, isKnown := d.driller.Host(d.proof.Node)
 	declared := d.driller.Config().Node(d.proof.Node)
 	if !isKnown || declared == nil {
 		return errors.New("the configuration has no connection to a node that could run the drill")
 	}
-	if d.maxBytes > 0 && bytes > d.maxBytes {
+	if d.maxApplicationBytes > 0 && bytes > d.maxApplicationBytes {
 		return fmt.Errorf("its data (%s) is more than gigabytes_per_day allows in a week", words.DecimalSize(bytes))
 	}
 	d.printProgress("Starting %s from backup %s (%s) in a sandbox on %s …", words.List(d.startedApplications()), b.ID,
 		words.DecimalSize(bytes), d.proof.Node)
-	for _, note := range d.subject.OmittedMounts {
+	for _, note := range d.selection.OmittedMountPhrases {
 		d.printProgress("  %s", note)
 	}
 	// The sandbox takes this node's hostname, because a volume's name may contain it.
@@ -202,7 +202,7 @@ func (d *drillRun) startSandbox(ctx context.Context) (err error) {
 	options := host.SandboxOptions{EngineUnit: declared.Engine.Service, Hostname: origin.Hostname, ExpectedBytes: bytes,
 		NeedsRestic: slices.ContainsFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() })}
 	began := time.Now()
-	if d.sandbox, err = h.BeginSandbox(ctx, options); err != nil && time.Since(began) > slowStartThreshold {
+	if d.sandbox, err = h.BeginSandbox(ctx, options); err != nil && time.Since(began) > minFailedStartDurationForRetry {
 		if d.sandbox, err = h.BeginSandbox(ctx, options); err != nil {
 			return fmt.Errorf("%s may be too slow or too busy, since two attempts to start the sandbox failed: %w",
 				d.proof.Node, err)
@@ -216,7 +216,7 @@ func (d *drillRun) startSandbox(ctx context.Context) (err error) {
 
 // startedApplications returns the names of the applications whose workloads the drill starts.
 func (d *drillRun) startedApplications() []string {
-	return lists.Set(lists.Map(d.subject.Workloads, func(w drill.Workload) string { return w.ApplicationName }))
+	return lists.SortedUnique(lists.Map(d.selection.WorkloadsToStart, func(w drill.Workload) string { return w.ApplicationName }))
 }
 
 // sandboxConfig returns a configuration whose only node replaces all nodes of a backup. It has no hooks, schedule or
@@ -253,7 +253,7 @@ func sandboxConfig(cfg *schema.Config, b state.Backup, repository, node string) 
 		Cluster: schema.Cluster{Name: cfg.Cluster.Name, UnlockKey: cfg.Cluster.UnlockKey},
 		Nodes: []schema.Node{{
 			Name: node, Address: "127.0.0.1", Role: schema.RoleManager, Connection: connection,
-			Replaces: lists.Set(former),
+			Replaces: lists.SortedUnique(former),
 		}},
 		Repositories: []schema.Repository{*cfg.Repository(repository)},
 		Backups:      []schema.Backup{block},
@@ -264,35 +264,35 @@ func sandboxConfig(cfg *schema.Config, b state.Backup, repository, node string) 
 // newSandboxPlanner returns a planner whose workspace reaches only the sandbox, and sees only the application's part of
 // one backup.
 func (d *drillRun) newSandboxPlanner() *planning.Planner {
-	b := d.subject.Backup
+	b := d.selection.Backup
 	b.Data = d.dataWithoutPartialMemberships()
 	b.Kind = state.KindRegular
 	b.Epoch, b.ParentEpoch = "", ""
 	b.Only, b.Suspect, b.Checked = nil, nil, nil
-	images := lists.Map(d.subject.Workloads, func(w drill.Workload) string { return w.Image })
+	images := lists.Map(d.selection.WorkloadsToStart, func(w drill.Workload) string { return w.Image })
 	cfg := sandboxConfig(d.driller.Config(), b, d.Repository, d.proof.Node)
-	planner := planning.NewPlanner(d.driller.InSandbox(cfg, d.sandbox.Pool(), &b))
+	planner := planning.NewPlanner(d.driller.ForDrillSandbox(cfg, d.sandbox.Pool(), &b))
 	planner.AssumeImagesAbsent(images) // a sandbox can't reach a registry
 	return planner
 }
 
-// restore plans and applies -restore=ID -only=application.NAME in the sandbox. It returns nil on success.
-func (d *drillRun) restore(ctx context.Context) *drillProblem {
+// restoreIntoSandbox plans and applies -restore=ID -only=application.NAME in the sandbox. It returns nil on success.
+func (d *drillRun) restoreIntoSandbox(ctx context.Context) *drillProblem {
 	planner := d.newSandboxPlanner()
 	ws := planner.Workspace
 	d.checker = healthcheck.NewChecker(ws, planner.Observer, planner.Interrupts)
-	d.sandboxEffects = effects.New(ws.Effects())
-	request := planning.Request{Restore: d.Backup.ID, Only: d.subject.OnlySelectors, SkipBackup: true, IsQuiet: true}
+	d.sandboxEffects = effects.New(ws.EffectsOptions())
+	request := planning.Request{Restore: d.Backup.ID, Only: d.selection.OnlyFlagValues, SkipBackupBeforeRollback: true, IsQuiet: true}
 	planned, err := planner.Plan(ctx, planning.Basis{}, request)
 	p := planned.Plan
 	if err == nil && len(p.Unmet) > 0 {
 		err = errors.New(strings.Join(lists.Map(p.Unmet, func(u plan.Unmet) string { return u.Reason }), " "))
 	}
 	if err != nil {
-		return notJudged("its restore can't be planned: %s", workspace.DescribeError(err))
+		return inconclusiveProblem("its restore can't be planned: %s", workspace.DescribeErrorWithoutRemedy(err))
 	}
-	for _, held := range d.contents.SelectForDrill(d.Application).Backup.Data {
-		if held.Image != nil && d.provedFingerprint == d.proof.Fingerprint {
+	for _, held := range d.backupApplications.SelectForDrill(d.Application).Backup.Data {
+		if held.Image != nil && d.fingerprintWithProvedImages == d.proof.Fingerprint {
 			// If the node can't provide the image, the restore downloads it from the repository.
 			restores := d.driller.cachingEffects().Restores
 			_ = restores.CopyImageToSandbox(ctx, d.proof.Node, held.Image.ID, d.sandboxEffects.Restores)
@@ -300,17 +300,17 @@ func (d *drillRun) restore(ctx context.Context) *drillProblem {
 	}
 	journal, err := privatedir.New(ctx, "drill")
 	if err != nil {
-		return notJudged("%s", workspace.DescribeError(err))
+		return inconclusiveProblem("%s", workspace.DescribeErrorWithoutRemedy(err))
 	}
 	defer func() { _ = journal.Close() }()
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	p, rows := d.planRowCheck(p, abort)
+	p, rows := d.addRowCountStepsToPlan(p, abort)
 	executor := execution.NewExecutor(planner, assessment.NewAssessor(ws))
 	if err := executor.ExecuteInSandbox(ctx, p, journal.Dir(), d.progressSink(p), rows); ctx.Err() != nil {
-		return notJudged("the sandbox does not answer: %s", workspace.DescribeError(context.Cause(ctx)))
+		return inconclusiveProblem("the sandbox does not answer: %s", workspace.DescribeErrorWithoutRemedy(context.Cause(ctx)))
 	} else if err != nil {
-		return d.restoreProblem(ctx, err)
+		return d.problemFromRestoreError(ctx, err)
 	}
 	return nil
 }

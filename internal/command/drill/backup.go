@@ -31,14 +31,14 @@ func (s *Driller) DrillBackup(ctx context.Context, id string, o Options) error {
 	}
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
-	open, err := s.OpenRepositories(ctx, s.Repository, "")
+	open, err := s.OpenRepositories(ctx, s.OnlyRepositoryName, "")
 	if err != nil {
 		return err
 	}
-	if _, err := Target(s.Config(), o.On); err != nil {
+	if _, err := Target(s.Config(), o.NodeName); err != nil {
 		return err
 	}
-	if len(o.Only) > 0 {
+	if len(o.ApplicationPatterns) > 0 {
 		return s.drillApplications(ctx, open, id, o)
 	}
 	copies, err := open.Find(ctx, id, true, catalog.AnyBackup)
@@ -46,12 +46,12 @@ func (s *Driller) DrillBackup(ctx context.Context, id string, o Options) error {
 	if err != nil {
 		return err
 	}
-	drill, err := s.Boot(ctx, o.On, repo.Name(), b)
+	drill, err := s.Boot(ctx, o.NodeName, repo.Name(), b)
 	if err != nil {
 		return err
 	}
-	unrecorded := open.RecordDrill(ctx, repo, b, drill)
-	defer o.Report(ctx, repo, b, drill)
+	unrecorded := open.RecordDrillWithBackupCopies(ctx, repo, b, drill)
+	defer o.OnWholeBackupResult(ctx, repo, b, drill)
 	if s.JSON {
 		err = terminal.WriteJSONLines(s.Out, struct {
 			ID string `json:"id"`
@@ -153,12 +153,12 @@ func (s *Driller) Boot(ctx context.Context, on, repo string, b state.Backup) (st
 		return state.Drill{}, err
 	}
 	others := slices.DeleteFunc(observe.Targets(s.Config()), func(t ssh.Target) bool { return t.Name == target.Name })
-	pool, err := s.Connect(append(others, target))
+	pool, err := s.PrepareConnections(append(others, target))
 	if err != nil {
 		return state.Drill{}, err
 	}
 	defer pool.Close()
-	o := s.Effects()
+	o := s.EffectsOptions()
 	o.Pool = pool
 	told := ""
 	d, err := effects.New(o).Drills.Drill(ctx, b, repo, target.Name, drillCommands(s.Config(), b), func(p apply.StoreProgress) {
@@ -193,17 +193,17 @@ func (s *Driller) showDrill(b state.Backup, d state.Drill, unrecorded string) {
 		if Failure(s.Config(), b, d) != nil {
 			format = "Backup %s did not pass the test of its data. Docker %s on %s restored its swarm in %s.\n"
 		}
-		s.Sayf(format, b.ID, d.EngineVersion, d.Node, d.Took.Round(time.Second))
-		s.Sayf("  found %s\n", b.Raft.Objects.All())
+		s.PrintfWrappedUnlessJSON(format, b.ID, d.EngineVersion, d.Node, d.Took.Round(time.Second))
+		s.PrintfWrappedUnlessJSON("  found %s\n", b.Raft.Objects.All())
 	}
 	for _, line := range view.DrilledSources(b, d.Data, false) {
-		s.Sayf("  %s\n", line)
+		s.PrintfWrappedUnlessJSON("  %s\n", line)
 	}
-	for _, source := range StoppedDatabaseSources(b) {
-		s.Sayf("  the database in %s was not started: its server was stopped during this backup\n", source)
-		s.Sayf("    To test it, drill a backup that was made while the server ran.\n")
+	for _, source := range SourceIDsWithStoppedDatabase(b) {
+		s.PrintfWrappedUnlessJSON("  the database in %s was not started: its server was stopped during this backup\n", source)
+		s.PrintfWrappedUnlessJSON("    To test it, drill a backup that was made while the server ran.\n")
 	}
 	if unrecorded != "" {
-		s.Sayf("  the result could not be recorded: %s\n", unrecorded)
+		s.PrintfWrappedUnlessJSON("  the result could not be recorded: %s\n", unrecorded)
 	}
 }

@@ -20,22 +20,22 @@ import (
 
 // Options are the flags of backup drill.
 type Options struct {
-	On   string   // the node that runs the drill
-	Only []string // patterns of the applications to start; nil tests the backup as a whole
-	Keep bool     // keeps the test copy running, and forwards its ports
-	// Report is called with the result of a drill of a whole backup.
-	Report func(context.Context, *repository.Repository, state.Backup, state.Drill)
+	NodeName            string   // the node that runs the drill
+	ApplicationPatterns []string // patterns of the applications to start; nil tests the backup as a whole
+	KeepTestCopyRunning bool     // keeps the test copy running, and forwards its ports
+	// OnWholeBackupResult is called with the result of a drill of a whole backup.
+	OnWholeBackupResult func(context.Context, *repository.Repository, state.Backup, state.Drill)
 }
 
 func (o Options) validate() error {
-	for _, part := range o.Only {
+	for _, part := range o.ApplicationPatterns {
 		if name, isApplication := strings.CutPrefix(part, "application."); !isApplication || name == "" {
 			return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not an application", part),
 				Detail: "A drill starts whole applications. requeen status lists them.",
 				Remedy: "use -only=application.NAME"}
 		}
 	}
-	if o.Keep && len(o.Only) == 0 {
+	if o.KeepTestCopyRunning && len(o.ApplicationPatterns) == 0 {
 		return errKeepNeedsOneApplication
 	}
 	return nil
@@ -72,8 +72,8 @@ func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, i
 	if err != nil {
 		return err
 	}
-	available := contents.Applications()
-	for _, part := range o.Only {
+	available := contents.ApplicationNames()
+	for _, part := range o.ApplicationPatterns {
 		if !state.IncludesApplication([]string{part}, available...) {
 			return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " does not hold " + part,
 				Detail: "It holds " + cmp.Or(words.Few(available, 50), "no application") + ".",
@@ -81,11 +81,11 @@ func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, i
 					"name one of those, or another backup: requeen backup list")}
 		}
 	}
-	names := lists.Filter(available, func(name string) bool { return state.IncludesApplication(o.Only, name) })
-	if o.Keep && len(names) > 1 {
+	names := lists.Filter(available, func(name string) bool { return state.IncludesApplication(o.ApplicationPatterns, name) })
+	if o.KeepTestCopyRunning && len(names) > 1 {
 		return errKeepNeedsOneApplication
 	}
-	if block := s.Config().Backup(b.Backup); block != nil && !o.Keep {
+	if block := s.Config().Backup(b.Backup); block != nil && !o.KeepTestCopyRunning {
 		for _, e := range block.Expect {
 			if !slices.Contains(available, e.Application) {
 				_, _ = fmt.Fprintf(s.Err,
@@ -96,13 +96,13 @@ func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, i
 	}
 	var status error
 	for _, name := range names {
-		request := drillRequest{Backup: b, Repository: repo.Name(), Application: name, On: o.On}
+		request := drillRequest{Backup: b, Repository: repo.Name(), Application: name, SandboxNodeName: o.NodeName}
 		wasKept := false
-		if o.Keep {
-			request.keepRunning = func(d *drillRun) { wasKept, status = true, d.forwardPorts(ctx) }
+		if o.KeepTestCopyRunning {
+			request.onResultWhileStillRunning = func(d *drillRun) { wasKept, status = true, d.forwardPortsUntilStopped(ctx) }
 		} else { // -keep skips the page check, since an old backup's page need not contain today's text
 			expected := s.Config().Backup(b.Backup).Expectation(name)
-			request.Path, request.Text = expected.Path, expected.Text
+			request.ExpectedURLPath, request.ExpectedPageText = expected.Path, expected.Text
 		}
 		proof, err := s.drillApplication(ctx, request)
 		if wasKept { // Ctrl-C is the normal way to end -keep
@@ -110,8 +110,8 @@ func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, i
 		} else if err != nil {
 			return err
 		}
-		if !o.Keep {
-			s.recordProof(ctx, repo, proof)
+		if !o.KeepTestCopyRunning {
+			s.recordProofUnlessSuperseded(ctx, repo, proof)
 		}
 		status = cmp.Or(s.printResult(DrillLine{Proof: proof}), status)
 	}
@@ -130,7 +130,7 @@ func (s *Driller) printResult(p DrillLine) (status error) {
 	if p.Result != state.ProofPassed {
 		verb := map[string]string{state.ProofFailed: "failed", state.ProofInconclusive: "could not be judged in"}[p.Result]
 		text = fmt.Sprintf("%s %s the drill of backup %s: %s", p.Application, verb, p.Backup, words.Sentence(p.Reason))
-		status = terminal.ExitStatus(diag.ExitError)
+		status = terminal.SilentExitStatus(diag.ExitError)
 	}
 	if s.JSON {
 		return cmp.Or(terminal.WriteJSONLines(s.Out, p), status)
@@ -150,15 +150,15 @@ func (s *Driller) printResult(p DrillLine) (status error) {
 	return cmp.Or(err, status)
 }
 
-// forwardPorts forwards the ports of the test copy to this machine, prints the result, and waits until ctx is done or
+// forwardPortsUntilStopped forwards the ports of the test copy to this machine, prints the result, and waits until ctx is done or
 // the sandbox stops.
-func (d *drillRun) forwardPorts(ctx context.Context) error {
+func (d *drillRun) forwardPortsUntilStopped(ctx context.Context) error {
 	line := DrillLine{Proof: d.proof}
 	// If the sandbox does not answer, the drill's result already says why.
 	listening, _ := d.sandboxEffects.Drills.ListeningPorts(ctx, d.proof.Node)
-	for _, w := range d.subject.Workloads {
+	for _, w := range d.selection.WorkloadsToStart {
 		for _, port := range listening[w.ID()] {
-			address, err := host.ForwardLocalPort(ctx, d.dialer(w.Name, port))
+			address, err := host.ForwardLocalPort(ctx, d.workloadPortDialer(w.Name, port))
 			if err != nil {
 				return err
 			}

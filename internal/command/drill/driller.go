@@ -23,6 +23,6 @@ func New(ws *workspace.Workspace) *Driller { return &Driller{Workspace: ws} }
 
 // cachingEffects returns effects on the real hosts that share the command's cache of decrypted backups.
 func (s *Driller) cachingEffects() *effects.World {
-	s.SharedWorld() // creates the cache
-	return s.NewWorld(s.Effects())
+	s.SharedCachingEffects() // creates the cache
+	return s.NewEffectsWithSharedCache(s.EffectsOptions())
 }

@@ -33,24 +33,24 @@ import (
 
 // drillProblem is the reason why a drill did not prove an application. A nil *drillProblem means that the drill passed.
 type drillProblem struct {
-	result          string           // state.ProofFailed or state.ProofInconclusive
-	reason          string           // stored unencrypted, so it must not contain log lines or file names
-	isCertain       bool             // the sandbox can't have caused the failure
-	isIncomplete    bool             // a part of the application is missing from the backup
-	failedWorkloads []drill.Workload // the workloads that failed
-	log             []string
+	result               string           // state.ProofFailed or state.ProofInconclusive
+	unencryptedReason    string           // stored unencrypted, so it must not contain log lines or file names
+	isNotCausedBySandbox bool             // the sandbox can't have caused the failure
+	isBackupIncomplete   bool             // a part of the application is missing from the backup
+	failedWorkloads      []drill.Workload // the workloads that failed
+	log                  []string
 }
 
-func notJudged(format string, args ...any) *drillProblem {
-	return &drillProblem{result: state.ProofInconclusive, reason: fmt.Sprintf(format, args...)}
+func inconclusiveProblem(format string, args ...any) *drillProblem {
+	return &drillProblem{result: state.ProofInconclusive, unencryptedReason: fmt.Sprintf(format, args...)}
 }
 
 func certainFailure(reason string, log ...string) *drillProblem {
-	return &drillProblem{result: state.ProofFailed, reason: reason, isCertain: true, log: log}
+	return &drillProblem{result: state.ProofFailed, unencryptedReason: reason, isNotCausedBySandbox: true, log: log}
 }
 
 func workloadFailure(reason string, culprits ...drill.Workload) *drillProblem {
-	return &drillProblem{result: state.ProofFailed, reason: reason, failedWorkloads: culprits}
+	return &drillProblem{result: state.ProofFailed, unencryptedReason: reason, failedWorkloads: culprits}
 }
 
 func isBackupDamage(err error) bool {
@@ -58,55 +58,55 @@ func isBackupDamage(err error) bool {
 		terminal.ErrorDiagnostics(err)[0].Code == diag.BackupDamaged
 }
 
-// readProblem converts an error from reading a backup. Damage is a certain failure, and any other error leaves the
+// problemFromBackupReadError converts an error from reading a backup. Damage is a certain failure, and any other error leaves the
 // application not judged.
-func readProblem(err error) *drillProblem {
+func problemFromBackupReadError(err error) *drillProblem {
 	if isBackupDamage(err) {
-		return certainFailure("the backup is damaged", workspace.DescribeError(err))
+		return certainFailure("the backup is damaged", workspace.DescribeErrorWithoutRemedy(err))
 	}
-	return notJudged("the backup can't be read: %s", workspace.DescribeError(err))
+	return inconclusiveProblem("the backup can't be read: %s", workspace.DescribeErrorWithoutRemedy(err))
 }
 
-// problemBeforeStart returns a problem that is evident from the backup alone, without starting a sandbox, or nil.
-func (d *drillRun) problemBeforeStart() *drillProblem {
-	switch s := d.subject; {
+// problemEvidentFromBackup returns a problem that is evident from the backup alone, without starting a sandbox, or nil.
+func (d *drillRun) problemEvidentFromBackup() *drillProblem {
+	switch s := d.selection; {
 	case len(s.MissingFromBackup) > 0:
-		return &drillProblem{result: state.ProofFailed, reason: "the backup does not contain " + words.Some(s.MissingFromBackup),
-			isCertain: true, isIncomplete: true}
+		return &drillProblem{result: state.ProofFailed, unencryptedReason: "the backup does not contain " + words.Some(s.MissingFromBackup),
+			isNotCausedBySandbox: true, isBackupIncomplete: true}
 	case len(s.RegistryOnlyImages) > 0:
-		return notJudged(`a drill can't reach a registry, and the backup does not hold %s. `+
+		return inconclusiveProblem(`a drill can't reach a registry, and the backup does not hold %s. `+
 			`To store all images: applications { images = "all" }`, words.Some(s.RegistryOnlyImages))
 	case slices.Contains(d.startedApplications(), d.Application):
 		return nil
-	case len(s.NotStarted) > 0:
-		return notJudged("%s", words.Some(s.NotStarted))
+	case len(s.SkippedWorkloadPhrases) > 0:
+		return inconclusiveProblem("%s", words.Some(s.SkippedWorkloadPhrases))
 	}
-	return notJudged("it was stopped when the backup was made")
+	return inconclusiveProblem("it was stopped when the backup was made")
 }
 
-// restoreProblem converts the error of a failed restore in the sandbox to the drill's problem.
-func (d *drillRun) restoreProblem(ctx context.Context, err error) *drillProblem {
+// problemFromRestoreError converts the error of a failed restore in the sandbox to the drill's problem.
+func (d *drillRun) problemFromRestoreError(ctx context.Context, err error) *drillProblem {
 	diagnostic := terminal.ErrorDiagnostics(err)[0]
 	notBack, hasFinished := errors.AsType[*apply.NotBackError](err)
-	down := lists.Filter(d.subject.Workloads, func(w drill.Workload) bool {
+	down := lists.Filter(d.selection.WorkloadsToStart, func(w drill.Workload) bool {
 		isSame := func(o journal.Workload) bool {
-			return o.Name == w.Name && (o.Node != "") == (w.Kind == state.ContainerIDKind)
+			return o.Name == w.Name && (o.Node != "") == (w.Kind == state.ContainerIDPrefix)
 		}
-		return hasFinished && slices.ContainsFunc(notBack.Down, isSame)
+		return hasFinished && slices.ContainsFunc(notBack.WorkloadsNotRunning, isSame)
 	})
 	found := workloadFailure("its restore did not finish")
 	switch names := lists.Map(down, func(w drill.Workload) string { return w.Name }); {
 	case diagnostic.Code == diag.ServicesDown && len(down) > 0:
 		found = workloadFailure(words.Some(names)+words.Plural(len(names), " does", " do")+" not start", down...)
-	case hasFinished && len(notBack.Members) > 0:
-		found = d.storeMemberProblem(notBack.Members)
+	case hasFinished && len(notBack.FailedReplicaServiceNames) > 0:
+		found = d.storeMemberProblem(notBack.FailedReplicaServiceNames)
 	case diagnostic.Code == diag.NoRoom:
-		found = notJudged("%s has too little free space", d.proof.Node)
+		found = inconclusiveProblem("%s has too little free space", d.proof.Node)
 	case isBackupDamage(err):
-		found = readProblem(err)
+		found = problemFromBackupReadError(err)
 	default:
 		if err := d.verifyStoredData(ctx); err != nil {
-			found = readProblem(err)
+			found = problemFromBackupReadError(err)
 		}
 	}
 	found.log = strings.Split(adviceCommandPattern.ReplaceAllString(diagnostic.Detail, ""), "\n")
@@ -120,12 +120,12 @@ var adviceCommandPattern = regexp.MustCompile(`[.;] [^.;\n]*: (docker|requeen) .
 // verifyStoredData returns an error if the application's data in the backup is damaged, or the repository can't be
 // reached.
 func (d *drillRun) verifyStoredData(ctx context.Context) error {
-	repo, err := repository.Open(ctx, d.driller.Effects().Repositories[d.Repository])
+	repo, err := repository.Open(ctx, d.driller.EffectsOptions().Repositories[d.Repository])
 	if err != nil {
 		return err
 	}
 	defer func() { _ = repo.Close() }()
-	data := d.subject.Backup.Data
+	data := d.selection.Backup.Data
 	err = repo.VerifyWanted(ctx, d.Backup.ID, func(object string) bool {
 		return slices.ContainsFunc(data, func(held state.BackupData) bool {
 			return held.Object == object && held.Folder == ""
@@ -133,7 +133,7 @@ func (d *drillRun) verifyStoredData(ctx context.Context) error {
 	})
 	for _, held := range data {
 		if err == nil && held.Folder != "" {
-			err = repo.VerifySource(ctx, d.Backup.ID, held)
+			err = repo.VerifySourceBeforeRestore(ctx, d.Backup.ID, held)
 		}
 	}
 	return err
@@ -154,7 +154,7 @@ func (d *drillRun) retryCheck(
 	deadline := time.Now().Add(timeout)
 	shownReason := ""
 	// The caller checks the context's error.
-	_ = health.Poll(ctx, workspace.SystemClock{}, deadline, time.Second, func() (bool, error) {
+	_ = health.PollUntilSteady(ctx, workspace.SystemClock{}, deadline, time.Second, func() (bool, error) {
 		found = check()
 		select {
 		case <-d.sandbox.Ended():
@@ -168,8 +168,8 @@ func (d *drillRun) retryCheck(
 			return true, nil
 		}
 		hasWaitedLong := time.Until(deadline) < timeout-10*time.Second
-		if found.reason != shownReason && hasWaitedLong {
-			shownReason = found.reason
+		if found.unencryptedReason != shownReason && hasWaitedLong {
+			shownReason = found.unencryptedReason
 			d.printProgress("  waiting up to %s: %s", words.Span(time.Until(deadline).Round(time.Second)), shownReason)
 		}
 		return false, nil
@@ -177,9 +177,9 @@ func (d *drillRun) retryCheck(
 	return found
 }
 
-// pendingCheckFor returns the health check for a workload in the sandbox, which requires one running replica.
-func (d *drillRun) pendingCheckFor(w drill.Workload) state.Debt {
-	if w.Kind == state.ContainerIDKind {
+// oneReplicaHealthCheck returns the health check for a workload in the sandbox, which requires one running replica.
+func (d *drillRun) oneReplicaHealthCheck(w drill.Workload) state.Debt {
+	if w.Kind == state.ContainerIDPrefix {
 		// The restore has already compared the container's health while it waited.
 		return state.Debt{Name: w.Name, Node: d.proof.Node, MayBeUnhealthy: true}
 	}
@@ -189,13 +189,13 @@ func (d *drillRun) pendingCheckFor(w drill.Workload) state.Debt {
 // checkApplication checks once that the workloads run and listen on their ports, that the databases have their rows,
 // and that the expected page is served. It returns the first problem, or nil.
 func (d *drillRun) checkApplication(ctx context.Context) *drillProblem {
-	findings, unlisted := d.checker.JudgeOnce(ctx, lists.Map(d.subject.Workloads, d.pendingCheckFor))
+	findings, unlisted := d.checker.JudgeOnce(ctx, lists.Map(d.selection.WorkloadsToStart, d.oneReplicaHealthCheck))
 	listening, err := d.sandboxEffects.Drills.ListeningPorts(ctx, d.proof.Node)
 	if err := errors.Join(unlisted, err); err != nil {
-		return notJudged("the sandbox does not answer: %s", workspace.DescribeError(err))
+		return inconclusiveProblem("the sandbox does not answer: %s", workspace.DescribeErrorWithoutRemedy(err))
 	}
-	for _, w := range d.subject.Workloads {
-		if lists.Find(findings, func(f health.Finding) bool { return f.ID() == d.pendingCheckFor(w).ID() }).Running == 0 {
+	for _, w := range d.selection.WorkloadsToStart {
+		if lists.Find(findings, func(f health.Finding) bool { return f.ID() == d.oneReplicaHealthCheck(w).ID() }).Running == 0 {
 			return workloadFailure(w.Name+" does not stay up", w)
 		}
 		for _, port := range d.Backup.Listening[w.ID()] {
@@ -207,19 +207,19 @@ func (d *drillRun) checkApplication(ctx context.Context) *drillProblem {
 	if found := d.compareRowCounts(ctx, ""); found != nil {
 		return found
 	}
-	return d.checkPage(ctx, listening)
+	return d.checkExpectedPageIsServed(ctx, listening)
 }
 
-// checkPage returns nil if any port of the application serves the expected page, or if no page is expected.
-func (d *drillRun) checkPage(ctx context.Context, listening state.Listening) *drillProblem {
-	if d.Path == "" && d.Text == "" {
+// checkExpectedPageIsServed returns nil if any port of the application serves the expected page, or if no page is expected.
+func (d *drillRun) checkExpectedPageIsServed(ctx context.Context, listening state.Listening) *drillProblem {
+	if d.ExpectedURLPath == "" && d.ExpectedPageText == "" {
 		return nil
 	}
-	own := lists.Filter(d.subject.Workloads, func(w drill.Workload) bool { return w.ApplicationName == d.Application })
+	own := lists.Filter(d.selection.WorkloadsToStart, func(w drill.Workload) bool { return w.ApplicationName == d.Application })
 	found := workloadFailure("no port serves the expected page")
 	for _, w := range own {
 		for _, port := range listening[w.ID()] {
-			err := fetchPage(ctx, d.dialer(w.Name, port), d.Path, d.Text)
+			err := checkPageContainsText(ctx, d.workloadPortDialer(w.Name, port), d.ExpectedURLPath, d.ExpectedPageText)
 			if err == nil {
 				d.printProgress("  port %d of %s serves the expected page", port, w.Name)
 				return nil
@@ -235,10 +235,10 @@ func (d *drillRun) checkPage(ctx context.Context, listening state.Listening) *dr
 	return found
 }
 
-// dialer returns a function that connects to a port of the named workload's current container.
-func (d *drillRun) dialer(name string, port int) func(context.Context) (net.Conn, error) {
+// workloadPortDialer returns a function that connects to a port of the named workload's current container.
+func (d *drillRun) workloadPortDialer(name string, port int) func(context.Context) (net.Conn, error) {
 	return func(ctx context.Context) (net.Conn, error) {
-		running, err := d.sandboxEffects.Drills.RunningContainers(ctx, d.proof.Node)
+		running, err := d.sandboxEffects.Drills.RunningContainerIDsByName(ctx, d.proof.Node)
 		if len(running[name]) == 0 {
 			return nil, errors.Join(err, errors.New(name+" is not running"))
 		}
@@ -246,9 +246,9 @@ func (d *drillRun) dialer(name string, port int) func(context.Context) (net.Conn
 	}
 }
 
-// fetchPage requests path, and returns an error unless the response is successful and contains text. It sends every
+// checkPageContainsText requests path, and returns an error unless the response is successful and contains text. It sends every
 // redirect to the same port, as a proxy in front of the application would.
-func fetchPage(ctx context.Context, dial func(context.Context) (net.Conn, error), path, text string) error {
+func checkPageContainsText(ctx context.Context, dial func(context.Context) (net.Conn, error), path, text string) error {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	connect := func(context.Context, string, string) (net.Conn, error) { return dial(ctx) }
@@ -282,23 +282,23 @@ func fetchPage(ctx context.Context, dial func(context.Context) (net.Conn, error)
 	return err
 }
 
-// reviewResult returns the final problem of an attempt, or nil. It adds the failed workloads' logs, and changes the
+// finalProblemOfAttempt returns the final problem of an attempt, or nil. It adds the failed workloads' logs, and changes the
 // result to "not judged" if the sandbox may have caused a failure, or if the application started from suspect data.
-func (d *drillRun) reviewResult(ctx context.Context, found *drillProblem) *drillProblem {
-	suspect := lists.FindPointer(d.subject.Backup.Data, (*state.BackupData).IsSuspect)
+func (d *drillRun) finalProblemOfAttempt(ctx context.Context, found *drillProblem) *drillProblem {
+	suspect := lists.FindPointer(d.selection.Backup.Data, (*state.BackupData).IsSuspect)
 	if found == nil && suspect != nil {
-		return notJudged("it starts, but its copy of %s is at risk (%s)", suspect.ID(), diag.DataShrunk)
+		return inconclusiveProblem("it starts, but its copy of %s is at risk (%s)", suspect.ID(), diag.DataShrunk)
 	}
 	logs := map[string][]string{}
 	if found != nil {
 		if shortage := d.sandbox.DescribeResourceShortage(); shortage != "" {
-			return notJudged("%s", shortage)
+			return inconclusiveProblem("%s", shortage)
 		}
 		for _, w := range found.failedWorkloads {
 			logs[w.Name] = d.sandboxEffects.Drills.LastLogLines(ctx, d.proof.Node, w.Name)
 		}
 	}
-	return discountSandboxCauses(found, logs, d.subject.NotStarted)
+	return discountSandboxCauses(found, logs, d.selection.SkippedWorkloadPhrases)
 }
 
 // networkErrorPattern matches the log lines of a program that can't resolve or reach a host.
@@ -312,7 +312,7 @@ var networkErrorPattern = regexp.MustCompile(`(?i)network is unreachable|network
 // there are any, even a drill without problems is not judged.
 func discountSandboxCauses(found *drillProblem, logs map[string][]string, notStarted []string) *drillProblem {
 	if found == nil && len(notStarted) > 0 {
-		return notJudged("%s. The rest started", words.Some(notStarted))
+		return inconclusiveProblem("%s. The rest started", words.Some(notStarted))
 	}
 	if found == nil || len(found.failedWorkloads) == 0 {
 		return found
@@ -325,7 +325,7 @@ func discountSandboxCauses(found *drillProblem, logs map[string][]string, notSta
 		case len(w.DeniedHostResources) > 0:
 			sandboxCauses = append(sandboxCauses, w.Name+" may need "+words.Some(w.DeniedHostResources))
 		case w.IsDatabase:
-			found.isCertain = true
+			found.isNotCausedBySandbox = true
 		case len(notStarted) > 0:
 			sandboxCauses = append(sandboxCauses, words.Some(notStarted))
 		case slices.ContainsFunc(logs[w.Name], networkErrorPattern.MatchString):
@@ -334,13 +334,13 @@ func discountSandboxCauses(found *drillProblem, logs map[string][]string, notSta
 	}
 	if len(sandboxCauses) == len(found.failedWorkloads) {
 		found.result = state.ProofInconclusive
-		found.reason += ": " + words.Some(lists.Set(sandboxCauses))
+		found.unencryptedReason += ": " + words.Some(lists.SortedUnique(sandboxCauses))
 	}
 	return found
 }
 
-// setResult fills in the drill's proof from its final problem. nil means that the application is proved.
-func (d *drillRun) setResult(found *drillProblem) {
+// setProofFromProblem fills in the drill's proof from its final problem. nil means that the application is proved.
+func (d *drillRun) setProofFromProblem(found *drillProblem) {
 	p := &d.proof
 	if found == nil {
 		p.Result = state.ProofPassed
@@ -349,9 +349,9 @@ func (d *drillRun) setResult(found *drillProblem) {
 		return
 	}
 	p.Result = found.result
-	p.Reason = diag.Hide(found.reason)
-	p.Certain = found.isCertain
-	p.Incomplete = found.isIncomplete
+	p.Reason = diag.Hide(found.unencryptedReason)
+	p.Certain = found.isNotCausedBySandbox
+	p.Incomplete = found.isBackupIncomplete
 	p.Log = lists.Map(found.log, func(line string) string {
 		return diag.Hide(strings.Join(strings.FieldsFunc(line, unicode.IsControl), " "))
 	})

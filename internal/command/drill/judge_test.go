@@ -38,7 +38,7 @@ func TestTheSandboxExcusesOnlyItsOwnFailures(t *testing.T) {
 		"a privileged neighbour":  {workloadFailure("down", worker), []string{"vpn"}, state.ProofInconclusive, false},
 		"only a part was started": {nil, []string{"vpn"}, state.ProofInconclusive, false},
 	} {
-		if got := discountSandboxCauses(c.found, logs, c.notStarted); got.result != c.result || got.isCertain != c.isCertain || strings.Contains(got.reason, "private") {
+		if got := discountSandboxCauses(c.found, logs, c.notStarted); got.result != c.result || got.isNotCausedBySandbox != c.isCertain || strings.Contains(got.unencryptedReason, "private") {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
@@ -58,7 +58,7 @@ func TestARedirectStaysInTheSandbox(t *testing.T) {
 	defer server.Close()
 	dial := func(context.Context) (net.Conn, error) { return net.Dial("tcp", server.Listener.Addr().String()) }
 	for page, passes := range map[[2]string]bool{{"/products", "teapot"}: true, {"/products", "kettle"}: false, {"", "teapot"}: false} {
-		if err := fetchPage(t.Context(), dial, page[0], page[1]); (err == nil) != passes {
+		if err := checkPageContainsText(t.Context(), dial, page[0], page[1]); (err == nil) != passes {
 			t.Errorf("%v: %v", page, err)
 		}
 	}
@@ -75,12 +75,12 @@ func TestABackupWithUnreadDataHasNotPassed(t *testing.T) {
 }
 
 func TestRuinedDataProveNothing(t *testing.T) {
-	d := drillRun{subject: &drill.Selection{Backup: state.Backup{Data: []state.BackupData{{Kind: state.DataVolume, Name: "db"}}}}}
-	if got := d.reviewResult(t.Context(), nil); got != nil {
+	d := drillRun{selection: &drill.RestoreSelection{Backup: state.Backup{Data: []state.BackupData{{Kind: state.DataVolume, Name: "db"}}}}}
+	if got := d.finalProblemOfAttempt(t.Context(), nil); got != nil {
 		t.Errorf("a good copy: %+v", got)
 	}
-	d.subject.Backup.Data[0].Suspect = "has 0 of 900 rows left"
-	if got := d.reviewResult(t.Context(), nil); got == nil || got.result != state.ProofInconclusive {
+	d.selection.Backup.Data[0].Suspect = "has 0 of 900 rows left"
+	if got := d.finalProblemOfAttempt(t.Context(), nil); got == nil || got.result != state.ProofInconclusive {
 		t.Errorf("a ruined copy: %+v", got)
 	}
 }
@@ -89,10 +89,10 @@ func TestFailedRestoreIsJudgedWhateverItsWords(t *testing.T) {
 	workload := func(kind, name string) drill.Workload {
 		return drill.Workload{Kind: kind, Application: state.Application{Name: name}}
 	}
-	d := drillRun{subject: &drill.Selection{Workloads: []drill.Workload{
+	d := drillRun{selection: &drill.RestoreSelection{WorkloadsToStart: []drill.Workload{
 		workload("service", "db"), workload("container", "db"), workload("service", "web"), workload("container", "cache")}}}
-	found := d.restoreProblem(t.Context(), &apply.RunError{Diag: diag.Diagnostic{Code: diag.ServicesDown, Detail: "Service web does not run"},
-		Err: &apply.NotBackError{Down: []journal.Workload{{Name: "db"}, {Name: "cache", Node: "m1"}}}})
+	found := d.problemFromRestoreError(t.Context(), &apply.RunError{Diag: diag.Diagnostic{Code: diag.ServicesDown, Detail: "Service web does not run"},
+		Err: &apply.NotBackError{WorkloadsNotRunning: []journal.Workload{{Name: "db"}, {Name: "cache", Node: "m1"}}}})
 	if ids := lists.Map(found.failedWorkloads, drill.Workload.ID); found.result != state.ProofFailed || !slices.Equal(ids, []string{"service.db", "container.cache"}) {
 		t.Errorf("%s because of %q", found.result, ids)
 	}
@@ -108,9 +108,9 @@ func TestOnlyFailedLookupsCountAsOffline(t *testing.T) {
 }
 
 func TestAProofNamesOnlyComparedContent(t *testing.T) {
-	compared := map[databaseKey]drill.RowComparison{{application: "carts"}: {Keys: 500}, {application: "empty"}: {}, {application: "shop"}: {Tables: 1}}
+	compared := map[databaseKey]drill.RowComparison{{application: "carts"}: {FoundKeyCount: 500}, {application: "empty"}: {}, {application: "shop"}: {IntactTableCount: 1}}
 	for want, own := range map[string][]string{"": {"empty"}, "1 table and 500 keys of carts": {"shop", "carts"}} {
-		d := drillRun{drillRequest: drillRequest{Application: own[0], Path: "/"}, subject: &drill.Selection{RequiredApplications: own}, rowComparisons: compared}
+		d := drillRun{drillRequest: drillRequest{Application: own[0], ExpectedURLPath: "/"}, selection: &drill.RestoreSelection{RequiredApplications: own}, rowComparisons: compared}
 		if got := d.describeCheckedContent(); got != want {
 			t.Errorf("%v: %q", own, got)
 		}

@@ -16,11 +16,11 @@ import (
 // certain.
 func (d *drillRun) storeMemberProblem(members []string) *drillProblem {
 	isMember := func(w drill.Workload) bool { return slices.Contains(members, w.Name) }
-	culprits := lists.Filter(d.subject.Workloads, isMember)
+	culprits := lists.Filter(d.selection.WorkloadsToStart, isMember)
 	for i := range culprits {
 		culprits[i].IsDatabase = false
 	}
-	members = lists.Set(members)
+	members = lists.SortedUnique(members)
 	return workloadFailure(words.Some(members)+words.Plural(len(members),
 		" is not a working member of its replicated store",
 		" are not working members of their replicated store"), culprits...)
@@ -30,9 +30,9 @@ func (d *drillRun) storeMemberProblem(members []string) *drillProblem {
 // replicated store the drill starts only in part, so that the restore does not check that store. A drill starts one
 // task of each service, and only the application's own services.
 func (d *drillRun) dataWithoutPartialMemberships() []state.BackupData {
-	data := slices.Clone(d.subject.Backup.Data)
+	data := slices.Clone(d.selection.Backup.Data)
 	for _, store := range d.Backup.ReplicatedStores() {
-		started := lists.Filter(d.subject.Workloads, func(w drill.Workload) bool {
+		started := lists.Filter(d.selection.WorkloadsToStart, func(w drill.Workload) bool {
 			return slices.ContainsFunc(store,
 				func(held *state.BackupData) bool { return held.AsMember().Service == w.Name })
 		})

@@ -9,9 +9,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// recordProof stores the result of a manual drill in the repository, and only warns if that fails. It skips the result
+// recordProofUnlessSuperseded stores the result of a manual drill in the repository, and only warns if that fails. It skips the result
 // if a newer good backup exists, because the result then says nothing about the application's current state.
-func (s *Driller) recordProof(ctx context.Context, repo *repository.Repository, p state.Proof) {
+func (s *Driller) recordProofUnlessSuperseded(ctx context.Context, repo *repository.Repository, p state.Proof) {
 	if s.AsOf != "" {
 		return
 	}
@@ -25,7 +25,7 @@ func (s *Driller) recordProof(ctx context.Context, repo *repository.Repository, 
 	if isOutdated {
 		_, _ = fmt.Fprintln(s.Err, "status will not show this result, because there is a newer backup.")
 	} else if err == nil {
-		err = repo.RecordProof(ctx, p)
+		err = repo.RecordDrillResult(ctx, p)
 	}
 	if err != nil {
 		s.Warn("The drill of "+p.Application+" was not recorded", err)

@@ -12,51 +12,51 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// rowCheck implements ports.Drill for the restore steps that compare row counts before any client can change them.
-type rowCheck struct {
+// rowCountCheck implements ports.Drill for the restore steps that compare row counts before any client can change them.
+type rowCountCheck struct {
 	*drillRun
-	shape      apply.Shape
-	clients    []string                // the database clients to hold back
-	containers []string                // the clients that are standalone containers
-	abort      context.CancelCauseFunc // cancels the restore if the sandbox fails
+	shape                      apply.Shape
+	databaseClientsToHold      []string                // the database clients to hold back
+	standaloneClientContainers []string                // the clients that are standalone containers
+	cancelRestore              context.CancelCauseFunc // cancels the restore if the sandbox fails
 }
 
-// planRowCheck adds the steps that compare row counts to a restore's plan, and returns the port that runs them. If the
+// addRowCountStepsToPlan adds the steps that compare row counts to a restore's plan, and returns the port that runs them. If the
 // application has no database clients, it returns the unchanged plan and nil.
-func (d *drillRun) planRowCheck(p *plan.Plan, abort context.CancelCauseFunc) (*plan.Plan, ports.Drill) {
-	c := &rowCheck{drillRun: d, clients: d.subject.DatabaseClients(), abort: abort}
-	if len(c.clients) == 0 {
+func (d *drillRun) addRowCountStepsToPlan(p *plan.Plan, abort context.CancelCauseFunc) (*plan.Plan, ports.Drill) {
+	c := &rowCountCheck{drillRun: d, databaseClientsToHold: d.selection.WorkloadsHeldForRowCount(), cancelRestore: abort}
+	if len(c.databaseClientsToHold) == 0 {
 		return p, nil
 	}
 	c.shape = apply.Shape{Cluster: p.Cluster, Node: d.proof.Node,
 		Host: state.Host{MachineID: d.sandbox.Host().Target().Sandbox.ID}}
-	p, c.containers = p.WithRowCheck(c.clients)
+	p, c.standaloneClientContainers = p.WithRowCheck(c.databaseClientsToHold)
 	return p, c
 }
 
-func (c *rowCheck) HoldClients(ctx context.Context) error {
-	return c.abortOnError(c.sandboxEffects.Drills.BlockServiceStarts(ctx, c.shape, c.clients))
+func (c *rowCountCheck) HoldClients(ctx context.Context) error {
+	return c.abortOnError(c.sandboxEffects.Drills.BlockServiceStarts(ctx, c.shape, c.databaseClientsToHold))
 }
 
 // CheckRows compares the row counts while the clients are held back. SQLite files, and servers that can't be counted
 // without their clients, are left to the final check.
-func (c *rowCheck) CheckRows(ctx context.Context) {
+func (c *rowCountCheck) CheckRows(ctx context.Context) {
 	// The final check reports any problem again.
 	c.retryCheck(ctx, c.checkTimeout()/2, func() *drillProblem { return c.compareRowCounts(ctx, state.SQLite) })
 }
 
-func (c *rowCheck) StartClients(ctx context.Context) error {
+func (c *rowCountCheck) StartClients(ctx context.Context) error {
 	err := c.sandboxEffects.Drills.BlockServiceStarts(ctx, c.shape, nil)
-	if err == nil && len(c.containers) > 0 {
+	if err == nil && len(c.standaloneClientContainers) > 0 {
 		// The restore reports each container that is not running.
-		_, err = c.sandboxEffects.Scaling.StartContainers(ctx, c.shape, c.containers)
+		_, err = c.sandboxEffects.Scaling.StartContainers(ctx, c.shape, c.standaloneClientContainers)
 	}
 	return c.abortOnError(err)
 }
 
-func (c *rowCheck) abortOnError(err error) error {
+func (c *rowCountCheck) abortOnError(err error) error {
 	if err != nil {
-		c.abort(err)
+		c.cancelRestore(err)
 	}
 	return err
 }
@@ -66,7 +66,7 @@ type databaseKey struct{ application, source, kind, name string }
 // compareRowCounts compares each database with the row counts in the backup, except for databases of skippedKind. It
 // returns the first problem, or nil. Each database is counted only once per attempt.
 func (d *drillRun) compareRowCounts(ctx context.Context, skippedKind string) *drillProblem {
-	for _, held := range d.subject.Backup.Data {
+	for _, held := range d.selection.Backup.Data {
 		for _, db := range held.Contents {
 			if db.Kind == skippedKind {
 				continue
@@ -75,8 +75,8 @@ func (d *drillRun) compareRowCounts(ctx context.Context, skippedKind string) *dr
 			if _, isCounted := d.rowComparisons[key]; !isCounted {
 				c, err := d.sandboxEffects.Drills.CompareRestoredRows(ctx, d.proof.Node, held, db)
 				if err != nil {
-					return &drillProblem{result: state.ProofInconclusive, reason: "the tables of " + held.ID() +
-						" can't be counted", log: []string{workspace.DescribeError(err)}}
+					return &drillProblem{result: state.ProofInconclusive, unencryptedReason: "the tables of " + held.ID() +
+						" can't be counted", log: []string{workspace.DescribeErrorWithoutRemedy(err)}}
 				}
 				d.rowComparisons[key] = c
 			}
@@ -92,25 +92,25 @@ func (d *drillRun) compareRowCounts(ctx context.Context, skippedKind string) *dr
 // or returns "". The content of upstream applications does not count.
 func (d *drillRun) describeCheckedContent() string {
 	var parts []string
-	for _, name := range d.subject.RequiredApplications {
+	for _, name := range d.selection.RequiredApplications {
 		counts, owner := map[string]int{}, ""
 		if name != d.Application {
 			owner = " of " + name
 		}
 		for db, c := range d.rowComparisons {
-			store := d.subject.Backup.ReplicatedStoreOf(db.source)
+			store := d.selection.Backup.ReplicatedStoreOf(db.source)
 			// The members of a replicated store have the same data, so only the first one counts.
 			isDuplicate := store != nil && store.IsShown() && store[0].ID() != db.source
 			if db.application == name && !isDuplicate {
-				counts["table"] += c.Tables
-				counts["key"] += c.Keys
+				counts["table"] += c.IntactTableCount
+				counts["key"] += c.FoundKeyCount
 			}
 		}
 		for _, unit := range lists.Filter([]string{"table", "key"}, func(unit string) bool { return counts[unit] > 0 }) {
 			parts = append(parts, words.Count(counts[unit], unit, unit+"s")+owner)
 		}
 	}
-	if d.Text != "" {
+	if d.ExpectedPageText != "" {
 		parts = append(parts, "its page")
 	}
 	return words.Some(parts)

@@ -23,21 +23,21 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// DrillMarkerPath returns the path of a file that exists while a scheduled run of the backup block is drilling. If a
+// DrillInProgressMarkerPath returns the path of a file that exists while a scheduled run of the backup block is drilling. If a
 // killed run leaves the file behind, that run had already made and reported its backup.
-func (s *Driller) DrillMarkerPath(block string) string {
+func (s *Driller) DrillInProgressMarkerPath(block string) string {
 	return filepath.Join(s.JournalRoot(), "drilling:"+block)
 }
 
 // DrillDueApplications drills the due applications from backup b, one after the other, until the block's budget is
 // spent or the time end is reached. It adds the results to the inventory in outcome.
 func (s *Driller) DrillDueApplications(
-	ctx context.Context, outcome assessment.Outcome, block *schema.Backup, b state.Backup, end time.Time,
+	ctx context.Context, outcome assessment.VerdictInput, block *schema.Backup, b state.Backup, end time.Time,
 ) (hasDrilled bool, _ error) {
 	sizes := map[string]int64{}
 	fingerprints := map[string]string{}
 	// Computing fingerprints requires downloads, so only the day's first run opens its backup just for them.
-	isFirst := isFirstBackupOfDay(outcome.Inventoried, b)
+	isFirst := isBlocksOnlyBackupOfDay(outcome.LatestObservationWithData, b)
 	hasChanged := func(last state.Proof) bool {
 		mayCompare := isFirst || len(fingerprints) > 0
 		return mayCompare && (last.Fingerprint == "" || last.Fingerprint != fingerprints[last.Application])
@@ -54,27 +54,27 @@ func (s *Driller) DrillDueApplications(
 		return false, nil
 	}
 	defer process.SetOOMScore(os.Getpid(), process.OOMScoreScheduledRun)()
-	if err := atomicfile.Write(s.DrillMarkerPath(block.Name), nil); err != nil {
+	if err := atomicfile.Write(s.DrillInProgressMarkerPath(block.Name), nil); err != nil {
 		return false, err
 	}
-	defer func() { _ = os.Remove(s.DrillMarkerPath(block.Name)) }()
+	defer func() { _ = os.Remove(s.DrillInProgressMarkerPath(block.Name)) }()
 	// The extra time is for recording the last result.
 	ctx, cancel := context.WithTimeout(ctx, end.Sub(s.Now())+10*time.Second)
 	defer cancel()
-	driller := s.withRunKey()
+	driller := s.withTemporaryKeyFallback()
 	repo, err := driller.openRepositoryWithBackup(ctx, block, b.ID)
 	if err != nil {
 		return false, err
 	}
 	defer func() { _ = repo.Close() }()
-	seen := outcome.Inventoried.Repository(repo.Name())
+	seen := outcome.LatestObservationWithData.Repository(repo.Name())
 	if seen.Proofs, err = repo.Proofs(ctx); err != nil {
 		return false, err
 	}
 	undecryptableReason := explainUndecryptable(ctx, repo, b)
 	// If the backup can't be read, each drill reports the error.
 	if contents, err := driller.readBackupContents(ctx, repo.Name(), b); err == nil {
-		for _, name := range contents.Applications() {
+		for _, name := range contents.ApplicationNames() {
 			subject, page := contents.SelectForDrill(name), block.Expectation(name)
 			sizes[name] = subject.Bytes
 			fingerprints[name] = subject.Fingerprint(page.Path, page.Text)
@@ -96,21 +96,21 @@ func (s *Driller) DrillDueApplications(
 		case p.Result == state.ProofPassed:
 			passed = append(passed, p.Application+" starts")
 		default:
-			s.Printf("Drill of %s: %s: %s\n", p.Application, strings.ReplaceAll(p.Result, "_", " "), p.Reason)
+			s.PrintfUnlessJSON("Drill of %s: %s: %s\n", p.Application, strings.ReplaceAll(p.Result, "_", " "), p.Reason)
 		}
-		if err := repo.RecordProof(ctx, p); err != nil {
+		if err := repo.RecordDrillResult(ctx, p); err != nil {
 			return true, err
 		}
 	}
 	if len(passed) > 0 {
-		s.Printf("Drills: %s.\n", strings.Join(passed, ", "))
+		s.PrintfUnlessJSON("Drills: %s.\n", strings.Join(passed, ", "))
 	}
 	return true, nil
 }
 
-// isFirstBackupOfDay reports whether b is the only backup that its block has made from the same schedule host on that
+// isBlocksOnlyBackupOfDay reports whether b is the only backup that its block has made from the same schedule host on that
 // local day.
-func isFirstBackupOfDay(st *state.State, b state.Backup) bool {
+func isBlocksOnlyBackupOfDay(st *state.State, b state.Backup) bool {
 	day := func(b state.Backup) string { return b.Backup + b.ScheduledOn + b.TakenAt.Local().Format(time.DateOnly) }
 	return !slices.ContainsFunc(st.Repositories, func(r state.Repository) bool {
 		return slices.ContainsFunc(r.Backups, func(o state.Backup) bool { return o.ID != b.ID && day(o) == day(b) })
@@ -127,17 +127,17 @@ func (s *Driller) runScheduledDrill(
 	placeholder.Reason = "its drill is still running, or was interrupted"
 	placeholder.Spent = block.DrillBudget.Time
 	placeholder.Bytes = min(turn.Bytes, turn.MaxBytes)
-	if err := repo.RecordProof(ctx, placeholder); err != nil {
+	if err := repo.RecordDrillResult(ctx, placeholder); err != nil {
 		return placeholder, err
 	}
 	limited, cancel := context.WithTimeout(ctx, end.Sub(s.Now()))
 	defer cancel()
 	page := block.Expectation(turn.Application)
-	budget := time.AfterFunc(turn.Limit, cancel)
+	budget := time.AfterFunc(turn.Timeout, cancel)
 	defer budget.Stop()
 	p, err := s.drillApplication(limited, drillRequest{
-		Backup: b, Repository: repo.Name(), Application: turn.Application, Path: page.Path, Text: page.Text,
-		budgetTimer: budget, maxBytes: turn.MaxBytes, provedFingerprint: turn.PassedFingerprint,
+		Backup: b, Repository: repo.Name(), Application: turn.Application, ExpectedURLPath: page.Path, ExpectedPageText: page.Text,
+		budgetTimer: budget, maxApplicationBytes: turn.MaxBytes, fingerprintWithProvedImages: turn.PassedFingerprint,
 	})
 	if err != nil && p.Result != state.ProofPassed {
 		p = placeholder
@@ -147,13 +147,13 @@ func (s *Driller) runScheduledDrill(
 	return p, ctx.Err()
 }
 
-// withRunKey returns a Driller that decrypts backups with the run's temporary key if this machine has no usable
+// withTemporaryKeyFallback returns a Driller that decrypts backups with the run's temporary key if this machine has no usable
 // identity for a repository. The new Driller shares the connections of s, and needs no Close.
-func (s *Driller) withRunKey() *Driller {
+func (s *Driller) withTemporaryKeyFallback() *Driller {
 	cfg := *s.Config()
 	cfg.Repositories = lists.Map(cfg.Repositories, func(r schema.Repository) schema.Repository {
 		if r.Identity == "" || planning.IdentityProblem(r) != "" {
-			r.Identity = encryption.EphemeralIdentityPath
+			r.Identity = encryption.EphemeralIdentityPseudoPath
 		}
 		return r
 	})
@@ -169,7 +169,7 @@ func (s *Driller) openRepositoryWithBackup(
 		if repo, err = repository.Open(ctx, options); err != nil {
 			continue
 		}
-		if _, err = repo.Get(ctx, id); err == nil {
+		if _, err = repo.GetBackup(ctx, id); err == nil {
 			return repo, nil
 		}
 		_ = repo.Close()

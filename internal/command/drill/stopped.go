@@ -6,10 +6,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// StoppedDatabaseSources returns the IDs of the sources that contain a database whose server was stopped during the
+// SourceIDsWithStoppedDatabase returns the IDs of the sources that contain a database whose server was stopped during the
 // backup. The backup does not record how to start such a server. Only sources that applications {} found are
 // considered, because servers are not detected in other sources.
-func StoppedDatabaseSources(b state.Backup) (sources []string) {
+func SourceIDsWithStoppedDatabase(b state.Backup) (sources []string) {
 	served := map[string]bool{} // keyed by the instance's mark, because several sources may contain the same database
 	for _, d := range b.Data {
 		for _, i := range d.Instances {

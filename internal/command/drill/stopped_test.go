@@ -17,7 +17,7 @@ func TestStoppedDatabases(t *testing.T) {
 		{Kind: state.DataVolume, Name: "stopped", Found: true, Instances: stopped},
 		{Kind: state.DataVolume, Name: "uploads", Found: true},
 	}}
-	if got := StoppedDatabaseSources(b); !slices.Equal(got, []string{"volume.stopped"}) {
+	if got := SourceIDsWithStoppedDatabase(b); !slices.Equal(got, []string{"volume.stopped"}) {
 		t.Errorf("got %q", got)
 	}
 }

@@ -19,7 +19,7 @@ func UnusedNodeName(cfg *schema.Config, n state.SwarmNode) string {
 // GuessConnection returns the likely connection to a swarm node that the configuration does not declare yet: the node's address,
 // with the login of the most similar declared node. The SSH host is empty if the swarm knows no address.
 func GuessConnection(cfg *schema.Config, n state.SwarmNode) schema.Connection {
-	model := mostSimilarNode(cfg, n)
+	model := nodeWithLikeliestLogin(cfg, n)
 	like := model.Connection
 	target := schema.Target{User: like.SSH.User, Host: new(maker).address(n, state.Host{})}
 	c := schema.Connection{SSH: target, Become: like.Become, Timeout: like.Timeout}
@@ -38,11 +38,11 @@ func FallbackSSHPort(cfg *schema.Config, n state.SwarmNode) int {
 	if GuessConnection(cfg, n).SSH.Port != 0 {
 		return 0
 	}
-	return mostSimilarNode(cfg, n).Connection.SSH.Port
+	return nodeWithLikeliestLogin(cfg, n).Connection.SSH.Port
 }
 
-// mostSimilarNode returns the declared node whose login a new node most likely shares.
-func mostSimilarNode(cfg *schema.Config, n state.SwarmNode) (model schema.Node) {
+// nodeWithLikeliestLogin returns the declared node whose login a new node most likely shares.
+func nodeWithLikeliestLogin(cfg *schema.Config, n state.SwarmNode) (model schema.Node) {
 	for _, other := range cfg.Nodes {
 		if loginSimilarity(other, n) > loginSimilarity(model, n) {
 			model = other

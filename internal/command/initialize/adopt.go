@@ -207,7 +207,7 @@ func (m *maker) repository() {
 		Applications: &schema.Applications{Images: schema.ImagesLocal, Timeout: schema.DefaultDataTimeout}}}
 	m.comment("backup "+backupName, "applications {} backs up the volumes, bind mounts and images that services and\n"+
 		"containers use, as found at each run. To leave some out: exclude = [\"volume.NAME\"]")
-	m.configureIncremental(&m.out.Config.Backups[0])
+	m.enableIncrementalIfResticRuns(&m.out.Config.Backups[0])
 	m.configureUnattendedRuns(&m.out.Config.Backups[0])
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// UnlockKeyVariable is the environment variable from which a locked swarm's configuration takes the unlock key.
-const UnlockKeyVariable = "UNLOCK_KEY"
+// UnlockKeyEnvName is the environment variable from which a locked swarm's configuration takes the unlock key.
+const UnlockKeyEnvName = "UNLOCK_KEY"
 
 // NodeID returns the swarm node ID of a host, or "". It falls back to the raft log if the host's certificate is lost.
 func NodeID(h *state.Host) string {
@@ -29,8 +29,8 @@ func SwarmID(h *state.Host) string {
 	return h.SwarmID()
 }
 
-// HasManagerState reports whether a host's disk contains the state of a manager, including its node ID and swarm ID.
-func HasManagerState(h *state.Host) bool {
+// HasManagerStateOnDisk reports whether a host's disk contains the state of a manager, including its node ID and swarm ID.
+func HasManagerStateOnDisk(h *state.Host) bool {
 	isManager := h.SwarmDir.HasRaft || h.SwarmDir.Role == state.RoleManager
 	return isManager && NodeID(h) != "" && SwarmID(h) != ""
 }
@@ -89,7 +89,7 @@ func (m *maker) nodesFromDisks(swarmID string) []state.SwarmNode {
 		known = append(known, h.SwarmDir.Managers...)
 		log := h.SwarmDir.Raft
 		hasMembers := log != nil && len(log.Members) > 0
-		if hasMembers && isMoreAdvanced(log, furthest.Raft) {
+		if hasMembers && hasLaterTermAndIndex(log, furthest.Raft) {
 			furthest = h.SwarmDir
 		}
 	}
@@ -114,8 +114,8 @@ func (m *maker) nodesFromDisks(swarmID string) []state.SwarmNode {
 	return slices.Collect(maps.Values(entries))
 }
 
-// isMoreAdvanced reports whether a raft log has a later term and index than other, which may be nil.
-func isMoreAdvanced(log, other *state.RaftReport) bool {
+// hasLaterTermAndIndex reports whether a raft log has a later term and index than other, which may be nil.
+func hasLaterTermAndIndex(log, other *state.RaftReport) bool {
 	return other == nil || cmp.Or(cmp.Compare(log.Term, other.Term), cmp.Compare(log.Index, other.Index)) > 0
 }
 

@@ -8,9 +8,9 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// configureIncremental enables incremental storage for a backup block if restic can run on this machine and on every
+// enableIncrementalIfResticRuns enables incremental storage for a backup block if restic can run on this machine and on every
 // host that answered. Otherwise it adds a comment that explains what is missing.
-func (m *maker) configureIncremental(b *schema.Backup) {
+func (m *maker) enableIncrementalIfResticRuns(b *schema.Backup) {
 	block := "backup " + b.Name
 	if lack := m.findResticProblem(); lack.Exists() {
 		m.comment(block, "Each backup is a full copy, because "+lack.Reason+".\n"+lack.Remedy+

@@ -189,7 +189,7 @@ func (m *maker) connection(name string, n state.SwarmNode, h state.Host, address
 	}
 	m.comment("node "+name, "Not reached: "+why)
 	m.warn("A worker could not be reached", fmt.Sprintf("%s: %s. It is declared without a connection, so its volumes, files and images are not backed up.", name, why),
-		"Make this work without a prompt: "+loginCommand(c.SSH)+". Then delete the configuration and run init again, or write connection { ssh = … } in its node block.")
+		"Make this work without a prompt: "+sshLoginCommand(c.SSH)+". Then delete the configuration and run init again, or write connection { ssh = … } in its node block.")
 	return schema.Connection{None: true}
 }
 

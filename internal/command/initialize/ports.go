@@ -34,7 +34,7 @@ func (in *Input) Observe(
 		return err
 	}
 	observed.Hosts = slices.DeleteFunc(observed.Hosts, func(h state.Host) bool {
-		return !IsBetterPort(h, in.Hosts[ids[h.Name]])
+		return !SecondAttemptGotFurther(h, in.Hosts[ids[h.Name]])
 	})
 	for _, h := range observed.Hosts {
 		in.usesDefaultPort = append(in.usesDefaultPort, ids[h.Name])
@@ -43,16 +43,16 @@ func (in *Input) Observe(
 	return nil
 }
 
-// IsBetterPort reports whether a second attempt to reach a host, on another port, got further than the first.
-func IsBetterPort(second, first state.Host) bool {
+// SecondAttemptGotFurther reports whether a second attempt to reach a host, on another port, got further than the first.
+func SecondAttemptGotFurther(second, first state.Host) bool {
 	if first.Looked == state.Present {
 		return false
 	}
 	return second.Looked == state.Present || second.Answers && !first.Answers
 }
 
-// loginCommand returns the ssh command that logs in to a target.
-func loginCommand(t schema.Target) string {
+// sshLoginCommand returns the ssh command that logs in to a target.
+func sshLoginCommand(t schema.Target) string {
 	if t.Port == 0 {
 		return "ssh " + t.String()
 	}

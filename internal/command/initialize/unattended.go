@@ -13,14 +13,14 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// backupRunAllowance is added to a schedule's period to get max_age, so that a backup does not become overdue while the
+// maxAgeGracePeriod is added to a schedule's period to get max_age, so that a backup does not become overdue while the
 // next one is being made.
-const backupRunAllowance = 2 * time.Hour
+const maxAgeGracePeriod = 2 * time.Hour
 
 // configureUnattendedRuns adds retention rules, a schedule and notifications to a backup block.
 func (m *maker) configureUnattendedRuns(b *schema.Backup) {
 	block := "backup " + b.Name
-	hourly := hourlyRetention(m.in.Schedule)
+	hourly := hourlyKeepCountForOneDay(m.in.Schedule)
 	if m.in.IsUnused && !m.in.ForRecovery {
 		b.Keep = &schema.Keep{Last: 3, Hourly: hourly, Daily: 7, Weekly: 4, Monthly: 6, TimeZone: schema.DefaultTimeZone}
 		m.comment(block, "keep selects the backups to retain. The others are deleted after each new one.")
@@ -46,9 +46,9 @@ func (m *maker) configureUnattendedRuns(b *schema.Backup) {
 	}
 }
 
-// hourlyRetention returns the value of keep's hourly rule that retains one day of a schedule's backups, or 0 if the
+// hourlyKeepCountForOneDay returns the value of keep's hourly rule that retains one day of a schedule's backups, or 0 if the
 // schedule runs at most once a day. Those backups are the baseline for detecting data loss.
-func hourlyRetention(s *schema.Schedule) int {
+func hourlyKeepCountForOneDay(s *schema.Schedule) int {
 	if s == nil || s.Period() >= 24*time.Hour {
 		return 0
 	}
@@ -73,7 +73,7 @@ func (m *maker) configureSchedule(b *schema.Backup) {
 	}
 	s.Authorize = true
 	b.Schedule = &s
-	b.MaxAge = s.Period() + min(s.Period(), backupRunAllowance)
+	b.MaxAge = s.Period() + min(s.Period(), maxAgeGracePeriod)
 	reached := "the other nodes"
 	if strings.HasPrefix(m.in.Repository, "sftp:") {
 		reached += " and the SFTP server"

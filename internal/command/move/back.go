@@ -21,8 +21,8 @@ import (
 
 // StopNew stops the applications on the new nodes, before they return to the old ones.
 func (c *cutOverRun) StopNew(ctx context.Context, m *state.Move) error {
-	c.beginReturn(ctx, m)
-	c.hadStartedNewNodes = true
+	c.beginReturnToOldNodes(ctx, m)
+	c.hadStartedOnNewNodes = true
 	view := c.viewForStage(document.StageStart, m.Whole)
 	st, err := view.observe(ctx)
 	if err != nil {
@@ -30,9 +30,9 @@ func (c *cutOverRun) StopNew(ctx context.Context, m *state.Move) error {
 	}
 	var reached []string
 	for _, name := range m.Targets() {
-		if dockerAnswers(st, name) {
+		if didDockerAnswer(st, name) {
 			reached = append(reached, name)
-		} else if !slices.Contains(c.offNodes, name) {
+		} else if !slices.Contains(c.newNodesConfirmedOff, name) {
 			return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Node: name,
 				Summary: "Docker on " + name + " does not answer, so the applications may still be running there",
 				Detail:  "The applications stay stopped on the old nodes.", Remedy: "Bring Docker on " + name +
@@ -40,44 +40,44 @@ func (c *cutOverRun) StopNew(ctx context.Context, m *state.Move) error {
 		}
 	}
 	if !m.Whole {
-		err = errors.Join(c.oldSwarm.StopWorkloads(ctx, m, reached, c.noteSaveFailure, c.printErrorNote), c.drainNewNodes(ctx, m))
+		err = errors.Join(c.oldSwarmEffects.StopWorkloads(ctx, m, reached, c.noteDatabaseSaveFailure, c.printErrorNote), c.drainNewNodes(ctx, m))
 	}
 	for _, name := range reached {
-		at := ports.Shape{Cluster: view.Config().Cluster.Name, Node: name, Token: max(locking.HighestToken(st), 1),
+		at := ports.Shape{Cluster: view.Config().Cluster.Name, Node: name, Token: max(locking.HighestRunTokenOnHosts(st), 1),
 			Host: *st.Host(name)}
 		err = errors.Join(err, c.mover.swarmEffects(view, c.swarmID).ClearTargetNode(ctx, m, at))
 	}
 	if m.Whole && err == nil {
-		c.releaseVolumeHolders(ctx, view, reached)
+		c.removeVolumeHolderContainers(ctx, view, reached)
 		err = c.removeSchedules(ctx, view, reached)
 	}
 	return err
 }
 
-// dockerAnswers reports whether the Docker daemon of a node answered in an observation.
-func dockerAnswers(st *state.State, node string) bool {
+// didDockerAnswer reports whether the Docker daemon of a node answered in an observation.
+func didDockerAnswer(st *state.State, node string) bool {
 	h := st.Host(node)
 	return h != nil && h.Engine.Answered == state.Present
 }
 
-// confirmNodesOff returns the new nodes that don't answer, after the user has confirmed that they are switched off.
+// confirmUnreachableNewNodesOff returns the new nodes that don't answer, after the user has confirmed that they are switched off.
 // After a finished move, -auto-approve is no confirmation: -move is required in that case anyway, so the flag says
 // nothing about the nodes.
-func (s *mover) confirmNodesOff(ctx context.Context, m *state.Move) ([]string, error) {
-	st, err := s.openView(s.Declared().DuringMove()).observe(ctx)
+func (s *mover) confirmUnreachableNewNodesOff(ctx context.Context, m *state.Move) ([]string, error) {
+	st, err := s.openView(s.ConfigAsLoaded().DuringMove()).observe(ctx)
 	if err != nil {
 		return nil, err
 	}
-	unreachable := lists.Filter(m.Targets(), func(name string) bool { return !dockerAnswers(st, name) })
+	unreachable := lists.Filter(m.Targets(), func(name string) bool { return !didDockerAnswer(st, name) })
 	if len(unreachable) == 0 {
 		return nil, nil
 	}
-	s.Sayf("  %s does not answer or is not declared, so requeen can't stop its applications. "+
+	s.PrintfWrappedUnlessJSON("  %s does not answer or is not declared, so requeen can't stop its applications. "+
 		"If they are still running, they will run on both the old and the new nodes.\n", words.List(unreachable))
 	if s.AutoApprove && !m.IsDecided() {
 		return unreachable, nil
 	}
-	return unreachable, s.Confirm("\nType \"off\" if the host is switched off and will stay off: ", "off",
+	return unreachable, s.RequireTypedAnswer("\nType \"off\" if the host is switched off and will stay off: ", "off",
 		"Nothing was changed.", "the new nodes to the configuration and make them reachable, or run this on a terminal")
 }
 
@@ -86,12 +86,12 @@ func (c *cutOverRun) drainNewNodes(ctx context.Context, m *state.Move) error {
 	if !m.ReplacesNodes() {
 		return nil
 	}
-	st, err := c.viewDuring.observe(ctx)
+	st, err := c.viewDuringMove.observe(ctx)
 	if err != nil {
 		return err
 	}
 	for _, n := range c.joinedNewNodes(st, m) {
-		err = errors.Join(err, c.oldSwarm.SetAvailability(ctx, n.ID, schema.AvailabilityDrain))
+		err = errors.Join(err, c.oldSwarmEffects.SetAvailability(ctx, n.ID, schema.AvailabilityDrain))
 	}
 	return err
 }
@@ -99,74 +99,74 @@ func (c *cutOverRun) drainNewNodes(ctx context.Context, m *state.Move) error {
 // StartOld starts the applications on the old nodes again. A service that fails to start is reported, but does not keep
 // the move open.
 func (c *cutOverRun) StartOld(ctx context.Context, m *state.Move) (err error) {
-	c.beginReturn(ctx, m)
+	c.beginReturnToOldNodes(ctx, m)
 	homes := map[string]string{}
 	for _, n := range m.Nodes {
 		homes[n.Name] = n.ID
 		if m.ReplacesNodes() {
-			err = errors.Join(err, c.oldSwarm.SetAvailability(ctx, n.ID, n.Availability))
+			err = errors.Join(err, c.oldSwarmEffects.SetAvailability(ctx, n.ID, n.Availability))
 		}
 	}
 	if !m.Whole {
 		originalConstraints := func(s state.MovedService) []string { return s.Constraints }
-		err = errors.Join(err, c.oldSwarm.SetPlacementConstraints(ctx, m, originalConstraints))
+		err = errors.Join(err, c.oldSwarmEffects.SetPlacementConstraints(ctx, m, originalConstraints))
 	}
-	err = errors.Join(err, c.oldSwarm.RevertImagesAndVolumes(ctx, m), c.oldSwarm.SetServiceHostnames(ctx, m, m.Origins()))
+	err = errors.Join(err, c.oldSwarmEffects.RevertImagesAndVolumes(ctx, m), c.oldSwarmEffects.SetServiceHostnames(ctx, m, m.Origins()))
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(c.oldSwarm.StartServices(ctx, m, homes), c.oldSwarm.StartContainers(ctx, m)); err != nil {
+	if err := errors.Join(c.oldSwarmEffects.StartServices(ctx, m, homes), c.oldSwarmEffects.StartContainers(ctx, m)); err != nil {
 		return err
 	}
-	c.returnProblems = errors.Join(c.planAndExecuteStage(ctx, document.StageReturn, m),
-		c.oldSwarm.StartServices(ctx, m, homes))
+	c.nonFatalReturnErrors = errors.Join(c.planAndExecuteStage(ctx, document.StageReturn, m),
+		c.oldSwarmEffects.StartServices(ctx, m, homes))
 	if m.Whole {
-		c.releaseVolumeHolders(ctx, c.recordView, m.Origins())
+		c.removeVolumeHolderContainers(ctx, c.moveRecordSwarmView, m.Origins())
 	} else {
-		c.releaseVolumeHolders(ctx, c.viewDuring, slices.Concat(m.Origins(), m.Targets()))
+		c.removeVolumeHolderContainers(ctx, c.viewDuringMove, slices.Concat(m.Origins(), m.Targets()))
 	}
 	if m.ReplacesNodes() {
-		c.returnProblems = errors.Join(c.returnProblems, c.planAndExecuteStage(ctx, document.StageExpel, m))
+		c.nonFatalReturnErrors = errors.Join(c.nonFatalReturnErrors, c.planAndExecuteStage(ctx, document.StageExpel, m))
 	}
-	c.closeInterruptedOrWarn(ctx, m)
+	c.undoOrCloseStagesOrWarn(ctx, m)
 	if m.Whole {
 		return nil
 	}
 	// Record the old nodes as the data homes, so that the copies restored on the new nodes never count as current.
-	_, err = c.mover.recordDataHomes(ctx, c.viewDuring)
+	_, err = c.mover.recordDataHomes(ctx, c.viewDuringMove)
 	return err
 }
 
-// beginReturn starts the step that returns to the old nodes, and must be called before that step changes anything. An
+// beginReturnToOldNodes starts the step that returns to the old nodes, and must be called before that step changes anything. An
 // interrupt that caused the return does not also cancel it.
-func (c *cutOverRun) beginReturn(ctx context.Context, m *state.Move) {
+func (c *cutOverRun) beginReturnToOldNodes(ctx context.Context, m *state.Move) {
 	if c.currentStep == plan.GoBack {
 		return
 	}
 	if c.checkNotInterrupted() != nil {
 		c.interrupt = nil
 		c.wasInterrupted = true
-		for _, v := range []*clusterView{c.viewBefore, c.viewDuring, c.viewAfter} {
+		for _, v := range []*clusterView{c.viewBeforeMove, c.viewDuringMove, c.viewAfterMove} {
 			v.runner.Interrupts.IgnoreCancellation() // a cancelled CI job must still finish the return
 		}
 	}
 	c.hasStepFailed = true
 	c.beginStep(plan.GoBack)
-	c.closeInterruptedOrWarn(ctx, m)
+	c.undoOrCloseStagesOrWarn(ctx, m)
 }
 
-// closeInterruptedOrWarn undoes the move's interrupted stages, or else closes their journals. A failure is only a
+// undoOrCloseStagesOrWarn undoes the move's interrupted stages, or else closes their journals. A failure is only a
 // warning, because an open journal keeps no application stopped.
-func (c *cutOverRun) closeInterruptedOrWarn(ctx context.Context, m *state.Move) {
-	if err := c.closeInterruptedStages(ctx, m.Whole); err != nil {
-		c.viewBefore.Warn("An interrupted part of the move could not be cleaned up", err)
+func (c *cutOverRun) undoOrCloseStagesOrWarn(ctx context.Context, m *state.Move) {
+	if err := c.undoOrCloseInterruptedStages(ctx, m.Whole); err != nil {
+		c.viewBeforeMove.Warn("An interrupted part of the move could not be cleaned up", err)
 	}
 }
 
-// abandon returns the applications to the old nodes after asking for approval, and reports whether it has handled the
+// abandonCutOverAfterApproval returns the applications to the old nodes after asking for approval, and reports whether it has handled the
 // command. It returns false if no cut-over is open and isForced (the -move flag) is not set.
-func (s *mover) abandon(ctx context.Context, isForced bool) (bool, error) {
-	record := s.openRecordView()
+func (s *mover) abandonCutOverAfterApproval(ctx context.Context, isForced bool) (bool, error) {
+	record := s.openMoveRecordSwarmView()
 	if _, err := record.observe(ctx); err != nil {
 		return false, err
 	}
@@ -192,22 +192,22 @@ func (s *mover) abandon(ctx context.Context, isForced bool) (bool, error) {
 		return false, nil
 	}
 	oldNodes, newNodes := words.Some(m.Origins()), words.Some(m.Targets())
-	s.Sayf("To abandon the cut-over from %s to %s, "+
+	s.PrintfWrappedUnlessJSON("To abandon the cut-over from %s to %s, "+
 		"requeen will start the applications on %[1]s again, with the data that they had there.\n", oldNodes, newNodes)
 	if m.HasStarted {
-		s.Sayf("  It will first stop them on %s. Data written since the cut-over stays in the volumes there, "+
+		s.PrintfWrappedUnlessJSON("  It will first stop them on %s. Data written since the cut-over stays in the volumes there, "+
 			"and is not copied back.\n", newNodes)
 	}
 	var offNodes []string
 	if isForced && m.HasStarted {
 		var err error
-		if offNodes, err = s.confirmNodesOff(ctx, m); err != nil {
+		if offNodes, err = s.confirmUnreachableNewNodesOff(ctx, m); err != nil {
 			return true, err
 		}
 	}
 	if !s.AutoApprove {
 		const question = "\nAbandon the cut-over? Type \"yes\" to do it: "
-		if err := s.Confirm(question, "yes", "Nothing was changed.", "-auto-approve"); err != nil {
+		if err := s.RequireTypedAnswer(question, "yes", "Nothing was changed.", "-auto-approve"); err != nil {
 			return true, err
 		}
 	}
@@ -215,21 +215,21 @@ func (s *mover) abandon(ctx context.Context, isForced bool) (bool, error) {
 		if now == nil || now.Label() != m.Label() {
 			return errors.New("the move has changed in the meantime; try again")
 		}
-		c.offNodes = offNodes
+		c.newNodesConfirmedOff = offNodes
 		if err := ReturnToOldNodes(ctx, c, now); err != nil {
 			return err
 		}
-		if due := workflow.DeclaredSchedules(c.viewBefore.Config()); m.IsDecided() && len(due) > 0 {
-			failure := s.runInView(c.viewBefore, func(progress execution.Progress) (execution.Progress, error) {
-				return c.viewBefore.runner.InstallSchedules(ctx, progress, due)
+		if due := workflow.DeclaredSchedules(c.viewBeforeMove.Config()); m.IsDecided() && len(due) > 0 {
+			failure := s.runInView(c.viewBeforeMove, func(progress execution.Progress) (execution.Progress, error) {
+				return c.viewBeforeMove.runner.InstallSchedules(ctx, progress, due)
 			})
-			c.returnProblems = errors.Join(c.returnProblems, failure)
+			c.nonFatalReturnErrors = errors.Join(c.nonFatalReturnErrors, failure)
 		}
-		if c.returnProblems != nil {
+		if c.nonFatalReturnErrors != nil {
 			return moveError(fmt.Sprintf("The move was abandoned, but %s could not be fully returned to the "+
-				"earlier state", oldNodes), c.returnProblems, "to see the current state: requeen status")
+				"earlier state", oldNodes), c.nonFatalReturnErrors, "to see the current state: requeen status")
 		}
-		s.Sayf("\nThe applications run on %s again. If DNS points to %s, change it back.\n", oldNodes, newNodes)
+		s.PrintfWrappedUnlessJSON("\nThe applications run on %s again. If DNS points to %s, change it back.\n", oldNodes, newNodes)
 		return nil
 	})
 }

@@ -13,35 +13,35 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// copyAhead copies the newest backup to the new nodes of the declared move, so that the cut-over has less to transfer.
-func (s *mover) copyAhead(ctx context.Context, p *plan.Plan) error {
+// precopyBackupToNewNodes copies the newest backup to the new nodes of the declared move, so that the cut-over has less to transfer.
+func (s *mover) precopyBackupToNewNodes(ctx context.Context, p *plan.Plan) error {
 	if err := s.runner.Interrupts.Err(); err != nil {
 		return err
 	}
-	interrupted, stop := s.runner.Interrupts.Watch(p)
+	interrupted, stop := s.runner.Interrupts.WatchSignalsDuringRun(p)
 	defer stop()
 	g := s.newStageRunner(interrupted)
-	if _, err := g.viewBefore.observeWith(ctx, observe.Options{Storage: true}); err != nil {
+	if _, err := g.viewBeforeMove.observeWith(ctx, observe.Options{Storage: true}); err != nil {
 		return err
 	}
-	m := cluster.Join(g.viewBefore.Config(), g.viewBefore.lastObservation()).Moves.DeclaredMove()
-	if m == nil || g.viewBefore.moveRecord().IsOpen() {
+	m := cluster.Join(g.viewBeforeMove.Config(), g.viewBeforeMove.lastObservation()).Moves.NextDeclaredMove()
+	if m == nil || g.viewBeforeMove.moveRecord().IsOpen() {
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveUnfit,
 			Summary: "Nothing was copied ahead of the cut-over",
 			Detail:  "The swarm has changed since the plan was made.", Remedy: "requeen apply"}
 	}
-	s.Sayf("\nCopying the data to %s ahead of the cut-over.\n", words.Some(m.Targets()))
-	if _, err := g.copyAheadAndPlanRestore(ctx, &m.Move); err != nil {
+	s.PrintfWrappedUnlessJSON("\nCopying the data to %s ahead of the cut-over.\n", words.Some(m.Targets()))
+	if _, err := g.precopyBackupAndPlanRestore(ctx, &m.Move); err != nil {
 		return err
 	}
-	s.Sayf("\nNothing runs on the new nodes yet. To copy later changes, apply again. To move:\n$ %s\n",
+	s.PrintfWrappedUnlessJSON("\nNothing runs on the new nodes yet. To copy later changes, apply again. To move:\n$ %s\n",
 		view.Typed(s.Chdir, "apply -cut-over"))
 	return nil
 }
 
-// copyAheadAndPlanRestore copies the newest backup to the new nodes, and returns the plan that would restore it there.
+// precopyBackupAndPlanRestore copies the newest backup to the new nodes, and returns the plan that would restore it there.
 // It warns about services that would run differently on the new nodes.
-func (g *stageRunner) copyAheadAndPlanRestore(ctx context.Context, m *state.Move) (*plan.Plan, error) {
+func (g *stageRunner) precopyBackupAndPlanRestore(ctx context.Context, m *state.Move) (*plan.Plan, error) {
 	ahead, err := g.planStage(ctx, document.StageAhead, m, "")
 	if err == nil {
 		_, err = g.executeStage(ctx, ahead, m.Whole, nil)
@@ -61,7 +61,7 @@ func (g *stageRunner) copyAheadAndPlanRestore(ctx context.Context, m *state.Move
 		switch h.Code {
 		case diag.ConstraintDropped, diag.LinkMoved, diag.ServiceWontRun, diag.OtherArchitecture:
 			row, _ := diag.Lookup(h.Code)
-			g.viewBefore.Screen(g.viewBefore.Err).Diagnostics(diag.Diagnostics{{
+			g.viewBeforeMove.Screen(g.viewBeforeMove.Err).Diagnostics(diag.Diagnostics{{
 				Severity: diag.Warning, Code: h.Code, Summary: row.Title, Detail: h.Text, Remedy: h.Remedy,
 			}})
 		}

@@ -34,13 +34,13 @@ type CutOverSteps interface {
 // CutOverError is the error of a cut-over that failed after it had changed something.
 type CutOverError struct {
 	Cause error
-	// HasReturned reports that the applications run on the old nodes again.
-	HasReturned bool
-	// ReturnErr is the error of a failed attempt to return to the old nodes.
-	ReturnErr error
+	// HasReturnedToOldNodes reports that the applications run on the old nodes again.
+	HasReturnedToOldNodes bool
+	// ReturnToOldNodesErr is the error of a failed attempt to return to the old nodes.
+	ReturnToOldNodesErr error
 }
 
-func (e *CutOverError) Error() string { return errors.Join(e.Cause, e.ReturnErr).Error() }
+func (e *CutOverError) Error() string { return errors.Join(e.Cause, e.ReturnToOldNodesErr).Error() }
 
 // Unwrap returns the cause.
 func (e *CutOverError) Unwrap() error { return e.Cause }
@@ -75,7 +75,7 @@ func CutOver(ctx context.Context, s CutOverSteps, open *state.Move) (*state.Move
 		return m, &CutOverError{Cause: err}
 	}
 	failure := ReturnToOldNodes(ctx, s, m)
-	return m, &CutOverError{Cause: err, HasReturned: failure == nil, ReturnErr: failure}
+	return m, &CutOverError{Cause: err, HasReturnedToOldNodes: failure == nil, ReturnToOldNodesErr: failure}
 }
 
 // runRemainingPhases runs a cut-over from its current phase to the end, and records each new phase.

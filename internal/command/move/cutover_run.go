@@ -20,23 +20,23 @@ import (
 // cutOverRun implements CutOverSteps on real clusters, and holds the state of one command's cut-over.
 type cutOverRun struct {
 	*stageRunner
-	recordView    *clusterView    // observes the swarm that stores the move's record, which is the old swarm
-	oldSwarm      shape.MoveSwarm // acts on the old swarm
-	swarmID       string          // the same before and after the move
-	approvedPlan  *plan.Plan      // the plan that the user approved
-	digest        string          // the digest of the approved plan
-	approvedCodes []string        // the RQ codes that the user approved
-	sink          apply.Sink      // receives the JSON events; nil for text output
+	moveRecordSwarmView *clusterView         // observes the swarm that stores the move's record, which is the old swarm
+	oldSwarmEffects     shape.MoveOperations // acts on the old swarm
+	swarmID             string               // the same before and after the move
+	approvedPlan        *plan.Plan           // the plan that the user approved
+	approvedPlanDigest  string               // the digest of the approved plan
+	approvedCodes       []string             // the RQ codes that the user approved
+	jsonEventSink       apply.Sink           // receives the JSON events; nil for text output
 
-	offNodes []string // the new nodes that don't answer, and that the user has confirmed to be switched off
+	newNodesConfirmedOff []string // the new nodes that don't answer, and that the user has confirmed to be switched off
 
-	currentStep        plan.Kind // the step that is running
-	hasStepFailed      bool
-	wasInterrupted     bool
-	stoppedAt          time.Time // when this command stopped the applications; zero if it did not
-	downtime           time.Duration
-	hadStartedNewNodes bool  // the applications had been started on the new nodes before the return
-	returnProblems     error // the errors that did not prevent the return to the old nodes from finishing
+	currentStep           plan.Kind // the step that is running
+	hasStepFailed         bool
+	wasInterrupted        bool
+	applicationsStoppedAt time.Time // when this command stopped the applications; zero if it did not
+	downtime              time.Duration
+	hadStartedOnNewNodes  bool  // the applications had been started on the new nodes before the return
+	nonFatalReturnErrors  error // the errors that did not prevent the return to the old nodes from finishing
 }
 
 var _ CutOverSteps = (*cutOverRun)(nil)
@@ -46,7 +46,7 @@ var _ CutOverSteps = (*cutOverRun)(nil)
 func (s *mover) withMoveLock(
 	ctx context.Context, p *plan.Plan, work func(context.Context, *cutOverRun, *state.Move) error,
 ) error {
-	record := s.openRecordView()
+	record := s.openMoveRecordSwarmView()
 	st, err := record.observe(ctx)
 	if err != nil {
 		return err
@@ -55,23 +55,23 @@ func (s *mover) withMoveLock(
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.NotHealthy, Summary: "The old swarm does not answer",
 			Detail: "Nothing was changed.", Remedy: "requeen status"}
 	}
-	c := &cutOverRun{recordView: record, swarmID: st.Swarm.ID, oldSwarm: s.swarmEffects(record, st.Swarm.ID),
+	c := &cutOverRun{moveRecordSwarmView: record, swarmID: st.Swarm.ID, oldSwarmEffects: s.swarmEffects(record, st.Swarm.ID),
 		approvedPlan: p}
-	lock, err := c.oldSwarm.Lock(ctx, locking.Owner())
+	lock, err := c.oldSwarmEffects.Lock(ctx, locking.ProcessOwnerName())
 	if err != nil {
 		return moveError("requeen can't get the lock for the move", err, "wait until the other run has ended")
 	}
 	defer func() { _ = lock.Release(context.WithoutCancel(ctx)) }() // an unreleased lock expires by itself
-	ctx, cancel := locking.WhileHeld(ctx, lock)
+	ctx, cancel := locking.ContextCancelledOnLockLoss(ctx, lock)
 	defer cancel()
 	if _, err := record.observe(ctx); err != nil || record.lastObservation().Swarm == nil {
 		return cmp.Or(err, apply.ErrNoManager)
 	}
-	interrupted, stop := interrupt.Catch(&plan.Plan{Move: &plan.Move{}})
+	interrupted, stop := interrupt.CatchSignals(&plan.Plan{Move: &plan.Move{}})
 	defer stop()
 	c.stageRunner = s.newStageRunner(interrupted)
 	if s.JSON {
-		c.sink = execution.NewSink(s.Workspace, p)
+		c.jsonEventSink = execution.NewSink(s.Workspace, p)
 	}
 	return work(ctx, c, record.moveRecord())
 }
@@ -89,21 +89,21 @@ func (s *mover) runCutOver(ctx context.Context, job execution.Job) error {
 		if err != nil {
 			return err
 		}
-		c.approvedCodes, c.digest = job.Approval.Codes, digest
-		c.emit(apply.Event{Type: apply.RunStarted, Digest: digest, Text: p.Summary})
+		c.approvedCodes, c.approvedPlanDigest = job.Approval.Codes, digest
+		c.emitJSONEvent(apply.Event{Type: apply.RunStarted, Digest: digest, Text: p.Summary})
 		m, err := CutOver(ctx, c, open)
 		if err != nil {
 			err = c.explainFailure(m, err)
-			c.emit(apply.Event{Type: apply.RunFailed, Digest: digest, Error: err.Error()})
+			c.emitJSONEvent(apply.Event{Type: apply.RunFailed, Digest: digest, Error: err.Error()})
 			return err
 		}
-		return c.finish(ctx, m, digest)
+		return c.finishSuccessfulCutOver(ctx, m, digest)
 	})
 }
 
 // Record stores the move's record, with its current phase, in the old swarm.
 func (c *cutOverRun) Record(ctx context.Context, m *state.Move) error {
-	return c.oldSwarm.WriteMoveRecord(ctx, m)
+	return c.oldSwarmEffects.WriteMoveRecord(ctx, m)
 }
 
 // checkNotInterrupted returns apply.ErrInterrupted if the command has been interrupted, and otherwise nil.
@@ -132,28 +132,28 @@ func (c *cutOverRun) beginStep(kind plan.Kind) {
 		if kind == plan.RetireOld { // the node stays in the swarm if only some of its applications move
 			title = "finish the move from"
 		}
-		c.viewBefore.Sayf("\nStep %d of %d: %s %s\n", at+1, len(c.approvedPlan.Steps), title,
+		c.viewBeforeMove.PrintfWrappedUnlessJSON("\nStep %d of %d: %s %s\n", at+1, len(c.approvedPlan.Steps), title,
 			c.approvedPlan.Steps[at].Node)
 	} else if kind == plan.GoBack {
-		c.viewBefore.Sayf("\nReturning to the old nodes.\n")
+		c.viewBeforeMove.PrintfWrappedUnlessJSON("\nReturning to the old nodes.\n")
 	}
 }
 
 func (c *cutOverRun) emitStep(event apply.EventType) {
 	if s := lists.FindPointer(c.approvedPlan.Steps, func(s *plan.Step) bool { return s.Kind == c.currentStep }); s != nil {
-		c.emit(apply.Event{Type: event, Step: s.ID, Kind: string(s.Kind), Node: s.Node})
+		c.emitJSONEvent(apply.Event{Type: event, Step: s.ID, Kind: string(s.Kind), Node: s.Node})
 	}
 }
 
-// emit writes a JSON event of the cut-over itself, if the output is JSON. The events of its stages appear in between.
-func (c *cutOverRun) emit(e apply.Event) {
-	e.At = c.viewBefore.Now().UTC()
-	if c.sink != nil {
-		c.sink.Event(e)
+// emitJSONEvent writes a JSON event of the cut-over itself, if the output is JSON. The events of its stages appear in between.
+func (c *cutOverRun) emitJSONEvent(e apply.Event) {
+	e.At = c.viewBeforeMove.Now().UTC()
+	if c.jsonEventSink != nil {
+		c.jsonEventSink.Event(e)
 	}
 }
 
 func (c *cutOverRun) printNote(text string) {
-	c.emit(apply.Event{Type: apply.Note, Text: text})
-	c.viewBefore.Sayf("  %s\n", text)
+	c.emitJSONEvent(apply.Event{Type: apply.Note, Text: text})
+	c.viewBeforeMove.PrintfWrappedUnlessJSON("  %s\n", text)
 }

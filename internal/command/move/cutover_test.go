@@ -111,7 +111,7 @@ func (w *model) StartOld(context.Context, *state.Move) error {
 // run is one command. It reports whether the fault was reached.
 func (w *model) run(givesUp bool, f fault) bool {
 	w.points, w.fault, w.isDead = 0, f, false
-	open := state.ParseMove(w.label, "")
+	open := state.ParseMoveLabel(w.label, "")
 	var err error
 	switch {
 	case open != nil && !open.IsOpen():
@@ -123,7 +123,7 @@ func (w *model) run(givesUp bool, f fault) bool {
 			w.t.Fatal("a success, and the new side does not run")
 		}
 	}
-	if failure := (*CutOverError)(nil); errors.As(err, &failure) && failure.HasReturned && !w.oldRuns {
+	if failure := (*CutOverError)(nil); errors.As(err, &failure) && failure.HasReturnedToOldNodes && !w.oldRuns {
 		w.t.Fatal("the old side is said to be back, and does not run")
 	}
 	if f.at == 0 && err != nil {
@@ -143,7 +143,7 @@ func TestCutOverInterruptedAnywhere(t *testing.T) {
 					isReached = w.run(false, fault{first, killsFirst})
 					isReachedAgain = w.run(givesUp, fault{second, killsSecond})
 					w.run(givesUpAtLast, fault{})
-					if w.oldRuns == w.newRuns || w.newRuns != w.isRetired || state.ParseMove(w.label, "").IsOpen() {
+					if w.oldRuns == w.newRuns || w.newRuns != w.isRetired || state.ParseMoveLabel(w.label, "").IsOpen() {
 						t.Fatalf("faults at %d and %d end with %+v", first, second, w)
 					}
 				}

@@ -26,39 +26,39 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// finish completes a successful cut-over: it makes the first backup on the new nodes, installs their schedules, and
+// finishSuccessfulCutOver completes a successful cut-over: it makes the first backup on the new nodes, installs their schedules, and
 // reports the tasks that are left for the user.
-func (c *cutOverRun) finish(ctx context.Context, m *state.Move, digest string) error {
-	view := c.viewAfter
+func (c *cutOverRun) finishSuccessfulCutOver(ctx context.Context, m *state.Move, digest string) error {
+	view := c.viewAfterMove
 	if len(m.Applications) > 0 {
-		view = c.viewBefore
+		view = c.viewBeforeMove
 	}
-	defer func() { view.runner.SendMessages(view.progress) }()
-	c.removeUnusedCopies(ctx, view, m)
-	c.mover.addTasks(view.runner.Executor.CompareWithBackups(ctx, view.progress.Known, c.backupComparisons(m))...)
+	defer func() { view.runner.SendNotificationsAndHeartbeats(view.viewLocalProgress) }()
+	c.removeUnusedPrecopiedData(ctx, view, m)
+	c.mover.addUserTasks(view.runner.Executor.CompareWithBackups(ctx, view.viewLocalProgress.Known, c.workloadsToCompareWithBackup(m))...)
 	following := &plan.Plan{FirstBackups: []string{m.Block}, Steps: []plan.Step{{Kind: plan.AwaitServices}}}
 	err := c.checkNotInterrupted()
 	if err == nil {
 		err = c.mover.runInView(view, func(progress execution.Progress) (execution.Progress, error) {
-			return view.runner.MakeFollowingBackups(ctx, progress, following, execution.Options{})
+			return view.runner.MakeBackupsAnnouncedByPlan(ctx, progress, following, execution.Options{})
 		})
 	}
-	if due := workflow.DeclaredSchedules(view.Config()); len(due) > 0 && !interrupt.Is(err) {
+	if due := workflow.DeclaredSchedules(view.Config()); len(due) > 0 && !interrupt.IsInterruptError(err) {
 		err = c.mover.runInView(view, func(progress execution.Progress) (execution.Progress, error) {
-			return view.runner.FinishWithSchedules(ctx, progress, following, due, err)
+			return view.runner.InstallSchedulesAndJoinErrors(ctx, progress, following, due, err)
 		})
 	}
 	text, tasks := c.describeOutcome(m, view)
 	isInOutcome := func(h plan.Hazard) bool {
 		return h.Step > 0 && (h.Code == diag.ServiceAdapted || h.Code == diag.ConstraintDropped)
 	}
-	c.mover.addTasks(slices.DeleteFunc(c.hazards, isInOutcome)...)
+	c.mover.addUserTasks(slices.DeleteFunc(c.collectedHazards, isInOutcome)...)
 	c.emitStep(apply.StepDone)
 	remedies := lists.Map(tasks, func(h plan.Hazard) string { return h.Remedy })
-	c.emit(apply.Event{Type: apply.RunDone, Digest: digest, Text: text, Remedy: strings.Join(remedies, " ")})
+	c.emitJSONEvent(apply.Event{Type: apply.RunDone, Digest: digest, Text: text, Remedy: strings.Join(remedies, " ")})
 	if !view.JSON {
-		view.Screen(view.Out).MoveOutcome(text)
-		c.mover.addTasks(tasks...)
+		view.Screen(view.Out).WriteMoveOutcome(text)
+		c.mover.addUserTasks(tasks...)
 	}
 	if err != nil {
 		return moveError("The move is done, but the first backup or the installation of the schedule did not finish",
@@ -67,14 +67,14 @@ func (c *cutOverRun) finish(ctx context.Context, m *state.Move, digest string) e
 	return nil
 }
 
-// backupComparisons lists the moved services and containers that should be compared with the move's last backup.
-func (c *cutOverRun) backupComparisons(m *state.Move) []document.Comparison {
-	block := c.viewBefore.Config().Backup(m.Block)
+// workloadsToCompareWithBackup lists the moved services and containers that should be compared with the move's last backup.
+func (c *cutOverRun) workloadsToCompareWithBackup(m *state.Move) []document.Comparison {
+	block := c.viewBeforeMove.Config().Backup(m.Block)
 	if block == nil || m.Backup == "" {
 		return nil
 	}
 	// This machine may not have the unlock key for the backup of an auto-locked swarm.
-	needsUnlockKey := c.recordView.lastObservation().Swarm != nil && c.recordView.lastObservation().Swarm.Autolock //
+	needsUnlockKey := c.moveRecordSwarmView.lastObservation().Swarm != nil && c.moveRecordSwarmView.lastObservation().Swarm.Autolock //
 	moved := document.Comparison{Repository: block.Repository, Backup: m.Backup}
 	for _, s := range lists.Filter(m.Services, func(s state.MovedService) bool { return s.Ran && !needsUnlockKey }) {
 		moved.Services = append(moved.Services, s.Name)
@@ -86,17 +86,17 @@ func (c *cutOverRun) backupComparisons(m *state.Move) []document.Comparison {
 	return []document.Comparison{moved}
 }
 
-// removeUnusedCopies deletes the data that was copied ahead to the new nodes, but that no restore has used.
-func (c *cutOverRun) removeUnusedCopies(ctx context.Context, s *clusterView, m *state.Move) {
+// removeUnusedPrecopiedData deletes the data that was copied ahead to the new nodes, but that no restore has used.
+func (c *cutOverRun) removeUnusedPrecopiedData(ctx context.Context, s *clusterView, m *state.Move) {
 	st, err := s.observe(ctx)
 	if err != nil {
 		return
 	}
 	for _, h := range hostsNamed(st, m.Targets()) {
 		at := ports.DataRestore{Shape: ports.Shape{
-			Cluster: s.Config().Cluster.Name, Node: h.Name, Token: locking.HighestToken(st), Host: h,
+			Cluster: s.Config().Cluster.Name, Node: h.Name, Token: locking.HighestRunTokenOnHosts(st), Host: h,
 		}}
-		if err := effects.New(s.Effects()).Restores.DropAhead(ctx, at); err != nil {
+		if err := effects.New(s.EffectsOptions()).Restores.DropAhead(ctx, at); err != nil {
 			s.Warn("Unused copies could not be removed from "+h.Name, err)
 		}
 	}
@@ -113,7 +113,7 @@ func (c *cutOverRun) describeOutcome(m *state.Move, newView *clusterView) (text 
 		text += fmt.Sprintf(" They were down for at most %s.", words.Span(c.downtime))
 	}
 	for _, n := range m.Nodes {
-		switch from, to := c.viewDuring.Config().Node(n.Name), c.viewDuring.Config().Node(n.To); {
+		switch from, to := c.viewDuringMove.Config().Node(n.Name), c.viewDuringMove.Config().Node(n.To); {
 		case from == nil || to == nil:
 		case movesOnlyServicesWithoutPorts(m, newView.lastObservation()): // an observation does not show networks or random ports
 			add(document.TaskOptional, fmt.Sprintf(
@@ -125,7 +125,7 @@ func (c *cutOverRun) describeOutcome(m *state.Move, newView *clusterView) (text 
 		}
 	}
 	if newView.lastObservation() != nil && newView.lastObservation().Swarm != nil {
-		for _, change := range deploymentChanges(m, newView.lastObservation()) {
+		for _, change := range stackFileEditInstructions(m, newView.lastObservation()) {
 			add(document.TaskRequired, change)
 		}
 	}
@@ -163,9 +163,9 @@ func movesOnlyServicesWithoutPorts(m *state.Move, now *state.State) bool {
 	})
 }
 
-// deploymentChanges returns an instruction for each change of the move that the user must repeat in the stack files or
+// stackFileEditInstructions returns an instruction for each change of the move that the user must repeat in the stack files or
 // panel from which the services are deployed.
-func deploymentChanges(m *state.Move, now *state.State) (lines []string) {
+func stackFileEditInstructions(m *state.Move, now *state.State) (lines []string) {
 	for _, n := range m.Nodes {
 		if h := now.Host(n.To); h != nil && h.NodeID() != "" && h.NodeID() != n.ID {
 			lines = append(lines, fmt.Sprintf("Where a panel names the node ID of %s (%s), enter that of %s: %s",
@@ -204,32 +204,32 @@ func deploymentChanges(m *state.Move, now *state.State) (lines []string) {
 func (c *cutOverRun) explainFailure(m *state.Move, err error) error {
 	var failed *CutOverError
 	if !errors.As(err, &failed) {
-		if interrupt.Is(err) {
+		if interrupt.IsInterruptError(err) {
 			return &apply.InterruptedError{Done: "nothing was stopped", Next: "to move: requeen apply -cut-over"}
 		}
 		return err
 	}
 	oldNodes, newNodes := words.Some(m.Origins()), words.Some(m.Targets())
 	switch {
-	case failed.HasReturned && c.returnProblems == nil && c.wasInterrupted:
+	case failed.HasReturnedToOldNodes && c.nonFatalReturnErrors == nil && c.wasInterrupted:
 		return &apply.InterruptedError{Done: "the applications run on " + oldNodes + " again",
 			Next: "to move: requeen apply -cut-over"}
-	case failed.HasReturned && c.returnProblems == nil:
+	case failed.HasReturnedToOldNodes && c.nonFatalReturnErrors == nil:
 		d := moveError("The cut-over failed, and the applications run on "+oldNodes+" again", failed.Cause,
 			"once the cause is fixed, try again: requeen apply -cut-over")
-		if c.hadStartedNewNodes {
+		if c.hadStartedOnNewNodes {
 			d.Detail += fmt.Sprintf(" Data written on %s in the meantime stays in the volumes there.", newNodes)
 		}
 		return d
-	case failed.HasReturned:
+	case failed.HasReturnedToOldNodes:
 		return moveError("The cut-over failed, and "+oldNodes+" could not be fully returned to the earlier state",
-			errors.Join(failed.Cause, c.returnProblems), "to see the current state: requeen status")
+			errors.Join(failed.Cause, c.nonFatalReturnErrors), "to see the current state: requeen status")
 	case m.IsDecided():
 		return moveError("The applications run on "+newNodes+", but the move is not finished", failed.Cause,
 			"once the cause is fixed, finish the move: requeen apply -cut-over")
 	}
 	return moveError("The cut-over is not finished, and the applications may be down",
-		errors.Join(failed.Cause, failed.ReturnErr),
+		errors.Join(failed.Cause, failed.ReturnToOldNodesErr),
 		"To continue: requeen apply -cut-over. To return to "+oldNodes+": requeen abandon")
 }
 
@@ -238,7 +238,7 @@ func (c *cutOverRun) explainFailure(m *state.Move, err error) error {
 func moveError(summary string, cause error, remedy string) diag.Diagnostic {
 	var details []string
 	causes := terminal.ErrorDiagnostics(cause)
-	if interrupt.Is(cause) {
+	if interrupt.IsInterruptError(cause) {
 		causes = diag.Diagnostics{{Summary: "The run was interrupted"}}
 	}
 	for _, d := range causes {

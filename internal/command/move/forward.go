@@ -29,13 +29,13 @@ import (
 // CatchUp implements CutOverSteps.
 func (c *cutOverRun) CatchUp(ctx context.Context) (*state.Move, error) {
 	// The plan may have expired during the return of an interrupted cut-over.
-	if c.viewBefore.Now().After(c.approvedPlan.BegunUntil()) {
+	if c.viewBeforeMove.Now().After(c.approvedPlan.BegunUntil()) {
 		return nil, expiredPlanError("The applications run on " + words.Some(c.approvedPlan.Move.From) + ".")
 	}
 	c.beginStep(plan.CatchUp)
-	closeErr := c.closeInterruptedStages(ctx, c.viewBefore.Config().MovesWholeSwarm())
-	resumeErr := c.mover.runInView(c.viewBefore, func(progress execution.Progress) (execution.Progress, error) {
-		return c.viewBefore.runner.ResumeUnattended(ctx, progress)
+	closeErr := c.undoOrCloseInterruptedStages(ctx, c.viewBeforeMove.Config().MovesWholeSwarm())
+	resumeErr := c.mover.runInView(c.viewBeforeMove, func(progress execution.Progress) (execution.Progress, error) {
+		return c.viewBeforeMove.runner.ResumeRunsNeedingNoApproval(ctx, progress)
 	})
 	if err := errors.Join(closeErr, resumeErr); err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (c *cutOverRun) CatchUp(ctx context.Context) (*state.Move, error) {
 	for _, db := range incompleteDatabases(b, m) {
 		c.printNote(db.Words() + " will move with all its files, which are copied again once it has stopped")
 	}
-	restorePlan, err := c.copyAheadAndPlanRestore(ctx, m)
+	restorePlan, err := c.precopyBackupAndPlanRestore(ctx, m)
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +85,7 @@ func (c *cutOverRun) CatchUp(ctx context.Context) (*state.Move, error) {
 	if m, err = c.replanApprovedMove(ctx); err != nil { // the copy may have taken hours
 		return nil, err
 	}
-	return m, cmp.Or(c.oldSwarm.ReadRestartPolicies(ctx, m), c.checkNotInterrupted())
+	return m, cmp.Or(c.oldSwarmEffects.ReadRestartPolicies(ctx, m), c.checkNotInterrupted())
 }
 
 // incompleteDatabases returns the moving databases whose copies in a backup are incomplete because their servers were
@@ -104,7 +104,7 @@ func incompleteDatabases(b *state.Backup, m *state.Move) (list []state.Database)
 // replanApprovedMove plans the move again, and returns what would move now. It returns an error if the new plan has
 // unmet goals, involves other nodes, or leaves more data behind than the approved plan.
 func (c *cutOverRun) replanApprovedMove(ctx context.Context) (*state.Move, error) {
-	current, err := c.mover.planInView(ctx, c.viewBefore, planning.Request{CutOver: true})
+	current, err := c.mover.planInView(ctx, c.viewBeforeMove, planning.Request{CutOver: true})
 	if err == nil {
 		err = unmetGoalsError(current)
 	}
@@ -120,15 +120,15 @@ func (c *cutOverRun) replanApprovedMove(ctx context.Context) (*state.Move, error
 			Detail:  "It now involves different nodes, or would leave more data behind. Nothing was stopped.",
 			Remedy:  "requeen apply -cut-over"}
 	}
-	m := cluster.Join(c.viewBefore.Config(), c.viewBefore.lastObservation()).Moves.DeclaredMove()
-	m.ID, m.PlanDigest = layout.NewID(c.viewBefore.Now().UTC(), rand.Reader), c.digest
+	m := cluster.Join(c.viewBeforeMove.Config(), c.viewBeforeMove.lastObservation()).Moves.NextDeclaredMove()
+	m.ID, m.PlanDigest = layout.NewBackupID(c.viewBeforeMove.Now().UTC(), rand.Reader), c.approvedPlanDigest
 	return &m.Move, nil
 }
 
 // runBackupStage plans and runs a stage that makes a backup. It returns the backup without an error even if some data
 // is missing from it.
 func (c *cutOverRun) runBackupStage(
-	ctx context.Context, stage plan.MoveStage, m *state.Move, stop stopFunc,
+	ctx context.Context, stage plan.MoveStage, m *state.Move, stop stopApplicationsFunc,
 ) (*state.Backup, error) {
 	p, err := c.planStage(ctx, stage, m, "")
 	if err != nil {
@@ -151,9 +151,9 @@ func (c *cutOverRun) StopOld(ctx context.Context, m *state.Move) (string, error)
 	}
 	b, err := c.runBackupStage(ctx, document.StageLast, m, func(ctx context.Context, seen *state.State) error {
 		c.printNote("stopping the applications on " + words.Some(m.Origins()))
-		c.stoppedAt = c.viewBefore.Now()
-		onSaveFailure := func(name string, cause error) error { return c.handleSaveFailure(seen, m, name, cause) }
-		return c.oldSwarm.StopWorkloads(ctx, m, m.Origins(), onSaveFailure, c.printErrorNote)
+		c.applicationsStoppedAt = c.viewBeforeMove.Now()
+		onSaveFailure := func(name string, cause error) error { return c.handleDatabaseSaveFailure(seen, m, name, cause) }
+		return c.oldSwarmEffects.StopWorkloads(ctx, m, m.Origins(), onSaveFailure, c.printErrorNote)
 	})
 	if err != nil {
 		return "", err
@@ -165,45 +165,45 @@ func (c *cutOverRun) StopOld(ctx context.Context, m *state.Move) (string, error)
 			return "", fmt.Errorf("something still writes to %s, though its applications are stopped", id)
 		}
 	}
-	if c.stoppedAt.IsZero() {
+	if c.applicationsStoppedAt.IsZero() {
 		return "", errors.New("the last backup was made before the applications were stopped")
 	}
 	// The restart policies are changed only now, so that the backup contains the original ones.
-	if err := c.oldSwarm.DisableContainerRestarts(ctx, m); err != nil {
+	if err := c.oldSwarmEffects.DisableContainerRestarts(ctx, m); err != nil {
 		return "", err
 	}
-	return b.ID, cmp.Or(c.checkOldNodesStopped(ctx, m), c.checkNotInterrupted())
+	return b.ID, cmp.Or(c.checkNoWritersOnOldNodes(ctx, m), c.checkNotInterrupted())
 }
 
-// handleSaveFailure handles a database server that could not save its data before it was stopped. It returns an error
+// handleDatabaseSaveFailure handles a database server that could not save its data before it was stopped. It returns an error
 // if any of the server's data is part of the move, and otherwise only prints a note.
-func (c *cutOverRun) handleSaveFailure(seen *state.State, m *state.Move, name string, cause error) error {
+func (c *cutOverRun) handleDatabaseSaveFailure(seen *state.State, m *state.Move, name string, cause error) error {
 	if name == "" {
 		return cause
 	}
-	for _, d := range cluster.Join(c.viewBefore.Config(), seen).Sources.OfBlock(m.Block) {
-		isMoved := d.Shared || slices.Contains(m.StoredSources(), d.ID())
+	for _, d := range cluster.Join(c.viewBeforeMove.Config(), seen).Sources.OfBlock(m.Block) {
+		isMoved := d.IsShared || slices.Contains(m.StoredSources(), d.ID())
 		if isMoved && slices.Contains(slices.Concat(d.Services, d.Containers), name) {
 			return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Summary: cause.Error(),
 				Remedy: "If requeen can't log in to the server, set appendonly yes in its configuration, " +
 					"or stop it yourself before the move."}
 		}
 	}
-	return c.noteSaveFailure(name, cause)
+	return c.noteDatabaseSaveFailure(name, cause)
 }
 
-func (c *cutOverRun) noteSaveFailure(_ string, cause error) error {
+func (c *cutOverRun) noteDatabaseSaveFailure(_ string, cause error) error {
 	c.printNote(cause.Error())
 	return nil
 }
 
 func (c *cutOverRun) printErrorNote(err error) { c.printNote(err.Error()) }
 
-// checkOldNodesStopped returns an error if a workload that could write to the moving data runs on an old node, as can
+// checkNoWritersOnOldNodes returns an error if a workload that could write to the moving data runs on an old node, as can
 // happen after a deployment or a reboot.
-func (c *cutOverRun) checkOldNodesStopped(ctx context.Context, m *state.Move) error {
+func (c *cutOverRun) checkNoWritersOnOldNodes(ctx context.Context, m *state.Move) error {
 	for _, node := range m.Origins() {
-		running, err := c.oldSwarm.RunningContainers(ctx, node)
+		running, err := c.oldSwarmEffects.RunningContainers(ctx, node)
 		if err != nil {
 			return err
 		}
@@ -227,8 +227,8 @@ func (c *cutOverRun) checkOldNodesStopped(ctx context.Context, m *state.Move) er
 // restores the data, and starts each application as early as possible.
 func (c *cutOverRun) Restore(ctx context.Context, m *state.Move) error {
 	c.beginStep(plan.StartNew)
-	if c.stoppedAt.IsZero() { // an earlier run stopped the applications
-		if err := c.checkOldNodesStopped(ctx, m); err != nil {
+	if c.applicationsStoppedAt.IsZero() { // an earlier run stopped the applications
+		if err := c.checkNoWritersOnOldNodes(ctx, m); err != nil {
 			return err
 		}
 	}
@@ -244,15 +244,15 @@ func (c *cutOverRun) Restore(ctx context.Context, m *state.Move) error {
 // StartNew implements CutOverSteps.
 func (c *cutOverRun) StartNew(ctx context.Context, m *state.Move) (err error) {
 	c.beginStep(plan.StartNew)
-	if c.stoppedAt.IsZero() {
-		if err := c.checkOldNodesStopped(ctx, m); err != nil {
+	if c.applicationsStoppedAt.IsZero() {
+		if err := c.checkNoWritersOnOldNodes(ctx, m); err != nil {
 			return err
 		}
 	}
-	swarm, homes := c.oldSwarm, map[string]string{}
+	swarm, homes := c.oldSwarmEffects, map[string]string{}
 	if m.Whole {
-		swarm, err = c.recoverSwarm(ctx, m)
-		if c.lacksData { // Record this now, because a finished recovery does not report missing data again.
+		swarm, err = c.createNewSwarmFromBackup(ctx, m)
+		if c.hasStageMissedData { // Record this now, because a finished recovery does not report missing data again.
 			m.LacksData = true
 			err = errors.Join(err, c.Record(ctx, m))
 		}
@@ -274,17 +274,17 @@ func (c *cutOverRun) StartNew(ctx context.Context, m *state.Move) (err error) {
 	return err
 }
 
-// recoverSwarm creates the new swarm from the move's last backup, or continues an interrupted attempt. It restores the
+// createNewSwarmFromBackup creates the new swarm from the move's last backup, or continues an interrupted attempt. It restores the
 // backup only onto empty hosts, because an existing swarm may have accepted writes.
-func (c *cutOverRun) recoverSwarm(ctx context.Context, m *state.Move) (shape.MoveSwarm, error) {
-	swarm := c.mover.swarmEffects(c.viewAfter, c.swarmID)
+func (c *cutOverRun) createNewSwarmFromBackup(ctx context.Context, m *state.Move) (shape.MoveOperations, error) {
+	swarm := c.mover.swarmEffects(c.viewAfterMove, c.swarmID)
 	isFinished, err := c.resumeInterruptedStage(ctx, document.StageRestore, m)
 	if isFinished || err != nil {
 		return swarm, err
 	}
 	backup := m.Backup
 	isInUse := func(h state.Host) bool { return !h.Fresh() }
-	if c.stoppedAt.IsZero() && slices.ContainsFunc(c.viewBefore.runner.Observer.ObserveIncoming(ctx).Hosts, isInUse) {
+	if c.applicationsStoppedAt.IsZero() && slices.ContainsFunc(c.viewBeforeMove.runner.Observer.ObserveMoveTargetNodes(ctx).Hosts, isInUse) {
 		backup = ""
 	}
 	p, err := c.planStage(ctx, document.StageRestore, m, backup)
@@ -298,10 +298,10 @@ func (c *cutOverRun) recoverSwarm(ctx context.Context, m *state.Move) (shape.Mov
 // redirectTasksToNewNodes changes availabilities and placement constraints so that the new nodes get the tasks in a
 // move within a swarm. It returns the IDs of the new nodes, keyed by the names of the old nodes.
 func (c *cutOverRun) redirectTasksToNewNodes(ctx context.Context, m *state.Move) (homes map[string]string, err error) {
-	if err := c.closeInterruptedStages(ctx, false); err != nil {
+	if err := c.undoOrCloseInterruptedStages(ctx, false); err != nil {
 		return nil, err
 	}
-	st, err := c.viewDuring.observe(ctx)
+	st, err := c.viewDuringMove.observe(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -313,22 +313,22 @@ func (c *cutOverRun) redirectTasksToNewNodes(ctx context.Context, m *state.Move)
 			return nil, fmt.Errorf("%s is not in the swarm, or can't be reached", n.To)
 		}
 		if m.ReplacesNodes() {
-			availability := cmp.Or(c.viewDuring.Config().Node(n.To).Availability, n.Availability)
-			err = errors.Join(err, c.oldSwarm.SetAvailability(ctx, homes[n.Name], availability),
-				c.oldSwarm.SetAvailability(ctx, n.ID, schema.AvailabilityDrain))
+			availability := cmp.Or(c.viewDuringMove.Config().Node(n.To).Availability, n.Availability)
+			err = errors.Join(err, c.oldSwarmEffects.SetAvailability(ctx, homes[n.Name], availability),
+				c.oldSwarmEffects.SetAvailability(ctx, n.ID, schema.AvailabilityDrain))
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	return homes, c.oldSwarm.SetPlacementConstraints(ctx, m, func(s state.MovedService) []string {
+	return homes, c.oldSwarmEffects.SetPlacementConstraints(ctx, m, func(s state.MovedService) []string {
 		return placement.ConstraintsAfterMove(m, st, s.Constraints, targets)
 	})
 }
 
 // joinedNewNodes returns the swarm's entries for the new nodes that have joined it, keyed by node name.
 func (c *cutOverRun) joinedNewNodes(st *state.State, m *state.Move) map[string]state.SwarmNode {
-	joined := cluster.Join(c.viewDuring.Config(), st)
+	joined := cluster.Join(c.viewDuringMove.Config(), st)
 	entries := map[string]state.SwarmNode{}
 	for _, name := range m.Targets() {
 		if n := joined.Membership.Node(name); n != nil && n.Entry != nil {
@@ -340,41 +340,41 @@ func (c *cutOverRun) joinedNewNodes(st *state.State, m *state.Move) map[string]s
 
 // RetireOld implements CutOverSteps.
 func (c *cutOverRun) RetireOld(ctx context.Context, m *state.Move) error {
-	if !c.stoppedAt.IsZero() {
-		c.downtime = c.viewBefore.Now().Sub(c.stoppedAt)
+	if !c.applicationsStoppedAt.IsZero() {
+		c.downtime = c.viewBeforeMove.Now().Sub(c.applicationsStoppedAt)
 	}
-	if err := c.closeInterruptedStages(ctx, m.Whole); err != nil {
+	if err := c.undoOrCloseInterruptedStages(ctx, m.Whole); err != nil {
 		return err
 	}
 	if m.Whole { // the old swarm keeps its data and volume holders, so that a return stays possible
-		c.releaseVolumeHolders(ctx, c.viewAfter, m.Targets())
+		c.removeVolumeHolderContainers(ctx, c.viewAfterMove, m.Targets())
 	} else {
-		c.releaseVolumeHolders(ctx, c.viewDuring, slices.Concat(m.Origins(), m.Targets()))
-		moved, err := c.mover.recordDataHomes(ctx, c.viewDuring)
+		c.removeVolumeHolderContainers(ctx, c.viewDuringMove, slices.Concat(m.Origins(), m.Targets()))
+		moved, err := c.mover.recordDataHomes(ctx, c.viewDuringMove)
 		if err != nil {
 			return err
 		}
-		if err := c.setOldCopiesAside(ctx, m, moved); err != nil {
+		if err := c.renameDataOnOldNodes(ctx, m, moved); err != nil {
 			return err
 		}
 	}
 	c.beginStep(plan.RetireOld)
 	if len(m.Applications) > 0 {
-		return c.oldSwarm.RenameSourceContainers(ctx, m)
+		return c.oldSwarmEffects.RenameSourceContainers(ctx, m)
 	}
-	if err := c.removeSchedules(ctx, c.recordView, m.Origins()); err != nil {
+	if err := c.removeSchedules(ctx, c.moveRecordSwarmView, m.Origins()); err != nil {
 		return err
 	}
 	if !m.Whole {
 		return c.planAndExecuteStage(ctx, document.StageRetire, m)
 	}
-	st, err := c.viewAfter.observe(ctx)
+	st, err := c.viewAfterMove.observe(ctx)
 	if err != nil || st.Swarm == nil {
 		return cmp.Or(err, apply.ErrNoManager)
 	}
 	arrival := state.Move{ID: m.ID, Phase: state.MoveDone, Epoch: st.Swarm.Epoch, Whole: true, IsArrival: true,
 		Block: m.Block, Nodes: m.Nodes}
-	return c.mover.swarmEffects(c.viewAfter, c.swarmID).WriteMoveRecord(ctx, &arrival)
+	return c.mover.swarmEffects(c.viewAfterMove, c.swarmID).WriteMoveRecord(ctx, &arrival)
 }
 
 // removeSchedules removes the cluster's schedules from the named nodes. It skips nodes that can't be reached.
@@ -383,12 +383,12 @@ func (c *cutOverRun) removeSchedules(ctx context.Context, s *clusterView, nodes 
 	if err != nil {
 		return err
 	}
-	world := effects.New(s.Effects())
+	world := effects.New(s.EffectsOptions())
 	for _, h := range hostsNamed(st, nodes) {
 		for _, have := range h.Schedules {
 			if have.Cluster == s.Config().Cluster.Name {
 				at := ports.ScheduleAt{
-					Cluster: have.Cluster, Backup: have.Backup, Node: h.Name, Token: locking.HighestToken(st), Host: h,
+					Cluster: have.Cluster, Backup: have.Backup, Node: h.Name, Token: locking.HighestRunTokenOnHosts(st), Host: h,
 				}
 				err = errors.Join(err, world.Schedules.TakeSchedule(ctx, at))
 			}

@@ -9,11 +9,11 @@ import (
 	"github.com/requeen/requeen/internal/world/effects"
 )
 
-// releaseVolumeHolders removes the containers that protect volumes from pruning (holders) from the named nodes, once it
+// removeVolumeHolderContainers removes the containers that protect volumes from pruning (holders) from the named nodes, once it
 // is final where the applications run. The stages of a move keep the holders, because a return needs the volumes on the
 // old nodes. On the view's other nodes it removes only the holders of restores, since a stage also loads images onto
 // nodes that do not move.
-func (c *cutOverRun) releaseVolumeHolders(ctx context.Context, view *clusterView, nodes []string) {
+func (c *cutOverRun) removeVolumeHolderContainers(ctx context.Context, view *clusterView, nodes []string) {
 	st, err := view.observe(ctx)
 	if err != nil {
 		view.Warn("The requeen-holder-* containers stay until the next run", err)
@@ -25,13 +25,13 @@ func (c *cutOverRun) releaseVolumeHolders(ctx context.Context, view *clusterView
 		swarm.Applications = st.Swarm.Applications
 		swarm.Restores = st.Swarm.Restores
 	}
-	scaler := effects.New(view.Effects()).Scaling
+	scaler := effects.New(view.EffectsOptions()).Scaling
 	for _, h := range st.Hosts {
-		if !dockerAnswers(st, h.Name) {
+		if !didDockerAnswer(st, h.Name) {
 			continue
 		}
-		isUnneeded := func(o state.HolderOwner) bool {
-			return (slices.Contains(nodes, h.Name) || o.Restore != "") && !swarm.KeepsStopped(o)
+		isUnneeded := func(o state.PlaceholderContainerOwner) bool {
+			return (slices.Contains(nodes, h.Name) || o.RestoreID != "") && !swarm.RecordsOwnerAsStopped(o)
 		}
 		owners, err := scaler.ListHolders(ctx, h.Name)
 		if owners = lists.Filter(owners, isUnneeded); len(owners) > 0 {

@@ -37,7 +37,7 @@ type mover struct {
 	*workspace.Workspace // the command's own workspace
 	runner               *workflow.Runner
 
-	mu sync.Mutex // guards the list of tasks in progress, to which several nodes may add at once
+	tasksMu sync.Mutex // guards the list of tasks in progress, to which several nodes may add at once
 	//
 	progress execution.Progress
 }
@@ -55,13 +55,13 @@ func RunCutOver(
 	return s.progress, err
 }
 
-// CopyAhead copies the newest backup to the new nodes of a move. It is called after the steps of the plan p, which
+// PrecopyBackupToNewNodes copies the newest backup to the new nodes of a move. It is called after the steps of the plan p, which
 // announced the copy, and returns the command's updated progress.
-func CopyAhead(
+func PrecopyBackupToNewNodes(
 	ctx context.Context, runner *workflow.Runner, progress execution.Progress, p *plan.Plan,
 ) (execution.Progress, error) {
 	s := newMover(runner, progress)
-	err := s.copyAhead(ctx, p)
+	err := s.precopyBackupToNewNodes(ctx, p)
 	return s.progress, err
 }
 
@@ -69,30 +69,30 @@ func CopyAhead(
 // isForced, it abandons only an unfinished cut-over whose new nodes answer.
 func Abandon(ctx context.Context, runner *workflow.Runner, isForced bool) (bool, execution.Progress, error) {
 	s := newMover(runner, execution.Progress{})
-	isMove, err := s.abandon(ctx, isForced)
+	isMove, err := s.abandonCutOverAfterApproval(ctx, isForced)
 	return isMove, s.progress, err
 }
 
-// addTasks adds the hazards that require action from the user to the command's final summary.
-func (s *mover) addTasks(hazards ...plan.Hazard) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.progress = s.progress.WithTasks(execution.TasksIn(s.Workspace, hazards...)...)
+// addUserTasks adds the hazards that require action from the user to the command's final summary.
+func (s *mover) addUserTasks(hazards ...plan.Hazard) {
+	s.tasksMu.Lock()
+	defer s.tasksMu.Unlock()
+	s.progress = s.progress.WithTasks(execution.UserTasksAmongHazards(s.Workspace, hazards...)...)
 }
 
 // swarmEffects returns the effects that act on the given swarm through the nodes of a view.
-func (s *mover) swarmEffects(v *clusterView, swarmID string) shape.MoveSwarm {
-	options := v.Effects()
-	options.OnHostname = func(kept engine.DataHostnameNotice) { s.addTasks(execution.HostnameTask(kept)) }
-	return effects.New(options).Shapes.SwarmForMove(swarmID)
+func (s *mover) swarmEffects(v *clusterView, swarmID string) shape.MoveOperations {
+	options := v.EffectsOptions()
+	options.OnHostnameDependentData = func(kept engine.DataHostnameNotice) { s.addUserTasks(execution.ContainerHostnameTask(kept)) }
+	return effects.New(options).Shapes.MoveOperationsOn(swarmID)
 }
 
 // clusterView is a workspace for one configuration of a move: the source cluster, the target cluster, or the nodes of both.
 type clusterView struct {
 	*workspace.Workspace
 	runner *workflow.Runner
-	// progress contains only the observations and runs of this view.
-	progress execution.Progress
+	// viewLocalProgress contains only the observations and runs of this view.
+	viewLocalProgress execution.Progress
 }
 
 // openView opens a workspace for a configuration. The workspace shares the command's connections.
@@ -101,19 +101,19 @@ func (s *mover) openView(cfg *schema.Config) *clusterView {
 	return &clusterView{Workspace: ws, runner: workflow.NewRunner(ws)}
 }
 
-// openRecordView opens a workspace for the swarm that stores the record of the declared move.
-func (s *mover) openRecordView() *clusterView {
-	return s.openView(observation.MoveRecordConfig(s.Declared()))
+// openMoveRecordSwarmView opens a workspace for the swarm that stores the record of the declared move.
+func (s *mover) openMoveRecordSwarmView() *clusterView {
+	return s.openView(observation.MoveRecordConfig(s.ConfigAsLoaded()))
 }
 
 // runInView calls stages with a view's progress and the command's approvals. It adds the resulting runs to the
 // command's progress, so that the command's final check covers them.
 func (s *mover) runInView(v *clusterView, stages func(execution.Progress) (execution.Progress, error)) (err error) {
-	earlierRuns := len(v.progress.Runs)
-	v.progress.Approvals = s.progress.Approvals
-	v.progress, err = stages(v.progress)
-	s.progress.Approvals = v.progress.Approvals
-	for _, run := range v.progress.Runs[earlierRuns:] {
+	earlierRuns := len(v.viewLocalProgress.Runs)
+	v.viewLocalProgress.Approvals = s.progress.Approvals
+	v.viewLocalProgress, err = stages(v.viewLocalProgress)
+	s.progress.Approvals = v.viewLocalProgress.Approvals
+	for _, run := range v.viewLocalProgress.Runs[earlierRuns:] {
 		s.progress = s.progress.WithMoveRun(run)
 	}
 	return err
@@ -137,7 +137,7 @@ func (s *mover) recordDataHomes(ctx context.Context, v *clusterView) (*cluster.C
 		return nil, err
 	}
 	c := cluster.Join(v.Config(), st)
-	return c, v.runner.Recorder(s.progress.Approvals).RecordHomes(ctx, c)
+	return c, v.runner.Recorder(s.progress.Approvals).RecordDataHomes(ctx, c)
 }
 
 func (v *clusterView) observe(ctx context.Context) (*state.State, error) {
@@ -145,15 +145,15 @@ func (v *clusterView) observe(ctx context.Context) (*state.State, error) {
 }
 
 func (v *clusterView) observeWith(ctx context.Context, options observe.Options) (_ *state.State, err error) {
-	v.progress, err = v.runner.Observe(ctx, v.progress, options)
+	v.viewLocalProgress, err = v.runner.Observe(ctx, v.viewLocalProgress, options)
 	return v.lastObservation(), err
 }
 
 // lastObservation returns the view's newest observation, or nil.
-func (v *clusterView) lastObservation() *state.State { return v.progress.Known.Latest }
+func (v *clusterView) lastObservation() *state.State { return v.viewLocalProgress.Known.Latest }
 
 // moveRecord returns the move's record in the view's newest observation, or nil.
-func (v *clusterView) moveRecord() *state.Move { return v.progress.Known.MoveRecord() }
+func (v *clusterView) moveRecord() *state.Move { return v.viewLocalProgress.Known.MoveRecord() }
 
 // hostsNamed returns the observed hosts whose names are in names.
 func hostsNamed(st *state.State, names []string) []state.Host {

@@ -16,15 +16,15 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// setOldCopiesAside renames the copies of the data on the old nodes that the approved plan lists. A failure is only a
+// renameDataOnOldNodes renames the copies of the data on the old nodes that the approved plan lists. A failure is only a
 // warning, because it loses nothing, whereas a cut-over that stays open blocks all backups.
-func (c *cutOverRun) setOldCopiesAside(ctx context.Context, m *state.Move, moved *cluster.Cluster) error {
+func (c *cutOverRun) renameDataOnOldNodes(ctx context.Context, m *state.Move, moved *cluster.Cluster) error {
 	if len(c.approvedPlan.Move.SetAside) == 0 {
 		return nil
 	}
 	c.beginStep(plan.SetAside)
-	restores := effects.New(c.viewDuring.Effects()).Restores
-	token := max(locking.HighestToken(moved.Observed), 1)
+	restores := effects.New(c.viewDuringMove.EffectsOptions()).Restores
+	token := max(locking.HighestRunTokenOnHosts(moved.Observed), 1)
 	for _, planned := range c.approvedPlan.Move.SetAside {
 		old := state.MovedCopy(planned)
 		if why := moved.Moves.ReasonToKeepOldCopy(m, old); why != "" {
@@ -33,12 +33,12 @@ func (c *cutOverRun) setOldCopiesAside(ctx context.Context, m *state.Move, moved
 		}
 		at := ports.Shape{Cluster: moved.Declared.Cluster.Name, Node: old.Node, Token: token,
 			Host: moved.Membership.Node(old.Node).Host}
-		paths, err := restores.SetAside(ctx, at, layout.NewID(c.viewDuring.Now().UTC(), rand.Reader), old.Source)
+		paths, err := restores.SetAside(ctx, at, layout.NewBackupID(c.viewDuringMove.Now().UTC(), rand.Reader), old.Source)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil:
-			c.viewDuring.Warn(fmt.Sprintf("The old copy of %s could not be set aside", old), err)
+			c.viewDuringMove.Warn(fmt.Sprintf("The old copy of %s could not be set aside", old), err)
 		case len(paths) > 0:
 			c.printNote(fmt.Sprintf("%s is set aside (%s): %s", old, diag.OldCopySetAside, words.List(paths)))
 		}

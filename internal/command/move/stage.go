@@ -16,17 +16,17 @@ import (
 
 // stageRunner plans and runs the stages of a move, each in the view of the configuration that it needs.
 type stageRunner struct {
-	viewBefore, viewDuring, viewAfter *clusterView // the nodes before, during and after the move
-	mover                             *mover       // collects the results of all stages
-	interrupt                         <-chan struct{}
-	lacksData                         bool          // a stage has finished without some of its data
-	hazards                           []plan.Hazard // collected from the stages that have run; reported once the move is done
+	viewBeforeMove, viewDuringMove, viewAfterMove *clusterView // the nodes before, during and after the move
+	mover                                         *mover       // collects the results of all stages
+	interrupt                                     <-chan struct{}
+	hasStageMissedData                            bool          // a stage has finished without some of its data
+	collectedHazards                              []plan.Hazard // collected from the stages that have run; reported once the move is done
 }
 
 func (s *mover) newStageRunner(interrupt <-chan struct{}) *stageRunner {
-	cfg := s.Declared()
-	return &stageRunner{mover: s, viewBefore: s.openView(cfg), viewDuring: s.openView(cfg.DuringMove()),
-		viewAfter: s.openView(cfg.AfterMove()), interrupt: interrupt}
+	cfg := s.ConfigAsLoaded()
+	return &stageRunner{mover: s, viewBeforeMove: s.openView(cfg), viewDuringMove: s.openView(cfg.DuringMove()),
+		viewAfterMove: s.openView(cfg.AfterMove()), interrupt: interrupt}
 }
 
 // viewForStage returns the view in which a stage is planned and run. Backup stages don't see the new nodes, so that the
@@ -34,11 +34,11 @@ func (s *mover) newStageRunner(interrupt <-chan struct{}) *stageRunner {
 func (g *stageRunner) viewForStage(stage plan.MoveStage, isWhole bool) *clusterView {
 	switch {
 	case stage == document.StageBackup, stage == document.StageLast, isWhole && stage == document.StageReturn:
-		return g.viewBefore
+		return g.viewBeforeMove
 	case isWhole && stage != document.StageAhead:
-		return g.viewAfter
+		return g.viewAfterMove
 	}
-	return g.viewDuring
+	return g.viewDuringMove
 }
 
 // planStage returns the plan of a stage, and an error if the plan has unmet goals. restore is the ID of the backup from
@@ -46,7 +46,7 @@ func (g *stageRunner) viewForStage(stage plan.MoveStage, isWhole bool) *clusterV
 func (g *stageRunner) planStage(
 	ctx context.Context, stage plan.MoveStage, m *state.Move, restore string,
 ) (*plan.Plan, error) {
-	request := planning.Request{Restore: restore, Move: plan.MoveRequest{Stage: stage, Record: m}}
+	request := planning.Request{Restore: restore, MoveStageRequest: plan.MoveRequest{Stage: stage, Record: m}}
 	p, err := g.mover.planInView(ctx, g.viewForStage(stage, m.Whole), request)
 	if err != nil {
 		return nil, err
@@ -63,13 +63,13 @@ func unmetGoalsError(p *plan.Plan) error {
 	return causes.Err()
 }
 
-// stopFunc stops the applications during the last backup. seen is the newest observation of that run.
-type stopFunc func(ctx context.Context, seen *state.State) error
+// stopApplicationsFunc stops the applications during the last backup. seen is the newest observation of that run.
+type stopApplicationsFunc func(ctx context.Context, seen *state.State) error
 
 // executeStage runs the plan of a stage, which the approval of the move already covers. stop is nil except for the
 // stage that makes the last backup.
 func (g *stageRunner) executeStage(
-	ctx context.Context, p *plan.Plan, isWhole bool, stop stopFunc,
+	ctx context.Context, p *plan.Plan, isWhole bool, stop stopApplicationsFunc,
 ) (result apply.Result, err error) {
 	encoded, err := planning.Encode(p)
 	if err != nil || len(p.Steps) == 0 {
@@ -79,19 +79,19 @@ func (g *stageRunner) executeStage(
 }
 
 func (g *stageRunner) executeEncodedStage(
-	ctx context.Context, encoded planning.Encoded, isWhole bool, stop stopFunc,
+	ctx context.Context, encoded planning.EncodedPlan, isWhole bool, stop stopApplicationsFunc,
 ) (result apply.Result, err error) {
 	v := g.viewForStage(encoded.Plan.Move.Stage, isWhole)
-	stage := execution.MoveStage{Encoded: encoded, Interrupted: g.interrupt, StopApplications: stop}
-	err = v.runner.NewLockWaiter().Retry(ctx, func() error {
+	stage := execution.MoveStage{EncodedPlan: encoded, Interrupted: g.interrupt, StopApplications: stop}
+	err = v.runner.NewLockWaiter().RetryWhileLocked(ctx, func() error {
 		return g.mover.runInView(v, func(progress execution.Progress) (execution.Progress, error) {
-			run := v.runner.Executor.ExecuteMoveStage(ctx, progress.Prior(), stage)
+			run := v.runner.Executor.ExecuteMoveStage(ctx, progress.PriorForNextRun(), stage)
 			result = run.Result
-			return progress.With(run), run.Err
+			return progress.WithRun(run), run.Err
 		})
 	})
-	g.hazards = append(g.hazards, encoded.Plan.Hazards...)
-	g.lacksData = g.lacksData || result.LacksData
+	g.collectedHazards = append(g.collectedHazards, encoded.Plan.Hazards...)
+	g.hasStageMissedData = g.hasStageMissedData || result.LacksData
 	return result, err
 }
 
@@ -108,28 +108,28 @@ func (g *stageRunner) planAndExecuteStage(ctx context.Context, stage plan.MoveSt
 func (g *stageRunner) resumeInterruptedStage(
 	ctx context.Context, stage plan.MoveStage, m *state.Move,
 ) (isFinished bool, err error) {
-	runs, err := g.viewBefore.InterruptedRuns()
+	runs, err := g.viewBeforeMove.InterruptedRuns()
 	for _, run := range runs {
 		if run.MoveStage() != stage {
 			continue
 		}
-		_, err := g.executeEncodedStage(ctx, planning.FromJournal(run), m.Whole, nil)
+		_, err := g.executeEncodedStage(ctx, planning.PlanOfInterruptedRun(run), m.Whole, nil)
 		if stale := (*apply.StaleError)(nil); !errors.As(err, &stale) {
 			return true, err
 		}
 	}
-	return false, errors.Join(err, g.closeInterruptedStages(ctx, m.Whole))
+	return false, errors.Join(err, g.undoOrCloseInterruptedStages(ctx, m.Whole))
 }
 
-// closeInterruptedStages undoes each interrupted stage of the move. If a stage has gone too far to be undone, its
+// undoOrCloseInterruptedStages undoes each interrupted stage of the move. If a stage has gone too far to be undone, its
 // journal is closed instead.
-func (g *stageRunner) closeInterruptedStages(ctx context.Context, isWhole bool) error {
-	runs, err := g.viewBefore.InterruptedRuns()
+func (g *stageRunner) undoOrCloseInterruptedStages(ctx context.Context, isWhole bool) error {
+	runs, err := g.viewBeforeMove.InterruptedRuns()
 	for _, run := range runs {
 		if stage := run.MoveStage(); stage != "" {
 			v := g.viewForStage(stage, isWhole)
 			err = errors.Join(err, g.mover.runInView(v, func(progress execution.Progress) (execution.Progress, error) {
-				return v.runner.GiveUpOrClose(ctx, progress, execution.ResumeJob(run, execution.Options{}))
+				return v.runner.UndoOrCloseInterruptedRun(ctx, progress, execution.ResumeJob(run, execution.Options{}))
 			}))
 		}
 	}

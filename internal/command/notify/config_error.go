@@ -13,10 +13,10 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// ReportConfigError notifies of a run of the backup block name whose configuration can't be loaded. It uses the URLs
+// NotifyOfUnloadableConfig notifies of a run of the backup block name whose configuration can't be loaded. It uses the URLs
 // that can still be read from the files. The message names the error and its position, but quotes no line, which could
 // contain a secret.
-func (s *Notifier) ReportConfigError(name, on string, isScheduled bool, given schema.Options, cause error) {
+func (s *Notifier) NotifyOfUnloadableConfig(name, on string, isScheduled bool, given schema.Options, cause error) {
 	cluster, block := schema.SalvageNotify(".", given, name)
 	ds := terminal.ErrorDiagnostics(cause)
 	first := slices.IndexFunc(ds, func(d diag.Diagnostic) bool { return d.Severity == diag.Error })
@@ -34,5 +34,5 @@ func (s *Notifier) ReportConfigError(name, on string, isScheduled bool, given sc
 		remedy = "Install the schedule again: requeen apply"
 	}
 	reason := fmt.Sprintf("its configuration can't be used. On %s: %s", cmp.Or(on, machine), mistake)
-	s.sendNotifications([]runNotification{{block, verdict.ResultOfConfigFailure(cluster, name, reason, remedy, s.Now()), false}})
+	s.sendDueMessagesAndHeartbeats([]runNotification{{block, verdict.ResultOfConfigFailure(cluster, name, reason, remedy, s.Now()), false}})
 }

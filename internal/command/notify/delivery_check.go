@@ -34,11 +34,11 @@ func (s *Notifier) SendTestMessages(ctx context.Context, name, on string, isOnHo
 		return noNotifyBlockError(s.Config(), name)
 	}
 	if isOnHost {
-		return json.NewEncoder(s.Out).Encode(s.testDeliveries(blocks[0], "the schedule on "+on))
+		return json.NewEncoder(s.Out).Encode(s.sendTestMessageAndHeartbeat(blocks[0], "the schedule on "+on))
 	}
 	var problems diag.Diagnostics
 	for _, b := range blocks {
-		problems = append(problems, s.testBlock(ctx, b)...)
+		problems = append(problems, s.testBackupBlockURLs(ctx, b)...)
 	}
 	if len(problems) > 0 {
 		return problems
@@ -60,12 +60,12 @@ func noNotifyBlockError(cfg *schema.Config, name string) error {
 	return d
 }
 
-// testBlock tests a backup block's URLs from this machine and from its schedule's host, prints the results, and returns
+// testBackupBlockURLs tests a backup block's URLs from this machine and from its schedule's host, prints the results, and returns
 // the problems.
-func (s *Notifier) testBlock(ctx context.Context, b schema.Backup) diag.Diagnostics {
+func (s *Notifier) testBackupBlockURLs(ctx context.Context, b schema.Backup) diag.Diagnostics {
 	fmt.Fprintf(s.Out, "Backup %q:\n", b.Name)
 	machine, _ := os.Hostname()
-	local := s.testDeliveries(b, machine)
+	local := s.sendTestMessageAndHeartbeat(b, machine)
 	if b.Schedule == nil {
 		return s.printTestResults("here", local)
 	}
@@ -87,9 +87,9 @@ func (s *Notifier) testBlock(ctx context.Context, b schema.Backup) diag.Diagnost
 	return append(problems, terminal.ErrorDiagnostics(err)...)
 }
 
-// testDeliveries sends a test message that names from as its sender, and returns a result for each URL. It also
+// sendTestMessageAndHeartbeat sends a test message that names from as its sender, and returns a result for each URL. It also
 // requests the heartbeat, because a monitor that has never been requested raises no alarm.
-func (s *Notifier) testDeliveries(b schema.Backup, from string) (results []deliveryTestResult) {
+func (s *Notifier) sendTestMessageAndHeartbeat(b schema.Backup, from string) (results []deliveryTestResult) {
 	all := messageDeliveries(b.Name, b.Notify, Message{
 		Title: fmt.Sprintf("%s: test of backup %q", s.Config().Cluster.Name, b.Name),
 		Lines: []string{
@@ -98,12 +98,12 @@ func (s *Notifier) testDeliveries(b schema.Backup, from string) (results []deliv
 		},
 	})
 	if url := b.Notify.Heartbeat; url.Set() {
-		all = append(all, delivery{backupBlock: b.Name, name: heartbeatName,
-			send: requireURLValue(url, HeartbeatDelivery(url.Reveal()))})
+		all = append(all, delivery{backupBlock: b.Name, displayName: heartbeatDisplayName,
+			send: failIfURLNotSet(url, HeartbeatDelivery(url.Reveal()))})
 	}
 	runDeliveries(all)
 	for _, d := range all {
-		r := deliveryTestResult{Name: d.name, NoValue: errors.Is(d.err, errNoValue)}
+		r := deliveryTestResult{Name: d.displayName, NoValue: errors.Is(d.err, errURLNotSet)}
 		if d.err != nil {
 			r.Problem = new(d.diagnostic(diag.Error))
 		}
@@ -122,13 +122,13 @@ func (s *Notifier) testFromScheduleHost(ctx context.Context, b schema.Backup) (r
 		return nil, fmt.Errorf("%s has no connection", b.Schedule.On)
 	}
 	answer, err := h.RunAsSchedule(ctx, host.ScheduleCommand{
-		Cluster: s.Config().Cluster.Name, Backup: b.Name, Args: []string{"notify", "test", b.Name},
-		Timeout: 4 * DeliveryTimeout,
+		ClusterLabel: s.Config().Cluster.Name, BackupLabel: b.Name, Args: []string{"notify", "test", b.Name},
+		Timeout: 4 * TotalDeliveryTimeout,
 	})
 	switch {
 	case err != nil:
 		return nil, err
-	case answer.Status != 0 || json.Unmarshal([]byte(answer.Stdout), &results) != nil:
+	case answer.ExitStatus != 0 || json.Unmarshal([]byte(answer.Stdout), &results) != nil:
 		return nil, diag.Diagnostic{Severity: diag.Error, Node: b.Schedule.On,
 			Summary: fmt.Sprintf("The schedule of backup %q could not run the test", b.Name),
 			Detail: "The installed schedule may be older than the notify block. Its output: " +

@@ -17,19 +17,19 @@ func HeartbeatDelivery(url string) Delivery {
 		}
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 		if err != nil {
-			return sanitizeError(err)
+			return secretFreeDeliveryError(err)
 		}
-		answer, err := doRequest(request)
+		answer, err := doRequestExpectingSuccess(request)
 		if err != nil {
-			return sanitizeError(err)
+			return secretFreeDeliveryError(err)
 		}
-		return checkHeartbeatResponse(answer)
+		return checkHeartbeatWasCounted(answer)
 	}
 }
 
-// checkHeartbeatResponse returns an error if the body of a successful response says that the heartbeat was not counted.
+// checkHeartbeatWasCounted returns an error if the body of a successful response says that the heartbeat was not counted.
 // Healthchecks says so in plain text, and Uptime Kuma in JSON.
-func checkHeartbeatResponse(answer []byte) error {
+func checkHeartbeatWasCounted(answer []byte) error {
 	switch strings.ToLower(strings.TrimSpace(string(answer))) {
 	case "ok (not found)":
 		return errors.New("the service has no check with this URL, so it will never raise an alarm")

@@ -67,12 +67,12 @@ const (
 // failure, and a run that met another made none.
 func (s *Notifier) AfterRun(run execution.Run) {
 	p, result, began, err := run.Plan, run.Result, run.Began, run.Err
-	s.wasHealthyAtPlan = p.Condition.Name == plan.Healthy
+	s.wereAllManagersUpAtPlan = p.Condition.Name == plan.Healthy
 	told, lacks := map[string]bool{}, uncopied(p, result, err)
 	for i := range result.Backups {
 		if b := &result.Backups[i]; b.Kind == state.KindRegular && !told[b.Backup] && !lacks[b.Backup] && b.TakenAt.After(began.Add(-time.Hour)) {
 			told[b.Backup] = true
-			if doubt := cmp.Or(assessment.SuspectError(b), afterFailed(err), planning.CheckBackupPlanned(p, b.Backup, false)); doubt != nil {
+			if doubt := cmp.Or(assessment.ErrorIfBackupSuspect(b), afterFailed(err), planning.CheckBackupPlanned(p, b.Backup, false)); doubt != nil {
 				s.FailureHook(b.Backup, began, doubt, result.LeftOut[b.ID]...)
 				continue
 			}
@@ -97,7 +97,7 @@ func (s *Notifier) AfterPlan(p *plan.Plan, began time.Time, err error) {
 		return
 	}
 	for _, b := range s.Config().Backups {
-		if why := planning.CheckBackupPlanned(p, b.Name, false); why != nil && !locking.IsRetryable(why) && !s.failureHookRan[b.Name] {
+		if why := planning.CheckBackupPlanned(p, b.Name, false); why != nil && !locking.IsRetryable(why) && !s.failureHookRanByBlock[b.Name] {
 			s.FailureHook(b.Name, began, why)
 		}
 	}
@@ -138,7 +138,7 @@ func (s *Notifier) successHook(b *state.Backup, left []apply.LeftOut, began time
 		d := b.Checked.Drill.Public()
 		e.Drill = &d
 	}
-	s.queueEvent(e)
+	s.keepLatestEventOfBlock(e)
 	s.runHook("on_success", block.OnSuccess, e)
 }
 
@@ -147,13 +147,13 @@ func (s *Notifier) FailureHook(backup string, began time.Time, err error, missin
 	if block == nil {
 		return
 	}
-	if s.failureHookRan == nil {
-		s.failureHookRan = map[string]bool{}
+	if s.failureHookRanByBlock == nil {
+		s.failureHookRanByBlock = map[string]bool{}
 	}
-	s.failureHookRan[backup] = true
+	s.failureHookRanByBlock[backup] = true
 	e := s.failureEvent(backup, began, err)
 	e.Missing = missing
-	s.queueEvent(e)
+	s.keepLatestEventOfBlock(e)
 	s.runHook("on_failure", block.OnFailure, e)
 }
 
@@ -232,10 +232,10 @@ func afterFailed(err error) error {
 // interrupts a run knows that himself. Nobody does of a schedule's run, which systemd ends
 // when its time is over, or its host goes down.
 func (s *Notifier) IsUnreported(name string, err error, made assessment.NewBackups) bool {
-	return !s.isOwnInterrupt(err) && !s.failureHookRan[name] && !made.HasMade(name)
+	return !s.isOwnInterrupt(err) && !s.failureHookRanByBlock[name] && !made.HasRegularBackupOfBlock(name)
 }
 
 // isOwnInterrupt reports whether a run by hand ended because it was interrupted.
 func (s *Notifier) isOwnInterrupt(err error) bool {
-	return (errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled)) && s.ScheduledOn == ""
+	return (errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled)) && s.ScheduleNodeName == ""
 }

@@ -47,8 +47,8 @@ func TestHooksOfCopies(t *testing.T) {
 		if ran("success") != c.success || ran("failure") != c.failure {
 			t.Errorf("%s: on_success %v, on_failure %v", name, ran("success"), ran("failure"))
 		}
-		if s.failureHookRan["state"] != c.failure {
-			t.Errorf("%s: it is noted that on_failure was run: %v", name, s.failureHookRan)
+		if s.failureHookRanByBlock["state"] != c.failure {
+			t.Errorf("%s: it is noted that on_failure was run: %v", name, s.failureHookRanByBlock)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func TestHookOfASuspectBackup(t *testing.T) {
 func TestWhatWasMadeHasNotFailed(t *testing.T) {
 	s := assessment.NewBackups{Made: []state.Backup{{Backup: "state", Kind: state.KindRegular}, {Backup: "weekly", Kind: state.KindSafety}}}
 	for name, made := range map[string]bool{"state": true, "weekly": false, "other": false} {
-		if s.HasMade(name) != made {
+		if s.HasRegularBackupOfBlock(name) != made {
 			t.Errorf("%s was made: %v", name, !made)
 		}
 	}

@@ -80,7 +80,7 @@ func TestHookOfABackupWithoutItsData(t *testing.T) {
 	began := s.Now()
 	before := state.Backup{ID: "20260221T031000Z-abcdef", Kind: state.KindRegular, Cluster: "prod", Backup: "state", Verified: "raft", TakenAt: began.AddDate(0, 0, -8),
 		Data: []state.BackupData{{Kind: "directory", Name: "etc"}}}
-	s.result.Seen = &state.State{ObservedAt: began, Repositories: []state.Repository{{Name: "offsite", Backups: []state.Backup{before}}}}
+	s.result.LatestObservation = &state.State{ObservedAt: began, Repositories: []state.Repository{{Name: "offsite", Backups: []state.Backup{before}}}}
 	made := state.Backup{ID: "20260301T031012Z-abcdef", Kind: state.KindRegular, Cluster: "prod", Backup: "state", TakenAt: began,
 		Data: []state.BackupData{{Kind: "volume", Name: "pgdata", Missing: true}}}
 	left := apply.LeftOut{Source: "volume.pgdata", Node: "w1", Reason: "w1 can't be reached"}
@@ -188,8 +188,8 @@ func TestARunWaitsForAnotherOfTheSameMachine(t *testing.T) {
 	s, dir, _ := hooked(t)
 	busy := fmt.Errorf("finishing what was cut: %w", &apply.BusyError{Journal: "/root/.local/state/requeen/prod/0a1b"})
 	var again *locking.RetryableError
-	if !errors.As(locking.AsRetryable(busy), &again) {
-		t.Errorf("it fails: %v", locking.AsRetryable(busy))
+	if !errors.As(locking.MarkRetryableIfOtherRunCaused(busy), &again) {
+		t.Errorf("it fails: %v", locking.MarkRetryableIfOtherRunCaused(busy))
 	}
 	s.AfterRun(backupPlan(), apply.Result{}, s.Now(), busy)
 	if _, err := os.Stat(filepath.Join(dir, "failure")); err == nil {
@@ -201,7 +201,7 @@ func TestARunWaitsForAnotherOfTheSameMachine(t *testing.T) {
 func TestWhoHearsOfAnInterrupt(t *testing.T) {
 	for node, told := range map[string]bool{"": false, "m1": true} {
 		s, _, _ := hooked(t)
-		s.ScheduledOn = node
+		s.ScheduleNodeName = node
 		if s.IsUnreported("state", &apply.InterruptedError{}) != told || s.IsUnreported("state", context.Canceled) != told || !s.IsUnreported("state", errors.New("the disk is full")) {
 			t.Errorf("by the schedule of %q: told is %v", node, !told)
 		}
@@ -211,29 +211,29 @@ func TestWhoHearsOfAnInterrupt(t *testing.T) {
 // scripted is a Notifier whose outcome the test sets.
 type scripted struct {
 	*Notifier
-	result *assessment.Outcome
+	result *assessment.VerdictInput
 }
 
 func newScripted(t *testing.T, cfg *schema.Config) scripted {
-	return scripted{New(workspacetest.With(t, cfg)), &assessment.Outcome{}}
+	return scripted{New(workspacetest.With(t, cfg)), &assessment.VerdictInput{}}
 }
 
-func (s scripted) outcome() assessment.Outcome {
+func (s scripted) outcome() assessment.VerdictInput {
 	s.result.Config, s.result.At = s.Config(), s.Now()
 	return *s.result
 }
 
 // AfterRun also keeps the run's backups for the outcome, as a command does.
 func (s scripted) AfterRun(p *plan.Plan, result apply.Result, began time.Time, err error) {
-	s.result.Made, s.result.LeftOut = result.Backups, result.LeftOut
-	s.Notifier.AfterRun(execution.Run{Plan: p, Result: result, Began: began, Err: err, Known: observation.Knowledge{Latest: s.result.Seen}})
+	s.result.Made, s.result.MissingSourcesByBackupID = result.Backups, result.LeftOut
+	s.Notifier.AfterRun(execution.Run{Plan: p, Result: result, Began: began, Err: err, Known: observation.Knowledge{Latest: s.result.LatestObservation}})
 }
 
 func (s scripted) ReportRun(backup string, began time.Time, err error) {
-	s.Notifier.ReportRun(backup, began, err, s.outcome())
+	s.Notifier.NotifyOfBackupRunEnd(backup, began, err, s.outcome())
 }
 
-func (s scripted) Flush() { s.Notifier.Flush(s.outcome()) }
+func (s scripted) Flush() { s.Notifier.SendQueuedNotifications(s.outcome()) }
 
 func (s scripted) IsUnreported(name string, err error) bool {
 	return s.Notifier.IsUnreported(name, err, s.result.NewBackups)

@@ -18,7 +18,7 @@ var (
 	// servicesWithTitle are the services that display a title. The others get the title as the first line.
 	servicesWithTitle = []string{"bark", "discord", "gotify", "join", "lark", "ntfy", "pushbullet", "pushover",
 		"slack", "smtp", "teams", "telegram"}
-	// plainTextServices are the services that display text unchanged once their markupOptions are removed. Any other
+	// plainTextServices are the services that display text unchanged once their markupOptionByScheme are removed. Any other
 	// service, including the receiver of a webhook, may interpret text as markup.
 	plainTextServices = []string{"gotify", "ntfy", "pushover", "smtp", "telegram", "twilio"}
 )
@@ -38,12 +38,12 @@ func (m Message) splitByLength() []Message {
 	return []Message{m}
 }
 
-// format returns the title and body to send to the service with the given URL scheme. The title is empty if the service
+// titleAndBodyForService returns the title and body to send to the service with the given URL scheme. The title is empty if the service
 // does not support one.
-func (m Message) format(scheme string) (title, body string) {
+func (m Message) titleAndBodyForService(scheme string) (title, body string) {
 	var lines []string
 	for _, line := range append([]string{m.Title}, m.Lines...) {
-		line = withoutMentions(oneLine(line))
+		line = withoutChatMentions(oneLine(line))
 		if !slices.Contains(plainTextServices, scheme) {
 			line = withoutMarkup(line)
 		}
@@ -64,26 +64,28 @@ func oneLine(text string) string {
 	return strings.Join(strings.FieldsFunc(strings.ToValidUTF8(text, "?"), isSeparator), " ")
 }
 
-// mentionPattern matches an @ that would mention a user or group in a chat. It does not match the @ in a name such as
+// chatMentionPattern matches an @ that would mention a user or group in a chat. It does not match the @ in a name such as
 // volume.db@w1.
-var mentionPattern = regexp.MustCompile(`(?i)\B@|@(everyone|here|channel|room|all\b)`)
+var chatMentionPattern = regexp.MustCompile(`(?i)\B@|@(everyone|here|channel|room|all\b)`)
 
-func withoutMentions(text string) string { return mentionPattern.ReplaceAllString(text, "(at)$1") }
+func withoutChatMentions(text string) string {
+	return chatMentionPattern.ReplaceAllString(text, "(at)$1")
+}
 
 var (
-	// markupLookalikes replaces the special characters of HTML, Markdown and their dialects by similar-looking ones,
+	// markupToLookalikeReplacer replaces the special characters of HTML, Markdown and their dialects by similar-looking ones,
 	// because no form of escaping works in all dialects.
-	markupLookalikes = strings.NewReplacer("<", "‹", ">", "›", "[", "(", "]", ")", "*", "∗", "`", "'", "~", "∼", "|",
+	markupToLookalikeReplacer = strings.NewReplacer("<", "‹", ">", "›", "[", "(", "]", ")", "*", "∗", "`", "'", "~", "∼", "|",
 		"¦", "#", "♯", `\`, "∖")
 	// markupUnderscores matches the underscores that may be read as markup. A single underscore within a word, as in
 	// shop_db, is not markup.
 	markupUnderscores = regexp.MustCompile(`__+|\b_|_\b`)
-	// replacedHCLList matches an HCL list of strings whose brackets have been replaced. The brackets can be restored
+	// parenthesizedHCLListPattern matches an HCL list of strings whose brackets have been replaced. The brackets can be restored
 	// safely, because a list before a full stop or the end of the line is not a Markdown link.
-	replacedHCLList = regexp.MustCompile(`=\s\(("[\w./:-]+"(?:,\s"[\w./:-]+")*)\)(\.|$)`)
+	parenthesizedHCLListPattern = regexp.MustCompile(`=\s\(("[\w./:-]+"(?:,\s"[\w./:-]+")*)\)(\.|$)`)
 )
 
 func withoutMarkup(text string) string {
-	text = replacedHCLList.ReplaceAllString(markupLookalikes.Replace(text), "= [$1]$2")
+	text = parenthesizedHCLListPattern.ReplaceAllString(markupToLookalikeReplacer.Replace(text), "= [$1]$2")
 	return markupUnderscores.ReplaceAllStringFunc(text, func(run string) string { return strings.Repeat("ˍ", len(run)) })
 }

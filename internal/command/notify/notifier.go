@@ -18,21 +18,21 @@ import (
 type Notifier struct {
 	*workspace.Workspace
 
-	RecentBackup state.Backup    // the recent backup because of which the run made no new one
-	Warnings     []state.Problem // added to the next message
+	RecentBackupThatSkippedRun state.Backup    // the recent backup because of which the run made no new one
+	WarningsForNextMessage     []state.Problem // added to the next message
 
-	failureHookRan map[string]bool      // the backup blocks whose on_failure hook has run
-	pendingEvents  map[string]hookEvent // the last event of each backup block that has not been sent yet
-	// wasHealthyAtPlan is set if all managers were up when the last executed plan was made. A manager that is down
+	failureHookRanByBlock map[string]bool      // the backup blocks whose on_failure hook has run
+	unsentEventByBlock    map[string]hookEvent // the last event of each backup block that has not been sent yet
+	// wereAllManagersUpAtPlan is set if all managers were up when the last executed plan was made. A manager that is down
 	// afterwards was stopped by that plan, and raises no alarm.
-	wasHealthyAtPlan bool
+	wereAllManagersUpAtPlan bool
 }
 
 // New returns the Notifier of a workspace.
 func New(ws *workspace.Workspace) *Notifier { return &Notifier{Workspace: ws} }
 
 // ResetFailureHooks allows the on_failure hook of each backup block to run again.
-func (s *Notifier) ResetFailureHooks() { s.failureHookRan = nil }
+func (s *Notifier) ResetFailureHooks() { s.failureHookRanByBlock = nil }
 
-// ConfigWarnings returns a warning for each invalid URL in the configuration's notify blocks.
-func ConfigWarnings(cfg *schema.Config) diag.Diagnostics { return ValidateURLs(cfg, diag.Warning) }
+// InvalidURLWarnings returns a warning for each invalid URL in the configuration's notify blocks.
+func InvalidURLWarnings(cfg *schema.Config) diag.Diagnostics { return ValidateURLs(cfg, diag.Warning) }

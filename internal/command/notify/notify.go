@@ -8,8 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/base/parallel"
 )
 
-// DeliveryTimeout is how long all deliveries of one run may take together.
-const DeliveryTimeout = 15 * time.Second
+// TotalDeliveryTimeout is how long all deliveries of one run may take together.
+const TotalDeliveryTimeout = 15 * time.Second
 
 // Delivery sends one message or heartbeat to one service.
 type Delivery func(context.Context) error
@@ -22,17 +22,17 @@ func MessageDelivery(url string, m Message) Delivery {
 		}
 		send, err := newSender(url)
 		for _, part := range m.splitByLength() {
-			if title, body := part.format(Scheme(url)); err == nil {
+			if title, body := part.titleAndBodyForService(SupportedServiceScheme(url)); err == nil {
 				err = send(ctx, title, body)
 			}
 		}
-		return sanitizeError(err)
+		return secretFreeDeliveryError(err)
 	}
 }
 
-// Deliver runs all deliveries in parallel, and returns their errors in the same order. It does not wait for deliveries
+// DeliverInParallel runs all deliveries in parallel, and returns their errors in the same order. It does not wait for deliveries
 // that are still running when the context is done.
-func Deliver(ctx context.Context, deliveries []Delivery) []error {
+func DeliverInParallel(ctx context.Context, deliveries []Delivery) []error {
 	return parallel.Map(deliveries, parallel.Unlimited, func(deliver Delivery) error {
 		done := make(chan error, 1)
 		go func() { done <- callWithRecover(func() error { return deliver(ctx) }) }()

@@ -173,7 +173,7 @@ func TestFailuresCostOneDeadlineAndQuoteNoURL(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
-	errs := Deliver(ctx, all)
+	errs := DeliverInParallel(ctx, all)
 	if got := r.Take(); errs[0] != nil || len(got) != 1 || got[0].Target != "GET /beat" {
 		t.Errorf("the heartbeat beside them: %v, %v", errs[0], got)
 	}

@@ -10,7 +10,7 @@ func TestALongMessageIsSplitAndLosesNoLine(t *testing.T) {
 	m := Message{Title: "shop is at risk", Lines: slices.Repeat([]string{strings.Repeat("x", 300)}, 40)}
 	var lines []string
 	for _, part := range m.splitByLength() {
-		if _, body := part.format("generic"); len(body) > 4096 {
+		if _, body := part.titleAndBodyForService("generic"); len(body) > 4096 {
 			t.Errorf("a part has %d bytes", len(body))
 		}
 		lines = append(lines, part.Lines...)

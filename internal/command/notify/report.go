@@ -18,19 +18,19 @@ import (
 
 // buildRunResult returns the problems and warnings of a backup block at the end of a run, from the block's last event
 // and the run's outcome.
-func (s *Notifier) buildRunResult(e hookEvent, outcome assessment.Outcome) (r verdict.RunResult) {
+func (s *Notifier) buildRunResult(e hookEvent, outcome assessment.VerdictInput) (r verdict.BackupRunResult) {
 	if e.drilled != "" {
 		outcome.Made = e.others
 	}
 	v := outcome.Verdict()
-	r = verdict.RunResult{Cluster: e.Cluster, Block: e.Backup, Report: v.Report, ScheduledOn: s.ScheduledOn, Now: s.Now()}
+	r = verdict.BackupRunResult{Cluster: e.Cluster, Block: e.Backup, Report: v.Report, ScheduledOn: s.ScheduleNodeName, Now: s.Now()}
 	newest := lists.FindPointer(outcome.Made, func(b *state.Backup) bool {
 		return b.Backup == e.Backup && b.Kind == state.KindRegular && len(b.Suspect) == 0
 	})
 	switch {
 	case e.drilled != "":
 		r.MadeNoBackup = true
-		r.Flaws = []verdict.Flaw{verdict.NewGeneralFlaw("drill", e.Backup, "the drill on "+e.where+" failed: "+failureCause(e),
+		r.Flaws = []verdict.Flaw{verdict.NewFlawWithoutApplications("drill", e.Backup, "the drill on "+e.where+" failed: "+failureCause(e),
 			remedyForNotification(e.Remedy))}
 		return r
 	case e.Event == eventFailed && newest == nil:
@@ -41,30 +41,30 @@ func (s *Notifier) buildRunResult(e hookEvent, outcome assessment.Outcome) (r ve
 		}
 		r.MadeNoBackup = true
 		r.Flaws = append([]verdict.Flaw{failure}, damageFlaws(outcome.Damage, e.Backup, false)...)
-		vanished := lists.Filter(v.Alarms(e.Backup), func(f verdict.Flaw) bool { return f.Kind == verdict.Vanished })
+		vanished := lists.Filter(v.AlarmingFlaws(e.Backup), func(f verdict.Flaw) bool { return f.Kind == verdict.Vanished })
 		r.Flaws = append(r.Flaws, vanished...)
 		return r
 	}
-	r.Flaws = v.Alarms(e.Backup)
+	r.Flaws = v.AlarmingFlaws(e.Backup)
 	r.MadeNoBackup = s.Config().Backup(e.Backup).Applications != nil && !v.Cluster.Quorum.IsSwarmUsable()
-	r.Warnings = slices.Concat(s.Warnings, v.Changes(e.Backup), v.Cluster.Sources.StartFirstWarnings())
+	r.OneTimeWarnings = slices.Concat(s.WarningsForNextMessage, v.DataLossWarnings(e.Backup), v.Cluster.Sources.StartFirstWarnings())
 	if e.Event == eventFailed && !alarmsExplainFailure(r, e.Code) {
-		r.Flaws = append(r.Flaws, verdict.NewGeneralFlaw("run "+e.Code, e.Backup,
+		r.Flaws = append(r.Flaws, verdict.NewFlawWithoutApplications("run "+e.Code, e.Backup,
 			"the backup was made, but its run failed: "+failureCause(e), remedyForNotification(e.Remedy)))
 	}
 	r.Flaws = append(r.Flaws, damageFlaws(outcome.Damage, e.Backup, e.Event == eventSucceeded && r.ShouldSendHeartbeat())...)
 	if newest == nil {
-		newest, r.IsSkipped = &s.RecentBackup, true
+		newest, r.IsSkippedForFreshBackup = &s.RecentBackupThatSkippedRun, true
 	}
 	r.Flaws = append(r.Flaws, s.incompleteDrillFlaws(newest)...)
-	if outcome.Seen != nil && outcome.Seen.Swarm != nil && !s.wasHealthyAtPlan {
-		r.Flaws = append(r.Flaws, quorumMarginFlaws(e.Backup, outcome.Seen.Swarm.Nodes)...)
+	if outcome.LatestObservation != nil && outcome.LatestObservation.Swarm != nil && !s.wereAllManagersUpAtPlan {
+		r.Flaws = append(r.Flaws, flawsIfQuorumAtRisk(e.Backup, outcome.LatestObservation.Swarm.Nodes)...)
 	}
 	return r
 }
 
 // alarmsExplainFailure reports whether the alarms in a run's result already describe the failure with the given RQ code.
-func alarmsExplainFailure(r verdict.RunResult, code string) bool {
+func alarmsExplainFailure(r verdict.BackupRunResult, code string) bool {
 	switch code {
 	case diag.SourcesFailed:
 		return !r.ShouldSendHeartbeat()
@@ -84,7 +84,7 @@ func (s *Notifier) incompleteDrillFlaws(b *state.Backup) []verdict.Flaw {
 	}
 	d := b.Checked.Drill.Public()
 	if d.Untried != "" {
-		return []verdict.Flaw{verdict.NewGeneralFlaw("drill", b.Backup,
+		return []verdict.Flaw{verdict.NewFlawWithoutApplications("drill", b.Backup,
 			"the drill on "+d.Node+" could not run: "+words.Clause(d.Untried), "requeen status")}
 	}
 	d.Data = lists.Map(d.Data, func(data state.DrillData) state.DrillData {
@@ -92,15 +92,15 @@ func (s *Notifier) incompleteDrillFlaws(b *state.Backup) []verdict.Flaw {
 		return data
 	})
 	if ds := diag.From(drill.Failure(s.Config(), *b, d)); len(ds) > 0 {
-		return []verdict.Flaw{verdict.NewGeneralFlaw("drill", b.Backup, "in the drill on "+d.Node+", "+ds[0].Summary,
+		return []verdict.Flaw{verdict.NewFlawWithoutApplications("drill", b.Backup, "in the drill on "+d.Node+", "+ds[0].Summary,
 			"requeen status")}
 	}
 	return nil
 }
 
-// quorumMarginFlaws returns a flaw that names the unreachable managers if the swarm would lose its quorum with one more
+// flawsIfQuorumAtRisk returns a flaw that names the unreachable managers if the swarm would lose its quorum with one more
 // failure. It returns nil if all managers are up, however few there are.
-func quorumMarginFlaws(block string, nodes []state.SwarmNode) []verdict.Flaw {
+func flawsIfQuorumAtRisk(block string, nodes []state.SwarmNode) []verdict.Flaw {
 	var down []string
 	voters := 0
 	for i := range nodes {
@@ -116,7 +116,7 @@ func quorumMarginFlaws(block string, nodes []state.SwarmNode) []verdict.Flaw {
 	}
 	text := fmt.Sprintf("%s %s down. If one more fails, the swarm loses its quorum",
 		words.Plural(len(down), "manager ", "managers ")+words.List(down), words.Plural(len(down), "is", "are"))
-	return []verdict.Flaw{verdict.NewGeneralFlaw("managers", block, text, "requeen status")}
+	return []verdict.Flaw{verdict.NewFlawWithoutApplications("managers", block, text, "requeen status")}
 }
 
 // failureCause returns why a run has failed, without a full stop.
@@ -148,16 +148,16 @@ func remedyForNotification(remedy string) string {
 
 // damageFlaws converts the damage that a run has found in the repositories to flaws for its notification. Similar
 // findings share one flaw.
-func damageFlaws(damage []repository.DamageFinding, block string, isNewBackupWhole bool) (list []verdict.Flaw) {
+func damageFlaws(damage []repository.ResticDamageFinding, block string, isNewBackupWhole bool) (list []verdict.Flaw) {
 	remedy := diag.Remedy(diag.SourcesDamaged)
 	if isNewBackupWhole {
 		remedy = "The new backup is intact. " + remedy
 	}
 	for _, alike := range words.GroupBy(damage, assessment.DamageSummary) {
 		f := alike[len(alike)-1]
-		name := string(verdict.NewDamage) + " " + f.Repository + " " + f.Node
+		name := string(verdict.NewDamage) + " " + f.ResticName + " " + f.Node
 		list = append(list,
-			verdict.NewGeneralFlaw(name, block, assessment.DamageSummary(f)+". "+assessment.DamageDetail(f), remedy))
+			verdict.NewFlawWithoutApplications(name, block, assessment.DamageSummary(f)+". "+assessment.DamageDetail(f), remedy))
 	}
 	return list
 }

@@ -36,9 +36,9 @@ var knownDeliveryErrors = []struct {
 // statusCodePattern matches an HTTP or SMTP error status in the text of an error.
 var statusCodePattern = regexp.MustCompile(`(?:^|[ ("])([45]\d\d)(?:$|[ )"])`)
 
-// sanitizeError replaces the error of a delivery by a fixed description of its cause. The original text can't be
+// secretFreeDeliveryError replaces the error of a delivery by a fixed description of its cause. The original text can't be
 // redacted reliably, because it may quote the URL, addresses derived from the URL, and the server's response.
-func sanitizeError(err error) error {
+func secretFreeDeliveryError(err error) error {
 	if err == nil {
 		return nil
 	}

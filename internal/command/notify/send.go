@@ -23,67 +23,67 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// deliveryTimeout limits the total time for the messages and heartbeats of one command.
-var deliveryTimeout = DeliveryTimeout
+// totalDeliveryTimeout limits the total time for the messages and heartbeats of one command.
+var totalDeliveryTimeout = TotalDeliveryTimeout
 
-// queueEvent keeps e as the latest event of its backup block, so that the command sends only one message per block when
+// keepLatestEventOfBlock keeps e as the latest event of its backup block, so that the command sends only one message per block when
 // it ends.
-func (s *Notifier) queueEvent(e hookEvent) {
-	if s.pendingEvents == nil {
-		s.pendingEvents = map[string]hookEvent{}
+func (s *Notifier) keepLatestEventOfBlock(e hookEvent) {
+	if s.unsentEventByBlock == nil {
+		s.unsentEventByBlock = map[string]hookEvent{}
 	}
-	s.pendingEvents[e.Backup] = e
+	s.unsentEventByBlock[e.Backup] = e
 }
 
-// ReportRun sends the notifications for the end of a backup run. err decides whether the run counts as failed,
+// NotifyOfBackupRunEnd sends the notifications for the end of a backup run. err decides whether the run counts as failed,
 // regardless of the events of its individual plans.
-func (s *Notifier) ReportRun(backup string, began time.Time, err error, outcome assessment.Outcome) {
+func (s *Notifier) NotifyOfBackupRunEnd(backup string, began time.Time, err error, outcome assessment.VerdictInput) {
 	if s.Config() == nil || s.Config().Backup(backup) == nil {
 		return
 	}
-	last := s.pendingEvents[backup]
+	last := s.unsentEventByBlock[backup]
 	switch {
 	case err == nil && last.Event != eventSucceeded: // the run made no backup, because a recent one exists
-		s.queueEvent(s.hookEvent(eventSucceeded, backup, began))
+		s.keepLatestEventOfBlock(s.hookEvent(eventSucceeded, backup, began))
 	case err != nil && last.Event != eventFailed && !s.isOwnInterrupt(err):
-		s.queueEvent(s.failureEvent(backup, began, err))
+		s.keepLatestEventOfBlock(s.failureEvent(backup, began, err))
 	}
-	s.Flush(outcome)
+	s.SendQueuedNotifications(outcome)
 }
 
-// Flush sends the messages and heartbeats for the queued events, together with the findings in outcome. A failed
+// SendQueuedNotifications sends the messages and heartbeats for the queued events, together with the findings in outcome. A failed
 // delivery is only a warning.
-func (s *Notifier) Flush(outcome assessment.Outcome) {
+func (s *Notifier) SendQueuedNotifications(outcome assessment.VerdictInput) {
 	var list []runNotification
-	for name, e := range s.pendingEvents {
+	for name, e := range s.unsentEventByBlock {
 		if n := s.Config().Backup(name).Notify; n != nil {
 			list = append(list, runNotification{n, s.buildRunResult(e, outcome), e.Event == eventSucceeded})
 		}
 	}
-	s.pendingEvents = nil
-	s.sendNotifications(list)
+	s.unsentEventByBlock = nil
+	s.sendDueMessagesAndHeartbeats(list)
 }
 
 // runNotification is the result of one backup block's run, with the notify block that receives it.
 type runNotification struct {
 	recipients   *schema.Notify
-	result       verdict.RunResult
+	result       verdict.BackupRunResult
 	hasSucceeded bool
 }
 
-// sendNotifications sends a message for each result that differs from the earlier runs, or for every result if the
+// sendDueMessagesAndHeartbeats sends a message for each result that differs from the earlier runs, or for every result if the
 // notify block asks for that. It also sends the heartbeats, and updates the history for the next run.
-func (s *Notifier) sendNotifications(list []runNotification) {
+func (s *Notifier) sendDueMessagesAndHeartbeats(list []runNotification) {
 	var all []delivery
 	changes := lists.Map(list, func(n runNotification) verdict.Notification {
 		return n.result.CompareWithHistory(s.readHistory(n.result))
 	})
 	for i, n := range list {
 		if changes[i].IsDue || n.recipients.OnSuccess() {
-			title, lines := changes[i].Message()
+			title, lines := changes[i].TitleAndBody()
 			all = append(all, messageDeliveries(n.result.Block, n.recipients, Message{Title: title, Lines: lines})...)
 		} else {
-			all = append(all, deliveriesWithoutValue(n.result.Block, n.recipients)...)
+			all = append(all, deliveriesWithUnsetURL(n.result.Block, n.recipients)...)
 		}
 		if n.hasSucceeded && n.result.ShouldSendHeartbeat() && n.recipients.Heartbeat.Set() {
 			all = append(all, blockHeartbeat(n.result.Block, n.recipients))
@@ -97,36 +97,36 @@ func (s *Notifier) sendNotifications(list []runNotification) {
 	}
 	for _, n := range changes {
 		if n.IsDue && allMessagesFailed(all, n.Block) {
-			n.NextHistory = n.HistoryIfUndelivered(s.readHistory(n.RunResult))
+			n.NextHistory = n.HistoryIfUndelivered(s.readHistory(n.BackupRunResult))
 		}
-		s.writeHistory(n.RunResult, n.NextHistory)
+		s.writeHistory(n.BackupRunResult, n.NextHistory)
 	}
 }
 
 // delivery is a message to one URL, or a heartbeat.
 type delivery struct {
 	backupBlock string
-	name        string // a display name without secrets, such as "URL 1 (ntfy)"
+	displayName string // a display name without secrets, such as "URL 1 (ntfy)"
 	send        Delivery
 	err         error
 }
 
-const heartbeatName = "the heartbeat"
+const heartbeatDisplayName = "the heartbeat"
 
-var errNoValue = errors.New("it has no value on this machine")
+var errURLNotSet = errors.New("it has no value on this machine")
 
 // urlDisplayName returns a name for the URL at index i of a notify block that reveals only its service.
 func urlDisplayName(i int, url schema.Secret) string {
-	if scheme := Scheme(url.Reveal()); scheme != "" {
+	if scheme := SupportedServiceScheme(url.Reveal()); scheme != "" {
 		return fmt.Sprintf("URL %d (%s)", i+1, scheme)
 	}
 	return fmt.Sprintf("URL %d", i+1)
 }
 
-// requireURLValue returns send, or a Delivery that always fails if the URL has no value on this machine.
-func requireURLValue(url schema.Secret, send Delivery) Delivery {
+// failIfURLNotSet returns send, or a Delivery that always fails if the URL has no value on this machine.
+func failIfURLNotSet(url schema.Secret, send Delivery) Delivery {
 	if !url.Known() {
-		return func(context.Context) error { return errNoValue }
+		return func(context.Context) error { return errURLNotSet }
 	}
 	return send
 }
@@ -134,15 +134,15 @@ func requireURLValue(url schema.Secret, send Delivery) Delivery {
 // messageDeliveries returns a delivery of m for each URL of a notify block.
 func messageDeliveries(backup string, n *schema.Notify, m Message) (list []delivery) {
 	for i, url := range n.URLs {
-		list = append(list, delivery{backupBlock: backup, name: urlDisplayName(i, url),
-			send: requireURLValue(url, MessageDelivery(url.Reveal(), m))})
+		list = append(list, delivery{backupBlock: backup, displayName: urlDisplayName(i, url),
+			send: failIfURLNotSet(url, MessageDelivery(url.Reveal(), m))})
 	}
 	return list
 }
 
-// deliveriesWithoutValue returns the deliveries whose URL has no value on this machine. They always fail, which lets a
+// deliveriesWithUnsetURL returns the deliveries whose URL has no value on this machine. They always fail, which lets a
 // run warn about them before a real message is due.
-func deliveriesWithoutValue(backup string, n *schema.Notify) (list []delivery) {
+func deliveriesWithUnsetURL(backup string, n *schema.Notify) (list []delivery) {
 	for i, d := range messageDeliveries(backup, n, Message{}) {
 		if !n.URLs[i].Known() {
 			list = append(list, d)
@@ -153,19 +153,19 @@ func deliveriesWithoutValue(backup string, n *schema.Notify) (list []delivery) {
 
 // blockHeartbeat returns the delivery of a notify block's heartbeat.
 func blockHeartbeat(backup string, n *schema.Notify) delivery {
-	return delivery{backupBlock: backup, name: heartbeatName,
-		send: requireURLValue(n.Heartbeat, HeartbeatDelivery(n.Heartbeat.Reveal()))}
+	return delivery{backupBlock: backup, displayName: heartbeatDisplayName,
+		send: failIfURLNotSet(n.Heartbeat, HeartbeatDelivery(n.Heartbeat.Reveal()))}
 }
 
 // runDeliveries runs all deliveries, and stores each one's error in it. Interrupting the command does not cancel them.
 func runDeliveries(all []delivery) {
-	ctx, cancel := context.WithTimeout(context.Background(), deliveryTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), totalDeliveryTimeout)
 	defer cancel()
 	var sends []Delivery
 	for _, d := range all {
 		sends = append(sends, d.send)
 	}
-	for i, err := range Deliver(ctx, sends) {
+	for i, err := range DeliverInParallel(ctx, sends) {
 		all[i].err = err
 	}
 }
@@ -174,23 +174,23 @@ func runDeliveries(all []delivery) {
 // ignores heartbeats.
 func allMessagesFailed(all []delivery, backup string) bool {
 	own := slices.DeleteFunc(slices.Clone(all), func(d delivery) bool {
-		return d.backupBlock != backup || d.name == heartbeatName
+		return d.backupBlock != backup || d.displayName == heartbeatDisplayName
 	})
 	return len(own) > 0 && !slices.ContainsFunc(own, func(d delivery) bool { return d.err == nil })
 }
 
 func (d delivery) diagnostic(severity diag.Severity) diag.Diagnostic {
 	out := diag.Diagnostic{Severity: severity, Summary: fmt.Sprintf("Delivery to %s of backup %q failed",
-		d.name, d.backupBlock),
+		d.displayName, d.backupBlock),
 		Detail: words.Sentence(d.err.Error()),
 		Remedy: "check the URL and the service, then: requeen notify test " + d.backupBlock}
 	var urlErr *URLError
 	switch {
 	case errors.As(d.err, &urlErr):
-		out.Summary = words.Capital(fmt.Sprintf("%s of backup %q is invalid", d.name, d.backupBlock))
+		out.Summary = words.Capital(fmt.Sprintf("%s of backup %q is invalid", d.displayName, d.backupBlock))
 		out.Remedy = urlErr.Remedy
-	case errors.Is(d.err, errNoValue):
-		out.Summary = words.Capital(fmt.Sprintf("%s of backup %q has no value", d.name, d.backupBlock))
+	case errors.Is(d.err, errURLNotSet):
+		out.Summary = words.Capital(fmt.Sprintf("%s of backup %q has no value", d.displayName, d.backupBlock))
 		out.Detail =
 			"This machine can't send anything to that URL."
 		out.Remedy = "set the variable that the notify block names. For a schedule, set it and run: requeen apply"
@@ -206,7 +206,7 @@ func ValidateURLs(cfg *schema.Config, severity diag.Severity) (ds diag.Diagnosti
 			return
 		}
 		if err := f(url.Reveal()); err != nil {
-			ds = append(ds, delivery{backupBlock: backup, name: name, err: err}.diagnostic(severity))
+			ds = append(ds, delivery{backupBlock: backup, displayName: name, err: err}.diagnostic(severity))
 		}
 	}
 	for _, b := range cfg.Backups {
@@ -216,20 +216,20 @@ func ValidateURLs(cfg *schema.Config, severity diag.Severity) (ds diag.Diagnosti
 		for i, url := range b.Notify.URLs {
 			check(b.Name, urlDisplayName(i, url), url, ValidateURL)
 		}
-		check(b.Name, heartbeatName, b.Notify.Heartbeat, ValidateHeartbeatURL)
+		check(b.Name, heartbeatDisplayName, b.Notify.Heartbeat, ValidateHeartbeatURL)
 	}
 	return ds
 }
 
-// storedHistory is the content of the file that records what earlier runs of a backup block have reported.
-type storedHistory struct {
+// storedNotificationHistory is the content of the file that records what earlier runs of a backup block have reported.
+type storedNotificationHistory struct {
 	verdict.History
 	SwarmID string `json:"swarm_id,omitempty"`
 }
 
-// historyFile returns the path of a backup block's notification history, next to the journals. A second swarm with the
+// notificationHistoryPath returns the path of a backup block's notification history, next to the journals. A second swarm with the
 // same cluster name gets a separate file.
-func (s *Notifier) historyFile(result verdict.RunResult) string {
+func (s *Notifier) notificationHistoryPath(result verdict.BackupRunResult) string {
 	stem := filepath.Join(s.JournalRoot(), "notified:"+result.Cluster+":"+result.Block) // labels can't contain a colon
 	if owner := loadHistory(stem + ".json").SwarmID; owner != "" && s.configuredSwarmIDOr(owner) != owner {
 		stem += ":" + s.Config().Cluster.ID
@@ -246,20 +246,20 @@ func (s *Notifier) configuredSwarmIDOr(fallback string) string {
 }
 
 // readHistory returns the notification history of a backup block. The history is empty if its file can't be read.
-func (s *Notifier) readHistory(result verdict.RunResult) verdict.History {
-	return loadHistory(s.historyFile(result)).History
+func (s *Notifier) readHistory(result verdict.BackupRunResult) verdict.History {
+	return loadHistory(s.notificationHistoryPath(result)).History
 }
 
-func loadHistory(file string) (h storedHistory) {
+func loadHistory(file string) (h storedNotificationHistory) {
 	if text, err := os.ReadFile(file); err == nil {
 		_ = json.Unmarshal(text, &h)
 	}
 	return h
 }
 
-func (s *Notifier) writeHistory(result verdict.RunResult, h verdict.History) {
-	file := s.historyFile(result)
-	text, err := json.Marshal(storedHistory{h, s.configuredSwarmIDOr(loadHistory(file).SwarmID)})
+func (s *Notifier) writeHistory(result verdict.BackupRunResult, h verdict.History) {
+	file := s.notificationHistoryPath(result)
+	text, err := json.Marshal(storedNotificationHistory{h, s.configuredSwarmIDOr(loadHistory(file).SwarmID)})
 	if err = errors.Join(err, os.MkdirAll(s.JournalRoot(), 0o700)); err == nil {
 		err = atomicfile.Write(file, append(text, '\n'))
 	}
@@ -273,8 +273,8 @@ func (s *Notifier) writeHistory(result verdict.RunResult, h verdict.History) {
 	}
 }
 
-// ReportDrill sends a notification if a manual drill has failed, which makes the backup suspect.
-func (s *Notifier) ReportDrill(ctx context.Context, repo *repository.Repository, b state.Backup, d state.Drill) {
+// NotifyIfManualDrillFailed sends a notification if a manual drill has failed, which makes the backup suspect.
+func (s *Notifier) NotifyIfManualDrillFailed(ctx context.Context, repo *repository.Repository, b state.Backup, d state.Drill) {
 	if block := s.Config().Backup(b.Backup); d.Problem == "" || block == nil || block.Notify == nil {
 		return
 	}
@@ -282,6 +282,6 @@ func (s *Notifier) ReportDrill(ctx context.Context, repo *repository.Repository,
 	e.where, e.drilled = d.Node, b.ID
 	others, _ := repo.List(ctx) // if this fails, the message can't name the last good backup
 	e.others = slices.DeleteFunc(others, func(o state.Backup) bool { return o.ID == b.ID })
-	s.queueEvent(e)
-	s.Flush(assessment.Outcome{Config: s.Config(), At: s.Now()})
+	s.keepLatestEventOfBlock(e)
+	s.SendQueuedNotifications(assessment.VerdictInput{Config: s.Config(), At: s.Now()})
 }

@@ -63,7 +63,7 @@ func TestNotifyFailureAndItsEnd(t *testing.T) {
 	n.expect("", true)
 	n.run(diag.Diagnostic{Severity: diag.Error, Node: "w1", Summary: "The disk is full", Remedy: "make room, then: requeen apply"})
 	n.expect("shop is not backed up: on w1: The disk is full\nLast good backup: 20 s ago.\nMake room, then:\nrequeen apply\nCluster prod, backup state.", false)
-	n.result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", Looked: state.Present, Backups: []state.Backup{n.backup()}}}}
+	n.result.LatestObservation = &state.State{Repositories: []state.Repository{{Name: "offsite", Looked: state.Present, Backups: []state.Backup{n.backup()}}}}
 	n.ReportRun("state", n.Now(), nil) // it finds a fresh one
 	n.expect("shop is protected again\nSolved: on w1: The disk is full.", true)
 	n.run(nil, n.backup())
@@ -88,7 +88,7 @@ func TestNotifyInterrupt(t *testing.T) {
 	n := newNotified(t)
 	n.run(apply.ErrInterrupted)
 	n.expect("", false)
-	n.ScheduledOn = "m1"
+	n.ScheduleNodeName = "m1"
 	n.run(apply.ErrInterrupted)
 	n.expect("The swarm is not backed up: ", false)
 }
@@ -116,18 +116,18 @@ func TestNotifyMargin(t *testing.T) {
 		want           string
 	}{{1, 0, ""}, {2, 0, ""}, {3, 0, ""}, {5, 1, ""}, {3, 1, "Manager a is down"}, {4, 1, "Manager a is down"}, {5, 2, "Managers a and b are down"}} {
 		n := newNotified(t)
-		n.result.Seen = &state.State{Swarm: &state.Swarm{Nodes: []state.SwarmNode{{Hostname: "worker", Status: "down"}}}}
+		n.result.LatestObservation = &state.State{Swarm: &state.Swarm{Nodes: []state.SwarmNode{{Hostname: "worker", Status: "down"}}}}
 		for i := range c.managers {
 			node := state.SwarmNode{Hostname: string(rune('a' + i)), Reachability: "reachable"}
 			if i < c.down {
 				node.Reachability = "unreachable"
 			}
-			n.result.Seen.Swarm.Nodes = append(n.result.Seen.Swarm.Nodes, node)
+			n.result.LatestObservation.Swarm.Nodes = append(n.result.LatestObservation.Swarm.Nodes, node)
 		}
 		n.run(nil, n.backup())
 		n.expect(c.want, true)
 
-		n.Journal = t.TempDir()
+		n.JournalDir = t.TempDir()
 		healthy := backupPlan() // so the run itself has stopped that manager
 		healthy.Condition.Name = plan.Healthy
 		n.AfterRun(healthy, apply.Result{Backups: []state.Backup{n.backup()}}, n.Now(), nil)
@@ -160,9 +160,9 @@ func TestNotifyDrillByHand(t *testing.T) {
 	nas, _ := fixture.Holding(t, "nas", b.ID)
 	n.run(nil, b)
 	n.expect("", true)
-	n.ReportDrill(t.Context(), nas.Repo, b, state.Drill{At: n.Now(), Node: "w1"})
+	n.NotifyIfManualDrillFailed(t.Context(), nas.Repo, b, state.Drill{At: n.Now(), Node: "w1"})
 	n.expect("", false)
-	n.ReportDrill(t.Context(), nas.Repo, b, state.Drill{At: n.Now(), Node: "w1", Problem: "a secret is missing"})
+	n.NotifyIfManualDrillFailed(t.Context(), nas.Repo, b, state.Drill{At: n.Now(), Node: "w1", Problem: "a secret is missing"})
 	n.expect("The drill on w1 failed: Backup "+b.ID+" failed the test restore\na secret is missing.", false)
 }
 
@@ -170,7 +170,7 @@ func TestNamesakesShareNoHistory(t *testing.T) {
 	s := newScripted(t, &schema.Config{Cluster: schema.Cluster{Name: "swarm"}})
 	for _, id := range []string{"", "first", "second", "", "first", "second"} {
 		s.Config().Cluster.ID = id
-		s.writeHistory(verdict.RunResult{Cluster: "swarm", Block: "state"}, verdict.History{})
+		s.writeHistory(verdict.BackupRunResult{Cluster: "swarm", Block: "state"}, verdict.History{})
 	}
 	for file, want := range map[string]string{"notified:swarm:state.json": "first", "notified:swarm:state:second.json": "second"} {
 		if text, err := os.ReadFile(filepath.Join(s.JournalRoot(), file)); !strings.Contains(string(text), want) {

@@ -73,8 +73,8 @@ var senderFactories = map[string]func(*url.URL) (sender, error){
 	"zulip":      shoutrrrSender[zulip.Service],
 }
 
-// markupOptions maps a URL scheme to the option that makes its service interpret a message as HTML, Markdown or JSON.
-var markupOptions = map[string]string{"telegram": "parsemode", "ntfy": "markdown", "discord": "json"}
+// markupOptionByScheme maps a URL scheme to the option that makes its service interpret a message as HTML, Markdown or JSON.
+var markupOptionByScheme = map[string]string{"telegram": "parsemode", "ntfy": "markdown", "discord": "json"}
 
 // shoutrrrSender returns the sender for a URL of the shoutrrr service S.
 func shoutrrrSender[S any, P interface {
@@ -86,8 +86,8 @@ func shoutrrrSender[S any, P interface {
 
 // initializeService initializes a shoutrrr service from a URL, without the URL's markup option, and returns its sender.
 func initializeService(service types.Service, u *url.URL) (sender, error) {
-	if option := markupOptions[u.Scheme]; option != "" {
-		u.RawQuery = withoutOption(u.RawQuery, option)
+	if option := markupOptionByScheme[u.Scheme]; option != "" {
+		u.RawQuery = queryWithoutOption(u.RawQuery, option)
 	}
 	if err := service.Initialize(u, nil); err != nil {
 		return nil, err
@@ -101,9 +101,9 @@ func initializeService(service types.Service, u *url.URL) (sender, error) {
 	}, nil
 }
 
-// withoutOption removes an option from a URL's raw query. It leaves the other options exactly as written, because
+// queryWithoutOption removes an option from a URL's raw query. It leaves the other options exactly as written, because
 // services decode them differently.
-func withoutOption(query, option string) string {
+func queryWithoutOption(query, option string) string {
 	return strings.Join(slices.DeleteFunc(strings.Split(query, "&"), func(pair string) bool {
 		name, _, _ := strings.Cut(pair, "=")
 		name, _ = url.QueryUnescape(name)

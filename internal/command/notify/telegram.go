@@ -27,7 +27,7 @@ func newTelegramSender(u *url.URL) (sender, error) {
 type errorRecordingClient struct{ failure error }
 
 func (c *errorRecordingClient) Do(request *http.Request) (*http.Response, error) {
-	answer, err := httpClient.Do(request)
+	answer, err := safeRedirectHTTPClient.Do(request)
 	c.failure = cmp.Or(c.failure, err)
 	if c.failure == nil && answer.StatusCode != http.StatusOK {
 		c.failure = fmt.Errorf("status %d", answer.StatusCode)

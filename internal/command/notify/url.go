@@ -14,8 +14,8 @@ type URLError struct{ Problem, Remedy string }
 
 func (e *URLError) Error() string { return e.Problem }
 
-// exampleURLs shows the URL format of common services, by scheme.
-var exampleURLs = map[string]string{
+// exampleURLByScheme shows the URL format of common services, by scheme.
+var exampleURLByScheme = map[string]string{
 	"discord":  "discord://TOKEN@WEBHOOK_ID",
 	"generic":  "generic+https://HOST/PATH",
 	"gotify":   "gotify://HOST/TOKEN",
@@ -25,8 +25,8 @@ var exampleURLs = map[string]string{
 	"telegram": "telegram://TOKEN@telegram?chats=CHAT_ID",
 }
 
-// Scheme returns the scheme of the service that a URL names, or "" if that service is not supported.
-func Scheme(raw string) string {
+// SupportedServiceScheme returns the scheme of the service that a URL names, or "" if that service is not supported.
+func SupportedServiceScheme(raw string) string {
 	scheme, _, found := strings.Cut(strings.ToLower(raw), "://")
 	if scheme == "generic+https" || scheme == "generic+http" {
 		scheme = "generic"
@@ -40,7 +40,7 @@ func Scheme(raw string) string {
 // ValidateURL returns a *URLError if raw is not a valid URL of a notification service. It contacts nothing.
 func ValidateURL(raw string) error {
 	u, err := parseURL(raw)
-	scheme := Scheme(raw)
+	scheme := SupportedServiceScheme(raw)
 	switch {
 	case err != nil:
 		return err
@@ -58,7 +58,7 @@ func ValidateURL(raw string) error {
 		return nil
 	}
 	remedy := "Compare it with shoutrrr's documentation of " + scheme + "."
-	if form := exampleURLs[scheme]; form != "" {
+	if form := exampleURLByScheme[scheme]; form != "" {
 		remedy = "Write it as " + form
 	}
 	return &URLError{fmt.Sprintf("a part of the URL is missing, or is not valid for %s", scheme), remedy}
@@ -94,5 +94,5 @@ func newSender(raw string) (sender, error) {
 	if err != nil {
 		return nil, err
 	}
-	return senderFactories[Scheme(raw)](u)
+	return senderFactories[SupportedServiceScheme(raw)](u)
 }

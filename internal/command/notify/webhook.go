@@ -44,7 +44,7 @@ func newWebhookSender(u *url.URL) (sender, error) {
 		for name, value := range optionsWithPrefix(u, generic.HeaderPrefixChar) {
 			request.Header.Set(camelCaseBoundary.ReplaceAllString(name, "$1-$2"), value)
 		}
-		_, err = doRequest(request)
+		_, err = doRequestExpectingSuccess(request)
 		return err
 	}, nil
 }
@@ -66,9 +66,9 @@ func optionsWithPrefix(u *url.URL, prefix rune) map[string]string {
 
 const maxRedirects = 10
 
-// httpClient refuses redirects that would drop the request's body. It also omits the Referer header, which would reveal
+// safeRedirectHTTPClient refuses redirects that would drop the request's body. It also omits the Referer header, which would reveal
 // the URL to another server.
-var httpClient = &http.Client{CheckRedirect: func(next *http.Request, before []*http.Request) error {
+var safeRedirectHTTPClient = &http.Client{CheckRedirect: func(next *http.Request, before []*http.Request) error {
 	if next.ContentLength < before[0].ContentLength || len(before) >= maxRedirects {
 		return http.ErrUseLastResponse
 	}
@@ -78,10 +78,10 @@ var httpClient = &http.Client{CheckRedirect: func(next *http.Request, before []*
 
 const maxResponseBytes = 4 << 10
 
-// doRequest sends a request, and returns the first bytes of the response's body. It returns an error unless the status
+// doRequestExpectingSuccess sends a request, and returns the first bytes of the response's body. It returns an error unless the status
 // is below 300.
-func doRequest(request *http.Request) ([]byte, error) {
-	answer, err := httpClient.Do(request)
+func doRequestExpectingSuccess(request *http.Request) ([]byte, error) {
+	answer, err := safeRedirectHTTPClient.Do(request)
 	if err != nil {
 		return nil, err
 	}

@@ -50,12 +50,12 @@ func (c *Commands) abandonRuns(ctx context.Context) (progress execution.Progress
 		return progress, err
 	}
 	found, err := findAbandonable(lists.Map(runs, func(run workspace.InterruptedRun) abandonedRun {
-		return abandonedRun{run, run.HasReplaced() && run.Plan.Stands(st)}
+		return abandonedRun{run, run.HasBegunDestructiveWork() && run.Plan.Stands(st)}
 	}), cluster.LeftRecoveries(ws.Config(), st))
 	if err != nil {
 		return progress, err
 	}
-	hasUncheckedHosts := observation.ReportUncheckedHosts(ws, st, nil)
+	hasUncheckedHosts := observation.ReportHostsUncheckedForLeftovers(ws, st, nil)
 	waiting := plan.Waiting(ws.Config(), st)
 	found.print(ws.Out, len(waiting) > 0, hasUncheckedHosts)
 
@@ -108,15 +108,15 @@ func findAbandonable(runs []abandonedRun, onHosts []cluster.LeftRecovery) (aband
 		if run.Running {
 			return found, &apply.BusyError{Journal: run.Dir}
 		}
-		if run.Broken != nil {
-			return found, run.Broken
+		if run.PlanReadErr != nil {
+			return found, run.PlanReadErr
 		}
 		obstacle := ""
 		if recovery := run.Plan.Recovery; recovery != nil {
 			hasJournal[recovery.ID] = true
 			obstacle = lists.Find(onHosts, func(l cluster.LeftRecovery) bool { return l.ID == recovery.ID }).Stuck
 		}
-		if run.HasReplaced() && obstacle == "" {
+		if run.HasBegunDestructiveWork() && obstacle == "" {
 			obstacle = "It has already started to replace something"
 		}
 		if obstacle == "" || run.oldSwarmRuns {
@@ -173,12 +173,12 @@ func (a abandonable) print(out io.Writer, hasWaitingServices, hasUncheckedHosts 
 
 func (c *Commands) askAndGiveUp(ctx context.Context, found abandonable) (progress execution.Progress, err error) {
 	if !c.ws.AutoApprove {
-		err := c.ws.Confirm("\nGive this up? Type \"yes\" to do it: ", "yes", "Nothing was changed.", "-auto-approve")
+		err := c.ws.RequireTypedAnswer("\nGive this up? Type \"yes\" to do it: ", "yes", "Nothing was changed.", "-auto-approve")
 		if err != nil {
 			return progress, err
 		}
 	}
-	err = c.runner.NewLockWaiter().Retry(ctx, func() (err error) {
+	err = c.runner.NewLockWaiter().RetryWhileLocked(ctx, func() (err error) {
 		for _, run := range found.runs {
 			if progress, err = c.giveUpRun(ctx, progress, run); err != nil {
 				return err
@@ -195,10 +195,10 @@ func (c *Commands) askAndGiveUp(ctx context.Context, found abandonable) (progres
 func (c *Commands) giveUpRun(ctx context.Context, progress execution.Progress, run abandonedRun) (execution.Progress, error) {
 	job := execution.ResumeJob(run.InterruptedRun, execution.Options{})
 	if run.oldSwarmRuns {
-		return c.runner.GiveUpOrClose(ctx, progress, job)
+		return c.runner.UndoOrCloseInterruptedRun(ctx, progress, job)
 	}
-	result := c.runner.Executor.GiveUp(ctx, progress.Prior(), job)
-	return progress.With(result), result.Err
+	result := c.runner.Executor.UndoInterruptedRun(ctx, progress.PriorForNextRun(), job)
+	return progress.WithRun(result), result.Err
 }
 
 // giveUpOnHosts gives up recoveries that have no journal on this machine. Their runs may still be active, so it takes all
@@ -211,17 +211,17 @@ func (c *Commands) giveUpOnHosts(
 	if err != nil {
 		return progress, err
 	}
-	token, release, err := locking.LockAll(ctx, ws, effects.New(ws.Effects()).Locks, st, locking.Request{
-		Run:          "abandon",
-		Repositories: lists.Map(ws.Config().Repositories, func(r schema.Repository) string { return r.Name }),
-		MaySkip: func(name string, err error) bool {
+	token, release, err := locking.LockClusterAndRepositories(ctx, ws, effects.New(ws.EffectsOptions()).Locks, st, locking.Request{
+		RunDescription: "abandon",
+		Repositories:   lists.Map(ws.Config().Repositories, func(r schema.Repository) string { return r.Name }),
+		MaySkipFailedRepository: func(name string, err error) bool {
 			ws.Noticef("Continuing without the lock of repository %q: %v\n", name, err)
 			return true
 		},
 	})
 	defer release()
 	if err != nil {
-		return progress, locking.ExplainHeld(err, "It may be the run that you want to give up, so nothing was changed",
+		return progress, locking.ExplainLockHeldError(err, "It may be the run that you want to give up, so nothing was changed",
 			"press Ctrl-C where it runs, or wait until it ends")
 	}
 	if st, err = c.runner.Observer.Observe(ctx, observe.Options{}); err != nil {
@@ -233,8 +233,8 @@ func (c *Commands) giveUpOnHosts(
 			return progress, &apply.NotGivenUpError{Reason: "Recovery " + l.ID + " has changed in the meantime"}
 		}
 		left := apply.LeftOnHosts{Cluster: ws.Config().Cluster.Name, Recovery: l.ID, Hosts: st.Hosts, Token: token}
-		run := c.runner.Executor.GiveUpOnHosts(ctx, progress.Prior(), left)
-		if progress = progress.With(run); run.Err != nil {
+		run := c.runner.Executor.UndoRecoveryWithoutJournal(ctx, progress.PriorForNextRun(), left)
+		if progress = progress.WithRun(run); run.Err != nil {
 			return progress, run.Err
 		}
 	}

@@ -22,12 +22,12 @@ import (
 // ApplyOptions are the flags of apply.
 type ApplyOptions struct {
 	planning.Request
-	// Digest approves all steps of the plan that has this digest, and no other plan.
-	Digest string
-	// Approve holds the codes of the destructive steps and of the problems that are approved.
-	Approve []string
-	// Reviewed is set if the reviewer has seen an earlier plan than the file. Only the backups that it lists are deleted.
-	Reviewed *review.Effects
+	// ApprovedPlanDigest approves all steps of the plan that has this digest, and no other plan.
+	ApprovedPlanDigest string
+	// ApprovedCodes holds the codes of the destructive steps and of the problems that are approved.
+	ApprovedCodes []string
+	// EarlierReviewedEffects is set if the reviewer has seen an earlier plan than the file. Only the backups that it lists are deleted.
+	EarlierReviewedEffects *review.Effects
 }
 
 // Apply makes a plan, asks for its approval and runs it. known is the result of ValidateApprovals. The caller prints the
@@ -39,7 +39,7 @@ func (c *Commands) Apply(ctx context.Context, opts ApplyOptions, known observati
 	}
 	for waiter := c.runner.NewLockWaiter(); ; {
 		resumed, err := c.finishInterruptedRuns(ctx, opts, progress, waiter)
-		opts.Request = resumed.request
+		opts.Request = resumed.remainingRequest
 		if err != nil {
 			return c.checkAndReport(ctx, opts, resumed.progress, err)
 		}
@@ -47,12 +47,12 @@ func (c *Commands) Apply(ctx context.Context, opts ApplyOptions, known observati
 		if err != nil {
 			return c.checkAndReport(ctx, opts, planned.progress, err)
 		}
-		approved, err := c.approve(opts, planned, resumed.closed)
+		approved, err := c.approve(opts, planned, resumed.runClosedAsStale)
 		if err != nil {
 			return c.checkAndReport(ctx, opts, planned.progress, err)
 		}
 		progress, err = c.execute(ctx, approved, planned.progress, waiter)
-		if !waiter.HasOutdatedPlan(err) { // otherwise a run that was waited for has changed the cluster
+		if !waiter.ShouldReplanAfterWait(err) { // otherwise a run that was waited for has changed the cluster
 			return c.checkAndReport(ctx, opts, progress, err)
 		}
 	}
@@ -66,18 +66,18 @@ func (c *Commands) ValidateApprovals(ctx context.Context, codes []string) (obser
 
 // newProgress returns the progress of an apply that has done nothing yet.
 func (opts ApplyOptions) newProgress(known observation.Knowledge) execution.Progress {
-	return execution.Progress{Basis: planning.Basis{Known: known, Approvals: approval.FromCodes(opts.Approve)}}
+	return execution.Progress{Basis: planning.Basis{Known: known, Approvals: approval.FromCodes(opts.ApprovedCodes)}}
 }
 
 // runOptions returns the flags that concern the run of a plan.
 func (opts ApplyOptions) runOptions() execution.Options {
-	return execution.Options{Request: opts.Request, Approval: apply.Approval{Digest: opts.Digest, Codes: opts.Approve}}
+	return execution.Options{Request: opts.Request, Approval: apply.Approval{Digest: opts.ApprovedPlanDigest, Codes: opts.ApprovedCodes}}
 }
 
 // open opens the workspace, and validates the flags against its configuration.
 func (c *Commands) open(opts ApplyOptions) error {
 	if opts.Backup {
-		c.ws.ExpectBackup()
+		c.ws.StartPreparingBackupHelper()
 	}
 	if c.ws.JSON && !c.ws.AutoApprove {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-json needs -auto-approve or a plan file",
@@ -87,16 +87,16 @@ func (c *Commands) open(opts ApplyOptions) error {
 	if err := c.ws.Open(); err != nil {
 		return err
 	}
-	return opts.ResolveNames(c.ws.Config())
+	return opts.ValidateNamesAndNormalizeTargets(c.ws.Config())
 }
 
 // resumeResult is the result of finishInterruptedRuns. It is valid even together with an error.
 type resumeResult struct {
 	progress execution.Progress
-	// request is what is left of the command's request.
-	request planning.Request
-	// closed is an interrupted run that was closed as stale, and whose approval may cover the next plan. It may be nil.
-	closed *workspace.InterruptedRun
+	// remainingRequest is what is left of the command's request.
+	remainingRequest planning.Request
+	// runClosedAsStale is an interrupted run that was closed as stale, and whose approval may cover the next plan. It may be nil.
+	runClosedAsStale *workspace.InterruptedRun
 }
 
 // finishInterruptedRuns finishes or closes this machine's interrupted runs. If it closes one as stale, and the command has
@@ -105,58 +105,58 @@ func (c *Commands) finishInterruptedRuns(
 	ctx context.Context, opts ApplyOptions, progress execution.Progress, waiter *locking.Waiter,
 ) (resumeResult, error) {
 	resumed := workflow.Resumed{Progress: progress}
-	err := waiter.Retry(ctx, func() (err error) {
-		resumed, err = c.runner.Resume(ctx, resumed, opts.runOptions())
+	err := waiter.RetryWhileLocked(ctx, func() (err error) {
+		resumed, err = c.runner.FinishOrCloseInterruptedRuns(ctx, resumed, opts.runOptions())
 		return err
 	})
 	if err != nil {
-		return resumeResult{progress: resumed.Progress, request: opts.Request}, err
+		return resumeResult{progress: resumed.Progress, remainingRequest: opts.Request}, err
 	}
-	result := resumeResult{progress: resumed.Progress, request: resumed.Remaining(opts.Request), closed: resumed.Closed}
-	if result.closed == nil || result.request.IsSet() {
+	result := resumeResult{progress: resumed.Progress, remainingRequest: resumed.RemainingRequest(opts.Request), runClosedAsStale: resumed.RunClosedAsStale}
+	if result.runClosedAsStale == nil || result.remainingRequest.HasAnyFlag() {
 		return result, nil
 	}
-	if review.HasOnlyRoutineSteps(result.closed.Plan) { // the command's own plan makes the backups that are due
+	if review.HasOnlyScheduledBackupSteps(result.runClosedAsStale.Plan) { // the command's own plan makes the backups that are due
 		return result, nil
 	}
-	return c.applyRestOfClosedRun(ctx, opts, result, waiter)
+	return c.applyRemainderOfStaleRun(ctx, opts, result, waiter)
 }
 
-// applyRestOfClosedRun plans, approves and runs what is left of the request of resumed.closed.
-func (c *Commands) applyRestOfClosedRun(
+// applyRemainderOfStaleRun plans, approves and runs what is left of the request of resumed.closed.
+func (c *Commands) applyRemainderOfStaleRun(
 	ctx context.Context, opts ApplyOptions, resumed resumeResult, waiter *locking.Waiter,
 ) (resumeResult, error) {
-	opts.Request = planning.RemainingRequest(*resumed.closed)
-	if !opts.IsSet() {
+	opts.Request = planning.RemainingRequest(*resumed.runClosedAsStale)
+	if !opts.HasAnyFlag() {
 		return resumed, nil
 	}
 	if opts.Restore != "" {
-		defer c.ws.ReadAsPlanned(resumed.closed.Plan)()
+		defer c.ws.SwitchRepositoriesToPlansAsOf(resumed.runClosedAsStale.Plan)()
 	}
 	planned, err := c.observeAndPlan(ctx, opts, resumed.progress, waiter)
 	resumed.progress = planned.progress
 	if err != nil {
 		return resumed, err
 	}
-	approved, err := c.approve(opts, planned, resumed.closed)
+	approved, err := c.approve(opts, planned, resumed.runClosedAsStale)
 	if err != nil {
 		return resumed, err
 	}
 	if len(approved.Plan.Steps) > 0 {
-		resumed.closed = nil // its approval serves for one plan only
+		resumed.runClosedAsStale = nil // its approval serves for one plan only
 	}
 	if resumed.progress, err = c.execute(ctx, approved, planned.progress, waiter); err != nil {
 		return resumed, err
 	}
 	if slices.ContainsFunc(approved.Plan.OpenGoals(), func(u plan.Unmet) bool { return u.Fails || opts.Restore != "" }) {
-		return resumed, openGoalsError(approved.Plan) // the command's own plan would hide those goals
+		return resumed, unreachedGoalsError(approved.Plan) // the command's own plan would hide those goals
 	}
 	return resumed, nil
 }
 
 // planResult is the result of observeAndPlan. Its progress is valid even together with an error.
 type planResult struct {
-	planning.Encoded
+	planning.EncodedPlan
 	progress execution.Progress
 }
 
@@ -165,15 +165,15 @@ func (c *Commands) observeAndPlan(
 	ctx context.Context, opts ApplyOptions, progress execution.Progress, waiter *locking.Waiter,
 ) (planResult, error) {
 	opts.IsQuiet = c.ws.JSON
-	p, progress, err := c.runner.PlanWhenIdle(ctx, progress, opts.Request, waiter)
+	p, progress, err := c.runner.PlanAfterOtherRunsEnd(ctx, progress, opts.Request, waiter)
 	if err != nil {
 		return planResult{progress: progress}, err
 	}
-	encoded, err := c.encodeAndPrint(p, progress)
+	encoded, err := c.encodeAndPrintPlan(p, progress)
 	return planResult{encoded, progress}, err
 }
 
-func (c *Commands) encodeAndPrint(p *plan.Plan, progress execution.Progress) (planning.Encoded, error) {
+func (c *Commands) encodeAndPrintPlan(p *plan.Plan, progress execution.Progress) (planning.EncodedPlan, error) {
 	encoded, err := planning.Encode(p)
 	if err != nil {
 		return encoded, err
@@ -184,16 +184,16 @@ func (c *Commands) encodeAndPrint(p *plan.Plan, progress execution.Progress) (pl
 // approve returns a plan with its approval. It asks the user, unless the plan has no steps, or is covered by the flags or by
 // the approval of closed, an interrupted run that may be nil.
 func (c *Commands) approve(opts ApplyOptions, planned planResult, closed *workspace.InterruptedRun) (execution.Job, error) {
-	job := execution.Job{Encoded: planned.Encoded, Options: opts.runOptions()}
+	job := execution.Job{EncodedPlan: planned.EncodedPlan, Options: opts.runOptions()}
 	if len(job.Plan.Steps) == 0 {
 		return job, nil
 	}
 	if !c.ws.JSON {
 		for _, f := range planned.progress.Approvals.AcceptedSuspectCopies(c.observedOutcome(planned.progress)) {
-			c.ws.Sayf("Accepted (%s): %s.\n", diag.DataShrunk, f.Reason())
+			c.ws.PrintfWrappedUnlessJSON("Accepted (%s): %s.\n", diag.DataShrunk, f.Reason())
 		}
 	}
-	if closed != nil && approval.ClosedRunCovers(c.ws, *closed, job.Plan, opts.Digest) {
+	if closed != nil && approval.StaleRunApprovalCoversPlan(c.ws, *closed, job.Plan, opts.ApprovedPlanDigest) {
 		job.Approval.Digest, job.Approval.Typed = "", true
 		return job, nil
 	}
@@ -203,6 +203,6 @@ func (c *Commands) approve(opts ApplyOptions, planned planResult, closed *worksp
 }
 
 // observedOutcome returns the input of a verdict on the latest observation alone.
-func (c *Commands) observedOutcome(progress execution.Progress) assessment.Outcome {
-	return c.runner.Assessor.Outcome(progress.Known, progress.GivenUp(), assessment.NewBackups{})
+func (c *Commands) observedOutcome(progress execution.Progress) assessment.VerdictInput {
+	return c.runner.Assessor.VerdictInput(progress.Known, progress.DataIDsWithAbandonedCopies(), assessment.NewBackups{})
 }

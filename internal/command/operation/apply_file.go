@@ -23,16 +23,16 @@ func (c *Commands) ApplyFile(
 	ctx context.Context, opts ApplyOptions, known observation.Knowledge, file string,
 ) (summary.Summary, error) {
 	progress := opts.newProgress(known)
-	job, err := c.openFile(opts, file)
+	job, err := c.loadApprovedPlanFile(opts, file)
 	if err == nil {
-		progress.Approvals.FileDigest, progress.Approvals.Reviewed = job.Digest, opts.Reviewed
-		progress, err = c.executeFile(ctx, job, progress)
+		progress.Approvals.PlanFileDigest, progress.Approvals.EarlierReviewedEffects = job.Digest, opts.EarlierReviewedEffects
+		progress, err = c.executeOrResumePlanFile(ctx, job, progress)
 	}
 	return c.checkAndReport(ctx, opts, progress, err)
 }
 
-// CheckFile runs none of the steps of a plan file, and checks the applications as the end of its apply would.
-func (c *Commands) CheckFile(ctx context.Context, file string) (summary.Summary, error) {
+// CheckApplicationsForPlanFile runs none of the steps of a plan file, and checks the applications as the end of its apply would.
+func (c *Commands) CheckApplicationsForPlanFile(ctx context.Context, file string) (summary.Summary, error) {
 	p, _, err := planning.ReadPlan(file)
 	if err != nil {
 		return summary.Summary{}, err
@@ -42,24 +42,24 @@ func (c *Commands) CheckFile(ctx context.Context, file string) (summary.Summary,
 	}
 	p.Steps = nil
 	report, err := c.checkAndReport(ctx, ApplyOptions{}, execution.Progress{Plan: p}, nil)
-	report.Result = nil // nothing was applied
+	report.ApplyResult = nil // nothing was applied
 	return report, err
 }
 
-// openFile reads a plan file and opens the workspace. It returns the plan if that matches the configuration, and the flags
+// loadApprovedPlanFile reads a plan file and opens the workspace. It returns the plan if that matches the configuration, and the flags
 // approve it.
-func (c *Commands) openFile(opts ApplyOptions, file string) (job execution.Job, err error) {
-	if opts.Create {
+func (c *Commands) loadApprovedPlanFile(opts ApplyOptions, file string) (job execution.Job, err error) {
+	if opts.CreateSwarm {
 		return job, diag.Diagnostic{Severity: diag.Error, Summary: "-create can't be used with a plan file",
 			Detail: "A plan that was made with -create creates the swarm without the flag.", Remedy: "remove -create"}
 	}
-	if opts.IsSet() || c.ws.AutoApprove {
+	if opts.HasAnyFlag() || c.ws.AutoApprove {
 		return job, diag.Diagnostic{Severity: diag.Error,
 			Summary: "-backup, -reboot, -restore, -target and -auto-approve can't be used with a plan file",
 			Detail:  "apply runs a plan file exactly as it was reviewed, without asking.",
 			Remedy:  "remove those flags, or the file"}
 	}
-	job = execution.Job{Options: opts.runOptions(), Origin: execution.FromFile}
+	job = execution.Job{Options: opts.runOptions(), Origin: execution.FromPlanFile}
 	if job.Plan, job.Digest, err = planning.ReadPlan(file); err != nil {
 		return job, err
 	}
@@ -72,9 +72,9 @@ func (c *Commands) openFile(opts ApplyOptions, file string) (job execution.Job, 
 	if err := planning.CheckSameConfig(c.ws.Config(), job.Plan); err != nil {
 		return job, err
 	}
-	c.ws.Arguments = nil // -as-of can't be added to a plan file, so it must not be suggested
+	c.ws.ArgsForAsOfSuggestion = nil // -as-of can't be added to a plan file, so it must not be suggested
 	if c.ws.AsOf != "" && c.ws.AsOf != job.Plan.AsOf {
-		return job, workspace.AsOfError("The plan was not made with this -as-of",
+		return job, workspace.InvalidAsOfError("The plan was not made with this -as-of",
 			"remove -as-of, since a plan file has its own value. Or plan again with this -as-of")
 	}
 	if job.Plan.Move != nil && job.Plan.Move.Stage != "" {
@@ -85,10 +85,10 @@ func (c *Commands) openFile(opts ApplyOptions, file string) (job execution.Job, 
 	return job, job.CheckApproval()
 }
 
-// executeFile runs the plan of a file, or continues its interrupted run.
-func (c *Commands) executeFile(ctx context.Context, job execution.Job, progress execution.Progress) (execution.Progress, error) {
+// executeOrResumePlanFile runs the plan of a file, or continues its interrupted run.
+func (c *Commands) executeOrResumePlanFile(ctx context.Context, job execution.Job, progress execution.Progress) (execution.Progress, error) {
 	p := job.Plan
-	isApplied, known, err := c.runner.Executor.AdmitFile(ctx, progress.Prior(), job)
+	isApplied, known, err := c.runner.Executor.CheckPlanFileAgainstRecord(ctx, progress.PriorForNextRun(), job)
 	progress.Known = known
 	switch {
 	case err != nil:
@@ -100,7 +100,7 @@ func (c *Commands) executeFile(ctx context.Context, job execution.Job, progress 
 		c.printAlreadyApplied(job)
 		return progress, nil
 	case len(p.Steps) == 0:
-		c.printFileWithoutSteps(job)
+		c.printPlanFileWithoutSteps(job)
 		return c.execute(ctx, job, progress, c.runner.NewLockWaiter())
 	}
 	interrupted, err := c.ws.FindInterruptedRun(job.Digest)
@@ -109,20 +109,20 @@ func (c *Commands) executeFile(ctx context.Context, job execution.Job, progress 
 	}
 	progress, err = c.execute(ctx, job, progress, c.runner.NewLockWaiter())
 	if refusal, isStale := errors.AsType[*apply.StaleError](err); isStale && interrupted != nil {
-		return c.replaceStaleFile(ctx, job, progress, *interrupted, refusal)
+		return c.closeStaleRunAndReplan(ctx, job, progress, *interrupted, refusal)
 	}
 	return progress, err
 }
 
-// replaceStaleFile closes the interrupted run of a stale plan file. It then runs a new plan of the same request, if the
+// closeStaleRunAndReplan closes the interrupted run of a stale plan file. It then runs a new plan of the same request, if the
 // file's approval covers that, and otherwise returns the refusal.
-func (c *Commands) replaceStaleFile(
+func (c *Commands) closeStaleRunAndReplan(
 	ctx context.Context, file execution.Job, progress execution.Progress, run workspace.InterruptedRun,
 	refusal *apply.StaleError,
 ) (execution.Progress, error) {
 	var closed *workspace.InterruptedRun
-	err := c.runner.NewLockWaiter().Retry(ctx, func() (err error) {
-		closed, progress, err = c.runner.CloseStale(ctx, progress, run, file.Options, refusal)
+	err := c.runner.NewLockWaiter().RetryWhileLocked(ctx, func() (err error) {
+		closed, progress, err = c.runner.CloseRunWithStalePlan(ctx, progress, run, file.Options, refusal)
 		return err
 	})
 	if err != nil {
@@ -134,18 +134,18 @@ func (c *Commands) replaceStaleFile(
 	request := planning.RemainingRequest(run)
 	request.IsQuiet = c.ws.JSON
 	if request.Restore != "" {
-		defer c.ws.ReadAsPlanned(file.Plan)()
+		defer c.ws.SwitchRepositoriesToPlansAsOf(file.Plan)()
 	}
 	p, progress, err := c.runner.Plan(ctx, progress, request)
 	if err != nil {
 		return progress, err
 	}
-	if !approval.ClosedRunCovers(c.ws, *closed, p, file.Approval.Digest) {
+	if !approval.StaleRunApprovalCoversPlan(c.ws, *closed, p, file.Approval.Digest) {
 		return progress, refusal
 	}
 	job := execution.Job{Options: file.Options}
 	job.Approval.Digest, job.Approval.Typed = "", true
-	if job.Encoded, err = c.encodeAndPrint(p, progress); err != nil {
+	if job.EncodedPlan, err = c.encodeAndPrintPlan(p, progress); err != nil {
 		return progress, err
 	}
 	if len(p.Steps) == 0 {
@@ -162,8 +162,8 @@ func (c *Commands) printAlreadyApplied(job execution.Job) {
 		Text: "the plan was already applied, so there was nothing to do"})
 }
 
-// printFileWithoutSteps prints that a plan file has nothing to run, and the goals that it does not reach.
-func (c *Commands) printFileWithoutSteps(job execution.Job) {
+// printPlanFileWithoutSteps prints that a plan file has nothing to run, and the goals that it does not reach.
+func (c *Commands) printPlanFileWithoutSteps(job execution.Job) {
 	p := job.Plan
 	if !c.ws.JSON {
 		c.ws.Screen(c.ws.Out).Nothing(p)

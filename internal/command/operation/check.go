@@ -26,7 +26,7 @@ import (
 func (c *Commands) checkAndReport(
 	ctx context.Context, opts ApplyOptions, progress execution.Progress, err error,
 ) (summary.Summary, error) {
-	c.runner.SendMessages(progress)
+	c.runner.SendNotificationsAndHeartbeats(progress)
 	var checked healthcheck.Result
 	if needsCheck(progress, err) {
 		checked, progress = c.check(ctx, opts, progress, err)
@@ -47,73 +47,73 @@ func (c *Commands) check(
 ) (healthcheck.Result, execution.Progress) {
 	p := progress.Plan
 	if runErr == nil {
-		progress = progress.WithTasks(execution.TasksIn(c.ws, followUpTasks(p)...)...)
+		progress = progress.WithTasks(execution.UserTasksAmongHazards(c.ws, tasksLeftToNextApply(p)...)...)
 	}
-	if len(opts.Approve) > 0 && len(progress.NewBackups().Made) > 0 {
+	if len(opts.ApprovedCodes) > 0 && len(progress.BackupsOfLastPlanRun().Made) > 0 {
 		progress.Known = progress.Known.WithoutInventory() // a backup that accepts a loss also accepts the directory
 	}
-	splitData := progress.Approvals.DescribeSplitData(c.ws.Config(), progress.Known.MostComplete())
+	splitData := progress.Approvals.DescribeSplitData(c.ws.Config(), progress.Known.InventoryOrLatestObservation())
 
 	hasOpenGoals := len(p.OpenGoals()) > 0
-	options := healthcheck.Options{Request: opts.Request, HasFailed: runErr != nil, NeedsSwarm: !hasOpenGoals,
-		GivenUp: progress.Approvals.AcceptedData}
-	if hasBegun(progress, runErr) { // only then does the plan give anything up, or count as applied
-		options.GivenUp, options.RecordApplied = progress.GivenUp(), c.appliedChange(progress, runErr)
+	options := healthcheck.Options{Request: opts.Request, HasCommandFailed: runErr != nil, RequiresAnsweringSwarm: !hasOpenGoals,
+		DataIDsWithAbandonedCopies: progress.Approvals.AcceptedCurrentCopyDataIDs}
+	if mayHaveChangedCluster(progress, runErr) { // only then does the plan give anything up, or count as applied
+		options.DataIDsWithAbandonedCopies, options.UpdateLastApplyEntry = progress.DataIDsWithAbandonedCopies(), c.lastApplyRecordUpdater(progress, runErr)
 	}
-	checked := c.runner.Checker.Check(ctx, progress, options)
+	checked := c.runner.HealthChecker.Check(ctx, progress, options)
 	progress.Known = checked.Known
-	if interrupt.Is(checked.Err) && runErr == nil {
+	if interrupt.IsInterruptError(checked.Err) && runErr == nil {
 		return healthcheck.Result{Err: checked.Err}, progress
 	}
 
 	if checked.Err == nil {
-		c.printAccepted(opts.Approve, checked.AcceptedData, splitData)
+		c.printRecordedApprovals(opts.ApprovedCodes, checked.AcceptedCurrentCopyDataIDs, splitData)
 	}
 	hasOtherError := runErr != nil || hasOpenGoals
-	if hasOtherError && recording.IsRecordError(checked.Err) && !recording.IsRecordError(runErr) {
-		recording.Warn(c.ws, "The state record is not up to date", checked.Err)
+	if hasOtherError && recording.IsStateRecordError(checked.Err) && !recording.IsStateRecordError(runErr) {
+		recording.WarnOfStateRecordError(c.ws, "The state record is not up to date", checked.Err)
 	}
-	summary.PrintFailing(c.ws, health.Failing(checked.Findings), runErr)
+	summary.PrintFindingsThatFailApply(c.ws, health.FindingsThatFailApply(checked.Findings), runErr)
 	return checked, progress
 }
 
-// hasBegun reports whether progress.Plan, which has ended with runErr, may have changed the cluster.
-func hasBegun(progress execution.Progress, runErr error) bool {
+// mayHaveChangedCluster reports whether progress.Plan, which has ended with runErr, may have changed the cluster.
+func mayHaveChangedCluster(progress execution.Progress, runErr error) bool {
 	refusal, isStale := errors.AsType[*apply.StaleError](runErr)
-	if progress.IsUnconfirmed() || locking.IsBlocked(runErr) || isStale && !refusal.Begun {
+	if progress.EndedBeforePlanFileConfirmed() || locking.IsLockedByAnotherRun(runErr) || isStale && !refusal.Begun {
 		return false
 	}
-	return runErr == nil || progress.HasRunSteps()
+	return runErr == nil || progress.MayHaveChangedApplications()
 }
 
-// appliedChange returns the change that records progress.Plan as applied. It keeps the entry of a later apply that has made
+// lastApplyRecordUpdater returns the change that records progress.Plan as applied. It keeps the entry of a later apply that has made
 // the plan stale.
-func (c *Commands) appliedChange(progress execution.Progress, runErr error) func(*state.Applied) {
+func (c *Commands) lastApplyRecordUpdater(progress execution.Progress, runErr error) func(*state.Applied) {
 	isStale := errors.As(runErr, new(*apply.StaleError))
 	return func(applied *state.Applied) {
-		if !isStale || !recording.IsSuperseded(progress.Plan, *applied) {
-			c.runner.Recorder(progress.Approvals).MarkApplied(applied, progress.Plan, runErr == nil)
+		if !isStale || !recording.IsSupersededByLaterApply(progress.Plan, *applied) {
+			c.runner.Recorder(progress.Approvals).MarkApplyBegunOrFinished(applied, progress.Plan, runErr == nil)
 		}
 	}
 }
 
-// printAccepted confirms the approvals that the check has recorded. splitData is appended to the line on the data.
-func (c *Commands) printAccepted(codes, dataIDs []string, splitData string) {
+// printRecordedApprovals confirms the approvals that the check has recorded. splitData is appended to the line on the data.
+func (c *Commands) printRecordedApprovals(codes, dataIDs []string, splitData string) {
 	if len(dataIDs) > 0 {
-		c.ws.Sayf("Accepted (%s): the home of %s is now where %s services run.%s\n",
+		c.ws.PrintfWrappedUnlessJSON("Accepted (%s): the home of %s is now where %s services run.%s\n",
 			diag.DataLeftBehind, words.List(dataIDs), words.Plural(len(dataIDs), "its", "their"), splitData)
 	}
 	for _, code := range codes {
 		if id, isOfWorkload := strings.CutPrefix(code, diag.ServicesDown+":"); isOfWorkload {
-			c.ws.Sayf("Accepted (%s): %s no longer fails a run.\n", diag.ServicesDown, id)
+			c.ws.PrintfWrappedUnlessJSON("Accepted (%s): %s no longer fails a run.\n", diag.ServicesDown, id)
 		}
 	}
 }
 
-// followUpTasks returns a task for each goal that a recovery or a restore leaves to the next apply.
-func followUpTasks(p *plan.Plan) (tasks []plan.Hazard) {
+// tasksLeftToNextApply returns a task for each goal that a recovery or a restore leaves to the next apply.
+func tasksLeftToNextApply(p *plan.Plan) (tasks []plan.Hazard) {
 	for _, u := range lists.Filter(p.Unmet, func(u plan.Unmet) bool { return u.IsFollowUp }) {
-		task := plan.Hazard{Code: u.Code, Node: u.Node, Text: describePending(u), Remedy: "To continue"}
+		task := plan.Hazard{Code: u.Code, Node: u.Node, Text: describeGoalLeftToNextApply(u), Remedy: "To continue"}
 		switch u.Code {
 		case diag.NotHealthy, diag.NodeDiffers, diag.SwarmDiffers: // these have only waited for the recovery
 			tasks = append(tasks, task.AsTask(document.TaskRequired, "requeen apply"))

@@ -27,24 +27,24 @@ func (c *Commands) execute(
 		return c.executeWithoutSteps(ctx, p, progress), nil
 	}
 	progress.Plan = p
-	err := waiter.Retry(ctx, func() (err error) {
+	err := waiter.RetryWhileLocked(ctx, func() (err error) {
 		if p.Move.IsCutOver() {
 			progress, err = c.executeCutOver(ctx, job, progress)
 		} else {
-			progress, err = c.executeSteps(ctx, job, progress)
+			progress, err = c.executeWithSurroundingBackups(ctx, job, progress)
 		}
 		return err
 	})
 	if err == nil && !slices.ContainsFunc(p.OpenGoals(), func(u plan.Unmet) bool { return u.Fails }) {
-		progress = c.recordProtection(ctx, p, progress)
+		progress = c.recordBackupProtectionSettings(ctx, p, progress)
 	}
 	return progress, err
 }
 
-// executeSteps runs a plan with the backups around it, and tells the hooks of the due backups that it does not make. If the
+// executeWithSurroundingBackups runs a plan with the backups around it, and tells the hooks of the due backups that it does not make. If the
 // plan prepares a move, it then copies the new backup to the target cluster.
-func (c *Commands) executeSteps(ctx context.Context, job execution.Job, progress execution.Progress) (execution.Progress, error) {
-	progress, err := c.runner.MakeSafetyBackups(ctx, progress, job)
+func (c *Commands) executeWithSurroundingBackups(ctx context.Context, job execution.Job, progress execution.Progress) (execution.Progress, error) {
+	progress, err := c.runner.BackUpDataEndangeredByJob(ctx, progress, job)
 	if err != nil {
 		return progress, err
 	}
@@ -53,11 +53,11 @@ func (c *Commands) executeSteps(ctx context.Context, job execution.Job, progress
 	c.runner.Notifier.AfterPlan(job.Plan, began, err)
 
 	// A source that the backup lacks does not keep the others from being copied.
-	hasPartialBackup := len(progress.NewBackups().Made) > 0 && !interrupt.Is(err)
+	hasPartialBackup := len(progress.BackupsOfLastPlanRun().Made) > 0 && !interrupt.IsInterruptError(err)
 	if job.Plan.Move == nil || err != nil && !hasPartialBackup {
 		return progress, err
 	}
-	progress, copyErr := move.CopyAhead(ctx, c.runner, progress, job.Plan)
+	progress, copyErr := move.PrecopyBackupToNewNodes(ctx, c.runner, progress, job.Plan)
 	return progress, errors.Join(err, copyErr)
 }
 
@@ -68,12 +68,12 @@ func (c *Commands) executeCutOver(
 ) (_ execution.Progress, err error) {
 	st := progress.Known.Latest
 	if st == nil {
-		if st, err = execution.ObserveRecord(ctx, c.ws); err != nil {
+		if st, err = execution.ObserveOnlyForStateRecord(ctx, c.ws); err != nil {
 			return progress, err
 		}
 	}
-	if st.Swarm != nil && st.Swarm.Record.IsUnusable() && !progress.Approvals.MayReplaceRecord() {
-		return progress, recording.UnusableError(cluster.UnmetForUnusableRecord(st.Swarm.Record))
+	if st.Swarm != nil && st.Swarm.Record.IsUnusable() && !progress.Approvals.MayOverwriteUnusableStateRecord() {
+		return progress, recording.UnusableStateRecordError(cluster.UnmetForUnusableRecord(st.Swarm.Record))
 	}
 	return move.RunCutOver(ctx, c.runner, progress, job)
 }
@@ -84,21 +84,21 @@ func (c *Commands) executeWithoutSteps(ctx context.Context, p *plan.Plan, progre
 	if len(p.OpenGoals()) > 0 {
 		return progress
 	}
-	progress = c.recordProtection(ctx, p, progress)
-	return progress.WithTasks(c.tasksWithoutSteps(ctx, p, progress.Known)...)
+	progress = c.recordBackupProtectionSettings(ctx, p, progress)
+	return progress.WithTasks(c.userTasksOfEmptyPlan(ctx, p, progress.Known)...)
 }
 
-// tasksWithoutSteps returns the tasks of a plan that has nothing to run, including its differences from the backup.
-func (c *Commands) tasksWithoutSteps(ctx context.Context, p *plan.Plan, known observation.Knowledge) []plan.Hazard {
-	defer c.ws.ReadAsPlanned(p)()
+// userTasksOfEmptyPlan returns the tasks of a plan that has nothing to run, including its differences from the backup.
+func (c *Commands) userTasksOfEmptyPlan(ctx context.Context, p *plan.Plan, known observation.Knowledge) []plan.Hazard {
+	defer c.ws.SwitchRepositoriesToPlansAsOf(p)()
 	var differences []plan.Hazard
 	if len(p.Comparisons) > 0 {
 		differences = c.runner.Executor.CompareWithBackups(ctx, known, p.Comparisons)
 	}
-	return lists.AppendNew(nil, execution.TasksIn(c.ws, append(differences, p.Hazards...)...)...)
+	return lists.AppendIfAbsent(nil, execution.UserTasksAmongHazards(c.ws, append(differences, p.Hazards...)...)...)
 }
 
-func (c *Commands) recordProtection(ctx context.Context, p *plan.Plan, progress execution.Progress) execution.Progress {
-	progress.Known = c.runner.Recorder(progress.Approvals).RecordProtection(ctx, c.runner.Observer, progress.Known, p)
+func (c *Commands) recordBackupProtectionSettings(ctx context.Context, p *plan.Plan, progress execution.Progress) execution.Progress {
+	progress.Known = c.runner.Recorder(progress.Approvals).RecordBackupProtectionSettings(ctx, c.runner.Observer, progress.Known, p)
 	return progress
 }

@@ -32,7 +32,7 @@ import (
 
 // ExitStatus returns the exit status for the error of any command.
 func ExitStatus(err error) int {
-	var explicit terminal.ExitStatus
+	var explicit terminal.SilentExitStatus
 	switch {
 	case err == nil:
 		return diag.ExitOK
@@ -47,53 +47,53 @@ func ExitStatus(err error) int {
 // needsCheck reports whether an apply checks the applications after a stage has ended with err. It does so even after a
 // failure, but not if it has taken up no plan, was interrupted, or lacks an approval.
 func needsCheck(progress execution.Progress, err error) bool {
-	return progress.Plan != nil && !interrupt.Is(err) && !errors.As(err, new(*apply.NotApprovedError))
+	return progress.Plan != nil && !interrupt.IsInterruptError(err) && !errors.As(err, new(*apply.NotApprovedError))
 }
 
 // applyError returns the error that an apply ends with, or nil for success. runErr is the error of its last stage, which
 // includes the sources that its backups lack. outcome.Decide ranks the causes, for a plan's forecast as well.
 func applyError(progress execution.Progress, runErr error, checked healthcheck.Result) error {
-	if runErr == nil && interrupt.Is(checked.Err) {
+	if runErr == nil && interrupt.IsInterruptError(checked.Err) {
 		return &apply.InterruptedError{Done: "all steps are done, but the applications were not checked",
 			Next: "to check them: requeen apply"}
 	}
 	facts := outcome.Facts{
-		HasFailedRun:    runErr != nil,
-		Unmet:           progress.Plan.Unmet,
-		IsUnverified:    checked.Err != nil,
-		UnrestoredParts: lists.Map(missingParts(progress.Tasks), func(h plan.Hazard) string { return h.Text }),
-		Workloads: lists.Map(checked.Findings, func(f health.Finding) outcome.Workload {
-			return outcome.Workload{Name: f.Subject(), Blame: f.Blame()}
+		HasFailedRun:        runErr != nil,
+		UnmetGoals:          progress.Plan.Unmet,
+		IsSwarmUnverifiable: checked.Err != nil,
+		UnrestoredPartTexts: lists.Map(tasksForBackupDifferences(progress.UserTasks), func(h plan.Hazard) string { return h.Text }),
+		WorkloadsWithProblems: lists.Map(checked.Findings, func(f health.Finding) outcome.ProblemWorkload {
+			return outcome.ProblemWorkload{Name: f.Subject(), Blame: f.Blame()}
 		}),
 	}
 	switch outcome.Decide(facts).PrimaryCauseKind() {
 	case outcome.None:
 		return nil
 	case outcome.OpenGoal:
-		return openGoalsError(progress.Plan)
+		return unreachedGoalsError(progress.Plan)
 	case outcome.Unverified:
 		return checked.Err
 	case outcome.UnrestoredPart:
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.NotAsItWas, Summary: "Not everything is as in the backup",
 			Remedy: "see the list at the end of the output"}
 	case outcome.FailingWorkload:
-		return failingWorkloadsError(health.Failing(checked.Findings))
+		return failingWorkloadsError(health.FindingsThatFailApply(checked.Findings))
 	}
 	return runErr
 }
 
-// missingParts returns the tasks for the parts that differ from their backup.
-func missingParts(tasks []plan.Hazard) []plan.Hazard {
+// tasksForBackupDifferences returns the tasks for the parts that differ from their backup.
+func tasksForBackupDifferences(tasks []plan.Hazard) []plan.Hazard {
 	return document.Tasks(tasks, document.TaskMissing)
 }
 
-// StepsAreDone ends the error for a goal that a plan with steps does not reach.
-const StepsAreDone = "The plan's steps are done, but they do not solve this."
+// GoalUnreachedAfterStepsMessage ends the error for a goal that a plan with steps does not reach.
+const GoalUnreachedAfterStepsMessage = "The plan's steps are done, but they do not solve this."
 
-// openGoalsError returns the error for the goals that an applied plan does not reach.
-func openGoalsError(p *plan.Plan) error {
+// unreachedGoalsError returns the error for the goals that an applied plan does not reach.
+func unreachedGoalsError(p *plan.Plan) error {
 	if len(p.Steps) == 0 { // the printed plan has just named the goals
-		return terminal.ExitStatus(diag.ExitError)
+		return terminal.SilentExitStatus(diag.ExitError)
 	}
 	var all diag.Diagnostics
 	cause := func(u plan.Unmet) string { return u.Code + u.Reason + u.Remedy }
@@ -103,54 +103,54 @@ func openGoalsError(p *plan.Plan) error {
 			u.Remedy = "To see the node blocks that also move the data: requeen plan"
 		}
 		if waitedForSwarm := p.Recovery != nil && u.Code == diag.NotHealthy; waitedForSwarm {
-			u.Reason, u.Remedy = describePending(u)+" That has waited for the recovery.", "To continue: requeen apply"
+			u.Reason, u.Remedy = describeGoalLeftToNextApply(u)+" That has waited for the recovery.", "To continue: requeen apply"
 			u.Goal = ""
 		}
 		err := cluster.UnmetError(u)
-		err.Node, err.Detail = "", strings.TrimSpace(err.Detail+" "+StepsAreDone) // no step has failed on the node
+		err.Node, err.Detail = "", strings.TrimSpace(err.Detail+" "+GoalUnreachedAfterStepsMessage) // no step has failed on the node
 		all = append(all, err)
 	}
 	return all
 }
 
-// describePending returns a sentence on a goal that a recovery or a restore leaves to the next apply. It names the work
+// describeGoalLeftToNextApply returns a sentence on a goal that a recovery or a restore leaves to the next apply. It names the work
 // to do, or else says what is wrong.
-func describePending(u plan.Unmet) string {
-	if goaltext.NamesWork(u.Goal) {
+func describeGoalLeftToNextApply(u plan.Unmet) string {
+	if goaltext.DescribesUnplannedWork(u.Goal) {
 		return "Still to do: " + u.Goal + "."
 	}
-	headline, _ := goaltext.SplitReason(u.Reason)
+	headline, _ := goaltext.SplitHeadlineAndDetail(u.Reason)
 	return headline + "."
 }
 
 // failingWorkloadsError returns the error for the findings that fail an apply.
 func failingWorkloadsError(failing []health.Finding) error {
 	d := diag.Diagnostic{Severity: diag.Error, Code: document.TroubleOf(health.SortBySeverity(failing)[0]).Code,
-		Summary: fmt.Sprintf("%s %s not as planned", healthcheck.Subjects(failing), words.Plural(len(failing), "is", "are")),
+		Summary: fmt.Sprintf("%s %s not as planned", healthcheck.DescribeWorkloadNames(failing), words.Plural(len(failing), "is", "are")),
 		Remedy:  "follow the advice above, and then: requeen apply"}
 	if !slices.ContainsFunc(failing, func(f health.Finding) bool { return f.Blame() != health.Data }) {
-		d.Summary = summary.DescribeMisplaced(failing)
+		d.Summary = summary.DescribeServicesWithoutTheirData(failing)
 	}
 	return d
 }
 
-// planError returns the exit status of a command that only shows a plan. isDetailed is set for -detailed-exitcode.
-func planError(p *plan.Plan, isDetailed bool) error {
+// planOnlyExitStatus returns the exit status of a command that only shows a plan. isDetailed is set for -detailed-exitcode.
+func planOnlyExitStatus(p *plan.Plan, isDetailed bool) error {
 	hasSteps := len(p.Steps) > 0
 	switch {
-	case slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return isRefusal(p, u) }):
-		return terminal.ExitStatus(diag.ExitError)
+	case slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return unmetGoalFailsPlan(p, u) }):
+		return terminal.SilentExitStatus(diag.ExitError)
 	case hasSteps && isDetailed:
-		return terminal.ExitStatus(diag.ExitChanges)
+		return terminal.SilentExitStatus(diag.ExitChanges)
 	case !hasSteps && (len(p.Unmet) > 0 || p.WillFail()):
-		return terminal.ExitStatus(diag.ExitError)
+		return terminal.SilentExitStatus(diag.ExitError)
 	}
 	return nil
 }
 
-// isRefusal reports whether an unmet goal fails even a plan that has steps: a declared change is left out, or apply could
+// unmetGoalFailsPlan reports whether an unmet goal fails even a plan that has steps: a declared change is left out, or apply could
 // not lock the repository of a schedule. A service that is already unwell is no refusal.
-func isRefusal(p *plan.Plan, u plan.Unmet) bool {
+func unmetGoalFailsPlan(p *plan.Plan, u plan.Unmet) bool {
 	installsScheduleThere := func(s plan.Step) bool {
 		return s.Kind == plan.PutSchedule && u.Because == cluster.Cause{Of: cluster.StorageProblem, Name: s.Repository}
 	}

@@ -19,7 +19,7 @@ import (
 // not keep the others locked.
 func (c *Commands) ForceUnlock(ctx context.Context, number uint64) error {
 	ws := c.ws
-	open, err := ws.OpenRepositories(ctx, ws.Repository, "")
+	open, err := ws.OpenRepositories(ctx, ws.OnlyRepositoryName, "")
 	if err != nil {
 		return err
 	}
@@ -33,14 +33,14 @@ func (c *Commands) ForceUnlock(ctx context.Context, number uint64) error {
 			fmt.Fprintf(ws.Out, "Lock %d of %s removed from %s.\n", number, removed.Owner, where)
 		}
 	}
-	if ws.Repository == "" {
+	if ws.OnlyRepositoryName == "" {
 		if err := ws.Open(); err != nil {
 			return err
 		}
-		removed, err := effects.New(ws.Effects()).Locks.ForceUnlock(ctx, number)
+		removed, err := effects.New(ws.EffectsOptions()).Locks.ForceUnlock(ctx, number)
 		report(removed, "the swarm", err)
 	}
-	for _, repo := range open.All() {
+	for _, repo := range open.RepositoriesInConfigOrder() {
 		removed, err := forceUnlockRepository(ctx, repo, number)
 		report(removed, fmt.Sprintf("repository %q", repo.Name()), err)
 	}

@@ -26,8 +26,8 @@ import (
 // PlanOptions are the flags of plan.
 type PlanOptions struct {
 	planning.Request
-	// Out is the file to save the plan in, or "".
-	Out string
+	// OutputPath is the file to save the plan in, or "".
+	OutputPath string
 	// RefreshOnly shows the drift, and plans nothing.
 	RefreshOnly      bool
 	DetailedExitCode bool
@@ -38,7 +38,7 @@ type PlanOptions struct {
 // Plan makes a plan, prints it and saves it.
 func (c *Commands) Plan(ctx context.Context, opts PlanOptions) error {
 	ws := c.ws
-	if err := opts.check(ws.NoLock); err != nil {
+	if err := opts.validateFlags(ws.NoLock); err != nil {
 		return err
 	}
 	if err := ws.Open(); err != nil { // before signals are caught, because it may read a pipe that never ends
@@ -46,7 +46,7 @@ func (c *Commands) Plan(ctx context.Context, opts PlanOptions) error {
 	}
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
-	if err := cmp.Or(checkOutFile(ws, opts.Out), opts.ResolveNames(ws.Config())); err != nil {
+	if err := cmp.Or(refuseOverwritingNeededFile(ws, opts.OutputPath), opts.ValidateNamesAndNormalizeTargets(ws.Config())); err != nil {
 		return err
 	}
 	if opts.RefreshOnly {
@@ -60,22 +60,22 @@ func (c *Commands) Plan(ctx context.Context, opts PlanOptions) error {
 	if err != nil {
 		return err
 	}
-	if err := c.saveAndPrint(opts, planned); err != nil {
+	if err := c.saveAndPrintPlan(opts, planned); err != nil {
 		return err
 	}
 	p := planned.Plan
 	isEmpty := len(p.Steps)+len(p.Unmet) == 0 && !document.AnyFails(p.Troubles)
-	if isLive := ws.State == ""; isLive && isEmpty {
-		return c.checkNothingIsMissing(ctx, planned)
+	if isLive := ws.ObservationFilePath == ""; isLive && isEmpty {
+		return c.checkEmptyPlanMatchesBackup(ctx, planned)
 	}
-	return planError(p, opts.DetailedExitCode)
+	return planOnlyExitStatus(p, opts.DetailedExitCode)
 }
 
-func (opts PlanOptions) check(noLock bool) error {
-	if err := opts.Check(noLock); err != nil {
+func (opts PlanOptions) validateFlags(noLock bool) error {
+	if err := opts.ValidateFlags(noLock); err != nil {
 		return err
 	}
-	if opts.RefreshOnly && (opts.IsSet() || opts.Out != "" || noLock) {
+	if opts.RefreshOnly && (opts.HasAnyFlag() || opts.OutputPath != "" || noLock) {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-refresh-only does not make a plan",
 			Detail: "So it can't be combined with -out, -backup, -create, -reboot, -restore, -onto, -only, -exclude, -target " +
 				"or -lock=false.",
@@ -84,43 +84,43 @@ func (opts PlanOptions) check(noLock bool) error {
 	return nil
 }
 
-// saveAndPrint writes a plan to the file of -out, and prints it with what to type next.
-func (c *Commands) saveAndPrint(opts PlanOptions, planned planning.Result) error {
+// saveAndPrintPlan writes a plan to the file of -out, and prints it with what to type next.
+func (c *Commands) saveAndPrintPlan(opts PlanOptions, planned planning.Result) error {
 	ws, p, seen := c.ws, planned.Plan, planned.Basis.Known.Latest
-	p.Variables = publicVariables(ws.Config(), ws.Inputs)
+	p.Variables = variablesWithoutSecretValues(ws.Config(), ws.VariableInputs)
 	encoded, err := planning.Encode(p)
 	if err != nil {
 		return err
 	}
-	saved := planning.NewReview(p, encoded.Digest, opts.Out, ws.Chdir)
-	isLive := ws.State == ""
-	isPlain := isLive && !opts.IsSet() && !ws.NoLock && len(ws.Inputs) == 0
+	saved := planning.NewReview(p, encoded.Digest, opts.OutputPath, ws.Chdir)
+	isLive := ws.ObservationFilePath == ""
+	isPlain := isLive && !opts.HasAnyFlag() && !ws.NoLock && len(ws.VariableInputs) == 0
 	switch {
-	case opts.Out != "":
-		if err := c.savePlan(opts.Out, p); err != nil {
+	case opts.OutputPath != "":
+		if err := c.savePlan(opts.OutputPath, p); err != nil {
 			return err
 		}
 		ws.RetentionReasonsCommand = saved.Reasons()
 	case isPlain: // otherwise that command would plan something else
-		ws.RetentionReasonsCommand = view.Typed(ws.Chdir, "plan -json"+workspace.AsOfFlag(ws.AsOf))
+		ws.RetentionReasonsCommand = view.Typed(ws.Chdir, "plan -json"+workspace.AsOfFlagSuffix(ws.AsOf))
 	}
 
 	var preview planning.Preview
-	if isPreview := isLive && opts.Out == "" && !opts.DetailedExitCode; isPreview && len(p.Steps) > 0 {
-		preview.NextStep = "To run these steps, repeat this command with apply instead of plan."
+	if isPreview := isLive && opts.OutputPath == "" && !opts.DetailedExitCode; isPreview && len(p.Steps) > 0 {
+		preview.HowToApplyText = "To run these steps, repeat this command with apply instead of plan."
 	}
-	shown := planning.Encoded{Digest: encoded.Digest}
-	if shown.Plan, preview.Interrupted, err = workflow.PreviewResume(ws, planned, opts.Request); err != nil {
+	shown := planning.EncodedPlan{Digest: encoded.Digest}
+	if shown.Plan, preview.InterruptedRuns, err = workflow.PreviewResume(ws, planned, opts.Request); err != nil {
 		return err
 	}
 	if err := c.runner.Planner.PrintPreview(shown, seen, preview); err != nil {
 		return err
 	}
-	if err := checkSchedules(ws, p, seen); err != nil {
+	if err := checkSchedulesCanBeInstalled(ws, p, seen); err != nil {
 		return err
 	}
-	if opts.Out != "" && !ws.JSON {
-		text := "Saved in " + opts.Out + "."
+	if opts.OutputPath != "" && !ws.JSON {
+		text := "Saved in " + opts.OutputPath + "."
 		if len(p.Steps) > 0 {
 			text += " To run exactly this plan:\n  " + saved.Command()
 		}
@@ -133,17 +133,17 @@ func (c *Commands) savePlan(file string, p *plan.Plan) error {
 	if err := planfile.Write(file, p); err != nil {
 		return err
 	}
-	if err := planning.ProtectRestoredBackups(c.ws, p); err != nil {
+	if err := planning.ProtectBackupsFromLocalPrune(c.ws, p); err != nil {
 		c.ws.Noticef("requeen could not protect the backup that this plan restores (%v): "+
 			"a prune may delete it before you apply the plan.\n", err)
 	}
 	return nil
 }
 
-// checkSchedules returns the error with which apply would refuse to install a plan's schedules. A recovery does not wait for
+// checkSchedulesCanBeInstalled returns the error with which apply would refuse to install a plan's schedules. A recovery does not wait for
 // its schedules, and its plan names what they lack.
-func checkSchedules(ws *workspace.Workspace, p *plan.Plan, seen *state.State) error {
-	if needsNoSecrets := ws.Recorded() != nil; needsNoSecrets && len(ws.Config().Outside.VarFiles) == 0 {
+func checkSchedulesCanBeInstalled(ws *workspace.Workspace, p *plan.Plan, seen *state.State) error {
+	if needsNoSecrets := ws.ObservationFromFile() != nil; needsNoSecrets && len(ws.Config().Outside.VarFiles) == 0 {
 		return nil
 	}
 	var blocks []string
@@ -156,16 +156,16 @@ func checkSchedules(ws *workspace.Workspace, p *plan.Plan, seen *state.State) er
 		blocks = append(blocks, lists.Map(p.LaterSchedules, func(l plan.LaterSchedule) string { return l.Backup })...)
 	}
 	for _, block := range blocks {
-		if _, err := schedulespec.Content(ws, seen, block); err != nil {
+		if _, err := schedulespec.BuildInstallation(ws, seen, block); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkNothingIsMissing returns an error for a plan without steps if its apply would find a part that differs from the backup.
-func (c *Commands) checkNothingIsMissing(ctx context.Context, planned planning.Result) error {
-	missing := missingParts(c.tasksWithoutSteps(ctx, planned.Plan, planned.Basis.Known))
+// checkEmptyPlanMatchesBackup returns an error for a plan without steps if its apply would find a part that differs from the backup.
+func (c *Commands) checkEmptyPlanMatchesBackup(ctx context.Context, planned planning.Result) error {
+	missing := tasksForBackupDifferences(c.userTasksOfEmptyPlan(ctx, planned.Plan, planned.Basis.Known))
 	if len(missing) == 0 {
 		return nil
 	}
@@ -177,7 +177,7 @@ func (c *Commands) checkNothingIsMissing(ctx context.Context, planned planning.R
 // showDrift prints how the cluster, or the observation in a file, differs from the configuration.
 func (c *Commands) showDrift(ctx context.Context, opts PlanOptions) (err error) {
 	var now time.Time
-	st := c.ws.Recorded()
+	st := c.ws.ObservationFromFile()
 	if st != nil {
 		now = st.ObservedAt
 	} else {
@@ -198,9 +198,9 @@ func (c *Commands) showDrift(ctx context.Context, opts PlanOptions) (err error) 
 	}
 	switch {
 	case opts.DetailedExitCode && drift.Drifted():
-		return terminal.ExitStatus(diag.ExitChanges)
+		return terminal.SilentExitStatus(diag.ExitChanges)
 	case opts.DetailedExitCode && !drift.Sure():
-		return terminal.ExitStatus(diag.ExitError)
+		return terminal.SilentExitStatus(diag.ExitError)
 	}
 	return nil
 }
@@ -218,13 +218,13 @@ func (c *Commands) BuildPlan(ctx context.Context, request planning.Request) (*pl
 
 // openForRequest validates a request, and opens the workspace.
 func (c *Commands) openForRequest(request planning.Request) error {
-	if err := request.Check(c.ws.NoLock); err != nil {
+	if err := request.ValidateFlags(c.ws.NoLock); err != nil {
 		return err
 	}
 	if err := c.ws.Open(); err != nil {
 		return err
 	}
-	return request.ResolveNames(c.ws.Config())
+	return request.ValidateNamesAndNormalizeTargets(c.ws.Config())
 }
 
 // SaveObservation observes the cluster, and writes what a plan needs of that to a file.
@@ -235,10 +235,10 @@ func (c *Commands) SaveObservation(ctx context.Context, file string) error {
 	if err := ws.Open(); err != nil {
 		return err
 	}
-	if err := checkOutFile(ws, file); err != nil {
+	if err := refuseOverwritingNeededFile(ws, file); err != nil {
 		return err
 	}
-	st, planErr := c.runner.Planner.ObserveForFile(ctx)
+	st, planErr := c.runner.Planner.ObserveForAnyLaterPlan(ctx)
 	if st == nil {
 		return planErr
 	}

@@ -15,12 +15,12 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// shortestToken is the length from which a variable's value counts as secret if a secret contains it. A name such as that of
+// minSecretSubstringLength is the length from which a variable's value counts as secret if a secret contains it. A name such as that of
 // a deployment stage is shorter.
-const shortestToken = 12
+const minSecretSubstringLength = 12
 
-// publicVariables returns -var and -var-file as a plan records them, without the values that are secret.
-func publicVariables(cfg *schema.Config, inputs []schema.Input) (list []document.Variable) {
+// variablesWithoutSecretValues returns -var and -var-file as a plan records them, without the values that are secret.
+func variablesWithoutSecretValues(cfg *schema.Config, inputs []schema.Input) (list []document.Variable) {
 	secrets := []schema.Secret{cfg.Cluster.UnlockKey}
 	for _, b := range cfg.Backups {
 		if b.Notify != nil {
@@ -43,15 +43,15 @@ func overlapsSecret(value string, secret schema.Secret) bool {
 	if !secret.Known() {
 		return false
 	}
-	isPartOfSecret := len(value) >= shortestToken && strings.Contains(secret.Reveal(), value)
+	isPartOfSecret := len(value) >= minSecretSubstringLength && strings.Contains(secret.Reveal(), value)
 	return isPartOfSecret || strings.Contains(value, secret.Reveal())
 }
 
-// checkOutFile refuses a value of -out that names a file which requeen needs. A name that the shell has completed wrongly
+// refuseOverwritingNeededFile refuses a value of -out that names a file which requeen needs. A name that the shell has completed wrongly
 // could replace the identity, and no backup could be decrypted any more.
-func checkOutFile(ws *workspace.Workspace, out string) error {
-	needed := []string{ws.State}
-	for _, in := range ws.Inputs {
+func refuseOverwritingNeededFile(ws *workspace.Workspace, out string) error {
+	needed := []string{ws.ObservationFilePath}
+	for _, in := range ws.VariableInputs {
 		needed = append(needed, in.File)
 	}
 	for _, r := range ws.Config().Repositories {
@@ -63,7 +63,7 @@ func checkOutFile(ws *workspace.Workspace, out string) error {
 		return nil
 	case strings.HasSuffix(out, ".rq.hcl"), schema.MayHoldSecrets(out):
 		why = "has the name of a configuration file"
-	case holdsKey(out):
+	case containsPrivateKeyOrToken(out):
 		why = "holds a private key"
 	case slices.ContainsFunc(needed, func(file string) bool { return isSameFile(file, out) }):
 		why = "is a file that this command reads"
@@ -77,9 +77,9 @@ func checkOutFile(ws *workspace.Workspace, out string) error {
 // maxKeyFileSize is larger than any file of keys.
 const maxKeyFileSize = 64 << 10
 
-// holdsKey reports whether a file contains a private key or a token. It reports false for a plan or an observation, which
+// containsPrivateKeyOrToken reports whether a file contains a private key or a token. It reports false for a plan or an observation, which
 // may have one in a label, and may be replaced.
-func holdsKey(file string) bool {
+func containsPrivateKeyOrToken(file string) bool {
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 		return false
 	}

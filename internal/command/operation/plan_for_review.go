@@ -19,9 +19,9 @@ import (
 
 // ReviewPlan is a saved plan for a review in a pipeline.
 type ReviewPlan struct {
-	planning.Encoded
+	planning.EncodedPlan
 	// Acceptances lists the observed problems that the request's -approve accepts.
-	Acceptances []approval.Acceptance
+	Acceptances []approval.AcceptedProblem
 }
 
 // PlanForReview prints and saves the plan that Apply would make: with the approvals, and once no other run is active. If the
@@ -30,46 +30,46 @@ func (c *Commands) PlanForReview(ctx context.Context, opts ApplyOptions, file st
 	if err := c.openForRequest(opts.Request); err != nil {
 		return nil, err
 	}
-	known, err := c.ValidateApprovals(ctx, opts.Approve)
+	known, err := c.ValidateApprovals(ctx, opts.ApprovedCodes)
 	if err != nil {
 		return nil, err
 	}
-	p, progress, err := c.runner.PlanWhenIdle(ctx, opts.newProgress(known), opts.Request, c.runner.NewLockWaiter())
+	p, progress, err := c.runner.PlanAfterOtherRunsEnd(ctx, opts.newProgress(known), opts.Request, c.runner.NewLockWaiter())
 	if err != nil {
 		return nil, err
 	}
-	if err := checkSchedules(c.ws, p, progress.Known.Latest); err != nil {
+	if err := checkSchedulesCanBeInstalled(c.ws, p, progress.Known.Latest); err != nil {
 		return nil, err
 	}
-	acceptances := progress.Approvals.Acceptances(progress.Known, c.observedOutcome(progress))
+	acceptances := progress.Approvals.AcceptedProblems(progress.Known, c.observedOutcome(progress))
 	for _, a := range acceptances {
 		p.Hazards = append(p.Hazards, plan.Hazard{Code: a.Code, Text: "The request accepts that " + a.Clause + ".",
 			Remedy: "If that is not intended, see the other remedies: requeen status"})
 	}
-	if err := pinRestoredBackups(ctx, c.ws, p, progress.Known.MostComplete()); err != nil {
+	if err := pinBackupsUntilPlanExpires(ctx, c.ws, p, progress.Known.InventoryOrLatestObservation()); err != nil {
 		return nil, err
 	}
 	if err := planfile.Write(file, p); err != nil {
 		return nil, err
 	}
-	encoded, err := c.encodeAndPrint(p, progress)
+	encoded, err := c.encodeAndPrintPlan(p, progress)
 	if err != nil {
 		return nil, err
 	}
-	return &ReviewPlan{encoded, acceptances}, planError(p, false)
+	return &ReviewPlan{encoded, acceptances}, planOnlyExitStatus(p, false)
 }
 
-// pinRestoredBackups keeps every machine's prunes from removing the backups that a plan restores until it expires. The
+// pinBackupsUntilPlanExpires keeps every machine's prunes from removing the backups that a plan restores until it expires. The
 // plan gets a warning only if that fails. Pinning can't be a step, since the review comes before all steps. seen may be nil.
-func pinRestoredBackups(ctx context.Context, ws *workspace.Workspace, p *plan.Plan, seen *state.State) error {
+func pinBackupsUntilPlanExpires(ctx context.Context, ws *workspace.Workspace, p *plan.Plan, seen *state.State) error {
 	if p.BegunUntil().IsZero() || p.AsOf != "" || seen == nil { // no removal changes the past
 		return nil
 	}
-	for _, id := range workspace.RestoredBackups(p) {
-		isPinned, err := pinCopies(ctx, ws, p, seen, id)
+	for _, id := range workspace.BackupIDsRestoredByPlan(p) {
+		isPinned, err := pinBackupCopiesUntilExpiry(ctx, ws, p, seen, id)
 		switch {
 		case isPinned:
-			ws.Sayf("Backup %s is pinned, so that no prune deletes it before this plan expires.\n\n", id)
+			ws.PrintfWrappedUnlessJSON("Backup %s is pinned, so that no prune deletes it before this plan expires.\n\n", id)
 		case err != nil:
 			return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + id + " can't be pinned",
 				Detail: words.Sentence(diag.Hide(err.Error())) + " A prune could delete it during the review.",
@@ -83,18 +83,18 @@ func pinRestoredBackups(ctx context.Context, ws *workspace.Workspace, p *plan.Pl
 	return nil
 }
 
-// pinCopies pins each copy of a backup until a plan expires, and reports whether any is pinned. It returns no error for the
+// pinBackupCopiesUntilExpiry pins each copy of a backup until a plan expires, and reports whether any is pinned. It returns no error for the
 // newest backup of a repository: no prune deletes that while the repository can't be written, so a full disk blocks no
 // recovery.
-func pinCopies(
+func pinBackupCopiesUntilExpiry(
 	ctx context.Context, ws *workspace.Workspace, p *plan.Plan, seen *state.State, id string,
 ) (isPinned bool, err error) {
 	for _, r := range ws.Config().Repositories {
-		b := workspace.BackupRef{Repository: r.Name, ID: id}.In(seen)
+		b := workspace.BackupRef{Repository: r.Name, ID: id}.FindInObservation(seen)
 		if b == nil {
 			continue
 		}
-		if lastsUntil(b.Pinned, p.BegunUntil()) {
+		if pinLastsUntil(b.Pinned, p.BegunUntil()) {
 			isPinned = true
 			continue
 		}
@@ -118,7 +118,7 @@ func pinCopies(
 	return isPinned, err
 }
 
-// lastsUntil reports whether a pin exists, and does not expire before a time.
-func lastsUntil(pin *state.Pin, until time.Time) bool {
+// pinLastsUntil reports whether a pin exists, and does not expire before a time.
+func pinLastsUntil(pin *state.Pin, until time.Time) bool {
 	return pin != nil && (pin.Until.IsZero() || !pin.Until.Before(until))
 }

@@ -32,17 +32,17 @@ func TestTheReasonsAreThoseOfTheListThatIsShown(t *testing.T) {
 		for name, want := range map[string]string{"prune": "requeen backup prune -dry-run -json\n", "plan -out": "requeen show -json " + saved + "\n", "plan -state": "", "prune -var-file": ""} {
 			var said strings.Builder
 			s := workspacetest.New(t, &said, io.Discard)
-			s.State = file
+			s.ObservationFilePath = file
 			commands := New(workflow.NewRunner(s))
 			if name == "prune -var-file" {
-				s.Inputs = []schema.Input{{File: given}}
+				s.VariableInputs = []schema.Input{{File: given}}
 			}
 			var err error
 			switch name {
 			case "prune", "prune -var-file":
 				_, err = commands.Prune(t.Context(), true)
 			case "plan -out":
-				err = commands.Plan(t.Context(), PlanOptions{Out: saved})
+				err = commands.Plan(t.Context(), PlanOptions{OutputPath: saved})
 			default:
 				err = commands.Plan(t.Context(), PlanOptions{})
 			}

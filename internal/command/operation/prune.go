@@ -22,12 +22,12 @@ func (c *Commands) Prune(ctx context.Context, isDryRun bool) (summary.Summary, e
 	case err != nil:
 		return summary.Summary{}, err
 	case isDryRun || len(job.Plan.Steps) == 0:
-		return summary.Summary{}, planError(job.Plan, false)
+		return summary.Summary{}, planOnlyExitStatus(job.Plan, false)
 	}
 	if job.Approval, err = approval.Ask(c.ws, job.Plan, apply.Approval{}); err != nil {
 		return summary.Summary{}, err
 	}
-	err = c.runner.NewLockWaiter().Retry(ctx, func() (err error) {
+	err = c.runner.NewLockWaiter().RetryWhileLocked(ctx, func() (err error) {
 		progress, err = c.runner.Execute(ctx, progress, job)
 		return err
 	})
@@ -47,14 +47,14 @@ func (c *Commands) planPrune(ctx context.Context, isDryRun bool) (job execution.
 	if err := workflow.WarnOfInterruptedRuns(ws); err != nil {
 		return job, progress, err
 	}
-	p, progress, err := c.runner.Plan(ctx, progress, planning.Request{Prune: true, IsQuiet: ws.JSON})
+	p, progress, err := c.runner.Plan(ctx, progress, planning.Request{OnlyPrune: true, IsQuiet: ws.JSON})
 	if err != nil {
 		return job, progress, err
 	}
-	if len(ws.Inputs) == 0 { // otherwise that command would judge by other values
+	if len(ws.VariableInputs) == 0 { // otherwise that command would judge by other values
 		ws.RetentionReasonsCommand = view.Typed(ws.Chdir, "backup prune -dry-run -json")
 	}
-	if job.Encoded, err = c.encodeAndPrint(p, progress); err != nil {
+	if job.EncodedPlan, err = c.encodeAndPrintPlan(p, progress); err != nil {
 		return job, progress, err
 	}
 	hasRules := slices.ContainsFunc(ws.Config().Backups, func(b schema.Backup) bool { return b.Keep != nil })

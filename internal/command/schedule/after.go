@@ -25,12 +25,12 @@ const longestAfter = 24 * time.Hour
 func (s *Runner) afterRun(ctx context.Context, opts BackupRunOptions) (progress execution.Progress, _ error) {
 	began := s.Now()
 	var untold error
-	if wasDrilling := os.Remove(s.driller.DrillMarkerPath(opts.Name)) == nil; opts.After != "exited" && !wasDrilling {
+	if wasDrilling := os.Remove(s.driller.DrillInProgressMarkerPath(opts.Name)) == nil; opts.After != "exited" && !wasDrilling {
 		untold = opts.leave(began, began, false)
 		s.notifier.FailureHook(opts.Name, began, diag.Diagnostic{Severity: diag.Error, Summary: "The scheduled run was killed", Node: opts.On,
 			Detail: "Its process ended before the backup was made, perhaps because the host ran out of memory. requeen now scales up the services that it had scaled to 0.",
 			Remedy: "look for the cause with journalctl, then run: requeen backup run " + opts.Name})
-		s.stages.SendMessages(progress)
+		s.stages.SendNotificationsAndHeartbeats(progress)
 		progress.Known = s.leaveMetrics(ctx, opts, progress.Known)
 	}
 	told := ""
@@ -44,7 +44,7 @@ func (s *Runner) afterRun(ctx context.Context, opts BackupRunOptions) (progress 
 			told = why
 			fmt.Fprintf(s.Err, "Waiting, and trying again: %s\n", why)
 		}
-		if err := s.stages.Interrupts.Sleep(ctx, pause); err != nil {
+		if err := s.stages.Interrupts.SleepUnlessInterrupted(ctx, pause); err != nil {
 			return progress, errors.Join(untold, err)
 		}
 	}
@@ -78,7 +78,7 @@ func (s *Runner) wakeLeft(
 		p.Steps[i].ID = i + 1
 	}
 	p.Unmet, p.Summary = nil, "scale "+words.List(resting)+" back"
-	if progress, err = s.stages.ExecuteUnattended(ctx, progress, p); err != nil {
+	if progress, err = s.stages.ExecuteWithoutApproval(ctx, progress, p); err != nil {
 		return strings.ReplaceAll(err.Error(), "\n", "; "), progress, err
 	}
 	return "", progress, nil
@@ -88,7 +88,7 @@ func (s *Runner) wakeLeft(
 func (s *Runner) mayRest() (bool, error) {
 	runs, err := s.InterruptedRuns()
 	return slices.ContainsFunc(runs, func(c workspace.InterruptedRun) bool {
-		return c.Broken == nil && slices.ContainsFunc(c.Plan.Steps, func(step plan.Step) bool {
+		return c.PlanReadErr == nil && slices.ContainsFunc(c.Plan.Steps, func(step plan.Step) bool {
 			return step.Kind == plan.Quiesce && slices.Contains(c.Intended, step.ID)
 		})
 	}), err

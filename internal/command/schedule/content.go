@@ -17,8 +17,8 @@ func (s *Runner) openGiven(opts BackupRunOptions) error {
 	if err != nil {
 		return err
 	}
-	s.Inputs = append(s.Inputs, inputs...)
-	if err := s.Load(environ...); err != nil {
+	s.VariableInputs = append(s.VariableInputs, inputs...)
+	if err := s.LoadConfigOnce(environ...); err != nil {
 		return err
 	}
 	if s.Config().IsIncoming(opts.On) { // only a finished move installs a schedule there
@@ -49,7 +49,7 @@ func (opts BackupRunOptions) values() (inputs []schema.Input, environ []string, 
 		if err != nil {
 			return nil, nil, err
 		}
-		if name, is := strings.CutPrefix(e.Name(), schedulespec.VariablePrefix); is {
+		if name, is := strings.CutPrefix(e.Name(), schedulespec.InputVariableKeyPrefix); is {
 			inputs = append(inputs, schema.Input{Name: name, Value: string(text)})
 			continue
 		}

@@ -18,19 +18,19 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// prepareDrills reports whether drills may follow a run, which is only the case for a run that a timer has started. It
+// prepareDrillKeyIfScheduled reports whether drills may follow a run, which is only the case for a run that a timer has started. It
 // must be called before the backup, because it creates the temporary key with which the drills decrypt that backup. If
 // mayFollow is true, the caller must call forgetKey after the drills.
-func (s *Runner) prepareDrills(opts BackupRunOptions) (mayFollow bool, forgetKey func()) {
+func (s *Runner) prepareDrillKeyIfScheduled(opts BackupRunOptions) (mayFollow bool, forgetKey func()) {
 	block := s.Config().Backup(opts.Name)
 	if opts.Last == "" || block.Schedule == nil {
 		return false, nil
 	}
-	_ = os.Remove(s.driller.DrillMarkerPath(block.Name)) // a power failure may have left the file behind
+	_ = os.Remove(s.driller.DrillInProgressMarkerPath(block.Name)) // a power failure may have left the file behind
 	if block.DrillBudget == nil {
 		return false, nil
 	}
-	forgetKey, err := encryption.UseEphemeralKey()
+	forgetKey, err := encryption.AddEphemeralRecipient()
 	if err != nil {
 		s.Warn("No application will be drilled", err)
 		return false, nil
@@ -38,18 +38,18 @@ func (s *Runner) prepareDrills(opts BackupRunOptions) (mayFollow bool, forgetKey
 	return true, forgetKey
 }
 
-// runDrills drills applications from the backup that a run has made, after the run's result runErr has been reported. A
+// drillAfterBackupRun drills applications from the backup that a run has made, after the run's result runErr has been reported. A
 // drill never changes that result, but new alarms are sent. It returns the updated observations.
-func (s *Runner) runDrills(
+func (s *Runner) drillAfterBackupRun(
 	ctx context.Context, opts BackupRunOptions, began time.Time, progress execution.Progress, runErr error,
 ) observation.Knowledge {
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	block := s.Config().Backup(opts.Name)
-	b := lists.FindPointer(progress.NewBackups().Made, func(b *state.Backup) bool {
+	b := lists.FindPointer(progress.BackupsOfLastPlanRun().Made, func(b *state.Backup) bool {
 		return b.Backup == block.Name && b.Kind == state.KindRegular && len(b.Suspect) == 0
 	})
-	if b == nil || s.stages.Interrupts.Err() != nil || progress.Known.Inventory() == nil {
+	if b == nil || s.stages.Interrupts.Err() != nil || progress.Known.ObservationWithHostData() == nil {
 		return progress.Known
 	}
 	// Services that a failed run left stopped are restarted only after the run ends, so don't delay that.
@@ -60,15 +60,15 @@ func (s *Runner) runDrills(
 			return progress.Known
 		}
 	}
-	before := alarmKeys(s.stages.Outcome(progress), block.Name)
+	before := alarmKeys(s.stages.ProtectionVerdictInput(progress), block.Name)
 	// Stop well before the next run is due, because the timer starts no run while this one is active.
 	end := began.Add(min(block.Schedule.Period(), 24*time.Hour) * 3 / 4) //
-	hasDrilled, err := s.driller.DrillDueApplications(ctx, s.stages.Outcome(progress), block, *b, end)
+	hasDrilled, err := s.driller.DrillDueApplications(ctx, s.stages.ProtectionVerdictInput(progress), block, *b, end)
 	if err != nil && ctx.Err() == nil {
 		s.Warn("The drills ended early", err)
 	}
-	if after := s.stages.Outcome(progress); !slices.Equal(before, alarmKeys(after, block.Name)) {
-		s.notifier.ReportRun(block.Name, began, runErr, after)
+	if after := s.stages.ProtectionVerdictInput(progress); !slices.Equal(before, alarmKeys(after, block.Name)) {
+		s.notifier.NotifyOfBackupRunEnd(block.Name, began, runErr, after)
 	}
 	if hasDrilled && ctx.Err() == nil {
 		return s.leaveMetrics(ctx, opts, progress.Known)
@@ -77,6 +77,6 @@ func (s *Runner) runDrills(
 }
 
 // alarmKeys returns the sorted keys of a backup block's alarms, for detecting whether the alarms have changed.
-func alarmKeys(result assessment.Outcome, block string) []string {
-	return lists.Set(slices.Concat(lists.Map(result.Verdict().Alarms(block), verdict.Flaw.Keys)...))
+func alarmKeys(result assessment.VerdictInput, block string) []string {
+	return lists.SortedUnique(slices.Concat(lists.Map(result.Verdict().AlarmingFlaws(block), verdict.Flaw.StableKeys)...))
 }

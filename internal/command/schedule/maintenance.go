@@ -21,7 +21,7 @@ func (s *Runner) limitMaintenanceToDaily(opts BackupRunOptions, began time.Time)
 		_ = os.RemoveAll(filepath.Dir(today)) // the directories of earlier days only use up space
 	}
 	upkeep := repository.DailyTaskDir(today)
-	s.Upkeep = upkeep
+	s.DailyMaintenanceDir = upkeep
 	if err := os.MkdirAll(upkeep.ObjectCacheDir(), 0o700); err != nil {
 		s.Warn("The next run will repeat today's read-back and pruning", err)
 	}

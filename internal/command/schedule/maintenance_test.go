@@ -11,7 +11,7 @@ import (
 
 func scheduledRunner(t *testing.T, journal string, schedule schema.Schedule) *Runner {
 	s := newRunner(t, &schema.Config{Repositories: []schema.Repository{{Name: "nas"}}, Backups: []schema.Backup{{Name: "state", Schedule: &schedule}}})
-	s.Journal = journal
+	s.JournalDir = journal
 	return s
 }
 
@@ -19,7 +19,7 @@ func TestRunsByHandAndNightlyRunsDoAllUpkeep(t *testing.T) {
 	for last, schedule := range map[string]schema.Schedule{"": {Every: time.Hour}, "last": {At: "03:10"}} {
 		s := scheduledRunner(t, t.TempDir(), schedule)
 		s.limitMaintenanceToDaily(BackupRunOptions{Name: "state", Last: last}, time.Now())(false)
-		if upkeep := s.Effects().Repositories["nas"].Upkeep; upkeep != "" {
+		if upkeep := s.EffectsOptions().Repositories["nas"].Upkeep; upkeep != "" {
 			t.Errorf("%+v: %s", schedule, upkeep)
 		}
 	}
@@ -35,7 +35,7 @@ func TestUpkeepBeginsAnewEachDay(t *testing.T) {
 		}
 		hasFailed := run == 5
 		if !hasFailed {
-			file := filepath.Join(s.Effects().Repositories["nas"].Upkeep.ObjectCacheDir(), began.Format("15"))
+			file := filepath.Join(s.EffectsOptions().Repositories["nas"].Upkeep.ObjectCacheDir(), began.Format("15"))
 			if os.WriteFile(file, nil, 0o600) != nil || os.Chtimes(file, began, began) != nil {
 				t.Fatal("can't write", file)
 			}

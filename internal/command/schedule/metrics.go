@@ -49,7 +49,7 @@ func (s *Runner) leaveOverview(ctx context.Context, opts BackupRunOptions, known
 	}
 	r, known, err := s.monitor.BuildReport(ctx, known, status.Defaults())
 	if err == nil {
-		err = s.monitor.WriteOverview(b.Schedule.HTML, r, known.Latest)
+		err = s.monitor.WriteHTMLOverview(b.Schedule.HTML, r, known.Latest)
 	}
 	if err != nil {
 		s.Warn("The overview could not be written to "+b.Schedule.HTML, err)

@@ -53,9 +53,9 @@ type NodeFile struct {
 	Text []byte
 }
 
-// AddNodes writes the node files, and updates the installed schedules so that their runs reach the new nodes. If that
+// AddNodesAndUpdateSchedules writes the node files, and updates the installed schedules so that their runs reach the new nodes. If that
 // update can't be planned, it removes the files again.
-func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) (summary.Summary, error) {
+func (s *Runner) AddNodesAndUpdateSchedules(ctx context.Context, files []NodeFile) (summary.Summary, error) {
 	var written []string
 	undo := func(cause error) error {
 		for _, name := range written {
@@ -64,12 +64,12 @@ func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) (summary.Summar
 		return cause
 	}
 	for _, f := range files {
-		if err := createFile(f); err != nil {
+		if err := createNewNodeFile(f); err != nil {
 			return summary.Summary{}, undo(err)
 		}
 		written = append(written, f.Name)
 	}
-	p, progress, err := s.planForNewNodes(ctx)
+	p, progress, err := s.planScheduleUpdateForNewNodes(ctx)
 	if err != nil {
 		_, _ = fmt.Fprintln(s.Err, "No node was added, and nothing was changed.")
 		return summary.Summary{}, undo(err)
@@ -79,7 +79,7 @@ func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) (summary.Summar
 		return summary.Summary{}, nil
 	}
 	s.Screen(s.Out).Changes(p)
-	if progress, err = s.stages.ExecuteSchedules(ctx, progress, p); err != nil {
+	if progress, err = s.stages.ExecuteScheduleInstallPlan(ctx, progress, p); err != nil {
 		unfinished := diag.Diagnostic{Severity: diag.Error,
 			Summary: "The node is declared, but scheduled runs may not reach it yet",
 			Detail:  "The node's file was kept.", Remedy: "to update the schedules: requeen apply"}
@@ -88,8 +88,8 @@ func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) (summary.Summar
 	return summary.Of(progress), err
 }
 
-// createFile writes a node file, and fails if the file already exists.
-func createFile(f NodeFile) error {
+// createNewNodeFile writes a node file, and fails if the file already exists.
+func createNewNodeFile(f NodeFile) error {
 	if err := atomicfile.Create(f.Name, f.Text, 0o644); err != nil {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Can't write " + f.Name,
 			Detail: err.Error() + ". Nothing was changed.",
@@ -98,23 +98,23 @@ func createFile(f NodeFile) error {
 	return nil
 }
 
-// planForNewNodes reloads the configuration, and returns a plan that only updates the schedules, or nil if there are no
+// planScheduleUpdateForNewNodes reloads the configuration, and returns a plan that only updates the schedules, or nil if there are no
 // schedules. It returns an error if a schedule can't be updated, or its update needs approval.
-func (s *Runner) planForNewNodes(ctx context.Context) (_ *plan.Plan, progress execution.Progress, _ error) {
-	s.Unload()
+func (s *Runner) planScheduleUpdateForNewNodes(ctx context.Context) (_ *plan.Plan, progress execution.Progress, _ error) {
+	s.CloseAndForgetConfig()
 	if err := s.Open(); err != nil {
 		return nil, progress, err
 	}
 	schedules := workflow.DeclaredSchedules(s.Config())
 	for _, due := range schedules {
-		if _, err := schedulespec.Content(s.Workspace, nil, due.Backup); err != nil {
+		if _, err := schedulespec.BuildInstallation(s.Workspace, nil, due.Backup); err != nil {
 			return nil, progress, err
 		}
 	}
 	if len(schedules) == 0 {
 		return nil, progress, nil
 	}
-	p, progress, err := s.stages.Plan(ctx, progress, planning.Request{Schedules: schedules})
+	p, progress, err := s.stages.Plan(ctx, progress, planning.Request{OnlyInstallSchedules: schedules})
 	if err != nil {
 		return nil, progress, err
 	}

@@ -53,12 +53,12 @@ func (s *Runner) runPreflightCheck(ctx context.Context, opts BackupRunOptions) e
 	result := host.RehearsalResult{FindingIndexByRepository: map[string]int{}}
 	var logins diag.Diagnostics
 	var wg sync.WaitGroup
-	wg.Go(func() { logins = s.checkLogins(ctx, b, request.Nodes) })
+	wg.Go(func() { logins = s.checkRootLoginOnNodes(ctx, b, request.Nodes) })
 	failures := checkInParallel(request.Repositories, func(label string) error {
-		return s.checkRepository(ctx, b, label, request.ProbeToken)
+		return s.checkRepositoryIsWritable(ctx, b, label, request.ProbeToken)
 	})
 	if errors.Join(failures...) == nil {
-		s.probeSafetyDaily(ctx, b.Name)
+		s.probeBucketDeletionSafetyDaily(ctx, b.Name)
 	}
 	wg.Wait()
 	result.SeesDifferentRepository = seesOnlyDifferentRepositories(failures)
@@ -70,7 +70,7 @@ func (s *Runner) runPreflightCheck(ctx context.Context, opts BackupRunOptions) e
 			result.Findings = append(result.Findings, s.repositoryProblem(b, request.Repositories[i], opts.Given, err))
 		}
 	}
-	result.Findings = slices.Concat(result.Findings, logins, checkRestic(ctx, b), s.checkNotifyValues(b, opts.Given))
+	result.Findings = slices.Concat(result.Findings, logins, checkResticRunsIfIncremental(ctx, b), s.checkNotifyURLsAreSet(b, opts.Given))
 	return json.NewEncoder(s.Out).Encode(result)
 }
 
@@ -81,9 +81,9 @@ func seesOnlyDifferentRepositories(failures []error) bool {
 	return errors.Is(errors.Join(failures...), errDifferentRepository) && !slices.Contains(failures, nil)
 }
 
-// checkProbeExists returns errDifferentRepository if a repository does not contain the probe file. It does not record
+// checkProbeFileInRepository returns errDifferentRepository if a repository does not contain the probe file. It does not record
 // that this host has seen the repository.
-func (s *Runner) checkProbeExists(ctx context.Context, backup, label, probe string) error {
+func (s *Runner) checkProbeFileInRepository(ctx context.Context, backup, label, probe string) error {
 	declared := s.Config().Repository(label)
 	if declared == nil {
 		return errDifferentRepository // apply was interrupted before it replaced the configuration
@@ -93,17 +93,17 @@ func (s *Runner) checkProbeExists(ctx context.Context, backup, label, probe stri
 		return err
 	}
 	defer r.Close()
-	found, err := r.HasProbe(ctx, backup, probe)
+	found, err := r.HasScheduleProbe(ctx, backup, probe)
 	if err == nil && !found {
 		return errDifferentRepository
 	}
 	return err
 }
 
-// checkRepository tests whether this host can write to a repository. It writes only after it has found the probe file,
+// checkRepositoryIsWritable tests whether this host can write to a repository. It writes only after it has found the probe file,
 // so that it never starts a second repository.
-func (s *Runner) checkRepository(ctx context.Context, b *schema.Backup, label, probe string) error {
-	if err := s.checkProbeExists(ctx, b.Name, label, probe); err != nil {
+func (s *Runner) checkRepositoryIsWritable(ctx context.Context, b *schema.Backup, label, probe string) error {
+	if err := s.checkProbeFileInRepository(ctx, b.Name, label, probe); err != nil {
 		return err
 	}
 	r, err := repository.Open(ctx, s.RepositoryOptions(s.Config(), *s.Config().Repository(label), s.JournalRoot()))
@@ -114,7 +114,7 @@ func (s *Runner) checkRepository(ctx context.Context, b *schema.Backup, label, p
 	if err := r.TryStore(ctx); err != nil {
 		return err
 	}
-	s.stages.Observer.Census.Begin(ctx, r)
+	s.stages.Observer.VanishedBackupDetector.RecordInitialBackupList(ctx, r)
 	return nil
 }
 
@@ -159,7 +159,7 @@ func (s *Runner) repositoryProblem(b *schema.Backup, label, givenDir string, err
 			return preflightProblem(b, summary, detail,
 				fmt.Sprintf("Make the URL lead to the same server, user and directory for root on %s.", on))
 		}
-		return preflightProblem(b, summary, detail, sftpRemedy(b.Schedule, address, givenDir))
+		return preflightProblem(b, summary, detail, sftpKeySetupRemedy(b.Schedule, address, givenDir))
 	}
 	return preflightProblem(b, summary, detail,
 		fmt.Sprintf("List the variables that hold the bucket's credentials and endpoint in the schedule block, such as "+
@@ -167,9 +167,9 @@ func (s *Runner) repositoryProblem(b *schema.Backup, label, givenDir string, err
 			"Or give root on %s credentials that can read and write the bucket.", on))
 }
 
-// sftpRemedy returns a remedy with a single command that records the SFTP server's host key and installs the schedule's
+// sftpKeySetupRemedy returns a remedy with a single command that records the SFTP server's host key and installs the schedule's
 // public key on that server.
-func sftpRemedy(s *schema.Schedule, address, givenDir string) string {
+func sftpKeySetupRemedy(s *schema.Schedule, address, givenDir string) string {
 	server := "USER@SERVER"
 	if u, err := url.Parse(address); err == nil {
 		server = strings.TrimPrefix(u.User.Username()+"@"+u.Hostname(), "@")
@@ -187,22 +187,22 @@ func sftpRemedy(s *schema.Schedule, address, givenDir string) string {
 		"$ mkdir -p ~/.ssh && ssh-copy-id -s %s%s\n", s.On, before, key, server)
 }
 
-// checkLogins tests whether this host can run a command as root on each node. Nodes with the same remedy share one
+// checkRootLoginOnNodes tests whether this host can run a command as root on each node. Nodes with the same remedy share one
 // diagnostic.
-func (s *Runner) checkLogins(ctx context.Context, b *schema.Backup, nodes []string) (findings diag.Diagnostics) {
+func (s *Runner) checkRootLoginOnNodes(ctx context.Context, b *schema.Backup, nodes []string) (findings diag.Diagnostics) {
 	type failure struct {
 		node string
 		err  error
 	}
 	var failed []failure
-	for i, err := range checkInParallel(nodes, func(node string) error { return s.checkLogin(ctx, node) }) {
+	for i, err := range checkInParallel(nodes, func(node string) error { return s.checkRootLogin(ctx, node) }) {
 		if err != nil {
 			failed = append(failed, failure{nodes[i], err})
 		}
 	}
 	for _, group := range words.GroupBy(failed, func(f failure) string { return loginRemedy(b, f.err) }) {
 		names := lists.Map(group, func(f failure) string { return f.node })
-		causes := words.MergeNodeMessages(lists.Map(group, func(f failure) words.NodeMessage {
+		causes := words.MergeMessagesDifferingByNode(lists.Map(group, func(f failure) words.NodeMessage {
 			return words.NodeMessage{Node: f.node, Text: f.node + ": " + words.Sentence(describeWithoutRemedy(f.err))}
 		}))
 		findings = append(findings, preflightProblem(b, "can't log in to "+words.Some(names),
@@ -211,13 +211,13 @@ func (s *Runner) checkLogins(ctx context.Context, b *schema.Backup, nodes []stri
 	return findings
 }
 
-// errLocalNode means that a node has a local connection, so only the machine that runs requeen apply can reach it.
-var errLocalNode = errors.New("its connection is local, so only the machine that runs requeen apply can reach it")
+// errNodeHasLocalConnection means that a node has a local connection, so only the machine that runs requeen apply can reach it.
+var errNodeHasLocalConnection = errors.New("its connection is local, so only the machine that runs requeen apply can reach it")
 
-func (s *Runner) checkLogin(ctx context.Context, node string) error {
+func (s *Runner) checkRootLogin(ctx context.Context, node string) error {
 	h, ok := s.Host(node)
 	if !ok {
-		return errLocalNode
+		return errNodeHasLocalConnection
 	}
 	return h.Run(ctx, ssh.Command{Script: "true", Root: true})
 }
@@ -225,7 +225,7 @@ func (s *Runner) checkLogin(ctx context.Context, node string) error {
 func loginRemedy(b *schema.Backup, err error) string {
 	on := b.Schedule.On
 	switch {
-	case errors.Is(err, errLocalNode):
+	case errors.Is(err, errNodeHasLocalConnection):
 		return "Give that node an ssh connection in its node block, or move the schedule to it."
 	case errors.Is(err, ssh.ErrSudo):
 		return "Let the SSH user run sudo on that node without a password."
@@ -238,9 +238,9 @@ func loginRemedy(b *schema.Backup, err error) string {
 		"Or give root on %s its own ssh key without a passphrase, allow it on the node, and connect once by hand.", on)
 }
 
-// checkRestic returns a diagnostic if the backup is incremental and the restic program that the schedule's systemd
+// checkResticRunsIfIncremental returns a diagnostic if the backup is incremental and the restic program that the schedule's systemd
 // service names does not run.
-func checkRestic(ctx context.Context, b *schema.Backup) diag.Diagnostics {
+func checkResticRunsIfIncremental(ctx context.Context, b *schema.Backup) diag.Diagnostics {
 	if !b.Incremental {
 		return nil
 	}
@@ -254,9 +254,9 @@ func checkRestic(ctx context.Context, b *schema.Backup) diag.Diagnostics {
 	return diag.Diagnostics{preflightProblem(b, "can't run restic", words.Sentence(detail), words.Sentence(remedy))}
 }
 
-// checkNotifyValues returns a diagnostic if a URL of the block's notify settings has no value on this host. Other
+// checkNotifyURLsAreSet returns a diagnostic if a URL of the block's notify settings has no value on this host. Other
 // values need no check, because the configuration does not load without them.
-func (s *Runner) checkNotifyValues(b *schema.Backup, givenDir string) diag.Diagnostics {
+func (s *Runner) checkNotifyURLsAreSet(b *schema.Backup, givenDir string) diag.Diagnostics {
 	isMissing := func(v schema.Secret) bool { return v.Set() && !v.Known() }
 	if b.Notify == nil {
 		return nil
@@ -273,10 +273,10 @@ func (s *Runner) checkNotifyValues(b *schema.Backup, givenDir string) diag.Diagn
 		"Set the URL's variable where you run requeen, which copies it to the host.")}
 }
 
-// checkSameRepository returns an error if a scheduled run would store its backup in a different repository than the one
+// checkSameRepositoryAsApply returns an error if a scheduled run would store its backup in a different repository than the one
 // that requeen apply uses. If the preflight check has no result yet, the run looks for the probe files itself. If they
 // are missing, the error is retryable, because the check may have just finished and removed them.
-func (s *Runner) checkSameRepository(ctx context.Context, opts BackupRunOptions) error {
+func (s *Runner) checkSameRepositoryAsApply(ctx context.Context, opts BackupRunOptions) error {
 	if opts.Given == "" {
 		return nil
 	}
@@ -289,7 +289,7 @@ func (s *Runner) checkSameRepository(ctx context.Context, opts BackupRunOptions)
 		return refusal
 	}
 	failures := checkInParallel(request.Repositories, func(label string) error {
-		return s.checkProbeExists(ctx, opts.Name, label, request.ProbeToken)
+		return s.checkProbeFileInRepository(ctx, opts.Name, label, request.ProbeToken)
 	})
 	if seesOnlyDifferentRepositories(failures) {
 		return &locking.RetryableError{Cause: refusal}

@@ -38,9 +38,9 @@ func (opts BackupRunOptions) validateOnlyFlag() error {
 	return nil
 }
 
-// runQuickBackup implements backup run -only. It fails unless the backup has a consistent copy of all data, and prints
+// runSelectedApplicationsBackup implements backup run -only. It fails unless the backup has a consistent copy of all data, and prints
 // the command that restores it.
-func (s *Runner) runQuickBackup(
+func (s *Runner) runSelectedApplicationsBackup(
 	ctx context.Context, opts BackupRunOptions, progress execution.Progress,
 ) (execution.Progress, error) {
 	b, progress, err := s.backUpApplications(ctx, progress, opts.Name, opts.Only)
@@ -52,10 +52,10 @@ func (s *Runner) runQuickBackup(
 			Remedy:  "follow the advice in the note above, then make the backup again"}
 	}
 	if err == nil {
-		s.Printf("To go back to this state: requeen apply -restore=%s -only=%s\n", b.ID,
+		s.PrintfUnlessJSON("To go back to this state: requeen apply -restore=%s -only=%s\n", b.ID,
 			words.Argument(strings.Join(opts.Only, ",")))
 	}
-	return progress, locking.AsRetryable(err)
+	return progress, locking.MarkRetryableIfOtherRunCaused(err)
 }
 
 // backUpApplications backs up the applications in only, each written as application.NAME, with the settings of a backup
@@ -69,7 +69,7 @@ func (s *Runner) backUpApplications(
 			Detail:  "It has no applications block. No backup was made.",
 			Remedy:  "remove -only, or add this line to the block: applications {}"}
 	}
-	request := planning.Request{Targets: []string{plan.TargetBackup + block}, Backup: true, Quick: lists.Set(only),
+	request := planning.Request{Targets: []string{plan.TargetBackup + block}, Backup: true, OnlyBackUpApplications: lists.SortedUnique(only),
 		IsQuiet: s.JSON}
 	p, progress, err := s.stages.Plan(ctx, progress, request)
 	if err != nil {
@@ -78,13 +78,13 @@ func (s *Runner) backUpApplications(
 	if !planning.MakesBackup(p, block) {
 		return state.Backup{}, progress, planning.CheckBackupPlanned(p, block, true)
 	}
-	if err = planning.CheckOnlyBacksUp(p); err == nil {
-		progress, err = s.stages.ExecuteUnattended(ctx, progress, p)
+	if err = planning.CheckNoStepNeedsReview(p); err == nil {
+		progress, err = s.stages.ExecuteWithoutApproval(ctx, progress, p)
 	}
 	if err != nil {
 		return state.Backup{}, progress, err
 	}
-	b := lists.FindPointer(progress.NewBackups().Made, func(b *state.Backup) bool { return b.Backup == block })
+	b := lists.FindPointer(progress.BackupsOfLastPlanRun().Made, func(b *state.Backup) bool { return b.Backup == block })
 	if b == nil {
 		return state.Backup{}, progress,
 			diag.Diagnostic{Severity: diag.Error, Summary: "The quick backup was not made",

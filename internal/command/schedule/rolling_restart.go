@@ -22,7 +22,7 @@ func (s *Runner) yieldToMaintenance(opts BackupRunOptions, p *plan.Plan, seen *s
 	if seen.Swarm == nil || opts.On == "" { // Without a leader, the lock can't be read.
 		return true, &locking.RetryableError{Cause: errors.New("a reboot or an upgrade of the nodes is not finished")}
 	}
-	s.notifier.RecentBackup = newestCounting(p, opts.Name)
+	s.notifier.RecentBackupThatSkippedRun = newestCounting(p, opts.Name)
 	fmt.Fprintln(s.Out, "No backup made: the nodes are being rebooted or upgraded, which has begun with a backup.")
 	return true, nil
 }

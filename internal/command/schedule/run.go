@@ -60,7 +60,7 @@ func (s *Runner) RunBackup(ctx context.Context, opts BackupRunOptions) (summary.
 }
 
 func (s *Runner) runBackup(ctx context.Context, opts BackupRunOptions) (progress execution.Progress, _ error) {
-	s.ExpectBackup()
+	s.StartPreparingBackupHelper()
 	if opts.Rehearse {
 		return progress, s.runPreflightCheck(ctx, opts)
 	}
@@ -74,13 +74,13 @@ func (s *Runner) runBackup(ctx context.Context, opts BackupRunOptions) (progress
 		case opts.After == "exited": // the run itself has notified of the same
 		case s.Config() == nil:
 			inputs, environ, _ := opts.values()
-			s.notifier.ReportConfigError(opts.Name, opts.On, opts.Given != "", schema.Options{Inputs: slices.Concat(s.Inputs, inputs), Environ: append(s.Environ(), environ...)}, err)
+			s.notifier.NotifyOfUnloadableConfig(opts.Name, opts.On, opts.Given != "", schema.Options{Inputs: slices.Concat(s.VariableInputs, inputs), Environ: append(s.Environ(), environ...)}, err)
 		default:
-			s.notifier.ReportRun(opts.Name, began, err, s.stages.Outcome(progress))
+			s.notifier.NotifyOfBackupRunEnd(opts.Name, began, err, s.stages.ProtectionVerdictInput(progress))
 		}
 		return progress, errors.Join(err, opts.leave(began, s.Now(), false))
 	}
-	s.AutoApprove, s.BackupBlock, s.ScheduledOn = true, opts.Name, opts.On
+	s.AutoApprove, s.OnlyBackupBlockName, s.ScheduleNodeName = true, opts.Name, opts.On
 	if opts.Wait < 0 {
 		opts.Wait = longestWait(s.Config(), opts.Name)
 	}
@@ -91,7 +91,7 @@ func (s *Runner) runBackup(ctx context.Context, opts BackupRunOptions) (progress
 		}
 		remedy := "add a backup block to the configuration"
 		if len(names) > 0 {
-			remedy = words.SuggestOneOf(opts.Name, names)
+			remedy = words.SuggestAndListKnownNames(opts.Name, names)
 		}
 		return progress, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup block %q", opts.Name),
 			Detail: "requeen contacted nothing.", Remedy: remedy}
@@ -99,13 +99,13 @@ func (s *Runner) runBackup(ctx context.Context, opts BackupRunOptions) (progress
 	if opts.After != "" {
 		return s.afterRun(ctx, opts)
 	}
-	drillsMayFollow, forgetKey := s.prepareDrills(opts)
+	drillsMayFollow, forgetKey := s.prepareDrillKeyIfScheduled(opts)
 	finishUpkeep := s.limitMaintenanceToDaily(opts, began)
 	progress, err := s.backupRun(ctx, opts, began)
-	made := progress.NewBackups()
-	finishUpkeep(made.HasMade(opts.Name))
+	made := progress.BackupsOfLastPlanRun()
+	finishUpkeep(made.HasRegularBackupOfBlock(opts.Name))
 	// A run that has made no backup has not saved the census yet.
-	progress.Known = s.stages.Observer.Census.Save(ctx, progress.Known,
+	progress.Known = s.stages.Observer.VanishedBackupDetector.SaveListsAndNoteLosses(ctx, progress.Known,
 		observation.SaveOptions{IsLocalOnly: s.stages.Interrupts.WasRunInterrupted()})
 	if len(opts.Only) > 0 { // it is not the block's run, of which messages, heartbeats and metrics report
 		return progress, err
@@ -115,14 +115,14 @@ func (s *Runner) runBackup(ctx context.Context, opts BackupRunOptions) (progress
 		run.BackupID, run.BackupAt = s.backupOfRun(opts.Name, made.Made)
 	}
 	err = errors.Join(err, opts.record(run))
-	if opts.Last != "" && (err == nil || made.HasMade(opts.Name)) {
-		s.probeSafetyDaily(ctx, opts.Name)
+	if opts.Last != "" && (err == nil || made.HasRegularBackupOfBlock(opts.Name)) {
+		s.probeBucketDeletionSafetyDaily(ctx, opts.Name)
 	}
-	s.notifier.ReportRun(opts.Name, began, err, s.stages.Outcome(progress))
+	s.notifier.NotifyOfBackupRunEnd(opts.Name, began, err, s.stages.ProtectionVerdictInput(progress))
 	progress.Known = s.leaveMetrics(ctx, opts, progress.Known)
 	if drillsMayFollow {
 		defer forgetKey()
-		progress.Known = s.runDrills(ctx, opts, began, progress, err)
+		progress.Known = s.drillAfterBackupRun(ctx, opts, began, progress, err)
 	}
 	return progress, err
 }
@@ -134,7 +134,7 @@ func longestWait(cfg *schema.Config, name string) time.Duration {
 	longest := time.Duration(0)
 	for _, b := range cfg.Backups {
 		if b.Name != name {
-			longest = max(longest, schedulespec.DataTime(b))
+			longest = max(longest, schedulespec.MaxDataBackupDuration(b))
 		}
 	}
 	return min(time.Hour+longest, 10*time.Hour)
@@ -156,7 +156,7 @@ func (s *Runner) backupOfRun(name string, made []state.Backup) (id string, at ti
 			return b.ID, b.TakenAt
 		}
 	}
-	return s.notifier.RecentBackup.ID, s.notifier.RecentBackup.TakenAt
+	return s.notifier.RecentBackupThatSkippedRun.ID, s.notifier.RecentBackupThatSkippedRun.TakenAt
 }
 
 func (opts BackupRunOptions) record(run state.ScheduledRun) error {
@@ -182,11 +182,11 @@ func (s *Runner) backupRun(ctx context.Context, opts BackupRunOptions, began tim
 				told = text
 				fmt.Fprintf(s.Err, "Waiting, and trying again: %s\n", text)
 			}
-			if err = s.stages.Interrupts.Sleep(ctx, pause); err == nil {
+			if err = s.stages.Interrupts.SleepUnlessInterrupted(ctx, pause); err == nil {
 				continue
 			}
 		}
-		if err != nil && len(opts.Only) == 0 && s.notifier.IsUnreported(opts.Name, err, progress.NewBackups()) {
+		if err != nil && len(opts.Only) == 0 && s.notifier.IsUnreported(opts.Name, err, progress.BackupsOfLastPlanRun()) {
 			s.notifier.FailureHook(opts.Name, began, err)
 		}
 		return progress, err
@@ -203,15 +203,15 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions, progress 
 	if s.isExpendable(opts) {
 		defer process.SetOOMScore(os.Getpid(), process.OOMScoreScheduledRun)()
 	}
-	if err := s.checkSameRepository(ctx, opts); err != nil {
+	if err := s.checkSameRepositoryAsApply(ctx, opts); err != nil {
 		return progress, err
 	}
-	if progress, err = s.stages.ResumeUnattended(ctx, progress); err != nil {
-		return progress, locking.AsRetryable(err)
+	if progress, err = s.stages.ResumeRunsNeedingNoApproval(ctx, progress); err != nil {
+		return progress, locking.MarkRetryableIfOtherRunCaused(err)
 	}
 	s.notifier.ResetFailureHooks() // what was told is the cut run's
 	if len(opts.Only) > 0 {
-		return s.runQuickBackup(ctx, opts, progress)
+		return s.runSelectedApplicationsBackup(ctx, opts, progress)
 	}
 	w := planning.Request{Targets: []string{plan.TargetBackup + opts.Name}, Backup: true}
 	p, progress, err := s.stages.Plan(ctx, progress, w)
@@ -226,7 +226,7 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions, progress 
 	}
 	newest := newestCounting(p, opts.Name)
 	if age := s.Now().Sub(newest.TakenAt); newest.ID != "" && age < opts.Fresh && !hasFailedSources(progress.Known.Latest, newest.ID) {
-		w.Backup, s.notifier.RecentBackup = false, newest
+		w.Backup, s.notifier.RecentBackupThatSkippedRun = false, newest
 		if p, progress, err = s.stages.Plan(ctx, progress, w); err != nil {
 			return progress, err
 		}
@@ -244,45 +244,45 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions, progress 
 	if opts.On != "" && !s.Verbose { // a schedule's log has the plan only where it explains a failure
 		defer func() {
 			if isWait := errors.As(err, new(*locking.RetryableError)); err != nil && !isWait {
-				s.Printf("The run failed. This was its plan:\n")
+				s.PrintfUnlessJSON("The run failed. This was its plan:\n")
 				_ = s.stages.Planner.Print(encoded, progress.Known.Latest) // only JSON can fail
 			}
 		}()
 	} else if err := s.stages.Planner.Print(encoded, progress.Known.Latest); err != nil {
 		return progress, err
 	}
-	if err := planning.CheckOnlyBacksUp(p); err != nil {
+	if err := planning.CheckNoStepNeedsReview(p); err != nil {
 		return progress, err
 	}
-	ctx = execution.WithProbesFor(ctx, p)
+	ctx = execution.WithProbeReuseIfHostsUnchanged(ctx, p)
 	if len(p.Steps) > 0 {
-		if progress, err = s.stages.ExecuteUnattended(ctx, progress, p); err != nil {
-			return s.checkAfterRun(ctx, progress, locking.AsRetryable(err))
+		if progress, err = s.stages.ExecuteWithoutApproval(ctx, progress, p); err != nil {
+			return s.checkApplicationsAfterBackupRun(ctx, progress, locking.MarkRetryableIfOtherRunCaused(err))
 		}
-		for _, b := range progress.NewBackups().Made {
-			if err := assessment.SuspectError(&b); err != nil && b.Backup == opts.Name {
-				return s.checkAfterRun(ctx, progress, err)
+		for _, b := range progress.BackupsOfLastPlanRun().Made {
+			if err := assessment.ErrorIfBackupSuspect(&b); err != nil && b.Backup == opts.Name {
+				return s.checkApplicationsAfterBackupRun(ctx, progress, err)
 			}
 		}
 	}
-	return s.checkAfterRun(ctx, progress, s.othersStart(planning.CheckBackupPlanned(p, opts.Name, w.Backup), upFor(), progress.Known.Latest))
+	return s.checkApplicationsAfterBackupRun(ctx, progress, s.othersStart(planning.CheckBackupPlanned(p, opts.Name, w.Backup), upFor(), progress.Known.Latest))
 }
 
 // leftBehind refuses the run of a schedule whose machine is no node of the swarm any more, since another
 // one has taken its place. The backup would be made by the configuration of its time, out of the data that
 // were left on it, and keep would remove others by the old rules.
 func (s *Runner) leftBehind(backup string, seen *state.State) error {
-	if s.ScheduledOn == "" || seen == nil {
+	if s.ScheduleNodeName == "" || seen == nil {
 		return nil
 	}
 	c := cluster.Join(s.Config(), seen)
-	n := c.Membership.Node(s.ScheduledOn)
+	n := c.Membership.Node(s.ScheduleNodeName)
 	if n == nil || n.Entry != nil || len(n.Rivals) > 0 || !c.Quorum.IsSwarmUsable() || n.Host.SwarmDir.Presence == state.Unknown || n.Nameless() ||
 		len(c.Membership.UnmatchedEntriesAt(n.Declared.Address)) > 0 { // it has lost its state, and is listed still
 		return nil
 	}
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleStray, Node: s.ScheduledOn, Summary: "This machine is no longer in the swarm, but still has a schedule",
-		Detail: fmt.Sprintf("The schedule was installed when this machine was %s (%s). It only knows the configuration of that time, so it makes no backup.", s.ScheduledOn, n.Declared.Address),
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleStray, Node: s.ScheduleNodeName, Summary: "This machine is no longer in the swarm, but still has a schedule",
+		Detail: fmt.Sprintf("The schedule was installed when this machine was %s (%s). It only knows the configuration of that time, so it makes no backup.", s.ScheduleNodeName, n.Declared.Address),
 		Remedy: "If this machine should be a node, run requeen apply in the configuration's directory. If not, " +
 			"remove the schedule by running this here as root: " + state.RemoveSchedule(s.Config().Cluster.Name, backup)}
 }
@@ -294,7 +294,7 @@ const startsUp = 30 * time.Minute
 // cut ends all managers, each takes its own time to be back, and services that the cut run had
 // brought to rest wait for a quorum.
 func (s *Runner) othersStart(err error, up time.Duration, seen *state.State) error {
-	if err == nil || s.ScheduledOn == "" || up >= startsUp || seen == nil || seen.Swarm != nil {
+	if err == nil || s.ScheduleNodeName == "" || up >= startsUp || seen == nil || seen.Swarm != nil {
 		return err
 	}
 	return &locking.RetryableError{Cause: err}

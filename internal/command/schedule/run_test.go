@@ -67,7 +67,7 @@ func TestAScheduleWaitsForManagersThatStart(t *testing.T) {
 		"nothing is wrong":          {"m1", time.Minute, nil, nil, false},
 	} {
 		s := newRunner(t, nil)
-		s.ScheduledOn = test.on
+		s.ScheduleNodeName = test.on
 		seen := &state.State{Swarm: test.swarm}
 		err := s.othersStart(test.err, test.up, seen)
 		var again *locking.RetryableError
@@ -102,7 +102,7 @@ func TestTheScheduleOfAReplacedMachineEnds(t *testing.T) {
 		}
 		s := newRunner(t, &schema.Config{Cluster: schema.Cluster{Name: "prod", ID: "swarm"},
 			Nodes: []schema.Node{{Name: "m1", Address: "10.0.0.11", Role: schema.RoleManager}, {Name: "m2", Address: "10.0.0.12", Role: schema.RoleManager}}})
-		s.ScheduledOn = test.on
+		s.ScheduleNodeName = test.on
 		seen := &state.State{Cluster: "prod", Hosts: []state.Host{m1}, Swarm: &state.Swarm{ID: "swarm", Nodes: []state.SwarmNode{leader, test.listed}}}
 		if err := s.leftBehind("state", seen); (err != nil) != test.ends {
 			t.Errorf("%s: %v", name, err)

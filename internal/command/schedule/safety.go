@@ -21,8 +21,8 @@ import (
 // These files are stored next to a schedule's journals. Installing a schedule deletes the results, because its
 // credentials may have changed.
 const (
-	safetyResultsFile = ".safety"
-	safetyHistoryFile = ".safety-history"
+	deletionSafetyResultsFile = ".safety"
+	deletionSafetyHistoryFile = ".safety-history"
 )
 
 // safetyHistory is the last conclusive result of a repository's safety check, with a warning if that result was worse
@@ -37,10 +37,10 @@ type safetyHistory struct {
 // ProbeSafety tests whether this machine's credentials can destroy the backups in the named repository.
 func (s *Runner) ProbeSafety(ctx context.Context, cfg *schema.Config, name string) state.Safety {
 	declared := *cfg.Repository(name)
-	if known := status.SafetyFromURLScheme(declared.URL); known != nil {
+	if known := status.DeletionSafetyFromURLScheme(declared.URL); known != nil {
 		return *known
 	}
-	ctx, cancel := context.WithTimeout(ctx, catalog.ProbeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, catalog.WriteProbeTimeout)
 	defer cancel()
 	result := state.Safety{Result: state.SafetyUnknown, Reason: "the repository could not be opened", IsTransient: true}
 	if r, err := repository.Open(ctx, s.RepositoryOptions(cfg, declared, "")); err == nil {
@@ -51,30 +51,30 @@ func (s *Runner) ProbeSafety(ctx context.Context, cfg *schema.Config, name strin
 	return result
 }
 
-// probeSafetyDaily runs the safety check of each of a backup block's buckets at most once per UTC day, and stores the
+// probeBucketDeletionSafetyDaily runs the safety check of each of a backup block's buckets at most once per UTC day, and stores the
 // results on the schedule's host. It queues a warning for each bucket that has become less safe.
-func (s *Runner) probeSafetyDaily(ctx context.Context, backup string) {
+func (s *Runner) probeBucketDeletionSafetyDaily(ctx context.Context, backup string) {
 	results, history := map[string]state.Safety{}, map[string]safetyHistory{}
-	_ = s.readStateFile(safetyResultsFile, &results) // without results, each bucket is probed again
-	if err := s.readStateFile(safetyHistoryFile, &history); err != nil {
+	_ = s.readJSONFromJournalDir(deletionSafetyResultsFile, &results) // without results, each bucket is probed again
+	if err := s.readJSONFromJournalDir(deletionSafetyHistoryFile, &history); err != nil {
 		s.Warn("The earlier results of the buckets' safety checks can't be read", err)
-		history = s.rebuildHistory(results)
-		s.writeStateFile(safetyHistoryFile, history)
+		history = s.rebuildDamagedSafetyHistory(results)
+		s.writeJSONToJournalDir(deletionSafetyHistoryFile, history)
 	}
 	for _, name := range s.Config().Backup(backup).Places() {
 		url := s.Config().Repository(name).URL
-		key := status.SafetyKey(url)
+		key := status.DeletionSafetyKey(url)
 		isCheckedToday := results[key].CheckedAt.Format(time.DateOnly) == s.Now().UTC().Format(time.DateOnly)
-		if status.SafetyFromURLScheme(url) == nil && !isCheckedToday {
+		if status.DeletionSafetyFromURLScheme(url) == nil && !isCheckedToday {
 			results[key] = s.ProbeSafety(ctx, s.Config(), name)
 			history[name] = history[name].withResult(name, results[key])
-			s.writeStateFile(safetyHistoryFile, history)
-			s.writeStateFile(safetyResultsFile, results)
+			s.writeJSONToJournalDir(deletionSafetyHistoryFile, history)
+			s.writeJSONToJournalDir(deletionSafetyResultsFile, results)
 		}
 		// The notifier sends each text only once, unless the delivery failed.
 		if text := history[name].Warning; text != "" {
-			s.notifier.Warnings = append(s.notifier.Warnings, state.Problem{Code: diag.BackupsDeletable, Text: text,
-				Remedy: status.SafetyRemedy})
+			s.notifier.WarningsForNextMessage = append(s.notifier.WarningsForNextMessage, state.Problem{Code: diag.BackupsDeletable, Text: text,
+				Remedy: status.DeletionSafetyRemedy})
 		}
 	}
 }
@@ -88,33 +88,33 @@ func (h safetyHistory) withResult(name string, now state.Safety) safetyHistory {
 	case h.IsLost && now.Result != state.SafetySafe:
 		h.Warning = fmt.Sprintf("Backups in repository %q may be less protected against an intruder than before. "+
 			"On %s: %s. The earlier results can't be read.", name,
-			now.CheckedAt.Format(time.DateOnly), status.DescribeSafety(now))
-	case h.Result == "" || status.IsLessSafe(h.Safety, now):
+			now.CheckedAt.Format(time.DateOnly), status.DescribeDeletionSafety(now))
+	case h.Result == "" || status.IsLessSafeFromDeletion(h.Safety, now):
 		h.Warning = ""
-	case status.IsLessSafe(now, h.Safety):
+	case status.IsLessSafeFromDeletion(now, h.Safety):
 		h.Warning = fmt.Sprintf("Backups in repository %q are less protected against an intruder than before. On %s: "+
 			"%s. Before: %s.", name, now.CheckedAt.Format(time.DateOnly),
-			status.DescribeSafety(now), status.DescribeSafety(h.Safety))
+			status.DescribeDeletionSafety(now), status.DescribeDeletionSafety(h.Safety))
 	}
 	return safetyHistory{Safety: now, Warning: h.Warning}
 }
 
-// rebuildHistory returns a replacement for a damaged history, made from the last results. A repository without a
+// rebuildDamagedSafetyHistory returns a replacement for a damaged history, made from the last results. A repository without a
 // conclusive result is marked as lost.
-func (s *Runner) rebuildHistory(results map[string]state.Safety) map[string]safetyHistory {
+func (s *Runner) rebuildDamagedSafetyHistory(results map[string]state.Safety) map[string]safetyHistory {
 	history := map[string]safetyHistory{}
 	for _, r := range s.Config().Repositories {
 		history[r.Name] = safetyHistory{IsLost: true}
-		if last := results[status.SafetyKey(r.URL)]; last.Result != "" && !last.IsTransient {
+		if last := results[status.DeletionSafetyKey(r.URL)]; last.Result != "" && !last.IsTransient {
 			history[r.Name] = safetyHistory{Safety: last}
 		}
 	}
 	return history
 }
 
-// readStateFile decodes a JSON file in the journal directory. A missing file is not an error, and leaves into
+// readJSONFromJournalDir decodes a JSON file in the journal directory. A missing file is not an error, and leaves into
 // unchanged.
-func (s *Runner) readStateFile(name string, into any) error {
+func (s *Runner) readJSONFromJournalDir(name string, into any) error {
 	text, err := os.ReadFile(filepath.Join(s.JournalRoot(), name))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -125,8 +125,8 @@ func (s *Runner) readStateFile(name string, into any) error {
 	return json.Unmarshal(text, into)
 }
 
-// writeStateFile stores value as JSON in the journal directory, and only warns if that fails.
-func (s *Runner) writeStateFile(name string, value any) {
+// writeJSONToJournalDir stores value as JSON in the journal directory, and only warns if that fails.
+func (s *Runner) writeJSONToJournalDir(name string, value any) {
 	text, _ := json.Marshal(value) // plain data can always be encoded
 	if err := atomicfile.Write(filepath.Join(s.JournalRoot(), name), text); err != nil {
 		s.Warn("The result of the bucket's safety check could not be saved", err)

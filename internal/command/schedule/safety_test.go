@@ -46,9 +46,9 @@ func TestSafetyIsProbedDaily(t *testing.T) {
 	journal := t.TempDir()
 	for hour := range 48 {
 		s := newRunner(t, cfg)
-		s.Journal = journal
+		s.JournalDir = journal
 		s.Now = func() time.Time { return time.Date(2026, 3, 1, hour, 0, 0, 0, time.UTC) }
-		s.probeSafetyDaily(t.Context(), "state")
+		s.probeBucketDeletionSafetyDaily(t.Context(), "state")
 	}
 	if requests.Load() != 2 {
 		t.Errorf("%d requests in two days", requests.Load())
@@ -59,8 +59,8 @@ func TestADamagedHistoryHidesNoWorseResult(t *testing.T) {
 	const url = "s3://bucket"
 	s := newRunner(t, &schema.Config{Repositories: []schema.Repository{{Name: "bucket", URL: url}}})
 	safe, deletable := state.Safety{Result: state.SafetySafe}, state.Safety{Result: state.SafetyDeletable}
-	for _, results := range []map[string]state.Safety{nil, {status.SafetyKey(url): safe}} {
-		h := s.rebuildHistory(results)["bucket"]
+	for _, results := range []map[string]state.Safety{nil, {status.DeletionSafetyKey(url): safe}} {
+		h := s.rebuildDamagedSafetyHistory(results)["bucket"]
 		if h.withResult("bucket", deletable).Warning == "" || h.withResult("bucket", safe).Warning != "" {
 			t.Errorf("with the results %v, the history is %+v", results, h)
 		}

@@ -70,7 +70,7 @@ backup "state" {
 				write("requeen.rqvars", `alert = "`+url+`"`)
 			}
 			if c.varFile != "" {
-				s.Inputs = []schema.Input{{File: c.varFile}}
+				s.VariableInputs = []schema.Input{{File: c.varFile}}
 			}
 			if _, err := s.RunBackup(t.Context(), opts); err == nil {
 				t.Fatal("the run has succeeded")

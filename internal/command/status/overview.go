@@ -8,9 +8,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// WriteOverview writes the HTML overview of a status report to file. The write is atomic and the file is
+// WriteHTMLOverview writes the HTML overview of a status report to file. The write is atomic and the file is
 // world-readable, because a web server may read it at any time as another user.
-func (s *Monitor) WriteOverview(file string, r *status.Report, seen *state.State) error {
+func (s *Monitor) WriteHTMLOverview(file string, r *status.Report, seen *state.State) error {
 	overview := ui.Overview{Config: s.Config(), Repositories: seen.Repositories, Report: r, Now: s.Now().Local()}
 	text := ui.PublicOverviewHTML(overview)
 	if err := atomicfile.WriteMode(file, []byte(text), 0o644); err != nil {

@@ -14,47 +14,47 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// sizeTimeout is how long hosts may take to measure the data that is in no backup.
-const sizeTimeout = time.Second
+// unprotectedDataSizeTimeout is how long hosts may take to measure the data that is in no backup.
+const unprotectedDataSizeTimeout = time.Second
 
 // BuildReport observes the cluster, and returns its status report without the sizes of the repositories. It also
 // returns known updated with the new observation, even if there is an error.
 func (s *Monitor) BuildReport(
 	ctx context.Context, known observation.Knowledge, t status.Thresholds,
 ) (*status.Report, observation.Knowledge, error) {
-	return s.buildReportWithSizes(ctx, known, t, &repositorySizes{measuredAt: s.Now()})
+	return s.buildReportWithSizes(ctx, known, t, &repositorySizeCache{measuredAt: s.Now()})
 }
 
 // buildReportWithSizes is like BuildReport, but includes the sizes of the repositories, which it measures again when
 // they are due.
 func (s *Monitor) buildReportWithSizes(
-	ctx context.Context, known observation.Knowledge, t status.Thresholds, sizes *repositorySizes,
+	ctx context.Context, known observation.Knowledge, t status.Thresholds, sizes *repositorySizeCache,
 ) (*status.Report, observation.Knowledge, error) {
 	runs, err := s.InterruptedRuns()
 	if err != nil {
 		return nil, known, err
 	}
 	now := s.Now()
-	known, err = s.planner.Observer.Refresh(ctx, known, observe.Options{VolumeHolders: true, Storage: true,
-		SizeTime: sizeTimeout, Usage: s.BackupBlock == "" && sizes.isDue(now)})
+	known, err = s.planner.Observer.ObserveAndUpdateKnowledge(ctx, known, observe.Options{VolumeHolders: true, Storage: true,
+		SizeTime: unprotectedDataSizeTimeout, Usage: s.OnlyBackupBlockName == "" && sizes.isMeasurementDue(now)})
 	if err != nil {
 		return nil, known, err
 	}
 	st := known.Latest
-	sizes.update(st, now)
-	observation.AddReportedTableNames(ctx, s.Workspace, st, nil)
+	sizes.syncWithObservation(st, now)
+	observation.DecryptTableNamesForAlarms(ctx, s.Workspace, st, nil)
 	in := status.Input{Config: s.Config(), State: st, Now: s.Now().UTC(), ToolVersion: s.Version, Thresholds: t,
 		Here: s.planner.LocalFacts(st)}
 	for _, run := range runs {
-		in.Unfinished = append(in.Unfinished, status.Run{Digest: run.Digest, Dir: run.Dir, BeganAt: run.BeganAt,
-			Running: run.Running, Replaced: run.HasReplaced() && !run.Plan.Stands(st)})
+		in.Unfinished = append(in.Unfinished, status.Run{Digest: run.PlanDigest, Dir: run.Dir, BeganAt: run.BeganAt,
+			Running: run.Running, Replaced: run.HasBegunDestructiveWork() && !run.Plan.Stands(st)})
 	}
 	report, err := status.Judge(in)
 	return report, known, err
 }
 
-// forecastLosses observes the cluster, and returns what would be lost if each of its hosts failed.
-func (s *Monitor) forecastLosses(ctx context.Context) (*loss.Table, error) {
+// forecastLossPerHostFailure observes the cluster, and returns what would be lost if each of its hosts failed.
+func (s *Monitor) forecastLossPerHostFailure(ctx context.Context) (*loss.Table, error) {
 	options := observe.Options{Storage: true}
 	for _, r := range s.Config().Repositories { // a repository on a network share survives the loss of its host
 		if dir, isLocal := strings.CutPrefix(r.URL, "file://"); isLocal {
@@ -66,8 +66,8 @@ func (s *Monitor) forecastLosses(ctx context.Context) (*loss.Table, error) {
 		return nil, err
 	}
 	in := plan.Input{Config: s.Config(), State: st, Now: s.Now().UTC()}
-	in.HelperSystems, in.HelperLacks = planning.FindHelpers(st)
-	table, err := loss.Predict(in, planning.LocalNode(s.Config(), st))
+	in.HelperSystems, in.HelperLacks = planning.FindHelperProgramsForHostSystems(st)
+	table, err := loss.Predict(in, planning.LocalNodeName(s.Config(), st))
 	if err != nil {
 		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-if-lost needs a working swarm",
 			Detail: "The swarm is not working at the moment.", Remedy: "to see why: requeen status"}

@@ -6,19 +6,21 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// repositorySizes caches the sizes of the repositories for an hour, because measuring lists every object, and storage
+// repositorySizeCache caches the sizes of the repositories for an hour, because measuring lists every object, and storage
 // providers charge for that.
-type repositorySizes struct {
+type repositorySizeCache struct {
 	measuredAt time.Time
 	byName     map[string]*state.Usage
 }
 
-func (r *repositorySizes) isDue(now time.Time) bool { return now.Sub(r.measuredAt) >= time.Hour }
+func (r *repositorySizeCache) isMeasurementDue(now time.Time) bool {
+	return now.Sub(r.measuredAt) >= time.Hour
+}
 
-// update refreshes the cache from an observation if a measurement was due, and then copies the cached sizes into the
+// syncWithObservation refreshes the cache from an observation if a measurement was due, and then copies the cached sizes into the
 // observation.
-func (r *repositorySizes) update(st *state.State, now time.Time) {
-	if r.isDue(now) {
+func (r *repositorySizeCache) syncWithObservation(st *state.State, now time.Time) {
+	if r.isMeasurementDue(now) {
 		r.measuredAt, r.byName = now, map[string]*state.Usage{}
 		for _, repository := range st.Repositories {
 			r.byName[repository.Name] = repository.Usage

@@ -18,13 +18,13 @@ import (
 
 // StatusOptions are the options of Status.
 type StatusOptions struct {
-	Thresholds status.Thresholds
-	All        bool // lists every node and source, even in a large swarm
-	IfLost     bool // shows only what would be lost with each host
-	Watch      bool // repeats the check after each Interval until interrupted
-	Interval   time.Duration
-	Textfile   string // the file for the metrics; "" for none
-	HTML       string // the file for the HTML overview; "" for none
+	Thresholds             status.Thresholds
+	ListAllNodesAndSources bool // lists every node and source, even in a large swarm
+	ShowHostLossForecast   bool // shows only what would be lost with each host
+	Watch                  bool // repeats the check after each Interval until interrupted
+	Interval               time.Duration
+	MetricsFilePath        string // the file for the metrics; "" for none
+	HTMLOverviewPath       string // the file for the HTML overview; "" for none
 }
 
 // Status prints the status of the cluster and its backups. Its error carries an exit status that monitoring systems can
@@ -36,18 +36,18 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-interval is too short",
 			Detail: fmt.Sprintf("A check takes seconds, and -interval is %s.", opts.Interval), Remedy: "use at least 1s"}
 	}
-	if opts.IfLost && (opts.Watch || opts.Textfile != "" || opts.HTML != "") {
+	if opts.ShowHostLossForecast && (opts.Watch || opts.MetricsFilePath != "" || opts.HTMLOverviewPath != "") {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-if-lost can't be used with -watch, -textfile or -html",
 			Remedy: "run them as separate commands"}
 	}
 	if err := s.Open(); err != nil {
 		return err
 	}
-	if opts.IfLost {
-		return s.showLosses(ctx, opts.All)
+	if opts.ShowHostLossForecast {
+		return s.showLossPerHostFailure(ctx, opts.ListAllNodesAndSources)
 	}
 	last := status.Unsure
-	sizes := &repositorySizes{}
+	sizes := &repositorySizeCache{}
 	for {
 		r, known, err := s.buildReportWithSizes(ctx, observation.Knowledge{}, opts.Thresholds, sizes)
 		switch {
@@ -57,13 +57,13 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 			return err
 		}
 		last = r.Verdict
-		if opts.Textfile != "" {
-			if err := writeMetricsFile(opts.Textfile, view.Metrics(r)); err != nil {
+		if opts.MetricsFilePath != "" {
+			if err := writeMetricsFile(opts.MetricsFilePath, view.Metrics(r)); err != nil {
 				return err
 			}
 		}
-		if opts.HTML != "" {
-			if err := s.WriteOverview(opts.HTML, r, known.Latest); err != nil {
+		if opts.HTMLOverviewPath != "" {
+			if err := s.WriteHTMLOverview(opts.HTMLOverviewPath, r, known.Latest); err != nil {
 				return err
 			}
 		}
@@ -81,8 +81,8 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 	}
 }
 
-func (s *Monitor) showLosses(ctx context.Context, isAll bool) error {
-	table, err := s.forecastLosses(ctx)
+func (s *Monitor) showLossPerHostFailure(ctx context.Context, isAll bool) error {
+	table, err := s.forecastLossPerHostFailure(ctx)
 	if err != nil {
 		return err
 	}
@@ -91,9 +91,9 @@ func (s *Monitor) showLosses(ctx context.Context, isAll bool) error {
 		enc.SetIndent("", "  ")
 		return enc.Encode(table)
 	}
-	screen := terminal.WideScreen(s.Out)
+	screen := terminal.FullWidthScreen(s.Out)
 	screen.All = isAll
-	screen.Losses(table.Losses, table.At)
+	screen.WriteHostLosses(table.Losses, table.At)
 	return nil
 }
 
@@ -101,9 +101,9 @@ func (s *Monitor) showLosses(ctx context.Context, isAll bool) error {
 func exitStatusFor(v status.Verdict) error {
 	switch v {
 	case status.Attention:
-		return terminal.ExitStatus(diag.ExitChanges)
+		return terminal.SilentExitStatus(diag.ExitChanges)
 	case status.Unsure:
-		return terminal.ExitStatus(diag.ExitError)
+		return terminal.SilentExitStatus(diag.ExitError)
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func exitStatusFor(v status.Verdict) error {
 func (s *Monitor) showStatus(r *status.Report, opts StatusOptions) error {
 	if s.JSON {
 		for i := range r.Nodes {
-			r.Nodes[i].Labels = sensitive.MaskLabels(r.Nodes[i].Labels)
+			r.Nodes[i].Labels = sensitive.MaskSecretLabels(r.Nodes[i].Labels)
 		}
 		enc := json.NewEncoder(s.Out)
 		enc.SetEscapeHTML(false)
@@ -120,11 +120,11 @@ func (s *Monitor) showStatus(r *status.Report, opts StatusOptions) error {
 		}
 		return enc.Encode(r)
 	}
-	screen := terminal.WideScreen(s.Out)
+	screen := terminal.FullWidthScreen(s.Out)
 	if opts.Watch && screen.Live {
 		fmt.Fprint(s.Out, "\x1b[H\x1b[2J")
 	}
-	screen.Status(r, opts.All)
+	screen.Status(r, opts.ListAllNodesAndSources)
 	if opts.Watch && !screen.Live {
 		fmt.Fprintln(s.Out)
 	}

@@ -25,7 +25,7 @@ func backdate(backup, dir string, days int) error {
 	for _, at := range times {
 		*at = at.AddDate(0, 0, -days)
 	}
-	m.ID = layout.NewID(m.TakenAt, rand.Reader)
+	m.ID = layout.NewBackupID(m.TakenAt, rand.Reader)
 	place := filepath.Join(dir, m.Cluster, m.ID)
 	if err := os.MkdirAll(place, 0o700); err != nil {
 		return err

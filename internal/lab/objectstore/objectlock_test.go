@@ -50,7 +50,7 @@ func TestObjectLock(t *testing.T) {
 	if err := r.RecordChecked(t.Context(), ids[0], state.LevelRaft, true, time.Now()); err != nil {
 		t.Error(err)
 	}
-	if b, err := r.Get(t.Context(), ids[0]); err != nil || b.OpenedAt.IsZero() || b.Problem != nil {
+	if b, err := r.GetBackup(t.Context(), ids[0]); err != nil || b.OpenedAt.IsZero() || b.Problem != nil {
 		t.Errorf("%+v, %v", b, err)
 	}
 	if _, err := r.Lock().Acquire(t.Context(), lock.Options{Run: "other", HeartbeatEvery: 200 * time.Millisecond, StaleAfter: 2 * time.Second, FindDead: true}); err == nil {

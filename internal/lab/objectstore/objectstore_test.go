@@ -103,7 +103,7 @@ func TestNoBucket(t *testing.T) {
 	r := repositoryAt(t, url)
 	for what, do := range map[string]func() error{
 		"listed":  func() error { _, err := r.List(t.Context()); return err },
-		"got":     func() error { _, err := r.Get(t.Context(), backupID); return err },
+		"got":     func() error { _, err := r.GetBackup(t.Context(), backupID); return err },
 		"stored":  func() error { return store(t.Context(), r, backupID, strings.NewReader("x")) },
 		"locked":  func() error { _, err := r.Lock().Acquire(t.Context(), lock.Options{Run: "r"}); return err },
 		"removed": func() error { return r.RemoveIncomplete(t.Context(), backupID) },

@@ -84,7 +84,7 @@ func StartProtected(t testing.TB, host string) Protected {
 	p := Protected{Endpoint: "http://" + address, Bucket: "backups", Prefix: "place/"}
 	p.Configure(t, "", "")
 	p.Configure(t, "versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
-	p.Configure(t, "policy", bucketpolicy.Policy(p.Bucket, p.Prefix, ServerKey.ID))
+	p.Configure(t, "policy", bucketpolicy.VersionProtectingPolicyJSON(p.Bucket, p.Prefix, ServerKey.ID))
 	return p
 }
 

@@ -23,7 +23,7 @@ func expectSafety(t *testing.T, url string, key Key, want string) {
 		t.Setenv(name, value)
 	}
 	s := repositoryAt(t, url).ProbeDeletionProtection(t.Context())
-	got := status.DescribeSafety(s)
+	got := status.DescribeDeletionSafety(s)
 	if s.IsTransient {
 		got += "?"
 	}
@@ -45,7 +45,7 @@ func TestSafetyOfKeys(t *testing.T) {
 	}
 	for right, step := range map[string]string{"GetObjectVersion": "old versions could not be read", "ListBucketVersions": "old versions could not be listed",
 		"PutObject": "a test file could not be written, overwritten and deleted"} {
-		p.Configure(t, "policy", strings.Replace(bucketpolicy.Policy(p.Bucket, p.Prefix, ServerKey.ID), `"s3:`+right+`",`, "", 1))
+		p.Configure(t, "policy", strings.Replace(bucketpolicy.VersionProtectingPolicyJSON(p.Bucket, p.Prefix, ServerKey.ID), `"s3:`+right+`",`, "", 1))
 		expectSafety(t, p.URL(), ServerKey, "not known ("+step+": AccessDenied)")
 	}
 	p.Configure(t, "versioning", "<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>")

@@ -27,7 +27,7 @@ func (s *swarm) keepsTheContract(t *testing.T) {
 	if ds.HasErrors() {
 		t.Fatal(ds)
 	}
-	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfig: s.lab.SSHConfig(), HelperPaths: program})
+	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfigPath: s.lab.SSHConfig(), HelperPathList: program})
 	must(t, err)
 	defer pool.Close()
 	node := "m2"
@@ -41,7 +41,7 @@ func (s *swarm) keepsTheContract(t *testing.T) {
 		Other:   effects.New(effectsOf(cfg, pool)).Ports().Archive,
 		Rival:   effects.New(effectsOf(cfg, pool)).Locks,
 		Cluster: cfg.Cluster.Name, Node: node, Repository: "local",
-		NewID: func() string { return layout.NewID(time.Now(), rand.Reader) },
+		NewID: func() string { return layout.NewBackupID(time.Now(), rand.Reader) },
 	})
 	s.allBack()
 	s.nothingLeft()
@@ -51,7 +51,7 @@ func effectsOf(cfg *schema.Config, pool *host.Pool) reach.Options {
 	o := reach.Options{Pool: pool, Nodes: map[string]reach.Node{}, Repositories: map[string]repository.Options{},
 		ConfiguredUnlockKey: func() (string, bool) { return "", false }, Now: time.Now}
 	for _, n := range cfg.Nodes {
-		o.Nodes[n.Name] = reach.Node{Address: n.Address, Manager: n.Role == schema.RoleManager, MaxDowntime: n.Engine.DownMax}
+		o.Nodes[n.Name] = reach.Node{Address: n.Address, Manager: n.Role == schema.RoleManager, MaxDockerDowntime: n.Engine.DownMax}
 	}
 	for _, r := range cfg.Repositories {
 		o.Repositories[r.Name] = repository.Options{Name: r.Name, URL: r.URL, Cluster: cfg.Cluster.Name,

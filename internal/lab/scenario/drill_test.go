@@ -148,7 +148,7 @@ func (s *swarm) manifest(id string) state.Backup {
 	s.t.Helper()
 	repo := s.opened()
 	defer repo.Close()
-	b, err := repo.Get(s.ctx, id)
+	b, err := repo.GetBackup(s.ctx, id)
 	must(s.t, err)
 	return b
 }

@@ -160,7 +160,7 @@ func (s *shop) sandboxIsGone(after string) {
 func (s *shop) sandboxHasLimits() {
 	s.on("m1", "sed 's/^MemAvailable.*/MemAvailable: 614400 kB/' /proc/meminfo >/run/meminfo && mount --bind /run/meminfo /proc/meminfo")
 	defer s.on("m1", "umount /proc/meminfo")
-	pool, err := host.NewPool([]ssh.Target{{Name: "m1", User: "root", Host: s.address("m1")}}, host.Options{SSHConfig: s.lab.SSHConfig(), HelperPaths: s.command(nil).Path})
+	pool, err := host.NewPool([]ssh.Target{{Name: "m1", User: "root", Host: s.address("m1")}}, host.Options{SSHConfigPath: s.lab.SSHConfig(), HelperPathList: s.command(nil).Path})
 	must(s.t, err)
 	defer func() { _ = pool.Close() }()
 	h, _ := pool.Host("m1")

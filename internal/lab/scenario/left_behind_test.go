@@ -42,7 +42,7 @@ func TestLeftBehindCopies(t *testing.T) {
 	if ds.HasErrors() {
 		t.Fatal(ds)
 	}
-	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfig: s.lab.SSHConfig(), HelperPaths: program})
+	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfigPath: s.lab.SSHConfig(), HelperPathList: program})
 	must(t, err)
 	defer func() { _ = pool.Close() }()
 	observed := func() state.Host {
@@ -52,7 +52,7 @@ func TestLeftBehindCopies(t *testing.T) {
 	}
 	world, h := effects.New(effectsOf(cfg, pool)), observed()
 	at := ports.Shape{Cluster: cfg.Cluster.Name, Node: h.Name, Token: max(h.RunToken, 1), Host: h}
-	id := layout.NewID(time.Now(), rand.Reader)
+	id := layout.NewBackupID(time.Now(), rand.Reader)
 	for _, source := range sources {
 		var used *ports.DataUsedError
 		if _, err := world.Restores.SetAside(s.ctx, at, id, source); !errors.As(err, &used) {

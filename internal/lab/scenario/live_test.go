@@ -60,7 +60,7 @@ func (s *swarm) holdsSince(load *aWriteLoad, id string) (dir string) {
 	s.t.Helper()
 	repo := s.opened()
 	defer repo.Close()
-	b, err := repo.Get(s.ctx, id)
+	b, err := repo.GetBackup(s.ctx, id)
 	must(s.t, err)
 	if b.Consistency != state.CopyLive {
 		s.t.Errorf("backup %s is said to be %q", id, b.Consistency)

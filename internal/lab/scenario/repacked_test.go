@@ -31,11 +31,11 @@ func (s *swarm) repacked(id string, later time.Duration, change func(dir string)
 	s.t.Helper()
 	repo := s.opened()
 	defer repo.Close()
-	b, err := repo.Get(s.ctx, id)
+	b, err := repo.GetBackup(s.ctx, id)
 	must(s.t, err)
 	stored := b.Stored
 	b.TakenAt, b.Stored = b.TakenAt.Add(later), nil
-	b.ID = layout.NewID(b.TakenAt, rand.Reader)
+	b.ID = layout.NewBackupID(b.TakenAt, rand.Reader)
 	w, err := repo.Create(s.ctx, b.ID)
 	must(s.t, err)
 	for _, o := range stored {

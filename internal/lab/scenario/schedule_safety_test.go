@@ -32,7 +32,7 @@ func TestScheduleSafety(t *testing.T) {
 	s.prints(s.does("status", "-json"), restricted)
 	s.env = append(s.env, objectstore.ServerKey.Env()...)
 
-	policy := bucketpolicy.Policy(bucket.Bucket, bucket.Prefix, objectstore.ServerKey.ID)
+	policy := bucketpolicy.VersionProtectingPolicyJSON(bucket.Bucket, bucket.Prefix, objectstore.ServerKey.ID)
 	bucket.Configure(t, "policy", strings.ReplaceAll(policy, "Deny", "Allow"))
 	const ageResult = `sed -i 's/"checked_at":"[0-9]*/"checked_at":"2020/' /var/lib/requeen/schedules/*/journal/.safety`
 	for range 2 {

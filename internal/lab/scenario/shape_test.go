@@ -31,7 +31,7 @@ func (s *swarm) real() (apply.Ports, *schema.Config) {
 	if ds.HasErrors() {
 		s.t.Fatal(ds)
 	}
-	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfig: s.lab.SSHConfig(), HelperPaths: program})
+	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfigPath: s.lab.SSHConfig(), HelperPathList: program})
 	must(s.t, err)
 	s.t.Cleanup(func() { _ = pool.Close() })
 	world := effects.New(effectsOf(cfg, pool)).Ports()
@@ -78,7 +78,7 @@ func (s *swarm) shaping(steps ...plan.Step) (apply.Ports, apply.Request) {
 	var sum [32]byte
 	_, _ = rand.Read(sum[:])
 	return ports, apply.Request{Plan: p, Digest: "sha256:" + hex.EncodeToString(sum[:]), PlanBytes: []byte("by hand"), JournalRoot: s.t.TempDir(),
-		NewID: func(now time.Time) string { return layout.NewID(now, rand.Reader) }, ToolVersion: "test", Owner: "test"}
+		NewID: func(now time.Time) string { return layout.NewBackupID(now, rand.Reader) }, ToolVersion: "test", Owner: "test"}
 }
 
 func (s *swarm) reshapes(steps ...plan.Step) {

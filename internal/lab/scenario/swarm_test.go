@@ -219,7 +219,7 @@ func (s *swarm) runWith(env []string, args ...string) result {
 // stepsStatus is the exit status, but 0 for an apply that has done its steps, and fails only for goals that its plan
 // has named as not reached. Many scenarios leave a lost node declared. The month judges by the exit status itself.
 func (r result) stepsStatus() int {
-	failures, unreached := strings.Count("\n"+r.stderr, "\nError: "), strings.Count(oneLine(r.stderr), operation.StepsAreDone)
+	failures, unreached := strings.Count("\n"+r.stderr, "\nError: "), strings.Count(oneLine(r.stderr), operation.GoalUnreachedAfterStepsMessage)
 	isOfServices := hasText(r.stdout, "Not as planned:") || strings.Contains(r.stderr, diag.ServiceWaits) || strings.Contains(r.stderr, diag.DataStayBehind)
 	if r.status == 1 && unreached > 0 && unreached == failures && !isOfServices {
 		return 0

@@ -23,7 +23,7 @@ func TestEachTaskMeetsItsVolume(t *testing.T) {
 	s.on("m1", slotsScript)
 	seen := func() string {
 		const read = `for id in $(docker ps -qf name=shard); do docker exec $id cat /data/born; done; true`
-		return strings.Join(lists.Set(strings.Split(s.on("m1", read)+"\n"+s.on("w1", read), "\n")), ", ")
+		return strings.Join(lists.SortedUnique(strings.Split(s.on("m1", read)+"\n"+s.on("w1", read), "\n")), ", ")
 	}
 	born := seen()
 	if strings.Count(born, ",") != 3 {

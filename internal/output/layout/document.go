@@ -32,8 +32,8 @@ type Section struct {
 	Title  string
 	Tone   Tone
 	Blocks []Block
-	// IsFolded makes Markdown and HTML hide the blocks until the reader clicks the title.
-	IsFolded bool
+	// IsCollapsed makes Markdown and HTML hide the blocks until the reader clicks the title.
+	IsCollapsed bool
 }
 
 // Paragraph is wrapped text, preceded by "Label: " if it has a label. A newline starts a new line. A command that the
@@ -60,15 +60,15 @@ type Row struct {
 	Details []Block // indented below the row
 }
 
-// Action is the symbol in front of a change in a diff.
-type Action string
+// DiffSymbol is the symbol in front of a change in a diff.
+type DiffSymbol string
 
 // These are the actions.
 const (
-	Add    Action = "+"
-	Remove Action = "-"
-	Update Action = "~"
-	Alert  Action = "!"
+	Add    DiffSymbol = "+"
+	Remove DiffSymbol = "-"
+	Update DiffSymbol = "~"
+	Alert  DiffSymbol = "!"
 )
 
 // Diff is a list of changes.
@@ -76,7 +76,7 @@ type Diff []Change
 
 // Change is one entry of a diff. It is rendered as `~ subject note`, with its attributes below.
 type Change struct {
-	Action     Action
+	Action     DiffSymbol
 	Subject    string
 	Note       string
 	Attributes []Attribute
@@ -102,10 +102,10 @@ type Figure struct {
 	Mermaid string // for Markdown
 }
 
-// Lines groups blocks into a section without a title, so that no empty lines separate them.
-func Lines(blocks ...Block) Section { return Section{Blocks: blocks} }
+// UntitledSection groups blocks into a section without a title, so that no empty lines separate them.
+func UntitledSection(blocks ...Block) Section { return Section{Blocks: blocks} }
 
-func (s Section) isEmpty() bool    { return len(nonEmpty(s.Blocks)) == 0 }
+func (s Section) isEmpty() bool    { return len(nonEmptyBlocks(s.Blocks)) == 0 }
 func (p Paragraph) isEmpty() bool  { return p.Text == "" }
 func (f Figure) isEmpty() bool     { return f.SVG+f.Mermaid == "" }
 func (c Code) isEmpty() bool       { return c == "" }
@@ -113,7 +113,7 @@ func (t Table) isEmpty() bool      { return len(t.Rows) == 0 }
 func (d Diff) isEmpty() bool       { return len(d) == 0 }
 func (d Diagnostic) isEmpty() bool { return d.Summary == "" }
 
-func nonEmpty(blocks []Block) (shown []Block) {
+func nonEmptyBlocks(blocks []Block) (shown []Block) {
 	for _, b := range blocks {
 		if b != nil && !b.isEmpty() {
 			shown = append(shown, b)
@@ -122,8 +122,8 @@ func nonEmpty(blocks []Block) (shown []Block) {
 	return shown
 }
 
-func (a Action) tone() Tone {
-	return map[Action]Tone{Add: Good, Remove: Danger, Update: Warning, Alert: Danger}[a]
+func (a DiffSymbol) tone() Tone {
+	return map[DiffSymbol]Tone{Add: Good, Remove: Danger, Update: Warning, Alert: Danger}[a]
 }
 
 func (a Attribute) value() string {

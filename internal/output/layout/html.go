@@ -10,14 +10,14 @@ import (
 )
 
 //go:embed page.css
-var pageStyle string
+var pageCSS string
 
-var toneClasses = map[Tone]string{Good: "good", Warning: "warning", Danger: "danger", Critical: "danger", Muted: "muted"}
+var cssClassByTone = map[Tone]string{Good: "good", Warning: "warning", Danger: "danger", Critical: "danger", Muted: "muted"}
 
 // HTML renders the document as one page that loads nothing and runs no script.
 func (d Document) HTML(title string) string {
 	w := &htmlWriter{}
-	sum := sha256.Sum256([]byte(pageStyle))
+	sum := sha256.Sum256([]byte(pageCSS))
 	w.writeMarkup(`<!DOCTYPE html>
 <html lang="en">
 <head>
@@ -27,7 +27,7 @@ func (d Document) HTML(title string) string {
 <meta name="referrer" content="no-referrer" />
 <title>{}</title>
 <style>`, base64.StdEncoding.EncodeToString(sum[:]), title)
-	w.writeMarkup(pageStyle)
+	w.writeMarkup(pageCSS)
 	w.writeMarkup("</style>\n</head>\n<body>\n<main>\n<h1>{}</h1>\n", title)
 	w.writeBlocks(d, "</main>\n</body>\n</html>\n")
 	return w.String()
@@ -49,7 +49,7 @@ func (w *htmlWriter) writeMarkup(markup string, texts ...string) {
 
 // writeBlocks writes blocks, and then the closing tags.
 func (w *htmlWriter) writeBlocks(blocks []Block, closing string) {
-	for _, block := range nonEmpty(blocks) {
+	for _, block := range nonEmptyBlocks(blocks) {
 		switch b := block.(type) {
 		case Section:
 			w.writeSection(b)
@@ -61,12 +61,12 @@ func (w *htmlWriter) writeBlocks(blocks []Block, closing string) {
 			w.writeTable(b)
 		case Diff:
 			w.writeMarkup("<pre>")
-			for i, text := range logOptions.renderChanges("", b) {
-				w.writeMarkup(`<span class="{}">{}</span>`, toneClasses[b[i].Action.tone()], text)
+			for i, text := range logTextOptions.renderChanges("", b) {
+				w.writeMarkup(`<span class="{}">{}</span>`, cssClassByTone[b[i].Action.tone()], text)
 			}
 			w.writeMarkup("</pre>\n")
 		case Diagnostic:
-			w.writeMarkup(`<div class="note {}"><p><strong>{}: {}</strong></p>`+"\n", toneClasses[b.Tone], b.Label,
+			w.writeMarkup(`<div class="note {}"><p><strong>{}: {}</strong></p>`+"\n", cssClassByTone[b.Tone], b.Label,
 				b.headline())
 			w.writeBlocks(b.Body, "</div>\n")
 		case Figure:
@@ -79,11 +79,11 @@ func (w *htmlWriter) writeBlocks(blocks []Block, closing string) {
 
 func (w *htmlWriter) writeSection(s Section) {
 	switch {
-	case s.IsFolded:
+	case s.IsCollapsed:
 		w.writeMarkup("<details><summary>{}</summary>\n", s.Title)
 		w.writeBlocks(s.Blocks, "</details>\n")
 	case s.Title != "":
-		w.writeMarkup(`<section><h2 class="{}">{}</h2>`+"\n", toneClasses[s.Tone], s.Title)
+		w.writeMarkup(`<section><h2 class="{}">{}</h2>`+"\n", cssClassByTone[s.Tone], s.Title)
 		w.writeBlocks(s.Blocks, "</section>\n")
 	default:
 		w.writeBlocks(s.Blocks, "")
@@ -96,16 +96,16 @@ func (w *htmlWriter) writeParagraph(p Paragraph) {
 		case s.isCommand:
 			w.writeBlocks([]Block{Code(s.text)}, "")
 		case i == 0 && p.Label != "":
-			w.writeMarkup(`<p><strong class="{}">{}:</strong> {}</p>`+"\n", toneClasses[p.Tone], p.Label, s.text)
+			w.writeMarkup(`<p><strong class="{}">{}:</strong> {}</p>`+"\n", cssClassByTone[p.Tone], p.Label, s.text)
 		default:
-			w.writeMarkup(`<p class="{}">{}</p>`+"\n", toneClasses[p.Tone], s.text)
+			w.writeMarkup(`<p class="{}">{}</p>`+"\n", cssClassByTone[p.Tone], s.text)
 		}
 	}
 }
 
 func (w *htmlWriter) writeTable(t Table) {
 	writeRow := func(cellMarkup string, row Row) {
-		w.writeMarkup(`<tr class="{}">`, toneClasses[row.Tone])
+		w.writeMarkup(`<tr class="{}">`, cssClassByTone[row.Tone])
 		for _, cell := range row.Cells {
 			w.writeMarkup(cellMarkup, cell)
 		}
@@ -117,7 +117,7 @@ func (w *htmlWriter) writeTable(t Table) {
 	}
 	for _, row := range t.Rows {
 		writeRow("<td>{}</td>", row)
-		if len(nonEmpty(row.Details)) > 0 {
+		if len(nonEmptyBlocks(row.Details)) > 0 {
 			w.writeMarkup(`<tr><td class="details" colspan="{}">`, strconv.Itoa(len(row.Cells)))
 			w.writeBlocks(row.Details, "</td></tr>\n")
 		}

@@ -14,9 +14,9 @@ const maxParagraphBytes = 6000
 // Markdown renders the document in at most limit bytes, and reports whether anything was left out or shortened. It
 // prefers to keep critical blocks, and then warnings and changes.
 func (d Document) Markdown(limit int) (text string, isCut bool) {
-	w, root := &markdownWriter{}, &fragment{}
+	w, root := &markdownWriter{}, &markdownFragment{}
 	w.addBlocks(root, Normal, d)
-	slices.SortStableFunc(w.leaves, func(a, b *fragment) int { return b.priority - a.priority })
+	slices.SortStableFunc(w.leaves, func(a, b *markdownFragment) int { return b.priority - a.priority })
 	for _, leaf := range w.leaves {
 		size := 0
 		for f := leaf; f != nil && !f.isKept; f = f.parent {
@@ -34,27 +34,27 @@ func (d Document) Markdown(limit int) (text string, isCut bool) {
 	return root.text(), w.isTruncated
 }
 
-// MarkdownCode returns a name as inline code.
-func MarkdownCode(name string) string { return code(name) }
+// MarkdownInlineCode returns a name as inline code.
+func MarkdownInlineCode(name string) string { return code(name) }
 
-// fragment is a node in the tree of a Markdown document: markup that opens and closes around its children. It is
+// markdownFragment is a node in the tree of a Markdown document: markup that opens and closes around its children. It is
 // written only if one of its leaves is kept.
-type fragment struct {
+type markdownFragment struct {
 	opening, closing string
-	parent           *fragment
-	children         []*fragment
+	parent           *markdownFragment
+	children         []*markdownFragment
 	priority         int
 	isKept           bool
 }
 
-func (f *fragment) add(opening, closing string) *fragment {
-	child := &fragment{opening: opening, closing: closing, parent: f}
+func (f *markdownFragment) add(opening, closing string) *markdownFragment {
+	child := &markdownFragment{opening: opening, closing: closing, parent: f}
 	f.children = append(f.children, child)
 	return child
 }
 
-// addFence adds a code block whose fence is long enough that none of the texts can close it.
-func (f *fragment) addFence(language string, texts ...string) *fragment {
+// addCodeBlock adds a code block whose fence is long enough that none of the texts can close it.
+func (f *markdownFragment) addCodeBlock(language string, texts ...string) *markdownFragment {
 	fence := "```"
 	for all := strings.Join(texts, "\n"); strings.Contains(all, fence); {
 		fence += "`"
@@ -62,17 +62,17 @@ func (f *fragment) addFence(language string, texts ...string) *fragment {
 	return f.add(fence+language+"\n", fence+"\n\n")
 }
 
-func (f *fragment) text() string {
+func (f *markdownFragment) text() string {
 	if !f.isKept {
 		return ""
 	}
-	return f.opening + strings.Join(lists.Map(f.children, (*fragment).text), "") + f.closing
+	return f.opening + strings.Join(lists.Map(f.children, (*markdownFragment).text), "") + f.closing
 }
 
 var tonePriorities = map[Tone]int{Warning: 1, Danger: 1, Critical: 2}
 
 type markdownWriter struct {
-	leaves      []*fragment
+	leaves      []*markdownFragment
 	isTruncated bool
 }
 
@@ -82,7 +82,7 @@ func (w *markdownWriter) escapeProse(text string) string {
 	return text
 }
 
-func (w *markdownWriter) addLeaf(parent *fragment, tone Tone, text string) *fragment {
+func (w *markdownWriter) addLeaf(parent *markdownFragment, tone Tone, text string) *markdownFragment {
 	f := parent.add(text, "")
 	f.priority = tonePriorities[tone]
 	w.leaves = append(w.leaves, f)
@@ -90,12 +90,12 @@ func (w *markdownWriter) addLeaf(parent *fragment, tone Tone, text string) *frag
 }
 
 // addBlocks adds blocks to a fragment. tone is the tone of the enclosing block.
-func (w *markdownWriter) addBlocks(parent *fragment, tone Tone, blocks []Block) {
-	for _, block := range nonEmpty(blocks) {
+func (w *markdownWriter) addBlocks(parent *markdownFragment, tone Tone, blocks []Block) {
+	for _, block := range nonEmptyBlocks(blocks) {
 		switch b := block.(type) {
 		case Section:
 			inner := parent
-			if b.IsFolded {
+			if b.IsCollapsed {
 				inner = parent.add("<details>\n<summary>"+entities(Plain(b.Title))+"</summary>\n\n", "</details>\n\n")
 			} else if b.Title != "" {
 				inner = parent.add("### "+w.escapeProse(b.Title)+"\n\n", "")
@@ -105,17 +105,17 @@ func (w *markdownWriter) addBlocks(parent *fragment, tone Tone, blocks []Block) 
 			w.addParagraph(parent, cmp.Or(b.Tone, tone), b)
 		case Code:
 			text := plainLines(strings.TrimRight(string(b), "\n")) + "\n"
-			w.addLeaf(parent.addFence("", text), tone, text)
+			w.addLeaf(parent.addCodeBlock("", text), tone, text)
 		case Table:
-			rows := logOptions.renderRows("", b)
+			rows := logTextOptions.renderRows("", b)
 			header := len(rows) - len(b.Rows)
-			fence := parent.addFence("text", rows...).add(strings.Join(rows[:header], ""), "")
+			fence := parent.addCodeBlock("text", rows...).add(strings.Join(rows[:header], ""), "")
 			for i, row := range b.Rows {
 				w.addLeaf(fence, cmp.Or(row.Tone, tone), rows[header+i])
 			}
 		case Diff:
-			changes := logOptions.renderChanges("", b)
-			fence := parent.addFence("diff", changes...)
+			changes := logTextOptions.renderChanges("", b)
+			fence := parent.addCodeBlock("diff", changes...)
 			for _, text := range changes {
 				w.addLeaf(fence, cmp.Or(tone, Warning), text)
 			}
@@ -126,13 +126,13 @@ func (w *markdownWriter) addBlocks(parent *fragment, tone Tone, blocks []Block) 
 			}
 			w.addBlocks(w.addLeaf(parent, b.Tone, headline+"\n\n"), b.Tone, b.Body)
 		case Figure:
-			w.addLeaf(parent.addFence("mermaid", b.Mermaid), tone, b.Mermaid)
+			w.addLeaf(parent.addCodeBlock("mermaid", b.Mermaid), tone, b.Mermaid)
 		}
 	}
 }
 
 // addParagraph adds a paragraph to a fragment. A critical paragraph becomes a GitHub alert.
-func (w *markdownWriter) addParagraph(parent *fragment, tone Tone, p Paragraph) {
+func (w *markdownWriter) addParagraph(parent *markdownFragment, tone Tone, p Paragraph) {
 	for i, s := range p.segments() {
 		if s.isCommand {
 			w.addBlocks(parent, tone, []Block{Code(s.text)})

@@ -37,7 +37,7 @@ func prose(text string, limit int) (_ string, isCut bool) {
 func proseParts(text string) (parts []string, isCut bool) {
 	const longest = 200
 	for text != "" {
-		start, end := words.FindCommand(text)
+		start, end := words.FindFirstCommandOffsets(text)
 		before, command, after := text[:start], text[start:end], text[end:]
 		opening := before[len(strings.TrimRight(before, "(")):]
 		for _, word := range strings.Fields(strings.TrimSuffix(before, opening)) {

@@ -15,16 +15,16 @@ const (
 	// minWrapWidth is the narrowest column in which text wraps. In a narrower column, the text continues on the next
 	// line.
 	minWrapWidth = 20
-	// maxAlignedWidth is the width up to which a cell widens its column for the other rows.
-	maxAlignedWidth = 40
+	// maxAlignedCellWidth is the width up to which a cell widens its column for the other rows.
+	maxAlignedCellWidth = 40
 	// maxColumnLines is how many lines a text may fill in its column. A longer one uses the whole width.
 	maxColumnLines = 3
 )
 
-// bold is the ANSI code for bold text.
-const bold = "1"
+// ansiBold is the ANSI code for bold text.
+const ansiBold = "1"
 
-var toneStyles = map[Tone]string{Good: "32", Warning: "33", Danger: "31", Critical: "31", Muted: "2"}
+var ansiCodeByTone = map[Tone]string{Good: "32", Warning: "33", Danger: "31", Critical: "31", Muted: "2"}
 
 // TextOptions describes the terminal for which text is rendered. The zero value is right for a log.
 type TextOptions struct {
@@ -34,7 +34,7 @@ type TextOptions struct {
 	IsUnwrapped bool
 }
 
-var logOptions = TextOptions{Width: MaxWidth}
+var logTextOptions = TextOptions{Width: MaxWidth}
 
 // Text renders the document for a terminal or a log. Only a command, code or a single word can exceed the width.
 func (d Document) Text(options TextOptions) string {
@@ -43,7 +43,7 @@ func (d Document) Text(options TextOptions) string {
 		options.Width = math.MaxInt16
 	}
 	w := &textWriter{TextOptions: options}
-	for i, b := range nonEmpty(d) {
+	for i, b := range nonEmptyBlocks(d) {
 		if i > 0 {
 			w.writeLine("")
 		}
@@ -68,18 +68,18 @@ func (w *textWriter) applyStyle(style, text string) string {
 }
 
 func (w *textWriter) writeBlocks(indent string, blocks ...Block) {
-	for _, block := range nonEmpty(blocks) {
+	for _, block := range nonEmptyBlocks(blocks) {
 		switch b := block.(type) {
 		case Section:
 			if b.Title == "" {
 				w.writeBlocks(indent, b.Blocks...)
 				continue
 			}
-			w.writeWrapped(styledText{text: indent}, styledText{b.Title + ":", cmp.Or(toneStyles[b.Tone], bold)}, indent)
+			w.writeWrapped(styledText{text: indent}, styledText{b.Title + ":", cmp.Or(ansiCodeByTone[b.Tone], ansiBold)}, indent)
 			w.writeBlocks(indent+indentStep, b.Blocks...)
 		case Paragraph:
 			if b.Label == "" {
-				w.writeWrapped(styledText{text: indent}, styledText{b.Text, toneStyles[b.Tone]}, indent)
+				w.writeWrapped(styledText{text: indent}, styledText{b.Text, ansiCodeByTone[b.Tone]}, indent)
 				continue
 			}
 			w.writeWrapped(styledLabel(indent, b.Label, b.Tone), styledText{text: b.Text}, indent+indentStep)
@@ -92,7 +92,7 @@ func (w *textWriter) writeBlocks(indent string, blocks ...Block) {
 		case Diff:
 			w.out.WriteString(strings.Join(w.renderChanges(indent, b), ""))
 		case Diagnostic:
-			w.writeWrapped(styledLabel(indent, b.Label, b.Tone), styledText{b.headline(), bold}, indent+indentStep)
+			w.writeWrapped(styledLabel(indent, b.Label, b.Tone), styledText{b.headline(), ansiBold}, indent+indentStep)
 			w.writeBlocks(indent+indentStep, b.Body...)
 		}
 	}
@@ -101,13 +101,13 @@ func (w *textWriter) writeBlocks(indent string, blocks ...Block) {
 type styledText struct{ text, style string }
 
 func styledLabel(indent, text string, tone Tone) styledText {
-	return styledText{indent + Plain(text) + ": ", cmp.Or(toneStyles[tone], bold)}
+	return styledText{indent + Plain(text) + ": ", cmp.Or(ansiCodeByTone[tone], ansiBold)}
 }
 
 // writeWrapped writes head, which must have no control characters, and then body, wrapped. Continuation lines start with
 // indent.
 func (w *textWriter) writeWrapped(head, body styledText, indent string) {
-	parts := splitSegments(body.text)
+	parts := splitProseAndCommands(body.text)
 	prefix := w.applyStyle(head.style, head.text)
 	available := w.Width - textWidth(head.text)
 	startsWithProse := len(parts) > 0 && !parts[0].isCommand
@@ -140,7 +140,7 @@ func (w *textWriter) writeInColumn(head, body styledText, indent string) {
 		return textWidth(word) > available
 	})
 	isTooNarrow := available < minWrapWidth || hasLongWord || textWidth(body.text) > maxColumnLines*available
-	if hasCommand := len(Commands(body.text)) > 0; isTooNarrow || hasCommand {
+	if hasCommand := len(RecommendedCommands(body.text)) > 0; isTooNarrow || hasCommand {
 		w.writeWrapped(head, body, indent+indentStep+indentStep)
 		return
 	}
@@ -149,7 +149,7 @@ func (w *textWriter) writeInColumn(head, body styledText, indent string) {
 
 // columnWidthWith returns the width of a column after adding a cell to it.
 func columnWidthWith(width int, cell string) int {
-	if n := textWidth(Plain(cell)); n <= maxAlignedWidth {
+	if n := textWidth(Plain(cell)); n <= maxAlignedCellWidth {
 		return max(width, n)
 	}
 	return max(width, 1)
@@ -169,9 +169,9 @@ func (o TextOptions) renderRows(indent string, t Table) (texts []string) {
 	}
 	for n, row := range rows {
 		w := &textWriter{TextOptions: o}
-		style := toneStyles[row.Tone]
+		style := ansiCodeByTone[row.Tone]
 		if n == 0 && t.Header != nil {
-			style = bold
+			style = ansiBold
 		}
 		head, rest := indent, row.Cells
 		for i := 0; len(rest) > 1 && textWidth(head+Plain(rest[0])) <= w.Width; i, rest = i+1, rest[1:] {
@@ -207,7 +207,7 @@ func (o TextOptions) renderChanges(indent string, d Diff) (texts []string) {
 		} else if subject != "" {
 			head += padRight(subject, subjects) + "  "
 		}
-		w.writeInColumn(styledText{head, toneStyles[c.Action.tone()]}, styledText{text: note}, indent)
+		w.writeInColumn(styledText{head, ansiCodeByTone[c.Action.tone()]}, styledText{text: note}, indent)
 		names := 0
 		inner := indent + indentStep + indentStep
 		for _, a := range c.Attributes {

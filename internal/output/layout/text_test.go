@@ -6,7 +6,7 @@ import (
 )
 
 func TestALongCellKeepsTheColumnsAligned(t *testing.T) {
-	long := strings.Repeat("x", maxAlignedWidth+1)
+	long := strings.Repeat("x", maxAlignedCellWidth+1)
 	table := Table{Header: []string{"SOURCE", "NODE", "SIZE"}, Rows: []Row{{Cells: []string{long, "m1", "1 B"}}}}
 	want := "SOURCE  NODE  SIZE\n" + long + "\n        m1    1 B\n"
 	if have := (Document{table}).Text(TextOptions{}); have != want {

@@ -8,26 +8,26 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// segment is a line of prose, or a command.
-type segment struct {
+// textSegment is a line of prose, or a command.
+type textSegment struct {
 	text      string
 	isCommand bool
 }
 
-// splitSegments splits a text at its newlines and around the commands that it recommends.
-func splitSegments(text string) (list []segment) {
+// splitProseAndCommands splits a text at its newlines and around the commands that it recommends.
+func splitProseAndCommands(text string) (list []textSegment) {
 	for line := range strings.SplitSeq(text, "\n") {
 		if command, isMarked := strings.CutPrefix(line, "$ "); isMarked {
-			list = append(list, segment{Plain(command), true})
+			list = append(list, textSegment{Plain(command), true})
 			continue
 		}
 		for rest := Plain(line); rest != ""; {
 			var before, command string
-			if before, command, rest = words.CutCommand(rest); before != "" {
-				list = append(list, segment{text: before})
+			if before, command, rest = words.CutSuggestedCommand(rest); before != "" {
+				list = append(list, textSegment{text: before})
 			}
 			if command != "" {
-				list = append(list, segment{command, true})
+				list = append(list, textSegment{command, true})
 			}
 		}
 	}
@@ -36,17 +36,17 @@ func splitSegments(text string) (list []segment) {
 
 // segments splits the paragraph's text into prose and commands. If the paragraph has a label, the first segment is
 // prose, and may be empty.
-func (p Paragraph) segments() []segment {
-	list := splitSegments(p.Text)
+func (p Paragraph) segments() []textSegment {
+	list := splitProseAndCommands(p.Text)
 	if p.Label != "" && len(list) > 0 && list[0].isCommand {
-		return append([]segment{{}}, list...)
+		return append([]textSegment{{}}, list...)
 	}
 	return list
 }
 
-// Commands returns the commands that a text recommends to the reader.
-func Commands(text string) (commands []string) {
-	for _, s := range splitSegments(text) {
+// RecommendedCommands returns the commands that a text recommends to the reader.
+func RecommendedCommands(text string) (commands []string) {
+	for _, s := range splitProseAndCommands(text) {
 		if s.isCommand {
 			commands = append(commands, s.text)
 		}
@@ -73,7 +73,7 @@ func unbreakableParts(text string) (list []string) {
 }
 
 func wordsAndCommands(text string) []string {
-	start, end := words.FindCommand(text)
+	start, end := words.FindFirstCommandOffsets(text)
 	if start == end {
 		return strings.Fields(text)
 	}

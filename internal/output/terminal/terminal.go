@@ -28,11 +28,11 @@ import (
 
 // Terminal holds the standard streams of a command, and the flags that affect its prompts and output.
 type Terminal struct {
-	In       io.Reader
-	Out, Err io.Writer
-	NoInput  bool // a prompt fails instead of asking
-	Compact  bool // each warning is shortened to one line
-	Verbose  bool // a plan and a run list each step
+	In              io.Reader
+	Out, Err        io.Writer
+	NoInput         bool // a prompt fails instead of asking
+	CompactWarnings bool // each warning is shortened to one line
+	Verbose         bool // a plan and a run list each step
 	// RetentionReasonsCommand is the command that shows the same plan again, with the reason why each backup is kept or
 	// deleted. It is "" if no command would, because it would make a new and different plan.
 	RetentionReasonsCommand string
@@ -58,7 +58,7 @@ func ScreenOf(w io.Writer) view.Screen {
 // Screen returns a screen for a stream, configured by the command's flags.
 func (t *Terminal) Screen(w io.Writer) view.Screen {
 	s := ScreenOf(w)
-	s.Compact, s.Verbose, s.Reasons = t.Compact, t.Verbose, t.RetentionReasonsCommand
+	s.Compact, s.Verbose, s.Reasons = t.CompactWarnings, t.Verbose, t.RetentionReasonsCommand
 	return s
 }
 
@@ -86,9 +86,9 @@ func (t *Terminal) NoPromptReason() string {
 	return ""
 }
 
-// Confirm prints a question, and returns an error unless the user types answer. no is printed after any other reply.
+// RequireTypedAnswer prints a question, and returns an error unless the user types answer. no is printed after any other reply.
 // flag is the command-line flag that skips the question.
-func (t *Terminal) Confirm(question, answer, no, flag string) error {
+func (t *Terminal) RequireTypedAnswer(question, answer, no, flag string) error {
 	if why := t.NoPromptReason(); why != "" {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't ask for your approval here",
 			Detail: why + " " + no, Remedy: "add " + flag}
@@ -97,7 +97,7 @@ func (t *Terminal) Confirm(question, answer, no, flag string) error {
 	line, _ := bufio.NewReader(t.In).ReadString('\n')
 	if strings.TrimSpace(line) != answer {
 		fmt.Fprintln(t.Out, no)
-		return ExitStatus(diag.ExitError)
+		return SilentExitStatus(diag.ExitError)
 	}
 	return nil
 }
@@ -107,11 +107,11 @@ func CancelOnInterrupt(ctx context.Context) (context.Context, context.CancelFunc
 	return signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 }
 
-// ExitStatus is an error that ends the command with an exit status and prints nothing, because the command has already
+// SilentExitStatus is an error that ends the command with an exit status and prints nothing, because the command has already
 // reported the outcome.
-type ExitStatus int
+type SilentExitStatus int
 
-func (e ExitStatus) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
+func (e SilentExitStatus) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
 // ErrorDiagnostics converts an error to diagnostics, so that every failure is shown in the same form.
 func ErrorDiagnostics(err error) diag.Diagnostics {
@@ -156,9 +156,9 @@ func PrintableText(text string) string {
 	return text
 }
 
-// WideScreen returns a screen with the terminal's full width, since a table is easier to read without wrapping. If out
+// FullWidthScreen returns a screen with the terminal's full width, since a table is easier to read without wrapping. If out
 // is not a terminal, the width comes from COLUMNS.
-func WideScreen(out io.Writer) view.Screen {
+func FullWidthScreen(out io.Writer) view.Screen {
 	s := ScreenOf(out)
 	if f, ok := out.(*os.File); ok {
 		if width, _, err := term.GetSize(int(f.Fd())); err == nil {

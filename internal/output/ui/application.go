@@ -37,7 +37,7 @@ func hasFiles(d state.BackupData) bool {
 // with a good copy of the application.
 func (p *page) applicationPage(name, id string) string {
 	a := p.applicationVerdict(name)
-	all := lists.Filter(p.backups(), func(b *state.Backup) bool { return !isDamaged(b) })
+	all := lists.Filter(p.distinctBackupsNewestFirst(), func(b *state.Backup) bool { return !isDamaged(b) })
 	backups := lists.Filter(all, func(b *state.Backup) bool { return len(sourcesOfApplication(a, b)) > 0 })
 	if len(backups) == 0 && a.State == verdict.Protected { // the application has no data
 		backups = lists.Filter(all, func(b *state.Backup) bool { return state.IncludesApplication(b.Only, name) })
@@ -103,18 +103,18 @@ func (p *page) writeSearchForm(application, text string) {
 }
 
 func (p *page) writeSourceCard(b *state.Backup, d state.BackupData) {
-	top := Place{Backup: b.ID, Source: d.ID()}
+	top := BackupPath{BackupID: b.ID, SourceID: d.ID()}
 	kind, open := d.Kind, "Browse"
 	if d.File {
 		kind, open = "file", "Open"
 	}
 	p.writeMarkup(`<section class="card source"><h2>{} <span class="soft">{} on {}</span></h2>`,
-		state.SourceVolumeOrPath(d.Name), kind, d.Node)
+		state.UnescapeSourceNameWithoutNode(d.Name), kind, d.Node)
 	if d.Missing {
 		p.writeMarkup(`<p class="note bad">This backup does not contain this source.</p></section>`)
 		return
 	}
-	p.warnIfSuspect(&d)
+	p.warnOfSuspectCopy(&d)
 	p.writeMarkup(`<div class="actions"><span>{}</span>`, words.Size(d.Bytes))
 	if hasFiles(d) {
 		p.writeMarkup(`<a class="button" href="{}">{}</a>`, top.pageURL("files"), open)
@@ -156,8 +156,8 @@ func (p *page) warnOfUnassignedSources() {
 	}
 }
 
-// warnIfSuspect writes a warning if a backed-up copy is suspect, and one for each flawed database in it.
-func (p *page) warnIfSuspect(d *state.BackupData) {
+// warnOfSuspectCopy writes a warning if a backed-up copy is suspect, and one for each flawed database in it.
+func (p *page) warnOfSuspectCopy(d *state.BackupData) {
 	if d.IsDoubtful() {
 		p.writeMarkup(`<p class="note warn">This copy is suspect: {}</p>`, words.Sentence(d.Doubt()))
 	}

@@ -13,9 +13,9 @@ import (
 type dayStatus int
 
 const (
-	dayEmpty   dayStatus = iota // no backup was due, or retention has removed it
-	dayFailed                   // a backup was due, and there is no usable one
-	dayPartial                  // some data is missing or suspect
+	dayWithoutBackupDue dayStatus = iota // no backup was due, or retention has removed it
+	dayFailed                            // a backup was due, and there is no usable one
+	dayPartial                           // some data is missing or suspect
 	dayGood
 )
 
@@ -35,10 +35,10 @@ func statusOfBackup(b *state.Backup) dayStatus {
 	return dayGood
 }
 
-// statusByDay returns the status of each day's best backup, keyed by the date in the format time.DateOnly. A past day
+// bestStatusByDate returns the status of each day's best backup, keyed by the date in the format time.DateOnly. A past day
 // without a backup counts as failed if the block is scheduled daily, and retention would have kept the backup. backups
 // must be sorted oldest first.
-func statusByDay(block schema.Backup, backups []*state.Backup, now time.Time) map[string]dayStatus {
+func bestStatusByDate(block schema.Backup, backups []*state.Backup, now time.Time) map[string]dayStatus {
 	statuses := map[string]dayStatus{}
 	for _, b := range backups {
 		day := b.Taken().In(now.Location()).Format(time.DateOnly)

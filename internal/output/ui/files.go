@@ -12,15 +12,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// pageSize is how many files or versions a page shows.
-const pageSize = 200
+// entriesPerPage is how many files or versions a page shows.
+const entriesPerPage = 200
 
 // writeBreadcrumbs writes the heading for a path in a backup, with a link to each parent directory.
-func (p *page) writeBreadcrumbs(at Place, d *state.BackupData) {
+func (p *page) writeBreadcrumbs(at BackupPath, d *state.BackupData) {
 	owner := cmp.Or(d.Application, d.ID())
 	p.writeMarkup(`<p class="soft"><a href="{}">{}</a>, {}</p><h1 class="trail">`,
-		pageURL("application", "name", owner, "backup", at.Backup), owner, p.formatBackupTime(at.Backup))
-	above, name := Place{Backup: at.Backup, Source: at.Source}, state.SourceVolumeOrPath(d.Name)
+		pageURL("application", "name", owner, "backup", at.BackupID), owner, p.formatBackupTime(at.BackupID))
+	above, name := BackupPath{BackupID: at.BackupID, SourceID: at.SourceID}, state.UnescapeSourceNameWithoutNode(d.Name)
 	if d.File { // the source is a single file, and has its name
 		at.Path = ""
 	}
@@ -29,48 +29,48 @@ func (p *page) writeBreadcrumbs(at Place, d *state.BackupData) {
 		above.Path, name = path.Join(above.Path, part), part
 	}
 	p.writeMarkup("{}</h1>", name)
-	if statusOfBackup(p.backup(at.Backup)) == dayFailed {
+	if statusOfBackup(p.backupByID(at.BackupID)) == dayFailed {
 		p.writeMarkup(`<p class="note warn">This backup is suspect, or was not verified.</p>`)
 	}
-	p.warnIfSuspect(d)
+	p.warnOfSuspectCopy(d)
 }
 
 // writePathRestoreCommand writes the command that restores a path. For a path with a database's files, the command
 // restores the whole source, since those files are only usable together.
-func (p *page) writePathRestoreCommand(at Place, d *state.BackupData) {
+func (p *page) writePathRestoreCommand(at BackupPath, d *state.BackupData) {
 	isInServer := func(db state.Database) bool {
 		dir, own := path.Join("/", db.Directory), "/"+at.Path
 		return db.Kind != state.SQLite && (state.IsPathWithin(own, dir) || state.IsPathWithin(dir, own))
 	}
 	if at.Path == "" || d.File || slices.ContainsFunc(d.Databases, isInServer) {
-		p.writeSourceRestoreCommand("Restore all of "+d.ID(), p.backup(at.Backup), at.Source)
+		p.writeSourceRestoreCommand("Restore all of "+d.ID(), p.backupByID(at.BackupID), at.SourceID)
 		return
 	}
-	p.writeRequeenCommand("Restore this path", "apply", "-restore="+at.Backup, "-only="+at.Source, "-files="+at.Path)
+	p.writeRequeenCommand("Restore this path", "apply", "-restore="+at.BackupID, "-only="+at.SourceID, "-files="+at.Path)
 }
 
-// filesPage returns one page of a directory's listing, with directories first. number counts from 1.
-func (p *page) filesPage(at Place, d *state.BackupData, files []File, number int) string {
+// directoryListingPage returns one page of a directory's listing, with directories first. number counts from 1.
+func (p *page) directoryListingPage(at BackupPath, d *state.BackupData, files []DirectoryEntry, number int) string {
 	files = slices.Concat(
-		lists.Filter(files, func(f File) bool { return f.IsDirectory }),
-		lists.Filter(files, func(f File) bool { return !f.IsDirectory }))
-	pages := max(1, (len(files)+pageSize-1)/pageSize)
+		lists.Filter(files, func(f DirectoryEntry) bool { return f.IsDirectory }),
+		lists.Filter(files, func(f DirectoryEntry) bool { return !f.IsDirectory }))
+	pages := max(1, (len(files)+entriesPerPage-1)/entriesPerPage)
 	number = min(max(number, 1), pages)
-	p.begin(cmp.Or(at.Path, at.Source), false)
+	p.begin(cmp.Or(at.Path, at.SourceID), false)
 	p.writeBreadcrumbs(at, d)
 	p.writePathRestoreCommand(at, d)
 	p.writeMarkup(`<div class="actions"><span>{}</span><a class="button" href="{}">Download this folder</a></div>`,
 		words.Count(len(files), "entry", "entries"), at.pageURL("folder"))
 	p.beginTable("Name", "Changed?", "Size#")
-	for _, f := range files[(number-1)*pageSize : min(len(files), number*pageSize)] {
-		inner := Place{at.Backup, at.Source, path.Join(at.Path, f.Name)}
+	for _, f := range files[(number-1)*entriesPerPage : min(len(files), number*entriesPerPage)] {
+		inner := BackupPath{at.BackupID, at.SourceID, path.Join(at.Path, f.Name)}
 		size := ""
 		switch {
 		case f.IsDirectory:
 			p.writeMarkup(`<tr><td><a href="{}"><b>{}/</b></a>`, inner.pageURL("files"), f.Name)
-		case f.Target != "":
-			p.writeMarkup(`<tr><td>{} <span class="soft">link to {}</span>`, f.Name, f.Target)
-		case f.IsSpecial:
+		case f.SymlinkTarget != "":
+			p.writeMarkup(`<tr><td>{} <span class="soft">link to {}</span>`, f.Name, f.SymlinkTarget)
+		case f.IsLinkOrDevice:
 			p.writeMarkup(`<tr><td>{} <span class="soft">device, pipe or socket</span>`, f.Name)
 		default:
 			size = words.Size(f.Size)
@@ -85,7 +85,7 @@ func (p *page) filesPage(at Place, d *state.BackupData, files []File, number int
 	return p.end()
 }
 
-func (p *page) writePagination(at Place, number, pages int) {
+func (p *page) writePagination(at BackupPath, number, pages int) {
 	to := func(title string, n int) {
 		if n != number && n >= 1 && n <= pages {
 			p.writeMarkup(`<a class="button" href="{}&amp;page={}">{}</a>`, at.pageURL("files"), strconv.Itoa(n), title)
@@ -102,13 +102,15 @@ func (p *page) writePagination(at Place, number, pages int) {
 
 // filePage returns the page of one file. Its versions have a page of their own, because finding them means searching
 // all backups.
-func (p *page) filePage(at Place, d *state.BackupData, f File, neighbours []File) string {
+func (p *page) filePage(at BackupPath, d *state.BackupData, f DirectoryEntry, neighbours []DirectoryEntry) string {
 	p.begin(f.Name, false)
 	p.writeBreadcrumbs(at, d)
-	isLog := func(o File) bool { return o.Size > 0 && (o.Name == f.Name+"-wal" || o.Name == f.Name+"-journal") }
+	isLog := func(o DirectoryEntry) bool {
+		return o.Size > 0 && (o.Name == f.Name+"-wal" || o.Name == f.Name+"-journal")
+	}
 	if slices.ContainsFunc(neighbours, isLog) {
 		p.writeMarkup(`<p class="note warn">This database is not complete without the log file next to it. `+
-			`<a href="{}">Download the whole folder</a>.</p>`, Place{at.Backup, at.Source, path.Dir(at.Path)}.pageURL("folder"))
+			`<a href="{}">Download the whole folder</a>.</p>`, BackupPath{at.BackupID, at.SourceID, path.Dir(at.Path)}.pageURL("folder"))
 	}
 	p.writeMarkup(`<div class="actions"><span>{}, changed {}</span><a class="button main" href="{}">Download</a>`+
 		`<a class="button" href="{}">All versions</a></div>`,
@@ -118,7 +120,7 @@ func (p *page) filePage(at Place, d *state.BackupData, f File, neighbours []File
 }
 
 // missingPathPage returns the page for a path that the backup does not contain.
-func (p *page) missingPathPage(at Place, d *state.BackupData) string {
+func (p *page) missingPathPage(at BackupPath, d *state.BackupData) string {
 	p.begin(at.Path, false)
 	p.writeBreadcrumbs(at, d)
 	p.writeMarkup(`<p class="note">This backup does not contain this path. <a href="{}">Search the other backups</a>.</p>`,
@@ -131,32 +133,32 @@ func (p *page) writeSearchResults(found SearchResult, err error) {
 	if err != nil {
 		p.writeError(err)
 	}
-	if len(found.Unsearched) > 0 {
+	if len(found.UnsearchableSources) > 0 {
 		p.writeMarkup(`<p class="note">Not searched, since they are stored as streams: {}. You can browse them.</p>`,
-			words.Few(found.Unsearched, 5))
+			words.Few(found.UnsearchableSources, 5))
 	}
 	list := found.Versions
 	if len(list) == 0 {
 		p.writeMarkup(`<p class="note">No file name matches in the backups that were searched.</p>`)
 		return
 	}
-	slices.SortStableFunc(list, func(a, b Version) int {
-		return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Path, b.Path), cmp.Compare(b.Backup, a.Backup))
+	slices.SortStableFunc(list, func(a, b FileVersion) int {
+		return cmp.Or(cmp.Compare(a.SourceID, b.SourceID), cmp.Compare(a.Path, b.Path), cmp.Compare(b.BackupID, a.BackupID))
 	})
-	if len(list) > pageSize {
-		p.writeMarkup(`<p class="note">These are the first {} of {} versions.</p>`, strconv.Itoa(pageSize),
+	if len(list) > entriesPerPage {
+		p.writeMarkup(`<p class="note">These are the first {} of {} versions.</p>`, strconv.Itoa(entriesPerPage),
 			strconv.Itoa(len(list)))
 	}
 	p.beginTable("File", "Changed?", "Last backup with it", "Size#")
-	for _, v := range list[:min(len(list), pageSize)] {
+	for _, v := range list[:min(len(list), entriesPerPage)] {
 		to, size, changed := "file", words.Size(v.Size), p.formatTime(v.Modified)
 		if v.IsDirectory {
 			to, size, changed = "files", "folder", ""
 		}
 		p.writeMarkup(`<tr><td><a href="{}">{}</a><small>{}</small></td><td class="wide">{}</td>`+
-			`<td>{}<small>in {} since {}</small></td><td class="number">{}</td></tr>`+"\n", v.pageURL(to), v.Path, v.Source,
-			changed, p.formatBackupTime(v.Backup), words.Count(v.BackupCount, "backup", "backups"),
-			p.formatBackupTime(v.FirstBackup), size)
+			`<td>{}<small>in {} since {}</small></td><td class="number">{}</td></tr>`+"\n", v.pageURL(to), v.Path, v.SourceID,
+			changed, p.formatBackupTime(v.BackupID), words.Count(v.BackupCount, "backup", "backups"),
+			p.formatBackupTime(v.FirstBackupID), size)
 	}
 	p.endTable()
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// writeBackupHistory writes the calendar and the plots of a backup block.
-func (p *page) writeBackupHistory(block schema.Backup) {
+// writeCalendarAndCharts writes the calendar and the plots of a backup block.
+func (p *page) writeCalendarAndCharts(block schema.Backup) {
 	p.writeMarkup("<h2>History of backup “{}”</h2>", block.Name)
 	isUnread := func(name string) bool {
 		return slices.ContainsFunc(p.Repositories, func(r state.Repository) bool {
@@ -24,7 +24,7 @@ func (p *page) writeBackupHistory(block schema.Backup) {
 		p.writeMarkup(`<p class="note warn">Repository {} can't be read, so its backups are not shown.</p>`,
 			words.List(words.Quoted(unread)))
 	}
-	backups := lists.Filter(p.backups(), func(b *state.Backup) bool {
+	backups := lists.Filter(p.distinctBackupsNewestFirst(), func(b *state.Backup) bool {
 		return b.Backup == block.Name && b.Kind == state.KindRegular
 	})
 	if len(backups) == 0 {
@@ -32,9 +32,9 @@ func (p *page) writeBackupHistory(block schema.Backup) {
 		return
 	}
 	slices.Reverse(backups)
-	p.writeCalendar(statusByDay(block, backups, p.Now), backups[0].Taken())
+	p.writeCalendar(bestStatusByDate(block, backups, p.Now), backups[0].Taken())
 	p.writeMarkup(`<div class="plots">`)
-	p.writeBarChart("Size of the data", backups, dataSize, words.Size)
+	p.writeBarChart("Size of the data", backups, totalDataBytes, words.Size)
 	p.writeBarChart("Added to the repository", backups, (*state.Backup).Added, words.Size)
 	p.writeBarChart("Duration", backups,
 		func(b *state.Backup) int64 { return int64(b.Duration()) },
@@ -42,7 +42,7 @@ func (p *page) writeBackupHistory(block schema.Backup) {
 	p.writeMarkup("</div>\n")
 }
 
-func dataSize(b *state.Backup) (n int64) {
+func totalDataBytes(b *state.Backup) (n int64) {
 	for _, d := range b.Data {
 		n += d.Bytes
 	}
@@ -59,7 +59,7 @@ func (p *page) writeCalendar(days map[string]dayStatus, first time.Time) {
 		}
 	}
 	p.writeMarkup(`</div><p class="legend">`)
-	for n := dayGood; n >= dayEmpty; n-- {
+	for n := dayGood; n >= dayWithoutBackupDue; n-- {
 		p.writeMarkup(`<span><i class="day {}"></i>{}</span>`, n.cssClass(), n.label())
 	}
 	p.writeMarkup("</p>\n")

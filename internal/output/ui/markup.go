@@ -17,9 +17,9 @@ import (
 
 var (
 	//go:embed page.css
-	style string
+	pageCSS string
 	//go:embed page.js
-	script string
+	pageScript string
 )
 
 // contentSecurityPolicy returns the Content-Security-Policy, which allows the page's own style and script, and no
@@ -29,7 +29,7 @@ func contentSecurityPolicy() string {
 		sum := sha256.Sum256([]byte(text))
 		return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 	}
-	return "default-src 'none'; img-src data:; style-src " + hash(style) + "; script-src " + hash(script) +
+	return "default-src 'none'; img-src data:; style-src " + hash(pageCSS) + "; script-src " + hash(pageScript) +
 		"; base-uri 'none'; form-action 'self'"
 }
 
@@ -37,9 +37,9 @@ func contentSecurityPolicy() string {
 type page struct {
 	Overview
 	text strings.Builder
-	// isPublic is set for the page that anybody may read. It leaves out links, paths, addresses, and any text that may
+	// omitsPrivateDetails is set for the page that anybody may read. It leaves out links, paths, addresses, and any text that may
 	// contain them.
-	isPublic bool
+	omitsPrivateDetails bool
 }
 
 // writeMarkup writes markup, and replaces each {} in it with the next of texts, escaped.
@@ -69,8 +69,8 @@ func (p *page) begin(title string, reloads bool) {
 	if reloads {
 		p.writeMarkup(`<meta http-equiv="refresh" content="2">`)
 	}
-	p.writeMarkup("<style>" + style + `</style></head><body><header><b>requeen</b>`)
-	if !p.isPublic {
+	p.writeMarkup("<style>" + pageCSS + `</style></head><body><header><b>requeen</b>`)
+	if !p.omitsPrivateDetails {
 		p.writeMarkup(`<nav aria-label="Pages"><a href=".">{}</a><a href="sheet">If everything is lost</a></nav>`,
 			p.Config.Cluster.Name)
 	}
@@ -78,7 +78,7 @@ func (p *page) begin(title string, reloads bool) {
 }
 
 func (p *page) end() string {
-	p.writeMarkup("</main>\n<script>" + script + "</script></body></html>\n")
+	p.writeMarkup("</main>\n<script>" + pageScript + "</script></body></html>\n")
 	return p.text.String()
 }
 
@@ -137,7 +137,7 @@ func (p *page) formatTime(t time.Time) string {
 }
 
 func (p *page) formatBackupTime(id string) string {
-	if b := p.backup(id); b != nil {
+	if b := p.backupByID(id); b != nil {
 		return p.formatTime(b.Taken())
 	}
 	return p.formatTime(state.Backup{ID: id}.Taken()) // The ID of an unlisted backup still contains its time.
@@ -152,6 +152,6 @@ func pageURL(name string, parameters ...string) string {
 	return name + "?" + query.Encode()
 }
 
-func (at Place) pageURL(name string) string {
-	return pageURL(name, "backup", at.Backup, "source", at.Source, "path", at.Path)
+func (at BackupPath) pageURL(name string) string {
+	return pageURL(name, "backup", at.BackupID, "source", at.SourceID, "path", at.Path)
 }

@@ -18,16 +18,16 @@ import (
 // PublicOverviewHTML returns the overview as one HTML file that any web server can publish. It names no file, path, address or
 // repository.
 func PublicOverviewHTML(o Overview) string {
-	return (&page{Overview: o, isPublic: true}).overviewPage()
+	return (&page{Overview: o, omitsPrivateDetails: true}).overviewPage()
 }
 
 func (p *page) overviewPage() string {
-	p.begin(p.Config.Cluster.Name, p.Report == nil && p.Failure == nil)
+	p.begin(p.Config.Cluster.Name, p.Report == nil && p.HostCheckError == nil)
 	p.writeHeadline()
 	p.writeFindings()
 	p.writeApplications()
 	for _, block := range p.Config.Backups {
-		p.writeBackupHistory(block)
+		p.writeCalendarAndCharts(block)
 	}
 	p.writeNodes()
 	return p.end()
@@ -37,8 +37,8 @@ func (p *page) writeHeadline() {
 	name := p.Config.Cluster.Name
 	if p.Report == nil {
 		p.writeMarkup(`<h1>{}</h1>`, name)
-		if p.Failure != nil {
-			p.writeError(p.Failure)
+		if p.HostCheckError != nil {
+			p.writeError(p.HostCheckError)
 		} else {
 			p.writeMarkup(`<p class="note" role="status">requeen is checking the hosts. ` +
 				`You can browse the backups in the meantime.</p>`)
@@ -57,12 +57,12 @@ func (p *page) writeHeadline() {
 		`<p class="soft">{} of {} protected. The swarm is {}. Checked {}.</p>`,
 		name, class, text, strconv.Itoa(len(protected)), words.Count(len(p.Report.Protection), "application", "applications"),
 		string(p.Report.Condition.Name), p.formatTime(p.Report.ObservedAt)+p.Now.Format(" MST"))
-	if drills := p.Report.DrillSummary(); drills != "" && !p.isPublic {
+	if drills := p.Report.DrillSummary(); drills != "" && !p.omitsPrivateDetails {
 		p.writeMarkup(`<p class="soft">{}</p>`, drills)
 	}
 	for _, r := range p.Report.Repositories {
-		if r.Safety != nil && !p.isPublic { // the public must not learn whether an intruder could delete the backups
-			p.writeMarkup(`<p class="soft">{}</p>`, status.SafetyLine(r.Name, *r.Safety, ""))
+		if r.Safety != nil && !p.omitsPrivateDetails { // the public must not learn whether an intruder could delete the backups
+			p.writeMarkup(`<p class="soft">{}</p>`, status.DeletionSafetyLine(r.Name, *r.Safety, ""))
 		}
 	}
 	var goodFor time.Duration
@@ -79,18 +79,18 @@ func (p *page) writeFindings() {
 		return
 	}
 	problems, notes := p.Report.MergedFindings(false)
-	if p.isPublic {
+	if p.omitsPrivateDetails {
 		notes = lists.Filter(notes, func(f status.Finding) bool { return f.Code == diag.SourcesDamaged })
 	}
 	for _, f := range slices.Concat(problems, notes) {
-		if p.isPublic {
+		if p.omitsPrivateDetails {
 			f.Text, f.Remedy = titleOfCode(f.Code)+".", "For details: requeen status"
 		}
 		class := map[status.Severity]string{status.NeedsHand: "bad", status.CannotTell: "warn"}[f.Severity]
 		p.writeMarkup(`<div class="note {}">{}`, class, f.Text)
-		purpose, command, rest := words.CutCommand(f.Remedy)
-		for ; command != ""; purpose, command, rest = words.CutCommand(rest) {
-			if arguments, isOwn := strings.CutPrefix(command, "requeen "); isOwn && !p.isPublic {
+		purpose, command, rest := words.CutSuggestedCommand(f.Remedy)
+		for ; command != ""; purpose, command, rest = words.CutSuggestedCommand(rest) {
+			if arguments, isOwn := strings.CutPrefix(command, "requeen "); isOwn && !p.omitsPrivateDetails {
 				command = p.CommandPrefix + " " + arguments
 			}
 			p.writeCommandLine(purpose, command)
@@ -117,7 +117,7 @@ func (p *page) writeVerdictBadge(a verdict.Application) {
 }
 
 func (p *page) writeApplications() {
-	backups, list := p.backups(), slices.Clone(p.applicationVerdicts())
+	backups, list := p.distinctBackupsNewestFirst(), slices.Clone(p.applicationVerdicts())
 	slices.SortStableFunc(list, func(a, b verdict.Application) int {
 		return slices.Index(verdict.States, a.State) - slices.Index(verdict.States, b.State)
 	})
@@ -129,10 +129,10 @@ func (p *page) writeApplications() {
 		}
 		p.endTable()
 	}
-	others := lists.Filter(dataOwnersIn(backups), func(name string) bool {
+	others := lists.Filter(applicationsAndUnownedSources(backups), func(name string) bool {
 		return !slices.ContainsFunc(list, func(a verdict.Application) bool { return a.Name == name })
 	})
-	if len(others) > 0 && !p.isPublic {
+	if len(others) > 0 && !p.omitsPrivateDetails {
 		p.writeMarkup(`<p class="names"><span class="soft">In the backups:</span>`)
 		for _, name := range others {
 			p.writeMarkup(` <a href="{}">{}</a>`, pageURL("application", "name", name), name)
@@ -143,7 +143,7 @@ func (p *page) writeApplications() {
 
 func (p *page) writeApplicationRow(a verdict.Application) {
 	switch {
-	case !p.isPublic:
+	case !p.omitsPrivateDetails:
 		p.writeMarkup(`<tr><td><a href="{}">{}</a></td><td>`, pageURL("application", "name", a.Name), a.Name)
 	case strings.Contains(a.Name, "/"):
 		p.writeMarkup("<tr><td>data of no application</td><td>")
@@ -151,14 +151,14 @@ func (p *page) writeApplicationRow(a verdict.Application) {
 		p.writeMarkup("<tr><td>{}</td><td>", a.Name)
 	}
 	p.writeVerdictBadge(a)
-	if a.Reason != "" && !p.isPublic {
+	if a.Reason != "" && !p.omitsPrivateDetails {
 		p.writeMarkup(`<small>{}</small>`, a.Reason)
 	}
 	if a.Drills.Result != "" {
 		p.writeMarkup(`<small>{}</small>`, p.drillText(a.Drills))
 	}
 	age := "none"
-	if !a.AsOf.IsZero() && p.isPublic { // the file is read later, so an age would be wrong
+	if !a.AsOf.IsZero() && p.omitsPrivateDetails { // the file is read later, so an age would be wrong
 		age = p.formatTime(a.AsOf)
 	} else if !a.AsOf.IsZero() {
 		age = words.ShortSpan(p.Now.Sub(a.AsOf)) + " ago"
@@ -169,15 +169,15 @@ func (p *page) writeApplicationRow(a verdict.Application) {
 // drillText describes the results of an application's drills. The public page gives dates instead of ages, and omits
 // the reason.
 func (p *page) drillText(d verdict.Drills) string {
-	if p.isPublic {
+	if p.omitsPrivateDetails {
 		return d.Text(p.formatTime)
 	}
 	return strings.TrimSuffix(d.Text(verdict.RelativeTimeFormatter(p.Now))+": "+d.Reason, ": ")
 }
 
-// dataOwnersIn returns the names of the applications with data in the backups, and the IDs of the sources that belong
+// applicationsAndUnownedSources returns the names of the applications with data in the backups, and the IDs of the sources that belong
 // to no application.
-func dataOwnersIn(backups []*state.Backup) (names []string) {
+func applicationsAndUnownedSources(backups []*state.Backup) (names []string) {
 	for _, b := range backups {
 		for _, d := range b.Data {
 			if d.Application != "" || d.Kind != state.DataImage {
@@ -185,7 +185,7 @@ func dataOwnersIn(backups []*state.Backup) (names []string) {
 			}
 		}
 	}
-	return lists.Set(names)
+	return lists.SortedUnique(names)
 }
 
 func (p *page) writeNodes() {
@@ -202,7 +202,7 @@ func (p *page) writeNodes() {
 		if n.DiskTotal > 0 {
 			free = words.Size(n.DiskFree)
 		}
-		if p.isPublic {
+		if p.omitsPrivateDetails {
 			n.EngineVersion = "–"
 		}
 		p.writeMarkup(`<tr><td>{}</td><td>{}</td><td><span class="badge {}">{}</span></td>`+

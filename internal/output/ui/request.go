@@ -16,17 +16,17 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// request is an HTTP request that has presented the server's token.
-type request struct {
+// authorizedRequest is an HTTP request that has presented the server's token.
+type authorizedRequest struct {
 	*http.Request
 	store Store
 	w     http.ResponseWriter
 	page  *page
 }
 
-func (r *request) queryValue(name string) string { return r.URL.Query().Get(name) }
+func (r *authorizedRequest) queryValue(name string) string { return r.URL.Query().Get(name) }
 
-func (r *request) serve(name string) {
+func (r *authorizedRequest) serve(name string) {
 	r.page = &page{Overview: r.store.Overview(r.Context(), name == "")}
 	switch name {
 	case "":
@@ -38,41 +38,41 @@ func (r *request) serve(name string) {
 	case "search":
 		r.serveSearch()
 	case "tables":
-		r.serveTables()
+		r.serveDatabaseTables()
 	case "dump":
 		r.serveDump()
 	case "files", "file", "versions", "download", "folder":
-		r.servePlace(name)
+		r.serveBackupPath(name)
 	default:
 		r.respondError(http.StatusNotFound, fmt.Errorf("there is no page %q", name))
 	}
 }
 
-func (r *request) respondHTML(code int, document string) {
+func (r *authorizedRequest) respondHTML(code int, document string) {
 	r.w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	r.w.WriteHeader(code)
 	_, _ = io.WriteString(r.w, document) // a write fails only if the browser has disconnected
 }
 
-func (r *request) respondError(code int, err error) {
+func (r *authorizedRequest) respondError(code int, err error) {
 	r.page.begin("Error", false)
 	r.page.writeError(err)
 	r.respondHTML(code, r.page.end())
 }
 
-func (r *request) servePlace(name string) {
-	at := Place{r.queryValue("backup"), r.queryValue("source"),
+func (r *authorizedRequest) serveBackupPath(name string) {
+	at := BackupPath{r.queryValue("backup"), r.queryValue("source"),
 		strings.TrimPrefix(path.Clean("/"+r.queryValue("path")), "/")}
 	var d *state.BackupData
-	if b := r.page.backup(at.Backup); b != nil {
-		d = b.Source(at.Source)
+	if b := r.page.backupByID(at.BackupID); b != nil {
+		d = b.Source(at.SourceID)
 	}
 	if d == nil || !hasFiles(*d) {
-		r.respondError(http.StatusNotFound, fmt.Errorf("backup %q does not exist, or has no files of %q", at.Backup,
-			at.Source))
+		r.respondError(http.StatusNotFound, fmt.Errorf("backup %q does not exist, or has no files of %q", at.BackupID,
+			at.SourceID))
 		return
 	}
-	base := path.Base(cmp.Or(at.Path, state.SourceVolumeOrPath(d.Name)))
+	base := path.Base(cmp.Or(at.Path, state.UnescapeSourceNameWithoutNode(d.Name)))
 	switch name {
 	case "download":
 		r.serveDownload(base, func(to io.Writer) error { return r.store.WriteFile(r.Context(), at, to) })
@@ -81,7 +81,7 @@ func (r *request) servePlace(name string) {
 	case "versions":
 		r.page.begin(base, false)
 		r.page.writeMarkup("<h1>Versions of {}</h1>", base)
-		r.page.writeSearchResults(r.store.Find(r.Context(), Query{Sources: []string{at.Source}, Path: at.Path}))
+		r.page.writeSearchResults(r.store.Find(r.Context(), FileSearchQuery{SourceIDs: []string{at.SourceID}, ExactPath: at.Path}))
 		r.respondHTML(http.StatusOK, r.page.end())
 	case "file":
 		r.serveFile(at, d)
@@ -90,7 +90,7 @@ func (r *request) servePlace(name string) {
 	}
 }
 
-func (r *request) serveDirectory(at Place, d *state.BackupData) {
+func (r *authorizedRequest) serveDirectory(at BackupPath, d *state.BackupData) {
 	files, err := r.store.List(r.Context(), at)
 	switch {
 	case errors.Is(err, ErrNoFolder):
@@ -102,14 +102,14 @@ func (r *request) serveDirectory(at Place, d *state.BackupData) {
 		r.respondHTML(http.StatusOK, r.page.filePage(at, d, files[0], nil))
 	default:
 		number, _ := strconv.Atoi(r.queryValue("page"))
-		r.respondHTML(http.StatusOK, r.page.filesPage(at, d, files, number))
+		r.respondHTML(http.StatusOK, r.page.directoryListingPage(at, d, files, number))
 	}
 }
 
-func (r *request) serveFile(at Place, d *state.BackupData) {
+func (r *authorizedRequest) serveFile(at BackupPath, d *state.BackupData) {
 	dir, name := path.Split(at.Path)
-	files, err := r.store.List(r.Context(), Place{at.Backup, at.Source, strings.TrimSuffix(dir, "/")})
-	switch f := lists.FindPointer(files, func(f *File) bool { return f.Name == name }); {
+	files, err := r.store.List(r.Context(), BackupPath{at.BackupID, at.SourceID, strings.TrimSuffix(dir, "/")})
+	switch f := lists.FindPointer(files, func(f *DirectoryEntry) bool { return f.Name == name }); {
 	case err != nil && !errors.Is(err, ErrNoFolder):
 		r.respondError(http.StatusBadGateway, err)
 	case f == nil:
@@ -119,18 +119,18 @@ func (r *request) serveFile(at Place, d *state.BackupData) {
 	}
 }
 
-func (r *request) serveSearch() {
+func (r *authorizedRequest) serveSearch() {
 	p, name := r.page, r.queryValue("name")
-	q, a := Query{Text: r.queryValue("text")}, p.applicationVerdict(name)
-	for _, b := range p.backups() {
+	q, a := FileSearchQuery{NameSubstring: r.queryValue("text")}, p.applicationVerdict(name)
+	for _, b := range p.distinctBackupsNewestFirst() {
 		for _, d := range sourcesOfApplication(a, b) {
-			q.Sources = lists.AppendNew(q.Sources, d.ID())
+			q.SourceIDs = lists.AppendIfAbsent(q.SourceIDs, d.ID())
 		}
 	}
 	p.begin("Search", false)
 	p.writeMarkup(`<h1>Search in all backups of <a href="{}">{}</a></h1><div class="forms">`,
 		pageURL("application", "name", name), name)
-	p.writeSearchForm(name, q.Text)
+	p.writeSearchForm(name, q.NameSubstring)
 	p.writeMarkup("</div>")
 	p.warnOfUnassignedSources()
 	p.writeSearchResults(r.store.Find(r.Context(), q))
@@ -139,7 +139,7 @@ func (r *request) serveSearch() {
 
 // serveDump sends a dump of a backed-up database. It accepts only POST, since a browser may prefetch a link, and a dump
 // starts a database server.
-func (r *request) serveDump() {
+func (r *authorizedRequest) serveDump() {
 	if r.Method != http.MethodPost {
 		r.respondError(http.StatusMethodNotAllowed, fmt.Errorf("a %s request can't start a dump. Use the download button",
 			r.Method))
@@ -172,7 +172,7 @@ func (a *downloadWriter) Write(p []byte) (int, error) {
 // before it can fail.
 const downloadBufferBytes = 64 << 10
 
-func (r *request) serveDownload(name string, write func(io.Writer) error) {
+func (r *authorizedRequest) serveDownload(name string, write func(io.Writer) error) {
 	to := &downloadWriter{w: r.w, name: name}
 	held := bufio.NewWriterSize(to, downloadBufferBytes)
 	switch err := write(held); {

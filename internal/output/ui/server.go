@@ -13,9 +13,9 @@ import (
 
 // Server serves the web interface below a secret, random path, and only to requests for a loopback host name.
 type Server struct {
-	store  Store
-	token  string
-	ticket atomic.Pointer[string]
+	store          Store
+	token          string
+	singleUseToken atomic.Pointer[string]
 }
 
 // NewServer returns a server with a new token.
@@ -28,7 +28,7 @@ func (s *Server) SecretPath() string { return "/" + s.token + "/" }
 // users can read.
 func (s *Server) SingleUsePath() string {
 	ticket := rand.Text()
-	s.ticket.Store(&ticket)
+	s.singleUseToken.Store(&ticket)
 	return "/" + ticket
 }
 
@@ -57,14 +57,14 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(name, value)
 	}
 	token, name, hasSlash := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
-	ticket := s.ticket.Load()
+	ticket := s.singleUseToken.Load()
 	switch {
 	case !IsLoopback(r.Host):
 		http.Error(w, fmt.Sprintf("This page is served only as localhost, not as %q.", r.Host), http.StatusForbidden)
 	case isSameSecret(s.token, token) && hasSlash:
-		(&request{store: s.store, w: w, Request: r}).serve(name)
+		(&authorizedRequest{store: s.store, w: w, Request: r}).serve(name)
 	case isSameSecret(s.token, token), ticket != nil && isSameSecret(*ticket, token) &&
-		s.ticket.CompareAndSwap(ticket, nil):
+		s.singleUseToken.CompareAndSwap(ticket, nil):
 		http.Redirect(w, r, s.SecretPath(), http.StatusSeeOther)
 	default:
 		http.Error(w, "This address is not valid any more. Open the one that requeen ui has printed.", http.StatusForbidden)

@@ -9,8 +9,8 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// credentialsByScheme describes the credentials that a repository needs, by the scheme of its URL.
-var credentialsByScheme = map[string]string{
+// credentialTextByURLScheme describes the credentials that a repository needs, by the scheme of its URL.
+var credentialTextByURLScheme = map[string]string{
 	"file":   "that disk or share, mounted at the same path",
 	"sftp":   "an ssh key that the server accepts",
 	"s3":     "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or a profile",
@@ -37,7 +37,7 @@ func (p *page) recoverySheetPage() string {
 		url := r.URL // a repository's URL never contains a password
 		scheme, _, _ := strings.Cut(url, ":")
 		need("Repository "+r.Name, url)
-		need("Access to it", cmp.Or(credentialsByScheme[scheme], "its credentials"))
+		need("Access to it", cmp.Or(credentialTextByURLScheme[scheme], "its credentials"))
 		get := "requeen backup get -config -out " + words.Argument(cfg.Cluster.Name) + " -url " + words.Argument(url)
 		if !r.Plaintext {
 			need("The identity file. Without it, no backup can be decrypted",
@@ -57,9 +57,9 @@ func (p *page) recoverySheetPage() string {
 		}
 	}
 	if len(variables) > 0 {
-		need("Environment variables", strings.Join(lists.Set(variables), ", "))
+		need("Environment variables", strings.Join(lists.SortedUnique(variables), ", "))
 	}
-	if backups := p.backups(); len(backups) > 0 && backups[0].Autolocked && !backups[0].KeyEscrowed() {
+	if backups := p.distinctBackupsNewestFirst(); len(backups) > 0 && backups[0].Autolocked && !backups[0].KeyEscrowed() {
 		need("The swarm's unlock key", "for cluster.unlock_key")
 	}
 	p.endTable()

@@ -23,65 +23,65 @@ type Store interface {
 	// a new one.
 	Overview(ctx context.Context, mayRenew bool) Overview
 	// List returns the content of a directory, which the caller must not change, or ErrNoFolder.
-	List(ctx context.Context, dir Place) ([]File, error)
+	List(ctx context.Context, dir BackupPath) ([]DirectoryEntry, error)
 	// Find returns the versions of the files that match a query. If some backups can't be searched, it returns the
 	// other results with the error.
-	Find(ctx context.Context, q Query) (SearchResult, error)
+	Find(ctx context.Context, q FileSearchQuery) (SearchResult, error)
 	// WriteFile writes a file's content, and WriteFolder a directory as a tar archive.
-	WriteFile(ctx context.Context, file Place, to io.Writer) error
-	WriteFolder(ctx context.Context, dir Place, to io.Writer) error
+	WriteFile(ctx context.Context, file BackupPath, to io.Writer) error
+	WriteFolder(ctx context.Context, dir BackupPath, to io.Writer) error
 	// Contents returns the databases of a source with the names of their tables.
-	Contents(ctx context.Context, source Place) ([]state.Contents, error)
+	Contents(ctx context.Context, source BackupPath) ([]state.Contents, error)
 	// WriteDump writes a dump of a backed-up database, as "requeen backup dump" does.
 	WriteDump(ctx context.Context, backup, database string, to io.Writer) error
 }
 
 // Overview is a snapshot of the cluster's configuration, repositories and status, from which the pages are built.
 type Overview struct {
-	Config        *schema.Config
-	Repositories  []state.Repository
-	Report        *status.Report // nil while the hosts are being checked, or if the check has failed
-	Failure       error          // why the check of the hosts has failed
-	Now           time.Time      // in the reader's time zone
-	CommandPrefix string         // the beginning of each command, such as requeen -chdir=prod
+	Config         *schema.Config
+	Repositories   []state.Repository
+	Report         *status.Report // nil while the hosts are being checked, or if the check has failed
+	HostCheckError error          // why the check of the hosts has failed
+	Now            time.Time      // in the reader's time zone
+	CommandPrefix  string         // the beginning of each command, such as requeen -chdir=prod
 }
 
-// Place identifies a path inside one source of a backup. The path "" is the source's root.
-type Place struct{ Backup, Source, Path string }
+// BackupPath identifies a path inside one source of a backup. The path "" is the source's root.
+type BackupPath struct{ BackupID, SourceID, Path string }
 
-// File is an entry of a directory.
-type File struct {
-	Name        string
-	IsDirectory bool
-	IsSpecial   bool   // a link or a device
-	Target      string // the target of a symbolic link
-	Size        int64
-	Modified    time.Time
+// DirectoryEntry is an entry of a directory.
+type DirectoryEntry struct {
+	Name           string
+	IsDirectory    bool
+	IsLinkOrDevice bool   // a link or a device
+	SymlinkTarget  string // the target of a symbolic link
+	Size           int64
+	Modified       time.Time
 }
 
-// Query is a search of the backups for the file names that contain Text, or for one exact Path.
-type Query struct {
-	Sources    []string // the IDs of the sources to search
-	Text, Path string
+// FileSearchQuery is a search of the backups for the file names that contain Text, or for one exact Path.
+type FileSearchQuery struct {
+	SourceIDs                []string // the IDs of the sources to search
+	NameSubstring, ExactPath string
 }
 
 // SearchResult is the result of a Query.
 type SearchResult struct {
-	Versions   []Version
-	Unsearched []string // the sources that can't be searched, because they are stored as streams
+	Versions            []FileVersion
+	UnsearchableSources []string // the sources that can't be searched, because they are stored as streams
 }
 
-// Version is one version of a file, identified by its size and modification time. Name is the file's path, and Place is
+// FileVersion is one version of a file, identified by its size and modification time. Name is the file's path, and Place is
 // in the last backup that holds the version.
-type Version struct {
-	File
-	Place
-	FirstBackup string // the ID of the first backup that holds the version
-	BackupCount int
+type FileVersion struct {
+	DirectoryEntry
+	BackupPath
+	FirstBackupID string // the ID of the first backup that holds the version
+	BackupCount   int
 }
 
-// backups returns each backup once, newest first. It prefers an undamaged copy if several repositories hold the backup.
-func (o Overview) backups() []*state.Backup {
+// distinctBackupsNewestFirst returns each backup once, newest first. It prefers an undamaged copy if several repositories hold the backup.
+func (o Overview) distinctBackupsNewestFirst() []*state.Backup {
 	byID := map[string]*state.Backup{}
 	for _, r := range o.Repositories {
 		for i := range r.Backups {
@@ -97,6 +97,6 @@ func (o Overview) backups() []*state.Backup {
 
 func isDamaged(b *state.Backup) bool { return b.Problem != nil || b.StoredDamaged() }
 
-func (o Overview) backup(id string) *state.Backup {
-	return lists.Find(o.backups(), func(b *state.Backup) bool { return b.ID == id })
+func (o Overview) backupByID(id string) *state.Backup {
+	return lists.Find(o.distinctBackupsNewestFirst(), func(b *state.Backup) bool { return b.ID == id })
 }

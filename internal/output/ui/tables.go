@@ -2,16 +2,16 @@ package ui
 
 import "net/http"
 
-// serveTables serves the page with the database tables of a source in one backup, largest first.
-func (r *request) serveTables() {
-	p, at := r.page, Place{Backup: r.queryValue("backup"), Source: r.queryValue("source")}
+// serveDatabaseTables serves the page with the database tables of a source in one backup, largest first.
+func (r *authorizedRequest) serveDatabaseTables() {
+	p, at := r.page, BackupPath{BackupID: r.queryValue("backup"), SourceID: r.queryValue("source")}
 	contents, err := r.store.Contents(r.Context(), at)
 	if err != nil {
 		r.respondError(http.StatusBadGateway, err)
 		return
 	}
-	p.begin(at.Source, false)
-	p.writeMarkup(`<h1>{} <span class="soft">{}</span></h1>`, at.Source, p.formatBackupTime(at.Backup))
+	p.begin(at.SourceID, false)
+	p.writeMarkup(`<h1>{} <span class="soft">{}</span></h1>`, at.SourceID, p.formatBackupTime(at.BackupID))
 	for _, c := range contents {
 		p.writeMarkup(`<h2>{} <span class="soft">{}</span></h2>`, c.Words(), c.Summary())
 		p.beginTable("Table", "Rows#")
@@ -19,7 +19,7 @@ func (r *request) serveTables() {
 			p.writeMarkup(`<tr><td>{}</td><td class="number">{}</td></tr>`, t.Name, t.RowsWords())
 		}
 		p.endTable()
-		p.writeRequeenCommand("Find out when a table lost its rows", "backup", "rows", "-in="+at.Source)
+		p.writeRequeenCommand("Find out when a table lost its rows", "backup", "rows", "-in="+at.SourceID)
 	}
 	r.respondHTML(http.StatusOK, p.end())
 }

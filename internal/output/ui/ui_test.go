@@ -42,30 +42,30 @@ func (fakeStore) Overview(context.Context, bool) Overview {
 				{Name: "directory./srv/secret-place", State: verdict.Protected}, {Name: hostile, State: verdict.Protected}}}}
 }
 
-func (fakeStore) List(_ context.Context, dir Place) ([]File, error) {
+func (fakeStore) List(_ context.Context, dir BackupPath) ([]DirectoryEntry, error) {
 	switch {
 	case dir.Path == "gone":
 		return nil, ErrNoFolder
-	case dir.Source == "directory./etc/app.conf":
-		return []File{{Name: "app.conf"}}, nil
+	case dir.SourceID == "directory./etc/app.conf":
+		return []DirectoryEntry{{Name: "app.conf"}}, nil
 	}
-	files := []File{{Name: hostile}, {Name: "current", IsSpecial: true, Target: "releases/7"}}
+	files := []DirectoryEntry{{Name: hostile}, {Name: "current", IsLinkOrDevice: true, SymlinkTarget: "releases/7"}}
 	for i := 2; i < 50_000; i++ {
-		files = append(files, File{Name: fmt.Sprintf("file-%05d", i)})
+		files = append(files, DirectoryEntry{Name: fmt.Sprintf("file-%05d", i)})
 	}
 	return files, nil
 }
 
-func (fakeStore) Contents(context.Context, Place) ([]state.Contents, error) {
+func (fakeStore) Contents(context.Context, BackupPath) ([]state.Contents, error) {
 	return []state.Contents{state.NewContents(state.PostgreSQL, "db", []state.Table{state.NewTable(hostile, 1)})}, nil
 }
 
-func (fakeStore) WriteFile(_ context.Context, _ Place, to io.Writer) error {
+func (fakeStore) WriteFile(_ context.Context, _ BackupPath, to io.Writer) error {
 	_, err := to.Write(make([]byte, 2*downloadBufferBytes))
 	return errors.Join(err, errors.New("a blob is damaged"))
 }
 
-func (fakeStore) WriteFolder(_ context.Context, _ Place, to io.Writer) error {
+func (fakeStore) WriteFolder(_ context.Context, _ BackupPath, to io.Writer) error {
 	_, err := io.WriteString(to, "a header")
 	return errors.Join(err, errors.New("its key is missing"))
 }
@@ -100,7 +100,7 @@ func TestGuards(t *testing.T) {
 }
 
 func TestNamesStayText(t *testing.T) {
-	s, at := NewServer(fakeStore{}), Place{backupOf(0).ID, "volume.uploads", hostile}
+	s, at := NewServer(fakeStore{}), BackupPath{backupOf(0).ID, "volume.uploads", hostile}
 	for _, target := range []string{"", pageURL("application", "name", hostile), at.pageURL("files"), at.pageURL("file"), at.pageURL("tables")} {
 		if text := get(t, s, "localhost", s.SecretPath()+target).Body.String(); strings.Contains(text, "<img") || !strings.Contains(text, "&lt;img") {
 			t.Errorf("%q does not show the name as text", target)
@@ -110,8 +110,8 @@ func TestNamesStayText(t *testing.T) {
 
 func TestLargeFolderIsPaged(t *testing.T) {
 	s := NewServer(fakeStore{})
-	text := get(t, s, "localhost", s.SecretPath()+Place{backupOf(0).ID, "volume.uploads", ""}.pageURL("files")+"&page=9999").Body.String()
-	if rows := strings.Count(text, "<tr><td>"); rows != pageSize || !strings.Contains(text, ">file-49999<") {
+	text := get(t, s, "localhost", s.SecretPath()+BackupPath{backupOf(0).ID, "volume.uploads", ""}.pageURL("files")+"&page=9999").Body.String()
+	if rows := strings.Count(text, "<tr><td>"); rows != entriesPerPage || !strings.Contains(text, ">file-49999<") {
 		t.Errorf("the last page has %d rows, or lacks the last file", rows)
 	}
 }
@@ -119,10 +119,10 @@ func TestLargeFolderIsPaged(t *testing.T) {
 func TestPlacesThatAreNoFolders(t *testing.T) {
 	s, id := NewServer(fakeStore{}), backupOf(0).ID
 	for target, want := range map[string]string{
-		Place{id, "directory./etc/app.conf", ""}.pageURL("files"): `path=app.conf&amp;source=directory.%2Fetc%2Fapp.conf">Download<`,
-		Place{id, "volume.uploads", "gone"}.pageURL("files"):      "This backup does not contain this path.",
-		Place{id, "volume.uploads", "gone/a"}.pageURL("file"):     "This backup does not contain this path.",
-		Place{id, "volume.uploads", ""}.pageURL("files"):          "link to releases/7",
+		BackupPath{id, "directory./etc/app.conf", ""}.pageURL("files"): `path=app.conf&amp;source=directory.%2Fetc%2Fapp.conf">Download<`,
+		BackupPath{id, "volume.uploads", "gone"}.pageURL("files"):      "This backup does not contain this path.",
+		BackupPath{id, "volume.uploads", "gone/a"}.pageURL("file"):     "This backup does not contain this path.",
+		BackupPath{id, "volume.uploads", ""}.pageURL("files"):          "link to releases/7",
 	} {
 		if !strings.Contains(get(t, s, "localhost", s.SecretPath()+target).Body.String(), want) {
 			t.Errorf("%s lacks %q", target, want)
@@ -132,7 +132,7 @@ func TestPlacesThatAreNoFolders(t *testing.T) {
 
 func TestBackupHasOneTime(t *testing.T) {
 	s := NewServer(fakeStore{})
-	for _, target := range []string{pageURL("application", "name", "shop"), Place{backupOf(0).ID, "volume.uploads", ""}.pageURL("files")} {
+	for _, target := range []string{pageURL("application", "name", "shop"), BackupPath{backupOf(0).ID, "volume.uploads", ""}.pageURL("files")} {
 		if !strings.Contains(get(t, s, "localhost", s.SecretPath()+target).Body.String(), "10 Mar 2026, 03:01") {
 			t.Errorf("%s lacks the time of the manifest", target)
 		}
@@ -143,7 +143,7 @@ func TestFailedDownloadIsNoFile(t *testing.T) {
 	s := NewServer(fakeStore{})
 	server := httptest.NewServer(s)
 	defer server.Close()
-	req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+s.SecretPath()+Place{backupOf(0).ID, "volume.uploads", "a.html"}.pageURL("download"), nil)
+	req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+s.SecretPath()+BackupPath{backupOf(0).ID, "volume.uploads", "a.html"}.pageURL("download"), nil)
 	answer, err := server.Client().Do(req)
 	if err != nil {
 		t.Fatal(err)
@@ -156,7 +156,7 @@ func TestFailedDownloadIsNoFile(t *testing.T) {
 
 func TestEarlyFailureOfADownloadIsShown(t *testing.T) {
 	s := NewServer(fakeStore{})
-	if w := get(t, s, "localhost", s.SecretPath()+Place{backupOf(0).ID, "volume.uploads", ""}.pageURL("folder")); w.Code == http.StatusOK || !strings.Contains(w.Body.String(), "key is missing") {
+	if w := get(t, s, "localhost", s.SecretPath()+BackupPath{backupOf(0).ID, "volume.uploads", ""}.pageURL("folder")); w.Code == http.StatusOK || !strings.Contains(w.Body.String(), "key is missing") {
 		t.Errorf("status %d: %s", w.Code, w.Body)
 	}
 }
@@ -187,7 +187,7 @@ func TestNights(t *testing.T) {
 		"none kept, good, failed, partial, failed, none kept, none kept, good, none kept":    {Schedule: &schema.Schedule{At: "03:00"}, Keep: &schema.Keep{Daily: 3, Weekly: 4}},
 		"none kept, good, none kept, partial, failed, none kept, none kept, good, none kept": {Schedule: &schema.Schedule{At: "Mon,Thu 03:00"}},
 	} {
-		nights := statusByDay(block, backups, today)
+		nights := bestStatusByDate(block, backups, today)
 		var got []string
 		for ago := range 9 {
 			got = append(got, nights[today.AddDate(0, 0, -ago).Format(time.DateOnly)].label())

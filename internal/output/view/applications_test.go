@@ -72,7 +72,7 @@ func TestStatusIsNotJustFineWhileDataAreUnprotected(t *testing.T) {
 func TestFirstSources(t *testing.T) {
 	a := &status.Applications{NotChecked: []string{"w2"}, Pending: []plan.UnprotectedSource{
 		{Source: "volume.db", Node: "w1", Bytes: 700 << 20, Services: []string{"db"}}, {Source: "directory./srv/notes", Node: "m1", Containers: []string{"notes"}}}}
-	golden(t, filepath.Join("testdata", "applications", "init.txt"), shown(view.Screen{Width: 80}, func(s view.Screen) { s.FirstSources(a) }))
+	golden(t, filepath.Join("testdata", "applications", "init.txt"), shown(view.Screen{Width: 80}, func(s view.Screen) { s.WriteFirstBackupSources(a) }))
 }
 
 // manyServices is a plan that reads 200 found sources, and whose last 30 services have problems.

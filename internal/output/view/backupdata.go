@@ -102,7 +102,7 @@ func (s Screen) foundData(b state.Backup, row func(label, text string)) {
 		bytes += d.Bytes
 	}
 	row("applications", fmt.Sprintf("%s, %s, read while the applications ran", words.Count(len(list), "source", "sources"), words.Size(bytes)))
-	most := max(mostRows, len(shrunk(b)))
+	most := max(defaultMaxTableRows, len(shrunk(b)))
 	if s.All {
 		most = len(list)
 	}
@@ -168,7 +168,7 @@ func foundNote(d state.BackupData) string {
 		notes = append(notes, "through a link to "+d.RealPath())
 	}
 	if len(d.Containers) > 0 {
-		notes = append(notes, "outside the swarm: "+someOf(d.Containers))
+		notes = append(notes, "outside the swarm: "+abbreviateNamesForCell(d.Containers))
 	}
 	return strings.Join(notes, "; ")
 }
@@ -183,10 +183,10 @@ func notHeld(b state.Backup) (list []string) {
 	}
 	lacking := slices.DeleteFunc(slices.Clone(b.Data), func(d state.BackupData) bool { return !d.Found || !d.Missing })
 	for _, group := range words.GroupBy(lacking, func(d state.BackupData) string { return d.Node }) {
-		list = append(list, fmt.Sprintf("%s on %s, which could not be read", words.Few(missing(state.Backup{Data: group}), mostRows), group[0].Node))
+		list = append(list, fmt.Sprintf("%s on %s, which could not be read", words.Few(missing(state.Backup{Data: group}), defaultMaxTableRows), group[0].Node))
 	}
 	if len(b.Excluded) > 0 {
-		list = append(list, words.Few(lists.Map(b.Excluded, func(e state.ExcludedPath) string { return e.Path + " on " + e.Node }), mostRows)+": excluded")
+		list = append(list, words.Few(lists.Map(b.Excluded, func(e state.ExcludedPath) string { return e.Path + " on " + e.Node }), defaultMaxTableRows)+": excluded")
 	}
 	o := b.Omitted
 	if o == nil {
@@ -203,7 +203,7 @@ func notHeld(b state.Backup) (list []string) {
 	}
 	if len(o.NotChecked) > 0 {
 		list = append(list, fmt.Sprintf("any other application data on %s, which was not checked",
-			words.Few(o.NotChecked, mostRows)))
+			words.Few(o.NotChecked, defaultMaxTableRows)))
 	}
 	return list
 }
@@ -245,8 +245,8 @@ func (s Screen) containers(b state.Backup, row func(label, text string)) {
 	}
 	row("containers", fmt.Sprintf("%d outside the swarm", len(b.Containers)))
 	shown, rest := b.Containers, ""
-	if !s.All && len(shown) > mostRows {
-		shown, rest = shown[:mostRows], fmt.Sprintf("and %d more", len(shown)-mostRows)
+	if !s.All && len(shown) > defaultMaxTableRows {
+		shown, rest = shown[:defaultMaxTableRows], fmt.Sprintf("and %d more", len(shown)-defaultMaxTableRows)
 	}
 	rows := [][]string{{"CONTAINER", "NODE", "IMAGE", "NOTE"}}
 	for _, c := range shown {
@@ -256,7 +256,7 @@ func (s Screen) containers(b state.Backup, row func(label, text string)) {
 		} else if !c.Running {
 			note = "stopped"
 		}
-		rows = append(rows, []string{plain(state.ContainerIDKind + "." + c.Name), plain(c.Node), plain(c.Image), note})
+		rows = append(rows, []string{plain(state.ContainerIDPrefix + "." + c.Name), plain(c.Node), plain(c.Image), note})
 	}
 	s.table("    ", rows[0], rows[1:])
 	s.writeOmittedRowsHint("    ", rest, "-all")

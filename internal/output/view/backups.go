@@ -70,7 +70,7 @@ func backupState(b state.Backup, verbose bool) string {
 	case len(b.Suspect) > 0:
 		return "suspect: " + strings.Join(b.Suspect, "; ")
 	case len(b.DamagedSources()) > 0:
-		return "partly damaged: " + someOf(b.DamagedSources())
+		return "partly damaged: " + abbreviateNamesForCell(b.DamagedSources())
 	case b.Verified == "":
 		return "not verified"
 	}
@@ -81,16 +81,16 @@ func backupState(b state.Backup, verbose bool) string {
 		words += ", swarm booted in a drill"
 	}
 	if list := missing(b); len(list) > 0 {
-		words += ", without " + someOf(list)
+		words += ", without " + abbreviateNamesForCell(list)
 	}
 	if list := shrunk(b); len(list) > 0 {
-		words += ", suspect: " + someOf(list)
+		words += ", suspect: " + abbreviateNamesForCell(list)
 	}
 	if list := disturbed(b); len(list) > 0 {
-		words += ", not from a single point in time: " + someOf(list)
+		words += ", not from a single point in time: " + abbreviateNamesForCell(list)
 	}
 	if b.IsPartial() {
-		words = "only " + someOf(b.Only) + ", " + words
+		words = "only " + abbreviateNamesForCell(b.Only) + ", " + words
 	}
 	if b.Kind != state.KindRegular {
 		return b.Kind + ", " + words

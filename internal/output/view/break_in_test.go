@@ -11,8 +11,8 @@ import (
 
 func TestRestoreCommandsKeepAsOf(t *testing.T) {
 	out := &strings.Builder{}
-	Screen{Out: out}.FoundFiles([]FoundFile{{LastBackup: "b"}}, false, "requeen apply -as-of=/then")
-	Screen{Out: out}.RestoreBeforeLoss(&TableHistory{Source: "volume.db", Spans: []RowSpan{{}}}, state.Backup{ID: "b"}, "", " -as-of=/then")
+	Screen{Out: out}.WriteFoundFiles([]FoundFile{{LastBackup: "b"}}, false, "requeen apply -as-of=/then")
+	Screen{Out: out}.WriteTableRestoreCommand(&RowCountHistory{Source: "volume.db", Spans: []RowCountSpan{{}}}, state.Backup{ID: "b"}, "", " -as-of=/then")
 	if text := out.String(); !strings.Contains(text, "apply -as-of=/then -restore=b ") || !strings.HasSuffix(text, "-only=volume.db -as-of=/then\n") {
 		t.Error(text)
 	}

@@ -125,7 +125,7 @@ func (d drawing) svg(m marks) string {
 	w.slots(f.margin)
 	var s strings.Builder
 	fmt.Fprintf(&s, `<svg viewBox="0 0 %d %d" role="img"><title>%s</title><desc>%s</desc>%s</svg>`,
-		drawWide, w.y, text(DescribeMargin(f.margin)), text(f.tell()), w.b.String())
+		drawWide, w.y, text(DescribeQuorumMargin(f.margin)), text(f.tell()), w.b.String())
 	return s.String()
 }
 
@@ -224,7 +224,7 @@ func (w *svgWriter) slots(m plan.Margin) {
 	}
 	line := m.Quorum*width - 1
 	fmt.Fprintf(&w.b, `<path class="quorum" d="M%d %d v18" />`, line, w.y)
-	words := fmt.Sprintf("quorum %d: %s", m.Quorum, describeMarginBriefly(m))
+	words := fmt.Sprintf("quorum %d: %s", m.Quorum, describeQuorumMarginBriefly(m))
 	fmt.Fprintf(&w.b, `<text x="1" y="%d">%s</text>`, w.y+32, text(words))
 	w.y += 38
 }

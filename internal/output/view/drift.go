@@ -110,7 +110,7 @@ func (s Screen) Unseen(list []plan.Unseen) {
 		name := cmp.Or(u.Node, fmt.Sprintf("repository %q", u.Repository))
 		texts = append(texts, words.NodeMessage{Node: u.Node, Text: name + ": " + u.Reason})
 	}
-	for _, text := range words.MergeNodeMessages(texts) {
+	for _, text := range words.MergeMessagesDifferingByNode(texts) {
 		s.paragraph("  ", text)
 	}
 }

@@ -8,21 +8,21 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// maxDrawnSteps is the largest number of steps that get diagrams. A page with more would be too large to read.
-const maxDrawnSteps = 150
+// maxStepsWithDiagrams is the largest number of steps that get diagrams. A page with more would be too large to read.
+const maxStepsWithDiagrams = 150
 
-// stepDiagrams returns the "Before" and "After" diagrams of each step, by the step's number. A step that changes nothing
+// diagramsByStepNumber returns the "Before" and "After" diagrams of each step, by the step's number. A step that changes nothing
 // in the diagram has none.
-func stepDiagrams(p *plan.Plan) map[int][]layout.Block {
+func diagramsByStepNumber(p *plan.Plan) map[int][]layout.Block {
 	figures := map[int][]layout.Block{}
-	few := len(p.Steps) <= maxDrawnSteps
+	few := len(p.Steps) <= maxStepsWithDiagrams
 	changes := 0
 	last := drawing{}
 	for _, f := range frames(p, func(_ int, news bool) bool {
 		if news {
 			changes++
 		}
-		return few || news && changes <= maxDrawnSteps
+		return few || news && changes <= maxStepsWithDiagrams
 	}) {
 		now := draw(f)
 		if f.after > 0 {

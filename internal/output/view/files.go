@@ -22,17 +22,17 @@ type FoundFile struct {
 	BackupCount             int
 }
 
-// maxShownVersions is how many versions of files a search shows without the flag -all.
-const maxShownVersions = 40
+// maxShownFileVersions is how many versions of files a search shows without the flag -all.
+const maxShownFileVersions = 40
 
-// FoundFiles writes the versions of each file, and the command that restores the last one. apply is the beginning of
+// WriteFoundFiles writes the versions of each file, and the command that restores the last one. apply is the beginning of
 // that command.
-func (s Screen) FoundFiles(list []FoundFile, all bool, apply string) {
+func (s Screen) WriteFoundFiles(list []FoundFile, all bool, apply string) {
 	if len(list) == 0 {
 		return
 	}
 	shown := list
-	if earlier := len(list) - maxShownVersions; earlier > 0 && !all { // the newest versions come last
+	if earlier := len(list) - maxShownFileVersions; earlier > 0 && !all { // the newest versions come last
 		shown = list[earlier:]
 		s.writeOmittedRowsHint("", words.Count(earlier, "version is", "versions are")+" not shown", "-all")
 	}

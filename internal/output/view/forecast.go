@@ -48,9 +48,9 @@ func forecastsOf(p *plan.Plan) []plan.Forecast {
 	return append(troubles, others...)
 }
 
-// forecastCounts returns the number of services and containers with each outcome as a phrase, or "" if the plan has no
+// describeOutcomeCounts returns the number of services and containers with each outcome as a phrase, or "" if the plan has no
 // forecast.
-func forecastCounts(p *plan.Plan) string {
+func describeOutcomeCounts(p *plan.Plan) string {
 	var parts []string
 	isShort := func(f plan.Forecast) bool {
 		return f.Outcome == document.NoNode && f.Replicas != nil && f.Replicas.Most > 0
@@ -74,30 +74,30 @@ func forecastCounts(p *plan.Plan) string {
 	return strings.Join(parts, ", ")
 }
 
-func forecastsProblem(p *plan.Plan) bool {
+func hasForecastProblem(p *plan.Plan) bool {
 	return slices.ContainsFunc(forecastsOf(p), func(f plan.Forecast) bool { return f.Outcome.IsTrouble() })
 }
 
 // impactSection returns the section on how the plan affects the applications, the quorum, and the consequences of
 // losing a host.
 func (v planView) impactSection() layout.Block {
-	return titled("Impact", slices.Concat(v.forecastDiff(), v.quorumDiff(), v.unfenced(), lossDiff(v.IfLost, v.PlannedAt)),
+	return titled("Impact", slices.Concat(v.forecastDiff(), v.quorumDiff(), v.unfenced(), hostLossDiff(v.IfLost, v.PlannedAt)),
 		layout.Paragraph{Label: "Traffic", Text: v.traffic})
 }
 
 // forecastDiff returns a diff with every service that will have a problem after the plan, and the first few services
 // with other outcomes.
 func (v planView) forecastDiff() (diff layout.Diff) {
-	remainingRows, omitted := mostRows, 0
+	remainingRows, omitted := defaultMaxTableRows, 0
 	if v.isCompact {
 		remainingRows = 0
 	}
 	news := lists.Filter(forecastsOf(v.Plan), func(f plan.Forecast) bool {
-		return f.Refused || !v.isCurrentProblem(f.Name+" "+f.Text, f.Remedy)
+		return f.Refused || !v.isListedAsCurrentProblem(f.Name+" "+f.Text, f.Remedy)
 	})
 	key := func(f plan.Forecast) string { return fmt.Sprint(f.Text, f.Remedy, f.Unjudged, f.Refused) }
 	for _, group := range words.GroupBy(news, key) {
-		f, action, most := group[0], layout.Update, mostRows
+		f, action, most := group[0], layout.Update, defaultMaxTableRows
 		switch {
 		case f.Outcome.IsTrouble() || f.IsDownMeanwhile:
 			action, most = layout.Alert, len(group)
@@ -145,9 +145,9 @@ func (v planView) quorumDiff() layout.Diff {
 	}
 	lowest := slices.MinFunc(v.Steps, func(a, b plan.Step) int { return a.Margin.Spare - b.Margin.Spare })
 	last := v.Steps[len(v.Steps)-1].Margin
-	text := describeMarginBriefly(last) + " at the end."
+	text := describeQuorumMarginBriefly(last) + " at the end."
 	if lowest.Margin.Spare < last.Spare && lowest.Margin.Managers > 0 {
-		text = fmt.Sprintf("%s after step %d; %s", describeMarginBriefly(lowest.Margin), lowest.ID, text)
+		text = fmt.Sprintf("%s after step %d; %s", describeQuorumMarginBriefly(lowest.Margin), lowest.ID, text)
 	}
 	return layout.Diff{changeOf(layout.Update, "managers", text)}
 }

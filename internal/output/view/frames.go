@@ -135,7 +135,7 @@ func (f frame) tell() string {
 	if text := tally(f.workers); text != "" {
 		parts = append(parts, text)
 	}
-	return DescribeMargin(f.margin) + ". " + strings.Join(parts, "; ") + "."
+	return DescribeQuorumMargin(f.margin) + ". " + strings.Join(parts, "; ") + "."
 }
 
 // tally counts workers by how they stand: "workers: 5 up, 1 down".

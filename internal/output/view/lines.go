@@ -180,9 +180,9 @@ func PlanLines(p *plan.Plan, digest string, given ...any) []any {
 	for _, u := range p.Unmet {
 		lines = append(lines, UnmetLine{of(LineUnmet), u})
 	}
-	result := p.ExpectedResult()
+	result := p.ExpectedResultIfStepsSucceed()
 	return append(lines, PlanSummaryLine{of(LinePlanSummary), len(p.Steps), len(p.Unmet), len(p.Hazards), p.Summary, digest, p.PlannedAt.UTC(), p.BegunUntil().UTC(),
-		p.Applications, p.Troubles, result.Fails(), result.DecidingWorkloads(), p.Untouched, p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.RestoreBackups, p.BackupStops, p.LaterSchedules, p.Move, p.Protection, p.IfLost})
+		p.Applications, p.Troubles, result.Fails(), result.UncertainWorkloadNames(), p.Untouched, p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.RestoreBackups, p.BackupStops, p.LaterSchedules, p.Move, p.Protection, p.IfLost})
 }
 
 // DiagnosticLines are what ended a command as lines.

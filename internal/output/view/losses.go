@@ -15,15 +15,15 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// maxLossRows is the number of rows in the table of simulated host losses above which nodes share a row even if their
+// hostLossRowMergeThreshold is the number of rows in the table of simulated host losses above which nodes share a row even if their
 // applications differ.
-const maxLossRows = 12
+const hostLossRowMergeThreshold = 12
 
-var lossTableHeader = []string{"IF LOST", "SWARM", "APPLICATIONS", "DATA LOSS", "RECOVERY"}
+var hostLossTableHeader = []string{"IF LOST", "SWARM", "APPLICATIONS", "DATA LOSS", "RECOVERY"}
 
-// LossRows returns the table of what would happen if hosts were lost, with one row for each group of equal results, and
+// HostLossRows returns the table of what would happen if hosts were lost, with one row for each group of equal results, and
 // a note for each obstacle to the recovery.
-func LossRows(list []document.Loss, now time.Time, isAll bool) (rows [][]string, notes []string) {
+func HostLossRows(list []document.Loss, now time.Time, isAll bool) (rows [][]string, notes []string) {
 	cells := func(group ...document.Loss) []string {
 		l := group[0]
 		swarm := strings.ReplaceAll(string(l.Swarm), "_", " ")
@@ -34,11 +34,11 @@ func LossRows(list []document.Loss, now time.Time, isAll bool) (rows [][]string,
 		names := lists.Map(l.Applications, func(f plan.Forecast) string { return f.Name })
 		return fmt.Sprint(l.Kind, l.Change, cells(l)[1:], l.Unsaved, names)
 	})
-	if len(groups) > maxLossRows && !isAll {
+	if len(groups) > hostLossRowMergeThreshold && !isAll {
 		groups = words.GroupBy(list, func(l document.Loss) string {
 			return fmt.Sprint(l.Kind, l.Change, l.Swarm, describeRecoveryMethod(l), l.DataAsOf.IsZero(), l.IntervalSeconds,
 				len(l.Unsaved) > 0, len(l.Unchecked) > 0,
-				lists.Set(lists.Map(l.Applications, func(f plan.Forecast) document.Outcome { return f.Outcome })))
+				lists.SortedUnique(lists.Map(l.Applications, func(f plan.Forecast) document.Outcome { return f.Outcome })))
 		})
 	}
 	for _, group := range groups {
@@ -83,10 +83,10 @@ func describeAffectedApplications(group []document.Loss) string {
 		return slices.Index(document.Outcomes, a.Outcome) - slices.Index(document.Outcomes, b.Outcome)
 	})
 	var parts []string
-	for _, alike := range words.GroupBy(all, func(f plan.Forecast) string { return lossVerbs(f)[0] }) {
-		verbs := lossVerbs(alike[0])
-		names := lists.Set(lists.Map(alike, func(f plan.Forecast) string {
-			differs := func(o plan.Forecast) bool { return o.Application == f.Application && lossVerbs(o) != verbs }
+	for _, alike := range words.GroupBy(all, func(f plan.Forecast) string { return hostLossEffectPhrases(f)[0] }) {
+		verbs := hostLossEffectPhrases(alike[0])
+		names := lists.SortedUnique(lists.Map(alike, func(f plan.Forecast) string {
+			differs := func(o plan.Forecast) bool { return o.Application == f.Application && hostLossEffectPhrases(o) != verbs }
 			if slices.ContainsFunc(all, differs) {
 				return f.Name
 			}
@@ -103,8 +103,8 @@ func describeAffectedApplications(group []document.Loss) string {
 	return cmp.Or(strings.Join(parts, "; "), "keep running")
 }
 
-// lossVerbs returns the phrase for what the loss of a host does to a service, in the singular and the plural.
-func lossVerbs(f plan.Forecast) [2]string {
+// hostLossEffectPhrases returns the phrase for what the loss of a host does to a service, in the singular and the plural.
+func hostLossEffectPhrases(f plan.Forecast) [2]string {
 	switch {
 	case f.Members != nil:
 		count := fmt.Sprintf("%d of %d members", f.Members.Wanted-f.Members.Least, f.Members.Wanted)
@@ -147,7 +147,7 @@ func describeDataLoss(group []document.Loss, now time.Time) string {
 		parts = append(parts, "up to "+words.Span(max(age, interval)))
 	}
 	if len(unsaved) > 0 {
-		parts = append(parts, "no backup of "+words.Few(lists.Set(unsaved), 2))
+		parts = append(parts, "no backup of "+words.Few(lists.SortedUnique(unsaved), 2))
 	}
 	if len(l.Unchecked) > 0 {
 		parts = append(parts, "not checked")
@@ -176,14 +176,14 @@ func describeRecoveryMethod(l document.Loss) string {
 	return text
 }
 
-// Losses writes the table of what would happen if hosts were lost, with each clause of a cell on its own line. It
+// WriteHostLosses writes the table of what would happen if hosts were lost, with each clause of a cell on its own line. It
 // writes nothing for an empty list.
-func (s Screen) Losses(list []document.Loss, now time.Time) {
-	rows, notes := LossRows(list, now, s.All)
+func (s Screen) WriteHostLosses(list []document.Loss, now time.Time) {
+	rows, notes := HostLossRows(list, now, s.All)
 	if len(rows) == 0 {
 		return
 	}
-	table := layout.Table{Header: lossTableHeader}
+	table := layout.Table{Header: hostLossTableHeader}
 	for _, rest := range rows {
 		for strings.Join(rest, "") != "" {
 			cells := make([]string, len(rest))
@@ -193,7 +193,7 @@ func (s Screen) Losses(list []document.Loss, now time.Time) {
 			table.Rows = append(table.Rows, layout.Row{Cells: cells})
 		}
 	}
-	s.writeDocument(layout.Lines(table, alertDiff(notes)))
+	s.writeDocument(layout.UntitledSection(table, alertDiff(notes)))
 	s.printf("\n")
 }
 
@@ -201,21 +201,21 @@ func alertDiff(texts []string) layout.Diff {
 	return lists.Map(texts, func(text string) layout.Change { return changeOf(layout.Alert, "", text) })
 }
 
-// lossDiff returns a diff with the host losses whose consequences a plan makes worse, and the names of those whose
+// hostLossDiff returns a diff with the host losses whose consequences a plan makes worse, and the names of those whose
 // consequences it reduces.
-func lossDiff(list []document.Loss, now time.Time) (diff layout.Diff) {
+func hostLossDiff(list []document.Loss, now time.Time) (diff layout.Diff) {
 	byChange := map[string][]document.Loss{}
 	for _, l := range list {
 		change := l.Change
 		l.Change = ""
 		byChange[change] = append(byChange[change], l)
 	}
-	rows, notes := LossRows(byChange["worse"], now, false)
+	rows, notes := HostLossRows(byChange["worse"], now, false)
 	for _, row := range rows {
 		change := changeOf(layout.Alert, "Losing "+row[0]+" would then be worse:", "")
 		for i := 1; i < len(row); i++ {
 			if row[i] != "-" {
-				change.Attributes = append(change.Attributes, attribute(strings.ToLower(lossTableHeader[i]), row[i]))
+				change.Attributes = append(change.Attributes, attribute(strings.ToLower(hostLossTableHeader[i]), row[i]))
 			}
 		}
 		diff = append(diff, change)

@@ -11,10 +11,10 @@ import (
 // abbreviateNames returns a short list of names unchanged. For a long list, it returns the first few names and a count
 // of the others.
 func abbreviateNames(names []string) []string {
-	if len(names) <= mostRows {
+	if len(names) <= defaultMaxTableRows {
 		return names
 	}
-	return append(names[:fewSteps:fewSteps], fmt.Sprintf("%d more (-verbose)", len(names)-fewSteps))
+	return append(names[:maxUngroupedSimilarSteps:maxUngroupedSimilarSteps], fmt.Sprintf("%d more (-verbose)", len(names)-maxUngroupedSimilarSteps))
 }
 
 // unfencedManagerAddress returns the address of the undeclared old manager that a restore's hazard warns about, or "".

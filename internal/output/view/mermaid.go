@@ -84,7 +84,7 @@ func mermaidCluster(p *plan.Plan) string {
 	b.WriteString("flowchart TB\n")
 	for i, f := range list {
 		when := f.moment(p)
-		fmt.Fprintf(&b, "  subgraph t%d[\"%s: %s\"]\n    direction TB\n%s  end\n", i, when, mermaidText(describeMarginBriefly(f.margin)), mermaidBoxes(f, i))
+		fmt.Fprintf(&b, "  subgraph t%d[\"%s: %s\"]\n    direction TB\n%s  end\n", i, when, mermaidText(describeQuorumMarginBriefly(f.margin)), mermaidBoxes(f, i))
 		if i > 0 {
 			fmt.Fprintf(&b, "  t%d --> t%d\n", i-1, i)
 		}

@@ -111,7 +111,7 @@ func (m *metrics) applications(a *status.Applications) {
 	}
 	m.one("requeen_unprotected_sources", "Volumes, files and images that applications use and no backup block includes.",
 		float64(len(a.Unprotected)))
-	m.one("requeen_unprotected_bytes", "Their size, as far as it could be measured in a second.", float64(status.TotalSize(a.Unprotected)))
+	m.one("requeen_unprotected_bytes", "Their size, as far as it could be measured in a second.", float64(status.TotalKnownBytes(a.Unprotected)))
 	m.one("requeen_pending_sources", "Sources that a backup block includes and no backup holds yet.",
 		float64(len(a.Pending)))
 	m.one("requeen_unused_sources", "Sources of the newest backups that no application uses any more.", float64(len(a.Unused)))

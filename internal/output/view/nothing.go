@@ -21,7 +21,7 @@ func (s Screen) Nothing(p *plan.Plan) {
 		result.Text = "Nothing to do: the plan has no steps."
 	}
 	gaps := v.hazardDiagnostics(func(h plan.Hazard) bool { return h.Code == diag.DataUnprotected || h.Code == diag.NodeNotChecked })
-	s.writeDocument(slices.Concat(v.changes(), layout.Document{v.partial(), result}, unmetGoalDiagnostics(p.Unmet, s.Verbose), gaps)...)
+	s.writeDocument(slices.Concat(v.diffSections(), layout.Document{v.partial(), result}, unmetGoalDiagnostics(p.Unmet, s.Verbose), gaps)...)
 }
 
 // nothingToDo returns the result of a plan without steps and unmet goals.

@@ -39,14 +39,14 @@ func (s Screen) writeDocument(blocks ...layout.Block) {
 // Plan writes a plan. The digest is the last line, and is never wrapped.
 func (s Screen) Plan(p *plan.Plan, digest string) {
 	v := s.planView(p)
-	s.writeDocument(append(v.body(), layout.Lines(v.conditions(), layout.Paragraph{Label: "Next", Text: s.Next}, v.total()))...)
+	s.writeDocument(append(v.body(), layout.UntitledSection(v.conditions(), layout.Paragraph{Label: "Next", Text: s.Next}, v.total()))...)
 	s.printf("Digest: %s\n", digest)
 }
 
 // Changes writes only the diff and the steps of a plan.
 func (s Screen) Changes(p *plan.Plan) {
 	v := s.planView(p)
-	s.writeDocument(append(v.changes(), v.steps())...)
+	s.writeDocument(append(v.diffSections(), v.steps())...)
 	s.printf("\n")
 }
 
@@ -59,7 +59,7 @@ func (v planView) body() layout.Document {
 	return slices.Concat(
 		layout.Document{v.header()}, lists.Map(v.interrupted, InterruptedRun.section),
 		layout.Document{titled("Current problems", problemDiff(v.Troubles, "", !v.isVerbose && !v.isReview))},
-		v.changes(),
+		v.diffSections(),
 		layout.Document{v.survivors(), v.impactSection(), v.steps()},
 		v.warnings(), layout.Document{v.partial()}, v.unmetDiagnostics(), v.decisionDiagnostics())
 }
@@ -78,12 +78,12 @@ func (v planView) header() layout.Block {
 	} else {
 		condition = soleQuorum.ReplaceAllString(condition, "")
 	}
-	return layout.Lines(layout.Paragraph{Label: "Cluster " + v.Cluster, Text: condition}, layout.Lines(blocks...))
+	return layout.UntitledSection(layout.Paragraph{Label: "Cluster " + v.Cluster, Text: condition}, layout.UntitledSection(blocks...))
 }
 
 // basis returns when the plan was made, and the planner's summary.
 func (v planView) basis() layout.Block {
-	return layout.Lines(layout.Paragraph{Label: "Planned", Text: stamp(v.PlannedAt)},
+	return layout.UntitledSection(layout.Paragraph{Label: "Planned", Text: stamp(v.PlannedAt)},
 		layout.Paragraph{Label: "Summary", Text: v.Summary}, recoveryDetails(v.Recovery))
 }
 
@@ -107,7 +107,7 @@ func (v planView) fingerprint() (t layout.Table) {
 func (v planView) conditions() layout.Block {
 	var result, approval, expiry layout.Paragraph
 	if len(v.Steps)+len(v.Troubles) > 0 || v.isReview {
-		result = v.expectedResult()
+		result = v.expectedResultParagraph()
 	}
 	if len(v.approvals) > 0 {
 		how := "Confirm it when apply asks, or pass its digest or -approve=" + strings.Join(v.approvals, ",")
@@ -119,7 +119,7 @@ func (v planView) conditions() layout.Block {
 	if until := v.BegunUntil(); !until.IsZero() {
 		expiry.Text = "Valid until " + stamp(until) + ", for one run."
 	}
-	return layout.Lines(result, approval, expiry)
+	return layout.UntitledSection(result, approval, expiry)
 }
 
 // total returns the plan in one line.
@@ -133,7 +133,7 @@ func (v planView) total() layout.Block {
 			deleted += len(s.Prune.Remove)
 		}
 	}
-	parts := slices.Concat([]string{words.Count(v.stepCount(), "step", "steps")},
+	parts := slices.Concat([]string{words.Count(v.displayedStepCount(), "step", "steps")},
 		countIfAny(count(plan.Interrupts), "interrupting", "interrupting"), countIfAny(deleted, "backup to delete", "backups to delete"))
 	losesNothing := len(v.Steps) > 0 && deleted+len(v.approvals) == 0 && !v.LessensProtection()
 	if n := count(plan.Destructive); n > 0 || losesNothing {
@@ -147,7 +147,7 @@ func (v planView) total() layout.Block {
 		total.Tone = layout.Critical
 	}
 	total.Text = strings.Join(parts, ", ") + "."
-	if counts := forecastCounts(v.Plan); counts != "" {
+	if counts := describeOutcomeCounts(v.Plan); counts != "" {
 		total.Text += " Services: " + counts + "."
 	}
 	if len(v.interrupted) > 0 {
@@ -163,5 +163,5 @@ func (v planView) total() layout.Block {
 	if why, hasReason := strings.CutPrefix(v.Summary, "nothing to do: "); hasReason {
 		total.Text += " " + words.Capital(words.Sentence(why))
 	}
-	return layout.Lines(nothingToDo(v.Plan), total)
+	return layout.UntitledSection(nothingToDo(v.Plan), total)
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// maxApplicationRows is how many applications get a table row in a short plan, and mostNames how many others are named
+// maxApplicationRows is how many applications get a table row in a short plan, and maxListedNames how many others are named
 // below the table.
-const maxApplicationRows, mostNames = 5, 30
+const maxApplicationRows, maxListedNames = 5, 30
 
 // plannedSource is a source that a plan reads or restores.
 type plannedSource struct {
@@ -23,15 +23,15 @@ type plannedSource struct {
 	isUnmeasured      bool
 }
 
-// foundSources returns a table of the discovered sources that a step backs up. If there are many, it groups them by
+// discoveredSourcesTable returns a table of the discovered sources that a step backs up. If there are many, it groups them by
 // application.
-func (v planView) foundSources(step plan.Step) layout.Block {
+func (v planView) discoveredSourcesTable(step plan.Step) layout.Block {
 	if step.Kind != plan.ArchiveData || step.Data == nil {
 		return nil
 	}
 	found := lists.Filter(step.Data.Sources, func(d plan.DataSource) bool { return d.Found && d.LeftOut == "" })
 	if len(found) > maxApplicationRows+1 && !v.isVerbose {
-		return largestApplications(lists.Map(found, func(d plan.DataSource) plannedSource {
+		return largestApplicationsTable(lists.Map(found, func(d plan.DataSource) plannedSource {
 			return plannedSource{
 				application: cmp.Or(d.Application, d.ID()), kind: d.Kind, nodes: []string{d.Node},
 				bytes: d.Bytes, isUnmeasured: d.Bytes == 0,
@@ -45,8 +45,8 @@ func (v planView) foundSources(step plan.Step) layout.Block {
 	}))
 }
 
-// largestApplications returns a row for each of the largest applications, and the names of the others.
-func largestApplications(sources []plannedSource) layout.Block {
+// largestApplicationsTable returns a row for each of the largest applications, and the names of the others.
+func largestApplicationsTable(sources []plannedSource) layout.Block {
 	name := func(own []plannedSource) string { return own[0].application }
 	size := func(own []plannedSource) (sum int64) {
 		for _, source := range own {
@@ -61,7 +61,7 @@ func largestApplications(sources []plannedSource) layout.Block {
 	for _, own := range shown {
 		var nodes []string
 		for _, source := range own {
-			nodes = lists.AppendNew(nodes, source.nodes...)
+			nodes = lists.AppendIfAbsent(nodes, source.nodes...)
 		}
 		bytes := words.Size(size(own))
 		if size(own) == 0 {
@@ -69,18 +69,18 @@ func largestApplications(sources []plannedSource) layout.Block {
 		} else if slices.ContainsFunc(own, func(source plannedSource) bool { return source.isUnmeasured }) {
 			bytes = "over " + bytes
 		}
-		table.Rows = append(table.Rows, layout.Row{Cells: []string{name(own), someOf(nodes), bytes, kindCounts(own)}})
+		table.Rows = append(table.Rows, layout.Row{Cells: []string{name(own), abbreviateNamesForCell(nodes), bytes, describeSourceKindCounts(own)}})
 	}
 	shownNames := lists.Map(shown, name)
 	others := lists.Filter(lists.Map(all, name), func(n string) bool { return !slices.Contains(shownNames, n) })
 	if len(others) > 0 {
-		return layout.Lines(table, layout.Paragraph{Text: "also " + words.Few(others, mostNames) + " (each source: -verbose)"})
+		return layout.UntitledSection(table, layout.Paragraph{Text: "also " + words.Few(others, maxListedNames) + " (each source: -verbose)"})
 	}
 	return table
 }
 
-// kindCounts counts sources by kind, as in "3 volumes and 1 image".
-func kindCounts(sources []plannedSource) string {
+// describeSourceKindCounts counts sources by kind, as in "3 volumes and 1 image".
+func describeSourceKindCounts(sources []plannedSource) string {
 	var parts []string
 	for _, kind := range []struct{ name, many string }{
 		{state.DataVolume, "volumes"}, {state.DataDirectory, "directories"},

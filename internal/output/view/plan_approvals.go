@@ -18,11 +18,11 @@ func requiredApprovals(p *plan.Plan) (approvals []string) {
 		}
 	}
 	for _, s := range p.Steps {
-		if s.Risk == plan.Destructive && len(stepHazards(p, s.ID)) == 0 {
+		if s.Risk == plan.Destructive && len(stepHazardCodes(p, s.ID)) == 0 {
 			approvals = append(approvals, fmt.Sprint("step:", s.ID))
 		}
 	}
-	return lists.Set(approvals)
+	return lists.SortedUnique(approvals)
 }
 
 // hazardNeedsApproval reports whether a hazard must be approved before the plan runs, because the hazard or its step is
@@ -36,18 +36,18 @@ func hazardNeedsApproval(p *plan.Plan, h plan.Hazard) bool {
 
 // DescribeApprovalReason returns a sentence, without its full stop, on why a plan needs the approvals.
 func DescribeApprovalReason(p *plan.Plan, approvals []string) string {
-	if isOntoEmptyHosts(p, approvals) {
+	if needsApprovalOnlyForEmptyHosts(p, approvals) {
 		return "This plan restores a backup onto hosts that are in no swarm"
 	}
-	effects := lists.Map(approvals, func(code string) string { return approvalEffects[code] })
+	effects := lists.Map(approvals, func(code string) string { return effectTextByApprovalCode[code] })
 	if len(effects) == 0 || slices.Contains(effects, "") {
 		return "This plan destroys something"
 	}
 	return "This plan " + words.List(effects)
 }
 
-// approvalEffects says what a plan does that needs one of these approvals. "Destroys" would overstate them.
-var approvalEffects = map[string]string{
+// effectTextByApprovalCode says what a plan does that needs one of these approvals. "Destroys" would overstate them.
+var effectTextByApprovalCode = map[string]string{
 	diag.FilesReplaced:     "puts files back, in place of any that have the same names",
 	diag.DataReplaced:      "replaces current data with older data",
 	diag.WrittenSince:      "sets newer data aside",
@@ -62,9 +62,9 @@ var approvalEffects = map[string]string{
 	diag.EngineDowngrade:        "installs an older Docker version",
 }
 
-// isOntoEmptyHosts reports whether a plan needs approvals only because it restores a backup, onto hosts on which it
+// needsApprovalOnlyForEmptyHosts reports whether a plan needs approvals only because it restores a backup, onto hosts on which it
 // replaces nothing.
-func isOntoEmptyHosts(p *plan.Plan, approvals []string) bool {
+func needsApprovalOnlyForEmptyHosts(p *plan.Plan, approvals []string) bool {
 	isInSwarm := func(h plan.HostPrint) bool { return h.NodeID != "" || h.ClusterID != "" }
 	replacesData := func(s plan.Step) bool { return s.Kind != plan.Restore && s.Risk == plan.Destructive }
 	isLoss := func(code string) bool {
@@ -80,8 +80,8 @@ func isOntoEmptyHosts(p *plan.Plan, approvals []string) bool {
 	return !slices.ContainsFunc(p.Fingerprint.Hosts, isInSwarm) && !slices.ContainsFunc(p.Steps, replacesData)
 }
 
-// stepHazards returns the codes of the hazards of the step with an ID.
-func stepHazards(p *plan.Plan, id int) []string {
+// stepHazardCodes returns the codes of the hazards of the step with an ID.
+func stepHazardCodes(p *plan.Plan, id int) []string {
 	var codes []string
 	for _, h := range p.Hazards {
 		if h.Step == id && !slices.Contains(codes, h.Code) {

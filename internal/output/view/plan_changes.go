@@ -16,17 +16,17 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-func changeOf(action layout.Action, subject, note string, attributes ...layout.Attribute) layout.Change {
+func changeOf(action layout.DiffSymbol, subject, note string, attributes ...layout.Attribute) layout.Change {
 	return layout.Change{Action: action, Subject: subject, Note: note, Attributes: attributes}
 }
 
 func attribute(name, value string) layout.Attribute { return layout.Attribute{Name: name, New: value} }
 
-// blockName returns a kind with a quoted name, such as `node "w1"`.
-func blockName(kind, name string) string { return kind + " " + strconv.Quote(name) }
+// kindWithQuotedName returns a kind with a quoted name, such as `node "w1"`.
+func kindWithQuotedName(kind, name string) string { return kind + " " + strconv.Quote(name) }
 
-// changes returns the plan's diff. Restored items get a section for each backup that they come from.
-func (v planView) changes() layout.Document {
+// diffSections returns the plan's diff. Restored items get a section for each backup that they come from.
+func (v planView) diffSections() layout.Document {
 	diff := slices.Concat(protectionDiff(v.Plan, false), v.swarmChanges(), v.nodeChanges())
 	for _, step := range v.Steps {
 		diff = append(diff, stepChanges(step)...)
@@ -34,12 +34,12 @@ func (v planView) changes() layout.Document {
 	less := layout.Section{
 		Title: "Less protection", Tone: layout.Danger, Blocks: []layout.Block{protectionDiff(v.Plan, true)},
 	}
-	return append(layout.Document{less, titled("Changes", diff, v.accessChanges())}, v.restoreSections()...)
+	return append(layout.Document{less, titled("Changes", diff, v.scheduleLoginChanges())}, v.restoreSections()...)
 }
 
 // swarmChanges returns the diff entries for the swarm as a whole: its creation, its recovery or a move.
 func (v planView) swarmChanges() (diff layout.Diff) {
-	swarm := blockName("swarm", v.Cluster)
+	swarm := kindWithQuotedName("swarm", v.Cluster)
 	switch r := v.Recovery; {
 	case v.Creates():
 		diff = append(diff, changeOf(layout.Add, swarm, "created on "+v.Steps[0].Node))
@@ -52,11 +52,11 @@ func (v planView) swarmChanges() (diff layout.Diff) {
 		diff = append(diff, changeOf(layout.Update, swarm, note))
 	}
 	for _, name := range v.RemovedServices {
-		diff = append(diff, changeOf(layout.Remove, blockName("service", name), "unless the restored swarm has it"))
+		diff = append(diff, changeOf(layout.Remove, kindWithQuotedName("service", name), "unless the restored swarm has it"))
 	}
 	if m := v.Move; m.IsCutOver() {
 		moving := lists.Filter(v.Applications, func(f plan.Forecast) bool { return f.Outcome == document.Moves })
-		subject := words.Few(lists.Map(moving, func(f plan.Forecast) string { return f.Name }), mostRows)
+		subject := words.Few(lists.Map(moving, func(f plan.Forecast) string { return f.Name }), defaultMaxTableRows)
 		diff = append(diff, changeOf(layout.Update, cmp.Or(subject, "applications"), "",
 			layout.Attribute{Name: "node", Old: words.List(m.From), New: words.List(m.To)}))
 		for _, c := range m.SetAside {
@@ -68,7 +68,7 @@ func (v planView) swarmChanges() (diff layout.Diff) {
 
 // stepChanges returns the diff entries of a step, except those for nodes, SSH keys and restored items.
 func stepChanges(step plan.Step) (diff layout.Diff) {
-	add := func(action layout.Action, subject, note string, attributes ...layout.Attribute) {
+	add := func(action layout.DiffSymbol, subject, note string, attributes ...layout.Attribute) {
 		diff = append(diff, changeOf(action, subject, note, attributes...))
 	}
 	switch {
@@ -77,7 +77,7 @@ func stepChanges(step plan.Step) (diff layout.Diff) {
 		if len(step.Only) > 0 {
 			note += ", only of " + words.List(step.Only)
 		}
-		add(layout.Add, blockName("backup", step.Backup), note)
+		add(layout.Add, kindWithQuotedName("backup", step.Backup), note)
 	case step.Copy != nil:
 		add(layout.Add, "backup "+cmp.Or(step.Copy.ID, strconv.Quote(step.Backup)),
 			fmt.Sprintf("in repository %q, copied from %q", step.Repository, step.Copy.From))
@@ -90,13 +90,13 @@ func stepChanges(step plan.Step) (diff layout.Diff) {
 		}
 		add(layout.Update, "swarm settings", "", settingAttributes(old, step.Settings)...)
 	case step.Kind == plan.PutSchedule && step.Schedule != nil:
-		add(layout.Add, blockName("schedule", step.Schedule.Backup), "installed or updated on "+step.Node,
+		add(layout.Add, kindWithQuotedName("schedule", step.Schedule.Backup), "installed or updated on "+step.Node,
 			scheduleAttributes(step.Schedule)...)
 	case step.Kind == plan.TakeSchedule && step.Schedule != nil:
-		add(layout.Remove, blockName("schedule", step.Schedule.Backup), "removed from "+step.Node)
+		add(layout.Remove, kindWithQuotedName("schedule", step.Schedule.Backup), "removed from "+step.Node)
 	case step.Adapt != nil:
 		for _, name := range step.Adapt.Stopped {
-			add(layout.Update, blockName("service", name), "stays stopped")
+			add(layout.Update, kindWithQuotedName("service", name), "stays stopped")
 		}
 		for _, c := range step.Adapt.Connections {
 			add(layout.Update, c.Attachment.Name, "is connected to the network "+c.Attachment.Network)
@@ -104,7 +104,7 @@ func stepChanges(step plan.Step) (diff layout.Diff) {
 	}
 	for _, c := range step.Containers {
 		if step.Kind == plan.StopContainers && !c.Start {
-			add(layout.Update, blockName("container", c.Name), "stays stopped on "+step.Node)
+			add(layout.Update, kindWithQuotedName("container", c.Name), "stays stopped on "+step.Node)
 		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(step.SetAside)) {
@@ -128,8 +128,8 @@ func scheduleAttributes(s *document.Schedule) []layout.Attribute {
 	return []layout.Attribute{when, attribute("values copied to the host", strings.Join(values, ", "))}
 }
 
-// accessChanges returns the diff entries for the SSH logins that schedules get or lose.
-func (v planView) accessChanges() (diff layout.Diff) {
+// scheduleLoginChanges returns the diff entries for the SSH logins that schedules get or lose.
+func (v planView) scheduleLoginChanges() (diff layout.Diff) {
 	steps := lists.Filter(v.Steps, func(s plan.Step) bool {
 		return s.Schedule != nil && s.Schedule.Access != nil && s.Schedule.Access.On != s.Node
 	})
@@ -137,7 +137,7 @@ func (v planView) accessChanges() (diff layout.Diff) {
 		return fmt.Sprintln(s.Kind, s.Schedule.Backup, s.Schedule.Access.On, s.Schedule.Access.User)
 	}) {
 		s, action := group[0].Schedule, layout.Remove
-		note := fmt.Sprintf("for schedule %q on %s", s.Backup, words.List(lists.Map(group, onNode)))
+		note := fmt.Sprintf("for schedule %q on %s", s.Backup, words.List(lists.Map(group, stepTargetName)))
 		if group[0].Kind == plan.Authorize {
 			action = layout.Add
 			note = fmt.Sprintf("%s, as %s, only from %s (%s)", note, s.Access.User, s.Access.On, s.Access.From)

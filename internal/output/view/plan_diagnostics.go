@@ -16,17 +16,17 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// message holds the texts of a hazard or an unmet goal, so that similar ones can be merged.
-type message struct {
+// mergeableMessage holds the texts of a hazard or an unmet goal, so that similar ones can be merged.
+type mergeableMessage struct {
 	code, goal, text, remedy, hcl string
 	subject                       string   // the source, node or address that the message is about
-	aliases                       []string // other names of the subject in the texts
+	subjectAliases                []string // other names of the subject in the texts
 }
 
-// withoutSubject returns a text with the names of the message's subject replaced by a placeholder, so that it can be
+// maskSubjectIn returns a text with the names of the message's subject replaced by a placeholder, so that it can be
 // compared with the texts about other subjects.
-func (m message) withoutSubject(text string) string {
-	for _, name := range append([]string{m.subject}, m.aliases...) {
+func (m mergeableMessage) maskSubjectIn(text string) string {
+	for _, name := range append([]string{m.subject}, m.subjectAliases...) {
 		text = words.MaskNodeInMessage(text, name)
 	}
 	return text
@@ -34,32 +34,32 @@ func (m message) withoutSubject(text string) string {
 
 var sourceIDPattern = regexp.MustCompile(`\b(?:volume|directory|image|database|container)\.\S*[^\s.,;:)'"]`)
 
-// messageBody returns the texts of a group of messages that share a remedy, and that remedy. A text that applies to
+// mergedTextsAndRemedy returns the texts of a group of messages that share a remedy, and that remedy. A text that applies to
 // several subjects appears once, and each subject keeps its own commands.
-func messageBody(group []message, namesAll bool) (texts []string, remedy layout.Block) {
-	for _, alike := range words.GroupBy(group, func(m message) string { return m.withoutSubject(m.text) }) {
-		others := words.OtherNodeNames(alike, func(m message) string { return m.subject })
+func mergedTextsAndRemedy(group []mergeableMessage, namesAll bool) (texts []string, remedy layout.Block) {
+	for _, alike := range words.GroupBy(group, func(m mergeableMessage) string { return m.maskSubjectIn(m.text) }) {
+		others := words.NodeNamesExceptFirst(alike, func(m mergeableMessage) string { return m.subject })
 		if !namesAll {
 			others = abbreviateNames(others)
 		}
-		texts = append(texts, words.AppendAlsoTrueFor(alike[0].text, others))
+		texts = append(texts, words.AppendSameForNodesSentence(alike[0].text, others))
 	}
 	var commands, hcl []string
 	for _, m := range group {
-		commands = lists.AppendNew(commands, layout.Commands(m.remedy)...)
-		hcl = lists.AppendNew(hcl, m.hcl)
+		commands = lists.AppendIfAbsent(commands, layout.RecommendedCommands(m.remedy)...)
+		hcl = lists.AppendIfAbsent(hcl, m.hcl)
 	}
 	text := group[0].remedy
-	if more := commands[len(lists.Set(layout.Commands(text))):]; len(more) > 0 {
+	if more := commands[len(lists.SortedUnique(layout.RecommendedCommands(text))):]; len(more) > 0 {
 		text += "\nFor the others:\n$ " + strings.Join(more, "\n$ ")
 	}
-	return texts, layout.Lines(layout.Paragraph{Text: text}, layout.Code(strings.Trim(strings.Join(hcl, "\n"), "\n")))
+	return texts, layout.UntitledSection(layout.Paragraph{Text: text}, layout.Code(strings.Trim(strings.Join(hcl, "\n"), "\n")))
 }
 
 func (v planView) unmetDiagnostics() layout.Document {
 	return unmetGoalDiagnostics(lists.Map(v.Unmet, func(u plan.Unmet) plan.Unmet {
-		if !v.isVerbose && v.isCurrentProblem(u.Reason, u.Remedy) {
-			u.Reason, _ = goaltext.SplitReason(u.Reason)
+		if !v.isVerbose && v.isListedAsCurrentProblem(u.Reason, u.Remedy) {
+			u.Reason, _ = goaltext.SplitHeadlineAndDetail(u.Reason)
 			u.Remedy = "See the current problems above."
 		}
 		return u
@@ -69,28 +69,28 @@ func (v planView) unmetDiagnostics() layout.Document {
 // unmetGoalDiagnostics returns a diagnostic for each problem that keeps the plan from reaching a goal. Goals with the
 // same reason share one.
 func unmetGoalDiagnostics(list []plan.Unmet, isVerbose bool) (diagnostics layout.Document) {
-	messages := lists.Map(list, func(u plan.Unmet) message {
-		m := message{code: u.Code, goal: goalOf(u), text: u.Reason, remedy: u.Remedy, hcl: u.HCL}
+	messages := lists.Map(list, func(u plan.Unmet) mergeableMessage {
+		m := mergeableMessage{code: u.Code, goal: goalOf(u), text: u.Reason, remedy: u.Remedy, hcl: u.HCL}
 		if !isVerbose {
 			m.subject = cmp.Or(sourceIDPattern.FindString(u.Goal), u.Node)
 		}
 		return m
 	})
 	keyByCause := map[string]string{}
-	key := func(m message) string {
+	key := func(m mergeableMessage) string {
 		cause := m.code + m.text + "\n" + m.remedy
-		keyByCause[cause] = cmp.Or(keyByCause[cause], m.code+m.withoutSubject(m.goal)+"\n"+m.withoutSubject(m.remedy))
+		keyByCause[cause] = cmp.Or(keyByCause[cause], m.code+m.maskSubjectIn(m.goal)+"\n"+m.maskSubjectIn(m.remedy))
 		return keyByCause[cause]
 	}
 	for _, group := range words.GroupBy(messages, key) {
-		causes := lists.Map(words.GroupBy(group, func(m message) string { return m.text }), func(same []message) message {
+		causes := lists.Map(words.GroupBy(group, func(m mergeableMessage) string { return m.text }), func(same []mergeableMessage) mergeableMessage {
 			return same[0]
 		})
-		texts, _ := messageBody(causes, true)
-		_, remedy := messageBody(group, true)
+		texts, _ := mergedTextsAndRemedy(causes, true)
+		_, remedy := mergedTextsAndRemedy(group, true)
 		var headline string
-		headline, texts[0] = goaltext.SplitReason(texts[0])
-		texts = lists.Filter(append(texts, unplannedWork(group)...), func(text string) bool { return text != "" })
+		headline, texts[0] = goaltext.SplitHeadlineAndDetail(texts[0])
+		texts = lists.Filter(append(texts, describeUnplannedWork(group)...), func(text string) bool { return text != "" })
 		diagnostics = append(diagnostics, layout.Diagnostic{
 			Label: "Problem", Tone: layout.Danger, Code: group[0].code,
 			Summary: cmp.Or(headline, codeTitle(group[0].code), "see below"),
@@ -100,28 +100,28 @@ func unmetGoalDiagnostics(list []plan.Unmet, isVerbose bool) (diagnostics layout
 	return diagnostics
 }
 
-// unplannedWork returns a sentence for each kind of work that a group of unmet goals leaves out.
-func unplannedWork(group []message) (sentences []string) {
-	work := lists.Filter(group, func(m message) bool { return goaltext.NamesWork(m.goal) })
-	for _, alike := range words.GroupBy(work, func(m message) string { return m.withoutSubject(m.goal) }) {
+// describeUnplannedWork returns a sentence for each kind of work that a group of unmet goals leaves out.
+func describeUnplannedWork(group []mergeableMessage) (sentences []string) {
+	work := lists.Filter(group, func(m mergeableMessage) bool { return goaltext.DescribesUnplannedWork(m.goal) })
+	for _, alike := range words.GroupBy(work, func(m mergeableMessage) string { return m.maskSubjectIn(m.goal) }) {
 		goal := alike[0].goal
-		if others := words.OtherNodeNames(alike, func(m message) string { return m.subject }); len(others) > 0 {
+		if others := words.NodeNamesExceptFirst(alike, func(m mergeableMessage) string { return m.subject }); len(others) > 0 {
 			goal += " (also " + words.List(others) + ")"
 		}
-		sentences = append(sentences, goaltext.NotPlanned(goal))
+		sentences = append(sentences, goaltext.NotPlannedMessage(goal))
 	}
 	return sentences
 }
 
-// isDecision reports whether a hazard asks the operator to decide: it needs an approval, or it offers a choice that
+// needsOperatorDecision reports whether a hazard asks the operator to decide: it needs an approval, or it offers a choice that
 // does not block the run.
-func (v planView) isDecision(h plan.Hazard) bool {
+func (v planView) needsOperatorDecision(h plan.Hazard) bool {
 	return hazardNeedsApproval(v.Plan, h) || h.Code == diag.DataShrunk
 }
 
-// withConsequencesMerged returns the hazards with those that only follow from an unreachable host moved into the text
+// mergeUnreachableHostHazards returns the hazards with those that only follow from an unreachable host moved into the text
 // of that host's hazard.
-func withConsequencesMerged(hazards []plan.Hazard) []plan.Hazard {
+func mergeUnreachableHostHazards(hazards []plan.Hazard) []plan.Hazard {
 	hazards = slices.Clone(hazards)
 	var independent []*plan.Hazard
 	for i, h := range hazards {
@@ -141,37 +141,39 @@ func withConsequencesMerged(hazards []plan.Hazard) []plan.Hazard {
 func (v planView) warnings() layout.Document {
 	if !v.isVerbose && !v.isCompact {
 		merged := *v.Plan
-		merged.Hazards = withConsequencesMerged(v.Hazards)
+		merged.Hazards = mergeUnreachableHostHazards(v.Hazards)
 		v.Plan = &merged
 	}
 	list := v.hazardDiagnostics(func(h plan.Hazard) bool {
 		isStandingAdvice := h.Code == diag.ContainersPaused || h.Code == diag.IdentityOnNode // init and status show it
-		return !v.isDecision(h) && (!isStandingAdvice || v.isVerbose || v.isReview)
+		return !v.needsOperatorDecision(h) && (!isStandingAdvice || v.isVerbose || v.isReview)
 	})
 	if v.isCompact {
-		return layout.Document{layout.Lines(list...)}
+		return layout.Document{layout.UntitledSection(list...)}
 	}
 	return list
 }
 
-func (v planView) decisionDiagnostics() layout.Document { return v.hazardDiagnostics(v.isDecision) }
+func (v planView) decisionDiagnostics() layout.Document {
+	return v.hazardDiagnostics(v.needsOperatorDecision)
+}
 
 // hazardDiagnostics returns the diagnostics of the selected hazards. Hazards with the same code and remedy share one.
 func (v planView) hazardDiagnostics(isSelected func(plan.Hazard) bool) (diagnostics layout.Document) {
 	key := func(h plan.Hazard) string {
 		m := v.hazardMessage(h)
-		return fmt.Sprint(hazardNeedsApproval(v.Plan, h), h.Code, m.withoutSubject(m.remedy))
+		return fmt.Sprint(hazardNeedsApproval(v.Plan, h), h.Code, m.maskSubjectIn(m.remedy))
 	}
 	for _, group := range words.GroupBy(lists.Filter(v.Hazards, isSelected), key) {
 		code, needsApproval := group[0].Code, hazardNeedsApproval(v.Plan, group[0])
-		texts, remedy := messageBody(lists.Map(group, v.hazardMessage), needsApproval || v.isReview)
-		if len(texts) == 1 && len(group) > 1 && v.coversAllReplaced(group) {
-			texts[0] = words.AppendAlsoTrueFor(group[0].Text, []string{"all data that is listed as replaced above"})
+		texts, remedy := mergedTextsAndRemedy(lists.Map(group, v.hazardMessage), needsApproval || v.isReview)
+		if len(texts) == 1 && len(group) > 1 && v.matchesReplacedSourcesExactly(group) {
+			texts[0] = words.AppendSameForNodesSentence(group[0].Text, []string{"all data that is listed as replaced above"})
 		}
 		d := layout.Diagnostic{Label: "Warning", Tone: layout.Warning, Summary: cmp.Or(codeTitle(code), "see below"),
 			Code: code}
 		first, rest, _ := strings.Cut(texts[0], ". ")
-		isShortProse := first != "" && len(first) <= maxHeadlineLength && len(layout.Commands(first)) == 0
+		isShortProse := first != "" && len(first) <= maxHeadlineLength && len(layout.RecommendedCommands(first)) == 0
 		isHeadline := len(texts) == 1 && isShortProse
 		if needsApproval {
 			d.Label, d.Tone = "Needs approval", layout.Critical
@@ -186,9 +188,9 @@ func (v planView) hazardDiagnostics(isSelected func(plan.Hazard) bool) (diagnost
 	return diagnostics
 }
 
-// coversAllReplaced reports whether a group of hazards is about exactly the sources that the diff lists as replaced.
-func (v planView) coversAllReplaced(group []plan.Hazard) bool {
-	replaced := lists.Filter(v.Steps, func(s plan.Step) bool { return isSourceStep(s) && s.Risk == plan.Destructive })
+// matchesReplacedSourcesExactly reports whether a group of hazards is about exactly the sources that the diff lists as replaced.
+func (v planView) matchesReplacedSourcesExactly(group []plan.Hazard) bool {
+	replaced := lists.Filter(v.Steps, func(s plan.Step) bool { return restoresNonDumpSource(s) && s.Risk == plan.Destructive })
 	approves := func(h plan.Hazard, s plan.Step) bool { return h.Code == diag.DataReplaced && h.Step == s.ID }
 	return !v.isReview && slices.EqualFunc(group, replaced, approves) // a pull request's comment may truncate the diff
 }
@@ -197,28 +199,28 @@ func (v planView) coversAllReplaced(group []plan.Hazard) bool {
 // headline.
 const maxHeadlineLength = 2 * layout.MaxWidth
 
-// expectedRestoreHazards are the codes of the hazards that any requested restore has. Their default remedy only says to
+// routineRestoreHazardCodes are the codes of the hazards that any requested restore has. Their default remedy only says to
 // approve them, so it is not shown.
-var expectedRestoreHazards = []string{diag.DataReplaced, diag.ImageReplaced, diag.ServiceReplaced, diag.StateGoesBack}
+var routineRestoreHazardCodes = []string{diag.DataReplaced, diag.ImageReplaced, diag.ServiceReplaced, diag.StateGoesBack}
 
-func (v planView) hazardMessage(h plan.Hazard) message {
-	m := message{code: h.Code, text: h.Text, remedy: h.Remedy}
+func (v planView) hazardMessage(h plan.Hazard) mergeableMessage {
+	m := mergeableMessage{code: h.Code, text: h.Text, remedy: h.Remedy}
 	if v.isVerbose {
 		return m
 	}
-	if slices.Contains(expectedRestoreHazards, h.Code) && h.Remedy == diag.Remedy(h.Code) {
+	if slices.Contains(routineRestoreHazardCodes, h.Code) && h.Remedy == diag.Remedy(h.Code) {
 		m.remedy = ""
 	}
 	step := lists.Find(v.Steps, func(s plan.Step) bool { return s.ID == h.Step })
 	switch address := unfencedManagerAddress(v.Plan, h); {
 	case h.Code == diag.BackupsRemoved && step.Prune != nil:
 		m.text, _, _ = strings.Cut(h.Text, ": ") // the diff has the IDs
-	case isSourceStep(step):
+	case restoresNonDumpSource(step):
 		m.subject = sourceID(step)
-		m.aliases = []string{blockName("volume", step.DataRestore.Volume), step.DataRestore.Path,
-			"the anonymous volume " + state.SourceVolumeOrPath(step.DataRestore.Name)}
+		m.subjectAliases = []string{kindWithQuotedName("volume", step.DataRestore.Volume), step.DataRestore.Path,
+			"the anonymous volume " + state.UnescapeSourceNameWithoutNode(step.DataRestore.Name)}
 	case address != "":
-		m.subject, m.aliases = address, []string{state.HostOf(address)}
+		m.subject, m.subjectAliases = address, []string{state.HostOf(address)}
 	default:
 		m.subject = cmp.Or(sourceIDPattern.FindString(h.Text), h.Node)
 	}

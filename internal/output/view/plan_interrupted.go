@@ -22,7 +22,7 @@ func (r InterruptedRun) section() layout.Block {
 			text += " The run needs your approval again."
 		}
 		v := Screen{}.planView(r.Plan)
-		body = slices.Concat(layout.Document{layout.Paragraph{Text: text}}, v.changes(), layout.Document{v.steps()})
+		body = slices.Concat(layout.Document{layout.Paragraph{Text: text}}, v.diffSections(), layout.Document{v.steps()})
 	}
 	return layout.Diagnostic{Label: "Interrupted run", Tone: layout.Warning, Summary: r.Plan.Summary, Body: body}
 }

@@ -10,32 +10,32 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// laterKind is the kind of a laterStep, which the plan's table shows where other steps have their plan.Kind.
-type laterKind string
+// postPlanStepKind is the kind of a postPlanStep, which the plan's table shows where other steps have their plan.Kind.
+type postPlanStepKind string
 
 const (
-	laterBackup   laterKind = "backup"
-	laterSchedule laterKind = "schedule"
+	postPlanBackup   postPlanStepKind = "backup"
+	postPlanSchedule postPlanStepKind = "schedule"
 )
 
-// laterStep is a backup or the installation of schedules, which the same apply plans and runs after the plan's own
+// postPlanStep is a backup or the installation of schedules, which the same apply plans and runs after the plan's own
 // steps. It continues their numbers on screen, but is not a step in the plan file.
-type laterStep struct {
+type postPlanStep struct {
 	stepTitle
-	number  int
-	kind    laterKind
-	blocks  []string // the names of the backup blocks that the step makes or schedules
-	details []string
+	number           int
+	kind             postPlanStepKind
+	backupBlockNames []string // the names of the backup blocks that the step makes or schedules
+	details          []string
 }
 
-// laterSteps returns the backups and the installation of schedules that apply runs after the plan's own steps.
-func laterSteps(p *plan.Plan) (steps []laterStep) {
+// postPlanSteps returns the backups and the installation of schedules that apply runs after the plan's own steps.
+func postPlanSteps(p *plan.Plan) (steps []postPlanStep) {
 	if len(p.Steps) == 0 {
 		return nil // apply runs nothing for a plan without steps
 	}
 	byApplications := func(b document.FollowingBackup) string { return strings.Join(b.Only, ",") }
 	for _, group := range words.GroupBy(p.FollowingBackups(), byApplications) {
-		steps = append(steps, laterBackupStep(p, group))
+		steps = append(steps, postPlanBackupStep(p, group))
 	}
 	if len(steps) > 0 && len(p.BackupStops) > 0 {
 		subject := words.Plural(len(steps), "This backup stops ", "These backups stop ")
@@ -43,7 +43,7 @@ func laterSteps(p *plan.Plan) (steps []laterStep) {
 		last.details = append(last.details, subject+words.Some(p.BackupStops)+" while the data is read.")
 	}
 	if len(p.LaterSchedules) > 0 {
-		steps = append(steps, laterScheduleStep(p))
+		steps = append(steps, postPlanScheduleStep(p))
 	}
 	for i := range steps {
 		steps[i].number = len(p.Steps) + i + 1
@@ -51,10 +51,10 @@ func laterSteps(p *plan.Plan) (steps []laterStep) {
 	return steps
 }
 
-// laterBackupStep returns the laterStep for backups that one run makes together. backups must not be empty.
-func laterBackupStep(p *plan.Plan, backups []document.FollowingBackup) laterStep {
-	s := laterStep{kind: laterBackup, blocks: lists.Map(backups, func(b document.FollowingBackup) string { return b.Block })}
-	s.nodes, s.action = "-", "make "+describeBackupBlocks(s.blocks)
+// postPlanBackupStep returns the postPlanStep for backups that one run makes together. backups must not be empty.
+func postPlanBackupStep(p *plan.Plan, backups []document.FollowingBackup) postPlanStep {
+	s := postPlanStep{kind: postPlanBackup, backupBlockNames: lists.Map(backups, func(b document.FollowingBackup) string { return b.Block })}
+	s.nodes, s.action = "-", "make "+describeBackupBlocks(s.backupBlockNames)
 	if only := backups[0].Only; len(only) > 0 {
 		s.action = "back up " + words.Some(only)
 	}
@@ -64,18 +64,18 @@ func laterBackupStep(p *plan.Plan, backups []document.FollowingBackup) laterStep
 	return s
 }
 
-// laterScheduleStep returns the laterStep that installs the schedules after the plan's own steps.
-func laterScheduleStep(p *plan.Plan) laterStep {
-	s := laterStep{kind: laterSchedule}
+// postPlanScheduleStep returns the postPlanStep that installs the schedules after the plan's own steps.
+func postPlanScheduleStep(p *plan.Plan) postPlanStep {
+	s := postPlanStep{kind: postPlanSchedule}
 	var nodes []string
 	for _, l := range p.LaterSchedules {
-		s.blocks = append(s.blocks, l.Backup)
+		s.backupBlockNames = append(s.backupBlockNames, l.Backup)
 		s.details = append(s.details, l.Text)
-		nodes = lists.AppendNew(nodes, l.Node)
+		nodes = lists.AppendIfAbsent(nodes, l.Node)
 	}
-	s.nodes, s.action = someOf(nodes), "schedule "+describeBackupBlocks(s.blocks)
+	s.nodes, s.action = abbreviateNamesForCell(nodes), "schedule "+describeBackupBlocks(s.backupBlockNames)
 	if p.Request != nil && p.Request.NoLock {
-		s.action = "check the schedule of " + describeBackupBlocks(s.blocks)
+		s.action = "check the schedule of " + describeBackupBlocks(s.backupBlockNames)
 	}
 	return s
 }

@@ -90,14 +90,14 @@ func withAllServices(row []plan.Step) plan.Step {
 	var wait document.ServiceWait
 	for _, step := range row {
 		if step.Tie != nil {
-			wait.Services = lists.AppendNew(wait.Services, step.Tie.Service)
+			wait.Services = lists.AppendIfAbsent(wait.Services, step.Tie.Service)
 		} else if step.Await != nil {
-			wait.Services = lists.AppendNew(wait.Services, step.Await.Services...)
+			wait.Services = lists.AppendIfAbsent(wait.Services, step.Await.Services...)
 			wait.Containers = slices.Concat(wait.Containers, step.Await.Containers)
 		}
 	}
 	if first.Tie != nil {
-		first.Tie = &document.Tie{Service: words.Few(wait.Services, fewSteps), Home: first.Tie.Home}
+		first.Tie = &document.Tie{Service: words.Few(wait.Services, maxUngroupedSimilarSteps), Home: first.Tie.Home}
 	} else if first.Await != nil {
 		first.Await = &wait
 	}

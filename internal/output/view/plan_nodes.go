@@ -35,9 +35,9 @@ func (v planView) nodeChanges() (diff layout.Diff) {
 	}
 	key := func(c layout.Change) string { return fmt.Sprintln(c.Action, c.Note, c.Attributes) }
 	for _, group := range words.GroupBy(all, key) {
-		if len(group) <= fewSteps || v.isVerbose {
+		if len(group) <= maxUngroupedSimilarSteps || v.isVerbose {
 			for _, c := range group {
-				diff = append(diff, changeOf(c.Action, blockName("node", c.Subject), c.Note, c.Attributes...))
+				diff = append(diff, changeOf(c.Action, kindWithQuotedName("node", c.Subject), c.Note, c.Attributes...))
 			}
 			continue
 		}
@@ -52,7 +52,7 @@ func (v planView) nodeChanges() (diff layout.Diff) {
 
 // nodeChange combines the steps on one node into a diff entry whose subject is the node's name.
 func nodeChange(steps []plan.Step) layout.Change {
-	c := changeOf(layout.Update, onNode(steps[0]), "")
+	c := changeOf(layout.Update, stepTargetName(steps[0]), "")
 	set := func(attributes ...layout.Attribute) {
 		for _, a := range attributes {
 			earlier := lists.FindPointer(c.Attributes, func(e *layout.Attribute) bool { return e.Name == a.Name })
@@ -119,12 +119,12 @@ func nodeAttributes(old, next *document.NodeChange) (list []layout.Attribute) {
 	}
 	value := func(labels map[string]string, key string) string {
 		if text, isSet := labels[key]; isSet {
-			return strconv.Quote(sensitive.MaskLabel(key, text))
+			return strconv.Quote(sensitive.MaskLabelIfSecret(key, text))
 		}
 		return "null"
 	}
 	var all []string
-	for _, key := range lists.Set(slices.AppendSeq(slices.Collect(maps.Keys(oldLabels)), maps.Keys(next.Labels))) {
+	for _, key := range lists.SortedUnique(slices.AppendSeq(slices.Collect(maps.Keys(oldLabels)), maps.Keys(next.Labels))) {
 		was, is := value(oldLabels, key), value(next.Labels, key)
 		isSame := was == is && oldLabels[key] == next.Labels[key] // two masked values may differ
 		switch isTemporary := key == state.MovesLabel || key == state.RebalanceLabel; {
@@ -146,13 +146,13 @@ func withMaskedLabels(step plan.Step) plan.Step {
 	for _, field := range []**document.NodeChange{&step.Change, &step.OldNode} {
 		if *field != nil {
 			change := **field
-			change.Labels = sensitive.MaskLabels(change.Labels)
+			change.Labels = sensitive.MaskSecretLabels(change.Labels)
 			*field = &change
 		}
 	}
 	if step.Join != nil {
 		join := *step.Join
-		join.Labels = sensitive.MaskLabels(join.Labels)
+		join.Labels = sensitive.MaskSecretLabels(join.Labels)
 		step.Join = &join
 	}
 	return step

@@ -30,9 +30,9 @@ func (v planView) restoreSections() (sections layout.Document) {
 			heading += fmt.Sprintf(" (%s, %s ago)", words.Time(o.TakenAt), words.Span(v.PlannedAt.Sub(o.TakenAt)))
 		}
 		var diff layout.Diff
-		isHarmless := func(s plan.Step) bool { return isSourceStep(s) && s.Risk != plan.Destructive }
-		if harmless := lists.Filter(steps, isHarmless); len(harmless) > mostRows && !v.isVerbose {
-			diff = lists.Map(words.GroupBy(harmless, restoreCondition), restoredSourcesSummary)
+		isHarmless := func(s plan.Step) bool { return restoresNonDumpSource(s) && s.Risk != plan.Destructive }
+		if harmless := lists.Filter(steps, isHarmless); len(harmless) > defaultMaxTableRows && !v.isVerbose {
+			diff = lists.Map(words.GroupBy(harmless, keepsExistingDataClause), restoredSourcesSummary)
 			steps = slices.DeleteFunc(steps, isHarmless)
 		}
 		for _, step := range steps {
@@ -47,8 +47,8 @@ func restoredSource(step plan.Step) plannedSource {
 	return plannedSource{application: cmp.Or(step.Origin.Application, sourceID(step)), kind: step.DataRestore.Kind}
 }
 
-// restoreCondition returns a clause to append if a restore step keeps any data that is already at its target, or "".
-func restoreCondition(step plan.Step) string {
+// keepsExistingDataClause returns a clause to append if a restore step keeps any data that is already at its target, or "".
+func keepsExistingDataClause(step plan.Step) string {
 	r := step.DataRestore
 	isHarmlessRestore := step.Kind == plan.RestoreVolume && step.Risk != plan.Destructive
 	if isHarmlessRestore && !r.Replace && !r.Gone {
@@ -60,20 +60,20 @@ func restoreCondition(step plan.Step) string {
 // restoredSourcesSummary combines steps that restore sources without replacing anything into one diff entry.
 func restoredSourcesSummary(steps []plan.Step) layout.Change {
 	sources := lists.Map(steps, restoredSource)
-	applications := lists.Set(lists.Map(sources, func(s plannedSource) string { return s.application }))
+	applications := lists.SortedUnique(lists.Map(sources, func(s plannedSource) string { return s.application }))
 	var size int64
 	var moves []string
 	for _, step := range steps {
 		size += step.DataRestore.Bytes
 		if step.Origin.Node != "" {
-			moves = lists.AppendNew(moves, "from "+step.Origin.Node+" to "+step.Node)
+			moves = lists.AppendIfAbsent(moves, "from "+step.Origin.Node+" to "+step.Node)
 		}
 	}
-	note := "of " + words.Few(applications, mostNames) + " (" + words.Size(size) + ")" + restoreCondition(steps[0])
+	note := "of " + words.Few(applications, maxListedNames) + " (" + words.Size(size) + ")" + keepsExistingDataClause(steps[0])
 	if len(moves) > 0 {
 		note += "; the data moves " + words.List(moves)
 	}
-	return changeOf(layout.Add, kindCounts(sources), note)
+	return changeOf(layout.Add, describeSourceKindCounts(sources), note)
 }
 
 // restoredItemsDiff returns the diff entries for the data, containers or swarm objects that a step restores.
@@ -86,7 +86,7 @@ func restoredItemsDiff(step plan.Step) (diff layout.Diff) {
 	case step.Kind == plan.AwaitServices: // its objects are those of earlier steps
 	case step.Objects != nil:
 		for _, o := range step.Objects.Objects {
-			c := changeOf(action, blockName(step.Objects.Kind, cmp.Or(o.As, o.Name)), "")
+			c := changeOf(action, kindWithQuotedName(step.Objects.Kind, cmp.Or(o.As, o.Name)), "")
 			if action == layout.Update {
 				c.Note = "definition replaced"
 			} else if o.As != "" {
@@ -102,7 +102,7 @@ func restoredItemsDiff(step plan.Step) (diff layout.Diff) {
 		if step.Origin != nil && step.Origin.Node != "" {
 			where += ", from " + step.Origin.Node
 		}
-		return layout.Diff{changeOf(action, sourceID(step), where+" ("+words.Size(r.Bytes)+")"+restoreCondition(step))}
+		return layout.Diff{changeOf(action, sourceID(step), where+" ("+words.Size(r.Bytes)+")"+keepsExistingDataClause(step))}
 	case step.Kind == plan.RestoreFiles && len(r.Routes) == 0:
 		return layout.Diff{changeOf(action, sourceID(step), words.List(words.Quoted(r.Paths))+" "+where)}
 	case step.Kind == plan.RestoreContainers:

@@ -30,18 +30,18 @@ func (v planView) displayedRisk(step plan.Step) plan.Risk {
 	switch {
 	case step.Risk == plan.Safe && step.Schedule != nil && slices.ContainsFunc(v.Protection, isOfItsBlock):
 		return riskWeakensProtection
-	case !v.isVerbose && step.Purpose() == document.ForRecovery && isOntoEmptyHosts(v.Plan, v.approvals):
+	case !v.isVerbose && step.Purpose() == document.ForRecovery && needsApprovalOnlyForEmptyHosts(v.Plan, v.approvals):
 		return plan.Safe // the hosts are empty, so nothing is stopped or replaced
 	}
 	return step.Risk
 }
 
 func (v planView) steps() layout.Block {
-	return titled("Steps", v.stepTable(), layout.Paragraph{Text: v.stepRemarks()})
+	return titled("Steps", v.stepTable(), layout.Paragraph{Text: v.notesForAllSteps()})
 }
 
-// stepRemarks returns the notes that apply to all steps of the plan, or "" if there are none.
-func (v planView) stepRemarks() string {
+// notesForAllSteps returns the notes that apply to all steps of the plan, or "" if there are none.
+func (v planView) notesForAllSteps() string {
 	text := ""
 	if v.AsOf != "" {
 		text = "The steps read the backups as of " + v.AsOf + "."
@@ -59,45 +59,45 @@ type stepTitle struct{ nodes, action string }
 // apply runs afterwards.
 func (v planView) stepTitles() []stepTitle {
 	titles := lists.Map(v.Steps, func(s plan.Step) stepTitle { return v.groupTitle([]plan.Step{s}) })
-	return append(titles, lists.Map(laterSteps(v.Plan), func(s laterStep) stepTitle { return s.stepTitle })...)
+	return append(titles, lists.Map(postPlanSteps(v.Plan), func(s postPlanStep) stepTitle { return s.stepTitle })...)
 }
 
-// stepCount returns the number of steps on screen, including the backups and schedules that apply runs afterwards.
-func (v planView) stepCount() int { return len(v.Steps) + len(laterSteps(v.Plan)) }
+// displayedStepCount returns the number of steps on screen, including the backups and schedules that apply runs afterwards.
+func (v planView) displayedStepCount() int { return len(v.Steps) + len(postPlanSteps(v.Plan)) }
 
 // numberedStepLabel returns the first cell of a step's row: its right-aligned number and its kind.
 func (v planView) numberedStepLabel(number int, kind string) string {
-	return fmt.Sprintf("%*d. %s", len(strconv.Itoa(v.stepCount())), number, kind)
+	return fmt.Sprintf("%*d. %s", len(strconv.Itoa(v.displayedStepCount())), number, kind)
 }
 
-// stepNodes returns the nodes or repositories that some steps act on.
-func stepNodes(steps ...plan.Step) (nodes []string) {
+// stepNodesOrRepositories returns the nodes or repositories that some steps act on.
+func stepNodesOrRepositories(steps ...plan.Step) (nodes []string) {
 	for _, s := range steps {
-		nodes = lists.AppendNew(lists.AppendNew(nodes, onNode(s)), s.With...)
+		nodes = lists.AppendIfAbsent(lists.AppendIfAbsent(nodes, stepTargetName(s)), s.With...)
 	}
 	return nodes
 }
 
 func (v planView) stepTable() layout.Table {
-	rows := lists.Map(v.stepGroups(), v.stepRow)
-	return layout.Table{Rows: append(rows, lists.Map(laterSteps(v.Plan), v.laterStepRow)...)}
+	rows := lists.Map(v.stepsGroupedByRow(), v.stepRow)
+	return layout.Table{Rows: append(rows, lists.Map(postPlanSteps(v.Plan), v.postPlanStepRow)...)}
 }
 
-// stepGroups groups the plan's steps by table row. More than fewSteps steps that differ only in their nodes or sources
+// stepsGroupedByRow groups the plan's steps by table row. More than maxUngroupedSimilarSteps steps that differ only in their nodes or sources
 // share one row, unless the output is verbose.
-func (v planView) stepGroups() (groups [][]plan.Step) {
+func (v planView) stepsGroupedByRow() (groups [][]plan.Step) {
 	steps := v.Steps
 	if !v.isVerbose {
 		groups, steps = foldedMaintenance(steps), slices.DeleteFunc(slices.Clone(steps), plan.Step.Maintains)
 	}
 	for _, group := range words.GroupBy(steps, func(step plan.Step) string {
 		action := v.describeAction(step)
-		if isSourceStep(step) {
+		if restoresNonDumpSource(step) {
 			action = words.MaskNodeInMessage(action, sourceID(step))
 		}
 		return fmt.Sprintln(step.Kind, v.displayedRisk(step), action, v.stepDetails(step))
 	}) {
-		if len(group) > fewSteps && !v.isVerbose {
+		if len(group) > maxUngroupedSimilarSteps && !v.isVerbose {
 			groups = append(groups, group)
 		} else {
 			groups = slices.AppendSeq(groups, slices.Chunk(group, 1))
@@ -110,13 +110,13 @@ func (v planView) stepGroups() (groups [][]plan.Step) {
 // groupTitle returns the title of the row for one step, or for several similar ones.
 func (v planView) groupTitle(group []plan.Step) stepTitle {
 	step, action := group[0], v.describeAction(group[0])
-	if len(group) > 1 && isSourceStep(step) {
-		action = strings.Replace(action, sourceID(step), kindCounts(lists.Map(group, restoredSource)), 1)
+	if len(group) > 1 && restoresNonDumpSource(step) {
+		action = strings.Replace(action, sourceID(step), describeSourceKindCounts(lists.Map(group, restoredSource)), 1)
 	}
-	return stepTitle{nodes: someOf(stepNodes(group...)), action: action}
+	return stepTitle{nodes: abbreviateNamesForCell(stepNodesOrRepositories(group...)), action: action}
 }
 
-func (v planView) laterStepRow(s laterStep) layout.Row {
+func (v planView) postPlanStepRow(s postPlanStep) layout.Row {
 	details := lists.Map(s.details, func(text string) layout.Block { return layout.Paragraph{Text: plain(text)} })
 	return layout.Row{Cells: []string{v.numberedStepLabel(s.number, string(s.kind)), s.nodes, s.action}, Details: details}
 }
@@ -133,8 +133,8 @@ func (v planView) stepRow(group []plan.Step) layout.Row {
 	if len(remarks) > 0 {
 		title.action += " (" + strings.Join(remarks, ", ") + ")"
 	}
-	details, nodes := v.stepDetails(step), stepNodes(group...)
-	if isShortened := len(nodes) > fewSteps; isShortened && (risk != plan.Safe || v.isVerbose) {
+	details, nodes := v.stepDetails(step), stepNodesOrRepositories(group...)
+	if isShortened := len(nodes) > maxUngroupedSimilarSteps; isShortened && (risk != plan.Safe || v.isVerbose) {
 		details = append(details, layout.Paragraph{Label: "Nodes", Text: strings.Join(nodes, ", ")})
 	}
 	name := v.numberedStepLabel(step.ID, string(step.Kind))
@@ -145,18 +145,18 @@ func (v planView) stepRow(group []plan.Step) layout.Row {
 func (v planView) stepDetails(step plan.Step) []layout.Block {
 	text := v.sideEffectNotice(step)
 	if v.isVerbose {
-		text = step.Reason + "\nThen " + DescribeMargin(step.Margin) + "."
-		if codes := stepHazards(v.Plan, step.ID); len(codes) > 0 {
+		text = step.Reason + "\nThen " + DescribeQuorumMargin(step.Margin) + "."
+		if codes := stepHazardCodes(v.Plan, step.ID); len(codes) > 0 {
 			text += " See " + words.List(codes) + "."
 		}
 	} else if step.Kind == plan.ArchiveData && step.Data != nil {
 		text = describeDatabaseMethods(step.Data.Sources)
-	} else if v.shortAction(step) == "" {
+	} else if v.shortActionText(step) == "" {
 		_, text, _ = strings.Cut(step.Reason, ". ")
 	}
 	details := []layout.Block{layout.Paragraph{Text: text}, layout.Code(diag.Hide(step.Command))}
 	runs := func(label, command string) {
-		details = append(details, layout.Paragraph{Text: commandText(label, command)})
+		details = append(details, layout.Paragraph{Text: labeledRedactedCommand(label, command)})
 	}
 	commands := step.DrillCommands
 	if step.Data != nil {
@@ -174,7 +174,7 @@ func (v planView) stepDetails(step plan.Step) []layout.Block {
 	} else if to != nil && !v.isVerbose {
 		details = append(details, layout.Paragraph{Text: "Writes the new key to " + to.File + ", encrypted."})
 	}
-	return append(append(details, v.foundSources(step), v.retention(step.Prune)), v.figures[step.ID]...)
+	return append(append(details, v.discoveredSourcesTable(step), v.retention(step.Prune)), v.figures[step.ID]...)
 }
 
 // redundantSentenceCounts maps each kind of step that can have a notice to the number of sentences at the start of its
@@ -195,8 +195,8 @@ func (v planView) sideEffectNotice(step plan.Step) string {
 	return strings.Join(sentences[min(covered, len(sentences)):], "")
 }
 
-// commandText returns a label, and below it a shell command with its secrets hidden.
-func commandText(label, command string) string {
+// labeledRedactedCommand returns a label, and below it a shell command with its secrets hidden.
+func labeledRedactedCommand(label, command string) string {
 	return label + ":\n$ " + plain(diag.Hide(command)) + "\n"
 }
 
@@ -210,12 +210,12 @@ func describeDatabaseMethods(sources []plan.DataSource) (text string) {
 		if d.Dump != nil && d.Dump.Kind != "" {
 			text += d.ID() + " is " + d.Dump.Words() + ".\n"
 		} else if d.Dump != nil {
-			text += commandText("Dumps "+d.ID()+" in "+d.Dump.Service, commandLine(d.Dump.Command))
+			text += labeledRedactedCommand("Dumps "+d.ID()+" in "+d.Dump.Service, commandLine(d.Dump.Command))
 		}
 	}
 	for _, group := range words.GroupBy(databases, func(d state.Database) string { return d.Method }) {
-		names := lists.AppendNew(nil, lists.Map(group, state.Database.Words)...)
-		text += "Copies " + words.Few(names, mostRows) + " " + group[0].MethodWords() + ".\n"
+		names := lists.AppendIfAbsent(nil, lists.Map(group, state.Database.Words)...)
+		text += "Copies " + words.Few(names, defaultMaxTableRows) + " " + group[0].MethodWords() + ".\n"
 	}
 	return text
 }
@@ -223,11 +223,11 @@ func describeDatabaseMethods(sources []plan.DataSource) (text string) {
 // describeAction returns a few words on what a step does. It falls back to the first sentence of the step's reason.
 func (v planView) describeAction(step plan.Step) string {
 	first, _, _ := strings.Cut(step.Reason, ". ")
-	return cmp.Or(v.shortAction(step), words.Clause(first))
+	return cmp.Or(v.shortActionText(step), words.Clause(first))
 }
 
-// stepActions maps a kind of step to its short description, for the kinds whose description needs no details.
-var stepActions = map[plan.Kind]string{
+// actionTextByStepKind maps a kind of step to its short description, for the kinds whose description needs no details.
+var actionTextByStepKind = map[plan.Kind]string{
 	plan.Stop:             "stop Docker",
 	plan.Start:            "start Docker",
 	plan.Unlock:           "unlock the manager",
@@ -263,8 +263,8 @@ var stepActions = map[plan.Kind]string{
 	plan.Revoke:           "remove the schedule's ssh key",
 }
 
-// shortAction returns a few words on what a step does, or "" if only the step's reason describes its effects.
-func (v planView) shortAction(step plan.Step) string {
+// shortActionText returns a few words on what a step does, or "" if only the step's reason describes its effects.
+func (v planView) shortActionText(step plan.Step) string {
 	host := lists.Find(v.Fingerprint.Hosts, func(h plan.HostPrint) bool { return h.Name == step.Node })
 	endsRestore := step.Kind == plan.Resume && step.RestoresData() && v.Recovery == nil
 	beginsOrRestores := func(s plan.Step) bool {
@@ -306,11 +306,11 @@ func (v planView) shortAction(step plan.Step) string {
 		containers := lists.Map(step.Await.Containers, func(c document.ContainerAt) string { return c.Name })
 		return "wait for " + namesOrCount(slices.Concat(step.Await.Services, containers), "services and containers")
 	}
-	return cmp.Or(maintenanceAction(step), dataAction(step), stepActions[step.Kind])
+	return cmp.Or(maintenanceAction(step), dataActionText(step), actionTextByStepKind[step.Kind])
 }
 
-// dataAction returns a few words on what a step does to applications or their data, or "" for any other step.
-func dataAction(step plan.Step) string {
+// dataActionText returns a few words on what a step does to applications or their data, or "" for any other step.
+func dataActionText(step plan.Step) string {
 	// A step has only the fields that apply to its kind.
 	var data plan.DataWork
 	if step.Data != nil {
@@ -326,7 +326,7 @@ func dataAction(step plan.Step) string {
 	case len(data.Commands) > 0 && len(services) == 0:
 		return "run your commands"
 	case step.Kind == plan.Quiesce && len(services) > 0:
-		return "scale " + words.Few(services, mostNames) + " to 0"
+		return "scale " + words.Few(services, maxListedNames) + " to 0"
 	case step.Kind == plan.Quiesce && step.RestoresData():
 		return "record the restore in the swarm"
 	case step.Kind == plan.Resume && !step.GivesScaleBack() && len(restore.InPlaceOf) == 0:
@@ -356,10 +356,10 @@ func dataAction(step plan.Step) string {
 	return ""
 }
 
-// namesOrCount returns the names as a list, or their count if there are more than fewSteps. Without names it returns
+// namesOrCount returns the names as a list, or their count if there are more than maxUngroupedSimilarSteps. Without names it returns
 // "the" and the plural.
 func namesOrCount(list []string, plural string) string {
-	if len(list) > fewSteps {
+	if len(list) > maxUngroupedSimilarSteps {
 		return fmt.Sprint(len(list), " ", plural)
 	}
 	return cmp.Or(words.List(list), "the "+plural)

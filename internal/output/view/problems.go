@@ -26,7 +26,7 @@ func RemedyText(t document.Trouble) (text string) {
 }
 
 func remediesOf(t document.Trouble) []string {
-	remedies := []string{t.Remedy, t.IfDisposable, health.GiveUpAdvice(health.State(t.State), t.GiveUp)}
+	remedies := []string{t.Remedy, t.IfDisposable, health.AcceptProblemAdvice(health.State(t.State), t.GiveUp)}
 	return lists.Filter(remedies, func(way string) bool { return way != "" })
 }
 
@@ -39,7 +39,7 @@ func problemDiff(troubles []document.Trouble, dir string, isShort bool) (diff la
 		action, text := layout.Update, plain(group[0].Text)
 		if group[0].Fails {
 			action = layout.Alert
-		} else if isShort && i >= mostRows && !slices.ContainsFunc(groups[i:], document.AnyFails) {
+		} else if isShort && i >= defaultMaxTableRows && !slices.ContainsFunc(groups[i:], document.AnyFails) {
 			return append(diff, changeOf(action, "", fmt.Sprintf("and %d more. To see all: requeen status", len(groups)-i)))
 		}
 		if len(group) > 1 {
@@ -49,13 +49,13 @@ func problemDiff(troubles []document.Trouble, dir string, isShort bool) (diff la
 			return health.Finding{Name: t.Name, Node: t.Node}.Subject()
 		})
 		remedy := diag.Hide(withDir.Replace(strings.Join(remediesOf(group[0]), "\n")))
-		diff = append(diff, changeOf(action, words.Few(subjects, mostRows), text+"\n"+remedy))
+		diff = append(diff, changeOf(action, words.Few(subjects, defaultMaxTableRows), text+"\n"+remedy))
 	}
 	return diff
 }
 
-// FailingProblems writes the problems of services and containers that make an apply fail. dir is the value of -chdir.
-func (s Screen) FailingProblems(troubles []document.Trouble, dir string) {
+// WriteFailingProblems writes the problems of services and containers that make an apply fail. dir is the value of -chdir.
+func (s Screen) WriteFailingProblems(troubles []document.Trouble, dir string) {
 	if len(troubles) > 0 {
 		s.printf("\n")
 		s.writeDocument(layout.Section{
@@ -65,23 +65,23 @@ func (s Screen) FailingProblems(troubles []document.Trouble, dir string) {
 	}
 }
 
-// isCurrentProblem reports whether the plan's list of current problems already shows a sentence with its remedy.
-func (v planView) isCurrentProblem(sentence, remedy string) bool {
+// isListedAsCurrentProblem reports whether the plan's list of current problems already shows a sentence with its remedy.
+func (v planView) isListedAsCurrentProblem(sentence, remedy string) bool {
 	return slices.ContainsFunc(v.Troubles, func(t document.Trouble) bool {
 		return t.Fails && sentence == t.Name+" "+t.Text && strings.Contains(RemedyText(t), words.Clause(remedy))
 	})
 }
 
-// FurtherRemedies returns the remedies of some troubles, one on each line. It omits those whose commands a message
+// RemediesNotInMessage returns the remedies of some troubles, one on each line. It omits those whose commands a message
 // already contains.
-func FurtherRemedies(message string, troubles []document.Trouble) string {
+func RemediesNotInMessage(message string, troubles []document.Trouble) string {
 	var remedies []string
 	for _, t := range troubles {
 		for _, remedy := range remediesOf(t) {
-			commands := layout.Commands(remedy)
+			commands := layout.RecommendedCommands(remedy)
 			isNew := func(command string) bool { return !strings.Contains(message, command) }
 			if len(commands) == 0 || slices.ContainsFunc(commands, isNew) {
-				remedies = lists.AppendNew(remedies, remedy)
+				remedies = lists.AppendIfAbsent(remedies, remedy)
 			}
 		}
 	}

@@ -27,9 +27,9 @@ func protectionDiff(p *plan.Plan, isLess bool) (diff layout.Diff) {
 	changes := lists.Filter(p.Protection, func(c plan.ProtectionChange) bool { return c.Less == isLess })
 	for _, block := range words.GroupBy(changes, func(c plan.ProtectionChange) string { return c.Backup }) {
 		// A pull request's comment keeps or omits a change as a whole, so no change may be very long.
-		for some := range slices.Chunk(block, mostNames) {
+		for some := range slices.Chunk(block, maxListedNames) {
 			attributes := lists.Map(some, protectionAttribute)
-			diff = append(diff, changeOf(layout.Update, blockName("backup", some[0].Backup), "", attributes...))
+			diff = append(diff, changeOf(layout.Update, kindWithQuotedName("backup", some[0].Backup), "", attributes...))
 		}
 	}
 	return diff

@@ -40,7 +40,7 @@ func (v planView) retention(prune *plan.Prune) layout.Block {
 	switch {
 	case prune == nil:
 	case v.isVerbose:
-		return layout.Lines(titled("Deleted", layout.Table{Rows: lists.Map(prune.Remove, row)}),
+		return layout.UntitledSection(titled("Deleted", layout.Table{Rows: lists.Map(prune.Remove, row)}),
 			titled("Kept", layout.Table{Rows: lists.Map(prune.Keep, row)}))
 	case v.reasons != "" && !v.isCompact && max(len(prune.Remove), len(prune.Keep)) > fewBackups:
 		return layout.Paragraph{Text: "To see the reason for each backup: " + v.reasons}

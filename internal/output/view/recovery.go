@@ -51,7 +51,7 @@ func recoveryDetails(r *plan.Recovery) layout.Block {
 		return nil
 	}
 	endings := lists.Map(r.Containers, func(c plan.Ending) layout.Row { return layout.Row{Cells: []string{endingText(c)}} })
-	return layout.Lines(layout.Paragraph{Label: "Recovery", Text: recoveryText(r)}, titled("Containers that stop", layout.Table{Rows: endings}))
+	return layout.UntitledSection(layout.Paragraph{Label: "Recovery", Text: recoveryText(r)}, titled("Containers that stop", layout.Table{Rows: endings}))
 }
 
 // survivors compares the managers from which a new cluster could be made.

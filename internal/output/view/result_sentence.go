@@ -11,23 +11,23 @@ import (
 	"github.com/requeen/requeen/internal/rules/outcome"
 )
 
-// expectedResult returns the "Result" line, which predicts whether apply will succeed. Its text is empty if apply
+// expectedResultParagraph returns the "Result" line, which predicts whether apply will succeed. Its text is empty if apply
 // should succeed and the plan shows no problem.
-func (v planView) expectedResult() layout.Paragraph {
-	result := v.ExpectedResult()
+func (v planView) expectedResultParagraph() layout.Paragraph {
+	result := v.ExpectedResultIfStepsSucceed()
 	line := layout.Paragraph{Label: "Result", Text: resultSentence(result)}
-	showsProblem := len(v.Troubles) > 0 || forecastsProblem(v.Plan) && v.Recovery == nil
+	showsProblem := len(v.Troubles) > 0 || hasForecastProblem(v.Plan) && v.Recovery == nil
 	switch {
 	case result.Fails():
 		line.Tone = layout.Critical
-	case len(result.Causes) == 0 && !result.HasFollowUps && !showsProblem:
+	case len(result.Causes) == 0 && !result.LeavesGoalsToNextApply && !showsProblem:
 		line.Text = ""
 	}
 	return line
 }
 
 func resultSentence(result outcome.Result) string {
-	open := result.DecidingWorkloads()
+	open := result.UncertainWorkloadNames()
 	switch {
 	case result.Fails() && len(open) > 0:
 		return "apply will fail, unless " + workloadNames(open) +
@@ -37,34 +37,34 @@ func resultSentence(result outcome.Result) string {
 	case len(open) > 0:
 		return "apply will succeed only if " + workloadNames(open) +
 			words.Plural(len(open), " starts with its data.", " start with their data.")
-	case result.HasFollowUps:
+	case result.LeavesGoalsToNextApply:
 		return "apply will succeed if all goes as planned, and will leave the remaining work for a later run."
 	}
 	return "apply will succeed if all goes as planned."
 }
 
 func failureClauses(result outcome.Result) (clauses []string) {
-	has := func(kind outcome.Kind) bool {
-		return slices.ContainsFunc(result.Causes, func(c outcome.Cause) bool { return c.Kind == kind })
+	has := func(kind outcome.FailureKind) bool {
+		return slices.ContainsFunc(result.Causes, func(c outcome.FailureCause) bool { return c.Kind == kind })
 	}
-	if n := lists.Count(result.Causes, func(c outcome.Cause) bool { return c.Kind == outcome.OpenGoal }); n > 0 {
+	if n := lists.Count(result.Causes, func(c outcome.FailureCause) bool { return c.Kind == outcome.OpenGoal }); n > 0 {
 		clauses = append(clauses, words.Plural(n, "a problem remains", "problems remain")+" unsolved")
 	}
 	if has(outcome.Unverified) {
 		clauses = append(clauses, "the state record can't be used")
 	}
-	if sources := result.Subjects(outcome.OmittedSource); len(sources) > 0 {
-		clauses = append(clauses, "the backup will lack "+words.Few(sources, mostRows))
+	if sources := result.FailingSubjectNames(outcome.OmittedSource); len(sources) > 0 {
+		clauses = append(clauses, "the backup will lack "+words.Few(sources, defaultMaxTableRows))
 	}
 	if has(outcome.UnrestoredPart) {
 		clauses = append(clauses, "not everything can be restored")
 	}
-	if names := result.Subjects(outcome.FailingWorkload); len(names) > 0 {
+	if names := result.FailingSubjectNames(outcome.FailingWorkload); len(names) > 0 {
 		clauses = append(clauses, "no step fixes "+workloadNames(names))
 	}
 	return clauses
 }
 
 func workloadNames(names []string) string {
-	return words.Few(lists.Map(names, health.SubjectMidSentence), mostRows)
+	return words.Few(lists.Map(names, health.SubjectMidSentence), defaultMaxTableRows)
 }

@@ -96,10 +96,10 @@ func (r Review) view() planView {
 // Markdown returns the comment on a pull request. It has at most MaxMarkdown bytes, and says if it is cut.
 func (r Review) Markdown() string {
 	const maxPart, maxNotice, maxCustomRunes, maxGraphSteps = 8000, 300, 4000, 40
-	v, mark, name := r.view(), marked(r.Plan.Cluster), layout.MarkdownCode(r.Plan.Cluster)
+	v, mark, name := r.view(), marked(r.Plan.Cluster), layout.MarkdownInlineCode(r.Plan.Cluster)
 	if values := r.environment(); len(values) > 0 {
 		mark += " " + marked(strings.Join(values, " "))
-		name += " with " + words.Few(lists.Map(values, layout.MarkdownCode), mostRows)
+		name += " with " + words.Few(lists.Map(values, layout.MarkdownInlineCode), defaultMaxTableRows)
 	}
 	title := "<!-- requeen plan " + mark + " -->\n## requeen plan: " + name + "\n\n" // a workflow finds its comment by the mark
 	left, isCut := MaxMarkdown-maxNotice-len(title), false
@@ -142,12 +142,12 @@ func (r Review) HTML(w io.Writer) error {
 	if len(pictures) > 0 {
 		pictures = append(pictures, layout.Paragraph{Text: pictureLegend, Tone: layout.Muted})
 	}
-	if v.Picture != nil && len(v.Steps) > maxDrawnSteps {
-		text := fmt.Sprintf("Pictures show only steps that change the cluster, at most %d of the %d steps.", maxDrawnSteps, len(v.Steps))
+	if v.Picture != nil && len(v.Steps) > maxStepsWithDiagrams {
+		text := fmt.Sprintf("Pictures show only steps that change the cluster, at most %d of the %d steps.", maxStepsWithDiagrams, len(v.Steps))
 		pictures = append(pictures, layout.Paragraph{Text: text, Tone: layout.Muted})
 	}
 	page := slices.Concat(layout.Document{v.total(), v.conditions()}, v.body(),
-		layout.Document{r.howToApply(), titled("The cluster", pictures...)}, r.details(stepDiagrams(r.Plan)))
+		layout.Document{r.howToApply(), titled("The cluster", pictures...)}, r.details(diagramsByStepNumber(r.Plan)))
 	_, err := io.WriteString(w, page.HTML("requeen plan: "+v.Cluster))
 	return err
 }
@@ -168,5 +168,5 @@ func (r Review) details(figures map[int][]layout.Block) layout.Document {
 }
 
 func folded(title string, blocks ...layout.Block) layout.Section {
-	return layout.Section{Title: title, Blocks: blocks, IsFolded: true}
+	return layout.Section{Title: title, Blocks: blocks, IsCollapsed: true}
 }

@@ -46,10 +46,10 @@ type Run struct {
 	out   stepWriter
 	began time.Time
 
-	running    []*activity // in the order in which they started
-	idle       *activity   // tracks the progress of work between steps; it may be nil
+	running    []*stepProgress // in the order in which they started
+	idle       *stepProgress   // tracks the progress of work between steps; it may be nil
 	results    map[int]stepResult
-	folds      []*foldedSteps
+	folds      []*similarStepGroup
 	reportedAt time.Time // when the last step's line was written
 	isTicking  bool
 
@@ -75,7 +75,7 @@ func (r stepResult) isSuccess() bool { return r == resultDone || r == resultAlre
 // NewRun returns the view of a run of p that begins now.
 func NewRun(s Screen, p *plan.Plan, clock Clock) *Run {
 	v, now := s.planView(p), clock.Now()
-	r := &Run{clock: clock, plan: p, began: now, reportedAt: now, results: map[int]stepResult{}, folds: v.folds()}
+	r := &Run{clock: clock, plan: p, began: now, reportedAt: now, results: map[int]stepResult{}, folds: v.similarStepGroups()}
 	r.out = newStepWriter(s, v.stepTitles(), r.folds)
 	return r
 }
@@ -128,7 +128,7 @@ func (r *Run) Event(e ports.Event) {
 		r.print(r.closingText(e))
 	case ports.RunFailed:
 		r.stop(resultFailed)
-		if r.out.lastNumber > 0 {
+		if r.out.lastWrittenStepNumber > 0 {
 			r.separate()
 		}
 	}
@@ -141,26 +141,26 @@ func (r *Run) separate() {
 	}
 }
 
-func (r *Run) start(number int, began time.Time) *activity {
-	r.running = slices.DeleteFunc(r.running, func(a *activity) bool { return a.number == number })
-	a := &activity{number: number, began: began, loggedAt: began}
-	if f := r.foldOf(number); f != nil { // many quick steps must not leave a log silent
-		a.loggedAt, a.transfer, a.samples = r.reportedAt, f.previous.transfer, f.previous.samples
+func (r *Run) start(number int, began time.Time) *stepProgress {
+	r.running = slices.DeleteFunc(r.running, func(a *stepProgress) bool { return a.stepNumber == number })
+	a := &stepProgress{stepNumber: number, began: began, loggedAt: began}
+	if f := r.groupOfStep(number); f != nil { // many quick steps must not leave a log silent
+		a.loggedAt, a.transfer, a.samples = r.reportedAt, f.lastStepProgress.transfer, f.lastStepProgress.samples
 	}
 	r.running = append(r.running, a)
 	delete(r.results, number)
 	if r.out.screen.Verbose && !r.out.screen.Live {
-		r.out.writeLine(number, "started", layout.Normal)
+		r.out.writePermanentLine(number, "started", layout.Normal)
 	}
 	return a
 }
 
 // activityOf returns the running step with a number, or else the one that started last. It is nil if no step is running.
-func (r *Run) activityOf(number int) *activity {
+func (r *Run) activityOf(number int) *stepProgress {
 	if len(r.running) == 0 {
 		return nil
 	}
-	if at := slices.IndexFunc(r.running, func(a *activity) bool { return a.number == number }); at >= 0 {
+	if at := slices.IndexFunc(r.running, func(a *stepProgress) bool { return a.stepNumber == number }); at >= 0 {
 		return r.running[at]
 	}
 	return r.running[len(r.running)-1]
@@ -170,7 +170,7 @@ func (r *Run) progress(e ports.Event) {
 	now, a := r.clock.Now(), r.activityOf(e.Step)
 	if a == nil {
 		if r.idle == nil {
-			r.idle = &activity{began: now, loggedAt: now}
+			r.idle = &stepProgress{began: now, loggedAt: now}
 		}
 		a = r.idle
 	}
@@ -204,16 +204,16 @@ func (r *Run) stepEnded(e ports.Event) {
 // end reports that a step has ended. Its remaining notes and the details follow its line.
 func (r *Run) end(number int, result stepResult, details ...string) {
 	now := r.clock.Now()
-	ended := activity{began: now}
-	if at := slices.IndexFunc(r.running, func(a *activity) bool { return a.number == number }); at >= 0 {
+	ended := stepProgress{began: now}
+	if at := slices.IndexFunc(r.running, func(a *stepProgress) bool { return a.stepNumber == number }); at >= 0 {
 		ended = *r.running[at]
 		r.running = slices.Delete(r.running, at, at+1)
 	}
 	r.results[number] = result
-	details = lists.Filter(append(ended.notes, details...), func(text string) bool { return text != "" })
-	f, took := r.foldOf(number), now.Sub(ended.began)
+	details = lists.Filter(append(ended.pendingNotes, details...), func(text string) bool { return text != "" })
+	f, took := r.groupOfStep(number), now.Sub(ended.began)
 	if f != nil {
-		f.previous = ended
+		f.lastStepProgress = ended
 	}
 	switch {
 	case r.IsScheduled && result.isSuccess():
@@ -223,29 +223,29 @@ func (r *Run) end(number int, result stepResult, details ...string) {
 		r.writeResult(number, result, took)
 	}
 	r.print(details...)
-	r.reportFoldIfComplete(f)
+	r.reportGroupIfComplete(f)
 }
 
 func (r *Run) writeResult(number int, result stepResult, took time.Duration) {
 	switch result {
 	case resultDone:
-		r.out.writeLine(number, "done in "+formatElapsed(took), layout.Good)
+		r.out.writePermanentLine(number, "done in "+formatElapsed(took), layout.Good)
 	case resultAlreadyDone:
-		r.out.writeLine(number, string(result), layout.Good)
+		r.out.writePermanentLine(number, string(result), layout.Good)
 	case resultSkipped, resultInterrupted:
-		r.out.writeLine(number, string(result), layout.Warning)
+		r.out.writePermanentLine(number, string(result), layout.Warning)
 	case resultFailed:
-		r.reportFolds() // the failure may be the run's last line
-		r.out.writeLine(number, "failed after "+formatElapsed(took), layout.Danger)
+		r.reportAllGroups() // the failure may be the run's last line
+		r.out.writePermanentLine(number, "failed after "+formatElapsed(took), layout.Danger)
 	}
 	r.reportedAt = r.clock.Now()
 }
 
 // stop ends the steps that are still running when the run ends.
 func (r *Run) stop(result stepResult) {
-	r.reportFolds()
+	r.reportAllGroups()
 	for len(r.running) > 0 {
-		r.end(r.running[0].number, result)
+		r.end(r.running[0].stepNumber, result)
 	}
 	r.heldError, r.hasFailedStep = "", false
 	r.out.eraseProgressLine()
@@ -269,7 +269,7 @@ func (r *Run) releaseError() {
 
 func (r *Run) note(e ports.Event) {
 	a, text := r.activityOf(e.Step), r.detailOf(e)
-	isPreparation := text == "" && e.Text != "" && a == nil && r.out.lastNumber == 0
+	isPreparation := text == "" && e.Text != "" && a == nil && r.out.lastWrittenStepNumber == 0
 	switch {
 	case isPreparation && !r.hasAnnouncedPreparation && !r.IsScheduled:
 		r.hasAnnouncedPreparation = true
@@ -349,7 +349,7 @@ func (r *Run) tick() {
 	now := r.clock.Now()
 	for _, a := range r.running {
 		a.sampleIfStalled(now)
-		if len(a.notes) > 0 && now.Sub(a.notedAt) >= noteDelay {
+		if len(a.pendingNotes) > 0 && now.Sub(a.oldestPendingNoteAt) >= noteDelay {
 			r.writeNotes(a, now)
 		}
 		if !r.out.screen.Live {
@@ -359,14 +359,14 @@ func (r *Run) tick() {
 }
 
 // report overwrites the live line of a terminal, or writes a progress line to a log if one is due.
-func (r *Run) report(a *activity, now time.Time) {
+func (r *Run) report(a *stepProgress, now time.Time) {
 	interval := logInterval
 	if r.IsScheduled {
 		interval = scheduledLogInterval
 	}
 	switch {
 	case r.out.screen.Live:
-		r.out.overwriteProgressLine(a.number, a.status(now))
+		r.out.overwriteProgressLine(a.stepNumber, a.statusText(now))
 	case now.Sub(a.loggedAt) >= interval:
 		r.logStatus(a, now)
 	}
@@ -374,17 +374,17 @@ func (r *Run) report(a *activity, now time.Time) {
 
 // logStatus writes a permanent progress line. It omits the reason for a wait, which the run's error reports if the wait
 // fails.
-func (r *Run) logStatus(a *activity, now time.Time) {
-	status, _, _ := strings.Cut(a.status(now), "; ")
+func (r *Run) logStatus(a *stepProgress, now time.Time) {
+	status, _, _ := strings.Cut(a.statusText(now), "; ")
 	a.loggedAt, r.reportedAt = now, now
-	r.out.writeLine(a.number, status, layout.Normal)
+	r.out.writePermanentLine(a.stepNumber, status, layout.Normal)
 }
 
 // writeNotes writes the notes of a step that is still running, below a line that names the step.
-func (r *Run) writeNotes(a *activity, now time.Time) {
-	if r.out.lastNumber != a.number {
+func (r *Run) writeNotes(a *stepProgress, now time.Time) {
+	if r.out.lastWrittenStepNumber != a.stepNumber {
 		r.logStatus(a, now)
 	}
-	r.print(a.notes...)
-	a.notes = nil
+	r.print(a.pendingNotes...)
+	a.pendingNotes = nil
 }

@@ -11,52 +11,52 @@ import (
 )
 
 const (
-	// rateWindow is the time over which a transfer's rate is averaged.
-	rateWindow = 30 * time.Second
-	// minForecastTime is how long a transfer must have run before its remaining time is shown.
-	minForecastTime = 3 * time.Second
-	// stallTime is how long a transfer may go without a progress event before its displayed rate begins to fall.
-	stallTime = 2 * time.Second
-	// minByteCount is the smallest byte count that is shown. A smaller count only signals that a host is working.
-	minByteCount = 1 << 10
+	// transferRateWindow is the time over which a transfer's rate is averaged.
+	transferRateWindow = 30 * time.Second
+	// minTimeBeforeEstimate is how long a transfer must have run before its remaining time is shown.
+	minTimeBeforeEstimate = 3 * time.Second
+	// transferStallTimeout is how long a transfer may go without a progress event before its displayed rate begins to fall.
+	transferStallTimeout = 2 * time.Second
+	// minDisplayedBytes is the smallest byte count that is shown. A smaller count only signals that a host is working.
+	minDisplayedBytes = 1 << 10
 )
 
-// stageLabels maps the stages of storing a backup to the words on a progress line. Other stages are shown by their
+// labelByStorageStage maps the stages of storing a backup to the words on a progress line. Other stages are shown by their
 // names.
-var stageLabels = map[string]string{ports.StageStore: "storing", ports.StageCheck: "checking"}
+var labelByStorageStage = map[string]string{ports.StageStore: "storing", ports.StageCheck: "checking"}
 
-// activity tracks the progress of a running step, or of work between steps.
-type activity struct {
-	number          int // the step's number, or 0 between steps
+// stepProgress tracks the progress of a running step, or of work between steps.
+type stepProgress struct {
+	stepNumber      int // the step's number, or 0 between steps
 	began, loggedAt time.Time
 
-	text     string         // describes the current work; it may be empty
-	transfer *ports.Overall // nil unless bytes are being transferred
-	samples  []byteSample   // the transfer's byte counts within rateWindow
+	currentWorkText string         // describes the current work; it may be empty
+	transfer        *ports.Overall // nil unless bytes are being transferred
+	samples         []byteSample   // the transfer's byte counts within transferRateWindow
 
-	notes   []string  // the notes that are waiting to be printed
-	notedAt time.Time // when the oldest waiting note was added
+	pendingNotes        []string  // the notes that are waiting to be printed
+	oldestPendingNoteAt time.Time // when the oldest waiting note was added
 }
 
 // byteSample is the number of bytes that a transfer had moved at a point in time.
 type byteSample struct {
-	at    time.Time
-	moved int64
+	at               time.Time
+	transferredBytes int64
 }
 
-func (a *activity) addNote(text string, now time.Time) {
-	if len(a.notes) == 0 {
-		a.notedAt = now
+func (a *stepProgress) addNote(text string, now time.Time) {
+	if len(a.pendingNotes) == 0 {
+		a.oldestPendingNoteAt = now
 	}
-	a.notes = append(a.notes, text)
+	a.pendingNotes = append(a.pendingNotes, text)
 }
 
 // update records a progress event.
-func (a *activity) update(e ports.Event, now time.Time) {
-	a.text, a.transfer = cmp.Or(e.Text, stageLabels[e.Stage], e.Stage), e.Overall
+func (a *stepProgress) update(e ports.Event, now time.Time) {
+	a.currentWorkText, a.transfer = cmp.Or(e.Text, labelByStorageStage[e.Stage], e.Stage), e.Overall
 	switch {
 	case e.Overall != nil:
-		a.text = ""
+		a.currentWorkText = ""
 	case e.Bytes > 0 && e.Total >= e.Bytes:
 		a.transfer = &ports.Overall{Bytes: e.Bytes, Moved: e.Bytes, Total: e.Total}
 	case e.Bytes > 0:
@@ -67,26 +67,26 @@ func (a *activity) update(e ports.Event, now time.Time) {
 	a.addSample(now)
 }
 
-// sampleIfStalled records the last byte count again if a transfer has reported nothing for stallTime, so that the
+// sampleIfStalled records the last byte count again if a transfer has reported nothing for transferStallTimeout, so that the
 // displayed rate falls.
-func (a *activity) sampleIfStalled(now time.Time) {
-	if n := len(a.samples); a.transfer != nil && n > 0 && now.Sub(a.samples[n-1].at) >= stallTime {
+func (a *stepProgress) sampleIfStalled(now time.Time) {
+	if n := len(a.samples); a.transfer != nil && n > 0 && now.Sub(a.samples[n-1].at) >= transferStallTimeout {
 		a.addSample(now)
 	}
 }
 
-// addSample records the transfer's current byte count. It drops the samples that are older than rateWindow, or that
+// addSample records the transfer's current byte count. It drops the samples that are older than transferRateWindow, or that
 // belong to an earlier transfer.
-func (a *activity) addSample(now time.Time) {
+func (a *stepProgress) addSample(now time.Time) {
 	moved := a.transfer.Moved
-	a.samples = slices.DeleteFunc(a.samples, func(s byteSample) bool { return now.Sub(s.at) > rateWindow || s.moved > moved })
-	if moved >= minByteCount {
+	a.samples = slices.DeleteFunc(a.samples, func(s byteSample) bool { return now.Sub(s.at) > transferRateWindow || s.transferredBytes > moved })
+	if moved >= minDisplayedBytes {
 		a.samples = append(a.samples, byteSample{now, moved})
 	}
 }
 
 // rate returns the bytes per second, and the time over which they were measured.
-func (a *activity) rate() (perSecond float64, over time.Duration) {
+func (a *stepProgress) rate() (perSecond float64, over time.Duration) {
 	if len(a.samples) == 0 {
 		return 0, 0
 	}
@@ -94,21 +94,21 @@ func (a *activity) rate() (perSecond float64, over time.Duration) {
 	if over = last.at.Sub(first.at); over <= 0 {
 		return 0, 0
 	}
-	return float64(last.moved-first.moved) / over.Seconds(), over
+	return float64(last.transferredBytes-first.transferredBytes) / over.Seconds(), over
 }
 
-// status returns the progress of the transfer, or else the elapsed time and the current work.
-func (a *activity) status(now time.Time) string {
+// statusText returns the progress of the transfer, or else the elapsed time and the current work.
+func (a *stepProgress) statusText(now time.Time) string {
 	if a.transfer != nil {
-		return strings.TrimSpace(a.text + " " + a.transferStatus())
+		return strings.TrimSpace(a.currentWorkText + " " + a.transferStatus())
 	}
-	return strings.TrimSuffix(formatElapsed(now.Sub(a.began))+" elapsed, "+a.text, ", ")
+	return strings.TrimSuffix(formatElapsed(now.Sub(a.began))+" elapsed, "+a.currentWorkText, ", ")
 }
 
 // transferStatus returns "1.2 of 3.0 GiB, 85.0 MiB/s, 22 s left", or the parts of it that are known.
-func (a *activity) transferStatus() string {
+func (a *stepProgress) transferStatus() string {
 	o, text := a.transfer, words.Size(0)
-	if o.Bytes >= minByteCount {
+	if o.Bytes >= minDisplayedBytes {
 		text = words.Size(o.Bytes)
 	}
 	if o.Total > 0 {
@@ -119,9 +119,9 @@ func (a *activity) transferStatus() string {
 		}
 		text = strings.TrimSuffix(text, " "+unit) + " of " + total
 	}
-	if rate, over := a.rate(); rate >= minByteCount {
+	if rate, over := a.rate(); rate >= minDisplayedBytes {
 		text += ", " + words.Size(int64(rate)) + "/s"
-		if o.Total > o.Bytes && over >= minForecastTime {
+		if o.Total > o.Bytes && over >= minTimeBeforeEstimate {
 			text += ", " + formatTimeLeft(float64(o.Total-o.Bytes)/rate, o.Compressed)
 		}
 	}

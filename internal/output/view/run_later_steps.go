@@ -10,33 +10,35 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// LaterStep shows the progress of a backup or of the installation of schedules that follows a plan's own steps. That
+// PostPlanStepProgress shows the progress of a backup or of the installation of schedules that follows a plan's own steps. That
 // work gets its own plan only when it starts, and the whole run of that plan appears as one step.
-type LaterStep struct {
+type PostPlanStepProgress struct {
 	run    *Run
 	number int
 	began  time.Time
 }
 
-// BeginBackup begins the step that makes a backup of a block. It returns nil if the plan lists no such step.
-func (r *Run) BeginBackup(block string) *LaterStep {
-	return r.beginLater(func(s laterStep) bool { return s.kind == laterBackup && slices.Contains(s.blocks, block) })
+// BeginBackupStep begins the step that makes a backup of a block. It returns nil if the plan lists no such step.
+func (r *Run) BeginBackupStep(block string) *PostPlanStepProgress {
+	return r.beginPostPlanStep(func(s postPlanStep) bool {
+		return s.kind == postPlanBackup && slices.Contains(s.backupBlockNames, block)
+	})
 }
 
-// BeginSchedules begins the step that installs the schedules. It returns nil if the plan lists no such step.
-func (r *Run) BeginSchedules() *LaterStep {
-	return r.beginLater(func(s laterStep) bool { return s.kind == laterSchedule })
+// BeginScheduleStep begins the step that installs the schedules. It returns nil if the plan lists no such step.
+func (r *Run) BeginScheduleStep() *PostPlanStepProgress {
+	return r.beginPostPlanStep(func(s postPlanStep) bool { return s.kind == postPlanSchedule })
 }
 
-// beginLater begins the first later step that matches, and reports the later steps before it as skipped if they have
+// beginPostPlanStep begins the first later step that matches, and reports the later steps before it as skipped if they have
 // not run. It returns nil if no step matches, or if r is nil.
-func (r *Run) beginLater(matches func(laterStep) bool) *LaterStep {
+func (r *Run) beginPostPlanStep(matches func(postPlanStep) bool) *PostPlanStepProgress {
 	if r == nil {
 		return nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	steps := laterSteps(r.plan)
+	steps := postPlanSteps(r.plan)
 	at := slices.IndexFunc(steps, matches)
 	if at < 0 {
 		return nil
@@ -49,11 +51,11 @@ func (r *Run) beginLater(matches func(laterStep) bool) *LaterStep {
 	if at > 0 && r.results[steps[at-1].number] == resultDone { // the previous backup's verdict was printed below its line
 		r.separate()
 	}
-	return &LaterStep{run: r, number: steps[at].number, began: r.clock.Now()}
+	return &PostPlanStepProgress{run: r, number: steps[at].number, began: r.clock.Now()}
 }
 
-// Sink returns the function that shows the events of the step's own plan.
-func (s *LaterStep) Sink(p *plan.Plan) func(ports.Event) {
+// EventHandler returns the function that shows the events of the step's own plan.
+func (s *PostPlanStepProgress) EventHandler(p *plan.Plan) func(ports.Event) {
 	r := s.run
 	titles := r.out.screen.planView(p).stepTitles()
 	return func(e ports.Event) {
@@ -68,7 +70,7 @@ func (s *LaterStep) Sink(p *plan.Plan) func(ports.Event) {
 		case ports.RunStarted, ports.RunResumed:
 		case ports.StepStarted:
 			r.releaseError()
-			a.text, a.transfer = titles[e.Step-1].nodes+": "+titles[e.Step-1].action, nil
+			a.currentWorkText, a.transfer = titles[e.Step-1].nodes+": "+titles[e.Step-1].action, nil
 		case ports.StepProgress:
 			a.update(e, now)
 		case ports.StepDone, ports.StepSkipped, ports.Note:
@@ -85,8 +87,8 @@ func (s *LaterStep) Sink(p *plan.Plan) func(ports.Event) {
 	}
 }
 
-// End reports the step's result, unless the run of its plan has already done so. A nil LaterStep reports nothing.
-func (s *LaterStep) End(err error) {
+// End reports the step's result, unless the run of its plan has already done so. A nil ShownAsLaterStep reports nothing.
+func (s *PostPlanStepProgress) End(err error) {
 	if s == nil {
 		return
 	}
@@ -98,7 +100,7 @@ func (s *LaterStep) End(err error) {
 	case errors.Is(err, context.Canceled):
 		r.end(s.number, resultInterrupted)
 	case err != nil:
-		r.running = []*activity{{number: s.number, began: s.began}}
+		r.running = []*stepProgress{{stepNumber: s.number, began: s.began}}
 		r.end(s.number, resultFailed)
 	case shown == "":
 		r.end(s.number, resultAlreadyDone)

@@ -29,17 +29,17 @@ type stepWriter struct {
 	titles                 []stepTitle
 	nodeWidth, actionWidth int
 
-	lastNumber      int  // the number of the step whose line was written last, or 0
-	hasProgressLine bool // the cursor is at the end of a line that will be overwritten
+	lastWrittenStepNumber int  // the number of the step whose line was written last, or 0
+	hasProgressLine       bool // the cursor is at the end of a line that will be overwritten
 }
 
-func newStepWriter(s Screen, titles []stepTitle, folds []*foldedSteps) stepWriter {
+func newStepWriter(s Screen, titles []stepTitle, folds []*similarStepGroup) stepWriter {
 	w := stepWriter{screen: s, titles: lists.Map(titles, stepTitle.printable)}
 	for _, title := range w.titles {
 		w.widenColumns(title.nodes, title.action)
 	}
 	for _, f := range folds {
-		w.widenColumns(f.nodes, fmt.Sprintf("%s (%d steps)", f.action, len(f.numbers)))
+		w.widenColumns(f.nodes, fmt.Sprintf("%s (%d steps)", f.action, len(f.stepNumbers)))
 	}
 	return w
 }
@@ -87,13 +87,13 @@ func (w *stepWriter) textBeforeStatus(number int, title stepTitle, status string
 	return fmt.Sprintf("%s%-*s  ", head, min(w.actionWidth, available), clip(title.action, available))
 }
 
-// writeLine writes a line for a step that, unlike a progress line, is never overwritten.
-func (w *stepWriter) writeLine(number int, status string, tone layout.Tone) {
-	w.writeTitledLine(number, w.title(number), status, tone)
+// writePermanentLine writes a line for a step that, unlike a progress line, is never overwritten.
+func (w *stepWriter) writePermanentLine(number int, status string, tone layout.Tone) {
+	w.writePermanentLineWithTitle(number, w.title(number), status, tone)
 }
 
-// writeTitledLine writes a line that is never overwritten, with the given title in place of the step's own.
-func (w *stepWriter) writeTitledLine(number int, title stepTitle, status string, tone layout.Tone) {
+// writePermanentLineWithTitle writes a line that is never overwritten, with the given title in place of the step's own.
+func (w *stepWriter) writePermanentLineWithTitle(number int, title stepTitle, status string, tone layout.Tone) {
 	w.eraseProgressLine()
 	status = plain(status)
 	head := w.textBeforeStatus(number, title, status)
@@ -101,14 +101,14 @@ func (w *stepWriter) writeTitledLine(number int, title stepTitle, status string,
 		status = w.screen.paint(style, status)
 	}
 	w.screen.printf("%s%s\n", head, status)
-	w.lastNumber = number
+	w.lastWrittenStepNumber = number
 }
 
 // writeDetail writes a wrapped paragraph, which is indented if any step's line has been written before.
 func (w *stepWriter) writeDetail(text string) {
 	w.eraseProgressLine()
 	indent := ""
-	if w.lastNumber > 0 {
+	if w.lastWrittenStepNumber > 0 {
 		indent = w.indent()
 	}
 	w.screen.paragraph(indent, text)
@@ -141,7 +141,7 @@ func asSentence(text string) string {
 	if slices.Contains([]string{"a", "an", "it", "its", "no", "the"}, first) {
 		text = words.Capital(text)
 	}
-	if commands := layout.Commands(text); len(commands) > 0 && strings.HasSuffix(text, commands[len(commands)-1]) {
+	if commands := layout.RecommendedCommands(text); len(commands) > 0 && strings.HasSuffix(text, commands[len(commands)-1]) {
 		return text
 	}
 	return words.Sentence(text)

@@ -297,9 +297,9 @@ func TestFirstBackupAndScheduleAreNumberedSteps(t *testing.T) {
 	r := newTestRun(logScreen, p)
 	r.start(1)
 	r.Event(stepDone(1, ""))
-	backup := r.BeginBackup("state")
+	backup := r.BeginBackupStep("state")
 	r.wait(2)
-	sink := backup.Sink(&plan.Plan{Steps: []plan.Step{{ID: 1, Kind: plan.Archive, Node: "m1"}, {ID: 2, Kind: plan.Verify}}})
+	sink := backup.EventHandler(&plan.Plan{Steps: []plan.Step{{ID: 1, Kind: plan.Archive, Node: "m1"}, {ID: 2, Kind: plan.Verify}}})
 	sink(ports.Event{Type: ports.RunStarted})
 	sink(ports.Event{Type: ports.StepStarted, Step: 1})
 	r.wait(30)
@@ -307,7 +307,7 @@ func TestFirstBackupAndScheduleAreNumberedSteps(t *testing.T) {
 	sink(stepDone(2, "Stored backup 1"))
 	sink(ports.Event{Type: ports.RunDone})
 	backup.End(nil)
-	r.BeginSchedules().End(nil)
+	r.BeginScheduleStep().End(nil)
 	r.expect(t, `
 [1/3] m1  start Docker             done in <1 s
 [2/3] -   make backup "state"      30 s elapsed, m1: copy the swarm state
@@ -318,7 +318,7 @@ func TestFirstBackupAndScheduleAreNumberedSteps(t *testing.T) {
 `)
 
 	r = newTestRun(logScreen, p)
-	r.BeginSchedules().End(errors.New("m1 can't be reached"))
+	r.BeginScheduleStep().End(errors.New("m1 can't be reached"))
 	r.expect(t, "[2/3] -   make backup \"state\"      skipped\n[3/3] m1  schedule backup \"state\"  failed after <1 s\n")
 }
 

@@ -13,8 +13,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// mostRows is how many sources or services a table lists, unless a flag asks for all.
-const mostRows = 10
+// defaultMaxTableRows is how many sources or services a table lists, unless a flag asks for all.
+const defaultMaxTableRows = 10
 
 var sourceTableHeader = []string{"SOURCE", "NODE", "SIZE", "USED BY"}
 
@@ -50,13 +50,13 @@ func sourceRows(list []plan.UnprotectedSource) (rows [][]string) {
 		for _, name := range s.Containers {
 			users = append(users, "container "+name)
 		}
-		rows = append(rows, []string{plain(s.Source), plain(s.Node), size, plain(dash(someOf(users)))})
+		rows = append(rows, []string{plain(s.Source), plain(s.Node), size, plain(dash(abbreviateNamesForCell(users)))})
 	}
 	return rows
 }
 
-// someOf lists up to three names for a table cell. Of more names, it lists two and counts the others.
-func someOf(names []string) string {
+// abbreviateNamesForCell lists up to three names for a table cell. Of more names, it lists two and counts the others.
+func abbreviateNamesForCell(names []string) string {
 	if len(names) > 3 {
 		return words.Few(names, 2)
 	}
@@ -74,7 +74,7 @@ func (s Screen) writeOmittedRowsHint(indent, rest, toSeeAll string) {
 // describeSourceCount returns the number of sources with their total size, as far as that is known.
 func describeSourceCount(list []plan.UnprotectedSource) string {
 	text := words.Count(len(list), "source", "sources")
-	switch bytes := status.TotalSize(list); {
+	switch bytes := status.TotalKnownBytes(list); {
 	case bytes == 0:
 		return text
 	case slices.ContainsFunc(list, func(s plan.UnprotectedSource) bool { return s.Bytes == 0 }):
@@ -84,9 +84,9 @@ func describeSourceCount(list []plan.UnprotectedSource) string {
 	}
 }
 
-// FirstSources writes the sources that the first backup of a new configuration will contain. a is nil if they are not
+// WriteFirstBackupSources writes the sources that the first backup of a new configuration will contain. a is nil if they are not
 // known.
-func (s Screen) FirstSources(a *status.Applications) {
+func (s Screen) WriteFirstBackupSources(a *status.Applications) {
 	if a == nil {
 		s.paragraph("", "The applications' volumes, files and images could not be checked. requeen plan tries again.\n")
 		return
@@ -97,13 +97,13 @@ func (s Screen) FirstSources(a *status.Applications) {
 			describeSourceCount(a.Pending)))
 		isImage := func(p plan.UnprotectedSource) bool { return strings.HasPrefix(p.Source, "image.") }
 		images := lists.Filter(a.Pending, isImage)
-		data, _ := largestSources(slices.DeleteFunc(slices.Clone(a.Pending), isImage), mostRows)
-		shownImages, _ := largestSources(images, max(0, mostRows-len(data)))
+		data, _ := largestSources(slices.DeleteFunc(slices.Clone(a.Pending), isImage), defaultMaxTableRows)
+		shownImages, _ := largestSources(images, max(0, defaultMaxTableRows-len(data)))
 		s.indented("  ", sourceTable(slices.Concat(data, shownImages)))
 		if rest := len(a.Pending) - len(data) - len(shownImages); rest > 0 {
 			s.paragraph("  ", fmt.Sprintf("and %d more. To see all: requeen status -all", rest))
 		}
-		if bytes := status.TotalSize(images); bytes > 0 {
+		if bytes := status.TotalKnownBytes(images); bytes > 0 {
 			s.paragraph("", fmt.Sprintf("The images need up to %s, and are stored only once. "+
 				"A recovery needs no registry for them.",
 				words.Size(bytes)))

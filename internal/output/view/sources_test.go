@@ -16,7 +16,7 @@ func TestInitListsDataBeforeImages(t *testing.T) {
 		a.Pending = append(a.Pending, plan.UnprotectedSource{Source: fmt.Sprint("image.app:", i), Bytes: 1 << 30})
 	}
 	a.Pending = append(a.Pending, plan.UnprotectedSource{Source: "volume.db", Bytes: 1})
-	text := shown(view.Screen{}, func(s view.Screen) { s.FirstSources(a) })
+	text := shown(view.Screen{}, func(s view.Screen) { s.WriteFirstBackupSources(a) })
 	if before, _, _ := strings.Cut(text, "image."); !strings.Contains(before, "volume.db") || !strings.Contains(text, "and 21 more") {
 		t.Error(text)
 	}

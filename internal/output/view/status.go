@@ -17,16 +17,16 @@ import (
 // all adds the details, and lists what is otherwise counted.
 func (s Screen) Status(r *status.Report, all bool) {
 	problems, notes := r.MergedFindings(all)
-	blocks := []layout.Block{statusVerdict(r, problems), statusApplications(r, all)}
+	blocks := []layout.Block{statusVerdict(r, problems), statusApplicationTable(r, all)}
 	blocks = append(blocks, lists.Map(problems, statusProblem)...)
 	if r.Condition.Name != plan.Healthy && r.Condition.Name != plan.Degraded {
 		blocks = append(blocks, sentence("To read how a recovery works: requeen explain recovery"))
 	}
-	blocks = append(blocks, layout.Lines(lists.Map(notes, statusNote)...), statusNodes(r, all))
+	blocks = append(blocks, layout.UntitledSection(lists.Map(notes, statusNote)...), statusNodeTable(r, all))
 	if a := r.Applications; all && a != nil {
 		blocks = append(blocks, sourceSection("Not backed up", a.Unprotected), sourceSection("Not backed up yet", a.Pending))
 	}
-	s.writeDocument(append(blocks, layout.Lines(statusStorage(r, all), statusFooter(r, all)))...)
+	s.writeDocument(append(blocks, layout.UntitledSection(statusStorageParagraphs(r, all), statusFooter(r, all)))...)
 }
 
 func statusVerdict(r *status.Report, problems []status.Finding) layout.Block {
@@ -37,7 +37,7 @@ func statusVerdict(r *status.Report, problems []status.Finding) layout.Block {
 	} else if r.Verdict == status.Attention {
 		tone = layout.Danger
 	}
-	return layout.Lines(
+	return layout.UntitledSection(
 		layout.Paragraph{Text: "Cluster " + r.Cluster + ": " + strings.ToLower(text[:1]) + text[1:], Tone: tone},
 		sentence("The swarm is %s: %s.", r.Condition.Name, statusQuorum(r)))
 }

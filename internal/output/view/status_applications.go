@@ -16,12 +16,12 @@ import (
 // minListedApplications is how many applications "requeen status" lists if none needs attention.
 const minListedApplications = 5
 
-// statusApplications returns the table of applications for "requeen status", with the worst state first.
-func statusApplications(r *status.Report, all bool) layout.Block {
+// statusApplicationTable returns the table of applications for "requeen status", with the worst state first.
+func statusApplicationTable(r *status.Report, all bool) layout.Block {
 	list := slices.Clone(r.Protection)
 	slices.SortStableFunc(list, func(a, b verdict.Application) int { return applicationRank(a) - applicationRank(b) })
 	urgent := lists.Count(list, func(a verdict.Application) bool { return a.IsAlarming() || a.Drills.HasFailed })
-	shown := min(max(minListedApplications, urgent), mostRows)
+	shown := min(max(minListedApplications, urgent), defaultMaxTableRows)
 	if all || len(list) <= shown+1 {
 		shown = len(list)
 	}
@@ -34,9 +34,9 @@ func statusApplications(r *status.Report, all bool) layout.Block {
 		table.Header = append(table.Header, "SIZE")
 		summary = r.DrillSummary()
 	} else if rest := list[shown:]; len(rest) > 0 {
-		summary = fmt.Sprintf("and %d more: %s", len(rest), stateCounts(rest))
+		summary = fmt.Sprintf("and %d more: %s", len(rest), describeProtectionCounts(rest))
 	}
-	return layout.Lines(table, layout.Paragraph{Text: summary})
+	return layout.UntitledSection(table, layout.Paragraph{Text: summary})
 }
 
 func applicationRank(a verdict.Application) int {
@@ -52,7 +52,7 @@ func applicationRow(r *status.Report, a verdict.Application, all bool) layout.Ro
 	if !a.AsOf.IsZero() {
 		backup = since(r, a.AsOf)
 	}
-	row := layout.Row{Cells: []string{a.Name, protectionStateLabel(a.State), backup, lastDrill(r, a.Drills)}}
+	row := layout.Row{Cells: []string{a.Name, protectionStateLabel(a.State), backup, describeLastDrill(r, a.Drills)}}
 	if a.IsAlarming() {
 		row.Tone = layout.Danger
 	}
@@ -71,7 +71,7 @@ func applicationRow(r *status.Report, a verdict.Application, all bool) layout.Ro
 	return row
 }
 
-func lastDrill(r *status.Report, d verdict.Drills) string {
+func describeLastDrill(r *status.Report, d verdict.Drills) string {
 	result := strings.ReplaceAll(d.Result, "_", " ")
 	if d.Result == state.ProofPassed && d.Checked == "" {
 		result = "only started"

@@ -18,9 +18,9 @@ import (
 // maxListedNodes is the number of nodes above which healthy workers are counted instead of listed.
 const maxListedNodes = 12
 
-// statusNodes returns the table of nodes for "requeen status". It returns nil if no node has a problem, unless all is
+// statusNodeTable returns the table of nodes for "requeen status". It returns nil if no node has a problem, unless all is
 // true.
-func statusNodes(r *status.Report, all bool) layout.Block {
+func statusNodeTable(r *status.Report, all bool) layout.Block {
 	isOfNode := func(f status.Finding) bool {
 		return f.Node != "" && f.Severity != status.Note && f.Code != diag.DataShrunk
 	}
@@ -39,7 +39,7 @@ func statusNodes(r *status.Report, all bool) layout.Block {
 		}
 	}
 	if hidden := len(r.Nodes) - len(table.Rows); hidden > 0 {
-		return layout.Lines(table, sentence("and %s without problems", words.Count(hidden, "worker", "workers")))
+		return layout.UntitledSection(table, sentence("and %s without problems", words.Count(hidden, "worker", "workers")))
 	}
 	return table
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// statusStorage returns a paragraph for each backup block and each repository, for "requeen status".
-func statusStorage(r *status.Report, all bool) layout.Block {
+// statusStorageParagraphs returns a paragraph for each backup block and each repository, for "requeen status".
+func statusStorageParagraphs(r *status.Report, all bool) layout.Block {
 	var blocks []layout.Block
 	for _, b := range r.Backups {
 		text := strings.Join(append([]string{describeKeptBackups(r, b)}, backupDetails(r, b, all)...), "\n")
@@ -24,16 +24,16 @@ func statusStorage(r *status.Report, all bool) layout.Block {
 	suspectsBreakIn := slices.ContainsFunc(r.Findings, func(f status.Finding) bool { return f.Code == diag.BackupsVanished })
 	for _, repository := range r.Repositories {
 		text := describeRepositoryUsage(repository)
-		needsAdvice := repository.Downloads.IsNotable() && r.Verdict != status.Attention // problems come first
+		needsAdvice := repository.Downloads.IsWorthReducing() && r.Verdict != status.Attention // problems come first
 		if needsAdvice || all && repository.Downloads.Runs > 0 {
 			text += "\n" + repository.Downloads.String()
 		}
 		if (all || suspectsBreakIn) && repository.Safety != nil {
-			text += "\n" + status.SafetyLine(repository.Name, *repository.Safety, "")
+			text += "\n" + status.DeletionSafetyLine(repository.Name, *repository.Safety, "")
 		}
 		blocks = append(blocks, layout.Paragraph{Label: fmt.Sprintf("Repository %q", repository.Name), Text: text})
 	}
-	return layout.Lines(blocks...)
+	return layout.UntitledSection(blocks...)
 }
 
 func describeRepositoryUsage(r status.Repository) string {

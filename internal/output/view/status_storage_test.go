@@ -24,7 +24,7 @@ func TestStorageAdviceAppearsWhenItMatters(t *testing.T) {
 		r := &status.Report{Findings: []status.Finding{{Code: c.code}}, Repositories: []status.Repository{
 			{Downloads: status.Downloads{Runs: c.bytes}, Safety: &state.Safety{Result: state.SafetyDeletable}},
 		}}
-		text := layout.Document{statusStorage(r, c.all)}.Text(layout.TextOptions{Width: 200})
+		text := layout.Document{statusStorageParagraphs(r, c.all)}.Text(layout.TextOptions{Width: 200})
 		if strings.Contains(text, "Downloads") != c.downloads || strings.Contains(text, "break-in") != c.breakIn {
 			t.Errorf("%s: %s", name, text)
 		}

@@ -9,12 +9,12 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// fewSteps is how many similar steps a short plan still lists one by one.
-const fewSteps = 3
+// maxUngroupedSimilarSteps is how many similar steps a short plan still lists one by one.
+const maxUngroupedSimilarSteps = 3
 
-// isSourceStep reports whether a step restores a source that a short plan may count under its application. A dump does
+// restoresNonDumpSource reports whether a step restores a source that a short plan may count under its application. A dump does
 // not count: it always has an entry of its own, because a command reads it.
-func isSourceStep(step plan.Step) bool {
+func restoresNonDumpSource(step plan.Step) bool {
 	return step.Origin != nil && step.DataRestore != nil && step.DataRestore.Dump == nil
 }
 
@@ -22,24 +22,24 @@ func sourceID(step plan.Step) string { return step.DataRestore.Kind + "." + step
 
 // stepNodeNames returns the names of all nodes that a step acts on.
 func stepNodeNames(s plan.Step) string {
-	names := append([]string{onNode(s)}, s.With...)
+	names := append([]string{stepTargetName(s)}, s.With...)
 	if len(names) < 5 { // in a column, a list without an "and"
 		return strings.Join(names, ", ")
 	}
 	return words.Some(names)
 }
 
-// onNode returns the name of the node or repository that a step acts on, or "-".
-func onNode(s plan.Step) string { return cmp.Or(s.Where(), "-") }
+// stepTargetName returns the name of the node or repository that a step acts on, or "-".
+func stepTargetName(s plan.Step) string { return cmp.Or(s.Where(), "-") }
 
-// DescribeMargin describes the state of the quorum, as in "3 of 3 managers up, quorum 2, 1 to spare".
-func DescribeMargin(m plan.Margin) string {
+// DescribeQuorumMargin describes the state of the quorum, as in "3 of 3 managers up, quorum 2, 1 to spare".
+func DescribeQuorumMargin(m plan.Margin) string {
 	return fmt.Sprintf("%d of %s up, quorum %d, %s", m.Up, words.Count(m.Managers, "manager", "managers"), m.Quorum,
 		describeSpareManagers(m))
 }
 
-// describeMarginBriefly describes the state of the quorum briefly, as in "3 of 3 up, 1 to spare".
-func describeMarginBriefly(m plan.Margin) string {
+// describeQuorumMarginBriefly describes the state of the quorum briefly, as in "3 of 3 up, 1 to spare".
+func describeQuorumMarginBriefly(m plan.Margin) string {
 	return fmt.Sprintf("%d of %d up, %s", m.Up, m.Managers, describeSpareManagers(m))
 }
 

@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Tables writes a line for each database in a backup, followed by its largest tables if their names are known.
-func (s Screen) Tables(b state.Backup) {
+// WriteDatabaseTables writes a line for each database in a backup, followed by its largest tables if their names are known.
+func (s Screen) WriteDatabaseTables(b state.Backup) {
 	const mostTables = 5
 	for _, d := range b.Data {
 		for _, c := range d.Contents {
@@ -33,8 +33,8 @@ func (s Screen) Tables(b state.Backup) {
 	}
 }
 
-// RowSpan is a run of consecutive backups in which a database table has the same row count.
-type RowSpan struct {
+// RowCountSpan is a run of consecutive backups in which a database table has the same row count.
+type RowCountSpan struct {
 	state.Table
 	IsGone                  bool
 	IsRenamed               bool   // the table was renamed, or has expired like an old partition, so nothing is lost
@@ -42,18 +42,18 @@ type RowSpan struct {
 	BackupCount             int
 }
 
-// TableHistory holds the row counts of one database table in all backups, oldest first.
-type TableHistory struct {
+// RowCountHistory holds the row counts of one database table in all backups, oldest first.
+type RowCountHistory struct {
 	Source   string
 	Database state.Contents // the database as it was when last counted
-	Spans    []RowSpan
+	Spans    []RowCountSpan
 	HasAlarm bool // the newest backup of the source is suspect because of this table
 }
 
 // LargestRowLoss returns the spans before and after the table's largest certain loss of rows, and whether the rows have come
 // back. If they have, any later loss is returned instead. before is nil if there was no loss.
-func (h *TableHistory) LargestRowLoss() (before, after *RowSpan, isBack bool) {
-	known := lists.Filter(h.Spans, func(s RowSpan) bool { return !s.Unknown && !s.IsRenamed })
+func (h *RowCountHistory) LargestRowLoss() (before, after *RowCountSpan, isBack bool) {
+	known := lists.Filter(h.Spans, func(s RowCountSpan) bool { return !s.Unknown && !s.IsRenamed })
 	for i := 1; i < len(known); i++ {
 		was, now := &known[i-1], &known[i]
 		hasFallen := now.IsExact() && now.Rows < was.LeastRows() || verdict.ComparableRowCount(now.Table, was.Table) < was.Rows
@@ -69,7 +69,7 @@ func (h *TableHistory) LargestRowLoss() (before, after *RowSpan, isBack bool) {
 	return before, after, isBack
 }
 
-func (r RowSpan) cells() []string {
+func (r RowCountSpan) cells() []string {
 	rows := r.RowsWords()
 	if r.IsRenamed {
 		rows = "renamed or expired"
@@ -82,14 +82,14 @@ func (r RowSpan) cells() []string {
 	return []string{rows, "in " + strconv.Itoa(r.BackupCount) + " backups, " + r.FirstBackup + " to " + r.LastBackup}
 }
 
-// TableHistory writes a table's latest row counts, and the counts before and after its largest loss of rows.
-func (s Screen) TableHistory(h *TableHistory) {
+// WriteRowCountHistory writes a table's latest row counts, and the counts before and after its largest loss of rows.
+func (s Screen) WriteRowCountHistory(h *RowCountHistory) {
 	s.printf("%s  %s in %s\n", s.paint(bold, plain(h.Spans[0].Name)), plain(h.Database.Words()), plain(h.Source))
 	before, after, isBack := h.LargestRowLoss()
 	var rows [][]string
 	for i, span := range h.Spans {
 		isAtLoss := before != nil && (span == *before || span == *after)
-		if isAtLoss || s.All || i >= len(h.Spans)-mostRows {
+		if isAtLoss || s.All || i >= len(h.Spans)-defaultMaxTableRows {
 			rows = append(rows, span.cells())
 		}
 	}
@@ -112,8 +112,8 @@ func (s Screen) TableHistory(h *TableHistory) {
 	s.printf("\n\n")
 }
 
-// RestoreBeforeLoss writes the command that restores a table's source from a backup. dir is the value of -chdir.
-func (s Screen) RestoreBeforeLoss(h *TableHistory, b state.Backup, dir, asOfFlag string) {
+// WriteTableRestoreCommand writes the command that restores a table's source from a backup. dir is the value of -chdir.
+func (s Screen) WriteTableRestoreCommand(h *RowCountHistory, b state.Backup, dir, asOfFlag string) {
 	s.paragraph("", plain("To restore all of "+h.Source+" as it was before "+h.Spans[0].Name+
 		" lost its rows, which discards all later writes:"))
 	s.Offer(plain(Typed(dir, strings.Join(lists.Map(b.RestoreArguments(h.Source), words.Argument), " ")+asOfFlag)))

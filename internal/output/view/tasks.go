@@ -10,21 +10,21 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// MoveOutcome writes the result of a move.
-func (s Screen) MoveOutcome(text string) {
+// WriteMoveOutcome writes the result of a move.
+func (s Screen) WriteMoveOutcome(text string) {
 	s.printf("\n")
 	s.writeDocument(layout.Paragraph{Text: plain(text), Tone: layout.Good})
 }
 
-// Tasks writes the work that a command leaves to the user. Optional tasks come first, so that every command below
+// WriteTasksLeftToUser writes the work that a command leaves to the user. Optional tasks come first, so that every command below
 // "Left to do" is required. dir is the value of -chdir.
-func (s Screen) Tasks(hazards []document.Hazard, dir string) {
-	s.taskList("Optional:", document.Tasks(hazards, document.TaskOptional), dir)
-	s.taskList("Left to do:", document.Tasks(hazards, document.TaskMissing, document.TaskRequired), dir)
+func (s Screen) WriteTasksLeftToUser(hazards []document.Hazard, dir string) {
+	s.writeUserTaskList("Optional:", document.Tasks(hazards, document.TaskOptional), dir)
+	s.writeUserTaskList("Left to do:", document.Tasks(hazards, document.TaskMissing, document.TaskRequired), dir)
 }
 
-// taskList writes a list of tasks under a heading. Hazards with the same remedy share one entry.
-func (s Screen) taskList(heading string, hazards []document.Hazard, dir string) {
+// writeUserTaskList writes a list of tasks under a heading. Hazards with the same remedy share one entry.
+func (s Screen) writeUserTaskList(heading string, hazards []document.Hazard, dir string) {
 	if len(hazards) > 0 {
 		s.printf("\n%s\n", s.paint(bold, heading))
 	}

@@ -11,8 +11,8 @@ import (
 
 func protectionStateLabel(s verdict.State) string { return strings.ReplaceAll(string(s), "-", " ") }
 
-// stateCounts returns a text such as "1 at risk, 3 protected".
-func stateCounts(applications []verdict.Application) string {
+// describeProtectionCounts returns a text such as "1 at risk, 3 protected".
+func describeProtectionCounts(applications []verdict.Application) string {
 	var counts []string
 	for _, state := range verdict.States {
 		if n := lists.Count(applications, func(a verdict.Application) bool { return a.State == state }); n > 0 {
@@ -22,11 +22,11 @@ func stateCounts(applications []verdict.Application) string {
 	return strings.Join(counts, ", ")
 }
 
-// Verdict writes the summary at the end of a run: the number of applications in each state of protection, and each flaw
+// WriteProtectionSummary writes the summary at the end of a run: the number of applications in each state of protection, and each flaw
 // with its remedy. dir is the value of -chdir.
-func (s Screen) Verdict(applications []verdict.Application, flaws []verdict.Flaw, dir string) {
+func (s Screen) WriteProtectionSummary(applications []verdict.Application, flaws []verdict.Flaw, dir string) {
 	if len(applications) > 0 {
-		s.printf("\n%s\n", s.paint(bold, "Applications: "+stateCounts(applications)+"."))
+		s.printf("\n%s\n", s.paint(bold, "Applications: "+describeProtectionCounts(applications)+"."))
 	}
 	for _, f := range flaws {
 		s.paragraph("  ", plain(f.Text()+"."))
@@ -34,8 +34,8 @@ func (s Screen) Verdict(applications []verdict.Application, flaws []verdict.Flaw
 	}
 }
 
-// Result writes the last line of an apply. It is never wrapped, since scripts and logs show that line alone.
-func (s Screen) Result(text string, tone layout.Tone) {
+// WriteResultLine writes the last line of an apply. It is never wrapped, since scripts and logs show that line alone.
+func (s Screen) WriteResultLine(text string, tone layout.Tone) {
 	color := map[layout.Tone]style{layout.Good: green, layout.Warning: yellow, layout.Danger: red}[tone]
 	if tone != layout.Danger { // an error ends with an empty line
 		s.printf("\n")

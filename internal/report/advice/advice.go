@@ -21,9 +21,9 @@ import (
 // maxPlannedCommands limits how many distinct commands one Checker plans, because planning a large swarm takes time.
 const maxPlannedCommands = 50
 
-// Checker verifies that the planner would accept the restore commands in messages, given one configuration and one
+// RestoreCommandChecker verifies that the planner would accept the restore commands in messages, given one configuration and one
 // observation.
-type Checker struct {
+type RestoreCommandChecker struct {
 	in plan.Input
 	// ignoresOutages is set if the swarm may change before the user types a command. Only refusals that the backups or
 	// the configuration cause count then.
@@ -31,25 +31,25 @@ type Checker struct {
 	// deployedApplications returns the names of the swarm's applications.
 	deployedApplications func() []string
 
-	mu       sync.Mutex
-	refusals map[string]*plan.Unmet // caches the planner's refusal of each request; nil means that the request is accepted
+	mu               sync.Mutex
+	refusalByRequest map[string]*plan.Unmet // caches the planner's refusal of each request; nil means that the request is accepted
 }
 
 // NewCheckerForNow returns a Checker for commands that the user would type right away. The observation must include the hosts'
 // storage. Only the input's Config, State and Now are used.
-func NewCheckerForNow(in plan.Input) *Checker {
-	return &Checker{
+func NewCheckerForNow(in plan.Input) *RestoreCommandChecker {
+	return &RestoreCommandChecker{
 		in: plan.Input{Config: in.Config, State: in.State, Now: in.Now},
 		deployedApplications: sync.OnceValue(func() []string {
 			return cluster.Join(in.Config, in.State).Sources.ApplicationNames()
 		}),
-		refusals: map[string]*plan.Unmet{},
+		refusalByRequest: map[string]*plan.Unmet{},
 	}
 }
 
 // NewCheckerForAfterRun returns a Checker for commands that the user would type after a run. That Checker replaces only
 // the commands that the backups or the configuration rule out, whatever happens to the swarm.
-func NewCheckerForAfterRun(in plan.Input) *Checker {
+func NewCheckerForAfterRun(in plan.Input) *RestoreCommandChecker {
 	c := NewCheckerForNow(in)
 	c.ignoresOutages = true
 	return c
@@ -57,18 +57,18 @@ func NewCheckerForAfterRun(in plan.Input) *Checker {
 
 // ReplaceRefusedCommands returns the message with each restore command that the planner refuses replaced by the reason
 // for the refusal.
-func (c *Checker) ReplaceRefusedCommands(text string) string {
+func (c *RestoreCommandChecker) ReplaceRefusedCommands(text string) string {
 	for _, command := range slices.Backward(findRestoreCommands(text)) {
-		if command.isConditional {
+		if command.needsOtherWorkFirst {
 			continue
 		}
-		if u := c.cachedRefusal(command.restoreRequest); u != nil {
-			cause := c.replacementText(command.restoreRequest, text[command.start:command.end], u)
-			rest := text[command.end:]
+		if u := c.planOrReuseRefusal(command.restoreRequest); u != nil {
+			cause := c.textForRefusedCommand(command.restoreRequest, text[command.startOffset:command.endOffset], u)
+			rest := text[command.endOffset:]
 			if strings.HasPrefix(rest, ".") {
 				cause = strings.TrimSuffix(cause, ".")
 			}
-			text = text[:command.start] + cause + rest
+			text = text[:command.startOffset] + cause + rest
 		}
 	}
 	return text
@@ -76,7 +76,7 @@ func (c *Checker) ReplaceRefusedCommands(text string) string {
 
 // ReplaceRefusedInHazard returns the hazard with the refused restore commands in its text and remedy replaced. If the
 // remedy changes, the hazard's task keeps only an instruction and loses its commands.
-func (c *Checker) ReplaceRefusedInHazard(h plan.Hazard) plan.Hazard {
+func (c *RestoreCommandChecker) ReplaceRefusedInHazard(h plan.Hazard) plan.Hazard {
 	remedy := c.ReplaceRefusedCommands(h.Remedy)
 	if remedy != h.Remedy && h.Task.Kind != "" {
 		h.Task.Instruction, h.Task.Commands = remedy, ""
@@ -85,8 +85,8 @@ func (c *Checker) ReplaceRefusedInHazard(h plan.Hazard) plan.Hazard {
 	return h
 }
 
-// CheckPlan replaces the refused restore commands in all messages of p, in place. p must have been built from in.
-func CheckPlan(in plan.Input, p *plan.Plan) {
+// ReplaceRefusedCommandsInPlan replaces the refused restore commands in all messages of p, in place. p must have been built from in.
+func ReplaceRefusedCommandsInPlan(in plan.Input, p *plan.Plan) {
 	c := NewCheckerForNow(in)
 	c.ignoresOutages = len(p.Steps) > 0
 	for i, u := range p.Unmet {
@@ -103,23 +103,23 @@ func CheckPlan(in plan.Input, p *plan.Plan) {
 	}
 }
 
-// cachedRefusal returns why the planner refuses a request, and caches the answer. The result is nil if the request is
+// planOrReuseRefusal returns why the planner refuses a request, and caches the answer. The result is nil if the request is
 // accepted, and also if maxPlannedCommands requests have already been planned.
-func (c *Checker) cachedRefusal(r restoreRequest) *plan.Unmet {
+func (c *RestoreCommandChecker) planOrReuseRefusal(r restoreRequest) *plan.Unmet {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	key := fmt.Sprintf("%q", r)
-	u, isKnown := c.refusals[key]
-	if !isKnown && len(c.refusals) < maxPlannedCommands {
-		u = c.askPlanner(r)
-		c.refusals[key] = u
+	u, isKnown := c.refusalByRequest[key]
+	if !isKnown && len(c.refusalByRequest) < maxPlannedCommands {
+		u = c.plannerRefusal(r)
+		c.refusalByRequest[key] = u
 	}
 	return u
 }
 
-// askPlanner returns why the planner refuses a request, or nil if the planner accepts it. Outages are ignored for a
+// plannerRefusal returns why the planner refuses a request, or nil if the planner accepts it. Outages are ignored for a
 // request that restores the swarm, because the outcome depends on host checks that only the real plan performs.
-func (c *Checker) askPlanner(r restoreRequest) *plan.Unmet {
+func (c *RestoreCommandChecker) plannerRefusal(r restoreRequest) *plan.Unmet {
 	data, hasData := c.dataOnlyRequest(r)
 	if c.ignoresOutages || r.restoresSwarm() {
 		if !hasData || !c.isRefusedWithoutSwarm(data) {
@@ -143,7 +143,7 @@ func isBackupOrDataUnfit(u *plan.Unmet) bool {
 }
 
 // isRefusedWithoutSwarm reports whether the planner refuses a restore of data regardless of the state of the swarm.
-func (c *Checker) isRefusedWithoutSwarm(data restoreRequest) bool {
+func (c *RestoreCommandChecker) isRefusedWithoutSwarm(data restoreRequest) bool {
 	withoutSwarm := *c.in.State
 	withoutSwarm.Swarm = nil
 	return slices.ContainsFunc(c.refusalsOf(data, &withoutSwarm), func(u plan.Unmet) bool { return isBackupOrDataUnfit(&u) })
@@ -151,14 +151,14 @@ func (c *Checker) isRefusedWithoutSwarm(data restoreRequest) bool {
 
 // dataOnlyRequest returns a request for only the data that r would restore, and whether r restores any data. The
 // planner must decrypt a backup to check services and other objects, but can locate their data from the manifest alone.
-func (c *Checker) dataOnlyRequest(r restoreRequest) (data restoreRequest, hasData bool) {
+func (c *RestoreCommandChecker) dataOnlyRequest(r restoreRequest) (data restoreRequest, hasData bool) {
 	data = restoreRequest{
 		backup:  r.backup,
-		exclude: append(lists.Filter(r.exclude, isDataPart), plan.PartSwarm),
-		only:    lists.Filter(r.only, isDataPart),
+		exclude: append(lists.Filter(r.exclude, isNeitherSwarmNorObject), plan.PartSwarm),
+		only:    lists.Filter(r.only, isNeitherSwarmNorObject),
 	}
 	for _, held := range c.backupByID(r.backup).Data {
-		isNamed := state.AnyPatternMatches(r.only, "application."+held.Application)
+		isNamed := state.AnyPatternMatchesID(r.only, "application."+held.Application)
 		isMissing := slices.Contains(r.only, plan.PartMissing) && !c.mayBeDeployed(held.Application)
 		isCurrent := !held.Missing && !held.IsLeftBehind && !held.Unused
 		isNeeded := held.Kind != state.DataImage && isCurrent && !held.Durability.IsDisposable()
@@ -169,10 +169,10 @@ func (c *Checker) dataOnlyRequest(r restoreRequest) (data restoreRequest, hasDat
 	return data, len(r.only) == 0 || len(data.only) > 0
 }
 
-func isDataPart(part string) bool { return part != plan.PartSwarm && !plan.IsObject(part) }
+func isNeitherSwarmNorObject(part string) bool { return part != plan.PartSwarm && !plan.IsObject(part) }
 
 // backupByID returns the readable backup with the given ID, or the zero Backup if no repository lists one.
-func (c *Checker) backupByID(id string) state.Backup {
+func (c *RestoreCommandChecker) backupByID(id string) state.Backup {
 	for _, r := range c.in.State.Repositories {
 		if b := lists.Find(r.Backups, func(b state.Backup) bool { return b.ID == id && b.Problem == nil }); b.ID != "" {
 			return b
@@ -183,13 +183,13 @@ func (c *Checker) backupByID(id string) state.Backup {
 
 // mayBeDeployed reports whether an application may be deployed. The result is false only if the swarm was observed and
 // does not have the application.
-func (c *Checker) mayBeDeployed(application string) bool {
+func (c *RestoreCommandChecker) mayBeDeployed(application string) bool {
 	return c.in.State.Swarm == nil || slices.Contains(c.deployedApplications(), application)
 }
 
 // refusalsOf plans a request against st, and returns the planner's reasons for refusing the restore. The result is nil
 // if the planner does not refuse.
-func (c *Checker) refusalsOf(r restoreRequest, st *state.State) []plan.Unmet {
+func (c *RestoreCommandChecker) refusalsOf(r restoreRequest, st *state.State) []plan.Unmet {
 	p, err := plan.Build(plan.Input{Config: withPlaceholderIdentities(c.in.Config), State: st, Now: c.in.Now,
 		Restore: r.backup, Onto: r.onto, Only: r.only, Exclude: r.exclude, Files: r.files})
 	if err != nil || len(p.Steps) > 0 || p.Opens != nil {

@@ -17,9 +17,9 @@ const maxExclusionAttempts = 3
 // the refused command.
 var excludeFlagPattern = regexp.MustCompile(`: -exclude=(.+?)(?:\. [A-Z].*|\.? ?)$`)
 
-// replacementText returns the text that replaces a refused command: the reason for the refusal, followed by those of the
+// textForRefusedCommand returns the text that replaces a refused command: the reason for the refusal, followed by those of the
 // planner's remedies that would work.
-func (c *Checker) replacementText(r restoreRequest, typed string, u *plan.Unmet) string {
+func (c *RestoreCommandChecker) textForRefusedCommand(r restoreRequest, typed string, u *plan.Unmet) string {
 	var remedies []string
 	isPartly, hasDropped := false, false
 	for _, sentence := range strings.SplitAfter(u.Remedy, ". ") {
@@ -48,7 +48,7 @@ func finalPeriod(sentence string) string { return sentence[len(strings.TrimSuffi
 
 // findAcceptedExcludeFlag returns an -exclude flag that makes the planner accept a refused request, and whether one was
 // found.
-func (c *Checker) findAcceptedExcludeFlag(r restoreRequest, u *plan.Unmet) (flag string, works bool) {
+func (c *RestoreCommandChecker) findAcceptedExcludeFlag(r restoreRequest, u *plan.Unmet) (flag string, works bool) {
 	var excluded []string
 	for range maxExclusionAttempts {
 		match := excludeFlagPattern.FindStringSubmatch(u.Remedy)
@@ -58,7 +58,7 @@ func (c *Checker) findAcceptedExcludeFlag(r restoreRequest, u *plan.Unmet) (flag
 		excluded = append(excluded, strings.Split(match[1], ",")...)
 		reduced := r
 		reduced.exclude = slices.Concat(r.exclude, excluded)
-		if u = c.cachedRefusal(reduced); u == nil {
+		if u = c.planOrReuseRefusal(reduced); u == nil {
 			return words.Argument("-exclude=" + strings.Join(excluded, ",")), true
 		}
 	}
@@ -68,17 +68,17 @@ func (c *Checker) findAcceptedExcludeFlag(r restoreRequest, u *plan.Unmet) (flag
 // offersSafeAlternative reports whether a sentence recommends restores that the planner accepts and that undo no more
 // than the refused restore. Restoring an older backup, or the whole swarm instead of one source, would discard data
 // that was never lost.
-func (c *Checker) offersSafeAlternative(sentence string, refused restoreRequest, u *plan.Unmet) bool {
+func (c *RestoreCommandChecker) offersSafeAlternative(sentence string, refused restoreRequest, u *plan.Unmet) bool {
 	alternatives := findRestoreCommands(sentence)
 	return len(alternatives) > 0 && !slices.ContainsFunc(alternatives, func(a restoreCommand) bool {
 		isWider := a.restoresSwarm() && !refused.restoresSwarm()
-		return isWider || c.mayBeOlder(a.backup, refused.backup, u) || c.cachedRefusal(a.restoreRequest) != nil
+		return isWider || c.mayPredateRefusedBackup(a.backup, refused.backup, u) || c.planOrReuseRefusal(a.restoreRequest) != nil
 	})
 }
 
-// mayBeOlder reports whether backup id may be older than the refused backup. The result is false only if id is known to
+// mayPredateRefusedBackup reports whether backup id may be older than the refused backup. The result is false only if id is known to
 // be the same backup or a newer one.
-func (c *Checker) mayBeOlder(id, refusedID string, u *plan.Unmet) bool {
+func (c *RestoreCommandChecker) mayPredateRefusedBackup(id, refusedID string, u *plan.Unmet) bool {
 	if id == refusedID || refusedID == "latest" && strings.HasSuffix(u.Goal, " "+id) {
 		return false
 	}

@@ -58,7 +58,7 @@ func TestAnotherRestoreFromTheSameBackupIsOffered(t *testing.T) {
 	refused := restoreRequest{backup: id, only: []string{"database.shop"}}
 	for only, isOffered := range map[string]bool{"service.db_postgres": true, "volume.unknown": false} {
 		remedy := "Deploy it, or restore it too: requeen plan -restore=" + id + " -only=" + only + "."
-		got := NewCheckerForNow(in).replacementText(refused, "", &plan.Unmet{Reason: "The swarm lacks its service", Remedy: remedy})
+		got := NewCheckerForNow(in).textForRefusedCommand(refused, "", &plan.Unmet{Reason: "The swarm lacks its service", Remedy: remedy})
 		if strings.HasSuffix(got, remedy) != isOffered {
 			t.Errorf("%s: %s", only, got)
 		}

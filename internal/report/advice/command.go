@@ -18,10 +18,10 @@ type restoreRequest struct {
 // restoreCommand is a restore command that was found in a message, with its byte offsets.
 type restoreCommand struct {
 	restoreRequest
-	start, end int
-	// isConditional is set if the command's sentence asks for other work first, so that the planner can't check the
+	startOffset, endOffset int
+	// needsOtherWorkFirst is set if the command's sentence asks for other work first, so that the planner can't check the
 	// command yet.
-	isConditional bool
+	needsOtherWorkFirst bool
 }
 
 const flagPattern = `(?:-|'-[^']*')(?:'[^']*'|\\'|[^\s'])*`
@@ -29,7 +29,7 @@ const flagPattern = `(?:-|'-[^']*')(?:'[^']*'|\\'|[^\s'])*`
 var (
 	flagRegexp         = regexp.MustCompile(flagPattern)
 	commandRegexp      = regexp.MustCompile(`(?:\$ )?requeen(?: ` + flagPattern + `)? (?:plan|apply)(?: ` + flagPattern + `)+`)
-	sentenceEnd        = regexp.MustCompile(`[.?] |[^:]\n`)
+	sentenceEndRegexp  = regexp.MustCompile(`[.?] |[^:]\n`)
 	preconditionRegexp = regexp.MustCompile(`(?i)\b(?:then|once|afterwards)\b|&& $`)
 	shellUnquoter      = strings.NewReplacer(`'\''`, "'", "'", "")
 )
@@ -43,16 +43,16 @@ func findRestoreCommands(text string) (list []restoreCommand) {
 		typed := strings.TrimRight(text[at[0]:at[1]], ".,;:)")
 		r, isComplete := parseRequest(typed)
 		if isComplete {
-			sentence := text[sentenceStart(text, at[0]):at[0]]
+			sentence := text[sentenceStartOffset(text, at[0]):at[0]]
 			list = append(list, restoreCommand{r, at[0], at[0] + len(typed), preconditionRegexp.MatchString(sentence)})
 		}
 	}
 	return list
 }
 
-// sentenceStart returns the offset at which the sentence containing text[offset] begins.
-func sentenceStart(text string, offset int) int {
-	ends := sentenceEnd.FindAllStringIndex(text[:offset], -1)
+// sentenceStartOffset returns the offset at which the sentence containing text[offset] begins.
+func sentenceStartOffset(text string, offset int) int {
+	ends := sentenceEndRegexp.FindAllStringIndex(text[:offset], -1)
 	if len(ends) == 0 {
 		return 0
 	}

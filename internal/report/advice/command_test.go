@@ -27,7 +27,7 @@ func TestFindCommands(t *testing.T) {
 	} {
 		var got []found
 		for _, c := range findRestoreCommands(text) {
-			got = append(got, found{text[c.start:c.end], c.restoreRequest, c.isConditional})
+			got = append(got, found{text[c.startOffset:c.endOffset], c.restoreRequest, c.needsOtherWorkFirst})
 		}
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%q:\n got %+v\nwant %+v", text, got, want)

@@ -14,10 +14,10 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// ChangedByPlan returns the host-loss scenarios that a plan makes worse or better, as they would be after the plan has run.
-// here is the node on which requeen runs, or "". ChangedByPlan returns early unless the plan changes nodes, a schedule or the
+// ScenariosChangedByPlan returns the host-loss scenarios that a plan makes worse or better, as they would be after the plan has run.
+// here is the node on which requeen runs, or "". ScenariosChangedByPlan returns early unless the plan changes nodes, a schedule or the
 // sources of a backup.
-func ChangedByPlan(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
+func ScenariosChangedByPlan(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
 	changesData := func(c plan.ProtectionChange) bool {
 		return c.Setting == protection.Schedule || c.Setting == "sources"
 	}
@@ -37,12 +37,14 @@ func ChangedByPlan(in plan.Input, here string, p *plan.Plan) (list []document.Lo
 	after, was := before.afterPlan(p), before.simulateAllLosses()
 	losses := after.simulateAllLosses()
 	// A service that the plan stops can no longer be lost, but that is no improvement.
-	runsInBoth := func(f document.Forecast) bool { return isRunning(was, f.Name) && isRunning(losses, f.Name) }
+	runsInBoth := func(f document.Forecast) bool {
+		return isWorkloadRunning(was, f.Name) && isWorkloadRunning(losses, f.Name)
+	}
 	stopsApplication := slices.ContainsFunc(p.Applications, func(f document.Forecast) bool {
-		return f.Outcome.IsTrouble() && isRunning(was, f.Name)
+		return f.Outcome.IsTrouble() && isWorkloadRunning(was, f.Name)
 	})
 	for _, l := range losses {
-		old := lists.Find(was, func(o scenario) bool { return o.Kind == l.Kind && o.Name == l.Name })
+		old := lists.Find(was, func(o hostLossScenario) bool { return o.Kind == l.Kind && o.Name == l.Name })
 		inherits := func(step plan.Step) bool { return step.RestoresData() && slices.Contains(l.Nodes, step.Node) }
 		if old.Kind == "" && slices.ContainsFunc(p.Steps, inherits) { // a replacement node inherits the old risks
 			continue
@@ -63,9 +65,9 @@ func ChangedByPlan(in plan.Input, here string, p *plan.Plan) (list []document.Lo
 	return list
 }
 
-// isRunning reports whether the named service or container is running. That is the case if the last scenario, the loss
+// isWorkloadRunning reports whether the named service or container is running. That is the case if the last scenario, the loss
 // of all hosts, stops it.
-func isRunning(losses []scenario, name string) bool {
+func isWorkloadRunning(losses []hostLossScenario, name string) bool {
 	return slices.ContainsFunc(losses[len(losses)-1].Applications, func(f document.Forecast) bool {
 		return f.Name == name && f.Outcome != document.Waits
 	})
@@ -79,7 +81,7 @@ func (s *lossPredictor) afterPlan(p *plan.Plan) *lossPredictor {
 	for i := range st.Hosts {
 		h := &st.Hosts[i]
 		isHostsEntry := func(n *state.SwarmNode) bool {
-			return h.IsNode(n.ID) || s.cluster.Membership.EntryByID(n.ID) == nil && n.Addr == h.Address
+			return h.IsNode(n.ID) || s.cluster.Membership.SwarmEntryByID(n.ID) == nil && n.Addr == h.Address
 		}
 		if n := lists.FindPointer(st.Swarm.Nodes, isHostsEntry); n != nil && (n.ID != h.NodeID() || n.Role != h.SwarmDir.Role) {
 			d := &h.SwarmDir
@@ -90,20 +92,20 @@ func (s *lossPredictor) afterPlan(p *plan.Plan) *lossPredictor {
 	}
 	next.in.State = &st
 	next.cluster = cluster.Join(s.in.Config, &st)
-	next.backupIntervals = map[string]int64{}
+	next.intervalSecondsByBlock = map[string]int64{}
 	for _, b := range s.in.Config.Backups {
-		next.backupIntervals[b.Name] = s.backupIntervals[b.Name]
+		next.intervalSecondsByBlock[b.Name] = s.intervalSecondsByBlock[b.Name]
 		isRescheduled := slices.ContainsFunc(p.Protection, func(c plan.ProtectionChange) bool {
 			return c.Backup == b.Name && c.Setting == protection.Schedule
 		})
 		if b.Schedule == nil {
-			delete(next.backupIntervals, b.Name)
+			delete(next.intervalSecondsByBlock, b.Name)
 		} else if isRescheduled {
-			next.backupIntervals[b.Name] = int64(b.Schedule.Period().Seconds())
+			next.intervalSecondsByBlock[b.Name] = int64(b.Schedule.Period().Seconds())
 		}
 	}
 	for _, c := range lists.Filter(p.Protection, func(c plan.ProtectionChange) bool { return c.Setting == "sources" }) {
-		next.droppedSources = append(next.droppedSources, c.Old...)
+		next.droppedSourceIDs = append(next.droppedSourceIDs, c.Old...)
 	}
 	return &next
 }

@@ -42,15 +42,15 @@ var ErrNoSwarm = errors.New("the swarm is not working now")
 
 // lossPredictor holds an observed swarm and its backups, from which the consequences of losing hosts are predicted.
 type lossPredictor struct {
-	in        plan.Input
-	localNode string // the node on which requeen runs, or ""
-	cluster   *cluster.Cluster
-	needs     []*cluster.Need
-	sources   []cluster.Protection
-	// backupIntervals maps the name of each backup block to the seconds between its scheduled runs.
-	backupIntervals map[string]int64
-	// droppedSources lists the IDs of the sources that a plan removes from the backups.
-	droppedSources []string
+	in                plan.Input
+	localNodeName     string // the node on which requeen runs, or ""
+	cluster           *cluster.Cluster
+	needs             []*cluster.Need
+	sourceProtections []cluster.Protection
+	// intervalSecondsByBlock maps the name of each backup block to the seconds between its scheduled runs.
+	intervalSecondsByBlock map[string]int64
+	// droppedSourceIDs lists the IDs of the sources that a plan removes from the backups.
+	droppedSourceIDs []string
 }
 
 func newLossPredictor(in plan.Input, here string) *lossPredictor {
@@ -59,12 +59,12 @@ func newLossPredictor(in plan.Input, here string) *lossPredictor {
 			Config: in.Config, State: in.State, Now: in.Now,
 			HelperSystems: in.HelperSystems, HelperLacks: in.HelperLacks,
 		},
-		localNode:       here,
-		cluster:         cluster.Join(in.Config, in.State),
-		backupIntervals: map[string]int64{},
+		localNodeName:          here,
+		cluster:                cluster.Join(in.Config, in.State),
+		intervalSecondsByBlock: map[string]int64{},
 	}
 	s.needs = s.cluster.DueBackups.Needs(in.Now, func(string) bool { return false })
-	s.sources = s.cluster.Sources.Protections(s.needs)
+	s.sourceProtections = s.cluster.Sources.Protections(s.needs)
 	for _, h := range in.State.Hosts {
 		for _, installed := range h.Schedules {
 			if installed.Protection == nil { // The interval is unknown.
@@ -73,7 +73,7 @@ func newLossPredictor(in plan.Input, here string) *lossPredictor {
 			setting := installed.Protection.Setting(protection.Schedule)
 			isActive := installed.Cluster == in.State.Cluster && installed.Timer == "active"
 			if isActive && setting != nil && len(setting.Amounts) > 0 {
-				s.backupIntervals[installed.Backup] = -setting.Amounts[0]
+				s.intervalSecondsByBlock[installed.Backup] = -setting.Amounts[0]
 			}
 		}
 	}
@@ -91,8 +91,8 @@ func Predict(in plan.Input, here string) (*Table, error) {
 	return &Table{FormatVersion, in.Config.Cluster.Name, in.Now, losses}, nil
 }
 
-// scenario is one simulated loss of hosts, with the facts that are needed to plan the recovery from it.
-type scenario struct {
+// hostLossScenario is one simulated loss of hosts, with the facts that are needed to plan the recovery from it.
+type hostLossScenario struct {
 	document.Loss
 	lostNodeIDs []string // the swarm IDs of the lost nodes
 	world       *forecast.World
@@ -101,7 +101,7 @@ type scenario struct {
 
 // simulateAllLosses simulates the loss of each node that is up, of each zone, and finally of all hosts. No recovery is
 // planned yet.
-func (s *lossPredictor) simulateAllLosses() (list []scenario) {
+func (s *lossPredictor) simulateAllLosses() (list []hostLossScenario) {
 	nodes := lists.Filter(s.in.State.Swarm.Nodes, func(n state.SwarmNode) bool { return !n.Down() })
 	slices.SortStableFunc(nodes, func(a, b state.SwarmNode) int { return cmp.Compare(s.nodeName(a), s.nodeName(b)) })
 	zones := map[string][]state.SwarmNode{}
@@ -126,8 +126,8 @@ func (s *lossPredictor) nodeName(n state.SwarmNode) string {
 
 // simulateLoss simulates the loss of the given nodes, and returns its effects on the swarm, the applications and their
 // data.
-func (s *lossPredictor) simulateLoss(kind document.LossKind, name string, nodes ...state.SwarmNode) scenario {
-	l := scenario{
+func (s *lossPredictor) simulateLoss(kind document.LossKind, name string, nodes ...state.SwarmNode) hostLossScenario {
+	l := hostLossScenario{
 		Loss:  document.Loss{Kind: kind, Name: name, Nodes: lists.Map(nodes, s.nodeName), Swarm: document.SwarmWorks},
 		world: forecast.NewObservedWorld(s.cluster),
 	}
@@ -144,15 +144,15 @@ func (s *lossPredictor) simulateLoss(kind document.LossKind, name string, nodes 
 		l.Swarm = document.SwarmNoQuorum
 	}
 	l.results = l.world.SimulateNodeFailure(l.lostNodeIDs, l.Swarm == document.SwarmWorks)
-	l.Applications = forecast.SortByOutcome(lists.Map(l.results, func(r forecast.Result) document.Forecast { return r.Forecast }))
-	s.recordDataLoss(&l.Loss, s.recordReplicatedStores(&l.Loss))
+	l.Applications = forecast.SortWorstOutcomeFirst(lists.Map(l.results, func(r forecast.Result) document.Forecast { return r.Forecast }))
+	s.recordDataLoss(&l.Loss, s.recordReplicatedDatabases(&l.Loss))
 	return l
 }
 
-// recordReplicatedStores updates the forecasts of the services that are members of a replicated database. It returns
+// recordReplicatedDatabases updates the forecasts of the services that are members of a replicated database. It returns
 // the IDs of the lost sources whose data survives on other members.
-func (s *lossPredictor) recordReplicatedStores(l *document.Loss) (replicated []string) {
-	b := s.cluster.History.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Data) > 0 })
+func (s *lossPredictor) recordReplicatedDatabases(l *document.Loss) (replicated []string) {
+	b := s.cluster.History.NewestUsableBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Data) > 0 })
 	if b == nil {
 		return nil
 	}
@@ -187,21 +187,21 @@ func (s *lossPredictor) recordReplicatedStores(l *document.Loss) (replicated []s
 // recordDataLoss records in l which data of the lost nodes has no backup, and how old the backups of the rest are. The
 // swarm's own state counts as data if no manager survives. The sources in replicated are skipped.
 func (s *lossPredictor) recordDataLoss(l *document.Loss, replicated []string) {
-	sources, needs := s.sources, s.needs
-	st := s.withoutRepositoriesOn(l.Nodes)
+	sources, needs := s.sourceProtections, s.needs
+	st := s.stateWithoutRepositoriesOn(l.Nodes)
 	if slices.ContainsFunc(st.Repositories, func(r state.Repository) bool { return r.Problem == repositoryLostWithHost }) {
 		without := newLossPredictor(plan.Input{Config: s.in.Config, State: st, Now: s.in.Now}, "")
-		sources, needs = without.sources, without.needs
+		sources, needs = without.sourceProtections, without.needs
 	}
 	note := func(b *state.Backup) {
 		lowerDataAsOf(l, b.TakenAt)
-		l.IntervalSeconds = max(l.IntervalSeconds, cmp.Or(s.backupIntervals[b.Backup], math.MaxInt64))
+		l.IntervalSeconds = max(l.IntervalSeconds, cmp.Or(s.intervalSecondsByBlock[b.Backup], math.MaxInt64))
 	}
 	for _, p := range sources {
 		switch {
-		case !slices.Contains(l.Nodes, p.Node), p.IsOnNetworkShare, p.Kind == state.DataImage,
+		case !slices.Contains(l.Nodes, p.ReadFromNodeName), p.IsOnNetworkShare, p.Kind == state.DataImage,
 			slices.Contains(replicated, p.ID()):
-		case slices.Contains(s.droppedSources, p.ID()), p.NewestBackup == nil && !p.IsExcluded:
+		case slices.Contains(s.droppedSourceIDs, p.ID()), p.NewestBackup == nil && !p.IsExcludedOnPurpose:
 			l.Unsaved = append(l.Unsaved, p.ID())
 		case p.NewestBackup != nil:
 			note(p.NewestBackup)
@@ -226,17 +226,17 @@ func lowerDataAsOf(l *document.Loss, to time.Time) {
 
 var repositoryLostWithHost = &state.Problem{Text: "it is stored on a lost host"}
 
-// withoutRepositoriesOn returns a copy of the observation in which the repositories hosted on the named nodes are
+// stateWithoutRepositoriesOn returns a copy of the observation in which the repositories hosted on the named nodes are
 // unreadable.
-func (s *lossPredictor) withoutRepositoriesOn(nodes []string) *state.State {
+func (s *lossPredictor) stateWithoutRepositoriesOn(nodes []string) *state.State {
 	st := *s.in.State
 	st.Repositories = lists.Map(st.Repositories, func(r state.Repository) state.Repository {
 		at, err := url.Parse(r.URL)
 		isOn := func(name string) bool {
-			h, server := st.Host(name), s.repositoryServer(at)
+			h, server := st.Host(name), s.repositoryHostName(at)
 			declared := lists.Find(s.in.Config.Nodes, func(n schema.Node) bool { return n.Name == name })
 			if slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, server) {
-				return name == s.localNode
+				return name == s.localNodeName
 			}
 			return server == declared.Connection.SSH.Host || h != nil && (server == h.Address || server == h.Hostname)
 		}
@@ -248,14 +248,14 @@ func (s *lossPredictor) withoutRepositoriesOn(nodes []string) *state.State {
 	return &st
 }
 
-// repositoryServer returns the name or address of the machine that hosts a repository, or "" for the machine that runs
+// repositoryHostName returns the name or address of the machine that hosts a repository, or "" for the machine that runs
 // requeen.
-func (s *lossPredictor) repositoryServer(repository *url.URL) string {
+func (s *lossPredictor) repositoryHostName(repository *url.URL) string {
 	switch repository.Scheme {
 	case "sftp":
 		return repository.Hostname()
 	case "file":
-		local := s.in.State.Host(s.localNode)
+		local := s.in.State.Host(s.localNodeName)
 		if local == nil { // requeen runs on a machine that is not a node.
 			return ""
 		}

@@ -92,7 +92,7 @@ func shop(t *testing.T) team {
 
 // printed returns the lines of a table, with single blanks.
 func printed(list []document.Loss) string {
-	rows, notes := view.LossRows(list, plantest.ObservedAt, false)
+	rows, notes := view.HostLossRows(list, plantest.ObservedAt, false)
 	table := strings.Join(lists.Map(rows, func(cells []string) string { return strings.Join(cells, " ") }), "\n")
 	return "\n" + strings.Join(append([]string{table}, notes...), "\n! ")
 }
@@ -183,7 +183,7 @@ func TestChanges(t *testing.T) {
 			w := shop(t)
 			c.edit(&w)
 			p := plantest.PlanOf(t, w.Input)
-			p.IfLost = loss.ChangedByPlan(w.Input, "", p)
+			p.IfLost = loss.ScenariosChangedByPlan(w.Input, "", p)
 			if got := strings.Join(lists.Map(p.IfLost, func(l document.Loss) string { return l.Change + " " + l.Name }), ", "); got != c.want {
 				t.Errorf("got %q, want %q:\n%s", got, c.want, printed(p.IfLost))
 			}

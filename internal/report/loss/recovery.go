@@ -21,7 +21,7 @@ import (
 
 // planRecovery plans the recovery from a loss onto new hosts, and the restores for services that would start empty. It
 // returns the loss, completed with any obstacle that the planner found.
-func (s *lossPredictor) planRecovery(l scenario) document.Loss {
+func (s *lossPredictor) planRecovery(l hostLossScenario) document.Loss {
 	in := s.planInputAfterLoss(l)
 	l.planAndRecordOutcome(in, func(p *plan.Plan) bool {
 		isLeftOut := func(name string) bool {
@@ -32,9 +32,9 @@ func (s *lossPredictor) planRecovery(l scenario) document.Loss {
 		return p.Recovery.MakesCluster() || l.Swarm == document.SwarmWorks && !slices.ContainsFunc(l.Nodes, isLeftOut)
 	})
 	copies := map[string][]string{}
-	needsRestore := func(r forecast.Result) bool { return r.Outcome == document.WithoutData && r.Backup != "" }
+	needsRestore := func(r forecast.Result) bool { return r.Outcome == document.WithoutData && r.NewestBackupID != "" }
 	for _, r := range lists.Filter(l.results, needsRestore) {
-		copies[r.Backup] = lists.AppendNew(copies[r.Backup], r.SourceIDsInBackup...)
+		copies[r.NewestBackupID] = lists.AppendIfAbsent(copies[r.NewestBackupID], r.SourceIDsInBackup...)
 	}
 	for _, in.Restore = range slices.Sorted(maps.Keys(copies)) {
 		if in.Only = copies[in.Restore]; !l.Refused {
@@ -45,8 +45,8 @@ func (s *lossPredictor) planRecovery(l scenario) document.Loss {
 	return l.Loss
 }
 
-// newHostPrefix starts the hostnames of the simulated hosts that replace lost nodes.
-const newHostPrefix = "new-"
+// simulatedHostnamePrefix starts the hostnames of the simulated hosts that replace lost nodes.
+const simulatedHostnamePrefix = "new-"
 
 // withoutSimulatedHostnames returns a copy of u that does not mention simulated hostnames. The reason names the replaced
 // node instead, and a remedy with such a hostname gives way to the code's general remedy.
@@ -56,8 +56,8 @@ func withoutSimulatedHostnames(u *plan.Unmet, nodes []string) *plan.Unmet {
 	}
 	worded := *u
 	for _, name := range nodes {
-		worded.Reason = strings.ReplaceAll(worded.Reason, newHostPrefix+name, "the new host of "+name)
-		if strings.Contains(u.Remedy, newHostPrefix+name) {
+		worded.Reason = strings.ReplaceAll(worded.Reason, simulatedHostnamePrefix+name, "the new host of "+name)
+		if strings.Contains(u.Remedy, simulatedHostnamePrefix+name) {
 			worded.Remedy = diag.Remedy(u.Code)
 		}
 	}
@@ -66,7 +66,7 @@ func withoutSimulatedHostnames(u *plan.Unmet, nodes []string) *plan.Unmet {
 
 // planAndRecordOutcome builds one plan of the recovery, and records in l its obstacle and the age of the data that it
 // restores. isPlanned reports whether the plan does its job; otherwise the recovery counts as refused.
-func (l *scenario) planAndRecordOutcome(in plan.Input, isPlanned func(*plan.Plan) bool) {
+func (l *hostLossScenario) planAndRecordOutcome(in plan.Input, isPlanned func(*plan.Plan) bool) {
 	p, err := plan.Build(in)
 	if err != nil {
 		p = &plan.Plan{Unmet: []plan.Unmet{{Reason: err.Error()}}}
@@ -97,9 +97,9 @@ func (l *scenario) planAndRecordOutcome(in plan.Input, isPlanned func(*plan.Plan
 
 // planInputAfterLoss returns the planner's input as it would be some time after a loss, once the lost nodes' blocks
 // point to new, empty hosts.
-func (s *lossPredictor) planInputAfterLoss(l scenario) plan.Input {
+func (s *lossPredictor) planInputAfterLoss(l hostLossScenario) plan.Input {
 	in, cfg := s.in, *s.in.Config
-	st := s.withoutRepositoriesOn(l.Nodes)
+	st := s.stateWithoutRepositoriesOn(l.Nodes)
 	in.Config, in.State = &cfg, st
 	cfg.Nodes, st.Hosts = slices.Clone(cfg.Nodes), slices.Clone(st.Hosts)
 	cfg.Repositories = lists.Map(cfg.Repositories, func(r schema.Repository) schema.Repository {
@@ -150,7 +150,7 @@ func (s *lossPredictor) planInputAfterLoss(l scenario) plan.Input {
 func simulatedEmptyHost(block schema.Node, like state.Host) state.Host {
 	h := state.Host{
 		Name: block.Name, Address: block.Address, Looked: state.Present,
-		MachineID: newHostPrefix + block.Name, Hostname: newHostPrefix + block.Name,
+		MachineID: simulatedHostnamePrefix + block.Name, Hostname: simulatedHostnamePrefix + block.Name,
 		System: like.System, Restic: like.Restic, IDRanges: like.IDRanges, Service: like.Service,
 		Storage: &state.Storage{}, ContainersLooked: state.Present,
 		Engine: state.Engine{
@@ -167,7 +167,7 @@ func simulatedEmptyHost(block schema.Node, like state.Host) state.Host {
 		RootTotalInodes: d.RootTotalInodes, RootFreeInodes: d.RootTotalInodes,
 	}
 	h.Storage.Paths = lists.Map(cmp.Or(like.Storage, h.Storage).Paths, func(p state.LocalPath) state.LocalPath {
-		if p.Server == "" && p.Kind != state.PathSpecial && applications.IsDataPath(p.Path, "") {
+		if p.Server == "" && p.Kind != state.PathSpecial && applications.MayHoldApplicationData(p.Path, "") {
 			p.Kind, p.Bytes = state.PathMissing, 0
 		}
 		return p

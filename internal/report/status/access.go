@@ -23,7 +23,7 @@ func (j *judge) checkScheduleLogins() {
 			if why := cluster.ScheduleLoginProblem(cfg.Cluster.Name, b.Name, on, node); why != "" {
 				text := fmt.Sprintf("The schedule of backup %q can't log in to %s: %s.", b.Name, n.Name, why)
 				j.add(Finding{Severity: NeedsHand, Node: n.Name, Text: text, Remedy: "To authorize it: requeen apply",
-					follows: rootCause{host: n.Name}})
+					follows: rootCause{unavailableNodeName: n.Name}})
 			}
 		}
 	}

@@ -31,9 +31,9 @@ func (j *judge) checkApplicationData() {
 	}
 	if len(a.Unprotected) > 0 {
 		text := fmt.Sprintf("No backup holds %s. If a host is lost, its data is lost with it.", sourceNames(a.Unprotected))
-		j.find(Note, diag.DataUnprotected, "", text, j.protectAllRemedy())
+		j.find(Note, diag.DataUnprotected, "", text, j.backUpAllDataRemedy())
 	}
-	if ids := j.cluster.Sources.UncoveredVolumes(); len(ids) > 0 {
+	if ids := j.cluster.Sources.UncoveredAnonymousVolumeIDs(); len(ids) > 0 {
 		text, remedy := applications.PerTaskVolumesWarning(ids)
 		j.find(Note, diag.DataUnprotected, "", text, remedy)
 	}
@@ -41,7 +41,7 @@ func (j *judge) checkApplicationData() {
 	j.noteUnstableRabbitHostnames()
 	j.noteImagesNeedingRegistry()
 	j.expectations()
-	j.notePendingSources(a.Pending)
+	j.noteSourcesAwaitingFirstBackup(a.Pending)
 	j.noteUncheckedNodes(a.NotChecked)
 	for _, n := range j.needs {
 		list := findUnusedSources(j.cluster, n)
@@ -50,8 +50,8 @@ func (j *judge) checkApplicationData() {
 	}
 }
 
-// protectAllRemedy returns the remedy that tells the user which configuration line backs up all application data.
-func (j *judge) protectAllRemedy() string {
+// backUpAllDataRemedy returns the remedy that tells the user which configuration line backs up all application data.
+func (j *judge) backUpAllDataRemedy() string {
 	switch blocks := j.in.Config.Backups; len(blocks) {
 	case 0:
 		return "To back them up, add a backup block with this line: applications {}"
@@ -66,9 +66,9 @@ func sourceNames(list []plan.UnprotectedSource) string {
 	return words.Few(names, maxListedNames)
 }
 
-// notePendingSources adds a note on the new sources that the next backup will include. Overdue sources are left to
+// noteSourcesAwaitingFirstBackup adds a note on the new sources that the next backup will include. Overdue sources are left to
 // other findings.
-func (j *judge) notePendingSources(list []plan.UnprotectedSource) {
+func (j *judge) noteSourcesAwaitingFirstBackup(list []plan.UnprotectedSource) {
 	for _, b := range j.r.Backups {
 		waiting := slices.DeleteFunc(slices.Clone(list), func(p plan.UnprotectedSource) bool {
 			return !slices.ContainsFunc(b.Sources, func(s Source) bool {
@@ -91,10 +91,10 @@ func (j *judge) noteUncheckedNodes(nodes []string) {
 	nodes = lists.Filter(nodes, func(node string) bool {
 		return !slices.ContainsFunc(j.flaws, func(f verdict.Flaw) bool { return f.Node == node })
 	})
-	for _, group := range j.cluster.Membership.GroupUnchecked(nodes) {
+	for _, group := range j.cluster.Membership.GroupUncheckedNodesByRemedy(nodes) {
 		text := fmt.Sprintf("The volumes, files and images of %s were not checked, "+
 			"so it is not known whether a backup holds them.", words.Few(group.Names, maxListedNames))
-		cause := rootCause{host: group.UnreachableHost}
+		cause := rootCause{unavailableNodeName: group.OnlyUnreachableNodeName}
 		if lists.Count(group.Names, j.isMisaddressed) == len(group.Names) {
 			cause = rootCause{addresses: true}
 		}

@@ -39,12 +39,12 @@ func (j *judge) backups() {
 
 // reverted reports the restores that no backup has followed.
 func (j *judge) reverted() {
-	ids := lists.Map(j.cluster.Sources.RevertedParts(j.in.Now), func(part state.RevertedPart) string { return part.ID })
+	ids := lists.Map(j.cluster.Sources.RestoredPartsAwaitingBackup(j.in.Now), func(part state.RevertedPart) string { return part.ID })
 	if len(ids) > 0 {
 		f := Finding{Severity: NeedsHand, Remedy: "To make one now: requeen apply -backup",
 			Text: "No backup was made after the restore of " + words.Some(ids) + ", so a recovery would undo that restore."}
 		if blocks := j.in.Config.Backups; len(blocks) == 1 {
-			f.follows.dueBackup = blocks[0].Name
+			f.follows.dueBackupBlock = blocks[0].Name
 		}
 		j.add(f)
 	}
@@ -60,7 +60,7 @@ func (j *judge) isDueForNewSources(f plan.Freshness) bool {
 		return false
 	}
 	n.Due, n.Coverage = false, slices.DeleteFunc(slices.Clone(n.Coverage), func(s cluster.Coverage) bool {
-		return j.cluster.Sources.IsNewSince(s.Source, n.Newest) || j.cluster.Homes.HasNewDirectory(s.Source, n.Newest)
+		return j.cluster.Sources.IsNewSince(s.Source, n.Newest) || j.cluster.Homes.HasLegitimateNewDirectory(s.Source, n.Newest)
 	})
 	j.cluster.DueBackups.MarkDueForData(&n, j.in.Now)
 	return !n.Due
@@ -146,7 +146,7 @@ func (j *judge) backup(f plan.Freshness, b Backup) {
 		j.find(CannotTell, diag.FreshnessUnknown, "", fmt.Sprintf("Backup %q: %s", b.Name, f.Reason), f.Remedy)
 	case f.Due:
 		due := Finding{Severity: NeedsHand, Text: fmt.Sprintf("Backup %q is overdue: %s.", b.Name, f.Reason), Remedy: "To make one now: requeen apply"}
-		due.explains.dueBackup = b.Name
+		due.explains.dueBackupBlock = b.Name
 		for _, u := range j.plan.Unmet {
 			if u.About == f.About {
 				due.explains = rootCause{}

@@ -5,9 +5,9 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// replaceRefusedRestores replaces each restore command in the report's messages that the planner would refuse with the
+// replaceRefusedRestoreCommands replaces each restore command in the report's messages that the planner would refuse with the
 // reason for the refusal.
-func (j *judge) replaceRefusedRestores() {
+func (j *judge) replaceRefusedRestoreCommands() {
 	c, r := advice.NewCheckerForNow(plan.Input{Config: j.in.Config, State: j.in.State, Now: j.in.Now}), j.r
 	for i, f := range r.Findings {
 		r.Findings[i].Text, r.Findings[i].Remedy = c.ReplaceRefusedCommands(f.Text), c.ReplaceRefusedCommands(f.Remedy)

@@ -31,7 +31,7 @@ func (j *judge) collectDatabases(f plan.Freshness, b *Backup) {
 	for _, d := range f.Newest.Data {
 		for _, db := range d.Databases {
 			started, _, untried := verdict.DatabaseDrillTimes(j.in.State, b.Name, db)
-			if proved := verdict.ProvedAt(j.in.State, d.Application, j.in.Now); proved.After(started) {
+			if proved := verdict.LastPassedDrillAt(j.in.State, d.Application, j.in.Now); proved.After(started) {
 				started, untried = proved, ""
 			}
 			b.Databases = append(b.Databases, Database{

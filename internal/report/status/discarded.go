@@ -16,19 +16,19 @@ func (j *judge) noteAnonymousVolumes() {
 	var ids []string
 	for _, p := range j.cluster.Sources.Protections(j.needs) {
 		service, _, _ := strings.Cut(p.AnonymousVolumeOwner, ":")
-		isOfService := len(p.Containers) == 0 && j.cluster.Workloads.Application(service) != nil
-		if !isOfService || p.IsExcluded {
+		isOfService := len(p.Containers) == 0 && j.cluster.Workloads.ServiceByName(service) != nil
+		if !isOfService || p.IsExcludedOnPurpose {
 			continue
 		}
 		if hasDurableFiles(p) && !j.cluster.Durability.IsDisposable(p.ID()) {
-			ids = lists.AppendNew(ids, p.ID())
+			ids = lists.AppendIfAbsent(ids, p.ID())
 		}
 	}
 	if len(ids) > 0 {
 		text := fmt.Sprintf("The next deployment discards the files in %s, because each task gets a new anonymous volume.",
 			words.Few(ids, maxListedNames))
 		remedy := "To keep them, copy them into a named volume, and mount it at that path.\n"
-		j.find(Note, "", "", text, remedy+state.DisposableAdvice(ids...))
+		j.find(Note, "", "", text, remedy+state.DeclareDisposableAdvice(ids...))
 	}
 }
 
@@ -58,6 +58,6 @@ func (j *judge) noteUnstableRabbitHostnames() {
 		text := fmt.Sprintf("%s has no fixed hostname, and RabbitMQ keeps its data in %s under its hostname. "+
 			"Its next deployment starts empty.", a.Name, id)
 		remedy := "To keep the data, set hostname in the stack file to the container's current hostname.\n"
-		j.note(changingHostnames.about(a.Name), "", "", text, remedy+state.DisposableAdvice(id))
+		j.note(unstableRabbitHostnamesSummary.topicAbout(a.Name), "", "", text, remedy+state.DeclareDisposableAdvice(id))
 	}
 }

@@ -13,9 +13,9 @@ import (
 
 const defaultDataRoot = "/var/lib/docker"
 
-// fullestDiskSpace returns the free and total bytes of whichever file system has less free space: the one with Docker's
+// spaceOnFullestDisk returns the free and total bytes of whichever file system has less free space: the one with Docker's
 // data root, or the one on which backups are staged.
-func fullestDiskSpace(d state.SwarmDir) (free, total int64) {
+func spaceOnFullestDisk(d state.SwarmDir) (free, total int64) {
 	if isDataRootSpaceKnown(d) && (d.TotalBytes == 0 || d.RootFreeBytes < d.FreeBytes) {
 		return d.RootFreeBytes, d.RootTotalBytes
 	}
@@ -33,7 +33,7 @@ func (j *judge) checkDiskSpace(n Node, h *state.Host) {
 	}
 	// docker system df does not count the containers' logs, which are three levels below the data root.
 	root := words.Argument(cmp.Or(h.Engine.DataRoot, j.in.Config.Node(n.Name).Engine.DataRoot, defaultDataRoot))
-	freeRoot := state.WithCleanupAdvice("Free some space on that node: a full disk can damage Docker's state.", h.SetAsides)
+	freeRoot := state.WithSetAsideCleanupAdvice("Free some space on that node: a full disk can damage Docker's state.", h.SetAsides)
 	forBytes := fmt.Sprintf("%s To list the largest container logs, volumes and image layers, as root on %s: "+
 		"du -ahx -d 3 %s | sort -rh | head -20", freeRoot, n.Name, root)
 	forInodes := fmt.Sprintf("%s To list the directories with the most files, as root on %s: "+
@@ -53,12 +53,12 @@ func (j *judge) checkDiskSpace(n Node, h *state.Host) {
 	if isOneDisk && (isRootLow || cluster.IsDataRootLowOnInodes(d)) { // already reported above
 		return
 	}
-	forCopies := state.WithCleanupAdvice("Free some space on that node. A full disk stops a manager.", h.SetAsides)
+	forCopies := state.WithSetAsideCleanupAdvice("Free some space on that node. A full disk stops a manager.", h.SetAsides)
 	if isKnown := d.TotalBytes != 0 || d.FreeBytes != 0; isKnown && d.FreeBytes < least {
 		addShortage(forCopies, "%s of %s free (limit %s; a backup needs %s there).", words.RoundSize(d.FreeBytes),
 			words.RoundSize(d.TotalBytes), words.RoundSize(least), words.RoundSize(d.Bytes))
 	}
-	if cluster.IsCopyDiskLowOnInodes(d) {
+	if cluster.IsStagingDiskLowOnInodes(d) {
 		addShortage(forCopies, "%d inodes free where a backup is written first.", d.FreeInode)
 	}
 }

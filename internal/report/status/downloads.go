@@ -22,11 +22,13 @@ type Downloads struct {
 // downloadBytesPerRun is roughly how much one backup run downloads for listings, manifests, indexes and directories.
 const downloadBytesPerRun = 1e6
 
-// notableDownloadBytes is the monthly volume from which downloads may cost money, or reach a provider's limit.
-const notableDownloadBytes = 10e9
+// notableMonthlyDownloadBytes is the monthly volume from which downloads may cost money, or reach a provider's limit.
+const notableMonthlyDownloadBytes = 10e9
 
-// IsNotable reports whether the downloads are large enough for advice on reducing them.
-func (d Downloads) IsNotable() bool { return d.Runs+d.Checks+d.Drills >= notableDownloadBytes }
+// IsWorthReducing reports whether the downloads are large enough for advice on reducing them.
+func (d Downloads) IsWorthReducing() bool {
+	return d.Runs+d.Checks+d.Drills >= notableMonthlyDownloadBytes
+}
 
 // String returns a sentence with the total downloads, and names the setting that would reduce them most.
 func (d Downloads) String() string {
@@ -57,7 +59,7 @@ func (d *Downloads) addBackupBlock(b *schema.Backup, r *schema.Repository, store
 func EstimateInitialDownloads(cfg *schema.Config, used *Applications) (d Downloads) {
 	b := &cfg.Backups[0]
 	isData := func(p plan.UnprotectedSource) bool { return !strings.HasPrefix(p.Source, "image.") }
-	data := TotalSize(lists.Filter(used.Pending, isData))
+	data := TotalKnownBytes(lists.Filter(used.Pending, isData))
 	readBack := data
 	if b.Incremental {
 		readBack = 0
@@ -66,9 +68,9 @@ func EstimateInitialDownloads(cfg *schema.Config, used *Applications) (d Downloa
 	return d
 }
 
-// estimateDownloads estimates the monthly downloads from a repository, based on the newest backup of each block. It
+// estimateMonthlyDownloads estimates the monthly downloads from a repository, based on the newest backup of each block. It
 // assumes that an S3 bucket verifies checksums itself.
-func (j *judge) estimateDownloads(r state.Repository) (d Downloads) {
+func (j *judge) estimateMonthlyDownloads(r state.Repository) (d Downloads) {
 	for _, b := range j.in.Config.Backups {
 		own := lists.Filter(r.Backups, func(o state.Backup) bool { return o.Backup == b.Name && o.Kind == state.KindRegular })
 		if len(own) == 0 || !slices.Contains(b.Places(), r.Name) {

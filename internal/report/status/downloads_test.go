@@ -27,7 +27,7 @@ func TestDownloadsOfAMonth(t *testing.T) {
 		j := judge{in: Input{Config: &schema.Config{Repositories: []schema.Repository{{Name: "main", URL: c.url}},
 			Backups: []schema.Backup{{Name: "state", Repository: "main", Incremental: true, Schedule: &schema.Schedule{Every: c.every},
 				DrillBudget: &schema.DrillBudget{Gigabytes: 10, RepeatAfter: c.repeat}}}}}}
-		got := j.estimateDownloads(state.Repository{Name: "main", URL: c.url, Backups: []state.Backup{backup, backup}, Usage: &state.Usage{Bytes: 3200e6}})
+		got := j.estimateMonthlyDownloads(state.Repository{Name: "main", URL: c.url, Backups: []state.Backup{backup, backup}, Usage: &state.Usage{Bytes: 3200e6}})
 		if got != c.want || !strings.Contains(got.String(), c.setting) {
 			t.Errorf("%#v: %#v, %[2]s", c, got)
 		}

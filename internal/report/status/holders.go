@@ -74,10 +74,10 @@ func (j *judge) volumeHolder(l Holder) {
 	text := fmt.Sprintf("Container %s on %s protects %s from deletion. Recovery %s created it%s.",
 		l.Name, l.Node, volumeWords(l.Volumes), l.Recovery, made)
 	if l.Superfluous {
-		j.note(volumeHolders.about(), "", l.Node, text+" "+words.Capital(l.Why)+".", "To delete the container and keep the volumes: requeen host cleanup")
+		j.note(volumeHoldingContainersSummary.topicAbout(), "", l.Node, text+" "+words.Capital(l.Why)+".", "To delete the container and keep the volumes: requeen host cleanup")
 		return
 	}
-	j.note(volumeHolders.about(), "", l.Node, text+" It is kept: "+l.Why+".", l.Remedy)
+	j.note(volumeHoldingContainersSummary.topicAbout(), "", l.Node, text+" It is kept: "+l.Why+".", l.Remedy)
 }
 
 // volumeWords names volumes.

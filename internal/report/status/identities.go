@@ -44,7 +44,7 @@ func (j *judge) noteCARotation(s *state.Swarm) {
 	for i := range s.Nodes {
 		if m := &s.Nodes[i]; m.OldCertificate && !m.Ready() {
 			names = append(names, j.cluster.Membership.DescribeEntry(m, j.cluster.Membership.NodeByEntryID(m.ID)))
-			ids = append(ids, j.cluster.Membership.NodeArgument(m))
+			ids = append(ids, j.cluster.Membership.UniqueHostnameOrID(m))
 		}
 	}
 	if len(names) == 0 {

@@ -19,17 +19,17 @@ func (j *judge) noteImagesNeedingRegistry() {
 	}
 	var configured []string
 	for _, p := range j.cluster.Sources.Protections(j.needs) {
-		tag, _ := state.SplitImage(p.Subject)
+		tag, _ := state.SplitImage(p.VolumePathOrImageReference)
 		switch {
-		case p.Kind != state.DataImage || !p.IsExcluded || !j.isUsedByBackedUpWorkload(p.Source):
+		case p.Kind != state.DataImage || !p.IsExcludedOnPurpose || !j.isUsedByBackedUpWorkload(p.Source):
 		case p.OnlyInRegistry:
 			text := fmt.Sprintf("Docker on %s can't export the complete image %s, "+
-				"so a recovery needs the registry. The registry has the image now.", p.Node, tag)
+				"so a recovery needs the registry. The registry has the image now.", p.ReadFromNodeName, tag)
 			remedy := fmt.Sprintf("To include it in the next backup, run this on %s "+
-				"(for a private image, add --user NAME before the image): %s", p.Node, p.FetchLayersCommand())
-			j.note(unsavedImages.about(tag), "", "", text, remedy)
+				"(for a private image, add --user NAME before the image): %s", p.ReadFromNodeName, p.ContainerdFetchLayersCommand())
+			j.note(unexportableImagesSummary.topicAbout(tag), "", "", text, remedy)
 		default:
-			configured = lists.AppendNew(configured, tag)
+			configured = lists.AppendIfAbsent(configured, tag)
 		}
 	}
 	if len(configured) > 0 {
@@ -45,7 +45,7 @@ func (j *judge) isUsedByBackedUpWorkload(s applications.Source) bool {
 	takesContainer := func(n *cluster.Need) bool {
 		a := n.Block.Applications
 		return a != nil && slices.ContainsFunc(s.Containers, func(name string) bool {
-			return applications.IncludesContainer(a, name, s.Node)
+			return applications.IncludesContainer(a, name, s.ReadFromNodeName)
 		})
 	}
 	return !s.IsExcludedByLabel && (len(s.Services) > 0 || slices.ContainsFunc(j.needs, takesContainer))

@@ -18,7 +18,7 @@ import (
 // one, and consequences listed under their cause. If all is set, findings are merged only if they differ in nothing but
 // their node.
 func (r *Report) MergedFindings(all bool) (problems, notes []Finding) {
-	run := r.activeRun()
+	run := r.activeRunLock()
 	shown := lists.Filter(r.Findings, func(f Finding) bool {
 		isMinor := f.Code == diag.SingleManager || f.Code == diag.IdentityOnNode && r.Verdict == Attention
 		isDetail := f.isDetail || f.Severity == Note && isMinor
@@ -52,7 +52,7 @@ func (r *Report) MergedFindings(all bool) (problems, notes []Finding) {
 		case !all && f.Severity == Note && f.topic != nil:
 			f = collapseNotes(group)
 		default:
-			f.Text = words.AppendAlsoTrueFor(f.Text, words.OtherNodeNames(group, func(f Finding) string { return f.Node }))
+			f.Text = words.AppendSameForNodesSentence(f.Text, words.NodeNamesExceptFirst(group, func(f Finding) string { return f.Node }))
 		}
 		var results []Finding
 		for _, cause := range group {
@@ -67,9 +67,9 @@ func (r *Report) MergedFindings(all bool) (problems, notes []Finding) {
 	return problems, notes
 }
 
-// activeRun returns the lock of the run in progress, or nil if there is none. A run on this machine holds no cluster
+// activeRunLock returns the lock of the run in progress, or nil if there is none. A run on this machine holds no cluster
 // lock at its start and end, so the lock is then made up from its journal.
-func (r *Report) activeRun() *state.Lock {
+func (r *Report) activeRunLock() *state.Lock {
 	if here := lists.FindPointer(r.Unfinished, func(u *Run) bool { return u.Running }); here != nil && r.Lock == nil {
 		return &state.Lock{Owner: "on this machine", Run: here.Digest, CreatedAt: here.BeganAt}
 	}
@@ -102,7 +102,7 @@ func summarizeSetAsideDirectories(group []Finding) string {
 	if isMeasured := !slices.ContainsFunc(group, func(f Finding) bool { return f.data.Bytes == 0 }); isMeasured {
 		text += " (" + words.RoundSize(bytes) + ")"
 	}
-	text += " on " + words.Few(lists.Set(lists.Map(group, func(f Finding) string { return f.Node })), maxListedNames)
+	text += " on " + words.Few(lists.SortedUnique(lists.Map(group, func(f Finding) string { return f.Node })), maxListedNames)
 	switch {
 	case a.Superseded && a.IsLeftBehind:
 		return text + " with data that services have left behind. These may hold writes that no backup has."

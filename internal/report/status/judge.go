@@ -52,7 +52,7 @@ func Judge(in Input) (*Report, error) {
 	j.checkUnconstrainedServices()
 	j.noteOldDataCopies()
 	for _, w := range j.cluster.Sources.StartFirstWarnings() {
-		j.note(startFirstDatabases.about(), w.Code, "", w.Text, w.Remedy)
+		j.note(startFirstDatabasesSummary.topicAbout(), w.Code, "", w.Text, w.Remedy)
 	}
 	j.schedules()
 	j.keys()
@@ -61,7 +61,7 @@ func Judge(in Input) (*Report, error) {
 	j.restores()
 	j.runs()
 	j.settle()
-	j.replaceRefusedRestores()
+	j.replaceRefusedRestoreCommands()
 	return j.r, nil
 }
 
@@ -193,20 +193,20 @@ func (j *judge) goals() {
 		f := Finding{Severity: severity, Code: u.Code, Node: u.Node, Text: u.Reason, Remedy: u.Remedy, because: u.Because}
 		f.explains.addresses = u.Code == diag.AddressesExchanged
 		if u.Code == diag.ServiceWaits && !u.Fails {
-			f.follows.host = j.awaitedHosts[u.About.Subject]
+			f.follows.unavailableNodeName = j.awaitedHosts[u.About.Subject]
 		}
 		j.add(f)
 	}
 	for _, u := range plan.Differences(j.in.Config, j.in.State) {
 		switch n := j.cluster.Membership.Node(u.Node); {
 		case slices.ContainsFunc(j.plan.Unmet, func(o plan.Unmet) bool { return o.About == u.About }):
-		case u.About.Aspect == cluster.HasLabels && j.cluster.Drift.HasOnlyAddedLabels(n):
-			j.find(Note, u.Code, u.Node, u.Reason+" An apply removes such labels.", cluster.LabelAdvice(n))
+		case u.About.Aspect == cluster.HasLabels && j.cluster.Drift.DiffersOnlyByUndeclaredLabels(n):
+			j.find(Note, u.Code, u.Node, u.Reason+" An apply removes such labels.", cluster.UndeclaredLabelAdvice(n))
 		default:
 			f := Finding{Severity: NeedsHand, Code: u.Code, Node: u.Node, Text: u.Reason, because: u.Because,
 				Remedy: "To see the steps: requeen plan. To run them: requeen apply"}
 			if u.About.Aspect == cluster.InSwarm {
-				f.explains.host = u.Node
+				f.explains.unavailableNodeName = u.Node
 			}
 			j.add(f)
 		}
@@ -216,7 +216,7 @@ func (j *judge) goals() {
 			j.find(NeedsHand, u.Code, u.Node, u.Reason, u.Remedy)
 		}
 	}
-	for _, u := range slices.Concat(j.cluster.Drift.KeptLabelDifferences(), j.cluster.Drift.EngineDifferences()) {
+	for _, u := range slices.Concat(j.cluster.Drift.NeededUndeclaredLabelDifferences(), j.cluster.Drift.EngineDifferences()) {
 		j.find(Note, u.Code, u.Node, u.Reason, u.Remedy)
 	}
 	for _, h := range j.plan.Hazards {
@@ -244,7 +244,7 @@ func (j *judge) runs() {
 	j.clusterLock()
 	for _, h := range j.in.State.Hosts {
 		for _, run := range h.Runs {
-			active := j.r.activeRun()
+			active := j.r.activeRunLock()
 			switch isOfActive := active != nil && active.CreatedAt.Sub(lineage.EpochStart(run.ID)) < time.Second; {
 			case run.UnitActive || j.r.Lock != nil || isOfActive:
 				j.find(Note, diag.RunInProgress, h.Name, fmt.Sprintf("Run %s is active on %s (%s).", run.ID, h.Name, run.Phase), "")
@@ -309,7 +309,7 @@ func (j *judge) repositories() {
 	for _, r := range j.in.State.Repositories {
 		out := Repository{Name: r.Name, URL: r.URL, Looked: r.Looked == state.Present, Lock: r.Lock, Safety: j.weakestDeletionSafety(r.Name)}
 		if u := r.Usage; u != nil {
-			out.Bytes, out.RecentBytes, out.Downloads = &u.Bytes, u.RecentBytes, j.estimateDownloads(r)
+			out.Bytes, out.RecentBytes, out.Downloads = &u.Bytes, u.RecentBytes, j.estimateMonthlyDownloads(r)
 		}
 		if r.Room != nil {
 			out.FreeBytes = &r.Room.FreeBytes

@@ -23,7 +23,7 @@ func (j *judge) nodes() {
 		n := Node{NodeState: ns, EngineVersion: h.Engine.Version, CertificateExpiry: h.SwarmDir.CertificateExpiry,
 			ClockSkewSeconds: h.ClockSkew.Seconds(),
 			StartsAtBoot:     h.Service.FileState, Holds: h.Service.Holds, SetAsides: h.SetAsides, Recoveries: h.Recoveries, Looked: h.Looked == state.Present}
-		n.DiskFree, n.DiskTotal = fullestDiskSpace(h.SwarmDir)
+		n.DiskFree, n.DiskTotal = spaceOnFullestDisk(h.SwarmDir)
 		for _, r := range h.Runs {
 			n.Runs = append(n.Runs, r.ID)
 		}
@@ -128,14 +128,14 @@ func (j *judge) unjudged(n Node, h *state.Host, down bool) {
 	if h.Looked == state.Absent && code == diag.HostUnreachable && !h.Answers {
 		is = " can't be reached: "
 		if down {
-			remedy += "\n" + state.LostHostAdvice(n.Name) + ". See: requeen explain new-hosts"
+			remedy += "\n" + state.ReplaceLostHostAdvice(n.Name) + ". See: requeen explain new-hosts"
 		}
 	}
 	j.unseen[n.Name] = n.Because
 	f := Finding{Severity: severity, Code: code, Node: n.Name, Text: n.Name + is + n.Reason + "." + lastWords(n, h),
 		Remedy: remedy, because: n.Because, alone: true}
 	if h.Looked != state.Present {
-		f.explains = rootCause{host: n.Name}
+		f.explains = rootCause{unavailableNodeName: n.Name}
 	}
 	j.add(f)
 }

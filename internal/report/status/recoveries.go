@@ -72,7 +72,7 @@ func (j *judge) aside(a Aside) {
 		what = "a whole cluster with its keys and secrets"
 	}
 	details := []string{words.RoundSize(a.Bytes)}
-	f := Finding{Severity: Note, Node: a.Node, topic: oldSwarmDirectories.about()}
+	f := Finding{Severity: Note, Node: a.Node, topic: oldSwarmDirectoriesSummary.topicAbout()}
 	if a.DataOf != "" {
 		f.data, f.topic = &a, nil
 		if what = "an application's data"; a.Bytes == 0 { // not counted

@@ -13,9 +13,9 @@ import (
 
 // rootCause identifies a problem whose remedy also ends other findings. At most one field is set.
 type rootCause struct {
-	host      string // a declared node whose host can't be reached, or has yet to join the swarm
-	dueBackup string // a backup block whose next backup is due, and can be made
-	addresses bool   // nodes answer at each other's addresses
+	unavailableNodeName string // a declared node whose host can't be reached, or has yet to join the swarm
+	dueBackupBlock      string // a backup block whose next backup is due, and can be made
+	addresses           bool   // nodes answer at each other's addresses
 }
 
 // rootCauseOfFlaw returns what a flaw is a consequence of, or the zero value if the flaw needs its own remedy.
@@ -24,17 +24,17 @@ func (j *judge) rootCauseOfFlaw(f verdict.Flaw) rootCause {
 		return rootCause{addresses: true}
 	}
 	if f.IsOfUnreachableHost {
-		return rootCause{host: f.Node}
+		return rootCause{unavailableNodeName: f.Node}
 	}
 	if f.Kind != verdict.Missing {
 		return rootCause{}
 	}
-	if f.NeedsOnlyBackup() {
-		return rootCause{dueBackup: f.Block}
+	if f.IsFixedByNextBackup() {
+		return rootCause{dueBackupBlock: f.BackupBlockName}
 	}
-	hosts := lists.Set(lists.Map(f.Sources, j.hostThatGets))
+	hosts := lists.SortedUnique(lists.Map(f.Sources, j.restoreTargetNodeName))
 	if len(hosts) == 1 {
-		return rootCause{host: hosts[0]}
+		return rootCause{unavailableNodeName: hosts[0]}
 	}
 	return rootCause{}
 }
@@ -43,8 +43,8 @@ func (j *judge) isMisaddressed(node string) bool {
 	return j.cluster.Membership.Node(node).IsMisaddressed()
 }
 
-// hostThatGets returns the node on which a plain apply restores a source, or "" if it does not restore the source.
-func (j *judge) hostThatGets(source string) string {
+// restoreTargetNodeName returns the node on which a plain apply restores a source, or "" if it does not restore the source.
+func (j *judge) restoreTargetNodeName(source string) string {
 	return lists.Find(j.plan.Steps, func(s plan.Step) bool {
 		return s.RestoresData() && s.DataRestore.Kind+"."+s.DataRestore.Name == source
 	}).Node
@@ -57,7 +57,7 @@ func (j *judge) rootCauseOfFailedRun(node, block string, newest *state.Backup, r
 		return rootCause{}
 	}
 	return j.rootCauseOfFlaw(lists.Find(j.flaws, func(f verdict.Flaw) bool {
-		return f.Kind == verdict.Missing && f.Block == block
+		return f.Kind == verdict.Missing && f.BackupBlockName == block
 	}))
 }
 

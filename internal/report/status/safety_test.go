@@ -29,9 +29,9 @@ func TestSafetyIsTheSchedulesCurrentResult(t *testing.T) {
 			block := &in.Config.Backups[0]
 			in.Config.Repositories[0].URL, block.Schedule = c.url, &schema.Schedule{On: "m1", At: "03:10"}
 			in.State.Host(c.host).Schedules = []state.HostSchedule{{Cluster: in.Config.Cluster.Name, Backup: block.Name, Timer: "active",
-				Safety: map[string]state.Safety{status.SafetyKey(probed): {Result: state.SafetySafe, Days: 30, CheckedAt: in.Now.Add(-c.hours * time.Hour)}}}}
+				Safety: map[string]state.Safety{status.DeletionSafetyKey(probed): {Result: state.SafetySafe, Days: 30, CheckedAt: in.Now.Add(-c.hours * time.Hour)}}}}
 		})
-		if got := status.DescribeSafety(*r.Repositories[0].Safety); !strings.HasPrefix(got, c.want) {
+		if got := status.DescribeDeletionSafety(*r.Repositories[0].Safety); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%+v: %s", c, got)
 		}
 	}
@@ -39,10 +39,10 @@ func TestSafetyIsTheSchedulesCurrentResult(t *testing.T) {
 
 func TestSafeDaysNameTheUntriedRight(t *testing.T) {
 	const want = `After a break-in, the backups in repository "far" are safe for 30 days. A key that may change the bucket's settings can remove this protection`
-	if line := status.SafetyLine("far", state.Safety{Result: state.SafetySafe, Days: 30}, ""); line != want {
+	if line := status.DeletionSafetyLine("far", state.Safety{Result: state.SafetySafe, Days: 30}, ""); line != want {
 		t.Error(line)
 	}
-	if line := status.SafetyLine("far", state.Safety{Result: state.SafetySafe}, ""); !strings.HasSuffix(line, "protection. "+status.SafetyRemedy) {
+	if line := status.DeletionSafetyLine("far", state.Safety{Result: state.SafetySafe}, ""); !strings.HasSuffix(line, "protection. "+status.DeletionSafetyRemedy) {
 		t.Error(line)
 	}
 }

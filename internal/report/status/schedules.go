@@ -48,7 +48,7 @@ func (j *judge) schedules() {
 			continue
 		}
 		if h := j.in.State.Host(b.Schedule.On); h == nil || h.Looked != state.Present {
-			j.add(Finding{Severity: CannotTell, Node: b.Schedule.On, follows: rootCause{host: b.Schedule.On},
+			j.add(Finding{Severity: CannotTell, Node: b.Schedule.On, follows: rootCause{unavailableNodeName: b.Schedule.On},
 				Text: fmt.Sprintf("requeen could not check the schedule of backup %q on %s.", b.Name, b.Schedule.On)})
 			continue
 		}
@@ -97,7 +97,7 @@ func (j *judge) reportFailedRun(node, unit string, s state.HostSchedule) {
 		newest = need.Newest
 	}
 	isComplete := !slices.ContainsFunc(j.flaws, func(f verdict.Flaw) bool {
-		return f.Block == s.Backup && f.Kind == verdict.Missing
+		return f.BackupBlockName == s.Backup && f.Kind == verdict.Missing
 	})
 	endedAt := s.Last.EndedAt.Add(-j.in.State.Host(node).ClockSkew)
 	if newest != nil && isComplete && newest.ScheduledOn != node && newest.TakenAt.After(endedAt) {

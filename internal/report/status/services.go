@@ -42,14 +42,14 @@ func (j *judge) checkServiceHealth() {
 		if j.r.Troubles = append(j.r.Troubles, t); j.isReportedElsewhere(f) {
 			continue
 		}
-		remedies := lists.Filter([]string{t.Remedy, t.IfDisposable, health.GiveUpAdvice(f.State, t.GiveUp)},
+		remedies := lists.Filter([]string{t.Remedy, t.IfDisposable, health.AcceptProblemAdvice(f.State, t.GiveUp)},
 			func(way string) bool { return way != "" })
 		finding := Finding{
 			Severity: severity, Code: t.Code, service: &f,
 			Text: strings.TrimSpace(f.Subject() + " " + t.Text + " " + f.Copies), Remedy: strings.Join(remedies, "\n"),
 		}
 		if !f.Fails() && f.State != health.WithoutData { // those need a decision of their own
-			finding.follows.host = f.AwaitedHost
+			finding.follows.unavailableNodeName = f.AwaitedHost
 		}
 		j.add(finding)
 	}
@@ -71,7 +71,7 @@ func (j *judge) isReportedElsewhere(f health.Finding) bool {
 		hasOtherCopy := slices.ContainsFunc(j.cluster.Homes.All().OfService(f.Name), func(h cluster.Home) bool {
 			return len(h.MisplacedHosts)+len(h.ConflictingCopies) > 0
 		})
-		return f.DirectoryFault == state.DirectoryReplaced && !hasOtherCopy && verdict.AreSourcesSuspect(j.flaws, f.Data)
+		return f.DirectoryFault == state.DirectoryReplaced && !hasOtherCopy && verdict.AreAllSourcesSuspect(j.flaws, f.Data)
 	}
 	isItsGoal := func(u plan.Unmet) bool {
 		return u.Code == diag.ServiceWaits && f.Name != "" && u.About.Subject == f.Name

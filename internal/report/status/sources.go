@@ -44,7 +44,7 @@ func (j *judge) sources(f plan.Freshness, b *Backup) {
 		d := sources[i]
 		isNew := j.cluster.Sources.IsNewSince(d, f.Newest)
 		waits := isNew && !f.Due
-		out := Source{Name: s.ID, Node: s.Node, Late: s.Late && !f.Unsure && !waits, Found: d.Found}
+		out := Source{Name: s.ID, Node: s.Node, Late: s.Late && !f.Unsure && !waits, Found: d.IsDiscovered}
 		if s.Newest != nil {
 			held := s.Newest.Source(s.ID)
 			out.BackupID, out.TakenAt, out.Bytes, out.ShrunkFrom = s.Newest.ID, s.Newest.TakenAt, held.Bytes, held.ShrunkFrom
@@ -53,14 +53,14 @@ func (j *judge) sources(f plan.Freshness, b *Backup) {
 			}
 		}
 		isLacking := f.Newest != nil && (out.BackupID != f.Newest.ID || s.Elsewhere)
-		isKnownFound := d.Found && !isNew
+		isKnownFound := d.IsDiscovered && !isNew
 		out.Missing = isLacking && isKnownFound && !f.Unsure
 		if d.Durability.IsDisposable() {
 			out.Late, out.Missing, out.Suspect, out.Disposable = false, false, "", true
 		}
 		b.Sources = append(b.Sources, out)
 		hasFiles := func(b *state.Backup) bool { return b.HoldsAny(s.ID) }
-		isEmptied := s.Emptied != nil && s.Newest.Source(s.ID).Empty() && j.cluster.History.NewestSince(s.Newest.TakenAt, j.in.Now, hasFiles) == nil
+		isEmptied := s.Emptied != nil && s.Newest.Source(s.ID).Empty() && j.cluster.History.NewestUsableBackupSince(s.Newest.TakenAt, j.in.Now, hasFiles) == nil
 		if isEmptied && !out.Disposable && out.Suspect == "" && !s.Newest.Source(s.ID).MayShrink {
 			j.find(Note, "", s.Node, fmt.Sprintf("%s was empty in backup %s. Backup %s (%s) is the newest with data in it, so requeen keeps it.", s.ID, s.Newest.ID, s.Emptied.ID, ago(j.in.Now, s.Emptied.TakenAt)),
 				"If it should not be empty, restore it: requeen plan -restore=latest -only="+s.ID)

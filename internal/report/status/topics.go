@@ -11,38 +11,38 @@ import (
 // SeeDetailsRemedy is the remedy of a finding that summarises several notes.
 const SeeDetailsRemedy = "For details: requeen status -all"
 
-// noteKind identifies notes that can be collapsed into one. Its value is the format string of their summary, which
+// noteSummaryFormat identifies notes that can be collapsed into one. Its value is the format string of their summary, which
 // takes their number.
-type noteKind string
+type noteSummaryFormat string
 
 // These kinds of notes can be collapsed. Notes on services that are down and on recent data losses have no kind,
 // because the user needs to read each of them.
 const (
-	removedApplications   noteKind = "%d removed applications can still be restored"
-	earlierChanges        noteKind = "%d earlier data changes can still be undone"
-	unconstrainedServices noteKind = "%d services could start without their data, because no constraint ties them to a node"
-	startFirstDatabases   noteKind = "A deployment can corrupt %d databases, because their update order is start-first"
-	changingHostnames     noteKind = "%d RabbitMQ services have no fixed hostname, so their next deployment starts empty"
-	unsavedImages         noteKind = "Docker can't export %d images completely, so a recovery needs their registry"
-	unusedCopies          noteKind = "%d copies of data are on nodes that do not use them"
-	oldSwarmDirectories   noteKind = "%d old swarm directories still hold keys"
-	volumeHolders         noteKind = "%d containers left by recoveries protect volumes from deletion"
+	removedApplicationsSummary     noteSummaryFormat = "%d removed applications can still be restored"
+	earlierDataChangesSummary      noteSummaryFormat = "%d earlier data changes can still be undone"
+	unconstrainedServicesSummary   noteSummaryFormat = "%d services could start without their data, because no constraint ties them to a node"
+	startFirstDatabasesSummary     noteSummaryFormat = "A deployment can corrupt %d databases, because their update order is start-first"
+	unstableRabbitHostnamesSummary noteSummaryFormat = "%d RabbitMQ services have no fixed hostname, so their next deployment starts empty"
+	unexportableImagesSummary      noteSummaryFormat = "Docker can't export %d images completely, so a recovery needs their registry"
+	unusedDataCopiesSummary        noteSummaryFormat = "%d copies of data are on nodes that do not use them"
+	oldSwarmDirectoriesSummary     noteSummaryFormat = "%d old swarm directories still hold keys"
+	volumeHoldingContainersSummary noteSummaryFormat = "%d containers left by recoveries protect volumes from deletion"
 )
 
 // noteTopic holds the kind of a note and the names of the things that the note is about. A topic without names counts as
 // one thing in a summary.
 type noteTopic struct {
-	kind  noteKind
+	kind  noteSummaryFormat
 	names []string
 }
 
-func (k noteKind) about(names ...string) *noteTopic { return &noteTopic{k, names} }
+func (k noteSummaryFormat) topicAbout(names ...string) *noteTopic { return &noteTopic{k, names} }
 
 // collapseNotes returns one finding that summarises several notes of the same kind.
 func collapseNotes(group []Finding) Finding {
 	var names []string
 	for _, f := range group {
-		names = lists.AppendNew(names, f.topic.names...)
+		names = lists.AppendIfAbsent(names, f.topic.names...)
 	}
 	count := cmp.Or(len(names), len(group))
 	if len(group) == 1 || count == 1 {

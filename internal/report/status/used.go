@@ -35,9 +35,9 @@ type UnusedSource struct {
 	BackupID string `json:"backup_id"` // the backup that contains it
 }
 
-// UnprotectedSources returns the sources that the applications use, for a configuration that has no backups yet. The
+// SourcesBeforeFirstBackup returns the sources that the applications use, for a configuration that has no backups yet. The
 // result is nil if the swarm does not answer, or if nothing is known about its applications.
-func UnprotectedSources(cfg *schema.Config, st *state.State, now time.Time) *Applications {
+func SourcesBeforeFirstBackup(cfg *schema.Config, st *state.State, now time.Time) *Applications {
 	c := cluster.Join(cfg, st)
 	return findUnprotectedSources(c, c.DueBackups.Needs(now, nil), nil)
 }
@@ -56,21 +56,21 @@ func findUnprotectedSources(c *cluster.Cluster, needs []*cluster.Need, unknown [
 	a := &Applications{NotChecked: c.Sources.Inventory().UnobservedNodes}
 	for _, p := range c.Sources.Protections(needs) {
 		source := plan.UnprotectedSource{
-			Source: p.ID(), Node: p.Node, Bytes: p.Bytes, Services: p.Services, Containers: p.Containers,
+			Source: p.ID(), Node: p.ReadFromNodeName, Bytes: p.Bytes, Services: p.Services, Containers: p.Containers,
 		}
 		switch {
 		case p.IsUnprotected() && p.UnreadableReason == "":
 			a.Unprotected = append(a.Unprotected, source)
-		case p.Block == "" || slices.Contains(unknown, p.Block):
-		case !p.IsInBackup, p.NewestBackup != nil && isImageRebuilt(p):
+		case p.BackupBlockName == "" || slices.Contains(unknown, p.BackupBlockName):
+		case !p.IsInBackup, p.NewestBackup != nil && hasImageChangedSinceBackup(p):
 			a.Pending = append(a.Pending, source)
 		}
 	}
 	return a
 }
 
-// isImageRebuilt reports whether an image's tag now points to a different image than in the newest backup.
-func isImageRebuilt(p cluster.Protection) bool {
+// hasImageChangedSinceBackup reports whether an image's tag now points to a different image than in the newest backup.
+func hasImageChangedSinceBackup(p cluster.Protection) bool {
 	held := p.NewestBackup.Source(p.IDInBlock).Image
 	return held != nil && p.ImageID != "" && held.ID != p.ImageID
 }
@@ -82,7 +82,7 @@ func findUnusedSources(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource
 		return nil
 	}
 	for _, d := range n.Newest.Data {
-		if d.Missing || d.Kind == state.DataImage || c.Durability.IsDisposableCopy(d) {
+		if d.Missing || d.Kind == state.DataImage || c.Durability.IsDisposableInBackup(d) {
 			continue
 		}
 		if d.Found && !isInUse(c.Sources.Inventory(), d) || !d.Found && isDeclaredVolumeGone(c.Membership, n, d) {
@@ -95,21 +95,21 @@ func findUnusedSources(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource
 // isInUse reports whether an application on any node still uses a source that a backup had discovered.
 func isInUse(inventory *applications.Inventory, d state.BackupData) bool {
 	return slices.ContainsFunc(inventory.Sources, func(s applications.Source) bool {
-		hasSameOwner := s.AnonymousVolumeOwner != "" && s.AnonymousVolumeOwner == state.SourceVolumeOrPath(d.Name)
-		return s.Kind == d.Kind && (s.Subject == d.Subject() || s.Subject == d.RestoredSubject() || hasSameOwner)
+		hasSameOwner := s.AnonymousVolumeOwner != "" && s.AnonymousVolumeOwner == state.UnescapeSourceNameWithoutNode(d.Name)
+		return s.Kind == d.Kind && (s.VolumePathOrImageReference == d.Subject() || s.VolumePathOrImageReference == d.RestoredSubject() || hasSameOwner)
 	})
 }
 
 // isDeclaredVolumeGone reports whether a backed-up source is a declared volume that Docker on its node no longer has.
 func isDeclaredVolumeGone(membership *cluster.Membership, n *cluster.Need, held state.BackupData) bool {
 	return slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
-		isDeclaredVolume := s.ID() == held.ID() && !s.Found && s.Kind == state.DataVolume
-		return isDeclaredVolume && membership.Node(s.Node) != nil && membership.Node(s.Node).Content(s) == cluster.ContentMissing
+		isDeclaredVolume := s.ID() == held.ID() && !s.IsDiscovered && s.Kind == state.DataVolume
+		return isDeclaredVolume && membership.Node(s.Node) != nil && membership.Node(s.Node).ContentAt(s) == cluster.ContentMissing
 	})
 }
 
-// TotalSize returns the total size of the sources in bytes. A source of unknown size counts as 0.
-func TotalSize(list []plan.UnprotectedSource) (bytes int64) {
+// TotalKnownBytes returns the total size of the sources in bytes. A source of unknown size counts as 0.
+func TotalKnownBytes(list []plan.UnprotectedSource) (bytes int64) {
 	for _, s := range list {
 		bytes += s.Bytes
 	}

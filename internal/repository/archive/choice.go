@@ -12,18 +12,18 @@ import (
 // Selection selects files and directories of a backed-up volume or directory by path, together with their parent
 // directories. It also counts the entries that it selects.
 type Selection struct {
-	Files, Bytes int64      // the number and total size of the selected entries, excluding directories
-	Sizes        []PathSize // one element for each requested path, in the same order
-	CountOnly    bool       // the caller only wants the counts, and writes no archive
+	FileCount, Bytes int64      // the number and total size of the selected entries, excluding directories
+	SizePerPath      []PathSize // one element for each requested path, in the same order
+	CountOnly        bool       // the caller only wants the counts, and writes no archive
 
 	paths, missingPaths []string
-	hardLinkErr         *HardLinkTargetError
+	hardLinkErr         *UnselectedLinkTargetError
 }
 
 // NewSelection returns a Selection of paths, which must be clean and relative to the root of the backed-up volume or
 // directory.
 func NewSelection(paths []string) *Selection {
-	return &Selection{paths: paths, missingPaths: slices.Clone(paths), Sizes: make([]PathSize, len(paths))}
+	return &Selection{paths: paths, missingPaths: slices.Clone(paths), SizePerPath: make([]PathSize, len(paths))}
 }
 
 // PathSize holds the file type of a requested path, and the number and total size of the entries at or below it.
@@ -32,8 +32,8 @@ type PathSize struct {
 	Entries, Bytes int64
 }
 
-// Paths returns the paths that were passed to NewSelection.
-func (c *Selection) Paths() []string { return c.paths }
+// RequestedPaths returns the paths that were passed to NewSelection.
+func (c *Selection) RequestedPaths() []string { return c.paths }
 
 // MissingPathsError lists the requested paths that the backup does not contain.
 type MissingPathsError struct{ Paths []string }
@@ -42,11 +42,11 @@ func (e *MissingPathsError) Error() string {
 	return fmt.Sprintf("the backup does not contain %q", e.Paths)
 }
 
-// HardLinkTargetError reports a selected hard link whose target was not selected. A tar archive stores the content only under
+// UnselectedLinkTargetError reports a selected hard link whose target was not selected. A tar archive stores the content only under
 // the target's name.
-type HardLinkTargetError struct{ Path, Target string }
+type UnselectedLinkTargetError struct{ Path, Target string }
 
-func (e *HardLinkTargetError) Error() string {
+func (e *UnselectedLinkTargetError) Error() string {
 	return fmt.Sprintf("%q is a hard link to %q, which is not selected", e.Path, e.Target)
 }
 
@@ -57,15 +57,15 @@ func (c *Selection) isSelected(name string) bool {
 	return slices.ContainsFunc(c.paths, func(p string) bool { return isWithin(name, p) })
 }
 
-// Accept reports whether an entry belongs in the output: it is at or below a requested path, or is a parent directory
+// AcceptAndCount reports whether an entry belongs in the output: it is at or below a requested path, or is a parent directory
 // of one. It also updates the counts, so it must be called once for each entry.
-func (c *Selection) Accept(e Entry) bool {
+func (c *Selection) AcceptAndCount(e Entry) bool {
 	if !c.isSelected(e.Name) {
 		return e.Kind == EntryDirectory && slices.ContainsFunc(c.paths, func(p string) bool { return isWithin(p, e.Name) })
 	}
 	c.missingPaths = slices.DeleteFunc(c.missingPaths, func(p string) bool { return p == e.Name })
 	for i, p := range c.paths {
-		if size := &c.Sizes[i]; isWithin(e.Name, p) {
+		if size := &c.SizePerPath[i]; isWithin(e.Name, p) {
 			size.Entries++
 			size.Bytes += e.Size
 			if p == e.Name {
@@ -74,17 +74,17 @@ func (c *Selection) Accept(e Entry) bool {
 		}
 	}
 	if target := path.Clean(e.Target); e.Kind == EntrySame && !c.isSelected(target) {
-		c.hardLinkErr = &HardLinkTargetError{Path: e.Name, Target: target}
+		c.hardLinkErr = &UnselectedLinkTargetError{Path: e.Name, Target: target}
 		return false
 	}
 	if e.Kind != EntryDirectory {
-		c.Files++
+		c.FileCount++
 		c.Bytes += e.Size
 	}
 	return true
 }
 
-// Err returns a *MissingPathsError or a *HardLinkTargetError if the selection is incomplete, and nil otherwise. It must
+// Err returns a *MissingPathsError or a *UnselectedLinkTargetError if the selection is incomplete, and nil otherwise. It must
 // be called after the last entry was passed to Accept.
 func (c *Selection) Err() error {
 	if len(c.missingPaths) > 0 {
@@ -96,10 +96,10 @@ func (c *Selection) Err() error {
 	return nil
 }
 
-// Copy reads a tar archive, and writes the selected entries as a new one. Entries are copied byte for byte, which
+// CopySelectedEntries reads a tar archive, and writes the selected entries as a new one. Entries are copied byte for byte, which
 // preserves sparse files and extended attributes. The end-of-archive marker is written only if the input was complete
 // and contained every requested path.
-func (c *Selection) Copy(to io.Writer, from io.Reader) error {
+func (c *Selection) CopySelectedEntries(to io.Writer, from io.Reader) error {
 	var header bytes.Buffer
 	tee := &gate{}
 	for in := NewEntries(io.TeeReader(from, tee)); ; in.left, in.pad = 0, 0 {
@@ -113,7 +113,7 @@ func (c *Selection) Copy(to io.Writer, from io.Reader) error {
 			return err
 		}
 		tee.w = io.Discard
-		if c.Accept(e) {
+		if c.AcceptAndCount(e) {
 			tee.w = to
 		}
 		if _, err := tee.Write(header.Bytes()); err != nil {

@@ -29,7 +29,7 @@ func TestAChoiceCopiesItsFilesAndTheDirectoriesAbove(t *testing.T) {
 	_ = w.Close()
 	copied := func(from io.Reader, paths ...string) string {
 		var out, list bytes.Buffer
-		if err := NewSelection(paths).Copy(&out, from); err != nil {
+		if err := NewSelection(paths).CopySelectedEntries(&out, from); err != nil {
 			if _, listed := ListTar(&out); listed == nil {
 				t.Errorf("%q: the archive is whole after %v", paths, err)
 			}

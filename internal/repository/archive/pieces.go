@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// DumpEntrySize is the size in bytes of the tar entries into which a database dump is split. A tar header must state the
+// DumpTarEntryBytes is the size in bytes of the tar entries into which a database dump is split. A tar header must state the
 // entry's size, but a dump's size is known only at its end.
-const DumpEntrySize = 4 << 20
+const DumpTarEntryBytes = 4 << 20
 
 // WriteDumpAsTar writes a stream of unknown length as a tar archive of numbered files, whose modification time is at. tar
 // -xO restores the original stream.
 func WriteDumpAsTar(to io.Writer, dump io.Reader, at time.Time) error {
-	out, piece := tar.NewWriter(to), make([]byte, DumpEntrySize)
+	out, piece := tar.NewWriter(to), make([]byte, DumpTarEntryBytes)
 	if err := out.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: "./", Mode: 0o700, ModTime: at}); err != nil {
 		return err
 	}

@@ -27,8 +27,8 @@ const maxIdentityFileBytes = 1 << 20
 
 // Identities holds the private keys from an identity file, which decrypt backups.
 type Identities struct {
-	file string
-	keys []age.Identity
+	filePath string
+	keys     []age.Identity
 }
 
 // LoadIdentities reads an identity file, which may contain age identities, one per line, and OpenSSH private keys. Its
@@ -41,8 +41,8 @@ func LoadIdentities(path string) (*Identities, error) {
 			Remedy: "set identity in the repository block to the path of the identity file",
 		}
 	}
-	if key := currentEphemeralKey.Load(); key != nil && path == EphemeralIdentityPath {
-		return &Identities{file: path, keys: []age.Identity{key.classic, key.hybrid}}, nil
+	if key := currentEphemeralKey.Load(); key != nil && path == EphemeralIdentityPseudoPath {
+		return &Identities{filePath: path, keys: []age.Identity{key.classic, key.hybrid}}, nil
 	}
 	data, err := readIdentityFile(path)
 	if err != nil {
@@ -60,7 +60,7 @@ func LoadIdentities(path string) (*Identities, error) {
 			"decrypt it into memory-backed storage first, age -d -o /dev/shm/identity FILE, and name that file")
 	}
 	keys, err := parseIdentities(path, text)
-	return &Identities{file: path, keys: keys}, err
+	return &Identities{filePath: path, keys: keys}, err
 }
 
 // Decrypt returns a reader of the plaintext of r. Pass its errors to ExplainDecryptError to get a message for the user.
@@ -143,7 +143,7 @@ func (ids *Identities) ExplainDecryptError(err error, recipients []string) error
 			why += ". The backup is encrypted to " + strings.Join(recipients, ", ")
 		}
 		return &repoerr.Error{
-			Kind: repoerr.ErrWrongIdentity, What: fmt.Sprintf("identity file %s belongs to none of the recipients", ids.file),
+			Kind: repoerr.ErrWrongIdentity, What: fmt.Sprintf("identity file %s belongs to none of the recipients", ids.filePath),
 			Why: why,
 			Remedy: "find the identity file of one of the recipients. If nobody has one, name your own recipient, " +
 				"and while the swarm is up make another backup: requeen apply -backup",
@@ -193,7 +193,7 @@ func authorizedKeyLine(key ssh.PublicKey) string {
 // EnsureIdentityFile returns the public key of the age identity in the file at path. If the file does not exist, it creates one
 // with a new identity, readable only by its owner.
 func EnsureIdentityFile(path string) (recipient string, err error) {
-	made, recipient, err := NewIdentity()
+	made, recipient, err := GenerateKeyPair()
 	if err != nil {
 		return "", err
 	}
@@ -222,9 +222,9 @@ func firstAgeRecipientInFile(path string) (string, error) {
 	return "", cmp.Or(err, newUnusableIdentityError(path, errors.New("there is no AGE-SECRET-KEY-1 in it")))
 }
 
-// NewIdentity generates an age key pair. identity decrypts backups, and recipient is the public key to which they are
+// GenerateKeyPair generates an age key pair. identity decrypts backups, and recipient is the public key to which they are
 // encrypted.
-func NewIdentity() (identity, recipient string, err error) {
+func GenerateKeyPair() (identity, recipient string, err error) {
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", "", err

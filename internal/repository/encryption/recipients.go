@@ -75,7 +75,7 @@ func parseRecipient(s string) (age.Recipient, string, error) {
 		return nil, "", errors.New("it is empty")
 	case strings.HasPrefix(s, "AGE-SECRET-KEY-"), strings.Contains(s, "PRIVATE KEY"):
 		return nil, "", errors.New("it is a private key, which must never be in a configuration; take its public key, and make a new pair if the file was shared")
-	case strings.Contains(recipients.Key(s), "…"): // as the manual writes it
+	case strings.Contains(recipients.KeyWithoutComment(s), "…"): // as the manual writes it
 		return nil, "", errors.New("it is abbreviated with dots; write the whole key")
 	case strings.HasPrefix(s, "age1pq1"):
 		r, err := age.ParseHybridRecipient(s)
@@ -96,7 +96,7 @@ func parseRecipient(s string) (age.Recipient, string, error) {
 		if err != nil {
 			return nil, "", fmt.Errorf("it begins with %s but can't be used: %v", strings.Fields(s)[0], err)
 		}
-		return r, recipients.Key(s), nil
+		return r, recipients.KeyWithoutComment(s), nil
 	}
 	return nil, "", errors.New("it is neither age1…, ssh-ed25519 … nor ssh-rsa …")
 }

@@ -19,15 +19,15 @@ func TestTheRunKeyOpensOnlyWhatItsRunEncrypted(t *testing.T) {
 	}
 	var earlier []byte
 	for _, recipient := range []string{classic, classic, hybrid.Recipient().String()} {
-		forget, errKey := UseEphemeralKey()
+		forget, errKey := AddEphemeralRecipient()
 		sealed, errSeal := EncryptSmall([]string{recipient}, []byte("data"))
 		if err := errors.Join(errKey, errSeal); err != nil {
 			t.Fatal(err)
 		}
-		if !opens(EphemeralIdentityPath, sealed) || opens(EphemeralIdentityPath, earlier) {
+		if !opens(EphemeralIdentityPseudoPath, sealed) || opens(EphemeralIdentityPseudoPath, earlier) {
 			t.Error("the key does not open just its own run's data")
 		}
-		if forget(); opens(EphemeralIdentityPath, sealed) || opens(file, sealed) != (recipient == classic) {
+		if forget(); opens(EphemeralIdentityPseudoPath, sealed) || opens(file, sealed) != (recipient == classic) {
 			t.Error("after the run, not just the identity opens its data")
 		}
 		earlier = sealed

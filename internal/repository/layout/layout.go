@@ -23,13 +23,13 @@ import (
 
 // These are the fixed names in a repository, and the versions of the manifest format.
 const (
-	ManifestName    = "manifest.json"
-	LockDir         = "lock"
-	SharedImagesDir = "images"
-	PlainSuffix     = ".zst"
-	encryptedSuffix = ".zst.age"
-	// FormatVersion is the format version of manifests that refer to neither shared objects nor restic snapshots.
-	FormatVersion = 1
+	ManifestName      = "manifest.json"
+	LockDir           = "lock"
+	SharedImagesDir   = "images"
+	UnencryptedSuffix = ".zst"
+	encryptedSuffix   = ".zst.age"
+	// BaseFormatVersion is the format version of manifests that refer to neither shared objects nor restic snapshots.
+	BaseFormatVersion = 1
 	// SharedImagesFormatVersion is the format version of manifests that refer to shared objects, which are Docker
 	// images. A release that predates it would not find those objects, and would remove the backup as damaged.
 	SharedImagesFormatVersion = 2
@@ -39,9 +39,9 @@ const (
 	// PerNodeResticFormatVersion is the format version of manifests in which a restic snapshot holds several sources of
 	// a node. It is the highest version that this program reads.
 	PerNodeResticFormatVersion = 4
-	// ResticSuffix is appended to a cluster's label to form the name of the directory that holds its restic
+	// ResticDirSuffix is appended to a cluster's label to form the name of the directory that holds its restic
 	// repositories.
-	ResticSuffix = ".restic"
+	ResticDirSuffix = ".restic"
 )
 
 // validNamePattern matches valid cluster labels and object names. They are safe as a path element on every file system,
@@ -79,25 +79,25 @@ func CheckObjectName(name string) error {
 	return nil
 }
 
-// StoredName returns the file name under which an archive is stored: name plus ".zst", or plus ".zst.age" if it is
+// StoredFileName returns the file name under which an archive is stored: name plus ".zst", or plus ".zst.age" if it is
 // encrypted.
-func StoredName(name string, plaintext bool) string {
+func StoredFileName(name string, plaintext bool) string {
 	if plaintext {
-		return name + PlainSuffix
+		return name + UnencryptedSuffix
 	}
 	return name + encryptedSuffix
 }
 
-// PlainName returns an archive's name without the suffixes for compression and encryption. A name without them is
+// NameWithoutSuffixes returns an archive's name without the suffixes for compression and encryption. A name without them is
 // returned unchanged.
-func PlainName(stored string) string {
-	return strings.TrimSuffix(strings.TrimSuffix(stored, ".age"), PlainSuffix)
+func NameWithoutSuffixes(stored string) string {
+	return strings.TrimSuffix(strings.TrimSuffix(stored, ".age"), UnencryptedSuffix)
 }
 
-// IsStoredName reports whether name is a valid archive name with one of the suffixes that StoredName adds.
+// IsStoredName reports whether name is a valid archive name with one of the suffixes that StoredFileName adds.
 func IsStoredName(name string) bool {
-	return CheckObjectName(PlainName(name)) == nil &&
-		(strings.HasSuffix(name, PlainSuffix) || strings.HasSuffix(name, encryptedSuffix))
+	return CheckObjectName(NameWithoutSuffixes(name)) == nil &&
+		(strings.HasSuffix(name, UnencryptedSuffix) || strings.HasSuffix(name, encryptedSuffix))
 }
 
 // TempFilePattern matches the names of temporary files that are still being written, or that a killed process has left
@@ -106,9 +106,9 @@ var TempFilePattern = regexp.MustCompile(`\.[0-9a-f]+\.tmp$`)
 
 var backupIDPattern = regexp.MustCompile(`^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$`)
 
-// NewID returns a backup ID that consists of the time t and three random bytes. It panics if random fails, because an
+// NewBackupID returns a backup ID that consists of the time t and three random bytes. It panics if random fails, because an
 // ID that might collide with another backup's must never be used.
-func NewID(t time.Time, random io.Reader) string {
+func NewBackupID(t time.Time, random io.Reader) string {
 	var b [3]byte
 	if _, err := io.ReadFull(random, b[:]); err != nil {
 		panic("repository.NewID: no random bytes: " + err.Error())
@@ -116,8 +116,8 @@ func NewID(t time.Time, random io.Reader) string {
 	return t.UTC().Format(state.IDTime) + "-" + hex.EncodeToString(b[:])
 }
 
-// ParseID returns the time that a backup ID encodes, or an error if id is not a valid backup ID.
-func ParseID(id string) (time.Time, error) {
+// ParseBackupIDTime returns the time that a backup ID encodes, or an error if id is not a valid backup ID.
+func ParseBackupIDTime(id string) (time.Time, error) {
 	if backupIDPattern.MatchString(id) {
 		if t, err := time.Parse(state.IDTime, id[:len(state.IDTime)]); err == nil {
 			return t, nil
@@ -128,7 +128,7 @@ func ParseID(id string) (time.Time, error) {
 
 // IsBackupID reports whether name is a valid backup ID.
 func IsBackupID(name string) bool {
-	_, err := ParseID(name)
+	_, err := ParseBackupIDTime(name)
 	return err == nil
 }
 
@@ -158,11 +158,11 @@ func CheckIsRepositoryRoot(shown string, names []string) error {
 	}
 }
 
-// MarkerName is the name of the file that identifies a directory as the root of a repository. Users can create an empty
+// RootMarkerFileName is the name of the file that identifies a directory as the root of a repository. Users can create an empty
 // one by hand to declare a new repository.
-const MarkerName = ".requeen"
+const RootMarkerFileName = ".requeen"
 
-// Marker is the JSON content that requeen writes to the file MarkerName.
+// Marker is the JSON content that requeen writes to the file RootMarkerFileName.
 type Marker struct {
 	FormatVersion int       `json:"format_version"`
 	CreatedAt     time.Time `json:"created_at"`
@@ -173,15 +173,15 @@ type Marker struct {
 
 // Bytes returns the marker as JSON, with the current format version.
 func (m Marker) Bytes() []byte {
-	m.FormatVersion = FormatVersion
+	m.FormatVersion = BaseFormatVersion
 	data, _ := json.MarshalIndent(m, "", "  ") // these types always encode
 	return append(data, '\n')
 }
 
-// ProbeName is the name of the temporary object that is written, and removed at once, to test what a storage supports.
-const ProbeName = ".requeen-probe"
+// StorageProbeObjectName is the name of the temporary object that is written, and removed at once, to test what a storage supports.
+const StorageProbeObjectName = ".requeen-probe"
 
-// CreateMarkerCommand returns the shell command that creates dir and marks it as a repository.
-func CreateMarkerCommand(dir string) string {
-	return "mkdir -p " + words.Argument(dir) + " && touch " + words.Argument(filepath.Join(dir, MarkerName))
+// MarkerCreationShellCommand returns the shell command that creates dir and marks it as a repository.
+func MarkerCreationShellCommand(dir string) string {
+	return "mkdir -p " + words.Argument(dir) + " && touch " + words.Argument(filepath.Join(dir, RootMarkerFileName))
 }

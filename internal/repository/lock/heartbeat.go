@@ -103,7 +103,7 @@ func (h *Held) holds(ctx context.Context) error {
 // own tells whether the lock object is the one that this run created.
 func (h *Held) own(ctx context.Context) (bool, error) {
 	top, want := h.newest()
-	data, err := store.ReadAll(ctx, h.locker.store, h.locker.lockKey(top, lockSuffix), store.MaxRecordSize)
+	data, err := store.ReadAll(ctx, h.locker.store, h.locker.lockKey(top, lockSuffix), store.MaxMetadataObjectBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -159,7 +159,7 @@ func (h *Held) beat(ctx context.Context) error {
 		return h.beatInRow(ctx, false)
 	}
 	err := h.writeHeartbeat(ctx)
-	if errors.Is(err, store.ErrDeclined) {
+	if errors.Is(err, store.ErrChangeDeclined) {
 		return h.beatInRow(ctx, true)
 	}
 	return err
@@ -214,13 +214,13 @@ func (h *Held) judge(err error) {
 	silent := elapsed(h.lastGood, h.locker.clock.Now())
 	h.mu.Unlock()
 	limit := h.opts.StaleAfter - h.opts.HeartbeatEvery
-	outage := store.OutageOf(h.locker.store)
+	outage := store.OutageTrackerOf(h.locker.store)
 	switch remote, isRemote := store.As[store.Remote](h.locker.store); {
 	case h.opts.Alone && (h.opts.HasClusterLock == nil || !h.opts.HasClusterLock()):
 	case isRemote:
 		limit += remote.MaxOutage()
 	case outage != nil:
-		limit += store.MaxOutage
+		limit += store.MaxOutageWait
 	}
 	switch isAwaited, away := outage.Status(); {
 	case away != nil && (silent >= limit || !isAwaited):

@@ -61,9 +61,9 @@ func TestALockOutlivesItsLine(t *testing.T) {
 func TestTheClustersLockLetsARecoveryWait(t *testing.T) {
 	for _, hasClusterLock := range []bool{false, true} {
 		r, _, f := twoRuns(t)
-		r.store = new(store.Outage).Wrap(r.store)
+		r.store = new(store.OutageTracker).WrapWithRetries(r.store)
 		h := acquire(t, r, Options{Alone: true, HasClusterLock: func() bool { return hasClusterLock }})
-		f.Now = f.Now.Add(store.MaxOutage)
+		f.Now = f.Now.Add(store.MaxOutageWait)
 		if h.judge(errors.New("the share hangs")); isLost(h) == hasClusterLock {
 			t.Errorf("with the cluster's lock %v: lost is %v", hasClusterLock, isLost(h))
 		}

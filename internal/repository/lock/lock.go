@@ -373,7 +373,7 @@ func (l *Locker) endLock(ctx context.Context, number uint64) error {
 		return err
 	}
 	for _, suffix := range []string{heartbeatSuffix, lockSuffix} {
-		if err := l.store.Remove(ctx, l.lockKey(number, suffix)); err != nil && !errors.Is(err, store.ErrDeclined) {
+		if err := l.store.Remove(ctx, l.lockKey(number, suffix)); err != nil && !errors.Is(err, store.ErrChangeDeclined) {
 			return err
 		}
 	}
@@ -384,7 +384,7 @@ func (l *Locker) endLock(ctx context.Context, number uint64) error {
 	for _, o := range objects {
 		if n, _, ok := l.parseLockKey(o.Key); ok && n < number {
 			switch err := l.store.Remove(ctx, o.Key); {
-			case errors.Is(err, store.ErrDeclined):
+			case errors.Is(err, store.ErrChangeDeclined):
 				return nil // it is the oldest, so the others are kept too
 			case err != nil:
 				return err

@@ -92,7 +92,7 @@ func (l *Locker) recentLocks(ctx context.Context) (lockView, error) {
 
 // readLock reads a lock object. One that can't be decoded holds all the same.
 func (l *Locker) readLock(ctx context.Context, n uint64) (record lockRecord, data []byte, err error) {
-	if data, err = store.ReadAll(ctx, l.store, l.lockKey(n, lockSuffix), store.MaxRecordSize); err != nil && !errors.Is(err, repoerr.ErrTooLong) {
+	if data, err = store.ReadAll(ctx, l.store, l.lockKey(n, lockSuffix), store.MaxMetadataObjectBytes); err != nil && !errors.Is(err, repoerr.ErrTooLong) {
 		return lockRecord{}, nil, err
 	}
 	if json.Unmarshal(data, &record) != nil || record.Number != n {
@@ -107,7 +107,7 @@ func (l *Locker) readRecord(ctx context.Context, n uint64) (lockRecord, string, 
 	if err != nil {
 		return lockRecord{}, "", err
 	}
-	beat, err := store.ReadAll(ctx, l.store, l.lockKey(n, heartbeatSuffix), store.MaxRecordSize)
+	beat, err := store.ReadAll(ctx, l.store, l.lockKey(n, heartbeatSuffix), store.MaxMetadataObjectBytes)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, repoerr.ErrTooLong) {
 		return lockRecord{}, "", err
 	}
@@ -177,7 +177,7 @@ const probeLeft = 10 * time.Minute
 // and so does what an earlier run has noted; only where there is neither it is tried, which
 // leaves nothing behind. Where nothing may be written it can't be found out, and is false.
 func (l *Locker) NoConditionalWrites(ctx context.Context) (bool, error) {
-	if _, files := store.As[store.Directory](l.store); files {
+	if _, files := store.As[store.FileSystemStore](l.store); files {
 		return false, nil
 	}
 	locks, err := l.recentLocks(ctx)
@@ -188,7 +188,7 @@ func (l *Locker) NoConditionalWrites(ctx context.Context) (bool, error) {
 	if locks.highest > 0 {
 		return false, nil
 	}
-	if data, err := store.ReadAll(ctx, l.store, layout.MarkerName, store.MaxRecordSize); err == nil {
+	if data, err := store.ReadAll(ctx, l.store, layout.RootMarkerFileName, store.MaxMetadataObjectBytes); err == nil {
 		var m layout.Marker
 		if json.Unmarshal(data, &m) == nil && m.NoConditionalWrites {
 			return true, nil
@@ -200,13 +200,13 @@ func (l *Locker) NoConditionalWrites(ctx context.Context) (bool, error) {
 // tryCondition creates an object twice. One that another process is trying with answers as
 // well: the storage refuses it.
 func (l *Locker) tryCondition(ctx context.Context) (lacking bool) {
-	err := l.store.CreateOnce(ctx, store.ProbeKey(l.cluster), []byte(nonce()))
+	err := l.store.CreateOnce(ctx, store.ProbeObjectKey(l.cluster), []byte(nonce()))
 	switch {
 	case err == nil:
 		defer store.RemoveProbeObject(ctx, l.store, l.cluster)
-		return l.store.CreateOnce(ctx, store.ProbeKey(l.cluster), []byte(nonce())) == nil
+		return l.store.CreateOnce(ctx, store.ProbeObjectKey(l.cluster), []byte(nonce())) == nil
 	case errors.Is(err, fs.ErrExist):
-		if left, err := l.store.List(ctx, store.ProbeKey(l.cluster)); err == nil && len(left) == 1 && l.clock.Now().Sub(left[0].Modified) > probeLeft {
+		if left, err := l.store.List(ctx, store.ProbeObjectKey(l.cluster)); err == nil && len(left) == 1 && l.clock.Now().Sub(left[0].Modified) > probeLeft {
 			store.RemoveProbeObject(ctx, l.store, l.cluster)
 		}
 	}
@@ -215,7 +215,7 @@ func (l *Locker) tryCondition(ctx context.Context) (lacking bool) {
 
 // noteUnconditional leaves word for later looks that the storage can't hold the lock.
 func (l *Locker) noteUnconditional(ctx context.Context) {
-	if _, err := store.ReadAll(ctx, l.store, layout.MarkerName, store.MaxRecordSize); errors.Is(err, fs.ErrNotExist) {
-		_ = store.WriteAll(ctx, l.store, layout.MarkerName, layout.Marker{CreatedAt: l.clock.Now().UTC().Truncate(time.Second), NoConditionalWrites: true}.Bytes())
+	if _, err := store.ReadAll(ctx, l.store, layout.RootMarkerFileName, store.MaxMetadataObjectBytes); errors.Is(err, fs.ErrNotExist) {
+		_ = store.WriteAll(ctx, l.store, layout.RootMarkerFileName, layout.Marker{CreatedAt: l.clock.Now().UTC().Truncate(time.Second), NoConditionalWrites: true}.Bytes())
 	}
 }

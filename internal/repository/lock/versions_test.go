@@ -53,7 +53,7 @@ func TestALongRunMakesFewVersionsOfEachKey(t *testing.T) {
 func TestALockOfGarbageBecomesStale(t *testing.T) {
 	a, _, _ := twoRuns(t)
 	for _, suffix := range []string{lockSuffix, heartbeatSuffix} {
-		if err := store.WriteAll(ctx, a.store, a.lockKey(1, suffix), make([]byte, store.MaxRecordSize+1)); err != nil {
+		if err := store.WriteAll(ctx, a.store, a.lockKey(1, suffix), make([]byte, store.MaxMetadataObjectBytes+1)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -16,7 +16,7 @@ func TestSame(t *testing.T) {
 		"nobody, and nobody":  {nil, []string{}, true},
 		"nobody and somebody": {nil, []string{one}, false},
 	} {
-		if Same(c.a, c.b) != c.want || Same(c.b, c.a) != c.want {
+		if HaveSameKeys(c.a, c.b) != c.want || HaveSameKeys(c.b, c.a) != c.want {
 			t.Errorf("%s: want %v", name, c.want)
 		}
 	}

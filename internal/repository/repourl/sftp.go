@@ -14,8 +14,8 @@ const sftpRemedy = "Write sftp://user@host/path, or sftp://user@host/~/path for 
 
 // These patterns match the host and user names that ssh can't mistake for anything else, such as an option.
 var (
-	sftpHost = regexp.MustCompile(`^[\w:][\w.:%-]*$`)
-	sftpUser = regexp.MustCompile(`^\w[\w.+-]*$`)
+	sftpHostPattern = regexp.MustCompile(`^[\w:][\w.:%-]*$`)
+	sftpUserPattern = regexp.MustCompile(`^\w[\w.+-]*$`)
 )
 
 // DisplayableUser returns the user information of a URL if it is safe to display, which is only true of a valid sftp:// URL.
@@ -37,9 +37,9 @@ func sftpProblems(u *url.URL) []Problem {
 		return bad("It holds a password, and that doesn't belong in a URL",
 			"Remove it, and replace that password, because others may know it by now. "+
 				"requeen logs in with your ssh key: put it on the server with ssh-copy-id -s.")
-	case u.Opaque != "" || !sftpHost.MatchString(u.Hostname()):
+	case u.Opaque != "" || !sftpHostPattern.MatchString(u.Hostname()):
 		return bad("It names no server", sftpRemedy)
-	case u.User != nil && !sftpUser.MatchString(u.User.Username()):
+	case u.User != nil && !sftpUserPattern.MatchString(u.User.Username()):
 		return bad("The user's name may only have letters, digits, '.', '_', '+' and '-'",
 			"Leave it out, and set User for this host in the ssh configuration.")
 	case u.Port() != "" && !isPort(u.Port()):
@@ -52,7 +52,7 @@ func sftpProblems(u *url.URL) []Problem {
 	case strings.Contains(u.EscapedPath(), "@"): // a password that contains a slash is parsed as part of the path
 		return bad("Its path has an @, so it may hold a password",
 			"Remove the password. If the @ belongs to a directory's name, write %40.")
-	case !isPlainRemotePath(u.Path):
+	case !isCleanRemotePath(u.Path):
 		return bad("The path has to be a plain one, without \"..\" or double slashes, "+
 			"and ~ can only be its whole first part", sftpRemedy)
 	}
@@ -64,9 +64,9 @@ func isPort(text string) bool {
 	return err == nil && n > 0
 }
 
-// isPlainRemotePath reports whether p is a clean path without control characters. Its first element may be "~", but no
+// isCleanRemotePath reports whether p is a clean path without control characters. Its first element may be "~", but no
 // other element may start with a tilde.
-func isPlainRemotePath(p string) bool {
+func isCleanRemotePath(p string) bool {
 	p = strings.TrimSuffix(p, "/") + "/"
 	isClean := strings.TrimSuffix(path.Clean(p), "/")+"/" == p
 	hasMisplacedTilde := strings.Contains(strings.TrimPrefix(p, "/~/"), "/~")

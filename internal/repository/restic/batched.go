@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// batchDelay is the longest time for which a batchedConn buffers a write before sending it.
-const batchDelay = time.Millisecond
+// maxWriteBatchDelay is the longest time for which a batchedConn buffers a write before sending it.
+const maxWriteBatchDelay = time.Millisecond
 
 // batchedConn is a connection that combines small writes into larger ones. HTTP/2 flushes every 16 KiB frame, and each
 // flush would wake the five processes between requeen and restic.
@@ -28,7 +28,7 @@ func (c *batchedConn) Write(p []byte) (int, error) {
 	defer c.mu.Unlock()
 	if !c.isFlushScheduled {
 		c.isFlushScheduled = true
-		time.AfterFunc(batchDelay, c.flush)
+		time.AfterFunc(maxWriteBatchDelay, c.flush)
 	}
 	return c.buffer.Write(p)
 }

@@ -92,19 +92,19 @@ const (
 	treeBlobType = "tree"
 	// compressedTreeBlobType is the type byte of a compressed tree blob in a pack's header.
 	compressedTreeBlobType = 3
-	// compressedFilePrefix is the first plaintext byte of a compressed index or snapshot file.
-	compressedFilePrefix = 2
+	// compressedFileFirstByte is the first plaintext byte of a compressed index or snapshot file.
+	compressedFileFirstByte = 2
 	// targetPackSize is the size in bytes at which a pack is considered full and is stored.
 	targetPackSize = 16 << 20
-	// maxFileBytes is the size in bytes of the largest repository file that is read into memory.
-	maxFileBytes = 1 << 30
+	// maxInMemoryFileBytes is the size in bytes of the largest repository file that is read into memory.
+	maxInMemoryFileBytes = 1 << 30
 )
 
 // treeStore reads the directory listings (trees) of a restic repository, and adds new ones, without running restic.
 type treeStore struct {
 	Repository
-	masterKey     masterKey
-	treeLocations map[string]blobLocation // keyed by tree ID
+	masterKey         masterKey
+	treeLocationsByID map[string]blobLocation // keyed by tree ID
 
 	packCache      map[string][]byte // recently read packs by ID; related trees are usually in the same pack
 	packCacheBytes int               // the total size of the cached packs
@@ -124,7 +124,7 @@ type blobLocation struct {
 // readVerifiedFile returns a repository file, and adds it to the cache r.FileCache. It returns an ErrDamaged if the
 // file's SHA-256 differs from its name.
 func (r Repository) readVerifiedFile(ctx context.Context, dir, id string) ([]byte, error) {
-	content, err := store.ReadAll(ctx, r.Store, r.fileKey(dir, id), maxFileBytes)
+	content, err := store.ReadAll(ctx, r.Store, r.fileKey(dir, id), maxInMemoryFileBytes)
 	if err == nil && contentID(content) != id {
 		err = fmt.Errorf("%w: %s/%s does not match its checksum", ErrDamaged, dir, id)
 	}
@@ -136,7 +136,7 @@ func (r Repository) readVerifiedFile(ctx context.Context, dir, id string) ([]byt
 
 // loadMasterKey loads the master key from the first key file that the password opens.
 func (t *treeStore) loadMasterKey(ctx context.Context) error {
-	keys, err := t.listFiles(ctx, keysDir)
+	keys, err := t.listResticFiles(ctx, keysDir)
 	for _, key := range keys {
 		var file, plain []byte
 		if file, err = t.readVerifiedFile(ctx, keysDir, key.Name); err == nil {
@@ -163,7 +163,7 @@ func (t *treeStore) readEncryptedJSON(ctx context.Context, dir, id string) (text
 // decryptJSON decrypts an index or snapshot file, and decompresses it if necessary.
 func (k masterKey) decryptJSON(sealed []byte) ([]byte, error) {
 	text, err := k.decrypt(sealed)
-	if err == nil && bytes.HasPrefix(text, []byte{compressedFilePrefix}) {
+	if err == nil && bytes.HasPrefix(text, []byte{compressedFileFirstByte}) {
 		return archive.DecompressAll(text[1:])
 	}
 	return text, err
@@ -171,17 +171,17 @@ func (k masterKey) decryptJSON(sealed []byte) ([]byte, error) {
 
 // loadTreeLocations reads all index files, and records the location of every tree.
 func (t *treeStore) loadTreeLocations(ctx context.Context) error {
-	t.treeLocations = map[string]blobLocation{}
+	t.treeLocationsByID = map[string]blobLocation{}
 	return t.forEachIndexedBlob(ctx, func(at blobLocation) {
 		if at.Type == treeBlobType {
-			t.treeLocations[at.ID] = at
+			t.treeLocationsByID[at.ID] = at
 		}
 	})
 }
 
 // forEachIndexedBlob reads all index files, and calls visit for every blob. The calls are never concurrent.
 func (t *treeStore) forEachIndexedBlob(ctx context.Context, visit func(blobLocation)) error {
-	files, err := t.listFiles(ctx, indexDir)
+	files, err := t.listResticFiles(ctx, indexDir)
 	var mu sync.Mutex
 	for some := range slices.Chunk(files, 4) {
 		var reading sync.WaitGroup
@@ -236,7 +236,7 @@ func visitBlobsInIndexJSON(text []byte, visit func(blobLocation)) error {
 
 // readTree returns the JSON of a stored tree. It returns an ErrDamaged if no index lists the tree.
 func (t *treeStore) readTree(ctx context.Context, id string) (text []byte, err error) {
-	at, isKnown := t.treeLocations[id]
+	at, isKnown := t.treeLocationsByID[id]
 	if !isKnown || !IsID(at.packID) {
 		return nil, fmt.Errorf("%w: no index has the tree %.8s", ErrDamaged, id)
 	}
@@ -282,11 +282,11 @@ func contentID(content []byte) string {
 func (t *treeStore) addTree(ctx context.Context, text []byte) (string, error) {
 	sum := sha256.Sum256(text)
 	id := hex.EncodeToString(sum[:])
-	if _, isKnown := t.treeLocations[id]; isKnown {
+	if _, isKnown := t.treeLocationsByID[id]; isKnown {
 		return id, nil
 	}
 	sealed := t.masterKey.encrypt(archive.CompressAll(text))
-	t.treeLocations[id] = blobLocation{}
+	t.treeLocationsByID[id] = blobLocation{}
 	t.pendingBlobs = append(t.pendingBlobs,
 		indexBlob{id, treeBlobType, int64(len(t.pendingPack)), int64(len(sealed)), int64(len(text))})
 	t.pendingPack = append(t.pendingPack, sealed...)
@@ -313,7 +313,7 @@ func (t *treeStore) writePendingPack(ctx context.Context) error {
 
 // writeEncryptedJSON compresses and encrypts the JSON of an index or snapshot, and stores it in dir.
 func (t *treeStore) writeEncryptedJSON(ctx context.Context, dir string, text []byte) error {
-	file := t.masterKey.encrypt(append([]byte{compressedFilePrefix}, archive.CompressAll(text)...))
+	file := t.masterKey.encrypt(append([]byte{compressedFileFirstByte}, archive.CompressAll(text)...))
 	return t.server.addFile(ctx, dir, contentID(file), bytes.NewReader(file), int64(len(file)))
 }
 

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// packReadBackInterval is the sampling interval: one in this many packs is read back, although the storage has
+	// packsPerReadBackSample is the sampling interval: one in this many packs is read back, although the storage has
 	// verified its checksum.
-	packReadBackInterval = 32
+	packsPerReadBackSample = 32
 	// minChecksummedPackBytes is the size of the smallest pack that is sent with a checksum. A run that has only
 	// smaller packs does not need to test whether the storage verifies checksums.
 	minChecksummedPackBytes = 64 << 10
@@ -47,7 +47,7 @@ func (s *server) putPack(ctx context.Context, id string, body io.Reader, size in
 		// The ordinary upload rejects content that does not match its ID, and waits for an unreachable storage.
 		return s.writeAndVerifyFile(ctx, dataDir, id, bytes.NewReader(content))
 	}
-	if s.checksummedPackCount.Add(1)%packReadBackInterval == 0 {
+	if s.checksummedPackCount.Add(1)%packsPerReadBackSample == 0 {
 		return size, s.verifyFileDigest(ctx, dataDir, id)
 	}
 	return size, nil

@@ -90,7 +90,7 @@ func openBucket(t *testing.T, how behaviour) (*checksumBucket, Repository) {
 }
 
 func TestChecksumsReplaceTheReadBack(t *testing.T) {
-	const all = packReadBackInterval
+	const all = packsPerReadBackSample
 	for name, c := range map[string]struct {
 		behaviour
 		probes, uploads, reads int

@@ -13,20 +13,20 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// Folder describes one top-level directory of a composed snapshot. Folders with the same Name are merged.
-type Folder struct {
+// ComposedFolder describes one top-level directory of a composed snapshot. Folders with the same Name are merged.
+type ComposedFolder struct {
 	Name string
 	// These are the ID of the snapshot that supplies the folder's content, and the top-level directory to take from it.
 	// The directory "" is its root.
-	Snapshot, SnapshotDir string
-	// RequiredEntry is the name of the directory or file that the folder must contain. Without that entry the folder is left
+	SourceSnapshotID, SnapshotDir string
+	// RequiredEntryName is the name of the directory or file that the folder must contain. Without that entry the folder is left
 	// out.
-	RequiredEntry string
-	// PartsToConcatenate are names of files in the snapshot's directory. If there are any, the folder contains only its required
+	RequiredEntryName string
+	// FileNamesToConcatenate are names of files in the snapshot's directory. If there are any, the folder contains only its required
 	// entry, which is the concatenation of these files.
-	PartsToConcatenate []string
-	// Changes are entries that override those of Snapshot. Their paths are relative to the folder.
-	Changes []changes.Entry
+	FileNamesToConcatenate []string
+	// OverridingEntries are entries that override those of Snapshot. Their paths are relative to the folder.
+	OverridingEntries []changes.Entry
 
 	// MissingPath is set by Compose to a required path that is in neither Snapshot nor Changes. It stays "" if none is
 	// missing.
@@ -40,19 +40,19 @@ type Folder struct {
 type Composition struct {
 	Host    string
 	Time    time.Time
-	Folders []Folder
-	// ChangedFilesSnapshot is the ID of the snapshot that holds the copies of changed files to which Folder.Changes
+	Folders []ComposedFolder
+	// ChangedFilesSnapshotID is the ID of the snapshot that holds the copies of changed files to which Folder.Changes
 	// refer, or "" if there is none. A copy whose name has no directory is in ChangedFilesDir.
-	ChangedFilesSnapshot string
+	ChangedFilesSnapshotID string
 }
 
 // ChangedFilesDir is the snapshot directory that holds the copies of files that changed while restic was reading them.
 const ChangedFilesDir = "changed"
 
-// Compose stores the snapshot that c describes, and records in c's folders what was missing.
-func (r Repository) Compose(ctx context.Context, c *Composition) (AddedData, error) {
+// ComposeSnapshot stores the snapshot that c describes, and records in c's folders what was missing.
+func (r Repository) ComposeSnapshot(ctx context.Context, c *Composition) (AddedData, error) {
 	return r.withServer(ctx, Access{MayAdd: true}, func(ctx context.Context, s *server) error {
-		w := &snapshotComposer{treeStore: treeStore{Repository: r, server: s}, snapshotRoots: map[string]directory{}}
+		w := &snapshotComposer{treeStore: treeStore{Repository: r, server: s}, rootsBySnapshotID: map[string]directory{}}
 		if err := w.loadMasterKey(ctx); err != nil {
 			return err
 		}
@@ -66,30 +66,30 @@ func (r Repository) Compose(ctx context.Context, c *Composition) (AddedData, err
 // snapshotComposer reads the directories of existing snapshots, and builds new snapshots from them.
 type snapshotComposer struct {
 	treeStore
-	snapshotRoots     map[string]directory // caches the root directory of each snapshot, by snapshot ID
-	changedFileCopies map[string]directory // the top-level directories of Composition.ChangedFilesSnapshot, by name
+	rootsBySnapshotID     map[string]directory // caches the root directory of each snapshot, by snapshot ID
+	changedFileDirsByName map[string]directory // the top-level directories of Composition.ChangedFilesSnapshotID, by name
 }
 
 func (w *snapshotComposer) compose(ctx context.Context, c *Composition) (err error) {
-	if c.ChangedFilesSnapshot != "" {
-		if err := w.loadChangedFileCopies(ctx, c.ChangedFilesSnapshot); err != nil {
+	if c.ChangedFilesSnapshotID != "" {
+		if err := w.loadChangedFileCopies(ctx, c.ChangedFilesSnapshotID); err != nil {
 			return err
 		}
 	}
 	top, contents := directory{}, map[string]directory{}
 	for i := range c.Folders {
 		f := &c.Folders[i]
-		content, err := w.readTopLevelDirectory(ctx, f.Snapshot, f.SnapshotDir)
-		if len(f.PartsToConcatenate) > 0 {
-			content = directoryWithConcatenatedFile(content, f.RequiredEntry, f.PartsToConcatenate)
+		content, err := w.readTopLevelDirectory(ctx, f.SourceSnapshotID, f.SnapshotDir)
+		if len(f.FileNamesToConcatenate) > 0 {
+			content = directoryWithConcatenatedFile(content, f.RequiredEntryName, f.FileNamesToConcatenate)
 		}
 		if err == nil {
-			content, err = w.applyDirectoryChanges(ctx, f, content, buildChangeTree(f.Changes))
+			content, err = w.applyDirectoryChanges(ctx, f, content, buildChangeTree(f.OverridingEntries))
 		}
 		if err != nil {
 			return err
 		}
-		f.WasOmitted = content[f.RequiredEntry] == nil
+		f.WasOmitted = content[f.RequiredEntryName] == nil
 		if f.WasOmitted {
 			continue
 		}
@@ -121,9 +121,9 @@ func (w *snapshotComposer) loadChangedFileCopies(ctx context.Context, snapshot s
 	if err != nil {
 		return err
 	}
-	w.changedFileCopies = map[string]directory{}
+	w.changedFileDirsByName = map[string]directory{}
 	for name := range top {
-		if w.changedFileCopies[name], err = w.readTopLevelDirectory(ctx, snapshot, name); err != nil {
+		if w.changedFileDirsByName[name], err = w.readTopLevelDirectory(ctx, snapshot, name); err != nil {
 			return err
 		}
 	}
@@ -133,9 +133,9 @@ func (w *snapshotComposer) loadChangedFileCopies(ctx context.Context, snapshot s
 // changedFileCopy returns the node of a changed file's copy, or nil if there is no copy of that name.
 func (w *snapshotComposer) changedFileCopy(name string) rawNode {
 	if dir, file, hasDirectory := strings.Cut(name, "/"); hasDirectory {
-		return w.changedFileCopies[dir][file]
+		return w.changedFileDirsByName[dir][file]
 	}
-	return w.changedFileCopies[ChangedFilesDir][name]
+	return w.changedFileDirsByName[ChangedFilesDir][name]
 }
 
 // directoryWithConcatenatedFile returns a directory whose only file, name, is the concatenation of the files in from
@@ -151,7 +151,7 @@ func directoryWithConcatenatedFile(from directory, name string, pieces []string)
 		blobs = append(blobs, from[piece].blobIDs()...)
 	}
 	file.Content, _ = json.Marshal(blobs) // strings always encode
-	return directory{name: newNode(&changes.Entry{Path: name, Mode: 0o600, Modified: placeholderTime, Links: 1}, file)}
+	return directory{name: nodeForChangedEntry(&changes.Entry{Path: name, Mode: 0o600, Modified: placeholderTime, Links: 1}, file)}
 }
 
 type snapshotFile struct {
@@ -164,23 +164,23 @@ type snapshotFile struct {
 // readTopLevelDirectory returns the top-level directory name of a snapshot, or the snapshot's root if name is "". A
 // missing directory is returned as an empty one.
 func (w *snapshotComposer) readTopLevelDirectory(ctx context.Context, snapshot, name string) (directory, error) {
-	if w.snapshotRoots[snapshot] == nil {
+	if w.rootsBySnapshotID[snapshot] == nil {
 		var file snapshotFile
 		text, err := w.readEncryptedJSON(ctx, snapshotsDir, snapshot)
 		if err == nil {
 			err = json.Unmarshal(text, &file)
 		}
 		if err == nil {
-			w.snapshotRoots[snapshot], err = w.readDirectory(ctx, file.Tree)
+			w.rootsBySnapshotID[snapshot], err = w.readDirectory(ctx, file.Tree)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
 	if name == "" {
-		return maps.Clone(w.snapshotRoots[snapshot]), nil
+		return maps.Clone(w.rootsBySnapshotID[snapshot]), nil
 	}
-	return w.readDirectory(ctx, w.snapshotRoots[snapshot][name].fields().Subtree)
+	return w.readDirectory(ctx, w.rootsBySnapshotID[snapshot][name].fields().Subtree)
 }
 
 // readDirectory returns the entries of the tree with an ID. For the ID "" it returns an empty directory.
@@ -222,7 +222,7 @@ func buildChangeTree(list []changes.Entry) *changeNode {
 // applyDirectoryChanges applies the changes below c to the directory content, and returns the result. If the directory
 // itself has changed, only the names that its entry lists are kept.
 func (w *snapshotComposer) applyDirectoryChanges(
-	ctx context.Context, f *Folder, content directory, c *changeNode,
+	ctx context.Context, f *ComposedFolder, content directory, c *changeNode,
 ) (directory, error) {
 	for _, name := range slices.Sorted(maps.Keys(c.children)) {
 		n, err := w.applyEntryChange(ctx, f, content[name], c.children[name])
@@ -249,7 +249,7 @@ func (w *snapshotComposer) applyDirectoryChanges(
 
 // applyEntryChange returns the node that results from applying c to restic's node old, or nil if there is none. old is
 // nil if the snapshot lacks the entry.
-func (w *snapshotComposer) applyEntryChange(ctx context.Context, f *Folder, old rawNode, c *changeNode) (rawNode, error) {
+func (w *snapshotComposer) applyEntryChange(ctx context.Context, f *ComposedFolder, old rawNode, c *changeNode) (rawNode, error) {
 	e, subtree := c.entry, old.fields().Subtree
 	switch {
 	case e != nil && e.IsStale: // a different ctime makes the next backup read the file again
@@ -258,11 +258,11 @@ func (w *snapshotComposer) applyEntryChange(ctx context.Context, f *Folder, old 
 		if w.changedFileCopy(e.Copy) == nil {
 			return nil, fmt.Errorf("restic has not stored the copy of %s/%s", f.Name, e.Path)
 		}
-		return newNode(e, w.changedFileCopy(e.Copy).fields()), nil
+		return nodeForChangedEntry(e, w.changedFileCopy(e.Copy).fields()), nil
 	case e != nil && !e.Mode.IsDir():
-		return newNode(e, nodeFields{}), nil
+		return nodeForChangedEntry(e, nodeFields{}), nil
 	case e != nil:
-		old = newNode(e, nodeFields{})
+		old = nodeForChangedEntry(e, nodeFields{})
 	case subtree == "":
 		f.MissingPath = c.path
 		return nil, nil

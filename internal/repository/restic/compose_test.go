@@ -36,9 +36,9 @@ func TestAComposedSnapshotIsOfOneMoment(t *testing.T) {
 	must(t, repo.Create(ctx))
 	backUp := func(args ...string) string {
 		t.Chdir(root)
-		added, err := repo.Run(ctx, Access{MayAdd: true}, Command{Args: append([]string{"backup"}, args...)})
+		added, err := repo.RunLocally(ctx, Access{MayAdd: true}, Command{Args: append([]string{"backup"}, args...)})
 		must(t, err)
-		return added.Snapshots[0]
+		return added.SnapshotIDs[0]
 	}
 	shell(t, root, `mkdir -p changed volume-a/_data && cd volume-a/_data && mkdir -p a/deep b/deep gone same
 		for f in a/deep/x b/deep/x gone/x same/x rewritten removed private becomes-dir; do echo "$f" >$f; done; ln -s old link`)
@@ -46,7 +46,7 @@ func TestAComposedSnapshotIsOfOneMoment(t *testing.T) {
 	tree, err := changes.RecordBaseline(changes.Source{Path: live})
 	must(t, err)
 	defer tree.Close()
-	must(t, changes.Flush([]*changes.Tree{tree}))
+	must(t, changes.FlushAndAwaitNewTimestamp([]*changes.ChangeTracker{tree}))
 	first := backUp("volume-a/_data")
 
 	shell(t, live, `mv a c && mv b a && mv c b; rm -r gone removed becomes-dir link; echo REWRITTEN >rewritten; chmod 600 private; ln -s new link
@@ -60,18 +60,18 @@ func TestAComposedSnapshotIsOfOneMoment(t *testing.T) {
 	want := shell(t, live, describe)
 	shell(t, live, "echo later >rewritten; echo later >late")
 
-	folder := Folder{Name: "volume-a", Snapshot: first, SnapshotDir: "volume-a", RequiredEntry: "_data", Changes: tree.Changes()}
-	for i := range folder.Changes {
-		folder.Changes[i].Path = path.Join("_data", folder.Changes[i].Path)
+	folder := ComposedFolder{Name: "volume-a", SourceSnapshotID: first, SnapshotDir: "volume-a", RequiredEntryName: "_data", OverridingEntries: tree.CopiedOrStaleEntries()}
+	for i := range folder.OverridingEntries {
+		folder.OverridingEntries[i].Path = path.Join("_data", folder.OverridingEntries[i].Path)
 	}
-	c := Composition{Time: time.Now(), ChangedFilesSnapshot: backUp(ChangedFilesDir), Folders: []Folder{folder, {Name: "volume-b", Snapshot: first, SnapshotDir: "volume-b", RequiredEntry: "_data"}}}
-	added, err := repo.Compose(ctx, &c)
+	c := Composition{Time: time.Now(), ChangedFilesSnapshotID: backUp(ChangedFilesDir), Folders: []ComposedFolder{folder, {Name: "volume-b", SourceSnapshotID: first, SnapshotDir: "volume-b", RequiredEntryName: "_data"}}}
+	added, err := repo.ComposeSnapshot(ctx, &c)
 	must(t, err)
 	if c.Folders[0].MissingPath != "" || c.Folders[0].WasOmitted || !c.Folders[1].WasOmitted {
 		t.Errorf("%+v", c.Folders)
 	}
-	for _, args := range [][]string{{"check", "--read-data"}, {"restore", added.Snapshots[0], "--target=back"}} {
-		_, err = repo.Run(ctx, Access{VisibleSnapshots: added.Snapshots}, Command{Args: args})
+	for _, args := range [][]string{{"check", "--read-data"}, {"restore", added.SnapshotIDs[0], "--target=back"}} {
+		_, err = repo.RunLocally(ctx, Access{VisibleSnapshotIDs: added.SnapshotIDs}, Command{Args: args})
 		must(t, err)
 	}
 	if got := shell(t, root+"/back/volume-a/_data", describe); got != want {

@@ -15,7 +15,7 @@ func (r Repository) CreateWithKeysOf(ctx context.Context, from Repository) error
 	if exists, err := r.Exists(ctx); err != nil || exists {
 		return err
 	}
-	keys, err := from.listFiles(ctx, keysDir)
+	keys, err := from.listResticFiles(ctx, keysDir)
 	if err == nil && len(keys) == 0 {
 		err = fmt.Errorf("%w: its key is missing", ErrDamaged)
 	}
@@ -27,7 +27,7 @@ func (r Repository) CreateWithKeysOf(ctx context.Context, from Repository) error
 			return err
 		}
 	}
-	config, err := store.ReadAll(ctx, from.Store, from.Prefix+configFile, store.MaxRecordSize)
+	config, err := store.ReadAll(ctx, from.Store, from.Prefix+configFile, store.MaxMetadataObjectBytes)
 	if err != nil {
 		return err
 	}
@@ -42,7 +42,7 @@ func (r Repository) copyFile(ctx context.Context, from Repository, dir, id strin
 	if err := r.verifyFileDigest(ctx, dir, id); !errors.Is(err, ErrDamaged) {
 		return err
 	}
-	content, err := store.ReadAll(ctx, from.Store, from.fileKey(dir, id), store.MaxRecordSize<<4)
+	content, err := store.ReadAll(ctx, from.Store, from.fileKey(dir, id), store.MaxMetadataObjectBytes<<4)
 	if err == nil {
 		_, err = r.writeAndVerifyFile(ctx, dir, id, bytes.NewReader(content))
 	}
@@ -55,7 +55,7 @@ func (r Repository) copyFile(ctx context.Context, from Repository, dir, id strin
 // CopySnapshot copies a snapshot under the same ID from the repository that was passed to CreateWithKeysOf. It
 // transfers only the missing chunks, and returns an ErrDamaged if either repository is damaged.
 func (r Repository) CopySnapshot(ctx context.Context, from Repository, snapshot string, reads func(int64)) error {
-	added, err := r.Run(ctx, Access{VisibleSnapshots: []string{snapshot}, MayAdd: true, OnBytesRead: reads},
+	added, err := r.RunLocally(ctx, Access{VisibleSnapshotIDs: []string{snapshot}, MayAdd: true, OnBytesRead: reads},
 		Command{Args: []string{"copy", "--quiet", snapshot}, CopySource: &from})
 	if err != nil {
 		return r.diagnoseReadFailure(ctx, err)
@@ -63,8 +63,8 @@ func (r Repository) CopySnapshot(ctx context.Context, from Repository, snapshot 
 	if err := r.copyFile(ctx, from, snapshotsDir, snapshot); err != nil {
 		return err
 	}
-	for _, own := range added.Snapshots { // restic stores its copy of the snapshot under a different ID
-		if err := r.Store.Remove(ctx, r.fileKey(snapshotsDir, own)); err != nil && !errors.Is(err, store.ErrDeclined) {
+	for _, own := range added.SnapshotIDs { // restic stores its copy of the snapshot under a different ID
+		if err := r.Store.Remove(ctx, r.fileKey(snapshotsDir, own)); err != nil && !errors.Is(err, store.ErrChangeDeclined) {
 			return err
 		}
 	}

@@ -35,7 +35,7 @@ func randomBytes(n int) []byte {
 
 // Exists reports whether the repository was created completely, that is, whether its config file exists.
 func (r Repository) Exists(ctx context.Context) (bool, error) {
-	_, err := store.ReadAll(ctx, r.Store, r.Prefix+configFile, store.MaxRecordSize)
+	_, err := store.ReadAll(ctx, r.Store, r.Prefix+configFile, store.MaxMetadataObjectBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}

@@ -14,9 +14,9 @@ import (
 // It reads each tree only once.
 type DamageScan struct {
 	snapshotComposer
-	IsPartial    bool            // only the packs that the error message names were read, so there may be more damage
-	intactBlobs  map[string]bool // the IDs of the blobs that are believed to be intact
-	isTreeIntact map[string]bool // caches by tree ID whether everything below a tree is intact
+	SkippedSomePacks bool            // only the packs that the error message names were read, so there may be more damage
+	intactBlobIDs    map[string]bool // the IDs of the blobs that are believed to be intact
+	isTreeIntact     map[string]bool // caches by tree ID whether everything below a tree is intact
 }
 
 // shortIDPattern matches a pack or blob ID in an error message, and captures the first eight digits, which is all that
@@ -29,15 +29,15 @@ var shortIDPattern = regexp.MustCompile(`\b([0-9a-f]{8})[0-9a-f]*\b`)
 func (r Repository) ScanDamage(ctx context.Context, finding string, readLimit int64) (*DamageScan, error) {
 	t := &DamageScan{
 		snapshotComposer: snapshotComposer{
-			treeStore:     treeStore{Repository: r, treeLocations: map[string]blobLocation{}},
-			snapshotRoots: map[string]directory{},
+			treeStore:         treeStore{Repository: r, treeLocationsByID: map[string]blobLocation{}},
+			rootsBySnapshotID: map[string]directory{},
 		},
-		intactBlobs: map[string]bool{}, isTreeIntact: map[string]bool{},
+		intactBlobIDs: map[string]bool{}, isTreeIntact: map[string]bool{},
 	}
 	if err := cmp.Or(r.verifyKeyAndConfig(ctx), t.loadMasterKey(ctx)); err != nil {
 		return nil, err
 	}
-	index := &salvageSource{treeStore: treeStore{Repository: r}}
+	index := &repositoryCopy{treeStore: treeStore{Repository: r}}
 	if err := index.rebuildIndex(ctx, t.masterKey, func(int64) {}); err != nil {
 		return nil, err
 	}
@@ -46,18 +46,18 @@ func (r Repository) ScanDamage(ctx context.Context, finding string, readLimit in
 	if err := index.visitAllBlobs(ctx, groupByPack); err != nil {
 		return nil, err
 	}
-	packs, err := r.listFiles(ctx, dataDir)
+	packs, err := r.listResticFiles(ctx, dataDir)
 	for _, pack := range packs {
 		readLimit -= pack.Size
 	}
-	t.IsPartial = readLimit < 0
+	t.SkippedSomePacks = readLimit < 0
 	named := map[string]bool{}
 	for _, found := range shortIDPattern.FindAllStringSubmatch(finding, -1) {
 		named[found[1]] = true
 	}
 	for _, pack := range packs {
 		hasNamedBlob := slices.ContainsFunc(blobs[pack.Name], func(b indexBlob) bool { return IsID(b.ID) && named[b.ID[:8]] })
-		mustRead := !t.IsPartial || named[pack.Name[:8]] || hasNamedBlob
+		mustRead := !t.SkippedSomePacks || named[pack.Name[:8]] || hasNamedBlob
 		if err := t.recordIntactBlobs(ctx, pack, blobs[pack.Name], mustRead); err != nil {
 			return nil, err
 		}
@@ -70,8 +70,8 @@ func (r Repository) ScanDamage(ctx context.Context, finding string, readLimit in
 func (t *DamageScan) recordIntactBlobs(ctx context.Context, pack fileEntry, blobs []indexBlob, mustRead bool) (err error) {
 	var content []byte
 	if mustRead {
-		content, err = store.ReadAll(ctx, t.Store, t.Repository.fileKey(dataDir, pack.Name), maxFileBytes)
-		if err != nil && !isDamage(err) {
+		content, err = store.ReadAll(ctx, t.Store, t.Repository.fileKey(dataDir, pack.Name), maxInMemoryFileBytes)
+		if err != nil && !isSingleFileDamage(err) {
 			return err
 		}
 		pack.Size = int64(len(content))
@@ -86,9 +86,9 @@ func (t *DamageScan) recordIntactBlobs(ctx context.Context, pack fileEntry, blob
 				continue
 			}
 		}
-		t.intactBlobs[b.ID] = true
+		t.intactBlobIDs[b.ID] = true
 		if b.Type == treeBlobType {
-			t.treeLocations[b.ID] = blobLocation{pack.Name, b}
+			t.treeLocationsByID[b.ID] = blobLocation{pack.Name, b}
 		}
 	}
 	return nil
@@ -110,7 +110,7 @@ func (t *DamageScan) isDirectoryIntact(ctx context.Context, dir directory) bool 
 			below, err := t.readDirectory(ctx, f.Subtree)
 			t.isTreeIntact[f.Subtree] = err == nil && t.isDirectoryIntact(ctx, below)
 		}
-		if !t.isTreeIntact[f.Subtree] || slices.ContainsFunc(content, func(id string) bool { return !t.intactBlobs[id] }) {
+		if !t.isTreeIntact[f.Subtree] || slices.ContainsFunc(content, func(id string) bool { return !t.intactBlobIDs[id] }) {
 			return false
 		}
 	}

@@ -20,7 +20,7 @@ import (
 // Such a restic leaves its lock in the storage if it is killed. The caller prevents concurrent runs, so all existing
 // locks are stale, and are removed first.
 func (r Repository) RunDirectBackup(ctx context.Context, run RemoteRunner) (AddedData, error) {
-	settings, err := r.directAccessSettings(ctx)
+	settings, err := r.directAccessEnv(ctx)
 	if err != nil {
 		return AddedData{}, err
 	}
@@ -30,7 +30,7 @@ func (r Repository) RunDirectBackup(ctx context.Context, run RemoteRunner) (Adde
 	}
 	for _, lock := range before[locksDir] {
 		// A lock that the storage refuses to delete is harmless, because it blocks no backup.
-		if err := r.Store.Remove(ctx, r.fileKey(locksDir, lock.Name)); err != nil && !errors.Is(err, store.ErrDeclined) {
+		if err := r.Store.Remove(ctx, r.fileKey(locksDir, lock.Name)); err != nil && !errors.Is(err, store.ErrChangeDeclined) {
 			return AddedData{}, err
 		}
 	}
@@ -43,7 +43,7 @@ func (r Repository) RunDirectBackup(ctx context.Context, run RemoteRunner) (Adde
 // RunDirectRestore lets the restic that run starts on a host read straight from the storage, bypassing requeen. written
 // is called with the number of bytes that this restic has restored so far.
 func (r Repository) RunDirectRestore(ctx context.Context, written func(int64), run RemoteRunner) error {
-	settings, err := r.directAccessSettings(ctx)
+	settings, err := r.directAccessEnv(ctx)
 	if err != nil {
 		return err
 	}
@@ -68,12 +68,12 @@ func (c *progressLineWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// directAccessSettings returns the environment variables, including credentials, with which a host's restic reaches the
+// directAccessEnv returns the environment variables, including credentials, with which a host's restic reaches the
 // storage. It returns an error for a storage that hosts can't reach.
-func (r Repository) directAccessSettings(ctx context.Context) (map[string]string, error) {
+func (r Repository) directAccessEnv(ctx context.Context) (map[string]string, error) {
 	storage, ok := store.As[store.DirectWritable](r.Store)
 	if !ok {
-		return nil, store.DirectWriteError("they can't reach a directory of this machine")
+		return nil, store.DirectWriteUnsupportedError("they can't reach a directory of this machine")
 	}
 	return storage.ResticSettings(ctx, strings.TrimSuffix(r.Prefix, "/"))
 }
@@ -107,7 +107,7 @@ func (r Repository) listFilesByDirectory(ctx context.Context) (map[string][]file
 	all := map[string][]fileEntry{}
 	for _, dir := range []string{locksDir, snapshotsDir, indexDir, dataDir} {
 		var err error
-		if all[dir], err = r.listFiles(ctx, dir); err != nil {
+		if all[dir], err = r.listResticFiles(ctx, dir); err != nil {
 			return nil, err
 		}
 	}
@@ -136,11 +136,11 @@ func (r Repository) verifyAddedSince(ctx context.Context, before map[string][]fi
 				return added, err
 			}
 			if dir == snapshotsDir {
-				added.Snapshots = append(added.Snapshots, e.Name)
+				added.SnapshotIDs = append(added.SnapshotIDs, e.Name)
 			}
 		}
 	}
-	if len(added.Snapshots) == 0 {
+	if len(added.SnapshotIDs) == 0 {
 		return added, fmt.Errorf("the host's snapshot is not in %s: on that host, "+
 			"the storage's address points to different storage", r.Prefix)
 	}

@@ -26,7 +26,7 @@ func (s *server) redirectToPresignedURL(w http.ResponseWriter, r *http.Request, 
 	if !canSign || !s.access.MayUsePresignedURLs {
 		return false
 	}
-	acceptsLink := r.Header.Get(packs.SignedURLHeader) != ""
+	acceptsLink := r.Header.Get(packs.RequestSignedURLHeader) != ""
 	isPackDownload := r.Method == http.MethodGet && dir == dataDir
 	if !acceptsLink || !isPackDownload || length < minRedirectBytes {
 		return false

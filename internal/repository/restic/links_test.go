@@ -61,7 +61,7 @@ func TestAHostFetchesPacksByLinksOrElseFromRequeen(t *testing.T) {
 	if err := r.Create(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	added, err := r.Run(t.Context(), Access{MayAdd: true}, Command{Args: []string{"backup", "--stdin"}, Stdin: bytes.NewReader(content)})
+	added, err := r.RunLocally(t.Context(), Access{MayAdd: true}, Command{Args: []string{"backup", "--stdin"}, Stdin: bytes.NewReader(content)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,8 +83,8 @@ func TestAHostFetchesPacksByLinksOrElseFromRequeen(t *testing.T) {
 		var said strings.Builder
 		s.server = server
 		s.read.Store(0)
-		_, err := r.Serve(t.Context(), Access{VisibleSnapshots: added.Snapshots, MayUsePresignedURLs: true, OnBytesRead: counted.Store}, func(ctx context.Context, _ string, conn io.ReadWriter) error {
-			return packs.RunRestic(ctx, conn, &said, "restic", "restore", "--no-lock", "--no-cache", "--target="+target, added.Snapshots[0])
+		_, err := r.ServeToHost(t.Context(), Access{VisibleSnapshotIDs: added.SnapshotIDs, MayUsePresignedURLs: true, OnBytesRead: counted.Store}, func(ctx context.Context, _ string, conn io.ReadWriter) error {
+			return packs.RunRestic(ctx, conn, &said, "restic", "restore", "--no-lock", "--no-cache", "--target="+target, added.SnapshotIDs[0])
 		})
 		server.Close()
 		if restored, _ := os.ReadFile(filepath.Join(target, "stdin")); err != nil || !bytes.Equal(restored, content) {

@@ -10,37 +10,37 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// Mark is the name of a marker file in which requeen records the state of a restic repository. restic never sees these
+// MarkerFileName is the name of a marker file in which requeen records the state of a restic repository. restic never sees these
 // files, and no restore depends on them.
-type Mark string
+type MarkerFileName string
 
 // These are the marker files that a restic repository can have.
 const (
 	// MarkUploading is set from the start of an upload until a backup's manifest refers to the uploaded snapshot.
-	MarkUploading Mark = "requeen-uploading"
+	MarkUploading MarkerFileName = "requeen-uploading"
 	// MarkDamaged marks a damaged repository, and its file describes the damage. Such a repository gets no new
 	// snapshots and is not pruned.
-	MarkDamaged Mark = "requeen-damaged"
+	MarkDamaged MarkerFileName = "requeen-damaged"
 	// MarkRetired marks a repository that gets no new snapshots. Its node starts a new repository with the next backup.
-	MarkRetired Mark = "requeen-retired"
+	MarkRetired MarkerFileName = "requeen-retired"
 	// MarkSuspect marks a repository whose files may have been overwritten. It gets no new snapshots until all of its
 	// files have been read back.
-	MarkSuspect Mark = "requeen-suspect"
+	MarkSuspect MarkerFileName = "requeen-suspect"
 	// MarkPasswordExposed marks a repository whose password may be known to others than the recipients to whom its
 	// backups are encrypted.
-	MarkPasswordExposed Mark = "requeen-foreign"
+	MarkPasswordExposed MarkerFileName = "requeen-foreign"
 
 	// pruneDueMark marks a repository from which snapshots were removed, but whose unused data is not yet pruned.
-	pruneDueMark Mark = "requeen-released"
+	pruneDueMark MarkerFileName = "requeen-released"
 	// deletionProbeMark is written and removed at once, to test whether the storage allows deleting new files.
-	deletionProbeMark Mark = "requeen-probe"
+	deletionProbeMark MarkerFileName = "requeen-probe"
 )
 
 // Marks lists the names in a repository's root directory, which include its marker files and its config file.
 type Marks []string
 
 // Has reports whether the marker file mark exists.
-func (m Marks) Has(mark Mark) bool { return slices.Contains(m, string(mark)) }
+func (m Marks) Has(mark MarkerFileName) bool { return slices.Contains(m, string(mark)) }
 
 // HasConfig reports whether the repository was created completely, that is, whether its config file is listed.
 func (m Marks) HasConfig() bool { return m.Has(configFile) }
@@ -58,22 +58,22 @@ func (r Repository) Marks(ctx context.Context) (Marks, error) {
 
 // SetMark writes a marker file with text as its content. A write that the storage declines is not an error, because it
 // means that the file already exists and can't be replaced.
-func (r Repository) SetMark(ctx context.Context, mark Mark, text string) error {
-	if err := store.WriteAll(ctx, r.Store, r.Prefix+string(mark), []byte(text+"\n")); !errors.Is(err, store.ErrDeclined) {
+func (r Repository) SetMark(ctx context.Context, mark MarkerFileName, text string) error {
+	if err := store.WriteAll(ctx, r.Store, r.Prefix+string(mark), []byte(text+"\n")); !errors.Is(err, store.ErrChangeDeclined) {
 		return err
 	}
 	return nil
 }
 
 // ClearMark removes a marker file.
-func (r Repository) ClearMark(ctx context.Context, mark Mark) error {
+func (r Repository) ClearMark(ctx context.Context, mark MarkerFileName) error {
 	return r.Store.Remove(ctx, r.Prefix+string(mark))
 }
 
-// RecordedDamage returns the damage that the marker file MarkDamaged records, as an ErrDamaged. It returns nil if that
+// RecordedDamageError returns the damage that the marker file MarkDamaged records, as an ErrDamaged. It returns nil if that
 // file does not exist.
-func (r Repository) RecordedDamage(ctx context.Context) error {
-	text, err := store.ReadAll(ctx, r.Store, r.Prefix+string(MarkDamaged), store.MaxRecordSize)
+func (r Repository) RecordedDamageError(ctx context.Context) error {
+	text, err := store.ReadAll(ctx, r.Store, r.Prefix+string(MarkDamaged), store.MaxMetadataObjectBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

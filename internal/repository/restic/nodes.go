@@ -57,7 +57,7 @@ func (n rawNode) fields() (f nodeFields) {
 // hardLinkID returns the device and inode that all hard links to a regular file share. It returns the zero value for
 // any other entry, and for a file with only one link.
 func (f nodeFields) hardLinkID() changes.FileID {
-	if f.Type != nodeTypes[0] || f.Links <= 1 {
+	if f.Type != nodeTypeByFileMode[0] || f.Links <= 1 {
 		return changes.FileID{}
 	}
 	return changes.FileID{Device: f.DeviceID, Inode: f.Inode}
@@ -83,20 +83,20 @@ func (n rawNode) withField(field string, value json.RawMessage) rawNode {
 // jsonString returns plain as a JSON string. plain must need no escaping.
 func jsonString(plain string) json.RawMessage { return json.RawMessage(`"` + plain + `"`) }
 
-// nodeTypes maps the type bits of a file mode to restic's node types.
-var nodeTypes = map[fs.FileMode]string{0: "file", fs.ModeDir: "dir", fs.ModeSymlink: "symlink", fs.ModeNamedPipe: "fifo",
+// nodeTypeByFileMode maps the type bits of a file mode to restic's node types.
+var nodeTypeByFileMode = map[fs.FileMode]string{0: "file", fs.ModeDir: "dir", fs.ModeSymlink: "symlink", fs.ModeNamedPipe: "fifo",
 	fs.ModeDevice: "dev", fs.ModeDevice | fs.ModeCharDevice: "chardev"}
 
-// newNode returns the node for a changed entry, with the size and the blobs of content. The node has no ctime, which
+// nodeForChangedEntry returns the node for a changed entry, with the size and the blobs of content. The node has no ctime, which
 // makes the next backup read the file again.
-func newNode(e *changes.Entry, content nodeFields) rawNode {
+func nodeForChangedEntry(e *changes.Entry, content nodeFields) rawNode {
 	name := strconv.Quote(path.Base(e.Path))
 	modified := e.Modified.UTC()
 	if modified.Year() < 0 || modified.Year() > 9999 { // JSON can't encode such a time
 		modified = time.Time{}
 	}
 	f := nodeFields{
-		Name: name[1 : len(name)-1], Type: nodeTypes[e.Mode.Type()], Mode: e.Mode, Modified: modified, Accessed: modified,
+		Name: name[1 : len(name)-1], Type: nodeTypeByFileMode[e.Mode.Type()], Mode: e.Mode, Modified: modified, Accessed: modified,
 		UID: e.UID, GID: e.GID, Inode: e.Inode, DeviceID: e.Device, Target: e.Target, Device: e.Number,
 		Size: content.Size, Content: content.Content,
 	}
@@ -119,7 +119,7 @@ var placeholderTime = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // folderNode returns the node for a top-level directory of a snapshot. The caller sets its subtree.
 func folderNode(name string) rawNode {
-	return newNode(&changes.Entry{Path: name, Mode: fs.ModeDir | 0o700, Modified: placeholderTime}, nodeFields{})
+	return nodeForChangedEntry(&changes.Entry{Path: name, Mode: fs.ModeDir | 0o700, Modified: placeholderTime}, nodeFields{})
 }
 
 // directory holds the entries of a restic tree, keyed by file name.

@@ -15,27 +15,27 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// Contents summarizes a listing of all files in a restic repository.
-type Contents struct {
-	Marks     Marks
-	Snapshots []string
-	Bytes     int64
-	LastWrite time.Time    // the modification time of the newest file
-	KeyFile   store.Object // the key file, whose age is that of the repository
+// ContentsSummary summarizes a listing of all files in a restic repository.
+type ContentsSummary struct {
+	Marks       Marks
+	SnapshotIDs []string
+	Bytes       int64
+	LastWrite   time.Time    // the modification time of the newest file
+	KeyFile     store.Object // the key file, whose age is that of the repository
 
 	objects []store.Object
 }
 
-// List lists all files of the repository, and returns their summary.
-func (r Repository) List(ctx context.Context) (Contents, error) {
+// ListContents lists all files of the repository, and returns their summary.
+func (r Repository) ListContents(ctx context.Context) (ContentsSummary, error) {
 	objects, err := r.Store.List(ctx, r.Prefix)
-	c := Contents{objects: objects}
+	c := ContentsSummary{objects: objects}
 	for _, o := range objects {
 		switch dir, name := path.Split(strings.TrimPrefix(o.Key, r.Prefix)); {
 		case dir == "":
 			c.Marks = append(c.Marks, name)
 		case dir == snapshotsDir+"/" && IsID(name):
-			c.Snapshots = append(c.Snapshots, name)
+			c.SnapshotIDs = append(c.SnapshotIDs, name)
 		case dir == keysDir+"/" && IsID(name):
 			c.KeyFile = o
 		}
@@ -47,17 +47,17 @@ func (r Repository) List(ctx context.Context) (Contents, error) {
 	return c, err
 }
 
-// UnneededSnapshots returns the IDs of the repository's snapshots that are not in needed.
-func (c Contents) UnneededSnapshots(needed []string) []string {
-	return slices.DeleteFunc(slices.Clone(c.Snapshots), func(id string) bool { return slices.Contains(needed, id) })
+// UnneededSnapshotIDs returns the IDs of the repository's snapshots that are not in needed.
+func (c ContentsSummary) UnneededSnapshotIDs(needed []string) []string {
+	return slices.DeleteFunc(slices.Clone(c.SnapshotIDs), func(id string) bool { return slices.Contains(needed, id) })
 }
 
 // HasPendingPrune reports whether snapshots were removed, but their data has not been pruned yet.
-func (c Contents) HasPendingPrune() bool { return c.Marks.Has(pruneDueMark) }
+func (c ContentsSummary) HasPendingPrune() bool { return c.Marks.Has(pruneDueMark) }
 
 // RemoveStaleTempFiles removes the temporary files that killed processes have left, if they were last modified before
 // the given time.
-func (r Repository) RemoveStaleTempFiles(ctx context.Context, c Contents, before time.Time) error {
+func (r Repository) RemoveStaleTempFiles(ctx context.Context, c ContentsSummary, before time.Time) error {
 	for _, o := range c.objects {
 		if layout.TempFilePattern.MatchString(o.Key) && o.Modified.Before(before) {
 			if err := r.Store.Remove(ctx, o.Key); err != nil {
@@ -68,10 +68,10 @@ func (r Repository) RemoveStaleTempFiles(ctx context.Context, c Contents, before
 	return nil
 }
 
-// Remove deletes the whole repository, and needs no password. It deletes each file before the files that it refers to,
+// RemoveRepository deletes the whole repository, and needs no password. It deletes each file before the files that it refers to,
 // so an interrupted removal leaves no dangling references. That matters because a later copy may recreate the
 // repository.
-func (r Repository) Remove(ctx context.Context, c Contents) error {
+func (r Repository) RemoveRepository(ctx context.Context, c ContentsSummary) error {
 	dirs := []string{r.Prefix}
 	left := slices.Clone(c.objects)
 	for _, part := range []string{configFile, snapshotsDir + "/", indexDir + "/", ""} {
@@ -106,8 +106,8 @@ func (r Repository) Remove(ctx context.Context, c Contents) error {
 
 // RemoveUnneededSnapshots removes all snapshots that are not in needed, and leaves their data for Prune. It needs no
 // password. If the storage forbids deleting new files, restic could not replace its index, so nothing is removed and
-// the error is a store.ErrDeclined.
-func (r Repository) RemoveUnneededSnapshots(ctx context.Context, c Contents, needed []string) error {
+// the error is a store.ErrChangeDeclined.
+func (r Repository) RemoveUnneededSnapshots(ctx context.Context, c ContentsSummary, needed []string) error {
 	err := store.WriteAll(ctx, r.Store, r.Prefix+string(deletionProbeMark), []byte("\n"))
 	if err == nil {
 		err = r.ClearMark(ctx, deletionProbeMark)
@@ -118,7 +118,7 @@ func (r Repository) RemoveUnneededSnapshots(ctx context.Context, c Contents, nee
 	if err != nil && !repoerr.IsFull(err) { // continue on a full disk, since freeing space is why people remove backups
 		return err
 	}
-	for _, id := range c.UnneededSnapshots(needed) {
+	for _, id := range c.UnneededSnapshotIDs(needed) {
 		if err := r.Store.Remove(ctx, r.fileKey(snapshotsDir, id)); err != nil {
 			return err
 		}
@@ -136,15 +136,15 @@ const (
 
 // Prune runs restic prune to delete the data that none of the needed snapshots uses. It is safe to interrupt at any
 // point.
-func (r Repository) Prune(ctx context.Context, c Contents, needed []string, reads func(int64)) error {
+func (r Repository) Prune(ctx context.Context, c ContentsSummary, needed []string, reads func(int64)) error {
 	unused := "10%"
 	if c.HasPendingPrune() { // an interrupted prune leaves duplicates, which older restic versions don't count as unused
 		unused = "0"
 	}
 	prune := func(repack int64) error {
 		args := []string{"prune", "--quiet", "--max-unused=" + unused, "--max-repack-size=" + strconv.FormatInt(repack, 10)}
-		access := Access{VisibleSnapshots: needed, MayAdd: true, MayRemove: true, OnBytesRead: reads}
-		_, err := r.Run(ctx, access, Command{Args: args})
+		access := Access{VisibleSnapshotIDs: needed, MayAdd: true, MayRemove: true, OnBytesRead: reads}
+		_, err := r.RunLocally(ctx, access, Command{Args: args})
 		return err
 	}
 	err := prune(max(c.Bytes/maxRepackDivisor, minRepackLimitBytes))
@@ -158,9 +158,9 @@ func (r Repository) Prune(ctx context.Context, c Contents, needed []string, read
 }
 
 // CheckSnapshotsExist returns an ErrDamaged if one of the needed snapshots is missing from the listing.
-func (c Contents) CheckSnapshotsExist(needed []string) error {
+func (c ContentsSummary) CheckSnapshotsExist(needed []string) error {
 	for _, id := range needed {
-		if !slices.Contains(c.Snapshots, id) {
+		if !slices.Contains(c.SnapshotIDs, id) {
 			return fmt.Errorf("%w: %s/%s is missing", ErrDamaged, snapshotsDir, id)
 		}
 	}

@@ -25,19 +25,19 @@ func (r Repository) CheckSnapshotStructure(ctx context.Context, snapshot string)
 	if err := r.verifyFileDigest(ctx, snapshotsDir, snapshot); err != nil {
 		return err
 	}
-	return r.RunCheck(ctx, []string{snapshot})
+	return r.RunStructureCheck(ctx, []string{snapshot})
 }
 
-// corruptionMessages matches the messages with which restic reports corrupt data. Missing and truncated files are
+// corruptionMessagePattern matches the messages with which restic reports corrupt data. Missing and truncated files are
 // reported by this package's server instead. Any other failure, such as a full disk or an outdated restic, is no
 // evidence of damage.
-var corruptionMessages = regexp.MustCompile(`repository contains errors|ciphertext verification failed|` +
+var corruptionMessagePattern = regexp.MustCompile(`repository contains errors|ciphertext verification failed|` +
 	`not found in (repository|index)|invalid data|wrong data|no key found|decrypting blob`)
 
 // wrapIfCorruption wraps err in ErrDamaged if restic's error output reports corrupt data. It returns any other error
 // unchanged.
 func wrapIfCorruption(err error) error {
-	if exit := new(ExitError); errors.As(err, &exit) && corruptionMessages.MatchString(exit.Stderr) {
+	if exit := new(ExitError); errors.As(err, &exit) && corruptionMessagePattern.MatchString(exit.Stderr) {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	return err
@@ -50,31 +50,31 @@ var errFileMissing = fmt.Errorf("%w: a file is missing", ErrDamaged)
 // so it fails if a concurrent prune moves the chunks.
 func (r Repository) runResticDump(ctx context.Context, snapshot, name string, reads func(int64), to io.Writer) error {
 	command := Command{Args: []string{"dump", "--no-lock", snapshot, name}, Stdout: to}
-	_, err := r.Run(ctx, Access{VisibleSnapshots: []string{snapshot}, OnBytesRead: reads}, command)
+	_, err := r.RunLocally(ctx, Access{VisibleSnapshotIDs: []string{snapshot}, OnBytesRead: reads}, command)
 	if errors.Is(err, errFileMissing) && r.CheckSnapshotStructure(ctx, snapshot) == nil {
 		return errors.New("its restic repository was pruned while it was read")
 	}
 	base := path.Base(name)
 	isSingleFile := base == StreamFileName || base == DumpFileName
 	if err == nil && !isSingleFile {
-		return r.checkDirectories(ctx, snapshot, strings.TrimPrefix(name, "/"))
+		return r.checkDirectoriesReadable(ctx, snapshot, strings.TrimPrefix(name, "/"))
 	}
 	return r.diagnoseReadFailure(ctx, err)
 }
 
-// checkDirectories returns an error if a directory in a snapshot's folder is unreadable. The check is needed because
+// checkDirectoriesReadable returns an error if a directory in a snapshot's folder is unreadable. The check is needed because
 // restic 0.14's dump exits with status 0 in that case.
-func (r Repository) checkDirectories(ctx context.Context, snapshot, folder string) error {
+func (r Repository) checkDirectoriesReadable(ctx context.Context, snapshot, folder string) error {
 	search, err := r.NewSearch(ctx, func(string) bool { return false })
 	if err == nil {
 		_, err = search.FindInFolder(ctx, snapshot, folder)
 	}
-	if !isDamage(err) {
+	if !isSingleFileDamage(err) {
 		return err
 	}
 	// The search reads whole packs, so the damage may be in a part of a pack that this folder does not use.
 	readable, err := NewSalvager(r).Salvage(ctx, snapshot, SalvageScope{Folder: folder, NamesOnly: true}, nil)
-	return cmp.Or(err, readable.Damage)
+	return cmp.Or(err, readable.FirstDamageErr)
 }
 
 // OpenAsTar returns a snapshot's folder, or the whole snapshot if folder is "", as a tar archive whose paths start with

@@ -21,9 +21,9 @@ const (
 	minSpoolFreeBytes = 1 << 30
 	// maxConcurrentSpooledUploads is the maximum number of spooled packs that are uploaded to the storage concurrently.
 	maxConcurrentSpooledUploads = 5
-	// baseMemoryPerHost is the memory in bytes that serving one host needs apart from its packs: the upload window,
+	// baseMemoryBytesPerHost is the memory in bytes that serving one host needs apart from its packs: the upload window,
 	// buffers and ssh.
-	baseMemoryPerHost = 12 << 20
+	baseMemoryBytesPerHost = 12 << 20
 	// ConcurrentPacksPerHost is the number of packs that each host uploads concurrently when many hosts are backed up at once.
 	ConcurrentPacksPerHost = 2
 )
@@ -43,12 +43,12 @@ func canSpoolToDisk() bool {
 	return disk.Type != tmpfs && changes.FreeBytes(dir) >= minSpoolFreeBytes
 }
 
-// MemoryPerHost returns how many bytes of this machine's memory each host needs when many hosts are backed up at once.
-func MemoryPerHost() int64 {
+// MemoryBytesPerHost returns how many bytes of this machine's memory each host needs when many hosts are backed up at once.
+func MemoryBytesPerHost() int64 {
 	if canSpoolToDisk() {
-		return baseMemoryPerHost
+		return baseMemoryBytesPerHost
 	}
-	return baseMemoryPerHost + ConcurrentPacksPerHost*(targetPackSize+targetPackSize/4)
+	return baseMemoryBytesPerHost + ConcurrentPacksPerHost*(targetPackSize+targetPackSize/4)
 }
 
 // receivePack reads a pack from body into memory. The caller may use content until it calls release.

@@ -8,11 +8,11 @@ import (
 
 // BackupReport accumulates the result of restic backup --json from its output lines.
 type BackupReport struct {
-	Progress func(bytes int64) // called with the bytes processed so far; may be nil
+	OnBytesProcessed func(bytes int64) // called with the bytes processed so far; may be nil
 
-	ContentBytes    int64            // the total size in bytes of the files that were processed
-	UnreadableFiles []UnreadableFile // the files that restic could not read and has left out of the snapshot
-	Failure         string           // the message of restic's fatal error, or "" if there was none
+	ContentBytes      int64            // the total size in bytes of the files that were processed
+	UnreadableFiles   []UnreadableFile // the files that restic could not read and has left out of the snapshot
+	FatalErrorMessage string           // the message of restic's fatal error, or "" if there was none
 }
 
 // UnreadableFile is a file that restic could not read.
@@ -50,14 +50,14 @@ func (r *BackupReport) ParseLine(line string) bool {
 	}
 	switch m.Type {
 	case "status":
-		if r.Progress != nil {
-			r.Progress(m.BytesDone)
+		if r.OnBytesProcessed != nil {
+			r.OnBytesProcessed(m.BytesDone)
 		}
 	case "summary":
 		r.ContentBytes = m.Bytes
 	case "exit_error":
 		if m.Code != ExitCodeIncomplete {
-			r.Failure = "restic has failed: " + m.Text
+			r.FatalErrorMessage = "restic has failed: " + m.Text
 		}
 	case "error":
 		if m.During != "scan" { // the scan only counts files for the progress display

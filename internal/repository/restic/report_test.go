@@ -19,12 +19,12 @@ func TestAnUnreadFileIsNoFailureOfTheRun(t *testing.T) {
 		for _, line := range c.lines {
 			r.ParseLine(line)
 		}
-		if r.Failure != "" || len(r.UnreadableFiles) != 1 || r.UnreadableFiles[0].Path != "a" || r.UnreadableFiles[0].HasVanished() != c.hasVanished {
+		if r.FatalErrorMessage != "" || len(r.UnreadableFiles) != 1 || r.UnreadableFiles[0].Path != "a" || r.UnreadableFiles[0].HasVanished() != c.hasVanished {
 			t.Errorf("%s: %+v", name, r)
 		}
 	}
 	var r BackupReport
-	if r.ParseLine(`{"message_type":"exit_error","code":1,"message":"wrong password"}`); !strings.Contains(r.Failure, "wrong password") {
+	if r.ParseLine(`{"message_type":"exit_error","code":1,"message":"wrong password"}`); !strings.Contains(r.FatalErrorMessage, "wrong password") {
 		t.Errorf("%+v", r)
 	}
 }

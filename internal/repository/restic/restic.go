@@ -38,7 +38,7 @@ type Repository struct {
 
 // Access holds the permissions of one restic process. The zero value allows only reading, and hides all snapshots.
 type Access struct {
-	VisibleSnapshots             []string // the IDs of the existing snapshots that the process may see
+	VisibleSnapshotIDs           []string // the IDs of the existing snapshots that the process may see
 	MayAdd                       bool
 	MayRemove                    bool
 	MayUsePresignedURLs          bool              // the process may download packs from the storage through presigned URLs
@@ -49,7 +49,7 @@ type Access struct {
 // AddedData describes what a restic process has stored. Except for the packs of a direct upload, all of it is durable, and
 // was verified by reading it back or by a checksum.
 type AddedData struct {
-	Snapshots         []string
+	SnapshotIDs       []string
 	Bytes             int64
 	UsedPresignedURLs bool // the process was redirected to at least one presigned URL
 }
@@ -70,9 +70,9 @@ type RemoteRunner func(ctx context.Context, password string, conn io.ReadWriter)
 // allows.
 const uploadWindowBytes = 4<<20 - 1
 
-// Serve serves the repository, with the permissions a, to the restic that run starts on a host. It returns what that
+// ServeToHost serves the repository, with the permissions a, to the restic that run starts on a host. It returns what that
 // restic has added.
-func (r Repository) Serve(ctx context.Context, a Access, run RemoteRunner) (AddedData, error) {
+func (r Repository) ServeToHost(ctx context.Context, a Access, run RemoteRunner) (AddedData, error) {
 	return r.withServer(ctx, a, func(ctx context.Context, s *server) error {
 		debug.FreeOSMemory() // the host may be this machine, whose memory restic then needs
 		near, far := net.Pipe()
@@ -116,14 +116,14 @@ type Command struct {
 	DisableCache bool
 }
 
-// Run runs restic on this machine against the repository, with the permissions a. It returns what restic has added.
-func (r Repository) Run(ctx context.Context, a Access, c Command) (AddedData, error) {
+// RunLocally runs restic on this machine against the repository, with the permissions a. It returns what restic has added.
+func (r Repository) RunLocally(ctx context.Context, a Access, c Command) (AddedData, error) {
 	return r.serveOnLoopback(ctx, a, func(ctx context.Context, url string) error {
 		env := []string{"RESTIC_REPOSITORY=" + url, "RESTIC_PASSWORD=" + r.Password}
 		if c.CopySource == nil {
 			return runLocalRestic(ctx, c, env)
 		}
-		readOnly := Access{VisibleSnapshots: a.VisibleSnapshots, OnBytesRead: a.OnBytesRead}
+		readOnly := Access{VisibleSnapshotIDs: a.VisibleSnapshotIDs, OnBytesRead: a.OnBytesRead}
 		_, err := c.CopySource.serveOnLoopback(ctx, readOnly, func(ctx context.Context, from string) error {
 			return runLocalRestic(ctx, c,
 				append(env, "RESTIC_FROM_REPOSITORY="+from, "RESTIC_FROM_PASSWORD="+c.CopySource.Password))
@@ -142,14 +142,14 @@ func (r Repository) serveOnLoopback(
 		if err != nil {
 			return err
 		}
-		s.secret = rand.Text()
+		s.basicAuthPassword = rand.Text()
 		web := &http.Server{
 			Handler: s, ErrorLog: discardLogger, ReadHeaderTimeout: time.Minute,
 			BaseContext: func(net.Listener) context.Context { return ctx },
 		}
 		go func() { _ = web.Serve(listener) }()
 		defer func() { _ = web.Close() }()
-		return use(ctx, fmt.Sprintf("rest:http://requeen:%s@%s/", s.secret, listener.Addr()))
+		return use(ctx, fmt.Sprintf("rest:http://requeen:%s@%s/", s.basicAuthPassword, listener.Addr()))
 	})
 }
 

@@ -19,7 +19,7 @@ import (
 // It writes to none of them.
 type Salvager struct {
 	mu     sync.Mutex
-	copies []*salvageSource // the first element is the damaged repository itself
+	copies []*repositoryCopy // the first element is the damaged repository itself
 }
 
 // NewSalvager returns a Salvager for the damaged repository r. The copies must have the same key as r, but their packs
@@ -27,20 +27,20 @@ type Salvager struct {
 func NewSalvager(r Repository, copies ...Repository) *Salvager {
 	s := new(Salvager)
 	for _, c := range append([]Repository{r}, copies...) {
-		s.copies = append(s.copies, &salvageSource{treeStore: treeStore{Repository: c}})
+		s.copies = append(s.copies, &repositoryCopy{treeStore: treeStore{Repository: c}})
 	}
 	return s
 }
 
 // SalvageScope selects the part of a snapshot that Salvage recovers.
 type SalvageScope struct {
-	Folder    string   // the source's top-level folder; "" if the snapshot holds only one source
-	IsStream  bool     // recover only the folder's tar stream or dump, and no other files
-	Paths     []string // the paths to recover, relative to the source; empty means all
-	NamesOnly bool     // recover only directory listings; file contents are neither checked nor readable
-	// KnownLostBlobs is the set of blob IDs that an earlier salvage could not recover. Files that need one of these
+	Folder           string   // the source's top-level folder; "" if the snapshot holds only one source
+	OnlyStreamOrDump bool     // recover only the folder's tar stream or dump, and no other files
+	Paths            []string // the paths to recover, relative to the source; empty means all
+	NamesOnly        bool     // recover only directory listings; file contents are neither checked nor readable
+	// KnownLostBlobIDs is the set of blob IDs that an earlier salvage could not recover. Files that need one of these
 	// blobs count as lost without being read.
-	KnownLostBlobs map[string]bool
+	KnownLostBlobIDs map[string]bool
 }
 
 // includes reports whether the path name is within one of the scope's paths, or is a parent directory of one.
@@ -51,39 +51,41 @@ func (s SalvageScope) includes(name string) bool {
 	return len(s.Paths) == 0 || name == "." || slices.ContainsFunc(s.Paths, isRelated)
 }
 
-// Loss is a backed-up file or directory that can't be read completely from any copy of the repository.
-type Loss struct {
+// LostEntry is a backed-up file or directory that can't be read completely from any copy of the repository.
+type LostEntry struct {
 	Path          string // relative to the source; "." means that the whole source is lost
 	IsDirectory   bool
 	FirstBytes    []byte // the file's first bytes, if they are readable
 	parentEntries directory
 }
 
-// HasSibling reports whether the backup contains an entry whose path is the lost path followed by suffix.
-func (l Loss) HasSibling(suffix string) bool { return l.parentEntries[path.Base(l.Path)+suffix] != nil }
+// HasSiblingWithSuffix reports whether the backup contains an entry whose path is the lost path followed by suffix.
+func (l LostEntry) HasSiblingWithSuffix(suffix string) bool {
+	return l.parentEntries[path.Base(l.Path)+suffix] != nil
+}
 
-// Salvaged is the result of a salvage: a virtual restic repository with one snapshot, which holds the readable files.
+// SalvagedSnapshot is the result of a salvage: a virtual restic repository with one snapshot, which holds the readable files.
 // All of its blobs were read and verified.
-type Salvaged struct {
+type SalvagedSnapshot struct {
 	Repository
-	ID             string          // the ID of that snapshot; "" if none could be built
-	Lost           []Loss          // the files and directories that the snapshot omits because they are unreadable
-	RecoveredPaths []string        // the entries of SalvageScope.Paths that the snapshot contains
-	LostBlobs      map[string]bool // the IDs of the data blobs that are readable in no copy
-	Damage         error           // the first damage found in the original repository, or nil
-	CopyErrors     []error         // the errors of the copies that could not be accessed
+	SnapshotID       string          // the ID of that snapshot; "" if none could be built
+	Lost             []LostEntry     // the files and directories that the snapshot omits because they are unreadable
+	RecoveredPaths   []string        // the entries of SalvageScope.Paths that the snapshot contains
+	LostBlobIDs      map[string]bool // the IDs of the data blobs that are readable in no copy
+	FirstDamageErr   error           // the first damage found in the original repository, or nil
+	CopyAccessErrors []error         // the errors of the copies that could not be accessed
 }
 
 // salvageRun holds the working state of one call of Salvager.Salvage.
 type salvageRun struct {
-	Salvaged
-	scope           SalvageScope
-	copies          []*salvageSource
-	isCopyReady     map[*salvageSource]bool // true once a copy's index is rebuilt, false if the copy has failed
-	reportBytesRead func(int64)
-	output          treeStore
-	packs           packAliasStore
-	fileHeads       map[string][]byte // the first bytes of each file, keyed by the ID of its first blob
+	SalvagedSnapshot
+	scope                  SalvageScope
+	copies                 []*repositoryCopy
+	isCopyIndexed          map[*repositoryCopy]bool // true once a copy's index is rebuilt, false if the copy has failed
+	reportBytesRead        func(int64)
+	output                 treeStore
+	packs                  packAliasStore
+	fileHeadsByFirstBlobID map[string][]byte // the first bytes of each file, keyed by the ID of its first blob
 }
 
 const (
@@ -96,12 +98,12 @@ const (
 
 // Salvage builds a snapshot of the readable files within scope, and takes each blob from the first copy in which it is
 // intact. reads is called with the bytes read so far, and may be nil.
-func (s *Salvager) Salvage(ctx context.Context, snapshot string, scope SalvageScope, reads func(int64)) (Salvaged, error) {
+func (s *Salvager) Salvage(ctx context.Context, snapshot string, scope SalvageScope, reads func(int64)) (SalvagedSnapshot, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	own := s.copies[0]
 	var total int64
-	v := &salvageRun{scope: scope, copies: s.copies, isCopyReady: map[*salvageSource]bool{}, fileHeads: map[string][]byte{},
+	v := &salvageRun{scope: scope, copies: s.copies, isCopyIndexed: map[*repositoryCopy]bool{}, fileHeadsByFirstBlobID: map[string][]byte{},
 		packs: packAliasStore{own.Store, map[string]packOrigin{}}}
 	v.reportBytesRead = func(n int64) {
 		total += n
@@ -112,20 +114,20 @@ func (s *Salvager) Salvage(ctx context.Context, snapshot string, scope SalvageSc
 	v.Repository = Repository{
 		Store: memoryOverlayStore{Store: v.packs, addedObjects: map[string][]byte{}}, Prefix: own.Prefix, Password: own.Password,
 	}
-	v.LostBlobs = map[string]bool{}
+	v.LostBlobIDs = map[string]bool{}
 	added, err := v.withServer(ctx, Access{}, func(ctx context.Context, to *server) error {
-		v.output = treeStore{Repository: v.Repository, server: to, treeLocations: map[string]blobLocation{}}
+		v.output = treeStore{Repository: v.Repository, server: to, treeLocationsByID: map[string]blobLocation{}}
 		return v.writeSalvagedSnapshot(ctx, snapshot)
 	})
-	if err == nil && v.isCopyReady[own] && v.Damage != nil {
+	if err == nil && v.isCopyIndexed[own] && v.FirstDamageErr != nil {
 		if isUnchanged, _, failure := own.isIndexCurrent(ctx); failure != nil || !isUnchanged {
 			err = cmp.Or(failure, errors.New("its restic repository was changed while it was read"))
 		}
 	}
-	if len(added.Snapshots) > 0 {
-		v.ID = added.Snapshots[0]
+	if len(added.SnapshotIDs) > 0 {
+		v.SnapshotID = added.SnapshotIDs[0]
 	}
-	return v.Salvaged, err
+	return v.SalvagedSnapshot, err
 }
 
 // writeSalvagedSnapshot stores a new snapshot with the readable files in the virtual repository, and records what is
@@ -143,11 +145,11 @@ func (v *salvageRun) writeSalvagedSnapshot(ctx context.Context, snapshot string)
 		top, err = v.readTreeFromAnyCopy(ctx, top[v.scope.Folder].fields().Subtree)
 	}
 	if err != nil || top == nil {
-		v.Lost = []Loss{{Path: "."}}
+		v.Lost = []LostEntry{{Path: "."}}
 		return err
 	}
 	maps.DeleteFunc(top, func(name string, _ rawNode) bool {
-		return v.scope.IsStream && name != StreamFileName && name != DumpFileName
+		return v.scope.OnlyStreamOrDump && name != StreamFileName && name != DumpFileName
 	})
 	source := &salvagedTree{entries: top}
 	if err := v.collectTreesAndBlobIDs(ctx, source); err != nil {
@@ -170,17 +172,17 @@ func (v *salvageRun) writeSalvagedSnapshot(ctx context.Context, snapshot string)
 
 // tryEachCopy calls try for each copy of the repository until try reports that it is done. Damage is recorded and is
 // not returned. Any other failure is returned for the original repository, but merely disables a further copy.
-func (v *salvageRun) tryEachCopy(ctx context.Context, try func(*salvageSource) (isDone bool, _ error)) error {
+func (v *salvageRun) tryEachCopy(ctx context.Context, try func(*repositoryCopy) (isDone bool, _ error)) error {
 	for i, c := range v.copies {
-		if isReady, wasTried := v.isCopyReady[c]; wasTried && !isReady {
+		if isReady, wasTried := v.isCopyIndexed[c]; wasTried && !isReady {
 			continue
 		}
 		isDone, err := try(c)
 		err = v.recordAndDropDamageError(c, err)
 		isOriginal := i == 0
 		if err != nil && !isOriginal && ctx.Err() == nil {
-			v.isCopyReady[c] = false
-			v.CopyErrors = append(v.CopyErrors, err)
+			v.isCopyIndexed[c] = false
+			v.CopyAccessErrors = append(v.CopyAccessErrors, err)
 		} else if isDone || err != nil {
 			return err
 		}
@@ -190,28 +192,28 @@ func (v *salvageRun) tryEachCopy(ctx context.Context, try func(*salvageSource) (
 
 // recordAndDropDamageError returns nil if err reports damage, and err otherwise. It records the first damage of the
 // original repository in v.Damage.
-func (v *salvageRun) recordAndDropDamageError(c *salvageSource, err error) error {
-	if !isDamage(err) {
+func (v *salvageRun) recordAndDropDamageError(c *repositoryCopy, err error) error {
+	if !isSingleFileDamage(err) {
 		return err
 	}
 	if !errors.Is(err, ErrDamaged) {
 		err = fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	if c == v.copies[0] && v.Damage == nil {
-		v.Damage = err
+	if c == v.copies[0] && v.FirstDamageErr == nil {
+		v.FirstDamageErr = err
 	}
 	return nil
 }
 
 // tryEachIndexedCopy calls try for each copy of the repository until try has found its blobs. It rebuilds a copy's
 // index first, so the index of a copy that is never needed is not read.
-func (v *salvageRun) tryEachIndexedCopy(ctx context.Context, try func(*salvageSource) (isDone bool, _ error)) error {
-	return v.tryEachCopy(ctx, func(c *salvageSource) (bool, error) {
-		if !v.isCopyReady[c] {
+func (v *salvageRun) tryEachIndexedCopy(ctx context.Context, try func(*repositoryCopy) (isDone bool, _ error)) error {
+	return v.tryEachCopy(ctx, func(c *repositoryCopy) (bool, error) {
+		if !v.isCopyIndexed[c] {
 			if err := c.rebuildIndex(ctx, v.output.masterKey, v.reportBytesRead); err != nil {
 				return false, err
 			}
-			v.isCopyReady[c] = true
+			v.isCopyIndexed[c] = true
 			_ = v.recordAndDropDamageError(c, c.indexDamage)
 		}
 		isDone, err := try(c)
@@ -226,8 +228,8 @@ func (v *salvageRun) tryEachIndexedCopy(ctx context.Context, try func(*salvageSo
 // snapshot's root tree. It returns "" if no copy has a readable key or snapshot file.
 func (v *salvageRun) recoverKeyAndRootTreeID(ctx context.Context, snapshot string) (string, error) {
 	hasKey := false
-	err := v.tryEachCopy(ctx, func(c *salvageSource) (bool, error) {
-		keys, err := c.listFiles(ctx, keysDir)
+	err := v.tryEachCopy(ctx, func(c *repositoryCopy) (bool, error) {
+		keys, err := c.listResticFiles(ctx, keysDir)
 		for i := 0; err == nil && !hasKey && i < len(keys); i++ {
 			content, failure := c.readFileRepairingBitFlip(ctx, keysDir, keys[i].Name)
 			if err = v.recordAndDropDamageError(c, failure); err == nil && contentID(content) == keys[i].Name {
@@ -241,7 +243,7 @@ func (v *salvageRun) recoverKeyAndRootTreeID(ctx context.Context, snapshot strin
 		return "", err
 	}
 	var file snapshotFile
-	err = v.tryEachCopy(ctx, func(c *salvageSource) (bool, error) {
+	err = v.tryEachCopy(ctx, func(c *repositoryCopy) (bool, error) {
 		content, err := c.readFileRepairingBitFlip(ctx, snapshotsDir, snapshot)
 		if contentID(content) != snapshot {
 			return false, err
@@ -256,14 +258,14 @@ func (v *salvageRun) recoverKeyAndRootTreeID(ctx context.Context, snapshot strin
 // readIntactBlobs reads blobs, which must be in one pack and sorted by offset, and calls found for each intact one.
 // rangeOffset is the start of the byte range in which that blob was read.
 func (v *salvageRun) readIntactBlobs(
-	ctx context.Context, c *salvageSource, blobs []blobLocation, found func(at blobLocation, rangeOffset int64, plain []byte),
+	ctx context.Context, c *repositoryCopy, blobs []blobLocation, found func(at blobLocation, rangeOffset int64, plain []byte),
 ) error {
 	first := blobs[0]
 	if c.unindexedPackHeaders[first.packID] != nil {
 		_ = v.recordAndDropDamageError(c, fmt.Errorf("%w: an index file is missing", ErrDamaged))
 	}
 	content, err := c.readBlobRange(ctx, first, blobs[len(blobs)-1])
-	if half := len(blobs) / 2; isDamage(err) && half > 0 { // the pack is too short, or has a bad sector
+	if half := len(blobs) / 2; isSingleFileDamage(err) && half > 0 { // the pack is too short, or has a bad sector
 		_ = v.recordAndDropDamageError(c, err)
 		if err := v.readIntactBlobs(ctx, c, blobs[:half], found); err != nil {
 			return err
@@ -291,7 +293,7 @@ func (v *salvageRun) readIntactBlobs(
 // in none.
 func (v *salvageRun) readTreeFromAnyCopy(ctx context.Context, id string) (directory, error) {
 	var text []byte
-	err := v.tryEachIndexedCopy(ctx, func(c *salvageSource) (bool, error) {
+	err := v.tryEachIndexedCopy(ctx, func(c *repositoryCopy) (bool, error) {
 		for _, at := range c.allTreeLocations[id] {
 			err := v.readIntactBlobs(ctx, c, []blobLocation{at}, func(_ blobLocation, _ int64, plain []byte) { text = plain })
 			if err != nil || text != nil {
@@ -322,16 +324,16 @@ func (t *salvagedTree) entryPath(name string) string {
 }
 
 // collectTreesAndBlobIDs recursively reads the directories below t that are within the scope. It adds the blobs of
-// their files to v.LostBlobs, from which recoverDataBlobs later removes those that it can read.
+// their files to v.LostBlobIDs, from which recoverDataBlobs later removes those that it can read.
 func (v *salvageRun) collectTreesAndBlobIDs(ctx context.Context, t *salvagedTree) error {
 	t.subdirectories = map[string]*salvagedTree{}
 	maps.DeleteFunc(t.entries, func(name string, _ rawNode) bool { return !v.scope.includes(t.entryPath(name)) })
 	for name, n := range t.entries {
 		f := n.fields()
-		if blobs := f.blobIDs(); !v.scope.NamesOnly && !containsAny(v.scope.KnownLostBlobs, blobs) {
+		if blobs := f.blobIDs(); !v.scope.NamesOnly && !containsAny(v.scope.KnownLostBlobIDs, blobs) {
 			for _, id := range blobs {
-				v.LostBlobs[id] = true
-				v.fileHeads[blobs[0]] = nil
+				v.LostBlobIDs[id] = true
+				v.fileHeadsByFirstBlobID[blobs[0]] = nil
 			}
 		}
 		if f.Subtree == "" {
@@ -353,13 +355,13 @@ func containsAny(set map[string]bool, ids []string) bool {
 	return slices.ContainsFunc(ids, func(id string) bool { return set[id] })
 }
 
-// recoverDataBlobs searches all copies for the data blobs in v.LostBlobs, and moves the intact ones to the new index.
+// recoverDataBlobs searches all copies for the data blobs in v.LostBlobIDs, and moves the intact ones to the new index.
 func (v *salvageRun) recoverDataBlobs(ctx context.Context) error {
-	if len(v.LostBlobs) == 0 {
+	if len(v.LostBlobIDs) == 0 {
 		return nil
 	}
-	return v.tryEachIndexedCopy(ctx, func(c *salvageSource) (bool, error) {
-		byPack, err := c.locateDataBlobsByPack(ctx, v.LostBlobs)
+	return v.tryEachIndexedCopy(ctx, func(c *repositoryCopy) (bool, error) {
+		byPack, err := c.locateDataBlobsByPack(ctx, v.LostBlobIDs)
 		for _, blobs := range byPack {
 			if err == nil {
 				err = v.readIntactBlobs(ctx, c, blobs, func(at blobLocation, rangeOffset int64, plain []byte) {
@@ -367,25 +369,25 @@ func (v *salvageRun) recoverDataBlobs(ctx context.Context) error {
 				})
 			}
 		}
-		return len(v.LostBlobs) == 0, err
+		return len(v.LostBlobIDs) == 0, err
 	})
 }
 
 // indexRecoveredBlob records that a blob is intact in the copy c, and adds it to the new index. Each byte range that
 // was read successfully is listed as a separate pack, so that restic reads no bytes outside such a range.
-func (v *salvageRun) indexRecoveredBlob(c *salvageSource, at blobLocation, rangeOffset int64, plain []byte) {
-	if !v.LostBlobs[at.ID] {
+func (v *salvageRun) indexRecoveredBlob(c *repositoryCopy, at blobLocation, rangeOffset int64, plain []byte) {
+	if !v.LostBlobIDs[at.ID] {
 		return
 	}
-	delete(v.LostBlobs, at.ID)
-	if _, isFirst := v.fileHeads[at.ID]; isFirst {
-		v.fileHeads[at.ID] = slices.Clone(plain[:min(fileHeadBytes, len(plain))])
+	delete(v.LostBlobIDs, at.ID)
+	if _, isFirst := v.fileHeadsByFirstBlobID[at.ID]; isFirst {
+		v.fileHeadsByFirstBlobID[at.ID] = slices.Clone(plain[:min(fileHeadBytes, len(plain))])
 	}
 	id := contentID(fmt.Appendln(nil, slices.Index(v.copies, c), at.packID, rangeOffset))
 	index := &v.output.pendingIndex
 	if len(index.Packs) == 0 || index.Packs[len(index.Packs)-1].ID != id {
 		index.Packs = append(index.Packs, indexPack{ID: id})
-		v.packs.origins[v.fileKey(dataDir, id)] = packOrigin{c.Store, c.Repository.fileKey(dataDir, at.packID)}
+		v.packs.originsByKey[v.fileKey(dataDir, id)] = packOrigin{c.Store, c.Repository.fileKey(dataDir, at.packID)}
 	}
 	pack := &index.Packs[len(index.Packs)-1]
 	pack.Blobs = append(pack.Blobs, at.indexBlob)
@@ -405,9 +407,9 @@ func (v *salvageRun) storeReadableEntries(ctx context.Context, t *salvagedTree) 
 			}
 			readable[name] = n.withField("subtree", jsonString(id))
 		case f.Subtree != "":
-			v.Lost = append(v.Lost, Loss{Path: t.entryPath(name), IsDirectory: true})
-		case containsAny(v.LostBlobs, blobs) || containsAny(v.scope.KnownLostBlobs, blobs):
-			v.Lost = append(v.Lost, Loss{Path: t.entryPath(name), FirstBytes: v.fileHeads[blobs[0]], parentEntries: t.entries})
+			v.Lost = append(v.Lost, LostEntry{Path: t.entryPath(name), IsDirectory: true})
+		case containsAny(v.LostBlobIDs, blobs) || containsAny(v.scope.KnownLostBlobIDs, blobs):
+			v.Lost = append(v.Lost, LostEntry{Path: t.entryPath(name), FirstBytes: v.fileHeadsByFirstBlobID[blobs[0]], parentEntries: t.entries})
 		default:
 			readable[name] = n
 		}

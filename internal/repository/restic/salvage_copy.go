@@ -16,16 +16,16 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// isDamage reports whether err means that a single file is corrupt, missing or unreadable. Any other error may be
+// isSingleFileDamage reports whether err means that a single file is corrupt, missing or unreadable. Any other error may be
 // temporary, and must not be reported as data loss.
-func isDamage(err error) bool {
+func isSingleFileDamage(err error) bool {
 	kinds := []error{ErrDamaged, fs.ErrNotExist, syscall.EIO, repoerr.ErrTooLong}
 	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }
 
-// salvageSource is one copy of a restic repository, with an index that is rebuilt in memory from its readable index
+// repositoryCopy is one copy of a restic repository, with an index that is rebuilt in memory from its readable index
 // files and pack headers.
-type salvageSource struct {
+type repositoryCopy struct {
 	treeStore
 	keyAndIndexFiles     []fileEntry               // the key and index files that existed when the index was rebuilt
 	readableIndexIDs     []string                  // the IDs of the readable index files
@@ -37,24 +37,24 @@ type salvageSource struct {
 
 // isIndexCurrent reports whether the rebuilt index is still valid, and returns the current list of key and index files.
 // A backup, a prune or an unmounted network share invalidates the index.
-func (c *salvageSource) isIndexCurrent(ctx context.Context) (bool, []fileEntry, error) {
-	keys, err := c.listFiles(ctx, keysDir)
+func (c *repositoryCopy) isIndexCurrent(ctx context.Context) (bool, []fileEntry, error) {
+	keys, err := c.listResticFiles(ctx, keysDir)
 	if err != nil {
 		return false, nil, err
 	}
-	indexes, err := c.listFiles(ctx, indexDir)
+	indexes, err := c.listResticFiles(ctx, indexDir)
 	listing := slices.Concat(keys, indexes)
 	return c.packSizes != nil && slices.Equal(listing, c.keyAndIndexFiles), listing, err
 }
 
 // rebuildIndex builds the in-memory index from the readable index files, and from the headers of the packs that they
 // don't list. It does nothing if the index is still valid.
-func (c *salvageSource) rebuildIndex(ctx context.Context, key masterKey, reads func(int64)) error {
+func (c *repositoryCopy) rebuildIndex(ctx context.Context, key masterKey, reads func(int64)) error {
 	isValid, listing, err := c.isIndexCurrent(ctx)
 	if err != nil || isValid {
 		return err
 	}
-	*c = salvageSource{
+	*c = repositoryCopy{
 		treeStore: treeStore{Repository: c.Repository, masterKey: key}, keyAndIndexFiles: listing,
 		unindexedPackHeaders: map[string][]byte{}, allTreeLocations: map[string][]blobLocation{},
 	}
@@ -65,7 +65,7 @@ func (c *salvageSource) rebuildIndex(ctx context.Context, key masterKey, reads f
 			c.allTreeLocations[at.ID] = append(c.allTreeLocations[at.ID], at)
 		}
 	}
-	indexes, err := c.listFiles(ctx, indexDir)
+	indexes, err := c.listResticFiles(ctx, indexDir)
 	if err != nil {
 		return err
 	}
@@ -73,13 +73,13 @@ func (c *salvageSource) rebuildIndex(ctx context.Context, key masterKey, reads f
 		switch err := c.visitBlobsInIndexFile(ctx, f.Name, note); {
 		case err == nil:
 			c.readableIndexIDs = append(c.readableIndexIDs, f.Name)
-		case isDamage(err):
+		case isSingleFileDamage(err):
 			c.indexDamage = err
 		default:
 			return err
 		}
 	}
-	packs, err := c.listFiles(ctx, dataDir)
+	packs, err := c.listResticFiles(ctx, dataDir)
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (c *salvageSource) rebuildIndex(ctx context.Context, key masterKey, reads f
 			continue
 		}
 		header, err := c.readPackHeader(ctx, pack)
-		if err != nil && !isDamage(err) {
+		if err != nil && !isSingleFileDamage(err) {
 			return err
 		}
 		c.unindexedPackHeaders[pack.Name] = header
@@ -101,7 +101,7 @@ func (c *salvageSource) rebuildIndex(ctx context.Context, key masterKey, reads f
 	return nil
 }
 
-func (c *salvageSource) visitBlobsInIndexFile(ctx context.Context, id string, visit func(blobLocation)) error {
+func (c *repositoryCopy) visitBlobsInIndexFile(ctx context.Context, id string, visit func(blobLocation)) error {
 	text, err := c.readEncryptedJSON(ctx, indexDir, id)
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func (c *salvageSource) visitBlobsInIndexFile(ctx context.Context, id string, vi
 
 // readPackHeader returns a pack's decrypted header, which lists its blobs. The header is at the end of the pack,
 // followed by its length in four bytes.
-func (c *salvageSource) readPackHeader(ctx context.Context, pack fileEntry) ([]byte, error) {
+func (c *repositoryCopy) readPackHeader(ctx context.Context, pack fileEntry) ([]byte, error) {
 	end, err := c.readPackRange(ctx, pack, pack.Size-4, 4)
 	if err != nil {
 		return nil, err
@@ -146,7 +146,7 @@ func visitBlobsInPackHeader(pack string, header []byte, visit func(blobLocation)
 }
 
 // readPackRange returns a byte range of a pack. It returns an ErrDamaged if the range is not within the pack.
-func (c *salvageSource) readPackRange(ctx context.Context, pack fileEntry, offset, length int64) ([]byte, error) {
+func (c *repositoryCopy) readPackRange(ctx context.Context, pack fileEntry, offset, length int64) ([]byte, error) {
 	if offset < 0 || length <= 0 || offset+length > pack.Size {
 		return nil, fmt.Errorf("%w: the pack %s is missing or too short", ErrDamaged, pack.Name)
 	}
@@ -162,13 +162,13 @@ func (c *salvageSource) readPackRange(ctx context.Context, pack fileEntry, offse
 
 // readBlobRange returns the encrypted bytes from the start of the blob first to the end of the blob last, which must be
 // in the same pack.
-func (c *salvageSource) readBlobRange(ctx context.Context, first, last blobLocation) ([]byte, error) {
+func (c *repositoryCopy) readBlobRange(ctx context.Context, first, last blobLocation) ([]byte, error) {
 	pack := fileEntry{first.packID, c.packSizes[first.packID]}
 	return c.readPackRange(ctx, pack, first.Offset, last.Offset+last.Length-first.Offset)
 }
 
 // visitAllBlobs calls visit for every blob in the rebuilt index.
-func (c *salvageSource) visitAllBlobs(ctx context.Context, visit func(blobLocation)) error {
+func (c *repositoryCopy) visitAllBlobs(ctx context.Context, visit func(blobLocation)) error {
 	for _, id := range c.readableIndexIDs {
 		if err := c.visitBlobsInIndexFile(ctx, id, visit); err != nil {
 			return err
@@ -181,7 +181,7 @@ func (c *salvageSource) visitAllBlobs(ctx context.Context, visit func(blobLocati
 }
 
 // locateDataBlobsByPack returns the locations of the wanted data blobs, grouped by pack ID and sorted by offset.
-func (c *salvageSource) locateDataBlobsByPack(ctx context.Context, wanted map[string]bool) (map[string][]blobLocation, error) {
+func (c *repositoryCopy) locateDataBlobsByPack(ctx context.Context, wanted map[string]bool) (map[string][]blobLocation, error) {
 	byPack := map[string][]blobLocation{}
 	note := func(at blobLocation) {
 		if at.Type != treeBlobType && wanted[at.ID] {
@@ -205,7 +205,7 @@ const maxBitRepairFileBytes = 4 << 10
 // depends on these files. The repair is possible because a file's name is its digest. For a corrupt file, repaired or
 // not, it returns both the content and an ErrDamaged.
 func (r Repository) readFileRepairingBitFlip(ctx context.Context, dir, id string) ([]byte, error) {
-	content, err := store.ReadAll(ctx, r.Store, r.fileKey(dir, id), maxFileBytes)
+	content, err := store.ReadAll(ctx, r.Store, r.fileKey(dir, id), maxInMemoryFileBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: %s/%s is missing", ErrDamaged, dir, id)
 	}
@@ -225,7 +225,7 @@ func (r Repository) readFileRepairingBitFlip(ctx context.Context, dir, id string
 // packAliasStore is a store that maps the pack names of a salvaged repository to the real packs in other stores.
 type packAliasStore struct {
 	store.Store
-	origins map[string]packOrigin // keyed by the pack's key in the salvaged repository
+	originsByKey map[string]packOrigin // keyed by the pack's key in the salvaged repository
 }
 
 // packOrigin is the store and the key under which a pack is really stored.
@@ -237,7 +237,7 @@ type packOrigin struct {
 func (packAliasStore) List(context.Context, string) ([]store.Object, error) { return nil, nil }
 
 func (b packAliasStore) OpenRange(ctx context.Context, key string, offset, length int64) (io.ReadCloser, int64, error) {
-	origin, exists := b.origins[key]
+	origin, exists := b.originsByKey[key]
 	if !exists {
 		return nil, 0, fs.ErrNotExist
 	}

@@ -23,15 +23,15 @@ type Match struct {
 // only once, because most directories are the same in consecutive backups.
 type Search struct {
 	snapshotComposer
-	matchesName   func(name string) bool
-	matchesByTree map[string][]Match // caches the matches below each tree, by tree ID
+	matchesName     func(name string) bool
+	matchesByTreeID map[string][]Match // caches the matches below each tree, by tree ID
 }
 
 // NewSearch reads the repository's key and index, and returns a search for the base names that accepts approves.
 func (r Repository) NewSearch(ctx context.Context, accepts func(name string) bool) (*Search, error) {
 	s := &Search{
-		snapshotComposer: snapshotComposer{treeStore: treeStore{Repository: r}, snapshotRoots: map[string]directory{}},
-		matchesName:      accepts, matchesByTree: map[string][]Match{},
+		snapshotComposer: snapshotComposer{treeStore: treeStore{Repository: r}, rootsBySnapshotID: map[string]directory{}},
+		matchesName:      accepts, matchesByTreeID: map[string][]Match{},
 	}
 	if err := s.loadMasterKey(ctx); err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func (s *Search) FindInFolder(ctx context.Context, snapshot, folder string) (lis
 
 // matchesInTree returns the matching entries at any depth below the tree with an ID. It returns none for the ID "".
 func (s *Search) matchesInTree(ctx context.Context, id string) (list []Match, err error) {
-	if list, isKnown := s.matchesByTree[id]; isKnown || id == "" {
+	if list, isKnown := s.matchesByTreeID[id]; isKnown || id == "" {
 		return list, nil
 	}
 	text, err := s.readTree(ctx, id)
@@ -70,7 +70,7 @@ func (s *Search) matchesInTree(ctx context.Context, id string) (list []Match, er
 		return nil, err
 	}
 	if !s.mayContainMatch(text) {
-		s.matchesByTree[id] = nil
+		s.matchesByTreeID[id] = nil
 		return nil, ctx.Err()
 	}
 	nodes, err := parseListing(text)
@@ -90,7 +90,7 @@ func (s *Search) matchesInTree(ctx context.Context, id string) (list []Match, er
 			list = append(list, m)
 		}
 	}
-	s.matchesByTree[id] = list
+	s.matchesByTreeID[id] = list
 	return list, ctx.Err()
 }
 

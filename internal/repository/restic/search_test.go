@@ -19,9 +19,9 @@ func TestASearchFindsNamesInEachSnapshot(t *testing.T) {
 	t.Chdir(root)
 	backUp := func(script string) string {
 		shell(t, root, script)
-		added, err := repo.Run(ctx, Access{MayAdd: true}, Command{Args: []string{"backup", "volume-a/_data", "file-b/mueller.conf"}})
+		added, err := repo.RunLocally(ctx, Access{MayAdd: true}, Command{Args: []string{"backup", "volume-a/_data", "file-b/mueller.conf"}})
 		must(t, err)
-		return added.Snapshots[0]
+		return added.SnapshotIDs[0]
 	}
 	first := backUp(`mkdir -p file-b volume-a/_data/2026/mueller; echo 1 >file-b/mueller.conf; cd volume-a/_data; echo 1 >'2026/"ü" mueller.pdf'; echo 1 >other; ln -s 2026/mueller link`)
 	second := backUp(`cd volume-a/_data; mv 2026 moved; echo 123 >mueller.txt`)

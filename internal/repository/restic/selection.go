@@ -36,7 +36,7 @@ type selectedFile struct {
 // SelectFiles finds the files that choice selects in a top-level folder of a snapshot. It reads no file contents.
 func (r Repository) SelectFiles(ctx context.Context, snapshot, folder string, choice *archive.Selection) (*FileSelection, error) {
 	c := &FileSelection{
-		snapshotComposer: snapshotComposer{treeStore: treeStore{Repository: r}, snapshotRoots: map[string]directory{}},
+		snapshotComposer: snapshotComposer{treeStore: treeStore{Repository: r}, rootsBySnapshotID: map[string]directory{}},
 		choice:           choice,
 	}
 	if err := c.loadMasterKey(ctx); err != nil {
@@ -49,7 +49,7 @@ func (r Repository) SelectFiles(ctx context.Context, snapshot, folder string, ch
 	for _, source := range dir { // the folder has a single entry, the source's directory
 		err = cmp.Or(err, c.addSelectedEntries(ctx, ".", source.fields().Subtree))
 	}
-	c.findHardLinks()
+	c.convertDuplicatesToHardLinks()
 	return c, err
 }
 
@@ -67,7 +67,7 @@ func (c *FileSelection) addSelectedEntries(ctx context.Context, parentPath, tree
 		} else if f.node.Type != "file" {
 			entry.Kind = archive.EntryOther
 		}
-		if _, isStorable := tarTypes[f.node.Type]; !isStorable || !c.choice.Accept(entry) {
+		if _, isStorable := tarTypeByNodeType[f.node.Type]; !isStorable || !c.choice.AcceptAndCount(entry) {
 			continue
 		}
 		if !c.choice.CountOnly {
@@ -81,8 +81,8 @@ func (c *FileSelection) addSelectedEntries(ctx context.Context, parentPath, tree
 	return ctx.Err()
 }
 
-// findHardLinks turns each file that has the inode and content of an earlier one into a hard link to that file.
-func (c *FileSelection) findHardLinks() {
+// convertDuplicatesToHardLinks turns each file that has the inode and content of an earlier one into a hard link to that file.
+func (c *FileSelection) convertDuplicatesToHardLinks() {
 	first := map[[2]uint64]selectedFile{}
 	for i, f := range c.files {
 		if f.node.Type != "file" || f.node.Links < 2 {
@@ -98,8 +98,8 @@ func (c *FileSelection) findHardLinks() {
 	}
 }
 
-// tarTypes maps restic's node types to tar's type flags. Other types, such as sockets, are not restored.
-var tarTypes = map[string]byte{
+// tarTypeByNodeType maps restic's node types to tar's type flags. Other types, such as sockets, are not restored.
+var tarTypeByNodeType = map[string]byte{
 	"file": tar.TypeReg, "dir": tar.TypeDir, "symlink": tar.TypeSymlink,
 	"fifo": tar.TypeFifo, "dev": tar.TypeBlock, "chardev": tar.TypeChar,
 }
@@ -144,7 +144,7 @@ func (c *FileSelection) WriteArchive(ctx context.Context, to io.Writer, withProg
 func (f selectedFile) tarHeader() *tar.Header {
 	n := f.node
 	h := &tar.Header{
-		Format: tar.FormatPAX, Typeflag: tarTypes[n.Type], Name: "./" + f.path, Linkname: cmp.Or(string(n.RawTarget), n.Target),
+		Format: tar.FormatPAX, Typeflag: tarTypeByNodeType[n.Type], Name: "./" + f.path, Linkname: cmp.Or(string(n.RawTarget), n.Target),
 		Mode: int64(n.Mode.Perm()), Uid: int(n.UID), Gid: int(n.GID), ModTime: n.Modified, PAXRecords: map[string]string{},
 		// This is how Linux encodes the major and minor numbers of a device.
 		Devmajor: int64(n.Device >> 8 & 0xfff), Devminor: int64(n.Device&0xff | n.Device>>12&0xfff00),

@@ -47,17 +47,17 @@ var (
 	requestPathPattern = regexp.MustCompile(`^/(?:(config)|(data|index|keys|locks|snapshots)/([0-9a-f]{64})?)$`)
 )
 
-// maxLocks is the maximum number of locks that one restic process may hold. It limits the memory that they can use.
-const maxLocks = 16
+// maxLocksPerProcess is the maximum number of locks that one restic process may hold. It limits the memory that they can use.
+const maxLocksPerProcess = 16
 
 // server serves restic's REST protocol to one restic process. A storage failure stops that process at once and is
 // reported as the cause, because the store has already retried, and restic would keep retrying for a quarter of an
 // hour.
 type server struct {
 	Repository
-	access Access
-	secret string // the password for HTTP basic auth; "" if the connection itself is private
-	abort  context.CancelCauseFunc
+	access            Access
+	basicAuthPassword string // the password for HTTP basic auth; "" if the connection itself is private
+	abort             context.CancelCauseFunc
 
 	activeRequests       sync.RWMutex // each request holds a read lock, so that shutdown can wait for all of them
 	checksummedPackCount atomic.Int64 // counts the packs that were sent with a checksum, from a random start
@@ -75,7 +75,7 @@ type server struct {
 func (r Repository) withServer(ctx context.Context, a Access, use func(context.Context, *server) error) (AddedData, error) {
 	call, fail := context.WithCancelCause(ctx)
 	s := &server{Repository: r, access: a, abort: fail, locks: map[string][]byte{}, unsyncedDirs: map[string]bool{}}
-	s.checksummedPackCount.Store(rand.Int64N(packReadBackInterval))
+	s.checksummedPackCount.Store(rand.Int64N(packsPerReadBackSample))
 	err := use(call, s)
 	err = cmp.Or(context.Cause(call), err)
 	fail(nil)
@@ -102,9 +102,9 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, secret, _ := r.BasicAuth()
 	parts := requestPathPattern.FindStringSubmatch(r.URL.Path)
 	switch {
-	case subtle.ConstantTimeCompare([]byte(secret), []byte(s.secret)) != 1 || r.Context().Err() != nil:
+	case subtle.ConstantTimeCompare([]byte(secret), []byte(s.basicAuthPassword)) != 1 || r.Context().Err() != nil:
 		w.WriteHeader(http.StatusForbidden)
-	case r.URL.Path == packs.FetchedBytesEndpoint && s.access.MayUsePresignedURLs:
+	case r.URL.Path == packs.ProgressReportEndpoint && s.access.MayUsePresignedURLs:
 		s.countDirectDownloadBytes(r)
 	case r.URL.Path == packs.CACertificatesEndpoint && s.access.MayUsePresignedURLs:
 		s.sendCACertificates(w, r)
@@ -148,9 +148,9 @@ type fileEntry struct {
 	Size int64  `json:"size"`
 }
 
-// listFiles lists restic's files in a directory of the repository. It ignores other files, such as those that a NAS or
+// listResticFiles lists restic's files in a directory of the repository. It ignores other files, such as those that a NAS or
 // an interrupted upload leaves.
-func (r Repository) listFiles(ctx context.Context, dir string) ([]fileEntry, error) {
+func (r Repository) listResticFiles(ctx context.Context, dir string) ([]fileEntry, error) {
 	objects, err := r.Store.List(ctx, r.Prefix+dir+"/")
 	list := []fileEntry{}
 	for _, o := range objects {
@@ -163,13 +163,13 @@ func (r Repository) listFiles(ctx context.Context, dir string) ([]fileEntry, err
 
 // sendFileList responds with the files in a directory. It hides the snapshots that the process may not see.
 func (s *server) sendFileList(ctx context.Context, w http.ResponseWriter, dir string) error {
-	list, err := s.listFiles(ctx, dir)
+	list, err := s.listResticFiles(ctx, dir)
 	if err != nil {
 		return err
 	}
 	if dir == snapshotsDir {
 		s.mu.Lock()
-		seen := slices.Concat(s.access.VisibleSnapshots, s.added.Snapshots)
+		seen := slices.Concat(s.access.VisibleSnapshotIDs, s.added.SnapshotIDs)
 		s.mu.Unlock()
 		list = slices.DeleteFunc(list, func(e fileEntry) bool { return !slices.Contains(seen, e.Name) })
 	}
@@ -265,7 +265,7 @@ func (s *server) addFile(ctx context.Context, dir, id string, body io.Reader, si
 	s.unsyncedDirs[path.Dir(s.fileKey(dir, id))+"/"] = true
 	s.added.Bytes += size
 	if dir == snapshotsDir {
-		s.added.Snapshots = append(s.added.Snapshots, id)
+		s.added.SnapshotIDs = append(s.added.SnapshotIDs, id)
 	}
 	return nil
 }
@@ -336,7 +336,7 @@ func (s *server) syncNewFiles(ctx context.Context) error {
 
 // handleLockRequest handles a request to list, add, read or remove restic's locks, which are kept only in memory.
 func (s *server) handleLockRequest(w http.ResponseWriter, r *http.Request, id string) {
-	body, _ := io.ReadAll(io.LimitReader(r.Body, store.MaxRecordSize))
+	body, _ := io.ReadAll(io.LimitReader(r.Body, store.MaxMetadataObjectBytes))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	held, isHeld := s.locks[id]
@@ -347,7 +347,7 @@ func (s *server) handleLockRequest(w http.ResponseWriter, r *http.Request, id st
 			list = append(list, fileEntry{name, int64(len(content))})
 		}
 		writeFileList(w, list)
-	case r.Method == http.MethodPost && len(s.locks) < maxLocks:
+	case r.Method == http.MethodPost && len(s.locks) < maxLocksPerProcess:
 		s.locks[id] = body
 	case !isHeld:
 		w.WriteHeader(http.StatusNotFound)

@@ -9,7 +9,7 @@ import (
 
 // MaxConcurrentChecks returns how many restic check processes may run concurrently: one for each GiB of free memory, at least
 // one and at most three. Each process needs about 80 MB, and more for a large index.
-var MaxConcurrentChecks = sync.OnceValue(func() int { return int(min(max(process.FreeMemory()>>30, 1), 3)) })
+var MaxConcurrentChecks = sync.OnceValue(func() int { return int(min(max(process.AllocatableBytes()>>30, 1), 3)) })
 
 // checkSlots returns the semaphore that limits concurrent restic check processes.
 var checkSlots = sync.OnceValue(func() chan struct{} { return make(chan struct{}, MaxConcurrentChecks()) })

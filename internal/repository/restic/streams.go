@@ -21,7 +21,7 @@ type StreamIndex struct {
 // LocateStreams locates the blobs of the tar stream in each of a snapshot's folders. The folder "" is the snapshot's
 // root.
 func (r Repository) LocateStreams(ctx context.Context, snapshot string, folders []string) (*StreamIndex, error) {
-	w := &snapshotComposer{treeStore: treeStore{Repository: r}, snapshotRoots: map[string]directory{}}
+	w := &snapshotComposer{treeStore: treeStore{Repository: r}, rootsBySnapshotID: map[string]directory{}}
 	if err := w.loadMasterKey(ctx); err != nil {
 		return nil, err
 	}
@@ -76,8 +76,8 @@ func (b indexBlob) plaintextSize() int64 {
 	return b.Length - encryptionOverheadBytes
 }
 
-// Stream reads the content of a sequence of blobs. It prefetches blobs, and can skip some without downloading them.
-type Stream struct {
+// BlobStream reads the content of a sequence of blobs. It prefetches blobs, and can skip some without downloading them.
+type BlobStream struct {
 	fetch          func(blobLocation) <-chan fetchResult
 	done           <-chan struct{}
 	cancel         context.CancelFunc
@@ -92,8 +92,8 @@ type fetchResult struct {
 	err   error
 }
 
-// Open returns a reader of the tar archive in a folder. r must be the repository that holds the snapshot.
-func (s *StreamIndex) Open(ctx context.Context, r Repository, folder string) (*Stream, error) {
+// OpenFolderTar returns a reader of the tar archive in a folder. r must be the repository that holds the snapshot.
+func (s *StreamIndex) OpenFolderTar(ctx context.Context, r Repository, folder string) (*BlobStream, error) {
 	blobs := s.blobsByFolder[folder]
 	if len(blobs) == 0 || slices.ContainsFunc(blobs, func(at blobLocation) bool { return !IsID(at.packID) }) {
 		return nil, fmt.Errorf("%w: no index has all of %s/%s", ErrDamaged, folder, StreamFileName)
@@ -102,9 +102,9 @@ func (s *StreamIndex) Open(ctx context.Context, r Repository, folder string) (*S
 }
 
 // openBlobStream returns a reader of the concatenated blobs. convert may change each blob's content in place.
-func (r Repository) openBlobStream(ctx context.Context, key masterKey, blobs []blobLocation, convert func([]byte)) *Stream {
+func (r Repository) openBlobStream(ctx context.Context, key masterKey, blobs []blobLocation, convert func([]byte)) *BlobStream {
 	ctx, cancel := context.WithCancel(ctx)
-	return &Stream{remainingBlobs: blobs, done: ctx.Done(), cancel: cancel, fetch: func(at blobLocation) <-chan fetchResult {
+	return &BlobStream{remainingBlobs: blobs, done: ctx.Done(), cancel: cancel, fetch: func(at blobLocation) <-chan fetchResult {
 		result := make(chan fetchResult, 1)
 		go func() {
 			plain, err := r.readBlob(ctx, key, at)
@@ -129,7 +129,7 @@ func (r Repository) readBlob(ctx context.Context, key masterKey, at blobLocation
 	return key.decryptBlob(at.indexBlob, sealed)
 }
 
-func (s *Stream) Read(p []byte) (int, error) {
+func (s *BlobStream) Read(p []byte) (int, error) {
 	for len(s.unreadBytes) == 0 {
 		if len(s.remainingBlobs) == 0 {
 			return 0, io.EOF
@@ -145,7 +145,7 @@ func (s *Stream) Read(p []byte) (int, error) {
 
 // loadNextBlob makes the next blob the current one. It prefetches more blobs the longer the caller has read without
 // skipping.
-func (s *Stream) loadNextBlob() error {
+func (s *BlobStream) loadNextBlob() error {
 	s.blobsSinceSkip++
 	for len(s.pendingFetches) < min(s.blobsSinceSkip, store.MaxConcurrentReads, len(s.remainingBlobs)) {
 		s.pendingFetches = append(s.pendingFetches, s.fetch(s.remainingBlobs[len(s.pendingFetches)]))
@@ -165,7 +165,7 @@ func (s *Stream) loadNextBlob() error {
 }
 
 // Skip discards the given number of bytes. It does not download blobs that lie entirely within them.
-func (s *Stream) Skip(bytes int64) error {
+func (s *BlobStream) Skip(bytes int64) error {
 	for bytes > int64(len(s.unreadBytes)) {
 		bytes -= int64(len(s.unreadBytes))
 		s.unreadBytes = nil
@@ -188,7 +188,7 @@ func (s *Stream) Skip(bytes int64) error {
 }
 
 // Close cancels the running downloads.
-func (s *Stream) Close() error {
+func (s *BlobStream) Close() error {
 	s.cancel()
 	return nil
 }

@@ -25,18 +25,18 @@ func TestAJoinedStreamIsReadByResticAndInParts(t *testing.T) {
 		swapZeroBytes(content, content)
 		must(t, os.WriteFile("pieces/"+name, content, 0o600))
 	}
-	pieces, err := repo.Run(ctx, Access{MayAdd: true}, Command{Args: []string{"backup", "pieces"}})
+	pieces, err := repo.RunLocally(ctx, Access{MayAdd: true}, Command{Args: []string{"backup", "pieces"}})
 	must(t, err)
-	c := Composition{Time: time.Now(), Folders: []Folder{
-		{Name: "image-a", Snapshot: pieces.Snapshots[0], SnapshotDir: "pieces", RequiredEntry: StreamFileName, PartsToConcatenate: []string{"1", "2", "1"}},
-		{Name: "image-b", Snapshot: pieces.Snapshots[0], SnapshotDir: "pieces", RequiredEntry: StreamFileName, PartsToConcatenate: []string{"1", "3"}},
+	c := Composition{Time: time.Now(), Folders: []ComposedFolder{
+		{Name: "image-a", SourceSnapshotID: pieces.SnapshotIDs[0], SnapshotDir: "pieces", RequiredEntryName: StreamFileName, FileNamesToConcatenate: []string{"1", "2", "1"}},
+		{Name: "image-b", SourceSnapshotID: pieces.SnapshotIDs[0], SnapshotDir: "pieces", RequiredEntryName: StreamFileName, FileNamesToConcatenate: []string{"1", "3"}},
 	}}
-	added, err := repo.Compose(ctx, &c)
+	added, err := repo.ComposeSnapshot(ctx, &c)
 	must(t, err)
 	if c.Folders[0].WasOmitted || !c.Folders[1].WasOmitted {
 		t.Errorf("%+v", c.Folders)
 	}
-	want, snapshot := slices.Concat(head, layer, head), added.Snapshots[0]
+	want, snapshot := slices.Concat(head, layer, head), added.SnapshotIDs[0]
 	byRestic := repo.OpenAsTar(ctx, snapshot, "image-a", true, nil)
 	if got, err := io.ReadAll(byRestic); errors.Join(err, byRestic.Close()) != nil || !bytes.Equal(got, want) {
 		t.Errorf("restic reads %d other bytes: %v", len(got), err)
@@ -44,11 +44,11 @@ func TestAJoinedStreamIsReadByResticAndInParts(t *testing.T) {
 
 	streams, err := repo.LocateStreams(ctx, snapshot, []string{"image-a", "image-b"})
 	must(t, err)
-	if _, err := streams.Open(ctx, repo, "image-b"); !errors.Is(err, ErrDamaged) {
+	if _, err := streams.OpenFolderTar(ctx, repo, "image-b"); !errors.Is(err, ErrDamaged) {
 		t.Errorf("a folder that is not there: %v", err)
 	}
 	readBehind := func(skip int) ([]byte, error) {
-		s, err := streams.Open(ctx, repo, "image-a")
+		s, err := streams.OpenFolderTar(ctx, repo, "image-a")
 		must(t, err)
 		defer func() { _ = s.Close() }()
 		_, err = io.CopyN(io.Discard, s, int64(len(head)))

@@ -18,21 +18,21 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/staging"
 )
 
-// Tree reads one backed-up directory or file from a snapshot, without running restic. It implements staging.Source.
-type Tree struct {
+// SourceReader reads one backed-up directory or file from a snapshot, without running restic. It implements staging.Source.
+type SourceReader struct {
 	*snapshotIndex
 	// Subdirectory is the subdirectory of the source that Listing returns, or "" for the whole source.
 	Subdirectory string
-	// IsFile reports that the source is a single file instead of a directory. HasStream reports that the source's
+	// IsFile reports that the source is a single file instead of a directory. HasIgnoredTarStream reports that the source's
 	// folder also contains a tar stream, which is ignored.
-	IsFile, HasStream bool
+	IsFile, HasIgnoredTarStream bool
 
 	folder          string
 	sharesPackCache bool // other Trees use the same pack cache, so Listing must keep it
 
 	listing                  []staging.Directory
 	knownSubtrees            map[string]staging.Subtree
-	firstHardLinks           map[changes.FileID]staging.Position
+	firstPositionByFileID    map[changes.FileID]staging.Position
 	listingLenAtLastHardLink int // the length of the listing when the last file with hard links was added
 }
 
@@ -51,12 +51,12 @@ type chunkLocation struct {
 	offset, length, uncompressed uint32
 }
 
-// Tree reads the repository's key and index, and returns a reader of the source in a snapshot's folder.
-func (r Repository) Tree(ctx context.Context, snapshot, folder string) (*Tree, error) {
-	t := &Tree{folder: folder, snapshotIndex: &snapshotIndex{
+// OpenSourceReader reads the repository's key and index, and returns a reader of the source in a snapshot's folder.
+func (r Repository) OpenSourceReader(ctx context.Context, snapshot, folder string) (*SourceReader, error) {
+	t := &SourceReader{folder: folder, snapshotIndex: &snapshotIndex{
 		snapshotComposer: snapshotComposer{
-			treeStore:     treeStore{Repository: r, treeLocations: map[string]blobLocation{}},
-			snapshotRoots: map[string]directory{},
+			treeStore:         treeStore{Repository: r, treeLocationsByID: map[string]blobLocation{}},
+			rootsBySnapshotID: map[string]directory{},
 		},
 		snapshot: snapshot, chunks: map[staging.ChunkID]chunkLocation{},
 	}}
@@ -65,7 +65,7 @@ func (r Repository) Tree(ctx context.Context, snapshot, folder string) (*Tree, e
 	}
 	return t, t.forEachIndexedBlob(ctx, func(at blobLocation) {
 		if at.Type == treeBlobType {
-			t.treeLocations[at.ID] = at
+			t.treeLocationsByID[at.ID] = at
 		} else {
 			t.chunks[chunkID(at.ID)] = chunkLocation{at.packID, uint32(at.Offset), uint32(at.Length), uint32(at.Uncompressed)}
 		}
@@ -78,7 +78,7 @@ func chunkID(id string) staging.ChunkID {
 }
 
 // locateChunk returns the location of a data chunk, or an ErrDamaged if no index lists it.
-func (t *Tree) locateChunk(id staging.ChunkID) (blobLocation, error) {
+func (t *SourceReader) locateChunk(id staging.ChunkID) (blobLocation, error) {
 	at, name := t.chunks[id], hex.EncodeToString([]byte(id))
 	if !IsID(at.packID) {
 		return blobLocation{}, fmt.Errorf("%w: no index has the blob %.8s", ErrDamaged, name)
@@ -87,17 +87,17 @@ func (t *Tree) locateChunk(id staging.ChunkID) (blobLocation, error) {
 }
 
 // ForFolder returns the Tree of another folder in the same snapshot, without reading the index again.
-func (t *Tree) ForFolder(folder string) *Tree {
-	return &Tree{snapshotIndex: t.snapshotIndex, folder: folder, sharesPackCache: true}
+func (t *SourceReader) ForFolder(folder string) *SourceReader {
+	return &SourceReader{snapshotIndex: t.snapshotIndex, folder: folder, sharesPackCache: true}
 }
 
 // RootEntryJSON returns restic's JSON entry for the source's root directory or file. It returns nil unless the folder has exactly
 // one entry, of the kind that IsFile specifies.
-func (t *Tree) RootEntryJSON(ctx context.Context) ([]byte, error) {
+func (t *SourceReader) RootEntryJSON(ctx context.Context) ([]byte, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	folder, err := t.readTopLevelDirectory(ctx, t.snapshot, t.folder)
-	if t.HasStream {
+	if t.HasIgnoredTarStream {
 		delete(folder, StreamFileName)
 	}
 	if top := slices.Collect(maps.Values(folder)); len(top) == 1 && (top[0].fields().Subtree == "") == t.IsFile {
@@ -108,7 +108,7 @@ func (t *Tree) RootEntryJSON(ctx context.Context) ([]byte, error) {
 
 // Listing returns all directories of the source with their entries, and reads no file contents. It does not descend
 // into a directory whose subtree in known, which is keyed by path, is unchanged.
-func (t *Tree) Listing(ctx context.Context, known map[string]staging.Subtree) ([]staging.Directory, error) {
+func (t *SourceReader) Listing(ctx context.Context, known map[string]staging.Subtree) ([]staging.Directory, error) {
 	top, err := t.RootEntryJSON(ctx)
 	if top == nil {
 		return nil, cmp.Or(err, fmt.Errorf("the snapshot %.8s holds something other than one directory", t.snapshot))
@@ -126,12 +126,12 @@ func (t *Tree) Listing(ctx context.Context, known map[string]staging.Subtree) ([
 		}
 	}
 	t.knownSubtrees = known
-	t.firstHardLinks = map[changes.FileID]staging.Position{}
+	t.firstPositionByFileID = map[changes.FileID]staging.Position{}
 	t.listingLenAtLastHardLink = 0
-	defer func() { t.listing, t.knownSubtrees, t.firstHardLinks = nil, nil, nil }()
+	defer func() { t.listing, t.knownSubtrees, t.firstPositionByFileID = nil, nil, nil }()
 	if t.IsFile {
 		t.listing = []staging.Directory{{Path: "."}}
-		err = t.addFileToListing(0, staging.TreeName, self)
+		err = t.addFileToListing(0, staging.StagedTreeDirName, self)
 	} else {
 		err = t.addDirectoryToListing(ctx, ".", self)
 	}
@@ -142,7 +142,7 @@ func (t *Tree) Listing(ctx context.Context, known map[string]staging.Subtree) ([
 }
 
 // addDirectoryToListing appends the directory dir, whose own node is self, and all its subdirectories to the listing.
-func (t *Tree) addDirectoryToListing(ctx context.Context, dir string, self nodeFields) error {
+func (t *SourceReader) addDirectoryToListing(ctx context.Context, dir string, self nodeFields) error {
 	index := len(t.listing)
 	t.listing = append(t.listing, staging.Directory{Path: dir, Self: toStagingFile("", self)})
 	if known := t.knownSubtrees[dir]; known.ID == self.Subtree && known.Directories > 0 {
@@ -156,11 +156,11 @@ func (t *Tree) addDirectoryToListing(ctx context.Context, dir string, self nodeF
 	}
 	for _, name := range slices.Sorted(maps.Keys(content)) {
 		n := content[name].fields()
-		_, isStorable := tarTypes[n.Type]
+		_, isStorable := tarTypeByNodeType[n.Type]
 		switch {
 		case slices.Contains([]string{"", ".", ".."}, name) || strings.Contains(name, "/"):
 			err = fmt.Errorf("%q is not a valid file name", name)
-		case n.Type == nodeTypes[fs.ModeDir]:
+		case n.Type == nodeTypeByFileMode[fs.ModeDir]:
 			t.listing[index].Below = append(t.listing[index].Below, name)
 			err = t.addDirectoryToListing(ctx, path.Join(dir, name), n)
 		case isStorable:
@@ -178,7 +178,7 @@ func (t *Tree) addDirectoryToListing(ctx context.Context, dir string, self nodeF
 
 // addFileToListing adds a file to the directory at index in the listing. A further hard link to a listed file refers to
 // that file, and gets no chunks.
-func (t *Tree) addFileToListing(index int, name string, n nodeFields) error {
+func (t *SourceReader) addFileToListing(index int, name string, n nodeFields) error {
 	f := toStagingFile(name, n)
 	for _, id := range n.blobIDs() {
 		at, err := t.locateChunk(chunkID(id))
@@ -190,11 +190,11 @@ func (t *Tree) addFileToListing(index int, name string, n nodeFields) error {
 	if n.hardLinkID() != (changes.FileID{}) {
 		t.listingLenAtLastHardLink = len(t.listing)
 	}
-	first, isKnown := t.firstHardLinks[n.hardLinkID()]
+	first, isKnown := t.firstPositionByFileID[n.hardLinkID()]
 	if isKnown && slices.Equal(t.listing[first.Directory].Files[first.File].Chunks, f.Chunks) {
 		f.FirstName, f.Chunks = &first, nil
 	} else if n.hardLinkID() != (changes.FileID{}) {
-		t.firstHardLinks[n.hardLinkID()] = staging.Position{Directory: index, File: len(t.listing[index].Files)}
+		t.firstPositionByFileID[n.hardLinkID()] = staging.Position{Directory: index, File: len(t.listing[index].Files)}
 	}
 	t.listing[index].Files = append(t.listing[index].Files, f)
 	return nil
@@ -206,7 +206,7 @@ func toStagingFile(name string, n nodeFields) staging.File {
 		Name: name, Mode: n.Mode &^ fs.ModeType, UID: n.UID, GID: n.GID, Modified: n.Modified.UTC(),
 		Target: cmp.Or(string(n.RawTarget), n.Target), Device: n.Device,
 	}
-	for mode, kind := range nodeTypes {
+	for mode, kind := range nodeTypeByFileMode {
 		if kind == n.Type {
 			f.Mode |= mode
 		}
@@ -225,8 +225,8 @@ const maxRangeRequestBytes = 2 << 20
 
 // Fetch calls send with the content of each chunk, in the order in which the chunks are stored. It downloads adjacent
 // chunks with a single request.
-func (t *Tree) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byte) error) error {
-	runs, err := t.groupAdjacentChunks(ids)
+func (t *SourceReader) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byte) error) error {
+	runs, err := t.groupAdjacentChunkLocations(ids)
 	if err != nil {
 		return err
 	}
@@ -256,9 +256,9 @@ func (t *Tree) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byt
 	return nil
 }
 
-// groupAdjacentChunks returns the locations of the chunks in storage order, grouped into runs of adjacent blobs in the
+// groupAdjacentChunkLocations returns the locations of the chunks in storage order, grouped into runs of adjacent blobs in the
 // same pack.
-func (t *Tree) groupAdjacentChunks(ids []staging.ChunkID) (runs [][]blobLocation, err error) {
+func (t *SourceReader) groupAdjacentChunkLocations(ids []staging.ChunkID) (runs [][]blobLocation, err error) {
 	places := make([]blobLocation, len(ids))
 	for i, id := range ids {
 		if places[i], err = t.locateChunk(id); err != nil {
@@ -281,7 +281,7 @@ func (t *Tree) groupAdjacentChunks(ids []staging.ChunkID) (runs [][]blobLocation
 
 // readAdjacentBlobs downloads adjacent blobs with one request, and returns their encrypted bytes. Bytes that can't be
 // read are left zero. Such a blob fails to decrypt, and Fetch then reads it on its own to get the real error.
-func (t *Tree) readAdjacentBlobs(ctx context.Context, run []blobLocation) []byte {
+func (t *SourceReader) readAdjacentBlobs(ctx context.Context, run []blobLocation) []byte {
 	first, last := run[0], run[len(run)-1]
 	sealed := make([]byte, last.Offset+last.Length-first.Offset)
 	in, _, err := t.Store.OpenRange(ctx, t.Repository.fileKey(dataDir, first.packID), first.Offset, int64(len(sealed)))

@@ -29,7 +29,7 @@ type copied struct {
 	repo      Repository
 	dir, live string
 	listed    int // the files in the last listing that was sent
-	*Tree
+	*SourceReader
 }
 
 func newCopied(t *testing.T) *copied {
@@ -45,7 +45,7 @@ func newCopied(t *testing.T) *copied {
 }
 
 func (c *copied) Listing(ctx context.Context, known map[string]staging.Subtree) ([]staging.Directory, error) {
-	list, err := c.Tree.Listing(ctx, known)
+	list, err := c.SourceReader.Listing(ctx, known)
 	for _, d := range list {
 		c.listed += len(d.Files)
 	}
@@ -54,26 +54,26 @@ func (c *copied) Listing(ctx context.Context, known map[string]staging.Subtree) 
 
 func (c *copied) build(snapshot string) staging.TransferStats {
 	var err error
-	c.Tree, err = c.repo.Tree(c.Context(), snapshot, "volume-a")
+	c.SourceReader, err = c.repo.OpenSourceReader(c.Context(), snapshot, "volume-a")
 	must(c.T, err)
 	here, there := net.Pipe()
 	defer func() { _ = here.Close() }()
 	go func() { _ = staging.Serve(c.dir+"/copy", "", there, there) }()
 	c.listed = 0
-	transfer, err := staging.Build(c.Context(), staging.Request{Version: snapshot}, c, here, here, func(int64) {})
+	transfer, err := staging.RequestAndServeBuild(c.Context(), staging.Request{Version: snapshot}, c, here, here, func(int64) {})
 	must(c.T, err)
 	return transfer
 }
 
 func (c *copied) backUp() string {
-	added, err := c.repo.Run(c.Context(), Access{MayAdd: true}, Command{Args: []string{"backup", "volume-a/_data"}})
+	added, err := c.repo.RunLocally(c.Context(), Access{MayAdd: true}, Command{Args: []string{"backup", "volume-a/_data"}})
 	must(c.T, err)
-	return added.Snapshots[0]
+	return added.SnapshotIDs[0]
 }
 
 func (c *copied) restore(from Repository, snapshot, target string) {
 	must(c.T, os.RemoveAll(target))
-	_, err := from.Run(c.Context(), Access{VisibleSnapshots: []string{snapshot}},
+	_, err := from.RunLocally(c.Context(), Access{VisibleSnapshotIDs: []string{snapshot}},
 		Command{Args: []string{"restore", "--no-lock", snapshot, "--target=" + target}})
 	must(c.T, err)
 }
@@ -229,24 +229,24 @@ func TestOnlyChangesTravel(t *testing.T) {
 func TestFilesBesideAStreamAreCopied(t *testing.T) {
 	c := newCopied(t)
 	shell(t, c.dir, "echo row >volume-a/_data/table; echo archive >"+StreamFileName)
-	stream, err := c.repo.Run(t.Context(), Access{MayAdd: true}, Command{Args: []string{"backup", StreamFileName}})
+	stream, err := c.repo.RunLocally(t.Context(), Access{MayAdd: true}, Command{Args: []string{"backup", StreamFileName}})
 	must(t, err)
-	both, err := c.repo.Compose(t.Context(), &Composition{Folders: []Folder{
-		{Name: "volume-a", Snapshot: stream.Snapshots[0], RequiredEntry: StreamFileName}, {Name: "volume-a", Snapshot: c.backUp(), SnapshotDir: "volume-a", RequiredEntry: "_data"}}})
+	both, err := c.repo.ComposeSnapshot(t.Context(), &Composition{Folders: []ComposedFolder{
+		{Name: "volume-a", SourceSnapshotID: stream.SnapshotIDs[0], RequiredEntryName: StreamFileName}, {Name: "volume-a", SourceSnapshotID: c.backUp(), SnapshotDir: "volume-a", RequiredEntryName: "_data"}}})
 	must(t, err)
-	alone, err := c.repo.Compose(t.Context(), &Composition{Folders: []Folder{{Name: "volume-a", Snapshot: stream.Snapshots[0], RequiredEntry: StreamFileName}}})
+	alone, err := c.repo.ComposeSnapshot(t.Context(), &Composition{Folders: []ComposedFolder{{Name: "volume-a", SourceSnapshotID: stream.SnapshotIDs[0], RequiredEntryName: StreamFileName}}})
 	must(t, err)
-	for snapshot, hasFiles := range map[string]bool{both.Snapshots[0]: true, alone.Snapshots[0]: false} {
-		tree, err := c.repo.Tree(t.Context(), snapshot, "volume-a")
+	for snapshot, hasFiles := range map[string]bool{both.SnapshotIDs[0]: true, alone.SnapshotIDs[0]: false} {
+		tree, err := c.repo.OpenSourceReader(t.Context(), snapshot, "volume-a")
 		must(t, err)
-		tree.HasStream = true
+		tree.HasIgnoredTarStream = true
 		top, err := tree.RootEntryJSON(t.Context())
 		if must(t, err); (rawNode(top).fields().Name == "_data") != hasFiles || (top != nil) != hasFiles {
 			t.Errorf("the folder has files: %v, and its top is %s", hasFiles, top)
 		}
 	}
 	var archive strings.Builder
-	if must(t, c.repo.runResticDump(t.Context(), both.Snapshots[0], "/volume-a/"+StreamFileName, nil, &archive)); archive.String() != "archive\n" {
+	if must(t, c.repo.runResticDump(t.Context(), both.SnapshotIDs[0], "/volume-a/"+StreamFileName, nil, &archive)); archive.String() != "archive\n" {
 		t.Errorf("the stream beside the files is %q", archive.String())
 	}
 }

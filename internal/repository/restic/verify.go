@@ -38,7 +38,7 @@ func (r Repository) verifyKeyAndConfig(ctx context.Context) error {
 	if err := t.loadMasterKey(ctx); err != nil {
 		return err
 	}
-	config, err := store.ReadAll(ctx, r.Store, r.Prefix+configFile, store.MaxRecordSize)
+	config, err := store.ReadAll(ctx, r.Store, r.Prefix+configFile, store.MaxMetadataObjectBytes)
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (r Repository) verifyKeyAndConfig(ctx context.Context) error {
 // verifyDigestsInDirectory verifies every file in a directory against the digest in its name. Only for the keys is an
 // empty directory damage.
 func (r Repository) verifyDigestsInDirectory(ctx context.Context, dir string) error {
-	list, err := r.listFiles(ctx, dir)
+	list, err := r.listResticFiles(ctx, dir)
 	if err == nil && len(list) == 0 && dir == keysDir {
 		return fmt.Errorf("%w: its key is missing", ErrDamaged)
 	}
@@ -78,9 +78,9 @@ func (r Repository) diagnoseReadFailure(ctx context.Context, err error) error {
 	return err
 }
 
-// RunCheck runs restic check on the index, the pack sizes and the directories of the given snapshots. It ignores
+// RunStructureCheck runs restic check on the index, the pack sizes and the directories of the given snapshots. It ignores
 // snapshots that don't exist, and reads no file contents.
-func (r Repository) RunCheck(ctx context.Context, snapshots []string) error {
+func (r Repository) RunStructureCheck(ctx context.Context, snapshots []string) error {
 	release, err := acquireCheckSlot(ctx)
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func (r Repository) RunCheck(ctx context.Context, snapshots []string) error {
 	defer release()
 	check := func(hasNoCache bool) error {
 		command := Command{Args: []string{"check", "--no-lock", "--quiet"}, DisableCache: hasNoCache}
-		_, err := r.Run(ctx, Access{VisibleSnapshots: snapshots}, command)
+		_, err := r.RunLocally(ctx, Access{VisibleSnapshotIDs: snapshots}, command)
 		return err
 	}
 	if err = check(false); errors.As(err, new(*ExitError)) { // restic reports an unwritable cache as damage
@@ -105,9 +105,9 @@ type ReadBackPortion struct {
 	RepositoryBytes int64 // the size of all key, index and pack files
 }
 
-// maxCatchUpBytes limits the bytes that are read back to make up for missed days. A backup waits for the read-back, and
+// maxCatchUpReadBackBytes limits the bytes that are read back to make up for missed days. A backup waits for the read-back, and
 // a storage may cap the downloads per day.
-const maxCatchUpBytes = 512 << 20
+const maxCatchUpReadBackBytes = 512 << 20
 
 // ReadBackPortions verifies a rotating portion of the repository's files against the digests in their names, and needs
 // no password. portionCount returns the number of daily portions for a repository of a given size. ReadBackPortions
@@ -119,7 +119,7 @@ func (r Repository) ReadBackPortions(
 	dirs := []string{keysDir, indexDir, dataDir}
 	files := map[string][]fileEntry{}
 	for _, dir := range dirs {
-		list, err := r.listFiles(ctx, dir)
+		list, err := r.listResticFiles(ctx, dir)
 		if err != nil {
 			return s, err
 		}
@@ -135,7 +135,7 @@ func (r Repository) ReadBackPortions(
 	// least is the largest power of two that divides days. If fewer portions were read, backups at an interval of an
 	// even number of days would skip the same portions forever.
 	least := days & -days
-	days = min(days, max(least, maxCatchUpBytes/(s.RepositoryBytes/s.PortionCount+1)))
+	days = min(days, max(least, maxCatchUpReadBackBytes/(s.RepositoryBytes/s.PortionCount+1)))
 	s.Number = day.Unix()/(24*60*60)%s.PortionCount + 1
 	for _, dir := range dirs {
 		for _, f := range files[dir] {
@@ -161,7 +161,7 @@ func (r Repository) ReadBackPortions(
 func (r Repository) verifyDigestUnlessPruned(ctx context.Context, dir string, f fileEntry) error {
 	err := r.verifyFileDigest(ctx, dir, f.Name)
 	if errors.Is(err, ErrDamaged) {
-		if list, unlisted := r.listFiles(ctx, dir); unlisted != nil || !slices.Contains(list, f) {
+		if list, unlisted := r.listResticFiles(ctx, dir); unlisted != nil || !slices.Contains(list, f) {
 			return unlisted
 		}
 	}

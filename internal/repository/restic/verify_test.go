@@ -31,7 +31,7 @@ func TestAFullCacheIsNoDamage(t *testing.T) {
 			}
 			t.Setenv("RQ_RESTIC", filepath.Join(dir, "restic"))
 			r := Repository{Store: file.Open(storetest.At(t, "file://"+dir)), Prefix: "prod.restic/node/", Password: NewPassword()}
-			if err := r.RunCheck(t.Context(), nil); c.isDamage && !errors.Is(err, ErrDamaged) || !c.isDamage && err != nil {
+			if err := r.RunStructureCheck(t.Context(), nil); c.isDamage && !errors.Is(err, ErrDamaged) || !c.isDamage && err != nil {
 				t.Errorf("the check returns %v", err)
 			}
 		})

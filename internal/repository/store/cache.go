@@ -19,9 +19,9 @@ import (
 const (
 	// listingCacheTTL is how long a cached listing is reused. A lock's heartbeat would not notice changes any sooner.
 	listingCacheTTL = 10 * time.Second
-	// maxCachedObjectSize is the size of the largest object that is cached on disk. Larger objects are uploaded in
+	// maxCachedObjectBytes is the size of the largest object that is cached on disk. Larger objects are uploaded in
 	// parts, so listings don't show their MD5.
-	maxCachedObjectSize = 5 << 20
+	maxCachedObjectBytes = 5 << 20
 )
 
 // cachingStore is a Store that avoids repeated requests to a bucket during one operation. A recent listing also serves
@@ -31,30 +31,30 @@ type cachingStore struct {
 	Store
 	dir string // holds the local copies, which are named by their MD5
 
-	mu                  sync.Mutex
-	listings            map[string]cachedListing // the results of List, by prefix
-	names               map[string]cachedListing // the results of ListNames, by prefix
-	objects             map[string]Object        // the objects as they were last listed or read, by key
-	invalidatedPrefixes []string                 // the keys and prefixes that were written or invalidated, in order
+	mu                   sync.Mutex
+	listingsByPrefix     map[string]cachedListing // the results of List, by prefix
+	nameListingsByPrefix map[string]cachedListing // the results of ListNames, by prefix
+	lastSeenObjectsByKey map[string]Object        // the objects as they were last listed or read, by key
+	invalidatedPrefixes  []string                 // the keys and prefixes that were written or invalidated, in order
 }
 
 // cachedListing is the cached result of a call of List or ListNames.
 type cachedListing struct {
-	objects           []Object
-	names             []string
-	requestedAt       time.Time // when the request began, by the wall clock, which advances while the machine sleeps
-	invalidationCount int       // the number of invalidations that the cache had recorded when the request began
+	objects                []Object
+	names                  []string
+	requestedAt            time.Time // when the request began, by the wall clock, which advances while the machine sleeps
+	invalidationsAtRequest int       // the number of invalidations that the cache had recorded when the request began
 }
 
 // WithCache wraps a bucket's store in a cache that keeps copies of small objects in dir. It returns s itself if dir is ""
 // or if s is a Directory.
 func WithCache(s Store, dir string) Store {
-	if _, isDirectory := As[Directory](s); isDirectory || dir == "" {
+	if _, isDirectory := As[FileSystemStore](s); isDirectory || dir == "" {
 		return s
 	}
 	return &cachingStore{
 		Store: s, dir: dir,
-		listings: map[string]cachedListing{}, names: map[string]cachedListing{}, objects: map[string]Object{},
+		listingsByPrefix: map[string]cachedListing{}, nameListingsByPrefix: map[string]cachedListing{}, lastSeenObjectsByKey: map[string]Object{},
 	}
 }
 
@@ -79,9 +79,9 @@ func InvalidateCache(s Store, prefix string) {
 }
 
 func (c *cachingStore) forgetCachedObjects(prefix string) {
-	for key := range c.objects {
+	for key := range c.lastSeenObjectsByKey {
 		if strings.HasPrefix(key, prefix) {
-			delete(c.objects, key)
+			delete(c.lastSeenObjectsByKey, key)
 		}
 	}
 }
@@ -104,7 +104,7 @@ func (c *cachingStore) wasInvalidatedSince(prefix string, invalidationCount int)
 }
 
 func (c *cachingStore) isListingFresh(l cachedListing, prefix string) bool {
-	return time.Since(l.requestedAt).Abs() < listingCacheTTL && !c.wasInvalidatedSince(prefix, l.invalidationCount)
+	return time.Since(l.requestedAt).Abs() < listingCacheTTL && !c.wasInvalidatedSince(prefix, l.invalidationsAtRequest)
 }
 
 // findCachedListing returns the objects below prefix from a cached listing that is still valid. If there is none, it
@@ -112,13 +112,13 @@ func (c *cachingStore) isListingFresh(l cachedListing, prefix string) bool {
 func (c *cachingStore) findCachedListing(prefix string) (_ cachedListing, found bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for above, l := range c.listings {
+	for above, l := range c.listingsByPrefix {
 		if strings.HasPrefix(prefix, above) && c.isListingFresh(l, prefix) {
 			objects := lists.Filter(l.objects, func(o Object) bool { return strings.HasPrefix(o.Key, prefix) })
 			return cachedListing{objects: objects}, true
 		}
 	}
-	return cachedListing{requestedAt: time.Now().Round(0), invalidationCount: len(c.invalidatedPrefixes)}, false
+	return cachedListing{requestedAt: time.Now().Round(0), invalidationsAtRequest: len(c.invalidatedPrefixes)}, false
 }
 
 func (c *cachingStore) List(ctx context.Context, prefix string) (_ []Object, err error) {
@@ -131,11 +131,11 @@ func (c *cachingStore) List(ctx context.Context, prefix string) (_ []Object, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.listings[prefix] = l
+	c.listingsByPrefix[prefix] = l
 	c.forgetCachedObjects(prefix)
 	for _, o := range l.objects {
-		if o.MD5 != "" && !c.wasInvalidatedSince(o.Key, l.invalidationCount) {
-			c.objects[o.Key] = o
+		if o.MD5 != "" && !c.wasInvalidatedSince(o.Key, l.invalidationsAtRequest) {
+			c.lastSeenObjectsByKey[o.Key] = o
 		}
 	}
 	return slices.Clone(l.objects), nil
@@ -145,10 +145,10 @@ func (c *cachingStore) ListNames(ctx context.Context, prefix string) (_ []string
 	l, found := c.findCachedListing(prefix)
 	if found {
 		firstSegment := func(o Object) string { return strings.Split(o.Key[len(prefix):], "/")[0] }
-		return lists.Set(lists.Map(l.objects, firstSegment)), ctx.Err()
+		return lists.SortedUnique(lists.Map(l.objects, firstSegment)), ctx.Err()
 	}
 	c.mu.Lock()
-	last := c.names[prefix]
+	last := c.nameListingsByPrefix[prefix]
 	found = c.isListingFresh(last, prefix)
 	c.mu.Unlock()
 	if found {
@@ -159,7 +159,7 @@ func (c *cachingStore) ListNames(ctx context.Context, prefix string) (_ []string
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.names[prefix] = l
+	c.nameListingsByPrefix[prefix] = l
 	return slices.Clone(l.names), nil
 }
 
@@ -183,7 +183,7 @@ func (c *cachingStore) Open(ctx context.Context, key string) (io.ReadCloser, err
 
 func (c *cachingStore) OpenRange(ctx context.Context, key string, offset, length int64) (io.ReadCloser, int64, error) {
 	c.mu.Lock()
-	o, changes := c.objects[key], len(c.invalidatedPrefixes)
+	o, changes := c.lastSeenObjectsByKey[key], len(c.invalidatedPrefixes)
 	c.mu.Unlock()
 	if content, found := c.readCachedCopy(o); found {
 		return OpenBytesRange(content, offset, length)
@@ -195,7 +195,7 @@ func (c *cachingStore) OpenRange(ctx context.Context, key string, offset, length
 	}
 	isWhole := offset == 0 && length < 0
 	isArchive := strings.Contains(filepath.Base(key), ".tar") // an archive may hold unencrypted secrets
-	if !isWhole || isArchive || size > maxCachedObjectSize {
+	if !isWhole || isArchive || size > maxCachedObjectBytes {
 		return in, size, nil
 	}
 	defer func() { _ = in.Close() }()
@@ -208,7 +208,7 @@ func (c *cachingStore) OpenRange(ctx context.Context, key string, offset, length
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.wasInvalidatedSince(key, changes) {
-		c.objects[key] = o
+		c.lastSeenObjectsByKey[key] = o
 	}
 	return OpenBytesRange(content, 0, -1)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Directory is implemented by stores on a local or remote file system. Their CreateOnce is always exclusive.
-type Directory interface {
+// FileSystemStore is implemented by stores on a local or remote file system. Their CreateOnce is always exclusive.
+type FileSystemStore interface {
 	// FirstUse describes the directory and disk in which a new repository would be created. It returns nil if the
 	// repository has been used before.
 	FirstUse() (*state.FirstUse, error)
@@ -81,15 +81,15 @@ func CheckNotInsideRepository(ctx context.Context, s Store, redactedURL string) 
 	return layout.CheckIsRepositoryRoot(redactedURL, names)
 }
 
-// ProbeKey returns the key of the temporary object with which a storage is tested. The key lies below the cluster's
+// ProbeObjectKey returns the key of the temporary object with which a storage is tested. The key lies below the cluster's
 // prefix, because the credentials may be limited to that prefix.
-func ProbeKey(cluster string) string { return cluster + "/" + layout.ProbeName }
+func ProbeObjectKey(cluster string) string { return cluster + "/" + layout.StorageProbeObjectName }
 
-// RemoveProbeObject removes the test object at ProbeKey, even if ctx is cancelled. It ignores errors.
+// RemoveProbeObject removes the test object at ProbeObjectKey, even if ctx is cancelled. It ignores errors.
 func RemoveProbeObject(ctx context.Context, s Store, cluster string) {
 	ctx, cancel := wait.Cleanup(ctx)
 	defer cancel()
-	_ = s.Remove(ctx, ProbeKey(cluster))
+	_ = s.Remove(ctx, ProbeObjectKey(cluster))
 }
 
 // ChecksumVerifier is implemented by stores whose server may verify uploads against a checksum.
@@ -116,7 +116,7 @@ func PutWithChecksum(ctx context.Context, s Store, key string, content []byte, s
 // URLSigner is implemented by stores that can issue signed URLs, which give temporary read access to one object without
 // the store's credentials.
 type URLSigner interface {
-	// SignedLink returns a URL from which an object can be downloaded until life has passed, or errors.ErrUnsupported.
+	// SignedLink returns a URL from which an object can be downloaded until life has passed, or errors.ErrBackupAPIUnsupported.
 	SignedLink(ctx context.Context, key string, life time.Duration) (string, error)
 	// TrustedCAs returns the additional CA certificates that the store trusts, in PEM format, or nil if there are
 	// none.

@@ -15,20 +15,20 @@ import (
 )
 
 const (
-	// MaxOutage is how long a run waits for an unreachable storage. It is long enough for a NAS or a router to restart.
-	MaxOutage = 5 * time.Minute
-	// hangBeforeOutage is how long a call may hang, while no other call succeeds, before the storage counts as
+	// MaxOutageWait is how long a run waits for an unreachable storage. It is long enough for a NAS or a router to restart.
+	MaxOutageWait = 5 * time.Minute
+	// hangDurationBeforeOutage is how long a call may hang, while no other call succeeds, before the storage counts as
 	// unreachable. A lock's heartbeat makes calls more often than that.
-	hangBeforeOutage    = 15 * time.Second
-	outageRetryInterval = 2 * time.Second
+	hangDurationBeforeOutage = 15 * time.Second
+	outageRetryInterval      = 2 * time.Second
 )
 
-// Outage tracks whether a storage is reachable, and makes the calls of one run wait while it is not. Only a storage
+// OutageTracker tracks whether a storage is reachable, and makes the calls of one run wait while it is not. Only a storage
 // that has responded before is waited for, so a wrong URL still fails at once.
-type Outage struct {
-	// Report is called when an outage begins and when it ends. Its argument continues a sentence whose subject is the
+type OutageTracker struct {
+	// OnBeginOrEnd is called when an outage begins and when it ends. Its argument continues a sentence whose subject is the
 	// storage, such as "is back after 5s".
-	Report func(news string)
+	OnBeginOrEnd func(news string)
 	// Interrupt stops the waiting when it is closed.
 	Interrupt <-chan struct{}
 
@@ -38,23 +38,23 @@ type Outage struct {
 	cause          error     // the reason for the current outage; nil while there is none
 }
 
-// Wrap wraps s in a store that retries its calls during an outage. It returns s itself if o is nil.
-func (o *Outage) Wrap(s Store) Store {
+// WrapWithRetries wraps s in a store that retries its calls during an outage. It returns s itself if o is nil.
+func (o *OutageTracker) WrapWithRetries(s Store) Store {
 	if o == nil {
 		return s
 	}
 	return retryingStore{s, o}
 }
 
-// OutageOf returns the Outage that wraps s, or nil if there is none.
-func OutageOf(s Store) *Outage {
+// OutageTrackerOf returns the Outage that wraps s, or nil if there is none.
+func OutageTrackerOf(s Store) *OutageTracker {
 	w, _ := withoutCache(s).(retryingStore)
 	return w.outage
 }
 
 // Status reports whether calls are still waiting for an outage to end, and returns the outage's cause. The cause is nil
 // if there is no outage.
-func (o *Outage) Status() (isAwaited bool, cause error) {
+func (o *OutageTracker) Status() (isAwaited bool, cause error) {
 	if o == nil {
 		return false, nil
 	}
@@ -64,14 +64,14 @@ func (o *Outage) Status() (isAwaited bool, cause error) {
 	case <-o.Interrupt:
 		return false, o.cause
 	default:
-		return o.cause != nil && time.Since(o.startedAt) < MaxOutage, o.cause
+		return o.cause != nil && time.Since(o.startedAt) < MaxOutageWait, o.cause
 	}
 }
 
 // recordOutage records and reports the start of an outage, for a call that started at began and has failed or hangs. It
 // does nothing if an outage is already recorded, if the storage has never responded, or if another call has succeeded
 // since began.
-func (o *Outage) recordOutage(began time.Time, cause error) {
+func (o *OutageTracker) recordOutage(began time.Time, cause error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.cause != nil || o.lastResponseAt.IsZero() || o.lastResponseAt.After(began) {
@@ -81,20 +81,20 @@ func (o *Outage) recordOutage(began time.Time, cause error) {
 		cause = errors.New(known.What)
 	}
 	o.startedAt, o.cause = began, cause
-	o.Report(fmt.Sprintf("is unreachable: %v. requeen waits up to %.0f minutes for it", cause, MaxOutage.Minutes()))
+	o.OnBeginOrEnd(fmt.Sprintf("is unreachable: %v. requeen waits up to %.0f minutes for it", cause, MaxOutageWait.Minutes()))
 }
 
-func (o *Outage) recordResponse() {
+func (o *OutageTracker) recordResponse() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.cause != nil {
-		o.Report("is back after " + time.Since(o.startedAt).Round(time.Second).String())
+		o.OnBeginOrEnd("is back after " + time.Since(o.startedAt).Round(time.Second).String())
 	}
 	o.lastResponseAt, o.cause = time.Now(), nil
 }
 
 // shouldRetry reports whether a call that could not reach the storage should be retried.
-func (o *Outage) shouldRetry() bool {
+func (o *OutageTracker) shouldRetry() bool {
 	isAwaited, cause := o.Status()
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -114,10 +114,10 @@ func isUnreachable(err error) bool {
 // retryDuringOutage calls f until the storage responds or the wait is over. A call that hangs is only reported, and
 // ends when the run loses its lock. A success counts as a response only if contactsStorage is set, because some calls
 // make no request.
-func (o *Outage) retryDuringOutage(ctx context.Context, contactsStorage bool, f func() error) error {
+func (o *OutageTracker) retryDuringOutage(ctx context.Context, contactsStorage bool, f func() error) error {
 	for first := time.Now(); ; {
 		began := time.Now()
-		hangTimer := time.AfterFunc(hangBeforeOutage, func() { o.recordOutage(began, errors.New("it does not answer")) })
+		hangTimer := time.AfterFunc(hangDurationBeforeOutage, func() { o.recordOutage(began, errors.New("it does not answer")) })
 		err := f()
 		hangTimer.Stop()
 		if err == nil && contactsStorage {
@@ -127,7 +127,7 @@ func (o *Outage) retryDuringOutage(ctx context.Context, contactsStorage bool, f 
 			return err
 		}
 		o.recordOutage(began, err)
-		if !o.shouldRetry() || time.Since(first) >= MaxOutage || wait.Sleep(ctx, outageRetryInterval) != nil {
+		if !o.shouldRetry() || time.Since(first) >= MaxOutageWait || wait.Sleep(ctx, outageRetryInterval) != nil {
 			return err
 		}
 	}
@@ -137,7 +137,7 @@ func (o *Outage) retryDuringOutage(ctx context.Context, contactsStorage bool, f 
 // in progress, because remote backends do that themselves.
 type retryingStore struct {
 	Store
-	outage *Outage
+	outage *OutageTracker
 }
 
 func (w retryingStore) Create(ctx context.Context, key string) (out Writer, err error) {

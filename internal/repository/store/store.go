@@ -34,7 +34,7 @@ type Store interface {
 	// ListNames returns the names of the objects and directories directly below prefix, or below the root for "".
 	ListNames(ctx context.Context, prefix string) ([]string, error)
 	// Remove deletes an object, and succeeds if the object does not exist. A storage that permanently refuses to delete
-	// or replace objects returns ErrDeclined.
+	// or replace objects returns ErrChangeDeclined.
 	Remove(ctx context.Context, key string) error
 	// SyncDirectory makes prefix and the directory entries below it durable, as fsync does for a directory.
 	SyncDirectory(ctx context.Context, prefix string) error
@@ -59,26 +59,26 @@ type Options struct {
 	// SeenRepositoriesDir is the directory in which this machine records the file:// repositories that it has used, so that an
 	// unmounted disk is not mistaken for a new repository. Nothing is recorded if it is "".
 	SeenRepositoriesDir string
-	// NoNewBackups is set if no backup will be stored. The only remedy for an unmounted disk is then to mount it.
-	NoNewBackups bool
+	// WillStoreNoBackup is set if no backup will be stored. The only remedy for an unmounted disk is then to mount it.
+	WillStoreNoBackup bool
 	// RetryBusyListings makes listings retry for half a minute while the server is busy.
 	RetryBusyListings bool
 }
 
-// ErrDeclined marks a change that a storage refuses permanently, for example because the credentials may only add
+// ErrChangeDeclined marks a change that a storage refuses permanently, for example because the credentials may only add
 // objects.
-var ErrDeclined = errors.New("the storage declines the change")
+var ErrChangeDeclined = errors.New("the storage declines the change")
 
-// ErrProtected is the ErrDeclined for an object that is under a retention policy or a legal hold.
-var ErrProtected = fmt.Errorf("%w: the object is protected", ErrDeclined)
+// ErrUnderRetention is the ErrChangeDeclined for an object that is under a retention policy or a legal hold.
+var ErrUnderRetention = fmt.Errorf("%w: the object is protected", ErrChangeDeclined)
 
 // MaxConcurrentReads is the number of small objects that are read concurrently. Each read takes a round trip, and a
 // repository may hold thousands of them.
 const MaxConcurrentReads = 8
 
-// MaxRecordSize is the maximum number of bytes that are read from a small metadata object: a lock, a note, a pin or the
+// MaxMetadataObjectBytes is the maximum number of bytes that are read from a small metadata object: a lock, a note, a pin or the
 // repository's marker.
-const MaxRecordSize = 64 << 10
+const MaxMetadataObjectBytes = 64 << 10
 
 // Writer writes a new object. The caller must finish with exactly one call of Commit or Cancel. A failed Commit may
 // still have taken effect if only its reply was lost, so a caller that was creating a new key must then remove it.
@@ -165,9 +165,9 @@ func WithSizeEstimate(ctx context.Context, e SizeEstimator) context.Context {
 	return context.WithValue(ctx, estimateKey{}, e)
 }
 
-// WithSize returns a context that carries the exact size of an object that is about to be created. If ctx already has
+// WithExactSize returns a context that carries the exact size of an object that is about to be created. If ctx already has
 // an estimate, that estimate is kept.
-func WithSize(ctx context.Context, size int64) context.Context {
+func WithExactSize(ctx context.Context, size int64) context.Context {
 	return WithSizeEstimate(ctx, func(context.Context) int64 { return size })
 }
 

@@ -15,7 +15,7 @@ const NullVersionID = "null"
 
 // Versioned is implemented by stores that may keep old versions of deleted or overwritten objects.
 type Versioned interface {
-	// Versions returns the versions of each key below prefix, newest first, or errors.ErrUnsupported.
+	// Versions returns the versions of each key below prefix, newest first, or errors.ErrBackupAPIUnsupported.
 	Versions(ctx context.Context, prefix string) (map[string][]Version, error)
 }
 

@@ -40,8 +40,8 @@ type History []Census
 
 const maxRememberedDisks = 10
 
-// Add records that an intact backup was seen at the given time.
-func (c Census) Add(b *state.Backup, now time.Time) {
+// RecordIntactBackup records that an intact backup was seen at the given time.
+func (c Census) RecordIntactBackup(b *state.Backup, now time.Time) {
 	c.Backups[b.ID] = Entry{
 		Block: b.Backup, Swarm: b.SwarmID, Kind: b.Kind, TakenAt: b.TakenAt, SeenAt: now,
 		IsPinned: b.Pinned != nil && b.Pinned.Until.IsZero(),
@@ -58,9 +58,9 @@ func (c Census) VanishedBackups() (lost []state.Absence) {
 	return lost
 }
 
-// WithListing returns the history updated with a new listing of the repository. The first census of the result describes that
+// WithRepositoryListing returns the history updated with a new listing of the repository. The first census of the result describes that
 // listing, and marks the backups that have vanished without explanation as lost.
-func (h History) WithListing(r *state.Repository, rules Rules, now time.Time) History {
+func (h History) WithRepositoryListing(r *state.Repository, rules Rules, now time.Time) History {
 	last, others := h.splitOffMatchingCensus(r)
 	next, missing := Census{Backups: map[string]Entry{}, Rules: rules}, map[string]Entry{}
 	maps.Copy(missing, last.Backups)
@@ -74,7 +74,7 @@ func (h History) WithListing(r *state.Repository, rules Rules, now time.Time) Hi
 	for i := range r.Backups {
 		b := &r.Backups[i]
 		if b.Problem == nil {
-			next.Add(b, now)
+			next.RecordIntactBackup(b, now)
 		}
 		if b.Problem == nil || b.Problem.Code != diag.BackupDamaged {
 			delete(missing, b.ID)

@@ -53,7 +53,7 @@ func TestLosses(t *testing.T) {
 	} {
 		var h History
 		for _, text := range c.listings {
-			h = h.WithListing(listing(text), Rules{"all": {Last: 3}}, time.Unix(1e9, 0))
+			h = h.WithRepositoryListing(listing(text), Rules{"all": {Last: 3}}, time.Unix(1e9, 0))
 		}
 		lost := ""
 		for _, a := range h[0].VanishedBackups() {
@@ -67,7 +67,7 @@ func TestLosses(t *testing.T) {
 
 func TestWiderRulesMissNoPrunedBackup(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	h := History{}.WithListing(listing("ab"), Rules{"all": {Last: 2}}, now).WithListing(listing("yz"), Rules{"all": {Last: 9}}, now)
+	h := History{}.WithRepositoryListing(listing("ab"), Rules{"all": {Last: 2}}, now).WithRepositoryListing(listing("yz"), Rules{"all": {Last: 9}}, now)
 	if lost := h[0].VanishedBackups(); len(lost) > 0 {
 		t.Error(lost)
 	}
@@ -81,12 +81,12 @@ func TestABackupThatIsHeldBeyondTheNumbersIsMissed(t *testing.T) {
 	beforeLoss.Backups[2].Changes = []state.DataChange{{Before: "b"}}
 	muchLater.Absences = slices.Repeat([]state.Absence{{ID: "x", Cause: state.AbsencePruned, SeenAt: now.Add(time.Hour)}}, 100)
 	for _, first := range []*state.Repository{lastCopy, beforeLoss} {
-		h := History{}.WithListing(first, rules, now)
-		if lost := h.WithListing(listing("c"), rules, now)[0].VanishedBackups(); len(lost) != 1 || lost[0].ID != "b" {
+		h := History{}.WithRepositoryListing(first, rules, now)
+		if lost := h.WithRepositoryListing(listing("c"), rules, now)[0].VanishedBackups(); len(lost) != 1 || lost[0].ID != "b" {
 			t.Errorf("lost %v, want b", lost)
 		}
 		for _, pruned := range []*state.Repository{listing("b-c"), muchLater} {
-			if lost := h.WithListing(pruned, rules, now)[0].VanishedBackups(); len(lost) > 0 {
+			if lost := h.WithRepositoryListing(pruned, rules, now)[0].VanishedBackups(); len(lost) > 0 {
 				t.Errorf("a false alarm for %v", lost)
 			}
 		}
@@ -99,7 +99,7 @@ func TestAnotherSwarmsBackupsHideNoLoss(t *testing.T) {
 	for i, swarm := range []string{"first", "first", "second", "second"} {
 		all.Backups[i].SwarmID = swarm
 	}
-	h := History{}.WithListing(all, rules, now).WithListing(&state.Repository{Backups: all.Backups[1:]}, rules, now)
+	h := History{}.WithRepositoryListing(all, rules, now).WithRepositoryListing(&state.Repository{Backups: all.Backups[1:]}, rules, now)
 	if lost := h[0].VanishedBackups(); len(lost) != 1 || lost[0].ID != "a" {
 		t.Errorf("lost: %v", lost)
 	}

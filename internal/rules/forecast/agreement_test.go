@@ -54,7 +54,7 @@ func TestAgreesWithSwarmkit(t *testing.T) {
 				d := &draw{manager: startManager(t), random: rand.New(source)}
 				d.build()
 				d.compare(cfg, &sum)
-				sum.refusals = lists.AppendNew(sum.refusals, d.refusals...)
+				sum.refusals = lists.AppendIfAbsent(sum.refusals, d.refusals...)
 			})
 		})
 	}
@@ -135,7 +135,7 @@ func (d *draw) compare(cfg *schema.Config, sum *tally) {
 	var suffering []forecast.Result
 	isLoss := d.sometimes(4)
 	if isLoss {
-		lost := lists.Set([]string{d.anyWorker().ID, d.anyWorker().ID})
+		lost := lists.SortedUnique([]string{d.anyWorker().ID, d.anyWorker().ID})
 		d.note("lost: %v", lost)
 		suffering = world.SimulateNodeFailure(lost, true)
 		for _, id := range lost {
@@ -150,7 +150,7 @@ func (d *draw) compare(cfg *schema.Config, sum *tally) {
 			}
 		}
 	}
-	results := world.Results()
+	results := world.ServiceResults()
 	d.settle()
 	if !isLoss {
 		d.restartStuck(results, before)
@@ -197,7 +197,7 @@ func (d *draw) restartStuck(results []forecast.Result, before map[string]map[str
 	for _, f := range watch.Judge(st, expected, later) {
 		r := lists.Find(results, func(r forecast.Result) bool { return r.Name == f.Name })
 		isAwaited := r.IsCausedByChanges && len(r.After) > 0 && r.Outcome != document.NoNode && !r.Service.IsJob() && !r.Service.IsHalfUpdated()
-		if watch.NeedsForcedUpdate(st, f) || isAwaited && watch.NeedsRestart(f.Name, later) {
+		if watch.ClaimForcedUpdateIfNeeded(st, f) || isAwaited && watch.ClaimRestartIfStuck(f.Name, later) {
 			d.note("forced: %s", f.Name)
 			d.updateService(f.Name, func(s *api.ServiceSpec) { s.Task.ForceUpdate++ })
 		}

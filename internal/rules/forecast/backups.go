@@ -28,11 +28,11 @@ func (w *World) newestBackupOf(p dataLocation, nodeID string) *cluster.BackupCop
 // none. If that node is lost, the last good backup is preferred to a newer suspect one, as with -restore=latest.
 func (w *World) backupToRestore(p dataLocation, home *Node) *cluster.BackupCopy {
 	readOn := home.ID
-	if strings.HasPrefix(readOn, emptiedHomeIDPrefix) {
+	if strings.HasPrefix(readOn, emptiedHomePlaceholderPrefix) {
 		readOn = ""
 	}
-	newest := cmp.Or(w.newestBackupOf(p, readOn), w.backupFromPreviousHome(p, home))
-	if newest == nil || !home.isLost || !newest.Data.IsSuspect() {
+	newest := cmp.Or(w.newestBackupOf(p, readOn), w.backupMadeOnPreviousHome(p, home))
+	if newest == nil || !home.wasLostBeforeChanges || !newest.Data.IsSuspect() {
 		return newest
 	}
 	isGood := func(d *state.BackupData) bool {
@@ -53,10 +53,10 @@ func (w *World) backupMadeWhileMisplaced(p dataLocation) *cluster.BackupCopy {
 	return nil
 }
 
-// backupFromPreviousHome returns the newest backup of a volume or directory whose recorded home node is not the node
+// backupMadeOnPreviousHome returns the newest backup of a volume or directory whose recorded home node is not the node
 // that was backed up. That happens after a restore onto the home node, or after its node ID has changed. It returns nil
 // if home is not the only recorded home, if no backup matches, and during a recovery.
-func (w *World) backupFromPreviousHome(p dataLocation, home *Node) *cluster.BackupCopy {
+func (w *World) backupMadeOnPreviousHome(p dataLocation, home *Node) *cluster.BackupCopy {
 	isHome := func(h cluster.Home) bool {
 		return h.ID == p.sourceID() && len(h.Hosts) == 1 && h.Hosts[0].NodeID == home.ID && !h.IsAccepted
 	}
@@ -74,7 +74,7 @@ func (w *World) adoptNameFromBackup(n *Node) {
 	}
 	isSameNode := func(o state.BackupNode) bool { return o.NodeID == n.ID }
 	listsNode := func(b *state.Backup) bool { return slices.ContainsFunc(b.Nodes, isSameNode) }
-	if b := w.cluster.History.NewestBackup(listsNode); b != nil {
+	if b := w.cluster.History.NewestUsableBackup(listsNode); b != nil {
 		w.findOrAddFormerNode(lists.Find(b.Nodes, isSameNode))
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// capacityUser is a task that uses node capacity, such as reserved resources or host ports, which other tasks may need.
-type capacityUser struct {
+// capacityUsingTask is a task that uses node capacity, such as reserved resources or host ports, which other tasks may need.
+type capacityUsingTask struct {
 	service *service
 	task    *task
 }
@@ -25,8 +25,8 @@ func (s *service) schedulingRequirements() *placement.Task {
 	return s.cachedRequirements
 }
 
-// filterProperties returns the properties of the node that the scheduler's filters check.
-func (n *Node) filterProperties() *placement.Node {
+// schedulerFilterProperties returns the properties of the node that the scheduler's filters check.
+func (n *Node) schedulerFilterProperties() *placement.Node {
 	if n.cachedFilterProperties == nil {
 		n.cachedFilterProperties = placement.NewNode(n.Description)
 	}
@@ -48,7 +48,7 @@ func (w *World) registerCapacityUsers(s *service) {
 	w.servicesUsingCapacity = append(w.servicesUsingCapacity, s)
 	for _, t := range s.allTasks() {
 		if t.originalNode != nil {
-			t.originalNode.capacityUsers = append(t.originalNode.capacityUsers, capacityUser{s, t})
+			t.originalNode.capacityUsers = append(t.originalNode.capacityUsers, capacityUsingTask{s, t})
 		}
 	}
 }
@@ -58,21 +58,21 @@ func (w *World) registerCapacityUsers(s *service) {
 // resources, it ends tasks at random until the rest fit.
 func (w *World) enforceReservations(n *Node) {
 	isActive := n.Availability == "" || n.Availability == schema.AvailabilityActive
-	if !isActive || n.isGone || n.Description == nil {
+	if !isActive || n.isOutOfSwarm || n.Description == nil {
 		return
 	}
-	counted := lists.Filter(n.capacityUsers, func(h capacityUser) bool { return !h.task.isRescheduled })
-	isMiscounted := slices.ContainsFunc(counted, func(h capacityUser) bool { return h.task.isComplete })
+	counted := lists.Filter(n.capacityUsers, func(h capacityUsingTask) bool { return !h.task.needsScheduling })
+	isMiscounted := slices.ContainsFunc(counted, func(h capacityUsingTask) bool { return h.task.isCompletedJobTask })
 	reservesPerNode := func(s *service) bool { return s.Reserves && s.Mode != state.ModeReplicated }
 	for _, s := range lists.Filter(w.servicesUsingCapacity, reservesPerNode) {
 		t := s.taskOn(n)
-		if t != nil && t.isRescheduled && t.originalNode == nil && !t.getsNoReplacement && !t.isOnNewlyEligibleNode {
-			counted, isMiscounted = append(counted, capacityUser{s, t}), true
+		if t != nil && t.needsScheduling && t.originalNode == nil && !t.getsNoReplacement && !t.isOnNewlyEligibleNode {
+			counted, isMiscounted = append(counted, capacityUsingTask{s, t}), true
 		}
 	}
 	free := n.Description.Resources
 	for _, h := range counted {
-		free = free.Plus(h.task.reserved, -1)
+		free = free.Plus(h.task.originalReservations, -1)
 	}
 	isNegative := func(count int64) bool { return count < 0 }
 	isOverbooked := min(free.NanoCPUs, free.MemoryBytes) < 0 ||
@@ -80,20 +80,20 @@ func (w *World) enforceReservations(n *Node) {
 	if !isMiscounted || !isOverbooked {
 		return
 	}
-	mayBeEnded := func(h capacityUser) bool {
-		return !h.task.reserved.IsZero() && (!h.task.isRescheduled || h.service.IsJob())
+	mayBeEnded := func(h capacityUsingTask) bool {
+		return !h.task.originalReservations.IsZero() && (!h.task.needsScheduling || h.service.IsJob())
 	}
 	for _, h := range lists.Filter(counted, mayBeEnded) {
-		h.service.endTask(h.task, h.task.limit.IsReached() || h.task.isComplete, false)
+		h.service.endTaskUnderRestartPolicy(h.task, h.task.limit.IsReached() || h.task.isCompletedJobTask, false)
 	}
 }
 
 // releaseCapacity marks a task as needing a node, and releases the capacity that it used on its original node.
 func (s *service) releaseCapacity(t *task) {
-	if !t.isRescheduled && t.originalNode != nil && s.usesNodeCapacity() {
-		s.world.nodesWithFreedCapacity = lists.AppendNew(s.world.nodesWithFreedCapacity, t.originalNode)
+	if !t.needsScheduling && t.originalNode != nil && s.usesNodeCapacity() {
+		s.world.nodesWithFreedCapacity = lists.AppendIfAbsent(s.world.nodesWithFreedCapacity, t.originalNode)
 	}
-	t.isRescheduled = true
+	t.needsScheduling = true
 }
 
 // scheduleOnFreedCapacity offers the nodes on which capacity was released to the tasks that had been rejected for lack
@@ -112,10 +112,10 @@ func (w *World) scheduleOnFreedCapacity() {
 }
 
 // loadFor returns how much of a node's capacity the task makes unavailable to the tasks of service s.
-func (h capacityUser) loadFor(s *service) placement.Load {
+func (h capacityUsingTask) loadFor(s *service) placement.Load {
 	load := placement.Load{Reserved: h.service.Demands.Reserved, HostPorts: h.service.HostPorts}
-	if !h.task.isRescheduled {
-		load.Reserved = h.task.reserved
+	if !h.task.needsScheduling {
+		load.Reserved = h.task.originalReservations
 	}
 	if h.service == s {
 		load.Replicas = 1
@@ -126,7 +126,7 @@ func (h capacityUser) loadFor(s *service) placement.Load {
 // certainLoadOn returns the capacity of node n that is used by the tasks which are certain to stay on it.
 func (s *service) certainLoadOn(n *Node) (load placement.Load) {
 	for _, h := range n.capacityUsers {
-		if !h.task.isRescheduled && !h.task.isComplete {
+		if !h.task.needsScheduling && !h.task.isCompletedJobTask {
 			load = load.Plus(h.loadFor(s))
 		}
 	}
@@ -135,12 +135,12 @@ func (s *service) certainLoadOn(n *Node) (load placement.Load) {
 
 // rejectingFilter returns the scheduler filter that is certain to reject node n for a task of the service, or nil if
 // none is.
-func (s *service) rejectingFilter(n *Node) placement.Refusal {
-	if r := s.schedulingRequirements().CheckPlatformAndPlugins(n.filterProperties()); r != nil ||
+func (s *service) rejectingFilter(n *Node) placement.RejectingFilter {
+	if r := s.schedulingRequirements().CheckPlatformAndPlugins(n.schedulerFilterProperties()); r != nil ||
 		!s.schedulingRequirements().CompetesForCapacity() {
 		return r
 	}
-	return s.schedulingRequirements().CheckCapacity(n.filterProperties(), s.certainLoadOn(n))
+	return s.schedulingRequirements().CheckCapacity(n.schedulerFilterProperties(), s.certainLoadOn(n))
 }
 
 // maxTasksThatFit returns how many of the given tasks fit on their candidate nodes if the scheduler places them before
@@ -151,8 +151,8 @@ func (s *service) maxTasksThatFit(tasks []*task) (count int) {
 	}
 	for _, n := range candidateNodesOf(tasks) {
 		load := s.certainLoadOn(n)
-		for ; count < len(tasks) && s.schedulingRequirements().CheckCapacity(n.filterProperties(), load) == nil; count++ {
-			load = load.Plus(capacityUser{s, tasks[0]}.loadFor(s))
+		for ; count < len(tasks) && s.schedulingRequirements().CheckCapacity(n.schedulerFilterProperties(), load) == nil; count++ {
+			load = load.Plus(capacityUsingTask{s, tasks[0]}.loadFor(s))
 		}
 	}
 	return count
@@ -171,7 +171,7 @@ func (s *service) minTasksThatFit(tasks []*task, nodes []*Node) (count int) {
 	for _, t := range tasks {
 		needed := 0
 		for _, n := range nodes {
-			if needed += s.minCompetitorsToFill(n, rivals); needed > len(rivals) {
+			if needed += s.minCompetingTasksToFillNode(n, rivals); needed > len(rivals) {
 				break
 			}
 		}
@@ -179,42 +179,42 @@ func (s *service) minTasksThatFit(tasks []*task, nodes []*Node) (count int) {
 			break
 		}
 		count++
-		rivals = append(rivals, capacityUser{s, t})
+		rivals = append(rivals, capacityUsingTask{s, t})
 	}
 	return count
 }
 
 // competingTasks returns the rescheduled tasks of other services that may use capacity which this service needs on the
 // given nodes.
-func (s *service) competingTasks(nodes []*Node) (list []capacityUser) {
+func (s *service) competingTasks(nodes []*Node) (list []capacityUsingTask) {
 	measures := s.schedulingRequirements().ResourceUsageFuncs()
 	for _, o := range s.world.servicesUsingCapacity {
 		for _, t := range o.allTasks() {
-			if o == s || !t.isRescheduled || !slices.ContainsFunc(nodes, func(n *Node) bool { return t.candidateNodes[n] }) {
+			if o == s || !t.needsScheduling || !slices.ContainsFunc(nodes, func(n *Node) bool { return t.candidateNodes[n] }) {
 				continue
 			}
-			load := capacityUser{o, t}.loadFor(s)
+			load := capacityUsingTask{o, t}.loadFor(s)
 			if slices.ContainsFunc(measures, func(measure func(placement.Load) int64) bool {
-				return measure(load) > 0 && measure(capacityUser{s, t}.loadFor(s)) > 0
+				return measure(load) > 0 && measure(capacityUsingTask{s, t}.loadFor(s)) > 0
 			}) {
-				list = append(list, capacityUser{o, t})
+				list = append(list, capacityUsingTask{o, t})
 			}
 		}
 	}
 	return list
 }
 
-// minCompetitorsToFill returns the smallest number of competing tasks that can leave node n without capacity for the
+// minCompetingTasksToFillNode returns the smallest number of competing tasks that can leave node n without capacity for the
 // service. It returns len(rivals)+1 if all of them together can't.
-func (s *service) minCompetitorsToFill(n *Node, rivals []capacityUser) int {
-	onNode := lists.Filter(rivals, func(h capacityUser) bool { return h.task.candidateNodes[n] })
-	loads := lists.Map(onNode, func(h capacityUser) placement.Load { return h.loadFor(s) })
+func (s *service) minCompetingTasksToFillNode(n *Node, rivals []capacityUsingTask) int {
+	onNode := lists.Filter(rivals, func(h capacityUsingTask) bool { return h.task.candidateNodes[n] })
+	loads := lists.Map(onNode, func(h capacityUsingTask) placement.Load { return h.loadFor(s) })
 	fewest, sure := len(rivals)+1, s.certainLoadOn(n)
 	for _, measure := range s.schedulingRequirements().ResourceUsageFuncs() {
 		slices.SortStableFunc(loads, func(a, b placement.Load) int { return cmp.Compare(measure(b), measure(a)) })
 		load := sure
 		for i := range min(len(loads), fewest) {
-			if load = load.Plus(loads[i]); s.schedulingRequirements().CheckCapacity(n.filterProperties(), load) != nil {
+			if load = load.Plus(loads[i]); s.schedulingRequirements().CheckCapacity(n.schedulerFilterProperties(), load) != nil {
 				fewest = i + 1
 				break
 			}

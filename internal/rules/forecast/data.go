@@ -23,12 +23,14 @@ type dataLocation struct {
 }
 
 // sourceID returns the source ID that flags such as -only use for the location, for example "volume.pg".
-func (p dataLocation) sourceID() string { return p.kind + "." + state.SourceName(p.nameOrPath, "") }
+func (p dataLocation) sourceID() string {
+	return p.kind + "." + state.DiscoveredSourceName(p.nameOrPath, "")
+}
 
 // locationFromSourceID returns the location that a source ID such as "volume.pg" refers to.
 func locationFromSourceID(id string) dataLocation {
 	kind, name, _ := strings.Cut(id, ".")
-	return dataLocation{kind: kind, nameOrPath: state.SourceVolumeOrPath(name)}
+	return dataLocation{kind: kind, nameOrPath: state.UnescapeSourceNameWithoutNode(name)}
 }
 
 func (p dataLocation) source() *cluster.Source {
@@ -72,17 +74,17 @@ func (r restoreStep) restoresDataFrom(p dataLocation, home *Node) bool {
 	return isOfHome && p.isWithin(r.step.DataRestore.Kind, cmp.Or(r.step.DataRestore.Volume, r.step.DataRestore.Path))
 }
 
-// restoresPrimaryVolume reports whether the step restores a volume whose name in the backup has no "@node" suffix. That
+// restoresVolumeWithoutNodeSuffix reports whether the step restores a volume whose name in the backup has no "@node" suffix. That
 // is the only copy of the volume, or the copy that was in use.
-func (r restoreStep) restoresPrimaryVolume() bool {
+func (r restoreStep) restoresVolumeWithoutNodeSuffix() bool {
 	return r.step.DataRestore.Kind == state.DataVolume && !strings.Contains(r.step.DataRestore.Name, "@")
 }
 
-// dataOf returns the data of a task and the node that holds it, and caches the result in the task. That node is the one
+// dataOfTask returns the data of a task and the node that holds it, and caches the result in the task. That node is the one
 // that runs the task, or else the one to which requeen has constrained the service, or else the recorded home of the
 // data. If no home is recorded, it is the node that last ran the task, or else the node on which the newest backup read
 // the data.
-func (s *service) dataOf(t *task) *taskData {
+func (s *service) dataOfTask(t *task) *taskData {
 	if t.cachedData != nil {
 		return t.cachedData
 	}
@@ -90,7 +92,7 @@ func (s *service) dataOf(t *task) *taskData {
 	if s.IsJob() {
 		return t.cachedData
 	}
-	home := cmp.Or(s.homeBeforeRestore(), t.originalNode, s.constrainedNode())
+	home := cmp.Or(s.dataHomeBeforeSwarmRestore(), t.originalNode, s.originallyTiedNode())
 	isRecorded := false
 	if home == nil {
 		home, isRecorded = s.recordedHome(t)
@@ -116,19 +118,19 @@ func (s *service) dataOf(t *task) *taskData {
 	return t.cachedData
 }
 
-// constrainedNode returns the node to which requeen's placement constraint kept the service before the simulated
+// originallyTiedNode returns the node to which requeen's placement constraint kept the service before the simulated
 // changes, or nil if there is no such node.
-func (s *service) constrainedNode() *Node {
+func (s *service) originallyTiedNode() *Node {
 	tie := state.HomeIn(s.Constraints)
 	if tie.Block() != "" {
-		return lists.Find(s.world.nodes, func(n *Node) bool { return !n.isNew && n.Declared != nil && n.Name == tie.Block() })
+		return lists.Find(s.world.nodes, func(n *Node) bool { return !n.joinsDuringSimulation && n.Declared != nil && n.Name == tie.Block() })
 	}
 	if tie != "" && !tie.Comes() {
 		return s.world.findOrAddFormerNode(state.BackupNode{NodeID: string(tie), Hostname: state.HostnameIn(s.Constraints)})
 	}
 	// A host that has joined with the hostname of a lost host may not have that host's data.
-	named := lists.Filter(s.world.nodes, func(n *Node) bool { return tie != "" && !n.isNew && tie.Is(&n.SwarmNode) })
-	return cmp.Or(lists.Find(named, (*Node).IsLost), lists.Find(named, (*Node).TakesTasks))
+	named := lists.Filter(s.world.nodes, func(n *Node) bool { return tie != "" && !n.joinsDuringSimulation && tie.Is(&n.SwarmNode) })
+	return cmp.Or(lists.Find(named, (*Node).WasLostBeforeChanges), lists.Find(named, (*Node).AcceptsNewTasks))
 }
 
 // dataLocations returns the volumes and directories in which the task in a slot has data that it could lose on node n.
@@ -137,7 +139,7 @@ func (s *service) dataLocations(slot int, n *Node) (list []dataLocation) {
 		p := dataLocation{kind: m.Kind(),
 			nameOrPath: state.ExpandTaskTemplate(m.Source, state.PlannedTask{Slot: slot, NodeID: n.ID}, n.Hostname)}
 		isSpared := s.world.isRecovery() && s.world.needsNoRestore(m)
-		if !cluster.MayHoldData(m) || isSpared || state.IsTemplate(p.nameOrPath) {
+		if !cluster.MayHoldNodeLocalData(m) || isSpared || state.IsTemplate(p.nameOrPath) {
 			continue
 		}
 		// No task starts without a mounted directory, so a service that is down needs even a disposable one restored.
@@ -161,21 +163,21 @@ func (s *service) containerBoundLocations(n *Node) (list []dataLocation) {
 	c := s.world.cluster
 	for _, source := range c.Sources.Inventory().Sources {
 		target, isOwn := strings.CutPrefix(source.AnonymousVolumeOwner, s.Name+":")
-		if !isOwn || source.Node != n.Name || c.Durability.IsDisposable(source.ID()) {
+		if !isOwn || source.ReadFromNodeName != n.Name || c.Durability.IsDisposable(source.ID()) {
 			continue
 		}
 		p := dataLocation{state.DataVolume, state.ServiceVolume{Service: s.Name, Target: target}.String(), true}
 		held := s.world.newestBackupOf(p, n.ID)
 		db := c.Workloads.AnonymousDatabaseOf(s.Name)
 		hasFiles := held != nil && held.Data.Lasting != nil && held.Data.Lasting.Files > 0
-		holdsDatabase := db != nil && db.Volume == source.Subject
+		holdsDatabase := db != nil && db.Volume == source.VolumePathOrImageReference
 		if (hasFiles || holdsDatabase) && !source.IsExcludedByLabel && !s.isExcludedFromBackups(p, n) {
 			list = append(list, p)
 		}
 	}
 	isOwnDatabase := func(db state.Database) bool { return db.Name == s.Name }
-	if slices.ContainsFunc(c.Sources.DatabasesInNoSource(), isOwnDatabase) && len(list) == 0 {
-		list = append(list, dataLocation{state.DatabaseIDKind, s.Name, true})
+	if slices.ContainsFunc(c.Sources.DatabasesOutsideAnyMount(), isOwnDatabase) && len(list) == 0 {
+		list = append(list, dataLocation{state.DatabaseIDPrefix, s.Name, true})
 	}
 	return list
 }
@@ -187,7 +189,7 @@ func (w *World) mayBeOnLocalDisk(p dataLocation, n *Node) bool {
 		c := w.newestBackupOf(p, "")
 		return c == nil || !c.Data.Shared
 	}
-	return cluster.IsOnOwnDisk(storage, p.source())
+	return cluster.MayBeOnLocalDisk(storage, p.source())
 }
 
 // isExcludedFromBackups reports whether a volume or directory on a node is deliberately excluded from backups.
@@ -199,7 +201,7 @@ func (s *service) isExcludedFromBackups(p dataLocation, n *Node) bool {
 
 // dataMissingOn returns the volumes and directories whose data the task would not have if it started on node n.
 func (s *service) dataMissingOn(t *task, n *Node) []dataLocation {
-	d := s.dataOf(t)
+	d := s.dataOfTask(t)
 	if s.getsDumpLoaded {
 		return nil
 	}
@@ -217,28 +219,28 @@ func (w *World) hasDataFrom(n *Node, p dataLocation, home *Node) bool {
 		return true
 	case d == nil:
 		return false
-	case d == home.Declared && !home.isLost: // The host has left the swarm and joined it again.
+	case d == home.Declared && !home.wasLostBeforeChanges: // The host has left the swarm and joined it again.
 		return true
 	case slices.ContainsFunc(w.restoreSteps, restoresOnNode):
 		return true
-	case !home.isLost, d.Content(p.source()).IsMissingOrEmpty():
+	case !home.wasLostBeforeChanges, d.ContentAt(p.source()).IsMissingOrEmpty():
 		return false
-	case w.cluster.Membership.RejoinedAs(home.ID) == d:
+	case w.cluster.Membership.RejoinedNodeByFormerID(home.ID) == d:
 		return true
 	}
 	if c := w.newestBackupOf(p, home.ID); c != nil {
 		return hostHasBackedUpData(c, d)
 	}
 	// No backup has this data, so whatever the successor holds is the best copy.
-	return w.Successor(home) == d && (!d.Fresh() || d.Content(p.source()) == cluster.ContentData)
+	return w.Successor(home) == d && (!d.Fresh() || d.ContentAt(p.source()) == cluster.ContentData)
 }
 
-// RunningPredecessors maps declared nodes to the undeclared nodes that they replace and that are still running. Undeclared
+// RunningPredecessorsBySuccessor maps declared nodes to the undeclared nodes that they replace and that are still running. Undeclared
 // nodes without a successor are listed under the nil key.
-func (w *World) RunningPredecessors() map[*cluster.Node][]*Node {
+func (w *World) RunningPredecessorsBySuccessor() map[*cluster.Node][]*Node {
 	predecessors := map[*cluster.Node][]*Node{}
 	for _, old := range w.nodes {
-		if old.Declared == nil && !old.isLost {
+		if old.Declared == nil && !old.wasLostBeforeChanges {
 			w.adoptNameFromBackup(old)
 			n := w.cluster.Membership.Successor(old.Name, old.ID)
 			predecessors[n] = append(predecessors[n], old)
@@ -247,12 +249,12 @@ func (w *World) RunningPredecessors() map[*cluster.Node][]*Node {
 	return predecessors
 }
 
-// DataHeldBy returns the source IDs of the data that a node held before the simulated changes, except for disposable
+// DurableSourceIDsOn returns the source IDs of the data that a node held before the simulated changes, except for disposable
 // data.
-func (w *World) DataHeldBy(n *Node) (ids []string) {
+func (w *World) DurableSourceIDsOn(n *Node) (ids []string) {
 	for _, s := range w.services {
 		for _, t := range s.tasks {
-			if d := s.dataOf(t); d.homeNode == n {
+			if d := s.dataOfTask(t); d.homeNode == n {
 				ids = append(ids, lists.Map(d.locations, dataLocation.sourceID)...)
 			}
 		}
@@ -266,10 +268,10 @@ func (w *World) DataHeldBy(n *Node) (ids []string) {
 		return d.NodeID == n.ID && !d.IsLeftBehind && d.Image == nil && d.Dump == nil && !d.Shared && !d.Missing
 	}
 	hasDataOfNode := func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isThere) }
-	if b := w.cluster.History.NewestBackup(hasDataOfNode); b != nil {
+	if b := w.cluster.History.NewestUsableBackup(hasDataOfNode); b != nil {
 		ids = append(ids, lists.Map(lists.Filter(b.Data, isThere), state.BackupData.ID)...)
 	}
-	return slices.DeleteFunc(lists.Set(ids), w.cluster.Durability.IsDisposable)
+	return slices.DeleteFunc(lists.SortedUnique(ids), w.cluster.Durability.IsDisposable)
 }
 
 // Successor returns the declared node that replaces a node which has left the swarm or is lost, or nil if there is
@@ -285,7 +287,7 @@ func (w *World) Successor(old *Node) *cluster.Node {
 	if heir == nil {
 		return nil
 	}
-	if old.isLost && (heir == old.Declared || heir.Host.Looked != state.Present) {
+	if old.wasLostBeforeChanges && (heir == old.Declared || heir.Host.Looked != state.Present) {
 		return nil
 	}
 	return heir
@@ -305,12 +307,12 @@ func (s *service) mountsLocation(p dataLocation) bool {
 // applicationName returns the name of the service's stack, or the service's own name if it is in no stack.
 func (s *service) applicationName() string { return cmp.Or(s.Stack, s.Name) }
 
-// missingPrerequisite returns what node n is known to be missing for the service's tasks to start: the path of a bind
+// missingBindPathOrImage returns what node n is known to be missing for the service's tasks to start: the path of a bind
 // mount, or missingImageText for an image that no registry may have. It returns "" if nothing is known to be missing.
 // Swarm still tries such a node before it moves on to the others.
-func (s *service) missingPrerequisite(n *Node) string {
+func (s *service) missingBindPathOrImage(n *Node) string {
 	storage := n.observedStorage()
-	if storage == nil || s.world.isRecovery() || s.world.getsImagesFromBackup[n.Name] {
+	if storage == nil || s.world.isRecovery() || s.world.nodeNamesGettingImages[n.Name] {
 		return ""
 	}
 	for _, m := range s.Mounts {
@@ -321,27 +323,27 @@ func (s *service) missingPrerequisite(n *Node) string {
 			return m.Source
 		}
 	}
-	if isLocal, mayBeLocal := s.imageOrigin(); (isLocal || mayBeLocal) && storage.Resolve(s.Image) == nil {
+	if isLocal, mayBeLocal := s.isImageLocalOnly(); (isLocal || mayBeLocal) && storage.Resolve(s.Image) == nil {
 		return missingImageText
 	}
 	return ""
 }
 
-// missingImageText is the result of missingPrerequisite for a node that does not have the service's image.
+// missingImageText is the result of missingBindPathOrImage for a node that does not have the service's image.
 const missingImageText = "its image"
 
 // mayPullMissingImage reports whether the node is missing only the service's image, and may be able to pull it from a
 // registry.
 func (s *service) mayPullMissingImage(n *Node) bool {
-	isLocal, _ := s.imageOrigin()
-	return !isLocal && s.missingPrerequisite(n) == missingImageText
+	isLocal, _ := s.isImageLocalOnly()
+	return !isLocal && s.missingBindPathOrImage(n) == missingImageText
 }
 
-// imageOrigin reports whether the service's image exists only on nodes, and in no registry. isLocal is true if a node
+// isImageLocalOnly reports whether the service's image exists only on nodes, and in no registry. isLocal is true if a node
 // has the image without having pulled or pushed it. mayBeLocal is true if that can't be determined, because
 // containerd's image store gives every image a digest.
-func (s *service) imageOrigin() (isLocal, mayBeLocal bool) {
-	if s.Image == "" || state.IsPinnedImage(s.Image) || s.world.cluster.Observed.Registries[s.Image].Has == state.Present {
+func (s *service) isImageLocalOnly() (isLocal, mayBeLocal bool) {
+	if s.Image == "" || state.IsImmutableImageReference(s.Image) || s.world.cluster.Observed.Registries[s.Image].Has == state.Present {
 		return false, false
 	}
 	isLocal = strings.HasPrefix(s.Image, "localhost/")

@@ -12,30 +12,30 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// faultRepairOrder lists the faults of data directories in the order in which they have to be repaired. For example,
+// directoryFaultRepairOrder lists the faults of data directories in the order in which they have to be repaired. For example,
 // nothing can be restored to a share that is not mounted.
-var faultRepairOrder = []state.DirectoryFault{state.DirectoryNotMounted, state.DirectoryMountedLate, state.DirectoryRemoved,
+var directoryFaultRepairOrder = []state.DirectoryFault{state.DirectoryNotMounted, state.DirectoryMountedLate, state.DirectoryRemoved,
 	state.DirectoryReplaced, state.DirectoryRecreated, state.DirectoryUnverified, state.DirectoryMountsUnknown}
 
 // findDirectoryFault returns a finding for a service that runs on the right nodes, but whose directories there do not
 // hold its data, for example because a share is not mounted. isWrong is false if no directory has such a fault.
 func (s *service) findDirectoryFault() (stray health.MisplacedService, isWrong bool) {
 	c := s.world.cluster
-	for _, fault := range faultRepairOrder {
+	for _, fault := range directoryFaultRepairOrder {
 		var nodes []string
 		var baselines []lostSourceBackup
 		for _, h := range s.dataHomes() {
 			for _, d := range lists.Filter(h.FaultyDirectories, func(d state.HomeDirectory) bool { return d.Fault == fault }) {
-				stray.Data = lists.AppendNew(stray.Data, h.ID)
-				nodes = lists.AppendNew(nodes, d.Node)
-				baselines = append(baselines, lostSourceBackup{h.ID, c.History.BaselineCopy(h.ID, c.Membership.Node(d.Node))})
+				stray.MissingSourceIDs = lists.AppendIfAbsent(stray.MissingSourceIDs, h.ID)
+				nodes = lists.AppendIfAbsent(nodes, d.Node)
+				baselines = append(baselines, lostSourceBackup{h.ID, c.History.CopyWithExpectedFiles(h.ID, c.Membership.Node(d.Node))})
 			}
 		}
 		if len(nodes) == 0 {
 			continue
 		}
-		stray.Fault, stray.Text = fault, cluster.DescribeDirectoryFault(fault, words.Some(stray.Data), words.Some(nodes))+"."
-		restart := health.RestartCommand(c.Observed.Swarm, s.Name)
+		stray.DirectoryFault, stray.Text = fault, cluster.DescribeDirectoryFault(fault, words.Some(stray.MissingSourceIDs), words.Some(nodes))+"."
+		restart := health.SafeRestartCommand(c.Observed.Swarm, s.Name)
 		switch fault {
 		case state.DirectoryNotMounted:
 			stray.Remedy = fmt.Sprintf("Save the files that the task has written to the mount point, "+
@@ -59,9 +59,9 @@ func (s *service) findDirectoryFault() (stray health.MisplacedService, isWrong b
 	return stray, false
 }
 
-// dataMountedAfterStart returns the source IDs of the service's data that was mounted on one of the named nodes only
+// sourceIDsMountedAfterStart returns the source IDs of the service's data that was mounted on one of the named nodes only
 // after the service's task had started there.
-func (s *service) dataMountedAfterStart(nodes []string) (ids []string) {
+func (s *service) sourceIDsMountedAfterStart(nodes []string) (ids []string) {
 	isLate := func(d state.HomeDirectory) bool {
 		return d.Fault == state.DirectoryMountedLate && slices.Contains(nodes, d.Node)
 	}
@@ -89,11 +89,11 @@ func restoreRemedy(baselines []lostSourceBackup) string {
 	backup := baselines[0].copy.Backup
 	var parts []string
 	for _, b := range lists.Filter(baselines, func(b lostSourceBackup) bool { return b.copy.Backup.ID == backup.ID }) {
-		isInner := b.copy.Data.Found && state.SourceVolumeOrPath(b.copy.Data.Name) != locationFromSourceID(b.sourceID).nameOrPath
+		isInner := b.copy.Data.Found && state.UnescapeSourceNameWithoutNode(b.copy.Data.Name) != locationFromSourceID(b.sourceID).nameOrPath
 		if isInner {
-			parts = lists.AppendNew(parts, b.sourceID)
+			parts = lists.AppendIfAbsent(parts, b.sourceID)
 		} else {
-			parts = lists.AppendNew(parts, b.copy.Data.ID())
+			parts = lists.AppendIfAbsent(parts, b.copy.Data.ID())
 		}
 	}
 	remedy := "To restore the data, which sets any newer files aside: requeen "
@@ -104,14 +104,14 @@ func restoreRemedy(baselines []lostSourceBackup) string {
 	return remedy + strings.Join(lists.Map(backup.RestoreArguments(strings.Join(parts, ",")), words.Argument), " ")
 }
 
-// isMovedByHand reports whether a service that runs outside its home node has a current copy of all its data there,
+// wasDataMovedByHand reports whether a service that runs outside its home node has a current copy of all its data there,
 // which means that somebody has moved the data manually.
-func (r *Result) isMovedByHand() bool {
+func (r *Result) wasDataMovedByHand() bool {
 	isCopied := func(id string) bool {
 		return r.service.world.cluster.History.IsCopiedByHand(id, r.HomeNodes[0].Declared, r.NodesWithoutData[0].Declared)
 	}
 	isAway := slices.ContainsFunc(r.service.dataHomes(), func(h cluster.Home) bool { return len(h.MisplacedHosts) > 0 })
-	if len(r.HomeNodes) != 1 || len(r.NodesWithoutData) != 1 || r.HomeNodes[0].isLost {
+	if len(r.HomeNodes) != 1 || len(r.NodesWithoutData) != 1 || r.HomeNodes[0].wasLostBeforeChanges {
 		return false
 	}
 	return isAway && lists.Count(r.Data, isCopied) == len(r.Data)

@@ -2,7 +2,7 @@
 // still has its data there.
 //
 // A World starts from an observation (NewObservedWorld), or from the services that a recovery brings back
-// (NewRecoveredWorld). SimulateSteps simulates the steps of a plan in it, and SimulateRestart simulates the restart of
+// (NewRecoveredWorld). SimulateSteps simulates the steps of a plan in it, and SimulateDockerRestart simulates the restart of
 // an engine. Swarm's scheduler may choose any node that fits a task, so the simulation tracks all such nodes. If one of
 // them lacks the task's data, the forecast is that the service may start without its data.
 //

@@ -15,10 +15,10 @@ import (
 // and the swarm's state record.
 func HealthExpectations(c *cluster.Cluster) health.Expected {
 	expected := health.Expected{
-		Nodes:     map[string]health.Node{},
-		Misplaced: map[string]health.MisplacedService{},
-		Homes:     map[string][]*state.SwarmNode{},
-		Data:      map[string][]string{},
+		DeclaredNodesByID:  map[string]health.DeclaredNode{},
+		MisplacedByService: map[string]health.MisplacedService{},
+		DataNodesByService: map[string][]*state.SwarmNode{},
+		SourceIDsByService: map[string][]string{},
 	}
 	swarm := c.Observed.Swarm
 	if swarm == nil {
@@ -28,25 +28,25 @@ func HealthExpectations(c *cluster.Cluster) health.Expected {
 		expected.Owed = *swarm.Owed
 	}
 	if swarm.Lock.Alive(c.Observed.ObservedAt) {
-		expected.ActiveRun = swarm.Lock.Run
+		expected.ActiveRunDigest = swarm.Lock.Run
 	}
-	expected.ReplacementHosts = map[string]string{}
+	expected.ReplacementNameByLostID = map[string]string{}
 	for _, n := range lists.Filter(c.Membership.Nodes, (*cluster.Node).Fresh) {
 		for _, old := range c.Membership.OldEntries(n) {
-			expected.ReplacementHosts[old.ID] = n.Declared.Name
+			expected.ReplacementNameByLostID[old.ID] = n.Declared.Name
 		}
 	}
 	for _, n := range c.Membership.Nodes {
 		if n.Entry != nil {
-			expected.Nodes[n.Entry.ID] = health.Node{Name: n.Declared.Name, Availability: n.Declared.Availability,
+			expected.DeclaredNodesByID[n.Entry.ID] = health.DeclaredNode{Name: n.Declared.Name, Availability: n.Declared.Availability,
 				Replaces: n.Declared.Replaces}
 		}
 	}
 	for _, h := range c.Homes.All() {
-		expected.Data[h.Service] = append(expected.Data[h.Service], h.ID)
+		expected.SourceIDsByService[h.Service] = append(expected.SourceIDsByService[h.Service], h.ID)
 		for _, host := range h.Hosts {
-			if entry := c.Membership.EntryByID(host.NodeID); entry != nil && !entry.Down() {
-				expected.Homes[h.Service] = lists.AppendNew(expected.Homes[h.Service], entry)
+			if entry := c.Membership.SwarmEntryByID(host.NodeID); entry != nil && !entry.Down() {
+				expected.DataNodesByService[h.Service] = lists.AppendIfAbsent(expected.DataNodesByService[h.Service], entry)
 			}
 		}
 	}
@@ -56,21 +56,21 @@ func HealthExpectations(c *cluster.Cluster) health.Expected {
 		isAtHome := !slices.ContainsFunc(s.dataHomes(), func(h cluster.Home) bool { return len(h.MisplacedHosts) > 0 })
 		switch stray, isWrong := s.findDirectoryFault(); {
 		case isWrong && isAtHome && hasOtherCopy: // One approval accepts both problems, so the finding names both.
-			stray.Text, stray.Copies = stray.Text+" The service "+r.Text, r.describeDataCopies()
-			expected.Misplaced[s.Name] = stray
+			stray.Text, stray.CopiesDescription = stray.Text+" The service "+r.Text, r.describeDataCopies()
+			expected.MisplacedByService[s.Name] = stray
 		case hasOtherCopy:
 			if isWrong {
 				r.Text += " It also " + stray.Text
 			}
-			expected.Misplaced[s.Name] = health.MisplacedService{
-				Text:          r.Text,
-				Copies:        r.describeDataCopies(),
-				Remedy:        strings.Join(r.remedies, "\n"),
-				Data:          r.Data,
-				IsMovedByHand: r.isMovedByHand(),
+			expected.MisplacedByService[s.Name] = health.MisplacedService{
+				Text:              r.Text,
+				CopiesDescription: r.describeDataCopies(),
+				Remedy:            strings.Join(r.remedies, "\n"),
+				MissingSourceIDs:  r.Data,
+				IsDataMovedByHand: r.wasDataMovedByHand(),
 			}
 		case isWrong:
-			expected.Misplaced[s.Name] = stray
+			expected.MisplacedByService[s.Name] = stray
 		}
 	}
 	return expected

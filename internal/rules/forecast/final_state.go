@@ -43,9 +43,9 @@ func (w *World) ForecastsAfterHealthCheck(p *document.Plan, definitionIn Service
 			})
 		}
 	}
-	ends := map[string]*finalServiceState{}
+	ends := map[string]*serviceStateAfterPlan{}
 	for _, f := range list {
-		if e := w.finalStateOf(f, p, definitionIn); e != nil {
+		if e := w.stateAfterPlanToCheck(f, p, definitionIn); e != nil {
 			ends[f.Name] = e
 		}
 	}
@@ -53,16 +53,16 @@ func (w *World) ForecastsAfterHealthCheck(p *document.Plan, definitionIn Service
 		best, worst := w.missingDataAfterPlan(p, ends, homes, true), w.missingDataAfterPlan(p, ends, homes, false)
 		for i, f := range list {
 			if e := ends[f.Name]; e != nil && !f.Container {
-				list[i] = w.addFinalProblem(f, e, best[f.Name], worst[f.Name])
+				list[i] = w.withProblemAfterPlan(f, e, best[f.Name], worst[f.Name])
 			}
 		}
 	}
-	return SortByOutcome(slices.DeleteFunc(list, func(f document.Forecast) bool { return f.Outcome == "" }))
+	return SortWorstOutcomeFirst(slices.DeleteFunc(list, func(f document.Forecast) bool { return f.Outcome == "" }))
 }
 
-// addFinalProblem returns the forecast, extended by the problem that its service has after the plan, if it has one.
+// withProblemAfterPlan returns the forecast, extended by the problem that its service has after the plan, if it has one.
 // sure is the data that the service lacks in the best case, and possible is the data that it lacks in the worst case.
-func (w *World) addFinalProblem(f document.Forecast, e *finalServiceState, sure, possible missingData) document.Forecast {
+func (w *World) withProblemAfterPlan(f document.Forecast, e *serviceStateAfterPlan, sure, possible missingData) document.Forecast {
 	nodes := words.Some(nodeNames(e.candidateNodes))
 	switch areUnseen, areLost := w.dependsOnUnavailableNodes(e); {
 	case len(e.candidateNodes) == 0:
@@ -82,24 +82,24 @@ func (w *World) addFinalProblem(f document.Forecast, e *finalServiceState, sure,
 	return f
 }
 
-// finalServiceState is the predicted state of a service after all steps of a plan.
-type finalServiceState struct {
+// serviceStateAfterPlan is the predicted state of a service after all steps of a plan.
+type serviceStateAfterPlan struct {
 	service state.Application
 	// candidateNodes lists the nodes that may run the service's tasks.
 	candidateNodes []*Node
 }
 
-// finalStateOf returns the predicted state of the forecast's service after the plan. It returns nil if the forecast
+// stateAfterPlanToCheck returns the predicted state of the forecast's service after the plan. It returns nil if the forecast
 // already reports a problem, or if there is nothing to check, as for a container or a global service.
-func (w *World) finalStateOf(f document.Forecast, p *document.Plan, definitionIn ServiceDefinitionLookup) *finalServiceState {
+func (w *World) stateAfterPlanToCheck(f document.Forecast, p *document.Plan, definitionIn ServiceDefinitionLookup) *serviceStateAfterPlan {
 	s := w.serviceByName(f.Name)
 	if s == nil || f.Container || f.Outcome.IsTrouble() || f.Outcome == document.Stops {
 		return nil
 	}
-	e := &finalServiceState{service: *s.Application, candidateNodes: s.currentNodes()}
+	e := &serviceStateAfterPlan{service: *s.Application, candidateNodes: s.possibleCurrentNodes()}
 	e.service.Constraints = s.userConstraints
 	if s.definitionBackupID != "" {
-		return w.finalStateFromBackup(s, p, definitionIn)
+		return w.stateAfterDefinitionRestore(s, p, definitionIn)
 	}
 	if s.Mode != state.ModeReplicated || len(e.candidateNodes) == 0 {
 		return nil
@@ -108,16 +108,16 @@ func (w *World) finalStateOf(f document.Forecast, p *document.Plan, definitionIn
 	return e
 }
 
-// finalStateFromBackup returns the predicted state of a service whose definition the plan restores from a backup. It
+// stateAfterDefinitionRestore returns the predicted state of a service whose definition the plan restores from a backup. It
 // returns nil if that definition is not known, or is not that of a replicated service which should run.
-func (w *World) finalStateFromBackup(s *service, p *document.Plan, definitionIn ServiceDefinitionLookup) *finalServiceState {
-	var e *finalServiceState
+func (w *World) stateAfterDefinitionRestore(s *service, p *document.Plan, definitionIn ServiceDefinitionLookup) *serviceStateAfterPlan {
+	var e *serviceStateAfterPlan
 	var home state.Home
 	for _, step := range p.Steps {
 		if step.Objects != nil && step.Kind != document.AwaitServices && step.Objects.Kind == "service" {
 			o := lists.Find(step.Objects.Objects, func(o document.ObjectBack) bool { return cmp.Or(o.As, o.Name) == s.Name })
 			if a := definitionIn(step.Objects.Backup, o.Name); a != nil {
-				e = &finalServiceState{service: *a}
+				e = &serviceStateAfterPlan{service: *a}
 				home = state.Home(o.Home)
 				e.service.Constraints = state.OwnConstraints(a.Constraints)
 				if o.Constraints != nil {
@@ -127,7 +127,7 @@ func (w *World) finalStateFromBackup(s *service, p *document.Plan, definitionIn 
 		}
 		if step.Adapt != nil && e != nil {
 			dropped := lists.Find(step.Adapt.Dropped, func(d document.DroppedConstraints) bool { return d.Service == s.Name })
-			e.service.Constraints = lists.Filter(placement.WithSuccessors(e.service.Constraints, w.nodeReplacements(step.Adapt)),
+			e.service.Constraints = lists.Filter(placement.RewriteConstraintsToSuccessors(e.service.Constraints, w.nodeReplacements(step.Adapt)),
 				func(c string) bool { return !slices.Contains(dropped.Constraints, c) })
 		}
 	}
@@ -138,9 +138,9 @@ func (w *World) finalStateFromBackup(s *service, p *document.Plan, definitionIn 
 	if s.CreatedAt.IsZero() { // The plan creates the service.
 		e.service.CreatedAt = p.PlannedAt
 	}
-	restored := &service{Application: &e.service, world: w, userConstraints: e.service.Constraints, tiedTo: home}
+	restored := &service{Application: &e.service, world: w, userConstraints: e.service.Constraints, constrainedToNode: home}
 	mayRunOn := func(n *Node) bool { // A paused node keeps a task that the update does not replace.
-		return restored.isEligibleNode(n) || slices.Contains(s.currentNodes(), n) && restored.satisfiesConstraints(n)
+		return restored.isEligibleNode(n) || slices.Contains(s.possibleCurrentNodes(), n) && restored.satisfiesConstraints(n)
 	}
 	e.candidateNodes = lists.Filter(w.nodes, mayRunOn)
 	return e
@@ -149,9 +149,9 @@ func (w *World) finalStateFromBackup(s *service, p *document.Plan, definitionIn 
 // dependsOnUnavailableNodes checks whether the service depends on nodes that are unavailable. areUnseen is true if it
 // can run only on nodes that are neither declared nor up. areLost is true if, in addition, the swarm is usable, which
 // proves that those nodes are lost.
-func (w *World) dependsOnUnavailableNodes(e *finalServiceState) (areUnseen, areLost bool) {
+func (w *World) dependsOnUnavailableNodes(e *serviceStateAfterPlan) (areUnseen, areLost bool) {
 	isKnown := func(n *Node) bool {
-		entry := w.cluster.Membership.EntryByID(n.ID)
+		entry := w.cluster.Membership.SwarmEntryByID(n.ID)
 		return n.Declared != nil || entry != nil && !entry.Down()
 	}
 	s := &service{Application: &e.service, world: w, userConstraints: e.service.Constraints}
@@ -172,7 +172,7 @@ func (w *World) waitsForNodeDrainedInBackup(name string) bool {
 }
 
 // explainNoNode returns a clause that explains why no node can run the service.
-func (e *finalServiceState) explainNoNode() string {
+func (e *serviceStateAfterPlan) explainNoNode() string {
 	if len(e.service.Constraints) == 0 {
 		return "the node with its data is not active"
 	}
@@ -191,7 +191,7 @@ type missingData struct {
 // Swarm places each task with its data if it can, and copies that were not measured do not differ. Otherwise it assumes
 // the worst case.
 func (w *World) missingDataAfterPlan(
-	p *document.Plan, ends map[string]*finalServiceState, homes []state.DataHome, assumeBestCase bool,
+	p *document.Plan, ends map[string]*serviceStateAfterPlan, homes []state.DataHome, assumeBestCase bool,
 ) map[string]missingData {
 	swarm := state.Swarm{ID: cmp.Or(p.SwarmID, w.cluster.Membership.Identity.ID, "expected")}
 	if observed := w.cluster.Observed.Swarm; observed != nil {
@@ -199,9 +199,9 @@ func (w *World) missingDataAfterPlan(
 	}
 	swarm.Homes, swarm.Nodes, swarm.Owed = homes, nil, &state.Owed{GivenUp: p.GivenUp}
 	newIDs := map[string]string{}
-	for _, n := range lists.Filter(w.nodes, func(n *Node) bool { return !n.isGone }) {
+	for _, n := range lists.Filter(w.nodes, func(n *Node) bool { return !n.isOutOfSwarm }) {
 		swarm.Nodes = append(swarm.Nodes, n.SwarmNode)
-		if n.isNew {
+		if n.joinsDuringSimulation {
 			newIDs[n.Name] = n.ID
 		}
 	}
@@ -214,13 +214,13 @@ func (w *World) missingDataAfterPlan(
 	if p.Recovery.MakesCluster() {
 		recoveredAt = p.PlannedAt
 	}
-	after := w.cluster.WithExpectedSwarm(&swarm, newIDs, recoveredAt)
-	found, strays := HealthExpectations(after).Misplaced, map[string]missingData{}
+	after := w.cluster.WithForecastSwarm(&swarm, newIDs, recoveredAt)
+	found, strays := HealthExpectations(after).MisplacedByService, map[string]missingData{}
 	for name, e := range ends {
 		// The observation does not include the data that the plan restores.
 		s := &service{Application: &e.service, world: w}
-		if f, isStray := found[name]; isStray && f.Fault == "" && len(s.ownRestoreSteps()) == 0 {
-			strays[name] = missingData{f.Text, f.Data}
+		if f, isStray := found[name]; isStray && f.DirectoryFault == "" && len(s.ownRestoreSteps()) == 0 {
+			strays[name] = missingData{f.Text, f.MissingSourceIDs}
 			continue
 		}
 		if assumeBestCase {
@@ -246,7 +246,7 @@ func hasHomeOn(homes []state.DataHome, service, node string) bool {
 
 // withTasksPlaced returns the service's definition with a running task for each replica. prefersHome selects whether
 // the tasks go to the nodes that hold the service's data or to the other nodes, if there is a choice.
-func (w *World) withTasksPlaced(e *finalServiceState, homes []state.DataHome, prefersHome bool) state.Application {
+func (w *World) withTasksPlaced(e *serviceStateAfterPlan, homes []state.DataHome, prefersHome bool) state.Application {
 	nodes := lists.Filter(e.candidateNodes, func(n *Node) bool { return hasHomeOn(homes, e.service.Name, n.Name) == prefersHome })
 	if len(nodes) == 0 {
 		nodes = e.candidateNodes

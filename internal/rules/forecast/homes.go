@@ -16,9 +16,9 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// emptiedHomeIDPrefix is the prefix of the placeholder ID for a data home that has no node ID, because the data was
+// emptiedHomePlaceholderPrefix is the prefix of the placeholder ID for a data home that has no node ID, because the data was
 // removed from that node.
-const emptiedHomeIDPrefix = "(emptied) "
+const emptiedHomePlaceholderPrefix = "(emptied) "
 
 // nodesOfHosts returns the current or former swarm nodes of the given hosts. It skips hosts that have not joined yet.
 func (w *World) nodesOfHosts(hosts []state.HomeHost) (list []*Node) {
@@ -37,10 +37,10 @@ func (s *service) dataHomes() cluster.Homes {
 	return s.world.cluster.Homes.All().OfService(s.Name)
 }
 
-// homeBeforeRestore returns the node that holds all of a single-replica service's data in the running swarm that a
+// dataHomeBeforeSwarmRestore returns the node that holds all of a single-replica service's data in the running swarm that a
 // restore is about to replace, or nil if there is no such node. The backup's tasks may predate the data's move to that
 // node.
-func (s *service) homeBeforeRestore() (home *Node) {
+func (s *service) dataHomeBeforeSwarmRestore() (home *Node) {
 	if !s.world.isRecovery() || len(s.tasks) != 1 {
 		return nil
 	}
@@ -50,9 +50,9 @@ func (s *service) homeBeforeRestore() (home *Node) {
 		}
 		// The restored swarm does not know the ID of a host that has joined since the backup.
 		declared := s.world.cluster.Membership.NodeOfHost(h.Hosts[0])
-		isHost := func(n *Node) bool { return declared != nil && n.Declared == declared && !n.isLost }
+		isHost := func(n *Node) bool { return declared != nil && n.Declared == declared && !n.wasLostBeforeChanges }
 		n := cmp.Or(s.world.nodesByID[h.Hosts[0].NodeID], lists.Find(s.world.nodes, isHost))
-		if n == nil || n.isLost || home != nil && home != n {
+		if n == nil || n.wasLostBeforeChanges || home != nil && home != n {
 			return nil
 		}
 		home = n
@@ -98,7 +98,7 @@ func (s *service) recordedHome(t *task) (home *Node, isRecorded bool) {
 func (r *Result) detectMisplacement() bool {
 	s, w := r.service, r.service.world
 	for _, h := range s.dataHomes() {
-		isCurrent := func(n *Node) bool { return slices.Contains(s.currentNodes(), n) }
+		isCurrent := func(n *Node) bool { return slices.Contains(s.possibleCurrentNodes(), n) }
 		stays := lists.Filter(w.nodesOfHosts(h.MisplacedHosts), isCurrent)
 		if len(stays) == 0 {
 			continue
@@ -108,11 +108,11 @@ func (r *Result) detectMisplacement() bool {
 			return len(h.Hosts) == 1 || !slices.ContainsFunc(s.Tasks, runsOnHost)
 		})
 		for _, host := range hosts {
-			nodeID := cmp.Or(host.NodeID, emptiedHomeIDPrefix+host.Name)
+			nodeID := cmp.Or(host.NodeID, emptiedHomePlaceholderPrefix+host.Name)
 			home := w.findOrAddFormerNode(state.BackupNode{Name: host.Name, NodeID: nodeID, Hostname: host.Hostname})
 			r.addAffectedData([]*task{{cachedData: &taskData{home, []dataLocation{locationFromSourceID(h.ID)}}}})
 		}
-		r.NodesWithoutData = lists.AppendNew(r.NodesWithoutData, stays...)
+		r.NodesWithoutData = lists.AppendIfAbsent(r.NodesWithoutData, stays...)
 	}
 	if len(r.HomeNodes) == 0 {
 		r.NodesWithoutData = nil
@@ -124,23 +124,23 @@ func (r *Result) detectMisplacement() bool {
 		r.Text = fmt.Sprintf("can't start on %s, which also lacks %s.",
 			words.Some(nodeNames(r.NodesWithoutData)), r.describeDataLocation())
 	}
-	if r.isMovedByHand() {
+	if r.wasDataMovedByHand() {
 		r.Text = fmt.Sprintf("runs on %s with a copy of %s, whose home is %s.",
 			r.NodesWithoutData[0].Name, words.Some(r.Data), r.HomeNodes[0].Name)
 	}
-	if left := s.otherHostsWithWrites(); len(left) > 0 {
+	if left := s.nonHomeHostsWithWrites(); len(left) > 0 {
 		r.Text += " It has also written on " + words.Some(left) + "."
 	}
 	r.setRemedies(r.misplacementRemedies()...)
 	return true
 }
 
-// otherHostsWithWrites returns the names of the other hosts on which the service has written data while it ran outside
+// nonHomeHostsWithWrites returns the names of the other hosts on which the service has written data while it ran outside
 // the node with its current data.
-func (s *service) otherHostsWithWrites() (hosts []string) {
+func (s *service) nonHomeHostsWithWrites() (hosts []string) {
 	for _, h := range s.dataHomes() {
 		for _, c := range h.ConflictingCopies {
-			hosts = lists.AppendNew(hosts, c.Host.Name)
+			hosts = lists.AppendIfAbsent(hosts, c.Host.Name)
 		}
 	}
 	return hosts
@@ -150,7 +150,7 @@ func (s *service) otherHostsWithWrites() (hosts []string) {
 // node with the data is lost, Remedy has all of them, because waiting for that node may not help.
 func (r *Result) setRemedies(remedies ...string) {
 	r.remedies = remedies
-	if !r.HomeNodes[0].isLost {
+	if !r.HomeNodes[0].wasLostBeforeChanges {
 		remedies = remedies[:min(1, len(remedies))]
 	}
 	r.Remedy = strings.Join(remedies, ". ")
@@ -168,8 +168,8 @@ func (r *Result) detectWritesOnOtherNodes() bool {
 		isHome := func(n *Node) bool { return h.IsShare() || slices.Contains(w.nodesOfHosts(h.Hosts), n) }
 		if here := lists.Filter(s.originalNodes(), isHome); len(here) > 0 {
 			r.Data = append(r.Data, h.ID)
-			r.NodesWithoutData = lists.AppendNew(r.NodesWithoutData, here...)
-			r.HomeNodes = lists.AppendNew(r.HomeNodes, w.nodesOfHosts(h.ConflictingHosts())...)
+			r.NodesWithoutData = lists.AppendIfAbsent(r.NodesWithoutData, here...)
+			r.HomeNodes = lists.AppendIfAbsent(r.HomeNodes, w.nodesOfHosts(h.ConflictingHosts())...)
 		}
 	}
 	if len(r.HomeNodes) == 0 {
@@ -177,10 +177,10 @@ func (r *Result) detectWritesOnOtherNodes() bool {
 		return false
 	}
 	st, others := w.cluster.Observed, words.Some(nodeNames(r.HomeNodes))
-	r.Outcome, r.IsCausedByChanges, r.HasData = document.WithoutData, false, true
+	r.Outcome, r.IsCausedByChanges, r.HasDataToLose = document.WithoutData, false, true
 	r.Text = fmt.Sprintf("is back on %s, without the writes to %s that it has made on %s.",
 		r.NodesWithoutData[0].Name, words.Some(r.Data), others)
-	if lists.Count(homes, cluster.Home.MayBeMirrored) == len(homes) {
+	if lists.Count(homes, cluster.Home.HasOnlyPossibleMirrorConflicts) == len(homes) {
 		r.Text = cluster.DescribeUnexplainedWrites(words.Some(r.Data), others) + "."
 		r.setRemedies("If another program, such as rsync, copies these files, run the approval command below once. " +
 			"Later copies then raise no alarm. Otherwise save what you need from " + others + " first.")
@@ -190,7 +190,7 @@ func (r *Result) detectWritesOnOtherNodes() bool {
 		r.setRemedies("requeen deletes neither copy. Take what you need from the copy on " + others + ".")
 		return true
 	}
-	if len(lists.Set(nodeNames(s.originalNodes()))) > 1 {
+	if len(lists.SortedUnique(nodeNames(s.originalNodes()))) > 1 {
 		// A constraint to one node would separate the other replicas from their data.
 		return true
 	}
@@ -210,7 +210,7 @@ func (r *Result) describeDataCopies() string {
 		}
 		for _, n := range slices.Concat(r.HomeNodes, r.NodesWithoutData) {
 			c := n.observedStorage().Copy(id)
-			if isMeasured := c != nil && (c.IsEmpty || !c.ChangedAt.IsZero()); isMeasured && !n.isLost {
+			if isMeasured := c != nil && (c.IsEmpty || !c.ChangedAt.IsZero()); isMeasured && !n.wasLostBeforeChanges {
 				each = append(each, subject+" on "+n.Name+" "+c.Words()+".")
 			}
 		}
@@ -223,12 +223,12 @@ func (r *Result) describeDataCopies() string {
 func (r *Result) misplacementRemedies() (remedies []string) {
 	s, c := r.service, r.service.world.cluster
 	home, here := r.HomeNodes[0], words.Some(nodeNames(r.NodesWithoutData))
-	mayBeThere := func(id string) bool { return home.Declared == nil || !home.Declared.HasNoCopy(id) }
+	mayBeThere := func(id string) bool { return home.Declared == nil || !home.Declared.IsSeenWithoutFiles(id) }
 	canBeBrought := !slices.ContainsFunc(r.Data, func(id string) bool {
-		isFoundSource := func(d *cluster.Source) bool { return d.Found && d.ID() == id }
-		return c.Homes.MisplacedOn(id) == nil || !slices.ContainsFunc(c.Sources.All, isFoundSource)
+		isFoundSource := func(d *cluster.Source) bool { return d.IsDiscovered && d.ID() == id }
+		return c.Homes.OnlyMisplacedNode(id) == nil || !slices.ContainsFunc(c.Sources.All, isFoundSource)
 	})
-	homeNodeIDs := lists.Set(lists.Map(s.homeVolumes(), func(v state.NodeVolume) string { return v.Node }))
+	homeNodeIDs := lists.SortedUnique(lists.Map(s.homeVolumes(), func(v state.NodeVolume) string { return v.Node }))
 	hasOneHome := len(homeNodeIDs) == 1 || len(s.tasks) == 1 && len(r.HomeNodes) == 1
 	isAtHomeToo := slices.Contains(s.originalNodes(), home)
 	wouldLeaveOtherData := len(s.tasks) == 1 && slices.ContainsFunc(s.dataHomes(), func(h cluster.Home) bool {
@@ -236,17 +236,17 @@ func (r *Result) misplacementRemedies() (remedies []string) {
 	})
 	isTemplate := func(m state.DataMount) bool { return state.IsTemplate(m.Source) }
 	switch {
-	case slices.ContainsFunc(r.HomeNodes, (*Node).IsLost), len(r.HomeNodes) == 1 && !slices.ContainsFunc(r.Data, mayBeThere):
-		mayBootLate := home.isLost && home.Declared != nil && s.world.Successor(home) == nil && !home.Declared.Fresh()
+	case slices.ContainsFunc(r.HomeNodes, (*Node).WasLostBeforeChanges), len(r.HomeNodes) == 1 && !slices.ContainsFunc(r.Data, mayBeThere):
+		mayBootLate := home.wasLostBeforeChanges && home.Declared != nil && s.world.Successor(home) == nil && !home.Declared.Fresh()
 		if mayBootLate {
 			remedies = append(remedies, fmt.Sprintf("If %s is only slow to start, wait for it, "+
 				"because its data is newer than any backup. Then see how to move the service back: requeen status",
 				home.Name))
 		}
-		if r.Backup != "" {
+		if r.NewestBackupID != "" {
 			remedies = append(remedies, fmt.Sprintf(
 				"To restore the data on the node where the service runs now: requeen plan -restore=%s -only=%s",
-				r.Backup, words.Argument(strings.Join(r.SourceIDsInBackup, ","))))
+				r.NewestBackupID, words.Argument(strings.Join(r.SourceIDsInBackup, ","))))
 		}
 		return remedies
 	case wouldLeaveOtherData && canBeBrought:
@@ -273,7 +273,7 @@ func (r *Result) moveDataRemedy() string {
 	w, home := r.service.world, r.HomeNodes[0]
 	isBackedUp := func(id string) bool {
 		c := w.newestBackupOf(locationFromSourceID(id), home.ID)
-		if c == nil || c.Backup.ID != r.Backup || c.Data.AwayOn == "" {
+		if c == nil || c.Backup.ID != r.NewestBackupID || c.Data.AwayOn == "" {
 			return false
 		}
 		// The service had already left when the backup was made, so only a measured later write counts against it.
@@ -285,7 +285,7 @@ func (r *Result) moveDataRemedy() string {
 		return bring + ", back the data up first. That run prints the restore command: requeen apply -backup"
 	}
 	return bring + fmt.Sprintf(", which sets its newer writes aside: requeen apply -restore=%s -only=%s",
-		r.Backup, words.Argument(strings.Join(r.Data, ",")))
+		r.NewestBackupID, words.Argument(strings.Join(r.Data, ",")))
 }
 
 // homeVolumes returns the service's volumes and directories, each with the ID of a node that holds its current data.
@@ -298,9 +298,9 @@ func (s *service) homeVolumes() (list []state.NodeVolume) {
 	return list
 }
 
-// setIdleOutcome fills in the result for a service that is to have no task. It sets an outcome only if the changes
+// setOutcomeForTasklessService fills in the result for a service that is to have no task. It sets an outcome only if the changes
 // remove the node with the service's data, or make that node violate the service's constraints.
-func (r *Result) setIdleOutcome() {
+func (r *Result) setOutcomeForTasklessService() {
 	s := r.service
 	for _, h := range s.dataHomes() {
 		for _, n := range s.world.nodesOfHosts(h.Hosts) {
@@ -318,52 +318,52 @@ func (r *Result) setIdleOutcome() {
 // permanentlyLosesNode reports whether the simulated changes permanently keep the service from a node that is not lost:
 // they remove the node, or make it violate constraints that it satisfied before.
 func (s *service) permanentlyLosesNode(n *Node) bool {
-	if n.isLost {
+	if n.wasLostBeforeChanges {
 		return false
 	}
-	didFit := len(placement.UnsatisfiedConstraints(s.world.cluster.Membership.EntryByID(n.ID), s.userConstraints)) == 0
-	if n.isGone {
+	didFit := len(placement.UnsatisfiedConstraints(s.world.cluster.Membership.SwarmEntryByID(n.ID), s.userConstraints)) == 0
+	if n.isOutOfSwarm {
 		return !s.world.hasRejoined(n)
 	}
 	return didFit && len(s.unsatisfiedConstraints(n)) > 0
 }
 
-// UntiedService is a service that Swarm may start on a node without its data, because no constraint prevents that.
-type UntiedService struct {
+// UnconstrainedDataService is a service that Swarm may start on a node without its data, because no constraint prevents that.
+type UnconstrainedDataService struct {
 	Service string
-	// Data lists the source IDs of the service's data.
-	Data []string
+	// SourceIDs lists the source IDs of the service's data.
+	SourceIDs []string
 	// Homes lists the nodes that hold the data.
 	Homes []*Node
 }
 
-// UntiedServices returns the replicated services that still run with their data, but that Swarm could move to a node
+// UnconstrainedDataServices returns the replicated services that still run with their data, but that Swarm could move to a node
 // without it.
-func (w *World) UntiedServices() (list []UntiedService) {
+func (w *World) UnconstrainedDataServices() (list []UnconstrainedDataService) {
 	for _, s := range w.services {
 		if s.Finished {
 			continue
 		}
-		u := UntiedService{Service: s.Name}
+		u := UnconstrainedDataService{Service: s.Name}
 		for _, h := range lists.Filter(s.dataHomes(), func(h cluster.Home) bool { return !h.IsShare() }) {
-			u.Data = append(u.Data, h.ID)
-			u.Homes = lists.AppendNew(u.Homes, w.nodesOfHosts(h.Hosts)...)
+			u.SourceIDs = append(u.SourceIDs, h.ID)
+			u.Homes = lists.AppendIfAbsent(u.Homes, w.nodesOfHosts(h.Hosts)...)
 		}
 		isAway := slices.ContainsFunc(s.dataHomes(), func(h cluster.Home) bool {
 			return len(h.MisplacedHosts)+len(h.ConflictingCopies) > 0
 		})
 		isOtherTaker := func(n *Node) bool {
-			if slices.Contains(u.Homes, n) || n.isLost || len(s.unsatisfiedConstraints(n)) > 0 ||
+			if slices.Contains(u.Homes, n) || n.wasLostBeforeChanges || len(s.unsatisfiedConstraints(n)) > 0 ||
 				slices.ContainsFunc(s.userConstraints, n.cannotEvaluate) {
 				return false
 			}
-			return s.schedulingRequirements().CheckPlatformAndPlugins(n.filterProperties()) == nil &&
-				!strings.HasPrefix(s.missingPrerequisite(n), "/")
+			return s.schedulingRequirements().CheckPlatformAndPlugins(n.schedulerFilterProperties()) == nil &&
+				!strings.HasPrefix(s.missingBindPathOrImage(n), "/")
 		}
-		if len(u.Homes) == 0 || s.Mode != state.ModeReplicated || s.tiedTo != "" {
+		if len(u.Homes) == 0 || s.Mode != state.ModeReplicated || s.constrainedToNode != "" {
 			continue
 		}
-		if !isAway && !slices.ContainsFunc(u.Homes, (*Node).IsLost) && slices.ContainsFunc(w.nodes, isOtherTaker) {
+		if !isAway && !slices.ContainsFunc(u.Homes, (*Node).WasLostBeforeChanges) && slices.ContainsFunc(w.nodes, isOtherTaker) {
 			list = append(list, u)
 		}
 	}
@@ -372,6 +372,6 @@ func (w *World) UntiedServices() (list []UntiedService) {
 
 // hasFilesIn reports whether the node was observed to have files in the volume or directory with the given source ID.
 func (n *Node) hasFilesIn(id string) bool {
-	return n.observedStorage() != nil && n.Declared.Content(cluster.SourceFromID(id)) == cluster.ContentData &&
-		!n.Declared.HasNoCopy(id)
+	return n.observedStorage() != nil && n.Declared.ContentAt(cluster.SourceFromID(id)) == cluster.ContentData &&
+		!n.Declared.IsSeenWithoutFiles(id)
 }

@@ -17,7 +17,7 @@ func (w *World) SimulateNodeFailure(ids []string, hasQuorum bool) (list []Result
 	for _, n := range w.nodes {
 		if isLostNow(n) {
 			n.Status = "down"
-		} else if !hasQuorum && n.TakesTasks() {
+		} else if !hasQuorum && n.AcceptsNewTasks() {
 			n.Availability = schema.AvailabilityPause
 		}
 	}
@@ -25,16 +25,16 @@ func (w *World) SimulateNodeFailure(ids []string, hasQuorum bool) (list []Result
 		w.rescheduleAfterNodeChange(w.nodesByID[id])
 		w.simulateEngineRestart(w.nodesByID[id])
 	}
-	for _, s := range lists.Filter(w.services, func(s *service) bool { return s.isRestarted && !s.isIdle }) {
+	for _, s := range lists.Filter(w.services, func(s *service) bool { return s.hasHadTaskEnded && !s.isAtZeroOrFinished }) {
 		r := s.forecastResult()
-		r.NodesWithoutData = lists.Filter(r.NodesWithoutData, s.mayHavePrerequisites)
+		r.NodesWithoutData = lists.Filter(r.NodesWithoutData, s.mayHaveBindPathsAndImage)
 		switch runs := slices.ContainsFunc(s.simulatedTasks(), func(t state.PlannedTask) bool { return t.Running }); {
 		case r.Outcome == document.MayNotRun:
 			r.Text = r.describeReplicaCount() + "."
 		case !runs, s.IsJob() && r.Outcome == document.Stops, r.Replicas != nil && r.Replicas.Most == 0:
 			r.Outcome, r.After, r.Text = document.NoNode, nil, "stops."
 		case r.Outcome == document.WithoutData && len(r.NodesWithoutData) > 0:
-			r.describeStartWithoutData()
+			r.setStartWithoutDataText()
 		case r.Outcome == document.NoNode && r.Replicas != nil:
 			r.Outcome, r.Text = document.Stops, r.describeReplicaCount()+"."
 		case r.Outcome.IsTrouble(), r.Outcome == document.Stops && len(r.Data) > 0:
@@ -45,7 +45,7 @@ func (w *World) SimulateNodeFailure(ids []string, hasQuorum bool) (list []Result
 		r.Remedy = ""
 		list = append(list, r)
 	}
-	for _, s := range lists.Filter(w.services, func(s *service) bool { return !s.isRestarted && len(s.currentNodes()) == 0 }) {
+	for _, s := range lists.Filter(w.services, func(s *service) bool { return !s.hasHadTaskEnded && len(s.possibleCurrentNodes()) == 0 }) {
 		r := s.forecastResult()
 		isDown := r.Outcome == document.Waits || r.Outcome == document.NoNode
 		if isDown && slices.ContainsFunc(r.HomeNodes, isLostNow) {
@@ -60,9 +60,9 @@ func (w *World) SimulateNodeFailure(ids []string, hasQuorum bool) (list []Result
 	return list
 }
 
-// describeStartWithoutData sets Text and OldCopies to show whether the service starts empty or with outdated files on
+// setStartWithoutDataText sets Text and OldCopies to show whether the service starts empty or with outdated files on
 // the nodes that lack its current data.
-func (r *Result) describeStartWithoutData() {
+func (r *Result) setStartWithoutDataText() {
 	hasOldCopy := func(n *Node) bool { return slices.ContainsFunc(r.Data, n.hasFilesIn) }
 	r.OldCopies = nodeNames(lists.Filter(r.NodesWithoutData, hasOldCopy))
 	how := "empty"
@@ -71,17 +71,17 @@ func (r *Result) describeStartWithoutData() {
 	} else if len(r.OldCopies) > 0 {
 		how = "empty or on old data"
 	}
-	r.Text = "starts " + how + " on " + formatAlternatives(nodeNames(r.NodesWithoutData)) + "."
+	r.Text = "starts " + how + " on " + formatAlternativeNodes(nodeNames(r.NodesWithoutData)) + "."
 }
 
 // SimulatedSwarm returns one possible observation of the swarm after the changes that were simulated so far.
 func (w *World) SimulatedSwarm() *state.Swarm {
 	swarm := *w.cluster.Observed.Swarm
 	swarm.Nodes, swarm.Lock = nil, nil
-	for _, n := range lists.Filter(w.nodes, func(n *Node) bool { return !n.isGone }) {
+	for _, n := range lists.Filter(w.nodes, func(n *Node) bool { return !n.isOutOfSwarm }) {
 		entry := n.SwarmNode
 		entry.ID, entry.Leader = n.idInSimulatedSwarm(), false
-		if n.isNew {
+		if n.joinsDuringSimulation {
 			entry.Addr = n.Declared.Declared.Address
 		}
 		switch {
@@ -99,14 +99,14 @@ func (w *World) SimulatedSwarm() *state.Swarm {
 	}
 	swarm.Applications = lists.Map(swarm.Applications, func(a state.Application) state.Application {
 		s := w.serviceByName(a.Name)
-		if s == nil || s.isIdle || s.IsJob() {
+		if s == nil || s.isAtZeroOrFinished || s.IsJob() {
 			return a
 		}
-		if s.isRestarted || s.lastChangeStepID > 0 {
+		if s.hasHadTaskEnded || s.lastChangeStepID > 0 {
 			a.Tasks = s.simulatedTasks()
 			a.Constraints = s.userConstraints
 			if !a.Ran() { // requeen removes its constraint only when the service runs.
-				a.Constraints = state.WithHome(s.userConstraints, s.tiedTo)
+				a.Constraints = state.WithHome(s.userConstraints, s.constrainedToNode)
 			}
 		}
 		return a
@@ -117,7 +117,7 @@ func (w *World) SimulatedSwarm() *state.Swarm {
 // idInSimulatedSwarm returns the ID that the node has in a simulated observation. A new node gets a placeholder, which
 // differs from the placeholder that a later forecast gives to the node's successor.
 func (n *Node) idInSimulatedSwarm() string {
-	if n.isNew {
+	if n.joinsDuringSimulation {
 		return "joined-" + n.Name
 	}
 	return n.ID
@@ -131,7 +131,7 @@ func (s *service) simulatedTasks() (list []state.PlannedTask) {
 	}
 	for i, t := range s.tasks {
 		able := lists.Filter(sortedNodes(t.candidateNodes), func(n *Node) bool {
-			return n == t.originalNode || s.mayHavePrerequisites(n)
+			return n == t.originalNode || s.mayHaveBindPathsAndImage(n)
 		})
 		withData := lists.Filter(able, func(n *Node) bool { return !slices.Contains(t.nodesWithoutData, n) })
 		if len(withData) > 0 {
@@ -150,7 +150,7 @@ func (s *service) simulatedTasks() (list []state.PlannedTask) {
 	return list
 }
 
-// mayHavePrerequisites reports whether a node has the service's bind paths, and has or may pull its image.
-func (s *service) mayHavePrerequisites(n *Node) bool {
-	return s.missingPrerequisite(n) == "" || s.mayPullMissingImage(n)
+// mayHaveBindPathsAndImage reports whether a node has the service's bind paths, and has or may pull its image.
+func (s *service) mayHaveBindPathsAndImage(n *Node) bool {
+	return s.missingBindPathOrImage(n) == "" || s.mayPullMissingImage(n)
 }

@@ -19,13 +19,13 @@ func ForCutOver(c *cluster.Cluster, m *state.Move, arriving []state.Host) (list 
 	w, successors := NewObservedWorld(c), m.Successors()
 	add := func(f document.Forecast, isUser func(*cluster.Source) bool) {
 		f.Outcome = document.Moves
-		f.After = lists.Set(lists.Map(f.Before, func(name string) string { return cmp.Or(successors[name], name) }))
+		f.After = lists.SortedUnique(lists.Map(f.Before, func(name string) string { return cmp.Or(successors[name], name) }))
 		if len(m.Applications) > 0 {
 			f.After = m.Targets()
 		}
 		for _, d := range c.Sources.All {
 			if d.Image == nil && isUser(d) && slices.Contains(m.StoredSources(), d.ID()) {
-				f.Data = lists.AppendNew(f.Data, d.ID())
+				f.Data = lists.AppendIfAbsent(f.Data, d.ID())
 			}
 		}
 		f.Text = "is down for the cut-over, and then runs on " + words.Some(f.After) + "."
@@ -59,9 +59,9 @@ func ForCutOver(c *cluster.Cluster, m *state.Move, arriving []state.Host) (list 
 	if len(m.Applications) == 0 && !m.Whole {
 		w.skipsForcedUpdates = true
 		w.replaceNodes(m.Nodes, arriving)
-		list = append(list, lists.Map(w.AffectedServices(), func(r Result) document.Forecast { return r.Forecast })...)
+		list = append(list, lists.Map(w.AffectedServiceResults(), func(r Result) document.Forecast { return r.Forecast })...)
 	}
-	return SortByOutcome(list)
+	return SortWorstOutcomeFirst(list)
 }
 
 // replaceNodes simulates that new hosts replace the moved nodes. A new node inherits the old node's labels unless it
@@ -80,7 +80,7 @@ func (w *World) replaceNodes(moved []state.MovedNode, arriving []state.Host) {
 		n.Labels = old.Labels
 		n.Availability = cmp.Or(declared.Availability, m.Availability)
 		if declared.Labels != nil {
-			n.Labels = w.cluster.Drift.WithNeededLabels(&cluster.Node{Declared: *declared}, old.Labels,
+			n.Labels = w.cluster.Drift.DeclaredAndNeededLabels(&cluster.Node{Declared: *declared}, old.Labels,
 				w.cluster.Observed.Swarm.Applications)
 		}
 		arrived = append(arrived, n)
@@ -89,7 +89,7 @@ func (w *World) replaceNodes(moved []state.MovedNode, arriving []state.Host) {
 			document.Successor{Node: m.To, FormerID: m.ID, FormerHostname: m.Hostname})
 	}
 	for _, old := range leaving {
-		old.isGone = true
+		old.isOutOfSwarm = true
 	}
 	w.rewriteConstraints(adaptation)
 	for _, n := range slices.Concat(leaving, arrived) {

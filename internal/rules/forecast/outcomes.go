@@ -22,8 +22,8 @@ type Result struct {
 	Service *state.Application
 	// IsCausedByChanges is set if the simulated changes cause the outcome, and unset for a problem that existed before.
 	IsCausedByChanges bool
-	// Step is the ID of the plan step that causes the outcome, or 0 if no step does.
-	Step int
+	// CausingStepID is the ID of the plan step that causes the outcome, or 0 if no step does.
+	CausingStepID int
 	// HomeNodes lists the nodes that hold the data which the service lacks or waits for.
 	HomeNodes []*Node
 	// NodesWithoutData lists the nodes on which the service may start without its data.
@@ -31,22 +31,22 @@ type Result struct {
 	// NodeWithAllData is a node that has all of the service's data after the changes, and to which the service can be
 	// constrained. It is nil if there is no such node.
 	NodeWithAllData *Node
-	// Backup is the ID of the newest backup that has the affected data, or "" if no backup has it.
-	Backup string
+	// NewestBackupID is the ID of the newest backup that has the affected data, or "" if no backup has it.
+	NewestBackupID string
 	// SourceIDsInBackup lists the source IDs under which the backup stores the affected data.
 	SourceIDsInBackup []string
-	// HasData is set if a service with a problem has data to lose, even if Data is empty because the node with that
+	// HasDataToLose is set if a service with a problem has data to lose, even if Data is empty because the node with that
 	// data is not known.
-	HasData bool
+	HasDataToLose bool
 	// LeavesDataBehind is set if the changes permanently take the service from a running node that holds its data, and
 	// no other node gets that data.
 	LeavesDataBehind bool
 	// HasContainerBoundData is set if some of the affected data is deleted together with the service's container.
 	HasContainerBoundData bool
-	// LosesWrites is set if the changes may end a task whose writes exist only in its container.
-	LosesWrites bool
-	// TiedTo identifies the node to which requeen constrains the service after the changes, or is "" for none.
-	TiedTo state.Home
+	// MayLoseContainerWrites is set if the changes may end a task whose writes exist only in its container.
+	MayLoseContainerWrites bool
+	// ConstrainedToNode identifies the node to which requeen constrains the service after the changes, or is "" for none.
+	ConstrainedToNode state.Home
 
 	service *service
 	// remedies lists all remedies for a service that runs without its data.
@@ -56,51 +56,51 @@ type Result struct {
 // UnsatisfiedConstraints returns the service's own placement constraints that node n does not satisfy.
 func (r Result) UnsatisfiedConstraints(n *Node) []string { return r.service.unsatisfiedConstraints(n) }
 
-// NamesForTakes returns the names to write into a node's takes attribute in order to move the service. That is the service's
+// NamesForTakesAttribute returns the names to write into a node's takes attribute in order to move the service. That is the service's
 // own name or, if other services share its data, the application names of all those services.
-func (r Result) NamesForTakes() []string {
+func (r Result) NamesForTakesAttribute() []string {
 	s := r.service
 	sharers := lists.Filter(s.world.services, func(o *service) bool {
 		return o != s && slices.ContainsFunc(s.tasks, func(t *task) bool {
-			d := s.dataOf(t)
-			hasSameHome := func(other *task) bool { return o.dataOf(other).homeNode == d.homeNode }
+			d := s.dataOfTask(t)
+			hasSameHome := func(other *task) bool { return o.dataOfTask(other).homeNode == d.homeNode }
 			return slices.ContainsFunc(d.locations, o.mountsLocation) && slices.ContainsFunc(o.tasks, hasSameHome)
 		})
 	})
 	if len(sharers) == 0 {
 		return []string{r.Name}
 	}
-	return lists.Set(lists.Map(append(sharers, s), (*service).applicationName))
+	return lists.SortedUnique(lists.Map(append(sharers, s), (*service).applicationName))
 }
 
-// IsRestored reports whether a step restores any of the service's data.
-func (r Result) IsRestored() bool { return len(r.service.ownRestoreSteps()) > 0 }
+// IsAnyDataRestored reports whether a step restores any of the service's data.
+func (r Result) IsAnyDataRestored() bool { return len(r.service.ownRestoreSteps()) > 0 }
 
 // IsDataUnrecoverable reports whether the service's data can't be recovered: no backup has it, and every node that held it is
 // lost and has a successor in the configuration.
 func (r Result) IsDataUnrecoverable() bool {
-	mayReturn := func(n *Node) bool { return !n.isLost || r.service.world.Successor(n) == nil }
-	return r.Backup == "" && !slices.ContainsFunc(r.HomeNodes, mayReturn)
+	mayReturn := func(n *Node) bool { return !n.wasLostBeforeChanges || r.service.world.Successor(n) == nil }
+	return r.NewestBackupID == "" && !slices.ContainsFunc(r.HomeNodes, mayReturn)
 }
 
-// Results returns the forecast for each service, sorted by name. It includes jobs and services without tasks only if
+// ServiceResults returns the forecast for each service, sorted by name. It includes jobs and services without tasks only if
 // they have an outcome.
-func (w *World) Results() []Result {
+func (w *World) ServiceResults() []Result {
 	return lists.Filter(lists.Map(w.services, (*service).forecastResult), func(r Result) bool {
-		return !r.service.isIdle && !r.Service.IsJob() || r.Outcome != ""
+		return !r.service.isAtZeroOrFinished && !r.Service.IsJob() || r.Outcome != ""
 	})
 }
 
-// AffectedServices returns the results for the services that the simulated changes affect.
-func (w *World) AffectedServices() []Result {
-	return lists.Filter(w.Results(), func(r Result) bool { return r.IsCausedByChanges })
+// AffectedServiceResults returns the results for the services that the simulated changes affect.
+func (w *World) AffectedServiceResults() []Result {
+	return lists.Filter(w.ServiceResults(), func(r Result) bool { return r.IsCausedByChanges })
 }
 
 // ContainerForecasts returns the forecasts for the standalone containers that the simulated changes affect.
 func (w *World) ContainerForecasts() []document.Forecast { return w.containerForecasts }
 
-// SortByOutcome sorts forecasts in place and returns them: the worst outcome first, and then by application and name.
-func SortByOutcome(list []document.Forecast) []document.Forecast {
+// SortWorstOutcomeFirst sorts forecasts in place and returns them: the worst outcome first, and then by application and name.
+func SortWorstOutcomeFirst(list []document.Forecast) []document.Forecast {
 	slices.SortStableFunc(list, func(a, b document.Forecast) int {
 		return cmp.Or(
 			slices.Index(document.Outcomes, a.Outcome)-slices.Index(document.Outcomes, b.Outcome),
@@ -113,25 +113,25 @@ func SortByOutcome(list []document.Forecast) []document.Forecast {
 
 // forecastResult compares the service before and after the simulated changes, and returns its forecast.
 func (s *service) forecastResult() Result {
-	before, after, replicas := s.originalNodes(), s.currentNodes(), s.tasksForDataCheck()
-	r := Result{Service: s.Application, Step: s.lastChangeStepID, TiedTo: s.tiedTo, service: s,
+	before, after, replicas := s.originalNodes(), s.possibleCurrentNodes(), s.tasksForDataCheck()
+	r := Result{Service: s.Application, CausingStepID: s.lastChangeStepID, ConstrainedToNode: s.constrainedToNode, service: s,
 		Forecast: document.Forecast{Name: s.Name, Application: s.applicationName(), Before: nodeNames(before),
 			After: nodeNames(after)}}
 	switch {
 	case s.IsJob() && s.definitionBackupID == "":
 		r.setJobOutcome()
 		return r
-	case s.isIdle && s.definitionBackupID == "":
-		r.setIdleOutcome()
+	case s.isAtZeroOrFinished && s.definitionBackupID == "":
+		r.setOutcomeForTasklessService()
 		if r.Outcome == "" && len(after) > 0 {
 			r.Outcome, r.IsCausedByChanges = document.Starts, true
 			r.Text = fmt.Sprintf("has finished, and runs once on %s.", words.Some(r.After))
 		}
 		return r
 	}
-	r.IsCausedByChanges = s.isRestarted || !slices.Equal(before, after)
-	mountedLate := s.dataMountedAfterStart(r.Before)
-	r.LosesWrites = s.isRestarted && len(mountedLate) > 0
+	r.IsCausedByChanges = s.hasHadTaskEnded || !slices.Equal(before, after)
+	mountedLate := s.sourceIDsMountedAfterStart(r.Before)
+	r.MayLoseContainerWrites = s.hasHadTaskEnded && len(mountedLate) > 0
 	parted := lists.Filter(replicas, func(t *task) bool { return len(t.nodesWithoutData) > 0 })
 	restores := lists.Filter(s.ownRestoreSteps(), func(o restoreStep) bool {
 		d := o.step.DataRestore
@@ -139,7 +139,7 @@ func (s *service) forecastResult() Result {
 		return !mayBeKept && (d.Dump != nil || slices.Contains(r.After, o.nodeName) || slices.Contains(d.Services, s.Name))
 	})
 	switch {
-	case s.isScaledToZero:
+	case s.isLeftAtZeroByPlan:
 		r.Outcome, r.After, r.IsCausedByChanges, r.Text = document.Stops, nil, true, "is scaled to 0."
 	case len(parted) > 0:
 		r.setWithoutDataOutcome(parted)
@@ -155,10 +155,10 @@ func (s *service) forecastResult() Result {
 	}
 	gained := lists.Filter(after, func(n *Node) bool { return !slices.Contains(before, n) })
 	if len(gained) > 0 {
-		r.Unjudged = s.unevaluatedRules(gained)
+		r.Unjudged = s.undecidablePlacementRules(gained)
 	}
 	r.addPluginAdvice(gained)
-	if r.LosesWrites && r.Outcome != "" {
+	if r.MayLoseContainerWrites && r.Outcome != "" {
 		r.Text += " It loses what it has written to " + words.Some(mountedLate) + ", which was mounted after its start."
 	}
 	if r.IsCausedByChanges && s.isUpdating() {
@@ -174,7 +174,7 @@ func (s *service) forecastResult() Result {
 			cause = "If its restart policy does not replace the task immediately"
 		}
 		r.Text += " " + cause + ", requeen replaces all its tasks."
-		if s.StartsFirst && applications.HasWritableMounts(s.Application) {
+		if s.StartsFirst && applications.HasWritablePersistentMounts(s.Application) {
 			r.Text += " The service has data, so each old task stops first, despite start-first."
 		}
 	}
@@ -189,28 +189,28 @@ func (s *service) forecastResult() Result {
 // that node.
 func (r *Result) permanentlyLeavesData() bool {
 	s := r.service
-	isOfEachNode := s.Mode == state.ModeGlobal && !placement.SelectsNodes(s.userConstraints) && len(r.After) > 0
+	isOfEachNode := s.Mode == state.ModeGlobal && !placement.SelectsByLabelOrName(s.userConstraints) && len(r.After) > 0
 	isParted := r.Outcome == document.WithoutData && r.IsCausedByChanges
 	if isParted || r.NodeWithAllData != nil || isOfEachNode || s.world.isRecovery() {
 		return false
 	}
 	losesNode := r.Outcome.IsTrouble() || r.Outcome == document.Stops
 	return losesNode && slices.ContainsFunc(r.HomeNodes, func(n *Node) bool {
-		if n.isLost {
+		if n.wasLostBeforeChanges {
 			return false
 		}
-		didFit := len(placement.UnsatisfiedConstraints(s.world.cluster.Membership.EntryByID(n.ID), s.userConstraints)) == 0
-		isRemoved := n.isGone && !s.world.hasRejoined(n)
+		didFit := len(placement.UnsatisfiedConstraints(s.world.cluster.Membership.SwarmEntryByID(n.ID), s.userConstraints)) == 0
+		isRemoved := n.isOutOfSwarm && !s.world.hasRejoined(n)
 		noLongerFits := didFit && len(s.unsatisfiedConstraints(n)) > 0
 		return isRemoved || noLongerFits || r.HasContainerBoundData && r.IsCausedByChanges
 	})
 }
 
-// FitsElsewhere reports whether a node other than NodeWithAllData satisfies the constraints of a replicated service, even if
+// FitsOtherThanDataNode reports whether a node other than NodeWithAllData satisfies the constraints of a replicated service, even if
 // that node currently accepts no tasks.
-func (r Result) FitsElsewhere() bool {
+func (r Result) FitsOtherThanDataNode() bool {
 	s := r.service
-	isOtherFit := func(n *Node) bool { return n != r.NodeWithAllData && !n.isGone && s.satisfiesConstraints(n) }
+	isOtherFit := func(n *Node) bool { return n != r.NodeWithAllData && !n.isOutOfSwarm && s.satisfiesConstraints(n) }
 	return s.Mode == state.ModeReplicated && slices.ContainsFunc(s.world.nodes, isOtherFit)
 }
 
@@ -219,35 +219,35 @@ func (r Result) FitsElsewhere() bool {
 func (r *Result) addAffectedData(tasks []*task) {
 	s := r.service
 	for _, t := range tasks {
-		d := s.dataOf(t)
-		if !r.HasData {
+		d := s.dataOfTask(t)
+		if !r.HasDataToLose {
 			node := t.lastNode
 			if node == nil { // The mounts are then judged for a node about which nothing is known.
 				node = &Node{}
 			}
-			r.HasData = len(d.locations) > 0 || d.homeNode == nil && len(s.dataLocations(t.slot, node)) > 0
+			r.HasDataToLose = len(d.locations) > 0 || d.homeNode == nil && len(s.dataLocations(t.slot, node)) > 0
 		}
 		for _, p := range d.locations {
 			isLackingOn := func(n *Node) bool { return slices.Contains(s.dataMissingOn(t, n), p) }
 			if len(t.nodesWithoutData) > 0 && !slices.ContainsFunc(t.nodesWithoutData, isLackingOn) {
 				continue
 			}
-			r.Data = lists.AppendNew(r.Data, p.sourceID())
-			r.HomeNodes = lists.AppendNew(r.HomeNodes, d.homeNode)
+			r.Data = lists.AppendIfAbsent(r.Data, p.sourceID())
+			r.HomeNodes = lists.AppendIfAbsent(r.HomeNodes, d.homeNode)
 			r.HasContainerBoundData = r.HasContainerBoundData || p.endsWithContainer
 			if c := s.world.backupToRestore(p, d.homeNode); c != nil {
-				r.Backup = max(r.Backup, c.Backup.ID)
-				r.SourceIDsInBackup = lists.AppendNew(r.SourceIDsInBackup, c.Data.ID())
+				r.NewestBackupID = max(r.NewestBackupID, c.Backup.ID)
+				r.SourceIDsInBackup = lists.AppendIfAbsent(r.SourceIDsInBackup, c.Data.ID())
 			}
 		}
 	}
 	if len(r.Data) > 0 && s.Mode != state.ModeGlobal {
 		keepers := lists.Filter(s.world.nodes, func(n *Node) bool {
 			hasAll := !slices.ContainsFunc(s.tasks, func(t *task) bool { return len(s.dataMissingOn(t, n)) > 0 })
-			return !n.isGone && hasAll && len(s.unsatisfiedConstraints(n)) == 0
+			return !n.isOutOfSwarm && hasAll && len(s.unsatisfiedConstraints(n)) == 0
 		})
 		isUp := func(n *Node) bool { return !n.Down() }
-		r.NodeWithAllData = cmp.Or(lists.Find(keepers, isUp), lists.Find(keepers, (*Node).IsLost))
+		r.NodeWithAllData = cmp.Or(lists.Find(keepers, isUp), lists.Find(keepers, (*Node).WasLostBeforeChanges))
 	}
 }
 
@@ -256,34 +256,36 @@ func (r *Result) addAffectedData(tasks []*task) {
 func (r *Result) describeDataLocation() string {
 	verb := words.Plural(len(r.Data), "is", "are")
 	hasLostName := func(n *Node) bool { return n.Declared == nil && r.service.world.cluster.Membership.Node(n.Name) != nil }
-	isAway := func(n *Node) bool { return n.isLost && r.service.world.cluster.Membership.RejoinedAs(n.ID) == nil }
+	isAway := func(n *Node) bool {
+		return n.wasLostBeforeChanges && r.service.world.cluster.Membership.RejoinedNodeByFormerID(n.ID) == nil
+	}
 	switch {
 	case r.HasContainerBoundData:
 		return words.Some(r.Data) + ", which " + verb + " deleted with its container"
-	case len(r.HomeNodes) == 1 && strings.HasPrefix(r.HomeNodes[0].ID, emptiedHomeIDPrefix):
+	case len(r.HomeNodes) == 1 && strings.HasPrefix(r.HomeNodes[0].ID, emptiedHomePlaceholderPrefix):
 		return fmt.Sprintf("%s, which %s removed from %s",
 			words.Some(r.Data), words.Plural(len(r.Data), "was", "were"), r.HomeNodes[0].Name)
-	case len(r.HomeNodes) == 1 && !r.HomeNodes[0].isLost && hasLostName(r.HomeNodes[0]):
+	case len(r.HomeNodes) == 1 && !r.HomeNodes[0].wasLostBeforeChanges && hasLostName(r.HomeNodes[0]):
 		return fmt.Sprintf("%s, which %s on the old host of %s", words.Some(r.Data), verb, r.HomeNodes[0].Name)
 	case !slices.ContainsFunc(r.HomeNodes, isAway):
 		return fmt.Sprintf("%s, which %s on %s", words.Some(r.Data), verb, words.Some(nodeNames(r.HomeNodes)))
-	case r.Backup == "":
+	case r.NewestBackupID == "":
 		return fmt.Sprintf("%s, which %s on the lost node %s and in no backup",
 			words.Some(r.Data), verb, words.Some(nodeNames(r.HomeNodes)))
 	}
 	return fmt.Sprintf("%s, which %s on the lost node %s and in backup %s",
-		words.Some(r.Data), verb, words.Some(nodeNames(r.HomeNodes)), r.Backup)
+		words.Some(r.Data), verb, words.Some(nodeNames(r.HomeNodes)), r.NewestBackupID)
 }
 
 // setWithoutDataOutcome fills in the result for a service whose given tasks may start on nodes without their data.
 func (r *Result) setWithoutDataOutcome(tasks []*task) {
 	r.addAffectedData(tasks)
 	strays := map[*Node]bool{}
-	r.Step = tasks[0].dataLossStepID
+	r.CausingStepID = tasks[0].startWithoutDataStepID
 	for _, t := range tasks {
 		for _, n := range t.nodesWithoutData {
 			strays[n] = true
-			r.Step = min(r.Step, t.dataLossStepID)
+			r.CausingStepID = min(r.CausingStepID, t.startWithoutDataStepID)
 		}
 	}
 	r.Outcome, r.IsCausedByChanges, r.NodesWithoutData = document.WithoutData, true, sortedNodes(strays)
@@ -291,7 +293,7 @@ func (r *Result) setWithoutDataOutcome(tasks []*task) {
 	mayReturn := r.service.world.isRecovery() && r.NodeWithAllData != nil && r.service.isEligibleNode(r.NodeWithAllData)
 	r.MayKeepData = mayReturn || !slices.ContainsFunc(tasks, (*task).lacksDataOnAllCandidates)
 	r.Text = fmt.Sprintf("may start on %s without %s.",
-		formatAlternatives(nodeNames(r.NodesWithoutData)), r.describeDataLocation())
+		formatAlternativeNodes(nodeNames(r.NodesWithoutData)), r.describeDataLocation())
 }
 
 // lacksDataOnAllCandidates reports whether the task has candidate nodes, and all of them lack its data.
@@ -309,10 +311,10 @@ func (r *Result) setDownOutcome(tasks []*task) {
 	r.Outcome, r.Text = document.NoNode, fmt.Sprintf("has no node, because %s.", s.explainNoNode(wanted))
 	if s.Mode == state.ModeGlobal {
 		r.NodeWithAllData = lists.Find(r.HomeNodes, func(n *Node) bool {
-			return !n.isGone && s.satisfiesConstraints(n) && !r.HasContainerBoundData
+			return !n.isOutOfSwarm && s.satisfiesConstraints(n) && !r.HasContainerBoundData
 		})
 	}
-	isStuck := slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.mayStart(&task{}, n) })
+	isStuck := slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.taskMayStartOn(&task{}, n) })
 	isGivenUp := len(wanted) > 0 && !slices.ContainsFunc(wanted, func(t *task) bool { return !t.getsNoReplacement })
 	ended := lists.Find(wanted, func(t *task) bool { return t.getsNoReplacement && t.originalNode != nil })
 	hasLivingKeeper := r.NodeWithAllData != nil && !r.NodeWithAllData.Down()
@@ -323,15 +325,15 @@ func (r *Result) setDownOutcome(tasks []*task) {
 		r.Remedy = s.restartRemedy(wanted)
 	case isGivenUp && isStuck: // The service keeps its data homes, as if it had 0 replicas.
 		idle := Result{
-			Forecast: document.Forecast{Name: r.Name, Application: r.Application},
-			Service:  r.Service,
-			Step:     r.Step,
-			TiedTo:   r.TiedTo,
-			service:  s,
+			Forecast:          document.Forecast{Name: r.Name, Application: r.Application},
+			Service:           r.Service,
+			CausingStepID:     r.CausingStepID,
+			ConstrainedToNode: r.ConstrainedToNode,
+			service:           s,
 		}
 		r.Outcome, r.Text = "", ""
-		idle.setIdleOutcome()
-		if idle.Outcome != "" || !slices.ContainsFunc(r.HomeNodes, (*Node).IsLost) {
+		idle.setOutcomeForTasklessService()
+		if idle.Outcome != "" || !slices.ContainsFunc(r.HomeNodes, (*Node).WasLostBeforeChanges) {
 			*r = idle
 		}
 	case isStuck: // The service is between two tasks, or lacks something that the simulation does not model.
@@ -349,7 +351,7 @@ func (r *Result) setDownOutcome(tasks []*task) {
 			r.Text = fmt.Sprintf("is down until %s is active again, because its latest writes to %s are there.",
 				r.NodeWithAllData.Name, words.Some(r.Data))
 		}
-	case len(r.Data) > 0 && (r.NodeWithAllData != nil || s.tiedTo != ""):
+	case len(r.Data) > 0 && (r.NodeWithAllData != nil || s.constrainedToNode != ""):
 		r.Outcome, r.Text = document.Waits, fmt.Sprintf("is down, because it needs %s.", r.describeDataLocation())
 	case len(r.Data) > 0:
 		r.Text += " It needs " + r.describeDataLocation() + "."
@@ -364,7 +366,7 @@ func (r *Result) setRestoredOutcome(list []restoreStep) {
 		when = " as of " + words.Time(step.Origin.TakenAt)
 	}
 	if len(r.After) == 0 { // The plan creates the service.
-		r.After = lists.Set(lists.Map(list, func(o restoreStep) string { return o.nodeName }))
+		r.After = lists.SortedUnique(lists.Map(list, func(o restoreStep) string { return o.nodeName }))
 	}
 	r.Text = fmt.Sprintf("runs on %s with %s%s. Later writes are lost.",
 		r.service.formatNodeNames(r.After), words.Some(r.Data), when)
@@ -401,11 +403,11 @@ func (r *Result) setRescheduledOutcome(before, after []*Node, replicas []*task) 
 	case len(left) > 0:
 		r.Outcome, r.Text = document.Restarts,
 			fmt.Sprintf("leaves %s, and restarts on %s", words.Some(left), s.formatNodeNames(r.After))
-		if !r.LosesWrites {
+		if !r.MayLoseContainerWrites {
 			r.Text += " with nothing to lose"
 		}
 		r.Text += "."
-	case s.isRestarted && len(before) > 0:
+	case s.hasHadTaskEnded && len(before) > 0:
 		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("restarts on %s.", s.formatNodeNames(r.After))
 	default:
 		r.Outcome, r.Text = document.Starts, fmt.Sprintf("starts on %s.", s.formatNodeNames(nodeNames(gained)))
@@ -413,25 +415,25 @@ func (r *Result) setRescheduledOutcome(before, after []*Node, replicas []*task) 
 	if c := r.Replicas; c != nil && c.Least < c.Wanted {
 		r.Text += " It " + r.describeReplicaCount() + "."
 	}
-	unable := lists.Filter(gained, func(n *Node) bool { return !s.mayHavePrerequisites(n) })
+	unable := lists.Filter(gained, func(n *Node) bool { return !s.mayHaveBindPathsAndImage(n) })
 	if len(unable) > 0 {
-		r.Text += " But " + s.describeMissingPrerequisite(unable) + "."
+		r.Text += " But " + s.describeMissingPathOrImage(unable) + "."
 	}
 }
 
 // formatNodeNames formats the names of the nodes that run the service: as a list if it runs on all of them, and as
 // alternatives if the scheduler chooses among them.
 func (s *service) formatNodeNames(list []string) string {
-	isRescheduled := func(t *task) bool { return t.isRescheduled }
+	isRescheduled := func(t *task) bool { return t.needsScheduling }
 	if s.Mode == state.ModeGlobal || len(s.tasks) > 1 && !slices.ContainsFunc(s.tasks, isRescheduled) {
 		return words.Some(list)
 	}
-	return formatAlternatives(list)
+	return formatAlternativeNodes(list)
 }
 
-// formatAlternatives formats node names as alternatives, such as "m1, m2 or w1". It only counts the nodes if there are
+// formatAlternativeNodes formats node names as alternatives, such as "m1, m2 or w1". It only counts the nodes if there are
 // more than four.
-func formatAlternatives(list []string) string {
+func formatAlternativeNodes(list []string) string {
 	const most = 4
 	switch last := len(list) - 1; {
 	case last < 1:
@@ -444,29 +446,29 @@ func formatAlternatives(list []string) string {
 
 // nodeNames returns the sorted, distinct names of the nodes.
 func nodeNames(nodes []*Node) []string {
-	return lists.Set(lists.Map(nodes, func(n *Node) string { return n.Name }))
+	return lists.SortedUnique(lists.Map(nodes, func(n *Node) string { return n.Name }))
 }
 
 // restoredSourceIDs returns the sorted, distinct IDs of the sources that the steps restore.
 func restoredSourceIDs(list []restoreStep) []string {
-	return lists.Set(lists.Map(list, func(r restoreStep) string {
+	return lists.SortedUnique(lists.Map(list, func(r restoreStep) string {
 		return r.step.DataRestore.Kind + "." + r.step.DataRestore.Name
 	}))
 }
 
-// LostContainers returns a result for each standalone container that, according to the newest full backup, ran on a
+// ContainersOnLostNodes returns a result for each standalone container that, according to the newest full backup, ran on a
 // node that is now lost. It ignores nodes that the swarm no longer lists.
-func (w *World) LostContainers() (list []Result) {
-	b := w.cluster.History.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() })
+func (w *World) ContainersOnLostNodes() (list []Result) {
+	b := w.cluster.History.NewestUsableBackup(func(b *state.Backup) bool { return !b.IsPartial() })
 	if b == nil {
 		return nil
 	}
 	for _, c := range b.Containers {
 		home := w.nodesByID[c.NodeID]
-		if home == nil || !home.isLost || !c.Running {
+		if home == nil || !home.wasLostBeforeChanges || !c.Running {
 			continue
 		}
-		if isUnlisted := home.isGone && home.Status == ""; isUnlisted {
+		if isUnlisted := home.isOutOfSwarm && home.Status == ""; isUnlisted {
 			continue
 		}
 		w.adoptNameFromBackup(home)
@@ -478,7 +480,7 @@ func (w *World) LostContainers() (list []Result) {
 			Data:        []string{c.ID()},
 			Text:        fmt.Sprintf("has no node. It was on the lost node %s, and is in backup %s.", home.Name, b.ID),
 		}
-		list = append(list, Result{Forecast: f, HomeNodes: []*Node{home}, Backup: b.ID, service: &service{world: w}})
+		list = append(list, Result{Forecast: f, HomeNodes: []*Node{home}, NewestBackupID: b.ID, service: &service{world: w}})
 	}
 	return list
 }
@@ -486,6 +488,8 @@ func (w *World) LostContainers() (list []Result) {
 // IsLostNodeUnreplaced reports whether the service has a problem because its data was on a lost node that is neither declared nor
 // replaced by a declared node, although a backup has that data.
 func (r Result) IsLostNodeUnreplaced() bool {
-	isOrphan := func(n *Node) bool { return n.isLost && n.Declared == nil && r.service.world.Successor(n) == nil }
-	return r.Outcome.IsTrouble() && r.Backup != "" && slices.ContainsFunc(r.HomeNodes, isOrphan)
+	isOrphan := func(n *Node) bool {
+		return n.wasLostBeforeChanges && n.Declared == nil && r.service.world.Successor(n) == nil
+	}
+	return r.Outcome.IsTrouble() && r.NewestBackupID != "" && slices.ContainsFunc(r.HomeNodes, isOrphan)
 }

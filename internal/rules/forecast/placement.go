@@ -16,8 +16,8 @@ type service struct {
 	world *World
 	// userConstraints lists the placement constraints that the user has set, without the one that requeen adds.
 	userConstraints []string
-	// tiedTo identifies the node to which requeen has constrained the service, or is "" for none.
-	tiedTo state.Home
+	// constrainedToNode identifies the node to which requeen has constrained the service, or is "" for none.
+	constrainedToNode state.Home
 	// tasks lists the tasks of a replicated service or of a job.
 	tasks []*task
 	// globalTasks lists the tasks of a global service, one for each node that has or had a task.
@@ -27,14 +27,14 @@ type service struct {
 
 	// lastChangeStepID is the ID of the last plan step that ended or started one of the service's tasks.
 	lastChangeStepID int
-	// isIdle is set if the service has 0 replicas, or has finished.
-	isIdle bool
-	// isRestarted is set if the simulated changes have ended one of the service's tasks.
-	isRestarted bool
+	// isAtZeroOrFinished is set if the service has 0 replicas, or has finished.
+	isAtZeroOrFinished bool
+	// hasHadTaskEnded is set if the simulated changes have ended one of the service's tasks.
+	hasHadTaskEnded bool
 	// getsDumpLoaded is set if the plan loads a database dump into the service.
 	getsDumpLoaded bool
-	// isScaledToZero is set if the plan scales the service to 0 and leaves it so.
-	isScaledToZero bool
+	// isLeftAtZeroByPlan is set if the plan scales the service to 0 and leaves it so.
+	isLeftAtZeroByPlan bool
 	// mayGetForcedUpdate is set if Swarm may not restart the service in time, in which case requeen forces an update.
 	mayGetForcedUpdate bool
 	// hasPendingForcedUpdate is set if a forced update of the service still has to be simulated.
@@ -48,8 +48,8 @@ type service struct {
 // task is the simulated state of one replica of a service, across all the containers that replace each other in it.
 type task struct {
 	slot int
-	// fixedNode is the only node that can run a task of a global service or global job. It is nil for other tasks.
-	fixedNode *Node
+	// globalTaskNode is the only node that can run a task of a global service or global job. It is nil for other tasks.
+	globalTaskNode *Node
 	// originalNode is the node that ran the task before the simulated changes, or nil if no node did.
 	originalNode *Node
 	// lastNode is the node that most recently ran the task, or nil if that is not known.
@@ -58,36 +58,36 @@ type task struct {
 	candidateNodes map[*Node]bool
 	// runningTaskID is the Swarm task ID if the swarm lists the task as running, and "" otherwise.
 	runningTaskID string
-	// isRescheduled is set once the scheduler has to find a node for the task. From then on, any node that fits may get
+	// needsScheduling is set once the scheduler has to find a node for the task. From then on, any node that fits may get
 	// it.
-	isRescheduled bool
+	needsScheduling bool
 	// mayLackCapacity is set if the task may have been kept from a node because other tasks used up the node's
 	// capacity.
 	mayLackCapacity bool
 	// isOnNewlyEligibleNode is set for a task of a global service whose node became eligible only through the simulated
 	// changes.
 	isOnNewlyEligibleNode bool
-	restartState
-	// reserved holds the resources that the task's container reserved before the simulated changes.
-	reserved state.Resources
+	taskRestartFacts
+	// originalReservations holds the resources that the task's container reserved before the simulated changes.
+	originalReservations state.Resources
 	// nodesWithoutData lists the nodes that may have started the task without its data.
 	nodesWithoutData []*Node
-	// dataLossStepID is the ID of the first plan step that allowed the task to start without its data.
-	dataLossStepID int
-	// cachedData caches the result of dataOf.
+	// startWithoutDataStepID is the ID of the first plan step that allowed the task to start without its data.
+	startWithoutDataStepID int
+	// cachedData caches the result of dataOfTask.
 	cachedData *taskData
 }
 
 // addService adds a service to the simulation. It skips jobs without tasks, and idle services without data. scale is
 // requeen's record of having scaled the service to 0, and may be nil.
 func (w *World) addService(a *state.Application, constraints []string, scale *state.ServiceScale) {
-	s := &service{Application: a, world: w, userConstraints: state.OwnConstraints(constraints), tiedTo: state.HomeIn(constraints)}
+	s := &service{Application: a, world: w, userConstraints: state.OwnConstraints(constraints), constrainedToNode: state.HomeIn(constraints)}
 	replicas := a.Replicas
 	isTemporarilyStopped := scale != nil && scale.Scale != "" && !scale.ScaledBack
 	if isTemporarilyStopped {
 		replicas, _, _ = state.ParseScale(scale.Scale)
 	}
-	s.isIdle = a.Finished || a.Mode == state.ModeReplicated && replicas == 0 && len(a.Tasks) == 0
+	s.isAtZeroOrFinished = a.Finished || a.Mode == state.ModeReplicated && replicas == 0 && len(a.Tasks) == 0
 	switch {
 	case a.IsJob() && len(a.JobTasks) == 0:
 		return
@@ -95,9 +95,9 @@ func (w *World) addService(a *state.Application, constraints []string, scale *st
 		s.addJobTasks()
 	case a.Mode == state.ModeGlobal:
 		s.addGlobalTasks()
-	case s.isIdle && len(s.dataHomes()) == 0:
+	case s.isAtZeroOrFinished && len(s.dataHomes()) == 0:
 		return
-	case !s.isIdle:
+	case !s.isAtZeroOrFinished:
 		s.addReplicatedTasks(int(replicas), isTemporarilyStopped)
 	}
 	at, _ := slices.BinarySearchFunc(w.services, a.Name, compareServiceName)
@@ -108,21 +108,21 @@ func (w *World) addService(a *state.Application, constraints []string, scale *st
 // newTask returns a simulated task that runs on node n. If n is nil, the task still needs a node.
 func (s *service) newTask(p state.PlannedTask, n *Node) *task {
 	t := &task{
-		slot:            p.Slot,
-		originalNode:    n,
-		candidateNodes:  map[*Node]bool{},
-		isRescheduled:   n == nil,
-		mayLackCapacity: n == nil,
-		reserved:        s.Demands.Reserved,
-		restartState:    restartState{limit: p.Restart, isOutdated: p.Outdated, hasLongRestartDelay: p.IsSlowToReplace()},
+		slot:                 p.Slot,
+		originalNode:         n,
+		candidateNodes:       map[*Node]bool{},
+		needsScheduling:      n == nil,
+		mayLackCapacity:      n == nil,
+		originalReservations: s.Demands.Reserved,
+		taskRestartFacts:     taskRestartFacts{limit: p.Restart, runsEarlierSpec: p.Outdated, hasLongRestartDelay: p.IsSlowToReplace()},
 	}
 	if p.Running {
 		t.runningTaskID = p.ID
 	}
 	if p.Outdated {
-		t.reserved = state.Resources{}
+		t.originalReservations = state.Resources{}
 		if p.Reserved != nil { // It is nil if the earlier spec reserves nothing.
-			t.reserved = *p.Reserved
+			t.originalReservations = *p.Reserved
 		}
 	}
 	if n != nil {
@@ -154,11 +154,11 @@ func (s *service) addReplicatedTasks(replicas int, isTemporarilyStopped bool) {
 			t.lastNode = s.world.findOrAddFormerNode(state.BackupNode{NodeID: id})
 		}
 		if isTemporarilyStopped {
-			t.lastNode = s.dataOf(t).homeNode
+			t.lastNode = s.dataOfTask(t).homeNode
 		}
-		if runs := t.lastNode != nil && !t.lastNode.isLost && (p.NodeID != "" || isTemporarilyStopped); runs {
+		if runs := t.lastNode != nil && !t.lastNode.wasLostBeforeChanges && (p.NodeID != "" || isTemporarilyStopped); runs {
 			t.originalNode, t.candidateNodes[t.lastNode] = t.lastNode, true
-			t.isRescheduled, t.mayLackCapacity = false, false
+			t.needsScheduling, t.mayLackCapacity = false, false
 		}
 		// The wait for a service replaces its tasks only if all of them are pending.
 		t.mayGetNoReplacement = p.MayBeForgotten && s.Ran()
@@ -182,7 +182,7 @@ func (s *service) hasRunningPredecessor(p state.PlannedTask) bool {
 func (s *service) addGlobalTasks() {
 	for i, p := range slices.Concat(s.Tasks, s.EndedTasks) {
 		n := s.world.nodesByID[p.NodeID]
-		if n == nil || s.taskOn(n) != nil || s.hasRunningPredecessor(p) || n.isLost && i < len(s.Tasks) {
+		if n == nil || s.taskOn(n) != nil || s.hasRunningPredecessor(p) || n.wasLostBeforeChanges && i < len(s.Tasks) {
 			continue
 		}
 		t := s.newTask(p, nil)
@@ -190,7 +190,7 @@ func (s *service) addGlobalTasks() {
 		if !t.getsNoReplacement && !p.IsPending {
 			t = s.newTask(p, n)
 		}
-		t.fixedNode, t.isOnNewlyEligibleNode = n, t.originalNode == nil && !s.isEligibleNode(n)
+		t.globalTaskNode, t.isOnNewlyEligibleNode = n, t.originalNode == nil && !s.isEligibleNode(n)
 		s.globalTasks = append(s.globalTasks, t)
 	}
 }
@@ -203,13 +203,13 @@ func (s *service) addJobTasks() {
 		if n != nil && !p.IsPending {
 			t = s.newTask(p, n)
 		}
-		if n != nil && n.isLost && !p.IsComplete { // Swarm does not replace the task until its node is removed.
+		if n != nil && n.wasLostBeforeChanges && !p.IsComplete { // Swarm does not replace the task until its node is removed.
 			t = s.newTask(p, nil)
 			t.lastNode, t.getsNoReplacement = n, true
 		}
-		t.isComplete = p.IsComplete
+		t.isCompletedJobTask = p.IsComplete
 		if s.Mode != "replicated-job" {
-			t.fixedNode = n
+			t.globalTaskNode = n
 		}
 		if p.NodeID == "" || n != nil {
 			s.tasks = append(s.tasks, t)
@@ -227,7 +227,7 @@ func (s *service) allTasks() []*task {
 
 // taskOn returns the task of a global service or global job that belongs to node n, or nil if there is none.
 func (s *service) taskOn(n *Node) *task {
-	return lists.Find(s.allTasks(), func(t *task) bool { return t.fixedNode == n })
+	return lists.Find(s.allTasks(), func(t *task) bool { return t.globalTaskNode == n })
 }
 
 // unsatisfiedConstraints returns the user's placement constraints that node n is known not to satisfy.
@@ -240,30 +240,32 @@ func (s *service) unsatisfiedConstraints(n *Node) []string {
 // cannotEvaluate reports whether a placement constraint can't be evaluated, because it tests a property of the node
 // that is not known.
 func (n *Node) cannotEvaluate(constraint string) bool {
-	return n.HasUnknownLabels && placement.Parse(constraint).Label() != "" || placement.IsUndecidable(&n.SwarmNode, constraint)
+	return n.HasUnknownLabels && placement.Parse(constraint).NodeLabelKey() != "" || placement.IsUndecidable(&n.SwarmNode, constraint)
 }
 
 // satisfiesConstraints reports whether a node satisfies all placement constraints of the service, including the one
 // that requeen has added.
 func (s *service) satisfiesConstraints(n *Node) bool {
-	isHome := s.tiedTo.Is(&n.SwarmNode) || n.isNew && s.tiedTo == state.HomeOfBlock(n.Name)
-	return (s.tiedTo == "" || isHome) && len(s.unsatisfiedConstraints(n)) == 0
+	isHome := s.constrainedToNode.Is(&n.SwarmNode) || n.joinsDuringSimulation && s.constrainedToNode == state.HomeOfBlock(n.Name)
+	return (s.constrainedToNode == "" || isHome) && len(s.unsatisfiedConstraints(n)) == 0
 }
 
 // isEligibleNode reports whether a node accepts tasks and satisfies the service's constraints. Only such a node is
 // checked by the scheduler's other filters, or gets a task of a global service.
-func (s *service) isEligibleNode(n *Node) bool { return n.TakesTasks() && s.satisfiesConstraints(n) }
-
-// mayStay reports whether a task keeps running on a node after that node has changed. Swarm enforces constraints only
-// on active nodes, and does not evict the tasks of a job from a drained node.
-func (s *service) mayStay(t *task, n *Node) bool {
-	isEvicted := n.isGone || n.Down() || n.Drained() && !s.IsJob()
-	return (!isEvicted || t.isComplete) && (!n.TakesTasks() || s.satisfiesConstraints(n))
+func (s *service) isEligibleNode(n *Node) bool {
+	return n.AcceptsNewTasks() && s.satisfiesConstraints(n)
 }
 
-// mayStart reports whether Swarm may schedule the task on node n.
-func (s *service) mayStart(t *task, n *Node) bool {
-	return (t.fixedNode == nil || t.fixedNode == n) && s.isEligibleNode(n) && s.rejectingFilter(n) == nil
+// taskMayStayOn reports whether a task keeps running on a node after that node has changed. Swarm enforces constraints only
+// on active nodes, and does not evict the tasks of a job from a drained node.
+func (s *service) taskMayStayOn(t *task, n *Node) bool {
+	isEvicted := n.isOutOfSwarm || n.Down() || n.Drained() && !s.IsJob()
+	return (!isEvicted || t.isCompletedJobTask) && (!n.AcceptsNewTasks() || s.satisfiesConstraints(n))
+}
+
+// taskMayStartOn reports whether Swarm may schedule the task on node n.
+func (s *service) taskMayStartOn(t *task, n *Node) bool {
+	return (t.globalTaskNode == nil || t.globalTaskNode == n) && s.isEligibleNode(n) && s.rejectingFilter(n) == nil
 }
 
 // reconcileWithNode updates the service's tasks after node n has changed. It ends the tasks that the node can't keep,
@@ -271,21 +273,21 @@ func (s *service) mayStart(t *task, n *Node) bool {
 func (s *service) reconcileWithNode(n *Node) {
 	if s.Mode == state.ModeGlobal && s.taskOn(n) == nil && s.isEligibleNode(n) {
 		t := s.newTask(state.PlannedTask{}, nil)
-		t.fixedNode, t.isOnNewlyEligibleNode, s.lastChangeStepID = n, true, s.world.currentStepID
+		t.globalTaskNode, t.isOnNewlyEligibleNode, s.lastChangeStepID = n, true, s.world.currentStepID
 		s.globalTasks = append(s.globalTasks, t)
 	}
 	if s.needsJobReconciliation {
-		s.reconcileJob(n)
+		s.reconcileGlobalJob(n)
 	}
 	for _, t := range s.allTasks() {
-		isOrphaned := s.IsJob() && n.isGone && len(t.candidateNodes) == 0 &&
-			(t.fixedNode == n || t.getsNoReplacement && t.lastNode == n)
+		isOrphaned := s.IsJob() && n.isOutOfSwarm && len(t.candidateNodes) == 0 &&
+			(t.globalTaskNode == n || t.getsNoReplacement && t.lastNode == n)
 		// This also applies to a task that is still pending.
-		isRejected := s.IsJob() && t.fixedNode == n && !t.getsNoReplacement && n.TakesTasks() && !s.satisfiesConstraints(n)
+		isRejected := s.IsJob() && t.globalTaskNode == n && !t.getsNoReplacement && n.AcceptsNewTasks() && !s.satisfiesConstraints(n)
 		switch {
-		case t.candidateNodes[n] && !s.mayStay(t, n), isOrphaned, isRejected:
+		case t.candidateNodes[n] && !s.taskMayStayOn(t, n), isOrphaned, isRejected:
 			s.evictTask(t, n)
-		case s.Mode == state.ModeGlobal && t.fixedNode == n && t.isOutdated && s.isEligibleNode(n):
+		case s.Mode == state.ModeGlobal && t.globalTaskNode == n && t.runsEarlierSpec && s.isEligibleNode(n):
 			// Swarm replaces the task even if the service's update is paused.
 			s.replaceTask(t)
 		default:
@@ -297,7 +299,7 @@ func (s *service) reconcileWithNode(n *Node) {
 // addCandidateNode makes node n a candidate for a task that needs a node, if n fits. It also records whether n lacks
 // the task's data.
 func (s *service) addCandidateNode(t *task, n *Node) {
-	isWaiting := t.isRescheduled && !t.getsNoReplacement && !t.candidateNodes[n] && (t.fixedNode == nil || t.fixedNode == n)
+	isWaiting := t.needsScheduling && !t.getsNoReplacement && !t.candidateNodes[n] && (t.globalTaskNode == nil || t.globalTaskNode == n)
 	if !isWaiting || !s.isEligibleNode(n) {
 		return
 	}
@@ -306,17 +308,17 @@ func (s *service) addCandidateNode(t *task, n *Node) {
 		return
 	}
 	t.candidateNodes[n], s.lastChangeStepID = true, s.world.currentStepID
-	if t.fixedNode != nil || len(s.dataMissingOn(t, n)) == 0 || slices.Contains(t.nodesWithoutData, n) {
+	if t.globalTaskNode != nil || len(s.dataMissingOn(t, n)) == 0 || slices.Contains(t.nodesWithoutData, n) {
 		return
 	}
 	if t.nodesWithoutData = append(t.nodesWithoutData, n); len(t.nodesWithoutData) == 1 {
-		t.dataLossStepID = s.world.currentStepID
+		t.startWithoutDataStepID = s.world.currentStepID
 	}
 }
 
-// stopTask ends a task on all nodes that may be running it, without scheduling a replacement.
-func (s *service) stopTask(t *task) {
-	s.isRestarted = s.isRestarted || len(t.candidateNodes) > 0 || t.originalNode != nil
+// stopTaskWithoutReplacement ends a task on all nodes that may be running it, without scheduling a replacement.
+func (s *service) stopTaskWithoutReplacement(t *task) {
+	s.hasHadTaskEnded = s.hasHadTaskEnded || len(t.candidateNodes) > 0 || t.originalNode != nil
 	s.lastChangeStepID = s.world.currentStepID
 	s.releaseCapacity(t)
 	clear(t.candidateNodes)
@@ -324,8 +326,8 @@ func (s *service) stopTask(t *task) {
 
 // replaceTask ends a task, and makes every node that fits a candidate for its replacement.
 func (s *service) replaceTask(t *task) {
-	s.stopTask(t)
-	t.getsNoReplacement, t.mayGetNoReplacement, t.isComplete, t.mayLackCapacity = false, false, false, false
+	s.stopTaskWithoutReplacement(t)
+	t.getsNoReplacement, t.mayGetNoReplacement, t.isCompletedJobTask, t.mayLackCapacity = false, false, false, false
 	s.findCandidateNodes(t)
 }
 
@@ -336,10 +338,10 @@ func (s *service) findCandidateNodes(t *task) {
 	}
 }
 
-// setTiedNode constrains the service to the given node, or removes requeen's constraint if home is "". It then
+// constrainToNode constrains the service to the given node, or removes requeen's constraint if home is "". It then
 // reschedules the affected tasks.
-func (s *service) setTiedNode(home state.Home) {
-	s.tiedTo = home
+func (s *service) constrainToNode(home state.Home) {
+	s.constrainedToNode = home
 	for _, t := range s.tasks {
 		if len(t.candidateNodes) == 0 && !t.getsNoReplacement || s.isReplacedByConstraintChange(t) {
 			s.replaceTask(t)
@@ -351,18 +353,18 @@ func (s *service) setTiedNode(home state.Home) {
 // includes tasks that Swarm had stopped restarting.
 func (s *service) isReplacedByConstraintChange(t *task) bool {
 	if t.getsNoReplacement {
-		return t.isOutdated || t.lastNode == nil || t.lastNode.isGone || !s.satisfiesConstraints(t.lastNode)
+		return t.runsEarlierSpec || t.lastNode == nil || t.lastNode.isOutOfSwarm || !s.satisfiesConstraints(t.lastNode)
 	}
 	return slices.ContainsFunc(sortedNodes(t.candidateNodes), func(n *Node) bool {
-		return !s.mayStay(t, n) || !s.satisfiesConstraints(n)
+		return !s.taskMayStayOn(t, n) || !s.satisfiesConstraints(n)
 	})
 }
 
-// currentNodes returns the nodes that may be running a task of the service at this point of the simulation.
-func (s *service) currentNodes() []*Node {
+// possibleCurrentNodes returns the nodes that may be running a task of the service at this point of the simulation.
+func (s *service) possibleCurrentNodes() []*Node {
 	on := map[*Node]bool{}
 	for _, t := range s.allTasks() {
-		if !t.isComplete {
+		if !t.isCompletedJobTask {
 			maps.Copy(on, t.candidateNodes)
 		}
 	}
@@ -373,7 +375,7 @@ func (s *service) currentNodes() []*Node {
 func (s *service) originalNodes() []*Node {
 	was := map[*Node]bool{}
 	for _, t := range s.allTasks() {
-		if t.originalNode != nil && !t.isComplete {
+		if t.originalNode != nil && !t.isCompletedJobTask {
 			was[t.originalNode] = true
 		}
 	}
@@ -394,21 +396,21 @@ func (s *service) tasksForDataCheck() (list []*task) {
 	if s.Mode != state.ModeGlobal {
 		return s.tasks
 	}
-	before, after := s.originalNodes(), s.currentNodes()
+	before, after := s.originalNodes(), s.possibleCurrentNodes()
 	gained := lists.Filter(after, func(n *Node) bool { return !slices.Contains(before, n) })
 	left := lists.Filter(s.world.nodes, func(n *Node) bool {
-		return !slices.Contains(after, n) && (slices.Contains(before, n) || n.isLost && s.satisfiesConstraints(n))
+		return !slices.Contains(after, n) && (slices.Contains(before, n) || n.wasLostBeforeChanges && s.satisfiesConstraints(n))
 	})
 	if len(left) == 0 && len(before) == 0 {
 		left = []*Node{nil} // Only a backup can show where the service ran.
 	}
 	for _, n := range left {
-		t := &task{lastNode: n, candidateNodes: map[*Node]bool{}, dataLossStepID: s.lastChangeStepID}
+		t := &task{lastNode: n, candidateNodes: map[*Node]bool{}, startWithoutDataStepID: s.lastChangeStepID}
 		if slices.Contains(before, n) {
 			t.originalNode = n
 		}
 		heirs := gained
-		if home := s.dataOf(t).homeNode; home != nil && !placement.SelectsNodes(s.userConstraints) {
+		if home := s.dataOfTask(t).homeNode; home != nil && !placement.SelectsByLabelOrName(s.userConstraints) {
 			heirs = lists.Filter(gained, func(o *Node) bool { return o.Declared != nil && o.Declared == s.world.Successor(home) })
 		}
 		for _, heir := range heirs {
@@ -422,14 +424,14 @@ func (s *service) tasksForDataCheck() (list []*task) {
 	return list
 }
 
-// unevaluatedRules returns the placement rules that the simulation can't evaluate for the given nodes. Swarm may keep
+// undecidablePlacementRules returns the placement rules that the simulation can't evaluate for the given nodes. Swarm may keep
 // the service from a node because of such a rule, although the node appears to fit.
-func (s *service) unevaluatedRules(nodes []*Node) (rules []string) {
+func (s *service) undecidablePlacementRules(nodes []*Node) (rules []string) {
 	rules = lists.Filter(s.userConstraints, func(c string) bool {
 		return slices.ContainsFunc(nodes, func(n *Node) bool { return n.cannotEvaluate(c) })
 	})
 	for _, n := range nodes {
-		rules = lists.AppendNew(rules, s.schedulingRequirements().UndecidableRequirements(n.filterProperties())...)
+		rules = lists.AppendIfAbsent(rules, s.schedulingRequirements().UndecidableRequirements(n.schedulerFilterProperties())...)
 	}
 	if s.world.lacksNodeDescriptions {
 		rules = append(rules, "the platforms, plugins and restart policies, which an older release has not observed")

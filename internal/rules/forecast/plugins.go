@@ -24,20 +24,20 @@ func (r *Result) addPluginAdvice(newNodes []*Node) {
 	}
 	lacksNode := r.Outcome == document.NoNode || r.Outcome == document.MayNotRun
 	if missing := r.service.missingPlugins(); lacksNode && missing.Exists() {
-		r.Remedy = missing.Advice() + "."
+		r.Remedy = missing.InstallAdvice() + "."
 		return
 	}
 	if r.Outcome.IsTrouble() { // The planner has a more urgent remedy.
 		return
 	}
 	var unknown placement.PluginShortage
-	installable := slices.DeleteFunc(placement.NeededPlugins(r.Service), placement.Plugin.IsBundled)
+	installable := slices.DeleteFunc(placement.NeededPlugins(r.Service), placement.Plugin.IsBuiltInLogDriver)
 	for _, n := range newNodes {
 		if !placement.ArePluginsKnown(n.Description) {
 			unknown.Add(n.Name, installable)
 		}
 	}
 	if unknown.Exists() {
-		r.Remedy = unknown.Advice() + " before you apply, unless you have already done so."
+		r.Remedy = unknown.InstallAdvice() + " before you apply, unless you have already done so."
 	}
 }

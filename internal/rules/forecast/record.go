@@ -13,7 +13,7 @@ import (
 
 // StateRecordProblem returns an unmet goal if the recovered swarm could not use requeen's state record, and nil otherwise.
 func (w *World) StateRecordProblem(p *document.Plan) *cluster.Unmet {
-	if _, info := w.recoveredRecord(p); info.IsUnusable() {
+	if _, info := w.stateRecordAfterRecovery(p); info.IsUnusable() {
 		return cluster.UnmetForUnusableRecord(info)
 	}
 	return nil
@@ -23,44 +23,44 @@ func (w *World) StateRecordProblem(p *document.Plan) *cluster.Unmet {
 // usable, and otherwise those that the recovered swarm will have.
 func (w *World) recordedHomes(p *document.Plan) []state.DataHome {
 	if !w.cluster.Quorum.IsSwarmUsable() {
-		homes, _ := w.recoveredRecord(p)
+		homes, _ := w.stateRecordAfterRecovery(p)
 		return homes
 	}
-	return w.cluster.Homes.All().Record()
+	return w.cluster.Homes.All().ToRecord()
 }
 
-// DataStillOnHomeNodes returns the source IDs of the data whose current copy may still be on its node when a recovery begins. It
+// SourceIDsPossiblyStillAtHome returns the source IDs of the data whose current copy may still be on its node when a recovery begins. It
 // returns nil if w is nil.
-func (w *World) DataStillOnHomeNodes(p *document.Plan) []string {
+func (w *World) SourceIDsPossiblyStillAtHome(p *document.Plan) []string {
 	if w == nil {
 		return nil
 	}
 	homes := w.recordedHomes(p)
 	recorded := lists.Map(homes, func(h state.DataHome) string { return h.ID })
 	for _, s := range w.services {
-		for _, d := range lists.Map(s.tasks, s.dataOf) {
+		for _, d := range lists.Map(s.tasks, s.dataOfTask) {
 			for _, id := range lists.Map(d.locations, dataLocation.sourceID) {
-				if !d.homeNode.isLost && !slices.Contains(recorded, id) {
+				if !d.homeNode.wasLostBeforeChanges && !slices.Contains(recorded, id) {
 					homes = append(homes,
 						state.DataHome{ID: id, Hosts: []state.HomeHost{{Name: d.homeNode.Name, NodeID: d.homeNode.ID}}})
 				}
 			}
 		}
 	}
-	return lists.Map(lists.Filter(homes, w.cluster.Homes.MayHaveCurrentCopy), func(h state.DataHome) string { return h.ID })
+	return lists.Map(lists.Filter(homes, w.cluster.Homes.MayReachCurrentCopy), func(h state.DataHome) string { return h.ID })
 }
 
-// recoveredRecord returns the data homes and the status of the state record that the swarm will have after the plan's
+// stateRecordAfterRecovery returns the data homes and the status of the state record that the swarm will have after the plan's
 // recovery.
-func (w *World) recoveredRecord(p *document.Plan) ([]state.DataHome, state.RecordInfo) {
+func (w *World) stateRecordAfterRecovery(p *document.Plan) ([]state.DataHome, state.RecordInfo) {
 	st := w.cluster.Observed
 	return statemgr.PredictAfterRecovery(st.Hosts, cmp.Or(p.SwarmID, w.cluster.Membership.Identity.ID),
-		recordLabelsInBackup(st, p.Recovery))
+		stateRecordLabelsInBackup(st, p.Recovery))
 }
 
-// recordLabelsInBackup returns the labels that hold the state record in the backup which a recovery restores. It
+// stateRecordLabelsInBackup returns the labels that hold the state record in the backup which a recovery restores. It
 // returns nil if the recovery restores no backup, or if the backup has not been decrypted.
-func recordLabelsInBackup(st *state.State, r *document.Recovery) map[string]string {
+func stateRecordLabelsInBackup(st *state.State, r *document.Recovery) map[string]string {
 	if r == nil || r.Rung != document.RungRestore || st.Repository(r.Repository) == nil {
 		return nil
 	}

@@ -16,7 +16,7 @@ import (
 // desiredTasks returns the tasks that should be running at this point of the simulation.
 func (s *service) desiredTasks() []*task {
 	return lists.Filter(s.allTasks(), func(t *task) bool {
-		return !t.isComplete && (s.Mode != state.ModeGlobal || len(t.candidateNodes) > 0 || s.isEligibleNode(t.fixedNode))
+		return !t.isCompletedJobTask && (s.Mode != state.ModeGlobal || len(t.candidateNodes) > 0 || s.isEligibleNode(t.globalTaskNode))
 	})
 }
 
@@ -28,12 +28,12 @@ func (s *service) countRunningReplicas(tasks []*task) document.Replicas {
 	var loose []*task
 	for _, t := range lists.Filter(tasks, func(t *task) bool { return len(t.candidateNodes) > 0 }) {
 		switch {
-		case t.isRescheduled && t.fixedNode == nil:
+		case t.needsScheduling && t.globalTaskNode == nil:
 			loose = append(loose, t)
-		case t.isRescheduled:
+		case t.needsScheduling:
 			count.Least += s.minRunningTasks([]*task{t})
 			count.Most += s.maxRunningTasks([]*task{t})
-		case isBroken && !t.isOutdated:
+		case isBroken && !t.runsEarlierSpec:
 			count.Most++
 		default:
 			count.Least++
@@ -49,7 +49,7 @@ func (s *service) countRunningReplicas(tasks []*task) document.Replicas {
 func (s *service) maxRunningTasks(loose []*task) int {
 	return s.maxTasksThatFit(lists.Filter(loose, func(t *task) bool {
 		return slices.ContainsFunc(sortedNodes(t.candidateNodes), func(n *Node) bool {
-			return n == t.originalNode || s.mayHavePrerequisites(n)
+			return n == t.originalNode || s.mayHaveBindPathsAndImage(n)
 		})
 	}))
 }
@@ -61,23 +61,23 @@ func (s *service) minRunningTasks(loose []*task) int {
 	}
 	before := s.originalNodes()
 	able := lists.Filter(candidateNodesOf(loose), func(n *Node) bool {
-		return slices.Contains(before, n) || s.missingPrerequisite(n) == ""
+		return slices.Contains(before, n) || s.missingBindPathOrImage(n) == ""
 	})
-	mayHaveMoved := func(t *task) bool { return t.mayHaveMoved }
+	mayHaveMoved := func(t *task) bool { return t.mayBeReplacedByForcedUpdate }
 	if s.schedulingRequirements().CompetesForCapacity() || slices.ContainsFunc(loose, mayHaveMoved) {
 		able = lists.Filter(able, func(n *Node) bool { return s.isEligibleNode(n) && s.rejectingFilter(n) == nil })
 	}
 	return s.minTasksThatFit(lists.Filter(loose, func(t *task) bool { return !t.mayGetNoReplacement }), able)
 }
 
-// isExpectedToRun reports whether it counts as a problem if the task does not run. Services often have more replicas
+// isProblemIfNotRunning reports whether it counts as a problem if the task does not run. Services often have more replicas
 // than nodes on purpose, so a task that was not running before counts only if it has data.
-func (s *service) isExpectedToRun(t *task) bool {
+func (s *service) isProblemIfNotRunning(t *task) bool {
 	if t.originalNode != nil || t.isOnNewlyEligibleNode {
 		return true
 	}
-	fitsNone := len(t.candidateNodes) == 0 && !slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.mayStart(t, n) })
-	return t.fixedNode == nil && fitsNone && t.lastNode != nil && s.dataOf(t).homeNode != nil
+	fitsNone := len(t.candidateNodes) == 0 && !slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.taskMayStartOn(t, n) })
+	return t.globalTaskNode == nil && fitsNone && t.lastNode != nil && s.dataOfTask(t).homeNode != nil
 }
 
 // detectMissingReplicas reports whether the service has, or may have, fewer running replicas than it should. If so, it
@@ -86,7 +86,7 @@ func (r *Result) detectMissingReplicas(replicas []*task) bool {
 	s := r.service
 	wanted := s.desiredTasks()
 	count := s.countRunningReplicas(wanted)
-	expected := max(lists.Count(wanted, s.isExpectedToRun), 1)
+	expected := max(lists.Count(wanted, s.isProblemIfNotRunning), 1)
 	isChanged := r.IsCausedByChanges || slices.ContainsFunc(wanted, func(t *task) bool {
 		return t.isOnNewlyEligibleNode && s.lastChangeStepID > 0
 	})
@@ -97,8 +97,8 @@ func (r *Result) detectMissingReplicas(replicas []*task) bool {
 		return false
 	}
 	isMoved := func(t *task) bool {
-		return t.isRescheduled && s.isExpectedToRun(t) ||
-			t.fixedNode == nil && len(t.candidateNodes) == 0 && t.originalNode != nil
+		return t.needsScheduling && s.isProblemIfNotRunning(t) ||
+			t.globalTaskNode == nil && len(t.candidateNodes) == 0 && t.originalNode != nil
 	}
 	r.addAffectedData(lists.Filter(replicas, func(t *task) bool { return isMoved(t) || count.Least == 0 }))
 	r.Outcome, r.IsCausedByChanges, r.Replicas = document.NoNode, isChanged, &count
@@ -112,7 +112,7 @@ func (r *Result) detectMissingReplicas(replicas []*task) bool {
 	if len(r.Data) > 0 && r.Outcome == document.NoNode {
 		r.Text += " It needs " + r.describeDataLocation() + "."
 	}
-	if s.hasFailingSpec() && s.Ran() && s.isRestarted {
+	if s.hasFailingSpec() && s.Ran() && s.hasHadTaskEnded {
 		r.Text += " If it loses a replica that runs now, the apply fails."
 	}
 	r.Remedy = s.restartRemedy(wanted)
@@ -135,9 +135,9 @@ func (r *Result) describeReplicaCount() string {
 
 // explainMissingReplicas returns a clause that explains why some of the given tasks do not run, or may not run.
 func (s *service) explainMissingReplicas(tasks []*task) string {
-	loose := lists.Filter(tasks, func(t *task) bool { return t.isRescheduled })
+	loose := lists.Filter(tasks, func(t *task) bool { return t.needsScheduling })
 	nodes := candidateNodesOf(loose)
-	unable := lists.Filter(nodes, func(n *Node) bool { return s.missingPrerequisite(n) != "" })
+	unable := lists.Filter(nodes, func(n *Node) bool { return s.missingBindPathOrImage(n) != "" })
 	isBroken := s.hasFailingSpec() && (len(nodes) > 0 || len(loose) == 0)
 	isLast := func(t *task) bool { return t.getsNoReplacement || t.mayGetNoReplacement }
 	endsExpectedTask := func(t *task) bool { return isLast(t) && (t.originalNode != nil || t.isOnNewlyEligibleNode) }
@@ -149,11 +149,11 @@ func (s *service) explainMissingReplicas(tasks []*task) string {
 	case slices.ContainsFunc(loose, endsExpectedTask), len(loose) > 0 && lists.Count(loose, isLast) == len(loose):
 		return explainNoRestart(lists.Find(loose, isLast))
 	case len(unable) > 0 && s.mayPullMissingImage(unable[0]):
-		return s.describeMissingPrerequisite(unable) + ", and no registry is known to have it"
+		return s.describeMissingPathOrImage(unable) + ", and no registry is known to have it"
 	case len(unable) > 0:
-		return s.describeMissingPrerequisite(unable)
+		return s.describeMissingPathOrImage(unable)
 	case len(s.competingTasks(nodes)) > 0 && s.minRunningTasks(loose) < s.maxRunningTasks(loose):
-		rivals := lists.Set(lists.Map(s.competingTasks(nodes), func(h capacityUser) string { return h.service.Name }))
+		rivals := lists.SortedUnique(lists.Map(s.competingTasks(nodes), func(h capacityUsingTask) string { return h.service.Name }))
 		return fmt.Sprintf("%s may use up the capacity of %s first", words.Few(rivals, 3), words.Some(nodeNames(nodes)))
 	}
 	return s.explainNoNode(loose)
@@ -170,38 +170,38 @@ func explainNoRestart(t *task) string {
 	return "its " + words.Count(t.limit.MaxAttempts, "restart attempt is", "restart attempts are") + " used up"
 }
 
-// describeMissingPrerequisite returns a clause that names the image or bind path which the nodes are missing for the
+// describeMissingPathOrImage returns a clause that names the image or bind path which the nodes are missing for the
 // service.
-func (s *service) describeMissingPrerequisite(nodes []*Node) string {
+func (s *service) describeMissingPathOrImage(nodes []*Node) string {
 	return fmt.Sprintf("%s %s %s", words.Some(nodeNames(nodes)), words.Plural(len(nodes), "lacks", "lack"),
-		s.missingPrerequisite(nodes[0]))
+		s.missingBindPathOrImage(nodes[0]))
 }
 
 // explainNoNode returns a clause that explains why no node can run the given tasks. If the scheduler's filters reject
 // the nodes, the clause quotes the scheduler's own reasons.
 func (s *service) explainNoNode(loose []*task) string {
-	var refusals []placement.Refusal
-	counts := map[placement.Refusal]int{}
+	var refusals []placement.RejectingFilter
+	counts := map[placement.RejectingFilter]int{}
 	for _, n := range s.world.nodes {
 		isAsked := len(loose) == 0 || slices.ContainsFunc(loose, func(t *task) bool {
-			return t.fixedNode == nil || t.fixedNode == n
+			return t.globalTaskNode == nil || t.globalTaskNode == n
 		})
 		if !isAsked || !s.isEligibleNode(n) {
 			continue
 		}
 		refusal, load := s.rejectingFilter(n), s.certainLoadOn(n)
 		for _, t := range loose { // The node may become full only after it has taken some of these tasks.
-			load = load.Plus(capacityUser{s, t}.loadFor(s))
-			refusal = cmp.Or(refusal, s.schedulingRequirements().CheckCapacity(n.filterProperties(), load))
+			load = load.Plus(capacityUsingTask{s, t}.loadFor(s))
+			refusal = cmp.Or(refusal, s.schedulingRequirements().CheckCapacity(n.schedulerFilterProperties(), load))
 		}
 		if refusal != nil {
-			refusals = lists.AppendNew(refusals, refusal)
+			refusals = lists.AppendIfAbsent(refusals, refusal)
 			counts[refusal]++
 		}
 	}
 	switch {
 	case len(refusals) > 0:
-		reasons := lists.Map(refusals, func(f placement.Refusal) string { return f.Explain(counts[f]) })
+		reasons := lists.Map(refusals, func(f placement.RejectingFilter) string { return f.Explain(counts[f]) })
 		if missing := s.missingPlugins(); missing.Exists() {
 			reasons = append(reasons, missing.Cause())
 		}
@@ -234,7 +234,7 @@ func (s *service) restartRemedy(tasks []*task) string {
 func (r *Result) setJobOutcome() {
 	s := r.service
 	moved := lists.Filter(s.tasks, func(t *task) bool {
-		return t.isRescheduled && (t.originalNode != nil || len(t.candidateNodes) > 0)
+		return t.needsScheduling && (t.originalNode != nil || len(t.candidateNodes) > 0)
 	})
 	nodes := nodeNames(lists.Filter(candidateNodesOf(moved), func(n *Node) bool { return !n.Drained() }))
 	switch count := s.countRunningReplicas(moved); {
@@ -243,9 +243,9 @@ func (r *Result) setJobOutcome() {
 	case count.Most == 0 || len(nodes) == 0:
 		r.Outcome, r.Text = document.Stops, "is a job. Its task ends, and the swarm does not replace it."
 	case count.Least < count.Wanted:
-		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("is a job, and may run again on %s.", formatAlternatives(nodes))
+		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("is a job, and may run again on %s.", formatAlternativeNodes(nodes))
 	default:
-		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("is a job, and runs again on %s.", formatAlternatives(nodes))
+		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("is a job, and runs again on %s.", formatAlternativeNodes(nodes))
 	}
 	r.IsCausedByChanges = true
 }

@@ -10,20 +10,20 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// WithMissingShares returns the forecasts in sorted order, and adds a problem to each service that would start on a
+// WithUnmountedShareProblems returns the forecasts in sorted order, and adds a problem to each service that would start on a
 // node where its network share is not mounted.
-func (w *World) WithMissingShares(forecasts []document.Forecast) []document.Forecast {
-	return SortByOutcome(lists.Map(forecasts, w.withMissingShare))
+func (w *World) WithUnmountedShareProblems(forecasts []document.Forecast) []document.Forecast {
+	return SortWorstOutcomeFirst(lists.Map(forecasts, w.withUnmountedShareProblem))
 }
 
-func (w *World) withMissingShare(f document.Forecast) document.Forecast {
+func (w *World) withUnmountedShareProblem(f document.Forecast) document.Forecast {
 	s := w.serviceByName(f.Name)
 	if s == nil || f.Container || f.Refused || f.Outcome.IsTrouble() || s.definitionBackupID != "" {
 		return f
 	}
 	var data []string
 	var lacking []*Node
-	takers := lists.Filter(s.currentNodes(), s.mayHavePrerequisites)
+	takers := lists.Filter(s.possibleCurrentNodes(), s.mayHaveBindPathsAndImage)
 	isRestored := f.Outcome == document.Restored
 	for _, h := range s.dataHomes() {
 		filled := lists.Map(s.restoreStepsFor(h.ID), func(r restoreStep) *cluster.Node {
@@ -32,16 +32,16 @@ func (w *World) withMissingShare(f document.Forecast) document.Forecast {
 		for _, n := range takers {
 			startsThere := isRestored || !slices.Contains(f.Before, n.Name)
 			if startsThere && w.cluster.Homes.WouldLackShare(h, n.Declared, filled) {
-				data = lists.AppendNew(data, h.ID)
-				lacking = lists.AppendNew(lacking, n)
+				data = lists.AppendIfAbsent(data, h.ID)
+				lacking = lists.AppendIfAbsent(lacking, n)
 			}
 		}
 	}
 	for _, r := range s.ownRestoreSteps() {
 		id := r.step.DataRestore.Kind + "." + r.step.DataRestore.Name
 		if unfilled := w.nodesWithoutLostShare(id, r.nodeName, takers); len(unfilled) > 0 {
-			data = lists.AppendNew(data, id)
-			lacking = lists.AppendNew(lacking, unfilled...)
+			data = lists.AppendIfAbsent(data, id)
+			lacking = lists.AppendIfAbsent(lacking, unfilled...)
 		}
 	}
 	if len(lacking) == 0 {

@@ -80,10 +80,10 @@ func (w *World) simulateJoin(s document.Step, n *Node) *Node {
 // addJoinedNode adds a node that has just joined the swarm, with a placeholder for its new node ID, and returns it.
 func (w *World) addJoinedNode(name, hostname, role string, described *state.NodeDescription) *Node {
 	w.joinedNodesByName[name] = w.addNode(&Node{
-		Name:           name,
-		Declared:       w.cluster.Membership.Node(name),
-		isNew:          true,
-		homeBeforeJoin: w.cluster.Observed.ComingHome(name, hostname),
+		Name:                      name,
+		Declared:                  w.cluster.Membership.Node(name),
+		joinsDuringSimulation:     true,
+		constraintValueBeforeJoin: w.cluster.Observed.ComingHome(name, hostname),
 		SwarmNode: state.SwarmNode{
 			ID:          "(new ID of " + name + ")",
 			Hostname:    hostname,
@@ -117,13 +117,13 @@ func (w *World) simulateNodeUpdate(s document.Step, n *Node) {
 // simulateLeave removes a node from the simulated swarm. If the node is undeclared and its host is still running, it
 // adds a forecast for each standalone container that stays on that host.
 func (w *World) simulateLeave(s document.Step, n *Node) {
-	staysAlive := s.Kind.Effect() == document.EntryRemoved && n.Declared == nil && !n.isLost
-	n.isGone = true
+	staysAlive := s.Kind.Effect() == document.EntryRemoved && n.Declared == nil && !n.wasLostBeforeChanges
+	n.isOutOfSwarm = true
 	if !staysAlive {
 		return
 	}
 	w.adoptNameFromBackup(n)
-	b := w.cluster.History.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Containers) > 0 })
+	b := w.cluster.History.NewestUsableBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Containers) > 0 })
 	if b == nil {
 		return
 	}
@@ -144,9 +144,9 @@ func (w *World) simulateLeave(s document.Step, n *Node) {
 	}
 }
 
-// SimulateRestart simulates a restart of the Docker engine on a node, which ends all its tasks and containers. It changes w and
+// SimulateDockerRestart simulates a restart of the Docker engine on a node, which ends all its tasks and containers. It changes w and
 // returns it.
-func (w *World) SimulateRestart(nodeID string) *World {
+func (w *World) SimulateDockerRestart(nodeID string) *World {
 	if n := w.nodesByID[nodeID]; n != nil {
 		w.simulateEngineRestart(n)
 		w.runPendingForcedUpdates()
@@ -182,12 +182,12 @@ func (w *World) simulateServiceStep(step document.Step) {
 			}
 		}
 	}
-	restart := func(s *service) { s.isRestarted = true }
+	restart := func(s *service) { s.hasHadTaskEnded = true }
 	switch effect := step.Kind.Effect(); {
 	case step.Tie != nil:
-		each([]string{step.Tie.Service}, func(s *service) { s.setTiedNode(step.Tie.Home) })
+		each([]string{step.Tie.Service}, func(s *service) { s.constrainToNode(step.Tie.Home) })
 	case step.Await != nil:
-		each(step.Await.Services, (*service).forceUpdateIfRestored)
+		each(step.Await.Services, (*service).queueForcedUpdateIfRestored)
 		w.runPendingForcedUpdates()
 	case effect == document.ServiceForced:
 		each([]string{step.Service}, func(s *service) { s.simulateForcedUpdate(true) })
@@ -198,10 +198,10 @@ func (w *World) simulateServiceStep(step document.Step) {
 	case effect == document.ServicesStart && step.RestoresData():
 		each(step.DataRestore.Services, (*service).restartOnRestoredNode)
 	case step.GivesScaleBack():
-		each(step.Data.Services, func(s *service) { s.tiedTo = "" }) // The constraint is removed once the tasks run.
+		each(step.Data.Services, func(s *service) { s.constrainedToNode = "" }) // The constraint is removed once the tasks run.
 	case step.Adapt != nil:
 		w.rewriteConstraints(step.Adapt)
-		each(step.Adapt.Stopped, func(s *service) { s.isScaledToZero = true })
+		each(step.Adapt.Stopped, func(s *service) { s.isLeftAtZeroByPlan = true })
 	case step.Objects != nil && step.Objects.Kind == "service":
 		for _, o := range step.Objects.Objects {
 			name := cmp.Or(o.As, o.Name)
@@ -235,11 +235,11 @@ func (w *World) nodeReplacements(a *document.Adaptation) (successions []state.Su
 func (w *World) rewriteConstraints(a *document.Adaptation) {
 	successions := w.nodeReplacements(a)
 	for _, s := range w.services {
-		constraints := placement.WithSuccessors(state.WithHome(s.userConstraints, s.tiedTo), successions)
-		if slices.Equal(constraints, state.WithHome(s.userConstraints, s.tiedTo)) {
+		constraints := placement.RewriteConstraintsToSuccessors(state.WithHome(s.userConstraints, s.constrainedToNode), successions)
+		if slices.Equal(constraints, state.WithHome(s.userConstraints, s.constrainedToNode)) {
 			continue
 		}
-		s.userConstraints, s.tiedTo = state.OwnConstraints(constraints), state.HomeIn(constraints)
+		s.userConstraints, s.constrainedToNode = state.OwnConstraints(constraints), state.HomeIn(constraints)
 		for _, t := range lists.Filter(s.tasks, s.isReplacedByConstraintChange) {
 			s.replaceTask(t)
 		}
@@ -256,7 +256,7 @@ func (w *World) recordRestoreStep(s document.Step) {
 		w.restoreSteps = append(w.restoreSteps, restoreStep{s.Node, s})
 	case document.ImageArrives:
 		for _, name := range append([]string{s.Node}, s.With...) {
-			w.getsImagesFromBackup[name] = true
+			w.nodeNamesGettingImages[name] = true
 		}
 	}
 }
@@ -272,29 +272,29 @@ func (s *service) restartOnRestoredNode() {
 	if slices.ContainsFunc(files, isDurable) {
 		files = lists.Filter(files, isDurable)
 	}
-	if slices.ContainsFunc(files, restoreStep.restoresPrimaryVolume) {
+	if slices.ContainsFunc(files, restoreStep.restoresVolumeWithoutNodeSuffix) {
 		// The copy that was in use takes precedence over unused copies.
 		files = lists.Filter(files, func(r restoreStep) bool {
-			return r.restoresPrimaryVolume() || r.step.DataRestore.Kind != state.DataVolume
+			return r.restoresVolumeWithoutNodeSuffix() || r.step.DataRestore.Kind != state.DataVolume
 		})
 	}
 	homes := lists.Filter(s.world.nodes, func(n *Node) bool {
-		return !n.isGone && !n.Down() && slices.ContainsFunc(files, func(r restoreStep) bool { return r.nodeName == n.Name })
+		return !n.isOutOfSwarm && !n.Down() && slices.ContainsFunc(files, func(r restoreStep) bool { return r.nodeName == n.Name })
 	})
 	if len(homes) != 1 || len(s.originalNodes()) > 1 || len(s.unsatisfiedConstraints(homes[0])) > 0 {
 		return
 	}
-	s.tiedTo = homes[0].Home()
+	s.constrainedToNode = homes[0].ConstraintValue()
 	for _, t := range s.tasks {
-		if d := s.dataOf(t); d.homeNode != nil {
+		if d := s.dataOfTask(t); d.homeNode != nil {
 			d.locations = lists.Filter(d.locations, func(p dataLocation) bool { return !p.endsWithContainer })
 		}
 		// The service was stopped, so it can't have started on a node before that node received the data.
 		t.nodesWithoutData = lists.Filter(t.nodesWithoutData, func(n *Node) bool { return len(s.dataMissingOn(t, n)) > 0 })
 		s.replaceTask(t)
 	}
-	if homes[0].TakesTasks() { // The constraint is removed only once a task runs.
-		s.tiedTo = ""
+	if homes[0].AcceptsNewTasks() { // The constraint is removed only once a task runs.
+		s.constrainedToNode = ""
 	}
 }
 
@@ -305,7 +305,7 @@ func (s *service) ownRestoreSteps() []restoreStep {
 		if d.Dump != nil {
 			return d.Dump.Service == s.Name
 		}
-		isAnonymous := slices.Contains(d.Services, s.Name) && state.SourceVolumeOrPath(d.Name) != d.Volume
+		isAnonymous := slices.Contains(d.Services, s.Name) && state.UnescapeSourceNameWithoutNode(d.Name) != d.Volume
 		if len(d.Nested) > 0 && !s.mountsRestoredFiles(d) {
 			return false
 		}
@@ -341,7 +341,7 @@ func (w *World) simulateContainerStep(s document.Step) {
 			}
 		}
 		hasContainer := func(b *state.Backup) bool { return b.ID == c.Backup && b.Container(c.Source) != nil }
-		if b := w.cluster.History.NewestBackup(hasContainer); b != nil {
+		if b := w.cluster.History.NewestUsableBackup(hasContainer); b != nil {
 			f.Application, mounts = b.Container(c.Source).Application, b.Container(c.Source).Mounts
 		}
 		switch {
@@ -365,8 +365,8 @@ func (w *World) simulateContainerStep(s document.Step) {
 func (w *World) recordContainerForecast(f document.Forecast) {
 	f.Container = true
 	isSame := func(o document.Forecast) bool {
-		return o.Name == f.Name && slices.Equal(lists.Set(slices.Concat(o.Before, o.After)),
-			lists.Set(slices.Concat(f.Before, f.After)))
+		return o.Name == f.Name && slices.Equal(lists.SortedUnique(slices.Concat(o.Before, o.After)),
+			lists.SortedUnique(slices.Concat(f.Before, f.After)))
 	}
 	w.containerForecasts = append(slices.DeleteFunc(w.containerForecasts, isSame), f)
 }
@@ -395,7 +395,7 @@ func (w *World) simulateRecovery(steps []document.Step, ties []document.Tie) {
 	}
 	for _, s := range w.services {
 		planned := lists.Find(ties, func(t document.Tie) bool { return t.Service == s.Name })
-		s.tiedTo = cmp.Or(planned.Home, state.HomeIn(s.Constraints))
+		s.constrainedToNode = cmp.Or(planned.Home, state.HomeIn(s.Constraints))
 		if s.Mode != state.ModeGlobal && len(s.ownRestoreSteps()) > 0 {
 			s.restartOnRestoredNode()
 		}
@@ -405,15 +405,15 @@ func (w *World) simulateRecovery(steps []document.Step, ties []document.Tie) {
 			}
 		}
 		for _, t := range s.tasks {
-			if len(t.candidateNodes) == 0 && !t.getsNoReplacement || !t.isRescheduled && t.needsNewContainer(steps) {
-				s.endTask(t, t.limit.IsReached(), false)
-				s.forceUpdateIfDelayed(t, t.originalNode)
-			} else if !t.isRescheduled && len(t.candidateNodes) > 0 && s.getsRetaggedImage(steps) {
+			if len(t.candidateNodes) == 0 && !t.getsNoReplacement || !t.needsScheduling && t.needsNewContainer(steps) {
+				s.endTaskUnderRestartPolicy(t, t.limit.IsReached(), false)
+				s.queueForcedUpdateIfDelayed(t, t.originalNode)
+			} else if !t.needsScheduling && len(t.candidateNodes) > 0 && s.getsRetaggedImage(steps) {
 				s.replaceTask(t)
 			}
 		}
 		if s.Mode == state.ModeGlobal {
-			s.forceGlobalUpdateIfDelayed(steps)
+			s.queueGlobalUpdateIfDelayed(steps)
 		}
 	}
 	w.scheduleOnFreedCapacity()

@@ -24,8 +24,8 @@ type World struct {
 	// containerForecasts holds the forecasts for the standalone containers that the changes affect.
 	containerForecasts []document.Forecast
 	restoreSteps       []restoreStep
-	// getsImagesFromBackup is the set of the names of the nodes that get images from a backup.
-	getsImagesFromBackup map[string]bool
+	// nodeNamesGettingImages is the set of the names of the nodes that get images from a backup.
+	nodeNamesGettingImages map[string]bool
 	// currentStepID is the ID of the plan step that is being simulated.
 	currentStepID int
 	// servicesUsingCapacity lists the services whose tasks use up node capacity, such as reserved resources or host
@@ -54,34 +54,34 @@ type Node struct {
 	// constraint.
 	HasUnknownLabels bool
 
-	// isGone is set if the node is not a member of the swarm at this point of the simulation.
-	isGone bool
-	// isLost is set if the node was already down or out of the swarm before the simulated changes.
-	isLost bool
-	// isNew is set if the node joins during the simulation, and therefore gets a new node ID.
-	isNew bool
+	// isOutOfSwarm is set if the node is not a member of the swarm at this point of the simulation.
+	isOutOfSwarm bool
+	// wasLostBeforeChanges is set if the node was already down or out of the swarm before the simulated changes.
+	wasLostBeforeChanges bool
+	// joinsDuringSimulation is set if the node joins during the simulation, and therefore gets a new node ID.
+	joinsDuringSimulation bool
 
-	// homeBeforeJoin identifies a new node in a placement constraint while its node ID is not known yet.
-	homeBeforeJoin state.Home
+	// constraintValueBeforeJoin identifies a new node in a placement constraint while its node ID is not known yet.
+	constraintValueBeforeJoin state.Home
 	// capacityUsers lists the tasks that used the node's capacity before the simulated changes.
-	capacityUsers []capacityUser
+	capacityUsers []capacityUsingTask
 	// cachedFilterProperties caches the node's properties in the form that the scheduler's filters check.
 	cachedFilterProperties *placement.Node
 }
 
-// IsLost reports whether the node was already down or out of the swarm before the simulated changes.
-func (n *Node) IsLost() bool { return n.isLost }
+// WasLostBeforeChanges reports whether the node was already down or out of the swarm before the simulated changes.
+func (n *Node) WasLostBeforeChanges() bool { return n.wasLostBeforeChanges }
 
-// IsGone reports whether the node is out of the swarm at this point of the simulation.
-func (n *Node) IsGone() bool { return n.isGone }
+// IsOutOfSwarm reports whether the node is out of the swarm at this point of the simulation.
+func (n *Node) IsOutOfSwarm() bool { return n.isOutOfSwarm }
 
-// TakesTasks reports whether Swarm schedules new tasks on the node.
-func (n *Node) TakesTasks() bool { return !n.isGone && n.SwarmNode.TakesTasks() }
+// AcceptsNewTasks reports whether Swarm schedules new tasks on the node.
+func (n *Node) AcceptsNewTasks() bool { return !n.isOutOfSwarm && n.SwarmNode.TakesTasks() }
 
-// Home returns the value that identifies the node in the placement constraint which keeps a service on it.
-func (n *Node) Home() state.Home {
-	if n.isNew {
-		return n.homeBeforeJoin
+// ConstraintValue returns the value that identifies the node in the placement constraint which keeps a service on it.
+func (n *Node) ConstraintValue() state.Home {
+	if n.joinsDuringSimulation {
+		return n.constraintValueBeforeJoin
 	}
 	return state.Home(n.ID)
 }
@@ -103,7 +103,7 @@ func NewObservedWorld(c *cluster.Cluster) *World {
 	swarm := c.Observed.Swarm
 	w.lacksNodeDescriptions = !slices.ContainsFunc(swarm.Nodes, func(n state.SwarmNode) bool { return n.Description != nil })
 	for _, entry := range swarm.Nodes {
-		n := &Node{SwarmNode: entry, Declared: c.Membership.NodeByEntryID(entry.ID), isLost: entry.Down()}
+		n := &Node{SwarmNode: entry, Declared: c.Membership.NodeByEntryID(entry.ID), wasLostBeforeChanges: entry.Down()}
 		if n.Name = cmp.Or(entry.Hostname, entry.ID); n.Declared != nil {
 			n.Name = n.Declared.Declared.Name
 		}
@@ -129,8 +129,8 @@ type Recovery struct {
 	NeedsNoRestore func(m state.DataMount) bool
 	// Steps lists the steps of the recovery plan.
 	Steps []document.Step
-	// Ties lists the placement constraints that the recovery adds to keep services on the nodes with their data.
-	Ties []document.Tie
+	// DataNodeConstraints lists the placement constraints that the recovery adds to keep services on the nodes with their data.
+	DataNodeConstraints []document.Tie
 }
 
 // NewRecoveredWorld returns the World as it is at the end of a recovery.
@@ -148,7 +148,7 @@ func NewRecoveredWorld(c *cluster.Cluster, r Recovery) *World {
 		if keepsDisk {
 			w.addNode(&n)
 		} else { // The host may take over the ID of a node whose disk is lost.
-			n.isNew, n.homeBeforeJoin = true, c.Observed.ComingHome(n.Name, n.Hostname)
+			n.joinsDuringSimulation, n.constraintValueBeforeJoin = true, c.Observed.ComingHome(n.Name, n.Hostname)
 			arriving = append(arriving, &n)
 		}
 	}
@@ -160,16 +160,16 @@ func NewRecoveredWorld(c *cluster.Cluster, r Recovery) *World {
 		w.addService(a, r.AdaptedConstraints(a), nil)
 	}
 	w.nodes = append(w.nodes, arriving...)
-	w.simulateRecovery(r.Steps, r.Ties)
+	w.simulateRecovery(r.Steps, r.DataNodeConstraints)
 	return w
 }
 
 func newWorld(c *cluster.Cluster) *World {
 	return &World{
-		cluster:              c,
-		nodesByID:            map[string]*Node{},
-		joinedNodesByName:    map[string]*Node{},
-		getsImagesFromBackup: map[string]bool{},
+		cluster:                c,
+		nodesByID:              map[string]*Node{},
+		joinedNodesByName:      map[string]*Node{},
+		nodeNamesGettingImages: map[string]bool{},
 	}
 }
 
@@ -188,10 +188,10 @@ func (w *World) findOrAddFormerNode(was state.BackupNode) *Node {
 	n := w.nodesByID[was.NodeID]
 	if n == nil {
 		n = &Node{
-			SwarmNode: state.SwarmNode{ID: was.NodeID, Hostname: was.Hostname},
-			Name:      cmp.Or(was.Hostname, was.NodeID),
-			isGone:    true,
-			isLost:    true,
+			SwarmNode:            state.SwarmNode{ID: was.NodeID, Hostname: was.Hostname},
+			Name:                 cmp.Or(was.Hostname, was.NodeID),
+			isOutOfSwarm:         true,
+			wasLostBeforeChanges: true,
 		}
 		w.nodesByID[n.ID] = n
 	}
@@ -220,7 +220,7 @@ func (w *World) hasRejoined(n *Node) bool {
 
 // SchedulableNodes returns the nodes that accept tasks at this point of the simulation.
 func (w *World) SchedulableNodes() []*Node {
-	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *Node) bool { return !n.TakesTasks() })
+	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *Node) bool { return !n.AcceptsNewTasks() })
 }
 
 // rescheduleAfterNodeChange reschedules the tasks of every service after a node has changed.

@@ -16,25 +16,25 @@ import (
 // These patterns match Docker's error messages for a task that does not run. Such a message may quote secret parts of
 // the spec, so only the matched text is passed on.
 var (
-	noSuitableNodeError = regexp.MustCompile(`^no suitable node(?: \((.*)\))?`)
-	unsuitableNodeError = regexp.MustCompile(
+	noSuitableNodePattern = regexp.MustCompile(`^no suitable node(?: \((.*)\))?`)
+	unsuitableNodePattern = regexp.MustCompile(
 		`insufficient resources|host-mode port|max replicas|unsupported platform|missing plugin`)
-	missingPluginError = regexp.MustCompile(`missing plugin on \d+ nodes?`)
-	missingImageError  = regexp.MustCompile(
+	missingPluginPattern = regexp.MustCompile(`missing plugin on \d+ nodes?`)
+	missingImagePattern  = regexp.MustCompile(
 		`(?i)no such image|pull access denied|manifest unknown|failed to resolve reference`)
-	missingMountSourceError = regexp.MustCompile(`bind source path does not exist|` +
+	missingMountSourcePattern = regexp.MustCompile(`bind source path does not exist|` +
 		`(failed to mount local volume|error while mounting volume).*no such file or directory`)
-	taskExitError = regexp.MustCompile(`non-zero exit \(\d+\)(: dockerexec: unhealthy container)?|unhealthy container`)
+	taskExitPattern = regexp.MustCompile(`non-zero exit \(\d+\)(: dockerexec: unhealthy container)?|unhealthy container`)
 )
 
-const thenApply = ", and then: requeen apply"
+const thenApplySuffix = ", and then: requeen apply"
 
 const restoreMissingHint = " If a backup has it: requeen plan -restore=latest -only=missing"
 
-// judgeReplicas fills in a finding's replica counts, and the state, cause and remedy that follow from them.
-func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicaCounts) {
-	f.Running, f.Wanted, f.Unplaced = min(r.running, r.wanted), r.wanted, len(r.unplaced)
-	f.IsLasting = !a.ShortSince.IsZero() && j.now.Sub(a.ShortSince) >= Grace
+// setReplicaCountsAndState fills in a finding's replica counts, and the state, cause and remedy that follow from them.
+func (j *judge) setReplicaCountsAndState(f *Finding, a *state.Application, r replicaCounts) {
+	f.Running, f.Wanted, f.Unplaced = min(r.running, r.wanted), r.wanted, len(r.unplacedTasks)
+	f.IsLasting = !a.ShortSince.IsZero() && j.observedAtBySwarmClock.Sub(a.ShortSince) >= Grace
 	isRestartLimited := a.RestartCondition != "" || a.MaxAttempts > 0
 	plugins := j.missingPlugins(a)
 	reasons := "To see why, on a manager: docker service ps --no-trunc " + a.Name
@@ -47,45 +47,45 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicaCounts)
 	case f.IsUp() && a.IsUpdatePaused():
 		f.State, f.Remedy = UpdateStuck, reasons
 	case f.IsUp():
-	case r.isDelayedByRun:
+	case r.awaitsRestartDelayAfterRun:
 		f.State, f.Cause = GivenUp, "its task was stopped, and a long restart delay is holding back the next one"
-		f.Remedy = "To start it now, on a manager: " + RestartCommand(j.swarm, a.Name)
-	case r.missing > 0 && isRestartLimited:
+		f.Remedy = "To start it now, on a manager: " + SafeRestartCommand(j.swarm, a.Name)
+	case r.withoutTask > 0 && isRestartLimited:
 		f.State, f.Cause = GivenUp, "its task has exited, and its restart condition prevents a restart"
 		if a.MaxAttempts > 0 && a.RestartCondition != "none" && a.Completed == 0 {
 			f.Cause = "its task has exited, and the swarm has used up its " +
 				words.Count(int(a.MaxAttempts), "restart attempt", "restart attempts")
 		}
-		f.Remedy = "To start it again, on a manager: " + RestartCommand(j.swarm, a.Name)
+		f.Remedy = "To start it again, on a manager: " + SafeRestartCommand(j.swarm, a.Name)
 	case j.isForgottenByScheduler(a):
-		f.markAsLacking(LacksNode, "",
+		f.markMissingImagePathOrNode(LacksNode, "",
 			"a node fits, but the swarm has stopped scheduling its task after an update of the service",
-			"To start it, on a manager: "+RestartCommand(j.swarm, a.Name))
-	case len(r.unplaced)+r.missing >= f.Wanted-f.Running && j.explainUnplacedReplicas(f, a, r.unplaced):
-	case missingImageError.MatchString(a.Failure):
+			"To start it, on a manager: "+SafeRestartCommand(j.swarm, a.Name))
+	case len(r.unplacedTasks)+r.withoutTask >= f.Wanted-f.Running && j.explainUnplacedReplicas(f, a, r.unplacedTasks):
+	case missingImagePattern.MatchString(a.Failure):
 		image, _ := state.SplitImage(a.Image)
-		f.markAsLacking(LacksImage, image, "the image "+image+" is missing", "Push, build or load the image."+restoreMissingHint)
-	case missingMountSourceError.MatchString(a.Failure):
-		f.markAsLacking(LacksSource, missingMountPath(a),
+		f.markMissingImagePathOrNode(LacksImage, image, "the image "+image+" is missing", "Push, build or load the image."+restoreMissingHint)
+	case missingMountSourcePattern.MatchString(a.Failure):
+		f.markMissingImagePathOrNode(LacksSource, missingMountPath(a),
 			"the mounted path "+cmp.Or(missingMountPath(a), "of a volume")+" is missing",
 			"Create the path on the node."+restoreMissingHint)
 	case plugins.Exists():
-		f.markAsLacking(LacksNode, missingPluginError.FindString(a.Failure), plugins.Cause(), plugins.Advice()+thenApply)
-	case noSuitableNodeError.MatchString(a.Failure):
-		f.markAsLacking(LacksNode, noSuitableNodeError.FindStringSubmatch(a.Failure)[1],
-			"the swarm reports "+noSuitableNodeError.FindString(a.Failure), reasons)
-	case r.isCrashing || f.HasCrashed && taskExitError.MatchString(a.Failure):
+		f.markMissingImagePathOrNode(LacksNode, missingPluginPattern.FindString(a.Failure), plugins.Cause(), plugins.InstallAdvice()+thenApplySuffix)
+	case noSuitableNodePattern.MatchString(a.Failure):
+		f.markMissingImagePathOrNode(LacksNode, noSuitableNodePattern.FindStringSubmatch(a.Failure)[1],
+			"the swarm reports "+noSuitableNodePattern.FindString(a.Failure), reasons)
+	case r.isCrashing || f.HasCrashed && taskExitPattern.MatchString(a.Failure):
 		f.State, f.Remedy = Crashes, "To see why, on a manager: docker service logs "+a.Name
-		f.Cause = "it keeps exiting (" + cmp.Or(taskExitError.FindString(a.Failure), "with an error") + ")"
+		f.Cause = "it keeps exiting (" + cmp.Or(taskExitPattern.FindString(a.Failure), "with an error") + ")"
 		if !r.isCrashing {
-			f.Cause = "its last task has failed (" + taskExitError.FindString(a.Failure) + ")"
+			f.Cause = "its last task has failed (" + taskExitPattern.FindString(a.Failure) + ")"
 		} else if a.Failure == "" && a.Ran() {
 			f.Cause = "its last starts failed, and its new task has not yet run longer than they did"
 		}
 	case slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.WaitsLong() && !t.IsBetweenRuns }):
 		f.State, f.Cause, f.Remedy = Starting, "a long restart delay is holding back its next task", reasons
 		if a.Failure == "" {
-			f.Remedy = "To start it now, on a manager: " + RestartCommand(j.swarm, a.Name)
+			f.Remedy = "To start it now, on a manager: " + SafeRestartCommand(j.swarm, a.Name)
 		}
 	case len(a.Tasks) == 0:
 		f.State, f.Cause, f.Remedy = Starting, "the swarm has no task for it", reasons
@@ -109,8 +109,8 @@ func (j *judge) isForgottenByScheduler(a *state.Application) bool {
 	if !areAllTasksUnassigned(a) || !hasPossiblyForgottenTask(a) {
 		return false
 	}
-	hasHadTime := j.now.Sub(a.UpdatedAt) >= stuckTaskTimeout
-	return hasHadTime && j.hasEligibleNode(a) && !unsuitableNodeError.MatchString(a.Failure)
+	hasHadTime := j.observedAtBySwarmClock.Sub(a.UpdatedAt) >= stuckTaskTimeout
+	return hasHadTime && j.hasEligibleNode(a) && !unsuitableNodePattern.MatchString(a.Failure)
 }
 
 // areAllTasksUnassigned reports whether a service has tasks, and none of them is assigned to a node.
@@ -129,9 +129,9 @@ func (j *judge) hasEligibleNode(a *state.Application) bool {
 	})
 }
 
-// markAsLacking marks a service as short of replicas because an image, a path or a node is missing. Lack and Lacking,
+// markMissingImagePathOrNode marks a service as short of replicas because an image, a path or a node is missing. Lack and Lacking,
 // which mark the service as blocked, are set only if no replica runs.
-func (f *Finding) markAsLacking(lack Lack, lacking, cause, remedy string) {
+func (f *Finding) markMissingImagePathOrNode(lack Lack, lacking, cause, remedy string) {
 	f.State, f.Cause, f.Remedy = Short, cause, remedy
 	if f.Running == 0 {
 		f.Lack, f.Lacking = lack, lacking
@@ -146,7 +146,7 @@ func (j *judge) explainUnplacedReplicas(f *Finding, a *state.Application, unplac
 		return slices.ContainsFunc(unplaced, func(t state.PlannedTask) bool { return t.FormerNodeID == n.ID })
 	}
 	inactive := lists.Filter(fitting, func(n *state.SwarmNode) bool { return !n.TakesTasks() })
-	isRefused := noSuitableNodeError.MatchString(a.Failure)
+	isRefused := noSuitableNodePattern.MatchString(a.Failure)
 	if len(inactive) < len(fitting) && !isRefused {
 		return false
 	}
@@ -160,15 +160,15 @@ func (j *judge) explainUnplacedReplicas(f *Finding, a *state.Application, unplac
 		inactive = lists.Filter(inactive, j.isInactiveAsDeclared)
 	}
 	activeNodes := lists.Filter(j.swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() })
-	unmet := placement.UnsatisfiableConstraints(activeNodes, a.Constraints)
+	unmet := placement.UserConstraintsIfUnsatisfiable(activeNodes, a.Constraints)
 	cause := "no active node satisfies " + words.List(unmet)
 	remedy := "Give a node the labels or the role that it needs, and then: requeen apply"
 	lacking := strings.Join(unmet, ", ")
 	switch {
 	case len(unmet) > 0:
 	case isRefused:
-		cause = "the swarm reports " + noSuitableNodeError.FindString(a.Failure)
-		lacking = noSuitableNodeError.FindStringSubmatch(a.Failure)[1]
+		cause = "the swarm reports " + noSuitableNodePattern.FindString(a.Failure)
+		lacking = noSuitableNodePattern.FindStringSubmatch(a.Failure)[1]
 		remedy = "Add a node that fits. To see the swarm's reason, on a manager: docker service ps --no-trunc " + a.Name
 	default:
 		cause, remedy = "the node that has its data is not in the swarm", "To see how it gets its data: requeen plan"
@@ -178,21 +178,21 @@ func (j *judge) explainUnplacedReplicas(f *Finding, a *state.Application, unplac
 			"docker service scale %s=%d", a.Name, f.Running)
 	}
 	if plugins := j.missingPlugins(a); plugins.Exists() {
-		cause, remedy = plugins.Cause(), plugins.Advice()+thenApply
+		cause, remedy = plugins.Cause(), plugins.InstallAdvice()+thenApplySuffix
 	}
 	unplanned := lists.Find(inactive, func(n *state.SwarmNode) bool { return !j.isInactiveAsDeclared(n) })
 	if n := cmp.Or(unplanned, lists.Find(inactive, j.isInactiveAsDeclared)); n != nil {
 		cause, remedy = j.describeUnavailableNode(n)
 		f.awaitsDrainedOrPausedNode = isDrainedOrPaused(n.Availability)
 		if n.Down() && !j.isInactiveAsDeclared(n) {
-			f.AwaitedHost = cmp.Or(j.ReplacementHosts[n.ID], j.nodeName(n))
+			f.AwaitedHost = cmp.Or(j.ReplacementNameByLostID[n.ID], j.nodeName(n))
 		}
 	}
 	if pins, now := j.constraintsOnLostNodes(a); len(pins) > 0 {
 		cause, remedy = "no active node satisfies "+words.List(pins), ReplaceNodeConstraintRemedy(j.st, a.Name, pins, now)
 		inactive, f.awaitsDrainedOrPausedNode, f.AwaitedHost = nil, false, ""
 	}
-	f.markAsLacking(LacksNode, lacking, cause, remedy)
+	f.markMissingImagePathOrNode(LacksNode, lacking, cause, remedy)
 	hasData := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return !m.ReadOnly && !m.Shared })
 	switch hasRun := slices.ContainsFunc(unplaced, func(t state.PlannedTask) bool { return t.FormerNodeID != "" }); {
 	case len(inactive) > 0 && unplanned == nil:
@@ -208,7 +208,7 @@ func (j *judge) explainUnplacedReplicas(f *Finding, a *state.Application, unplac
 // missingPlugins returns the plugins that a service's eligible nodes lack, if the swarm reports a missing plugin. The
 // swarm's own message names neither the plugin nor the node.
 func (j *judge) missingPlugins(a *state.Application) (shortage placement.PluginShortage) {
-	if !missingPluginError.MatchString(a.Failure) {
+	if !missingPluginPattern.MatchString(a.Failure) {
 		return shortage
 	}
 	for _, n := range j.nodesMatchingConstraints(a) {
@@ -222,14 +222,14 @@ func (j *judge) missingPlugins(a *state.Application) (shortage placement.PluginS
 // describeUnavailableNode returns the cause and the remedy for a service that waits for node n, which is down, drained
 // or paused.
 func (j *judge) describeUnavailableNode(n *state.SwarmNode) (cause, remedy string) {
-	name, block := j.nodeName(n), j.Nodes[n.ID]
-	if host := j.ReplacementHosts[n.ID]; host != "" && n.Down() {
+	name, block := j.nodeName(n), j.DeclaredNodesByID[n.ID]
+	if host := j.ReplacementNameByLostID[n.ID]; host != "" && n.Down() {
 		return "it is waiting for " + name + ", which is down",
 			"The host " + host + " is not in a swarm. To join it: requeen apply"
 	}
 	if n.Down() && !j.isInactiveAsDeclared(n) {
-		remedy = state.LostHostAdvice(name)
-		if j.Nodes != nil && block.Name == "" { // the node is not declared
+		remedy = state.ReplaceLostHostAdvice(name)
+		if j.DeclaredNodesByID != nil && block.Name == "" { // the node is not declared
 			remedy = fmt.Sprintf("If it is gone for good, "+
 				"add replaces = [%q] to the block of its replacement, and then: requeen apply", name)
 		}
@@ -242,7 +242,7 @@ func (j *judge) describeUnavailableNode(n *state.SwarmNode) (cause, remedy strin
 	switch current := j.st.NodeInMaintenance(); {
 	case current != nil && current.NodeID == n.ID:
 		return "it waits for " + name + ", which is in maintenance", FinishMaintenanceRemedy
-	case j.Nodes != nil && block.Name == "":
+	case j.DeclaredNodesByID != nil && block.Name == "":
 		return cause, "To make the node active again, on a manager: docker node update --availability active " + n.ID
 	case block.Availability == "active":
 		return cause, "To make the node active, as the configuration declares: requeen apply"

@@ -13,7 +13,7 @@ import (
 func (j *judge) containerFindings() (list []Finding) {
 	for _, h := range j.st.Hosts {
 		for _, c := range state.ObservedContainers(h.Storage) {
-			if c.IsStandalone() && j.pendingChecks[state.ContainerID(c.Name, h.Name)] == nil {
+			if c.IsStandalone() && j.pendingCheckByWorkloadID[state.ContainerID(c.Name, h.Name)] == nil {
 				list = append(list, JudgeContainer(h.Name, c))
 			}
 		}
@@ -66,17 +66,17 @@ func (j *judge) pendingContainerFinding(debt *state.Debt) Finding {
 	case s == state.ContainerState{}:
 		f.Remedy = "Create it again. If a backup has it: requeen plan -restore=latest -only=" + words.Argument(debt.ID())
 	}
-	if answered := j.Containers[debt.ID()]; answered.Started != "" {
-		f.runningIDs = []string{answered.Started}
+	if answered := j.ContainerStatesByID[debt.ID()]; answered.Started != "" {
+		f.runningTaskOrStartIDs = []string{answered.Started}
 	}
-	f.applyRestoreFaults(debt)
+	f.markIfDiffersFromBackup(debt)
 	return f
 }
 
 // containerState returns the state of the container that a pending check is for. It prefers the state in
 // Expected.Containers, and falls back to the host's list of containers.
 func (j *judge) containerState(debt *state.Debt) state.ContainerState {
-	if s, isAnswered := j.Containers[debt.ID()]; isAnswered {
+	if s, isAnswered := j.ContainerStatesByID[debt.ID()]; isAnswered {
 		return s
 	}
 	storage := j.st.Host(debt.Node).Storage
@@ -102,9 +102,9 @@ func (j *judge) containerState(debt *state.Debt) state.ContainerState {
 	return state.ContainerState{Problem: "it has exited"}
 }
 
-// ContainerStates returns the states of the containers that have pending checks, keyed by ID, for use as
+// QueryPendingContainerStates returns the states of the containers that have pending checks, keyed by ID, for use as
 // Expected.Containers. It calls ask once per node. If ask fails, that node's containers are reported as unknown.
-func ContainerStates(
+func QueryPendingContainerStates(
 	debts []state.Debt, ask func(node string, names []string) (map[string]state.ContainerState, error),
 ) map[string]state.ContainerState {
 	all := map[string]state.ContainerState{}

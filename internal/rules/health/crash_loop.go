@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// CrashWatchLimit is the longest time for which a caller should keep feeding observations to a CrashWatch.
-	CrashWatchLimit = 90 * time.Second
+	// MaxCrashWatchDuration is the longest time for which a caller should keep feeding observations to a CrashWatch.
+	MaxCrashWatchDuration = 90 * time.Second
 	// stableUptimeMargin is how much longer than its longest failed start a program must run to count as up.
 	stableUptimeMargin = 10 * time.Second
-	// longestFailedStart is the uptime from which a crash no longer counts as a failed start.
-	longestFailedStart = 30 * time.Minute
-	// crashLoopThreshold is the number of failed starts in a row that make a crash loop.
-	crashLoopThreshold = 2
+	// maxFailedStartUptime is the uptime from which a crash no longer counts as a failed start.
+	maxFailedStartUptime = 30 * time.Minute
+	// failedStartsForCrashLoop is the number of failed starts in a row that make a crash loop.
+	failedStartsForCrashLoop = 2
 )
 
 // CrashVerdict is the result of a CrashWatch.
@@ -34,42 +34,42 @@ const (
 // observation is not enough, because it may catch the program between a start and the next crash. The zero value is
 // ready for use.
 type CrashWatch struct {
-	latest state.StartHistory
+	latestStartHistory state.StartHistory
 	// endedUptimes holds the last known uptime of each attempt that ended during the watch. A failure before the watch
-	// whose uptime is unknown counts as CrashWatchLimit.
+	// whose uptime is unknown counts as MaxCrashWatchDuration.
 	endedUptimes []time.Duration
 	hasBegun     bool
 }
 
-// Add records an observation, and returns the verdict so far.
-func (w *CrashWatch) Add(s state.StartHistory) CrashVerdict {
+// Observe records an observation, and returns the verdict so far.
+func (w *CrashWatch) Observe(s state.StartHistory) CrashVerdict {
 	switch {
-	case !w.hasBegun && s.HasFailedBefore && len(s.Failures) == 0:
-		w.endedUptimes = append(w.endedUptimes, CrashWatchLimit)
-	case w.hasBegun && w.latest.Attempt != s.Attempt:
-		w.endedUptimes = append(w.endedUptimes, w.latest.Uptime)
+	case !w.hasBegun && s.HasFailureOfUnknownLifetime && len(s.FailedAttemptLifetimes) == 0:
+		w.endedUptimes = append(w.endedUptimes, MaxCrashWatchDuration)
+	case w.hasBegun && w.latestStartHistory.CurrentAttemptID != s.CurrentAttemptID:
+		w.endedUptimes = append(w.endedUptimes, w.latestStartHistory.Uptime)
 	}
-	w.latest, w.hasBegun = s, true
+	w.latestStartHistory, w.hasBegun = s, true
 	failed := w.failedStartUptimes()
 	switch {
 	case s.IsRunning && s.Uptime >= stableUptimeMargin+slices.Max(append(failed, 0)):
 		return StaysUp
-	case !s.IsRunning && len(failed) >= crashLoopThreshold:
+	case !s.IsRunning && len(failed) >= failedStartsForCrashLoop:
 		return CrashLoop
-	case s.Attempt == "":
+	case s.CurrentAttemptID == "":
 		return StaysDown
 	}
 	return CrashUndecided
 }
 
-// VerdictAtTimeout returns the verdict of a watch that is still undecided after CrashWatchLimit.
+// VerdictAtTimeout returns the verdict of a watch that is still undecided after MaxCrashWatchDuration.
 func (w *CrashWatch) VerdictAtTimeout() CrashVerdict {
 	switch {
-	case len(w.failedStartUptimes()) >= crashLoopThreshold:
+	case len(w.failedStartUptimes()) >= failedStartsForCrashLoop:
 		return CrashLoop
-	case w.latest.IsRunning:
+	case w.latestStartHistory.IsRunning:
 		return StaysUp
-	case len(w.latest.Failures) > 0, w.latest.HasFailedBefore:
+	case len(w.latestStartHistory.FailedAttemptLifetimes) > 0, w.latestStartHistory.HasFailureOfUnknownLifetime:
 		return StaysDown
 	}
 	return CrashUndecided
@@ -78,8 +78,8 @@ func (w *CrashWatch) VerdictAtTimeout() CrashVerdict {
 // failedStartUptimes returns the uptimes of the attempts that ended soon after they started. The uptimes come from
 // Docker's task history, unless the watch has seen more failures than Docker remembers.
 func (w *CrashWatch) failedStartUptimes() []time.Duration {
-	isShort := func(lifetime time.Duration) bool { return lifetime < longestFailedStart }
-	remembered := lists.Filter(w.latest.Failures, isShort)
+	isShort := func(lifetime time.Duration) bool { return lifetime < maxFailedStartUptime }
+	remembered := lists.Filter(w.latestStartHistory.FailedAttemptLifetimes, isShort)
 	if len(w.endedUptimes) > len(remembered) {
 		return slices.Clone(w.endedUptimes)
 	}

@@ -11,10 +11,10 @@ import (
 func TestCrashWatch(t *testing.T) {
 	const second, day = time.Second, 24 * time.Hour
 	running := func(attempt string, uptime time.Duration, failures ...time.Duration) state.StartHistory {
-		return state.StartHistory{Attempt: attempt, IsRunning: true, Uptime: uptime, Failures: failures}
+		return state.StartHistory{CurrentAttemptID: attempt, IsRunning: true, Uptime: uptime, FailedAttemptLifetimes: failures}
 	}
 	waiting := func(attempt string, failures ...time.Duration) state.StartHistory {
-		return state.StartHistory{Attempt: attempt, Failures: failures}
+		return state.StartHistory{CurrentAttemptID: attempt, FailedAttemptLifetimes: failures}
 	}
 	for name, c := range map[string]struct {
 		observed     []state.StartHistory // only the last one may decide
@@ -45,12 +45,12 @@ func TestCrashWatch(t *testing.T) {
 		"is not restarted": {observed: []state.StartHistory{waiting("", day)}, want: health.StaysDown},
 		"has failed before, and lives for a minute": {
 			observed: []state.StartHistory{
-				{Attempt: "a", IsRunning: true, Uptime: 15 * second, HasFailedBefore: true}, running("a", 60*second), waiting("b"),
+				{CurrentAttemptID: "a", IsRunning: true, Uptime: 15 * second, HasFailureOfUnknownLifetime: true}, running("a", 60*second), waiting("b"),
 			},
 			want: health.CrashLoop,
 		},
 		"has failed before, long ago": {
-			observed: []state.StartHistory{{Attempt: "a", IsRunning: true, Uptime: day, HasFailedBefore: true}}, want: health.StaysUp,
+			observed: []state.StartHistory{{CurrentAttemptID: "a", IsRunning: true, Uptime: day, HasFailureOfUnknownLifetime: true}}, want: health.StaysUp,
 		},
 		"fails after minutes, again and again": {
 			observed:     []state.StartHistory{running("a", 100*second, 300*second, 300*second)},
@@ -70,7 +70,7 @@ func TestCrashWatch(t *testing.T) {
 				if got != health.CrashUndecided {
 					t.Fatalf("observation %d has decided too early: %d", i, got)
 				}
-				got = watch.Add(starts)
+				got = watch.Observe(starts)
 			}
 			if c.reachesLimit && got == health.CrashUndecided {
 				got = watch.VerdictAtTimeout()

@@ -16,29 +16,29 @@ import (
 // maxListedVolumes is the maximum number of a service's volumes that a message lists.
 const maxListedVolumes = 6
 
-// checkRunsWithData sets a finding's state to WithoutData if the service does not use its current data, for example
+// markIfWithoutData sets a finding's state to WithoutData if the service does not use its current data, for example
 // because that data is on another node. The volumes of a pending check count only if their data home is unknown, as
 // during the run's own wait.
-func (j *judge) checkRunsWithData(f *Finding, a *state.Application, debt *state.Debt) {
-	misplaced := j.Misplaced[a.Name]
-	if debt != nil && len(misplaced.Data) == 0 {
+func (j *judge) markIfWithoutData(f *Finding, a *state.Application, debt *state.Debt) {
+	misplaced := j.MisplacedByService[a.Name]
+	if debt != nil && len(misplaced.MissingSourceIDs) == 0 {
 		misplaced = j.findMisplacedTasks(a, lists.Filter(debt.Volumes, func(v state.NodeVolume) bool {
-			return !slices.Contains(j.Data[a.Name], state.DataVolume+"."+state.SourceName(v.Volume, ""))
+			return !slices.Contains(j.SourceIDsByService[a.Name], state.DataVolume+"."+state.DiscoveredSourceName(v.Volume, ""))
 		}))
 	}
-	isGivenUp := !slices.ContainsFunc(misplaced.Data, func(id string) bool { return !state.AnyPatternMatches(j.GivenUp, id) })
-	f.Data = misplaced.Data
-	if isGivenUp && misplaced.Fault == "" { // a fault that an approval can end has already been cleared from the data home
+	isGivenUp := !slices.ContainsFunc(misplaced.MissingSourceIDs, func(id string) bool { return !state.AnyPatternMatchesID(j.GivenUp, id) })
+	f.Data = misplaced.MissingSourceIDs
+	if isGivenUp && misplaced.DirectoryFault == "" { // a fault that an approval can end has already been cleared from the data home
 		return
 	}
 	f.State, f.Lack = WithoutData, ""
-	f.withoutDataText, f.Copies, f.Remedy = misplaced.Text, misplaced.Copies, misplaced.Remedy
+	f.withoutDataText, f.Copies, f.Remedy = misplaced.Text, misplaced.CopiesDescription, misplaced.Remedy
 	codes := lists.Map(f.Data, func(id string) string { return diag.DataLeftBehind + ":" + id })
 	f.GiveUp = "requeen apply -approve=" + words.Argument(strings.Join(codes, ","))
-	switch f.DirectoryFault = misplaced.Fault; {
-	case misplaced.IsMovedByHand: // the other remedies would discard the service's newer writes
+	switch f.DirectoryFault = misplaced.DirectoryFault; {
+	case misplaced.IsDataMovedByHand: // the other remedies would discard the service's newer writes
 		f.Remedy, f.GiveUp = strings.TrimSpace("If you moved the data yourself: "+f.GiveUp+"\n"+f.Remedy), ""
-	case misplaced.Fault == state.DirectoryMountedLate, misplaced.Fault == state.DirectoryMountsUnknown:
+	case misplaced.DirectoryFault == state.DirectoryMountedLate, misplaced.DirectoryFault == state.DirectoryMountsUnknown:
 		// The task's data can't be accepted, because no backup could read it.
 		f.GiveUp = ""
 	}
@@ -73,9 +73,9 @@ func (j *judge) findMisplacedTasks(a *state.Application, volumes []state.NodeVol
 		}
 		isLeftBehind := func(v state.NodeVolume) bool { return isSameMount(a, v.Volume, m.Volume) && !isInUse(v) }
 		for _, v := range lists.Filter(volumes, isLeftBehind) {
-			nodes = lists.AppendNew(nodes, m.Node)
-			places = lists.AppendNew(places, "the volume "+v.Volume+" is on "+v.Node)
-			s.Data = lists.AppendNew(s.Data, state.DataVolume+"."+m.Volume)
+			nodes = lists.AppendIfAbsent(nodes, m.Node)
+			places = lists.AppendIfAbsent(places, "the volume "+v.Volume+" is on "+v.Node)
+			s.MissingSourceIDs = lists.AppendIfAbsent(s.MissingSourceIDs, state.DataVolume+"."+m.Volume)
 		}
 	}
 	if len(nodes) > 0 {
@@ -100,10 +100,10 @@ func (j *judge) returnToVolumesRemedy(a *state.Application, volumes []state.Node
 		return activateVolumeNodesRemedy
 	}
 	entries := lists.Map(homes, j.st.NodeArgument)
-	if len(lists.Set(entries)) == 1 {
+	if len(lists.SortedUnique(entries)) == 1 {
 		return ReturnToDataRemedy(j.st, a, homes[0], "where it runs now")
 	}
-	hasHomeForEach := len(lists.Set(entries)) == int(a.Replicas)
+	hasHomeForEach := len(lists.SortedUnique(entries)) == int(a.Replicas)
 	if hasHomeForEach && !slices.ContainsFunc(a.Mounts, state.DataMount.IsPerSlot) {
 		return j.excludeOtherNodesRemedy(a, homes, volumes)
 	}
@@ -114,12 +114,12 @@ func (j *judge) returnToVolumesRemedy(a *state.Application, volumes []state.Node
 // where is a phrase for the place at which the service's newer writes remain.
 func ReturnToDataRemedy(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
 	return "To send it back, which leaves its newer writes " + where + ", on a manager: " +
-		"docker service update" + sentBackFlag(st, a) + pinToNodeArguments(st, a, home)
+		"docker service update" + sentBackLabelFlagIfNeeded(st, a) + pinToNodeArguments(st, a, home)
 }
 
-// sentBackFlag returns the "docker service update" flag that sets state.SentBackLabel. The result is "" if the state
+// sentBackLabelFlagIfNeeded returns the "docker service update" flag that sets state.ReturnedToDataNodeLabel. The result is "" if the state
 // record already knows every node that the service is leaving, so that a constraint alone resolves the conflict.
-func sentBackFlag(st *state.State, a *state.Application) string {
+func sentBackLabelFlagIfNeeded(st *state.State, a *state.Application) string {
 	var nodes []string
 	var reviewedAt time.Time
 	for _, h := range st.Swarm.Homes {
@@ -134,21 +134,21 @@ func sentBackFlag(st *state.State, a *state.Application) string {
 			isNode := func(o state.HomeHost) bool { return o.NodeID == n.ID }
 			needsLabel := (h.IsMovedByHand || h.HasUnseenWrites) && slices.ContainsFunc(h.Others, isNode)
 			if hasTask && (needsLabel || !slices.ContainsFunc(h.KnownWriters(), isNode)) {
-				nodes = lists.AppendNew(nodes, st.NodeArgument(&n))
+				nodes = lists.AppendIfAbsent(nodes, st.NodeArgument(&n))
 			}
 		}
 	}
 	if len(nodes) == 0 {
 		return ""
 	}
-	return " --label-add " + words.Argument(state.SentBackLabel+"="+string(state.NewSentBack(nodes, reviewedAt)))
+	return " --label-add " + words.Argument(state.ReturnedToDataNodeLabel+"="+string(state.NewReturnedToDataNodeValue(nodes, reviewedAt)))
 }
 
 // KeepOneReplicaRemedy returns the remedy that scales a service down to the one replica on the node with its data. where is
 // a phrase for the place at which the other replicas' writes remain.
 func KeepOneReplicaRemedy(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
 	return "To keep only the replica that has the data, which leaves the newer writes " + where + ", on a manager: " +
-		"docker service update --replicas 1" + sentBackFlag(st, a) + pinToNodeArguments(st, a, home)
+		"docker service update --replicas 1" + sentBackLabelFlagIfNeeded(st, a) + pinToNodeArguments(st, a, home)
 }
 
 // PinToDataNodeRemedy returns the remedy that constrains a service to the node with its data, after the swarm has moved the
@@ -190,11 +190,11 @@ func constraintUpdateArguments(a *state.Application, removed []string, added ...
 // ReturnReplicasToDataRemedy returns the remedy that starts each replica of a service on the node with its volume. The
 // Node field of each volume must be a swarm node ID.
 func ReturnReplicasToDataRemedy(st *state.State, a *state.Application, volumes []state.NodeVolume) string {
-	names := map[string]Node{}
+	names := map[string]DeclaredNode{}
 	for _, n := range st.Swarm.Nodes {
-		names[n.ID] = Node{Name: n.ID}
+		names[n.ID] = DeclaredNode{Name: n.ID}
 	}
-	return newJudge(st, Expected{Nodes: names}).returnToVolumesRemedy(a, volumes)
+	return newJudge(st, Expected{DeclaredNodesByID: names}).returnToVolumesRemedy(a, volumes)
 }
 
 // DataNodesBySlot returns the node that holds the volume of each of a service's slots, in slot order. The list ends before

@@ -7,16 +7,20 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// dataFaults returns the faults of a pending check that concern data, and that replacing the tasks therefore does not
+// faultsConcerningData returns the faults of a pending check that concern data, and that replacing the tasks therefore does not
 // fix.
-func dataFaults(d state.Debt) []state.Fault { return lists.Filter(d.AllFaults(), state.Fault.IsOfData) }
+func faultsConcerningData(d state.Debt) []state.Fault {
+	return lists.Filter(d.AllFaults(), state.Fault.IsOfData)
+}
 
-// hasTaskFault reports whether a pending check has a fault that replacing the tasks would fix.
-func hasTaskFault(d state.Debt) bool { return len(dataFaults(d)) < len(d.AllFaults()) }
+// hasFaultFixedByNewTasks reports whether a pending check has a fault that replacing the tasks would fix.
+func hasFaultFixedByNewTasks(d state.Debt) bool {
+	return len(faultsConcerningData(d)) < len(d.AllFaults())
+}
 
-// withoutRestoredFaults returns a pending check without the faults that concern any of the restored sources. A check
+// withoutFaultsOfRestoredSources returns a pending check without the faults that concern any of the restored sources. A check
 // without such faults is returned exactly as it was stored.
-func withoutRestoredFaults(d state.Debt, restored []string) state.Debt {
+func withoutFaultsOfRestoredSources(d state.Debt, restored []string) state.Debt {
 	isRestored := func(id string) bool { return slices.Contains(restored, id) }
 	left := lists.Filter(d.AllFaults(), func(f state.Fault) bool { return !slices.ContainsFunc(f.Sources, isRestored) })
 	if len(left) == len(d.AllFaults()) {

@@ -21,11 +21,11 @@ func TestOnlyARestoreOfItsSourceEndsAFault(t *testing.T) {
 		record := MergePendingChecks(&state.Owed{Debts: []state.Debt{debt}}, state.Owed{
 			Debts:    []state.Debt{{Action: state.ActionRestored, Run: "later"}},
 			Restored: []string{"/data", "directory./data", "volume.web@w2"}})
-		if len(Failing(Judge(observed(), Expected{Owed: record}))) != 1 {
+		if len(FindingsThatFailApply(Judge(observed(), Expected{Owed: record}))) != 1 {
 			t.Errorf("%s: a restore of other sources has ended the fault", name)
 		}
 		record = MergePendingChecks(&record, state.Owed{Restored: []string{"volume.web@w1"}})
-		if failing := Failing(Judge(observed(), Expected{Owed: record})); len(failing) > 0 {
+		if failing := FindingsThatFailApply(Judge(observed(), Expected{Owed: record})); len(failing) > 0 {
 			t.Errorf("%s: after its restore: %+v", name, failing)
 		}
 	}
@@ -37,7 +37,7 @@ func TestFaultsAreMergedByTheirSubjects(t *testing.T) {
 		state.NewNotRestoredFault("still no ab", "volume.ab")} {
 		record = MergePendingChecks(&record, state.Owed{Debts: []state.Debt{state.Debt{}.WithFaults(f)}})
 	}
-	if got := state.FaultTexts(record.Debts[0].Faults); !slices.Equal(got, []string{"still no ab", "lacks a"}) {
+	if got := state.UniqueFaultTexts(record.Debts[0].Faults); !slices.Equal(got, []string{"still no ab", "lacks a"}) {
 		t.Errorf("the faults are %q", got)
 	}
 }
@@ -45,8 +45,8 @@ func TestFaultsAreMergedByTheirSubjects(t *testing.T) {
 func TestNewTasksEndOnlyTheFaultsOfTheOldTasks(t *testing.T) {
 	debt := state.Debt{FaultRuns: []string{"old"}}.
 		WithFaults(state.Fault{Kind: state.FaultImage, Text: "image"}, state.NewNotRestoredFault("data", "volume.a"))
-	f := Finding{Running: 1, runningIDs: []string{"new"}}
-	if f.applyRestoreFaults(&debt); f.State != Differs || f.Cause != "data" {
+	f := Finding{Running: 1, runningTaskOrStartIDs: []string{"new"}}
+	if f.markIfDiffersFromBackup(&debt); f.State != Differs || f.Cause != "data" {
 		t.Errorf("the finding is %+v", f)
 	}
 }

@@ -82,8 +82,8 @@ type Finding struct {
 	// configuration declares that availability.
 	awaitsDrainedOrPausedNode bool
 
-	withoutDataText string   // the description of the state WithoutData, without the service's name
-	runningIDs      []string // the IDs of the running tasks, or the start of a container
+	withoutDataText       string   // the description of the state WithoutData, without the service's name
+	runningTaskOrStartIDs []string // the IDs of the running tasks, or the start of a container
 }
 
 // Grace is how long a service may be short of replicas, for reasons unrelated to requeen, before that counts as a
@@ -217,9 +217,9 @@ func (f Finding) Reason() string {
 	return reason
 }
 
-// GiveUpAdvice returns the sentence that offers a Finding.GiveUp command for a finding in state s, or "" if command is
+// AcceptProblemAdvice returns the sentence that offers a Finding.GiveUp command for a finding in state s, or "" if command is
 // empty.
-func GiveUpAdvice(s State, command string) string {
+func AcceptProblemAdvice(s State, command string) string {
 	switch {
 	case command == "":
 		return ""
@@ -233,21 +233,21 @@ func GiveUpAdvice(s State, command string) string {
 	return "To stop checking it: " + command
 }
 
-// applyRestoreFaults sets a running workload's state to Differs if its pending check records differences from the
+// markIfDiffersFromBackup sets a running workload's state to Differs if its pending check records differences from the
 // restored backup. debt may be nil.
-func (f *Finding) applyRestoreFaults(debt *state.Debt) {
+func (f *Finding) markIfDiffersFromBackup(debt *state.Debt) {
 	if debt == nil || f.Running == 0 || f.State == WithoutData {
 		return
 	}
 	wasFaulty := func(run string) bool { return slices.Contains(debt.FaultRuns, run) }
-	isReplaced := len(debt.FaultRuns) > 0 && len(f.runningIDs) > 0 && !slices.ContainsFunc(f.runningIDs, wasFaulty)
+	isReplaced := len(debt.FaultRuns) > 0 && len(f.runningTaskOrStartIDs) > 0 && !slices.ContainsFunc(f.runningTaskOrStartIDs, wasFaulty)
 	faults := debt.AllFaults()
 	if isReplaced {
-		faults = dataFaults(*debt)
+		faults = faultsConcerningData(*debt)
 	}
 	if len(faults) > 0 {
 		f.State, f.IsFinal = Differs, true
-		f.Cause, f.Remedy = strings.Join(state.FaultTexts(faults), state.FaultSeparator), ""
+		f.Cause, f.Remedy = strings.Join(state.UniqueFaultTexts(faults), state.FaultTextSeparator), ""
 		f.Debt, f.GiveUp = debt, dismissCheckCommand(debt)
 	}
 }

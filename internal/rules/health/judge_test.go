@@ -26,8 +26,8 @@ func observed(services ...state.Application) *state.State {
 	return st
 }
 
-func declaring(availability string) map[string]Node {
-	return map[string]Node{"m1": {Name: "m1"}, "w1": {Name: "w1", Availability: availability}, "w2": {Name: "w2"}}
+func declaring(availability string) map[string]DeclaredNode {
+	return map[string]DeclaredNode{"m1": {Name: "m1"}, "w1": {Name: "w1", Availability: availability}, "w2": {Name: "w2"}}
 }
 
 func owing(d state.Debt) state.Owed {
@@ -51,7 +51,7 @@ func TestWhatFailsApplyAndStatus(t *testing.T) {
 	const never, ifStrict, always = "never", "if strict", "always"
 	tied := onlyOnW1
 	tied.Constraints = state.WithHome(nil, "w1")
-	stray := map[string]MisplacedService{"db": {Text: "runs on m1 without volume.db.", Remedy: "send it back", Data: []string{"volume.db"}}}
+	stray := map[string]MisplacedService{"db": {Text: "runs on m1 without volume.db.", Remedy: "send it back", MissingSourceIDs: []string{"volume.db"}}}
 	runs := state.Application{Replicas: 1, Tasks: []state.PlannedTask{running}, Mounts: []state.DataMount{{Type: state.MountVolume, Source: "db"}}}
 	for name, c := range map[string]struct {
 		service  state.Application
@@ -67,29 +67,29 @@ func TestWhatFailsApplyAndStatus(t *testing.T) {
 		"the run has ended it":      {state.Application{Replicas: 1, Finished: true, Completed: 1, RestartCondition: "on-failure", LastTaskAt: began.Add(-time.Hour)}, Expected{Owed: owing(state.Debt{Since: began})}, GivenUp, true, always, "docker service update --force db"},
 		"it ends at its restart":    {state.Application{Replicas: 1, Finished: true, Completed: 1, RestartCondition: "on-failure", LastTaskAt: began}, Expected{Owed: owing(state.Debt{MustStay: true})}, GivenUp, true, always, "its restart condition"},
 		"attempts are used up":      {state.Application{Replicas: 1, MaxAttempts: 3, ShortSince: began.Add(-Grace)}, Expected{}, GivenUp, false, ifStrict, "its 3 restart attempts"},
-		"it waits as declared":      {onlyOnW1, Expected{Nodes: declaring("drain"), Owed: owing(state.Debt{MayWait: true})}, Waits, false, never, "w1, which is drained"},
-		"the drain is reverted":     {onlyOnW1, Expected{Nodes: declaring(""), Owed: owing(state.Debt{MayWait: true})}, Short, true, always, `availability = "active" in node "w1"`},
-		"an older release's tie":    {tied, Expected{Nodes: declaring("")}, Short, true, always, "requeen has stopped it"},
-		"no node has room for it":   {state.Application{Replicas: 1, Tasks: []state.PlannedTask{{Slot: 1}}, Failure: "no suitable node (insufficient resources on 1 node)"}, Expected{Nodes: declaring("drain")}, Short, false, always, "insufficient resources"},
+		"it waits as declared":      {onlyOnW1, Expected{DeclaredNodesByID: declaring("drain"), Owed: owing(state.Debt{MayWait: true})}, Waits, false, never, "w1, which is drained"},
+		"the drain is reverted":     {onlyOnW1, Expected{DeclaredNodesByID: declaring(""), Owed: owing(state.Debt{MayWait: true})}, Short, true, always, `availability = "active" in node "w1"`},
+		"an older release's tie":    {tied, Expected{DeclaredNodesByID: declaring("")}, Short, true, always, "requeen has stopped it"},
+		"no node has room for it":   {state.Application{Replicas: 1, Tasks: []state.PlannedTask{{Slot: 1}}, Failure: "no suitable node (insufficient resources on 1 node)"}, Expected{DeclaredNodesByID: declaring("drain")}, Short, false, always, "insufficient resources"},
 		"its data are not restored": {runs, Expected{Owed: owing(state.Debt{Fault: "It has no files.", IsFaultOfData: true, FaultRuns: []string{"t0"}})}, Differs, true, always, "It has no files."},
-		"drained by hand":           {onlyOnW1, Expected{Nodes: declaring("")}, Short, false, always, "is down"},
+		"drained by hand":           {onlyOnW1, Expected{DeclaredNodesByID: declaring("")}, Short, false, always, "is down"},
 		"its node is down":          {state.Application{Replicas: 1, Constraints: []string{"node.id==w2"}, Tasks: []state.PlannedTask{{Slot: 1}}}, Expected{}, Short, false, always, `replaces = ["w2"]`},
-		"a replica waits":           {oneOfTwo, Expected{Nodes: declaring("drain"), Owed: owing(state.Debt{Replicas: 2, MayWait: true})}, Waits, false, never, "has 1 of 2 replicas"},
-		"it was to restart":         {oneOfTwo, Expected{Nodes: declaring("drain"), Owed: owing(state.Debt{Replicas: 2})}, Waits, true, always, "has 1 of 2 replicas"},
-		"it lacked one before":      {oneOfTwo, Expected{Nodes: declaring(""), Owed: owing(state.Debt{Replicas: 1, AllPlaced: true})}, Short, false, never, ""},
+		"a replica waits":           {oneOfTwo, Expected{DeclaredNodesByID: declaring("drain"), Owed: owing(state.Debt{Replicas: 2, MayWait: true})}, Waits, false, never, "has 1 of 2 replicas"},
+		"it was to restart":         {oneOfTwo, Expected{DeclaredNodesByID: declaring("drain"), Owed: owing(state.Debt{Replicas: 2})}, Waits, true, always, "has 1 of 2 replicas"},
+		"it lacked one before":      {oneOfTwo, Expected{DeclaredNodesByID: declaring(""), Owed: owing(state.Debt{Replicas: 1, AllPlaced: true})}, Short, false, never, ""},
 		"a young crash":             {crashing(time.Minute, false), Expected{}, Crashes, false, never, "non-zero exit (1)"},
 		"a lasting crash":           {crashing(Grace, false), Expected{}, Crashes, false, ifStrict, "docker service logs db"},
 		"between two crashes":       {crashing(Grace, true), Expected{Owed: owing(state.Debt{Replicas: 1})}, Crashes, true, always, ""},
-		"a run is at work":          {crashing(Grace, false), Expected{Owed: owing(state.Debt{Replicas: 1}), ActiveRun: "run"}, Crashes, false, never, ""},
-		"another is at work":        {crashing(Grace, false), Expected{Owed: owing(state.Debt{Replicas: 1}), ActiveRun: "backup"}, Crashes, true, always, ""},
+		"a run is at work":          {crashing(Grace, false), Expected{Owed: owing(state.Debt{Replicas: 1}), ActiveRunDigest: "run"}, Crashes, false, never, ""},
+		"another is at work":        {crashing(Grace, false), Expected{Owed: owing(state.Debt{Replicas: 1}), ActiveRunDigest: "backup"}, Crashes, true, always, ""},
 		"its image is missing":      {state.Application{Replicas: 1, Image: "app:2", Failure: "No such image: app:2", Tasks: []state.PlannedTask{{Slot: 1, NodeID: "m1"}}}, Expected{}, Short, false, always, "the image app:2 is missing"},
 		"its update is paused":      {state.Application{Replicas: 1, Update: "paused", Tasks: []state.PlannedTask{running, {Slot: 1, NodeID: "m1", Crashes: 4}}}, Expected{}, UpdateStuck, false, never, "docker service rollback db"},
-		"it lacks its data":         {runs, Expected{Misplaced: stray}, WithoutData, true, always, "-approve=RQ188:volume.db"},
-		"they are given up":         {runs, Expected{Misplaced: stray, Owed: state.Owed{GivenUp: []string{"volume.db"}}}, Runs, false, never, ""},
+		"it lacks its data":         {runs, Expected{MisplacedByService: stray}, WithoutData, true, always, "-approve=RQ188:volume.db"},
+		"they are given up":         {runs, Expected{MisplacedByService: stray, Owed: state.Owed{GivenUp: []string{"volume.db"}}}, Runs, false, never, ""},
 		"restored elsewhere":        {runs, Expected{Owed: owing(state.Debt{Volumes: []state.NodeVolume{{Volume: "db", Node: "w1"}}})}, WithoutData, true, always, "the volume db is on w1"},
 		"it differs":                {runs, Expected{Owed: owing(state.Debt{Fault: "It has another image.", FaultRuns: []string{"t1"}})}, Differs, true, always, "-approve=RQ451:service.db"},
 		"it was deployed since":     {runs, Expected{Owed: owing(state.Debt{Fault: "It has another image.", FaultRuns: []string{"t0"}})}, Runs, false, never, ""},
-		"a global one waits":        {state.Application{Mode: state.ModeGlobal, Constraints: []string{"node.id==w1"}}, Expected{Nodes: declaring("drain")}, Waits, false, never, ""},
+		"a global one waits":        {state.Application{Mode: state.ModeGlobal, Constraints: []string{"node.id==w1"}}, Expected{DeclaredNodesByID: declaring("drain")}, Waits, false, never, ""},
 		"a global one is idle":      {state.Application{Mode: state.ModeGlobal, Constraints: []string{"node.platform.os==windows"}}, Expected{}, Idle, false, never, ""},
 		"a global one runs":         {state.Application{Mode: state.ModeGlobal, Tasks: []state.PlannedTask{{ID: "t1", NodeID: "m1", Running: true}, {ID: "t2", NodeID: "w2"}}}, Expected{}, Runs, false, never, ""},
 	} {
@@ -119,9 +119,9 @@ func TestAPinToANodeThatNoLongerExistsHasACommand(t *testing.T) {
 		st := observed(state.Application{Replicas: 1, Constraints: []string{c.pin}, Tasks: []state.PlannedTask{{Slot: 1}}})
 		st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: "left", Hostname: "w3", Addr: "10.0.0.3", Status: "down"},
 			state.SwarmNode{ID: "anew", Hostname: "w3", Addr: "10.0.0.3", Status: "ready"}, state.SwarmNode{ID: "double", Hostname: "w2", Addr: "10.0.0.4", Status: "ready"})
-		expected := Expected{Nodes: declaring("")}
+		expected := Expected{DeclaredNodesByID: declaring("")}
 		if c.isHome {
-			expected.Homes = map[string][]*state.SwarmNode{"db": {&st.Swarm.Nodes[0]}}
+			expected.DataNodesByService = map[string][]*state.SwarmNode{"db": {&st.Swarm.Nodes[0]}}
 		}
 		if f := Judge(st, expected)[0]; !strings.Contains(strings.ReplaceAll(f.Remedy, "'", ""), c.want) {
 			t.Errorf("%s: %s %s", name, f.Text(), f.Remedy)
@@ -169,7 +169,7 @@ func TestADebtIsSettledOnlyOnceItIsKept(t *testing.T) {
 		"its run is still at work":    {[]state.Application{runs}, "run", record, true},
 		"another run has promised it": {[]state.Application{runs}, "", later, true},
 	} {
-		expected := Expected{Nodes: declaring("drain"), Owed: record, ActiveRun: c.activeRun}
+		expected := Expected{DeclaredNodesByID: declaring("drain"), Owed: record, ActiveRunDigest: c.activeRun}
 		if left := RemovePassedChecks(c.now, expected, Judge(observed(c.services...), expected)); len(left.Debts) == 1 != c.stays {
 			t.Errorf("%s: %+v", name, left)
 		}
@@ -181,16 +181,16 @@ func TestADebtIsSettledOnlyOnceItIsKept(t *testing.T) {
 
 func TestAPartThatARestoreLacksStaysOwedUntilItIsRestored(t *testing.T) {
 	record := state.Owed{Debts: []state.Debt{{Action: state.ActionRestored, Run: "first", IsFaultOfData: true,
-		Fault: "volume.a is not restored." + state.FaultSeparator + "To restore it: requeen plan -only=volume.ab"}}}
+		Fault: "volume.a is not restored." + state.FaultTextSeparator + "To restore it: requeen plan -only=volume.ab"}}}
 	for _, part := range []string{"volume.a", "volume.ab"} {
 		record = MergePendingChecks(&record, state.Owed{Debts: []state.Debt{{Action: state.ActionRestored, Run: part}}})
-		failing := Failing(Judge(observed(), Expected{Owed: record}))
+		failing := FindingsThatFailApply(Judge(observed(), Expected{Owed: record}))
 		if len(failing) != 1 || failing[0].GiveUp != "requeen apply -approve=RQ451:restore" || len(RemovePassedChecks(record, Expected{Owed: record}, failing).Debts) != 1 {
 			t.Errorf("before %s is restored: %+v", part, failing)
 		}
 		record = MergePendingChecks(&record, state.Owed{Restored: []string{part}})
 	}
-	if failing := Failing(Judge(observed(), Expected{Owed: record})); len(failing) > 0 {
+	if failing := FindingsThatFailApply(Judge(observed(), Expected{Owed: record})); len(failing) > 0 {
 		t.Errorf("after both restores: %+v", failing)
 	}
 }
@@ -198,7 +198,7 @@ func TestAPartThatARestoreLacksStaysOwedUntilItIsRestored(t *testing.T) {
 func TestAVolumeWithAnOrdinaryNameEndsOnlyItsOwnFault(t *testing.T) {
 	const other = "The copy of volume.uploads is incomplete. An older backup has the files."
 	record := state.Owed{Debts: []state.Debt{{Action: state.ActionRestored, IsFaultOfData: true,
-		Fault: other + state.FaultSeparator + "Service web on w1 can't use the volume backup, whose owner is no user of its container."}}}
+		Fault: other + state.FaultTextSeparator + "Service web on w1 can't use the volume backup, whose owner is no user of its container."}}}
 	if left := MergePendingChecks(&record, state.Owed{Restored: []string{"volume.backup", "volume.copy", "volume.files"}}).Debts[0].Fault; left != other {
 		t.Errorf("the faults that stay: %q", left)
 	}
@@ -216,7 +216,7 @@ func TestAnOwedContainerThatHasJustStartedDoesNotCount(t *testing.T) {
 
 func TestDataStayGivenUpOnlyUntilTheirOwnServiceStarts(t *testing.T) {
 	record := state.Owed{GivenUp: []string{"volume.*"}}
-	judged := Expected{Owed: record, Data: map[string][]string{"db": {"volume.db"}, "web": {"volume.uploads"}}}
+	judged := Expected{Owed: record, SourceIDsByService: map[string][]string{"db": {"volume.db"}, "web": {"volume.uploads"}}}
 	findings := []Finding{{Name: "db", State: Short, Debt: &state.Debt{}}, {Name: "web", State: Runs, Running: 1}}
 	if left := RemovePassedChecks(record, judged, findings).GivenUp; len(left) != 1 || left[0] != "volume.db" {
 		t.Errorf("still given up are %v", left)

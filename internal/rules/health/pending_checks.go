@@ -17,7 +17,7 @@ func MergePendingChecks(record *state.Owed, more state.Owed) state.Owed {
 	if record != nil {
 		all = state.Owed{Debts: slices.Clone(record.Debts), GivenUp: record.GivenUp, Reverted: slices.Clone(record.Reverted)}
 	}
-	all.GivenUp = lists.Set(slices.Concat(all.GivenUp, more.GivenUp))
+	all.GivenUp = lists.SortedUnique(slices.Concat(all.GivenUp, more.GivenUp))
 	for _, next := range more.Reverted {
 		isEarlier := func(old state.RevertedPart) bool { return old.ID == next.ID }
 		if old := lists.Find(all.Reverted, isEarlier); old.From == next.From && old.OutdatedAt.Equal(next.OutdatedAt) {
@@ -26,7 +26,7 @@ func MergePendingChecks(record *state.Owed, more state.Owed) state.Owed {
 		all.Reverted = append(slices.DeleteFunc(all.Reverted, isEarlier), next)
 	}
 	for i, d := range all.Debts {
-		all.Debts[i] = withoutRestoredFaults(d, more.Restored)
+		all.Debts[i] = withoutFaultsOfRestoredSources(d, more.Restored)
 	}
 	for _, next := range more.Debts {
 		old := lists.FindPointer(all.Debts, func(d *state.Debt) bool { return d.Name == next.Name && d.Node == next.Node })
@@ -35,9 +35,9 @@ func MergePendingChecks(record *state.Owed, more state.Owed) state.Owed {
 			all.Debts = append(all.Debts, next)
 		case next.Action == state.ActionRestored && next.Run != "" && next.Run != old.Run:
 			// faults of the data last until the restore is done
-			*old = mergePendingChecks(state.Debt{}.WithFaults(dataFaults(*old)...), next)
+			*old = stricterPendingCheck(state.Debt{}.WithFaults(faultsConcerningData(*old)...), next)
 		default:
-			*old = mergePendingChecks(*old, next)
+			*old = stricterPendingCheck(*old, next)
 		}
 	}
 	slices.SortFunc(all.Debts, func(a, b state.Debt) int {
@@ -46,9 +46,9 @@ func MergePendingChecks(record *state.Owed, more state.Owed) state.Owed {
 	return all
 }
 
-// mergePendingChecks combines two pending checks of the same service or container into one, with the stricter
+// stricterPendingCheck combines two pending checks of the same service or container into one, with the stricter
 // requirements of both.
-func mergePendingChecks(old, next state.Debt) state.Debt {
+func stricterPendingCheck(old, next state.Debt) state.Debt {
 	next.Run, next.Since = cmp.Or(next.Run, old.Run), cmp.Or(next.Since, old.Since)
 	next.Replicas = max(next.Replicas, old.Replicas)
 	next.AllPlaced = next.AllPlaced || old.AllPlaced
@@ -73,23 +73,23 @@ func RemovePassedChecks(record state.Owed, judged Expected, findings []Finding) 
 		wasJudged := slices.ContainsFunc(judged.Debts, func(o state.Debt) bool {
 			return o.Name == d.Name && reflect.DeepEqual(o, d)
 		})
-		isOfActiveRun := d.Run != "" && d.Run == judged.ActiveRun
+		isOfActiveRun := d.Run != "" && d.Run == judged.ActiveRunDigest
 		return !wasJudged || isOpen[d.ID()] || isOfActiveRun
 	})}
 	for i, d := range left.Debts {
-		if hasTaskFault(d) && len(d.FaultRuns) == 0 {
-			left.Debts[i].FaultRuns = lists.Find(findings, func(f Finding) bool { return f.ID() == d.ID() }).runningIDs
+		if hasFaultFixedByNewTasks(d) && len(d.FaultRuns) == 0 {
+			left.Debts[i].FaultRuns = lists.Find(findings, func(f Finding) bool { return f.ID() == d.ID() }).runningTaskOrStartIDs
 		}
 	}
 	// Data stays in GivenUp only until its service has started, which gives the service a new data home.
 	left.GivenUp = lists.Filter(record.GivenUp, func(given string) bool {
-		return !slices.Contains(judged.GivenUp, given) || judged.ActiveRun != ""
+		return !slices.Contains(judged.GivenUp, given) || judged.ActiveRunDigest != ""
 	})
-	isGivenUp := func(id string) bool { return state.AnyPatternMatches(record.GivenUp, id) }
+	isGivenUp := func(id string) bool { return state.AnyPatternMatchesID(record.GivenUp, id) }
 	for _, f := range lists.Filter(findings, isAwaitingFirstStart) {
-		left.GivenUp = append(left.GivenUp, lists.Filter(judged.Data[f.Name], isGivenUp)...)
+		left.GivenUp = append(left.GivenUp, lists.Filter(judged.SourceIDsByService[f.Name], isGivenUp)...)
 	}
-	left.GivenUp = lists.Set(left.GivenUp)
+	left.GivenUp = lists.SortedUnique(left.GivenUp)
 	return left
 }
 

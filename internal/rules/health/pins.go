@@ -29,22 +29,22 @@ func (j *judge) constraintsOnLostNodes(a *state.Application) (pins []string, now
 			return h.NodeID() == "" && strings.EqualFold(h.Hostname, name)
 		})
 		if !exists && !mayJoin {
-			pins, now = append(pins, pin), cmp.Or(rejoined, j.replacementNode(a, name))
+			pins, now = append(pins, pin), cmp.Or(rejoined, j.replacementNodeIfStateless(a, name))
 		}
 	}
-	if homes := j.Homes[a.Name]; len(homes) == 1 {
+	if homes := j.DataNodesByService[a.Name]; len(homes) == 1 {
 		now = homes[0]
 	}
 	return pins, now
 }
 
-// replacementNode returns the node whose block replaces the lost node, or nil. The result is always nil for a service
+// replacementNodeIfStateless returns the node whose block replaces the lost node, or nil. The result is always nil for a service
 // with data, which has to follow its data instead.
-func (j *judge) replacementNode(a *state.Application, lost string) *state.SwarmNode {
-	if len(j.Data[a.Name]) > 0 {
+func (j *judge) replacementNodeIfStateless(a *state.Application, lost string) *state.SwarmNode {
+	if len(j.SourceIDsByService[a.Name]) > 0 {
 		return nil
 	}
-	replacesLost := func(n *state.SwarmNode) bool { return slices.Contains(j.Nodes[n.ID].Replaces, lost) }
+	replacesLost := func(n *state.SwarmNode) bool { return slices.Contains(j.DeclaredNodesByID[n.ID].Replaces, lost) }
 	return lists.FindPointer(j.swarm.Nodes, replacesLost)
 }
 
@@ -59,11 +59,11 @@ func (j *judge) rollsBackToLostNode(a *state.Application) bool {
 // rejoinedEntry returns the new swarm entry of a down node whose host has joined again, or nil. Hosts behind one gateway
 // share an address, so the new entry must also have the same hostname or the service's data.
 func (j *judge) rejoinedEntry(a *state.Application, old *state.SwarmNode) *state.SwarmNode {
-	if !old.Down() || j.Nodes[old.ID].Name != "" {
+	if !old.Down() || j.DeclaredNodesByID[old.ID].Name != "" {
 		return nil
 	}
 	return lists.FindPointer(j.swarm.Nodes, func(n *state.SwarmNode) bool {
-		isHome := slices.ContainsFunc(j.Homes[a.Name], func(home *state.SwarmNode) bool { return home.ID == n.ID })
+		isHome := slices.ContainsFunc(j.DataNodesByService[a.Name], func(home *state.SwarmNode) bool { return home.ID == n.ID })
 		return n.Ready() && n.SameMachine(old) && (isHome || strings.EqualFold(n.Hostname, old.Hostname))
 	})
 }

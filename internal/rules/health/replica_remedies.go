@@ -16,7 +16,7 @@ const activateVolumeNodesRemedy = "Make the nodes with its volumes active, and t
 // nodes. The remedy excludes all other nodes. The swarm then replaces only the tasks on those, and prefers the data
 // nodes that have no task.
 func (j *judge) excludeOtherNodesRemedy(a *state.Application, homes []*state.SwarmNode, volumes []state.NodeVolume) string {
-	obstacles, candidates := j.constraintsExcluding(a, homes)
+	obstacles, candidates := j.constraintsExcludingHomes(a, homes)
 	var exclusions []string
 	for _, n := range candidates {
 		if !j.hasVolume(n, volumes) {
@@ -24,7 +24,7 @@ func (j *judge) excludeOtherNodesRemedy(a *state.Application, homes []*state.Swa
 		}
 	}
 	return "To keep its replicas on the nodes with its data, which leaves the newer writes where they are, on a manager: " +
-		"docker service update" + sentBackFlag(j.st, a) + constraintUpdateArguments(a, obstacles, exclusions...)
+		"docker service update" + sentBackLabelFlagIfNeeded(j.st, a) + constraintUpdateArguments(a, obstacles, exclusions...)
 }
 
 // moveOneReplicaRemedy returns the remedy that moves one misplaced replica to the node with its own volume. The swarm
@@ -35,7 +35,7 @@ func (j *judge) moveOneReplicaRemedy(a *state.Application, homes []*state.SwarmN
 	if home == nil {
 		return activateVolumeNodesRemedy
 	}
-	obstacles, candidates := j.constraintsExcluding(a, homes)
+	obstacles, candidates := j.constraintsExcludingHomes(a, homes)
 	var before, after string
 	if len(obstacles) > 0 {
 		before = "$ docker service update --detach" + constraintUpdateArguments(a, obstacles) + "\n"
@@ -79,13 +79,13 @@ func (j *judge) firstMisplacedTask(
 	return state.PlannedTask{}, nil
 }
 
-// constraintsExcluding returns the constraints that keep a service off the nodes in homes, and all nodes that would fit
+// constraintsExcludingHomes returns the constraints that keep a service off the nodes in homes, and all nodes that would fit
 // the service without those constraints.
-func (j *judge) constraintsExcluding(
+func (j *judge) constraintsExcludingHomes(
 	a *state.Application, homes []*state.SwarmNode,
 ) (obstacles []string, candidates []*state.SwarmNode) {
 	for _, home := range homes {
-		obstacles = lists.AppendNew(obstacles, placement.UnsatisfiedConstraints(home, state.OwnConstraints(a.Constraints))...)
+		obstacles = lists.AppendIfAbsent(obstacles, placement.UnsatisfiedConstraints(home, state.OwnConstraints(a.Constraints))...)
 	}
 	freed := *a
 	freed.Constraints = lists.Filter(a.Constraints, func(c string) bool { return !slices.Contains(obstacles, c) })

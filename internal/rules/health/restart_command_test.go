@@ -12,7 +12,7 @@ func TestARestartStopsAServiceWithDataFirst(t *testing.T) {
 	swarm := &state.Swarm{Applications: []state.Application{
 		{Name: "db", StartsFirst: true, Mounts: volume}, {Name: "queue", Mounts: volume}, {Name: "web", StartsFirst: true}}}
 	for service, want := range map[string]bool{"db": true, "queue": false, "web": false} {
-		if command := RestartCommand(swarm, service); strings.Contains(command, "stop-first") != want {
+		if command := SafeRestartCommand(swarm, service); strings.Contains(command, "stop-first") != want {
 			t.Errorf("%s: want stop-first %t", command, want)
 		}
 	}

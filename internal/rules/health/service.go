@@ -15,9 +15,9 @@ const (
 	// minStableUptime is how long a task must run before a Watch counts it. A restored swarm lists the tasks from the
 	// backup as running until their nodes report, and a program that can't start exits within moments.
 	minStableUptime = 4 * time.Second
-	// FailedStartsThreshold is the number of consecutive failed starts after which a task counts as running only once it has run
+	// FailedStartsBeforeLongerWait is the number of consecutive failed starts after which a task counts as running only once it has run
 	// longer than they did.
-	FailedStartsThreshold = 3
+	FailedStartsBeforeLongerWait = 3
 	// recentCrashWindow is how long after a crash the service still counts as crashed, even if a new task is running.
 	recentCrashWindow = 2 * time.Minute
 )
@@ -32,16 +32,16 @@ type replicaKey struct {
 type replicaCounts struct {
 	running, wanted int
 	// the tasks without a usable node; one zero task for a global service that has no node
-	unplaced       []state.PlannedTask
-	missing        int // the number of replicas that have no task at all
-	isCrashing     bool
-	isDelayedByRun bool // a replica is waiting for its restart delay, because a requeen run stopped its task
+	unplacedTasks              []state.PlannedTask
+	withoutTask                int // the number of replicas that have no task at all
+	isCrashing                 bool
+	awaitsRestartDelayAfterRun bool // a replica is waiting for its restart delay, because a requeen run stopped its task
 }
 
 func (j *judge) serviceFinding(a *state.Application) Finding {
 	f := Finding{Name: a.Name, State: Runs, GiveUp: j.stopServiceCommand(a), Failure: a.Failure}
-	debt := j.pendingChecks[f.ID()]
-	f.HasCrashed = a.IsToRun() && !a.CrashedAt.IsZero() && (!a.Ran() || j.now.Sub(a.CrashedAt) < recentCrashWindow)
+	debt := j.pendingCheckByWorkloadID[f.ID()]
+	f.HasCrashed = a.IsToRun() && !a.CrashedAt.IsZero() && (!a.Ran() || j.observedAtBySwarmClock.Sub(a.CrashedAt) < recentCrashWindow)
 	wasEndedByRun := false
 	if debt != nil {
 		isLastTaskOlder := !a.LastTaskAt.IsZero() && a.LastTaskAt.Before(debt.Since)
@@ -52,28 +52,28 @@ func (j *judge) serviceFinding(a *state.Application) Finding {
 		f.State = Finished
 	case cause != "":
 		f.State, f.Cause, f.Remedy, f.GiveUp = Stopped, cause, remedy, ""
-		f.Debt = cmp.Or(debt, &state.Debt{Name: a.Name, Action: state.ActionStopped, Run: j.ActiveRun})
-	case a.Mode != state.ModeGlobal && a.Replicas == 0, slices.Contains(a.Constraints, state.StoppedConstraint):
-		if f.State = Idle; j.Misplaced[a.Name].Fault != "" {
-			j.checkRunsWithData(&f, a, debt)
+		f.Debt = cmp.Or(debt, &state.Debt{Name: a.Name, Action: state.ActionStopped, Run: j.ActiveRunDigest})
+	case a.Mode != state.ModeGlobal && a.Replicas == 0, slices.Contains(a.Constraints, state.UnsatisfiableStopConstraint):
+		if f.State = Idle; j.MisplacedByService[a.Name].DirectoryFault != "" {
+			j.markIfWithoutData(&f, a, debt)
 		}
 	case a.Finished && !wasEndedByRun:
 		f.State = Finished
 	default:
 		if debt == nil && state.HomeIn(a.Constraints) != "" {
-			debt = &state.Debt{Name: a.Name, Action: state.ActionStopped, Run: j.ActiveRun, Replicas: 1, MayWait: true}
+			debt = &state.Debt{Name: a.Name, Action: state.ActionStopped, Run: j.ActiveRunDigest, Replicas: 1, MayWait: true}
 		}
-		j.judgeReplicas(&f, a, j.countReplicas(a, wasEndedByRun, debt))
-		j.checkRunsWithData(&f, a, debt)
+		j.setReplicaCountsAndState(&f, a, j.countReplicas(a, wasEndedByRun, debt))
+		j.markIfWithoutData(&f, a, debt)
 		if debt != nil && !passesPendingCheck(f, a, debt) {
 			f.Debt = debt
 		}
 		running := lists.Filter(a.Tasks, func(t state.PlannedTask) bool { return t.Running })
-		f.runningIDs = lists.Map(running, func(t state.PlannedTask) string { return t.ID })
-		f.applyRestoreFaults(debt)
+		f.runningTaskOrStartIDs = lists.Map(running, func(t state.PlannedTask) string { return t.ID })
+		f.markIfDiffersFromBackup(debt)
 	}
 	isAwaitedByRun := j.belongsToActiveRun(f.Debt) && f.State != Waits
-	isStoppedByRun := f.State == Stopped && j.ActiveRun != ""
+	isStoppedByRun := f.State == Stopped && j.ActiveRunDigest != ""
 	f.IsInOtherHands = isAwaitedByRun || isStoppedByRun
 	return f
 }
@@ -123,9 +123,9 @@ func (j *judge) waitsForRestore(a *state.Application) bool {
 	return isLabelled || slices.ContainsFunc(j.swarm.Restores, isWithheld)
 }
 
-// isDelayedByRun reports whether a task is waiting for a long restart delay because a requeen run stopped the previous
+// awaitsRestartDelayAfterRun reports whether a task is waiting for a long restart delay because a requeen run stopped the previous
 // task. debt may be nil.
-func isDelayedByRun(t state.PlannedTask, debt *state.Debt) bool {
+func awaitsRestartDelayAfterRun(t state.PlannedTask, debt *state.Debt) bool {
 	return debt != nil && debt.MustStay && t.IsDelayedSince(debt.Since)
 }
 
@@ -134,8 +134,8 @@ func isDelayedByRun(t state.PlannedTask, debt *state.Debt) bool {
 func (j *judge) countReplicas(a *state.Application, wasEndedByRun bool, debt *state.Debt) (r replicaCounts) {
 	slots := map[replicaKey]bool{} // true if a task of the replica is running, or is between two periodic runs
 	for _, t := range a.Tasks {
-		if isDelayedByRun(t, debt) {
-			r.isDelayedByRun = true
+		if awaitsRestartDelayAfterRun(t, debt) {
+			r.awaitsRestartDelayAfterRun = true
 			continue
 		}
 		slot, n := replicaKey{slot: t.Slot}, j.nodes[t.NodeID]
@@ -153,7 +153,7 @@ func (j *judge) countReplicas(a *state.Application, wasEndedByRun bool, debt *st
 			slots[slot] = true
 			continue
 		}
-		isRetry := t.Crashes >= FailedStartsThreshold && (!t.Running || j.now.Before(t.OutlastsAt.Add(minStableUptime)))
+		isRetry := t.Crashes >= FailedStartsBeforeLongerWait && (!t.Running || j.observedAtBySwarmClock.Before(t.OutlastsAt.Add(minStableUptime)))
 		r.isCrashing = r.isCrashing || isRetry
 		// A restored swarm lists the tasks from its backup as running, until their node reports or is marked as down.
 		isUnconfirmed := debt != nil && hasNode && n.Unheard()
@@ -163,10 +163,10 @@ func (j *judge) countReplicas(a *state.Application, wasEndedByRun bool, debt *st
 			t.FormerNodeID = t.NodeID
 		}
 		if t.NodeID == "" || isOnLostNode {
-			r.unplaced = append(r.unplaced, t)
+			r.unplacedTasks = append(r.unplacedTasks, t)
 		}
 	}
-	r.unplaced = lists.Filter(r.unplaced, func(t state.PlannedTask) bool { return !slots[replicaKey{slot: t.Slot}] })
+	r.unplacedTasks = lists.Filter(r.unplacedTasks, func(t state.PlannedTask) bool { return !slots[replicaKey{slot: t.Slot}] })
 	for _, runs := range slots {
 		if runs {
 			r.running++
@@ -180,10 +180,10 @@ func (j *judge) countReplicas(a *state.Application, wasEndedByRun bool, debt *st
 	}
 	hasHadNode := func() bool { return debt != nil || len(j.nodesMatchingConstraints(a)) > 0 }
 	if a.Mode == state.ModeGlobal && r.wanted == 0 && a.Completed == 0 && hasHadNode() {
-		r.wanted, r.unplaced = 1, []state.PlannedTask{{}}
+		r.wanted, r.unplacedTasks = 1, []state.PlannedTask{{}}
 		return r
 	}
-	r.missing = max(r.wanted-len(slots), 0)
+	r.withoutTask = max(r.wanted-len(slots), 0)
 	return r
 }
 

@@ -20,10 +20,10 @@ const (
 	maxRejectedTasks = 4
 	// stuckTaskTimeout is how long a task may stay pending although a node fits, before it counts as stuck.
 	stuckTaskTimeout = 5 * time.Second
-	// A Watch stops waiting for a program that has exited crashLimit times over a period of at least
+	// A Watch stops waiting for a program that has exited maxCrashesBeforeGivingUp times over a period of at least
 	// minCrashLoopDuration.
-	crashLimit           = 4
-	minCrashLoopDuration = 30 * time.Second
+	maxCrashesBeforeGivingUp = 4
+	minCrashLoopDuration     = 30 * time.Second
 	// maxPollInterval is the maximum interval between two rounds of Poll.
 	maxPollInterval = 10 * time.Second
 )
@@ -34,9 +34,9 @@ type Clock interface {
 	After(d time.Duration) <-chan time.Time
 }
 
-// Poll calls round until it reports steady findings or an error, or until the deadline has passed, which is no error.
+// PollUntilSteady calls round until it reports steady findings or an error, or until the deadline has passed, which is no error.
 // Rounds are at least pause apart. After a slow round Poll waits longer, because the starting tasks need the CPU.
-func Poll(
+func PollUntilSteady(
 	ctx context.Context, clock Clock, deadline time.Time, pause time.Duration, round func() (isSteady bool, err error),
 ) error {
 	for {
@@ -59,46 +59,46 @@ func Poll(
 // has passed. If a program has crashed after more than minStableUptime, its next start must also outlast that attempt.
 // The zero value is ready for use.
 type Watch struct {
-	histories        map[string]*workloadHistory // keyed by the ID of a service or container
-	peakRunningCount int
+	historyByWorkloadID map[string]*workloadHistory // keyed by the ID of a service or container
+	peakRunningCount    int
 }
 
 // workloadHistory holds what a Watch has observed of one service or container.
 type workloadHistory struct {
-	runningSince     map[string]time.Time // when each running task was first seen, keyed by task ID
-	rejectedTaskIDs  []string             // the IDs of the tasks that their nodes rejected
-	exitedTaskIDs    []string             // the IDs of the tasks that have exited
-	crashTimes       []time.Time          // when each exit was observed
-	withoutTaskSince time.Time            // since when the workload has had no node or no task
-	stuckSince       time.Time            // since when the tasks have not started although a node fits
-	crashedAt        time.Time            // when the service last crashed, by its node's clock
+	runningSinceByTaskID map[string]time.Time // when each running task was first seen, keyed by task ID
+	rejectedTaskIDs      []string             // the IDs of the tasks that their nodes rejected
+	exitedTaskIDs        []string             // the IDs of the tasks that have exited
+	crashTimes           []time.Time          // when each exit was observed
+	withoutTaskSince     time.Time            // since when the workload has had no node or no task
+	stuckSince           time.Time            // since when the tasks have not started although a node fits
+	crashedAt            time.Time            // when the service last crashed, by its node's clock
 	// longestFailedUptime is the longest uptime of a task that crashed after minStableUptime, capped at
 	// minCrashLoopDuration.
 	longestFailedUptime time.Duration
 
 	skipsUptimeWait  bool // tasks that run in the next observation count without waiting for minStableUptime
 	wasRestarted     bool
-	wasForced        bool
+	wasForceUpdated  bool
 	wasEverUp        bool // the workload has counted as running at least once
 	runsPeriodically bool // the container exits successfully and is restarted, which is its normal operation
 }
 
 func (w *Watch) historyOf(key string) *workloadHistory {
-	if w.histories == nil {
-		w.histories = map[string]*workloadHistory{}
+	if w.historyByWorkloadID == nil {
+		w.historyByWorkloadID = map[string]*workloadHistory{}
 	}
-	if w.histories[key] == nil {
-		w.histories[key] = &workloadHistory{}
+	if w.historyByWorkloadID[key] == nil {
+		w.historyByWorkloadID[key] = &workloadHistory{}
 	}
-	return w.histories[key]
+	return w.historyByWorkloadID[key]
 }
 
 // SkipUptimeWait makes the tasks of a service or container that are running in the next observation count as up at once, without
 // the usual waiting time. id is the workload's Finding.ID.
 func (w *Watch) SkipUptimeWait(id string) { w.historyOf(id).skipsUptimeWait = true }
 
-// Forget discards everything that the watch has observed of the named service.
-func (w *Watch) Forget(name string) { delete(w.histories, serviceID(name)) }
+// ForgetService discards everything that the watch has observed of the named service.
+func (w *Watch) ForgetService(name string) { delete(w.historyByWorkloadID, serviceID(name)) }
 
 func serviceID(name string) string { return state.Debt{Name: name}.ID() }
 
@@ -109,7 +109,7 @@ func (w *Watch) Judge(st *state.State, expected Expected, now time.Time) []Findi
 	if st.Swarm == nil {
 		return nil
 	}
-	j.Containers = maps.Clone(j.Containers)
+	j.ContainerStatesByID = maps.Clone(j.ContainerStatesByID)
 	for i := range st.Swarm.Applications {
 		a := &st.Swarm.Applications[i]
 		w.historyOf(serviceID(a.Name)).observeService(j, a, now)
@@ -120,24 +120,24 @@ func (w *Watch) Judge(st *state.State, expected Expected, now time.Time) []Findi
 		}
 		h := w.historyOf(d.ID())
 		if h.observeContainer(j.containerState(&expected.Debts[i]), now); h.runsPeriodically {
-			j.Containers[d.ID()] = state.ContainerState{Completed: true}
+			j.ContainerStatesByID[d.ID()] = state.ContainerState{Completed: true}
 		}
 	}
 	j.hasStayedUp = func(workload, run string) bool {
 		h := w.historyOf(workload)
-		since, runs := h.runningSince[run]
-		return j.pendingChecks[workload] == nil || runs && now.Sub(since) >= minStableUptime+h.longestFailedUptime
+		since, runs := h.runningSinceByTaskID[run]
+		return j.pendingCheckByWorkloadID[workload] == nil || runs && now.Sub(since) >= minStableUptime+h.longestFailedUptime
 	}
 	list := j.allFindings()
-	running := lists.Count(list, func(f Finding) bool { return f.IsUp() && j.pendingChecks[f.ID()] != nil })
+	running := lists.Count(list, func(f Finding) bool { return f.IsUp() && j.pendingCheckByWorkloadID[f.ID()] != nil })
 	if running > w.peakRunningCount { // a program may have crashed only because another one was not up yet
 		w.peakRunningCount = running
-		for _, h := range w.histories {
+		for _, h := range w.historyByWorkloadID {
 			h.crashTimes = nil
 		}
 	}
 	for i := range list {
-		if h := w.histories[list[i].ID()]; h != nil {
+		if h := w.historyByWorkloadID[list[i].ID()]; h != nil {
 			h.refineFinding(&list[i], j, now)
 		}
 	}
@@ -148,18 +148,18 @@ func (h *workloadHistory) observeService(j *judge, a *state.Application, now tim
 	running := map[string]time.Time{}
 	for _, t := range a.Tasks {
 		if n := j.nodes[t.NodeID]; t.Running && n != nil && n.Ready() {
-			running[t.ID] = h.firstSeenRunning(t.ID, now)
+			running[t.ID] = h.firstSeenRunningAt(t.ID, now)
 		}
 	}
 	if hasCrashed := !a.CrashedAt.IsZero() && !a.CrashedAt.Equal(h.crashedAt); hasCrashed {
 		h.recordFailedUptimes(running, now)
 	}
 	h.crashedAt = a.CrashedAt
-	h.setRunning(running, a.FailedTask, now)
+	h.recordRunningAndExitedTasks(running, a.FailedTask, now)
 	if a.IsRefused() {
-		h.rejectedTaskIDs = lists.AppendNew(h.rejectedTaskIDs, a.FailedTask)
+		h.rejectedTaskIDs = lists.AppendIfAbsent(h.rejectedTaskIDs, a.FailedTask)
 	}
-	isStillTried := unsuitableNodeError.MatchString(a.Failure) && !hasPossiblyForgottenTask(a)
+	isStillTried := unsuitableNodePattern.MatchString(a.Failure) && !hasPossiblyForgottenTask(a)
 	isStuck := j.hasEligibleNode(a) && (areAllTasksUnassigned(a) && !isStillTried || isDelayedByHostFailure(a))
 	h.stuckSince = updateTrueSince(h.stuckSince, isStuck, now)
 }
@@ -170,35 +170,35 @@ func (h *workloadHistory) observeService(j *judge, a *state.Application, now tim
 func isDelayedByHostFailure(a *state.Application) bool {
 	isRetry := func(t state.PlannedTask) bool { return t.IsDelayed && !t.IsBetweenRuns }
 	isRunning := func(t state.PlannedTask) bool { return t.Running }
-	isHostAtFault := a.Failure != "" && !taskExitError.MatchString(a.Failure) && !a.IsUnplaced()
+	isHostAtFault := a.Failure != "" && !taskExitPattern.MatchString(a.Failure) && !a.IsUnplaced()
 	return isHostAtFault && slices.ContainsFunc(a.Tasks, isRetry) && !slices.ContainsFunc(a.Tasks, isRunning)
 }
 
 func (h *workloadHistory) observeContainer(s state.ContainerState, now time.Time) {
 	if h.runsPeriodically = s.Cycles && h.wasEverUp; h.runsPeriodically {
-		h.runningSince = nil
+		h.runningSinceByTaskID = nil
 		return
 	}
 	running := map[string]time.Time{}
 	if s.Started != "" {
-		running[s.Started] = h.firstSeenRunning(s.Started, now)
+		running[s.Started] = h.firstSeenRunningAt(s.Started, now)
 	}
 	if !s.Cycles {
 		h.recordFailedUptimes(running, now)
 	}
-	h.setRunning(running, "", now)
+	h.recordRunningAndExitedTasks(running, "", now)
 	if s.Restarts { // the container may exit too quickly to be observed running
 		h.crashTimes = append(h.crashTimes, now)
 	}
 }
 
-// firstSeenRunning returns when the watch first saw a task running, or now if the task is new. If skipsUptimeWait is
+// firstSeenRunningAt returns when the watch first saw a task running, or now if the task is new. If skipsUptimeWait is
 // set, the task counts as having run for minStableUptime.
-func (h *workloadHistory) firstSeenRunning(id string, now time.Time) time.Time {
+func (h *workloadHistory) firstSeenRunningAt(id string, now time.Time) time.Time {
 	if h.skipsUptimeWait {
 		return now.Add(-minStableUptime)
 	}
-	return cmp.Or(h.runningSince[id], now)
+	return cmp.Or(h.runningSinceByTaskID[id], now)
 }
 
 // updateTrueSince updates the time since which a condition has held. It returns the zero time if the condition does not
@@ -213,22 +213,22 @@ func updateTrueSince(since time.Time, holds bool, now time.Time) time.Time {
 // recordFailedUptimes updates longestFailedUptime with the uptimes of the tasks that were running earlier and are no
 // longer in running.
 func (h *workloadHistory) recordFailedUptimes(running map[string]time.Time, now time.Time) {
-	for id, since := range h.runningSince {
+	for id, since := range h.runningSinceByTaskID {
 		if _, runs := running[id]; !runs && now.Sub(since) >= minStableUptime {
 			h.longestFailedUptime = max(h.longestFailedUptime, min(now.Sub(since), minCrashLoopDuration))
 		}
 	}
 }
 
-// setRunning records the tasks that are running now, and counts those that have exited. failed is the ID of a failed
+// recordRunningAndExitedTasks records the tasks that are running now, and counts those that have exited. failed is the ID of a failed
 // task that may never have been observed running, or "".
-func (h *workloadHistory) setRunning(running map[string]time.Time, failed string, now time.Time) {
-	for _, id := range append(slices.Collect(maps.Keys(h.runningSince)), failed) {
+func (h *workloadHistory) recordRunningAndExitedTasks(running map[string]time.Time, failed string, now time.Time) {
+	for _, id := range append(slices.Collect(maps.Keys(h.runningSinceByTaskID)), failed) {
 		if _, runs := running[id]; id != "" && !runs && !slices.Contains(h.exitedTaskIDs, id) {
 			h.exitedTaskIDs, h.crashTimes = append(h.exitedTaskIDs, id), append(h.crashTimes, now)
 		}
 	}
-	h.runningSince, h.skipsUptimeWait = running, false
+	h.runningSinceByTaskID, h.skipsUptimeWait = running, false
 }
 
 // refineFinding updates a finding with what only a series of observations shows: whether the workload keeps crashing,
@@ -249,14 +249,14 @@ func (h *workloadHistory) refineFinding(f *Finding, j *judge, now time.Time) {
 			patience = minStableUptime // a node that has just joined reports its hostname within moments
 		}
 	}
-	isStarting := len(h.runningSince) > f.Running
+	isStarting := len(h.runningSinceByTaskID) > f.Running
 	h.withoutTaskSince = updateTrueSince(h.withoutTaskSince, isWithoutTask && !isStarting && !f.IsInOtherHands, now)
 	hasEndedOften := len(h.exitedTaskIDs) > 1 && !isWithoutTask && f.Lack == ""
 	isServiceRetrying := f.Node == "" && (f.State == Starting || f.State == Crashes)
 	if hasEndedOften && isServiceRetrying {
 		f.State, f.Cause = Crashes, "it keeps exiting"
-		if taskExitError.MatchString(f.Failure) {
-			f.Cause += " (" + taskExitError.FindString(f.Failure) + ")"
+		if taskExitPattern.MatchString(f.Failure) {
+			f.Cause += " (" + taskExitPattern.FindString(f.Failure) + ")"
 		}
 		if !j.swarm.Application(f.Name).IsUpdatePaused() {
 			f.Remedy = "To see why, on a manager: docker service logs " + f.Name
@@ -264,7 +264,7 @@ func (h *workloadHistory) refineFinding(f *Finding, j *judge, now time.Time) {
 	}
 	hasWaitedLong := !h.withoutTaskSince.IsZero() && now.Sub(h.withoutTaskSince) >= patience
 	getsNoTask := !isStarting && (len(h.rejectedTaskIDs) >= maxRejectedTasks || hasWaitedLong)
-	keepsCrashing := len(h.crashTimes) >= crashLimit &&
+	keepsCrashing := len(h.crashTimes) >= maxCrashesBeforeGivingUp &&
 		h.crashTimes[len(h.crashTimes)-1].Sub(h.crashTimes[0]) >= minCrashLoopDuration
 	runsWithoutData := f.State == WithoutData && f.IsUp()
 	if getsNoTask || keepsCrashing || runsWithoutData {
@@ -272,10 +272,10 @@ func (h *workloadHistory) refineFinding(f *Finding, j *judge, now time.Time) {
 	}
 }
 
-// NeedsRestart reports whether the named service should be restarted, because its tasks have not started for a while
+// ClaimRestartIfStuck reports whether the named service should be restarted, because its tasks have not started for a while
 // although a node fits. It returns true at most once per service. The swarm's scheduler forgets a pending task once its
 // service has been updated, even if only a label changed; isDelayedByHostFailure describes the other cause.
-func (w *Watch) NeedsRestart(name string, now time.Time) bool {
+func (w *Watch) ClaimRestartIfStuck(name string, now time.Time) bool {
 	h := w.historyOf(serviceID(name))
 	if h.wasRestarted || h.stuckSince.IsZero() || now.Sub(h.stuckSince) < stuckTaskTimeout {
 		return false
@@ -284,29 +284,29 @@ func (w *Watch) NeedsRestart(name string, now time.Time) bool {
 	return true
 }
 
-// NeedsForcedUpdate reports whether a service with a pending check needs a forced update, because the swarm has stopped
+// ClaimForcedUpdateIfNeeded reports whether a service with a pending check needs a forced update, because the swarm has stopped
 // restarting it. It returns true at most once per service. A service with an unfinished update is left alone, because
 // that update would continue with the replaced tasks.
-func (w *Watch) NeedsForcedUpdate(st *state.State, f Finding) bool {
+func (w *Watch) ClaimForcedUpdateIfNeeded(st *state.State, f Finding) bool {
 	h, a := w.historyOf(f.ID()), st.Swarm.Application(f.Name)
-	if h.wasForced || f.Node != "" {
+	if h.wasForceUpdated || f.Node != "" {
 		return false
 	}
 	if f.State != GivenUp || f.Debt == nil || a.Update != "" {
 		return false
 	}
 	wasEndedByStep := func(t state.PlannedTask) bool { return !t.IsComplete || f.Debt.MustStay }
-	isDelayedByStep := func(t state.PlannedTask) bool { return isDelayedByRun(t, f.Debt) }
+	isDelayedByStep := func(t state.PlannedTask) bool { return awaitsRestartDelayAfterRun(t, f.Debt) }
 	if !slices.ContainsFunc(a.EndedTasks, wasEndedByStep) && !slices.ContainsFunc(a.Tasks, isDelayedByStep) {
 		return false
 	}
-	*h = workloadHistory{wasForced: true}
+	*h = workloadHistory{wasForceUpdated: true}
 	return true
 }
 
-// AreSteady reports whether there is nothing left to wait for: every pending check has passed, has failed for good, or
+// HaveNothingToAwait reports whether there is nothing left to wait for: every pending check has passed, has failed for good, or
 // waits as planned.
-func AreSteady(list []Finding) bool {
+func HaveNothingToAwait(list []Finding) bool {
 	return !slices.ContainsFunc(list, func(f Finding) bool { return f.Debt != nil && !f.IsFinal && f.Blame() != Planned })
 }
 
@@ -331,7 +331,7 @@ func DescribeRunningCount(list []Finding) string {
 // ProgressLine returns a progress line: how many workloads are running, and the error of the first failing workload that
 // has one.
 func ProgressLine(list []Finding) string {
-	for _, f := range Failing(list) {
+	for _, f := range FindingsThatFailApply(list) {
 		if f.Failure != "" || f.Lack != "" {
 			return DescribeRunningCount(list) + "; " + f.Name + ": " + f.Reason()
 		}

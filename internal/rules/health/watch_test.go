@@ -15,7 +15,7 @@ func watched(from, limit int, at func(second int) (*state.State, Expected)) (f F
 	for ; second < limit; second++ {
 		st, expected := at(second)
 		list := w.Judge(st, expected, began.Add(time.Duration(second)*time.Second))
-		if f = list[0]; second >= from && AreSteady(list) {
+		if f = list[0]; second >= from && HaveNothingToAwait(list) {
 			break
 		}
 	}
@@ -27,7 +27,7 @@ func awaited(a state.Application) (*state.State, Expected) {
 }
 
 func awaitedContainer(s state.ContainerState) (*state.State, Expected) {
-	return observed(), Expected{Owed: owing(state.Debt{Node: "m1"}), Containers: map[string]state.ContainerState{"container.db@m1": s}}
+	return observed(), Expected{Owed: owing(state.Debt{Node: "m1"}), ContainerStatesByID: map[string]state.ContainerState{"container.db@m1": s}}
 }
 
 func TestHowLongAServiceIsWaitedFor(t *testing.T) {
@@ -91,7 +91,7 @@ func TestAPendingTaskIsReplacedOnceIfANodeFits(t *testing.T) {
 		st, expected := awaited(state.Application{Replicas: 1, Constraints: []string{"node.id==" + node}, Tasks: []state.PlannedTask{{ID: "t1", Slot: 1}}})
 		w, restarts := &Watch{}, 0
 		for waited := time.Duration(0); waited < time.Minute; waited += time.Second {
-			if w.Judge(st, expected, began.Add(waited)); w.NeedsRestart("db", began.Add(waited)) {
+			if w.Judge(st, expected, began.Add(waited)); w.ClaimRestartIfStuck("db", began.Add(waited)) {
 				restarts++
 				if waited < stuckTaskTimeout {
 					t.Errorf("the scheduler has had only %s", waited)

@@ -15,33 +15,35 @@ import (
 type Facts struct {
 	// HasFailedRun is set if running the plan's steps returned an error.
 	HasFailedRun bool
-	// Unmet lists the goals that the plan does not reach.
-	Unmet []cluster.Unmet
-	// IsUnverified is set if the swarm does not answer afterwards, or if its state record can't be used.
-	IsUnverified bool
+	// UnmetGoals lists the goals that the plan does not reach.
+	UnmetGoals []cluster.Unmet
+	// IsSwarmUnverifiable is set if the swarm does not answer afterwards, or if its state record can't be used.
+	IsSwarmUnverifiable bool
 	// OmittedSources lists the sources that are missing from the backups which the run made.
-	OmittedSources []Source
-	// UnrestoredParts holds a sentence for each part that a restore does not bring back.
-	UnrestoredParts []string
-	// Workloads lists the services and containers that have a problem.
-	Workloads []Workload
+	OmittedSources []MissingSource
+	// UnrestoredPartTexts holds a sentence for each part that a restore does not bring back.
+	UnrestoredPartTexts []string
+	// WorkloadsWithProblems lists the services and containers that have a problem.
+	WorkloadsWithProblems []ProblemWorkload
 }
 
-// Source is a volume, directory, image or database that is missing from a backup.
-type Source struct {
+// MissingSource is a volume, directory, image or database that is missing from a backup.
+type MissingSource struct {
 	ID string
 	// IsDiscovered is set if an applications block discovered the source. It is unset for a source with its own block, which
 	// is omitted only if that block allows it.
-	IsDiscovered bool
-	IsDisposable bool
-	LacksSpace   bool // LacksSpace is set if the source was omitted because the repository is too full.
+	IsDiscovered     bool
+	IsDisposable     bool
+	IsRepositoryFull bool // IsRepositoryFull is set if the source was omitted because the repository is too full.
 }
 
-// FailsRun reports whether omitting the source from a backup makes the apply fail.
-func (s Source) FailsRun() bool { return s.IsDiscovered && (!s.IsDisposable || s.LacksSpace) }
+// FailsApply reports whether omitting the source from a backup makes the apply fail.
+func (s MissingSource) FailsApply() bool {
+	return s.IsDiscovered && (!s.IsDisposable || s.IsRepositoryFull)
+}
 
-// Workload is a service or a standalone container that has a problem at the end of an apply.
-type Workload struct {
+// ProblemWorkload is a service or a standalone container that has a problem at the end of an apply.
+type ProblemWorkload struct {
 	Name       string
 	Blame      health.Blame
 	Likelihood Likelihood
@@ -57,12 +59,12 @@ const (
 	Possible            // The problem depends on the scheduler, a registry or the workload's own start.
 )
 
-// Kind classifies the reasons why an apply fails.
-type Kind int
+// FailureKind classifies the reasons why an apply fails.
+type FailureKind int
 
 // These are the values of Kind, in order of precedence. An apply reports the first one that applies as its error.
 const (
-	None Kind = iota
+	None FailureKind = iota
 	FailedRun
 	OpenGoal
 	Unverified
@@ -71,9 +73,9 @@ const (
 	FailingWorkload
 )
 
-// Cause is one reason why an apply fails, or may fail.
-type Cause struct {
-	Kind       Kind
+// FailureCause is one reason why an apply fails, or may fail.
+type FailureCause struct {
+	Kind       FailureKind
 	Subject    string // Subject names the goal, source, part or workload that is affected.
 	Likelihood Likelihood
 }
@@ -81,33 +83,33 @@ type Cause struct {
 // Result is the outcome of an apply. The zero value is a success.
 type Result struct {
 	// Causes lists the reasons why the apply fails or may fail, ordered by kind.
-	Causes []Cause
-	// HasFollowUps is set if a recovery or a restore leaves goals to the next apply.
-	HasFollowUps bool
+	Causes []FailureCause
+	// LeavesGoalsToNextApply is set if a recovery or a restore leaves goals to the next apply.
+	LeavesGoalsToNextApply bool
 }
 
 // Decide returns whether an apply with the given facts fails, and all the reasons why.
 func Decide(facts Facts) Result {
-	result := Result{HasFollowUps: slices.ContainsFunc(facts.Unmet, func(u cluster.Unmet) bool { return u.IsFollowUp })}
-	add := func(kind Kind, subject string, likelihood Likelihood) {
-		result.Causes = append(result.Causes, Cause{Kind: kind, Subject: subject, Likelihood: likelihood})
+	result := Result{LeavesGoalsToNextApply: slices.ContainsFunc(facts.UnmetGoals, func(u cluster.Unmet) bool { return u.IsFollowUp })}
+	add := func(kind FailureKind, subject string, likelihood Likelihood) {
+		result.Causes = append(result.Causes, FailureCause{Kind: kind, Subject: subject, Likelihood: likelihood})
 	}
 	if facts.HasFailedRun {
 		add(FailedRun, "", Certain)
 	}
-	for _, goal := range OpenGoals(facts.Unmet) {
+	for _, goal := range GoalsThatFailApply(facts.UnmetGoals) {
 		add(OpenGoal, goal.Goal, Certain)
 	}
-	if facts.IsUnverified {
+	if facts.IsSwarmUnverifiable {
 		add(Unverified, "", Certain)
 	}
-	for _, source := range lists.Filter(facts.OmittedSources, Source.FailsRun) {
+	for _, source := range lists.Filter(facts.OmittedSources, MissingSource.FailsApply) {
 		add(OmittedSource, source.ID, Certain)
 	}
-	for _, part := range facts.UnrestoredParts {
+	for _, part := range facts.UnrestoredPartTexts {
 		add(UnrestoredPart, part, Certain)
 	}
-	for _, workload := range facts.Workloads {
+	for _, workload := range facts.WorkloadsWithProblems {
 		if workload.Blame.Fails() {
 			add(FailingWorkload, workload.Name, workload.Likelihood)
 		}
@@ -115,9 +117,9 @@ func Decide(facts Facts) Result {
 	return result
 }
 
-// OpenGoals returns the unmet goals that are enough to make an apply fail. It omits follow-up goals, and the goals that
+// GoalsThatFailApply returns the unmet goals that are enough to make an apply fail. It omits follow-up goals, and the goals that
 // are checked again after the steps: that a service has its data, and that the state record is usable.
-func OpenGoals(unmet []cluster.Unmet) []cluster.Unmet {
+func GoalsThatFailApply(unmet []cluster.Unmet) []cluster.Unmet {
 	return lists.Filter(unmet, func(u cluster.Unmet) bool {
 		return u.Code != diag.DataLeftBehind && u.Code != diag.RecordUnusable && !u.IsFollowUp
 	})
@@ -127,29 +129,29 @@ func OpenGoals(unmet []cluster.Unmet) []cluster.Unmet {
 func (r Result) Fails() bool { return r.PrimaryCauseKind() != None }
 
 // PrimaryCauseKind returns the kind of the first cause that fails the apply, or None.
-func (r Result) PrimaryCauseKind() Kind {
-	return lists.Find(r.Causes, func(c Cause) bool { return c.Likelihood != Possible }).Kind
+func (r Result) PrimaryCauseKind() FailureKind {
+	return lists.Find(r.Causes, func(c FailureCause) bool { return c.Likelihood != Possible }).Kind
 }
 
-// Subjects returns the names of the goals, sources, parts or workloads that make the apply fail for the given kind of
+// FailingSubjectNames returns the names of the goals, sources, parts or workloads that make the apply fail for the given kind of
 // cause.
-func (r Result) Subjects(kind Kind) (subjects []string) {
+func (r Result) FailingSubjectNames(kind FailureKind) (subjects []string) {
 	for _, c := range r.Causes {
 		if c.Kind == kind && c.Likelihood != Possible {
-			subjects = lists.AppendNew(subjects, c.Subject)
+			subjects = lists.AppendIfAbsent(subjects, c.Subject)
 		}
 	}
 	return subjects
 }
 
-// DecidingWorkloads returns the names of the workloads whose behaviour decides whether the apply succeeds. It returns nil if
+// UncertainWorkloadNames returns the names of the workloads whose behaviour decides whether the apply succeeds. It returns nil if
 // the result is certain.
-func (r Result) DecidingWorkloads() (names []string) {
-	if slices.ContainsFunc(r.Causes, func(c Cause) bool { return c.Likelihood == Certain }) {
+func (r Result) UncertainWorkloadNames() (names []string) {
+	if slices.ContainsFunc(r.Causes, func(c FailureCause) bool { return c.Likelihood == Certain }) {
 		return nil
 	}
 	if r.Fails() {
-		return r.Subjects(FailingWorkload)
+		return r.FailingSubjectNames(FailingWorkload)
 	}
-	return lists.AppendNew(nil, lists.Map(r.Causes, func(c Cause) string { return c.Subject })...)
+	return lists.AppendIfAbsent(nil, lists.Map(r.Causes, func(c FailureCause) string { return c.Subject })...)
 }

@@ -16,19 +16,19 @@ import (
 // Constraint is a parsed placement constraint. The zero value stands for a constraint that the swarm can't parse.
 type Constraint struct {
 	// Key and Value are the two operands. Key is in lower case, except for the name of a label.
-	Key, Value string
-	IsEqual    bool // true for the operator ==, and false for !=
+	Key, Value       string
+	IsEqualsOperator bool // true for the operator ==, and false for !=
 
 	parsed []constraint.Constraint
 }
 
-// parsedConstraints maps the text of each constraint to its parsed Constraint, because one plan matches the same
+// parsedConstraintCache maps the text of each constraint to its parsed Constraint, because one plan matches the same
 // constraints thousands of times.
-var parsedConstraints sync.Map
+var parsedConstraintCache sync.Map
 
 // Parse parses a placement constraint with swarmkit's parser. It returns the zero Constraint if the text is invalid.
 func Parse(text string) Constraint {
-	if known, isKnown := parsedConstraints.Load(text); isKnown {
+	if known, isKnown := parsedConstraintCache.Load(text); isKnown {
 		c, _ := known.(Constraint)
 		return c
 	}
@@ -40,9 +40,9 @@ func Parse(text string) Constraint {
 			Value:  fields.FieldByName("exp").String(),
 			parsed: parsed,
 		}
-		c.IsEqual = parsed[0].Match(c.Value)
+		c.IsEqualsOperator = parsed[0].Match(c.Value)
 	}
-	parsedConstraints.Store(text, c)
+	parsedConstraintCache.Store(text, c)
 	return c
 }
 
@@ -58,22 +58,24 @@ func normalizeKey(key string) string {
 
 // Operator returns == or !=.
 func (c Constraint) Operator() string {
-	if c.IsEqual {
+	if c.IsEqualsOperator {
 		return "=="
 	}
 	return "!="
 }
 
-// Label returns the name of the node label that the constraint tests, or "" if the constraint tests something else.
-func (c Constraint) Label() string {
+// NodeLabelKey returns the name of the node label that the constraint tests, or "" if the constraint tests something else.
+func (c Constraint) NodeLabelKey() string {
 	if name, isOnLabel := strings.CutPrefix(c.Key, constraint.NodeLabelPrefix); isOnLabel {
 		return name
 	}
 	return ""
 }
 
-// NamesNode reports whether the constraint tests a node's ID or hostname.
-func (c Constraint) NamesNode() bool { return c.Key == "node.id" || c.Key == "node.hostname" }
+// TestsNodeIDOrHostname reports whether the constraint tests a node's ID or hostname.
+func (c Constraint) TestsNodeIDOrHostname() bool {
+	return c.Key == "node.id" || c.Key == "node.hostname"
+}
 
 // IsUndecidable reports whether a constraint can't be evaluated for a node, because the constraint is invalid or tests a
 // property that was not observed.
@@ -126,17 +128,17 @@ func (c Constraint) matches(n *state.SwarmNode) bool {
 	return constraint.NodeMatches(c.parsed, &node)
 }
 
-// FitsElsewhere reports whether any node other than nodeID satisfies the constraints. Nodes that are down or drained
+// AnyOtherNodeSatisfies reports whether any node other than nodeID satisfies the constraints. Nodes that are down or drained
 // count too.
-func FitsElsewhere(nodes []state.SwarmNode, constraints []string, nodeID string) bool {
+func AnyOtherNodeSatisfies(nodes []state.SwarmNode, constraints []string, nodeID string) bool {
 	return slices.ContainsFunc(nodes, func(n state.SwarmNode) bool {
 		return n.ID != nodeID && len(UnsatisfiedConstraints(&n, constraints)) == 0
 	})
 }
 
-// UnsatisfiableConstraints returns a service's user-defined constraints if no node satisfies them all, and nil
+// UserConstraintsIfUnsatisfiable returns a service's user-defined constraints if no node satisfies them all, and nil
 // otherwise. Constraints that requeen added are ignored.
-func UnsatisfiableConstraints(nodes []state.SwarmNode, constraints []string) []string {
+func UserConstraintsIfUnsatisfiable(nodes []state.SwarmNode, constraints []string) []string {
 	own := state.OwnConstraints(constraints)
 	if slices.ContainsFunc(nodes, func(n state.SwarmNode) bool { return len(UnsatisfiedConstraints(&n, own)) == 0 }) {
 		return nil
@@ -144,18 +146,18 @@ func UnsatisfiableConstraints(nodes []state.SwarmNode, constraints []string) []s
 	return own
 }
 
-// SelectsNodes reports whether user-defined constraints select a service's nodes by label or by name. A global service
+// SelectsByLabelOrName reports whether user-defined constraints select a service's nodes by label or by name. A global service
 // without such constraints is assumed to keep separate data for each node.
-func SelectsNodes(constraints []string) bool {
+func SelectsByLabelOrName(constraints []string) bool {
 	return slices.ContainsFunc(state.OwnConstraints(constraints), func(text string) bool {
 		c := Parse(text)
-		return c.IsEqual && c.Key != "node.role" && !strings.HasPrefix(c.Key, "node.platform.")
+		return c.IsEqualsOperator && c.Key != "node.role" && !strings.HasPrefix(c.Key, "node.platform.")
 	})
 }
 
 // SingleNodeConstraints returns the user-defined constraints that require one particular node, by its ID or hostname.
 func SingleNodeConstraints(constraints []string) []string {
 	return lists.Filter(state.OwnConstraints(constraints), func(text string) bool {
-		return Parse(text).NamesNode() && Parse(text).IsEqual
+		return Parse(text).TestsNodeIDOrHostname() && Parse(text).IsEqualsOperator
 	})
 }

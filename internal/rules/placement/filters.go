@@ -14,8 +14,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Refusal is the scheduler filter that rejected a node for a task. A nil Refusal means that the node was accepted.
-type Refusal interface {
+// RejectingFilter is the scheduler filter that rejected a node for a task. A nil Refusal means that the node was accepted.
+type RejectingFilter interface {
 	// Explain returns Docker's message for a task that this filter rejected on the given number of nodes.
 	Explain(nodes int) string
 }
@@ -63,15 +63,15 @@ func (l Load) Plus(o Load) Load {
 // use.
 type Task struct {
 	service *state.Application
-	// staticFilters are the filters that depend only on a node's description, not on its load.
-	staticFilters []scheduler.Filter
+	// loadIndependentFilters are the filters that depend only on a node's description, not on its load.
+	loadIndependentFilters []scheduler.Filter
 	// resourceFilter and maxReplicasFilter are nil if the service has no reservations or no limit of replicas per node.
 	resourceFilter, maxReplicasFilter scheduler.Filter
 }
 
-// hostPortFilter is the Refusal for a conflict of host ports. The filter itself can't be run, because it reads an
+// hostPortConflictFilter is the Refusal for a conflict of host ports. The filter itself can't be run, because it reads an
 // unexported field.
-var hostPortFilter = &scheduler.HostPortFilter{}
+var hostPortConflictFilter = &scheduler.HostPortFilter{}
 
 // NewTask returns the Task that the scheduler would have to place next for a service.
 func NewTask(a *state.Application) *Task {
@@ -99,10 +99,10 @@ func NewTask(a *state.Application) *Task {
 	}
 	fixed := []scheduler.Filter{&scheduler.PluginFilter{}, &scheduler.PlatformFilter{}}
 	return &Task{
-		service:           a,
-		resourceFilter:    applying(&scheduler.ResourceFilter{}),
-		maxReplicasFilter: applying(&scheduler.MaxReplicasFilter{}),
-		staticFilters:     lists.Filter(fixed, func(f scheduler.Filter) bool { return f.SetTask(task) }),
+		service:                a,
+		resourceFilter:         applying(&scheduler.ResourceFilter{}),
+		maxReplicasFilter:      applying(&scheduler.MaxReplicasFilter{}),
+		loadIndependentFilters: lists.Filter(fixed, func(f scheduler.Filter) bool { return f.SetTask(task) }),
 	}
 }
 
@@ -128,8 +128,8 @@ func (t *Task) CompetesForCapacity() bool {
 
 // CheckPlatformAndPlugins returns the filter that rejects a node because of its platform or a missing plugin, or nil if
 // the node is suitable.
-func (t *Task) CheckPlatformAndPlugins(n *Node) Refusal {
-	for _, f := range t.staticFilters {
+func (t *Task) CheckPlatformAndPlugins(n *Node) RejectingFilter {
+	for _, f := range t.loadIndependentFilters {
 		if n.description != nil && !f.Check(&n.info) {
 			return f
 		}
@@ -139,7 +139,7 @@ func (t *Task) CheckPlatformAndPlugins(n *Node) Refusal {
 
 // CheckCapacity returns the filter that rejects a node because its load leaves no capacity for the task, or nil if the task
 // fits.
-func (t *Task) CheckCapacity(n *Node, load Load) Refusal {
+func (t *Task) CheckCapacity(n *Node, load Load) RejectingFilter {
 	if t.resourceFilter != nil && n.description != nil {
 		*n.info.AvailableResources = toSwarmkitResources(n.description.Resources.Plus(load.Reserved, -1))
 		if !t.resourceFilter.Check(&n.info) {
@@ -147,7 +147,7 @@ func (t *Task) CheckCapacity(n *Node, load Load) Refusal {
 		}
 	}
 	if slices.ContainsFunc(t.service.HostPorts, func(port string) bool { return slices.Contains(load.HostPorts, port) }) {
-		return hostPortFilter
+		return hostPortConflictFilter
 	}
 	if n.info.ActiveTasksCountByService[""] = load.Replicas; t.maxReplicasFilter != nil && !t.maxReplicasFilter.Check(&n.info) {
 		return t.maxReplicasFilter

@@ -21,8 +21,8 @@ func (p Plugin) String() string {
 	return fmt.Sprintf("the %s plugin %q", strings.ToLower(p.Kind), p.Name)
 }
 
-// IsBundled reports whether the plugin is one of the log drivers that come with Docker, and so can't be installed.
-func (p Plugin) IsBundled() bool {
+// IsBuiltInLogDriver reports whether the plugin is one of the log drivers that come with Docker, and so can't be installed.
+func (p Plugin) IsBuiltInLogDriver() bool {
 	bundled := []string{"awslogs", "fluentd", "gcplogs", "gelf", "journald", "logentries", "splunk", "syslog"}
 	return p.Kind == state.LogPlugin && slices.Contains(bundled, p.Name)
 }
@@ -42,12 +42,12 @@ func NeededPlugins(a *state.Application) (list []Plugin) {
 func MissingPlugins(a *state.Application, d *state.NodeDescription) []Plugin {
 	return lists.Filter(NeededPlugins(a), func(p Plugin) bool {
 		needsOnlyThis := &state.Application{Demands: state.Demands{Plugins: map[string][]string{p.Kind: {p.Name}}}}
-		return isForPlugin(NewTask(needsOnlyThis).CheckPlatformAndPlugins(NewNode(d)))
+		return isMissingPluginRejection(NewTask(needsOnlyThis).CheckPlatformAndPlugins(NewNode(d)))
 	})
 }
 
-// isForPlugin reports whether a node was rejected because it lacks a plugin.
-func isForPlugin(r Refusal) bool {
+// isMissingPluginRejection reports whether a node was rejected because it lacks a plugin.
+func isMissingPluginRejection(r RejectingFilter) bool {
 	_, isPluginFilter := r.(*scheduler.PluginFilter)
 	return isPluginFilter
 }
@@ -64,7 +64,7 @@ type PluginShortage struct {
 // Add records that a node lacks the given plugins, if there are any.
 func (s *PluginShortage) Add(node string, plugins []Plugin) {
 	if len(plugins) > 0 {
-		s.nodes, s.plugins = append(s.nodes, node), lists.AppendNew(s.plugins, plugins...)
+		s.nodes, s.plugins = append(s.nodes, node), lists.AppendIfAbsent(s.plugins, plugins...)
 	}
 }
 
@@ -76,8 +76,8 @@ func (s *PluginShortage) Cause() string {
 	return fmt.Sprintf("%s %s missing on %s", s.pluginList(), words.Plural(len(s.plugins), "is", "are"), words.Some(s.nodes))
 }
 
-// Advice returns the instruction to install the plugins, without a full stop.
-func (s *PluginShortage) Advice() string {
+// InstallAdvice returns the instruction to install the plugins, without a full stop.
+func (s *PluginShortage) InstallAdvice() string {
 	return fmt.Sprintf("Install and enable %s on %s (docker plugin install)", s.pluginList(), words.Some(s.nodes))
 }
 

@@ -3,5 +3,5 @@ package placement
 import "github.com/requeen/requeen/internal/state"
 
 func init() {
-	state.UnmetConstraintsFunc, state.ConstraintsAfterMoveFunc = UnsatisfiableConstraints, ConstraintsAfterMove
+	state.UnmetConstraintsFunc, state.ConstraintsAfterMoveFunc = UserConstraintsIfUnsatisfiable, ConstraintsAfterMove
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// WithSuccessors returns the constraints with each reference to a lost node rewritten to its replacement. That includes
+// RewriteConstraintsToSuccessors returns the constraints with each reference to a lost node rewritten to its replacement. That includes
 // the constraints that requeen added to keep a service with its data.
-func WithSuccessors(constraints []string, list []state.Succession) []string {
+func RewriteConstraintsToSuccessors(constraints []string, list []state.Succession) []string {
 	changed := slices.Clone(constraints)
 	for i, text := range constraints {
 		c := Parse(text)
@@ -27,9 +27,9 @@ func WithSuccessors(constraints []string, list []state.Succession) []string {
 func ConstraintsAfterMove(m *state.Move, st *state.State, constraints []string, targets map[string]state.SwarmNode) []string {
 	if len(m.Applications) > 0 {
 		target := targets[m.Nodes[0].To]
-		return append(lists.Filter(constraints, func(text string) bool { return !Parse(text).NamesNode() }), st.Tie(&target))
+		return append(lists.Filter(constraints, func(text string) bool { return !Parse(text).TestsNodeIDOrHostname() }), st.Tie(&target))
 	}
-	return WithSuccessors(constraints, lists.Map(m.Nodes, func(n state.MovedNode) state.Succession {
+	return RewriteConstraintsToSuccessors(constraints, lists.Map(m.Nodes, func(n state.MovedNode) state.Succession {
 		to := targets[n.To]
 		return state.Succession{
 			FormerID: n.ID, ID: to.ID,

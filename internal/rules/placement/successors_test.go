@@ -39,11 +39,11 @@ func TestAConstraintFitsOneNode(t *testing.T) {
 func TestASuccessorWithASharedHostnameIsNamedByItsID(t *testing.T) {
 	was := state.WithHome([]string{"node.hostname != OLD"}, state.HomeNamed("old"))
 	s := state.Succession{FormerID: "gone", FormerHostname: "old", Hostname: "debian", IsHostnameShared: true}
-	if got := WithSuccessors(was, []state.Succession{s}); !slices.Equal(got, was) {
+	if got := RewriteConstraintsToSuccessors(was, []state.Succession{s}); !slices.Equal(got, was) {
 		t.Errorf("before it has joined: %v", got)
 	}
 	s.ID = "a"
-	if got := WithSuccessors(was, []state.Succession{s}); !slices.Equal(got, state.WithHome([]string{"node.id!=a"}, "a")) {
+	if got := RewriteConstraintsToSuccessors(was, []state.Succession{s}); !slices.Equal(got, state.WithHome([]string{"node.id!=a"}, "a")) {
 		t.Errorf("once it has joined: %v", got)
 	}
 }
@@ -52,14 +52,14 @@ func TestSuccessorsAreAppliedOnce(t *testing.T) {
 	list := []state.Succession{{FormerID: "old", ID: "new", FormerHostname: "a", Hostname: "b"}, {FormerHostname: "b", Hostname: "c"}, {FormerID: "waits"}}
 	was := []string{"node.hostname == A", "node.hostname!=b", "node.id==old", "node.id==waits", "node.labels.host==a", "node.hostname==ab"}
 	want := []string{"node.hostname==b", "node.hostname!=c", "node.id==new", "node.id==waits", "node.labels.host==a", "node.hostname==ab"}
-	if got := WithSuccessors(was, list); !slices.Equal(got, want) || was[2] != "node.id==old" {
+	if got := RewriteConstraintsToSuccessors(was, list); !slices.Equal(got, want) || was[2] != "node.id==old" {
 		t.Errorf("got %q of %q", got, was)
 	}
 }
 
 func TestAConstraintOnAKeptNodeStaysAsItIsWritten(t *testing.T) {
 	was := []string{"node.id == same", "node.hostname == Host"}
-	if got := WithSuccessors(was, []state.Succession{{FormerID: "same", ID: "same", FormerHostname: "host", Hostname: "host"}}); !slices.Equal(got, was) {
+	if got := RewriteConstraintsToSuccessors(was, []state.Succession{{FormerID: "same", ID: "same", FormerHostname: "host", Hostname: "host"}}); !slices.Equal(got, was) {
 		t.Errorf("got %q", got)
 	}
 }

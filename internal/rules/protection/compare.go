@@ -9,12 +9,12 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// unlimited is the value of a setting that has no limit.
-const unlimited = "all"
+// unlimitedValue is the value of a setting that has no limit.
+const unlimitedValue = "all"
 
-// Compare returns the settings in which a backup block differs from the recorded ones in old, and marks each change
+// ChangedSettings returns the settings in which a backup block differs from the recorded ones in old, and marks each change
 // that weakens the protection. A setting that only one side has is not compared.
-func Compare(old *state.Protection, cfg *schema.Config, b *schema.Backup) (changes []document.ProtectionChange) {
+func ChangedSettings(old *state.Protection, cfg *schema.Config, b *schema.Backup) (changes []document.ProtectionChange) {
 	for _, now := range settingsOf(cfg, b) {
 		was := old.Setting(now.Name)
 		if was == nil || slices.Equal(was.Values, now.Values) {
@@ -22,19 +22,19 @@ func Compare(old *state.Protection, cfg *schema.Config, b *schema.Backup) (chang
 		}
 		c := document.ProtectionChange{
 			Backup: b.Name, Setting: now.Name, Less: now.isWeakened(*was, now.ProtectionSetting),
-			Old: lists.AppendNew(without(was.Values, now.Values), was.Values...),
-			New: lists.AppendNew(without(now.Values, was.Values), now.Values...),
+			Old: lists.AppendIfAbsent(without(was.Values, now.Values), was.Values...),
+			New: lists.AppendIfAbsent(without(now.Values, was.Values), now.Values...),
 		}
 		if c.Less {
-			c.Effect = now.weakeningEffect
+			c.Effect = now.weakeningConsequenceText
 		}
 		changes = append(changes, c)
 	}
 	return changes
 }
 
-// Equal reports whether a and b are for the same backup block and have the same settings.
-func Equal(a, b state.Protection) bool {
+// HaveSameSettings reports whether a and b are for the same backup block and have the same settings.
+func HaveSameSettings(a, b state.Protection) bool {
 	return a.Backup == b.Backup && slices.EqualFunc(a.Settings, b.Settings, func(x, y state.ProtectionSetting) bool {
 		return x.Name == y.Name && slices.Equal(x.Values, y.Values)
 	})
@@ -53,7 +53,7 @@ func losesValue(was, now state.ProtectionSetting) bool { return gainsValue(now, 
 
 // narrowsSelection reports whether a list setting loses a value, unless the new list contains "all".
 func narrowsSelection(was, now state.ProtectionSetting) bool {
-	return losesValue(was, now) && !slices.Contains(now.Values, unlimited)
+	return losesValue(was, now) && !slices.Contains(now.Values, unlimitedValue)
 }
 
 // widensAllowlist reports whether an allowlist admits more than before. An empty list admits everything.

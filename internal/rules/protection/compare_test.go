@@ -49,10 +49,10 @@ func TestDirectionOfAChange(t *testing.T) {
 		cfg, b := configured()
 		weaker, weakerBlock := configured()
 		edit(weaker, weakerBlock)
-		if list := protection.Compare(protection.Summarize(cfg, b), weaker, weakerBlock); len(list) == 0 || list[0].Setting != setting || !list[0].Less {
+		if list := protection.ChangedSettings(protection.Summarize(cfg, b), weaker, weakerBlock); len(list) == 0 || list[0].Setting != setting || !list[0].Less {
 			t.Errorf("%s: %+v", setting, list)
 		}
-		if list := protection.Compare(protection.Summarize(weaker, weakerBlock), cfg, b); len(list) == 0 || list[0].Less {
+		if list := protection.ChangedSettings(protection.Summarize(weaker, weakerBlock), cfg, b); len(list) == 0 || list[0].Less {
 			t.Errorf("%s, reversed: %+v", setting, list)
 		}
 	}
@@ -63,7 +63,7 @@ func TestSpellingIsNoChange(t *testing.T) {
 	old := protection.Summarize(cfg, b)
 	cfg.Repositories[0].Recipients, cfg.Repositories[1].URL = []string{"ssh-ed25519 AAAA bob@laptop"}, "s3://bucket/"
 	b.Notify.URLs, b.Copies = []schema.Secret{schema.UnknownSecret()}, []string{"bucket", "nas"}
-	if list := protection.Compare(old, cfg, b); len(list) > 0 {
+	if list := protection.ChangedSettings(old, cfg, b); len(list) > 0 {
 		t.Errorf("%+v", list)
 	}
 }

@@ -16,7 +16,7 @@ func EncryptionFromManifests(
 	var readers, unencrypted []string
 	for _, name := range b.Places() {
 		if m := newest(name); m != nil {
-			readers = append(readers, lists.Map(m.Recipients, recipients.Key)...)
+			readers = append(readers, lists.Map(m.Recipients, recipients.KeyWithoutComment)...)
 			unencrypted = append(unencrypted, valueIf(m.PlainStored, repositoryLocation(cfg.Repository(name)))...)
 		}
 	}
@@ -40,5 +40,5 @@ func encryptionSettings(b *schema.Backup, readers, unencrypted []string) *state.
 		return nil
 	}
 	return &state.Protection{Backup: b.Name, Settings: []state.ProtectionSetting{
-		{Name: Recipients, Values: lists.Set(readers)}, {Name: Plaintext, Values: lists.Set(unencrypted)}}}
+		{Name: Recipients, Values: lists.SortedUnique(readers)}, {Name: Plaintext, Values: lists.SortedUnique(unencrypted)}}}
 }

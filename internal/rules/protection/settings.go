@@ -31,14 +31,14 @@ const (
 // name and values, so respelling either one shows up as a change.
 type setting struct {
 	state.ProtectionSetting
-	isWeakened      weakeningRule
-	weakeningEffect string // describes the consequence of weakening the setting
+	isWeakened               weakeningRule
+	weakeningConsequenceText string // describes the consequence of weakening the setting
 }
 
 type settings []setting
 
 func (s *settings) add(name string, values []string, isWeakened weakeningRule, effect string, amounts ...int64) {
-	recorded := state.ProtectionSetting{Name: name, Values: lists.Set(values), Amounts: amounts}
+	recorded := state.ProtectionSetting{Name: name, Values: lists.SortedUnique(values), Amounts: amounts}
 	*s = append(*s, setting{recorded, isWeakened, effect})
 }
 
@@ -68,7 +68,7 @@ func (s *settings) addApplications(a *schema.Applications) {
 		s.add(Applications, nil, narrowsSelection, effect)
 		return
 	case len(a.Include) == 0:
-		s.add(Applications, []string{unlimited}, narrowsSelection, effect)
+		s.add(Applications, []string{unlimitedValue}, narrowsSelection, effect)
 	default:
 		s.add(Applications, a.Include, narrowsSelection, effect)
 	}
@@ -76,7 +76,7 @@ func (s *settings) addApplications(a *schema.Applications) {
 	s.add("exclude_files", a.ExcludeFiles, gainsValue, "New backups omit the matching files.")
 	rank := slices.Index([]string{schema.ImagesNone, schema.ImagesLocal, schema.ImagesAll}, a.Images)
 	s.add(Images, []string{a.Images}, decreasesAnyAmount, "New backups hold fewer images.", int64(rank))
-	s.add(Containers, valueIf(!a.NoContainers, unlimited), losesValue, "New backups lack the containers outside the swarm.")
+	s.add(Containers, valueIf(!a.NoContainers, unlimitedValue), losesValue, "New backups lack the containers outside the swarm.")
 	s.add("may_shrink", slices.Concat(a.MayShrink, a.MayShrinkFiles), gainsValue, "A loss of matching data raises no alarm.")
 }
 
@@ -100,7 +100,7 @@ func (s *settings) addDeclaredSources(blocks []schema.Data) {
 
 func (s *settings) addRetention(k *schema.Keep) {
 	if k == nil {
-		s.add(Keep, []string{unlimited}, neverWeakens, "", math.MaxInt32)
+		s.add(Keep, []string{unlimitedValue}, neverWeakens, "", math.MaxInt32)
 		s.add("keep.forget", nil, neverWeakens, "")
 		return
 	}
@@ -115,7 +115,7 @@ func (s *settings) addRepositories(cfg *schema.Config, b *schema.Backup) {
 	for _, name := range b.Places() {
 		if r := cfg.Repository(name); r != nil {
 			locations = append(locations, repositoryLocation(r))
-			readers = append(readers, lists.Map(r.Recipients, recipients.Key)...)
+			readers = append(readers, lists.Map(r.Recipients, recipients.KeyWithoutComment)...)
 			unencrypted = append(unencrypted, valueIf(r.Plaintext, repositoryLocation(r))...)
 			signers = append(signers, r.VerifyKeys...)
 		}
@@ -154,18 +154,18 @@ func (s *settings) addNotifications(b *schema.Backup) {
 	channels := slices.Concat(valueIf(len(b.OnFailure) > 0, "on_failure"), valueIf(len(b.OnSuccess) > 0, "on_success"),
 		valueIf(b.Schedule != nil && b.Schedule.Textfile != "", "textfile"))
 	if n := b.Notify; n != nil {
-		channels = slices.Concat(channels, labelsForSecrets("URL", len(n.URLs), n.URLVariables),
+		channels = slices.Concat(channels, nonRevealingSecretLabels("URL", len(n.URLs), n.URLVariables),
 			valueIf(n.OnSuccess(), "messages on success"))
 		if n.Heartbeat.Set() {
-			channels = append(channels, labelsForSecrets("heartbeat", 1, n.HeartbeatVariables)...)
+			channels = append(channels, nonRevealingSecretLabels("heartbeat", 1, n.HeartbeatVariables)...)
 		}
 	}
 	s.add("notifications", channels, losesValue, "A failed or missing backup may go unnoticed.")
 }
 
-// labelsForSecrets returns a label for each of count secrets that does not reveal its value: the name of its environment
+// nonRevealingSecretLabels returns a label for each of count secrets that does not reveal its value: the name of its environment
 // variable, or else a number.
-func labelsForSecrets(noun string, count int, variables []string) []string {
+func nonRevealingSecretLabels(noun string, count int, variables []string) []string {
 	names := lists.Map(variables, func(name string) string { return noun + " from " + name })
 	for i := range count - len(variables) {
 		names = append(names, fmt.Sprintf("%s %d", noun, i+1))

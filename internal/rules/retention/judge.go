@@ -103,7 +103,7 @@ func Judge(rules KeepRules, items []Item) ([]Verdict, error) {
 		case it.Fault == "":
 			f = together[good]
 			if good == 0 {
-				f.keeps = append([]string{newestVerifiedReason}, f.keeps...)
+				f.keeps = append([]string{newestVerifiedKeepReason}, f.keeps...)
 			}
 			good++
 		case len(j.good) > 0:

@@ -11,7 +11,7 @@ const (
 	removedWithFaultSeparator = ", and no rule would keep it otherwise: "
 )
 
-const newestVerifiedReason = "the newest that is verified"
+const newestVerifiedKeepReason = "the newest that is verified"
 
 // keepRuleRegexp matches the first keep rule in the reason for a kept backup. The second group is the calendar period,
 // if the rule has one.
@@ -33,7 +33,7 @@ func ShortenReason(reason string) string {
 	if fault, _, doubted := strings.Cut(kept, keptDespiteFaultSeparator); doubted {
 		return fault
 	}
-	rule := keepRuleRegexp.FindStringSubmatch(strings.TrimPrefix(kept, newestVerifiedReason+", "))
+	rule := keepRuleRegexp.FindStringSubmatch(strings.TrimPrefix(kept, newestVerifiedKeepReason+", "))
 	switch {
 	case rule == nil:
 		return kept

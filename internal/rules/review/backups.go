@@ -5,10 +5,10 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// interruptionsOf returns a clause for each service or engine that the plan's backups stop, and for each source whose
+// describeBackupInterruptions returns a clause for each service or engine that the plan's backups stop, and for each source whose
 // commands they run.
-func interruptionsOf(p *document.Plan) (clauses []string) {
-	for _, s := range lists.Filter(p.Steps, isRoutineStep) {
+func describeBackupInterruptions(p *document.Plan) (clauses []string) {
+	for _, s := range lists.Filter(p.Steps, isBackupOrAuxiliaryStep) {
 		if s.Kind == document.Stop {
 			// The choice of the manager depends on the current leader.
 			clauses = append(clauses, backupStopClause("Docker on a manager"))
@@ -21,7 +21,7 @@ func interruptionsOf(p *document.Plan) (clauses []string) {
 			clauses = append(clauses, "runs the backup commands of "+c.Source)
 		}
 	}
-	return lists.Set(append(clauses, lists.Map(p.BackupStops, backupStopClause)...))
+	return lists.SortedUnique(append(clauses, lists.Map(p.BackupStops, backupStopClause)...))
 }
 
 // backupStopClause returns the clause for an interruption that stops the named service or engine.
@@ -42,8 +42,8 @@ func (e Effects) InterruptionDigests() []string {
 	return lists.Map(e.Interruptions, func(clause string) string { return jsonSHA256(clause)[:length] })
 }
 
-// prunedBackups returns the backups that the steps prune, each as REPOSITORY/ID.
-func prunedBackups(steps ...document.Step) (backups []string) {
+// prunedBackupKeys returns the backups that the steps prune, each as REPOSITORY/ID.
+func prunedBackupKeys(steps ...document.Step) (backups []string) {
 	for _, s := range steps {
 		if s.Prune == nil {
 			continue
@@ -52,12 +52,12 @@ func prunedBackups(steps ...document.Step) (backups []string) {
 			backups = append(backups, s.Repository+"/"+b.ID)
 		}
 	}
-	return lists.Set(backups)
+	return lists.SortedUnique(backups)
 }
 
-// CoversDeletions reports whether every backup that a step deletes is among the approved deletions.
-func (e Effects) CoversDeletions(s document.Step) bool {
-	return len(without(prunedBackups(s), e.Deletions)) == 0
+// CoversAllDeletionsOf reports whether every backup that a step deletes is among the approved deletions.
+func (e Effects) CoversAllDeletionsOf(s document.Step) bool {
+	return len(without(prunedBackupKeys(s), e.Deletions)) == 0
 }
 
 // DeletionsDigest returns a short hash of the list of deleted backups, or "" if there are none.

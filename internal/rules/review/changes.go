@@ -21,32 +21,32 @@ type Change struct {
 	IsDeclared bool `json:"is_declared,omitempty"`
 }
 
-// changeIDLength is the number of hexadecimal digits in the ID of a Change.
-const changeIDLength = 32
+// changeIDHexDigits is the number of hexadecimal digits in the ID of a Change.
+const changeIDHexDigits = 32
 
 func newChange[T any](text string, details T, isDeclared bool) Change {
-	return Change{ID: jsonSHA256(text + jsonSHA256(details))[:changeIDLength], Text: text, IsDeclared: isDeclared}
+	return Change{ID: jsonSHA256(text + jsonSHA256(details))[:changeIDHexDigits], Text: text, IsDeclared: isDeclared}
 }
 
 // auxiliaryStepKinds lists the kinds of steps that only wait, or that prepare or clean up after other steps.
 var auxiliaryStepKinds = []document.Kind{document.Await, document.AwaitServices, document.Resume, document.LoadImage,
 	document.Retain, document.CleanUp, document.EnterMaintenance, document.CheckMounts}
 
-// isRoutineStep reports whether a step only makes or maintains backups, or supports other steps. Such a step is not a
+// isBackupOrAuxiliaryStep reports whether a step only makes or maintains backups, or supports other steps. Such a step is not a
 // change that needs a review.
-func isRoutineStep(s document.Step) bool {
+func isBackupOrAuxiliaryStep(s document.Step) bool {
 	return s.Purpose() == document.ForBackup || s.Purpose() == document.ForKeeping || slices.Contains(auxiliaryStepKinds, s.Kind)
 }
 
-// HasOnlyRoutineSteps reports whether a plan's steps do nothing that a scheduled backup would not do.
-func HasOnlyRoutineSteps(p *document.Plan) bool {
-	return lists.Count(p.Steps, isRoutineStep) == len(p.Steps)
+// HasOnlyScheduledBackupSteps reports whether a plan's steps do nothing that a scheduled backup would not do.
+func HasOnlyScheduledBackupSteps(p *document.Plan) bool {
+	return lists.Count(p.Steps, isBackupOrAuxiliaryStep) == len(p.Steps)
 }
 
 // AppliesConfiguration reports whether applying the plan puts its configuration into effect. It returns false for a
 // plan that only restores the parts, or makes the backups, that its flags request.
 func AppliesConfiguration(p *document.Plan) bool {
-	isOnlyBackup := p.Request != nil && p.Request.Backup && HasOnlyRoutineSteps(p) && len(p.Protection) == 0
+	isOnlyBackup := p.Request != nil && p.Request.Backup && HasOnlyScheduledBackupSteps(p) && len(p.Protection) == 0
 	return len(p.Asked) == 0 && !isOnlyBackup
 }
 
@@ -80,7 +80,7 @@ func ObsoleteStepIDs(saved, current *document.Plan) (ids []int) {
 	changes := changesOf(current)
 	for _, s := range saved.Steps {
 		isPostponed := s.Schedules() && len(current.LaterSchedules) > 0
-		if c := changeOf(s); c.IsDeclared && !isRoutineStep(s) && !isPostponed && !slices.Contains(changes, c) {
+		if c := changeOf(s); c.IsDeclared && !isBackupOrAuxiliaryStep(s) && !isPostponed && !slices.Contains(changes, c) {
 			ids = append(ids, s.ID)
 		}
 	}
@@ -92,7 +92,7 @@ const recoveryChangeText = "recover the swarm"
 
 func changesOf(p *document.Plan) (changes []Change) {
 	for _, s := range p.Steps {
-		if !isRoutineStep(s) {
+		if !isBackupOrAuxiliaryStep(s) {
 			changes = append(changes, changeOf(s))
 		}
 	}

@@ -12,11 +12,11 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Compare returns a sentence for each effect of the new plan that the approval of the reviewed plan does not cover. An
+// DescribeUnapprovedEffects returns a sentence for each effect of the new plan that the approval of the reviewed plan does not cover. An
 // empty result means that the approval is still valid.
-func Compare(reviewed, now Effects) (differences []string) {
+func DescribeUnapprovedEffects(reviewed, now Effects) (differences []string) {
 	for _, impact := range now.Impacts {
-		if !slices.ContainsFunc(reviewed.Impacts, impact.isCoveredBy) && impact.Outcome != document.Starts {
+		if !slices.ContainsFunc(reviewed.Impacts, impact.isNoWorseThan) && impact.Outcome != document.Starts {
 			differences = append(differences, impact.String()+", which the reviewed plan did not show.")
 		}
 	}
@@ -54,7 +54,7 @@ func Compare(reviewed, now Effects) (differences []string) {
 func DescribeNewUnmetGoals(reviewed Effects, now *document.Plan) (texts []string) {
 	for _, u := range now.Unmet {
 		if !slices.Contains(reviewed.Unmet, goalWithCode(u)) {
-			texts = lists.AppendNew(texts, strings.TrimSpace(u.Reason+" "+words.Sentence(u.Remedy)))
+			texts = lists.AppendIfAbsent(texts, strings.TrimSpace(u.Reason+" "+words.Sentence(u.Remedy)))
 		}
 	}
 	return texts
@@ -67,8 +67,8 @@ func without[T comparable](list, others []T) []T {
 	return lists.Filter(list, func(item T) bool { return !slices.Contains(others, item) })
 }
 
-// isCoveredBy reports whether the reviewed impact concerns the same service, and is at least as severe as i.
-func (i Impact) isCoveredBy(reviewed Impact) bool {
+// isNoWorseThan reports whether the reviewed impact concerns the same service, and is at least as severe as i.
+func (i Impact) isNoWorseThan(reviewed Impact) bool {
 	lacksMore := !reviewed.IsDown && (i.IsDown || i.Missing > reviewed.Missing)
 	switch {
 	case i.Name != reviewed.Name || lacksMore:
@@ -79,8 +79,8 @@ func (i Impact) isCoveredBy(reviewed Impact) bool {
 	return i.Outcome == reviewed.Outcome && len(without(i.Data, reviewed.Data)) == 0
 }
 
-// outcomeTexts maps each outcome to the phrase that follows the service's name in a message.
-var outcomeTexts = map[document.Outcome]string{
+// phraseByOutcome maps each outcome to the phrase that follows the service's name in a message.
+var phraseByOutcome = map[document.Outcome]string{
 	document.WithoutData: "would run without its data",
 	document.NoNode:      "would have no node",
 	document.Waits:       "would wait for its node",
@@ -95,7 +95,7 @@ var outcomeTexts = map[document.Outcome]string{
 
 // String returns the impact as a clause, such as "db would restart".
 func (i Impact) String() string {
-	text := i.Name + " " + outcomeTexts[i.Outcome]
+	text := i.Name + " " + phraseByOutcome[i.Outcome]
 	if len(i.Data) > 0 {
 		text += " (" + words.Some(i.Data) + ")"
 	}

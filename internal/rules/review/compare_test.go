@@ -54,7 +54,7 @@ func TestCompare(t *testing.T) {
 		now := drainAndRestore()
 		c.edit(now)
 		reviewed := EffectsOf(drainAndRestore())
-		got := strings.Join(Compare(reviewed, EffectsOf(now)), " ")
+		got := strings.Join(DescribeUnapprovedEffects(reviewed, EffectsOf(now)), " ")
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
@@ -68,7 +68,7 @@ func TestABackupMayStopAnotherManager(t *testing.T) {
 	stopping := func(node string) Effects {
 		return EffectsOf(&document.Plan{Steps: []document.Step{{Kind: document.Stop, Node: node}}})
 	}
-	if got := Compare(stopping("m2"), stopping("m3")); len(got) > 0 {
+	if got := DescribeUnapprovedEffects(stopping("m2"), stopping("m3")); len(got) > 0 {
 		t.Error(got)
 	}
 }

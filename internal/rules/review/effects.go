@@ -60,7 +60,7 @@ type Impact struct {
 func EffectsOf(p *document.Plan) Effects {
 	e := Effects{Backup: firstRestoredBackupID(p), Changes: changesOf(p), Approvals: requiredApprovalCodes(p),
 		Losses: lossesOf(p)}
-	e.Interruptions, e.Deletions = interruptionsOf(p), prunedBackups(p.Steps...)
+	e.Interruptions, e.Deletions = describeBackupInterruptions(p), prunedBackupKeys(p.Steps...)
 	e.Boots = p.Boots()
 	if e.Backup != "" {
 		e.BackupsAsOf = p.PlannedAt
@@ -75,7 +75,7 @@ func EffectsOf(p *document.Plan) Effects {
 		impact := Impact{
 			Name:    f.Name,
 			Outcome: f.Outcome,
-			Data:    lists.Set(f.Data),
+			Data:    lists.SortedUnique(f.Data),
 			IsDown:  f.Outcome.IsTrouble() && len(f.After) == 0,
 		}
 		if f.Replicas != nil {
@@ -84,7 +84,7 @@ func EffectsOf(p *document.Plan) Effects {
 		e.Impacts = append(e.Impacts, impact)
 	}
 	for _, u := range p.Unmet {
-		e.Unmet = lists.AppendNew(e.Unmet, goalWithCode(u))
+		e.Unmet = lists.AppendIfAbsent(e.Unmet, goalWithCode(u))
 	}
 	return e
 }
@@ -124,11 +124,11 @@ func requiredApprovalCodes(p *document.Plan) (codes []string) {
 	for _, h := range p.Hazards {
 		step := lists.Find(p.Steps, func(s document.Step) bool { return s.ID == h.Step })
 		row, _ := diag.Lookup(h.Code)
-		if isOfRoutine := step.ID != 0 && isRoutineStep(step); row.Class == diag.Destructive && !isOfRoutine {
+		if isOfRoutine := step.ID != 0 && isBackupOrAuxiliaryStep(step); row.Class == diag.Destructive && !isOfRoutine {
 			codes = append(codes, h.Code)
 		}
 	}
-	return lists.Set(codes)
+	return lists.SortedUnique(codes)
 }
 
 // lossesOf returns a clause for each source that the plan gives up, and for each service that it removes or may not
@@ -149,11 +149,13 @@ func lossesOf(p *document.Plan) (losses []string) {
 			losses = append(losses, "may not bring back the service "+s.Name)
 		}
 	}
-	return lists.Set(losses)
+	return lists.SortedUnique(losses)
 }
 
-// IsEmpty reports whether the plan does nothing but routine backups.
-func (e Effects) IsEmpty() bool { return len(e.Changes)+len(e.Approvals)+len(e.Losses) == 0 }
+// HasOnlyRoutineBackups reports whether the plan does nothing but routine backups.
+func (e Effects) HasOnlyRoutineBackups() bool {
+	return len(e.Changes)+len(e.Approvals)+len(e.Losses) == 0
+}
 
 // Union returns the effects that the approvals of two plans cover together. The result selects no backup to
 // restore. Compare still notices another backup, because the ID of each change covers its backup.

@@ -26,7 +26,7 @@ func CompareRemainder(interrupted *document.Plan, done []int, current *document.
 		isOther := func(c Change) bool { return c.Text != recoveryChangeText }
 		reviewed.Changes, now.Changes = lists.Filter(reviewed.Changes, isOther), lists.Filter(now.Changes, isOther)
 	}
-	differences := Compare(reviewed, now)
+	differences := DescribeUnapprovedEffects(reviewed, now)
 	for _, backup := range without(now.Deletions, reviewed.Deletions) {
 		differences = append(differences, "The plan now deletes the backup "+backup+".")
 	}

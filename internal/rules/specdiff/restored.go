@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// DifferingPaths returns the sorted paths of the fields in which two specs differ.
-func DifferingPaths(a, b state.Spec) (paths []string) {
+// DifferingFieldPaths returns the sorted paths of the fields in which two specs differ.
+func DifferingFieldPaths(a, b state.Spec) (paths []string) {
 	for _, f := range fields(a.Fields, b.Fields) {
 		paths = append(paths, f.Path)
 	}
@@ -23,9 +23,9 @@ var fieldsChangedByRestore = []string{"image", "constraints", "replicas", "force
 // from the backed-up spec. Changes that a restore makes on purpose are ignored.
 func DifferencesAfterRestore(backedUp, live state.Spec) []string {
 	hasNamedVolumes := differsOnlyByNamedVolumes(backedUp, live)
-	paths := slices.DeleteFunc(DifferingPaths(backedUp, live), func(path string) bool {
+	paths := slices.DeleteFunc(DifferingFieldPaths(backedUp, live), func(path string) bool {
 		_, isHeld := backedUp.Fields[path]
-		isFromImage := backedUp.Kind == state.ContainerIDKind && !isHeld // a substitute for a lost image has its own defaults
+		isFromImage := backedUp.Kind == state.ContainerIDPrefix && !isHeld // a substitute for a lost image has its own defaults
 		isAdapted := slices.Contains(fieldsChangedByRestore, path) || strings.HasPrefix(path, "labels.io.requeen.")
 		isNamedVolume := hasNamedVolumes && strings.HasPrefix(path, "mounts")
 		return isFromImage || isAdapted || isNamedVolume

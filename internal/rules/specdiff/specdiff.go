@@ -91,7 +91,7 @@ func fields(was, is map[string]state.SpecField) []Field {
 		a, b := was[p], is[p]
 		switch {
 		case a == b:
-		case p == "labels."+state.SentBackLabel: // a note for the next run, and no part of the definition
+		case p == "labels."+state.ReturnedToDataNodeLabel: // a note for the next run, and no part of the definition
 		case p == "data" && (a.SHA256 == "" || b.SHA256 == ""): // a living swarm does not tell a secret's
 		case a.SHA256 != "" || b.SHA256 != "":
 			list = append(list, Field{Path: p, Hidden: true})

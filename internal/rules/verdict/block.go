@@ -16,9 +16,9 @@ import (
 
 const backUpNowRemedy = "To make a backup now: requeen apply -backup"
 
-// withPreRecoveryBackup returns n or, if the block has no backup since the last recovery, a copy of n whose Newest is
+// withPreRecoveryBackupFallback returns n or, if the block has no backup since the last recovery, a copy of n whose Newest is
 // from before that recovery. A recovery does not make the data in that backup any worse.
-func (j *judge) withPreRecoveryBackup(n *cluster.Need) *cluster.Need {
+func (j *judge) withPreRecoveryBackupFallback(n *cluster.Need) *cluster.Need {
 	if n.Newest != nil || n.Repo == nil {
 		return n
 	}
@@ -33,7 +33,7 @@ func (j *judge) checkBackupBlock(n *cluster.Need, protections []cluster.Protecti
 	var names []string
 	for _, s := range j.sourcesOf(n, protections) {
 		j.checkSource(n, s)
-		names = lists.AppendNew(names, s.applications...)
+		names = lists.AppendIfAbsent(names, s.applications...)
 	}
 	if n.Block.Applications != nil {
 		j.checkStandaloneContainers(n)
@@ -43,12 +43,12 @@ func (j *judge) checkBackupBlock(n *cluster.Need, protections []cluster.Protecti
 		}
 		j.checkIncludePatterns(n)
 		names = slices.DeleteFunc(slices.Collect(maps.Keys(j.applications)), func(name string) bool {
-			return j.applications[name].isLeftOut() || !state.IncludesApplication(n.Block.Included(), name)
+			return j.applications[name].isEntirelyExcluded() || !state.IncludesApplication(n.Block.Included(), name)
 		})
 	}
 	slices.Sort(names)
 	j.applicationsByBlock[n.Block.Name] = names
-	j.checkOverdue(n, names)
+	j.checkBackupOverdue(n, names)
 	j.checkVanishedBackups(n)
 	j.noteDamagedOldBackups(n)
 	j.checkRetentionAndFreeSpace(n)
@@ -57,41 +57,41 @@ func (j *judge) checkBackupBlock(n *cluster.Need, protections []cluster.Protecti
 // checkIncludePatterns adds a flaw if patterns in a block's "include" match no application, as happens after a stack is
 // renamed.
 func (j *judge) checkIncludePatterns(n *cluster.Need) {
-	if patterns := j.Cluster.Sources.UnmatchedPatterns(n.Block.Included(), nil); len(patterns) > 0 {
+	if patterns := j.Cluster.Sources.UnmatchedApplicationPatterns(n.Block.Included(), nil); len(patterns) > 0 {
 		j.flaws = append(j.flaws, Flaw{
-			Kind: UnmatchedInclude, Block: n.Block.Name, Code: diag.IncludeUnmatched,
-			cause:  fmt.Sprintf("backup %q includes %s, but there is no such application", n.Block.Name, words.List(patterns)),
-			remedy: diag.Remedy(diag.IncludeUnmatched),
+			Kind: UnmatchedInclude, BackupBlockName: n.Block.Name, Code: diag.IncludeUnmatched,
+			causeTemplate: fmt.Sprintf("backup %q includes %s, but there is no such application", n.Block.Name, words.List(patterns)),
+			remedy:        diag.Remedy(diag.IncludeUnmatched),
 		})
 	}
 }
 
-// isLeftOut reports whether no part of the application is backed up, and at least one part is excluded on purpose.
-func (a *Application) isLeftOut() bool { return !a.isIncluded && len(a.LeftOut) > 0 }
+// isEntirelyExcluded reports whether no part of the application is backed up, and at least one part is excluded on purpose.
+func (a *Application) isEntirelyExcluded() bool { return !a.isIncludedInBackups && len(a.LeftOut) > 0 }
 
-// checkOverdue adds a flaw for the named applications if a block has no recent good backup, or if its backups can't be
+// checkBackupOverdue adds a flaw for the named applications if a block has no recent good backup, or if its backups can't be
 // read.
-func (j *judge) checkOverdue(n *cluster.Need, names []string) {
-	f := Flaw{Kind: Overdue, State: NotProtected, Applications: names, Block: n.Block.Name, remedy: backUpNowRemedy}
+func (j *judge) checkBackupOverdue(n *cluster.Need, names []string) {
+	f := Flaw{Kind: Overdue, State: NotProtected, Applications: names, BackupBlockName: n.Block.Name, remedy: backUpNowRemedy}
 	switch {
 	case n.Repo == nil:
 		u := cluster.UnmetForUnusableRepository(j.Cluster.Observed, n)
-		f.State, f.Code, f.Because, f.remedy = AtRisk, u.Code, u.Because, u.Remedy
-		f.cause = fmt.Sprintf("repository %q can't be read", n.Block.Repository)
+		f.State, f.Code, f.ObservedCause, f.remedy = AtRisk, u.Code, u.Because, u.Remedy
+		f.causeTemplate = fmt.Sprintf("repository %q can't be read", n.Block.Repository)
 	case n.Unsure != nil:
 		f.State, f.Code = AtRisk, diag.FreshnessUnknown
-		f.cause, f.remedy = "the newest backup can't be read now", diag.Remedy(diag.FreshnessUnknown)
+		f.causeTemplate, f.remedy = "the newest backup can't be read now", diag.Remedy(diag.FreshnessUnknown)
 	case n.Newest == nil:
-		f.cause = "there is no good backup"
+		f.causeTemplate = "there is no good backup"
 	case j.Now.Sub(n.Newest.TakenAt) >= n.Block.MaxAge:
-		f.cause = "the newest good backup is " + words.Span(j.Now.Sub(n.Newest.TakenAt)) + " old"
+		f.causeTemplate = "the newest good backup is " + words.Span(j.Now.Sub(n.Newest.TakenAt)) + " old"
 	case j.Cluster.Observed.Swarm != nil && n.Newest.Epoch != j.Cluster.Observed.Swarm.Epoch:
-		f.State, f.cause = AtRisk, "no backup has been made since the recovery"
+		f.State, f.causeTemplate = AtRisk, "no backup has been made since the recovery"
 	default:
 		return
 	}
 	if len(n.Block.Included()) > 0 { // only the block for all applications can make them unprotected
-		f.State, f.cause = AtRisk, fmt.Sprintf("in backup %q, %s", n.Block.Name, f.cause)
+		f.State, f.causeTemplate = AtRisk, fmt.Sprintf("in backup %q, %s", n.Block.Name, f.causeTemplate)
 	}
 	j.flaws = append(j.flaws, f)
 }
@@ -116,7 +116,7 @@ func (j *judge) newestBackupFor(name string) (newest *state.Backup) {
 func (j *judge) recordSwarmObjectCopies() {
 	for _, name := range slices.Sorted(maps.Keys(j.applications)) {
 		a := j.applications[name]
-		if a.isLeftOut() {
+		if a.isEntirelyExcluded() {
 			continue
 		}
 		newest := j.newestBackupFor(name)
@@ -125,17 +125,17 @@ func (j *judge) recordSwarmObjectCopies() {
 			held = nil
 		}
 		j.recordLastGoodCopy([]string{name}, "", held)
-		if !a.lacksCopy || slices.ContainsFunc(j.flaws, func(f Flaw) bool { return slices.Contains(f.Applications, name) }) {
+		if !a.hasPartWithoutGoodCopy || slices.ContainsFunc(j.flaws, func(f Flaw) bool { return slices.Contains(f.Applications, name) }) {
 			continue
 		}
 		f := Flaw{
-			Kind: NewApplication, State: NotProtected, Applications: []string{name}, IsNotice: true, Code: diag.DataUnprotected,
-			cause: "it is new since the last backup", remedy: backUpNowRemedy,
+			Kind: NewApplication, State: NotProtected, Applications: []string{name}, RaisesNoAlarm: true, Code: diag.DataUnprotected,
+			causeTemplate: "it is new since the last backup", remedy: backUpNowRemedy,
 		}
 		if newest == nil {
-			f.cause = "there is no good backup"
+			f.causeTemplate = "there is no good backup"
 		} else if held != nil {
-			f.cause = "its data is new since the last backup"
+			f.causeTemplate = "its data is new since the last backup"
 		}
 		j.flaws = append(j.flaws, f)
 	}
@@ -146,7 +146,7 @@ func (j *judge) recordSwarmObjectCopies() {
 func (j *judge) isApplicationNewSince(name string, b *state.Backup) bool {
 	isUnlisted := b.Applications != nil && b.Applications[name] == "" // older manifests list no applications
 	hasData := slices.ContainsFunc(j.applications[name].Sources, func(c Copy) bool {
-		held := j.copyIn(c.BackupID, c.Source).BackupData
+		held := j.sourceCopyInBackup(c.BackupID, c.Source).BackupData
 		hasKnownUsers := held != nil && (held.Application != "" || isUnlisted)
 		isOfOthers := hasKnownUsers && c.Source != name && !slices.Contains(applicationsOf(held), name)
 		return c.BackupID != "" && !isOfOthers
@@ -162,9 +162,9 @@ func (j *judge) isApplicationNewSince(name string, b *state.Backup) bool {
 	})
 }
 
-// includesContainer reports whether a standalone container counts as included in the backups: no label excludes it, and
+// isContainerIncludedInBackups reports whether a standalone container counts as included in the backups: no label excludes it, and
 // either an applications block takes it or no such block covers its application.
-func (j *judge) includesContainer(c state.LocalContainer, node string) bool {
+func (j *judge) isContainerIncludedInBackups(c state.LocalContainer, node string) bool {
 	takesAny := false
 	for _, n := range j.Needs {
 		if a := n.Block.Applications; a != nil && state.IncludesApplication(a.Include, c.Application()) {
@@ -184,7 +184,7 @@ func (j *judge) checkStandaloneContainers(n *cluster.Need) {
 	}
 	for _, c := range n.Newest.Containers {
 		if c.Missing {
-			j.addMissingSourceFlaw(n, source{id: c.ID(), node: c.Node, applications: []string{c.Application}})
+			j.addMissingSourceFlaw(n, sourceWithBackups{id: c.ID(), node: c.Node, applications: []string{c.Application}})
 		} else if !j.Cluster.Quorum.IsSwarmUsable() {
 			j.ensureApplication(c.Application)
 		}
@@ -210,13 +210,13 @@ func (j *judge) checkDatabasesWithoutVolume(n *cluster.Need) {
 		remedy := diag.Remedy(diag.DatabaseHomeless)
 		if last != nil {
 			remedy = "The database had a volume before. Mount that volume again. If the volume is gone: " +
-				j.restoreCommand(last.ID, state.DatabaseIDKind+"."+db.Name)
+				j.restoreCommand(last.ID, state.DatabaseIDPrefix+"."+db.Name)
 		}
 		j.recordLastGoodCopy(names, "", last)
 		j.flaws = append(j.flaws, Flaw{
 			Kind: DatabaseWithoutVolume, State: NotProtected, Code: diag.DatabaseHomeless,
-			Applications: names, Block: n.Block.Name,
-			Sources: []string{db.Words()}, cause: "no volume holds the files of " + sourcesPlaceholder, remedy: remedy,
+			Applications: names, BackupBlockName: n.Block.Name,
+			Sources: []string{db.Words()}, causeTemplate: "no volume holds the files of " + sourcesPlaceholder, remedy: remedy,
 		})
 	}
 }
@@ -233,9 +233,9 @@ func (j *judge) noteUnprotectedSources(protections []cluster.Protection) {
 		j.recordLastGoodCopy(names, "", nil)
 		j.flaws = append(j.flaws, Flaw{
 			Kind: NotIncluded, State: NotProtected, Applications: names, Code: diag.DataUnprotected,
-			Sources: []string{p.ID()}, IsNotice: true,
-			cause:  "no backup block includes " + sourcesPlaceholder,
-			remedy: "To back up all data, add this line to a backup block: applications {}",
+			Sources: []string{p.ID()}, RaisesNoAlarm: true,
+			causeTemplate: "no backup block includes " + sourcesPlaceholder,
+			remedy:        "To back up all data, add this line to a backup block: applications {}",
 		})
 	}
 }
@@ -244,7 +244,7 @@ func (j *judge) noteUnprotectedSources(protections []cluster.Protection) {
 // purpose.
 func (j *judge) recordExcludedSources(protections []cluster.Protection) {
 	for _, p := range protections {
-		if !p.IsExcluded || p.Kind == state.DataImage {
+		if !p.IsExcludedOnPurpose || p.Kind == state.DataImage {
 			continue
 		}
 		for _, name := range j.Cluster.Workloads.ApplicationsOf(p.Source) {

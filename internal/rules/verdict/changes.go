@@ -14,40 +14,42 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Change is a warning about a loss of data that may have been intended.
-type Change struct {
+// DataLossWarning is a warning about a loss of data that may have been intended.
+type DataLossWarning struct {
 	state.Problem
-	At      time.Time // when the most recent part of the loss was detected
-	Removed string    // the name of the application, if it was removed and nothing has replaced it
+	DetectedAt         time.Time // when the most recent part of the loss was detected
+	RemovedApplication string    // the name of the application, if it was removed and nothing has replaced it
 }
 
-// Changes returns a warning for each possibly intended loss of data that a block's newest backup records. A warning's
+// DataLossWarnings returns a warning for each possibly intended loss of data that a block's newest backup records. A warning's
 // text stays the same from one backup run to the next.
-func (r Report) Changes(block string) []state.Problem {
-	return lists.Map(r.DatedChanges(block), func(c Change) state.Problem { return c.Problem })
+func (r Report) DataLossWarnings(block string) []state.Problem {
+	return lists.Map(r.DatedDataLossWarnings(block), func(c DataLossWarning) state.Problem { return c.Problem })
 }
 
-// DatedChanges returns the same warnings as Changes, each with the time of its detection and the name of any removed
+// DatedDataLossWarnings returns the same warnings as Changes, each with the time of its detection and the name of any removed
 // application.
-func (r Report) DatedChanges(block string) []Change { return r.changeWarnings(r.changes[block]) }
+func (r Report) DatedDataLossWarnings(block string) []DataLossWarning {
+	return r.groupedDataLossWarnings(r.unrepairedChangesByBlock[block])
+}
 
-// NewChanges returns a notice for each possibly intended loss of data that a block's newest backup was the first to
+// NewDataLossNotices returns a notice for each possibly intended loss of data that a block's newest backup was the first to
 // detect. The notices are shown at the end of the backup run.
-func (r Report) NewChanges() (list []Flaw) {
-	for _, block := range slices.Sorted(maps.Keys(r.changes)) {
-		isNew := func(c state.DataChange) bool { return c.At.Equal(r.newestBackupTimes[block]) }
-		for _, w := range r.changeWarnings(lists.Filter(r.changes[block], isNew)) {
+func (r Report) NewDataLossNotices() (list []Flaw) {
+	for _, block := range slices.Sorted(maps.Keys(r.unrepairedChangesByBlock)) {
+		isNew := func(c state.DataChange) bool { return c.At.Equal(r.lastGoodBackupTimeByBlock[block]) }
+		for _, w := range r.groupedDataLossWarnings(lists.Filter(r.unrepairedChangesByBlock[block], isNew)) {
 			list = append(list, Flaw{
-				Block: block, Code: w.Code, IsNotice: true, cause: "note: " + words.Clause(w.Text), remedy: w.Remedy,
+				BackupBlockName: block, Code: w.Code, RaisesNoAlarm: true, causeTemplate: "note: " + words.Clause(w.Text), remedy: w.Remedy,
 			})
 		}
 	}
 	return list
 }
 
-// changeWarnings groups related data changes, and returns one warning for each group. Changes of excluded sources, and
+// groupedDataLossWarnings groups related data changes, and returns one warning for each group. Changes of excluded sources, and
 // removals of applications that are deployed again, are skipped.
-func (r Report) changeWarnings(changes []state.DataChange) (list []Change) {
+func (r Report) groupedDataLossWarnings(changes []state.DataChange) (list []DataLossWarning) {
 	changes = lists.Filter(changes, func(c state.DataChange) bool {
 		return !slices.ContainsFunc(r.Applications, func(a Application) bool {
 			return slices.Contains(a.LeftOut, c.Source) || a.isDeployed && c.Source == "application."+a.Name
@@ -82,18 +84,18 @@ func (r Report) changeWarnings(changes []state.DataChange) (list []Change) {
 				text += ", and has lost all or most of " + words.Count(len(group)-1, "more table", "more tables")
 			}
 		}
-		change := Change{At: slices.MaxFunc(group, func(a, b state.DataChange) int { return a.At.Compare(b.At) }).At}
+		change := DataLossWarning{DetectedAt: slices.MaxFunc(group, func(a, b state.DataChange) int { return a.At.Compare(b.At) }).At}
 		isDeployed := func(a Application) bool { return a.isDeployed && a.Name == c.Application }
 		if twin := lists.Find(group, func(c state.DataChange) bool { return c.Twin != "" }).Twin; twin != "" {
 			text += ". At the same time " + twin + " appeared without those data: a stack gets new volumes if it is renamed"
 		} else if c.Kind == state.SourceAbandoned && !slices.ContainsFunc(r.Applications, isDeployed) {
-			change.Removed = c.Application
+			change.RemovedApplication = c.Application
 		}
 		if c.Application == "" || c.Text != "" || c.Kind == state.FilesRewritten && len(group) == 1 {
 			part = c.Source
 		}
 		marks := lists.Map(group, func(c state.DataChange) string { return c.Part })
-		switch names := tableNames(r.copyIn(c.Before, c.Source).BackupData, marks); {
+		switch names := tableNames(r.sourceCopyInBackup(c.Before, c.Source).BackupData, marks); {
 		case c.Kind == state.SourceShrunk:
 			part = cmp.Or(c.Part, strings.Join(lists.Map(group, func(c state.DataChange) string { return c.Source }), ","))
 		case c.Kind == state.RowsUncounted:
@@ -118,7 +120,7 @@ func (r Report) excludeSharedVolumesFlags(c state.DataChange) (flags string) {
 	if c.Kind != state.SourceAbandoned {
 		return ""
 	}
-	for _, d := range r.copyIn(c.Before, c.Source).backup.Data {
+	for _, d := range r.sourceCopyInBackup(c.Before, c.Source).backup.Data {
 		users := applicationsOf(&d)
 		isOtherUser := func(a Application) bool {
 			return a.isDeployed && a.Name != c.Application && slices.Contains(users, a.Name)
@@ -138,9 +140,9 @@ func isWholeSourceShrunk(c state.DataChange) bool {
 // backupsByID maps backup IDs to the backups in all repositories.
 type backupsByID map[string]*state.Backup
 
-// copyIn returns the copy of a source in the backup with the given ID. The result's BackupData is nil if the backup is
+// sourceCopyInBackup returns the copy of a source in the backup with the given ID. The result's BackupData is nil if the backup is
 // unknown or lacks the source.
-func (all backupsByID) copyIn(id, source string) pastCopy {
+func (all backupsByID) sourceCopyInBackup(id, source string) pastCopy {
 	b := all[id]
 	if b == nil {
 		return pastCopy{backup: &state.Backup{ID: id}}
@@ -149,5 +151,5 @@ func (all backupsByID) copyIn(id, source string) pastCopy {
 }
 
 func (all backupsByID) restoreCommand(id, part string) string {
-	return "requeen " + strings.Join(lists.Map(all.copyIn(id, part).backup.RestoreArguments(part), words.Argument), " ")
+	return "requeen " + strings.Join(lists.Map(all.sourceCopyInBackup(id, part).backup.RestoreArguments(part), words.Argument), " ")
 }

@@ -8,38 +8,38 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// UnresponsiveServer is a database service or container that did not respond while its data was being backed up. The server
+// UnresponsiveDatabaseServer is a database service or container that did not respond while its data was being backed up. The server
 // may be stopped, starting, rejecting requeen's login, or in a crash loop.
-type UnresponsiveServer struct {
+type UnresponsiveDatabaseServer struct {
 	Name string
-	// IsPresumed is true if no backup has recognised the workload as a database server. It is merely the only writer of
+	// IsOnlyPresumedDatabase is true if no backup has recognised the workload as a database server. It is merely the only writer of
 	// a database's files, and may be a tool or a leftover container.
-	IsPresumed bool
+	IsOnlyPresumedDatabase bool
 }
 
-// UnresponsiveServers returns the database servers that use the source of the new copy d, but did not respond while d was
+// UnresponsiveDatabaseServers returns the database servers that use the source of the new copy d, but did not respond while d was
 // being made.
-func UnresponsiveServers(d state.BackupData, services []state.Application, earlier []state.Backup) (silent []UnresponsiveServer) {
+func UnresponsiveDatabaseServers(d state.BackupData, services []state.Application, earlier []state.Backup) (silent []UnresponsiveDatabaseServer) {
 	if d.Missing || d.IsLeftBehind || d.Durability.IsDisposable() {
 		return nil
 	}
 	known := serverNames(&d)
-	stillUses := func(name string) bool { return slices.Contains(d.Crashing, name) || d.IsUsedBy(name, services) }
+	stillUses := func(name string) bool { return slices.Contains(d.Crashing, name) || d.MayBeMountedBy(name, services) }
 	for i := range earlier {
 		if was := earlier[i].Source(d.ID()); was != nil {
-			known = lists.AppendNew(known, lists.Filter(serverNames(was), stillUses)...)
+			known = lists.AppendIfAbsent(known, lists.Filter(serverNames(was), stillUses)...)
 		}
 	}
-	for _, name := range lists.Set(known) {
+	for _, name := range lists.SortedUnique(known) {
 		if !slices.ContainsFunc(d.Databases, func(db state.Database) bool {
 			return db.Name == name && hasServerResponded(&d, db)
 		}) {
-			silent = append(silent, UnresponsiveServer{Name: name})
+			silent = append(silent, UnresponsiveDatabaseServer{Name: name})
 		}
 	}
-	writer := d.PresumedDatabaseServer(services)
+	writer := d.SoleWriterOfIdleDatabaseFiles(services)
 	if writer != "" && !slices.Contains(known, writer) && !runsPeriodically(state.FindApplication(services, writer)) {
-		silent = append(silent, UnresponsiveServer{Name: writer, IsPresumed: true})
+		silent = append(silent, UnresponsiveDatabaseServer{Name: writer, IsOnlyPresumedDatabase: true})
 	}
 	return silent
 }
@@ -49,11 +49,13 @@ func runsPeriodically(a *state.Application) bool {
 	return a != nil && (a.IsJob() || slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.IsBetweenRuns }))
 }
 
-// isServer reports whether a database is a server process that keeps its data in the source, unlike SQLite.
-func isServer(db state.Database) bool { return db.Kind != state.SQLite && db.Method != state.ByNothing }
+// isDatabaseServer reports whether a database is a server process that keeps its data in the source, unlike SQLite.
+func isDatabaseServer(db state.Database) bool {
+	return db.Kind != state.SQLite && db.Method != state.ByNothing
+}
 
 func serverNames(d *state.BackupData) []string {
-	return lists.Map(lists.Filter(d.Databases, isServer), func(db state.Database) string { return db.Name })
+	return lists.Map(lists.Filter(d.Databases, isDatabaseServer), func(db state.Database) string { return db.Name })
 }
 
 // hasServerResponded reports whether a database server responded during the backup, by producing its copy or by
@@ -72,11 +74,11 @@ func (h copyHistory) updateCrashingServers(d, last *state.BackupData) (found *st
 		accepted = last.Crashing
 	}
 	observed, reported := d.Crashing, accepted
-	if suspect := h.unacceptedSuspects[d.ID()]; suspect != nil {
+	if suspect := h.unacceptedSuspectBySourceID[d.ID()]; suspect != nil {
 		reported = suspect.Crashing
 	}
 	d.Crashing = nil
-	for _, name := range lists.Set(slices.Concat(observed, reported)) {
+	for _, name := range lists.SortedUnique(slices.Concat(observed, reported)) {
 		server, canStart := h.checkServerCanStart(d, name, slices.Contains(observed, name))
 		if canStart {
 			continue
@@ -91,7 +93,7 @@ func (h copyHistory) updateCrashingServers(d, last *state.BackupData) (found *st
 // checkServerCanStart returns the database of the named server, which is crashing now or was crashing earlier, and
 // reports whether the server can start.
 func (h copyHistory) checkServerCanStart(d *state.BackupData, name string, isCrashingNow bool) (_ state.Database, canStart bool) {
-	isMeant := func(db state.Database) bool { return db.Name == name && isServer(db) }
+	isMeant := func(db state.Database) bool { return db.Name == name && isDatabaseServer(db) }
 	hasServer := func(o *state.BackupData) bool { return slices.ContainsFunc(o.Databases, isMeant) }
 	server := lists.Find(cmp.Or(h.lastGoodCopy(d.ID(), hasServer), d).Databases, isMeant)
 	isPresumed, isQuiesced := server.Name == "", slices.Contains(d.Quiesced, name)
@@ -112,9 +114,9 @@ func (h copyHistory) checkServerCanStart(d *state.BackupData, name string, isCra
 	})
 }
 
-// markCrashing marks a copy as suspect because its database server can't start. It does nothing if server is nil, or if
+// markSuspectForCrashingServer marks a copy as suspect because its database server can't start. It does nothing if server is nil, or if
 // the copy is already suspect for lost rows.
-func markCrashing(d *state.BackupData, server *state.Database) {
+func markSuspectForCrashingServer(d *state.BackupData, server *state.Database) {
 	if server != nil && !d.HasLostRows() {
 		d.Suspect = "holds " + server.Words() + ", which can't start"
 	}

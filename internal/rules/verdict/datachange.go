@@ -11,46 +11,46 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// recurrenceSpan is how long a drop in rows or size is remembered, so that a monthly purge is recognised as recurring.
-const recurrenceSpan = 45 * 24 * time.Hour
+// recurringDropWindow is how long a drop in rows or size is remembered, so that a monthly purge is recognised as recurring.
+const recurringDropWindow = 45 * 24 * time.Hour
 
-// changeLog collects the possibly intended losses of data for the manifest of a new backup.
-type changeLog struct {
+// dataChangeCollector collects the possibly intended losses of data for the manifest of a new backup.
+type dataChangeCollector struct {
 	copyHistory
 	list []state.DataChange
 	now  time.Time
 }
 
-// DataChanges returns the possibly intended losses of data for a new backup's manifest: the earlier ones that still
-// matter, followed by those that the new copies show. copies must have passed through MarkSuspect. Each manifest
+// DataChangesForManifest returns the possibly intended losses of data for a new backup's manifest: the earlier ones that still
+// matter, followed by those that the new copies show. copies must have passed through MarkSuspectCopies. Each manifest
 // repeats the earlier changes, because retention may delete the backup that first recorded them.
-func DataChanges(
+func DataChangesForManifest(
 	copies []state.BackupData, block string, earlier []state.Backup, now time.Time, gaps ...state.Gap,
 ) []state.DataChange {
-	l := changeLog{copyHistory: newCopyHistory(block, earlier, func(string) bool { return false }), now: now}
-	if l.newest == nil {
+	l := dataChangeCollector{copyHistory: newCopyHistory(block, earlier, func(string) bool { return false }), now: now}
+	if l.newestBackup == nil {
 		return nil
 	}
 	l.newCopies = copies
-	for _, c := range l.newest.Changes {
-		if state.TimeWithoutGaps(now, gaps, 0).Sub(state.TimeWithoutGaps(c.At, gaps, 0)) >= state.DataChangeRetention {
+	for _, c := range l.newestBackup.Changes {
+		if state.TimeWithGapsShortened(now, gaps, 0).Sub(state.TimeWithGapsShortened(c.At, gaps, 0)) >= state.PreChangeBackupRetention {
 			c.Before = ""
 		}
-		if c.Before != "" || now.Sub(c.SeenAt) < recurrenceSpan {
+		if c.Before != "" || now.Sub(c.SeenAt) < recurringDropWindow {
 			l.list = append(l.list, c)
 		}
 	}
-	markRepairs(l.list, earlier, earlier, l.copyHistory)
+	markLossesRepairedIn(l.list, earlier, earlier, l.copyHistory)
 	for _, d := range copies {
 		// The newest backup may have been made while the service was removed, so the last good copy is used.
-		good := l.goodBySource[d.ID()]
+		good := l.goodCopiesBySourceID[d.ID()]
 		isAcceptedRenewal := d.IsRenewed && d.IsAccepted
 		if isAcceptedRenewal && len(good) > 0 && hasDurableData(good[0].BackupData) {
-			l.add(good[0], state.DataChange{Kind: state.SourceRenewed})
+			l.addUnlessCovered(good[0], state.DataChange{Kind: state.SourceRenewed})
 		}
 	}
-	for _, was := range l.newest.Data {
-		good := l.goodBySource[was.ID()]
+	for _, was := range l.newestBackup.Data {
+		good := l.goodCopiesBySourceID[was.ID()]
 		d := lists.FindPointer(copies, func(d *state.BackupData) bool { return d.ID() == was.ID() })
 		isReplaced := slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.Replaces == was.ID() })
 		if len(good) == 0 || isReplaced || was.IsLeftBehind {
@@ -59,14 +59,14 @@ func DataChanges(
 		if isAccepted := d != nil && d.IsAccepted; isAccepted || !hasDurableData(good[0].BackupData) {
 			continue
 		}
-		continuesSource := func(o state.BackupData) bool { return isContinuedBy(&was, o) }
-		switch last := l.allBySource[was.ID()][0]; {
+		continuesSource := func(o state.BackupData) bool { return isCopyContinuedBy(&was, o) }
+		switch last := l.allCopiesBySourceID[was.ID()][0]; {
 		case d != nil && d.IsSuspect() && (d.LostSince == "" || d.LostSince != last.LostSince):
 			if len(d.LostTables) > 0 { // otherwise the alarm already covers the whole source
 				l.addRowDrops(last, d)
 			}
 		case was.Found && !was.Unused && !slices.ContainsFunc(copies, continuesSource):
-			l.add(good[0], state.DataChange{
+			l.addUnlessCovered(good[0], state.DataChange{
 				Kind: l.classifyUnusedSource(good[0], copies),
 				Twin: l.findRenamedStackVolume(good[0].BackupData, copies),
 			})
@@ -74,7 +74,7 @@ func DataChanges(
 		case !last.IsSuspect():
 			for _, c := range l.baselineCopies(d) {
 				if whole, isComparable := l.withNewlyNestedSizes(d, c.BackupData); isComparable {
-					l.add(c, state.DataChange{Kind: classifyInPlaceChange(c.BackupData, whole)})
+					l.addUnlessCovered(c, state.DataChange{Kind: classifyInPlaceChange(c.BackupData, whole)})
 				}
 				l.addRowAndSizeDrops(c, d)
 			}
@@ -84,14 +84,14 @@ func DataChanges(
 			l.addRowDrops(good[0], d)
 		}
 	}
-	l.addAbandonedAgain(earlier)
+	l.addSourcesAbandonedAgain(earlier)
 	return l.list
 }
 
-// add records change c, which happened after the copy before, unless c has no kind or the log already covers it. Once a
+// addUnlessCovered records change c, which happened after the copy before, unless c has no kind or the log already covers it. Once a
 // source has a change, only two more are recorded: the loss of another table, and the return of an abandoned source
 // without its data.
-func (l *changeLog) add(before pastCopy, c state.DataChange) {
+func (l *dataChangeCollector) addUnlessCovered(before pastCopy, c state.DataChange) {
 	c.Source, c.Application, c.Before, c.At = before.ID(), before.Application, before.backup.ID, l.now
 	isKnown := slices.ContainsFunc(l.list, func(o state.DataChange) bool {
 		hasReturned := o.Kind == state.SourceAbandoned && c.Kind == state.SourceRenewed
@@ -99,7 +99,7 @@ func (l *changeLog) add(before pastCopy, c state.DataChange) {
 		if o.Source != c.Source || hasReturned || isEarlierLoss {
 			return false
 		}
-		isRecentRewrite := c.Kind == state.FilesRewritten && l.now.Sub(o.At) < comparisonWindow
+		isRecentRewrite := c.Kind == state.FilesRewritten && l.now.Sub(o.At) < lossComparisonWindow
 		if o.Kind == c.Kind && (c.Kind == state.RowsUncounted || isRecentRewrite) {
 			return true
 		}
@@ -111,9 +111,9 @@ func (l *changeLog) add(before pastCopy, c state.DataChange) {
 	}
 }
 
-// matchRecurringDrop reports whether a drop from had to left resembles an earlier drop of the same table or path. If
+// markSeenIfRecurringDrop reports whether a drop from had to left resembles an earlier drop of the same table or path. If
 // so, it sets SeenAt of the earlier drop to now.
-func (l *changeLog) matchRecurringDrop(source, part string, had, left, margin int64) bool {
+func (l *dataChangeCollector) markSeenIfRecurringDrop(source, part string, had, left, margin int64) bool {
 	earlier := lists.FindPointer(l.list, func(o *state.DataChange) bool {
 		isAlike := had <= o.Had*10 && left*2 >= o.Left && left <= o.Left*4+margin
 		return o.Source == source && o.Part == part && isAlike && !o.WasRestored
@@ -126,25 +126,27 @@ func (l *changeLog) matchRecurringDrop(source, part string, had, left, margin in
 
 // addRowDrops records the tables in which copy d has lost rows since the earlier copy c. Tables that already make d
 // suspect are skipped.
-func (l *changeLog) addRowDrops(c pastCopy, d *state.BackupData) {
+func (l *dataChangeCollector) addRowDrops(c pastCopy, d *state.BackupData) {
 	for _, was := range c.Contents {
 		if now := d.ContentsLike(was); now != nil {
 			list := lists.Filter(dropsAndRenames(was, *now, false), func(o RowDrop) bool {
-				if o.MayBeRenamed && !o.IsGone {
+				if o.MayBeRenamed && !o.IsTableGone {
 					return false
 				}
-				hasAlarm := slices.Contains(d.LostTables, o.Was.Mark)
+				hasAlarm := slices.Contains(d.LostTables, o.EarlierTable.Mark)
 				earlierDrops := lists.Count(l.list, func(c state.DataChange) bool {
-					return c.Source == d.ID() && c.Part == o.Was.Mark
+					return c.Source == d.ID() && c.Part == o.EarlierTable.Mark
 				})
-				mayBeAccident := o.IsGone && earlierDrops < 2
-				return !hasAlarm && (mayBeAccident || !l.matchRecurringDrop(d.ID(), o.Was.Mark, o.Was.Rows, o.Left, minRowsLost))
+				mayBeAccident := o.IsTableGone && earlierDrops < 2
+				return !hasAlarm && (mayBeAccident || !l.markSeenIfRecurringDrop(d.ID(), o.EarlierTable.Mark, o.EarlierTable.Rows, o.RemainingRows, minSignificantRowsLost))
 			})
-			isNotable := func(o RowDrop) bool { return isLargeRowLoss(list) || o.IsGone && o.Was.Rows >= minSteadyTableRows }
+			isNotable := func(o RowDrop) bool {
+				return isLargeRowLoss(list) || o.IsTableGone && o.EarlierTable.Rows >= minSteadyTableRows
+			}
 			for _, o := range lists.Filter(list, isNotable) {
-				l.add(c, state.DataChange{
-					Kind: state.RowsPurged, Part: o.Was.Mark, Text: o.describe(*now),
-					Had: o.Was.Rows, Left: o.Left, SeenAt: l.now,
+				l.addUnlessCovered(c, state.DataChange{
+					Kind: state.RowsPurged, Part: o.EarlierTable.Mark, Text: o.describe(*now),
+					Had: o.EarlierTable.Rows, Left: o.RemainingRows, SeenAt: l.now,
 				})
 			}
 			continue
@@ -152,13 +154,13 @@ func (l *changeLog) addRowDrops(c pastCopy, d *state.BackupData) {
 		isSameDatabase := func(db state.Database) bool { return db.Kind == was.Kind && db.Name == was.Name }
 		if d.Dump != nil || slices.ContainsFunc(d.Databases, isSameDatabase) {
 			text := "holds " + was.Words() + ", whose rows can no longer be counted. A loss of rows would go unnoticed"
-			l.add(c, state.DataChange{Kind: state.RowsUncounted, Text: text})
+			l.addUnlessCovered(c, state.DataChange{Kind: state.RowsUncounted, Text: text})
 		}
 	}
 }
 
 // addRowAndSizeDrops records the rows and bytes that copy d has lost since the earlier copy c.
-func (l *changeLog) addRowAndSizeDrops(c pastCopy, d *state.BackupData) {
+func (l *dataChangeCollector) addRowAndSizeDrops(c pastCopy, d *state.BackupData) {
 	l.addRowDrops(c, d)
 	d, isComparable := l.withNewlyNestedSizes(d, c.BackupData)
 	if !isComparable {
@@ -166,13 +168,13 @@ func (l *changeLog) addRowAndSizeDrops(c pastCopy, d *state.BackupData) {
 	}
 	marked := *d
 	marked.Owned = lists.Map(d.Owned, func(o state.OwnedPath) state.OwnedPath { o.Shrunk = false; return o })
-	text := detectFileLoss(&marked, c.BackupData, &state.BackupData{}, false)
+	text := markAndDescribeFileLoss(&marked, c.BackupData, &state.BackupData{}, false)
 	had, size := comparableSizes(c.BackupData, d)
 	if shrunk := marked.ShrunkPaths(); len(shrunk) > 0 {
 		had, size = totalSizeOfPaths(c.BackupData, shrunk), totalSizeOfPaths(d, shrunk)
 	}
-	if part := shrunkPathIDs(&marked); text != "" && !l.matchRecurringDrop(d.ID(), part, had.Bytes, size.Bytes, minBytesLost) {
-		l.add(c, state.DataChange{
+	if part := commaSeparatedShrunkPathIDs(&marked); text != "" && !l.markSeenIfRecurringDrop(d.ID(), part, had.Bytes, size.Bytes, minSignificantBytesLost) {
+		l.addUnlessCovered(c, state.DataChange{
 			Kind: state.SourceShrunk, Part: part, Text: text, Had: had.Bytes, Left: size.Bytes, SeenAt: l.now,
 		})
 	}
@@ -189,8 +191,8 @@ func RecordApplications(b *state.Backup, services []state.Application, hasFoundD
 			b.Applications[name] = imageName(a.Image)
 		}
 	}
-	last := cmp.Or(newCopyHistory(b.Backup, earlier, func(string) bool { return false }).newest, b)
-	was, now := applicationImages(last, false), applicationImages(b, true)
+	last := cmp.Or(newCopyHistory(b.Backup, earlier, func(string) bool { return false }).newestBackup, b)
+	was, now := imageNameByApplication(last, false), imageNameByApplication(b, true)
 	for _, name := range slices.Sorted(maps.Keys(was)) {
 		isPresent := slices.ContainsFunc(slices.Collect(maps.Keys(now)), func(o string) bool {
 			isRenamed := was[o] == "" && now[o] == was[name]
@@ -208,7 +210,7 @@ func RecordApplications(b *state.Backup, services []state.Application, hasFoundD
 			})
 		}
 	}
-	noteRemovedAgain(b, services, last, earlier)
+	addApplicationsRemovedAgain(b, services, last, earlier)
 	if !hasFoundData || len(b.Applications) == 0 {
 		b.Applications = nil
 	}
@@ -219,9 +221,9 @@ func imageName(reference string) string {
 	return state.ImageRepository(tag)
 }
 
-// applicationImages maps each application in a backup to its image name, including the applications that consist of
+// imageNameByApplication maps each application in a backup to its image name, including the applications that consist of
 // standalone containers. Stopped containers count only if withStopped is set.
-func applicationImages(b *state.Backup, withStopped bool) map[string]string {
+func imageNameByApplication(b *state.Backup, withStopped bool) map[string]string {
 	all := map[string]string{}
 	for _, c := range lists.Filter(b.Containers, func(c state.BackupContainer) bool { return c.Running || withStopped }) {
 		all[c.Application] = imageName(c.Image)
@@ -237,12 +239,12 @@ func hasDurableData(d *state.BackupData) bool {
 	return (hasFiles || totalRows(d) > 0) && d.Kind != state.DataImage && !d.MayShrink
 }
 
-// isContinuedBy reports whether the new copy o continues the earlier copy d: o is in use, and is of the same volume or
+// isCopyContinuedBy reports whether the new copy o continues the earlier copy d: o is in use, and is of the same volume or
 // of a directory that contains the same files.
-func isContinuedBy(d *state.BackupData, o state.BackupData) bool {
-	subject := state.SourceVolumeOrPath(d.Name)
+func isCopyContinuedBy(d *state.BackupData, o state.BackupData) bool {
+	subject := state.UnescapeSourceNameWithoutNode(d.Name)
 	isAround := d.Kind == state.DataDirectory && o.Path != "" && state.IsPathWithin(subject, o.Path)
-	isSame := state.SourceVolumeOrPath(o.Name) == subject || o.Volume == subject
+	isSame := state.UnescapeSourceNameWithoutNode(o.Name) == subject || o.Volume == subject
 	return o.Kind == d.Kind && !o.Unused && (isSame || isAround)
 }
 
@@ -262,8 +264,8 @@ func (h copyHistory) classifyUnusedSource(was pastCopy, copies []state.BackupDat
 		if d.Application != was.Application || d.Kind == state.DataImage || d.Unused {
 			continue
 		}
-		isNew := h.newest.Source(d.ID()) == nil && !d.File
-		mayBeStale := isNew && (len(h.goodBySource[d.ID()]) > 0 || totalRows(&d)+minRowsLost <= totalRows(was.BackupData))
+		isNew := h.newestBackup.Source(d.ID()) == nil && !d.File
+		mayBeStale := isNew && (len(h.goodCopiesBySourceID[d.ID()]) > 0 || totalRows(&d)+minSignificantRowsLost <= totalRows(was.BackupData))
 		if mayBeStale && !was.File && !d.Missing {
 			kind = state.SourceRenewed
 			continue
@@ -286,7 +288,7 @@ func (h copyHistory) findRenamedStackVolume(was *state.BackupData, copies []stat
 	name, isOfStack := strings.CutPrefix(was.Subject(), was.Application+"_")
 	for _, d := range copies {
 		hasSameName := isOfStack && d.Subject() == d.Application+"_"+name
-		isNewTwin := hasSameName && !d.Missing && h.newest.Source(d.ID()) == nil
+		isNewTwin := hasSameName && !d.Missing && h.newestBackup.Source(d.ID()) == nil
 		before, now := comparableSizes(was, &d)
 		if isNewTwin && (now.Bytes*2 < before.Bytes || totalRows(&d)*2 < totalRows(was)) {
 			return d.ID()
@@ -307,7 +309,7 @@ func classifyInPlaceChange(last, d *state.BackupData) string {
 	}
 	deleted := max(was.Files-now.Files, 0)
 	// a database rewrites its own files
-	if len(d.Instances) == 0 && isSignificantLoss(was.Old, now.Old+deleted, minFilesLost, false) {
+	if len(d.Instances) == 0 && isSignificantLoss(was.Old, now.Old+deleted, minSignificantFilesLost, false) {
 		return state.FilesRewritten
 	}
 	return ""

@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// minTimeToStartDrill is the minimum time that must be left for a drill to be started.
-const minTimeToStartDrill = 15 * time.Second
+// minRemainingTimeForDrill is the minimum time that must be left for a drill to be started.
+const minRemainingTimeForDrill = 15 * time.Second
 
 // maxBudgetDaysPerDrill is how many days' worth of the drill budget a single drill may use.
 const maxBudgetDaysPerDrill = 7
@@ -22,7 +22,7 @@ type ScheduledDrill struct {
 	Application        string
 	Bytes              int64
 	MaxBytes           int64 // a larger application is not drilled, and its result is "not judged"
-	Limit              time.Duration
+	Timeout            time.Duration
 	TimeoutReason      string // the reason to record if the drill exceeds Limit
 	PassedFingerprint  string // the fingerprint from the application's last drill, if that drill passed
 	PostponesOnTimeout bool   // if the drill exceeds Limit, it is postponed and the application stays next in line
@@ -51,27 +51,27 @@ func (r Report) NextDrill(
 	waiting := lists.Filter(r.Applications, func(a Application) bool {
 		hasBackup := a.State == Protected || a.State == AtRisk
 		isInBackup := a.isDeployed && slices.Contains(r.applicationsByBlock[block], a.Name) && hasBackup
-		record := drillRecordOf(all, a.Name)
+		record := drillHistoryOf(all, a.Name)
 		isSettled := record.last.Result == state.ProofPassed || record.hasRepeatedResult && record.alarmReason() == ""
 		isDue := !isSettled || record.last.At.Add(budget.Interval()).Before(midnight.Add(oneDay)) || hasChanged(record.last)
 		isEligible := isInBackup && !isDrillExcluded(cfg, a.Name)
 		return isEligible && a.Drills.At.Before(midnight) && isDue
 	})
 	limit := min(maxBudgetDaysPerDrill*budget.Time, end.Sub(now))
-	if len(waiting) == 0 || min(timeLeft, limit) < minTimeToStartDrill {
+	if len(waiting) == 0 || min(timeLeft, limit) < minRemainingTimeForDrill {
 		return ScheduledDrill{}, false
 	}
 	a := slices.MinFunc(waiting, func(a, b Application) int {
-		byWait := drillRecordOf(all, a.Name).queuedSince().Compare(drillRecordOf(all, b.Name).queuedSince())
+		byWait := drillHistoryOf(all, a.Name).queuedSince().Compare(drillHistoryOf(all, b.Name).queuedSince())
 		return cmp.Or(byWait, cmp.Compare(a.Bytes, b.Bytes))
 	})
 	t := ScheduledDrill{
-		Application: a.Name, Bytes: a.Bytes, MaxBytes: maxBudgetDaysPerDrill * dayBytes, Limit: limit,
+		Application: a.Name, Bytes: a.Bytes, MaxBytes: maxBudgetDaysPerDrill * dayBytes, Timeout: limit,
 		PostponesOnTimeout: !isFirst && limit < maxBudgetDaysPerDrill*budget.Time,
 		TimeoutReason: "it needs more than " + words.Span(limit) +
 			" (a drill may use a week's time_per_day, and must end before the next backup)",
 	}
-	if last := drillRecordOf(all, a.Name).last; last.Result == state.ProofPassed {
+	if last := drillHistoryOf(all, a.Name).last; last.Result == state.ProofPassed {
 		t.PassedFingerprint = last.Fingerprint
 	}
 	// An application that exceeds the rest of today's budget goes first on another day.
@@ -80,8 +80,8 @@ func (r Report) NextDrill(
 
 // queuedSince returns the time by which applications are queued for drills, normally that of the last drill. A first
 // failure that is or may become an alarm gets the earliest time, so that its drill is repeated before all others.
-func (r drillRecord) queuedSince() time.Time {
-	isFirstFailure := len(r.failures) == 1 && r.last.Result == state.ProofFailed
+func (r drillHistory) queuedSince() time.Time {
+	isFirstFailure := len(r.failuresSinceLastPass) == 1 && r.last.Result == state.ProofFailed
 	if isFirstFailure && (r.last.Certain || r.lastPassed.Result != "") {
 		return time.Time{}.Add(-1)
 	}

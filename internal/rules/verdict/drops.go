@@ -12,9 +12,9 @@ import (
 // RowDrop describes a database table that has lost most of its rows between two counts. All commands detect lost rows with
 // FindRowDrops.
 type RowDrop struct {
-	Was    state.Table // the table at the earlier count
-	Left   int64       // the number of rows that remain
-	IsGone bool        // the table no longer exists
+	EarlierTable  state.Table // the table at the earlier count
+	RemainingRows int64       // the number of rows that remain
+	IsTableGone   bool        // the table no longer exists
 	// MayBeRenamed is true if a new table of about the same size has appeared.
 	MayBeRenamed bool
 }
@@ -28,7 +28,7 @@ func dropsWithoutRenames(was, now state.Contents, isReported bool) []RowDrop {
 }
 
 func dropsAndRenames(was, now state.Contents, isReported bool) (list []RowDrop) {
-	if database.KindByName(now.Kind).IsCache && transientStoreName.MatchString(now.Name) {
+	if database.KindByName(now.Kind).IsCache && transientServiceNamePattern.MatchString(now.Name) {
 		return nil
 	}
 	before, after := was.Index(), now.Index()
@@ -41,7 +41,7 @@ func dropsAndRenames(was, now state.Contents, isReported bool) (list []RowDrop) 
 		if old.Transient || old.Unknown {
 			continue
 		}
-		left := remainingRows(old, t, isReported)
+		left := rowCountIgnoringImprecision(old, t, isReported)
 		isExpired := isGone && old.Partition && now.Count > 0
 		if isExpired || !isSignificantLoss(old.Rows, left, 0, isReported) {
 			continue
@@ -60,11 +60,11 @@ func dropsAndRenames(was, now state.Contents, isReported bool) (list []RowDrop) 
 }
 
 // isLargeRowLoss reports whether the drops together have lost enough rows to be worth a warning.
-func isLargeRowLoss(list []RowDrop) bool { return rowsLost(list) >= minRowsLost }
+func isLargeRowLoss(list []RowDrop) bool { return rowsLost(list) >= minSignificantRowsLost }
 
 func rowsLost(list []RowDrop) (sum int64) {
 	for _, d := range list {
-		sum += d.Was.Rows - d.Left
+		sum += d.EarlierTable.Rows - d.RemainingRows
 	}
 	return sum
 }
@@ -73,12 +73,12 @@ func rowsLost(list []RowDrop) (sum int64) {
 func (d RowDrop) describe(in state.Contents) string {
 	switch {
 	case database.KindByName(in.Kind).IsCache:
-		return fmt.Sprintf("has %d of %s keys left in %s", d.Left, d.Was.RowsWords(), in.Words())
+		return fmt.Sprintf("has %d of %s keys left in %s", d.RemainingRows, d.EarlierTable.RowsWords(), in.Words())
 	case d.MayBeRenamed:
 		return fmt.Sprintf("has lost a table with %s rows in %s, unless that was renamed: one of about its size is new",
-			d.Was.RowsWords(), in.Words())
-	case d.IsGone:
-		return fmt.Sprintf("has lost a table with %s rows in %s", d.Was.RowsWords(), in.Words())
+			d.EarlierTable.RowsWords(), in.Words())
+	case d.IsTableGone:
+		return fmt.Sprintf("has lost a table with %s rows in %s", d.EarlierTable.RowsWords(), in.Words())
 	}
-	return fmt.Sprintf("has %d of %s rows left in a table of %s", d.Left, d.Was.RowsWords(), in.Words())
+	return fmt.Sprintf("has %d of %s rows left in a table of %s", d.RemainingRows, d.EarlierTable.RowsWords(), in.Words())
 }

@@ -2,17 +2,17 @@ package verdict
 
 import "github.com/requeen/requeen/internal/state"
 
-// IsBackupGap reports whether the flaw concerns data that should be backed up but that no backup step can read: data on
+// ConcernsUnreachableData reports whether the flaw concerns data that should be backed up but that no backup step can read: data on
 // an undeclared node, or a database without a volume.
-func (f Flaw) IsBackupGap() bool {
+func (f Flaw) ConcernsUnreachableData() bool {
 	return (f.Kind == UndeclaredNode || f.Kind == DatabaseWithoutVolume) && f.State == NotProtected
 }
 
-// Concerns reports whether the flaw is relevant to a backup of the given block. For a quick backup, only lists its
+// IsRelevantToBackup reports whether the flaw is relevant to a backup of the given block. For a quick backup, only lists its
 // applications, and those decide instead of the block.
-func (f Flaw) Concerns(block string, only []string) bool {
+func (f Flaw) IsRelevantToBackup(block string, only []string) bool {
 	if len(only) > 0 {
 		return state.IncludesApplication(only, f.Applications...)
 	}
-	return f.Block == block
+	return f.BackupBlockName == block
 }

@@ -28,7 +28,7 @@ func TestALossOver24RunsIsReported(t *testing.T) {
 			for run := range 24 {
 				lose(shop.data(), blog.data())
 				news := s.hour()
-				if warnings = append(warnings, news.Warnings...); run < 12 && news.IsDue || !news.ShouldSendHeartbeat() {
+				if warnings = append(warnings, news.OneTimeWarnings...); run < 12 && news.IsDue || !news.ShouldSendHeartbeat() {
 					t.Fatalf("run %d reports %+v", run, news.Flaws)
 				}
 			}
@@ -37,7 +37,7 @@ func TestALossOver24RunsIsReported(t *testing.T) {
 			}
 			for c, run := s.backups[0].Changes[0], 0; s.now.Before(c.RetainedUntil()); run++ {
 				if news := s.hour(); news.IsDue || !s.has(c.Before) {
-					t.Fatalf("at %s backup %s is gone, or a message is due: %+v", s.now, c.Before, news.Warnings)
+					t.Fatalf("at %s backup %s is gone, or a message is due: %+v", s.now, c.Before, news.OneTimeWarnings)
 				}
 				if run > 26 { // the hourly backups of that day have expired
 					s.now = s.now.Add(23 * time.Hour)

@@ -19,9 +19,9 @@ const (
 	maxListedFlaws = 3
 )
 
-// Message returns the title and the body lines of the notification for a backup run. New flaws, new warnings and solved
+// TitleAndBody returns the title and the body lines of the notification for a backup run. New flaws, new warnings and solved
 // problems come first, followed by a few flaws that were reported earlier.
-func (n Notification) Message() (title string, lines []string) {
+func (n Notification) TitleAndBody() (title string, lines []string) {
 	add := func(flaws []Flaw) {
 		for _, f := range flaws {
 			text := truncateToSentences(f.Text(), f)
@@ -34,16 +34,16 @@ func (n Notification) Message() (title string, lines []string) {
 		}
 	}
 	add(n.Flaws[:n.newFlawCount])
-	for _, w := range n.Warnings {
+	for _, w := range n.OneTimeWarnings {
 		if title == "" {
 			title, w.Text = splitSentence(w.Text)
 		}
 		lines = append(append(lines, w.Text), remedyLines(w.Remedy)...)
 	}
-	damage := lists.FindPointer(n.Report.Flaws, func(f *Flaw) bool { return f.Kind == OldDamage && f.Block == n.Block })
-	ended := lists.AppendNew(nil, lists.Map(n.Ended, func(t Trouble) string { return t.Text })...)
+	damage := lists.FindPointer(n.Report.Flaws, func(f *Flaw) bool { return f.Kind == OldDamage && f.BackupBlockName == n.Block })
+	ended := lists.AppendIfAbsent(nil, lists.Map(n.EndedProblems, func(t Trouble) string { return t.Text })...)
 	for _, text := range ended {
-		lasts := damage != nil && slices.ContainsFunc(n.Ended, func(t Trouble) bool { return t.Text == text && t.isDamage })
+		lasts := damage != nil && slices.ContainsFunc(n.EndedProblems, func(t Trouble) bool { return t.Text == text && t.isDamage })
 		if first, _ := splitSentence(text); len(first) <= maxLineBytes && !lasts {
 			lines = append(lines, "Solved: "+words.Sentence(first))
 		}
@@ -56,7 +56,7 @@ func (n Notification) Message() (title string, lines []string) {
 	if more := len(n.Flaws) - shown; more > 0 {
 		var names []string
 		for _, f := range n.Flaws[shown:] {
-			names = lists.AppendNew(names, f.Applications...)
+			names = lists.AppendIfAbsent(names, f.Applications...)
 		}
 		text := "And " + words.Count(more, "earlier problem", "earlier problems")
 		if len(names) > 0 {
@@ -77,7 +77,7 @@ func (n Notification) Message() (title string, lines []string) {
 // remedyLines splits a remedy into lines, with each command on a line of its own.
 func remedyLines(remedy string) (lines []string) {
 	for remedy != "" {
-		before, command, after := words.CutCommand(remedy)
+		before, command, after := words.CutSuggestedCommand(remedy)
 		lines, remedy = append(lines, cmp.Or(words.Capital(before), "Next:"), command), after
 	}
 	return lines
@@ -87,7 +87,7 @@ func (n Notification) successTitle() string {
 	if again := n.applicationsProtectedAgain(); len(again) > 0 {
 		return words.Few(again, maxListedNames) + " " + words.Plural(len(again), "is", "are") + " protected again"
 	}
-	if len(n.Ended) > 0 {
+	if len(n.EndedProblems) > 0 {
 		return fmt.Sprintf("%s: backup %s is good again", n.Cluster, n.Block)
 	}
 	return fmt.Sprintf("%s: backup %s is good", n.Cluster, n.Block)
@@ -96,7 +96,7 @@ func (n Notification) successTitle() string {
 // lastGoodBackupLine returns the notification line with the age of the last good backup of a flaw's applications, or ""
 // for a flaw of a repository.
 func (n Notification) lastGoodBackupLine(f Flaw) string {
-	at := cmp.Or(f.lastGood, n.Report.AsOf(f.Applications))
+	at := cmp.Or(f.lastGoodCopyAt, n.Report.EarliestRestorePoint(f.Applications))
 	switch {
 	case f.State == "":
 		return ""
@@ -112,9 +112,9 @@ func (n Notification) lastGoodBackupLine(f Flaw) string {
 // shortTitle returns a short title for a flaw whose first sentence is too long to be one.
 func shortTitle(f Flaw) string {
 	if f.State == "" {
-		return "Backup " + f.Block + " needs attention"
+		return "Backup " + f.BackupBlockName + " needs attention"
 	}
-	return f.Subject()
+	return f.AffectedApplicationsClause()
 }
 
 // splitSentence returns the first sentence of a text without its period, and the remaining sentences.

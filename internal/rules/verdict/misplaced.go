@@ -16,7 +16,7 @@ import (
 // data, but not the service's newer writes.
 func (j *judge) checkMisplacedServices() {
 	for _, h := range j.Cluster.Homes.All() {
-		a := j.Cluster.Workloads.Application(h.Service)
+		a := j.Cluster.Workloads.ServiceByName(h.Service)
 		if a == nil {
 			continue
 		}
@@ -24,14 +24,14 @@ func (j *judge) checkMisplacedServices() {
 		if cause := j.describeUseOfOtherCopy(a, h); cause != "" {
 			keySuffix = " directory"
 			j.addMisplacedFlaw(a, Flaw{
-				Sources: []string{h.ID}, cause: cause, remedy: "To see both copies, and how to choose: requeen status",
+				Sources: []string{h.ID}, causeTemplate: cause, remedy: "To see both copies, and how to choose: requeen status",
 			})
 		}
 		for _, d := range h.FaultyDirectories {
-			if isReported := d.Fault == state.DirectoryReplaced && AreSourcesSuspect(j.flaws, []string{h.ID}); !isReported {
+			if isReported := d.Fault == state.DirectoryReplaced && AreAllSourcesSuspect(j.flaws, []string{h.ID}); !isReported {
 				j.addMisplacedFlaw(a, Flaw{Sources: []string{h.ID},
-					cause:  a.Name + " " + cluster.DescribeDirectoryFault(d.Fault, sourcesPlaceholder, d.Node),
-					remedy: "To see how to get its data back: requeen status", keySuffix: keySuffix})
+					causeTemplate: a.Name + " " + cluster.DescribeDirectoryFault(d.Fault, sourcesPlaceholder, d.Node),
+					remedy:        "To see how to get its data back: requeen status", keySuffix: keySuffix})
 				break
 			}
 		}
@@ -57,7 +57,7 @@ func (j *judge) describeUseOfOtherCopy(a *state.Application, h cluster.Home) str
 	case len(h.MisplacedHosts) > 0:
 		return fmt.Sprintf("%s runs on %s without %s, which is on %s",
 			a.Name, names(h.MisplacedHosts), sourcesPlaceholder, names(h.Hosts))
-	case h.MayBeMirrored():
+	case h.HasOnlyPossibleMirrorConflicts():
 		return a.Name + " " + cluster.DescribeUnexplainedWrites(sourcesPlaceholder, names(h.ConflictingHosts()))
 	case len(h.ConflictingCopies) > 0:
 		return fmt.Sprintf("%s is back on %s, without the writes to %s that it has made on %s",
@@ -72,14 +72,14 @@ func (j *judge) addMisplacedFlaw(a *state.Application, f Flaw) {
 	for _, n := range j.Needs {
 		if slices.Contains(j.applicationsByBlock[n.Block.Name], application) {
 			f.Kind, f.State, f.Code = Misplaced, AtRisk, diag.DataLeftBehind
-			f.Applications, f.Block = []string{application}, n.Block.Name
+			f.Applications, f.BackupBlockName = []string{application}, n.Block.Name
 			j.flaws = append(j.flaws, f)
 		}
 	}
 }
 
-// AreSourcesSuspect reports whether each of the given sources has a flaw of kind Suspect.
-func AreSourcesSuspect(flaws []Flaw, sources []string) bool {
+// AreAllSourcesSuspect reports whether each of the given sources has a flaw of kind Suspect.
+func AreAllSourcesSuspect(flaws []Flaw, sources []string) bool {
 	isUnreported := func(id string) bool {
 		return !slices.ContainsFunc(flaws, func(f Flaw) bool { return f.Kind == Suspect && slices.Contains(f.Sources, id) })
 	}

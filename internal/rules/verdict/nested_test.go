@@ -20,8 +20,8 @@ func TestFilesThatMoveToANestedSourceAreNotLost(t *testing.T) {
 		nested state.BackupData
 		isLost bool
 	}{"it has the files": {nested: copyOf(1000, inner)}, "it was not read": {nested: unread}, "it is empty": {copyOf(0, inner), true}} {
-		marked := MarkSuspect([]state.BackupData{outer, c.nested}, "", earlier, func(string) bool { return false })
-		changes := DataChanges(marked, "", earlier, time.Unix(3600, 0))
+		marked := MarkSuspectCopies([]state.BackupData{outer, c.nested}, "", earlier, func(string) bool { return false })
+		changes := DataChangesForManifest(marked, "", earlier, time.Unix(3600, 0))
 		if marked[0].IsSuspect() != c.isLost || len(changes) > 0 {
 			t.Errorf("%s: the directory is suspect for %q, with the changes %+v", name, marked[0].Suspect, changes)
 		}

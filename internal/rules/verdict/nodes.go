@@ -17,30 +17,30 @@ import (
 func (j *judge) checkUnobservedNodes(n *cluster.Need, protections []cluster.Protection) {
 	for _, name := range j.Cluster.Sources.Inventory().UnobservedNodes {
 		node := j.Cluster.Membership.Node(name)
-		f := Flaw{Kind: UndeclaredNode, Block: n.Block.Name, Code: diag.NodeNotChecked, Node: name,
-			cause: name + " is in the swarm, but not in the configuration", remedy: "To add it: requeen node add"}
+		f := Flaw{Kind: UndeclaredNode, BackupBlockName: n.Block.Name, Code: diag.NodeNotChecked, Node: name,
+			causeTemplate: name + " is in the swarm, but not in the configuration", remedy: "To add it: requeen node add"}
 		switch {
 		case node == nil:
 		case node.Declared.Connection.None:
-			f.cause = name + " is declared without a connection"
+			f.causeTemplate = name + " is declared without a connection"
 			f.remedy = "Add a connection to the node block, or list its data in exclude. Then: requeen apply"
 		case node.Doubt != nil:
 			f.Kind, f.remedy = UncheckedNode, node.Doubt.Remedy
-			f.cause = name + " can't be identified with certainty (" + node.Doubt.Code + ")"
+			f.causeTemplate = name + " can't be identified with certainty (" + node.Doubt.Code + ")"
 		default:
-			f.Kind, f.cause, f.remedy = UncheckedNode, describeUnreachableNode(node), unreachableNodeRemedy(node)
+			f.Kind, f.causeTemplate, f.remedy = UncheckedNode, describeUnreachableNode(node), unreachableNodeRemedy(node)
 			if f.IsOfUnreachableHost = node.Host.Looked != state.Present; !f.IsOfUnreachableHost {
-				f.cause = "the volumes and files of " + name + " can't be listed"
+				f.causeTemplate = "the volumes and files of " + name + " can't be listed"
 				f.remedy = "Check that Docker is running on that node and responds. Then: requeen apply -backup"
 			}
 		}
 		var lacking []string
 		for _, p := range protections {
-			if p.Node == name && p.NodeLacksConnection && p.IsUnprotected() {
+			if p.ReadFromNodeName == name && p.NodeLacksConnection && p.IsUnprotected() {
 				lacks := f
 				lacks.State, lacks.Sources = NotProtected, []string{p.ID()}
 				lacks.Applications = j.Cluster.Workloads.ApplicationsOf(p.Source)
-				lastGood := j.lastGoodBackupOf(n, &cluster.Source{Kind: p.Kind, Name: p.Name, Node: p.Node, Found: true})
+				lastGood := j.lastGoodBackupOf(n, &cluster.Source{Kind: p.Kind, Name: p.Name, Node: p.ReadFromNodeName, IsDiscovered: true})
 				j.recordLastGoodCopy(lacks.Applications, p.ID(), lastGood)
 				j.flaws = append(j.flaws, lacks)
 				lacking = append(lacking, lacks.Applications...)
@@ -50,28 +50,28 @@ func (j *judge) checkUnobservedNodes(n *cluster.Need, protections []cluster.Prot
 			continue
 		}
 		for _, o := range j.flaws {
-			if o.Kind == Missing && o.Node == name && o.Block == f.Block {
+			if o.Kind == Missing && o.Node == name && o.BackupBlockName == f.BackupBlockName {
 				lacking = append(lacking, o.Applications...)
 			}
 		}
 		f.State = AtRisk
-		f.Applications = lists.Filter(j.applicationsOn(n, name), func(a string) bool { return !slices.Contains(lacking, a) })
+		f.Applications = lists.Filter(j.includedApplicationsOnNode(n, name), func(a string) bool { return !slices.Contains(lacking, a) })
 		if len(f.Applications) > 0 {
 			j.flaws = append(j.flaws, f)
 		}
 	}
 }
 
-// applicationsOn returns the applications that should be backed up and have tasks or sources on the named node.
-func (j *judge) applicationsOn(n *cluster.Need, node string) (names []string) {
+// includedApplicationsOnNode returns the applications that should be backed up and have tasks or sources on the named node.
+func (j *judge) includedApplicationsOnNode(n *cluster.Need, node string) (names []string) {
 	for _, a := range j.Cluster.Observed.Swarm.Applications {
 		if !a.Excluded && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return j.nodeName(t.NodeID) == node }) {
-			names = lists.AppendNew(names, cmp.Or(a.Stack, a.Name))
+			names = lists.AppendIfAbsent(names, cmp.Or(a.Stack, a.Name))
 		}
 	}
 	for _, d := range n.Sources {
 		if d.Node == node {
-			names = lists.AppendNew(names, d.Applications...)
+			names = lists.AppendIfAbsent(names, d.Applications...)
 		}
 	}
 	return names
@@ -83,14 +83,14 @@ func (j *judge) nodeName(id string) string {
 	if n := j.Cluster.Membership.NodeByEntryID(id); n != nil {
 		return n.Declared.Name
 	}
-	if entry := j.Cluster.Membership.EntryByID(id); entry != nil {
+	if entry := j.Cluster.Membership.SwarmEntryByID(id); entry != nil {
 		return j.Cluster.Membership.DescribeEntry(entry, nil)
 	}
 	return ""
 }
 
-// sshCauses maps fragments of ssh's error messages to short descriptions for the user.
-var sshCauses = []struct{ message, words string }{
+// sshErrorDescriptions maps fragments of ssh's error messages to short descriptions for the user.
+var sshErrorDescriptions = []struct{ message, words string }{
 	{"timed out", "ssh timed out"},
 	{"No route to host", "no route to host"},
 	{"Network is unreachable", "no route to host"},
@@ -101,7 +101,7 @@ var sshCauses = []struct{ message, words string }{
 // describeUnreachableNode returns a clause on why a node's host could not be observed, such as "w1 can't be reached
 // (ssh timed out)".
 func describeUnreachableNode(n *cluster.Node) string {
-	for _, cause := range sshCauses {
+	for _, cause := range sshErrorDescriptions {
 		if p := n.Host.Problem; p != nil && strings.Contains(p.Text, cause.message) {
 			return n.Briefly() + " (" + cause.words + ")"
 		}
@@ -136,7 +136,7 @@ func (r Report) UnreachableManagersFlaw(membership *cluster.Membership, block st
 // FailedRunFlaw returns the flaw for a backup run that made no backup. The flaw affects all applications of the block.
 func (r Report) FailedRunFlaw(block, cause, remedy string) Flaw {
 	return Flaw{
-		Kind: Overdue, State: NotProtected, Block: block, Applications: r.applicationsByBlock[block],
-		cause: cause, remedy: remedy,
+		Kind: Overdue, State: NotProtected, BackupBlockName: block, Applications: r.applicationsByBlock[block],
+		causeTemplate: cause, remedy: remedy,
 	}
 }

@@ -35,10 +35,10 @@ func totalSizeOfPaths(d *state.BackupData, paths []state.OwnedPath) (sum state.L
 	return sum
 }
 
-// detectFileLoss describes the files or bytes that copy d has lost since the copy good, or returns "" if there is no
+// markAndDescribeFileLoss describes the files or bytes that copy d has lost since the copy good, or returns "" if there is no
 // such loss. Each application's path in a shared directory is checked separately and marked as Shrunk in d, unless the
 // rest of the directory is lost too.
-func detectFileLoss(d *state.BackupData, good, reported *state.BackupData, alarmsOnly bool) (text string) {
+func markAndDescribeFileLoss(d *state.BackupData, good, reported *state.BackupData, alarmsOnly bool) (text string) {
 	isCounted := len(good.Contents) > 0 && !slices.ContainsFunc(good.Contents, func(was state.Contents) bool {
 		return d.ContentsLike(was) == nil || d.ContentsLike(was).Inexact
 	})

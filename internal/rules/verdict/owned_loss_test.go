@@ -35,7 +35,7 @@ func TestALossInASharedDirectoryConcernsItsOwner(t *testing.T) {
 		var backups []state.Backup
 		for i, d := range c.copies {
 			at := time.Unix(int64(i)*3600, 0)
-			backups = append(backups, state.Backup{ID: at.Format(state.IDTime), TakenAt: at, Data: MarkSuspect([]state.BackupData{d}, "", backups, func(string) bool { return false })})
+			backups = append(backups, state.Backup{ID: at.Format(state.IDTime), TakenAt: at, Data: MarkSuspectCopies([]state.BackupData{d}, "", backups, func(string) bool { return false })})
 		}
 		var suspect []string
 		for _, application := range []string{"blog", "panel", "wiki"} {

@@ -99,7 +99,7 @@ func TestABlockWithIncludeSpeaksForItsApplicationsOnly(t *testing.T) {
 		hourly = s.afterAnHour("hourly")
 	}
 	r, _ := s.verdict()
-	if !r.AsOf([]string{"shop"}).Equal(hourly.TakenAt) || !r.AsOf([]string{"blog"}).Equal(night.TakenAt) || len(r.Alarms("hourly")) > 0 {
+	if !r.EarliestRestorePoint([]string{"shop"}).Equal(hourly.TakenAt) || !r.EarliestRestorePoint([]string{"blog"}).Equal(night.TakenAt) || len(r.AlarmingFlaws("hourly")) > 0 {
 		t.Errorf("%+v, %+v", r.Applications, r.Flaws)
 	}
 	if got := s.stateOf("wiki"); got != verdict.NotProtected {
@@ -115,7 +115,7 @@ func TestAnIncludeThatMatchesNothingIsReported(t *testing.T) {
 	s.addHourly("application.shop", "application.store")
 	s.afterAnHour("hourly")
 	r, _ := s.verdict()
-	if alarms := r.Alarms("hourly"); len(alarms) != 1 || !strings.Contains(alarms[0].Text(), "includes application.store,") {
+	if alarms := r.AlarmingFlaws("hourly"); len(alarms) != 1 || !strings.Contains(alarms[0].Text(), "includes application.store,") {
 		t.Errorf("%+v", alarms)
 	}
 	if !slices.ContainsFunc(s.plan(plan.Input{}).Hazards, func(h plan.Hazard) bool { return h.Code == diag.IncludeUnmatched }) {

@@ -70,50 +70,50 @@ func allDrillResults(st *state.State, now time.Time) (all []state.Proof) {
 	})
 }
 
-// drillRecord is the drill history of one application. last is its most recent drill, and lastPassed the most recent one
+// drillHistory is the drill history of one application. last is its most recent drill, and lastPassed the most recent one
 // that passed; each is zero if there is no such drill.
-type drillRecord struct {
-	last, lastPassed  state.Proof
-	hasRepeatedResult bool          // the last two drills both restored data and had the same result
-	failures          []state.Proof // the failures since the last passed drill, the newest first
+type drillHistory struct {
+	last, lastPassed      state.Proof
+	hasRepeatedResult     bool          // the last two drills both restored data and had the same result
+	failuresSinceLastPass []state.Proof // the failures since the last passed drill, the newest first
 }
 
-// drillRecordOf returns an application's drill history from all results, which must be sorted newest first. A failure
+// drillHistoryOf returns an application's drill history from all results, which must be sorted newest first. A failure
 // caused by an incomplete backup counts only until another backup is drilled. Otherwise an application whose drills are
 // inconclusive could never end the alarm.
-func drillRecordOf(all []state.Proof, application string) (r drillRecord) {
+func drillHistoryOf(all []state.Proof, application string) (r drillHistory) {
 	for _, p := range slices.Backward(all) {
 		if p.Application != application || p.IsPostponed() {
 			continue
 		}
-		r.failures = slices.DeleteFunc(r.failures, func(f state.Proof) bool {
+		r.failuresSinceLastPass = slices.DeleteFunc(r.failuresSinceLastPass, func(f state.Proof) bool {
 			return f.IsIncomplete() && f.Backup != p.Backup && !p.Certain
 		})
 		r.hasRepeatedResult = p.Result == r.last.Result && min(p.Bytes, r.last.Bytes) > 0
 		switch r.last = p; p.Result {
 		case state.ProofPassed:
-			r.lastPassed, r.failures = p, nil
+			r.lastPassed, r.failuresSinceLastPass = p, nil
 		case state.ProofFailed:
-			r.failures = slices.Insert(r.failures, 0, p)
+			r.failuresSinceLastPass = slices.Insert(r.failuresSinceLastPass, 0, p)
 		}
 	}
 	return r
 }
 
-// ProvedAt returns when an application last passed a drill, or the zero time if it never has.
-func ProvedAt(st *state.State, application string, now time.Time) time.Time {
-	return drillRecordOf(allDrillResults(st, now), application).lastPassed.At
+// LastPassedDrillAt returns when an application last passed a drill, or the zero time if it never has.
+func LastPassedDrillAt(st *state.State, application string, now time.Time) time.Time {
+	return drillHistoryOf(allDrillResults(st, now), application).lastPassed.At
 }
 
 // alarmReason returns why the drill results put the application at risk, or "" if they don't. Failures of an
 // application that has never passed count only if they are certain, because it may simply be unable to run in
 // isolation.
-func (r drillRecord) alarmReason() string {
+func (r drillHistory) alarmReason() string {
 	switch {
-	case len(r.failures) > 0 && r.failures[0].Certain:
-		return "it could not be restored in a drill: " + words.Clause(r.failures[0].Reason)
-	case len(r.failures) > 1 && r.lastPassed.Result != "":
-		return "it passed a drill before, but has failed its last two: " + words.Clause(r.failures[0].Reason)
+	case len(r.failuresSinceLastPass) > 0 && r.failuresSinceLastPass[0].Certain:
+		return "it could not be restored in a drill: " + words.Clause(r.failuresSinceLastPass[0].Reason)
+	case len(r.failuresSinceLastPass) > 1 && r.lastPassed.Result != "":
+		return "it passed a drill before, but has failed its last two: " + words.Clause(r.failuresSinceLastPass[0].Reason)
 	}
 	return ""
 }
@@ -133,7 +133,7 @@ func (j *judge) checkDrills() {
 	all := allDrillResults(j.Cluster.Observed, j.Now)
 	for _, n := range j.Needs {
 		for _, name := range j.applicationsByBlock[n.Block.Name] {
-			r, a := drillRecordOf(all, name), j.ensureApplication(name)
+			r, a := drillHistoryOf(all, name), j.ensureApplication(name)
 			if r.last.Result == "" {
 				continue
 			}
@@ -149,7 +149,7 @@ func (j *judge) checkDrills() {
 					words.Argument("application."+name)
 				j.flaws = append(j.flaws, Flaw{
 					Kind: FailedDrill, State: AtRisk, Applications: []string{name}, Sources: []string{"application." + name},
-					Block: n.Block.Name, Code: diag.DrillFailed, cause: cause, remedy: remedy,
+					BackupBlockName: n.Block.Name, Code: diag.DrillFailed, causeTemplate: cause, remedy: remedy,
 				})
 			}
 		}

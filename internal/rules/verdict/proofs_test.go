@@ -31,14 +31,14 @@ func TestWhichDrillsAreAlarms(t *testing.T) {
 		return r
 	}
 	for days, want := range map[string]int{"p": 0, "nnn": 0, "fff": 0, "pf": 0, "pfn": 0, "pfpf": 0, "Fp": 0, "pffp": 0, "F": 1, "Fn": 1, "pff": 1, "pfnf": 1, "pffn": 1} {
-		if got := after(days).Alarms(block.Name); len(got) != want {
+		if got := after(days).AlarmingFlaws(block.Name); len(got) != want {
 			t.Errorf("%s: %+v", days, got)
 		}
 	}
 	if got := after("pn").Applications[1].Drills.Text(verdict.RelativeTimeFormatter(s.now)); got != "proved 3 days ago: 2 tables, back in 14 s; not judged 2 days ago" {
 		t.Error(got)
 	}
-	if block.DrillExclude = []string{"shop"}; len(after("F").Alarms(block.Name)) > 0 {
+	if block.DrillExclude = []string{"shop"}; len(after("F").AlarmingFlaws(block.Name)) > 0 {
 		t.Error("exclude ends no alarm")
 	}
 }
@@ -48,7 +48,7 @@ func TestALackOfOneBackupIsNoLastingAlarm(t *testing.T) {
 	lack := state.Proof{Application: "shop", Backup: "a", At: s.now.Add(-time.Hour), Result: state.ProofFailed, Certain: true, Incomplete: true, Reason: "volume.db is missing"}
 	for backup, want := range map[string]int{"a": 1, "b": 0} {
 		r, _ := s.withProofs([]state.Proof{lack, {Application: "shop", Backup: backup, At: s.now, Result: state.ProofInconclusive}})
-		if got := r.Alarms(s.cfg.Backups[0].Name); len(got) != want {
+		if got := r.AlarmingFlaws(s.cfg.Backups[0].Name); len(got) != want {
 			t.Errorf("%s: %+v", backup, got)
 		}
 	}
@@ -126,10 +126,10 @@ func TestWhenAnApplicationIsDrilledAgain(t *testing.T) {
 func playDrill(turn verdict.ScheduledDrill, now time.Time) state.Proof {
 	p := state.Proof{Application: turn.Application, At: now, Result: state.ProofPassed, Spent: 45 * time.Second, Bytes: turn.Bytes}
 	switch {
-	case p.Application == "large" && turn.Limit > 8*time.Minute:
+	case p.Application == "large" && turn.Timeout > 8*time.Minute:
 		p.Spent = 8 * time.Minute
-	case p.Application == "slow" || p.Application == "large" || p.Spent > turn.Limit:
-		p.Result, p.Reason, p.Spent, p.Postponed = state.ProofInconclusive, turn.TimeoutReason, turn.Limit, turn.PostponesOnTimeout
+	case p.Application == "slow" || p.Application == "large" || p.Spent > turn.Timeout:
+		p.Result, p.Reason, p.Spent, p.Postponed = state.ProofInconclusive, turn.TimeoutReason, turn.Timeout, turn.PostponesOnTimeout
 	case p.Application == "privileged":
 		p.Result = state.ProofInconclusive
 	case p.Application == "broken":

@@ -2,9 +2,9 @@ package verdict
 
 import "slices"
 
-// WithRemedies returns a copy of the report in which every remedy has been passed through edit, including the remedies
+// WithEditedRemedies returns a copy of the report in which every remedy has been passed through edit, including the remedies
 // that Changes returns later.
-func (r Report) WithRemedies(edit func(string) string) Report {
+func (r Report) WithEditedRemedies(edit func(string) string) Report {
 	r.Applications, r.Flaws, r.editRemedy = slices.Clone(r.Applications), slices.Clone(r.Flaws), edit
 	for i, a := range r.Applications {
 		r.Applications[i].Remedy = edit(a.Remedy)

@@ -7,35 +7,35 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// addAbandonedAgain records the abandoned sources that came back into use after the last regular backup and have been
+// addSourcesAbandonedAgain records the abandoned sources that came back into use after the last regular backup and have been
 // abandoned again. Only a quick backup has their newest data.
-func (l *changeLog) addAbandonedAgain(earlier []state.Backup) {
+func (l *dataChangeCollector) addSourcesAbandonedAgain(earlier []state.Backup) {
 	for _, c := range l.list {
-		quick := lastQuickBackupUsing(c, l.newest, earlier)
+		quick := lastQuickBackupUsing(c, l.newestBackup, earlier)
 		if quick == nil {
 			continue
 		}
 		for i := range quick.Data {
 			was := pastCopy{&quick.Data[i], quick}
 			isContinued := slices.ContainsFunc(l.newCopies, func(d state.BackupData) bool {
-				return isContinuedBy(was.BackupData, d)
+				return isCopyContinuedBy(was.BackupData, d)
 			})
 			if isInUseBy(was.BackupData, c) && !isContinued {
-				l.add(was, state.DataChange{Kind: l.classifyUnusedSource(was, l.newCopies)})
+				l.addUnlessCovered(was, state.DataChange{Kind: l.classifyUnusedSource(was, l.newCopies)})
 			}
 		}
 	}
 }
 
-// noteRemovedAgain adds a change to b for each removed application without data that a quick backup saw deployed again,
+// addApplicationsRemovedAgain adds a change to b for each removed application without data that a quick backup saw deployed again,
 // and that has since been removed once more. last is the block's newest regular backup.
-func noteRemovedAgain(b *state.Backup, services []state.Application, last *state.Backup, earlier []state.Backup) {
+func addApplicationsRemovedAgain(b *state.Backup, services []state.Application, last *state.Backup, earlier []state.Backup) {
 	for _, c := range b.Changes {
 		quick := lastQuickBackupUsing(c, last, earlier)
 		if quick == nil || c.Source != "application."+c.Application {
 			continue
 		}
-		_, isListed := applicationImages(b, true)[c.Application]
+		_, isListed := imageNameByApplication(b, true)[c.Application]
 		isDeployed := slices.ContainsFunc(services, func(a state.Application) bool {
 			return cmp.Or(a.Stack, a.Name) == c.Application
 		})
@@ -59,7 +59,7 @@ func lastQuickBackupUsing(c state.DataChange, last *state.Backup, earlier []stat
 	for i := range earlier {
 		b := &earlier[i]
 		isQuick := b.Kind == state.KindQuick && b.Backup == last.Backup && b.Problem == nil
-		if isQuick && b.TakenAt.After(cmp.Or(found, last).TakenAt) && (dataLoss{DataChange: c}).isInUseIn(b) {
+		if isQuick && b.TakenAt.After(cmp.Or(found, last).TakenAt) && (dataLoss{DataChange: c}).isBackInUseIn(b) {
 			found = b
 		}
 	}

@@ -43,7 +43,7 @@ func TestAnApplicationThatIsRestoredAndRemovedAgain(t *testing.T) {
 			}
 
 			r, _ := s.verdict()
-			notes := r.Changes(block)
+			notes := r.DataLossWarnings(block)
 			if !isRemovedAgain {
 				if len(notes) > 0 {
 					t.Errorf("%s is back, and is reported: %+v", name, notes)

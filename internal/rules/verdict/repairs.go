@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// oldFileAge is the age from which state.Lasting counts a file as old.
-const oldFileAge = 7 * 24 * time.Hour
+// minAgeOfOldFile is the age from which state.Lasting counts a file as old.
+const minAgeOfOldFile = 7 * 24 * time.Hour
 
 // unrepairedChanges returns the data changes in a block's newest backup whose losses have not been repaired. The
 // manifest also keeps the repaired ones, so that their earlier backups are retained for as long as the warnings
@@ -25,7 +25,7 @@ func (j *judge) unrepairedChanges(n *cluster.Need) []state.DataChange {
 		isRepeated := c.Kind == state.SourceAbandoned && slices.ContainsFunc(n.Newest.Changes, func(o state.DataChange) bool {
 			return o.Kind == c.Kind && o.Source == c.Source && o.At.After(c.At)
 		})
-		return c.Before != "" && !isRepeated && !j.Cluster.Durability.IsDisposable(c.Source) && !j.isRepaired(n, c, h)
+		return c.Before != "" && !isRepeated && !j.Cluster.Durability.IsDisposable(c.Source) && !j.isDataLossRepaired(n, c, h)
 	})
 }
 
@@ -40,19 +40,19 @@ func (j *judge) historyUntil(newest *state.Backup) copyHistory {
 	return newCopyHistory(newest.Backup, earlier, func(string) bool { return false })
 }
 
-// isRepaired reports whether the loss in change c has been repaired, according to a later backup or, until the next
+// isDataLossRepaired reports whether the loss in change c has been repaired, according to a later backup or, until the next
 // backup, to the swarm's state. No host is consulted, so the answer stays valid if the host with the data is lost.
-func (j *judge) isRepaired(n *cluster.Need, c state.DataChange, h copyHistory) bool {
-	l := dataLoss{c, j.copyIn(c.Before, c.Source)}
+func (j *judge) isDataLossRepaired(n *cluster.Need, c state.DataChange, h copyHistory) bool {
+	l := dataLoss{c, j.sourceCopyInBackup(c.Before, c.Source)}
 	showsRepair := func(b *state.Backup) bool { return l.isRepairedIn(b, h) }
-	if !c.RepairedAt.IsZero() || j.Cluster.History.NewestSince(c.At, j.Now, showsRepair) != nil {
+	if !c.RepairedAt.IsZero() || j.Cluster.History.NewestUsableBackupSince(c.At, j.Now, showsRepair) != nil {
 		return true
 	}
 	if c.Kind == state.SourceAbandoned {
 		return j.isAbandonedSourceUsedAgain(n, c)
 	}
-	return slices.ContainsFunc(j.Cluster.Sources.RevertedParts(j.Now), func(part state.RevertedPart) bool {
-		restored := j.copyIn(part.From, c.Source)
+	return slices.ContainsFunc(j.Cluster.Sources.RestoredPartsAwaitingBackup(j.Now), func(part state.RevertedPart) bool {
+		restored := j.sourceCopyInBackup(part.From, c.Source)
 		if part.ID != c.Source || restored.BackupData == nil {
 			return false
 		}
@@ -63,8 +63,8 @@ func (j *judge) isRepaired(n *cluster.Need, c state.DataChange, h copyHistory) b
 // isAbandonedSourceUsedAgain reports whether the application of change c again mounts the source that it had abandoned.
 func (j *judge) isAbandonedSourceUsedAgain(n *cluster.Need, c state.DataChange) bool {
 	return slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
-		isSame := state.SourceVolumeOrPath(s.ID()) == state.SourceVolumeOrPath(c.Source)
-		return isSame && slices.Contains(s.Applications, c.Application) && !j.Cluster.Workloads.IsSourceUnused(s)
+		isSame := state.UnescapeSourceNameWithoutNode(s.ID()) == state.UnescapeSourceNameWithoutNode(c.Source)
+		return isSame && slices.Contains(s.Applications, c.Application) && !j.Cluster.Workloads.HasOnlyRemovedContainers(s)
 	})
 }
 
@@ -72,24 +72,24 @@ func (j *judge) isAbandonedSourceUsedAgain(n *cluster.Need, c state.DataChange) 
 // source. Another block may never have seen the lost data, so its copy counts only if it was made right after a
 // restore.
 func (j *judge) hasGoodCopySince(suspect *state.Backup, source string) bool {
-	later := j.Cluster.History.NewestSince(suspect.TakenAt, j.Now, func(b *state.Backup) bool {
+	later := j.Cluster.History.NewestUsableBackupSince(suspect.TakenAt, j.Now, func(b *state.Backup) bool {
 		return b.Holds(source) && (b.Backup == suspect.Backup || isFirstAfterRestore(*b.Source(source)))
 	})
 	return later != nil && later.Grade(source).IsGood()
 }
 
-// MarkRepairs sets RepairedAt and WasRestored in those changes of the new backup b whose lost data is present again in
+// MarkRepairedDataLosses sets RepairedAt and WasRestored in those changes of the new backup b whose lost data is present again in
 // copies.
-func MarkRepairs(b *state.Backup, copies []state.BackupData, earlier []state.Backup) {
+func MarkRepairedDataLosses(b *state.Backup, copies []state.BackupData, earlier []state.Backup) {
 	complete := *b
 	complete.Data = copies
-	markRepairs(b.Changes, earlier, []state.Backup{complete},
+	markLossesRepairedIn(b.Changes, earlier, []state.Backup{complete},
 		newCopyHistory(b.Backup, earlier, func(string) bool { return false }))
 }
 
-// markRepairs sets RepairedAt and WasRestored in each change whose lost data is present again in one of the candidate
+// markLossesRepairedIn sets RepairedAt and WasRestored in each change whose lost data is present again in one of the candidate
 // backups.
-func markRepairs(changes []state.DataChange, earlier, candidates []state.Backup, h copyHistory) {
+func markLossesRepairedIn(changes []state.DataChange, earlier, candidates []state.Backup, h copyHistory) {
 	for i, c := range changes {
 		if !c.RepairedAt.IsZero() || c.Before == "" {
 			continue
@@ -114,7 +114,7 @@ func markRepairs(changes []state.DataChange, earlier, candidates []state.Backup,
 // readable backup has it.
 type dataLoss struct {
 	state.DataChange
-	before pastCopy
+	copyBeforeLoss pastCopy
 }
 
 // isRepairedIn reports whether the later backup b contains the lost data again. Gradual growth is no repair, so the
@@ -122,9 +122,9 @@ type dataLoss struct {
 func (l dataLoss) isRepairedIn(b *state.Backup, h copyHistory) bool {
 	switch l.Kind {
 	case state.SourceAbandoned:
-		return l.isInUseIn(b)
+		return l.isBackInUseIn(b)
 	case state.RowsUncounted:
-		return hasRowCountsAgain(l.before.BackupData, b.Source(l.Source))
+		return hasRowCountsAgain(l.copyBeforeLoss.BackupData, b.Source(l.Source))
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		if followsRestore(d) {
@@ -133,11 +133,11 @@ func (l dataLoss) isRepairedIn(b *state.Backup, h copyHistory) bool {
 		if !l.isSameOrReplacementSource(&d) || !l.isMostlyPresentIn(&d) {
 			return false
 		}
-		haveFilesAged := l.Kind == state.FilesRewritten && b.TakenAt.Sub(l.before.backup.TakenAt) >= oldFileAge
-		if isNext := h.newest != nil && b.TakenAt.After(h.newest.TakenAt); !isNext || haveFilesAged {
+		haveFilesAged := l.Kind == state.FilesRewritten && b.TakenAt.Sub(l.copyBeforeLoss.backup.TakenAt) >= minAgeOfOldFile
+		if isNext := h.newestBackup != nil && b.TakenAt.After(h.newestBackup.TakenAt); !isNext || haveFilesAged {
 			return false
 		}
-		sinceLoss := lists.Filter(h.allBySource[d.ID()], func(c pastCopy) bool {
+		sinceLoss := lists.Filter(h.allCopiesBySourceID[d.ID()], func(c pastCopy) bool {
 			return !c.backup.TakenAt.Before(l.At) && c.backup.TakenAt.Before(b.TakenAt)
 		})
 		return l.hasRegrownAtOnce(sinceLoss, &d)
@@ -156,11 +156,11 @@ func followsRestore(d state.BackupData) bool {
 	return !d.RestoredAsOf.IsZero() || isFirstAfterRestore(d)
 }
 
-// isInUseIn reports whether backup b shows the abandoned source in use by its application again, or contains the
+// isBackInUseIn reports whether backup b shows the abandoned source in use by its application again, or contains the
 // removed application.
-func (l dataLoss) isInUseIn(b *state.Backup) bool {
+func (l dataLoss) isBackInUseIn(b *state.Backup) bool {
 	if l.Source == "application."+l.Application {
-		_, isListed := applicationImages(b, false)[l.Application]
+		_, isListed := imageNameByApplication(b, false)[l.Application]
 		return isListed || b.AfterRestore != nil && slices.Contains(b.AfterRestore.Parts, l.Source)
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return isInUseBy(&d, l.DataChange) })
@@ -169,7 +169,7 @@ func (l dataLoss) isInUseIn(b *state.Backup) bool {
 // isInUseBy reports whether d is a copy of the source of change c, made while the change's application was using that
 // source.
 func isInUseBy(d *state.BackupData, c state.DataChange) bool {
-	isSame := state.SourceVolumeOrPath(d.ID()) == state.SourceVolumeOrPath(c.Source)
+	isSame := state.UnescapeSourceNameWithoutNode(d.ID()) == state.UnescapeSourceNameWithoutNode(c.Source)
 	isInUse := !d.Unused && !d.Missing
 	return isSame && isInUse && slices.Contains(applicationsOf(d), c.Application)
 }
@@ -180,44 +180,44 @@ func (l dataLoss) isSameOrReplacementSource(d *state.BackupData) bool {
 	if d.Missing || d.Unused || d.IsLeftBehind {
 		return false
 	}
-	isSuccessor := l.Kind == state.SourceRenewed && d.Application == l.Application && l.before.backup.Source(d.ID()) == nil
+	isSuccessor := l.Kind == state.SourceRenewed && d.Application == l.Application && l.copyBeforeLoss.backup.Source(d.ID()) == nil
 	return d.ID() == l.Source || isSuccessor
 }
 
-// beforeAndAfter is a number of rows, files or bytes, measured before a loss and again in a later copy.
-type beforeAndAfter struct{ before, now int64 }
+// lossMeasurement is a number of rows, files or bytes, measured before a loss and again in a later copy.
+type lossMeasurement struct{ before, now int64 }
 
-// notCounted is the value of beforeAndAfter.now if the quantity was not measured in the later copy.
+// notCounted is the value of lossMeasurement.now if the quantity was not measured in the later copy.
 const notCounted = -1
 
-// measureAgainst returns each quantity that the loss affected, as measured before the loss and in copy d. The order is
+// measureBeforeAndIn returns each quantity that the loss affected, as measured before the loss and in copy d. The order is
 // the same for every copy. The result is empty if the copy from before the loss is unavailable.
-func (l dataLoss) measureAgainst(d *state.BackupData) []beforeAndAfter {
-	if l.before.BackupData == nil {
+func (l dataLoss) measureBeforeAndIn(d *state.BackupData) []lossMeasurement {
+	if l.copyBeforeLoss.BackupData == nil {
 		return nil
 	}
-	had, size := comparableSizes(l.before.BackupData, d)
+	had, size := comparableSizes(l.copyBeforeLoss.BackupData, d)
 	switch {
 	case l.Kind == state.RowsPurged:
 		return l.tableRows(d)
 	case l.Kind == state.FilesRewritten:
-		return []beforeAndAfter{{had.Old, size.Old}}
+		return []lossMeasurement{{had.Old, size.Old}}
 	case l.Kind == state.SourceRenewed:
-		allRows := beforeAndAfter{totalRows(l.before.BackupData), totalRows(d)}
+		allRows := lossMeasurement{totalRows(l.copyBeforeLoss.BackupData), totalRows(d)}
 		if len(d.Contents) == 0 {
 			allRows.now = notCounted
 		}
-		return []beforeAndAfter{{had.Bytes, size.Bytes}, {had.Files, size.Files}, allRows}
+		return []lossMeasurement{{had.Bytes, size.Bytes}, {had.Files, size.Files}, allRows}
 	case l.Part != "":
 		return l.shrunkPathSizes(d)
 	}
-	return []beforeAndAfter{{had.Bytes, size.Bytes}, {had.Files, size.Files}}
+	return []lossMeasurement{{had.Bytes, size.Bytes}, {had.Files, size.Files}}
 }
 
-func (l dataLoss) tableRows(d *state.BackupData) (list []beforeAndAfter) {
-	for _, was := range l.before.Contents {
+func (l dataLoss) tableRows(d *state.BackupData) (list []lossMeasurement) {
+	for _, was := range l.copyBeforeLoss.Contents {
 		old, _ := was.Index()(l.Part)
-		a := beforeAndAfter{old.Rows, notCounted}
+		a := lossMeasurement{old.Rows, notCounted}
 		if now := d.ContentsLike(was); now != nil {
 			if table, _ := now.Index()(l.Part); !table.Unknown {
 				a.now = table.Rows
@@ -230,15 +230,15 @@ func (l dataLoss) tableRows(d *state.BackupData) (list []beforeAndAfter) {
 
 // shrunkPathSizes returns the bytes and files, before the loss and in copy d, of each path in a shared directory that
 // has shrunk.
-func (l dataLoss) shrunkPathSizes(d *state.BackupData) (list []beforeAndAfter) {
+func (l dataLoss) shrunkPathSizes(d *state.BackupData) (list []lossMeasurement) {
 	outer := state.BackupData{Name: d.Name, Path: d.Subject()}
-	for _, was := range l.before.Owned {
+	for _, was := range l.copyBeforeLoss.Owned {
 		if was.Lasting != nil && slices.Contains(strings.Split(l.Part, ","), outer.InnerID(was.Path)) {
 			now := state.Lasting{Bytes: notCounted, Files: notCounted}
 			if measured := measuredOwnedPath(d, was.Path); measured != nil {
 				now = *measured.Lasting
 			}
-			list = append(list, beforeAndAfter{was.Lasting.Bytes, now.Bytes}, beforeAndAfter{was.Lasting.Files, now.Files})
+			list = append(list, lossMeasurement{was.Lasting.Bytes, now.Bytes}, lossMeasurement{was.Lasting.Files, now.Files})
 		}
 	}
 	return list
@@ -247,8 +247,8 @@ func (l dataLoss) shrunkPathSizes(d *state.BackupData) (list []beforeAndAfter) {
 // isMostlyPresentIn reports whether copy d has at least four fifths of the rows, files and bytes that the source had
 // before the loss.
 func (l dataLoss) isMostlyPresentIn(d *state.BackupData) bool {
-	measured := lists.Filter(l.measureAgainst(d), func(a beforeAndAfter) bool { return a.before > 0 })
-	return len(measured) > 0 && !slices.ContainsFunc(measured, func(a beforeAndAfter) bool {
+	measured := lists.Filter(l.measureBeforeAndIn(d), func(a lossMeasurement) bool { return a.before > 0 })
+	return len(measured) > 0 && !slices.ContainsFunc(measured, func(a lossMeasurement) bool {
 		return a.now == notCounted || isSignificantLoss(a.before, a.now, 0, true)
 	})
 }
@@ -256,9 +256,9 @@ func (l dataLoss) isMostlyPresentIn(d *state.BackupData) bool {
 // hasRegrownAtOnce reports whether copy d has gained at least a third of the source's size before the loss since the
 // newest measured copy in newestFirst. The result is false if none of those copies was measured.
 func (l dataLoss) hasRegrownAtOnce(newestFirst []pastCopy, d *state.BackupData) bool {
-	earlier := lists.Map(newestFirst, func(c pastCopy) []beforeAndAfter { return l.measureAgainst(c.BackupData) })
-	for i, a := range l.measureAgainst(d) {
-		previous := lists.Find(earlier, func(o []beforeAndAfter) bool { return o[i].before > 0 && o[i].now != notCounted })
+	earlier := lists.Map(newestFirst, func(c pastCopy) []lossMeasurement { return l.measureBeforeAndIn(c.BackupData) })
+	for i, a := range l.measureBeforeAndIn(d) {
+		previous := lists.Find(earlier, func(o []lossMeasurement) bool { return o[i].before > 0 && o[i].now != notCounted })
 		if a.before > 0 && previous != nil && (a.now-previous[i].now)*3 >= a.before {
 			return true
 		}

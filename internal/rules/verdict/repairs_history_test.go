@@ -25,13 +25,13 @@ func backUpInTurn(copies string, keepsLast bool) (newest state.Backup) {
 		} else if isReverted {
 			b.Kind, d.RestoredFrom = state.KindQuick, fmt.Sprint(i-2)
 		}
-		b.Data = MarkSuspect([]state.BackupData{d}, "state", earlier, func(string) bool { return false })
+		b.Data = MarkSuspectCopies([]state.BackupData{d}, "state", earlier, func(string) bool { return false })
 		if strings.Contains(text, "RELEASED") { // 682e5215 recorded no time
 			b.Data[0].RestoredAsOf = time.Time{}
 		}
 		if b.Kind == state.KindRegular {
-			b.Changes = DataChanges(b.Data, "state", earlier, b.TakenAt)
-			MarkRepairs(&b, b.Data, earlier)
+			b.Changes = DataChangesForManifest(b.Data, "state", earlier, b.TakenAt)
+			MarkRepairedDataLosses(&b, b.Data, earlier)
 			if newest = b; keepsLast {
 				earlier = earlier[:min(1, len(earlier))]
 			}

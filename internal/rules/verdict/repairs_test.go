@@ -46,7 +46,7 @@ func TestWhenACopyHasItsLostDataAgain(t *testing.T) {
 
 func TestUnmeasuredPathIsNoBaselineForRegrowth(t *testing.T) {
 	copyWith := func(owned ...state.OwnedPath) *state.BackupData {
-		return &state.BackupData{Kind: state.DataDirectory, Name: state.SourceName("/srv", ""), Path: "/srv", Owned: owned}
+		return &state.BackupData{Kind: state.DataDirectory, Name: state.DiscoveredSourceName("/srv", ""), Path: "/srv", Owned: owned}
 	}
 	measured := func(files int64) *state.BackupData {
 		return copyWith(state.OwnedPath{Path: "shop", Lasting: &state.Lasting{Files: files, Bytes: files << 20}})

@@ -11,40 +11,40 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// RunResult is the result of one run of a backup block, from which notifications and the heartbeat are derived.
-type RunResult struct {
+// BackupRunResult is the result of one run of a backup block, from which notifications and the heartbeat are derived.
+type BackupRunResult struct {
 	Cluster, Block string
 	Report         Report
 	Flaws          []Flaw // the block's flaws that raise an alarm, and the failures of the run itself
-	// Warnings are sent only once. They raise no alarm, and no notification is sent when they end.
-	Warnings []state.Problem
+	// OneTimeWarnings are sent only once. They raise no alarm, and no notification is sent when they end.
+	OneTimeWarnings []state.Problem
 	// MadeNoBackup is true if the run made no backup, and therefore can't tell whether earlier flaws have been fixed.
 	MadeNoBackup bool
-	// IsSkipped is true if the run was skipped because a fresh backup exists. Suspect data may have been restored since
+	// IsSkippedForFreshBackup is true if the run was skipped because a fresh backup exists. Suspect data may have been restored since
 	// that backup, so it triggers no notification.
-	IsSkipped bool
+	IsSkippedForFreshBackup bool
 	// ScheduledOn is the node whose schedule has started the run, or "" for a manual run.
 	ScheduledOn string
 	Now         time.Time
 }
 
-// NewGeneralFlaw returns a flaw that affects no particular application. name becomes its Kind, and must stay the same from one
+// NewFlawWithoutApplications returns a flaw that affects no particular application. name becomes its Kind, and must stay the same from one
 // backup run to the next.
-func NewGeneralFlaw(name, block, cause, remedy string) Flaw {
-	return Flaw{Kind: Kind(name), Block: block, cause: cause, remedy: remedy}
+func NewFlawWithoutApplications(name, block, cause, remedy string) Flaw {
+	return Flaw{Kind: FlawKind(name), BackupBlockName: block, causeTemplate: cause, remedy: remedy}
 }
 
 // ResultOfConfigFailure returns the result of a backup run that could not load its configuration. The affected
 // applications are then known only from the History of earlier runs.
-func ResultOfConfigFailure(cluster, block, cause, remedy string, now time.Time) RunResult {
+func ResultOfConfigFailure(cluster, block, cause, remedy string, now time.Time) BackupRunResult {
 	r := Report{unreadableBlocks: map[string]bool{block: true}}
 	flaws := []Flaw{r.FailedRunFlaw(block, cause, remedy)}
-	return RunResult{Cluster: cluster, Block: block, Report: r, Flaws: flaws, MadeNoBackup: true, Now: now}
+	return BackupRunResult{Cluster: cluster, Block: block, Report: r, Flaws: flaws, MadeNoBackup: true, Now: now}
 }
 
 // ShouldSendHeartbeat reports whether the run was able to check the backups, no application has a flaw, and no backup
 // has vanished. The heartbeat is sent only in that case.
-func (n RunResult) ShouldSendHeartbeat() bool {
+func (n BackupRunResult) ShouldSendHeartbeat() bool {
 	return !n.MadeNoBackup && !slices.ContainsFunc(n.Flaws, func(f Flaw) bool { return f.State != "" || f.Kind == Vanished })
 }
 
@@ -91,11 +91,11 @@ func (t Trouble) isNotificationDue(now time.Time) bool {
 // Notification is the result of a backup run compared with what earlier runs have already reported. It determines whether a
 // notification is sent, and its content.
 type Notification struct {
-	RunResult
+	BackupRunResult
 	// IsDue is true if a notification should be sent, because a flaw is new, needs a reminder or has ended, or because
 	// a warning is new.
-	IsDue bool
-	Ended []Trouble // the problems that were reported earlier and no longer exist
+	IsDue         bool
+	EndedProblems []Trouble // the problems that were reported earlier and no longer exist
 	// NextHistory is the history to store for the next run, provided that the notification is delivered.
 	NextHistory  History
 	newFlawCount int // the number of flaws at the start of Flaws that have never been reported
@@ -103,13 +103,13 @@ type Notification struct {
 
 // CompareWithHistory compares the run's result with the history of its backup block, and returns what has to be reported. The new
 // flaws come first in the result's Flaws.
-func (n RunResult) CompareWithHistory(before History) Notification {
+func (n BackupRunResult) CompareWithHistory(before History) Notification {
 	out := Notification{
-		RunResult:   n,
-		NextHistory: History{Troubles: map[string]Trouble{}, Applications: n.Report.applicationsByBlock[n.Block]},
+		BackupRunResult: n,
+		NextHistory:     History{Troubles: map[string]Trouble{}, Applications: n.Report.applicationsByBlock[n.Block]},
 	}
-	if out.NextHistory.LastGood = n.Report.AsOf(out.NextHistory.Applications); len(out.NextHistory.Applications) == 0 {
-		out.NextHistory.LastGood = n.Report.newestBackupTimes[n.Block]
+	if out.NextHistory.LastGood = n.Report.EarliestRestorePoint(out.NextHistory.Applications); len(out.NextHistory.Applications) == 0 {
+		out.NextHistory.LastGood = n.Report.lastGoodBackupTimeByBlock[n.Block]
 	}
 	if n.Report.unreadableBlocks[n.Block] || n.MadeNoBackup && len(out.NextHistory.Applications) == 0 {
 		out.NextHistory.Applications = before.Applications
@@ -123,10 +123,10 @@ func (n RunResult) CompareWithHistory(before History) Notification {
 			f.Applications = out.NextHistory.Applications
 		}
 		isNew := false
-		for _, key := range f.Keys() {
+		for _, key := range f.StableKeys() {
 			t := before.Troubles[key]
 			isNew = isNew || t.ReportedAt.IsZero()
-			isSilenced := f.Kind == Suspect && n.IsSkipped
+			isSilenced := f.Kind == Suspect && n.IsSkippedForFreshBackup
 			if t.isNotificationDue(n.Now) && !isSilenced {
 				out.IsDue = true
 			}
@@ -148,11 +148,11 @@ func (n RunResult) CompareWithHistory(before History) Notification {
 		default:
 			t := before.Troubles[key]
 			t.isDamage = strings.HasPrefix(key, string(NewDamage)+" ")
-			out.Ended = append(out.Ended, t)
+			out.EndedProblems = append(out.EndedProblems, t)
 		}
 	}
 	if before.Trouble != "" && len(n.Flaws) == 0 {
-		out.Ended = append(out.Ended, Trouble{Text: "the problem from the last run", Applications: out.NextHistory.Applications})
+		out.EndedProblems = append(out.EndedProblems, Trouble{Text: "the problem from the last run", Applications: out.NextHistory.Applications})
 	}
 	hasNoEntries := len(before.Applications)+len(before.Troubles)+len(before.Warned) == 0
 	if isFirstRunHere := before.LastGood.IsZero() && hasNoEntries; isFirstRunHere {
@@ -160,9 +160,9 @@ func (n RunResult) CompareWithHistory(before History) Notification {
 	}
 	before.Warned = lists.Map(before.Warned, rewordedWarnings.Replace)
 	silenced := slices.Concat(before.Warned, n.changesLeftToSchedule())
-	out.Warnings = lists.Filter(n.Warnings, func(w state.Problem) bool { return !slices.Contains(silenced, w.Text) })
-	out.NextHistory.Warned = slices.Concat(before.Warned, lists.Map(out.Warnings, func(w state.Problem) string { return w.Text }))
-	if out.IsDue = out.IsDue || len(out.Ended)+len(out.Warnings) > 0; out.IsDue {
+	out.OneTimeWarnings = lists.Filter(n.OneTimeWarnings, func(w state.Problem) bool { return !slices.Contains(silenced, w.Text) })
+	out.NextHistory.Warned = slices.Concat(before.Warned, lists.Map(out.OneTimeWarnings, func(w state.Problem) string { return w.Text }))
+	if out.IsDue = out.IsDue || len(out.EndedProblems)+len(out.OneTimeWarnings) > 0; out.IsDue {
 		out.markReported()
 	}
 	return out
@@ -170,10 +170,10 @@ func (n RunResult) CompareWithHistory(before History) Notification {
 
 // alreadyReportedChanges returns the texts of the data changes that a machine without a history does not send, because
 // runs on earlier days have detected them. A schedule does not rely on a manual run, which may have had no way to notify.
-func (n RunResult) alreadyReportedChanges() (texts []string) {
-	for _, c := range n.Report.DatedChanges(n.Block) {
-		isOld := n.Report.newestBackupTimes[n.Block].Sub(c.At) > minReminderInterval
-		if isOld && (n.ScheduledOn == "" || n.scheduleOfBackupAt(c.At) != "") {
+func (n BackupRunResult) alreadyReportedChanges() (texts []string) {
+	for _, c := range n.Report.DatedDataLossWarnings(n.Block) {
+		isOld := n.Report.lastGoodBackupTimeByBlock[n.Block].Sub(c.DetectedAt) > minReminderInterval
+		if isOld && (n.ScheduledOn == "" || n.scheduleNodeOfBackupAt(c.DetectedAt) != "") {
 			texts = append(texts, c.Text)
 		}
 	}
@@ -182,18 +182,18 @@ func (n RunResult) alreadyReportedChanges() (texts []string) {
 
 // changesLeftToSchedule returns the texts of the data changes that a manual run does not send, because a schedule has
 // detected them and retries until they are delivered. They must not be stored as sent.
-func (n RunResult) changesLeftToSchedule() (texts []string) {
-	for _, c := range n.Report.DatedChanges(n.Block) {
-		if n.ScheduledOn == "" && n.scheduleOfBackupAt(c.At) != "" {
+func (n BackupRunResult) changesLeftToSchedule() (texts []string) {
+	for _, c := range n.Report.DatedDataLossWarnings(n.Block) {
+		if n.ScheduledOn == "" && n.scheduleNodeOfBackupAt(c.DetectedAt) != "" {
 			texts = append(texts, c.Text)
 		}
 	}
 	return texts
 }
 
-// scheduleOfBackupAt returns the node whose schedule made the block's backup that was taken at a time. The result is ""
+// scheduleNodeOfBackupAt returns the node whose schedule made the block's backup that was taken at a time. The result is ""
 // if that backup was made manually, or has been deleted.
-func (n RunResult) scheduleOfBackupAt(takenAt time.Time) string {
+func (n BackupRunResult) scheduleNodeOfBackupAt(takenAt time.Time) string {
 	for _, b := range n.Report.backupsByID {
 		if b.Backup == n.Block && b.TakenAt.Equal(takenAt) {
 			return b.ScheduledOn
@@ -204,7 +204,7 @@ func (n RunResult) scheduleOfBackupAt(takenAt time.Time) string {
 
 func (n Notification) markReported() {
 	for _, f := range n.Flaws {
-		for _, key := range f.Keys() {
+		for _, key := range f.StableKeys() {
 			t := n.NextHistory.Troubles[key]
 			t.ReportedAt = n.Now
 			n.NextHistory.Troubles[key] = t
@@ -233,8 +233,8 @@ func (n Notification) HistoryIfUndelivered(before History) History {
 func (n Notification) applicationsProtectedAgain() (names []string) {
 	for _, a := range n.Report.Applications {
 		wasAffected := func(t Trouble) bool { return slices.Contains(t.Applications, a.Name) }
-		if a.State == Protected && slices.ContainsFunc(n.Ended, wasAffected) {
-			names = lists.AppendNew(names, a.Name)
+		if a.State == Protected && slices.ContainsFunc(n.EndedProblems, wasAffected) {
+			names = lists.AppendIfAbsent(names, a.Name)
 		}
 	}
 	return names

@@ -253,12 +253,12 @@ func (s *server) backUpIn(block string, quick ...string) bool {
 			})
 		}
 	}
-	b.Data = verdict.MarkSuspect(b.Data, block, earlier, func(id string) bool { return slices.Contains(s.accepted, id) })
-	b.Changes = verdict.DataChanges(b.Data, block, earlier, s.now)
+	b.Data = verdict.MarkSuspectCopies(b.Data, block, earlier, func(id string) bool { return slices.Contains(s.accepted, id) })
+	b.Changes = verdict.DataChangesForManifest(b.Data, block, earlier, s.now)
 	verdict.RecordApplications(&b, s.observe().Swarm.Applications, true, earlier)
-	verdict.MarkRepairs(&b, b.Data, earlier)
+	verdict.MarkRepairedDataLosses(&b, b.Data, earlier)
 	b.Omitted = &state.BackupOmissions{NotChecked: p.NotChecked}
-	s.homes, s.givenUp = cluster.Join(s.cfg, s.observe()).Homes.All().Record(), nil
+	s.homes, s.givenUp = cluster.Join(s.cfg, s.observe()).Homes.All().ToRecord(), nil
 	s.backups, s.accepted = append([]state.Backup{b}, s.backups...), nil
 	return true
 }
@@ -276,7 +276,7 @@ func (s *server) runAfter(wait time.Duration) verdict.Notification {
 	s.now = s.now.Add(wait)
 	isMade, block := s.backUp(), s.cfg.Backups[0].Name
 	r, c := s.verdict()
-	night := verdict.RunResult{Cluster: "prod", Block: block, Report: r, Flaws: r.Alarms(block), Warnings: r.Changes(block), MadeNoBackup: !isMade, Now: s.now}
+	night := verdict.BackupRunResult{Cluster: "prod", Block: block, Report: r, Flaws: r.AlarmingFlaws(block), OneTimeWarnings: r.DataLossWarnings(block), MadeNoBackup: !isMade, Now: s.now}
 	if !isMade {
 		f, isUnreached := r.UnreachableManagersFlaw(c.Membership, block)
 		if !isUnreached {

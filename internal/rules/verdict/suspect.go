@@ -14,23 +14,23 @@ import (
 
 // A copy must lose at least this many bytes or files to become suspect, because small sources often shrink by half.
 const (
-	minBytesLost = 1 << 20
-	minFilesLost = 50
+	minSignificantBytesLost = 1 << 20
+	minSignificantFilesLost = 50
 	// nearlyEmptyBytes is the size below which a formerly large source counts as empty.
 	nearlyEmptyBytes = 16 << 10
 )
 
-// MarkSuspect returns the copies of a new backup, and marks as suspect those that have lost data since their last good
+// MarkSuspectCopies returns the copies of a new backup, and marks as suspect those that have lost data since their last good
 // copy in the block's earlier backups. accepted reports whether the user has approved a source's loss. The copy that
 // was reported last then counts as good, so an approval covers no later loss.
-func MarkSuspect(
+func MarkSuspectCopies(
 	copies []state.BackupData, block string, earlier []state.Backup, accepted func(source string) bool,
 ) []state.BackupData {
 	h, marked := newCopyHistory(block, earlier, accepted), slices.Clone(copies)
 	h.newCopies = copies
 	for i := range marked {
 		d := &marked[i]
-		d.Suspect, d.Replaces, d.ShrunkFrom, d.LostSince, d.AcceptedAt = "", "", 0, "", h.acceptedAt[d.ID()]
+		d.Suspect, d.Replaces, d.ShrunkFrom, d.LostSince, d.AcceptedAt = "", "", 0, "", h.acceptedAtBySourceID[d.ID()]
 		d.Owned = slices.Clone(d.Owned)
 		for i := range d.Owned {
 			d.Owned[i].Shrunk = false
@@ -50,17 +50,17 @@ func MarkSuspect(
 		}
 		if !d.IsOtherDirectory && continuesRestoredCopy(*d, earlier) {
 			d.IsAccepted, d.AcceptedAt = true, d.TakenAt
-			markCrashing(d, crashing)
+			markSuspectForCrashingServer(d, crashing)
 			continue
 		}
-		if d.IsAccepted && h.newest != nil {
-			d.AcceptedAt = h.newest.TakenAt.Add(time.Second)
+		if d.IsAccepted && h.newestBackup != nil {
+			d.AcceptedAt = h.newestBackup.TakenAt.Add(time.Second)
 			if crashing != nil { // the accepted data needs a first good copy, so the next backup reports the crash
 				d.Crashing = nil
 			}
 			continue
 		}
-		if was := h.unacceptedSuspects[d.ID()]; was != nil && was.Replaces != "" && h.hasSameNewDatabase(d, was) {
+		if was := h.unacceptedSuspectBySourceID[d.ID()]; was != nil && was.Replaces != "" && h.stillHasSuspectDatabase(d, was) {
 			d.Suspect, d.Replaces = was.Suspect, was.Replaces // whether or not its server runs
 			continue
 		}
@@ -68,7 +68,7 @@ func MarkSuspect(
 			continue
 		}
 		if last == nil {
-			markCrashing(d, crashing)
+			markSuspectForCrashingServer(d, crashing)
 			continue
 		}
 		if gone := h.findVanishedDatabase(last, d, copies); gone != nil {
@@ -80,21 +80,21 @@ func MarkSuspect(
 			continue
 		}
 		if !d.MayShrink {
-			h.markLoss(d)
+			h.markSuspectIfDataLost(d)
 		}
-		markCrashing(d, crashing)
+		markSuspectForCrashingServer(d, crashing)
 	}
 	for i := range marked {
-		h.markReplacedDirectory(&marked[i])
+		h.markSuspectIfDirectoryReplaced(&marked[i])
 	}
 	return marked
 }
 
-// markReplacedDirectory marks a copy as suspect, whatever its size, if its directory was replaced by another one. It
+// markSuspectIfDirectoryReplaced marks a copy as suspect, whatever its size, if its directory was replaced by another one. It
 // does nothing if the user has just accepted the replacement.
-func (h copyHistory) markReplacedDirectory(d *state.BackupData) {
-	all := h.allBySource[d.ID()]
-	isAccepted := len(all) > 0 && all[0].IsSuspect() && h.unacceptedSuspects[d.ID()] == nil
+func (h copyHistory) markSuspectIfDirectoryReplaced(d *state.BackupData) {
+	all := h.allCopiesBySourceID[d.ID()]
+	isAccepted := len(all) > 0 && all[0].IsSuspect() && h.unacceptedSuspectBySourceID[d.ID()] == nil
 	if d.IsOtherDirectory = d.IsOtherDirectory && !d.Missing && !isAccepted; !d.IsOtherDirectory {
 		return
 	}
@@ -107,14 +107,14 @@ func (h copyHistory) markReplacedDirectory(d *state.BackupData) {
 // copyHistory indexes the copies of each source in a backup block's earlier backups, as the baseline for detecting
 // losses.
 type copyHistory struct {
-	goodByBackup []map[string]*state.BackupData // the good copies in each backup by source ID, the newest backup first
-	goodBySource map[string][]pastCopy          // the good copies of each source, the newest first
-	allBySource  map[string][]pastCopy          // all copies of each source, including the suspect ones
-	newCopies    []state.BackupData             // the copies in the new backup
-	newest       *state.Backup
-	acceptedAt   map[string]time.Time // the current BackupData.AcceptedAt of each source
-	// unacceptedSuspects maps source IDs to their newest copy, if that copy is suspect and the user has not accepted it.
-	unacceptedSuspects map[string]*state.BackupData
+	goodCopiesPerBackup  []map[string]*state.BackupData // the good copies in each backup by source ID, the newest backup first
+	goodCopiesBySourceID map[string][]pastCopy          // the good copies of each source, the newest first
+	allCopiesBySourceID  map[string][]pastCopy          // all copies of each source, including the suspect ones
+	newCopies            []state.BackupData             // the copies in the new backup
+	newestBackup         *state.Backup
+	acceptedAtBySourceID map[string]time.Time // the current BackupData.AcceptedAt of each source
+	// unacceptedSuspectBySourceID maps source IDs to their newest copy, if that copy is suspect and the user has not accepted it.
+	unacceptedSuspectBySourceID map[string]*state.BackupData
 }
 
 // newCopyHistory builds the history of a block from earlier backups. accepted reports whether the user has approved a
@@ -131,14 +131,14 @@ func newCopyHistory(block string, earlier []state.Backup, accepted func(source s
 	newestFirst := func(a, b state.Backup) int { return b.TakenAt.Compare(a.TakenAt) }
 	if len(list) > 0 {
 		newest := slices.MinFunc(list, newestFirst)
-		h.newest, list = &newest, append(list, postRestoreCopies(block, earlier)...)
+		h.newestBackup, list = &newest, append(list, backupsWithPostRestoreCopies(block, earlier)...)
 	}
 	slices.SortStableFunc(list, newestFirst)
 	hasNewer := map[string]bool{}
-	h.allBySource = map[string][]pastCopy{}
-	h.unacceptedSuspects = map[string]*state.BackupData{}
-	h.goodBySource = map[string][]pastCopy{}
-	h.acceptedAt = map[string]time.Time{}
+	h.allCopiesBySourceID = map[string][]pastCopy{}
+	h.unacceptedSuspectBySourceID = map[string]*state.BackupData{}
+	h.goodCopiesBySourceID = map[string][]pastCopy{}
+	h.acceptedAtBySourceID = map[string]time.Time{}
 	for at := range list {
 		b := &list[at]
 		good := map[string]*state.BackupData{}
@@ -150,25 +150,25 @@ func newCopyHistory(block string, earlier []state.Backup, accepted func(source s
 			id := d.ID()
 			isAccepted := d.IsSuspect() && !hasNewer[id] && accepted(id)
 			if isAccepted {
-				h.acceptedAt[id] = b.TakenAt
+				h.acceptedAtBySourceID[id] = b.TakenAt
 			} else if !hasNewer[id] {
-				h.acceptedAt[id] = d.AcceptedAt
+				h.acceptedAtBySourceID[id] = d.AcceptedAt
 			}
 			if !d.IsSuspect() || isAccepted {
-				good[id], h.goodBySource[id] = d, append(h.goodBySource[id], pastCopy{d, b})
+				good[id], h.goodCopiesBySourceID[id] = d, append(h.goodCopiesBySourceID[id], pastCopy{d, b})
 			} else if !hasNewer[id] {
-				h.unacceptedSuspects[id] = d
+				h.unacceptedSuspectBySourceID[id] = d
 			}
-			hasNewer[id], h.allBySource[id] = true, append(h.allBySource[id], pastCopy{d, b})
+			hasNewer[id], h.allCopiesBySourceID[id] = true, append(h.allCopiesBySourceID[id], pastCopy{d, b})
 		}
-		h.goodByBackup = append(h.goodByBackup, good)
+		h.goodCopiesPerBackup = append(h.goodCopiesPerBackup, good)
 	}
 	return h
 }
 
 // lastGoodCopy returns the newest good copy of the source id for which fits returns true, or nil.
 func (h copyHistory) lastGoodCopy(id string, fits func(*state.BackupData) bool) *state.BackupData {
-	for _, good := range h.goodByBackup {
+	for _, good := range h.goodCopiesPerBackup {
 		if d := good[id]; d != nil && fits(d) {
 			return d
 		}
@@ -181,8 +181,8 @@ func (h copyHistory) lastGoodCopy(id string, fits func(*state.BackupData) bool) 
 // replaces is also "" after an upgrade. all holds the copies of the new backup.
 func (h copyHistory) detectReplacedDatabase(d *state.BackupData, all []state.BackupData) (text, replaces string) {
 	for _, now := range d.Instances {
-		last := h.lastGoodCopy(d.ID(), func(o *state.BackupData) bool { return instanceAt(o, now.Kind, now.Directory) != nil })
-		if last != nil && (instanceAt(last, now.Kind, now.Directory).Mark == now.Mark || h.isInstanceFromOtherSource(d, now)) {
+		last := h.lastGoodCopy(d.ID(), func(o *state.BackupData) bool { return databaseInstanceAt(o, now.Kind, now.Directory) != nil })
+		if last != nil && (databaseInstanceAt(last, now.Kind, now.Directory).Mark == now.Mark || h.isInstanceFromOtherSource(d, now)) {
 			continue
 		}
 		server := lists.FindPointer(d.Databases, func(db *state.Database) bool {
@@ -199,7 +199,7 @@ func (h copyHistory) detectReplacedDatabase(d *state.BackupData, all []state.Bac
 			continue
 		}
 		text = "holds a new " + name + ", not the one that was backed up"
-		if server != nil && last.ID() == d.ID() && isUpgraded(last, d, *server) {
+		if server != nil && last.ID() == d.ID() && isUpgradedByDumpAndReload(last, d, *server) {
 			return text + ", with its rows and another image", ""
 		}
 		if last.ID() != d.ID() {
@@ -213,9 +213,9 @@ func (h copyHistory) detectReplacedDatabase(d *state.BackupData, all []state.Bac
 	return "", ""
 }
 
-// isUpgraded reports whether a server's new database has a different image but the rows of the last copy, as after an
+// isUpgradedByDumpAndReload reports whether a server's new database has a different image but the rows of the last copy, as after an
 // upgrade by dump and reload. Such a copy replaces nothing, and the last copy may not start with the new image.
-func isUpgraded(last, d *state.BackupData, server state.Database) bool {
+func isUpgradedByDumpAndReload(last, d *state.BackupData, server state.Database) bool {
 	own := state.Contents{Kind: server.Kind, Name: server.Name}
 	was, now := last.ContentsLike(own), d.ContentsLike(own)
 	hasOtherImage := slices.ContainsFunc(last.Databases, func(db state.Database) bool {
@@ -235,8 +235,8 @@ func isUpgraded(last, d *state.BackupData, server state.Database) bool {
 // isInstanceFromOtherSource reports whether the database instance i appears in a good copy of a source other than d, as
 // it does after a restore with OLD=NEW.
 func (h copyHistory) isInstanceFromOtherSource(d *state.BackupData, i state.Instance) bool {
-	for id := range h.goodBySource {
-		isOther := state.SourceVolumeOrPath(id) != state.SourceVolumeOrPath(d.ID())
+	for id := range h.goodCopiesBySourceID {
+		isOther := state.UnescapeSourceNameWithoutNode(id) != state.UnescapeSourceNameWithoutNode(d.ID())
 		if isOther && h.lastGoodCopy(id, func(o *state.BackupData) bool {
 			return slices.ContainsFunc(o.Instances, func(was state.Instance) bool { return was.Mark == i.Mark })
 		}) != nil {
@@ -246,9 +246,9 @@ func (h copyHistory) isInstanceFromOtherSource(d *state.BackupData, i state.Inst
 	return false
 }
 
-// hasSameNewDatabase reports whether copy d has the same database instances as an earlier suspect copy, and the servers
+// stillHasSuspectDatabase reports whether copy d has the same database instances as an earlier suspect copy, and the servers
 // have not all returned to instances from good copies.
-func (h copyHistory) hasSameNewDatabase(d, suspect *state.BackupData) bool {
+func (h copyHistory) stillHasSuspectDatabase(d, suspect *state.BackupData) bool {
 	isBack := slices.ContainsFunc(d.Instances, func(i state.Instance) bool {
 		return hasServerOnInstance(d, i) && h.hadServerOnInstance(d.ID(), i)
 	})
@@ -301,10 +301,10 @@ func (h copyHistory) findVanishedDatabase(last, d *state.BackupData, all []state
 func (h copyHistory) copyOfAbandonedInstance(
 	server state.Database, mark string, all []state.BackupData,
 ) (left *state.BackupData) {
-	for _, good := range h.goodByBackup {
+	for _, good := range h.goodCopiesPerBackup {
 		hasRun := false
 		for _, d := range good {
-			marks := instanceMarksOf(d, server)
+			marks := databaseInstanceIDsOf(d, server)
 			if slices.Contains(marks, mark) {
 				return nil
 			}
@@ -314,7 +314,7 @@ func (h copyHistory) copyOfAbandonedInstance(
 			for _, m := range marks {
 				hasRun = true
 				stillRuns := slices.ContainsFunc(all, func(o state.BackupData) bool {
-					return slices.Contains(instanceMarksOf(&o, server), m) || o.Missing && o.ID() == d.ID()
+					return slices.Contains(databaseInstanceIDsOf(&o, server), m) || o.Missing && o.ID() == d.ID()
 				})
 				if !stillRuns && (left == nil || d.ID() < left.ID()) {
 					left = d
@@ -328,15 +328,15 @@ func (h copyHistory) copyOfAbandonedInstance(
 	return left
 }
 
-func instanceAt(d *state.BackupData, kind, directory string) *state.Instance {
+func databaseInstanceAt(d *state.BackupData, kind, directory string) *state.Instance {
 	return lists.FindPointer(d.Instances, func(o *state.Instance) bool { return o.Kind == kind && o.Directory == directory })
 }
 
-// instanceMarksOf returns the identifiers (marks) of the database instances in copy d that a service's servers of one
+// databaseInstanceIDsOf returns the identifiers (marks) of the database instances in copy d that a service's servers of one
 // kind were running on.
-func instanceMarksOf(d *state.BackupData, server state.Database) (marks []string) {
+func databaseInstanceIDsOf(d *state.BackupData, server state.Database) (marks []string) {
 	for _, db := range d.Databases {
-		if at := instanceAt(d, db.Kind, db.Directory); at != nil && db.Kind == server.Kind && db.Name == server.Name {
+		if at := databaseInstanceAt(d, db.Kind, db.Directory); at != nil && db.Kind == server.Kind && db.Name == server.Name {
 			marks = append(marks, at.Mark)
 		}
 	}
@@ -363,11 +363,11 @@ func comparableSizes(last, d *state.BackupData) (was, now state.Lasting) {
 func describeSizeLoss(was, now state.Lasting, isReported, alarmsOnly bool) string {
 	hasKeptFiles := now.Files*2 >= was.Files && now.Bytes >= nearlyEmptyBytes
 	mayBeCompacted := alarmsOnly && !isReported && hasKeptFiles
-	mayBePacked := was.Bytes-now.Bytes < min(was.Bytes/10, minBytesLost)
+	mayBePacked := was.Bytes-now.Bytes < min(was.Bytes/10, minSignificantBytesLost)
 	switch {
-	case isSignificantLoss(was.Bytes, now.Bytes, minBytesLost, isReported) && !mayBeCompacted:
+	case isSignificantLoss(was.Bytes, now.Bytes, minSignificantBytesLost, isReported) && !mayBeCompacted:
 		return state.DescribeShrinkage(was.Bytes, now.Bytes)
-	case isSignificantLoss(was.Files, now.Files, minFilesLost, isReported) && !mayBePacked:
+	case isSignificantLoss(was.Files, now.Files, minSignificantFilesLost, isReported) && !mayBePacked:
 		return fmt.Sprintf("has shrunk from %d files to %d", was.Files, now.Files)
 	}
 	return ""

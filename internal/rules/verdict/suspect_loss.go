@@ -13,23 +13,23 @@ import (
 )
 
 const (
-	// comparisonWindow is how far back a new copy is compared with good copies, so that hourly backups notice a loss
+	// lossComparisonWindow is how far back a new copy is compared with good copies, so that hourly backups notice a loss
 	// that is spread over a day.
-	comparisonWindow = 24 * time.Hour
-	// minRowsLost is the smallest number of rows whose loss from a database is reported.
-	minRowsLost = 100
+	lossComparisonWindow = 24 * time.Hour
+	// minSignificantRowsLost is the smallest number of rows whose loss from a database is reported.
+	minSignificantRowsLost = 100
 	// A table with at least minSteadyTableRows rows is assumed not to be a queue once it has had rows for
 	// minSteadyTableAge.
 	minSteadyTableRows = 10
 	minSteadyTableAge  = 3 * 24 * time.Hour
-	// largeTableRows is the size from which a table that was never empty is assumed not to be a queue, even if the
+	// minRowsRulingOutQueue is the size from which a table that was never empty is assumed not to be a queue, even if the
 	// backups cover less than minSteadyTableAge.
-	largeTableRows = 1000
+	minRowsRulingOutQueue = 1000
 )
 
-// transientStoreName matches the names of cache, queue and session services, whose keys come and go even without an
+// transientServiceNamePattern matches the names of cache, queue and session services, whose keys come and go even without an
 // expiry. Dokploy appends six characters to a name.
-var transientStoreName = regexp.MustCompile(
+var transientServiceNamePattern = regexp.MustCompile(
 	`(?i)(cache|queue|session|broker)s?([_.-](redis|valkey|\d+))*(-[a-z0-9]{6})?$`)
 
 // pastCopy is an earlier copy of a source, together with the backup that contains it.
@@ -43,11 +43,11 @@ type pastCopy struct {
 // first, none is from before an accepted loss or a reported purge.
 func (h copyHistory) baselineCopies(d *state.BackupData) (list []pastCopy) {
 	hasRows := false
-	for _, c := range h.goodBySource[d.ID()] {
-		isRecent := !d.TakenAt.IsZero() && d.TakenAt.Sub(c.backup.TakenAt) <= comparisonWindow
+	for _, c := range h.goodCopiesBySourceID[d.ID()] {
+		isRecent := !d.TakenAt.IsZero() && d.TakenAt.Sub(c.backup.TakenAt) <= lossComparisonWindow
 		isFirstWithRows := !hasRows && len(c.Contents) > 0 && len(d.Contents) > 0
 		isWanted := isRecent || isFirstWithRows
-		isPurgedSince := slices.ContainsFunc(h.newest.Changes, func(o state.DataChange) bool {
+		isPurgedSince := slices.ContainsFunc(h.newestBackup.Changes, func(o state.DataChange) bool {
 			return o.Kind == state.RowsPurged && o.Source == d.ID() && o.SeenAt.After(c.backup.TakenAt)
 		})
 		isOutdated := isPurgedSince || c.backup.TakenAt.Before(d.AcceptedAt)
@@ -72,12 +72,12 @@ func totalRows(d *state.BackupData) (sum int64) {
 	return sum
 }
 
-// markLoss marks copy d as suspect if it has lost its rows or files. A loss that was already reported is measured
+// markSuspectIfDataLost marks copy d as suspect if it has lost its rows or files. A loss that was already reported is measured
 // against the same earlier copy until it ends. A table that is emptied in the meantime counts as a further loss, whose
 // LostSince names a copy that is itself marked with the earlier loss.
-func (h copyHistory) markLoss(d *state.BackupData) {
-	none, all := &state.BackupData{}, h.allBySource[d.ID()]
-	reported := cmp.Or(h.unacceptedSuspects[d.ID()], none)
+func (h copyHistory) markSuspectIfDataLost(d *state.BackupData) {
+	none, all := &state.BackupData{}, h.allCopiesBySourceID[d.ID()]
+	reported := cmp.Or(h.unacceptedSuspectBySourceID[d.ID()], none)
 	if reported.LostSince != "" && h.markLossSince(d, all[0], none) && len(d.LostTables) > 0 {
 		return
 	}
@@ -105,14 +105,14 @@ func (h copyHistory) markLossSince(d *state.BackupData, c pastCopy, reported *st
 	d.Suspect, d.ShrunkFrom, d.LostSince, d.LostTables = "", 0, c.backup.ID, slices.Clone(reported.LostTables)
 	for _, was := range c.Contents {
 		if now := d.ContentsLike(was); now != nil {
-			d.Suspect = cmp.Or(d.Suspect, h.detectRowLoss(d, c, was, *now, reported))
+			d.Suspect = cmp.Or(d.Suspect, h.markAndDescribeRowLoss(d, c, was, *now, reported))
 		} else if reported.HasLostRows() { // nothing shows that the rows are back
 			d.Suspect = cmp.Or(d.Suspect, reported.Suspect)
 		}
 	}
 	whole, isComparable := h.withNewlyNestedSizes(d, c.BackupData)
 	if isComparable && d.Suspect == "" && !hasUnacceptedLoss(c, d) {
-		if d.Suspect = detectFileLoss(whole, c.BackupData, reported, true); d.Suspect != "" {
+		if d.Suspect = markAndDescribeFileLoss(whole, c.BackupData, reported, true); d.Suspect != "" {
 			d.ShrunkFrom = max(c.Bytes, 1)
 		}
 	}
@@ -131,13 +131,13 @@ func isSignificantLoss(was, now, least int64, isReported bool) bool {
 	return now*2 < was && was-now >= least
 }
 
-// detectRowLoss describes the loss if a database, or a table that used only to grow, is now almost empty, and adds such
+// markAndDescribeRowLoss describes the loss if a database, or a table that used only to grow, is now almost empty, and adds such
 // tables to d.LostTables. The result is "" if neither happened.
-func (h copyHistory) detectRowLoss(
+func (h copyHistory) markAndDescribeRowLoss(
 	d *state.BackupData, good pastCopy, was, now state.Contents, reported *state.BackupData,
 ) (text string) {
 	isReported, isCache := reported.HasLostRows(), database.KindByName(now.Kind).IsCache
-	after, trends := now.Index(), h.tableTrends(d, good, was)
+	after, trends := now.Index(), h.tableTrendsByMark(d, good, was)
 	var had int64
 	isDurable := func(t state.Table) bool { return !t.Transient && !t.Unknown && !trends[t.Mark].behavesLikeQueue() }
 	for _, old := range lists.Filter(was.List(), isDurable) {
@@ -147,13 +147,13 @@ func (h copyHistory) detectRowLoss(
 		had += old.Rows
 	}
 	list := lists.Filter(dropsWithoutRenames(was, now, isReported), func(o RowDrop) bool {
-		return !trends[o.Was.Mark].behavesLikeQueue()
+		return !trends[o.EarlierTable.Mark].behavesLikeQueue()
 	})
 	for _, o := range list {
-		isNearlyEmpty := o.Left*100 <= o.Was.Rows && !o.IsGone // the application may have written new rows since
-		isEmptied := isNearlyEmpty && !isCache && trends[o.Was.Mark].hasOnlyGrown(o.Was)
-		if isEmptied || slices.Contains(reported.LostTables, o.Was.Mark) {
-			d.LostTables, text = lists.AppendNew(d.LostTables, o.Was.Mark), cmp.Or(text, o.describe(now))
+		isNearlyEmpty := o.RemainingRows*100 <= o.EarlierTable.Rows && !o.IsTableGone // the application may have written new rows since
+		isEmptied := isNearlyEmpty && !isCache && trends[o.EarlierTable.Mark].hasOnlyGrown(o.EarlierTable)
+		if isEmptied || slices.Contains(reported.LostTables, o.EarlierTable.Mark) {
+			d.LostTables, text = lists.AppendIfAbsent(d.LostTables, o.EarlierTable.Mark), cmp.Or(text, o.describe(now))
 		}
 	}
 	has, about, unit := had-rowsLost(list), "", "rows"
@@ -164,11 +164,11 @@ func (h copyHistory) detectRowLoss(
 		unit = "keys"
 	}
 	intact := lists.Count(now.List(), func(t state.Table) bool {
-		hasDropped := func(o RowDrop) bool { return o.Was.Mark == t.Mark }
-		return t.Rows >= minRowsLost && !t.Transient && !slices.ContainsFunc(list, hasDropped)
+		hasDropped := func(o RowDrop) bool { return o.EarlierTable.Mark == t.Mark }
+		return t.Rows >= minSignificantRowsLost && !t.Transient && !slices.ContainsFunc(list, hasDropped)
 	})
 	isEmpty := has*100 <= had && intact < len(list) // otherwise only one large table was purged
-	if isSignificantLoss(had, has, minRowsLost, isReported) && (isEmpty || isReported && text == "") {
+	if isSignificantLoss(had, has, minSignificantRowsLost, isReported) && (isEmpty || isReported && text == "") {
 		return fmt.Sprintf("has %d of %s%d %s left in %s", has, about, had, unit, now.Words())
 	}
 	return text
@@ -183,7 +183,7 @@ func LostTableNames(d *state.BackupData, earlier *state.BackupData) []string {
 	marks := d.LostTables
 	for _, was := range earlier.Contents {
 		if now := d.ContentsLike(was); now != nil && len(d.LostTables) == 0 {
-			marks = slices.Concat(marks, lists.Map(FindRowDrops(was, *now), func(o RowDrop) string { return o.Was.Mark }))
+			marks = slices.Concat(marks, lists.Map(FindRowDrops(was, *now), func(o RowDrop) string { return o.EarlierTable.Mark }))
 		}
 	}
 	return tableNames(earlier, marks)
@@ -203,12 +203,14 @@ func tableNames(d *state.BackupData, marks []string) (names []string) {
 
 // ComparableRowCount returns the row count of table t that loss detection compares with the earlier count was. If imprecise
 // statistics could explain the difference, the result is the earlier count.
-func ComparableRowCount(t state.Table, was state.Table) int64 { return remainingRows(was, t, false) }
+func ComparableRowCount(t state.Table, was state.Table) int64 {
+	return rowCountIgnoringImprecision(was, t, false)
+}
 
-// remainingRows returns a table's current row count, or its earlier count if imprecise statistics could explain the
+// rowCountIgnoringImprecision returns a table's current row count, or its earlier count if imprecise statistics could explain the
 // difference.
-func remainingRows(was, now state.Table, isReported bool) int64 {
-	hasStatistics := now.Estimated && now.Rows > state.RowCountLimit
+func rowCountIgnoringImprecision(was, now state.Table, isReported bool) int64 {
+	hasStatistics := now.Estimated && now.Rows > state.ExactRowCountLimit
 	isCertain := now.IsExact() && (was.IsExact() || isReported) || now.HasLostMost(was)
 	isBeyondError := now.Rows*4 < was.Rows || isReported && now.Rows*2 < was.Rows
 	if isCertain || isBeyondError && (hasStatistics || now.IsExact()) {
@@ -223,30 +225,30 @@ func mayBeRenamedTo(t state.Table, added state.Table) bool {
 
 // tableTrend summarises how a table's row count has changed across the earlier good copies.
 type tableTrend struct {
-	halvings  int           // how often the table lost most of its rows
-	hasFallen bool          // the count has fallen by more than a tenth since the last accepted loss
-	wasEmpty  bool          // the table was empty or absent in some copy
-	filledFor time.Duration // how long the table has had rows without interruption
+	majorDropCount   int           // how often the table lost most of its rows
+	hasFallen        bool          // the count has fallen by more than a tenth since the last accepted loss
+	wasEmpty         bool          // the table was empty or absent in some copy
+	nonEmptyDuration time.Duration // how long the table has had rows without interruption
 }
 
 // behavesLikeQueue reports whether the table behaves like a queue, because it has lost most of its rows repeatedly. A
 // single such loss may have been the removal of test data.
-func (t tableTrend) behavesLikeQueue() bool { return t.halvings > 1 }
+func (t tableTrend) behavesLikeQueue() bool { return t.majorDropCount > 1 }
 
 func (t tableTrend) hasOnlyGrown(table state.Table) bool {
-	isSteady := t.filledFor >= minSteadyTableAge && table.Rows >= minSteadyTableRows
-	return !t.hasFallen && (isSteady || !t.wasEmpty && table.Rows >= largeTableRows)
+	isSteady := t.nonEmptyDuration >= minSteadyTableAge && table.Rows >= minSteadyTableRows
+	return !t.hasFallen && (isSteady || !t.wasEmpty && table.Rows >= minRowsRulingOutQueue)
 }
 
-// tableTrends returns the trend of each table of a database up to the copy good, keyed by Table.Mark.
-func (h copyHistory) tableTrends(d *state.BackupData, good pastCopy, contents state.Contents) map[string]tableTrend {
+// tableTrendsByMark returns the trend of each table of a database up to the copy good, keyed by Table.Mark.
+func (h copyHistory) tableTrendsByMark(d *state.BackupData, good pastCopy, contents state.Contents) map[string]tableTrend {
 	trends, tables, later, successor := map[string]tableTrend{}, contents.List(), contents.List(), contents
-	for _, c := range h.goodBySource[d.ID()] {
+	for _, c := range h.goodCopiesBySourceID[d.ID()] {
 		earlier := c.ContentsLike(contents)
 		if earlier == nil || !c.backup.TakenAt.Before(good.backup.TakenAt) {
 			continue
 		}
-		find, gone := earlier.Index(), goneTables(*earlier, successor)
+		find, gone := earlier.Index(), droppedNonEmptyTables(*earlier, successor)
 		successor = *earlier
 		for i, next := range later {
 			table, isAbsent := find(next.Mark)
@@ -258,12 +260,12 @@ func (h copyHistory) tableTrends(d *state.BackupData, good pastCopy, contents st
 			}
 			t := trends[tables[i].Mark]
 			if next.HasLostMost(table) {
-				t.halvings++
+				t.majorDropCount++
 			}
 			hasFallen := next.IsExact() && next.Rows*10 < table.LeastRows()*9 // small decreases are normal in any table
 			t.hasFallen = t.hasFallen || hasFallen && !c.backup.TakenAt.Before(d.AcceptedAt)
 			if t.wasEmpty = t.wasEmpty || table.Rows == 0; !t.wasEmpty {
-				t.filledFor = good.backup.TakenAt.Sub(c.backup.TakenAt)
+				t.nonEmptyDuration = good.backup.TakenAt.Sub(c.backup.TakenAt)
 			}
 			trends[tables[i].Mark], later[i] = t, table
 		}
@@ -271,8 +273,8 @@ func (h copyHistory) tableTrends(d *state.BackupData, good pastCopy, contents st
 	return trends
 }
 
-// goneTables returns the tables that had rows in was and no longer exist in now.
-func goneTables(was, now state.Contents) []state.Table {
+// droppedNonEmptyTables returns the tables that had rows in was and no longer exist in now.
+func droppedNonEmptyTables(was, now state.Contents) []state.Table {
 	find := now.Index()
 	return lists.Filter(was.List(), func(t state.Table) bool {
 		_, isGone := find(t.Mark)

@@ -117,11 +117,11 @@ func TestLossesOverSeveralBackups(t *testing.T) {
 			text, wantsMessage := strings.CutPrefix(text, "+")
 			d := describedCopy(text)
 			d.TakenAt = time.Unix(0, 0).Add(time.Duration(i) * c.interval)
-			d = MarkSuspect([]state.BackupData{d}, "state", earlier, func(string) bool { return strings.Contains(text, "ACCEPT") })[0]
+			d = MarkSuspectCopies([]state.BackupData{d}, "state", earlier, func(string) bool { return strings.Contains(text, "ACCEPT") })[0]
 			if strings.Contains(text, "RELEASED") {
 				d.Suspect, d.LostSince, d.LostTables = "has lost a table", "0", []string{state.NewTable("b", 0).Mark}
 			}
-			changes := DataChanges([]state.BackupData{d}, "state", earlier, d.TakenAt)
+			changes := DataChangesForManifest([]state.BackupData{d}, "state", earlier, d.TakenAt)
 			if slices.ContainsFunc(changes, func(c state.DataChange) bool { return c.At.Equal(d.TakenAt) }) != wantsMessage {
 				t.Errorf("%s: copy %d (%s) has the changes %+v", name, i, text, changes)
 			}
@@ -138,7 +138,7 @@ func TestARewriteOverHoursIsOneChange(t *testing.T) {
 	for hour, old := range []int64{700, 500, 300, 100, 0} {
 		at := time.Unix(int64(hour)*3600, 0)
 		copies := []state.BackupData{{Kind: state.DataVolume, Name: "uploads", TakenAt: at, Lasting: &state.Lasting{Files: 700, Bytes: 1 << 20, Old: old}}}
-		earlier = append(earlier, state.Backup{ID: fmt.Sprint(hour), TakenAt: at, Data: copies, Changes: DataChanges(copies, "", earlier, at)})
+		earlier = append(earlier, state.Backup{ID: fmt.Sprint(hour), TakenAt: at, Data: copies, Changes: DataChangesForManifest(copies, "", earlier, at)})
 	}
 	if got := earlier[4].Changes; len(got) != 1 || got[0].Before != "0" {
 		t.Errorf("%+v", got)
@@ -161,7 +161,7 @@ func TestAnUpgradedDatabaseCanStart(t *testing.T) {
 		{"17", "", state.GradeRuined},
 		{"15", "orders=520 users=4", state.GradeRuined},
 	} {
-		if d := MarkSuspect(copyOf("b", c.image, c.tables), "state", earlier, func(string) bool { return false })[0]; d.Grade() != c.want {
+		if d := MarkSuspectCopies(copyOf("b", c.image, c.tables), "state", earlier, func(string) bool { return false })[0]; d.Grade() != c.want {
 			t.Errorf("%+v: grade %d, %s", c, d.Grade(), d.Suspect)
 		}
 	}
@@ -174,7 +174,7 @@ func TestARestoredCrashLoopStaysSuspect(t *testing.T) {
 		if d.TakenAt = time.Unix(int64(i)*3600, 0); i == 2 {
 			d.RestoredFrom = "1"
 		}
-		d = MarkSuspect([]state.BackupData{d}, "state", earlier, func(string) bool { return false })[0]
+		d = MarkSuspectCopies([]state.BackupData{d}, "state", earlier, func(string) bool { return false })[0]
 		if d.Grade().IsGood() != (i == 0) {
 			t.Errorf("copy %d has the grade %d", i, d.Grade())
 		}

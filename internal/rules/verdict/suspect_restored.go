@@ -28,7 +28,7 @@ func continuesRestoredCopy(d state.BackupData, earlier []state.Backup) bool {
 	}
 	restored.Kind, restored.Suspect, d.RestoredFrom = state.KindRegular, nil, ""
 	acceptAll := func(string) bool { return true }
-	return !MarkSuspect([]state.BackupData{d}, restored.Backup, []state.Backup{restored}, acceptAll)[0].IsSuspect()
+	return !MarkSuspectCopies([]state.BackupData{d}, restored.Backup, []state.Backup{restored}, acceptAll)[0].IsSuspect()
 }
 
 // restoredBackup returns the backup that was restored just before the new copy d was made, or the zero Backup if there
@@ -41,9 +41,9 @@ func restoredBackup(d state.BackupData, earlier []state.Backup) state.Backup {
 	return lists.Find(earlier, func(b state.Backup) bool { return b.ID == id })
 }
 
-// postRestoreCopies returns the quick backups and other blocks' backups, each reduced to the copies that were made right
+// backupsWithPostRestoreCopies returns the quick backups and other blocks' backups, each reduced to the copies that were made right
 // after a restore. The block's next backup is compared with these copies.
-func postRestoreCopies(block string, earlier []state.Backup) (list []state.Backup) {
+func backupsWithPostRestoreCopies(block string, earlier []state.Backup) (list []state.Backup) {
 	for _, b := range earlier {
 		if isOutside := b.Kind == state.KindQuick || b.Backup != block; !isOutside || b.Problem != nil {
 			continue

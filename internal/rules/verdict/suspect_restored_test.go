@@ -13,8 +13,8 @@ func TestARestoredCopyIsComparedWithTheBackupThatItCameFrom(t *testing.T) {
 	backUp := func(kind string, files int64, restoredFrom string) (isReported bool) {
 		at := time.Date(2026, 3, 10, len(earlier), 0, 0, 0, time.UTC)
 		d := state.BackupData{Kind: state.DataVolume, Name: "files", Files: files, Bytes: files << 20, TakenAt: at, RestoredFrom: restoredFrom}
-		copies := MarkSuspect([]state.BackupData{d}, "state", earlier, func(string) bool { return false })
-		isReported = copies[0].IsSuspect() || len(DataChanges(copies, "state", earlier, at)) > 0
+		copies := MarkSuspectCopies([]state.BackupData{d}, "state", earlier, func(string) bool { return false })
+		isReported = copies[0].IsSuspect() || len(DataChangesForManifest(copies, "state", earlier, at)) > 0
 		earlier = append(earlier, state.Backup{ID: strconv.Itoa(len(earlier)), Backup: "state", Kind: kind, TakenAt: at.Add(time.Minute), Data: copies})
 		return isReported
 	}

@@ -20,12 +20,12 @@ func TestCopiesBesideASuspectSwarmStateAreABaseline(t *testing.T) {
 			{Backup: "state", TakenAt: time.Unix(0, 0)},
 			{Backup: "state", TakenAt: time.Unix(86400, 0), Suspect: []string{reason}, Data: wiki(10 << 20)},
 		}
-		emptied := MarkSuspect(wiki(1024), "state", earlier, nobodyAccepts)
+		emptied := MarkSuspectCopies(wiki(1024), "state", earlier, nobodyAccepts)
 		if emptied[0].IsSuspect() != isBaseline {
 			t.Errorf("%s: the emptied copy is marked %q", reason, emptied[0].Suspect)
 		}
 		earlier = append(earlier, state.Backup{Backup: "state", TakenAt: time.Unix(2*86400, 0), Suspect: []string{reason}, Data: emptied})
-		if d := MarkSuspect(wiki(1024), "state", earlier, func(string) bool { return true })[0]; d.IsSuspect() {
+		if d := MarkSuspectCopies(wiki(1024), "state", earlier, func(string) bool { return true })[0]; d.IsSuspect() {
 			t.Errorf("%s: the accepted loss is marked %q", reason, d.Suspect)
 		}
 	}

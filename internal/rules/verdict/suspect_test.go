@@ -74,7 +74,7 @@ func TestMarkSuspect(t *testing.T) {
 		for night, d := range c.earlier {
 			earlier = append(earlier, state.Backup{Backup: "state", TakenAt: time.Unix(int64(night)*86400, 0), Data: copies{d}})
 		}
-		got := MarkSuspect(copies{c.now}, "state", earlier, func(string) bool { return false })[0]
+		got := MarkSuspectCopies(copies{c.now}, "state", earlier, func(string) bool { return false })[0]
 		if got.IsSuspect() != (c.want != "") || !strings.Contains(got.Suspect, c.want) {
 			t.Errorf("%s: %q, want %q", name, got.Suspect, c.want)
 		}
@@ -87,7 +87,7 @@ func TestADatabaseFromAnotherSourceIsNoRuin(t *testing.T) {
 	}
 	earlier := []state.Backup{{Data: []state.BackupData{volume("shop", "production"), volume("stage", "empty")}}}
 	for mark, want := range map[string]state.Grade{"production": state.GradeGood, "new": state.GradeRuined} {
-		if d := MarkSuspect([]state.BackupData{volume("stage", mark)}, "", earlier, func(string) bool { return false })[0]; d.Grade() != want {
+		if d := MarkSuspectCopies([]state.BackupData{volume("stage", mark)}, "", earlier, func(string) bool { return false })[0]; d.Grade() != want {
 			t.Errorf("%s: %+v", mark, d)
 		}
 	}
@@ -100,7 +100,7 @@ func TestOnlyTheCopiesOfOneHomeAreCompared(t *testing.T) {
 	accepted, left := small, small
 	accepted.IsAccepted, left.IsLeftBehind = true, true
 	earlier := []state.Backup{{Backup: "all", Data: []state.BackupData{large}}}
-	marked := MarkSuspect([]state.BackupData{small, accepted, left}, "all", earlier, func(string) bool { return false })
+	marked := MarkSuspectCopies([]state.BackupData{small, accepted, left}, "all", earlier, func(string) bool { return false })
 	if !marked[0].IsSuspect() || marked[1].IsSuspect() || marked[2].IsSuspect() {
 		t.Errorf("suspect are %q, %q and %q", marked[0].Suspect, marked[1].Suspect, marked[2].Suspect)
 	}

@@ -34,8 +34,8 @@ func (j *judge) checkVanishedBackups(n *cluster.Need) {
 		cause := fmt.Sprintf("at least %s vanished from repository %q. The newest known is %s, last seen %s",
 			words.Count(len(r.Lost), "backup has", "backups have"), name, newest, words.Time(r.Lost[len(r.Lost)-1].SeenAt))
 		j.flaws = append(j.flaws, Flaw{
-			Kind: Vanished, Block: n.Block.Name, Code: diag.BackupsVanished, Sources: []string{name},
-			cause: cause, remedy: remedy,
+			Kind: Vanished, BackupBlockName: n.Block.Name, Code: diag.BackupsVanished, Sources: []string{name},
+			causeTemplate: cause, remedy: remedy,
 		})
 	}
 }
@@ -50,8 +50,8 @@ func (j *judge) noteDamagedOldBackups(n *cluster.Need) {
 		})
 		if count > 0 {
 			j.flaws = append(j.flaws, Flaw{
-				Kind: OldDamage, Block: n.Block.Name, Code: diag.SourcesDamaged, IsNotice: true,
-				cause: fmt.Sprintf("%s damaged data in repository %q",
+				Kind: OldDamage, BackupBlockName: n.Block.Name, Code: diag.SourcesDamaged, RaisesNoAlarm: true,
+				causeTemplate: fmt.Sprintf("%s damaged data in repository %q",
 					words.Count(count, "earlier backup has", "earlier backups have"), r.Name),
 				remedy: diag.Remedy(diag.SourcesDamaged),
 			})

@@ -49,9 +49,9 @@ type Application struct {
 	// Drills summarises the application's test restores. The field is absent if there have been none.
 	Drills Drills `json:"drills,omitzero"`
 
-	isIncluded bool // a backup block includes at least one part of the application
-	lacksCopy  bool // at least one part has no good copy
-	isDeployed bool // the application has a service or a container
+	isIncludedInBackups    bool // a backup block includes at least one part of the application
+	hasPartWithoutGoodCopy bool // at least one part has no good copy
+	isDeployed             bool // the application has a service or a container
 }
 
 // IsAlarming reports whether the application is at risk or unprotected, and that state is not expected.
@@ -73,9 +73,9 @@ type Input struct {
 	Cluster *cluster.Cluster
 	Needs   []*cluster.Need // one for each backup block
 	Now     time.Time
-	// ReadFailures maps the IDs of the sources that the current run could not read to the reasons. Manifests do not record
+	// ReadErrorBySourceID maps the IDs of the sources that the current run could not read to the reasons. Manifests do not record
 	// those reasons.
-	ReadFailures map[string]string
+	ReadErrorBySourceID map[string]string
 }
 
 // Report holds the protection state of every application, and the flaws that explain those states.
@@ -83,12 +83,12 @@ type Report struct {
 	Applications []Application // sorted by name
 	Flaws        []Flaw        // the most severe first
 
-	applicationsByBlock map[string][]string           // the names of the applications that each backup block includes
-	unreadableBlocks    map[string]bool               // the blocks whose repositories can't be read
-	newestBackupTimes   map[string]time.Time          // the time of each block's newest good backup
-	changes             map[string][]state.DataChange // the unrepaired data changes in each block's newest good backup
+	applicationsByBlock       map[string][]string           // the names of the applications that each backup block includes
+	unreadableBlocks          map[string]bool               // the blocks whose repositories can't be read
+	lastGoodBackupTimeByBlock map[string]time.Time          // the time of each block's newest good backup
+	unrepairedChangesByBlock  map[string][]state.DataChange // the unrepaired data changes in each block's newest good backup
 	backupsByID
-	editRemedy func(string) string // set by WithRemedies; may be nil
+	editRemedy func(string) string // set by WithEditedRemedies; may be nil
 }
 
 // Judge decides for each application whether the backups protect it, and finds the flaws of the backups and
@@ -106,7 +106,7 @@ func Judge(in Input) Report {
 		}
 	}
 	protections := in.Cluster.Sources.Protections(in.Needs)
-	j.Needs = lists.Map(in.Needs, j.withPreRecoveryBackup)
+	j.Needs = lists.Map(in.Needs, j.withPreRecoveryBackupFallback)
 	j.registerApplications()
 	j.recordExcludedSources(protections)
 	for _, n := range j.Needs {
@@ -156,7 +156,7 @@ func (j *judge) registerApplications() {
 			}
 			out := j.ensureApplication(c.Application())
 			out.isDeployed = true
-			if !j.includesContainer(c, n.Declared.Name) {
+			if !j.isContainerIncludedInBackups(c, n.Declared.Name) {
 				out.LeftOut = append(out.LeftOut, state.ContainerID(c.Name, n.Declared.Name))
 			}
 		}
@@ -176,10 +176,10 @@ func (j *judge) recordLastGoodCopy(names []string, source string, good *state.Ba
 			held.bytes = applicationBytes(good.Source(source), name)
 		}
 		a := j.ensureApplication(name)
-		a.isIncluded = true
+		a.isIncludedInBackups = true
 		switch known := lists.FindPointer(a.Sources, func(c *Copy) bool { return c.Source == source }); {
 		case source == "":
-			a.updateAsOf(held)
+			a.lowerAsOfToCopy(held)
 		case known == nil:
 			a.Sources = append(a.Sources, held)
 		case held.takenAt.After(known.takenAt):
@@ -188,11 +188,11 @@ func (j *judge) recordLastGoodCopy(names []string, source string, good *state.Ba
 	}
 }
 
-// updateAsOf lowers the application's AsOf to the time of a part's last good copy, or sets lacksCopy if the part has
+// lowerAsOfToCopy lowers the application's AsOf to the time of a part's last good copy, or sets hasPartWithoutGoodCopy if the part has
 // none.
-func (a *Application) updateAsOf(held Copy) {
+func (a *Application) lowerAsOfToCopy(held Copy) {
 	if held.BackupID == "" {
-		a.lacksCopy = true
+		a.hasPartWithoutGoodCopy = true
 	} else if a.AsOf.IsZero() || held.takenAt.Before(a.AsOf) {
 		a.AsOf = held.takenAt
 	}
@@ -201,30 +201,30 @@ func (a *Application) updateAsOf(held Copy) {
 func (j *judge) buildReport() (r Report) {
 	for _, a := range j.applications {
 		for _, held := range a.Sources {
-			a.updateAsOf(held)
+			a.lowerAsOfToCopy(held)
 			a.Bytes += held.bytes
 		}
 	}
 	j.recordSwarmObjectCopies()
 	r.Flaws, r.applicationsByBlock, r.backupsByID = mergeFlaws(j.flaws), j.applicationsByBlock, j.backupsByID
-	r.changes = map[string][]state.DataChange{}
-	r.unreadableBlocks, r.newestBackupTimes = map[string]bool{}, map[string]time.Time{}
+	r.unrepairedChangesByBlock = map[string][]state.DataChange{}
+	r.unreadableBlocks, r.lastGoodBackupTimeByBlock = map[string]bool{}, map[string]time.Time{}
 	for _, n := range j.Needs {
 		if r.unreadableBlocks[n.Block.Name] = n.Repo == nil; n.Newest != nil {
-			r.newestBackupTimes[n.Block.Name], r.changes[n.Block.Name] = n.Newest.TakenAt, j.unrepairedChanges(n)
+			r.lastGoodBackupTimeByBlock[n.Block.Name], r.unrepairedChangesByBlock[n.Block.Name] = n.Newest.TakenAt, j.unrepairedChanges(n)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(j.applications)) {
 		a := *j.applications[name]
 		a.State = Protected
-		if a.lacksCopy {
+		if a.hasPartWithoutGoodCopy {
 			a.AsOf = time.Time{}
 		}
 		own := mergeFlaws(lists.Filter(j.flaws, func(f Flaw) bool { return slices.Contains(f.Applications, name) }))
 		if len(own) > 0 {
 			f := own[0]
-			a.State, a.Code, a.Reason, a.Remedy, a.IsExpected = f.State, f.Code, f.Reason(), f.Remedy(), f.IsNotice
-		} else if !a.isIncluded {
+			a.State, a.Code, a.Reason, a.Remedy, a.IsExpected = f.State, f.Code, f.Reason(), f.Remedy(), f.RaisesNoAlarm
+		} else if !a.isIncludedInBackups {
 			a.State, a.Reason = LeftOut, "a label or the exclude setting leaves it out"
 		}
 		r.Applications = append(r.Applications, a)
@@ -232,14 +232,14 @@ func (j *judge) buildReport() (r Report) {
 	return r
 }
 
-// Alarms returns the flaws of a backup block that the user must be alerted to, which are all except the notices.
-func (r Report) Alarms(block string) []Flaw {
-	return lists.Filter(r.Flaws, func(f Flaw) bool { return f.Block == block && !f.IsNotice })
+// AlarmingFlaws returns the flaws of a backup block that the user must be alerted to, which are all except the notices.
+func (r Report) AlarmingFlaws(block string) []Flaw {
+	return lists.Filter(r.Flaws, func(f Flaw) bool { return f.BackupBlockName == block && !f.RaisesNoAlarm })
 }
 
-// AsOf returns the earliest Application.AsOf among the named applications. The result is the zero time if any of them
+// EarliestRestorePoint returns the earliest Application.AsOf among the named applications. The result is the zero time if any of them
 // lacks a good copy.
-func (r Report) AsOf(names []string) (at time.Time) {
+func (r Report) EarliestRestorePoint(names []string) (at time.Time) {
 	for _, a := range r.Applications {
 		switch {
 		case !slices.Contains(names, a.Name):

@@ -27,7 +27,7 @@ func shopAndBlog(t *testing.T) (s *server, shop, blog *application) {
 
 func (s *server) expect(news verdict.Notification, begin string) {
 	s.t.Helper()
-	title, lines := news.Message()
+	title, lines := news.TitleAndBody()
 	if text := title + "\n" + strings.Join(lines, "\n"); !news.IsDue || !strings.HasPrefix(text, begin) {
 		s.t.Errorf("due %v:\n%s\nwant:\n%s", news.IsDue, text, begin)
 	}
@@ -81,7 +81,7 @@ func TestTheLastGoodBackupOfAServiceThatIsAwayHasItsHomesCopy(t *testing.T) {
 	s, shop, _ := shopAndBlog(t)
 	s.isOff["w1"], shop.node, shop.volumes["m2"] = true, "m2", s.start(shop)
 	for _, age := range []string{"24 h", "48 h"} {
-		if title, lines := s.night().Message(); !strings.Contains(title, "w1 can't be reached") || lines[0] != "Last good backup: "+age+" ago." {
+		if title, lines := s.night().TitleAndBody(); !strings.Contains(title, "w1 can't be reached") || lines[0] != "Last good backup: "+age+" ago." {
 			t.Errorf("after %s: %s: %q", age, title, lines)
 		}
 	}
@@ -142,27 +142,27 @@ func TestASecondLossIsNewsWithItsOwnBackup(t *testing.T) {
 }
 
 func TestNewsIsNeverCut(t *testing.T) {
-	var night verdict.RunResult
+	var night verdict.BackupRunResult
 	add := func(age string) {
 		for _, n := range "12345" {
 			name := age + string(n)
-			night.Flaws, night.Warnings = append(night.Flaws, verdict.NewGeneralFlaw(name, "", name+" fails", "")), append(night.Warnings, state.Problem{Text: name + " shrinks"})
+			night.Flaws, night.OneTimeWarnings = append(night.Flaws, verdict.NewFlawWithoutApplications(name, "", name+" fails", "")), append(night.OneTimeWarnings, state.Problem{Text: name + " shrinks"})
 		}
 	}
 	night.Now = time.Unix(1, 0)
 	add("Old")
 	before := night.CompareWithHistory(verdict.History{}).NextHistory
 	add("New")
-	title, lines := night.CompareWithHistory(night.CompareWithHistory(before).HistoryIfUndelivered(before)).Message()
+	title, lines := night.CompareWithHistory(night.CompareWithHistory(before).HistoryIfUndelivered(before)).TitleAndBody()
 	if text := strings.Join(lines, "\n"); title != "New1 fails" || strings.Count(text, "New") != 9 || !strings.Contains(text, "And 5 earlier problems") {
 		t.Errorf("%s\n%s", title, text)
 	}
 }
 
 func TestARunWithoutABackupSendsNoOldLoss(t *testing.T) {
-	night := verdict.RunResult{Flaws: []verdict.Flaw{{Kind: verdict.Suspect, State: verdict.AtRisk}}, IsSkipped: true, Now: time.Unix(1, 0)}
+	night := verdict.BackupRunResult{Flaws: []verdict.Flaw{{Kind: verdict.Suspect, State: verdict.AtRisk}}, IsSkippedForFreshBackup: true, Now: time.Unix(1, 0)}
 	skipped := night.CompareWithHistory(verdict.History{})
-	if night.IsSkipped = false; skipped.IsDue || skipped.ShouldSendHeartbeat() || !night.CompareWithHistory(skipped.NextHistory).IsDue {
+	if night.IsSkippedForFreshBackup = false; skipped.IsDue || skipped.ShouldSendHeartbeat() || !night.CompareWithHistory(skipped.NextHistory).IsDue {
 		t.Errorf("%+v", skipped)
 	}
 }
@@ -171,7 +171,7 @@ func TestAsOfIsWhenTheDataWereRead(t *testing.T) {
 	s, shop, _ := shopAndBlog(t)
 	d := s.backups[0].Source(shop.source())
 	d.TakenAt = d.TakenAt.Add(-10 * time.Minute)
-	if r, _ := s.verdict(); !r.AsOf([]string{"shop"}).Equal(d.TakenAt) {
+	if r, _ := s.verdict(); !r.EarliestRestorePoint([]string{"shop"}).Equal(d.TakenAt) {
 		t.Errorf("%+v", r.Applications)
 	}
 }
@@ -183,8 +183,8 @@ func TestAFailedNightEndsNoTrouble(t *testing.T) {
 	s.switchManagers(true)
 	news := s.night()
 	s.expect(news, "blog and shop are not backed up: m1 can't be reached (ssh timed out), m2 ")
-	if len(news.Ended) > 0 {
-		t.Errorf("ended: %+v", news.Ended)
+	if len(news.EndedProblems) > 0 {
+		t.Errorf("ended: %+v", news.EndedProblems)
 	}
 }
 
@@ -222,7 +222,7 @@ func TestTheLastRealDatabaseOutlastsItsVolumesName(t *testing.T) {
 func TestANewApplicationIsNotProtectedYetAndWakesNobody(t *testing.T) {
 	s, _, _ := shopAndBlog(t)
 	s.deploy("wiki", "m1", false, 5, 5)
-	if r, _ := s.verdict(); s.stateOf("wiki") != verdict.NotProtected || len(r.Alarms("state")) > 0 {
+	if r, _ := s.verdict(); s.stateOf("wiki") != verdict.NotProtected || len(r.AlarmingFlaws("state")) > 0 {
 		t.Errorf("%+v", r)
 	}
 }
@@ -257,7 +257,7 @@ func TestAStorageThatFillsUp(t *testing.T) {
 			s.cfg.Backups[0].Keep = nil
 		}
 		r, _ := s.verdict()
-		has := func(kind verdict.Kind) bool {
+		has := func(kind verdict.FlawKind) bool {
 			return slices.ContainsFunc(r.Flaws, func(f verdict.Flaw) bool { return f.Kind == kind })
 		}
 		if has(verdict.LowSpace) != c.isNamed || has(verdict.NoRetention) == c.hasKeep {
@@ -276,7 +276,7 @@ func TestAMessageEndsWithWholeSentences(t *testing.T) {
 		long:              "blog and shop are not backed up\nblog and shop are not backed up: " + long + ".\nLast",
 		long + " " + long: "blog and shop are not backed up\nThe cause is in the output of the run.\nLast",
 	} {
-		s.expect(verdict.RunResult{Block: "state", Report: r, Flaws: []verdict.Flaw{r.FailedRunFlaw("state", cause, "requeen status")}, Now: s.now}.CompareWithHistory(verdict.History{}), want)
+		s.expect(verdict.BackupRunResult{Block: "state", Report: r, Flaws: []verdict.Flaw{r.FailedRunFlaw("state", cause, "requeen status")}, Now: s.now}.CompareWithHistory(verdict.History{}), want)
 	}
 }
 

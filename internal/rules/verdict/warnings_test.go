@@ -8,22 +8,22 @@ import (
 )
 
 func TestAWarningIsSentOnce(t *testing.T) {
-	night := verdict.RunResult{Warnings: []state.Problem{{Text: "A deployment can corrupt db. It starts first.", Remedy: "Stop first."}}}
+	night := verdict.BackupRunResult{OneTimeWarnings: []state.Problem{{Text: "A deployment can corrupt db. It starts first.", Remedy: "Stop first."}}}
 	first := night.CompareWithHistory(verdict.History{})
-	if title, _ := first.Message(); !first.IsDue || !night.ShouldSendHeartbeat() || title != "A deployment can corrupt db" {
+	if title, _ := first.TitleAndBody(); !first.IsDue || !night.ShouldSendHeartbeat() || title != "A deployment can corrupt db" {
 		t.Errorf("due %v, whole %v, title %q", first.IsDue, night.ShouldSendHeartbeat(), title)
 	}
 	if !night.CompareWithHistory(first.HistoryIfUndelivered(verdict.History{})).IsDue {
 		t.Error("a warning that reached nobody is not sent again")
 	}
-	if without := (verdict.RunResult{}).CompareWithHistory(first.NextHistory); without.IsDue || night.CompareWithHistory(without.NextHistory).IsDue {
+	if without := (verdict.BackupRunResult{}).CompareWithHistory(first.NextHistory); without.IsDue || night.CompareWithHistory(without.NextHistory).IsDue {
 		t.Error("a second message is due")
 	}
 }
 
 func TestARewordedWarningIsNotSentAgain(t *testing.T) {
 	const rest = " db. Its update order is start-first, so two servers write to the same files."
-	night := verdict.RunResult{Warnings: []state.Problem{{Text: "A deployment can corrupt" + rest}}}
+	night := verdict.BackupRunResult{OneTimeWarnings: []state.Problem{{Text: "A deployment can corrupt" + rest}}}
 	if night.CompareWithHistory(verdict.History{Warned: []string{"A deployment can ruin" + rest}}).IsDue {
 		t.Error("the warning is sent again after an upgrade")
 	}

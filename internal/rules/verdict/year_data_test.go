@@ -136,14 +136,14 @@ func (y *year) remount(a *application, data *volume) bool {
 
 // expectOnce notes tonight's message, and that the newest backup has to stay.
 func (y *year) expectOnce(text string) bool {
-	y.warning, y.retained[y.backups[0].ID] = text, y.now.Add(state.DataChangeRetention)
+	y.warning, y.retained[y.backups[0].ID] = text, y.now.Add(state.PreChangeBackupRetention)
 	return true
 }
 
 func (y *year) checkChanges(news verdict.Notification) {
 	isOther := func(w state.Problem) bool { return !strings.HasPrefix(w.Text, y.warning) }
-	if len(news.Warnings) != min(len(y.warning), 1) || slices.ContainsFunc(news.Warnings, isOther) {
-		y.t.Fatalf("the warnings are %+v, want %q", news.Warnings, y.warning)
+	if len(news.OneTimeWarnings) != min(len(y.warning), 1) || slices.ContainsFunc(news.OneTimeWarnings, isOther) {
+		y.t.Fatalf("the warnings are %+v, want %q", news.OneTimeWarnings, y.warning)
 	}
 	for id, until := range y.retained {
 		if slices.ContainsFunc(y.backups, func(b state.Backup) bool { return b.ID == id }) {

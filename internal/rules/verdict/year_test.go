@@ -34,7 +34,7 @@ type year struct {
 
 // harm is a reason for an alarm.
 type harm struct {
-	// intact is the volume before a loss, and lastGood the backup that has it. Both are empty where nothing is lost.
+	// intact is the volume before a loss, and lastGoodCopyAt the backup that has it. Both are empty where nothing is lost.
 	intact   *volume
 	lastGood string
 	isAway   bool // the service runs away from the home of its data
@@ -279,7 +279,7 @@ func (y *year) day() string {
 }
 
 func (y *year) checkMessage(news verdict.Notification) {
-	title, lines := news.Message()
+	title, lines := news.TitleAndBody()
 	text := title + "\n" + strings.Join(lines, "\n")
 	if y.isOff["m1"] {
 		if !news.IsDue || news.ShouldSendHeartbeat() || !strings.Contains(title, "m1 can't be reached (ssh timed out)") {
@@ -300,7 +300,7 @@ func (y *year) checkMessage(news verdict.Notification) {
 		y.t.Fatalf("the title does not begin with the harmed application:\n%s", text)
 	}
 	isQuiet := len(y.harms) == 0
-	if isQuiet && news.IsDue != (y.isCured || y.warning != "") || news.ShouldSendHeartbeat() != isQuiet || y.isCured && len(news.Ended) == 0 {
+	if isQuiet && news.IsDue != (y.isCured || y.warning != "") || news.ShouldSendHeartbeat() != isQuiet || y.isCured && len(news.EndedProblems) == 0 {
 		y.t.Fatalf("%d harms, cured %v; due %v, heartbeat %v:\n%s", len(y.harms), y.isCured, news.IsDue, news.ShouldSendHeartbeat(), text)
 	}
 	if isQuiet && !y.isCured {

@@ -25,7 +25,7 @@ type Record struct {
 
 // Equal reports whether two records have the same stored form.
 func (r Record) Equal(other Record) bool {
-	return recordVersion{Record: r}.encode() == recordVersion{Record: other}.encode()
+	return decodedRecord{Record: r}.encodeKeepingUnknownFields() == decodedRecord{Record: other}.encodeKeepingUnknownFields()
 }
 
 // recordHeader holds the fields that every format version of the record must keep, so that any release can read them.
@@ -50,24 +50,24 @@ type recordJSON struct {
 	HomeTable homeTable `json:"homes"`
 }
 
-// recordVersion is one decoded version of the state record, from the swarm's label or from a host's copy.
-type recordVersion struct {
+// decodedRecord is one decoded version of the state record, from the swarm's label or from a host's copy.
+type decodedRecord struct {
 	recordHeader
 	Record
-	status     state.RecordStatus
-	storedJSON string // the JSON that was decoded; "" unless the status is present
-	copyNode   string // the name of the node that has this copy; "" for the swarm's label
+	status       state.RecordStatus
+	storedJSON   string // the JSON that was decoded; "" unless the status is present
+	copyNodeName string // the name of the node that has this copy; "" for the swarm's label
 }
 
 // decodeRecord parses the stored text of a record. The result's status shows whether the text is empty, unreadable or
 // from a newer release. The header is kept whenever it can be read.
-func decodeRecord(text string) recordVersion {
+func decodeRecord(text string) decodedRecord {
 	if text == "" {
-		return recordVersion{status: state.RecordAbsent}
+		return decodedRecord{status: state.RecordAbsent}
 	}
-	s := recordVersion{status: state.RecordUnreadable}
+	s := decodedRecord{status: state.RecordUnreadable}
 	if json.Unmarshal([]byte(text), &s.recordHeader) != nil || s.Version < 1 {
-		return recordVersion{status: state.RecordUnreadable}
+		return decodedRecord{status: state.RecordUnreadable}
 	}
 	if s.Version > formatVersion {
 		s.status = state.RecordNewer
@@ -77,7 +77,7 @@ func decodeRecord(text string) recordVersion {
 	if json.Unmarshal([]byte(text), &doc) != nil {
 		return s
 	}
-	homes, err := doc.HomeTable.expand()
+	homes, err := doc.HomeTable.toDataHomes()
 	if err != nil || s.Serial == 0 {
 		return s
 	}
@@ -88,14 +88,14 @@ func decodeRecord(text string) recordVersion {
 	return s
 }
 
-// encode returns the record's JSON, including any unknown fields of the text that it was decoded from.
-func (s recordVersion) encode() string {
+// encodeKeepingUnknownFields returns the record's JSON, including any unknown fields of the text that it was decoded from.
+func (s decodedRecord) encodeKeepingUnknownFields() string {
 	known := decodeRecord(s.storedJSON).encodeKnownFields()
 	return string(keepUnknownFields([]byte(s.storedJSON), known, s.encodeKnownFields()))
 }
 
 // encodeKnownFields returns the record's JSON with only the fields that this release knows.
-func (s recordVersion) encodeKnownFields() json.RawMessage {
+func (s decodedRecord) encodeKnownFields() json.RawMessage {
 	return toJSON(recordJSON{s.recordHeader, s.Record, newHomeTable(s.Homes)})
 }
 
@@ -121,7 +121,7 @@ type indexedHome struct {
 
 func newHomeTable(homes []state.DataHome) (table homeTable) {
 	index := func(host state.HomeHost) int {
-		table.Hosts = lists.AppendNew(table.Hosts, host)
+		table.Hosts = lists.AppendIfAbsent(table.Hosts, host)
 		return slices.Index(table.Hosts, host)
 	}
 	for _, h := range homes {
@@ -131,8 +131,8 @@ func newHomeTable(homes []state.DataHome) (table homeTable) {
 	return table
 }
 
-// expand expands the table into a list of state.DataHome. It returns an error if an index is out of range.
-func (t homeTable) expand() (homes []state.DataHome, err error) {
+// toDataHomes expands the table into a list of state.DataHome. It returns an error if an index is out of range.
+func (t homeTable) toDataHomes() (homes []state.DataHome, err error) {
 	hosts := func(indexes []int) (list []state.HomeHost) {
 		for _, i := range indexes {
 			if i < 0 || i >= len(t.Hosts) {

@@ -16,15 +16,15 @@ const (
 	legacyPendingLabel = "io.requeen.owed"
 )
 
-// legacyHomeFields returns h with only the fields that releases from before the state record know.
-func legacyHomeFields(h state.DataHome) state.DataHome {
+// withOnlyLegacyHomeFields returns h with only the fields that releases from before the state record know.
+func withOnlyLegacyHomeFields(h state.DataHome) state.DataHome {
 	return state.DataHome{Service: h.Service, ID: h.ID, Hosts: h.Hosts, Spares: h.Spares, Others: h.Others,
 		Since: h.Since, IsUndecided: h.IsUndecided, IsAccepted: h.IsAccepted}
 }
 
-// legacyCheckJSON returns the JSON of a pending check, with only the fields that releases from before the state record
+// legacyPendingCheckJSON returns the JSON of a pending check, with only the fields that releases from before the state record
 // know.
-func legacyCheckJSON(d state.Debt) json.RawMessage {
+func legacyPendingCheckJSON(d state.Debt) json.RawMessage {
 	fields := decodeOrZero[jsonObject](toJSON(d))
 	return toJSON(fields.withOnlyFields("name", "node", "action", "run", "replicas", "all_placed", "may_wait",
 		"since", "must_stay", "volumes", "fault", "fault_runs", "is_fault_of_data", "may_be_unhealthy"))
@@ -35,7 +35,7 @@ func legacyCheckJSON(d state.Debt) json.RawMessage {
 func (r Record) legacyLabels() map[string]string {
 	labels := map[string]string{legacyPendingLabel: r.Pending.Label(), legacyHomesLabel: ""}
 	if len(r.Homes) > 0 {
-		labels[legacyHomesLabel] = string(toJSON(newHomeTable(lists.Map(r.Homes, legacyHomeFields))))
+		labels[legacyHomesLabel] = string(toJSON(newHomeTable(lists.Map(r.Homes, withOnlyLegacyHomeFields))))
 	}
 	return labels
 }
@@ -59,7 +59,7 @@ func (r *Record) importLegacyHomes(text string) error {
 	if err := json.Unmarshal([]byte(text), &table); err != nil && text != "" {
 		return err
 	}
-	homes, err := table.expand()
+	homes, err := table.toDataHomes()
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (r *Record) importLegacyPending(text string) error {
 	}
 	for i, d := range owed.Debts {
 		isUnchanged := func(o state.Debt) bool {
-			return o.Name == d.Name && bytes.Equal(legacyCheckJSON(o), legacyCheckJSON(d))
+			return o.Name == d.Name && bytes.Equal(legacyPendingCheckJSON(o), legacyPendingCheckJSON(d))
 		}
 		if at := slices.IndexFunc(r.Pending.Debts, isUnchanged); at >= 0 {
 			owed.Debts[i] = r.Pending.Debts[at]
@@ -101,9 +101,9 @@ func (r *Record) importLegacyPending(text string) error {
 	return nil
 }
 
-// addLegacyChecks adds the pending checks that an older release has stored after the swarm's labels were erased. It
+// addLegacyPendingChecks adds the pending checks that an older release has stored after the swarm's labels were erased. It
 // ignores the data locations that such a release has stored, because without the earlier labels they are only guesses.
-func (r *Record) addLegacyChecks(labels map[string]string) {
+func (r *Record) addLegacyPendingChecks(labels map[string]string) {
 	for _, d := range decodeOrZero[state.Owed]([]byte(labels[legacyPendingLabel])).Debts {
 		if !slices.ContainsFunc(r.Pending.Debts, func(o state.Debt) bool { return o.ID() == d.ID() }) {
 			r.Pending.Debts = append(r.Pending.Debts, d)

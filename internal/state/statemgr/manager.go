@@ -18,13 +18,13 @@ type Backend interface {
 	WriteRecordCopy(ctx context.Context, cluster string, host state.Host, text string) error
 }
 
-// Manager writes the state record. It does not need the cluster's lock, because each update has a version check.
-type Manager struct {
+// RecordWriter writes the state record. It does not need the cluster's lock, because each update has a version check.
+type RecordWriter struct {
 	Backend Backend
-	// Force permits overwriting a record that is unreadable or from a newer release.
-	Force bool
-	// OnCopyError is called for each node whose copy of the record could not be written. The next update tries again.
-	OnCopyError func(node string, err error)
+	// MayOverwriteUnusableRecord permits overwriting a record that is unreadable or from a newer release.
+	MayOverwriteUnusableRecord bool
+	// OnNodeCopyWriteError is called for each node whose copy of the record could not be written. The next update tries again.
+	OnNodeCopyWriteError func(node string, err error)
 }
 
 // UnusableRecordError is returned when Manager refuses to overwrite a record that is unreadable or from a newer release.
@@ -34,11 +34,11 @@ func (e *UnusableRecordError) Error() string { return e.Info.Reason }
 
 // Update applies change to the swarm's current record, which may be newer than the one in the observation. It also
 // restores erased labels, and updates the managers' copies. change may be called several times.
-func (m Manager) Update(ctx context.Context, observed *state.State, change func(*Record)) error {
+func (m RecordWriter) Update(ctx context.Context, observed *state.State, change func(*Record)) error {
 	var text string
 	var refusal error
 	err := m.Backend.UpdateLabels(ctx, observed, func(labels map[string]string) (changed map[string]string) {
-		text, changed, refusal = m.prepareUpdate(observed, labels, change)
+		text, changed, refusal = m.computeUpdatedRecordAndLabels(observed, labels, change)
 		return changed
 	})
 	if err != nil {
@@ -51,7 +51,7 @@ func (m Manager) Update(ctx context.Context, observed *state.State, change func(
 	write := func(h state.Host) error { return m.Backend.WriteRecordCopy(ctx, observed.Cluster, h, text) }
 	for i, err := range parallel.Map(hosts, max(len(hosts), 1), write) {
 		if err != nil {
-			m.OnCopyError(hosts[i].Name, err)
+			m.OnNodeCopyWriteError(hosts[i].Name, err)
 		}
 	}
 	return nil
@@ -59,21 +59,21 @@ func (m Manager) Update(ctx context.Context, observed *state.State, change func(
 
 // IsUpToDate reports whether the observed labels and copies already reflect change, so that Update would succeed without
 // writing anything.
-func (m Manager) IsUpToDate(observed *state.State, change func(*Record)) bool {
-	text, changed, err := m.prepareUpdate(observed, observed.Swarm.RecordLabels, change)
+func (m RecordWriter) IsUpToDate(observed *state.State, change func(*Record)) bool {
+	text, changed, err := m.computeUpdatedRecordAndLabels(observed, observed.Swarm.RecordLabels, change)
 	if err != nil || len(changed) > 0 {
 		return false
 	}
 	return len(managersWithOutdatedCopy(observed, text)) == 0
 }
 
-// prepareUpdate applies change to the record in labels. It returns the new record's JSON and the labels whose values
+// computeUpdatedRecordAndLabels applies change to the record in labels. It returns the new record's JSON and the labels whose values
 // must be updated, or empty results if there is nothing to store.
-func (m Manager) prepareUpdate(
+func (m RecordWriter) computeUpdatedRecordAndLabels(
 	observed *state.State, labels map[string]string, change func(*Record),
 ) (string, map[string]string, error) {
 	next := readCurrentRecord(observed, labels)
-	if next.info.IsUnusable() && !m.Force {
+	if next.info.IsUnusable() && !m.MayOverwriteUnusableRecord {
 		return "", nil, &UnusableRecordError{next.info}
 	}
 	change(&next.Record)
@@ -83,10 +83,10 @@ func (m Manager) prepareUpdate(
 	}
 	next.Version = formatVersion
 	next.Lineage = swarmLineageID(observed.Swarm)
-	if next.encode() != labels[state.StateRecordLabel] || next.Serial < next.highestSerial {
+	if next.encodeKeepingUnknownFields() != labels[state.StateRecordLabel] || next.Serial < next.highestSerial {
 		next.Serial = next.highestSerial + 1
 	}
-	text := next.encode()
+	text := next.encodeKeepingUnknownFields()
 	changed := next.legacyLabels()
 	changed[state.StateRecordLabel] = text
 	changed[state.EpochLabel] = next.Epoch

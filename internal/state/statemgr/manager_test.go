@@ -40,22 +40,22 @@ func (f *fakeSwarm) WriteRecordCopy(_ context.Context, _ string, h state.Host, t
 }
 
 func (f *fakeSwarm) observe() *state.State {
-	st := &state.State{Swarm: &state.Swarm{ID: "s", CreatedAt: time.Unix(1, 0), RecordLabels: FilterLabels(f.labels),
+	st := &state.State{Swarm: &state.Swarm{ID: "s", CreatedAt: time.Unix(1, 0), RecordLabels: StateRecordLabelsOnly(f.labels),
 		Nodes: []state.SwarmNode{{ID: "m1", Reachability: "reachable"}, {ID: "m2", Reachability: "reachable"}, {ID: "w1"}}}}
 	for i, name := range hostNames {
 		h := state.Host{Name: name, Looked: state.Present, Engine: state.Engine{NodeID: name}, RecordCopy: f.copies[i]}
 		st.Hosts = append(st.Hosts, h)
 	}
-	Refresh(st)
+	PopulateSwarmFromRecord(st)
 	return st
 }
 
 func (f *fakeSwarm) update(t *testing.T, change func(*Record)) {
 	t.Helper()
-	if err := (Manager{Backend: f}).Update(t.Context(), f.observe(), change); err != nil {
+	if err := (RecordWriter{Backend: f}).Update(t.Context(), f.observe(), change); err != nil {
 		t.Fatal(err)
 	}
-	if !(Manager{}).IsUpToDate(f.observe(), noChange) {
+	if !(RecordWriter{}).IsUpToDate(f.observe(), noChange) {
 		t.Errorf("another update is needed after %v", f.labels)
 	}
 }
@@ -118,11 +118,11 @@ func TestUnusableRecordNeedsForce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := &fakeSwarm{labels: c.labels, copies: [3]string{c.copy}}
-			refusal, _ := errors.AsType[*UnusableRecordError](Manager{Backend: f}.Update(t.Context(), f.observe(), noChange))
+			refusal, _ := errors.AsType[*UnusableRecordError](RecordWriter{Backend: f}.Update(t.Context(), f.observe(), noChange))
 			if refusal == nil || refusal.Info.Status != c.want || f.updates > 0 || f.copies[0] != c.copy {
 				t.Fatalf("refusal %v, swarm %+v", refusal, f)
 			}
-			err := Manager{Backend: f, Force: true}.Update(t.Context(), f.observe(), noChange)
+			err := RecordWriter{Backend: f, MayOverwriteUnusableRecord: true}.Update(t.Context(), f.observe(), noChange)
 			if info := f.observe().Swarm.Record; err != nil || info.Status != state.RecordPresent {
 				t.Errorf("after forcing: %+v, %v", info, err)
 			}
@@ -184,7 +184,7 @@ func TestUpdateKeepsConcurrentChanges(t *testing.T) {
 	stale := f.observe()
 	for _, id := range []string{"a", "b"} {
 		add := func(r *Record) { r.Pending.GivenUp = append(r.Pending.GivenUp, id) }
-		if err := (Manager{Backend: f}).Update(t.Context(), stale, add); err != nil {
+		if err := (RecordWriter{Backend: f}).Update(t.Context(), stale, add); err != nil {
 			t.Fatal(err)
 		}
 	}

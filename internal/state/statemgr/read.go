@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// FilterLabels returns the subset of a swarm's labels that this package reads, or nil if the swarm has none of them.
-func FilterLabels(all map[string]string) (labels map[string]string) {
+// StateRecordLabelsOnly returns the subset of a swarm's labels that this package reads, or nil if the swarm has none of them.
+func StateRecordLabelsOnly(all map[string]string) (labels map[string]string) {
 	for _, name := range []string{state.StateRecordLabel, state.EpochLabel, state.ParentEpochLabel, state.MoveLabel,
 		legacyHomesLabel, legacyPendingLabel} {
 		if value, exists := all[name]; exists {
@@ -24,10 +24,10 @@ func FilterLabels(all map[string]string) (labels map[string]string) {
 	return labels
 }
 
-// Refresh fills in the observed swarm's data locations, pending checks and epoch from the state record in its labels
+// PopulateSwarmFromRecord fills in the observed swarm's data locations, pending checks and epoch from the state record in its labels
 // and the hosts' copies. If the newest version is unreadable or from a newer release, it uses the best version that can
 // be read.
-func Refresh(st *state.State) {
+func PopulateSwarmFromRecord(st *state.State) {
 	swarm := st.Swarm
 	if swarm == nil {
 		st.Maintenance = maintenanceInCopies(st)
@@ -50,7 +50,7 @@ func Refresh(st *state.State) {
 // maintenanceInCopies returns the maintenance in the newest of the hosts' copies, or nil. A swarm with one or two
 // managers does not answer while one of them restarts.
 func maintenanceInCopies(st *state.State) *state.Maintenance {
-	var newest recordVersion
+	var newest decodedRecord
 	for _, h := range st.Hosts {
 		if s := decodeRecord(h.RecordCopy); cmp.Or(cmp.Compare(s.Epoch, newest.Epoch), cmp.Compare(s.Serial, newest.Serial)) > 0 {
 			newest = s
@@ -68,7 +68,7 @@ func maintenanceOf(r Record) *state.Maintenance {
 
 // currentRecord is the best readable version of the state record, with its epoch set to the swarm's current one.
 type currentRecord struct {
-	recordVersion
+	decodedRecord
 	info          state.RecordInfo
 	highestSerial uint64 // the highest serial among all versions, including unusable ones
 }
@@ -79,17 +79,17 @@ func readCurrentRecord(st *state.State, labels map[string]string) (r currentReco
 	label := decodeRecord(labels[state.StateRecordLabel])
 	epoch := cmp.Or(labels[state.EpochLabel], label.Epoch)
 	isEpochKnown := epoch != "" || label.Version > 0
-	versions := append([]recordVersion{label}, hostCopies(st, isEpochKnown)...)
-	versions = lists.Filter(versions, func(s recordVersion) bool { return s.status != state.RecordAbsent })
+	versions := append([]decodedRecord{label}, recordCopiesOfThisSwarm(st, isEpochKnown)...)
+	versions = lists.Filter(versions, func(s decodedRecord) bool { return s.status != state.RecordAbsent })
 	for _, s := range versions {
 		r.highestSerial = max(r.highestSerial, s.Serial)
 		if !isEpochKnown {
 			epoch = max(epoch, s.Epoch) // an epoch's name begins with its time, so the greatest is the newest
 		}
 	}
-	sortNewestFirst(versions, epoch)
-	r.recordVersion = lists.Find(versions, func(s recordVersion) bool { return s.status == state.RecordPresent })
-	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.copyNode, Applied: r.Applied}
+	sortByEpochThenNewest(versions, epoch)
+	r.decodedRecord = lists.Find(versions, func(s decodedRecord) bool { return s.status == state.RecordPresent })
+	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.copyNodeName, Applied: r.Applied}
 	r.mergeLegacyLabels(labels, isEpochKnown)
 
 	r.Epoch, r.ParentEpoch = epoch, labels[state.ParentEpochLabel]
@@ -106,13 +106,13 @@ func readCurrentRecord(st *state.State, labels map[string]string) (r currentReco
 	return r
 }
 
-// hostCopies returns the hosts' copies of the record, except those that belong to other swarms. If the epoch must be
+// recordCopiesOfThisSwarm returns the hosts' copies of the record, except those that belong to other swarms. If the epoch must be
 // taken from a copy, only the swarm's current managers count, because another host may have been part of a trial
 // recovery.
-func hostCopies(st *state.State, isEpochKnown bool) (list []recordVersion) {
+func recordCopiesOfThisSwarm(st *state.State, isEpochKnown bool) (list []decodedRecord) {
 	for _, h := range st.Hosts {
 		s := decodeRecord(h.RecordCopy)
-		s.copyNode = h.Name
+		s.copyNodeName = h.Name
 		if isOfOtherSwarm := s.Lineage != "" && s.Lineage != swarmLineageID(st.Swarm); isOfOtherSwarm {
 			continue
 		}
@@ -129,16 +129,16 @@ func isReachableManager(swarm *state.Swarm, h state.Host) bool {
 	})
 }
 
-// sortNewestFirst sorts versions of the record by descending serial, but puts those of the given epoch first. A manager
+// sortByEpochThenNewest sorts versions of the record by descending serial, but puts those of the given epoch first. A manager
 // that was off during a recovery may have a higher serial from before that recovery.
-func sortNewestFirst(versions []recordVersion, epoch string) {
-	rank := func(s recordVersion) int {
+func sortByEpochThenNewest(versions []decodedRecord, epoch string) {
+	rank := func(s decodedRecord) int {
 		if s.Version > 0 && s.Epoch == epoch {
 			return 1
 		}
 		return 0
 	}
-	slices.SortStableFunc(versions, func(a, b recordVersion) int {
+	slices.SortStableFunc(versions, func(a, b decodedRecord) int {
 		return cmp.Or(cmp.Compare(rank(b), rank(a)), cmp.Compare(b.Serial, a.Serial))
 	})
 }
@@ -147,9 +147,9 @@ func sortNewestFirst(versions []recordVersion, epoch string) {
 // selected, the swarm's record label is outdated, and so are the legacy labels. Only new pending checks are then taken
 // from them, and only if the labels were erased.
 func (r *currentRecord) mergeLegacyLabels(labels map[string]string, isEpochKnown bool) {
-	if r.copyNode != "" {
+	if r.copyNodeName != "" {
 		if !isEpochKnown {
-			r.addLegacyChecks(labels)
+			r.addLegacyPendingChecks(labels)
 		}
 		return
 	}
@@ -163,10 +163,10 @@ func (r *currentRecord) mergeLegacyLabels(labels map[string]string, isEpochKnown
 }
 
 // markIfUnusable marks the selected record as unusable if the version s is unreadable or from a newer release.
-func (r *currentRecord) markIfUnusable(s recordVersion) {
+func (r *currentRecord) markIfUnusable(s decodedRecord) {
 	place := describeLabel(state.StateRecordLabel)
-	if s.copyNode != "" {
-		place = "The copy of the state record on " + s.copyNode
+	if s.copyNodeName != "" {
+		place = "The copy of the state record on " + s.copyNodeName
 	}
 	switch s.status {
 	case state.RecordUnreadable:

@@ -13,18 +13,18 @@ func PredictAfterRecovery(hosts []state.Host, swarmID string, labels map[string]
 	label := decodeRecord(labels[state.StateRecordLabel])
 	var r currentRecord
 	if label.status == state.RecordPresent {
-		r.recordVersion = label
+		r.decodedRecord = label
 	}
 	for _, h := range hosts {
 		s := decodeRecord(h.RecordCopy)
-		s.copyNode = h.Name
+		s.copyNodeName = h.Name
 		isOfSwarm := s.status == state.RecordPresent && strings.HasPrefix(s.Lineage, swarmID+"/")
 		isNewer := s.Epoch > r.Epoch || s.Epoch == r.Epoch && s.Serial > r.Serial
 		if isOfSwarm && isNewer {
-			r.recordVersion = s
+			r.decodedRecord = s
 		}
 	}
-	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.copyNode}
+	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.copyNodeName}
 	r.mergeLegacyLabels(labels, true)
 	r.markIfUnusable(label)
 	return r.Homes, r.info

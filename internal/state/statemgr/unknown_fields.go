@@ -39,9 +39,9 @@ func keepUnknownFields(stored, known, next json.RawMessage) json.RawMessage {
 	if len(entries) == 0 || len(storedEntries) != len(knownEntries) {
 		return next
 	}
-	keys := lists.Map(knownEntries, arrayEntryKey)
+	keys := lists.Map(knownEntries, arrayEntryIdentityKey)
 	for i, entry := range entries {
-		if at := slices.Index(keys, arrayEntryKey(entry)); at >= 0 {
+		if at := slices.Index(keys, arrayEntryIdentityKey(entry)); at >= 0 {
 			entries[i] = keepUnknownFields(storedEntries[at], knownEntries[at], entry)
 			keys[at] = "" // each stored entry is matched only once
 		}
@@ -49,9 +49,9 @@ func keepUnknownFields(stored, known, next json.RawMessage) json.RawMessage {
 	return toJSON(entries)
 }
 
-// arrayEntryKey returns a key that identifies an entry of a JSON array even if its other fields change. An entry
+// arrayEntryIdentityKey returns a key that identifies an entry of a JSON array even if its other fields change. An entry
 // without identifying fields is its own key.
-func arrayEntryKey(entry json.RawMessage) string {
+func arrayEntryIdentityKey(entry json.RawMessage) string {
 	fields := decodeOrZero[jsonObject](entry)
 	key := fields.withOnlyFields("service", "id", "name", "node", "node_id", "volume", "kind", "source")
 	if len(key) == 0 {

@@ -127,7 +127,7 @@ func (r *Run) followRemedies(problems []finding, tried map[subject][]string) {
 	f := problems[max(0, slices.IndexFunc(problems, func(f finding) bool { return len(untried(f)) > 0 }))]
 	about, command := subjectOf(f), slices.Concat(untried(f), commandsOf(f), []string{plainApply})[0]
 	typed := append(slices.Clone(tried[about]), command)
-	if len(typed) > mostRemedies+mostRepeats || len(lists.Set(typed)) > mostRemedies {
+	if len(typed) > mostRemedies+mostRepeats || len(lists.SortedUnique(typed)) > mostRemedies {
 		r.report(UnsafeAdvice, about.service, f.Code, "the printed commands do not lead to success: "+f.Text)
 		return
 	}

@@ -66,7 +66,7 @@ func (p *pipeline) play(script string) {
 }
 
 // job runs a job, checks its exit status and a text in its log, and returns the rest of the log after that text.
-func (p *pipeline) job(event forge.Event, pull *apitest.Pull, status int, text string) string {
+func (p *pipeline) job(event forge.JobTrigger, pull *apitest.Pull, status int, text string) string {
 	p.t.Helper()
 	env, private := slices.Clone(p.env), p.t.TempDir()
 	for name, value := range p.Environment(event, pull, p.dir) {
@@ -77,7 +77,7 @@ func (p *pipeline) job(event forge.Event, pull *apitest.Pull, status int, text s
 	defer cancel()
 	p.cancel = cancel
 	process := p.cluster.NewProcess(p.fault, nil)
-	dependencies := workspace.Dependencies{Now: time.Now, Connect: process.Connect, OpenStore: process.OpenStore,
+	dependencies := workspace.Dependencies{Now: time.Now, PrepareConnections: process.Connect, OpenRepositoryStorage: process.OpenStore,
 		Environ: func() []string { return env }}
 	var log lockedBuffer
 	got := cli.Run(ctx, dependencies, []string{"ci"}, strings.NewReader(""), &log, &log)

@@ -39,7 +39,7 @@ func (r *Run) requeen(fault Fault, args ...string) Result {
 	r.hasMissedFault = r.hasMissedFault || fault.Nth > 0 && r.last.Hit == ""
 	if r.last.Hit != "" {
 		r.log("the fault has hit: " + r.last.Hit)
-		r.harms = lists.AppendNew(r.harms, "fault")
+		r.harms = lists.AppendIfAbsent(r.harms, "fault")
 	}
 	r.log(fmt.Sprint("exit ", r.last.Status))
 	r.statuses = append(r.statuses, r.last.Status)
@@ -150,7 +150,7 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 	if continuesOthers {
 		args = slices.Concat([]string{"apply", "-auto-approve"}, p.flags, approvals)
 		for _, approved := range append(r.unfinished, p.Plan) {
-			args = lists.AppendNew(args, lists.Map(apply.NeedsApproval(approved), func(code string) string { return "-approve=" + code })...)
+			args = lists.AppendIfAbsent(args, lists.Map(apply.NeedsApproval(approved), func(code string) string { return "-approve=" + code })...)
 		}
 	}
 	r.unfinished = append(r.unfinished, p.Plan)

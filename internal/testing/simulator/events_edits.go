@@ -83,7 +83,7 @@ func (r *Run) declareVolume(a arguments) {
 func (r *Run) removeAdvisedBackup(arguments) {
 	r.status()
 	for _, f := range slices.Clone(r.notes) {
-		for _, id := range lists.Set(backupID.FindAllString(f.Remedy, -1)) {
+		for _, id := range lists.SortedUnique(backupID.FindAllString(f.Remedy, -1)) {
 			r.requeen(Fault{}, "backup", "remove", "-auto-approve", "-force", id)
 		}
 	}

@@ -59,7 +59,7 @@ func (r *Run) isPermitted(invariant Invariant, b breach) bool {
 	e := lists.Find(Exceptions, func(e Exception) bool { return e.Invariant == invariant && e.applies(r, b) })
 	if e.Name != "" {
 		r.log("permitted: " + e.Name + " of " + b.service.name)
-		r.Permitted = lists.AppendNew(r.Permitted, e.Name)
+		r.Permitted = lists.AppendIfAbsent(r.Permitted, e.Name)
 	}
 	return e.Name != ""
 }

@@ -72,7 +72,7 @@ func (b inMemory) Requeen(call simulator.Invocation) simulator.Result {
 		_ = os.CopyFS(stateAtKill, os.DirFS(call.StateDir)) // a temporary file may vanish meanwhile
 		cancel()
 	})
-	dependencies := workspace.Dependencies{Now: time.Now, Connect: process.Connect, OpenStore: process.OpenStore,
+	dependencies := workspace.Dependencies{Now: time.Now, PrepareConnections: process.Connect, OpenRepositoryStorage: process.OpenStore,
 		Environ: func() []string { return []string{"XDG_STATE_HOME=" + call.StateDir} }}
 	var stdout, stderr lockedBuffer
 	b.BeforeStop = call.BeforeStop

@@ -221,7 +221,7 @@ func (r *Run) storedWrites(except ...string) (names []string) {
 			names = append(names, lists.Map(files, path.Base)...)
 		}
 	}
-	return lists.Set(names)
+	return lists.SortedUnique(names)
 }
 
 // forgetLostCopies drops the diverged writes whose copy is gone, since nothing can report them any more.

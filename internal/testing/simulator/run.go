@@ -168,7 +168,7 @@ func (r *Run) Do(line string) error {
 func (r *Run) log(text string) { r.Log.WriteString(strings.TrimRight(text, "\n") + "\n") }
 
 // harm notes that the current event may justify an alarm.
-func (r *Run) harm() { r.harms = lists.AppendNew(r.harms, r.event) }
+func (r *Run) harm() { r.harms = lists.AppendIfAbsent(r.harms, r.event) }
 
 // report keeps the first violation. The service may be nil.
 func (r *Run) report(invariant Invariant, s *service, cause, text string) {

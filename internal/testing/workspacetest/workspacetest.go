@@ -26,7 +26,7 @@ func New(t *testing.T, out, errOut io.Writer) *workspace.Workspace {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(journals) })
 	return workspace.New(workspace.Options{Terminal: terminal.Terminal{In: strings.NewReader(""), Out: out, Err: errOut},
-		Dependencies: workspace.SystemDependencies(), Version: "0.1.0", Journal: journals})
+		Dependencies: workspace.SystemDependencies(), Version: "0.1.0", JournalDir: journals})
 }
 
 // With returns a silent workspace of a configuration.

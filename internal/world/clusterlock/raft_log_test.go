@@ -90,7 +90,7 @@ func logOfAnHour(t *testing.T, isQuiet bool) (entries, bytes int) {
 	swarm := newLoggedSwarm(t)
 	update := func(change func(*statemgr.Record)) {
 		seen := &state.State{Swarm: &state.Swarm{ID: clusterID}}
-		if err := (statemgr.Manager{Backend: swarm}).Update(t.Context(), seen, change); err != nil {
+		if err := (statemgr.RecordWriter{Backend: swarm}).Update(t.Context(), seen, change); err != nil {
 			t.Fatal(err)
 		}
 	}

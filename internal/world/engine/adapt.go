@@ -19,24 +19,24 @@ type ServiceChanges struct {
 	NodeSuccessors []state.Succession
 	// DroppedConstraints are the placement constraints to remove.
 	DroppedConstraints []string
-	// Image replaces the service's image reference, if that is FormerImage or a pinned form of FormerImage.
-	Image, FormerImage string
+	// NewImage replaces the service's image reference, if that is FormerImage or a pinned form of FormerImage.
+	NewImage, FormerImage string
 	// NamedVolumes are the container paths at which the service gets a named volume.
 	NamedVolumes []state.ServiceVolume
-	// Stop removes all of the service's tasks permanently.
-	Stop bool
+	// StopPermanently removes all of the service's tasks permanently.
+	StopPermanently bool
 	// RequiredNode constrains the service's next tasks to one node. An empty Home removes that constraint, and nil leaves it
 	// unchanged.
 	RequiredNode *state.Home
-	// Restart forces Swarm to replace the service's tasks.
-	Restart bool
+	// ForceRestart forces Swarm to replace the service's tasks.
+	ForceRestart bool
 }
 
 // AdaptService applies the given changes to a service in a single update. It returns phrases that describe the changes
 // that the user would notice.
 func (c *Client) AdaptService(ctx context.Context, name string, a ServiceChanges) (changes []string, err error) {
 	addsConstraint := a.RequiredNode != nil && *a.RequiredNode != ""
-	if mayResumeUpdate := a.Restart || addsConstraint; mayResumeUpdate {
+	if mayResumeUpdate := a.ForceRestart || addsConstraint; mayResumeUpdate {
 		if err := c.refuseHalfUpdated(ctx, name); err != nil {
 			return nil, err
 		}
@@ -51,22 +51,22 @@ func (c *Client) AdaptService(ctx context.Context, name string, a ServiceChanges
 			}
 			stayOn(spec, *a.RequiredNode)
 		}
-		if a.Restart {
+		if a.ForceRestart {
 			spec.TaskTemplate.ForceUpdate++
 			changes = append(changes, "new tasks")
 		}
-		if a.Stop && stopServicePermanently(spec) {
+		if a.StopPermanently && stopServicePermanently(spec) {
 			changes = append(changes, "no tasks")
 		}
 		if container := spec.TaskTemplate.ContainerSpec; container != nil {
-			isFormer := container.Image == a.FormerImage || state.IsPinnedFormOfTag(container.Image, a.FormerImage)
-			hasOtherImage := a.Image != "" && a.Image != container.Image
+			isFormer := container.Image == a.FormerImage || state.IsExactImageFormOfTag(container.Image, a.FormerImage)
+			hasOtherImage := a.NewImage != "" && a.NewImage != container.Image
 			if isFormer && hasOtherImage {
-				container.Image = a.Image
-				changes = append(changes, "the image "+a.Image)
+				container.Image = a.NewImage
+				changes = append(changes, "the image "+a.NewImage)
 			}
 			for _, v := range a.NamedVolumes {
-				if setVolumeMount(container, v.Named(), v.Target) {
+				if replaceMountWithVolume(container, v.Named(), v.Target) {
 					changes = append(changes, "the volume "+v.Named()+" at "+v.Target)
 				}
 			}
@@ -95,7 +95,7 @@ func (a ServiceChanges) updateConstraints(spec *swarm.ServiceSpec) (changes []st
 			changes = append(changes, "no constraint "+constraint)
 		}
 	}
-	next := placement.WithSuccessors(kept, a.NodeSuccessors)
+	next := placement.RewriteConstraintsToSuccessors(kept, a.NodeSuccessors)
 	for _, constraint := range state.OwnConstraints(next) {
 		if !slices.Contains(was, constraint) {
 			changes = append(changes, "the constraint "+constraint)
@@ -107,9 +107,9 @@ func (a ServiceChanges) updateConstraints(spec *swarm.ServiceSpec) (changes []st
 	return changes
 }
 
-// setVolumeMount makes a spec mount the named volume at target, replacing any other mount there. It reports whether the
+// replaceMountWithVolume makes a spec mount the named volume at target, replacing any other mount there. It reports whether the
 // spec has changed.
-func setVolumeMount(container *swarm.ContainerSpec, volume, target string) bool {
+func replaceMountWithVolume(container *swarm.ContainerSpec, volume, target string) bool {
 	named := mount.Mount{Type: mount.TypeVolume, Source: volume, Target: target}
 	at := slices.IndexFunc(container.Mounts, func(m mount.Mount) bool { return path.Clean(m.Target) == target })
 	switch {

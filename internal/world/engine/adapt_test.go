@@ -14,7 +14,7 @@ func TestAServiceIsAdaptedOnce(t *testing.T) {
 	l := livingOf(t, databaseService(replicated, `"Placement": {"Constraints": ["node.labels.zone==a", "node.hostname == old"]},`))
 	c, successors := l.client(), []state.Succession{{FormerHostname: "old", Hostname: "new"}}
 	for _, want := range [][]string{{"the constraint node.hostname==new", "the image nginx:requeen-00"}, nil} {
-		changes, err := c.AdaptService(t.Context(), "web", ServiceChanges{NodeSuccessors: successors, FormerImage: "nginx:1@sha256:00", Image: "nginx:requeen-00"})
+		changes, err := c.AdaptService(t.Context(), "web", ServiceChanges{NodeSuccessors: successors, FormerImage: "nginx:1@sha256:00", NewImage: "nginx:requeen-00"})
 		if err != nil || !slices.Equal(changes, want) {
 			t.Errorf("changes %q, want %q: %v", changes, want, err)
 		}
@@ -27,7 +27,7 @@ func TestAServiceIsAdaptedOnce(t *testing.T) {
 
 func TestAnImageThatWasDeployedSinceStays(t *testing.T) {
 	l := livingOf(t, databaseService(replicated, ""))
-	changes, err := l.client().AdaptService(t.Context(), "web", ServiceChanges{FormerImage: "nginx:0@sha256:ff", Image: "nginx:requeen-ff"})
+	changes, err := l.client().AdaptService(t.Context(), "web", ServiceChanges{FormerImage: "nginx:0@sha256:ff", NewImage: "nginx:requeen-ff"})
 	if err != nil || len(changes)+len(l.sent("POST /services/s1/update")) > 0 {
 		t.Errorf("changes %q: %v", changes, err)
 	}
@@ -70,7 +70,7 @@ func TestAServiceGetsANamedVolumeAndLosesAConstraint(t *testing.T) {
 func TestANamedVolumeReplacesAMountWithoutASource(t *testing.T) {
 	v := state.ServiceVolume{Service: "db", Target: "/data"}
 	spec := &swarm.ContainerSpec{Mounts: []mount.Mount{{Type: mount.TypeVolume, Target: "/data/"}}}
-	if !setVolumeMount(spec, v.Named(), v.Target) || len(spec.Mounts) != 1 || spec.Mounts[0].Source != v.Named() {
+	if !replaceMountWithVolume(spec, v.Named(), v.Target) || len(spec.Mounts) != 1 || spec.Mounts[0].Source != v.Named() {
 		t.Errorf("the mounts are %+v", spec.Mounts)
 	}
 }

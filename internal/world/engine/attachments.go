@@ -37,8 +37,8 @@ func NetworkAttachments(objects *swarmobjects.Objects, containers map[string]Def
 	for _, id := range slices.Sorted(maps.Keys(containers)) {
 		name, node := state.SplitContainerID(id)
 		asked, _ := containers[id].toCreateRequest(nil) // An unreadable definition yields no endpoints.
-		for _, key := range slices.Sorted(maps.Keys(asked.endpoints)) {
-			if e := asked.endpoints[key]; container.NetworkMode(key).IsUserDefined() {
+		for _, key := range slices.Sorted(maps.Keys(asked.endpointsByNetworkName)) {
+			if e := asked.endpointsByNetworkName[key]; container.NetworkMode(key).IsUserDefined() {
 				var ipv4, ipv6 string // the fixed addresses, if any
 				if e.IPAMConfig != nil {
 					ipv4, ipv6 = e.IPAMConfig.IPv4Address, e.IPAMConfig.IPv6Address
@@ -104,7 +104,7 @@ func (c *Client) ConnectContainerToNetwork(ctx context.Context, a state.Attachme
 			return c.api.NetworkConnect(ctx, a.Network, one.ID, asked)
 		}
 		disconnect := func() error { return c.api.NetworkDisconnect(ctx, a.Network, a.Name, false) }
-		return c.attachUntilAddressAssigned(ctx, a.Name, a.Network, connect, disconnect)
+		return c.attachUntilSwarmAssignsAddress(ctx, a.Name, a.Network, connect, disconnect)
 	})
 }
 
@@ -119,7 +119,7 @@ func (c *Client) startContainer(ctx context.Context, one container.InspectRespon
 			}
 			return c.startRetryingNetworkOrder(ctx, one)
 		}
-		return c.attachUntilAddressAssigned(ctx, one.ID, "", start, func() error {
+		return c.attachUntilSwarmAssignsAddress(ctx, one.ID, "", start, func() error {
 			isRunning = false
 			return c.api.ContainerStop(ctx, one.ID, container.StopOptions{})
 		})
@@ -166,10 +166,10 @@ var attachRetryDelay = 2 * time.Second
 var transientAttachErrorPattern = regexp.MustCompile(
 	`attaching to network failed|network \S+ not found|after successful attachment`)
 
-// attachUntilAddressAssigned calls attach until Swarm has assigned the container's address on onlyNetwork, or on all
+// attachUntilSwarmAssignsAddress calls attach until Swarm has assigned the container's address on onlyNetwork, or on all
 // networks if onlyNetwork is "". After an attachment has timed out, Docker bypasses the managers on the next try, and
 // picks an address that may belong to a service. Only calling detach makes Docker ask the managers again.
-func (c *Client) attachUntilAddressAssigned(
+func (c *Client) attachUntilSwarmAssignsAddress(
 	ctx context.Context, id, onlyNetwork string, attach, detach func() error,
 ) (failure error) {
 	isTransient := false

@@ -32,8 +32,8 @@ type Definition struct {
 	Owners map[string]string `json:"owners,omitempty"`
 }
 
-// ContainerDefinitions returns the definitions of the named containers, keyed by name. It omits containers that do not exist.
-func (c *Client) ContainerDefinitions(ctx context.Context, names []string) (map[string]Definition, error) {
+// ContainerDefinitionsByName returns the definitions of the named containers, keyed by name. It omits containers that do not exist.
+func (c *Client) ContainerDefinitionsByName(ctx context.Context, names []string) (map[string]Definition, error) {
 	return call(ctx, c, "inspect containers", func(ctx context.Context) (map[string]Definition, error) {
 		objects, err := c.listDaemonObjects(ctx)
 		if err != nil {
@@ -49,7 +49,7 @@ func (c *Client) ContainerDefinitions(ctx context.Context, names []string) (map[
 				return nil, err
 			}
 			listed := lists.Find(objects.containers, func(o container.Summary) bool { return o.ID == found.ID })
-			// listImages may have replaced the ID in the listing with that of a rebuilt image.
+			// listImagesAndRepointContainers may have replaced the ID in the listing with that of a rebuilt image.
 			found.Image = cmp.Or(listed.ImageID, found.Image)
 			d := objects.buildDefinition(found, raw)
 			if _, isKnown := layers[found.Image]; !isKnown {
@@ -81,7 +81,7 @@ func (c *Client) listDaemonObjects(ctx context.Context) (s daemonObjects, err er
 	if s.networks, err = c.api.NetworkList(ctx, network.ListOptions{}); err != nil {
 		return s, err
 	}
-	if s.images, err = c.listImages(ctx, s.containers); err != nil {
+	if s.images, err = c.listImagesAndRepointContainers(ctx, s.containers); err != nil {
 		return s, err
 	}
 	volumes, err := c.api.VolumeList(ctx, volume.ListOptions{})
@@ -106,7 +106,7 @@ func (s daemonObjects) buildDefinition(found container.InspectResponse, raw []by
 	if i := lists.FindPointer(s.images, func(i *image.Summary) bool { return i.ID == found.Image }); i != nil {
 		d.ImageDigests = sortedImageReferences(i.RepoDigests)
 	}
-	for _, reference := range referencedContainers(found.HostConfig) {
+	for _, reference := range prerequisiteContainerRefs(found.HostConfig) {
 		d.Owners[reference] = reference
 		isMeant := func(o *container.Summary) bool {
 			return len(reference) >= shortIDLength && strings.HasPrefix(o.ID, reference)
@@ -121,9 +121,9 @@ func (s daemonObjects) buildDefinition(found container.InspectResponse, raw []by
 // shortIDLength is the length of a container or network ID in the abbreviated form that Docker displays.
 const shortIDLength = 12
 
-// referencedContainers returns the names or IDs of the containers whose namespaces, volumes or links a container uses.
+// prerequisiteContainerRefs returns the names or IDs of the containers whose namespaces, volumes or links a container uses.
 // They must exist before that container is created.
-func referencedContainers(h *container.HostConfig) (references []string) {
+func prerequisiteContainerRefs(h *container.HostConfig) (references []string) {
 	for _, mode := range []string{string(h.NetworkMode), string(h.PidMode), string(h.IpcMode)} {
 		if owner, is := strings.CutPrefix(mode, containerModePrefix); is {
 			references = append(references, owner)

@@ -19,33 +19,33 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// createRequest holds the arguments with which Docker creates the container of a Definition again. It leaves out the
+// containerCreateRequest holds the arguments with which Docker creates the container of a Definition again. It leaves out the
 // values that Docker generated for the original, because they would conflict or become stale.
-type createRequest struct {
+type containerCreateRequest struct {
 	config     *container.Config
 	hostConfig *container.HostConfig
-	// endpoints holds the container's settings for each network, keyed by the network's name.
-	endpoints map[string]*network.EndpointSettings
+	// endpointsByNetworkName holds the container's settings for each network, keyed by the network's name.
+	endpointsByNetworkName map[string]*network.EndpointSettings
 	// originalContainerID is the ID of the original container, which stays the same however often it is restored.
 	originalContainerID string
 	imageID             string
-	// primaryNetwork names the network that the container is created with. The other networks are connected afterwards.
-	primaryNetwork string
+	// primaryNetworkName names the network that the container is created with. The other networks are connected afterwards.
+	primaryNetworkName string
 	// volumesFromBinds are the mounts that the container has only through --volumes-from, as values of --volume.
 	volumesFromBinds []string
 }
 
 // toCreateRequest returns the request that creates the container again. volumes maps the old names of anonymous volumes
 // to their new names, and may be nil.
-func (d Definition) toCreateRequest(volumes map[string]string) (createRequest, error) {
+func (d Definition) toCreateRequest(volumes map[string]string) (containerCreateRequest, error) {
 	var inspected container.InspectResponse
-	if err := json.Unmarshal(d.Container, &inspected); err != nil || !hasAllSections(inspected) {
-		return createRequest{}, errors.New("its definition in the backup can't be read")
+	if err := json.Unmarshal(d.Container, &inspected); err != nil || !hasSectionsNeededToRecreate(inspected) {
+		return containerCreateRequest{}, errors.New("its definition in the backup can't be read")
 	}
-	c := createRequest{
-		config:     inspected.Config,
-		hostConfig: inspected.HostConfig,
-		endpoints:  map[string]*network.EndpointSettings{},
+	c := containerCreateRequest{
+		config:                 inspected.Config,
+		hostConfig:             inspected.HostConfig,
+		endpointsByNetworkName: map[string]*network.EndpointSettings{},
 	}
 	if c.config.Labels == nil {
 		c.config.Labels = map[string]string{}
@@ -62,12 +62,12 @@ func (d Definition) toCreateRequest(volumes map[string]string) (createRequest, e
 	c.replaceContainerIDsWithNames(d.Owners)
 	c.mountAnonymousVolumesByName(inspected.Mounts, volumes)
 	c.volumesFromBinds = volumesFromBinds(c.hostConfig, inspected.Mounts)
-	c.setNetworkEndpoints(inspected, d.Networks)
+	c.copyUserNetworkSettings(inspected, d.Networks)
 	return c, nil
 }
 
-// hasAllSections reports whether an inspected container has every section that is needed to create it again.
-func hasAllSections(c container.InspectResponse) bool {
+// hasSectionsNeededToRecreate reports whether an inspected container has every section that is needed to create it again.
+func hasSectionsNeededToRecreate(c container.InspectResponse) bool {
 	return c.ContainerJSONBase != nil && c.Config != nil && c.HostConfig != nil && c.NetworkSettings != nil
 }
 
@@ -93,7 +93,7 @@ func originalIDOfInspected(c container.InspectResponse) string {
 
 // replaceContainerIDsWithNames rewrites the request's references to other containers so that they use names instead of
 // IDs.
-func (c createRequest) replaceContainerIDsWithNames(names map[string]string) {
+func (c containerCreateRequest) replaceContainerIDsWithNames(names map[string]string) {
 	named := func(mode string) string {
 		if owner, is := strings.CutPrefix(mode, containerModePrefix); is {
 			return containerModePrefix + cmp.Or(names[owner], owner)
@@ -116,7 +116,7 @@ func (c createRequest) replaceContainerIDsWithNames(names map[string]string) {
 
 // mountAnonymousVolumesByName makes the request mount the container's anonymous volumes by name, because Docker would
 // otherwise create empty ones. names maps the volumes' old names to their new names.
-func (c createRequest) mountAnonymousVolumesByName(mounted []container.MountPoint, names map[string]string) {
+func (c containerCreateRequest) mountAnonymousVolumesByName(mounted []container.MountPoint, names map[string]string) {
 	for _, m := range mounted {
 		if m.Type != mount.TypeVolume || !anonymous.MatchString(m.Name) {
 			continue
@@ -138,10 +138,10 @@ func (c createRequest) mountAnonymousVolumesByName(mounted []container.MountPoin
 	}
 }
 
-// setNetworkEndpoints copies into the request the network settings that the user chose for the container. It drops the
+// copyUserNetworkSettings copies into the request the network settings that the user chose for the container. It drops the
 // addresses on Swarm networks, where a requested address looks the same as an assigned one, and may belong to another
 // task by now.
-func (c *createRequest) setNetworkEndpoints(was container.InspectResponse, local []network.Summary) {
+func (c *containerCreateRequest) copyUserNetworkSettings(was container.InspectResponse, local []network.Summary) {
 	mode := string(c.hostConfig.NetworkMode)
 	if c.hostConfig.NetworkMode.IsDefault() || mode == "" {
 		mode = network.NetworkBridge
@@ -169,16 +169,16 @@ func (c *createRequest) setNetworkEndpoints(was container.InspectResponse, local
 		}
 		isModeItsID := len(mode) >= shortIDLength && strings.HasPrefix(e.NetworkID, mode)
 		if mode == key || mode == name || isModeItsID {
-			c.primaryNetwork = name
+			c.primaryNetworkName = name
 			asked.MacAddress = cmp.Or(configuredMAC, asked.MacAddress)
 		}
-		c.endpoints[name] = asked
+		c.endpointsByNetworkName[name] = asked
 	}
-	if names := slices.Sorted(maps.Keys(c.endpoints)); c.primaryNetwork == "" && len(names) > 0 {
+	if names := slices.Sorted(maps.Keys(c.endpointsByNetworkName)); c.primaryNetworkName == "" && len(names) > 0 {
 		// The container was disconnected from the network that it was created with.
-		c.primaryNetwork = names[0]
+		c.primaryNetworkName = names[0]
 	}
-	if c.primaryNetwork != "" {
-		c.hostConfig.NetworkMode = container.NetworkMode(c.primaryNetwork)
+	if c.primaryNetworkName != "" {
+		c.hostConfig.NetworkMode = container.NetworkMode(c.primaryNetworkName)
 	}
 }

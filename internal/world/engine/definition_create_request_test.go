@@ -19,7 +19,7 @@ var (
 	oldVolume = strings.Repeat("3", 64)
 )
 
-func creationOf(t *testing.T, d Definition, config, host, rest string, volumes map[string]string) createRequest {
+func creationOf(t *testing.T, d Definition, config, host, rest string, volumes map[string]string) containerCreateRequest {
 	t.Helper()
 	d.Container = json.RawMessage(fmt.Sprintf(`{"Id": %q, "Config": {%s}, "HostConfig": {%s}, %s}`, ownID, config, host, rest))
 	c, err := d.toCreateRequest(volumes)
@@ -36,15 +36,15 @@ func TestOnlyWhatWasAskedForOfANetworkIsReplayed(t *testing.T) {
 		"lan":     {"MacAddress": "02:42:00:00:00:02"},
 		"shop":    {"NetworkID": "abcdefabcdef00", "Aliases": ["db", "111111111111"], "IPAMConfig": {"IPv4Address": "172.20.0.5"}, "MacAddress": "02:42:00:00:00:03"},
 		"overlay": {"IPAMConfig": {"IPv4Address": "10.0.1.7"}}}}`, nil)
-	shop := c.endpoints["shop"]
-	if c.primaryNetwork != "shop" || c.hostConfig.NetworkMode != "shop" || !slices.Equal(shop.Aliases, []string{"db"}) || shop.IPAMConfig.IPv4Address != "172.20.0.5" || shop.NetworkID != "" {
+	shop := c.endpointsByNetworkName["shop"]
+	if c.primaryNetworkName != "shop" || c.hostConfig.NetworkMode != "shop" || !slices.Equal(shop.Aliases, []string{"db"}) || shop.IPAMConfig.IPv4Address != "172.20.0.5" || shop.NetworkID != "" {
 		t.Errorf("it is made in %q, with %+v", c.hostConfig.NetworkMode, shop)
 	}
-	if shop.MacAddress+c.endpoints["bridge"].MacAddress != "" || c.endpoints["lan"].MacAddress != "02:42:00:00:00:02" {
-		t.Errorf("only macvlan keeps a generated MAC address: %+v, %+v", shop, c.endpoints["lan"])
+	if shop.MacAddress+c.endpointsByNetworkName["bridge"].MacAddress != "" || c.endpointsByNetworkName["lan"].MacAddress != "02:42:00:00:00:02" {
+		t.Errorf("only macvlan keeps a generated MAC address: %+v, %+v", shop, c.endpointsByNetworkName["lan"])
 	}
-	if c.endpoints["overlay"].IPAMConfig != nil || len(c.endpoints["bridge"].Aliases) > 0 || c.config.Hostname != "" {
-		t.Errorf("generated values are replayed: %+v, %+v, %q", c.endpoints["overlay"], c.endpoints["bridge"], c.config.Hostname)
+	if c.endpointsByNetworkName["overlay"].IPAMConfig != nil || len(c.endpointsByNetworkName["bridge"].Aliases) > 0 || c.config.Hostname != "" {
+		t.Errorf("generated values are replayed: %+v, %+v, %q", c.endpointsByNetworkName["overlay"], c.endpointsByNetworkName["bridge"], c.config.Hostname)
 	}
 }
 

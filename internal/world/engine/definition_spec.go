@@ -20,7 +20,7 @@ func (d Definition) ComparableSpec(name string) state.Spec {
 	if err != nil {
 		return state.Spec{}
 	}
-	s := state.Spec{Kind: state.ContainerIDKind, ID: c.originalContainerID, Name: name, Fields: map[string]state.SpecField{}}
+	s := state.Spec{Kind: state.ContainerIDPrefix, ID: c.originalContainerID, Name: name, Fields: map[string]state.SpecField{}}
 	set := func(path string, values ...string) {
 		if len(values) > 0 {
 			digest := sha256.Sum256([]byte(strings.Join(values, "\x00")))
@@ -39,7 +39,7 @@ func (d Definition) ComparableSpec(name string) state.Spec {
 		for _, b := range bindings {
 			published = append(published, b.HostPort)
 		}
-		set("ports."+string(port), lists.Set(published)...)
+		set("ports."+string(port), lists.SortedUnique(published)...)
 	}
 	mounts := slices.Concat(c.hostConfig.Binds, c.volumesFromBinds)
 	for _, m := range c.hostConfig.Mounts {
@@ -47,7 +47,7 @@ func (d Definition) ComparableSpec(name string) state.Spec {
 			mounts = append(mounts, fmt.Sprint(m.Source, ":", m.Target, ":", m.ReadOnly))
 		}
 	}
-	set("mounts", lists.Set(mounts)...)
+	set("mounts", lists.SortedUnique(mounts)...)
 	setFlag := func(path string, isSet bool, flag string) {
 		if isSet {
 			s.Fields[UpdatableFieldPrefix+path] = state.SpecField{Value: flag}
@@ -62,9 +62,9 @@ func (d Definition) ComparableSpec(name string) state.Spec {
 	// The swap limit is Docker's default of twice the memory, because some hosts report no swap limit.
 	setFlag("memory", h.Memory > 0, fmt.Sprintf("--memory %d --memory-swap %d", h.Memory, 2*h.Memory))
 	setFlag("cpus", h.NanoCPUs > 0, fmt.Sprintf("--cpus %g", float64(h.NanoCPUs)/1e9))
-	for network, e := range c.endpoints {
+	for network, e := range c.endpointsByNetworkName {
 		if mode := container.NetworkMode(network); mode.IsUserDefined() || mode.IsBridge() {
-			aliases := lists.Filter(lists.Set(e.Aliases), func(alias string) bool { return alias != name })
+			aliases := lists.Filter(lists.SortedUnique(e.Aliases), func(alias string) bool { return alias != name })
 			s.Fields[NetworkFieldPrefix+network] = state.SpecField{Value: strings.Join(append([]string{name}, aliases...), " ")}
 		}
 	}

@@ -25,14 +25,14 @@ type ExecRequest struct {
 	// KeepsStdinOpen keeps the command's standard input open, without sending data, for as long as the caller waits for the
 	// command.
 	KeepsStdinOpen bool
-	// IsStreamed guarantees that a slow reader receives all of the command's output. This requires sh in the image.
-	IsStreamed bool
+	// GuaranteesCompleteOutput guarantees that a slow reader receives all of the command's output. This requires sh in the image.
+	GuaranteesCompleteOutput bool
 }
 
-// streamedExecScript runs a command, prints an end marker and the exit status, and exits only after the reader has
+// completeOutputExecScript runs a command, prints an end marker and the exit status, and exits only after the reader has
 // acknowledged the marker, so that Docker drops no output. It also makes the kernel kill the command before the
 // container's server if memory runs out.
-const streamedExecScript = `({ echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null; exec "$@") %s; ` +
+const completeOutputExecScript = `({ echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null; exec "$@") %s; ` +
 	`status=$?; printf '%%s%%03d' "$0" $status; read -r _; exit $status`
 
 // Exec runs a command in a container, waits for it and returns its exit status.
@@ -43,13 +43,13 @@ func (c *Client) Exec(ctx context.Context, e ExecRequest) (status int, err error
 }
 
 func (c *Client) exec(ctx context.Context, e ExecRequest) (status int, err error) {
-	marked := &endMarkerWriter{destination: e.Stdout, endMarker: "requeen-" + rand.Text()}
-	if e.IsStreamed {
+	marked := &endMarkerStrippingWriter{destination: e.Stdout, endMarker: "requeen-" + rand.Text()}
+	if e.GuaranteesCompleteOutput {
 		input := "</dev/null"
 		if e.KeepsStdinOpen {
 			input = ""
 		}
-		e.Args = append([]string{"sh", "-c", fmt.Sprintf(streamedExecScript, input), marked.endMarker}, e.Args...)
+		e.Args = append([]string{"sh", "-c", fmt.Sprintf(completeOutputExecScript, input), marked.endMarker}, e.Args...)
 		e.Stdout = marked
 		e.KeepsStdinOpen = true
 	}
@@ -78,7 +78,7 @@ func (c *Client) exec(ctx context.Context, e ExecRequest) (status int, err error
 	if err != nil || ended.ExitCode != 0 {
 		return ended.ExitCode, err
 	}
-	if e.IsStreamed && marked.exitStatus == "" {
+	if e.GuaranteesCompleteOutput && marked.exitStatus == "" {
 		return 0, errors.New("the end of its output was lost")
 	}
 	select {
@@ -111,9 +111,9 @@ func sendStdin(to types.HijackedResponse, input io.Reader) error {
 // ContainerLaunchInfo describes how a container was started. Command and Env may hold passwords.
 type ContainerLaunchInfo struct {
 	User
-	Image        string // Image is the image's ID.
+	ImageID      string // Image is the image's ID.
 	Command, Env []string
-	PID          int // PID is the main process's ID on the host.
+	HostPID      int // PID is the main process's ID on the host.
 }
 
 // InspectLaunchInfo returns the name, image, command, environment and process ID of a container.
@@ -126,9 +126,9 @@ func (c *Client) InspectLaunchInfo(ctx context.Context, id string) (ContainerLau
 	}
 	return ContainerLaunchInfo{
 		User:    User{Name: found.Name[1:], Service: found.Config.Labels[labelServiceName]},
-		Image:   found.Image,
+		ImageID: found.Image,
 		Command: append([]string{found.Path}, found.Args...),
 		Env:     found.Config.Env,
-		PID:     found.State.Pid,
+		HostPID: found.State.Pid,
 	}, nil
 }

@@ -16,13 +16,13 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// ContainerLayerLog is a database log, such as SQLite's write-ahead log, whose database is bind-mounted as a single file. The log
+// ContainerLayerDatabaseLog is a database log, such as SQLite's write-ahead log, whose database is bind-mounted as a single file. The log
 // lies next to that file, and therefore in the container's writable layer instead of on the host.
-type ContainerLayerLog struct {
+type ContainerLayerDatabaseLog struct {
 	User
 	Container, Path string
-	// IsContainerRunning reports that the container is running or paused.
-	IsContainerRunning bool
+	// IsContainerRunningOrPaused reports that the container is running or paused.
+	IsContainerRunningOrPaused bool
 }
 
 // FindContainerLayerLogs returns the non-empty database logs that lie next to single-file mounts in the containers'
@@ -30,19 +30,19 @@ type ContainerLayerLog struct {
 // their source. A log's name is the mounted file's name plus one of the suffixes.
 func (c *Client) FindContainerLayerLogs(
 	ctx context.Context, isWanted func(source string) bool, suffixes ...string,
-) (logs []ContainerLayerLog, _ error) {
+) (logs []ContainerLayerDatabaseLog, _ error) {
 	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
 		return nil, err
 	}
 	for _, s := range list {
 		name := strings.TrimPrefix(slices.Concat(s.Names, []string{s.ID})[0], "/")
-		log := ContainerLayerLog{
-			User:               User{Name: name, Service: s.Labels[labelServiceName]},
-			Container:          s.ID,
-			IsContainerRunning: s.State == container.StateRunning || s.State == container.StatePaused,
+		log := ContainerLayerDatabaseLog{
+			User:                       User{Name: name, Service: s.Labels[labelServiceName]},
+			Container:                  s.ID,
+			IsContainerRunningOrPaused: s.State == container.StateRunning || s.State == container.StatePaused,
 		}
-		if isEndedTask := log.Service != "" && !log.IsContainerRunning; isEndedTask {
+		if isEndedTask := log.Service != "" && !log.IsContainerRunningOrPaused; isEndedTask {
 			continue
 		}
 		for _, m := range s.Mounts {
@@ -72,9 +72,9 @@ func (c *Client) FindContainerLayerLogs(
 	return logs, nil
 }
 
-// CopyAndTruncateLog copies a database log in a stopped container to the log's name plus suffix, and empties the original.
+// CopyAndTruncateDatabaseLog copies a database log in a stopped container to the log's name plus suffix, and empties the original.
 // Docker's API can't rename a file.
-func (c *Client) CopyAndTruncateLog(ctx context.Context, log ContainerLayerLog, suffix string) error {
+func (c *Client) CopyAndTruncateDatabaseLog(ctx context.Context, log ContainerLayerDatabaseLog, suffix string) error {
 	return c.do(ctx, "set aside a file in a container", func(ctx context.Context) error {
 		from, _, err := c.api.CopyFromContainer(ctx, log.Container, log.Path)
 		if err != nil {

@@ -47,7 +47,7 @@ func (c *Client) stoppedHalfway(ctx context.Context, s swarm.Service) error {
 		return err
 	}
 	for _, t := range tasks {
-		if t.Status.State == swarm.TaskStateRunning && !swarmobjects.EqualExceptPlacement(t.Spec, s.Spec.TaskTemplate) {
+		if t.Status.State == swarm.TaskStateRunning && !swarmobjects.EqualExceptPlacementAndRuntime(t.Spec, s.Spec.TaskTemplate) {
 			return &Error{Call: what, Cause: fmt.Errorf("the swarm has stopped the update of %[1]s (%[2]s), "+
 				"and tasks of the previous version are still running, which would not be restarted. "+
 				"Roll back with docker service rollback %[1]s, or update the service to a working version",

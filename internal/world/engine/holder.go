@@ -16,23 +16,23 @@ import (
 // A holder is an idle running container. Docker keeps a holder's volumes mounted, and does not prune its image. A
 // holder runs a program that is bind-mounted from the host, so that any image works, even an empty one.
 
-// holderProgramDirectory is the directory in a holder container in which the host's program and its libraries are
+// holderProgramMountPath is the directory in a holder container in which the host's program and its libraries are
 // mounted.
-const holderProgramDirectory = "/.requeen"
+const holderProgramMountPath = "/.requeen"
 
 // isHolderContainer reports whether a container is one of requeen's helper containers, which carry state.HolderLabel.
 func isHolderContainer(s container.Summary) bool { return s.Labels[state.HolderLabel] != "" }
 
-// holderContainerConfig returns the configuration of a holder, an idle container that runs a program from the host. The
+// idleHolderContainerConfig returns the configuration of a holder, an idle container that runs a program from the host. The
 // holder has no network and no privileges, and Docker removes it when it exits. labelValue is the value of its
 // state.HolderLabel.
-func holderContainerConfig(
+func idleHolderContainerConfig(
 	labelValue, image string, program state.Program, args ...string,
 ) (*container.Config, *container.HostConfig) {
-	command := []string{path.Join(holderProgramDirectory, program.Name)}
+	command := []string{path.Join(holderProgramMountPath, program.Name)}
 	if program.Loader != "" {
 		command = []string{
-			path.Join(holderProgramDirectory, program.Loader), "--library-path", holderProgramDirectory, command[0],
+			path.Join(holderProgramMountPath, program.Loader), "--library-path", holderProgramMountPath, command[0],
 		}
 	}
 	config := &container.Config{
@@ -52,7 +52,7 @@ func holderContainerConfig(
 	for _, name := range slices.Sorted(maps.Keys(program.Files)) {
 		host.Mounts = append(host.Mounts, mount.Mount{
 			Type: mount.TypeBind, Source: program.Files[name],
-			Target: path.Join(holderProgramDirectory, name), ReadOnly: true,
+			Target: path.Join(holderProgramMountPath, name), ReadOnly: true,
 		})
 	}
 	return config, host

@@ -14,18 +14,18 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// hostMemoryPerImageHolder limits the idle containers that protect a restore's images from a prune to one per this many
+// hostMemoryBytesPerImageHolder limits the idle containers that protect a restore's images from a prune to one per this many
 // bytes of host memory. Each container has a shim process of several megabytes, and they are still running while the
 // applications start.
-const hostMemoryPerImageHolder = 40 << 20
+const hostMemoryBytesPerImageHolder = 40 << 20
 
-// protectLoadedImagesFromPrune starts a holder, an idle container that prevents a prune, for each of h.LoadedImages
+// protectLoadedImagesFromPrune starts a holder, an idle container that prevents a prune, for each of h.UnusedLoadedImageRefs
 // that has none. Two tags of one image get a holder each, because the containerd store keeps only the tags that
 // containers were created with. running lists the running holders of the same owner.
 func (c *Client) protectLoadedImagesFromPrune(
 	ctx context.Context, h PruneProtection, running []container.Summary, sleep SleepProgramFinder,
 ) error {
-	missing := lists.Filter(lists.AppendNew(nil, h.LoadedImages...), func(reference string) bool {
+	missing := lists.Filter(lists.AppendIfAbsent(nil, h.UnusedLoadedImageRefs...), func(reference string) bool {
 		// Docker lists a container with its image's ID once the tag has moved to another image.
 		return !slices.ContainsFunc(running, func(s container.Summary) bool { return s.Image == reference })
 	})
@@ -39,8 +39,8 @@ func (c *Client) protectLoadedImagesFromPrune(
 	started := lists.Count(running, func(s container.Summary) bool {
 		return !strings.HasPrefix(s.Image, emptyImageTagPrefix)
 	})
-	allowed := min(len(missing), max(0, int(info.MemTotal/hostMemoryPerImageHolder)-started))
-	errs := parallel.Map(missing[:allowed], maxParallelHolders, func(reference string) error {
+	allowed := min(len(missing), max(0, int(info.MemTotal/hostMemoryBytesPerImageHolder)-started))
+	errs := parallel.Map(missing[:allowed], maxParallelHolderOperations, func(reference string) error {
 		found, err := c.InspectImage(ctx, reference)
 		if err != nil {
 			return err
@@ -49,7 +49,7 @@ func (c *Client) protectLoadedImagesFromPrune(
 			return fmt.Errorf("the image %s has been removed since it was loaded", reference)
 		}
 		return c.do(ctx, "start a holder for "+reference, func(ctx context.Context) error {
-			return c.startHolderIfUnprotected(ctx, h.Owner, protectedObjects{image: reference, imageID: found.ID}, nil, sleep)
+			return c.startHolderIfUnprotected(ctx, h.Owner, pruneProtectedObjects{image: reference, imageID: found.ID}, nil, sleep)
 		})
 	})
 	if unheld := missing[allowed:]; len(unheld) > 0 {

@@ -13,7 +13,7 @@ import (
 )
 
 func TestHoldersOfLoadedImages(t *testing.T) {
-	owner := state.HolderOwner{Restore: "r1"}
+	owner := state.PlaceholderContainerOwner{RestoreID: "r1"}
 	holder := container.Summary{ID: "h", Image: "shop:1", ImageID: "i1", State: container.StateRunning,
 		Labels: map[string]string{state.HolderLabel: holderLabelValue(owner)}}
 	for name, c := range map[string]struct {
@@ -25,7 +25,7 @@ func TestHoldersOfLoadedImages(t *testing.T) {
 		"a tag that is held":       {"shop:1", 1 << 30, 0, ""},
 		"another tag of the image": {"shop:2", 1 << 30, 1, ""},
 		"a removed image":          {"gone:1", 1 << 30, 0, "has been removed"},
-		"too little memory":        {"shop:2", hostMemoryPerImageHolder, 0, "too little memory"},
+		"too little memory":        {"shop:2", hostMemoryBytesPerImageHolder, 0, "too little memory"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newReplay(t, "1.41", map[string]answer{
@@ -38,7 +38,7 @@ func TestHoldersOfLoadedImages(t *testing.T) {
 				"GET /containers/new/json":   {status: http.StatusOK, body: `{"State":{"Running":true}}`},
 			})
 			sleep := func() (state.Program, error) { return state.Program{Name: "sleep"}, nil }
-			err := r.client().ProtectFromPrune(t.Context(), sleep, PruneProtection{Owner: owner, LoadedImages: []string{c.reference}})
+			err := r.client().ProtectFromPrune(t.Context(), sleep, PruneProtection{Owner: owner, UnusedLoadedImageRefs: []string{c.reference}})
 			if (err == nil) != (c.wantError == "") || err != nil && !strings.Contains(err.Error(), c.wantError) {
 				t.Errorf("got the error %v, want %q", err, c.wantError)
 			}

@@ -36,64 +36,64 @@ const (
 	stoppedServiceHolderLabelPrefix   = "stopped service "
 	stoppedContainerHolderLabelPrefix = "stopped container "
 
-	// holderVolumesDirectory is the directory in a holder container below which the protected volumes are mounted.
-	holderVolumesDirectory = "/.requeen-volumes"
+	// holderVolumesMountPath is the directory in a holder container below which the protected volumes are mounted.
+	holderVolumesMountPath = "/.requeen-volumes"
 	// emptyImageTagPrefix starts the tag of an empty image that requeen imports to create a holder container from.
 	emptyImageTagPrefix = "requeen-holder:"
-	// maxParallelHolders is how many holder containers are started or removed in parallel.
-	maxParallelHolders = 4
+	// maxParallelHolderOperations is how many holder containers are started or removed in parallel.
+	maxParallelHolderOperations = 4
 )
 
 // PruneProtection lists volumes and images to protect from `docker system prune`, and the service, container or restore for which
 // they are protected.
 type PruneProtection struct {
-	Owner state.HolderOwner
-	// Containers names standalone containers whose volumes are protected.
-	Containers []string
-	// IncludesImages also protects the images of Containers.
-	IncludesImages bool
+	Owner state.PlaceholderContainerOwner
+	// ContainerNames names standalone containers whose volumes are protected.
+	ContainerNames []string
+	// IncludesContainerImages also protects the images of Containers.
+	IncludesContainerImages bool
 	// IncludesAllTaskVolumes protects the volumes of all services' containers.
 	IncludesAllTaskVolumes bool
 	Volumes                []string
-	// LoadedImages are the tags or IDs of images that a restore has loaded, and that no container uses yet.
-	LoadedImages []string
+	// UnusedLoadedImageRefs are the tags or IDs of images that a restore has loaded, and that no container uses yet.
+	UnusedLoadedImageRefs []string
 }
 
 // SleepProgramFinder returns the host's sleep executable, which an idle holder container runs. It is called only if a
 // holder has to be started.
 type SleepProgramFinder func() (state.Program, error)
 
-// protectedObjects lists the image and the volumes that one holder container protects from a prune. If it has no image,
+// pruneProtectedObjects lists the image and the volumes that one holder container protects from a prune. If it has no image,
 // the holder is created from an empty one.
-type protectedObjects struct {
+type pruneProtectedObjects struct {
 	image, imageID string
 	volumes        []string
 }
 
-func holderLabelValue(owner state.HolderOwner) string {
+func holderLabelValue(owner state.PlaceholderContainerOwner) string {
 	switch {
-	case owner.Service != "":
-		return serviceHolderLabelPrefix + owner.Service
-	case owner.StoppedService != "":
-		return stoppedServiceHolderLabelPrefix + owner.StoppedService
-	case owner.StoppedContainer != "":
-		return stoppedContainerHolderLabelPrefix + owner.StoppedContainer
+	case owner.TemporarilyStoppedService != "":
+		return serviceHolderLabelPrefix + owner.TemporarilyStoppedService
+	case owner.PermanentlyStoppedService != "":
+		return stoppedServiceHolderLabelPrefix + owner.PermanentlyStoppedService
+	case owner.PermanentlyStoppedContainer != "":
+		return stoppedContainerHolderLabelPrefix + owner.PermanentlyStoppedContainer
 	}
-	return restoreHolderLabelPrefix + owner.Restore
+	return restoreHolderLabelPrefix + owner.RestoreID
 }
 
-// holderOwner returns the service, container or restore for which a holder container was started. The bool is false if
+// pruneProtectionOwnerOf returns the service, container or restore for which a holder container was started. The bool is false if
 // the container is not one that protects volumes or images from a prune.
-func holderOwner(s container.Summary) (state.HolderOwner, bool) {
+func pruneProtectionOwnerOf(s container.Summary) (state.PlaceholderContainerOwner, bool) {
 	label := s.Labels[state.HolderLabel]
 	name := label[strings.LastIndexByte(label, ' ')+1:]
-	owners := []state.HolderOwner{{Service: name}, {Restore: name}, {StoppedService: name}, {StoppedContainer: name}}
-	owner := lists.Find(owners, func(o state.HolderOwner) bool { return holderLabelValue(o) == label })
-	return owner, owner != state.HolderOwner{}
+	owners := []state.PlaceholderContainerOwner{{TemporarilyStoppedService: name}, {RestoreID: name}, {PermanentlyStoppedService: name}, {PermanentlyStoppedContainer: name}}
+	owner := lists.Find(owners, func(o state.PlaceholderContainerOwner) bool { return holderLabelValue(o) == label })
+	return owner, owner != state.PlaceholderContainerOwner{}
 }
 
-func holderOwnerName(owner state.HolderOwner) string {
-	return cmp.Or(owner.Service, owner.StoppedService, owner.StoppedContainer, owner.Restore)
+func holderOwnerName(owner state.PlaceholderContainerOwner) string {
+	return cmp.Or(owner.TemporarilyStoppedService, owner.PermanentlyStoppedService, owner.PermanentlyStoppedContainer, owner.RestoreID)
 }
 
 // ProtectFromPrune protects volumes and images from a prune by starting idle holder containers that use them. It keeps
@@ -105,13 +105,13 @@ func (c *Client) ProtectFromPrune(ctx context.Context, sleep SleepProgramFinder,
 		return err
 	}
 	slices.SortFunc(all, func(a, b container.Summary) int { return cmp.Compare(b.Created, a.Created) })
-	return errors.Join(parallel.Map(holds, maxParallelHolders, func(h PruneProtection) error {
+	return errors.Join(parallel.Map(holds, maxParallelHolderOperations, func(h PruneProtection) error {
 		holders := containersWithLabel(all, state.HolderLabel, holderLabelValue(h.Owner))
 		running := lists.Filter(holders, func(s container.Summary) bool {
 			return s.State == container.StateRunning
 		})
 		imagesErr := c.protectLoadedImagesFromPrune(ctx, h, running, sleep)
-		contentErrs := parallel.Map(h.objectsPerHolder(all), maxParallelHolders, func(content protectedObjects) error {
+		contentErrs := parallel.Map(h.objectsPerHolder(all), maxParallelHolderOperations, func(content pruneProtectedObjects) error {
 			return c.do(ctx, "start a holder for "+holderOwnerName(h.Owner), func(ctx context.Context) error {
 				return c.startHolderIfUnprotected(ctx, h.Owner, content, running, sleep)
 			})
@@ -122,32 +122,32 @@ func (c *Client) ProtectFromPrune(ctx context.Context, sleep SleepProgramFinder,
 
 // objectsPerHolder returns the image and volumes of each holder container that the protection needs. all lists the
 // Docker daemon's containers, newest first.
-func (h PruneProtection) objectsPerHolder(all []container.Summary) []protectedObjects {
-	if service := h.Owner.Service; service != "" {
+func (h PruneProtection) objectsPerHolder(all []container.Summary) []pruneProtectedObjects {
+	if service := h.Owner.TemporarilyStoppedService; service != "" {
 		tasks := containersWithLabel(all, labelServiceName, service)
 		if len(tasks) == 0 {
 			return nil
 		}
 		keepers := containersWithLabel(all, state.HolderLabel, volumeKeeperLabelPrefix+service)
-		content := imageAndVolumesOf(append(tasks, keepers...))
-		return []protectedObjects{content}
+		content := firstImageAndAllVolumes(append(tasks, keepers...))
+		return []pruneProtectedObjects{content}
 	}
-	if service := h.Owner.StoppedService; service != "" {
-		return []protectedObjects{{volumes: volumesOfService(all, service, h.Volumes)}}
+	if service := h.Owner.PermanentlyStoppedService; service != "" {
+		return []pruneProtectedObjects{{volumes: volumeNamesOfService(all, service, h.Volumes)}}
 	}
 	users := lists.Filter(all, func(s container.Summary) bool {
 		isTask := s.Labels[labelServiceName] != ""
-		return slices.Contains(h.Containers, nameOf(s)) || (h.IncludesAllTaskVolumes && isTask)
+		return slices.Contains(h.ContainerNames, nameOf(s)) || (h.IncludesAllTaskVolumes && isTask)
 	})
-	if h.IncludesImages {
-		return lists.Map(words.GroupBy(users, func(s container.Summary) string { return s.ImageID }), imageAndVolumesOf)
+	if h.IncludesContainerImages {
+		return lists.Map(words.GroupBy(users, func(s container.Summary) string { return s.ImageID }), firstImageAndAllVolumes)
 	}
-	return []protectedObjects{{volumes: lists.AppendNew(volumesMountedBy(users), h.Volumes...)}}
+	return []pruneProtectedObjects{{volumes: lists.AppendIfAbsent(volumesMountedBy(users), h.Volumes...)}}
 }
 
-// volumesOfService returns the volumes that a service's task containers and holder containers mount, and the volumes of
+// volumeNamesOfService returns the volumes that a service's task containers and holder containers mount, and the volumes of
 // any other container that match sources, the sources of the service's mounts.
-func volumesOfService(all []container.Summary, service string, sources []string) []string {
+func volumeNamesOfService(all []container.Summary, service string, sources []string) []string {
 	own := slices.Concat(
 		containersWithLabel(all, labelServiceName, service),
 		containersWithLabel(all, state.HolderLabel, volumeKeeperLabelPrefix+service),
@@ -156,18 +156,18 @@ func volumesOfService(all []container.Summary, service string, sources []string)
 	named := lists.Filter(volumesMountedBy(all), func(volume string) bool {
 		return slices.ContainsFunc(sources, func(source string) bool { return state.MountSourceMatches(source, volume) })
 	})
-	return lists.AppendNew(volumesMountedBy(own), named...)
+	return lists.AppendIfAbsent(volumesMountedBy(own), named...)
 }
 
-// imageAndVolumesOf returns the content for one holder container: the image of the first of the given containers, and
+// firstImageAndAllVolumes returns the content for one holder container: the image of the first of the given containers, and
 // the volumes of all of them.
-func imageAndVolumesOf(users []container.Summary) protectedObjects {
-	return protectedObjects{image: users[0].Image, imageID: users[0].ImageID, volumes: volumesMountedBy(users)}
+func firstImageAndAllVolumes(users []container.Summary) pruneProtectedObjects {
+	return pruneProtectedObjects{image: users[0].Image, imageID: users[0].ImageID, volumes: volumesMountedBy(users)}
 }
 
 func volumesMountedBy(list []container.Summary) (names []string) {
 	for _, s := range list {
-		names = lists.AppendNew(names, volumesOf(s.Mounts)...)
+		names = lists.AppendIfAbsent(names, volumesOf(s.Mounts)...)
 	}
 	return names
 }
@@ -175,7 +175,7 @@ func volumesMountedBy(list []container.Summary) (names []string) {
 // startHolderIfUnprotected starts a holder container for the image and volumes in content that none of the running
 // holders protects yet. It does nothing if all are protected.
 func (c *Client) startHolderIfUnprotected(
-	ctx context.Context, owner state.HolderOwner, content protectedObjects, running []container.Summary,
+	ctx context.Context, owner state.PlaceholderContainerOwner, content pruneProtectedObjects, running []container.Summary,
 	sleep SleepProgramFinder,
 ) error {
 	held := volumesMountedBy(running)
@@ -218,7 +218,7 @@ func (c *Client) prunableVolumes(ctx context.Context, names []string) (prunable 
 }
 
 func (c *Client) createAndStartHolder(
-	ctx context.Context, owner state.HolderOwner, content protectedObjects, sleep state.Program,
+	ctx context.Context, owner state.PlaceholderContainerOwner, content pruneProtectedObjects, sleep state.Program,
 ) error {
 	suffix := strings.ToLower(rand.Text()[:8])
 	name := "requeen-holder-" + holderOwnerName(owner) + "-" + suffix
@@ -226,7 +226,7 @@ func (c *Client) createAndStartHolder(
 	if err != nil {
 		return err
 	}
-	config, host := holderContainerConfig(holderLabelValue(owner), reference, sleep, strconv.Itoa(math.MaxInt32))
+	config, host := idleHolderContainerConfig(holderLabelValue(owner), reference, sleep, strconv.Itoa(math.MaxInt32))
 	host.AutoRemove = false
 	host.RestartPolicy = container.RestartPolicy{Name: container.RestartPolicyAlways}
 	for _, target := range imageVolumes { // Without a mount, Docker would create an anonymous volume at the path.
@@ -240,17 +240,17 @@ func (c *Client) createAndStartHolder(
 		err = c.startAndVerifyHolder(ctx, made.ID)
 	}
 	if err != nil {
-		return errors.Join(err, c.removeHolderAndImage(context.WithoutCancel(ctx), cmp.Or(made.ID, name), reference))
+		return errors.Join(err, c.removeHolderAndItsEmptyImage(context.WithoutCancel(ctx), cmp.Or(made.ID, name), reference))
 	}
 	return nil
 }
 
 // createHolderContainer creates a holder container with the given name. A service's first holder gets a fixed name
 // instead, because a schedule that still runs release 682e5215 removes it only by that name.
-func (c *Client) createHolderContainer(ctx context.Context, owner state.HolderOwner, name string, config *container.Config,
+func (c *Client) createHolderContainer(ctx context.Context, owner state.PlaceholderContainerOwner, name string, config *container.Config,
 	host *container.HostConfig) (container.CreateResponse, error) {
-	if owner.Service != "" {
-		made, err := c.api.ContainerCreate(ctx, config, host, nil, nil, "requeen-holder-image-"+owner.Service)
+	if owner.TemporarilyStoppedService != "" {
+		made, err := c.api.ContainerCreate(ctx, config, host, nil, nil, "requeen-holder-image-"+owner.TemporarilyStoppedService)
 		if !errdefs.IsConflict(err) {
 			return made, err
 		}
@@ -262,14 +262,14 @@ func (c *Client) createHolderContainer(ctx context.Context, owner state.HolderOw
 // ignores the options of a volume that exists, and refuses to create a volume with an unknown option.
 func existingVolumeMount(name string) mount.Mount {
 	mustExist := &mount.Driver{Name: "local", Options: map[string]string{"requeen-must-exist": "true"}}
-	return mount.Mount{Type: mount.TypeVolume, Source: name, Target: path.Join(holderVolumesDirectory, name),
+	return mount.Mount{Type: mount.TypeVolume, Source: name, Target: path.Join(holderVolumesMountPath, name),
 		ReadOnly: true, VolumeOptions: &mount.VolumeOptions{NoCopy: true, DriverConfig: mustExist}}
 }
 
 // ensureHolderImage returns the image from which to create a holder container, and the paths that this image declares
 // as volumes. If the content's image does not exist, it imports an empty image under emptyTag.
 func (c *Client) ensureHolderImage(
-	ctx context.Context, content protectedObjects, emptyTag string,
+	ctx context.Context, content pruneProtectedObjects, emptyTag string,
 ) (reference string, volumes []string, _ error) {
 	// The tag is tried first, because the containerd store keeps only the tags that containers were created with.
 	for _, reference := range []string{content.image, content.imageID} {
@@ -282,7 +282,7 @@ func (c *Client) ensureHolderImage(
 		}
 		if found.Config != nil {
 			for target := range found.Config.Volumes {
-				volumes = lists.AppendNew(volumes, path.Join("/", target))
+				volumes = lists.AppendIfAbsent(volumes, path.Join("/", target))
 			}
 		}
 		return reference, volumes, nil
@@ -301,9 +301,9 @@ func (c *Client) startAndVerifyHolder(ctx context.Context, id string) error {
 	return err
 }
 
-// removeHolderAndImage removes a holder container, and also its image if that is an empty image that was imported for
+// removeHolderAndItsEmptyImage removes a holder container, and also its image if that is an empty image that was imported for
 // it.
-func (c *Client) removeHolderAndImage(ctx context.Context, holder, reference string) error {
+func (c *Client) removeHolderAndItsEmptyImage(ctx context.Context, holder, reference string) error {
 	if err := c.removeHolderContainer(ctx, holder); err != nil || !strings.HasPrefix(reference, emptyImageTagPrefix) {
 		return err
 	}
@@ -315,11 +315,11 @@ func (c *Client) removeHolderAndImage(ctx context.Context, holder, reference str
 
 // PruneProtectionOwners returns the services, containers and restores for which a holder container protects volumes or
 // images on this Docker daemon.
-func (c *Client) PruneProtectionOwners(ctx context.Context) (owners []state.HolderOwner, _ error) {
+func (c *Client) PruneProtectionOwners(ctx context.Context) (owners []state.PlaceholderContainerOwner, _ error) {
 	list, err := c.listHolderContainers(ctx)
 	for _, s := range list {
-		if owner, is := holderOwner(s); is {
-			owners = lists.AppendNew(owners, owner)
+		if owner, is := pruneProtectionOwnerOf(s); is {
+			owners = lists.AppendIfAbsent(owners, owner)
 		}
 	}
 	return owners, err
@@ -332,7 +332,7 @@ func (c *Client) listHolderContainers(ctx context.Context) ([]container.Summary,
 
 // ReleasePruneProtection removes the holder containers of the given owners, but not their volumes. It keeps the holder of a
 // container that a run has left stopped, as long as that container exists and is still stopped.
-func (c *Client) ReleasePruneProtection(ctx context.Context, owners []state.HolderOwner) error {
+func (c *Client) ReleasePruneProtection(ctx context.Context, owners []state.PlaceholderContainerOwner) error {
 	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
 		return err
@@ -340,14 +340,16 @@ func (c *Client) ReleasePruneProtection(ctx context.Context, owners []state.Hold
 	stopped := lists.Map(lists.Filter(list, func(s container.Summary) bool {
 		return s.State == container.StateExited || s.State == container.StateCreated
 	}), nameOf)
-	released := lists.Filter(owners, func(o state.HolderOwner) bool { return !slices.Contains(stopped, o.StoppedContainer) })
+	released := lists.Filter(owners, func(o state.PlaceholderContainerOwner) bool {
+		return !slices.Contains(stopped, o.PermanentlyStoppedContainer)
+	})
 	labels := lists.Map(released, holderLabelValue)
 	list = lists.Filter(list, func(s container.Summary) bool {
 		return slices.Contains(labels, s.Labels[state.HolderLabel])
 	})
-	return errors.Join(parallel.Map(list, maxParallelHolders, func(s container.Summary) error {
+	return errors.Join(parallel.Map(list, maxParallelHolderOperations, func(s container.Summary) error {
 		return c.do(ctx, "remove "+nameOf(s), func(ctx context.Context) error {
-			return c.removeHolderAndImage(ctx, s.ID, s.Image)
+			return c.removeHolderAndItsEmptyImage(ctx, s.ID, s.Image)
 		})
 	})...)
 }

@@ -43,7 +43,7 @@ func TestTheNameOfAServicesHolder(t *testing.T) {
 				"GET /containers/new/json":   {status: http.StatusOK, body: `{"State":{"Running":true}}`},
 			})
 			sleep := func() (state.Program, error) { return state.Program{Name: "sleep"}, nil }
-			if err := r.client().ProtectFromPrune(t.Context(), sleep, PruneProtection{Owner: state.HolderOwner{Service: "shop"}}); err != nil {
+			if err := r.client().ProtectFromPrune(t.Context(), sleep, PruneProtection{Owner: state.PlaceholderContainerOwner{TemporarilyStoppedService: "shop"}}); err != nil {
 				t.Fatal(err)
 			}
 			if !slices.ContainsFunc(r.asked, regexp.MustCompile("name="+c.want+"$").MatchString) {
@@ -57,7 +57,7 @@ func TestTheNameOfAServicesHolder(t *testing.T) {
 }
 
 func TestAStoppedContainerKeepsItsHolder(t *testing.T) {
-	owner := state.HolderOwner{StoppedContainer: "cache"}
+	owner := state.PlaceholderContainerOwner{PermanentlyStoppedContainer: "cache"}
 	holder := container.Summary{ID: "h", Labels: map[string]string{state.HolderLabel: holderLabelValue(owner)}}
 	for status, wantsRemoval := range map[string]bool{container.StateExited: false, container.StateRunning: true, "removed": true} {
 		list := []container.Summary{holder}

@@ -23,19 +23,19 @@ import (
 )
 
 const (
-	// holderVolumeTarget is the path at which the container of WithVolumeMounted mounts its volume.
-	holderVolumeTarget = "/volume"
-	// mountTimeout is how long Docker may take to mount a volume. A plugin may have to attach a disk first.
-	mountTimeout = 3 * time.Minute
-	// unmountTimeout is how long WithVolumeMounted waits for the removal of its container, which also exits by itself once
+	// holderVolumeMountPath is the path at which the container of WithVolumeMounted mounts its volume.
+	holderVolumeMountPath = "/volume"
+	// volumeMountTimeout is how long Docker may take to mount a volume. A plugin may have to attach a disk first.
+	volumeMountTimeout = 3 * time.Minute
+	// volumeHolderRemovalTimeout is how long WithVolumeMounted waits for the removal of its container, which also exits by itself once
 	// requeen disconnects.
-	unmountTimeout = 20 * time.Second
+	volumeHolderRemovalTimeout = 20 * time.Second
 )
 
 // MountedVolume locates a volume that a helper container keeps mounted.
 type MountedVolume struct {
-	// Directory is the volume's mount point on the host.
-	Directory string
+	// HostMountPoint is the volume's mount point on the host.
+	HostMountPoint string
 	// PathViaContainerRoot is the path, under the host's /proc, of the same directory inside the container. If the two
 	// are no longer the same file, the volume was unmounted.
 	PathViaContainerRoot string
@@ -59,7 +59,7 @@ func (c *Client) WithVolumeMounted(ctx context.Context, v state.Volume, cat stat
 	defer disconnect()
 	var connection io.Closer
 	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unmountTimeout)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), volumeHolderRemovalTimeout)
 		defer cancel()
 		// The error is ignored, because leftovers hold no data, and the next call for this volume removes them.
 		_ = c.do(ctx, "remove the holder of a volume", clean)
@@ -67,7 +67,7 @@ func (c *Client) WithVolumeMounted(ctx context.Context, v state.Volume, cat stat
 			_ = connection.Close()
 		}
 	}()
-	starting, cancel := context.WithTimeout(ctx, mountTimeout)
+	starting, cancel := context.WithTimeout(ctx, volumeMountTimeout)
 	defer cancel()
 	keepConnection := context.AfterFunc(starting, disconnect)
 	held, err := call(starting, c, "mount the volume "+v.Name, func(ctx context.Context) (MountedVolume, error) {
@@ -77,10 +77,10 @@ func (c *Client) WithVolumeMounted(ctx context.Context, v state.Volume, cat stat
 		if err := c.importEmptyImage(ctx, tag); err != nil {
 			return MountedVolume{}, err
 		}
-		config, host := holderContainerConfig("volume", tag, cat)
+		config, host := idleHolderContainerConfig("volume", tag, cat)
 		config.OpenStdin, config.StdinOnce, config.AttachStdin = true, true, true
 		host.Mounts = append(host.Mounts, mount.Mount{
-			Type: mount.TypeVolume, Source: v.Name, Target: holderVolumeTarget,
+			Type: mount.TypeVolume, Source: v.Name, Target: holderVolumeMountPath,
 			VolumeOptions: &mount.VolumeOptions{NoCopy: true},
 		})
 		made, err := c.api.ContainerCreate(ctx, config, host, nil, nil, name)
@@ -116,7 +116,7 @@ func (c *Client) locateMountedVolume(ctx context.Context, id, volumeName string)
 	if err != nil {
 		return MountedVolume{}, err
 	}
-	directory, err := c.volumeMountPoint(ctx, volumeName)
+	directory, err := c.volumeHostMountPoint(ctx, volumeName)
 	if err != nil {
 		return MountedVolume{}, err
 	}
@@ -124,8 +124,8 @@ func (c *Client) locateMountedVolume(ctx context.Context, id, volumeName string)
 		return MountedVolume{}, errors.New("its driver does not report where it is mounted")
 	}
 	return MountedVolume{
-		Directory:            path.Clean(directory),
-		PathViaContainerRoot: fmt.Sprintf("/proc/%d/root%s", found.State.Pid, holderVolumeTarget),
+		HostMountPoint:       path.Clean(directory),
+		PathViaContainerRoot: fmt.Sprintf("/proc/%d/root%s", found.State.Pid, holderVolumeMountPath),
 	}, nil
 }
 
@@ -133,10 +133,10 @@ func (c *Client) locateMountedVolume(ctx context.Context, id, volumeName string)
 // for which the plugin reports none.
 var pluginRootPathPattern = regexp.MustCompile(`/plugins/[0-9a-f]{64}/rootfs/?$`)
 
-// volumeMountPoint returns the host path of a mounted volume. It can't use the container's list of mounts, which has no
+// volumeHostMountPoint returns the host path of a mounted volume. It can't use the container's list of mounts, which has no
 // source for a plugin's volume. It prefers the volume list, because Docker translates a managed plugin's path to the
 // host's path there, but not when it inspects the volume.
-func (c *Client) volumeMountPoint(ctx context.Context, name string) (string, error) {
+func (c *Client) volumeHostMountPoint(ctx context.Context, name string) (string, error) {
 	listed, err := c.api.VolumeList(ctx, volume.ListOptions{})
 	if err != nil {
 		return "", err

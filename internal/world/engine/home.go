@@ -34,7 +34,7 @@ func (c *Client) homeOf(ctx context.Context, s swarm.Service) (state.Home, error
 	// A later update that changes anything else of the tasks, if only the login to a registry, starts those anew
 	// that were made with another constraint. So a service that can be nowhere else is left alone.
 	nodes, err := c.Nodes(ctx)
-	if err != nil || !placement.FitsElsewhere(nodes, s.Spec.TaskTemplate.Placement.Constraints, tasks[0].NodeID) {
+	if err != nil || !placement.AnyOtherNodeSatisfies(nodes, s.Spec.TaskTemplate.Placement.Constraints, tasks[0].NodeID) {
 		return "", err
 	}
 	return state.Home(tasks[0].NodeID), nil
@@ -61,7 +61,7 @@ func (c *Client) startsAgain(ctx context.Context, s swarm.Service) error {
 			continue
 		}
 		alone := !slices.ContainsFunc(tasks, func(o swarm.Task) bool { return o.NodeID != t.NodeID })
-		if s.Spec.Mode.Global != nil || alone && (writesOnNode(s) || !placement.FitsElsewhere(taking, placedBy(&s.Spec), t.NodeID)) {
+		if s.Spec.Mode.Global != nil || alone && (writesOnNode(s) || !placement.AnyOtherNodeSatisfies(taking, placedBy(&s.Spec), t.NodeID)) {
 			seen := state.State{Swarm: &state.Swarm{Nodes: nodes}}
 			return fmt.Errorf("%s could not start again on %s, which takes no new tasks (to change that: docker node update --availability active %s)",
 				s.Spec.Name, nodes[at].Hostname, seen.NodeArgument(&nodes[at]))
@@ -170,7 +170,7 @@ func (c *Client) usefulHome(ctx context.Context, spec *swarm.ServiceSpec, home s
 		}
 		return home, nil
 	}
-	if len(placement.UnsatisfiedConstraints(&nodes[at], own)) > 0 || !placement.FitsElsewhere(nodes, own, nodes[at].ID) {
+	if len(placement.UnsatisfiedConstraints(&nodes[at], own)) > 0 || !placement.AnyOtherNodeSatisfies(nodes, own, nodes[at].ID) {
 		return "", nil
 	}
 	return home, nil

@@ -24,9 +24,9 @@ import (
 // WritableMount is a writable volume or bind mount in which a program may keep data under its hostname.
 type WritableMount struct {
 	Source, Subpath, Target string // Source is an absolute path or a volume's name.
-	// HasFixedHostname reports that the mount's user has a fixed hostname, so the mount is searched only to report a
+	// WorkloadHasFixedHostname reports that the mount's user has a fixed hostname, so the mount is searched only to report a
 	// mismatch.
-	HasFixedHostname bool
+	WorkloadHasFixedHostname bool
 }
 
 // LooksLikeErlangData reports whether the mount's target suggests RabbitMQ or Mnesia data, which are stored under a hostname.
@@ -35,10 +35,10 @@ func (m WritableMount) LooksLikeErlangData() bool {
 }
 
 // erlangMountsForFixedHostname returns the mounts that are searched even though their service or container has a fixed
-// hostname, with HasFixedHostname set. These are the mounts that look like Erlang data.
+// hostname, with WorkloadHasFixedHostname set. These are the mounts that look like Erlang data.
 func erlangMountsForFixedHostname(mounts []WritableMount) []WritableMount {
 	return lists.Map(lists.Filter(mounts, WritableMount.LooksLikeErlangData), func(m WritableMount) WritableMount {
-		m.HasFixedHostname = true
+		m.WorkloadHasFixedHostname = true
 		return m
 	})
 }
@@ -65,8 +65,8 @@ func (n ErlangDataDirectory) matchesHostname(hostname string) bool {
 type DataHostnameNotice struct {
 	// WorkloadName is the name of the service or container.
 	WorkloadName string
-	// Hostname is the one in the data, or "" if several tasks would each need their own.
-	Hostname string
+	// HostnameInData is the one in the data, or "" if several tasks would each need their own.
+	HostnameInData string
 	// ConfiguredHostname is the workload's own fixed hostname, if it has kept that one instead.
 	ConfiguredHostname string
 }
@@ -81,15 +81,15 @@ type DataHostnameFinder struct {
 
 // withSearchResults searches the mounts for Erlang data directories, and returns a copy of h that holds the results.
 func (h DataHostnameFinder) withSearchResults(ctx context.Context, mounts ...[]WritableMount) (_ DataHostnameFinder, err error) {
-	if all := lists.AppendNew(nil, slices.Concat(mounts...)...); h.Search != nil && len(all) > 0 {
+	if all := lists.AppendIfAbsent(nil, slices.Concat(mounts...)...); h.Search != nil && len(all) > 0 {
 		h.foundDirectories, err = h.Search(ctx, all)
 	}
 	return h, err
 }
 
-// directoriesIn returns the Erlang data directories that the search found in the given mounts, most recently changed
+// hostnameDependentDirectoriesIn returns the Erlang data directories that the search found in the given mounts, most recently changed
 // first. It returns nil if a variable in env sets the node name of one of them explicitly.
-func (h DataHostnameFinder) directoriesIn(mounts []WritableMount, env []string) []ErlangDataDirectory {
+func (h DataHostnameFinder) hostnameDependentDirectoriesIn(mounts []WritableMount, env []string) []ErlangDataDirectory {
 	names := lists.Filter(h.foundDirectories, func(n ErlangDataDirectory) bool {
 		return slices.ContainsFunc(mounts, func(m WritableMount) bool {
 			return m.Source == n.Mount.Source && m.Subpath == n.Mount.Subpath
@@ -107,7 +107,7 @@ func (h DataHostnameFinder) directoriesIn(mounts []WritableMount, env []string) 
 func writableMounts(all []mount.Mount) (list []WritableMount) {
 	for _, m := range all {
 		isNamedVolume := m.Type == mount.TypeVolume && m.Source != ""
-		isDataBind := m.Type == mount.TypeBind && applications.IsDataPath(path.Clean(m.Source), "")
+		isDataBind := m.Type == mount.TypeBind && applications.MayHoldApplicationData(path.Clean(m.Source), "")
 		if isData := isNamedVolume || isDataBind; isData && !m.ReadOnly {
 			writable := WritableMount{Source: m.Source, Target: m.Target}
 			if m.VolumeOptions != nil {
@@ -127,7 +127,7 @@ func (h DataHostnameFinder) reportFixedHostnameMismatch(name, fixed string, name
 		return short(n.hostname()) == short(fixed) || n.hostname() == "localhost"
 	}
 	if len(names) > 0 && !slices.ContainsFunc(names, isFound) {
-		h.Report(DataHostnameNotice{WorkloadName: name, Hostname: names[0].hostname(), ConfiguredHostname: fixed})
+		h.Report(DataHostnameNotice{WorkloadName: name, HostnameInData: names[0].hostname(), ConfiguredHostname: fixed})
 	}
 }
 
@@ -159,7 +159,7 @@ func (h DataHostnameFinder) setServiceHostnameFromData(spec *swarm.ServiceSpec) 
 	if task == nil {
 		return false
 	}
-	names := h.directoriesIn(mountsToSearchForHostnames(swarm.Service{Spec: *spec}), task.Env)
+	names := h.hostnameDependentDirectoriesIn(mountsToSearchForHostnames(swarm.Service{Spec: *spec}), task.Env)
 	if hasFixedHostname(spec) {
 		h.reportFixedHostnameMismatch(spec.Name, task.Hostname, names)
 		return false
@@ -179,9 +179,9 @@ func (h DataHostnameFinder) setServiceHostnameFromData(spec *swarm.ServiceSpec) 
 		h.Report(DataHostnameNotice{WorkloadName: spec.Name})
 		return false
 	}
-	swarmobjects.SetHostname(spec, hostname)
-	if spec.Labels[swarmobjects.HostnameLabel] != "" {
-		h.Report(DataHostnameNotice{WorkloadName: spec.Name, Hostname: hostname})
+	swarmobjects.OverrideHostname(spec, hostname)
+	if spec.Labels[swarmobjects.HostnameOverrideLabel] != "" {
+		h.Report(DataHostnameNotice{WorkloadName: spec.Name, HostnameInData: hostname})
 	}
 	return hostname != before
 }
@@ -205,7 +205,7 @@ func hostnameMatchingData(spec *swarm.ServiceSpec, names []ErlangDataDirectory) 
 		return true
 	})
 	differsByTask := deployed == "" || strings.Contains(deployed, ".Task.")
-	isOneName := len(lists.Set(lists.Map(names, ErlangDataDirectory.hostname))) == 1
+	isOneName := len(lists.SortedUnique(lists.Map(names, ErlangDataDirectory.hostname))) == 1
 	switch {
 	case len(unmatched) == 0:
 		return deployed, true
@@ -217,7 +217,7 @@ func hostnameMatchingData(spec *swarm.ServiceSpec, names []ErlangDataDirectory) 
 	cases := lists.Map(unmatched, func(n ErlangDataDirectory) string {
 		return fmt.Sprintf("if eq .Node.Hostname %q}}%s", n.NodeHostname, n.hostname())
 	})
-	return "{{" + strings.Join(lists.Set(cases), "{{else ") + "{{else}}" + deployed + "{{end}}", true
+	return "{{" + strings.Join(lists.SortedUnique(cases), "{{else ") + "{{else}}" + deployed + "{{end}}", true
 }
 
 // MatchServiceHostnamesToData gives each of the named services that is stopped the hostname under which its data are stored.
@@ -236,7 +236,7 @@ func (c *Client) MatchServiceHostnamesToData(ctx context.Context, names []string
 	for _, s := range list {
 		if err == nil && h.setServiceHostnameFromData(&s.Spec) {
 			err = c.rescale(ctx, "set a hostname", s.Spec.Name, func(spec *swarm.ServiceSpec) error {
-				swarmobjects.SetHostname(spec, s.Spec.TaskTemplate.ContainerSpec.Hostname)
+				swarmobjects.OverrideHostname(spec, s.Spec.TaskTemplate.ContainerSpec.Hostname)
 				return nil
 			})
 		}
@@ -244,9 +244,9 @@ func (c *Client) MatchServiceHostnamesToData(ctx context.Context, names []string
 	return err
 }
 
-// NodeAndVolumes returns the Swarm ID and hostname of the Docker daemon's node, and the node's volumes other than cluster
+// NodeAndNonClusterVolumes returns the Swarm ID and hostname of the Docker daemon's node, and the node's volumes other than cluster
 // volumes.
-func (c *Client) NodeAndVolumes(ctx context.Context) (node state.SwarmNode, list []state.Volume, err error) {
+func (c *Client) NodeAndNonClusterVolumes(ctx context.Context) (node state.SwarmNode, list []state.Volume, err error) {
 	err = c.do(ctx, "list volumes", func(ctx context.Context) error {
 		info, err := c.api.Info(ctx)
 		if err != nil {

@@ -39,7 +39,7 @@ func writableContainerMounts(one container.InspectResponse, volumes map[string]s
 
 // MatchRecreationHostnamesToData sets the Hostname of each Recreation whose data are stored under the hostname that
 // Docker generated for the original container.
-func (c *Client) MatchRecreationHostnamesToData(ctx context.Context, list []Recreation) error {
+func (c *Client) MatchRecreationHostnamesToData(ctx context.Context, list []ContainerRecreation) error {
 	former := make([]container.Config, len(list))
 	mounts := make([][]WritableMount, len(list))
 	for i, r := range list {
@@ -57,9 +57,9 @@ func (c *Client) MatchRecreationHostnamesToData(ctx context.Context, list []Recr
 	h, err := c.Hostnames.withSearchResults(ctx, mounts...)
 	for i, was := range former {
 		usesFormerHostname := func(n ErlangDataDirectory) bool { return n.matchesHostname(was.Hostname) }
-		if slices.ContainsFunc(h.directoriesIn(mounts[i], was.Env), usesFormerHostname) {
+		if slices.ContainsFunc(h.hostnameDependentDirectoriesIn(mounts[i], was.Env), usesFormerHostname) {
 			list[i].Hostname = was.Hostname
-			h.Report(DataHostnameNotice{WorkloadName: list[i].Name, Hostname: was.Hostname})
+			h.Report(DataHostnameNotice{WorkloadName: list[i].Name, HostnameInData: was.Hostname})
 		}
 	}
 	return err
@@ -67,7 +67,7 @@ func (c *Client) MatchRecreationHostnamesToData(ctx context.Context, list []Recr
 
 // createRequestWithHostname returns the request that creates the container again, including the hostname that the new
 // container gets.
-func (r Recreation) createRequestWithHostname() (createRequest, error) {
+func (r ContainerRecreation) createRequestWithHostname() (containerCreateRequest, error) {
 	asked, err := r.toCreateRequest(r.Volumes)
 	if err != nil {
 		return asked, err
@@ -110,10 +110,10 @@ func (c *Client) MatchContainerHostnamesToData(ctx context.Context, names []stri
 	failures := map[string]error{}
 	for i, one := range list {
 		if !generatedHostnamePattern.MatchString(one.Config.Hostname) {
-			h.reportFixedHostnameMismatch(names[i], one.Config.Hostname, h.directoriesIn(mounts[i], one.Config.Env))
+			h.reportFixedHostnameMismatch(names[i], one.Config.Hostname, h.hostnameDependentDirectoriesIn(mounts[i], one.Config.Env))
 			continue
 		}
-		dataHostnames := lists.Map(h.directoriesIn(mounts[i], one.Config.Env), ErlangDataDirectory.hostname)
+		dataHostnames := lists.Map(h.hostnameDependentDirectoriesIn(mounts[i], one.Config.Env), ErlangDataDirectory.hostname)
 		hostnames := lists.Filter(dataHostnames, generatedHostnamePattern.MatchString)
 		isAsInBackup := one.State.Status == container.StateCreated && slices.Contains(hostnames, one.Config.Hostname)
 		if len(hostnames) == 0 || isAsInBackup {
@@ -124,13 +124,13 @@ func (c *Client) MatchContainerHostnamesToData(ctx context.Context, names []stri
 			if o.Config.Hostname != hostname {
 				return false
 			}
-			directories := h.directoriesIn(writableContainerMounts(o, nil), nil)
+			directories := h.hostnameDependentDirectoriesIn(writableContainerMounts(o, nil), nil)
 			return slices.Contains(lists.Map(directories, ErlangDataDirectory.hostname), hostname)
 		}
 		if slices.ContainsFunc(slices.Concat(list, others), ownsData) {
 			continue
 		}
-		replacement := Recreation{Name: names[i], Image: one.Config.Image, Hostname: hostname, RestoreID: restoreID}
+		replacement := ContainerRecreation{Name: names[i], Image: one.Config.Image, Hostname: hostname, RestoreID: restoreID}
 		if err := c.replaceContainer(ctx, one, replacement); err != nil {
 			failures[names[i]] = fmt.Errorf("it can't get the hostname %s, under which its data is stored: %w",
 				hostname, err)
@@ -139,8 +139,8 @@ func (c *Client) MatchContainerHostnamesToData(ctx context.Context, names []stri
 	return failures, nil
 }
 
-func (c *Client) replaceContainer(ctx context.Context, old container.InspectResponse, r Recreation) error {
-	definitions, err := c.ContainerDefinitions(ctx, []string{r.Name})
+func (c *Client) replaceContainer(ctx context.Context, old container.InspectResponse, r ContainerRecreation) error {
+	definitions, err := c.ContainerDefinitionsByName(ctx, []string{r.Name})
 	if err != nil {
 		return err
 	}
@@ -157,12 +157,12 @@ func (c *Client) replaceContainer(ctx context.Context, old container.InspectResp
 		if old.State.Status == container.StateCreated {
 			err = c.api.ContainerRemove(ctx, old.ID, container.RemoveOptions{})
 		} else {
-			err = c.stopAndRenameContainer(ctx, old, r.Name+state.SetAsideNameInfix+r.RestoreID)
+			err = c.stopAndRenameContainer(ctx, old, r.Name+state.ReplacedContainerNameInfix+r.RestoreID)
 		}
 		if err != nil {
 			return err
 		}
-		c.Hostnames.Report(DataHostnameNotice{WorkloadName: r.Name, Hostname: r.Hostname})
+		c.Hostnames.Report(DataHostnameNotice{WorkloadName: r.Name, HostnameInData: r.Hostname})
 		return c.api.ContainerRename(ctx, id, r.Name)
 	})
 }

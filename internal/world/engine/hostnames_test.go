@@ -14,7 +14,7 @@ import (
 
 // filedAs returns a search that finds NODE:HOSTNAME pairs in the volume mq, the oldest first.
 func filedAs(pairs string, reported *string) DataHostnameFinder {
-	h := DataHostnameFinder{Report: func(k DataHostnameNotice) { *reported = "<" + k.Hostname + ">" }}
+	h := DataHostnameFinder{Report: func(k DataHostnameNotice) { *reported = "<" + k.HostnameInData + ">" }}
 	for i, pair := range strings.Fields(pairs) {
 		node, hostname, _ := strings.Cut(pair, ":")
 		h.foundDirectories = append(h.foundDirectories, ErlangDataDirectory{Mount: WritableMount{Source: "mq"}, Name: "rabbit@" + hostname, ChangedAt: float64(i), NodeHostname: node})
@@ -67,7 +67,7 @@ func TestAContainerKeepsOnlyTheHostnameOfItsData(t *testing.T) {
 		{"host", "old", "", ""},
 		{"host", "old", "new:old", "old"},
 	} {
-		list := []Recreation{{NodeHostname: "old", Definition: Definition{Container: fmt.Appendf(nil, `{"Id": "aaaaaaaaaaaa00", "Config": {"Hostname": %q},
+		list := []ContainerRecreation{{NodeHostname: "old", Definition: Definition{Container: fmt.Appendf(nil, `{"Id": "aaaaaaaaaaaa00", "Config": {"Hostname": %q},
 			"HostConfig": {"NetworkMode": %q}, "NetworkSettings": {}, "Mounts": [{"Type": "volume", "Name": "mq", "RW": true}]}`, c.hostname, c.mode)}}}
 		if err := (&Client{Hostnames: filedAs(c.found, new(""))}).MatchRecreationHostnamesToData(t.Context(), list); err != nil {
 			t.Fatal(err)

@@ -12,10 +12,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// listImages lists the Docker daemon's images, including the hidden ones that containers use. containerd's store
+// listImagesAndRepointContainers lists the Docker daemon's images, including the hidden ones that containers use. containerd's store
 // forgets a container's image when its tag is rebuilt, even without changes. If the tag still has the container's
-// manifest, listImages updates the entry in containers to refer to the tag's image.
-func (c *Client) listImages(ctx context.Context, containers []container.Summary) ([]image.Summary, error) {
+// manifest, listImagesAndRepointContainers updates the entry in containers to refer to the tag's image.
+func (c *Client) listImagesAndRepointContainers(ctx context.Context, containers []container.Summary) ([]image.Summary, error) {
 	images, err := c.api.ImageList(ctx, image.ListOptions{Manifests: true})
 	if err != nil {
 		return nil, err
@@ -54,8 +54,8 @@ func digestsWithRepository(i image.Summary, containers []container.Summary) []st
 			names = append(names, o.Image)
 		}
 	}
-	return lists.Set(lists.Map(names, func(name string) string {
-		return state.ImageRepository(state.LoadedImageTag(name)) + "@" + i.ID
+	return lists.SortedUnique(lists.Map(names, func(name string) string {
+		return state.ImageRepository(state.TagForRestoredImage(name)) + "@" + i.ID
 	}))
 }
 
@@ -68,7 +68,7 @@ func (c *Client) pointContainerAtRebuiltImage(ctx context.Context, o *container.
 		return
 	}
 	tagged := lists.Find(images, func(i image.Summary) bool {
-		return slices.Contains(i.RepoTags, state.LoadedImageTag(found.Config.Image))
+		return slices.Contains(i.RepoTags, state.TagForRestoredImage(found.Config.Image))
 	})
 	isSameManifest := func(m image.ManifestSummary) bool {
 		return m.Descriptor.Digest == found.ImageManifestDescriptor.Digest

@@ -17,7 +17,7 @@ func TestImagesOfContainerdsStore(t *testing.T) {
 		"GET /containers/changed/json": {body: `{"Config":{"Image":"app"},"ImageManifestDescriptor":{"digest":"sha256:other"}}`},
 	}).client()
 	containers := []container.Summary{{ID: "same", ImageID: "sha256:old"}, {ID: "changed", ImageID: "sha256:old"}}
-	images, err := c.listImages(t.Context(), containers)
+	images, err := c.listImagesAndRepointContainers(t.Context(), containers)
 	if err != nil {
 		t.Fatal(err)
 	}

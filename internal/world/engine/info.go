@@ -36,7 +36,7 @@ func engineOf(info system.Info) state.Engine {
 		SwarmError:       oneLine(info.Swarm.Error),
 		LiveRestore:      info.LiveRestoreEnabled,
 		Containers:       info.ContainersRunning,
-		Description:      swarmobjects.EngineDescription(&info),
+		Description:      swarmobjects.NodeDescriptionFromEngineInfo(&info),
 	}
 	e.ContainerdImages = slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
 	e.AddressPools = strings.Join(lists.Map(info.DefaultAddressPools, func(p system.NetworkAddressPool) string {

@@ -24,17 +24,17 @@ import (
 const (
 	drillLogDriver   = "json-file"
 	drillOOMScoreAdj = 1000
-	// BlockStartLabelPrefix, followed by a service's name, is a label on the node of a drill's sandbox. While its value
+	// BlockServiceStartLabelPrefix, followed by a service's name, is a label on the node of a drill's sandbox. While its value
 	// is "true", that service does not start.
-	BlockStartLabelPrefix = "hold."
+	BlockServiceStartLabelPrefix = "hold."
 )
 
 var (
-	// defaultCapabilities are the Linux capabilities that Docker gives to every container.
-	defaultCapabilities = strings.Fields("AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE " +
+	// dockerDefaultCapabilities are the Linux capabilities that Docker gives to every container.
+	dockerDefaultCapabilities = strings.Fields("AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE " +
 		"NET_RAW SETFCAP SETGID SETPCAP SETUID SYS_CHROOT")
-	// optionalCapabilities are the Linux capabilities that a drill drops, because servers start without them.
-	optionalCapabilities = strings.Fields("IPC_LOCK SYS_NICE SYS_RESOURCE")
+	// capabilitiesDroppedInDrill are the Linux capabilities that a drill drops, because servers start without them.
+	capabilitiesDroppedInDrill = strings.Fields("IPC_LOCK SYS_NICE SYS_RESOURCE")
 )
 
 // DrillRestriction records what a drill's isolation denies to a service or container.
@@ -48,21 +48,21 @@ type DrillRestriction struct {
 func (r *DrillRestriction) filterCapabilities(added []string) []string {
 	return lists.Filter(added, func(name string) bool {
 		name = strings.TrimPrefix(strings.ToUpper(name), "CAP_")
-		if !slices.Contains(defaultCapabilities, name) && !slices.Contains(optionalCapabilities, name) {
+		if !slices.Contains(dockerDefaultCapabilities, name) && !slices.Contains(capabilitiesDroppedInDrill, name) {
 			r.RequiredPrivilege = "the capability " + name
 		}
-		return slices.Contains(defaultCapabilities, name)
+		return slices.Contains(dockerDefaultCapabilities, name)
 	})
 }
 
-// allowsBindMount reports whether a drill may bind-mount a host path, and records a refused path in r. It
+// allowOrRecordDeniedBindMount reports whether a drill may bind-mount a host path, and records a refused path in r. It
 // refuses a template with a placeholder near the root, which could expand to a system directory.
-func (r *DrillRestriction) allowsBindMount(source string) bool {
+func (r *DrillRestriction) allowOrRecordDeniedBindMount(source string) bool {
 	fixed, _, isTemplate := strings.Cut(source, "{{")
 	if isTemplate {
 		fixed = path.Dir(fixed)
 	}
-	if path.IsAbs(fixed) && applications.IsDataPath(path.Clean(fixed), "") && applications.IsDataPath(path.Clean(source), "") {
+	if path.IsAbs(fixed) && applications.MayHoldApplicationData(path.Clean(fixed), "") && applications.MayHoldApplicationData(path.Clean(source), "") {
 		return true
 	}
 	if source != "/etc/localtime" && source != "/etc/timezone" {
@@ -83,7 +83,7 @@ func (r *DrillRestriction) filterMounts(all []mount.Mount) (allowed []mount.Moun
 		case mount.TypeVolume, mount.TypeTmpfs:
 			allowed = append(allowed, plain)
 		case mount.TypeBind:
-			if r.allowsBindMount(m.Source) {
+			if r.allowOrRecordDeniedBindMount(m.Source) {
 				allowed = append(allowed, plain)
 			}
 		default:
@@ -157,7 +157,7 @@ func (r *DrillRestriction) isolateServiceSpec(original swarm.ServiceSpec, object
 			OomScoreAdj:    drillOOMScoreAdj,
 		},
 	}
-	task.Placement = &swarm.Placement{Constraints: []string{"node.labels." + BlockStartLabelPrefix + original.Name + "!=true"}}
+	task.Placement = &swarm.Placement{Constraints: []string{"node.labels." + BlockServiceStartLabelPrefix + original.Name + "!=true"}}
 	// The memory limit is kept, because programs size their heaps by it.
 	if o := original.TaskTemplate.Resources; o != nil && o.Limits != nil {
 		task.Resources = &swarm.ResourceRequirements{Limits: &swarm.Limit{MemoryBytes: o.Limits.MemoryBytes}}
@@ -204,7 +204,7 @@ func (d Definition) IsolateForDrill() (_ Definition, r DrillRestriction) {
 	for _, bind := range h.Binds {
 		parts := strings.Split(bind, ":")
 		isHostPath := len(parts) > 1 && path.IsAbs(bind)
-		if isHostPath && !r.allowsBindMount(parts[0]) {
+		if isHostPath && !r.allowOrRecordDeniedBindMount(parts[0]) {
 			continue
 		}
 		bind = strings.Join(parts[:min(2, len(parts))], ":")
@@ -215,7 +215,7 @@ func (d Definition) IsolateForDrill() (_ Definition, r DrillRestriction) {
 	}
 	// The recorded mounts replace --volumes-from if its container is gone, so the same limits apply to them.
 	c.Mounts = slices.DeleteFunc(c.Mounts, func(m container.MountPoint) bool {
-		return m.Type == mount.TypeBind && !new(DrillRestriction).allowsBindMount(m.Source)
+		return m.Type == mount.TypeBind && !new(DrillRestriction).allowOrRecordDeniedBindMount(m.Source)
 	})
 	for i := range c.Mounts {
 		c.Mounts[i].Propagation = ""

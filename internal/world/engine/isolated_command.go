@@ -21,17 +21,17 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// IsolatedCommandDirectory is the directory in which the temporary container of a drill's command receives its files.
-const IsolatedCommandDirectory = "/requeen-drill"
+// IsolatedCommandFilesPath is the directory in which the temporary container of a drill's command receives its files.
+const IsolatedCommandFilesPath = "/requeen-drill"
 
-// isolatedCommandLabelValue is the value of state.HolderLabel on the container that runs a drill's isolated command.
-const isolatedCommandLabelValue = "a drill"
+// isolatedCommandHolderLabelValue is the value of state.HolderLabel on the container that runs a drill's isolated command.
+const isolatedCommandHolderLabelValue = "a drill"
 
-// isolatedCommandScript is the entrypoint of the container that runs a drill's isolated command. It exits when its
+// isolatedCommandEntrypointScript is the entrypoint of the container that runs a drill's isolated command. It exits when its
 // standard input is closed, so that no container outlives requeen, and it starts the command after reading one line. It
 // appends $0 and the exit status to the command's output, because Docker drops the output that a slow reader has not
 // consumed when a container exits, and nothing else would reveal that loss.
-const isolatedCommandScript = `read -r _ || exit; { "$@"; printf '%s%03d' "$0" $?; } </dev/null & read -r _`
+const isolatedCommandEntrypointScript = `read -r _ || exit; { "$@"; printf '%s%03d' "$0" $?; } </dev/null & read -r _`
 
 // ErrNoShell is returned by RunIsolatedCommand if the image has no sh.
 var ErrNoShell = errors.New("its image has no shell")
@@ -40,10 +40,10 @@ var ErrNoShell = errors.New("its image has no shell")
 // to the host's files. Drills use it to start a database from a backup.
 type IsolatedCommand struct {
 	Image string
-	// User has the form UID:GID.
-	User    string
-	Command []string
-	// FilesArchive is a tar archive, which is unpacked in IsolatedCommandDirectory.
+	// UIDAndGID has the form UID:GID.
+	UIDAndGID string
+	Command   []string
+	// FilesArchive is a tar archive, which is unpacked in IsolatedCommandFilesPath.
 	FilesArchive   io.Reader
 	Stdout, Stderr io.Writer
 }
@@ -70,16 +70,16 @@ func (c *Client) RunIsolatedCommand(ctx context.Context, t IsolatedCommand) (int
 func (c *Client) runIsolatedCommand(ctx context.Context, name string, t IsolatedCommand) (int, error) {
 	config := &container.Config{
 		Image:      t.Image,
-		Entrypoint: append([]string{"sh", "-c", isolatedCommandScript, name}, t.Command...),
-		User:       t.User, WorkingDir: "/",
+		Entrypoint: append([]string{"sh", "-c", isolatedCommandEntrypointScript, name}, t.Command...),
+		User:       t.UIDAndGID, WorkingDir: "/",
 		OpenStdin: true, StdinOnce: true, AttachStdin: true, AttachStdout: true, AttachStderr: true,
 		StopSignal:  "SIGKILL",
-		Labels:      map[string]string{state.HolderLabel: isolatedCommandLabelValue, state.BackupOptOutLabel: "false"},
+		Labels:      map[string]string{state.HolderLabel: isolatedCommandHolderLabelValue, state.BackupOptOutLabel: "false"},
 		Healthcheck: &container.HealthConfig{Test: []string{"NONE"}},
 	}
 	host := &container.HostConfig{
 		AutoRemove: true, NetworkMode: "none", SecurityOpt: []string{"no-new-privileges"}, OomScoreAdj: 900,
-		Mounts:    []mount.Mount{{Type: mount.TypeVolume, Target: IsolatedCommandDirectory}},
+		Mounts:    []mount.Mount{{Type: mount.TypeVolume, Target: IsolatedCommandFilesPath}},
 		LogConfig: container.LogConfig{Type: "none"},
 	}
 	// The creation can't be cancelled, because Docker would finish it unnoticed and leave the container behind.
@@ -98,17 +98,17 @@ func (c *Client) runIsolatedCommand(ctx context.Context, name string, t Isolated
 	if err := c.api.ContainerStart(ctx, name, container.StartOptions{}); err != nil {
 		return 0, err
 	}
-	if err := c.api.CopyToContainer(ctx, name, "/", passwdArchive(t.User), container.CopyToContainerOptions{}); err != nil {
+	if err := c.api.CopyToContainer(ctx, name, "/", passwdArchive(t.UIDAndGID), container.CopyToContainerOptions{}); err != nil {
 		return 0, err
 	}
 	var copyOptions container.CopyToContainerOptions
-	if err := c.api.CopyToContainer(ctx, name, IsolatedCommandDirectory, t.FilesArchive, copyOptions); err != nil {
+	if err := c.api.CopyToContainer(ctx, name, IsolatedCommandFilesPath, t.FilesArchive, copyOptions); err != nil {
 		return 0, err
 	}
 	if _, err := io.WriteString(attached.Conn, "\n"); err != nil {
 		return 0, err
 	}
-	out := endMarkerWriter{
+	out := endMarkerStrippingWriter{
 		destination: t.Stdout, endMarker: name,
 		onEndMarker: func() { _, _ = io.WriteString(attached.Conn, "\n") },
 	}
@@ -135,7 +135,7 @@ func passwdArchive(user string) io.Reader {
 // started, which happens if requeen is killed between creating and starting one.
 func (c *Client) removeUnstartedDrillContainers(ctx context.Context) {
 	unstarted := filters.NewArgs(
-		filters.Arg("label", state.HolderLabel+"="+isolatedCommandLabelValue),
+		filters.Arg("label", state.HolderLabel+"="+isolatedCommandHolderLabelValue),
 		filters.Arg("status", "created"),
 	)
 	list, _ := c.api.ContainerList(ctx, container.ListOptions{All: true, Filters: unstarted})
@@ -146,9 +146,9 @@ func (c *Client) removeUnstartedDrillContainers(ctx context.Context) {
 	}
 }
 
-// endMarkerWriter is a writer that forwards a command's output, and strips the end marker and the three-digit exit
-// status that isolatedCommandScript or streamedExecScript appends.
-type endMarkerWriter struct {
+// endMarkerStrippingWriter is a writer that forwards a command's output, and strips the end marker and the three-digit exit
+// status that isolatedCommandEntrypointScript or completeOutputExecScript appends.
+type endMarkerStrippingWriter struct {
 	destination  io.Writer
 	endMarker    string
 	onEndMarker  func()
@@ -158,7 +158,7 @@ type endMarkerWriter struct {
 
 // Write forwards p, except for the last bytes, which may be the end marker. It always consumes all of p unless
 // forwarding fails.
-func (o *endMarkerWriter) Write(p []byte) (int, error) {
+func (o *endMarkerStrippingWriter) Write(p []byte) (int, error) {
 	o.bufferedTail = append(o.bufferedTail, p...)
 	free := len(o.bufferedTail) - len(o.endMarker) - len("000")
 	if free < 0 {

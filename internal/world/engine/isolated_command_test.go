@@ -11,7 +11,7 @@ func TestTrialOutputEndsWithItsStatus(t *testing.T) {
 	for stream, status := range map[string]string{"rows\nMARK069": "069", "rows\nMARK06": "", "rows\n0000000": ""} {
 		for size := 1; size <= len(stream); size++ {
 			var got strings.Builder
-			out := endMarkerWriter{destination: &got, endMarker: "MARK", onEndMarker: func() {}}
+			out := endMarkerStrippingWriter{destination: &got, endMarker: "MARK", onEndMarker: func() {}}
 			for piece := range slices.Chunk([]byte(stream), size) {
 				if _, err := out.Write(piece); err != nil {
 					t.Fatal(err)

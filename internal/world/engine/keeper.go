@@ -27,9 +27,9 @@ const (
 	// volumeKeeperLabelPrefix, followed by a service's name, is the value of state.HolderLabel on a container that
 	// keeps that service's anonymous volumes.
 	volumeKeeperLabelPrefix = "volumes of "
-	// labelExpiringKeeper marks a keeper container that is removed once it has expired. Its value is the service's
+	// expiringVolumeKeeperLabel marks a keeper container that is removed once it has expired. Its value is the service's
 	// name.
-	labelExpiringKeeper = "io.requeen.expiring"
+	expiringVolumeKeeperLabel = "io.requeen.expiring"
 )
 
 // AnonymousVolume is an anonymous volume of a service's container, which PreserveAnonymousVolumes preserves when the service is
@@ -62,12 +62,12 @@ func (c *Client) PreserveAnonymousVolumes(ctx context.Context, services []string
 				hasNewKeeper = true
 			}
 		}
-		for _, keeper := range containersWithLabel(keepers, labelExpiringKeeper, service) {
+		for _, keeper := range containersWithLabel(keepers, expiringVolumeKeeperLabel, service) {
 			age := now.Sub(time.Unix(keeper.Created, 0))
 			isExpired := keeper.State == container.StateCreated && age > anonymousVolumeRetention
 			if isExpired && hasNewKeeper {
 				failed = append(failed, c.do(ctx, "remove "+nameOf(keeper), func(ctx context.Context) error {
-					return c.removeKeeperAndVolumes(ctx, keeper)
+					return c.removeKeeperAndUnusedVolumes(ctx, keeper)
 				}))
 			}
 		}
@@ -95,7 +95,7 @@ func (c *Client) preserveTaskAnonymousVolumes(
 	config := &container.Config{Image: task.ImageID, Entrypoint: []string{"/never-started"},
 		Labels: map[string]string{state.HolderLabel: volumeKeeperLabelPrefix + service, state.BackupOptOutLabel: "false"}}
 	if expires {
-		config.Labels[labelExpiringKeeper] = service
+		config.Labels[expiringVolumeKeeperLabel] = service
 	}
 	isGone := false // Swarm removes the old containers of a service that restarts.
 	found, err := call(ctx, c, "inspect "+nameOf(task), func(ctx context.Context) (container.InspectResponse, error) {
@@ -140,9 +140,9 @@ func (c *Client) preserveTaskAnonymousVolumes(
 	return volumes, nil
 }
 
-// removeKeeperAndVolumes removes a container that preserved anonymous volumes, and also those of the volumes that no
+// removeKeeperAndUnusedVolumes removes a container that preserved anonymous volumes, and also those of the volumes that no
 // other container mounts.
-func (c *Client) removeKeeperAndVolumes(ctx context.Context, keeper container.Summary) error {
+func (c *Client) removeKeeperAndUnusedVolumes(ctx context.Context, keeper container.Summary) error {
 	if err := c.api.ContainerRemove(ctx, keeper.ID, container.RemoveOptions{}); err != nil {
 		return err
 	}

@@ -34,9 +34,11 @@ func TestWhichKeepersAreDeleted(t *testing.T) {
 		"within a week": {change: func(keeper, _ *container.Summary, _ map[string]answer) {
 			keeper.Created = now.Add(-7*24*time.Hour + time.Minute).Unix()
 		}},
-		"a service's first": {change: func(keeper, _ *container.Summary, _ map[string]answer) { delete(keeper.Labels, labelExpiringKeeper) }},
+		"a service's first": {change: func(keeper, _ *container.Summary, _ map[string]answer) {
+			delete(keeper.Labels, expiringVolumeKeeperLabel)
+		}},
 		"of another service": {change: func(keeper, _ *container.Summary, _ map[string]answer) {
-			keeper.Labels = map[string]string{state.HolderLabel: volumeKeeperLabelPrefix + "blog", labelExpiringKeeper: "blog"}
+			keeper.Labels = map[string]string{state.HolderLabel: volumeKeeperLabelPrefix + "blog", expiringVolumeKeeperLabel: "blog"}
 		}},
 		"somebody has started it": {change: func(keeper, _ *container.Summary, _ map[string]answer) { keeper.State = container.StateExited }},
 		"no newer volume is kept": {change: func(_, task *container.Summary, _ map[string]answer) { task.Mounts = nil }},
@@ -51,7 +53,7 @@ func TestWhichKeepersAreDeleted(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			keeper := withVolume("old", "1", map[string]string{state.HolderLabel: volumeKeeperLabelPrefix + "shop", labelExpiringKeeper: "shop"})
+			keeper := withVolume("old", "1", map[string]string{state.HolderLabel: volumeKeeperLabelPrefix + "shop", expiringVolumeKeeperLabel: "shop"})
 			keeper.Created = now.Add(-7*24*time.Hour - time.Minute).Unix()
 			task := withVolume("task", "2", map[string]string{labelServiceName: "shop"})
 			answers := map[string]answer{"GET /containers/task/json": {status: http.StatusOK, body: `{"Id":"task","HostConfig":{}}`},

@@ -12,9 +12,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// SetUserConstraints replaces the user's own placement constraints of a service. It keeps the constraints that requeen has
+// ReplaceUserPlacementConstraints replaces the user's own placement constraints of a service. It keeps the constraints that requeen has
 // added.
-func (c *Client) SetUserConstraints(ctx context.Context, name string, constraints []string) error {
+func (c *Client) ReplaceUserPlacementConstraints(ctx context.Context, name string, constraints []string) error {
 	return c.rescale(ctx, "place a service", name, func(spec *swarm.ServiceSpec) error {
 		was := placedBy(spec)
 		own := state.OwnConstraints(was)
@@ -34,23 +34,23 @@ func (c *Client) SetUserConstraints(ctx context.Context, name string, constraint
 	})
 }
 
-// ResetMovedService prepares a service that a move has stopped to run on its old node again. It restores the service's image
+// PrepareMovedServiceForOldNode prepares a service that a move has stopped to run on its old node again. It restores the service's image
 // reference if a restore has changed it. It also mounts the service's former anonymous volumes by name, because a new
 // task would get empty ones.
-func (c *Client) ResetMovedService(ctx context.Context, was state.MovedService) error {
+func (c *Client) PrepareMovedServiceForOldNode(ctx context.Context, was state.MovedService) error {
 	return c.rescale(ctx, "reset a service", was.Name, func(spec *swarm.ServiceSpec) error {
 		task := spec.TaskTemplate.ContainerSpec
 		if task == nil || !resting(spec) {
 			return errUnchanged
 		}
 		isChanged := false
-		hasLostPin := state.IsPinnedImage(was.Image) && task.Image == state.LoadedImageTag(was.Image)
-		if state.IsPinnedFormOfTag(task.Image, was.Image) || hasLostPin {
+		hasLostPin := state.IsImmutableImageReference(was.Image) && task.Image == state.TagForRestoredImage(was.Image)
+		if state.IsExactImageFormOfTag(task.Image, was.Image) || hasLostPin {
 			task.Image = was.Image
 			isChanged = true
 		}
 		for target, volume := range was.Anonymous {
-			if setVolumeMount(task, volume, target) {
+			if replaceMountWithVolume(task, volume, target) {
 				isChanged = true
 			}
 		}
@@ -82,8 +82,8 @@ func (c *Client) forEachExistingContainer(
 	})
 }
 
-// ReadRestartPolicies stores each container's current restart policy in its element of list.
-func (c *Client) ReadRestartPolicies(ctx context.Context, list []state.MovedContainer) error {
+// FillInRestartPolicies stores each container's current restart policy in its element of list.
+func (c *Client) FillInRestartPolicies(ctx context.Context, list []state.MovedContainer) error {
 	read := func(m *state.MovedContainer, one container.InspectResponse) error {
 		m.Restart = string(one.HostConfig.RestartPolicy.Name)
 		m.Retries = one.HostConfig.RestartPolicy.MaximumRetryCount
@@ -92,9 +92,9 @@ func (c *Client) ReadRestartPolicies(ctx context.Context, list []state.MovedCont
 	return c.forEachExistingContainer(ctx, "inspect containers", list, read)
 }
 
-// SetRestartPolicies gives the containers the restart policies that list records if mayRestart is true, and disables
+// RestoreOrDisableRestartPolicies gives the containers the restart policies that list records if mayRestart is true, and disables
 // their restarts otherwise.
-func (c *Client) SetRestartPolicies(ctx context.Context, list []state.MovedContainer, mayRestart bool) error {
+func (c *Client) RestoreOrDisableRestartPolicies(ctx context.Context, list []state.MovedContainer, mayRestart bool) error {
 	update := func(m *state.MovedContainer, one container.InspectResponse) error {
 		policy := container.RestartPolicy{Name: container.RestartPolicyDisabled}
 		if mayRestart && m.Restart != "" {
@@ -128,7 +128,7 @@ func (c *Client) RemoveRestoredContainers(ctx context.Context, list []state.Move
 // does with the containers that it replaces.
 func (c *Client) StopAndRenameContainers(ctx context.Context, list []state.MovedContainer, id string) error {
 	rename := func(m *state.MovedContainer, one container.InspectResponse) error {
-		return c.stopAndRenameContainer(ctx, one, m.Name+state.SetAsideNameInfix+id)
+		return c.stopAndRenameContainer(ctx, one, m.Name+state.ReplacedContainerNameInfix+id)
 	}
 	return c.forEachExistingContainer(ctx, "rename containers", list, rename)
 }

@@ -22,8 +22,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Recreation describes a standalone container that is to be created again from its definition.
-type Recreation struct {
+// ContainerRecreation describes a standalone container that is to be created again from its definition.
+type ContainerRecreation struct {
 	Definition
 	Name, Image string
 	RestoreID   string
@@ -38,7 +38,7 @@ type Recreation struct {
 	Login func(ctx context.Context, reference string) string `json:"-"`
 }
 
-func (r Recreation) registryLogin(ctx context.Context) string {
+func (r ContainerRecreation) registryLogin(ctx context.Context) string {
 	if r.Login == nil {
 		return ""
 	}
@@ -48,7 +48,7 @@ func (r Recreation) registryLogin(ctx context.Context) string {
 // RecreateContainer creates a container from its definition, without starting it, unless the Docker daemon already has that
 // container. A different container with the same name is stopped and renamed, and aside is its new name. An interrupted
 // call can be repeated.
-func (c *Client) RecreateContainer(ctx context.Context, r Recreation) (aside string, err error) {
+func (c *Client) RecreateContainer(ctx context.Context, r ContainerRecreation) (aside string, err error) {
 	asked, err := r.createRequestWithHostname()
 	if err != nil {
 		return "", err
@@ -60,7 +60,7 @@ func (c *Client) RecreateContainer(ctx context.Context, r Recreation) (aside str
 		}
 		id, err := c.createUnderTemporaryName(ctx, r, asked)
 		if err == nil && isTaken {
-			aside = r.Name + state.SetAsideNameInfix + r.RestoreID
+			aside = r.Name + state.ReplacedContainerNameInfix + r.RestoreID
 			err = c.stopAndRenameContainer(ctx, other, aside)
 		}
 		if err != nil {
@@ -72,7 +72,7 @@ func (c *Client) RecreateContainer(ctx context.Context, r Recreation) (aside str
 
 // PrepareNetworksAndImage prepares the recreation of a container: it creates the container's networks, and pulls its image
 // unless the image is loaded from a backup.
-func (c *Client) PrepareNetworksAndImage(ctx context.Context, r Recreation, isImageLoaded bool) error {
+func (c *Client) PrepareNetworksAndImage(ctx context.Context, r ContainerRecreation, isImageLoaded bool) error {
 	asked, err := r.toCreateRequest(r.Volumes)
 	if err != nil {
 		return err
@@ -82,7 +82,7 @@ func (c *Client) PrepareNetworksAndImage(ctx context.Context, r Recreation, isIm
 		if err != nil || (isTaken && originalIDOfInspected(other) == asked.originalContainerID) {
 			return err
 		}
-		if err := c.ensureNetworks(ctx, r, asked.endpoints); err != nil || isImageLoaded {
+		if err := c.ensureNetworks(ctx, r, asked.endpointsByNetworkName); err != nil || isImageLoaded {
 			return err
 		}
 		_, err = c.ensureOriginalImage(ctx, r, asked.imageID)
@@ -120,8 +120,8 @@ func (c *Client) stopAndRenameContainer(ctx context.Context, other container.Ins
 
 // createUnderTemporaryName creates a container under a temporary name, together with the image, volumes and networks
 // that it needs. It returns the container's ID.
-func (c *Client) createUnderTemporaryName(ctx context.Context, r Recreation, asked createRequest) (id string, err error) {
-	name := r.Name + state.UnfinishedNameSuffix
+func (c *Client) createUnderTemporaryName(ctx context.Context, r ContainerRecreation, asked containerCreateRequest) (id string, err error) {
+	name := r.Name + state.UnfinishedContainerNameSuffix
 	if err := c.api.ContainerRemove(ctx, name, container.RemoveOptions{}); err != nil && !errdefs.IsNotFound(err) {
 		return "", err
 	}
@@ -129,12 +129,12 @@ func (c *Client) createUnderTemporaryName(ctx context.Context, r Recreation, ask
 		return "", err
 	}
 	// Each kind of image store has its own ID for the same image, so Compose's label has to be updated.
-	if asked.config.Labels[composeImageLabel] == asked.imageID {
+	if asked.config.Labels[composeImageIDLabel] == asked.imageID {
 		found, err := c.api.ImageInspect(ctx, asked.config.Image)
 		if err != nil {
 			return "", err
 		}
-		asked.config.Labels[composeImageLabel] = found.ID
+		asked.config.Labels[composeImageIDLabel] = found.ID
 	}
 	if err := c.replaceMissingVolumesFrom(ctx, asked); err != nil {
 		return "", err
@@ -142,7 +142,7 @@ func (c *Client) createUnderTemporaryName(ctx context.Context, r Recreation, ask
 	if err := c.ensureVolumes(ctx, r); err != nil {
 		return "", err
 	}
-	if err := c.ensureNetworks(ctx, r, asked.endpoints); err != nil {
+	if err := c.ensureNetworks(ctx, r, asked.endpointsByNetworkName); err != nil {
 		return "", err
 	}
 	info, err := c.api.Info(ctx)
@@ -152,31 +152,31 @@ func (c *Client) createUnderTemporaryName(ctx context.Context, r Recreation, ask
 	now, _ := time.Parse(time.RFC3339Nano, info.SystemTime)
 	asked.config.Labels[state.ContainerOriginLabel] = fmt.Sprintf("%s@%d", asked.originalContainerID, now.Unix())
 	first := &network.NetworkingConfig{} // Before API 1.44, Docker accepts only one network at creation.
-	if e := asked.endpoints[asked.primaryNetwork]; e != nil {
-		first.EndpointsConfig = map[string]*network.EndpointSettings{asked.primaryNetwork: e}
+	if e := asked.endpointsByNetworkName[asked.primaryNetworkName]; e != nil {
+		first.EndpointsConfig = map[string]*network.EndpointSettings{asked.primaryNetworkName: e}
 		if versions.LessThan(c.api.ClientVersion(), "1.44") {
 			asked.config.MacAddress = e.MacAddress //nolint:staticcheck // these engines have no other place for it
 			e.MacAddress = ""
 		}
 	}
 	made, err := c.api.ContainerCreate(ctx, asked.config, asked.hostConfig, first, nil, name)
-	for _, other := range slices.Sorted(maps.Keys(asked.endpoints)) {
-		if err == nil && other != asked.primaryNetwork {
-			err = c.api.NetworkConnect(ctx, other, made.ID, asked.endpoints[other])
+	for _, other := range slices.Sorted(maps.Keys(asked.endpointsByNetworkName)) {
+		if err == nil && other != asked.primaryNetworkName {
+			err = c.api.NetworkConnect(ctx, other, made.ID, asked.endpointsByNetworkName[other])
 		}
 	}
 	return made.ID, err
 }
 
-// findLocalImage returns a local reference to exactly the image that the container ran, or else to the substitute that
+// findOriginalOrSubstituteImage returns a local reference to exactly the image that the container ran, or else to the substitute that
 // the user has tagged, or else "". id is the image's original ID. isTagTaken reports that the container's reference now
 // resolves to a different image.
-func (c *Client) findLocalImage(
-	ctx context.Context, r Recreation, id string,
+func (c *Client) findOriginalOrSubstituteImage(
+	ctx context.Context, r ContainerRecreation, id string,
 ) (reference string, isTagTaken bool, err error) {
 	// Images that differ only in their settings have the same layers, so layers count only if no image has the ID.
 	exact, _ := c.api.ImageInspect(ctx, id)
-	for _, reference := range []string{r.Image, state.LoadedImageTag(r.Image), id} {
+	for _, reference := range []string{r.Image, state.TagForRestoredImage(r.Image), id} {
 		found, err := c.api.ImageInspect(ctx, reference)
 		if errdefs.IsNotFound(err) {
 			continue
@@ -204,27 +204,27 @@ func substituteImageTag(id string) string { return "localhost/instead-of:" + sta
 
 // ownRepositoryDigestIndex returns the index of the entry in ImageDigests that belongs to the repository of r.Image, or
 // -1 if there is none.
-func (r Recreation) ownRepositoryDigestIndex() int {
-	prefix := state.ImageRepository(state.LoadedImageTag(r.Image)) + "@"
+func (r ContainerRecreation) ownRepositoryDigestIndex() int {
+	prefix := state.ImageRepository(state.TagForRestoredImage(r.Image)) + "@"
 	return slices.IndexFunc(r.ImageDigests, func(d string) bool { return strings.HasPrefix(d, prefix) })
 }
 
 // IsImageGone reports whether the image that a container ran is known to be missing from both the Docker daemon and the
 // registry.
-func (c *Client) IsImageGone(ctx context.Context, r Recreation) (bool, error) {
+func (c *Client) IsImageGone(ctx context.Context, r ContainerRecreation) (bool, error) {
 	asked, err := r.toCreateRequest(r.Volumes)
 	if err != nil {
 		return false, err
 	}
 	local, err := call(ctx, c, "inspect image", func(ctx context.Context) (string, error) {
-		reference, _, err := c.findLocalImage(ctx, r, asked.imageID)
+		reference, _, err := c.findOriginalOrSubstituteImage(ctx, r, asked.imageID)
 		return reference, err
 	})
 	if err != nil || local != "" {
 		return false, err
 	}
 	at := r.ownRepositoryDigestIndex()
-	if at < 0 || state.IsLocalImage(r.Image) {
+	if at < 0 || state.IsUnpullableImageReference(r.Image) {
 		return true, nil
 	}
 	answer, err := c.LookUpImageInRegistry(ctx, r.ImageDigests[at], r.registryLogin(ctx))
@@ -235,12 +235,12 @@ var loginRefusedErrorPattern = regexp.MustCompile(`(?i)no basic auth|unauthorize
 
 // ensureOriginalImage returns a reference to exactly the image that the container ran, and pulls the image by digest if
 // necessary. It never moves an existing tag.
-func (c *Client) ensureOriginalImage(ctx context.Context, r Recreation, id string) (string, error) {
-	local, isTagTaken, err := c.findLocalImage(ctx, r, id)
+func (c *Client) ensureOriginalImage(ctx context.Context, r ContainerRecreation, id string) (string, error) {
+	local, isTagTaken, err := c.findOriginalOrSubstituteImage(ctx, r, id)
 	if err != nil || local != "" {
 		return local, err
 	}
-	tag := state.LoadedImageTag(r.Image)
+	tag := state.TagForRestoredImage(r.Image)
 	at := r.ownRepositoryDigestIndex()
 	err = errors.New("no registry is known to have it")
 	if at >= 0 {
@@ -257,7 +257,7 @@ func (c *Client) ensureOriginalImage(ctx context.Context, r Recreation, id strin
 	case err != nil:
 		return "", fmt.Errorf("the engine does not have its image %s, which can't be pulled: %w. %s", r.Image, err,
 			substitute)
-	case isTagTaken || state.IsPinnedImage(r.Image):
+	case isTagTaken || state.IsImmutableImageReference(r.Image):
 		return r.ImageDigests[at], nil
 	}
 	return r.Image, c.api.ImageTag(ctx, r.ImageDigests[at], tag)
@@ -289,7 +289,7 @@ func parsePullError(messages io.Reader) error {
 
 // ensureVolumes creates the container's volumes that do not exist yet. Left to itself, Docker would create them without
 // their driver, options and labels.
-func (c *Client) ensureVolumes(ctx context.Context, r Recreation) error {
+func (c *Client) ensureVolumes(ctx context.Context, r ContainerRecreation) error {
 	for _, v := range r.Definition.Volumes {
 		if r.Volumes[v.Name] != "" {
 			continue

@@ -15,10 +15,10 @@ import (
 // ensureNetworks creates a container's node-local networks that do not exist yet. A bridge network whose subnet is in
 // use gets another subnet, unless the container has a fixed address on it.
 func (c *Client) ensureNetworks(
-	ctx context.Context, r Recreation, endpoints map[string]*network.EndpointSettings,
+	ctx context.Context, r ContainerRecreation, endpoints map[string]*network.EndpointSettings,
 ) error {
 	for _, n := range r.Networks {
-		_, err := c.ensureNetwork(ctx, n)
+		_, err := c.createNetworkIfMissing(ctx, n)
 		e := endpoints[n.Name]
 		hasFixedAddress := e != nil && e.IPAMConfig != nil && e.IPAMConfig.IPv4Address+e.IPAMConfig.IPv6Address != ""
 		isSubnetTaken := err != nil && strings.Contains(err.Error(), "overlap")
@@ -39,18 +39,18 @@ func (c *Client) createNetworkWithNewSubnet(ctx context.Context, n network.Summa
 		if other.Name == n.Name || other.Driver != network.NetworkBridge {
 			continue
 		}
-		if id, _ := c.ensureNetwork(ctx, other); id != "" {
+		if id, _ := c.createNetworkIfMissing(ctx, other); id != "" {
 			// A network that can't be removed again does no harm, because it matches the backup.
 			defer func() { _ = c.api.NetworkRemove(ctx, id) }()
 		}
 	}
 	n.IPAM = network.IPAM{Driver: n.IPAM.Driver}
-	_, err := c.ensureNetwork(ctx, n)
+	_, err := c.createNetworkIfMissing(ctx, n)
 	return err
 }
 
-// ensureNetwork creates a network and returns its ID. It returns "" if a network with that name exists already.
-func (c *Client) ensureNetwork(ctx context.Context, n network.Summary) (string, error) {
+// createNetworkIfMissing creates a network and returns its ID. It returns "" if a network with that name exists already.
+func (c *Client) createNetworkIfMissing(ctx context.Context, n network.Summary) (string, error) {
 	if _, err := c.api.NetworkInspect(ctx, n.Name, network.InspectOptions{}); !errdefs.IsNotFound(err) {
 		return "", err
 	}

@@ -10,7 +10,7 @@ import (
 
 // RecreatePrunedContainer creates a container again that was removed from this Docker daemon. It fails if one of the container's
 // volumes was removed too, because the container would start on an empty volume.
-func (c *Client) RecreatePrunedContainer(ctx context.Context, r Recreation) error {
+func (c *Client) RecreatePrunedContainer(ctx context.Context, r ContainerRecreation) error {
 	asked, err := r.toCreateRequest(r.Volumes)
 	if err != nil {
 		return err

@@ -16,7 +16,7 @@ func TestADisplacedNetworkDisplacesNoOther(t *testing.T) {
 	all := []network.Summary{bridge("first", "172.18.0.0/16", ""), bridge("second", "fd00::/64", "fd00::1/64")}
 	r := newReplay(t, "1.51", map[string]answer{"POST /networks/create": {status: 403, body: `{"message":"Pool overlaps with other one on this address space"}`,
 		next: &answer{body: `{"Id":"n2"}`, next: &answer{body: `{"Id":"n1"}`}}}})
-	if err := r.client().ensureNetworks(t.Context(), Recreation{Definition: Definition{Networks: all[:1]}, NodeNetworks: all}, nil); err != nil {
+	if err := r.client().ensureNetworks(t.Context(), ContainerRecreation{Definition: Definition{Networks: all[:1]}, NodeNetworks: all}, nil); err != nil {
 		t.Fatal(err)
 	}
 	made, log := r.sent("POST /networks/create"), r.log()
@@ -34,7 +34,7 @@ func TestAContainerGetsTheImageWithItsSettings(t *testing.T) {
 		"GET /images/sha256:old/json": {body: `{"Id":"sha256:old","RootFS":{"Layers":["a"]}}`},
 	}).client()
 	for id, want := range map[string]string{"sha256:old": "sha256:old", "sha256:of-another-store": "app:1"} {
-		if have, err := c.ensureOriginalImage(t.Context(), Recreation{Definition: Definition{ImageLayers: []string{"a"}}, Image: "app:1"}, id); have != want || err != nil {
+		if have, err := c.ensureOriginalImage(t.Context(), ContainerRecreation{Definition: Definition{ImageLayers: []string{"a"}}, Image: "app:1"}, id); have != want || err != nil {
 			t.Errorf("for %s: %q, %v; want %s", id, have, err, want)
 		}
 	}
@@ -65,7 +65,7 @@ func TestWhetherTheImageOfAContainerIsGone(t *testing.T) {
 		want          bool
 	}{{"b", "", false}, {"a", "", true}, {"a", "app@sha256:kept", false}, {"a", "app@sha256:gone", true}} {
 		d := Definition{Container: []byte(`{"Id":"1","Image":"sha256:old","Config":{},"HostConfig":{},"NetworkSettings":{}}`), ImageLayers: []string{one.layer}, ImageDigests: []string{one.digest}}
-		if have, err := c.IsImageGone(t.Context(), Recreation{Definition: d, Image: "app:1"}); have != one.want || err != nil {
+		if have, err := c.IsImageGone(t.Context(), ContainerRecreation{Definition: d, Image: "app:1"}); have != one.want || err != nil {
 			t.Errorf("%+v: %v, %v", one, have, err)
 		}
 	}
@@ -73,7 +73,7 @@ func TestWhetherTheImageOfAContainerIsGone(t *testing.T) {
 
 func TestALostImageCanBeSubstituted(t *testing.T) {
 	answers := map[string]answer{"GET /images/app:1/json": {body: `{"Id":"sha256:new","RootFS":{"Layers":["b"]}}`}}
-	lost := Recreation{Definition: Definition{ImageLayers: []string{"a"}}, Image: "app:1"}
+	lost := ContainerRecreation{Definition: Definition{ImageLayers: []string{"a"}}, Image: "app:1"}
 	_, err := newReplay(t, "1.51", answers).client().ensureOriginalImage(t.Context(), lost, "sha256:old")
 	if err == nil {
 		t.Fatal("the tag's new image was taken unasked")

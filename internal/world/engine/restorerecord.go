@@ -35,7 +35,7 @@ func (c *Client) RecordRestore(ctx context.Context, r state.RestoreRecord, servi
 			}
 		}
 		for _, earlier := range known {
-			r.Stopped = lists.AppendNew(r.Stopped, earlier.Stopped...)
+			r.Stopped = lists.AppendIfAbsent(r.Stopped, earlier.Stopped...)
 		}
 		known = append(known, state.RestoreRecords(labels)...) // a service may come from a restore that continues
 		for _, s := range list {

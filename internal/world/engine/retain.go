@@ -103,7 +103,7 @@ func (c *Client) ReleaseVolumes(ctx context.Context, id string) (kept string, er
 				return "", err
 			}
 			for _, other := range list {
-				_, isIdleHolder := holderOwner(other) // it mounts volumes by their names, so they outlast it
+				_, isIdleHolder := pruneProtectionOwnerOf(other) // it mounts volumes by their names, so they outlast it
 				if other.ID != found.ID && other.Labels[LabelRecovery] == "" && !isIdleHolder {
 					return fmt.Sprintf("the container %s also mounts one of its volumes, "+
 						"and removing that container would delete the volume", nameOf(other)), nil

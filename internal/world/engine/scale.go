@@ -226,7 +226,7 @@ func (c *Client) dropLabel(ctx context.Context, what, name, label string) error 
 		return nil
 	})
 	if err == nil {
-		err = c.restoreUpdateConfig(ctx, name)
+		err = c.undoStopFirstOverrideIfSettled(ctx, name)
 	}
 	if err != nil {
 		return err
@@ -297,6 +297,6 @@ func (c *Client) updateService(ctx context.Context, what, name string, next func
 		if err != nil {
 			return &Error{Call: what, Cause: err}
 		}
-		return c.sendServiceUpdate(ctx, what, current, spec, text, "")
+		return c.updateServiceInSafeOrder(ctx, what, current, spec, text, "")
 	})
 }

@@ -26,7 +26,7 @@ const slotAssignmentTimeout = 15 * time.Second
 // interruption. scale is the replica count to use if the service has lost its own record, and restores are the IDs of
 // the restores that the service may be waiting for.
 func (c *Client) StartReplicasOnDataNodes(ctx context.Context, name, scale string, homes []state.Home, restores ...string) error {
-	if len(lists.Set(homes)) < 2 {
+	if len(lists.SortedUnique(homes)) < 2 {
 		return nil
 	}
 	found, err := c.service(ctx, scalingBack, name)

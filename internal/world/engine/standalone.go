@@ -24,9 +24,9 @@ const (
 	// composeDependsOnLabel lists a container's dependencies, as in
 	// "db:service_healthy:false,cache:service_started:false".
 	composeDependsOnLabel = "com.docker.compose.depends_on"
-	// composeImageLabel holds the ID of a container's image. Compose replaces the container if its image has another
+	// composeImageIDLabel holds the ID of a container's image. Compose replaces the container if its image has another
 	// ID.
-	composeImageLabel      = "com.docker.compose.image"
+	composeImageIDLabel    = "com.docker.compose.image"
 	composeOneOffLabel     = "com.docker.compose.oneoff"
 	composeFilesLabel      = "com.docker.compose.project.config_files"
 	composeEnvFilesLabel   = "com.docker.compose.project.environment_file"
@@ -34,9 +34,9 @@ const (
 )
 
 const (
-	// dependencyTimeout is how long a container's start waits for a dependency to become healthy or to complete. After
+	// dependencyWaitTimeout is how long a container's start waits for a dependency to become healthy or to complete. After
 	// that the container is started anyway.
-	dependencyTimeout      = 2 * time.Minute
+	dependencyWaitTimeout  = 2 * time.Minute
 	dependencyPollInterval = 250 * time.Millisecond
 	// maxParallelContainers is how many containers are started or stopped in parallel on one Docker daemon.
 	maxParallelContainers = 8
@@ -49,7 +49,7 @@ func (c *Client) StopContainers(ctx context.Context, names []string) error {
 	if err != nil {
 		return err
 	}
-	isNeededBy := func(a, b container.InspectResponse) bool { return dependencyCondition(b, a) != "" }
+	isNeededBy := func(a, b container.InspectResponse) bool { return dependsOnCondition(b, a) != "" }
 	errs := runInDependencyOrder(list, isNeededBy, nil, func(one container.InspectResponse) error {
 		if one.HostConfig.AutoRemove { // This container has taken the name since the plan was made.
 			return nil
@@ -68,10 +68,10 @@ func (c *Client) StartContainers(ctx context.Context, names []string) (map[strin
 	if err != nil {
 		return nil, err
 	}
-	follows := func(a, b container.InspectResponse) bool { return dependencyCondition(a, b) != "" }
+	follows := func(a, b container.InspectResponse) bool { return dependsOnCondition(a, b) != "" }
 	await := func(a, b container.InspectResponse) {
 		if !a.State.Running {
-			c.awaitDependencyCondition(ctx, b.ID, dependencyCondition(a, b))
+			c.awaitDependencyCondition(ctx, b.ID, dependsOnCondition(a, b))
 		}
 	}
 	failures := map[string]error{}
@@ -111,9 +111,9 @@ const (
 	conditionServiceCompleted = "service_completed_successfully"
 )
 
-// dependencyCondition returns the depends_on condition that container b must reach before container a starts, or "" if
+// dependsOnCondition returns the depends_on condition that container b must reach before container a starts, or "" if
 // a does not depend on b. Sharing b's namespaces or volumes counts as the condition "service_started".
-func dependencyCondition(a, b container.InspectResponse) string {
+func dependsOnCondition(a, b container.InspectResponse) string {
 	project := a.Config.Labels[state.ComposeProjectLabel]
 	if project != "" && project == b.Config.Labels[state.ComposeProjectLabel] {
 		for entry := range strings.SplitSeq(a.Config.Labels[composeDependsOnLabel], ",") {
@@ -124,14 +124,14 @@ func dependencyCondition(a, b container.InspectResponse) string {
 		}
 	}
 	refersToB := func(reference string) bool { return reference == b.ID || "/"+reference == b.Name }
-	if slices.ContainsFunc(referencedContainers(a.HostConfig), refersToB) {
+	if slices.ContainsFunc(prerequisiteContainerRefs(a.HostConfig), refersToB) {
 		return conditionServiceStarted
 	}
 	return ""
 }
 
 func (c *Client) awaitDependencyCondition(ctx context.Context, id, condition string) {
-	ctx, cancel := context.WithTimeout(ctx, dependencyTimeout)
+	ctx, cancel := context.WithTimeout(ctx, dependencyWaitTimeout)
 	defer cancel()
 	for condition == conditionServiceHealthy || condition == conditionServiceCompleted {
 		one, err := c.api.ContainerInspect(ctx, id)
@@ -201,15 +201,15 @@ func (c *Client) ContainerStates(ctx context.Context, names []string) (map[strin
 	states := map[string]state.ContainerState{}
 	for i, one := range list {
 		s := toContainerState(one)
-		s.Cycles = one.RestartCount > 0 && one.State.Running && c.lastRunExitedZero(ctx, one)
+		s.Cycles = one.RestartCount > 0 && one.State.Running && c.previousRunExitedZero(ctx, one)
 		states[names[i]] = s
 	}
 	return states, err
 }
 
-// lastRunExitedZero reports whether the previous run of a restarting or restarted container exited with status 0. Once
+// previousRunExitedZero reports whether the previous run of a restarting or restarted container exited with status 0. Once
 // the container runs again, only Docker's events record that status.
-func (c *Client) lastRunExitedZero(ctx context.Context, one container.InspectResponse) bool {
+func (c *Client) previousRunExitedZero(ctx context.Context, one container.InspectResponse) bool {
 	if one.State.Restarting {
 		return one.State.ExitCode == 0
 	}

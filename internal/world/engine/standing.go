@@ -95,9 +95,9 @@ func scaleOf(s swarm.Service) state.ServiceScale {
 	}
 	for _, m := range c.Mounts {
 		if m.Type == mount.TypeVolume && m.Source != "" {
-			out.Volumes = append(out.Volumes, swarmobjects.MountSource(&s, m))
+			out.Volumes = append(out.Volumes, swarmobjects.PartlyExpandedMountSource(&s, m))
 			if !swarmobjects.OnServer(m.VolumeOptions) {
-				out.OwnVolumes = append(out.OwnVolumes, swarmobjects.MountSource(&s, m))
+				out.OwnVolumes = append(out.OwnVolumes, swarmobjects.PartlyExpandedMountSource(&s, m))
 			}
 		}
 	}

@@ -59,7 +59,7 @@ func startHistoryOf(one container.InspectResponse, now time.Time) (_ state.Start
 	if !s.Running && !s.Restarting {
 		return state.StartHistory{}, s.Status == container.StateExited && !slices.Contains(cleanStopExitCodes, s.ExitCode)
 	}
-	starts := state.StartHistory{Attempt: fmt.Sprint(one.ID, "/", one.RestartCount), HasFailedBefore: one.RestartCount > 0}
+	starts := state.StartHistory{CurrentAttemptID: fmt.Sprint(one.ID, "/", one.RestartCount), HasFailureOfUnknownLifetime: one.RestartCount > 0}
 	if startedAt, err := time.Parse(time.RFC3339Nano, s.StartedAt); err == nil && !s.Restarting {
 		starts.IsRunning = true
 		starts.Uptime = now.Sub(startedAt)
@@ -70,7 +70,7 @@ func startHistoryOf(one container.InspectResponse, now time.Time) (_ state.Start
 // hostTime returns the current time of the Docker daemon's host, which is the clock behind the timestamps of its tasks
 // and containers.
 func (c *Client) hostTime(ctx context.Context) (time.Time, error) {
-	text, err := c.SystemTime(ctx)
+	text, err := c.SystemTimeRFC3339(ctx)
 	if err != nil {
 		return time.Time{}, err
 	}

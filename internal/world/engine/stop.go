@@ -21,19 +21,19 @@ func stopServicePermanently(spec *swarm.ServiceSpec) bool {
 		}
 		return hasTasks
 	}
-	if spec.Mode.Global == nil || slices.Contains(placedBy(spec), state.StoppedConstraint) {
+	if spec.Mode.Global == nil || slices.Contains(placedBy(spec), state.UnsatisfiableStopConstraint) {
 		return false
 	}
 	if spec.TaskTemplate.Placement == nil {
 		spec.TaskTemplate.Placement = &swarm.Placement{}
 	}
-	spec.TaskTemplate.Placement.Constraints = append(slices.Clone(placedBy(spec)), state.StoppedConstraint)
+	spec.TaskTemplate.Placement.Constraints = append(slices.Clone(placedBy(spec)), state.UnsatisfiableStopConstraint)
 	return true
 }
 
-// keepStoppedForRestore changes spec, a service's new spec, to keep the service stopped if its current spec shows that
+// keepStoppedIfAwaitingRestore changes spec, a service's new spec, to keep the service stopped if its current spec shows that
 // it is waiting for a restore. When that restore ends, the service gets the scale of the new spec.
-func keepStoppedForRestore(spec, current *swarm.ServiceSpec) error {
+func keepStoppedIfAwaitingRestore(spec, current *swarm.ServiceSpec) error {
 	restore := current.Labels[state.ScaleWaitsLabel]
 	if restore == "" {
 		return nil

@@ -31,7 +31,7 @@ func (c *Client) ListStorage(ctx context.Context) (state.Storage, error) {
 	if err != nil {
 		return s, err
 	}
-	images, err := callWith(ctx, c, "list images", c.listImages, containers)
+	images, err := callWith(ctx, c, "list images", c.listImagesAndRepointContainers, containers)
 	if err != nil {
 		return s, err
 	}
@@ -45,7 +45,7 @@ func (c *Client) ListStorage(ctx context.Context) (state.Storage, error) {
 		if o.Labels[LabelRecovery] != "" || isHolderContainer(o) {
 			continue
 		}
-		isTemporary, err := c.isTemporaryContainer(ctx, o)
+		isTemporary, err := c.isOneOffOrLeftoverContainer(ctx, o)
 		if err != nil {
 			return s, err
 		}
@@ -56,7 +56,7 @@ func (c *Client) ListStorage(ctx context.Context) (state.Storage, error) {
 		}
 		s.Containers = append(s.Containers, one)
 	}
-	if err := c.addVolumeSubpaths(ctx, s.Containers); err != nil {
+	if err := c.addSubpathsOfSharedVolumes(ctx, s.Containers); err != nil {
 		return s, err
 	}
 	for _, v := range volumes.Volumes {
@@ -113,10 +113,10 @@ var healthStatusPattern = regexp.MustCompile(`\((healthy|unhealthy|health: start
 // signal, or went down with its host.
 var cleanStopStatusPattern = regexp.MustCompile(`^Exited \((0|130|137|143|255)\)`)
 
-// isTemporaryContainer reports whether a standalone container is short-lived: a Compose one-off, a container that is
+// isOneOffOrLeftoverContainer reports whether a standalone container is short-lived: a Compose one-off, a container that is
 // removed when it exits, or the stopped leftover of a restore. It may have to inspect the container, because the
 // container list does not show AutoRemove.
-func (c *Client) isTemporaryContainer(ctx context.Context, s container.Summary) (bool, error) {
+func (c *Client) isOneOffOrLeftoverContainer(ctx context.Context, s container.Summary) (bool, error) {
 	switch {
 	case s.Labels[labelServiceName] != "":
 		return false, nil
@@ -178,8 +178,8 @@ func toLocalContainer(s container.Summary, isTemporary bool) state.LocalContaine
 		c.IsStarting = justStartedStatusPattern.MatchString(s.Status)
 		c.Crashed = s.State == container.StateExited && !cleanStopStatusPattern.MatchString(s.Status)
 		for _, p := range s.Ports {
-			if port := state.FormatFixedPort(p.IP, p.PublicPort, p.Type); port != "" {
-				c.Ports = lists.Set(append(c.Ports, port))
+			if port := state.FormatNonEphemeralPort(p.IP, p.PublicPort, p.Type); port != "" {
+				c.Ports = lists.SortedUnique(append(c.Ports, port))
 			}
 		}
 		c.ProjectDirectory = s.Labels[composeWorkingDirLabel]

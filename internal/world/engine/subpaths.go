@@ -13,13 +13,13 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// addVolumeSubpaths fills in the Subpath of the volume mounts of those standalone containers that share a volume with
+// addSubpathsOfSharedVolumes fills in the Subpath of the volume mounts of those standalone containers that share a volume with
 // another application. It inspects them, because Docker's container list does not show subpaths.
-func (c *Client) addVolumeSubpaths(ctx context.Context, list []state.LocalContainer) error {
+func (c *Client) addSubpathsOfSharedVolumes(ctx context.Context, list []state.LocalContainer) error {
 	users := map[string][]string{}
 	for _, o := range list {
 		for _, m := range o.Mounts {
-			users[m.Source] = lists.AppendNew(users[m.Source], cmp.Or(o.Service, o.Project, o.Name))
+			users[m.Source] = lists.AppendIfAbsent(users[m.Source], cmp.Or(o.Service, o.Project, o.Name))
 		}
 	}
 	isShared := func(m state.DataMount) bool { return m.Type == state.MountVolume && len(users[m.Source]) > 1 }
@@ -48,7 +48,7 @@ func (c *Client) addVolumeSubpaths(ctx context.Context, list []state.LocalContai
 				return own.Source == m.Source && own.ReadOnly == m.ReadOnly && own.Subpath == ""
 			}
 			if at := slices.IndexFunc(o.Mounts, isOpen); at >= 0 {
-				o.Mounts[at].Subpath = swarmobjects.Subpath(m)
+				o.Mounts[at].Subpath = swarmobjects.VolumeSubpath(m)
 			}
 		}
 	}

@@ -90,12 +90,12 @@ func (c *Client) replaceService(ctx context.Context, there swarm.Service, spec *
 	if err := c.keepHome(ctx, spec, &there.Spec); err != nil {
 		return err
 	}
-	if err := keepStoppedForRestore(spec, &there.Spec); err != nil {
+	if err := keepStoppedIfAwaitingRestore(spec, &there.Spec); err != nil {
 		return &Error{Call: "update service " + spec.Name, Cause: err}
 	}
 	text, err := c.withSwap(spec, swap)
 	if err != nil {
 		return &Error{Call: "update service " + spec.Name, Cause: err}
 	}
-	return c.sendServiceUpdate(ctx, "update service "+spec.Name, there, *spec, text, login)
+	return c.updateServiceInSafeOrder(ctx, "update service "+spec.Name, there, *spec, text, login)
 }

@@ -57,8 +57,8 @@ func swarmOf(cluster swarm.Swarm) state.Swarm {
 		CreatedAs:      cluster.Spec.Labels[state.CreatedLabel],
 		Lock:           lock,
 		Restores:       state.RestoreRecords(cluster.Spec.Labels),
-		RecordLabels:   statemgr.FilterLabels(cluster.Spec.Labels),
-		Move:           state.ParseMove(cluster.Spec.Labels[state.MoveLabel], cluster.Spec.Labels[state.EpochLabel]),
+		RecordLabels:   statemgr.StateRecordLabelsOnly(cluster.Spec.Labels),
+		Move:           state.ParseMoveLabel(cluster.Spec.Labels[state.MoveLabel], cluster.Spec.Labels[state.EpochLabel]),
 
 		ID:           cluster.ID,
 		CreatedAt:    cluster.CreatedAt.UTC(),

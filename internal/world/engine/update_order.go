@@ -20,19 +20,19 @@ import (
 
 // An update by requeen must never let two tasks write to the same files. Swarm takes an update's order from the new
 // spec, so such an update is sent with the order stop-first, and a label in the same spec records the user's own
-// settings. restoreUpdateConfig puts those settings back once the tasks are replaced, in the same run or in a later
+// settings. undoStopFirstOverrideIfSettled puts those settings back once the tasks are replaced, in the same run or in a later
 // one.
 
-// updateStartDelay is how long to wait for Swarm to report that a service update has begun.
-const updateStartDelay = time.Second
+// serviceUpdateStartWait is how long to wait for Swarm to report that a service update has begun.
+const serviceUpdateStartWait = time.Second
 
-// sendServiceUpdate updates a service to the spec next, forcing the order stop-first if two tasks could otherwise write
+// updateServiceInSafeOrder updates a service to the spec next, forcing the order stop-first if two tasks could otherwise write
 // to the same data. Every update that may replace tasks must use it. text is next as JSON, including the fields that
 // the Docker client's types lack. If login is "", the service keeps its registry login.
-func (c *Client) sendServiceUpdate(
+func (c *Client) updateServiceInSafeOrder(
 	ctx context.Context, what string, current swarm.Service, next swarm.ServiceSpec, text []byte, login string,
 ) error {
-	safe, err := c.withSafeUpdateOrder(ctx, current, next)
+	safe, err := c.withStopFirstIfDataShared(ctx, current, next)
 	if err != nil {
 		return err
 	}
@@ -46,16 +46,16 @@ func (c *Client) sendServiceUpdate(
 	})
 }
 
-// withSafeUpdateOrder returns the spec next, changed to the update order stop-first if an old and a new task could
+// withStopFirstIfDataShared returns the spec next, changed to the update order stop-first if an old and a new task could
 // otherwise write to the same data. During an update it first waits until no new task is waiting for an old one to
 // stop.
-func (c *Client) withSafeUpdateOrder(
+func (c *Client) withStopFirstIfDataShared(
 	ctx context.Context, current swarm.Service, next swarm.ServiceSpec,
 ) (swarm.ServiceSpec, error) {
 	a := toApplication(current, nil)
 	safe, needsOverride := swarmobjects.WithStopFirst(next, current.Spec.RollbackConfig)
-	hasData := applications.HasWritableMounts(a) ||
-		applications.HasWritableMounts(toApplication(swarm.Service{Spec: next}, nil))
+	hasData := applications.HasWritablePersistentMounts(a) ||
+		applications.HasWritablePersistentMounts(toApplication(swarm.Service{Spec: next}, nil))
 	mayOverlap := needsOverride || a.IsUpdating()
 	if !hasData || !mayOverlap {
 		return next, nil
@@ -95,7 +95,7 @@ func mayReplaceTasks(current, next *swarm.ServiceSpec, tasks []swarm.Task) bool 
 		if isWanted := t.DesiredState == swarm.TaskStateRunning || t.DesiredState == swarm.TaskStateReady; !isWanted {
 			return false
 		}
-		return addsConstraint || changesPorts || !swarmobjects.EqualExceptPlacement(t.Spec, next.TaskTemplate)
+		return addsConstraint || changesPorts || !swarmobjects.EqualExceptPlacementAndRuntime(t.Spec, next.TaskTemplate)
 	})
 }
 
@@ -114,10 +114,10 @@ func hasTaskAwaitingPredecessor(tasks []swarm.Task) bool {
 	})
 }
 
-// restoreUpdateConfig gives a service the user's update settings back after requeen has overridden them with
+// undoStopFirstOverrideIfSettled gives a service the user's update settings back after requeen has overridden them with
 // stop-first. It does nothing while Swarm still has tasks to replace, because Swarm would use the restored settings for
 // those tasks.
-func (c *Client) restoreUpdateConfig(ctx context.Context, name string) error {
+func (c *Client) undoStopFirstOverrideIfSettled(ctx context.Context, name string) error {
 	const what = "restore the update settings of a service"
 	return twice(func() error {
 		found, err := c.wholeService(ctx, what, name)
@@ -126,7 +126,7 @@ func (c *Client) restoreUpdateConfig(ctx context.Context, name string) error {
 			return err
 		}
 		if s.UpdateStatus == nil { // If an update begins during the wait, the version changes and the write fails.
-			if err := wait.Sleep(ctx, updateStartDelay); err != nil {
+			if err := wait.Sleep(ctx, serviceUpdateStartWait); err != nil {
 				return err
 			}
 		}
@@ -141,7 +141,7 @@ func (c *Client) restoreUpdateConfig(ctx context.Context, name string) error {
 }
 
 func hasStopFirstOverride(spec *swarm.ServiceSpec) bool {
-	return spec.Labels[state.StopFirstLabel] != ""
+	return spec.Labels[state.StopFirstOverrideLabel] != ""
 }
 
 func toApplication(s swarm.Service, tasks []swarm.Task) *state.Application {

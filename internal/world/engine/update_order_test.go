@@ -68,14 +68,14 @@ func TestEveryUpdateOfAServiceWithDataStopsFirst(t *testing.T) {
 	}{
 		"restore":         {func(s *swarm.ServiceSpec) { s.UpdateConfig = nil }, restore, "stop-first", "pause"},
 		"rebalance":       {nil, force, "stop-first", "pause"},
-		"restart":         {nil, adapt(ServiceChanges{Restart: true}), "stop-first", "pause"},
-		"image":           {nil, adapt(ServiceChanges{FormerImage: "db:1", Image: "db:2"}), "stop-first", "pause"},
+		"restart":         {nil, adapt(ServiceChanges{ForceRestart: true}), "stop-first", "pause"},
+		"image":           {nil, adapt(ServiceChanges{FormerImage: "db:1", NewImage: "db:2"}), "stop-first", "pause"},
 		"tie":             {nil, adapt(ServiceChanges{RequiredNode: new(state.Home("n2"))}), "stop-first", "pause"},
 		"global":          {func(s *swarm.ServiceSpec) { s.Mode = swarm.ServiceMode{Global: &swarm.GlobalService{}} }, force, "stop-first", "pause"},
 		"directory":       {mounts(mount.Mount{Type: mount.TypeBind, Source: "/srv/db"}), force, "stop-first", "pause"},
 		"safe rollback":   {func(s *swarm.ServiceSpec) { s.RollbackConfig = nil }, force, "stop-first", "rollback"},
 		"unsafe rollback": {func(s *swarm.ServiceSpec) { s.UpdateConfig.Order = "stop-first" }, force, "stop-first", "pause"},
-		"stop":            {nil, adapt(ServiceChanges{Stop: true}), "start-first", "rollback"},
+		"stop":            {nil, adapt(ServiceChanges{StopPermanently: true}), "start-first", "rollback"},
 		"socket":          {mounts(mount.Mount{Type: mount.TypeBind, Source: "/srv/app.sock"}), force, "start-first", "rollback"},
 		"read-only":       {mounts(mount.Mount{Type: mount.TypeVolume, Source: "rows", ReadOnly: true}), force, "start-first", "rollback"},
 	} {
@@ -139,7 +139,7 @@ func TestASecondUpdateWaitsForTheStoppingTask(t *testing.T) {
 	old.DesiredState, waiting.DesiredState, waiting.Status.State = swarm.TaskStateShutdown, swarm.TaskStateReady, swarm.TaskStateReady
 	l := livingWithTasks(t, s)
 	l.answers["GET /tasks"] = answer{body: encoded(t, []swarm.Task{old, waiting}), next: &answer{body: encoded(t, []swarm.Task{waiting})}}
-	_, err := l.client().AdaptService(t.Context(), "db", ServiceChanges{FormerImage: "db:1", Image: "db:2"})
+	_, err := l.client().AdaptService(t.Context(), "db", ServiceChanges{FormerImage: "db:1", NewImage: "db:2"})
 	if looks := len(l.sent("GET /tasks")); err != nil || looks != 2 || len(l.specs) != 3 {
 		t.Errorf("%d updates after %d listings of the tasks: %v", len(l.specs)-2, looks, err)
 	}

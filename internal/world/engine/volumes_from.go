@@ -50,7 +50,7 @@ func declaresMountAt(h *container.HostConfig, target string) bool {
 // replaceMissingVolumesFrom changes a create request to mount the inherited volumes directly if a container in its
 // --volumes-from no longer exists. Docker does not record which of several containers a mount came from, so all
 // inherited mounts are added.
-func (c *Client) replaceMissingVolumesFrom(ctx context.Context, asked createRequest) error {
+func (c *Client) replaceMissingVolumesFrom(ctx context.Context, asked containerCreateRequest) error {
 	var existing []string
 	for _, from := range asked.hostConfig.VolumesFrom {
 		owner, _, _ := strings.Cut(from, ":")

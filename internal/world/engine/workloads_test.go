@@ -18,7 +18,7 @@ func TestDependenciesNeedACommonNetwork(t *testing.T) {
 		return Definition{Networks: []network.Summary{{Name: "local"}}, Container: fmt.Appendf(nil,
 			`{"Config": {"Env": ["DB_HOST=%s"], "Labels": {"com.docker.compose.project": %q}}, "NetworkSettings": {"Networks": {%q: {}}}}`, host, project, net)}
 	}
-	got := applications.Dependencies(Workloads(objects, map[string]Definition{
+	got := applications.InferApplicationDependencies(Workloads(objects, map[string]Definition{
 		"container.wiki-1@w1": on("overlay", "wiki", "pg-alias"),
 		"container.blog-1@m1": on("overlay", "blog", "db"), "container.db@m1": on("overlay", "blog", ""),
 		"container.cache@m1": on("local", "", "pg"), "container.near@m1": on("local", "", "cache"), "container.far@w1": on("local", "", "cache"),

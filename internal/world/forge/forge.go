@@ -40,7 +40,7 @@ type Client interface {
 }
 
 // Branch is the name of a Git branch and the hash of its newest commit.
-type Branch struct{ Name, Commit string }
+type Branch struct{ Name, HeadCommit string }
 
 // PullRequest is a pull request or a merge request.
 type PullRequest struct {
@@ -82,28 +82,28 @@ type Approval struct {
 type Comment struct {
 	ID   int64
 	Body string
-	// IsByCIAccount reports whether the author is known to be the account that CI jobs use.
-	IsByCIAccount bool
+	// IsKnownToBeByCIAccount reports whether the author is known to be the account that CI jobs use.
+	IsKnownToBeByCIAccount bool
 	// EditedAt is the time of the comment's last update. It is zero if the forge can't distinguish an edit from a
 	// reaction.
 	EditedAt time.Time
 }
 
-// commitStatusContext is the context name of the commit statuses in which commit notes are stored on GitHub and Gitea.
-const commitStatusContext = "requeen/digest"
+// commitNoteStatusContext is the context name of the commit statuses in which commit notes are stored on GitHub and Gitea.
+const commitNoteStatusContext = "requeen/digest"
 
-// pageSize is the largest number of items per page that all forges allow by default.
-const pageSize = 50
+// itemsPerPage is the largest number of items per page that all forges allow by default.
+const itemsPerPage = 50
 
-// Connect returns a client for the job's repository. It sends no request. Retries are reported to log.
-func Connect(job Job, token string, log io.Writer) (Client, error) {
-	return connect(job, token, newTransport(log))
+// NewClient returns a client for the job's repository. It sends no request. Retries are reported to log.
+func NewClient(job CIJob, token string, log io.Writer) (Client, error) {
+	return newClientWithTransport(job, token, newTransport(log))
 }
 
-func connect(job Job, token string, t *transport) (Client, error) {
-	address, err := url.Parse(strings.TrimSuffix(job.URL, "/") + "/")
+func newClientWithTransport(job CIJob, token string, t *retryingTransport) (Client, error) {
+	address, err := url.Parse(strings.TrimSuffix(job.APIBaseURL, "/") + "/")
 	if err != nil || address.Host == "" {
-		return nil, fmt.Errorf("the runner gives %q as the address of %s, which is not a URL", job.URL, job.Forge)
+		return nil, fmt.Errorf("the runner gives %q as the address of %s, which is not a URL", job.APIBaseURL, job.Forge)
 	}
 	t.forge, t.allowedHost = job.Forge, address.Host
 	switch job.Forge {

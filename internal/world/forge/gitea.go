@@ -14,17 +14,17 @@ import (
 const giteaActionsUserID = -2
 
 type giteaClient struct {
-	*transport
+	*retryingTransport
 	sdk         *gitea.Client
 	owner, repo string
 }
 
-func newGitea(job Job, token string, t *transport) (Client, error) {
+func newGitea(job CIJob, token string, t *retryingTransport) (Client, error) {
 	// The empty version turns off the SDK's version checks, because Forgejo has its own version numbers.
-	sdk, err := gitea.NewClient(job.URL,
+	sdk, err := gitea.NewClient(job.APIBaseURL,
 		gitea.SetToken(token), gitea.SetHTTPClient(t.httpClient()), gitea.SetGiteaVersion(""))
-	owner, name, _ := strings.Cut(job.Repository, "/")
-	return &giteaClient{transport: t, sdk: sdk, owner: owner, repo: name}, err
+	owner, name, _ := strings.Cut(job.RepositoryPathOrID, "/")
+	return &giteaClient{retryingTransport: t, sdk: sdk, owner: owner, repo: name}, err
 }
 
 func (c *giteaClient) sdkWithContext(ctx context.Context) *gitea.Client {
@@ -39,7 +39,7 @@ func fetchGiteaPages[T any, K comparable](
 ) ([]T, error) {
 	seen := map[K]bool{}
 	return fetchAllPages(func(page int) (added []T, next int, err error) {
-		items, _, err := list(gitea.ListOptions{Page: page, PageSize: pageSize})
+		items, _, err := list(gitea.ListOptions{Page: page, PageSize: itemsPerPage})
 		for _, item := range items {
 			if !seen[key(item)] {
 				seen[key(item)] = true
@@ -57,7 +57,7 @@ func (c *giteaClient) DefaultBranch(ctx context.Context) (Branch, error) {
 		return Branch{}, err
 	}
 	branch, _, err := c.sdkWithContext(ctx).GetRepoBranch(c.owner, c.repo, repository.DefaultBranch)
-	return Branch{Name: repository.DefaultBranch, Commit: valueOrZero(valueOrZero(branch).Commit).ID}, err
+	return Branch{Name: repository.DefaultBranch, HeadCommit: valueOrZero(valueOrZero(branch).Commit).ID}, err
 }
 
 func pullRequestFromGitea(p *gitea.PullRequest) PullRequest {
@@ -78,7 +78,7 @@ func (c *giteaClient) PullRequest(ctx context.Context, number int64) (PullReques
 
 func (c *giteaClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error) {
 	pulls, _, err := c.sdkWithContext(ctx).ListRepoPullRequests(c.owner, c.repo, gitea.ListPullRequestsOptions{
-		State: gitea.StateClosed, Sort: "recentupdate", ListOptions: gitea.ListOptions{Page: 1, PageSize: pageSize},
+		State: gitea.StateClosed, Sort: "recentupdate", ListOptions: gitea.ListOptions{Page: 1, PageSize: itemsPerPage},
 	})
 	pulls = lists.Filter(pulls, func(p *gitea.PullRequest) bool { return p != nil && p.HasMerged })
 	return lists.Map(pulls, pullRequestFromGitea), err
@@ -131,7 +131,7 @@ func (c *giteaClient) Comments(ctx context.Context, number int64) ([]Comment, er
 		})
 	return lists.Map(comments, func(comment *gitea.Comment) Comment {
 		isOwn := valueOrZero(comment.Poster).ID == giteaActionsUserID
-		return Comment{ID: comment.ID, Body: comment.Body, EditedAt: comment.Updated, IsByCIAccount: isOwn}
+		return Comment{ID: comment.ID, Body: comment.Body, EditedAt: comment.Updated, IsKnownToBeByCIAccount: isOwn}
 	}), err
 }
 
@@ -155,7 +155,7 @@ func (c *giteaClient) CommitNotes(ctx context.Context, commit string) ([]string,
 }
 
 func (c *giteaClient) AddCommitNote(ctx context.Context, commit, text string) error {
-	status := gitea.CreateStatusOption{State: gitea.StatusSuccess, Context: commitStatusContext, Description: text}
+	status := gitea.CreateStatusOption{State: gitea.StatusSuccess, Context: commitNoteStatusContext, Description: text}
 	_, _, err := c.sdkWithContext(ctx).CreateStatus(c.owner, c.repo, commit, status)
 	return err
 }

@@ -17,17 +17,17 @@ import (
 const gitHubAPIVersion = "2022-11-28"
 
 type gitHubClient struct {
-	*transport
+	*retryingTransport
 	// newAPIClient returns a new GitHub client for each request. A client that has seen the rate limit run out would
 	// fail the next request itself, instead of letting the transport wait.
 	newAPIClient func() *github.Client
 	owner, repo  string
 }
 
-func newGitHub(job Job, address *url.URL, token string, t *transport) Client {
-	owner, name, _ := strings.Cut(job.Repository, "/")
-	t.header = http.Header{"X-Github-Api-Version": {gitHubAPIVersion}}
-	return &gitHubClient{transport: t, owner: owner, repo: name, newAPIClient: func() *github.Client {
+func newGitHub(job CIJob, address *url.URL, token string, t *retryingTransport) Client {
+	owner, name, _ := strings.Cut(job.RepositoryPathOrID, "/")
+	t.headerOverrides = http.Header{"X-Github-Api-Version": {gitHubAPIVersion}}
+	return &gitHubClient{retryingTransport: t, owner: owner, repo: name, newAPIClient: func() *github.Client {
 		api := github.NewClient(t.httpClient()).WithAuthToken(token)
 		api.BaseURL, api.UploadURL = address, address
 		return api
@@ -36,7 +36,7 @@ func newGitHub(job Job, address *url.URL, token string, t *transport) Client {
 
 func fetchGitHubPages[T any](list func(github.ListOptions) ([]T, *github.Response, error)) ([]T, error) {
 	return fetchAllPages(func(page int) ([]T, int, error) {
-		items, response, err := list(github.ListOptions{Page: page, PerPage: pageSize})
+		items, response, err := list(github.ListOptions{Page: page, PerPage: itemsPerPage})
 		return items, valueOrZero(response).NextPage, err
 	})
 }
@@ -47,7 +47,7 @@ func (c *gitHubClient) DefaultBranch(ctx context.Context) (Branch, error) {
 		return Branch{}, err
 	}
 	ref, _, err := c.newAPIClient().Git.GetRef(ctx, c.owner, c.repo, "heads/"+repository.GetDefaultBranch())
-	return Branch{Name: repository.GetDefaultBranch(), Commit: ref.GetObject().GetSHA()}, err
+	return Branch{Name: repository.GetDefaultBranch(), HeadCommit: ref.GetObject().GetSHA()}, err
 }
 
 func pullRequestFromGitHub(p *github.PullRequest) PullRequest {
@@ -66,7 +66,7 @@ func (c *gitHubClient) PullRequest(ctx context.Context, number int64) (PullReque
 
 func (c *gitHubClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error) {
 	pulls, _, err := c.newAPIClient().PullRequests.List(ctx, c.owner, c.repo, &github.PullRequestListOptions{
-		State: "closed", Sort: "updated", Direction: "desc", ListOptions: github.ListOptions{PerPage: pageSize},
+		State: "closed", Sort: "updated", Direction: "desc", ListOptions: github.ListOptions{PerPage: itemsPerPage},
 	})
 	return lists.Filter(lists.Map(pulls, pullRequestFromGitHub), PullRequest.isMerged), err
 }
@@ -123,7 +123,7 @@ func (c *gitHubClient) Comments(ctx context.Context, number int64) ([]Comment, e
 	return lists.Map(comments, func(comment *github.IssueComment) Comment {
 		return Comment{
 			ID: comment.GetID(), Body: comment.GetBody(), EditedAt: comment.GetUpdatedAt().Time,
-			IsByCIAccount: comment.GetUser().GetLogin() == "github-actions[bot]",
+			IsKnownToBeByCIAccount: comment.GetUser().GetLogin() == "github-actions[bot]",
 		}
 	}), err
 }
@@ -147,7 +147,7 @@ func (c *gitHubClient) CommitNotes(ctx context.Context, commit string) ([]string
 }
 
 func (c *gitHubClient) AddCommitNote(ctx context.Context, commit, text string) error {
-	status := &github.RepoStatus{State: new("success"), Context: new(commitStatusContext), Description: &text}
+	status := &github.RepoStatus{State: new("success"), Context: new(commitNoteStatusContext), Description: &text}
 	_, _, err := c.newAPIClient().Repositories.CreateStatus(ctx, c.owner, c.repo, commit, status)
 	return err
 }

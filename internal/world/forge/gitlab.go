@@ -12,22 +12,22 @@ import (
 )
 
 type gitLabClient struct {
-	*transport
+	*retryingTransport
 	api     *gitlab.Client
 	project string
 	// tokenUserID is the ID of the user who owns the API token. It is 0 until Comments looks it up.
 	tokenUserID int64
 }
 
-func newGitLab(job Job, token string, t *transport) (Client, error) {
+func newGitLab(job CIJob, token string, t *retryingTransport) (Client, error) {
 	api, err := gitlab.NewClient(token,
-		gitlab.WithBaseURL(job.URL), gitlab.WithHTTPClient(t.httpClient()), gitlab.WithoutRetries())
-	return &gitLabClient{transport: t, api: api, project: job.Repository}, err
+		gitlab.WithBaseURL(job.APIBaseURL), gitlab.WithHTTPClient(t.httpClient()), gitlab.WithoutRetries())
+	return &gitLabClient{retryingTransport: t, api: api, project: job.RepositoryPathOrID}, err
 }
 
 func fetchGitLabPages[T any](list func(gitlab.ListOptions) ([]T, *gitlab.Response, error)) ([]T, error) {
 	return fetchAllPages(func(page int) ([]T, int, error) {
-		items, response, err := list(gitlab.ListOptions{Page: int64(page), PerPage: pageSize})
+		items, response, err := list(gitlab.ListOptions{Page: int64(page), PerPage: itemsPerPage})
 		return items, int(valueOrZero(response).NextPage), err
 	})
 }
@@ -38,7 +38,7 @@ func (c *gitLabClient) DefaultBranch(ctx context.Context) (Branch, error) {
 		return Branch{}, err
 	}
 	branch, _, err := c.api.Branches.GetBranch(c.project, project.DefaultBranch, gitlab.WithContext(ctx))
-	return Branch{Name: project.DefaultBranch, Commit: valueOrZero(valueOrZero(branch).Commit).ID}, err
+	return Branch{Name: project.DefaultBranch, HeadCommit: valueOrZero(valueOrZero(branch).Commit).ID}, err
 }
 
 func pullRequestFromGitLab(m *gitlab.BasicMergeRequest) PullRequest {
@@ -60,7 +60,7 @@ func (c *gitLabClient) PullRequest(ctx context.Context, number int64) (PullReque
 func (c *gitLabClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error) {
 	requests, _, err := c.api.MergeRequests.ListProjectMergeRequests(c.project, &gitlab.ListProjectMergeRequestsOptions{
 		State: new("merged"), OrderBy: new("updated_at"), Sort: new("desc"),
-		ListOptions: gitlab.ListOptions{PerPage: pageSize},
+		ListOptions: gitlab.ListOptions{PerPage: itemsPerPage},
 	}, gitlab.WithContext(ctx))
 	return lists.Filter(lists.Map(requests, pullRequestFromGitLab), PullRequest.isMerged), err
 }
@@ -181,7 +181,7 @@ func (c *gitLabClient) Comments(ctx context.Context, number int64) (comments []C
 	notes, err := c.listMergeRequestNotes(ctx, number)
 	for _, note := range notes {
 		if !note.System {
-			comments = append(comments, Comment{ID: note.ID, Body: note.Body, IsByCIAccount: note.Author.ID == c.tokenUserID})
+			comments = append(comments, Comment{ID: note.ID, Body: note.Body, IsKnownToBeByCIAccount: note.Author.ID == c.tokenUserID})
 		}
 	}
 	return comments, err

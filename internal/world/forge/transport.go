@@ -16,65 +16,65 @@ const (
 	maxAttempts     = 5
 	maxRetryDelay   = 5 * time.Minute
 	responseTimeout = time.Minute
-	// requestTimeout limits the duration of one request, including all its retries.
-	requestTimeout = 15 * time.Minute
+	// requestTimeoutWithRetries limits the duration of one request, including all its retries.
+	requestTimeoutWithRetries = 15 * time.Minute
 )
 
-// Error describes an API request that has failed and is not retried any more.
-type Error struct {
+// RequestError describes an API request that has failed and is not retried any more.
+type RequestError struct {
 	Forge Kind
-	// Request is the HTTP method, followed by the URL's host and path.
-	Request string
-	// Status is the HTTP status code, or 0 if no response arrived.
-	Status        int
+	// MethodAndURL is the HTTP method, followed by the URL's host and path.
+	MethodAndURL string
+	// HTTPStatus is the HTTP status code, or 0 if no response arrived.
+	HTTPStatus    int
 	IsRateLimited bool
 	Reason        string
 }
 
-func (e *Error) Error() string { return e.Request + ": " + e.Reason }
+func (e *RequestError) Error() string { return e.MethodAndURL + ": " + e.Reason }
 
 // IsTemporary reports whether the same request may succeed later.
-func (e *Error) IsTemporary() bool {
-	return e.IsRateLimited || e.Status == 0 || e.Status >= http.StatusInternalServerError
+func (e *RequestError) IsTemporary() bool {
+	return e.IsRateLimited || e.HTTPStatus == 0 || e.HTTPStatus >= http.StatusInternalServerError
 }
 
 // IsForbidden reports whether the forge has refused a request because the token lacks the permission.
 func IsForbidden(err error) bool {
-	var failure *Error
-	return errors.As(err, &failure) && failure.Status == http.StatusForbidden && !failure.IsRateLimited
+	var failure *RequestError
+	return errors.As(err, &failure) && failure.HTTPStatus == http.StatusForbidden && !failure.IsRateLimited
 }
 
 func isNotFound(err error) bool {
-	var failure *Error
-	return errors.As(err, &failure) && failure.Status == http.StatusNotFound
+	var failure *RequestError
+	return errors.As(err, &failure) && failure.HTTPStatus == http.StatusNotFound
 }
 
-// transport is an http.RoundTripper that gives the three forges' client libraries the same retries and errors. It is
+// retryingTransport is an http.RoundTripper that gives the three forges' client libraries the same retries and errors. It is
 // not safe for concurrent use.
-type transport struct {
+type retryingTransport struct {
 	forge       Kind
 	allowedHost string
 	next        http.RoundTripper
 	log         io.Writer
 	timeAfter   func(time.Duration) <-chan time.Time
 	serverTime  time.Time
-	// header holds the fields that replace those of the client library in every request.
-	header http.Header
+	// headerOverrides holds the fields that replace those of the client library in every request.
+	headerOverrides http.Header
 }
 
-func newTransport(log io.Writer) *transport {
+func newTransport(log io.Writer) *retryingTransport {
 	next := http.DefaultTransport.(*http.Transport).Clone()
 	next.ResponseHeaderTimeout = responseTimeout
-	return &transport{next: next, log: log, timeAfter: time.After}
+	return &retryingTransport{next: next, log: log, timeAfter: time.After}
 }
 
-func (t *transport) httpClient() *http.Client {
-	return &http.Client{Transport: t, Timeout: requestTimeout}
+func (t *retryingTransport) httpClient() *http.Client {
+	return &http.Client{Transport: t, Timeout: requestTimeoutWithRetries}
 }
 
-func (t *transport) ServerTime() time.Time { return t.serverTime }
+func (t *retryingTransport) ServerTime() time.Time { return t.serverTime }
 
-func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
+func (t *retryingTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	if request.URL.Host != t.allowedHost {
 		return nil, fmt.Errorf("%s redirects to %s, but the token is only sent to %s",
 			t.forge, request.URL.Host, t.allowedHost)
@@ -90,7 +90,7 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 	for attempt := 1; ; attempt++ {
 		clone := cloneWithBody(ctx, request, string(body))
-		maps.Copy(clone.Header, t.header)
+		maps.Copy(clone.Header, t.headerOverrides)
 		response, delay, failure := t.sendOnce(clone)
 		if failure == nil {
 			return response, nil
@@ -126,8 +126,8 @@ func cloneWithBody(ctx context.Context, request *http.Request, body string) *htt
 
 // sendOnce makes one attempt at a request. After a failure, it also returns how long the forge asks to wait before a
 // retry.
-func (t *transport) sendOnce(request *http.Request) (*http.Response, time.Duration, *Error) {
-	failure := &Error{Forge: t.forge, Request: request.Method + " " + request.URL.Host + request.URL.Path}
+func (t *retryingTransport) sendOnce(request *http.Request) (*http.Response, time.Duration, *RequestError) {
+	failure := &RequestError{Forge: t.forge, MethodAndURL: request.Method + " " + request.URL.Host + request.URL.Path}
 	response, err := t.next.RoundTrip(request)
 	if err != nil {
 		failure.Reason = err.Error()
@@ -141,7 +141,7 @@ func (t *transport) sendOnce(request *http.Request) (*http.Response, time.Durati
 	}
 	message, _ := io.ReadAll(io.LimitReader(response.Body, 300))
 	_ = response.Body.Close()
-	failure.Status, failure.Reason = response.StatusCode, response.Status
+	failure.HTTPStatus, failure.Reason = response.StatusCode, response.Status
 	if strings.Contains(response.Header.Get("Content-Type"), "json") {
 		failure.Reason += " " + strings.Join(strings.Fields(string(message)), " ")
 	}
@@ -154,7 +154,7 @@ func (t *transport) sendOnce(request *http.Request) (*http.Response, time.Durati
 
 // rateLimitDelay returns how long to wait until the rate limit is lifted, or 0 if the response reports no rate limit.
 // message is the beginning of the response's body.
-func (t *transport) rateLimitDelay(response *http.Response, message string) time.Duration {
+func (t *retryingTransport) rateLimitDelay(response *http.Response, message string) time.Duration {
 	if response.StatusCode != http.StatusForbidden && response.StatusCode != http.StatusTooManyRequests {
 		return 0
 	}

@@ -46,7 +46,7 @@ func TestRetries(t *testing.T) {
 				var delays []time.Duration
 				retrying := newTransport(io.Discard)
 				retrying.timeAfter = func(d time.Duration) <-chan time.Time { delays = append(delays, d); return time.After(0) }
-				client, err := connect(Job{Forge: kind, URL: server.URL, Repository: "team/swarm"}, "token", retrying)
+				client, err := newClientWithTransport(CIJob{Forge: kind, APIBaseURL: server.URL, RepositoryPathOrID: "team/swarm"}, "token", retrying)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -55,7 +55,7 @@ func TestRetries(t *testing.T) {
 				} else {
 					err = client.EditComment(t.Context(), 1, 2, "the plan")
 				}
-				var failure *Error
+				var failure *RequestError
 				if (err != nil) != c.fails || errors.As(err, &failure) != c.fails || fmt.Sprint(delays) != c.delays {
 					t.Errorf("got %v after the delays %v, want the delays %s", err, delays, c.delays)
 				}
@@ -70,7 +70,7 @@ func TestThereIsNoDefaultAddress(t *testing.T) {
 		if job.Forge != kind || err == nil || !strings.Contains(err.Error(), "_URL") {
 			t.Errorf("%s gives %s and %v", variable, job.Forge, err)
 		}
-		if _, err := Connect(job, "token", io.Discard); err == nil {
+		if _, err := NewClient(job, "token", io.Discard); err == nil {
 			t.Errorf("%s has a client without an address", kind)
 		}
 	}

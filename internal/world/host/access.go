@@ -17,14 +17,14 @@ import (
 	"github.com/requeen/requeen/internal/world/host/systemd"
 )
 
-// ScheduleGuard identifies a schedule whose SSH access is to be changed, and holds the values that the host checks first.
-type ScheduleGuard struct {
-	// Cluster and Backup are the labels of the schedule's cluster and backup blocks.
-	Cluster, Backup string
-	// MachineID is the machine ID that the host must have.
-	MachineID string
-	// Token is the run token. The host refuses the change if it has seen a higher one.
-	Token uint64
+// ScheduleAccessGuard identifies a schedule whose SSH access is to be changed, and holds the values that the host checks first.
+type ScheduleAccessGuard struct {
+	// ClusterLabel and Backup are the labels of the schedule's cluster and backup blocks.
+	ClusterLabel, BackupLabel string
+	// ExpectedMachineID is the machine ID that the host must have.
+	ExpectedMachineID string
+	// RunToken is the run token. The host refuses the change if it has seen a higher one.
+	RunToken uint64
 }
 
 // These patterns validate the keys and user names that hosts report. The values are written to SSH files on other
@@ -89,29 +89,29 @@ func ScheduleSSHAlias(config, node string) string {
 	return sshAliasForNode(node)
 }
 
-func (h *Host) scheduleSSHDir(a ScheduleGuard) string {
-	return h.pool.stateDir() + "/schedules/" + systemd.ScheduleName(a.Cluster, a.Backup) + "/ssh"
+func (h *Host) scheduleSSHDir(a ScheduleAccessGuard) string {
+	return h.pool.stateDir() + "/schedules/" + systemd.ScheduleName(a.ClusterLabel, a.BackupLabel) + "/ssh"
 }
 
 // runSSHAccessScript runs a script that changes a schedule's SSH access, and returns its output. The script gets the
 // schedule's name and guard values before args.
-func (h *Host) runSSHAccessScript(ctx context.Context, script string, a ScheduleGuard, args ...string) (string, error) {
-	if !scheduleLabel.MatchString(a.Cluster) || !scheduleLabel.MatchString(a.Backup) {
-		return "", fmt.Errorf("host: %q and %q are not the labels of a schedule", a.Cluster, a.Backup)
+func (h *Host) runSSHAccessScript(ctx context.Context, script string, a ScheduleAccessGuard, args ...string) (string, error) {
+	if !scheduleLabel.MatchString(a.ClusterLabel) || !scheduleLabel.MatchString(a.BackupLabel) {
+		return "", fmt.Errorf("host: %q and %q are not the labels of a schedule", a.ClusterLabel, a.BackupLabel)
 	}
-	if err := checkToken(a.Token); err != nil {
+	if err := checkToken(a.RunToken); err != nil {
 		return "", err
 	}
 	guards := []string{
-		h.pool.stateDir(), systemd.ScheduleName(a.Cluster, a.Backup),
-		a.Cluster, strconv.FormatUint(a.Token, 10), a.MachineID,
+		h.pool.stateDir(), systemd.ScheduleName(a.ClusterLabel, a.BackupLabel),
+		a.ClusterLabel, strconv.FormatUint(a.RunToken, 10), a.ExpectedMachineID,
 	}
 	out, err := h.Output(ctx, ssh.Command{Script: script, Args: append(guards, args...), Root: true})
 	return out, h.refused(err)
 }
 
 // EnsureScheduleKey creates a schedule's SSH key on the host unless it exists, and returns the public key.
-func (h *Host) EnsureScheduleKey(ctx context.Context, a ScheduleGuard) (string, error) {
+func (h *Host) EnsureScheduleKey(ctx context.Context, a ScheduleAccessGuard) (string, error) {
 	config := fmt.Sprintf(scheduleSSHConfigFormat, h.scheduleSSHDir(a))
 	out, err := h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "make", config)
 	public := publicKeyPattern.FindString(out)
@@ -122,14 +122,14 @@ func (h *Host) EnsureScheduleKey(ctx context.Context, a ScheduleGuard) (string, 
 }
 
 // RemoveScheduleKey removes a schedule's SSH key from the host, along with the schedule's ssh_config entries.
-func (h *Host) RemoveScheduleKey(ctx context.Context, a ScheduleGuard) error {
+func (h *Host) RemoveScheduleKey(ctx context.Context, a ScheduleAccessGuard) error {
 	_, err := h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "remove")
 	return err
 }
 
 // AddSSHRoute adds an ssh_config entry with which a schedule's runs on this host reach a node. The node must present one
 // of hostKeys. AddSSHRoute tries the login, and does not keep an entry that fails.
-func (h *Host) AddSSHRoute(ctx context.Context, a ScheduleGuard, r state.Route, hostKeys []string) error {
+func (h *Host) AddSSHRoute(ctx context.Context, a ScheduleAccessGuard, r state.Route, hostKeys []string) error {
 	_, err := netip.ParseAddr(r.Address)
 	hasValidNames := scheduleLabel.MatchString(r.Node) && userNamePattern.MatchString(r.User)
 	if err != nil || !hasValidNames {
@@ -146,7 +146,7 @@ func (h *Host) AddSSHRoute(ctx context.Context, a ScheduleGuard, r state.Route, 
 }
 
 // RemoveSSHRoute removes the ssh_config entry with which a schedule's runs on this host reach a node.
-func (h *Host) RemoveSSHRoute(ctx context.Context, a ScheduleGuard, node string) error {
+func (h *Host) RemoveSSHRoute(ctx context.Context, a ScheduleAccessGuard, node string) error {
 	if !scheduleLabel.MatchString(node) {
 		return fmt.Errorf("host: %q is not the name of a node", node)
 	}
@@ -156,11 +156,11 @@ func (h *Host) RemoveSSHRoute(ctx context.Context, a ScheduleGuard, node string)
 
 // AuthorizeScheduleKey adds a schedule's public key to the authorized_keys of user on this host, restricted to the
 // address from. It returns the public host keys of the host's sshd.
-func (h *Host) AuthorizeScheduleKey(ctx context.Context, a ScheduleGuard, user, from, public string) ([]string, error) {
+func (h *Host) AuthorizeScheduleKey(ctx context.Context, a ScheduleAccessGuard, user, from, public string) ([]string, error) {
 	if _, err := netip.ParseAddr(from); err != nil || !userNamePattern.MatchString(user) {
 		return nil, fmt.Errorf("host: no key can be authorized for the user %q from %q", user, from)
 	}
-	authorizedLine := state.AuthorizedKeysLine(a.Cluster, a.Backup, from, public)
+	authorizedLine := state.AuthorizedKeysLine(a.ClusterLabel, a.BackupLabel, from, public)
 	out, err := h.runSSHAccessScript(ctx, scripts.UpdateAuthorizedKeys, a, user, authorizedLine)
 	var hostKeys []string
 	for line := range strings.Lines(out) {
@@ -172,7 +172,7 @@ func (h *Host) AuthorizeScheduleKey(ctx context.Context, a ScheduleGuard, user, 
 }
 
 // RevokeScheduleKey removes a schedule's key from authorized_keys on this host.
-func (h *Host) RevokeScheduleKey(ctx context.Context, a ScheduleGuard) error {
+func (h *Host) RevokeScheduleKey(ctx context.Context, a ScheduleAccessGuard) error {
 	_, err := h.runSSHAccessScript(ctx, scripts.UpdateAuthorizedKeys, a, "", "")
 	return err
 }

@@ -31,7 +31,7 @@ func SFTPRouteName(alias string) string { return "sftp:" + alias }
 
 // AddSFTPRoute adds an ssh_config entry with which a schedule's runs on this host reach an SFTP server. It tries the
 // login, and does not keep an entry that fails. The runs then use root's own SSH configuration.
-func (h *Host) AddSFTPRoute(ctx context.Context, a ScheduleGuard, l SFTPLogin) error {
+func (h *Host) AddSFTPRoute(ctx context.Context, a ScheduleAccessGuard, l SFTPLogin) error {
 	isKey := l.HostKey != "" && publicKeyPattern.FindString(l.HostKey) == l.HostKey
 	hasValidNames := serverNamePattern.MatchString(l.Alias) &&
 		serverNamePattern.MatchString(l.Host) &&
@@ -51,10 +51,10 @@ func (h *Host) AddSFTPRoute(ctx context.Context, a ScheduleGuard, l SFTPLogin) e
 
 // SFTPLoginResult is the result of an attempt by a host's root user to log in to an SFTP server.
 type SFTPLoginResult struct {
-	// Failure is ssh's last error message, or "" if the login works.
-	Failure string
-	// IsReachable reports whether the server was reached, even if the login or the host key check then failed.
-	IsReachable bool
+	// FailureMessage is ssh's last error message, or "" if the login works.
+	FailureMessage string
+	// WasServerReached reports whether the server was reached, even if the login or the host key check then failed.
+	WasServerReached bool
 }
 
 const sftpLoginScript = `timeout 30 ssh -n -s -o BatchMode=yes -o StrictHostKeyChecking=yes -o UpdateHostKeys=no -o ControlPath=none \
@@ -77,10 +77,10 @@ func (h *Host) TrySFTPLogin(ctx context.Context, server ssh.Target) (SFTPLoginRe
 	case err != nil:
 		return SFTPLoginResult{}, err
 	case last == "works":
-		return SFTPLoginResult{IsReachable: true}, nil
+		return SFTPLoginResult{WasServerReached: true}, nil
 	case last == "":
-		return SFTPLoginResult{Failure: "no answer"}, nil
+		return SFTPLoginResult{FailureMessage: "no answer"}, nil
 	}
 	isRefused := strings.Contains(out, "Host key verification failed") || strings.Contains(out, "Permission denied (")
-	return SFTPLoginResult{Failure: last, IsReachable: isRefused}, nil
+	return SFTPLoginResult{FailureMessage: last, WasServerReached: isRefused}, nil
 }

@@ -19,7 +19,7 @@ type loginHost struct {
 	dir, user, keys string
 }
 
-var theAccess = ScheduleGuard{Cluster: "prod", Backup: "state", MachineID: "machine1", Token: 7}
+var theAccess = ScheduleAccessGuard{ClusterLabel: "prod", BackupLabel: "state", ExpectedMachineID: "machine1", RunToken: 7}
 
 const ownLine = `from="10.0.0.11",restrict,port-forwarding ssh-ed25519 AAAA requeen-schedule-prod:state`
 
@@ -36,7 +36,7 @@ func newLoginHost(t *testing.T) *loginHost {
 	h.put(h.dir+"/machine-id", "machine1\n", 0o644)
 	h.put(h.dir+"/bin/sync", "#!/bin/sh\n[ ! -e \"$1.full\" ]\n", 0o755)
 	hosttest.FakeID(t, h.dir+"/bin")
-	p, err := NewPool([]ssh.Target{{Name: "w1", Local: true}}, Options{testOnlyDir: h.dir + "/state"})
+	p, err := NewPool([]ssh.Target{{Name: "w1", Local: true}}, Options{testOnlyStateDir: h.dir + "/state"})
 	h.must(err)
 	t.Cleanup(func() { _ = p.Close() })
 	h.Host, _ = p.Host("w1")
@@ -57,7 +57,7 @@ func (h *loginHost) put(path, text string, mode os.FileMode) {
 	h.must(os.Chmod(path, mode))
 }
 
-func (h *loginHost) grant(a ScheduleGuard, public string) error {
+func (h *loginHost) grant(a ScheduleAccessGuard, public string) error {
 	_, err := h.AuthorizeScheduleKey(h.t.Context(), a, h.user, "10.0.0.11", public)
 	return err
 }
@@ -74,7 +74,7 @@ func (h *loginHost) holds(path, want string, mode os.FileMode) {
 }
 
 func (h *loginHost) observed() *state.Grant {
-	script := scripts.Join("first_line", "logins", "access") + "dir=$1; list_access"
+	script := scripts.JoinEmbeddedScripts("first_line", "logins", "access") + "dir=$1; list_access"
 	text, err := h.Output(h.t.Context(), ssh.Command{Script: script, Args: []string{h.dir + "/state"}})
 	h.must(err)
 	access := parseSSHAccess(text)
@@ -123,8 +123,8 @@ func TestGrantFailsWhole(t *testing.T) {
 	h := newLoginHost(t)
 	h.must(h.grant(theAccess, "ssh-ed25519 AAAA"))
 	elsewhere, late := theAccess, theAccess
-	elsewhere.MachineID, late.Token = "machine2", 6
-	for _, a := range []ScheduleGuard{elsewhere, late} {
+	elsewhere.ExpectedMachineID, late.RunToken = "machine2", 6
+	for _, a := range []ScheduleAccessGuard{elsewhere, late} {
 		if h.grant(a, "ssh-ed25519 NEW") == nil {
 			t.Errorf("%+v is not refused", a)
 		}

@@ -14,10 +14,10 @@ import (
 // setAsideMeasureTimeout is how long a host may take to measure the former data that restores have set aside.
 const setAsideMeasureTimeout = 2 * time.Second
 
-// MeasureAsides sets Bytes for the directories of former data that finished restores have set aside. It measures them
+// MeasureFinishedSetAsideData sets Bytes for the directories of former data that finished restores have set aside. It measures them
 // with the function sizes. It skips unfinished restores, because their directories share files with the application, so
 // their size does not show how much disk space they take.
-func MeasureAsides(
+func MeasureFinishedSetAsideData(
 	ctx context.Context, asides []state.SetAside, sizes func(context.Context, []string, time.Duration) map[string]int64,
 ) {
 	finished := lists.Filter(asides, func(a state.SetAside) bool { return a.DataOf != "" && !a.Unfinished })
@@ -36,12 +36,12 @@ func MeasureAsides(
 // that earlier restores have set aside.
 func (h *Host) freeSpaceAdvice(ctx context.Context) string {
 	lines := h.outputLinesIgnoringErrors(ctx, ssh.Command{
-		Script: scripts.ListPrelude + "dir=$1; list_data_asides", Args: []string{h.pool.stateDir()}, Root: true,
+		Script: scripts.ListRunsAndLeftoversPrelude + "dir=$1; list_data_asides", Args: []string{h.pool.stateDir()}, Root: true,
 	})
 	// Lines without the prefix have fewer fields, so parseDataAsides skips them.
 	asides := parseDataAsides(lists.Map(lines, func(line string) string {
 		return strings.TrimPrefix(line, "data_aside=")
 	}))
-	MeasureAsides(ctx, asides, h.MeasureSizes)
-	return state.WithCleanupAdvice("Free some space there.", asides)
+	MeasureFinishedSetAsideData(ctx, asides, h.MeasureSizes)
+	return state.WithSetAsideCleanupAdvice("Free some space there.", asides)
 }

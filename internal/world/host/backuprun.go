@@ -188,7 +188,7 @@ func (h *Host) BeginBackup(ctx context.Context, b BackupRun) error {
 	ready := newConfirmation(ctx, b.Confirm)
 	return ready.end(h.refused(h.Run(ctx, ssh.Command{
 		Script: scripts.BeginBackupRun,
-		Args:   []string{h.pool.stateDir(), h.pool.runDir(), b.ID, b.meta(helper), scripts.BackupUnit},
+		Args:   []string{h.pool.stateDir(), h.pool.runDir(), b.ID, b.meta(helper), scripts.BackupUnitScript},
 		Stdin:  io.MultiReader(strings.NewReader(sealed), ready, bytes.NewReader(bytes.TrimSpace(b.UnlockKey))),
 		Stdout: ready.asked, Root: true,
 	})))
@@ -203,7 +203,7 @@ func (h *Host) RemoveRun(ctx context.Context, id string, token uint64) error {
 		return err
 	}
 	return h.refused(h.Run(ctx, ssh.Command{
-		Script: scripts.RemoveBackupRun,
+		Script: scripts.RemoveBackupRunFiles,
 		Args:   []string{h.pool.stateDir(), h.pool.runDir(), id, strconv.FormatUint(token, 10)},
 		Root:   true,
 	}))
@@ -215,7 +215,7 @@ func (h *Host) NoteDisk(ctx context.Context, swarmDir string) error {
 	if err := checkSwarmDir(swarmDir); err != nil {
 		return err
 	}
-	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.RecordSwarmDisk, Args: []string{h.pool.stateDir(), swarmDir}, Root: true}))
+	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.RecordUnconfiguredSwarmDisk, Args: []string{h.pool.stateDir(), swarmDir}, Root: true}))
 }
 
 // StartEngine starts an engine that is stopped, by a cut run or whatever else,
@@ -229,7 +229,7 @@ func (h *Host) StartEngine(ctx context.Context, e EngineStart) error {
 		return err
 	}
 	c := ssh.Command{
-		Script: h.asksEngine() + scripts.StartEngine,
+		Script: h.asksEngine() + scripts.StartOrRestartEngine,
 		Args: []string{h.pool.stateDir(), e.MachineID, e.Cluster, strconv.FormatUint(e.Token, 10),
 			e.Service, e.Socket, e.CertificateSHA256, e.SwarmDir, "", e.SetAside},
 		Root: true,

@@ -182,7 +182,7 @@ func TestNoKeyNoStop(t *testing.T) {
 	// As when the operator's connection ends before the key is through.
 	err = f.host.Run(context.Background(), ssh.Command{
 		Script: scripts.BeginBackupRun, Stdin: strings.NewReader("-\nbegin\n"), Root: true,
-		Args: []string{f.host.pool.stateDir(), f.host.pool.runDir(), f.run.ID, f.run.meta(helper), scripts.BackupUnit},
+		Args: []string{f.host.pool.stateDir(), f.host.pool.runDir(), f.run.ID, f.run.meta(helper), scripts.BackupUnitScript},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -10,9 +10,9 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// openCompressedStream starts a command that may compress its output on the host with gzip or zstd, and returns the
+// openDecompressedCommandOutput starts a command that may compress its output on the host with gzip or zstd, and returns the
 // decompressed output. The compressing side is in guard.sh.
-func (h *Host) openCompressedStream(ctx context.Context, c ssh.Command) (io.ReadCloser, error) {
+func (h *Host) openDecompressedCommandOutput(ctx context.Context, c ssh.Command) (io.ReadCloser, error) {
 	if h.pool.options.DecompressZstd != nil {
 		c.Script = "reads_zstd=1\n" + c.Script
 	}

@@ -18,7 +18,7 @@ import (
 // A raft log is mostly zeros, and goes over the line in a hundredth of its size, by whatever the host has.
 func TestPackedOnTheHost(t *testing.T) {
 	log := append([]byte("the log"), make([]byte, 8<<20)...)
-	_, after, _ := strings.Cut(scripts.Join("guard"), "\npacked() {")
+	_, after, _ := strings.Cut(scripts.JoinEmbeddedScripts("guard"), "\npacked() {")
 	body, _, _ := strings.Cut(after, "\n}\n")
 	for tool, most := range map[string]int{"zstd": len(log) / 1000, "gzip": len(log) / 100, "": len(log)} {
 		tools := t.TempDir()

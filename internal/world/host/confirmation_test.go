@@ -114,7 +114,7 @@ func TestAKeyThatDidNotArriveIsGivenAgain(t *testing.T) {
 		t.Fatal("begin.sh does not end with the key")
 	}
 	err = f.host.Run(t.Context(), ssh.Command{Script: cut, Stdin: strings.NewReader("-\nbegin\n"), Root: true,
-		Args: []string{f.host.pool.stateDir(), f.host.pool.runDir(), f.run.ID, f.run.meta(helper), scripts.BackupUnit}})
+		Args: []string{f.host.pool.stateDir(), f.host.pool.runDir(), f.run.ID, f.run.meta(helper), scripts.BackupUnitScript}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,7 +41,7 @@ func (d *DataStream) told(stderr string) (rest string) {
 	var lines []string
 	top := ""
 	apart := func(point string) {
-		d.apart = lists.AppendNew(d.apart, point)
+		d.apart = lists.AppendIfAbsent(d.apart, point)
 	}
 	for _, line := range strings.Split(strings.TrimSpace(stderr), "\n") {
 		left, skipped := strings.CutSuffix(line, ": file is on a different filesystem; not dumped")
@@ -77,7 +77,7 @@ func (s DataSource) args(machineID string) ([]string, error) {
 	if machineID == "" || !path.IsAbs(s.Path) || strings.ContainsAny(machineID+s.Path, "\x00\n\r") {
 		return nil, fmt.Errorf("host: %q is not an absolute path without line breaks, or no machine ID was given", s.Path)
 	}
-	return append([]string{machineID, s.Path, s.Witness, tarRenameOption(s.Path)}, tarExcludeOptions(s.Exclude)...), nil
+	return append([]string{machineID, s.Path, s.Witness, tarOptionToKeepBaseName(s.Path)}, tarExcludeOptions(s.Exclude)...), nil
 }
 
 // OpenSource streams a directory or a file by the host's own tar. Its error is at the end of the

@@ -21,16 +21,16 @@ import (
 type DatabaseReport struct {
 	// Servers are the database servers that run in containers.
 	Servers []state.LocalDatabase
-	// SaveOnlyProcesses are the processes in containers, such as Mosquitto, that are only asked to save their data before their
+	// SaveOnRequestProcesses are the processes in containers, such as Mosquitto, that are only asked to save their data before their
 	// files are read. Only Kind and Container are set.
-	SaveOnlyProcesses []state.LocalDatabase
-	// Directory is the directory that was searched, with symbolic links resolved.
-	Directory string
+	SaveOnRequestProcesses []state.LocalDatabase
+	// SearchedDirectory is the directory that was searched, with symbolic links resolved.
+	SearchedDirectory string
 	// SQLiteFiles lists the SQLite files in Directory, such as ./app/main.db. It contains "." if the searched path is itself
 	// an SQLite file.
 	SQLiteFiles []string
-	// MarkerFiles lists the files in Directory that identify a database's data directory, whether or not its server runs.
-	MarkerFiles []string
+	// DataDirMarkerFiles lists the files in Directory that identify a database's data directory, whether or not its server runs.
+	DataDirMarkerFiles []string
 	// SearchedAt is the time at which Directory was searched, by the host's clock.
 	SearchedAt time.Time
 }
@@ -51,13 +51,13 @@ func (h *Host) FindDatabases(ctx context.Context, directory string) (DatabaseRep
 func databasesScriptArgs(directory string) []string {
 	var processes, tests []string
 	probes := ""
-	for _, p := range database.ProcessProbes() {
+	for _, p := range database.ProcessFactsRequests() {
 		address := "-"
 		if p.NeedsListenAddresses {
 			address = "address"
 		}
 		processes = append(processes, p.Process)
-		fields := []string{p.Process, cmp.Or(p.LockFile, "-"), cmp.Or(p.AppendOnlyLogPattern, "-"), address}
+		fields := []string{p.Process, cmp.Or(p.OpenFileInDataDirectory, "-"), cmp.Or(p.AppendOnlyLogPattern, "-"), address}
 		fields = append(fields, p.EntriesToInspect...)
 		probes += ";" + strings.Join(fields, " ")
 	}
@@ -77,67 +77,67 @@ func databasesScriptArgs(directory string) []string {
 	}, tests[1:]...)
 }
 
-// serverProcess holds the facts about a process whose name matches a known database server.
-type serverProcess struct {
+// databaseServerProcess holds the facts about a process whose name matches a known database server.
+type databaseServerProcess struct {
 	// LocalDatabase has no Kind until the process is recognised as a server.
 	state.LocalDatabase
 	name           string
-	dataDirEntries database.DirectoryEntries
+	dataDirEntries database.FileTypesByName
 	mounts         []mountEntry
 	// openSockets are the sockets that the process has open, in the form socket:[INODE].
 	openSockets []string
-	// nestedMountFiles lists a sample of the files in each mount below the process's data directory, relative to that
+	// nestedMountFileSample lists a sample of the files in each mount below the process's data directory, relative to that
 	// directory.
-	nestedMountFiles []string
-	listeners        []listener
+	nestedMountFileSample []string
+	listeners             []listeningSocket
 }
 
 func parseDatabases(text string) (found DatabaseReport, err error) {
 	if !strings.HasSuffix(text, "end\n") {
 		return found, errors.New("the host's list of databases is incomplete")
 	}
-	var processes []*serverProcess
+	var processes []*databaseServerProcess
 	// host receives the lines before the first process, which list the host's own mounts.
-	host := &serverProcess{dataDirEntries: database.DirectoryEntries{}}
+	host := &databaseServerProcess{dataDirEntries: database.FileTypesByName{}}
 	last := host
 	for line := range strings.Lines(text) {
 		switch word, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " "); word {
 		case "process":
 			fields := append(strings.SplitN(rest, " ", 3), "", "")
-			last = &serverProcess{
-				name: fields[0], dataDirEntries: database.DirectoryEntries{},
+			last = &databaseServerProcess{
+				name: fields[0], dataDirEntries: database.FileTypesByName{},
 				LocalDatabase: state.LocalDatabase{User: fields[1], Directory: fields[2]},
 			}
 			processes = append(processes, last)
 		case "top":
-			found.Directory = rest
+			found.SearchedDirectory = rest
 		case "time":
 			nanoseconds, _ := strconv.ParseInt(rest, 10, 64) // Without a time, every database counts as changed.
 			found.SearchedAt = time.Unix(0, nanoseconds)
 		case "marker":
-			found.MarkerFiles = append(found.MarkerFiles, rest)
+			found.DataDirMarkerFiles = append(found.DataDirMarkerFiles, rest)
 		case "sqlite":
-			found.SQLiteFiles = lists.AppendNew(found.SQLiteFiles, rest)
+			found.SQLiteFiles = lists.AppendIfAbsent(found.SQLiteFiles, rest)
 		default:
 			last.addFact(word, rest)
 		}
 	}
 	for _, p := range processes {
-		if kind, isServer := database.Recognise(p.name, p.Title, p.dataDirEntries); isServer && p.Container != "" {
+		if kind, isServer := database.RecogniseServerProcess(p.name, p.Title, p.dataDirEntries); isServer && p.Container != "" {
 			p.Kind = kind.Name
-			p.Spread = kind.HasFilesOutsideDataDirectory(p.dataDirEntries, p.nestedMountFiles)
+			p.Spread = kind.HasFilesOutsideDataDirectory(p.dataDirEntries, p.nestedMountFileSample)
 			p.Addresses = p.listenAddresses()
-			p.LinkedLog = kind.HasOnlyLogOutside(p.dataDirEntries, p.nestedMountFiles)
-			found.Servers = append(found.Servers, withHostPaths(p.LocalDatabase, p.mounts, host.mounts))
-		} else if kind, isSaver := database.KindForSaverProcess(p.name); isSaver && p.Container != "" {
+			p.LinkedLog = kind.HasOnlySymlinkedLogOutside(p.dataDirEntries, p.nestedMountFileSample)
+			found.Servers = append(found.Servers, withDataDirHostPaths(p.LocalDatabase, p.mounts, host.mounts))
+		} else if kind, isSaver := database.KindForSaveOnlyProcess(p.name); isSaver && p.Container != "" {
 			saver := state.LocalDatabase{Kind: kind.Name, Container: p.Container}
-			found.SaveOnlyProcesses = append(found.SaveOnlyProcesses, saver)
+			found.SaveOnRequestProcesses = append(found.SaveOnRequestProcesses, saver)
 		}
 	}
 	return found, nil
 }
 
-func (p *serverProcess) addFact(word, value string) {
+func (p *databaseServerProcess) addFact(word, value string) {
 	switch word {
 	case "mount":
 		p.mounts = append(p.mounts, parseMount(value))
@@ -148,7 +148,7 @@ func (p *serverProcess) addFact(word, value string) {
 	case "title":
 		p.Title = value
 	case "mounted":
-		p.nestedMountFiles = append(p.nestedMountFiles, strings.TrimPrefix(value, "./"))
+		p.nestedMountFileSample = append(p.nestedMountFileSample, strings.TrimPrefix(value, "./"))
 	case "open":
 		p.openSockets = append(p.openSockets, value)
 	case "listener":
@@ -160,15 +160,15 @@ func (p *serverProcess) addFact(word, value string) {
 	case "entry":
 		letters, name, _ := strings.Cut(value, " ")
 		has := func(letter string) bool { return strings.Contains(letters, letter) }
-		p.dataDirEntries[name] = database.Entry{
+		p.dataDirEntries[name] = database.EntryFileType{
 			IsFile: has("f"), IsDirectory: has("d"), IsLink: has("l"), HasEntries: has("e"),
 		}
 	}
 }
 
-// withHostPaths returns s with the host paths of its data directory added to Paths. It matches the server's mount table
+// withDataDirHostPaths returns s with the host paths of its data directory added to Paths. It matches the server's mount table
 // against the host's: both show which directory of which file system each mount starts at.
-func withHostPaths(s state.LocalDatabase, serverMounts, hostMounts []mountEntry) state.LocalDatabase {
+func withDataDirHostPaths(s state.LocalDatabase, serverMounts, hostMounts []mountEntry) state.LocalDatabase {
 	on := mountContaining(s.Directory, serverMounts)
 	inside := path.Join(on.rootInFileSystem, strings.TrimPrefix(s.Directory, on.mountPoint))
 	for _, m := range hostMounts {
@@ -189,14 +189,14 @@ func (h *Host) ChangedFiles(ctx context.Context, top string, dirs []string, afte
 	return strings.FieldsFunc(out.String(), func(r rune) bool { return r == 0 }), h.refused(err)
 }
 
-// PausedCopy describes files to copy from a directory while the containers that write to them are paused.
-type PausedCopy struct {
+// PausedCopyRequest describes files to copy from a directory while the containers that write to them are paused.
+type PausedCopyRequest struct {
 	Directory string
-	// Paths are the files and directories to copy, relative to Directory, such as ./mysql.
-	Paths []string
-	// Exclude holds the patterns of the files that are not copied.
-	Exclude    []string
-	Containers []string
+	// RelativePaths are the files and directories to copy, relative to Directory, such as ./mysql.
+	RelativePaths []string
+	// ExcludePatterns holds the patterns of the files that are not copied.
+	ExcludePatterns []string
+	Containers      []string
 	// MaxPause is the longest time for which the containers may be paused.
 	MaxPause time.Duration
 	// MaxBytes is the largest total size for which the copy is attempted.
@@ -205,13 +205,13 @@ type PausedCopy struct {
 
 // OpenPausedCopy copies files on the host while their containers are paused, and streams the copy as a tar archive. The
 // containers run again before the first byte arrives.
-func (h *Host) OpenPausedCopy(ctx context.Context, machineID string, c PausedCopy) (io.ReadCloser, error) {
+func (h *Host) OpenPausedCopy(ctx context.Context, machineID string, c PausedCopyRequest) (io.ReadCloser, error) {
 	args := []string{
 		machineID, h.pool.stateDir(), c.Directory, h.knownSocket(),
 		strconv.Itoa(int(c.MaxPause.Seconds())), strconv.FormatInt(c.MaxBytes, 10),
-		strings.Join(c.Containers, " "), strings.Join(c.Paths, "\n"),
+		strings.Join(c.Containers, " "), strings.Join(c.RelativePaths, "\n"),
 	}
-	args = append(args, tarExcludeOptions(c.Exclude)...)
+	args = append(args, tarExcludeOptions(c.ExcludePatterns)...)
 	return h.openStream(ctx, ssh.Command{Script: scripts.ArchiveWhilePaused, Args: args, Root: true})
 }
 

@@ -113,7 +113,7 @@ func TestServersAreRecognised(t *testing.T) {
 		t.Fatal(err)
 	}
 	found, err := parseDatabases(strings.ReplaceAll(string(out), "\ncontainer ", "\ncontainer any"))
-	if slices.Sort(found.SQLiteFiles); err != nil || !slices.Contains(found.MarkerFiles, "./postgres/PG_VERSION") || found.SearchedAt.Unix() <= 0 || !slices.Equal(found.SQLiteFiles, []string{"./a b.DB", "./app"}) {
+	if slices.Sort(found.SQLiteFiles); err != nil || !slices.Contains(found.DataDirMarkerFiles, "./postgres/PG_VERSION") || found.SearchedAt.Unix() <= 0 || !slices.Equal(found.SQLiteFiles, []string{"./a b.DB", "./app"}) {
 		t.Errorf("%+v, %v", found, err)
 	}
 	have := map[string]string{}

@@ -6,17 +6,17 @@ import (
 	"strings"
 )
 
-// setAsidePatterns match the directories that data restores create next to or inside their target, for former and for
+// restoreWorkDirPatterns match the directories that data restores create next to or inside their target, for former and for
 // unpacked data. They also match the clone that a backup by an earlier release may have left.
-var setAsidePatterns = []string{"*.requeen-*.volume.*", "*.requeen-*.directory.*", "*.requeen-clone"}
+var restoreWorkDirPatterns = []string{"*.requeen-*.volume.*", "*.requeen-*.directory.*", "*.requeen-clone"}
 
 // tarExcludeOptions returns the GNU tar options that exclude the files matching patterns, and the directories that
 // restores have set aside. A pattern with a slash is anchored at the archive's root. Any other pattern matches a name
 // at any depth.
 func tarExcludeOptions(patterns []string) []string {
 	options := []string{"--wildcards", "--no-wildcards-match-slash"}
-	for _, pattern := range append(append([]string{}, setAsidePatterns...), patterns...) {
-		if pattern = portableGlob(pattern); strings.Contains(pattern, "/") {
+	for _, pattern := range append(append([]string{}, restoreWorkDirPatterns...), patterns...) {
+		if pattern = tarGlobToPortable(pattern); strings.Contains(pattern, "/") {
 			options = append(options, "--anchored", "--exclude=."+path.Clean("/"+pattern))
 		} else { // The leading directory keeps .* from matching the root, which tar calls ".".
 			options = append(options, "--no-anchored", "--exclude=*/"+pattern)
@@ -29,9 +29,9 @@ func tarExcludeOptions(patterns []string) []string {
 // characters.
 var nonPortableGlobSyntax = regexp.MustCompile(`\\.|\[!|\*+`)
 
-// portableGlob rewrites a tar glob so that restic and Go's path.Match interpret it as tar does. Neither of them knows
+// tarGlobToPortable rewrites a tar glob so that restic and Go's path.Match interpret it as tar does. Neither of them knows
 // [!x], and restic takes ** for any number of directories.
-func portableGlob(pattern string) string {
+func tarGlobToPortable(pattern string) string {
 	if !strings.Contains(pattern, "[!") && !strings.Contains(pattern, "**") { // This fast path runs for each file.
 		return pattern
 	}
@@ -46,9 +46,9 @@ func portableGlob(pattern string) string {
 	})
 }
 
-// tarRenameOption returns the GNU tar option that stores a single file under the base name of the given path, even if
+// tarOptionToKeepBaseName returns the GNU tar option that stores a single file under the base name of the given path, even if
 // that path is a symbolic link to a file with another name.
-func tarRenameOption(file string) string {
+func tarOptionToKeepBaseName(file string) string {
 	return "--transform=s|.*|./" + strings.NewReplacer(`\`, `\\`, `&`, `\&`, `|`, `\|`).Replace(path.Base(file)) + "|"
 }
 
@@ -58,7 +58,7 @@ func IsExcluded(relative string, patterns []string) bool {
 	for p := path.Join("/", relative); p != "/"; p = path.Dir(p) {
 		for _, pattern := range patterns {
 			name := path.Base(p)
-			if pattern = portableGlob(pattern); strings.Contains(pattern, "/") {
+			if pattern = tarGlobToPortable(pattern); strings.Contains(pattern, "/") {
 				pattern, name = path.Clean("/"+pattern), p
 			}
 			if matches, _ := path.Match(pattern, name); matches {

@@ -13,9 +13,9 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// dialScript connects to all given IP addresses and ports concurrently, and prints the result for each. It prints
+// concurrentTCPDialScript connects to all given IP addresses and ports concurrently, and prints the result for each. It prints
 // nothing for an address that it could not try. It needs bash, which most hosts have.
-const dialScript = `command -v bash >/dev/null 2>&1 && command -v timeout >/dev/null 2>&1 || exit 127
+const concurrentTCPDialScript = `command -v bash >/dev/null 2>&1 && command -v timeout >/dev/null 2>&1 || exit 127
 seconds=$1
 shift
 dial() { # IP PORT
@@ -69,9 +69,9 @@ func (h *Host) DialTCPAll(ctx context.Context, addrs []string) (map[string]ssh.T
 		return nil, nil
 	}
 	if h.Target().Local {
-		return h.dialRemainingAddresses(ctx, addrs, nil)
+		return h.dialAddressesWithUnknownResult(ctx, addrs, nil)
 	}
-	out, err := h.Output(ctx, ssh.Command{Script: dialScript, Args: args})
+	out, err := h.Output(ctx, ssh.Command{Script: concurrentTCPDialScript, Args: args})
 	var exit *ssh.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		return nil, err
@@ -88,12 +88,12 @@ func (h *Host) DialTCPAll(ctx context.Context, addrs []string) (map[string]ssh.T
 			}
 		}
 	}
-	return h.dialRemainingAddresses(ctx, addrs, known)
+	return h.dialAddressesWithUnknownResult(ctx, addrs, known)
 }
 
-// dialRemainingAddresses returns the TCP result for each address. It takes the results that are already known from the
+// dialAddressesWithUnknownResult returns the TCP result for each address. It takes the results that are already known from the
 // given map, and dials the other addresses concurrently with ProbePort.
-func (h *Host) dialRemainingAddresses(
+func (h *Host) dialAddressesWithUnknownResult(
 	ctx context.Context, addrs []string, known map[string]ssh.TCPAnswer,
 ) (map[string]ssh.TCPAnswer, error) {
 	answers, errs := parallel.MapWithErrors(addrs, parallel.Unlimited, func(addr string) (ssh.TCPAnswer, error) {

@@ -12,47 +12,47 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// ContainerPath pairs a running container's ID with a host path that it mounts. The path has its symbolic links
+// ContainerMountSource pairs a running container's ID with a host path that it mounts. The path has its symbolic links
 // resolved.
-type ContainerPath struct{ Container, Path string }
+type ContainerMountSource struct{ ContainerID, HostPath string }
 
-// DirectoryReport holds the identities of directories on a host, and the container mounts that are out of date.
-type DirectoryReport struct {
-	// Identities holds the inode and birth time of each directory, by path. It has no entry for a path that the host
+// DirectoryIdentityReport holds the identities of directories on a host, and the container mounts that are out of date.
+type DirectoryIdentityReport struct {
+	// IdentityByPath holds the inode and birth time of each directory, by path. It has no entry for a path that the host
 	// has not reported.
-	Identities map[string]state.DirectoryIdentity
+	IdentityByPath map[string]state.DirectoryIdentity
 	// StaleMounts lists the mounts whose container does not have the file system that the host now has at that path, as
 	// when the host mounted a disk after the container had started.
-	StaleMounts []ContainerPath
-	// HasMountTables reports whether all mount tables have arrived. If not, no mount was checked, and none is listed.
-	HasMountTables bool
+	StaleMounts []ContainerMountSource
+	// HasAllMountTables reports whether all mount tables have arrived. If not, no mount was checked, and none is listed.
+	HasAllMountTables bool
 }
 
 // IdentifyDirectories returns the inode and birth time of the directories at paths, which are on the host's local disks. It
 // also checks whether the container of each mount has the file system that the host has at that path now.
-func (h *Host) IdentifyDirectories(ctx context.Context, paths []string, mounts []ContainerPath) DirectoryReport {
+func (h *Host) IdentifyDirectories(ctx context.Context, paths []string, mounts []ContainerMountSource) DirectoryIdentityReport {
 	command := ssh.Command{Script: scripts.IdentifyDirectories, Stdin: pathsAsInputLines(paths), Root: true}
 	for _, m := range mounts {
-		command.Args = append(command.Args, m.Container)
+		command.Args = append(command.Args, m.ContainerID)
 	}
 	return parseDirectories(h.outputLinesIgnoringErrors(ctx, command), mounts)
 }
 
-func parseDirectories(lines []string, mounts []ContainerPath) DirectoryReport {
-	report := DirectoryReport{Identities: map[string]state.DirectoryIdentity{}}
+func parseDirectories(lines []string, mounts []ContainerMountSource) DirectoryIdentityReport {
+	report := DirectoryIdentityReport{IdentityByPath: map[string]state.DirectoryIdentity{}}
 	tables := map[string][]mountEntry{}
 	for _, line := range lines {
 		owner, rest, _ := strings.Cut(line, " ")
 		if line == "complete" {
-			report.HasMountTables = true
+			report.HasAllMountTables = true
 		} else if owner != "directory" {
 			tables[owner] = append(tables[owner], parseMount(rest))
 		} else if fields := strings.SplitN(rest, " ", 3); len(fields) == 3 {
-			report.Identities[fields[2]] = state.DirectoryIdentity{Inode: fields[0], BornAt: parseBirthTime(fields[1])}
+			report.IdentityByPath[fields[2]] = state.DirectoryIdentity{Inode: fields[0], BornAt: parseBirthTime(fields[1])}
 		}
 	}
 	for _, m := range mounts {
-		if report.HasMountTables && containerLacksFileSystem(tables[m.Container], mountContaining(m.Path, tables["host"])) {
+		if report.HasAllMountTables && containerLacksFileSystem(tables[m.ContainerID], mountContaining(m.HostPath, tables["host"])) {
 			report.StaleMounts = append(report.StaleMounts, m)
 		}
 	}
@@ -89,10 +89,10 @@ func containerLacksFileSystem(table []mountEntry, wanted mountEntry) bool {
 
 // ListedFile describes a regular file that ListFiles has found below a directory.
 type ListedFile struct {
-	// Path is relative to the listed directory.
-	Path     string
-	Size     int64
-	Modified time.Time
+	// RelativePath is relative to the listed directory.
+	RelativePath string
+	Size         int64
+	Modified     time.Time
 }
 
 // maxListedFiles is the largest number of files in one listing. It limits the memory that a listing takes.
@@ -109,7 +109,7 @@ func (h *Host) ListFiles(ctx context.Context, dir string, limit time.Duration) (
 		isComplete = record == "complete"
 		fields := strings.SplitN(record, " ", 3)
 		if size, err := strconv.ParseInt(fields[0], 10, 64); err == nil && len(fields) == 3 {
-			files = append(files, ListedFile{Path: fields[2], Size: size, Modified: unixTime(fields[1])})
+			files = append(files, ListedFile{RelativePath: fields[2], Size: size, Modified: unixTime(fields[1])})
 		}
 	}
 	return files, isComplete

@@ -12,19 +12,19 @@ func TestIdentityOutlastsWritesOnly(t *testing.T) {
 	d := newDataHost(t)
 	dir := d.path("my data")
 	write(t, dir+"/first", "1", 0o600)
-	identify := func() DirectoryReport {
+	identify := func() DirectoryIdentityReport {
 		return d.host.IdentifyDirectories(t.Context(), []string{d.path("missing"), dir}, nil)
 	}
-	first := identify().Identities
+	first := identify().IdentityByPath
 	write(t, dir+"/second", "2", 0o600)
-	if len(first) != 1 || !identify().Identities[dir].Equal(first[dir]) {
+	if len(first) != 1 || !identify().IdentityByPath[dir].Equal(first[dir]) {
 		t.Errorf("%+v has become %+v", first, identify())
 	}
 	if err := os.Rename(dir, dir+".old"); err != nil {
 		t.Fatal(err)
 	}
 	write(t, dir+"/first", "1", 0o600)
-	if identify().Identities[dir].Equal(first[dir]) {
+	if identify().IdentityByPath[dir].Equal(first[dir]) {
 		t.Error("a new directory has the identity of the old one")
 	}
 }
@@ -35,7 +35,7 @@ func TestListFiles(t *testing.T) {
 	write(t, dir+"/sub/two\nlines", "12345", 0o600)
 	write(t, dir+"/.requeen-r1.volume.pg/aside", "not listed", 0o600)
 	files, isComplete := d.host.ListFiles(t.Context(), dir, time.Minute)
-	if !isComplete || len(files) != 1 || files[0].Path != "sub/two\nlines" || files[0].Size != 5 {
+	if !isComplete || len(files) != 1 || files[0].RelativePath != "sub/two\nlines" || files[0].Size != 5 {
 		t.Errorf("got %+v, complete: %t", files, isComplete)
 	}
 	if _, isComplete := d.host.ListFiles(t.Context(), d.path("missing"), time.Minute); isComplete {

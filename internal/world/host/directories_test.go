@@ -22,8 +22,8 @@ func TestMountedLate(t *testing.T) {
 		"a late disk":                   {[]string{"host 3 1 8:17 / /mnt rw - xfs /dev/sdb1 rw", hostname, bare}, true},
 		"the container has ended":       {[]string{share}, false},
 	} {
-		lines, mounts := append([]string{"host " + root}, c.lines...), []ContainerPath{{"c", "/mnt/my share/app"}}
-		if partial := parseDirectories(lines, mounts); partial.HasMountTables || len(partial.StaleMounts) > 0 {
+		lines, mounts := append([]string{"host " + root}, c.lines...), []ContainerMountSource{{"c", "/mnt/my share/app"}}
+		if partial := parseDirectories(lines, mounts); partial.HasAllMountTables || len(partial.StaleMounts) > 0 {
 			t.Errorf("%s: truncated output gives %+v", name, partial)
 		}
 		report := parseDirectories(append(lines, "complete"), mounts)

@@ -46,7 +46,7 @@ func (h *Host) BeginDrill(ctx context.Context, service string, size int64, archi
 	go func() {
 		defer close(d.ended)
 		d.err = h.drillRefused(h.Run(life, ssh.Command{
-			Script: scripts.StartDrill, Args: []string{service, strconv.FormatInt(size, 10), systemd.CommandWord(scripts.DrillUnit)},
+			Script: scripts.StartDrill, Args: []string{service, strconv.FormatInt(size, 10), systemd.CommandWord(scripts.DrillUnitScript)},
 			Stdin: io.MultiReader(archive, held), Stdout: up, Root: true,
 		}))
 		_ = held.Close()

@@ -38,7 +38,7 @@ exec cat >/dev/null
 	if err := d.Close(); err != nil {
 		t.Error(err)
 	}
-	if runs := asSystemd(read(t, f.path("unit"))); runs != scripts.DrillUnit {
+	if runs := asSystemd(read(t, f.path("unit"))); runs != scripts.DrillUnitScript {
 		t.Errorf("the unit runs\n%s", runs)
 	}
 }

@@ -55,7 +55,7 @@ func (h *Host) DrillData(ctx context.Context, d DataDrill, archive io.Reader) (D
 		}
 		sent <- err
 	}()
-	args := []string{systemd.CommandWord(scripts.DataDrillUnit), d.Backup, d.Source,
+	args := []string{systemd.CommandWord(scripts.DataDrillUnitScript), d.Backup, d.Source,
 		strconv.FormatInt(d.Bytes, 10), strconv.FormatInt(d.Files, 10), strconv.Itoa(d.Seconds)}
 	for _, word := range d.Command {
 		args = append(args, systemd.CommandWord(word))

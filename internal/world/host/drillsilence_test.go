@@ -36,12 +36,12 @@ func TestADrillEndsWithoutWhoeverWantedIt(t *testing.T) {
 		sent []byte
 		says string // before the line is lost
 	}{
-		"an engine runs":          {scripts.DrillUnit, []string{f.path("bin/dockerd"), size}, archive, "up"},
-		"an engine's state comes": {scripts.DrillUnit, []string{f.path("bin/dockerd"), size}, archive[:700], ""},
-		"data are judged":         {scripts.DataDrillUnit, []string{"100", "sleep", "90"}, []byte(piece + "0\nwhole\n"), "unpacked"},
-		"data come":               {scripts.DataDrillUnit, []string{"100", "sleep", "90"}, []byte(piece[:700]), ""},
-		"no further piece comes":  {scripts.DataDrillUnit, []string{"100", "sleep", "90"}, []byte(piece), ""},
-		"data were not whole yet": {scripts.DataDrillUnit, []string{"100", "sleep", "90"}, []byte(piece + "0\n"), ""},
+		"an engine runs":          {scripts.DrillUnitScript, []string{f.path("bin/dockerd"), size}, archive, "up"},
+		"an engine's state comes": {scripts.DrillUnitScript, []string{f.path("bin/dockerd"), size}, archive[:700], ""},
+		"data are judged":         {scripts.DataDrillUnitScript, []string{"100", "sleep", "90"}, []byte(piece + "0\nwhole\n"), "unpacked"},
+		"data come":               {scripts.DataDrillUnitScript, []string{"100", "sleep", "90"}, []byte(piece[:700]), ""},
+		"no further piece comes":  {scripts.DataDrillUnitScript, []string{"100", "sleep", "90"}, []byte(piece), ""},
+		"data were not whole yet": {scripts.DataDrillUnitScript, []string{"100", "sleep", "90"}, []byte(piece + "0\n"), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -97,7 +97,7 @@ func TestADrillReadsItsArchiveInAnyLanguage(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, f.path("bin/dd"), "#!/bin/sh\n[ \"$LC_ALL\" != C ] || exec "+dd+" \"$@\"\n"+dd+" \"$@\" 2>/dev/null\necho '输入了 1+0 块记录' >&2\n", 0o755)
-	cmd := exec.Command("/bin/sh", "-c", scripts.Join("drill_apart")+`arriving 70000`)
+	cmd := exec.Command("/bin/sh", "-c", scripts.JoinEmbeddedScripts("drill_apart")+`arriving 70000`)
 	cmd.Env = append(append(cmd.Environ(), f.host.Env...), "LC_ALL=", "LANG=zh_CN.UTF-8")
 	archive := strings.Repeat("entries", 10000)
 	cmd.Stdin = strings.NewReader(archive)

@@ -17,13 +17,13 @@ import (
 type DumpRestoreRecord struct {
 	Host  *Host
 	Guard Guard
-	// ID identifies the restore and its source. Name is the label of the database block.
-	ID, Name string
+	// RestoreID identifies the restore and its source. Name is the label of the database block.
+	RestoreID, DatabaseLabel string
 }
 
 // DumpRestoreRecord returns a handle for the host's record of one database restore from a dump. It does not contact the host.
 func (h *Host) DumpRestoreRecord(g Guard, id, name string) DumpRestoreRecord {
-	return DumpRestoreRecord{Host: h, Guard: g, ID: id, Name: name}
+	return DumpRestoreRecord{Host: h, Guard: g, RestoreID: id, DatabaseLabel: name}
 }
 
 // DumpRestoreProgress describes how far the restore of a database from a dump has come.
@@ -31,8 +31,8 @@ type DumpRestoreProgress struct {
 	// Phase is "" while the database is untouched, state.RestoreSwapping once it may have been changed, and
 	// state.RestoreDone at the end.
 	Phase state.RestorePhase
-	// FormerDataDumps holds the path of the dump of the database's former data, if one was saved.
-	FormerDataDumps []string
+	// FormerDataDumpPaths holds the path of the dump of the database's former data, if one was saved.
+	FormerDataDumpPaths []string
 }
 
 // Progress returns how far the restore has come, according to the host's record. It changes nothing.
@@ -40,9 +40,9 @@ func (r DumpRestoreRecord) Progress(ctx context.Context) (DumpRestoreProgress, e
 	return r.runScript(ctx, nil, "phase")
 }
 
-// SaveCurrentData writes a dump of the database's current data to the host. bytes is the dump's estimated size. The dump is kept
+// SaveDumpOfCurrentData writes a dump of the database's current data to the host. bytes is the dump's estimated size. The dump is kept
 // only once the replacement of the data is recorded.
-func (r DumpRestoreRecord) SaveCurrentData(ctx context.Context, dump io.Reader, bytes int64) error {
+func (r DumpRestoreRecord) SaveDumpOfCurrentData(ctx context.Context, dump io.Reader, bytes int64) error {
 	_, err := r.runScript(ctx, nil, "begin")
 	if err == nil {
 		_, err = r.runScript(ctx, dump, "save", strconv.FormatInt(bytes, 10))
@@ -66,21 +66,21 @@ func (r DumpRestoreRecord) MarkFinished(ctx context.Context) (DumpRestoreProgres
 	return r.runScript(ctx, nil, "finish")
 }
 
-// DiscardIfUntouched removes the restore's record and files if the restore has not changed the database yet. Otherwise it removes
+// DiscardIfDatabaseUnchanged removes the restore's record and files if the restore has not changed the database yet. Otherwise it removes
 // nothing.
-func (r DumpRestoreRecord) DiscardIfUntouched(ctx context.Context) (DumpRestoreProgress, error) {
+func (r DumpRestoreRecord) DiscardIfDatabaseUnchanged(ctx context.Context) (DumpRestoreProgress, error) {
 	return r.runScript(ctx, nil, "forget")
 }
 
 func (r DumpRestoreRecord) runScript(ctx context.Context, stdin io.Reader, act ...string) (DumpRestoreProgress, error) {
 	err := errors.Join(
-		checkName("restore ID", r.ID), checkName("database", r.Name), checkName("cluster", r.Guard.Cluster))
+		checkName("restore ID", r.RestoreID), checkName("database", r.DatabaseLabel), checkName("cluster", r.Guard.Cluster))
 	if err != nil {
 		return DumpRestoreProgress{}, err
 	}
 	var out strings.Builder
 	args := []string{
-		r.Host.pool.stateDir(), r.ID, r.Guard.Cluster, strconv.FormatUint(r.Guard.Token, 10), r.Guard.MachineID, r.Name,
+		r.Host.pool.stateDir(), r.RestoreID, r.Guard.Cluster, strconv.FormatUint(r.Guard.Token, 10), r.Guard.MachineID, r.DatabaseLabel,
 	}
 	command := ssh.Command{
 		Script: scripts.RecordDumpRestore, Args: append(args, act...), Stdin: stdin, Stdout: &out, Root: true,
@@ -89,5 +89,5 @@ func (r DumpRestoreRecord) runScript(ctx context.Context, stdin io.Reader, act .
 		return DumpRestoreProgress{}, r.Host.refused(err)
 	}
 	phase, asides := parseRestored(out.String())
-	return DumpRestoreProgress{Phase: state.RestorePhase(phase), FormerDataDumps: asides}, nil
+	return DumpRestoreProgress{Phase: state.RestorePhase(phase), FormerDataDumpPaths: asides}, nil
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// erlangNodesScript finds the data folders of Erlang nodes in the given directories. For each, it prints the directory,
+// findErlangNodeDirsScript finds the data folders of Erlang nodes in the given directories. For each, it prints the directory,
 // the folder and the time of the folder's last change. It searches no deeper, so that a program which mounts a whole
 // disk is not taken for the folder's owner.
-const erlangNodesScript = `for dir; do
+const findErlangNodeDirsScript = `for dir; do
 	for node in "$dir"/mnesia/*@* "$dir"/Mnesia.*@* "$dir"/rabbit@*; do
 		[ ! -d "$node" ] || printf '%s\0%s\0%s\0' "$dir" "$node" "$(find -H "$node" -maxdepth 1 -printf '%T@\n' | LC_ALL=C sort -n | tail -n 1)"
 	done
@@ -29,12 +29,12 @@ var (
 
 // ErlangNodeDir describes a folder in which an Erlang program, such as RabbitMQ, stores its data under its hostname.
 type ErlangNodeDir struct {
-	// Directory is the searched directory in which the folder was found.
-	Directory string
-	// Name is the Erlang node's name, such as rabbit@mq1.
-	Name string
-	// ChangedAt is the time of the folder's last change, in seconds since the Unix epoch.
-	ChangedAt float64
+	// SearchedDirectory is the searched directory in which the folder was found.
+	SearchedDirectory string
+	// ErlangNodeName is the Erlang node's name, such as rabbit@mq1.
+	ErlangNodeName string
+	// ChangedAtUnixSeconds is the time of the folder's last change, in seconds since the Unix epoch.
+	ChangedAtUnixSeconds float64
 }
 
 // FindErlangNodeDirs returns the data folders of Erlang nodes in the given directories, which containers mount. It skips a
@@ -43,7 +43,7 @@ func (h *Host) FindErlangNodeDirs(ctx context.Context, directories []string) ([]
 	if len(directories) == 0 {
 		return nil, nil
 	}
-	out, err := h.Output(ctx, ssh.Command{Script: erlangNodesScript, Args: directories, Root: true})
+	out, err := h.Output(ctx, ssh.Command{Script: findErlangNodeDirsScript, Args: directories, Root: true})
 	return parseErlangNodes(out), err
 }
 

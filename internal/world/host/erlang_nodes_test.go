@@ -22,10 +22,10 @@ func TestErlangNodesAreKnownByTheirFolders(t *testing.T) {
 	if err := os.Chtimes(filepath.Join(dir, "mnesia/rabbit@mq1/quorum"), later, later); err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.CommandContext(t.Context(), "sh", "-c", erlangNodesScript, "sh", dir, dir+"/missing").Output()
+	out, err := exec.CommandContext(t.Context(), "sh", "-c", findErlangNodeDirsScript, "sh", dir, dir+"/missing").Output()
 	found := parseErlangNodes(string(out))
-	isNamed := func(n ErlangNodeDir, name string) bool { return n.Name == name && n.Directory == dir }
-	if err != nil || !slices.EqualFunc(found, []string{"rabbit@mq1", "app@mq2", "rabbit@mq3"}, isNamed) || found[0].ChangedAt != float64(later.Unix()) {
+	isNamed := func(n ErlangNodeDir, name string) bool { return n.ErlangNodeName == name && n.SearchedDirectory == dir }
+	if err != nil || !slices.EqualFunc(found, []string{"rabbit@mq1", "app@mq2", "rabbit@mq3"}, isNamed) || found[0].ChangedAtUnixSeconds != float64(later.Unix()) {
 		t.Errorf("found %+v, %v", found, err)
 	}
 }

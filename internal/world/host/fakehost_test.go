@@ -191,7 +191,7 @@ func (f *fakeHost) relabelled(place string) {
 }
 
 // itself is the test binary, the helper of all fake hosts. It is compressed once, which takes a second.
-var itself = helperFile{path: NewHelperFinder("").runningBinary.path}
+var itself = helperFile{path: NewHelperBinaryFinder("").runningBinary.path}
 
 func newFakeHost(t *testing.T) *fakeHost {
 	t.Helper()
@@ -215,7 +215,7 @@ func newFakeHost(t *testing.T) *fakeHost {
 	write(t, f.path("docker/swarm/raft/wal-v3-encrypted/0-0.wal"), strings.Repeat("\x00", 1<<20)+"log", 0o600)
 	sum := sha256.Sum256([]byte(crt))
 	p, err := NewPool([]ssh.Target{{Name: "m1", Local: true}}, Options{
-		testOnlyDir: f.path("state"), testOnlyRun: f.path("run"),
+		testOnlyStateDir: f.path("state"), testOnlyRunDir: f.path("run"),
 	})
 	if err != nil {
 		t.Fatal(err)

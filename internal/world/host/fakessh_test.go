@@ -20,8 +20,8 @@ func (f *fakeSSH) host(t *testing.T, target ssh.Target, o Options) *Host {
 	if target.Host == "" {
 		target.Host = "m1.example.com"
 	}
-	o.testOnlySSH = f.Path("ssh")
-	o.testOnlyDir = f.Path("state")
+	o.testOnlySSHProgram = f.Path("ssh")
+	o.testOnlyStateDir = f.Path("state")
 	p, err := NewPool([]ssh.Target{target}, o)
 	if err != nil {
 		t.Fatal(err)
@@ -31,7 +31,7 @@ func (f *fakeSSH) host(t *testing.T, target ssh.Target, o Options) *Host {
 			t.Error(err)
 		}
 	})
-	if o.HelperPaths == "" {
+	if o.HelperPathList == "" {
 		p.helpers.runningBinary = &itself
 	}
 	h, _ := p.Host("m1")

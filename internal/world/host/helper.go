@@ -188,7 +188,7 @@ func (h *Host) ensureProgram(ctx context.Context, f *helperFile, kind programKin
 }
 
 func (h *Host) putProgram(ctx context.Context, dir string, f *helperFile, kind programKind, p uploadCompression) error {
-	content, err := f.openForUpload(p)
+	content, err := f.openCompressedForUpload(p)
 	if err != nil {
 		return &HelperError{Node: h.Target().Name, Helper: f.path, Err: err}
 	}
@@ -210,13 +210,13 @@ type taken struct {
 
 func (t taken) Read(p []byte) (int, error) {
 	now := time.Now()
-	t.by.lastUploadProgress.Store(&now)
+	t.by.lastUploadProgressAt.Store(&now)
 	return t.Reader.Read(p)
 }
 
 // Took is when the host last took a part of the helper, zero where none was sent.
 func (h *Host) Took() time.Time {
-	if at := h.lastUploadProgress.Load(); at != nil {
+	if at := h.lastUploadProgressAt.Load(); at != nil {
 		return *at
 	}
 	return time.Time{}

@@ -33,8 +33,8 @@ func compressGzip(to io.Writer, from io.Reader) error {
 	return cmp.Or(err, w.Close())
 }
 
-// openForUpload returns a reader of the binary, compressed with p. Each compressed form is made only once.
-func (f *helperFile) openForUpload(p uploadCompression) (io.ReadCloser, error) {
+// openCompressedForUpload returns a reader of the binary, compressed with p. Each compressed form is made only once.
+func (f *helperFile) openCompressedForUpload(p uploadCompression) (io.ReadCloser, error) {
 	if p.compress == nil {
 		return os.Open(f.path)
 	}

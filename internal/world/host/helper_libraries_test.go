@@ -31,7 +31,7 @@ func TestHelperThatNeedsLibraries(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, f.Path("linked"), program.String()+loader, 0o755)
-	_, err := f.host(t, ssh.Target{}, Options{HelperPaths: f.Path("linked")}).EnsureHelper(t.Context())
+	_, err := f.host(t, ssh.Target{}, Options{HelperPathList: f.Path("linked")}).EnsureHelper(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "does not run on the host") || !strings.Contains(err.Error(), "CGO_ENABLED=0") {
 		t.Errorf("got %v", err)
 	}

@@ -18,11 +18,11 @@ import (
 // LinkedVersion is the version string that was set at link time, or "" if none was set.
 var LinkedVersion string
 
-// HelperFinder finds the requeen binary to upload to a host, for each operating system and architecture. It is safe for
+// HelperBinaryFinder finds the requeen binary to upload to a host, for each operating system and architecture. It is safe for
 // concurrent use.
-type HelperFinder struct {
-	// configuredPaths is the value of RQ_HELPER: a list of files and directories in the format of PATH.
-	configuredPaths string
+type HelperBinaryFinder struct {
+	// configuredPathList is the value of RQ_HELPER: a list of files and directories in the format of PATH.
+	configuredPathList string
 	// runningBinary is the running binary, with symbolic links resolved.
 	runningBinary *helperFile
 	// runningPlatform is the platform of the running binary, such as linux/amd64.
@@ -50,14 +50,14 @@ func PrecomputeHelperDigest() {
 	go func() { _ = runningExecutable().load() }() // EnsureHelper reports the error.
 }
 
-// NewHelperFinder returns a finder of requeen binaries that match the running one. Its argument is the value of RQ_HELPER.
-func NewHelperFinder(helperPaths string) *HelperFinder {
+// NewHelperBinaryFinder returns a finder of requeen binaries that match the running one. Its argument is the value of RQ_HELPER.
+func NewHelperBinaryFinder(helperPaths string) *HelperBinaryFinder {
 	build, ok := debug.ReadBuildInfo()
 	if !ok {
 		build = new(debug.BuildInfo)
 	}
-	return &HelperFinder{
-		configuredPaths: helperPaths, runningBinary: runningExecutable(),
+	return &HelperBinaryFinder{
+		configuredPathList: helperPaths, runningBinary: runningExecutable(),
 		runningPlatform: runtime.GOOS + "/" + runtime.GOARCH,
 		buildInfo:       build, linkedVersion: LinkedVersion,
 	}
@@ -69,12 +69,12 @@ func helperFileName(system string) string { return "requeen-" + strings.ReplaceA
 
 // CheckAvailable returns an error that explains why no requeen binary is available for a platform such as linux/arm64. It returns
 // nil if one is available.
-func (hs *HelperFinder) CheckAvailable(system string) *HelperError {
+func (hs *HelperBinaryFinder) CheckAvailable(system string) *HelperError {
 	_, notFound := hs.findBinary(system)
 	return notFound
 }
 
-func (hs *HelperFinder) findBinary(system string) (*helperFile, *HelperError) {
+func (hs *HelperBinaryFinder) findBinary(system string) (*helperFile, *HelperError) {
 	hs.mu.Lock()
 	defer hs.mu.Unlock()
 	if f := hs.binariesByPlatform[system]; f != nil {
@@ -91,12 +91,12 @@ func (hs *HelperFinder) findBinary(system string) (*helperFile, *HelperError) {
 // searchForBinary returns the first binary for the platform among: the paths in RQ_HELPER, the running binary, and the
 // files next to the running binary or in ../lib/requeen. A file that RQ_HELPER names directly is the operator's choice,
 // so it may be of any version.
-func (hs *HelperFinder) searchForBinary(system string) (*helperFile, *HelperError) {
+func (hs *HelperBinaryFinder) searchForBinary(system string) (*helperFile, *HelperError) {
 	home := filepath.Dir(hs.runningBinary.path)
 	notFound := &HelperError{Want: system, Helper: filepath.Join(home, helperFileName(system))}
 	findIn := func(dir string) *helperFile {
 		path := filepath.Join(dir, helperFileName(system))
-		err := hs.checkBinaryMatches(path, system)
+		err := hs.checkVersionAndPlatform(path, system)
 		if err == nil {
 			return &helperFile{path: path}
 		}
@@ -105,7 +105,7 @@ func (hs *HelperFinder) searchForBinary(system string) (*helperFile, *HelperErro
 		}
 		return nil
 	}
-	for _, path := range splitPathList(hs.configuredPaths) {
+	for _, path := range splitPathList(hs.configuredPathList) {
 		if info, err := os.Stat(path); err == nil && info.IsDir() {
 			if f := findIn(path); f != nil {
 				return f, nil
@@ -151,9 +151,9 @@ func binaryPlatform(path string) (string, error) {
 	return elfSystem(binary), nil
 }
 
-// checkBinaryMatches returns an error unless the file at path is the running version of requeen, built for the given
+// checkVersionAndPlatform returns an error unless the file at path is the running version of requeen, built for the given
 // platform.
-func (hs *HelperFinder) checkBinaryMatches(path, system string) error {
+func (hs *HelperBinaryFinder) checkVersionAndPlatform(path, system string) error {
 	have, err := binaryPlatform(path)
 	if err != nil {
 		return err

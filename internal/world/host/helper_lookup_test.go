@@ -35,8 +35,8 @@ func tinyProgram(t *testing.T, machine elf.Machine, version string) string {
 }
 
 // installedIn is the lookup of a requeen 1.2.0 for linux/amd64 in dir/bin.
-func installedIn(dir, named string) *HelperFinder {
-	return &HelperFinder{configuredPaths: named, runningBinary: &helperFile{path: dir + "/bin/requeen"}, runningPlatform: "linux/amd64",
+func installedIn(dir, named string) *HelperBinaryFinder {
+	return &HelperBinaryFinder{configuredPathList: named, runningBinary: &helperFile{path: dir + "/bin/requeen"}, runningPlatform: "linux/amd64",
 		buildInfo: &debug.BuildInfo{Main: debug.Module{Path: "example.com/requeen", Version: "v1.2.0"}}}
 }
 

@@ -56,7 +56,7 @@ func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
 	case "count":
 		return helperSays(runCountSubcommand(args[1:], stdout))
 	case "dial-port":
-		return helperSays(relayPort(args[len(args)-1], stdin, stdout))
+		return helperSays(relayStdioToPort(args[len(args)-1], stdin, stdout))
 	case "excluded":
 		return helperSays(runExcludedSubcommand(args[1:], stdout))
 	case "fill":

@@ -13,12 +13,12 @@ import (
 
 // Options holds the settings that all hosts of a Pool share.
 type Options struct {
-	// SSHConfig is the file for ssh's option -F. If it is empty, ssh reads its default files.
-	SSHConfig string
-	// HelperPaths lists requeen binaries for the hosts, or directories that contain them, in the format of PATH.
-	HelperPaths string
-	// ResticPath is the path of restic on this machine. If it is empty, restic is looked up in PATH.
-	ResticPath string
+	// SSHConfigPath is the file for ssh's option -F. If it is empty, ssh reads its default files.
+	SSHConfigPath string
+	// HelperPathList lists requeen binaries for the hosts, or directories that contain them, in the format of PATH.
+	HelperPathList string
+	// LocalResticPath is the path of restic on this machine. If it is empty, restic is looked up in PATH.
+	LocalResticPath string
 	// DecompressZstd decompresses output that a host has compressed with zstd, which takes half the time of gzip. If it is nil,
 	// hosts do not use zstd for their output.
 	DecompressZstd func(io.Reader) (io.ReadCloser, error)
@@ -28,8 +28,8 @@ type Options struct {
 	// isLocalOnly is set for the pool of a helper process, which contains only the host that the helper runs on.
 	isLocalOnly bool
 
-	// testOnlySSH, testOnlyDir and testOnlyRun replace the ssh client, /var/lib/requeen and /run/requeen in tests.
-	testOnlySSH, testOnlyDir, testOnlyRun string
+	// testOnlySSHProgram, testOnlyStateDir and testOnlyRunDir replace the ssh client, /var/lib/requeen and /run/requeen in tests.
+	testOnlySSHProgram, testOnlyStateDir, testOnlyRunDir string
 }
 
 // Pool holds one Host for each target. Each Host connects when it is first used.
@@ -37,7 +37,7 @@ type Pool struct {
 	*ssh.Pool
 	options     Options
 	hosts       map[string]*Host
-	helpers     *HelperFinder
+	helpers     *HelperBinaryFinder
 	localRestic func() localRestic
 }
 
@@ -49,8 +49,8 @@ type Host struct {
 	// needsSocketRelay is set once the host's sshd has refused to forward a socket, so that the helper binary has to
 	// relay sockets.
 	needsSocketRelay atomic.Bool
-	// lastUploadProgress is the time at which the host last accepted data during the upload of a binary.
-	lastUploadProgress atomic.Pointer[time.Time]
+	// lastUploadProgressAt is the time at which the host last accepted data during the upload of a binary.
+	lastUploadProgressAt atomic.Pointer[time.Time]
 	// cachedEngineSocket is the engine's API socket as the last Probe found it.
 	cachedEngineSocket atomic.Pointer[engineSocket]
 	// uploadLock is a lock. It is held while the path of the helper or of restic is read, and while their binaries are
@@ -61,19 +61,19 @@ type Host struct {
 	// resticPath is the path of a usable restic on the host. It is "" until one has been found or uploaded.
 	resticPath string
 
-	lastProbe atomic.Pointer[probeOutput]
+	lastProbe atomic.Pointer[hostProbeOutput]
 }
 
 // NewPool validates the targets, and returns a pool with a Host for each. It opens no connection.
 func NewPool(targets []ssh.Target, o Options) (*Pool, error) {
 	connections, err := ssh.NewPool(targets, ssh.Options{
-		SSHConfig: o.SSHConfig, Program: o.testOnlySSH, Describe: scripts.Describe, IsLocalOnly: o.isLocalOnly,
+		SSHConfig: o.SSHConfigPath, Program: o.testOnlySSHProgram, Describe: scripts.NameForRunLog, IsLocalOnly: o.isLocalOnly,
 	})
 	if err != nil {
 		return nil, err
 	}
-	p := &Pool{Pool: connections, options: o, hosts: map[string]*Host{}, helpers: NewHelperFinder(o.HelperPaths)}
-	p.localRestic = sync.OnceValue(func() localRestic { return findLocalRestic(o.ResticPath) })
+	p := &Pool{Pool: connections, options: o, hosts: map[string]*Host{}, helpers: NewHelperBinaryFinder(o.HelperPathList)}
+	p.localRestic = sync.OnceValue(func() localRestic { return findLocalRestic(o.LocalResticPath) })
 	for _, t := range targets {
 		connection, _ := connections.Host(t.Name)
 		p.hosts[t.Name] = &Host{Host: connection, pool: p, uploadLock: make(chan struct{}, 1)}
@@ -88,7 +88,7 @@ func (p *Pool) Host(name string) (*Host, bool) {
 }
 
 // stateDir returns the directory in which requeen stores its files on a host.
-func (p *Pool) stateDir() string { return cmp.Or(p.options.testOnlyDir, "/var/lib/requeen") }
+func (p *Pool) stateDir() string { return cmp.Or(p.options.testOnlyStateDir, "/var/lib/requeen") }
 
 // runDir returns the directory for requeen's FIFOs on a host. It is on a tmpfs, so a reboot clears it.
-func (p *Pool) runDir() string { return cmp.Or(p.options.testOnlyRun, "/run/requeen") }
+func (p *Pool) runDir() string { return cmp.Or(p.options.testOnlyRunDir, "/run/requeen") }

@@ -12,9 +12,9 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// listenScript accepts TCP connections on a port until its standard input ends. It runs for 30 s at most, because the
+// temporaryTCPListenerScript accepts TCP connections on a port until its standard input ends. It runs for 30 s at most, because the
 // engine needs the port next. It needs no root, and leaves no systemd unit behind.
-const listenScript = `command -v systemd-socket-activate >/dev/null 2>&1 || { echo 'Failed to find systemd-socket-activate'; exit 0; }
+const temporaryTCPListenerScript = `command -v systemd-socket-activate >/dev/null 2>&1 || { echo 'Failed to find systemd-socket-activate'; exit 0; }
 LC_ALL=C SYSTEMD_LOG_LEVEL=info SYSTEMD_LOG_TARGET=console timeout 30 systemd-socket-activate --accept --listen "$1" sh -c : 2>&1 </dev/null &
 read -r _
 kill $! 2>/dev/null
@@ -31,7 +31,7 @@ func (h *Host) WhileListening(ctx context.Context, port string, f func()) error 
 	output, written := io.Pipe()
 	ended := make(chan error, 1)
 	go func() {
-		ended <- h.Run(ctx, ssh.Command{Script: listenScript, Args: []string{port}, Stdin: input, Stdout: written})
+		ended <- h.Run(ctx, ssh.Command{Script: temporaryTCPListenerScript, Args: []string{port}, Stdin: input, Stdout: written})
 		_ = written.Close()
 	}()
 	late := time.AfterFunc(listenStartTimeout, func() { _ = endInput.Close() })
@@ -55,7 +55,7 @@ func (h *Host) WhileListening(ctx context.Context, port string, f func()) error 
 
 var errNoListener = errors.New("systemd-socket-activate did not start")
 
-// awaitListening reads the output of listenScript until it shows that something listens on the port. It skips other
+// awaitListening reads the output of temporaryTCPListenerScript until it shows that something listens on the port. It skips other
 // lines, which a login shell's rc files may print.
 func awaitListening(output io.Reader) error {
 	for lines := bufio.NewScanner(output); lines.Scan(); {

@@ -10,27 +10,27 @@ import (
 	"strings"
 )
 
-// listener describes a listening socket in the network namespace of a process. The socket may belong to another
+// listeningSocket describes a listening socket in the network namespace of a process. The socket may belong to another
 // process.
-type listener struct {
+type listeningSocket struct {
 	inode string
-	// path is the path of a Unix socket, or "" for a TCP socket.
-	path    string
-	address netip.AddrPort
+	// unixSocketPath is the path of a Unix socket, or "" for a TCP socket.
+	unixSocketPath string
+	address        netip.AddrPort
 	// isLoopback reports whether the socket is bound to a loopback address.
 	isLoopback bool
 }
 
 // parseListener parses a line of /proc/net/unix, /proc/net/tcp or /proc/net/tcp6. ok is false for a malformed line and
 // for an abstract Unix socket. A wildcard address is returned as the loopback address.
-func parseListener(line string) (l listener, ok bool) {
+func parseListener(line string) (l listeningSocket, ok bool) {
 	fields := strings.Fields(line)
 	if len(fields) < 8 {
 		return l, false
 	}
 	digits, portDigits, isTCP := strings.Cut(fields[1], ":")
 	if !isTCP {
-		return listener{inode: fields[6], path: strings.Join(fields[7:], " ")}, fields[7][0] != '@'
+		return listeningSocket{inode: fields[6], unixSocketPath: strings.Join(fields[7:], " ")}, fields[7][0] != '@'
 	}
 	var octets []byte
 	for ; len(digits) >= 8; digits = digits[8:] {
@@ -52,22 +52,22 @@ func parseListener(line string) (l listener, ok bool) {
 	case netip.IPv6Unspecified():
 		address = netip.IPv6Loopback()
 	}
-	return listener{inode: fields[9], address: netip.AddrPortFrom(address, uint16(port)), isLoopback: isLocal}, true
+	return listeningSocket{inode: fields[9], address: netip.AddrPortFrom(address, uint16(port)), isLoopback: isLocal}, true
 }
 
 // listenAddresses returns the addresses on which the process listens: first the paths of its Unix sockets, then
 // ADDRESS:PORT in ascending order of port.
-func (p *serverProcess) listenAddresses() (list []string) {
-	slices.SortStableFunc(p.listeners, func(a, b listener) int { return cmp.Compare(a.address.Port(), b.address.Port()) })
+func (p *databaseServerProcess) listenAddresses() (list []string) {
+	slices.SortStableFunc(p.listeners, func(a, b listeningSocket) int { return cmp.Compare(a.address.Port(), b.address.Port()) })
 	for _, l := range p.listeners {
 		switch {
 		case !slices.Contains(p.openSockets, "socket:["+l.inode+"]"):
-		case l.path == "":
+		case l.unixSocketPath == "":
 			list = append(list, l.address.Addr().String()+":"+strconv.Itoa(int(l.address.Port())))
-		case path.IsAbs(l.path):
-			list = append(list, l.path)
+		case path.IsAbs(l.unixSocketPath):
+			list = append(list, l.unixSocketPath)
 		default:
-			list = append(list, path.Join(p.Directory, l.path))
+			list = append(list, path.Join(p.Directory, l.unixSocketPath))
 		}
 	}
 	return list

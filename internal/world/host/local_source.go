@@ -22,34 +22,34 @@ import (
 	"github.com/requeen/requeen/internal/world/host/scripts"
 )
 
-// LocalSource describes a directory or file to back up, as the helper process sees it on its own host.
-type LocalSource struct {
-	// Path is the absolute path, with symbolic links resolved.
-	Path string
+// LocalBackupSource describes a directory or file to back up, as the helper process sees it on its own host.
+type LocalBackupSource struct {
+	// ResolvedPath is the absolute path, with symbolic links resolved.
+	ResolvedPath string
 	// SkippedDirs lists the directories below Path whose contents are not backed up: mount points of other file systems, and
 	// the directory's own btrfs snapshots.
 	SkippedDirs []string
-	// Exclude holds the patterns of the files that are not backed up.
-	Exclude []string
+	// ExcludePatterns holds the patterns of the files that are not backed up.
+	ExcludePatterns []string
 }
 
 // ResolveLocalSource resolves a data source on this machine and finds the directories to skip, with the same checks that
 // data.sh makes before it reads. It returns an error if the source's volume or disk is not mounted. mountTable is the
 // path of the mountinfo file.
-func ResolveLocalSource(ctx context.Context, s DataSource, mountTable string) (LocalSource, error) {
+func ResolveLocalSource(ctx context.Context, s DataSource, mountTable string) (LocalBackupSource, error) {
 	realPath, err := filepath.EvalSymlinks(s.Path)
 	var info fs.FileInfo
 	if err == nil {
 		info, err = os.Stat(realPath)
 	}
-	p := LocalSource{Path: realPath, Exclude: slices.Clone(s.Exclude)}
+	p := LocalBackupSource{ResolvedPath: realPath, ExcludePatterns: slices.Clone(s.Exclude)}
 	switch {
 	case err != nil:
 		return p, fmt.Errorf("%s is neither a directory nor a regular file", s.Path)
 	case realPath == "/":
 		return p, errors.New("restic can't store / as a whole")
 	case !info.IsDir():
-		return LocalSource{Path: realPath}, nil
+		return LocalBackupSource{ResolvedPath: realPath}, nil
 	}
 	if witness, err := os.Stat(s.Witness); s.Witness != "" && (err != nil || !os.SameFile(info, witness)) {
 		return p, fmt.Errorf("the volume is not mounted on %s: the container that held it has ended, "+
@@ -70,16 +70,16 @@ func ResolveLocalSource(ctx context.Context, s DataSource, mountTable string) (L
 	for _, m := range mounts {
 		isBelow := m.mountPoint != realPath && state.IsPathWithin(m.mountPoint, realPath)
 		if isBelow && m.device != on.device {
-			p.SkippedDirs = lists.AppendNew(p.SkippedDirs, m.mountPoint)
+			p.SkippedDirs = lists.AppendIfAbsent(p.SkippedDirs, m.mountPoint)
 		}
 	}
 	// snapper keeps its snapshots here. Each of them would add all the data once more.
 	if changes.IsSubvolume(realPath + "/.snapshots") {
-		p.SkippedDirs = lists.AppendNew(p.SkippedDirs, realPath+"/.snapshots")
+		p.SkippedDirs = lists.AppendIfAbsent(p.SkippedDirs, realPath+"/.snapshots")
 	}
 	// A new file system has an empty lost+found, which must not count as data.
 	if on.mountPoint == realPath && isEmptyDirectory(realPath+"/lost+found") {
-		p.Exclude = append(p.Exclude, "/lost+found")
+		p.ExcludePatterns = append(p.ExcludePatterns, "/lost+found")
 	}
 	return p, err
 }
@@ -95,41 +95,41 @@ func isEmptyDirectory(dir string) bool {
 }
 
 // ChangeDetectionSource returns the directory and its exclusions in the form that package changes needs to detect changed files.
-func (p LocalSource) ChangeDetectionSource() changes.Source {
-	s := changes.Source{Path: p.Path, IsExcluded: func(relative string) bool {
-		if strings.Contains(relative, ".requeen-") && IsExcluded(relative, setAsidePatterns) {
+func (p LocalBackupSource) ChangeDetectionSource() changes.Source {
+	s := changes.Source{Path: p.ResolvedPath, IsExcluded: func(relative string) bool {
+		if strings.Contains(relative, ".requeen-") && IsExcluded(relative, restoreWorkDirPatterns) {
 			return true
 		}
-		return len(p.Exclude) > 0 && IsExcluded(relative, p.Exclude)
+		return len(p.ExcludePatterns) > 0 && IsExcluded(relative, p.ExcludePatterns)
 	}}
 	for _, dir := range p.SkippedDirs {
-		s.SkippedDirs = append(s.SkippedDirs, strings.TrimPrefix(dir, p.Path+"/"))
+		s.DirsWithSkippedContent = append(s.DirsWithSkippedContent, strings.TrimPrefix(dir, p.ResolvedPath+"/"))
 	}
 	return s
 }
 
 // ResticOptions returns the restic options that skip the source's excluded files and skipped directories. top is the
 // path under which restic sees the source.
-func (p LocalSource) ResticOptions(top string) (options []string) {
+func (p LocalBackupSource) ResticOptions(top string) (options []string) {
 	prefix := "--exclude=" + EscapeGlob(top)
-	for _, pattern := range p.Exclude {
-		if pattern = portableGlob(pattern); strings.Contains(pattern, "/") {
+	for _, pattern := range p.ExcludePatterns {
+		if pattern = tarGlobToPortable(pattern); strings.Contains(pattern, "/") {
 			options = append(options, prefix+path.Clean("/"+pattern))
 		} else {
 			options = append(options, prefix+"/**/"+pattern)
 		}
 	}
 	for _, dir := range p.SkippedDirs { // --one-file-system would also drop all files on overlayfs, and btrfs subvolumes.
-		options = append(options, prefix+EscapeGlob(strings.TrimPrefix(dir, p.Path))+"/*")
+		options = append(options, prefix+EscapeGlob(strings.TrimPrefix(dir, p.ResolvedPath))+"/*")
 	}
 	return options
 }
 
-// WriteResticArguments writes the file dir/arguments, from which the host's backup script takes restic's options and
+// WriteResticArgumentsFile writes the file dir/arguments, from which the host's backup script takes restic's options and
 // the paths to read. It adds the options that exclude the directories which restores have set aside.
-func WriteResticArguments(dir string, options, paths []string) error {
+func WriteResticArgumentsFile(dir string, options, paths []string) error {
 	line := []string{"set", "--"}
-	for _, pattern := range setAsidePatterns {
+	for _, pattern := range restoreWorkDirPatterns {
 		line = append(line, scripts.Quote("--exclude="+pattern))
 	}
 	line = append(line, lists.Map(slices.Concat(options, paths), scripts.Quote)...)

@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// Machines provides the hosts that one command works with. Pool implements it with SSH.
-type Machines interface {
+// MachineProvider provides the hosts that one command works with. Pool implements it with SSH.
+type MachineProvider interface {
 	Machine(node string) (Machine, bool)
 	LocalRestic() state.Restic
 	Close() error
@@ -30,12 +30,12 @@ func (p *Pool) Machine(node string) (Machine, bool) {
 type Machine interface {
 	Connection
 	Inspector
-	SwarmCopier
-	SwarmReplacer
+	SwarmDirCopier
+	SwarmDirReplacer
 	DataReader
 	DataWriter
 	HelperRunner
-	Scheduler
+	ScheduleInstaller
 	Restarter
 	CommandRunner
 }
@@ -69,7 +69,7 @@ type Inspector interface {
 	MeasureSizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
 	DiskUsage(ctx context.Context, path string, limit time.Duration) int64
 	MeasureDirectories(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy
-	IdentifyDirectories(ctx context.Context, paths []string, mounts []ContainerPath) DirectoryReport
+	IdentifyDirectories(ctx context.Context, paths []string, mounts []ContainerMountSource) DirectoryIdentityReport
 	ListFiles(ctx context.Context, dir string, limit time.Duration) (files []ListedFile, isComplete bool)
 	ReadFiles(ctx context.Context, paths []string) map[string][]byte
 	Beside(ctx context.Context, machineID, place string, dirs []string) (map[string]string, error)
@@ -84,8 +84,8 @@ type Inspector interface {
 	CheckFreeSpace(ctx context.Context, dir string, bytes int64) error
 }
 
-// SwarmCopier copies a manager's swarm directory for a backup, and writes the host's copy of the state record.
-type SwarmCopier interface {
+// SwarmDirCopier copies a manager's swarm directory for a backup, and writes the host's copy of the state record.
+type SwarmDirCopier interface {
 	BeginBackup(ctx context.Context, b BackupRun) error
 	BackupStatus(ctx context.Context, id string) (run state.HostRun, found bool, err error)
 	OpenCopy(ctx context.Context, id string) (io.ReadCloser, error)
@@ -96,8 +96,8 @@ type SwarmCopier interface {
 	NoteDisk(ctx context.Context, swarmDir string) error
 }
 
-// SwarmReplacer stops an engine and replaces its swarm directory in a recovery.
-type SwarmReplacer interface {
+// SwarmDirReplacer stops an engine and replaces its swarm directory in a recovery.
+type SwarmDirReplacer interface {
 	Hold(ctx context.Context, s Surgery) error
 	Fence(ctx context.Context, s Surgery) (aside string, err error)
 	OpenHeld(ctx context.Context, s Surgery) (io.ReadCloser, error)
@@ -113,7 +113,7 @@ type SwarmReplacer interface {
 // DataReader reads the applications' data.
 type DataReader interface {
 	OpenSource(ctx context.Context, machineID string, source DataSource) (*DataStream, error)
-	OpenPausedCopy(ctx context.Context, machineID string, c PausedCopy) (io.ReadCloser, error)
+	OpenPausedCopy(ctx context.Context, machineID string, c PausedCopyRequest) (io.ReadCloser, error)
 	ChangedFiles(ctx context.Context, top string, dirs []string, after time.Time) ([]string, error)
 	CountSQLite(ctx context.Context, dir string, files []string) (counts database.Counts, err error)
 }
@@ -147,10 +147,10 @@ type HelperRunner interface {
 	EnsureResticPassword(ctx context.Context, machineID, name, fresh string) (string, error)
 	ResticPasswords(ctx context.Context, prefix string) ([]string, error)
 	RunReadHelper(ctx context.Context, machineID, helper string, stdin io.Reader, stdout io.Writer) error
-	RunResticBackup(ctx context.Context, b ResticBackup, link ResticConnection) (isIncomplete bool, _ error)
-	BackUpStream(ctx context.Context, s ResticStream, link ResticConnection) error
-	BeginRestoreBatch(ctx context.Context, all []RestoreWithArchive) (b RestoreBatch, err error)
-	UnpackRestoreBatch(ctx context.Context, b RestoreBatch) ([]string, error)
+	RunResticBackup(ctx context.Context, b ResticBackupRequest, link ResticConnection) (isIncomplete bool, _ error)
+	BackUpStream(ctx context.Context, s ResticStreamRequest, link ResticConnection) error
+	BeginRestoreBatch(ctx context.Context, all []RestoreWithArchive) (b EmptyTargetRestoreBatch, err error)
+	UnpackRestoreBatch(ctx context.Context, b EmptyTargetRestoreBatch) ([]string, error)
 	FinishRestoreBatch(ctx context.Context, all []DataRestore) ([]string, error)
 	ListMoveCopyKeys(ctx context.Context, cluster string) ([]string, error)
 	RemoveMoveCopiesExcept(ctx context.Context, g Guard, keys []string) error
@@ -160,8 +160,8 @@ type HelperRunner interface {
 	) error
 }
 
-// Scheduler installs and removes scheduled backups on a host, along with their SSH keys.
-type Scheduler interface {
+// ScheduleInstaller installs and removes scheduled backups on a host, along with their SSH keys.
+type ScheduleInstaller interface {
 	PutSchedule(ctx context.Context, s Schedule) error
 	TakeSchedule(ctx context.Context, cluster, backup, machineID string, token uint64) error
 	ScheduleFiles(ctx context.Context, cluster, backup string) (map[string][]byte, error)
@@ -170,13 +170,13 @@ type Scheduler interface {
 	RecordPreflightVerdict(ctx context.Context, s Schedule, verdict string) error
 	RunAsSchedule(ctx context.Context, c ScheduleCommand) (CommandResult, error)
 	WriteAppliedProtection(ctx context.Context, cluster, machineID string, record state.AppliedProtection) error
-	EnsureScheduleKey(ctx context.Context, a ScheduleGuard) (string, error)
-	RemoveScheduleKey(ctx context.Context, a ScheduleGuard) error
-	AddSSHRoute(ctx context.Context, a ScheduleGuard, r state.Route, hostKeys []string) error
-	RemoveSSHRoute(ctx context.Context, a ScheduleGuard, node string) error
-	AuthorizeScheduleKey(ctx context.Context, a ScheduleGuard, user, from, public string) ([]string, error)
-	RevokeScheduleKey(ctx context.Context, a ScheduleGuard) error
-	AddSFTPRoute(ctx context.Context, a ScheduleGuard, l SFTPLogin) error
+	EnsureScheduleKey(ctx context.Context, a ScheduleAccessGuard) (string, error)
+	RemoveScheduleKey(ctx context.Context, a ScheduleAccessGuard) error
+	AddSSHRoute(ctx context.Context, a ScheduleAccessGuard, r state.Route, hostKeys []string) error
+	RemoveSSHRoute(ctx context.Context, a ScheduleAccessGuard, node string) error
+	AuthorizeScheduleKey(ctx context.Context, a ScheduleAccessGuard, user, from, public string) ([]string, error)
+	RevokeScheduleKey(ctx context.Context, a ScheduleAccessGuard) error
+	AddSFTPRoute(ctx context.Context, a ScheduleAccessGuard, l SFTPLogin) error
 	TrySFTPLogin(ctx context.Context, server ssh.Target) (SFTPLoginResult, error)
 }
 

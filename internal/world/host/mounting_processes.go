@@ -16,9 +16,9 @@ import (
 // MountingProcess describes one process that represents its mount namespace.
 type MountingProcess struct {
 	PID, Command string
-	// Cgroup is the content of /proc/PID/cgroup, which contains the ID of the process's container.
-	Cgroup string
-	mounts []mountEntry
+	// CgroupFileContent is the content of /proc/PID/cgroup, which contains the ID of the process's container.
+	CgroupFileContent string
+	mounts            []mountEntry
 }
 
 // FindMountingProcesses returns, for each path, the processes that have mounted that path or something below it. Such a process
@@ -57,10 +57,10 @@ func parseMountingProcesses(text string) [][]MountingProcess {
 	onHost := lists.Map(files["host"], parseMount)
 	all := lists.Map(pids, func(pid string) MountingProcess {
 		return MountingProcess{
-			PID:     pid,
-			Command: strings.Join(files[pid+"/comm"], ""),
-			Cgroup:  strings.Join(files[pid+"/cgroup"], "\n"),
-			mounts:  lists.Map(files[pid+"/mountinfo"], parseMount),
+			PID:               pid,
+			Command:           strings.Join(files[pid+"/comm"], ""),
+			CgroupFileContent: strings.Join(files[pid+"/cgroup"], "\n"),
+			mounts:            lists.Map(files[pid+"/mountinfo"], parseMount),
 		}
 	})
 	return lists.Map(files["places"], func(place string) []MountingProcess {
@@ -99,8 +99,8 @@ func fileSystemPathOf(file string, mounts []mountEntry) fileSystemPath {
 	return fileSystemPath{on.device, path.Join(on.mountedDirectory().path, strings.TrimPrefix(file, on.mountPoint))}
 }
 
-// hiddenDirectory returns the location of the directory that the mount hides. mounts is the table that m belongs to.
-func (m mountEntry) hiddenDirectory(mounts []mountEntry) fileSystemPath {
+// directoryHiddenByMount returns the location of the directory that the mount hides. mounts is the table that m belongs to.
+func (m mountEntry) directoryHiddenByMount(mounts []mountEntry) fileSystemPath {
 	above := fileSystemPathOf(path.Dir(m.mountPoint), mounts)
 	return fileSystemPath{above.device, path.Join(above.path, path.Base(m.mountPoint))}
 }
@@ -109,12 +109,12 @@ func (m mountEntry) hiddenDirectory(mounts []mountEntry) fileSystemPath {
 // excludes a mount inherited from the host, and the inherited mount of a Docker volume, which may outlast the host's.
 // It also excludes a directory that is mounted on itself, as systemd does to change mount options.
 func isNamespaceSpecificMount(m mountEntry, mounts, onHost []mountEntry) bool {
-	covered := m.hiddenDirectory(mounts)
+	covered := m.directoryHiddenByMount(mounts)
 	isVolume := path.Base(covered.path) == "_data" && slices.ContainsFunc(onHost, func(o mountEntry) bool {
 		return o.device == covered.device && o.fsType != "overlay"
 	})
 	isCopy := slices.ContainsFunc(onHost, func(o mountEntry) bool {
-		return o.device == m.device && o.hiddenDirectory(onHost) == covered
+		return o.device == m.device && o.directoryHiddenByMount(onHost) == covered
 	})
 	if isVolume || isCopy {
 		return false

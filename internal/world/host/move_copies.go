@@ -37,7 +37,7 @@ func (h *Host) ListMoveCopyKeys(ctx context.Context, cluster string) ([]string, 
 	if err := checkName("cluster", cluster); err != nil {
 		return nil, err
 	}
-	dir := path.Join(h.pool.stateDir(), fill.CopiesDir, cluster)
+	dir := path.Join(h.pool.stateDir(), fill.AdvanceCopyRecordsDir, cluster)
 	out, err := h.Output(ctx, ssh.Command{Script: moveCopyKeysScript, Args: []string{dir}, Root: true})
 	return strings.Fields(strings.TrimPrefix(words.LastLine(out), "keys")), err
 }
@@ -57,20 +57,20 @@ func (h *Host) AdoptMoveCopies(ctx context.Context, g Guard, requests []MoveCopy
 	return lists.Map(adopted, func(c MoveCopy) string { return c.Place.ID }), err
 }
 
-// maxConcurrentCopyBuilds is the number of a move's copies that one host builds concurrently.
-const maxConcurrentCopyBuilds = 4
+// maxConcurrentMoveCopyBuilds is the number of a move's copies that one host builds concurrently.
+const maxConcurrentMoveCopyBuilds = 4
 
-// MoveCopyUpdate is a request to update one of a move's advance copies. UpdateMoveCopies stores the result in IsCurrent and
+// MoveCopyUpdate is a request to update one of a move's advance copies. UpdateMoveCopies stores the result in IsUpToDate and
 // Transfer.
 type MoveCopyUpdate struct {
 	MoveCopy
 	// Source provides the files that the copy is to hold.
 	Source staging.Source
 
-	// IsCurrent reports whether the copy holds the wanted files after the update.
-	IsCurrent bool
-	// Transfer counts the files and bytes that the update has written.
-	Transfer staging.TransferStats
+	// IsUpToDate reports whether the copy holds the wanted files after the update.
+	IsUpToDate bool
+	// TransferStats counts the files and bytes that the update has written.
+	TransferStats staging.TransferStats
 }
 
 // UpdateMoveCopies creates or updates a move's advance copies, so that they hold the wanted files. It makes no copy that
@@ -94,12 +94,12 @@ func (h *Host) UpdateMoveCopies(
 	updateOf := func(c MoveCopy) *MoveCopyUpdate {
 		return lists.Find(updates, func(u *MoveCopyUpdate) bool { return u.Key == c.Key })
 	}
-	builds.SetLimit(maxConcurrentCopyBuilds)
+	builds.SetLimit(maxConcurrentMoveCopyBuilds)
 	for _, c := range prepared {
 		u := updateOf(c)
 		counted := int64(0)
-		u.IsCurrent = c.Holds != nil
-		if u.IsCurrent {
+		u.IsUpToDate = c.Holds != nil
+		if u.IsUpToDate {
 			continue
 		}
 		tree := &SnapshotTree{Source: u.Source, Progress: func(bytes int64) {
@@ -113,15 +113,15 @@ func (h *Host) UpdateMoveCopies(
 			command, err := h.fillHelperCommand(ctx, g, fill.Request{Act: fill.BuildCopy, Copies: []MoveCopy{c}})
 			if err == nil {
 				request := staging.Request{Version: string(c.Wanted), IsFile: c.Place.IsFile, IsLast: isLast}
-				u.Transfer, err = h.runStagingBuild(ctx, command, request, tree)
+				u.TransferStats, err = h.runStagingBuild(ctx, command, request, tree)
 			}
-			tree.Progress(u.Transfer.Bytes) // A short build reports no progress itself.
-			u.IsCurrent = err == nil
+			tree.Progress(u.TransferStats.Bytes) // A short build reports no progress itself.
+			u.IsUpToDate = err == nil
 			return err
 		})
 	}
 	err = cmp.Or(err, builds.Wait())
-	built := lists.Filter(prepared, func(c MoveCopy) bool { return c.Holds == nil && updateOf(c).IsCurrent })
+	built := lists.Filter(prepared, func(c MoveCopy) bool { return c.Holds == nil && updateOf(c).IsUpToDate })
 	if len(built) > 0 {
 		_, failure := h.sendMoveCopyRequest(ctx, g, fill.Request{Act: fill.FinishCopies, Copies: built})
 		return cmp.Or(err, failure)

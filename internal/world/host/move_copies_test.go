@@ -33,7 +33,7 @@ func newCopyHost(t *testing.T) *copyHost {
 	c := &copyHost{dataHost: newEmptyHost(t)}
 	c.repo = restic.Repository{Store: file.Open(storetest.At(t, "file://"+c.path("repo"))), Prefix: "node/", Password: restic.NewPassword()}
 	c.must(c.repo.Create(t.Context()))
-	c.must(errors.Join(os.Remove(c.path("from/sparse")), os.Symlink(".", c.path("volume-pg")), WriteResticArguments(c.dir, nil, []string{"volume-pg/from"})))
+	c.must(errors.Join(os.Remove(c.path("from/sparse")), os.Symlink(".", c.path("volume-pg")), WriteResticArgumentsFile(c.dir, nil, []string{"volume-pg/from"})))
 	return c
 }
 
@@ -56,12 +56,12 @@ func (c *copyHost) recorded() (only MoveCopy) {
 func (c *copyHost) order() *MoveCopyUpdate {
 	c.t.Helper()
 	ctx := c.t.Context()
-	added, err := c.repo.Serve(ctx, restic.Access{MayAdd: true}, func(ctx context.Context, password string, conn io.ReadWriter) error {
-		_, err := c.host.RunResticBackup(ctx, ResticBackup{MachineID: "machine1", HelperDir: c.dir}, ResticConnection{Password: password, Conn: conn})
+	added, err := c.repo.ServeToHost(ctx, restic.Access{MayAdd: true}, func(ctx context.Context, password string, conn io.ReadWriter) error {
+		_, err := c.host.RunResticBackup(ctx, ResticBackupRequest{MachineID: "machine1", HelperWorkDir: c.dir}, ResticConnection{PasswordAndStorageSettings: password, Conn: conn})
 		return err
 	})
 	c.must(err)
-	tree, err := c.repo.Tree(ctx, added.Snapshots[0], "volume-pg")
+	tree, err := c.repo.OpenSourceReader(ctx, added.SnapshotIDs[0], "volume-pg")
 	c.must(err)
 	tree.IsFile = c.r.File
 	order := &MoveCopyUpdate{MoveCopy: c.r.MoveCopyRequest(copyKey), Source: tree}
@@ -77,7 +77,7 @@ func (c *copyHost) build(order *MoveCopyUpdate) error {
 func (c *copyHost) update() *MoveCopyUpdate {
 	c.t.Helper()
 	order := c.order()
-	if c.must(c.build(order)); !order.IsCurrent {
+	if c.must(c.build(order)); !order.IsUpToDate {
 		c.t.Fatal("the copy was left out")
 	}
 	return order
@@ -98,7 +98,7 @@ func (c *copyHost) interruptUpdate(meanwhile func()) {
 	c.t.Helper()
 	order := c.order()
 	order.Source = stalledSource{order.Source, meanwhile}
-	if err := c.build(order); err == nil || order.IsCurrent {
+	if err := c.build(order); err == nil || order.IsUpToDate {
 		c.t.Fatalf("the interrupted copy counts as current: %v", err)
 	}
 }
@@ -134,8 +134,8 @@ func TestACopyOutlastsAnInterruptedTransfer(t *testing.T) {
 	c.interruptUpdate(func() {})
 	write(t, c.recorded().Dir+"/data.requeen-ahead.part.X/data/new", "of an earlier release", 0o600)
 	order := c.update()
-	if order.Transfer != (staging.TransferStats{Files: 1, Bytes: 3}) {
-		t.Errorf("the transfer is %+v", order.Transfer)
+	if order.TransferStats != (staging.TransferStats{Files: 1, Bytes: 3}) {
+		t.Errorf("the transfer is %+v", order.TransferStats)
 	}
 	if left, _ := filepath.Glob(c.recorded().Dir + "/data*"); len(left) != 1 {
 		t.Errorf("the copy's directory has %q", left)
@@ -194,7 +194,7 @@ func TestACopyNeedsRoom(t *testing.T) {
 		t.Errorf("without room: %v", err)
 	}
 	c.update()
-	c.must(os.Remove(c.recorded().Dir + "/" + staging.ListingName)) // so it is built again, though it is current
+	c.must(os.Remove(c.recorded().Dir + "/" + staging.SavedListingFileName)) // so it is built again, though it is current
 	order.Wanted = c.recorded().Holds
 	if err := c.build(order); err == nil || !strings.Contains(err.Error(), "Free space there") {
 		t.Errorf("without room to grow: %v", err)
@@ -235,8 +235,8 @@ func TestACopyIsFetchedAgainAfterAnotherSyncHasFailed(t *testing.T) {
 	if err := c.build(order); err == nil || c.recorded().Holds != nil {
 		t.Fatalf("the copy counts as complete: %v", err)
 	}
-	if again := c.update(); again.Transfer != order.Transfer || again.Transfer.Bytes == 0 {
-		t.Errorf("fetched were %+v, and then %+v", order.Transfer, again.Transfer)
+	if again := c.update(); again.TransferStats != order.TransferStats || again.TransferStats.Bytes == 0 {
+		t.Errorf("fetched were %+v, and then %+v", order.TransferStats, again.TransferStats)
 	}
 }
 

@@ -21,16 +21,16 @@ type PathReport struct {
 
 	// Paths has one entry for each requested path, in the order of the request.
 	Paths []state.LocalPath
-	// Links holds, for each path, the symbolic links that lead to it. A path has no entry if any of its links belongs
+	// RootOwnedSymlinksByPath holds, for each path, the symbolic links that lead to it. A path has no entry if any of its links belongs
 	// to a user other than root, because a restore does not follow such a link.
-	Links map[string][]state.Link
+	RootOwnedSymlinksByPath map[string][]state.Link
 	// LinkedPaths lists the paths that have an entry in Links, with the modification times of their links.
 	LinkedPaths []state.LinkedPath
-	// NonRootParents lists the parent directories of the paths that are not owned by root:root.
-	NonRootParents []state.Parent
-	// NestedMounts lists the mount points below the paths whose file systems can hold data. Each begins with the path as it
+	// ParentsNotOwnedByRoot lists the parent directories of the paths that are not owned by root:root.
+	ParentsNotOwnedByRoot []state.Parent
+	// NestedDataMountPoints lists the mount points below the paths whose file systems can hold data. Each begins with the path as it
 	// was requested, without resolving symbolic links.
-	NestedMounts []string
+	NestedDataMountPoints []string
 }
 
 // InspectPaths returns the kind, owner, symbolic links and file system of each path. If the host does not answer for a path
@@ -39,7 +39,7 @@ func (h *Host) InspectPaths(ctx context.Context, paths []string) PathReport {
 	lines := h.outputLinesIgnoringErrors(ctx, ssh.Command{
 		Script: scripts.InspectPaths, Stdin: pathsAsInputLines(paths), Root: true,
 	})
-	return parsePaths(paths, lines)
+	return parsePathReport(paths, lines)
 }
 
 // pathsAsInputLines returns the paths as a script's input, one per line. A path that contains a line break or a NUL
@@ -61,11 +61,11 @@ func parseIndex(text string, length int) (index int, ok bool) {
 	return index, err == nil && index >= 0 && index < length
 }
 
-// parsePaths builds the report for paths from the lines that paths.sh has printed.
-func parsePaths(paths, lines []string) PathReport {
+// parsePathReport builds the report for paths from the lines that paths.sh has printed.
+func parsePathReport(paths, lines []string) PathReport {
 	r := PathReport{
-		Paths: lists.Map(paths, func(p string) state.LocalPath { return state.LocalPath{Path: p} }),
-		Links: map[string][]state.Link{},
+		Paths:                   lists.Map(paths, func(p string) state.LocalPath { return state.LocalPath{Path: p} }),
+		RootOwnedSymlinksByPath: map[string][]state.Link{},
 	}
 	var mounts []mountEntry
 	var hasOthersLink []string
@@ -86,16 +86,16 @@ func parsePaths(paths, lines []string) PathReport {
 		if !ok {
 			continue
 		}
-		p, links := &r.Paths[number], r.Links[paths[number]]
+		p, links := &r.Paths[number], r.RootOwnedSymlinksByPath[paths[number]]
 		switch first, second, _ := strings.Cut(rest, " "); word {
 		case "owner":
 			if mode, dir, _ := strings.Cut(second, " "); p.Owner == "" {
 				p.Owner, p.Mode = first, mode
 			} else if first != "0:0" {
-				r.NonRootParents = lists.AppendNew(r.NonRootParents, state.Parent{Path: dir, Owner: first, Mode: mode})
+				r.ParentsNotOwnedByRoot = lists.AppendIfAbsent(r.ParentsNotOwnedByRoot, state.Parent{Path: dir, Owner: first, Mode: mode})
 			}
 		case "link":
-			r.Links[p.Path] = append(links, state.Link{Path: second})
+			r.RootOwnedSymlinksByPath[p.Path] = append(links, state.Link{Path: second})
 			if first != "0" {
 				hasOthersLink = append(hasOthersLink, p.Path)
 			}
@@ -112,13 +112,13 @@ func parsePaths(paths, lines []string) PathReport {
 		}
 	}
 	for _, p := range hasOthersLink {
-		delete(r.Links, p)
+		delete(r.RootOwnedSymlinksByPath, p)
 	}
 	for i := range r.Paths {
 		if p := &r.Paths[i]; p.Kind != "" {
 			addFileSystemInfo(p, mounts)
-			r.NestedMounts = lists.AppendNew(r.NestedMounts, nestedDataMounts(*p, mounts)...)
-			if links := r.Links[p.Path]; len(links) > 0 {
+			r.NestedDataMountPoints = lists.AppendIfAbsent(r.NestedDataMountPoints, nestedDataMountPoints(*p, mounts)...)
+			if links := r.RootOwnedSymlinksByPath[p.Path]; len(links) > 0 {
 				seen := lists.Map(links, func(l state.Link) state.SeenLink {
 					return state.SeenLink{Link: l, ModifiedAt: modified[l.Path]}
 				})
@@ -129,9 +129,9 @@ func parsePaths(paths, lines []string) PathReport {
 	return r
 }
 
-// nestedDataMounts returns the mount points below the directory p whose file systems can hold data. An archive of the
+// nestedDataMountPoints returns the mount points below the directory p whose file systems can hold data. An archive of the
 // directory does not include their contents.
-func nestedDataMounts(p state.LocalPath, mounts []mountEntry) (list []string) {
+func nestedDataMountPoints(p state.LocalPath, mounts []mountEntry) (list []string) {
 	for _, m := range mounts {
 		below, isBelow := strings.CutPrefix(m.mountPoint, p.Real+"/")
 		if !isBelow {

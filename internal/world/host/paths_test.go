@@ -48,7 +48,7 @@ func TestAPathLiesOnItsInnermostMount(t *testing.T) {
 }
 
 func TestWhatAHostSaysOfPaths(t *testing.T) {
-	r := parsePaths([]string{"/srv/app", "/home/u/app", "/mnt/nas/gone"}, strings.Split(`mount 1 0 8:1 / / rw - ext4 /dev/sda1 rw
+	r := parsePathReport([]string{"/srv/app", "/home/u/app", "/mnt/nas/gone"}, strings.Split(`mount 1 0 8:1 / / rw - ext4 /dev/sda1 rw
 mount 2 1 8:2 / /data/app/disk rw - ext4 /dev/sdb1 rw
 mount 3 1 8:1 /x /data/app/same rw - ext4 /dev/sda1 rw
 mount 4 1 0:4 / /data/app/memory rw - tmpfs tmpfs rw
@@ -63,11 +63,11 @@ target 1 elsewhere
 1 directory /home/u/elsewhere
 2 missing /mnt/nas/gone
 mount 7 1 0:7 / /mnt/nas rw - nfs4 nas:/x rw`, "\n"))
-	if !slices.Equal(r.NestedMounts, []string{"/srv/app/disk"}) {
-		t.Errorf("nested are %q", r.NestedMounts)
+	if !slices.Equal(r.NestedDataMountPoints, []string{"/srv/app/disk"}) {
+		t.Errorf("nested are %q", r.NestedDataMountPoints)
 	}
-	if len(r.Links) != 1 || !slices.Equal(r.Links["/srv/app"], []state.Link{{Path: "/srv", Target: "/data"}}) {
-		t.Errorf("the links are %+v", r.Links)
+	if len(r.RootOwnedSymlinksByPath) != 1 || !slices.Equal(r.RootOwnedSymlinksByPath["/srv/app"], []state.Link{{Path: "/srv", Target: "/data"}}) {
+		t.Errorf("the links are %+v", r.RootOwnedSymlinksByPath)
 	}
 	if app, gone := r.Paths[0], r.Paths[2]; app.Owner != "70:71" || app.Mode != "750" || gone.Server != "nfs4 nas:/x /" {
 		t.Errorf("the paths are %+v", r.Paths)

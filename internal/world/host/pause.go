@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// ErrPauseLimit means that the host has unpaused the containers because the pause reached its time limit.
-var ErrPauseLimit = errors.New("the pause has reached its limit")
+// ErrPauseTimedOut means that the host has unpaused the containers because the pause reached its time limit.
+var ErrPauseTimedOut = errors.New("the pause has reached its limit")
 
 const pauseTimeoutExitStatus = 124
 
@@ -52,7 +52,7 @@ func (h *Host) WhilePaused(
 	release()
 	err = <-ended
 	if exit := new(ssh.ExitError); errors.As(err, &exit) && exit.Status == pauseTimeoutExitStatus {
-		return ErrPauseLimit
+		return ErrPauseTimedOut
 	}
 	return errors.Join(h.refused(err), context.Cause(ctx))
 }

@@ -49,7 +49,7 @@ func TestAPauseEnds(t *testing.T) {
 	for name, c := range map[string]struct {
 		limit time.Duration
 		want  error
-	}{"with its work": {time.Minute, nil}, "at its limit": {time.Second, ErrPauseLimit}, "with its run": {time.Minute, context.Canceled}} {
+	}{"with its work": {time.Minute, nil}, "at its limit": {time.Second, ErrPauseTimedOut}, "with its run": {time.Minute, context.Canceled}} {
 		t.Run(name, func(t *testing.T) {
 			h, calls := pausingHost(t)
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)

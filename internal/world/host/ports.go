@@ -32,7 +32,7 @@ func (h *Host) ListeningPorts(ctx context.Context) (map[string][]int, error) {
 }
 
 func parsePorts(output string) map[string][]int {
-	owners := map[listener][]string{}
+	owners := map[listeningSocket][]string{}
 	container := ""
 	for line := range strings.SplitSeq(output, "\n") {
 		if id, isID := strings.CutPrefix(line, "in "); isID {
@@ -44,13 +44,13 @@ func parsePorts(output string) map[string][]int {
 			continue
 		}
 		if !l.isLoopback && l.address.Port() < firstEphemeralPort {
-			owners[l] = lists.AppendNew(owners[l], container)
+			owners[l] = lists.AppendIfAbsent(owners[l], container)
 		}
 	}
 	ports := map[string][]int{}
 	for l, ids := range owners {
 		if len(ids) == 1 {
-			ports[ids[0]] = lists.Set(append(ports[ids[0]], int(l.address.Port())))
+			ports[ids[0]] = lists.SortedUnique(append(ports[ids[0]], int(l.address.Port())))
 		}
 	}
 	return ports

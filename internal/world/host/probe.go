@@ -108,7 +108,7 @@ func (h *Host) configReader(ctx context.Context) readConfig {
 
 // look is one remote command. Without a root it looks at the default one.
 func (h *Host) look(ctx context.Context, o ProbeOptions, root string) (Facts, error) {
-	out, err := h.runProbe(ctx, h.pool.stateDir(), o.Service, strings.TrimRight(cmp.Or(root, defaultRoot), "/"), o.Cluster, strings.Join(o.Zones, " "))
+	out, err := h.runOrReuseProbe(ctx, h.pool.stateDir(), o.Service, strings.TrimRight(cmp.Or(root, defaultRoot), "/"), o.Cluster, strings.Join(o.Zones, " "))
 	if err != nil {
 		return Facts{}, err
 	}
@@ -203,14 +203,14 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 		Service:   service(v, clock),
 		SwarmDir:  swarmDir(v),
 	}
-	addNetworkAndIDRanges(&f.Host, v)
+	addNetworkFactsAndSubordinateIDs(&f.Host, v)
 	f.Host.HostKeys, f.Host.LacksZones = ssh.Fingerprints(hostKeys), lackedZones
 	f.Host.Service.Holds, f.Host.Service.Databases = decodeAll(holds), databases
 	f.Host.SetAsides = append(setAsides(asides), parseDataAsides(dataAsides)...)
 	f.Host.DataRestores, f.Host.CopiesAhead = parseDataRestores(dataRestores), copies
 	f.Host.Recoveries = parseRecoveries(recoveries)
 	f.Host.Schedules, f.Host.Access = parseSchedules(schedules, after), parseSSHAccess(text)
-	f.Host.Protection = parseAppliedProtection(v["protection"])
+	f.Host.Protection = parseAppliedBackupSettings(v["protection"])
 	f.Host.RecordCopy = v["state_record"]
 	f.Host.IsRebootRequired = v["reboot_required"] != ""
 	f.Host.RunToken, _ = strconv.ParseUint(v["token"], 10, 64)
@@ -338,7 +338,7 @@ func decodeAll(words []string) []string {
 			list = append(list, string(text))
 		}
 	}
-	return lists.Set(list)
+	return lists.SortedUnique(list)
 }
 
 // setAsides reads "MTIME RAFT BYTES PATH" lines.

@@ -13,8 +13,8 @@ import (
 // maxCachedProbeAge is the age up to which the output of a host probe is reused, in a context from WithCachedProbes.
 const maxCachedProbeAge = 5 * time.Second
 
-// probeOutput holds the arguments, output and times of one run of the probe script.
-type probeOutput struct {
+// hostProbeOutput holds the arguments, output and times of one run of the probe script.
+type hostProbeOutput struct {
 	args         []string
 	text         string
 	began, ended time.Time
@@ -42,7 +42,7 @@ func WithCachedProbes(ctx context.Context) context.Context {
 }
 
 // isReusable reports whether ctx allows the output to replace a new probe with the given arguments.
-func (p *probeOutput) isReusable(ctx context.Context, args []string) bool {
+func (p *hostProbeOutput) isReusable(ctx context.Context, args []string) bool {
 	if ctx.Value(cachedProbesContextKey{}) == nil || !slices.Equal(p.args, args) {
 		return false
 	}
@@ -53,12 +53,12 @@ func (p *probeOutput) isReusable(ctx context.Context, args []string) bool {
 	return time.Since(p.ended) < maxAge
 }
 
-// runProbe runs the probe script on the host and caches its output. It returns the cached output instead if ctx allows.
-func (h *Host) runProbe(ctx context.Context, args ...string) (_ *probeOutput, err error) {
+// runOrReuseProbe runs the probe script on the host and caches its output. It returns the cached output instead if ctx allows.
+func (h *Host) runOrReuseProbe(ctx context.Context, args ...string) (_ *hostProbeOutput, err error) {
 	if last := h.lastProbe.Load(); last != nil && last.isReusable(ctx, args) {
 		return last, nil
 	}
-	out := &probeOutput{args: args, began: time.Now()}
+	out := &hostProbeOutput{args: args, began: time.Now()}
 	if out.text, err = h.Output(ctx, ssh.Command{Script: scripts.ProbeHost, Args: args, Root: true}); err != nil {
 		h.clearProbeCache()
 		return nil, err

@@ -11,9 +11,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// addNetworkAndIDRanges sets the host's network addresses, its ports in use and its subordinate ID ranges from a
+// addNetworkFactsAndSubordinateIDs sets the host's network addresses, its ports in use and its subordinate ID ranges from a
 // probe's values.
-func addNetworkAndIDRanges(h *state.Host, values map[string]string) {
+func addNetworkFactsAndSubordinateIDs(h *state.Host, values map[string]string) {
 	lines := func(key string) []string {
 		text, _ := base64.StdEncoding.DecodeString(values[key]) // A value that can't be decoded stays unknown.
 		return strings.Split(string(text), "\n")
@@ -28,13 +28,13 @@ func addNetworkAndIDRanges(h *state.Host, values map[string]string) {
 			address, digits, _ := net.SplitHostPort(f[4])
 			address, _, _ = strings.Cut(address, "%")
 			number, _ := strconv.ParseUint(digits, 10, 16) // The header line yields 0.
-			if port := state.FormatFixedPort(address, uint16(number), f[0]); port != "" {
+			if port := state.FormatNonEphemeralPort(address, uint16(number), f[0]); port != "" {
 				h.TakenPorts = append(h.TakenPorts, port)
 			}
 		}
 	}
-	h.TakenPorts = lists.Set(h.TakenPorts)
-	if _, user, group := state.SplitDataRoot(values["data_root"]); user != "" {
+	h.TakenPorts = lists.SortedUnique(h.TakenPorts)
+	if _, user, group := state.SplitUsernsDataRoot(values["data_root"]); user != "" {
 		h.IDRanges = state.IDRanges{
 			UserIDs: subordinateIDRanges(lines("subuid"), user), GroupIDs: subordinateIDRanges(lines("subgid"), group),
 		}

@@ -21,7 +21,7 @@ func TestReadSetup(t *testing.T) {
 	}
 	values["data_root"] = "/var/lib/docker/100000.998"
 	var h state.Host
-	addNetworkAndIDRanges(&h, values)
+	addNetworkFactsAndSubordinateIDs(&h, values)
 	if !slices.Equal(h.Addresses, []state.InterfaceAddress{{Interface: "eth0", Prefix: "10.0.0.11/24"}}) {
 		t.Errorf("addresses: %v", h.Addresses)
 	}

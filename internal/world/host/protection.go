@@ -20,18 +20,18 @@ func (h *Host) WriteAppliedProtection(ctx context.Context, cluster, machineID st
 		return err
 	}
 	return h.refused(h.Run(ctx, ssh.Command{
-		Script: scripts.WriteAppliedProtection, Args: []string{h.pool.stateDir(), machineID, cluster},
+		Script: scripts.WriteAppliedBackupSettings, Args: []string{h.pool.stateDir(), machineID, cluster},
 		Stdin: bytes.NewReader(append(line, '\n')), Root: true,
 	}))
 }
 
-// parseAppliedProtection parses a host's record of the last applied backup settings. It returns nil if the record is
+// parseAppliedBackupSettings parses a host's record of the last applied backup settings. It returns nil if the record is
 // absent or damaged.
 //
 // nil means unknown, not unchanged. A plan then uses the record of another manager or of a schedule. Without any
 // record, the plan compares the configuration with the manifests, counts the backups that keep would delete, and lists
 // the old settings as not known.
-func parseAppliedProtection(line string) *state.AppliedProtection {
+func parseAppliedBackupSettings(line string) *state.AppliedProtection {
 	record := new(state.AppliedProtection)
 	if json.Unmarshal([]byte(line), record) != nil || record.At.IsZero() {
 		return nil
@@ -39,8 +39,8 @@ func parseAppliedProtection(line string) *state.AppliedProtection {
 	return record
 }
 
-// parseProtection parses the backup settings in a schedule's meta file. It returns nil if they are damaged.
-func parseProtection(line string) (p *state.Protection) {
+// parseScheduleBackupSettings parses the backup settings in a schedule's meta file. It returns nil if they are damaged.
+func parseScheduleBackupSettings(line string) (p *state.Protection) {
 	if json.Unmarshal([]byte(line), &p) != nil {
 		return nil
 	}

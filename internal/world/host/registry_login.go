@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// dockerHubServer is the server name under which docker login stores the credentials for Docker Hub.
-	dockerHubServer = "https://index.docker.io/v1/"
-	// registryLoginTimeout limits the lookup of registry credentials, because a credential helper may wait for a
+	// dockerHubCredentialsKey is the server name under which docker login stores the credentials for Docker Hub.
+	dockerHubCredentialsKey = "https://index.docker.io/v1/"
+	// registryCredentialLookupTimeout limits the lookup of registry credentials, because a credential helper may wait for a
 	// passphrase.
-	registryLoginTimeout = 20 * time.Second
+	registryCredentialLookupTimeout = 20 * time.Second
 
 	readDockerConfigScript = `cat "${DOCKER_CONFIG:-${HOME:-/root}/.docker}/config.json"`
 	credentialHelperScript = `printf %s "$2" | "docker-credential-$1" get`
@@ -34,7 +34,7 @@ type registryLogin struct {
 // RegistryLogin returns the credentials that docker login has stored on the host for an image's registry, encoded for
 // the Docker Engine API. It returns "" if there are none. The SSH user's credentials take precedence over root's.
 func (h *Host) RegistryLogin(ctx context.Context, reference string) string {
-	ctx, cancel := context.WithTimeout(ctx, registryLoginTimeout)
+	ctx, cancel := context.WithTimeout(ctx, registryCredentialLookupTimeout)
 	defer cancel()
 	for _, isRoot := range []bool{false, true} {
 		login := readStoredRegistryLogin(reference, func(script string, args ...string) []byte {
@@ -53,7 +53,7 @@ func (h *Host) RegistryLogin(ctx context.Context, reference string) string {
 // readStoredRegistryLogin returns one user's stored credentials for an image's registry, from Docker's config.json or
 // from a credential helper. The function argument runs a script as that user, and returns its output.
 func readStoredRegistryLogin(reference string, runScript func(script string, args ...string) []byte) registryLogin {
-	login := registryLogin{Server: dockerHubServer}
+	login := registryLogin{Server: dockerHubCredentialsKey}
 	if name, _ := state.SplitImage(reference); state.HasRegistryHost(name) || strings.HasPrefix(name, "localhost/") {
 		login.Server = registryHost(name)
 	}

@@ -12,8 +12,8 @@ func TestARegistryGetsOnlyItsOwnLogin(t *testing.T) {
 		return []byte(config)
 	}
 	for reference, want := range map[string]registryLogin{
-		"shop/app:1":           {Server: dockerHubServer, Username: "hub", Password: "a:b"},
-		"docker.io/shop/app":   {Server: dockerHubServer, Username: "hub", Password: "a:b"},
+		"shop/app:1":           {Server: dockerHubCredentialsKey, Username: "hub", Password: "a:b"},
+		"docker.io/shop/app":   {Server: dockerHubCredentialsKey, Username: "hub", Password: "a:b"},
 		"old.example/app":      {Server: "old.example", Username: "old", Password: "c"},
 		"old.example:5000/app": {Server: "old.example:5000"},
 		"localhost/app":        {Server: "localhost"},

@@ -23,7 +23,7 @@ type sharedDirectory struct {
 }
 
 func (s sharedDirectory) ResticSettings(_ context.Context, dir string) (map[string]string, error) {
-	return map[string]string{store.ResticRepository: s.root + "/" + dir}, nil
+	return map[string]string{store.ResticRepositoryEnv: s.root + "/" + dir}, nil
 }
 
 // newDirectHost returns a host that finds its repository under a name that a shell could take apart.
@@ -41,9 +41,9 @@ func newDirectHost(t *testing.T) resticHost {
 // directStream stores what a script writes in the helper's place.
 func (r resticHost) directStream(ctx context.Context, script string) (restic.AddedData, error) {
 	write(r.t, r.path("helper"), "#!/bin/sh\n"+script, 0o700)
-	s := ResticStream{MachineID: "machine1", HelperPath: r.path("helper"), HelperRequest: []byte("the order"), FileName: restic.StreamFileName}
+	s := ResticStreamRequest{MachineID: "machine1", HelperPath: r.path("helper"), HelperRequest: []byte("the order"), FileNameInSnapshot: restic.StreamFileName}
 	return r.repo.RunDirectBackup(ctx, func(ctx context.Context, password string, conn io.ReadWriter) error {
-		return r.host.BackUpStream(ctx, s, ResticConnection{Password: password, Conn: conn})
+		return r.host.BackUpStream(ctx, s, ResticConnection{PasswordAndStorageSettings: password, Conn: conn})
 	})
 }
 
@@ -66,10 +66,10 @@ func TestAKilledDirectRunLeavesNothingInTheWay(t *testing.T) {
 	}
 
 	added, err := r.directStream(t.Context(), `cat; printf %s "$RESTIC_PASSWORD$RESTIC_REPOSITORY"`)
-	if err != nil || len(added.Snapshots) != 1 || added.Bytes == 0 || len(locks()) > 0 {
+	if err != nil || len(added.SnapshotIDs) != 1 || added.Bytes == 0 || len(locks()) > 0 {
 		t.Fatalf("%+v, with the locks %q: %v", added, locks(), err)
 	}
-	in := r.repo.OpenAsTar(t.Context(), added.Snapshots[0], "", true, nil)
+	in := r.repo.OpenAsTar(t.Context(), added.SnapshotIDs[0], "", true, nil)
 	defer func() { _ = in.Close() }()
 	if got, err := io.ReadAll(in); string(got) != "the order\n" {
 		t.Errorf("the helper has got %q: %v", got, err)

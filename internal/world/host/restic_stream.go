@@ -9,24 +9,24 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// ResticStream describes a stream, such as a database dump, that the helper process produces on a host and that restic
+// ResticStreamRequest describes a stream, such as a database dump, that the helper process produces on a host and that restic
 // backs up on the same host.
-type ResticStream struct {
+type ResticStreamRequest struct {
 	MachineID string
 	// HelperPath is the path of the helper binary on the host, as EnsureHelper returns it.
 	HelperPath string
 	// HelperRequest is the request for "host-helper stream": one line for its standard input.
 	HelperRequest []byte
-	// FileName is the file name that the stream gets in the snapshot.
-	FileName string
-	// HandleLine is called with each line from the helper and of restic's JSON output, and reports whether it has consumed
+	// FileNameInSnapshot is the file name that the stream gets in the snapshot.
+	FileNameInSnapshot string
+	// ConsumeOutputLine is called with each line from the helper and of restic's JSON output, and reports whether it has consumed
 	// the line.
-	HandleLine func(line string) bool
+	ConsumeOutputLine func(line string) bool
 }
 
 // BackUpStream adds a snapshot of a stream to the repository that link connects to. The snapshot is added even if the
 // stream fails, so the caller has to check the helper's last line.
-func (h *Host) BackUpStream(ctx context.Context, s ResticStream, link ResticConnection) error {
+func (h *Host) BackUpStream(ctx context.Context, s ResticStreamRequest, link ResticConnection) error {
 	program, err := h.EnsureRestic(ctx)
 	if err != nil {
 		return err
@@ -35,9 +35,9 @@ func (h *Host) BackUpStream(ctx context.Context, s ResticStream, link ResticConn
 		io.Reader
 		io.Writer
 	}{io.MultiReader(bytes.NewReader(append(s.HelperRequest, '\n')), link.Conn), link.Conn}
-	args := []string{s.MachineID, program, h.pool.stateDir(), h.Target().Name, s.HelperPath, s.FileName}
+	args := []string{s.MachineID, program, h.pool.stateDir(), h.Target().Name, s.HelperPath, s.FileNameInSnapshot}
 	command := link.attachToCommand(ssh.Command{
-		Script: scripts.ResticBackupStream, Args: args, Lines: s.HandleLine, Root: true,
+		Script: scripts.ResticBackupStream, Args: args, Lines: s.ConsumeOutputLine, Root: true,
 	})
 	return h.refused(h.Run(ctx, command))
 }

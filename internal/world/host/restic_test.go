@@ -44,13 +44,13 @@ func (r resticHost) backUp(source DataSource, parent string) (added restic.Added
 	if err != nil {
 		return added, report, false, err
 	}
-	dir, top := r.t.TempDir(), filepath.Join(testFolder, filepath.Base(place.Path))
-	err = errors.Join(os.Symlink(filepath.Dir(place.Path), filepath.Join(dir, testFolder)), WriteResticArguments(dir, place.ResticOptions(filepath.Join(dir, top)), []string{top}))
+	dir, top := r.t.TempDir(), filepath.Join(testFolder, filepath.Base(place.ResolvedPath))
+	err = errors.Join(os.Symlink(filepath.Dir(place.ResolvedPath), filepath.Join(dir, testFolder)), WriteResticArgumentsFile(dir, place.ResticOptions(filepath.Join(dir, top)), []string{top}))
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	added, err = r.repo.Serve(r.t.Context(), restic.Access{MayAdd: true, VisibleSnapshots: []string{parent}}, func(ctx context.Context, password string, conn io.ReadWriter) (err error) {
-		isIncomplete, err = r.host.RunResticBackup(ctx, ResticBackup{HelperDir: dir, MachineID: "machine1", ParentSnapshot: parent, HandleLine: report.ParseLine}, ResticConnection{Password: password, Conn: conn})
+	added, err = r.repo.ServeToHost(r.t.Context(), restic.Access{MayAdd: true, VisibleSnapshotIDs: []string{parent}}, func(ctx context.Context, password string, conn io.ReadWriter) (err error) {
+		isIncomplete, err = r.host.RunResticBackup(ctx, ResticBackupRequest{HelperWorkDir: dir, MachineID: "machine1", ParentSnapshotID: parent, ConsumeOutputLine: report.ParseLine}, ResticConnection{PasswordAndStorageSettings: password, Conn: conn})
 		return err
 	})
 	return added, report, isIncomplete, err
@@ -59,16 +59,16 @@ func (r resticHost) backUp(source DataSource, parent string) (added restic.Added
 func (r resticHost) mustBackUp(source DataSource, parent string) (restic.AddedData, restic.BackupReport) {
 	r.t.Helper()
 	added, report, isIncomplete, err := r.backUp(source, parent)
-	if err != nil || len(added.Snapshots) != 1 || isIncomplete {
+	if err != nil || len(added.SnapshotIDs) != 1 || isIncomplete {
 		r.t.Fatalf("%+v, %+v: %v", added, report, err)
 	}
 	return added, report
 }
 
 func (r resticHost) restoreSnapshot(id string) error {
-	r.r.Snapshot = &ResticSnapshot{ID: id, Folder: testFolder, WithConnection: func(ctx context.Context, run func(context.Context, ResticConnection) error) error {
-		_, err := r.repo.Serve(ctx, restic.Access{VisibleSnapshots: []string{id}}, func(ctx context.Context, password string, conn io.ReadWriter) error {
-			return run(ctx, ResticConnection{Password: password, Conn: conn})
+	r.r.Snapshot = &ResticSnapshot{ID: id, TopLevelDataFolder: testFolder, WithConnection: func(ctx context.Context, run func(context.Context, ResticConnection) error) error {
+		_, err := r.repo.ServeToHost(ctx, restic.Access{VisibleSnapshotIDs: []string{id}}, func(ctx context.Context, password string, conn io.ReadWriter) error {
+			return run(ctx, ResticConnection{PasswordAndStorageSettings: password, Conn: conn})
 		})
 		return err
 	}}
@@ -101,11 +101,11 @@ func TestResticRestoresATreeAsItWas(t *testing.T) {
 		t.Errorf("%+v, %+v", report, first)
 	}
 	write(t, r.path("from/new"), "new", 0o600)
-	second, _ := r.mustBackUp(DataSource{Path: r.path("from")}, first.Snapshots[0])
+	second, _ := r.mustBackUp(DataSource{Path: r.path("from")}, first.SnapshotIDs[0])
 	if second.Bytes > 20_000 {
 		t.Errorf("one small file has added %d bytes", second.Bytes)
 	}
-	if err := errors.Join(r.repo.CheckSnapshotStructure(t.Context(), second.Snapshots[0]), r.restoreSnapshot(second.Snapshots[0])); err != nil {
+	if err := errors.Join(r.repo.CheckSnapshotStructure(t.Context(), second.SnapshotIDs[0]), r.restoreSnapshot(second.SnapshotIDs[0])); err != nil {
 		t.Fatal(err)
 	}
 	r.holds(".hidden", "base/1", "base/2", "large", "link", "new", "sparse")
@@ -130,7 +130,7 @@ func TestRootsOwnResticSettingsAreIgnored(t *testing.T) {
 	write(t, r.path("own-password"), "another", 0o600)
 	r.host.Env = append(r.host.Env, "RESTIC_PASSWORD_FILE="+r.path("own-password"), "RESTIC_PASSWORD_COMMAND=echo another", "RESTIC_REPOSITORY_FILE="+r.path("own-password"))
 	added, _ := r.mustBackUp(DataSource{Path: r.path("from")}, "")
-	if err := r.restoreSnapshot(added.Snapshots[0]); err != nil {
+	if err := r.restoreSnapshot(added.SnapshotIDs[0]); err != nil {
 		t.Fatal(err)
 	}
 	r.holds(".hidden", "base/1", "base/2", "link", "sparse")
@@ -144,7 +144,7 @@ func TestResticLeavesOutWhatTarWould(t *testing.T) {
 	}
 	write(t, r.path("mounts"), "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n2 1 0:50 / "+top+"/share rw - nfs nas:/ rw\n", 0o644)
 	added, _ := r.mustBackUp(DataSource{Path: top, Exclude: []string{"*.tmp", "/cache", "log/[!k]*", "**/deep"}}, "")
-	if got := r.names(added.Snapshots[0]); !slices.Equal(got, []string{"a/b/deep", "keep", "log/kept", "sub/cache/1"}) {
+	if got := r.names(added.SnapshotIDs[0]); !slices.Equal(got, []string{"a/b/deep", "keep", "log/kept", "sub/cache/1"}) {
 		t.Errorf("stored: %q", got)
 	}
 }
@@ -154,16 +154,16 @@ func TestResticStoresAFileAndAnEmptyDirectory(t *testing.T) {
 	if err := os.Mkdir(r.path("empty"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if added, _ := r.mustBackUp(DataSource{Path: r.path("empty")}, ""); len(r.names(added.Snapshots[0])) != 0 {
+	if added, _ := r.mustBackUp(DataSource{Path: r.path("empty")}, ""); len(r.names(added.SnapshotIDs[0])) != 0 {
 		t.Error("an empty directory has files")
 	}
 	write(t, r.path("etc2/-acme.json"), "certificates", 0o600)
 	added, _ := r.mustBackUp(DataSource{Path: r.path("etc2/-acme.json")}, "")
-	if got := r.names(added.Snapshots[0]); !slices.Equal(got, []string{"-acme.json"}) {
+	if got := r.names(added.SnapshotIDs[0]); !slices.Equal(got, []string{"-acme.json"}) {
 		t.Errorf("stored: %q", got)
 	}
 	r.r.Place, r.r.File = r.path("etc2/other.json"), true
-	if err := r.restoreSnapshot(added.Snapshots[0]); err != nil || read(t, r.r.Place) != "certificates" {
+	if err := r.restoreSnapshot(added.SnapshotIDs[0]); err != nil || read(t, r.r.Place) != "certificates" {
 		t.Error(err)
 	}
 	if _, _, _, err := r.backUp(DataSource{Path: r.path("missing")}, ""); err == nil || !strings.Contains(err.Error(), "neither a directory") {
@@ -180,7 +180,7 @@ func TestADamagedSnapshotReplacesNothing(t *testing.T) {
 	if err := os.Remove(largest); err != nil {
 		t.Fatal(err)
 	}
-	for _, err := range []error{r.repo.CheckSnapshotStructure(t.Context(), added.Snapshots[0]), r.restoreSnapshot(added.Snapshots[0])} {
+	for _, err := range []error{r.repo.CheckSnapshotStructure(t.Context(), added.SnapshotIDs[0]), r.restoreSnapshot(added.SnapshotIDs[0])} {
 		if !errors.Is(err, restic.ErrDamaged) {
 			t.Errorf("without a pack: %v", err)
 		}

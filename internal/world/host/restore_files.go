@@ -23,11 +23,11 @@ type FilesRestore struct {
 	ID string
 	// TargetDir is the directory into which the files are restored.
 	TargetDir string
-	// Mounted is set for a volume that is mounted on the directory only while a container uses it.
-	Mounted MountedVolume
-	// Paths are the files to restore, relative to the target directory.
-	Paths []string
-	Bytes int64
+	// TemporaryMount is set for a volume that is mounted on the directory only while a container uses it.
+	TemporaryMount MountedVolume
+	// RelativePaths are the files to restore, relative to the target directory.
+	RelativePaths []string
+	Bytes         int64
 	// WriteArchive writes a tar archive of the files and their parent directories. If it returns an error, nothing of the
 	// archive is used.
 	WriteArchive func(io.Writer) error
@@ -48,7 +48,7 @@ func (h *Host) RestoreFiles(ctx context.Context, r FilesRestore) (FilesRestoreRe
 	}
 	q := putback.Request{
 		Act: putback.Begin, Dir: h.pool.stateDir(), ID: r.ID, Cluster: r.Cluster, Attempt: rand.Text()[:8],
-		Place: r.TargetDir, Volume: r.Mounted.Name, Witness: r.Mounted.Witness, Paths: r.Paths, Bytes: r.Bytes,
+		Place: r.TargetDir, Volume: r.TemporaryMount.Name, Witness: r.TemporaryMount.Witness, Paths: r.RelativePaths, Bytes: r.Bytes,
 	}
 	begun, err := h.sendFilesRestoreRequest(ctx, r.Guard, q)
 	if err != nil {

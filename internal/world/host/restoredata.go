@@ -59,7 +59,7 @@ type DataRestore struct {
 	// IsIncomplete reports that the data lack files of the backup. A later attempt compares them with its own.
 	IsIncomplete bool
 
-	helper, leftOut string // set by withExclusions; the helper also by unpackData
+	helper, leftOut string // set by withExcludedFilesPreserved; the helper also by unpackData
 
 	// LatestToken, which may be nil, returns the run's token where that may have risen above Token.
 	LatestToken func() uint64
@@ -132,12 +132,12 @@ func (h *Host) RestoreData(ctx context.Context, r DataRestore, open func(context
 	if err := r.validate(); err != nil {
 		return DataRestored{}, err
 	}
-	r, err := h.withExclusions(ctx, r)
+	r, err := h.withExcludedFilesPreserved(ctx, r)
 	if err != nil {
 		return DataRestored{}, err
 	}
 	attempt := newAttempt()
-	fill, compares := boolDigit(r.Fill), h.canRestoreFileByFile(ctx, r)
+	fill, compares := boolDigit(r.Fill), h.prepareFileByFileRestore(ctx, r)
 	before, after := r.meta()
 	said, asides, err := h.dataCommand(ctx, r, nil, "begin", attempt, fill, strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Files, 10), before, after, boolDigit(compares), boolDigit(r.IsIncomplete))
 	if err != nil {
@@ -152,7 +152,7 @@ func (h *Host) RestoreData(ctx context.Context, r DataRestore, open func(context
 		attempt = ""
 	case "fetched":
 	case "compare":
-		err = h.restoreFileByFile(ctx, r, attempt)
+		err = h.stageSnapshotFileByFile(ctx, r, attempt)
 	default:
 		err = h.fillStagingDirectory(ctx, r, attempt, open)
 	}
@@ -228,7 +228,7 @@ func (h *Host) sendsCompressed(ctx context.Context, r DataRestore, archive io.Re
 // unpackData sends the archive. Only when all of it was read may it be taken for whole.
 func (h *Host) unpackData(ctx context.Context, r DataRestore, attempt string, open func(context.Context) (io.ReadCloser, error)) error {
 	if r.Snapshot != nil && r.Snapshot.WithConnection != nil {
-		return h.restoreSnapshot(ctx, r, attempt, r.Snapshot.Folder, "")
+		return h.unpackSnapshotNextToTarget(ctx, r, attempt, r.Snapshot.TopLevelDataFolder, "")
 	}
 	archive, err := open(ctx)
 	if err != nil {
@@ -241,7 +241,7 @@ func (h *Host) unpackData(ctx context.Context, r DataRestore, attempt string, op
 	pipe, w := io.Pipe()
 	sent := make(chan error, 1)
 	go func() {
-		pieces := bufio.NewWriterSize(w, ssh.BulkBufferSize)
+		pieces := bufio.NewWriterSize(w, ssh.BulkCopyBufferBytes)
 		_, err := io.Copy(pieces, archive)
 		if err == nil {
 			err = pieces.Flush()
@@ -341,7 +341,7 @@ func (h *Host) dataCommandTo(ctx context.Context, r DataRestore, stdin io.Reader
 // restoreCommand returns one of the commands of restore_data.sh.
 func (h *Host) restoreCommand(r DataRestore, act string, more ...string) ssh.Command {
 	args := []string{boolDigit(r.File), r.Mounted.Name, r.Mounted.Witness, strings.Join(r.Apart, "\n"), r.helper, r.leftOut, h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Guard().Token, 10), r.MachineID, r.Place, act}
-	return ssh.Command{Script: scripts.RestoreData, Args: append(args, more...), Root: true}
+	return ssh.Command{Script: scripts.RunDataRestoreStage, Args: append(args, more...), Root: true}
 }
 
 // parseRestored reads how a restore stands, and what it has set aside.

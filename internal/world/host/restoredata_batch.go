@@ -26,7 +26,7 @@ const maxConcurrentUnpacks = 3
 // is served from a restic snapshot.
 type RestoreWithArchive struct {
 	DataRestore
-	Open func(context.Context) (io.ReadCloser, error)
+	OpenArchive func(context.Context) (io.ReadCloser, error)
 }
 
 func (r DataRestore) fillTarget() fill.Place {
@@ -34,26 +34,26 @@ func (r DataRestore) fillTarget() fill.Place {
 	p := fill.Place{
 		ID: r.ID, Path: r.Place, IsFile: r.File, Bytes: r.Bytes, Meta: before + "\nplace=" + r.Place + "\n" + after,
 	}
-	if r.Snapshot != nil && r.Snapshot.Folder != "" {
-		p.Snapshot, p.Folder = r.Snapshot.ID, r.Snapshot.Folder
+	if r.Snapshot != nil && r.Snapshot.TopLevelDataFolder != "" {
+		p.Snapshot, p.Folder = r.Snapshot.ID, r.Snapshot.TopLevelDataFolder
 	}
 	return p
 }
 
-// RestoreBatch is a batch of restores into empty targets that the host has begun and recorded.
-type RestoreBatch struct {
+// EmptyTargetRestoreBatch is a batch of restores into empty targets that the host has begun and recorded.
+type EmptyTargetRestoreBatch struct {
 	restoresByID map[string]RestoreWithArchive
 	attemptID    string
 	targets      []fill.Place
 }
 
-// IDs returns the IDs of the restores in the batch.
-func (b RestoreBatch) IDs() []string { return restoreIDs(b.targets) }
+// RestoreIDs returns the IDs of the restores in the batch.
+func (b EmptyTargetRestoreBatch) RestoreIDs() []string { return restoreIDs(b.targets) }
 
 // BeginRestoreBatch begins, as one batch, those of the restores whose targets are empty. It skips the others: RestoreData
 // has to restore them one by one, or report why it can't.
-func (h *Host) BeginRestoreBatch(ctx context.Context, all []RestoreWithArchive) (b RestoreBatch, err error) {
-	b = RestoreBatch{restoresByID: map[string]RestoreWithArchive{}, attemptID: rand.Text()}
+func (h *Host) BeginRestoreBatch(ctx context.Context, all []RestoreWithArchive) (b EmptyTargetRestoreBatch, err error) {
+	b = EmptyTargetRestoreBatch{restoresByID: map[string]RestoreWithArchive{}, attemptID: rand.Text()}
 	q := fill.Request{Act: fill.BeginRestores, Attempt: b.attemptID}
 	for _, u := range all {
 		if u.validate() == nil {
@@ -69,7 +69,7 @@ func (h *Host) BeginRestoreBatch(ctx context.Context, all []RestoreWithArchive) 
 
 // UnpackRestoreBatch unpacks the data of a batch of restores next to their targets. Restores from the same snapshot to the
 // same disk share one run of restic. It returns the IDs of the restores whose data is unpacked.
-func (h *Host) UnpackRestoreBatch(ctx context.Context, b RestoreBatch) ([]string, error) {
+func (h *Host) UnpackRestoreBatch(ctx context.Context, b EmptyTargetRestoreBatch) ([]string, error) {
 	if len(b.targets) == 0 {
 		return nil, nil
 	}
@@ -84,7 +84,7 @@ func (h *Host) UnpackRestoreBatch(ctx context.Context, b RestoreBatch) ([]string
 	slices.SortStableFunc(firsts, func(a, b fill.Place) int { return cmp.Compare(sizes[b.ID], sizes[a.ID]) })
 	q.Whole = slices.Concat(parallel.Map(firsts, maxConcurrentUnpacks, func(first fill.Place) []string {
 		staged := lists.Filter(begun, func(p fill.Place) bool { return p.Stage == first.ID })
-		if h.unpackGroup(ctx, b.restoresByID[first.ID], q.Attempt, staged) != nil {
+		if h.unpackIntoSharedStagingDir(ctx, b.restoresByID[first.ID], q.Attempt, staged) != nil {
 			return nil
 		}
 		return restoreIDs(staged)
@@ -94,13 +94,13 @@ func (h *Host) UnpackRestoreBatch(ctx context.Context, b RestoreBatch) ([]string
 	return restoreIDs(slices.Concat(before, laid)), err
 }
 
-// unpackGroup unpacks the data for a group of restore targets into one staging directory next to the first target.
-func (h *Host) unpackGroup(ctx context.Context, first RestoreWithArchive, attempt string, staged []fill.Place) error {
+// unpackIntoSharedStagingDir unpacks the data for a group of restore targets into one staging directory next to the first target.
+func (h *Host) unpackIntoSharedStagingDir(ctx context.Context, first RestoreWithArchive, attempt string, staged []fill.Place) error {
 	if staged[0].Folder == "" {
-		return h.unpackData(ctx, first.DataRestore, attempt, first.Open)
+		return h.unpackData(ctx, first.DataRestore, attempt, first.OpenArchive)
 	}
 	folders := lists.Map(staged, func(p fill.Place) string { return p.Folder })
-	return h.restoreSnapshot(ctx, first.DataRestore, attempt, "", strings.Join(folders, " "))
+	return h.unpackSnapshotNextToTarget(ctx, first.DataRestore, attempt, "", strings.Join(folders, " "))
 }
 
 // FinishRestoreBatch moves the data that UnpackRestoreBatch has unpacked into the targets that are still empty, and returns the

@@ -24,7 +24,7 @@ func newEmptyHost(t *testing.T) *dataHost {
 }
 
 func unpackingOf(r DataRestore, archive io.Reader) RestoreWithArchive {
-	return RestoreWithArchive{DataRestore: r, Open: func(context.Context) (io.ReadCloser, error) { return io.NopCloser(archive), nil }}
+	return RestoreWithArchive{DataRestore: r, OpenArchive: func(context.Context) (io.ReadCloser, error) { return io.NopCloser(archive), nil }}
 }
 
 func (d *dataHost) unpackTogether(want []string, all ...RestoreWithArchive) {
@@ -110,7 +110,7 @@ func TestTogetherKeepsDataThatCameMeanwhile(t *testing.T) {
 func TestTogetherRefusesAnotherMachine(t *testing.T) {
 	d := newEmptyHost(t)
 	d.r.MachineID = "machine2"
-	if begun, err := d.host.BeginRestoreBatch(t.Context(), []RestoreWithArchive{unpackingOf(d.r, d.whole())}); !errors.Is(err, ErrGuard) || len(begun.IDs()) > 0 {
-		t.Errorf("begun are %q: %v", begun.IDs(), err)
+	if begun, err := d.host.BeginRestoreBatch(t.Context(), []RestoreWithArchive{unpackingOf(d.r, d.whole())}); !errors.Is(err, ErrGuard) || len(begun.RestoreIDs()) > 0 {
+		t.Errorf("begun are %q: %v", begun.RestoreIDs(), err)
 	}
 }

@@ -19,8 +19,8 @@ import (
 // were skipped.
 type backupExclusions struct{ Exclude, Apart []string }
 
-// helperArgument returns the exclusions as one line of JSON for the helper's command line, or "" if there are none.
-func (l backupExclusions) helperArgument() string {
+// jsonArgumentForHelper returns the exclusions as one line of JSON for the helper's command line, or "" if there are none.
+func (l backupExclusions) jsonArgumentForHelper() string {
 	if len(l.Exclude)+len(l.Apart) == 0 {
 		return ""
 	}
@@ -41,7 +41,7 @@ func (l backupExclusions) matcher(target string) exclusionMatcher {
 			patterns = append(patterns, "/"+EscapeGlob(relative))
 		}
 	}
-	return exclusionMatcher{patterns, LocalSource{Exclude: patterns}.ChangeDetectionSource().IsExcluded}
+	return exclusionMatcher{patterns, LocalBackupSource{ExcludePatterns: patterns}.ChangeDetectionSource().IsExcluded}
 }
 
 // exclusionMatcher implements staging.Exclusion with the same pattern matching that a backup uses.
@@ -67,21 +67,21 @@ func runExcludedSubcommand(args []string, stdout io.Writer) error {
 	target, other := args[2], args[3]
 	switch args[0] {
 	case "prepare":
-		return staging.WithSwap(target, other, l.matcher(target), (*staging.Swap).PrepareCarryOver)
+		return staging.WithExcludedEntryMover(target, other, l.matcher(target), (*staging.ExcludedEntryMover).PrepareCarryOver)
 	case "keep":
-		return staging.WithSwap(other, target, l.matcher(target), (*staging.Swap).CarryOverExcluded)
+		return staging.WithExcludedEntryMover(other, target, l.matcher(target), (*staging.ExcludedEntryMover).CarryOverExcluded)
 	}
-	return staging.WithSwap(other, target, l.matcher(target), func(s *staging.Swap) error {
-		first, err := s.FirstExcluded()
+	return staging.WithExcludedEntryMover(other, target, l.matcher(target), func(s *staging.ExcludedEntryMover) error {
+		first, err := s.FirstExcludedPathInOldTree()
 		return errors.Join(err, json.NewEncoder(stdout).Encode(first))
 	})
 }
 
-// withExclusions returns r set up so that the helper binary preserves the files that the backup excluded. If no helper
+// withExcludedFilesPreserved returns r set up so that the helper binary preserves the files that the backup excluded. If no helper
 // binary is available for the host, a restore is still allowed if it fills an empty target or only has to leave mounts
 // in place.
-func (h *Host) withExclusions(ctx context.Context, r DataRestore) (_ DataRestore, err error) {
-	argument := backupExclusions{r.Exclude, r.Apart}.helperArgument()
+func (h *Host) withExcludedFilesPreserved(ctx context.Context, r DataRestore) (_ DataRestore, err error) {
+	argument := backupExclusions{r.Exclude, r.Apart}.jsonArgumentForHelper()
 	if argument == "" {
 		return r, nil
 	}
@@ -116,7 +116,7 @@ func (h *Host) FindExcludedFile(ctx context.Context, aside, target string, patte
 	}
 	out, err := h.Output(ctx, ssh.Command{
 		Script: `[ ! -d "$4" ] || exec "$1" host-helper excluded find "$2" "$3" "$4"; echo '""'`,
-		Args:   []string{helper, backupExclusions{Exclude: patterns}.helperArgument(), target, aside}, Root: true,
+		Args:   []string{helper, backupExclusions{Exclude: patterns}.jsonArgumentForHelper(), target, aside}, Root: true,
 	})
 	if err == nil {
 		err = json.Unmarshal([]byte(words.LastLine(out)), &name)

@@ -43,7 +43,7 @@ func TestWhichExcludedFilesStay(t *testing.T) {
 			old, restored := treeWith(t, c.old, "+"), treeWith(t, c.backup, "")
 			run := func(act, place, other string) string {
 				var out strings.Builder
-				if err := runExcludedSubcommand([]string{act, backupExclusions{Exclude: strings.Fields(c.patterns)}.helperArgument(), place, other}, &out); err != nil {
+				if err := runExcludedSubcommand([]string{act, backupExclusions{Exclude: strings.Fields(c.patterns)}.jsonArgumentForHelper(), place, other}, &out); err != nil {
 					t.Fatal(act, err)
 				}
 				return strings.Trim(out.String(), "\"\n")
@@ -69,7 +69,7 @@ func TestWhichExcludedFilesStay(t *testing.T) {
 }
 
 func TestAnExcludedFileWithoutADirectoryIsRefused(t *testing.T) {
-	err := runExcludedSubcommand([]string{"prepare", backupExclusions{Exclude: []string{"*.log"}}.helperArgument(), treeWith(t, "a/b/c.log", ""), treeWith(t, "a", "")}, io.Discard)
+	err := runExcludedSubcommand([]string{"prepare", backupExclusions{Exclude: []string{"*.log"}}.jsonArgumentForHelper(), treeWith(t, "a/b/c.log", ""), treeWith(t, "a", "")}, io.Discard)
 	if err == nil || !strings.Contains(err.Error(), "a/b/c.log is in a,") {
 		t.Error(err)
 	}

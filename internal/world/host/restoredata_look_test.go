@@ -136,7 +136,7 @@ func TestRestoreRecordsTheDirectoryThatItHasFilled(t *testing.T) {
 	if _, err := d.restore(d.whole()); err != nil {
 		t.Fatal(err)
 	}
-	filled := d.host.IdentifyDirectories(t.Context(), []string{d.r.Place}, nil).Identities[d.r.Place]
+	filled := d.host.IdentifyDirectories(t.Context(), []string{d.r.Place}, nil).IdentityByPath[d.r.Place]
 	if err := errors.Join(os.Rename(d.r.Place, d.r.Place+".old"), os.Mkdir(d.r.Place, 0o755)); err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ func (h *Host) ReadyData(ctx context.Context, r DataRestore) error {
 	if err := r.names(); err != nil {
 		return err
 	}
-	r, err := h.withExclusions(ctx, r)
+	r, err := h.withExcludedFilesPreserved(ctx, r)
 	if err != nil {
 		return err
 	}

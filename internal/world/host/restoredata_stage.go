@@ -21,9 +21,9 @@ type SnapshotTree struct {
 	Progress         func(bytes int64)
 }
 
-// canRestoreFileByFile reports whether the helper process can build the restore's directory file by file. It uploads
+// prepareFileByFileRestore reports whether the helper process can build the restore's directory file by file. It uploads
 // the helper binary if necessary.
-func (h *Host) canRestoreFileByFile(ctx context.Context, r DataRestore) bool {
+func (h *Host) prepareFileByFileRestore(ctx context.Context, r DataRestore) bool {
 	if r.Snapshot == nil || r.Snapshot.Tree == nil {
 		return false
 	}
@@ -34,15 +34,15 @@ func (h *Host) canRestoreFileByFile(ctx context.Context, r DataRestore) bool {
 	return err == nil
 }
 
-// restoreFileByFile runs the helper process to make the staging directory of a restore attempt match the snapshot.
-func (h *Host) restoreFileByFile(ctx context.Context, r DataRestore, attempt string) error {
+// stageSnapshotFileByFile runs the helper process to make the staging directory of a restore attempt match the snapshot.
+func (h *Host) stageSnapshotFileByFile(ctx context.Context, r DataRestore, attempt string) error {
 	helper, err := h.EnsureHelper(ctx)
 	if err != nil {
 		return err
 	}
 	tree := r.Snapshot.Tree
 	q := staging.Request{
-		Folder: r.Snapshot.Folder, Version: r.Snapshot.ID + "/" + r.Snapshot.Folder,
+		Folder: r.Snapshot.TopLevelDataFolder, Version: r.Snapshot.ID + "/" + r.Snapshot.TopLevelDataFolder,
 		Copies: tree.ForbidsHardLinks, IsLast: !r.OnlyStage,
 	}
 	command := h.restoreCommand(r, "build", attempt, helper, boolDigit(!tree.ForbidsHardLinks), boolDigit(r.OnlyStage))
@@ -64,7 +64,7 @@ func (h *Host) runStagingBuild(
 		ended <- h.refused(h.Run(ctx, c))
 		_, _ = stdin.Close(), stdout.Close()
 	}()
-	transfer, err := staging.Build(ctx, q, tree.Source, answers, requests, tree.Progress)
+	transfer, err := staging.RequestAndServeBuild(ctx, q, tree.Source, answers, requests, tree.Progress)
 	_ = requests.Close()
 	switch failure := <-ended; {
 	case err == nil || errors.Is(err, staging.ErrHelperExited):
@@ -82,10 +82,10 @@ func (h *Host) fillStagingDirectory(
 	ctx context.Context, r DataRestore, attempt string, open func(context.Context) (io.ReadCloser, error),
 ) error {
 	err := h.unpackData(ctx, r, attempt, open)
-	if !errors.Is(err, ErrUnpack) || !h.canRestoreFileByFile(ctx, r) {
+	if !errors.Is(err, ErrUnpack) || !h.prepareFileByFileRestore(ctx, r) {
 		return err
 	}
-	return h.restoreFileByFile(ctx, r, attempt)
+	return h.stageSnapshotFileByFile(ctx, r, attempt)
 }
 
 // boolDigit returns "1" for true and "0" for false, as the shell scripts expect.

@@ -25,7 +25,7 @@ import (
 // stageHost is a host whose place was restored from a snapshot of the directory "from".
 type stageHost struct {
 	*copyHost
-	*restic.Tree
+	*restic.SourceReader
 	fetched, failsAfter int // bytes
 }
 
@@ -34,7 +34,7 @@ const largeFile = 20 << 20
 var errLine = errors.New("the line is down")
 
 func (s *stageHost) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byte) error) error {
-	return s.Tree.Fetch(ctx, ids, func(content []byte) error {
+	return s.SourceReader.Fetch(ctx, ids, func(content []byte) error {
 		if s.failsAfter > 0 && s.fetched >= s.failsAfter {
 			return errLine
 		}
@@ -54,18 +54,18 @@ func newStageHost(t *testing.T) *stageHost {
 	}
 	same, _ := os.Stat(s.path("from/a/same"))
 	s.must(errors.Join(syscall.Mkfifo(s.path("from/pipe"), 0o640), os.Mkdir(s.path("from/empty"), 0o750), os.Chtimes(s.path("from/a/twin"), same.ModTime(), same.ModTime())))
-	added, err := s.repo.Serve(t.Context(), restic.Access{MayAdd: true}, func(ctx context.Context, password string, conn io.ReadWriter) error {
-		_, err := s.host.RunResticBackup(ctx, ResticBackup{MachineID: "machine1", HelperDir: s.dir}, ResticConnection{Password: password, Conn: conn})
+	added, err := s.repo.ServeToHost(t.Context(), restic.Access{MayAdd: true}, func(ctx context.Context, password string, conn io.ReadWriter) error {
+		_, err := s.host.RunResticBackup(ctx, ResticBackupRequest{MachineID: "machine1", HelperWorkDir: s.dir}, ResticConnection{PasswordAndStorageSettings: password, Conn: conn})
 		return err
 	})
 	s.must(err)
-	s.Tree, err = s.repo.Tree(t.Context(), added.Snapshots[0], "volume-pg")
+	s.SourceReader, err = s.repo.OpenSourceReader(t.Context(), added.SnapshotIDs[0], "volume-pg")
 	s.must(err)
 	s.r.ID, s.r.Fill, s.r.Bytes = "r0.volume.pg", false, largeFile
-	s.r.Snapshot = &ResticSnapshot{ID: added.Snapshots[0], Folder: "volume-pg", Tree: &SnapshotTree{Source: s, Progress: func(int64) {}},
+	s.r.Snapshot = &ResticSnapshot{ID: added.SnapshotIDs[0], TopLevelDataFolder: "volume-pg", Tree: &SnapshotTree{Source: s, Progress: func(int64) {}},
 		WithConnection: func(ctx context.Context, run func(context.Context, ResticConnection) error) error {
-			_, err := s.repo.Serve(ctx, restic.Access{VisibleSnapshots: added.Snapshots}, func(ctx context.Context, password string, conn io.ReadWriter) error {
-				return run(ctx, ResticConnection{Password: password, Conn: conn})
+			_, err := s.repo.ServeToHost(ctx, restic.Access{VisibleSnapshotIDs: added.SnapshotIDs}, func(ctx context.Context, password string, conn io.ReadWriter) error {
+				return run(ctx, ResticConnection{PasswordAndStorageSettings: password, Conn: conn})
 			})
 			return err
 		}}

@@ -26,7 +26,7 @@ func (h *Host) BackupStatus(ctx context.Context, id string) (run state.HostRun, 
 		return state.HostRun{}, false, err
 	}
 	text, err := h.Output(ctx, ssh.Command{
-		Script: "dir=$1\n" + scripts.ListPrelude + `wait_run "$2"; list_runs`, Args: []string{h.pool.stateDir(), id}, Root: true,
+		Script: "dir=$1\n" + scripts.ListRunsAndLeftoversPrelude + `wait_run "$2"; list_runs`, Args: []string{h.pool.stateDir(), id}, Root: true,
 	})
 	if err != nil {
 		return state.HostRun{}, false, err

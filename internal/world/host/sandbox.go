@@ -42,10 +42,10 @@ type Sandbox struct {
 	// keepAlivePipe is the standard input of the sandbox's systemd unit. The unit runs until it is closed.
 	keepAlivePipe io.Closer
 	cancel        context.CancelFunc
-	// shortageReports receives the unit's status lines about memory and disk shortages. Lines are dropped while nobody
+	// resourceShortageLines receives the unit's status lines about memory and disk shortages. Lines are dropped while nobody
 	// receives.
-	shortageReports chan string
-	ended           chan struct{}
+	resourceShortageLines chan string
+	ended                 chan struct{}
 	// endErr is the reason why the sandbox ended. It may be read only after the channel ended is closed.
 	endErr error
 }
@@ -56,8 +56,8 @@ const sandboxDaemonJSONFormat = `{"features": {"containerd-snapshotter": %t}, ` 
 	`"exec-opts": ["native.cgroupdriver=cgroupfs"], "log-level": "warn", "group": "root", ` +
 	`"bip": "172.17.0.1/16", "default-address-pools": [{"base": "10.213.0.0/16", "size": 24}]}`
 
-// sandboxTimeout limits each wait for a sandbox: for its start, for a status line, and for its end.
-const sandboxTimeout = 2 * time.Minute
+// sandboxWaitTimeout limits each wait for a sandbox: for its start, for a status line, and for its end.
+const sandboxWaitTimeout = 2 * time.Minute
 
 // BeginSandbox starts a sandbox on the host. ctx limits only the start, not the sandbox's lifetime. An error does not
 // mean that any backup is faulty.
@@ -70,7 +70,7 @@ func (h *Host) BeginSandbox(ctx context.Context, o SandboxOptions) (*Sandbox, er
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, sandboxTimeout,
+	ctx, cancel := context.WithTimeoutCause(ctx, sandboxWaitTimeout,
 		errors.New("the engine of the drill did not start in time"))
 	defer cancel()
 	var info struct {
@@ -91,14 +91,14 @@ func (h *Host) BeginSandbox(ctx context.Context, o SandboxOptions) (*Sandbox, er
 	if err != nil {
 		return nil, err
 	}
-	s := &Sandbox{innerHost: pool.hosts[target.Name], shortageReports: make(chan string), ended: make(chan struct{})}
+	s := &Sandbox{innerHost: pool.hosts[target.Name], resourceShortageLines: make(chan string), ended: make(chan struct{})}
 	pool.localRestic = h.pool.localRestic
 	s.innerHost.helperPath, s.innerHost.resticPath = helper, restic
 	s.innerHost.cachedEngineSocket.Store(&engineSocket{path: target.Sandbox.EngineSocketPath()})
-	pid := s.startUnit(h,
+	pid := s.startSystemdUnit(h,
 		cmp.Or(o.EngineUnit, "docker.service"), cmp.Or(info.DockerRootDir, h.pool.stateDir()),
 		strconv.FormatInt(o.ExpectedBytes, 10),
-		systemd.CommandWord(scripts.SandboxUnit), systemd.CommandWord(scripts.SandboxInit),
+		systemd.CommandWord(scripts.SandboxUnitScript), systemd.CommandWord(scripts.SandboxInitScript),
 		target.Sandbox.ID, o.Hostname, settings, helper, restic)
 	_ = s.innerHost.Connect(ctx) // Connect while the engine starts. The first request reports a failure.
 	select {
@@ -116,9 +116,9 @@ func (h *Host) BeginSandbox(ctx context.Context, o SandboxOptions) (*Sandbox, er
 	return s, nil
 }
 
-// startUnit runs the sandbox's systemd unit on h in the background. The returned channel receives the PID of the
+// startSystemdUnit runs the sandbox's systemd unit on h in the background. The returned channel receives the PID of the
 // sandbox's first process.
-func (s *Sandbox) startUnit(h *Host, args ...string) <-chan int {
+func (s *Sandbox) startSystemdUnit(h *Host, args ...string) <-chan int {
 	life, stop := context.WithCancel(context.Background())
 	held, hold := io.Pipe()
 	output, stdout := io.Pipe()
@@ -145,7 +145,7 @@ func (s *Sandbox) startUnit(h *Host, args ...string) <-chan int {
 		}
 		for lines.Scan() {
 			select {
-			case s.shortageReports <- lines.Text():
+			case s.resourceShortageLines <- lines.Text():
 			default:
 			}
 		}
@@ -168,8 +168,8 @@ func (s *Sandbox) Ended() <-chan struct{} { return s.ended }
 func (s *Sandbox) DescribeResourceShortage() (report string) {
 	for range 2 { // The first status line may be older than this call.
 		select {
-		case report = <-s.shortageReports:
-		case <-time.After(sandboxTimeout):
+		case report = <-s.resourceShortageLines:
+		case <-time.After(sandboxWaitTimeout):
 			return "the sandbox does not answer"
 		case <-s.ended:
 			if s.endErr != nil && !errors.As(s.endErr, new(*ssh.ExitError)) {
@@ -185,7 +185,7 @@ func (s *Sandbox) DescribeResourceShortage() (report string) {
 // error gives the reason.
 func (s *Sandbox) Close() error {
 	defer s.cancel()
-	defer time.AfterFunc(sandboxTimeout, s.cancel).Stop()
+	defer time.AfterFunc(sandboxWaitTimeout, s.cancel).Stop()
 	_ = s.keepAlivePipe.Close()
 	err := s.innerHost.pool.Close()
 	<-s.ended

@@ -40,9 +40,9 @@ func (s *Sandbox) DialPort(ctx context.Context, container string, port int) (net
 	return conn, nil
 }
 
-// relayPort relays stdin and stdout to a TCP port, on the first local address that accepts the connection. It writes
+// relayStdioToPort relays stdin and stdout to a TCP port, on the first local address that accepts the connection. It writes
 // one byte to stdout to signal that it is connected.
-func relayPort(port string, stdin io.Reader, stdout io.Writer) error {
+func relayStdioToPort(port string, stdin io.Reader, stdout io.Writer) error {
 	addresses, err := net.InterfaceAddrs()
 	for _, address := range addresses {
 		ip, _, _ := strings.Cut(address.String(), "/")

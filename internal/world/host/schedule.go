@@ -133,7 +133,7 @@ func (s Schedule) archive(dir string) ([]byte, error) {
 	files["prints"] = []byte(prints.String())
 	files["paths"] = []byte(strings.Join(paths, "\n") + "\n")
 	if s.Rehearsal != nil {
-		files[preflightMarkerFile] = s.Rehearsal.pendingMarkerContent()
+		files[preflightMarkerFileName] = s.Rehearsal.pendingMarkerContent()
 	}
 	var b bytes.Buffer
 	t := tar.NewWriter(&b)
@@ -224,7 +224,7 @@ func parseSchedules(lines []string, now time.Time) []state.HostSchedule {
 		case "stores_in":
 			s.StoresIn = value
 		case "protection":
-			s.Protection = parseProtection(value)
+			s.Protection = parseScheduleBackupSettings(value)
 		case "damage":
 			s.Damage = strings.TrimSpace(value)
 		case "timer":

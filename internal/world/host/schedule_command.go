@@ -16,8 +16,8 @@ import (
 
 // ScheduleCommand describes a requeen command to run in the same environment as an installed schedule's runs.
 type ScheduleCommand struct {
-	// Cluster and Backup are the labels of the schedule's cluster and backup blocks.
-	Cluster, Backup string
+	// ClusterLabel and Backup are the labels of the schedule's cluster and backup blocks.
+	ClusterLabel, BackupLabel string
 	// Args are the arguments after "requeen". The host adds -on, -given, -journal and -export, as for "backup run". The
 	// arguments must contain no secret.
 	Args    []string
@@ -27,21 +27,21 @@ type ScheduleCommand struct {
 // CommandResult holds the output and the exit status of a command.
 type CommandResult struct {
 	Stdout, Stderr string
-	Status         int
+	ExitStatus     int
 }
 
 // RunAsSchedule runs a command with the binary, configuration, environment and systemd confinement of an installed
 // schedule. It does not touch the schedule's timer or the record of its last run. A non-zero exit status is returned in
 // the result, not as an error.
 func (h *Host) RunAsSchedule(ctx context.Context, c ScheduleCommand) (CommandResult, error) {
-	if !scheduleLabel.MatchString(c.Cluster) || !scheduleLabel.MatchString(c.Backup) {
+	if !scheduleLabel.MatchString(c.ClusterLabel) || !scheduleLabel.MatchString(c.BackupLabel) {
 		return CommandResult{}, errors.New("host: the schedule has no block labels")
 	}
 	if slices.ContainsFunc(c.Args, func(word string) bool { return strings.Contains(word, "\n") }) {
 		return CommandResult{}, errors.New("host: the schedule's command has a line break")
 	}
 	seconds := max(int(c.Timeout/time.Second), 1)
-	args := []string{h.pool.stateDir(), systemd.ScheduleName(c.Cluster, c.Backup), strconv.Itoa(seconds)}
+	args := []string{h.pool.stateDir(), systemd.ScheduleName(c.ClusterLabel, c.BackupLabel), strconv.Itoa(seconds)}
 	out, err := h.Output(ctx, ssh.Command{Script: scripts.RunAsSchedule, Args: append(args, c.Args...), Root: true})
 	if err != nil {
 		return CommandResult{}, h.refused(err)
@@ -52,5 +52,5 @@ func (h *Host) RunAsSchedule(ctx context.Context, c ScheduleCommand) (CommandRes
 	if err != nil {
 		return CommandResult{}, fmt.Errorf("%s did not report how the command ended: %w", h.Target().Name, err)
 	}
-	return CommandResult{Stdout: stdout, Stderr: stderr, Status: status}, nil
+	return CommandResult{Stdout: stdout, Stderr: stderr, ExitStatus: status}, nil
 }

@@ -18,10 +18,10 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// preflightMarkerFile is the name of the marker file that a schedule's directory contains until the schedule has passed
+// preflightMarkerFileName is the name of the marker file that a schedule's directory contains until the schedule has passed
 // its preflight check. The file's first line is one of the Rehearsal constants of package state. While that is
 // RehearsalPending, the second line is the Rehearsal as JSON.
-const preflightMarkerFile = "rehearsal"
+const preflightMarkerFileName = "rehearsal"
 
 // PreflightTimeout limits how long a schedule's preflight check tries repositories and nodes. All are tried concurrently.
 const PreflightTimeout = 3 * time.Minute
@@ -81,7 +81,7 @@ func (r *Rehearsal) pendingMarkerContent() []byte {
 // the schedule's files, as passed with -given. The verdict is "" if there is no marker. r is set only while the check
 // is pending.
 func ReadPreflightMarker(filesDir string) (verdict string, r Rehearsal, err error) {
-	text, err := os.ReadFile(filepath.Join(filepath.Dir(filesDir), preflightMarkerFile))
+	text, err := os.ReadFile(filepath.Join(filepath.Dir(filesDir), preflightMarkerFileName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", r, nil
 	}
@@ -95,12 +95,12 @@ func ReadPreflightMarker(filesDir string) (verdict string, r Rehearsal, err erro
 // RunPreflightCheck runs, on the host, the preflight check that PutSchedule has stored with the schedule.
 func (h *Host) RunPreflightCheck(ctx context.Context, s Schedule) (r RehearsalResult, err error) {
 	out, err := h.RunAsSchedule(ctx, ScheduleCommand{
-		Cluster: s.Cluster, Backup: s.Backup,
+		ClusterLabel: s.Cluster, BackupLabel: s.Backup,
 		Args: []string{"backup", "run", s.Backup, "-rehearse"}, Timeout: PreflightTimeout + 30*time.Second,
 	})
 	if err == nil && json.Unmarshal([]byte(out.Stdout), &r) != nil {
 		stderr := strings.Join(strings.Fields(out.Stderr), " ")
-		err = fmt.Errorf("requeen exited on the host with status %d: %s", out.Status, stderr)
+		err = fmt.Errorf("requeen exited on the host with status %d: %s", out.ExitStatus, stderr)
 	}
 	return r, err
 }

@@ -141,7 +141,7 @@ func TestHelperForAnotherSystem(t *testing.T) {
 		t.Error("something was put on the host all the same")
 	}
 	write(t, f.Path("script"), "#!/bin/sh\n", 0o755)
-	h = f.host(t, ssh.Target{}, Options{HelperPaths: f.Path("script")})
+	h = f.host(t, ssh.Target{}, Options{HelperPathList: f.Path("script")})
 	if _, err = h.EnsureHelper(context.Background()); !errors.As(err, &e) {
 		t.Errorf("a helper that is no Linux binary: %v", err)
 	}

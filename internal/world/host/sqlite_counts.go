@@ -31,7 +31,7 @@ func runCountSubcommand(args []string, stdout io.Writer) error {
 	if len(args) < 2 {
 		return errors.New("count needs a directory and files")
 	}
-	counts, err := database.CountSQLiteRows(args[0], args[1:], state.RowCountLimit)
+	counts, err := database.CountSQLiteRows(args[0], args[1:], state.ExactRowCountLimit)
 	if err != nil {
 		return err
 	}

@@ -144,7 +144,7 @@ func (h *Host) asideOf(value string, err error) (string, error) {
 // between the halves of a Fence or Swap that was cut. A host that was lifted and
 // whose engine is active is left alone.
 func (h *Host) Lift(ctx context.Context, s Surgery) error {
-	_, err := h.operate(ctx, s, "", scripts.ReleaseEngine, nil)
+	_, err := h.operate(ctx, s, "", scripts.UnblockAndStartEngine, nil)
 	return err
 }
 
@@ -214,7 +214,7 @@ func (h *Host) OpenHeld(ctx context.Context, s Surgery) (io.ReadCloser, error) {
 	if err := s.validate(); err != nil {
 		return nil, err
 	}
-	return h.openCompressedStream(ctx, h.surgeryCommand(s, scripts.ArchiveStoppedSwarmDir))
+	return h.openDecompressedCommandOutput(ctx, h.surgeryCommand(s, scripts.ArchiveStoppedSwarmDir))
 }
 
 // OpenLive streams certificates, snapshots and raft log, in this order, of a
@@ -226,5 +226,5 @@ func (h *Host) OpenLive(ctx context.Context, swarmDir string) (io.ReadCloser, er
 	if err := checkSwarmDir(swarmDir); err != nil {
 		return nil, err
 	}
-	return h.openCompressedStream(ctx, ssh.Command{Script: scripts.ArchiveLiveRaftLog, Args: []string{swarmDir}, Root: true})
+	return h.openDecompressedCommandOutput(ctx, ssh.Command{Script: scripts.ArchiveLiveRaftLog, Args: []string{swarmDir}, Root: true})
 }

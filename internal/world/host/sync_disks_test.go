@@ -15,18 +15,18 @@ import (
 )
 
 // newDisks returns disks in a directory. The next sync of them fails after failOnce was called.
-func newDisks(t *testing.T) (_ Disks, failOnce func()) {
+func newDisks(t *testing.T) (_ HostDiskSyncer, failOnce func()) {
 	dir := t.TempDir()
 	hosttest.FakeID(t, dir)
 	hosttest.Write(t, filepath.Join(dir, "sync"), failingSync, 0o755)
-	pool, err := NewPool([]ssh.Target{{Name: "m1", Local: true}}, Options{testOnlyDir: dir})
+	pool, err := NewPool([]ssh.Target{{Name: "m1", Local: true}}, Options{testOnlyStateDir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = pool.Close() })
 	h, _ := pool.Host("m1")
 	h.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
-	return Disks{Host: h, DataRoot: dir}, func() { hosttest.Write(t, filepath.Join(dir, "sync.fails"), "", 0o600) }
+	return HostDiskSyncer{Host: h, EngineDataRoot: dir}, func() { hosttest.Write(t, filepath.Join(dir, "sync.fails"), "", 0o600) }
 }
 
 // failingSync reports a failed write once, as Linux does, if the file sync.fails lies beside it.
@@ -45,7 +45,7 @@ func TestAFailedSyncTearsTheImagesOfALoad(t *testing.T) {
 			}
 			return nil
 		})
-		if torn, _ := disks.PossiblyCorruptImages(t.Context()); !errors.Is(err, ErrNotSynced) || !slices.Equal(torn, ids) {
+		if torn, _ := disks.PossiblyCorruptImages(t.Context()); !errors.Is(err, ErrDiskSyncFailed) || !slices.Equal(torn, ids) {
 			t.Errorf("its own sync fails: %v; torn are %q after: %v", isOwnSync, torn, err)
 		}
 		err = disks.LoadImagesAndSync(t.Context(), ids, func() error { return nil })
@@ -57,7 +57,7 @@ func TestAFailedSyncTearsTheImagesOfALoad(t *testing.T) {
 
 func TestARebootTearsAllImagesOfALoad(t *testing.T) {
 	disks, _ := newDisks(t)
-	dir := disks.DataRoot
+	dir := disks.EngineDataRoot
 	ids := []string{"sha256:" + strings.Repeat("a", 64), "sha256:" + strings.Repeat("b", 64), "sha256:" + strings.Repeat("c", 64)}
 	errReboot := errors.New("the host reboots")
 	reboot := func() error {
@@ -87,11 +87,11 @@ func TestARebootTearsAllImagesOfALoad(t *testing.T) {
 func TestTheLastSyncFailsIfAnotherHasFailedDuringTheRun(t *testing.T) {
 	disks, failOnce := newDisks(t)
 	failOnce()
-	other := ssh.Command{Script: scripts.GuardPrelude + `dir=$1; sync -f "$1"`, Args: []string{disks.DataRoot}}
+	other := ssh.Command{Script: scripts.GuardPrelude + `dir=$1; sync -f "$1"`, Args: []string{disks.EngineDataRoot}}
 	if disks.Host.Run(t.Context(), other) == nil {
 		t.Fatal("the other sync has succeeded")
 	}
-	if err := disks.Sync(t.Context(), time.Now().Add(-time.Hour)); !errors.Is(err, ErrNotSynced) {
+	if err := disks.Sync(t.Context(), time.Now().Add(-time.Hour)); !errors.Is(err, ErrDiskSyncFailed) {
 		t.Errorf("in that run: %v", err)
 	}
 	if err := disks.Sync(t.Context(), time.Now()); err != nil {
@@ -101,9 +101,9 @@ func TestTheLastSyncFailsIfAnotherHasFailedDuringTheRun(t *testing.T) {
 
 func TestASyncThatHangsFails(t *testing.T) {
 	disks, _ := newDisks(t)
-	hosttest.Write(t, filepath.Join(disks.DataRoot, "sync"), "#!/bin/sh\nexec sleep 600\n", 0o755)
+	hosttest.Write(t, filepath.Join(disks.EngineDataRoot, "sync"), "#!/bin/sh\nexec sleep 600\n", 0o755)
 	disks.Host.Env = append(disks.Host.Env, "sync_seconds=0.2")
-	if err := disks.Sync(t.Context(), time.Now()); !errors.Is(err, ErrNotSynced) {
+	if err := disks.Sync(t.Context(), time.Now()); !errors.Is(err, ErrDiskSyncFailed) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -111,7 +111,7 @@ func TestASyncThatHangsFails(t *testing.T) {
 func TestTheSyncOfUutilsGetsAnOption(t *testing.T) {
 	for version, want := range map[string]string{"sync (uutils coreutils) 0.8.0": "-d file\n", "sync (GNU coreutils) 9.7": "file\n"} {
 		disks, _ := newDisks(t)
-		hosttest.Write(t, filepath.Join(disks.DataRoot, "sync"), "#!/bin/sh\n[ \"$1\" != --version ] || set -- '"+version+"'\nprintf '%s\\n' \"$*\"\n", 0o755)
+		hosttest.Write(t, filepath.Join(disks.EngineDataRoot, "sync"), "#!/bin/sh\n[ \"$1\" != --version ] || set -- '"+version+"'\nprintf '%s\\n' \"$*\"\n", 0o755)
 		if got, err := disks.Host.Output(t.Context(), ssh.Command{Script: scripts.GuardPrelude + "sync file"}); got != want || err != nil {
 			t.Errorf("%s gets %q: %v", version, got, err)
 		}

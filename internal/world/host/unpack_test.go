@@ -52,8 +52,8 @@ func TestAccessListsComeBackByNumber(t *testing.T) {
 		}
 		return out
 	}
-	archive := run(from, scripts.Join("tar_options")+"tar_options; set -f; tar $options .", nil)
-	run(to, scripts.Join("unpack")+"unpack_here", bytes.ReplaceAll(archive, []byte("user:4321:"), []byte("user:root:")))
+	archive := run(from, scripts.JoinEmbeddedScripts("tar_options")+"tar_options; set -f; tar $options .", nil)
+	run(to, scripts.JoinEmbeddedScripts("unpack")+"unpack_here", bytes.ReplaceAll(archive, []byte("user:4321:"), []byte("user:root:")))
 	read := func(file, name string) []byte {
 		list := make([]byte, 100)
 		n, _ := syscall.Getxattr(file, name, list)

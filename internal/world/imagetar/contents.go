@@ -17,11 +17,11 @@ import (
 
 // These are the files in which an engine looks up the images of an archive.
 const (
-	// manifestFile is the list of images that Docker's classic image store reads.
-	manifestFile = "manifest.json"
-	// indexFile is the list of images that the containerd image store reads, together with layoutFile.
-	indexFile  = "index.json"
-	layoutFile = "oci-layout"
+	// classicManifestFileName is the list of images that Docker's classic image store reads.
+	classicManifestFileName = "manifest.json"
+	// ociIndexFileName is the list of images that the containerd image store reads, together with ociLayoutFileName.
+	ociIndexFileName  = "index.json"
+	ociLayoutFileName = "oci-layout"
 )
 
 // maxJSONDocumentBytes is the maximum size in bytes of an image's manifest, index or configuration. Registries have the
@@ -31,13 +31,13 @@ const maxJSONDocumentBytes = 4 << 20
 // tarBlockSize is the size in bytes of a tar archive's blocks.
 const tarBlockSize = 512
 
-// tarPadding returns the number of bytes that fill a file of the given size up to a whole tar block.
-func tarPadding(size int64) int64 { return -size & (tarBlockSize - 1) }
+// tarPaddingBytes returns the number of bytes that fill a file of the given size up to a whole tar block.
+func tarPaddingBytes(size int64) int64 { return -size & (tarBlockSize - 1) }
 
-// descriptor is an OCI descriptor, which refers to a file of the archive by its content digest.
-type descriptor struct{ Digest string }
+// ociDescriptor is an OCI descriptor, which refers to a file of the archive by its content digest.
+type ociDescriptor struct{ Digest string }
 
-func (d descriptor) blobPath() string { return "blobs/" + strings.Replace(d.Digest, ":", "/", 1) }
+func (d ociDescriptor) blobPath() string { return "blobs/" + strings.Replace(d.Digest, ":", "/", 1) }
 
 // CreatePieceFunc opens a new file to which Split writes one piece of an archive. The names are consecutive numbers.
 type CreatePieceFunc func(name string) (io.WriteCloser, error)
@@ -47,12 +47,12 @@ type CreatePieceFunc func(name string) (io.WriteCloser, error)
 type archiveFile struct {
 	linkTarget  string
 	jsonContent []byte
-	// digest is the SHA-256 digest of a JSON document's contents.
-	digest string
+	// jsonContentDigest is the SHA-256 digest of a JSON document's contents.
+	jsonContentDigest string
 	// pieceNames names the two stored pieces of the file: its tar header, and its padded content.
 	pieceNames []string
-	// size is the total size of the file's pieces.
-	size int64
+	// totalPieceBytes is the total size of the file's pieces.
+	totalPieceBytes int64
 }
 
 // parsedArchive indexes the files of an image archive that has been read.
@@ -96,7 +96,7 @@ func (c *parsedArchive) readFile(name string, size int64, file *bufio.Reader) (m
 	}
 	if size == 0 || size <= maxJSONDocumentBytes && startsLikeJSON(first[0]) {
 		m.jsonContent, err = io.ReadAll(file)
-		m.digest = fmt.Sprintf("sha256:%x", sha256.Sum256(m.jsonContent))
+		m.jsonContentDigest = fmt.Sprintf("sha256:%x", sha256.Sum256(m.jsonContent))
 		return m, err
 	}
 	// The header is a separate piece, so that a reader can skip the content without fetching any of it.
@@ -104,13 +104,13 @@ func (c *parsedArchive) readFile(name string, size int64, file *bufio.Reader) (m
 	if err := tar.NewWriter(&header).WriteHeader(fileHeader(name, size)); err != nil {
 		return m, err
 	}
-	for _, content := range []io.Reader{&header, io.MultiReader(file, bytes.NewReader(make([]byte, tarPadding(size))))} {
+	for _, content := range []io.Reader{&header, io.MultiReader(file, bytes.NewReader(make([]byte, tarPaddingBytes(size))))} {
 		piece, n, err := c.writePiece(content)
 		if err != nil {
 			return m, err
 		}
 		m.pieceNames = append(m.pieceNames, piece)
-		m.size += n
+		m.totalPieceBytes += n
 	}
 	return m, nil
 }
@@ -141,8 +141,8 @@ func (c *parsedArchive) addReachableFiles(name string, set map[string]bool) {
 	set[name] = true
 	c.addReachableFiles(m.linkTarget, set)
 	var document struct {
-		Config            descriptor
-		Manifests, Layers []descriptor
+		Config            ociDescriptor
+		Manifests, Layers []ociDescriptor
 	}
 	if json.Unmarshal(m.jsonContent, &document) != nil {
 		return

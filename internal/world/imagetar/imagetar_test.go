@@ -16,7 +16,7 @@ import (
 
 func digestOf(text string) string { return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(text))) }
 
-func blobOf(text string) string { return descriptor{digestOf(text)}.blobPath() }
+func blobOf(text string) string { return ociDescriptor{digestOf(text)}.blobPath() }
 
 // files are those of an archive. A text that begins with linkMark is a link.
 type files map[string]string
@@ -105,19 +105,19 @@ func split(t *testing.T, all files, ids ...string) (images map[string]files, wri
 	return images, written, err
 }
 
-var base = strings.Repeat("base", minOmittedLayerBytes/4) + "odd"
+var base = strings.Repeat("base", minOmittableLayerBytes/4) + "odd"
 
 func config(name string) string { return fmt.Sprintf(`{"config":{"Cmd":[%q]}}`, name) }
 
 func TestSplitFollowsTheLinksOfOldEngines(t *testing.T) {
 	a, b := `{"Config":"a.json","Layers":["1/layer.tar"]}`, `{"Config":"b.json","Layers":["2/layer.tar","3/layer.tar"]}`
 	all := files{"a.json": config("a"), "b.json": config("b"), "1/layer.tar": base, "1/VERSION": "1.0", "2/layer.tar": "own",
-		"3/layer.tar": linkMark + "../1/layer.tar", manifestFile: "[" + a + "," + b + "]"}
+		"3/layer.tar": linkMark + "../1/layer.tar", classicManifestFileName: "[" + a + "," + b + "]"}
 	images, written, err := split(t, all, digestOf(config("b")), digestOf(config("a")))
 	must(t, err)
-	images[digestOf(config("a"))].mustBe(t, files{"a.json": config("a"), "1/layer.tar": base, manifestFile: "[" + a + "]\n"})
+	images[digestOf(config("a"))].mustBe(t, files{"a.json": config("a"), "1/layer.tar": base, classicManifestFileName: "[" + a + "]\n"})
 	images[digestOf(config("b"))].mustBe(t, files{"b.json": config("b"), "1/layer.tar": base, "2/layer.tar": "own",
-		"3/layer.tar": linkMark + "../1/layer.tar", manifestFile: "[" + b + "]\n"})
+		"3/layer.tar": linkMark + "../1/layer.tar", classicManifestFileName: "[" + b + "]\n"})
 	if written > len(base)*3/2 {
 		t.Errorf("%d bytes are written for a base of %d", written, len(base))
 	}
@@ -125,7 +125,7 @@ func TestSplitFollowsTheLinksOfOldEngines(t *testing.T) {
 
 // layout returns the archive of images on one base, and their IDs. In the containerd store an ID is that of an index.
 func layout(isContainerd bool, names ...string) (f files, ids []string) {
-	f = files{layoutFile: `{"imageLayoutVersion":"1.0.0"}`}
+	f = files{ociLayoutFileName: `{"imageLayoutVersion":"1.0.0"}`}
 	var manifests, entries []string
 	for _, name := range names {
 		id := f.blob(config(name))
@@ -138,7 +138,7 @@ func layout(isContainerd bool, names ...string) (f files, ids []string) {
 		ids, manifests = append(ids, id), append(manifests, fmt.Sprintf(`{"digest":%q,"annotations":{"of":%q}}`, top, name))
 		entries = append(entries, fmt.Sprintf(`{"Config":%q,"Layers":[%q,%q]}`, blobOf(config(name)), blobOf(base), blobOf("layer "+name)))
 	}
-	f[indexFile], f[manifestFile] = `{"manifests":[`+strings.Join(manifests, ",")+`],"schemaVersion":2}`, "["+strings.Join(entries, ",")+"]\n"
+	f[ociIndexFileName], f[classicManifestFileName] = `{"manifests":[`+strings.Join(manifests, ",")+`],"schemaVersion":2}`, "["+strings.Join(entries, ",")+"]\n"
 	return f, ids
 }
 
@@ -163,13 +163,13 @@ func TestSplitMakesWhatAnEngineSavesOfOneImage(t *testing.T) {
 func TestSplitListsAnImageThatTheIndexLacks(t *testing.T) {
 	all, ids := layout(false, "a", "b")
 	last, _ := layout(false, "b")
-	all[indexFile] = last[indexFile]
+	all[ociIndexFileName] = last[ociIndexFileName]
 	images, _, err := split(t, all, ids...)
 	must(t, err)
 	want, _ := layout(false, "a")
 	for _, text := range want {
 		if strings.Contains(text, `"layers"`) {
-			want[indexFile] = fmt.Sprintf(`{"manifests":[{"mediaType":%q,"digest":%q,"size":%d}],"schemaVersion":2}`, ociManifestMediaType, digestOf(text), len(text))
+			want[ociIndexFileName] = fmt.Sprintf(`{"manifests":[{"mediaType":%q,"digest":%q,"size":%d}],"schemaVersion":2}`, ociManifestMediaType, digestOf(text), len(text))
 		}
 	}
 	images[ids[0]].mustBe(t, want)

@@ -12,10 +12,10 @@ type Skipper interface {
 	Skip(bytes int64) error
 }
 
-// minOmittedLayerBytes is the minimum size in bytes of a layer that may be dropped from an archive. Small layers, such
+// minOmittableLayerBytes is the minimum size in bytes of a layer that may be dropped from an archive. Small layers, such
 // as the empty layer, recur on top of different parent layers, and Docker's classic image store then needs their files
 // again.
-const minOmittedLayerBytes = 256 << 10
+const minOmittableLayerBytes = 256 << 10
 
 // isContentAddressed reports whether a file's name is derived from its content, so that the name means the same bytes
 // in every archive.
@@ -40,10 +40,10 @@ func OmitLoadedLayers(to io.Writer, archive io.Reader, loaded map[string]bool) (
 			return nil, err
 		}
 		name := path.Clean(header.Name)
-		isLayer := header.Typeflag == tar.TypeReg && header.Size >= minOmittedLayerBytes && isContentAddressed(name)
+		isLayer := header.Typeflag == tar.TypeReg && header.Size >= minOmittableLayerBytes && isContentAddressed(name)
 		if isLayer && loaded[name] {
 			if s, canSkip := archive.(Skipper); canSkip {
-				if err := s.Skip(header.Size + tarPadding(header.Size)); err != nil {
+				if err := s.Skip(header.Size + tarPaddingBytes(header.Size)); err != nil {
 					return nil, err
 				}
 				in = tar.NewReader(archive)

@@ -35,7 +35,7 @@ func Split(archive io.Reader, ids []string, create CreatePieceFunc) (map[string]
 	}
 	archives, claimed := map[string]Archive{}, map[int]bool{}
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
-		image := imageSelection{files: map[string]bool{}}
+		image := singleImageContents{files: map[string]bool{}}
 		for i, m := range all.indexManifests {
 			if c.isManifestOf(m.parsed, id) {
 				claimed[i] = true
@@ -46,7 +46,7 @@ func Split(archive io.Reader, ids []string, create CreatePieceFunc) (map[string]
 		if len(image.indexManifests) == 0 && all.indexFields != nil {
 			c.selectUnlistedManifest(id, &image)
 		}
-		if !c.selectManifestEntry(all.manifestEntries, id, &image) {
+		if !c.selectCompleteManifestEntry(all.manifestEntries, id, &image) {
 			continue
 		}
 		if archives[id], err = c.buildImageArchive(image, all.indexFields); err != nil {
@@ -65,29 +65,29 @@ type entry struct {
 	Layers []string
 }
 
-// listed is a parsed element of a JSON list, together with its original text. The text preserves the fields that T does
+// parsedWithRawJSON is a parsed element of a JSON list, together with its original text. The text preserves the fields that T does
 // not declare.
-type listed[T entry | descriptor] struct {
+type parsedWithRawJSON[T entry | ociDescriptor] struct {
 	parsed T
 	raw    json.RawMessage
 }
 
-func (l *listed[T]) UnmarshalJSON(text []byte) error {
+func (l *parsedWithRawJSON[T]) UnmarshalJSON(text []byte) error {
 	l.raw = slices.Clone(text)
 	return json.Unmarshal(text, &l.parsed)
 }
 
 // imageLists holds an archive's two lists of images, from manifest.json and index.json.
 type imageLists struct {
-	manifestEntries []listed[entry]
-	indexManifests  []listed[descriptor]
+	manifestEntries []parsedWithRawJSON[entry]
+	indexManifests  []parsedWithRawJSON[ociDescriptor]
 	// indexFields holds the top-level fields of index.json. It is nil for archives from before Docker 25.
 	indexFields map[string]json.RawMessage
 }
 
 func (c *parsedArchive) parseImageLists() (all imageLists, err error) {
-	err = json.Unmarshal(c.filesByName[manifestFile].jsonContent, &all.manifestEntries)
-	if index, isThere := c.filesByName[indexFile]; err == nil && isThere {
+	err = json.Unmarshal(c.filesByName[classicManifestFileName].jsonContent, &all.manifestEntries)
+	if index, isThere := c.filesByName[ociIndexFileName]; err == nil && isThere {
 		if err = json.Unmarshal(index.jsonContent, &all.indexFields); err == nil {
 			err = json.Unmarshal(all.indexFields["manifests"], &all.indexManifests)
 		}
@@ -98,8 +98,8 @@ func (c *parsedArchive) parseImageLists() (all imageLists, err error) {
 	return all, nil
 }
 
-// imageSelection collects the files and list elements of an archive that belong to one image.
-type imageSelection struct {
+// singleImageContents collects the files and list elements of an archive that belong to one image.
+type singleImageContents struct {
 	files          map[string]bool
 	manifestEntry  json.RawMessage
 	indexManifests []json.RawMessage
@@ -107,20 +107,20 @@ type imageSelection struct {
 
 // isManifestOf reports whether d, an element of index.json, describes the image with the given ID. In the containerd
 // store, an image's ID is the element's digest. In the classic store, it is the digest of the image's configuration.
-func (c *parsedArchive) isManifestOf(d descriptor, id string) bool {
+func (c *parsedArchive) isManifestOf(d ociDescriptor, id string) bool {
 	if d.Digest == id {
 		return true
 	}
-	var manifest struct{ Config descriptor }
+	var manifest struct{ Config ociDescriptor }
 	return json.Unmarshal(c.filesByName[d.blobPath()].jsonContent, &manifest) == nil && manifest.Config.Digest == id
 }
 
 // selectUnlistedManifest searches the archive for the manifest of an image that index.json does not list, and adds it
 // and its files to image. Of several untagged images, Docker's classic store lists only the last.
-func (c *parsedArchive) selectUnlistedManifest(id string, image *imageSelection) {
+func (c *parsedArchive) selectUnlistedManifest(id string, image *singleImageContents) {
 	for _, name := range slices.Sorted(maps.Keys(c.filesByName)) {
 		m := c.filesByName[name]
-		d := descriptor{m.digest}
+		d := ociDescriptor{m.jsonContentDigest}
 		if d.Digest == id || d.blobPath() != name {
 			continue
 		}
@@ -137,12 +137,12 @@ func (c *parsedArchive) selectUnlistedManifest(id string, image *imageSelection)
 // ociManifestMediaType is the media type of the manifests that Docker's classic image store writes.
 const ociManifestMediaType = "application/vnd.oci.image.manifest.v1+json"
 
-// selectManifestEntry adds the manifest.json entry of the image with the given ID to image, along with the entry's
+// selectCompleteManifestEntry adds the manifest.json entry of the image with the given ID to image, along with the entry's
 // files. It reports whether it found an entry whose layers are all in the archive.
-func (c *parsedArchive) selectManifestEntry(entries []listed[entry], id string, image *imageSelection) bool {
+func (c *parsedArchive) selectCompleteManifestEntry(entries []parsedWithRawJSON[entry], id string, image *singleImageContents) bool {
 	for _, e := range entries {
 		config := path.Clean(e.parsed.Config)
-		isOfImage := image.files[config] || c.filesByName[config].digest == id
+		isOfImage := image.files[config] || c.filesByName[config].jsonContentDigest == id
 		isMissing := func(name string) bool { return !c.hasFileContent(path.Clean(name)) }
 		if !isOfImage || slices.ContainsFunc(e.parsed.Layers, isMissing) {
 			continue
@@ -158,7 +158,7 @@ func (c *parsedArchive) selectManifestEntry(entries []listed[entry], id string, 
 
 // buildImageArchive returns the archive of the selected image. It writes the archive's last piece, which contains the
 // JSON documents, the links and the lists of images.
-func (c *parsedArchive) buildImageArchive(image imageSelection, index map[string]json.RawMessage) (a Archive, err error) {
+func (c *parsedArchive) buildImageArchive(image singleImageContents, index map[string]json.RawMessage) (a Archive, err error) {
 	var last bytes.Buffer
 	out := tar.NewWriter(&last)
 	write := func(header *tar.Header, text []byte) {
@@ -172,7 +172,7 @@ func (c *parsedArchive) buildImageArchive(image imageSelection, index map[string
 		case m.pieceNames != nil:
 			a.Pieces = append(a.Pieces, m.pieceNames...)
 			a.Files++
-			a.Bytes += m.size
+			a.Bytes += m.totalPieceBytes
 		case m.linkTarget != "":
 			target, unrelated := filepath.Rel(path.Dir(name), m.linkTarget)
 			err = errors.Join(err, unrelated)
@@ -185,10 +185,10 @@ func (c *parsedArchive) buildImageArchive(image imageSelection, index map[string
 		own := maps.Clone(index)
 		own["manifests"], _ = json.Marshal(image.indexManifests) // Valid JSON always marshals.
 		text, _ := json.Marshal(own)
-		document(indexFile, text)
-		document(layoutFile, c.filesByName[layoutFile].jsonContent)
+		document(ociIndexFileName, text)
+		document(ociLayoutFileName, c.filesByName[ociLayoutFileName].jsonContent)
 	}
-	document(manifestFile, slices.Concat([]byte("["), image.manifestEntry, []byte("]\n")))
+	document(classicManifestFileName, slices.Concat([]byte("["), image.manifestEntry, []byte("]\n")))
 	if err = errors.Join(err, out.Close()); err != nil {
 		return a, err
 	}

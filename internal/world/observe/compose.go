@@ -15,7 +15,7 @@ import (
 func (l *look) addComposeProjectFiles(ctx context.Context, m machine, containers []state.LocalContainer) {
 	var asked []string
 	for _, c := range containers {
-		asked = lists.AppendNew(asked, c.ComposeFiles...)
+		asked = lists.AppendIfAbsent(asked, c.ComposeFiles...)
 	}
 	if len(asked) == 0 {
 		return
@@ -34,6 +34,6 @@ func (l *look) addComposeProjectFiles(ctx context.Context, m machine, containers
 	for i := range containers {
 		c := &containers[i]
 		paths, gaps := compose.ReferencedFiles(c.ProjectDirectory, c.ComposeFiles, read)
-		c.ProjectFiles, c.ProjectGaps = lists.AppendNew(c.ProjectFiles, paths...), gaps
+		c.ProjectFiles, c.ProjectGaps = lists.AppendIfAbsent(c.ProjectFiles, paths...), gaps
 	}
 }

@@ -28,9 +28,9 @@ func withOneRetry[T any](
 	return result, err
 }
 
-// addDatabases adds the host's running database servers to storage, or marks them as unknown. The list is for a plan to
+// addRunningDatabaseServers adds the host's running database servers to storage, or marks them as unknown. The list is for a plan to
 // show; a backup detects the servers again.
-func (l *look) addDatabases(ctx context.Context, m machine, storage *state.Storage) {
+func (l *look) addRunningDatabaseServers(ctx context.Context, m machine, storage *state.Storage) {
 	found, err := withOneRetry(ctx, l.o.HostTimeout, func(ctx context.Context) (host.DatabaseReport, error) {
 		return m.FindDatabases(ctx, "")
 	})
@@ -38,9 +38,9 @@ func (l *look) addDatabases(ctx context.Context, m machine, storage *state.Stora
 	storage.AreDatabasesUnknown = err != nil
 }
 
-// addSQLiteLogs records, for each task that a backup would stop, an SQLite write-ahead log that would be lost with the
+// addSQLiteLogsLostOnStop records, for each task that a backup would stop, an SQLite write-ahead log that would be lost with the
 // task's container. h.Storage.Paths must already be filled in.
-func (l *look) addSQLiteLogs(ctx context.Context, e engineAPI, h *state.Host) {
+func (l *look) addSQLiteLogsLostOnStop(ctx context.Context, e engineAPI, h *state.Host) {
 	mayBeDatabase := func(m state.DataMount) bool {
 		p := h.Storage.Path(m.Source)
 		switch {
@@ -51,7 +51,7 @@ func (l *look) addSQLiteLogs(ctx context.Context, e engineAPI, h *state.Host) {
 		case p != nil && p.Kind == state.PathDirectory:
 			return false
 		}
-		return applications.IsDataPath(m.Source, h.Engine.DataRoot)
+		return applications.MayHoldApplicationData(m.Source, h.Engine.DataRoot)
 	}
 	isMounted := map[string]bool{}
 	var tasks []*state.LocalContainer
@@ -66,11 +66,11 @@ func (l *look) addSQLiteLogs(ctx context.Context, e engineAPI, h *state.Host) {
 	if len(isMounted) == 0 {
 		return
 	}
-	logs, err := withOneRetry(ctx, l.o.HostTimeout, func(ctx context.Context) ([]engine.ContainerLayerLog, error) {
+	logs, err := withOneRetry(ctx, l.o.HostTimeout, func(ctx context.Context) ([]engine.ContainerLayerDatabaseLog, error) {
 		return e.FindContainerLayerLogs(ctx, func(source string) bool { return isMounted[path.Clean(source)] }, "-wal")
 	})
 	for _, task := range tasks {
-		task.SQLiteLog = lists.Find(logs, func(log engine.ContainerLayerLog) bool { return log.Container == task.ID }).Path
+		task.SQLiteLog = lists.Find(logs, func(log engine.ContainerLayerDatabaseLog) bool { return log.Container == task.ID }).Path
 		task.IsSQLiteLogUnknown = err != nil && slices.ContainsFunc(task.Mounts, mayBeDatabase)
 	}
 }

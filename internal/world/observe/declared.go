@@ -32,7 +32,7 @@ func Declared(cfg *schema.Config, recorded *state.State) (*state.State, error) {
 	for _, r := range cfg.Repositories {
 		st.Repositories = append(st.Repositories, declaredRepository(r, recorded.Repository(r.Name)))
 	}
-	st.Swarm = recoverHiddenLabels(cfg, recorded.Swarm)
+	st.Swarm = recoverRedactedNodeLabels(cfg, recorded.Swarm)
 	return &st, nil
 }
 

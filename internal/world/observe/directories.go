@@ -17,12 +17,12 @@ import (
 const (
 	// listFilesTimeout is how long a host may take to list the files of one directory.
 	listFilesTimeout = 5 * time.Second
-	// minFilesInPartialListing is the minimum number of files for which an incomplete listing is used. With that many
+	// minFilesToUsePartialListing is the minimum number of files for which an incomplete listing is used. With that many
 	// files, the directory is large; with fewer, the listing has failed.
-	minFilesInPartialListing = 1000
-	// maxDatabaseIdentityFiles is the maximum number of files per directory that are read to identify database
+	minFilesToUsePartialListing = 1000
+	// maxDatabaseIdentityFilesPerDir is the maximum number of files per directory that are read to identify database
 	// instances.
-	maxDatabaseIdentityFiles = 32
+	maxDatabaseIdentityFilesPerDir = 32
 	// retryTimeoutFactor multiplies the timeout for the second attempt of a probe whose failure would raise an alarm.
 	retryTimeoutFactor = 3
 )
@@ -35,15 +35,15 @@ func (l *look) observeDataDirectories(
 	wanted := applications.DataDirectories(s.Swarm, h)
 	report := l.identifyDirectories(ctx, m, wanted)
 	for _, d := range wanted {
-		identity := report.Identities[d.Path.Path]
+		identity := report.IdentityByPath[d.Path.Path]
 		if d.Path.Server != "" {
 			identity = state.DirectoryIdentity{Share: d.Path.Server}
 		}
-		observed := state.LocalDirectory{ID: d.ID, Identity: identity}
-		observed.AreMountsUnknown = mayHaveStartedBeforeMount(d) && !report.HasMountTables
+		observed := state.LocalDirectory{ID: d.SourceID, Identity: identity}
+		observed.AreMountsUnknown = mayHaveStartedBeforeMount(d) && !report.HasAllMountTables
 		for _, task := range d.TaskContainers {
-			if slices.Contains(report.StaleMounts, host.ContainerPath{Container: task.ID, Path: d.Path.Real}) {
-				observed.StartedBeforeMount = lists.AppendNew(observed.StartedBeforeMount, task.Service)
+			if slices.Contains(report.StaleMounts, host.ContainerMountSource{ContainerID: task.ID, HostPath: d.Path.Real}) {
+				observed.StartedBeforeMount = lists.AppendIfAbsent(observed.StartedBeforeMount, task.Service)
 			}
 		}
 		copies := backupsToCompareWith(s, h, observed, len(d.TaskContainers) > 0)
@@ -58,7 +58,7 @@ func (l *look) observeDataDirectories(
 
 // mayHaveStartedBeforeMount reports whether a task may have started before the host mounted the directory's file
 // system. That is possible if the directory is in use and is not on the root file system.
-func mayHaveStartedBeforeMount(d applications.DataDirectory) bool {
+func mayHaveStartedBeforeMount(d applications.ServiceDataDirectory) bool {
 	isOnOwnMount := d.Path.Mount != "" && d.Path.Mount != "/"
 	return len(d.TaskContainers) > 0 && isOnOwnMount
 }
@@ -66,38 +66,38 @@ func mayHaveStartedBeforeMount(d applications.DataDirectory) bool {
 // identifyDirectories asks the host for the identities of the wanted directories, and for the tasks whose mounts of
 // them are out of date. It retries once if the answer is incomplete.
 func (l *look) identifyDirectories(
-	ctx context.Context, m machine, wanted []applications.DataDirectory,
-) host.DirectoryReport {
+	ctx context.Context, m machine, wanted []applications.ServiceDataDirectory,
+) host.DirectoryIdentityReport {
 	var paths []string
-	var mounts []host.ContainerPath
+	var mounts []host.ContainerMountSource
 	for _, d := range wanted {
 		if d.Path.Server == "" {
 			paths = append(paths, d.Path.Path)
 		}
 		if mayHaveStartedBeforeMount(d) {
 			for _, task := range d.TaskContainers {
-				mounts = append(mounts, host.ContainerPath{Container: task.ID, Path: d.Path.Real})
+				mounts = append(mounts, host.ContainerMountSource{ContainerID: task.ID, HostPath: d.Path.Real})
 			}
 		}
 	}
 	if len(paths)+len(mounts) == 0 {
-		return host.DirectoryReport{}
+		return host.DirectoryIdentityReport{}
 	}
-	ask := func(timeout time.Duration) host.DirectoryReport {
+	ask := func(timeout time.Duration) host.DirectoryIdentityReport {
 		call, cancel := bounded(ctx, timeout)
 		defer cancel()
 		return m.IdentifyDirectories(call, paths, mounts)
 	}
 	report := ask(l.o.HostTimeout)
-	lacksMounts := len(mounts) > 0 && !report.HasMountTables
+	lacksMounts := len(mounts) > 0 && !report.HasAllMountTables
 	// A deployment may have been replacing a directory, the connection has failed, or the host is slow.
-	if lacksMounts || len(report.Identities) < len(paths) {
+	if lacksMounts || len(report.IdentityByPath) < len(paths) {
 		again := ask(retryTimeoutFactor * l.o.HostTimeout)
-		if len(again.Identities) > len(report.Identities) {
-			report.Identities = again.Identities
+		if len(again.IdentityByPath) > len(report.IdentityByPath) {
+			report.IdentityByPath = again.IdentityByPath
 		}
-		if again.HasMountTables {
-			report.StaleMounts, report.HasMountTables = again.StaleMounts, true
+		if again.HasAllMountTables {
+			report.StaleMounts, report.HasAllMountTables = again.StaleMounts, true
 		}
 	}
 	return report
@@ -171,7 +171,7 @@ func replacesRecordedVolume(s *state.State, h *state.Host, d state.LocalDirector
 // source lies.
 func backupEntriesThatMayContain(s *state.State, id string) (copies []*state.BackupData) {
 	kind, name, _ := strings.Cut(id, ".")
-	subject := state.SourceVolumeOrPath(name)
+	subject := state.UnescapeSourceNameWithoutNode(name)
 	for _, r := range s.Repositories {
 		for _, b := range r.Backups {
 			for i := range b.Data {
@@ -179,7 +179,7 @@ func backupEntriesThatMayContain(s *state.State, id string) (copies []*state.Bac
 				if d.Kind != kind || d.Missing {
 					continue
 				}
-				if !d.Found || state.IsPathWithin(subject, state.SourceVolumeOrPath(d.Name)) {
+				if !d.Found || state.IsPathWithin(subject, state.UnescapeSourceNameWithoutNode(d.Name)) {
 					copies = append(copies, d)
 				}
 			}
@@ -212,10 +212,10 @@ func sampledFileNameHashes(copies []*state.BackupData) map[string]bool {
 func summarizeDirectoryFiles(
 	ctx context.Context, m machine, dir string, bornAt time.Time, copies []*state.BackupData,
 ) *state.DirectoryFiles {
-	call, cancel := bounded(ctx, 2*listFilesTimeout+measureGracePeriod)
+	call, cancel := bounded(ctx, 2*listFilesTimeout+sizeMeasurementGracePeriod)
 	defer cancel()
 	files, isComplete := m.ListFiles(call, dir, listFilesTimeout)
-	if !isComplete && len(files) < minFilesInPartialListing {
+	if !isComplete && len(files) < minFilesToUsePartialListing {
 		return nil
 	}
 	summary := &state.DirectoryFiles{Count: int64(len(files)), IsPartial: !isComplete, IsBeforeBackups: len(copies) == 0}
@@ -223,18 +223,18 @@ func summarizeDirectoryFiles(
 	var identifying []string
 	for _, f := range files {
 		summary.Bytes += f.Size
-		entry := state.NewSampledFile(f.Path, f.Size)
+		entry := state.NewSampledFile(f.RelativePath, f.Size)
 		if isSampled[entry.NameHash()] {
 			summary.Sample = summary.Sample.With(entry)
 		}
 		if isSampled[entry.NameHash()] || len(isSampled) == 0 {
 			summary.IsCopied = summary.IsCopied || f.Modified.Before(bornAt.Truncate(time.Second))
 		}
-		if database.MayHoldInstanceID(f.Path, f.Size) {
-			identifying = append(identifying, path.Join(dir, f.Path))
+		if database.MayHoldInstanceID(f.RelativePath, f.Size) {
+			identifying = append(identifying, path.Join(dir, f.RelativePath))
 		}
 	}
-	if len(identifying) == 0 || len(identifying) > maxDatabaseIdentityFiles { // The next backup reads all of them.
+	if len(identifying) == 0 || len(identifying) > maxDatabaseIdentityFilesPerDir { // The next backup reads all of them.
 		return summary
 	}
 	contents := m.ReadFiles(call, identifying)
@@ -245,6 +245,6 @@ func summarizeDirectoryFiles(
 	for name, content := range contents {
 		finder.AddFile(strings.TrimPrefix(name, dir+"/"), content)
 	}
-	summary.Instances = lists.Map(finder.Instances(), func(i database.Instance) string { return i.Mark })
+	summary.Instances = lists.Map(finder.Instances(), func(i database.DataDirectoryInstance) string { return i.Mark })
 	return summary
 }

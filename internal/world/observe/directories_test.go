@@ -23,8 +23,8 @@ func (busyMachine) answers(ctx context.Context) bool {
 	}
 }
 
-func (m busyMachine) IdentifyDirectories(ctx context.Context, _ []string, _ []host.ContainerPath) host.DirectoryReport {
-	return host.DirectoryReport{HasMountTables: m.answers(ctx)}
+func (m busyMachine) IdentifyDirectories(ctx context.Context, _ []string, _ []host.ContainerMountSource) host.DirectoryIdentityReport {
+	return host.DirectoryIdentityReport{HasAllMountTables: m.answers(ctx)}
 }
 
 func (m busyMachine) InspectPaths(ctx context.Context, paths []string) host.PathReport {
@@ -39,8 +39,8 @@ func TestTheMountsOfASlowHostAreRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &look{o: Options{HostTimeout: DefaultHostTimeout}}
 		path := l.inspectPathsWithRetry(t.Context(), busyMachine{}, []string{"/srv"}).Paths[0]
-		wanted := []applications.DataDirectory{{Path: path, TaskContainers: []state.LocalContainer{{ID: "task"}}}}
-		if report := l.identifyDirectories(t.Context(), busyMachine{}, wanted); path.Kind == "" || !report.HasMountTables {
+		wanted := []applications.ServiceDataDirectory{{Path: path, TaskContainers: []state.LocalContainer{{ID: "task"}}}}
+		if report := l.identifyDirectories(t.Context(), busyMachine{}, wanted); path.Kind == "" || !report.HasAllMountTables {
 			t.Errorf("got %+v and %+v, want both answered", path, report)
 		}
 	})

@@ -30,7 +30,7 @@ func elsewhere(s *state.State) {
 						"but that directory has no backups on the machine that runs requeen", made.Backup, h.Name, dir),
 					Remedy: fmt.Sprintf("Mount the repository's disk or share. If it is only available on %s, "+
 						"run requeen there. To give this machine its own repository: %s",
-						h.Name, layout.CreateMarkerCommand(dir))}
+						h.Name, layout.MarkerCreationShellCommand(dir))}
 			}
 		}
 	}

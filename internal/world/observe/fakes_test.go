@@ -356,8 +356,8 @@ func (m *fakeMachine) MeasureSizes(context.Context, []string, time.Duration) map
 	return nil
 }
 
-func (m *fakeMachine) IdentifyDirectories(context.Context, []string, []host.ContainerPath) host.DirectoryReport {
-	return host.DirectoryReport{}
+func (m *fakeMachine) IdentifyDirectories(context.Context, []string, []host.ContainerMountSource) host.DirectoryIdentityReport {
+	return host.DirectoryIdentityReport{}
 }
 
 func (m *fakeMachine) ListFiles(context.Context, string, time.Duration) ([]host.ListedFile, bool) {
@@ -374,11 +374,11 @@ func (c *fakeClient) LookUpImageInRegistry(context.Context, string, string) (sta
 	return state.RegistryAnswer{}, nil
 }
 
-func (c *fakeClient) FindContainerLayerLogs(_ context.Context, isWanted func(string) bool, _ ...string) ([]engine.ContainerLayerLog, error) {
+func (c *fakeClient) FindContainerLayerLogs(_ context.Context, isWanted func(string) bool, _ ...string) ([]engine.ContainerLayerDatabaseLog, error) {
 	if !isWanted("/srv/app.db") {
 		return nil, nil
 	}
-	return []engine.ContainerLayerLog{{Container: "task", Path: "/app/app.db-wal", IsContainerRunning: true}}, nil
+	return []engine.ContainerLayerDatabaseLog{{Container: "task", Path: "/app/app.db-wal", IsContainerRunningOrPaused: true}}, nil
 }
 
 func (c *fakeClient) ListStorage(context.Context) (state.Storage, error) { return state.Storage{}, nil }

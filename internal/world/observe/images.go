@@ -9,16 +9,16 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// registryTimeout is how long an observation waits for registries to report whether they have a node's incomplete
+// registryLookupTimeout is how long an observation waits for registries to report whether they have a node's incomplete
 // images.
-const registryTimeout = 15 * time.Second
+const registryLookupTimeout = 15 * time.Second
 
 // lookUpIncompleteImagesInRegistries asks the registries for the images that are in use and that the engine can't save
 // because they are incomplete. It stores each answer in the image's InRegistry field.
 func lookUpIncompleteImagesInRegistries(
 	ctx context.Context, m machine, e engineAPI, swarm *state.Swarm, storage *state.Storage,
 ) {
-	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
+	ctx, cancel := context.WithTimeout(ctx, registryLookupTimeout)
 	defer cancel()
 	var images []*state.LocalImage
 	for i := range storage.Images {
@@ -28,7 +28,7 @@ func lookUpIncompleteImagesInRegistries(
 	}
 	parallel.Each(images, parallel.Unlimited, func(image *state.LocalImage) {
 		image.InRegistry = slices.ContainsFunc(image.Digests, func(reference string) bool {
-			if state.IsLocalImage(reference) {
+			if state.IsUnpullableImageReference(reference) {
 				return false
 			}
 			answer, err := e.LookUpImageInRegistry(ctx, reference, m.RegistryLogin(ctx, reference))

@@ -9,10 +9,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// observeSymlinks sets each host's LinkedPaths to the symbolic links through which a restore would write. It does so
+// observeRestoreSymlinksIfNeeded sets each host's LinkedPaths to the symbolic links through which a restore would write. It does so
 // only if the options ask for links or a plan may restore data. It needs no running engine.
-func (l *look) observeSymlinks(ctx context.Context, rows []row, s *state.State) {
-	if !l.o.Links && !l.mayRestoreImplicitly(rows, s) {
+func (l *look) observeRestoreSymlinksIfNeeded(ctx context.Context, rows []row, s *state.State) {
+	if !l.o.Links && !l.mayRestoreWithoutFlag(rows, s) {
 		return
 	}
 	common := l.possibleRestorePaths(s.Repositories)
@@ -20,7 +20,7 @@ func (l *look) observeSymlinks(ctx context.Context, rows []row, s *state.State) 
 	defer wg.Wait()
 	for i := range rows {
 		h := &rows[i].host
-		paths := lists.Set(append(mountedPathsAndDevices(h), common...))
+		paths := lists.SortedUnique(append(mountedPathsAndDevices(h), common...))
 		m, reached := l.ports.machine(h.Name)
 		if !reached || h.Looked != state.Present {
 			continue
@@ -31,20 +31,20 @@ func (l *look) observeSymlinks(ctx context.Context, rows []row, s *state.State) 
 	}
 }
 
-// mayRestoreImplicitly reports whether a plan may restore data even without the flag -restore.
-func (l *look) mayRestoreImplicitly(rows []row, s *state.State) bool {
+// mayRestoreWithoutFlag reports whether a plan may restore data even without the flag -restore.
+func (l *look) mayRestoreWithoutFlag(rows []row, s *state.State) bool {
 	if !l.o.Storage {
 		return false
 	}
 	if s.Swarm == nil || len(s.Swarm.Restores) > 0 {
 		return true
 	}
-	return slices.ContainsFunc(rows, mayNeedDataRestore)
+	return slices.ContainsFunc(rows, hostMayNeedImplicitRestore)
 }
 
-// mayNeedDataRestore reports whether a plan may restore data to the row's host even without the flag -restore. That is
+// hostMayNeedImplicitRestore reports whether a plan may restore data to the row's host even without the flag -restore. That is
 // the case if the host is outside the swarm, or if one of its symbolic links leads to a missing or empty directory.
-func mayNeedDataRestore(r row) bool {
+func hostMayNeedImplicitRestore(r row) bool {
 	h := r.host
 	if h.Looked != state.Present {
 		return false
@@ -78,7 +78,7 @@ func (l *look) possibleRestorePaths(repositories []state.Repository) []string {
 			}
 		}
 	}
-	return lists.Filter(lists.Set(paths), func(p string) bool { return p != "" })
+	return lists.Filter(lists.SortedUnique(paths), func(p string) bool { return p != "" })
 }
 
 // mountedPathsAndDevices returns the observed paths of a host, which its containers mount, and the device paths of its

@@ -9,8 +9,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// measureCopiesTimeout is how long a host may take to measure its local copies of the services' data.
-const measureCopiesTimeout = 2 * time.Second
+// measureLocalCopiesTimeout is how long a host may take to measure its local copies of the services' data.
+const measureLocalCopiesTimeout = 2 * time.Second
 
 // measureLocalCopies returns the size and last change of a host's local copies of the services' data, for
 // state.Storage.Copies. It contacts the host only if there is a copy that is not known to be empty.
@@ -28,18 +28,18 @@ func (l *look) measureLocalCopies(ctx context.Context, m machine, swarm *state.S
 		}
 	}
 	if slices.Max(dirs) != "" {
-		call, cancel := bounded(ctx, measureCopiesTimeout+measureGracePeriod)
+		call, cancel := bounded(ctx, measureLocalCopiesTimeout+sizeMeasurementGracePeriod)
 		defer cancel()
-		for i, measured := range m.MeasureDirectories(call, dirs, measureCopiesTimeout) {
+		for i, measured := range m.MeasureDirectories(call, dirs, measureLocalCopiesTimeout) {
 			if dirs[i] != "" {
 				copies[i] = measured
 			}
 		}
 	}
 	for i, p := range places {
-		copies[i].ID = p.ID
+		copies[i].ID = p.SourceID
 		// A copy that is only partly set aside does not count as empty, because its entries may yet be moved back.
-		copies[i].IsEmpty = copies[i].IsEmpty && !h.IsSettingAside(p.ID)
+		copies[i].IsEmpty = copies[i].IsEmpty && !h.IsSettingAside(p.SourceID)
 	}
 	return copies
 }

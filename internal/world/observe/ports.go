@@ -48,7 +48,7 @@ type machine interface {
 	InspectPaths(ctx context.Context, paths []string) host.PathReport
 	MeasureSizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
 	MeasureDirectories(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy
-	IdentifyDirectories(ctx context.Context, paths []string, mounts []host.ContainerPath) host.DirectoryReport
+	IdentifyDirectories(ctx context.Context, paths []string, mounts []host.ContainerMountSource) host.DirectoryIdentityReport
 	ListFiles(ctx context.Context, dir string, limit time.Duration) (files []host.ListedFile, isComplete bool)
 	ReadFiles(ctx context.Context, paths []string) map[string][]byte
 	FindDatabases(ctx context.Context, directory string) (host.DatabaseReport, error)
@@ -88,7 +88,7 @@ type engineAPI interface {
 	VolumeHolders(ctx context.Context) ([]state.VolumeHolder, error)
 	Volume(ctx context.Context, name string) (state.Volume, error)
 	ListStorage(ctx context.Context) (state.Storage, error)
-	FindContainerLayerLogs(ctx context.Context, isWanted func(source string) bool, suffixes ...string) ([]engine.ContainerLayerLog, error)
+	FindContainerLayerLogs(ctx context.Context, isWanted func(source string) bool, suffixes ...string) ([]engine.ContainerLayerDatabaseLog, error)
 	LookUpImageInRegistry(ctx context.Context, reference, login string) (state.RegistryAnswer, error)
 	Close() error
 }

@@ -53,15 +53,15 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 		s.Repositories[0].Backups[0].SwarmID = s.Swarm.ID
 	}
 	if s.Swarm != nil {
-		state.MarkDatabaseServers(s.Swarm.Applications, s.ServerNames())
+		state.MarkEndedDatabaseServersStopped(s.Swarm.Applications, s.ServerNames())
 	}
 	s.Hosts = hostsOf(rows)
-	statemgr.Refresh(s)
+	statemgr.PopulateSwarmFromRecord(s)
 	l.detectStalledSwarm(ctx, rows, s)
 	l.containers(ctx, rows, s.Swarm, s.Swarm == nil || o.Containers)
 	l.volumes(ctx, rows)
-	l.observeStorage(ctx, rows, s)
-	l.observeSymlinks(ctx, rows, s)
+	l.observeStorageIfRequested(ctx, rows, s)
+	l.observeRestoreSymlinksIfNeeded(ctx, rows, s)
 	s.Hosts = hostsOf(rows)
 	l.survey(ctx, s)
 	elsewhere(s)

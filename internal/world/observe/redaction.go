@@ -26,7 +26,7 @@ func RedactSecrets(seen *state.State) *state.State {
 		h.Engine.Description = redactEngineLabels(h.Engine.Description)
 		for k := range h.Volumes {
 			v := &h.Volumes[k]
-			v.Labels = sensitive.MaskLabels(v.Labels)
+			v.Labels = sensitive.MaskSecretLabels(v.Labels)
 			v.Options = maskValues(v.Options) // Options are always hidden, because they hold a network share's password.
 		}
 	}
@@ -61,7 +61,7 @@ func redactEngineLabels(d *state.NodeDescription) *state.NodeDescription {
 		return nil
 	}
 	shown := *d
-	shown.EngineLabels = sensitive.MaskLabels(d.EngineLabels)
+	shown.EngineLabels = sensitive.MaskSecretLabels(d.EngineLabels)
 	return &shown
 }
 
@@ -76,10 +76,10 @@ func maskValues(values map[string]string) map[string]string {
 	return values
 }
 
-// recoverHiddenLabels returns the swarm with the node labels restored that a saved observation has replaced by digests.
+// recoverRedactedNodeLabels returns the swarm with the node labels restored that a saved observation has replaced by digests.
 // It recovers a value if the configuration declares it or a placement constraint uses it. Any other hidden label gets a
 // placeholder that matches no declared value, so that a changed label still shows as a change.
-func recoverHiddenLabels(cfg *schema.Config, seen *state.Swarm) *state.Swarm {
+func recoverRedactedNodeLabels(cfg *schema.Config, seen *state.Swarm) *state.Swarm {
 	hasHiddenLabels := func(n state.SwarmNode) bool { return len(n.HiddenLabels) > 0 }
 	if seen == nil || !slices.ContainsFunc(seen.Nodes, hasHiddenLabels) {
 		return seen
@@ -98,8 +98,8 @@ func recoverHiddenLabels(cfg *schema.Config, seen *state.Swarm) *state.Swarm {
 		constraints = append(constraints, a.Constraints...)
 	}
 	for _, text := range constraints {
-		if c := placement.Parse(text); c.Label() != "" {
-			values[c.Label()] = append(values[c.Label()], c.Value)
+		if c := placement.Parse(text); c.NodeLabelKey() != "" {
+			values[c.NodeLabelKey()] = append(values[c.NodeLabelKey()], c.Value)
 		}
 	}
 	swarm := *seen

@@ -14,7 +14,7 @@ func TestSQLiteLogsAreFoundInServicesThatABackupStops(t *testing.T) {
 	for stopped, want := range map[string]string{"notes": "/app/app.db-wal", "other": ""} {
 		l := &look{cfg: &schema.Config{Backups: []schema.Backup{{Data: []schema.Data{{Quiesce: []string{stopped}}}}}}, o: Options{}.withDefaults()}
 		tasks := []state.LocalContainer{{ID: "task", Service: "notes", Running: true, Mounts: []state.DataMount{{Type: state.MountBind, Source: "/srv/app.db"}}}}
-		if l.addSQLiteLogs(t.Context(), &fakeClient{}, &state.Host{Storage: &state.Storage{Containers: tasks}}); tasks[0].SQLiteLog != want {
+		if l.addSQLiteLogsLostOnStop(t.Context(), &fakeClient{}, &state.Host{Storage: &state.Storage{Containers: tasks}}); tasks[0].SQLiteLog != want {
 			t.Errorf("%s is stopped: the log is %q, want %q", stopped, tasks[0].SQLiteLog, want)
 		}
 	}
@@ -26,7 +26,7 @@ type failingLogs struct {
 	failures int
 }
 
-func (e *failingLogs) FindContainerLayerLogs(context.Context, func(string) bool, ...string) ([]engine.ContainerLayerLog, error) {
+func (e *failingLogs) FindContainerLayerLogs(context.Context, func(string) bool, ...string) ([]engine.ContainerLayerDatabaseLog, error) {
 	if e.failures--; e.failures >= 0 {
 		return nil, errors.New("the container is being removed")
 	}
@@ -43,7 +43,7 @@ func TestALogIsUnknownOnlyIfTheSearchBesideAFileKeepsFailing(t *testing.T) {
 		task := state.LocalContainer{Service: "notes", Running: true, Mounts: []state.DataMount{{Type: state.MountBind, Source: "/srv/db"}}}
 		storage := &state.Storage{Containers: []state.LocalContainer{task}, Paths: []state.LocalPath{{Path: "/srv/db", Kind: c.kind}}}
 		l := &look{cfg: cfg, o: Options{}.withDefaults()}
-		l.addSQLiteLogs(t.Context(), &failingLogs{failures: c.failures}, &state.Host{Storage: storage})
+		l.addSQLiteLogsLostOnStop(t.Context(), &failingLogs{failures: c.failures}, &state.Host{Storage: storage})
 		if storage.Containers[0].IsSQLiteLogUnknown != c.isUnknown {
 			t.Errorf("%+v: the task is %+v", c, storage.Containers[0])
 		}

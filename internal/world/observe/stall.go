@@ -45,7 +45,7 @@ func (l *look) detectStalledSwarm(ctx context.Context, rows []row, s *state.Stat
 		return
 	}
 	first := l.readRaftLogs(ctx, behind)
-	behind = slices.DeleteFunc(behind, func(h *state.Host) bool { return !logEndsBeforeLeaders(first[h], leaderLog) })
+	behind = slices.DeleteFunc(behind, func(h *state.Host) bool { return !followerLogEndsBeforeLeaderLog(first[h], leaderLog) })
 	if len(behind) <= spare {
 		return
 	}
@@ -54,9 +54,9 @@ func (l *look) detectStalledSwarm(ctx context.Context, rows []row, s *state.Stat
 	}
 	second := l.readRaftLogs(ctx, behind)
 	behind = slices.DeleteFunc(behind, func(h *state.Host) bool {
-		return !logEndsBeforeLeaders(second[h], leaderLog) || second[h].Index != first[h].Index
+		return !followerLogEndsBeforeLeaderLog(second[h], leaderLog) || second[h].Index != first[h].Index
 	})
-	if len(behind) <= spare || l.hasCommittedAfter(ctx, *r, leaderLog.Index) {
+	if len(behind) <= spare || l.leaderHasCommittedAfter(ctx, *r, leaderLog.Index) {
 		return
 	}
 	r.host.SwarmDir = leaderDir // The log is large, so it is kept instead of being read again.
@@ -70,9 +70,9 @@ func (l *look) detectStalledSwarm(ctx context.Context, rows []row, s *state.Stat
 	}
 }
 
-// hasCommittedAfter queries the leader again, and reports whether it shows an object that was written after the raft
+// leaderHasCommittedAfter queries the leader again, and reports whether it shows an object that was written after the raft
 // entry index. That disproves a stall, whatever the logs on the disks show.
-func (l *look) hasCommittedAfter(ctx context.Context, leader row, index uint64) bool {
+func (l *look) leaderHasCommittedAfter(ctx context.Context, leader row, index uint64) bool {
 	if m, ok := l.ports.machine(leader.host.Name); ok && leader.good() {
 		l.account(ctx, m, &leader)
 	}
@@ -115,9 +115,9 @@ func appearsToLagLeader(h, leader *state.Host) bool {
 	return lacksSnapshot || written(leader).Sub(written(h)) > followerLagThreshold
 }
 
-// logEndsBeforeLeaders reports whether a follower's raft log was read and ends before the leader's. It returns false
+// followerLogEndsBeforeLeaderLog reports whether a follower's raft log was read and ends before the leader's. It returns false
 // for a log of a later term, whose manager follows another leader.
-func logEndsBeforeLeaders(log, leader *state.RaftReport) bool {
+func followerLogEndsBeforeLeaderLog(log, leader *state.RaftReport) bool {
 	if log == nil {
 		return false
 	}

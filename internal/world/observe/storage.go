@@ -14,23 +14,23 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// observeStorage adds each host's volumes, paths and images to rows, and measures the data that restores have set
+// observeStorageIfRequested adds each host's volumes, paths and images to rows, and measures the data that restores have set
 // aside. It does each of these only if the options ask for it.
-func (l *look) observeStorage(ctx context.Context, rows []row, s *state.State) {
+func (l *look) observeStorageIfRequested(ctx context.Context, rows []row, s *state.State) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	measuresAsides := l.o.SizeTime > 0 || l.o.VolumeHolders
 	for i := range rows {
 		h := &rows[i].host
 		if m, reached := l.ports.machine(h.Name); reached && measuresAsides {
-			wg.Go(func() { host.MeasureAsides(ctx, h.SetAsides, m.MeasureSizes) })
+			wg.Go(func() { host.MeasureFinishedSetAsideData(ctx, h.SetAsides, m.MeasureSizes) })
 		}
 	}
 	if !l.o.Storage {
 		return
 	}
 	listed := applications.NewestBackupSources(s.Cluster, s.OwnRepositories())
-	recorded := append(applications.SharedAndExcludedPaths(s.Cluster, s.Repositories), l.o.Paths...)
+	recorded := append(applications.ShareAndExcludedPathsToInspect(s.Cluster, s.Repositories), l.o.Paths...)
 	for i := range rows {
 		r := &rows[i]
 		// An engine asks the swarm for its cluster volumes, and waits a long time if the swarm has no leader.
@@ -65,13 +65,13 @@ func (l *look) observeHostStorage(
 	}
 	r.host.Storage = &storage
 	l.addComposeProjectFiles(ctx, m, storage.Containers)
-	l.observePaths(ctx, m, &r.host, lists.AppendNew(applications.HostPathsToInspect(swarm, &r.host, backedUp), extraPaths...))
-	l.addSQLiteLogs(ctx, r.engine, &r.host)
+	l.observePaths(ctx, m, &r.host, lists.AppendIfAbsent(applications.HostPathsToInspect(swarm, &r.host, backedUp), extraPaths...))
+	l.addSQLiteLogsLostOnStop(ctx, r.engine, &r.host)
 	if swarm == nil {
 		return
 	}
 	if len(storage.Containers) > 0 {
-		l.addDatabases(ctx, m, &storage)
+		l.addRunningDatabaseServers(ctx, m, &storage)
 	}
 	lookUpIncompleteImagesInRegistries(ctx, m, r.engine, swarm, &storage)
 	storage.Copies = l.measureLocalCopies(ctx, m, swarm, &r.host)
@@ -89,9 +89,9 @@ func (l *look) observePaths(ctx context.Context, m machine, h *state.Host, paths
 		}
 		r := l.inspectPathsWithRetry(ctx, m, paths)
 		h.Storage.Paths = append(h.Storage.Paths, r.Paths...)
-		h.Storage.Parents = lists.AppendNew(h.Storage.Parents, r.NonRootParents...)
-		maps.Copy(h.Storage.Links, r.Links)
-		return lists.Filter(r.NestedMounts, func(p string) bool { return applications.IsDataPath(p, h.Engine.DataRoot) })
+		h.Storage.Parents = lists.AppendIfAbsent(h.Storage.Parents, r.ParentsNotOwnedByRoot...)
+		maps.Copy(h.Storage.Links, r.RootOwnedSymlinksByPath)
+		return lists.Filter(r.NestedDataMountPoints, func(p string) bool { return applications.MayHoldApplicationData(p, h.Engine.DataRoot) })
 	}
 	h.Storage.Links = map[string][]state.Link{}
 	nested := ask(paths)
@@ -121,8 +121,8 @@ func (l *look) inspectPathsWithRetry(ctx context.Context, m machine, paths []str
 	return ask(retryTimeoutFactor * l.o.HostTimeout)
 }
 
-// measureGracePeriod is the time that a host gets to deliver its answer, on top of the time limit for measuring sizes.
-const measureGracePeriod = 2 * time.Second
+// sizeMeasurementGracePeriod is the time that a host gets to deliver its answer, on top of the time limit for measuring sizes.
+const sizeMeasurementGracePeriod = 2 * time.Second
 
 // measureDataWithoutBackup sets the sizes of the host's local volumes and paths that are not among the backed-up data.
 func (l *look) measureDataWithoutBackup(ctx context.Context, m machine, h *state.Host, backedUp []state.BackupData) {
@@ -160,7 +160,7 @@ func (l *look) measureDataWithoutBackup(ctx context.Context, m machine, h *state
 	if len(paths) == 0 {
 		return
 	}
-	call, cancel := bounded(ctx, l.o.SizeTime+measureGracePeriod)
+	call, cancel := bounded(ctx, l.o.SizeTime+sizeMeasurementGracePeriod)
 	defer cancel()
 	for path, size := range m.MeasureSizes(call, paths, l.o.SizeTime) {
 		if to := sizes[path]; to != nil {

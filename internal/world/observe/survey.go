@@ -40,7 +40,7 @@ func (l *look) survey(ctx context.Context, s *state.State) {
 	wg.Wait()
 	for _, h := range s.Hosts {
 		if store := h.SwarmDir.Store; store != nil {
-			state.MarkDatabaseServers(store.Applications, s.ServerNames())
+			state.MarkEndedDatabaseServersStopped(store.Applications, s.ServerNames())
 		}
 	}
 }

@@ -39,7 +39,7 @@ func Targets(cfg *schema.Config) []ssh.Target {
 //
 // The error is the context's, when it ended before the look did: the state then
 // holds what was known by that time, the rest unknown.
-func Read(ctx context.Context, cfg *schema.Config, pool host.Machines, o Options) (*state.State, error) {
+func Read(ctx context.Context, cfg *schema.Config, pool host.MachineProvider, o Options) (*state.State, error) {
 	if cfg == nil || pool == nil {
 		return nil, errors.New("observe: a configuration and a pool of hosts are needed")
 	}
@@ -47,7 +47,7 @@ func Read(ctx context.Context, cfg *schema.Config, pool host.Machines, o Options
 }
 
 // wire joins the ports to the packages that reach the world.
-func wire(pool host.Machines) ports {
+func wire(pool host.MachineProvider) ports {
 	return ports{
 		machine: func(name string) (machine, bool) {
 			h, ok := pool.Machine(name)

@@ -90,7 +90,7 @@ func (p *Directory) EnsureRoom(bytes int64) error {
 	if free < bytes {
 		return noRoom(p.dir, bytes, free, "its file system")
 	}
-	if memory, ok := process.AvailableMemory(); ok && memory < bytes {
+	if memory, ok := process.MachineAvailableBytes(); ok && memory < bytes {
 		return noRoom(p.dir, bytes, memory, "the machine's memory")
 	}
 	return nil

@@ -25,7 +25,7 @@ func applicationsAfterRecovery(all *api.StoreSnapshot, servers []string) []state
 		tasks = append(tasks, task)
 	}
 	list := swarmobjects.Applications(objects(&api.StoreSnapshot{Services: all.Services}).Services, tasks)
-	state.MarkDatabaseServers(list, servers)
+	state.MarkEndedDatabaseServersStopped(list, servers)
 	for i := range list {
 		a := &list[i]
 		a.Finished = a.HasEnded() && !a.IsJob()
@@ -34,11 +34,11 @@ func applicationsAfterRecovery(all *api.StoreSnapshot, servers []string) []state
 	return list
 }
 
-// preserveServiceRunState changes the services in the raft store so that a recovery brings them back as they last ran,
+// rewriteServicesAsLastRun changes the services in the raft store so that a recovery brings them back as they last ran,
 // and returns them. It reverts stuck updates. It scales a finished service to 0 replicas, because the swarm would
 // otherwise run the service again: it forgets an ended task along with its node, and replaces the task after a change
 // of the spec.
-func preserveServiceRunState(src *source, servers []string) ([]state.Application, error) {
+func rewriteServicesAsLastRun(src *source, servers []string) ([]state.Application, error) {
 	all, err := src.swarm.save()
 	if err != nil {
 		return nil, err
@@ -60,7 +60,7 @@ func preserveServiceRunState(src *source, servers []string) ([]state.Application
 				delete(s.Spec.Annotations.Labels, state.ScaleLabel)
 				err = errors.Join(store.UpdateService(tx, s), endTasks(tx, s.ID, api.TaskStateRemove))
 			case a.IsBetweenRuns():
-				err = reassignWaitingTasks(tx, s.ID)
+				err = resetDelayedTasksToAssigned(tx, s.ID)
 			}
 			if err != nil {
 				return storeError(fileRaft, "its service "+s.Spec.Annotations.Name+" can't be changed", err)
@@ -70,10 +70,10 @@ func preserveServiceRunState(src *source, servers []string) ([]state.Application
 	})
 }
 
-// reassignWaitingTasks resets a service's tasks that wait out a restart delay to the state assigned, so that their
+// resetDelayedTasksToAssigned resets a service's tasks that wait out a restart delay to the state assigned, so that their
 // nodes create the containers unless they have them. Otherwise a new host with the old node ID would fail the next run
 // when the delay is over.
-func reassignWaitingTasks(tx store.Tx, serviceID string) error {
+func resetDelayedTasksToAssigned(tx store.Tx, serviceID string) error {
 	tasks, err := store.FindTasks(tx, store.ByServiceID(serviceID))
 	for _, t := range tasks {
 		if t.DesiredState == api.TaskStateReady && t.Status.State == api.TaskStateReady {

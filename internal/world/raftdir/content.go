@@ -67,7 +67,7 @@ func savedBy(ctx context.Context, read func(context.Context, string) (*survivor,
 func content(all *api.StoreSnapshot) state.Store {
 	c := state.Store{Nodes: map[string]state.StoreNode{}, Services: []state.StoreService{}, Tasks: []state.Task{}, Applications: applicationsAfterRecovery(all, nil)}
 	for _, cluster := range all.Clusters {
-		c.RecordLabels = statemgr.FilterLabels(cluster.Spec.Annotations.Labels)
+		c.RecordLabels = statemgr.StateRecordLabelsOnly(cluster.Spec.Annotations.Labels)
 	}
 	for _, n := range all.Nodes {
 		node := state.StoreNode{Addr: n.Status.Addr, IsInactive: n.Spec.Availability != api.NodeAvailabilityActive}

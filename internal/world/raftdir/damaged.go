@@ -73,7 +73,7 @@ func sound(ctx context.Context, log walFiles, h *history) (place, error) {
 		if decoder.Decode(rec) != nil || !h.follows(rec, decoder) {
 			return at, nil
 		}
-		for at.file+1 < len(log) && log[at.file+1].wasRead {
+		for at.file+1 < len(log) && log[at.file+1].hasReadStarted {
 			at.file++
 		}
 		at.offset = decoder.LastOffset()

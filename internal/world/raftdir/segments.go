@@ -13,16 +13,16 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// missingLogDirConsequence explains, in an error, the consequence of a missing raft directory.
-const missingLogDirConsequence = "the engine starts as an empty swarm without it"
+// missingRaftDirConsequenceText explains, in an error, the consequence of a missing raft directory.
+const missingRaftDirConsequenceText = "the engine starts as an empty swarm without it"
 
 var undecodableRecordError = Error{Kind: ErrLogDamaged, File: fileWAL, What: "a record can't be decoded", Why: whyLog}
 
-// checkLogDirs returns an error if the raft, WAL or snapshot directory is missing from the swarm directory dir, or if
+// checkRaftDirsExistAndUnused returns an error if the raft, WAL or snapshot directory is missing from the swarm directory dir, or if
 // an engine is using them.
-func checkLogDirs(dir string) error {
+func checkRaftDirsExistAndUnused(dir string) error {
 	for _, sub := range []string{fileRaft, fileWAL, fileSnap} {
-		if err := needDir(dir, sub, missingLogDirConsequence); err != nil {
+		if err := needDir(dir, sub, missingRaftDirConsequenceText); err != nil {
 			return err
 		}
 	}
@@ -35,12 +35,12 @@ type walFile struct {
 	file *os.File
 	// relativePath is the file's path relative to the swarm directory, as errors show it.
 	relativePath string
-	// wasRead reports whether the decoder has started to read the file.
-	wasRead bool
+	// hasReadStarted reports whether the decoder has started to read the file.
+	hasReadStarted bool
 }
 
 func (s *walFile) Read(p []byte) (int, error) {
-	s.wasRead = true
+	s.hasReadStarted = true
 	return s.FileReader.Read(p)
 }
 
@@ -78,7 +78,7 @@ func openWALFiles(dir string, canStart func(name string) bool) (log walFiles, er
 		return nil, fileError(fileWAL, whyLog, err)
 	}
 	if len(names) == 0 {
-		return nil, &Error{Kind: ErrMissing, File: fileWAL, What: "it contains no log file", Why: missingLogDirConsequence}
+		return nil, &Error{Kind: ErrMissing, File: fileWAL, What: "it contains no log file", Why: missingRaftDirConsequenceText}
 	}
 	for len(names) > 1 && canStart(names[1]) {
 		names = names[1:]

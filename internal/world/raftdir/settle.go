@@ -38,7 +38,7 @@ func SettleLive(ctx context.Context, dir string) (changed bool, err error) {
 	if ctx.Err() != nil {
 		return false, ctx.Err()
 	}
-	if end.broken && !last.wasRead {
+	if end.broken && !last.hasReadStarted {
 		return false, &Error{Kind: ErrLogDamaged, File: fileWAL, What: "a file before the last one can't be read to its end", Why: whyLog}
 	}
 	torn := end.broken || checkTail(last.file, last.relativePath, end.at) != nil

@@ -71,7 +71,7 @@ func succeed(src *source, p Preparation, others []uint64) (*successor, error) {
 	if err := n.changeObjects(src, p, self.NodeID); err != nil {
 		return nil, err
 	}
-	services, err := preserveServiceRunState(src, p.Servers)
+	services, err := rewriteServicesAsLastRun(src, p.Servers)
 	if err != nil {
 		return nil, err
 	}

@@ -27,7 +27,7 @@ import (
 //   - within the same epoch (term, index) of the last entry is before that of one
 //     of them, or its index before what that one knew to be committed; equal is no
 //     regress, for an idle swarm writes nothing;
-//   - against the newest of them by TakenAt: the swarm looks emptied (state.Objects.LooksEmptied),
+//   - against the newest of them by TakenAt: the swarm looks emptied (state.Objects.HasLostMostServicesAndObjects),
 //     or node entries were 5 or more and are now less than a fifth.
 //
 // emptied tells that somebody has said that the swarm was emptied on purpose: then its
@@ -142,17 +142,17 @@ func before(a, b state.RaftReport) bool {
 
 func fewerObjects(r state.RaftReport, base []state.Backup) string {
 	b := newest(base)
-	if !r.Objects.LooksEmptied(b.Raft.Objects) {
+	if !r.Objects.HasLostMostServicesAndObjects(b.Raft.Objects) {
 		return ""
 	}
 	services := words.Count(r.Objects.Services, "service", "services")
-	return fmt.Sprintf(state.CountSuspicionPrefix+"%s, backup %s held %d", services, b.ID, b.Raft.Objects.Services)
+	return fmt.Sprintf(state.ObjectCountSuspicionPrefix+"%s, backup %s held %d", services, b.ID, b.Raft.Objects.Services)
 }
 
 func fewerNodes(r state.RaftReport, base []state.Backup) string {
 	b := newest(base)
-	if was, is := b.Raft.Objects.Nodes, r.Objects.Nodes; state.HasCountCollapsed(was, is) {
-		return fmt.Sprintf(state.CountSuspicionPrefix+"%s, backup %s held %d", words.Count(is, "node", "nodes"), b.ID, was)
+	if was, is := b.Raft.Objects.Nodes, r.Objects.Nodes; state.HasCountFallenBelowFifth(was, is) {
+		return fmt.Sprintf(state.ObjectCountSuspicionPrefix+"%s, backup %s held %d", words.Count(is, "node", "nodes"), b.ID, was)
 	}
 	return ""
 }

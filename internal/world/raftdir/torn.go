@@ -25,7 +25,7 @@ type survivor struct {
 // would not start on is still an error, and the survivor is then filled as far
 // as the reading got, nil where it did not get to the log.
 func readSurvivor(ctx context.Context, dir string) (*survivor, error) {
-	if err := checkLogDirs(dir); err != nil {
+	if err := checkRaftDirsExistAndUnused(dir); err != nil {
 		return nil, err
 	}
 	h := &survivor{}
@@ -72,7 +72,7 @@ func findTear(ctx context.Context, dir string, snapshot uint64) (torn *tear, err
 	last := log.last()
 	err = guarded(undecodableRecordError, func() error {
 		end, err := decodeToEnd(ctx, log.decoder())
-		cut := errors.Is(err, io.ErrUnexpectedEOF) && last.wasRead
+		cut := errors.Is(err, io.ErrUnexpectedEOF) && last.hasReadStarted
 		if err == nil {
 			err = checkTail(last.file, last.relativePath, end)
 			cut = errors.Is(err, ErrLogDamaged)

@@ -50,7 +50,7 @@ func (h *history) last() (term, index uint64) {
 // verification, no gap from the snapshot to the last entry, a commit index
 // within it, and every entry decrypted.
 func readHistory(ctx context.Context, dir string, d encryption.Decrypter) (*history, error) {
-	if err := checkLogDirs(dir); err != nil {
+	if err := checkRaftDirsExistAndUnused(dir); err != nil {
 		return nil, err
 	}
 	if err := walkSegments(ctx, dir); err != nil {

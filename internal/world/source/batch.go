@@ -36,23 +36,23 @@ import (
 // session.
 const maxConcurrentSources = 3
 
-// batch stores several sources of one node in a single restic snapshot.
-type batch struct {
+// snapshotBatch stores several sources of one node in a single restic snapshot.
+type snapshotBatch struct {
 	*Reader
 	node, machineID string
 	host            host.Machine
 	helperPath      string // helperPath is the path of the helper binary on the host.
 	helper          *helperClient
-	resticRepo      *repository.Incremental
-	earlierBackups  repository.RecentBackups
+	resticRepo      *repository.NodeResticRepository
+	earlierBackups  repository.RecentUndamagedBackups
 	// listDatabaseServers lists the host's database servers, and caches the result.
 	listDatabaseServers func() (host.DatabaseReport, error)
 	progress            func(ports.StoreProgress)
 	items               []*batchItem
-	// rendezvous synchronises pauses with other nodes. Only a node's first batch has one.
-	rendezvous ports.Rendezvous
-	// lastHeldPause is the number of the most recent pause that was held for other nodes.
-	lastHeldPause int
+	// crossNodePauseRendezvous synchronises pauses with other nodes. Only a node's first batch has one.
+	crossNodePauseRendezvous ports.Rendezvous
+	// lastHeldPauseNumber is the number of the most recent pause that was held for other nodes.
+	lastHeldPauseNumber int
 	// foundRepositoryDamage reports that the restic repository is damaged, so nothing was stored.
 	foundRepositoryDamage bool
 
@@ -60,15 +60,15 @@ type batch struct {
 	backgroundTasks sync.WaitGroup
 	// resticMu allows one restic process at a time, because with direct uploads everything new in the storage is
 	// attributed to the current process.
-	resticMu   sync.Mutex
-	addedBytes int64 // addedBytes counts the bytes that restic has added to the repository. resticMu guards it.
+	resticMu               sync.Mutex
+	bytesAddedToRepository int64 // bytesAddedToRepository counts the bytes that restic has added to the repository. resticMu guards it.
 
 	mu             sync.Mutex
-	spoolSpaceLeft int64 // spoolSpaceLeft is the disk space on the host that is still available for spooled streams.
+	spoolBytesLeft int64 // spoolBytesLeft is the disk space on the host that is still available for spooled streams.
 	bytesRead      int64 // bytesRead counts the bytes read so far, including those of the node's earlier batches.
-	// totalBytes is the expected final byte count, or 0 until the node's last batch has measured its sources.
-	totalBytes   int64
-	isLastOfNode bool
+	// expectedTotalBytes is the expected final byte count, or 0 until the node's last batch has measured its sources.
+	expectedTotalBytes int64
+	isLastBatchOfNode  bool
 }
 
 // batchItem holds the request, the progress and the result for one source in a batch.
@@ -76,59 +76,59 @@ type batchItem struct {
 	req    ports.DataRequest
 	result ports.StoredData
 	err    error
-	// folder is the source's folder in the snapshot. Its Snapshot is "" until restic has read the source.
-	folder restic.Folder
+	// snapshotFolder is the source's folder in the snapshot. Its Snapshot is "" until restic has read the source.
+	snapshotFolder restic.ComposedFolder
 
-	newImage *engine.Image // newImage is set if the source is an image that no earlier backup contains.
+	imageNotYetBackedUp *engine.Image // imageNotYetBackedUp is set if the source is an image that no earlier backup contains.
 
 	// The remaining fields apply only to volumes and directories.
 
-	volume     state.Volume
-	location   dataLocation
-	databases  []foundDatabase
-	fileStores fileStores
-	// mountedSQLite is set if the source is a single SQLite file whose write-ahead log the helper reads inside a
+	volume             state.Volume
+	location           dataLocation
+	databases          []foundDatabase
+	fileBasedDatabases fileBasedDatabases
+	// individuallyMountedSQLite is set if the source is a single SQLite file whose write-ahead log the helper reads inside a
 	// container.
-	mountedSQLite foundDatabase
+	individuallyMountedSQLite foundDatabase
 	// fileStats holds the file statistics from the helper's most recent walk.
 	fileStats *fileStats
 	// isReadFileByFile reports that restic reads the source file by file, and not as a stream.
 	isReadFileByFile bool
-	// hasDatabase reports that the source contains a database that needs a point-in-time copy, regardless of the
+	// hasDatabaseNeedingConsistentCopy reports that the source contains a database that needs a point-in-time copy, regardless of the
 	// configured consistency.
-	hasDatabase bool
-	// mayHaveDatabase reports that the source contains the files of an idle database, which may become active during
+	hasDatabaseNeedingConsistentCopy bool
+	// hasIdleDatabaseFiles reports that the source contains the files of an idle database, which may become active during
 	// the backup.
-	mayHaveDatabase bool
-	// hasChanged reports that files have changed since the helper recorded their state.
-	hasChanged bool
-	// changedPaths lists the changed paths, but only for a directory that several applications share.
-	changedPaths []string
+	hasIdleDatabaseFiles bool
+	// hasChangedSinceFirstWalk reports that files have changed since the helper recorded their state.
+	hasChangedSinceFirstWalk bool
+	// changedPathsInSharedDir lists the changed paths, but only for a directory that several applications share.
+	changedPathsInSharedDir []string
 	// vanishedPath is the path of a file that was removed before restic could read it, or "".
 	vanishedPath string
-	// rawFilesItem is an additional item that stores the source's raw files for a move, if the source itself is stored
+	// rawFilesItemForMove is an additional item that stores the source's raw files for a move, if the source itself is stored
 	// as a stream.
-	rawFilesItem *batchItem
+	rawFilesItemForMove *batchItem
 
-	// postgresInBackup is the server on which a base backup is open while restic reads the source, or nil.
-	postgresInBackup  *foundDatabase
-	hasTriedBackupAPI bool
+	// postgresWithOpenBaseBackup is the server on which a base backup is open while restic reads the source, or nil.
+	postgresWithOpenBaseBackup *foundDatabase
+	hasTriedPostgresBackupAPI  bool
 	// walOwnerFolders lists the folders of the PostgreSQL sources that keep their WAL directories in this source. These
 	// directories are excluded from this source's copy.
 	walOwnerFolders []string
 }
 
-// newRawFilesItem returns an additional item that stores the source's raw files without pausing anything, or nil unless
+// newRawFilesItemForMove returns an additional item that stores the source's raw files without pausing anything, or nil unless
 // the backup is a move's advance copy. Only the advance copy and the next backup use these files, so a failure to store
 // them costs nothing but time.
-func (it *batchItem) newRawFilesItem() *batchItem {
+func (it *batchItem) newRawFilesItemForMove() *batchItem {
 	if !it.req.IsAhead {
 		return nil
 	}
 	live := &batchItem{
 		req:              it.req,
 		result:           ports.StoredData{Data: it.result.Data},
-		folder:           it.folder,
+		snapshotFolder:   it.snapshotFolder,
 		location:         it.location,
 		isReadFileByFile: true,
 	}
@@ -136,9 +136,9 @@ func (it *batchItem) newRawFilesItem() *batchItem {
 	return live
 }
 
-// store reads the batch's sources and commits their snapshot. The request first supplies the settings that all sources
+// readAndCommitSnapshot reads the batch's sources and commits their snapshot. The request first supplies the settings that all sources
 // share.
-func (b *batch) store(ctx context.Context, first ports.DataRequest) (err error) {
+func (b *snapshotBatch) readAndCommitSnapshot(ctx context.Context, first ports.DataRequest) (err error) {
 	if b.host, err = b.access.Host(b.node); err != nil {
 		return err
 	}
@@ -159,16 +159,16 @@ func (b *batch) store(ctx context.Context, first ports.DataRequest) (err error) 
 	if err == nil && len(composition.Folders) > 0 {
 		err = b.commitSnapshot(ctx, first.ID, composition)
 	}
-	hasFailed := err != nil || len(b.healthyItems()) == 0
+	hasFailed := err != nil || len(b.itemsWithoutError()) == 0
 	if hasFailed && ctx.Err() == nil {
-		b.foundRepositoryDamage = b.resticRepo.IsDamaged(ctx)
+		b.foundRepositoryDamage = b.resticRepo.CheckIfDamaged(ctx)
 	}
 	return err
 }
 
 // openResticRepository opens the node's restic repository with the password that is stored on the host, and loads the
 // earlier backups. If the host has no password yet, it stores a new one there.
-func (b *batch) openResticRepository(ctx context.Context, repo *repository.Repository) error {
+func (b *snapshotBatch) openResticRepository(ctx context.Context, repo *repository.Repository) error {
 	name := repo.HostPasswordFileName(b.node)
 	password, err := b.host.EnsureResticPassword(ctx, b.machineID, name, "")
 	if err == nil && password == "" {
@@ -176,7 +176,7 @@ func (b *batch) openResticRepository(ctx context.Context, repo *repository.Repos
 		password, err = b.host.EnsureResticPassword(ctx, b.machineID, name, repo.ReuseOrCreateResticPassword(ctx, names...))
 	}
 	if err == nil {
-		b.resticRepo, err = repo.OpenIncremental(ctx, b.node, password)
+		b.resticRepo, err = repo.OpenOrCreateNodeRestic(ctx, b.node, password)
 	}
 	if err == nil {
 		b.earlierBackups, err = b.resticRepo.LoadRecentBackups(ctx)
@@ -186,11 +186,11 @@ func (b *batch) openResticRepository(ctx context.Context, repo *repository.Repos
 
 // readSources performs every step that needs the host: it reads the sources, and makes their copies consistent. It
 // returns the description of the snapshot to compose.
-func (b *batch) readSources(ctx context.Context) (c *restic.Composition, err error) {
+func (b *snapshotBatch) readSources(ctx context.Context) (c *restic.Composition, err error) {
 	defer b.backgroundTasks.Wait()
 	defer close(b.readingDone)
 	b.listDatabaseServers = sync.OnceValues(func() (host.DatabaseReport, error) { return b.host.FindDatabases(ctx, "") })
-	if slices.ContainsFunc(b.items, func(it *batchItem) bool { return usesDatabaseMethods(it.req) }) {
+	if slices.ContainsFunc(b.items, func(it *batchItem) bool { return shouldDetectAndCopyDatabases(it.req) }) {
 		// Start the lookup while the helper starts. Each item that needs the result gets the error.
 		b.backgroundTasks.Go(func() { _, _ = b.listDatabaseServers() })
 	}
@@ -198,16 +198,16 @@ func (b *batch) readSources(ctx context.Context) (c *restic.Composition, err err
 		return nil, err
 	}
 	defer b.helper.close()
-	b.spoolSpaceLeft = min(maxSpooledBytes, (b.helper.freeBytes-changes.FreeSpaceReserve)/4)
+	b.spoolBytesLeft = min(maxStreamBytesSpooledOnHost, (b.helper.freeBytes-changes.ReservedFreeBytes)/4)
 	b.prepareAllItems(ctx)
-	for _, it := range b.healthyItems() {
-		if it.rawFilesItem != nil {
-			b.items = append(b.items, it.rawFilesItem)
+	for _, it := range b.itemsWithoutError() {
+		if it.rawFilesItemForMove != nil {
+			b.items = append(b.items, it.rawFilesItemForMove)
 		}
 	}
 	stores := b.announceReplicatedStores()
 	count := func(it *batchItem) { b.recordRowCounts(ctx, &it.result, it.location.path, it.databases) }
-	streams := lists.Filter(b.healthyItems(), func(it *batchItem) bool { return !it.isReadFileByFile })
+	streams := lists.Filter(b.itemsWithoutError(), func(it *batchItem) bool { return !it.isReadFileByFile })
 	var counting sync.WaitGroup // Rows are counted while restic runs, and before any pause.
 	counting.Go(func() { parallel.Each(streams, maxConcurrentSources, count) })
 	err = b.runResticOnSources(ctx)
@@ -225,22 +225,22 @@ func (b *batch) readSources(ctx context.Context) (c *restic.Composition, err err
 	counting.Go(func() { parallel.Each(trees, maxConcurrentSources, count) })
 	c = &restic.Composition{Host: b.node, Time: b.access.Now().UTC()}
 	if hasCopies {
-		c.ChangedFilesSnapshot, err = b.runResticOnChangedFiles(ctx)
+		c.ChangedFilesSnapshotID, err = b.runResticOnChangedFiles(ctx)
 	}
 	counting.Wait()
 	if err != nil {
 		return nil, err
 	}
-	b.closePostgresBackups(ctx)
-	for _, it := range b.healthyItems() {
-		c.Folders = append(c.Folders, it.folder)
+	b.verifyAndClosePostgresBackups(ctx)
+	for _, it := range b.itemsWithoutError() {
+		c.Folders = append(c.Folders, it.snapshotFolder)
 	}
 	return c, context.Cause(ctx)
 }
 
 // prepareAllItems prepares every item for the snapshot. If the disk has enough free space, the Docker daemon saves the
 // images while the databases are being copied.
-func (b *batch) prepareAllItems(ctx context.Context) {
+func (b *snapshotBatch) prepareAllItems(ctx context.Context) {
 	add := func(it *batchItem) {
 		k, err := kindOf(it.req.Source)
 		if it.err = err; err == nil {
@@ -250,31 +250,31 @@ func (b *batch) prepareAllItems(ctx context.Context) {
 	isImage := func(it *batchItem) bool { return it.req.Source.Kind == state.DataImage }
 	images, others := lists.Filter(b.items, isImage), slices.DeleteFunc(slices.Clone(b.items), isImage)
 	parallel.Each(images, maxConcurrentSources, add)
-	images = lists.Filter(images, func(it *batchItem) bool { return it.err == nil && it.newImage != nil })
-	save := sync.OnceValue(func() map[string]imagetar.Archive { return b.saveImagesTogether(ctx, images) })
-	if b.hasAmpleSpaceFor(images) {
+	images = lists.Filter(images, func(it *batchItem) bool { return it.err == nil && it.imageNotYetBackedUp != nil })
+	save := sync.OnceValue(func() map[string]imagetar.Archive { return b.saveFittingImagesTogether(ctx, images) })
+	if b.imagesFitTenthOfFreeSpace(images) {
 		go save()
 	}
 	parallel.Each(others, maxConcurrentSources, add)
-	b.addImages(ctx, images, save())
+	b.addNewImages(ctx, images, save())
 }
 
-// healthyItems returns the items that have not failed.
-func (b *batch) healthyItems() []*batchItem {
+// itemsWithoutError returns the items that have not failed.
+func (b *snapshotBatch) itemsWithoutError() []*batchItem {
 	return lists.Filter(b.items, func(it *batchItem) bool { return it.err == nil })
 }
 
-func (b *batch) fileByFileItems() []*batchItem {
-	return lists.Filter(b.healthyItems(), func(it *batchItem) bool { return it.isReadFileByFile })
+func (b *snapshotBatch) fileByFileItems() []*batchItem {
+	return lists.Filter(b.itemsWithoutError(), func(it *batchItem) bool { return it.isReadFileByFile })
 }
 
 func folderNames(list []*batchItem) []string {
-	return lists.Map(list, func(it *batchItem) string { return it.folder.Name })
+	return lists.Map(list, func(it *batchItem) string { return it.snapshotFolder.Name })
 }
 
 // locateAndKeepMounted locates an item's files on the host, and keeps its volume mounted until the whole batch has been
 // read.
-func (b *batch) locateAndKeepMounted(ctx context.Context, it *batchItem) error {
+func (b *snapshotBatch) locateAndKeepMounted(ctx context.Context, it *batchItem) error {
 	held := make(chan error, 2)
 	b.backgroundTasks.Go(func() {
 		held <- b.withDataLocation(ctx, it.req, it.volume, func(req ports.DataRequest, place dataLocation) error {
@@ -289,39 +289,39 @@ func (b *batch) locateAndKeepMounted(ctx context.Context, it *batchItem) error {
 	return <-held
 }
 
-// tarEntryOverhead is the average overhead of one entry in a tar archive: its headers and half a block of padding.
-const tarEntryOverhead = state.EntryOverheadBytes
+// tarEntryOverheadBytes is the average overhead of one entry in a tar archive: its headers and half a block of padding.
+const tarEntryOverheadBytes = state.IncrementalFileOverheadBytes
 
 // startTrackingChanges asks the helper to record the state of an item's files and to track their changes. The item is
 // then stored as a tree, which restic reads file by file.
-func (b *batch) startTrackingChanges(
+func (b *snapshotBatch) startTrackingChanges(
 	ctx context.Context, it *batchItem, files host.DataSource,
 ) (sourceObservation, error) {
 	d := &it.result.Data
 	d.TakenAt = b.access.Now().UTC()
 	a, err := b.helper.call(ctx, helperRequest{Observe: &observeRequest{
-		Folder: it.folder.Name, Source: files, MayShrink: it.req.MayShrinkFiles, Owned: d.Owned,
+		Folder: it.snapshotFolder.Name, Source: files, MayShrink: it.req.MayShrinkFiles, Owned: d.Owned,
 	}})
 	if err != nil {
 		return a.Observed, it.wrapError(err)
 	}
 	it.isReadFileByFile = true
-	it.folder.RequiredEntry = path.Base(a.Observed.Path)
+	it.snapshotFolder.RequiredEntryName = path.Base(a.Observed.Path)
 	it.result.Apart = a.Observed.Apart
 	d.File = a.Observed.IsFile
 	d.Estimated = true
 	it.fileStats = a.Observed.Census
-	it.recordSize(a.Observed.Size)
+	it.recordEstimatedTarSize(a.Observed.Size)
 	b.addProgress(1)
 	return a.Observed, nil
 }
 
-// recordSize records the approximate size that the source would have as a tar archive, so that the size is comparable
+// recordEstimatedTarSize records the approximate size that the source would have as a tar archive, so that the size is comparable
 // with those of earlier backups.
-func (it *batchItem) recordSize(s changes.Size) {
+func (it *batchItem) recordEstimatedTarSize(s changes.Size) {
 	d := &it.result.Data
 	d.Files = s.Entries
-	d.Bytes = s.Bytes + s.Entries*tarEntryOverhead
+	d.Bytes = s.Bytes + s.Entries*tarEntryOverheadBytes
 	d.Allocated = 0
 	if s.Holes > 0 {
 		d.Allocated = d.Bytes - s.Holes
@@ -334,7 +334,7 @@ func (it *batchItem) wrapError(err error) error {
 
 // collectChangedFiles fetches the changed entries of each tree from the helper, and adds them to the tree's folder. It
 // reports whether the helper has copied any files that restic still has to read.
-func (b *batch) collectChangedFiles(ctx context.Context) (hasCopies bool, _ error) {
+func (b *snapshotBatch) collectChangedFiles(ctx context.Context) (hasCopies bool, _ error) {
 	trees := b.fileByFileItems()
 	if len(trees) == 0 {
 		return false, nil
@@ -343,12 +343,12 @@ func (b *batch) collectChangedFiles(ctx context.Context) (hasCopies bool, _ erro
 	for i, tree := range a.Trees {
 		it := trees[i]
 		it.fileStats = cmp.Or(tree.Census, it.fileStats)
-		it.recordSize(tree.Size)
+		it.recordEstimatedTarSize(tree.Size)
 		for _, e := range tree.Changes {
 			if !it.result.Data.File {
-				e.Path = path.Join(it.folder.RequiredEntry, e.Path)
+				e.Path = path.Join(it.snapshotFolder.RequiredEntryName, e.Path)
 			}
-			it.folder.Changes = append(it.folder.Changes, e)
+			it.snapshotFolder.OverridingEntries = append(it.snapshotFolder.OverridingEntries, e)
 			if e.Copy != "" {
 				hasCopies = true
 			}
@@ -359,22 +359,22 @@ func (b *batch) collectChangedFiles(ctx context.Context) (hasCopies bool, _ erro
 
 // commitSnapshot composes the snapshot, and adds it to the backup with the given ID. Only a few nodes commit at a time,
 // because each holds its restic index in memory.
-func (b *batch) commitSnapshot(ctx context.Context, id string, c *restic.Composition) error {
+func (b *snapshotBatch) commitSnapshot(ctx context.Context, id string, c *restic.Composition) error {
 	release, err := b.acquireCommitSlot(ctx)
 	if err != nil {
 		return err
 	}
 	defer release()
-	snapshot, err := b.resticRepo.Compose(ctx, c)
+	snapshot, err := b.resticRepo.ComposeSnapshot(ctx, c)
 	if err != nil {
 		return err
 	}
-	snapshot.Added += b.addedBytes
-	object, err := b.resticRepo.PutAhead(ctx, id, snapshot)
+	snapshot.Added += b.bytesAddedToRepository
+	object, err := b.resticRepo.PutUncommittedSnapshot(ctx, id, snapshot)
 	if err != nil {
 		return err
 	}
-	for i, it := range b.healthyItems() {
+	for i, it := range b.itemsWithoutError() {
 		switch made := c.Folders[i]; {
 		case made.WasOmitted:
 			it.err = it.wrapError(errors.New("restic has not stored it"))
@@ -385,14 +385,14 @@ func (b *batch) commitSnapshot(ctx context.Context, id string, c *restic.Composi
 		it.fileStats.applyTo(&it.result.Data)
 		it.result.Object = object
 		it.result.Data.Object = object.Name
-		it.result.Data.Folder = it.folder.Name
+		it.result.Data.Folder = it.snapshotFolder.Name
 	}
 	return nil
 }
 
 // acquireCommitSlot waits until the batch may commit, and returns the function that frees its slot. It reports progress
 // while it waits, so that the wait is not mistaken for a stall.
-func (b *batch) acquireCommitSlot(ctx context.Context) (release func(), _ error) {
+func (b *snapshotBatch) acquireCommitSlot(ctx context.Context) (release func(), _ error) {
 	for {
 		select {
 		case b.commitSlots <- struct{}{}:

@@ -4,25 +4,25 @@ import "github.com/requeen/requeen/apply/ports"
 
 // addProgress adds bytes to the amount that was read, and reports the progress. Callers pass 1 to show that the batch
 // has not stalled.
-func (b *batch) addProgress(bytes int64) {
+func (b *snapshotBatch) addProgress(bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.bytesRead += bytes
-	b.progress(ports.StoreProgress{Stage: StageData, Bytes: b.bytesRead, Total: b.totalBytes})
+	b.progress(ports.StoreProgress{Stage: ProgressStageReadingData, Bytes: b.bytesRead, Total: b.expectedTotalBytes})
 }
 
-// reportExpectedTotal computes and reports the total number of bytes, given the items that are still to be read. It
+// reportTotalBytesIfLastBatch computes and reports the total number of bytes, given the items that are still to be read. It
 // does nothing unless this is the node's last batch.
-func (b *batch) reportExpectedTotal(waiting []*batchItem) {
-	if !b.isLastOfNode {
+func (b *snapshotBatch) reportTotalBytesIfLastBatch(waiting []*batchItem) {
+	if !b.isLastBatchOfNode {
 		return
 	}
 	b.mu.Lock()
-	b.totalBytes = b.bytesRead
+	b.expectedTotalBytes = b.bytesRead
 	for _, it := range waiting {
-		b.totalBytes += it.result.Data.Bytes
+		b.expectedTotalBytes += it.result.Data.Bytes
 		if it.isReadFileByFile {
-			b.totalBytes -= it.result.Data.Files * tarEntryOverhead // restic counts only the content of files.
+			b.expectedTotalBytes -= it.result.Data.Files * tarEntryOverheadBytes // restic counts only the content of files.
 		}
 	}
 	b.mu.Unlock()
@@ -31,7 +31,7 @@ func (b *batch) reportExpectedTotal(waiting []*batchItem) {
 
 // newProgressCallback returns a progress callback for one restic process. The callback takes restic's running total of
 // bytes, and adds the increase to the batch's progress.
-func (b *batch) newProgressCallback() func(int64) {
+func (b *snapshotBatch) newProgressCallback() func(int64) {
 	var counted int64
 	return func(n int64) {
 		b.addProgress(max(0, n-counted))

@@ -17,21 +17,21 @@ import (
 
 // runResticOnSources runs one restic process that reads all trees and spooled streams. An unreadable file fails only
 // its own source, and a file that has vanished fails none.
-func (b *batch) runResticOnSources(ctx context.Context) error {
-	waiting := lists.Filter(b.healthyItems(), func(it *batchItem) bool { return it.folder.Snapshot == "" })
+func (b *snapshotBatch) runResticOnSources(ctx context.Context) error {
+	waiting := lists.Filter(b.itemsWithoutError(), func(it *batchItem) bool { return it.snapshotFolder.SourceSnapshotID == "" })
 	if len(waiting) == 0 {
 		return nil
 	}
-	b.reportExpectedTotal(waiting)
+	b.reportTotalBytesIfLastBatch(waiting)
 	laidOut, err := b.helper.call(ctx, helperRequest{LayOut: folderNames(waiting)})
 	if err != nil {
 		return err
 	}
 	for _, it := range waiting {
-		it.walOwnerFolders = laidOut.WithoutWAL[it.folder.Name]
+		it.walOwnerFolders = laidOut.WithoutWAL[it.snapshotFolder.Name]
 	}
 	waitingSources := lists.Map(waiting, func(it *batchItem) state.BackupData { return it.req.Source })
-	parent := b.earlierBackups.BestParentSnapshot(waitingSources)
+	parent := b.earlierBackups.BestParentSnapshotID(waitingSources)
 	// An open PostgreSQL backup can't build on the snapshot of an interrupted run, because that snapshot does not mark
 	// the files that changed during the run.
 	if len(b.itemsWithPostgresBackup()) == 0 {
@@ -41,7 +41,7 @@ func (b *batch) runResticOnSources(ctx context.Context) error {
 	if err != nil {
 		// restic fails if a source's parent directory is removed. Find such sources, and retry without them.
 		if trees := b.fileByFileItems(); ctx.Err() == nil {
-			(&pauseGroup{batch: b, items: trees}).checkForChanges(ctx, changeCheckRequest{})
+			(&pauseGroup{snapshotBatch: b, remainingItems: trees}).checkForChanges(ctx, changeCheckRequest{})
 			if len(b.fileByFileItems()) < len(trees) {
 				return b.runResticOnSources(ctx)
 			}
@@ -49,7 +49,7 @@ func (b *batch) runResticOnSources(ctx context.Context) error {
 		return err
 	}
 	for _, it := range waiting {
-		it.folder.Snapshot = snapshot
+		it.snapshotFolder.SourceSnapshotID = snapshot
 	}
 	if len(unread) == 0 {
 		return nil
@@ -65,7 +65,7 @@ func (b *batch) runResticOnSources(ctx context.Context) error {
 		case waiting[n].isReadFileByFile && wasRemovedDuringRead(unread[i], at):
 			waiting[n].vanishedPath = at.Path
 		case waiting[n].err == nil:
-			waiting[n].err = waiting[n].wrapError(unreadError(at.Path, unread[i].Cause))
+			waiting[n].err = waiting[n].wrapError(unreadableFileError(at.Path, unread[i].Cause))
 		}
 	}
 	return err
@@ -82,13 +82,13 @@ func wasRemovedDuringRead(unread restic.UnreadableFile, at unreadFileLocation) b
 
 // runResticOnChangedFiles runs restic on the copies of the changed files and on the WAL of open PostgreSQL backups, and
 // returns the ID of the snapshot.
-func (b *batch) runResticOnChangedFiles(ctx context.Context) (string, error) {
+func (b *snapshotBatch) runResticOnChangedFiles(ctx context.Context) (string, error) {
 	snapshot, unread, err := b.runRestic(ctx, "")
 	for _, u := range unread {
-		if it := b.ownerOfWAL(u.Path); it != nil {
-			it.failPostgresBackup(unreadError(path.Base(u.Path), u.Cause))
+		if it := b.itemOwningWALPath(u.Path); it != nil {
+			it.failPostgresBackup(unreadableFileError(path.Base(u.Path), u.Cause))
 		} else if err == nil {
-			err = fmt.Errorf("%s: %w", b.node, unreadError(u.Path, u.Cause))
+			err = fmt.Errorf("%s: %w", b.node, unreadableFileError(u.Path, u.Cause))
 		}
 	}
 	return snapshot, err
@@ -96,16 +96,16 @@ func (b *batch) runResticOnChangedFiles(ctx context.Context) (string, error) {
 
 // runRestic runs the host's restic on the paths that the helper has prepared. It returns the ID of the snapshot, and
 // the files that restic could not read.
-func (b *batch) runRestic(ctx context.Context, parent string) (snapshot string, unread []restic.UnreadableFile, err error) {
-	report := restic.BackupReport{Progress: b.newProgressCallback()}
-	snapshot, err = b.serveRepository(ctx, parent, func(ctx context.Context, link host.ResticConnection) error {
-		backup := host.ResticBackup{
-			MachineID: b.machineID, HelperDir: b.helper.workDir, ParentSnapshot: parent, HandleLine: report.ParseLine,
+func (b *snapshotBatch) runRestic(ctx context.Context, parent string) (snapshot string, unread []restic.UnreadableFile, err error) {
+	report := restic.BackupReport{OnBytesProcessed: b.newProgressCallback()}
+	snapshot, err = b.serveRepositoryForOneSnapshot(ctx, parent, func(ctx context.Context, link host.ResticConnection) error {
+		backup := host.ResticBackupRequest{
+			MachineID: b.machineID, HelperWorkDir: b.helper.workDir, ParentSnapshotID: parent, ConsumeOutputLine: report.ParseLine,
 		}
 		isIncomplete, err := b.host.RunResticBackup(ctx, backup, link)
 		switch {
-		case report.Failure != "":
-			return errors.New(report.Failure)
+		case report.FatalErrorMessage != "":
+			return errors.New(report.FatalErrorMessage)
 		case isIncomplete && len(report.UnreadableFiles) == 0:
 			return errors.New("restic has not read all files, and gave no reason")
 		}
@@ -114,20 +114,20 @@ func (b *batch) runRestic(ctx context.Context, parent string) (snapshot string, 
 	return snapshot, report.UnreadableFiles, err
 }
 
-// serveRepository serves the repository to the restic process that run starts, and returns the ID of the one snapshot
+// serveRepositoryForOneSnapshot serves the repository to the restic process that run starts, and returns the ID of the one snapshot
 // that the process may add.
-func (b *batch) serveRepository(
+func (b *snapshotBatch) serveRepositoryForOneSnapshot(
 	ctx context.Context, parent string, run func(context.Context, host.ResticConnection) error,
 ) (string, error) {
 	b.resticMu.Lock()
 	defer b.resticMu.Unlock()
 	s, err := b.resticRepo.ServeBackup(ctx, parent, func(ctx context.Context, password string, conn io.ReadWriter) error {
-		link := host.ResticConnection{Password: password, Conn: conn}
+		link := host.ResticConnection{PasswordAndStorageSettings: password, Conn: conn}
 		if b.resticRepo.OtherHostsUploadConcurrently {
-			link.MaxConnections = restic.ConcurrentPacksPerHost
+			link.MaxConcurrentRequests = restic.ConcurrentPacksPerHost
 		}
 		return run(ctx, link)
 	})
-	b.addedBytes += s.Added
+	b.bytesAddedToRepository += s.Added
 	return s.ID, err
 }

@@ -16,9 +16,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// storeIncremental stores sources of one node with restic, and returns a result for each request. If the node's restic
+// storeWithRestic stores sources of one node with restic, and returns a result for each request. If the node's restic
 // repository turns out to be damaged, all sources are read again into a new one.
-func (r *Reader) storeIncremental(
+func (r *Reader) storeWithRestic(
 	ctx context.Context, list []ports.DataRequest, progress func(ports.StoreProgress),
 ) []ports.DataResult {
 	items := lists.Map(list, newItem)
@@ -28,9 +28,9 @@ func (r *Reader) storeIncremental(
 	}
 	var again []*batchItem // These sources are read again with pg_basebackup.
 	for i, it := range items {
-		if failure, hasFailed := errors.AsType[*backupAPIError](it.err); hasFailed && ctx.Err() == nil {
+		if failure, hasFailed := errors.AsType[*postgresBackupAPIError](it.err); hasFailed && ctx.Err() == nil {
 			items[i] = newItem(list[i])
-			items[i].hasTriedBackupAPI = true
+			items[i].hasTriedPostgresBackupAPI = true
 			items[i].result.Fallbacks = []string{failure.Error()}
 			again = append(again, items[i])
 		}
@@ -43,7 +43,7 @@ func (r *Reader) storeIncremental(
 
 func newItem(req ports.DataRequest) *batchItem {
 	name := repository.SnapshotFolderName(req.Source)
-	return &batchItem{req: req, result: ports.StoredData{Data: req.Source}, folder: restic.Folder{Name: name, SnapshotDir: name}}
+	return &batchItem{req: req, result: ports.StoredData{Data: req.Source}, snapshotFolder: restic.ComposedFolder{Name: name, SnapshotDir: name}}
 }
 
 // storeBatches stores the items in batches, and sets each item's result. Most items share one batch. A volume that is
@@ -66,20 +66,20 @@ func (r *Reader) storeBatches(ctx context.Context, items []*batchItem, rendezvou
 	})
 	for i, some := range batches {
 		first := some[0].req
-		b := &batch{
-			Reader:       r,
-			node:         first.Source.Node,
-			machineID:    first.Host.MachineID,
-			items:        some,
-			progress:     progress,
-			readingDone:  make(chan struct{}),
-			bytesRead:    bytes,
-			isLastOfNode: i == len(batches)-1,
+		b := &snapshotBatch{
+			Reader:            r,
+			node:              first.Source.Node,
+			machineID:         first.Host.MachineID,
+			items:             some,
+			progress:          progress,
+			readingDone:       make(chan struct{}),
+			bytesRead:         bytes,
+			isLastBatchOfNode: i == len(batches)-1,
 		}
 		if i == 0 {
-			b.rendezvous = rendezvous
+			b.crossNodePauseRendezvous = rendezvous
 		}
-		err := b.store(ctx, first)
+		err := b.readAndCommitSnapshot(ctx, first)
 		bytes = b.bytesRead
 		foundDamage = foundDamage || b.foundRepositoryDamage
 		for _, it := range some {

@@ -14,15 +14,15 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// surveyDatabase asks a database server what its copy will lack, and records the answer in db. A failure is an error
+// queryDatabaseCopyOmissions asks a database server what its copy will lack, and records the answer in db. A failure is an error
 // only if the database's own tool makes the copy, because a copy during a pause needs no shell in the container.
-func (r *Reader) surveyDatabase(ctx context.Context, node string, db *foundDatabase) error {
+func (r *Reader) queryDatabaseCopyOmissions(ctx context.Context, node string, db *foundDatabase) error {
 	kind := database.KindByName(db.Kind)
-	if kind.Omissions == nil || db.Method == state.ByReading {
+	if kind.PossibleCopyOmissions == nil || db.Method == state.ByReading {
 		return nil
 	}
 	var output strings.Builder
-	e := engine.ExecRequest{Args: kind.SurveyCommand(db.server.Directory), Stdout: &output}
+	e := engine.ExecRequest{Args: kind.CopyCoverageSurveyCommand(db.server.Directory), Stdout: &output}
 	_, err := r.execInDatabaseContainer(ctx, node, db.server, e)
 	if err != nil && db.IsByTool() {
 		return err
@@ -38,7 +38,7 @@ func (r *Reader) surveyDatabase(ctx context.Context, node string, db *foundDatab
 // object names, which are user data and therefore appear in no manifest.
 func (db foundDatabase) omissionMessages() (notes []string) {
 	for _, lack := range db.survey.Lacks {
-		note := fmt.Sprintf("the copy of %s lacks %s", db.Words(), lack.Words)
+		note := fmt.Sprintf("the copy of %s lacks %s", db.DisplayName(), lack.Words)
 		if len(lack.Names) > 0 {
 			note += ": " + words.Few(lack.Names, 8)
 		}
@@ -50,7 +50,7 @@ func (db foundDatabase) omissionMessages() (notes []string) {
 // symlinkAppender forwards the tar entries of a copy that a database's tool has made, and afterwards adds the symbolic
 // links that the tool has skipped.
 type symlinkAppender struct {
-	EntryWriter
+	TarEntryWriter
 	dir          string
 	pendingLinks []database.Link
 	lastHeader   tar.Header
@@ -63,7 +63,7 @@ func (a *symlinkAppender) WriteHeader(h *tar.Header) error {
 	a.pendingLinks = slices.DeleteFunc(a.pendingLinks, func(l database.Link) bool {
 		return path.Join(a.dir, l.Path) == path.Clean(h.Name)
 	})
-	return a.EntryWriter.WriteHeader(h)
+	return a.TarEntryWriter.WriteHeader(h)
 }
 
 func (a *symlinkAppender) addLinks() error {
@@ -72,7 +72,7 @@ func (a *symlinkAppender) addLinks() error {
 			Typeflag: tar.TypeSymlink, Name: a.dir + "/" + path.Clean(l.Path), Linkname: l.Target, Mode: 0o777,
 			Uid: a.lastHeader.Uid, Gid: a.lastHeader.Gid, ModTime: a.lastHeader.ModTime, Format: tar.FormatPAX,
 		}
-		if err := a.EntryWriter.WriteHeader(&link); err != nil {
+		if err := a.TarEntryWriter.WriteHeader(&link); err != nil {
 			return err
 		}
 	}

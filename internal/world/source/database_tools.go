@@ -17,7 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-var errKilled = errors.New("its container has ended, or its tools were killed, as when memory runs out")
+var errDatabaseToolKilled = errors.New("its container has ended, or its tools were killed, as when memory runs out")
 
 // execInDatabaseContainer runs a command in a database server's container, as the server's user. It returns the
 // beginning of the command's standard error as one line.
@@ -29,7 +29,7 @@ func (r *Reader) execInDatabaseContainer(
 	e.User = server.User
 	e.Stderr = &stderr
 	var failed error // This error bypasses WithEngineClient, so that its message does not name the node.
-	err = r.access.WithEngineClient(ctx, node, engineReadTimeout, func(ctx context.Context, c *engine.Client) error {
+	err = r.access.WithEngineClient(ctx, node, engineDataReadTimeout, func(ctx context.Context, c *engine.Client) error {
 		status, err := c.Exec(ctx, e)
 		stderrText = strings.Join(strings.Fields(stderr.String()), " ")
 		switch status {
@@ -37,7 +37,7 @@ func (r *Reader) execInDatabaseContainer(
 		case 126, 127:
 			failed = errors.New("the image has no shell")
 		case 137:
-			failed = errKilled
+			failed = errDatabaseToolKilled
 		default:
 			failed = errors.New(cmp.Or(stderrText, fmt.Sprintf("its tools ended with status %d", status)))
 		}
@@ -49,13 +49,13 @@ func (r *Reader) execInDatabaseContainer(
 // copyAttempt returns the facts about the database's current copy method that determine the fallback after a failure.
 func (db foundDatabase) copyAttempt() database.CopyAttempt {
 	return database.CopyAttempt{
-		Method: db.Method, Containers: db.writerContainers, HasFilesOutsideDataDirectory: db.server.Spread,
+		Method: db.Method, WriterContainers: db.writerContainers, HasFilesOutsideDataDirectory: db.server.Spread,
 	}
 }
 
 // copyWithDatabaseTool runs a database's own backup tool, and writes the resulting tar entries to out, under the
 // database's directory in the source.
-func (r *Reader) copyWithDatabaseTool(ctx context.Context, node string, db foundDatabase, out EntryWriter) error {
+func (r *Reader) copyWithDatabaseTool(ctx context.Context, node string, db foundDatabase, out TarEntryWriter) error {
 	kind := database.KindByName(db.Kind)
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -63,13 +63,13 @@ func (r *Reader) copyWithDatabaseTool(ctx context.Context, node string, db found
 	defer func() { _ = archive.Close() }()
 	go func() {
 		stderrText, err := r.execInDatabaseContainer(call, node, db.server, engine.ExecRequest{
-			Stdout: sent, KeepsStdinOpen: true, IsStreamed: true, Args: kind.CopyCommand(db.server.Directory),
+			Stdout: sent, KeepsStdinOpen: true, GuaranteesCompleteOutput: true, Args: kind.BackupToolTarCommand(db.server.Directory),
 		})
-		if errors.Is(err, errKilled) && kind.Tool.UsesScratchDirectory {
+		if errors.Is(err, errDatabaseToolKilled) && kind.NativeBackupTool.UsesScratchDirectory {
 			// The Docker daemon keeps the files of a container that has exited, so remove the tool's scratch files. A
 			// failure to do so does not affect the backup.
 			_ = r.access.WithEngineClient(call, node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) error {
-				return c.DiscardContainerDirectory(ctx, db.server.Container, database.ScratchDirectory, db.server.User)
+				return c.ReplaceDirectoryWithEmptyFile(ctx, db.server.Container, database.ScratchDirectory, db.server.User)
 			})
 		}
 		if err == nil && !strings.HasSuffix(stderrText, database.CopyCompleteMarker) {
@@ -77,8 +77,8 @@ func (r *Reader) copyWithDatabaseTool(ctx context.Context, node string, db found
 		}
 		_ = sent.CloseWithError(err)
 	}()
-	adder := &symlinkAppender{EntryWriter: out, dir: db.paths[0], pendingLinks: slices.Clone(db.survey.Links)}
-	if err := copyToolArchive(kind.Tool, adder, archive, db.paths[0]); err != nil {
+	adder := &symlinkAppender{TarEntryWriter: out, dir: db.pathsInSource[0], pendingLinks: slices.Clone(db.survey.Links)}
+	if err := copyToolArchive(kind.NativeBackupTool, adder, archive, db.pathsInSource[0]); err != nil {
 		return err
 	}
 	return adder.addLinks()
@@ -86,15 +86,15 @@ func (r *Reader) copyWithDatabaseTool(ctx context.Context, node string, db found
 
 // copyToolArchive copies the entries of a tool's archive to out, under dir. It returns an error if the archive lacks a
 // file that the server needs to start, even if the tool has reported success.
-func copyToolArchive(tool database.BackupTool, out EntryWriter, archive io.Reader, dir string) error {
-	missing := slices.Clone(tool.RequiredFiles)
+func copyToolArchive(tool database.BackupTool, out TarEntryWriter, archive io.Reader, dir string) error {
+	missing := slices.Clone(tool.RequiredFilePatterns)
 	err := CopyTarEntries(out, archive, func(name string) string {
 		name = path.Clean(name)
 		missing = slices.DeleteFunc(missing, func(pattern string) bool {
 			matches, _ := path.Match(pattern, name)
 			return matches
 		})
-		if name == "." || name == tool.DiscardedFile {
+		if name == "." || name == tool.FileToDropFromOutput {
 			return ""
 		}
 		return dir + "/" + name
@@ -105,8 +105,8 @@ func copyToolArchive(tool database.BackupTool, out EntryWriter, archive io.Reade
 	return err
 }
 
-// EntryWriter receives the entries of a tar archive, as a tar.Writer does.
-type EntryWriter interface {
+// TarEntryWriter receives the entries of a tar archive, as a tar.Writer does.
+type TarEntryWriter interface {
 	io.Writer
 	WriteHeader(*tar.Header) error
 }
@@ -123,7 +123,7 @@ func (t fixedTimeTarWriter) WriteHeader(h *tar.Header) error {
 
 // CopyTarEntries copies the entries of a tar archive to out, under the names that rename returns. It skips an entry if
 // rename returns "". It reads the archive to EOF, so that an error from the archive's producer is not missed.
-func CopyTarEntries(out EntryWriter, archive io.Reader, rename func(string) string) error {
+func CopyTarEntries(out TarEntryWriter, archive io.Reader, rename func(string) string) error {
 	in := tar.NewReader(archive)
 	buffer := make([]byte, 256<<10)
 	for {
@@ -154,26 +154,26 @@ func CopyTarEntries(out EntryWriter, archive io.Reader, rename func(string) stri
 func (r *Reader) saveMemoryToDisk(ctx context.Context, node string, db foundDatabase) (method string, err error) {
 	var answer HeadBuffer
 	if db.onlySavesOnRequest() {
-		e := engine.ExecRequest{Args: database.KindByName(db.Kind).SaverCommand(db.mountTargets), Stdout: &answer}
+		e := engine.ExecRequest{Args: database.KindByName(db.Kind).SaveToFileCommand(db.mountTargets), Stdout: &answer}
 		_, err = r.execInDatabaseContainer(ctx, node, db.server, e)
 		return state.BySnapshot, err
 	}
-	login := r.findLogin(ctx, node, db.server, db.containerInfo)
+	login := r.findDatabaseLogin(ctx, node, db.server, db.containerInfo)
 	e := engine.ExecRequest{Args: login.SnapshotCommand(), Env: login.Env, Stdout: &answer}
 	_, err = r.execInDatabaseContainer(ctx, node, db.server, e)
-	return database.MethodFromSnapshotOutput(answer.String()), err
+	return database.CopyMethodFromSnapshotOutput(answer.String()), err
 }
 
-// findLogin finds a server's address and password in its container's command line, environment and configuration files.
-func (r *Reader) findLogin(
+// findDatabaseLogin finds a server's address and password in its container's command line, environment and configuration files.
+func (r *Reader) findDatabaseLogin(
 	ctx context.Context, node string, server state.LocalDatabase, started engine.ContainerLaunchInfo,
-) *database.Login {
+) *database.ServerCommandBuilder {
 	readFile := func(name string) string {
 		var content strings.Builder
 		e := engine.ExecRequest{Args: database.ReadFileCommand(name), Stdout: &content}
 		_, _ = r.execInDatabaseContainer(ctx, node, server, e)
 		return content.String()
 	}
-	return database.KindByName(server.Kind).Login(database.Container{Command: started.Command, Env: started.Env,
+	return database.KindByName(server.Kind).NewCommandBuilder(database.ServerContainerInfo{Command: started.Command, Env: started.Env,
 		DataDirectory: server.Directory, ProcessTitle: server.Title, ListenAddresses: server.Addresses, ReadFile: readFile})
 }

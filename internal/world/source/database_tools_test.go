@@ -23,7 +23,7 @@ func TestAnIncompleteBaseBackupIsRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := copyToolArchive(database.KindByName(database.PostgreSQL).Tool, tar.NewWriter(io.Discard), &archive, "."); (err == nil) != (count == len(whole)) {
+		if err := copyToolArchive(database.KindByName(database.PostgreSQL).NativeBackupTool, tar.NewWriter(io.Discard), &archive, "."); (err == nil) != (count == len(whole)) {
 			t.Errorf("with %v: %v", whole[:count], err)
 		}
 	}
@@ -31,7 +31,7 @@ func TestAnIncompleteBaseBackupIsRefused(t *testing.T) {
 
 func TestSkippedLinksAreAddedOnce(t *testing.T) {
 	var archive bytes.Buffer
-	adder := &symlinkAppender{EntryWriter: tar.NewWriter(&archive), dir: "./db",
+	adder := &symlinkAppender{TarEntryWriter: tar.NewWriter(&archive), dir: "./db",
 		pendingLinks: []database.Link{{Path: "./pg_stat_tmp", Target: "/run/stats"}, {Path: "./server.crt", Target: "/etc/crt"}}}
 	if err := errors.Join(adder.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: "./db/pg_stat_tmp", Uid: 999}), adder.addLinks()); err != nil {
 		t.Fatal(err)
@@ -54,7 +54,7 @@ func TestOnlyTheFailedDatabaseChangesItsMethod(t *testing.T) {
 	other, spread := failed, failed
 	other.Name, spread.server.Spread = "other", true
 	for want, db := range map[string]foundDatabase{state.ByPause: failed, database.ByClone: other, state.ByReading: spread} {
-		if db.fallBackAfterFailure(failed); db.Method != want {
+		if db.fallBackIfSameDatabase(failed); db.Method != want {
 			t.Errorf("%s is copied by %s, want %s", db.Name, db.Method, want)
 		}
 	}

@@ -30,9 +30,9 @@ const (
 	databasePauseLimit = 30 * time.Second
 	// MaxPausedCopyBytes is the largest number of bytes that requeen tries to copy while containers are paused.
 	MaxPausedCopyBytes = 8 << 30
-	// maxSQLiteFiles is the largest number of SQLite files that are copied individually during a pause. If a source has
+	// maxIndividuallyCopiedSQLiteFiles is the largest number of SQLite files that are copied individually during a pause. If a source has
 	// more, the whole source is copied during the pause.
-	maxSQLiteFiles = 200
+	maxIndividuallyCopiedSQLiteFiles = 200
 )
 
 // foundDatabase describes a database that was detected in a source during a backup, with what is needed to copy it.
@@ -41,15 +41,15 @@ type foundDatabase struct {
 	server        state.LocalDatabase // server is the running server. It is empty for SQLite.
 	containerInfo engine.ContainerLaunchInfo
 	survey        database.Survey
-	// paths lists the database's files and directories, relative to the source.
-	paths           []string
+	// pathsInSource lists the database's files and directories, relative to the source.
+	pathsInSource   []string
 	sqliteMainFiles []string // sqliteMainFiles lists the main SQLite files, without their journals.
 	// writerContainers lists the containers that write to the database's files.
 	writerContainers []string
 	// mountTargets lists the source's mount points in the container of a server that saves on request.
 	mountTargets []string
-	// mountedSQLite is set for a SQLite file that is mounted on its own into one running container.
-	mountedSQLite changes.MountedSQLiteFile
+	// individuallyMountedSQLite is set for a SQLite file that is mounted on its own into one running container.
+	individuallyMountedSQLite changes.MountedSQLiteFile
 }
 
 // databaseCopyError reports that one method of copying a database has failed. A fallback method may still work.
@@ -59,12 +59,12 @@ type databaseCopyError struct {
 }
 
 func (e *databaseCopyError) Error() string {
-	return fmt.Sprintf("%s can't be copied %s: %s", e.db.Words(), database.DescribeCopyMethod(e.db.Method), errorDetail(e.err))
+	return fmt.Sprintf("%s can't be copied %s: %s", e.db.DisplayName(), database.DescribeCopyMethod(e.db.Method), messageOrGuardRefusalDetail(e.err))
 }
 
-// errorDetail returns an error's message. If a guard on the host has refused, errorDetail returns only the detail,
+// messageOrGuardRefusalDetail returns an error's message. If a guard on the host has refused, messageOrGuardRefusalDetail returns only the detail,
 // because the title and the remedy assume an outdated plan.
-func errorDetail(err error) string {
+func messageOrGuardRefusalDetail(err error) string {
 	var refusal *ssh.Error
 	if errors.Is(err, host.ErrGuard) && errors.As(err, &refusal) {
 		return refusal.Diagnostic.Detail
@@ -72,11 +72,11 @@ func errorDetail(err error) string {
 	return err.Error()
 }
 
-// storeWithDatabases stores a volume or directory as a full archive, with a consistent copy of each database in it.
-func (r *Reader) storeWithDatabases(
+// storeFullArchiveWithDatabases stores a volume or directory as a full archive, with a consistent copy of each database in it.
+func (r *Reader) storeFullArchiveWithDatabases(
 	ctx context.Context, req ports.DataRequest, place dataLocation, progress func(ports.StoreProgress),
 ) (out ports.StoredData, err error) {
-	var foundStores fileStores
+	var foundStores fileBasedDatabases
 	var began time.Time
 	var markers []string
 	tries := 0
@@ -86,8 +86,8 @@ func (r *Reader) storeWithDatabases(
 			return nil, false, err
 		}
 		list, isIdle, err := r.databasesFromScan(ctx, req, place, found)
-		markers = found.MarkerFiles
-		foundStores = findFileStores(found, list, req.Source.Exclude)
+		markers = found.DataDirMarkerFiles
+		foundStores = findFileBasedDatabases(found, list, req.Source.Exclude)
 		began = cmp.Or(began, found.SearchedAt)
 		if err == nil {
 			list, err = r.appendBusyFileStores(ctx, req, place, list, foundStores, began)
@@ -95,30 +95,30 @@ func (r *Reader) storeWithDatabases(
 		return list, isIdle, err
 	}
 	out.Data = req.Source
-	err = r.storeWithMethodFallback(ctx, req.Source.Node, &out, find, func(list []foundDatabase, isIdle bool) (err error) {
-		if out, err = r.tryStoreWithDatabases(ctx, req, place, list, progress); err == nil && isIdle {
+	err = r.storeWithCopyMethodFallback(ctx, req.Source.Node, &out, find, func(list []foundDatabase, isIdle bool) (err error) {
+		if out, err = r.tryStoreArchiveWithDatabases(ctx, req, place, list, progress); err == nil && isIdle {
 			err = r.checkNoDatabaseStarted(ctx, req, place)
 		}
 		tries++
 		if err != nil {
 			return err
 		}
-		isTorn := r.markIfFileStoreChanged(ctx, &out, list, foundStores)
+		isTorn := r.markDisturbedIfFileStoreChanged(ctx, &out, list, foundStores)
 		if isTorn && tries == 1 {
 			return errFileStoreChanged
 		}
 		r.recordRowCounts(ctx, &out, place.path, list)
-		out.Data.Member = r.detectStoreMembership(ctx, req, list, markers)
+		out.Data.Member = r.detectReplicatedStoreMembership(ctx, req, list, markers)
 		return nil
 	})
 	return out, err
 }
 
-// storeWithMethodFallback finds the databases of a source and calls store with them, retrying with a fallback method
+// storeWithCopyMethodFallback finds the databases of a source and calls store with them, retrying with a fallback method
 // whenever one can't be copied. If a database's own tool fails, its containers are paused instead. If that fails too,
 // its files are read as they are, and the copy is marked as disturbed. The databases and the failures are recorded in
 // out.
-func (r *Reader) storeWithMethodFallback(
+func (r *Reader) storeWithCopyMethodFallback(
 	ctx context.Context, node string, out *ports.StoredData,
 	find func() (_ []foundDatabase, isIdle bool, _ error),
 	store func(_ []foundDatabase, isIdle bool) error,
@@ -132,7 +132,7 @@ func (r *Reader) storeWithMethodFallback(
 		}
 		for i := range list {
 			for _, failure := range failures {
-				list[i].fallBackAfterFailure(failure.db)
+				list[i].fallBackIfSameDatabase(failure.db)
 			}
 		}
 		if err = r.prepareDatabasesForCopy(ctx, node, list); err == nil {
@@ -157,8 +157,8 @@ func (r *Reader) storeWithMethodFallback(
 	}
 }
 
-// fallBackAfterFailure switches db to its fallback method if failed is the same database.
-func (db *foundDatabase) fallBackAfterFailure(failed foundDatabase) {
+// fallBackIfSameDatabase switches db to its fallback method if failed is the same database.
+func (db *foundDatabase) fallBackIfSameDatabase(failed foundDatabase) {
 	if db.Kind == failed.Kind && db.Name == failed.Name {
 		db.Method = db.copyAttempt().FallbackMethod(failed.copyAttempt())
 	}
@@ -183,16 +183,16 @@ var errDatabaseStarted = errors.New("a database has started")
 // checkNoDatabaseStarted returns an error if a server has started on files that were read as those of a stopped
 // database.
 func (r *Reader) checkNoDatabaseStarted(ctx context.Context, req ports.DataRequest, place dataLocation) error {
-	_, isIdle, err := r.findDatabases(ctx, req, place)
+	_, isIdle, err := r.findWritableDatabases(ctx, req, place)
 	if err == nil && !isIdle {
 		err = fmt.Errorf("%s: %w in %s while that was read", req.Source.Node, errDatabaseStarted, req.Source.ID())
 	}
 	return err
 }
 
-// findDatabases returns the databases in a volume or directory that a running container may write to. isIdle reports
+// findWritableDatabases returns the databases in a volume or directory that a running container may write to. isIdle reports
 // that the source contains database files on which no recognised server is running.
-func (r *Reader) findDatabases(
+func (r *Reader) findWritableDatabases(
 	ctx context.Context, req ports.DataRequest, place dataLocation,
 ) (list []foundDatabase, isIdle bool, err error) {
 	found, err := r.scanForDatabases(ctx, req.Source, place)
@@ -224,13 +224,13 @@ func (r *Reader) databasesFromScan(
 ) (list []foundDatabase, isIdle bool, err error) {
 	d := req.Source
 	servers := slices.DeleteFunc(slices.Clone(found.Servers), func(s state.LocalDatabase) bool {
-		return s.In(found.Directory) == "" || host.IsExcluded(s.In(found.Directory), d.Exclude)
+		return s.In(found.SearchedDirectory) == "" || host.IsExcluded(s.In(found.SearchedDirectory), d.Exclude)
 	})
 	files := slices.DeleteFunc(slices.Clone(found.SQLiteFiles), func(file string) bool {
 		return file == "." || host.IsExcluded(file, d.Exclude)
 	})
-	isIdle = len(found.MarkerFiles) > 0 && len(servers) == 0
-	outside, err := r.databasesWithWritesElsewhere(ctx, req, place, found)
+	isIdle = len(found.DataDirMarkerFiles) > 0 && len(servers) == 0
+	outside, err := r.databasesWithWritesOutsideSource(ctx, req, place, found)
 	if err != nil || len(servers)+len(files) == 0 {
 		return outside, isIdle, err
 	}
@@ -241,9 +241,9 @@ func (r *Reader) databasesFromScan(
 				return err
 			}
 			db := state.Database{Kind: s.Kind, Name: cmp.Or(started.Service, started.Name), Method: s.Method(),
-				Image: started.Image, Program: s.Program, User: s.User, Directory: s.In(found.Directory)}
+				Image: started.ImageID, Program: s.Program, User: s.User, Directory: s.In(found.SearchedDirectory)}
 			list = append(list, foundDatabase{Database: db, server: s, containerInfo: started,
-				paths: []string{s.In(found.Directory)}, writerContainers: []string{s.Container}})
+				pathsInSource: []string{s.In(found.SearchedDirectory)}, writerContainers: []string{s.Container}})
 		}
 		if len(files) == 0 {
 			return nil
@@ -252,12 +252,12 @@ func (r *Reader) databasesFromScan(
 		if d.HasPathsOfOthers() && err == nil {
 			var writers []engine.Writer
 			writers, err = c.Writers(ctx, d.Volume, place.path, r.pathNormaliser(req))
-			users = containersWritingFiles(users, writers, place.path, files)
+			users = containersWritingFilesOrAll(users, writers, place.path, files)
 		}
 		if len(users) > 0 {
 			db := newSQLiteDatabase(files, users, len(servers) == 0)
 			started, _ := c.InspectLaunchInfo(ctx, users[0].Name) // Only a drill needs the image.
-			db.Image = started.Image
+			db.Image = started.ImageID
 			list = append(list, db)
 		}
 		isIdle = isIdle || len(list) == 0
@@ -275,12 +275,12 @@ func newSQLiteDatabase(files []string, users []engine.User, isAlone bool) foundD
 		sqliteMainFiles: files,
 	}
 	db.writerContainers = lists.Map(users, func(u engine.User) string { return u.Name })
-	if len(files) > maxSQLiteFiles && isAlone {
-		db.paths = []string{"."}
+	if len(files) > maxIndividuallyCopiedSQLiteFiles && isAlone {
+		db.pathsInSource = []string{"."}
 		return db
 	}
 	for _, file := range files {
-		db.paths = append(db.paths, file, file+"-wal", file+"-shm", file+"-journal")
+		db.pathsInSource = append(db.pathsInSource, file, file+"-wal", file+"-shm", file+"-journal")
 	}
 	return db
 }
@@ -294,7 +294,7 @@ func (r *Reader) prepareDatabasesForCopy(ctx context.Context, node string, list 
 			return &databaseCopyError{*db, errors.New("some of its files lie outside of its data directory, " +
 				"such as its log or a tablespace")}
 		}
-		if err := r.surveyDatabase(ctx, node, db); err != nil {
+		if err := r.queryDatabaseCopyOmissions(ctx, node, db); err != nil {
 			return &databaseCopyError{*db, err}
 		}
 		if db.Method == state.BySnapshot {
@@ -320,14 +320,14 @@ func separatelyCopiedDatabases(list []foundDatabase) (copied []foundDatabase, pa
 	return copied, patterns
 }
 
-// tryStoreWithDatabases makes one attempt to store a volume or directory as a full archive, with each database copied
+// tryStoreArchiveWithDatabases makes one attempt to store a volume or directory as a full archive, with each database copied
 // by its current method.
-func (r *Reader) tryStoreWithDatabases(
+func (r *Reader) tryStoreArchiveWithDatabases(
 	ctx context.Context, req ports.DataRequest, place dataLocation, list []foundDatabase,
 	progress func(ports.StoreProgress),
 ) (ports.StoredData, error) {
 	copied, patterns := separatelyCopiedDatabases(list)
-	place.copiedPatterns = patterns
+	place.patternsReplacedByArchiveHead = patterns
 	if len(copied) == 0 {
 		return r.storeTarArchive(ctx, req, place, progress)
 	}
@@ -336,11 +336,11 @@ func (r *Reader) tryStoreWithDatabases(
 	head, sent := io.Pipe()
 	ended := make(chan error, 1)
 	go func() {
-		err := r.writeDatabases(call, req, place, copied, sent)
+		err := r.writeDatabasesAsArchiveHead(call, req, place, copied, sent)
 		ended <- err
 		_ = sent.CloseWithError(err)
 	}()
-	place.archiveHead = head
+	place.databaseCopiesArchiveHead = head
 	out, err := r.storeTarArchive(ctx, req, place, progress)
 	select {
 	case failed := <-ended:
@@ -354,7 +354,7 @@ func (r *Reader) tryStoreWithDatabases(
 
 // excludePatterns returns the patterns that exclude the database's files when the rest of its source is read.
 func (db foundDatabase) excludePatterns() (list []string) {
-	for _, p := range db.paths {
+	for _, p := range db.pathsInSource {
 		pattern := host.EscapeGlob(path.Join("/", p))
 		if isDirectory := db.Kind != state.SQLite || p == "."; isDirectory {
 			pattern = path.Join(pattern, "*")
@@ -364,14 +364,14 @@ func (db foundDatabase) excludePatterns() (list []string) {
 	return list
 }
 
-// writeDatabases writes consistent copies of the databases as the beginning of a tar archive, without an end marker.
-func (r *Reader) writeDatabases(
+// writeDatabasesAsArchiveHead writes consistent copies of the databases as the beginning of a tar archive, without an end marker.
+func (r *Reader) writeDatabasesAsArchiveHead(
 	ctx context.Context, req ports.DataRequest, place dataLocation, list []foundDatabase, to io.Writer,
 ) error {
 	buffered := bufio.NewWriterSize(to, 256<<10)
 	out := tar.NewWriter(buffered)
 	for _, db := range list {
-		var entries EntryWriter = out
+		var entries TarEntryWriter = out
 		if tool, _ := database.BackupToolForMethod(db.Method); req.Incremental && tool.UsesScratchDirectory {
 			entries = fixedTimeTarWriter{out}
 		}
@@ -395,14 +395,14 @@ func (r *Reader) writeDatabases(
 
 // copyWhilePaused writes a database's files to out while the containers that write to them are paused.
 func (r *Reader) copyWhilePaused(
-	ctx context.Context, req ports.DataRequest, place dataLocation, db foundDatabase, out EntryWriter,
+	ctx context.Context, req ports.DataRequest, place dataLocation, db foundDatabase, out TarEntryWriter,
 ) error {
 	h, err := r.access.Host(req.Source.Node)
 	if err != nil {
 		return err
 	}
-	archive, err := h.OpenPausedCopy(ctx, req.Host.MachineID, host.PausedCopy{
-		Directory: place.path, Paths: db.paths, Exclude: req.Source.Exclude,
+	archive, err := h.OpenPausedCopy(ctx, req.Host.MachineID, host.PausedCopyRequest{
+		Directory: place.path, RelativePaths: db.pathsInSource, ExcludePatterns: req.Source.Exclude,
 		Containers: db.writerContainers, MaxPause: databasePauseLimit, MaxBytes: MaxPausedCopyBytes,
 	})
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// storeDump runs a database's dump command, and streams the output into the repository as a full archive.
-func (r *Reader) storeDump(
+// storeDumpAsFullArchive runs a database's dump command, and streams the output into the repository as a full archive.
+func (r *Reader) storeDumpAsFullArchive(
 	ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress),
 ) (ports.StoredData, error) {
 	out := ports.StoredData{Data: req.Source}
@@ -34,9 +34,9 @@ func (r *Reader) storeDump(
 		pieces, sent := io.Pipe()
 		defer func() { _ = pieces.Close() }()
 		go func() { _ = sent.CloseWithError(archive.WriteDumpAsTar(sent, dump, d.TakenAt)) }()
-		listed := archive.NewListing(pieces)
+		listed := archive.NewTarValidator(pieces)
 		out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) {
-			progress(ports.StoreProgress{Stage: StageData, Bytes: n})
+			progress(ports.StoreProgress{Stage: ProgressStageReadingData, Bytes: n})
 		})
 		if err != nil {
 			listed.Abort()
@@ -61,12 +61,12 @@ func (r *Reader) WithDump(ctx context.Context, node string, d *state.Dump, use f
 	seen, shown := io.Pipe()
 	checked, ended := make(chan error, 1), make(chan error, 1)
 	go func() {
-		err := checkDump(seen)
+		err := checkDumpComplete(seen)
 		_, _ = io.Copy(io.Discard, seen)
 		checked <- err
 	}()
 	go func() {
-		e := engine.ExecRequest{Args: dumpCommand(d), Stdout: io.MultiWriter(sent, shown), IsStreamed: true}
+		e := engine.ExecRequest{Args: dumpCommand(d), Stdout: io.MultiWriter(sent, shown), GuaranteesCompleteOutput: true}
 		output, err := r.ExecInService(ctx, node, d.Service, e)
 		_ = shown.Close()
 		if flaw := <-checked; err == nil && flaw != nil {
@@ -101,18 +101,18 @@ func RestoreCommand(d *state.Dump) []string {
 	if d.Kind == "" {
 		return d.Restore
 	}
-	return database.KindByName(d.Kind).RestoreCommand()
+	return database.KindByName(d.Kind).LoadDumpCommand()
 }
 
 // ExecInService runs a command in a service's container on a node, as the container's user. It returns the end of the
 // command's standard error, with secrets hidden. Standard output is included if e.Stdout is nil.
 func (r *Reader) ExecInService(ctx context.Context, node, service string, e engine.ExecRequest) (output string, err error) {
-	last := TailBuffer{Max: MaxOutputTailBytes}
+	last := TailBuffer{MaxBytes: MaxOutputTailBytes}
 	e.Stderr = &last
 	if e.Stdout == nil {
 		e.Stdout = &last
 	}
-	err = r.access.WithEngineClient(ctx, node, engineReadTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+	err = r.access.WithEngineClient(ctx, node, engineDataReadTimeout, func(ctx context.Context, c *engine.Client) (err error) {
 		if e.Container, _, err = c.ServiceContainer(ctx, service); err != nil {
 			return err
 		}
@@ -122,7 +122,7 @@ func (r *Reader) ExecInService(ctx context.Context, node, service string, e engi
 		case len(last.Kept) == 0 && (status == 126 || status == 127):
 			return fmt.Errorf("the container of %s has no sh", service)
 		case status == 137:
-			return fmt.Errorf("the command of %s ended with status 137: %w", service, errKilled)
+			return fmt.Errorf("the command of %s ended with status 137: %w", service, errDatabaseToolKilled)
 		case status != 0:
 			return fmt.Errorf("the command in the container of %s ended with status %d, and said: %s",
 				service, status, output)

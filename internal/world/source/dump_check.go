@@ -15,24 +15,24 @@ import (
 // compressionMagicNumbers lists the magic numbers at the start of zstd, xz, bzip2 and lz4 data.
 var compressionMagicNumbers = []string{"\x28\xb5\x2f\xfd", "\xfd7zXZ", "BZh", "\x04\x22\x4d\x18"}
 
-// dumpMarkerWindow is the number of bytes at the start and at the end of a dump that are searched for the dump tool's
+// dumpMarkerSearchBytes is the number of bytes at the start and at the end of a dump that are searched for the dump tool's
 // header and trailer.
-const dumpMarkerWindow = 200
+const dumpMarkerSearchBytes = 200
 
-// checkDump reads a dump to EOF, and returns an error if the dump is empty or truncated. The command's exit status
+// checkDumpComplete reads a dump to EOF, and returns an error if the dump is empty or truncated. The command's exit status
 // hides both faults when the dump is piped into gzip.
-func checkDump(r io.Reader) error {
+func checkDumpComplete(r io.Reader) error {
 	in := bufio.NewReader(r)
-	head, _ := in.Peek(dumpMarkerWindow)
+	head, _ := in.Peek(dumpMarkerSearchBytes)
 	if bytes.HasPrefix(head, []byte{0x1f, 0x8b, 8}) {
 		plain, err := gzip.NewReader(in)
 		if err != nil {
 			return fmt.Errorf("the dump is truncated: %w", err)
 		}
-		return checkDump(plain)
+		return checkDumpComplete(plain)
 	}
 	head = bytes.Clone(head)
-	tail := TailBuffer{Max: dumpMarkerWindow}
+	tail := TailBuffer{MaxBytes: dumpMarkerSearchBytes}
 	if _, err := io.Copy(&tail, in); err != nil {
 		return fmt.Errorf("the dump is truncated: %w", err)
 	}
@@ -40,7 +40,7 @@ func checkDump(r io.Reader) error {
 		return errors.New("the dump is empty")
 	}
 	for _, kind := range database.Kinds() {
-		if hasLineWithPrefix(head, kind.DumpMarkers.Begin) && !bytes.Contains(tail.Kept, []byte(kind.DumpMarkers.End)) {
+		if firstOccurrenceStartsLine(head, kind.DumpMarkers.Begin) && !bytes.Contains(tail.Kept, []byte(kind.DumpMarkers.End)) {
 			return fmt.Errorf("the dump is truncated: the end marker of a %s dump is missing", kind.DisplayName)
 		}
 	}
@@ -54,11 +54,11 @@ func isEmptyDump(head []byte) bool {
 	if len(head) < 64 && slices.ContainsFunc(compressionMagicNumbers, hasMagic) {
 		return true
 	}
-	return len(bytes.TrimSpace(head)) == 0 && len(head) < dumpMarkerWindow
+	return len(bytes.TrimSpace(head)) == 0 && len(head) < dumpMarkerSearchBytes
 }
 
-// hasLineWithPrefix reports whether the first occurrence of prefix in text is at the start of a line.
-func hasLineWithPrefix(text []byte, prefix string) bool {
+// firstOccurrenceStartsLine reports whether the first occurrence of prefix in text is at the start of a line.
+func firstOccurrenceStartsLine(text []byte, prefix string) bool {
 	at := bytes.Index(text, []byte(prefix))
 	if at < 0 {
 		return false

@@ -41,7 +41,7 @@ func TestCheckDump(t *testing.T) {
 		"half of MariaDB's":  {maria, "truncated"},
 		"SQLite after error": {"PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nROLLBACK; -- due to errors\n", "truncated"},
 	} {
-		err := checkDump(strings.NewReader(c.dump))
+		err := checkDumpComplete(strings.NewReader(c.dump))
 		if (err == nil) != (c.problem == "") || err != nil && !strings.Contains(err.Error(), c.problem) {
 			t.Errorf("%s: %v, want %q", name, err, c.problem)
 		}
@@ -49,7 +49,7 @@ func TestCheckDump(t *testing.T) {
 }
 
 func TestPiecesOfADump(t *testing.T) {
-	for _, size := range []int{1, archive.DumpEntrySize, 2*archive.DumpEntrySize + 7} {
+	for _, size := range []int{1, archive.DumpTarEntryBytes, 2*archive.DumpTarEntryBytes + 7} {
 		dump := bytes.Repeat([]byte("abcdefg"), size)[:size]
 		var pieces, back bytes.Buffer
 		if err := errors.Join(archive.WriteDumpAsTar(&pieces, bytes.NewReader(dump), time.Now()), ExtractDump(&back, &pieces)); err != nil || !bytes.Equal(back.Bytes(), dump) {

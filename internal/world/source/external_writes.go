@@ -17,26 +17,26 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// databasesWithWritesElsewhere returns the databases whose latest writes are not in the source's files. These writes
+// databasesWithWritesOutsideSource returns the databases whose latest writes are not in the source's files. These writes
 // are either in a server's memory, or in the write-ahead log of a SQLite file that is mounted on its own, which is
 // inside the container.
-func (r *Reader) databasesWithWritesElsewhere(
+func (r *Reader) databasesWithWritesOutsideSource(
 	ctx context.Context, req ports.DataRequest, place dataLocation, found host.DatabaseReport,
 ) (list []foundDatabase, err error) {
 	d := req.Source
 	hasFiles := len(found.SQLiteFiles) > 0 && d.Kind == state.DataDirectory
-	if !hasFiles && len(found.SaveOnlyProcesses) == 0 {
+	if !hasFiles && len(found.SaveOnRequestProcesses) == 0 {
 		return nil, nil
 	}
 	isSQLite := func(source string) bool {
 		return slices.ContainsFunc(found.SQLiteFiles, func(file string) bool {
-			isSameFile := source == path.Join(place.path, file) || source == path.Join(found.Directory, file)
+			isSameFile := source == path.Join(place.path, file) || source == path.Join(found.SearchedDirectory, file)
 			return isSameFile && !host.IsExcluded(file, d.Exclude)
 		})
 	}
 	err = r.access.WithEngineClient(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
-		if len(found.SaveOnlyProcesses) > 0 {
-			if list, err = r.findSaveOnRequestServers(ctx, c, req, place, found.SaveOnlyProcesses); err != nil {
+		if len(found.SaveOnRequestProcesses) > 0 {
+			if list, err = r.findSaveOnRequestServers(ctx, c, req, place, found.SaveOnRequestProcesses); err != nil {
 				return err
 			}
 		}
@@ -44,24 +44,24 @@ func (r *Reader) databasesWithWritesElsewhere(
 			return nil
 		}
 		logs, err := c.FindContainerLayerLogs(ctx, isSQLite, "-wal")
-		logs = lists.Filter(logs, func(l engine.ContainerLayerLog) bool {
-			return l.IsContainerRunning || slices.Contains(d.Containers, l.Name)
+		logs = lists.Filter(logs, func(l engine.ContainerLayerDatabaseLog) bool {
+			return l.IsContainerRunningOrPaused || slices.Contains(d.Containers, l.Name)
 		})
 		var mounted changes.MountedSQLiteFile
-		if len(logs) == 1 && logs[0].IsContainerRunning {
+		if len(logs) == 1 && logs[0].IsContainerRunningOrPaused {
 			started, err := c.InspectLaunchInfo(ctx, logs[0].Container)
 			if err != nil {
 				return err
 			}
 			mounted = changes.MountedSQLiteFile{
-				Root: fmt.Sprintf("/proc/%d/root", started.PID),
+				Root: fmt.Sprintf("/proc/%d/root", started.HostPID),
 				Path: strings.TrimSuffix(logs[0].Path[1:], "-wal"),
 			}
 		}
-		names := lists.Map(logs, func(l engine.ContainerLayerLog) string { return cmp.Or(l.Service, l.Name) })
-		for _, name := range lists.Set(names) {
+		names := lists.Map(logs, func(l engine.ContainerLayerDatabaseLog) string { return cmp.Or(l.Service, l.Name) })
+		for _, name := range lists.SortedUnique(names) {
 			db := state.Database{Kind: state.SQLite, Name: name, Method: state.ByFileAlone}
-			list = append(list, foundDatabase{Database: db, mountedSQLite: mounted})
+			list = append(list, foundDatabase{Database: db, individuallyMountedSQLite: mounted})
 		}
 		return err
 	})
@@ -92,7 +92,7 @@ func (r *Reader) findSaveOnRequestServers(
 }
 
 func (db foundDatabase) onlySavesOnRequest() bool {
-	return database.KindByName(db.Kind).SaverProcess != ""
+	return database.KindByName(db.Kind).SaveOnlyProcessName != ""
 }
 
 // isOmittedFromManifest reports whether the database is left out of the backup's manifest, because requeen can neither

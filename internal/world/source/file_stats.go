@@ -18,9 +18,9 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// oldFileAge is the age above which a file counts towards state.Lasting.Old. Files that a weekly job recreates never
+// minOldFileAge is the age above which a file counts towards state.Lasting.Old. Files that a weekly job recreates never
 // reach this age.
-const oldFileAge = 7*24*time.Hour + 12*time.Hour
+const minOldFileAge = 7*24*time.Hour + 12*time.Hour
 
 // fileStats holds statistics about the files of a source. A backup compares them with those of the source's last good
 // copy to detect lost data.
@@ -53,14 +53,14 @@ func (c *fileStats) applyTo(d *state.BackupData) {
 	if d.Durability == state.LogOrCache && hasDatabaseOrStore {
 		d.Durability = state.DurableStore
 	}
-	if d.Durability.IsDisposable() || c.looksRotated(d) {
+	if d.Durability.IsDisposable() || c.looksLikeRotatedLogs(d) {
 		d.MayShrink = true
 	}
 }
 
-// looksRotated reports whether a source's name suggests files that are rotated, as logs and write-ahead logs are, and
+// looksLikeRotatedLogs reports whether a source's name suggests files that are rotated, as logs and write-ahead logs are, and
 // neither a database in the source nor its declaration contradicts that.
-func (c *fileStats) looksRotated(d *state.BackupData) bool {
+func (c *fileStats) looksLikeRotatedLogs(d *state.BackupData) bool {
 	if c.HasDatabase || d.Durability == state.DeclaredDurable {
 		return false
 	}
@@ -77,9 +77,9 @@ type fileStatsCounter struct {
 	instanceFinder database.InstanceFinder
 	// countedHardLinks holds the hard-linked files that have already been counted.
 	countedHardLinks map[changes.FileID]bool
-	// pendingIdentityFiles lists the files from a walk that instanceFinder has yet to read.
-	pendingIdentityFiles []string
-	rabbitNodes          []string // rabbitNodes lists the folders of the RabbitMQ nodes found so far.
+	// unreadDatabaseIdentityFiles lists the files from a walk that instanceFinder has yet to read.
+	unreadDatabaseIdentityFiles []string
+	rabbitMQNodeFolders         []string // rabbitMQNodeFolders lists the folders of the RabbitMQ nodes found so far.
 }
 
 func newFileStatsCounter(mayShrink []string, owned ...state.OwnedPath) *fileStatsCounter {
@@ -94,20 +94,20 @@ func newFileStatsCounter(mayShrink []string, owned ...state.OwnedPath) *fileStat
 	}
 }
 
-// count adds a regular file to the statistics, and reports whether the file may hold a database's instance identifier.
+// countRegularFile adds a regular file to the statistics, and reports whether the file may hold a database's instance identifier.
 // It is safe for concurrent use.
-func (c *fileStatsCounter) count(f changes.File) (mayIdentify bool) {
+func (c *fileStatsCounter) countRegularFile(f changes.File) (mayIdentify bool) {
 	if strings.Contains(f.Path, path.Base(database.ScratchDirectory)+"/") {
 		return false
 	}
-	if indicatesDataStore(f.Path) {
+	if isDataStoreMarkerOrWAL(f.Path) {
 		c.addStoreFile(f.Path)
 	}
 	if len(c.logAndCachePatterns) > 0 && host.IsExcluded(f.Path, c.logAndCachePatterns) {
 		return false
 	}
 	lower := strings.ToLower(f.Path)
-	isOfDatabase := databaseFiles.match(path.Base(lower))
+	isOfDatabase := databaseFilePatterns.match(path.Base(lower))
 	if isOfDatabase || !isLogOrCacheFile(lower) {
 		sampled := state.NewSampledFile(f.Path, f.Size)
 		c.mu.Lock()
@@ -124,7 +124,7 @@ func (c *fileStatsCounter) count(f changes.File) (mayIdentify bool) {
 			c.stats.Lasting.Files++
 			c.stats.Lasting.Bytes += f.Size
 			c.stats.Lasting.Sample = c.stats.Lasting.Sample.Offer(sampled)
-			if time.Since(f.Modified) > oldFileAge {
+			if time.Since(f.Modified) > minOldFileAge {
 				c.stats.Lasting.Old++
 			}
 		}
@@ -140,15 +140,15 @@ func (c *fileStatsCounter) addStoreFile(file string) {
 	defer c.mu.Unlock()
 	c.stats.HasStore = true
 	if node := rabbitMQNodeFolder(file); node != "" {
-		c.rabbitNodes = lists.AppendNew(c.rabbitNodes, node)
+		c.rabbitMQNodeFolders = lists.AppendIfAbsent(c.rabbitMQNodeFolders, node)
 		isSibling := func(other string) bool { return path.Dir(other) == path.Dir(node) }
-		c.stats.RabbitNodes = max(c.stats.RabbitNodes, lists.Count(c.rabbitNodes, isSibling))
+		c.stats.RabbitNodes = max(c.stats.RabbitNodes, lists.Count(c.rabbitMQNodeFolders, isSibling))
 	}
 }
 
 // countArchiveEntry counts a regular file from an archive, and reads its content if the file may identify a database.
 func (c *fileStatsCounter) countArchiveEntry(e archive.Entry, content io.Reader) {
-	if c.count(changes.File{Path: e.Name, Size: e.Size, Modified: e.ModTime}) {
+	if c.countRegularFile(changes.File{Path: e.Name, Size: e.Size, Modified: e.ModTime}) {
 		c.readDatabaseIdentity(e.Name, content)
 	}
 }
@@ -156,10 +156,10 @@ func (c *fileStatsCounter) countArchiveEntry(e archive.Entry, content io.Reader)
 // countWalkedFile counts a regular file from a directory walk. It postpones reading any content, because containers may
 // be paused during the walk.
 func (c *fileStatsCounter) countWalkedFile(f changes.File) {
-	if c.count(f) {
+	if c.countRegularFile(f) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.pendingIdentityFiles = append(c.pendingIdentityFiles, f.Path)
+		c.unreadDatabaseIdentityFiles = append(c.unreadDatabaseIdentityFiles, f.Path)
 	}
 }
 
@@ -171,14 +171,14 @@ func (c *fileStatsCounter) readDatabaseIdentity(file string, content io.Reader) 
 
 // finishWalk returns the statistics of a walk of dir, after reading the files that may identify a database.
 func (c *fileStatsCounter) finishWalk(dir string) *fileStats {
-	for _, file := range c.pendingIdentityFiles {
+	for _, file := range c.unreadDatabaseIdentityFiles {
 		f, err := os.OpenFile(path.Join(dir, file), os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0)
 		if err == nil {
 			c.readDatabaseIdentity(file, f)
 			_ = f.Close()
 		}
 	}
-	c.pendingIdentityFiles = nil
+	c.unreadDatabaseIdentityFiles = nil
 	return c.result()
 }
 

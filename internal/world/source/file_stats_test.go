@@ -27,7 +27,7 @@ func TestLogsAndCachesAreRecognised(t *testing.T) {
 	} {
 		for file := range strings.FieldsSeq(files) {
 			c := newFileStatsCounter([]string{"/spool", "*.part"})
-			if c.count(changes.File{Path: file}); c.result().Lasting.Files != want {
+			if c.countRegularFile(changes.File{Path: file}); c.result().Lasting.Files != want {
 				t.Errorf("%s is not counted as %d lasting files", file, want)
 			}
 		}
@@ -60,7 +60,7 @@ func TestASourceMayShrinkByItsNameUnlessItHasADatabase(t *testing.T) {
 		{state.BackupData{Kind: state.DataVolume, Volume: "test_db", MayShrink: true}, "ibdata1", true},
 	} {
 		counter := newFileStatsCounter(nil)
-		counter.count(changes.File{Path: c.file})
+		counter.countRegularFile(changes.File{Path: c.file})
 		if counter.result().applyTo(&c.source); c.source.MayShrink != c.want {
 			t.Errorf("%s%s with %s: MayShrink is not %v", c.source.Volume, c.source.Path, c.file, c.want)
 		}
@@ -74,7 +74,7 @@ func TestTheFilesOfAStoreMakeALogDurable(t *testing.T) {
 		"mysql-bin.000007": state.DurableStore, "member/snap/db": state.DurableStore,
 	} {
 		counter, d := newFileStatsCounter(nil), state.BackupData{Kind: state.DataVolume, Volume: "logs", Durability: state.LogOrCache}
-		counter.count(changes.File{Path: file})
+		counter.countRegularFile(changes.File{Path: file})
 		if counter.result().applyTo(&d); d.Durability != want {
 			t.Errorf("with %s the volume is %q, want %q", file, d.Durability, want)
 		}
@@ -84,7 +84,7 @@ func TestTheFilesOfAStoreMakeALogDurable(t *testing.T) {
 func TestRabbitNodesAreCountedPerDirectory(t *testing.T) {
 	counter := newFileStatsCounter(nil)
 	for _, node := range []string{"a/rabbit@x", "a/rabbit@x", "a/rabbit@x-upgrade-backup", "a/rabbit@y", "b/rabbit@z"} {
-		counter.count(changes.File{Path: node + "/msg_stores/vhosts/628W/.vhost"})
+		counter.countRegularFile(changes.File{Path: node + "/msg_stores/vhosts/628W/.vhost"})
 	}
 	if got := counter.result().RabbitNodes; got != 2 {
 		t.Errorf("got %d nodes, want 2", got)
@@ -106,7 +106,7 @@ func TestAWalkAndAnArchiveHaveTheSameCensus(t *testing.T) {
 	check(os.Link(at("upload"), at("again")), os.Symlink("upload", at("link")), os.Truncate(at("db/global/pg_control"), 200_000))
 
 	var walked *fileStatsCounter
-	tree, err := changes.RecordBaseline(changes.Source{Path: dir, NewWalkCounter: func() func(changes.File) {
+	tree, err := changes.RecordBaseline(changes.Source{Path: dir, NewPerWalkFileCallback: func() func(changes.File) {
 		walked = newFileStatsCounter(nil)
 		return walked.countWalkedFile
 	}})
@@ -118,7 +118,7 @@ func TestAWalkAndAnArchiveHaveTheSameCensus(t *testing.T) {
 	packed, err := exec.CommandContext(t.Context(), "tar", "--create", "--file=-", "--format=posix", "--sparse", "-C", dir, ".").Output()
 	check(err)
 	listed := newFileStatsCounter(nil)
-	listing := archive.NewFileListing(bytes.NewReader(packed), listed.countArchiveEntry)
+	listing := archive.NewTarValidatorWithVisitor(bytes.NewReader(packed), listed.countArchiveEntry)
 	_, err = io.Copy(io.Discard, listing)
 	_, _, ended := listing.Finish()
 	check(err, ended)

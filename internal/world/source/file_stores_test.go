@@ -11,7 +11,7 @@ import (
 
 func TestStoresOfASource(t *testing.T) {
 	server := func(kind, dir string) []foundDatabase {
-		return []foundDatabase{{Database: state.Database{Kind: kind}, paths: []string{dir}}}
+		return []foundDatabase{{Database: state.Database{Kind: kind}, pathsInSource: []string{dir}}}
 	}
 	postgres := []string{"pg/base/1/PG_VERSION", "pg/PG_VERSION"}
 	for name, c := range map[string]struct {
@@ -25,7 +25,7 @@ func TestStoresOfASource(t *testing.T) {
 		"the whole source":      {markers: []string{"./#a/MANIFEST-000001", "./raft_state.json"}, want: []string{"."}},
 		"excluded":              {markers: postgres, exclude: []string{"/pg"}},
 	} {
-		if have := findFileStores(host.DatabaseReport{MarkerFiles: c.markers}, c.known, c.exclude).dirs; !slices.Equal(have, c.want) {
+		if have := findFileBasedDatabases(host.DatabaseReport{DataDirMarkerFiles: c.markers}, c.known, c.exclude).relativeDirs; !slices.Equal(have, c.want) {
 			t.Errorf("%s: %q, want %q", name, have, c.want)
 		}
 	}

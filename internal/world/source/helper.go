@@ -22,8 +22,8 @@ import (
 // another release of the same program, and gob matches fields by name, so the fields of these messages must keep their
 // names.
 
-// protocolGreeting precedes the helper's first answer, so that requeen can skip anything that a login shell prints.
-const protocolGreeting = "requeen-reads\n"
+// helperProtocolGreeting precedes the helper's first answer, so that requeen can skip anything that a login shell prints.
+const helperProtocolGreeting = "requeen-reads\n"
 
 // helperRequest asks the helper on a host for one operation. Exactly one field besides ID is set.
 type helperRequest struct {
@@ -79,7 +79,7 @@ type changeCheckRequest struct {
 
 // pauseRequest asks the helper to copy changed files while containers are paused. The helper itself pauses and unpauses
 // them, so the pause never waits for the network or for requeen's machine. Only a pause with a Hold does, for at most
-// maxHeldPause.
+// maxCrossNodePauseWait.
 type pauseRequest struct {
 	Settle                  changeCheckRequest
 	Node, MachineID, Socket string
@@ -99,7 +99,7 @@ type pauseOutcome struct {
 func (p pauseOutcome) err() error {
 	switch {
 	case p.IsAtLimit:
-		return host.ErrPauseLimit
+		return host.ErrPauseTimedOut
 	case p.Error != "":
 		return errors.New(p.Error)
 	}
@@ -212,7 +212,7 @@ func startHelper(ctx context.Context, h host.Machine, machineID, program string)
 func (c *helperClient) receiveResponses(output *io.PipeReader) {
 	defer func() { _, _ = c.input.Close(), output.Close() }()
 	in := bufio.NewReader(output)
-	for line := ""; !strings.HasSuffix(line, protocolGreeting); {
+	for line := ""; !strings.HasSuffix(line, helperProtocolGreeting); {
 		var err error
 		if line, err = in.ReadString('\n'); err != nil {
 			return
@@ -248,15 +248,15 @@ func (c *helperClient) call(ctx context.Context, q helperRequest) (helperRespons
 	if err != nil {
 		return a, err
 	}
-	if len(a.Trees) != expectedTreeCount(q, a) || len(a.Located) != len(q.Locate) {
+	if len(a.Trees) != expectedSourceResultCount(q, a) || len(a.Located) != len(q.Locate) {
 		return helperResponse{}, errors.New("requeen's helper sent an unexpected response: " +
 			"RQ_HELPER may name another version")
 	}
 	return a, nil
 }
 
-// expectedTreeCount returns the number of per-source results that the answer to a request must contain.
-func expectedTreeCount(q helperRequest, a helperResponse) int {
+// expectedSourceResultCount returns the number of per-source results that the answer to a request must contain.
+func expectedSourceResultCount(q helperRequest, a helperResponse) int {
 	if q.Settle != nil {
 		return len(q.Settle.Folders)
 	}

@@ -39,17 +39,17 @@ type helperServer struct {
 	pauseMu   sync.Mutex // pauseMu is locked while containers are paused.
 
 	mu sync.Mutex
-	// trackedSources holds the observed volumes and directories, by source folder.
-	trackedSources map[string]*trackedSource
-	heldPauses     map[int]heldPause
-	// streamPaths maps each stream's source folder to the path of its file or image pieces.
-	streamPaths map[string]string
+	// trackedSourcesByFolder holds the observed volumes and directories, by source folder.
+	trackedSourcesByFolder map[string]*trackedSource
+	heldPausesByNumber     map[int]crossNodePauseSignals
+	// streamPathByFolder maps each stream's source folder to the path of its file or image pieces.
+	streamPathByFolder map[string]string
 }
 
 // trackedSource is a volume or directory whose changes the helper tracks during a backup.
 type trackedSource struct {
-	*changes.Tree
-	place        host.LocalSource
+	*changes.ChangeTracker
+	localSource  host.LocalBackupSource
 	statsCounter *fileStatsCounter // statsCounter holds the file statistics of the most recent walk.
 	// postgresBackup is the open base backup of the PostgreSQL server in this source, or nil.
 	postgresBackup *postgresBackup
@@ -59,24 +59,24 @@ type trackedSource struct {
 // removes its files. It returns the exit status.
 func RunReadHelper(doors func(*host.Pool) ClusterAccess, stateDir string, stdin io.Reader, stdout, stderr io.Writer) int {
 	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
-	dir, remove, err := newWorkDirectory(stateDir)
+	dir, remove, err := newLockedWorkDirectory(stateDir)
 	if err != nil {
 		_, _ = fmt.Fprintln(stderr, "requeen host-helper:", err)
 		return 1
 	}
 	defer remove()
 	h := &helperServer{
-		newAccess:      doors,
-		workDir:        dir,
-		trackedSources: map[string]*trackedSource{},
-		streamPaths:    map[string]string{},
-		heldPauses:     map[int]heldPause{},
+		newAccess:              doors,
+		workDir:                dir,
+		trackedSourcesByFolder: map[string]*trackedSource{},
+		streamPathByFolder:     map[string]string{},
+		heldPausesByNumber:     map[int]crossNodePauseSignals{},
 	}
 	defer h.pauseMu.Lock() // Wait until any paused containers run again before the helper exits.
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	var sending sync.Mutex
-	_, _ = io.WriteString(stdout, protocolGreeting)
+	_, _ = io.WriteString(stdout, helperProtocolGreeting)
 	answers := gob.NewEncoder(stdout)
 	send := func(a helperResponse) {
 		sending.Lock()
@@ -100,9 +100,9 @@ func RunReadHelper(doors func(*host.Pool) ClusterAccess, stateDir string, stdin 
 	}
 }
 
-// newWorkDirectory creates a work directory that stays locked while this process lives. It also removes the work
+// newLockedWorkDirectory creates a work directory that stays locked while this process lives. It also removes the work
 // directories of helpers that have died.
-func newWorkDirectory(stateDir string) (dir string, remove func(), err error) {
+func newLockedWorkDirectory(stateDir string) (dir string, remove func(), err error) {
 	all := path.Join(stateDir, "reading")
 	if err = os.MkdirAll(all, 0o700); err == nil {
 		all, err = filepath.EvalSymlinks(all)
@@ -161,12 +161,12 @@ func (h *helperServer) handleRequest(ctx context.Context, q helperRequest) (a he
 		a.Trees, a.Pause, err = h.copyChangesWhilePaused(ctx, *q.Pause)
 	case q.AwaitHold != 0:
 		select {
-		case <-h.heldPause(q.AwaitHold).begun:
+		case <-h.crossNodePauseSignals(q.AwaitHold).begun:
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
 	case q.EndHold != 0:
-		close(h.heldPause(q.EndHold).ended)
+		close(h.crossNodePauseSignals(q.EndHold).ended)
 	case q.Changes != nil:
 		a.Trees, err = h.prepareChangesForRestic(q.Changes)
 	case q.StartBackup != nil:
@@ -185,7 +185,7 @@ func (h *helperServer) prepareChangesForRestic(folders []string) (trees []change
 	paths := []string{restic.ChangedFilesDir}
 	for _, folder := range folders {
 		t := h.trackedSource(folder)
-		a := changeCheckResult{Size: t.Size, Changes: t.Changes()}
+		a := changeCheckResult{Size: t.Size, Changes: t.CopiedOrStaleEntries()}
 		if b := t.postgresBackup; b != nil {
 			// Keep the statistics of the first walk, which still included the files that the backup omits.
 			a.Changes = append(a.Changes, b.addedEntries...)
@@ -197,13 +197,13 @@ func (h *helperServer) prepareChangesForRestic(folders []string) (trees []change
 		}
 		trees = append(trees, a)
 	}
-	return trees, host.WriteResticArguments(h.workDir, nil, paths)
+	return trees, host.WriteResticArgumentsFile(h.workDir, nil, paths)
 }
 
 func (h *helperServer) trackedSource(folder string) *trackedSource {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.trackedSources[folder]
+	return h.trackedSourcesByFolder[folder]
 }
 
 // startTrackingChanges records the state of a source's files, and searches the source for SQLite files and for files
@@ -213,14 +213,14 @@ func (h *helperServer) startTrackingChanges(ctx context.Context, q observeReques
 	if err != nil {
 		return o, err
 	}
-	if own, isInside := strings.CutPrefix(path.Dir(h.workDir), place.Path+"/"); isInside {
-		place.Exclude = append(place.Exclude, "/"+host.EscapeGlob(own))
+	if own, isInside := strings.CutPrefix(path.Dir(h.workDir), place.ResolvedPath+"/"); isInside {
+		place.ExcludePatterns = append(place.ExcludePatterns, "/"+host.EscapeGlob(own))
 	}
 	var mu sync.Mutex
 	candidates := map[string]bool{}
 	s := place.ChangeDetectionSource()
-	own := &trackedSource{place: place}
-	s.NewWalkCounter = func() func(changes.File) {
+	own := &trackedSource{localSource: place}
+	s.NewPerWalkFileCallback = func() func(changes.File) {
 		own.statsCounter = newFileStatsCounter(q.MayShrink, q.Owned...)
 		return own.statsCounter.countWalkedFile
 	}
@@ -242,22 +242,22 @@ func (h *helperServer) startTrackingChanges(ctx context.Context, q observeReques
 	}
 	if !t.IsFile() {
 		for _, file := range slices.Sorted(maps.Keys(candidates)) {
-			if candidates[file] && isSQLite(path.Join(place.Path, file)) {
+			if candidates[file] && isSQLite(path.Join(place.ResolvedPath, file)) {
 				o.SQLite = append(o.SQLite, "./"+file)
 			}
 		}
-	} else if isSQLite(place.Path) {
+	} else if isSQLite(place.ResolvedPath) {
 		o.SQLite = []string{"."}
 	}
-	o.Path = place.Path
+	o.Path = place.ResolvedPath
 	o.IsFile = t.IsFile()
 	o.Apart = place.SkippedDirs
 	o.Size = t.Size
 	o.Census = own.statsCounter.finishWalk(t.Path)
-	own.Tree = t
+	own.ChangeTracker = t
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.trackedSources[q.Folder] = own
+	h.trackedSourcesByFolder[q.Folder] = own
 	return o, nil
 }
 
@@ -292,7 +292,7 @@ func (h *helperServer) writeStreamToDisk(ctx context.Context, q spoolRequest) ([
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.streamPaths[q.Folder] = path.Join(q.Folder, q.File)
+	h.streamPathByFolder[q.Folder] = path.Join(q.Folder, q.File)
 	return json.Marshal(order.newOutcome(read, nil))
 }
 
@@ -303,14 +303,14 @@ func (h *helperServer) prepareSourcesForRestic(folders []string) (withoutWAL map
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var options, paths []string
-	var trees []*changes.Tree
+	var trees []*changes.ChangeTracker
 	withoutWAL = map[string][]string{}
 	for _, folder := range folders {
-		if file, isStream := h.streamPaths[folder]; isStream {
-			paths = lists.AppendNew(paths, file)
+		if file, isStream := h.streamPathByFolder[folder]; isStream {
+			paths = lists.AppendIfAbsent(paths, file)
 			continue
 		}
-		t := h.trackedSources[folder]
+		t := h.trackedSourcesByFolder[folder]
 		err := os.Symlink(path.Dir(t.Path), path.Join(h.workDir, folder))
 		if err != nil && !errors.Is(err, fs.ErrExist) {
 			return nil, err
@@ -318,11 +318,11 @@ func (h *helperServer) prepareSourcesForRestic(folders []string) (withoutWAL map
 		withoutWAL[folder] = h.excludeWALDirectories(t)
 		// Pass the source by its name, because restic would not store the owner and mode of ".".
 		top := path.Join(folder, path.Base(t.Path))
-		options = append(options, t.place.ResticOptions(path.Join(h.workDir, top))...)
+		options = append(options, t.localSource.ResticOptions(path.Join(h.workDir, top))...)
 		paths = append(paths, top)
-		trees = append(trees, t.Tree)
+		trees = append(trees, t.ChangeTracker)
 	}
-	return withoutWAL, cmp.Or(changes.Flush(trees), host.WriteResticArguments(h.workDir, options, paths))
+	return withoutWAL, cmp.Or(changes.FlushAndAwaitNewTimestamp(trees), host.WriteResticArgumentsFile(h.workDir, options, paths))
 }
 
 // locateUnreadFile maps a path that restic could not read back to its source and its path on the host. restic names the
@@ -371,7 +371,7 @@ func (h *helperServer) checkForChanges(ctx context.Context, q changeCheckRequest
 		case err != nil:
 			a.Error = err.Error()
 		}
-		a.HasChanged = t.HasChanged()
+		a.HasChanged = t.HadChangesAtLastComparison()
 		if len(t.statsCounter.stats.Owned) > 0 {
 			a.Changed = t.ChangedPaths()
 		}
@@ -396,8 +396,8 @@ func (h *helperServer) copyChangesWhilePaused(
 	err = own.WhilePaused(ctx, q.MachineID, q.Containers, q.Settle.Limit, func() {
 		began = time.Now()
 		if q.Hold != 0 {
-			close(h.heldPause(q.Hold).begun)
-			defer func() { p.WasHeld = h.heldPause(q.Hold).awaitEnd(ctx, began) }()
+			close(h.crossNodePauseSignals(q.Hold).begun)
+			defer func() { p.WasHeld = h.crossNodePauseSignals(q.Hold).awaitReleaseWithinLimit(ctx, began) }()
 		}
 		trees = h.checkForChanges(ctx, q.Settle)
 		isMoving := func(a changeCheckResult) bool { return !a.IsStill && !a.hasFailed() }
@@ -410,8 +410,8 @@ func (h *helperServer) copyChangesWhilePaused(
 		p.Took = min(time.Since(began), q.Settle.Limit)
 	}
 	if err != nil {
-		p.Error = errorDetail(err)
-		p.IsAtLimit = errors.Is(err, host.ErrPauseLimit)
+		p.Error = messageOrGuardRefusalDetail(err)
+		p.IsAtLimit = errors.Is(err, host.ErrPauseTimedOut)
 	}
 	return trees, p, nil
 }

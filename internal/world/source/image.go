@@ -21,17 +21,17 @@ import (
 )
 
 const (
-	// imageIdleTimeout is how long an image transfer may make no progress. It is long because the Docker daemon writes
+	// imageTransferIdleTimeout is how long an image transfer may make no progress. It is long because the Docker daemon writes
 	// the whole image to a temporary directory before it sends any of it, and unpacks a loaded image only after the
 	// last byte.
-	imageIdleTimeout = 30 * time.Minute
+	imageTransferIdleTimeout = 30 * time.Minute
 	// imageTransferTimeout limits the total time for the transfer of one image.
 	imageTransferTimeout = 24 * time.Hour
 )
 
-// storeImage stores an image as a full archive. If a good backup in the repository already contains the image, the
+// storeImageAsFullArchive stores an image as a full archive. If a good backup in the repository already contains the image, the
 // image is not read from its node again, and need not exist there any more.
-func (r *Reader) storeImage(
+func (r *Reader) storeImageAsFullArchive(
 	ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress),
 ) (ports.StoredData, error) {
 	out := ports.StoredData{Data: req.Source}
@@ -57,10 +57,10 @@ func (r *Reader) storeImage(
 	}
 	defer func() { _ = repo.Close() }()
 	var found bool
-	if out.Object, found, err = repo.FindImage(ctx, d); found || err != nil {
+	if out.Object, found, err = repo.ReuseIntactSharedImage(ctx, d); found || err != nil {
 		return out, err
 	}
-	if image, err = r.resolveCurrentImage(ctx, d, image); err != nil {
+	if image, err = r.plannedOrSameTagImage(ctx, d, image); err != nil {
 		return out, err
 	}
 	err = r.RunImageTransfer(ctx, d.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
@@ -69,7 +69,7 @@ func (r *Reader) storeImage(
 			return err
 		}
 		defer func() { _ = saved.Close() }()
-		return putImage(ctx, repo, req.ID, &out, saved, report(StageData))
+		return storeImageArchiveIfLoadable(ctx, repo, req.ID, &out, saved, report(ProgressStageReadingData))
 	})
 	return out, err
 }
@@ -88,15 +88,15 @@ func (r *Reader) inspectImage(ctx context.Context, d *state.BackupData) (inspect
 			return err
 		}
 		image.Platform = inspected.Platform
-		image.Store, err = r.imageStoreKind(ctx, c, d.Node)
+		image.Store, err = r.cachedImageStoreKind(ctx, c, d.Node)
 		return err
 	})
 	return inspected, err
 }
 
-// imageStoreKind returns the kind of image store that a node's Docker daemon uses. It caches the result, because the
+// cachedImageStoreKind returns the kind of image store that a node's Docker daemon uses. It caches the result, because the
 // daemon is slow to answer.
-func (r *Reader) imageStoreKind(ctx context.Context, c *engine.Client, node string) (store string, err error) {
+func (r *Reader) cachedImageStoreKind(ctx context.Context, c *engine.Client, node string) (store string, err error) {
 	r.mu.Lock()
 	store = r.imageStoreByNode[node]
 	r.mu.Unlock()
@@ -109,9 +109,9 @@ func (r *Reader) imageStoreKind(ctx context.Context, c *engine.Client, node stri
 	return store, err
 }
 
-// resolveCurrentImage returns the planned image if the node still has it. If a deployment has removed that image,
-// resolveCurrentImage returns the image that now has the same tag, and updates d to match.
-func (r *Reader) resolveCurrentImage(
+// plannedOrSameTagImage returns the planned image if the node still has it. If a deployment has removed that image,
+// plannedOrSameTagImage returns the image that now has the same tag, and updates d to match.
+func (r *Reader) plannedOrSameTagImage(
 	ctx context.Context, d *state.BackupData, planned engine.Image,
 ) (current engine.Image, err error) {
 	if planned.ID != "" {
@@ -134,7 +134,7 @@ func (r *Reader) resolveCurrentImage(
 func (r *Reader) RunImageTransfer(
 	ctx context.Context, node string, moved func() int64, f func(context.Context, *engine.Client) error,
 ) error {
-	call, end := wait.CancelWhenStalled(ctx, imageIdleTimeout, moved)
+	call, end := wait.CancelWhenStalled(ctx, imageTransferIdleTimeout, moved)
 	defer end()
 	err := r.access.WithEngineClient(call, node, imageTransferTimeout, f)
 	hasStalled := call.Err() != nil && ctx.Err() == nil
@@ -144,9 +144,9 @@ func (r *Reader) RunImageTransfer(
 	return err
 }
 
-// putImage stores the output of "docker save" in the repository. If Docker could not load that archive, the upload gets
+// storeImageArchiveIfLoadable stores the output of "docker save" in the repository. If Docker could not load that archive, the upload gets
 // an error instead of io.EOF, so that nothing is stored.
-func putImage(
+func storeImageArchiveIfLoadable(
 	ctx context.Context, repo *repository.Repository, id string, out *ports.StoredData, saved io.Reader,
 	progress func(int64),
 ) error {
@@ -154,13 +154,13 @@ func putImage(
 	defer func() { _ = checked.Close() }()
 	outcome := make(chan error, 1)
 	go func() {
-		err := checkImageArchive(io.TeeReader(saved, checking))
+		err := checkImageArchiveComplete(io.TeeReader(saved, checking))
 		outcome <- err
 		_ = checking.CloseWithError(err)
 	}()
 	d := &out.Data
-	listed := archive.NewListing(checked)
-	stored, err := repo.PutImage(ctx, id, d.Name, listed, progress)
+	listed := archive.NewTarValidator(checked)
+	stored, err := repo.PutSharedImage(ctx, id, d.Name, listed, progress)
 	if err != nil {
 		listed.Abort()
 		select {
@@ -180,12 +180,12 @@ func putImage(
 	return nil
 }
 
-// maxImageManifestSize is the largest accepted size of the manifest.json in an image's archive, in bytes.
-const maxImageManifestSize = 4 << 20
+// maxImageManifestBytes is the largest accepted size of the manifest.json in an image's archive, in bytes.
+const maxImageManifestBytes = 4 << 20
 
-// checkImageArchive reads an image's archive to EOF, and returns an error unless the archive contains every file that
+// checkImageArchiveComplete reads an image's archive to EOF, and returns an error unless the archive contains every file that
 // its manifest names. The containerd image store omits layers that it has only in unpacked form.
-func checkImageArchive(archive io.Reader) error {
+func checkImageArchiveComplete(archive io.Reader) error {
 	var images []struct {
 		Config string
 		Layers []string
@@ -197,7 +197,7 @@ func checkImageArchive(archive io.Reader) error {
 			break
 		}
 		if err == nil && path.Clean(header.Name) == "manifest.json" {
-			err = json.NewDecoder(io.LimitReader(in, maxImageManifestSize)).Decode(&images)
+			err = json.NewDecoder(io.LimitReader(in, maxImageManifestBytes)).Decode(&images)
 		}
 		if err != nil {
 			return fmt.Errorf("the archive that the engine saves can't be read: %w", err)

@@ -45,7 +45,7 @@ func TestOnlyAWholeImageIsStored(t *testing.T) {
 			}
 			defer func() { _ = repo.Close() }()
 			out := ports.StoredData{Data: state.BackupData{Kind: state.DataImage, Name: "app:1"}}
-			err = putImage(t.Context(), repo, "20260301T040506Z-0a1b2c", &out, bytes.NewReader(c.archive), nil)
+			err = storeImageArchiveIfLoadable(t.Context(), repo, "20260301T040506Z-0a1b2c", &out, bytes.NewReader(c.archive), nil)
 			stored, _ := filepath.Glob(filepath.Join(root, "prod", "images", "*"))
 			if c.failure != "" {
 				if err == nil || !strings.Contains(err.Error(), c.failure) || len(stored) > 0 {

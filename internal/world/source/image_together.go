@@ -36,29 +36,29 @@ type saveImagesRequest struct {
 	IDs          map[string]string // IDs maps each source folder to the ID of its image.
 }
 
-// hasAmpleSpaceFor reports whether the images need less than a tenth of the host's free disk space, so that they can be
+// imagesFitTenthOfFreeSpace reports whether the images need less than a tenth of the host's free disk space, so that they can be
 // saved while the databases' tools use the disk too.
-func (b *batch) hasAmpleSpaceFor(images []*batchItem) bool {
-	share := (b.helper.freeBytes - changes.FreeSpaceReserve) / 10
+func (b *snapshotBatch) imagesFitTenthOfFreeSpace(images []*batchItem) bool {
+	share := (b.helper.freeBytes - changes.ReservedFreeBytes) / 10
 	for _, it := range images {
-		share -= it.newImage.Bytes
+		share -= it.imageNotYetBackedUp.Bytes
 	}
 	return share > 0
 }
 
-// saveImagesTogether saves as many of the images as fit on the host's disk in one call, and returns their archives by
+// saveFittingImagesTogether saves as many of the images as fit on the host's disk in one call, and returns their archives by
 // source folder. It returns nil if the call fails.
-func (b *batch) saveImagesTogether(ctx context.Context, images []*batchItem) map[string]imagetar.Archive {
+func (b *snapshotBatch) saveFittingImagesTogether(ctx context.Context, images []*batchItem) map[string]imagetar.Archive {
 	if len(images) == 0 {
 		return nil
 	}
 	// The classic image store needs the same amount of space again for its temporary files.
-	spaceLeft := min(maxJointImageSaveBytes, (b.helper.freeBytes-changes.FreeSpaceReserve)/4)
+	spaceLeft := min(maxJointImageSaveBytes, (b.helper.freeBytes-changes.ReservedFreeBytes)/4)
 	q := saveImagesRequest{Node: b.node, IDs: map[string]string{}}
 	for _, it := range images {
-		if it.newImage.Bytes <= spaceLeft {
-			spaceLeft -= it.newImage.Bytes
-			q.IDs[it.folder.Name] = it.newImage.ID
+		if it.imageNotYetBackedUp.Bytes <= spaceLeft {
+			spaceLeft -= it.imageNotYetBackedUp.Bytes
+			q.IDs[it.snapshotFolder.Name] = it.imageNotYetBackedUp.ID
 		}
 	}
 	var saved helperResponse
@@ -69,18 +69,18 @@ func (b *batch) saveImagesTogether(ctx context.Context, images []*batchItem) map
 	return saved.Archives
 }
 
-// addImages adds the images that no earlier backup contains to the batch. Any image that is missing from saved is saved
+// addNewImages adds the images that no earlier backup contains to the batch. Any image that is missing from saved is saved
 // on its own, so a faulty image fails only its own backup.
-func (b *batch) addImages(ctx context.Context, images []*batchItem, saved map[string]imagetar.Archive) {
+func (b *snapshotBatch) addNewImages(ctx context.Context, images []*batchItem, saved map[string]imagetar.Archive) {
 	parallel.Each(images, maxConcurrentSources, func(it *batchItem) {
-		a, isSaved := saved[it.folder.Name]
+		a, isSaved := saved[it.snapshotFolder.Name]
 		if !isSaved {
-			it.err = b.addStream(ctx, it, stream{Request: it.req}, it.newImage.Bytes)
+			it.err = b.addStream(ctx, it, stream{Request: it.req}, it.imageNotYetBackedUp.Bytes)
 			return
 		}
-		it.folder.SnapshotDir = imagePiecesDir
-		it.folder.RequiredEntry = restic.StreamFileName
-		it.folder.PartsToConcatenate = a.Pieces
+		it.snapshotFolder.SnapshotDir = imagePiecesDir
+		it.snapshotFolder.RequiredEntryName = restic.StreamFileName
+		it.snapshotFolder.FileNamesToConcatenate = a.Pieces
 		it.result.Data.Stream = true
 		it.result.Data.Files, it.result.Data.Bytes = a.Files, a.Bytes
 		b.addProgress(1)
@@ -127,7 +127,7 @@ func (h *helperServer) saveImages(ctx context.Context, q saveImagesRequest) (map
 	for folder, id := range q.IDs {
 		if a, isWhole := byID[id]; isWhole {
 			archives[folder] = a
-			h.streamPaths[folder] = imagePiecesDir
+			h.streamPathByFolder[folder] = imagePiecesDir
 		}
 	}
 	return archives, nil

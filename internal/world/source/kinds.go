@@ -12,15 +12,15 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// sourceKind implements the storage of one kind of source: files, images or database dumps.
-type sourceKind interface {
+// sourceStorageStrategy implements the storage of one kind of source: files, images or database dumps.
+type sourceStorageStrategy interface {
 	// storeFullArchive stores the source as a full tar archive, without restic.
 	storeFullArchive(context.Context, *Reader, ports.DataRequest, func(ports.StoreProgress)) (ports.StoredData, error)
 	// addToBatch prepares the source for inclusion in its node's restic snapshot.
-	addToBatch(context.Context, *batch, *batchItem) error
+	addToBatch(context.Context, *snapshotBatch, *batchItem) error
 }
 
-var sourceKinds = map[string]sourceKind{
+var sourceKinds = map[string]sourceStorageStrategy{
 	state.DataVolume:    filesKind{},
 	state.DataDirectory: filesKind{},
 	state.DataImage:     imageKind{},
@@ -35,7 +35,7 @@ func (r *Reader) StoreTogether(
 ) (results []ports.DataResult) {
 	var notes []string
 	if list[0].Incremental {
-		results := r.storeIncremental(ctx, list, func(p ports.StoreProgress) { progress(0, p) })
+		results := r.storeWithRestic(ctx, list, func(p ports.StoreProgress) { progress(0, p) })
 		helperErr := new(host.HelperError)
 		isHelperFailure := func(result ports.DataResult) bool { return errors.As(result.Err, &helperErr) }
 		if !slices.ContainsFunc(results, isHelperFailure) {
@@ -64,7 +64,7 @@ func (r *Reader) StoreTogether(
 	return results
 }
 
-func kindOf(d state.BackupData) (sourceKind, error) {
+func kindOf(d state.BackupData) (sourceStorageStrategy, error) {
 	if k, isKnown := sourceKinds[d.Kind]; isKnown {
 		return k, nil
 	}
@@ -76,10 +76,10 @@ type dumpKind struct{}
 func (dumpKind) storeFullArchive(
 	ctx context.Context, r *Reader, req ports.DataRequest, progress func(ports.StoreProgress),
 ) (ports.StoredData, error) {
-	return r.storeDump(ctx, req, progress)
+	return r.storeDumpAsFullArchive(ctx, req, progress)
 }
 
-func (dumpKind) addToBatch(ctx context.Context, b *batch, it *batchItem) error {
+func (dumpKind) addToBatch(ctx context.Context, b *snapshotBatch, it *batchItem) error {
 	return b.addStream(ctx, it, stream{Request: it.req}, 0)
 }
 
@@ -88,29 +88,29 @@ type imageKind struct{}
 func (imageKind) storeFullArchive(
 	ctx context.Context, r *Reader, req ports.DataRequest, progress func(ports.StoreProgress),
 ) (ports.StoredData, error) {
-	return r.storeImage(ctx, req, progress)
+	return r.storeImageAsFullArchive(ctx, req, progress)
 }
 
 // addToBatch reuses an image from a recent backup, in which case the image need not be on its node any more. Otherwise
 // it marks the image as new, for the batch to save later.
-func (imageKind) addToBatch(ctx context.Context, b *batch, it *batchItem) error {
+func (imageKind) addToBatch(ctx context.Context, b *snapshotBatch, it *batchItem) error {
 	d := &it.result.Data
 	image, err := b.inspectImage(ctx, d)
 	if err != nil {
 		return err
 	}
-	if stored, found := b.earlierBackups.FindImage(d); found {
-		it.folder.Snapshot = stored.ID
-		it.folder.SnapshotDir = stored.Folder
-		it.folder.RequiredEntry = restic.StreamFileName
+	if stored, found := b.earlierBackups.ReuseImageSnapshot(d); found {
+		it.snapshotFolder.SourceSnapshotID = stored.ID
+		it.snapshotFolder.SnapshotDir = stored.Folder
+		it.snapshotFolder.RequiredEntryName = restic.StreamFileName
 		d.Stream = true
 		return nil
 	}
-	if image, err = b.resolveCurrentImage(ctx, d, image); err != nil {
+	if image, err = b.plannedOrSameTagImage(ctx, d, image); err != nil {
 		return err
 	}
 	it.req.Source = *d
-	it.newImage = &image
+	it.imageNotYetBackedUp = &image
 	return nil
 }
 
@@ -120,18 +120,18 @@ type filesKind struct{}
 func (filesKind) storeFullArchive(
 	ctx context.Context, r *Reader, req ports.DataRequest, progress func(ports.StoreProgress),
 ) (ports.StoredData, error) {
-	return r.storeFiles(ctx, req, progress)
+	return r.storeFilesAsFullArchive(ctx, req, progress)
 }
 
 // addToBatch prepares a volume or directory for the snapshot. A source with a database that its own tool must copy
 // becomes a stream. restic reads any other source file by file.
-func (filesKind) addToBatch(ctx context.Context, b *batch, it *batchItem) error {
+func (filesKind) addToBatch(ctx context.Context, b *snapshotBatch, it *batchItem) error {
 	if err := b.locateAndKeepMounted(ctx, it); err != nil {
 		return err
 	}
-	files := host.DataSource{Path: it.location.path, Exclude: it.req.Source.Exclude, Witness: it.location.mounted.Witness}
+	files := host.DataSource{Path: it.location.path, Exclude: it.req.Source.Exclude, Witness: it.location.temporaryMount.Witness}
 	seen, err := b.startTrackingChanges(ctx, it, files)
-	if err != nil || !usesDatabaseMethods(it.req) {
+	if err != nil || !shouldDetectAndCopyDatabases(it.req) {
 		return err
 	}
 	servers := b.listDatabaseServers
@@ -143,21 +143,21 @@ func (filesKind) addToBatch(ctx context.Context, b *batch, it *batchItem) error 
 			return nil, false, fmt.Errorf("%s: it is not known whether %s holds a database: %w",
 				b.node, it.req.Source.ID(), err)
 		}
-		found.Directory = seen.Path
+		found.SearchedDirectory = seen.Path
 		found.SQLiteFiles = seen.SQLite
-		found.MarkerFiles = seen.Markers
+		found.DataDirMarkerFiles = seen.Markers
 		found.SearchedAt = seen.At
 		list, isIdle, err := b.databasesFromScan(ctx, it.req, it.location, found)
 		if !seen.IsFile {
-			it.fileStores = findFileStores(found, list, it.req.Source.Exclude)
-		} else if len(list) == 1 && list[0].mountedSQLite.Root != "" {
+			it.fileBasedDatabases = findFileBasedDatabases(found, list, it.req.Source.Exclude)
+		} else if len(list) == 1 && list[0].individuallyMountedSQLite.Root != "" {
 			// The helper applies the write-ahead log to the copy of this SQLite file.
-			it.mountedSQLite = list[0]
+			it.individuallyMountedSQLite = list[0]
 			it.result.Data.HasLogInContainer = true
 			list = nil
 		}
 		if err == nil && slices.ContainsFunc(list, foundDatabase.IsByTool) {
-			list, err = b.appendBusyFileStores(ctx, it.req, it.location, list, it.fileStores, seen.At)
+			list, err = b.appendBusyFileStores(ctx, it.req, it.location, list, it.fileBasedDatabases, seen.At)
 		}
 		return list, isIdle, err
 	}
@@ -167,16 +167,16 @@ func (filesKind) addToBatch(ctx context.Context, b *batch, it *batchItem) error 
 		}
 		return find() // A server's container may have gone since the batch began.
 	}
-	return b.storeWithMethodFallback(ctx, b.node, &it.result, findWithRetry, func(list []foundDatabase, isIdle bool) error {
+	return b.storeWithCopyMethodFallback(ctx, b.node, &it.result, findWithRetry, func(list []foundDatabase, isIdle bool) error {
 		it.databases = list
-		it.result.Data.Member = b.detectStoreMembership(ctx, it.req, list, seen.Markers)
+		it.result.Data.Member = b.detectReplicatedStoreMembership(ctx, it.req, list, seen.Markers)
 		if !slices.ContainsFunc(list, foundDatabase.IsByTool) {
 			needsPause := func(db foundDatabase) bool { return db.Method == state.ByPause || db.IsFlawed() }
-			it.hasDatabase = it.result.Data.HasLogInContainer || slices.ContainsFunc(list, needsPause)
-			it.mayHaveDatabase = isIdle || len(it.fileStores.dirs) > 0
+			it.hasDatabaseNeedingConsistentCopy = it.result.Data.HasLogInContainer || slices.ContainsFunc(list, needsPause)
+			it.hasIdleDatabaseFiles = isIdle || len(it.fileBasedDatabases.relativeDirs) > 0
 			return nil
 		}
-		if b.startPostgresBackup(ctx, it, list) {
+		if b.tryStartPostgresBaseBackup(ctx, it, list) {
 			return nil
 		}
 		copied, patterns := separatelyCopiedDatabases(list)
@@ -184,15 +184,15 @@ func (filesKind) addToBatch(ctx context.Context, b *batch, it *batchItem) error 
 		rest.Exclude = slices.Concat(files.Exclude, patterns)
 		rest.IsSteady = true
 		size := it.result.Data.Bytes
-		live := it.newRawFilesItem()
+		live := it.newRawFilesItemForMove()
 		if live != nil {
 			size = 0 // The stream can't be spooled, because the raw files occupy the source's only folder on the host.
 		}
 		if err := b.addStream(ctx, it, stream{Request: it.req, Rest: rest, Databases: copied}, size); err != nil {
 			return err
 		}
-		b.markIfFileStoreChanged(ctx, &it.result, list, it.fileStores)
-		it.rawFilesItem = live
+		b.markDisturbedIfFileStoreChanged(ctx, &it.result, list, it.fileBasedDatabases)
+		it.rawFilesItemForMove = live
 		it.isReadFileByFile = false
 		it.result.Data.Estimated = false
 		it.result.Data.Allocated = 0

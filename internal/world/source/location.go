@@ -17,13 +17,13 @@ import (
 
 // dataLocation is the location of a volume's or directory's files on a host.
 type dataLocation struct {
-	path    string
-	mounted host.MountedVolume // mounted is set while a temporary container keeps the volume mounted at path.
+	path           string
+	temporaryMount host.MountedVolume // mounted is set while a temporary container keeps the volume mounted at path.
 
 	// The following fields are set if the source's databases are copied separately.
 
-	archiveHead    io.Reader // archiveHead is the beginning of the source's archive, with the copies of the databases.
-	copiedPatterns []string  // copiedPatterns lists the patterns of the files that archiveHead replaces.
+	databaseCopiesArchiveHead     io.Reader // databaseCopiesArchiveHead is the beginning of the source's archive, with the copies of the databases.
+	patternsReplacedByArchiveHead []string  // patternsReplacedByArchiveHead lists the patterns of the files that databaseCopiesArchiveHead replaces.
 }
 
 // inspectVolume inspects the Docker volume of a request, and returns an error if the volume does not exist. It returns
@@ -50,14 +50,14 @@ func (r *Reader) withDataLocation(
 	d.Labels = v.Labels
 	d.Options = r.access.RedactedVolumeOptions(d.Node, v)
 	return r.access.WithMountedVolume(ctx, d.Node, v, func(path string, mounted host.MountedVolume) error {
-		return use(req, dataLocation{path: path, mounted: mounted})
+		return use(req, dataLocation{path: path, temporaryMount: mounted})
 	})
 }
 
-// usesDatabaseMethods reports whether requeen searches a volume or directory for databases, and copies each with the
+// shouldDetectAndCopyDatabases reports whether requeen searches a volume or directory for databases, and copies each with the
 // method for its kind. That applies to sources that requeen has discovered, and to an application's sources unless
 // their services are stopped or the user's commands make them consistent.
-func usesDatabaseMethods(req ports.DataRequest) bool {
+func shouldDetectAndCopyDatabases(req ports.DataRequest) bool {
 	d := req.Source
 	if d.Found {
 		return true
@@ -66,8 +66,8 @@ func usesDatabaseMethods(req ports.DataRequest) bool {
 	return d.Application != "" && !hasOwnMethod
 }
 
-// storeFiles stores a volume or directory as a full archive, with or without special handling of its databases.
-func (r *Reader) storeFiles(
+// storeFilesAsFullArchive stores a volume or directory as a full archive, with or without special handling of its databases.
+func (r *Reader) storeFilesAsFullArchive(
 	ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress),
 ) (out ports.StoredData, err error) {
 	out.Data = req.Source
@@ -76,8 +76,8 @@ func (r *Reader) storeFiles(
 		return out, err
 	}
 	err = r.withDataLocation(ctx, req, v, func(req ports.DataRequest, place dataLocation) (err error) {
-		if usesDatabaseMethods(req) {
-			out, err = r.storeWithDatabases(ctx, req, place, progress)
+		if shouldDetectAndCopyDatabases(req) {
+			out, err = r.storeFullArchiveWithDatabases(ctx, req, place, progress)
 		} else {
 			out, err = r.storeTarArchive(ctx, req, place, progress)
 		}
@@ -87,7 +87,7 @@ func (r *Reader) storeFiles(
 }
 
 // storeTarArchive streams the host's tar archive of a volume or directory into the repository, preceded by
-// place.archiveHead if that is set.
+// place.databaseCopiesArchiveHead if that is set.
 func (r *Reader) storeTarArchive(
 	ctx context.Context, req ports.DataRequest, place dataLocation, progress func(ports.StoreProgress),
 ) (ports.StoredData, error) {
@@ -106,18 +106,18 @@ func (r *Reader) storeTarArchive(
 	}
 	defer func() { _ = repo.Close() }()
 	stream, err := h.OpenSource(ctx, req.Host.MachineID, host.DataSource{
-		Path: place.path, Exclude: slices.Concat(d.Exclude, place.copiedPatterns), Witness: place.mounted.Witness,
+		Path: place.path, Exclude: slices.Concat(d.Exclude, place.patternsReplacedByArchiveHead), Witness: place.temporaryMount.Witness,
 	})
 	if err != nil {
 		return out, err
 	}
 	d.TakenAt = r.access.Now().UTC()
 	var whole io.Reader = stream
-	if place.archiveHead != nil {
-		whole = io.MultiReader(place.archiveHead, stream)
+	if place.databaseCopiesArchiveHead != nil {
+		whole = io.MultiReader(place.databaseCopiesArchiveHead, stream)
 	}
 	counter := newFileStatsCounter(req.MayShrinkFiles, d.Owned...)
-	listed := archive.NewFileListing(whole, counter.countArchiveEntry)
+	listed := archive.NewTarValidatorWithVisitor(whole, counter.countArchiveEntry)
 	out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) {
 		progress(ports.StoreProgress{Stage: "data", Bytes: n})
 	})

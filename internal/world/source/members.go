@@ -16,12 +16,12 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// memberQueryTimeout limits how long one member of a replicated store may take to report its status.
-const memberQueryTimeout = 20 * time.Second
+// memberStatusQueryTimeout limits how long one member of a replicated store may take to report its status.
+const memberStatusQueryTimeout = 20 * time.Second
 
-// detectStoreMembership returns a source's membership in a replicated store, such as an etcd cluster, judging by the
+// detectReplicatedStoreMembership returns a source's membership in a replicated store, such as an etcd cluster, judging by the
 // source's databases and marker files. It returns nil if the source can't be a member.
-func (r *Reader) detectStoreMembership(
+func (r *Reader) detectReplicatedStoreMembership(
 	ctx context.Context, req ports.DataRequest, list []foundDatabase, markers []string,
 ) *state.Membership {
 	if req.Member == nil {
@@ -32,7 +32,7 @@ func (r *Reader) detectStoreMembership(
 		m.Kind, m.Service = db.Kind, db.Name
 	} else {
 		isIncluded := func(file string) bool { return !host.IsExcluded(file, req.Source.Exclude) }
-		m.Kind = database.ReplicatedKind(lists.Filter(markers, isIncluded))
+		m.Kind = database.ReplicatedKindFromMarkerFiles(lists.Filter(markers, isIncluded))
 	}
 	if m.Kind == "" && m.Label == "" {
 		return nil
@@ -63,7 +63,7 @@ func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership)
 		}
 		return r.queryPostgresReplication(ctx, h, server, m.Role)
 	}
-	ctx, cancel := context.WithTimeout(ctx, memberQueryTimeout)
+	ctx, cancel := context.WithTimeout(ctx, memberStatusQueryTimeout)
 	defer cancel()
 	var output strings.Builder
 	e := engine.ExecRequest{Stdout: &output}
@@ -81,15 +81,15 @@ func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership)
 		if err != nil {
 			return database.Standing{}, err
 		}
-		e.Args = kind.MemberStatusCommand()
+		e.Args = kind.ReplicationStatusCommand()
 		if kind.IsInMemory() {
-			login := r.findLogin(ctx, node, server, started)
-			e.Args, e.Env = login.MemberStatusCommand(), login.Env
+			login := r.findDatabaseLogin(ctx, node, server, started)
+			e.Args, e.Env = login.ReplicationStatusCommand(), login.Env
 		}
 		if _, err := r.execInDatabaseContainer(ctx, node, server, e); err != nil {
 			return database.Standing{}, err
 		}
-		standing, err := database.ParseMemberStatus(output.String())
+		standing, err := database.ParseReplicationStatus(output.String())
 		if h.Target().Sandbox == nil {
 			return standing, err
 		}

@@ -21,14 +21,14 @@ func (b *HeadBuffer) Write(p []byte) (int, error) {
 
 // TailBuffer is a writer that keeps only the last Max bytes that were written to it, in Kept.
 type TailBuffer struct {
-	Max  int
-	Kept []byte
+	MaxBytes int
+	Kept     []byte
 }
 
 // Write appends p, and discards all but the last Max bytes. It never fails.
 func (t *TailBuffer) Write(p []byte) (int, error) {
-	t.Kept = append(t.Kept, p[max(0, len(p)-t.Max):]...)
-	t.Kept = t.Kept[max(0, len(t.Kept)-t.Max):]
+	t.Kept = append(t.Kept, p[max(0, len(p)-t.MaxBytes):]...)
+	t.Kept = t.Kept[max(0, len(t.Kept)-t.MaxBytes):]
 	return len(p), nil
 }
 

@@ -15,24 +15,24 @@ import (
 // their copies look as if the whole store had lost power at once.
 
 const (
-	// jointPauseAttempts is how many attempts are made to pause all members of a replicated store at the same time.
-	jointPauseAttempts = 3
-	// maxHeldPause is how long a helper keeps its member of a replicated store paused while it waits for the other
+	// crossNodePauseAttempts is how many attempts are made to pause all members of a replicated store at the same time.
+	crossNodePauseAttempts = 3
+	// maxCrossNodePauseWait is how long a helper keeps its member of a replicated store paused while it waits for the other
 	// nodes.
-	maxHeldPause = 2 * time.Second
+	maxCrossNodePauseWait = 2 * time.Second
 )
 
 // announceReplicatedStores announces to the other nodes which replicated stores have members in this batch. It returns
 // the members' items by store key, together with the items that share a member's pause.
-func (b *batch) announceReplicatedStores() map[string][]*batchItem {
+func (b *snapshotBatch) announceReplicatedStores() map[string][]*batchItem {
 	stores := map[string][]*batchItem{}
 	keys := map[int]string{} // This maps the number of a pause group to the key of its store.
 	for _, it := range b.fileByFileItems() {
 		key := it.result.Data.Member.StoreKey(it.req.Source.Application)
-		if key == "" || b.rendezvous == nil {
+		if key == "" || b.crossNodePauseRendezvous == nil {
 			continue
 		}
-		if it.maxPause() > 0 && it.needsJointPause() {
+		if it.maxPause() > 0 && it.needsCrossNodePause() {
 			keys[it.req.Moment] = key
 		}
 	}
@@ -41,16 +41,16 @@ func (b *batch) announceReplicatedStores() map[string][]*batchItem {
 			stores[key] = append(stores[key], it)
 		}
 	}
-	if b.rendezvous != nil {
-		b.rendezvous.Announce(slices.Collect(maps.Keys(stores)))
+	if b.crossNodePauseRendezvous != nil {
+		b.crossNodePauseRendezvous.Announce(slices.Collect(maps.Keys(stores)))
 	}
 	return stores
 }
 
-// needsJointPause reports whether the item's member of a replicated store is copied during a pause. A member that
+// needsCrossNodePause reports whether the item's member of a replicated store is copied during a pause. A member that
 // writes its own snapshot is not, since the snapshot fixes its point in time.
-func (it *batchItem) needsJointPause() bool {
-	if it.hasDatabase || len(it.fileStores.dirs) > 0 {
+func (it *batchItem) needsCrossNodePause() bool {
+	if it.hasDatabaseNeedingConsistentCopy || len(it.fileBasedDatabases.relativeDirs) > 0 {
 		return true
 	}
 	return len(it.databases) == 0
@@ -59,13 +59,13 @@ func (it *batchItem) needsJointPause() bool {
 // makeReplicatedStoresConsistent copies the members of each replicated store during a pause that spans all of their
 // nodes. Every node handles the stores in the same order. makeReplicatedStoresConsistent returns the items whose copies
 // are then consistent.
-func (b *batch) makeReplicatedStoresConsistent(
+func (b *snapshotBatch) makeReplicatedStoresConsistent(
 	ctx context.Context, stores map[string][]*batchItem,
 ) (settled []*batchItem) {
 	for _, key := range slices.Sorted(maps.Keys(stores)) {
-		m := &pauseGroup{batch: b, items: lists.Filter(stores[key], func(it *batchItem) bool { return it.err == nil })}
+		m := &pauseGroup{snapshotBatch: b, remainingItems: lists.Filter(stores[key], func(it *batchItem) bool { return it.err == nil })}
 		pauseID, hasPeers := "", true
-		for range jointPauseAttempts {
+		for range crossNodePauseAttempts {
 			pauseID, hasPeers = m.pauseWithOtherNodes(ctx, key)
 			if pauseID != "" || !hasPeers {
 				break
@@ -94,20 +94,20 @@ func (m *pauseGroup) pauseWithOtherNodes(ctx context.Context, store string) (pau
 	var copyRequest changeCheckRequest
 	var containers, leftRunning []string
 	var err error
-	if len(m.items) > 0 {
+	if len(m.remainingItems) > 0 {
 		copyRequest = changeCheckRequest{SetsAside: true, Limit: m.maxPause()}
 		m.checkForChanges(ctx, copyRequest)
 		containers, leftRunning, err = m.containersToPause(ctx, false)
 	}
 	canPauseAllWriters := err == nil && len(leftRunning) == 0
-	ready := m.voteWithOtherNodes(ctx, store, canPauseAllWriters && len(m.items) > 0)
+	ready := m.voteWithOtherNodes(ctx, store, canPauseAllWriters && len(m.remainingItems) > 0)
 	if ready.Nodes < 2 || !ready.AllAgree {
 		return "", ready.Nodes > 1
 	}
-	m.lastHeldPause++
+	m.lastHeldPauseNumber++
 	copyRequest.IsPaused = len(containers) > 0
-	m.heldPauseNumber = m.lastHeldPause
-	m.wasHeld = false
+	m.heldPauseNumber = m.lastHeldPauseNumber
+	m.lastPauseCoveredAllMembers = false
 	ended, end := context.WithCancel(ctx)
 	var pausing sync.WaitGroup
 	pausing.Go(func() {
@@ -119,8 +119,8 @@ func (m *pauseGroup) pauseWithOtherNodes(ctx context.Context, store string) (pau
 	// The pause's outcome reports whether EndHold came in time.
 	_, _ = m.helper.call(ended, helperRequest{EndHold: m.heldPauseNumber})
 	pausing.Wait()
-	wasPausedThroughout := err == nil && m.wasHeld
-	isConsistent := len(m.stillChanging) == 0 && len(m.items) > 0
+	wasPausedThroughout := err == nil && m.lastPauseCoveredAllMembers
+	isConsistent := len(m.itemsStillChanging) == 0 && len(m.remainingItems) > 0
 	if last := m.voteWithOtherNodes(ctx, store, paused.AllAgree && wasPausedThroughout && isConsistent); last.AllAgree {
 		return last.ID, true
 	}
@@ -129,9 +129,9 @@ func (m *pauseGroup) pauseWithOtherNodes(ctx context.Context, store string) (pau
 
 // voteWithOtherNodes casts this node's vote, and waits for the votes of the other nodes that have members of a
 // replicated store. It reports progress while it waits, so that the wait is not mistaken for a stall.
-func (b *batch) voteWithOtherNodes(ctx context.Context, store string, agrees bool) ports.Meeting {
+func (b *snapshotBatch) voteWithOtherNodes(ctx context.Context, store string, agrees bool) ports.Meeting {
 	met := make(chan ports.Meeting, 1)
-	go func() { met <- b.rendezvous.Meet(ctx, store, agrees) }()
+	go func() { met <- b.crossNodePauseRendezvous.Meet(ctx, store, agrees) }()
 	for {
 		select {
 		case meeting := <-met:
@@ -142,26 +142,26 @@ func (b *batch) voteWithOtherNodes(ctx context.Context, store string, agrees boo
 	}
 }
 
-// heldPause signals the beginning and the end of a pause that the helper keeps up until all members of a replicated
+// crossNodePauseSignals signals the beginning and the end of a pause that the helper keeps up until all members of a replicated
 // store are paused.
-type heldPause struct{ begun, ended chan struct{} }
+type crossNodePauseSignals struct{ begun, ended chan struct{} }
 
-func (h *helperServer) heldPause(number int) heldPause {
+func (h *helperServer) crossNodePauseSignals(number int) crossNodePauseSignals {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if _, isKnown := h.heldPauses[number]; !isKnown {
-		h.heldPauses[number] = heldPause{make(chan struct{}), make(chan struct{})}
+	if _, isKnown := h.heldPausesByNumber[number]; !isKnown {
+		h.heldPausesByNumber[number] = crossNodePauseSignals{make(chan struct{}), make(chan struct{})}
 	}
-	return h.heldPauses[number]
+	return h.heldPausesByNumber[number]
 }
 
-// awaitEnd waits until requeen releases the held pause, and reports whether that happened within maxHeldPause of the
+// awaitReleaseWithinLimit waits until requeen releases the held pause, and reports whether that happened within maxCrossNodePauseWait of the
 // pause's beginning.
-func (h heldPause) awaitEnd(ctx context.Context, began time.Time) bool {
+func (h crossNodePauseSignals) awaitReleaseWithinLimit(ctx context.Context, began time.Time) bool {
 	select {
 	case <-h.ended:
 	case <-ctx.Done():
-	case <-time.After(time.Until(began.Add(maxHeldPause))):
+	case <-time.After(time.Until(began.Add(maxCrossNodePauseWait))):
 	}
 	select {
 	case <-h.ended:

@@ -27,7 +27,7 @@ const copyAttemptsWithoutPause = 4
 
 // maxPause returns how long the item's containers may be paused, or 0 if the item needs no point-in-time copy.
 func (it *batchItem) maxPause() time.Duration {
-	mayNeedPause := it.hasDatabase || it.mayHaveDatabase
+	mayNeedPause := it.hasDatabaseNeedingConsistentCopy || it.hasIdleDatabaseFiles
 	if it.req.Pause == 0 && mayNeedPause {
 		return databasePauseLimit
 	}
@@ -37,7 +37,7 @@ func (it *batchItem) maxPause() time.Duration {
 // makeCopiesConsistent makes a point-in-time copy of each volume and directory that needs one, except the items in
 // done. It handles one pause group at a time, so that no pause waits for another. For the other sources it only records
 // which files have changed.
-func (b *batch) makeCopiesConsistent(ctx context.Context, done []*batchItem) {
+func (b *snapshotBatch) makeCopiesConsistent(ctx context.Context, done []*batchItem) {
 	groups := map[int][]*batchItem{}
 	var live []*batchItem
 	for _, it := range b.fileByFileItems() {
@@ -51,13 +51,13 @@ func (b *batch) makeCopiesConsistent(ctx context.Context, done []*batchItem) {
 		}
 	}
 	for _, number := range slices.Sorted(maps.Keys(groups)) {
-		m := &pauseGroup{batch: b, items: groups[number]}
+		m := &pauseGroup{snapshotBatch: b, remainingItems: groups[number]}
 		m.makeConsistent(ctx)
 	}
 	busy := lists.Filter(b.fileByFileItems(), func(it *batchItem) bool { return it.result.Data.Busy })
 	b.treatChangedStoresAsDatabases(ctx, busy)
 	// The next backup has to know which files have changed.
-	(&pauseGroup{batch: b, items: live}).checkForChanges(ctx, changeCheckRequest{})
+	(&pauseGroup{snapshotBatch: b, remainingItems: live}).checkForChanges(ctx, changeCheckRequest{})
 	for _, it := range live {
 		if d := &it.result.Data; it.vanishedPath != "" {
 			d.Changed = true
@@ -69,19 +69,19 @@ func (b *batch) makeCopiesConsistent(ctx context.Context, done []*batchItem) {
 // pauseGroup is a group of volumes and directories that are copied during the same pause, so that they all show one
 // point in time.
 type pauseGroup struct {
-	*batch
-	items []*batchItem // items lists the sources that have not failed, and can still be made consistent.
-	// stillChanging lists the items in which the most recent comparison found new changes.
-	stillChanging []*batchItem
-	writerNames   map[string]string // writerNames maps the IDs of the writing containers to their names.
+	*snapshotBatch
+	remainingItems []*batchItem // items lists the sources that have not failed, and can still be made consistent.
+	// itemsStillChanging lists the items in which the most recent comparison found new changes.
+	itemsStillChanging      []*batchItem
+	writerNameByContainerID map[string]string // writerNameByContainerID maps the IDs of the writing containers to their names.
 	// heldPauseNumber is the number of a pause that must last until all members of a replicated store are paused, or 0.
 	heldPauseNumber int
-	// wasHeld reports that the most recent pause lasted until all members of the replicated store were paused.
-	wasHeld bool
+	// lastPauseCoveredAllMembers reports that the most recent pause lasted until all members of the replicated store were paused.
+	lastPauseCoveredAllMembers bool
 }
 
 func (m *pauseGroup) maxPause() time.Duration {
-	return slices.Min(lists.Map(m.items, (*batchItem).maxPause))
+	return slices.Min(lists.Map(m.remainingItems, (*batchItem).maxPause))
 }
 
 // makeConsistent makes a point-in-time copy of the group's sources, and pauses their containers only if the files keep
@@ -91,23 +91,23 @@ func (m *pauseGroup) makeConsistent(ctx context.Context) {
 	if m.checkForChanges(ctx, copyRequest) || m.checkForChanges(ctx, changeCheckRequest{}) {
 		return
 	}
-	m.treatChangedStoresAsDatabases(ctx, m.items)
+	m.treatChangedStoresAsDatabases(ctx, m.remainingItems)
 	needsConsistency := func(it *batchItem) bool {
-		return it.req.Pause > 0 || it.hasDatabase || len(it.fileStores.dirs) == 0
+		return it.req.Pause > 0 || it.hasDatabaseNeedingConsistentCopy || len(it.fileBasedDatabases.relativeDirs) == 0
 	}
-	if !slices.ContainsFunc(m.items, needsConsistency) {
+	if !slices.ContainsFunc(m.remainingItems, needsConsistency) {
 		// The sources are configured to be read live, and their file stores are idle.
 		return
 	}
 	// A shared directory puts many applications into one pause group. Pause only the busy ones first, and the idle ones
 	// only if that is not enough.
-	isShared := slices.ContainsFunc(m.items, func(it *batchItem) bool { return it.req.Source.HasPathsOfOthers() })
+	isShared := slices.ContainsFunc(m.remainingItems, func(it *batchItem) bool { return it.req.Source.HasPathsOfOthers() })
 	err := m.makeConsistentByPausing(ctx, copyRequest, isShared)
-	isStillChanging := err == nil && len(m.stillChanging) > 0
+	isStillChanging := err == nil && len(m.itemsStillChanging) > 0
 	if isShared && isStillChanging {
 		err = m.makeConsistentByPausing(ctx, copyRequest, false)
 	}
-	for _, it := range m.stillChanging {
+	for _, it := range m.itemsStillChanging {
 		it.markInconsistent(cmp.Or(err, errUnpausedWriter))
 	}
 }
@@ -143,19 +143,19 @@ var errUnpausedWriter = errors.New("it has changed while its containers on this 
 // checkForChanges asks the helper to check the group's sources for changes once, and to copy them if q says so. It
 // reports whether no source has changed since the previous copy.
 func (m *pauseGroup) checkForChanges(ctx context.Context, q changeCheckRequest) (isUnchanged bool) {
-	if len(m.items) == 0 {
+	if len(m.remainingItems) == 0 {
 		return true
 	}
 	q = m.fillInSources(q)
 	m.applyCheckResults(m.helper.call(ctx, helperRequest{Settle: &q}))
-	return len(m.stillChanging) == 0
+	return len(m.itemsStillChanging) == 0
 }
 
 func (m *pauseGroup) fillInSources(q changeCheckRequest) changeCheckRequest {
-	q.Folders = folderNames(m.items)
+	q.Folders = folderNames(m.remainingItems)
 	q.Mounted = map[string]changes.MountedSQLiteFile{}
-	for _, it := range m.items {
-		q.Mounted[it.folder.Name] = it.mountedSQLite.mountedSQLite
+	for _, it := range m.remainingItems {
+		q.Mounted[it.snapshotFolder.Name] = it.individuallyMountedSQLite.individuallyMountedSQLite
 	}
 	return q
 }
@@ -163,28 +163,28 @@ func (m *pauseGroup) fillInSources(q changeCheckRequest) changeCheckRequest {
 // applyCheckResults applies the helper's answer to the group. It drops the items that have failed or can't be made
 // consistent, and records which of the others are still changing.
 func (m *pauseGroup) applyCheckResults(a helperResponse, err error) {
-	list := m.items
-	m.items, m.stillChanging = nil, nil
+	list := m.remainingItems
+	m.remainingItems, m.itemsStillChanging = nil, nil
 	for i, it := range list {
-		it.hasChanged = err == nil && a.Trees[i].HasChanged
-		it.changedPaths = nil
-		if it.hasChanged {
-			it.changedPaths = a.Trees[i].Changed
+		it.hasChangedSinceFirstWalk = err == nil && a.Trees[i].HasChanged
+		it.changedPathsInSharedDir = nil
+		if it.hasChangedSinceFirstWalk {
+			it.changedPathsInSharedDir = a.Trees[i].Changed
 		}
 		switch {
 		case err != nil:
 			it.err = err
 		case a.Trees[i].IsTooSlow:
-			it.markInconsistent(host.ErrPauseLimit)
+			it.markInconsistent(host.ErrPauseTimedOut)
 		case a.Trees[i].CopyError != "":
 			it.markInconsistent(errors.New(a.Trees[i].CopyError))
 		case a.Trees[i].Error != "":
 			it.err = it.wrapError(errors.New(a.Trees[i].Error))
 		case a.Trees[i].IsStill:
-			m.items = append(m.items, it)
+			m.remainingItems = append(m.remainingItems, it)
 		default:
-			m.items = append(m.items, it)
-			m.stillChanging = append(m.stillChanging, it)
+			m.remainingItems = append(m.remainingItems, it)
+			m.itemsStillChanging = append(m.itemsStillChanging, it)
 		}
 	}
 	m.addProgress(1)
@@ -195,18 +195,18 @@ func (m *pauseGroup) applyCheckResults(a helperResponse, err error) {
 // such a task, but a reverse proxy drops the route to any other container, so such a container is paused only for a
 // database or a busy file store.
 func (m *pauseGroup) containersToPause(ctx context.Context, onlyBusy bool) (containers, leftRunning []string, err error) {
-	m.writerNames = map[string]string{}
-	for _, it := range m.items {
+	m.writerNameByContainerID = map[string]string{}
+	for _, it := range m.remainingItems {
 		err := m.access.WithEngineClient(ctx, m.node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) error {
 			writers, err := c.Writers(ctx, it.req.Source.Volume, it.location.path, m.pathNormaliser(it.req))
 			if onlyBusy {
 				writers = it.writersOfChangedFiles(writers)
 			}
 			for _, w := range writers {
-				m.writerNames[w.ID] = w.Name
+				m.writerNameByContainerID[w.ID] = w.Name
 				mayLoseRoute := w.HasHealthCheck && !w.IsTask
-				if it.hasDatabase || !mayLoseRoute {
-					containers = lists.AppendNew(containers, w.ID)
+				if it.hasDatabaseNeedingConsistentCopy || !mayLoseRoute {
+					containers = lists.AppendIfAbsent(containers, w.ID)
 				}
 			}
 			return err
@@ -215,9 +215,9 @@ func (m *pauseGroup) containersToPause(ctx context.Context, onlyBusy bool) (cont
 			return nil, nil, err
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(m.writerNames)) {
+	for _, id := range slices.Sorted(maps.Keys(m.writerNameByContainerID)) {
 		if !slices.Contains(containers, id) {
-			leftRunning = append(leftRunning, m.writerNames[id])
+			leftRunning = append(leftRunning, m.writerNameByContainerID[id])
 		}
 	}
 	return containers, leftRunning, nil
@@ -233,11 +233,11 @@ func (m *pauseGroup) copyChangesWhilePaused(
 	if err == nil {
 		q := pauseRequest{m.fillInSources(copyRequest), m.node, m.machineID, socket, containers, m.heldPauseNumber}
 		a, failed := m.helper.call(ctx, helperRequest{Pause: &q})
-		m.wasHeld = a.Pause.WasHeld
-		for _, it := range m.items {
+		m.lastPauseCoveredAllMembers = a.Pause.WasHeld
+		for _, it := range m.remainingItems {
 			if len(containers) > 0 && a.Pause.Took > 0 {
 				it.result.Paused = a.Pause.Took
-				it.result.PausedContainers = lists.Map(containers, func(id string) string { return m.writerNames[id] })
+				it.result.PausedContainers = lists.Map(containers, func(id string) string { return m.writerNameByContainerID[id] })
 			}
 		}
 		if err = a.Pause.err(); err == nil || a.Trees != nil {
@@ -245,25 +245,25 @@ func (m *pauseGroup) copyChangesWhilePaused(
 		}
 	}
 	if err != nil {
-		m.stillChanging = lists.Filter(m.items, func(it *batchItem) bool { return it.hasDatabase || it.hasChanged })
+		m.itemsStillChanging = lists.Filter(m.remainingItems, func(it *batchItem) bool { return it.hasDatabaseNeedingConsistentCopy || it.hasChangedSinceFirstWalk })
 	}
 	return err
 }
 
 // markInconsistent records in the item's result that its copy does not show a single point in time, and why.
 func (it *batchItem) markInconsistent(cause error) {
-	why := errorDetail(cause)
+	why := messageOrGuardRefusalDetail(cause)
 	d := &it.result.Data
-	if errors.Is(cause, host.ErrPauseLimit) {
+	if errors.Is(cause, host.ErrPauseTimedOut) {
 		remedy := `exclude files, or set consistency = "live" in applications`
-		if it.hasDatabase || it.mayHaveDatabase { // A database is paused regardless of the consistency setting.
+		if it.hasDatabaseNeedingConsistentCopy || it.hasIdleDatabaseFiles { // A database is paused regardless of the consistency setting.
 			remedy = "or give the source a block with quiesce"
 		}
 		why = fmt.Sprintf("its changes can't be read in a pause of %s. Raise pause_max, %s", it.maxPause(), remedy)
 	}
 	d.Consistency = state.DataLive
 	d.Disturbed = true
-	d.Busy = !it.hasDatabase
+	d.Busy = !it.hasDatabaseNeedingConsistentCopy
 	d.Failure = why
 	for i := range d.Databases {
 		if d.Databases[i].Method == state.ByPause {
@@ -271,7 +271,7 @@ func (it *batchItem) markInconsistent(cause error) {
 		}
 	}
 	if d.HasLogInContainer {
-		db := state.Database{Kind: state.SQLite, Name: it.mountedSQLite.Name, Method: state.ByReading}
+		db := state.Database{Kind: state.SQLite, Name: it.individuallyMountedSQLite.Name, Method: state.ByReading}
 		d.Databases = append(d.Databases, db)
 	}
 	it.result.Fallbacks = append(it.result.Fallbacks, d.ID()+" is not a point-in-time copy: "+why)

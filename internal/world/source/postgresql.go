@@ -17,25 +17,25 @@ import (
 // open on the server while the batch is read (postgresql_host.go). If that fails, the source is read again with
 // pg_basebackup.
 
-// backupAPIError reports that a backup through PostgreSQL's low-level API failed after it had started, so the source
+// postgresBackupAPIError reports that a backup through PostgreSQL's low-level API failed after it had started, so the source
 // must be read again with pg_basebackup.
-type backupAPIError struct{ *databaseCopyError }
+type postgresBackupAPIError struct{ *databaseCopyError }
 
-// startPostgresBackup starts a base backup through the low-level API if the only database to copy from a source is a
+// tryStartPostgresBaseBackup starts a base backup through the low-level API if the only database to copy from a source is a
 // PostgreSQL server. It reports whether the backup is now open.
 //
 // The state of the files was recorded before the backup's checkpoint, which waits for the server's writes in progress.
 // A file that still has that state after restic has finished was therefore read with all of its content.
-func (b *batch) startPostgresBackup(ctx context.Context, it *batchItem, list []foundDatabase) bool {
+func (b *snapshotBatch) tryStartPostgresBaseBackup(ctx context.Context, it *batchItem, list []foundDatabase) bool {
 	copied, _ := separatelyCopiedDatabases(list)
 	isOnlyDatabase := len(copied) == 1 && copied[0].Method == database.ByBaseBackup
-	if !isOnlyDatabase || it.hasTriedBackupAPI {
+	if !isOnlyDatabase || it.hasTriedPostgresBackupAPI {
 		return false
 	}
 	if slices.ContainsFunc(list, foundDatabase.IsFlawed) {
 		return false
 	}
-	it.hasTriedBackupAPI = true
+	it.hasTriedPostgresBackupAPI = true
 	db := &list[slices.IndexFunc(list, foundDatabase.IsByTool)]
 	attempt := *db
 	attempt.Method = database.ByBackupAPI
@@ -43,8 +43,8 @@ func (b *batch) startPostgresBackup(ctx context.Context, it *batchItem, list []f
 	socket, err := b.access.EngineSocket(ctx, b.node)
 	if err == nil {
 		a, err = b.helper.call(ctx, helperRequest{StartBackup: &startBackupRequest{
-			Folder: it.folder.Name, Node: b.node, Socket: socket, Server: db.server,
-			PID: db.containerInfo.PID, Directory: db.Directory, Exclude: it.req.Source.Exclude,
+			Folder: it.snapshotFolder.Name, Node: b.node, Socket: socket, Server: db.server,
+			PID: db.containerInfo.HostPID, Directory: db.Directory, Exclude: it.req.Source.Exclude,
 		}})
 	}
 	b.addProgress(1)
@@ -55,7 +55,7 @@ func (b *batch) startPostgresBackup(ctx context.Context, it *batchItem, list []f
 		return false
 	}
 	*db = attempt
-	it.postgresInBackup = db
+	it.postgresWithOpenBaseBackup = db
 	it.disablePause()
 	return true
 }
@@ -69,63 +69,63 @@ func (it *batchItem) disablePause() {
 	}
 }
 
-func (b *batch) itemsWithPostgresBackup() []*batchItem {
-	return lists.Filter(b.healthyItems(), func(it *batchItem) bool { return it.postgresInBackup != nil })
+func (b *snapshotBatch) itemsWithPostgresBackup() []*batchItem {
+	return lists.Filter(b.itemsWithoutError(), func(it *batchItem) bool { return it.postgresWithOpenBaseBackup != nil })
 }
 
 func (it *batchItem) failPostgresBackup(err error) {
-	it.err = &backupAPIError{&databaseCopyError{*it.postgresInBackup, err}}
+	it.err = &postgresBackupAPIError{&databaseCopyError{*it.postgresWithOpenBaseBackup, err}}
 }
 
 // failBackupUnlessRemoved fails the PostgreSQL backup because restic could not read a file of the data directory,
 // unless the file was removed. Replaying the WAL makes up only for removed files.
 func (it *batchItem) failBackupUnlessRemoved(at unreadFileLocation, hasVanished bool, cause string) {
 	if !hasVanished && !at.IsGone {
-		it.failPostgresBackup(unreadError(at.Path, cause))
+		it.failPostgresBackup(unreadableFileError(at.Path, cause))
 	}
 }
 
 // stopPostgresBackups stops the open PostgreSQL backups, and adds each one's backup_label and WAL files to the copy of
 // its source.
-func (b *batch) stopPostgresBackups(ctx context.Context) {
+func (b *snapshotBatch) stopPostgresBackups(ctx context.Context) {
 	parallel.Each(b.itemsWithPostgresBackup(), maxConcurrentSources, func(it *batchItem) {
-		if _, err := b.helper.call(ctx, helperRequest{StopBackup: it.folder.Name}); err != nil {
+		if _, err := b.helper.call(ctx, helperRequest{StopBackup: it.snapshotFolder.Name}); err != nil {
 			it.failPostgresBackup(err)
-		} else if b.markIfFileStoreChanged(ctx, &it.result, it.databases, it.fileStores) {
+		} else if b.markDisturbedIfFileStoreChanged(ctx, &it.result, it.databases, it.fileBasedDatabases) {
 			it.failPostgresBackup(errFileStoreChanged)
 		}
 	})
 	for _, it := range b.items {
-		if it.postgresInBackup != nil && it.err != nil { // Release the server's WAL early.
-			_, _ = b.helper.call(ctx, helperRequest{CloseBackup: it.folder.Name})
+		if it.postgresWithOpenBaseBackup != nil && it.err != nil { // Release the server's WAL early.
+			_, _ = b.helper.call(ctx, helperRequest{CloseBackup: it.snapshotFolder.Name})
 		}
 	}
 }
 
-// closePostgresBackups verifies that the WAL which restic has read is complete, and closes the open PostgreSQL backups.
-func (b *batch) closePostgresBackups(ctx context.Context) {
+// verifyAndClosePostgresBackups verifies that the WAL which restic has read is complete, and closes the open PostgreSQL backups.
+func (b *snapshotBatch) verifyAndClosePostgresBackups(ctx context.Context) {
 	parallel.Each(b.itemsWithPostgresBackup(), maxConcurrentSources, func(it *batchItem) {
-		if _, err := b.helper.call(ctx, helperRequest{CloseBackup: it.folder.Name}); err != nil {
+		if _, err := b.helper.call(ctx, helperRequest{CloseBackup: it.snapshotFolder.Name}); err != nil {
 			it.failPostgresBackup(err)
 		}
 	})
-	for _, it := range b.healthyItems() {
+	for _, it := range b.itemsWithoutError() {
 		b.recordWALOwners(it)
 	}
 }
 
 // recordWALOwners records which PostgreSQL sources keep their WAL in this item, whose copy excludes that WAL. If the
 // backup of such a server has failed, the item is marked to be read again.
-func (b *batch) recordWALOwners(it *batchItem) {
+func (b *snapshotBatch) recordWALOwners(it *batchItem) {
 	for _, owner := range b.items {
-		if owner.postgresInBackup == nil || !slices.Contains(it.walOwnerFolders, owner.folder.Name) {
+		if owner.postgresWithOpenBaseBackup == nil || !slices.Contains(it.walOwnerFolders, owner.snapshotFolder.Name) {
 			continue
 		}
 		if owner.err != nil {
 			cause := fmt.Errorf("its WAL in %s is read again", it.req.Source.ID())
-			it.err = &backupAPIError{&databaseCopyError{*owner.postgresInBackup, cause}}
+			it.err = &postgresBackupAPIError{&databaseCopyError{*owner.postgresWithOpenBaseBackup, cause}}
 		}
-		it.result.Data.WALOf = lists.AppendNew(it.result.Data.WALOf, owner.req.Source.ID())
+		it.result.Data.WALOf = lists.AppendIfAbsent(it.result.Data.WALOf, owner.req.Source.ID())
 		if hasOnlyWAL := it.fileStats.Lasting.Files == 0; hasOnlyWAL {
 			// A copy from a time when the server was stopped includes the WAL, and is larger.
 			it.result.Data.MayShrink = true
@@ -133,15 +133,15 @@ func (b *batch) recordWALOwners(it *batchItem) {
 	}
 }
 
-// ownerOfWAL returns the PostgreSQL item whose WAL directory contains a path from restic's messages, or nil if there is
+// itemOwningWALPath returns the PostgreSQL item whose WAL directory contains a path from restic's messages, or nil if there is
 // none.
-func (b *batch) ownerOfWAL(named string) *batchItem {
+func (b *snapshotBatch) itemOwningWALPath(named string) *batchItem {
 	return lists.Find(b.items, func(it *batchItem) bool {
-		return it.postgresInBackup != nil && path.Base(path.Dir(named)) == walLinkName(it.folder.Name)
+		return it.postgresWithOpenBaseBackup != nil && path.Base(path.Dir(named)) == walLinkName(it.snapshotFolder.Name)
 	})
 }
 
-func unreadError(file, cause string) error {
+func unreadableFileError(file, cause string) error {
 	if cause == "" {
 		return errors.New("restic can't read " + file)
 	}

@@ -48,7 +48,7 @@ type postgresBackup struct {
 // directory.
 func walLinkName(folder string) string { return fmt.Sprintf("wal-%x", sha256.Sum256([]byte(folder))) }
 
-func descriptorPath(f *os.File) string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), f.Fd()) }
+func fileDescriptorPath(f *os.File) string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), f.Fd()) }
 
 // startPostgresBackup starts a base backup on a source's PostgreSQL server. It returns false without an error if the
 // low-level API can't be used, so that pg_basebackup has to copy the server.
@@ -65,13 +65,13 @@ func (h *helperServer) startPostgresBackup(ctx context.Context, q startBackupReq
 			return err
 		}
 		defer func() { _ = pool.Close() }()
-		psql := engine.ExecRequest{Args: database.BackupSessionCommand(q.Server.Directory), Stdin: stdin, Stdout: stdout}
+		psql := engine.ExecRequest{Args: database.PostgreSQLBackupSessionCommand(q.Server.Directory), Stdin: stdin, Stdout: stdout}
 		_, err = New(h.newAccess(pool)).execInDatabaseContainer(ctx, q.Node, q.Server, psql)
 		return err
 	}
 	server := pgbackup.Server{DataDirectory: dir, ContainerRoot: fmt.Sprintf("/proc/%d/root", q.PID), Client: client}
 	backup, err := pgbackup.Start(server)
-	if errors.Is(err, pgbackup.ErrUnsupported) {
+	if errors.Is(err, pgbackup.ErrBackupAPIUnsupported) {
 		return false, nil
 	}
 	if err != nil {
@@ -83,7 +83,7 @@ func (h *helperServer) startPostgresBackup(ctx context.Context, q startBackupReq
 		return false, err
 	}
 	t.postgresBackup = &postgresBackup{Backup: backup, request: q, walDirHandle: wal}
-	go backup.AbortIfDiskFills(func() int64 { return changes.FreeBytes(descriptorPath(wal)) })
+	go backup.AbortIfDiskFills(func() int64 { return changes.FreeBytes(fileDescriptorPath(wal)) })
 	t.excludeFiles(q.Directory, backup.ExcludePatterns...)
 	return true, nil
 }
@@ -93,7 +93,7 @@ func (h *helperServer) startPostgresBackup(ctx context.Context, q startBackupReq
 func (t *trackedSource) includesWholeDataDirectory(q startBackupRequest) bool {
 	dir := path.Join(t.Path, q.Directory)
 	overlaps := func(mount string) bool { return state.IsPathWithin(mount, dir) || state.IsPathWithin(dir, mount) }
-	if slices.ContainsFunc(t.place.SkippedDirs, overlaps) {
+	if slices.ContainsFunc(t.localSource.SkippedDirs, overlaps) {
 		return false
 	}
 	if len(q.Exclude) == 0 {
@@ -114,16 +114,16 @@ func (t *trackedSource) includesWholeDataDirectory(q startBackupRequest) bool {
 // excludeFiles excludes the files that match the patterns under dir, both from restic's read and from later walks.
 func (t *trackedSource) excludeFiles(dir string, patterns ...string) {
 	for _, pattern := range patterns {
-		t.place.Exclude = append(t.place.Exclude, path.Join("/", host.EscapeGlob(dir), pattern))
+		t.localSource.ExcludePatterns = append(t.localSource.ExcludePatterns, path.Join("/", host.EscapeGlob(dir), pattern))
 	}
-	t.IsExcluded = t.place.ChangeDetectionSource().IsExcluded
+	t.IsExcluded = t.localSource.ChangeDetectionSource().IsExcluded
 }
 
 // excludeWALDirectories excludes the WAL directories of all open PostgreSQL backups from a source, because each copy of
 // a data directory gets its own WAL. It returns the folders of the other sources whose WAL it has excluded. The caller
 // must hold h.mu.
 func (h *helperServer) excludeWALDirectories(t *trackedSource) (owners []string) {
-	for folder, owner := range h.trackedSources {
+	for folder, owner := range h.trackedSourcesByFolder {
 		if owner.postgresBackup == nil {
 			continue
 		}
@@ -163,27 +163,27 @@ func (h *helperServer) stopPostgresBackup(folder string) error {
 	if !t.includesWholeDataDirectory(b.request) {
 		return errors.New("exclude_files matches a new file of its data directory")
 	}
-	if err := os.Symlink(descriptorPath(b.walDirHandle), path.Join(h.workDir, walLinkName(folder))); err != nil {
+	if err := os.Symlink(fileDescriptorPath(b.walDirHandle), path.Join(h.workDir, walLinkName(folder))); err != nil {
 		return err
 	}
-	for file, content := range additions.Contents {
+	for file, content := range additions.ContentByPath {
 		name, err := h.writeToCopiesDir(content)
 		if err != nil {
 			return err
 		}
-		b.addEntry(file, additions.FileTemplate, name, int64(len(content)))
+		b.addDataDirEntry(file, additions.FileTemplate, name, int64(len(content)))
 	}
-	for _, name := range additions.WALFiles {
+	for _, name := range additions.WALFileNames {
 		info, err := b.WALDir.Lstat(name)
 		if err != nil {
 			return cmp.Or(b.VerifyWAL(), err)
 		}
 		linked := path.Join(walLinkName(folder), name)
 		b.walPaths = append(b.walPaths, linked)
-		b.addEntry("pg_wal/"+name, info, linked, info.Size())
+		b.addDataDirEntry("pg_wal/"+name, info, linked, info.Size())
 	}
-	b.addEntry("pg_wal/archive_status", additions.DirectoryTemplate, "", 0)
-	b.addEntry("pg_wal", additions.DirectoryTemplate, "", 0)
+	b.addDataDirEntry("pg_wal/archive_status", additions.DirectoryTemplate, "", 0)
+	b.addDataDirEntry("pg_wal", additions.DirectoryTemplate, "", 0)
 	return nil
 }
 
@@ -196,9 +196,9 @@ func (h *helperServer) writeToCopiesDir(content []byte) (name string, _ error) {
 	return path.Base(file.Name()), cmp.Or(err, file.Close())
 }
 
-// addEntry adds an entry to the copy of the data directory, with the owner, mode and time of template. A directory must
+// addDataDirEntry adds an entry to the copy of the data directory, with the owner, mode and time of template. A directory must
 // be added after its entries, because it lists only the entries that were added before it.
-func (b *postgresBackup) addEntry(file string, template fs.FileInfo, copyName string, size int64) {
+func (b *postgresBackup) addDataDirEntry(file string, template fs.FileInfo, copyName string, size int64) {
 	e := changes.Entry{Path: path.Join(b.request.Directory, file), Mode: template.Mode(), Modified: template.ModTime(),
 		Links: 1, Copy: copyName}
 	if stat, hasOwner := template.Sys().(*syscall.Stat_t); hasOwner {

@@ -56,13 +56,13 @@ func New(doors ClusterAccess) *Reader {
 const (
 	// engineQueryTimeout is the timeout for a short query to a Docker daemon.
 	engineQueryTimeout = time.Minute
-	// engineReadTimeout is the timeout for reading data through a Docker daemon. It is longer than any read should
+	// engineDataReadTimeout is the timeout for reading data through a Docker daemon. It is longer than any read should
 	// take.
-	engineReadTimeout = 30 * 24 * time.Hour
+	engineDataReadTimeout = 30 * 24 * time.Hour
 )
 
-// StageData is the stage that progress reports name while a source's data are being read.
-const StageData = "data"
+// ProgressStageReadingData is the stage that progress reports name while a source's data are being read.
+const ProgressStageReadingData = "data"
 
 func (r *Reader) openRepository(ctx context.Context, name string) (*repository.Repository, error) {
 	return r.access.Repository(ctx, name, func(*repository.Options) {})

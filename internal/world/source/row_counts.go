@@ -34,7 +34,7 @@ func (r *Reader) CountLiveRows(ctx context.Context, req ports.DataRequest) (cont
 		return nil, err
 	}
 	err = r.withDataLocation(ctx, req, v, func(req ports.DataRequest, place dataLocation) error {
-		list, _, err := r.findDatabases(ctx, req, place)
+		list, _, err := r.findWritableDatabases(ctx, req, place)
 		if err == nil {
 			contents, err = r.countRows(ctx, req.Source, place.path, list)
 		}
@@ -66,14 +66,14 @@ func (r *Reader) countRows(
 	}
 	for _, db := range list {
 		hasReplica := slices.ContainsFunc(list, func(o foundDatabase) bool {
-			return o.Words() == db.Words() && o.Directory < db.Directory
+			return o.DisplayName() == db.DisplayName() && o.Directory < db.Directory
 		})
-		if !db.isCountable() || hasReplica {
+		if !db.hasCountableRows() || hasReplica {
 			continue
 		}
 		counts, err := r.countRowsOfDatabase(ctx, d, dir, db)
 		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("the rows of %s are not counted: %w", db.Words(), err))
+			failed = errors.Join(failed, fmt.Errorf("the rows of %s are not counted: %w", db.DisplayName(), err))
 			continue
 		}
 		var tables []state.Table
@@ -91,8 +91,8 @@ func (r *Reader) countRows(
 	return contents, failed
 }
 
-// isCountable reports whether the manifest lists the database with a current copy, for which row counts make sense.
-func (db foundDatabase) isCountable() bool {
+// hasCountableRows reports whether the manifest lists the database with a current copy, for which row counts make sense.
+func (db foundDatabase) hasCountableRows() bool {
 	if db.isOmittedFromManifest() {
 		return false
 	}
@@ -106,10 +106,10 @@ func (r *Reader) countRowsOfDatabase(
 	defer cancel()
 	var output strings.Builder
 	kind := database.KindByName(db.Kind)
-	e := engine.ExecRequest{Args: kind.CountCommand(state.RowCountLimit, db.server.Directory), Stdout: &output, IsStreamed: true}
+	e := engine.ExecRequest{Args: kind.RowCountCommand(state.ExactRowCountLimit, db.server.Directory), Stdout: &output, GuaranteesCompleteOutput: true}
 	if kind.IsInMemory() {
-		login := r.findLogin(ctx, d.Node, db.server, db.containerInfo)
-		e.Args, e.Env = login.CountCommand(), login.Env
+		login := r.findDatabaseLogin(ctx, d.Node, db.server, db.containerInfo)
+		e.Args, e.Env = login.CountPersistentKeysCommand(), login.Env
 	}
 	// A SQLite file with any other extension is detected only while it has a journal, so its tables would appear in
 	// some backups and not in others.
@@ -117,8 +117,8 @@ func (r *Reader) countRowsOfDatabase(
 		return slices.Contains(database.SQLiteExtensions, strings.ToLower(path.Ext(file)))
 	})
 	switch {
-	case db.Kind == state.SQLite && (len(files) == 0 || len(files) > maxSQLiteFiles):
-		return nil, fmt.Errorf("counting needs 1 to %d files with a common extension, such as .db", maxSQLiteFiles)
+	case db.Kind == state.SQLite && (len(files) == 0 || len(files) > maxIndividuallyCopiedSQLiteFiles):
+		return nil, fmt.Errorf("counting needs 1 to %d files with a common extension, such as .db", maxIndividuallyCopiedSQLiteFiles)
 	case db.Kind == state.SQLite:
 		h, err := r.access.Host(d.Node)
 		if err != nil {
@@ -133,5 +133,5 @@ func (r *Reader) countRowsOfDatabase(
 	if err != nil {
 		return nil, err
 	}
-	return database.ParseCounts(output.String(), state.RowCountLimit)
+	return database.ParseRowCounts(output.String(), state.ExactRowCountLimit)
 }

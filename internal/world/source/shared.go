@@ -12,10 +12,10 @@ import (
 // writersOfChangedFiles returns the writers that may have changed the item's files, or none if nothing has changed. In
 // a directory that several applications share, these are only the owners of the changed paths.
 func (it *batchItem) writersOfChangedFiles(writers []engine.Writer) []engine.Writer {
-	if it.hasChanged && len(it.changedPaths) == 0 {
+	if it.hasChangedSinceFirstWalk && len(it.changedPathsInSharedDir) == 0 {
 		return writers
 	}
-	return containersOwningFiles(writers, it.location.path, it.changedPaths)
+	return containersOwningFiles(writers, it.location.path, it.changedPathsInSharedDir)
 }
 
 // containersOwningFiles returns the containers that own the given files in dir. A file's owners are the writers whose
@@ -41,9 +41,9 @@ func containersOwningFiles(writers []engine.Writer, dir string, files []string) 
 	return owners
 }
 
-// containersWritingFiles returns the containers among users that can write to any of the given files in dir, with the
+// containersWritingFilesOrAll returns the containers among users that can write to any of the given files in dir, with the
 // files' owners first. If none can, it returns all users.
-func containersWritingFiles(
+func containersWritingFilesOrAll(
 	users []engine.User, writers []engine.Writer, dir string, files []string,
 ) (own []engine.User) {
 	reaches := func(mount string) bool {
@@ -51,7 +51,7 @@ func containersWritingFiles(
 	}
 	for _, w := range slices.Concat(containersOwningFiles(writers, dir, files), writers) {
 		isWriterOfFiles := func(u engine.User) bool { return u.Name == w.Name && slices.ContainsFunc(w.Paths, reaches) }
-		own = lists.AppendNew(own, lists.Filter(users, isWriterOfFiles)...)
+		own = lists.AppendIfAbsent(own, lists.Filter(users, isWriterOfFiles)...)
 	}
 	if len(own) == 0 {
 		return users

@@ -17,9 +17,9 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// RefillStandby refills a PostgreSQL standby from its primary. name is the standby's service or container, and req
+// RefillPostgresStandbyFromPrimary refills a PostgreSQL standby from its primary. name is the standby's service or container, and req
 // names the source that holds its data directory. A server that is not a standby is left unchanged.
-func (r *Reader) RefillStandby(ctx context.Context, req ports.DataRequest, name string) error {
+func (r *Reader) RefillPostgresStandbyFromPrimary(ctx context.Context, req ports.DataRequest, name string) error {
 	v, err := r.inspectVolume(ctx, req)
 	if err != nil {
 		return err
@@ -28,7 +28,7 @@ func (r *Reader) RefillStandby(ctx context.Context, req ports.DataRequest, name 
 		servers, err := r.awaitPostgresServers(ctx, req, place, name)
 		for _, db := range servers {
 			if !db.server.Spread {
-				e := engine.ExecRequest{Args: database.StandbyCommand(db.server.Directory, true), Stdout: io.Discard}
+				e := engine.ExecRequest{Args: database.StandbyStatusOrRebuildCommand(db.server.Directory, true), Stdout: io.Discard}
 				_, refillErr := r.execInDatabaseContainer(ctx, req.Source.Node, db.server, e)
 				err = cmp.Or(err, refillErr)
 			}
@@ -37,17 +37,17 @@ func (r *Reader) RefillStandby(ctx context.Context, req ports.DataRequest, name 
 	})
 }
 
-// serverStartTimeout is how long to wait for a running container to start its PostgreSQL server. A standby's container
+// postgresStartTimeout is how long to wait for a running container to start its PostgreSQL server. A standby's container
 // often waits for the primary first.
-const serverStartTimeout = time.Minute
+const postgresStartTimeout = time.Minute
 
 // awaitPostgresServers waits until the named service or container runs a PostgreSQL server on a source, and returns
 // these servers. It returns ports.ErrNoServer if none starts in time.
 func (r *Reader) awaitPostgresServers(
 	ctx context.Context, req ports.DataRequest, place dataLocation, name string,
 ) ([]foundDatabase, error) {
-	for end := time.Now().Add(serverStartTimeout); time.Now().Before(end); {
-		list, _, err := r.findDatabases(ctx, req, place)
+	for end := time.Now().Add(postgresStartTimeout); time.Now().Before(end); {
+		list, _, err := r.findWritableDatabases(ctx, req, place)
 		list = lists.Filter(list, func(db foundDatabase) bool { return db.Kind == state.PostgreSQL && db.Name == name })
 		if err != nil || len(list) > 0 {
 			return list, err
@@ -66,19 +66,19 @@ func (r *Reader) queryPostgresReplication(
 	ctx context.Context, h host.Machine, server state.LocalDatabase, role string,
 ) (database.Standing, error) {
 	var output strings.Builder
-	e := engine.ExecRequest{Args: database.StandbyCommand(server.Directory, false), Stdout: &output}
+	e := engine.ExecRequest{Args: database.StandbyStatusOrRebuildCommand(server.Directory, false), Stdout: &output}
 	_, err := r.execInDatabaseContainer(ctx, h.Target().Name, server, e)
 	switch {
 	case err == nil:
-		return database.ParseMemberStatus(output.String())
+		return database.ParseReplicationStatus(output.String())
 	case h.Target().Sandbox != nil && output.String() == database.PrimaryUnreachableOutput:
 		return database.Standing{}, ports.ErrNotAskable
 	case output.String() == database.StandbyStatusUnknownOutput:
 		return database.Standing{}, fmt.Errorf("%w without a login to its standby (%s)",
-			ports.ErrNotAskable, errorDetail(err))
+			ports.ErrNotAskable, messageOrGuardRefusalDetail(err))
 	case role == database.Primary: // A primary may answer the next time.
 		return database.Standing{}, err
 	}
-	fault := "it does not follow its primary (" + errorDetail(err) + ")"
+	fault := "it does not follow its primary (" + messageOrGuardRefusalDetail(err) + ")"
 	return database.Standing{Role: database.Secondary, IsFinal: true, Fault: fault}, nil
 }

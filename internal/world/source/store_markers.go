@@ -9,19 +9,19 @@ import (
 )
 
 var (
-	storeMarkerNames = newNamePatterns(lists.Map(database.StoreMarkerPatterns(), path.Base)...)
+	dataStoreMarkerPatterns = newNamePatterns(lists.Map(database.StoreMarkerPatterns(), path.Base)...)
 
-	// writeAheadLogs matches the names of log files without which a data store does not start, or loses its latest
+	// writeAheadLogPatterns matches the names of log files without which a data store does not start, or loses its latest
 	// writes.
-	writeAheadLogs = newNamePatterns("0000"+strings.Repeat("[0-9A-F]", 20), "ib_logfile*", "#ib_redo*", "WiredTigerLog.*",
+	writeAheadLogPatterns = newNamePatterns("0000"+strings.Repeat("[0-9A-F]", 20), "ib_logfile*", "#ib_redo*", "WiredTigerLog.*",
 		"*bin.[0-9][0-9][0-9][0-9][0-9][0-9]", "binlog.[0-9]*", "*.wal", "*.ldf", "CommitLog-*")
 )
 
-// indicatesDataStore reports whether a regular file is a data store's marker file or write-ahead log. Such a file shows
+// isDataStoreMarkerOrWAL reports whether a regular file is a data store's marker file or write-ahead log. Such a file shows
 // that its source holds durable data, whatever the source is named.
-func indicatesDataStore(file string) bool {
-	if name := path.Base(file); !storeMarkerNames.match(name) {
-		return writeAheadLogs.match(name)
+func isDataStoreMarkerOrWAL(file string) bool {
+	if name := path.Base(file); !dataStoreMarkerPatterns.match(name) {
+		return writeAheadLogPatterns.match(name)
 	}
 	_, isMarker := database.StoreDirectoryOfMarker(file)
 	return isMarker

@@ -35,7 +35,7 @@ type streamed struct {
 func (r *Reader) writeStream(ctx context.Context, s stream, to io.Writer) (read streamed, err error) {
 	d := s.Request.Source
 	sent := &countingWriter{w: to}
-	listed := archive.NewListing(nil)
+	listed := archive.NewTarValidator(nil)
 	switch {
 	case d.Kind == state.DataImage:
 		err = r.writeImage(ctx, d, io.MultiWriter(sent, listed), sent.n.Load)
@@ -64,7 +64,7 @@ func (r *Reader) writeImage(ctx context.Context, d state.BackupData, to io.Write
 			return err
 		}
 		defer func() { _ = saved.Close() }()
-		if err := checkImageArchive(io.TeeReader(saved, to)); err != nil {
+		if err := checkImageArchiveComplete(io.TeeReader(saved, to)); err != nil {
 			return fmt.Errorf("%s: %w", d.ID(), err)
 		}
 		return nil
@@ -77,7 +77,7 @@ func (r *Reader) writeFilesArchive(ctx context.Context, s stream, to io.Writer) 
 	if err != nil {
 		return streamed{}, err
 	}
-	if err := r.writeDatabases(ctx, s.Request, dataLocation{path: s.Rest.Path}, s.Databases, to); err != nil {
+	if err := r.writeDatabasesAsArchiveHead(ctx, s.Request, dataLocation{path: s.Rest.Path}, s.Databases, to); err != nil {
 		return streamed{}, err
 	}
 	rest, err := h.OpenSource(ctx, s.Request.Host.MachineID, s.Rest)

@@ -33,16 +33,16 @@ type orderedDatabase struct {
 	Survey            database.Survey
 }
 
-// streamOutcome is the result of writing a stream. The helper prints it as JSON on its last line, after outcomePrefix.
+// streamOutcome is the result of writing a stream. The helper prints it as JSON on its last line, after streamOutcomePrefix.
 type streamOutcome struct {
 	Read     streamed
 	Error    string
 	Database *int // Database is the index of the database whose copy method has failed, or nil.
 }
 
-// outcomePrefix precedes the helper's result on standard error. It may appear in the middle of a line, because restic
+// streamOutcomePrefix precedes the helper's result on standard error. It may appear in the middle of a line, because restic
 // writes to standard error too.
-const outcomePrefix = "requeen-streamed "
+const streamOutcomePrefix = "requeen-streamed "
 
 // RunStreamHelper implements "requeen host-helper stream" on a host. It reads a request from stdin, writes the
 // requested stream to stdout, and reports the outcome on stderr. It returns the exit status.
@@ -54,7 +54,7 @@ func RunStreamHelper(doors func(*host.Pool) ClusterAccess, stdin io.Reader, stdo
 		outcome = order.newOutcome(order.writeStream(context.Background(), doors, stdout))
 	}
 	line, _ := json.Marshal(outcome) // Encoding these types can't fail.
-	_, _ = fmt.Fprintf(stderr, "%s%s\n", outcomePrefix, line)
+	_, _ = fmt.Fprintf(stderr, "%s%s\n", streamOutcomePrefix, line)
 	if outcome.Error != "" {
 		return 1
 	}
@@ -65,9 +65,9 @@ func (o streamOrder) newOutcome(read streamed, err error) streamOutcome {
 	outcome := streamOutcome{Read: read}
 	if failure := new(databaseCopyError); errors.As(err, &failure) {
 		at := slices.IndexFunc(o.Databases, func(db orderedDatabase) bool {
-			return slices.Equal(db.Paths, failure.db.paths)
+			return slices.Equal(db.Paths, failure.db.pathsInSource)
 		})
-		outcome.Error = errorDetail(failure.err)
+		outcome.Error = messageOrGuardRefusalDetail(failure.err)
 		outcome.Database = &at
 	} else if err != nil {
 		outcome.Error = err.Error()
@@ -95,7 +95,7 @@ func (o streamOrder) writeStream(ctx context.Context, doors func(*host.Pool) Clu
 	defer func() { _ = pool.Close() }()
 	for _, db := range o.Databases {
 		o.Stream.Databases = append(o.Stream.Databases, foundDatabase{
-			Database: db.Database, server: db.Server, paths: db.Paths, writerContainers: db.Containers, survey: db.Survey,
+			Database: db.Database, server: db.Server, pathsInSource: db.Paths, writerContainers: db.Containers, survey: db.Survey,
 		})
 	}
 	if o.Stream.Request.Source.Dump == nil {
@@ -112,18 +112,18 @@ func (s stream) encodeHelperRequest(socket string) ([]byte, error) {
 	o := streamOrder{Stream: s, Socket: socket}
 	for _, db := range s.Databases {
 		survey := database.Survey{Links: db.survey.Links}
-		o.Databases = append(o.Databases, orderedDatabase{db.Database, db.server, db.paths, db.writerContainers, survey})
+		o.Databases = append(o.Databases, orderedDatabase{db.Database, db.server, db.pathsInSource, db.writerContainers, survey})
 	}
 	return json.Marshal(o)
 }
 
-// maxSpooledBytes is the largest number of bytes of streams that may be written to a host's disk, to be read by the
+// maxStreamBytesSpooledOnHost is the largest number of bytes of streams that may be written to a host's disk, to be read by the
 // restic process that reads the host's files.
-const maxSpooledBytes = 2 << 30
+const maxStreamBytesSpooledOnHost = 2 << 30
 
 // addStream adds a stream to the batch. A stream that is known to be small is spooled to the host's disk, which saves
 // starting a separate restic process. size is 0 if the size is unknown.
-func (b *batch) addStream(ctx context.Context, it *batchItem, s stream, size int64) error {
+func (b *snapshotBatch) addStream(ctx context.Context, it *batchItem, s stream, size int64) error {
 	socket, err := b.access.EngineSocket(ctx, b.node)
 	if err != nil {
 		return err
@@ -137,18 +137,18 @@ func (b *batch) addStream(ctx context.Context, it *batchItem, s stream, size int
 	d.TakenAt = b.access.Now().UTC()
 	var read streamed
 	if size > 0 && b.reserveSpoolSpace(size) {
-		read, err = b.spoolStreamOnHost(ctx, s, spoolRequest{Folder: it.folder.Name, File: file, Order: order})
+		read, err = b.spoolStreamOnHost(ctx, s, spoolRequest{Folder: it.snapshotFolder.Name, File: file, Order: order})
 	} else {
-		it.folder.SnapshotDir = ""
-		run := host.ResticStream{MachineID: b.machineID, HelperPath: b.helperPath, HelperRequest: order, FileName: file}
-		it.folder.Snapshot, read, err = b.pipeStreamToRestic(ctx, s, run)
+		it.snapshotFolder.SnapshotDir = ""
+		run := host.ResticStreamRequest{MachineID: b.machineID, HelperPath: b.helperPath, HelperRequest: order, FileNameInSnapshot: file}
+		it.snapshotFolder.SourceSnapshotID, read, err = b.pipeStreamToRestic(ctx, s, run)
 	}
 	if err != nil {
-		it.folder.Snapshot = ""
-		it.folder.SnapshotDir = it.folder.Name
+		it.snapshotFolder.SourceSnapshotID = ""
+		it.snapshotFolder.SnapshotDir = it.snapshotFolder.Name
 		return err
 	}
-	it.folder.RequiredEntry = file
+	it.snapshotFolder.RequiredEntryName = file
 	it.result.Apart = read.Apart
 	d.Stream = true
 	d.Files, d.Bytes = read.Files, read.Bytes
@@ -159,17 +159,17 @@ func (b *batch) addStream(ctx context.Context, it *batchItem, s stream, size int
 	return nil
 }
 
-func (b *batch) reserveSpoolSpace(bytes int64) bool {
+func (b *snapshotBatch) reserveSpoolSpace(bytes int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if bytes > b.spoolSpaceLeft {
+	if bytes > b.spoolBytesLeft {
 		return false
 	}
-	b.spoolSpaceLeft -= bytes
+	b.spoolBytesLeft -= bytes
 	return true
 }
 
-func (b *batch) spoolStreamOnHost(ctx context.Context, s stream, q spoolRequest) (streamed, error) {
+func (b *snapshotBatch) spoolStreamOnHost(ctx context.Context, s stream, q spoolRequest) (streamed, error) {
 	spooled, err := b.helper.call(ctx, helperRequest{Spool: &q})
 	var outcome streamOutcome
 	if err == nil {
@@ -181,24 +181,24 @@ func (b *batch) spoolStreamOnHost(ctx context.Context, s stream, q spoolRequest)
 
 // pipeStreamToRestic runs a separate restic process on the host, into which the helper pipes the stream. It returns the
 // ID of the snapshot.
-func (b *batch) pipeStreamToRestic(ctx context.Context, s stream, run host.ResticStream) (string, streamed, error) {
-	report := streamReport{restic: restic.BackupReport{Progress: b.newProgressCallback()}}
-	run.HandleLine = report.parseLine
-	snapshot, err := b.serveRepository(ctx, "", func(ctx context.Context, link host.ResticConnection) error {
+func (b *snapshotBatch) pipeStreamToRestic(ctx context.Context, s stream, run host.ResticStreamRequest) (string, streamed, error) {
+	report := streamOutputCollector{restic: restic.BackupReport{OnBytesProcessed: b.newProgressCallback()}}
+	run.ConsumeOutputLine = report.parseLine
+	snapshot, err := b.serveRepositoryForOneSnapshot(ctx, "", func(ctx context.Context, link host.ResticConnection) error {
 		return b.host.BackUpStream(ctx, run, link)
 	})
-	read, err := report.result(s, err)
+	read, err := report.verifiedSummary(s, err)
 	return snapshot, read, err
 }
 
-// streamReport collects the output of the helper that writes a stream, and of the restic process that stores it.
-type streamReport struct {
+// streamOutputCollector collects the output of the helper that writes a stream, and of the restic process that stores it.
+type streamOutputCollector struct {
 	restic  restic.BackupReport
 	outcome *streamOutcome
 }
 
-func (r *streamReport) parseLine(line string) bool {
-	_, text, is := strings.Cut(line, outcomePrefix)
+func (r *streamOutputCollector) parseLine(line string) bool {
+	_, text, is := strings.Cut(line, streamOutcomePrefix)
 	if !is {
 		return r.restic.ParseLine(line)
 	}
@@ -210,16 +210,16 @@ func (r *streamReport) parseLine(line string) bool {
 	return true
 }
 
-// result returns the stream's summary, or an error unless the helper has written the whole stream and restic has stored
+// verifiedSummary returns the stream's summary, or an error unless the helper has written the whole stream and restic has stored
 // the same number of bytes. failed is restic's error. The helper's error takes precedence, because it may have caused
 // restic's.
-func (r *streamReport) result(s stream, failed error) (streamed, error) {
+func (r *streamOutputCollector) verifiedSummary(s stream, failed error) (streamed, error) {
 	o, d := r.outcome, s.Request.Source
 	switch {
 	case o != nil && o.Error != "":
 		return streamed{}, o.errorFor(s)
-	case failed != nil && r.restic.Failure != "":
-		return streamed{}, fmt.Errorf("%w: %s", failed, r.restic.Failure)
+	case failed != nil && r.restic.FatalErrorMessage != "":
+		return streamed{}, fmt.Errorf("%w: %s", failed, r.restic.FatalErrorMessage)
 	case failed != nil:
 		return streamed{}, failed
 	case o == nil:

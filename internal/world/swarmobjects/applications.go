@@ -34,16 +34,16 @@ func Applications(services []swarm.Service, tasks []swarm.Task) []state.Applicat
 func applicationWithTasks(s *swarm.Service, tasks []swarm.Task) state.Application {
 	a := applicationFromSpec(s)
 	var failed *swarm.Task
-	if a.Tasks, failed = plannedTasks(tasks); failed != nil {
+	if a.Tasks, failed = tasksDesiredRunningOrReady(tasks); failed != nil {
 		a.FailedTask = failed.ID
 		message := strings.Join(strings.Fields(failed.Status.Err), " ")
 		a.Failure = mountPasswordPattern.ReplaceAllString(message, "$1=(sensitive)")
 	}
-	a.CrashedAt = lastCrashTime(tasks)
+	a.CrashedAt = crashTimeOfLastEndedTask(tasks)
 	a.UpdatedAt = s.UpdatedAt
 	isScaled := a.Replicas > 0 || a.Mode == state.ModeGlobal
 	if isScaled && len(a.Tasks) == 0 {
-		a.Finished = isAllowedToFinish(s) && CountCompletedReplicas(tasks) > 0
+		a.Finished = staysStoppedAfterExitZero(s) && CountCompletedReplicas(tasks) > 0
 	}
 	if a.Finished {
 		newest := slices.MaxFunc(tasks, func(x, y swarm.Task) int { return x.CreatedAt.Compare(y.CreatedAt) })
@@ -71,7 +71,7 @@ func applicationWithTasks(s *swarm.Service, tasks []swarm.Task) state.Applicatio
 func hasEnded(a *state.Application, tasks []swarm.Task) bool {
 	var last []swarm.TaskState
 	for _, history := range tasksByReplica(tasks) {
-		last = lists.AppendNew(last, history[0].Status.State)
+		last = lists.AppendIfAbsent(last, history[0].Status.State)
 	}
 	if a.IsJob() {
 		return slices.Equal(last, []swarm.TaskState{swarm.TaskStateComplete})
@@ -96,9 +96,9 @@ func addOutdatedTaskImages(a *state.Application, tasks []swarm.Task) {
 	}
 }
 
-// lastCrashTime returns the time at which the newest of the ended tasks failed. It returns the zero time if that task
+// crashTimeOfLastEndedTask returns the time at which the newest of the ended tasks failed. It returns the zero time if that task
 // did not fail, or if no task has ended.
-func lastCrashTime(tasks []swarm.Task) time.Time {
+func crashTimeOfLastEndedTask(tasks []swarm.Task) time.Time {
 	endStates := []swarm.TaskState{swarm.TaskStateFailed, swarm.TaskStateComplete, swarm.TaskStateShutdown}
 	var last swarm.Task
 	for _, t := range tasks {
@@ -112,9 +112,9 @@ func lastCrashTime(tasks []swarm.Task) time.Time {
 	return last.Status.Timestamp
 }
 
-// isAllowedToFinish reports whether the service's restart condition is none or on-failure, so that the swarm does not
+// staysStoppedAfterExitZero reports whether the service's restart condition is none or on-failure, so that the swarm does not
 // restart a task that exits with status 0.
-func isAllowedToFinish(s *swarm.Service) bool {
+func staysStoppedAfterExitZero(s *swarm.Service) bool {
 	p := s.Spec.TaskTemplate.RestartPolicy
 	if p == nil {
 		return false
@@ -142,7 +142,7 @@ func applicationFromSpec(s *swarm.Service) state.Application {
 		a.Constraints, a.MaxPerNode = slices.Clone(p.Constraints), p.MaxReplicas
 	}
 	a.NoPlacement = s.Spec.TaskTemplate.Placement == nil
-	a.Ports, a.HostPorts = publishedPorts(s.Spec.EndpointSpec)
+	a.Ports, a.HostPorts = fixedPublishedPorts(s.Spec.EndpointSpec)
 	c := s.Spec.TaskTemplate.ContainerSpec
 	if c == nil {
 		return a
@@ -151,11 +151,11 @@ func applicationFromSpec(s *swarm.Service) state.Application {
 	// In a stack file, the labels outside of "deploy:" become the container's labels.
 	a.Excluded = a.Excluded || state.OptsOutOfBackup(c.Labels)
 	a.Store = cmp.Or(s.Spec.Labels[state.ReplicatedStoreLabel], c.Labels[state.ReplicatedStoreLabel])
-	a.SentBack = state.SentBack(s.Spec.Labels[state.SentBackLabel])
+	a.SentBack = state.SentBack(s.Spec.Labels[state.ReturnedToDataNodeLabel])
 	a.MayShrink = cmp.Or(s.Spec.Labels[state.MayShrinkLabel], c.Labels[state.MayShrinkLabel])
-	a.HostnameBoundData = rabbitMQDataWithUnstableHostname(s)
+	a.HostnameBoundData = rabbitMQDataIDIfHostnameUnstable(s)
 	for _, m := range c.Mounts {
-		source := MountSource(s, m)
+		source := PartlyExpandedMountSource(s, m)
 		switch {
 		case m.Type == mount.TypeBind:
 			a.Mounts = append(a.Mounts, state.DataMount{
@@ -170,16 +170,16 @@ func applicationFromSpec(s *swarm.Service) state.Application {
 			if o := m.VolumeOptions; o != nil && o.DriverConfig != nil {
 				v.Device = state.ExpandServiceTemplate(state.BindDevice(o.DriverConfig.Options), s.ID, s.Spec.Name, s.Spec.Labels)
 			}
-			v.Subpath = Subpath(m)
+			v.Subpath = VolumeSubpath(m)
 			a.Mounts = append(a.Mounts, v)
 		}
 	}
 	return a
 }
 
-// publishedPorts returns a service's fixed published ports as PORT/PROTOCOL: first those of the routing mesh, which
+// fixedPublishedPorts returns a service's fixed published ports as PORT/PROTOCOL: first those of the routing mesh, which
 // every node publishes, and then those in host mode. It omits ports that the swarm assigns.
-func publishedPorts(endpoint *swarm.EndpointSpec) (ingress, hostMode []string) {
+func fixedPublishedPorts(endpoint *swarm.EndpointSpec) (ingress, hostMode []string) {
 	if endpoint == nil {
 		return nil, nil
 	}
@@ -195,26 +195,26 @@ func publishedPorts(endpoint *swarm.EndpointSpec) (ingress, hostMode []string) {
 	return ingress, hostMode
 }
 
-// Subpath returns the subdirectory of a volume that m mounts, or "" if m mounts the whole volume.
-func Subpath(m mount.Mount) string {
+// VolumeSubpath returns the subdirectory of a volume that m mounts, or "" if m mounts the whole volume.
+func VolumeSubpath(m mount.Mount) string {
 	if m.VolumeOptions == nil {
 		return ""
 	}
 	return strings.TrimPrefix(path.Join("/", m.VolumeOptions.Subpath), "/")
 }
 
-// MountSource returns the source of a service's mount. It fills in the template placeholders that are the same for all
+// PartlyExpandedMountSource returns the source of a service's mount. It fills in the template placeholders that are the same for all
 // of the service's tasks. Others may remain, so compare the result with state.MountSourceMatches.
-func MountSource(s *swarm.Service, m mount.Mount) string {
+func PartlyExpandedMountSource(s *swarm.Service, m mount.Mount) string {
 	return state.ExpandServiceTemplate(m.Source, s.ID, s.Spec.Name, s.Spec.Labels)
 }
 
-// plannedTasks returns the tasks whose desired state is running or ready, sorted by slot. failed is the task with the
+// tasksDesiredRunningOrReady returns the tasks whose desired state is running or ready, sorted by slot. failed is the task with the
 // most recent error, or nil.
-func plannedTasks(tasks []swarm.Task) (list []state.PlannedTask, failed *swarm.Task) {
+func tasksDesiredRunningOrReady(tasks []swarm.Task) (list []state.PlannedTask, failed *swarm.Task) {
 	for i := range tasks {
 		t := &tasks[i]
-		hasFailed := t.Status.Err != "" && !awaitsPredecessor(t, tasks)
+		hasFailed := t.Status.Err != "" && !waitsForPreviousTaskToStop(t, tasks)
 		isNewest := failed == nil || t.Status.Timestamp.After(failed.Status.Timestamp)
 		if hasFailed && isNewest {
 			failed = t
@@ -222,7 +222,7 @@ func plannedTasks(tasks []swarm.Task) (list []state.PlannedTask, failed *swarm.T
 		if t.DesiredState == swarm.TaskStateRunning || t.DesiredState == swarm.TaskStateReady {
 			list = append(list, state.PlannedTask{
 				ID: t.ID, Slot: t.Slot, NodeID: t.NodeID, Running: t.Status.State == swarm.TaskStateRunning,
-				IsPending: isPendingOnNode(t), FormerNodeID: previousNodeOfSlot(t, tasks),
+				IsPending: isPendingOnNode(t), FormerNodeID: previousNodeIDOfUnassignedTask(t, tasks),
 			})
 		}
 	}
@@ -230,9 +230,9 @@ func plannedTasks(tasks []swarm.Task) (list []state.PlannedTask, failed *swarm.T
 	return list, failed
 }
 
-// awaitsPredecessor reports whether an update holds t back until the previous task of the same replica has stopped.
+// waitsForPreviousTaskToStop reports whether an update holds t back until the previous task of the same replica has stopped.
 // Until then, the scheduler may refuse t because the previous task still holds a host port or resources.
-func awaitsPredecessor(t *swarm.Task, tasks []swarm.Task) bool {
+func waitsForPreviousTaskToStop(t *swarm.Task, tasks []swarm.Task) bool {
 	isHeldBack := t.DesiredState == swarm.TaskStateReady && t.Status.State == swarm.TaskStatePending
 	return isHeldBack && slices.ContainsFunc(tasks, func(o swarm.Task) bool {
 		isOfReplica := o.Slot == t.Slot && (t.Slot != 0 || o.NodeID == t.NodeID)
@@ -241,9 +241,9 @@ func awaitsPredecessor(t *swarm.Task, tasks []swarm.Task) bool {
 	})
 }
 
-// previousNodeOfSlot returns, for a task that has no node, the ID of the node that last ran a container in the task's
+// previousNodeIDOfUnassignedTask returns, for a task that has no node, the ID of the node that last ran a container in the task's
 // slot. It returns "" if the task has a node, or if the slot never had a container.
-func previousNodeOfSlot(task *swarm.Task, tasks []swarm.Task) string {
+func previousNodeIDOfUnassignedTask(task *swarm.Task, tasks []swarm.Task) string {
 	if task.NodeID != "" {
 		return ""
 	}

@@ -32,9 +32,9 @@ func NodeDescription(d swarm.NodeDescription) *state.NodeDescription {
 	return described
 }
 
-// EngineDescription returns the node description that an engine will report when it joins a swarm. The result lists no
+// NodeDescriptionFromEngineInfo returns the node description that an engine will report when it joins a swarm. The result lists no
 // plugins, because docker info shows only some of them.
-func EngineDescription(info *system.Info) *state.NodeDescription {
+func NodeDescriptionFromEngineInfo(info *system.Info) *state.NodeDescription {
 	d := swarm.NodeDescription{
 		Platform: swarm.Platform{OS: info.OSType, Architecture: info.Architecture},
 		Engine:   swarm.EngineDescription{Labels: map[string]string{}},
@@ -54,7 +54,7 @@ func addPlugin(plugins *map[string][]string, kind, name string) {
 	if *plugins == nil {
 		*plugins = map[string][]string{}
 	}
-	(*plugins)[kind] = lists.Set(append((*plugins)[kind], name))
+	(*plugins)[kind] = lists.SortedUnique(append((*plugins)[kind], name))
 }
 
 // convertResources converts Docker's resources to state.Resources, and sums the generic resources by kind. It returns
@@ -94,7 +94,7 @@ func nodeRequirements(spec *swarm.TaskSpec, tasks []swarm.Task) state.Demands {
 		}
 	}
 	if spec.Placement != nil && len(spec.Placement.Platforms) > 0 {
-		demands.Platforms = lists.Set(lists.Map(spec.Placement.Platforms, func(p swarm.Platform) string {
+		demands.Platforms = lists.SortedUnique(lists.Map(spec.Placement.Platforms, func(p swarm.Platform) string {
 			return p.OS + "/" + p.Architecture
 		}))
 	}

@@ -22,7 +22,7 @@ const maxNeverHealthyLifetime = 30 * time.Minute
 // addUpdateAndRestartHistory sets the fields of a that describe the service's update state, its restart policy, and the
 // crashes and restarts that its earlier tasks show.
 func addUpdateAndRestartHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
-	if u := s.UpdateStatus; u != nil && !isUpdateCompleted(u.State) {
+	if u := s.UpdateStatus; u != nil && !isUpdateOrRollbackCompleted(u.State) {
 		a.Update = string(u.State)
 	}
 	if former := s.PreviousSpec; a.IsUpdatePaused() && former != nil {
@@ -34,11 +34,11 @@ func addUpdateAndRestartHistory(a *state.Application, s *swarm.Service, tasks []
 		a.MaxAttempts = *p.MaxAttempts
 	}
 	if a.IsJob() {
-		a.JobTasks = latestJobTasks(s, tasks)
+		a.JobTasks = tasksOfLatestJobIteration(s, tasks)
 		return
 	}
 	addRestartLimits(a, s, tasks)
-	if isAllowedToFinish(s) {
+	if staysStoppedAfterExitZero(s) {
 		a.RestartCondition = string(s.Spec.TaskTemplate.RestartPolicy.Condition)
 		a.Completed = CountCompletedReplicas(tasks)
 	}
@@ -50,11 +50,11 @@ func addUpdateAndRestartHistory(a *state.Application, s *swarm.Service, tasks []
 			if planned == nil {
 				continue
 			}
-			planned.Outdated = a.Update != "" && !EqualExceptPlacement(t.Spec, s.Spec.TaskTemplate)
+			planned.Outdated = a.Update != "" && !EqualExceptPlacementAndRuntime(t.Spec, s.Spec.TaskTemplate)
 			if reserved := reservedResources(taskSpecOrTemplate(&t, s)); planned.Outdated && !reserved.IsZero() {
 				planned.Reserved = &reserved
 			}
-			planned.Crashes, planned.OutlastsAt = countFailedStarts(t, history[i+1:])
+			planned.Crashes, planned.OutlastsAt = countPrecedingFailedStarts(t, history[i+1:])
 			addRestartDelay(planned, s, t, history[i+1:])
 		}
 		earliest := &a.ShortSince
@@ -74,8 +74,8 @@ func addUpdateAndRestartHistory(a *state.Application, s *swarm.Service, tasks []
 	}
 }
 
-// isUpdateCompleted reports whether an update, or its rollback, has completed.
-func isUpdateCompleted(update swarm.UpdateState) bool {
+// isUpdateOrRollbackCompleted reports whether an update, or its rollback, has completed.
+func isUpdateOrRollbackCompleted(update swarm.UpdateState) bool {
 	return update == swarm.UpdateStateCompleted || update == swarm.UpdateStateRollbackCompleted
 }
 
@@ -113,17 +113,17 @@ func hasFailedAtStart(t swarm.Task) bool {
 	return hasFailed && t.Status.Timestamp.Sub(t.CreatedAt) < maxFailedStartLifetime
 }
 
-// wasNeverHealthy reports whether the swarm stopped a task as unhealthy so early that the task may never have passed
+// wasStoppedEarlyAsUnhealthy reports whether the swarm stopped a task as unhealthy so early that the task may never have passed
 // its health check.
-func wasNeverHealthy(t swarm.Task) bool {
+func wasStoppedEarlyAsUnhealthy(t swarm.Task) bool {
 	return strings.Contains(t.Status.Err, "unhealthy container") &&
 		t.Status.Timestamp.Sub(t.CreatedAt) < maxNeverHealthyLifetime
 }
 
-// countFailedStarts counts the consecutive failed starts with the same container spec that came right before t. earlier
+// countPrecedingFailedStarts counts the consecutive failed starts with the same container spec that came right before t. earlier
 // holds the replica's earlier tasks, newest first. outlastsAt is the time at which t will have outlived the median of
 // those starts. The maximum is not used, because it may belong to a healthy task that was ended by an engine stop.
-func countFailedStarts(t swarm.Task, earlier []swarm.Task) (n int, outlastsAt time.Time) {
+func countPrecedingFailedStarts(t swarm.Task, earlier []swarm.Task) (n int, outlastsAt time.Time) {
 	var lives []time.Duration
 	for _, o := range earlier {
 		if !hasFailedAtStart(o) || !reflect.DeepEqual(o.Spec.ContainerSpec, t.Spec.ContainerSpec) {
@@ -143,7 +143,7 @@ func countFailedStarts(t swarm.Task, earlier []swarm.Task) (n int, outlastsAt ti
 // starts, the replica counts as down since the service's last update.
 func replicaDownSince(s *swarm.Service, history []swarm.Task) time.Time {
 	newest, earlier := history[0], history[1:]
-	failed := slices.IndexFunc(earlier, func(t swarm.Task) bool { return !hasFailedAtStart(t) && !wasNeverHealthy(t) })
+	failed := slices.IndexFunc(earlier, func(t swarm.Task) bool { return !hasFailedAtStart(t) && !wasStoppedEarlyAsUnhealthy(t) })
 	followsFailedStart := len(earlier) > 0 && hasFailedAtStart(earlier[0])
 	switch {
 	case isGlobalTaskShutDownCleanly(newest), slices.ContainsFunc(earlier, isUp), isUp(newest) && !followsFailedStart:
@@ -170,7 +170,7 @@ func isGlobalTaskShutDownCleanly(t swarm.Task) bool {
 // isPeriodicRunStarting reports whether t is the next run of a periodic service, and is due after a successful run and
 // a long restart delay. earlier holds the replica's earlier tasks, newest first.
 func isPeriodicRunStarting(s *swarm.Service, t swarm.Task, earlier []swarm.Task) bool {
-	if t.DesiredState != swarm.TaskStateRunning || restartDelay(s, &t) < minPeriodicJobDelay {
+	if t.DesiredState != swarm.TaskStateRunning || restartDelay(s, &t) < minPeriodicJobRestartDelay {
 		return false
 	}
 	return len(earlier) > 0 && earlier[0].Status.State == swarm.TaskStateComplete

@@ -5,17 +5,17 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// addLabelFields adds an object's labels to the spec's fields, under the prefix path. It hides values that look like
+// addRedactedLabelFields adds an object's labels to the spec's fields, under the prefix path. It hides values that look like
 // secrets, because reverse proxies read their users' passwords from labels.
-func (s *spec) addLabelFields(path string, labels map[string]string) {
+func (s *spec) addRedactedLabelFields(path string, labels map[string]string) {
 	for key, value := range labels {
-		s.Fields[path+"."+key] = labelField(s.Kind, key, value)
+		s.Fields[path+"."+key] = redactedLabelField(s.Kind, key, value)
 	}
 }
 
-// labelField returns the spec field for a label of an object of the given kind. It hides the value if the value or the
+// redactedLabelField returns the spec field for a label of an object of the given kind. It hides the value if the value or the
 // key suggests a secret. For a node's label only the value counts, because placement constraints refer to node labels.
-func labelField(kind, key, value string) state.SpecField {
+func redactedLabelField(kind, key, value string) state.SpecField {
 	if sensitive.IsSecretValue(value) {
 		return hidden([]byte(value))
 	}

@@ -103,7 +103,7 @@ type spec struct{ state.Spec }
 
 func object(kind, id, name string, labels map[string]string) spec {
 	s := spec{state.Spec{Kind: kind, ID: id, Name: name, Fields: map[string]state.SpecField{}}}
-	s.addLabelFields("labels", labels)
+	s.addRedactedLabelFields("labels", labels)
 	return s
 }
 

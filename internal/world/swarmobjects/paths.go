@@ -42,7 +42,7 @@ func (s *spec) flatten(path string, value any, secret bool) {
 				name = dashed(k)
 			}
 			text, written := below.(string)
-			label := written && strings.HasSuffix(path, "labels") && labelField(s.Kind, k, text).SHA256 != ""
+			label := written && strings.HasSuffix(path, "labels") && redactedLabelField(s.Kind, k, text).SHA256 != ""
 			s.flatten(strings.TrimPrefix(path+"."+name, "."), below, secret || label || name == "options" || name == "driver-opts")
 		}
 	case []any:

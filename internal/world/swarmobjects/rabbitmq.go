@@ -11,10 +11,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// rabbitMQDataWithUnstableHostname returns the ID of the volume or directory in which a RabbitMQ service stores its
+// rabbitMQDataIDIfHostnameUnstable returns the ID of the volume or directory in which a RabbitMQ service stores its
 // data under a hostname that changes with each task. It returns "" if there is none. The service's spec must have a
 // ContainerSpec.
-func rabbitMQDataWithUnstableHostname(s *swarm.Service) string {
+func rabbitMQDataIDIfHostnameUnstable(s *swarm.Service) string {
 	c := s.Spec.TaskTemplate.ContainerSpec
 	hostname := DeployedHostname(&s.Spec)
 	namesTask := strings.Contains(hostname, ".Task.ID") || strings.Contains(hostname, ".Task.Name")
@@ -26,19 +26,19 @@ func rabbitMQDataWithUnstableHostname(s *swarm.Service) string {
 		return ""
 	}
 	for _, m := range c.Mounts {
-		if !holdsRabbitMQData(m) {
+		if !isRabbitMQDataMount(m) {
 			continue
 		}
 		if m.Type == mount.TypeBind {
-			return state.DataDirectory + "." + state.SourceName(strings.TrimSuffix(MountSource(s, m), "/"), "")
+			return state.DataDirectory + "." + state.DiscoveredSourceName(strings.TrimSuffix(PartlyExpandedMountSource(s, m), "/"), "")
 		}
-		return state.DataVolume + "." + state.SourceName(MountSource(s, m), "")
+		return state.DataVolume + "." + state.DiscoveredSourceName(PartlyExpandedMountSource(s, m), "")
 	}
 	return ""
 }
 
-// holdsRabbitMQData reports whether m is a writable mount with a source, and contains RabbitMQ's data directory.
-func holdsRabbitMQData(m mount.Mount) bool {
+// isRabbitMQDataMount reports whether m is a writable mount with a source, and contains RabbitMQ's data directory.
+func isRabbitMQDataMount(m mount.Mount) bool {
 	if m.ReadOnly || m.Source == "" {
 		return false
 	}

@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	// minPeriodicJobDelay is the shortest restart delay with which a service counts as a periodic job. A program that
+	// minPeriodicJobRestartDelay is the shortest restart delay with which a service counts as a periodic job. A program that
 	// keeps exiting with status 0 under a shorter delay, such as the default of five seconds, is a server that does not
 	// stay up.
-	minPeriodicJobDelay = time.Minute
-	// maxServerRestartDelay is the longest restart delay for which requeen still waits for a server to come back.
-	maxServerRestartDelay = 3 * time.Minute
+	minPeriodicJobRestartDelay = time.Minute
+	// maxAwaitedServerRestartDelay is the longest restart delay for which requeen still waits for a server to come back.
+	maxAwaitedServerRestartDelay = 3 * time.Minute
 	// certainPeriodicJobDelay is the shortest restart delay with which a service counts as a periodic job even if the
 	// swarm remembers no earlier run of it.
 	certainPeriodicJobDelay = time.Hour
@@ -35,7 +35,7 @@ func restartDelay(s *swarm.Service, t *swarm.Task) time.Duration {
 func addRestartDelay(planned *state.PlannedTask, s *swarm.Service, t swarm.Task, earlier []swarm.Task) {
 	planned.IsDelayed = isInLongRestartDelay(s, t, earlier)
 	planned.IsBetweenRuns = isBetweenPeriodicRuns(s, t, earlier)
-	planned.HasLongRestartDelay = restartDelay(s, &t) > maxServerRestartDelay && !isAllowedToFinish(s)
+	planned.HasLongRestartDelay = restartDelay(s, &t) > maxAwaitedServerRestartDelay && !staysStoppedAfterExitZero(s)
 	if planned.HasLongRestartDelay {
 		planned.CreatedAt = t.CreatedAt
 		planned.LastRunAt = lists.Find(earlier, hasRunResult).CreatedAt
@@ -45,7 +45,7 @@ func addRestartDelay(planned *state.PlannedTask, s *swarm.Service, t swarm.Task,
 // isInLongRestartDelay reports whether the swarm holds t back for a long restart delay. earlier holds the replica's
 // earlier tasks, newest first. A task that an update holds back until its predecessor has stopped does not count.
 func isInLongRestartDelay(s *swarm.Service, t swarm.Task, earlier []swarm.Task) bool {
-	isHeldBack := t.DesiredState == swarm.TaskStateReady && restartDelay(s, &t) >= minPeriodicJobDelay
+	isHeldBack := t.DesiredState == swarm.TaskStateReady && restartDelay(s, &t) >= minPeriodicJobRestartDelay
 	followsRunningTask := len(earlier) > 0 && earlier[0].Status.State == swarm.TaskStateRunning
 	return isHeldBack && !followsRunningTask
 }
@@ -68,7 +68,7 @@ func isBetweenPeriodicRuns(s *swarm.Service, t swarm.Task, earlier []swarm.Task)
 	}
 	// A server may also exit with status 0, when its engine stops. Its task is recognised by its long life: that of a
 	// periodic run includes at most one delay.
-	isStoppedServer := delay <= maxServerRestartDelay && t.CreatedAt.Sub(earlier[last].CreatedAt) > 2*delay
+	isStoppedServer := delay <= maxAwaitedServerRestartDelay && t.CreatedAt.Sub(earlier[last].CreatedAt) > 2*delay
 	return earlier[last].Status.State == swarm.TaskStateComplete && !isStoppedServer
 }
 

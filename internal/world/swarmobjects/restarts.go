@@ -12,10 +12,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// EqualExceptPlacement reports whether two task specs are equal apart from placement and runtime. The placement is ignored
+// EqualExceptPlacementAndRuntime reports whether two task specs are equal apart from placement and runtime. The placement is ignored
 // because the swarm keeps a task if only the placement changes. The runtime is ignored because an engine reports it for
 // a service, but not for its tasks.
-func EqualExceptPlacement(a, b swarm.TaskSpec) bool {
+func EqualExceptPlacementAndRuntime(a, b swarm.TaskSpec) bool {
 	a.Placement, b.Placement = nil, nil
 	a.Runtime, b.Runtime = "", ""
 	return reflect.DeepEqual(a, b)
@@ -53,7 +53,7 @@ func restartLimit(s *swarm.Service, t *swarm.Task, earlier []swarm.Task) (l stat
 		}
 		before := &earlier[l.Attempts]
 		// The spec has changed, so the task comes either from the update or from a restart after the update.
-		if !EqualExceptPlacement(*taskSpecOrTemplate(before, s), *taskSpecOrTemplate(t, s)) {
+		if !EqualExceptPlacementAndRuntime(*taskSpecOrTemplate(before, s), *taskSpecOrTemplate(t, s)) {
 			l.MayBeFewer = true
 			l.Attempts++
 			break
@@ -66,10 +66,10 @@ func restartLimit(s *swarm.Service, t *swarm.Task, earlier []swarm.Task) (l stat
 	return l
 }
 
-// mayPrecedeUpdate reports whether t, a task without a node, may belong to an earlier version of its service. After two
+// mayBelongToOlderServiceVersion reports whether t, a task without a node, may belong to an earlier version of its service. After two
 // updates in quick succession, the swarm can create such a task even after the second update. The scheduler then sets
 // no error on the task.
-func mayPrecedeUpdate(s *swarm.Service, t *swarm.Task) bool {
+func mayBelongToOlderServiceVersion(s *swarm.Service, t *swarm.Task) bool {
 	if s.PreviousSpec == nil {
 		return false
 	}
@@ -89,27 +89,27 @@ func addRestartLimits(a *state.Application, s *swarm.Service, tasks []swarm.Task
 			planned := lists.FindPointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == history[i].ID })
 			if planned != nil {
 				planned.Restart = restartLimit(s, &history[i], history[i+1:])
-				planned.MayBeForgotten = planned.NodeID == "" && mayPrecedeUpdate(s, &history[i])
+				planned.MayBeForgotten = planned.NodeID == "" && mayBelongToOlderServiceVersion(s, &history[i])
 			}
 		}
 		if slices.ContainsFunc(history, func(t swarm.Task) bool { return t.DesiredState != swarm.TaskStateShutdown }) {
 			continue
 		}
 		last := &history[0]
-		if limit := restartLimit(s, last, history[1:]); isEndedByRestartPolicy(last, limit) {
+		if limit := restartLimit(s, last, history[1:]); mayBeEndedByRestartPolicy(last, limit) {
 			a.EndedTasks = append(a.EndedTasks, state.PlannedTask{
 				ID: last.ID, Slot: last.Slot, NodeID: last.NodeID, Restart: limit,
 				IsComplete: last.Status.State == swarm.TaskStateComplete,
-				Outdated:   !EqualExceptPlacement(*taskSpecOrTemplate(last, s), s.Spec.TaskTemplate),
+				Outdated:   !EqualExceptPlacementAndRuntime(*taskSpecOrTemplate(last, s), s.Spec.TaskTemplate),
 			})
 		}
 	}
 	slices.SortFunc(a.EndedTasks, compareBySlot)
 }
 
-// isEndedByRestartPolicy reports whether limit may be the reason why the swarm has not replaced last, the newest task
+// mayBeEndedByRestartPolicy reports whether limit may be the reason why the swarm has not replaced last, the newest task
 // of a replica whose tasks are all shut down.
-func isEndedByRestartPolicy(last *swarm.Task, limit state.RestartLimit) bool {
+func mayBeEndedByRestartPolicy(last *swarm.Task, limit state.RestartLimit) bool {
 	switch {
 	case limit.IsReached():
 		return true
@@ -123,8 +123,8 @@ func compareBySlot(a, b state.PlannedTask) int {
 	return cmp.Or(a.Slot-b.Slot, cmp.Compare(a.NodeID, b.NodeID), cmp.Compare(a.ID, b.ID))
 }
 
-// latestJobTasks returns the tasks of a job's latest iteration that are in progress or complete, sorted by slot.
-func latestJobTasks(s *swarm.Service, tasks []swarm.Task) (list []state.PlannedTask) {
+// tasksOfLatestJobIteration returns the tasks of a job's latest iteration that are in progress or complete, sorted by slot.
+func tasksOfLatestJobIteration(s *swarm.Service, tasks []swarm.Task) (list []state.PlannedTask) {
 	if s.JobStatus == nil {
 		return nil
 	}

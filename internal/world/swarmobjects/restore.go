@@ -11,13 +11,13 @@ import (
 )
 
 // Awake gives every service the scale that it is to have where it was at rest for its data, and
-// takes the labels away that say so. It also undoes SetHostname and WithStopFirst.
+// takes the labels away that say so. It also undoes OverrideHostname and WithStopFirst.
 func (o *Objects) Awake() *Objects {
 	for i := range o.Services {
 		spec := &o.Services[i].Spec
 		*spec = WithOriginalUpdateConfig(*spec)
 		if spec.TaskTemplate.ContainerSpec != nil {
-			SetHostname(spec, DeployedHostname(spec))
+			OverrideHostname(spec, DeployedHostname(spec))
 		}
 		value, rests := spec.Labels[state.ScaleLabel]
 		p := spec.TaskTemplate.Placement

@@ -212,7 +212,7 @@ func (s *spec) container(c *swarm.ContainerSpec) {
 		name, value, _ := strings.Cut(e, "=")
 		s.Fields["env."+name] = hidden([]byte(value))
 	}
-	s.addLabelFields("container-labels", c.Labels)
+	s.addRedactedLabelFields("container-labels", c.Labels)
 	if h := c.Healthcheck; h != nil {
 		s.words("healthcheck.test", h.Test)
 		h.Test = nil

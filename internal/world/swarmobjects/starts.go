@@ -32,15 +32,15 @@ func ReplicaStartsOnNode(s *swarm.Service, tasks []swarm.Task, nodeID string, no
 		switch {
 		case isMeantToRun(newest):
 			current := state.StartHistory{
-				Attempt: newest.ID, IsRunning: isUp(newest), Failures: recentFailureLifetimes(s, history),
+				CurrentAttemptID: newest.ID, IsRunning: isUp(newest), FailedAttemptLifetimes: precedingFailedTaskLifetimes(s, history),
 			}
 			if current.IsRunning {
 				current.Uptime = now.Sub(newest.UpdatedAt)
 			}
 			starts[replica.slot] = current
 		case newest.Status.State == swarm.TaskStateFailed && mayHaveStoppedRestarting(s, tasks):
-			failures := append([]time.Duration{lifetime(newest)}, recentFailureLifetimes(s, history)...)
-			starts[replica.slot] = state.StartHistory{Failures: failures}
+			failures := append([]time.Duration{lifetime(newest)}, precedingFailedTaskLifetimes(s, history)...)
+			starts[replica.slot] = state.StartHistory{FailedAttemptLifetimes: failures}
 		}
 	}
 	return starts
@@ -78,13 +78,13 @@ func mayHaveStoppedRestarting(s *swarm.Service, tasks []swarm.Task) bool {
 	return policy.Condition == swarm.RestartPolicyConditionNone || hasMaxAttempts
 }
 
-// recentFailureLifetimes returns the lifetimes of the tasks that failed in a row right before the newest task of
+// precedingFailedTaskLifetimes returns the lifetimes of the tasks that failed in a row right before the newest task of
 // history, with the same container spec. Both history and the result are ordered newest first. An exit with status 0
 // counts as a failure, unless the service is meant to finish or to run periodically.
-func recentFailureLifetimes(s *swarm.Service, history []swarm.Task) (lifetimes []time.Duration) {
+func precedingFailedTaskLifetimes(s *swarm.Service, history []swarm.Task) (lifetimes []time.Duration) {
 	for i, t := range history[1:] {
 		successor := history[i]
-		mustKeepRunning := !isAllowedToFinish(s) && restartDelay(s, &t) < minPeriodicJobDelay
+		mustKeepRunning := !staysStoppedAfterExitZero(s) && restartDelay(s, &t) < minPeriodicJobRestartDelay
 		hasExitedEarly := t.Status.State == swarm.TaskStateComplete && mustKeepRunning
 		if t.Status.State != swarm.TaskStateFailed && !hasExitedEarly {
 			break

@@ -33,16 +33,16 @@ func TestStartsOn(t *testing.T) {
 	}{
 		"a loop with any exit status": {
 			replicas: 1, tasks: []swarm.Task{task(running, 7, 5), task(failed, 13, 6), task(swarm.TaskStateComplete, 20, 7)},
-			want: map[int]state.StartHistory{1: {Attempt: "7", IsRunning: true, Uptime: 2 * time.Second,
-				Failures: []time.Duration{6 * time.Second, 7 * time.Second}}},
+			want: map[int]state.StartHistory{1: {CurrentAttemptID: "7", IsRunning: true, Uptime: 2 * time.Second,
+				FailedAttemptLifetimes: []time.Duration{6 * time.Second, 7 * time.Second}}},
 		},
 		"old failures before a task that was scaled away": {
 			replicas: 1, tasks: []swarm.Task{task(ready, 1, 0), task(failed, 9000, 300), task(failed, 9300, 300)},
-			want: map[int]state.StartHistory{1: {Attempt: "1"}},
+			want: map[int]state.StartHistory{1: {CurrentAttemptID: "1"}},
 		},
 		"old failures of a service at 0": {tasks: []swarm.Task{task(failed, 9000, 6)}, want: map[int]state.StartHistory{}},
 		"the restart policy has given up": {
-			replicas: 1, tasks: []swarm.Task{task(failed, 9000, 6)}, want: map[int]state.StartHistory{1: {Failures: []time.Duration{6 * time.Second}}},
+			replicas: 1, tasks: []swarm.Task{task(failed, 9000, 6)}, want: map[int]state.StartHistory{1: {FailedAttemptLifetimes: []time.Duration{6 * time.Second}}},
 		},
 		"the image is missing": {
 			replicas: 1, tasks: []swarm.Task{task(ready, 1, 0), task(swarm.TaskStateRejected, 6, 5)}, want: map[int]state.StartHistory{},

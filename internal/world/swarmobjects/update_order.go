@@ -10,10 +10,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// These are the original update settings that state.StopFirstLabel can list, so that they can be restored later.
+// These are the original update settings that state.StopFirstOverrideLabel can list, so that they can be restored later.
 const (
-	savedStartFirstOrder = "order=start-first"
-	savedRollbackAction  = "failure-action=rollback"
+	savedStartFirstLabelValue = "order=start-first"
+	savedRollbackLabelValue   = "failure-action=rollback"
 )
 
 // WithStopFirst returns spec with update settings under which Swarm never starts a task while its predecessor still
@@ -33,16 +33,16 @@ func WithStopFirst(
 	var original []string
 	if startsFirst(&config) {
 		config.Order = swarm.UpdateOrderStopFirst
-		original = append(original, savedStartFirstOrder)
+		original = append(original, savedStartFirstLabelValue)
 	}
 	if config.FailureAction == swarm.UpdateFailureActionRollback && startsFirst(replacedRollback) {
 		config.FailureAction = swarm.UpdateFailureActionPause
-		original = append(original, savedRollbackAction)
+		original = append(original, savedRollbackLabelValue)
 	}
 	if len(original) == 0 {
 		return spec, false
 	}
-	labels := map[string]string{state.StopFirstLabel: strings.Join(original, ",")}
+	labels := map[string]string{state.StopFirstOverrideLabel: strings.Join(original, ",")}
 	maps.Copy(labels, spec.Labels)
 	spec.UpdateConfig, spec.Labels = &config, labels
 	return spec, true
@@ -51,21 +51,21 @@ func WithStopFirst(
 // WithOriginalUpdateConfig returns spec with the update settings that it had before WithStopFirst, and without the label
 // that saved them.
 func WithOriginalUpdateConfig(spec swarm.ServiceSpec) swarm.ServiceSpec {
-	value, isOverridden := spec.Labels[state.StopFirstLabel]
+	value, isOverridden := spec.Labels[state.StopFirstOverrideLabel]
 	if !isOverridden {
 		return spec
 	}
 	original := strings.Split(value, ",")
 	spec.Labels = maps.Clone(spec.Labels)
-	delete(spec.Labels, state.StopFirstLabel)
+	delete(spec.Labels, state.StopFirstOverrideLabel)
 	if spec.UpdateConfig == nil {
 		return spec
 	}
 	spec.UpdateConfig = new(*spec.UpdateConfig)
-	if slices.Contains(original, savedStartFirstOrder) {
+	if slices.Contains(original, savedStartFirstLabelValue) {
 		spec.UpdateConfig.Order = swarm.UpdateOrderStartFirst
 	}
-	if slices.Contains(original, savedRollbackAction) {
+	if slices.Contains(original, savedRollbackLabelValue) {
 		spec.UpdateConfig.FailureAction = swarm.UpdateFailureActionRollback
 	}
 	return spec

@@ -21,11 +21,11 @@ import (
 // These timeouts limit the steps of a backup, including their waits. Copying a stopped manager's state is limited by
 // the node's down_max instead, after which the host starts Docker by itself.
 const (
-	stopTimeout    = 60 * time.Second
-	verifyTimeout  = 3600 * time.Second
-	cleanUpTimeout = 60 * time.Second
+	stopDockerTimeout = 60 * time.Second
+	verifyTimeout     = 3600 * time.Second
+	cleanUpTimeout    = 60 * time.Second
 
-	copyLiveTimeout = 300 * time.Second
+	liveSwarmCopyTimeout = 300 * time.Second
 )
 
 // maxEngineDowntime returns for how long Docker may stay stopped on node n during a backup.
@@ -36,15 +36,15 @@ func maxEngineDowntime(n *cluster.Node) time.Duration {
 	return schema.DefaultDownMax
 }
 
-// copiesWithoutStopping reports whether the backup copies the swarm's state while Docker keeps running.
-func copiesWithoutStopping(n *cluster.Need) bool {
+// copiesStateWithoutStoppingDocker reports whether the backup copies the swarm's state while Docker keeps running.
+func copiesStateWithoutStoppingDocker(n *cluster.Need) bool {
 	return n.Block.Consistency == schema.ConsistencyLive
 }
 
-// addSwarmStateSteps adds the steps that copy, verify and store the swarm's state on the chosen manager.
-func (p *Planner) addSwarmStateSteps(n *cluster.Need, c choice) {
+// addSwarmStateBackupSteps adds the steps that copy, verify and store the swarm's state on the chosen manager.
+func (p *Planner) addSwarmStateBackupSteps(n *cluster.Need, c choice) {
 	node, name := c.voter.Node, c.voter.Node.Declared.Name
-	live := copiesWithoutStopping(n)
+	live := copiesStateWithoutStoppingDocker(n)
 	step := func(kind document.Kind, risk document.Risk, timeout time.Duration, reason string) {
 		s := document.Step{
 			Kind:           kind,
@@ -55,7 +55,7 @@ func (p *Planner) addSwarmStateSteps(n *cluster.Need, c choice) {
 			Live:           live,
 		}
 		if kind == document.Verify {
-			s.Only = n.IncludedApplications()
+			s.Only = n.ApplicationFilterPatterns()
 			s.Quick = len(n.Quick) > 0
 			s.AfterRestore = p.In.AfterRestore
 			s.StoredContainers = includedContainers(p.Cluster.Sources.StandaloneContainersOf(n.Block), n.Quick)
@@ -63,14 +63,14 @@ func (p *Planner) addSwarmStateSteps(n *cluster.Need, c choice) {
 				reason += ". Adds " + words.Count(len(s.StoredContainers), "container", "containers") + " outside the swarm"
 			}
 			s.Excluded = p.Cluster.Sources.ExcludedPathsOf(n.Block)
-			s.TaskImages = p.Cluster.Workloads.TaskImages()
+			s.TaskImages = p.Cluster.Workloads.ImageDigestsOfUnpinnedTags()
 			if n.Block.Applications != nil {
 				s.Homeless = p.databasesWithoutVolume(s.Only)
 			}
 			var why string
 			s.Drill, why = p.nodeForDueDrill(n)
 			if s.Drill != "" {
-				s.DrillCommands = drillCommands(n.Block, s.Drill)
+				s.DrillCommands = drillDataCheckCommands(n.Block, s.Drill)
 				reason += fmt.Sprintf(". Before storing it, test-boots it on %s, isolated from the live swarm: %s%s",
 					s.Drill, why, describeDrillDataChecks(n, s.DrillCommands))
 			}
@@ -79,14 +79,14 @@ func (p *Planner) addSwarmStateSteps(n *cluster.Need, c choice) {
 		p.AddNodeStep(node, s)
 	}
 	if live {
-		step(document.Archive, document.Safe, copyLiveTimeout, fmt.Sprintf("%s. Copies %s's swarm state (%s) on its "+
+		step(document.Archive, document.Safe, liveSwarmCopyTimeout, fmt.Sprintf("%s. Copies %s's swarm state (%s) on its "+
 			"own disk while its engine keeps running: containers and services are not affected. %s",
 			p.describeWhyDue(n), name, words.DecimalSize(node.Host.SwarmDir.Bytes), c.reason))
 		step(document.Verify, document.Safe, verifyTimeout, p.describeVerifyStep(n)+
 			". If the copy is missing any earlier write, makes a new copy first")
 		return
 	}
-	step(document.Stop, document.Interrupts, stopTimeout, fmt.Sprintf("%s. Stops %s's engine while its state is "+
+	step(document.Stop, document.Interrupts, stopDockerTimeout, fmt.Sprintf("%s. Stops %s's engine while its state is "+
 		"copied. %s", p.describeWhyDue(n), name, c.reason))
 	step(document.Archive, document.Safe, maxEngineDowntime(node), fmt.Sprintf("Copies the swarm state (%s) on %s's "+
 		"own disk. The upload waits until the engine runs again",
@@ -94,10 +94,10 @@ func (p *Planner) addSwarmStateSteps(n *cluster.Need, c choice) {
 	back := fmt.Sprintf("Starts %s's engine again. If requeen loses the connection, %s starts it by itself after %s",
 		name, name, words.Span(maxEngineDowntime(node)))
 	if cluster.NeedsUnlockKey(p.Cluster.Observed, node) {
-		step(document.Start, document.Safe, hosts.StartTimeout, back+". It then waits for the unlock key")
+		step(document.Start, document.Safe, hosts.StartDockerTimeout, back+". It then waits for the unlock key")
 		step(document.Unlock, document.Safe, hosts.UnlockTimeout, p.hosts.UnlockStepReason(name))
 	} else {
-		step(document.Start, document.Safe, hosts.StartTimeout, back)
+		step(document.Start, document.Safe, hosts.StartDockerTimeout, back)
 	}
 	step(document.Verify, document.Safe, verifyTimeout, p.describeVerifyStep(n))
 }
@@ -112,12 +112,12 @@ func (p *Planner) describeWhyDue(n *cluster.Need) string {
 }
 
 func (p *Planner) describeVerifyStep(n *cluster.Need) string {
-	return "Checks that the copy can be restored, then " + describeStorage(p.Cluster.Declared, n.Block.Repository, "it")
+	return "Checks that the copy can be restored, then " + describeStorageEncryption(p.Cluster.Declared, n.Block.Repository, "it")
 }
 
-// describeStorage returns a clause that states whether a backup is stored in the repository encrypted or unencrypted.
+// describeStorageEncryption returns a clause that states whether a backup is stored in the repository encrypted or unencrypted.
 // object is the clause's word for what is stored.
-func describeStorage(cfg *schema.Config, repository, object string) string {
+func describeStorageEncryption(cfg *schema.Config, repository, object string) string {
 	if r := cfg.Repository(repository); r != nil && !r.Plaintext {
 		return fmt.Sprintf("encrypts %s and stores it in repository %q", object, repository)
 	}
@@ -140,9 +140,9 @@ func (p *Planner) unmetIfCannotSign(n *cluster.Need) *cluster.Unmet {
 	}
 }
 
-// ReportIfCannotStore adds an unmet goal if the due backup can't be stored, because locking is disabled or the backup can't be
+// ReportIfCannotLockOrSign adds an unmet goal if the due backup can't be stored, because locking is disabled or the backup can't be
 // signed.
-func (p *Planner) ReportIfCannotStore(n *cluster.Need) {
+func (p *Planner) ReportIfCannotLockOrSign(n *cluster.Need) {
 	if p.In.NoLock {
 		p.AddUnmetBackup(n, unmetForDisabledLock(n))
 	} else if u := p.unmetIfCannotSign(n); u != nil {
@@ -158,7 +158,7 @@ func (p *Planner) PlanBackup(n *cluster.Need) {
 			Code:  diag.RunInProgress,
 			About: n.Goal(),
 			Reason: words.Capital(n.Reason) + ". No manager is stopped while another run is in progress on " +
-				words.List(p.BusyNodes) + ".",
+				words.List(p.NodesWithOtherActiveRun) + ".",
 			Remedy: diag.Remedy(diag.RunInProgress),
 		})
 		return
@@ -169,24 +169,24 @@ func (p *Planner) PlanBackup(n *cluster.Need) {
 	}
 	if u == nil && cluster.NeedsUnlockKey(p.Cluster.Observed, c.voter.Node) &&
 		!cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) {
-		u = p.hosts.MissingUnlockKeyGoal(n.Goal(), c.voter.Node)
-		if copiesWithoutStopping(n) {
+		u = p.hosts.UnmetForMissingUnlockKey(n.Goal(), c.voter.Node)
+		if copiesStateWithoutStoppingDocker(n) {
 			u.Reason = fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: "+
 				"no running manager provides it, and cluster.unlock_key is %s. "+
 				"Without the key, a copy of %s can't be checked.",
-				hosts.DescribeUnavailableKey(p.Cluster.Declared.Cluster.UnlockKey), c.voter.Node.Declared.Name)
+				hosts.DescribeUnavailableUnlockKey(p.Cluster.Declared.Cluster.UnlockKey), c.voter.Node.Declared.Name)
 		}
 	}
 	if u != nil {
 		p.AddUnmetBackup(n, *u)
 		return
 	}
-	if !copiesWithoutStopping(n) {
+	if !copiesStateWithoutStoppingDocker(n) {
 		p.copyLiveIfNeeded(n, &c)
 	}
 	n.Met = true
 	p.Data.BackupSteps(n, c.voter.Node)
-	p.addSwarmStateSteps(n, c)
+	p.addSwarmStateBackupSteps(n, c)
 }
 
 // describeTargetRepositories returns the list of repositories in which the plan stores the new backup, for the summary.
@@ -238,8 +238,8 @@ func (p *Planner) nodeForDueDrill(n *cluster.Need) (node, why string) {
 	return "", ""
 }
 
-// drillCommands returns the commands that check the data of block b during a drill on the given node.
-func drillCommands(b schema.Backup, node string) (list []document.DataCommand) {
+// drillDataCheckCommands returns the commands that check the data of block b during a drill on the given node.
+func drillDataCheckCommands(b schema.Backup, node string) (list []document.DataCommand) {
 	for _, d := range b.Data {
 		if len(d.Drill) > 0 {
 			list = append(list, document.DataCommand{
@@ -266,8 +266,8 @@ func describeDrillDataChecks(n *cluster.Need, commands []document.DataCommand) s
 	return text
 }
 
-// Summarize returns a summary of the steps of one backup, such as "stop m2, copy, start, verify into local".
-func (p *Planner) Summarize(n *cluster.Need) string {
+// SummarizeBackupSteps returns a summary of the steps of one backup, such as "stop m2, copy, start, verify into local".
+func (p *Planner) SummarizeBackupSteps(n *cluster.Need) string {
 	var words []string
 	node := ""
 	for _, s := range p.Plan.Steps {
@@ -345,7 +345,7 @@ func (p *Planner) unmetForStaleSource(n *cluster.Need, s cluster.Coverage) clust
 	}
 	if o := p.Cluster.Sources.ReadObstacle(s.Source); o.Code != "" {
 		u.Reason, u.Because = u.Reason+" It can't be read now: "+words.Sentence(o.Text), o.Because
-		if s.Found {
+		if s.IsDiscovered {
 			u.Remedy = unreadableDiscoveredSourceRemedy(s)
 			return u
 		}
@@ -358,7 +358,7 @@ func (p *Planner) unmetForStaleSource(n *cluster.Need, s cluster.Coverage) clust
 	}
 	u.Reason += fmt.Sprintf(" It could not be read when backup %s was made. The next backup tries again.", n.Newest.ID)
 	u.Remedy = fmt.Sprintf("The output of that run says why. "+
-		"Fix it, then try again now: requeen apply -backup -target=%s%s", draft.TargetBackup, n.Block.Name)
+		"Fix it, then try again now: requeen apply -backup -target=%s%s", draft.BackupTargetPrefix, n.Block.Name)
 	return u
 }
 
@@ -440,12 +440,12 @@ func (p *Planner) reportMissingRestic(n *cluster.Need, late []cluster.Coverage) 
 	}
 }
 
-// BlockWithAllSources returns a copy of block b whose Data lists all its sources with their current nodes, including the
+// BlockWithDiscoveredSources returns a copy of block b whose Data lists all its sources with their current nodes, including the
 // automatically discovered ones.
-func BlockWithAllSources(sources *cluster.Sources, b schema.Backup) schema.Backup {
+func BlockWithDiscoveredSources(sources *cluster.Sources, b schema.Backup) schema.Backup {
 	b.Data = slices.DeleteFunc(slices.Clone(b.Data), func(d schema.Data) bool { return d.Found })
 	for i, s := range sources.OfBlock(b.Name) {
-		if s.Found {
+		if s.IsDiscovered {
 			b.Data = append(b.Data, schema.Data{
 				Kind:    s.Kind,
 				Name:    s.Name,
@@ -478,8 +478,8 @@ func unmetForDisabledLock(n *cluster.Need) cluster.Unmet {
 // convertToQuickBackup limits backup n to the requested applications. It adds an unmet goal if a pattern matches none
 // of the block's applications.
 func (p *Planner) convertToQuickBackup(n *cluster.Need) {
-	n.MakeQuick(p.In.Quick)
-	if unmatched := p.Cluster.Sources.UnmatchedPatterns(n.Quick, n.Block.Included()); len(unmatched) > 0 {
+	n.ConvertToQuickBackup(p.In.Quick)
+	if unmatched := p.Cluster.Sources.UnmatchedApplicationPatterns(n.Quick, n.Block.Included()); len(unmatched) > 0 {
 		names := lists.Filter(p.Cluster.Sources.ApplicationNames(), func(name string) bool {
 			return state.IncludesApplication(n.Block.Included(), name)
 		})

@@ -32,7 +32,7 @@ func (p *Planner) choose(n *cluster.Need) (choice, *cluster.Unmet) {
 	if n.Block.From != "" && n.Block.From != schema.FromFollower {
 		return p.named(n)
 	}
-	live := copiesWithoutStopping(n)
+	live := copiesStateWithoutStoppingDocker(n)
 	if u := p.quorumLost(n); u != nil && !live {
 		return choice{}, u
 	}
@@ -169,7 +169,7 @@ func (p *Planner) named(n *cluster.Need) (choice, *cluster.Unmet) {
 		return refuse(diag.NoCandidate, fmt.Sprintf("swarm { from } names %s, which is not a manager of the swarm: it is %s (%s)",
 			name, declared.State.State, declared.State.Reason), "", declared.State.Because)
 	}
-	live := copiesWithoutStopping(n)
+	live := copiesStateWithoutStoppingDocker(n)
 	if v.Leader && len(p.Cluster.Quorum.Voters) > 1 && !live {
 		return refuse(diag.LeaderNamed, fmt.Sprintf("swarm { from } names %s, which is the leader now. Others can be stopped without an election: %s",
 			name, words.List(cluster.Labels(without(p.Cluster.Quorum.Voters, v)))), "", cluster.Cause{})
@@ -219,7 +219,7 @@ func (p *Planner) nobody(n *cluster.Need, why, codes []string) *cluster.Unmet {
 		}
 	}
 	what := "stopped"
-	if copiesWithoutStopping(n) {
+	if copiesStateWithoutStoppingDocker(n) {
 		what = "copied"
 	}
 	return &cluster.Unmet{Code: code, About: n.Goal(),
@@ -321,16 +321,16 @@ func notWhole(v *cluster.Voter) cluster.Obstacle {
 // noHelper asks for a helper of the host's system where one is needed: for the
 // API of a host that is reached with become, and to hand over the unlock key.
 func (p *Planner) noHelper(v *cluster.Voter) cluster.Obstacle {
-	if !p.hosts.LacksHelper(v.Node) || v.Node.Declared.Connection.Become == "" && !cluster.NeedsUnlockKey(p.Cluster.Observed, v.Node) {
+	if !p.hosts.LacksHelperBinary(v.Node) || v.Node.Declared.Connection.Become == "" && !cluster.NeedsUnlockKey(p.Cluster.Observed, v.Node) {
 		return cluster.Obstacle{}
 	}
-	return cluster.Obstacle{Code: diag.HelperMissing, Text: p.hosts.DescribeMissingHelper(v.Node)}
+	return cluster.Obstacle{Code: diag.HelperMissing, Text: p.hosts.DescribeMissingHelperBinary(v.Node)}
 }
 
 // harmedByStop returns the services that the swarm may start without their data while a manager's engine is down, and those
 // that may have fewer replicas afterwards.
 func (p *Planner) harmedByStop(v *cluster.Voter) (strays, down []string) {
-	for _, r := range forecast.NewObservedWorld(p.Cluster).SimulateRestart(v.ID).AffectedServices() {
+	for _, r := range forecast.NewObservedWorld(p.Cluster).SimulateDockerRestart(v.ID).AffectedServiceResults() {
 		runsThere := slices.ContainsFunc(r.Service.Tasks, func(t state.PlannedTask) bool { return t.Running && t.NodeID == v.ID })
 		if r.Outcome == document.WithoutData {
 			strays = append(strays, r.Name)

@@ -31,7 +31,7 @@ func copyGoal(n *cluster.Need, to string) cluster.Goal {
 
 // unlookedCopies are the unmet goals of the repositories that can't be looked at while
 // another one of the same block can.
-func (p *Repositories) unlookedCopies(n *cluster.Need) {
+func (p *CopyAndPrunePlanner) unlookedCopies(n *cluster.Need) {
 	for _, name := range n.Unlooked {
 		reason, fix := "it was not checked", ""
 		if r := p.Cluster.Observed.Repository(name); r != nil && r.Problem != nil {
@@ -45,7 +45,7 @@ func (p *Repositories) unlookedCopies(n *cluster.Need) {
 
 // PlanCopies plans that every repository of a block gets what is in one of them: the
 // backup that the plan makes, or the newest one that is young enough.
-func (p *Repositories) PlanCopies() {
+func (p *CopyAndPrunePlanner) PlanCopies() {
 	for _, n := range p.TargetedBackupNeeds() {
 		switch {
 		case len(n.Block.Copies) == 0 || n.Repo == nil:
@@ -71,7 +71,7 @@ func (p *Repositories) PlanCopies() {
 }
 
 // copyTo plans a copy of a backup, nil of the one that the plan makes; why is a sentence without its full stop.
-func (p *Repositories) copyTo(n *cluster.Need, to *state.Repository, c document.Copying, b *state.Backup, why string) {
+func (p *CopyAndPrunePlanner) copyTo(n *cluster.Need, to *state.Repository, c document.Copying, b *state.Backup, why string) {
 	if u := p.copyRefused(n, to, c, b); u != nil {
 		p.AddUnmetGoal(*u)
 		return
@@ -85,7 +85,7 @@ func (p *Repositories) copyTo(n *cluster.Need, to *state.Repository, c document.
 }
 
 // copyRefused is the unmet goal of a copy that can't be made, nil where it can.
-func (p *Repositories) copyRefused(n *cluster.Need, to *state.Repository, c document.Copying, of *state.Backup) *cluster.Unmet {
+func (p *CopyAndPrunePlanner) copyRefused(n *cluster.Need, to *state.Repository, c document.Copying, of *state.Backup) *cluster.Unmet {
 	goal := copyGoal(n, to.Name)
 	if p.In.NoLock {
 		return &cluster.Unmet{Code: diag.LockNeeded, About: goal, Reason: fmt.Sprintf("A copy needs the lock of repository %q, which -lock=false does not take.", to.Name), Remedy: diag.Remedy(diag.LockNeeded)}
@@ -106,7 +106,7 @@ func (p *Repositories) copyRefused(n *cluster.Need, to *state.Repository, c docu
 
 // sameForm tells whether a backup's stored objects serve in another repository as they
 // are.
-func (p *Repositories) sameForm(b *state.Backup, c document.Copying, to string) bool {
+func (p *CopyAndPrunePlanner) sameForm(b *state.Backup, c document.Copying, to string) bool {
 	from, into := p.Cluster.Declared.Repository(c.From), p.Cluster.Declared.Repository(to)
 	if from == nil || into == nil {
 		return true
@@ -118,12 +118,12 @@ func (p *Repositories) sameForm(b *state.Backup, c document.Copying, to string) 
 	if plain || into.Plaintext {
 		return plain && into.Plaintext
 	}
-	return recipients.Same(keys, into.Recipients)
+	return recipients.HaveSameKeys(keys, into.Recipients)
 }
 
 // cannotCopy says why what one repository holds can't be made a backup in another, ""
 // where it can be.
-func (p *Repositories) cannotCopy(b *state.Backup, c document.Copying, to string) string {
+func (p *CopyAndPrunePlanner) cannotCopy(b *state.Backup, c document.Copying, to string) string {
 	from, into := p.Cluster.Declared.Repository(c.From), p.Cluster.Declared.Repository(to)
 	if from == nil || into == nil {
 		return "one of the two repositories is not declared"
@@ -143,14 +143,14 @@ func (p *Repositories) cannotCopy(b *state.Backup, c document.Copying, to string
 }
 
 // PlaintextHazard warns of a step that stores a backup unencrypted.
-func (p *Repositories) PlaintextHazard(s document.Step) {
+func (p *CopyAndPrunePlanner) PlaintextHazard(s document.Step) {
 	if r := p.Cluster.Declared.Repository(s.Repository); r != nil && r.Plaintext {
 		p.AddHazard(diag.PlaintextBackup, s.ID, s.Node, "Repository %q is not encrypted (plaintext): anyone who can read it gets the swarm's CA key, secrets and join tokens", s.Repository)
 	}
 }
 
 // CopySummary says which backups that were there are copied.
-func (p *Repositories) CopySummary(needs []*cluster.Need) string {
+func (p *CopyAndPrunePlanner) CopySummary(needs []*cluster.Need) string {
 	var parts []string
 	for _, s := range p.Plan.Steps {
 		made := s.Copy != nil && slices.ContainsFunc(needs, func(n *cluster.Need) bool { return n.Met && n.Block.Name == s.Backup && n.Adopted == s.Copy.ID })
@@ -164,7 +164,7 @@ func (p *Repositories) CopySummary(needs []*cluster.Need) string {
 // copyData plans that every repository of a block gets the newest backup of data that no
 // later one holds: it stays for them, however old it is. So does the newest that holds
 // anything of what a later one holds empty. What keep forgets goes from where it is.
-func (p *Repositories) copyData(n *cluster.Need) {
+func (p *CopyAndPrunePlanner) copyData(n *cluster.Need) {
 	for _, s := range n.Coverage {
 		if p.data.reads(n.Block.Name, s.ID()) || n.Block.Keep != nil && slices.Contains(n.Block.Keep.Forget, s.ID()) {
 			continue
@@ -176,7 +176,7 @@ func (p *Repositories) copyData(n *cluster.Need) {
 
 // copyOld plans that every repository of a block gets a backup for the data that it holds.
 // One of which a storage does not give the manifest now may be there.
-func (p *Repositories) copyOld(n *cluster.Need, b *state.Backup, in *state.Repository, holds string) {
+func (p *CopyAndPrunePlanner) copyOld(n *cluster.Need, b *state.Backup, in *state.Repository, holds string) {
 	if b == nil || b.ID == n.Newest.ID {
 		return
 	}
@@ -196,7 +196,7 @@ func (p *Repositories) copyOld(n *cluster.Need, b *state.Backup, in *state.Repos
 }
 
 // copied is the backup that a step copies, nil where it is the one that the plan makes.
-func (p *Repositories) copied(s document.Step) *state.Backup {
+func (p *CopyAndPrunePlanner) copied(s document.Step) *state.Backup {
 	r := p.Cluster.Observed.Repository(s.Copy.From)
 	if i := slices.IndexFunc(r.Backups, func(b state.Backup) bool { return b.ID == s.Copy.ID }); i >= 0 {
 		return &r.Backups[i]
@@ -205,5 +205,5 @@ func (p *Repositories) copied(s document.Step) *state.Backup {
 }
 
 func SameSet(a, b []string) bool {
-	return slices.Equal(lists.Set(a), lists.Set(b))
+	return slices.Equal(lists.SortedUnique(a), lists.SortedUnique(b))
 }

@@ -37,7 +37,7 @@ const NodesAtOnce = 2
 // dataGroups joins the sources of a backup that share a service, in the order of the
 // block, and those for which nothing is down and no command runs. Others stand alone:
 // nobody is to be down longer than for its own data.
-func (p *Data) dataGroups(sources []*cluster.Source) []dataGroup {
+func (p *DataBackupPlanner) dataGroups(sources []*cluster.Source) []dataGroup {
 	var groups []*dataGroup
 	for _, d := range sources {
 		g := &dataGroup{}
@@ -63,18 +63,18 @@ func (g *dataGroup) take(s document.DataSource, d *cluster.Source) {
 		return
 	}
 	g.services = append(g.services, d.Quiesce...)
-	if d.Before != nil {
-		g.before = append(g.before, dataCommand(d, d.Before))
+	if d.BeforeCommand != nil {
+		g.before = append(g.before, dataCommand(d, d.BeforeCommand))
 	}
-	if d.After != nil {
-		g.after = append(g.after, dataCommand(d, d.After))
+	if d.AfterCommand != nil {
+		g.after = append(g.after, dataCommand(d, d.AfterCommand))
 	}
 }
 
 func (g *dataGroup) join(other *dataGroup) {
 	g.sources = append(g.sources, other.sources...)
 	g.before, g.after = append(g.before, other.before...), append(g.after, other.after...)
-	g.services = lists.AppendNew(g.services, other.services...)
+	g.services = lists.AppendIfAbsent(g.services, other.services...)
 }
 
 // idle tells whether nothing is at rest while the group is read.
@@ -89,24 +89,24 @@ func dataCommand(d *cluster.Source, c *schema.Command) document.DataCommand {
 }
 
 // dataSource returns a source as a step has it.
-func (p *Data) dataSource(d *cluster.Source) document.DataSource {
+func (p *DataBackupPlanner) dataSource(d *cluster.Source) document.DataSource {
 	s := document.DataSource{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Image: d.Image,
-		Found: d.Found, Anonymous: d.IsAnonymous, File: d.File, Shared: d.Shared, Bytes: d.Bytes, Layout: d.Layout,
+		Found: d.IsDiscovered, Anonymous: d.IsAnonymous, File: d.IsFile, Shared: d.IsShared, Bytes: d.Bytes, Layout: d.Layout,
 		Consistency: d.Consistency, PauseSeconds: draft.Seconds(d.MaxPause), Quiesce: slices.Clone(d.Quiesce),
-		MayShrink: d.Shrinking.CoversWholeSource, MayShrinkFiles: slices.Clone(d.Shrinking.FilePatterns), Crashing: p.Cluster.Workloads.CrashingUsers(d), Unused: p.Cluster.Workloads.IsSourceUnused(d),
+		MayShrink: d.ShrinkAllowance.MayEntireSourceShrink, MayShrinkFiles: slices.Clone(d.ShrinkAllowance.FilePatterns), Crashing: p.Cluster.Workloads.CrashingWorkloadsUsing(d), Unused: p.Cluster.Workloads.HasOnlyRemovedContainers(d),
 		Incremental: d.Incremental, Direct: d.Direct, Exclude: slices.Clone(d.Exclude), TimeoutSeconds: draft.Seconds(d.Timeout), Continue: d.IsOptional}
-	s.IsLeftBehind, s.IsAccepted = d.IsOldCopy(), p.Cluster.Homes.IsNewlyAccepted(d)
+	s.IsLeftBehind, s.IsAccepted = d.IsOldCopy(), p.Cluster.Homes.IsAcceptedSinceLastBackup(d)
 	s.IsOtherDirectory, s.IsRenewed = p.Cluster.Homes.DirectoryFault(d).IsOtherDirectory(), p.Cluster.Homes.WasRedeployedWithNewData(d)
-	s.RestoredFrom = p.Cluster.History.RestoredFrom(d, p.In.Now)
+	s.RestoredFrom = p.Cluster.History.RevertedToBackupID(d, p.In.Now)
 	s.Durability = d.Durability
-	if away := p.Cluster.Homes.MisplacedOn(d.ID()); away != nil {
+	if away := p.Cluster.Homes.OnlyMisplacedNode(d.ID()); away != nil {
 		s.AwayOn = away.Declared.Name
 	}
 	if len(d.Applications) > 0 {
 		s.Application, s.OtherApplications = d.Applications[0], append([]string(nil), d.Applications[1:]...)
 	}
 	for _, o := range d.OwnedPaths {
-		if d.Found && !o.IsFolder { // a panel clones a project's folder anew for each deployment
+		if d.IsDiscovered && !o.IsFolder { // a panel clones a project's folder anew for each deployment
 			s.Owned = append(s.Owned, state.OwnedPath{Path: o.Path, Applications: o.Applications})
 		}
 	}
@@ -119,10 +119,10 @@ func (p *Data) dataSource(d *cluster.Source) document.DataSource {
 		}
 	}
 	if d.Dump != nil {
-		s.Dump = data.DumpOf(d.Dump)
+		s.Dump = data.DumpSettingsFromConfig(d.Dump)
 		s.Dump.Mounts = p.Cluster.Sources.PossibleDatabaseMounts(d.Dump.Service)
 		for _, home := range p.Cluster.Homes.All().OfService(d.Dump.Service) {
-			if away := p.Cluster.Homes.MisplacedOn(home.ID); away != nil {
+			if away := p.Cluster.Homes.OnlyMisplacedNode(home.ID); away != nil {
 				s.AwayOn = away.Declared.Name
 			}
 		}
@@ -139,13 +139,13 @@ func (p *Data) dataSource(d *cluster.Source) document.DataSource {
 // the services are down only while their own data is read, and what is copied of the
 // swarm then holds them at their scale again. fallback is a node for a step of which no
 // source's host can be reached.
-func (p *Data) BackupSteps(n *cluster.Need, fallback *cluster.Node) {
+func (p *DataBackupPlanner) BackupSteps(n *cluster.Need, fallback *cluster.Node) {
 	for _, g := range p.dataGroups(n.Sources) {
 		p.dataGroupSteps(n, g, fallback)
 	}
 }
 
-func (p *Data) dataGroupSteps(n *cluster.Need, g dataGroup, fallback *cluster.Node) {
+func (p *DataBackupPlanner) dataGroupSteps(n *cluster.Need, g dataGroup, fallback *cluster.Node) {
 	at, with := p.dataNodes(g, fallback)
 	waitsForHome := func(name string) bool { return cluster.WaitsForHome(p.Cluster.Observed, name) }
 	g.services = slices.DeleteFunc(g.services, waitsForHome) // the end of a stop would untie them
@@ -166,7 +166,7 @@ func (p *Data) dataGroupSteps(n *cluster.Need, g dataGroup, fallback *cluster.No
 }
 
 // dataNodes are the nodes of what is read.
-func (p *Data) dataNodes(g dataGroup, fallback *cluster.Node) (at *cluster.Node, with []string) {
+func (p *DataBackupPlanner) dataNodes(g dataGroup, fallback *cluster.Node) (at *cluster.Node, with []string) {
 	for _, s := range g.sources {
 		switch {
 		case s.LeftOut != "":
@@ -183,7 +183,7 @@ func (p *Data) dataNodes(g dataGroup, fallback *cluster.Node) (at *cluster.Node,
 }
 
 // stopTime is how long the services' tasks may take to end, 0 for no services.
-func (p *Data) stopTime(services []string) time.Duration {
+func (p *DataBackupPlanner) stopTime(services []string) time.Duration {
 	if len(services) == 0 {
 		return 0
 	}
@@ -266,12 +266,12 @@ func commandWords(c document.DataCommand) string {
 	return fmt.Sprintf("%q on the host %s", text, c.Node)
 }
 
-func (p *Data) archiveReason(n *cluster.Need, g dataGroup) string {
+func (p *DataBackupPlanner) archiveReason(n *cluster.Need, g dataGroup) string {
 	down := ""
 	if len(g.services) > 0 {
 		down = fmt.Sprintf(". Until that is done, %s %s down", words.List(g.services), words.Plural(len(g.services), "stays", "stay"))
 	}
-	rest := down + describeDatabaseMethods(g.sources) + describeDumps(g.sources)
+	rest := down + describeDatabaseCopyMethods(g.sources) + describeDumps(g.sources)
 	if n.Block.Incremental {
 		return p.describeIncrementalStep(n, g.sources) + rest
 	}
@@ -280,7 +280,7 @@ func (p *Data) archiveReason(n *cluster.Need, g dataGroup) string {
 	if len(g.sources) > 1 && slices.ContainsFunc(g.sources, isNamed) {
 		object = "the data"
 	}
-	storage := describeStorage(p.Cluster.Declared, n.Block.Repository, object)
+	storage := describeStorageEncryption(p.Cluster.Declared, n.Block.Repository, object)
 	return fmt.Sprintf("Reads %s, %s%s", sourceNames(g.sources), storage, rest)
 }
 
@@ -296,7 +296,7 @@ func resumeReason(g dataGroup) string {
 }
 
 // BackupUnmet is the unmet goal of a backup of which data can't be read that it must have.
-func (p *Data) BackupUnmet(n *cluster.Need) *cluster.Unmet {
+func (p *DataBackupPlanner) BackupUnmet(n *cluster.Need) *cluster.Unmet {
 	for _, d := range n.Sources {
 		if d.IsOptional {
 			continue
@@ -311,7 +311,7 @@ func (p *Data) BackupUnmet(n *cluster.Need) *cluster.Unmet {
 
 // wayBack is how a volume that is gone comes back out of a backup, "" where it is there, or no backup
 // holds any of it.
-func (p *Data) wayBack(d *cluster.Source) string {
+func (p *DataBackupPlanner) wayBack(d *cluster.Source) string {
 	n, held := p.Cluster.Membership.Node(d.Node), func(b *state.Backup) bool { return b.HoldsAny(d.ID()) }
 	if n == nil || d.Kind != schema.DataVolume {
 		return ""
@@ -323,13 +323,13 @@ func (p *Data) wayBack(d *cluster.Source) string {
 }
 
 // ResumeHazard tells of services that get back what a cut run took from them.
-func (p *Data) ResumeHazard(s document.Step) {
+func (p *DataBackupPlanner) ResumeHazard(s document.Step) {
 	if names := cluster.ServicesLeftStopped(p.Cluster.Observed); s.GivesScaleBack() && len(names) > 0 {
 		p.AddHazard(diag.ServicesAtRest, s.ID, "", "%s %s had no tasks since a run was interrupted", words.List(names), words.Plural(len(names), "has", "have"))
 	}
 }
 
-func (p *Data) QuiesceHazards(s document.Step) {
+func (p *DataBackupPlanner) QuiesceHazards(s document.Step) {
 	if s.Data == nil { // they are kept away from data that are restored
 		return
 	}
@@ -349,15 +349,15 @@ func (p *Data) QuiesceHazards(s document.Step) {
 	}
 }
 
-func (p *Data) ArchiveHazards(s document.Step) {
+func (p *DataBackupPlanner) ArchiveHazards(s document.Step) {
 	var live []string
 	p.warnOfPausedDatabases(s)
-	p.warnOfUnsupportedStores(s)
+	p.warnOfUnsafeLiveDatastoreCopies(s)
 	p.warnOfPausedContainers(s)
-	p.warnOfOmittedSources(s)
+	p.warnOfOmittedIncrementalSources(s)
 	for _, d := range s.Data.Sources {
 		switch {
-		case d.LeftOut != "" && d.Incremental: // warnOfOmittedSources
+		case d.LeftOut != "" && d.Incremental: // warnOfOmittedIncrementalSources
 		case d.LeftOut != "":
 			p.AddHazard(diag.DataLeftOut, s.ID, d.Node, "%s is not in the backup: %s", d.ID(), words.Clause(d.LeftOut))
 		case d.Kind == state.DataImage, d.Consistency == state.DataPaused, len(d.Databases) > 0:
@@ -375,7 +375,7 @@ func (p *Data) ArchiveHazards(s document.Step) {
 }
 
 // reads tells whether the plan reads a source of data for a backup.
-func (p *Data) reads(backup, id string) bool {
+func (p *DataBackupPlanner) reads(backup, id string) bool {
 	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
 		return s.Kind == document.ArchiveData && s.Backup == backup && slices.ContainsFunc(s.Data.Sources, func(d document.DataSource) bool { return d.ID() == id && d.LeftOut == "" })
 	})

@@ -14,9 +14,9 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// DeferBackupsUntilAfterRecovery adds to Plan.FirstBackups the due backups that only wait for the plan's recovery, so
+// DeferSafeBackupsPastRecovery adds to Plan.FirstBackups the due backups that only wait for the plan's recovery, so
 // that the same apply makes them afterwards. It skips backups that would interrupt a service or could miss data.
-func (p *Planner) DeferBackupsUntilAfterRecovery() {
+func (p *Planner) DeferSafeBackupsPastRecovery() {
 	staysWithoutLeader := slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool { return u.About == p.LeaderGoal() })
 	if p.Plan.Recovery == nil || p.In.NoLock || staysWithoutLeader {
 		return
@@ -24,7 +24,7 @@ func (p *Planner) DeferBackupsUntilAfterRecovery() {
 	for _, n := range p.TargetedBackupNeeds() {
 		isWaiting := n.Due && !n.Met && !n.Unmet
 		interrupts := slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
-			return len(s.Quiesce) > 0 || s.Before != nil
+			return len(s.Quiesce) > 0 || s.BeforeCommand != nil
 		})
 		if isWaiting && !interrupts && !p.mayHaveUnrestoredData(n) {
 			n.Due, p.Plan.FirstBackups = false, append(p.Plan.FirstBackups, n.Block.Name)
@@ -38,30 +38,30 @@ func (p *Planner) mayHaveUnrestoredData(n *cluster.Need) bool {
 	if n.Block.Applications == nil && len(n.Sources) == 0 {
 		return false
 	}
-	// PlanAfterRecovery has already handled the blocks whose applications are restored.
+	// PlanBackupEndingRecovery has already handled the blocks whose applications are restored.
 	if p.Plan.Recovery.MakesCluster() {
 		return n.Block.Applications != nil ||
-			slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool { return !p.WantsPart(s.ID()) })
+			slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool { return !p.FlagsSelectPart(s.ID()) })
 	}
 	hasOnlyEarlierEpochs := n.Newest == nil && len(n.Repo.Backups) > 0
 	return hasOnlyEarlierEpochs || len(cluster.PendingRestores(p.Cluster.Observed)) > 0
 }
 
-// AnnounceFollowUpBackups adds to the plan the backups that follow its restores, so that a later recovery does not undo
+// AnnounceBackupsAfterRestores adds to the plan the backups that follow its restores, so that a later recovery does not undo
 // them. It also lists in Plan.BackupStops the services that any backup after the steps will stop.
-func (p *Planner) AnnounceFollowUpBackups() {
+func (p *Planner) AnnounceBackupsAfterRestores() {
 	var reverted []state.RevertedPart
-	if p.Plan.Recovery == nil { // In a recovery, DeferBackupsUntilAfterRecovery has already chosen the backups.
+	if p.Plan.Recovery == nil { // In a recovery, DeferSafeBackupsPastRecovery has already chosen the backups.
 		reverted = document.RevertedBy(p.Plan, p.Cluster, p.In.Now)
 	}
 	for _, n := range p.BackupNeeds {
 		parts := lists.Filter(reverted, func(part state.RevertedPart) bool {
-			return p.Cluster.History.RecoveryBackupOf(part.ID, p.In.Now).Backup == n.Block.Name &&
-				p.existsAfterSteps(part.ID)
+			return p.Cluster.History.BackupThatRecoveryWouldUse(part.ID, p.In.Now).Backup == n.Block.Name &&
+				p.laterBackupDiscoversPart(part.ID)
 		})
 		switch isInSteps := n.Met && n.Adopted == ""; {
 		case slices.Contains(p.Plan.FirstBackups, n.Block.Name):
-			p.Plan.BackupStops = lists.AppendNew(p.Plan.BackupStops, servicesStoppedByBackup(*n, nil)...)
+			p.Plan.BackupStops = lists.AppendIfAbsent(p.Plan.BackupStops, servicesStoppedByBackup(*n, nil)...)
 		case len(parts) > 0 && !isInSteps:
 			p.announceBackupAfterRestore(n, parts)
 		}
@@ -69,9 +69,9 @@ func (p *Planner) AnnounceFollowUpBackups() {
 	p.Plan.BackupRequested = p.In.Backup && len(p.Plan.FollowingBackups()) > 0
 }
 
-// existsAfterSteps reports whether a backup after the plan's steps will discover the restored part. A backup does not
+// laterBackupDiscoversPart reports whether a backup after the plan's steps will discover the restored part. A backup does not
 // discover data that no application uses.
-func (p *Planner) existsAfterSteps(part string) bool {
+func (p *Planner) laterBackupDiscoversPart(part string) bool {
 	createsUsers := func(s document.Step) bool { return s.BringsObjects() || s.Kind == document.RestoreContainers }
 	return p.Cluster.Sources.HasSourceOrApplication(part) || slices.ContainsFunc(p.Plan.Steps, createsUsers)
 }
@@ -79,10 +79,10 @@ func (p *Planner) existsAfterSteps(part string) bool {
 // announceBackupAfterRestore adds a backup of the restored parts to Plan.RestoreBackups. If that backup can't run
 // automatically, it adds a hazard that asks the operator to make it.
 func (p *Planner) announceBackupAfterRestore(n *cluster.Need, parts []state.RevertedPart) {
-	only := p.applicationsCoveringParts(n, parts)
+	only := p.quickBackupApplicationsForParts(n, parts)
 	stops := servicesStoppedByBackup(*n, only)
 	runsOtherCommand := slices.ContainsFunc(sourcesOfApplications(*n, only), func(s *cluster.Source) bool {
-		return s.Before != nil &&
+		return s.BeforeCommand != nil &&
 			!slices.ContainsFunc(parts, func(part state.RevertedPart) bool { return part.ID == s.ID() })
 	})
 	var obstacle string
@@ -97,7 +97,7 @@ func (p *Planner) announceBackupAfterRestore(n *cluster.Need, parts []state.Reve
 		obstacle = "it would run the before command of data that is not restored"
 	default:
 		p.Plan.RestoreBackups = append(p.Plan.RestoreBackups, document.FollowingBackup{Block: n.Block.Name, Only: only})
-		p.Plan.BackupStops = lists.AppendNew(p.Plan.BackupStops, stops...)
+		p.Plan.BackupStops = lists.AppendIfAbsent(p.Plan.BackupStops, stops...)
 		return
 	}
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
@@ -114,10 +114,10 @@ func (p *Planner) isStoppedForRestore(service string) bool {
 	})
 }
 
-// applicationsCoveringParts returns the applications that a quick backup must include to hold all parts, or nil if the
+// quickBackupApplicationsForParts returns the applications that a quick backup must include to hold all parts, or nil if the
 // whole block must be backed up. Other applications are left out, because their latest backup may be the next one that
 // the operator restores.
-func (p *Planner) applicationsCoveringParts(n *cluster.Need, parts []state.RevertedPart) (only []string) {
+func (p *Planner) quickBackupApplicationsForParts(n *cluster.Need, parts []state.RevertedPart) (only []string) {
 	if n.Block.Applications == nil {
 		return nil
 	}
@@ -130,7 +130,7 @@ func (p *Planner) applicationsCoveringParts(n *cluster.Need, parts []state.Rever
 			only = append(only, selection.ApplicationPrefix+owners[0])
 		}
 	}
-	return lists.Set(only)
+	return lists.SortedUnique(only)
 }
 
 // applicationsOwningPart returns the applications of block n whose quick backups include the given part.
@@ -138,7 +138,7 @@ func (p *Planner) applicationsOwningPart(n *cluster.Need, part string) []string 
 	if name, isApplication := strings.CutPrefix(part, selection.ApplicationPrefix); isApplication {
 		return []string{name}
 	}
-	held := p.Cluster.History.RecoveryBackupOf(part, p.In.Now).Source(part)
+	held := p.Cluster.History.BackupThatRecoveryWouldUse(part, p.In.Now).Source(part)
 	live := lists.Find(n.Sources, func(s *cluster.Source) bool { return s.ID() == part })
 	if live != nil && live.Layout != nil && held != nil && !slices.Equal(live.Layout.Nested, held.NestedPaths()) {
 		return nil // A recovery can't combine copies that divide the directory differently.
@@ -161,12 +161,12 @@ func (p *Planner) applicationsOwningPart(n *cluster.Need, part string) []string 
 // If only is nil, the whole block counts.
 func servicesStoppedByBackup(n cluster.Need, only []string) (services []string) {
 	for _, s := range sourcesOfApplications(n, only) {
-		services = lists.AppendNew(services, s.Quiesce...)
+		services = lists.AppendIfAbsent(services, s.Quiesce...)
 	}
 	return services
 }
 
 func sourcesOfApplications(n cluster.Need, only []string) []*cluster.Source {
-	n.MakeQuick(only)
+	n.ConvertToQuickBackup(only)
 	return n.Sources
 }

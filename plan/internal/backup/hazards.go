@@ -19,8 +19,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// WarnOfInterruptedRuns adds a hazard for each interrupted backup run that left state on a host.
-func (p *Planner) WarnOfInterruptedRuns() {
+// WarnOfInterruptedBackupLeftovers adds a hazard for each interrupted backup run that left state on a host.
+func (p *Planner) WarnOfInterruptedBackupLeftovers() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		for _, r := range cluster.InterruptedRuns(p.Cluster.Declared, p.Cluster.Observed, n) {
 			p.AddHazard(diag.UnfinishedRun, 0, n.Declared.Name, "Run %s for backup %q was interrupted on %s in phase %s",
@@ -59,7 +59,7 @@ func (p *Planner) AddManagerStopHazards(s document.Step) {
 			words.Capital(words.Count(count, "task runs", "tasks run")), s.Node, words.Plural(count, "ends", "end"))
 	}
 	if p.Cluster.Observed.Swarm == nil { // The manager's tasks are unknown without a running swarm.
-		p.hosts.WarnOfSurvivorContainers(s.ID, n)
+		p.hosts.WarnOfStoppingSurvivorContainers(s.ID, n)
 	} else {
 		p.hosts.WarnOfStandaloneContainers(s.ID, n, v.Entry.RunningTasks)
 	}
@@ -69,20 +69,20 @@ func (p *Planner) AddManagerStopHazards(s document.Step) {
 	}
 }
 
-// AddStoredBackupHazards adds the hazards of step s, which stores a backup: that the backup needs an unlock key which
+// AddEncryptionAndKeyHazards adds the hazards of step s, which stores a backup: that the backup needs an unlock key which
 // it does not contain, or is unencrypted.
-func (p *Planner) AddStoredBackupHazards(s document.Step) {
+func (p *Planner) AddEncryptionAndKeyHazards(s document.Step) {
 	if cluster.NeedsUnlockKey(p.Cluster.Observed, p.Cluster.Membership.Node(s.Node)) && !p.storesUnlockKey(s) {
 		p.AddHazard(diag.UnlockKeyElsewhere, s.ID, s.Node,
 			"The swarm is auto-locked. Backup %q can be restored only with %s, which is not in the backup", s.Backup,
 			p.describeRequiredUnlockKey())
 	}
-	p.Repositories.PlaintextHazard(s)
+	p.CopyAndPrune.PlaintextHazard(s)
 }
 
-// WarnOfSuspectBackups adds a hazard for each of the block's backups that is suspect or dated in the future, and is
+// WarnOfNewerSuspectBackups adds a hazard for each of the block's backups that is suspect or dated in the future, and is
 // newer than the newest usable backup.
-func (p *Planner) WarnOfSuspectBackups(n *cluster.Need) {
+func (p *Planner) WarnOfNewerSuspectBackups(n *cluster.Need) {
 	if n.Repo == nil {
 		return
 	}
@@ -129,9 +129,9 @@ func (p *Planner) storesUnlockKey(s document.Step) bool {
 	return b != nil && b.KeyEscrow && r != nil && !r.Plaintext
 }
 
-// WarnOfUnprotectedData adds hazards for the application data that no backup block covers, and for the nodes whose data
+// WarnOfDataNotBackedUp adds hazards for the application data that no backup block covers, and for the nodes whose data
 // could not be checked. It also lists both in the plan.
-func (p *Data) WarnOfUnprotectedData() {
+func (p *DataBackupPlanner) WarnOfDataNotBackedUp() {
 	wasAsked := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Host.Storage != nil })
 	hasEndedEarly := len(p.BackupNeeds) < len(p.Cluster.Declared.Backups) // It is then unknown what the blocks cover.
 	if !wasAsked || hasEndedEarly {
@@ -145,7 +145,7 @@ func (p *Data) WarnOfUnprotectedData() {
 		if s.IsUnprotected() && s.UnreadableReason == "" {
 			p.Plan.Unprotected = append(p.Plan.Unprotected, document.UnprotectedSource{
 				Source:     s.ID(),
-				Node:       s.Node,
+				Node:       s.ReadFromNodeName,
 				Bytes:      s.Bytes,
 				Services:   s.Services,
 				Containers: s.Containers,
@@ -156,13 +156,13 @@ func (p *Data) WarnOfUnprotectedData() {
 	if len(names) > 0 {
 		p.AddHazard(diag.DataUnprotected, 0, "", "No backup holds %s", words.Few(names, 8))
 	}
-	if ids := p.Cluster.Sources.UncoveredVolumes(); len(ids) > 0 {
+	if ids := p.Cluster.Sources.UncoveredAnonymousVolumeIDs(); len(ids) > 0 {
 		text, remedy := applications.PerTaskVolumesWarning(ids)
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataUnprotected, Text: text, Remedy: remedy})
 	}
 	p.warnOfDatabasesWithoutVolume()
 	p.warnOfUnresolvedComposeFiles()
-	isFirst := len(applications.NewestBackups(p.Cluster.Declared.Cluster.Name, p.Cluster.Observed.Repositories)) == 0
+	isFirst := len(applications.NewestValidBackupByBlock(p.Cluster.Declared.Cluster.Name, p.Cluster.Observed.Repositories)) == 0
 	if isFirst {
 		for _, w := range p.Cluster.Sources.StartFirstWarnings() {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: w.Code, Text: w.Text, Remedy: w.Remedy})
@@ -170,9 +170,9 @@ func (p *Data) WarnOfUnprotectedData() {
 	}
 	if nodes := p.Cluster.Sources.Inventory().UnobservedNodes; len(nodes) > 0 {
 		p.Plan.NotChecked = slices.Clone(nodes)
-		for _, group := range p.Cluster.Membership.GroupUnchecked(nodes) {
+		for _, group := range p.Cluster.Membership.GroupUncheckedNodesByRemedy(nodes) {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
-				Code: diag.NodeNotChecked, Node: group.UnreachableHost, Remedy: group.Remedy,
+				Code: diag.NodeNotChecked, Node: group.OnlyUnreachableNodeName, Remedy: group.Remedy,
 				Text: "The volumes, files and images of " + words.Few(group.Names, 8) + " were not checked.",
 			})
 		}
@@ -207,10 +207,10 @@ func databasesOf(sources []document.DataSource) (list []state.Database) {
 	return list
 }
 
-// describeDatabaseMethods returns one sentence for each method by which the databases in sources are copied.
-func describeDatabaseMethods(sources []document.DataSource) (text string) {
+// describeDatabaseCopyMethods returns one sentence for each method by which the databases in sources are copied.
+func describeDatabaseCopyMethods(sources []document.DataSource) (text string) {
 	for _, group := range words.GroupBy(databasesOf(sources), func(db state.Database) string { return db.Method }) {
-		text += ". Copies " + data.DatabaseNames(group) + " " + group[0].MethodWords()
+		text += ". Copies " + data.DescribeDatabaseList(group) + " " + group[0].MethodWords()
 	}
 	return text
 }
@@ -219,7 +219,7 @@ func describeDatabaseMethods(sources []document.DataSource) (text string) {
 const defaultDatabasePauseLimit = 30 * time.Second
 
 // warnOfPausedDatabases adds a hazard for the database servers that step s pauses while it copies their files.
-func (p *Data) warnOfPausedDatabases(s document.Step) {
+func (p *DataBackupPlanner) warnOfPausedDatabases(s document.Step) {
 	paused := slices.DeleteFunc(databasesOf(s.Data.Sources), func(db state.Database) bool {
 		return db.Method != state.ByPause || db.Kind == state.SQLite
 	})
@@ -233,21 +233,21 @@ func (p *Data) warnOfPausedDatabases(s document.Step) {
 		}
 	}
 	p.AddHazard(diag.DatabasePaused, s.ID, "", "Clients of %s wait for up to %s, while the files are copied on the host",
-		data.DatabaseNames(paused), words.Span(limit))
+		data.DescribeDatabaseList(paused), words.Span(limit))
 }
 
-// warnOfUnsupportedStores adds a hazard for each data store whose files step s reads while the store is running,
+// warnOfUnsafeLiveDatastoreCopies adds a hazard for each data store whose files step s reads while the store is running,
 // although the store's manual forbids that.
-func (p *Data) warnOfUnsupportedStores(s document.Step) {
+func (p *DataBackupPlanner) warnOfUnsafeLiveDatastoreCopies(s document.Step) {
 	for _, d := range s.Data.Sources {
 		isKeptAtRest := slices.ContainsFunc(p.Cluster.Sources.All, func(o *cluster.Source) bool {
-			return o.ID() == d.ID() && (len(o.Quiesce) > 0 || o.Before != nil)
+			return o.ID() == d.ID() && (len(o.Quiesce) > 0 || o.BeforeCommand != nil)
 		})
 		if d.LeftOut != "" || d.File {
 			continue
 		}
-		for _, c := range cluster.WritersOf(p.Cluster.Observed, d.Node, d.Volume, d.Path) {
-			store, found := database.UnsupportedStoreForImage(state.ImageRepository(c.Image))
+		for _, c := range cluster.RunningContainersWritingTo(p.Cluster.Observed, d.Node, d.Volume, d.Path) {
+			store, found := database.UnsafeToCopyStoreForImage(state.ImageRepository(c.Image))
 			if found && !isKeptAtRest {
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 					Code:   diag.StoreUnsupported,
@@ -265,10 +265,10 @@ func (p *Data) warnOfUnsupportedStores(s document.Step) {
 
 // warnOfDatabasesWithoutVolume adds a hazard for the databases that can't be backed up because their files are in no
 // named volume or bind mount.
-func (p *Data) warnOfDatabasesWithoutVolume() {
+func (p *DataBackupPlanner) warnOfDatabasesWithoutVolume() {
 	if list := p.Cluster.Sources.UnprotectedDatabases(); len(list) > 0 {
 		p.AddHazard(diag.DatabaseHomeless, 0, "", "The files of %s are not in a named volume or a bind mount",
-			data.DatabaseNames(list))
+			data.DescribeDatabaseList(list))
 	}
 }
 
@@ -288,7 +288,7 @@ func describeDumps(sources []document.DataSource) (text string) {
 }
 
 // describeIncrementalStep returns the description of a step that stores sources incrementally with restic.
-func (p *Data) describeIncrementalStep(n *cluster.Need, sources []document.DataSource) string {
+func (p *DataBackupPlanner) describeIncrementalStep(n *cluster.Need, sources []document.DataSource) string {
 	text := fmt.Sprintf("Reads %s, and stores what has changed since the last backup in repository %q, with restic",
 		sourceNames(sources), n.Block.Repository)
 	if n.Block.Direct {
@@ -303,7 +303,7 @@ func (p *Data) describeIncrementalStep(n *cluster.Need, sources []document.DataS
 
 // bytesInLegacyResticLayout returns the total size of those of sources that the block's newest backup stores in format
 // 3, with one restic repository per source. The next backup uploads that data again.
-func (p *Data) bytesInLegacyResticLayout(n *cluster.Need, sources []document.DataSource) (bytes int64) {
+func (p *DataBackupPlanner) bytesInLegacyResticLayout(n *cluster.Need, sources []document.DataSource) (bytes int64) {
 	r := p.Cluster.Observed.Repository(n.Block.Repository)
 	if r == nil {
 		return 0
@@ -322,8 +322,8 @@ func (p *Data) bytesInLegacyResticLayout(n *cluster.Need, sources []document.Dat
 	return bytes
 }
 
-// hasHealthCheck reports whether the named standalone container on the given node has a health check.
-func (p *Data) hasHealthCheck(node, name string) bool {
+// containerHasHealthCheck reports whether the named standalone container on the given node has a health check.
+func (p *DataBackupPlanner) containerHasHealthCheck(node, name string) bool {
 	n := p.Cluster.Membership.Node(node)
 	if n == nil || n.Host.Storage == nil {
 		return false
@@ -335,16 +335,16 @@ func (p *Data) hasHealthCheck(node, name string) bool {
 
 // warnOfPausedContainers adds hazards for the services and containers that step s may pause to get a consistent copy of
 // their files.
-func (p *Data) warnOfPausedContainers(s document.Step) {
+func (p *DataBackupPlanner) warnOfPausedContainers(s document.Step) {
 	var users, routed []string
 	limit := 0
 	for _, d := range s.Data.Sources {
 		if d.LeftOut != "" {
 			continue
 		}
-		checked := lists.Filter(d.Containers, func(name string) bool { return p.hasHealthCheck(d.Node, name) })
+		checked := lists.Filter(d.Containers, func(name string) bool { return p.containerHasHealthCheck(d.Node, name) })
 		if slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Method == state.ByPause }) {
-			routed = lists.AppendNew(routed, checked...)
+			routed = lists.AppendIfAbsent(routed, checked...)
 		}
 		if d.PauseSeconds > 0 {
 			others := lists.Filter(d.Containers, func(name string) bool { return !slices.Contains(checked, name) })
@@ -365,9 +365,9 @@ func (p *Data) warnOfPausedContainers(s document.Step) {
 	}
 }
 
-// warnOfOmittedSources adds hazards for the incremental sources that step s leaves out. It adds one per cause, because a
+// warnOfOmittedIncrementalSources adds hazards for the incremental sources that step s leaves out. It adds one per cause, because a
 // missing restic affects many sources.
-func (p *Data) warnOfOmittedSources(s document.Step) {
+func (p *DataBackupPlanner) warnOfOmittedIncrementalSources(s document.Step) {
 	left := lists.Filter(s.Data.Sources, func(d document.DataSource) bool { return d.Incremental && d.LeftOut != "" })
 	for _, group := range words.GroupBy(left, func(d document.DataSource) string { return d.LeftOut }) {
 		node := group[0].Node
@@ -382,7 +382,7 @@ func (p *Data) warnOfOmittedSources(s document.Step) {
 
 // warnOfUnresolvedComposeFiles adds a hazard for each node with Compose projects that refer to files whose paths can't
 // be determined. Projects whose directory is backed up are skipped.
-func (p *Data) warnOfUnresolvedComposeFiles() {
+func (p *DataBackupPlanner) warnOfUnresolvedComposeFiles() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		if n.Host.Storage == nil {
 			continue
@@ -390,7 +390,7 @@ func (p *Data) warnOfUnresolvedComposeFiles() {
 		var gaps []string
 		for _, c := range n.Host.Storage.Containers {
 			if len(c.ProjectGaps) > 0 && p.isContainerBackedUp(n, c) && !p.isDirectoryBackedUp(n, c.ProjectDirectory) {
-				gaps = lists.AppendNew(gaps, c.ProjectGaps...)
+				gaps = lists.AppendIfAbsent(gaps, c.ProjectGaps...)
 			}
 		}
 		if len(gaps) > 0 {
@@ -406,7 +406,7 @@ func (p *Data) warnOfUnresolvedComposeFiles() {
 	}
 }
 
-func (p *Data) isContainerBackedUp(n *cluster.Node, c state.LocalContainer) bool {
+func (p *DataBackupPlanner) isContainerBackedUp(n *cluster.Node, c state.LocalContainer) bool {
 	if !c.IsStandalone() || c.Excluded {
 		return false
 	}
@@ -416,7 +416,7 @@ func (p *Data) isContainerBackedUp(n *cluster.Node, c state.LocalContainer) bool
 	})
 }
 
-func (p *Data) isDirectoryBackedUp(n *cluster.Node, dir string) bool {
+func (p *DataBackupPlanner) isDirectoryBackedUp(n *cluster.Node, dir string) bool {
 	return slices.ContainsFunc(p.Cluster.Sources.All, func(s *cluster.Source) bool {
 		return s.Kind == state.DataDirectory && s.Node == n.Declared.Name && state.IsPathWithin(dir, s.Path)
 	})

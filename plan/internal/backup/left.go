@@ -71,7 +71,7 @@ func (p *Planner) inProgress() {
 			if !r.UnitActive && cluster.ActiveLock(p.Cluster.Observed) == nil {
 				continue
 			}
-			p.BusyNodes = lists.AppendNew(p.BusyNodes, n.Declared.Name)
+			p.NodesWithOtherActiveRun = lists.AppendIfAbsent(p.NodesWithOtherActiveRun, n.Declared.Name)
 			u := cluster.Unmet{Code: diag.RunInProgress, About: cluster.Goal{Value: "finish the run " + r.ID + " on " + n.Declared.Name}, Node: n.Declared.Name,
 				Reason: fmt.Sprintf("A run is in progress on %s: %s, phase %s.", n.Declared.Name, r.ID, r.Phase), Remedy: diag.Remedy(diag.RunInProgress)}
 			if need := findNeed(p.BackupNeeds, r); need != nil && need.Due && !need.Unmet {
@@ -94,7 +94,7 @@ func (p *Planner) adopt() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		for _, r := range cluster.InterruptedRuns(p.Cluster.Declared, p.Cluster.Observed, n) {
 			need := findNeed(p.BackupNeeds, r)
-			if need == nil || need.Unmet || len(need.Sources)+len(need.IncludedApplications()) > 0 || !p.serves(n, r, need) {
+			if need == nil || need.Unmet || len(need.Sources)+len(need.ApplicationFilterPatterns()) > 0 || !p.serves(n, r, need) {
 				continue
 			}
 			if at := stoppedAt(n, r); need.Adopted == "" || at.After(need.AdoptedAt) {
@@ -158,7 +158,7 @@ func (p *Planner) bringBack(n *cluster.Node, runs []state.HostRun) bool {
 			p.stuck(n, run, "its engine is down and must not be started: "+n.State.Reason, n.State.Because)
 			return false
 		}
-		p.AddNodeStep(n, p.left(document.Start, run, hosts.StartTimeout, fmt.Sprintf(
+		p.AddNodeStep(n, p.left(document.Start, run, hosts.StartDockerTimeout, fmt.Sprintf(
 			"Starts %s's engine again: backup run %s stopped it (%s) and was then interrupted",
 			n.Declared.Name, run.ID, words.Time(run.StoppedAt))))
 		if cluster.NeedsUnlockKey(p.Cluster.Observed, n) {
@@ -191,7 +191,7 @@ func lockable(cfg *schema.Config, st *state.State, name string) bool {
 func (p *Planner) unlockLeft(n *cluster.Node, r state.HostRun) {
 	goal := cluster.Goal{Value: "unlock the manager " + n.Declared.Name}
 	if !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) {
-		p.AddUnmetGoal(*p.hosts.MissingUnlockKeyGoal(goal, n))
+		p.AddUnmetGoal(*p.hosts.UnmetForMissingUnlockKey(goal, n))
 		return
 	}
 	v, unlocked := p.Cluster.Quorum.VoterOf(n), p.Cluster.Quorum.Tally()
@@ -273,7 +273,7 @@ func (p *Planner) whyNot(l leftover) string {
 func (p *Planner) ResumeServices() {
 	names, traces := cluster.ServicesLeftStopped(p.Cluster.Observed), p.Cluster.Workloads.ServicesWithStopTraces()
 	if len(names)+len(traces) == 0 || p.In.Restore != "" || len(names) == 0 && cluster.ActiveLock(p.Cluster.Observed) != nil ||
-		len(names) > 0 && p.DeferToActiveRun(cluster.Goal{Value: "scale " + words.List(names) + " back up"}) {
+		len(names) > 0 && p.DeferGoalIfClusterLocked(cluster.Goal{Value: "scale " + words.List(names) + " back up"}) {
 		return
 	}
 	via := p.Cluster.Membership.Node(p.Cluster.Observed.Swarm.SeenFrom)

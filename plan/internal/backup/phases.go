@@ -20,46 +20,46 @@ import (
 // Planner adds the steps and hazards of backups to a draft plan.
 type Planner struct {
 	*draft.Draft
-	Data         *Data
-	Repositories *Repositories
-	Protection   *Protection
+	Data             *DataBackupPlanner
+	CopyAndPrune     *CopyAndPrunePlanner
+	SettingsComparer *SettingsComparer
 
 	finder   *latest.Finder
 	hosts    *hosts.Checks
 	recovery *recovery.Planner
 }
 
-// Data plans the steps that back up application data.
-type Data struct {
+// DataBackupPlanner plans the steps that back up application data.
+type DataBackupPlanner struct {
 	*draft.Draft
 	finder *latest.Finder
 }
 
-// Repositories plans which backups are copied between repositories, and which are deleted.
-type Repositories struct {
+// CopyAndPrunePlanner plans which backups are copied between repositories, and which are deleted.
+type CopyAndPrunePlanner struct {
 	*draft.Draft
-	data *Data
+	data *DataBackupPlanner
 }
 
-// Protection compares the configured backup blocks with the settings that are currently applied.
-type Protection struct {
+// SettingsComparer compares the configured backup blocks with the settings that are currently applied.
+type SettingsComparer struct {
 	*draft.Draft
-	repositories *Repositories
+	copyAndPrune *CopyAndPrunePlanner
 }
 
 // NewPlanner returns a Planner that adds to the draft d.
 func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, r *recovery.Planner) *Planner {
-	sources := &Data{d, finder}
-	repositories := &Repositories{d, sources}
-	return &Planner{d, sources, repositories, &Protection{d, repositories}, finder, checks, r}
+	sources := &DataBackupPlanner{d, finder}
+	repositories := &CopyAndPrunePlanner{d, sources}
+	return &Planner{d, sources, repositories, &SettingsComparer{d, repositories}, finder, checks, r}
 }
 
 // MoveBackupReason is the reason that a plan gives for a backup which a move to new hosts requires.
 const MoveBackupReason = "the move needs it"
 
-// FindDueBackups sets p.Needs to the state of each backup block, including whether a backup is due or requested. move
+// ComputeBackupNeeds sets p.Needs to the state of each backup block, including whether a backup is due or requested. move
 // is the move whose data is copied ahead from a new backup, or nil.
-func (p *Planner) FindDueBackups(move *cluster.Move) {
+func (p *Planner) ComputeBackupNeeds(move *cluster.Move) {
 	isForMove := func(block string) bool { return move != nil && move.Block == block }
 	p.BackupNeeds = p.Cluster.DueBackups.Needs(p.In.Now, func(block string) bool {
 		return p.In.Backup && !slices.Contains(p.In.Made, block) || isForMove(block)
@@ -72,7 +72,7 @@ func (p *Planner) FindDueBackups(move *cluster.Move) {
 			n.Block.Consistency, n.Block.Keep = schema.ConsistencyLive, nil
 		}
 	}
-	p.limitToApplications()
+	p.applyApplicationSelection()
 }
 
 // ReportBlockedBackups adds an unmet goal for each backup block whose state can't be determined, whose newest backup is
@@ -83,7 +83,7 @@ func (p *Planner) ReportBlockedBackups() {
 			p.AddUnmetBackup(n, cluster.UnmetForUnusableRepository(p.Cluster.Observed, n))
 			continue
 		}
-		p.Repositories.unlookedCopies(n)
+		p.CopyAndPrune.unlookedCopies(n)
 		switch {
 		case p.In.AsOf != "":
 			n.Due = false // A past view of the repository can't show whether a backup is due now.
@@ -92,13 +92,13 @@ func (p *Planner) ReportBlockedBackups() {
 		case n.Suspect != nil:
 			p.AddUnmetBackup(n, unmetForSuspectBackup(n))
 		case n.Due:
-			p.ReportIfCannotStore(n)
+			p.ReportIfCannotLockOrSign(n)
 		}
 	}
 }
 
-// PlanDueBackups adds the steps of the backups that are due, unless the plan has a recovery.
-func (p *Planner) PlanDueBackups() {
+// PlanDueBackupsUnlessRecovering adds the steps of the backups that are due, unless the plan has a recovery.
+func (p *Planner) PlanDueBackupsUnlessRecovering() {
 	for _, n := range p.TargetedBackupNeeds() {
 		isWaiting := n.Due && !n.Met && !n.Unmet
 		if isWaiting && p.Plan.Recovery == nil {
@@ -110,7 +110,7 @@ func (p *Planner) PlanDueBackups() {
 // PruneOnly adds the steps that delete old backups, for a plan that does nothing else.
 func (p *Planner) PruneOnly() {
 	p.BackupNeeds = p.Cluster.DueBackups.Needs(p.In.Now, nil)
-	p.Repositories.pruneAlone()
+	p.CopyAndPrune.pruneAlone()
 }
 
 // ReportBackupsWaitingForSwarm adds an unmet goal for each due backup that must wait until the swarm has a leader, or
@@ -134,17 +134,17 @@ func (p *Planner) ReportBackupsWaitingForSwarm() {
 		if p.Plan.Recovery.MakesCluster() && n.Repo != nil && !p.In.NoLock {
 			u.Reason = words.Capital(n.Reason) + ". The next plan makes the backup."
 		}
-		if p.recovery.RestoresLeader() {
+		if p.recovery.StepsRestoreLeader() {
 			u.Remedy = "Run requeen apply to bring the swarm back, then plan again."
 		}
 		p.AddUnmetBackup(n, u)
 	}
 }
 
-// PlanAfterRecovery ends a recovery with a backup of the new cluster, because no backup from before the recovery counts
+// PlanBackupEndingRecovery ends a recovery with a backup of the new cluster, because no backup from before the recovery counts
 // for that cluster. It copies the last manager that rejoined with its own node ID, which is a follower. If there is no
-// such manager, DeferBackupsUntilAfterRecovery plans the backup.
-func (p *Planner) PlanAfterRecovery() {
+// such manager, DeferSafeBackupsPastRecovery plans the backup.
+func (p *Planner) PlanBackupEndingRecovery() {
 	r := p.Plan.Recovery
 	if !r.MakesCluster() || p.In.NoLock {
 		return // Without the lock, the backup is left to the next plan that takes the lock.
@@ -190,7 +190,7 @@ func (p *Planner) PlanAfterRecovery() {
 			continue
 		}
 		n.Met = true
-		p.addSwarmStateSteps(n, choice{&cluster.Voter{ID: from.Host.SwarmDir.NodeID, Node: from},
+		p.addSwarmStateBackupSteps(n, choice{&cluster.Voter{ID: from.Host.SwarmDir.NodeID, Node: from},
 			fmt.Sprintf("%s was picked: a follower that has rejoined", from.Declared.Name)})
 	}
 }
@@ -207,7 +207,7 @@ func (p *Planner) MarkDueIfDataNowReadable() {
 		}
 		p.Cluster.DueBackups.MarkDueForData(n, p.In.Now)
 		if n.Due {
-			p.ReportIfCannotStore(n)
+			p.ReportIfCannotLockOrSign(n)
 		}
 	}
 }
@@ -238,13 +238,13 @@ func (p *Planner) ReportStaleSources() {
 	}
 }
 
-// limitToApplications turns the requested backups into quick backups if applications are selected. For the other
+// applyApplicationSelection turns the requested backups into quick backups if applications are selected. For the other
 // backups, it adds a hazard if an include pattern matches no application.
-func (p *Planner) limitToApplications() {
+func (p *Planner) applyApplicationSelection() {
 	for _, n := range p.TargetedBackupNeeds() {
 		if n.Asked && len(p.In.Quick) > 0 {
 			p.convertToQuickBackup(n)
-		} else if unmatched := p.Cluster.Sources.UnmatchedPatterns(n.Block.Included(), nil); len(unmatched) > 0 {
+		} else if unmatched := p.Cluster.Sources.UnmatchedApplicationPatterns(n.Block.Included(), nil); len(unmatched) > 0 {
 			p.AddHazard(diag.IncludeUnmatched, 0, "", "Backup %q includes %s, but there is no such application",
 				n.Block.Name, words.List(unmatched))
 		}

@@ -19,19 +19,19 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// recentBackupMaxAge is the maximum age at which a backup proves, without any other record, that its block was in use.
-const recentBackupMaxAge = 48 * time.Hour
+// maxAgeProvingBlockInUse is the maximum age at which a backup proves, without any other record, that its block was in use.
+const maxAgeProvingBlockInUse = 48 * time.Hour
 
 // RecordSettingChanges sets Plan.Protection to the changes that the configuration makes to the backup settings, with
 // those that reduce protection first. It does nothing for a plan that applies only a part of the configuration.
-func (p *Protection) RecordSettingChanges() {
+func (p *SettingsComparer) RecordSettingChanges() {
 	in := p.In
-	isLimited := p.HasTargets() || in.Prune || in.Restore != "" || in.Move.Stage != "" || len(in.Schedules)+len(in.Quick) > 0
+	isLimited := p.IsLimitedByTargetFlag() || in.Prune || in.Restore != "" || in.Move.Stage != "" || len(in.Schedules)+len(in.Quick) > 0
 	if isLimited || p.Cluster.Membership.Identity.Problem != nil {
 		return
 	}
 	var changes []document.ProtectionChange
-	for _, name := range p.removedBlocks() {
+	for _, name := range p.removedBackupBlockNames() {
 		changes = append(changes, document.ProtectionChange{
 			Backup:  name,
 			Setting: "backup block",
@@ -43,7 +43,7 @@ func (p *Protection) RecordSettingChanges() {
 	}
 	for i := range in.Config.Backups {
 		b := &in.Config.Backups[i]
-		changes = append(changes, p.blockChanges(b, lists.Find(p.BackupNeeds, func(n *cluster.Need) bool {
+		changes = append(changes, p.settingChangesOfBlock(b, lists.Find(p.BackupNeeds, func(n *cluster.Need) bool {
 			return n.Block.Name == b.Name
 		}))...)
 	}
@@ -52,9 +52,9 @@ func (p *Protection) RecordSettingChanges() {
 	p.Plan.Protection = slices.Concat(weaker, others)
 }
 
-// installedSchedules returns the cluster's installed schedules and the names of their nodes, both by backup block. If a
+// installedSchedulesByBlock returns the cluster's installed schedules and the names of their nodes, both by backup block. If a
 // block has schedules on several nodes, it prefers the declared node.
-func (p *Protection) installedSchedules() (schedules map[string]state.HostSchedule, nodes map[string]string) {
+func (p *SettingsComparer) installedSchedulesByBlock() (schedules map[string]state.HostSchedule, nodes map[string]string) {
 	schedules, nodes = map[string]state.HostSchedule{}, map[string]string{}
 	for _, n := range p.Cluster.Membership.Nodes {
 		for _, s := range n.Host.Schedules {
@@ -68,40 +68,40 @@ func (p *Protection) installedSchedules() (schedules map[string]state.HostSchedu
 	return schedules, nodes
 }
 
-// removedBlocks returns the names of the backup blocks that are currently applied, but no longer in the configuration.
-func (p *Protection) removedBlocks() []string {
-	schedules, _ := p.installedSchedules()
+// removedBackupBlockNames returns the names of the backup blocks that are currently applied, but no longer in the configuration.
+func (p *SettingsComparer) removedBackupBlockNames() []string {
+	schedules, _ := p.installedSchedulesByBlock()
 	names := slices.Collect(maps.Keys(schedules))
 	if applied := p.In.State.AppliedProtection(); applied != nil {
 		names = append(names, lists.Map(applied.Blocks, func(b state.Protection) string { return b.Backup })...)
 	} else if p.mayInferSettingsFromManifests() {
-		for name, b := range p.newestBackups("") {
-			if b.SwarmID == p.Plan.SwarmID && p.In.Now.Sub(b.TakenAt) < recentBackupMaxAge {
+		for name, b := range p.newestBackupByBlock("") {
+			if b.SwarmID == p.Plan.SwarmID && p.In.Now.Sub(b.TakenAt) < maxAgeProvingBlockInUse {
 				names = append(names, name)
 			}
 		}
 	}
-	return lists.Filter(lists.Set(names), func(name string) bool { return p.In.Config.Backup(name) == nil })
+	return lists.Filter(lists.SortedUnique(names), func(name string) bool { return p.In.Config.Backup(name) == nil })
 }
 
 // mayInferSettingsFromManifests reports whether the applied settings may be inferred from backup manifests if no apply
 // has recorded them. It is false in a recovery, whose configuration is often improvised.
-func (p *Protection) mayInferSettingsFromManifests() bool {
+func (p *SettingsComparer) mayInferSettingsFromManifests() bool {
 	return p.Plan.Recovery == nil && p.Cluster.Quorum.IsSwarmUsable()
 }
 
-// newestBackups returns the newest backup of each block in the named repository, or in all repositories if the name is
+// newestBackupByBlock returns the newest backup of each block in the named repository, or in all repositories if the name is
 // "".
-func (p *Protection) newestBackups(repository string) map[string]*state.Backup {
+func (p *SettingsComparer) newestBackupByBlock(repository string) map[string]*state.Backup {
 	isSearched := func(r state.Repository) bool { return repository == "" || r.Name == repository }
-	return applications.NewestBackups(p.Plan.Cluster, lists.Filter(p.In.State.OwnRepositories(), isSearched))
+	return applications.NewestValidBackupByBlock(p.Plan.Cluster, lists.Filter(p.In.State.OwnRepositories(), isSearched))
 }
 
 // appliedSettings returns the currently applied settings of block b. It takes them from the installed schedule, else
 // from the last apply, else from the manifests, in which case isOfManifests is set. For a new block, it returns only
 // who can read the other blocks' backups.
-func (p *Protection) appliedSettings(b *schema.Backup) (old state.Protection, isOfManifests bool) {
-	schedules, nodes := p.installedSchedules()
+func (p *SettingsComparer) appliedSettings(b *schema.Backup) (old state.Protection, isOfManifests bool) {
+	schedules, nodes := p.installedSchedulesByBlock()
 	var recorded []state.Protection
 	for _, s := range schedules {
 		if s.Protection != nil {
@@ -115,7 +115,7 @@ func (p *Protection) appliedSettings(b *schema.Backup) (old state.Protection, is
 	known := lists.FindPointer(recorded, func(o *state.Protection) bool { return o.Backup == b.Name })
 	if known == nil && applied == nil && p.mayInferSettingsFromManifests() {
 		known = protection.EncryptionFromManifests(p.In.Config, b, func(repository string) *state.Backup {
-			return p.newestBackups(repository)[b.Name]
+			return p.newestBackupByBlock(repository)[b.Name]
 		})
 		isOfManifests = known != nil
 	}
@@ -134,10 +134,10 @@ func (p *Protection) appliedSettings(b *schema.Backup) (old state.Protection, is
 	return old, isOfManifests
 }
 
-// blockChanges returns how the settings of the declared block b differ from the applied ones. n may be nil.
-func (p *Protection) blockChanges(b *schema.Backup, n *cluster.Need) []document.ProtectionChange {
+// settingChangesOfBlock returns how the settings of the declared block b differ from the applied ones. n may be nil.
+func (p *SettingsComparer) settingChangesOfBlock(b *schema.Backup, n *cluster.Need) []document.ProtectionChange {
 	old, isOfManifests := p.appliedSettings(b)
-	changes := protection.Compare(&old, p.In.Config, b)
+	changes := protection.ChangedSettings(&old, p.In.Config, b)
 	findsLess := func(c document.ProtectionChange) bool {
 		return c.Less && slices.Contains([]string{protection.Applications, protection.Exclude, protection.Images,
 			protection.Containers}, c.Setting)
@@ -148,7 +148,7 @@ func (p *Protection) blockChanges(b *schema.Backup, n *cluster.Need) []document.
 	changes = append(p.changeForUndeclaredNodes(b), changes...)
 	isKeep := func(c *document.ProtectionChange) bool { return c.Setting == protection.Keep }
 	if c := lists.FindPointer(changes, isKeep); c != nil {
-		p.countDeletions(c, n)
+		p.recordDeletionsForKeepChange(c, n)
 	}
 	if !isOfManifests {
 		return changes
@@ -159,7 +159,7 @@ func (p *Protection) blockChanges(b *schema.Backup, n *cluster.Need) []document.
 		OldUnknown: true,
 		New:        protection.Summarize(p.In.Config, b).Setting(protection.Keep).Values,
 	}
-	keep.Less = p.countDeletions(&keep, n) > deletionsUnderUnchangedRules
+	keep.Less = p.recordDeletionsForKeepChange(&keep, n) > maxDeletionsUnderUnchangedRules
 	return append(changes, keep, document.ProtectionChange{
 		Backup:     b.Name,
 		Setting:    "other settings",
@@ -169,21 +169,21 @@ func (p *Protection) blockChanges(b *schema.Backup, n *cluster.Need) []document.
 	})
 }
 
-// deletionsUnderUnchangedRules is the number of backups that may be due for deletion although the keep rules are
+// maxDeletionsUnderUnchangedRules is the number of backups that may be due for deletion although the keep rules are
 // unchanged, because one was still in use at the last pruning.
-const deletionsUnderUnchangedRules = 1
+const maxDeletionsUnderUnchangedRules = 1
 
-// countDeletions records in c, a change of the keep rules, how many backups will be deleted once no saved plan refers
+// recordDeletionsForKeepChange records in c, a change of the keep rules, how many backups will be deleted once no saved plan refers
 // to them. It returns the largest net loss in one repository, after subtracting the backups that the plan adds. n may
 // be nil.
-func (p *Protection) countDeletions(c *document.ProtectionChange, n *cluster.Need) (most int) {
+func (p *SettingsComparer) recordDeletionsForKeepChange(c *document.ProtectionChange, n *cluster.Need) (most int) {
 	if n == nil || n.Block.Keep == nil {
 		return 0
 	}
 	later := p.In.Now.Add(document.Expiry + cluster.MaxSkew)
 	var counts []string
 	for _, r := range n.Places {
-		made := p.repositories.added(n, r)
+		made := p.copyAndPrune.added(n, r)
 		verdicts, err := keeping.Judge(p.Cluster.DueBackups.MeasureFor(n.Block.Name, later),
 			keepRules(n, r.Backups, later), r.Backups, made...)
 		if err != nil {
@@ -205,8 +205,8 @@ func (p *Protection) countDeletions(c *document.ProtectionChange, n *cluster.Nee
 
 // changeForDroppedSources returns one change that lists the sources and containers which are in the newest backup of
 // block b, but which b no longer covers. It returns nil if there are none.
-func (p *Protection) changeForDroppedSources(b *schema.Backup, isOfManifests bool) []document.ProtectionChange {
-	newest := p.newestBackups("")[b.Name]
+func (p *SettingsComparer) changeForDroppedSources(b *schema.Backup, isOfManifests bool) []document.ProtectionChange {
+	newest := p.newestBackupByBlock("")[b.Name]
 	if newest == nil {
 		return nil
 	}
@@ -215,7 +215,7 @@ func (p *Protection) changeForDroppedSources(b *schema.Backup, isOfManifests boo
 		Sources: p.Cluster.Sources.OfBlock(b.Name)}}) {
 		hasOtherCause := s.IsExcludedByLabel || s.NodeLacksConnection ||
 			isOfManifests && p.Cluster.Sources.Inventory().IsExcluded(s.Source, nil)
-		isDropped[s.ID()] = s.Block == "" && !hasOtherCause
+		isDropped[s.ID()] = s.BackupBlockName == "" && !hasOtherCause
 	}
 	var ids []string
 	for _, d := range newest.Data {
@@ -243,7 +243,7 @@ func (p *Protection) changeForDroppedSources(b *schema.Backup, isOfManifests boo
 	return []document.ProtectionChange{{
 		Backup:  b.Name,
 		Setting: "sources",
-		Old:     lists.Set(ids),
+		Old:     lists.SortedUnique(ids),
 		New:     []string{"left out"},
 		Less:    true,
 	}}
@@ -251,21 +251,21 @@ func (p *Protection) changeForDroppedSources(b *schema.Backup, isOfManifests boo
 
 // changeForUndeclaredNodes returns one change that lists the sources in the newest backup of block b whose nodes are
 // still up, but no longer have a node block. It returns nil if there are none.
-func (p *Protection) changeForUndeclaredNodes(b *schema.Backup) []document.ProtectionChange {
+func (p *SettingsComparer) changeForUndeclaredNodes(b *schema.Backup) []document.ProtectionChange {
 	var ids, nodes []string
 	isUndeclared := func(nodeID string) bool {
-		entry := p.Cluster.Membership.EntryByID(nodeID)
+		entry := p.Cluster.Membership.SwarmEntryByID(nodeID)
 		if entry == nil || entry.Down() {
 			return false
 		}
 		return p.Cluster.Membership.NodeByEntryID(nodeID) == nil && len(p.Cluster.Membership.UnmatchedNodes()) == 0
 	}
-	if newest := p.newestBackups("")[b.Name]; newest != nil {
+	if newest := p.newestBackupByBlock("")[b.Name]; newest != nil {
 		for _, d := range newest.Data {
 			isLocalData := d.Image == nil && !d.Shared && !d.Missing
 			if isLocalData && isUndeclared(d.NodeID) {
 				ids = append(ids, d.ID())
-				nodes = lists.AppendNew(nodes, d.Node)
+				nodes = lists.AppendIfAbsent(nodes, d.Node)
 			}
 		}
 	}
@@ -275,7 +275,7 @@ func (p *Protection) changeForUndeclaredNodes(b *schema.Backup) []document.Prote
 	return []document.ProtectionChange{{
 		Backup:  b.Name,
 		Setting: "sources",
-		Old:     lists.Set(ids),
+		Old:     lists.SortedUnique(ids),
 		New:     []string{"left out"},
 		Less:    true,
 		Effect:  "No node block declares " + words.List(nodes) + " any more.",
@@ -284,15 +284,15 @@ func (p *Protection) changeForUndeclaredNodes(b *schema.Backup) []document.Prote
 
 // ReducedProtectionSummary returns the end of the plan's summary, which names the settings that reduce protection. It
 // returns "" if there are none.
-func (p *Protection) ReducedProtectionSummary() string {
+func (p *SettingsComparer) ReducedProtectionSummary() string {
 	if !p.Plan.LessensProtection() {
 		return ""
 	}
 	return "; less protection: " +
-		words.List(SettingNames(lists.Filter(p.Plan.Protection, func(c document.ProtectionChange) bool { return c.Less })))
+		words.List(ChangedSettingNames(lists.Filter(p.Plan.Protection, func(c document.ProtectionChange) bool { return c.Less })))
 }
 
-// SettingNames returns the names of the changed settings, without duplicates.
-func SettingNames(changes []document.ProtectionChange) []string {
-	return lists.AppendNew(nil, lists.Map(changes, func(c document.ProtectionChange) string { return c.Setting })...)
+// ChangedSettingNames returns the names of the changed settings, without duplicates.
+func ChangedSettingNames(changes []document.ProtectionChange) []string {
+	return lists.AppendIfAbsent(nil, lists.Map(changes, func(c document.ProtectionChange) string { return c.Setting })...)
 }

@@ -32,7 +32,7 @@ func keepRules(n *cluster.Need, backups []state.Backup, now time.Time) document.
 
 // PlanPrune plans what goes of each block's backups, after everything else: a backup that
 // the plan makes is counted as there already.
-func (p *Repositories) PlanPrune() {
+func (p *CopyAndPrunePlanner) PlanPrune() {
 	kept := lists.Filter(p.TargetedBackupNeeds(), func(n *cluster.Need) bool { return n.Block.Keep != nil })
 	for _, n := range kept {
 		if p.In.Prune && n.Repo == nil {
@@ -62,7 +62,7 @@ func pruneGoal(n *cluster.Need) cluster.Goal {
 
 // pruneWaits says why no backup is removed now, "" where one may be: in a swarm that is
 // in trouble, or that is being brought back, any backup may be the one that is needed.
-func (p *Repositories) pruneWaits() string {
+func (p *CopyAndPrunePlanner) pruneWaits() string {
 	if p.In.Prune || p.Plan.Recovery != nil { // else pruneOne says what it does not remove
 		if wait := p.recoveryUnlifted(); wait != "" {
 			return wait
@@ -78,14 +78,14 @@ func (p *Repositories) pruneWaits() string {
 		return fmt.Sprintf("The swarm is %s: %s No backup is deleted until the swarm works again",
 			p.Cluster.Quorum.Condition.Name, words.Sentence(p.Cluster.Quorum.Condition.Reason))
 	case p.IsAnotherRunActive():
-		return "Another run is in progress on " + words.List(p.BusyNodes) + ". No backup is deleted until it ends"
+		return "Another run is in progress on " + words.List(p.NodesWithOtherActiveRun) + ". No backup is deleted until it ends"
 	case p.In.NoLock:
 		return "Deleting backups needs their repository's lock, which -lock=false does not take"
 	}
 	return ""
 }
 
-func (p *Repositories) recoveryUnlifted() string {
+func (p *CopyAndPrunePlanner) recoveryUnlifted() string {
 	id, name := p.Cluster.Recoveries.UnfinishedOnAnyHost()
 	if id == "" {
 		return ""
@@ -94,7 +94,7 @@ func (p *Repositories) recoveryUnlifted() string {
 }
 
 // added are the backups that the plan makes in a repository, or copies into it.
-func (p *Repositories) added(n *cluster.Need, r *state.Repository) []keeping.Coming {
+func (p *CopyAndPrunePlanner) added(n *cluster.Need, r *state.Repository) []keeping.Coming {
 	var list []keeping.Coming
 	forget := n.Block.Keep.Forget
 	made := n.Met && r == n.Repo
@@ -118,7 +118,7 @@ func (p *Repositories) added(n *cluster.Need, r *state.Repository) []keeping.Com
 }
 
 // readNow is where the sources of a backup are read that the plan makes.
-func (p *Repositories) readNow(n *cluster.Need) (list []state.BackupData) {
+func (p *CopyAndPrunePlanner) readNow(n *cluster.Need) (list []state.BackupData) {
 	for _, s := range n.Sources {
 		d := state.BackupData{Kind: s.Kind, Name: s.Name, Node: s.Node}
 		if on := p.Cluster.Membership.Node(s.Node); on != nil {
@@ -131,7 +131,7 @@ func (p *Repositories) readNow(n *cluster.Need) (list []state.BackupData) {
 
 // willHold are those of the backup that the plan makes, if all that it reads can be read.
 // The step judges again by what came of that.
-func (p *Repositories) willHold(n *cluster.Need, forget []string) []string {
+func (p *CopyAndPrunePlanner) willHold(n *cluster.Need, forget []string) []string {
 	var list []string
 	for _, s := range n.Sources {
 		if id := s.ID(); p.data.reads(n.Block.Name, id) && !slices.Contains(forget, id) {
@@ -141,7 +141,7 @@ func (p *Repositories) willHold(n *cluster.Need, forget []string) []string {
 	return list
 }
 
-func (p *Repositories) pruneOne(n *cluster.Need, r *state.Repository) {
+func (p *CopyAndPrunePlanner) pruneOne(n *cluster.Need, r *state.Repository) {
 	rules := keepRules(n, r.Backups, p.In.Now)
 	m, made := p.Cluster.DueBackups.MeasureFor(n.Block.Name, p.In.Now), p.added(n, r)
 	m.Restoring = p.In.Here.Restoring
@@ -150,8 +150,8 @@ func (p *Repositories) pruneOne(n *cluster.Need, r *state.Repository) {
 	}
 	verdicts, err := keeping.Judge(m, rules, r.Backups, made...)
 	if err != nil {
-		if p.Err == nil {
-			p.Err = fmt.Errorf("backup %s: keep: %w", n.Block.Name, err)
+		if p.FirstInvariantViolation == nil {
+			p.FirstInvariantViolation = fmt.Errorf("backup %s: keep: %w", n.Block.Name, err)
 		}
 		return
 	}
@@ -212,7 +212,7 @@ func ofBlock(n int, block string) string {
 }
 
 // pruneAlone is a plan that removes backups and does nothing else.
-func (p *Repositories) pruneAlone() {
+func (p *CopyAndPrunePlanner) pruneAlone() {
 	for _, n := range p.BackupNeeds {
 		if n.Block.Keep != nil && n.Repo == nil {
 			p.AddUnmetBackup(n, cluster.UnmetForUnusableRepository(p.Cluster.Observed, n))
@@ -224,7 +224,7 @@ func (p *Repositories) pruneAlone() {
 }
 
 // PruneHazards says of a step that removes backups which they are.
-func (p *Repositories) PruneHazards(s document.Step) {
+func (p *CopyAndPrunePlanner) PruneHazards(s document.Step) {
 	var ids []string
 	for _, j := range s.Prune.Remove {
 		ids = append(ids, j.ID)
@@ -234,7 +234,7 @@ func (p *Repositories) PruneHazards(s document.Step) {
 }
 
 // PruneSummary says how many backups go.
-func (p *Repositories) PruneSummary() string {
+func (p *CopyAndPrunePlanner) PruneSummary() string {
 	var parts []string
 	for _, s := range p.Plan.Steps {
 		if s.Kind == document.PruneBackups {
@@ -251,7 +251,7 @@ const removeAgain = 7 * 24 * time.Hour
 // retained are the times until which a storage lets nobody remove a backup, by its ID, or at
 // which that is tried again. What it refused for one backup it refuses for the next that no rule
 // keeps, too: else each night's plan would try that one.
-func (p *Repositories) retained(r *state.Repository) map[string]time.Time {
+func (p *CopyAndPrunePlanner) retained(r *state.Repository) map[string]time.Time {
 	var refused time.Time // last; a time to come is a wrong clock's
 	for _, b := range r.Backups {
 		if at := b.RemovalRefusedAt; at.After(refused) && !at.After(p.In.Now) {
@@ -275,7 +275,7 @@ func tellsTimes(r *state.Repository) bool {
 }
 
 // retainedHazard tells which backups stay only since their storage keeps them.
-func (p *Repositories) retainedHazard(n *cluster.Need, r *state.Repository, stays []document.Judged, times map[string]time.Time) {
+func (p *CopyAndPrunePlanner) retainedHazard(n *cluster.Need, r *state.Repository, stays []document.Judged, times map[string]time.Time) {
 	if len(stays) == 0 {
 		return
 	}
@@ -304,7 +304,7 @@ func (p *Repositories) retainedHazard(n *cluster.Need, r *state.Repository, stay
 
 // foundRetention is how long the last copy of a found source stays once no application uses it, whatever
 // the keep rules say: a stack may have been removed by mistake.
-const foundRetention = state.DataChangeRetention
+const foundRetention = state.PreChangeBackupRetention
 
 // retired returns the found sources in a repository whose last copy need not stay: images that no service
 // uses any more, and data that have been gone for foundRetention.
@@ -342,11 +342,11 @@ func outOf(backup string) string {
 
 // retainAcrossGaps keeps the backups that would stay if a recent gap was a jump of the clock. The real time
 // across such a jump is between a moment and max_age, so both ends are tried.
-func (p *Repositories) retainAcrossGaps(n *cluster.Need, r *state.Repository, m cluster.Measure, made []keeping.Coming, verdicts []retention.Verdict) {
+func (p *CopyAndPrunePlanner) retainAcrossGaps(n *cluster.Need, r *state.Repository, m cluster.Measure, made []keeping.Coming, verdicts []retention.Verdict) {
 	gaps, held := state.RecentBackupGaps(n.Block.Name, n.Block.MaxAge, r.Backups, m.Now), 0
 	for i, gap := range gaps {
 		for _, interval := range []time.Duration{time.Second, n.Block.MaxAge} {
-			correct := func(at time.Time) time.Time { return state.TimeWithoutGaps(at, gaps[i:], interval) }
+			correct := func(at time.Time) time.Time { return state.TimeWithGapsShortened(at, gaps[i:], interval) }
 			for _, other := range judgeCorrected(n, r.Backups, m, made, correct) {
 				v := lists.FindPointer(verdicts, func(v *retention.Verdict) bool { return v.ID == other.ID && !v.Keep })
 				if v != nil && other.Keep && !v.At.After(gap.From) {
@@ -359,7 +359,7 @@ func (p *Repositories) retainAcrossGaps(n *cluster.Need, r *state.Repository, m 
 	if held > 0 {
 		last := gaps[len(gaps)-1]
 		p.AddHazard(diag.ClockMayBeAhead, 0, "", "No backup was made from %s to %s, or the clock has jumped ahead. So repository %q keeps %s longer, at most until %s",
-			words.Time(last.From), words.Time(last.To), r.Name, ofBlock(held, n.Block.Name), last.To.Add(state.DataChangeRetention).Format(time.DateOnly))
+			words.Time(last.From), words.Time(last.To), r.Name, ofBlock(held, n.Block.Name), last.To.Add(state.PreChangeBackupRetention).Format(time.DateOnly))
 	}
 }
 

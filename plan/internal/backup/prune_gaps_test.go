@@ -41,7 +41,7 @@ func (s *nightly) run(t *testing.T, night int, ahead time.Duration) {
 		t.Fatal(err)
 	}
 	b.ID, b.Gaps, b.Misdated = nightID(night), state.RecentBackupGaps("state", 26*time.Hour, s.backups, b.TakenAt), state.FutureDatedBackupIDs(s.backups, b.TakenAt)
-	b.Changes = verdict.DataChanges(nil, "state", s.backups, b.TakenAt, b.Gaps...)
+	b.Changes = verdict.DataChangesForManifest(nil, "state", s.backups, b.TakenAt, b.Gaps...)
 	switch {
 	case night <= 62:
 		b.Data = []state.BackupData{{Kind: state.DataVolume, Name: "wiki", Node: "m1", Found: true, Files: 9, Bytes: 900}}

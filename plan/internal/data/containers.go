@@ -17,37 +17,37 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// containersTimeout limits the step that restores one node's containers, including the pulls of their images.
-const containersTimeout = 2 * time.Hour
+// restoreContainersStepTimeout limits the step that restores one node's containers, including the pulls of their images.
+const restoreContainersStepTimeout = 2 * time.Hour
 
 // Container is a standalone container that is restored from a backup.
 type Container struct {
-	Record state.BackupContainer // the backup's record of the container
-	Node   *cluster.Node         // Node is the node on which the container belongs now.
+	BackupRecord state.BackupContainer // the backup's record of the container
+	Node         *cluster.Node         // Node is the node on which the container belongs now.
 }
 
-// existingContainer returns the container of the same name that exists on the node now. It returns nil if there is
+// existingContainerOfSameName returns the container of the same name that exists on the node now. It returns nil if there is
 // none, or if the node's containers were not observed.
-func (c Container) existingContainer() *state.LocalContainer {
-	return c.Node.Host.Storage.Container(c.Record.Name)
+func (c Container) existingContainerOfSameName() *state.LocalContainer {
+	return c.Node.Host.Storage.Container(c.BackupRecord.Name)
 }
 
-// ExistsOnNode reports whether the node still has the container that was backed up, and not merely one of the same name.
-func (c Container) ExistsOnNode() bool {
-	return c.existingContainer() != nil && c.existingContainer().Origin == c.Record.Origin
+// OriginalExistsOnNode reports whether the node still has the container that was backed up, and not merely one of the same name.
+func (c Container) OriginalExistsOnNode() bool {
+	return c.existingContainerOfSameName() != nil && c.existingContainerOfSameName().Origin == c.BackupRecord.Origin
 }
 
 func (c Container) isOnNewMachine() bool {
-	return c.Record.Machine != state.MachineMark(c.Node.Host.MachineID)
+	return c.BackupRecord.Machine != state.MachineMark(c.Node.Host.MachineID)
 }
 
-// IsLost reports whether the container was lost together with its host or its swarm. It is false if the same machine
+// IsLostWithHostOrSwarm reports whether the container was lost together with its host or its swarm. It is false if the same machine
 // has a newer container of that name, because that machine still has the data too.
-func (c Container) IsLost() bool {
+func (c Container) IsLostWithHostOrSwarm() bool {
 	if c.isOnNewMachine() {
 		return true
 	}
-	return c.Node.Fresh() && (c.existingContainer() == nil || c.ExistsOnNode())
+	return c.Node.Fresh() && (c.existingContainerOfSameName() == nil || c.OriginalExistsOnNode())
 }
 
 // usesSource reports whether the container needs held, a source of the same backup that is restored to place.
@@ -56,23 +56,23 @@ func (c Container) usesSource(held state.BackupData, place *cluster.Source) bool
 	if !isHere || held.Image != nil {
 		return false
 	}
-	return slices.Contains(held.Containers, c.Record.Name) || anyMountUses(c.Record.Mounts, place)
+	return slices.Contains(held.Containers, c.BackupRecord.Name) || anyMountUses(c.BackupRecord.Mounts, place)
 }
 
 // anyMountUses reports whether any of the mounts refers to the volume or directory place.
 func anyMountUses(list []state.DataMount, place *cluster.Source) bool {
-	return ServiceMounts(&state.Application{Mounts: list}, place)
+	return ServiceMountsSource(&state.Application{Mounts: list}, place)
 }
 
-// ChooseContainers adds to r the wanted containers, the containers of the interrupted restores that r takes over, and
+// AddContainersToRestore adds to r the wanted containers, the containers of the interrupted restores that r takes over, and
 // the missing data and images that all these containers need. It returns a fault for each container that can't be
 // restored, and an unmet goal if the whole restore must be refused.
-func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (faults []state.Fault, u *cluster.Unmet) {
+func (p *ContainerChooser) AddContainersToRestore(r *Restore, wanted func(Container) bool) (faults []state.Fault, u *cluster.Unmet) {
 	b := r.From.Backup
 	for _, held := range b.Containers {
-		c := Container{Record: held, Node: p.Cluster.Membership.Successor(held.Node, held.NodeID)}
+		c := Container{BackupRecord: held, Node: p.Cluster.Membership.Successor(held.Node, held.NodeID)}
 		isSettled := func() bool {
-			return r.Purpose != Recovery && c.ExistsOnNode() && (c.existingContainer().Running || !held.Running)
+			return r.Purpose != PurposeRecovery && c.OriginalExistsOnNode() && (c.existingContainerOfSameName().Running || !held.Running)
 		}
 		isTakenOver := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
 			func(o *cluster.PendingRestore) bool {
@@ -81,19 +81,19 @@ func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (
 				return isTaken && slices.Contains(o.Sources, held.ID())
 			})
 		leaveOut := func(text string) { faults = append(faults, state.NewNotRestoredFault(text, held.ID())) }
-		isContinued := r.Purpose == Continuation && cluster.IsRestorePending(p.Cluster.Observed, held.ID())
-		isAskedFor := p.WantsPartExplicitly(held.ID()) || r.Purpose == Recovery && p.WantsPart(held.ID())
-		hasSameName := func(o Container) bool { return o.Node == c.Node && o.Record.Name == held.Name }
+		isContinued := r.Purpose == PurposeContinuation && cluster.IsRestorePending(p.Cluster.Observed, held.ID())
+		isAskedFor := p.FlagsSelectPartExplicitly(held.ID()) || r.Purpose == PurposeRecovery && p.FlagsSelectPart(held.ID())
+		hasSameName := func(o Container) bool { return o.Node == c.Node && o.BackupRecord.Name == held.Name }
 		switch {
-		case state.AnyPatternMatches(p.In.Exclude, held.ID()):
-		case !isReachable(c.Node):
+		case state.AnyPatternMatchesID(p.In.Exclude, held.ID()):
+		case !isReachableAndIdentified(c.Node):
 			if isAskedFor || isTakenOver || isContinued {
 				leaveOut(fmt.Sprintf("Container %s is not restored: %s can't be reached, or no node replaces it. "+
 					"Once that is fixed: requeen apply -restore=%s -only=%s.",
 					held.Name, held.Node, b.ID, held.ID()))
 			}
 		case !wanted(c) && !isTakenOver || isSettled():
-		case r.Purpose != Recovery && p.waitsForInterruptedRestore(r, c):
+		case r.Purpose != PurposeRecovery && p.waitsForInterruptedRestore(r, c):
 			if wanted(c) {
 				leaveOut(fmt.Sprintf("Container %s is not restored: its data is part of an interrupted restore. "+
 					"To finish that restore: requeen apply.", held.Name))
@@ -112,31 +112,31 @@ func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (
 			r.Containers = append(r.Containers, c)
 		}
 	}
-	if r.Purpose == Recovery || len(r.Containers) == 0 { // A recovery already restores all missing data and images.
+	if r.Purpose == PurposeRecovery || len(r.Containers) == 0 { // A recovery already restores all missing data and images.
 		return faults, nil
 	}
-	return faults, cmp.Or(p.addMissingDataAndImages(r), p.sharedNetworkRefusal(r))
+	return faults, cmp.Or(p.addMissingDataAndImages(r), p.sharedNetworkNamespaceRefusal(r))
 }
 
-// sharedNetworkRefusal returns a refusal if r replaces a container whose network namespace is used by another running
+// sharedNetworkNamespaceRefusal returns a refusal if r replaces a container whose network namespace is used by another running
 // container, unless r recreates that other container too. Otherwise it returns nil.
-func (p *Containers) sharedNetworkRefusal(r *Restore) *cluster.Unmet {
-	replacesExisting := func(c Container) bool { return c.existingContainer() != nil && !c.ExistsOnNode() }
+func (p *ContainerChooser) sharedNetworkNamespaceRefusal(r *Restore) *cluster.Unmet {
+	replacesExisting := func(c Container) bool { return c.existingContainerOfSameName() != nil && !c.OriginalExistsOnNode() }
 	for _, c := range lists.Filter(r.Containers, replacesExisting) {
 		for _, o := range c.Node.Host.Storage.Containers {
 			isMadeAgain := slices.ContainsFunc(r.Containers, func(g Container) bool {
-				return g.Node == c.Node && g.Record.Name == o.Name && !g.ExistsOnNode()
+				return g.Node == c.Node && g.BackupRecord.Name == o.Name && !g.OriginalExistsOnNode()
 			})
-			isGuest := o.GuestOf != "" && (o.GuestOf == c.existingContainer().ID || o.GuestOf == c.Record.Name)
+			isGuest := o.GuestOf != "" && (o.GuestOf == c.existingContainerOfSameName().ID || o.GuestOf == c.BackupRecord.Name)
 			isUp := o.Running || o.Restarting
 			if isGuest && isUp && !isMadeAgain {
 				return &cluster.Unmet{
 					Code:  diag.SharedPart,
-					About: cluster.Goal{Value: "bring container " + c.Record.Name + " back"},
+					About: cluster.Goal{Value: "bring container " + c.BackupRecord.Name + " back"},
 					Reason: fmt.Sprintf("Container %s shares the network of container %s, "+
-						"and could not start after %[2]s is replaced.", o.Name, c.Record.Name),
+						"and could not start after %[2]s is replaced.", o.Name, c.BackupRecord.Name),
 					Remedy: fmt.Sprintf("Stop that container, and recreate it afterwards. "+
-						"Or, if it was recreated together with %s, add: -only=application.%s", c.Record.Name,
+						"Or, if it was recreated together with %s, add: -only=application.%s", c.BackupRecord.Name,
 						o.Application()),
 				}
 			}
@@ -146,7 +146,7 @@ func (p *Containers) sharedNetworkRefusal(r *Restore) *cluster.Unmet {
 }
 
 // BackupCoversContainer reports whether backup b lists container c, or would have listed c if it had existed at the time.
-func (p *Containers) BackupCoversContainer(b *state.Backup, c state.BackupContainer) bool {
+func (p *ContainerChooser) BackupCoversContainer(b *state.Backup, c state.BackupContainer) bool {
 	for _, block := range p.Cluster.Declared.Backups {
 		if block.Name == b.Backup && block.Applications != nil &&
 			applications.IncludesContainer(block.Applications, c.Name, c.Node) {
@@ -157,11 +157,11 @@ func (p *Containers) BackupCoversContainer(b *state.Backup, c state.BackupContai
 }
 
 // UnreachableNodes returns the names of the unreachable declared nodes on which the containers of b with the given IDs belong.
-func (p *Containers) UnreachableNodes(b *state.Backup, ids []string) (names []string) {
+func (p *ContainerChooser) UnreachableNodes(b *state.Backup, ids []string) (names []string) {
 	for _, held := range b.Containers {
 		n := p.Cluster.Membership.Successor(held.Node, held.NodeID)
-		if n != nil && !isReachable(n) && slices.Contains(ids, held.ID()) {
-			names = lists.AppendNew(names, n.Declared.Name)
+		if n != nil && !isReachableAndIdentified(n) && slices.Contains(ids, held.ID()) {
+			names = lists.AppendIfAbsent(names, n.Declared.Name)
 		}
 	}
 	return names
@@ -169,56 +169,56 @@ func (p *Containers) UnreachableNodes(b *state.Backup, ids []string) (names []st
 
 // waitsForInterruptedRestore reports whether container c uses data that an interrupted restore has yet to restore, and
 // that r does not include.
-func (p *Containers) waitsForInterruptedRestore(r *Restore, c Container) bool {
+func (p *ContainerChooser) waitsForInterruptedRestore(r *Restore, c Container) bool {
 	return slices.ContainsFunc(r.From.Backup.Data, func(held state.BackupData) bool {
 		if !cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
 			return false
 		}
-		if includesSource(r.Sources, held.ID()) || state.AnyPatternMatches(p.In.Exclude, held.ID()) {
+		if includesSource(r.Sources, held.ID()) || state.AnyPatternMatchesID(p.In.Exclude, held.ID()) {
 			return false
 		}
-		place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held)
+		place, _ := p.Cluster.Locator.CurrentLocationOf(r.From.Backup, held)
 		isBack := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
-			func(o *cluster.PendingRestore) bool { return p.places.IsSourceRestored(o.ID, held.ID()) })
+			func(o *cluster.PendingRestore) bool { return p.places.HostRecordedSourceAsRestored(o.ID, held.ID()) })
 		return !isBack && c.usesSource(held, place)
 	})
 }
 
-// IsSourceRestored reports whether a host has recorded that the restore with the given ID has finished restoring the source.
-func (p *Places) IsSourceRestored(restore, source string) bool {
+// HostRecordedSourceAsRestored reports whether a host has recorded that the restore with the given ID has finished restoring the source.
+func (p *DestinationResolver) HostRecordedSourceAsRestored(restore, source string) bool {
 	was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, restore, source)
 	return was != nil && was.Phase == state.RestoreDone
 }
 
 // addMissingDataAndImages adds to r the missing data and images that its containers use, so that they do not start
 // without them. It returns a refusal if that data can't be restored.
-func (p *Containers) addMissingDataAndImages(r *Restore) *cluster.Unmet {
+func (p *ContainerChooser) addMissingDataAndImages(r *Restore) *cluster.Unmet {
 	b := r.From.Backup
-	gone, u := p.places.RestorableSources(r.From, func(id string) bool {
+	gone, u := p.places.ResolveAllSourcesOrRefuse(r.From, func(id string) bool {
 		held := *b.Source(id)
-		place, _ := p.Cluster.Locator.PlaceOf(b, held)
+		place, _ := p.Cluster.Locator.CurrentLocationOf(b, held)
 		// A path that was not observed on its host counts as missing. That is safe, because existing data is not
 		// replaced.
 		isNeeded := slices.ContainsFunc(r.Containers, func(c Container) bool {
 			return c.usesSource(held, place) && c.Node.PresenceOf(place, held) != state.Present
 		})
-		isOnOtherNodes := held.Shared && p.Cluster.Locator.Presence(b, held) == state.Present
+		isOnOtherNodes := held.Shared && p.Cluster.Locator.PresenceOnHosts(b, held) == state.Present
 		if !isNeeded || isOnOtherNodes {
 			return false
 		}
-		return !includesSource(r.Sources, id) && !state.AnyPatternMatches(p.In.Exclude, id)
+		return !includesSource(r.Sources, id) && !state.AnyPatternMatchesID(p.In.Exclude, id)
 	})
 	for i := range gone {
 		gone[i].OnlyIfMissing = true
 	}
 	r.Sources = append(gone, r.Sources...)
-	isIncluded := func(id string) bool { return !state.AnyPatternMatches(p.In.Exclude, id) }
-	for _, load := range p.images.ImageLoads(b, r.Target, isIncluded, false) {
+	isIncluded := func(id string) bool { return !state.AnyPatternMatchesID(p.In.Exclude, id) }
+	for _, load := range p.images.LoadsForMissingImages(b, r.Target, isIncluded, false) {
 		isLoaded := slices.ContainsFunc(r.Images, func(o ImageLoad) bool {
-			return o.Source.ID() == load.Source.ID() && o.Tag == load.Tag
+			return o.Source.ID() == load.Source.ID() && o.ReplacementLocalTag == load.ReplacementLocalTag
 		})
 		load.OnlyIfMissing = true
-		usesImage := func(c Container) bool { return c.Record.Image == load.Source.Image.Reference }
+		usesImage := func(c Container) bool { return c.BackupRecord.Image == load.Source.Image.Reference }
 		if !isLoaded && slices.ContainsFunc(r.Containers, usesImage) {
 			r.Images = append(r.Images, load)
 		}
@@ -226,11 +226,11 @@ func (p *Containers) addMissingDataAndImages(r *Restore) *cluster.Unmet {
 	return u
 }
 
-// nodesOfContainersUsing returns the reachable nodes that get a container of backup b which uses the image reference.
-func (p *Images) nodesOfContainersUsing(b *state.Backup, reference string) (list []*cluster.Node) {
+// nodesOfContainersUsingImage returns the reachable nodes that get a container of backup b which uses the image reference.
+func (p *ImageChooser) nodesOfContainersUsingImage(b *state.Backup, reference string) (list []*cluster.Node) {
 	for _, held := range b.Containers {
-		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); held.Image == reference && isReachable(n) {
-			list = lists.AppendNew(list, n)
+		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); held.Image == reference && isReachableAndIdentified(n) {
+			list = lists.AppendIfAbsent(list, n)
 		}
 	}
 	return list
@@ -243,16 +243,16 @@ func (p *Planner) containersToStop(r Restore) map[*cluster.Node][]document.Conta
 	for _, n := range p.Cluster.Membership.Nodes {
 		usesRestoredData := func(list []state.DataMount) bool {
 			return slices.ContainsFunc(r.Sources, func(d RestoredSource) bool {
-				if p.Places.IsSourceRestored(r.ID, d.Source.ID()) || d.IsDump() {
+				if p.Places.HostRecordedSourceAsRestored(r.ID, d.BackupRecord.ID()) || d.IsDump() {
 					return false
 				}
-				return (d.Node == n || d.Source.Shared) && anyMountUses(list, &d.Destination)
+				return (d.Node == n || d.BackupRecord.Shared) && anyMountUses(list, &d.Destination)
 			})
 		}
 		if n.Host.Storage == nil { // The node's Docker daemon does not answer until the swarm is recovered.
 			for _, c := range r.Containers {
-				if c.Node == n && !c.isOnNewMachine() && usesRestoredData(c.Record.Mounts) {
-					byNode[n] = append(byNode[n], document.ContainerWork{Name: c.Record.Name})
+				if c.Node == n && !c.isOnNewMachine() && usesRestoredData(c.BackupRecord.Mounts) {
+					byNode[n] = append(byNode[n], document.ContainerWork{Name: c.BackupRecord.Name})
 				}
 			}
 			continue
@@ -263,7 +263,7 @@ func (p *Planner) containersToStop(r Restore) map[*cluster.Node][]document.Conta
 					usesRestoredData(owner.Mounts)
 			})
 			mustStop := usesRestoredData(o.Mounts) || losesNetwork ||
-				slices.Contains(r.ContainersToStop, state.ContainerID(o.Name, n.Declared.Name))
+				slices.Contains(r.ContainerIDsToStop, state.ContainerID(o.Name, n.Declared.Name))
 			isUp := o.IsStandalone() && (o.Running || o.Restarting)
 			if isUp && mustStop || p.Places.takesOverStoppedContainer(r, state.ContainerID(o.Name, n.Declared.Name)) {
 				byNode[n] = append(byNode[n], document.ContainerWork{Name: o.Name, Start: true})
@@ -275,7 +275,7 @@ func (p *Planner) containersToStop(r Restore) map[*cluster.Node][]document.Conta
 
 func (p *Planner) addStopContainersSteps(r Restore, byNode map[*cluster.Node][]document.ContainerWork) {
 	which := "the containers outside the swarm that use the data"
-	if r.Purpose == Rollback {
+	if r.Purpose == PurposeRollback {
 		which = "the applications' containers outside the swarm"
 	}
 	for _, n := range p.Cluster.Membership.Nodes {
@@ -292,16 +292,16 @@ func containerNames(list []document.ContainerWork) []string {
 	return lists.Map(list, func(c document.ContainerWork) string { return c.Name })
 }
 
-// addReadyContainerSteps plans the restore of the containers whose applications need none of the pending data. It
+// planContainersNotAwaitingData plans the restore of the containers whose applications need none of the pending data. It
 // returns the other containers, which the caller must plan later.
-func (p *Planner) addReadyContainerSteps(r Restore, containers []Container, pending []RestoredSource) (later []Container) {
+func (p *Planner) planContainersNotAwaitingData(r Restore, containers []Container, pending []RestoredSource) (later []Container) {
 	waits := func(c Container) bool {
 		return slices.ContainsFunc(pending, func(d RestoredSource) bool {
-			return c.Record.Guest || d.IsDump() || c.usesSource(d.Source, &d.Destination)
+			return c.BackupRecord.Guest || d.IsDump() || c.usesSource(d.BackupRecord, &d.Destination)
 		})
 	}
 	var now []Container
-	for _, application := range words.GroupBy(containers, func(c Container) string { return c.Record.Application }) {
+	for _, application := range words.GroupBy(containers, func(c Container) string { return c.BackupRecord.Application }) {
 		if slices.ContainsFunc(application, waits) {
 			later = append(later, application...)
 		} else {
@@ -309,7 +309,7 @@ func (p *Planner) addReadyContainerSteps(r Restore, containers []Container, pend
 		}
 	}
 	for _, list := range words.GroupBy(now, func(c Container) string {
-		return c.Node.Declared.Name + " " + p.Places.BackupHoldingPart(r.From, c.Record.Earlier).Repository
+		return c.Node.Declared.Name + " " + p.Places.LendingBackupByID(r.From, c.BackupRecord.Earlier).Repository
 	}) {
 		p.addRestoreContainersStep(r, list)
 	}
@@ -325,22 +325,22 @@ func (p *Planner) addRestoreContainersStep(r Restore, list []Container) {
 	)
 	for _, c := range list {
 		work = append(work, document.ContainerWork{
-			Name:       c.Record.Name,
-			Start:      c.Record.Running,
-			Source:     c.Record.ID(),
-			Backup:     cmp.Or(c.Record.Earlier, r.From.Backup.ID),
-			Volumes:    p.renamedVolumes(r, c),
+			Name:       c.BackupRecord.Name,
+			Start:      c.BackupRecord.Running,
+			Source:     c.BackupRecord.ID(),
+			Backup:     cmp.Or(c.BackupRecord.Earlier, r.From.Backup.ID),
+			Volumes:    p.currentVolumeByAnonymousName(r, c),
 			LoadsImage: r.loadsImageOf(c),
 		})
-		if !c.ExistsOnNode() {
-			made = append(made, c.Record.Name)
+		if !c.OriginalExistsOnNode() {
+			made = append(made, c.BackupRecord.Name)
 			p.Images.warnOfUnavailableContainerImage(r.From.Backup, c, work[len(work)-1])
 		}
-		if !c.ExistsOnNode() && c.existingContainer() != nil {
-			replaced = append(replaced, c.Record.Name)
+		if !c.OriginalExistsOnNode() && c.existingContainerOfSameName() != nil {
+			replaced = append(replaced, c.BackupRecord.Name)
 		}
-		if !c.ExistsOnNode() && !c.Record.Running {
-			stopped = append(stopped, c.Record.Name)
+		if !c.OriginalExistsOnNode() && !c.BackupRecord.Running {
+			stopped = append(stopped, c.BackupRecord.Name)
 		}
 	}
 	risk, sentences := document.Safe, []string{"Starts the containers outside the swarm that were running, " +
@@ -365,29 +365,29 @@ func (p *Planner) addRestoreContainersStep(r Restore, list []Container) {
 			"They are stopped, and kept as NAME-before-%s",
 			words.List(replaced), r.ID))
 	}
-	id := p.AddRestoreStep(list[0].Node, document.RestoreContainers, risk, containersTimeout,
+	id := p.AddRestoreStep(list[0].Node, document.RestoreContainers, risk, restoreContainersStepTimeout,
 		document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID}, "%s", strings.Join(sentences, ". "))
-	p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].Containers = p.Places.BackupHoldingPart(r.From,
-		list[0].Record.Earlier).Repository, work
+	p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].Containers = p.Places.LendingBackupByID(r.From,
+		list[0].BackupRecord.Earlier).Repository, work
 }
 
 func (r Restore) loadsImageOf(c Container) bool {
 	return slices.ContainsFunc(r.Images, func(l ImageLoad) bool {
-		return l.Source.Image.Reference == c.Record.Image && slices.Contains(l.Nodes, c.Node)
+		return l.Source.Image.Reference == c.BackupRecord.Image && slices.Contains(l.Nodes, c.Node)
 	})
 }
 
-// renamedVolumes maps the former names of the anonymous volumes of c to the volumes that hold their data now. It
+// currentVolumeByAnonymousName maps the former names of the anonymous volumes of c to the volumes that hold their data now. It
 // returns nil if no name differs. The container's definition may come from another backup than its data, and then has
 // other volume names at the same paths.
-func (p *Planner) renamedVolumes(r Restore, c Container) map[string]string {
+func (p *Planner) currentVolumeByAnonymousName(r Restore, c Container) map[string]string {
 	b, storage, names := r.From.Backup, c.Node.Host.Storage, map[string]string{}
 	for _, held := range lists.Filter(b.Data, func(d state.BackupData) bool { return d.Anonymous != "" }) {
-		if place, _ := p.Cluster.Locator.PlaceOf(b, held); c.usesSource(held, place) {
+		if place, _ := p.Cluster.Locator.CurrentLocationOf(b, held); c.usesSource(held, place) {
 			names[held.Anonymous] = place.Volume
-			owner, target, _ := strings.Cut(state.SourceVolumeOrPath(held.Name), ":")
+			owner, target, _ := strings.Cut(state.UnescapeSourceNameWithoutNode(held.Name), ":")
 			mounts := lists.Find(b.Containers, func(o state.BackupContainer) bool {
-				return o.Name == owner && o.Node == c.Record.Node
+				return o.Name == owner && o.Node == c.BackupRecord.Node
 			}).Mounts
 			former := lists.Find(mounts, func(m state.DataMount) bool { return m.AnonymousAt == target }).Source
 			isSuperseded := storage != nil && storage.Volume(former) == nil && c.Node.PresenceOf(place, held) == state.Present
@@ -407,11 +407,11 @@ func (p *Planner) renamedVolumes(r Restore, c Container) map[string]string {
 // the time of the backup are left out.
 func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 	for _, c := range r.Containers {
-		if c.Record.Running && !c.Record.Restarting {
+		if c.BackupRecord.Running && !c.BackupRecord.Restarting {
 			list = append(list, document.ContainerAt{
-				Name:      c.Record.Name,
+				Name:      c.BackupRecord.Name,
 				Node:      c.Node.Declared.Name,
-				Unhealthy: c.Record.Unhealthy,
+				Unhealthy: c.BackupRecord.Unhealthy,
 			})
 		}
 	}
@@ -423,9 +423,9 @@ func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 				earlier = append(earlier, name)
 			}
 		}
-		for _, name := range lists.AppendNew(containerNames(stopped[n]), earlier...) {
+		for _, name := range lists.AppendIfAbsent(containerNames(stopped[n]), earlier...) {
 			isRestored := slices.ContainsFunc(r.Containers, func(c Container) bool {
-				return c.Node == n && c.Record.Name == name
+				return c.Node == n && c.BackupRecord.Name == name
 			})
 			if o := n.Host.Storage.Container(name); !isRestored && o != nil {
 				list = append(list, document.ContainerAt{
@@ -437,7 +437,7 @@ func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 		}
 	}
 	return slices.DeleteFunc(list, func(c document.ContainerAt) bool {
-		return r.Objects != nil && slices.Contains(r.Objects.ContainersLeftStopped, state.ContainerID(c.Name, c.Node))
+		return r.Objects != nil && slices.Contains(r.Objects.ContainerIDsLeftStopped, state.ContainerID(c.Name, c.Node))
 	})
 }
 
@@ -446,7 +446,7 @@ func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 func (p *Planner) WarnOfContainersNotInBackup(r Restore) {
 	var names []string
 	for _, d := range r.Sources {
-		for _, name := range d.Source.Containers {
+		for _, name := range d.BackupRecord.Containers {
 			isHeld := slices.ContainsFunc(r.From.Backup.Containers, func(c state.BackupContainer) bool {
 				return c.Name == name
 			})

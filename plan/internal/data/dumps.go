@@ -20,8 +20,8 @@ import (
 // A dump is loaded into a running server. So it is restored after that server's volumes, and while the server's
 // clients are still stopped.
 
-// DumpOf converts the dump settings of a database block to the form in which steps and manifests store them.
-func DumpOf(d *schema.Dump) *state.Dump {
+// DumpSettingsFromConfig converts the dump settings of a database block to the form in which steps and manifests store them.
+func DumpSettingsFromConfig(d *schema.Dump) *state.Dump {
 	return &state.Dump{
 		Service:    d.Service,
 		Kind:       d.Kind,
@@ -34,10 +34,10 @@ func DumpOf(d *schema.Dump) *state.Dump {
 // IsDump reports whether the source is a database dump, and not a volume or directory.
 func (d RestoredSource) IsDump() bool { return d.Destination.Dump != nil }
 
-// nodeForDumpRestore returns the name of the node that stores the record of a dump's restore, and the safety dump of
+// nodeNameForDumpRecord returns the name of the node that stores the record of a dump's restore, and the safety dump of
 // the replaced data. It prefers the node on which an interrupted restore began, then the node of the database service,
 // then any reachable manager.
-func (p *Places) nodeForDumpRestore(held state.BackupData, cfg *cluster.Source) string {
+func (p *DestinationResolver) nodeNameForDumpRecord(held state.BackupData, cfg *cluster.Source) string {
 	candidates := slices.Concat([]*cluster.Node{p.Cluster.Membership.Node(cfg.Node),
 		p.Cluster.Membership.Successor(held.Node, held.NodeID)}, p.Cluster.Membership.Managers())
 	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
@@ -54,13 +54,13 @@ func (p *Places) nodeForDumpRestore(held state.BackupData, cfg *cluster.Source) 
 	return held.Node
 }
 
-// IsRedundantSource reports whether a restore skips the source held although it is wanted. That applies to a dump whose
+// SkipsSourceAlthoughWanted reports whether a restore skips the source held although it is wanted. That applies to a dump whose
 // server's files are restored too, a system directory of the host, an outdated copy, and a local copy whose path is now
 // on a network share. Naming the source in -only generally overrides this.
-func (p *Places) IsRedundantSource(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
+func (p *DestinationResolver) SkipsSourceAlthoughWanted(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
 	if held.Dump == nil || slices.Contains(p.In.Only, held.ID()) ||
 		cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
-		isUnwanted := isSystemDirWithoutAppData(b, held) || p.wouldReplaceShare(b, held)
+		isUnwanted := isSystemDirWithoutAppData(b, held) || p.wouldRestoreLocalCopyOntoShare(b, held)
 		return !p.IsSourceSelectable(b, held) || isUnwanted && !slices.Contains(p.In.Only, held.ID())
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
@@ -72,20 +72,20 @@ func (p *Places) IsRedundantSource(b *state.Backup, held state.BackupData, wante
 
 // dumpSupersedesFiles reports whether dump is a good dump from a newer backup than the server's files, and that newer
 // backup has no intact copy of the files.
-func (p *Places) dumpSupersedesFiles(b *state.Backup, dump, files state.BackupData) bool {
+func (p *DestinationResolver) dumpSupersedesFiles(b *state.Backup, dump, files state.BackupData) bool {
 	if !IsFromNewerBackup(b, dump, files) || dump.IsDoubtful() {
 		return false
 	}
-	return slices.ContainsFunc(p.Cluster.History.Manifests(), func(o state.Backup) bool {
+	return slices.ContainsFunc(p.Cluster.History.ReadableManifestsOfSwarm(), func(o state.Backup) bool {
 		isBroken := o.Grade(files.ID()) == state.GradeInconsistent || o.Grade(files.ID()) == state.GradeDamaged
-		return o.ID == dump.Earlier && o.CopyOf(files) == nil || o.ID == backupStoring(b, dump).ID && isBroken
+		return o.ID == dump.Earlier && o.CopyOf(files) == nil || o.ID == backupActuallyStoringSource(b, dump).ID && isBroken
 	})
 }
 
 // IsFromNewerBackup reports whether the source held comes from a newer backup than the source other. Both are listed in b, which
 // may borrow sources from other backups.
 func IsFromNewerBackup(b *state.Backup, held, other state.BackupData) bool {
-	return backupStoring(b, held).TakenAt.After(backupStoring(b, other).TakenAt)
+	return backupActuallyStoringSource(b, held).TakenAt.After(backupActuallyStoringSource(b, other).TakenAt)
 }
 
 // hasConsistentCopyOfServer reports whether copies includes a consistent file copy of the database server that the dump
@@ -96,8 +96,8 @@ func hasConsistentCopyOfServer(dump *state.Dump, copies []state.Database) bool {
 	})
 }
 
-// dumpClientServices returns the names of the services that stay stopped while the dump d is loaded.
-func dumpClientServices(d *schema.Dump, services []state.Application) (names []string) {
+// servicesStoppedForDumpLoad returns the names of the services that stay stopped while the dump d is loaded.
+func servicesStoppedForDumpLoad(d *schema.Dump, services []state.Application) (names []string) {
 	at := slices.IndexFunc(services, func(a state.Application) bool { return a.Name == d.Service })
 	for _, a := range services {
 		isOfStack := at >= 0 && a.Stack != "" && a.Stack == services[at].Stack
@@ -109,13 +109,13 @@ func dumpClientServices(d *schema.Dump, services []state.Application) (names []s
 	return names
 }
 
-// dumpRefusal returns why the dump d can't be loaded into its database service, and the remedy. Both are "" if it can.
-func (p *Places) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy string) {
-	a := p.Cluster.Workloads.Application(d.Service)
-	comesBack := p.In.Restore != "" && p.WantsPart(selection.PartSwarm) ||
+// whyDumpCannotBeLoaded returns why the dump d can't be loaded into its database service, and the remedy. Both are "" if it can.
+func (p *DestinationResolver) whyDumpCannotBeLoaded(b *state.Backup, d *schema.Dump) (reason, remedy string) {
+	a := p.Cluster.Workloads.ServiceByName(d.Service)
+	comesBack := p.In.Restore != "" && p.FlagsSelectPart(selection.PartSwarm) ||
 		slices.ContainsFunc(p.In.Only, selection.SelectsSwarmObjects)
 	unknown := slices.DeleteFunc(slices.Clone(d.Clients), func(name string) bool {
-		return p.Cluster.Workloads.Application(name) != nil
+		return p.Cluster.Workloads.ServiceByName(name) != nil
 	})
 	switch {
 	case comesBack || !p.Cluster.Quorum.IsSwarmUsable():
@@ -133,13 +133,13 @@ func (p *Places) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy st
 }
 
 func (p *Planner) addRestoreDumpStep(r Restore, d RestoredSource) {
-	b := backupStoring(r.From.Backup, d.Source)
-	dump := DumpOf(d.Destination.Dump)
-	isLost := r.Purpose == Recovery && p.Cluster.Locator.DumpedFilesPresence(d.Source) == state.Absent
+	b := backupActuallyStoringSource(r.From.Backup, d.BackupRecord)
+	dump := DumpSettingsFromConfig(d.Destination.Dump)
+	isLost := r.Purpose == PurposeRecovery && p.Cluster.Locator.DumpedFilesPresence(d.BackupRecord) == state.Absent
 	isNew := !r.ReplacesExistingData || d.OnlyIfMissing || isLost
 	risk, current := document.Destructive, "The current data is dumped to a file on "+d.Destination.Node+" first"
-	remedy := "To keep the current data, plan with -exclude=" + d.Source.ID() + "."
-	switch was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, r.ID, d.Source.ID()); {
+	remedy := "To keep the current data, plan with -exclude=" + d.BackupRecord.ID() + "."
+	switch was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, r.ID, d.BackupRecord.ID()); {
 	case was != nil && was.Phase == state.RestoreDone:
 		isNew, risk, current = true, document.Safe, "This was done before the interruption, and is not done again"
 	case isNew:
@@ -163,16 +163,16 @@ func (p *Planner) addRestoreDumpStep(r Restore, d RestoredSource) {
 		Name:         d.Destination.Name,
 		Dump:         dump,
 		ObjectSHA256: d.archive.SHA256,
-		Bytes:        d.Source.Bytes,
-		Files:        d.Source.Files,
+		Bytes:        d.BackupRecord.Bytes,
+		Files:        d.BackupRecord.Files,
 		Replace:      r.ReplacesExistingData && !d.OnlyIfMissing,
 		Gone:         isNew,
 	}
 	id := p.AddRestoreStep(d.Node, document.RestoreVolume, risk, restoreDataTimeout, payload,
-		"Loads %s from backup %s (%s old, %s) into %s. %s", d.Source.ID(), b.ID, age, words.DecimalSize(d.Source.Bytes), how,
+		"Loads %s from backup %s (%s old, %s) into %s. %s", d.BackupRecord.ID(), b.ID, age, words.DecimalSize(d.BackupRecord.Bytes), how,
 		current)
-	p.Plan.Steps[id-1].Repository = p.Places.BackupHoldingPart(r.From, d.Source.Earlier).Repository
-	p.warnOfFlawedCopy(id, r, d.Source)
+	p.Plan.Steps[id-1].Repository = p.Places.LendingBackupByID(r.From, d.BackupRecord.Earlier).Repository
+	p.warnOfFlawedCopy(id, r, d.BackupRecord)
 	if !isNew {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code:   diag.DataReplaced,
@@ -199,7 +199,7 @@ func (p *Planner) FaultsForUnloadedDumps(r Restore) (faults []state.Fault) {
 	isBrought := func(id string) bool { return includesSource(r.Sources, id) }
 	for _, held := range b.Data {
 		switch isUnfed := held.Dump != nil && !isBrought(held.ID()); {
-		case !isUnfed || !p.WantsPart(held.ID()) || p.Places.IsRedundantSource(b, held, isBrought):
+		case !isUnfed || !p.FlagsSelectPart(held.ID()) || p.Places.SkipsSourceAlthoughWanted(b, held, isBrought):
 		case p.Cluster.Locator.DumpedFilesPresence(held) == state.Present:
 			p.WarnOfSkippedDump(b, held)
 		default:
@@ -211,9 +211,9 @@ func (p *Planner) FaultsForUnloadedDumps(r Restore) (faults []state.Fault) {
 	return faults
 }
 
-// VolumesOfUnloadedDumps returns the existing volumes of the database services whose dumps r does not load. Each service must
+// ServerVolumesOfUnloadedDumps returns the existing volumes of the database services whose dumps r does not load. Each service must
 // run on these volumes again.
-func (p *Planner) VolumesOfUnloadedDumps(r Restore) (list []document.VolumeAt) {
+func (p *Planner) ServerVolumesOfUnloadedDumps(r Restore) (list []document.VolumeAt) {
 	for _, held := range r.From.Backup.Data {
 		if held.Dump == nil || includesSource(r.Sources, held.ID()) ||
 			p.Cluster.Locator.DumpedFilesPresence(held) != state.Present {
@@ -240,10 +240,10 @@ func isSystemDirWithoutAppData(b *state.Backup, held state.BackupData) bool {
 	}
 	isHeldData := func(m state.DataMount) bool {
 		dir := m.Directory()
-		if dir == "" || !state.IsPathWithin(dir, state.SourceVolumeOrPath(held.Name)) {
+		if dir == "" || !state.IsPathWithin(dir, state.UnescapeSourceNameWithoutNode(held.Name)) {
 			return false
 		}
-		return applications.IsDataPath(dir, "") && !b.Holds(state.DataDirectory+"."+dir)
+		return applications.MayHoldApplicationData(dir, "") && !b.Holds(state.DataDirectory+"."+dir)
 	}
 	store := b.Opening.Content()
 	return store == nil ||

@@ -13,18 +13,18 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// backupStoring returns the backup that actually stores the source held. That is b, unless b has borrowed the source
+// backupActuallyStoringSource returns the backup that actually stores the source held. That is b, unless b has borrowed the source
 // from another backup, of which only the ID and the time are set in the result.
-func backupStoring(b *state.Backup, held state.BackupData) *state.Backup {
+func backupActuallyStoringSource(b *state.Backup, held state.BackupData) *state.Backup {
 	if held.Earlier == "" {
 		return b
 	}
 	return &state.Backup{ID: held.Earlier, TakenAt: held.TakenAt}
 }
 
-// BackupHoldingPart returns the backup with the given ID, from which c has borrowed a part. It prefers a usable copy, and the
+// LendingBackupByID returns the backup with the given ID, from which c has borrowed a part. It prefers a usable copy, and the
 // repository of c. It returns c if id is "" or is not found.
-func (p *Places) BackupHoldingPart(c *lineage.Candidate, id string) *lineage.Candidate {
+func (p *DestinationResolver) LendingBackupByID(c *lineage.Candidate, id string) *lineage.Candidate {
 	if id == "" {
 		return c
 	}
@@ -33,7 +33,7 @@ func (p *Places) BackupHoldingPart(c *lineage.Candidate, id string) *lineage.Can
 	for _, r := range append([]*state.Repository{own}, p.Cluster.History.ObservedRepositories()...) {
 		switch b := lists.FindPointer(r.Backups, func(b *state.Backup) bool { return b.ID == id && b.Problem == nil }); {
 		case b == nil:
-		case lineage.UnusableReason(b, p.In.Now) == "":
+		case lineage.ReasonUnusableAsLatest(b, p.In.Now) == "":
 			return &lineage.Candidate{Backup: b, Repository: r.Name}
 		case suspect == nil || suspect.Backup.StoredDamaged():
 			suspect = &lineage.Candidate{Backup: b, Repository: r.Name}
@@ -47,17 +47,17 @@ func (r Restore) IsFromOlderBackup(held state.BackupData) bool {
 	return held.Earlier != "" && held.TakenAt.Before(r.From.Backup.TakenAt)
 }
 
-// warnOfOlderBackups adds hazards for the sources that r takes from an older backup because its own backup lacks them.
-func (p *Planner) warnOfOlderBackups(r Restore) {
+// warnOfSourcesFromOlderBackups adds hazards for the sources that r takes from an older backup because its own backup lacks them.
+func (p *Planner) warnOfSourcesFromOlderBackups(r Restore) {
 	earlier := slices.DeleteFunc(slices.Clone(r.Sources), func(d RestoredSource) bool {
-		return !r.IsFromOlderBackup(d.Source) || d.Source.PassedOver != ""
+		return !r.IsFromOlderBackup(d.BackupRecord) || d.BackupRecord.PassedOver != ""
 	})
-	for _, group := range words.GroupBy(earlier, func(d RestoredSource) string { return d.Source.Earlier }) {
+	for _, group := range words.GroupBy(earlier, func(d RestoredSource) string { return d.BackupRecord.Earlier }) {
 		var ids []string
 		for _, d := range group {
-			ids = append(ids, d.Source.ID())
+			ids = append(ids, d.BackupRecord.ID())
 		}
-		held := group[0].Source
+		held := group[0].BackupRecord
 		p.AddHazard(diag.OlderHoldsData, 0, "", "Backup %s was made without %s. Uses backup %s (%s old) for %s",
 			r.From.Backup.ID, words.Few(ids, 8),
 			held.Earlier, words.Span(p.In.Now.Sub(held.TakenAt)), words.Plural(len(ids), "it", "them"))
@@ -69,7 +69,7 @@ func (p *Planner) warnOfOlderBackups(r Restore) {
 // was unavailable.
 func (r Restore) wasWaitingForUnavailableNode(a *state.Application) bool {
 	usesEarlier := slices.ContainsFunc(r.Sources, func(d RestoredSource) bool {
-		return r.IsFromOlderBackup(d.Source) && ServiceMounts(a, &d.Destination)
+		return r.IsFromOlderBackup(d.BackupRecord) && ServiceMountsSource(a, &d.Destination)
 	}) ||
 		slices.ContainsFunc(r.Images, func(l ImageLoad) bool {
 			return r.IsFromOlderBackup(l.Source) && l.Source.Image.Reference == a.Image
@@ -80,10 +80,10 @@ func (r Restore) wasWaitingForUnavailableNode(a *state.Application) bool {
 // RestoredWithSwarmFilter returns a predicate that reports whether a source of backup c is restored together with the swarm. A
 // source that could not be read during the backup is left out unless -only names it, because nobody can supply it now
 // and it must not block the recovery.
-func (p *Places) RestoredWithSwarmFilter(c *lineage.Candidate) func(id string) bool {
+func (p *DestinationResolver) RestoredWithSwarmFilter(c *lineage.Candidate) func(id string) bool {
 	return func(id string) bool {
 		staysAsItIs := p.In.Restore == "" && p.isStillOnOriginalHost(c.Backup, *c.Backup.Source(id))
-		return p.WantsPart(id) && !staysAsItIs && (slices.Contains(p.In.Only, id) || !wasUnreadableInBackup(c.Backup, id))
+		return p.FlagsSelectPart(id) && !staysAsItIs && (slices.Contains(p.In.Only, id) || !wasUnreadableInBackup(c.Backup, id))
 	}
 }
 
@@ -96,16 +96,16 @@ func wasUnreadableInBackup(b *state.Backup, id string) bool {
 // WarnOfDataNotInBackup adds a hazard for each declared source that the restored backup c does not hold, because services must
 // not silently start without their data. That happens with the first backup after a recovery, and with a backup of
 // another block. The hazard names another backup that holds the source, if there is one.
-func (p *Places) WarnOfDataNotInBackup(c *lineage.Candidate, target *cluster.Node) {
+func (p *DestinationResolver) WarnOfDataNotInBackup(c *lineage.Candidate, target *cluster.Node) {
 	var list []string
 	for _, d := range p.Cluster.Sources.All {
 		id := d.ID()
-		if d.Found || c.Backup.Holds(id) || !p.WantsPart(id) || slices.Contains(list, id) {
+		if d.IsDiscovered || c.Backup.Holds(id) || !p.FlagsSelectPart(id) || slices.Contains(list, id) {
 			continue
 		}
 		list = append(list, id)
 		also := ""
-		if other := p.OtherBackupHolding(id, c.Backup, d.Block); other != nil {
+		if other := p.NewestOtherBackupWithSource(id, c.Backup, d.Block); other != nil {
 			also = ". Backup " + other.ID + " (" + words.Span(p.In.Now.Sub(other.TakenAt)) +
 				" old) has it. To restore it once the swarm is back: requeen plan -restore=" + other.ID + " -only=" + id
 		}
@@ -115,9 +115,9 @@ func (p *Places) WarnOfDataNotInBackup(c *lineage.Candidate, target *cluster.Nod
 	}
 }
 
-// OtherBackupHolding returns the newest usable backup of the given block, other than current, that holds the source id,
+// NewestOtherBackupWithSource returns the newest usable backup of the given block, other than current, that holds the source id,
 // or nil. If current is a safety copy, which belongs to no block, backups of any block qualify.
-func (p *Places) OtherBackupHolding(id string, current *state.Backup, block string) *state.Backup {
+func (p *DestinationResolver) NewestOtherBackupWithSource(id string, current *state.Backup, block string) *state.Backup {
 	c := p.finder.NewestUsable(func(b *state.Backup) bool {
 		id := id
 		if listed := current.Source(id); listed != nil && b.CopyOf(*listed) != nil {
@@ -131,10 +131,10 @@ func (p *Places) OtherBackupHolding(id string, current *state.Backup, block stri
 	return c.Backup
 }
 
-// otherBackupRemedy returns the remedy for a source that is missing from the backup current. It names another backup
+// remedyForSourceNotInBackup returns the remedy for a source that is missing from the backup current. It names another backup
 // that holds the source, if there is one.
-func (p *Places) otherBackupRemedy(id string, current *state.Backup) string {
-	if other := p.OtherBackupHolding(id, current, current.Backup); other != nil {
+func (p *DestinationResolver) remedyForSourceNotInBackup(id string, current *state.Backup) string {
+	if other := p.NewestOtherBackupWithSource(id, current, current.Backup); other != nil {
 		if listed := current.Source(id); listed != nil {
 			id = other.CopyOf(*listed).ID()
 		}
@@ -148,7 +148,7 @@ func (p *Places) otherBackupRemedy(id string, current *state.Backup) string {
 // interrupted restore ends together with r if r covers all that is left of it. Otherwise r takes over the parts of its
 // own applications, and the other applications stay stopped. TakeOverInterruptedRestores returns a refusal if r would
 // start an application without data that the application is waiting for, unless -exclude names that data.
-func (p *Places) TakeOverInterruptedRestores(goal cluster.Goal, r *Restore) *cluster.Unmet {
+func (p *DestinationResolver) TakeOverInterruptedRestores(goal cluster.Goal, r *Restore) *cluster.Unmet {
 	isBrought := func(source string) bool { return includesSource(r.Sources, source) }
 	isStopped := func(service string) bool {
 		return slices.ContainsFunc(r.Sources, func(d RestoredSource) bool {
@@ -157,7 +157,7 @@ func (p *Places) TakeOverInterruptedRestores(goal cluster.Goal, r *Restore) *clu
 	}
 	var own []string
 	for _, d := range r.Sources {
-		own = append(own, p.applicationsUsingSource(r.From.Backup, d.Source)...)
+		own = append(own, p.applicationsUsingSource(r.From.Backup, d.BackupRecord)...)
 		own = append(own, lists.Map(d.Destination.Quiesce, p.Cluster.Workloads.ApplicationOf)...)
 	}
 	for _, former := range cluster.PendingRestores(p.Cluster.Observed) {
@@ -171,15 +171,15 @@ func (p *Places) TakeOverInterruptedRestores(goal cluster.Goal, r *Restore) *clu
 		}
 		left := lists.Filter(former.Sources, func(source string) bool {
 			held := r.From.Backup.Source(source)
-			isUnderShare := held != nil && p.wouldReplaceShare(r.From.Backup, *held)
-			return isDataSourceID(source) && !isBrought(source) && !state.AnyPatternMatches(p.In.Exclude, source) && !isUnderShare
+			isUnderShare := held != nil && p.wouldRestoreLocalCopyOntoShare(r.From.Backup, *held)
+			return isVolumeDirectoryOrDumpID(source) && !isBrought(source) && !state.AnyPatternMatchesID(p.In.Exclude, source) && !isUnderShare
 		})
 		if former.Ending || len(left) == 0 {
 			r.SupersededRestoreIDs = append(r.SupersededRestoreIDs, former.ID)
 			r.ServicesKeptStopped = append(r.ServicesKeptStopped, former.Waiting...)
 			continue
 		}
-		parts := p.partsOfApplications(former, own)
+		parts := p.pendingPartIDsOfApplications(former, own)
 		isOwnPart := func(source string) bool { return slices.Contains(parts, source) }
 		if needed := lists.Filter(left, isOwnPart); len(needed) > 0 {
 			return &cluster.Unmet{
@@ -187,7 +187,7 @@ func (p *Places) TakeOverInterruptedRestores(goal cluster.Goal, r *Restore) *clu
 				About: goal,
 				Reason: fmt.Sprintf("An interrupted restore has not yet restored %s from backup %s. "+
 					"This restore would start %s without that data.", needed[0], former.Backup,
-					cmp.Or(DescribePendingServices(former), "its services")),
+					cmp.Or(DescribePendingRestoreServices(former), "its services")),
 				Remedy: fmt.Sprintf("Finish that restore first "+
 					"(requeen plan without -restore), or restore %[1]s too (-only=%[1]s), "+
 					"or go on without it (-exclude=%[1]s).", needed[0]),
@@ -196,7 +196,7 @@ func (p *Places) TakeOverInterruptedRestores(goal cluster.Goal, r *Restore) *clu
 		if r.PartsTakenOverByRestoreID == nil {
 			r.PartsTakenOverByRestoreID = map[string][]string{}
 		}
-		r.PartsTakenOverByRestoreID[former.ID] = lists.AppendNew([]string{},
+		r.PartsTakenOverByRestoreID[former.ID] = lists.AppendIfAbsent([]string{},
 			slices.Concat(parts, lists.Filter(former.Sources, isBrought))...)
 		r.ServicesKeptStopped = append(r.ServicesKeptStopped, lists.Filter(former.Waiting, func(service string) bool {
 			return slices.Contains(own, p.Cluster.Workloads.ApplicationOf(service))
@@ -205,15 +205,15 @@ func (p *Places) TakeOverInterruptedRestores(goal cluster.Goal, r *Restore) *clu
 	return nil
 }
 
-// isDataSourceID reports whether the ID of a backup's part names a volume, directory or dump, and not an image,
+// isVolumeDirectoryOrDumpID reports whether the ID of a backup's part names a volume, directory or dump, and not an image,
 // container or service.
-func isDataSourceID(source string) bool {
-	return !state.AnyPatternMatches([]string{state.DataImage + ".*", state.ContainerIDKind + ".*", "service.*"}, source)
+func isVolumeDirectoryOrDumpID(source string) bool {
+	return !state.AnyPatternMatchesID([]string{state.DataImage + ".*", state.ContainerIDPrefix + ".*", "service.*"}, source)
 }
 
-// partsOfApplications returns the IDs of the sources and containers of an interrupted restore that belong to the given
+// pendingPartIDsOfApplications returns the IDs of the sources and containers of an interrupted restore that belong to the given
 // applications. If the restore can't be divided, it returns all its sources.
-func (p *Places) partsOfApplications(former *cluster.PendingRestore, applications []string) []string {
+func (p *DestinationResolver) pendingPartIDsOfApplications(former *cluster.PendingRestore, applications []string) []string {
 	hasRecord := slices.ContainsFunc(p.Cluster.Observed.Swarm.Restores, func(o state.RestoreRecord) bool {
 		return o.ID == former.ID
 	})
@@ -224,11 +224,11 @@ func (p *Places) partsOfApplications(former *cluster.PendingRestore, application
 	parts := lists.Filter(former.Sources, func(source string) bool {
 		switch b := p.findBackupWithPart(source, former.Backup); {
 		case b == nil: // Any application may need data that no backup lists.
-			return isDataSourceID(source)
+			return isVolumeDirectoryOrDumpID(source)
 		case b.Container(source) != nil:
 			return isOwn(b.Container(source).Application)
 		default:
-			return isDataSourceID(source) && slices.ContainsFunc(p.applicationsUsingSource(b, *b.Source(source)), isOwn)
+			return isVolumeDirectoryOrDumpID(source) && slices.ContainsFunc(p.applicationsUsingSource(b, *b.Source(source)), isOwn)
 		}
 	})
 	return append(parts, lists.Filter(former.Stopped, func(id string) bool {
@@ -239,7 +239,7 @@ func (p *Places) partsOfApplications(former *cluster.PendingRestore, application
 
 // findBackupWithPart returns a backup that lists the source or container part, or nil if none does. It chooses the
 // backup with the ID preferred if that qualifies.
-func (p *Places) findBackupWithPart(part, preferred string) (found *state.Backup) {
+func (p *DestinationResolver) findBackupWithPart(part, preferred string) (found *state.Backup) {
 	for _, repository := range p.Cluster.Observed.Repositories {
 		for i := range repository.Backups {
 			b := &repository.Backups[i]
@@ -254,15 +254,15 @@ func (p *Places) findBackupWithPart(part, preferred string) (found *state.Backup
 
 // applicationsUsingSource returns the names of the applications that use the source held now, or used it when backup b
 // was made.
-func (p *Places) applicationsUsingSource(b *state.Backup, held state.BackupData) []string {
-	place, _ := p.Cluster.Locator.PlaceOf(b, held)
+func (p *DestinationResolver) applicationsUsingSource(b *state.Backup, held state.BackupData) []string {
+	place, _ := p.Cluster.Locator.CurrentLocationOf(b, held)
 	services := p.Cluster.Observed.Swarm.Applications
 	users := slices.Concat(place.Quiesce, held.Containers)
 	if place.Dump != nil {
-		users = slices.Concat(users, dumpClientServices(place.Dump, services), []string{place.Dump.Service})
+		users = slices.Concat(users, servicesStoppedForDumpLoad(place.Dump, services), []string{place.Dump.Service})
 	}
 	for _, a := range services {
-		if ServiceMounts(&a, place) {
+		if ServiceMountsSource(&a, place) {
 			users = append(users, a.Name)
 		}
 	}
@@ -277,7 +277,7 @@ func (p *Places) applicationsUsingSource(b *state.Backup, held state.BackupData)
 
 // takesOverStoppedContainer reports whether r has to start the container with the given ID, because r takes it over
 // from an interrupted restore that stopped it.
-func (p *Places) takesOverStoppedContainer(r Restore, container string) bool {
+func (p *DestinationResolver) takesOverStoppedContainer(r Restore, container string) bool {
 	return len(r.PartsTakenOverByRestoreID) > 0 &&
 		slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(former *cluster.PendingRestore) bool {
 			return slices.Contains(r.PartsTakenOverByRestoreID[former.ID], container) &&

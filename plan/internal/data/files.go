@@ -22,27 +22,27 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// filesRestore holds the state for planning a restore of individual files (-files).
-type filesRestore struct {
+// individualFilesRestore holds the state for planning a restore of individual files (-files).
+type individualFilesRestore struct {
 	*draft.Draft
-	goal   cluster.Goal
-	backup *state.Backup    // backup is the backup that stores the source.
-	source state.BackupData // source is the volume or directory that contains the files.
-	paths  []string         // the requested paths, relative to the source
+	goal          cluster.Goal
+	backup        *state.Backup    // backup is the backup that stores the source.
+	source        state.BackupData // source is the volume or directory that contains the files.
+	relativePaths []string         // the requested paths, relative to the source
 }
 
 // AddRestoreFilesStep adds the step that restores the given paths of the one source that -only selects. It returns a refusal if
 // the step can't be planned, and otherwise nil.
 func (p *Planner) AddRestoreFilesStep(goal cluster.Goal, c *lineage.Candidate, paths []string) *cluster.Unmet {
-	f := filesRestore{Draft: p.Draft, goal: goal, backup: c.Backup, paths: paths}
+	f := individualFilesRestore{Draft: p.Draft, goal: goal, backup: c.Backup, relativePaths: paths}
 	wanted := lists.Filter(p.WithSelectableSources(c.Backup).Data, func(d state.BackupData) bool {
-		return p.WantsPart(d.ID()) && (d.Kind == state.DataVolume || d.Kind == state.DataDirectory)
+		return p.FlagsSelectPart(d.ID()) && (d.Kind == state.DataVolume || d.Kind == state.DataDirectory)
 	})
 	if len(wanted) == 0 {
 		return f.refuse(diag.DataUnfit,
-			words.DidYouMean(p.In.Only[0], selection.PartsOf(c.Backup), f.findFileRemedy(paths[0])),
+			words.DidYouMean(p.In.Only[0], selection.SelectablePartNames(c.Backup), f.findFileRemedy(paths[0])),
 			"Backup %s does not hold %s. It holds %s", c.Backup.ID, words.List(p.In.Only),
-			words.Few(selection.PartsOf(c.Backup), selection.MaxListedParts))
+			words.Few(selection.SelectablePartNames(c.Backup), selection.MaxPartsInMessage))
 	}
 	isNamedExactly := func(d state.BackupData) bool { return slices.Contains(p.In.Only, d.ID()) }
 	if exact := lists.Filter(wanted, isNamedExactly); len(exact) > 0 {
@@ -51,10 +51,10 @@ func (p *Planner) AddRestoreFilesStep(goal cluster.Goal, c *lineage.Candidate, p
 	if len(wanted) > 1 {
 		return f.refuse(diag.FilesUnfit, "Name one of them in -only.",
 			"-files needs one volume or directory, but -only matches %s",
-			words.Few(lists.Map(wanted, state.BackupData.ID), selection.MaxListedParts))
+			words.Few(lists.Map(wanted, state.BackupData.ID), selection.MaxPartsInMessage))
 	}
-	f.source, f.backup = wanted[0], backupStoring(c.Backup, wanted[0])
-	place, placed := p.Cluster.Locator.PlaceOf(c.Backup, f.source)
+	f.source, f.backup = wanted[0], backupActuallyStoringSource(c.Backup, wanted[0])
+	place, placed := p.Cluster.Locator.CurrentLocationOf(c.Backup, f.source)
 	object := lists.FindPointer(c.Backup.Stored, func(o *state.StoredObject) bool { return o.Name == f.source.Object })
 	if f.source.Missing || object == nil {
 		return f.refuse(diag.DataUnfit, f.findFileRemedy(paths[0]), "Backup %s was made without %s", c.Backup.ID,
@@ -95,40 +95,40 @@ func (p *Planner) AddRestoreFilesStep(goal cluster.Goal, c *lineage.Candidate, p
 	p.AddHazard(diag.FilesReplaced, id, place.Node, "The requested files of %s are restored as they were %s ago (%s). "+
 		"Current files that differ are moved aside, not deleted",
 		f.source.ID(), age, words.Time(f.backup.TakenAt))
-	p.allowChangedSymlinks(id, f.source, MovedLinksOf(c.Backup, f.source, place, n, true),
+	p.allowChangedSymlinks(id, f.source, FindRetargetedSymlinks(c.Backup, f.source, place, n, true),
 		"To get the files onto this machine instead: "+f.extractFilesCommand())
 	f.warnOfFileBindMounts(n, place)
 	return nil
 }
 
 func quotedPathList(paths []string) string {
-	return words.Few(lists.Map(paths, strconv.Quote), selection.MaxListedParts)
+	return words.Few(lists.Map(paths, strconv.Quote), selection.MaxPartsInMessage)
 }
 
-func (f filesRestore) refuse(code, remedy, format string, args ...any) *cluster.Unmet {
+func (f individualFilesRestore) refuse(code, remedy, format string, args ...any) *cluster.Unmet {
 	return &cluster.Unmet{Code: code, About: f.goal, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy}
 }
 
-func (f filesRestore) findFileRemedy(name string) string {
+func (f individualFilesRestore) findFileRemedy(name string) string {
 	return "To see which backups hold it, and under which path: requeen backup find -- " + words.Argument(path.Base(name))
 }
 
-func (f filesRestore) fullRestoreCommand() string {
+func (f individualFilesRestore) fullRestoreCommand() string {
 	return "requeen apply -restore=" + f.backup.ID + " -only=" + f.source.ID()
 }
 
-func (f filesRestore) extractFilesCommand() string {
+func (f individualFilesRestore) extractFilesCommand() string {
 	return "requeen backup files -out found -- " + f.backup.ID + " " + f.source.ID() + " " +
-		strings.Join(lists.Map(f.paths, words.Argument), " ")
+		strings.Join(lists.Map(f.relativePaths, words.Argument), " ")
 }
 
-func (f filesRestore) sourceRefusal() *cluster.Unmet {
+func (f individualFilesRestore) sourceRefusal() *cluster.Unmet {
 	if f.source.File {
 		return f.refuse(diag.FilesUnfit, "Leave out -files: "+f.fullRestoreCommand(),
 			"%s is a single file. Its containers would keep seeing the current file until they restart", f.source.ID())
 	}
-	for _, p := range f.paths {
-		if db := DescribeDatabaseAt(f.source, p); db != "" {
+	for _, p := range f.relativePaths {
+		if db := DescribeDatabaseOverlappingPath(f.source, p); db != "" {
 			return f.refuse(diag.DatabaseFiles, "Restore the whole database: "+f.fullRestoreCommand(),
 				"%q is a part of %s, or contains its files. "+
 					"A database's files can only be restored together, while it is stopped",
@@ -138,9 +138,9 @@ func (f filesRestore) sourceRefusal() *cluster.Unmet {
 	return nil
 }
 
-// DescribeDatabaseAt returns a description of the database in held whose files overlap the path name, or "" if there is
+// DescribeDatabaseOverlappingPath returns a description of the database in held whose files overlap the path name, or "" if there is
 // none. A manifest does not list SQLite's files, so they are recognised by name here, and by content on the host.
-func DescribeDatabaseAt(held state.BackupData, name string) string {
+func DescribeDatabaseOverlappingPath(held state.BackupData, name string) string {
 	overlaps := func(dir string) bool {
 		a, b := path.Join("/", name), path.Join("/", dir)
 		return state.IsPathWithin(a, b) || state.IsPathWithin(b, a)
@@ -160,7 +160,7 @@ func DescribeDatabaseAt(held state.BackupData, name string) string {
 	return ""
 }
 
-func (f filesRestore) destinationRefusal(place *cluster.Source, placed bool) *cluster.Unmet {
+func (f individualFilesRestore) destinationRefusal(place *cluster.Source, placed bool) *cluster.Unmet {
 	id, n := f.source.ID(), f.Cluster.Membership.Node(place.Node)
 	export := f.extractFilesCommand()
 	isPending := func(r *cluster.PendingRestore) bool { return slices.Contains(r.Sources, id) }
@@ -168,18 +168,18 @@ func (f filesRestore) destinationRefusal(place *cluster.Source, placed bool) *cl
 	case !placed:
 		return f.refuse(diag.FilesUnfit, "Get the files onto this machine: "+export,
 			"The configuration declares no location for %s from %s", id, f.source.Node)
-	case !isReachable(n):
+	case !isReachableAndIdentified(n):
 		return f.refuse(diag.FilesUnfit, "Bring "+place.Node+" back. Or get the files onto this machine: "+export,
 			"%s is on %s, which can't be reached", id, place.Node)
 	case slices.ContainsFunc(cluster.PendingRestores(f.Cluster.Observed), isPending):
 		return f.refuse(diag.FilesUnfit, "Finish that first: requeen apply", "A restore of all of %s was interrupted", id)
-	case n.Content(place) == cluster.ContentMissing:
+	case n.ContentAt(place) == cluster.ContentMissing:
 		return f.refuse(diag.FilesUnfit, "Restore all of it: "+f.fullRestoreCommand(), "%s is gone from %s", id, place.Node)
 	}
 	return nil
 }
 
-func (f filesRestore) requestedFilesRefusal(c *state.ChosenFiles) *cluster.Unmet {
+func (f individualFilesRestore) requestedFilesRefusal(c *state.ChosenFiles) *cluster.Unmet {
 	switch {
 	case c.Problem != nil:
 		return f.refuse(cmp.Or(c.Problem.Code, diag.BackupUnfit),
@@ -198,7 +198,7 @@ func (f filesRestore) requestedFilesRefusal(c *state.ChosenFiles) *cluster.Unmet
 
 // warnOfFileBindMounts adds a hazard for each running container that bind-mounts one of the restored files directly.
 // Such a mount keeps the old inode until the container restarts.
-func (f filesRestore) warnOfFileBindMounts(n *cluster.Node, place *cluster.Source) {
+func (f individualFilesRestore) warnOfFileBindMounts(n *cluster.Node, place *cluster.Source) {
 	storage, top := n.Host.Storage, place.Path
 	if storage == nil {
 		return
@@ -208,7 +208,7 @@ func (f filesRestore) warnOfFileBindMounts(n *cluster.Node, place *cluster.Sourc
 	}
 	for _, c := range storage.Containers {
 		at := slices.IndexFunc(c.Mounts, func(m state.DataMount) bool {
-			isAsked := slices.ContainsFunc(f.paths, func(p string) bool {
+			isAsked := slices.ContainsFunc(f.relativePaths, func(p string) bool {
 				return state.IsPathWithin(m.Source, path.Join(top, p))
 			})
 			seen := storage.Path(m.Source)
@@ -220,7 +220,7 @@ func (f filesRestore) warnOfFileBindMounts(n *cluster.Node, place *cluster.Sourc
 		}
 		where, restart := place.Node, "docker restart "+c.Name
 		if c.Service != "" {
-			where, restart = "a manager", health.RestartCommand(f.Cluster.Observed.Swarm, c.Service)
+			where, restart = "a manager", health.SafeRestartCommand(f.Cluster.Observed.Swarm, c.Service)
 		}
 		f.Plan.Hazards = append(f.Plan.Hazards, document.Hazard{
 			Code:   diag.FileMountedAlone,
@@ -232,26 +232,26 @@ func (f filesRestore) warnOfFileBindMounts(n *cluster.Node, place *cluster.Sourc
 	}
 }
 
-// addProxyMiddlewareSteps adds steps that restore the proxy middlewares to which restored route files refer. A panel
+// addProxyMiddlewareRestoreSteps adds steps that restore the proxy middlewares to which restored route files refer. A panel
 // keeps the middlewares of all applications in one shared file.
-func (p *Planner) addProxyMiddlewareSteps(r Restore) {
-	dir, name := path.Split(panels.MiddlewaresFile)
+func (p *Planner) addProxyMiddlewareRestoreSteps(r Restore) {
+	dir, name := path.Split(panels.DokployMiddlewaresPath)
 	routes := lists.Filter(r.Sources, func(d RestoredSource) bool {
-		return d.Source.Inside != nil && d.Source.File && path.Dir(d.Destination.Path)+"/" == dir
+		return d.BackupRecord.Inside != nil && d.BackupRecord.File && path.Dir(d.Destination.Path)+"/" == dir
 	})
-	byBackupSource := func(d RestoredSource) string { return d.Source.Inside.Source + " " + d.Source.Earlier }
+	byBackupSource := func(d RestoredSource) string { return d.BackupRecord.Inside.Source + " " + d.BackupRecord.Earlier }
 	for _, list := range words.GroupBy(routes, byBackupSource) {
 		d := list[0]
-		from := p.Places.BackupHoldingPart(r.From, d.Source.Earlier)
-		top := strings.TrimSuffix(d.Destination.Path, "/"+d.Source.Inside.Path)
+		from := p.Places.LendingBackupByID(r.From, d.BackupRecord.Earlier)
+		top := strings.TrimSuffix(d.Destination.Path, "/"+d.BackupRecord.Inside.Path)
 		payload := document.DataRestore{
 			ID:           p.restoreID(from, "middlewares"),
 			Backup:       from.Backup.ID,
-			Kind:         d.Source.Kind,
-			Name:         d.Source.Inside.Source,
+			Kind:         d.BackupRecord.Kind,
+			Name:         d.BackupRecord.Inside.Source,
 			Path:         top,
 			ObjectSHA256: d.archive.SHA256,
-			Paths:        []string{strings.TrimPrefix(panels.MiddlewaresFile, top+"/")},
+			Paths:        []string{strings.TrimPrefix(panels.DokployMiddlewaresPath, top+"/")},
 			Routes:       lists.Map(list, func(d RestoredSource) string { return d.Destination.Path }),
 		}
 		id := p.AddRestoreStep(d.Node, document.RestoreFiles, document.Safe, restoreDataTimeout, payload,

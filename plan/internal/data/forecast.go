@@ -18,20 +18,20 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// Forecast records in the plan what a recovery does to each service and container. It returns the services to wait for,
+// RecordRecoveryForecast records in the plan what a recovery does to each service and container. It returns the services to wait for,
 // and a fault for each service that stays down or lacks data because a manager is lost. r.From may be nil.
-func (p *Planner) Forecast(r Restore) (awaited []string, faults []state.Fault) {
+func (p *Planner) RecordRecoveryForecast(r Restore) (awaited []string, faults []state.Fault) {
 	world := p.swarmAfterRecovery(r)
 	if p.Plan.Recovery.Rung == document.RungForce {
-		p.Plan.Recovery.Ties = constraintsAfterForcedCluster(r, world.Results())
+		p.Plan.Recovery.Ties = constraintsAfterForcedCluster(r, world.ServiceResults())
 	} else if r.From != nil {
-		p.Plan.Recovery.Ties = p.constraintsForSurvivingData(r, world.Results())
+		p.Plan.Recovery.Ties = p.constraintsForSurvivingData(r, world.ServiceResults())
 	}
 	if len(p.Plan.Recovery.Ties) > 0 {
 		world = p.swarmAfterRecovery(r)
 	}
-	p.ForecastWorld = world
-	results := world.Results()
+	p.SwarmAfterSteps = world
+	results := world.ServiceResults()
 	list := world.ContainerForecasts()
 	problems := map[string][]string{}
 	for i := range r.Target.Services {
@@ -40,7 +40,7 @@ func (p *Planner) Forecast(r Restore) (awaited []string, faults []state.Fault) {
 		f := p.serviceForecast(r, a, result)
 		p.Plan.Services = append(p.Plan.Services, f)
 		if p.Cluster.Durability.HasOnlyDisposableVolumes(a) {
-			p.Plan.Recovery.Untied = lists.AppendNew(p.Plan.Recovery.Untied, a.Name)
+			p.Plan.Recovery.Untied = lists.AppendIfAbsent(p.Plan.Recovery.Untied, a.Name)
 		}
 		// A service that was crashing may have run on any node, so only services that ran give up data.
 		if result.Outcome == document.WithoutData && result.IsDataUnrecoverable() && f.Ran {
@@ -52,7 +52,7 @@ func (p *Planner) Forecast(r Restore) (awaited []string, faults []state.Fault) {
 		isOfLostManager := p.Plan.Recovery.Rung == document.RungForce && slices.ContainsFunc(result.HomeNodes, r.isLostManager)
 		switch {
 		case isOfLostManager && result.Outcome.IsTrouble():
-			result.Remedy = lostManagerRemedy(world, result)
+			result.Remedy = lostManagerDataRemedy(world, result)
 			text := strings.TrimSpace(a.Name + " " + result.Text + " " + result.Remedy)
 			faults = append(faults, state.Fault{Kind: state.FaultLostNode, Text: text})
 		case f.Ran:
@@ -60,7 +60,7 @@ func (p *Planner) Forecast(r Restore) (awaited []string, faults []state.Fault) {
 				problems[text] = append(problems[text], a.Name)
 			}
 		}
-		isHeld := result.Outcome == document.Waits && (isOfLostManager || !result.HomeNodes[0].IsLost())
+		isHeld := result.Outcome == document.Waits && (isOfLostManager || !result.HomeNodes[0].WasLostBeforeChanges())
 		if f.Ran && !isHeld && !r.waitsForInactiveNode(a, result) {
 			awaited = append(awaited, a.Name)
 		}
@@ -77,7 +77,7 @@ func (p *Planner) Forecast(r Restore) (awaited []string, faults []state.Fault) {
 		p.AddHazard(diag.ServiceWontRun, 0, "", "%s %s may not run: %s", words.Plural(len(names), "Service", "Services"),
 			words.Few(names, 8), text)
 	}
-	p.Plan.Applications = forecast.SortByOutcome(list)
+	p.Plan.Applications = forecast.SortWorstOutcomeFirst(list)
 	return awaited, faults
 }
 
@@ -106,15 +106,15 @@ func (r Restore) waitsForInactiveNode(a *state.Application, result forecast.Resu
 // swarmAfterRecovery returns a model of the swarm as it will be at the end of the recovery.
 func (p *Planner) swarmAfterRecovery(r Restore) *forecast.World {
 	swarm := forecast.Recovery{
-		Services:           r.Target.Services,
-		AdaptedConstraints: r.Target.adaptedConstraints,
-		Steps:              p.Plan.Steps,
-		Ties:               p.Plan.Recovery.Ties,
-		FormerNodes:        lists.Map(r.Target.FormerNodes, func(f cluster.FormerNode) state.BackupNode { return f.BackupNode }),
-		NeedsNoRestore:     func(m state.DataMount) bool { return p.mountNeedsNoRestore(r, m) },
+		Services:            r.Target.Services,
+		AdaptedConstraints:  r.Target.adaptedConstraints,
+		Steps:               p.Plan.Steps,
+		DataNodeConstraints: p.Plan.Recovery.Ties,
+		FormerNodes:         lists.Map(r.Target.FormerNodes, func(f cluster.FormerNode) state.BackupNode { return f.BackupNode }),
+		NeedsNoRestore:      func(m state.DataMount) bool { return p.mountNeedsNoRestore(r, m) },
 	}
-	for _, n := range slices.Concat(r.Target.Nodes, r.Target.Inactive) {
-		if n.Declared != nil || !r.wasManager(n.ID) {
+	for _, n := range slices.Concat(r.Target.ActiveNodes, r.Target.InactiveNodes) {
+		if n.Declared != nil || !r.raftLogListsAsManager(n.ID) {
 			swarm.Nodes = append(swarm.Nodes, forecast.Node{
 				SwarmNode:        n.SwarmNode,
 				Declared:         n.Declared,
@@ -127,13 +127,15 @@ func (p *Planner) swarmAfterRecovery(r Restore) *forecast.World {
 	return forecast.NewRecoveredWorld(p.Cluster, swarm)
 }
 
-// wasManager reports whether the Raft log of the manager that creates the new cluster lists the node as a manager.
-func (r Restore) wasManager(nodeID string) bool {
+// raftLogListsAsManager reports whether the Raft log of the manager that creates the new cluster lists the node as a manager.
+func (r Restore) raftLogListsAsManager(nodeID string) bool {
 	log := r.Manager.Host.SwarmDir.Raft
 	return log != nil && slices.Contains(log.ManagerNodes, nodeID)
 }
 
-func (r Restore) isLostManager(n *forecast.Node) bool { return n.IsLost() && r.wasManager(n.ID) }
+func (r Restore) isLostManager(n *forecast.Node) bool {
+	return n.WasLostBeforeChanges() && r.raftLogListsAsManager(n.ID)
+}
 
 // constraintsAfterForcedCluster returns placement constraints for the services that could start without their data once
 // a surviving manager forces a new cluster. Each constraint names the node with the data. Restored services are left
@@ -142,27 +144,27 @@ func constraintsAfterForcedCluster(r Restore, results []forecast.Result) (list [
 	for _, o := range results {
 		isParted := o.Outcome == document.WithoutData && o.Service.Mode == state.ModeReplicated && !o.Service.NoPlacement
 		switch {
-		case !isParted || o.IsRestored() || slices.Contains(r.stoppedServices(), o.Name):
+		case !isParted || o.IsAnyDataRestored() || slices.Contains(r.serviceNamesToStop(), o.Name):
 		case o.NodeWithAllData != nil:
-			list = append(list, document.Tie{Service: o.Name, Home: o.NodeWithAllData.Home()})
+			list = append(list, document.Tie{Service: o.Name, Home: o.NodeWithAllData.ConstraintValue()})
 		case len(o.HomeNodes) == 1 && !o.IsDataUnrecoverable():
-			list = append(list, document.Tie{Service: o.Name, Home: o.HomeNodes[0].Home()})
+			list = append(list, document.Tie{Service: o.Name, Home: o.HomeNodes[0].ConstraintValue()})
 		}
 	}
 	return list
 }
 
-// lostManagerRemedy returns the remedy that gives a service the data of a lost manager back, or "" if there is none.
-func lostManagerRemedy(world *forecast.World, r forecast.Result) string {
+// lostManagerDataRemedy returns the remedy that gives a service the data of a lost manager back, or "" if there is none.
+func lostManagerDataRemedy(world *forecast.World, r forecast.Result) string {
 	switch home := r.HomeNodes[0]; {
 	case world.Successor(home) == nil && home.Declared != nil:
-		return state.LostHostAdvice(home.Declared.Declared.Name)
+		return state.ReplaceLostHostAdvice(home.Declared.Declared.Name)
 	case world.Successor(home) == nil:
 		return fmt.Sprintf("If %s is gone for good, "+
 			"add replaces = [%[1]q] to the block of its replacement, and then: requeen apply", home.Name)
-	case r.Backup != "":
+	case r.NewestBackupID != "":
 		return fmt.Sprintf("To restore the data: requeen plan -restore=%s%s",
-			r.Backup, selection.FormatListFlag("only", r.SourceIDsInBackup))
+			r.NewestBackupID, selection.FormatListFlag("only", r.SourceIDsInBackup))
 	}
 	return ""
 }
@@ -170,7 +172,7 @@ func lostManagerRemedy(world *forecast.World, r forecast.Result) string {
 // serviceForecast converts result to the document.ServiceForecast that recovery plans contain, and adds where the
 // service's image comes from.
 func (p *Planner) serviceForecast(r Restore, a *state.Application, result forecast.Result) document.ServiceForecast {
-	f := document.ServiceForecast{Name: a.Name, Ran: r.wasRunningAtBackup(a), Finished: a.StaysFinished()}
+	f := document.ServiceForecast{Name: a.Name, Ran: r.wasRunningOrWaitingAtBackup(a), Finished: a.StaysFinished()}
 	takers := lists.Filter(r.Target.EligibleNodes(a), func(n TargetNode) bool {
 		return result.Service == nil || n.Declared == nil || slices.Contains(result.After, n.Declared.Declared.Name)
 	})
@@ -181,9 +183,9 @@ func (p *Planner) serviceForecast(r Restore, a *state.Application, result foreca
 	}
 	for _, d := range r.Sources {
 		isFed := d.IsDump() && d.Destination.Dump.Service == a.Name
-		isNodeUnknown := len(a.Tasks) == 0 || d.Source.NodeID == ""
-		if isFed || UsedCopyAtBackup(a, &d.Destination, d.Source) || ServiceMounts(a, &d.Destination) && isNodeUnknown {
-			f.Data = append(f.Data, d.Source.ID())
+		isNodeUnknown := len(a.Tasks) == 0 || d.BackupRecord.NodeID == ""
+		if isFed || ServiceUsedCopyAtBackup(a, &d.Destination, d.BackupRecord) || ServiceMountsSource(a, &d.Destination) && isNodeUnknown {
+			f.Data = append(f.Data, d.BackupRecord.ID())
 		}
 	}
 	if result.Outcome.IsTrouble() {
@@ -193,13 +195,13 @@ func (p *Planner) serviceForecast(r Restore, a *state.Application, result foreca
 		isRestored := slices.ContainsFunc(r.Sources, func(d RestoredSource) bool {
 			return d.Destination.Path != "" && state.IsPathWithin(m.Source, d.Destination.Path)
 		})
-		isNeeded := m.Type == state.MountBind && m.ReadOnly && applications.IsDataPath(m.Source, "")
-		if isNeeded && areAllFreshHosts(takers) && !isRestored && !p.mountNeedsNoRestore(r, m) {
+		isNeeded := m.Type == state.MountBind && m.ReadOnly && applications.MayHoldApplicationData(m.Source, "")
+		if isNeeded && areAllHostsWithoutSwarmState(takers) && !isRestored && !p.mountNeedsNoRestore(r, m) {
 			f.Problems = append(f.Problems, m.Source+" is not restored, and must exist on the service's host")
 		}
 	}
 	if r.From != nil {
-		p.forecastImage(&f, a, r, takers)
+		p.setImageOriginInForecast(&f, a, r, takers)
 	}
 	if f.Finished {
 		f.Problems = nil
@@ -211,13 +213,13 @@ func (p *Planner) serviceForecast(r Restore, a *state.Application, result foreca
 // recreates it empty, or it was deliberately left out of the backup.
 func (p *Planner) mountNeedsNoRestore(r Restore, m state.DataMount) bool {
 	isRestored := slices.ContainsFunc(r.Sources, func(d RestoredSource) bool {
-		return ServiceMounts(&state.Application{Mounts: []state.DataMount{m}}, &d.Destination)
+		return ServiceMountsSource(&state.Application{Mounts: []state.DataMount{m}}, &d.Destination)
 	})
 	if r.From == nil || isRestored {
 		return false
 	}
 	isThere := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
-		return n.Fresh() && hasMountSource(n.Host.Storage, m)
+		return n.Fresh() && hostHasMountSource(n.Host.Storage, m)
 	})
 	isDismissed := m.Directory() == "" && p.wasVolumeExcluded(r.From.Backup, m.Source)
 	if p.isRecreatedEmpty(r, m.Directory()) {
@@ -226,9 +228,9 @@ func (p *Planner) mountNeedsNoRestore(r Restore, m state.DataMount) bool {
 	return p.Plan.Recovery.Rung == document.RungRestore && (isThere || isDismissed)
 }
 
-// wasRunningAtBackup reports whether service a was running at the time of the backup, or was only waiting for something
+// wasRunningOrWaitingAtBackup reports whether service a was running at the time of the backup, or was only waiting for something
 // that the restore provides.
-func (r Restore) wasRunningAtBackup(a *state.Application) bool {
+func (r Restore) wasRunningOrWaitingAtBackup(a *state.Application) bool {
 	if a.Finished {
 		return false
 	}
@@ -241,8 +243,8 @@ func hasDataHomeConstraint(a *state.Application) bool {
 	return !a.IsJob() && state.HomeIn(a.Constraints) != ""
 }
 
-// areAllFreshHosts reports whether nodes is not empty, and all its nodes are declared hosts without any swarm state.
-func areAllFreshHosts(nodes []TargetNode) bool {
+// areAllHostsWithoutSwarmState reports whether nodes is not empty, and all its nodes are declared hosts without any swarm state.
+func areAllHostsWithoutSwarmState(nodes []TargetNode) bool {
 	return len(nodes) > 0 &&
 		!slices.ContainsFunc(nodes, func(n TargetNode) bool { return n.Declared == nil || !n.Declared.Fresh() })
 }
@@ -252,13 +254,13 @@ func areAllFreshHosts(nodes []TargetNode) bool {
 func (p *Planner) wasVolumeExcluded(b *state.Backup, volume string) bool {
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Found }) &&
 		!slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
-			return state.MountSourceMatches(volume, state.SourceVolumeOrPath(d.Name))
+			return state.MountSourceMatches(volume, state.UnescapeSourceNameWithoutNode(d.Name))
 		})
 }
 
-// hasMountSource reports whether a host was observed to have the volume or path that mount m refers to. storage may be
+// hostHasMountSource reports whether a host was observed to have the volume or path that mount m refers to. storage may be
 // nil.
-func hasMountSource(storage *state.Storage, m state.DataMount) bool {
+func hostHasMountSource(storage *state.Storage, m state.DataMount) bool {
 	if storage == nil {
 		return false
 	}
@@ -271,16 +273,16 @@ func hasMountSource(storage *state.Storage, m state.DataMount) bool {
 	return at != nil && at.Kind != state.PathMissing
 }
 
-// forecastImage sets f.Image to where the image of service a comes from, and adds a problem to f if the image may be
+// setImageOriginInForecast sets f.Image to where the image of service a comes from, and adds a problem to f if the image may be
 // unavailable.
-func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Application, r Restore, takers []TargetNode) {
+func (p *Planner) setImageOriginInForecast(f *document.ServiceForecast, a *state.Application, r Restore, takers []TargetNode) {
 	isItsImage := func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == a.Image }
 	if at := slices.IndexFunc(r.Images, func(l ImageLoad) bool { return isItsImage(l.Source) }); at >= 0 {
 		f.Image = document.ImageFromBackup
 		fits := func(n TargetNode) bool {
 			return n.Declared == nil ||
 				slices.ContainsFunc(r.Images, func(l ImageLoad) bool {
-					return isItsImage(l.Source) && matchesNodePlatform(l.Source.Image, n.Declared)
+					return isItsImage(l.Source) && mayMatchNodePlatform(l.Source.Image, n.Declared)
 				})
 		}
 		if len(takers) > 0 && !slices.ContainsFunc(takers, fits) {
@@ -291,7 +293,7 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 	image := p.Plan.ImageOf(a.Name)
 	hasServiceImage := func(n TargetNode) bool {
 		return n.Declared != nil &&
-			hasImage(n.Declared, &state.BackupImage{Reference: cmp.Or(image.Pin, a.Image)}, nil, false)
+			hasImageUnderAllReferences(n.Declared, &state.BackupImage{Reference: cmp.Or(image.Pin, a.Image)}, nil, false)
 	}
 	if slices.ContainsFunc(takers, hasServiceImage) {
 		f.Image = document.ImageOnNodes
@@ -300,8 +302,8 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 	f.Image = document.ImageFromRegistry
 	tag, _ := state.SplitImage(a.Image)
 	wasLocal := slices.ContainsFunc(r.From.Backup.Data, isItsImage) || strings.HasPrefix(tag, "localhost/")
-	needsRegistry := len(image.Questions) > 0 && !p.Images.allTasksRunOn(a, func(*cluster.Node) bool { return true })
-	mayBeOnNodes := !areAllFreshHosts(takers) && image.Pull == "" && !needsRegistry
+	needsRegistry := len(image.Questions) > 0 && !p.Images.allTasksOnUnchangedMatchingHosts(a, func(*cluster.Node) bool { return true })
+	mayBeOnNodes := !areAllHostsWithoutSwarmState(takers) && image.Pull == "" && !needsRegistry
 	switch {
 	case image.Gone && !wasLocal:
 		f.Problems = append(f.Problems, describeUnavailableImage(image))

@@ -11,8 +11,8 @@ import (
 
 // formerNodes returns the nodes that existed at the time of backup b, and the earlier node IDs and hostnames that a
 // placement constraint still uses. A hostname that two hosts have had is cleared in the result.
-func (p *Places) formerNodes(b *state.Backup) []cluster.FormerNode {
-	list, earlier := p.Cluster.Membership.FormerNodes(b, b.Opening.Content()), p.Cluster.Membership.FormerNames()
+func (p *DestinationResolver) formerNodes(b *state.Backup) []cluster.FormerNode {
+	list, earlier := p.Cluster.Membership.BackupNodesWithSuccessors(b, b.Opening.Content()), p.Cluster.Membership.FormerNodeIdentities()
 	all := slices.Concat(list, earlier)
 	for _, f := range earlier {
 		isListed := slices.ContainsFunc(list, func(o cluster.FormerNode) bool {
@@ -31,7 +31,7 @@ func (p *Places) formerNodes(b *state.Backup) []cluster.FormerNode {
 }
 
 // isNamedInConstraints reports whether any service's placement constraints refer to the former node ID or hostname f.
-func (p *Places) isNamedInConstraints(f cluster.FormerNode) bool {
+func (p *DestinationResolver) isNamedInConstraints(f cluster.FormerNode) bool {
 	renamed := []state.Succession{{
 		FormerID:       f.NodeID,
 		ID:             PlaceholderNodeID(f.Successor),
@@ -39,6 +39,6 @@ func (p *Places) isNamedInConstraints(f cluster.FormerNode) bool {
 		Hostname:       f.Successor.Host.Hostname,
 	}}
 	return slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
-		return !slices.Equal(placement.WithSuccessors(a.Constraints, renamed), a.Constraints)
+		return !slices.Equal(placement.RewriteConstraintsToSuccessors(a.Constraints, renamed), a.Constraints)
 	})
 }

@@ -16,11 +16,11 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// DatabaseNames returns a short list of the databases for use in a message, without duplicates.
-func DatabaseNames(list []state.Database) string {
+// DescribeDatabaseList returns a short list of the databases for use in a message, without duplicates.
+func DescribeDatabaseList(list []state.Database) string {
 	var names []string
 	for _, db := range list {
-		names = lists.AppendNew(names, db.Words())
+		names = lists.AppendIfAbsent(names, db.Words())
 	}
 	return words.Few(names, 8)
 }
@@ -28,9 +28,9 @@ func DatabaseNames(list []state.Database) string {
 // warnOfDatabaseOmissions adds a hazard for each database in held whose copy omits something, such as replication
 // slots. The hazards belong to no step, because on a destructive step each would need a separate approval.
 func (p *Planner) warnOfDatabaseOmissions(r Restore, held state.BackupData) {
-	store := p.storeWithRebuiltStandbys(r, held)
+	store := p.databaseWithRebuiltStandbys(r, held)
 	fillsStandbys := len(store) > 0 && !slices.ContainsFunc(store, func(member *state.BackupData) bool {
-		return !slices.ContainsFunc(r.Sources, func(d RestoredSource) bool { return d.Source.ID() == member.ID() })
+		return !slices.ContainsFunc(r.Sources, func(d RestoredSource) bool { return d.BackupRecord.ID() == member.ID() })
 	})
 	for _, db := range held.Databases {
 		if db.Lacks == database.ReplicationSlotsPhrase && fillsStandbys {
@@ -46,8 +46,8 @@ func (p *Planner) warnOfDatabaseOmissions(r Restore, held state.BackupData) {
 	}
 }
 
-// omissionRemedies maps the Word of each database.Omission to the advice for it.
-var omissionRemedies = map[string]string{
+// remedyByOmissionWord maps the Word of each database.Omission to the advice for it.
+var remedyByOmissionWord = map[string]string{
 	"unlogged": "Fill those tables again. To keep such rows in future backups, use ALTER TABLE … SET LOGGED, " +
 		"or add a database block.",
 	"slot": "A restored standby gets its slot back; recreate the slots of other consumers.",
@@ -58,29 +58,29 @@ var omissionRemedies = map[string]string{
 // because a manifest stores nothing else about them.
 func omissionRemedy(db state.Database) string {
 	var remedies []string
-	for _, o := range database.KindByName(db.Kind).Omissions {
+	for _, o := range database.KindByName(db.Kind).PossibleCopyOmissions {
 		if strings.Contains(db.Lacks, o.Description) {
-			remedies = append(remedies, omissionRemedies[o.SurveyKeyword])
+			remedies = append(remedies, remedyByOmissionWord[o.SurveyKeyword])
 		}
 	}
 	return cmp.Or(strings.Join(remedies, " "), diag.Remedy(diag.DatabaseLacks))
 }
 
-// storeWithRebuiltStandbys returns the replicated database to which held belongs, if a restore rebuilds that database's
+// databaseWithRebuiltStandbys returns the replicated database to which held belongs, if a restore rebuilds that database's
 // standbys from their primary. Otherwise it returns nil.
-func (p *Planner) storeWithRebuiltStandbys(r Restore, held state.BackupData) state.ReplicatedStore {
+func (p *Planner) databaseWithRebuiltStandbys(r Restore, held state.BackupData) state.ReplicatedStore {
 	rebuildsSecondaries := func(db state.Database) bool { return database.RestoreRebuildsSecondaries(db.Kind) }
 	if !slices.ContainsFunc(held.Databases, rebuildsSecondaries) {
 		return nil
 	}
-	stores := p.Places.BackupHoldingPart(r.From, held.Earlier).Backup.ReplicatedStoresOf(held.ID())
+	stores := p.Places.LendingBackupByID(r.From, held.Earlier).Backup.ReplicatedStoresOf(held.ID())
 	return lists.Find(stores, func(s state.ReplicatedStore) bool { return database.RestoreRebuildsSecondaries(s.Kind()) })
 }
 
 // describeStandbyRebuild returns the sentence that the wait step adds about rebuilding PostgreSQL standbys, or "" if no
 // restored server has a standby.
 func (p *Planner) describeStandbyRebuild(r Restore) string {
-	if !slices.ContainsFunc(r.Sources, func(d RestoredSource) bool { return p.storeWithRebuiltStandbys(r, d.Source) != nil }) {
+	if !slices.ContainsFunc(r.Sources, func(d RestoredSource) bool { return p.databaseWithRebuiltStandbys(r, d.BackupRecord) != nil }) {
 		return ""
 	}
 	return " Then rebuilds each restored PostgreSQL standby from its primary, creates its slot, " +
@@ -90,14 +90,14 @@ func (p *Planner) describeStandbyRebuild(r Restore) string {
 // warnOfChangedDatabaseImage adds a hazard if the database files in held will run under another image than the one that
 // wrote them.
 func (p *Planner) warnOfChangedDatabaseImage(r Restore, holder *state.Backup, held state.BackupData) {
-	if r.Purpose == Rollback || held.Application == "" {
+	if r.Purpose == PurposeRollback || held.Application == "" {
 		return
 	}
 	was, now := holder.ImageChange(held, func(name string) string {
 		if r.Target != nil && state.FindApplication(r.Target.Services, name) != nil {
 			return state.FindApplication(r.Target.Services, name).Image
 		}
-		if a := p.Cluster.Workloads.Application(name); a != nil {
+		if a := p.Cluster.Workloads.ServiceByName(name); a != nil {
 			return a.Image
 		}
 		return r.From.Backup.ImageOf(name)
@@ -119,8 +119,8 @@ func (p *Planner) WarnOfDatabasesNotInBackup(b *state.Backup, isRestored func(na
 		if !isRestored(db.Name) {
 			return true
 		}
-		return state.AnyPatternMatches(p.In.Exclude, "service."+db.Name) ||
-			state.AnyPatternMatches(p.In.Exclude, state.ContainerIDKind+"."+db.Name)
+		return state.AnyPatternMatchesID(p.In.Exclude, "service."+db.Name) ||
+			state.AnyPatternMatchesID(p.In.Exclude, state.ContainerIDPrefix+"."+db.Name)
 	})
 	if len(lost) > 0 {
 		kind := document.TaskMissing
@@ -131,7 +131,7 @@ func (p *Planner) WarnOfDatabasesNotInBackup(b *state.Backup, isRestored func(na
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.DatabaseHomeless,
 			Text: fmt.Sprintf("Backup %s has no data of %s, whose files were not in a volume. "+
-				"A new container starts empty.", b.ID, DatabaseNames(lost)),
+				"A new container starts empty.", b.ID, DescribeDatabaseList(lost)),
 			Remedy: "If an old container still exists, copy the files out of it first. " +
 				"Afterwards mount a named volume at the data directory.",
 			Task: document.Task{
@@ -145,7 +145,7 @@ func (p *Planner) WarnOfDatabasesNotInBackup(b *state.Backup, isRestored func(na
 // warnOfFlawedCopy adds hazards to a step if the restored copy held is damaged, inconsistent or suspect. They name a
 // backup with a better copy, if there is one.
 func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
-	holder := p.Places.BackupHoldingPart(r.From, held.Earlier)
+	holder := p.Places.LendingBackupByID(r.From, held.Earlier)
 	p.warnOfChangedDatabaseImage(r, holder.Backup, held)
 	id := manifestSourceID(held)
 	grade := held.Grade()
@@ -188,7 +188,7 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 		Remedy: "Check the application's data. No backup has a better copy",
 	}
 	if held.IsSuspect() {
-		h.Code, h.Text = diag.DataShrunk, subject+" is suspect: "+held.Doubt()+"."+p.describeLostTables(holder, id)
+		h.Code, h.Text = diag.DataShrunk, subject+" is suspect: "+held.Doubt()+"."+p.describeTablesWithLostRows(holder, id)
 	}
 	var commands []string
 	if better != nil {
@@ -204,7 +204,7 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 		h.Text += " Several applications share this directory. " +
 			"To restore the files of only one, add its folder to the path in the command."
 		// The copy was chosen for the sake of the other applications.
-		if r.Purpose == Recovery && grade == state.GradeInconsistent {
+		if r.Purpose == PurposeRecovery && grade == state.GradeInconsistent {
 			kind = document.TaskMissing
 		}
 	}
@@ -217,7 +217,7 @@ func manifestSourceID(held state.BackupData) string {
 	if held.Inside != nil {
 		return held.Inside.OuterID()
 	}
-	id, _ := state.SplitRenamedSource(held.ID())
+	id, _ := state.SplitSourceAndRestoreTarget(held.ID())
 	return id
 }
 
@@ -225,14 +225,14 @@ func restoreCommand(b *state.Backup, source string) string {
 	return "requeen " + strings.Join(lists.Map(b.RestoreArguments(source), words.Argument), " ")
 }
 
-// describeLostTables returns a sentence that names the tables which have lost rows in a copy of source. It returns "" if
+// describeTablesWithLostRows returns a sentence that names the tables which have lost rows in a copy of source. It returns "" if
 // no rows were lost, or if the tables' names were not decrypted.
-func (p *Planner) describeLostTables(c *lineage.Candidate, source string) string {
+func (p *Planner) describeTablesWithLostRows(c *lineage.Candidate, source string) string {
 	held := c.Backup.Source(source)
 	if held == nil || !held.HasLostRows() {
 		return ""
 	}
-	names := verdict.LostTableNames(held, p.Places.BackupHoldingPart(c, held.LostSince).Backup.Source(source))
+	names := verdict.LostTableNames(held, p.Places.LendingBackupByID(c, held.LostSince).Backup.Source(source))
 	if len(names) == 0 {
 		return ""
 	}

@@ -8,8 +8,8 @@ import (
 )
 
 func TestEachOmissionGetsOnlyItsOwnAdvice(t *testing.T) {
-	for _, o := range database.KindByName(state.PostgreSQL).Omissions {
-		if got := omissionRemedy(state.Database{Kind: state.PostgreSQL, Lacks: o.Description}); got != omissionRemedies[o.SurveyKeyword] {
+	for _, o := range database.KindByName(state.PostgreSQL).PossibleCopyOmissions {
+		if got := omissionRemedy(state.Database{Kind: state.PostgreSQL, Lacks: o.Description}); got != remedyByOmissionWord[o.SurveyKeyword] {
 			t.Errorf("without %s: %s", o.Description, got)
 		}
 	}

@@ -12,17 +12,17 @@ import (
 
 // PlanRestoresSource reports whether the volume or directory held is restored by r, or by a step that the plan already has.
 func (p *Planner) PlanRestoresSource(r Restore, held state.BackupData) bool {
-	isListed := slices.ContainsFunc(r.Sources, func(o RestoredSource) bool { return o.Source.ID() == held.ID() })
+	isListed := slices.ContainsFunc(r.Sources, func(o RestoredSource) bool { return o.BackupRecord.ID() == held.ID() })
 	return isListed || slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
 		return s.Kind == document.RestoreVolume && s.DataRestore.Kind == held.Kind && s.DataRestore.Name == held.Name
 	})
 }
 
-// VolumesOnHomeNodes returns the volume held once for each node that holds its current data after the plan has run.
-func (p *Planner) VolumesOnHomeNodes(r Restore, held state.BackupData, place *cluster.Source) []document.VolumeAt {
+// VolumeLocationsAfterPlan returns the volume held once for each node that holds its current data after the plan has run.
+func (p *Planner) VolumeLocationsAfterPlan(r Restore, held state.BackupData, place *cluster.Source) []document.VolumeAt {
 	nodes := []string{place.Node}
 	if !p.PlanRestoresSource(r, held) && p.Plan.Move == nil {
-		nodes = p.Cluster.Homes.LiveNodeNames(r.From.Backup, held, place)
+		nodes = p.Cluster.Homes.NodeNamesWithCurrentData(r.From.Backup, held, place)
 	}
 	return lists.Map(nodes, func(node string) document.VolumeAt {
 		return document.VolumeAt{Volume: place.Volume, Node: node}
@@ -35,13 +35,13 @@ func (p *Planner) VolumesOnHomeNodes(r Restore, held state.BackupData, place *cl
 func (p *Planner) constraintsForSurvivingData(r Restore, results []forecast.Result) (list []document.Tie) {
 	for _, result := range results {
 		a := result.Service
-		waitsForImage := p.Plan.ImageOf(a.Name).Pin != "" && r.HasAnythingToRestore()
-		waitsForRestore := result.IsRestored() || waitsForImage || slices.Contains(r.stoppedServices(), a.Name)
-		canBeTied := a.Mode == state.ModeReplicated && a.Replicas == 1 && !a.NoPlacement && r.wasRunningAtBackup(a)
+		waitsForImage := p.Plan.ImageOf(a.Name).Pin != "" && r.HasSourcesImagesOrContainers()
+		waitsForRestore := result.IsAnyDataRestored() || waitsForImage || slices.Contains(r.serviceNamesToStop(), a.Name)
+		canBeTied := a.Mode == state.ModeReplicated && a.Replicas == 1 && !a.NoPlacement && r.wasRunningOrWaitingAtBackup(a)
 		if waitsForRestore || !canBeTied {
 			continue
 		}
-		homes := p.nodesWithServiceData(r.From.Backup, a)
+		homes := p.nodeNamesWithServiceData(r.From.Backup, a)
 		// The backup has none of the service's data.
 		if len(homes) == 0 && result.NodeWithAllData != nil && result.NodeWithAllData.Declared != nil {
 			homes = []string{result.NodeWithAllData.Declared.Declared.Name}
@@ -61,19 +61,19 @@ func (p *Planner) constraintsForSurvivingData(r Restore, results []forecast.Resu
 	return list
 }
 
-// nodesWithServiceData returns the names of the nodes whose local disks hold the data that service a used at the time of
+// nodeNamesWithServiceData returns the names of the nodes whose local disks hold the data that service a used at the time of
 // backup b.
-func (p *Planner) nodesWithServiceData(b *state.Backup, a *state.Application) (homes []string) {
+func (p *Planner) nodeNamesWithServiceData(b *state.Backup, a *state.Application) (homes []string) {
 	for _, held := range b.Data {
-		place, isPlaced := p.Cluster.Locator.PlaceOf(b, held)
+		place, isPlaced := p.Cluster.Locator.CurrentLocationOf(b, held)
 		// The tasks that b lists say nothing about a copy that comes from another backup.
 		isOnlyCopyOfOtherBackup := held.Earlier != "" && !held.IsLeftBehind && !b.HoldsPerNode(held)
-		isOwn := UsedCopyAtBackup(a, place, held) || isOnlyCopyOfOtherBackup && ServiceMounts(a, place)
+		isOwn := ServiceUsedCopyAtBackup(a, place, held) || isOnlyCopyOfOtherBackup && ServiceMountsSource(a, place)
 		if !isPlaced || held.Shared {
 			continue
 		}
-		if isOwn && !p.Cluster.Durability.IsDisposableCopy(held) {
-			homes = lists.AppendNew(homes, p.Cluster.Homes.LiveNodeNames(b, held, place)...)
+		if isOwn && !p.Cluster.Durability.IsDisposableInBackup(held) {
+			homes = lists.AppendIfAbsent(homes, p.Cluster.Homes.NodeNamesWithCurrentData(b, held, place)...)
 		}
 	}
 	return homes

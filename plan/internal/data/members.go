@@ -16,40 +16,40 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// revertedSource is a source that goes back in time: the plan restores it from a backup, or leaves it empty.
-type revertedSource struct {
-	backup  *state.Backup // backup is the backup that lists the source.
-	id      string
-	node    string
-	isEmpty bool // isEmpty is set if the source is given up, so that its service starts without data.
+// restoredOrEmptiedSource is a source that goes back in time: the plan restores it from a backup, or leaves it empty.
+type restoredOrEmptiedSource struct {
+	backup      *state.Backup // backup is the backup that lists the source.
+	id          string
+	nodeName    string
+	startsEmpty bool // startsEmpty is set if the source is given up, so that its service starts without data.
 }
 
-// PlanReplicatedStoreMembers records in the plan which members of replicated databases start with older or no data, and adds the
+// RecordRevertedDatabaseMembers records in the plan which members of replicated databases start with older or no data, and adds the
 // hazards for the members that keep running. A move carries current data, so it only gets the checks of replication.
-func (p *Planner) PlanReplicatedStoreMembers() {
+func (p *Planner) RecordRevertedDatabaseMembers() {
 	if len(p.Plan.Steps) == 0 {
 		return
 	}
-	all := p.revertedSources()
+	all := p.restoredOrEmptiedSources()
 	var seen []string
 	for _, first := range all {
-		for _, store := range p.replicatedStoresOf(first) {
+		for _, store := range p.replicatedDatabasesOf(first) {
 			keys := lists.Map(store, func(d *state.BackupData) string { return d.ID() + " " + d.AsMember().Service })
 			if !slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(seen, key) }) {
 				seen = append(seen, keys...)
-				p.planReplicatedStore(store, lists.Filter(all, func(r revertedSource) bool { return store.Has(r.id) }))
+				p.recordRevertedMembersOf(store, lists.Filter(all, func(r restoredOrEmptiedSource) bool { return store.Has(r.id) }))
 			}
 		}
 	}
 }
 
-// planReplicatedStore records the members of one replicated database that are in back, and adds their hazards.
-func (p *Planner) planReplicatedStore(store state.ReplicatedStore, back []revertedSource) {
-	s := p.classifyStoreMembers(store, back)
+// recordRevertedMembersOf records the members of one replicated database that are in back, and adds their hazards.
+func (p *Planner) recordRevertedMembersOf(store state.ReplicatedStore, back []restoredOrEmptiedSource) {
+	s := p.classifyDatabaseMembers(store, back)
 	p.Plan.Stores = append(p.Plan.Stores, s)
 	if len(s.Living) > 0 {
 		p.warnOfOutdatedMembers(s, back)
-		p.updateForecastOfMembers(s, back[0].backup)
+		p.updateForecastOfDatabaseMembers(s, back[0].backup)
 	}
 	p.warnOfLostReplicationSettings(store, back)
 	if !p.isMoveStage() {
@@ -61,7 +61,7 @@ func (p *Planner) isMoveStage() bool { return p.Plan.Move != nil && p.Plan.Move.
 
 // sourcesRestoredBeforeInterruption returns the sources that an interrupted restore has already restored, and whose
 // services have not started since. It covers only the restores that the plan continues.
-func (p *Planner) sourcesRestoredBeforeInterruption() (list []revertedSource) {
+func (p *Planner) sourcesRestoredBeforeInterruption() (list []restoredOrEmptiedSource) {
 	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
 		isContinued := slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
 			return s.DataRestore != nil && s.DataRestore.ID == r.ID
@@ -71,7 +71,7 @@ func (p *Planner) sourcesRestoredBeforeInterruption() (list []revertedSource) {
 				b := p.backupByID(cmp.Or(r.Borrowed[id], r.Backup))
 				h := n.Host.Restore(r.ID, id)
 				if b != nil && h != nil && h.Phase == state.RestoreDone {
-					list = append(list, revertedSource{backup: b, id: id, node: n.Declared.Name})
+					list = append(list, restoredOrEmptiedSource{backup: b, id: id, nodeName: n.Declared.Name})
 				}
 			}
 		}
@@ -79,19 +79,19 @@ func (p *Planner) sourcesRestoredBeforeInterruption() (list []revertedSource) {
 	return list
 }
 
-// revertedSources returns the sources that will hold a backup's data after the plan, and the members of replicated
+// restoredOrEmptiedSources returns the sources that will hold a backup's data after the plan, and the members of replicated
 // databases that will be empty.
-func (p *Planner) revertedSources() (list []revertedSource) {
+func (p *Planner) restoredOrEmptiedSources() (list []restoredOrEmptiedSource) {
 	list = p.sourcesRestoredBeforeInterruption()
 	restoresFiles := func(s document.Step) bool { return s.Kind == document.RestoreVolume && s.DataRestore.Dump == nil }
 	for _, s := range lists.Filter(p.Plan.Steps, restoresFiles) {
 		r := s.DataRestore
 		isKept := !r.Replace && !r.Gone &&
-			p.Cluster.Membership.Node(s.Node).Content(&cluster.Source{Kind: r.Kind, Volume: r.Volume,
+			p.Cluster.Membership.Node(s.Node).ContentAt(&cluster.Source{Kind: r.Kind, Volume: r.Volume,
 				Path: r.Path}) == cluster.ContentData
-		isListed := slices.ContainsFunc(list, func(o revertedSource) bool { return o.id == r.Kind+"."+r.Name })
+		isListed := slices.ContainsFunc(list, func(o restoredOrEmptiedSource) bool { return o.id == r.Kind+"."+r.Name })
 		if b := p.backupByID(r.Backup); b != nil && !isKept && !isListed {
-			list = append(list, revertedSource{backup: b, id: r.Kind + "." + r.Name, node: s.Node})
+			list = append(list, restoredOrEmptiedSource{backup: b, id: r.Kind + "." + r.Name, nodeName: s.Node})
 		}
 	}
 	given := p.Plan.GivenUp
@@ -105,12 +105,12 @@ func (p *Planner) revertedSources() (list []revertedSource) {
 		if d.AsMember() == nil || d.Missing || d.IsLeftBehind {
 			return false
 		}
-		return state.AnyPatternMatches(given, d.ID()) && !p.memberStillHasData(&d)
+		return state.AnyPatternMatchesID(given, d.ID()) && !p.memberStillHasData(&d)
 	}
 	hasEmptyMember := func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, staysEmpty) }
-	if b := p.Cluster.History.NewestBackup(hasEmptyMember); b != nil {
+	if b := p.Cluster.History.NewestUsableBackup(hasEmptyMember); b != nil {
 		for _, d := range lists.Filter(b.Data, staysEmpty) {
-			list = append(list, revertedSource{backup: b, id: d.ID(), node: d.Node, isEmpty: true})
+			list = append(list, restoredOrEmptiedSource{backup: b, id: d.ID(), nodeName: d.Node, startsEmpty: true})
 		}
 	}
 	return list
@@ -125,15 +125,15 @@ func (p *Planner) backupByID(id string) *state.Backup {
 	return nil
 }
 
-// replicatedStoresOf returns the replicated databases to which the source r belongs, including members that only a
+// replicatedDatabasesOf returns the replicated databases to which the source r belongs, including members that only a
 // newer backup lists.
-func (p *Planner) replicatedStoresOf(r revertedSource) []state.ReplicatedStore {
+func (p *Planner) replicatedDatabasesOf(r restoredOrEmptiedSource) []state.ReplicatedStore {
 	own := r.backup.Source(r.id)
 	if own == nil || own.AsMember() == nil {
 		return nil
 	}
 	stores := r.backup.ReplicatedStoresOf(r.id)
-	newer := p.Cluster.History.NewestBackup(func(b *state.Backup) bool {
+	newer := p.Cluster.History.NewestUsableBackup(func(b *state.Backup) bool {
 		return b.ID > r.backup.ID && b.ReplicatedStoreOf(r.id) != nil
 	})
 	if newer == nil {
@@ -147,15 +147,15 @@ func (p *Planner) replicatedStoresOf(r revertedSource) []state.ReplicatedStore {
 			at, stores = len(stores), append(stores, state.ReplicatedStore{own})
 		}
 		stores[at] = append(stores[at], lists.Filter(later, func(d *state.BackupData) bool {
-			return !p.hasMember(stores[at], d)
+			return !p.replicatedDatabaseHasMember(stores[at], d)
 		})...)
 	}
 	return stores
 }
 
-// hasMember reports whether store includes the member d. d comes from another backup, and its node may have been
+// replicatedDatabaseHasMember reports whether store includes the member d. d comes from another backup, and its node may have been
 // replaced since.
-func (p *Planner) hasMember(store state.ReplicatedStore, d *state.BackupData) bool {
+func (p *Planner) replicatedDatabaseHasMember(store state.ReplicatedStore, d *state.BackupData) bool {
 	return slices.ContainsFunc(store, func(o *state.BackupData) bool {
 		isOnSameNode := p.Cluster.Membership.Successor(o.Node, o.NodeID) == p.Cluster.Membership.Successor(d.Node, d.NodeID)
 		return o.ID() == d.ID() || o.AsMember().Service == d.AsMember().Service && isOnSameNode
@@ -175,16 +175,16 @@ func (p *Planner) memberStillHasData(d *state.BackupData) bool {
 	runs := slices.ContainsFunc(n.Host.Storage.Containers, func(c state.LocalContainer) bool {
 		return c.Running && c.Service == d.AsMember().Service
 	})
-	return runs || n.Content(cluster.SourceFromID(d.ID())) == cluster.ContentData
+	return runs || n.ContentAt(cluster.SourceFromID(d.ID())) == cluster.ContentData
 }
 
-// classifyStoreMembers sorts the members of store into those that are restored or emptied (back), and those that keep
+// classifyDatabaseMembers sorts the members of store into those that are restored or emptied (back), and those that keep
 // their data.
-func (p *Planner) classifyStoreMembers(store state.ReplicatedStore, back []revertedSource) document.StoreReturn {
+func (p *Planner) classifyDatabaseMembers(store state.ReplicatedStore, back []restoredOrEmptiedSource) document.StoreReturn {
 	b := back[0].backup
 	s := document.StoreReturn{Store: store.Words(), Kind: store.Kind(), Backup: b.ID}
 	isBack := func(d *state.BackupData) bool {
-		return slices.ContainsFunc(back, func(r revertedSource) bool { return r.id == d.ID() })
+		return slices.ContainsFunc(back, func(r restoredOrEmptiedSource) bool { return r.id == d.ID() })
 	}
 	s.Application = lists.Find(store, isBack).Application
 	// Unless the servers confirmed that they replicate, a server of another application is more likely a clone.
@@ -195,8 +195,8 @@ func (p *Planner) classifyStoreMembers(store state.ReplicatedStore, back []rever
 	}
 	for _, d := range store {
 		m := document.StoreMember{Member: *d.AsMember(), Source: d.ID(), Node: d.Node, Application: d.Application}
-		if r := lists.Find(back, func(r revertedSource) bool { return r.id == d.ID() }); r.id != "" {
-			m.Node = r.node
+		if r := lists.Find(back, func(r restoredOrEmptiedSource) bool { return r.id == d.ID() }); r.id != "" {
+			m.Node = r.nodeName
 			s.Returning = append(s.Returning, m)
 			continue
 		}
@@ -222,10 +222,10 @@ func (p *Planner) classifyStoreMembers(store state.ReplicatedStore, back []rever
 
 // warnOfOutdatedMembers adds the hazard that asks for an approval before database members start with older or no data
 // next to members that kept running.
-func (p *Planner) warnOfOutdatedMembers(s document.StoreReturn, back []revertedSource) {
+func (p *Planner) warnOfOutdatedMembers(s document.StoreReturn, back []restoredOrEmptiedSource) {
 	who, living := document.MemberServices(s.Returning), document.MemberServices(s.Living)
 	with := "with data from " + words.Time(back[0].backup.FirstRead())
-	if back[0].isEmpty {
+	if back[0].startsEmpty {
 		with = "empty"
 	}
 	text := fmt.Sprintf("%s %s %s next to the running members of %s (%s). "+
@@ -247,7 +247,7 @@ func (p *Planner) warnOfOutdatedMembers(s document.StoreReturn, back []revertedS
 	arePeers := slices.ContainsFunc(s.Members(), func(m document.StoreMember) bool {
 		return m.Member.Role == database.Peer
 	})
-	empty := "requeen plan -exclude=" + words.Argument(strings.Join(lists.Map(back, func(r revertedSource) string {
+	empty := "requeen plan -exclude=" + words.Argument(strings.Join(lists.Map(back, func(r restoredOrEmptiedSource) string {
 		return r.id
 	}), ","))
 	remedy := "To leave it empty instead: " + empty
@@ -256,7 +256,7 @@ func (p *Planner) warnOfOutdatedMembers(s document.StoreReturn, back []revertedS
 	case database.SecondariesResyncFromOlderPrimary(s.Kind):
 		remedy = "Replicas replace their keys with those of their master. " +
 			"So the run refuses to begin unless a running member is the master by then (" + diag.ReplicaErased + ")."
-	case back[0].isEmpty:
+	case back[0].startsEmpty:
 		remedy = diag.Remedy(diag.OldMemberReturns)
 	case database.LacksAutomaticFailover(s.Kind) && !arePeers:
 		remedy = "Replicas can't follow an older primary, and the run fails if it can log in to them. " +
@@ -273,9 +273,9 @@ func (p *Planner) warnOfOutdatedMembers(s document.StoreReturn, back []revertedS
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OldMemberReturns, Text: text, Remedy: remedy})
 }
 
-// updateForecastOfMembers marks the running members of a replicated database as affected in the plan's forecast. For the
+// updateForecastOfDatabaseMembers marks the running members of a replicated database as affected in the plan's forecast. For the
 // restored members, it explains that the writes since the backup are not lost.
-func (p *Planner) updateForecastOfMembers(s document.StoreReturn, from *state.Backup) {
+func (p *Planner) updateForecastOfDatabaseMembers(s document.StoreReturn, from *state.Backup) {
 	who := words.List(document.MemberServices(s.Returning))
 	for i, f := range p.Plan.Applications {
 		if f.Outcome == document.Restored && slices.Contains(document.MemberServices(s.Returning), f.Name) {
@@ -288,7 +288,7 @@ func (p *Planner) updateForecastOfMembers(s document.StoreReturn, from *state.Ba
 		if slices.ContainsFunc(p.Plan.Applications, func(f document.Forecast) bool { return f.Name == m.Member.Service }) {
 			continue
 		}
-		if p.Cluster.Workloads.Application(m.Member.Service) != nil {
+		if p.Cluster.Workloads.ServiceByName(m.Member.Service) != nil {
 			p.Plan.Untouched = max(p.Plan.Untouched-1, 0)
 		}
 		p.Plan.Applications = append(p.Plan.Applications, document.Forecast{
@@ -301,22 +301,22 @@ func (p *Planner) updateForecastOfMembers(s document.StoreReturn, from *state.Ba
 			Text:        fmt.Sprintf("keeps running, and replicates with %s, whose data is older.", who),
 		})
 	}
-	p.Plan.Applications = forecast.SortByOutcome(p.Plan.Applications)
+	p.Plan.Applications = forecast.SortWorstOutcomeFirst(p.Plan.Applications)
 }
 
 // warnOfMixedPointsInTime adds hazards if the members of a replicated database are restored to different points in
 // time. Copies from different backups need an approval, and copies from different moments of one backup get a warning.
-func (p *Planner) warnOfMixedPointsInTime(store state.ReplicatedStore, back []revertedSource) {
-	restored := lists.Filter(back, func(r revertedSource) bool { return !r.isEmpty })
+func (p *Planner) warnOfMixedPointsInTime(store state.ReplicatedStore, back []restoredOrEmptiedSource) {
+	restored := lists.Filter(back, func(r restoredOrEmptiedSource) bool { return !r.startsEmpty })
 	if len(restored) == 0 {
 		return
 	}
-	newest := slices.Max(lists.Map(restored, func(r revertedSource) string { return r.backup.ID }))
-	older := lists.Filter(restored, func(r revertedSource) bool {
+	newest := slices.Max(lists.Map(restored, func(r restoredOrEmptiedSource) string { return r.backup.ID }))
+	older := lists.Filter(restored, func(r restoredOrEmptiedSource) bool {
 		return r.backup.ID < newest && !membershipIn(store, r).IsRefilled()
 	})
-	isOldPrimary := func(r revertedSource) bool {
-		return (r.isEmpty || r.backup.ID < newest) && membershipIn(store, r).Role != database.Secondary
+	isOldPrimary := func(r restoredOrEmptiedSource) bool {
+		return (r.startsEmpty || r.backup.ID < newest) && membershipIn(store, r).Role != database.Secondary
 	}
 	if database.SecondariesResyncFromOlderPrimary(store.Kind()) && slices.ContainsFunc(back, isOldPrimary) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
@@ -327,7 +327,7 @@ func (p *Planner) warnOfMixedPointsInTime(store state.ReplicatedStore, back []re
 				" keeps those keys. To get them, make a replica the master afterwards, and restore that.",
 		})
 	}
-	if ids := lists.Map(older, func(r revertedSource) string { return r.id }); len(older) > 0 {
+	if ids := lists.Map(older, func(r restoredOrEmptiedSource) string { return r.id }); len(older) > 0 {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.OldMemberReturns,
 			Text: fmt.Sprintf("The members of %s would come from different backups: %s from %s, "+
@@ -346,9 +346,9 @@ func (p *Planner) warnOfMixedPointsInTime(store state.ReplicatedStore, back []re
 
 // warnOfLostReplicationSettings adds a hazard for each restored MariaDB replica whose copy lacks its replication
 // settings.
-func (p *Planner) warnOfLostReplicationSettings(store state.ReplicatedStore, back []revertedSource) {
+func (p *Planner) warnOfLostReplicationSettings(store state.ReplicatedStore, back []restoredOrEmptiedSource) {
 	for _, d := range store {
-		isRestored := slices.ContainsFunc(back, func(r revertedSource) bool { return r.id == d.ID() && !r.isEmpty })
+		isRestored := slices.ContainsFunc(back, func(r restoredOrEmptiedSource) bool { return r.id == d.ID() && !r.startsEmpty })
 		lacksSettings := slices.ContainsFunc(d.Databases, func(db state.Database) bool {
 			return db.Kind == database.MariaDB && db.IsByTool()
 		})
@@ -364,6 +364,6 @@ func (p *Planner) warnOfLostReplicationSettings(store state.ReplicatedStore, bac
 }
 
 // membershipIn returns the role and service that the source r has in the replicated database store.
-func membershipIn(store state.ReplicatedStore, r revertedSource) *state.Membership {
+func membershipIn(store state.ReplicatedStore, r restoredOrEmptiedSource) *state.Membership {
 	return lists.Find(store, func(d *state.BackupData) bool { return d.ID() == r.id }).AsMember()
 }

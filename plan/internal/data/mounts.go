@@ -18,76 +18,76 @@ import (
 
 const makeMountsTimeout = 15 * time.Minute
 
-// excludedMount is a bind mount that was excluded from a backup, with the node on which it belongs now.
-type excludedMount struct {
+// mountExcludedFromBackup is a bind mount that was excluded from a backup, with the node on which it belongs now.
+type mountExcludedFromBackup struct {
 	state.ExcludedPath
 	node *cluster.Node
 }
 
 // excludedMounts returns the bind mounts that were excluded from the backup of r, whose nodes are reachable, and which
 // -exclude does not name.
-func (p *Planner) excludedMounts(r Restore) (list []excludedMount) {
+func (p *Planner) excludedMounts(r Restore) (list []mountExcludedFromBackup) {
 	for _, e := range r.From.Backup.Excluded {
 		n := p.Cluster.Membership.Successor(e.Node, e.NodeID)
-		if isReachable(n) && !state.AnyPatternMatches(p.In.Exclude, state.DataDirectory+"."+state.SourceName(e.Path, e.Node)) {
-			list = append(list, excludedMount{e, n})
+		if isReachableAndIdentified(n) && !state.AnyPatternMatchesID(p.In.Exclude, state.DataDirectory+"."+state.DiscoveredSourceName(e.Path, e.Node)) {
+			list = append(list, mountExcludedFromBackup{e, n})
 		}
 	}
 	return list
 }
 
-// isReachable reports whether n is not nil, its host answered, and its identity is not in doubt.
-func isReachable(n *cluster.Node) bool {
+// isReachableAndIdentified reports whether n is not nil, its host answered, and its identity is not in doubt.
+func isReachableAndIdentified(n *cluster.Node) bool {
 	return n != nil && n.Doubt == nil && n.Host.Looked == state.Present
 }
 
 // mayBeMissing reports whether the path was observed to be missing, or was not observed and the node is a new machine.
-func (e excludedMount) mayBeMissing() bool {
-	content := e.node.Content(&cluster.Source{Kind: state.DataDirectory, Path: e.Path})
+func (e mountExcludedFromBackup) mayBeMissing() bool {
+	content := e.node.ContentAt(&cluster.Source{Kind: state.DataDirectory, Path: e.Path})
 	isNewHost := e.Machine != state.MachineMark(e.node.Host.MachineID)
 	return content == cluster.ContentMissing || content == cluster.ContentUnknown && isNewHost
 }
 
-// isInside reports whether the excluded path, or the target of its symbolic link, may be inside the restored source d.
-func (e excludedMount) isInside(d RestoredSource) bool {
+// mayBeInside reports whether the excluded path, or the target of its symbolic link, may be inside the restored source d.
+func (e mountExcludedFromBackup) mayBeInside(d RestoredSource) bool {
 	holds := func(dir string) bool {
 		return dir != "" && (state.IsPathWithin(e.Path, dir) || state.IsPathWithin(e.RealPath(), dir))
 	}
-	return d.Node == e.node && (holds(d.Destination.Path) || holds(d.Source.RealPath()))
+	return d.Node == e.node && (holds(d.Destination.Path) || holds(d.BackupRecord.RealPath()))
 }
 
-// addMissingMountSteps adds steps that create the directories and volumes which applications mount but no restored data
+// addStepsCreatingMissingMounts adds steps that create the directories and volumes which applications mount but no restored data
 // provides. It is called once with a nil after, before any source is restored, and then after each source. rest lists
 // the sources that are restored later. No directory is created inside them yet, because they would then look as if they
 // had data.
-func (p *Planner) addMissingMountSteps(r Restore, after *RestoredSource, rest []RestoredSource) {
+func (p *Planner) addStepsCreatingMissingMounts(r Restore, after *RestoredSource, rest []RestoredSource) {
 	if after == nil {
-		p.addAllSharedVolumeSteps(r)
+		p.addStepsCreatingShareVolumes(r)
 	}
-	p.addExcludedDirectorySteps(r, func(e excludedMount) bool {
+	p.addStepsRecreatingExcludedDirs(r, func(e mountExcludedFromBackup) bool {
 		switch {
-		case slices.ContainsFunc(rest, e.isInside):
+		case slices.ContainsFunc(rest, e.mayBeInside):
 			return false
 		case after != nil:
-			return e.isInside(*after) && (r.ReplacesExistingData || e.mayBeMissing())
+			return e.mayBeInside(*after) && (r.ReplacesExistingData || e.mayBeMissing())
 		}
 		place := &cluster.Source{Kind: state.DataDirectory, Path: e.Path}
 		isMounted := slices.ContainsFunc(r.Containers, func(c Container) bool {
-			return c.Node == e.node && anyMountUses(c.Record.Mounts, place)
+			return c.Node == e.node && anyMountUses(c.BackupRecord.Mounts, place)
 		})
 		isMounted = isMounted || slices.ContainsFunc(r.Target.Services, func(a state.Application) bool {
-			return slices.Contains(r.ExtraWait.Services, a.Name) && ServiceMountsAsData(&a, place)
+			return slices.Contains(r.ExtraWorkloadsToAwait.Services, a.Name) && ServiceMountsAsData(&a, place)
 		})
-		isWholeSwarm := r.Purpose == Recovery || r.Purpose == Continuation
+		isWholeSwarm := r.Purpose == PurposeRecovery || r.Purpose == PurposeContinuation
 		return (isWholeSwarm || isMounted) && e.mayBeMissing()
 	})
 }
 
-// addExcludedDirectorySteps adds steps that recreate the chosen excluded directories, empty. An excluded file only gets
+// addStepsRecreatingExcludedDirs adds steps that recreate the chosen excluded directories, empty. An excluded file only gets
 // a hazard, because an empty file could start its application without settings or passwords.
-func (p *Planner) addExcludedDirectorySteps(r Restore, chosen func(excludedMount) bool) {
+func (p *Planner) addStepsRecreatingExcludedDirs(r Restore, chosen func(mountExcludedFromBackup) bool) {
 	list := lists.Filter(p.excludedMounts(r), chosen)
-	for _, group := range words.GroupBy(list, func(e excludedMount) string { return e.node.Declared.Name }) {
+	for _, group := range words.GroupBy(list, func(e mountExcludedFromBackup) string { return e.node.Declared.Name }) {
 		n := group[0].node
 		var directories []state.ExcludedPath
 		var paths, files []string
@@ -121,7 +121,7 @@ func (p *Planner) addExcludedDirectorySteps(r Restore, chosen func(excludedMount
 
 // isRecreatedEmpty reports whether dir was excluded from the backup, so that a recovery recreates it empty.
 func (p *Planner) isRecreatedEmpty(r Restore, dir string) bool {
-	return slices.ContainsFunc(p.excludedMounts(r), func(e excludedMount) bool {
+	return slices.ContainsFunc(p.excludedMounts(r), func(e mountExcludedFromBackup) bool {
 		return !e.File && state.MountSourceMatches(dir, e.Path)
 	})
 }
@@ -143,25 +143,25 @@ func (d RestoredSource) isSeparateMountBelow(inner *cluster.Source) bool {
 // hasDataAtSymlinkTarget reports whether there is data at the path to which the source's symbolic links pointed. A
 // restore recreates those links.
 func (d RestoredSource) hasDataAtSymlinkTarget() bool {
-	return len(d.Source.Links()) > 0 &&
-		d.Node.Content(&cluster.Source{Kind: state.DataDirectory, Path: d.Source.RealPath()}) == cluster.ContentData
+	return len(d.BackupRecord.Links()) > 0 &&
+		d.Node.ContentAt(&cluster.Source{Kind: state.DataDirectory, Path: d.BackupRecord.RealPath()}) == cluster.ContentData
 }
 
 // nodesNeedingShare returns the node that restores d, followed by the new hosts of the other nodes that used d through
 // a network share.
-func (p *Places) nodesNeedingShare(d RestoredSource) []*cluster.Node {
+func (p *DestinationResolver) nodesNeedingShare(d RestoredSource) []*cluster.Node {
 	return append([]*cluster.Node{d.Node},
-		slices.DeleteFunc(p.newHostsNeedingShare(d.Source), func(n *cluster.Node) bool { return n == d.Node })...)
+		slices.DeleteFunc(p.newHostsNeedingShare(d.BackupRecord), func(n *cluster.Node) bool { return n == d.Node })...)
 }
 
 // newHostsNeedingShare returns the reachable new hosts that replace the nodes which used held through a network share.
-func (p *Places) newHostsNeedingShare(held state.BackupData) (nodes []*cluster.Node) {
+func (p *DestinationResolver) newHostsNeedingShare(held state.BackupData) (nodes []*cluster.Node) {
 	if held.Layout == nil {
 		return nil
 	}
 	for _, name := range held.Layout.Nodes {
-		if n := p.Cluster.Membership.Successor(name, ""); isReachable(n) && n.Fresh() {
-			nodes = lists.AppendNew(nodes, n)
+		if n := p.Cluster.Membership.Successor(name, ""); isReachableAndIdentified(n) && n.Fresh() {
+			nodes = lists.AppendIfAbsent(nodes, n)
 		}
 	}
 	return nodes
@@ -170,17 +170,17 @@ func (p *Places) newHostsNeedingShare(held state.BackupData) (nodes []*cluster.N
 // unmountedShareRefusals returns a refusal for each source in list whose network share is not mounted on a host that
 // needs it. The data would land on a local disk, and each node's applications would work with a separate, outdated
 // copy.
-func (p *Places) unmountedShareRefusals(list []RestoredSource) (refusals []dataRefusal) {
+func (p *DestinationResolver) unmountedShareRefusals(list []RestoredSource) (refusals []sourceRefusal) {
 	for _, d := range list {
-		refusals = append(refusals, unmountedShareRefusal(d.Source, p.nodesNeedingShare(d))...)
+		refusals = append(refusals, unmountedShareRefusal(d.BackupRecord, p.nodesNeedingShare(d))...)
 	}
 	return refusals
 }
 
 // RefuseUnmountedShares returns a refusal if any of hosts has not mounted the network share of a wanted source that its
 // predecessor used. Otherwise it returns nil.
-func (p *Places) RefuseUnmountedShares(b *state.Backup, wanted func(id string) bool, hosts []*cluster.Node) *cluster.Unmet {
-	var refusals []dataRefusal
+func (p *DestinationResolver) RefuseUnmountedShares(b *state.Backup, wanted func(id string) bool, hosts []*cluster.Node) *cluster.Unmet {
+	var refusals []sourceRefusal
 	for _, held := range b.Data {
 		if wanted(held.ID()) {
 			refusals = append(refusals, unmountedShareRefusal(held, p.newHostsNeedingShareAmong(held, hosts))...)
@@ -192,13 +192,13 @@ func (p *Places) RefuseUnmountedShares(b *state.Backup, wanted func(id string) b
 	return p.mergeRefusals(b, refusals)
 }
 
-func (p *Places) newHostsNeedingShareAmong(held state.BackupData, hosts []*cluster.Node) []*cluster.Node {
+func (p *DestinationResolver) newHostsNeedingShareAmong(held state.BackupData, hosts []*cluster.Node) []*cluster.Node {
 	return lists.Filter(p.newHostsNeedingShare(held), func(n *cluster.Node) bool { return slices.Contains(hosts, n) })
 }
 
 // unmountedShareRefusal returns one refusal if held was on a network share that some of the nodes have not mounted, and
 // otherwise nil.
-func unmountedShareRefusal(held state.BackupData, nodes []*cluster.Node) []dataRefusal {
+func unmountedShareRefusal(held state.BackupData, nodes []*cluster.Node) []sourceRefusal {
 	dir := held.RealPath()
 	if !held.Shared || dir == "" {
 		return nil
@@ -213,11 +213,11 @@ func unmountedShareRefusal(held state.BackupData, nodes []*cluster.Node) []dataR
 	if !state.IsPathWithin(dir, point) { // The backup records only symbolic links that root owns.
 		link, local = ", and recreate the symbolic link through which "+dir+" pointed into the share", dir
 	}
-	return []dataRefusal{{
-		id:     held.ID(),
-		code:   diag.DataUnfit,
-		node:   lacking[0].Declared.Name,
-		reason: fmt.Sprintf("%s was on a network share that is not mounted on %s", held.ID(), names),
+	return []sourceRefusal{{
+		sourceID: held.ID(),
+		code:     diag.DataUnfit,
+		node:     lacking[0].Declared.Name,
+		reason:   fmt.Sprintf("%s was on a network share that is not mounted on %s", held.ID(), names),
 		remedy: fmt.Sprintf("Mount %s at %s on %s%s. If the share is lost for good, use the local disk instead. "+
 			"On that host: mkdir -p %[5]s && mount --bind %[5]s %[5]s.",
 			share, point, names, link, words.Argument(local)),
@@ -262,28 +262,28 @@ func shareServerAt(n *cluster.Node, path string) string {
 	return state.ObservedShareServer(n.Host.Storage, path)
 }
 
-// wouldReplaceShare reports whether held, a copy from a host's local disk, would be restored onto a network share of
+// wouldRestoreLocalCopyOntoShare reports whether held, a copy from a host's local disk, would be restored onto a network share of
 // which the backup has a separate copy.
-func (p *Places) wouldReplaceShare(b *state.Backup, held state.BackupData) bool {
+func (p *DestinationResolver) wouldRestoreLocalCopyOntoShare(b *state.Backup, held state.BackupData) bool {
 	return slices.ContainsFunc(sharedCopiesAtSamePath(b, held), func(share state.BackupData) bool {
 		wasNamedAlone := cluster.IsRestorePending(p.Cluster.Observed, held.ID()) &&
 			!cluster.IsRestorePending(p.Cluster.Observed, share.ID())
 		if wasNamedAlone || !p.IsSourceSelectable(b, share) {
 			return false
 		}
-		place, _ := p.Cluster.Locator.PlaceOf(b, held)
+		place, _ := p.Cluster.Locator.CurrentLocationOf(b, held)
 		server := shareServerAt(p.Cluster.Membership.Node(place.Node), held.RealPath())
 		return server != "" && (share.Layout == nil || share.Layout.Server == server)
 	})
 }
 
-// bareMountPoint returns the path of d if other nodes had a network share mounted at that path, and the node of d has
+// pathIfShareMountIsMissing returns the path of d if other nodes had a network share mounted at that path, and the node of d has
 // none there now. Otherwise it returns "".
-func bareMountPoint(b *state.Backup, d RestoredSource) string {
-	if len(sharedCopiesAtSamePath(b, d.Source)) == 0 || shareServerAt(d.Node, d.Source.RealPath()) != "" {
+func pathIfShareMountIsMissing(b *state.Backup, d RestoredSource) string {
+	if len(sharedCopiesAtSamePath(b, d.BackupRecord)) == 0 || shareServerAt(d.Node, d.BackupRecord.RealPath()) != "" {
 		return ""
 	}
-	return d.Source.RealPath()
+	return d.BackupRecord.RealPath()
 }
 
 // isShareUnmounted reports whether node n was observed to have no network share at dir, and no other file system
@@ -297,26 +297,26 @@ func isShareUnmounted(n *cluster.Node, dir, point string) bool {
 	return at.Server == "" && !isMounted
 }
 
-// addAllSharedVolumeSteps adds steps that create the volumes which refer to a network share on the other nodes that used
+// addStepsCreatingShareVolumes adds steps that create the volumes which refer to a network share on the other nodes that used
 // them. Docker would otherwise create an empty local volume of that name.
-func (p *Planner) addAllSharedVolumeSteps(r Restore) {
+func (p *Planner) addStepsCreatingShareVolumes(r Restore) {
 	for _, d := range r.Sources {
-		p.addSharedVolumeSteps(r, d.Source, &d.Destination, p.Places.nodesNeedingShare(d)[1:])
+		p.addSharedVolumeSteps(r, d.BackupRecord, &d.Destination, p.Places.nodesNeedingShare(d)[1:])
 	}
 }
 
 func (p *Planner) addSharedVolumeSteps(r Restore, held state.BackupData, place *cluster.Source, nodes []*cluster.Node) {
 	for _, n := range nodes {
-		if !held.Shared || place.Volume == "" || n.Content(place) == cluster.ContentData {
+		if !held.Shared || place.Volume == "" || n.ContentAt(place) == cluster.ContentData {
 			continue
 		}
 		payload := document.DataRestore{
 			ID:     r.ID,
-			Backup: backupStoring(r.From.Backup, held).ID,
+			Backup: backupActuallyStoringSource(r.From.Backup, held).ID,
 		}
 		id := p.AddRestoreStep(n, document.MakeMounts, document.Safe, makeMountsTimeout, payload,
 			"Creates volume %q on %s. Its data is on a network share", place.Volume, n.Declared.Name)
-		p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].SharedVolume = p.Places.BackupHoldingPart(r.From,
+		p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].SharedVolume = p.Places.LendingBackupByID(r.From,
 			held.Earlier).Repository, held.ID()
 	}
 }

@@ -20,51 +20,51 @@ import (
 type Planner struct {
 	*draft.Draft
 	finder     *latest.Finder
-	Places     *Places
-	Images     *Images
-	Containers *Containers
+	Places     *DestinationResolver
+	Images     *ImageChooser
+	Containers *ContainerChooser
 }
 
-// Places determines where the sources of a backup are restored to, and whether they can be restored.
-type Places struct {
+// DestinationResolver determines where the sources of a backup are restored to, and whether they can be restored.
+type DestinationResolver struct {
 	*draft.Draft
 	finder *latest.Finder
 }
 
-// Images decides which images the restored services use, and which nodes load them.
-type Images struct {
+// ImageChooser decides which images the restored services use, and which nodes load them.
+type ImageChooser struct {
 	*draft.Draft
-	places *Places
+	places *DestinationResolver
 }
 
-// Containers chooses the standalone containers to restore.
-type Containers struct {
+// ContainerChooser chooses the standalone containers to restore.
+type ContainerChooser struct {
 	*draft.Draft
-	places *Places
-	images *Images
+	places *DestinationResolver
+	images *ImageChooser
 }
 
 // NewPlanner returns a Planner that adds to the draft d.
 func NewPlanner(d *draft.Draft, finder *latest.Finder) *Planner {
-	places := &Places{d, finder}
-	images := &Images{d, places}
-	return &Planner{d, finder, places, images, &Containers{d, places, images}}
+	places := &DestinationResolver{d, finder}
+	images := &ImageChooser{d, places}
+	return &Planner{d, finder, places, images, &ContainerChooser{d, places, images}}
 }
 
 // AddRestoreSteps adds all steps of the restore r, phase by phase. The run stages the data before the first step.
 // Replacing a host and moving a swarm call the phases one by one instead, because their hosts join in between.
 func (p *Planner) AddRestoreSteps(r Restore) {
-	p.AddStopSteps(r)
+	p.AddRecordAndStopSteps(r)
 	p.AddDumpAndDefinitionSteps(p.AddImageAndFileSteps(r))
-	p.AddStartSteps(r)
+	p.AddRestartWorkloadsSteps(r)
 	p.AddWaitStep(r)
-	p.addProxyMiddlewareSteps(r)
+	p.addProxyMiddlewareRestoreSteps(r)
 }
 
-// needsSwarmRecord reports whether the swarm must keep a record of r, so that an interrupted run can be continued. A
+// needsResumeRecordInSwarm reports whether the swarm must keep a record of r, so that an interrupted run can be continued. A
 // dump needs one even if no service is stopped, because an interruption leaves it half loaded.
-func (p *Planner) needsSwarmRecord(r Restore) bool {
-	return len(r.stoppedServices())+len(r.dumpSources())+len(r.Containers)+len(r.PartsTakenOverByRestoreID) > 0 ||
+func (p *Planner) needsResumeRecordInSwarm(r Restore) bool {
+	return len(r.serviceNamesToStop())+len(r.dumpSources())+len(r.Containers)+len(r.PartsTakenOverByRestoreID) > 0 ||
 		p.stopsContainers(r)
 }
 
@@ -72,14 +72,14 @@ func (p *Planner) stopsContainers(r Restore) bool {
 	return len(p.containersToStop(r)) > 0 || len(p.containersStoppedByInterruptedRun(r)) > 0
 }
 
-// AddStopSteps adds the steps that record r in the swarm, and that stop its services and containers.
-func (p *Planner) AddStopSteps(r Restore) {
-	changesService := func(d Definition) bool { return d.ChangeDescription != "" }
-	changes := r.HasAnythingToRestore() || r.Purpose == Rollback && slices.ContainsFunc(r.Objects.Rest.Steps, changesService)
-	if changes && r.Purpose != Recovery && p.needsSwarmRecord(r) {
+// AddRecordAndStopSteps adds the steps that record r in the swarm, and that stop its services and containers.
+func (p *Planner) AddRecordAndStopSteps(r Restore) {
+	changesService := func(d PendingObjectStep) bool { return d.ChangeNeedingApproval != "" }
+	changes := r.HasSourcesImagesOrContainers() || r.Purpose == PurposeRollback && slices.ContainsFunc(r.Objects.RemainingSteps.Steps, changesService)
+	if changes && r.Purpose != PurposeRecovery && p.needsResumeRecordInSwarm(r) {
 		risk, how := document.Interrupts, "Records the restore in the swarm"
-		if services, which := r.stoppedServices(), "the services that use the data"; len(services) > 0 {
-			if r.Purpose == Rollback {
+		if services, which := r.serviceNamesToStop(), "the services that use the data"; len(services) > 0 {
+			if r.Purpose == PurposeRollback {
 				which = "the applications' services"
 			}
 			how = "Scales " + which + " to 0 (" + words.List(services) + "). The swarm remembers their scale"
@@ -87,7 +87,7 @@ func (p *Planner) AddStopSteps(r Restore) {
 			risk = document.Safe
 		}
 		p.AddRestoreStep(r.Manager, document.Quiesce, risk, stopWorkloadsTimeout, r.swarmRecordPayload(),
-			"%s. %s. If this run is interrupted, the next plan continues it", r.Reason, how)
+			"%s. %s. If this run is interrupted, the next plan continues it", r.FirstStepReason, how)
 	}
 	p.addStopContainersSteps(r, p.containersToStop(r))
 }
@@ -96,8 +96,8 @@ func (p *Planner) AddStopSteps(r Restore) {
 // only the dumps and containers that are left for AddDumpAndDefinitionSteps, because a recovery restores those of small
 // applications here, before large data.
 func (p *Planner) AddImageAndFileSteps(r Restore) Restore {
-	objects := r.RequestedObjects()
-	p.addDefinitionSteps(r, objects.BeforeData)
+	objects := r.RequestedObjectSteps()
+	p.addDefinitionSteps(r, objects.StepsBeforeData)
 	for _, load := range r.Images {
 		p.AddLoadImageStep(r, load)
 	}
@@ -105,28 +105,28 @@ func (p *Planner) AddImageAndFileSteps(r Restore) Restore {
 		p.restoreOntoJoiningHosts(r)
 		return r
 	}
-	if r.Objects == nil || r.Purpose == Recovery || r.Purpose == Continuation {
-		later := slices.Concat(objects.DatabaseServers.ServicesToAdapt, objects.Rest.ServicesToAdapt)
+	if r.Objects == nil || r.Purpose == PurposeRecovery || r.Purpose == PurposeContinuation {
+		later := slices.Concat(objects.DatabaseServerSteps.ServicesToAdapt, objects.RemainingSteps.ServicesToAdapt)
 		p.AddAdaptServicesStep(r.withServices(func(a state.Application) bool { return !slices.Contains(later, a.Name) }), nil)
 	}
 	first, dumps, containers := r.fileSources(), r.dumpSources(), r.Containers
-	if r.Purpose == Recovery && len(objects.DatabaseServers.Steps) == 0 {
+	if r.Purpose == PurposeRecovery && len(objects.DatabaseServerSteps.Steps) == 0 {
 		first, dumps = orderForFastestStart(slices.Concat(first, dumps), r.Target.Services)
 	}
-	if r.Purpose == Recovery || r.Purpose == Continuation {
+	if r.Purpose == PurposeRecovery || r.Purpose == PurposeContinuation {
 		p.warnOfSpaceShortage(r, first)
 	}
-	p.addMissingMountSteps(r, nil, first)
+	p.addStepsCreatingMissingMounts(r, nil, first)
 	for i, d := range first {
 		// A proxy, for example, should not wait for a media library.
-		if r.Purpose == Recovery && d.Source.Bytes >= largeDataBytes {
-			containers = p.addReadyContainerSteps(r, containers, slices.Concat(first[i:], dumps))
+		if r.Purpose == PurposeRecovery && d.BackupRecord.Bytes >= largeDataThresholdBytes {
+			containers = p.planContainersNotAwaitingData(r, containers, slices.Concat(first[i:], dumps))
 		}
 		if d.IsDump() {
 			p.addRestoreDumpStep(r, d)
 		} else {
 			p.addRestoreVolumeStep(r, d)
-			p.addMissingMountSteps(r, &d, first[i+1:])
+			p.addStepsCreatingMissingMounts(r, &d, first[i+1:])
 		}
 	}
 	r.Sources = append(r.fileSources(), dumps...)
@@ -141,12 +141,12 @@ func (p *Planner) restoreOntoJoiningHosts(r Restore) {
 		d.Destination.Quiesce = nil
 		p.addRestoreVolumeStep(r, d)
 	}
-	p.addExcludedDirectorySteps(r, func(e excludedMount) bool {
+	p.addStepsRecreatingExcludedDirs(r, func(e mountExcludedFromBackup) bool {
 		return slices.Contains(r.Target.JoiningNodes, e.node) && e.mayBeMissing()
 	})
 	for _, held := range r.From.Backup.Data {
-		place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held)
-		if !r.ImagesUnreadable && !held.Missing && p.WantsPart(held.ID()) {
+		place, _ := p.Cluster.Locator.CurrentLocationOf(r.From.Backup, held)
+		if !r.ImagesUnreadable && !held.Missing && p.FlagsSelectPart(held.ID()) {
 			p.addSharedVolumeSteps(r, held, place, p.Places.newHostsNeedingShareAmong(held, r.Target.JoiningNodes))
 		}
 	}
@@ -155,37 +155,37 @@ func (p *Planner) restoreOntoJoiningHosts(r Restore) {
 // AddDumpAndDefinitionSteps adds the steps that define database services and load their dumps, that restore networks
 // and standalone containers, and that define the remaining services.
 func (p *Planner) AddDumpAndDefinitionSteps(r Restore) {
-	objects := r.RequestedObjects()
-	p.addDefinitionSteps(r, objects.DatabaseServers)
+	objects := r.RequestedObjectSteps()
+	p.addDefinitionSteps(r, objects.DatabaseServerSteps)
 	for _, d := range r.dumpSources() {
 		p.addRestoreDumpStep(r, d)
 	}
-	p.addDefinitionSteps(r, objects.Networks)
-	p.addReadyContainerSteps(r, r.Containers, nil)
-	if r.Purpose != Parts {
-		p.addDefinitionSteps(r, objects.Rest)
+	p.addDefinitionSteps(r, objects.ContainerNetworkSteps)
+	p.planContainersNotAwaitingData(r, r.Containers, nil)
+	if r.Purpose != PurposeSelectedParts {
+		p.addDefinitionSteps(r, objects.RemainingSteps)
 	}
 }
 
 // addDefinitionSteps adds the steps in list to the plan, followed by the step that adapts their services to the target.
-func (p *Planner) addDefinitionSteps(r Restore, list Definitions) {
+func (p *Planner) addDefinitionSteps(r Restore, list ObjectStepGroup) {
 	for _, d := range list.Steps {
-		if id := p.AddNodeStep(d.Node, d.Step); d.ChangeDescription != "" {
-			p.AddHazard(diag.ServiceReplaced, id, d.Node.Declared.Name, "%s", d.ChangeDescription)
+		if id := p.AddNodeStep(d.Node, d.Step); d.ChangeNeedingApproval != "" {
+			p.AddHazard(diag.ServiceReplaced, id, d.Node.Declared.Name, "%s", d.ChangeNeedingApproval)
 		}
 	}
 	if len(list.ServicesToAdapt) > 0 {
 		p.AddAdaptServicesStep(r.withServices(func(a state.Application) bool {
 			return slices.Contains(list.ServicesToAdapt, a.Name)
-		}), lists.Set(list.ServicesToAdapt))
+		}), lists.SortedUnique(list.ServicesToAdapt))
 	}
 }
 
 // withServices returns a copy of r whose target has only the services that keep accepts. The copy shares the map of
 // dropped constraints with the original target.
 func (r Restore) withServices(keep func(state.Application) bool) Restore {
-	if r.Target.droppedConstraints == nil {
-		r.Target.droppedConstraints = map[string][]string{}
+	if r.Target.droppedConstraintsByService == nil {
+		r.Target.droppedConstraintsByService = map[string][]string{}
 	}
 	to := *r.Target
 	to.Services = lists.Filter(to.Services, keep)
@@ -193,16 +193,16 @@ func (r Restore) withServices(keep func(state.Application) bool) Restore {
 	return r
 }
 
-// AddStartSteps adds the step that starts the stopped services and containers again. Individually requested swarm objects are
+// AddRestartWorkloadsSteps adds the step that starts the stopped services and containers again. Individually requested swarm objects are
 // restored only after that, so that their failure keeps no other service down.
-func (p *Planner) AddStartSteps(r Restore) {
-	p.warnOfOlderBackups(r)
-	hasRecord := r.Purpose == Recovery && r.HasAnythingToRestore() || r.Purpose == Continuation && len(r.Sources) == 0
-	if hasRecord || p.needsSwarmRecord(r) {
+func (p *Planner) AddRestartWorkloadsSteps(r Restore) {
+	p.warnOfSourcesFromOlderBackups(r)
+	hasRecord := r.Purpose == PurposeRecovery && r.HasSourcesImagesOrContainers() || r.Purpose == PurposeContinuation && len(r.Sources) == 0
+	if hasRecord || p.needsResumeRecordInSwarm(r) {
 		text := "Scales the services back up, now that their data is restored"
-		if r.Purpose == Rollback {
+		if r.Purpose == PurposeRollback {
 			text = "Scales the services back up, now that they are rolled back"
-		} else if len(r.Target.JoiningNodes) > 0 && len(r.stoppedServices()) == 0 {
+		} else if len(r.Target.JoiningNodes) > 0 && len(r.serviceNamesToStop()) == 0 {
 			text = "Removes the record of the restore from the swarm"
 		}
 		if p.stopsContainers(r) {
@@ -210,29 +210,29 @@ func (p *Planner) AddStartSteps(r Restore) {
 		}
 		p.AddRestoreStep(r.Manager, document.Resume, document.Safe, ResumeTimeout, r.swarmRecordPayload(), "%s", text)
 	}
-	if r.Purpose == Parts && r.Objects != nil {
-		p.addDefinitionSteps(r, r.Objects.Rest)
+	if r.Purpose == PurposeSelectedParts && r.Objects != nil {
+		p.addDefinitionSteps(r, r.Objects.RemainingSteps)
 	}
 }
 
 // AddWaitStep adds the step that waits for the services and containers of r to run, unless there is nothing to wait for. For
 // a recovery, it also adds the forecast to the plan.
 func (p *Planner) AddWaitStep(r Restore) {
-	wait := r.ExtraWait
-	wait.Containers = lists.AppendNew(wait.Containers, p.awaitedContainers(r)...)
-	if r.Purpose == Recovery && r.Target != nil {
-		awaited, faults := p.Forecast(r)
+	wait := r.ExtraWorkloadsToAwait
+	wait.Containers = lists.AppendIfAbsent(wait.Containers, p.awaitedContainers(r)...)
+	if r.Purpose == PurposeRecovery && r.Target != nil {
+		awaited, faults := p.RecordRecoveryForecast(r)
 		wait.Faults = append(wait.Faults, faults...)
 		if !r.WaitsForNoService {
-			wait.Services = lists.AppendNew(wait.Services, awaited...)
+			wait.Services = lists.AppendIfAbsent(wait.Services, awaited...)
 			wait.SlowToRestart = p.servicesWithLongRestartDelay(r)
 		}
 	} else {
-		wait.Services = lists.AppendNew(wait.Services, p.awaitedServices(r)...)
-		wait.Volumes = lists.AppendNew(wait.Volumes, p.perReplicaVolumes(r, wait.Services)...)
+		wait.Services = lists.AppendIfAbsent(wait.Services, p.awaitedServices(r)...)
+		wait.Volumes = lists.AppendIfAbsent(wait.Volumes, p.perReplicaVolumes(r, wait.Services)...)
 		p.warnOfEarlyRuns(r, wait.Services)
 	}
-	wait.Lacks = state.FaultTexts(wait.Faults)
+	wait.Lacks = state.UniqueFaultTexts(wait.Faults)
 	if !wait.All && len(wait.Services)+len(wait.Containers)+len(wait.Lacks) == 0 {
 		return
 	}
@@ -250,20 +250,20 @@ func (p *Planner) AddWaitStep(r Restore) {
 			words.Span(limit), cmp.Or(words.Some(named), "the services")),
 	}
 	switch {
-	case r.Purpose == Recovery && p.Plan.Recovery.Rung == document.RungStart:
+	case r.Purpose == PurposeRecovery && p.Plan.Recovery.Rung == document.RungStart:
 		s.Recovery = p.Plan.Recovery.ID
-	case r.Purpose == Recovery:
+	case r.Purpose == PurposeRecovery:
 		s.Recovery = p.Plan.Recovery.ID
 		s.Reason = fmt.Sprintf("Waits up to %s for %s that ran before. "+
 			"The recovery fails if one does not run again, and says why.", words.Span(limit), describeAwaitedCount(wait))
-	case r.Objects != nil && len(r.Objects.Services) > 0 && !r.HasAnythingToRestore():
+	case r.Objects != nil && len(r.Objects.AwaitedServices) > 0 && !r.HasSourcesImagesOrContainers():
 		s.Repository, s.Objects = r.From.Repository, &document.ObjectsBack{
 			Backup:  r.From.Backup.ID,
 			Kind:    "service",
-			Objects: r.Objects.Services,
+			Objects: r.Objects.AwaitedServices,
 		}
 	default:
-		s.DataRestore = new(r.stepPayload())
+		s.DataRestore = new(r.payloadWithIDsOnly())
 	}
 	s.Reason += p.describeStandbyRebuild(r)
 	p.AddNodeStep(r.Manager, s)
@@ -273,7 +273,7 @@ func (p *Planner) AddWaitStep(r Restore) {
 // run them early.
 func (p *Planner) warnOfEarlyRuns(r Restore, services []string) {
 	periodic := lists.Filter(services, func(name string) bool {
-		live := p.Cluster.Workloads.Application(name)
+		live := p.Cluster.Workloads.ServiceByName(name)
 		var restored *state.Application
 		if r.Target != nil {
 			restored = state.FindApplication(r.Target.Services, name)
@@ -294,20 +294,20 @@ func (p *Planner) perReplicaVolumes(r Restore, services []string) (list []docume
 	}
 	b := r.From.Backup
 	for _, held := range b.Data {
-		if p.Cluster.Durability.IsDisposableCopy(held) || held.IsLeftBehind {
+		if p.Cluster.Durability.IsDisposableInBackup(held) || held.IsLeftBehind {
 			continue
 		}
-		d, isPlaced := p.Cluster.Locator.PlaceOf(b, held)
+		d, isPlaced := p.Cluster.Locator.CurrentLocationOf(b, held)
 		isOfReplica := func(a state.Application) bool {
 			isOfSlot := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
 				return state.IsTemplate(m.Source) && state.MountSourceMatches(m.Source, d.Volume)
 			})
 			hasOneEach := isOfSlot && !b.IsLeftOver(held) || !isOfSlot && a.Replicas != 1 && b.HoldsPerNode(held)
-			return a.Mode == state.ModeReplicated && slices.Contains(services, a.Name) && ServiceMounts(&a, d) && hasOneEach
+			return a.Mode == state.ModeReplicated && slices.Contains(services, a.Name) && ServiceMountsSource(&a, d) && hasOneEach
 		}
 		isOnNode := held.Kind == state.DataVolume && !held.Shared && !held.Missing
 		if isOnNode && isPlaced && slices.ContainsFunc(r.Target.Services, isOfReplica) {
-			list = lists.AppendNew(list, p.VolumesOnHomeNodes(r, held, d)...)
+			list = lists.AppendIfAbsent(list, p.VolumeLocationsAfterPlan(r, held, d)...)
 		}
 	}
 	return list
@@ -316,10 +316,10 @@ func (p *Planner) perReplicaVolumes(r Restore, services []string) (list []docume
 // awaitedServices returns the services that r stops, loads a dump into, or loads an image for, and that are meant to
 // run afterwards. It returns nil for a rollback, which waits for the services that ran when the backup was made.
 func (p *Planner) awaitedServices(r Restore) (names []string) {
-	if r.Purpose == Rollback || r.Target == nil {
+	if r.Purpose == PurposeRollback || r.Target == nil {
 		return nil
 	}
-	names = append(r.stoppedServices(), lists.Map(r.dumpSources(), func(d RestoredSource) string {
+	names = append(r.serviceNamesToStop(), lists.Map(r.dumpSources(), func(d RestoredSource) string {
 		return d.Destination.Dump.Service
 	})...)
 	for _, load := range r.Images {
@@ -329,11 +329,11 @@ func (p *Planner) awaitedServices(r Restore) (names []string) {
 		})...)
 	}
 	return lists.Filter(names, func(name string) bool {
-		a := p.Cluster.Workloads.Application(name)
+		a := p.Cluster.Workloads.ServiceByName(name)
 		if a == nil || a.IsToRun() {
 			return true
 		}
-		return slices.Contains(r.ServicesKeptStopped, name) && !slices.Contains(a.Constraints, state.StoppedConstraint)
+		return slices.Contains(r.ServicesKeptStopped, name) && !slices.Contains(a.Constraints, state.UnsatisfiableStopConstraint)
 	})
 }
 

@@ -21,7 +21,7 @@ import (
 
 // resticObstacle returns why restic can't restore the source held on node n, or the zero value if it can or is not
 // needed. A streamed source is read by the machine that runs requeen, and n may be nil for it.
-func (p *Places) resticObstacle(b *state.Backup, held state.BackupData, n *cluster.Node) state.ResticLack {
+func (p *DestinationResolver) resticObstacle(b *state.Backup, held state.BackupData, n *cluster.Node) state.ResticLack {
 	here := p.Cluster.Observed.Restic
 	switch snapshot := b.SnapshotOf(held); {
 	case snapshot.ID == "":
@@ -32,21 +32,21 @@ func (p *Places) resticObstacle(b *state.Backup, held state.BackupData, n *clust
 	return here.LackOn(&n.Host)
 }
 
-// resticRefusal returns the refusal of the source id because restic is missing. The reason does not name the source, so
+// missingResticRefusal returns the refusal of the source id because restic is missing. The reason does not name the source, so
 // that equal reasons are printed only once.
-func resticRefusal(id string, lack state.ResticLack) *dataRefusal {
-	return &dataRefusal{
-		id:     id,
-		code:   diag.ResticMissing,
-		node:   lack.Node,
-		reason: "The backup is incremental, but " + lack.Reason,
-		remedy: words.Sentence(lack.Remedy),
+func missingResticRefusal(id string, lack state.ResticLack) *sourceRefusal {
+	return &sourceRefusal{
+		sourceID: id,
+		code:     diag.ResticMissing,
+		node:     lack.Node,
+		reason:   "The backup is incremental, but " + lack.Reason,
+		remedy:   words.Sentence(lack.Remedy),
 	}
 }
 
 // RestoredSource is a volume, directory or dump from a backup, together with its destination under the current configuration.
 type RestoredSource struct {
-	Source state.BackupData // the backup's record of the source
+	BackupRecord state.BackupData // the backup's record of the source
 	// Destination is where the data is restored. Its Quiesce field lists every service that uses it.
 	Destination   cluster.Source
 	Node          *cluster.Node
@@ -54,18 +54,18 @@ type RestoredSource struct {
 	OnlyIfMissing bool // OnlyIfMissing is set if the source was not requested, and is only restored where no data exists.
 }
 
-// dataRefusal describes why one source can't be restored.
-type dataRefusal struct{ id, code, node, reason, remedy string }
+// sourceRefusal describes why one source can't be restored.
+type sourceRefusal struct{ sourceID, code, node, reason, remedy string }
 
-// RestorableSources returns the wanted sources of backup c with their destinations. If any of them can't be restored, it
+// ResolveAllSourcesOrRefuse returns the wanted sources of backup c with their destinations. If any of them can't be restored, it
 // returns only a refusal, because a service must not find half of its data.
-func (p *Places) RestorableSources(c *lineage.Candidate, wanted func(id string) bool) ([]RestoredSource, *cluster.Unmet) {
+func (p *DestinationResolver) ResolveAllSourcesOrRefuse(c *lineage.Candidate, wanted func(id string) bool) ([]RestoredSource, *cluster.Unmet) {
 	return p.resolveSources(c, wanted, true)
 }
 
-// RestorableSourcesIgnoringSpace is like RestorableSources, for applications that are already down. A lack of free
+// ResolveSourcesIgnoringSpace is like ResolveAllSourcesOrRefuse, for applications that are already down. A lack of free
 // space is no reason to refuse: the host rejects that one source, and the run continues with the other applications.
-func (p *Places) RestorableSourcesIgnoringSpace(
+func (p *DestinationResolver) ResolveSourcesIgnoringSpace(
 	c *lineage.Candidate, wanted func(id string) bool,
 ) ([]RestoredSource, *cluster.Unmet) {
 	return p.resolveSources(c, wanted, false)
@@ -74,50 +74,50 @@ func (p *Places) RestorableSourcesIgnoringSpace(
 // SourcesRestoredWithSwarm returns the sources of backup c that are restored together with the swarm, or a refusal. A
 // lack of free space is a reason to refuse only for a working swarm or a move, so that nothing is stopped for data that
 // does not fit.
-func (p *Places) SourcesRestoredWithSwarm(c *lineage.Candidate) ([]RestoredSource, *cluster.Unmet) {
+func (p *DestinationResolver) SourcesRestoredWithSwarm(c *lineage.Candidate) ([]RestoredSource, *cluster.Unmet) {
 	isWorking := p.Cluster.Quorum.IsSwarmUsable() && p.Cluster.Membership.Identity.Replaces == ""
 	return p.resolveSources(c, p.RestoredWithSwarmFilter(c), isWorking || p.Plan.Move != nil)
 }
 
-// resolveSources implements RestorableSources, RestorableSourcesIgnoringSpace and SourcesRestoredWithSwarm. If mustFit
+// resolveSources implements ResolveAllSourcesOrRefuse, ResolveSourcesIgnoringSpace and SourcesRestoredWithSwarm. If mustFit
 // is set, it refuses sources for which their node has too little free space.
-func (p *Places) resolveSources(
+func (p *DestinationResolver) resolveSources(
 	c *lineage.Candidate, wanted func(id string) bool, mustFit bool,
 ) ([]RestoredSource, *cluster.Unmet) {
 	var list []RestoredSource
-	var refusals []dataRefusal
+	var refusals []sourceRefusal
 	for _, held := range c.Backup.Data {
 		isStoredImage := held.Kind == state.DataImage && !held.Missing
-		if !wanted(held.ID()) || p.IsRedundantSource(c.Backup, held, wanted) || p.IsEmptyAnonymousVolume(held) {
+		if !wanted(held.ID()) || p.SkipsSourceAlthoughWanted(c.Backup, held, wanted) || p.IsEmptyAnonymousVolume(held) {
 			continue
 		}
 		if isStoredImage {
 			if lack := p.resticObstacle(c.Backup, held, nil); lack.Exists() {
-				refusals = append(refusals, *resticRefusal(held.ID(), lack))
+				refusals = append(refusals, *missingResticRefusal(held.ID(), lack))
 			}
 			continue
 		}
-		if d, refusal := p.resolveSource(c.Backup, held, list); refusal != nil {
+		if d, refusal := p.resolveSourceDestination(c.Backup, held, list); refusal != nil {
 			// Docker creates a missing volume, but not a missing directory.
-			mayStartEmpty := held.Kind == state.DataVolume && !held.Mounted && p.Cluster.Durability.IsDisposableCopy(held)
-			if !mayStartEmpty || state.AnyPatternMatches(p.In.Only, held.ID()) {
+			mayStartEmpty := held.Kind == state.DataVolume && !held.Mounted && p.Cluster.Durability.IsDisposableInBackup(held)
+			if !mayStartEmpty || state.AnyPatternMatchesID(p.In.Only, held.ID()) {
 				refusals = append(refusals, *refusal)
 			}
 		} else if m := p.fileOwnerMismatch(c, d); m != nil {
-			refusals = append(refusals, dataRefusal{
-				id:     held.ID(),
-				code:   diag.HostUnfit,
-				node:   d.Destination.Node,
-				reason: m.Reason,
-				remedy: m.Remedy + ".",
+			refusals = append(refusals, sourceRefusal{
+				sourceID: held.ID(),
+				code:     diag.HostUnfit,
+				node:     d.Destination.Node,
+				reason:   m.Reason,
+				remedy:   m.Remedy + ".",
 			})
 		} else if lack := d.describeSpaceShortage(list); mustFit && lack != "" {
-			refusals = append(refusals, dataRefusal{
-				id:     held.ID(),
-				code:   diag.NoRoom,
-				node:   d.Destination.Node,
-				reason: lack,
-				remedy: state.WithCleanupAdvice("Free space on "+d.Destination.Node+".", d.Node.Host.SetAsides),
+			refusals = append(refusals, sourceRefusal{
+				sourceID: held.ID(),
+				code:     diag.NoRoom,
+				node:     d.Destination.Node,
+				reason:   lack,
+				remedy:   state.WithSetAsideCleanupAdvice("Free space on "+d.Destination.Node+".", d.Node.Host.SetAsides),
 			})
 		} else {
 			list = append(list, d)
@@ -128,9 +128,9 @@ func (p *Places) resolveSources(
 	slices.SortStableFunc(list, func(a, b RestoredSource) int {
 		return a.countEnclosingDirectories(all) - b.countEnclosingDirectories(all)
 	})
-	refusals = append(refusals, p.walRefusals(c.Backup, list, wanted)...)
+	refusals = append(refusals, p.refusalsForWALWithoutData(c.Backup, list, wanted)...)
 	refusals = slices.Concat(refusals, p.unmountedShareRefusals(list), p.nestedSourceRefusals(c.Backup, list),
-		p.exclusionRefusals(c.Backup, list))
+		p.refusalsForReplacedExcludedPaths(c.Backup, list))
 	if len(refusals) > 0 {
 		return nil, p.mergeRefusals(c.Backup, refusals)
 	}
@@ -139,7 +139,7 @@ func (p *Places) resolveSources(
 		if part == selection.PartSwarm || selection.SelectsSwarmObjects(part) {
 			return true
 		}
-		matchesPart := func(id string) bool { return state.AnyPatternMatches([]string{part}, id) }
+		matchesPart := func(id string) bool { return state.AnyPatternMatchesID([]string{part}, id) }
 		return selection.BackupHasMatchingPart(selectable, matchesPart)
 	})
 	if len(absent) > 0 {
@@ -147,8 +147,8 @@ func (p *Places) resolveSources(
 			Code:  diag.DataUnfit,
 			About: cluster.Goal{Value: "restore " + words.List(absent) + " from backup " + c.Backup.ID},
 			Reason: fmt.Sprintf("Backup %s does not hold %s; it holds %s.", c.Backup.ID, words.List(absent),
-				words.Few(selection.PartsOf(c.Backup), selection.MaxListedParts)),
-			Remedy: words.DidYouMean(absent[0], selection.PartsOf(c.Backup),
+				words.Few(selection.SelectablePartNames(c.Backup), selection.MaxPartsInMessage)),
+			Remedy: words.DidYouMean(absent[0], selection.SelectablePartNames(c.Backup),
 				"Name one of those, or another backup. To see what a backup holds: requeen backup show"),
 		}
 	}
@@ -168,14 +168,14 @@ func (d RestoredSource) countEnclosingDirectories(list []RestoredSource) (depth 
 
 // mayContain reports whether the source inner may be located inside the directory d.
 func (d RestoredSource) mayContain(inner RestoredSource) bool {
-	if inner.Source.IsNestedIn(d.Source) {
+	if inner.BackupRecord.IsNestedIn(d.BackupRecord) {
 		return true
 	}
-	liesBelow := inner.Source.LiesIn(d.Source) && inner.Source.RealPath() != d.Source.RealPath()
+	liesBelow := inner.BackupRecord.LiesIn(d.BackupRecord) && inner.BackupRecord.RealPath() != d.BackupRecord.RealPath()
 	if d.Node != inner.Node || d.Destination.Path == "" {
 		return false
 	}
-	return inner.Source.Mounted || liesBelow || d.containsDirectory(&inner.Destination)
+	return inner.BackupRecord.Mounted || liesBelow || d.containsDirectory(&inner.Destination)
 }
 
 // isOverwrittenBy reports whether an earlier step of r writes other files to the destination of the nested source d.
@@ -183,7 +183,7 @@ func (d RestoredSource) mayContain(inner RestoredSource) bool {
 func (d RestoredSource) isOverwrittenBy(r Restore) bool {
 	return slices.ContainsFunc(r.Sources, func(outer RestoredSource) bool {
 		isWritten := outer.IsDestinationEmpty() || r.ReplacesExistingData && !outer.OnlyIfMissing
-		return isWritten && d.Source.IsNestedIn(outer.Source) && !outer.Source.Omits(d.Source)
+		return isWritten && d.BackupRecord.IsNestedIn(outer.BackupRecord) && !outer.BackupRecord.Omits(d.BackupRecord)
 	})
 }
 
@@ -197,22 +197,22 @@ func (d RestoredSource) containsDirectory(inner *cluster.Source) bool {
 
 // nestedSourceRefusals returns a refusal for each source that is not restored, but would be moved aside with a restored,
 // discovered directory around it. The archive of that directory does not contain the inner source.
-func (p *Places) nestedSourceRefusals(b *state.Backup, list []RestoredSource) (refusals []dataRefusal) {
+func (p *DestinationResolver) nestedSourceRefusals(b *state.Backup, list []RestoredSource) (refusals []sourceRefusal) {
 	for _, outer := range list {
-		if !outer.Source.Found || p.In.Restore == "" || outer.IsDestinationEmpty() {
+		if !outer.BackupRecord.Found || p.In.Restore == "" || outer.IsDestinationEmpty() {
 			continue
 		}
 		for _, held := range b.Data {
-			inner, placed := p.Cluster.Locator.PlaceOf(b, held)
-			isInside := outer.containsDirectory(inner) || held.IsNestedIn(outer.Source)
-			staysInPlace := outer.Source.Omits(held) || outer.isSeparateMountBelow(inner)
+			inner, placed := p.Cluster.Locator.CurrentLocationOf(b, held)
+			isInside := outer.containsDirectory(inner) || held.IsNestedIn(outer.BackupRecord)
+			staysInPlace := outer.BackupRecord.Omits(held) || outer.isSeparateMountBelow(inner)
 			if placed && isInside && !staysInPlace && !includesSource(list, held.ID()) {
-				refusals = append(refusals, dataRefusal{
-					id:     outer.Source.ID(),
-					code:   diag.DataUnfit,
-					node:   outer.Destination.Node,
-					reason: fmt.Sprintf("%s is inside %s, and would be moved aside with it", held.ID(), outer.Source.ID()),
-					remedy: "Restore " + held.ID() + ", too.",
+				refusals = append(refusals, sourceRefusal{
+					sourceID: outer.BackupRecord.ID(),
+					code:     diag.DataUnfit,
+					node:     outer.Destination.Node,
+					reason:   fmt.Sprintf("%s is inside %s, and would be moved aside with it", held.ID(), outer.BackupRecord.ID()),
+					remedy:   "Restore " + held.ID() + ", too.",
 				})
 			}
 		}
@@ -220,23 +220,23 @@ func (p *Places) nestedSourceRefusals(b *state.Backup, list []RestoredSource) (r
 	return refusals
 }
 
-// exclusionRefusals returns a refusal for each path in -exclude that would be replaced together with the directory
+// refusalsForReplacedExcludedPaths returns a refusal for each path in -exclude that would be replaced together with the directory
 // around it.
-func (p *Places) exclusionRefusals(b *state.Backup, list []RestoredSource) (refusals []dataRefusal) {
+func (p *DestinationResolver) refusalsForReplacedExcludedPaths(b *state.Backup, list []RestoredSource) (refusals []sourceRefusal) {
 	for _, d := range list {
-		for _, inner := range selection.PathsInside(p.In.Exclude, d.Destination.Path, d.Source.Node) {
+		for _, inner := range selection.PathsInside(p.In.Exclude, d.Destination.Path, d.BackupRecord.Node) {
 			isApart := slices.ContainsFunc(b.Data, func(o state.BackupData) bool { return o.Subject() == inner }) ||
 				slices.ContainsFunc(b.Excluded, func(e state.ExcludedPath) bool { return e.Path == inner })
-			if isApart || state.IsPathWithinAny(inner, d.Source.NestedPaths()) {
+			if isApart || state.IsPathWithinAny(inner, d.BackupRecord.NestedPaths()) {
 				continue
 			}
-			if !d.IsDestinationEmpty() && !p.WantsPart(selection.PartSwarm) {
-				refusals = append(refusals, dataRefusal{
-					id:     d.Source.ID(),
-					code:   diag.DataUnfit,
-					node:   d.Destination.Node,
-					reason: fmt.Sprintf("%s is replaced as a whole, so %s can't be excluded", d.Source.ID(), inner),
-					remedy: "Put single files back with -files.",
+			if !d.IsDestinationEmpty() && !p.FlagsSelectPart(selection.PartSwarm) {
+				refusals = append(refusals, sourceRefusal{
+					sourceID: d.BackupRecord.ID(),
+					code:     diag.DataUnfit,
+					node:     d.Destination.Node,
+					reason:   fmt.Sprintf("%s is replaced as a whole, so %s can't be excluded", d.BackupRecord.ID(), inner),
+					remedy:   "Put single files back with -files.",
 				})
 			}
 		}
@@ -246,11 +246,11 @@ func (p *Places) exclusionRefusals(b *state.Backup, list []RestoredSource) (refu
 
 // mergeRefusals merges the refusals in list, which must not be empty, into one unmet goal. Its remedy ends with an
 // -exclude flag that leaves out all the refused sources.
-func (p *Places) mergeRefusals(b *state.Backup, list []dataRefusal) *cluster.Unmet {
+func (p *DestinationResolver) mergeRefusals(b *state.Backup, list []sourceRefusal) *cluster.Unmet {
 	var ids, reasons, remedies []string
 	node := list[0].node
 	for _, r := range list {
-		ids, reasons = lists.AppendNew(ids, r.id), lists.AppendNew(reasons, words.Sentence(r.reason))
+		ids, reasons = lists.AppendIfAbsent(ids, r.sourceID), lists.AppendIfAbsent(reasons, words.Sentence(r.reason))
 		if !slices.Contains(remedies, r.remedy) {
 			remedies = append(remedies, r.remedy)
 		}
@@ -273,27 +273,27 @@ func (p *Places) mergeRefusals(b *state.Backup, list []dataRefusal) *cluster.Unm
 	}
 }
 
-// resolveSource returns the source held with its destination, or the reason why it can't be restored. others are the
+// resolveSourceDestination returns the source held with its destination, or the reason why it can't be restored. others are the
 // sources that have been accepted so far.
-func (p *Places) resolveSource(b *state.Backup, held state.BackupData, others []RestoredSource) (RestoredSource, *dataRefusal) {
+func (p *DestinationResolver) resolveSourceDestination(b *state.Backup, held state.BackupData, others []RestoredSource) (RestoredSource, *sourceRefusal) {
 	id := held.ID()
-	refuse := func(code, node, remedy, format string, args ...any) (RestoredSource, *dataRefusal) {
-		return RestoredSource{}, &dataRefusal{
-			id:     id,
-			code:   code,
-			node:   node,
-			reason: fmt.Sprintf(format, args...),
-			remedy: remedy,
+	refuse := func(code, node, remedy, format string, args ...any) (RestoredSource, *sourceRefusal) {
+		return RestoredSource{}, &sourceRefusal{
+			sourceID: id,
+			code:     code,
+			node:     node,
+			reason:   fmt.Sprintf(format, args...),
+			remedy:   remedy,
 		}
 	}
 	if held.Missing {
-		return refuse(diag.DataUnfit, "", p.otherBackupRemedy(id, b),
+		return refuse(diag.DataUnfit, "", p.remedyForSourceNotInBackup(id, b),
 			"%s is not in backup %[2]s, because it could not be read when that backup was made", id, b.ID)
 	}
-	cfg, placed := p.Cluster.Locator.PlaceOf(b, held)
+	cfg, placed := p.Cluster.Locator.CurrentLocationOf(b, held)
 	if cfg.Dump != nil {
-		cfg.Node = p.nodeForDumpRestore(held, cfg)
-		if reason, remedy := p.dumpRefusal(b, cfg.Dump); reason != "" {
+		cfg.Node = p.nodeNameForDumpRecord(held, cfg)
+		if reason, remedy := p.whyDumpCannotBeLoaded(b, cfg.Dump); reason != "" {
 			return refuse(diag.DataUnfit, "", remedy, "%s", reason)
 		}
 	}
@@ -317,41 +317,41 @@ func (p *Places) resolveSource(b *state.Backup, held state.BackupData, others []
 			b.ID, id, held.Node)
 	case at < 0:
 		return refuse(diag.DataUnfit, "", "Use another backup.", "Backup %s lists %s, but has no archive of it", b.ID, id)
-	case !isReachable(n) && cfg.Found:
+	case !isReachableAndIdentified(n) && cfg.IsDiscovered:
 		return refuse(diag.DataUnfit, cfg.Node, fmt.Sprintf("Bring %[1]s back, or give it the address of a new host. "+
 			"Or remove its block, and write replaces = [%[1]q] into another node.", cfg.Node),
 			"%s belongs on %s, which can't be reached", id, cfg.Node)
-	case !isReachable(n):
+	case !isReachableAndIdentified(n):
 		return refuse(diag.DataUnfit, cfg.Node, "Bring "+cfg.Node+" back, or declare another node for it.",
 			"%s belongs on %s, which can't be reached", id, cfg.Node)
 	}
 	if lack := p.resticObstacle(b, held, n); lack.Exists() {
-		return RestoredSource{}, resticRefusal(id, lack)
+		return RestoredSource{}, missingResticRefusal(id, lack)
 	}
-	d := RestoredSource{Source: held, Destination: *cfg, Node: n, archive: b.Stored[at]}
+	d := RestoredSource{BackupRecord: held, Destination: *cfg, Node: n, archive: b.Stored[at]}
 	if d.IsDump() {
 		return d, nil
 	}
 	if i := slices.IndexFunc(others, d.hasSameDestination); i >= 0 {
 		return refuse(diag.DataUnfit, cfg.Node, "Declare a different node for each of them.",
-			"%s and %s would both be restored to the same volume or path on %s", others[i].Source.ID(), id, cfg.Node)
+			"%s and %s would both be restored to the same volume or path on %s", others[i].BackupRecord.ID(), id, cfg.Node)
 	}
-	if repository := p.repositoryInsideDestination(d); repository != "" {
+	if repository := p.repositoryPathInsideDestination(d); repository != "" {
 		return refuse(diag.DataUnfit, cfg.Node, "Get its files with requeen backup files.",
 			"%s holds the repository %s, which a restore would move aside", id, repository)
 	}
 	d.Destination.Quiesce = slices.Clone(cfg.Quiesce)
 	for _, name := range p.servicesUsingDestination(d) {
-		if !p.WantsPart(selection.PartSwarm) || p.In.Restore == "" { // A restored swarm has its own services.
-			d.Destination.Quiesce = lists.AppendNew(d.Destination.Quiesce, name)
+		if !p.FlagsSelectPart(selection.PartSwarm) || p.In.Restore == "" { // A restored swarm has its own services.
+			d.Destination.Quiesce = lists.AppendIfAbsent(d.Destination.Quiesce, name)
 		}
 	}
-	if !p.WantsPart(selection.PartSwarm) {
+	if !p.FlagsSelectPart(selection.PartSwarm) {
 		d.Destination.Quiesce = slices.DeleteFunc(d.Destination.Quiesce, p.hasServiceCompleted)
 	}
 	// The service's spec does not name the volume yet, and changing the spec starts a task.
 	if v := cfg.ReplacedAnonymousVolume; v != nil {
-		d.Destination.Quiesce = lists.AppendNew(d.Destination.Quiesce, v.Service)
+		d.Destination.Quiesce = lists.AppendIfAbsent(d.Destination.Quiesce, v.Service)
 	}
 	return d, nil
 }
@@ -365,30 +365,30 @@ func (d RestoredSource) hasSameDestination(o RestoredSource) bool {
 func (d RestoredSource) needsSpaceInDataRoot() bool {
 	isUnpacked := func(r state.HostRestore) bool { return r.Phase != state.RestoreBegun && r.Phase != state.RestoreDone }
 	isCopiedAhead := slices.Contains(d.Node.Host.CopiesAhead, state.MovePrecopyKey(state.DataVolume, d.Destination.Volume))
-	isThere := isCopiedAhead || slices.ContainsFunc(d.Node.RestoresOf(d.Source.ID()), isUnpacked)
-	isOnDataRoot := d.Destination.Kind == schema.DataVolume && !d.Source.Mounted
+	isThere := isCopiedAhead || slices.ContainsFunc(d.Node.RestoresOf(d.BackupRecord.ID()), isUnpacked)
+	isOnDataRoot := d.Destination.Kind == schema.DataVolume && !d.BackupRecord.Mounted
 	return isOnDataRoot && !isThere && !d.fetchesOnlyChangedFiles()
 }
 
 // fetchesOnlyChangedFiles reports whether the restore fetches only the files that differ from those on the host. The
 // run measures how much free space they need before it stops anything.
 func (d RestoredSource) fetchesOnlyChangedFiles() bool {
-	isTree := d.archive.InRestic() && !d.archive.Snapshot.Of(d.Source).Stream && !d.Source.File
-	isBegun := slices.ContainsFunc(d.Node.RestoresOf(d.Source.ID()), func(r state.HostRestore) bool {
+	isTree := d.archive.InRestic() && !d.archive.Snapshot.Of(d.BackupRecord).Stream && !d.BackupRecord.File
+	isBegun := slices.ContainsFunc(d.Node.RestoresOf(d.BackupRecord.ID()), func(r state.HostRestore) bool {
 		return r.Phase == state.RestoreBegun
 	})
 	// A copy that a database's own tool made is always fetched in full.
-	sharesFiles := !d.IsDestinationEmpty() && !slices.ContainsFunc(d.Source.Databases, state.Database.IsByTool)
+	sharesFiles := !d.IsDestinationEmpty() && !slices.ContainsFunc(d.BackupRecord.Databases, state.Database.IsByTool)
 	return isTree && (sharesFiles || isBegun)
 }
 
-// bytesNeededWith returns the free bytes that the node of d needs for d and for those of others that go to the same
+// nodeBytesNeededWithOthers returns the free bytes that the node of d needs for d and for those of others that go to the same
 // node.
-func (d RestoredSource) bytesNeededWith(others []RestoredSource) int64 {
-	sum := d.Source.SizeOnDisk() + cluster.ExtraRoom
+func (d RestoredSource) nodeBytesNeededWithOthers(others []RestoredSource) int64 {
+	sum := d.BackupRecord.SizeOnDisk() + cluster.ExtraRoom
 	for _, o := range others {
 		if o.Node == d.Node && o.needsSpaceInDataRoot() {
-			sum += o.Source.SizeOnDisk()
+			sum += o.BackupRecord.SizeOnDisk()
 		}
 	}
 	return sum
@@ -398,11 +398,11 @@ func (d RestoredSource) bytesNeededWith(others []RestoredSource) int64 {
 // the free space is unknown.
 func (d RestoredSource) describeSpaceShortage(others []RestoredSource) string {
 	free, known := d.Node.Host.SwarmDir.RootRoom()
-	if !d.needsSpaceInDataRoot() || !known || free >= d.bytesNeededWith(others) {
+	if !d.needsSpaceInDataRoot() || !known || free >= d.nodeBytesNeededWithOthers(others) {
 		return ""
 	}
 	return fmt.Sprintf("%s has %s free, but %s needs %s in addition to the current data", d.Destination.Node,
-		words.DecimalSize(free), d.Source.ID(), words.DecimalSize(d.bytesNeededWith(others)))
+		words.DecimalSize(free), d.BackupRecord.ID(), words.DecimalSize(d.nodeBytesNeededWithOthers(others)))
 }
 
 // warnOfSpaceShortage adds a hazard for each source that does not fit on its node when the sources are restored in the
@@ -415,22 +415,22 @@ func (p *Planner) warnOfSpaceShortage(r Restore, ordered []RestoredSource) {
 			fitting = append(fitting, d)
 			continue
 		}
-		names := cmp.Or(words.Some(applicationNamesUsing(d, r.Target.Services)), d.Source.Application, "its application")
+		names := cmp.Or(words.Some(applicationNamesUsing(d, r.Target.Services)), d.BackupRecord.Application, "its application")
 		p.AddHazard(diag.DataMayNotFit, 0, d.Destination.Node,
 			"%s. If it does not fit, the run leaves %s stopped, restores the other applications, and fails", lack, names)
 	}
 }
 
-// repositoryInsideDestination returns the path of a backup repository inside the directory that restoring d would
+// repositoryPathInsideDestination returns the path of a backup repository inside the directory that restoring d would
 // replace, or "" if there is none. It finds only repositories whose URL reveals the path. The host checks for others
 // during the run.
-func (p *Places) repositoryInsideDestination(d RestoredSource) string {
+func (p *DestinationResolver) repositoryPathInsideDestination(d RestoredSource) string {
 	var paths []string
 	if !d.IsDestinationEmpty() {
 		paths = sftpRepositoryPaths(p.Cluster.Declared, d.Node)
 	}
-	if d.Node.Declared.Connection.Local || d.Source.Shared {
-		paths = append(paths, applications.RepositoryPaths(p.Cluster.Declared)...)
+	if d.Node.Declared.Connection.Local || d.BackupRecord.Shared {
+		paths = append(paths, applications.FileRepositoryDirectories(p.Cluster.Declared)...)
 	}
 	place := d.Destination.Path
 	if storage := d.Node.Host.Storage; storage != nil && storage.Volume(d.Destination.Volume) != nil {
@@ -461,27 +461,27 @@ func sftpRepositoryPaths(cfg *schema.Config, n *cluster.Node) (paths []string) {
 // IsDestinationEmpty reports whether the destination of d is known to be missing or empty. The files of a volume with driver
 // options may outlast the volume, so their directory must be missing or empty too.
 func (d RestoredSource) IsDestinationEmpty() bool {
-	isDeviceVacant := !d.Source.Shared &&
-		d.Node.Content(&cluster.Source{Kind: state.DataDirectory, Path: d.Source.RealPath()}).IsMissingOrEmpty()
-	mayOutlast := d.Destination.Kind != schema.DataDirectory && d.Source.Mounted && !isDeviceVacant
-	return d.Node.Content(&d.Destination).IsMissingOrEmpty() && !mayOutlast && !d.hasDataAtSymlinkTarget()
+	isDeviceVacant := !d.BackupRecord.Shared &&
+		d.Node.ContentAt(&cluster.Source{Kind: state.DataDirectory, Path: d.BackupRecord.RealPath()}).IsMissingOrEmpty()
+	mayOutlast := d.Destination.Kind != schema.DataDirectory && d.BackupRecord.Mounted && !isDeviceVacant
+	return d.Node.ContentAt(&d.Destination).IsMissingOrEmpty() && !mayOutlast && !d.hasDataAtSymlinkTarget()
 }
 
 // isStillOnOriginalHost reports whether the data of a discovered source is still on the machine from which it was
 // backed up. A recovery that replaces nothing leaves such a source and its services alone.
-func (p *Places) isStillOnOriginalHost(b *state.Backup, held state.BackupData) bool {
+func (p *DestinationResolver) isStillOnOriginalHost(b *state.Backup, held state.BackupData) bool {
 	if held.Dump != nil {
 		return p.Cluster.Locator.DumpedFilesPresence(held) != state.Absent
 	}
-	d, placed := p.Cluster.Locator.PlaceOf(b, held)
+	d, placed := p.Cluster.Locator.CurrentLocationOf(b, held)
 	n := p.Cluster.Membership.Node(d.Node)
 	isSameMachine := n != nil && held.Machine == state.MachineMark(n.Host.MachineID)
 	// Restarting Docker on a manager ends the task, and the next task gets an empty anonymous volume.
 	if d.ReplacedAnonymousVolume != nil {
-		return isSameMachine && !n.IsManager() && n.AnonymousVolume(*d.ReplacedAnonymousVolume) == held.Anonymous
+		return isSameMachine && !n.IsManager() && n.AnonymousVolumeName(*d.ReplacedAnonymousVolume) == held.Anonymous
 	}
 	if !held.Found || !placed || !isSameMachine {
 		return false
 	}
-	return n.Host.Storage != nil && n.Content(d) == cluster.ContentData
+	return n.Host.Storage != nil && n.ContentAt(d) == cluster.ContentData
 }

@@ -11,13 +11,13 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// largeDataBytes is the size in bytes from which a source or application counts as large. A recovery restores large ones
+// largeDataThresholdBytes is the size in bytes from which a source or application counts as large. A recovery restores large ones
 // last.
-const largeDataBytes = 256 << 20
+const largeDataThresholdBytes = 256 << 20
 
-// applicationData groups the sources of one stack or standalone service. A source that no service uses is a group of
+// applicationSourceGroup groups the sources of one stack or standalone service. A source that no service uses is a group of
 // its own.
-type applicationData struct {
+type applicationSourceGroup struct {
 	sourceIndexes []int // sourceIndexes are indexes into the restore's list of sources.
 	bytes         int64
 	restoreRank   int // restoreRank is rankDatabase or rankFiles, plus rankLarge for a large application.
@@ -48,7 +48,7 @@ func orderForFastestStart(list []RestoredSource, services []state.Application) (
 			ordered = append(ordered, list[i])
 		}
 	}
-	for _, app := range dataByApplication(list, services) {
+	for _, app := range rankedSourceGroupsByApplication(list, services) {
 		for _, i := range app.sourceIndexes {
 			for outer, o := range list[:i] { // The list has the outermost directories first.
 				if o.mayContain(list[i]) {
@@ -67,48 +67,48 @@ func mayDependOnAnyDirectory(server *state.Application) bool {
 	return server == nil || slices.ContainsFunc(server.Mounts, func(m state.DataMount) bool { return m.Directory() != "" })
 }
 
-// dataByApplication groups the sources by application, and sorts the groups by rank and size. A source may be in
+// rankedSourceGroupsByApplication groups the sources by application, and sorts the groups by rank and size. A source may be in
 // several groups.
-func dataByApplication(list []RestoredSource, services []state.Application) (apps []*applicationData) {
-	byName := map[string]*applicationData{}
+func rankedSourceGroupsByApplication(list []RestoredSource, services []state.Application) (apps []*applicationSourceGroup) {
+	byName := map[string]*applicationSourceGroup{}
 	for i, d := range list {
 		names := applicationNamesUsing(d, services)
 		if len(names) == 0 {
-			names = []string{"source " + d.Source.ID()}
+			names = []string{"source " + d.BackupRecord.ID()}
 		}
 		for _, name := range names {
 			if byName[name] == nil {
-				byName[name] = &applicationData{restoreRank: rankFiles}
+				byName[name] = &applicationSourceGroup{restoreRank: rankFiles}
 				apps = append(apps, byName[name])
 			}
 			app := byName[name]
 			app.sourceIndexes = append(app.sourceIndexes, i)
-			app.bytes += d.Source.Bytes
-			if d.IsDump() || len(d.Source.Databases) > 0 {
+			app.bytes += d.BackupRecord.Bytes
+			if d.IsDump() || len(d.BackupRecord.Databases) > 0 {
 				app.restoreRank = rankDatabase
 			}
 		}
 	}
 	for _, app := range apps {
-		app.sortSources(list)
+		app.sortSourcesAndUpdateRank(list)
 	}
-	slices.SortStableFunc(apps, func(a, b *applicationData) int {
+	slices.SortStableFunc(apps, func(a, b *applicationSourceGroup) int {
 		return cmp.Or(a.restoreRank-b.restoreRank, cmp.Compare(a.bytes, b.bytes))
 	})
 	return apps
 }
 
-// sortSources puts the application's small sources before its large ones, and its dumps last. It also adds rankLarge to
+// sortSourcesAndUpdateRank puts the application's small sources before its large ones, and its dumps last. It also adds rankLarge to
 // the rank of a large application.
-func (app *applicationData) sortSources(list []RestoredSource) {
-	if app.bytes >= largeDataBytes {
+func (app *applicationSourceGroup) sortSourcesAndUpdateRank(list []RestoredSource) {
+	if app.bytes >= largeDataThresholdBytes {
 		app.restoreRank += rankLarge
 	}
 	turn := func(i int) int {
 		switch {
 		case list[i].IsDump():
 			return 2
-		case list[i].Source.Bytes >= largeDataBytes:
+		case list[i].BackupRecord.Bytes >= largeDataThresholdBytes:
 			return 1
 		}
 		return 0
@@ -123,11 +123,11 @@ func applicationNamesUsing(d RestoredSource, services []state.Application) (name
 		if d.IsDump() {
 			return a.Name == d.Destination.Dump.Service
 		}
-		return ServiceMounts(&a, &d.Destination) || slices.Contains(d.Destination.Quiesce, a.Name)
+		return ServiceMountsSource(&a, &d.Destination) || slices.Contains(d.Destination.Quiesce, a.Name)
 	}
 	for _, a := range services {
 		if isUser(a) {
-			names = lists.AppendNew(names, cmp.Or(a.Stack, "service "+a.Name))
+			names = lists.AppendIfAbsent(names, cmp.Or(a.Stack, "service "+a.Name))
 		}
 	}
 	return names
@@ -138,84 +138,84 @@ type Purpose int
 
 // These are the purposes of a Restore.
 const (
-	Parts Purpose = iota // restores selected parts of a backup into a running swarm
-	// Recovery restores the swarm first, and keeps its services stopped until their data is restored.
-	Recovery
-	Continuation // finishes an interrupted restore that the swarm has a record of
-	Rollback     // stops whole applications, and not only the services that use the data
+	PurposeSelectedParts Purpose = iota // restores selected parts of a backup into a running swarm
+	// PurposeRecovery restores the swarm first, and keeps its services stopped until their data is restored.
+	PurposeRecovery
+	PurposeContinuation // finishes an interrupted restore that the swarm has a record of
+	PurposeRollback     // stops whole applications, and not only the services that use the data
 )
 
 // Restore is a request to restore applications into a target swarm. AddRestoreSteps plans it.
 type Restore struct {
-	ID      string
-	Purpose Purpose
-	Reason  string             // the sentence that opens the description of the first step
-	From    *lineage.Candidate // From is the backup to restore, with its repository.
-	// NewerBackupByApplication maps an application to the ID of the newer backup from which its parts are taken.
-	NewerBackupByApplication map[string]string
-	Target                   *Target
-	Manager                  *cluster.Node // Manager is the manager that runs the changes to the swarm.
+	ID              string
+	Purpose         Purpose
+	FirstStepReason string             // the sentence that opens the description of the first step
+	From            *lineage.Candidate // From is the backup to restore, with its repository.
+	// NewerBackupIDByApplication maps an application to the ID of the newer backup from which its parts are taken.
+	NewerBackupIDByApplication map[string]string
+	Target                     *TargetSwarm
+	Manager                    *cluster.Node // Manager is the manager that runs the changes to the swarm.
 
 	Sources              []RestoredSource // Sources holds the volumes, directories and dumps to restore.
 	Images               []ImageLoad
 	Containers           []Container
-	Objects              *Objects // Objects is nil if no service, secret, config or network is requested.
-	ReplacesExistingData bool     // ReplacesExistingData is set if existing data is moved aside instead of being kept.
+	Objects              *SwarmObjectSteps // Objects is nil if no service, secret, config or network is requested.
+	ReplacesExistingData bool              // ReplacesExistingData is set if existing data is moved aside instead of being kept.
 	// WaitsForNoService is set if the backups hold only the swarm's state, so that the run waits for no service.
 	WaitsForNoService bool
 	ImagesUnreadable  bool // ImagesUnreadable is set if the backup's images and container definitions can't be read.
 
 	// ServicesKeptStopped lists services that stay stopped until the restore ends, whatever they mount.
 	ServicesKeptStopped []string
-	// ContainersToStop lists the IDs of containers that are stopped for the restore, whatever they mount.
-	ContainersToStop []string
+	// ContainerIDsToStop lists the IDs of containers that are stopped for the restore, whatever they mount.
+	ContainerIDsToStop []string
 	// SupersededRestoreIDs lists the IDs of the interrupted restores that end together with this one.
 	SupersededRestoreIDs []string
 	// PartsTakenOverByRestoreID maps the ID of an interrupted restore to the sources and containers that this one takes
 	// over from it.
 	PartsTakenOverByRestoreID map[string][]string
-	// ExtraWait is what the run waits for besides the services and containers that the restore stops or creates.
-	ExtraWait document.ServiceWait
+	// ExtraWorkloadsToAwait is what the run waits for besides the services and containers that the restore stops or creates.
+	ExtraWorkloadsToAwait document.ServiceWait
 }
 
-// RequestedObjects returns the steps for the services, secrets, configs and networks that r restores. There are none if
+// RequestedObjectSteps returns the steps for the services, secrets, configs and networks that r restores. There are none if
 // no such object is requested.
-func (r Restore) RequestedObjects() Objects {
+func (r Restore) RequestedObjectSteps() SwarmObjectSteps {
 	if r.Objects == nil {
-		return Objects{}
+		return SwarmObjectSteps{}
 	}
 	return *r.Objects
 }
 
-// Objects holds the steps that restore service specs and the secrets, configs and networks that they refer to, grouped
+// SwarmObjectSteps holds the steps that restore service specs and the secrets, configs and networks that they refer to, grouped
 // by when they run.
-type Objects struct {
-	// BeforeData runs before any source is restored, for services that stay stopped until then.
-	BeforeData      Definitions
-	DatabaseServers Definitions           // DatabaseServers defines the database services into which dumps are loaded.
-	Networks        Definitions           // defines the networks that standalone containers need
-	Rest            Definitions           // defines all other objects
-	Services        []document.ObjectBack // the services that the steps define and the run waits for
-	// ContainersLeftStopped lists the IDs of the containers that a rollback does not start again.
-	ContainersLeftStopped []string
+type SwarmObjectSteps struct {
+	// StepsBeforeData runs before any source is restored, for services that stay stopped until then.
+	StepsBeforeData       ObjectStepGroup
+	DatabaseServerSteps   ObjectStepGroup       // DatabaseServerSteps defines the database services into which dumps are loaded.
+	ContainerNetworkSteps ObjectStepGroup       // defines the networks that standalone containers need
+	RemainingSteps        ObjectStepGroup       // defines all other objects
+	AwaitedServices       []document.ObjectBack // the services that the steps define and the run waits for
+	// ContainerIDsLeftStopped lists the IDs of the containers that a rollback does not start again.
+	ContainerIDsLeftStopped []string
 }
 
-// Definitions is a group of steps that create or update swarm objects.
-type Definitions struct {
-	Steps           []Definition
+// ObjectStepGroup is a group of steps that create or update swarm objects.
+type ObjectStepGroup struct {
+	Steps           []PendingObjectStep
 	ServicesToAdapt []string // ServicesToAdapt lists the services whose specs are adapted to the target swarm after these steps.
 }
 
-// Definition is a step that creates or updates swarm objects, and that has not been added to the plan yet.
-type Definition struct {
+// PendingObjectStep is a step that creates or updates swarm objects, and that has not been added to the plan yet.
+type PendingObjectStep struct {
 	Node *cluster.Node
 	Step document.Step
-	// ChangeDescription describes how an existing service changes. It is set only if that needs an approval.
-	ChangeDescription string
+	// ChangeNeedingApproval describes how an existing service changes. It is set only if that needs an approval.
+	ChangeNeedingApproval string
 }
 
-// HasAnythingToRestore reports whether r restores any source, image or container.
-func (r Restore) HasAnythingToRestore() bool {
+// HasSourcesImagesOrContainers reports whether r restores any source, image or container.
+func (r Restore) HasSourcesImagesOrContainers() bool {
 	return len(r.Sources)+len(r.Images)+len(r.Containers) > 0
 }
 
@@ -228,22 +228,22 @@ func (r Restore) fileSources() []RestoredSource {
 // the dump is loaded.
 func (r Restore) dumpSources() []RestoredSource {
 	return lists.Map(lists.Filter(r.Sources, RestoredSource.IsDump), func(d RestoredSource) RestoredSource {
-		d.Destination.Quiesce = dumpClientServices(d.Destination.Dump, r.Target.Services)
+		d.Destination.Quiesce = servicesStoppedForDumpLoad(d.Destination.Dump, r.Target.Services)
 		return d
 	})
 }
 
-// stoppedServices returns the sorted names of the services that are stopped during the restore.
-func (r Restore) stoppedServices() []string {
+// serviceNamesToStop returns the sorted names of the services that are stopped during the restore.
+func (r Restore) serviceNamesToStop() []string {
 	names := slices.Clone(r.ServicesKeptStopped)
 	for _, d := range slices.Concat(r.fileSources(), r.dumpSources()) {
 		names = append(names, d.Destination.Quiesce...)
 	}
-	return lists.Set(names)
+	return lists.SortedUnique(names)
 }
 
-// stepPayload returns the step payload with only the IDs of the restore and its backup.
-func (r Restore) stepPayload() document.DataRestore {
+// payloadWithIDsOnly returns the step payload with only the IDs of the restore and its backup.
+func (r Restore) payloadWithIDsOnly() document.DataRestore {
 	return document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID}
 }
 
@@ -252,17 +252,17 @@ func (r Restore) swarmRecordPayload() document.DataRestore {
 	return document.DataRestore{
 		ID:        r.ID,
 		Backup:    r.From.Backup.ID,
-		Services:  r.stoppedServices(),
+		Services:  r.serviceNamesToStop(),
 		InPlaceOf: r.SupersededRestoreIDs,
 		TakesOver: r.PartsTakenOverByRestoreID,
-		Newer:     r.NewerBackupByApplication,
+		Newer:     r.NewerBackupIDByApplication,
 	}
 }
 
 // UseNewerBackupFor records that an application is restored from the given backup instead of r.From.
 func (r *Restore) UseNewerBackupFor(application, backup string) {
-	if r.NewerBackupByApplication == nil {
-		r.NewerBackupByApplication = map[string]string{}
+	if r.NewerBackupIDByApplication == nil {
+		r.NewerBackupIDByApplication = map[string]string{}
 	}
-	r.NewerBackupByApplication[application] = backup
+	r.NewerBackupIDByApplication[application] = backup
 }

@@ -43,19 +43,19 @@ func (p *Planner) containersStoppedByInterruptedRun(r Restore) (ids []string) {
 
 // addRestoreVolumeStep adds the step that restores the volume or directory d, and its hazards.
 func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
-	b := backupStoring(r.From.Backup, d.Source)
+	b := backupActuallyStoringSource(r.From.Backup, d.BackupRecord)
 	where := fmt.Sprintf("volume %q", d.Destination.Volume)
 	if d.Destination.Kind == schema.DataDirectory {
 		where = d.Destination.Path
-	} else if d.Source.Anonymous != "" {
-		where = "the anonymous volume " + state.SourceVolumeOrPath(d.Source.Name)
+	} else if d.BackupRecord.Anonymous != "" {
+		where = "the anonymous volume " + state.UnescapeSourceNameWithoutNode(d.BackupRecord.Name)
 	}
 	isOverwritten := d.isOverwrittenBy(r)
 	gone := d.IsDestinationEmpty() && !isOverwritten
 	r.ReplacesExistingData = r.ReplacesExistingData && !d.OnlyIfMissing || isOverwritten
-	was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, r.ID, d.Source.ID())
+	was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, r.ID, d.BackupRecord.ID())
 	back := was != nil && was.Phase == state.RestoreDone
-	displaced := p.describeDisplacedData(r, d)
+	displaced := p.describeDisplacedAnonymousVolume(r, d)
 	risk, what := document.Safe, "The destination has no data now"
 	switch {
 	case back:
@@ -69,20 +69,20 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 		what = "If the destination has data, that data is kept and nothing is restored"
 	}
 	notice := ""
-	if finished := p.describeCompletedServices(d); finished != "" && r.Purpose != Recovery {
+	if finished := p.describeCompletedServices(d); finished != "" && r.Purpose != PurposeRecovery {
 		what += ". " + finished
 		notice = words.Sentence(finished)
 	}
-	links := MovedLinksOf(r.From.Backup, d.Source, &d.Destination, d.Node, r.ReplacesExistingData)
+	links := FindRetargetedSymlinks(r.From.Backup, d.BackupRecord, &d.Destination, d.Node, r.ReplacesExistingData)
 	where += d.describeSymlinkTarget(links)
 	moved := ""
-	origin := document.Origin{Application: d.Source.Application, TakenAt: b.FirstRead()}
-	if d.Source.Node != d.Destination.Node {
-		moved = fmt.Sprintf(", from %s", d.Source.Node)
-		origin.Node = d.Source.Node
+	origin := document.Origin{Application: d.BackupRecord.Application, TakenAt: b.FirstRead()}
+	if d.BackupRecord.Node != d.Destination.Node {
+		moved = fmt.Sprintf(", from %s", d.BackupRecord.Node)
+		origin.Node = d.BackupRecord.Node
 	}
 	those := "the data from"
-	if old, into := state.SplitRenamedSource(d.Source.ID()); into != "" {
+	if old, into := state.SplitSourceAndRestoreTarget(d.BackupRecord.ID()); into != "" {
 		moved, those = moved+", the copy of "+old, "the data that "+old+" had"
 	}
 	payload := document.DataRestore{
@@ -93,45 +93,45 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 		Name:         d.Destination.Name,
 		Volume:       d.Destination.Volume,
 		Path:         d.Destination.Path,
-		Inside:       d.Source.Inside,
+		Inside:       d.BackupRecord.Inside,
 		ObjectSHA256: d.archive.SHA256,
-		Bytes:        d.Source.Bytes,
-		Files:        d.Source.Files,
+		Bytes:        d.BackupRecord.Bytes,
+		Files:        d.BackupRecord.Files,
 		Replace:      r.ReplacesExistingData,
 		Gone:         gone,
-		Outer:        d.Source.OuterPath(),
-		Nested:       d.Source.NestedPaths(),
+		Outer:        d.BackupRecord.OuterPath(),
+		Nested:       d.BackupRecord.NestedPaths(),
 	}
 	id := p.AddRestoreStep(d.Node, document.RestoreVolume, risk, restoreDataTimeout, payload,
 		"Restores %s on %s from backup %s (%s old, %s in %s%s). %s",
-		where, d.Destination.Node, b.ID, words.Span(p.In.Now.Sub(b.FirstRead())), words.DecimalSize(d.Source.Bytes),
-		words.Count(int(d.Source.Files), "file", "files"), moved, what)
-	p.Plan.Steps[id-1].Repository = p.Places.BackupHoldingPart(r.From, d.Source.Earlier).Repository
+		where, d.Destination.Node, b.ID, words.Span(p.In.Now.Sub(b.FirstRead())), words.DecimalSize(d.BackupRecord.Bytes),
+		words.Count(int(d.BackupRecord.Files), "file", "files"), moved, what)
+	p.Plan.Steps[id-1].Repository = p.Places.LendingBackupByID(r.From, d.BackupRecord.Earlier).Repository
 	p.Plan.Steps[id-1].Origin, p.Plan.Steps[id-1].Notice = &origin, notice
 	if r.ReplacesExistingData { // Otherwise the step keeps the files of the network share.
-		p.Plan.Steps[id-1].DataRestore.BareMountPoint = bareMountPoint(r.From.Backup, d)
+		p.Plan.Steps[id-1].DataRestore.BareMountPoint = pathIfShareMountIsMissing(r.From.Backup, d)
 	}
 	if back {
-		links.Target = nil // Nothing is replaced a second time.
+		links.TargetNeedingApproval = nil // Nothing is replaced a second time.
 	}
-	p.allowChangedSymlinks(id, d.Source, links, "To leave that path unchanged, add: "+words.Argument("-exclude="+d.Source.ID()))
-	p.warnOfFlawedCopy(id, r, d.Source)
-	p.warnOfDatabaseOmissions(r, d.Source)
-	p.warnOfCopyFromOtherMachine(r.From, d.Source)
-	if away := d.Source.ID() + "@" + d.Source.AwayOn; b.Holds(away) {
+	p.allowChangedSymlinks(id, d.BackupRecord, links, "To leave that path unchanged, add: "+words.Argument("-exclude="+d.BackupRecord.ID()))
+	p.warnOfFlawedCopy(id, r, d.BackupRecord)
+	p.warnOfDatabaseOmissions(r, d.BackupRecord)
+	p.warnOfCopyFromOtherMachine(r.From, d.BackupRecord)
+	if away := d.BackupRecord.ID() + "@" + d.BackupRecord.AwayOn; b.Holds(away) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.ReadElsewhere,
 			Text: fmt.Sprintf("At the time of backup %s, the service that uses %s ran on %s without that data. "+
-				"What it wrote on that node is not restored.", b.ID, d.Source.ID(), d.Source.AwayOn),
+				"What it wrote on that node is not restored.", b.ID, d.BackupRecord.ID(), d.BackupRecord.AwayOn),
 			Remedy: fmt.Sprintf("To see those files: requeen backup files %s %s", b.ID, words.Argument(away)),
 		})
 	}
-	if r.Purpose != Recovery && !back {
+	if r.Purpose != PurposeRecovery && !back {
 		p.warnOfPlacementConflicts(id, r, d)
 	}
 	other := ""
 	// In a recovery, the restore of the swarm reports the other branch.
-	if p.In.Restore == "latest" && r.Purpose != Recovery {
+	if p.In.Restore == "latest" && r.Purpose != PurposeRecovery {
 		other = p.finder.OtherBranchNote()
 	}
 	switch {
@@ -153,7 +153,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	default:
 		p.AddHazard(diag.DataKept, id, d.Destination.Node, "If %s on %s holds any data, that data is kept and nothing is "+
 			"restored. To replace it: requeen plan -restore=%s -only=%s",
-			where, d.Destination.Node, b.ID, d.Source.ID())
+			where, d.Destination.Node, b.ID, d.BackupRecord.ID())
 	}
 }
 
@@ -175,9 +175,9 @@ func (p *Planner) AddRestoreStep(
 // a unique ID, because a host treats a restore with a known ID as done.
 func (p *Planner) NewRestoreID(c *lineage.Candidate) string { return p.restoreID(c, "data") }
 
-// ContainersRestoreID returns a new ID for a restore of only containers. It differs from the ID that NewRestoreID
+// NewContainersOnlyRestoreID returns a new ID for a restore of only containers. It differs from the ID that NewRestoreID
 // returns for the same backup.
-func (p *Planner) ContainersRestoreID(c *lineage.Candidate) string {
+func (p *Planner) NewContainersOnlyRestoreID(c *lineage.Candidate) string {
 	return p.restoreID(c, "containers")
 }
 
@@ -189,17 +189,17 @@ func (p *Planner) restoreID(c *lineage.Candidate, purpose string) string {
 
 // includesSource reports whether list includes the source with the given ID.
 func includesSource(list []RestoredSource, source string) bool {
-	return slices.ContainsFunc(list, func(d RestoredSource) bool { return d.Source.ID() == source })
+	return slices.ContainsFunc(list, func(d RestoredSource) bool { return d.BackupRecord.ID() == source })
 }
 
-// DescribePendingServices returns the services of an interrupted restore as a sorted list for a message, or "" if it has none.
-func DescribePendingServices(r *cluster.PendingRestore) string {
+// DescribePendingRestoreServices returns the services of an interrupted restore as a sorted list for a message, or "" if it has none.
+func DescribePendingRestoreServices(r *cluster.PendingRestore) string {
 	names := slices.Concat(r.Waiting, r.Again)
 	slices.Sort(names)
 	return words.List(names)
 }
 
-const stackFileReminder = "If a stack deploys it, add the constraint to the stack file too " +
+const addConstraintToStackFileMessage = "If a stack deploys it, add the constraint to the stack file too " +
 	"(deploy.placement.constraints), or the next deployment removes it."
 
 // warnOfCopyFromOtherMachine adds a hazard if another backup has a good copy of the volume held that was read on a
@@ -253,7 +253,7 @@ func (p *Planner) descendsViaRestore(from *state.Backup, held state.BackupData, 
 		}
 		return earlier.TakenAt.Before(from.TakenAt) && descendsFromCopy(&held, former)
 	}
-	return isSuccessor && slices.ContainsFunc(n.RestoresSince(held.ID(), earlier.TakenAt), func(r state.HostRestore) bool {
+	return isSuccessor && slices.ContainsFunc(n.FinishedRestoresSince(held.ID(), earlier.TakenAt), func(r state.HostRestore) bool {
 		return !r.IsPartial && !r.IsDoneSince(held.TakenAt)
 	})
 }
@@ -268,12 +268,12 @@ func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d RestoredSource
 		return
 	}
 	users := cluster.UsersOf(p.Cluster.Observed.Swarm, d.Destination.Quiesce, d.Destination.Volume, state.Home(to.ID),
-		state.Home(d.Source.NodeID))
+		state.Home(d.BackupRecord.NodeID))
 	if slices.ContainsFunc(users, func(s *state.ServiceScale) bool { return len(s.RunsOn) > 1 || s.Replicas > 1 }) {
 		return
 	}
 	for _, s := range users {
-		excluding := r.excludingConstraints(s, to)
+		excluding := r.constraintsStillExcludingNode(s, to)
 		elsewhere := len(s.RunsOn) > 0 && !slices.Contains(s.RunsOn, to.ID)
 		isScaledToZero := len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == ""
 		start := p.StartOnNodeRemedy(d.Node, excluding, s.Name, isScaledToZero)
@@ -291,7 +291,7 @@ func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d RestoredSource
 				Remedy: fmt.Sprintf("To keep those writes, stop the clients of %s from writing, "+
 					"declare %s on %s once more, and back it up (requeen apply -backup). "+
 					"Then declare it on %s again, and repeat this plan.",
-					s.Name, d.Source.ID(), on, d.Destination.Node),
+					s.Name, d.BackupRecord.ID(), on, d.Destination.Node),
 			})
 			if len(excluding) > 0 || !to.TakesTasks() && !to.Down() {
 				p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy += " " + start
@@ -310,13 +310,13 @@ func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d RestoredSource
 				Code: diag.NotAsItWas,
 				Node: d.Destination.Node,
 				Remedy: "After the apply: docker node update --availability active " +
-					p.Cluster.Membership.NodeArgument(to),
+					p.Cluster.Membership.UniqueHostnameOrID(to),
 				Text: fmt.Sprintf("%s can't start on %s, where its data is restored, "+
 					"because that node accepts no tasks now.", s.Name,
 					d.Destination.Node),
 			})
 		case r.replacesServiceSpec(s.Name): // The service gets its replica count from the backup.
-		case isScaledToZero && placement.FitsElsewhere(p.Cluster.Observed.Swarm.Nodes, s.Constraints, to.ID):
+		case isScaledToZero && placement.AnyOtherNodeSatisfies(p.Cluster.Observed.Swarm.Nodes, s.Constraints, to.ID):
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 				Code:   diag.DataLeftBehind,
 				Node:   d.Destination.Node,
@@ -329,25 +329,25 @@ func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d RestoredSource
 	}
 }
 
-// excludingConstraints returns the current placement constraints of service s that will still exclude node n after the
+// constraintsStillExcludingNode returns the current placement constraints of service s that will still exclude node n after the
 // restore.
-func (r Restore) excludingConstraints(s *state.ServiceScale, n *state.SwarmNode) []string {
+func (r Restore) constraintsStillExcludingNode(s *state.ServiceScale, n *state.SwarmNode) []string {
 	if r.replacesServiceSpec(s.Name) {
 		return nil
 	}
 	constraints := s.Constraints
-	if isAdapted := r.Objects == nil || slices.Contains(r.Objects.Rest.ServicesToAdapt, s.Name); isAdapted && r.Target != nil {
-		constraints = placement.WithSuccessors(constraints, r.Target.Successions)
+	if isAdapted := r.Objects == nil || slices.Contains(r.Objects.RemainingSteps.ServicesToAdapt, s.Name); isAdapted && r.Target != nil {
+		constraints = placement.RewriteConstraintsToSuccessors(constraints, r.Target.Successions)
 	}
 	return placement.UnsatisfiedConstraints(n, constraints)
 }
 
 // replacesServiceSpec reports whether r replaces the spec of an existing service with the spec from the backup.
 func (r Restore) replacesServiceSpec(service string) bool {
-	objects := r.RequestedObjects()
-	return slices.ContainsFunc(slices.Concat(objects.BeforeData.Steps, objects.DatabaseServers.Steps, objects.Rest.Steps),
-		func(d Definition) bool {
-			return d.Step.Kind == document.UpdateService && d.ChangeDescription != "" && d.Step.Objects.Objects[0].Name == service
+	objects := r.RequestedObjectSteps()
+	return slices.ContainsFunc(slices.Concat(objects.StepsBeforeData.Steps, objects.DatabaseServerSteps.Steps, objects.RemainingSteps.Steps),
+		func(d PendingObjectStep) bool {
+			return d.Step.Kind == document.UpdateService && d.ChangeNeedingApproval != "" && d.Step.Objects.Objects[0].Name == service
 		})
 }
 
@@ -357,7 +357,7 @@ func (p *Planner) StartOnNodeRemedy(n *cluster.Node, excluding []string, service
 	on := n.Entry
 	text := "After the apply, let it start on " + n.Declared.Name + ": "
 	if !on.TakesTasks() && !on.Down() {
-		text += "docker node update --availability active " + p.Cluster.Membership.NodeArgument(on) + ", then "
+		text += "docker node update --availability active " + p.Cluster.Membership.UniqueHostnameOrID(on) + ", then "
 	}
 	text += "docker service update"
 	for _, c := range excluding {
@@ -367,43 +367,43 @@ func (p *Planner) StartOnNodeRemedy(n *cluster.Node, excluding []string, service
 	if scaled {
 		text += " --replicas 1"
 	}
-	return text + " " + service + ". " + stackFileReminder
+	return text + " " + service + ". " + addConstraintToStackFileMessage
 }
 
-// IsNeeded reports whether the source held is worth restoring along with the wanted sources: it is neither redundant
+// IsSourceWorthRestoring reports whether the source held is worth restoring along with the wanted sources: it is neither redundant
 // nor an empty anonymous volume.
-func (p *Places) IsNeeded(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
-	return !p.IsRedundantSource(b, held, wanted) && !p.IsEmptyAnonymousVolume(held)
+func (p *DestinationResolver) IsSourceWorthRestoring(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
+	return !p.SkipsSourceAlthoughWanted(b, held, wanted) && !p.IsEmptyAnonymousVolume(held)
 }
 
-// ServiceMountsAsData is like ServiceMounts, but ignores mounts of system directories above place, such as / for a
+// ServiceMountsAsData is like ServiceMountsSource, but ignores mounts of system directories above place, such as / for a
 // monitoring agent.
 func ServiceMountsAsData(a *state.Application, place *cluster.Source) bool {
 	own := *a
 	own.Mounts = lists.Filter(a.Mounts, func(m state.DataMount) bool {
 		dir := m.Directory()
-		return dir == "" || !state.IsPathWithin(place.Path, dir) || dir == place.Path || applications.IsDataPath(dir, "")
+		return dir == "" || !state.IsPathWithin(place.Path, dir) || dir == place.Path || applications.MayHoldApplicationData(dir, "")
 	})
-	return ServiceMounts(&own, place)
+	return ServiceMountsSource(&own, place)
 }
 
 // IsOnlyVisibleViaSystemMount reports whether service a can reach d only through a mount of a system directory above
 // it, such as /.
 func (d RestoredSource) IsOnlyVisibleViaSystemMount(a *state.Application) bool {
 	place := &d.Destination
-	if storage := d.Node.Host.Storage; storage != nil && !ServiceMounts(a, place) {
+	if storage := d.Node.Host.Storage; storage != nil && !ServiceMountsSource(a, place) {
 		if v := storage.Volume(place.Volume); v != nil && v.Device != "" {
 			place = &cluster.Source{Kind: state.DataDirectory, Path: v.Device}
 		}
 	}
-	return ServiceMounts(a, place) && !ServiceMountsAsData(a, place)
+	return ServiceMountsSource(a, place) && !ServiceMountsAsData(a, place)
 }
 
 // ReplacesTaggedImage reports whether the load replaces a different image that a node has under the same tag.
 func (l ImageLoad) ReplacesTaggedImage() bool {
 	image := l.Source.Image
 	return !l.OnlyIfMissing && slices.ContainsFunc(l.Nodes, func(n *cluster.Node) bool {
-		return hasImage(n, image, nil, false) && !hasImage(n, image, nil, true)
+		return hasImageUnderAllReferences(n, image, nil, false) && !hasImageUnderAllReferences(n, image, nil, true)
 	})
 }
 
@@ -423,16 +423,16 @@ const anonymousVolumeKeptMessage = "The current anonymous volume is kept for at 
 
 // IsEmptyAnonymousVolume reports whether held is a service's anonymous volume that had no files and is not named in
 // -only. It need not be restored, because the next task gets an empty volume without any change to the service.
-func (p *Places) IsEmptyAnonymousVolume(held state.BackupData) bool {
+func (p *DestinationResolver) IsEmptyAnonymousVolume(held state.BackupData) bool {
 	_, isOfService := held.ServiceVolume()
-	hasOnlyFolders := held.Lasting != nil && held.Lasting.Files == 0 && held.Bytes == held.Files*state.EntryOverheadBytes &&
+	hasOnlyFolders := held.Lasting != nil && held.Lasting.Files == 0 && held.Bytes == held.Files*state.IncrementalFileOverheadBytes &&
 		held.Grade().IsTrusted()
 	return isOfService && (held.Empty() || hasOnlyFolders) && !slices.Contains(p.In.Only, held.ID())
 }
 
 // ServicesWithRestoredAnonymousVolumes returns the services whose anonymous volumes are restored together with the
 // swarm from backup c.
-func (p *Places) ServicesWithRestoredAnonymousVolumes(c *lineage.Candidate) (names []string) {
+func (p *DestinationResolver) ServicesWithRestoredAnonymousVolumes(c *lineage.Candidate) (names []string) {
 	for _, held := range c.Backup.Data {
 		v, isOfService := held.ServiceVolume()
 		if isOfService && p.RestoredWithSwarmFilter(c)(held.ID()) && !p.IsEmptyAnonymousVolume(held) {
@@ -445,31 +445,31 @@ func (p *Places) ServicesWithRestoredAnonymousVolumes(c *lineage.Candidate) (nam
 // DescribeLostAnonymousVolume returns the warning that a service loses its anonymous volume held when Docker restarts
 // on the surviving manager n. The volume that stays on the host is newer than any backup. It returns "" for any other
 // kind of source, and for a cache.
-func (p *Places) DescribeLostAnonymousVolume(b *state.Backup, held state.BackupData, n *cluster.Node) string {
+func (p *DestinationResolver) DescribeLostAnonymousVolume(b *state.Backup, held state.BackupData, n *cluster.Node) string {
 	v, isOfService := held.ServiceVolume()
-	if !isOfService || !n.IsManager() || held.Empty() || p.Cluster.Durability.IsDisposableCopy(held) {
+	if !isOfService || !n.IsManager() || held.Empty() || p.Cluster.Durability.IsDisposableInBackup(held) {
 		return ""
 	}
 	return fmt.Sprintf("Service %s starts with an empty anonymous volume at %s, "+
 		"because the engine of %s is restarted. Its files remain on that node, in the volume %s. "+
 		"Mount that volume, or restore them: requeen plan -restore=%s -only=%s", v.Service, v.Target, n.Declared.Name,
-		cmp.Or(n.AnonymousVolume(v), held.Anonymous), b.ID, words.Argument(held.ID()))
+		cmp.Or(n.AnonymousVolumeName(v), held.Anonymous), b.ID, words.Argument(held.ID()))
 }
 
-// describeDisplacedData returns a sentence on what happens to the newer data that a service has at the mount point of
+// describeDisplacedAnonymousVolume returns a sentence on what happens to the newer data that a service has at the mount point of
 // the restored anonymous volume d. It returns "" if there can be no such data.
-func (p *Planner) describeDisplacedData(r Restore, d RestoredSource) string {
+func (p *Planner) describeDisplacedAnonymousVolume(r Restore, d RestoredSource) string {
 	v := d.Destination.ReplacedAnonymousVolume
 	if v == nil {
 		return ""
 	}
-	a := p.Cluster.Workloads.Application(v.Service)
-	isOwnHost := !d.Node.Fresh() && d.Source.Machine == state.MachineMark(d.Node.Host.MachineID)
+	a := p.Cluster.Workloads.ServiceByName(v.Service)
+	isOwnHost := !d.Node.Fresh() && d.BackupRecord.Machine == state.MachineMark(d.Node.Host.MachineID)
 	switch {
-	case r.Purpose != Recovery && p.isAnonymousVolumeInUse(d):
+	case r.Purpose != PurposeRecovery && p.isAnonymousVolumeInUse(d):
 		return anonymousVolumeKeptMessage
-	case r.Purpose != Recovery && a != nil && !a.MountsVolume(v.Named()),
-		r.Purpose == Recovery && isOwnHost && d.IsDestinationEmpty():
+	case r.Purpose != PurposeRecovery && a != nil && !a.MountsVolume(v.Named()),
+		r.Purpose == PurposeRecovery && isOwnHost && d.IsDestinationEmpty():
 		return fmt.Sprintf("The volume or directory that %s has at %s now is not deleted, "+
 			"but the service no longer uses it", v.Service, v.Target)
 	}
@@ -481,13 +481,13 @@ func (p *Planner) describeDisplacedData(r Restore, d RestoredSource) string {
 func (p *Planner) isAnonymousVolumeInUse(d RestoredSource) bool {
 	v := d.Destination.ReplacedAnonymousVolume
 	return v != nil && slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
-		return n.AnonymousVolume(*v) != ""
+		return n.AnonymousVolumeName(*v) != ""
 	})
 }
 
 // hasServiceCompleted reports whether the running swarm has the named service, and its tasks have completed.
-func (p *Places) hasServiceCompleted(service string) bool {
-	a := p.Cluster.Workloads.Application(service)
+func (p *DestinationResolver) hasServiceCompleted(service string) bool {
+	a := p.Cluster.Workloads.ServiceByName(service)
 	return a != nil && a.HasEnded()
 }
 
@@ -502,7 +502,7 @@ func (p *Planner) describeCompletedServices(d RestoredSource) string {
 		if !a.HasEnded() || a.IsJob() {
 			continue
 		}
-		if ServiceMounts(&a, &d.Destination) && d.Destination.ReplacedAnonymousVolume == nil {
+		if ServiceMountsSource(&a, &d.Destination) && d.Destination.ReplacedAnonymousVolume == nil {
 			names = append(names, a.Name)
 		}
 	}

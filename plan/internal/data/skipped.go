@@ -15,12 +15,12 @@ import (
 func (p *Planner) WarnOfSkippedLogsAndCaches(r Restore, isLost func(state.BackupData) bool) {
 	b := r.From.Backup
 	for _, held := range b.Data {
-		isGuessed := p.Cluster.Durability.Of(held.ID()) == state.LogOrCache && p.Cluster.Durability.IsDisposableCopy(held)
+		isGuessed := p.Cluster.Durability.Of(held.ID()) == state.LogOrCache && p.Cluster.Durability.IsDisposableInBackup(held)
 		hasOwnFiles := !held.Missing && !held.Empty() && !held.Shared
 		if !isGuessed || !hasOwnFiles {
 			continue
 		}
-		if !p.WantsPart(held.ID()) || p.PlanRestoresSource(r, held) || !isLost(held) {
+		if !p.FlagsSelectPart(held.ID()) || p.PlanRestoresSource(r, held) || !isLost(held) {
 			continue
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,

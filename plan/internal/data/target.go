@@ -22,18 +22,18 @@ import (
 // CheckReplacementHosts compares each host in hosts that has no swarm state with the node of backup b that it replaces. It
 // returns the differences that refuse the plan, and adds the others as hazards. File ownership is checked separately
 // for each source, because a source may come from another backup.
-func (p *Places) CheckReplacementHosts(
+func (p *DestinationResolver) CheckReplacementHosts(
 	b *state.Backup, services []state.Application, hosts []*cluster.Node,
 ) (refusals []cluster.Unmet) {
-	containers := lists.Filter(b.Containers, func(c state.BackupContainer) bool { return p.WantsPart(c.ID()) })
-	for _, f := range p.Cluster.Membership.FormerNodes(b, nil) {
+	containers := lists.Filter(b.Containers, func(c state.BackupContainer) bool { return p.FlagsSelectPart(c.ID()) })
+	for _, f := range p.Cluster.Membership.BackupNodesWithSuccessors(b, nil) {
 		if f.Successor.Fresh() && slices.Contains(hosts, f.Successor) {
-			refusals = lists.AppendNew(refusals, p.CheckReplacementHost(newhost.Succession{
-				Cluster:    p.Cluster.Declared.Cluster,
-				Old:        p.nodeAtBackupTime(b, f.Name, f.NodeID),
-				Host:       &f.Successor.Host,
-				Services:   services,
-				Containers: containers,
+			refusals = lists.AppendIfAbsent(refusals, p.CheckReplacementHost(newhost.HostReplacement{
+				Cluster:               p.Cluster.Declared.Cluster,
+				OldNode:               p.nodeAtBackupTime(b, f.Name, f.NodeID),
+				NewHost:               &f.Successor.Host,
+				AllRestoredServices:   services,
+				AllRestoredContainers: containers,
 			})...)
 		}
 	}
@@ -42,12 +42,12 @@ func (p *Places) CheckReplacementHosts(
 
 // CheckReplacementHost compares a replacement host with the node that it replaces. It returns the differences that refuse the
 // plan, and adds the others as hazards.
-func (p *Places) CheckReplacementHost(s newhost.Succession) (refusals []cluster.Unmet) {
+func (p *DestinationResolver) CheckReplacementHost(s newhost.HostReplacement) (refusals []cluster.Unmet) {
 	for _, d := range s.Differences() {
-		if !d.MayBeWanted {
+		if !d.IsApprovable {
 			refusals = append(refusals, cluster.Unmet{
 				Code:   diag.HostUnfit,
-				About:  cluster.Goal{Value: "run the applications on " + s.Host.Name},
+				About:  cluster.Goal{Value: "run the applications on " + s.NewHost.Name},
 				Reason: d.Reason,
 				Remedy: d.Remedy,
 			})
@@ -64,17 +64,17 @@ func (p *Places) CheckReplacementHost(s newhost.Succession) (refusals []cluster.
 
 // fileOwnerMismatch returns why the files of d would belong to different users on the destination host, or nil if they
 // would not. A dump has no file owners.
-func (p *Places) fileOwnerMismatch(c *lineage.Candidate, d RestoredSource) *newhost.Difference {
+func (p *DestinationResolver) fileOwnerMismatch(c *lineage.Candidate, d RestoredSource) *newhost.Difference {
 	if d.IsDump() {
 		return nil
 	}
-	backup := p.BackupHoldingPart(c, d.Source.Earlier).Backup
-	return newhost.CheckUserNamespaceRemap(p.nodeAtBackupTime(backup, d.Source.Node, d.Source.NodeID), &d.Node.Host)
+	backup := p.LendingBackupByID(c, d.BackupRecord.Earlier).Backup
+	return newhost.CheckUserNamespaceRemap(p.nodeAtBackupTime(backup, d.BackupRecord.Node, d.BackupRecord.NodeID), &d.Node.Host)
 }
 
 // nodeAtBackupTime returns a node with the host settings that it had at the time of backup b. If the node was down then,
 // the settings come from an earlier backup. Older releases recorded only the managers' data roots and one address.
-func (p *Places) nodeAtBackupTime(b *state.Backup, name, id string) state.BackupNode {
+func (p *DestinationResolver) nodeAtBackupTime(b *state.Backup, name, id string) state.BackupNode {
 	setupIn := func(b *state.Backup) state.Setup {
 		return lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.NodeID == id }).Setup
 	}
@@ -98,14 +98,14 @@ func (p *Places) nodeAtBackupTime(b *state.Backup, name, id string) state.Backup
 	return old
 }
 
-// Target is the swarm into which applications are restored: either the running swarm, or the one that the plan's
+// TargetSwarm is the swarm into which applications are restored: either the running swarm, or the one that the plan's
 // recovery creates.
-type Target struct {
+type TargetSwarm struct {
 	// Services are the swarm's services.
 	Services      []state.Application
 	ServicesKnown bool         // ServicesKnown is false if the services are unknown because the backup was not opened.
-	Nodes         []TargetNode // the nodes that accept tasks
-	Inactive      []TargetNode // the drained and paused nodes
+	ActiveNodes   []TargetNode // the nodes that accept tasks
+	InactiveNodes []TargetNode // the drained and paused nodes
 	// JoiningNodes lists the hosts that get their data before they accept tasks, as when a host is replaced or in a move.
 	JoiningNodes []*cluster.Node
 	// FormerNodes are the nodes from the time of the backup, each with the node that replaces it.
@@ -114,8 +114,8 @@ type Target struct {
 	successors []document.Successor
 	// Successions lists the same replacements as successors, with the new nodes' IDs and hostnames.
 	Successions []state.Succession
-	// droppedConstraints maps a service's name to the placement constraints that the restore removes from it.
-	droppedConstraints map[string][]string
+	// droppedConstraintsByService maps a service's name to the placement constraints that the restore removes from it.
+	droppedConstraintsByService map[string][]string
 }
 
 // TargetNode is a node of the target swarm, with the attributes that placement constraints test.
@@ -128,23 +128,23 @@ type TargetNode struct {
 // PlaceholderNodeID returns a placeholder for the ID that node n will get when it joins the swarm.
 func PlaceholderNodeID(n *cluster.Node) string { return "(new ID of " + n.Declared.Name + ")" }
 
-// LiveTarget returns the running swarm as the target for a restore from backup b.
-func (p *Places) LiveTarget(b *state.Backup) *Target {
+// RunningSwarmAsTarget returns the running swarm as the target for a restore from backup b.
+func (p *DestinationResolver) RunningSwarmAsTarget(b *state.Backup) *TargetSwarm {
 	swarm := p.Cluster.Observed.Swarm
-	d := &Target{Services: swarm.Applications, ServicesKnown: true}
+	d := &TargetSwarm{Services: swarm.Applications, ServicesKnown: true}
 	for _, n := range swarm.Nodes {
 		node := TargetNode{SwarmNode: n, Declared: p.Cluster.Membership.NodeByEntryID(n.ID), LabelsKnown: true}
 		if n.TakesTasks() {
-			d.Nodes = append(d.Nodes, node)
+			d.ActiveNodes = append(d.ActiveNodes, node)
 		} else if n.Ready() {
-			d.Inactive = append(d.Inactive, node)
+			d.InactiveNodes = append(d.InactiveNodes, node)
 		}
 	}
 	for _, f := range p.formerNodes(b) {
-		old, now := p.Cluster.Membership.EntryByID(f.NodeID), f.Successor.Entry
+		old, now := p.Cluster.Membership.SwarmEntryByID(f.NodeID), f.Successor.Entry
 		isLost := old == nil || old.Lost() || old == now
 		if isLost && now != nil && now.Ready() {
-			d.AddSuccessor(p.Cluster.Observed, f, now.ID, now.Hostname)
+			d.AddSuccessorIfIdentityDiffers(p.Cluster.Observed, f, now.ID, now.Hostname)
 		}
 	}
 	return d
@@ -152,24 +152,24 @@ func (p *Places) LiveTarget(b *state.Backup) *Target {
 
 // AddUnobservedNodes adds the nodes in a backup's Raft store that requeen can't observe: nodes that no declared node replaces,
 // and workers that are declared without a connection. They may rejoin by themselves.
-func (d *Target) AddUnobservedNodes(store *state.Store) {
+func (d *TargetSwarm) AddUnobservedNodes(store *state.Store) {
 	for _, id := range slices.Sorted(maps.Keys(store.Nodes)) {
 		isDeclared := slices.ContainsFunc(d.FormerNodes, func(f cluster.FormerNode) bool {
 			return f.NodeID == id && !f.Successor.Declared.Connection.None
 		})
 		if !isDeclared {
-			d.Nodes = append(d.Nodes, TargetNode{
+			d.ActiveNodes = append(d.ActiveNodes, TargetNode{
 				SwarmNode: state.SwarmNode{ID: id, Hostname: store.Nodes[id].Hostname, Role: state.RoleWorker},
 			})
 		}
 	}
 }
 
-// AddSuccessor records that the node with the given ID and hostname replaces the former node f, if either differs. The
+// AddSuccessorIfIdentityDiffers records that the node with the given ID and hostname replaces the former node f, if either differs. The
 // former hostname is not mapped if a declared node has that hostname now.
-func (d *Target) AddSuccessor(st *state.State, f cluster.FormerNode, id, hostname string) {
+func (d *TargetSwarm) AddSuccessorIfIdentityDiffers(st *state.State, f cluster.FormerNode, id, hostname string) {
 	s := state.Succession{FormerID: f.NodeID, ID: id}
-	isInUse := slices.ContainsFunc(d.Nodes, func(n TargetNode) bool {
+	isInUse := slices.ContainsFunc(d.ActiveNodes, func(n TargetNode) bool {
 		return n.Declared != nil && strings.EqualFold(n.Hostname, f.Hostname)
 	})
 	if !isInUse && !strings.EqualFold(f.Hostname, hostname) {
@@ -187,39 +187,39 @@ func (d *Target) AddSuccessor(st *state.State, f cluster.FormerNode, id, hostnam
 
 // adaptedConstraints returns the user's own placement constraints of service a as they are after the restore: without
 // the dropped ones, and with replaced nodes mapped to their successors.
-func (d *Target) adaptedConstraints(a *state.Application) []string {
-	return placement.WithSuccessors(d.keptConstraints(a), d.Successions)
+func (d *TargetSwarm) adaptedConstraints(a *state.Application) []string {
+	return placement.RewriteConstraintsToSuccessors(d.keptConstraints(a), d.Successions)
 }
 
-func (d *Target) keptConstraints(a *state.Application) []string {
+func (d *TargetSwarm) keptConstraints(a *state.Application) []string {
 	return slices.DeleteFunc(state.OwnConstraints(a.Constraints), func(c string) bool {
-		return slices.Contains(d.droppedConstraints[a.Name], c)
+		return slices.Contains(d.droppedConstraintsByService[a.Name], c)
 	})
 }
 
 // EligibleNodes returns the active nodes that satisfy the placement constraints of service a. Label constraints count as
 // satisfied on a node whose labels are unknown.
-func (d *Target) EligibleNodes(a *state.Application) (list []TargetNode) {
-	return lists.Filter(d.Nodes, func(n TargetNode) bool { return len(d.unsatisfiedConstraints(a, n)) == 0 })
+func (d *TargetSwarm) EligibleNodes(a *state.Application) (list []TargetNode) {
+	return lists.Filter(d.ActiveNodes, func(n TargetNode) bool { return len(d.unsatisfiedConstraints(a, n)) == 0 })
 }
 
 // eligibleInactiveNodes returns the drained or paused nodes that satisfy the placement constraints of service a.
-func (d *Target) eligibleInactiveNodes(a *state.Application) []TargetNode {
-	return lists.Filter(d.Inactive, func(n TargetNode) bool { return len(d.unsatisfiedConstraints(a, n)) == 0 })
+func (d *TargetSwarm) eligibleInactiveNodes(a *state.Application) []TargetNode {
+	return lists.Filter(d.InactiveNodes, func(n TargetNode) bool { return len(d.unsatisfiedConstraints(a, n)) == 0 })
 }
 
 // unsatisfiedConstraints returns the placement constraints of service a that exclude node n, spelled as in the
 // service's current spec.
-func (d *Target) unsatisfiedConstraints(a *state.Application, n TargetNode) []string {
+func (d *TargetSwarm) unsatisfiedConstraints(a *state.Application, n TargetNode) []string {
 	return lists.Filter(d.keptConstraints(a), func(c string) bool {
-		isJudged := n.LabelsKnown || placement.Parse(c).Label() == ""
+		isJudged := n.LabelsKnown || placement.Parse(c).NodeLabelKey() == ""
 		return isJudged && len(placement.UnsatisfiedConstraints(&n.SwarmNode,
-			placement.WithSuccessors([]string{c}, d.Successions))) > 0
+			placement.RewriteConstraintsToSuccessors([]string{c}, d.Successions))) > 0
 	})
 }
 
-// ServiceMounts reports whether service a mounts the volume or directory d.
-func ServiceMounts(a *state.Application, d *cluster.Source) bool {
+// ServiceMountsSource reports whether service a mounts the volume or directory d.
+func ServiceMountsSource(a *state.Application, d *cluster.Source) bool {
 	if d.Kind == schema.DataVolume {
 		return a.MountsVolume(d.Volume) || d.ReplacedAnonymousVolume != nil && d.ReplacedAnonymousVolume.Service == a.Name
 	}
@@ -236,7 +236,7 @@ func ServiceMounts(a *state.Application, d *cluster.Source) bool {
 // servicesUsingDestination returns the services of the running swarm that may be using the destination of d: those that
 // mount it and have a task on its node, or no task anywhere. Jobs and completed services are left out, because stopping
 // and starting them would run them again.
-func (p *Places) servicesUsingDestination(d RestoredSource) (names []string) {
+func (p *DestinationResolver) servicesUsingDestination(d RestoredSource) (names []string) {
 	if !p.Cluster.Quorum.IsSwarmUsable() {
 		return nil
 	}
@@ -248,7 +248,7 @@ func (p *Places) servicesUsingDestination(d RestoredSource) (names []string) {
 			device = v.Device
 		}
 	}
-	isShared := d.Source.Shared || state.ObservedShareServer(storage, d.Destination.Path) != ""
+	isShared := d.BackupRecord.Shared || state.ObservedShareServer(storage, d.Destination.Path) != ""
 	for i := range p.Cluster.Observed.Swarm.Applications {
 		a := &p.Cluster.Observed.Swarm.Applications[i]
 		isHere := func(t state.PlannedTask) bool { return t.NodeID == "" || d.Node.Host.IsNode(t.NodeID) }
@@ -260,7 +260,7 @@ func (p *Places) servicesUsingDestination(d RestoredSource) (names []string) {
 			}
 			return anyMountUses(lists.Filter(c.Mounts, func(m state.DataMount) bool { return m.Device != "" }), &d.Destination)
 		})
-		isUser := ServiceMounts(a, &d.Destination) || device != "" && a.UsesPath(device) || hasBoundVolume
+		isUser := ServiceMountsSource(a, &d.Destination) || device != "" && a.UsesPath(device) || hasBoundVolume
 		if !isUser || !mayBeHere {
 			continue
 		}
@@ -273,18 +273,18 @@ func (p *Places) servicesUsingDestination(d RestoredSource) (names []string) {
 
 // HasNoRunningTask reports whether a is a replicated service without a running task on a live node, so that its next task may
 // start on any node.
-func (p *Places) HasNoRunningTask(a *state.Application) bool {
+func (p *DestinationResolver) HasNoRunningTask(a *state.Application) bool {
 	return a.Mode == state.ModeReplicated && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
-		n := p.Cluster.Membership.EntryByID(t.NodeID)
+		n := p.Cluster.Membership.SwarmEntryByID(t.NodeID)
 		return t.Running && n != nil && !n.Down()
 	})
 }
 
-// UsedCopyAtBackup reports whether service a was using the copy held at the time of the backup. The service must mount d, and
+// ServiceUsedCopyAtBackup reports whether service a was using the copy held at the time of the backup. The service must mount d, and
 // have had a task on the copy's node, unless the copy is on a network share or the service was misplaced on another
 // node.
-func UsedCopyAtBackup(a *state.Application, d *cluster.Source, held state.BackupData) bool {
-	if !ServiceMounts(a, d) || held.IsLeftBehind {
+func ServiceUsedCopyAtBackup(a *state.Application, d *cluster.Source, held state.BackupData) bool {
+	if !ServiceMountsSource(a, d) || held.IsLeftBehind {
 		return false
 	}
 	return slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
@@ -298,7 +298,7 @@ func UsedCopyAtBackup(a *state.Application, d *cluster.Source, held state.Backup
 func (p *Planner) AddAdaptServicesStep(r Restore, only []string) {
 	work := document.Adaptation{Successors: r.Target.successors}
 	for _, load := range r.Images {
-		if reference := load.Source.Image.Reference; state.IsPinnedImage(reference) && !slices.Contains(work.Images, reference) {
+		if reference := load.Source.Image.Reference; state.IsImmutableImageReference(reference) && !slices.Contains(work.Images, reference) {
 			work.Images = append(work.Images, reference)
 		}
 	}
@@ -310,8 +310,8 @@ func (p *Planner) AddAdaptServicesStep(r Restore, only []string) {
 		}
 		service := state.FindApplication(r.Target.Services, v.Service)
 		if !r.Target.ServicesKnown || service != nil && !service.MountsVolume(v.Named()) {
-			h := NamedVolumeHazard(*v)
-			if d.Source.Lasting != nil && d.Source.Lasting.Files == 0 && len(d.Source.Databases) == 0 {
+			h := AnonymousVolumeReplacedHazard(*v)
+			if d.BackupRecord.Lasting != nil && d.BackupRecord.Lasting.Files == 0 && len(d.BackupRecord.Databases) == 0 {
 				h.Remedy, h.Task = "No action is needed: the volume holds only logs and caches.", document.Task{}
 			}
 			work.Volumes = append(work.Volumes, *v)
@@ -323,7 +323,7 @@ func (p *Planner) AddAdaptServicesStep(r Restore, only []string) {
 		if r.wouldRerunCompletedService(a) {
 			continue
 		}
-		if dropped := p.dropConstraints(r, a); len(dropped) > 0 {
+		if dropped := p.dropUnsatisfiableConstraintsOf(r, a); len(dropped) > 0 {
 			work.Dropped = append(work.Dropped, document.DroppedConstraints{Service: a.Name, Constraints: dropped})
 			hazards = append(hazards, document.Hazard{
 				Code:   diag.ConstraintDropped,
@@ -370,15 +370,15 @@ func (p *Planner) AddAdaptServicesStep(r Restore, only []string) {
 	}
 }
 
-// AddAdaptStepForSome is like AddAdaptServicesStep, but changes only the services that mayChange accepts, and those
+// AddAdaptSelectedServicesStep is like AddAdaptServicesStep, but changes only the services that mayChange accepts, and those
 // whose anonymous volume is replaced with a named one.
-func (p *Planner) AddAdaptStepForSome(r Restore, mayChange func(state.Application) bool) {
+func (p *Planner) AddAdaptSelectedServicesStep(r Restore, mayChange func(state.Application) bool) {
 	images := lists.Map(r.Images, func(load ImageLoad) string { return load.Source.Image.Reference })
 	changes := func(a state.Application) bool {
 		getsVolume := func(d RestoredSource) bool {
 			return d.Destination.ReplacedAnonymousVolume != nil && d.Destination.ReplacedAnonymousVolume.Service == a.Name
 		}
-		getsOtherSpec := DescribeAdaptation(&a, r.Target, lists.Filter(images, state.IsPinnedImage)) != "" ||
+		getsOtherSpec := DescribeAdaptation(&a, r.Target, lists.Filter(images, state.IsImmutableImageReference)) != "" ||
 			p.Plan.ImageOf(a.Name).Pin != ""
 		return slices.ContainsFunc(r.Sources, getsVolume) || getsOtherSpec && mayChange(a)
 	}
@@ -387,8 +387,8 @@ func (p *Planner) AddAdaptStepForSome(r Restore, mayChange func(state.Applicatio
 	}
 }
 
-// NamedVolumeHazard returns the hazard that a service gets a named volume in place of the anonymous volume v.
-func NamedVolumeHazard(v state.ServiceVolume) document.Hazard {
+// AnonymousVolumeReplacedHazard returns the hazard that a service gets a named volume in place of the anonymous volume v.
+func AnonymousVolumeReplacedHazard(v state.ServiceVolume) document.Hazard {
 	return document.Hazard{
 		Code: diag.ServiceAdapted,
 		Text: fmt.Sprintf("Service %s gets the volume %s at %s, because its next task would start with an empty "+
@@ -402,7 +402,7 @@ func NamedVolumeHazard(v state.ServiceVolume) document.Hazard {
 // wouldRerunCompletedService reports whether changing the spec of service a would rerun a service whose tasks have
 // completed.
 func (r Restore) wouldRerunCompletedService(a *state.Application) bool {
-	isScaledToZero := r.Purpose == Recovery && !a.IsJob()
+	isScaledToZero := r.Purpose == PurposeRecovery && !a.IsJob()
 	return a.HasEnded() && !isScaledToZero
 }
 
@@ -411,32 +411,32 @@ func (r Restore) wouldRerunCompletedService(a *state.Application) bool {
 func (p *Planner) DropUnfulfilledConstraints(r Restore) {
 	for i := range r.Target.Services {
 		if a := &r.Target.Services[i]; !r.wouldRerunCompletedService(a) {
-			p.dropConstraints(r, a)
+			p.dropUnsatisfiableConstraintsOf(r, a)
 		}
 	}
 }
 
-// dropConstraints records which placement constraints service a loses if it was running and a recovery leaves no node
+// dropUnsatisfiableConstraintsOf records which placement constraints service a loses if it was running and a recovery leaves no node
 // that satisfies them. It drops the constraints that exclude the node with the service's data, or else as few as
 // possible. It returns all constraints that the service loses.
-func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
+func (p *Planner) dropUnsatisfiableConstraintsOf(r Restore, a *state.Application) []string {
 	ran := false
 	switch r.Purpose {
-	case Recovery:
-		ran = r.wasRunningAtBackup(a)
-	case Continuation:
+	case PurposeRecovery:
+		ran = r.wasRunningOrWaitingAtBackup(a)
+	case PurposeContinuation:
 		ran = p.Cluster.Observed.Swarm.Epoch == r.ID && (a.IsToRun() || slices.Contains(r.ServicesKeptStopped, a.Name))
 	}
 	if !ran || len(r.Target.EligibleNodes(a))+len(r.Target.eligibleInactiveNodes(a)) > 0 {
-		return r.Target.droppedConstraints[a.Name]
+		return r.Target.droppedConstraintsByService[a.Name]
 	}
-	if slices.ContainsFunc(p.Cluster.Membership.Nodes, r.Target.isMissingActiveNode) {
-		return r.Target.droppedConstraints[a.Name]
+	if slices.ContainsFunc(p.Cluster.Membership.Nodes, r.Target.isDeclaredActiveButAbsent) {
+		return r.Target.droppedConstraintsByService[a.Name]
 	}
-	nodes := lists.Filter(r.Target.Nodes, func(n TargetNode) bool { return n.Declared != nil })
+	nodes := lists.Filter(r.Target.ActiveNodes, func(n TargetNode) bool { return n.Declared != nil })
 	withData := lists.Filter(nodes, func(n TargetNode) bool {
 		return slices.ContainsFunc(r.Sources, func(d RestoredSource) bool {
-			return d.Node == n.Declared && !d.Source.Shared && ServiceMounts(a, &d.Destination)
+			return d.Node == n.Declared && !d.BackupRecord.Shared && ServiceMountsSource(a, &d.Destination)
 		})
 	})
 	if len(withData) > 0 {
@@ -448,23 +448,23 @@ func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
 	nearest := slices.MinFunc(nodes, func(x, y TargetNode) int {
 		return len(r.Target.unsatisfiedConstraints(a, x)) - len(r.Target.unsatisfiedConstraints(a, y))
 	})
-	if r.Target.droppedConstraints == nil {
-		r.Target.droppedConstraints = map[string][]string{}
+	if r.Target.droppedConstraintsByService == nil {
+		r.Target.droppedConstraintsByService = map[string][]string{}
 	}
-	r.Target.droppedConstraints[a.Name] = r.Target.unsatisfiedConstraints(a, nearest)
-	return r.Target.droppedConstraints[a.Name]
+	r.Target.droppedConstraintsByService[a.Name] = r.Target.unsatisfiedConstraints(a, nearest)
+	return r.Target.droppedConstraintsByService[a.Name]
 }
 
-// isMissingActiveNode reports whether n is declared to accept tasks, but is not among the target's active nodes. Such a
+// isDeclaredActiveButAbsent reports whether n is declared to accept tasks, but is not among the target's active nodes. Such a
 // node may still join.
-func (d *Target) isMissingActiveNode(n *cluster.Node) bool {
+func (d *TargetSwarm) isDeclaredActiveButAbsent(n *cluster.Node) bool {
 	takesTasks := n.Declared.Availability == "" || n.Declared.Availability == schema.AvailabilityActive
-	return takesTasks && !slices.ContainsFunc(d.Nodes, func(o TargetNode) bool { return o.Declared == n })
+	return takesTasks && !slices.ContainsFunc(d.ActiveNodes, func(o TargetNode) bool { return o.Declared == n })
 }
 
 // DescribeAdaptation returns a sentence on how the restore changes the constraints and the image of service a, or "" if it
 // changes neither. images lists the references with a digest that are loaded from the backup.
-func DescribeAdaptation(a *state.Application, to *Target, images []string) string {
+func DescribeAdaptation(a *state.Application, to *TargetSwarm, images []string) string {
 	var changes []string
 	own := to.keptConstraints(a)
 	for i, c := range to.adaptedConstraints(a) {
@@ -474,7 +474,7 @@ func DescribeAdaptation(a *state.Application, to *Target, images []string) strin
 	}
 	if slices.Contains(images, a.Image) {
 		changes = append(changes,
-			fmt.Sprintf("the image %s, because an image loses its digest when it is loaded", state.LoadedImageTag(a.Image)))
+			fmt.Sprintf("the image %s, because an image loses its digest when it is loaded", state.TagForRestoredImage(a.Image)))
 	}
 	if len(changes) == 0 {
 		return ""

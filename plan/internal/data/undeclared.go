@@ -5,18 +5,18 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// RefuseUnplaceableSources returns a refusal for the requested sources that are missing from backup b, or for which the
+// RefuseMissingOrUndeclaredSources returns a refusal for the requested sources that are missing from backup b, or for which the
 // configuration declares no location. It returns nil if there are none. The check needs no running swarm, and repairing
 // the swarm does not change its result.
-func (p *Places) RefuseUnplaceableSources(b *state.Backup) *cluster.Unmet {
-	var refusals []dataRefusal
+func (p *DestinationResolver) RefuseMissingOrUndeclaredSources(b *state.Backup) *cluster.Unmet {
+	var refusals []sourceRefusal
 	for _, held := range b.Data {
-		isNeeded := p.WantsPart(held.ID()) && !p.IsRedundantSource(b, held, p.WantsPart) && !p.IsEmptyAnonymousVolume(held)
+		isNeeded := p.FlagsSelectPart(held.ID()) && !p.SkipsSourceAlthoughWanted(b, held, p.FlagsSelectPart) && !p.IsEmptyAnonymousVolume(held)
 		if !isNeeded || held.Kind == state.DataImage {
 			continue
 		}
-		if _, isPlaced := p.Cluster.Locator.PlaceOf(b, held); held.Missing || !isPlaced {
-			_, refusal := p.resolveSource(b, held, nil)
+		if _, isPlaced := p.Cluster.Locator.CurrentLocationOf(b, held); held.Missing || !isPlaced {
+			_, refusal := p.resolveSourceDestination(b, held, nil)
 			refusals = append(refusals, *refusal)
 		}
 	}

@@ -16,9 +16,11 @@ import (
 // the plan continues. Such a copy replaces the data home's copy in the plan if both would be restored to the same
 // place.
 func (p *Draft) IsSourceSelectable(b *state.Backup, source state.BackupData) bool {
-	if p.Cluster.Homes.IsOldCopy(b, source) || p.isReplacedByNamedCopy(b, source) {
-		isFullName := func(part string) bool { return part == source.ID() || selection.StoredName(part) == source.ID() }
-		return slices.ContainsFunc(p.unexpandedOnly, isFullName) ||
+	if p.Cluster.Homes.IsOldCopyInBackup(b, source) || p.isReplacedByNamedCopy(b, source) {
+		isFullName := func(part string) bool {
+			return part == source.ID() || selection.PartNameWithoutRename(part) == source.ID()
+		}
+		return slices.ContainsFunc(p.unexpandedOnlyFlagValues, isFullName) ||
 			cluster.IsRestorePending(p.Cluster.Observed, source.ID())
 	}
 	return true
@@ -27,15 +29,15 @@ func (p *Draft) IsSourceSelectable(b *state.Backup, source state.BackupData) boo
 // isReplacedByNamedCopy reports whether -only names another node's copy of a source, and that copy would be restored to
 // the same node and volume or path.
 func (p *Draft) isReplacedByNamedCopy(b *state.Backup, home state.BackupData) bool {
-	return slices.ContainsFunc(p.unexpandedOnly, func(part string) bool {
+	return slices.ContainsFunc(p.unexpandedOnlyFlagValues, func(part string) bool {
 		if !strings.HasPrefix(part, home.ID()+"@") {
 			return false
 		}
 		if !b.Holds(part) || !b.Source(part).IsLeftBehind {
 			return false
 		}
-		own, _ := p.Cluster.Locator.PlaceOf(b, home)
-		other, _ := p.Cluster.Locator.PlaceOf(b, *b.Source(part))
+		own, _ := p.Cluster.Locator.CurrentLocationOf(b, home)
+		other, _ := p.Cluster.Locator.CurrentLocationOf(b, *b.Source(part))
 		return own.Node == other.Node && own.Volume == other.Volume && own.Path == other.Path
 	})
 }

@@ -23,35 +23,35 @@ import (
 
 // Draft is a plan under construction, together with the input and the cluster model that it is built from.
 type Draft struct {
-	In            Input
-	Cluster       *cluster.Cluster
-	Plan          *document.Plan
-	Sim           *simulation.Simulation // Sim simulates the cluster's membership after the steps that have been added so far.
-	InitialMargin document.Margin        // InitialMargin is the quorum margin before the first step.
+	In                  Input
+	Cluster             *cluster.Cluster
+	Plan                *document.Plan
+	Sim                 *simulation.Simulation // Sim simulates the cluster's membership after the steps that have been added so far.
+	InitialQuorumMargin document.Margin        // InitialQuorumMargin is the quorum margin before the first step.
 	// BackupNeeds holds the status of each backup block. It is nil if the plan does not consider backups.
-	BackupNeeds []*cluster.Need
-	BusyNodes   []string // BusyNodes lists the nodes on which another requeen run is active.
-	Err         error    // the first invariant violation that the simulation found in a step
-	// ForecastWorld is the forecast of the swarm after the steps. It is nil unless the plan has a forecast.
-	ForecastWorld *forecast.World
+	BackupNeeds             []*cluster.Need
+	NodesWithOtherActiveRun []string // NodesWithOtherActiveRun lists the nodes on which another requeen run is active.
+	FirstInvariantViolation error    // the first invariant violation that the simulation found in a step
+	// SwarmAfterSteps is the forecast of the swarm after the steps. It is nil unless the plan has a forecast.
+	SwarmAfterSteps *forecast.World
 
-	findings []health.Finding // caches the result of HealthFindings
-	// unexpandedOnly is In.Only as the user typed it, before its selectors were expanded to sources.
-	unexpandedOnly []string
+	cachedHealthFindings []health.Finding // caches the result of InitialHealthFindings
+	// unexpandedOnlyFlagValues is In.Only as the user typed it, before its selectors were expanded to sources.
+	unexpandedOnlyFlagValues []string
 }
 
 // New joins the configuration with the observation, and returns a plan without steps.
 func New(in Input) *Draft {
-	p := &Draft{In: in, unexpandedOnly: slices.Clone(in.Only)}
+	p := &Draft{In: in, unexpandedOnlyFlagValues: slices.Clone(in.Only)}
 	id := cluster.Identify(in.Config, in.State)
-	if in.Restore != "" && p.WantsPart(selection.PartSwarm) {
+	if in.Restore != "" && p.FlagsSelectPart(selection.PartSwarm) {
 		p.Cluster = cluster.JoinAs(in.Config, in.State, id.ReplaceBegun())
 		p.Cluster.Quorum.MarkVotersAsManagers()
 	} else {
 		p.Cluster = cluster.JoinAs(in.Config, in.State, id)
 	}
 	p.Sim = simulation.Begin(p.Cluster)
-	p.InitialMargin = p.Sim.Margin()
+	p.InitialQuorumMargin = p.Sim.Margin()
 	p.Plan = &document.Plan{
 		FormatVersion: document.FormatVersion, ToolVersion: in.ToolVersion,
 		Cluster: in.Config.Cluster.Name, SwarmID: p.Cluster.Membership.Identity.ID, ConfigSHA256: in.Config.SHA256,
@@ -65,30 +65,34 @@ func New(in Input) *Draft {
 }
 
 // IsAnotherRunActive reports whether another requeen run is active on any host.
-func (p *Draft) IsAnotherRunActive() bool { return len(p.BusyNodes) > 0 }
+func (p *Draft) IsAnotherRunActive() bool { return len(p.NodesWithOtherActiveRun) > 0 }
 
-// WantsPart reports whether -only and -exclude select a part of a backup. Without -only, every part that is not
+// FlagsSelectPart reports whether -only and -exclude select a part of a backup. Without -only, every part that is not
 // excluded is selected.
-func (p *Draft) WantsPart(part string) bool {
-	return (len(p.In.Only) == 0 || state.AnyPatternMatches(p.In.Only, part)) && !state.AnyPatternMatches(p.In.Exclude, part)
+func (p *Draft) FlagsSelectPart(part string) bool {
+	return (len(p.In.Only) == 0 || state.AnyPatternMatchesID(p.In.Only, part)) && !state.AnyPatternMatchesID(p.In.Exclude, part)
 }
 
-// WantsPartExplicitly reports whether -only explicitly selects a part of a backup, and -exclude does not exclude that part.
-func (p *Draft) WantsPartExplicitly(part string) bool { return len(p.In.Only) > 0 && p.WantsPart(part) }
+// FlagsSelectPartExplicitly reports whether -only explicitly selects a part of a backup, and -exclude does not exclude that part.
+func (p *Draft) FlagsSelectPartExplicitly(part string) bool {
+	return len(p.In.Only) > 0 && p.FlagsSelectPart(part)
+}
 
-// WantsApplication reports whether -only names an application, and -exclude does not.
-func (p *Draft) WantsApplication(name string) bool {
-	return name != "" && p.WantsPartExplicitly(selection.ApplicationPrefix+name)
+// FlagsSelectApplication reports whether -only names an application, and -exclude does not.
+func (p *Draft) FlagsSelectApplication(name string) bool {
+	return name != "" && p.FlagsSelectPartExplicitly(selection.ApplicationPrefix+name)
 }
 
 // IsRollback reports whether the plan is a rollback, which is the case if -only names an application.
-func (p *Draft) IsRollback() bool { return slices.ContainsFunc(p.In.Only, selection.IsApplication) }
+func (p *Draft) IsRollback() bool {
+	return slices.ContainsFunc(p.In.Only, selection.IsApplicationSelector)
+}
 
 // TargetedBackupNeeds returns the status of the backup blocks that the plan covers: all of them, or only those that
 // -target names.
 func (p *Draft) TargetedBackupNeeds() []*cluster.Need {
 	return lists.Filter(p.BackupNeeds, func(n *cluster.Need) bool {
-		return !p.HasTargets() || slices.Contains(p.In.Targets, TargetBackup+n.Block.Name)
+		return !p.IsLimitedByTargetFlag() || slices.Contains(p.In.Targets, BackupTargetPrefix+n.Block.Name)
 	})
 }
 
@@ -113,10 +117,10 @@ func (p *Draft) StepsRestoreQuorum() bool {
 	return len(p.Plan.Steps) > 0 && p.Cluster.Observed.Swarm == nil && p.Cluster.Quorum.Tally().Spare() >= 0
 }
 
-// DeferToActiveRun reports whether another run holds the cluster's lock, and if so records goal as unmet. The unfinished work of
+// DeferGoalIfClusterLocked reports whether another run holds the cluster's lock, and if so records goal as unmet. The unfinished work of
 // an active run looks like the remains of an interrupted one, so this plan must leave the goal to that run. A backup
 // run does not bring a manager back.
-func (p *Draft) DeferToActiveRun(goal cluster.Goal) bool {
+func (p *Draft) DeferGoalIfClusterLocked(goal cluster.Goal) bool {
 	l := cluster.ActiveLock(p.Cluster.Observed)
 	if l == nil {
 		return false
@@ -150,8 +154,8 @@ func (p *Draft) AddNodeStep(n *cluster.Node, s document.Step) int {
 func (p *Draft) AppendStep(s document.Step) int {
 	s.ID = len(p.Plan.Steps) + 1
 	s.Reason = diag.Hide(s.Reason) // A command in the reason may contain a key.
-	if err := p.Sim.Step(s); err != nil && p.Err == nil {
-		p.Err = err
+	if err := p.Sim.Step(s); err != nil && p.FirstInvariantViolation == nil {
+		p.FirstInvariantViolation = err
 	}
 	s.Margin = p.Sim.Margin()
 	p.Plan.Steps = append(p.Plan.Steps, s)
@@ -186,14 +190,14 @@ func NodeRejoinedGoal(name string) cluster.Goal {
 	return cluster.Goal{Aspect: cluster.Back, Subject: name}
 }
 
-// DistinctCodes returns the distinct RQ codes of a list of unmet goals.
-func DistinctCodes(list []cluster.Unmet) []string {
-	return lists.AppendNew(nil, lists.Map(list, func(u cluster.Unmet) string { return u.Code })...)
+// DistinctDiagnosticCodes returns the distinct RQ codes of a list of unmet goals.
+func DistinctDiagnosticCodes(list []cluster.Unmet) []string {
+	return lists.AppendIfAbsent(nil, lists.Map(list, func(u cluster.Unmet) string { return u.Code })...)
 }
 
-// StepVerb returns the verb phrase that precedes a step's node names in a summary. A safe RemoveNode step only removes the
+// StepSummaryVerb returns the verb phrase that precedes a step's node names in a summary. A safe RemoveNode step only removes the
 // stale entry of a node that has rejoined, so its phrase must not suggest that the node is removed.
-func StepVerb(s document.Step) string {
+func StepSummaryVerb(s document.Step) string {
 	if s.Kind == document.RemoveNode && s.Risk == document.Safe {
 		return "remove the old entry of"
 	}
@@ -203,12 +207,12 @@ func StepVerb(s document.Step) string {
 	return s.Kind.Word()
 }
 
-// HasTargets reports whether -target limits the plan to some nodes or backups.
-func (p *Draft) HasTargets() bool { return len(p.In.Targets) > 0 }
+// IsLimitedByTargetFlag reports whether -target limits the plan to some nodes or backups.
+func (p *Draft) IsLimitedByTargetFlag() bool { return len(p.In.Targets) > 0 }
 
-// WantsNode reports whether the plan covers the declared state of a node, given -target. The name "" stands for the
+// TargetFlagCoversNode reports whether the plan covers the declared state of a node, given -target. The name "" stands for the
 // swarm as a whole, which no target can name. The remains of an interrupted run on a host are cleaned up regardless of
 // the targets, because they belong to nothing that could be planned later.
-func (p *Draft) WantsNode(name string) bool {
-	return !p.HasTargets() || name != "" && slices.Contains(p.In.Targets, name)
+func (p *Draft) TargetFlagCoversNode(name string) bool {
+	return !p.IsLimitedByTargetFlag() || name != "" && slices.Contains(p.In.Targets, name)
 }

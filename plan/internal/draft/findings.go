@@ -6,16 +6,16 @@ import (
 	"github.com/requeen/requeen/internal/rules/health"
 )
 
-// HealthFindings returns the health of the services and containers before the plan's first step. It returns nil if the swarm
+// InitialHealthFindings returns the health of the services and containers before the plan's first step. It returns nil if the swarm
 // is not usable.
-func (p *Draft) HealthFindings() []health.Finding {
-	if p.findings == nil && p.Cluster.Quorum.IsSwarmUsable() {
-		p.findings = health.Judge(p.Cluster.Observed, forecast.HealthExpectations(p.Cluster))
+func (p *Draft) InitialHealthFindings() []health.Finding {
+	if p.cachedHealthFindings == nil && p.Cluster.Quorum.IsSwarmUsable() {
+		p.cachedHealthFindings = health.Judge(p.Cluster.Observed, forecast.HealthExpectations(p.Cluster))
 	}
-	return p.findings
+	return p.cachedHealthFindings
 }
 
-// ServiceHealth returns the health of one service before the plan's first step, or the zero value if that is not known.
-func (p *Draft) ServiceHealth(service string) health.Finding {
-	return lists.Find(p.HealthFindings(), func(f health.Finding) bool { return f.Name == service && f.Node == "" })
+// InitialServiceHealth returns the health of one service before the plan's first step, or the zero value if that is not known.
+func (p *Draft) InitialServiceHealth(service string) health.Finding {
+	return lists.Find(p.InitialHealthFindings(), func(f health.Finding) bool { return f.Name == service && f.Node == "" })
 }

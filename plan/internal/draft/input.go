@@ -141,5 +141,5 @@ type LoginLack struct {
 	Remedy   string // Remedy is one or more sentences.
 }
 
-// TargetBackup is the prefix of a -target value that names a backup block. A value without this prefix names a node.
-const TargetBackup = "backup."
+// BackupTargetPrefix is the prefix of a -target value that names a backup block. A value without this prefix names a node.
+const BackupTargetPrefix = "backup."

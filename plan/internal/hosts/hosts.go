@@ -24,11 +24,11 @@ import (
 
 // These are the timeouts of the steps that several planners add. Each includes the step's wait for its result.
 const (
-	StartTimeout  = 120 * time.Second
-	UnlockTimeout = 120 * time.Second
-	JoinTimeout   = 180 * time.Second
-	NodeTimeout   = 120 * time.Second // Two managers may need 45 s or more to elect a leader.
-	KeyTimeout    = 180 * time.Second
+	StartDockerTimeout = 120 * time.Second
+	UnlockTimeout      = 120 * time.Second
+	JoinTimeout        = 180 * time.Second
+	NodeTimeout        = 120 * time.Second // Two managers may need 45 s or more to elect a leader.
+	KeyTimeout         = 180 * time.Second
 )
 
 // Checks provides the host checks for one plan under construction.
@@ -43,13 +43,13 @@ func NewChecks(d *draft.Draft, finder *latest.Finder) *Checks { return &Checks{d
 // CanJoin reports whether a node's host can join the swarm without any change to the host.
 func (p *Checks) CanJoin(n *cluster.Node) bool { return CheckJoinable(p.Cluster.Membership, n) == nil }
 
-// CheckHelperAvailable returns an unmet goal if no requeen binary is available for a node's platform. It returns nil if one is
+// UnmetIfHelperBinaryMissing returns an unmet goal if no requeen binary is available for a node's platform. It returns nil if one is
 // available, or if the platform is not known.
-func (p *Checks) CheckHelperAvailable(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
-	if !p.IsKnownToLackHelper(n) {
+func (p *Checks) UnmetIfHelperBinaryMissing(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
+	if !p.IsKnownToLackHelperBinary(n) {
 		return nil
 	}
-	return new(p.MissingHelperGoal(goal, n))
+	return new(p.UnmetForMissingHelperBinary(goal, n))
 }
 
 // UnlockStepReason returns the description of a step that unlocks the named manager, including where the key comes from.
@@ -95,22 +95,22 @@ func LiveRestoreObstacle(v *cluster.Voter) cluster.Obstacle {
 	return cluster.Obstacle{}
 }
 
-// MissingUnlockKeyGoal returns the unmet goal for a manager that could not be unlocked, because the swarm's unlock key
+// UnmetForMissingUnlockKey returns the unmet goal for a manager that could not be unlocked, because the swarm's unlock key
 // is not known.
-func (p *Checks) MissingUnlockKeyGoal(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
+func (p *Checks) UnmetForMissingUnlockKey(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
 	return &cluster.Unmet{
 		Code:  diag.NoUnlockKey,
 		About: goal,
 		Node:  n.Declared.Name,
 		Reason: fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: no running manager can "+
 			"provide it, and cluster.unlock_key is %s. Without the key, %s can't be unlocked after Docker restarts.",
-			DescribeUnavailableKey(p.Cluster.Declared.Cluster.UnlockKey), n.Declared.Name),
-		Remedy: diag.Remedy(diag.NoUnlockKey) + p.escrowedKeyAdvice(),
+			DescribeUnavailableUnlockKey(p.Cluster.Declared.Cluster.UnlockKey), n.Declared.Name),
+		Remedy: diag.Remedy(diag.NoUnlockKey) + p.unlockKeyFromBackupAdvice(),
 	}
 }
 
-// DescribeUnavailableKey describes why an unlock key is unavailable, in words that follow "cluster.unlock_key is".
-func DescribeUnavailableKey(s schema.Secret) string {
+// DescribeUnavailableUnlockKey describes why an unlock key is unavailable, in words that follow "cluster.unlock_key is".
+func DescribeUnavailableUnlockKey(s schema.Secret) string {
 	if s.Set() {
 		return "set to a value that is not available on this machine"
 	}
@@ -142,21 +142,21 @@ func (p *Checks) WarnOfStandaloneContainers(step int, n *cluster.Node, tasks int
 	}
 }
 
-// LacksHelper reports whether no requeen binary is available for the node's platform. It does not check that the
+// LacksHelperBinary reports whether no requeen binary is available for the node's platform. It does not check that the
 // platform was observed.
-func (p *Checks) LacksHelper(n *cluster.Node) bool {
+func (p *Checks) LacksHelperBinary(n *cluster.Node) bool {
 	return p.In.HelperSystems != nil && !slices.Contains(p.In.HelperSystems, n.Host.System)
 }
 
-// IsKnownToLackHelper reports whether the node's platform was observed, and no requeen binary is available for that
+// IsKnownToLackHelperBinary reports whether the node's platform was observed, and no requeen binary is available for that
 // platform. n may be nil.
-func (p *Checks) IsKnownToLackHelper(n *cluster.Node) bool {
-	return n != nil && n.Host.System != "" && p.LacksHelper(n)
+func (p *Checks) IsKnownToLackHelperBinary(n *cluster.Node) bool {
+	return n != nil && n.Host.System != "" && p.LacksHelperBinary(n)
 }
 
-// DescribeMissingHelper returns a clause, to follow the node's name, that states which requeen binary the node needs and why that
+// DescribeMissingHelperBinary returns a clause, to follow the node's name, that states which requeen binary the node needs and why that
 // binary is missing.
-func (p *Checks) DescribeMissingHelper(n *cluster.Node) string {
+func (p *Checks) DescribeMissingHelperBinary(n *cluster.Node) string {
 	why := p.In.HelperLacks[n.Host.System].Reason
 	if why == "" {
 		why = fmt.Sprintf("it is only available for %s", cmp.Or(words.List(p.In.HelperSystems), "no platform"))
@@ -165,21 +165,21 @@ func (p *Checks) DescribeMissingHelper(n *cluster.Node) string {
 		cmp.Or(n.Host.System, "its platform (which is not known)"), why)
 }
 
-// MissingHelperRemedy returns the instructions for providing the requeen binary that a node needs.
-func (p *Checks) MissingHelperRemedy(n *cluster.Node) string {
+// MissingHelperBinaryRemedy returns the instructions for providing the requeen binary that a node needs.
+func (p *Checks) MissingHelperBinaryRemedy(n *cluster.Node) string {
 	return cmp.Or(p.In.HelperLacks[n.Host.System].Remedy, diag.Remedy(diag.HelperMissing))
 }
 
-// MissingHelperGoal returns the unmet goal for a node whose platform has no requeen binary.
-func (p *Checks) MissingHelperGoal(goal cluster.Goal, n *cluster.Node) cluster.Unmet {
+// UnmetForMissingHelperBinary returns the unmet goal for a node whose platform has no requeen binary.
+func (p *Checks) UnmetForMissingHelperBinary(goal cluster.Goal, n *cluster.Node) cluster.Unmet {
 	return cluster.Unmet{Code: diag.HelperMissing, About: goal, Node: n.Declared.Name,
-		Reason: words.Sentence(n.Declared.Name + " " + p.DescribeMissingHelper(n)), Remedy: p.MissingHelperRemedy(n)}
+		Reason: words.Sentence(n.Declared.Name + " " + p.DescribeMissingHelperBinary(n)), Remedy: p.MissingHelperBinaryRemedy(n)}
 }
 
-// LacksHelperForBecome reports whether the node's engine is unreachable because its connection uses become. Such a connection is
+// LacksBinaryForSudoRelay reports whether the node's engine is unreachable because its connection uses become. Such a connection is
 // relayed by the requeen binary on the host, and no binary is available for the node's platform.
-func (p *Checks) LacksHelperForBecome(n *cluster.Node) bool {
-	return p.IsKnownToLackHelper(n) && n.Declared.Connection.Become != ""
+func (p *Checks) LacksBinaryForSudoRelay(n *cluster.Node) bool {
+	return p.IsKnownToLackHelperBinary(n) && n.Declared.Connection.Become != ""
 }
 
 // IsContainerUp reports whether a container is running, paused or restarting.
@@ -187,11 +187,11 @@ func IsContainerUp(c state.Container) bool {
 	return c.State == "running" || c.State == "paused" || c.State == "restarting"
 }
 
-// WarnOfSurvivorContainers adds a warning about the standalone containers that end when a step stops the engine of a surviving
+// WarnOfStoppingSurvivorContainers adds a warning about the standalone containers that end when a step stops the engine of a surviving
 // manager. The containers of tasks are reported separately. Forcing a new cluster on the running engine would not save
 // any task: the engine removes the swarm's containers anyway, and waits for an election
 // (docs/background/engine-versions.md).
-func (p *Checks) WarnOfSurvivorContainers(step int, n *cluster.Node) {
+func (p *Checks) WarnOfStoppingSurvivorContainers(step int, n *cluster.Node) {
 	if n.Host.ContainersLooked != state.Present {
 		return // The plan reports elsewhere that the containers are unknown.
 	}
@@ -206,11 +206,11 @@ func (p *Checks) HasJoinStep(name string) bool {
 	})
 }
 
-// EmptyHosts returns the declared nodes whose hosts are in no swarm and that the plan covers, managers first.
-func (p *Checks) EmptyHosts() (hosts []*cluster.Node) {
+// TargetedNodesInNoSwarm returns the declared nodes whose hosts are in no swarm and that the plan covers, managers first.
+func (p *Checks) TargetedNodesInNoSwarm() (hosts []*cluster.Node) {
 	for _, n := range slices.Concat(p.Cluster.Membership.Managers(), p.Cluster.Membership.Workers()) {
 		isUnknown := n.Entry == nil && n.Doubt == nil && len(n.Rivals) == 0
-		if isUnknown && n.Fresh() && p.WantsNode(n.Declared.Name) {
+		if isUnknown && n.Fresh() && p.TargetFlagCoversNode(n.Declared.Name) {
 			hosts = append(hosts, n)
 		}
 	}
@@ -233,7 +233,7 @@ func CheckJoinable(membership *cluster.Membership, n *cluster.Node) *cluster.Unm
 		return &cluster.Unmet{Code: diag.LiveRestore, Remedy: diag.Remedy(diag.LiveRestore),
 			Reason: fmt.Sprintf("%s's engine has live-restore turned on, which prevents it from joining a swarm.", name)}
 	}
-	if m := newhost.CheckDeclaredAddresses(membership.Declared.Cluster, &n.Host); m != nil {
+	if m := newhost.CheckHostHasClusterAddresses(membership.Declared.Cluster, &n.Host); m != nil {
 		return &cluster.Unmet{Code: diag.HostUnfit, Reason: m.Reason, Remedy: m.Remedy}
 	}
 	for _, m := range membership.UnmatchedEntriesAt(n.Declared.Address) {
@@ -250,18 +250,18 @@ func CheckJoinable(membership *cluster.Membership, n *cluster.Node) *cluster.Unm
 	return nil
 }
 
-// DescribeKeyDestination describes where a new unlock key is sent, in words that follow "the key".
-func DescribeKeyDestination(to *document.KeyTo) string {
+// DescribeUnlockKeyDestination describes where a new unlock key is sent, in words that follow "the key".
+func DescribeUnlockKeyDestination(to *document.KeyTo) string {
 	if to.Command != "" {
 		return "goes to the standard input of this command, on the machine that runs requeen: `" + to.Command + "`"
 	}
 	return fmt.Sprintf("is written to %s, encrypted for the recipients of repository %q", to.File, to.Repository)
 }
 
-// UnlockKeyDestination returns the destination of a rotated unlock key, or nil and the reason why there is none. The key is never
+// RotatedUnlockKeyDestination returns the destination of a rotated unlock key, or nil and the reason why there is none. The key is never
 // written in plain text, so a file needs a repository with recipients to encrypt it for. The recovery's repository is
 // preferred.
-func (p *Checks) UnlockKeyDestination() (to *document.KeyTo, reason string) {
+func (p *Checks) RotatedUnlockKeyDestination() (to *document.KeyTo, reason string) {
 	declared := cluster.RecoveryRules(p.Cluster.Declared).UnlockKeyTo
 	switch {
 	case declared.Command != "":
@@ -297,10 +297,10 @@ func relativePathIfInside(dir, path string) string {
 	return rel
 }
 
-// escrowedKeyAdvice returns sentences that explain how to get the unlock key that is stored with the newest backup that
+// unlockKeyFromBackupAdvice returns sentences that explain how to get the unlock key that is stored with the newest backup that
 // has one, or "" if no backup does. The managers may still be locked with that key, and using it avoids a restore that
 // would go back to the backup's time.
-func (p *Checks) escrowedKeyAdvice() string {
+func (p *Checks) unlockKeyFromBackupAdvice() string {
 	c := p.finder.NewestUsable((*state.Backup).KeyEscrowed)
 	if c == nil {
 		return ""

@@ -34,9 +34,9 @@ func (p *Finder) requestsOnlyRestoredParts(b *state.Backup) bool {
 	})
 	asked = lists.Map(asked, p.containingSourceID)
 	isWanted := func(id string) bool {
-		return (len(p.In.Only) == 0 || state.AnyPatternMatches(asked, id)) && !state.AnyPatternMatches(p.In.Exclude, id)
+		return (len(p.In.Only) == 0 || state.AnyPatternMatchesID(asked, id)) && !state.AnyPatternMatchesID(p.In.Exclude, id)
 	}
-	return !slices.ContainsFunc(asked, selection.IsApplication) && !selection.BackupHasMatchingPart(withoutRestoredParts(b), isWanted)
+	return !slices.ContainsFunc(asked, selection.IsApplicationSelector) && !selection.BackupHasMatchingPart(withoutRestoredParts(b), isWanted)
 }
 
 // withoutRestoredParts returns a copy of b without the sources and containers that were restored just before b was

@@ -36,7 +36,7 @@ func BestGradeInRepositories(st *state.State, b *state.Backup, held state.Backup
 // restores parts into a working swarm wants the trusted copy from before the loss.
 func (p *Finder) IsCopyAcceptable(b *state.Backup, d state.BackupData) bool {
 	grade := BestGradeInRepositories(p.Cluster.Observed, b, d)
-	if p.WantsPart(selection.PartSwarm) {
+	if p.FlagsSelectPart(selection.PartSwarm) {
 		// One inconsistent database must not send all the users of a shared directory back to an older backup.
 		isShared := d.Kind == state.DataDirectory && len(d.OtherApplications) > 0
 		return grade.CanStart() || isShared && grade == state.GradeInconsistent
@@ -84,7 +84,7 @@ func (p *Finder) FillGapsFromOtherBackups(c *lineage.Candidate, isAutomatic bool
 		}
 		holds := func(o *state.Backup) bool { return o.Holds(d.ID()) && p.CopyInRepository(repository, o) != nil }
 		earlier := p.newestBackupBefore(&b, func(o *state.Backup) bool {
-			hasLossBegun := !p.WantsPart(selection.PartSwarm) && d.HasLostRows() && o.ID > d.LostSince
+			hasLossBegun := !p.FlagsSelectPart(selection.PartSwarm) && d.HasLostRows() && o.ID > d.LostSince
 			if !holds(o) || hasLossBegun {
 				return false
 			}
@@ -128,7 +128,7 @@ func (p *Finder) WithRecordedCopies(c *lineage.Candidate, r *cluster.PendingRest
 	b := *c.Backup
 	b.Data = slices.Clone(b.Data)
 	for _, source := range r.Sources {
-		id, _ := state.SplitRenamedSource(source)
+		id, _ := state.SplitSourceAndRestoreTarget(source)
 		if b.Source(id) == nil {
 			id = p.containingSourceID(id)
 		}
@@ -169,7 +169,7 @@ func holdsContainer(b *state.Backup, id string) bool {
 // and on the same branch of history. It returns nil if there is none. A backup that followed a restore counts too,
 // because older backups hold the state that the restore has undone.
 func (p *Finder) newestBackupBefore(b *state.Backup, has lineage.BackupPredicate) *lineage.Candidate {
-	return p.selector.InEpoch(b.Epoch, b.ParentEpoch).WithPartial().NewestOnLikeliestBranch(func(o *state.Backup) bool {
+	return p.selector.WithRunningEpoch(b.Epoch, b.ParentEpoch).AcceptingPartialBackups().NewestOnLikeliestBranch(func(o *state.Backup) bool {
 		// An undeclared name may be the block's former name.
 		isOfBlock := o.Backup == b.Backup || p.In.Config.Backup(o.Backup) == nil
 		isEarlier := isOfBlock && o.TakenAt.Before(b.TakenAt)
@@ -182,16 +182,16 @@ func (p *Finder) newestBackupBefore(b *state.Backup, has lineage.BackupPredicate
 // and does not include the swarm. "latest" then means the newest backup that has these sources. The swarm itself is
 // never restored from an older backup for the sake of its data.
 func (p *Finder) sourcesRequestedFromLatest() []string {
-	if p.In.Restore != "latest" || p.WantsPart(selection.PartSwarm) {
+	if p.In.Restore != "latest" || p.FlagsSelectPart(selection.PartSwarm) {
 		return nil
 	}
 	return lists.Map(slices.DeleteFunc(slices.Clone(p.In.Only), func(id string) bool {
-		isContainer := strings.HasPrefix(id, state.ContainerIDKind+".")
+		isContainer := strings.HasPrefix(id, state.ContainerIDPrefix+".")
 		if id == selection.PartSwarm || selection.SelectsSwarmObjects(id) || isContainer {
 			return true
 		}
-		return strings.Contains(id, "*") || !p.WantsPart(id)
-	}), selection.StoredName)
+		return strings.Contains(id, "*") || !p.FlagsSelectPart(id)
+	}), selection.PartNameWithoutRename)
 }
 
 // latestWithSources returns the newest usable backup that has all the sources, each at the best grade that any backup
@@ -200,7 +200,7 @@ func (p *Finder) sourcesRequestedFromLatest() []string {
 func (p *Finder) latestWithSources(sources []string) (*lineage.Candidate, string) {
 	// The required grade is found for each source separately, so that a source that was always empty does not lower the
 	// requirement for the others.
-	gradeChecks := slices.Clone(lineage.CopyQualityTests)
+	gradeChecks := slices.Clone(lineage.CopyTestsStrictestFirst)
 	const whole, some = 0, 1
 	gradeChecks[whole] = p.hasGoodCopy
 	requiredGrade := map[string]int{}
@@ -286,7 +286,7 @@ func (p *Finder) RefuseIfBackupIsPartial(goal cluster.Goal, b *state.Backup, ask
 	isOfAnother := func(s state.Spec) bool {
 		return selection.IsService(s) && !state.IncludesApplication(b.Only, selection.ApplicationNameOf(s))
 	}
-	asksForMore := p.WantsPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.PartMissing) ||
+	asksForMore := p.FlagsSelectPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.SelectAllMissingParts) ||
 		slices.ContainsFunc(asked, isOfAnother)
 	if !b.IsPartial() || !asksForMore {
 		return false

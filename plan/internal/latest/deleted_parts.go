@@ -61,7 +61,7 @@ func (b *pastBackup) precedesChange() bool {
 // comparison with another manifest.
 func manifestContentSummary(b *state.Backup) []string {
 	read := lists.Filter(b.Data, func(d state.BackupData) bool { return !d.Missing })
-	return lists.Set(slices.Concat([]string{b.Raft.Objects.All()}, slices.Collect(maps.Keys(b.Listening)),
+	return lists.SortedUnique(slices.Concat([]string{b.Raft.Objects.All()}, slices.Collect(maps.Keys(b.Listening)),
 		lists.Map(b.Containers, state.BackupContainer.ID),
 		lists.Map(b.TaskImages, func(i state.TaskImage) string { return i.Service }),
 		lists.Map(read, func(d state.BackupData) string { return d.ID() + " " + d.Application })))
@@ -72,14 +72,14 @@ func manifestContentSummary(b *state.Backup) []string {
 func (p *Search) pastBackups() (list []*pastBackup, advice string) {
 	isListed, oldest := map[string]bool{}, map[string]*pastBackup{}
 	for {
-		choice := p.finder.selector.Select(func(b *state.Backup) bool { return !isListed[b.ID] })
+		choice := p.finder.selector.SelectLatest(func(b *state.Backup) bool { return !isListed[b.ID] })
 		switch {
 		case choice.IsAmbiguous():
 			return list,
 				"A backup from another branch of the swarm's history may hold the missing part: -restore=" +
 					choice.OnOtherBranches[0].Backup.ID + ". "
-		case choice.Unread != nil:
-			return list, "Backup " + choice.Unread.Backup.ID + " can't be read now, so older ones were not searched. "
+		case choice.NewerUnreadable != nil:
+			return list, "Backup " + choice.NewerUnreadable.Backup.ID + " can't be read now, so older ones were not searched. "
 		case choice.Latest == nil:
 			return list, ""
 		}
@@ -101,13 +101,13 @@ func (p *Search) requestedPartsMissingFrom(parts *state.Parts, needsServices boo
 			return selection.IsService(s) && selection.MatchesObject(part, s)
 		})
 		switch {
-		case selection.IsApplication(part):
+		case selection.IsApplicationSelector(part):
 			return !hasService && !slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool {
 				return state.IncludesApplication([]string{part}, c.Application)
 			})
 		case strings.HasPrefix(part, "stack.") && needsServices:
 			return !hasService
-		case strings.HasPrefix(part, state.ContainerIDKind+"."):
+		case strings.HasPrefix(part, state.ContainerIDPrefix+"."):
 			return !hasPart(p.WithSelectableSources(b), part)
 		}
 		return slices.Contains(unknown, part)
@@ -125,7 +125,7 @@ func (p *Search) newestBackupWithRequestedParts(
 		}
 		parts, unread := p.OpenBackup(goal, b.Candidate)
 		if unread != nil && parts != nil && parts.Damaged {
-			p.Plan.Hazards = lists.AppendNew(p.Plan.Hazards, document.Hazard{
+			p.Plan.Hazards = lists.AppendIfAbsent(p.Plan.Hazards, document.Hazard{
 				Code: diag.OlderHoldsData,
 				Text: unread.Reason,
 				Remedy: "An older backup is searched instead. To check the damaged backup: requeen backup verify " +
@@ -225,9 +225,9 @@ func (p *Search) describeBackupPerPart(parts []string) (text string) {
 func (p *Search) openBackupBeforeDeletion(goal cluster.Goal, last *pastBackup) (*state.Parts, *cluster.Unmet) {
 	hazards := len(p.Plan.Hazards)
 	p.finder.timeRequest.before = last.Backup.Taken().Add(time.Nanosecond)
-	p.finder.selector.Before = p.finder.timeRequest.before
+	p.finder.selector.TakenBefore = p.finder.timeRequest.before
 	c, _ := p.finder.RequestedBackup()
-	p.finder.selector.Before = time.Time{}
+	p.finder.selector.TakenBefore = time.Time{}
 	parts, u := p.OpenBackup(goal, cmp.Or(c, last.Candidate))
 	if parts == nil {
 		return nil, u
@@ -240,7 +240,7 @@ func (p *Search) openBackupBeforeDeletion(goal cluster.Goal, last *pastBackup) (
 		p.finder.warnOfOlderBackupUsed(last.Backup)
 	}
 	for _, part := range p.In.Only {
-		mayHaveData := state.AnyPatternMatches([]string{"application.*", "stack.*", "service.*", "container.*"}, part)
+		mayHaveData := state.AnyPatternMatchesID([]string{"application.*", "stack.*", "service.*", "container.*"}, part)
 		newer := p.newestOpenedBackupWith(part)
 		if mayHaveData && newer != nil && newer.TakenAt.After(last.Backup.TakenAt) {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
@@ -264,7 +264,7 @@ const deletionSearchWindow = 7 * 24 * time.Hour
 // -only=missing, only deleted services of the named stacks count.
 func (p *Search) OpenBackupWithMissingParts(goal cluster.Goal, newest *state.Parts) (*state.Parts, *cluster.Unmet) {
 	used, known := newest, p.deletedParts(newest, true)
-	isChosen := len(known) > 0 || !slices.Equal(p.In.Only, []string{selection.PartMissing}) ||
+	isChosen := len(known) > 0 || !slices.Equal(p.In.Only, []string{selection.SelectAllMissingParts}) ||
 		len(cluster.PendingRestores(p.Cluster.Observed)) > 0
 	all, _ := p.pastBackups()
 	recent := lists.Filter(all, func(b *pastBackup) bool {
@@ -294,7 +294,7 @@ func (p *Search) OpenBackupWithMissingParts(goal cluster.Goal, newest *state.Par
 				Code:   diag.OlderCopyUsed,
 				Remedy: "Approve this, or use -exclude for the parts that you deleted on purpose.",
 				Text: fmt.Sprintf("Uses the older backup %s (%s old), the last one with %s.",
-					parts.Backup, age, words.Few(gone, selection.MaxListedNames)),
+					parts.Backup, age, words.Few(gone, selection.MaxNamesInWarning)),
 			})
 		default:
 			h := document.Hazard{
@@ -302,13 +302,13 @@ func (p *Search) OpenBackupWithMissingParts(goal cluster.Goal, newest *state.Par
 				Remedy: "Unless the deletion was intended, restore from that backup too",
 				Text: fmt.Sprintf("This plan does not restore an earlier deletion. "+
 					"Backup %s (%s old) is the last one with %s.",
-					parts.Backup, age, words.Few(gone, selection.MaxListedNames)),
+					parts.Backup, age, words.Few(gone, selection.MaxNamesInWarning)),
 			}
-			flags := selection.PartFlags([]string{strings.Join(gone, ",")}, nil)
-			if (len(gone) > selection.MaxListedNames || len(p.In.Exclude) > 0) &&
-				slices.Contains(p.In.Only, selection.PartMissing) {
-				flags = selection.PartFlags([]string{selection.PartMissing},
-					selection.ApplicableExcludes(p.In.Exclude, parts.Held, parts.HeldAttachments))
+			flags := selection.OnlyAndExcludeFlags([]string{strings.Join(gone, ",")}, nil)
+			if (len(gone) > selection.MaxNamesInWarning || len(p.In.Exclude) > 0) &&
+				slices.Contains(p.In.Only, selection.SelectAllMissingParts) {
+				flags = selection.OnlyAndExcludeFlags([]string{selection.SelectAllMissingParts},
+					selection.ExcludesForSuggestedRestore(p.In.Exclude, parts.Held, parts.HeldAttachments))
 			}
 			p.EarlierDeletionTasks = append(p.EarlierDeletionTasks, h.AsTask(document.TaskOptional,
 				"requeen apply -restore="+parts.Backup+" "+strings.Join(lists.Map(flags, words.Argument), " ")))
@@ -320,11 +320,11 @@ func (p *Search) OpenBackupWithMissingParts(goal cluster.Goal, newest *state.Par
 // wantsDeletedPart reports whether -only requests a deleted part of an older backup, either as "missing" or as a service
 // of a named stack.
 func (p *Search) wantsDeletedPart(parts *state.Parts, part string) bool {
-	s := selection.Find(parts.Held, part)
-	if slices.Contains(p.In.Only, selection.PartMissing) {
+	s := selection.FindObjectByPartName(parts.Held, part)
+	if slices.Contains(p.In.Only, selection.SelectAllMissingParts) {
 		return true
 	}
-	return s != nil && selection.IsService(*s) && state.AnyPatternMatches(p.In.Only, "stack."+s.Stack())
+	return s != nil && selection.IsService(*s) && state.AnyPatternMatchesID(p.In.Only, "stack."+s.Stack())
 }
 
 // deletedParts returns the parts of a decrypted backup that no longer exist in the swarm or on its hosts. Every
@@ -332,16 +332,16 @@ func (p *Search) wantsDeletedPart(parts *state.Parts, part string) bool {
 // is set.
 func (p *Search) deletedParts(parts *state.Parts, isNewest bool) []string {
 	b := p.CandidateOf(parts).Backup
-	objects, _ := selection.RequestedObjects([]string{selection.PartMissing}, p.In.Exclude, parts)
+	objects, _ := selection.RequestedObjects([]string{selection.SelectAllMissingParts}, p.In.Exclude, parts)
 	ids := lists.Map(objects, state.Spec.Part)
 	add := func(id, application string) {
-		if !state.AnyPatternMatches(p.In.Exclude, id) && !state.AnyPatternMatches(p.In.Exclude, selection.ApplicationPrefix+application) {
+		if !state.AnyPatternMatchesID(p.In.Exclude, id) && !state.AnyPatternMatchesID(p.In.Exclude, selection.ApplicationPrefix+application) {
 			ids = append(ids, id)
 		}
 	}
 	for _, held := range b.Containers {
-		isReplaced := slices.ContainsFunc(selection.LiveContainers(p.Cluster.Membership),
-			func(c selection.LiveContainer) bool {
+		isReplaced := slices.ContainsFunc(selection.LiveStandaloneContainers(p.Cluster.Membership),
+			func(c selection.LiveStandaloneContainer) bool {
 				return c.Application() == held.Application && b.Container(c.PartName()) == nil
 			})
 		hasNode := p.Cluster.Membership.Successor(held.Node, held.NodeID) != nil
@@ -353,12 +353,12 @@ func (p *Search) deletedParts(parts *state.Parts, isNewest bool) []string {
 		}
 	}
 	for _, held := range b.Data {
-		_, isPlaced := p.Cluster.Locator.PlaceOf(b, held)
+		_, isPlaced := p.Cluster.Locator.CurrentLocationOf(b, held)
 		counts := isNewest || isPlaced && held.Image == nil && !held.IsLeftBehind
 		if held.Missing || held.Dump != nil {
 			continue
 		}
-		if counts && p.Cluster.Locator.Presence(b, held) == state.Absent {
+		if counts && p.Cluster.Locator.PresenceOnHosts(b, held) == state.Absent {
 			add(held.ID(), held.Application)
 		}
 	}
@@ -371,7 +371,7 @@ func (p *Search) WarnOfEarlierDeletions(b *state.Backup) {
 	var ids []string
 	isListed := func(d state.BackupData) bool {
 		return slices.ContainsFunc(b.Data, func(o state.BackupData) bool {
-			return state.SourceVolumeOrPath(o.Name) == state.SourceVolumeOrPath(d.Name)
+			return state.UnescapeSourceNameWithoutNode(o.Name) == state.UnescapeSourceNameWithoutNode(d.Name)
 		})
 	}
 	deleted := func(o *state.Backup) []state.BackupData {
@@ -380,7 +380,7 @@ func (p *Search) WarnOfEarlierDeletions(b *state.Backup) {
 			if !isData || isListed(d) {
 				return true
 			}
-			return p.Cluster.Durability.IsDisposableCopy(d) || p.Cluster.Locator.Presence(o, d) != state.Absent
+			return p.Cluster.Durability.IsDisposableInBackup(d) || p.Cluster.Locator.PresenceOnHosts(o, d) != state.Absent
 		})
 	}
 	older := p.finder.newestBackupBefore(b, func(o *state.Backup) bool { return len(deleted(o)) > 0 })
@@ -437,13 +437,13 @@ func (p *Search) unknownPartsGoal(goal cluster.Goal, parts *state.Parts, unknown
 	if len(unknown) == 0 {
 		return nil
 	}
-	held := selection.PartsOf(p.CandidateOf(parts).Backup)
+	held := selection.SelectablePartNames(p.CandidateOf(parts).Backup)
 	for _, s := range parts.Held {
-		if slices.Contains(selection.ObjectKinds, s.Kind) {
-			held = append(held, selection.ObjectParts(s)...)
+		if slices.Contains(selection.ObjectKindsInDependencyOrder, s.Kind) {
+			held = append(held, selection.SelectorsOfSwarmObject(s)...)
 		}
 	}
-	remedy := words.DidYouMean(selection.StoredName(unknown[0]), lists.Set(held),
+	remedy := words.DidYouMean(selection.PartNameWithoutRename(unknown[0]), lists.SortedUnique(held),
 		"To see what a backup holds: requeen backup show")
 	return &cluster.Unmet{
 		Code:   diag.PartUnfit,
@@ -460,7 +460,7 @@ func ApplicationsInBackup(parts *state.Parts, b *state.Backup) []string {
 	for _, c := range b.Containers {
 		names = append(names, c.Application)
 	}
-	return lists.Filter(lists.Set(names), func(name string) bool { return state.IncludesApplication(b.Only, name) })
+	return lists.Filter(lists.SortedUnique(names), func(name string) bool { return state.IncludesApplication(b.Only, name) })
 }
 
 // CheckApplicationsInBackup returns an unmet goal if an application.NAME pattern in -only matches no application of the
@@ -468,8 +468,8 @@ func ApplicationsInBackup(parts *state.Parts, b *state.Backup) []string {
 func (p *Search) CheckApplicationsInBackup(goal cluster.Goal, parts *state.Parts, b *state.Backup) *cluster.Unmet {
 	held := ApplicationsInBackup(parts, b)
 	unknown := lists.Filter(p.In.Only, func(part string) bool {
-		return selection.IsApplication(part) && !slices.ContainsFunc(held, func(name string) bool {
-			return state.AnyPatternMatches([]string{part}, selection.ApplicationPrefix+name)
+		return selection.IsApplicationSelector(part) && !slices.ContainsFunc(held, func(name string) bool {
+			return state.AnyPatternMatchesID([]string{part}, selection.ApplicationPrefix+name)
 		})
 	})
 	if len(unknown) == 0 {
@@ -477,7 +477,7 @@ func (p *Search) CheckApplicationsInBackup(goal cluster.Goal, parts *state.Parts
 	}
 	has := "It has no application at all."
 	if len(held) > 0 {
-		has = "It has " + words.Few(held, selection.MaxListedApplications) + "."
+		has = "It has " + words.Few(held, selection.MaxApplicationsInMessage) + "."
 	}
 	remedy := words.DidYouMean(unknown[0], state.ApplicationIDs(held),
 		"Name one of those applications, or another backup: requeen backup list")

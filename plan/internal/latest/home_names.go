@@ -13,7 +13,7 @@ import (
 func (p *Finder) dropRedundantNodeSuffixes() {
 	p.In.Only, p.requestedNodes = slices.Clone(p.In.Only), map[string]string{}
 	for i, part := range p.In.Only {
-		fullName := selection.StoredName(part)
+		fullName := selection.PartNameWithoutRename(part)
 		id, node, hasNode := strings.Cut(fullName, "@")
 		if !hasNode {
 			continue

@@ -27,7 +27,7 @@ func (p *Finder) automaticallyChosenBackup() *state.Backup {
 		if c, _ := p.BackupByFullID(r.Backup); c != nil {
 			return c.Backup
 		}
-	case slices.Contains(p.In.Only, selection.PartMissing) && p.lastChoice.Latest != nil:
+	case slices.Contains(p.In.Only, selection.SelectAllMissingParts) && p.lastChoice.Latest != nil:
 		return p.lastChoice.Latest.Backup
 	}
 	return nil
@@ -41,7 +41,7 @@ func (p *Finder) warnOfSkippedLaterBackups() {
 		return
 	}
 	later := lists.Filter(p.laterBackups(base), func(b *state.Backup) bool {
-		return b.Problem == nil && lineage.UnusableReason(b, p.In.Now) != "" && !p.isAfterNamedTime(b)
+		return b.Problem == nil && lineage.ReasonUnusableAsLatest(b, p.In.Now) != "" && !p.isAfterNamedTime(b)
 	})
 	whole := lists.Find(later, func(b *state.Backup) bool { return !b.IsPartial() })
 	if whole != nil && p.Plan.Recovery != nil {
@@ -50,7 +50,7 @@ func (p *Finder) warnOfSkippedLaterBackups() {
 			Text: fmt.Sprintf("The swarm state comes from backup %s (%s). The newer backup %s (%s) is not used: %s",
 				base.ID,
 				words.Time(base.TakenAt), whole.ID, words.Time(whole.TakenAt),
-				words.Sentence(lineage.UnusableReason(whole, p.In.Now))),
+				words.Sentence(lineage.ReasonUnusableAsLatest(whole, p.In.Now))),
 			Remedy: "To restore the newer swarm state instead: " + p.RestoreCommand(whole.ID, p.In.Onto),
 		})
 	}
@@ -72,10 +72,10 @@ func (p *Finder) isMissingAfterPlan(b *state.Backup, d state.BackupData) bool {
 	if d.Kind == state.DataImage || d.IsLeftBehind {
 		return false
 	}
-	if !b.HoldsAny(d.ID()) || p.Cluster.Durability.IsDisposableCopy(d) {
+	if !b.HoldsAny(d.ID()) || p.Cluster.Durability.IsDisposableInBackup(d) {
 		return false
 	}
-	if state.AnyPatternMatches(p.In.Exclude, d.ID()) || state.AnyPatternMatches(p.In.Exclude, selection.ApplicationPrefix+d.Application) {
+	if state.AnyPatternMatchesID(p.In.Exclude, d.ID()) || state.AnyPatternMatchesID(p.In.Exclude, selection.ApplicationPrefix+d.Application) {
 		return false
 	}
 	if slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
@@ -84,23 +84,23 @@ func (p *Finder) isMissingAfterPlan(b *state.Backup, d state.BackupData) bool {
 		return false
 	}
 	if p.Plan.Recovery == nil {
-		return p.Cluster.Locator.Presence(b, d) == state.Absent
+		return p.Cluster.Locator.PresenceOnHosts(b, d) == state.Absent
 	}
-	return p.WantsPart(d.ID()) && p.Cluster.Locator.Presence(b, d) != state.Present
+	return p.FlagsSelectPart(d.ID()) && p.Cluster.Locator.PresenceOnHosts(b, d) != state.Present
 }
 
 // skippedSourcesHazard returns the warning that the sources in lost are not restored from base and are only in the
 // skipped backup later, with the command that restores them.
 func (p *Finder) skippedSourcesHazard(base, later *state.Backup, lost []state.BackupData) document.Hazard {
-	ids := lists.Set(lists.Map(lost, func(d state.BackupData) string { return d.ID() }))
+	ids := lists.SortedUnique(lists.Map(lost, func(d state.BackupData) string { return d.ID() }))
 	them := words.Plural(len(ids), "it", "them")
 	h := document.Hazard{
 		Code: diag.OlderCopyUsed,
 		Text: fmt.Sprintf("%s %s not restored, because backup %s (%s) does not hold %s. "+
 			"The newer backup %s (%s) does, but is not used: %s",
-			words.Few(ids, selection.MaxListedNames), words.Plural(len(ids), "is", "are"),
+			words.Few(ids, selection.MaxNamesInWarning), words.Plural(len(ids), "is", "are"),
 			base.ID, words.Time(base.TakenAt), them,
-			later.ID, words.Time(later.TakenAt), words.Sentence(lineage.UnusableReason(later, p.In.Now))),
+			later.ID, words.Time(later.TakenAt), words.Sentence(lineage.ReasonUnusableAsLatest(later, p.In.Now))),
 		Remedy: "To keep " + them + ", pin that backup now (requeen backup pin " +
 			later.ID + "), and run this command after the plan",
 	}

@@ -37,16 +37,16 @@ type Finder struct {
 // NewFinder returns the Finder of a draft. It rewrites the draft's input: a time in Restore becomes a backup's ID, and
 // the databases in Only and Exclude become the sources that hold them.
 func NewFinder(d *draft.Draft) *Finder {
-	p := &Finder{Draft: d, selector: d.Cluster.History.Selector(d.Cluster.History.ObservedRepositories(), d.In.Now)}
-	p.sourceSelector = p.selector.ForSources()
+	p := &Finder{Draft: d, selector: d.Cluster.History.LatestSelector(d.Cluster.History.ObservedRepositories(), d.In.Now)}
+	p.sourceSelector = p.selector.ForSingleSources()
 	p.limitSearchToRequestedTime()
 	p.dropRedundantNodeSuffixes()
 	only, exclude := p.In.Only, p.In.Exclude
 	p.In.Only, p.requestedDatabases = p.withDatabaseSources(p.In.Only)
 	p.In.Exclude, _ = p.withDatabaseSources(p.In.Exclude)
-	p.selector.AcceptsPartial = func(b *state.Backup) bool { return b.HoldsParts(p.requestedPartNamesIn(b)) }
-	if p.In.Restore == "latest" && !p.WantsPart(selection.PartSwarm) {
-		p.selector.AcceptsAfterRestore = p.requestsOnlyRestoredParts
+	p.selector.PartialBackupFilter = func(b *state.Backup) bool { return b.HoldsParts(p.requestedPartNamesIn(b)) }
+	if p.In.Restore == "latest" && !p.FlagsSelectPart(selection.PartSwarm) {
+		p.selector.PostRestoreBackupFilter = p.requestsOnlyRestoredParts
 	}
 	p.resolveTimeToBackupID()
 	p.selectNestedSources(only, exclude)
@@ -56,8 +56,8 @@ func NewFinder(d *draft.Draft) *Finder {
 // selectLatest returns the backup that s selects, and records the search in p.lastChoice. It returns nil and a reason if the
 // choice is ambiguous or a newer backup is unreadable, and nil and "" if no backup matches.
 func (p *Finder) selectLatest(s lineage.Selector, wants ...lineage.BackupPredicate) (c *lineage.Candidate, why string) {
-	p.lastChoice = s.Select(wants...)
-	c, unread := p.lastChoice.Latest, p.lastChoice.Unread
+	p.lastChoice = s.SelectLatest(wants...)
+	c, unread := p.lastChoice.Latest, p.lastChoice.NewerUnreadable
 	switch {
 	case p.lastChoice.IsAmbiguous():
 		return nil, p.lastChoice.DescribeAmbiguity()
@@ -98,7 +98,7 @@ func (p *Finder) NewestBackup(withSafety bool) (*lineage.Candidate, string) {
 	}
 	if len(p.lastChoice.NewerSkipped) > 0 {
 		b := p.lastChoice.NewerSkipped[0].Backup
-		why = "backup " + b.ID + " can't be used: " + cmp.Or(lineage.UnusableReason(b, p.In.Now),
+		why = "backup " + b.ID + " can't be used: " + cmp.Or(lineage.ReasonUnusableAsLatest(b, p.In.Now),
 			"it is from another branch of the swarm's history")
 		if isDamaged(b) {
 			why = fmt.Sprintf("backup %s in repository %q can't be restored: %s", b.ID,
@@ -111,7 +111,7 @@ func (p *Finder) NewestBackup(withSafety bool) (*lineage.Candidate, string) {
 // NewestUsable returns the newest usable regular or quick backup on the swarm's branch of history that satisfies has,
 // or nil. The backup may be partial.
 func (p *Finder) NewestUsable(has lineage.BackupPredicate) *lineage.Candidate {
-	return p.selector.WithPartial().NewestOnLikeliestBranch(func(b *state.Backup) bool { return isRegularOrQuick(b) && has(b) })
+	return p.selector.AcceptingPartialBackups().NewestOnLikeliestBranch(func(b *state.Backup) bool { return isRegularOrQuick(b) && has(b) })
 }
 
 // NoBackupGoal returns the unmet goal for a restore whose backup was not found, or for which "latest" is ambiguous.
@@ -156,7 +156,7 @@ func (p *Finder) WarnOfOtherBranch(b *state.Backup, other string) {
 
 // RequestedBackup returns the backup that -restore and -only refer to, or nil and the reason why there is none.
 func (p *Finder) RequestedBackup() (*lineage.Candidate, string) {
-	if p.In.Restore == "latest" && slices.ContainsFunc(p.In.Only, selection.IsApplication) {
+	if p.In.Restore == "latest" && slices.ContainsFunc(p.In.Only, selection.IsApplicationSelector) {
 		return p.latestForRollback()
 	}
 	if sources := p.sourcesRequestedFromLatest(); len(sources) > 0 {
@@ -272,7 +272,7 @@ func (p *Finder) CopyInRepository(r *state.Repository, backup *state.Backup) *st
 // UnusableCopyReason returns the reason why repository r's copy of a backup should not be restored if another repository has a
 // usable copy. It returns "" if the copy is usable.
 func (p *Finder) UnusableCopyReason(r *state.Repository, b *state.Backup) string {
-	if fault := lineage.UnusableReason(b, p.In.Now); fault != "" {
+	if fault := lineage.ReasonUnusableAsLatest(b, p.In.Now); fault != "" {
 		return fault
 	}
 	if o := b.Opening; o != nil && o.Problem != nil && (o.Damaged || o.Problem.Code == "") {
@@ -288,7 +288,7 @@ func (p *Finder) UnusableCopyReason(r *state.Repository, b *state.Backup) string
 // therefore appear to be from the future. If so, it records goal as unmet, because "latest" would resolve to an older
 // backup.
 func (p *Finder) RefuseIfClockIsBehind(goal cluster.Goal) bool {
-	if !slices.ContainsFunc(p.Cluster.History.Manifests(),
+	if !slices.ContainsFunc(p.Cluster.History.ReadableManifestsOfSwarm(),
 		func(b state.Backup) bool { return b.TakenAt.After(p.In.Now.Add(cluster.MaxSkew)) }) {
 		return false
 	}
@@ -406,7 +406,7 @@ func (p *Finder) IsBeforeTimeLimit(b *state.Backup) bool {
 
 // AllBackups returns all backups, including partial and unusable ones.
 func (p *Finder) AllBackups() []lineage.Candidate {
-	return p.selector.WithPartial().Select().NewerSkipped
+	return p.selector.AcceptingPartialBackups().SelectLatest().NewerSkipped
 }
 
 // ChoosesBackupAutomatically reports whether requeen chooses the backup itself, because the user has not named one by
@@ -418,9 +418,9 @@ func (p *Finder) ChoosesBackupAutomatically() bool {
 // limitSearchToRequestedTime replaces a time in Restore with "latest", and limits the search to the backups before that
 // time.
 func (p *Finder) limitSearchToRequestedTime() {
-	if before, isTime := state.ParseBackupTime(p.In.Restore, p.In.Now.In(cmp.Or(p.In.Zone, time.UTC))); isTime {
+	if before, isTime := state.ParseBackupCutoffTime(p.In.Restore, p.In.Now.In(cmp.Or(p.In.Zone, time.UTC))); isTime {
 		p.timeRequest = timeRequest{argument: p.In.Restore, before: before}
-		p.In.Restore, p.selector.Before = "latest", before
+		p.In.Restore, p.selector.TakenBefore = "latest", before
 	}
 }
 
@@ -432,7 +432,7 @@ func (p *Finder) resolveTimeToBackupID() {
 	}
 	before := p.timeRequest.before
 	c, why := p.RequestedBackup()
-	p.selector.Before = time.Time{}
+	p.selector.TakenBefore = time.Time{}
 	if c != nil {
 		p.In.Restore = c.Backup.ID
 		p.timeRequest.summarySuffix = fmt.Sprintf("; %s means backup %s of %s", words.Argument(p.timeRequest.argument),

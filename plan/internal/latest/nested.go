@@ -21,7 +21,7 @@ func (p *Finder) selectNestedSources(only, exclude []string) {
 		}
 	}
 	for _, id := range p.nestedSourceIDs(only) {
-		if !state.AnyPatternMatches(p.In.Exclude, id) {
+		if !state.AnyPatternMatchesID(p.In.Exclude, id) {
 			p.In.Only = append(slices.Clip(p.In.Only), id)
 		}
 	}
@@ -34,7 +34,7 @@ func (p *Finder) nestedSourceIDs(parts []string) (ids []string) {
 		return nil
 	}
 	isNamed := func(d state.BackupData) bool {
-		return d.Kind == state.DataDirectory && d.Shared && state.AnyPatternMatches(parts, d.ID())
+		return d.Kind == state.DataDirectory && d.Shared && state.AnyPatternMatchesID(parts, d.ID())
 	}
 	c := p.NewestUsable(func(b *state.Backup) bool { return !b.IsPartial() && slices.ContainsFunc(b.Data, isNamed) })
 	if p.In.Restore != "latest" && p.In.Restore != "" {
@@ -45,7 +45,7 @@ func (p *Finder) nestedSourceIDs(parts []string) (ids []string) {
 	}
 	named := lists.Filter(c.Backup.Data, isNamed)
 	for _, d := range c.Backup.Data {
-		if slices.ContainsFunc(named, d.IsNestedIn) && !state.AnyPatternMatches(parts, d.ID()) {
+		if slices.ContainsFunc(named, d.IsNestedIn) && !state.AnyPatternMatchesID(parts, d.ID()) {
 			ids = append(ids, d.ID())
 		}
 	}

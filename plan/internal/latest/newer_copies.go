@@ -68,10 +68,10 @@ func (p *Finder) WarnOfChosenCopies() {
 		return p.ChoosesBackupAutomatically() && p.isSuspectInAllRepositories(c.backup.ID)
 	})
 	for _, group := range words.GroupBy(fromSuspect, func(c restoredCopy) string { return c.backup.ID }) {
-		parts := lists.Set(lists.Map(group, func(c restoredCopy) string { return c.part }))
+		parts := lists.SortedUnique(lists.Map(group, func(c restoredCopy) string { return c.part }))
 		p.AddHazard(diag.NewerBackupUsed, 0, "",
 			"%s %s from backup %s (%s), whose swarm state is suspect. The restored %s good",
-			words.Few(parts, selection.MaxListedNames), words.Plural(len(parts), "comes", "come"), group[0].backup.ID,
+			words.Few(parts, selection.MaxNamesInWarning), words.Plural(len(parts), "comes", "come"), group[0].backup.ID,
 			words.Time(group[0].backup.TakenAt), words.Plural(len(parts), "copy is", "copies are"))
 	}
 }
@@ -90,7 +90,7 @@ func (p *Finder) restoredCopies() (copies []restoredCopy) {
 			func(r *cluster.PendingRestore) bool {
 				return r.ID == work.ID && slices.Contains(r.Sources, part)
 			})
-		id, _ := state.SplitRenamedSource(part)
+		id, _ := state.SplitSourceAndRestoreTarget(part)
 		if work.Inside != nil {
 			id = work.Inside.OuterID()
 		}
@@ -116,8 +116,8 @@ func (p *Finder) manifestWithSource(backup, source string) *state.Backup {
 // laterBackups returns the backups that were made after the given one, newest first. It omits unsigned backups, and
 // backups that only appear later because of a wrong clock.
 func (p *Finder) laterBackups(than *state.Backup) (later []*state.Backup) {
-	misdated := state.FutureDatedBackupIDs(p.Cluster.History.Manifests(), p.In.Now)
-	for _, o := range p.selector.BackupsAfter(than) {
+	misdated := state.FutureDatedBackupIDs(p.Cluster.History.ReadableManifestsOfSwarm(), p.In.Now)
+	for _, o := range p.selector.NewerBackupsOnBranch(than) {
 		b := p.UsableCopy(&o).Backup
 		wasMadeEarlier := slices.Contains(misdated, b.ID) && !b.TakenAt.After(p.In.Now)
 		if !cluster.Unsigned(b) && !wasMadeEarlier {
@@ -136,7 +136,7 @@ func (p *Finder) isAfterNamedTime(b *state.Backup) bool {
 // the newest backup with a trusted copy, which a newer flawed copy would otherwise hide.
 func (p *Finder) newerBackupsToReport(c restoredCopy, later []*state.Backup) []*state.Backup {
 	isTrusted := func(b *state.Backup) bool { return c.hasFilesIn(b) && b.Grade(c.sourceIDIn(b)).IsTrusted() }
-	found := lists.AppendNew(nil, p.backupWithNewerCopy(c, later), lists.Find(later, isTrusted))
+	found := lists.AppendIfAbsent(nil, p.backupWithNewerCopy(c, later), lists.Find(later, isTrusted))
 	return lists.Filter(found, func(b *state.Backup) bool { return b != nil })
 }
 
@@ -174,7 +174,7 @@ func (p *Finder) wasDiscardedByEarlierRestore(c restoredCopy, b *state.Backup) b
 	if isRecovering {
 		return b.Epoch != swarm.Epoch
 	}
-	return slices.ContainsFunc(state.PendingIn(swarm).Reverted, func(part state.RevertedPart) bool {
+	return slices.ContainsFunc(state.PendingWorkInSwarm(swarm).Reverted, func(part state.RevertedPart) bool {
 		return part.ID == c.source.ID() && part.From == c.backup.ID && !b.TakenAt.After(part.OutdatedAt)
 	})
 }
@@ -182,9 +182,9 @@ func (p *Finder) wasDiscardedByEarlierRestore(c restoredCopy, b *state.Backup) b
 // skippedCopyCode returns the RQ code of the warning about a skipped newer copy. Only OlderCopyUsed requires an
 // additional approval.
 func (p *Finder) skippedCopyCode(c restoredCopy, newer *state.Backup) string {
-	hasLaterWork := (c.hasFilesIn(newer) || c.failedToReadIn(newer)) && !p.Cluster.Durability.IsDisposableCopy(c.source)
-	restoresWhatIsLost := p.WantsPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.PartMissing)
-	isDoubtedAsBackup := lineage.UnusableReason(newer, p.In.Now) != "" || newer.IsSuspectOnlyForSources()
+	hasLaterWork := (c.hasFilesIn(newer) || c.failedToReadIn(newer)) && !p.Cluster.Durability.IsDisposableInBackup(c.source)
+	restoresWhatIsLost := p.FlagsSelectPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.SelectAllMissingParts)
+	isDoubtedAsBackup := lineage.ReasonUnusableAsLatest(newer, p.In.Now) != "" || newer.IsSuspectOnlyForSources()
 	switch {
 	case !p.ChoosesBackupAutomatically() || p.isAfterNamedTime(newer) || !hasLaterWork:
 		return diag.OlderHoldsData
@@ -206,7 +206,7 @@ func (c restoredCopy) sourceIDIn(b *state.Backup) string {
 // skippedCopyCause returns a clause on why the copy in the backup newer is not used, or "" if nothing is wrong with
 // that copy.
 func (p *Finder) skippedCopyCause(c restoredCopy, newer *state.Backup) string {
-	switch id, fault := c.sourceIDIn(newer), lineage.UnusableReason(newer, p.In.Now); {
+	switch id, fault := c.sourceIDIn(newer), lineage.ReasonUnusableAsLatest(newer, p.In.Now); {
 	case !newer.Grade(id).IsTrusted():
 		return "In that backup " + newer.Doubt(id)
 	case !c.hasFilesIn(newer):
@@ -229,11 +229,11 @@ func (o skippedNewerCopy) groupKey() string {
 // skippedCopiesHazard returns the warning for a group of skipped newer copies that have the same key.
 func (p *Finder) skippedCopiesHazard(group []skippedNewerCopy) document.Hazard {
 	o := group[0]
-	parts := lists.Set(lists.Map(group, func(o skippedNewerCopy) string { return o.part }))
+	parts := lists.SortedUnique(lists.Map(group, func(o skippedNewerCopy) string { return o.part }))
 	h := document.Hazard{
 		Code: o.code,
 		Text: fmt.Sprintf("%s %s from the older backup %s (%s), and %s %s of later changes up to backup %s (%s).",
-			words.Few(parts, selection.MaxListedNames), words.Plural(len(parts), "comes", "come"),
+			words.Few(parts, selection.MaxNamesInWarning), words.Plural(len(parts), "comes", "come"),
 			o.backup.ID, words.Time(o.backup.TakenAt),
 			words.Plural(len(parts), "misses", "miss"), words.Span(o.newer.TakenAt.Sub(o.backup.TakenAt)),
 			o.newer.ID, words.Time(o.newer.TakenAt)),
@@ -271,11 +271,11 @@ func (p *Finder) restoreNewerCopiesCommand(group []skippedNewerCopy) string {
 		switch other := newer.CopyOf(o.source); {
 		case restoresServices && newer.IsPartial() && other.Application != "" &&
 			state.IncludesApplication(newer.Only, other.Application):
-			parts = lists.AppendNew(parts, selection.ApplicationPrefix+other.Application)
+			parts = lists.AppendIfAbsent(parts, selection.ApplicationPrefix+other.Application)
 		case o.part == o.source.ID():
-			parts = lists.AppendNew(parts, other.ID())
+			parts = lists.AppendIfAbsent(parts, other.ID())
 		default: // The part is a folder in the source, or gives the source a new name.
-			parts = lists.AppendNew(parts, o.part)
+			parts = lists.AppendIfAbsent(parts, o.part)
 		}
 	}
 	arguments := newer.RestoreArguments(strings.Join(parts, ","))

@@ -22,7 +22,7 @@ func (p *Finder) withDatabaseSources(parts []string) (list []string, services ma
 	services = map[string][]string{}
 	for _, part := range parts {
 		var held []state.BackupData
-		if strings.HasPrefix(part, state.DatabaseIDKind+".") {
+		if strings.HasPrefix(part, state.DatabaseIDPrefix+".") {
 			held = p.requestedDatabaseSources(part)
 		}
 		if len(held) == 0 {
@@ -31,7 +31,7 @@ func (p *Finder) withDatabaseSources(parts []string) (list []string, services ma
 		for _, d := range held {
 			list = append(list, d.ID())
 			for _, db := range d.Databases {
-				if state.AnyPatternMatches([]string{part}, state.DatabaseIDKind+"."+db.Name) {
+				if state.AnyPatternMatchesID([]string{part}, state.DatabaseIDPrefix+"."+db.Name) {
 					services[d.ID()] = append(services[d.ID()], db.Name)
 				}
 			}
@@ -64,7 +64,9 @@ func (p *Finder) requestedDatabaseSources(part string) []state.BackupData {
 // the dump with that label, the sources with the files of that service's database, or that service's dumps. A pattern
 // also selects the dumps of the other services that it matches.
 func (p *Finder) databaseSourcesIn(b *state.Backup, part string) []state.BackupData {
-	isNamed := func(name string) bool { return state.AnyPatternMatches([]string{part}, state.DatabaseIDKind+"."+name) }
+	isNamed := func(name string) bool {
+		return state.AnyPatternMatchesID([]string{part}, state.DatabaseIDPrefix+"."+name)
+	}
 	if d := b.Source(part); d != nil {
 		return []state.BackupData{*d}
 	}
@@ -104,13 +106,13 @@ func isDataHomeCopyOf(held, other state.BackupData) bool {
 // hasPart reports whether a manifest has the container, the source, or the application's path inside a source that part
 // names.
 func hasPart(b *state.Backup, part string) bool {
-	isNamed := func(id string) bool { return state.AnyPatternMatches([]string{part}, id) }
+	isNamed := func(id string) bool { return state.AnyPatternMatchesID([]string{part}, id) }
 	return selection.BackupHasMatchingPart(b, isNamed) || slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		d.Path = d.Subject()
 		if d.Owned == nil { // Backups of earlier releases do not list the paths.
 			return d.Kind == state.DataDirectory && len(d.OtherApplications) > 0 && state.IsPathWithin(part, d.ID())
 		}
-		if state.IsPathWithin(part, d.ID()) && selection.HasPanelPath(b, part) {
+		if state.IsPathWithin(part, d.ID()) && selection.NamesDeploymentPanelPath(b, part) {
 			return true
 		}
 		return slices.ContainsFunc(d.Owned, func(o state.OwnedPath) bool {
@@ -144,7 +146,7 @@ func (p *Finder) hasAllRequestedData(b *state.Backup) bool {
 // returns the newest backup that has them instead, and adds a warning.
 func (p *Finder) latestWithRequestedData() (*lineage.Candidate, string) {
 	c, why := p.NewestBackup(false)
-	if c == nil || p.WantsPart(selection.PartSwarm) || p.hasAllRequestedData(c.Backup) {
+	if c == nil || p.FlagsSelectPart(selection.PartSwarm) || p.hasAllRequestedData(c.Backup) {
 		return c, why
 	}
 	last, _ := p.selectLatest(p.selector, p.hasAllRequestedData)
@@ -169,7 +171,7 @@ func (p *Finder) WithAlternativeBackupRemedy(u cluster.Unmet, b *state.Backup) c
 // path.
 func (p *Finder) containingSourceID(id string) string {
 	stored := id
-	for _, b := range p.Cluster.History.Manifests() {
+	for _, b := range p.Cluster.History.ReadableManifestsOfSwarm() {
 		if b.Holds(id) {
 			return id
 		}
@@ -185,7 +187,7 @@ func (p *Finder) containingSourceID(id string) string {
 // isSuspectOnlyForOtherPaths reports whether a directory is suspect only because of paths that -only does not name. It
 // requires that -only names nothing but paths inside that directory.
 func (p *Finder) isSuspectOnlyForOtherPaths(b *state.Backup, id string) bool {
-	if b.Grade(id) != state.GradeSuspect || p.WantsPart(id) {
+	if b.Grade(id) != state.GradeSuspect || p.FlagsSelectPart(id) {
 		return false
 	}
 	d := b.Source(id)
@@ -204,7 +206,9 @@ func (p *Finder) isSuspectOnlyForOtherPaths(b *state.Backup, id string) bool {
 // requestedStoredNames returns the parts that -only names, by the names that they have in a backup: volume.OLD=NEW
 // becomes volume.OLD. The restore planner later adds a source named volume.OLD=NEW to the backup, which has the data of
 // OLD and the location of NEW, and is restored like any other source.
-func (p *Finder) requestedStoredNames() []string { return lists.Map(p.In.Only, selection.StoredName) }
+func (p *Finder) requestedStoredNames() []string {
+	return lists.Map(p.In.Only, selection.PartNameWithoutRename)
+}
 
 // latestForRollback returns the backup for a rollback to "latest": the newest one in which all data of the named
 // applications is trusted, or else the newest one. It prefers blocks that back up applications to blocks that only
@@ -233,13 +237,13 @@ func (p *Finder) latestForRollback() (*lineage.Candidate, string) {
 // untrustedSourceIDs returns the IDs of the named applications' sources that are missing or not trusted in a backup.
 func (p *Finder) untrustedSourceIDs(b *state.Backup) (ids []string) {
 	for _, held := range p.WithSelectableSources(b).Data {
-		isOthersLoss := b.Grade(held.ID()) == state.GradeSuspect && held.For(p.WantsApplication).Grade().IsTrusted()
-		if b.Grade(held.ID()).IsTrusted() || isOthersLoss || state.AnyPatternMatches(p.In.Exclude, held.ID()) {
+		isOthersLoss := b.Grade(held.ID()) == state.GradeSuspect && held.For(p.FlagsSelectApplication).Grade().IsTrusted()
+		if b.Grade(held.ID()).IsTrusted() || isOthersLoss || state.AnyPatternMatchesID(p.In.Exclude, held.ID()) {
 			continue
 		}
-		place, _ := p.Cluster.Locator.PlaceOf(b, held) // A manifest does not name the applications of a declared source.
+		place, _ := p.Cluster.Locator.CurrentLocationOf(b, held) // A manifest does not name the applications of a declared source.
 		if slices.ContainsFunc(slices.Concat([]string{held.Application}, held.OtherApplications, place.Applications),
-			p.WantsApplication) {
+			p.FlagsSelectApplication) {
 			ids = append(ids, held.ID())
 		}
 	}

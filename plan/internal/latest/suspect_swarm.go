@@ -28,7 +28,7 @@ func (p *Finder) isSuspectInAllRepositories(id string) bool {
 	for _, r := range p.Cluster.Observed.Repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
-			if b.ID == id && (len(b.Suspect) == 0 || lineage.UnusableReason(b, p.In.Now) == "") {
+			if b.ID == id && (len(b.Suspect) == 0 || lineage.ReasonUnusableAsLatest(b, p.In.Now) == "") {
 				return false
 			}
 			isListed = isListed || b.ID == id
@@ -42,12 +42,12 @@ func (p *Finder) isSuspectInAllRepositories(id string) bool {
 // single point in time.
 func (p *Finder) withCopiesFromLaterSuspectBackups(c *lineage.Candidate) *lineage.Candidate {
 	isSuspect := func(o lineage.Candidate) bool { return len(o.Backup.Suspect) > 0 }
-	if p.IsRollback() || !slices.ContainsFunc(p.selector.BackupsAfter(c.Backup), isSuspect) {
+	if p.IsRollback() || !slices.ContainsFunc(p.selector.NewerBackupsOnBranch(c.Backup), isSuspect) {
 		return c
 	}
 	b := *c.Backup
 	b.Data = slices.Clone(b.Data)
-	restoresServices := p.WantsPart(selection.PartSwarm) || slices.ContainsFunc(p.In.Only, selection.SelectsSwarmObjects)
+	restoresServices := p.FlagsSelectPart(selection.PartSwarm) || slices.ContainsFunc(p.In.Only, selection.SelectsSwarmObjects)
 	for i, d := range b.Data {
 		later := p.sourceSelector.NewestOnLikeliestBranch(func(o *state.Backup) bool {
 			if !isRegularOrQuick(o) || !o.Holds(d.ID()) {

@@ -40,8 +40,8 @@ func (p *Planner) forecast() {
 		n.tied = p.findServicesToTie(n)
 		down := slices.Concat(p.drainSteps(n), p.restartSteps(n))
 		world := p.follow(down)
-		n.meanwhile, n.containers = world.AffectedServices(), world.ContainerForecasts()
-		n.afterwards = p.follow(slices.Concat(down, p.startSteps(n, ""), p.returnSteps(n))).AffectedServices()
+		n.meanwhile, n.containers = world.AffectedServiceResults(), world.ContainerForecasts()
+		n.afterwards = p.follow(slices.Concat(down, p.startSteps(n, ""), p.returnSteps(n))).AffectedServiceResults()
 		p.checkData(n)
 		if n.restarts() {
 			p.findAwaited(n, slices.Concat(n.meanwhile, moved))
@@ -61,10 +61,10 @@ func (p *Planner) findServicesToTie(n *node) (names []string) {
 	if !p.drains(n) {
 		return nil
 	}
-	for _, r := range p.follow(p.drainSteps(n)).AffectedServices() {
-		mayStray := r.Outcome == document.WithoutData || r.Outcome == document.Waits && r.FitsElsewhere()
+	for _, r := range p.follow(p.drainSteps(n)).AffectedServiceResults() {
+		mayStray := r.Outcome == document.WithoutData || r.Outcome == document.Waits && r.FitsOtherThanDataNode()
 		canBeTied := r.NodeWithAllData != nil && r.NodeWithAllData.ID == n.Entry.ID && !r.Service.NoPlacement && !r.Service.IsHalfUpdated()
-		if mayStray && canBeTied || r.TiedTo.Is(n.Entry) {
+		if mayStray && canBeTied || r.ConstrainedToNode.Is(n.Entry) {
 			names = append(names, r.Name)
 		}
 	}
@@ -74,11 +74,11 @@ func (p *Planner) findServicesToTie(n *node) (names []string) {
 // checkData refuses the node's maintenance if a service would lose its data, or would stay down afterwards.
 func (p *Planner) checkData(n *node) {
 	for _, r := range n.afterwards {
-		losesData := r.Outcome == document.WithoutData || r.LosesWrites
+		losesData := r.Outcome == document.WithoutData || r.MayLoseContainerWrites
 		isExcluded := len(r.Data) > 0 && !slices.ContainsFunc(r.Data, func(id string) bool {
-			return !state.AnyPatternMatches(p.In.Exclude, id)
+			return !state.AnyPatternMatchesID(p.In.Exclude, id)
 		})
-		ranBefore := p.ServiceHealth(r.Name).Running > 0
+		ranBefore := p.InitialServiceHealth(r.Name).Running > 0
 		refusal := p.refusal(fmt.Sprintf("If %s restarts, %s %s", n.name, r.Name, r.Text), "")
 		switch {
 		case losesData && isExcluded:
@@ -119,10 +119,10 @@ func (p *Planner) dataRemedy(r forecast.Result) string {
 func (p *Planner) findAwaited(n *node, affected []forecast.Result) {
 	for _, r := range affected {
 		if len(r.Service.Mounts) > 0 && !slices.Contains(n.tied, r.Name) {
-			n.unconstrained = lists.AppendNew(n.unconstrained, r.Name)
+			n.unconstrained = lists.AppendIfAbsent(n.unconstrained, r.Name)
 		}
-		if f := p.ServiceHealth(r.Name); f.Running > 0 && f.State != health.Crashes && !r.Service.IsJob() {
-			n.wait.Services = lists.AppendNew(n.wait.Services, r.Name)
+		if f := p.InitialServiceHealth(r.Name); f.Running > 0 && f.State != health.Crashes && !r.Service.IsJob() {
+			n.wait.Services = lists.AppendIfAbsent(n.wait.Services, r.Name)
 		}
 	}
 	for _, c := range cmp.Or(n.Host.Storage, &state.Storage{}).Containers {
@@ -139,7 +139,7 @@ func (p *Planner) addRecordedWait(n *node) {
 		return
 	}
 	exists := func(name string) bool { return p.Cluster.Observed.Swarm.Application(name) != nil }
-	n.wait.Services = lists.AppendNew(n.wait.Services, lists.Filter(n.begun.Services, exists)...)
+	n.wait.Services = lists.AppendIfAbsent(n.wait.Services, lists.Filter(n.begun.Services, exists)...)
 	for _, name := range n.begun.Containers {
 		isRemoved := n.Host.Storage != nil && n.Host.Storage.Container(name) == nil
 		isAwaited := slices.ContainsFunc(n.wait.Containers, func(c document.ContainerAt) bool { return c.Name == name })
@@ -165,7 +165,7 @@ func (p *Planner) reportImpact() {
 			list = append(list, f)
 		}
 	}
-	p.Plan.Applications = forecast.SortByOutcome(list)
+	p.Plan.Applications = forecast.SortWorstOutcomeFirst(list)
 	slices.SortStableFunc(p.Plan.Applications, func(a, b document.Forecast) int { return severity(b) - severity(a) })
 }
 
@@ -264,8 +264,8 @@ func WarnOfSplitOverlays(p *draft.Draft) {
 			}
 		}
 	}
-	for _, version := range lists.Set(arriving) {
-		others := lists.Filter(lists.Set(present), func(other string) bool {
+	for _, version := range lists.SortedUnique(arriving) {
+		others := lists.Filter(lists.SortedUnique(present), func(other string) bool {
 			return !state.CanShareEncryptedOverlays(version, other)
 		})
 		if len(others) > 0 {

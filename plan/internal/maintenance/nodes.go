@@ -45,7 +45,7 @@ func NewPlanner(d *draft.Draft, checks *hosts.Checks) *Planner {
 		return p
 	}
 	for _, member := range d.Cluster.Membership.Nodes {
-		if !p.WantsNode(member.Declared.Name) {
+		if !p.TargetFlagCoversNode(member.Declared.Name) {
 			continue
 		}
 		n := p.findWork(member)

@@ -28,7 +28,7 @@ func (p *Planner) CanBegin() bool {
 		p.warnOfOtherEngines()
 		return false
 	}
-	if p.DeferToActiveRun(p.goal()) {
+	if p.DeferGoalIfClusterLocked(p.goal()) {
 		return false
 	}
 	refusals := p.refusals()
@@ -60,7 +60,7 @@ func (p *Planner) reportLeftOut() {
 }
 
 func (p *Planner) warnOfOtherEngines() {
-	if p.HasTargets() {
+	if p.IsLimitedByTargetFlag() {
 		return
 	}
 	for _, u := range p.Cluster.Drift.EngineDifferences() {
@@ -156,10 +156,10 @@ func (p *Planner) findPlanObstacle() (reason, remedy string) {
 	case p.In.NoLock:
 		return "Without the lock (-lock=false), two runs could restart two managers at once.", diag.Remedy(diag.LockNeeded)
 	case p.IsAnotherRunActive():
-		return "Another run is active on " + words.List(p.BusyNodes) + ".", diag.Remedy(diag.RunInProgress)
+		return "Another run is active on " + words.List(p.NodesWithOtherActiveRun) + ".", diag.Remedy(diag.RunInProgress)
 	case slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool { return u.Fails }):
 		return "Another goal of this plan fails.", "Resolve that first, and then run: " + p.repeatCommand()
-	case begun != nil && !p.WantsNode(begun.Name):
+	case begun != nil && !p.TargetFlagCoversNode(begun.Name):
 		return "The maintenance of " + begun.Name + " is not finished.", "To finish it: requeen apply"
 	}
 	return "", ""
@@ -212,12 +212,12 @@ func (p *Planner) findHealthProblem() string {
 		if declared != nil {
 			name = declared.Declared.Name
 		}
-		counts := entry.Votes() || declared != nil && p.WantsNode(name)
+		counts := entry.Votes() || declared != nil && p.TargetFlagCoversNode(name)
 		if counts && entry.Ails() && (begun == nil || begun.NodeID != entry.ID) {
 			return name + " is not ready."
 		}
 	}
-	for _, f := range health.Failing(p.HealthFindings()) {
+	for _, f := range health.FindingsThatFailApply(p.InitialHealthFindings()) {
 		isAwaited := begun != nil && slices.Contains(slices.Concat(begun.Services, begun.Containers), f.Name)
 		if !isAwaited || f.Blame() == health.Data {
 			return f.Subject() + " " + f.Text()

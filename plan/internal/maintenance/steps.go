@@ -118,7 +118,7 @@ func (p *Planner) applicationPaths(n *node) []string {
 			paths = append(paths, v.Mountpoint)
 		}
 	}
-	return lists.Set(lists.Filter(paths, func(p string) bool { return path.IsAbs(p) && !state.IsTemplate(p) }))
+	return lists.SortedUnique(lists.Filter(paths, func(p string) bool { return path.IsAbs(p) && !state.IsTemplate(p) }))
 }
 
 // drainSteps keep the services with their data, and then end the node's tasks.
@@ -135,7 +135,7 @@ func (p *Planner) drainSteps(n *node) (steps []document.Step) {
 	drain := n.availabilityStep(n.Entry.Availability, state.AvailabilityDrain,
 		"Drains "+n.name+", and waits until its tasks have ended")
 	drain.Risk, drain.TimeoutSeconds = document.Interrupts, draft.Seconds(drainTimeout)
-	drain.Maintenance.Unconstrained = lists.Set(n.unconstrained)
+	drain.Maintenance.Unconstrained = lists.SortedUnique(n.unconstrained)
 	return append(steps, drain)
 }
 
@@ -191,7 +191,7 @@ func (p *Planner) returnSteps(n *node) []document.Step {
 	limit := cmp.Or(cluster.RecoveryRules(p.Cluster.Declared).ServiceTimeout, schema.DefaultServiceTimeout)
 	await := n.step(document.AwaitServices, limit, fmt.Sprintf("Waits up to %s for the applications that the restart "+
 		"of %s has stopped or moved. If one does not run, no further node is touched", words.Span(limit), n.name))
-	await.Await = &document.ServiceWait{Services: lists.Set(n.wait.Services), Containers: n.wait.Containers}
+	await.Await = &document.ServiceWait{Services: lists.SortedUnique(n.wait.Services), Containers: n.wait.Containers}
 	return append(steps, await)
 }
 

@@ -21,7 +21,7 @@ const defaultBridgeAddress = "172.17.0.1/16"
 // carrierGradeNATRange is the address range of carrier-grade NAT, which mesh VPNs use too.
 var carrierGradeNATRange = netip.MustParsePrefix("100.64.0.0/10")
 
-func isPublic(address string) bool {
+func isPublicAddress(address string) bool {
 	ip, err := netip.ParseAddr(address)
 	return err == nil && ip.IsGlobalUnicast() && !ip.IsPrivate() && !carrierGradeNATRange.Contains(ip)
 }
@@ -40,9 +40,9 @@ func externalAddresses(h *state.Host) []state.InterfaceAddress {
 	})
 }
 
-// describeAddresses returns a sentence, with a leading space, that lists a host's external addresses, or "" if none is
+// describeExternalAddresses returns a sentence, with a leading space, that lists a host's external addresses, or "" if none is
 // known.
-func describeAddresses(h *state.Host) string {
+func describeExternalAddresses(h *state.Host) string {
 	list := lists.Map(externalAddresses(h), func(a state.InterfaceAddress) string {
 		return a.Address() + " on " + a.Interface
 	})
@@ -61,7 +61,7 @@ func suggestInterfaceSetting(h *state.Host, attribute, former string, isSeparate
 	value := cmp.Or(declared, lists.Find(outward, func(state.InterfaceAddress) bool { return true }).Interface, "eth0")
 	if isSeparate {
 		value = cmp.Or(lists.Find(outward,
-			func(a state.InterfaceAddress) bool { return a.Interface != value && !isPublic(a.Address()) }).Interface,
+			func(a state.InterfaceAddress) bool { return a.Interface != value && !isPublicAddress(a.Address()) }).Interface,
 			value)
 	}
 	if _, port, err := net.SplitHostPort(former); err == nil {
@@ -70,9 +70,9 @@ func suggestInterfaceSetting(h *state.Host, attribute, former string, isSeparate
 	return fmt.Sprintf("%s = %q", attribute, value)
 }
 
-// CheckDeclaredAddresses returns a Difference if the cluster block's listen_addr or data_path_addr names an address or interface
+// CheckHostHasClusterAddresses returns a Difference if the cluster block's listen_addr or data_path_addr names an address or interface
 // that the host does not have, and nil otherwise.
-func CheckDeclaredAddresses(c schema.Cluster, h *state.Host) *Difference {
+func CheckHostHasClusterAddresses(c schema.Cluster, h *state.Host) *Difference {
 	for _, setting := range [][2]string{{"listen_addr", c.ListenAddr}, {"data_path_addr", c.DataPathAddr}} {
 		name, wanted := setting[0], state.HostOf(setting[1])
 		mayBeForwarded := name == "data_path_addr" && wanted == h.Address
@@ -83,7 +83,7 @@ func CheckDeclaredAddresses(c schema.Cluster, h *state.Host) *Difference {
 		if canCheck && !hasIt && !mayBeForwarded {
 			return &Difference{
 				Reason: fmt.Sprintf("cluster.%s names %s, which %s does not have.%s", name,
-					wanted, h.Name, describeAddresses(h)),
+					wanted, h.Name, describeExternalAddresses(h)),
 				Remedy: "Remove that line from the cluster block, or name an interface that all nodes have: " +
 					suggestInterfaceSetting(h, name, setting[1], name == "data_path_addr"),
 			}
@@ -95,10 +95,10 @@ func CheckDeclaredAddresses(c schema.Cluster, h *state.Host) *Difference {
 // networkCardNamePattern matches the names that Linux gives to network cards. Docker ignores tunnels, bridges and VLANs.
 var networkCardNamePattern = regexp.MustCompile(`^(eth|en|wl)\w+$`)
 
-// CheckAddressIsUnambiguous returns a Difference if Docker can't choose an address to initialize a swarm on a host, and nil
+// CheckInitAddressIsUnambiguous returns a Difference if Docker can't choose an address to initialize a swarm on a host, and nil
 // otherwise. If the host does not have the address that it advertises, as behind a NAT, Docker needs either a listen
 // address or exactly one address on the network cards.
-func CheckAddressIsUnambiguous(c schema.Cluster, h *state.Host) *Difference {
+func CheckInitAddressIsUnambiguous(c schema.Cluster, h *state.Host) *Difference {
 	declared := net.ParseIP(h.Address)
 	isOwn := slices.ContainsFunc(h.Addresses, func(a state.InterfaceAddress) bool {
 		return declared.Equal(net.ParseIP(a.Address()))
@@ -120,72 +120,72 @@ func CheckAddressIsUnambiguous(c schema.Cluster, h *state.Host) *Difference {
 	return &Difference{
 		Reason: fmt.Sprintf("No interface of %s has the declared address %s, "+
 			"and Docker can't choose among the host's other addresses.%s",
-			h.Name, h.Address, describeAddresses(h)),
+			h.Name, h.Address, describeExternalAddresses(h)),
 		Remedy: "Correct the address. If a NAT forwards that address, add the interface that receives the traffic " +
 			"to the cluster block: " + suggestInterfaceSetting(h, "listen_addr", c.ListenAddr, false),
 	}
 }
 
-// checkPublicAddress returns a Difference if the old node had a private address and the new host has a public one, and
+// checkAddressBecomesPublic returns a Difference if the old node had a private address and the new host has a public one, and
 // nil otherwise.
-func (s Succession) checkPublicAddress() *Difference {
-	h, was := s.Host, s.Old.Setup.Address
-	if net.ParseIP(was) == nil || isPublic(was) || !isPublic(h.Address) {
+func (s HostReplacement) checkAddressBecomesPublic() *Difference {
+	h, was := s.NewHost, s.OldNode.Setup.Address
+	if net.ParseIP(was) == nil || isPublicAddress(was) || !isPublicAddress(h.Address) {
 		return nil
 	}
 	remedy := "Allow only the swarm's nodes to reach ports 2377, 7946 and 4789, and approve this code."
 	if private := lists.Find(externalAddresses(h),
-		func(a state.InterfaceAddress) bool { return !isPublic(a.Address()) }); private.Prefix != "" {
+		func(a state.InterfaceAddress) bool { return !isPublicAddress(a.Address()) }); private.Prefix != "" {
 		remedy += fmt.Sprintf(" Or leave the connection of %s unchanged, and add this to its node block: address = %q",
 			h.Name, private.Address())
 	}
 	return &Difference{
-		MayBeWanted: true,
-		Remedy:      remedy,
+		IsApprovable: true,
+		Remedy:       remedy,
 		Reason: fmt.Sprintf("The swarm had the private address %s, and would get the public address %s on %s. "+
 			"Overlay networks are not encrypted by default.%s",
-			was, h.Address, h.Name, describeAddresses(h)),
+			was, h.Address, h.Name, describeExternalAddresses(h)),
 	}
 }
 
-// approveOrConfigurePrefix starts the remedy for a difference that the user can either approve, or remove with a line
+// approveOrConfigureRemedyPrefix starts the remedy for a difference that the user can either approve, or remove with a line
 // in the cluster block.
-const approveOrConfigurePrefix = "If that is intended, approve this code. Otherwise add this to the cluster block: "
+const approveOrConfigureRemedyPrefix = "If that is intended, approve this code. Otherwise add this to the cluster block: "
 
-// checkListenAddress returns a Difference if the old manager listened on one address and the new host would listen on
+// checkListenAddressWidens returns a Difference if the old manager listened on one address and the new host would listen on
 // all, and nil otherwise.
-func (s Succession) checkListenAddress() *Difference {
-	was := s.Old.Setup.ListenAddr
+func (s HostReplacement) checkListenAddressWidens() *Difference {
+	was := s.OldNode.Setup.ListenAddr
 	if s.Cluster.ListenAddr != "" || !isSpecificAddress(was) {
 		return nil
 	}
 	return &Difference{
-		MayBeWanted: true,
-		Remedy:      approveOrConfigurePrefix + suggestInterfaceSetting(s.Host, "listen_addr", was, false),
+		IsApprovable: true,
+		Remedy:       approveOrConfigureRemedyPrefix + suggestInterfaceSetting(s.NewHost, "listen_addr", was, false),
 		Reason: fmt.Sprintf("The old manager listened only on %s. %s would listen on all its addresses.%s",
-			was, s.Host.Name, describeAddresses(s.Host)),
+			was, s.NewHost.Name, describeExternalAddresses(s.NewHost)),
 	}
 }
 
-// checkDataPathAddress returns a Difference if the old node had a separate address for overlay traffic and the cluster
+// checkDataPathAddressDropped returns a Difference if the old node had a separate address for overlay traffic and the cluster
 // block declares none, and nil otherwise.
-func (s Succession) checkDataPathAddress() *Difference {
-	was := s.Old.Setup.DataPathAddr
-	if s.Cluster.DataPathAddr != "" || was == "" || was == s.Old.Setup.Address {
+func (s HostReplacement) checkDataPathAddressDropped() *Difference {
+	was := s.OldNode.Setup.DataPathAddr
+	if s.Cluster.DataPathAddr != "" || was == "" || was == s.OldNode.Setup.Address {
 		return nil
 	}
 	return &Difference{
-		MayBeWanted: true,
-		Remedy:      approveOrConfigurePrefix + suggestInterfaceSetting(s.Host, "data_path_addr", was, true),
+		IsApprovable: true,
+		Remedy:       approveOrConfigureRemedyPrefix + suggestInterfaceSetting(s.NewHost, "data_path_addr", was, true),
 		Reason: fmt.Sprintf("Overlay traffic used a separate network, at %s. On %s it would use %s.%s",
-			was, s.Host.Name, s.Host.Address, describeAddresses(s.Host)),
+			was, s.NewHost.Name, s.NewHost.Address, describeExternalAddresses(s.NewHost)),
 	}
 }
 
 // checkBridgeAddressSettings returns a Difference if the new host lacks the old engine's default-address-pools or bip
 // setting, and nil otherwise. These settings keep Docker's bridges from overlapping other networks.
-func (s Succession) checkBridgeAddressSettings() *Difference {
-	was, now, line := s.Old.Setup, s.Host.Setup(), ""
+func (s HostReplacement) checkBridgeAddressSettings() *Difference {
+	was, now, line := s.OldNode.Setup, s.NewHost.Setup(), ""
 	switch {
 	case was.AddressPools != "" && was.AddressPools != now.AddressPools:
 		line = `"default-address-pools": [` + was.AddressPools + "]"
@@ -195,10 +195,10 @@ func (s Succession) checkBridgeAddressSettings() *Difference {
 		return nil
 	}
 	return &Difference{
-		MayBeWanted: true,
-		Remedy: "If that is intended, approve this code. " + daemonJSONInstructions(s.Host,
+		IsApprovable: true,
+		Remedy: "If that is intended, approve this code. " + daemonJSONInstructions(s.NewHost,
 			"you can instead write "+line+" into"),
 		Reason: fmt.Sprintf("Docker on %s gives containers different addresses than the old host did. "+
-			"These addresses may overlap a network that the applications need.", s.Host.Name),
+			"These addresses may overlap a network that the applications need.", s.NewHost.Name),
 	}
 }

@@ -26,7 +26,7 @@ func TestAnAddressBehindANATNeedsOneOfTheHostsOwn(t *testing.T) {
 			name, prefix, _ := strings.Cut(address, "=")
 			h.Addresses = append(h.Addresses, state.InterfaceAddress{Interface: name, Prefix: prefix})
 		}
-		if d := CheckAddressIsUnambiguous(schema.Cluster{ListenAddr: c.listen}, h); (d != nil) != c.isRefused || d != nil && !strings.Contains(d.Remedy, `listen_addr = "eth0`) {
+		if d := CheckInitAddressIsUnambiguous(schema.Cluster{ListenAddr: c.listen}, h); (d != nil) != c.isRefused || d != nil && !strings.Contains(d.Remedy, `listen_addr = "eth0`) {
 			t.Errorf("%+v: %+v", c, d)
 		}
 	}

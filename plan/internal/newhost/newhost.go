@@ -14,36 +14,36 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Succession pairs a replacement host with the backed-up node whose applications it takes over.
-type Succession struct {
+// HostReplacement pairs a replacement host with the backed-up node whose applications it takes over.
+type HostReplacement struct {
 	Cluster schema.Cluster
-	Old     state.BackupNode
-	Host    *state.Host
-	// Services and Containers list everything that is restored, on any node.
-	Services   []state.Application
-	Containers []state.BackupContainer
-	HasData    bool // HasData is set if files are restored to the host, and their ownership has not been compared yet.
+	OldNode state.BackupNode
+	NewHost *state.Host
+	// AllRestoredServices and Containers list everything that is restored, on any node.
+	AllRestoredServices     []state.Application
+	AllRestoredContainers   []state.BackupContainer
+	NeedsFileOwnershipCheck bool // NeedsFileOwnershipCheck is set if files are restored to the host, and their ownership has not been compared yet.
 }
 
 // Difference describes a way in which a replacement host differs from the old node, and how to fix that.
 type Difference struct {
 	Reason, Remedy string
-	MayBeWanted    bool // MayBeWanted is set if the difference may be intended, so that the user can approve it.
+	IsApprovable   bool // IsApprovable is set if the difference may be intended, so that the user can approve it.
 }
 
 // Differences returns the differences between the host and the old node that affect the restored applications. It
 // returns nil for a drill's sandbox.
-func (s Succession) Differences() (list []Difference) {
-	if s.Host.IsSandbox {
+func (s HostReplacement) Differences() (list []Difference) {
+	if s.NewHost.IsSandbox {
 		return nil
 	}
-	found := []*Difference{s.checkDataRootMounts(), s.checkPortConflicts()}
-	if s.HasData {
-		found = append(found, CheckUserNamespaceRemap(s.Old, s.Host))
+	found := []*Difference{s.checkMountsInOldDataRoot(), s.checkPortConflicts()}
+	if s.NeedsFileOwnershipCheck {
+		found = append(found, CheckUserNamespaceRemap(s.OldNode, s.NewHost))
 	}
-	if s.Host.Fresh() { // A member of the swarm keeps its addresses.
-		found = append(found, CheckDeclaredAddresses(s.Cluster, s.Host), s.checkPublicAddress(), s.checkListenAddress(),
-			s.checkDataPathAddress(), s.checkBridgeAddressSettings())
+	if s.NewHost.Fresh() { // A member of the swarm keeps its addresses.
+		found = append(found, CheckHostHasClusterAddresses(s.Cluster, s.NewHost), s.checkAddressBecomesPublic(), s.checkListenAddressWidens(),
+			s.checkDataPathAddressDropped(), s.checkBridgeAddressSettings())
 	}
 	for _, d := range found {
 		if d != nil {
@@ -60,8 +60,8 @@ func CheckUserNamespaceRemap(old state.BackupNode, h *state.Host) *Difference {
 	if was.DataRoot == "" || now.DataRoot == "" || h.IsSandbox {
 		return nil
 	}
-	_, user, group := state.SplitDataRoot(was.DataRoot)
-	_, userNow, groupNow := state.SplitDataRoot(now.DataRoot)
+	_, user, group := state.SplitUsernsDataRoot(was.DataRoot)
+	_, userNow, groupNow := state.SplitUsernsDataRoot(now.DataRoot)
 	areRangesKnown := was.IDRanges.UserIDs != "" && now.IDRanges.UserIDs != ""
 	if user == userNow && group == groupNow && (!areRangesKnown || was.IDRanges == now.IDRanges) {
 		return nil
@@ -104,20 +104,20 @@ func daemonJSONInstructions(h *state.Host, change string, commands ...string) st
 }
 
 // ranOnOldNode reports whether a service had a task on the old node.
-func (s Succession) ranOnOldNode(a state.Application) bool {
-	return slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.LastNodeID() == s.Old.NodeID })
+func (s HostReplacement) ranOnOldNode(a state.Application) bool {
+	return slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.LastNodeID() == s.OldNode.NodeID })
 }
 
 // containersOfOldNode returns the restored containers that were on the old node.
-func (s Succession) containersOfOldNode() []state.BackupContainer {
-	return lists.Filter(s.Containers, func(c state.BackupContainer) bool { return c.Node == s.Old.Name })
+func (s HostReplacement) containersOfOldNode() []state.BackupContainer {
+	return lists.Filter(s.AllRestoredContainers, func(c state.BackupContainer) bool { return c.Node == s.OldNode.Name })
 }
 
-// checkDataRootMounts returns a Difference if the host has another Docker data root than the old node, and services or
+// checkMountsInOldDataRoot returns a Difference if the host has another Docker data root than the old node, and services or
 // containers mount paths in the old one. It returns nil otherwise.
-func (s Succession) checkDataRootMounts() *Difference {
-	was, _, _ := state.SplitDataRoot(s.Old.Setup.DataRoot)
-	now, _, _ := state.SplitDataRoot(s.Host.Engine.DataRoot)
+func (s HostReplacement) checkMountsInOldDataRoot() *Difference {
+	was, _, _ := state.SplitUsernsDataRoot(s.OldNode.Setup.DataRoot)
+	now, _, _ := state.SplitUsernsDataRoot(s.NewHost.Engine.DataRoot)
 	if was == "" || now == "" || was == now {
 		return nil
 	}
@@ -128,7 +128,7 @@ func (s Succession) checkDataRootMounts() *Difference {
 		isOnlyRead = isOnlyRead && (!isIn || m.ReadOnly)
 		return isIn
 	}
-	for _, a := range s.Services {
+	for _, a := range s.AllRestoredServices {
 		if s.ranOnOldNode(a) && lists.Count(a.Mounts, isInRoot) > 0 {
 			users = append(users, a.Name)
 		}
@@ -143,19 +143,19 @@ func (s Succession) checkDataRootMounts() *Difference {
 	}
 	return &Difference{
 		Reason: fmt.Sprintf("%s %s a path in %s, which was Docker's data root. On %s the data root is %s.",
-			words.Some(users), words.Plural(len(users), "mounts", "mount"), was, s.Host.Name, now),
-		Remedy: "If Docker has a disk of its own, mount it at " + was + ". " + daemonJSONInstructions(s.Host,
+			words.Some(users), words.Plural(len(users), "mounts", "mount"), was, s.NewHost.Name, now),
+		Remedy: "If Docker has a disk of its own, mount it at " + was + ". " + daemonJSONInstructions(s.NewHost,
 			fmt.Sprintf(`write "data-root": %q into`, was)),
-		MayBeWanted: isOnlyRead,
+		IsApprovable: isOnlyRead,
 	}
 }
 
 // checkPortConflicts returns a Difference if another process on the host listens on a port that the applications
 // publish, and nil otherwise. It skips the check if the host is the old machine, where the listener may be the
 // application itself.
-func (s Succession) checkPortConflicts() *Difference {
-	h := s.Host
-	if s.Old.Setup.Machine != "" && s.Old.Setup.Machine == state.MachineMark(h.MachineID) {
+func (s HostReplacement) checkPortConflicts() *Difference {
+	h := s.NewHost
+	if s.OldNode.Setup.Machine != "" && s.OldNode.Setup.Machine == state.MachineMark(h.MachineID) {
 		return nil
 	}
 	var reasons, filters []string
@@ -167,16 +167,16 @@ func (s Succession) checkPortConflicts() *Difference {
 				return port == otherPort && (address == otherAddress || address == "" || otherAddress == "")
 			}) {
 				number, _, _ := strings.Cut(port, "/")
-				reasons = lists.AppendNew(reasons,
+				reasons = lists.AppendIfAbsent(reasons,
 					fmt.Sprintf("%s publishes port %s, which is already in use on %s.", user, port, h.Name))
-				filters = lists.AppendNew(filters, "sport = :"+number)
+				filters = lists.AppendIfAbsent(filters, "sport = :"+number)
 			}
 		}
 	}
 	outward := lists.Filter(h.TakenPorts, func(port string) bool {
 		return !strings.HasPrefix(port, "127.") && !strings.HasPrefix(port, "[::1]")
 	})
-	for _, a := range s.Services {
+	for _, a := range s.AllRestoredServices {
 		if h.Fresh() { // The swarm routes an ingress port past a listener on loopback.
 			check(a.Name, a.Ports, outward)
 		}

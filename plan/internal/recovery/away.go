@@ -23,15 +23,15 @@ func crashes(n *cluster.Node) *cluster.Unmet {
 
 // cantStart refuses a new cluster on an engine whose failure the recovery does not remove: state would be
 // replaced, and all other managers stopped, before that shows. Nobody can try by hand what a recovery holds.
-func cantStart(n *cluster.Node, code string, goal cluster.Goal, removes ...cluster.FailureOrigin) *cluster.Unmet {
+func cantStart(n *cluster.Node, code string, goal cluster.Goal, removes ...cluster.EngineFailureOrigin) *cluster.Unmet {
 	d := n.Diagnosis()
-	isPast := !d.Crashed || !d.IsPersistent() && n.State.State == cluster.NodeEmpty // nothing is replaced on an empty host
+	isPast := !d.Crashed || !d.WouldFailAgain() && n.State.State == cluster.NodeEmpty // nothing is replaced on an empty host
 	if isPast || slices.Contains(removes, d.Origin) || n.FencedBy() != "" {
 		return nil
 	}
 	u := crashes(n)
 	u.Code, u.About = code, goal
-	if !d.IsPersistent() {
+	if !d.WouldFailAgain() {
 		u.Reason += " It has not been started since, so nothing is replaced yet."
 		return u
 	}
@@ -58,13 +58,13 @@ func (p *strategyBase) setAsideFiles(id int, list ...*cluster.Node) {
 		if s.SetAside == nil {
 			s.SetAside = map[string]string{}
 		}
-		s.SetAside[name] = d.File
-		s.Reason += fmt.Sprintf(" First sets %s on %s aside, without deleting it: it is damaged, and holds %s.", d.File, name, d.FileContent)
+		s.SetAside[name] = d.DamagedFilePath
+		s.Reason += fmt.Sprintf(" First sets %s on %s aside, without deleting it: it is damaged, and holds %s.", d.DamagedFilePath, name, d.DamagedFileDescription)
 		if n.Host.Service.Runs() {
 			s.Risk = document.Interrupts
 		}
-		if d.LostWithFile != "" {
-			p.AddHazard(diag.EngineFileLost, id, name, "%s starts without its damaged %s. %s", name, d.File, d.LostWithFile)
+		if d.LossDescription != "" {
+			p.AddHazard(diag.EngineFileLost, id, name, "%s starts without its damaged %s. %s", name, d.DamagedFilePath, d.LossDescription)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func (p *Planner) bringIn(n *cluster.Node) {
 		p.AddUnmetGoal(notAllowedBack(n, schema.AllowUnlock, name+" needs the unlock key to come back", "docker swarm unlock there"))
 		return
 	case sealed && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed):
-		p.AddUnmetGoal(*p.hosts.MissingUnlockKeyGoal(goal, n))
+		p.AddUnmetGoal(*p.hosts.UnmetForMissingUnlockKey(goal, n))
 		return
 	}
 	if starts {
@@ -124,7 +124,7 @@ func (p *Planner) startAgain(n *cluster.Node) {
 	if hasDamagedFile(n) {
 		why = fmt.Sprintf("Starts %s's engine again, which has failed with the message %q", name, n.Diagnosis().EngineError)
 	}
-	p.setAsideFiles(p.AddNodeStep(n, document.Step{Kind: document.Start, Risk: risk, TimeoutSeconds: draft.Seconds(hosts.StartTimeout), Reason: words.Sentence(why)}), n)
+	p.setAsideFiles(p.AddNodeStep(n, document.Step{Kind: document.Start, Risk: risk, TimeoutSeconds: draft.Seconds(hosts.StartDockerTimeout), Reason: words.Sentence(why)}), n)
 }
 
 // staysAway says why a node can't be brought back as it is, nil where it can. A manager's

@@ -22,7 +22,7 @@ import (
 // running tells what the new cluster does to what runs (safety rule 15): it
 // compares the tasks of the state that is brought back, nil where they could not
 // be read, with the containers on every host.
-func (p *containerImpact) running(store *state.Store, replaced []string) {
+func (p *newClusterContainerAnalyzer) running(store *state.Store, replaced []string) {
 	step := 0
 	for _, s := range p.Plan.Steps {
 		if s.Kind == document.Init {
@@ -42,7 +42,7 @@ func (p *containerImpact) running(store *state.Store, replaced []string) {
 
 // endings are the containers that end, sorted by node and name. replaced are the services whose anonymous volumes
 // are restored: they are scaled to 0, which removes their containers.
-func (p *containerImpact) endings(store *state.Store, replaced []string) []document.Ending {
+func (p *newClusterContainerAnalyzer) endings(store *state.Store, replaced []string) []document.Ending {
 	tasks := map[string]state.Task{}
 	for _, t := range store.Tasks {
 		tasks[t.ID] = t
@@ -78,7 +78,7 @@ func (p *containerImpact) endings(store *state.Store, replaced []string) []docum
 	return list
 }
 
-func (p *containerImpact) endingHazards(step int, list []document.Ending) {
+func (p *newClusterContainerAnalyzer) endingHazards(step int, list []document.Ending) {
 	var hosts []string
 	volumes, of := 0, []string{}
 	for len(list) > 0 {
@@ -141,7 +141,7 @@ func over(t state.Task) bool {
 
 // repeatHazards tells of jobs that had not ended and of which no container is left
 // that says how they did, and of updates.
-func (p *containerImpact) repeatHazards(step int, store *state.Store) {
+func (p *newClusterContainerAnalyzer) repeatHazards(step int, store *state.Store) {
 	seen := map[string]bool{}
 	for _, n := range p.Cluster.Membership.Nodes {
 		for _, c := range n.Host.Containers {
@@ -175,7 +175,7 @@ func (p *containerImpact) repeatHazards(step int, store *state.Store) {
 }
 
 // serviceHazards say what becomes of the services that did not run as their specs asked for.
-func (p *containerImpact) serviceHazards(step int, store *state.Store) {
+func (p *newClusterContainerAnalyzer) serviceHazards(step int, store *state.Store) {
 	var finished, failed, global, retried, periodic []string
 	for _, a := range store.Applications {
 		switch {
@@ -225,7 +225,7 @@ func one(n int) string {
 
 // sharedHazards tells of nodes that can't be reached, assumed dead or not, whose
 // tasks write to places that their replacements may see too.
-func (p *containerImpact) sharedHazards(step int, store *state.Store) {
+func (p *newClusterContainerAnalyzer) sharedHazards(step int, store *state.Store) {
 	services := map[string]state.StoreService{}
 	for _, s := range store.Services {
 		if s.Moves && len(s.Writable) > 0 {
@@ -246,7 +246,7 @@ func (p *containerImpact) sharedHazards(step int, store *state.Store) {
 		for _, id := range known.of(n) {
 			for _, t := range tasks[id] {
 				for _, m := range services[t.ServiceID].Writable {
-					places = lists.AppendNew(places, fmt.Sprintf("%s (%s)", m.Source, services[t.ServiceID].Name))
+					places = lists.AppendIfAbsent(places, fmt.Sprintf("%s (%s)", m.Source, services[t.ServiceID].Name))
 				}
 			}
 		}
@@ -282,11 +282,11 @@ func (l logNodes) of(n *cluster.Node) []string {
 	if net.ParseIP(n.Declared.Address) != nil {
 		list = append(list, l.at[cluster.Canonical(n.Declared.Address)]...)
 	}
-	return lists.Set(list)
+	return lists.SortedUnique(list)
 }
 
 // unknownContainers says what could not be compared.
-func (p *containerImpact) unknownContainers(step int, store *state.Store) {
+func (p *newClusterContainerAnalyzer) unknownContainers(step int, store *state.Store) {
 	var hosts []string
 	for _, n := range p.Cluster.Membership.Nodes {
 		if n.Host.ContainersLooked != state.Present && !n.Host.Service.Stopped() && n.Host.SwarmDir.Presence != state.Absent {

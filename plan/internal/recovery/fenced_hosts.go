@@ -12,10 +12,10 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// releasingRecoveryID returns the ID of the recovery that keeps a host's engine from starting, if the engine can safely
+// blockingRecoveryIDIfReleasable returns the ID of the recovery that keeps a host's engine from starting, if the engine can safely
 // be released with the state that it has. That is the case if the recovery has not changed that state, or if somebody
 // has joined the host to the cluster that the recovery created. It returns "" otherwise.
-func (p *strategyBase) releasingRecoveryID(n *cluster.Node) string {
+func (p *strategyBase) blockingRecoveryIDIfReleasable(n *cluster.Node) string {
 	if id := recoveryThatOnlyBlocks(n); id != "" {
 		return id
 	}
@@ -74,13 +74,13 @@ func (p *strategyBase) remedyToRuleOutNewerCluster(held *cluster.Node) string {
 	return ""
 }
 
-// recoveryBlockingMostManagers returns the ID of the recovery that blocks the largest number of managers which could
+// recoveryIDBlockingMostManagers returns the ID of the recovery that blocks the largest number of managers which could
 // otherwise start, or "" if there is none. The newest recovery wins a tie. A plan can release only the managers of one
 // recovery, and these are the most likely to form a quorum.
-func (p *strategyBase) recoveryBlockingMostManagers() string {
+func (p *strategyBase) recoveryIDBlockingMostManagers() string {
 	most, held := "", map[string]int{}
 	for _, n := range p.Cluster.Membership.Managers() {
-		if id := p.releasingRecoveryID(n); id != "" && starts(p.Cluster.Observed, n) {
+		if id := p.blockingRecoveryIDIfReleasable(n); id != "" && starts(p.Cluster.Observed, n) {
 			held[id]++
 		}
 	}
@@ -106,9 +106,9 @@ func goalManager(n *cluster.Node) cluster.Goal {
 	return cluster.GoalManager(n.Declared.Name)
 }
 
-// spanSeveralEpochs reports whether the managers' states come from more than one epoch, which is the period between two
+// spanSeveralRecoveryEpochs reports whether the managers' states come from more than one epoch, which is the period between two
 // recoveries.
-func spanSeveralEpochs(list []*cluster.Node) bool {
+func spanSeveralRecoveryEpochs(list []*cluster.Node) bool {
 	seen := map[string]bool{}
 	for _, n := range list {
 		if epoch, known := n.Epoch(); known {
@@ -127,10 +127,10 @@ func spanSeveralEpochs(list []*cluster.Node) bool {
 func (p *strategyBase) HasCompetingSwarmVersions() bool {
 	l, cut := p.Cluster.Recoveries.Lineage(), p.Cluster.Recoveries.Interrupted()
 	var held, others []string
-	for _, epoch := range l.NewestEpochs() {
+	for _, epoch := range l.EpochsWithoutSuccessor() {
 		switch {
 		case cut[epoch]:
-		case len(l[epoch].LogHolders) > 0:
+		case len(l[epoch].ManagersWithRaftLog) > 0:
 			held = append(held, epoch)
 		default:
 			others = append(others, epoch)
@@ -139,14 +139,14 @@ func (p *strategyBase) HasCompetingSwarmVersions() bool {
 	if len(held) != 1 || p.Cluster.Observed.Swarm != nil {
 		return len(held) > 1
 	}
-	return slices.ContainsFunc(others, func(epoch string) bool { return !l.IsOutlivedBy(epoch, held[0]) })
+	return slices.ContainsFunc(others, func(epoch string) bool { return !l.IsHostlessAndOutlivedBy(epoch, held[0]) })
 }
 
 // isNewestEpochOnAnyHost reports whether any host is in one of the swarm's newest epochs. If not, those epochs are
 // known only from backups.
 func (p *strategyBase) isNewestEpochOnAnyHost() bool {
 	l := p.Cluster.Recoveries.Lineage()
-	return slices.ContainsFunc(l.NewestEpochs(), func(epoch string) bool { return l[epoch].HasObservedHost })
+	return slices.ContainsFunc(l.EpochsWithoutSuccessor(), func(epoch string) bool { return l[epoch].HasObservedHost })
 }
 
 // reportForkedHistory reports whether the swarm's history has forked into several versions. If so, it adds an unmet
@@ -154,12 +154,12 @@ func (p *strategyBase) isNewestEpochOnAnyHost() bool {
 func (p *strategyBase) reportForkedHistory() bool {
 	l := p.Cluster.Recoveries.Lineage()
 	var seen []string
-	for _, epoch := range l.NewestEpochs() {
-		on := "in " + l[epoch].SeenIn
-		if names := l[epoch].LogHolders; len(names) > 0 {
+	for _, epoch := range l.EpochsWithoutSuccessor() {
+		on := "in " + l[epoch].SeenInHostOrBackup
+		if names := l[epoch].ManagersWithRaftLog; len(names) > 0 {
 			on = "on " + words.List(names)
 		} else if l[epoch].HasObservedHost {
-			on = "on " + l[epoch].SeenIn
+			on = "on " + l[epoch].SeenInHostOrBackup
 		}
 		seen = append(seen, cluster.EpochName(epoch)+" "+on)
 	}
@@ -195,7 +195,7 @@ func (p *strategyBase) survivorsOfNewestEpoch(list []*cluster.Node) ([]*cluster.
 		return nil, false
 	}
 	l := p.Cluster.Recoveries.Lineage()
-	newest := l.NewestEpochs()
+	newest := l.EpochsWithoutSuccessor()
 	var kept []*cluster.Node
 	for _, n := range list {
 		epoch, known := n.Epoch()
@@ -205,7 +205,7 @@ func (p *strategyBase) survivorsOfNewestEpoch(list []*cluster.Node) ([]*cluster.
 		}
 		h := document.Hazard{Code: diag.SurvivorBehind, Node: n.Declared.Name, Remedy: diag.Remedy(diag.SurvivorBehind),
 			Text: fmt.Sprintf("%s has only old state, from %s, and can't be used: %s is from %s.",
-				n.Declared.Name, cluster.EpochName(epoch), l[newest[0]].SeenIn, cluster.EpochName(newest[0]))}
+				n.Declared.Name, cluster.EpochName(epoch), l[newest[0]].SeenInHostOrBackup, cluster.EpochName(newest[0]))}
 		if !l[newest[0]].HasObservedHost {
 			h.Remedy = "Approve this if the swarm was really recovered then. If that recovery was only a trial " +
 				"on other machines, move its backups out of the repository, then plan again."

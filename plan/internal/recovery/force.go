@@ -17,17 +17,17 @@ import (
 )
 
 // rungForce makes a new cluster out of the best survivor.
-func (p *forceStrategy) rungForce(list []*cluster.Node) {
+func (p *forceNewClusterStrategy) rungForce(list []*cluster.Node) {
 	best := list[0]
 	if p.heldSurvivor(best) {
 		return
 	}
 	if !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowForceNewCluster) && !p.Cluster.Recoveries.HasSwappedDirectory(best) {
-		p.reportNotAllowed(schema.AllowForceNewCluster, fmt.Sprintf("The quorum can't come back (%s). A new cluster could be made from the state of %s", p.gone(), best.Declared.Name))
+		p.reportStrategyNotAllowed(schema.AllowForceNewCluster, fmt.Sprintf("The quorum can't come back (%s). A new cluster could be made from the state of %s", p.gone(), best.Declared.Name))
 		return
 	}
 	if best.Host.SwarmDir.Locked && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) {
-		p.AddUnmetGoal(*p.hosts.MissingUnlockKeyGoal(p.LeaderGoal(), best))
+		p.AddUnmetGoal(*p.hosts.UnmetForMissingUnlockKey(p.LeaderGoal(), best))
 		return
 	}
 	if u := p.notReadyToForce(best); u != nil {
@@ -35,7 +35,7 @@ func (p *forceStrategy) rungForce(list []*cluster.Node) {
 		return
 	}
 	log := best.Host.SwarmDir.Raft
-	r := p.beginRecovery(document.RungForce, best.Declared.Name)
+	r := p.createRecoveryInPlan(document.RungForce, best.Declared.Name)
 	// A prepared directory, which a cut run has put in place, is of an auto-locked swarm and
 	// not sealed: forced without auto-lock, the swarm would lose it. One is sealed still from which
 	// auto-lock was taken in the last moment.
@@ -52,10 +52,10 @@ func (p *forceStrategy) rungForce(list []*cluster.Node) {
 		r.Repository = p.safetyRepository()
 	}
 	r.Expires = p.Plan.PlannedAt.Add(document.Expiry)
-	p.takeover = &takeover{strategyBase: p.strategyBase, newLeader: best, survivors: list, newSwarmState: best.Host.SwarmDir.Store}
+	p.takeover = &clusterReplacement{strategyBase: p.strategyBase, newLeader: best, managersWithUsableLogs: list, newSwarmState: best.Host.SwarmDir.Store}
 	if phase := best.Phase(r.ID); phase == state.RecoverySwapped || phase == state.RecoveryLifted {
-		p.takeover.stateForWorkerCheck = p.takeover.newSwarmState
-		runPhases(p.remainingPhases())
+		p.takeover.stateThatMayOmitWorkers = p.takeover.newSwarmState
+		runPhases(p.phasesAfterStateSwap())
 	} else {
 		runPhases(p.phases())
 	}
@@ -65,7 +65,7 @@ func (p *forceStrategy) rungForce(list []*cluster.Node) {
 
 // reportWaitingServices names the services that an interrupted restore keeps stopped. Only a plan that sees the swarm
 // can continue that restore.
-func (p *forceStrategy) reportWaitingServices() {
+func (p *forceNewClusterStrategy) reportWaitingServices() {
 	if p.takeover.newSwarmState == nil {
 		return
 	}
@@ -78,26 +78,28 @@ func (p *forceStrategy) reportWaitingServices() {
 	}
 }
 
-func (p *forceStrategy) holdSurvivor() {
+func (p *forceNewClusterStrategy) holdSurvivor() {
 	best := p.takeover.newLeader
-	s := p.addRecoveryStep(best, document.Hold, document.Interrupts, holdTimeout, "The quorum can't come back (%s). %s has the newest state that is left (%s). Stops its engine until the new cluster is made",
+	s := p.addRecoveryStep(best, document.Hold, document.Interrupts, stopOrFenceEngineTimeout, "The quorum can't come back (%s). %s has the newest state that is left (%s). Stops its engine until the new cluster is made",
 		p.gone(), best.Declared.Name, position(best.Host.SwarmDir.Raft))
-	p.hosts.WarnOfSurvivorContainers(s.ID, best)
+	p.hosts.WarnOfStoppingSurvivorContainers(s.ID, best)
 }
 
-func (p *forceStrategy) saveSurvivor() { p.takeover.addSafetyCopyStep(p.takeover.newLeader) }
+func (p *forceNewClusterStrategy) saveSurvivor() {
+	p.takeover.planCopyOfOldManagerState(p.takeover.newLeader)
+}
 
-func (p *forceStrategy) prepareFromSurvivor() {
+func (p *forceNewClusterStrategy) prepareFromSurvivor() {
 	best := p.takeover.newLeader
-	p.addRecoveryStep(best, document.Prepare, document.Safe, prepareTimeout, "Builds a new swarm state with %s as the only manager, at %s. The current state is not touched yet%s",
+	p.addRecoveryStep(best, document.Prepare, document.Safe, prepareSwarmStateTimeout, "Builds a new swarm state with %s as the only manager, at %s. The current state is not touched yet%s",
 		best.Declared.Name, p.Plan.Recovery.Address, p.prepareWords(best))
 }
 
 // startAndInit makes the cluster of a recovery that was interrupted after the prepared directory had taken its place.
-func (p *forceStrategy) startAndInit() {
+func (p *forceNewClusterStrategy) startAndInit() {
 	id, target := p.Plan.Recovery.ID, p.takeover.newLeader
 	if target.Phase(id) == state.RecoverySwapped || target.State.State == cluster.NodeStopped {
-		p.addRecoveryStep(target, document.Start, document.Safe, hosts.StartTimeout, "Continues recovery %s, which was interrupted. Starts %s's engine on its new swarm state", id, target.Declared.Name)
+		p.addRecoveryStep(target, document.Start, document.Safe, hosts.StartDockerTimeout, "Continues recovery %s, which was interrupted. Starts %s's engine on its new swarm state", id, target.Declared.Name)
 	}
 	s := p.addRecoveryStep(target, document.Init, document.Destructive, initTimeout, "%s", p.takeover.describeClusterInit(target))
 	p.AddHazard(diag.StateReplaced, s.ID, target.Declared.Name,
@@ -107,15 +109,15 @@ func (p *forceStrategy) startAndInit() {
 
 // endSwap ends the exchange of two directories in which a recovery was cut, and tells whether there is one.
 // Until then it can't be seen what the manager holds, so that the next plan goes on.
-func (p *forceStrategy) endSwap() bool {
+func (p *forceNewClusterStrategy) endSwap() bool {
 	for _, n := range p.Cluster.Membership.Managers() {
 		if n.Doubt != nil || !n.CutInSwap() || !p.Cluster.Recoveries.Interrupted()[n.FencedBy()] {
 			continue
 		}
-		r, name := p.beginRecovery(document.RungForce, n.Declared.Name), n.Declared.Name
+		r, name := p.createRecoveryInPlan(document.RungForce, n.Declared.Name), n.Declared.Name
 		p.takeover.setClusterAddresses(r, n)
 		r.Expires = p.Plan.PlannedAt.Add(document.Expiry)
-		s := p.addRecoveryStep(n, document.Restore, document.Destructive, restoreTimeout, "Recovery %s was interrupted while it put the new swarm state in place on %s. Finishes that now. The old state is moved aside, not deleted", r.ID, name)
+		s := p.addRecoveryStep(n, document.Restore, document.Destructive, swapSwarmDirTimeout, "Recovery %s was interrupted while it put the new swarm state in place on %s. Finishes that now. The old state is moved aside, not deleted", r.ID, name)
 		p.AddHazard(diag.StateReplaced, s.ID, name, "Recovery %s was interrupted on %s. "+
 			"This plan now puts its new swarm state in place", r.ID, name)
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: p.LeaderGoal(), Node: name,
@@ -129,7 +131,7 @@ func (p *forceStrategy) endSwap() bool {
 // safetyRepository is where the survivor's copy goes: the first usable one that a
 // backup block names, rather one for which it can be signed; empty where there is none, and then the set-aside is the
 // only copy.
-func (p *forceStrategy) safetyRepository() string {
+func (p *forceNewClusterStrategy) safetyRepository() string {
 	first := ""
 	for _, r := range p.Cluster.History.UsedRepositories() {
 		if p.SigningProblem(r.Name) == "" {
@@ -141,7 +143,7 @@ func (p *forceStrategy) safetyRepository() string {
 }
 
 // prepareWords say what else is done to a survivor's state, as a further sentence; "" where nothing is.
-func (p *forceStrategy) prepareWords(n *cluster.Node) string {
+func (p *forceNewClusterStrategy) prepareWords(n *cluster.Node) string {
 	log, parts := n.Host.SwarmDir.Raft, []string{}
 	if log.Index > log.Commit {
 		parts = append(parts, "keeps the last "+words.Count(int(log.Index-log.Commit), "change", "changes")+
@@ -190,7 +192,7 @@ func position(r *state.RaftReport) string {
 // heldSurvivor tells whether the manager with the newest state is held by a former recovery that has made its cluster,
 // or may have made it out of sight: no later one can do anything there, and to go on with that one could make a second
 // cluster of its epoch.
-func (p *forceStrategy) heldSurvivor(n *cluster.Node) bool {
+func (p *forceNewClusterStrategy) heldSurvivor(n *cluster.Node) bool {
 	id := n.FencedBy()
 	if id == "" || p.Cluster.Recoveries.Interrupted()[id] && (n.Phase(id) != state.RecoveryFenced || p.Cluster.Recoveries.HasEvidenceOfInterruption(id)) {
 		return false
@@ -204,17 +206,17 @@ func (p *forceStrategy) heldSurvivor(n *cluster.Node) bool {
 }
 
 // restoreApplications brings the applications back after a new cluster was made of a survivor.
-func (p *forceStrategy) restoreApplications() {
+func (p *forceNewClusterStrategy) restoreApplications() {
 	survivor := p.takeover.newLeader
 	if c := p.finder.CompletedUsableCopy(p.finder.NewestUsable(p.finder.IsFullApplicationBackup)); c != nil {
-		p.restores.PlanAfterForceNewCluster(c, survivor, p.takeover.addRemainingNodes(c.Backup, survivor.Host.SwarmDir.Store))
+		p.restores.PlanAfterForceNewCluster(c, survivor, p.takeover.joinWorkersAndReplaceLostNodes(c.Backup, survivor.Host.SwarmDir.Store))
 	} else if store := survivor.Host.SwarmDir.Store; store != nil && len(store.Applications) > 0 {
 		p.restores.AwaitServicesWithoutBackup(survivor, p.takeover.recoveredSwarm(&state.Backup{}, store))
 	}
 }
 
 // compared puts the survivors into the plan with what choosing each would lose.
-func (p *forceStrategy) compared(list []*cluster.Node) {
+func (p *forceNewClusterStrategy) compared(list []*cluster.Node) {
 	best := list[0].Host.SwarmDir.Raft
 	for i, n := range list {
 		r := n.Host.SwarmDir.Raft
@@ -235,7 +237,7 @@ func (p *forceStrategy) compared(list []*cluster.Node) {
 // notReadyToForce says what has to be mended on the survivor's host before its engine is
 // stopped, nil where nothing has (safety rule 25): what shows only then costs the
 // containers that run there.
-func (p *forceStrategy) notReadyToForce(n *cluster.Node) *cluster.Unmet {
+func (p *forceNewClusterStrategy) notReadyToForce(n *cluster.Node) *cluster.Unmet {
 	if u := cantStart(n, diag.NotHealthy, p.LeaderGoal(), cluster.CausedBySwarmDirectory); u != nil && !p.Cluster.Recoveries.HasSwappedDirectory(n) {
 		return u
 	}
@@ -254,8 +256,8 @@ func (p *forceStrategy) notReadyToForce(n *cluster.Node) *cluster.Unmet {
 	}
 	declaredCluster := p.Cluster.Declared.Cluster
 	if m := cmp.Or(
-		newhost.CheckDeclaredAddresses(declaredCluster, &n.Host),
-		newhost.CheckAddressIsUnambiguous(declaredCluster, &n.Host),
+		newhost.CheckHostHasClusterAddresses(declaredCluster, &n.Host),
+		newhost.CheckInitAddressIsUnambiguous(declaredCluster, &n.Host),
 	); m != nil {
 		return &cluster.Unmet{Code: diag.HostUnfit, About: p.LeaderGoal(), Node: n.Declared.Name, Reason: m.Reason, Remedy: m.Remedy}
 	}
@@ -264,7 +266,7 @@ func (p *forceStrategy) notReadyToForce(n *cluster.Node) *cluster.Unmet {
 
 // withoutCertificate says so where a survivor has lost its node certificate and requeen can't issue
 // another one, nil where it can: the CA is in the log.
-func (p *forceStrategy) withoutCertificate(n *cluster.Node) *cluster.Unmet {
+func (p *forceNewClusterStrategy) withoutCertificate(n *cluster.Node) *cluster.Unmet {
 	log, why := n.Host.SwarmDir.Raft, ""
 	switch {
 	case n.Host.SwarmDir.NodeID != "":
@@ -278,5 +280,5 @@ func (p *forceStrategy) withoutCertificate(n *cluster.Node) *cluster.Unmet {
 	}
 	return &cluster.Unmet{Code: diag.NotHealthy, About: p.LeaderGoal(), Node: n.Declared.Name,
 		Reason: fmt.Sprintf("%s has the swarm's state, but has lost its node certificate: %s.", n.Declared.Name, why),
-		Remedy: "If you have a copy of certificates/swarm-node.crt, put it back in " + n.Host.SwarmDir.Path + " on that host, then plan again. Otherwise restore a backup, which moves that state aside: " + p.restoreNewestCommand()}
+		Remedy: "If you have a copy of certificates/swarm-node.crt, put it back in " + n.Host.SwarmDir.Path + " on that host, then plan again. Otherwise restore a backup, which moves that state aside: " + p.commandToRestoreNewestState()}
 }

@@ -52,11 +52,11 @@ func (p *rejoinStrategy) grow() {
 		return
 	}
 	names := lists.Map(list, func(n *cluster.Node) string { return n.Declared.Name })
-	if len(names) > 0 && p.DeferToActiveRun(cluster.Goal{Value: words.List(names) + " back in the swarm"}) {
-		p.BusyNodes = append(p.BusyNodes, names...) // it may be the recovery itself that holds them
+	if len(names) > 0 && p.DeferGoalIfClusterLocked(cluster.Goal{Value: words.List(names) + " back in the swarm"}) {
+		p.NodesWithOtherActiveRun = append(p.NodesWithOtherActiveRun, names...) // it may be the recovery itself that holds them
 		return
 	}
-	p.beginRecovery(document.RungGrow, "")
+	p.createRecoveryInPlan(document.RungGrow, "")
 	list = p.underOne(list)
 	for _, n := range p.Cluster.Membership.Nodes {
 		for _, old := range left[n] {
@@ -67,7 +67,7 @@ func (p *rejoinStrategy) grow() {
 		switch {
 		case n.IsManager():
 			p.growManager(n)
-		case isNewWorker(n):
+		case isJoinableWorkerOutsideSwarm(n):
 			p.joinNewWorker(n)
 		default:
 			p.growWorker(n)
@@ -89,7 +89,7 @@ func (p *rejoinStrategy) withoutJoins(list []*cluster.Node) []*cluster.Node {
 		missing = append(missing, v.Label())
 		if n := v.Node; !v.Entry.Votes() && n != nil && n.FencedBy() == "" { // an engine demotes only members of its raft
 			anew += fmt.Sprintf(" If %[1]s does not become a manager, let it join again. On %[1]s: %[2]s. %[3]s", n.Declared.Name, n.Aside(),
-				cluster.OnManager("docker node rm --force "+p.Cluster.Membership.NodeArgument(v.Entry)))
+				cluster.OnManager("docker node rm --force "+p.Cluster.Membership.UniqueHostnameOrID(v.Entry)))
 		}
 	}
 	remedy := "Bring " + words.List(missing) + " back first, then plan again." + anew
@@ -117,7 +117,7 @@ func (p *rejoinStrategy) growManager(n *cluster.Node) {
 			why = "Allows %[1]s's engine to start again after a reboot. " +
 				"Someone joined %[1]s to the swarm while an interrupted recovery was blocking its engine"
 		}
-		p.addRecoveryStep(n, document.Start, document.Safe, hosts.StartTimeout, why, n.Declared.Name)
+		p.addRecoveryStep(n, document.Start, document.Safe, hosts.StartDockerTimeout, why, n.Declared.Name)
 		return
 	}
 	if again := n.Phase(p.Plan.Recovery.ID) == state.RecoveryFenced; !again || n.Host.SwarmDir.HasRaft {
@@ -133,10 +133,10 @@ func (p *rejoinStrategy) growManager(n *cluster.Node) {
 		case p.stray(n):
 			why, risk = p.strayWords(n), document.Interrupts
 		}
-		p.addRecoveryStep(n, document.Fence, risk, holdTimeout, why, n.Declared.Name)
+		p.addRecoveryStep(n, document.Fence, risk, stopOrFenceEngineTimeout, why, n.Declared.Name)
 	}
 	keep := p.listed(n)
-	p.joinManager(n, keep, p.Cluster.Observed.Swarm.RootCASHA256)
+	p.addManagerJoinStep(n, keep, p.Cluster.Observed.Swarm.RootCASHA256)
 	if keep {
 		return
 	}
@@ -167,7 +167,7 @@ func (p *rejoinStrategy) fencedMembers() {
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.LeftoverStuck, About: goalManager(n), Node: n.Declared.Name,
 			Reason: fmt.Sprintf("%s is a member of the swarm, but the interrupted recovery %s has moved its state "+
 				"aside. It can't continue as the same raft member.", n.Declared.Name, id),
-			Remedy: "Remove its entry, and the next plan lets it join again. Type on a manager: docker node demote " + p.Cluster.Membership.NodeArgument(v.Entry) + " && docker node rm --force " + p.Cluster.Membership.NodeArgument(v.Entry)})
+			Remedy: "Remove its entry, and the next plan lets it join again. Type on a manager: docker node demote " + p.Cluster.Membership.UniqueHostnameOrID(v.Entry) + " && docker node rm --force " + p.Cluster.Membership.UniqueHostnameOrID(v.Entry)})
 	}
 }
 
@@ -331,9 +331,9 @@ func (p *rejoinStrategy) strayWords(n *cluster.Node) string {
 // growWorker plans that a worker without a place in the recovered swarm joins it.
 func (p *rejoinStrategy) growWorker(n *cluster.Node) {
 	if n.Phase(p.Plan.Recovery.ID) != state.RecoveryFenced {
-		p.addRecoveryStep(n, document.Fence, document.Interrupts, holdTimeout, p.strayWords(n), n.Declared.Name)
+		p.addRecoveryStep(n, document.Fence, document.Interrupts, stopOrFenceEngineTimeout, p.strayWords(n), n.Declared.Name)
 	}
-	p.joinWorker(n, p.listed(n))
+	p.addWorkerJoinStep(n, p.listed(n))
 	if old := p.strayEntry(n); old != "" {
 		p.replaceOldNodeEntry(n, old)
 	}
@@ -345,7 +345,7 @@ func (p *rejoinStrategy) unjoinedWorkers() []*cluster.Node {
 	if p.restores.UnfinishedRecoveryBackup() == nil || p.restores.Refill.RestoresBeforeJoin() {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(p.Cluster.Membership.Workers()), func(n *cluster.Node) bool { return !isNewWorker(n) })
+	return slices.DeleteFunc(slices.Clone(p.Cluster.Membership.Workers()), func(n *cluster.Node) bool { return !isJoinableWorkerOutsideSwarm(n) })
 }
 
 // withLostEntries adds the entries of lost workers whose successors are in the swarm, where a
@@ -355,8 +355,8 @@ func (p *rejoinStrategy) withLostEntries(left map[*cluster.Node][]string) map[*c
 	if from == nil || p.restores.Refill.MustPrecedePendingRestores() {
 		return left
 	}
-	for _, f := range p.Cluster.Membership.FormerNodes(from.Backup, nil) {
-		old, n := p.Cluster.Membership.EntryByID(f.NodeID), f.Successor
+	for _, f := range p.Cluster.Membership.BackupNodesWithSuccessors(from.Backup, nil) {
+		old, n := p.Cluster.Membership.SwarmEntryByID(f.NodeID), f.Successor
 		isLost := old != nil && old.Lost() && !cluster.IsVoter(old)
 		isSucceeded := n.MatchedBy == cluster.ByNodeID && n.Entry != old && p.Cluster.Quorum.IsInSwarm(n)
 		if isLost && isSucceeded && !slices.Contains(left[n], old.ID) {
@@ -421,9 +421,9 @@ func (p *rejoinStrategy) deliverKey() {
 		return
 	}
 	if p.Plan.Recovery == nil {
-		p.beginRecovery(document.RungGrow, "").ID = cut
+		p.createRecoveryInPlan(document.RungGrow, "").ID = cut
 	}
-	to, lacking := p.hosts.UnlockKeyDestination()
+	to, lacking := p.hosts.RotatedUnlockKeyDestination()
 	if to == nil {
 		p.Plan.Recovery = p.onlyWithSteps()
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.KeyNotDelivered, About: cluster.Goal{Value: "the unlock key is saved"},
@@ -431,7 +431,7 @@ func (p *rejoinStrategy) deliverKey() {
 			Remedy: "Set recovery { unlock_key_to }, then apply. Until then, keep what this prints on a manager: docker swarm unlock-key"})
 		return
 	}
-	s := p.addRecoveryStep(leader, document.RotateUnlockKey, document.Safe, hosts.KeyTimeout, "Saves the new unlock key. Recovery %s was interrupted before it did so, and only the running managers know the key. It %s", cut, hosts.DescribeKeyDestination(to))
+	s := p.addRecoveryStep(leader, document.RotateUnlockKey, document.Safe, hosts.KeyTimeout, "Saves the new unlock key. Recovery %s was interrupted before it did so, and only the running managers know the key. It %s", cut, hosts.DescribeUnlockKeyDestination(to))
 	s.KeyTo = to
 }
 

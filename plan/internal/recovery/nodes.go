@@ -40,7 +40,7 @@ func (p *strategyBase) inheritNodeSettings(n *cluster.Node, old string) {
 		Entry:          old,
 		Join: &document.JoinAs{
 			Role:         n.Declared.Role,
-			Labels:       p.wantedLabels(n, old),
+			Labels:       p.declaredAndRequiredLabels(n, old),
 			Availability: n.Declared.Availability,
 		},
 		Reason: fmt.Sprintf("%s has a new node ID. Gives it the declared labels and availability, "+
@@ -48,18 +48,18 @@ func (p *strategyBase) inheritNodeSettings(n *cluster.Node, old string) {
 	})
 }
 
-// wantedLabels returns a node's declared labels, plus the labels of the node entry with the given ID that services
+// declaredAndRequiredLabels returns a node's declared labels, plus the labels of the node entry with the given ID that services
 // depend on. It returns nil if the node's block declares no labels.
-func (p *strategyBase) wantedLabels(n *cluster.Node, id string) map[string]string {
+func (p *strategyBase) declaredAndRequiredLabels(n *cluster.Node, id string) map[string]string {
 	if store := p.takeover.newSwarmState; store != nil {
-		return p.Cluster.Drift.WithNeededLabels(n, store.NodeLabels[id], store.Applications)
+		return p.Cluster.Drift.DeclaredAndNeededLabels(n, store.NodeLabels[id], store.Applications)
 	}
-	return p.Cluster.Drift.WantedLabels(n, p.Cluster.Membership.EntryByID(id))
+	return p.Cluster.Drift.WantedLabels(n, p.Cluster.Membership.SwarmEntryByID(id))
 }
 
-// formerNodeID returns the node ID that the survivors' raft logs record for the address of node n, or "" if they record
+// nodeIDInSurvivorLogs returns the node ID that the survivors' raft logs record for the address of node n, or "" if they record
 // none. A log that a recovery has prepared has only one member, so its list of former managers is searched as well.
-func formerNodeID(n *cluster.Node, survivors []*cluster.Node) string {
+func nodeIDInSurvivorLogs(n *cluster.Node, survivors []*cluster.Node) string {
 	for _, s := range survivors {
 		for _, m := range s.Host.SwarmDir.Raft.Members {
 			if cluster.SameHost(m.Addr, n.Declared.Address) {
@@ -78,33 +78,33 @@ func formerNodeID(n *cluster.Node, survivors []*cluster.Node) string {
 	return ""
 }
 
-// addRemainingNodes adds the steps that join new workers and replace lost nodes in a new cluster, so that the
+// joinWorkersAndReplaceLostNodes adds the steps that join new workers and replace lost nodes in a new cluster, so that the
 // applications can run. store is the swarm state from which the cluster is created, and may be nil. It returns the
 // resulting nodes and services.
-func (p *takeover) addRemainingNodes(b *state.Backup, store *state.Store) *data.Target {
+func (p *clusterReplacement) joinWorkersAndReplaceLostNodes(b *state.Backup, store *state.Store) *data.TargetSwarm {
 	p.RestoresApplications = true
 	p.joinNewWorkers()
-	p.replaceLostNodes(b, store)
+	p.replaceLostNodeEntries(b, store)
 	return p.recoveredSwarm(b, store)
 }
 
 // joinNewWorkers adds the steps that join every declared worker that is not in a swarm yet.
-func (p *takeover) joinNewWorkers() {
+func (p *clusterReplacement) joinNewWorkers() {
 	for _, n := range p.Cluster.Membership.Workers() {
-		if isNewWorker(n) && !p.hosts.HasJoinStep(n.Declared.Name) {
+		if isJoinableWorkerOutsideSwarm(n) && !p.hosts.HasJoinStep(n.Declared.Name) {
 			p.joinNewWorker(n)
 		}
 	}
 }
 
-// isNewWorker reports whether a declared worker is in no swarm, and can join one.
-func isNewWorker(n *cluster.Node) bool {
+// isJoinableWorkerOutsideSwarm reports whether a declared worker is in no swarm, and can join one.
+func isJoinableWorkerOutsideSwarm(n *cluster.Node) bool {
 	isFree := n.Fresh() && n.Fenceable() && n.FencedBy() == ""
-	return isFree && canJoin(n)
+	return isFree && clockAndEngineAllowJoin(n)
 }
 
 func (p *strategyBase) joinNewWorker(n *cluster.Node) {
-	p.addRecoveryStep(n, document.Fence, document.Safe, holdTimeout,
+	p.addRecoveryStep(n, document.Fence, document.Safe, stopOrFenceEngineTimeout,
 		"%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", n.Declared.Name)
 	p.AddNodeStep(n, document.Step{
 		Kind:           document.Join,
@@ -117,16 +117,16 @@ func (p *strategyBase) joinNewWorker(n *cluster.Node) {
 	})
 }
 
-// canJoin reports whether a host's clock and engine settings allow it to join a swarm. If they don't, the next plan
+// clockAndEngineAllowJoin reports whether a host's clock and engine settings allow it to join a swarm. If they don't, the next plan
 // reports the reason.
-func canJoin(n *cluster.Node) bool {
+func clockAndEngineAllowJoin(n *cluster.Node) bool {
 	return n.Host.ClockSkew.Abs() <= cluster.MaxSkew && !n.Host.HasLiveRestore()
 }
 
-// replaceLostNodes adds the steps that give each new node the labels and availability of the lost node that it
+// replaceLostNodeEntries adds the steps that give each new node the labels and availability of the lost node that it
 // replaces, and remove the lost node's entry. Otherwise the swarm would wait for the lost node, and its tasks would
 // appear to be running.
-func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
+func (p *clusterReplacement) replaceLostNodeEntries(b *state.Backup, store *state.Store) {
 	has := func(kind document.Kind, is func(document.Step) bool) bool {
 		return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == kind && is(s) })
 	}
@@ -134,7 +134,7 @@ func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 		isOnNode := func(s document.Step) bool { return s.Node == n.Declared.Name }
 		return p.nodeIDAfterRecovery(n, b) == data.PlaceholderNodeID(n) && !has(document.UpdateNode, isOnNode)
 	}
-	for _, f := range p.Cluster.Locator.FormerNodesOfSwarm(b, store) {
+	for _, f := range p.Cluster.Locator.FormerNodesForSwarmRestore(b, store) {
 		n := f.Successor
 		isKept := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(o *cluster.Node) bool {
 			return p.nodeIDAfterRecovery(o, b) == f.NodeID
@@ -167,7 +167,7 @@ func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 				TimeoutSeconds: draft.Seconds(hosts.NodeTimeout),
 				Join: &document.JoinAs{
 					Role:         n.Declared.Role,
-					Labels:       p.wantedLabels(n, p.nodeIDAfterRecovery(n, b)),
+					Labels:       p.declaredAndRequiredLabels(n, p.nodeIDAfterRecovery(n, b)),
 					Availability: n.Declared.Availability,
 				},
 				Reason: fmt.Sprintf("Gives %s its declared labels and availability.", n.Declared.Name),
@@ -188,8 +188,8 @@ func isNodeListedOrUnknown(store *state.Store, nodeID string) bool {
 
 // recoveredSwarm returns the nodes and services that the new cluster has after the steps planned so far. store is the
 // swarm state from which the cluster is created, or nil if it is not known.
-func (p *takeover) recoveredSwarm(b *state.Backup, store *state.Store) *data.Target {
-	d := &data.Target{ServicesKnown: store != nil, FormerNodes: p.Cluster.Locator.FormerNodesOfSwarm(b, store)}
+func (p *clusterReplacement) recoveredSwarm(b *state.Backup, store *state.Store) *data.TargetSwarm {
+	d := &data.TargetSwarm{ServicesKnown: store != nil, FormerNodes: p.Cluster.Locator.FormerNodesForSwarmRestore(b, store)}
 	for _, n := range p.Cluster.Membership.Nodes {
 		id := p.nodeIDAfterRecovery(n, b)
 		if id == "" {
@@ -199,10 +199,10 @@ func (p *takeover) recoveredSwarm(b *state.Backup, store *state.Store) *data.Tar
 		entry := state.SwarmNode{ID: id, Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: labels}
 		node := data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: areKnown}
 		if availability := p.recoveredAvailability(n, id, store); availability == schema.AvailabilityActive {
-			d.Nodes = append(d.Nodes, node)
+			d.ActiveNodes = append(d.ActiveNodes, node)
 		} else {
 			node.Availability = availability
-			d.Inactive = append(d.Inactive, node)
+			d.InactiveNodes = append(d.InactiveNodes, node)
 		}
 	}
 	if store != nil {
@@ -211,7 +211,7 @@ func (p *takeover) recoveredSwarm(b *state.Backup, store *state.Store) *data.Tar
 	}
 	for _, f := range d.FormerNodes {
 		if id := p.nodeIDAfterRecovery(f.Successor, b); id != "" {
-			d.AddSuccessor(p.Cluster.Observed, f, id, f.Successor.Host.Hostname)
+			d.AddSuccessorIfIdentityDiffers(p.Cluster.Observed, f, id, f.Successor.Host.Hostname)
 		}
 	}
 	return d
@@ -219,7 +219,7 @@ func (p *takeover) recoveredSwarm(b *state.Backup, store *state.Store) *data.Tar
 
 // recoveredAvailability returns the availability of a node in the new cluster. A node that keeps its entry and is
 // inactive in the recovered state counts as drained until the next apply.
-func (p *takeover) recoveredAvailability(n *cluster.Node, id string, store *state.Store) string {
+func (p *clusterReplacement) recoveredAvailability(n *cluster.Node, id string, store *state.Store) string {
 	setsAvailability := func(s document.Step) bool {
 		return s.Kind == document.UpdateNode && s.Node == n.Declared.Name && n.Declared.Availability != ""
 	}
@@ -233,7 +233,7 @@ func (p *takeover) recoveredAvailability(n *cluster.Node, id string, store *stat
 
 // recoveredLabels returns the labels of a node in the new cluster: its declared labels plus those that services depend
 // on, or else the labels of the node entry that it keeps or takes over. areKnown is false if they can't be determined.
-func (p *takeover) recoveredLabels(
+func (p *clusterReplacement) recoveredLabels(
 	n *cluster.Node, b *state.Backup, store *state.Store,
 ) (labels map[string]string, areKnown bool) {
 	if store == nil {
@@ -246,7 +246,7 @@ func (p *takeover) recoveredLabels(
 		}
 	}
 	if n.Declared.Labels != nil {
-		return p.Cluster.Drift.WithNeededLabels(n, store.NodeLabels[id], store.Applications), true
+		return p.Cluster.Drift.DeclaredAndNeededLabels(n, store.NodeLabels[id], store.Applications), true
 	}
 	_, isListed := store.Nodes[id]
 	return store.NodeLabels[id], isListed && store.NodeLabels != nil
@@ -254,7 +254,7 @@ func (p *takeover) recoveredLabels(
 
 // nodeIDAfterRecovery returns the ID that a node has in the new cluster, which is a placeholder if it gets a new one.
 // It returns "" if the node is not known to become a member.
-func (p *takeover) nodeIDAfterRecovery(n *cluster.Node, b *state.Backup) string {
+func (p *clusterReplacement) nodeIDAfterRecovery(n *cluster.Node, b *state.Backup) string {
 	r := p.Plan.Recovery
 	isTarget := n.Declared.Name == r.Node
 	switch {
@@ -267,7 +267,7 @@ func (p *takeover) nodeIDAfterRecovery(n *cluster.Node, b *state.Backup) string 
 }
 
 // joinsWithNewID reports whether the plan joins a node without its old certificates, so that it gets a new node ID.
-func (p *takeover) joinsWithNewID(n *cluster.Node) bool {
+func (p *clusterReplacement) joinsWithNewID(n *cluster.Node) bool {
 	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
 		return s.Kind == document.Join && s.Node == n.Declared.Name && !s.Join.Keep
 	})

@@ -12,20 +12,20 @@ func runPhases(phases []phase) {
 }
 
 // phases returns the phases that create a new cluster from the state of a surviving manager.
-func (p *forceStrategy) phases() []phase {
+func (p *forceNewClusterStrategy) phases() []phase {
 	return slices.Concat([]phase{
 		p.takeover.protectAnonymousVolumes,
 		p.holdSurvivor,
 		p.saveSurvivor,
 		p.prepareFromSurvivor,
-	}, p.takeover.replacementPhases(), p.takeover.rejoinPhases(), []phase{p.restoreApplications})
+	}, p.takeover.clusterReplacementPhases(), p.takeover.rejoinPhases(), []phase{p.restoreApplications})
 }
 
-// remainingPhases returns the phases that continue an interrupted recovery whose new swarm state is already in place.
-func (p *forceStrategy) remainingPhases() []phase {
+// phasesAfterStateSwap returns the phases that continue an interrupted recovery whose new swarm state is already in place.
+func (p *forceNewClusterStrategy) phasesAfterStateSwap() []phase {
 	return slices.Concat([]phase{
 		p.takeover.protectAnonymousVolumes,
-		p.takeover.fenceManagers,
+		p.takeover.addStepsFencingOtherManagers,
 		p.startAndInit,
 	}, p.takeover.rejoinPhases())
 }
@@ -38,14 +38,14 @@ func (p *restoring) phases() []phase {
 		p.takeover.protectAnonymousVolumes,
 		p.holdTarget,
 		p.saveLeader,
-	}, p.takeover.replacementPhases(), p.takeover.rejoinPhases(), []phase{p.restoreApplications})
+	}, p.takeover.clusterReplacementPhases(), p.takeover.rejoinPhases(), []phase{p.restoreApplications})
 }
 
-// replacementPhases returns the phases that stop the old managers and start the new cluster in their place.
-func (p *takeover) replacementPhases() []phase {
+// clusterReplacementPhases returns the phases that stop the old managers and start the new cluster in their place.
+func (p *clusterReplacement) clusterReplacementPhases() []phase {
 	return []phase{
-		p.fenceManagers,
-		p.swapSwarmState,
+		p.addStepsFencingOtherManagers,
+		p.addSwarmDirSwapStep,
 		p.startLeaderEngine,
 		p.initCluster,
 	}
@@ -53,13 +53,13 @@ func (p *takeover) replacementPhases() []phase {
 
 // rejoinPhases returns the phases that bring the other nodes into the new cluster, and rotate its join tokens and
 // unlock key.
-func (p *takeover) rejoinPhases() []phase {
+func (p *clusterReplacement) rejoinPhases() []phase {
 	return []phase{
-		p.joinManagers,
-		p.rotateJoinTokens,
-		p.rotateUnlockKey,
-		p.rejoinWorkers,
-		p.awaitWorkers,
-		p.reportLostManagers,
+		p.addStepsJoiningFencedManagers,
+		p.planJoinTokenRotationIfNeeded,
+		p.planUnlockKeyRotationIfNeeded,
+		p.rejoinWorkersUnableToReconnect,
+		p.addWorkerReconnectWaitStep,
+		p.reportUnreachableManagers,
 	}
 }

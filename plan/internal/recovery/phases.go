@@ -26,11 +26,11 @@ type Planner struct {
 // NewPlanner returns a Planner that adds its steps to d.
 func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, restores *restore.Planner) *Planner {
 	l := &strategyBase{Draft: d, finder: finder, hosts: checks, restores: restores, data: restores.Data}
-	l.starting = &startStrategy{l}
-	l.forcing = &forceStrategy{l}
+	l.starting = &startManagersStrategy{l}
+	l.forcing = &forceNewClusterStrategy{l}
 	l.restoring = &restoring{strategyBase: l}
-	l.growing = &rejoinStrategy{l}
-	l.takeover, l.containers = &takeover{strategyBase: l}, &containerImpact{l}
+	l.rejoining = &rejoinStrategy{l}
+	l.takeover, l.containers = &clusterReplacement{strategyBase: l}, &newClusterContainerAnalyzer{l}
 	return &Planner{strategyBase: l}
 }
 
@@ -59,11 +59,11 @@ func (p *Planner) PlanRecovery() {
 		return
 	case cluster.Unknown:
 		if !p.Cluster.Quorum.IsBlockedOnlyByUnreachableHosts() {
-			p.reportUnknownCondition()
+			p.reportUnknownSwarmCondition()
 			return
 		}
 	case cluster.AbsentAll:
-		if len(p.Cluster.Membership.ManagersInState(cluster.NodeDamaged)) > 0 && p.reportInterruptedRestore() {
+		if len(p.Cluster.Membership.ManagersInState(cluster.NodeDamaged)) > 0 && p.reportRaftStateLeftSetAside() {
 			return
 		}
 	}
@@ -81,7 +81,7 @@ func (p *Planner) PlanRecovery() {
 		p.AddUnmetGoal(p.chooseState(out, by))
 		return
 	}
-	if len(list) == 0 || p.prefersBackupTo(list[0]) {
+	if len(list) == 0 || p.prefersBackupToDamagedSurvivor(list[0]) {
 		if !p.reportUnreadableRaftLogs() && !p.reportManagersSeenAsWorkers() {
 			p.restoring.rungRestore()
 		}
@@ -90,20 +90,20 @@ func (p *Planner) PlanRecovery() {
 	p.forcing.rungForce(list)
 }
 
-// reportUnknownCondition adds an unmet goal for the first known reason why the swarm's condition can't be determined.
-func (p *Planner) reportUnknownCondition() {
-	if p.reportUnknownDataRoots(p.LeaderGoal()) || p.reportInterruptedRestore() {
+// reportUnknownSwarmCondition adds an unmet goal for the first known reason why the swarm's condition can't be determined.
+func (p *Planner) reportUnknownSwarmCondition() {
+	if p.reportUnknownDataRoots(p.LeaderGoal()) || p.reportRaftStateLeftSetAside() {
 		return
 	}
 	if p.Cluster.RaftLogs.AreAllLost() && p.reportUnreadableRaftLogs() {
 		return
 	}
-	p.waitForUnresponsiveEngines()
+	p.deferPlanIfEngineUnresponsive()
 }
 
-// prefersBackupTo reports whether to restore a backup instead of using the best surviving manager. That is the case if
+// prefersBackupToDamagedSurvivor reports whether to restore a backup instead of using the best surviving manager. That is the case if
 // restores are allowed, the survivor's raft log is damaged, and a backup is newer than that log.
-func (p *Planner) prefersBackupTo(survivor *cluster.Node) bool {
+func (p *Planner) prefersBackupToDamagedSurvivor(survivor *cluster.Node) bool {
 	if !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowRestore) {
 		return false
 	}
@@ -121,7 +121,7 @@ func (p *Planner) StartWorkersAndAwaitServices() {
 	if n := p.Cluster.RaftLogs.FurthestManager(); n != nil {
 		store = n.Host.SwarmDir.Store
 	}
-	through := p.managerForChecks()
+	through := p.managerForVerifyCommands()
 	for _, n := range p.Cluster.Membership.Workers() {
 		switch {
 		case !n.Declared.Connection.None && (n.State.State == cluster.NodeUnknown || n.State.State == cluster.NodeDamaged):
@@ -132,12 +132,12 @@ func (p *Planner) StartWorkersAndAwaitServices() {
 			p.bringIn(n)
 		}
 	}
-	p.restores.PlanAfterManagersStart(through, store)
+	p.restores.PlanWaitAfterManagersStart(through, store)
 }
 
-// PlanRequestedRestore plans the restore of the swarm that the operator has requested with -restore. If the swarm is healthy,
+// PlanRequestedSwarmRestore plans the restore of the swarm that the operator has requested with -restore. If the swarm is healthy,
 // this rolls it back to the time of the backup.
-func (p *Planner) PlanRequestedRestore() {
+func (p *Planner) PlanRequestedSwarmRestore() {
 	if p.IsAnotherRunActive() {
 		return
 	}
@@ -225,7 +225,7 @@ func (p *Planner) StartInactiveNodes() {
 	}
 	for _, list := range [][]*cluster.Node{p.Cluster.Membership.Managers(), p.Cluster.Membership.Workers()} {
 		for _, n := range list {
-			if p.WantsNode(n.Declared.Name) && !planned[n.Declared.Name] &&
+			if p.TargetFlagCoversNode(n.Declared.Name) && !planned[n.Declared.Name] &&
 				cluster.IsUnexpectedlyInactive(p.Cluster.Declared, n) {
 				p.bringIn(n)
 			}
@@ -237,32 +237,34 @@ func (p *Planner) StartInactiveNodes() {
 // checks follow all changes of the recovery, because they verify those. They precede the first new backup, so that no
 // manager is stopped for a backup while the swarm is not working.
 func (p *Planner) PlanVerifyCommands() {
-	from := p.managerForChecks()
+	from := p.managerForVerifyCommands()
 	if from == nil || p.Sim.Margin().Spare < 0 {
 		// Without a quorum, more managers have to join first. The plan that joins them runs the checks.
 		return
 	}
 	for _, command := range cluster.RecoveryRules(p.Cluster.Declared).Verify {
-		s := p.addRecoveryStep(from, document.Check, document.Safe, checkTimeout,
+		s := p.addRecoveryStep(from, document.Check, document.Safe, verifyCommandTimeout,
 			"Runs your check on the machine that runs requeen. The recovery is done only if it succeeds: `%s`", command)
 		s.Command = command
 	}
 }
 
-// IsRefused reports whether the swarm needs a recovery, but the plan only has unmet goals that explain why there is
+// IsNeededRecoveryRefused reports whether the swarm needs a recovery, but the plan only has unmet goals that explain why there is
 // none.
-func (p *Planner) IsRefused() bool { return p.hasReportedObstacle && p.Plan.Recovery == nil }
+func (p *Planner) IsNeededRecoveryRefused() bool {
+	return p.hasReportedObstacle && p.Plan.Recovery == nil
+}
 
 // RejoinNodes adds the steps that let declared nodes join a working swarm again, after a recovery has left them out.
-func (p *Planner) RejoinNodes() { p.growing.grow() }
+func (p *Planner) RejoinNodes() { p.rejoining.grow() }
 
-// RestoresLeader reports whether the steps planned so far give the swarm a leader again.
-func (p *Planner) RestoresLeader() bool { return p.StepsRestoreQuorum() || p.Plan.Recovery != nil }
+// StepsRestoreLeader reports whether the steps planned so far give the swarm a leader again.
+func (p *Planner) StepsRestoreLeader() bool { return p.StepsRestoreQuorum() || p.Plan.Recovery != nil }
 
-// ReportNoLeader adds an unmet goal if the swarm is not usable, unless the plan recovers it or already explains why it
+// ReportNoLeaderIfUnexplained adds an unmet goal if the swarm is not usable, unless the plan recovers it or already explains why it
 // can't.
-func (p *Planner) ReportNoLeader() {
-	if p.Cluster.Quorum.IsSwarmUsable() || p.RestoresLeader() || p.hasReportedObstacle {
+func (p *Planner) ReportNoLeaderIfUnexplained() {
+	if p.Cluster.Quorum.IsSwarmUsable() || p.StepsRestoreLeader() || p.hasReportedObstacle {
 		return
 	}
 	condition := p.Cluster.Quorum.Condition

@@ -111,7 +111,7 @@ func (p *restoring) rungRestore() {
 
 // warnOfOtherEpochs names the versions of the swarm whose changes the restored backup lacks.
 func (p *restoring) warnOfOtherEpochs(restored *state.Backup) {
-	epochs := p.Cluster.Recoveries.Lineage().NewestEpochs()
+	epochs := p.Cluster.Recoveries.Lineage().EpochsWithoutSuccessor()
 	for _, epoch := range epochs {
 		other := p.newestBackupOf(restored.SwarmID, epoch)
 		if len(epochs) < 2 || epoch == restored.Epoch || other == nil {
@@ -140,7 +140,7 @@ func (p *restoring) newestBackupOf(swarmID, epoch string) (newest *state.Backup)
 
 func (p *restoring) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	b := c.Backup
-	r := p.beginRecovery(document.RungRestore, target.Declared.Name)
+	r := p.createRecoveryInPlan(document.RungRestore, target.Declared.Name)
 	r.Backup, r.Repository, r.ParentEpoch, r.Autolock = b.ID, c.Repository, b.Epoch, b.Autolocked
 	r.Asked = p.In.Restore != ""
 	p.takeover.setClusterAddresses(r, target)
@@ -153,7 +153,7 @@ func (p *restoring) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	}
 	r.Expires = p.Plan.PlannedAt.Add(document.Expiry)
 	p.candidate = c
-	p.takeover = &takeover{strategyBase: p.strategyBase, newLeader: target, survivors: p.backupMembers(b), newSwarmState: b.Opening.Content(), stateForWorkerCheck: b.Opening.Content(),
+	p.takeover = &clusterReplacement{strategyBase: p.strategyBase, newLeader: target, managersWithUsableLogs: p.backupMembers(b), newSwarmState: b.Opening.Content(), stateThatMayOmitWorkers: b.Opening.Content(),
 		servicesWithReplacedData: p.data.Places.ServicesWithRestoredAnonymousVolumes(c)}
 	runPhases(p.phases())
 }
@@ -167,7 +167,7 @@ func (p *restoring) prepareFromBackup() {
 	if p.In.Restore != "" {
 		why = "You asked for this restore"
 	}
-	s := p.addRecoveryStep(target, document.Prepare, document.Safe, prepareTimeout, "%s. Builds a new swarm state from backup %s (%s old, made on %s), with %s as the only manager, at %s. Nothing is stopped until this has worked%s. %s",
+	s := p.addRecoveryStep(target, document.Prepare, document.Safe, prepareSwarmStateTimeout, "%s. Builds a new swarm state from backup %s (%s old, made on %s), with %s as the only manager, at %s. Nothing is stopped until this has worked%s. %s",
 		why, b.ID, words.Span(p.In.Now.Sub(b.TakenAt)), b.Node, target.Declared.Name, p.Plan.Recovery.Address, p.otherCopies(c), bootedWords(b, p.In.Now))
 	s.Notice = diag.Hide(words.Sentence(bootedWords(b, p.In.Now) + p.otherCopies(c)))
 	s.Repository = c.Repository
@@ -186,13 +186,13 @@ func (p *restoring) holdTarget() {
 	if p.takeover.newLeader.Fresh() {
 		reason = "%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all"
 	}
-	p.addRecoveryStep(p.takeover.newLeader, document.Hold, document.Interrupts, holdTimeout, reason, p.takeover.newLeader.Declared.Name)
+	p.addRecoveryStep(p.takeover.newLeader, document.Hold, document.Interrupts, stopOrFenceEngineTimeout, reason, p.takeover.newLeader.Declared.Name)
 }
 
 // saveLeader stores the state of a swarm that answers before a restore replaces it.
 func (p *restoring) saveLeader() {
 	if p.Plan.Recovery.Asked && p.Cluster.Quorum.IsLeader(p.takeover.newLeader) {
-		p.takeover.addSafetyCopyStep(p.takeover.newLeader)
+		p.takeover.planCopyOfOldManagerState(p.takeover.newLeader)
 	}
 }
 
@@ -202,7 +202,7 @@ func (p *restoring) restoreApplications() {
 	p.restoreHazards(b, target)
 	p.data.Places.WarnOfDataNotInBackup(c, target)
 	p.containers.running(b.Opening.Content(), p.takeover.servicesWithReplacedData)
-	p.restores.PlanAfterSwarmRestore(c, target, p.takeover.addRemainingNodes(b, b.Opening.Content()))
+	p.restores.PlanAfterSwarmRestore(c, target, p.takeover.joinWorkersAndReplaceLostNodes(b, b.Opening.Content()))
 }
 
 // hasNodeID tells whether a declared host holds a node ID.

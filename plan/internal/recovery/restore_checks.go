@@ -26,11 +26,11 @@ import (
 // begins the message if restores are forbidden.
 func (p *restoring) checkRestoreAndPickManager(c *lineage.Candidate, why string) *cluster.Node {
 	if !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowRestore) {
-		p.reportNotAllowed(schema.AllowRestore, why)
+		p.reportStrategyNotAllowed(schema.AllowRestore, why)
 		return nil
 	}
-	lacks := slices.Concat(p.checkCredentials(c), p.checkHelperAndImagePlatforms(c))
-	target, u := p.restoreTarget(c)
+	lacks := slices.Concat(p.unmetForMissingCredentials(c), p.unmetForUnsupportedPlatforms(c))
+	target, u := p.managerToRestoreOnto(c)
 	if u == nil {
 		u = p.checkHostForRestore(c, target)
 	}
@@ -56,9 +56,9 @@ func (p *restoring) checkRestoreAndPickManager(c *lineage.Candidate, why string)
 	return target
 }
 
-// checkCredentials returns an unmet goal for each credential that this machine lacks to restore a backup: the identity
+// unmetForMissingCredentials returns an unmet goal for each credential that this machine lacks to restore a backup: the identity
 // that decrypts it, write access to lock its repository, and the swarm's unlock key.
-func (p *restoring) checkCredentials(c *lineage.Candidate) (lacks []cluster.Unmet) {
+func (p *restoring) unmetForMissingCredentials(c *lineage.Candidate) (lacks []cluster.Unmet) {
 	b, key := c.Backup, p.Cluster.Declared.Cluster.UnlockKey
 	if why := p.finder.IdentityFileProblem(c); why != "" {
 		lacks = append(lacks, cluster.Unmet{Code: diag.BackupUnfit, About: cluster.Goal{Value: "decrypt backup " + b.ID},
@@ -83,26 +83,26 @@ func (p *restoring) checkCredentials(c *lineage.Candidate) (lacks []cluster.Unme
 	return lacks
 }
 
-// checkHelperAndImagePlatforms returns unmet goals for the new hosts whose engines can't be reached without requeen's
+// unmetForUnsupportedPlatforms returns unmet goals for the new hosts whose engines can't be reached without requeen's
 // helper program, and for the backup's images whose platform no host can run.
-func (p *restoring) checkHelperAndImagePlatforms(c *lineage.Candidate) (lacks []cluster.Unmet) {
+func (p *restoring) unmetForUnsupportedPlatforms(c *lineage.Candidate) (lacks []cluster.Unmet) {
 	for _, n := range p.Cluster.Membership.Nodes {
-		if n.Doubt == nil && n.Fresh() && p.hosts.LacksHelperForBecome(n) { // The other hosts are checked when they get a step.
-			lacks = append(lacks, p.hosts.MissingHelperGoal(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
+		if n.Doubt == nil && n.Fresh() && p.hosts.LacksBinaryForSudoRelay(n) { // The other hosts are checked when they get a step.
+			lacks = append(lacks, p.hosts.UnmetForMissingHelperBinary(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
 		}
 	}
 	images := lists.Filter(c.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && !d.Missing })
 	foreign := lists.Filter(images, func(d state.BackupData) bool {
-		return p.WantsPart(d.ID()) && !slices.ContainsFunc(images, func(variant state.BackupData) bool {
+		return p.FlagsSelectPart(d.ID()) && !slices.ContainsFunc(images, func(variant state.BackupData) bool {
 			return variant.Image.Reference == d.Image.Reference && p.anyHostMayRunPlatform(variant.Image.Platform)
 		})
 	})
 	if len(foreign) == 0 {
 		return lacks
 	}
-	ids := lists.Set(lists.Map(foreign, state.BackupData.ID))
-	platforms := lists.Set(lists.Map(foreign, func(d state.BackupData) string { return d.Image.Platform }))
-	systems := lists.Set(lists.Map(p.Cluster.Membership.Nodes, func(n *cluster.Node) string { return n.Host.System }))
+	ids := lists.SortedUnique(lists.Map(foreign, state.BackupData.ID))
+	platforms := lists.SortedUnique(lists.Map(foreign, func(d state.BackupData) string { return d.Image.Platform }))
+	systems := lists.SortedUnique(lists.Map(p.Cluster.Membership.Nodes, func(n *cluster.Node) string { return n.Host.System }))
 	return append(lacks, cluster.Unmet{
 		Code:  diag.OtherArchitecture,
 		About: cluster.Goal{Value: "run the images of backup " + c.Backup.ID},
@@ -130,10 +130,10 @@ func (p *restoring) anyHostMayRunPlatform(platform string) bool {
 	})
 }
 
-// restoreTarget returns the manager onto which to restore a backup, or an unmet goal if there is none. That is the node
+// managerToRestoreOnto returns the manager onto which to restore a backup, or an unmet goal if there is none. That is the node
 // named by -onto or restore_onto, or else the reachable manager on which the backup was taken or which replaces that
 // manager.
-func (p *restoring) restoreTarget(c *lineage.Candidate) (*cluster.Node, *cluster.Unmet) {
+func (p *restoring) managerToRestoreOnto(c *lineage.Candidate) (*cluster.Node, *cluster.Unmet) {
 	goal := cluster.RestoreGoal(c.Backup.ID)
 	if name := cmp.Or(p.In.Onto, cluster.RecoveryRules(p.Cluster.Declared).RestoreOnto); name != "" {
 		if n := p.Cluster.Membership.Node(name); n != nil && n.IsManager() && n.Fenceable() {
@@ -142,7 +142,7 @@ func (p *restoring) restoreTarget(c *lineage.Candidate) (*cluster.Node, *cluster
 		return nil, &cluster.Unmet{Code: diag.BackupUnfit, About: goal, Node: name,
 			Reason: fmt.Sprintf("The backup can't be restored onto %s, because that node is not a declared, "+
 				"reachable manager.", name),
-			Remedy: "Bring that host back, then plan again." + p.otherManagerRemedy(c)}
+			Remedy: "Bring that host back, then plan again." + p.restoreOnOtherManagerRemedy(c)}
 	}
 	// The name is tried last, because it may have been given to another machine since the backup.
 	for _, is := range []func(*cluster.Node) bool{
@@ -160,14 +160,14 @@ func (p *restoring) restoreTarget(c *lineage.Candidate) (*cluster.Node, *cluster
 	if names := p.nodesWithoutSuccessor(c.Backup); slices.Contains(names, c.Backup.Node) {
 		return nil, &cluster.Unmet{Code: diag.BackupUnfit, About: goal,
 			Reason: fmt.Sprintf("Backup %s holds data of %s, which the configuration no longer declares.",
-				c.Backup.ID, words.Few(names, selection.MaxListedParts)),
+				c.Backup.ID, words.Few(names, selection.MaxPartsInMessage)),
 			Remedy: fmt.Sprintf("Choose a replacement for %s, add a line such as this to the replacement's node "+
 				"block, then plan again: replaces = [%q]", words.Plural(len(names), "that node", "each node"),
 				c.Backup.Node)}
 	}
 	return nil, &cluster.Unmet{Code: diag.BackupUnfit, About: goal,
 		Reason: fmt.Sprintf("Backup %s was made on %s, which is not a reachable manager.", c.Backup.ID, c.Backup.Node),
-		Remedy: cmp.Or(strings.TrimSpace(p.otherManagerRemedy(c)),
+		Remedy: cmp.Or(strings.TrimSpace(p.restoreOnOtherManagerRemedy(c)),
 			"Make the host of a manager reachable, then plan again. "+
 				"If it was replaced, correct its address and connection in the configuration first.")}
 }
@@ -177,18 +177,18 @@ func (p *restoring) restoreTarget(c *lineage.Candidate) (*cluster.Node, *cluster
 func (p *restoring) nodesWithoutSuccessor(b *state.Backup) (names []string) {
 	for _, held := range b.Data {
 		if held.Found && p.Cluster.Membership.Successor(b.Node, b.NodeID) == nil {
-			names = lists.AppendNew(names, b.Node)
+			names = lists.AppendIfAbsent(names, b.Node)
 		}
 		if held.Found && held.Kind != state.DataImage && p.Cluster.Membership.Successor(held.Node, held.NodeID) == nil {
-			names = lists.AppendNew(names, held.Node)
+			names = lists.AppendIfAbsent(names, held.Node)
 		}
 	}
 	return names
 }
 
-// otherManagerRemedy returns a remedy that restores the backup on another reachable manager, or "" if no manager is
+// restoreOnOtherManagerRemedy returns a remedy that restores the backup on another reachable manager, or "" if no manager is
 // reachable.
-func (p *restoring) otherManagerRemedy(c *lineage.Candidate) string {
+func (p *restoring) restoreOnOtherManagerRemedy(c *lineage.Candidate) string {
 	var names []string
 	for _, n := range p.Cluster.Membership.Managers() {
 		if n.Fenceable() {
@@ -222,7 +222,7 @@ func (p *restoring) checkHostForRestore(c *lineage.Candidate, n *cluster.Node) *
 	if u := cantStart(n, diag.BackupUnfit, goal, cluster.CausedBySwarmDirectory, cluster.CausedBySwarmObjects); u != nil {
 		return u
 	}
-	if d := newhost.CheckAddressIsUnambiguous(p.Cluster.Declared.Cluster, &h); d != nil {
+	if d := newhost.CheckInitAddressIsUnambiguous(p.Cluster.Declared.Cluster, &h); d != nil {
 		return &cluster.Unmet{Code: diag.HostUnfit, About: goal, Node: n.Declared.Name, Reason: d.Reason, Remedy: d.Remedy}
 	}
 	repo := p.Cluster.Declared.Repository(c.Repository)
@@ -242,7 +242,7 @@ func (p *restoring) checkHostForRestore(c *lineage.Candidate, n *cluster.Node) *
 	case b.Autolocked && !b.KeyEscrowed() && !p.Cluster.Declared.Cluster.UnlockKey.Set():
 		return refuse(diag.NoUnlockKey, "Backup %s is from an auto-locked swarm, and cluster.unlock_key is not set. "+
 			"Set it to the key that was valid when the backup was made (fingerprint %s)", b.ID, b.KeySHA256)
-	case state.IsNewerEngine(b.EngineVersion, h.Engine.Version):
+	case state.IsNewerEngineMajorMinor(b.EngineVersion, h.Engine.Version):
 		u := refuse(diag.BackupUnfit,
 			"Backup %s was made with engine %s, but %s has the older engine %s, which may not be able to read it",
 			b.ID, b.EngineVersion, n.Declared.Name, h.Engine.Version)
@@ -250,12 +250,12 @@ func (p *restoring) checkHostForRestore(c *lineage.Candidate, n *cluster.Node) *
 			"Or choose a manager that has it: requeen plan -restore=%s -onto=NODE",
 			state.EngineMajorMinor(b.EngineVersion), n.Declared.Name, b.ID)
 		return u
-	case known && free < estimateRestoredBytes(b)+cluster.ExtraRoom:
+	case known && free < estimateMaxSwarmDirBytes(b)+cluster.ExtraRoom:
 		return refuse(diag.NoRoom, "%s has %s free, but the restored state needs %s",
-			n.Declared.Name, words.DecimalSize(free), words.DecimalSize(estimateRestoredBytes(b)+cluster.ExtraRoom))
-	case h.SwarmDir.TotalBytes > 0 && h.SwarmDir.FreeBytes < recoveryRecordBytes:
+			n.Declared.Name, words.DecimalSize(free), words.DecimalSize(estimateMaxSwarmDirBytes(b)+cluster.ExtraRoom))
+	case h.SwarmDir.TotalBytes > 0 && h.SwarmDir.FreeBytes < freeBytesForRecoveryRecords:
 		return refuse(diag.NoRoom, "%s has %s free on the disk where requeen records a recovery's progress, but needs %s",
-			n.Declared.Name, words.DecimalSize(h.SwarmDir.FreeBytes), words.DecimalSize(recoveryRecordBytes))
+			n.Declared.Name, words.DecimalSize(h.SwarmDir.FreeBytes), words.DecimalSize(freeBytesForRecoveryRecords))
 	case h.HasLiveRestore():
 		return refuse(diag.LiveRestore,
 			"%s's engine has live-restore turned on, which prevents it from starting in swarm mode", n.Declared.Name)
@@ -284,24 +284,24 @@ func (p *restoring) checkNotBlockedByOldRecovery(n *cluster.Node, goal cluster.G
 			n.Declared.Name, aside, strings.Join(n.Host.Service.Holds, " "))}
 }
 
-// swarmDirCompressionRatio is an upper estimate of how many times larger a swarm directory is than its stored backup. A
+// maxSwarmDirCompressionRatio is an upper estimate of how many times larger a swarm directory is than its stored backup. A
 // factor of 35 was measured for 2,000 services and 500 secrets.
-const swarmDirCompressionRatio = 40
+const maxSwarmDirCompressionRatio = 40
 
-// recoveryRecordBytes is the free space in bytes that a recovery needs for its own records on a host. They may be on
+// freeBytesForRecoveryRecords is the free space in bytes that a recovery needs for its own records on a host. They may be on
 // another disk than the engine's data.
-const recoveryRecordBytes = 1_000_000
+const freeBytesForRecoveryRecords = 1_000_000
 
-// estimateRestoredBytes returns an upper estimate of the size in bytes of a backup's swarm directory once it is
+// estimateMaxSwarmDirBytes returns an upper estimate of the size in bytes of a backup's swarm directory once it is
 // restored. The host checks the true size before anything is stopped.
-func estimateRestoredBytes(b *state.Backup) int64 {
+func estimateMaxSwarmDirBytes(b *state.Backup) int64 {
 	var sum int64
 	for _, o := range b.Stored {
 		if strings.HasPrefix(o.Name, "swarm.tar") { // Application data is restored to other locations.
 			sum += o.Size
 		}
 	}
-	return swarmDirCompressionRatio * sum
+	return maxSwarmDirCompressionRatio * sum
 }
 
 // hasWrongUnlockKey reports whether the configured unlock key differs from the key that the backup needs. It compares

@@ -18,8 +18,8 @@ import (
 
 // letGoBefore tells whether an engine has to be restarted that the recovery has let go already which holds the others:
 // it can't stop that one again, and the plan is its own.
-func (p *startStrategy) letGoBefore(n *cluster.Node) bool {
-	return n.State.State == cluster.NodeOrphaned && n.Phase(p.recoveryBlockingMostManagers()) == state.RecoveryLifted
+func (p *startManagersStrategy) letGoBefore(n *cluster.Node) bool {
+	return n.State.State == cluster.NodeOrphaned && n.Phase(p.recoveryIDBlockingMostManagers()) == state.RecoveryLifted
 }
 
 func restartFirst(n *cluster.Node) *cluster.Unmet {
@@ -31,10 +31,10 @@ func restartFirst(n *cluster.Node) *cluster.Unmet {
 // mayHaveJoined tells of managers that a former recovery holds with a complete state, where the quorum lacks so many:
 // somebody may have joined them by hand, and then they only have to start. Or somebody has put their old state back,
 // with which they must not.
-func (p *startStrategy) mayHaveJoined(lack int) {
+func (p *startManagersStrategy) mayHaveJoined(lack int) {
 	var list []*cluster.Node
 	for _, n := range p.Cluster.Membership.Managers() {
-		if len(n.Host.Service.Holds) > 0 && n.FencedBy() != "" && p.releasingRecoveryID(n) == "" && starts(p.Cluster.Observed, n) && !p.Cluster.Recoveries.HoldsSupersededStateFunc()(n) {
+		if len(n.Host.Service.Holds) > 0 && n.FencedBy() != "" && p.blockingRecoveryIDIfReleasable(n) == "" && starts(p.Cluster.Observed, n) && !p.Cluster.Recoveries.HoldsSupersededStateFunc()(n) {
 			list = append(list, n)
 		}
 	}
@@ -61,7 +61,7 @@ func (p *startStrategy) mayHaveJoined(lack int) {
 // forgot their swarm are restarted, locked managers are unlocked. It is true when
 // nothing higher is to be thought of: it is planned, or it would serve and is not
 // allowed, or only the unlock key is missing.
-func (p *startStrategy) rungStart() bool {
+func (p *startManagersStrategy) rungStart() bool {
 	var start, locked, up, coming, ill, old []*cluster.Node
 	leftBehind := p.Cluster.Recoveries.HoldsSupersededStateFunc()
 	for _, n := range p.Cluster.Membership.Managers() {
@@ -130,7 +130,7 @@ func (p *startStrategy) rungStart() bool {
 	if len(start)+len(locked) == 0 || have < need {
 		return false // also where a quorum runs and elects no leader, for whom others wait
 	}
-	if list := slices.Concat(start, locked, up); spanSeveralEpochs(list) || p.HasCompetingSwarmVersions() {
+	if list := slices.Concat(start, locked, up); spanSeveralRecoveryEpochs(list) || p.HasCompetingSwarmVersions() {
 		_, one := p.survivorsOfNewestEpoch(list)
 		return !one // two swarms would come up
 	}
@@ -140,23 +140,23 @@ func (p *startStrategy) rungStart() bool {
 	}
 	switch {
 	case len(start) > 0 && !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowStart):
-		p.reportNotAllowed(schema.AllowStart, fmt.Sprintf("Starting the engines of %s would bring the swarm back", cluster.Names(start)))
+		p.reportStrategyNotAllowed(schema.AllowStart, fmt.Sprintf("Starting the engines of %s would bring the swarm back", cluster.Names(start)))
 		return true
 	case len(locked) > 0 && !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowUnlock):
-		p.reportNotAllowed(schema.AllowUnlock, fmt.Sprintf("Unlocking %s would bring the swarm back", cluster.Names(locked)))
+		p.reportStrategyNotAllowed(schema.AllowUnlock, fmt.Sprintf("Unlocking %s would bring the swarm back", cluster.Names(locked)))
 		return true
 	case len(locked) > 0 && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed):
-		p.AddUnmetGoal(*p.hosts.MissingUnlockKeyGoal(p.LeaderGoal(), locked[0]))
+		p.AddUnmetGoal(*p.hosts.UnmetForMissingUnlockKey(p.LeaderGoal(), locked[0]))
 		return true
 	}
 	p.startsLater(later)
-	r := p.beginRecovery(document.RungStart, "")
+	r := p.createRecoveryInPlan(document.RungStart, "")
 	for _, n := range start {
-		r.ID = cmp.Or(p.releasingRecoveryID(n), r.ID) // only it can let the host go
+		r.ID = cmp.Or(p.blockingRecoveryIDIfReleasable(n), r.ID) // only it can let the host go
 	}
 	if len(start) > 0 {
 		lost := ", and nothing is lost"
-		if r.LosesFile = slices.ContainsFunc(start, func(n *cluster.Node) bool { return n.Diagnosis().LostWithFile != "" }); r.LosesFile {
+		if r.LosesFile = slices.ContainsFunc(start, func(n *cluster.Node) bool { return n.Diagnosis().LossDescription != "" }); r.LosesFile {
 			lost = ""
 		}
 		p.together(document.Start, start, fmt.Sprintf("Starts the engines of %s, which still have their state. Then %d of %d managers are up (%d are needed)%s",
@@ -192,7 +192,7 @@ func (p *strategyBase) chooseState(out, by *cluster.Node) cluster.Unmet {
 }
 
 // startsLater says so of managers that wait until there is a leader.
-func (p *startStrategy) startsLater(list []*cluster.Node) {
+func (p *startManagersStrategy) startsLater(list []*cluster.Node) {
 	for _, n := range list {
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.NodeDiffers, About: goalBack(n), Node: n.Declared.Name,
 			Reason: fmt.Sprintf("%s's disk was rolled back: its log ends at entry %d, "+
@@ -205,14 +205,14 @@ func (p *startStrategy) startsLater(list []*cluster.Node) {
 
 // leftQuorum leaves it to a person whether a quorum starts that was left, as backups alone
 // tell: the recovery may have been a trial elsewhere, and its backups may hold what came since.
-func (p *startStrategy) leftQuorum(old []*cluster.Node) {
+func (p *startManagersStrategy) leftQuorum(old []*cluster.Node) {
 	l := p.Cluster.Recoveries.Lineage()
 	if p.isNewestEpochOnAnyHost() && p.reportForkedHistory() {
 		return
 	}
 	var newer []string
-	for _, epoch := range l.NewestEpochs() {
-		newer = append(newer, fmt.Sprintf("%s is from %s", l[epoch].SeenIn, cluster.EpochName(epoch)))
+	for _, epoch := range l.EpochsWithoutSuccessor() {
+		newer = append(newer, fmt.Sprintf("%s is from %s", l[epoch].SeenInHostOrBackup, cluster.EpochName(epoch)))
 	}
 	holds := "state that may be older"
 	if epoch, known := old[0].Epoch(); known {
@@ -240,7 +240,7 @@ func (p *startStrategy) leftQuorum(old []*cluster.Node) {
 
 // readFirst says how the logs can be read that were not, "" where all were: they tell who took
 // part in the recovery.
-func (p *startStrategy) readFirst() string {
+func (p *startManagersStrategy) readFirst() string {
 	var unread []*cluster.Node
 	mend := ""
 	for _, n := range p.Cluster.Membership.Managers() {
@@ -263,7 +263,7 @@ func (p *startStrategy) readFirst() string {
 
 // stillHeld says which managers can't be started as they are, since a cut recovery holds them
 // or their state is useless: they join once the swarm answers.
-func (p *startStrategy) stillHeld(started []*cluster.Node) {
+func (p *startManagersStrategy) stillHeld(started []*cluster.Node) {
 	for _, n := range p.Cluster.Membership.Managers() {
 		id := n.FencedBy()
 		switch {
@@ -295,7 +295,7 @@ func comesUp(n *cluster.Node) bool {
 // directory that is whole, with a certificate that is good. It remembers its swarm
 // only by docker-state.json.
 func (p *strategyBase) startable(n *cluster.Node) bool {
-	if len(n.Host.Service.Holds) > 0 && (p.releasingRecoveryID(n) == "" || p.releasingRecoveryID(n) != p.recoveryBlockingMostManagers()) {
+	if len(n.Host.Service.Holds) > 0 && (p.blockingRecoveryIDIfReleasable(n) == "" || p.blockingRecoveryIDIfReleasable(n) != p.recoveryIDBlockingMostManagers()) {
 		return false
 	}
 	return starts(p.Cluster.Observed, n)
@@ -310,8 +310,8 @@ func starts(st *state.State, n *cluster.Node) bool {
 }
 
 // together is one step on several nodes side by side.
-func (p *startStrategy) together(kind document.Kind, list []*cluster.Node, reason string) {
-	timeout := hosts.StartTimeout
+func (p *startManagersStrategy) together(kind document.Kind, list []*cluster.Node, reason string) {
+	timeout := hosts.StartDockerTimeout
 	if kind == document.Unlock {
 		timeout = hosts.UnlockTimeout
 	}

@@ -32,39 +32,39 @@ type strategyBase struct {
 	restores *restore.Planner
 	data     *data.Planner
 
-	starting   *startStrategy
-	forcing    *forceStrategy
+	starting   *startManagersStrategy
+	forcing    *forceNewClusterStrategy
 	restoring  *restoring
-	growing    *rejoinStrategy
-	takeover   *takeover
-	containers *containerImpact
+	rejoining  *rejoinStrategy
+	takeover   *clusterReplacement
+	containers *newClusterContainerAnalyzer
 }
 
 type (
-	// startStrategy plans a recovery that starts and unlocks the existing managers.
-	startStrategy struct{ *strategyBase }
-	// forceStrategy plans a recovery that creates a new cluster from the state of a surviving manager.
-	forceStrategy struct{ *strategyBase }
+	// startManagersStrategy plans a recovery that starts and unlocks the existing managers.
+	startManagersStrategy struct{ *strategyBase }
+	// forceNewClusterStrategy plans a recovery that creates a new cluster from the state of a surviving manager.
+	forceNewClusterStrategy struct{ *strategyBase }
 	// rejoinStrategy plans that nodes join a working swarm again.
 	rejoinStrategy struct{ *strategyBase }
-	// containerImpact determines what a new cluster does to the containers that are running.
-	containerImpact struct{ *strategyBase }
+	// newClusterContainerAnalyzer determines what a new cluster does to the containers that are running.
+	newClusterContainerAnalyzer struct{ *strategyBase }
 )
 
 // These timeouts limit the steps of a recovery, including their waits.
 const (
-	holdTimeout    = 180 * time.Second
-	saveTimeout    = 1800 * time.Second
-	prepareTimeout = 1800 * time.Second
-	restoreTimeout = 120 * time.Second
-	initTimeout    = 120 * time.Second
-	checkTimeout   = 300 * time.Second
+	stopOrFenceEngineTimeout = 180 * time.Second
+	safetyCopyTimeout        = 1800 * time.Second
+	prepareSwarmStateTimeout = 1800 * time.Second
+	swapSwarmDirTimeout      = 120 * time.Second
+	initTimeout              = 120 * time.Second
+	verifyCommandTimeout     = 300 * time.Second
 )
 
-// beginRecovery creates the plan's recovery with the given strategy, and returns it. The recovery's ID is derived from
+// createRecoveryInPlan creates the plan's recovery with the given strategy, and returns it. The recovery's ID is derived from
 // the plan's inputs, so that equal inputs give equal plans. If the plan continues an interrupted recovery, it reuses
 // that ID.
-func (p *strategyBase) beginRecovery(rung document.Rung, node string) *document.Recovery {
+func (p *strategyBase) createRecoveryInPlan(rung document.Rung, node string) *document.Recovery {
 	sum := sha256.Sum256([]byte(p.Plan.Cluster + "\x00" + p.Plan.SwarmID + "\x00" + p.Plan.ConfigSHA256 + "\x00" +
 		string(rung) + "\x00" + node + "\x00" + p.Plan.PlannedAt.Format(time.RFC3339Nano)))
 	r := &document.Recovery{Rung: rung, Node: node,
@@ -80,9 +80,9 @@ func (p *strategyBase) beginRecovery(rung document.Rung, node string) *document.
 	return r
 }
 
-// reportNotAllowed adds an unmet goal for a recovery strategy that would work, but that recovery { allow } does not
+// reportStrategyNotAllowed adds an unmet goal for a recovery strategy that would work, but that recovery { allow } does not
 // permit. permission is the missing value of allow, and benefit describes what the strategy would achieve.
-func (p *strategyBase) reportNotAllowed(permission, benefit string) {
+func (p *strategyBase) reportStrategyNotAllowed(permission, benefit string) {
 	p.AddUnmetGoal(cluster.Unmet{Code: diag.NotAllowed, About: p.LeaderGoal(),
 		Reason: words.Sentence(fmt.Sprintf("%s, but recovery { allow } does not permit %q", benefit, permission)),
 		Remedy: fmt.Sprintf("To permit it, add %q to recovery { allow }. Then plan again.", permission)})
@@ -193,9 +193,9 @@ func (p *Planner) reportIfTooEarlyToDecide(why string) bool {
 	return true
 }
 
-// waitForUnresponsiveEngines makes the plan wait if a manager's engine runs but does not answer. An engine does not
+// deferPlanIfEngineUnresponsive makes the plan wait if a manager's engine runs but does not answer. An engine does not
 // answer for some time after the quorum is lost.
-func (p *Planner) waitForUnresponsiveEngines() {
+func (p *Planner) deferPlanIfEngineUnresponsive() {
 	for _, n := range p.Cluster.Membership.Managers() {
 		if n.Host.Looked == state.Present && n.Host.Service.Runs() && n.Host.Engine.Answered != state.Present {
 			p.reportIfTooEarlyToDecide(
@@ -249,10 +249,10 @@ func findUnfinishedRecovery(c *cluster.Cluster) (id, name string) {
 	return "", ""
 }
 
-// reportInterruptedRestore adds an unmet goal if a recovery was interrupted after it had set the managers' raft state
+// reportRaftStateLeftSetAside adds an unmet goal if a recovery was interrupted after it had set the managers' raft state
 // aside, so that no manager has a log. It reports whether that is the case. Only the operator knows which backup that
 // recovery was meant to restore.
-func (p *Planner) reportInterruptedRestore() bool {
+func (p *Planner) reportRaftStateLeftSetAside() bool {
 	id := p.Cluster.Recoveries.NewestInterrupted()
 	for _, n := range p.Cluster.Membership.Managers() {
 		if id == "" || n.Phase(id) != state.RecoveryFenced || p.Cluster.RaftLogs.FurthestManager() != nil {
@@ -269,7 +269,7 @@ func (p *Planner) reportInterruptedRestore() bool {
 			u.Reason = fmt.Sprintf("Recovery %s was interrupted after it had moved the swarm state of %s aside, "+
 				"and before it had made a new cluster.", id, n.Declared.Name)
 			u.Remedy = "The old state is still on the hosts: requeen status lists it. " +
-				"If you had used -restore, plan with the same -restore again to finish it. Otherwise: " + p.restoreNewestCommand()
+				"If you had used -restore, plan with the same -restore again to finish it. Otherwise: " + p.commandToRestoreNewestState()
 		}
 		p.AddUnmetGoal(u)
 		return true
@@ -277,9 +277,9 @@ func (p *Planner) reportInterruptedRestore() bool {
 	return false
 }
 
-// restoreNewestCommand returns the command that restores the newest swarm state in the repositories. That is the safety
+// commandToRestoreNewestState returns the command that restores the newest swarm state in the repositories. That is the safety
 // copy which an interrupted recovery has stored if it is newer than every backup, and otherwise the latest backup.
-func (p *strategyBase) restoreNewestCommand() string {
+func (p *strategyBase) commandToRestoreNewestState() string {
 	if c, _ := p.finder.NewestBackup(true); c != nil && c.Backup.Kind == state.KindSafety {
 		return fmt.Sprintf("requeen plan -restore=%s (the state of %s at %s)", c.Backup.ID, c.Backup.Node,
 			words.Time(c.Backup.TakenAt))
@@ -308,10 +308,10 @@ func (p *Planner) WarnOfInterruptedRecoveries() {
 	}
 }
 
-// managerForChecks returns the manager that is passed to the recovery.verify commands: the one from which the new
+// managerForVerifyCommands returns the manager that is passed to the recovery.verify commands: the one from which the new
 // cluster is created, or else the last one that the recovery brings back. It returns nil if the plan has no recovery
 // steps.
-func (p *Planner) managerForChecks() *cluster.Node {
+func (p *Planner) managerForVerifyCommands() *cluster.Node {
 	r := p.Plan.Recovery
 	if r == nil {
 		return nil
@@ -329,10 +329,10 @@ func (p *Planner) managerForChecks() *cluster.Node {
 	return last
 }
 
-// WarnOfBackupBySwarmCopy adds a warning if a copy of this swarm on other hosts has made a backup that is newer than the
+// WarnOfNewerBackupByClone adds a warning if a copy of this swarm on other hosts has made a backup that is newer than the
 // swarm's own last backup.
-func (p *Planner) WarnOfBackupBySwarmCopy() {
-	if b := p.Cluster.NewestBackupBySwarmCopy(); b != nil && p.In.Restore == "" {
+func (p *Planner) WarnOfNewerBackupByClone() {
+	if b := p.Cluster.NewerBackupByClonedSwarm(); b != nil && p.In.Restore == "" {
 		p.AddHazard(diag.OtherSwarmStores, 0, "", "Another copy of this swarm has made backup %s on %s, "+
 			"which can happen after a trial recovery. That backup does not count for this swarm", b.ID,
 			cmp.Or(b.Address, b.Node))
@@ -352,7 +352,7 @@ func (p *Planner) Summary() string {
 		if s.OfRecovery() || s.RestoresData() || s.BringsObjects() {
 			steps++
 		}
-		word := draft.StepVerb(s) + " " + words.List(append([]string{s.Node}, s.With...))
+		word := draft.StepSummaryVerb(s) + " " + words.List(append([]string{s.Node}, s.With...))
 		if s.OfRecovery() && s.Kind != document.AwaitServices && (len(parts) == 0 || parts[len(parts)-1] != word) {
 			parts = append(parts, word)
 		}

@@ -17,7 +17,7 @@ import (
 )
 
 // recoveryHazards tells what approving the swap means.
-func (p *takeover) recoveryHazards(step int, target *cluster.Node, survivors []*cluster.Node) {
+func (p *clusterReplacement) recoveryHazards(step int, target *cluster.Node, survivors []*cluster.Node) {
 	r := p.Plan.Recovery
 	if r.Rung == document.RungForce {
 		unread, read, enough := p.unreadLogs(survivors)
@@ -36,7 +36,7 @@ func (p *takeover) recoveryHazards(step int, target *cluster.Node, survivors []*
 	p.unfencedHazards(step)
 }
 
-func (p *takeover) comparison() string {
+func (p *clusterReplacement) comparison() string {
 	var parts []string
 	for _, s := range p.Plan.Recovery.Survivors {
 		text := fmt.Sprintf("%s: log term %d, index %d", s.Node, s.Term, s.Index)
@@ -49,7 +49,7 @@ func (p *takeover) comparison() string {
 }
 
 // behindBackup tells of a backup of the same epoch that reaches further.
-func (p *takeover) behindBackup(step int, target *cluster.Node) {
+func (p *clusterReplacement) behindBackup(step int, target *cluster.Node) {
 	log := target.Host.SwarmDir.Raft
 	if c := p.backupBeyond(log); c != nil {
 		b := c.Backup
@@ -66,7 +66,7 @@ func (p *strategyBase) backupBeyond(log *state.RaftReport) *lineage.Candidate {
 	for _, r := range p.Cluster.Observed.Repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
-			if lineage.UnusableReason(b, p.In.Now) != "" || b.Opening != nil && b.Opening.Damaged || b.SwarmID != p.Cluster.Membership.Identity.ID || b.Epoch != log.Epoch {
+			if lineage.ReasonUnusableAsLatest(b, p.In.Now) != "" || b.Opening != nil && b.Opening.Damaged || b.SwarmID != p.Cluster.Membership.Identity.ID || b.Epoch != log.Epoch {
 				continue
 			}
 			// A swarm that was rolled back has gone on in a new term, and lacks what was committed before.
@@ -79,7 +79,7 @@ func (p *strategyBase) backupBeyond(log *state.RaftReport) *lineage.Candidate {
 }
 
 // damagedHazard tells what is lost where the new cluster is made of a damaged log.
-func (p *takeover) damagedHazard(step int, target *cluster.Node) {
+func (p *clusterReplacement) damagedHazard(step int, target *cluster.Node) {
 	log := target.Host.SwarmDir.Raft
 	if log.Damage == nil {
 		return
@@ -94,7 +94,7 @@ func (p *takeover) damagedHazard(step int, target *cluster.Node) {
 // unreadLogs names the members whose logs were not read to their end and without which it is not
 // known that every acknowledged write is in the chosen log (safety rule 9). The log of a manager
 // that was removed says nothing of what was written since: count is how many of members were read.
-func (p *takeover) unreadLogs(list []*cluster.Node) (missing []string, count int, enough bool) {
+func (p *clusterReplacement) unreadLogs(list []*cluster.Node) (missing []string, count int, enough bool) {
 	members := list[0].Host.SwarmDir.Raft.Members
 	read, damaged, whole := map[string]bool{}, map[string]string{}, 0
 	for i, n := range list {
@@ -126,7 +126,7 @@ func (p *takeover) unreadLogs(list []*cluster.Node) (missing []string, count int
 	return missing, count, count >= p.Cluster.RaftLogs.RequiredLogCount()
 }
 
-func (p *takeover) unfencedHazards(step int) {
+func (p *clusterReplacement) unfencedHazards(step int) {
 	for _, u := range p.Plan.Recovery.Unfenced {
 		if u.Acknowledged {
 			continue
@@ -157,7 +157,7 @@ const mostTerm = 1 << 48
 // every repository, what the prepared log must know: raft IDs that may never be members
 // again, and terms that it must be above (safety rule 1). Also a manifest whose backup
 // is damaged or not signed tells, for it only adds caution.
-func (p *takeover) evidence(r *document.Recovery, own string) {
+func (p *clusterReplacement) evidence(r *document.Recovery, own string) {
 	add := func(report *state.RaftReport) {
 		r.TermAbove = max(r.TermAbove, report.Term, report.VotedTerm)
 		ids := slices.Clone(report.EverSeen)
@@ -175,7 +175,7 @@ func (p *takeover) evidence(r *document.Recovery, own string) {
 			add(log)
 		}
 	}
-	for _, b := range p.Cluster.History.Manifests() {
+	for _, b := range p.Cluster.History.ReadableManifestsOfSwarm() {
 		if max(b.Raft.Term, b.Raft.VotedTerm) > mostTerm {
 			p.AddHazard(diag.ImplausibleTerm, 0, "", "Backup %s claims raft term %d, which is impossible. The claim is ignored", b.ID, b.Raft.Term)
 			b.Raft.Term, b.Raft.VotedTerm = 0, 0
@@ -188,7 +188,7 @@ func (p *takeover) evidence(r *document.Recovery, own string) {
 // unfenced are the managers that can't be reached: declared ones, and those that no
 // node block names and that the log, the swarm's own list, or a node that is in touch
 // with them does (safety rule 8).
-func (p *takeover) unfenced(target *cluster.Node, members []state.Member) []document.Unfenced {
+func (p *clusterReplacement) unfenced(target *cluster.Node, members []state.Member) []document.Unfenced {
 	var list []document.Unfenced
 	add := func(u document.Unfenced) {
 		if !slices.ContainsFunc(list, func(have document.Unfenced) bool { return have.Address == u.Address }) {

@@ -270,7 +270,7 @@ func TestASafetyCopyIsNoRival(t *testing.T) {
 // rivalsOf counts the backups of other branches that are named where only b holds what is asked for.
 func rivalsOf(cfg *schema.Config, st *state.State, b state.Backup) int {
 	c := cluster.Join(cfg, st)
-	return len(c.History.Selector(c.History.ObservedRepositories(), plantest.ObservedAt).Select(func(o *state.Backup) bool { return o.ID == b.ID }).OnOtherBranches)
+	return len(c.History.LatestSelector(c.History.ObservedRepositories(), plantest.ObservedAt).SelectLatest(func(o *state.Backup) bool { return o.ID == b.ID }).OnOtherBranches)
 }
 
 // TestLatestOfManyBackups: what it takes to choose does not grow by their square.

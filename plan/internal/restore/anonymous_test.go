@@ -57,7 +57,7 @@ func TestAnAnonymousVolumeWithOnlyFoldersIsPassedOver(t *testing.T) {
 			b := &in.State.Repositories[0].Backups[0]
 			d := b.Data[0]
 			d.Name, d.Anonymous = "shop_web:/var/lib/postgresql", strings.Repeat("5e", 32)
-			d.Files, d.Bytes, d.Lasting = 3, 3*state.EntryOverheadBytes+logBytes, &state.Lasting{}
+			d.Files, d.Bytes, d.Lasting = 3, 3*state.IncrementalFileOverheadBytes+logBytes, &state.Lasting{}
 			b.Data = append(b.Data, d)
 		}))
 		if strings.Contains(text, "/var/lib/postgresql") != (logBytes > 0) {

@@ -34,14 +34,14 @@ func (p *comparisonPlanner) addServicesToComparison(from *lineage.Candidate, nam
 	}
 }
 
-// addContainersToComparison adds containers to those that apply compares with their backups after the restore. It skips
+// addRunningContainersToComparison adds containers to those that apply compares with their backups after the restore. It skips
 // containers that were not running when they were backed up.
-func (p *comparisonPlanner) addContainersToComparison(from *lineage.Candidate, list ...data.Container) {
+func (p *comparisonPlanner) addRunningContainersToComparison(from *lineage.Candidate, list ...data.Container) {
 	for _, one := range list {
-		if one.Record.Running && !one.Record.Restarting && !one.Record.Missing {
-			c := p.findOrAddComparison(p.places.BackupHoldingPart(from, one.Record.Earlier))
+		if one.BackupRecord.Running && !one.BackupRecord.Restarting && !one.BackupRecord.Missing {
+			c := p.findOrAddComparison(p.places.LendingBackupByID(from, one.BackupRecord.Earlier))
 			c.Containers = append(c.Containers,
-				document.ComparedContainer{Source: one.Record.ID(), Node: one.Node.Declared.Name})
+				document.ComparedContainer{Source: one.BackupRecord.ID(), Node: one.Node.Declared.Name})
 		}
 	}
 }
@@ -50,7 +50,7 @@ func (p *comparisonPlanner) addContainersToComparison(from *lineage.Candidate, l
 // Services are compared only if the swarm was restored from a backup, because those of a surviving manager are newer
 // than any backup.
 func (p *Planner) planComparisonAfterRecovery(r data.Restore) {
-	p.comparisons.addContainersToComparison(r.From, r.Containers...)
+	p.comparisons.addRunningContainersToComparison(r.From, r.Containers...)
 	// A continued run may have only the new unlock key, which does not open the backup.
 	if p.Plan.Recovery.Rung != document.RungRestore || r.From.Backup.Autolocked {
 		return
@@ -68,35 +68,35 @@ func (p *comparisonPlanner) planComparisonOfRequested(r data.Restore, objects []
 	p.addServicesToComparison(r.From, lists.Map(services, func(a *state.Application) string { return a.Name })...)
 	containers := slices.Clone(r.Containers)
 	for _, held := range r.From.Backup.Containers {
-		isListed := slices.ContainsFunc(containers, func(c data.Container) bool { return c.Record.ID() == held.ID() })
+		isListed := slices.ContainsFunc(containers, func(c data.Container) bool { return c.BackupRecord.ID() == held.ID() })
 		n := p.Cluster.Membership.Successor(held.Node, held.NodeID)
-		if n != nil && !isListed && p.WantsPartExplicitly(held.ID()) {
-			containers = append(containers, data.Container{Record: held, Node: n})
+		if n != nil && !isListed && p.FlagsSelectPartExplicitly(held.ID()) {
+			containers = append(containers, data.Container{BackupRecord: held, Node: n})
 		}
 	}
-	p.addContainersToComparison(r.From, containers...)
+	p.addRunningContainersToComparison(r.From, containers...)
 	p.Data.WarnOfDatabasesNotInBackup(r.From.Backup, func(name string) bool {
-		isMade := selection.Find(objects, "service."+name) != nil && p.Cluster.Workloads.Application(name) == nil ||
-			slices.ContainsFunc(r.Containers, func(c data.Container) bool { return c.Record.Name == name && !c.ExistsOnNode() })
-		return isMade || p.WantsApplication(p.Cluster.Workloads.ApplicationOf(name))
+		isMade := selection.FindObjectByPartName(objects, "service."+name) != nil && p.Cluster.Workloads.ServiceByName(name) == nil ||
+			slices.ContainsFunc(r.Containers, func(c data.Container) bool { return c.BackupRecord.Name == name && !c.OriginalExistsOnNode() })
+		return isMade || p.FlagsSelectApplication(p.Cluster.Workloads.ApplicationOf(name))
 	})
 	for _, held := range r.From.Backup.Data {
-		place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held)
+		place, _ := p.Cluster.Locator.CurrentLocationOf(r.From.Backup, held)
 		if homes := nodesSourceMovedTo(p.Cluster, r.From.Backup, held); len(homes) == 1 {
 			place.Node = homes[0].Declared.Name
 		}
 		var mounts []state.DataMount
 		for _, a := range lists.Filter(services,
-			func(a *state.Application) bool { return data.UsedCopyAtBackup(a, place, held) }) {
+			func(a *state.Application) bool { return data.ServiceUsedCopyAtBackup(a, place, held) }) {
 			mounts = append(mounts, a.Mounts...)
 		}
 		for _, c := range lists.Filter(containers,
 			func(c data.Container) bool { return c.Node.Declared.Name == place.Node }) {
-			mounts = append(mounts, c.Record.Mounts...)
+			mounts = append(mounts, c.BackupRecord.Mounts...)
 		}
 		for _, m := range p.unrestoredMounts(r, held, place, mounts) {
-			c := p.findOrAddComparison(p.places.BackupHoldingPart(r.From, held.Earlier))
-			c.Mounts = lists.AppendNew(c.Mounts, m)
+			c := p.findOrAddComparison(p.places.LendingBackupByID(r.From, held.Earlier))
+			c.Mounts = lists.AppendIfAbsent(c.Mounts, m)
 		}
 	}
 }
@@ -110,21 +110,21 @@ func (p *comparisonPlanner) unrestoredMounts(
 	mayHaveFiles := !held.Empty() && (held.Lasting == nil || held.Lasting.Files > 0)
 	hasData := !held.Missing && mayHaveFiles && !held.MayShrink
 	isInUse := !held.Unused && !held.IsLeftBehind
-	isRestored := slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool { return d.Source.ID() == held.ID() })
+	isRestored := slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool { return d.BackupRecord.ID() == held.ID() })
 	switch {
 	case n == nil || n.Host.Storage == nil:
 		return nil
 	case !hasData || !isInUse:
 		return nil
-	case isRestored, held.Inside != nil, state.AnyPatternMatches(p.In.Exclude, held.ID()):
+	case isRestored, held.Inside != nil, state.AnyPatternMatchesID(p.In.Exclude, held.ID()):
 		return nil
 	}
-	isMounted := data.ServiceMounts(&state.Application{Mounts: mounts}, place)
-	isWanted := isMounted || slices.Contains(p.In.Only, selection.PartMissing)
+	isMounted := data.ServiceMountsSource(&state.Application{Mounts: mounts}, place)
+	isWanted := isMounted || slices.Contains(p.In.Only, selection.SelectAllMissingParts)
 	if v := n.Host.Storage.Volume(place.Volume); isWanted && isPlainLocalVolume(v) {
 		m := document.KeptMount{Source: held.ID(), Node: place.Node, Path: v.Mountpoint, Optional: !isMounted}
 		isSameHost := held.Machine == state.MachineMark(n.Host.MachineID)
-		knowsCreation := state.IsNewerEngine(n.Host.Engine.Version, "23.0") // Older engines report the last change instead.
+		knowsCreation := state.IsNewerEngineMajorMinor(n.Host.Engine.Version, "23.0") // Older engines report the last change instead.
 		wasRestoredSince := slices.ContainsFunc(n.RestoresOf(held.ID()), func(o state.HostRestore) bool {
 			return o.ID >= held.TakenAt.Format(state.IDTime)
 		})
@@ -159,6 +159,6 @@ func (p *comparisonPlanner) excludesPath(name, node string) bool {
 	if name == path.Dir(name) {
 		return false
 	}
-	id := state.DataDirectory + "." + state.SourceName(name, node)
-	return state.AnyPatternMatches(p.In.Exclude, id) || p.excludesPath(path.Dir(name), node)
+	id := state.DataDirectory + "." + state.DiscoveredSourceName(name, node)
+	return state.AnyPatternMatchesID(p.In.Exclude, id) || p.excludesPath(path.Dir(name), node)
 }

@@ -46,13 +46,13 @@ func (p *Planner) WithNewerPartialBackups(base *lineage.Candidate) *lineage.Cand
 		isFromNewer := func(id string) bool {
 			return c.Backup.Source(id).Earlier == n.Backup.ID && p.places.RestoredWithSwarmFilter(c)(id)
 		}
-		if _, u := p.places.RestorableSourcesIgnoringSpace(c, isFromNewer); u != nil {
+		if _, u := p.places.ResolveSourcesIgnoringSpace(c, isFromNewer); u != nil {
 			return u.Reason
 		}
 		_, why := p.diffNewerSpecs(n, c)
 		return why
 	})
-	return p.withOlderDatabaseImages(p.mergeNewerBackups(base, p.newerBackups, services))
+	return p.withImagesMatchingDatabaseFiles(p.mergeNewerBackups(base, p.newerBackups, services))
 }
 
 // chooseNewerPartialBackups finds the newest good partial backup of each application, and stores the result in
@@ -77,7 +77,7 @@ func (p *Planner) chooseNewerPartialBackups(
 			if slices.Contains(chosen, name) {
 				continue
 			}
-			why := cmp.Or(p.finder.DecryptionProblem(n.Candidate), p.whyWorseThanBase(name, n.Backup, base.Backup, services))
+			why := cmp.Or(p.finder.DecryptionProblem(n.Candidate), p.whyApplicationBackupIsWorse(name, n.Backup, base.Backup, services))
 			if why == "" {
 				why = obstacle(newerPartialBackup{n.Candidate, []string{name}})
 			}
@@ -106,9 +106,9 @@ func (p *Planner) chooseNewerPartialBackups(
 
 // applicationsUsingSource returns the applications in a backup that use one of its sources. A manifest names the users
 // only of an automatically found source, so the users of other sources are looked up in services.
-func (p *common) applicationsUsingSource(b *state.Backup, held state.BackupData, services []state.Application) []string {
+func (p *sharedPlannerState) applicationsUsingSource(b *state.Backup, held state.BackupData, services []state.Application) []string {
 	names := append([]string{held.Application}, held.OtherApplications...)
-	place, _ := p.Cluster.Locator.PlaceOf(b, held)
+	place, _ := p.Cluster.Locator.CurrentLocationOf(b, held)
 	for i := range services {
 		if a := &services[i]; (!held.Found || held.Image != nil) && usesSource(a, held, place) {
 			names = append(names, cmp.Or(a.Stack, a.Name))
@@ -121,12 +121,12 @@ func (p *common) applicationsUsingSource(b *state.Backup, held state.BackupData,
 // container. For a quick backup, that includes the applications without data.
 func (p *Planner) selectedApplicationsIn(b *state.Backup, services []state.Application) (names []string) {
 	for _, held := range b.Data {
-		if p.WantsPart(held.ID()) {
+		if p.FlagsSelectPart(held.ID()) {
 			names = append(names, p.applicationsUsingSource(b, held, services)...)
 		}
 	}
 	for _, c := range b.Containers {
-		if p.WantsPart(c.ID()) {
+		if p.FlagsSelectPart(c.ID()) {
 			names = append(names, c.Application)
 		}
 	}
@@ -136,17 +136,17 @@ func (p *Planner) selectedApplicationsIn(b *state.Backup, services []state.Appli
 			names = append(names, name)
 		}
 	}
-	return lists.Set(names)
+	return lists.SortedUnique(names)
 }
 
-// whyWorseThanBase returns a sentence on why b is a worse backup of the named application than base, or "" if b is not
+// whyApplicationBackupIsWorse returns a sentence on why b is a worse backup of the named application than base, or "" if b is not
 // worse.
-func (p *Planner) whyWorseThanBase(name string, b, base *state.Backup, services []state.Application) string {
-	if fault := lineage.UnusableReason(b, p.In.Now); fault != "" {
+func (p *Planner) whyApplicationBackupIsWorse(name string, b, base *state.Backup, services []state.Application) string {
+	if fault := lineage.ReasonUnusableAsLatest(b, p.In.Now); fault != "" {
 		return "That backup is not used: " + words.Sentence(fault)
 	}
 	isOwn := func(in *state.Backup, d state.BackupData) bool {
-		return p.WantsPart(d.ID()) && slices.Contains(p.applicationsUsingSource(in, d, services), name)
+		return p.FlagsSelectPart(d.ID()) && slices.Contains(p.applicationsUsingSource(in, d, services), name)
 	}
 	for _, d := range b.Data {
 		old := base.CopyOf(d)
@@ -160,7 +160,7 @@ func (p *Planner) whyWorseThanBase(name string, b, base *state.Backup, services 
 	}
 	for _, d := range base.Data { // An older dump would be loaded over the newer files.
 		isOlderDump := d.Dump != nil && !d.Missing && !b.Holds(d.ID())
-		if isOlderDump && isOwn(base, d) && !p.places.IsRedundantSource(b, d, p.WantsPart) {
+		if isOlderDump && isOwn(base, d) && !p.places.SkipsSourceAlthoughWanted(b, d, p.FlagsSelectPart) {
 			return "That backup does not have " + d.ID() + "."
 		}
 	}
@@ -218,10 +218,10 @@ func (p *Planner) mergeNewerBackups(
 	return &lineage.Candidate{Backup: &b, Repository: base.Repository}
 }
 
-// withRecordedNewerBackups returns base merged with the parts from other backups that the record of an interrupted
+// withBackupsOfInterruptedRestore returns base merged with the parts from other backups that the record of an interrupted
 // restore names, and resets p.newerBackups to match the record. It returns nil and a reason if one of those backups is
 // unavailable.
-func (p *Planner) withRecordedNewerBackups(
+func (p *Planner) withBackupsOfInterruptedRestore(
 	base *lineage.Candidate, r *cluster.PendingRestore,
 ) (*lineage.Candidate, string) {
 	p.newerBackups = nil
@@ -239,7 +239,7 @@ func (p *Planner) withRecordedNewerBackups(
 	c, why := p.finder.WithRecordedCopies(p.mergeNewerBackups(base, p.newerBackups,
 		p.Cluster.Observed.Swarm.Applications), r)
 	if c != nil && r.ID == p.Cluster.Observed.Swarm.Epoch {
-		c = p.withOlderDatabaseImages(c)
+		c = p.withImagesMatchingDatabaseFiles(c)
 	}
 	return c, why
 }
@@ -262,27 +262,27 @@ func (p *Planner) recordNewerBackupsUsed(r *data.Restore) {
 			}
 		}
 		if r.Objects != nil ||
-			slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool { return d.Source.Earlier == n.Backup.ID }) {
+			slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool { return d.BackupRecord.Earlier == n.Backup.ID }) {
 			sentences = append(sentences, fmt.Sprintf("%s %s from backup %s (%s old).",
-				words.Few(n.applications, selection.MaxListedNames), words.Plural(len(n.applications), "comes", "come"),
+				words.Few(n.applications, selection.MaxNamesInWarning), words.Plural(len(n.applications), "comes", "come"),
 				n.Backup.ID, words.Span(p.In.Now.Sub(n.Backup.TakenAt))))
 		}
 	}
 	for _, d := range r.Sources {
-		isOfNewer := slices.ContainsFunc(p.applicationsUsingSource(r.From.Backup, d.Source, r.Target.Services),
-			func(name string) bool { return r.NewerBackupByApplication[name] != "" })
-		if isOfNewer && (d.Source.Earlier == "" || r.IsFromOlderBackup(d.Source)) {
-			older = append(older, d.Source.ID())
+		isOfNewer := slices.ContainsFunc(p.applicationsUsingSource(r.From.Backup, d.BackupRecord, r.Target.Services),
+			func(name string) bool { return r.NewerBackupIDByApplication[name] != "" })
+		if isOfNewer && (d.BackupRecord.Earlier == "" || r.IsFromOlderBackup(d.BackupRecord)) {
+			older = append(older, d.BackupRecord.ID())
 		}
 	}
 	for _, c := range r.From.Backup.Containers {
-		if id := r.NewerBackupByApplication[c.Application]; id != "" && c.Earlier != id && p.WantsPart(c.ID()) {
+		if id := r.NewerBackupIDByApplication[c.Application]; id != "" && c.Earlier != id && p.FlagsSelectPart(c.ID()) {
 			older = append(older, c.ID())
 		}
 	}
 	if len(older) > 0 {
 		p.AddHazard(diag.OlderHoldsData, 0, "", "Only an older backup has %s. "+
-			"The rest of the application comes from a newer backup", words.Few(older, selection.MaxListedNames))
+			"The rest of the application comes from a newer backup", words.Few(older, selection.MaxNamesInWarning))
 	}
 	if len(sentences) > 0 {
 		p.AddHazard(diag.NewerBackupUsed, 0, "", "%s", strings.Join(sentences, " "))
@@ -292,8 +292,8 @@ func (p *Planner) recordNewerBackupsUsed(r *data.Restore) {
 // wasRolledBackSince reports whether a rollback of an application began after the backup since was made. No repository
 // records which backup the rollback restored, so it may have been that same backup.
 func (p *Planner) wasRolledBackSince(name string, since *state.Backup) bool {
-	return slices.ContainsFunc(p.Cluster.History.Manifests(), func(b state.Backup) bool {
-		return b.IsUndo() && b.TakenAt.After(since.TakenAt) && state.AnyPatternMatches(b.Only, selection.ApplicationPrefix+name)
+	return slices.ContainsFunc(p.Cluster.History.ReadableManifestsOfSwarm(), func(b state.Backup) bool {
+		return b.IsUndo() && b.TakenAt.After(since.TakenAt) && state.AnyPatternMatchesID(b.Only, selection.ApplicationPrefix+name)
 	})
 }
 
@@ -313,7 +313,7 @@ func (p *Planner) diffNewerSpecs(n newerPartialBackup, all *lineage.Candidate) (
 		})
 	}
 	for _, o := range b.updated {
-		if isStored(o.now) && !isStored(o.Spec) && !state.IsPinnedImage(serviceFromSpec(o.Spec).Image) {
+		if isStored(o.now) && !isStored(o.Spec) && !state.IsImmutableImageReference(serviceFromSpec(o.Spec).Image) {
 			return nil, "That backup does not have the new image of " + o.Name + "."
 		}
 	}
@@ -323,7 +323,7 @@ func (p *Planner) diffNewerSpecs(n newerPartialBackup, all *lineage.Candidate) (
 // diffSpecsFromBackup compares the parts that only names in another backup with the recovered swarm. It returns the
 // objects that differ, or nil and the reason why they can't be restored.
 func (p *Planner) diffSpecsFromBackup(c *lineage.Candidate, only []string) (*objectsBack, string) {
-	apart := p.withScratchPlan() // Refusals in this comparison must not stop the recovery.
+	apart := p.copyWithScratchPlan() // Refusals in this comparison must not stop the recovery.
 	parts, u := apart.search.OpenBackup(cluster.Goal{}, c)
 	if u != nil {
 		p.Plan.Opens = cmp.Or(p.Plan.Opens, apart.Plan.Opens)
@@ -339,7 +339,7 @@ func (p *Planner) diffSpecsFromBackup(c *lineage.Candidate, only []string) (*obj
 			apart.In.Exclude = append(apart.In.Exclude, s.Part())
 		}
 	}
-	b := &objectsBack{common: apart, parts: parts, from: c, to: &data.Target{}, withData: true}
+	b := &objectsBack{sharedPlannerState: apart, parts: parts, from: c, to: &data.TargetSwarm{}, withData: true}
 	b.choice().choose()
 	if b.refused {
 		return nil, apart.Plan.Unmet[0].Reason
@@ -352,7 +352,7 @@ func (p *Planner) diffSpecsFromBackup(c *lineage.Candidate, only []string) (*obj
 // restored, while they are kept stopped. New services are created after the data is restored.
 func (p *Planner) addNewerSpecSteps(r *data.Restore) string {
 	hasBegun := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool {
-		return p.places.IsSourceRestored(r.ID, d.ID())
+		return p.places.HostRecordedSourceAsRestored(r.ID, d.ID())
 	})
 	for _, n := range p.newerBackups {
 		b, why := p.diffNewerSpecs(n, r.From)
@@ -361,26 +361,26 @@ func (p *Planner) addNewerSpecSteps(r *data.Restore) string {
 		}
 		b.through = r.Manager
 		if r.Objects == nil {
-			r.Objects = &data.Objects{}
+			r.Objects = &data.SwarmObjectSteps{}
 		}
-		removed := b.removedServices(r.Target)
+		removed := b.servicesAbsentFromNewerBackup(r.Target)
 		if hasBegun { // A service that runs again has already been updated, and adapted since.
 			b.updated = lists.Filter(b.updated, func(o objectMade) bool { return slices.Contains(r.ServicesKeptStopped, o.Name) })
 			// Others may be new.
 			removed = lists.Filter(removed, func(name string) bool { return slices.Contains(r.ServicesKeptStopped, name) })
 		}
-		b.updateTargetServices(r.Target, removed)
+		b.applyPlannedServicesToTarget(r.Target, removed)
 		b.keepUpdatedServicesStopped(r)
 		if len(removed) > 0 {
-			r.Objects.BeforeData.Steps = append(r.Objects.BeforeData.Steps,
+			r.Objects.StepsBeforeData.Steps = append(r.Objects.StepsBeforeData.Steps,
 				stopServicesStep(*r, removed, "backup "+n.Backup.ID+" no longer has"))
 		}
 		b.addSpecStepsBeforeData(r, "its newer spec")
 		for _, o := range lists.Filter(b.made, isNewService) {
-			list := &r.Objects.Rest
+			list := &r.Objects.RemainingSteps
 			if slices.ContainsFunc(r.Sources,
 				func(d data.RestoredSource) bool { return d.IsDump() && d.Destination.Dump.Service == o.Name }) {
-				list = &r.Objects.DatabaseServers
+				list = &r.Objects.DatabaseServerSteps
 			}
 			o.home = startNodeForNewService(p.Cluster.Observed, *r, serviceFromSpec(o.Spec))
 			list.Steps = append(list.Steps, b.writer().create(o.Kind, []objectMade{o}))
@@ -400,55 +400,55 @@ func (b *objectsBack) addSpecStepsBeforeData(r *data.Restore, specDescription st
 		if o := &d.Step.Objects.Objects[0]; d.Step.Kind == document.UpdateService {
 			o.Version, o.Replaces = 0, state.AnySpec
 			d.Step.Risk = document.Safe
-			d.ChangeDescription = ""
+			d.ChangeNeedingApproval = ""
 			d.Step.Reason = "Gives " + o.Name + " " + specDescription + "."
 		}
-		r.Objects.BeforeData.Steps = append(r.Objects.BeforeData.Steps, d)
+		r.Objects.StepsBeforeData.Steps = append(r.Objects.StepsBeforeData.Steps, d)
 	}
 }
 
 // specBackupOf returns the backup from which a recovery takes a service's spec.
 func (p *Planner) specBackupOf(r data.Restore, a state.Application) *lineage.Candidate {
-	return cmp.Or(p.databaseSpecBackups[a.Name],
+	return cmp.Or(p.specBackupByDatabaseService[a.Name],
 		lists.Find(p.newerBackups, func(n newerPartialBackup) bool { return n.includesService(a) }).Candidate, r.From)
 }
 
-// chooseRecoveredImages decides how the named services and the newly created ones get the images that they ran in the
+// planImagesOfRecoveredServices decides how the named services and the newly created ones get the images that they ran in the
 // backups that their specs come from.
-func (p *Planner) chooseRecoveredImages(r data.Restore, names []string) {
-	objects := r.RequestedObjects()
-	names = slices.Concat(names, objects.DatabaseServers.ServicesToAdapt, objects.Rest.ServicesToAdapt)
+func (p *Planner) planImagesOfRecoveredServices(r data.Restore, names []string) {
+	objects := r.RequestedObjectSteps()
+	names = slices.Concat(names, objects.DatabaseServerSteps.ServicesToAdapt, objects.RemainingSteps.ServicesToAdapt)
 	services := lists.Filter(r.Target.Services, func(a state.Application) bool { return slices.Contains(names, a.Name) })
 	for _, group := range words.GroupBy(services,
 		func(a state.Application) string { return p.specBackupOf(r, a).Backup.ID }) {
 		origin := p.specBackupOf(r, group[0])
 		own := *origin.Backup
 		own.Data, own.Stored = r.From.Backup.Data, r.From.Backup.Stored // Another backup may hold the image.
-		p.images.ChooseImages(&lineage.Candidate{Backup: &own, Repository: origin.Repository}, r.Target,
+		p.images.PlanServiceImages(&lineage.Candidate{Backup: &own, Repository: origin.Repository}, r.Target,
 			lists.Map(group, func(a state.Application) string { return a.Name }), nil)
 	}
-	for _, d := range slices.Concat(objects.DatabaseServers.Steps, objects.Rest.Steps) {
+	for _, d := range slices.Concat(objects.DatabaseServerSteps.Steps, objects.RemainingSteps.Steps) {
 		o := &d.Step.Objects.Objects[0]
 		o.Image = p.Plan.ImageOf(o.Name).Pin
 	}
 }
 
-// removedServices returns the names of the selected applications' services that the target has and the newer backup
+// servicesAbsentFromNewerBackup returns the names of the selected applications' services that the target has and the newer backup
 // does not. Jobs are ignored.
-func (b *objectsBack) removedServices(to *data.Target) (names []string) {
+func (b *objectsBack) servicesAbsentFromNewerBackup(to *data.TargetSwarm) (names []string) {
 	for _, a := range to.Services {
-		if b.WantsApplication(cmp.Or(a.Stack, a.Name)) && !a.IsJob() &&
-			selection.Find(b.parts.Held, "service."+a.Name) == nil {
+		if b.FlagsSelectApplication(cmp.Or(a.Stack, a.Name)) && !a.IsJob() &&
+			selection.FindObjectByPartName(b.parts.Held, "service."+a.Name) == nil {
 			names = append(names, a.Name)
 		}
 	}
 	return names
 }
 
-// updateTargetServices updates the target's list of services to what it will be after the steps: the created and
+// applyPlannedServicesToTarget updates the target's list of services to what it will be after the steps: the created and
 // updated services are added or replaced, and those in removed are dropped.
-func (b *objectsBack) updateTargetServices(to *data.Target, removed []string) {
-	defined := b.plannedServices()
+func (b *objectsBack) applyPlannedServicesToTarget(to *data.TargetSwarm, removed []string) {
+	defined := b.createdOrUpdatedServices()
 	to.Services = lists.Filter(to.Services, func(a state.Application) bool {
 		return !slices.Contains(removed, a.Name) && !slices.ContainsFunc(defined, func(o *state.Application) bool {
 			return o.Name == a.Name
@@ -466,9 +466,9 @@ func (b *objectsBack) updateTargetServices(to *data.Target, removed []string) {
 func (b *objectsBack) keepUpdatedServicesStopped(r *data.Restore) {
 	for i, d := range r.Sources {
 		for _, o := range b.updated {
-			if slices.Contains(b.applicationsUsingSource(r.From.Backup, d.Source, r.Target.Services),
+			if slices.Contains(b.applicationsUsingSource(r.From.Backup, d.BackupRecord, r.Target.Services),
 				selection.ApplicationNameOf(o.Spec)) {
-				r.Sources[i].Destination.Quiesce = lists.AppendNew(r.Sources[i].Destination.Quiesce, o.Name)
+				r.Sources[i].Destination.Quiesce = lists.AppendIfAbsent(r.Sources[i].Destination.Quiesce, o.Name)
 			}
 		}
 	}
@@ -483,12 +483,12 @@ func startNodeForNewService(st *state.State, r data.Restore, a *state.Applicatio
 	}
 	for _, n := range r.Target.EligibleNodes(a) {
 		hasData := func(d data.RestoredSource) bool {
-			return d.Node == n.Declared && !d.Source.Shared && data.ServiceMounts(a, &d.Destination)
+			return d.Node == n.Declared && !d.BackupRecord.Shared && data.ServiceMountsSource(a, &d.Destination)
 		}
 		isNamesake := func(o data.TargetNode) bool { return o.ID != n.ID && strings.EqualFold(o.Hostname, n.Hostname) }
 		switch {
 		case n.ID != a.Tasks[0].NodeID && !slices.ContainsFunc(r.Sources, hasData):
-		case !st.IsHostnameShared(n.Hostname) && !slices.ContainsFunc(r.Target.Nodes, isNamesake):
+		case !st.IsHostnameShared(n.Hostname) && !slices.ContainsFunc(r.Target.ActiveNodes, isNamesake):
 			return string(state.HomeNamed(n.Hostname))
 		case n.Declared != nil:
 			return string(state.HomeOfBlock(n.Declared.Declared.Name))

@@ -18,10 +18,10 @@ import (
 
 // objectsBack are the single objects that a plan brings back.
 type objectsBack struct {
-	*common
+	*sharedPlannerState
 	parts   *state.Parts
 	from    *lineage.Candidate
-	to      *data.Target
+	to      *data.TargetSwarm
 	goal    cluster.Goal
 	through *cluster.Node // the manager by which the swarm is told
 	asked   []state.Spec  // by name, not by a service that needs them
@@ -70,9 +70,9 @@ func (b objectChoice) choose() {
 		return
 	}
 	for _, s := range b.asked {
-		b.take(s, selection.NewName(b.In.Only, s), "")
+		b.take(s, selection.RequestedNewObjectName(b.In.Only, s), "")
 	}
-	b.checkPortConflicts()
+	b.refuseOrWarnOfPortConflicts()
 	b.reportOtherValues()
 }
 
@@ -104,7 +104,7 @@ func (b objectChoice) take(s state.Spec, as, by string) {
 	if as != "" {
 		name = as
 	}
-	there := selection.LiveCounterpart(b.parts.Live, s, name)
+	there := selection.CollidingLiveObject(b.parts.Live, s, name)
 	if why := s.Fields["unreadable"].Value; why != "" {
 		b.refuse(s, "Leave it out: -exclude="+s.Part()+".", "The backup's entry for the service can't be read: %s", words.Clause(why))
 		return
@@ -123,14 +123,14 @@ func (b objectChoice) take(s state.Spec, as, by string) {
 		}
 		b.refuseStartWithEmptyVolume(s)
 		made := objectMade{Spec: s, as: as, by: by}
-		if s.Kind == "network" && !b.checkNetworkCanBeCreated(&made) {
+		if s.Kind == "network" && !b.prepareOrRefuseNetwork(&made) {
 			return
 		}
 		b.made = append(b.made, made)
 		b.bringAlong(s)
 		return
 	}
-	changes := slices.DeleteFunc(differences(*there, s), func(f specdiff.Field) bool { return b.wasAdaptedByRestore(f.Path, *there, s) })
+	changes := slices.DeleteFunc(differences(*there, s), func(f specdiff.Field) bool { return b.fieldDiffersOnlyByAdaptation(f.Path, *there, s) })
 	subnets := diffSubnets(*there, s)
 	switch {
 	case s.Kind == "network" && len(changes)+len(subnets) > 0 && (by != "" || len(changes) == 0 || !b.named(s)): // it got others where its own were taken
@@ -160,7 +160,7 @@ func (b objectChoice) take(s state.Spec, as, by string) {
 func (b *objectsBack) named(s state.Spec) bool {
 	return slices.ContainsFunc(b.In.Only, func(part string) bool {
 		pattern, _ := selection.SplitRename(part)
-		return state.AnyPatternMatches([]string{pattern}, s.Part())
+		return state.AnyPatternMatchesID([]string{pattern}, s.Part())
 	})
 }
 
@@ -185,9 +185,9 @@ func (b *objectsBack) users(part string) (names []string) {
 // bringAlong takes what a service refers to, and says what of it can't be as it was.
 func (b objectChoice) bringAlong(s state.Spec) {
 	for _, need := range s.Needs {
-		held, there := selection.Find(b.parts.Held, need), selection.Find(b.parts.Live, need)
+		held, there := selection.FindObjectByPartName(b.parts.Held, need), selection.FindObjectByPartName(b.parts.Live, need)
 		switch {
-		case held != nil && selection.IsObjectExcluded(b.In.Exclude, *held) && selection.LiveCounterpart(b.parts.Live, *held, held.Name) == nil:
+		case held != nil && selection.IsObjectExcluded(b.In.Exclude, *held) && selection.CollidingLiveObject(b.parts.Live, *held, held.Name) == nil:
 			b.refuse(s, "Create an object with that name first, or leave the service out too: -exclude="+s.Part(),
 				"Service %s needs %s, which -exclude leaves out and the swarm does not have", s.Name, need)
 		case held != nil:

@@ -35,8 +35,8 @@ func serviceFromSpec(s state.Spec) *state.Application {
 	return a
 }
 
-// plannedServices returns the services that the plan creates or updates.
-func (b *objectsBack) plannedServices() (list []*state.Application) {
+// createdOrUpdatedServices returns the services that the plan creates or updates.
+func (b *objectsBack) createdOrUpdatedServices() (list []*state.Application) {
 	for _, o := range slices.Concat(b.made, b.updated) {
 		if o.Kind == "service" {
 			list = append(list, serviceFromSpec(o.Spec))
@@ -48,14 +48,14 @@ func (b *objectsBack) plannedServices() (list []*state.Application) {
 // serviceNeedsSource reports whether a service mounts a backed-up source. If the backup has copies from several nodes,
 // the service needs only the copies that its tasks used.
 func (b *objectsBack) serviceNeedsSource(a *state.Application, held state.BackupData) bool {
-	d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
-	if held.Dump != nil || b.Cluster.Homes.IsOldCopy(b.from.Backup, held) {
+	d, _ := b.Cluster.Locator.CurrentLocationOf(b.from.Backup, held)
+	if held.Dump != nil || b.Cluster.Homes.IsOldCopyInBackup(b.from.Backup, held) {
 		return false
 	}
 	if len(a.Tasks) > 0 && b.from.Backup.HoldsPerNode(held) {
-		return data.UsedCopyAtBackup(a, d, held)
+		return data.ServiceUsedCopyAtBackup(a, d, held)
 	}
-	return data.ServiceMounts(a, d)
+	return data.ServiceMountsSource(a, d)
 }
 
 // nodesWithSource returns the nodes on which a source currently exists for a service. A node other than the source's own
@@ -64,8 +64,8 @@ func (b *objectsBack) nodesWithSource(a *state.Application, held state.BackupDat
 	if homes := nodesSourceMovedTo(b.Cluster, b.from.Backup, held); len(homes) > 0 {
 		return homes
 	}
-	d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
-	return slices.DeleteFunc(b.Cluster.Locator.NodesHolding(b.from.Backup, held), func(n *cluster.Node) bool {
+	d, _ := b.Cluster.Locator.CurrentLocationOf(b.from.Backup, held)
+	return slices.DeleteFunc(b.Cluster.Locator.NodesStillHolding(b.from.Backup, held), func(n *cluster.Node) bool {
 		return n.Declared.Name != d.Node && !held.Shared && !b.mayStartOn(a, n)
 	})
 }
@@ -80,51 +80,51 @@ func (b *objectsBack) mayStartOn(a *state.Application, n *cluster.Node) bool {
 func (b objectData) mustRestoreForService(a *state.Application, held state.BackupData) bool {
 	if v, isOfService := held.ServiceVolume(); isOfService {
 		// The spec in the backup lacks the volume that an earlier restore has given the service.
-		now := b.Cluster.Workloads.Application(a.Name)
-		return b.mayRestoreImplicitly(held) && v.Service == a.Name && (now == nil || now.MountsVolume(v.Named()))
+		now := b.Cluster.Workloads.ServiceByName(a.Name)
+		return b.mayRestoreSourceImplicitly(held) && v.Service == a.Name && (now == nil || now.MountsVolume(v.Named()))
 	}
-	if !b.mayRestoreImplicitly(held) || !b.serviceNeedsSource(a, held) || len(b.nodesWithSource(a, held)) > 0 {
+	if !b.mayRestoreSourceImplicitly(held) || !b.serviceNeedsSource(a, held) || len(b.nodesWithSource(a, held)) > 0 {
 		return false
 	}
-	d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
+	d, _ := b.Cluster.Locator.CurrentLocationOf(b.from.Backup, held)
 	n := b.Cluster.Membership.Node(d.Node)
 	return n == nil || n.PresenceOf(d, held) == state.Absent || n.Host.Storage != nil
 }
 
-// mayRestoreImplicitly reports whether a source may be restored without being named: it is not an image, the backup has
+// mayRestoreSourceImplicitly reports whether a source may be restored without being named: it is not an image, the backup has
 // its data, and -exclude does not name it.
-func (b objectData) mayRestoreImplicitly(held state.BackupData) bool {
-	return held.Kind != state.DataImage && !held.Missing && !state.AnyPatternMatches(b.In.Exclude, held.ID())
+func (b objectData) mayRestoreSourceImplicitly(held state.BackupData) bool {
+	return held.Kind != state.DataImage && !held.Missing && !state.AnyPatternMatchesID(b.In.Exclude, held.ID())
 }
 
-// missingSourcesToRestore returns the IDs of the volumes, directories and dumps that are restored because they are
+// missingSourceIDsToRestore returns the IDs of the volumes, directories and dumps that are restored because they are
 // missing, although -only does not name them. It warns about the sources and containers that could not be checked.
-func (b objectData) missingSourcesToRestore() (ids []string) {
+func (b objectData) missingSourceIDsToRestore() (ids []string) {
 	var unchecked []string
-	services := b.plannedServices()
+	services := b.createdOrUpdatedServices()
 	for _, held := range b.WithSelectableSources(b.from.Backup).Data {
 		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool {
 			return b.mustRestoreForService(a, held)
 		})
 		switch {
-		case b.WantsPart(held.ID()) || !b.mayRestoreImplicitly(held) || held.Dump != nil:
+		case b.FlagsSelectPart(held.ID()) || !b.mayRestoreSourceImplicitly(held) || held.Dump != nil:
 		case isNeeded || held.Inside != nil:
 			ids = append(ids, held.ID())
-		case !slices.Contains(b.In.Only, selection.PartMissing):
-		case b.Cluster.Locator.Presence(b.from.Backup, held) == state.Absent:
+		case !slices.Contains(b.In.Only, selection.SelectAllMissingParts):
+		case b.Cluster.Locator.PresenceOnHosts(b.from.Backup, held) == state.Absent:
 			ids = append(ids, held.ID())
-		case b.Cluster.Locator.Presence(b.from.Backup, held) == state.Unknown:
+		case b.Cluster.Locator.PresenceOnHosts(b.from.Backup, held) == state.Unknown:
 			unchecked = append(unchecked, held.ID())
 		}
 	}
-	isBrought := func(id string) bool { return b.WantsPart(id) || slices.Contains(ids, id) }
+	isBrought := func(id string) bool { return b.FlagsSelectPart(id) || slices.Contains(ids, id) }
 	for _, held := range b.from.Backup.Data {
-		isOpen := held.Dump != nil && !b.WantsPart(held.ID()) && !state.AnyPatternMatches(b.In.Exclude, held.ID())
+		isOpen := held.Dump != nil && !b.FlagsSelectPart(held.ID()) && !state.AnyPatternMatchesID(b.In.Exclude, held.ID())
 		if isOpen && b.mustLoadDump(held, isBrought) {
 			ids = append(ids, held.ID())
 		}
 	}
-	unchecked = append(unchecked, b.uncheckedContainers()...)
+	unchecked = append(unchecked, b.containerIDsOfUnknownExistence()...)
 	if len(unchecked) > 0 {
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 			Code: diag.NodeNotChecked,
@@ -136,11 +136,11 @@ func (b objectData) missingSourcesToRestore() (ids []string) {
 	return ids
 }
 
-// uncheckedContainers returns the IDs of the containers for which -only=missing can't tell whether they still exist.
-func (b objectData) uncheckedContainers() (ids []string) {
+// containerIDsOfUnknownExistence returns the IDs of the containers for which -only=missing can't tell whether they still exist.
+func (b objectData) containerIDsOfUnknownExistence() (ids []string) {
 	for _, held := range b.from.Backup.Containers {
-		isOpen := slices.Contains(b.In.Only, selection.PartMissing) && !b.WantsPart(held.ID()) &&
-			!state.AnyPatternMatches(b.In.Exclude, held.ID())
+		isOpen := slices.Contains(b.In.Only, selection.SelectAllMissingParts) && !b.FlagsSelectPart(held.ID()) &&
+			!state.AnyPatternMatchesID(b.In.Exclude, held.ID())
 		if isOpen && b.Cluster.Locator.ContainerPresence(held) == state.Unknown {
 			ids = append(ids, held.ID())
 		}
@@ -148,35 +148,35 @@ func (b objectData) uncheckedContainers() (ids []string) {
 	return ids
 }
 
-// chooseData returns the restore of the data and containers that are named or missing, and of the images that nodes
+// buildNamedOrMissingRestore returns the restore of the data and containers that are named or missing, and of the images that nodes
 // lack. u is set if the restore is impossible.
-func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
+func (b objectData) buildNamedOrMissingRestore() (r data.Restore, u *cluster.Unmet) {
 	r = data.Restore{
 		ID:                   b.Data.NewRestoreID(b.from),
 		From:                 b.from,
 		Target:               b.to,
 		ReplacesExistingData: true,
 		Manager:              b.through,
-		Reason:               "You asked for a data restore",
+		FirstStepReason:      "You asked for a data restore",
 	}
 	if !b.withData {
-		r.Reason = "Data that services use is missing"
+		r.FirstStepReason = "Data that services use is missing"
 	}
-	gone := b.missingSourcesToRestore()
-	if b.finder.ChoosesBackupAutomatically() && slices.Contains(b.In.Only, selection.PartMissing) {
+	gone := b.missingSourceIDsToRestore()
+	if b.finder.ChoosesBackupAutomatically() && slices.Contains(b.In.Only, selection.SelectAllMissingParts) {
 		b.search.WarnOfEarlierDeletions(b.from.Backup)
 	}
-	if r.Sources, u = b.places.RestorableSources(b.from,
-		func(id string) bool { return b.WantsPart(id) || slices.Contains(gone, id) }); u != nil {
+	if r.Sources, u = b.places.ResolveAllSourcesOrRefuse(b.from,
+		func(id string) bool { return b.FlagsSelectPart(id) || slices.Contains(gone, id) }); u != nil {
 		return r, u
 	}
 	for i := range r.Sources {
-		r.Sources[i].OnlyIfMissing = slices.Contains(gone, r.Sources[i].Source.ID())
+		r.Sources[i].OnlyIfMissing = slices.Contains(gone, r.Sources[i].BackupRecord.ID())
 	}
 	// The swarm's record takes from the last source whether the restore replaces existing data, so those sources go
 	// last.
 	slices.SortStableFunc(r.Sources, func(x, y data.RestoredSource) int {
-		return fillsEmptyLocationRank(y) - fillsEmptyLocationRank(x)
+		return sortKeyOneIfOnlyMissing(y) - sortKeyOneIfOnlyMissing(x)
 	})
 	if u = b.places.TakeOverInterruptedRestores(b.goal, &r); u != nil {
 		return r, u
@@ -184,48 +184,48 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	b.constrainServicesToDataNodes(r.Sources)
 	b.warnOfWritesLeftBehind(r.Sources)
 	b.choice().warnOfUnschedulableServices()
-	for _, a := range b.plannedServices() {
+	for _, a := range b.createdOrUpdatedServices() {
 		a.Tasks = nil
 		b.to.Services = append(slices.DeleteFunc(slices.Clone(b.to.Services),
 			func(o state.Application) bool { return o.Name == a.Name }), *a)
 	}
-	if u = b.chooseImages(); u != nil {
+	if u = b.chooseAndPinServiceImages(); u != nil {
 		return r, u
 	}
-	r.Images = append(b.images.ImageLoads(b.from.Backup, b.to, b.WantsPart, true), b.missingImages()...)
+	r.Images = append(b.images.LoadsForMissingImages(b.from.Backup, b.to, b.FlagsSelectPart, true), b.loadsForImplicitlyNeededImages()...)
 	b.refuseIfDataNodeInactive(r)
 	b.refuseIfDataNodeLost(r)
-	b.lacks, u = b.Data.Containers.ChooseContainers(&r, func(c data.Container) bool {
-		isMissing := slices.Contains(b.In.Only, selection.PartMissing) &&
-			b.Cluster.Locator.ContainerPresence(c.Record) == state.Absent
-		return isMissing || b.WantsPart(c.Record.ID())
+	b.lacks, u = b.Data.Containers.AddContainersToRestore(&r, func(c data.Container) bool {
+		isMissing := slices.Contains(b.In.Only, selection.SelectAllMissingParts) &&
+			b.Cluster.Locator.ContainerPresence(c.BackupRecord) == state.Absent
+		return isMissing || b.FlagsSelectPart(c.BackupRecord.ID())
 	})
 	b.choice().chooseNetworksAndConnections(r)
 	return r, u
 }
 
-// fillsEmptyLocationRank returns a sort key: 1 for a source that only fills an empty location, and 0 for one that
+// sortKeyOneIfOnlyMissing returns a sort key: 1 for a source that only fills an empty location, and 0 for one that
 // replaces data.
-func fillsEmptyLocationRank(d data.RestoredSource) int {
+func sortKeyOneIfOnlyMissing(d data.RestoredSource) int {
 	if d.OnlyIfMissing {
 		return 1
 	}
 	return 0
 }
 
-// missingImages returns the loads of the images that -only does not name, but that a restored service needs or that
+// loadsForImplicitlyNeededImages returns the loads of the images that -only does not name, but that a restored service needs or that
 // -only=missing finds missing.
-func (b objectData) missingImages() (list []data.ImageLoad) {
-	unnamed := func(id string) bool { return !b.WantsPart(id) && !state.AnyPatternMatches(b.In.Exclude, id) }
-	services := b.plannedServices()
-	for _, load := range b.images.ImageLoads(b.from.Backup, b.to, unnamed, false) {
+func (b objectData) loadsForImplicitlyNeededImages() (list []data.ImageLoad) {
+	unnamed := func(id string) bool { return !b.FlagsSelectPart(id) && !state.AnyPatternMatchesID(b.In.Exclude, id) }
+	services := b.createdOrUpdatedServices()
+	for _, load := range b.images.LoadsForMissingImages(b.from.Backup, b.to, unnamed, false) {
 		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool {
 			return a.Image == load.Source.Image.Reference
 		})
-		isGone := len(load.WaitingServices) > 0 || b.Cluster.Locator.Presence(b.from.Backup, load.Source) == state.Absent &&
+		isGone := len(load.WaitingServices) > 0 || b.Cluster.Locator.PresenceOnHosts(b.from.Backup, load.Source) == state.Absent &&
 			!b.isUsedOnlyByExcludedServices(load.Source.Image)
 		load.OnlyIfMissing = true
-		if isNeeded || isGone && slices.Contains(b.In.Only, selection.PartMissing) {
+		if isNeeded || isGone && slices.Contains(b.In.Only, selection.SelectAllMissingParts) {
 			list = append(list, load)
 		}
 	}
@@ -239,15 +239,15 @@ func (b objectData) isUsedOnlyByExcludedServices(image *state.BackupImage) bool 
 	})
 }
 
-// wasAdaptedByRestore reports whether a field of a live service differs from the backup only because an earlier restore
+// fieldDiffersOnlyByAdaptation reports whether a field of a live service differs from the backup only because an earlier restore
 // has adapted it, to a local image tag or to a replacement node.
-func (b *objectsBack) wasAdaptedByRestore(path string, now, held state.Spec) bool {
+func (b *objectsBack) fieldDiffersOnlyByAdaptation(path string, now, held state.Spec) bool {
 	if image := held.Fields["image"].Value; path == "image" {
-		return state.IsPinnedImage(image) && now.Fields["image"].Value == state.LoadedImageTag(image)
+		return state.IsImmutableImageReference(image) && now.Fields["image"].Value == state.TagForRestoredImage(image)
 	}
 	sorted := func(list []string) string { return strings.Join(slices.Sorted(slices.Values(list)), ",") }
 	return path == "constraints" && len(b.to.Successions) > 0 &&
-		sorted(now.Constraints) == sorted(placement.WithSuccessors(held.Constraints, b.to.Successions))
+		sorted(now.Constraints) == sorted(placement.RewriteConstraintsToSuccessors(held.Constraints, b.to.Successions))
 }
 
 // mustLoadDump reports whether a dump has to be restored, because the plan creates its database service and that
@@ -258,8 +258,8 @@ func (b objectData) mustLoadDump(held state.BackupData, isRestored func(id strin
 	at := slices.IndexFunc(b.made, func(o objectMade) bool { return isService(o.Spec) })
 	switch files := b.Cluster.Locator.DumpedFilesPresence(held); {
 	case cluster.IsRestorePending(b.Cluster.Observed, held.ID()):
-		return slices.ContainsFunc(b.asked, isService) || slices.Contains(b.In.Only, selection.PartMissing)
-	case at < 0 || b.places.IsRedundantSource(b.from.Backup, held, isRestored):
+		return slices.ContainsFunc(b.asked, isService) || slices.Contains(b.In.Only, selection.SelectAllMissingParts)
+	case at < 0 || b.places.SkipsSourceAlthoughWanted(b.from.Backup, held, isRestored):
 	case files == state.Present &&
 		b.mayStartOn(serviceFromSpec(b.made[at].Spec), b.Cluster.Membership.Successor(held.Node, held.NodeID)):
 		b.Data.WarnOfSkippedDump(b.from.Backup, held)
@@ -273,25 +273,25 @@ func (b objectData) mustLoadDump(held state.BackupData, isRestored func(id strin
 	return false
 }
 
-// chooseImages decides which images the restored services run, and adds pinned images to their updates. It returns an
+// chooseAndPinServiceImages decides which images the restored services run, and adds pinned images to their updates. It returns an
 // unmet goal if a required image is no longer available.
-func (b objectData) chooseImages() *cluster.Unmet {
+func (b objectData) chooseAndPinServiceImages() *cluster.Unmet {
 	specs := lists.Map(slices.Concat(b.made, b.updated), func(o objectMade) state.Spec { return o.Spec })
 	specs = append(specs,
-		lists.Filter(b.asked, func(s state.Spec) bool { return b.WantsApplication(selection.ApplicationNameOf(s)) })...)
+		lists.Filter(b.asked, func(s state.Spec) bool { return b.FlagsSelectApplication(selection.ApplicationNameOf(s)) })...)
 	specs = lists.Filter(specs, selection.IsService)
 	var names, required []string
 	for _, s := range specs {
 		names = append(names, s.Name)
-		stopsOthers := b.WantsApplication(selection.ApplicationNameOf(s)) &&
+		stopsOthers := b.FlagsSelectApplication(selection.ApplicationNameOf(s)) &&
 			slices.Contains(b.Cluster.Sources.ApplicationNames(), selection.ApplicationNameOf(s))
-		if serviceFromSpec(s).Ran() && (stopsOthers || selection.Find(b.parts.Live, s.Part()) != nil) {
+		if serviceFromSpec(s).Ran() && (stopsOthers || selection.FindObjectByPartName(b.parts.Live, s.Part()) != nil) {
 			required = append(required, s.Name)
 		}
 	}
-	b.images.ChooseImages(b.from, b.to, names, required)
+	b.images.PlanServiceImages(b.from, b.to, names, required)
 	for _, s := range specs {
-		if pin, now := b.Plan.ImageOf(s.Name).Pin, selection.Find(b.parts.Live, s.Part()); pin != "" && now != nil {
+		if pin, now := b.Plan.ImageOf(s.Name).Pin, selection.FindObjectByPartName(b.parts.Live, s.Part()); pin != "" && now != nil {
 			b.pinImageInUpdate(s, *now, pin)
 		}
 	}

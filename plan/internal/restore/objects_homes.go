@@ -19,12 +19,12 @@ import (
 
 // This file keeps a service on the node with its data when the service's definition is restored from a backup.
 
-// nodesWithServiceData returns the nodes whose local disks will hold a service's non-disposable data after the plan. It
+// nodesWithNonDisposableData returns the nodes whose local disks will hold a service's non-disposable data after the plan. It
 // returns none for a service that runs on another node than its data and gets no data restored, because a person has to
 // choose between the copies.
-func (b *objectsBack) nodesWithServiceData(o objectMade, restored []data.RestoredSource) []*cluster.Node {
+func (b *objectsBack) nodesWithNonDisposableData(o objectMade, restored []data.RestoredSource) []*cluster.Node {
 	return b.nodesWithMatchingData(o, restored, func(held state.BackupData) bool {
-		return !b.Cluster.Durability.IsDisposableCopy(held)
+		return !b.Cluster.Durability.IsDisposableInBackup(held)
 	})
 }
 
@@ -40,9 +40,9 @@ func (b *objectsBack) nodesWithMatchingData(
 	for _, held := range b.from.Backup.Data {
 		isOwnDump := held.Dump != nil && held.Dump.Service == o.Name
 		if !exists && isOwnDump && b.Cluster.Locator.DumpedFilesPresence(held) == state.Present {
-			nodes = lists.AppendNew(nodes, b.Cluster.Membership.Successor(held.Node, held.NodeID))
+			nodes = lists.AppendIfAbsent(nodes, b.Cluster.Membership.Successor(held.Node, held.NodeID))
 		}
-		d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
+		d, _ := b.Cluster.Locator.CurrentLocationOf(b.from.Backup, held)
 		isShared := held.Shared || slices.Contains(o.Shared, d.Volume)
 		if isShared || !b.serviceNeedsSource(a, held) {
 			continue
@@ -50,52 +50,52 @@ func (b *objectsBack) nodesWithMatchingData(
 		if !data.ServiceMountsAsData(a, d) || !counts(held) {
 			continue
 		}
-		if at := slices.IndexFunc(restored, func(d data.RestoredSource) bool { return d.Source.ID() == held.ID() }); at >= 0 {
-			nodes = lists.AppendNew(nodes, restored[at].Node)
-		} else if !exists && !b.isSourceAbandoned(a, held) {
-			nodes = lists.AppendNew(nodes, b.nodesWithSource(a, held)...)
+		if at := slices.IndexFunc(restored, func(d data.RestoredSource) bool { return d.BackupRecord.ID() == held.ID() }); at >= 0 {
+			nodes = lists.AppendIfAbsent(nodes, restored[at].Node)
+		} else if !exists && !b.isSourceExcludedAndUnusable(a, held) {
+			nodes = lists.AppendIfAbsent(nodes, b.nodesWithSource(a, held)...)
 		}
 	}
 	if len(nodes) > 0 {
 		return nodes
 	}
 	for _, h := range b.Cluster.Homes.All().OfService(o.Name) {
-		isGivenUp := !exists && state.AnyPatternMatches(b.In.Exclude, h.ID)
-		if h.IsShare() || isGivenUp || !data.ServiceMounts(a, cluster.SourceFromID(h.ID)) {
+		isGivenUp := !exists && state.AnyPatternMatchesID(b.In.Exclude, h.ID)
+		if h.IsShare() || isGivenUp || !data.ServiceMountsSource(a, cluster.SourceFromID(h.ID)) {
 			continue
 		}
 		if h.StartsOutsideHome {
 			return nil
 		}
-		nodes = lists.AppendNew(nodes, lists.Map(h.StartHosts, b.Cluster.Membership.NodeOfHost)...)
+		nodes = lists.AppendIfAbsent(nodes, lists.Map(h.StartHosts, b.Cluster.Membership.NodeOfHost)...)
 	}
 	return nodes
 }
 
-// lastNodesOutsideDataHome returns the nodes on which a service last ran, if it has no task now and those nodes are not
+// lastNodesIfAwayFromData returns the nodes on which a service last ran, if it has no task now and those nodes are not
 // the ones that hold its current data.
-func (b *objectsBack) lastNodesOutsideDataHome(service string) (nodes []*cluster.Node) {
+func (b *objectsBack) lastNodesIfAwayFromData(service string) (nodes []*cluster.Node) {
 	for _, h := range b.Cluster.Homes.All().OfService(service) {
 		if h.StartsOutsideHome && len(h.MisplacedHosts) == 0 {
-			nodes = lists.AppendNew(nodes, lists.Map(h.StartHosts, b.Cluster.Membership.NodeOfHost)...)
+			nodes = lists.AppendIfAbsent(nodes, lists.Map(h.StartHosts, b.Cluster.Membership.NodeOfHost)...)
 		}
 	}
 	return nodes
 }
 
-// isSourceAbandoned reports whether the user has abandoned a source: -exclude names it, and the service can't start on
+// isSourceExcludedAndUnusable reports whether the user has abandoned a source: -exclude names it, and the service can't start on
 // any node that has it.
-func (b *objectsBack) isSourceAbandoned(a *state.Application, held state.BackupData) bool {
+func (b *objectsBack) isSourceExcludedAndUnusable(a *state.Application, held state.BackupData) bool {
 	mayStart := func(n *cluster.Node) bool { return b.mayStartOn(a, n) }
-	return state.AnyPatternMatches(b.In.Exclude, held.ID()) && !slices.ContainsFunc(b.nodesWithSource(a, held), mayStart)
+	return state.AnyPatternMatchesID(b.In.Exclude, held.ID()) && !slices.ContainsFunc(b.nodesWithSource(a, held), mayStart)
 }
 
-// startNodeID returns the ID of the node to which a restored service is temporarily constrained until it runs: the only
+// temporaryConstraintNodeID returns the ID of the node to which a restored service is temporarily constrained until it runs: the only
 // node that has or gets the service's data. It returns "" if the swarm may choose. A service that is not expected to
 // run gets no constraint, because the constraint would never be removed.
-func (b *objectsBack) startNodeID(o objectMade, restored []data.RestoredSource) string {
+func (b *objectsBack) temporaryConstraintNodeID(o objectMade, restored []data.RestoredSource) string {
 	a := serviceFromSpec(o.Spec)
-	live := b.Cluster.Workloads.Application(o.Name)
+	live := b.Cluster.Workloads.ServiceByName(o.Name)
 	runsNow := live != nil && live.Ran()
 	waitedForNode := taskNodeCount(o.Spec) == 1 && o.Tasks[0].NodeID == ""
 	wantsTasks := !o.Finished && concurrentTaskCount(o.Spec, 1) > 0
@@ -103,12 +103,12 @@ func (b *objectsBack) startNodeID(o objectMade, restored []data.RestoredSource) 
 	if a.Mode != state.ModeReplicated || taskNodeCount(o.Spec) > 1 || !isExpectedToRun {
 		return ""
 	}
-	homes := b.nodesWithServiceData(o, restored)
+	homes := b.nodesWithNonDisposableData(o, restored)
 	if len(homes) == 0 {
-		homes = b.lastNodesOutsideDataHome(o.Name)
+		homes = b.lastNodesIfAwayFromData(o.Name)
 	}
 	if len(homes) == 0 { // Disposable data justifies a constraint, but not waiting for its node.
-		homes = lists.Filter(b.nodesWithMatchingData(o, restored, b.Cluster.Durability.IsDisposableCopy),
+		homes = lists.Filter(b.nodesWithMatchingData(o, restored, b.Cluster.Durability.IsDisposableInBackup),
 			func(n *cluster.Node) bool { return b.mayStartOn(a, n) })
 	}
 	if len(homes) != 1 || !isSwarmMember(homes[0]) {
@@ -122,9 +122,9 @@ func (b *objectsBack) startNodeID(o objectMade, restored []data.RestoredSource) 
 	return homes[0].Entry.ID
 }
 
-// isAwaited reports whether the plan waits for a service of the backup to run. It waits for each service that ran in
+// planWaitsForService reports whether the plan waits for a service of the backup to run. It waits for each service that ran in
 // the backup, and for each service with a temporary constraint, which has to stay until the service runs.
-func (b objectWriter) isAwaited(s state.Spec) bool {
+func (b objectWriter) planWaitsForService(s state.Spec) bool {
 	isTied := func(o objectMade) bool { return o.Part() == s.Part() && o.home != "" }
 	return serviceFromSpec(s).Ran() || slices.ContainsFunc(b.made, isTied) || slices.ContainsFunc(b.updated, isTied)
 }
@@ -134,7 +134,7 @@ func isSwarmMember(n *cluster.Node) bool { return n != nil && n.Entry != nil }
 
 // taskNodeCount returns the number of nodes on which a service had tasks.
 func taskNodeCount(s state.Spec) int {
-	return len(lists.Set(lists.Map(s.Tasks, func(t state.PlannedTask) string { return t.NodeID })))
+	return len(lists.SortedUnique(lists.Map(s.Tasks, func(t state.PlannedTask) string { return t.NodeID })))
 }
 
 // constrainServicesToDataNodes replaces the backed-up placement constraints that would keep services away from their
@@ -142,9 +142,9 @@ func taskNodeCount(s state.Spec) int {
 func (b objectData) constrainServicesToDataNodes(restored []data.RestoredSource) {
 	for _, list := range [][]objectMade{b.made, b.updated} {
 		for i, o := range list {
-			homes := b.nodesWithServiceData(o, restored)
+			homes := b.nodesWithNonDisposableData(o, restored)
 			if len(homes) == 0 {
-				homes = b.constrainedDisposableDataNodes(o, restored)
+				homes = b.disposableDataNodeIfConstrained(o, restored)
 			}
 			if len(homes) == 0 || lists.Count(homes, isSwarmMember) < len(homes) || taskNodeCount(o.Spec) > len(homes) {
 				continue
@@ -156,12 +156,12 @@ func (b objectData) constrainServicesToDataNodes(restored []data.RestoredSource)
 	}
 }
 
-// constrainedDisposableDataNodes returns the node to which a service's disposable data is restored, if the service's
+// disposableDataNodeIfConstrained returns the node to which a service's disposable data is restored, if the service's
 // current constraints allow only that node. It returns nil otherwise. Disposable data justifies keeping a constraint,
 // but not adding one.
-func (b objectData) constrainedDisposableDataNodes(o objectMade, restored []data.RestoredSource) []*cluster.Node {
+func (b objectData) disposableDataNodeIfConstrained(o objectMade, restored []data.RestoredSource) []*cluster.Node {
 	isRestored := func(held state.BackupData) bool {
-		return slices.ContainsFunc(restored, func(d data.RestoredSource) bool { return d.Source.ID() == held.ID() })
+		return slices.ContainsFunc(restored, func(d data.RestoredSource) bool { return d.BackupRecord.ID() == held.ID() })
 	}
 	if len(o.now.Constraints) == 0 || len(b.Cluster.Homes.All().OfService(o.Name)) > 0 {
 		return nil
@@ -177,7 +177,7 @@ func (b objectData) constrainedDisposableDataNodes(o objectMade, restored []data
 // constraintsToStayOnNodes returns the constraints that keep a service on the nodes with its data, or nil if the
 // constraints in the backup are to be used.
 func (b objectData) constraintsToStayOnNodes(o objectMade, homes []*cluster.Node) []string {
-	ids := lists.Set(lists.Map(homes, func(n *cluster.Node) string { return n.Entry.ID }))
+	ids := lists.SortedUnique(lists.Map(homes, func(n *cluster.Node) string { return n.Entry.ID }))
 	held := b.adaptedConstraints(o.Spec)
 	allowed := b.nodeIDsSatisfying(held)
 	allowedHomes := lists.Count(allowed, func(id string) bool { return slices.Contains(ids, id) })
@@ -207,7 +207,7 @@ func (b objectData) nodeIDsSatisfying(constraints []string) (ids []string) {
 			ids = append(ids, n.ID)
 		}
 	}
-	return lists.Set(ids)
+	return lists.SortedUnique(ids)
 }
 
 // replaceConstraints gives a restored service other constraints than the backup has, and adds a warning about that.
@@ -241,16 +241,16 @@ func (b objectData) warnOfWritesLeftBehind(restored []data.RestoredSource) {
 			continue
 		}
 		for _, h := range b.Cluster.Homes.All().OfService(o.Name) {
-			if slices.ContainsFunc(restored, func(d data.RestoredSource) bool { return d.Source.ID() == h.ID }) {
+			if slices.ContainsFunc(restored, func(d data.RestoredSource) bool { return d.BackupRecord.ID() == h.ID }) {
 				continue
 			}
 			if isRemoved := o.now.ID == ""; isRemoved { // The service will start on its data home.
-				b.warnOfUnresolvedCopies(h)
+				b.warnOfConflictingDataCopies(h)
 			}
 			for _, host := range h.StartHosts {
-				entry := b.Cluster.Membership.EntryByID(host.NodeID)
+				entry := b.Cluster.Membership.SwarmEntryByID(host.NodeID)
 				if h.StartsOutsideHome && entry != nil && len(placement.UnsatisfiedConstraints(entry, o.Constraints)) > 0 {
-					b.warnOfCopyLeftBehind(h, host,
+					b.warnOfWritesLeftOnHost(h, host,
 						"That copy is not deleted. If the service needs those writes, see the choices first: "+
 							"requeen status")
 				}
@@ -259,24 +259,24 @@ func (b objectData) warnOfWritesLeftBehind(restored []data.RestoredSource) {
 	}
 }
 
-// warnOfUnresolvedCopies warns that a removed service has left newer writes on other nodes, and that nobody has chosen
+// warnOfConflictingDataCopies warns that a removed service has left newer writes on other nodes, and that nobody has chosen
 // between the copies yet.
-func (b objectData) warnOfUnresolvedCopies(h cluster.Home) {
+func (b objectData) warnOfConflictingDataCopies(h cluster.Home) {
 	for _, host := range h.ConflictingHosts() {
 		n, id := b.Cluster.Membership.NodeOfHost(host), h.ID+"@"+host.Name
-		holder := b.Cluster.History.NewestBackup(func(backup *state.Backup) bool { return backup.Holds(id) })
-		if n != nil && !n.HasNoCopy(h.ID) {
-			b.warnOfCopyLeftBehind(h, host, "That copy is not deleted. apply starts the service, and then exits 1 ("+
+		holder := b.Cluster.History.NewestUsableBackup(func(backup *state.Backup) bool { return backup.Holds(id) })
+		if n != nil && !n.IsSeenWithoutFiles(h.ID) {
+			b.warnOfWritesLeftOnHost(h, host, "That copy is not deleted. apply starts the service, and then exits 1 ("+
 				diag.DataLeftBehind+") until you choose a copy.")
 		} else if holder != nil {
-			b.warnOfCopyLeftBehind(h, host, "That copy no longer exists. To restore it from its last backup: "+
+			b.warnOfWritesLeftOnHost(h, host, "That copy no longer exists. To restore it from its last backup: "+
 				"requeen plan -restore="+holder.ID+" -only="+words.Argument(id))
 		}
 	}
 }
 
-// warnOfCopyLeftBehind warns that a service's newer writes stay behind on a host.
-func (b objectData) warnOfCopyLeftBehind(h cluster.Home, host state.HomeHost, remedy string) {
+// warnOfWritesLeftOnHost warns that a service's newer writes stay behind on a host.
+func (b objectData) warnOfWritesLeftOnHost(h cluster.Home, host state.HomeHost, remedy string) {
 	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: host.Name, Remedy: remedy,
 		Text: fmt.Sprintf("The newer data that %s wrote to %s stays behind on %s.", h.Service, h.ID, host.Name)})
 }
@@ -285,7 +285,7 @@ func (b objectData) warnOfCopyLeftBehind(h cluster.Home, host state.HomeHost, re
 func (b objectData) refuseIfDataNodeInactive(r data.Restore) {
 	mayRestart := len(r.Sources)+len(r.Images) > 0 // A loaded image may get another reference.
 	for _, o := range slices.Concat(b.made, b.updated) {
-		home := b.Cluster.Membership.EntryByID(b.startNodeID(o, r.Sources))
+		home := b.Cluster.Membership.SwarmEntryByID(b.temporaryConstraintNodeID(o, r.Sources))
 		if home == nil || home.TakesTasks() || b.refused {
 			continue
 		}
@@ -301,10 +301,10 @@ func (b objectData) refuseIfDataNodeInactive(r data.Restore) {
 // not restored.
 func (b objectData) refuseIfDataNodeLost(r data.Restore) {
 	isLost := func(host state.HomeHost) bool {
-		return b.Cluster.Membership.NodeOfHost(host) == nil && b.Cluster.Membership.EntryByID(host.NodeID) == nil
+		return b.Cluster.Membership.NodeOfHost(host) == nil && b.Cluster.Membership.SwarmEntryByID(host.NodeID) == nil
 	}
 	for _, o := range b.updated {
-		live := b.Cluster.Workloads.Application(o.Name)
+		live := b.Cluster.Workloads.ServiceByName(o.Name)
 		if o.Kind != "service" || live == nil {
 			continue
 		}
@@ -319,8 +319,8 @@ func (b objectData) refuseIfDataNodeLost(r data.Restore) {
 				coversPath := place.Path != "" && d.Destination.Path != "" && state.IsPathWithin(place.Path, d.Destination.Path)
 				return isSameVolume || coversPath || d.IsDump()
 			})
-			isNeeded := data.ServiceMounts(serviceFromSpec(o.Spec), place) && !h.IsShare() &&
-				!state.AnyPatternMatches(b.In.Exclude, h.ID)
+			isNeeded := data.ServiceMountsSource(serviceFromSpec(o.Spec), place) && !h.IsShare() &&
+				!state.AnyPatternMatchesID(b.In.Exclude, h.ID)
 			hasOnlyLostHosts := len(h.Hosts) > 0 && lists.Count(h.Hosts, isLost) == len(h.Hosts) && len(h.Others) == 0
 			if isNeeded && hasOnlyLostHosts && !isRestored && !b.refused {
 				b.refuse(o.Spec, "Restore that data from another backup first. To abandon the data and start "+
@@ -340,18 +340,18 @@ func (b objectData) updateKeepsRunningTasks(o objectMade) bool {
 	}
 	hasOtherImage := o.now.Fields["image"] != o.Fields["image"] // o.changes omits a local tag.
 	isReplaced := slices.ContainsFunc(o.changes, affectsTasks) || hasOtherImage
-	isStopped := b.WantsApplication(selection.ApplicationNameOf(o.Spec))
-	live := b.Cluster.Workloads.Application(o.Name)
+	isStopped := b.FlagsSelectApplication(selection.ApplicationNameOf(o.Spec))
+	live := b.Cluster.Workloads.ServiceByName(o.Name)
 	return live != nil && live.Ran() && !isReplaced && !isStopped
 }
 
 // nodesSourceMovedTo returns the nodes to which a source has moved since backup b was made, and that may still have it.
 func nodesSourceMovedTo(c *cluster.Cluster, b *state.Backup, held state.BackupData) []*cluster.Node {
-	place, _ := c.Locator.PlaceOf(b, held)
-	if !place.Found || held.Shared || b.HoldsPerNode(held) {
+	place, _ := c.Locator.CurrentLocationOf(b, held)
+	if !place.IsDiscovered || held.Shared || b.HoldsPerNode(held) {
 		return nil
 	}
-	return lists.Filter(lists.Map(c.Homes.LiveNodeNames(b, held, place), c.Membership.Node), func(n *cluster.Node) bool {
+	return lists.Filter(lists.Map(c.Homes.NodeNamesWithCurrentData(b, held, place), c.Membership.Node), func(n *cluster.Node) bool {
 		return n != nil && n.Declared.Name != place.Node && n.PresenceOf(place, held) != state.Absent
 	})
 }

@@ -26,15 +26,15 @@ func (b objectChoice) chooseNetworksAndConnections(r data.Restore) {
 		return slices.ContainsFunc(slices.Concat(b.made, b.updated),
 			func(o objectMade) bool { return o.Part() == a.Part() }) ||
 			slices.ContainsFunc(r.Containers, func(c data.Container) bool {
-				return c.Record.ID() == a.Part() && !c.ExistsOnNode()
+				return c.BackupRecord.ID() == a.Part() && !c.OriginalExistsOnNode()
 			})
 	}
 	for _, own := range b.parts.HeldAttachments {
-		if isRestored := isDefined(own) || b.WantsApplication(own.Application); !isRestored || b.isExcluded(own) {
+		if isRestored := isDefined(own) || b.FlagsSelectApplication(own.Application); !isRestored || b.isAttachmentExcluded(own) {
 			continue
 		}
-		n := selection.Find(b.parts.Held, "network."+own.Network)
-		if n != nil && !own.Local && selection.Find(b.parts.Live, n.Part()) == nil {
+		n := selection.FindObjectByPartName(b.parts.Held, "network."+own.Network)
+		if n != nil && !own.Local && selection.FindObjectByPartName(b.parts.Live, n.Part()) == nil {
 			b.take(*n, "", "")
 		}
 		members := lists.Filter(b.parts.HeldAttachments, own.SharesNetwork)
@@ -42,11 +42,11 @@ func (b objectChoice) chooseNetworksAndConnections(r data.Restore) {
 			members = []state.Attachment{own}
 		}
 		for _, held := range members {
-			now, exists := b.liveCounterpart(held)
+			now, exists := b.attachmentOnSuccessorNode(held)
 			isPlanned := slices.ContainsFunc(b.connections, func(c document.Connection) bool {
 				return isSameAttachment(c.Attachment, now)
 			})
-			if !exists || isDefined(held) || b.isExcluded(held) {
+			if !exists || isDefined(held) || b.isAttachmentExcluded(held) {
 				continue
 			}
 			if !b.isAttached(now) && !isPlanned {
@@ -56,10 +56,10 @@ func (b objectChoice) chooseNetworksAndConnections(r data.Restore) {
 	}
 }
 
-// isExcluded reports whether -exclude names an attachment's service or container, its application or its network.
-func (b objectChoice) isExcluded(a state.Attachment) bool {
-	return slices.ContainsFunc(selection.AttachmentParts(a), func(part string) bool {
-		return state.AnyPatternMatches(b.In.Exclude, part)
+// isAttachmentExcluded reports whether -exclude names an attachment's service or container, its application or its network.
+func (b objectChoice) isAttachmentExcluded(a state.Attachment) bool {
+	return slices.ContainsFunc(selection.SelectorsOfNetworkAttachment(a), func(part string) bool {
+		return state.AnyPatternMatchesID(b.In.Exclude, part)
 	})
 }
 
@@ -76,9 +76,9 @@ func (b objectChoice) isAttached(a state.Attachment) bool {
 // members were attached for that application's sake. Members that have left a common network, such as a deployment
 // panel's, are not reconnected.
 func (b objectChoice) applicationOwnsNetwork(own state.Attachment, members []state.Attachment) bool {
-	names := lists.Set(lists.Map(members, func(a state.Attachment) string { return a.Application }))
+	names := lists.SortedUnique(lists.Map(members, func(a state.Attachment) string { return a.Application }))
 	isAbandoned := !slices.ContainsFunc(members, func(held state.Attachment) bool {
-		now, _ := b.liveCounterpart(held)
+		now, _ := b.attachmentOnSuccessorNode(held)
 		return b.isAttached(now)
 	})
 	for _, name := range slices.Backward(names) { // This tries shop_eu before shop.
@@ -89,11 +89,11 @@ func (b objectChoice) applicationOwnsNetwork(own state.Attachment, members []sta
 	return len(names) <= 2 || isAbandoned
 }
 
-// liveCounterpart returns a backed-up attachment with its node replaced by that node's current successor. exists
+// attachmentOnSuccessorNode returns a backed-up attachment with its node replaced by that node's current successor. exists
 // reports whether the attachment's service or container exists and can be reconnected.
-func (b objectChoice) liveCounterpart(a state.Attachment) (_ state.Attachment, exists bool) {
+func (b objectChoice) attachmentOnSuccessorNode(a state.Attachment) (_ state.Attachment, exists bool) {
 	if a.Node == "" {
-		service := b.Cluster.Workloads.Application(a.Name)
+		service := b.Cluster.Workloads.ServiceByName(a.Name)
 		// An update would run a job or an ended service again.
 		return a, service != nil && !service.IsJob() && !service.HasEnded()
 	}
@@ -118,13 +118,13 @@ func (b objectWriter) addNetworkConnectionStep(r *data.Restore) {
 	for _, c := range b.connections {
 		a := c.Attachment
 		pairs = append(pairs, a.Name+" to the network "+a.Network)
-		if a.Node == "" && b.Cluster.Workloads.Application(a.Name).Ran() {
+		if a.Node == "" && b.Cluster.Workloads.ServiceByName(a.Name).Ran() {
 			risk, note = document.Interrupts, " This replaces the tasks of each reconnected service."
-			r.ExtraWait.Services = lists.AppendNew(r.ExtraWait.Services, a.Name)
-			notices = lists.AppendNew(notices, b.StopFirstNotice(a.Name, b.HasStartFirstOrder(a.Name)))
+			r.ExtraWorkloadsToAwait.Services = lists.AppendIfAbsent(r.ExtraWorkloadsToAwait.Services, a.Name)
+			notices = lists.AppendIfAbsent(notices, b.StopFirstNoticeIfNeeded(a.Name, b.HasStartFirstOrder(a.Name)))
 		}
 	}
-	r.Objects.Rest.Steps = append(r.Objects.Rest.Steps, data.Definition{
+	r.Objects.RemainingSteps.Steps = append(r.Objects.RemainingSteps.Steps, data.PendingObjectStep{
 		Node: b.through,
 		Step: document.Step{
 			Kind:           document.Adapt,
@@ -177,13 +177,13 @@ func (b objectChoice) warnOfDifferingNetwork(live state.Spec, changes []specdiff
 	users := b.users(live.Part())
 	for _, s := range b.parts.Held {
 		if slices.Contains(s.Needs, live.Part()) && !slices.Contains(users, s.Name) &&
-			selection.Find(b.asked, s.Part()) != nil {
+			selection.FindObjectByPartName(b.asked, s.Part()) != nil {
 			users = append(users, s.Name)
 		}
 	}
 	text := fmt.Sprintf("The current network %s is kept, although it differs from the one in the backup (%s)%s.",
 		live.Name, describeNetworkDifferences(changes), inUse(users))
-	held := selection.Find(b.parts.Held, live.Part())
+	held := selection.FindObjectByPartName(b.parts.Held, live.Part())
 	// A different subnet alone is an adaptation, and needs no follow-up task.
 	if held == nil || selection.IsObjectExcluded(b.In.Exclude, *held) || len(differences(live, *held)) == 0 {
 		b.AddHazard(diag.NotAsItWas, 0, "", "%s", text)
@@ -193,10 +193,10 @@ func (b objectChoice) warnOfDifferingNetwork(live state.Spec, changes []specdiff
 		"), remove the network and its services, and repeat the restore.")
 }
 
-// checkNetworkCanBeCreated reports whether a network can be created, and assigns other subnets to it if necessary. It
+// prepareOrRefuseNetwork reports whether a network can be created, and assigns other subnets to it if necessary. It
 // refuses the network if a node has a local network of that name, a node lacks its driver or config-only network, or no
 // subnet is free.
-func (b objectChoice) checkNetworkCanBeCreated(o *objectMade) bool {
+func (b objectChoice) prepareOrRefuseNetwork(o *objectMade) bool {
 	for _, n := range b.parts.Live {
 		if n.Kind != "node" || len(n.Networks) == 0 { // This node's engine was not queried.
 			continue
@@ -224,13 +224,13 @@ func (b objectChoice) checkNetworkCanBeCreated(o *objectMade) bool {
 			return false
 		}
 	}
-	return b.assignFreeSubnets(o)
+	return b.replaceConflictingSubnets(o)
 }
 
-// assignFreeSubnets replaces the subnets of a restored network that other networks now use, and reports whether that
+// replaceConflictingSubnets replaces the subnets of a restored network that other networks now use, and reports whether that
 // succeeded. If not, it refuses the network. Swarm allocates only a single IPv4 subnet by itself, so the choice is left
 // to Swarm only for a network that had nothing more.
-func (b objectChoice) assignFreeSubnets(o *objectMade) bool {
+func (b objectChoice) replaceConflictingSubnets(o *objectMade) bool {
 	taken := slices.DeleteFunc(slices.Clone(o.Subnets), func(subnet string) bool {
 		return b.networkUsingSubnet(subnet) == ""
 	})

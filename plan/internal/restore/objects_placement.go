@@ -16,14 +16,14 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// volumesOf returns the volumes that a service mounts and that the configuration declares or the backup lists. It omits
+// knownNodeLocalVolumesOf returns the volumes that a service mounts and that the configuration declares or the backup lists. It omits
 // found volumes that are shared, or of which several nodes have a copy.
-func (b *objectsBack) volumesOf(s state.Spec) (list []*cluster.Source) {
-	list = lists.Filter(b.Cluster.Sources.All, func(d *cluster.Source) bool { return !d.Found })
+func (b *objectsBack) knownNodeLocalVolumesOf(s state.Spec) (list []*cluster.Source) {
+	list = lists.Filter(b.Cluster.Sources.All, func(d *cluster.Source) bool { return !d.IsDiscovered })
 	a := serviceFromSpec(s)
 	for _, held := range b.from.Backup.Data {
-		d, placed := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
-		if !placed || !d.Found {
+		d, placed := b.Cluster.Locator.CurrentLocationOf(b.from.Backup, held)
+		if !placed || !d.IsDiscovered {
 			continue
 		}
 		if held.Shared || held.IsLeftBehind || b.from.Backup.HoldsPerNode(held) {
@@ -42,9 +42,9 @@ func (b *objectsBack) volumesOf(s state.Spec) (list []*cluster.Source) {
 // refuseStartWithEmptyVolume refuses a service if one of its volumes is on an unavailable node, or is missing and only
 // in another backup. The service would start with an empty volume, and nothing would restore the data afterwards.
 func (b objectChoice) refuseStartWithEmptyVolume(s state.Spec) {
-	for _, d := range b.volumesOf(s) {
+	for _, d := range b.knownNodeLocalVolumesOf(s) {
 		other := b.finder.NewestUsable(func(o *state.Backup) bool { return o.HoldsAny(d.ID()) })
-		if other == nil || state.AnyPatternMatches(b.In.Exclude, d.ID()) {
+		if other == nil || state.AnyPatternMatchesID(b.In.Exclude, d.ID()) {
 			continue
 		}
 		n := b.Cluster.Membership.Node(d.Node)
@@ -71,7 +71,7 @@ func (b objectChoice) whyVolumeNodeIsUnavailable(s state.Spec, d *cluster.Source
 	switch {
 	case !b.mayStartAwayFromVolume(s, d):
 		return "", ""
-	case n.Host.Looked != state.Present && d.Found:
+	case n.Host.Looked != state.Present && d.IsDiscovered:
 		return "can't be reached", fmt.Sprintf("Bring %[1]s back first. "+
 			"If it is lost, remove its block, and add replaces = [%[1]q] to another node's block", d.Node)
 	case n.Host.Looked != state.Present:
@@ -83,7 +83,7 @@ func (b objectChoice) whyVolumeNodeIsUnavailable(s state.Spec, d *cluster.Source
 		return "is down", "Start Docker on " + d.Node + " first"
 	case !n.Entry.TakesTasks():
 		return "does not accept tasks now", "Make the node active first: docker node update --availability active " +
-			b.Cluster.Membership.NodeArgument(n.Entry)
+			b.Cluster.Membership.UniqueHostnameOrID(n.Entry)
 	}
 	return "", ""
 }
@@ -104,7 +104,7 @@ func (b *objectsBack) mayStartAwayFromVolume(s state.Spec, d *cluster.Source) bo
 // restoreUnpinsFromVolumeNode reports whether restoring the spec was would allow a service to leave the node with its
 // volume, which the current spec now prevents.
 func (b objectChoice) restoreUnpinsFromVolumeNode(now, was state.Spec) bool {
-	return slices.ContainsFunc(b.volumesOf(was), func(d *cluster.Source) bool {
+	return slices.ContainsFunc(b.knownNodeLocalVolumesOf(was), func(d *cluster.Source) bool {
 		return b.mayStartAwayFromVolume(was, d) && !b.mayStartAwayFromVolume(now, d)
 	})
 }
@@ -113,14 +113,14 @@ func (b objectChoice) restoreUnpinsFromVolumeNode(now, was state.Spec) bool {
 // its volume, or exclude that node.
 func (b objectWriter) warnIfNotConstrainedToVolume(o objectMade) {
 	s := o.Spec
-	volumes := b.volumesOf(s)
+	volumes := b.knownNodeLocalVolumesOf(s)
 	for _, d := range volumes {
 		n := b.Cluster.Membership.Node(d.Node)
 		if o.home != "" || !isSwarmMember(n) || state.AnyMountSourceMatches(s.Shared, d.Volume) {
 			continue
 		}
 		if away := placement.UnsatisfiedConstraints(n.Entry, b.adaptedConstraints(s)); len(away) > 0 {
-			isItsVolume := d.Found || slices.Contains(d.Quiesce, s.Name) // Otherwise it may have its own volume.
+			isItsVolume := d.IsDiscovered || slices.Contains(d.Quiesce, s.Name) // Otherwise it may have its own volume.
 			if s.Fields["mode"].Value != state.ModeGlobal && isItsVolume {
 				b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 					Code: diag.NotAsItWas,
@@ -155,7 +155,7 @@ func (b objectWriter) warnIfNotConstrainedToVolume(o objectMade) {
 // adaptedConstraints returns a service's placement constraints, with references to replaced nodes changed to their
 // successors.
 func (b *objectsBack) adaptedConstraints(s state.Spec) []string {
-	return placement.WithSuccessors(s.Constraints, b.to.Successions)
+	return placement.RewriteConstraintsToSuccessors(s.Constraints, b.to.Successions)
 }
 
 // eligibleNodeIDs returns the IDs of the live nodes that accept tasks and satisfy a service's constraints.
@@ -228,7 +228,7 @@ func (b objectChoice) warnIfConstraintHasStaleNodeID(s state.Spec, constraint st
 		return false
 	}
 	text := "may start on " + now[0].Name
-	if c.IsEqual {
+	if c.IsEqualsOperator {
 		text = "will not start"
 	}
 	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
@@ -251,7 +251,7 @@ func (b *objectsBack) swarmNodeFromSpec(s state.Spec) *state.SwarmNode {
 		Availability: s.Fields["availability"].Value,
 		Labels:       map[string]string{},
 	}
-	entry := b.Cluster.Membership.EntryByID(s.ID)
+	entry := b.Cluster.Membership.SwarmEntryByID(s.ID)
 	for key, f := range s.Fields {
 		label, ok := strings.CutPrefix(key, "labels.")
 		if !ok {
@@ -311,16 +311,16 @@ func unpublishPortsCommand(o state.Spec, ports []string) string {
 			if mode == "host" {
 				target = fmt.Sprintf("target=%s,protocol=%s,mode=host", number, protocol)
 			}
-			remove = lists.AppendNew(remove, "--publish-rm "+target)
+			remove = lists.AppendIfAbsent(remove, "--publish-rm "+target)
 		}
 	}
 	return strings.Join(slices.Concat([]string{"docker service update"}, remove, []string{o.Name}), " ")
 }
 
-// checkPortConflicts refuses the restored services whose published ports conflict with those of other services, and
+// refuseOrWarnOfPortConflicts refuses the restored services whose published ports conflict with those of other services, and
 // warns about ports that will differ from the backup. It takes into account that services are updated before others are
 // created.
-func (b objectChoice) checkPortConflicts() {
+func (b objectChoice) refuseOrWarnOfPortConflicts() {
 	planned := lists.Filter(slices.Concat(b.updated, b.made), func(o objectMade) bool { return o.Kind == "service" })
 	stay := slices.DeleteFunc(slices.Clone(b.parts.Live), func(o state.Spec) bool {
 		return o.Kind != "service" || slices.ContainsFunc(planned, func(s objectMade) bool { return s.Name == o.Name })
@@ -387,7 +387,7 @@ func (b objectChoice) warnOfHostPortShortage(planned []objectMade, stay []state.
 	for _, s := range planned {
 		services, ports = append(services, s.Spec), append(ports, s.HostPorts...)
 	}
-	for _, port := range lists.Set(ports) {
+	for _, port := range lists.SortedUnique(ports) {
 		var names []string
 		tasks, nodes := 0, map[string]bool{}
 		for _, s := range services {

@@ -64,15 +64,15 @@ func differences(now, held state.Spec) []specdiff.Field {
 
 // steps bring all of it back: data, images and what services refer to come before them.
 func (b objectWriter) steps(r data.Restore) {
-	adapted := lists.Map(b.plannedServices(), func(a *state.Application) string { return a.Name })
+	adapted := lists.Map(b.createdOrUpdatedServices(), func(a *state.Application) string { return a.Name })
 	for _, load := range r.Images {
 		adapted = append(adapted, load.WaitingServices...)
 	}
-	r.Objects, r.ExtraWait.Faults = b.definitions(r, adapted), b.lacks
+	r.Objects, r.ExtraWorkloadsToAwait.Faults = b.definitions(r, adapted), b.lacks
 	for _, o := range slices.Concat(b.made, b.updated) {
-		if b.isAwaited(o.Spec) {
-			r.ExtraWait.Services = append(r.ExtraWait.Services, o.Name)
-			r.Objects.Services = append(r.Objects.Services, document.ObjectBack{Name: o.Name, ID: o.ID})
+		if b.planWaitsForService(o.Spec) {
+			r.ExtraWorkloadsToAwait.Services = append(r.ExtraWorkloadsToAwait.Services, o.Name)
+			r.Objects.AwaitedServices = append(r.Objects.AwaitedServices, document.ObjectBack{Name: o.Name, ID: o.ID})
 		}
 	}
 	b.addNetworkConnectionStep(&r)
@@ -81,34 +81,34 @@ func (b objectWriter) steps(r data.Restore) {
 }
 
 // definitions returns the steps of the objects. The servers of a restore's dumps are made and fed before their clients.
-func (b objectWriter) definitions(r data.Restore, adapted []string) *data.Objects {
+func (b objectWriter) definitions(r data.Restore, adapted []string) *data.SwarmObjectSteps {
 	for i, o := range b.made {
-		b.made[i].home = b.startNodeID(o, r.Sources)
+		b.made[i].home = b.temporaryConstraintNodeID(o, r.Sources)
 	}
 	for i, o := range b.updated {
-		b.updated[i].home = b.startNodeID(o, r.Sources)
+		b.updated[i].home = b.temporaryConstraintNodeID(o, r.Sources)
 	}
-	all := &data.Objects{}
+	all := &data.SwarmObjectSteps{}
 	servers := lists.Map(lists.Filter(r.Sources, data.RestoredSource.IsDump), func(d data.RestoredSource) string { return d.Destination.Dump.Service })
-	all.DatabaseServers.ServicesToAdapt = servers
-	all.Rest.ServicesToAdapt = lists.Filter(adapted, func(name string) bool { return !slices.Contains(servers, name) })
-	for _, list := range []*data.Definitions{&all.DatabaseServers, &all.Networks, &all.Rest} {
+	all.DatabaseServerSteps.ServicesToAdapt = servers
+	all.RemainingSteps.ServicesToAdapt = lists.Filter(adapted, func(name string) bool { return !slices.Contains(servers, name) })
+	for _, list := range []*data.ObjectStepGroup{&all.DatabaseServerSteps, &all.ContainerNetworkSteps, &all.RemainingSteps} {
 		list.Steps = b.objectSteps(func(o objectMade) bool {
 			switch {
 			case len(servers) > 0 && (o.Kind != "service" || slices.Contains(servers, o.Name)):
-				return list == &all.DatabaseServers
+				return list == &all.DatabaseServerSteps
 			case o.Kind == "network" && len(r.Containers) > 0:
-				return list == &all.Networks
+				return list == &all.ContainerNetworkSteps
 			}
-			return list == &all.Rest
+			return list == &all.RemainingSteps
 		})
 	}
 	return all
 }
 
 // objectSteps returns the steps of some objects, in the order of their needs.
-func (b objectWriter) objectSteps(isDue func(objectMade) bool) (steps []data.Definition) {
-	for _, kind := range selection.ObjectKinds {
+func (b objectWriter) objectSteps(isDue func(objectMade) bool) (steps []data.PendingObjectStep) {
+	for _, kind := range selection.ObjectKindsInDependencyOrder {
 		if kind == "service" { // one that is made may need a port which an update frees
 			steps = append(steps, lists.Map(lists.Filter(b.updated, isDue), b.update)...)
 		}
@@ -143,13 +143,13 @@ func (b objectWriter) warnOfObjects() {
 }
 
 // update returns the step for a service that is there and differs.
-func (b objectWriter) update(o objectMade) data.Definition {
+func (b objectWriter) update(o objectMade) data.PendingObjectStep {
 	object := document.ObjectBack{Name: o.Name, ID: o.ID, Version: o.now.Version, Replaces: o.now.Digest(),
 		Image: b.Plan.ImageOf(o.Name).Pin, Home: o.home, Constraints: o.newConstraints}
 	d := b.step(document.UpdateService, document.Destructive, o.Kind, []document.ObjectBack{object},
 		"Changes service %s back to what it was in backup %s. Its containers are replaced if the change needs it", o.Name, b.parts.Backup)
 	rollsBackUnsafely := o.Fields["update-config.failure-action"].Value == "rollback" && o.now.Fields["rollback-config.order"].Value == "start-first"
-	notice := b.StopFirstNotice(o.Name, o.Fields["update-config.order"].Value == "start-first" || rollsBackUnsafely)
+	notice := b.StopFirstNoticeIfNeeded(o.Name, o.Fields["update-config.order"].Value == "start-first" || rollsBackUnsafely)
 	if notice != "" && rollsBackUnsafely {
 		notice += " If the update fails, Swarm pauses it instead of rolling it back."
 	}
@@ -158,12 +158,12 @@ func (b objectWriter) update(o objectMade) data.Definition {
 	}
 	d.Step.Reason += notice
 	d.Step.Notice = strings.TrimSpace(notice)
-	d.ChangeDescription = o.Name + ": " + strings.Join(lists.Map(o.changes, changed), "; ")
+	d.ChangeNeedingApproval = o.Name + ": " + strings.Join(lists.Map(o.changes, changed), "; ")
 	return d
 }
 
 // create returns the step for the objects of one kind.
-func (b objectWriter) create(kind string, list []objectMade) data.Definition {
+func (b objectWriter) create(kind string, list []objectMade) data.PendingObjectStep {
 	var objects []document.ObjectBack
 	var named, along []string
 	for _, o := range list {
@@ -195,8 +195,8 @@ func (b objectWriter) create(kind string, list []objectMade) data.Definition {
 	return b.step(document.CreateObjects, document.Safe, kind, objects, "%s", reason)
 }
 
-func (b objectWriter) step(kind document.Kind, risk document.Risk, of string, objects []document.ObjectBack, format string, args ...any) data.Definition {
-	return data.Definition{Node: b.through, Step: document.Step{Kind: kind, Risk: risk, TimeoutSeconds: draft.Seconds(createTimeout), Repository: b.parts.Repository,
+func (b objectWriter) step(kind document.Kind, risk document.Risk, of string, objects []document.ObjectBack, format string, args ...any) data.PendingObjectStep {
+	return data.PendingObjectStep{Node: b.through, Step: document.Step{Kind: kind, Risk: risk, TimeoutSeconds: draft.Seconds(createTimeout), Repository: b.parts.Repository,
 		Objects: &document.ObjectsBack{Backup: b.parts.Backup, Kind: of, Objects: objects}, Reason: words.Sentence(fmt.Sprintf(format, args...))}}
 }
 
@@ -207,7 +207,7 @@ func (b objectWriter) images() {
 		image := o.Fields["image"].Value
 		isHeld := slices.ContainsFunc(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && !d.Missing && d.Image.Reference == image })
 		isKnown := isHeld || len(b.Plan.ImageOf(o.Name).IDs) > 0
-		if image != "" && !state.IsPinnedImage(image) && !isKnown {
+		if image != "" && !state.IsImmutableImageReference(image) && !isKnown {
 			tagged = append(tagged, o.Name)
 		}
 	}
@@ -333,7 +333,7 @@ func (b objectWriter) clusterVolumes() {
 // warnOfDangling reports the services that still refer to a deleted secret or config after the plan, if the service
 // or that object was asked for.
 func (b objectWriter) warnOfDangling() {
-	isAsked := func(part string) bool { return selection.Find(b.asked, part) != nil }
+	isAsked := func(part string) bool { return selection.FindObjectByPartName(b.asked, part) != nil }
 	for _, s := range b.parts.Live {
 		staysDangling := len(s.Dangling) > 0 && !slices.ContainsFunc(b.updated, func(o objectMade) bool { return o.Part() == s.Part() })
 		for _, part := range s.Dangling {
@@ -342,7 +342,7 @@ func (b objectWriter) warnOfDangling() {
 			}
 			_, name, _ := strings.Cut(part, ".")
 			commands := []string{repointCommand(s, part, name)}
-			if selection.Find(b.parts.Live, part) == nil && !isAsked(part) {
+			if selection.FindObjectByPartName(b.parts.Live, part) == nil && !isAsked(part) {
 				commands = slices.Insert(commands, 0, "requeen apply -restore=latest -only="+part)
 			}
 			b.reportMissing(fmt.Sprintf("Service %s can't start a task: "+
@@ -357,14 +357,14 @@ func (b objectChoice) reportOtherValues() {
 	for _, held := range lists.Filter(b.parts.Held, func(s state.Spec) bool { return s.Kind == "secret" || s.Kind == "config" }) {
 		part := held.Part()
 		users := lists.Filter(b.asked, func(s state.Spec) bool { return slices.Contains(s.Needs, part) })
-		isWanted := len(users) > 0 || selection.Find(b.asked, part) != nil && !b.named(held)
+		isWanted := len(users) > 0 || selection.FindObjectByPartName(b.asked, part) != nil && !b.named(held)
 		if !isWanted || b.refused || selection.IsObjectExcluded(b.In.Exclude, held) {
 			continue
 		}
-		if now := selection.Find(b.parts.Live, part); now == nil || len(differences(*now, held)) == 0 {
+		if now := selection.FindObjectByPartName(b.parts.Live, part); now == nil || len(differences(*now, held)) == 0 {
 			continue
 		}
-		name := cmp.Or(selection.NewName(b.In.Only, held), held.Name+"_old")
+		name := cmp.Or(selection.RequestedNewObjectName(b.In.Only, held), held.Name+"_old")
 		commands := []string{fmt.Sprintf("requeen apply -restore=%s -only=%s=%s", b.parts.Backup, part, name)}
 		b.reportMissing(fmt.Sprintf("The current %s %s has a different value than in the backup, and can't be changed.",
 			held.Kind, held.Name),
@@ -399,7 +399,7 @@ func repointCommand(service state.Spec, part, source string) string {
 // to a deleted secret or config.
 func (b *rollback) refuseDangling() {
 	for _, name := range b.servicesToStop() {
-		s := selection.Find(b.parts.Live, "service."+name)
+		s := selection.FindObjectByPartName(b.parts.Live, "service."+name)
 		if s == nil || len(s.Dangling) == 0 {
 			continue
 		}

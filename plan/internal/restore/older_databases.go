@@ -27,10 +27,10 @@ type databaseFromOlderBackup struct {
 // databasesFromOlderBackups returns the database servers whose selected sources c has taken from earlier backups.
 func (p *Planner) databasesFromOlderBackups(c *lineage.Candidate) (list []databaseFromOlderBackup) {
 	for _, d := range p.WithSelectableSources(c.Backup).Data {
-		if d.Earlier == "" || !p.WantsPart(d.ID()) {
+		if d.Earlier == "" || !p.FlagsSelectPart(d.ID()) {
 			continue
 		}
-		if from := p.places.BackupHoldingPart(c, d.Earlier); from.Backup.TakenAt.Before(c.Backup.TakenAt) {
+		if from := p.places.LendingBackupByID(c, d.Earlier); from.Backup.TakenAt.Before(c.Backup.TakenAt) {
 			list = append(list, lists.Map(d.Servers(), func(db state.Database) databaseFromOlderBackup {
 				return databaseFromOlderBackup{db, d.ID(), from}
 			})...)
@@ -39,9 +39,9 @@ func (p *Planner) databasesFromOlderBackups(c *lineage.Candidate) (list []databa
 	return list
 }
 
-// withOlderDatabaseImages returns c with the images and container definitions of database servers replaced by those
+// withImagesMatchingDatabaseFiles returns c with the images and container definitions of database servers replaced by those
 // from the older backups that the servers' files come from.
-func (p *Planner) withOlderDatabaseImages(c *lineage.Candidate) *lineage.Candidate {
+func (p *Planner) withImagesMatchingDatabaseFiles(c *lineage.Candidate) *lineage.Candidate {
 	servers := p.databasesFromOlderBackups(c)
 	if len(servers) == 0 {
 		return c
@@ -52,7 +52,7 @@ func (p *Planner) withOlderDatabaseImages(c *lineage.Candidate) *lineage.Candida
 		older := s.from.Backup
 		for _, d := range older.Data {
 			if d.Image != nil && !d.Missing && d.Image.ID == s.Image {
-				borrowImage(&b, older, d)
+				addImageFromOlderBackup(&b, older, d)
 			}
 		}
 		for i, held := range b.Containers {
@@ -65,9 +65,9 @@ func (p *Planner) withOlderDatabaseImages(c *lineage.Candidate) *lineage.Candida
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}
 }
 
-// borrowImage adds the image d from an older backup to b. It replaces a different image of the same name, unless
+// addImageFromOlderBackup adds the image d from an older backup to b. It replaces a different image of the same name, unless
 // another database in b needs that image.
-func borrowImage(b, older *state.Backup, d state.BackupData) {
+func addImageFromOlderBackup(b, older *state.Backup, d state.BackupData) {
 	there := b.Source(d.ID())
 	if there == nil {
 		borrowed := latest.BorrowSource(b, older, d)
@@ -89,9 +89,9 @@ func borrowImage(b, older *state.Backup, d state.BackupData) {
 // addOlderDatabaseSpecSteps adds the steps that give each database service the spec from the older backup that its
 // files come from. The steps run while the services are kept stopped. It adds a warning if a spec can't be restored.
 func (p *Planner) addOlderDatabaseSpecSteps(r *data.Restore) {
-	p.databaseSpecBackups = map[string]*lineage.Candidate{}
+	p.specBackupByDatabaseService = map[string]*lineage.Candidate{}
 	for _, s := range p.databasesFromOlderBackups(r.From) {
-		isWithheld := r.Purpose == data.Recovery || slices.Contains(r.ServicesKeptStopped, s.Name)
+		isWithheld := r.Purpose == data.PurposeRecovery || slices.Contains(r.ServicesKeptStopped, s.Name)
 		a := state.FindApplication(r.Target.Services, s.Name)
 		if a == nil || !isWithheld || p.specBackupOf(*r, *a) != r.From {
 			continue
@@ -111,15 +111,15 @@ func (p *Planner) addOlderDatabaseSpecSteps(r *data.Restore) {
 			})
 			continue
 		}
-		p.databaseSpecBackups[s.Name] = s.from
+		p.specBackupByDatabaseService[s.Name] = s.from
 		if !b.anyUpdateChangesField(func(path string) bool { return path != "replicas" }) {
 			continue
 		}
 		b.through = r.Manager
 		if r.Objects == nil {
-			r.Objects = &data.Objects{}
+			r.Objects = &data.SwarmObjectSteps{}
 		}
-		b.updateTargetServices(r.Target, nil)
+		b.applyPlannedServicesToTarget(r.Target, nil)
 		b.addSpecStepsBeforeData(r, "the spec that it had when its files were backed up")
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.ServiceAdapted,

@@ -18,9 +18,9 @@ import (
 // This file makes a recovery fail if a service or container would start without data that any backup of the cluster
 // holds.
 
-// faultsForDataInOtherBackups returns a fault for each source that a recovered service or container needs, that the
+// faultsForDataOnlyInOtherBackups returns a fault for each source that a recovered service or container needs, that the
 // recovery's backup lacks, and that another backup has. Each fault names the newest backup with the source.
-func (p *Planner) faultsForDataInOtherBackups(r data.Restore) (faults []state.Fault) {
+func (p *Planner) faultsForDataOnlyInOtherBackups(r data.Restore) (faults []state.Fault) {
 	if p.Plan.Move != nil {
 		return nil
 	}
@@ -35,9 +35,9 @@ func (p *Planner) faultsForDataInOtherBackups(r data.Restore) (faults []state.Fa
 		}
 		key := [4]string{b.Backup, held.ID(), held.Node, held.Machine} // Most backups list the same sources.
 		if _, isKnown := lacks[key]; !isKnown {
-			s := sourceInOtherBackup{common: p.common, recoveryBackup: own, sourceBackup: b, source: held}
-			lacks[key] = s.isWanted() && !p.Cluster.Durability.IsDisposableCopy(held) &&
-				slices.ContainsFunc(users, s.isMissingFor)
+			s := sourceInOtherBackup{sharedPlannerState: p.sharedPlannerState, recoveryBackup: own, sourceBackup: b, source: held}
+			lacks[key] = s.shouldBeRecovered() && !p.Cluster.Durability.IsDisposableInBackup(held) &&
+				slices.ContainsFunc(users, s.isMissingForService)
 		}
 		return lacks[key]
 	}
@@ -73,7 +73,7 @@ func (p *Planner) faultsForDataInOtherBackups(r data.Restore) (faults []state.Fa
 func (p *Planner) recoveredServicesAndContainers(r data.Restore) []state.Application {
 	users := slices.Clone(r.Target.Services)
 	for _, c := range r.From.Backup.Containers {
-		if p.WantsPart(c.ID()) {
+		if p.FlagsSelectPart(c.ID()) {
 			users = append(users, state.Application{
 				Name:   c.Name,
 				Stack:  c.Application,
@@ -87,28 +87,28 @@ func (p *Planner) recoveredServicesAndContainers(r data.Restore) []state.Applica
 
 // sourceInOtherBackup is a source in any of the cluster's backups, which a recovery may be missing.
 type sourceInOtherBackup struct {
-	*common
+	*sharedPlannerState
 	recoveryBackup *state.Backup    // recoveryBackup is the backup that the recovery restores.
 	sourceBackup   *state.Backup    // sourceBackup is the backup that has the source.
 	source         state.BackupData // source is the source's entry in sourceBackup.
 }
 
-// isWanted reports whether the recovery should have the source: it is selected, the configuration neither excludes nor
+// shouldBeRecovered reports whether the recovery should have the source: it is selected, the configuration neither excludes nor
 // forgets it, and it is neither unnecessary nor covered by another source.
-func (s sourceInOtherBackup) isWanted() bool {
+func (s sourceInOtherBackup) shouldBeRecovered() bool {
 	id := s.source.ID()
 	isForgotten := slices.ContainsFunc(s.Cluster.Declared.Backups, func(b schema.Backup) bool {
-		isExcluded := s.source.Found && b.Applications != nil && state.AnyPatternMatches(b.Applications.Exclude, id)
-		return b.Name == s.sourceBackup.Backup && (isExcluded || b.Keep != nil && state.AnyPatternMatches(b.Keep.Forget, id))
+		isExcluded := s.source.Found && b.Applications != nil && state.AnyPatternMatchesID(b.Applications.Exclude, id)
+		return b.Name == s.sourceBackup.Backup && (isExcluded || b.Keep != nil && state.AnyPatternMatchesID(b.Keep.Forget, id))
 	})
-	return s.WantsPart(id) && !isForgotten && !s.places.IsEmptyAnonymousVolume(s.source) &&
-		!s.places.IsRedundantSource(s.recoveryBackup, s.source, s.WantsPart)
+	return s.FlagsSelectPart(id) && !isForgotten && !s.places.IsEmptyAnonymousVolume(s.source) &&
+		!s.places.SkipsSourceAlthoughWanted(s.recoveryBackup, s.source, s.FlagsSelectPart)
 }
 
-// restoreLocationOf returns the location to which a backed-up source would be restored. Unlike Locator.PlaceOf, it also
+// restoreLocationOf returns the location to which a backed-up source would be restored. Unlike Locator.CurrentLocationOf, it also
 // works for a source whose block has been removed from the configuration.
-func (p *common) restoreLocationOf(b *state.Backup, held state.BackupData) *cluster.Source {
-	place, _ := p.Cluster.Locator.PlaceOf(b, held)
+func (p *sharedPlannerState) restoreLocationOf(b *state.Backup, held state.BackupData) *cluster.Source {
+	place, _ := p.Cluster.Locator.CurrentLocationOf(b, held)
 	if place.Kind == "" {
 		place = &cluster.Source{Kind: held.Kind, Path: held.Path}
 		if held.Kind == state.DataVolume {
@@ -118,11 +118,11 @@ func (p *common) restoreLocationOf(b *state.Backup, held state.BackupData) *clus
 	return place
 }
 
-// isMissingFor reports whether a service uses the source, and would find the source's data neither on its host nor among
+// isMissingForService reports whether a service uses the source, and would find the source's data neither on its host nor among
 // the restored data.
-func (s sourceInOtherBackup) isMissingFor(a state.Application) bool {
+func (s sourceInOtherBackup) isMissingForService(a state.Application) bool {
 	part := selection.ApplicationPrefix + cmp.Or(a.Stack, a.Name)
-	if a.Excluded && s.source.Found || state.AnyPatternMatches(s.In.Exclude, part) {
+	if a.Excluded && s.source.Found || state.AnyPatternMatchesID(s.In.Exclude, part) {
 		return false
 	}
 	place := s.restoreLocationOf(s.sourceBackup, s.source)
@@ -143,7 +143,7 @@ func (s sourceInOtherBackup) isMissingFor(a state.Application) bool {
 		return isMissed() && s.Cluster.Locator.DumpedFilesPresence(s.source) != state.Present &&
 			!s.stillExistsOnHost(a, place)
 	case place.ReplacedAnonymousVolume != nil && !a.MountsVolume(place.Volume):
-		return s.mayStillBeAnonymous(&a) && isMissed() && !s.stillExistsOnHost(a, place)
+		return s.mayBeUsedAsAnonymousVolume(&a) && isMissed() && !s.stillExistsOnHost(a, place)
 	}
 	return slices.ContainsFunc(s.expandedMountsOf(a), func(m state.DataMount) bool { return isMissed(m) }) &&
 		!s.stillExistsOnHost(a, place)
@@ -159,16 +159,16 @@ func (s sourceInOtherBackup) expandedMountsOf(a state.Application) (mounts []sta
 			func(n state.BackupNode) bool { return n.NodeID == t.NodeID }).Hostname
 		for _, m := range a.Mounts {
 			m.Source = state.ExpandTaskTemplate(m.Source, t, hostname)
-			mounts = lists.AppendNew(mounts, m)
+			mounts = lists.AppendIfAbsent(mounts, m)
 		}
 	}
 	return mounts
 }
 
-// mayStillBeAnonymous reports whether a service may still use the source as an anonymous volume, which its spec does
+// mayBeUsedAsAnonymousVolume reports whether a service may still use the source as an anonymous volume, which its spec does
 // not show. That is ruled out if the source's own backup block no longer finds the volume, or if the service has been
 // given another mount since.
-func (s sourceInOtherBackup) mayStillBeAnonymous(a *state.Application) bool {
+func (s sourceInOtherBackup) mayBeUsedAsAnonymousVolume(a *state.Application) bool {
 	return s.sourceBackup.Backup != s.recoveryBackup.Backup &&
 		!slices.ContainsFunc(s.recoveryBackup.Data, func(d state.BackupData) bool {
 			return d.Image == nil && s.sourceBackup.CopyOf(d) == nil &&
@@ -218,13 +218,13 @@ func (s sourceInOtherBackup) stillExistsOnHost(a state.Application, place *clust
 	case n.Host.Looked != state.Present: // A worker remains in a cluster that is forced on a surviving manager.
 		isForced := s.Plan.Recovery != nil && s.Plan.Recovery.Rung == document.RungForce
 		return !n.IsManager() && (isForced || n.Entry != nil && n.Entry.Ready())
-	case s.source.Found && place.ReplacedAnonymousVolume == nil && n.Host.Storage != nil && n.Content(place).IsMissingOrEmpty():
+	case s.source.Found && place.ReplacedAnonymousVolume == nil && n.Host.Storage != nil && n.ContentAt(place).IsMissingOrEmpty():
 		return false
 	}
 	machine := state.MachineMark(n.Host.MachineID)
 	isSameMachine := s.source.Machine == machine ||
 		slices.ContainsFunc(s.recoveryBackup.Data, func(d state.BackupData) bool { return d.Machine == machine })
-	isOnShare := s.source.Shared && place.Path != "" && n.Content(place) == cluster.ContentData
+	isOnShare := s.source.Shared && place.Path != "" && n.ContentAt(place) == cluster.ContentData
 	return isSameMachine || isOnShare || slices.ContainsFunc(n.RestoresOf(s.source.ID()),
 		func(r state.HostRestore) bool { return r.Phase == state.RestoreDone })
 }

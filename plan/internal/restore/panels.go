@@ -26,16 +26,16 @@ func (b objectWriter) recordDataDependencies(r data.Restore, held map[string][]s
 	var owners []string
 	// A source that only fills an empty location has no state to protect.
 	for _, d := range lists.Filter(r.Sources, func(d data.RestoredSource) bool { return !d.OnlyIfMissing }) {
-		owners = slices.Concat(owners, d.Destination.Applications, []string{d.Source.Application})
+		owners = slices.Concat(owners, d.Destination.Applications, []string{d.BackupRecord.Application})
 		if d.IsDump() {
 			owners = append(owners, b.Cluster.Workloads.ApplicationOf(d.Destination.Dump.Service))
 		}
 	}
 	dependencies := map[string][]string{}
-	for _, name := range lists.AppendNew(slices.Clone(restored), owners...) {
+	for _, name := range lists.AppendIfAbsent(slices.Clone(restored), owners...) {
 		usedInBackup := applications.TransitiveDependencies(held, name)
 		usedNow := applications.TransitiveDependencies(b.parts.LiveUses, name)
-		used := lists.Set(slices.Concat(usedInBackup, usedNow))
+		used := lists.SortedUnique(slices.Concat(usedInBackup, usedNow))
 		if used = lists.Filter(used, func(other string) bool { return slices.Contains(owners, other) }); len(used) > 0 {
 			dependencies[name] = used
 			b.Plan.Dependencies = dependencies
@@ -43,11 +43,11 @@ func (b objectWriter) recordDataDependencies(r data.Restore, held map[string][]s
 	}
 }
 
-// warnOfDependencies warns about each application that a restored application uses, if that dependency no longer exists
+// warnOfUnrestoredDependencies warns about each application that a restored application uses, if that dependency no longer exists
 // or its data is not rolled back.
-func (b objectWriter) warnOfDependencies(r data.Restore) {
+func (b objectWriter) warnOfUnrestoredDependencies(r data.Restore) {
 	live := b.liveWorkloads()
-	restored := lists.Set(lists.Map(b.restoredWorkloads(r), func(w panels.Workload) string { return w.Application }))
+	restored := lists.SortedUnique(lists.Map(b.restoredWorkloads(r), func(w panels.Workload) string { return w.Application }))
 	uses := map[string][]string{}
 	maps.Copy(uses, b.parts.HeldUses)
 	for name, used := range b.parts.LiveUses { // A partial backup lacks the containers of other applications.
@@ -69,10 +69,10 @@ func (b objectWriter) warnOfDependencies(r data.Restore) {
 			isUsedDirectly := slices.ContainsFunc(users, func(user string) bool {
 				return slices.Contains(uses[user], name)
 			})
-			if isUsedDirectly && !state.AnyPatternMatches(b.In.Exclude, selection.ApplicationPrefix+name) {
+			if isUsedDirectly && !state.AnyPatternMatchesID(b.In.Exclude, selection.ApplicationPrefix+name) {
 				kind = document.TaskMissing
 			}
-		case len(kept) > 0 && slices.ContainsFunc(users, b.WantsApplication) && !b.from.Backup.IsUndo():
+		case len(kept) > 0 && slices.ContainsFunc(users, b.FlagsSelectApplication) && !b.from.Backup.IsUndo():
 			text += "whose data is not rolled back: " + words.Some(kept) + "."
 		default:
 			continue
@@ -98,17 +98,17 @@ func (b objectWriter) warnOfDependencies(r data.Restore) {
 
 func serviceWorkload(s state.Spec) panels.Workload {
 	return panels.Workload{
-		Name:        s.Name,
-		Application: selection.ApplicationNameOf(s),
-		Image:       s.Fields["image"].Value,
-		Needs:       s.Needs,
+		Name:              s.Name,
+		Application:       selection.ApplicationNameOf(s),
+		Image:             s.Fields["image"].Value,
+		ReferencedObjects: s.Needs,
 	}
 }
 
 // liveWorkloads returns the services and standalone containers that currently exist.
 func (b objectWriter) liveWorkloads() []panels.Workload {
 	list := lists.Map(lists.Filter(b.parts.Live, selection.IsService), serviceWorkload)
-	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
+	for _, c := range selection.LiveStandaloneContainers(b.Cluster.Membership) {
 		list = append(list, panels.Workload{
 			Name:             c.Name,
 			Application:      c.Application(),
@@ -129,35 +129,35 @@ func (b objectWriter) restoredWorkloads(r data.Restore) (list []panels.Workload)
 			isOwnMount := f.Path == "mounts" && !slices.Contains(specdiff.DifferencesAfterRestore(s, o.now), f.Path)
 			isLabel := strings.Contains(f.Path, "labels.") // Deployments write labels of their own.
 			if !isOwnMount && !strings.HasSuffix(f.Path, "image") && !isLabel {
-				w.ChangedSettings = append(w.ChangedSettings, f.Path)
+				w.ChangedSettingNames = append(w.ChangedSettingNames, f.Path)
 			}
 		}
-		w.ChangesImage = o.Name != "" && o.now.Fields["image"] != s.Fields["image"] || b.Plan.ImageOf(s.Name).Pin != "" ||
+		w.RestoreChangesImage = o.Name != "" && o.now.Fields["image"] != s.Fields["image"] || b.Plan.ImageOf(s.Name).Pin != "" ||
 			slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool {
 				return l.Source.Image.Reference == w.Image && !l.OnlyIfMissing
 			})
-		if o.Name != "" || b.WantsApplication(w.Application) {
+		if o.Name != "" || b.FlagsSelectApplication(w.Application) {
 			list = append(list, w)
 		}
 	}
 	for _, c := range b.from.Backup.Containers {
-		if b.WantsApplication(c.Application) ||
-			slices.ContainsFunc(r.Containers, func(o data.Container) bool { return o.Record.ID() == c.ID() }) {
+		if b.FlagsSelectApplication(c.Application) ||
+			slices.ContainsFunc(r.Containers, func(o data.Container) bool { return o.BackupRecord.ID() == c.ID() }) {
 			now := lists.Find(live, func(w panels.Workload) bool { return w.Application == c.Application })
 			changes := b.parts.ContainerChanges[c.ID()]
 			list = append(list, panels.Workload{
-				Name:             c.Name,
-				Application:      c.Application,
-				Image:            c.Image,
-				ProjectDirectory: now.ProjectDirectory,
-				ChangesImage:     slices.Contains(changes, "image"),
-				ChangedSettings:  lists.Filter(changes, func(path string) bool { return path != "image" }),
+				Name:                c.Name,
+				Application:         c.Application,
+				Image:               c.Image,
+				ProjectDirectory:    now.ProjectDirectory,
+				RestoreChangesImage: slices.Contains(changes, "image"),
+				ChangedSettingNames: lists.Filter(changes, func(path string) bool { return path != "image" }),
 			})
 		}
 	}
 	tag := func(w panels.Workload) string { name, _, _ := strings.Cut(w.Image, "@"); return name }
 	for i, w := range list {
-		list[i].KeepsTag = slices.ContainsFunc(live, func(now panels.Workload) bool {
+		list[i].RestoreKeepsImageTag = slices.ContainsFunc(live, func(now panels.Workload) bool {
 			return now.Name == w.Name && tag(now) == tag(w)
 		})
 	}
@@ -168,22 +168,22 @@ func hasApplication(list []panels.Workload, name string) bool {
 	return slices.ContainsFunc(list, func(w panels.Workload) bool { return w.Application == name })
 }
 
-// addPanelTasks adds the follow-up tasks for each deployment panel, such as Dokploy or Portainer, that runs in the
+// addDeploymentPanelUserTasks adds the follow-up tasks for each deployment panel, such as Dokploy or Portainer, that runs in the
 // swarm. A panel keeps its own record of the applications, which may no longer match after the restore.
-func (b objectWriter) addPanelTasks(r data.Restore) {
+func (b objectWriter) addDeploymentPanelUserTasks(r data.Restore) {
 	live, restored := b.liveWorkloads(), b.restoredWorkloads(r)
-	for _, panel := range panels.Known {
+	for _, panel := range panels.KnownPanels {
 		own := lists.Find(live, panel.IsPanelWorkload).Application
-		recordOwner := cmp.Or(panel.RecordService, own)
+		recordOwner := cmp.Or(panel.ApplicationRecordService, own)
 		restoresRecord := slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool {
-			return directoryContainsFile(d.Source, panel.RecordFile) ||
-				panel.RecordFile == "" && d.Source.Application == recordOwner
+			return directoryContainsFile(d.BackupRecord, panel.ApplicationRecordPath) ||
+				panel.ApplicationRecordPath == "" && d.BackupRecord.Application == recordOwner
 		})
 		if own == "" {
 			continue
 		}
 		managed := lists.Filter(restored, func(w panels.Workload) bool {
-			return w.Application != own && panel.MayManage(w)
+			return w.Application != own && panel.MayHaveDeployed(w)
 		})
 		exists := func(w panels.Workload) bool { return hasApplication(live, w.Application) }
 		kept := lists.Filter(managed, exists)
@@ -202,31 +202,31 @@ func (b objectWriter) addPanelTasks(r data.Restore) {
 				Remedy: "If you changed the record for the rollback, change it back.",
 			}.AsTask(document.TaskOptional))
 		} else if len(kept) > 0 && !restoresRecord {
-			instruction := panel.RevertInstruction
+			instruction := panel.KeepRollbackInstruction
 			releases := lists.Map(kept, func(w panels.Workload) string {
 				return panel.DescribeRestoredVersion(w, b.from.Backup.TakenAt)
 			})
 			if releases = lists.Filter(releases, func(text string) bool { return text != "" }); len(releases) > 0 {
 				instruction += ": " + strings.Join(releases, "; ")
 			}
-			b.addRequiredPanelTask(panelRecordNotRestoredMessage(panel, kept)+panel.RedeployAction+" undoes the rollback.",
+			b.addRequiredPanelTask(panelRecordNotRestoredMessage(panel, kept)+panel.ActionThatUndoesRollback+" undoes the rollback.",
 				instruction+".")
 		}
 		if len(deleted) > 0 && !restoresRecord {
-			instruction, commands := b.panelRecordRemedy(panel, recordOwner)
+			instruction, commands := b.restorePanelRecordRemedy(panel, recordOwner)
 			message := panelRecordNotRestoredMessage(panel, deleted) + panel.DeletedApplicationNote
 			b.addRequiredPanelTask(message, instruction, commands...)
 		}
 	}
 }
 
-// warnOfPanelAddress adds a follow-up task for each deployment panel that a recovery moves to another host, if the
+// addPanelAddressUpdateTasks adds a follow-up task for each deployment panel that a recovery moves to another host, if the
 // panel stores its host's address.
-func (p *Planner) warnOfPanelAddress(r data.Restore) {
+func (p *Planner) addPanelAddressUpdateTasks(r data.Restore) {
 	hasMoved := slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool {
-		return d.Node == r.Manager && d.Source.Machine != state.MachineMark(d.Node.Host.MachineID)
+		return d.Node == r.Manager && d.BackupRecord.Machine != state.MachineMark(d.Node.Host.MachineID)
 	})
-	for _, panel := range panels.Known {
+	for _, panel := range panels.KnownPanels {
 		runs := slices.ContainsFunc(r.Target.Services, func(a state.Application) bool {
 			return panel.IsPanelWorkload(panels.Workload{Name: a.Name, Image: a.Image})
 		})
@@ -237,45 +237,45 @@ func (p *Planner) warnOfPanelAddress(r data.Restore) {
 }
 
 // addRequiredPanelTask adds a required follow-up task that concerns a deployment panel.
-func (p *common) addRequiredPanelTask(cause, instruction string, commands ...string) {
+func (p *sharedPlannerState) addRequiredPanelTask(cause, instruction string, commands ...string) {
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: cause,
 		Remedy: instruction}.AsTask(document.TaskRequired, commands...))
 }
 
 // panelRecordNotRestoredMessage returns a sentence, with a trailing space, that says that a panel's own record of some
 // workloads is not restored.
-func panelRecordNotRestoredMessage(panel panels.Panel, list []panels.Workload) string {
+func panelRecordNotRestoredMessage(panel panels.DeploymentPanel, list []panels.Workload) string {
 	verb := "keeps"
 	if slices.ContainsFunc(list, panels.Workload.IsInStackOrProject) { // A stack does not show who deployed it.
 		verb = "may keep"
 	}
 	return fmt.Sprintf("%s %s its own record of %s, which is not restored. ", panel.Name, verb,
-		words.Some(lists.Set(lists.Map(list, panel.ApplicationName))))
+		words.Some(lists.SortedUnique(lists.Map(list, panel.ApplicationName))))
 }
 
 // panelRecordSideEffectsMessage returns a sentence on the side effects of restoring a panel's record of its
 // applications.
-func panelRecordSideEffectsMessage(panel panels.Panel) string {
+func panelRecordSideEffectsMessage(panel panels.DeploymentPanel) string {
 	return "Restoring the record reverts the settings of all applications in " + panel.Name +
 		", and the panel forgets the applications created since this backup."
 }
 
-// panelRecordRemedy returns the instruction and the commands for restoring a panel's record of its applications. owner
+// restorePanelRecordRemedy returns the instruction and the commands for restoring a panel's record of its applications. owner
 // is the application that stores the record.
-func (b objectWriter) panelRecordRemedy(panel panels.Panel, owner string) (instruction string, commands []string) {
-	commands = b.restoreFileCommands(panel.RecordFile)
-	if panel.RecordFile == "" && slices.Contains(latest.ApplicationsInBackup(b.parts, b.from.Backup), owner) {
+func (b objectWriter) restorePanelRecordRemedy(panel panels.DeploymentPanel, owner string) (instruction string, commands []string) {
+	commands = b.restoreFileCommands(panel.ApplicationRecordPath)
+	if panel.ApplicationRecordPath == "" && slices.Contains(latest.ApplicationsInBackup(b.parts, b.from.Backup), owner) {
 		commands = []string{"requeen apply -restore=" + b.parts.Backup + " -only=" + selection.ApplicationPrefix + owner}
 	}
 	if len(commands) == 0 {
-		return "This backup does not have the panel's record, " + cmp.Or(panel.RecordFile,
+		return "This backup does not have the panel's record, " + cmp.Or(panel.ApplicationRecordPath,
 			selection.ApplicationPrefix+owner) + ". Restore it from another backup", []string{"requeen backup list"}
 	}
 	cost := panelRecordSideEffectsMessage(panel)
 	others := lists.Filter(b.liveWorkloads(), func(w panels.Workload) bool {
 		return w.Application == owner && w.IsInStackOrProject() && !panel.IsPanelWorkload(w)
 	})
-	if len(others) > 0 && panel.RecordFile == "" {
+	if len(others) > 0 && panel.ApplicationRecordPath == "" {
 		cost += " It also rolls back " +
 			words.Some(lists.Map(others, func(w panels.Workload) string { return w.Name })) + ", data included."
 	}

@@ -39,19 +39,19 @@ func (p *Planner) warnOfChangedPasswords(steps []document.Step) {
 		}
 		b := lists.Find(repository.Backups, func(b state.Backup) bool { return b.ID == r.Backup })
 		held := b.Source(r.Kind + "." + r.Name)
-		for _, name := range serversWithAccounts(held) {
+		for _, name := range databaseServersWithAccountsIn(held) {
 			container := state.ContainerID(name, held.Node)
-			if !slices.Contains(seen, name) && !p.restoresDefinition(name, container) {
+			if !slices.Contains(seen, name) && !p.restoresWorkloadDefinition(name, container) {
 				seen = append(seen, name)
-				p.comparePasswords(document.BackupAt{Repository: s.Repository, ID: r.Backup}, name, container)
+				p.addTaskIfCredentialsDiffer(document.BackupAt{Repository: s.Repository, ID: r.Backup}, name, container)
 			}
 		}
 	}
 }
 
-// serversWithAccounts returns the names of the database services and containers whose user accounts may be stored in a
+// databaseServersWithAccountsIn returns the names of the database services and containers whose user accounts may be stored in a
 // source. held may be nil.
-func serversWithAccounts(held *state.BackupData) (names []string) {
+func databaseServersWithAccountsIn(held *state.BackupData) (names []string) {
 	if held == nil {
 		return nil
 	}
@@ -66,18 +66,18 @@ func serversWithAccounts(held *state.BackupData) (names []string) {
 	return names
 }
 
-// restoresDefinition reports whether the plan also restores the definition of a service or a container from the backup.
-func (p *Planner) restoresDefinition(service, container string) bool {
+// restoresWorkloadDefinition reports whether the plan also restores the definition of a service or a container from the backup.
+func (p *Planner) restoresWorkloadDefinition(service, container string) bool {
 	isContainer := func(c document.ComparedContainer) bool { return c.Source == container }
 	return slices.ContainsFunc(p.Plan.Comparisons, func(c document.Comparison) bool {
 		return slices.Contains(c.Services, service) || slices.ContainsFunc(c.Containers, isContainer)
 	})
 }
 
-// comparePasswords adds a follow-up task if the credentials of a database server differ from those in a backup, or if
+// addTaskIfCredentialsDiffer adds a follow-up task if the credentials of a database server differ from those in a backup, or if
 // the comparison failed. If the backup has not been decrypted yet, it requests that instead. The restore does not
 // depend on the result.
-func (p *Planner) comparePasswords(from document.BackupAt, name, container string) {
+func (p *Planner) addTaskIfCredentialsDiffer(from document.BackupAt, name, container string) {
 	parts := p.Cluster.Observed.PartsOf(from.Repository, from.ID)
 	if parts == nil {
 		p.Plan.Opens = cmp.Or(p.Plan.Opens, &from)
@@ -91,20 +91,20 @@ func (p *Planner) comparePasswords(from document.BackupAt, name, container strin
 		h.Text += "It is not known whether its secrets or password variables have changed since: " +
 			words.Sentence(parts.Problem.Text)
 		p.Plan.Hazards = append(p.Plan.Hazards, h.AsTask(document.TaskOptional))
-	} else if changed := changedCredentials(parts, name, container); len(changed) > 0 {
+	} else if changed := describeChangedCredentials(parts, name, container); len(changed) > 0 {
 		h.Text += "Changed since then: " + words.List(changed) + ". Clients with a newer password may fail to log in."
 		p.Plan.Hazards = append(p.Plan.Hazards, h.AsTask(document.TaskRequired))
 	}
 }
 
-// changedCredentials returns descriptions of the secrets and password variables in which a service or container differs
+// describeChangedCredentials returns descriptions of the secrets and password variables in which a service or container differs
 // from the backup.
-func changedCredentials(parts *state.Parts, service, container string) (names []string) {
+func describeChangedCredentials(parts *state.Parts, service, container string) (names []string) {
 	paths := parts.ContainerChanges[container]
-	was, is := selection.Find(parts.Held, "service."+service), selection.Find(parts.Live, "service."+service)
+	was, is := selection.FindObjectByPartName(parts.Held, "service."+service), selection.FindObjectByPartName(parts.Live, "service."+service)
 	if was != nil && is != nil {
-		paths = specdiff.DifferingPaths(*was, *is)
-		for _, part := range lists.Set(slices.Concat(was.Needs, is.Needs)) {
+		paths = specdiff.DifferingFieldPaths(*was, *is)
+		for _, part := range lists.SortedUnique(slices.Concat(was.Needs, is.Needs)) {
 			name, isSecret := strings.CutPrefix(part, "secret.")
 			isKept := slices.Contains(was.Needs, part) && slices.Contains(is.Needs, part)
 			if !isSecret || certificateSecretPattern.MatchString(part) {
@@ -126,6 +126,6 @@ func changedCredentials(parts *state.Parts, service, container string) (names []
 // hasSecretValueChanged reports whether a secret has been recreated since the backup, with the same name and another
 // value.
 func hasSecretValueChanged(parts *state.Parts, secret string) bool {
-	was, is := selection.Find(parts.Held, secret), selection.Find(parts.Live, secret)
+	was, is := selection.FindObjectByPartName(parts.Held, secret), selection.FindObjectByPartName(parts.Live, secret)
 	return was != nil && is != nil && was.Fields["data"] != is.Fields["data"]
 }

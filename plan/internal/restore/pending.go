@@ -18,12 +18,12 @@ import (
 
 // goal is that whoever a restore is about has its data.
 func goal(r *cluster.PendingRestore) cluster.Goal {
-	return cluster.Goal{Value: "the data of " + cmp.Or(data.DescribePendingServices(r), cmp.Or(words.List(r.Sources), "the restore "+r.ID)) + " are back"}
+	return cluster.Goal{Value: "the data of " + cmp.Or(data.DescribePendingRestoreServices(r), cmp.Or(words.List(r.Sources), "the restore "+r.ID)) + " are back"}
 }
 
 func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
-	who, goal := cmp.Or(data.DescribePendingServices(r), words.List(r.Sources)), goal(r)
-	if p.DeferToActiveRun(goal) {
+	who, goal := cmp.Or(data.DescribePendingRestoreServices(r), words.List(r.Sources)), goal(r)
+	if p.DeferGoalIfClusterLocked(goal) {
 		return
 	}
 	stuck := func(code, reason, remedy string) {
@@ -51,18 +51,18 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	end := func(why string) {
 		p.Data.AddRestoreStep(through, document.Resume, document.Safe, data.ResumeTimeout, document.DataRestore{ID: r.ID, Backup: r.Backup, Services: r.Waiting}, "Data restore %s was interrupted. %s", r.ID, why)
 		rest := data.Restore{
-			ID: r.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: r.Backup}}, Target: &data.Target{},
+			ID: r.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: r.Backup}}, Target: &data.TargetSwarm{},
 			Manager: through, ServicesKeptStopped: r.Waiting,
 		}
 		if r.Rollback != nil { // its record does not say which containers it has stopped for good
-			rest.Objects = &data.Objects{ContainersLeftStopped: r.Stopped}
+			rest.Objects = &data.SwarmObjectSteps{ContainerIDsLeftStopped: r.Stopped}
 		}
 		p.Data.AddWaitStep(rest)
 	}
-	wanted := slices.DeleteFunc(slices.Clone(r.Sources), func(source string) bool { return !p.WantsPart(source) })
+	wanted := slices.DeleteFunc(slices.Clone(r.Sources), func(source string) bool { return !p.FlagsSelectPart(source) })
 	switch {
 	case r.Rollback != nil && !r.Ending && !r.Declined && len(wanted) > 0:
-		p.AddUnmetGoal(*data.UnfinishedRollbackRefusal(goal, r, selection.PartFlags(nil, p.In.Exclude)...))
+		p.AddUnmetGoal(*data.UnfinishedRollbackRefusal(goal, r, selection.OnlyAndExcludeFlags(nil, p.In.Exclude)...))
 		return
 	case r.Ending || cluster.IsRestoreComplete(p.Cluster.Membership.Nodes, r) && !r.NewerSpecs:
 		end("All its data is in place. Scales the waiting services back up")
@@ -77,7 +77,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	}
 	c, why := p.finder.BackupByID(r.Backup)
 	if c != nil {
-		c, why = p.withRecordedNewerBackups(c, r)
+		c, why = p.withBackupsOfInterruptedRestore(c, r)
 	}
 	without := " To start the services with the current data instead: " + KeepPlaces(wanted)
 	if c == nil {
@@ -88,11 +88,11 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	if p.Refill.supersedesPendingRestore(r) {
 		return
 	}
-	c, unfit := p.Inner.withRenamedSources(c, wanted)
-	c, unread := p.Inner.WithNamedSubpaths(c, wanted)
-	choose, possible := p.places.RestorableSources, p.restorableAlone(c, r, wanted)
+	c, unfit := p.DerivedSources.withRenamedSources(c, wanted)
+	c, unread := p.DerivedSources.WithNamedSubpaths(c, wanted)
+	choose, possible := p.places.ResolveAllSourcesOrRefuse, p.restorableAlone(c, r, wanted)
 	if len(r.Again) == 0 && len(possible) > 0 {
-		choose = p.places.RestorableSourcesIgnoringSpace
+		choose = p.places.ResolveSourcesIgnoringSpace
 	}
 	list, u := choose(c, func(id string) bool { return slices.Contains(wanted, id) })
 	if u = cmp.Or(unfit, unread, u); u != nil {
@@ -103,8 +103,8 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 			"To continue the restore, resolve that problem and plan again."+without)
 		return
 	}
-	next := data.Restore{ID: r.ID, From: c, Sources: list, ReplacesExistingData: r.Replace, Manager: through, ServicesKeptStopped: r.Waiting, Reason: "Continues data restore " + r.ID + ", which was interrupted", Purpose: data.Continuation}
-	next.Target = p.places.LiveTarget(c.Backup)
+	next := data.Restore{ID: r.ID, From: c, Sources: list, ReplacesExistingData: r.Replace, Manager: through, ServicesKeptStopped: r.Waiting, FirstStepReason: "Continues data restore " + r.ID + ", which was interrupted", Purpose: data.PurposeContinuation}
+	next.Target = p.places.RunningSwarmAsTarget(c.Backup)
 	if r.NewerSpecs && len(r.Again) == 0 { // else somebody has deployed since
 		if why := p.addNewerSpecSteps(&next); why != "" {
 			stuck(diag.LeftoverStuck, "A recovery was interrupted, and the specs from a newer backup "+
@@ -114,19 +114,19 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		p.addOlderDatabaseSpecSteps(&next)
 	}
 	if r.ID == p.Cluster.Observed.Swarm.Epoch { // of a recovery
-		p.chooseRecoveredImages(next, r.Waiting)
+		p.planImagesOfRecoveredServices(next, r.Waiting)
 	}
 	p.recordNewerBackupsUsed(&next)
 	p.Data.DropUnfulfilledConstraints(next)
-	next.Images = p.images.ImageLoads(c.Backup, next.Target, func(id string) bool { return slices.Contains(wanted, id) }, false)
-	next.ExtraWait.Faults, u = p.Data.Containers.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Record.ID()) })
+	next.Images = p.images.LoadsForMissingImages(c.Backup, next.Target, func(id string) bool { return slices.Contains(wanted, id) }, false)
+	next.ExtraWorkloadsToAwait.Faults, u = p.Data.Containers.AddContainersToRestore(&next, func(c data.Container) bool { return slices.Contains(wanted, c.BackupRecord.ID()) })
 	if u != nil {
 		stuck(diag.LeftoverStuck, "A data restore was interrupted, and can't continue: "+u.Reason,
 			"To continue the restore, resolve that problem and plan again."+without)
 		return
 	}
 	if r.ID == p.Cluster.Observed.Swarm.Epoch {
-		next.ExtraWait.Faults = append(next.ExtraWait.Faults, p.faultsForDataInOtherBackups(next)...)
+		next.ExtraWorkloadsToAwait.Faults = append(next.ExtraWorkloadsToAwait.Faults, p.faultsForDataOnlyInOtherBackups(next)...)
 	}
 	holdsUpNothing := len(r.Waiting)+len(r.Again)+len(r.Stopped)+len(next.Sources)+len(next.Containers) == 0
 	if away := p.Data.Containers.UnreachableNodes(c.Backup, wanted); len(away) > 0 && holdsUpNothing {
@@ -137,7 +137,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	}
 	if len(r.Again) == 0 {
 		p.Data.AddRestoreSteps(next)
-		p.comparisons.addContainersToComparison(c, next.Containers...)
+		p.comparisons.addRunningContainersToComparison(c, next.Containers...)
 		return
 	}
 	p.restoreOvertaken(r, next, wanted)
@@ -146,8 +146,8 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 // restorableAlone returns the sources that a restore still owes, and of which each could be restored on its own.
 func (p *Planner) restorableAlone(c *lineage.Candidate, r *cluster.PendingRestore, wanted []string) []string {
 	return lists.Filter(wanted, func(source string) bool {
-		_, u := p.places.RestorableSources(c, func(id string) bool { return id == source })
-		return u == nil && c.Backup.Holds(source) && !p.places.IsSourceRestored(r.ID, source)
+		_, u := p.places.ResolveAllSourcesOrRefuse(c, func(id string) bool { return id == source })
+		return u == nil && c.Backup.Holds(source) && !p.places.HostRecordedSourceAsRestored(r.ID, source)
 	})
 }
 
@@ -162,13 +162,13 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 		"%s data from backup %s was restored", names, its, r.Backup)
 	keep := KeepPlaces(wanted)
 	if !cluster.HasNoEarlierData(p.Cluster.Membership.Nodes, r) {
-		p.AddUnmetGoal(cluster.Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.DescribePendingServices(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.DescribePendingRestoreServices(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
 			Remedy: fmt.Sprintf("Choose which data to keep. To keep the current data: %[3]s. "+
 				"To go back to the backup and move the current data aside: requeen plan -restore=%[1]s%[2]s",
 				r.Backup, selection.FormatListFlag("only", wanted), keep)})
 		return
 	}
-	next.ID, next.ReplacesExistingData, next.SupersededRestoreIDs, next.Reason = p.Data.NewRestoreID(next.From), true, []string{r.ID}, since
+	next.ID, next.ReplacesExistingData, next.SupersededRestoreIDs, next.FirstStepReason = p.Data.NewRestoreID(next.From), true, []string{r.ID}, since
 	next.ServicesKeptStopped = append(next.ServicesKeptStopped, r.Again...)
 	first := len(p.Plan.Steps) + 1
 	p.Data.AddRestoreSteps(next)

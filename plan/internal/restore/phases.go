@@ -16,43 +16,43 @@ import (
 
 // Planner adds the restores of applications to a plan.
 type Planner struct {
-	*common
-	Refill *Refill
+	*sharedPlannerState
+	Refill *ReplacementHostRestorer
 }
 
 // These types group the methods that several kinds of restores use.
 type (
-	// InnerSources derives additional sources from those in a backup: the paths that an application owns inside a
+	// SourceDeriver derives additional sources from those in a backup: the paths that an application owns inside a
 	// shared directory, and the sources that are restored under a new name.
-	InnerSources struct{ *common }
+	SourceDeriver struct{ *sharedPlannerState }
 	// comparisonPlanner plans the checks with which apply compares the restored services and containers with the backup.
-	comparisonPlanner struct{ *common }
+	comparisonPlanner struct{ *sharedPlannerState }
 )
 
-// common holds the state and the helpers that all planners in this package share.
-type common struct {
+// sharedPlannerState holds the state and the helpers that all planners in this package share.
+type sharedPlannerState struct {
 	*draft.Draft
 	// NothingToDoSummary is the summary for a restore that needs no steps, because the swarm already has everything that was
 	// requested. It is "" otherwise.
 	NothingToDoSummary string
 	Data               *data.Planner
-	Inner              *InnerSources
+	DerivedSources     *SourceDeriver
 
 	finder       *latest.Finder
 	search       *latest.Search
 	hosts        *hosts.Checks
-	places       *data.Places
-	images       *data.Images
+	places       *data.DestinationResolver
+	images       *data.ImageChooser
 	comparisons  *comparisonPlanner
 	newerBackups []newerPartialBackup // newerBackups lists the newer partial backups that the recovery uses, newest first.
-	// databaseSpecBackups maps the name of a database service to the older backup from which a recovery takes its spec.
-	databaseSpecBackups map[string]*lineage.Candidate
+	// specBackupByDatabaseService maps the name of a database service to the older backup from which a recovery takes its spec.
+	specBackupByDatabaseService map[string]*lineage.Candidate
 }
 
 // NewPlanner returns the Planner of a draft.
 func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks) *Planner {
 	steps := data.NewPlanner(d, finder)
-	c := &common{
+	c := &sharedPlannerState{
 		Draft:  d,
 		Data:   steps,
 		finder: finder,
@@ -61,25 +61,25 @@ func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks) *Pl
 		places: steps.Places,
 		images: steps.Images,
 	}
-	p := &Planner{common: c}
-	c.Inner = &InnerSources{c}
+	p := &Planner{sharedPlannerState: c}
+	c.DerivedSources = &SourceDeriver{c}
 	c.comparisons = &comparisonPlanner{c}
-	p.Refill = &Refill{common: c, planner: p}
+	p.Refill = &ReplacementHostRestorer{sharedPlannerState: c, planner: p}
 	return p
 }
 
-// withScratchPlan returns a copy of the shared state for choosing objects on trial. The copy has its own input, and its
+// copyWithScratchPlan returns a copy of the shared state for choosing objects on trial. The copy has its own input, and its
 // warnings and unmet goals go to an empty plan.
-func (p *Planner) withScratchPlan() *common {
-	c, d, finder := *p.common, *p.Draft, *p.finder
+func (p *Planner) copyWithScratchPlan() *sharedPlannerState {
+	c, d, finder := *p.sharedPlannerState, *p.Draft, *p.finder
 	d.Plan, finder.Draft = &document.Plan{}, &d
 	c.Draft, c.finder, c.search = &d, &finder, latest.NewSearch(&finder)
 	return &c
 }
 
-// PlanParts plans the restore of the parts that -only selects into a running swarm. It refuses the restore if that
+// PlanSelectedPartsRestore plans the restore of the parts that -only selects into a running swarm. It refuses the restore if that
 // would stop a service whose database is in an anonymous volume that is not restored.
-func (p *Planner) PlanParts() {
+func (p *Planner) PlanSelectedPartsRestore() {
 	before := len(p.Plan.Steps)
 	p.planRequestedParts()
 	var stopped []string
@@ -95,16 +95,16 @@ func (p *Planner) PlanParts() {
 			p.AddUnmetGoal(cluster.Unmet{
 				Code:   diag.DataUnfit,
 				About:  cluster.Goal{Value: "restore data of backup " + p.In.Restore},
-				Reason: "The service " + db.Reason() + ".",
-				Remedy: db.Remedy() + ".",
+				Reason: "The service " + db.ReasonNotToStop() + ".",
+				Remedy: db.RemedyBeforeStop() + ".",
 			})
 		}
 	}
 	p.warnOfChangedPasswords(p.Plan.Steps[before:])
 }
 
-// PlanFiles plans the step that restores the single files that -files names.
-func (p *Planner) PlanFiles() {
+// PlanIndividualFilesRestore plans the step that restores the single files that -files names.
+func (p *Planner) PlanIndividualFilesRestore() {
 	goal := cluster.Goal{Value: "put files back from backup " + p.In.Restore}
 	if p.IsAnotherRunActive() || p.In.Restore == "latest" && p.finder.RefuseIfClockIsBehind(goal) {
 		return
@@ -126,7 +126,7 @@ func (p *Planner) PlanFiles() {
 	default:
 		if u := p.Data.AddRestoreFilesStep(goal, c, p.In.Files); u != nil {
 			p.AddUnmetGoal(*u)
-		} else if u := p.hosts.CheckHelperAvailable(goal,
+		} else if u := p.hosts.UnmetIfHelperBinaryMissing(goal,
 			p.Cluster.Membership.Node(p.Plan.Steps[len(p.Plan.Steps)-1].Node)); u != nil {
 			p.Plan.Steps = p.Plan.Steps[:0]
 			p.AddUnmetGoal(*u)
@@ -134,9 +134,9 @@ func (p *Planner) PlanFiles() {
 	}
 }
 
-// ContinueRestores plans the remaining steps of interrupted data restores. If nodes have to be recovered or refilled
+// PlanRestOfInterruptedRestores plans the remaining steps of interrupted data restores. If nodes have to be recovered or refilled
 // first, it records those restores as unmet goals instead.
-func (p *Planner) ContinueRestores() {
+func (p *Planner) PlanRestOfInterruptedRestores() {
 	if !p.Cluster.Quorum.IsSwarmUsable() || p.IsAnotherRunActive() {
 		return
 	}
@@ -146,7 +146,7 @@ func (p *Planner) ContinueRestores() {
 			continue
 		}
 		remedy := "Run requeen apply to bring the nodes back, then plan again."
-		if slices.ContainsFunc(r.Sources, func(source string) bool { return !p.WantsPart(source) }) {
+		if slices.ContainsFunc(r.Sources, func(source string) bool { return !p.FlagsSelectPart(source) }) {
 			remedy = "This plan brings the nodes back first. After that, exclude the data again, " +
 				"or it will be restored: requeen apply" + selection.FormatListFlag("exclude", p.In.Exclude)
 		} else if r.Backup != "" && len(r.Sources) > 0 && len(r.Newer) == 0 {
@@ -172,9 +172,9 @@ func (p *Planner) postponeApplicationBackups() {
 	}
 }
 
-// FinishRecovery plans the last steps of an interrupted recovery whose nodes are back. The steps point the services'
+// PlanEndOfInterruptedRecovery plans the last steps of an interrupted recovery whose nodes are back. The steps point the services'
 // constraints to the successors of lost nodes, and wait for the services.
-func (p *Planner) FinishRecovery() {
+func (p *Planner) PlanEndOfInterruptedRecovery() {
 	from, through := p.UnfinishedRecoveryBackup(), p.Cluster.Quorum.PreferredManager()
 	if from == nil || through == nil {
 		return
@@ -182,11 +182,11 @@ func (p *Planner) FinishRecovery() {
 	if p.Plan.Recovery != nil || p.IsAnotherRunActive() {
 		return
 	}
-	if p.Refill.RestoresBeforeJoin() && len(p.hosts.EmptyHosts()) > 0 || p.Refill.MustPrecedePendingRestores() {
+	if p.Refill.RestoresBeforeJoin() && len(p.hosts.TargetedNodesInNoSwarm()) > 0 || p.Refill.MustPrecedePendingRestores() {
 		return // The refill waits for the services.
 	}
 	swarm := p.Cluster.Observed.Swarm
-	r := data.Restore{ID: swarm.Epoch, From: from, Manager: through, Target: p.places.LiveTarget(from.Backup)}
+	r := data.Restore{ID: swarm.Epoch, From: from, Manager: through, Target: p.places.RunningSwarmAsTarget(from.Backup)}
 	continues := slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData)
 	if !continues && len(cluster.PendingRestores(p.Cluster.Observed)) > 0 {
 		return // An unmet goal explains why the restore can't continue.
@@ -200,10 +200,10 @@ func (p *Planner) FinishRecovery() {
 		return
 	}
 	if last := len(p.Plan.Steps) - 1; continues && p.Plan.Steps[last].Await != nil { // One wait step serves both.
-		r.ExtraWait, p.Plan.Steps = *p.Plan.Steps[last].Await, p.Plan.Steps[:last]
+		r.ExtraWorkloadsToAwait, p.Plan.Steps = *p.Plan.Steps[last].Await, p.Plan.Steps[:last]
 	}
-	r.ExtraWait.All, r.ExtraWait.Services, r.ExtraWait.Volumes = true, nil, p.volumesUsedByTasks(r)
-	r.ExtraWait.SlowToRestart = delayed
+	r.ExtraWorkloadsToAwait.All, r.ExtraWorkloadsToAwait.Services, r.ExtraWorkloadsToAwait.Volumes = true, nil, p.locationsOfTaskVolumes(r)
+	r.ExtraWorkloadsToAwait.SlowToRestart = delayed
 	p.Data.AddWaitStep(r)
 	s := &p.Plan.Steps[len(p.Plan.Steps)-1]
 	s.Reason = "Recovery " + r.ID + " is not finished, because no backup has been made since. " + s.Reason

@@ -20,11 +20,11 @@ import (
 
 // PlanAfterSwarmRestore adds the steps that follow the restore of a swarm from a backup: they load the images, restore the
 // applications' data, and wait for the services.
-func (p *Planner) PlanAfterSwarmRestore(c *lineage.Candidate, target *cluster.Node, to *data.Target) {
+func (p *Planner) PlanAfterSwarmRestore(c *lineage.Candidate, target *cluster.Node, to *data.TargetSwarm) {
 	list, _ := p.places.SourcesRestoredWithSwarm(c) // If this could fail, the plan would already have been refused.
 	for i := range list {
 		// The source cluster of a move may need its share again.
-		list[i].OnlyIfMissing = p.Plan.Move != nil && list[i].Source.Shared
+		list[i].OnlyIfMissing = p.Plan.Move != nil && list[i].BackupRecord.Shared
 	}
 	p.addApplicationRecoverySteps(data.Restore{From: c, Sources: list, ReplacesExistingData: p.In.Restore != "",
 		Manager: target, Target: to}, nil)
@@ -33,14 +33,14 @@ func (p *Planner) PlanAfterSwarmRestore(c *lineage.Candidate, target *cluster.No
 // PlanAfterForceNewCluster adds the steps that recover the backed-up applications after a new cluster has been forced
 // on a surviving manager. Hosts that are new or were wiped get their data from the newest backup. Data that can't be
 // restored is reported as a fault, and does not block the swarm's recovery.
-func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *cluster.Node, to *data.Target) {
+func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *cluster.Node, to *data.TargetSwarm) {
 	// The survivor has the current specs.
 	p.chooseNewerPartialBackups(c, to.Services, func(newerPartialBackup) string { return "" })
 	c = p.mergeNewerBackups(c, p.newerBackups, to.Services)
 	var lost []string
 	var lacks []state.Fault
 	for _, held := range c.Backup.Data {
-		d, _ := p.Cluster.Locator.PlaceOf(c.Backup, held)
+		d, _ := p.Cluster.Locator.CurrentLocationOf(c.Backup, held)
 		leaveOut := func(text string) { lacks = append(lacks, state.NewNotRestoredFault(text, held.ID())) }
 		switch n := p.Cluster.Membership.Node(d.Node); {
 		case held.Kind == state.DataImage || !p.places.RestoredWithSwarmFilter(c)(held.ID()):
@@ -58,7 +58,7 @@ func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *clust
 			} else if text := p.places.DescribeLostAnonymousVolume(c.Backup, held, n); text != "" {
 				leaveOut(text)
 			}
-		case p.Cluster.Durability.IsDisposableCopy(held):
+		case p.Cluster.Durability.IsDisposableInBackup(held):
 		case !held.Shared && (n == nil || n.IsManager()) && !to.ServicesKnown: // Otherwise the forecast names its service.
 			leaveOut(fmt.Sprintf("%s was on %s, which is lost, so its service may start without it. "+
 				"To restore it on another node, remove the block of %[2]s, add replaces = [%[2]q] to the other "+
@@ -70,7 +70,7 @@ func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *clust
 		lacks = append(lacks, state.NewNotRestoredFault(u.Reason+" "+u.Remedy))
 	}
 	r := data.Restore{From: c, Manager: survivor, Target: to}
-	list, u := p.places.RestorableSourcesIgnoringSpace(c, func(id string) bool { return slices.Contains(lost, id) })
+	list, u := p.places.ResolveSourcesIgnoringSpace(c, func(id string) bool { return slices.Contains(lost, id) })
 	if why := p.finder.DecryptionProblem(c); why != "" || u != nil {
 		r.ImagesUnreadable = true
 		if u != nil {
@@ -92,7 +92,7 @@ func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *clust
 func (p *Planner) faultsForLostSources(b *state.Backup, lost []string, text string) (faults []state.Fault) {
 	isLost := func(id string) bool { return slices.Contains(lost, id) }
 	for _, held := range b.Data {
-		if isLost(held.ID()) && (held.Dump == nil || !p.places.IsRedundantSource(b, held, isLost)) {
+		if isLost(held.ID()) && (held.Dump == nil || !p.places.SkipsSourceAlthoughWanted(b, held, isLost)) {
 			faults = append(faults, state.NewNotRestoredFault(text, held.ID()))
 		}
 	}
@@ -102,64 +102,64 @@ func (p *Planner) faultsForLostSources(b *state.Backup, lost []string, text stri
 // AwaitServicesWithoutBackup adds the step that waits for the services of a recovered swarm whose applications are in no backup.
 // Either the configuration has no backup block, as when init declares a broken swarm, or no backup has been made yet.
 // No service is adapted to replacement nodes.
-func (p *Planner) AwaitServicesWithoutBackup(survivor *cluster.Node, to *data.Target) {
+func (p *Planner) AwaitServicesWithoutBackup(survivor *cluster.Node, to *data.TargetSwarm) {
 	to.Successions = nil
 	p.Data.AddWaitStep(data.Restore{
-		Purpose: data.Recovery, Manager: survivor, Target: to, WaitsForNoService: p.backsUpNoApplications(),
+		Purpose: data.PurposeRecovery, Manager: survivor, Target: to, WaitsForNoService: p.backsUpOnlySwarmState(),
 	})
 }
 
-// backsUpNoApplications reports whether the configuration has backup blocks, but none of them backs up applications.
-func (p *Planner) backsUpNoApplications() bool {
+// backsUpOnlySwarmState reports whether the configuration has backup blocks, but none of them backs up applications.
+func (p *Planner) backsUpOnlySwarmState() bool {
 	blocks := p.Cluster.Declared.Backups
 	return len(blocks) > 0 && !slices.ContainsFunc(blocks, func(b schema.Backup) bool { return b.Applications != nil })
 }
 
-// PlanAfterManagersStart adds the step that waits for the services after a swarm's managers have been started or
+// PlanWaitAfterManagersStart adds the step that waits for the services after a swarm's managers have been started or
 // unlocked. store is the content of the Raft log, or nil if no log was read. The tasks in the log are ignored: if a
 // node stopped before the managers, its tasks are pending there or have moved away from their data.
-func (p *Planner) PlanAfterManagersStart(through *cluster.Node, store *state.Store) {
-	if p.backsUpNoApplications() || store != nil && len(store.Applications) == 0 {
+func (p *Planner) PlanWaitAfterManagersStart(through *cluster.Node, store *state.Store) {
+	if p.backsUpOnlySwarmState() || store != nil && len(store.Applications) == 0 {
 		return
 	}
-	p.Data.AddWaitStep(data.Restore{Purpose: data.Recovery, Manager: through, ExtraWait: document.ServiceWait{All: true}})
+	p.Data.AddWaitStep(data.Restore{Purpose: data.PurposeRecovery, Manager: through, ExtraWorkloadsToAwait: document.ServiceWait{All: true}})
 }
 
 // addApplicationRecoverySteps adds the steps and warnings that recover the applications once the new cluster exists.
 // faults lists the data that is already known not to be restored.
 func (p *Planner) addApplicationRecoverySteps(r data.Restore, faults []state.Fault) {
 	b := r.From.Backup
-	r.ID, r.Purpose = p.Plan.Recovery.ID, data.Recovery
+	r.ID, r.Purpose = p.Plan.Recovery.ID, data.PurposeRecovery
 	if p.Plan.Recovery.Rung == document.RungRestore {
 		if why := p.addNewerSpecSteps(&r); why != "" { // Each application was only checked on its own.
 			faults = append(faults, state.NewNotRestoredFault("Not all services get their newer specs. "+why))
 		}
 		p.addOlderDatabaseSpecSteps(&r)
 		ran := lists.Filter(r.Target.Services, func(a state.Application) bool { return a.IsToRun() })
-		p.chooseRecoveredImages(r, lists.Map(ran, func(a state.Application) string { return a.Name }))
+		p.planImagesOfRecoveredServices(r, lists.Map(ran, func(a state.Application) string { return a.Name }))
 	}
-	faults = append(faults, p.faultsForDataInOtherBackups(r)...)
+	faults = append(faults, p.faultsForDataOnlyInOtherBackups(r)...)
 	p.recordNewerBackupsUsed(&r)
 	p.Data.DropUnfulfilledConstraints(r)
 	if !r.ImagesUnreadable {
-		r.Images = p.images.ImageLoads(b, r.Target, p.WantsPart, r.ReplacesExistingData)
+		r.Images = p.images.LoadsForMissingImages(b, r.Target, p.FlagsSelectPart, r.ReplacesExistingData)
 	}
-	lost, _ := p.Data.Containers.ChooseContainers(&r, func(c data.Container) bool {
-		return p.WantsPart(c.Record.ID()) && (r.ReplacesExistingData || c.IsLost())
+	lost, _ := p.Data.Containers.AddContainersToRestore(&r, func(c data.Container) bool {
+		return p.FlagsSelectPart(c.BackupRecord.ID()) && (r.ReplacesExistingData || c.IsLostWithHostOrSwarm())
 	})
-	r.ExtraWait = document.ServiceWait{
+	r.ExtraWorkloadsToAwait = document.ServiceWait{
 		All:     !r.Target.ServicesKnown,
-		Volumes: append(p.volumesUsedByTasks(r), p.Data.VolumesOfUnloadedDumps(r)...),
+		Volumes: append(p.locationsOfTaskVolumes(r), p.Data.ServerVolumesOfUnloadedDumps(r)...),
 		Faults:  slices.Concat(faults, lost, p.faultsForUnreadSources(r), p.Data.FaultsForUnloadedDumps(r)),
 	}
 	p.Data.AddRestoreSteps(r)
 	p.planComparisonAfterRecovery(r)
-	p.warnOfPanelAddress(r)
+	p.addPanelAddressUpdateTasks(r)
 	p.Data.WarnOfContainersNotInBackup(r)
 	p.warnOfStoppedInitContainers(r)
 	p.Data.WarnOfSkippedLogsAndCaches(r, p.Data.HasLostHost)
 	p.Data.WarnOfDatabasesNotInBackup(b, func(string) bool { return true })
-	for _, text := range state.FaultTexts(r.ExtraWait.Faults) {
+	for _, text := range state.UniqueFaultTexts(r.ExtraWorkloadsToAwait.Faults) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code:   diag.DataNotHeld,
 			Text:   text,
@@ -172,25 +172,25 @@ func (p *Planner) addApplicationRecoverySteps(r data.Restore, faults []state.Fau
 // that is not in the backup and that a running container needs.
 func (p *Planner) warnOfStoppedInitContainers(r data.Restore) {
 	for _, c := range r.Containers {
-		for _, m := range c.Record.Mounts {
+		for _, m := range c.BackupRecord.Mounts {
 			place := &cluster.Source{Kind: state.DataVolume, Volume: m.Source}
 			isHeld := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool {
 				return d.Subject() == m.Source || p.restoreLocationOf(r.From.Backup, d).Volume == m.Source
 			})
 			isWritableVolume := m.Type == state.MountVolume && !m.ReadOnly
-			mayFill := !c.Record.Running && isWritableVolume && !isHeld && c.Node.Content(place) != cluster.ContentData
+			mayFill := !c.BackupRecord.Running && isWritableVolume && !isHeld && c.Node.ContentAt(place) != cluster.ContentData
 			user := lists.Find(r.Containers, func(o data.Container) bool {
-				return o.Record.Running && o.Node == c.Node &&
-					data.ServiceMounts(&state.Application{Mounts: o.Record.Mounts}, place)
+				return o.BackupRecord.Running && o.Node == c.Node &&
+					data.ServiceMountsSource(&state.Application{Mounts: o.BackupRecord.Mounts}, place)
 			})
 			if mayFill && user.Node != nil {
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 					Code: diag.LeftAsItIs,
 					Node: c.Node.Declared.Name,
 					Text: fmt.Sprintf("%s starts with an empty volume %s, which the backup excludes. "+
-						"%s also mounts that volume, and stays stopped.", user.Record.Name, m.Source, c.Record.Name),
-					Remedy: fmt.Sprintf("If %s fills the volume, run it on %s", c.Record.Name, c.Node.Declared.Name),
-				}.AsTask(document.TaskOptional, "docker start -a "+c.Record.Name, "docker restart "+user.Record.Name))
+						"%s also mounts that volume, and stays stopped.", user.BackupRecord.Name, m.Source, c.BackupRecord.Name),
+					Remedy: fmt.Sprintf("If %s fills the volume, run it on %s", c.BackupRecord.Name, c.Node.Declared.Name),
+				}.AsTask(document.TaskOptional, "docker start -a "+c.BackupRecord.Name, "docker restart "+user.BackupRecord.Name))
 			}
 		}
 	}
@@ -201,44 +201,44 @@ func (p *Planner) warnOfStoppedInitContainers(r data.Restore) {
 func (p *Planner) faultsForUnreadSources(r data.Restore) (faults []state.Fault) {
 	for _, held := range r.From.Backup.Data {
 		isUnreadData := held.Found && held.Missing && held.Kind != state.DataImage
-		if !isUnreadData || !p.WantsPart(held.ID()) || p.Cluster.Durability.IsDisposableCopy(held) {
+		if !isUnreadData || !p.FlagsSelectPart(held.ID()) || p.Cluster.Durability.IsDisposableInBackup(held) {
 			continue
 		}
 		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); n != nil && n.NodeID() != "" && !n.Fresh() {
 			continue
 		}
-		b := p.places.BackupHoldingPart(r.From, held.Earlier).Backup
+		b := p.places.LendingBackupByID(r.From, held.Earlier).Backup
 		text := fmt.Sprintf("%s is not restored: it could not be read when backup %s was made.", held.ID(), b.ID)
 		sources := []string{held.ID()}
-		if other := p.places.OtherBackupHolding(held.ID(), b, b.Backup); other != nil {
+		if other := p.places.NewestOtherBackupWithSource(held.ID(), b, b.Backup); other != nil {
 			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%[1]s -only=%[3]s",
 				other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), other.CopyOf(held).ID())
-			sources = lists.AppendNew(sources, other.CopyOf(held).ID())
+			sources = lists.AppendIfAbsent(sources, other.CopyOf(held).ID())
 		}
 		faults = append(faults, state.NewNotRestoredFault(text, sources...))
 	}
 	return faults
 }
 
-// volumesUsedByTasks returns the node-local volumes that tasks used when the backup was made, each with the node that
+// locationsOfTaskVolumes returns the node-local volumes that tasks used when the backup was made, each with the node that
 // holds its current data.
-func (p *Planner) volumesUsedByTasks(r data.Restore) (list []document.VolumeAt) {
+func (p *Planner) locationsOfTaskVolumes(r data.Restore) (list []document.VolumeAt) {
 	b := r.From.Backup
 	for _, held := range b.Data {
-		d, placed := p.Cluster.Locator.PlaceOf(b, held)
+		d, placed := p.Cluster.Locator.CurrentLocationOf(b, held)
 		isLocalVolume := held.Kind == state.DataVolume && !held.Shared
 		if !isLocalVolume || held.Missing || !placed {
 			continue
 		}
-		if !p.WantsPart(held.ID()) || p.Cluster.Durability.IsDisposableCopy(held) {
+		if !p.FlagsSelectPart(held.ID()) || p.Cluster.Durability.IsDisposableInBackup(held) {
 			continue
 		}
 		isRestored := p.Data.PlanRestoresSource(r, held)
 		wasUsed := slices.ContainsFunc(r.Target.Services, func(a state.Application) bool {
-			return data.UsedCopyAtBackup(&a, d, held)
+			return data.ServiceUsedCopyAtBackup(&a, d, held)
 		})
 		if wasUsed && (d.ReplacedAnonymousVolume == nil || isRestored) {
-			list = lists.AppendNew(list, p.Data.VolumesOnHomeNodes(r, held, d)...)
+			list = lists.AppendIfAbsent(list, p.Data.VolumeLocationsAfterPlan(r, held, d)...)
 		}
 	}
 	return list

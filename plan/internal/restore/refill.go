@@ -18,31 +18,31 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Refill plans a refill: the restore of lost nodes' data to the empty hosts that replace them in a running swarm.
+// ReplacementHostRestorer plans a refill: the restore of lost nodes' data to the empty hosts that replace them in a running swarm.
 // Package shape places its steps before and after the steps that join those hosts.
-type Refill struct {
-	*common
+type ReplacementHostRestorer struct {
+	*sharedPlannerState
 	planner *Planner
-	choice  refillChoice
+	choice  replacementHostRestores
 }
 
-// refillChoice holds what a Refill has chosen to restore to the replacement hosts.
-type refillChoice struct {
-	// beforeJoin restores the files and images before the hosts join, so that no task can start without them.
-	beforeJoin data.Restore
-	// afterJoin restores the dumps and containers, which need the swarm. The hosts are no longer empty by then, so this
+// replacementHostRestores holds what a Refill has chosen to restore to the replacement hosts.
+type replacementHostRestores struct {
+	// restoreBeforeJoin restores the files and images before the hosts join, so that no task can start without them.
+	restoreBeforeJoin data.Restore
+	// restoreAfterJoin restores the dumps and containers, which need the swarm. The hosts are no longer empty by then, so this
 	// restore is recorded in the swarm before they join, and a new plan continues it like any other interrupted
 	// restore.
-	afterJoin data.Restore
-	// sourcesForJoinedNodes lists the IDs of the sources that are restored to replacement nodes that have already
+	restoreAfterJoin data.Restore
+	// sourceIDsForJoinedNodes lists the IDs of the sources that are restored to replacement nodes that have already
 	// joined the swarm.
-	sourcesForJoinedNodes []string
-	unmet                 *cluster.Unmet // unmet is set if the data can't be restored.
+	sourceIDsForJoinedNodes []string
+	unmet                   *cluster.Unmet // unmet is set if the data can't be restored.
 }
 
-// PlanRefill chooses the data to restore to the replacement hosts, without adding steps. Each source comes from its own
+// ChooseDataToRestore chooses the data to restore to the replacement hosts, without adding steps. Each source comes from its own
 // newest backup, because backups continue while a node is lost. Due backups are postponed until the data is restored.
-func (p *Refill) PlanRefill() {
+func (p *ReplacementHostRestorer) ChooseDataToRestore() {
 	hosts := p.joinableEmptyHosts()
 	mayJoin := p.Cluster.Quorum.IsSwarmUsable() && p.Cluster.Quorum.PreferredManager() != nil
 	if !mayJoin || !p.RestoresBeforeJoin() {
@@ -51,7 +51,7 @@ func (p *Refill) PlanRefill() {
 	if len(cluster.PendingRestores(p.Cluster.Observed)) == 0 || p.MustPrecedePendingRestores() {
 		heirs, awaited := p.joinedReplacementsLackingData()
 		hosts = append(hosts, heirs...)
-		p.choice.sourcesForJoinedNodes = awaited
+		p.choice.sourceIDsForJoinedNodes = awaited
 	}
 	f, newest := &p.choice, p.finder.NewestUsable(p.finder.IsFullApplicationBackup)
 	if newest == nil {
@@ -62,28 +62,28 @@ func (p *Refill) PlanRefill() {
 	if len(hosts) == 0 && !p.hasServiceConstrainedToLostNode(to) {
 		return
 	}
-	f.unmet = p.chooseRefill(p.withBestCopies(newest), to)
+	f.unmet = p.choosePartsJoiningHostsLack(p.withBestCopies(newest), to)
 	if f.unmet != nil {
 		return
 	}
-	if f.beforeJoin.HasAnythingToRestore() || f.afterJoin.HasAnythingToRestore() {
+	if f.restoreBeforeJoin.HasSourcesImagesOrContainers() || f.restoreAfterJoin.HasSourcesImagesOrContainers() {
 		p.planner.postponeApplicationBackups()
 	}
 }
 
 // joinableEmptyHosts returns the declared nodes whose hosts are empty and able to join the swarm.
-func (p *Refill) joinableEmptyHosts() []*cluster.Node {
-	return slices.DeleteFunc(p.hosts.EmptyHosts(), func(n *cluster.Node) bool { return !p.hosts.CanJoin(n) })
+func (p *ReplacementHostRestorer) joinableEmptyHosts() []*cluster.Node {
+	return slices.DeleteFunc(p.hosts.TargetedNodesInNoSwarm(), func(n *cluster.Node) bool { return !p.hosts.CanJoin(n) })
 }
 
 // RestoresBeforeJoin reports whether data is restored to empty hosts before they join. It returns false if an
 // interrupted recovery is going to restore all their data anyway.
-func (p *Refill) RestoresBeforeJoin() bool {
-	return p.isEnabled() && (p.planner.pendingRecoveryRestore() == nil || p.MustPrecedePendingRestores())
+func (p *ReplacementHostRestorer) RestoresBeforeJoin() bool {
+	return p.isRefillPossible() && (p.planner.pendingRecoveryRestore() == nil || p.MustPrecedePendingRestores())
 }
 
-// isEnabled reports whether a refill is possible at all: the swarm is usable, and some block backs up applications.
-func (p *Refill) isEnabled() bool {
+// isRefillPossible reports whether a refill is possible at all: the swarm is usable, and some block backs up applications.
+func (p *ReplacementHostRestorer) isRefillPossible() bool {
 	hasApplications := slices.ContainsFunc(p.Cluster.Declared.Backups, func(b schema.Backup) bool {
 		return b.Applications != nil
 	})
@@ -92,7 +92,7 @@ func (p *Refill) isEnabled() bool {
 
 // checkRepositoriesReadable returns an unmet goal if a repository with the applications' backups can't be read. It
 // returns nil otherwise, or if -exclude is given.
-func (p *Refill) checkRepositoriesReadable() *cluster.Unmet {
+func (p *ReplacementHostRestorer) checkRepositoriesReadable() *cluster.Unmet {
 	at := slices.IndexFunc(p.BackupNeeds, func(n *cluster.Need) bool { return n.Block.Applications != nil && n.Repo == nil })
 	if at < 0 || len(p.In.Exclude) > 0 {
 		return nil
@@ -110,23 +110,23 @@ const joinWithoutDataRemedy = "To join without the data: -exclude='volume.*,dire
 
 // hasServiceConstrainedToLostNode reports whether a service has no task because its constraint names a node that has
 // been replaced, and no step adapts that constraint yet. This can happen after an interrupted refill.
-func (p *Refill) hasServiceConstrainedToLostNode(to *data.Target) bool {
+func (p *ReplacementHostRestorer) hasServiceConstrainedToLostNode(to *data.TargetSwarm) bool {
 	isAdapted := slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt })
-	return !isAdapted && !p.HasTargets() && slices.ContainsFunc(to.Services, func(a state.Application) bool {
+	return !isAdapted && !p.IsLimitedByTargetFlag() && slices.ContainsFunc(to.Services, func(a state.Application) bool {
 		return p.planner.hasNoRunningTask(a) && data.DescribeAdaptation(&a, to, nil) != ""
 	})
 }
 
-// wasRestored reports whether the destination host has a record of a finished restore of the source.
-func wasRestored(d data.RestoredSource) bool {
-	return slices.ContainsFunc(d.Node.RestoresOf(d.Source.ID()), func(r state.HostRestore) bool {
+// hostRecordedFinishedRestore reports whether the destination host has a record of a finished restore of the source.
+func hostRecordedFinishedRestore(d data.RestoredSource) bool {
+	return slices.ContainsFunc(d.Node.RestoresOf(d.BackupRecord.ID()), func(r state.HostRestore) bool {
 		return r.Phase == state.RestoreDone
 	})
 }
 
 // JoinRefusal returns the unmet goal for a host that must not join because its data can't be restored, or nil if the
 // host may join.
-func (p *Refill) JoinRefusal(n *cluster.Node) *cluster.Unmet {
+func (p *ReplacementHostRestorer) JoinRefusal(n *cluster.Node) *cluster.Unmet {
 	if p.choice.unmet == nil {
 		return nil
 	}
@@ -139,7 +139,7 @@ func (p *Refill) JoinRefusal(n *cluster.Node) *cluster.Unmet {
 // backupWithBestCopy returns the newest backup with a copy of a source that its application can start on, or else the
 // newest backup with any copy, or else nil. If a trusted copy exists, an empty or suspect copy from another machine is
 // skipped, because the service has run there without its data.
-func (p *Refill) backupWithBestCopy(listed state.BackupData) *lineage.Candidate {
+func (p *ReplacementHostRestorer) backupWithBestCopy(listed state.BackupData) *lineage.Candidate {
 	trusted := p.finder.NewestUsableForSources(func(b *state.Backup) bool {
 		return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID())
 	})
@@ -155,8 +155,8 @@ func (p *Refill) backupWithBestCopy(listed state.BackupData) *lineage.Candidate 
 }
 
 // targetAfterJoin returns the running swarm as a restore target, as it will be after the hosts have joined.
-func (p *Refill) targetAfterJoin(b *state.Backup, hosts []*cluster.Node) *data.Target {
-	d := p.places.LiveTarget(b)
+func (p *ReplacementHostRestorer) targetAfterJoin(b *state.Backup, hosts []*cluster.Node) *data.TargetSwarm {
+	d := p.places.RunningSwarmAsTarget(b)
 	d.JoiningNodes = hosts
 	for _, n := range lists.Filter(hosts, (*cluster.Node).Fresh) {
 		entry := state.SwarmNode{
@@ -165,13 +165,13 @@ func (p *Refill) targetAfterJoin(b *state.Backup, hosts []*cluster.Node) *data.T
 			Role:     n.Declared.Role,
 			Labels:   p.Cluster.Drift.WantedLabels(n),
 		}
-		d.Nodes = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: n.Declared.Labels != nil})
+		d.ActiveNodes = append(d.ActiveNodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: n.Declared.Labels != nil})
 	}
-	for _, f := range p.Cluster.Membership.FormerNodes(b, nil) {
-		old := p.Cluster.Membership.EntryByID(f.NodeID)
+	for _, f := range p.Cluster.Membership.BackupNodesWithSuccessors(b, nil) {
+		old := p.Cluster.Membership.SwarmEntryByID(f.NodeID)
 		isEmptyHost := slices.Contains(hosts, f.Successor) && f.Successor.Fresh()
 		if isEmptyHost && (old == nil || old.Lost()) {
-			d.AddSuccessor(p.Cluster.Observed, f, data.PlaceholderNodeID(f.Successor), f.Successor.Host.Hostname)
+			d.AddSuccessorIfIdentityDiffers(p.Cluster.Observed, f, data.PlaceholderNodeID(f.Successor), f.Successor.Host.Hostname)
 		}
 	}
 	return d
@@ -180,7 +180,7 @@ func (p *Refill) targetAfterJoin(b *state.Backup, hosts []*cluster.Node) *data.T
 // withBestCopies returns a merged backup with the best copy of each source, including the sources that only newer
 // partial backups have. The copies that an interrupted recovery restores take precedence over all others from before
 // that recovery, because the user may have asked to discard those.
-func (p *Refill) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
+func (p *ReplacementHostRestorer) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
 	recovered := p.pendingRecoveryBackup()
 	isSuperseded := func(c *lineage.Candidate) bool {
 		return recovered != nil && c != nil && c.Backup.Epoch != p.Cluster.Observed.Swarm.Epoch
@@ -193,7 +193,7 @@ func (p *Refill) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
 	for _, listed := range p.finder.WithNewerSources(newest.Backup).Data {
 		c := p.backupWithBestCopy(listed)
 		if isSuperseded(c) && recovered.Backup.CopyOf(listed) != nil {
-			c = p.places.BackupHoldingPart(recovered, recovered.Backup.CopyOf(listed).Earlier)
+			c = p.places.LendingBackupByID(recovered, recovered.Backup.CopyOf(listed).Earlier)
 		}
 		if c != nil && c.Backup.CopyOf(listed) != nil && b.Source(c.Backup.CopyOf(listed).ID()) == nil {
 			holder, held := p.lastKnownCopy(c.Backup, *c.Backup.CopyOf(listed))
@@ -203,21 +203,21 @@ func (p *Refill) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
 	return &lineage.Candidate{Backup: &b, Repository: newest.Repository}
 }
 
-// chooseRefill chooses the parts of a backup that the joining hosts lack, and stores them in p.choice. It returns an
+// choosePartsJoiningHostsLack chooses the parts of a backup that the joining hosts lack, and stores them in p.choice. It returns an
 // unmet goal if they can't be restored.
-func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Unmet {
+func (p *ReplacementHostRestorer) choosePartsJoiningHostsLack(c *lineage.Candidate, to *data.TargetSwarm) *cluster.Unmet {
 	b, f := c.Backup, &p.choice
-	list, u := p.places.RestorableSources(c, func(id string) bool {
-		return p.WantsPart(id) && p.belongsOnReplacementHosts(to.JoiningNodes, b, *b.Source(id))
+	list, u := p.places.ResolveAllSourcesOrRefuse(c, func(id string) bool {
+		return p.FlagsSelectPart(id) && p.belongsOnReplacementHosts(to.JoiningNodes, b, *b.Source(id))
 	})
-	if u = cmp.Or(p.places.RefuseUnmountedShares(b, p.WantsPart, to.JoiningNodes), u); u != nil {
+	if u = cmp.Or(p.places.RefuseUnmountedShares(b, p.FlagsSelectPart, to.JoiningNodes), u); u != nil {
 		return u
 	}
 	if unfit := p.places.CheckReplacementHosts(b, to.Services, to.JoiningNodes); len(unfit) > 0 {
 		return &unfit[0]
 	}
 	unreadable := func(held state.BackupData) string {
-		return p.finder.DecryptionProblem(p.places.BackupHoldingPart(c, held.Earlier))
+		return p.finder.DecryptionProblem(p.places.LendingBackupByID(c, held.Earlier))
 	}
 	before := data.Restore{
 		ID:               p.Data.NewRestoreID(c),
@@ -232,23 +232,23 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 		before.ID = r.ID // The recovery's continuation then finds these files already restored.
 	}
 	after := before
-	after.ID, after.Reason = p.Data.ContainersRestoreID(c), "The remaining data is restored after the join"
+	after.ID, after.FirstStepReason = p.Data.NewContainersOnlyRestoreID(c), "The remaining data is restored after the join"
 	for _, d := range list {
-		switch isItsOwn := d.Source.Machine == state.MachineMark(d.Node.Host.MachineID) || wasRestored(d); {
+		switch isItsOwn := d.BackupRecord.Machine == state.MachineMark(d.Node.Host.MachineID) || hostRecordedFinishedRestore(d); {
 		case isItsOwn && !d.IsDestinationEmpty(), p.isRestoredByContinuation(d):
-		case unreadable(d.Source) != "":
+		case unreadable(d.BackupRecord) != "":
 			return &cluster.Unmet{
 				Code:   diag.BackupUnfit,
-				Reason: unreadable(d.Source),
+				Reason: unreadable(d.BackupRecord),
 				Remedy: "Run the plan on a machine that has the repository's identity file. " + joinWithoutDataRemedy,
 			}
 		default:
 			before.Sources = append(before.Sources, d)
 		}
 	}
-	for _, load := range p.images.ImageLoads(b, to, p.WantsPart, false) {
-		onHosts := lists.Filter(load.Nodes, func(n *cluster.Node) bool { return p.needsImage(to, n, b, load.Source) })
-		if !state.IsPinnedImage(load.Source.Image.Reference) {
+	for _, load := range p.images.LoadsForMissingImages(b, to, p.FlagsSelectPart, false) {
+		onHosts := lists.Filter(load.Nodes, func(n *cluster.Node) bool { return p.joiningHostNeedsImage(to, n, b, load.Source) })
+		if !state.IsImmutableImageReference(load.Source.Image.Reference) {
 			load.Nodes = onHosts
 		}
 		if len(onHosts) > 0 && unreadable(load.Source) == "" {
@@ -259,28 +259,28 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 		after.SupersededRestoreIDs = append(after.SupersededRestoreIDs, r.ID)
 		after.ServicesKeptStopped = append(after.ServicesKeptStopped, r.Waiting...)
 	}
-	lost, _ := p.Data.Containers.ChooseContainers(&after, func(c data.Container) bool {
-		return slices.Contains(to.JoiningNodes, c.Node) && p.isNodeLost(c.Record.NodeID) &&
-			c.IsLost() && p.mayRestoreAfterJoin(c.Record.ID())
+	lost, _ := p.Data.Containers.AddContainersToRestore(&after, func(c data.Container) bool {
+		return slices.Contains(to.JoiningNodes, c.Node) && p.isNodeDownOrRemoved(c.BackupRecord.NodeID) &&
+			c.IsLostWithHostOrSwarm() && p.mayRestoreDumpOrContainer(c.BackupRecord.ID())
 	})
 	after.Sources = p.chooseDumpsToLoad(to.JoiningNodes, c, before.Sources) // The containers' files are restored before the join.
-	after.ExtraWait.Faults = append(f.afterJoin.ExtraWait.Faults, lost...)
+	after.ExtraWorkloadsToAwait.Faults = append(f.restoreAfterJoin.ExtraWorkloadsToAwait.Faults, lost...)
 	for _, d := range after.Sources { // A continuation needs this record to find the dump.
-		if d.Source.Earlier != "" {
-			after.UseNewerBackupFor(p.Cluster.Workloads.ApplicationOf(d.Source.Dump.Service), d.Source.Earlier)
+		if d.BackupRecord.Earlier != "" {
+			after.UseNewerBackupFor(p.Cluster.Workloads.ApplicationOf(d.BackupRecord.Dump.Service), d.BackupRecord.Earlier)
 		}
 	}
 	p.Data.WarnOfSkippedLogsAndCaches(before, func(held state.BackupData) bool {
 		return p.Data.HasLostHost(held) &&
 			slices.Contains(to.JoiningNodes, p.Cluster.Membership.Successor(held.Node, held.NodeID))
 	})
-	f.beforeJoin, f.afterJoin = before, after
+	f.restoreBeforeJoin, f.restoreAfterJoin = before, after
 	return nil
 }
 
-// needsImage reports whether n is a joining host that needs an image: either its predecessor had the image, or a
+// joiningHostNeedsImage reports whether n is a joining host that needs an image: either its predecessor had the image, or a
 // service that uses the image has to run on n. On any other node, the image would let a service start without its data.
-func (p *Refill) needsImage(to *data.Target, n *cluster.Node, b *state.Backup, held state.BackupData) bool {
+func (p *ReplacementHostRestorer) joiningHostNeedsImage(to *data.TargetSwarm, n *cluster.Node, b *state.Backup, held state.BackupData) bool {
 	// No other node gets such a task, or its image, before the restart delay is over.
 	waitsThere := func(t state.PlannedTask) bool {
 		former := lists.Find(b.Nodes, func(o state.BackupNode) bool { return o.NodeID == t.NodeID })
@@ -298,26 +298,26 @@ func (p *Refill) needsImage(to *data.Target, n *cluster.Node, b *state.Backup, h
 			return c.Image == held.Image.Reference && p.Cluster.Membership.Successor(c.Node, c.NodeID) == n
 		})
 	return slices.Contains(to.JoiningNodes, n) &&
-		(hadIt || slices.ContainsFunc(data.UsersOfImage(to, held.Image.Reference), isBound))
+		(hadIt || slices.ContainsFunc(data.ServicesUsingImage(to, held.Image.Reference), isBound))
 }
 
 // belongsOnReplacementHosts reports whether a volume or directory was on a lost node, and now belongs on one of the
 // hosts. If it was on a host's predecessor but its service has since started on another node, belongsOnReplacementHosts
 // adds a warning and a fault instead.
-func (p *Refill) belongsOnReplacementHosts(hosts []*cluster.Node, b *state.Backup, held state.BackupData) bool {
-	if held.Dump != nil || !p.isNodeLost(held.NodeID) {
+func (p *ReplacementHostRestorer) belongsOnReplacementHosts(hosts []*cluster.Node, b *state.Backup, held state.BackupData) bool {
+	if held.Dump != nil || !p.isNodeDownOrRemoved(held.NodeID) {
 		return false
 	}
-	d, placed := p.Cluster.Locator.PlaceOf(b, held)
+	d, placed := p.Cluster.Locator.CurrentLocationOf(b, held)
 	if !placed || held.Shared || held.Kind == state.DataImage {
 		return false
 	}
 	n := p.Cluster.Membership.Node(d.Node)
 	belongs := slices.Contains(hosts, n)
 	if isHeir := belongs && !n.Fresh(); isHeir { // The node has its own data, and services that may use that location.
-		return slices.Contains(p.choice.sourcesForJoinedNodes, held.ID()) && n.Content(d).IsMissingOrEmpty()
+		return slices.Contains(p.choice.sourceIDsForJoinedNodes, held.ID()) && n.ContentAt(d).IsMissingOrEmpty()
 	}
-	if !belongs && !p.Cluster.Durability.IsDisposableCopy(held) &&
+	if !belongs && !p.Cluster.Durability.IsDisposableInBackup(held) &&
 		slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID)) {
 		h := document.Hazard{
 			Code: diag.DataLeftBehind,
@@ -328,38 +328,38 @@ func (p *Refill) belongsOnReplacementHosts(hosts []*cluster.Node, b *state.Backu
 				cmp.Or(held.Earlier, b.ID), words.Argument(held.ID())),
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)
-		p.choice.afterJoin.ExtraWait.Faults = append(p.choice.afterJoin.ExtraWait.Faults,
+		p.choice.restoreAfterJoin.ExtraWorkloadsToAwait.Faults = append(p.choice.restoreAfterJoin.ExtraWorkloadsToAwait.Faults,
 			state.NewNotRestoredFault(h.Text+" "+h.Remedy, held.ID()))
 	}
 	return belongs
 }
 
-// isNodeLost reports whether the node with an ID is down, or no longer in the swarm.
-func (p *Refill) isNodeLost(nodeID string) bool {
-	entry := p.Cluster.Membership.EntryByID(nodeID)
+// isNodeDownOrRemoved reports whether the node with an ID is down, or no longer in the swarm.
+func (p *ReplacementHostRestorer) isNodeDownOrRemoved(nodeID string) bool {
+	entry := p.Cluster.Membership.SwarmEntryByID(nodeID)
 	return entry == nil || entry.Down()
 }
 
 // joinedReplacementsLackingData returns the swarm members that replace lost nodes and lack the data of a service that
 // is down. awaited lists the IDs of the missing sources.
-func (p *Refill) joinedReplacementsLackingData() (nodes []*cluster.Node, awaited []string) {
-	if p.HasTargets() || !slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, p.planner.hasNoRunningTask) {
+func (p *ReplacementHostRestorer) joinedReplacementsLackingData() (nodes []*cluster.Node, awaited []string) {
+	if p.IsLimitedByTargetFlag() || !slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, p.planner.hasNoRunningTask) {
 		return nil, nil
 	}
 	world := forecast.NewObservedWorld(p.Cluster)
-	for _, r := range world.Results() {
-		if len(r.After) > 0 || r.Backup == "" {
+	for _, r := range world.ServiceResults() {
+		if len(r.After) > 0 || r.NewestBackupID == "" {
 			continue
 		}
 		if r.NodeWithAllData != nil && !r.NodeWithAllData.Down() {
 			continue
 		}
 		n := world.Successor(r.HomeNodes[0])
-		if !r.HomeNodes[0].IsLost() || !isSwarmMember(n) {
+		if !r.HomeNodes[0].WasLostBeforeChanges() || !isSwarmMember(n) {
 			continue
 		}
 		if n.Entry.Ready() && n.Doubt == nil {
-			nodes = lists.AppendNew(nodes, n)
+			nodes = lists.AppendIfAbsent(nodes, n)
 			awaited = append(awaited, r.SourceIDsInBackup...)
 		}
 	}
@@ -367,19 +367,19 @@ func (p *Refill) joinedReplacementsLackingData() (nodes []*cluster.Node, awaited
 }
 
 // AddStepsBeforeJoin adds the steps that restore files and images to the replacement hosts before those hosts join.
-func (p *Refill) AddStepsBeforeJoin() {
-	if f := p.choice; f.beforeJoin.From != nil && len(f.beforeJoin.Target.JoiningNodes) > 0 {
-		p.Data.AddImageAndFileSteps(f.beforeJoin)
-		p.Data.WarnOfContainersNotInBackup(f.beforeJoin)
+func (p *ReplacementHostRestorer) AddStepsBeforeJoin() {
+	if f := p.choice; f.restoreBeforeJoin.From != nil && len(f.restoreBeforeJoin.Target.JoiningNodes) > 0 {
+		p.Data.AddImageAndFileSteps(f.restoreBeforeJoin)
+		p.Data.WarnOfContainersNotInBackup(f.restoreBeforeJoin)
 		p.warnOfRepeatedOrUndoneRestores()
-		p.Data.AddStopSteps(f.afterJoin)
+		p.Data.AddRecordAndStopSteps(f.restoreAfterJoin)
 	}
 }
 
 // AddStepsAfterJoin adds the steps that follow the joins: they adapt the services to the new nodes, restore dumps and
 // containers, and wait for the services that were down.
-func (p *Refill) AddStepsAfterJoin() {
-	before, after, to := p.choice.beforeJoin, p.choice.afterJoin, p.choice.beforeJoin.Target
+func (p *ReplacementHostRestorer) AddStepsAfterJoin() {
+	before, after, to := p.choice.restoreBeforeJoin, p.choice.restoreAfterJoin, p.choice.restoreBeforeJoin.Target
 	if before.From == nil {
 		return
 	}
@@ -393,37 +393,37 @@ func (p *Refill) AddStepsAfterJoin() {
 		if !getsNode || !isDown || !restoreProvidesForService(before, a) {
 			continue
 		}
-		after.ExtraWait.Services = append(after.ExtraWait.Services, a.Name)
+		after.ExtraWorkloadsToAwait.Services = append(after.ExtraWorkloadsToAwait.Services, a.Name)
 		for _, d := range before.Sources {
-			if d.Destination.Volume != "" && data.ServiceMounts(a, &d.Destination) {
-				after.ExtraWait.Volumes = append(after.ExtraWait.Volumes,
+			if d.Destination.Volume != "" && data.ServiceMountsSource(a, &d.Destination) {
+				after.ExtraWorkloadsToAwait.Volumes = append(after.ExtraWorkloadsToAwait.Volumes,
 					document.VolumeAt{Volume: d.Destination.Volume, Node: d.Destination.Node})
 			}
 		}
 	}
-	p.Data.AddAdaptStepForSome(before, p.mayUpdateService)
+	p.Data.AddAdaptSelectedServicesStep(before, p.mayUpdateService)
 	p.Data.AddDumpAndDefinitionSteps(after)
-	p.Data.AddStartSteps(after)
+	p.Data.AddRestartWorkloadsSteps(after)
 	p.Data.AddWaitStep(after)
 }
 
 // mayUpdateService reports whether the refill may update a service. A service whose tasks all have nodes is left alone
 // unless it names a replaced node, because a changed image would restart those tasks, possibly away from their data.
-func (p *Refill) mayUpdateService(a state.Application) bool {
+func (p *ReplacementHostRestorer) mayUpdateService(a state.Application) bool {
 	hasLostTask := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
-		return !t.Running && !t.IsBetweenRuns || p.isNodeLost(t.NodeID)
+		return !t.Running && !t.IsBetweenRuns || p.isNodeDownOrRemoved(t.NodeID)
 	})
 	hasAllTasks := a.Mode == state.ModeReplicated && a.Replicas > 0 && uint64(len(a.Tasks)) >= a.Replicas && !hasLostTask
-	namesLostNode := data.DescribeAdaptation(&a, p.choice.beforeJoin.Target, nil) != ""
+	namesLostNode := data.DescribeAdaptation(&a, p.choice.restoreBeforeJoin.Target, nil) != ""
 	return namesLostNode || !hasAllTasks && !p.crashesOnWorkingNode(&a)
 }
 
 // crashesOnWorkingNode reports whether a service is down because its own program crashes on a working node, which an
 // additional host can't fix.
-func (p *Refill) crashesOnWorkingNode(a *state.Application) bool {
-	hasNode := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return !p.isNodeLost(t.NodeID) })
-	getsData := slices.ContainsFunc(p.choice.beforeJoin.Sources, func(d data.RestoredSource) bool {
-		return data.ServiceMounts(a, &d.Destination)
+func (p *ReplacementHostRestorer) crashesOnWorkingNode(a *state.Application) bool {
+	hasNode := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return !p.isNodeDownOrRemoved(t.NodeID) })
+	getsData := slices.ContainsFunc(p.choice.restoreBeforeJoin.Sources, func(d data.RestoredSource) bool {
+		return data.ServiceMountsSource(a, &d.Destination)
 	})
 	return hasNode && !getsData && !a.CrashedAt.IsZero() && !a.IsRefused()
 }
@@ -431,7 +431,7 @@ func (p *Refill) crashesOnWorkingNode(a *state.Application) bool {
 // restoreProvidesForService reports whether a restore provides something that a service needs: data, an image or an
 // adapted constraint.
 func restoreProvidesForService(r data.Restore, a *state.Application) bool {
-	return slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool { return data.ServiceMounts(a, &d.Destination) }) ||
+	return slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool { return data.ServiceMountsSource(a, &d.Destination) }) ||
 		slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return slices.Contains(l.WaitingServices, a.Name) }) ||
 		data.DescribeAdaptation(a, r.Target, nil) != ""
 }
@@ -439,18 +439,18 @@ func restoreProvidesForService(r data.Restore, a *state.Application) bool {
 // chooseDumpsToLoad returns the dumps to load for the databases whose only files were on the nodes that the hosts
 // replace. It adds a warning and a fault for each dump that is not loaded, because its server may have other data by
 // now or gets newer files.
-func (p *Refill) chooseDumpsToLoad(
+func (p *ReplacementHostRestorer) chooseDumpsToLoad(
 	hosts []*cluster.Node, c *lineage.Candidate, files []data.RestoredSource,
 ) (list []data.RestoredSource) {
 	for _, held := range c.Backup.Data {
-		wasThere := held.Dump != nil && p.isNodeLost(held.NodeID) &&
+		wasThere := held.Dump != nil && p.isNodeDownOrRemoved(held.NodeID) &&
 			slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID))
-		if !wasThere || !p.mayRestoreAfterJoin(held.ID()) || p.places.IsRedundantSource(c.Backup, held, p.WantsPart) {
+		if !wasThere || !p.mayRestoreDumpOrContainer(held.ID()) || p.places.SkipsSourceAlthoughWanted(c.Backup, held, p.FlagsSelectPart) {
 			continue
 		}
-		from, server := p.places.BackupHoldingPart(c, held.Earlier), p.Cluster.Workloads.Application(held.Dump.Service)
-		isEmpty := server != nil && p.wouldStartWithoutData(server, c.Backup, held, files)
-		own, u := p.places.RestorableSources(c, func(id string) bool { return id == held.ID() })
+		from, server := p.places.LendingBackupByID(c, held.Earlier), p.Cluster.Workloads.ServiceByName(held.Dump.Service)
+		isEmpty := server != nil && p.databaseStartsEmptyWithoutDump(server, c.Backup, held, files)
+		own, u := p.places.ResolveAllSourcesOrRefuse(c, func(id string) bool { return id == held.ID() })
 		if isEmpty && u == nil && p.finder.DecryptionProblem(from) == "" {
 			list = append(list, own...)
 			continue
@@ -462,16 +462,16 @@ func (p *Refill) chooseDumpsToLoad(
 			Remedy: fmt.Sprintf("Once the service runs: requeen plan -restore=%s -only=%s", from.Backup.ID, held.ID()),
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)
-		p.choice.afterJoin.ExtraWait.Faults = append(p.choice.afterJoin.ExtraWait.Faults,
+		p.choice.restoreAfterJoin.ExtraWorkloadsToAwait.Faults = append(p.choice.restoreAfterJoin.ExtraWorkloadsToAwait.Faults,
 			state.NewNotRestoredFault(h.Text+" "+h.Remedy, held.ID()))
 	}
 	return list
 }
 
-// wouldStartWithoutData reports whether a database server is down and would start without data unless its dump is
+// databaseStartsEmptyWithoutDump reports whether a database server is down and would start without data unless its dump is
 // loaded: its files are missing or the dump's restore is pending, and files contains no newer copy of the server's
 // data.
-func (p *Refill) wouldStartWithoutData(
+func (p *ReplacementHostRestorer) databaseStartsEmptyWithoutDump(
 	server *state.Application, b *state.Backup, dump state.BackupData, files []data.RestoredSource,
 ) bool {
 	if !p.planner.hasNoRunningTask(*server) {
@@ -482,19 +482,19 @@ func (p *Refill) wouldStartWithoutData(
 		return false
 	}
 	return !slices.ContainsFunc(files, func(d data.RestoredSource) bool {
-		return data.ServiceMounts(server, &d.Destination) && data.IsFromNewerBackup(b, d.Source, dump)
+		return data.ServiceMountsSource(server, &d.Destination) && data.IsFromNewerBackup(b, d.BackupRecord, dump)
 	})
 }
 
 // supersedesPendingRestore reports whether an interrupted restore consists only of containers and the dumps of lost
 // nodes, and at least one of them belongs on a host that has not joined yet. The refill of that host then replaces the
 // interrupted restore.
-func (p *Refill) supersedesPendingRestore(r *cluster.PendingRestore) bool {
+func (p *ReplacementHostRestorer) supersedesPendingRestore(r *cluster.PendingRestore) bool {
 	c, _ := p.finder.BackupByID(r.Backup)
 	if c != nil {
-		c, _ = p.planner.withRecordedNewerBackups(c, r)
+		c, _ = p.planner.withBackupsOfInterruptedRestore(c, r)
 	}
-	if c == nil || !p.isEnabled() {
+	if c == nil || !p.isRefillPossible() {
 		return false
 	}
 	if p.planner.pendingRecoveryRestore() != nil || len(r.Stopped) > 0 {

@@ -13,8 +13,8 @@ import (
 // MustPrecedePendingRestores reports whether the refill of a replacement host has to precede the continuation of
 // interrupted restores and recoveries. Those would join the host, or point constraints to it, while it lacks data that
 // they do not restore. This happens if a node was lost after its data had been restored.
-func (p *Refill) MustPrecedePendingRestores() bool {
-	if !p.isEnabled() {
+func (p *ReplacementHostRestorer) MustPrecedePendingRestores() bool {
+	if !p.isRefillPossible() {
 		return false
 	}
 	hosts, awaited := p.joinedReplacementsLackingData()
@@ -32,25 +32,25 @@ func (p *Refill) MustPrecedePendingRestores() bool {
 	return slices.ContainsFunc(b.Data, func(held state.BackupData) bool {
 		n := p.Cluster.Membership.Successor(held.Node, held.NodeID)
 		isLocalData := held.Kind != state.DataImage && !held.Shared && !held.Missing
-		if !isLocalData || !p.isNodeLost(held.NodeID) {
+		if !isLocalData || !p.isNodeDownOrRemoved(held.NodeID) {
 			return false
 		}
 		if !slices.Contains(hosts, n) || p.isAwaitedByPendingRestore(held.ID()) {
 			return false
 		}
 		isLacking := n.Fresh() ||
-			slices.Contains(awaited, held.ID()) && n.Content(p.restoreLocationOf(b, held)).IsMissingOrEmpty()
-		isNeeded := !p.places.IsEmptyAnonymousVolume(held) && !p.places.IsRedundantSource(b, held, p.WantsPart)
-		return isLacking && isNeeded && p.WantsPart(held.ID())
+			slices.Contains(awaited, held.ID()) && n.ContentAt(p.restoreLocationOf(b, held)).IsMissingOrEmpty()
+		isNeeded := !p.places.IsEmptyAnonymousVolume(held) && !p.places.SkipsSourceAlthoughWanted(b, held, p.FlagsSelectPart)
+		return isLacking && isNeeded && p.FlagsSelectPart(held.ID())
 	})
 }
 
 // isRestoredByContinuation reports whether the plan already restores a source to its host, as the continuation of an
 // interrupted restore.
-func (p *Refill) isRestoredByContinuation(d data.RestoredSource) bool {
+func (p *ReplacementHostRestorer) isRestoredByContinuation(d data.RestoredSource) bool {
 	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
-		isOfSource := s.Kind == document.RestoreVolume && s.DataRestore.Kind == d.Source.Kind &&
-			s.DataRestore.Name == d.Source.Name
+		isOfSource := s.Kind == document.RestoreVolume && s.DataRestore.Kind == d.BackupRecord.Kind &&
+			s.DataRestore.Name == d.BackupRecord.Name
 		return isOfSource && s.Node == d.Node.Declared.Name
 	})
 }
@@ -58,29 +58,29 @@ func (p *Refill) isRestoredByContinuation(d data.RestoredSource) bool {
 // isAwaitedByPendingRestore reports whether an interrupted restore keeps its services stopped until a source is
 // restored. Unlike a refill, the continuation of that restore also stops the services that have been scaled up in the
 // meantime.
-func (p *Refill) isAwaitedByPendingRestore(id string) bool {
+func (p *ReplacementHostRestorer) isAwaitedByPendingRestore(id string) bool {
 	return slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(r *cluster.PendingRestore) bool {
 		return slices.Contains(r.Sources, id) && !r.Ending
 	})
 }
 
-// mayRestoreAfterJoin reports whether a refill may restore a dump or a container: the part is selected, and no
+// mayRestoreDumpOrContainer reports whether a refill may restore a dump or a container: the part is selected, and no
 // interrupted recovery is going to restore it.
-func (p *Refill) mayRestoreAfterJoin(id string) bool {
-	return p.WantsPart(id) &&
+func (p *ReplacementHostRestorer) mayRestoreDumpOrContainer(id string) bool {
+	return p.FlagsSelectPart(id) &&
 		(p.planner.pendingRecoveryRestore() == nil || !cluster.IsRestorePending(p.Cluster.Observed, id))
 }
 
 // pendingRecoveryBackup returns the backup that an interrupted recovery restores, or nil if there is no such recovery
 // or its backup is unavailable.
-func (p *Refill) pendingRecoveryBackup() *lineage.Candidate {
+func (p *ReplacementHostRestorer) pendingRecoveryBackup() *lineage.Candidate {
 	r := p.planner.pendingRecoveryRestore()
 	if r == nil {
 		return nil
 	}
 	c, _ := p.finder.BackupByID(r.Backup)
 	if c != nil {
-		c, _ = p.planner.withRecordedNewerBackups(c, r)
+		c, _ = p.planner.withBackupsOfInterruptedRestore(c, r)
 	}
 	return c
 }

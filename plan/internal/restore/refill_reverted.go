@@ -13,13 +13,13 @@ import (
 
 // This file keeps the refill of a replacement host from undoing an earlier restore after which no backup was made.
 
-// restoreSinceBackup returns the swarm's record of a restore of the source id that happened after backup b was made, or
+// restoreRecordSinceBackup returns the swarm's record of a restore of the source id that happened after backup b was made, or
 // nil.
-func (p *Refill) restoreSinceBackup(b *state.Backup, id string) *state.RevertedPart {
+func (p *ReplacementHostRestorer) restoreRecordSinceBackup(b *state.Backup, id string) *state.RevertedPart {
 	if p.planner.pendingRecoveryRestore() != nil { // An unfinished recovery is later than any recorded restore.
 		return nil
 	}
-	return lists.FindPointer(state.PendingIn(p.Cluster.Observed.Swarm).Reverted,
+	return lists.FindPointer(state.PendingWorkInSwarm(p.Cluster.Observed.Swarm).Reverted,
 		func(part *state.RevertedPart) bool {
 			return part.ID == id && !b.TakenAt.After(part.OutdatedAt)
 		})
@@ -28,8 +28,8 @@ func (p *Refill) restoreSinceBackup(b *state.Backup, id string) *state.RevertedP
 // lastKnownCopy returns the backup and the copy that represent a source's last known state. If the source was completely
 // restored from another backup after its newest copy was made, that is the restored copy, provided it is still usable.
 // Otherwise it is holder and newest.
-func (p *Refill) lastKnownCopy(holder *state.Backup, newest state.BackupData) (*state.Backup, state.BackupData) {
-	part := p.restoreSinceBackup(holder, newest.ID())
+func (p *ReplacementHostRestorer) lastKnownCopy(holder *state.Backup, newest state.BackupData) (*state.Backup, state.BackupData) {
+	part := p.restoreRecordSinceBackup(holder, newest.ID())
 	if part == nil || !part.IsComplete {
 		return holder, newest
 	}
@@ -45,12 +45,12 @@ func (p *Refill) lastKnownCopy(holder *state.Backup, newest state.BackupData) (*
 
 // warnOfRepeatedOrUndoneRestores warns about the earlier restores that the refill repeats, and requires an approval for
 // those that it undoes.
-func (p *Refill) warnOfRepeatedOrUndoneRestores() {
-	from := p.choice.beforeJoin.From.Backup
-	for _, d := range slices.Concat(p.choice.beforeJoin.Sources, p.choice.afterJoin.Sources) {
-		holder := p.places.BackupHoldingPart(p.choice.beforeJoin.From, d.Source.Earlier).Backup
-		for _, id := range append(p.unloadedDumpIDsFor(from, d), d.Source.ID()) {
-			switch part := p.restoreSinceBackup(holder, id); {
+func (p *ReplacementHostRestorer) warnOfRepeatedOrUndoneRestores() {
+	from := p.choice.restoreBeforeJoin.From.Backup
+	for _, d := range slices.Concat(p.choice.restoreBeforeJoin.Sources, p.choice.restoreAfterJoin.Sources) {
+		holder := p.places.LendingBackupByID(p.choice.restoreBeforeJoin.From, d.BackupRecord.Earlier).Backup
+		for _, id := range append(p.unloadedDumpIDsFor(from, d), d.BackupRecord.ID()) {
+			switch part := p.restoreRecordSinceBackup(holder, id); {
 			case part == nil:
 			case part.From == holder.ID:
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
@@ -73,14 +73,14 @@ func (p *Refill) warnOfRepeatedOrUndoneRestores() {
 
 // unloadedDumpIDsFor returns the IDs of the dumps in a backup whose database servers use the restored files. It omits
 // the dumps that the refill loads.
-func (p *Refill) unloadedDumpIDsFor(b *state.Backup, files data.RestoredSource) (ids []string) {
+func (p *ReplacementHostRestorer) unloadedDumpIDsFor(b *state.Backup, files data.RestoredSource) (ids []string) {
 	for _, held := range b.Data {
-		isFed := func(d data.RestoredSource) bool { return d.Source.ID() == held.ID() }
-		if held.Dump == nil || slices.ContainsFunc(p.choice.afterJoin.Sources, isFed) {
+		isFed := func(d data.RestoredSource) bool { return d.BackupRecord.ID() == held.ID() }
+		if held.Dump == nil || slices.ContainsFunc(p.choice.restoreAfterJoin.Sources, isFed) {
 			continue
 		}
-		server := p.Cluster.Workloads.Application(held.Dump.Service)
-		if server != nil && data.ServiceMounts(server, &files.Destination) {
+		server := p.Cluster.Workloads.ServiceByName(held.Dump.Service)
+		if server != nil && data.ServiceMountsSource(server, &files.Destination) {
 			ids = append(ids, held.ID())
 		}
 	}

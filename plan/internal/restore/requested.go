@@ -16,7 +16,7 @@ import (
 )
 
 // restoresAnonymousVolume reports whether a step restores the anonymous volume that holds a database.
-func (p *Planner) restoresAnonymousVolume(db *cluster.AnonymousDatabase) bool {
+func (p *Planner) restoresAnonymousVolume(db *cluster.AnonymousVolumeDatabase) bool {
 	return slices.ContainsFunc(p.Cluster.Sources.All, func(s *cluster.Source) bool {
 		return s.Volume == db.Volume && s.IsAnonymous &&
 			p.Data.PlanRestoresSource(data.Restore{}, state.BackupData{Kind: s.Kind, Name: s.Name})
@@ -47,7 +47,7 @@ func (p *Planner) planRequestedDataRestore() {
 	}
 	through := p.Cluster.Quorum.PreferredManager()
 	if !p.Cluster.Quorum.IsSwarmUsable() || through == nil {
-		if u := p.places.RefuseUnplaceableSources(c.Backup); u != nil {
+		if u := p.places.RefuseMissingOrUndeclaredSources(c.Backup); u != nil {
 			p.AddUnmetGoal(*u)
 		}
 		p.AddUnmetGoal(cluster.Unmet{
@@ -59,29 +59,29 @@ func (p *Planner) planRequestedDataRestore() {
 		})
 		return
 	}
-	c, u := p.Inner.withRenamedSources(c, p.In.Only)
+	c, u := p.DerivedSources.withRenamedSources(c, p.In.Only)
 	if u != nil {
 		p.AddUnmetGoal(p.finder.WithAlternativeBackupRemedy(*u, c.Backup))
 		return
 	}
-	c, unread := p.Inner.withMissingSubpaths(c, nil)
-	list, u := p.places.RestorableSources(c, func(id string) bool { return p.WantsPart(id) || isSubpathSource(c.Backup, id) })
+	c, unread := p.DerivedSources.withMissingSubpaths(c, nil)
+	list, u := p.places.ResolveAllSourcesOrRefuse(c, func(id string) bool { return p.FlagsSelectPart(id) || isSubpathSource(c.Backup, id) })
 	if u = cmp.Or(unread, u); u != nil {
 		p.AddUnmetGoal(p.finder.WithAlternativeBackupRemedy(*u, c.Backup))
 		return
 	}
 	for i, d := range list {
-		list[i].OnlyIfMissing = d.Source.Inside != nil && !p.WantsPart(d.Source.ID())
+		list[i].OnlyIfMissing = d.BackupRecord.Inside != nil && !p.FlagsSelectPart(d.BackupRecord.ID())
 	}
 	slices.SortStableFunc(list, func(x, y data.RestoredSource) int {
-		return fillsEmptyLocationRank(y) - fillsEmptyLocationRank(x)
+		return sortKeyOneIfOnlyMissing(y) - sortKeyOneIfOnlyMissing(x)
 	})
-	if !selection.BackupHasMatchingPart(p.WithSelectableSources(c.Backup), p.WantsPart) {
+	if !selection.BackupHasMatchingPart(p.WithSelectableSources(c.Backup), p.FlagsSelectPart) {
 		p.AddUnmetGoal(cluster.Unmet{
 			Code:  diag.DataUnfit,
 			About: goal,
 			Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.",
-				c.Backup.ID, words.Few(selection.PartsOf(c.Backup), selection.MaxListedParts)),
+				c.Backup.ID, words.Few(selection.SelectablePartNames(c.Backup), selection.MaxPartsInMessage)),
 			Remedy: "Use -only to name a part that the backup holds, or remove -exclude.",
 		})
 		return
@@ -90,16 +90,16 @@ func (p *Planner) planRequestedDataRestore() {
 		ID:                   p.Data.NewRestoreID(c),
 		From:                 c,
 		Sources:              list,
-		Target:               p.places.LiveTarget(c.Backup),
+		Target:               p.places.RunningSwarmAsTarget(c.Backup),
 		ReplacesExistingData: true,
 		Manager:              through,
-		Reason:               "You asked for a data restore",
+		FirstStepReason:      "You asked for a data restore",
 	}
-	r.Images = p.images.ImageLoads(c.Backup, r.Target, p.WantsPart, true)
+	r.Images = p.images.LoadsForMissingImages(c.Backup, r.Target, p.FlagsSelectPart, true)
 	var lacks []state.Fault
 	if u = p.places.TakeOverInterruptedRestores(goal, &r); u == nil {
-		isRequested := func(c data.Container) bool { return p.WantsPartExplicitly(c.Record.ID()) }
-		lacks, u = p.Data.Containers.ChooseContainers(&r, isRequested)
+		isRequested := func(c data.Container) bool { return p.FlagsSelectPartExplicitly(c.BackupRecord.ID()) }
+		lacks, u = p.Data.Containers.AddContainersToRestore(&r, isRequested)
 	}
 	if u == nil && len(lacks) == 0 {
 		p.comparisons.planComparisonOfRequested(r, nil)
@@ -111,21 +111,21 @@ func (p *Planner) planRequestedDataRestore() {
 		p.AddUnmetGoal(cluster.Unmet{
 			Code:   diag.DataUnfit,
 			About:  goal,
-			Reason: strings.Join(state.FaultTexts(lacks), " "),
+			Reason: strings.Join(state.UniqueFaultTexts(lacks), " "),
 			Remedy: "To continue without the container, leave it out: -exclude=container.NAME",
 		})
 	case len(r.Sources)+len(r.Images)+len(r.Containers) > 0:
 		p.Data.AddRestoreSteps(r)
-	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool { return p.WantsPartExplicitly(c.ID()) }):
+	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool { return p.FlagsSelectPartExplicitly(c.ID()) }):
 		p.NothingToDoSummary = "the containers already match backup " + c.Backup.ID
 	default:
 		p.NothingToDoSummary = "no node is missing an image of backup " + c.Backup.ID
 	}
 }
 
-// DataSummary returns the plan's one-line summary of a data restore: the backup, and the steps in order. It returns ""
+// DataRestoreSummary returns the plan's one-line summary of a data restore: the backup, and the steps in order. It returns ""
 // if the plan restores no data.
-func (p *Planner) DataSummary() string {
+func (p *Planner) DataRestoreSummary() string {
 	var parts, sources []string
 	backup, at := "", 0
 	for _, s := range p.Plan.Steps {
@@ -214,7 +214,7 @@ func (p *Planner) planRequestedParts() {
 			Remedy: diag.Remedy(diag.LockNeeded),
 		})
 		return
-	case slices.ContainsFunc(p.In.Only, selection.IsApplication):
+	case slices.ContainsFunc(p.In.Only, selection.IsApplicationSelector):
 		p.planRollback(goal, through)
 		return
 	}
@@ -222,7 +222,7 @@ func (p *Planner) planRequestedParts() {
 		return part != selection.PartSwarm && !selection.SelectsSwarmObjects(part)
 	})
 	parts, u := p.search.OpenRequestedBackup(goal)
-	if u == nil && p.In.Restore == "latest" && slices.Contains(p.In.Only, selection.PartMissing) {
+	if u == nil && p.In.Restore == "latest" && slices.Contains(p.In.Only, selection.SelectAllMissingParts) {
 		parts, u = p.search.OpenBackupWithMissingParts(goal, parts)
 	}
 	if u != nil {
@@ -236,14 +236,14 @@ func (p *Planner) planRequestedParts() {
 	if !withData && p.In.Restore == "latest" {
 		p.finder.WarnOfOtherBranch(from.Backup, p.finder.OtherBranchNote())
 	}
-	b := &objectsBack{common: p.common, parts: parts, from: from, to: p.places.LiveTarget(from.Backup),
+	b := &objectsBack{sharedPlannerState: p.sharedPlannerState, parts: parts, from: from, to: p.places.RunningSwarmAsTarget(from.Backup),
 		goal: goal, through: through, withData: withData}
 	if u := b.dataChoice().addMissingSubpaths(); u != nil {
 		p.AddUnmetGoal(*u)
 		return
 	}
 	b.choice().choose()
-	r, u := b.dataChoice().chooseData()
+	r, u := b.dataChoice().buildNamedOrMissingRestore()
 	for _, o := range b.updated {
 		if withData { // The data would be restored before the release that it belongs to.
 			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll back its "+
@@ -252,8 +252,8 @@ func (p *Planner) planRequestedParts() {
 		}
 	}
 	hasNoWork := len(b.made)+len(b.updated)+len(r.Sources)+len(r.Images)+len(r.Containers)+len(b.lacks) == 0
-	asksForStack := p.In.Restore == "latest" && slices.ContainsFunc(p.In.Only, selection.IsStack) &&
-		!slices.Contains(p.In.Only, selection.PartMissing)
+	asksForStack := p.In.Restore == "latest" && slices.ContainsFunc(p.In.Only, selection.IsStackSelector) &&
+		!slices.Contains(p.In.Only, selection.SelectAllMissingParts)
 	// A later backup may hide the loss of some of the stack's services.
 	mayHaveLostServices := hasNoWork && asksForStack
 	if u == nil && !b.refused && mayHaveLostServices {
@@ -278,14 +278,14 @@ func (p *Planner) planRequestedParts() {
 	default:
 		b.writer().steps(r)
 		p.Plan.Hazards = append(p.Plan.Hazards, p.search.EarlierDeletionTasks...)
-		b.writer().warnOfDependencies(r)
-		b.writer().addPanelTasks(r)
+		b.writer().warnOfUnrestoredDependencies(r)
+		b.writer().addDeploymentPanelUserTasks(r)
 	}
 }
 
-// ObjectsSummary returns the plan's one-line summary of the swarm objects that are created or updated, or "" if there
+// SwarmObjectsSummary returns the plan's one-line summary of the swarm objects that are created or updated, or "" if there
 // are none.
-func (p *Planner) ObjectsSummary() string {
+func (p *Planner) SwarmObjectsSummary() string {
 	var made []string
 	backup := ""
 	for _, s := range p.Plan.Steps {

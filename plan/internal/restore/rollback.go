@@ -24,15 +24,15 @@ import (
 // another release.
 type rollback struct {
 	*objectsBack
-	// only and exclude are the selectors before applications are expanded to their parts.
-	only, exclude []string
-	applications  []string // applications lists the applications that are rolled back.
+	// unexpandedOnlySelectors and exclude are the selectors before applications are expanded to their parts.
+	unexpandedOnlySelectors, unexpandedExcludeSelectors []string
+	applications                                        []string // applications lists the applications that are rolled back.
 	// servicesAddedSinceBackup lists the services that were added to the applications after the backup.
 	servicesAddedSinceBackup []string
-	// splitDirectoryIDs lists the IDs of shared directories in which only the applications' own paths are restored.
-	splitDirectoryIDs []string
-	// relinkedFileIDs lists the IDs of the files that are kept because their symbolic links have changed.
-	relinkedFileIDs []string
+	// partlyRestoredDirectoryIDs lists the IDs of shared directories in which only the applications' own paths are restored.
+	partlyRestoredDirectoryIDs []string
+	// fileIDsWithChangedSymlinks lists the IDs of the files that are kept because their symbolic links have changed.
+	fileIDsWithChangedSymlinks []string
 	// interruptedRollback is the interrupted rollback that this one replaces, or nil.
 	interruptedRollback *state.RollbackRecord
 }
@@ -46,29 +46,29 @@ func (p *Planner) planRollback(goal cluster.Goal, through *cluster.Node) {
 		return
 	}
 	from := p.search.CandidateOf(parts)
-	b := &rollback{only: p.In.Only, exclude: p.In.Exclude,
-		objectsBack: &objectsBack{common: p.common, parts: parts, from: from, to: p.places.LiveTarget(from.Backup),
+	b := &rollback{unexpandedOnlySelectors: p.In.Only, unexpandedExcludeSelectors: p.In.Exclude,
+		objectsBack: &objectsBack{sharedPlannerState: p.sharedPlannerState, parts: parts, from: from, to: p.places.RunningSwarmAsTarget(from.Backup),
 			goal: goal, through: through, withData: true}}
 	if u := p.search.CheckApplicationsInBackup(goal, parts, from.Backup); u != nil {
 		p.AddUnmetGoal(*u)
 		return
 	}
 	b.applications = b.limitToApplicationsInBackup()
-	b.servicesAddedSinceBackup = b.liveServicesNotInBackup(p.WantsApplication)
-	if u := b.splitSharedDirectories(); u != nil {
+	b.servicesAddedSinceBackup = b.activeServicesNotInBackup(p.FlagsSelectApplication)
+	if u := b.limitSharedDirsToOwnPaths(); u != nil {
 		p.AddUnmetGoal(*u)
 		return
 	}
-	b.excludeRelinkedFiles()
+	b.excludeRelinkedReadOnlyFiles()
 	b.expandApplicationsToParts()
 	b.choice().choose()
-	r, u := b.dataChoice().chooseData()
+	r, u := b.dataChoice().buildNamedOrMissingRestore()
 	if u != nil {
 		p.AddUnmetGoal(*u)
 		return
 	}
-	r.Reason = "Rolls " + words.Some(b.applications) + " back"
-	b.reloadImages(&r)
+	r.FirstStepReason = "Rolls " + words.Some(b.applications) + " back"
+	b.addLoadsForOutdatedTasks(&r)
 	b.takeOverInterruptedRollback(&r)
 	b.refuseChangesToSharedParts(r)
 	b.refuseIncompleteRollback()
@@ -79,22 +79,22 @@ func (p *Planner) planRollback(goal cluster.Goal, through *cluster.Node) {
 	b.comparisons.planComparisonOfRequested(r, b.asked)
 	objectChanges := len(b.made) + len(b.updated) + len(b.connections)
 	additions := len(b.servicesAddedSinceBackup) + len(b.containersAddedSinceBackup())
-	if objectChanges+additions+len(r.SupersededRestoreIDs) == 0 && !r.HasAnythingToRestore() {
-		b.finishWithoutSteps(r)
+	if objectChanges+additions+len(r.SupersededRestoreIDs) == 0 && !r.HasSourcesImagesOrContainers() {
+		b.finishOrRefuseEmptyRollback(r)
 		return
 	}
 	b.warnOfPartsNotRolledBack(r)
-	b.writer().warnOfDependencies(r)
-	b.writer().addPanelTasks(r)
+	b.writer().warnOfUnrestoredDependencies(r)
+	b.writer().addDeploymentPanelUserTasks(r)
 	b.recordRollbackInPlan(r)
 	b.planSteps(r)
 }
 
-// reloadImages adds loads to r for the images whose tags already point to the backed-up image, while running tasks
+// addLoadsForOutdatedTasks adds loads to r for the images whose tags already point to the backed-up image, while running tasks
 // still use another image.
-func (b *rollback) reloadImages(r *data.Restore) {
+func (b *rollback) addLoadsForOutdatedTasks(r *data.Restore) {
 	for _, held := range b.from.Backup.Data {
-		if held.Image == nil || !b.WantsPart(held.ID()) {
+		if held.Image == nil || !b.FlagsSelectPart(held.ID()) {
 			continue
 		}
 		isLoaded := slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool {
@@ -103,7 +103,7 @@ func (b *rollback) reloadImages(r *data.Restore) {
 		isPinned := slices.ContainsFunc(b.Plan.Images, func(o document.ServiceImage) bool {
 			return o.Reference == held.Image.Reference && o.Pin != ""
 		})
-		nodes := b.nodesRunningOtherImage(held.Image.Reference, b.WantsApplication)
+		nodes := b.nodesRunningOtherImage(held.Image.Reference, b.FlagsSelectApplication)
 		if len(nodes) > 0 && !isLoaded && !isPinned {
 			r.Images = append(r.Images, data.ImageLoad{Source: held, Nodes: nodes})
 		}
@@ -113,7 +113,7 @@ func (b *rollback) reloadImages(r *data.Restore) {
 // takeOverInterruptedRollback makes this rollback replace an interrupted rollback of the same applications. It refuses
 // the rollback if any other interrupted restore involves those applications, because that restore has to finish first.
 func (b *rollback) takeOverInterruptedRollback(r *data.Restore) {
-	isOwn := func(user string) bool { return b.WantsApplication(b.Cluster.Workloads.ApplicationOf(user)) }
+	isOwn := func(user string) bool { return b.FlagsSelectApplication(b.Cluster.Workloads.ApplicationOf(user)) }
 	for _, pending := range cluster.PendingRestores(b.Cluster.Observed) {
 		users := slices.Concat(pending.Waiting, pending.Again)
 		for _, id := range pending.Stopped {
@@ -125,9 +125,9 @@ func (b *rollback) takeOverInterruptedRollback(r *data.Restore) {
 		switch isOnlyOwn := lists.Count(users, isOwn) == len(users); {
 		case !isTaken && !hasOwn:
 		case pending.Rollback != nil &&
-			(isOnlyOwn || slices.Equal(pending.Rollback.Parts, selection.PartFlags(b.only, b.exclude))):
-			r.SupersededRestoreIDs = lists.AppendNew(r.SupersededRestoreIDs, pending.ID)
-			r.ServicesKeptStopped = lists.AppendNew(r.ServicesKeptStopped, pending.Waiting...)
+			(isOnlyOwn || slices.Equal(pending.Rollback.Parts, selection.OnlyAndExcludeFlags(b.unexpandedOnlySelectors, b.unexpandedExcludeSelectors))):
+			r.SupersededRestoreIDs = lists.AppendIfAbsent(r.SupersededRestoreIDs, pending.ID)
+			r.ServicesKeptStopped = lists.AppendIfAbsent(r.ServicesKeptStopped, pending.Waiting...)
 			b.interruptedRollback = pending.Rollback
 		case pending.Rollback != nil || !isTaken:
 			b.refuseRollback(diag.RollbackUnfinished, "Finish that restore first: requeen apply",
@@ -154,11 +154,11 @@ func (b *rollback) recordRollbackInPlan(r data.Restore) {
 		ID:           r.ID,
 		Backup:       b.parts.Backup,
 		Applications: b.applications,
-		Parts:        selection.PartFlags(b.only, b.exclude),
+		Parts:        selection.OnlyAndExcludeFlags(b.unexpandedOnlySelectors, b.unexpandedExcludeSelectors),
 	}
 	b.Plan.Rollback = d
 	live := lists.Map(lists.Filter(b.parts.Live, selection.IsService), selection.ApplicationNameOf)
-	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
+	for _, c := range selection.LiveStandaloneContainers(b.Cluster.Membership) {
 		live = append(live, c.Application())
 	}
 	var undone []string
@@ -168,9 +168,9 @@ func (b *rollback) recordRollbackInPlan(r data.Restore) {
 		}
 	}
 	if len(undone) > 0 {
-		d.UndoParts = selection.PartFlags(slices.Concat(undone,
-			slices.DeleteFunc(slices.Clone(b.only), selection.IsApplication)),
-			selection.ApplicableExcludes(b.exclude, b.parts.Live, b.parts.LiveAttachments))
+		d.UndoParts = selection.OnlyAndExcludeFlags(slices.Concat(undone,
+			slices.DeleteFunc(slices.Clone(b.unexpandedOnlySelectors), selection.IsApplicationSelector)),
+			selection.ExcludesForSuggestedRestore(b.unexpandedExcludeSelectors, b.parts.Live, b.parts.LiveAttachments))
 	}
 	block := cmp.Or(b.Cluster.Declared.Backup(b.from.Backup.Backup),
 		lists.FindPointer(b.Cluster.Declared.Backups, func(o *schema.Backup) bool { return o.Applications != nil }))
@@ -187,7 +187,7 @@ func (b *rollback) recordRollbackInPlan(r data.Restore) {
 	default:
 		d.BackupBlock = block.Name
 		if block.Applications != nil &&
-			!slices.ContainsFunc(b.only, func(part string) bool { return b.quickBackupMayLack(part, undone) }) {
+			!slices.ContainsFunc(b.unexpandedOnlySelectors, func(part string) bool { return b.quickBackupMayLack(part, undone) }) {
 			d.BackupOnly = undone
 		}
 	}
@@ -212,14 +212,14 @@ func (b *rollback) recordRollbackInPlan(r data.Restore) {
 func (b *rollback) quickBackupMayLack(part string, applications []string) bool {
 	held := b.from.Backup.Source(part)
 	isOwnCopy := held != nil && held.IsLeftBehind && state.IncludesApplication(applications, held.Application)
-	return !selection.IsApplication(part) && !isOwnCopy
+	return !selection.IsApplicationSelector(part) && !isOwnCopy
 }
 
 // planSteps adds the services and containers to stop and to wait for to r, and then adds the rollback's steps to the
 // plan.
 func (b *rollback) planSteps(r data.Restore) {
-	if r.HasAnythingToRestore() || len(r.SupersededRestoreIDs) > 0 {
-		r.ServicesKeptStopped, r.ContainersToStop = append(r.ServicesKeptStopped, b.servicesToStop()...), b.runningContainers()
+	if r.HasSourcesImagesOrContainers() || len(r.SupersededRestoreIDs) > 0 {
+		r.ServicesKeptStopped, r.ContainerIDsToStop = append(r.ServicesKeptStopped, b.servicesToStop()...), b.runningOrRestartableContainerIDs()
 	}
 	// Updated services are always stopped first. Otherwise a task of the current release could be mistaken for the
 	// restored one, or the swarm could roll back to the current release.
@@ -227,11 +227,11 @@ func (b *rollback) planSteps(r data.Restore) {
 		return slices.ContainsFunc(b.updated, func(o objectMade) bool { return o.Name == name })
 	})
 	r.ServicesKeptStopped = append(r.ServicesKeptStopped, updated...)
-	r.Purpose = data.Rollback
+	r.Purpose = data.PurposeRollback
 	r.Objects = b.writer().definitions(r, b.requestedServiceNames(func(state.Spec) bool { return true }))
-	r.Objects.Rest.Steps = append(b.stepsToStopAddedWorkloads(r), r.Objects.Rest.Steps...)
-	r.Objects.ContainersLeftStopped = lists.Map(b.containersAddedSinceBackup(), selection.LiveContainer.PartName)
-	r.ExtraWait.Services = b.requestedServiceNames(b.writer().isAwaited)
+	r.Objects.RemainingSteps.Steps = append(b.stepsToStopAddedWorkloads(r), r.Objects.RemainingSteps.Steps...)
+	r.Objects.ContainerIDsLeftStopped = lists.Map(b.containersAddedSinceBackup(), selection.LiveStandaloneContainer.PartName)
+	r.ExtraWorkloadsToAwait.Services = b.requestedServiceNames(b.writer().planWaitsForService)
 	b.writer().addNetworkConnectionStep(&r)
 	b.Data.AddRestoreSteps(r)
 	b.writer().warnOfObjects()
@@ -252,8 +252,8 @@ func (b *rollback) requestedServiceNames(matches func(state.Spec) bool) (names [
 // again.
 func (b *rollback) servicesToStop() (names []string) {
 	for _, a := range b.Cluster.Observed.Swarm.Applications {
-		held := selection.Find(b.asked, "service."+a.Name)
-		isOwn := held != nil || b.WantsApplication(cmp.Or(a.Stack, a.Name))
+		held := selection.FindObjectByPartName(b.asked, "service."+a.Name)
+		isOwn := held != nil || b.FlagsSelectApplication(cmp.Or(a.Stack, a.Name))
 		staysFinished := a.HasEnded() && (held == nil || !serviceFromSpec(*held).Ran())
 		if isOwn && !a.IsJob() && !staysFinished {
 			names = append(names, a.Name)
@@ -264,16 +264,16 @@ func (b *rollback) servicesToStop() (names []string) {
 
 // isRunningOrToBeRestarted reports whether a container is running or restarting, or an interrupted restore has stopped
 // it and is going to start it again.
-func (b *rollback) isRunningOrToBeRestarted(c selection.LiveContainer) bool {
+func (b *rollback) isRunningOrToBeRestarted(c selection.LiveStandaloneContainer) bool {
 	return c.Running || c.Restarting || slices.ContainsFunc(cluster.PendingRestores(b.Cluster.Observed),
 		func(r *cluster.PendingRestore) bool { return slices.Contains(r.Stopped, c.PartName()) })
 }
 
-// runningContainers returns the IDs of the rolled-back applications' containers that are running, or that an
+// runningOrRestartableContainerIDs returns the IDs of the rolled-back applications' containers that are running, or that an
 // interrupted restore has stopped.
-func (b *rollback) runningContainers() (ids []string) {
-	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
-		if b.WantsApplication(c.Application()) && b.isRunningOrToBeRestarted(c) {
+func (b *rollback) runningOrRestartableContainerIDs() (ids []string) {
+	for _, c := range selection.LiveStandaloneContainers(b.Cluster.Membership) {
+		if b.FlagsSelectApplication(c.Application()) && b.isRunningOrToBeRestarted(c) {
 			ids = append(ids, c.PartName())
 		}
 	}
@@ -282,19 +282,19 @@ func (b *rollback) runningContainers() (ids []string) {
 
 // containersAddedSinceBackup returns the rolled-back applications' containers that are running now, but were not
 // running when the backup was made. It omits excluded containers.
-func (b *rollback) containersAddedSinceBackup() []selection.LiveContainer {
-	return lists.Filter(selection.LiveContainers(b.Cluster.Membership), func(c selection.LiveContainer) bool {
+func (b *rollback) containersAddedSinceBackup() []selection.LiveStandaloneContainer {
+	return lists.Filter(selection.LiveStandaloneContainers(b.Cluster.Membership), func(c selection.LiveStandaloneContainer) bool {
 		ran := slices.ContainsFunc(b.from.Backup.Containers, func(held state.BackupContainer) bool {
 			return held.Running && held.Name == c.Name && b.Cluster.Membership.Successor(held.Node, held.NodeID) == c.Node
 		})
-		isKept := c.Excluded || state.AnyPatternMatches(b.In.Exclude, c.PartName()) || !b.wouldBackUpContainer(c)
-		return b.WantsApplication(c.Application()) && b.isRunningOrToBeRestarted(c) && !ran && !isKept
+		isKept := c.Excluded || state.AnyPatternMatchesID(b.In.Exclude, c.PartName()) || !b.wouldBackUpContainer(c)
+		return b.FlagsSelectApplication(c.Application()) && b.isRunningOrToBeRestarted(c) && !ran && !isKept
 	})
 }
 
 // wouldBackUpContainer reports whether the backup's block would have included a container if the container had existed
 // at the time.
-func (b *rollback) wouldBackUpContainer(c selection.LiveContainer) bool {
+func (b *rollback) wouldBackUpContainer(c selection.LiveStandaloneContainer) bool {
 	block := b.Cluster.Declared.Backup(b.from.Backup.Backup)
 	if isStoppedByRestore := !c.Running && !c.Restarting; block == nil || isStoppedByRestore {
 		return true
@@ -306,17 +306,17 @@ func (b *rollback) wouldBackUpContainer(c selection.LiveContainer) bool {
 
 // stepsToStopAddedWorkloads returns the steps that permanently stop the services and containers that were added after
 // the backup. If the rollback is abandoned before these steps, they are started again.
-func (b *rollback) stepsToStopAddedWorkloads(r data.Restore) (steps []data.Definition) {
+func (b *rollback) stepsToStopAddedWorkloads(r data.Restore) (steps []data.PendingObjectStep) {
 	for _, list := range words.GroupBy(b.containersAddedSinceBackup(),
-		func(c selection.LiveContainer) string { return c.Node.Declared.Name }) {
-		names := lists.Map(list, func(c selection.LiveContainer) string { return c.Name })
+		func(c selection.LiveStandaloneContainer) string { return c.Node.Declared.Name }) {
+		names := lists.Map(list, func(c selection.LiveStandaloneContainer) string { return c.Name })
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 			Code:   diag.LeftAsItIs,
 			Text:   "A reboot starts " + words.List(names) + " again if the restart policy is always.",
 			Remedy: "To prevent that, on " + list[0].Node.Declared.Name,
 		}.AsTask(document.TaskOptional, "docker update --restart=unless-stopped "+strings.Join(names, " ")))
 		work := lists.Map(names, func(name string) document.ContainerWork { return document.ContainerWork{Name: name} })
-		steps = append(steps, data.Definition{
+		steps = append(steps, data.PendingObjectStep{
 			Node: list[0].Node,
 			Step: document.Step{
 				Kind: document.StopContainers, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(createTimeout),
@@ -336,8 +336,8 @@ func (b *rollback) stepsToStopAddedWorkloads(r data.Restore) (steps []data.Defin
 
 // stopServicesStep returns the step that permanently stops services without removing them. why is the clause that
 // follows "which" in the step's reason.
-func stopServicesStep(r data.Restore, names []string, why string) data.Definition {
-	return data.Definition{
+func stopServicesStep(r data.Restore, names []string, why string) data.PendingObjectStep {
+	return data.PendingObjectStep{
 		Node: r.Manager,
 		Step: document.Step{
 			Kind:           document.Adapt,
@@ -366,24 +366,24 @@ func (b *objectsBack) limitToApplicationsInBackup() []string {
 	held := latest.ApplicationsInBackup(b.parts, b.from.Backup)
 	for _, name := range slices.Concat(b.Cluster.Sources.ApplicationNames(),
 		lists.Map(b.parts.Held, selection.ApplicationNameOf)) {
-		if b.WantsApplication(name) && !slices.Contains(held, name) {
+		if b.FlagsSelectApplication(name) && !slices.Contains(held, name) {
 			b.In.Exclude = append(slices.Clone(b.In.Exclude), selection.ApplicationPrefix+name)
 		}
 	}
-	return lists.Filter(held, b.WantsApplication)
+	return lists.Filter(held, b.FlagsSelectApplication)
 }
 
 // workloadsToRollBack returns the services and containers in the backup that are rolled back. A container is
 // represented as a service with its image and mounts.
 func (b *objectsBack) workloadsToRollBack() (users []*state.Application) {
 	for _, s := range b.parts.Held {
-		if selection.IsService(s) && b.WantsApplication(selection.ApplicationNameOf(s)) &&
+		if selection.IsService(s) && b.FlagsSelectApplication(selection.ApplicationNameOf(s)) &&
 			!selection.IsObjectExcluded(b.In.Exclude, s) {
 			users = append(users, serviceFromSpec(s))
 		}
 	}
 	for _, c := range b.from.Backup.Containers {
-		if b.WantsApplication(c.Application) && !state.AnyPatternMatches(b.In.Exclude, c.ID()) {
+		if b.FlagsSelectApplication(c.Application) && !state.AnyPatternMatchesID(b.In.Exclude, c.ID()) {
 			users = append(users, &state.Application{Name: c.Name, Image: c.Image, Mounts: c.Mounts})
 		}
 	}
@@ -395,9 +395,9 @@ func (b *objectsBack) workloadsToRollBack() (users []*state.Application) {
 // users.
 func (b *objectsBack) belongsToRolledBackApplications(held state.BackupData, users []*state.Application) bool {
 	if held.Found && held.Image == nil {
-		return b.WantsApplication(held.Application) || slices.ContainsFunc(held.OtherApplications, b.WantsApplication)
+		return b.FlagsSelectApplication(held.Application) || slices.ContainsFunc(held.OtherApplications, b.FlagsSelectApplication)
 	}
-	place, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
+	place, _ := b.Cluster.Locator.CurrentLocationOf(b.from.Backup, held)
 	return slices.ContainsFunc(users, func(a *state.Application) bool { return usesSource(a, held, place) })
 }
 
@@ -419,44 +419,44 @@ func (b *rollback) expandApplicationsToParts() {
 	backup, users := b.from.Backup, b.workloadsToRollBack()
 	var own, ids []string
 	for _, held := range backup.Data {
-		if b.belongsToRolledBackApplications(held, users) && !state.AnyPatternMatches(b.In.Exclude, held.ID()) &&
-			!slices.Contains(b.splitDirectoryIDs, held.ID()) {
+		if b.belongsToRolledBackApplications(held, users) && !state.AnyPatternMatchesID(b.In.Exclude, held.ID()) &&
+			!slices.Contains(b.partlyRestoredDirectoryIDs, held.ID()) {
 			own = append(own, held.ID())
 		}
 	}
 	isOwn := func(id string) bool { return slices.Contains(own, id) }
 	for _, held := range backup.Data {
-		if isOwn(held.ID()) && b.places.IsNeeded(backup, held, isOwn) {
+		if isOwn(held.ID()) && b.places.IsSourceWorthRestoring(backup, held, isOwn) {
 			ids = append(ids, held.ID())
 		}
 	}
 	exclude := slices.Clone(b.In.Exclude)
 	// A name without a node would also match another application's copy on another node.
 	for _, held := range backup.Data {
-		if state.AnyPatternMatches(ids, held.ID()) && !isOwn(held.ID()) && !b.WantsPart(held.ID()) {
+		if state.AnyPatternMatchesID(ids, held.ID()) && !isOwn(held.ID()) && !b.FlagsSelectPart(held.ID()) {
 			exclude = append(exclude, held.ID())
 		}
 	}
 	for _, c := range backup.Containers {
-		if b.WantsApplication(c.Application) {
+		if b.FlagsSelectApplication(c.Application) {
 			ids = append(ids, c.ID())
 		}
 	}
 	b.In.Only, b.In.Exclude = slices.Concat(b.In.Only, ids), exclude
 }
 
-// liveServicesNotInBackup returns the names of the live services that are not in the backup, should have running tasks,
+// activeServicesNotInBackup returns the names of the live services that are not in the backup, should have running tasks,
 // and belong to an application that satisfies the predicate.
-func (b *objectsBack) liveServicesNotInBackup(isSelected func(application string) bool) (names []string) {
+func (b *objectsBack) activeServicesNotInBackup(isSelected func(application string) bool) (names []string) {
 	for _, s := range b.parts.Live {
 		if !selection.IsService(s) || !isSelected(selection.ApplicationNameOf(s)) {
 			continue
 		}
-		if selection.Find(b.parts.Held, s.Part()) != nil || selection.IsObjectExcluded(b.In.Exclude, s) {
+		if selection.FindObjectByPartName(b.parts.Held, s.Part()) != nil || selection.IsObjectExcluded(b.In.Exclude, s) {
 			continue
 		}
-		a := b.Cluster.Workloads.Application(s.Name)
-		isStopped := s.Fields["replicas"].Value == "0" || slices.Contains(s.Constraints, state.StoppedConstraint)
+		a := b.Cluster.Workloads.ServiceByName(s.Name)
+		isStopped := s.Fields["replicas"].Value == "0" || slices.Contains(s.Constraints, state.UnsatisfiableStopConstraint)
 		if a != nil && !a.IsJob() && !a.HasEnded() && !isStopped {
 			names = append(names, s.Name)
 		}
@@ -468,7 +468,7 @@ func (b *objectsBack) liveServicesNotInBackup(isSelected func(application string
 // in the backup. Only the services of applications that satisfy the predicate count.
 func (b *objectsBack) nodesRunningOtherImage(reference string, isSelected func(application string) bool) []*cluster.Node {
 	runsOther := func(c state.LocalContainer) bool {
-		a := b.Cluster.Workloads.Application(c.Service)
+		a := b.Cluster.Workloads.ServiceByName(c.Service)
 		isHeld := slices.ContainsFunc(b.from.Backup.Data, func(d state.BackupData) bool {
 			return d.Image != nil && d.Image.ID == c.ImageID
 		})
@@ -476,7 +476,7 @@ func (b *objectsBack) nodesRunningOtherImage(reference string, isSelected func(a
 		return hasTag && c.Running && !isHeld && isSelected(cmp.Or(a.Stack, a.Name))
 	}
 	return lists.Filter(b.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
-		return !state.IsPinnedImage(reference) && n.Host.Storage != nil &&
+		return !state.IsImmutableImageReference(reference) && n.Host.Storage != nil &&
 			slices.ContainsFunc(n.Host.Storage.Containers, runsOther)
 	})
 }

@@ -24,8 +24,8 @@ import (
 // use, unless -only names that part explicitly.
 func (b *rollback) refuseChangesToSharedParts(r data.Restore) {
 	refuse := func(id string, users []string) {
-		others := lists.Set(slices.DeleteFunc(users, b.WantsApplication))
-		if len(others) > 0 && !state.AnyPatternMatches(b.only, id) {
+		others := lists.SortedUnique(slices.DeleteFunc(users, b.FlagsSelectApplication))
+		if len(others) > 0 && !state.AnyPatternMatchesID(b.unexpandedOnlySelectors, id) {
 			b.refuseRollback(diag.SharedPart, fmt.Sprintf("To leave it as it is, add -exclude=%[1]s. "+
 				"To roll it back for all applications that use it, add -only=%[1]s", words.Argument(id)),
 				"%s also %s %s, and would be changed by the rollback", words.Some(others),
@@ -34,12 +34,12 @@ func (b *rollback) refuseChangesToSharedParts(r data.Restore) {
 	}
 	for _, d := range r.Sources {
 		if !d.OnlyIfMissing {
-			refuse(d.Source.ID(), b.applicationsUsingDestination(d))
+			refuse(d.BackupRecord.ID(), b.applicationsUsingDestination(d))
 		}
 	}
 	for _, load := range r.Images {
 		if load.ReplacesTaggedImage() {
-			refuse(load.Source.ID(), b.applicationsUsingTag(load))
+			refuse(load.Source.ID(), b.applicationsUsingImageTag(load))
 		}
 	}
 }
@@ -47,11 +47,11 @@ func (b *rollback) refuseChangesToSharedParts(r data.Restore) {
 // applicationsUsingDestination returns the applications that currently use the location to which a source is restored.
 // It includes applications that no longer run, but had files in the directory.
 func (b *rollback) applicationsUsingDestination(d data.RestoredSource) (names []string) {
-	if d.Source.Inside != nil {
-		names = append([]string{d.Source.Application}, d.Source.OtherApplications...)
-	} else if d.Source.Kind == state.DataDirectory {
+	if d.BackupRecord.Inside != nil {
+		names = append([]string{d.BackupRecord.Application}, d.BackupRecord.OtherApplications...)
+	} else if d.BackupRecord.Kind == state.DataDirectory {
 		live := b.Cluster.Sources.ApplicationNames()
-		names = slices.DeleteFunc(append([]string{d.Source.Application}, d.Source.OtherApplications...),
+		names = slices.DeleteFunc(append([]string{d.BackupRecord.Application}, d.BackupRecord.OtherApplications...),
 			func(name string) bool { return name == "" || slices.Contains(live, name) })
 	}
 	services := d.Destination.Quiesce
@@ -59,12 +59,12 @@ func (b *rollback) applicationsUsingDestination(d data.RestoredSource) (names []
 		services = d.Destination.Dump.Clients
 	}
 	for _, name := range services {
-		if a := b.Cluster.Workloads.Application(name); a != nil && !d.IsOnlyVisibleViaSystemMount(a) {
+		if a := b.Cluster.Workloads.ServiceByName(name); a != nil && !d.IsOnlyVisibleViaSystemMount(a) {
 			names = append(names, b.Cluster.Workloads.ApplicationOf(name))
 		}
 	}
-	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
-		canReachData := c.Node == d.Node || d.Source.Shared
+	for _, c := range selection.LiveStandaloneContainers(b.Cluster.Membership) {
+		canReachData := c.Node == d.Node || d.BackupRecord.Shared
 		if canReachData && data.ServiceMountsAsData(&state.Application{Mounts: c.Mounts}, &d.Destination) {
 			names = append(names, c.Application())
 		}
@@ -72,17 +72,17 @@ func (b *rollback) applicationsUsingDestination(d data.RestoredSource) (names []
 	return names
 }
 
-// applicationsUsingTag returns the applications whose next task or container would run the loaded image, because they
+// applicationsUsingImageTag returns the applications whose next task or container would run the loaded image, because they
 // use its tag.
-func (b *rollback) applicationsUsingTag(load data.ImageLoad) (names []string) {
-	tag := state.LoadedImageTag(load.Source.Image.Reference)
+func (b *rollback) applicationsUsingImageTag(load data.ImageLoad) (names []string) {
+	tag := state.TagForRestoredImage(load.Source.Image.Reference)
 	for _, a := range b.Cluster.Observed.Swarm.Applications {
-		if state.LoadedImageTag(a.Image) == tag {
+		if state.TagForRestoredImage(a.Image) == tag {
 			names = append(names, cmp.Or(a.Stack, a.Name))
 		}
 	}
-	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
-		if slices.Contains(load.Nodes, c.Node) && state.LoadedImageTag(c.Image) == tag {
+	for _, c := range selection.LiveStandaloneContainers(b.Cluster.Membership) {
+		if slices.Contains(load.Nodes, c.Node) && state.TagForRestoredImage(c.Image) == tag {
 			names = append(names, c.Application())
 		}
 	}
@@ -94,23 +94,23 @@ func (b *rollback) applicationsUsingTag(load data.ImageLoad) (names []string) {
 func (b *rollback) refuseIncompleteRollback() {
 	if len(b.lacks) > 0 {
 		b.refuseRollback(diag.DataUnfit, "To continue without the container, leave it out: -exclude=container.NAME",
-			"%s", strings.Join(state.FaultTexts(b.lacks), " "))
+			"%s", strings.Join(state.UniqueFaultTexts(b.lacks), " "))
 	}
 	var ids []string
 	users := b.workloadsToRollBack()
 	for _, d := range b.Cluster.Sources.All {
-		isMounted := slices.ContainsFunc(d.Applications, b.WantsApplication) &&
+		isMounted := slices.ContainsFunc(d.Applications, b.FlagsSelectApplication) &&
 			slices.ContainsFunc(users, func(a *state.Application) bool { return data.ServiceMountsAsData(a, d) })
 		isListed := slices.ContainsFunc(b.from.Backup.Data, func(held state.BackupData) bool {
 			now := state.BackupData{Name: d.Name, Layout: d.Layout}
-			if now.IsNestedIn(held) && !held.Omits(now) && b.WantsPart(held.ID()) {
+			if now.IsNestedIn(held) && !held.Omits(now) && b.FlagsSelectPart(held.ID()) {
 				return true
 			}
 			return held.Kind == d.Kind &&
-				slices.Contains([]string{state.SourceVolumeOrPath(d.Name), d.Volume, d.Path}, state.SourceVolumeOrPath(held.Name))
+				slices.Contains([]string{state.UnescapeSourceNameWithoutNode(d.Name), d.Volume, d.Path}, state.UnescapeSourceNameWithoutNode(held.Name))
 		})
-		if isMounted && !isListed && !d.Durability.IsDisposable() && !state.AnyPatternMatches(b.In.Exclude, d.ID()) {
-			ids = lists.AppendNew(ids, d.ID())
+		if isMounted && !isListed && !d.Durability.IsDisposable() && !state.AnyPatternMatchesID(b.In.Exclude, d.ID()) {
+			ids = lists.AppendIfAbsent(ids, d.ID())
 		}
 	}
 	if len(ids) > 0 {
@@ -127,17 +127,17 @@ func (b *rollback) refuseIncompleteRollback() {
 func (b *objectsBack) unrestoredDataIDs(r data.Restore, isSelected func(application string) bool) (ids []string) {
 	for _, s := range b.Cluster.Sources.Inventory().Sources {
 		isBrought := slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool {
-			isInside := d.Destination.Path != "" && state.IsPathWithin(s.Subject, d.Destination.Path) &&
+			isInside := d.Destination.Path != "" && state.IsPathWithin(s.VolumePathOrImageReference, d.Destination.Path) &&
 				b.from.Backup.Source(s.ID()) == nil
-			isDivided := d.Source.Inside != nil && s.Kind == state.DataVolume && d.Source.Inside.OuterID() == s.ID()
-			isWhereUsed := d.Destination.Node == s.Node || s.IsOnNetworkShare && d.Source.Shared || s.IsLeftBehind ||
-				d.Node == b.Cluster.Homes.MisplacedOn(s.ID())
-			return isWhereUsed && (isInside || isDivided || d.Source.ID() == s.ID() ||
-				slices.Contains([]string{d.Destination.Volume, d.Destination.Path}, s.Subject))
+			isDivided := d.BackupRecord.Inside != nil && s.Kind == state.DataVolume && d.BackupRecord.Inside.OuterID() == s.ID()
+			isWhereUsed := d.Destination.Node == s.ReadFromNodeName || s.IsOnNetworkShare && d.BackupRecord.Shared || s.IsOutdatedCopyOnOtherNode ||
+				d.Node == b.Cluster.Homes.OnlyMisplacedNode(s.ID())
+			return isWhereUsed && (isInside || isDivided || d.BackupRecord.ID() == s.ID() ||
+				slices.Contains([]string{d.Destination.Volume, d.Destination.Path}, s.VolumePathOrImageReference))
 		})
 		held := b.from.Backup.Source(s.ID())
 		// Without a restore step, or with -skip-backup, no backup saves the files that were written there since.
-		startsEmpty := held != nil && b.places.IsEmptyAnonymousVolume(*held) && r.HasAnythingToRestore() && !b.In.SkipBackup
+		startsEmpty := held != nil && b.places.IsEmptyAnonymousVolume(*held) && r.HasSourcesImagesOrContainers() && !b.In.SkipBackup
 		if s.Kind == state.DataImage || isBrought || startsEmpty {
 			continue
 		}
@@ -150,8 +150,8 @@ func (b *objectsBack) unrestoredDataIDs(r data.Restore, isSelected func(applicat
 
 // warnOfPartsNotRolledBack warns about the applications' data and images that are not rolled back.
 func (b *rollback) warnOfPartsNotRolledBack(r data.Restore) {
-	kept := slices.DeleteFunc(b.unrestoredDataIDs(r, b.WantsApplication), func(id string) bool {
-		return slices.Contains(b.relinkedFileIDs, id)
+	kept := slices.DeleteFunc(b.unrestoredDataIDs(r, b.FlagsSelectApplication), func(id string) bool {
+		return slices.Contains(b.fileIDsWithChangedSymlinks, id)
 	})
 	excluded, unknown := b.imagesNotRolledBack()
 	for _, image := range excluded {
@@ -167,15 +167,15 @@ func (b *rollback) warnOfPartsNotRolledBack(r data.Restore) {
 	if len(unknown) > 0 {
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 			Code:   diag.LeftAsItIs,
-			Remedy: b.oldImageRemedy(),
+			Remedy: b.unrestorableImageRemedy(),
 			Text: b.unknownImagesMessage(unknown) + " The application gets the image that the tag points to now. " +
 				"If the bad release has the same tag, it runs again, even on the restored data.",
 		}.AsTask(document.TaskRequired))
 	}
 }
 
-// oldImageRemedy returns the remedy for an image that the backup can't restore.
-func (b *rollback) oldImageRemedy() string {
+// unrestorableImageRemedy returns the remedy for an image that the backup can't restore.
+func (b *rollback) unrestorableImageRemedy() string {
 	const deploy = "Deploy the old image by its digest or by a unique tag"
 	block := b.Cluster.Declared.Backup(b.from.Backup.Backup)
 	if block != nil && block.Applications != nil && block.Applications.Images == schema.ImagesAll {
@@ -197,13 +197,13 @@ func (b *rollback) imagesNotRolledBack() (excluded, unknown []string) {
 		return selection.IsService(s) && len(b.Plan.ImageOf(s.Name).IDs) == 0
 	})
 	images := lists.Map(open, func(s state.Spec) string { return s.Fields["image"].Value })
-	for _, image := range slices.DeleteFunc(lists.Set(images), state.IsPinnedImage) {
+	for _, image := range slices.DeleteFunc(lists.SortedUnique(images), state.IsImmutableImageReference) {
 		held := lists.Filter(b.from.Backup.Data, func(d state.BackupData) bool {
 			return d.Image != nil && d.Image.Reference == image
 		})
 		switch {
-		case slices.ContainsFunc(held, func(d state.BackupData) bool { return b.WantsPart(d.ID()) }):
-		case len(held) > 0 || state.AnyPatternMatches(b.exclude, data.ImageSelector(image)):
+		case slices.ContainsFunc(held, func(d state.BackupData) bool { return b.FlagsSelectPart(d.ID()) }):
+		case len(held) > 0 || state.AnyPatternMatchesID(b.unexpandedExcludeSelectors, data.ImageSelector(image)):
 			excluded = append(excluded, image)
 		default:
 			unknown = append(unknown, image)
@@ -212,17 +212,17 @@ func (b *rollback) imagesNotRolledBack() (excluded, unknown []string) {
 	return excluded, unknown
 }
 
-// finishWithoutSteps finishes the plan of a rollback that needs no steps. It refuses the rollback if a tag may refer to
+// finishOrRefuseEmptyRollback finishes the plan of a rollback that needs no steps. It refuses the rollback if a tag may refer to
 // another image than at the time of the backup, because success can't be claimed then.
-func (b *rollback) finishWithoutSteps(r data.Restore) {
+func (b *rollback) finishOrRefuseEmptyRollback(r data.Restore) {
 	if _, unknown := b.imagesNotRolledBack(); len(unknown) > 0 {
-		b.refuseRollback(diag.DataUnfit, b.oldImageRemedy()+". To keep the current image, add"+
+		b.refuseRollback(diag.DataUnfit, b.unrestorableImageRemedy()+". To keep the current image, add"+
 			selection.FormatListFlag("exclude", lists.Map(unknown, data.ImageSelector)),
 			"%s Nothing else needs to be changed", b.unknownImagesMessage(unknown))
 		return
 	}
 	b.warnOfPartsNotRolledBack(r)
-	b.writer().warnOfDependencies(r)
+	b.writer().warnOfUnrestoredDependencies(r)
 	b.NothingToDoSummary = "everything that you asked for already matches backup " + b.parts.Backup
 }
 
@@ -231,20 +231,20 @@ func (b *rollback) finishWithoutSteps(r data.Restore) {
 func (b objectWriter) warnOfUnrestoredStackParts(r data.Restore) {
 	for _, name := range latest.ApplicationsInBackup(b.parts, b.from.Backup) {
 		isStack := slices.ContainsFunc(b.asked, func(s state.Spec) bool { return s.Stack() == name })
-		if !isStack || !state.AnyPatternMatches(b.In.Only, "stack."+name) {
+		if !isStack || !state.AnyPatternMatchesID(b.In.Only, "stack."+name) {
 			continue
 		}
 		isOf := func(application string) bool { return application == name }
 		var kept []string
 		for _, held := range b.from.Backup.Data {
 			if held.Image != nil && len(b.nodesRunningOtherImage(held.Image.Reference, isOf)) > 0 {
-				kept = lists.AppendNew(kept, "the image "+held.Image.Reference+", which is not the one in the backup")
+				kept = lists.AppendIfAbsent(kept, "the image "+held.Image.Reference+", which is not the one in the backup")
 			}
 		}
 		if ids := b.unrestoredDataIDs(r, isOf); len(ids) > 0 {
 			kept = append(kept, "the data in "+words.Some(ids))
 		}
-		if added := b.liveServicesNotInBackup(isOf); len(added) > 0 {
+		if added := b.activeServicesNotInBackup(isOf); len(added) > 0 {
 			kept = append(kept, words.Some(added)+", added since the backup")
 		}
 		if len(kept) > 0 {

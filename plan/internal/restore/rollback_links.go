@@ -11,27 +11,27 @@ import (
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
-// excludeRelinkedFiles excludes a file from a rollback if the applications only read it, and its symbolic link now
+// excludeRelinkedReadOnlyFiles excludes a file from a rollback if the applications only read it, and its symbolic link now
 // points to another file. Some other program maintains such a file, as certbot does with certificates. A file that
 // -only names is still restored.
-func (b *rollback) excludeRelinkedFiles() {
+func (b *rollback) excludeRelinkedReadOnlyFiles() {
 	backup, users := b.from.Backup, b.workloadsToRollBack()
 	for _, held := range backup.Data {
-		isUnnamed := !b.WantsPart(held.ID()) && !state.AnyPatternMatches(b.In.Exclude, held.ID())
+		isUnnamed := !b.FlagsSelectPart(held.ID()) && !state.AnyPatternMatchesID(b.In.Exclude, held.ID())
 		if !held.File || !isUnnamed || !b.belongsToRolledBackApplications(held, users) {
 			continue
 		}
-		place, isPlaced := b.Cluster.Locator.PlaceOf(backup, held)
+		place, isPlaced := b.Cluster.Locator.CurrentLocationOf(backup, held)
 		n := b.Cluster.Membership.Node(place.Node)
 		if !isPlaced || n == nil || !isMountedOnlyReadOnly(users, place.Path) {
 			continue
 		}
-		moved := data.MovedLinksOf(backup, held, place, n, true)
-		if moved.Target == nil || moved.Target.Kind != state.PathFile {
+		moved := data.FindRetargetedSymlinks(backup, held, place, n, true)
+		if moved.TargetNeedingApproval == nil || moved.TargetNeedingApproval.Kind != state.PathFile {
 			continue
 		}
 		b.In.Exclude = append(slices.Clone(b.In.Exclude), held.ID())
-		b.relinkedFileIDs = append(b.relinkedFileIDs, held.ID())
+		b.fileIDsWithChangedSymlinks = append(b.fileIDsWithChangedSymlinks, held.ID())
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: place.Node,
 			Text:   fmt.Sprintf("%s is not rolled back. %s", place.Path, moved.DescribeChanges(held)),
 			Remedy: "To overwrite the current file too, add: " + words.Argument("-only="+held.ID())})

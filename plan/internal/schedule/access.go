@@ -16,8 +16,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// isObserved reports whether a node's host has answered, and is known to be the declared machine.
-func isObserved(n *cluster.Node) bool {
+// isReachableAndIdentified reports whether a node's host has answered, and is known to be the declared machine.
+func isReachableAndIdentified(n *cluster.Node) bool {
 	return n.Doubt == nil && n.Host.Looked == state.Present && n.Host.MachineID != ""
 }
 
@@ -52,7 +52,7 @@ func (p *Planner) needsSSHLogin(b *schema.Backup, n *cluster.Node) bool {
 	if b == nil {
 		return false
 	}
-	placed := backup.BlockWithAllSources(p.Cluster.Sources, *b)
+	placed := backup.BlockWithDiscoveredSources(p.Cluster.Sources, *b)
 	return cluster.NeedsScheduleKey(&placed, n.Declared)
 }
 
@@ -74,9 +74,9 @@ func (p *Planner) planSSHKeyAndLogins(b schema.Backup, scheduleNode *cluster.Nod
 	}
 }
 
-// describeSFTPKeyChange returns a sentence that names the SFTP servers on which installing the schedule of b authorizes
+// describeSFTPKeyAuthorization returns a sentence that names the SFTP servers on which installing the schedule of b authorizes
 // its key, or "" if there are none.
-func (p *Planner) describeSFTPKeyChange(b schema.Backup) string {
+func (p *Planner) describeSFTPKeyAuthorization(b schema.Backup) string {
 	labels := lists.Filter(b.Places(), func(label string) bool {
 		r := p.Cluster.Declared.Repository(label)
 		return b.Schedule.Authorize && r != nil && strings.HasPrefix(strings.ToLower(r.URL), "sftp:")
@@ -109,7 +109,7 @@ func (p *Planner) planSSHLogin(n *cluster.Node, backup string, scheduleNode *clu
 			name, host),
 			fmt.Sprintf("Write on = %q in the schedule. Or give %s a connection with ssh.", name, name))
 		return
-	case !isObserved(n):
+	case !isReachableAndIdentified(n):
 		isReported := slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool {
 			return u.About == cluster.GoalJoined(name)
 		})
@@ -149,13 +149,13 @@ func (p *Planner) planSSHLogin(n *cluster.Node, backup string, scheduleNode *clu
 // deleted with that schedule.
 func (p *Planner) planSSHRevocations(n *cluster.Node) {
 	cfg, name := p.Cluster.Declared, n.Declared.Name
-	if !isObserved(n) {
+	if !isReachableAndIdentified(n) {
 		return
 	}
 	for _, g := range n.Host.Access.Grants {
 		if b := cfg.Backup(g.Backup); g.Cluster == cfg.Cluster.Name && !p.needsSSHLogin(b, n) {
 			p.addSSHAccessStep(n, document.Revoke, g.Backup, document.Access{
-				On:   p.scheduleNodeWithRouteTo(b, name),
+				On:   p.scheduleNodeNameWithSSHRoute(b, name),
 				User: g.User,
 			},
 				fmt.Sprintf("No schedule of backup %q needs a key on %s any more. "+
@@ -172,14 +172,14 @@ func (p *Planner) planSSHRevocations(n *cluster.Node) {
 	}
 }
 
-// scheduleNodeWithRouteTo returns the name of the node that runs the schedule of b, if that schedule keeps its key and
+// scheduleNodeNameWithSSHRoute returns the name of the node that runs the schedule of b, if that schedule keeps its key and
 // has a recorded SSH route to the given node. Otherwise it returns "". b may be nil.
-func (p *Planner) scheduleNodeWithRouteTo(b *schema.Backup, node string) string {
+func (p *Planner) scheduleNodeNameWithSSHRoute(b *schema.Backup, node string) string {
 	if b == nil || b.Schedule == nil || !b.Schedule.Authorize {
 		return ""
 	}
 	on := p.Cluster.Membership.Node(b.Schedule.On)
-	if b.Schedule.On == node || !isObserved(on) {
+	if b.Schedule.On == node || !isReachableAndIdentified(on) {
 		return ""
 	}
 	if on.Host.Access.Key(p.Cluster.Declared.Cluster.Name, b.Name).Route(node) == nil {

@@ -35,9 +35,9 @@ func NewPlanner(
 	return &Planner{d, finder, checks, restores, r}
 }
 
-// AnnounceWithFirstBackups lists in the plan the backups and schedules that follow the creation of a swarm, or a
+// AnnounceFirstBackupsAndSchedules lists in the plan the backups and schedules that follow the creation of a swarm, or a
 // restore from an earlier state of the repositories.
-func (p *Planner) AnnounceWithFirstBackups() {
+func (p *Planner) AnnounceFirstBackupsAndSchedules() {
 	if !p.defersSchedules() {
 		return
 	}
@@ -50,33 +50,33 @@ func (p *Planner) AnnounceWithFirstBackups() {
 	p.PlanSchedules()
 }
 
-// creationOrRecovery returns "creation" or "recovery", for messages about what the first backups and the schedules
+// creationOrRecoveryWord returns "creation" or "recovery", for messages about what the first backups and the schedules
 // follow.
-func (p *Planner) creationOrRecovery() string {
+func (p *Planner) creationOrRecoveryWord() string {
 	if p.Plan.Creates() {
 		return "creation"
 	}
 	return "recovery"
 }
 
-// reportMissingLogins adds an unmet goal for each repository login that a host lacks for backups after a recovery. The
+// reportMissingRepositoryLogins adds an unmet goal for each repository login that a host lacks for backups after a recovery. The
 // recovery itself needs no such login, because requeen relays what a host can't read directly.
-func (p *Planner) reportMissingLogins() {
+func (p *Planner) reportMissingRepositoryLogins() {
 	for _, l := range p.In.Here.LoginLacks {
 		u := cluster.Unmet{
 			Code:   diag.ScheduleUnplaced,
-			About:  cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", l.Backup, p.creationOrRecovery())},
+			About:  cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", l.Backup, p.creationOrRecoveryWord())},
 			Node:   l.Node,
 			Remedy: l.Remedy,
 		}
 		consequence := "its schedule can't store backups"
 		if l.IsDirect {
 			u.Code = diag.RepositoryUnusable
-			u.About.Value = fmt.Sprintf("make backup %q after the %s", l.Backup, p.creationOrRecovery())
+			u.About.Value = fmt.Sprintf("make backup %q after the %s", l.Backup, p.creationOrRecoveryWord())
 			consequence = "the data of " + l.Node + " can't be backed up"
 		}
 		u.Reason = fmt.Sprintf("%s has no access to repository %q: %s The %s still works, but afterwards %s.", l.Node,
-			l.Repository, words.Sentence(l.Reason), p.creationOrRecovery(), consequence)
+			l.Repository, words.Sentence(l.Reason), p.creationOrRecoveryWord(), consequence)
 		p.AddUnmetGoal(u)
 	}
 }
@@ -84,7 +84,7 @@ func (p *Planner) reportMissingLogins() {
 // ReportMissingPrerequisites adds unmet goals for the environment variables and logins without which a schedule can't
 // be installed after a recovery. They do not block the recovery, because the applications matter more.
 func (p *Planner) ReportMissingPrerequisites() {
-	p.reportMissingLogins()
+	p.reportMissingRepositoryLogins()
 	for _, b := range cluster.SortedBackups(p.Cluster.Declared) {
 		if b.Schedule == nil || p.In.NoLock {
 			continue
@@ -102,12 +102,12 @@ func (p *Planner) ReportMissingPrerequisites() {
 		if len(unset) > 0 {
 			p.AddUnmetGoal(cluster.Unmet{
 				Code:  diag.ScheduleUnplaced,
-				About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", b.Name, p.creationOrRecovery())},
+				About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", b.Name, p.creationOrRecoveryWord())},
 				Node:  b.Schedule.On,
 				Reason: fmt.Sprintf("%s %s not set on this machine. "+
 					"The %s still works, but the schedule can't be installed afterwards.", words.List(unset),
 					words.Plural(len(unset), "is", "are"),
-					p.creationOrRecovery()),
+					p.creationOrRecoveryWord()),
 				Remedy: fmt.Sprintf("Set %s in the environment, then plan again.", words.List(unset)),
 			})
 		}
@@ -119,9 +119,9 @@ func (p *Planner) ReportMissingPrerequisites() {
 // swarm or data only announces them.
 func (p *Planner) PlanSchedules() {
 	switch {
-	case p.HasTargets() || p.In.Prune:
+	case p.IsLimitedByTargetFlag() || p.In.Prune:
 	case p.defersSchedules():
-		p.announceSchedules()
+		p.announceDeferredSchedules()
 		if p.Plan.Recovery.MakesCluster() || p.Plan.Creates() {
 			p.ReportMissingPrerequisites()
 		}
@@ -151,9 +151,9 @@ func (p *Planner) defersSchedules() bool {
 	return len(p.Plan.FirstBackups) > 0 || slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData)
 }
 
-// announceSchedules lists in Plan.LaterSchedules the schedules that are installed after the steps, so that they are
+// announceDeferredSchedules lists in Plan.LaterSchedules the schedules that are installed after the steps, so that they are
 // reviewed together with the steps.
-func (p *Planner) announceSchedules() {
+func (p *Planner) announceDeferredSchedules() {
 	for _, b := range cluster.SortedBackups(p.Cluster.Declared) {
 		if b.Schedule == nil {
 			continue
@@ -165,7 +165,7 @@ func (p *Planner) announceSchedules() {
 		if b.Schedule.Authorize {
 			later.Text += ", and authorizes the schedule's ssh key on the nodes that it needs"
 		}
-		later.Text += "." + p.describeSFTPKeyChange(b)
+		later.Text += "." + p.describeSFTPKeyAuthorization(b)
 		if later.LacksData {
 			later.Text += " This plan does not restore all data, so the schedule is not installed until the data has " +
 				"been backed up."
@@ -180,7 +180,7 @@ func (p *Planner) announceSchedules() {
 
 // leavesDataUnrestored reports whether some data of block b will still be unrestored after the plan's steps.
 func (p *Planner) leavesDataUnrestored(b schema.Backup) bool {
-	isUnwanted := func(d *cluster.Source) bool { return !p.WantsPart(d.ID()) }
+	isUnwanted := func(d *cluster.Source) bool { return !p.FlagsSelectPart(d.ID()) }
 	if p.Plan.Recovery.MakesCluster() && slices.ContainsFunc(p.Cluster.Sources.OfBlock(b.Name), isUnwanted) {
 		return true
 	}
@@ -191,7 +191,7 @@ func (p *Planner) leavesDataUnrestored(b schema.Backup) bool {
 		return p.restores.UnfinishedRecoveryBackup() != nil && !slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData)
 	}
 	newest := p.finder.NewestUsable(p.finder.IsFullApplicationBackup)
-	isLeftOut := func(d state.BackupData) bool { return d.Kind != state.DataImage && !p.WantsPart(d.ID()) }
+	isLeftOut := func(d state.BackupData) bool { return d.Kind != state.DataImage && !p.FlagsSelectPart(d.ID()) }
 	return newest != nil && (!p.recovery.RestoresApplications || slices.ContainsFunc(newest.Backup.Data, isLeftOut))
 }
 

@@ -28,7 +28,7 @@ func (p *Planner) carriedHelpers(on *cluster.Node, backup string) []string {
 	if have := on.Host.Schedule(p.Cluster.Declared.Cluster.Name, backup); have != nil && slices.Contains(systems, "") {
 		systems = append(systems, have.Helpers...)
 	}
-	return lists.Set(lists.Filter(systems, func(system string) bool {
+	return lists.SortedUnique(lists.Filter(systems, func(system string) bool {
 		return system != "" && system != on.Host.System && (p.In.HelperSystems == nil || slices.Contains(p.In.HelperSystems, system))
 	}))
 }
@@ -43,11 +43,11 @@ func (p *Planner) scheduleChange(have *state.HostSchedule) string {
 	if have.Protection == nil {
 		return "its copy of the configuration is out of date, and its earlier backup settings are not known"
 	}
-	changes := protection.Compare(have.Protection, p.In.Config, p.In.Config.Backup(have.Backup))
+	changes := protection.ChangedSettings(have.Protection, p.In.Config, p.In.Config.Backup(have.Backup))
 	if len(changes) == 0 {
 		return "its copy of the configuration is out of date, but the backup settings stay the same"
 	}
-	return "the configuration changes " + words.List(backup.SettingNames(changes))
+	return "the configuration changes " + words.List(backup.ChangedSettingNames(changes))
 }
 
 const scheduleTimeout = 300 * time.Second
@@ -67,11 +67,11 @@ func (p *Planner) scheduleOf(b schema.Backup) document.Schedule {
 	if d.Every > 0 {
 		s.FreshSeconds = s.EverySeconds / 2
 	}
-	s.Environment = lists.Set(append(slices.Clone(cfg.Outside.Environment), d.Environment...))
+	s.Environment = lists.SortedUnique(append(slices.Clone(cfg.Outside.Environment), d.Environment...))
 	for _, f := range cfg.Files {
 		s.Files = append(s.Files, f.Name)
 	}
-	s.Files = lists.Set(append(s.Files, cfg.Outside.Files...))
+	s.Files = lists.SortedUnique(append(s.Files, cfg.Outside.Files...))
 	for _, name := range b.Places() {
 		if r := cfg.Repository(name); r != nil && r.Signs() && (name == b.Repository || r.SignKeySet()) {
 			s.SignKey = true
@@ -176,8 +176,8 @@ func (p *Planner) schedule(b schema.Backup) {
 			Remedy: "Write the zone as region and city, such as \"America/New_York\". Or install the missing names on that host: Debian and Ubuntu have them in the package tzdata-legacy."})
 		return
 	}
-	if p.hosts.LacksHelper(n) {
-		p.AddUnmetGoal(p.hosts.MissingHelperGoal(goal, n))
+	if p.hosts.LacksHelperBinary(n) {
+		p.AddUnmetGoal(p.hosts.UnmetForMissingHelperBinary(goal, n))
 		return
 	}
 	if lack := p.Cluster.Observed.Restic.LackOn(&n.Host); b.Incremental && !n.Host.Restic.IsUsable() && lack.Exists() {
@@ -205,7 +205,7 @@ func (p *Planner) schedule(b schema.Backup) {
 			"Installs requeen %s, the configuration%s, a service and a timer, "+
 			"for root only.%s Then runs a preflight check on that host",
 			b.Name, n.Declared.Name, b.Schedule.Words(), why, p.In.ToolVersion, goesAlong(want),
-			p.describeSFTPKeyChange(b))),
+			p.describeSFTPKeyAuthorization(b))),
 	})
 }
 

@@ -17,7 +17,7 @@ func PathsInside(parts []string, dir, node string) (paths []string) {
 	for _, part := range parts {
 		name, isPath := strings.CutPrefix(part, state.DataDirectory+".")
 		_, on, _ := strings.Cut(name, "@")
-		name = state.SourceVolumeOrPath(name)
+		name = state.UnescapeSourceNameWithoutNode(name)
 		if !isPath || dir == "" {
 			continue
 		}
@@ -28,16 +28,16 @@ func PathsInside(parts []string, dir, node string) (paths []string) {
 	return paths
 }
 
-// MaxListedParts is the maximum number of a backup's parts that a message lists.
-const MaxListedParts = 20
+// MaxPartsInMessage is the maximum number of a backup's parts that a message lists.
+const MaxPartsInMessage = 20
 
-// PartsOf returns the names that -only accepts for the swarm, sources, databases and containers in a backup's manifest.
-func PartsOf(b *state.Backup) []string {
+// SelectablePartNames returns the names that -only accepts for the swarm, sources, databases and containers in a backup's manifest.
+func SelectablePartNames(b *state.Backup) []string {
 	parts := []string{PartSwarm}
 	for _, d := range b.Data {
 		parts = append(parts, d.ID())
 		for _, db := range d.Databases {
-			parts = lists.AppendNew(parts, state.DatabaseIDKind+"."+db.Name)
+			parts = lists.AppendIfAbsent(parts, state.DatabaseIDPrefix+"."+db.Name)
 		}
 	}
 	for _, c := range b.Containers {
@@ -60,12 +60,12 @@ func FormatListFlag(name string, values []string) string {
 	return " -" + name + "=" + strings.Join(values, ",")
 }
 
-// IsStack reports whether a part has the form stack.NAME.
-func IsStack(part string) bool { return strings.HasPrefix(part, "stack.") }
+// IsStackSelector reports whether a part has the form stack.NAME.
+func IsStackSelector(part string) bool { return strings.HasPrefix(part, "stack.") }
 
-// HasPanelPath reports whether a part names the folder or route file that a deployment panel, such as Dokploy, keeps
+// NamesDeploymentPanelPath reports whether a part names the folder or route file that a deployment panel, such as Dokploy, keeps
 // for one of a backup's services. Manifests do not list these paths.
-func HasPanelPath(b *state.Backup, part string) bool {
+func NamesDeploymentPanelPath(b *state.Backup, part string) bool {
 	return slices.ContainsFunc(b.TaskImages, func(i state.TaskImage) bool {
 		stack, _, _ := strings.Cut(i.Service, "_")
 		return slices.Contains(slices.Concat(panels.ApplicationPaths(i.Service), panels.ApplicationPaths(stack)),
@@ -73,24 +73,24 @@ func HasPanelPath(b *state.Backup, part string) bool {
 	})
 }
 
-// MaxListedNames is the maximum number of applications or sources that a warning lists by name.
-const MaxListedNames = 8
+// MaxNamesInWarning is the maximum number of applications or sources that a warning lists by name.
+const MaxNamesInWarning = 8
 
-// PartMissing is the value of -only that selects every object, volume, directory and image of a backup that the running
+// SelectAllMissingParts is the value of -only that selects every object, volume, directory and image of a backup that the running
 // swarm lacks.
-const PartMissing = "missing"
+const SelectAllMissingParts = "missing"
 
-// ObjectKinds lists the kinds of swarm objects that can be restored individually, in dependency order.
-var ObjectKinds = []string{"network", "config", "secret", "service"}
+// ObjectKindsInDependencyOrder lists the kinds of swarm objects that can be restored individually, in dependency order.
+var ObjectKindsInDependencyOrder = []string{"network", "config", "secret", "service"}
 
 // SelectsSwarmObjects reports whether a part selects individual objects of the swarm, as secret.NAME, stack.NAME,
 // application.NAME and "missing" do.
 func SelectsSwarmObjects(part string) bool {
-	if part == PartMissing {
+	if part == SelectAllMissingParts {
 		return true
 	}
 	kind, _, hasName := strings.Cut(part, ".")
-	return hasName && (kind == "stack" || IsApplication(part) || slices.Contains(ObjectKinds, kind))
+	return hasName && (kind == "stack" || IsApplicationSelector(part) || slices.Contains(ObjectKindsInDependencyOrder, kind))
 }
 
 // SplitRename splits a part such as secret.old=new into the pattern and the new name. The new name is "" if the part has
@@ -102,7 +102,7 @@ func SplitRename(part string) (pattern, as string) {
 
 // MatchesObject reports whether a pattern matches an object by the object's own name, its stack or its application.
 func MatchesObject(pattern string, s state.Spec) bool {
-	return slices.ContainsFunc(ObjectParts(s), func(part string) bool { return state.AnyPatternMatches([]string{pattern}, part) })
+	return slices.ContainsFunc(SelectorsOfSwarmObject(s), func(part string) bool { return state.AnyPatternMatchesID([]string{pattern}, part) })
 }
 
 // IsObjectExcluded reports whether any pattern in exclude matches an object.
@@ -110,15 +110,15 @@ func IsObjectExcluded(exclude []string, s state.Spec) bool {
 	return slices.ContainsFunc(exclude, func(pattern string) bool { return MatchesObject(pattern, s) })
 }
 
-// SecretsToCompare returns the secrets of a backup that are requested, or that a requested service refers to. It maps
+// LiveSecretNameByRequestedSecret returns the secrets of a backup that are requested, or that a requested service refers to. It maps
 // the name of each to the name of the live secret whose value it must be compared with.
-func SecretsToCompare(only, exclude []string, parts *state.Parts) map[string]string {
+func LiveSecretNameByRequestedSecret(only, exclude []string, parts *state.Parts) map[string]string {
 	names := map[string]string{}
 	asked, _ := RequestedObjects(only, exclude, parts)
 	for _, s := range asked {
 		if s.Kind == "secret" {
 			names[s.Name] = s.Name
-			if as := NewName(only, s); Find(parts.Live, "secret."+as) != nil {
+			if as := RequestedNewObjectName(only, s); FindObjectByPartName(parts.Live, "secret."+as) != nil {
 				names[s.Name] = as
 			}
 		}
@@ -131,8 +131,8 @@ func SecretsToCompare(only, exclude []string, parts *state.Parts) map[string]str
 	return names
 }
 
-// NewName returns the name that an OLD=NEW part in only gives to an object, or "" if the object keeps its name.
-func NewName(only []string, s state.Spec) string {
+// RequestedNewObjectName returns the name that an OLD=NEW part in only gives to an object, or "" if the object keeps its name.
+func RequestedNewObjectName(only []string, s state.Spec) string {
 	for _, part := range only {
 		if pattern, as := SplitRename(part); as != "" && MatchesObject(pattern, s) {
 			return as
@@ -147,18 +147,18 @@ func RequestedObjects(only, exclude []string, parts *state.Parts) (list []state.
 	for _, part := range only {
 		pattern, _ := SplitRename(part)
 		// An application may consist of containers only, and have no objects.
-		found := !SelectsSwarmObjects(part) || pattern == PartMissing || IsApplication(part)
+		found := !SelectsSwarmObjects(part) || pattern == SelectAllMissingParts || IsApplicationSelector(part)
 		for _, s := range parts.Held {
-			if !slices.Contains(ObjectKinds, s.Kind) {
+			if !slices.Contains(ObjectKindsInDependencyOrder, s.Kind) {
 				continue
 			}
 			isSelected := MatchesObject(pattern, s) ||
-				pattern == PartMissing && LiveCounterpart(parts.Live, s, s.Name) == nil
+				pattern == SelectAllMissingParts && CollidingLiveObject(parts.Live, s, s.Name) == nil
 			if !isSelected {
 				continue
 			}
 			found = true
-			if !IsObjectExcluded(exclude, s) && Find(list, s.Part()) == nil {
+			if !IsObjectExcluded(exclude, s) && FindObjectByPartName(list, s.Part()) == nil {
 				list = append(list, s)
 			}
 		}
@@ -169,8 +169,8 @@ func RequestedObjects(only, exclude []string, parts *state.Parts) (list []state.
 	return list, unmatched
 }
 
-// Find returns the object in list that has a part name such as service.web, or nil.
-func Find(list []state.Spec, part string) *state.Spec {
+// FindObjectByPartName returns the object in list that has a part name such as service.web, or nil.
+func FindObjectByPartName(list []state.Spec, part string) *state.Spec {
 	for i := range list {
 		if list[i].Part() == part {
 			return &list[i]
@@ -179,24 +179,24 @@ func Find(list []state.Spec, part string) *state.Spec {
 	return nil
 }
 
-// LiveCounterpart returns the live object that s would collide with if it were restored under name, or nil. A swarm has
+// CollidingLiveObject returns the live object that s would collide with if it were restored under name, or nil. A swarm has
 // only one ingress network, so an ingress network matches the live one regardless of its name.
-func LiveCounterpart(live []state.Spec, s state.Spec, name string) *state.Spec {
+func CollidingLiveObject(live []state.Spec, s state.Spec, name string) *state.Spec {
 	at := slices.IndexFunc(live, func(o state.Spec) bool { return o.Kind == s.Kind && o.Fields["ingress"].Value != "" })
 	if s.Fields["ingress"].Value != "" && at >= 0 {
 		return &live[at]
 	}
-	return Find(live, s.Kind+"."+name)
+	return FindObjectByPartName(live, s.Kind+"."+name)
 }
 
-// StoredName returns the name that a part has in a backup, which is the part without any =NEW suffix.
-func StoredName(part string) string {
+// PartNameWithoutRename returns the name that a part has in a backup, which is the part without any =NEW suffix.
+func PartNameWithoutRename(part string) string {
 	old, _ := SplitRename(part)
 	return old
 }
 
-// PartFlags returns one -only or -exclude argument for each value.
-func PartFlags(only, exclude []string) []string {
+// OnlyAndExcludeFlags returns one -only or -exclude argument for each value.
+func OnlyAndExcludeFlags(only, exclude []string) []string {
 	return slices.Concat(lists.Map(only, func(part string) string { return "-only=" + part }),
 		lists.Map(exclude, func(part string) string { return "-exclude=" + part }))
 }
@@ -205,8 +205,8 @@ func PartFlags(only, exclude []string) []string {
 // belongs to neither.
 const ApplicationPrefix = "application."
 
-// IsApplication reports whether a part has the form application.NAME.
-func IsApplication(part string) bool { return strings.HasPrefix(part, ApplicationPrefix) }
+// IsApplicationSelector reports whether a part has the form application.NAME.
+func IsApplicationSelector(part string) bool { return strings.HasPrefix(part, ApplicationPrefix) }
 
 // ApplicationNameOf returns the name of the application that an object belongs to, or "" if it belongs to none.
 func ApplicationNameOf(s state.Spec) string {
@@ -219,28 +219,30 @@ func ApplicationNameOf(s state.Spec) string {
 // IsService reports whether an object is a service.
 func IsService(s state.Spec) bool { return s.Kind == "service" }
 
-// MaxListedApplications is the maximum number of application names that a message lists.
-const MaxListedApplications = 50
+// MaxApplicationsInMessage is the maximum number of application names that a message lists.
+const MaxApplicationsInMessage = 50
 
-// LiveContainer is an existing standalone container, which is not a swarm task, together with its node.
-type LiveContainer struct {
+// LiveStandaloneContainer is an existing standalone container, which is not a swarm task, together with its node.
+type LiveStandaloneContainer struct {
 	*state.LocalContainer
 	Node *cluster.Node
 }
 
 // PartName returns the container's part name, which consists of its name and its node's name. It is not Docker's
 // container ID.
-func (c LiveContainer) PartName() string { return state.ContainerID(c.Name, c.Node.Declared.Name) }
+func (c LiveStandaloneContainer) PartName() string {
+	return state.ContainerID(c.Name, c.Node.Declared.Name)
+}
 
-// LiveContainers returns the standalone containers of all nodes whose storage was observed.
-func LiveContainers(membership *cluster.Membership) (list []LiveContainer) {
+// LiveStandaloneContainers returns the standalone containers of all nodes whose storage was observed.
+func LiveStandaloneContainers(membership *cluster.Membership) (list []LiveStandaloneContainer) {
 	for _, n := range membership.Nodes {
 		if n.Host.Storage == nil {
 			continue
 		}
 		for i := range n.Host.Storage.Containers {
 			if c := &n.Host.Storage.Containers[i]; c.IsStandalone() {
-				list = append(list, LiveContainer{c, n})
+				list = append(list, LiveStandaloneContainer{c, n})
 			}
 		}
 	}

@@ -41,22 +41,22 @@ func (p *Planner) ReportObstaclesToCreation() {
 		}
 	}
 	for _, n := range slices.Concat(p.Cluster.Membership.Managers(), p.Cluster.Membership.Workers()) {
-		report(n.Declared.Name, cmp.Or(checkHostIsEmpty(n), hosts.CheckJoinable(p.Cluster.Membership, n)))
+		report(n.Declared.Name, cmp.Or(checkHostHasNoSwarmState(n), hosts.CheckJoinable(p.Cluster.Membership, n)))
 	}
 	declared, first := p.Cluster.Declared.Cluster, p.Cluster.Membership.Managers()[0]
-	if d := newhost.CheckAddressIsUnambiguous(declared, &first.Host); d != nil {
+	if d := newhost.CheckInitAddressIsUnambiguous(declared, &first.Host); d != nil {
 		report(first.Declared.Name, &cluster.Unmet{Code: diag.HostUnfit, Reason: d.Reason, Remedy: d.Remedy})
 	}
 	if declared.ID != "" {
 		report("", creationRefusal("cluster.id names the swarm "+declared.ID+", and a new swarm gets another ID.",
 			"Remove id from the cluster block, then plan again."))
 	}
-	if to, lacking := p.hosts.UnlockKeyDestination(); declared.Autolock != nil && *declared.Autolock && to == nil {
+	if to, lacking := p.hosts.RotatedUnlockKeyDestination(); declared.Autolock != nil && *declared.Autolock && to == nil {
 		report("", creationRefusal(
 			"Auto-lock is declared, but the new unlock key would not be saved anywhere, because "+lacking+".",
 			"Add recovery { unlock_key_to } with a command, or with a file if a repository has recipients. Then plan again."))
 	}
-	report("", tooFewTicks(p.Cluster.Declared, stateAfterInit()))
+	report("", tooFewTicks(p.Cluster.Declared, defaultStateAfterSwarmInit()))
 }
 
 // creationRefusal returns an unmet goal that refuses to create a swarm.
@@ -64,9 +64,9 @@ func creationRefusal(reason, remedy string) *cluster.Unmet {
 	return &cluster.Unmet{Code: diag.NotCreated, Reason: reason, Remedy: remedy}
 }
 
-// checkHostIsEmpty returns an unmet goal if the host has swarm state, or may have some. It returns nil if the host is
+// checkHostHasNoSwarmState returns an unmet goal if the host has swarm state, or may have some. It returns nil if the host is
 // known to be empty.
-func checkHostIsEmpty(n *cluster.Node) *cluster.Unmet {
+func checkHostHasNoSwarmState(n *cluster.Node) *cluster.Unmet {
 	name, h := n.Declared.Name, n.Host
 	const otherwise = "Leave out -create to continue with that swarm."
 	for _, aside := range h.SetAsides {
@@ -88,14 +88,14 @@ func checkHostIsEmpty(n *cluster.Node) *cluster.Unmet {
 		"Make sure that every declared host is reachable and runs Docker, then plan again.")
 }
 
-// stateAfterInit returns an observation with the settings that a swarm has right after docker swarm init.
-func stateAfterInit() *state.State {
+// defaultStateAfterSwarmInit returns an observation with the settings that a swarm has right after docker swarm init.
+func defaultStateAfterSwarmInit() *state.State {
 	return &state.State{Swarm: &state.Swarm{Settings: state.DefaultSwarmSettings()}}
 }
 
-// PlanCreation adds the steps that create a swarm on the first manager and join the other hosts to it. All steps after
+// PlanSwarmCreation adds the steps that create a swarm on the first manager and join the other hosts to it. All steps after
 // the first are ordinary node and settings changes, so an ordinary plan can continue after an interruption.
-func (p *Planner) PlanCreation() {
+func (p *Planner) PlanSwarmCreation() {
 	s := p.newChangePlanner()
 	first := p.Cluster.Membership.Managers()[0]
 	declared := p.Cluster.Declared.Cluster
@@ -107,9 +107,9 @@ func (p *Planner) PlanCreation() {
 		TimeoutSeconds: draft.Seconds(hosts.JoinTimeout)},
 		"All hosts are empty, and no repository has a backup of this cluster. Creates a new swarm on %s, at %s, with %s",
 		first.Declared.Name, first.Declared.Address, pool)
-	s.updateSwarm(p.Cluster.Declared, stateAfterInit(), first)
+	s.updateSwarm(p.Cluster.Declared, defaultStateAfterSwarmInit(), first)
 	s.updateNewEntry(first, inherited(s.Cluster.Drift, first, nil))
-	for _, n := range p.hosts.EmptyHosts() {
+	for _, n := range p.hosts.TargetedNodesInNoSwarm() {
 		if n != first {
 			s.join(n, n.Declared.Name+" is not in the swarm yet", nil)
 		}

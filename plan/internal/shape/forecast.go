@@ -21,20 +21,20 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// AddForecast simulates the plan's steps, and records in the plan what they do to each service and container. It does
+// AddWorkloadForecast simulates the plan's steps, and records in the plan what they do to each service and container. It does
 // nothing for a stage of a move, a maintenance, or a recovery that creates a new cluster. Those make their own.
-func (p *Planner) AddForecast() {
+func (p *Planner) AddWorkloadForecast() {
 	isStage := p.Plan.Move != nil && p.Plan.Move.Stage != ""
 	hasOwnForecast := p.Plan.Recovery.MakesCluster() || slices.ContainsFunc(p.Plan.Steps, document.Step.Maintains)
-	if isStage || hasOwnForecast || len(p.Plan.Steps) == 0 && !p.hasComparedShape {
+	if isStage || hasOwnForecast || len(p.Plan.Steps) == 0 && !p.hasComparedNodesAndSettings {
 		return
 	}
-	p.ForecastWorld = forecast.NewObservedWorld(p.Cluster).SimulateSteps(p.Plan.Steps)
-	p.serviceForecasts = p.ForecastWorld.Results()
+	p.SwarmAfterSteps = forecast.NewObservedWorld(p.Cluster).SimulateSteps(p.Plan.Steps)
+	p.serviceForecasts = p.SwarmAfterSteps.ServiceResults()
 	changesNodes := p.ChangesClusterShape() || p.Plan.Recovery != nil || p.RefusesNodeChanges()
-	list := slices.Concat(p.restraints.refusedForecasts, p.ForecastWorld.ContainerForecasts())
+	list := slices.Concat(p.restraints.forecastsOfRefusedChanges, p.SwarmAfterSteps.ContainerForecasts())
 	for _, r := range p.serviceForecasts {
-		isRefused := slices.ContainsFunc(p.restraints.refusedForecasts, func(f document.Forecast) bool {
+		isRefused := slices.ContainsFunc(p.restraints.forecastsOfRefusedChanges, func(f document.Forecast) bool {
 			return f.Name == r.Name
 		})
 		// A global service may be meant for nodes that the swarm does not have.
@@ -43,13 +43,13 @@ func (p *Planner) AddForecast() {
 		case isRefused:
 		case r.Outcome != "" && (r.IsCausedByChanges || changesNodes && !isDormant),
 			r.Outcome == document.WithoutData && p.isResponsibleForPlacement():
-			r.Remedy = cmp.Or(r.Remedy, p.downServiceRemedy(r))
+			r.Remedy = cmp.Or(r.Remedy, p.unavailableDataNodeRemedy(r))
 			list = append(list, r.Forecast)
-			p.raiseStepRisk(r)
+			p.raiseRiskOfCausingStep(r)
 		case changesNodes:
 			p.Plan.Untouched++
 		}
-		if (r.Outcome.IsTrouble() || r.LeavesDataBehind) && p.isResponsibleForPlacement() && p.mayStartWithoutData(r) {
+		if (r.Outcome.IsTrouble() || r.LeavesDataBehind) && p.isResponsibleForPlacement() && p.isAllowedToStartWithoutData(r) {
 			p.Plan.GivenUp = append(p.Plan.GivenUp, r.Data...)
 		}
 		if p.isResponsibleForPlacement() && !isRefused {
@@ -57,44 +57,44 @@ func (p *Planner) AddForecast() {
 			p.reportServiceWithoutData(r)
 		}
 	}
-	p.Plan.Applications = forecast.SortByOutcome(list)
+	p.Plan.Applications = forecast.SortWorstOutcomeFirst(list)
 }
 
-// raiseStepRisk raises the risk of the step that causes a service's problem. If the step makes the service lose data or
+// raiseRiskOfCausingStep raises the risk of the step that causes a service's problem. If the step makes the service lose data or
 // writes, it becomes destructive and needs an approval.
-func (p *Planner) raiseStepRisk(r forecast.Result) {
-	if !r.IsCausedByChanges || !r.Outcome.IsTrouble() && !r.LosesWrites || r.Step == 0 {
+func (p *Planner) raiseRiskOfCausingStep(r forecast.Result) {
+	if !r.IsCausedByChanges || !r.Outcome.IsTrouble() && !r.MayLoseContainerWrites || r.CausingStepID == 0 {
 		return
 	}
-	step := &p.Plan.Steps[r.Step-1]
+	step := &p.Plan.Steps[r.CausingStepID-1]
 	switch {
 	case !step.Shapes() && !step.OfRecovery(): // A restore has its own approvals.
-	case r.LosesWrites && r.Outcome != document.WithoutData:
+	case r.MayLoseContainerWrites && r.Outcome != document.WithoutData:
 		step.Risk = document.Destructive
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Step: r.Step,
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Step: r.CausingStepID,
 			Text: r.Name + " " + r.Text, Remedy: "Save those files with docker cp, and then approve this code."})
 	case r.Outcome == document.WithoutData:
 		step.Risk = document.Destructive
 		p.Plan.GivenUp = append(p.Plan.GivenUp, r.Data...)
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Step: r.Step,
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Step: r.CausingStepID,
 			Text: r.Name + " " + r.Text, Remedy: "To let the service start without its data, approve this code."})
 	case step.Risk == document.Safe:
 		step.Risk = document.Interrupts
 	}
 }
 
-// downServiceRemedy returns a remedy for a service that is down because the node with its data is unavailable. It
+// unavailableDataNodeRemedy returns a remedy for a service that is down because the node with its data is unavailable. It
 // returns "" if there is nothing to add to the service's forecast.
-func (p *Planner) downServiceRemedy(r forecast.Result) string {
+func (p *Planner) unavailableDataNodeRemedy(r forecast.Result) string {
 	switch {
 	case r.Outcome != document.Waits && r.Outcome != document.NoNode || len(r.HomeNodes) == 0:
 		return ""
-	case r.HomeNodes[0].IsLost():
+	case r.HomeNodes[0].WasLostBeforeChanges():
 		return p.lostDataRemedy(r)
-	case r.Outcome == document.Waits && canMoveWithTakes(r) && !slices.Contains(p.restraints.postponedNodes, r.HomeNodes[0].Name):
+	case r.Outcome == document.Waits && canMoveViaTakesAttribute(r) && !slices.Contains(p.restraints.nodeNamesAwaitingMove, r.HomeNodes[0].Name):
 		text := fmt.Sprintf("To move it with its data instead, write takes = [%s] into another node's block.",
-			strings.Join(words.Quoted(r.NamesForTakes()), ", "))
-		if r.TiedTo != "" {
+			strings.Join(words.Quoted(r.NamesForTakesAttribute()), ", "))
+		if r.ConstrainedToNode != "" {
 			text += " Redeploying the service removes requeen's placement constraint, " +
 				"and the service then starts without its data."
 		}
@@ -106,12 +106,12 @@ func (p *Planner) downServiceRemedy(r forecast.Result) string {
 // lostDataRemedy returns the remedy for a service whose data was on a lost node.
 func (p *Planner) lostDataRemedy(r forecast.Result) string {
 	home := r.HomeNodes[0]
-	heir := p.ForecastWorld.Successor(home)
+	heir := p.SwarmAfterSteps.Successor(home)
 	startsElsewhere := len(r.NodesWithoutData) > 0 &&
 		!slices.ContainsFunc(r.NodesWithoutData, func(n *forecast.Node) bool { return n.Declared == heir })
 	switch pins := placement.SingleNodeConstraints(r.Service.Constraints); {
 	case heir == nil && home.Declared != nil:
-		return "Bring " + home.Name + " back. " + state.LostHostAdvice(home.Declared.Declared.Name)
+		return "Bring " + home.Name + " back. " + state.ReplaceLostHostAdvice(home.Declared.Declared.Name)
 	case heir == nil:
 		return fmt.Sprintf("Bring %s back. If it is gone for good, "+
 			"write replaces = [%[1]q] into the block of the node that takes its place.", home.Name)
@@ -125,18 +125,18 @@ func (p *Planner) lostDataRemedy(r forecast.Result) string {
 		text := fmt.Sprintf("Give %s, which takes the place of %s, the labels and the role that the service needs. ",
 			heir.Declared.Name, home.Name)
 		return strings.TrimSpace(text + p.Cluster.Drift.NeededLabelAdvice(heir, r.Service.Constraints))
-	case r.Backup == "":
+	case r.NewestBackupID == "":
 		return "To start it empty: " + excludeDataCommand(r)
 	}
 	return fmt.Sprintf("To restore the data on %s: requeen apply -restore=%s -only=%s",
-		heir.Declared.Name, r.Backup, words.Argument(strings.Join(r.SourceIDsInBackup, ",")))
+		heir.Declared.Name, r.NewestBackupID, words.Argument(strings.Join(r.SourceIDsInBackup, ",")))
 }
 
 // excludeDataCommand returns the "requeen plan -exclude" command that lets the given services start without their data.
 func excludeDataCommand(results ...forecast.Result) string {
 	var ids []string
 	for _, r := range results {
-		ids = lists.AppendNew(ids, r.Data...)
+		ids = lists.AppendIfAbsent(ids, r.Data...)
 	}
 	return "requeen plan -exclude=" + words.Argument(strings.Join(ids, ","))
 }
@@ -149,24 +149,24 @@ func (p *Planner) reportServiceStaysDown(r forecast.Result) {
 		return
 	}
 	isAsDeclared := p.isUnavailableOnPurpose(r.NodeWithAllData)
-	hasHeir := len(r.HomeNodes) > 0 && r.HomeNodes[0].IsLost() && p.ForecastWorld.Successor(r.HomeNodes[0]) != nil
+	hasHeir := len(r.HomeNodes) > 0 && r.HomeNodes[0].WasLostBeforeChanges() && p.SwarmAfterSteps.Successor(r.HomeNodes[0]) != nil
 	isExplained := slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool {
 		return u.Fails && u.About.Aspect == cluster.InSwarm
 	})
 	fails := hasHeir || r.IsLostNodeUnreplaced() && p.ChangesClusterShape()
-	if isAsDeclared || r.TiedTo == "" && !fails || isExplained {
+	if isAsDeclared || r.ConstrainedToNode == "" && !fails || isExplained {
 		return
 	}
 	u := cluster.Unmet{
 		Code:   diag.ServiceWaits,
 		About:  cluster.Goal{Subject: r.Name, Value: "run " + r.Name},
 		Reason: r.Name + " " + r.Text,
-		Remedy: p.downServiceRemedy(r),
+		Remedy: p.unavailableDataNodeRemedy(r),
 		Fails:  fails,
 	}
 	if r.NodeWithAllData != nil && !r.NodeWithAllData.Down() {
 		u.Remedy = fmt.Sprintf("Make %s active again. On a manager: docker node update --availability active %s",
-			r.NodeWithAllData.Name, p.Cluster.Membership.NodeArgument(&r.NodeWithAllData.SwarmNode))
+			r.NodeWithAllData.Name, p.Cluster.Membership.UniqueHostnameOrID(&r.NodeWithAllData.SwarmNode))
 		if r.NodeWithAllData.Declared != nil {
 			u.Remedy = health.ActivateNodeRemedy(r.NodeWithAllData.Name)
 		}
@@ -175,7 +175,7 @@ func (p *Planner) reportServiceStaysDown(r forecast.Result) {
 		}
 	}
 	u.Remedy = cmp.Or(u.Remedy, diag.Remedy(diag.ServiceWaits))
-	p.Plan.Unmet = slices.Insert(p.Plan.Unmet, len(p.Plan.Unmet)-len(p.RemainingDifferences), u.Worded())
+	p.Plan.Unmet = slices.Insert(p.Plan.Unmet, len(p.Plan.Unmet)-len(p.UnresolvedConfigDifferences), u.Worded())
 }
 
 // isUnavailableOnPurpose reports whether a service may wait for node n without that being a problem: the node's changes
@@ -184,7 +184,7 @@ func (p *Planner) isUnavailableOnPurpose(n *forecast.Node) bool {
 	if n == nil {
 		return false
 	}
-	if slices.Contains(p.restraints.postponedNodes, n.Name) {
+	if slices.Contains(p.restraints.nodeNamesAwaitingMove, n.Name) {
 		return true
 	}
 	return !n.Down() && n.Declared != nil && n.Declared.Declared.Availability != ""
@@ -193,8 +193,8 @@ func (p *Planner) isUnavailableOnPurpose(n *forecast.Node) bool {
 // reportServiceWithoutData adds an unmet goal for a service that already runs without its data, and still does after
 // the plan.
 func (p *Planner) reportServiceWithoutData(r forecast.Result) {
-	if r.Outcome != document.WithoutData || r.IsCausedByChanges || p.mayStartWithoutData(r) ||
-		p.ServiceHealth(r.Name).State != health.WithoutData {
+	if r.Outcome != document.WithoutData || r.IsCausedByChanges || p.isAllowedToStartWithoutData(r) ||
+		p.InitialServiceHealth(r.Name).State != health.WithoutData {
 		return
 	}
 	u := cluster.Unmet{
@@ -204,64 +204,64 @@ func (p *Planner) reportServiceWithoutData(r forecast.Result) {
 		Remedy: r.Remedy,
 		Fails:  true,
 	}
-	p.Plan.Unmet = slices.Insert(p.Plan.Unmet, len(p.Plan.Unmet)-len(p.RemainingDifferences), u.Worded())
+	p.Plan.Unmet = slices.Insert(p.Plan.Unmet, len(p.Plan.Unmet)-len(p.UnresolvedConfigDifferences), u.Worded())
 }
 
-// Restraints holds the precautions that keep node changes from separating a service from its data. plan.Build derives
+// NodeChangePrecautions holds the precautions that keep node changes from separating a service from its data. plan.Build derives
 // them from the forecast of a draft plan, and then plans again with them.
-type Restraints struct {
-	// tiesByService maps the name of a service to the change of its placement constraint that must precede the node
+type NodeChangePrecautions struct {
+	// constraintChangeByService maps the name of a service to the change of its placement constraint that must precede the node
 	// changes.
-	tiesByService map[string]constraintChange
-	// postponedNodes lists the names of the nodes that stay unchanged until a declared move has taken their data away.
-	postponedNodes []string
-	// refusals lists the reasons why the plan changes no node at all.
-	refusals []cluster.Unmet
-	// refusedForecasts holds the forecasts of what the refused node changes would have done to the services.
-	refusedForecasts []document.Forecast
+	constraintChangeByService map[string]dataNodeConstraintChange
+	// nodeNamesAwaitingMove lists the names of the nodes that stay unchanged until a declared move has taken their data away.
+	nodeNamesAwaitingMove []string
+	// refusalsOfAllNodeChanges lists the reasons why the plan changes no node at all.
+	refusalsOfAllNodeChanges []cluster.Unmet
+	// forecastsOfRefusedChanges holds the forecasts of what the refused node changes would have done to the services.
+	forecastsOfRefusedChanges []document.Forecast
 }
 
-// constraintChange is a planned change of the placement constraint with which requeen keeps a service on the node with
+// dataNodeConstraintChange is a planned change of the placement constraint with which requeen keeps a service on the node with
 // its data.
-type constraintChange struct {
-	// home identifies the node to which the service is constrained, or is "" to remove the constraint.
-	home   state.Home
-	reason string
+type dataNodeConstraintChange struct {
+	// dataNode identifies the node to which the service is constrained, or is "" to remove the constraint.
+	dataNode state.Home
+	reason   string
 }
 
-// NextRestraints returns the current restraints, plus any further ones that the plan's forecast shows to be needed. isNew is
+// PrecautionsForReplanning returns the current restraints, plus any further ones that the plan's forecast shows to be needed. isNew is
 // true if there are further ones, in which case the plan has to be made again.
-func (p *Planner) NextRestraints() (next Restraints, isNew bool) {
-	next = Restraints{tiesByService: maps.Clone(p.restraints.tiesByService),
-		postponedNodes: slices.Clone(p.restraints.postponedNodes)}
-	if !p.isResponsibleForPlacement() || p.ForecastWorld == nil || p.nodeChangeBlocker().Reason != "" {
+func (p *Planner) PrecautionsForReplanning() (next NodeChangePrecautions, isNew bool) {
+	next = NodeChangePrecautions{constraintChangeByService: maps.Clone(p.restraints.constraintChangeByService),
+		nodeNamesAwaitingMove: slices.Clone(p.restraints.nodeNamesAwaitingMove)}
+	if !p.isResponsibleForPlacement() || p.SwarmAfterSteps == nil || p.nodeChangeBlocker().Reason != "" {
 		return next, false
 	}
-	if next.tiesByService == nil {
-		next.tiesByService = map[string]constraintChange{}
+	if next.constraintChangeByService == nil {
+		next.constraintChangeByService = map[string]dataNodeConstraintChange{}
 	}
 	var refused []forecast.Result
 	awaitsReplaces := func(r forecast.Result) bool {
-		return r.IsLostNodeUnreplaced() && !p.mayStartWithoutData(r) && p.findJoiningSuccessor(r) != nil
+		return r.IsLostNodeUnreplaced() && !p.isAllowedToStartWithoutData(r) && p.findJoiningSuccessor(r) != nil
 	}
 	for _, r := range p.serviceForecasts {
-		_, wasTried := p.restraints.tiesByService[r.Name]
+		_, wasTried := p.restraints.constraintChangeByService[r.Name]
 		canBeTied := !wasTried && r.NodeWithAllData != nil && !r.NodeWithAllData.Down() &&
 			!r.Service.NoPlacement && !r.Service.IsHalfUpdated()
 		isParted := r.Outcome == document.WithoutData && r.IsCausedByChanges
-		mayStrayLater := r.Outcome == document.Waits && r.IsCausedByChanges && r.FitsElsewhere()
+		mayStrayLater := r.Outcome == document.Waits && r.IsCausedByChanges && r.FitsOtherThanDataNode()
 		switch {
 		case !r.Outcome.IsTrouble() && !r.LeavesDataBehind || p.isManagedByAnotherRun(r):
-		case p.mayStartWithoutData(r):
-			if r.TiedTo != "" && !wasTried {
-				next.tiesByService[r.Name] = constraintChange{
+		case p.isAllowedToStartWithoutData(r):
+			if r.ConstrainedToNode != "" && !wasTried {
+				next.constraintChangeByService[r.Name] = dataNodeConstraintChange{
 					reason: fmt.Sprintf("Lets %s start on any node that its own constraints allow.", r.Name),
 				}
 			}
 		case r.IsCausedByChanges && p.hasDeclaredMove(r):
-			next.postponedNodes = lists.AppendNew(next.postponedNodes, r.HomeNodes[0].Name)
-		case canBeTied && (isParted || mayStrayLater || r.TiedTo != "" && !r.TiedTo.Is(&r.NodeWithAllData.SwarmNode)):
-			next.tiesByService[r.Name] = constraintChange{r.NodeWithAllData.Home(), fmt.Sprintf(
+			next.nodeNamesAwaitingMove = lists.AppendIfAbsent(next.nodeNamesAwaitingMove, r.HomeNodes[0].Name)
+		case canBeTied && (isParted || mayStrayLater || r.ConstrainedToNode != "" && !r.ConstrainedToNode.Is(&r.NodeWithAllData.SwarmNode)):
+			next.constraintChangeByService[r.Name] = dataNodeConstraintChange{r.NodeWithAllData.ConstraintValue(), fmt.Sprintf(
 				"Constrains %s to %s, so that it can't start on a node without %s. "+
 					"The constraint is removed once the service runs there again.",
 				r.Name, r.NodeWithAllData.Name, words.Some(r.Data))}
@@ -269,25 +269,25 @@ func (p *Planner) NextRestraints() (next Restraints, isNew bool) {
 			refused = append(refused, r)
 		}
 	}
-	refused = append(refused, lists.Filter(p.ForecastWorld.LostContainers(), awaitsReplaces)...)
-	if len(next.postponedNodes) > len(p.restraints.postponedNodes) {
+	refused = append(refused, lists.Filter(p.SwarmAfterSteps.ContainersOnLostNodes(), awaitsReplaces)...)
+	if len(next.nodeNamesAwaitingMove) > len(p.restraints.nodeNamesAwaitingMove) {
 		// The other restraints may be needed only for the changes that are now postponed.
-		return Restraints{postponedNodes: next.postponedNodes}, true
+		return NodeChangePrecautions{nodeNamesAwaitingMove: next.nodeNamesAwaitingMove}, true
 	}
-	if next.refusals = p.nodeChangeRefusals(refused); len(next.refusals) > 0 {
+	if next.refusalsOfAllNodeChanges = p.nodeChangeRefusals(refused); len(next.refusalsOfAllNodeChanges) > 0 {
 		for _, r := range refused {
 			r.Refused = true
-			next.refusedForecasts = append(next.refusedForecasts, r.Forecast)
+			next.forecastsOfRefusedChanges = append(next.forecastsOfRefusedChanges, r.Forecast)
 		}
 		return next, true
 	}
-	return next, len(next.tiesByService) > len(p.restraints.tiesByService)
+	return next, len(next.constraintChangeByService) > len(p.restraints.constraintChangeByService)
 }
 
 // isResponsibleForPlacement reports whether the plan is responsible for where the services run. A plan that is limited
 // by -target is responsible only if it changes a node, or refuses to.
 func (p *Planner) isResponsibleForPlacement() bool {
-	return p.hasComparedShape && (!p.HasTargets() || p.ChangesClusterShape() || p.RefusesNodeChanges())
+	return p.hasComparedNodesAndSettings && (!p.IsLimitedByTargetFlag() || p.ChangesClusterShape() || p.RefusesNodeChanges())
 }
 
 // isManagedByAnotherRun reports whether the plan leaves a service alone, and another active run or an interrupted
@@ -303,28 +303,28 @@ func (p *Planner) isManagedByAnotherRun(r forecast.Result) bool {
 	return s != nil && (s.Waits != "" || s.Scale != "" && !s.ScaledBack)
 }
 
-// mayStartWithoutData reports whether a service may start without its data, because it has none or because -exclude
+// isAllowedToStartWithoutData reports whether a service may start without its data, because it has none or because -exclude
 // names all of it.
-func (p *Planner) mayStartWithoutData(r forecast.Result) bool {
+func (p *Planner) isAllowedToStartWithoutData(r forecast.Result) bool {
 	if len(r.Data) == 0 {
-		return !r.HasData
+		return !r.HasDataToLose
 	}
 	homeName := r.HomeNodes[0].Name
-	return p.excludesAll(r.Data, homeName) || len(r.SourceIDsInBackup) > 0 && p.excludesAll(r.SourceIDsInBackup, homeName)
+	return p.excludesAllSources(r.Data, homeName) || len(r.SourceIDsInBackup) > 0 && p.excludesAllSources(r.SourceIDsInBackup, homeName)
 }
 
-// excludesAll reports whether -exclude names each of the source IDs, either alone or with the node as its suffix.
-func (p *Planner) excludesAll(ids []string, node string) bool {
+// excludesAllSources reports whether -exclude names each of the source IDs, either alone or with the node as its suffix.
+func (p *Planner) excludesAllSources(ids []string, node string) bool {
 	return !slices.ContainsFunc(ids, func(id string) bool {
-		return !state.AnyPatternMatches(p.In.Exclude, id) && !state.AnyPatternMatches(p.In.Exclude, id+"@"+node)
+		return !state.AnyPatternMatchesID(p.In.Exclude, id) && !state.AnyPatternMatchesID(p.In.Exclude, id+"@"+node)
 	})
 }
 
 // hasDeclaredMove reports whether another node's takes attribute declares a move of the service and its data. It
 // returns false if the changes of the node with the data are already postponed.
 func (p *Planner) hasDeclaredMove(r forecast.Result) bool {
-	if !canMoveWithTakes(r) || r.HomeNodes[0].Declared == nil ||
-		slices.Contains(p.restraints.postponedNodes, r.HomeNodes[0].Name) {
+	if !canMoveViaTakesAttribute(r) || r.HomeNodes[0].Declared == nil ||
+		slices.Contains(p.restraints.nodeNamesAwaitingMove, r.HomeNodes[0].Name) {
 		return false
 	}
 	return slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
@@ -333,24 +333,24 @@ func (p *Planner) hasDeclaredMove(r forecast.Result) bool {
 	})
 }
 
-// canMoveWithTakes reports whether the takes attribute can move a service. It can if the service is replicated, and its
+// canMoveViaTakesAttribute reports whether the takes attribute can move a service. It can if the service is replicated, and its
 // tasks and all its data are on one node that is not lost.
-func canMoveWithTakes(r forecast.Result) bool {
+func canMoveViaTakesAttribute(r forecast.Result) bool {
 	isOtherNode := func(name string) bool { return name != r.HomeNodes[0].Name }
 	isOnOneNode := len(r.HomeNodes) == 1 && !slices.ContainsFunc(r.Before, isOtherNode)
-	return r.Service.Mode == state.ModeReplicated && isOnOneNode && !r.HomeNodes[0].IsLost()
+	return r.Service.Mode == state.ModeReplicated && isOnOneNode && !r.HomeNodes[0].WasLostBeforeChanges()
 }
 
 // ConfigWithoutPostponedChanges returns a configuration in which the postponed nodes keep their observed role,
 // availability, address and labels. Newly declared labels are still added at once, because data may also move to those
 // nodes.
-func (r Restraints) ConfigWithoutPostponedChanges(cfg *schema.Config, st *state.State) *schema.Config {
-	if len(r.postponedNodes) == 0 {
+func (r NodeChangePrecautions) ConfigWithoutPostponedChanges(cfg *schema.Config, st *state.State) *schema.Config {
+	if len(r.nodeNamesAwaitingMove) == 0 {
 		return cfg
 	}
 	now, next := cluster.Join(cfg, st), *cfg
 	next.Nodes = lists.Map(cfg.Nodes, func(d schema.Node) schema.Node {
-		if n := now.Membership.Node(d.Name); slices.Contains(r.postponedNodes, d.Name) {
+		if n := now.Membership.Node(d.Name); slices.Contains(r.nodeNamesAwaitingMove, d.Name) {
 			d.Role = n.Entry.Role
 			d.Availability = ""
 			d.Address = cmp.Or(n.OtherAddress(), d.Address)
@@ -366,29 +366,29 @@ func (r Restraints) ConfigWithoutPostponedChanges(cfg *schema.Config, st *state.
 // AnnouncePostponedNodes adds a note to the plan that names the nodes whose changes wait for the cut-over. If the plan has
 // no move, the note becomes an unmet goal.
 func (p *Planner) AnnouncePostponedNodes() {
-	if len(p.restraints.postponedNodes) == 0 {
+	if len(p.restraints.nodeNamesAwaitingMove) == 0 {
 		return
 	}
 	text := fmt.Sprintf("The changes to %s are postponed until the data on %[1]s has moved.",
-		words.Some(p.restraints.postponedNodes))
+		words.Some(p.restraints.nodeNamesAwaitingMove))
 	if m := p.Plan.Move; m != nil {
 		m.Ahead = text + " " + m.Ahead
 		return
 	}
-	p.AddUnmetGoal(dataSeparationRefusal("change "+words.Some(p.restraints.postponedNodes), text,
+	p.AddUnmetGoal(dataSeparationRefusal("change "+words.Some(p.restraints.nodeNamesAwaitingMove), text,
 		"To move the data: requeen apply -cut-over"))
 }
 
-// addConstraintSteps adds the steps that constrain services to the nodes with their data, or remove such constraints.
+// addDataNodeConstraintSteps adds the steps that constrain services to the nodes with their data, or remove such constraints.
 // They run before any node is changed.
-func (s *changePlanner) addConstraintSteps() {
-	for _, name := range slices.Sorted(maps.Keys(s.restraints.tiesByService)) {
-		if t, via := s.restraints.tiesByService[name], s.Cluster.Quorum.PreferredManager(); via != nil {
+func (s *changePlanner) addDataNodeConstraintSteps() {
+	for _, name := range slices.Sorted(maps.Keys(s.restraints.constraintChangeByService)) {
+		if t, via := s.restraints.constraintChangeByService[name], s.Cluster.Quorum.PreferredManager(); via != nil {
 			s.addStepOnNode(via, document.Step{
 				Kind:           document.TieService,
 				Risk:           document.Safe,
 				TimeoutSeconds: draft.Seconds(hosts.NodeTimeout),
-				Tie:            &document.Tie{Service: name, Home: t.home},
+				Tie:            &document.Tie{Service: name, Home: t.dataNode},
 			}, "%s", t.reason)
 		}
 	}
@@ -402,16 +402,16 @@ func (s *changePlanner) addServiceWaitStep() {
 		return
 	}
 	var names []string
-	for _, r := range forecast.NewObservedWorld(s.Cluster).SimulateSteps(s.Plan.Steps).AffectedServices() {
-		isByShape := r.Step > 0 && s.Plan.Steps[r.Step-1].Shapes() && s.Plan.Steps[r.Step-1].Kind != document.Rebalance
+	for _, r := range forecast.NewObservedWorld(s.Cluster).SimulateSteps(s.Plan.Steps).AffectedServiceResults() {
+		isByShape := r.CausingStepID > 0 && s.Plan.Steps[r.CausingStepID-1].Shapes() && s.Plan.Steps[r.CausingStepID-1].Kind != document.Rebalance
 		keepsRunning := r.Service.Mode == state.ModeGlobal &&
 			slices.ContainsFunc(r.Before, func(name string) bool { return slices.Contains(r.After, name) })
 		isAwaited := slices.ContainsFunc(s.Plan.Steps, func(step document.Step) bool {
 			return step.Await != nil && slices.Contains(step.Await.Services, r.Name)
 		})
-		wasBroken := len(r.Before) > 0 && s.ServiceHealth(r.Name).Running == 0
+		wasBroken := len(r.Before) > 0 && s.InitialServiceHealth(r.Name).Running == 0
 		isStarted := isByShape && !keepsRunning && !isAwaited && !wasBroken && !r.Service.IsJob() && !r.Service.Finished
-		if len(r.After) > 0 && r.Outcome != document.NoNode && (r.TiedTo != "" || isStarted) {
+		if len(r.After) > 0 && r.Outcome != document.NoNode && (r.ConstrainedToNode != "" || isStarted) {
 			names = append(names, r.Name)
 		}
 	}

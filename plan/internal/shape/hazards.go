@@ -20,7 +20,7 @@ import (
 )
 
 func (p *Planner) LeaveHazard(s document.Step) {
-	if entry := p.Cluster.Membership.EntryByID(s.Entry); entry != nil && entry.RunningTasks > 0 {
+	if entry := p.Cluster.Membership.SwarmEntryByID(s.Entry); entry != nil && entry.RunningTasks > 0 {
 		p.AddHazard(diag.TasksOnManager, s.ID, s.Node, "%s on %s and %s when it leaves", words.Capital(words.Count(entry.RunningTasks, "task runs", "tasks run")), s.Where(), words.Plural(entry.RunningTasks, "ends", "end"))
 	}
 }
@@ -38,7 +38,7 @@ func (p *Planner) SpareHazard(s document.Step) {
 	if !s.Shapes() || s.Join != nil && s.Join.Role != schema.RoleManager {
 		return
 	}
-	m, before := s.Margin, p.InitialMargin
+	m, before := s.Margin, p.InitialQuorumMargin
 	if s.ID > 1 {
 		before = p.Plan.Steps[s.ID-2].Margin
 	}
@@ -58,7 +58,7 @@ func (p *Planner) VersionHazard() {
 	var managers, others []string
 	for _, v := range p.Cluster.Quorum.Voters {
 		if v.Entry != nil && v.Up && v.Entry.EngineVersion != "" {
-			managers = lists.AppendNew(managers, state.EngineMajorMinor(v.Entry.EngineVersion))
+			managers = lists.AppendIfAbsent(managers, state.EngineMajorMinor(v.Entry.EngineVersion))
 		}
 	}
 	for _, s := range p.Plan.Steps {
@@ -80,7 +80,7 @@ func (p *Planner) VersionHazard() {
 }
 
 func (p *Planner) RemovalHazard(s document.Step) {
-	entry := p.Cluster.Membership.EntryByID(s.Entry)
+	entry := p.Cluster.Membership.SwarmEntryByID(s.Entry)
 	if !s.Shapes() || entry == nil || s.Risk == document.Safe {
 		return
 	}
@@ -94,7 +94,7 @@ func (p *Planner) autolockHazard(s document.Step) {
 	case !*on:
 		p.AddHazard(diag.AutolockOff, s.ID, s.Node, "Auto-lock is turned off. Anyone who gets a manager's disk can then read the swarm's secrets")
 	case s.KeyTo == nil:
-		_, lacking := p.hosts.UnlockKeyDestination()
+		_, lacking := p.hosts.RotatedUnlockKeyDestination()
 		text := "Auto-lock is turned on, but the new unlock key is not saved anywhere, because " + lacking
 		if p.Cluster.Declared.Cluster.UnlockKey.Set() {
 			text += ", and cluster.unlock_key holds a different key"
@@ -204,7 +204,7 @@ const (
 
 // transferTime is how long a leader's engine may take to send its snapshot.
 func transferTime(version string) time.Duration {
-	if state.IsNewerEngine(version, "24.0") {
+	if state.IsNewerEngineMajorMinor(version, "24.0") {
 		return electionTimeout
 	}
 	return sendTimeout

@@ -67,7 +67,7 @@ func TestLatestMeansTheLastDumpFromTheHome(t *testing.T) {
 				}
 			}
 		}
-		b.Data = verdict.MarkSuspect(b.Data, b.Backup, nil, func(string) bool { return false })
+		b.Data = verdict.MarkSuspectCopies(b.Data, b.Backup, nil, func(string) bool { return false })
 		plantest.Keep(w.st, append(w.st.Repositories[0].Backups, b)...)
 		return b.ID
 	}

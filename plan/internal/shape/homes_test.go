@@ -25,7 +25,7 @@ func (w *team) cluster() *cluster.Cluster {
 
 // record writes the homes into the swarm's label, as the end of a run does.
 func (w *team) record() {
-	w.st.Swarm.Homes = w.cluster().Homes.All().Record()
+	w.st.Swarm.Homes = w.cluster().Homes.All().ToRecord()
 }
 
 // redeploy starts the only service on other nodes. Its former copies stay.
@@ -153,7 +153,7 @@ func plannedSources(p *plan.Plan) (list []string) {
 			list = append(list, d.ID()+" on "+d.Node+marks[true])
 		}
 	}
-	return lists.Set(list)
+	return lists.SortedUnique(list)
 }
 
 func TestTheHomesCopyKeepsItsNameInBackups(t *testing.T) {
@@ -168,7 +168,7 @@ func TestTheHomesCopyKeepsItsNameInBackups(t *testing.T) {
 	if got := strings.Join(plannedSources(w.plan()), "; "); got != "volume.keys on w2 accepted; volume.keys@w1 on w1 left" {
 		t.Errorf("once that is accepted: %s", got)
 	}
-	if old := w.cluster().Locator.OldCopies(); len(old) != 1 || old[0].Node.Declared.Name != "w1" {
+	if old := w.cluster().Locator.UnusedCopiesOutsideHomes(); len(old) != 1 || old[0].Node.Declared.Name != "w1" {
 		t.Errorf("the old copies are %+v", old)
 	}
 }
@@ -215,8 +215,8 @@ func TestGoingBackLeavesTheOtherCopyAlone(t *testing.T) {
 	}
 	w.record()
 	spec.TaskTemplate.Placement.Constraints = nil
-	if p := w.plan(); len(p.Troubles) > 0 || len(w.cluster().Locator.OldCopies()) != 1 {
-		t.Errorf("without the tie the troubles are %+v, and the other copies %+v", p.Troubles, w.cluster().Locator.OldCopies())
+	if p := w.plan(); len(p.Troubles) > 0 || len(w.cluster().Locator.UnusedCopiesOutsideHomes()) != 1 {
+		t.Errorf("without the tie the troubles are %+v, and the other copies %+v", p.Troubles, w.cluster().Locator.UnusedCopiesOutsideHomes())
 	}
 	w.remove("w2")
 	if p := w.plan(); shapeSteps(p) == "" || len(p.Unmet) > 0 {

@@ -53,15 +53,15 @@ func NewMover(p *Planner, finder *latest.Finder, r *recovery.Planner, backups *b
 	}
 }
 
-// moveTimeout is the generous timeout of each step of a cut-over. Such a step runs a plan whose steps have their own
+// cutOverStepTimeout is the generous timeout of each step of a cut-over. Such a step runs a plan whose steps have their own
 // timeouts.
-const moveTimeout = 12 * time.Hour
+const cutOverStepTimeout = 12 * time.Hour
 
-// FindMoveToCopyAhead returns and remembers the declared move whose data this run copies to the target nodes before the cut-over.
+// SelectMoveToCopyAhead returns and remembers the declared move whose data this run copies to the target nodes before the cut-over.
 // It returns nil if there is none.
-func (p *Mover) FindMoveToCopyAhead() *cluster.Move {
-	if p.In.Move.Ahead && !p.HasTargets() && p.In.Restore == "" && !p.In.NoLock {
-		p.moveToCopyAhead = p.Cluster.Moves.DeclaredMove()
+func (p *Mover) SelectMoveToCopyAhead() *cluster.Move {
+	if p.In.Move.Ahead && !p.IsLimitedByTargetFlag() && p.In.Restore == "" && !p.In.NoLock {
+		p.moveToCopyAhead = p.Cluster.Moves.NextDeclaredMove()
 	}
 	return p.moveToCopyAhead
 }
@@ -76,15 +76,15 @@ func (p *Mover) AnnounceCopyAhead() {
 	if m.Block == "" {
 		p.refuseMove(m, noBackupBlockReason, addBackupBlockRemedy)
 	}
-	if p.refuseWithoutIdentity(m) || !p.markBackupForCopyAhead(m.Block) {
+	if p.refuseIfCannotDecryptBackup(m) || !p.markBackupForCopyAhead(m.Block) {
 		return
 	}
 	to := words.Some(m.Targets())
 	text := fmt.Sprintf("The same apply then copies the data and images of %s to %s in advance, without starting anything.",
-		describeMoveSubject(&m.Move), to)
+		describeMovedApplicationsOrNodes(&m.Move), to)
 	if !p.Cluster.Declared.Backup(m.Block).Incremental {
 		text = fmt.Sprintf("Then the same apply loads the images of %s on %s. "+
-			"Data is copied in advance only from a backup with incremental = true.", describeMoveSubject(&m.Move), to)
+			"Data is copied in advance only from a backup with incremental = true.", describeMovedApplicationsOrNodes(&m.Move), to)
 	}
 	p.Plan.Move = &document.Move{From: m.Origins(), To: m.Targets(), Ahead: text + " To move: requeen apply -cut-over"}
 }
@@ -101,9 +101,9 @@ func (p *Mover) markBackupForCopyAhead(block string) (isMade bool) {
 	return isMade
 }
 
-// describeMoveSubject returns the names of the applications that a move takes or, if it takes none by name, of the
+// describeMovedApplicationsOrNodes returns the names of the applications that a move takes or, if it takes none by name, of the
 // nodes that it replaces.
-func describeMoveSubject(m *state.Move) string {
+func describeMovedApplicationsOrNodes(m *state.Move) string {
 	return cmp.Or(words.Some(m.Applications), words.Some(m.Origins()))
 }
 
@@ -111,9 +111,9 @@ func (p *Mover) refuseMove(m *cluster.Move, reason, remedy string) {
 	p.AddUnmetGoal(cluster.Unmet{Code: diag.MoveUnfit, About: moveGoal(m), Reason: words.Sentence(reason), Remedy: remedy})
 }
 
-// refuseWithoutIdentity adds an unmet goal if this machine has no identity that can decrypt the move's backup, and
+// refuseIfCannotDecryptBackup adds an unmet goal if this machine has no identity that can decrypt the move's backup, and
 // reports whether it added one.
-func (p *Mover) refuseWithoutIdentity(m *cluster.Move) bool {
+func (p *Mover) refuseIfCannotDecryptBackup(m *cluster.Move) bool {
 	block := p.Cluster.Declared.Backup(m.Block)
 	if block == nil {
 		return false
@@ -132,7 +132,7 @@ func (p *Mover) refuseWithoutIdentity(m *cluster.Move) bool {
 }
 
 func moveGoal(m *cluster.Move) cluster.Goal {
-	return cluster.Goal{Value: "move " + describeMoveSubject(&m.Move) + " to " + words.Some(m.Targets())}
+	return cluster.Goal{Value: "move " + describeMovedApplicationsOrNodes(&m.Move) + " to " + words.Some(m.Targets())}
 }
 
 // PlanCutOver plans the cut-over of the declared move, or the remaining steps of an interrupted cut-over.
@@ -142,7 +142,7 @@ func (p *Mover) PlanCutOver() {
 		p.continueCutOver(swarm.Move)
 		return
 	}
-	m := p.Cluster.Moves.DeclaredMove()
+	m := p.Cluster.Moves.NextDeclaredMove()
 	switch inTheWay := cluster.UnmetForBlockingMove(p.Cluster.Observed); {
 	case inTheWay != nil:
 		p.AddUnmetGoal(*inTheWay)
@@ -154,11 +154,11 @@ func (p *Mover) PlanCutOver() {
 	case m == nil:
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.MoveUnfit, About: goal,
 			Reason: "There is nothing to move: no node replaces a running node, " +
-				"and every application in takes is already on its node." + p.describeUnknownTakes(),
+				"and every application in takes is already on its node." + p.describeUnknownTakenApplications(),
 			Remedy: `Write replaces = ["OLD"] into the block of the new node, or takes = ["APPLICATION"]. ` +
 				`If the move is done, remove the block of the old node.`})
 	default:
-		p.checkMove(m)
+		p.reportObstaclesToMove(m)
 		if len(p.Plan.Unmet) == 0 {
 			p.addCutOverSteps(&m.Move, state.MoveStopping)
 			p.addUnmovedDataHazards(m)
@@ -167,16 +167,16 @@ func (p *Mover) PlanCutOver() {
 	}
 }
 
-// describeUnknownTakes returns a sentence about the names in a takes attribute that match no application, or "" if all
+// describeUnknownTakenApplications returns a sentence about the names in a takes attribute that match no application, or "" if all
 // names match.
-func (p *Mover) describeUnknownTakes() string {
+func (p *Mover) describeUnknownTakenApplications() string {
 	known := p.Cluster.Sources.ApplicationNames()
 	for _, n := range p.Cluster.Declared.Nodes {
 		if unknown := lists.Filter(n.Takes, func(name string) bool {
-			return !slices.Contains(known, name) && p.Cluster.Workloads.Application(name) == nil
+			return !slices.Contains(known, name) && p.Cluster.Workloads.ServiceByName(name) == nil
 		}); len(unknown) > 0 {
 			return fmt.Sprintf(" There is no application %s, only %s.",
-				words.List(unknown), words.Few(known, selection.MaxListedApplications))
+				words.List(unknown), words.Few(known, selection.MaxApplicationsInMessage))
 		}
 	}
 	return ""
@@ -254,21 +254,21 @@ func (p *Mover) addCutOverSteps(m *state.Move, from state.MovePhase) {
 			"%s. Waits for every service and container that was running before. %s",
 			starts, failure)
 	}
-	p.addSetAsideStep(m.OldCopies)
+	p.addRenameOldCopiesStep(m.OldCopies)
 	p.addCutOverStep(document.RetireOld, m.Origins(), document.Safe, "%s", retires)
 	for i, step := range p.Plan.Steps {
 		p.Plan.Steps[i].Notice += strings.TrimSpace(notices[step.Kind])
 	}
 }
 
-// addSetAsideStep adds the step that renames the copies of the moved data on the old nodes. The step's description
+// addRenameOldCopiesStep adds the step that renames the copies of the moved data on the old nodes. The step's description
 // lists every copy, however many there are.
-func (p *Mover) addSetAsideStep(copies []state.MovedCopy) {
+func (p *Mover) addRenameOldCopiesStep(copies []state.MovedCopy) {
 	if len(copies) == 0 {
 		return
 	}
 	p.Plan.Move.SetAside = lists.Map(copies, func(c state.MovedCopy) document.OldCopy { return document.OldCopy(c) })
-	nodes := lists.Set(lists.Map(copies, func(c state.MovedCopy) string { return c.Node }))
+	nodes := lists.SortedUnique(lists.Map(copies, func(c state.MovedCopy) string { return c.Node }))
 	p.addCutOverStep(document.SetAside, nodes, document.Safe,
 		"Sets aside %s, so that no task starts on outdated data. The files are renamed, not deleted",
 		words.List(lists.Map(copies, state.MovedCopy.String)))
@@ -297,8 +297,8 @@ func (p *Mover) addCutOverStep(kind document.Kind, nodes []string, risk document
 		Node:           nodes[0],
 		With:           slices.Clip(nodes[1:]),
 		Risk:           risk,
-		Margin:         p.InitialMargin,
-		TimeoutSeconds: draft.Seconds(moveTimeout),
+		Margin:         p.InitialQuorumMargin,
+		TimeoutSeconds: draft.Seconds(cutOverStepTimeout),
 		Reason:         words.Sentence(fmt.Sprintf(format, args...)),
 	})
 }
@@ -308,7 +308,7 @@ func (p *Mover) CutOverSummary() string {
 	if m := p.Plan.Move; m != nil {
 		return fmt.Sprintf("cut over from %s to %s; the applications are down meanwhile", words.Some(m.From), words.Some(m.To))
 	}
-	return "no cut-over (" + strings.Join(draft.DistinctCodes(p.Plan.Unmet), ", ") + ")"
+	return "no cut-over (" + strings.Join(draft.DistinctDiagnosticCodes(p.Plan.Unmet), ", ") + ")"
 }
 
 const (
@@ -316,9 +316,9 @@ const (
 	addBackupBlockRemedy = "Add these lines to a backup block: incremental = true, applications {}"
 )
 
-// checkMove adds an unmet goal for each reason why a move would lose writes, or why the target nodes can't take the
+// reportObstaclesToMove adds an unmet goal for each reason why a move would lose writes, or why the target nodes can't take the
 // applications.
-func (p *Mover) checkMove(m *cluster.Move) {
+func (p *Mover) reportObstaclesToMove(m *cluster.Move) {
 	if m.Block == "" {
 		p.refuseMove(m, noBackupBlockReason, addBackupBlockRemedy)
 		return
@@ -328,19 +328,19 @@ func (p *Mover) checkMove(m *cluster.Move) {
 		p.refuseMove(m, "A backup or a restore is in progress, or was interrupted.",
 			"Wait for it, or finish it: requeen apply")
 	}
-	p.refuseWithoutIdentity(m)
-	p.checkSourceNodes(m)
-	p.checkTargetNodes(m)
+	p.refuseIfCannotDecryptBackup(m)
+	p.reportObstaclesOnOldNodes(m)
+	p.reportUnusableTargetNodes(m)
 	if len(p.Plan.Unmet) == 0 {
-		p.compareTargetHosts(m)
+		p.reportTargetHostDifferences(m)
 	}
 	for _, s := range m.Stopped() {
 		db := p.Cluster.Workloads.DatabaseLostByStop(s.Name)
 		if db != nil && !slices.Contains(slices.Collect(maps.Values(s.Anonymous)), db.Volume) {
-			p.refuseMove(m, "The service "+db.Reason(), db.Remedy()+".")
+			p.refuseMove(m, "The service "+db.ReasonNotToStop(), db.RemedyBeforeStop()+".")
 		}
 	}
-	for _, db := range p.Cluster.Sources.DatabasesInNoSource() {
+	for _, db := range p.Cluster.Sources.DatabasesOutsideAnyMount() {
 		if slices.Contains(m.AffectedApplications, p.Cluster.Workloads.ApplicationOf(db.Name)) {
 			p.refuseMove(m,
 				fmt.Sprintf("The database of %s is not in a volume, and would be lost with its container", db.Name),
@@ -355,7 +355,7 @@ func (p *Mover) checkMove(m *cluster.Move) {
 				state.SQLiteFileMountRemedy+".")
 		}
 	}
-	for _, r := range forecast.NewObservedWorld(p.Cluster).Results() {
+	for _, r := range forecast.NewObservedWorld(p.Cluster).ServiceResults() {
 		if r.Outcome != document.WithoutData {
 			continue
 		}
@@ -365,13 +365,13 @@ func (p *Mover) checkMove(m *cluster.Move) {
 		}
 	}
 	if len(m.Applications) > 0 {
-		p.checkTakenApplications(m)
+		p.reportUnmovableApplications(m)
 	}
 }
 
-// checkSourceNodes adds an unmet goal if a move's source node can't be inspected, if a container there would keep
+// reportObstaclesOnOldNodes adds an unmet goal if a move's source node can't be inspected, if a container there would keep
 // writing to the moved data, or if a move of the whole swarm would leave an undeclared node behind.
-func (p *Mover) checkSourceNodes(m *cluster.Move) {
+func (p *Mover) reportObstaclesOnOldNodes(m *cluster.Move) {
 	for _, name := range m.Origins() {
 		n := p.Cluster.Membership.Node(name)
 		if n.Doubt != nil || n.Entry == nil || n.Host.Storage == nil {
@@ -403,9 +403,9 @@ func (p *Mover) checkSourceNodes(m *cluster.Move) {
 	}
 }
 
-// checkTargetNodes adds an unmet goal for each target of a move that is neither an active node of the swarm nor an
+// reportUnusableTargetNodes adds an unmet goal for each target of a move that is neither an active node of the swarm nor an
 // empty, reachable host.
-func (p *Mover) checkTargetNodes(m *cluster.Move) {
+func (p *Mover) reportUnusableTargetNodes(m *cluster.Move) {
 	for _, name := range m.Targets() {
 		if n := p.Cluster.Membership.Node(name); n != nil {
 			if n.Doubt != nil || n.Entry == nil || !n.Entry.TakesTasks() || n.Host.Storage == nil {
@@ -427,27 +427,27 @@ func (p *Mover) checkTargetNodes(m *cluster.Move) {
 	}
 }
 
-// compareTargetHosts compares each target host of a move with the host whose applications it gets, and reports the
+// reportTargetHostDifferences compares each target host of a move with the host whose applications it gets, and reports the
 // differences that matter as hazards or unmet goals.
-func (p *Mover) compareTargetHosts(m *cluster.Move) {
+func (p *Mover) reportTargetHostDifferences(m *cluster.Move) {
 	containers := p.Cluster.Sources.StandaloneContainersOf(*p.Cluster.Declared.Backup(m.Block))
 	for _, moved := range m.Nodes {
 		h := lists.FindPointer(p.In.Move.Arriving, func(h *state.Host) bool { return h.Name == moved.To })
 		if n := p.Cluster.Membership.Node(moved.To); n != nil {
 			h = &n.Host
 		}
-		s := newhost.Succession{
+		s := newhost.HostReplacement{
 			Cluster: p.Cluster.Declared.Cluster,
-			Host:    h,
-			Old: state.BackupNode{
+			NewHost: h,
+			OldNode: state.BackupNode{
 				Name:   moved.Name,
 				NodeID: moved.ID,
 				Setup:  p.Cluster.Membership.Node(moved.Name).Host.Setup(),
 			},
-			Services: lists.Filter(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
+			AllRestoredServices: lists.Filter(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
 				return m.ReplacesNodes() || m.Whole || m.StopsService(a.Name)
 			}),
-			Containers: lists.Filter(containers, func(c state.BackupContainer) bool {
+			AllRestoredContainers: lists.Filter(containers, func(c state.BackupContainer) bool {
 				return slices.ContainsFunc(m.Containers, func(o state.MovedContainer) bool {
 					return o.Name == c.Name && o.Node == c.Node
 				})
@@ -457,9 +457,9 @@ func (p *Mover) compareTargetHosts(m *cluster.Move) {
 			if d.Node != moved.Name || !slices.Contains(m.Sources, d.ID()) {
 				continue
 			}
-			s.HasData = true
-			isEmpty := state.IsCopyKnownEmpty(h.Storage, state.DataVolume+"."+state.SourceName(d.Volume, ""))
-			if h.Storage != nil && h.Storage.Volume(d.Volume) != nil && !d.Shared && !isEmpty {
+			s.NeedsFileOwnershipCheck = true
+			isEmpty := state.IsCopyKnownEmpty(h.Storage, state.DataVolume+"."+state.DiscoveredSourceName(d.Volume, ""))
+			if h.Storage != nil && h.Storage.Volume(d.Volume) != nil && !d.IsShared && !isEmpty {
 				p.AddHazard(diag.VolumeInTheWay, 0, "", "%s already has a volume %s. Its files are moved aside", h.Name,
 					d.Volume)
 			}
@@ -470,9 +470,9 @@ func (p *Mover) compareTargetHosts(m *cluster.Move) {
 	}
 }
 
-// checkTakenApplications adds an unmet goal for each reason why the applications in a takes attribute can't move to
+// reportUnmovableApplications adds an unmet goal for each reason why the applications in a takes attribute can't move to
 // that node, such as an unsatisfied constraint, a name conflict, or data that they share with other applications.
-func (p *Mover) checkTakenApplications(m *cluster.Move) {
+func (p *Mover) reportUnmovableApplications(m *cluster.Move) {
 	target := p.Cluster.Membership.Node(m.Targets()[0])
 	if target.Entry == nil {
 		return
@@ -506,11 +506,11 @@ func (p *Mover) checkTakenApplications(m *cluster.Move) {
 		case len(others) > 0:
 			p.refuseMove(m, fmt.Sprintf("%s also belongs to %s", d.ID(), words.List(others)),
 				"Add those applications to takes too.")
-		case !d.Found:
+		case !d.IsDiscovered:
 			p.refuseMove(m,
 				fmt.Sprintf("The block of %s names the node %s, where later backups would read old data", d.ID(), d.Node),
 				"Remove that block for the move, and declare it again with the new node.")
-		case len(cluster.WritersOf(p.Cluster.Observed, name, d.Volume, d.Path)) > 0:
+		case len(cluster.RunningContainersWritingTo(p.Cluster.Observed, name, d.Volume, d.Path)) > 0:
 			p.refuseMove(m, fmt.Sprintf("%s already has other data at the location of %s, and that data is in use",
 				name, d.ID()),
 				"Stop the containers that use that data, or choose another node.")
@@ -540,7 +540,7 @@ func (p *Mover) addUnmovedDataHazards(m *cluster.Move) {
 func (p *Mover) warnOfServiceChanges(m *cluster.Move) {
 	for _, s := range m.Services {
 		for _, target := range slices.Sorted(maps.Keys(s.Anonymous)) {
-			p.Plan.Hazards = append(p.Plan.Hazards, data.NamedVolumeHazard(state.ServiceVolume{Service: s.Name, Target: target}))
+			p.Plan.Hazards = append(p.Plan.Hazards, data.AnonymousVolumeReplacedHazard(state.ServiceVolume{Service: s.Name, Target: target}))
 		}
 	}
 	for _, n := range m.Nodes {

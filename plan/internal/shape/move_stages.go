@@ -22,8 +22,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// stagePlanner plans one stage of a move, using the steps of the backup, recovery and restore planners.
-type stagePlanner struct {
+// moveStagePlanner plans one stage of a move, using the steps of the backup, recovery and restore planners.
+type moveStagePlanner struct {
 	*Mover
 	move *state.Move
 }
@@ -31,7 +31,7 @@ type stagePlanner struct {
 // PlanMoveStage plans the stage of a move that the input requests, such as the last backup or the restore on the target
 // nodes.
 func (p *Mover) PlanMoveStage() {
-	s := stagePlanner{p, p.In.Move.Record}
+	s := moveStagePlanner{p, p.In.Move.Record}
 	stage := p.In.Move.Stage
 	p.Plan.Move = &document.Move{From: s.move.Origins(), To: s.move.Targets(), Stage: stage}
 	if stage == document.StageRestore && s.move.Whole {
@@ -48,17 +48,17 @@ func (p *Mover) PlanMoveStage() {
 	case document.StageAhead:
 		s.planCopyAhead()
 	case document.StageJoin:
-		s.planTargetJoins()
+		s.planTargetsJoiningPaused()
 	case document.StageRestore:
 		s.planDataRestore()
 	case document.StageStart:
-		s.planStartOnTargets()
+		s.planContainerCreationAndWait()
 	case document.StageReturn:
 		s.data.AddWaitStep(data.Restore{
-			ID:        s.move.ID,
-			From:      &lineage.Candidate{Backup: &state.Backup{ID: cmp.Or(s.move.Backup, s.move.ID)}},
-			Manager:   p.Cluster.Quorum.PreferredManager(),
-			ExtraWait: s.workloadsToAwait(nil),
+			ID:                    s.move.ID,
+			From:                  &lineage.Candidate{Backup: &state.Backup{ID: cmp.Or(s.move.Backup, s.move.ID)}},
+			Manager:               p.Cluster.Quorum.PreferredManager(),
+			ExtraWorkloadsToAwait: s.workloadsToAwait(nil),
 		})
 	case document.StageRetire:
 		s.planNodeRemoval(s.move.Origins())
@@ -68,10 +68,10 @@ func (p *Mover) PlanMoveStage() {
 }
 
 // refuse adds an unmet goal that explains why the move can't continue.
-func (s stagePlanner) refuse(code, reason, remedy string) {
+func (s moveStagePlanner) refuse(code, reason, remedy string) {
 	s.AddUnmetGoal(cluster.Unmet{
 		Code:   code,
-		About:  cluster.Goal{Value: "move " + describeMoveSubject(s.move) + " to " + words.Some(s.move.Targets())},
+		About:  cluster.Goal{Value: "move " + describeMovedApplicationsOrNodes(s.move) + " to " + words.Some(s.move.Targets())},
 		Reason: words.Sentence(reason),
 		Remedy: remedy,
 	})
@@ -79,10 +79,10 @@ func (s stagePlanner) refuse(code, reason, remedy string) {
 
 // planBackup plans the backup for a move, which stops no manager. isLast selects the final backup of the cut-over. That
 // backup copies the swarm's state before the applications are stopped, so that a recovery from it starts them.
-func (s stagePlanner) planBackup(isLast bool) {
+func (s moveStagePlanner) planBackup(isLast bool) {
 	needs := s.Cluster.DueBackups.Needs(s.In.Now, func(string) bool { return true })
 	n := lists.Find(needs, func(n *cluster.Need) bool { return n.Block.Name == s.move.Block })
-	m := s.Cluster.Moves.DeclaredMove()
+	m := s.Cluster.Moves.NextDeclaredMove()
 	switch {
 	case n == nil || m == nil || isLast && !isSameMove(&m.Move, s.move):
 		s.refuse(diag.MoveUnfit, "The configuration or the applications have changed", "Plan again: requeen plan -cut-over")
@@ -97,7 +97,7 @@ func (s stagePlanner) planBackup(isLast bool) {
 	if isLast {
 		s.limitToFinalBackupSources(n, m)
 	}
-	s.backups.ReportIfCannotStore(n)
+	s.backups.ReportIfCannotLockOrSign(n)
 	if n.Unmet {
 		return
 	}
@@ -125,18 +125,18 @@ func isSameMove(a, b *state.Move) bool {
 
 // limitToFinalBackupSources restricts the final backup of a cut-over to the sources that can be read while the
 // applications are stopped, and removes their backup commands.
-func (s stagePlanner) limitToFinalBackupSources(n *cluster.Need, m *cluster.Move) {
+func (s moveStagePlanner) limitToFinalBackupSources(n *cluster.Need, m *cluster.Move) {
 	if !m.Whole && len(m.AffectedApplications) > 0 {
-		n.MakeQuick(lists.Map(m.AffectedApplications, func(name string) string { return selection.ApplicationPrefix + name }))
+		n.ConvertToQuickBackup(lists.Map(m.AffectedApplications, func(name string) string { return selection.ApplicationPrefix + name }))
 	}
 	var sources []*cluster.Source
 	for _, d := range s.Cluster.Sources.OfBlock(m.Block) {
 		own := *d
 		isMoved := slices.Contains(s.move.StoredSources(), d.ID())
-		hasCommands := d.Before != nil || d.After != nil || len(d.Quiesce) > 0
+		hasCommands := d.BeforeCommand != nil || d.AfterCommand != nil || len(d.Quiesce) > 0
 		switch {
 		case isMoved && hasCommands:
-			own.Before, own.After, own.Quiesce, own.Consistency = nil, nil, nil, state.DataLive
+			own.BeforeCommand, own.AfterCommand, own.Quiesce, own.Consistency = nil, nil, nil, state.DataLive
 		case isMoved:
 		case hasCommands || !m.CanReadAfterStop(d) || !slices.Contains(n.Sources, d) || slices.Contains(m.NotTransferred, d.ID()):
 			continue
@@ -149,7 +149,7 @@ func (s stagePlanner) limitToFinalBackupSources(n *cluster.Need, m *cluster.Move
 
 // backupToRestore returns the backup to restore on the target nodes: the cut-over's final backup if it exists, and
 // otherwise the newest full one. If that backup is not usable, it adds an unmet goal and returns nil.
-func (s stagePlanner) backupToRestore() *lineage.Candidate {
+func (s moveStagePlanner) backupToRestore() *lineage.Candidate {
 	c := s.finder.NewestUsable(func(b *state.Backup) bool { return b.Backup == s.move.Block && !b.IsPartial() })
 	why := "there is no backup to copy"
 	if s.move.Backup != "" {
@@ -168,7 +168,7 @@ func (s stagePlanner) backupToRestore() *lineage.Candidate {
 
 // buildRestoreOnTargets returns the restore of the moved data and images onto the target nodes. If that restore is not
 // possible, it adds an unmet goal and returns a restore whose From is nil.
-func (s stagePlanner) buildRestoreOnTargets() data.Restore {
+func (s moveStagePlanner) buildRestoreOnTargets() data.Restore {
 	c := s.backupToRestore()
 	if c == nil {
 		return data.Restore{}
@@ -180,14 +180,14 @@ func (s stagePlanner) buildRestoreOnTargets() data.Restore {
 		}
 	}
 	s.Cluster.Membership.RedirectSuccessors(s.move.Successors())
-	c, unread := s.restores.Inner.WithNamedSubpaths(c, s.move.Inner)
+	c, unread := s.restores.DerivedSources.WithNamedSubpaths(c, s.move.Inner)
 	lacking := slices.DeleteFunc(slices.Clone(s.move.Inner), c.Backup.Holds)
 	if unread == nil && len(lacking) > 0 && s.move.Backup != "" {
 		s.refuse(diag.MoveUnfit, words.Some(lacking)+" can't be restored separately from "+words.Some(s.move.Divided),
 			"Move all applications that use that directory.")
 		return data.Restore{}
 	}
-	list, u := s.data.Places.RestorableSources(c, func(id string) bool {
+	list, u := s.data.Places.ResolveAllSourcesOrRefuse(c, func(id string) bool {
 		held := c.Backup.Source(id)
 		return slices.Contains(s.move.Sources, id) && !held.Shared && (!held.Missing || s.move.Backup != "")
 	})
@@ -208,17 +208,17 @@ func (s stagePlanner) buildRestoreOnTargets() data.Restore {
 		s.refuse(u.Code, u.Reason, u.Remedy)
 		return data.Restore{}
 	}
-	r.Images = s.data.Images.ImageLoads(c.Backup, r.Target, func(id string) bool {
+	r.Images = s.data.Images.LoadsForMissingImages(c.Backup, r.Target, func(id string) bool {
 		reference := c.Backup.Source(id).Image.Reference
 		usesImage := func(o state.BackupContainer) bool { return o.Image == reference && s.movesContainer(o) }
-		return len(data.UsersOfImage(r.Target, reference)) > 0 || slices.ContainsFunc(c.Backup.Containers, usesImage)
+		return len(data.ServicesUsingImage(r.Target, reference)) > 0 || slices.ContainsFunc(c.Backup.Containers, usesImage)
 	}, true)
 	return r
 }
 
 // chooseImages decides where the target nodes get the images of the services that the move stops. During the copy
 // before the cut-over, the image of every service that was running must be available.
-func (s stagePlanner) chooseImages(c *lineage.Candidate, to *data.Target) {
+func (s moveStagePlanner) chooseImages(c *lineage.Candidate, to *data.TargetSwarm) {
 	var names, required []string
 	for _, o := range s.move.Stopped() {
 		names = append(names, o.Name)
@@ -226,12 +226,12 @@ func (s stagePlanner) chooseImages(c *lineage.Candidate, to *data.Target) {
 			required = append(required, o.Name)
 		}
 	}
-	s.data.Images.ChooseImages(c, to, names, required)
+	s.data.Images.PlanServiceImages(c, to, names, required)
 }
 
 // refuseTarget adds an unmet goal that explains why a target node can't be used. n is nil if the node is no longer
 // declared.
-func (s stagePlanner) refuseTarget(n *cluster.Node) {
+func (s moveStagePlanner) refuseTarget(n *cluster.Node) {
 	switch {
 	case n == nil:
 		s.refuse(diag.MoveUnfit, "The configuration does not declare the new nodes any more",
@@ -248,21 +248,21 @@ func (s stagePlanner) refuseTarget(n *cluster.Node) {
 }
 
 // targetNodes returns the target nodes of the move. An element is nil if that node is no longer declared.
-func (s stagePlanner) targetNodes() []*cluster.Node {
+func (s moveStagePlanner) targetNodes() []*cluster.Node {
 	return lists.Map(s.move.Targets(), s.Cluster.Membership.Node)
 }
 
 // movesContainer reports whether the move includes the given standalone container.
-func (s stagePlanner) movesContainer(held state.BackupContainer) bool {
+func (s moveStagePlanner) movesContainer(held state.BackupContainer) bool {
 	return slices.ContainsFunc(s.move.Containers, func(c state.MovedContainer) bool {
 		return c.Name == held.Name && c.Node == held.Node
 	})
 }
 
-// replacedEntries returns the swarm's node entries of the nodes that n replaces in the move.
-func (s stagePlanner) replacedEntries(n *cluster.Node) (entries []*state.SwarmNode) {
+// swarmNodesReplacedBy returns the swarm's node entries of the nodes that n replaces in the move.
+func (s moveStagePlanner) swarmNodesReplacedBy(n *cluster.Node) (entries []*state.SwarmNode) {
 	for _, old := range s.move.Nodes {
-		if e := s.Cluster.Membership.EntryByID(old.ID); e != nil && old.To == n.Declared.Name {
+		if e := s.Cluster.Membership.SwarmEntryByID(old.ID); e != nil && old.To == n.Declared.Name {
 			entries = append(entries, e)
 		}
 	}
@@ -270,21 +270,21 @@ func (s stagePlanner) replacedEntries(n *cluster.Node) (entries []*state.SwarmNo
 }
 
 // swarmAfterMove returns the nodes that accept tasks after the move, together with the services that move to them.
-func (s stagePlanner) swarmAfterMove() *data.Target {
-	d, entries := &data.Target{ServicesKnown: true, JoiningNodes: s.targetNodes()}, map[string]state.SwarmNode{}
+func (s moveStagePlanner) swarmAfterMove() *data.TargetSwarm {
+	d, entries := &data.TargetSwarm{ServicesKnown: true, JoiningNodes: s.targetNodes()}, map[string]state.SwarmNode{}
 	for _, n := range s.Cluster.Membership.Nodes {
 		isTarget := slices.Contains(s.move.Targets(), n.Declared.Name)
 		entry := state.SwarmNode{
 			ID:       data.PlaceholderNodeID(n),
 			Hostname: n.Host.Hostname,
 			Role:     n.Declared.Role,
-			Labels:   inherited(s.Cluster.Drift, n, s.replacedEntries(n)).Labels,
+			Labels:   inherited(s.Cluster.Drift, n, s.swarmNodesReplacedBy(n)).Labels,
 		}
 		if n.Entry != nil {
 			entry = *n.Entry
 		}
 		if stays := s.move.Successors()[n.Declared.Name] == "" && entry.TakesTasks(); isTarget || stays {
-			d.Nodes = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: true})
+			d.ActiveNodes = append(d.ActiveNodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: true})
 			entries[n.Declared.Name] = entry
 		}
 	}
@@ -305,7 +305,7 @@ func (s stagePlanner) swarmAfterMove() *data.Target {
 
 // planCopyAhead plans the copy of the moved data and images to the target nodes, while the applications still run on
 // the old nodes.
-func (s stagePlanner) planCopyAhead() {
+func (s moveStagePlanner) planCopyAhead() {
 	r := s.buildRestoreOnTargets()
 	if r.From == nil {
 		return
@@ -315,15 +315,15 @@ func (s stagePlanner) planCopyAhead() {
 		s.data.AddLoadImageStep(r, load)
 	}
 	for _, n := range s.targetNodes() {
-		work := document.AheadWork{Pulls: s.imagesToPull(n, r.From.Backup)}
+		work := document.AheadWork{Pulls: s.imageDigestsToPull(n, r.From.Backup)}
 		for _, d := range r.Sources {
-			if d.Node == n && d.Source.Inside == nil {
+			if d.Node == n && d.BackupRecord.Inside == nil {
 				work.Copies = append(work.Copies, document.DataRestore{
-					Kind: d.Source.Kind, Name: d.Source.Name, Volume: d.Destination.Volume, Path: d.Destination.Path,
+					Kind: d.BackupRecord.Kind, Name: d.BackupRecord.Name, Volume: d.Destination.Volume, Path: d.Destination.Path,
 				})
 			}
 		}
-		id := s.data.AddRestoreStep(n, document.CopyAhead, document.Safe, moveTimeout,
+		id := s.data.AddRestoreStep(n, document.CopyAhead, document.Safe, cutOverStepTimeout,
 			document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
 			"Updates the copies on %s to match backup %s", n.Declared.Name, r.From.Backup.ID)
 		s.Plan.Steps[id-1].Repository = r.From.Repository
@@ -331,9 +331,9 @@ func (s stagePlanner) planCopyAhead() {
 	}
 }
 
-// imagesToPull returns the digests of the images that target node n has to pull from a registry: the moved containers
+// imageDigestsToPull returns the digests of the images that target node n has to pull from a registry: the moved containers
 // run them, but neither n nor the backup has them.
-func (s stagePlanner) imagesToPull(n *cluster.Node, b *state.Backup) (digests []string) {
+func (s moveStagePlanner) imageDigestsToPull(n *cluster.Node, b *state.Backup) (digests []string) {
 	for _, old := range s.move.Nodes {
 		from := s.Cluster.Membership.Node(old.Name)
 		if old.To != n.Declared.Name || from == nil || from.Host.Storage == nil {
@@ -351,17 +351,17 @@ func (s stagePlanner) imagesToPull(n *cluster.Node, b *state.Backup) (digests []
 			}
 			image := from.Host.Storage.Resolve(c.ImageID)
 			if image != nil && len(image.Digests) > 0 && n.Host.Storage.Resolve(image.Digests[0]) == nil {
-				digests = lists.AppendNew(digests, image.Digests[0])
+				digests = lists.AppendIfAbsent(digests, image.Digests[0])
 			}
 		}
 	}
 	return digests
 }
 
-// planTargetJoins plans that the target hosts join the swarm as paused nodes, so that they get no task before they have
+// planTargetsJoiningPaused plans that the target hosts join the swarm as paused nodes, so that they get no task before they have
 // their data.
-func (s stagePlanner) planTargetJoins() {
-	shape := &changePlanner{Planner: s.shape, getsNewNodeID: map[string]bool{}}
+func (s moveStagePlanner) planTargetsJoiningPaused() {
+	shape := &changePlanner{Planner: s.shape, joiningNodeNames: map[string]bool{}}
 	for _, n := range s.targetNodes() {
 		if n == nil || !n.Fresh() {
 			s.refuseTarget(n)
@@ -369,14 +369,14 @@ func (s stagePlanner) planTargetJoins() {
 			s.refuse(u.Code, u.Reason, u.Remedy)
 		} else {
 			n.Declared.Availability = schema.AvailabilityPause
-			shape.join(n, "The node gets no tasks until it has its data", s.replacedEntries(n))
+			shape.join(n, "The node gets no tasks until it has its data", s.swarmNodesReplacedBy(n))
 		}
 	}
 }
 
 // planDataRestore plans the restore of the moved data on target nodes that are in the running swarm, and the matching
 // changes to the stopped services.
-func (s stagePlanner) planDataRestore() {
+func (s moveStagePlanner) planDataRestore() {
 	r := s.buildRestoreOnTargets()
 	if r.From == nil {
 		return
@@ -389,44 +389,44 @@ func (s stagePlanner) planDataRestore() {
 
 // planSwarmRecovery plans the recovery of the whole swarm on the target hosts from the requested backup. If no backup
 // is requested, it continues an interrupted recovery.
-func (s stagePlanner) planSwarmRecovery() {
+func (s moveStagePlanner) planSwarmRecovery() {
 	if s.In.Restore != "" {
-		s.recovery.PlanRequestedRestore()
+		s.recovery.PlanRequestedSwarmRestore()
 	} else {
 		s.recovery.PlanRecovery()
 		s.recovery.RejoinNodes()
-		s.restores.ContinueRestores()
+		s.restores.PlanRestOfInterruptedRestores()
 	}
 	s.recovery.PlanVerifyCommands()
 }
 
-// planStartOnTargets plans that the moved standalone containers are created on the target nodes, and then waits for all
+// planContainerCreationAndWait plans that the moved standalone containers are created on the target nodes, and then waits for all
 // moved services and containers.
-func (s stagePlanner) planStartOnTargets() {
+func (s moveStagePlanner) planContainerCreationAndWait() {
 	c := s.backupToRestore()
 	if c == nil {
 		return
 	}
-	s.chooseImages(c, s.data.Places.LiveTarget(c.Backup))
-	r := data.Restore{ID: s.data.ContainersRestoreID(c), From: c, Manager: s.Cluster.Quorum.PreferredManager()}
+	s.chooseImages(c, s.data.Places.RunningSwarmAsTarget(c.Backup))
+	r := data.Restore{ID: s.data.NewContainersOnlyRestoreID(c), From: c, Manager: s.Cluster.Quorum.PreferredManager()}
 	if !s.move.Whole {
 		s.Cluster.Membership.RedirectSuccessors(s.move.Successors())
 		for _, held := range lists.Filter(c.Backup.Containers, s.movesContainer) {
 			if n := s.Cluster.Membership.Successor(held.Node, held.NodeID); n != nil {
-				r.Containers = append(r.Containers, data.Container{Record: held, Node: n})
+				r.Containers = append(r.Containers, data.Container{BackupRecord: held, Node: n})
 			}
 		}
 		s.data.AddDumpAndDefinitionSteps(r)
 	}
 	// The move's record, not the backup, lists the containers that ran steadily and have to be waited for.
 	r.Containers = nil
-	r.ExtraWait = s.workloadsToAwait(s.move.Successors())
+	r.ExtraWorkloadsToAwait = s.workloadsToAwait(s.move.Successors())
 	s.data.AddWaitStep(r)
 }
 
 // workloadsToAwait returns the services, volumes and containers that a stage has to wait for. successors maps each old
 // node to its target node. If it is nil, they are expected on the old nodes.
-func (s stagePlanner) workloadsToAwait(successors map[string]string) (wait document.ServiceWait) {
+func (s moveStagePlanner) workloadsToAwait(successors map[string]string) (wait document.ServiceWait) {
 	for _, o := range s.move.Services {
 		if o.Ran {
 			wait.Services = append(wait.Services, o.Name)
@@ -445,8 +445,8 @@ func (s stagePlanner) workloadsToAwait(successors map[string]string) (wait docum
 }
 
 // planNodeRemoval plans the removal of the named nodes from the swarm, with the leader last.
-func (s stagePlanner) planNodeRemoval(names []string) {
-	shape := &changePlanner{Planner: s.shape, getsNewNodeID: map[string]bool{}}
+func (s moveStagePlanner) planNodeRemoval(names []string) {
+	shape := &changePlanner{Planner: s.shape, joiningNodeNames: map[string]bool{}}
 	var list []*cluster.Node
 	for _, name := range names {
 		n := s.Cluster.Membership.Node(name)
@@ -454,7 +454,7 @@ func (s stagePlanner) planNodeRemoval(names []string) {
 			continue
 		}
 		if old := lists.Find(s.move.Nodes, func(o state.MovedNode) bool { return o.Name == name }); n.Entry == nil && n.Fresh() {
-			n.Entry = s.Cluster.Membership.EntryByID(old.ID) // The host has already left the swarm.
+			n.Entry = s.Cluster.Membership.SwarmEntryByID(old.ID) // The host has already left the swarm.
 		}
 		if n.Entry != nil && n.Entry.Leader {
 			list = append(list, n)
@@ -468,16 +468,16 @@ func (s stagePlanner) planNodeRemoval(names []string) {
 				s.refuse(u.Code, u.Reason, u.Remedy)
 				return
 			}
-			shape.addStepOnEntry(n.Entry, n,
+			shape.addStepChangingSwarmNode(n.Entry, n,
 				document.Step{Kind: document.Demote, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(roleTimeout)},
 				"%s", shape.demoted(n.Entry))
 		}
 		if n.Host.Engine.Active() {
-			shape.addStepOnEntry(n.Entry, n,
+			shape.addStepChangingSwarmNode(n.Entry, n,
 				document.Step{Kind: document.Leave, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(leaveTimeout)},
 				"%s leaves the swarm", n.Declared.Name)
 		}
-		shape.addStepOnEntry(n.Entry, n,
+		shape.addStepChangingSwarmNode(n.Entry, n,
 			document.Step{Kind: document.RemoveNode, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout)},
 			"Removes the entry of %s", n.Declared.Name)
 	}

@@ -125,7 +125,7 @@ func TestANewHostIsComparedWithTheOldOne(t *testing.T) {
 			t.Run(name+" in a "+way, func(t *testing.T) {
 				p := planned(t, c.edit)
 				codes := slices.Concat(lists.Map(p.Hazards, func(h plan.Hazard) string { return h.Code }), lists.Map(p.Unmet, func(u plan.Unmet) string { return u.Code }))
-				codes = lists.Set(lists.Filter(codes, func(code string) bool { return code == diag.HostUnfit || code == diag.HostDiffers }))
+				codes = lists.SortedUnique(lists.Filter(codes, func(code string) bool { return code == diag.HostUnfit || code == diag.HostDiffers }))
 				arrives := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume || s.Kind == plan.StopOld })
 				if strings.Join(codes, " ") != c.code || arrives == (c.code == diag.HostUnfit) || !strings.Contains(plantest.AllWords(p), c.says) {
 					t.Errorf("want the code %q and the words %q; the data arrive: %t; got:\n%s", c.code, c.says, arrives, plantest.AllWords(p))

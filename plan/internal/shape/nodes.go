@@ -22,12 +22,12 @@ import (
 
 // joinHosts plans that the empty hosts join, once they have their data.
 func (s *changePlanner) joinHosts() {
-	for _, n := range s.hosts.EmptyHosts() {
+	for _, n := range s.hosts.TargetedNodesInNoSwarm() {
 		if u := cmp.Or(hosts.CheckJoinable(s.Cluster.Membership, n), s.restores.Refill.JoinRefusal(n)); u != nil {
 			s.refuseGoal(cluster.GoalJoined(n.Declared.Name), n.Declared.Name, *u)
 			continue
 		}
-		s.reachedGoals[cluster.GoalJoined(n.Declared.Name)] = true
+		s.goalsReachedBySteps[cluster.GoalJoined(n.Declared.Name)] = true
 		s.join(n, n.Declared.Name+" is not in the swarm yet", s.Cluster.Membership.OldEntries(n))
 	}
 }
@@ -41,7 +41,7 @@ func (s *changePlanner) join(n *cluster.Node, why string, old []*state.SwarmNode
 	if n.IsManager() {
 		end = "as a manager, and counts for the quorum from then on"
 	}
-	s.getsNewNodeID[name] = true
+	s.joiningNodeNames[name] = true
 	joins := document.JoinAs{Role: n.Declared.Role, Labels: change.Labels, Availability: change.Availability}
 	s.addStepOnNode(n, document.Step{Kind: document.Join, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.JoinTimeout),
 		Join: &joins},
@@ -100,7 +100,7 @@ func changeWords(c document.NodeChange) string {
 
 // labelWords returns key=value as it may be shown.
 func labelWords(key, value string) string {
-	return words.Argument(diag.Hide(key + "=" + sensitive.MaskLabel(key, value)))
+	return words.Argument(diag.Hide(key + "=" + sensitive.MaskLabelIfSecret(key, value)))
 }
 
 // lostLabels returns the labels that a change removes or replaces, as they may be shown.
@@ -126,7 +126,7 @@ func oldValues(m *state.SwarmNode, c *document.NodeChange) *document.NodeChange 
 	old.Labels = cluster.Unmarked(m.Labels)
 	for key, value := range old.Labels {
 		if value != c.Labels[key] {
-			old.Labels[key] = sensitive.MaskLabel(key, value)
+			old.Labels[key] = sensitive.MaskLabelIfSecret(key, value)
 		}
 	}
 	return old
@@ -138,7 +138,7 @@ func (s *changePlanner) updateNodes() {
 	isPaused := func(n *cluster.Node) bool { return n.Declared.Availability == schema.AvailabilityPause }
 	others := slices.DeleteFunc(slices.Clone(s.Cluster.Membership.Nodes), isPaused)
 	for _, n := range append(lists.Filter(s.Cluster.Membership.Nodes, isPaused), others...) { // a paused node is to get none of the tasks that end
-		if !s.WantsNode(n.Declared.Name) || n.Entry == nil || n.Doubt != nil || s.Cluster.Drift.IsConsideredDead(n) || s.moving(n) {
+		if !s.TargetFlagCoversNode(n.Declared.Name) || n.Entry == nil || n.Doubt != nil || s.Cluster.Drift.IsConsideredDead(n) || s.moving(n) {
 			continue
 		}
 		change, goals := nodeChange(s.Cluster, n)
@@ -172,7 +172,7 @@ func (s *changePlanner) update(n *cluster.Node, change document.NodeChange, goal
 		what += ". Tasks that need " + words.Plural(len(lost), "that label", "one of them") + " have to leave the node"
 	}
 	for _, goal := range goals {
-		s.reachedGoals[goal] = true
+		s.goalsReachedBySteps[goal] = true
 	}
 	why := "as declared"
 	if len(goals) == 0 {
@@ -182,7 +182,7 @@ func (s *changePlanner) update(n *cluster.Node, change document.NodeChange, goal
 	if change.Availability == schema.AvailabilityDrain {
 		timeout = drainTimeout
 	}
-	s.addStepOnEntry(n.Entry, n, document.Step{Kind: document.UpdateNode, Risk: risk, TimeoutSeconds: draft.Seconds(timeout), Change: &change}, "Changes %s %s: it %s", n.Declared.Name, why, what)
+	s.addStepChangingSwarmNode(n.Entry, n, document.Step{Kind: document.UpdateNode, Risk: risk, TimeoutSeconds: draft.Seconds(timeout), Change: &change}, "Changes %s %s: it %s", n.Declared.Name, why, what)
 }
 
 // displacesService reports whether new labels make a node violate a service's constraint that it satisfies now.
@@ -234,7 +234,7 @@ func nodeChange(c *cluster.Cluster, n *cluster.Node) (change document.NodeChange
 // by now, and moves on.
 func (s *changePlanner) findMoves() {
 	for _, n := range s.Cluster.Membership.Nodes {
-		if !s.WantsNode(n.Declared.Name) || !n.IsManager() || n.Entry == nil || n.Doubt != nil || s.Cluster.Drift.IsConsideredDead(n) || n.OtherAddress() == "" || cluster.RoleDifference(n) != "" && !isMarked(n) {
+		if !s.TargetFlagCoversNode(n.Declared.Name) || !n.IsManager() || n.Entry == nil || n.Doubt != nil || s.Cluster.Drift.IsConsideredDead(n) || n.OtherAddress() == "" || cluster.RoleDifference(n) != "" && !isMarked(n) {
 			continue
 		}
 		if u := s.immovable(n); u != nil {
@@ -266,7 +266,7 @@ func (s *changePlanner) immovable(n *cluster.Node) *cluster.Unmet {
 			Reason: reason + " To change that, it must leave and join again, but the other managers can't reach it.",
 			Remedy: fmt.Sprintf("If the configuration is wrong, correct the node's address. "+
 				"Otherwise type on another manager: docker node demote %s; then on %s: docker swarm leave --force. "+
-				"The next plan joins it at %s.", s.Cluster.Membership.NodeArgument(n.Entry), n.Declared.Name,
+				"The next plan joins it at %s.", s.Cluster.Membership.UniqueHostnameOrID(n.Entry), n.Declared.Name,
 				n.Declared.Address)}
 	}
 	switch {
@@ -301,24 +301,24 @@ func (s *changePlanner) move(n *cluster.Node) {
 		s.update(n, change, goals)
 		return
 	}
-	s.reachedGoals[goal] = true
+	s.goalsReachedBySteps[goal] = true
 	for _, kept := range s.keptWithJoin(n) {
-		s.reachedGoals[kept] = true
+		s.goalsReachedBySteps[kept] = true
 	}
 	m, old := n.Entry, *n.Entry
 	old.Labels = cluster.Unmarked(m.Labels)
 	if marked := maps.Clone(old.Labels); !isMarked(n) {
 		marked[state.MovesLabel] = n.Declared.Name
-		s.addStepOnEntry(m, n, document.Step{Kind: document.UpdateNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Change: &document.NodeChange{Labels: marked}},
+		s.addStepChangingSwarmNode(m, n, document.Step{Kind: document.UpdateNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Change: &document.NodeChange{Labels: marked}},
 			"%s has the address %s, but is declared with %s. To change that, it leaves and joins again. Marks it first (label %s), so that its labels survive an interruption", n.Declared.Name, n.OtherAddress(), n.Declared.Address, state.MovesLabel)
 	}
 	if cluster.IsVoter(m) {
-		s.addStepOnEntry(m, n, document.Step{Kind: document.Demote, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(roleTimeout)}, "A manager can leave only as a worker. %s", s.demoted(m))
+		s.addStepChangingSwarmNode(m, n, document.Step{Kind: document.Demote, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(roleTimeout)}, "A manager can leave only as a worker. %s", s.demoted(m))
 	}
-	s.addStepOnEntry(m, n, document.Step{Kind: document.Leave, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(leaveTimeout)},
+	s.addStepChangingSwarmNode(m, n, document.Step{Kind: document.Leave, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(leaveTimeout)},
 		"%s leaves the swarm. Its tasks end", n.Declared.Name)
 	s.join(n, fmt.Sprintf("%s has left", n.Declared.Name), []*state.SwarmNode{&old})
-	s.addStepOnEntry(m, n, document.Step{Kind: document.RemoveNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout)},
+	s.addStepChangingSwarmNode(m, n, document.Step{Kind: document.RemoveNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout)},
 		"Removes the old entry of %s, which is back under a new node ID", n.Declared.Name)
 }
 
@@ -349,7 +349,7 @@ func (s *changePlanner) replaceManagers() {
 	}
 	for _, d := range s.demotionsAndRemovals {
 		switch {
-		case d.done || s.refusedGoals[d.goal].Code != "":
+		case d.done || s.refusalByGoal[d.goal].Code != "":
 		case leads(d.entry.ID):
 			last = append(last, func() { s.demoteUp(d) })
 		default:
@@ -374,7 +374,7 @@ func (s *changePlanner) drain(d *drop) {
 	if !d.remove || !d.entry.Ready() || d.entry.Availability == schema.AvailabilityDrain {
 		return
 	}
-	s.addStepOnEntry(d.entry, d.node, document.Step{Kind: document.UpdateNode, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(drainTimeout), Change: &document.NodeChange{Availability: schema.AvailabilityDrain}},
+	s.addStepChangingSwarmNode(d.entry, d.node, document.Step{Kind: document.UpdateNode, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(drainTimeout), Change: &document.NodeChange{Availability: schema.AvailabilityDrain}},
 		"Ends all tasks of %s before it is removed", s.Cluster.Membership.DescribeEntry(d.entry, d.node))
 }
 
@@ -384,11 +384,11 @@ func (s *changePlanner) removeEntries() {
 		if !d.remove || !d.done {
 			continue
 		}
-		s.reachedGoals[d.goal] = true
+		s.goalsReachedBySteps[d.goal] = true
 		risk := document.Interrupts
 		if d.node != nil && (d.node.Entry == nil || d.node.Entry.ID != d.entry.ID) {
 			risk = document.Safe // the host is back under another ID
 		}
-		s.addStepOnEntry(d.entry, d.node, document.Step{Kind: document.RemoveNode, Risk: risk, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout)}, "%s Removes it by force", d.why)
+		s.addStepChangingSwarmNode(d.entry, d.node, document.Step{Kind: document.RemoveNode, Risk: risk, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout)}, "%s Removes it by force", d.why)
 	}
 }

@@ -21,34 +21,34 @@ import (
 // Planner adds the steps that change a swarm's nodes and settings to a plan.
 type Planner struct {
 	*draft.Draft
-	// RemainingDifferences lists the differences between the swarm and the configuration that the plan does not resolve. They are
+	// UnresolvedConfigDifferences lists the differences between the swarm and the configuration that the plan does not resolve. They are
 	// also the last elements of the plan's unmet goals.
-	RemainingDifferences []cluster.Unmet
+	UnresolvedConfigDifferences []cluster.Unmet
 
 	hosts      *hosts.Checks
 	restores   *restore.Planner
-	restraints Restraints
-	// hasComparedShape is set once PlanNodesAndSettings has run, which means that this plan compares the swarm's nodes and
+	restraints NodeChangePrecautions
+	// hasComparedNodesAndSettings is set once PlanNodesAndSettings has run, which means that this plan compares the swarm's nodes and
 	// settings with the configuration.
-	hasComparedShape bool
+	hasComparedNodesAndSettings bool
 	// serviceForecasts holds the forecast for each service after the plan's steps.
 	serviceForecasts []forecast.Result
 }
 
 // NewPlanner returns a Planner that adds its steps to d. restraints holds the precautions that earlier drafts of the
 // same plan have shown to be needed.
-func NewPlanner(d *draft.Draft, checks *hosts.Checks, restores *restore.Planner, restraints Restraints) *Planner {
+func NewPlanner(d *draft.Draft, checks *hosts.Checks, restores *restore.Planner, restraints NodeChangePrecautions) *Planner {
 	return &Planner{Draft: d, hosts: checks, restores: restores, restraints: restraints}
 }
 
 // RefusesNodeChanges reports whether the plan refuses all node changes, because they would make a service lose its data.
-func (p *Planner) RefusesNodeChanges() bool { return len(p.restraints.refusals) > 0 }
+func (p *Planner) RefusesNodeChanges() bool { return len(p.restraints.refusalsOfAllNodeChanges) > 0 }
 
-// FindDataForEmptyHosts determines which data has to be restored on empty hosts before they join. It does nothing if this plan
+// ChooseRestoresForEmptyHosts determines which data has to be restored on empty hosts before they join. It does nothing if this plan
 // can't change nodes.
-func (p *Planner) FindDataForEmptyHosts() {
+func (p *Planner) ChooseRestoresForEmptyHosts() {
 	if p.nodeChangeBlocker().Reason == "" {
-		p.restores.Refill.PlanRefill()
+		p.restores.Refill.ChooseDataToRestore()
 	}
 }
 
@@ -65,29 +65,29 @@ const (
 // quorum after every step.
 type changePlanner struct {
 	*Planner
-	// reachedGoals is the set of goals that the planned steps reach.
-	reachedGoals map[cluster.Goal]bool
-	// refusedGoals maps a goal to the reason why no step reaches it. The plan reports that reason instead of the
+	// goalsReachedBySteps is the set of goals that the planned steps reach.
+	goalsReachedBySteps map[cluster.Goal]bool
+	// refusalByGoal maps a goal to the reason why no step reaches it. The plan reports that reason instead of the
 	// difference.
-	refusedGoals map[cluster.Goal]cluster.Unmet
+	refusalByGoal map[cluster.Goal]cluster.Unmet
 	// demotionsAndRemovals lists the node entries that are to be demoted or removed.
 	demotionsAndRemovals []*drop
 	// managersChangingAddress lists the managers that leave the swarm and join it again in order to change to their
 	// declared address.
 	managersChangingAddress []*cluster.Node
-	// getsNewNodeID is the set of the names of the nodes that join in this plan, so that their observed node IDs do not
+	// joiningNodeNames is the set of the names of the nodes that join in this plan, so that their observed node IDs do not
 	// apply.
-	getsNewNodeID map[string]bool
-	// nodesToRebalance lists the newly joined nodes over which services are to be rebalanced.
-	nodesToRebalance []newcomer
+	joiningNodeNames map[string]bool
+	// newNodesToRebalanceOnto lists the newly joined nodes over which services are to be rebalanced.
+	newNodesToRebalanceOnto []newcomer
 }
 
 func (p *Planner) newChangePlanner() *changePlanner {
 	return &changePlanner{
-		Planner:       p,
-		reachedGoals:  map[cluster.Goal]bool{},
-		refusedGoals:  map[cluster.Goal]cluster.Unmet{},
-		getsNewNodeID: map[string]bool{},
+		Planner:             p,
+		goalsReachedBySteps: map[cluster.Goal]bool{},
+		refusalByGoal:       map[cluster.Goal]cluster.Unmet{},
+		joiningNodeNames:    map[string]bool{},
 	}
 }
 
@@ -99,48 +99,48 @@ func (p *Planner) newChangePlanner() *changePlanner {
 func (p *Planner) PlanNodesAndSettings() {
 	s := p.newChangePlanner()
 	wait := p.nodeChangeBlocker()
-	p.hasComparedShape = true
-	if refusals := p.restraints.refusals; len(refusals) > 0 {
+	p.hasComparedNodesAndSettings = true
+	if refusals := p.restraints.refusalsOfAllNodeChanges; len(refusals) > 0 {
 		for _, u := range refusals {
 			p.AddUnmetGoal(u)
 		}
 		return
 	}
 	if wait.Reason == "" && p.Cluster.Quorum.IsSwarmUsable() {
-		s.addAllSteps()
+		s.addChangesInSafeOrder()
 	}
-	for _, u := range p.Cluster.Drift.KeptLabelDifferences() {
-		if p.WantsNode(u.Node) {
+	for _, u := range p.Cluster.Drift.NeededUndeclaredLabelDifferences() {
+		if p.TargetFlagCoversNode(u.Node) {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: u.Code, Node: u.Node, Text: u.Reason, Remedy: u.Remedy})
 		}
 	}
 	for _, u := range p.Cluster.Drift.Differences() {
-		if !p.WantsNode(u.Node) {
+		if !p.TargetFlagCoversNode(u.Node) {
 			continue
 		}
-		switch r, refused := s.refusedGoals[u.About]; {
-		case s.reachedGoals[u.About] || p.isResolvedByRecovery(u) || p.isMissingManagerReported(u):
+		switch r, refused := s.refusalByGoal[u.About]; {
+		case s.goalsReachedBySteps[u.About] || p.isResolvedByRecovery(u) || p.isMissingManagerReported(u):
 			continue
 		case refused:
 			u = r
 		case wait.Reason != "" && u.Code != diag.PortClosed:
 			u.Reason, u.Remedy = u.Reason+" "+wait.Reason, wait.Remedy
 		}
-		p.RemainingDifferences = append(p.RemainingDifferences, u)
+		p.UnresolvedConfigDifferences = append(p.UnresolvedConfigDifferences, u)
 		p.AddUnmetGoal(u)
 	}
 }
 
-// addAllSteps adds all changes of nodes and settings in a safe order. Dead managers are demoted first, because that can
+// addChangesInSafeOrder adds all changes of nodes and settings in a safe order. Dead managers are demoted first, because that can
 // only help the quorum. New managers join before old ones leave. A manager changes its address while the swarm has the
 // most managers. The leader is demoted last, and services are rebalanced only after all new nodes have joined.
-func (s *changePlanner) addAllSteps() {
+func (s *changePlanner) addChangesInSafeOrder() {
 	s.findDrops()
 	s.findMoves()
 	s.updateSwarm(s.Cluster.Declared, s.Cluster.Observed, s.Cluster.Quorum.PreferredManager())
 	s.demoteDead()
 	s.restores.Refill.AddStepsBeforeJoin()
-	s.addConstraintSteps()
+	s.addDataNodeConstraintSteps()
 	s.joinHosts()
 	s.promote()
 	s.updateNodes()
@@ -156,12 +156,12 @@ func (s *changePlanner) addAllSteps() {
 func (p *Planner) nodeChangeBlocker() cluster.Unmet {
 	switch {
 	case p.RefusesNodeChanges():
-		return p.restraints.refusals[0]
+		return p.restraints.refusalsOfAllNodeChanges[0]
 	case p.Plan.Recovery != nil || p.In.Restore != "":
 		return cluster.Unmet{Reason: "This is changed after the recovery.", Remedy: "Run requeen apply, then plan again."}
 	case p.IsAnotherRunActive():
 		return cluster.Unmet{
-			Reason: "Nothing is changed while another run is in progress on " + words.List(p.BusyNodes) + ".",
+			Reason: "Nothing is changed while another run is in progress on " + words.List(p.NodesWithOtherActiveRun) + ".",
 			Remedy: diag.Remedy(diag.RunInProgress),
 		}
 	case p.Sim.Margin().Spare < 0:
@@ -196,7 +196,7 @@ func (p *Planner) isResolvedByRecovery(u cluster.Unmet) bool {
 		return true
 	}
 	for _, s := range p.Plan.Steps {
-		m := p.Cluster.Membership.EntryByID(s.Entry)
+		m := p.Cluster.Membership.SwarmEntryByID(s.Entry)
 		if m != nil && s.Kind == document.RemoveNode && u.About == cluster.GoalRemoved(p.Cluster.Membership, m) {
 			return true
 		}
@@ -207,15 +207,15 @@ func (p *Planner) isResolvedByRecovery(u cluster.Unmet) bool {
 // addStepOnNode appends a step that runs on a declared node. format and args give the step's description.
 func (s *changePlanner) addStepOnNode(n *cluster.Node, step document.Step, format string, args ...any) {
 	step.Node, step.Reason = n.Declared.Name, words.Sentence(fmt.Sprintf(format, args...))
-	if step.Kind != document.Join && !s.getsNewNodeID[n.Declared.Name] {
+	if step.Kind != document.Join && !s.joiningNodeNames[n.Declared.Name] {
 		step.NodeID = cmp.Or(n.NodeID(), n.State.NodeID)
 	}
 	s.AppendStep(step)
 }
 
-// addStepOnEntry appends a step that changes the swarm's node entry m. n is the corresponding declared node, or nil if
+// addStepChangingSwarmNode appends a step that changes the swarm's node entry m. n is the corresponding declared node, or nil if
 // no node block declares it.
-func (s *changePlanner) addStepOnEntry(m *state.SwarmNode, n *cluster.Node, step document.Step, format string, args ...any) {
+func (s *changePlanner) addStepChangingSwarmNode(m *state.SwarmNode, n *cluster.Node, step document.Step, format string, args ...any) {
 	step.Entry = m.ID
 	if step.Change != nil {
 		step.OldNode = oldValues(m, step.Change)
@@ -231,7 +231,7 @@ func (s *changePlanner) addStepOnEntry(m *state.SwarmNode, n *cluster.Node, step
 // refuseGoal records why no step reaches a goal, so that the plan reports that reason.
 func (s *changePlanner) refuseGoal(goal cluster.Goal, node string, u cluster.Unmet) {
 	u.About, u.Node = goal, node
-	s.refusedGoals[goal] = u
+	s.refusalByGoal[goal] = u
 }
 
 // Summary returns the part of the plan's summary that lists the changes of nodes and settings, or "" if there are none.
@@ -250,7 +250,7 @@ func (p *Planner) Summary() string {
 			continue
 		}
 		name := s.Where()
-		switch m := p.Cluster.Membership.EntryByID(s.Entry); {
+		switch m := p.Cluster.Membership.SwarmEntryByID(s.Entry); {
 		case s.Tie != nil:
 			name = s.Tie.Service
 		case s.Service != "":
@@ -258,7 +258,7 @@ func (p *Planner) Summary() string {
 		case s.Node == "" && m != nil:
 			name = p.Cluster.Membership.DescribeEntry(m, nil)
 		}
-		if next := draft.StepVerb(s); next != does {
+		if next := draft.StepSummaryVerb(s); next != does {
 			flush()
 			does = next
 		}

@@ -22,8 +22,8 @@ import (
 
 // These are parts of the remedies for a refused node change.
 const (
-	writeBlocksRemedy = "replace the node blocks of the same names with the blocks below"
-	moveProcedureText = "To copy the data while the services run: requeen apply. " +
+	replaceNodeBlocksRemedy = "replace the node blocks of the same names with the blocks below"
+	moveProcedureText       = "To copy the data while the services run: requeen apply. " +
 		"To switch over, once for each node that gets data: requeen apply -cut-over. " +
 		"To finish the change: requeen apply."
 )
@@ -37,17 +37,17 @@ func dataSeparationRefusal(goal, reason, remedy string) cluster.Unmet {
 // their data, or a new host would replace a node that is still running and has data. Where possible, a reason includes
 // the node blocks that would move the data along.
 func (p *Planner) nodeChangeRefusals(separated []forecast.Result) (list []cluster.Unmet) {
-	living, lost := &suggestedEdits{Planner: p}, &suggestedEdits{Planner: p}
-	joining := p.joiningHosts()
+	living, lost := &suggestedNodeBlockEdits{Planner: p}, &suggestedNodeBlockEdits{Planner: p}
+	joining := p.joinableEmptyHosts()
 	var predecessors map[*cluster.Node][]*forecast.Node
 	if len(joining) > 0 {
-		predecessors = p.ForecastWorld.RunningPredecessors()
+		predecessors = p.SwarmAfterSteps.RunningPredecessorsBySuccessor()
 	}
 	for _, n := range joining {
 		for _, old := range predecessors[n] {
-			if data := p.ForecastWorld.DataHeldBy(old); !p.excludesAll(data, old.Name) {
-				living.suggestReplacement(old, n)
-				living.reasons = append(living.reasons, fmt.Sprintf(
+			if data := p.SwarmAfterSteps.DurableSourceIDsOn(old); !p.excludesAllSources(data, old.Name) {
+				living.suggestRedeclaringAndReplacing(old, n)
+				living.solvedProblemMessages = append(living.solvedProblemMessages, fmt.Sprintf(
 					"%s is a new host, but the node that it replaces is still running at %s, and holds %s.",
 					n.Declared.Name, addressOf(old), words.Some(data)))
 				living.affectedServices = append(living.affectedServices,
@@ -56,27 +56,27 @@ func (p *Planner) nodeChangeRefusals(separated []forecast.Result) (list []cluste
 		}
 	}
 	for _, r := range separated {
-		home := cmp.Or(lists.Find(r.HomeNodes, func(n *forecast.Node) bool { return !n.IsLost() }), r.HomeNodes[0])
+		home := cmp.Or(lists.Find(r.HomeNodes, func(n *forecast.Node) bool { return !n.WasLostBeforeChanges() }), r.HomeNodes[0])
 		edits, isEdited := living, false
-		if home.IsLost() {
-			edits, isEdited = lost, lost.suggestSuccessor(r, home)
+		if home.WasLostBeforeChanges() {
+			edits, isEdited = lost, lost.suggestSuccessorForLostNode(r, home)
 		} else if !r.Service.IsHalfUpdated() {
-			isEdited = living.suggestMove(r, home)
+			isEdited = living.suggestMoveFromRunningNode(r, home)
 		}
 		if !isEdited {
 			list = append(list, dataSeparationRefusal("keep "+r.Name+" with its data", r.Name+" "+r.Text,
-				p.manualRemedy(r, home)+" "+proceedWithoutDataRemedy(r)))
+				p.dataLossRemedyWithoutBlocks(r, home)+" "+proceedWithoutDataRemedy(r)))
 			continue
 		}
-		edits.reasons = append(edits.reasons, r.Name+" "+r.Text)
+		edits.solvedProblemMessages = append(edits.solvedProblemMessages, r.Name+" "+r.Text)
 		edits.affectedServices = append(edits.affectedServices, r)
 	}
 	if cluster.BackupBlockForMove(p.Cluster.Declared) == nil {
 		living.furtherInstructions = append(living.furtherInstructions, noBackupBlockReason+" "+addBackupBlockRemedy+".")
 	}
 	return slices.Concat(
-		living.unmetGoals("To move the data, "+writeBlocksRemedy+".", moveProcedureText),
-		lost.unmetGoals("To restore the data on the successor, "+writeBlocksRemedy+".", ""),
+		living.asUnmetGoalIfAny("To move the data, "+replaceNodeBlocksRemedy+".", moveProcedureText),
+		lost.asUnmetGoalIfAny("To restore the data on the successor, "+replaceNodeBlocksRemedy+".", ""),
 		list,
 	)
 }
@@ -86,15 +86,15 @@ func (p *Planner) nodeChangeRefusals(separated []forecast.Result) (list []cluste
 func proceedWithoutDataRemedy(results ...forecast.Result) string {
 	once := "To continue without the data: " + excludeDataCommand(results...)
 	ids := slices.Concat(lists.Map(results, func(r forecast.Result) []string { return r.Data })...)
-	if always := state.DisposableAdvice(ids...); always != "" {
+	if always := state.DeclareDisposableAdvice(ids...); always != "" {
 		return always + ". " + once
 	}
 	return once
 }
 
-// joiningHosts returns the empty hosts that are able to join the swarm in this plan.
-func (p *Planner) joiningHosts() []*cluster.Node {
-	return lists.Filter(p.hosts.EmptyHosts(), func(n *cluster.Node) bool {
+// joinableEmptyHosts returns the empty hosts that are able to join the swarm in this plan.
+func (p *Planner) joinableEmptyHosts() []*cluster.Node {
+	return lists.Filter(p.hosts.TargetedNodesInNoSwarm(), func(n *cluster.Node) bool {
 		return hosts.CheckJoinable(p.Cluster.Membership, n) == nil
 	})
 }
@@ -102,8 +102,8 @@ func (p *Planner) joiningHosts() []*cluster.Node {
 // findJoiningSuccessor returns a joining host that could run the service of a lost node, or nil if there is none. It
 // prefers a host that replaces no node yet, and among those a host with the lost node's role.
 func (p *Planner) findJoiningSuccessor(r forecast.Result) *cluster.Node {
-	able := lists.Filter(p.joiningHosts(), func(n *cluster.Node) bool {
-		_, fits := missingLabels(r, n)
+	able := lists.Filter(p.joinableEmptyHosts(), func(n *cluster.Node) bool {
+		_, fits := labelsNeededForConstraints(r, n)
 		return fits
 	})
 	hasRole := func(n *cluster.Node) bool { return n.Declared.Role == r.HomeNodes[0].Role }
@@ -115,13 +115,13 @@ func (p *Planner) findJoiningSuccessor(r forecast.Result) *cluster.Node {
 	)
 }
 
-// manualRemedy returns the remedy for a service that would lose its data, when requeen can't suggest node blocks that
+// dataLossRemedyWithoutBlocks returns the remedy for a service that would lose its data, when requeen can't suggest node blocks that
 // move the data along.
-func (p *Planner) manualRemedy(r forecast.Result, home *forecast.Node) string {
+func (p *Planner) dataLossRemedyWithoutBlocks(r forecast.Result, home *forecast.Node) string {
 	switch {
 	case r.Remedy != "":
 		return words.Sentence(r.Remedy)
-	case home.IsLost():
+	case home.WasLostBeforeChanges():
 		return words.Sentence(p.lostDataRemedy(r))
 	case r.Service.IsHalfUpdated():
 		return "The service's update is paused, and adding a placement constraint would resume it. " +
@@ -134,7 +134,7 @@ func (p *Planner) manualRemedy(r forecast.Result, home *forecast.Node) string {
 	case home.Declared != nil && !home.Declared.Entry.TakesTasks() && !r.LeavesDataBehind:
 		return fmt.Sprintf(`Activate %s first: give it availability = "active", `+
 			`and run requeen apply -target=%[1]s. Then apply the rest.`, home.Name)
-	case home.Drained() && !home.IsGone() && len(r.NodesWithoutData) > 0:
+	case home.Drained() && !home.IsOutOfSwarm() && len(r.NodesWithoutData) > 0:
 		return fmt.Sprintf(`To let it wait for %s, give %s availability = "pause" meanwhile.`,
 			home.Name, words.List(lists.Map(r.NodesWithoutData, func(n *forecast.Node) string { return n.Name })))
 	}
@@ -142,15 +142,15 @@ func (p *Planner) manualRemedy(r forecast.Result, home *forecast.Node) string {
 		"and write replaces = [%[1]q] into the new host's block.", home.Name)
 }
 
-// suggestedEdits collects the edits to node blocks that requeen suggests so that data moves together with its services.
-type suggestedEdits struct {
+// suggestedNodeBlockEdits collects the edits to node blocks that requeen suggests so that data moves together with its services.
+type suggestedNodeBlockEdits struct {
 	*Planner
-	// blocks holds the node blocks with the suggested edits applied.
-	blocks []*schema.Node
-	// replacements maps an old node to the new host that is suggested as its replacement.
-	replacements map[*forecast.Node]*cluster.Node
-	// reasons holds a sentence for each problem that the edits solve.
-	reasons []string
+	// editedBlocks holds the node blocks with the suggested edits applied.
+	editedBlocks []*schema.Node
+	// newHostByOldNode maps an old node to the new host that is suggested as its replacement.
+	newHostByOldNode map[*forecast.Node]*cluster.Node
+	// solvedProblemMessages holds a sentence for each problem that the edits solve.
+	solvedProblemMessages []string
 	// furtherInstructions holds instructions for further edits that the suggested blocks can't show, such as removing a
 	// block.
 	furtherInstructions []string
@@ -158,16 +158,16 @@ type suggestedEdits struct {
 	affectedServices []forecast.Result
 }
 
-// unmetGoals returns one unmet goal that suggests all the edited node blocks, or nil if there are no edits. Its remedy
+// asUnmetGoalIfAny returns one unmet goal that suggests all the edited node blocks, or nil if there are no edits. Its remedy
 // begins with how, and continues with then after the further edits.
-func (e *suggestedEdits) unmetGoals(how, then string) []cluster.Unmet {
+func (e *suggestedNodeBlockEdits) asUnmetGoalIfAny(how, then string) []cluster.Unmet {
 	if len(e.affectedServices) == 0 {
 		return nil
 	}
 	remedy := slices.Concat([]string{how}, e.furtherInstructions, []string{then, proceedWithoutDataRemedy(e.affectedServices...)})
-	u := dataSeparationRefusal("keep the services with their data", strings.Join(e.reasons, " ")+" No node is changed.",
+	u := dataSeparationRefusal("keep the services with their data", strings.Join(e.solvedProblemMessages, " ")+" No node is changed.",
 		strings.Join(strings.Fields(strings.Join(remedy, " ")), " "))
-	for _, b := range e.blocks {
+	for _, b := range e.editedBlocks {
 		// This can't fail, because the values come from a validated configuration and from node labels, which are
 		// UTF-8.
 		text, _ := schema.NodeSource(*b, "")
@@ -177,86 +177,86 @@ func (e *suggestedEdits) unmetGoals(how, then string) []cluster.Unmet {
 	return []cluster.Unmet{u}
 }
 
-// editableBlock returns the suggested block for a node, which the caller may edit. The first call for a node copies n.
-func (e *suggestedEdits) editableBlock(n schema.Node) *schema.Node {
-	if b := lists.Find(e.blocks, func(b *schema.Node) bool { return b.Name == n.Name }); b != nil {
+// findOrAddEditedBlock returns the suggested block for a node, which the caller may edit. The first call for a node copies n.
+func (e *suggestedNodeBlockEdits) findOrAddEditedBlock(n schema.Node) *schema.Node {
+	if b := lists.Find(e.editedBlocks, func(b *schema.Node) bool { return b.Name == n.Name }); b != nil {
 		return b
 	}
 	n.Labels, n.Takes, n.Replaces = maps.Clone(n.Labels), slices.Clone(n.Takes), slices.Clone(n.Replaces)
-	e.blocks = append(e.blocks, &n)
+	e.editedBlocks = append(e.editedBlocks, &n)
 	return &n
 }
 
-// suggestSuccessor suggests a successor for the lost node that held a service's data, by adding the lost node to that
+// suggestSuccessorForLostNode suggests a successor for the lost node that held a service's data, by adding the lost node to that
 // successor's replaces attribute. It returns false if no node is suitable, or if the lost node already has a successor.
-func (e *suggestedEdits) suggestSuccessor(r forecast.Result, home *forecast.Node) bool {
+func (e *suggestedNodeBlockEdits) suggestSuccessorForLostNode(r forecast.Result, home *forecast.Node) bool {
 	heir := e.findJoiningSuccessor(r)
 	misplaced := lists.Find(r.NodesWithoutData, func(n *forecast.Node) bool { return n.Declared != nil })
 	if heir == nil && misplaced != nil {
 		heir = misplaced.Declared
 	}
-	if heir == nil || e.ForecastWorld.Successor(home) != nil {
+	if heir == nil || e.SwarmAfterSteps.Successor(home) != nil {
 		return false
 	}
 	replacesHome := func(b *schema.Node) bool { return slices.Contains(b.Replaces, home.Name) }
-	if !slices.ContainsFunc(e.blocks, replacesHome) {
-		b := e.editableBlock(heir.Declared)
+	if !slices.ContainsFunc(e.editedBlocks, replacesHome) {
+		b := e.findOrAddEditedBlock(heir.Declared)
 		b.Replaces = append(b.Replaces, home.Name)
 	}
-	e.addRequiredLabels(r, e.Cluster.Membership.Node(lists.Find(e.blocks, replacesHome).Name))
+	e.addRequiredLabels(r, e.Cluster.Membership.Node(lists.Find(e.editedBlocks, replacesHome).Name))
 	if e.Cluster.Membership.Node(home.Name) != nil {
-		e.furtherInstructions = lists.AppendNew(e.furtherInstructions,
+		e.furtherInstructions = lists.AppendIfAbsent(e.furtherInstructions,
 			fmt.Sprintf("Remove the block of %s, unless it comes back.", home.Name))
 	}
 	return true
 }
 
-// suggestMove suggests the replaces or takes attribute that moves a service's data away from a node that is still
+// suggestMoveFromRunningNode suggests the replaces or takes attribute that moves a service's data away from a node that is still
 // running. It returns false if no such move is possible.
-func (e *suggestedEdits) suggestMove(r forecast.Result, home *forecast.Node) bool {
-	if home.Declared == nil && e.replacements[home] == nil {
-		e.suggestReplacement(home, e.findReplacementHost(r, home))
+func (e *suggestedNodeBlockEdits) suggestMoveFromRunningNode(r forecast.Result, home *forecast.Node) bool {
+	if home.Declared == nil && e.newHostByOldNode[home] == nil {
+		e.suggestRedeclaringAndReplacing(home, e.findReplacementHost(r, home))
 	}
-	if isReplaced := home.Declared == nil && e.replacements[home] != nil && e.replacements[home].Fresh(); isReplaced {
-		e.addRequiredLabels(r, e.replacements[home])
+	if isReplaced := home.Declared == nil && e.newHostByOldNode[home] != nil && e.newHostByOldNode[home].Fresh(); isReplaced {
+		e.addRequiredLabels(r, e.newHostByOldNode[home])
 		return true
 	}
 	target := e.bestTargetNode(r, home)
-	if target == nil || !canMoveWithTakes(r) || r.NodeWithAllData != nil {
+	if target == nil || !canMoveViaTakesAttribute(r) || r.NodeWithAllData != nil {
 		return false
 	}
 	if home.Declared == nil {
-		e.editableBlock(e.blockForUndeclaredNode(home, target))
-		e.furtherInstructions = lists.AppendNew(e.furtherInstructions,
+		e.findOrAddEditedBlock(e.blockForUndeclaredNode(home, target))
+		e.furtherInstructions = lists.AppendIfAbsent(e.furtherInstructions,
 			fmt.Sprintf("Remove the block of %s again once its data has moved.", home.Name))
 	}
 	for _, n := range e.Cluster.Declared.Nodes {
 		isIt := func(name string) bool { return name == r.Name || name == r.Application }
 		if n.Name != target.Declared.Name && slices.ContainsFunc(n.Takes, isIt) {
-			b := e.editableBlock(n)
+			b := e.findOrAddEditedBlock(n)
 			b.Takes = slices.DeleteFunc(b.Takes, isIt)
 		}
 	}
-	b := e.editableBlock(target.Declared)
-	b.Takes = lists.AppendNew(b.Takes, r.NamesForTakes()...)
+	b := e.findOrAddEditedBlock(target.Declared)
+	b.Takes = lists.AppendIfAbsent(b.Takes, r.NamesForTakesAttribute()...)
 	e.addRequiredLabels(r, target)
 	return true
 }
 
 // findReplacementHost returns a host that joins in this plan and is suitable to replace the old node for a service, or
 // nil if there is none.
-func (e *suggestedEdits) findReplacementHost(r forecast.Result, old *forecast.Node) *cluster.Node {
-	role := e.Cluster.Membership.EntryByID(old.ID).Role
-	return lists.Find(e.joiningHosts(), func(n *cluster.Node) bool {
-		_, fits := missingLabels(r, n)
-		isFree := !slices.Contains(slices.Collect(maps.Values(e.replacements)), n)
+func (e *suggestedNodeBlockEdits) findReplacementHost(r forecast.Result, old *forecast.Node) *cluster.Node {
+	role := e.Cluster.Membership.SwarmEntryByID(old.ID).Role
+	return lists.Find(e.joinableEmptyHosts(), func(n *cluster.Node) bool {
+		_, fits := labelsNeededForConstraints(r, n)
+		isFree := !slices.Contains(slices.Collect(maps.Values(e.newHostByOldNode)), n)
 		return fits && isFree && (n.IsManager() || role == state.RoleWorker)
 	})
 }
 
-// suggestReplacement suggests that a running, undeclared node is declared again, and that the new host n is declared as
+// suggestRedeclaringAndReplacing suggests that a running, undeclared node is declared again, and that the new host n is declared as
 // its replacement. It does nothing if n is nil.
-func (e *suggestedEdits) suggestReplacement(old *forecast.Node, n *cluster.Node) {
+func (e *suggestedNodeBlockEdits) suggestRedeclaringAndReplacing(old *forecast.Node, n *cluster.Node) {
 	if n == nil {
 		return
 	}
@@ -267,19 +267,19 @@ func (e *suggestedEdits) suggestReplacement(old *forecast.Node, n *cluster.Node)
 			next.Name = old.Name + "-new"
 		}
 	}
-	e.editableBlock(e.blockForUndeclaredNode(old, n))
-	b := e.editableBlock(next)
-	b.Replaces = lists.AppendNew(b.Replaces, old.Name)
-	if e.replacements == nil {
-		e.replacements = map[*forecast.Node]*cluster.Node{}
+	e.findOrAddEditedBlock(e.blockForUndeclaredNode(old, n))
+	b := e.findOrAddEditedBlock(next)
+	b.Replaces = lists.AppendIfAbsent(b.Replaces, old.Name)
+	if e.newHostByOldNode == nil {
+		e.newHostByOldNode = map[*forecast.Node]*cluster.Node{}
 	}
-	e.replacements[old] = n
+	e.newHostByOldNode[old] = n
 }
 
 // blockForUndeclaredNode builds a node block for a swarm node that is no longer declared. It copies the connection
 // settings from the node like.
-func (e *suggestedEdits) blockForUndeclaredNode(old *forecast.Node, like *cluster.Node) schema.Node {
-	entry := e.Cluster.Membership.EntryByID(old.ID)
+func (e *suggestedNodeBlockEdits) blockForUndeclaredNode(old *forecast.Node, like *cluster.Node) schema.Node {
+	entry := e.Cluster.Membership.SwarmEntryByID(old.ID)
 	b := schema.Node{
 		Name:       old.Name,
 		Address:    addressOf(old),
@@ -300,18 +300,18 @@ func addressOf(n *forecast.Node) string { return state.HostOf(cmp.Or(n.ManagerAd
 // bestTargetNode returns the declared node that is best suited to take a service from its home node, or nil if none
 // fits. It prefers a node that keeps its role, needs no further labels, and is already suggested to take other
 // services.
-func (e *suggestedEdits) bestTargetNode(r forecast.Result, home *forecast.Node) (best *cluster.Node) {
+func (e *suggestedNodeBlockEdits) bestTargetNode(r forecast.Result, home *forecast.Node) (best *cluster.Node) {
 	least := 0
-	for _, n := range e.ForecastWorld.SchedulableNodes() {
+	for _, n := range e.SwarmAfterSteps.SchedulableNodes() {
 		if n == home || n.Declared == nil || n.Declared == home.Declared || n.Declared.Declared.Connection.None {
 			continue
 		}
-		labels, fits := missingLabels(r, n.Declared)
+		labels, fits := labelsNeededForConstraints(r, n.Declared)
 		cost := 4 * len(labels)
-		if !slices.ContainsFunc(e.blocks, func(b *schema.Node) bool { return b.Name == n.Name && len(b.Takes) > 0 }) {
+		if !slices.ContainsFunc(e.editedBlocks, func(b *schema.Node) bool { return b.Name == n.Name && len(b.Takes) > 0 }) {
 			cost += 2
 		}
-		if n.Role != e.Cluster.Membership.EntryByID(home.ID).Role {
+		if n.Role != e.Cluster.Membership.SwarmEntryByID(home.ID).Role {
 			cost++
 		}
 		if hasOtherRole := n.Declared.Entry != nil && n.Declared.Entry.Role != n.Role; hasOtherRole {
@@ -325,16 +325,16 @@ func (e *suggestedEdits) bestTargetNode(r forecast.Result, home *forecast.Node) 
 	return best
 }
 
-// missingLabels returns the labels that a node needs in order to satisfy a service's constraints. fits is false if
+// labelsNeededForConstraints returns the labels that a node needs in order to satisfy a service's constraints. fits is false if
 // adding labels is not enough. Constraints that name a node are ignored, because a move rewrites them.
-func missingLabels(r forecast.Result, n *cluster.Node) (labels map[string]string, fits bool) {
+func labelsNeededForConstraints(r forecast.Result, n *cluster.Node) (labels map[string]string, fits bool) {
 	labels = map[string]string{}
-	entry := state.SwarmNode{Role: n.Declared.Role, Labels: desiredLabels(n), Description: n.Host.Engine.Description}
+	entry := state.SwarmNode{Role: n.Declared.Role, Labels: declaredOrCurrentLabels(n), Description: n.Host.Engine.Description}
 	for _, text := range r.UnsatisfiedConstraints(&forecast.Node{SwarmNode: entry}) {
 		switch c := placement.Parse(text); {
-		case c.NamesNode():
-		case c.Label() != "" && c.IsEqual:
-			labels[c.Label()] = c.Value
+		case c.TestsNodeIDOrHostname():
+		case c.NodeLabelKey() != "" && c.IsEqualsOperator:
+			labels[c.NodeLabelKey()] = c.Value
 		default:
 			return nil, false
 		}
@@ -343,10 +343,10 @@ func missingLabels(r forecast.Result, n *cluster.Node) (labels map[string]string
 }
 
 // addRequiredLabels adds the labels that a service needs to the suggested block of node n.
-func (e *suggestedEdits) addRequiredLabels(r forecast.Result, n *cluster.Node) {
-	b := lists.Find(e.blocks, func(b *schema.Node) bool { return b.Address == n.Declared.Address })
-	if missing, _ := missingLabels(r, n); len(missing) > 0 {
-		labels := sensitive.MaskLabels(cluster.Unmarked(desiredLabels(n)))
+func (e *suggestedNodeBlockEdits) addRequiredLabels(r forecast.Result, n *cluster.Node) {
+	b := lists.Find(e.editedBlocks, func(b *schema.Node) bool { return b.Address == n.Declared.Address })
+	if missing, _ := labelsNeededForConstraints(r, n); len(missing) > 0 {
+		labels := sensitive.MaskSecretLabels(cluster.Unmarked(declaredOrCurrentLabels(n)))
 		for key, value := range labels {
 			if value == sensitive.Mask {
 				labels[key] = "VALUE" // The user has to fill in the secret value.
@@ -358,8 +358,8 @@ func (e *suggestedEdits) addRequiredLabels(r forecast.Result, n *cluster.Node) {
 	}
 }
 
-// desiredLabels returns the node's declared labels, or its current labels if its block declares none.
-func desiredLabels(n *cluster.Node) map[string]string {
+// declaredOrCurrentLabels returns the node's declared labels, or its current labels if its block declares none.
+func declaredOrCurrentLabels(n *cluster.Node) map[string]string {
 	if n.Declared.Labels == nil && n.Entry != nil {
 		return n.Entry.Labels
 	}

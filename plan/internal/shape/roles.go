@@ -19,7 +19,7 @@ import (
 // promote plans that workers become managers, one after the other.
 func (s *changePlanner) promote() {
 	for _, n := range s.Cluster.Membership.Nodes {
-		if !s.WantsNode(n.Declared.Name) || !n.IsManager() || n.Entry == nil || n.Doubt != nil || s.Cluster.Drift.IsConsideredDead(n) || s.moving(n) || cluster.RoleDifference(n) == "" {
+		if !s.TargetFlagCoversNode(n.Declared.Name) || !n.IsManager() || n.Entry == nil || n.Doubt != nil || s.Cluster.Drift.IsConsideredDead(n) || s.moving(n) || cluster.RoleDifference(n) == "" {
 			continue
 		}
 		if n.AwaitsRaftAdmission() {
@@ -29,8 +29,8 @@ func (s *changePlanner) promote() {
 			s.refuseGoal(cluster.GoalRole(n), n.Declared.Name, *u)
 			continue
 		}
-		s.reachedGoals[cluster.GoalRole(n)] = true
-		s.addStepOnEntry(n.Entry, n, document.Step{Kind: document.Promote, Risk: document.Safe, TimeoutSeconds: draft.Seconds(roleTimeout)},
+		s.goalsReachedBySteps[cluster.GoalRole(n)] = true
+		s.addStepChangingSwarmNode(n.Entry, n, document.Step{Kind: document.Promote, Risk: document.Safe, TimeoutSeconds: draft.Seconds(roleTimeout)},
 			"%s Promotes it. It then counts for the quorum", cluster.RoleDifference(n))
 	}
 }
@@ -73,14 +73,14 @@ func (s *changePlanner) findDrops() {
 	// What is not declared is removed before what is dead: with its entry gone a dead
 	// node could not be told apart from the rest any more.
 	for _, m := range s.Cluster.Drift.EntriesToPrune() {
-		if !s.WantsNode("") {
+		if !s.TargetFlagCoversNode("") {
 			break
 		}
 		s.demotionsAndRemovals = append(s.demotionsAndRemovals, &drop{entry: m, goal: cluster.GoalRemoved(s.Cluster.Membership, m), remove: true,
 			why: fmt.Sprintf("%s %s is not in the configuration, and cluster.prune_nodes is set. The swarm sees it as %s.", words.Capital(m.Role), s.Cluster.Membership.DescribeEntry(m, nil), cmp.Or(m.Status, "unknown"))})
 	}
 	for _, n := range s.Cluster.Membership.Nodes {
-		if !s.WantsNode(n.Declared.Name) {
+		if !s.TargetFlagCoversNode(n.Declared.Name) {
 			continue
 		}
 		switch {
@@ -108,7 +108,7 @@ func (s *changePlanner) findDrops() {
 		if d.done && !d.remove {
 			s.refuseGoal(d.goal, d.node.Declared.Name, cluster.Unmet{Code: diag.NodeDiffers,
 				Reason: d.why + " It is not a voting member of the quorum, so the swarm can't demote it.",
-				Remedy: cluster.OnManager("docker node rm --force "+s.Cluster.Membership.NodeArgument(d.entry)) + " (then plan again)"})
+				Remedy: cluster.OnManager("docker node rm --force "+s.Cluster.Membership.UniqueHostnameOrID(d.entry)) + " (then plan again)"})
 		}
 	}
 }
@@ -136,9 +136,9 @@ func (s *changePlanner) demote(d *drop) {
 	}
 	d.done = true
 	if !d.remove {
-		s.reachedGoals[d.goal] = true
+		s.goalsReachedBySteps[d.goal] = true
 	}
-	s.addStepOnEntry(d.entry, d.node, document.Step{Kind: document.Demote, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(roleTimeout)}, "%s %s", d.why, s.demoted(d.entry))
+	s.addStepChangingSwarmNode(d.entry, d.node, document.Step{Kind: document.Demote, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(roleTimeout)}, "%s %s", d.why, s.demoted(d.entry))
 }
 
 // demoted says what the demotion of a manager is for the quorum.

@@ -31,7 +31,7 @@ func (s *changePlanner) markNew(n *cluster.Node, change *document.NodeChange) (u
 	if len(s.Cluster.Declared.Cluster.Rebalance) == 0 || change.Availability != "" || s.Plan.Creates() {
 		return ""
 	}
-	s.nodesToRebalance = append(s.nodesToRebalance, newcomer{n, true, cluster.Unmarked(change.Labels)})
+	s.newNodesToRebalanceOnto = append(s.newNodesToRebalanceOnto, newcomer{n, true, cluster.Unmarked(change.Labels)})
 	change.Labels = pending(change.Labels)
 	return ". The requeen label is removed once services are spread over " + n.Declared.Name
 }
@@ -47,7 +47,7 @@ func (s *changePlanner) findNew(n *cluster.Node, change *document.NodeChange) {
 		labels, change.Labels = cluster.Unmarked(change.Labels), pending(change.Labels)
 	}
 	if n.IsReady() {
-		s.nodesToRebalance = append(s.nodesToRebalance, newcomer{n, false, labels})
+		s.newNodesToRebalanceOnto = append(s.newNodesToRebalanceOnto, newcomer{n, false, labels})
 	}
 }
 
@@ -77,22 +77,22 @@ func pending(labels map[string]string) map[string]string {
 // rebalance spreads the named services anew where nodes have joined that take tasks, by
 // this plan or by one that was cut, and takes the marks off.
 func (s *changePlanner) rebalance() {
-	if len(s.nodesToRebalance) == 0 || !s.WantsNode("") {
+	if len(s.newNodesToRebalanceOnto) == 0 || !s.TargetFlagCoversNode("") {
 		return
 	}
 	via := s.throughAtEnd()
-	names := lists.Map(s.nodesToRebalance, func(n newcomer) string { return n.node.Declared.Name })
+	names := lists.Map(s.newNodesToRebalanceOnto, func(n newcomer) string { return n.node.Declared.Name })
 	for _, service := range s.Cluster.Declared.Cluster.Rebalance {
 		if via == nil {
 			break // no declared manager is left to ask
 		}
-		notice := s.StopFirstNotice(service, s.HasStartFirstOrder(service))
+		notice := s.StopFirstNoticeIfNeeded(service, s.HasStartFirstOrder(service))
 		s.addStepOnNode(via, document.Step{Kind: document.Rebalance, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(rebalanceTimeout),
 			Service: service, Notice: strings.TrimSpace(notice)},
 			"Restarts the tasks of service %s by its own update rules, so that they are spread over %s, too. A swarm does not do that by itself.%s",
 			service, words.Some(names), notice)
 	}
-	for _, n := range s.nodesToRebalance {
+	for _, n := range s.newNodesToRebalanceOnto {
 		step := document.Step{Kind: document.UpdateNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Change: &document.NodeChange{Labels: n.labels}}
 		const why = "The services are spread over %s. Removes the label that marked it as new (%s)"
 		if n.joins {
@@ -100,7 +100,7 @@ func (s *changePlanner) rebalance() {
 		} else {
 			entry := *n.node.Entry
 			entry.Labels = n.labels // An earlier step has made any other change to the labels.
-			s.addStepOnEntry(&entry, n.node, step, why, n.node.Declared.Name, state.RebalanceLabel)
+			s.addStepChangingSwarmNode(&entry, n.node, step, why, n.node.Declared.Name, state.RebalanceLabel)
 		}
 	}
 }
@@ -116,7 +116,7 @@ func (s *changePlanner) updateSwarm(cfg *schema.Config, st *state.State, via *cl
 			parts, goals = []string{"auto-lock " + words.OnOff(*on)}, []cluster.Goal{cluster.GoalAutolock(*on)}
 		}
 	}
-	if len(parts) == 0 || !s.WantsNode("") {
+	if len(parts) == 0 || !s.TargetFlagCoversNode("") {
 		return
 	}
 	if via == nil {
@@ -136,14 +136,14 @@ func (s *changePlanner) updateSwarm(cfg *schema.Config, st *state.State, via *cl
 		if *c.Autolock {
 			step.TimeoutSeconds = draft.Seconds(hosts.KeyTimeout)
 			end = ". From then on, a manager that restarts waits for the unlock key"
-			if to, _ := s.hosts.UnlockKeyDestination(); to != nil {
+			if to, _ := s.hosts.RotatedUnlockKeyDestination(); to != nil {
 				step.KeyTo = to
-				end += ". The key " + hosts.DescribeKeyDestination(to)
+				end += ". The key " + hosts.DescribeUnlockKeyDestination(to)
 			}
 		}
 	}
 	for _, goal := range goals {
-		s.reachedGoals[goal] = true
+		s.goalsReachedBySteps[goal] = true
 	}
 	s.addStepOnNode(via, step, "Changes the swarm's settings as declared: %s%s", words.List(parts), end)
 }

@@ -14,7 +14,7 @@ import (
 func TestThePlanAfterAKilledRunRestoresUpdateSettings(t *testing.T) {
 	for update, want := range map[swarm.UpdateState]bool{swarm.UpdateStateCompleted: true, swarm.UpdateStateUpdating: false} {
 		w := recordedOnW1(t)
-		w.services[0].Spec.Labels = map[string]string{state.StopFirstLabel: "order=start-first"}
+		w.services[0].Spec.Labels = map[string]string{state.StopFirstOverrideLabel: "order=start-first"}
 		w.services[0].UpdateStatus = &swarm.UpdateStatus{State: update}
 		restores := func(s plan.Step) bool {
 			return s.Kind == plan.Resume && strings.Contains(s.Reason, "own update settings")

@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// gitRoot returns the root of the Git repository that contains dir, which is absolute and need not exist. Without a
+// gitRootOrFallbackDir returns the root of the Git repository that contains dir, which is absolute and need not exist. Without a
 // repository, it returns the working directory if that contains dir, and otherwise dir.
-func gitRoot(dir string) string {
+func gitRootOrFallbackDir(dir string) string {
 	for at := dir; at != filepath.Dir(at); at = filepath.Dir(at) {
 		if _, err := os.Lstat(filepath.Join(at, ".git")); err == nil {
 			return at

@@ -115,8 +115,8 @@ func findKnownHostsLines(ctx context.Context, name string, files ...string) (ent
 	return entries
 }
 
-// hostKeys is the result of merging the host keys that the user trusts into knownHostsFile.
-type hostKeys struct {
+// hostKeyMergeResult is the result of merging the host keys that the user trusts into knownHostsFile.
+type hostKeyMergeResult struct {
 	// fileContent is the new content of knownHostsFile.
 	fileContent string
 	// hostsWithoutKey lists the hosts for which no key is known.
@@ -127,9 +127,9 @@ type hostKeys struct {
 	hostsNeedingUserConfig []string
 }
 
-// collectHostKeys adds the host keys that the user's SSH client trusts to those in file, without writing the file. It
+// mergeUserTrustedHostKeys adds the host keys that the user's SSH client trusts to those in file, without writing the file. It
 // never fetches a key from the network. It replaces no key, because the user's own entry may be the outdated one.
-func collectHostKeys(ctx context.Context, targets []schema.Target, file string) (keys hostKeys, err error) {
+func mergeUserTrustedHostKeys(ctx context.Context, targets []schema.Target, file string) (keys hostKeyMergeResult, err error) {
 	if keys.fileContent, err = readFileOrEmpty(file); err != nil {
 		return keys, err
 	}

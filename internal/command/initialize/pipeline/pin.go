@@ -16,9 +16,9 @@ import (
 	"time"
 )
 
-// pinFile is the name of the file that selects the requeen archive which jobs install. Its only line has the archive's
+// archivePinFileName is the name of the file that selects the requeen archive which jobs install. Its only line has the archive's
 // SHA-256 and URL.
-const pinFile = "requeen.pin"
+const archivePinFileName = "requeen.pin"
 
 const downloadTimeout = 10 * time.Minute
 
@@ -36,8 +36,8 @@ func releaseURL(version string) string {
 	return fmt.Sprintf(format, version)
 }
 
-// downloadAndPin downloads an archive, and returns the line of pinFile that selects it.
-func downloadAndPin(ctx context.Context, address string) (string, error) {
+// downloadAndBuildPinLine downloads an archive, and returns the line of archivePinFileName that selects it.
+func downloadAndBuildPinLine(ctx context.Context, address string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
 	defer cancel()
 	u, err := url.Parse(address)

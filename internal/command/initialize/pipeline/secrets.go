@@ -19,9 +19,9 @@ type secret struct{ Name, Description string }
 // schema.Outside.Environment omits that variable, because only recoveries need it.
 var unlockKeyVariablePattern = regexp.MustCompile(`(?m)^\s*unlock_key\s*=.*\benv\("(\w+)"\)`)
 
-// StorageVariables returns the environment variables that configure access to the backup repository at url: the usual
+// StorageEnvNames returns the environment variables that configure access to the backup repository at url: the usual
 // credentials, and the optional settings. Both are nil for a storage that has no such variables.
-func StorageVariables(url string) (usual, others []string) {
+func StorageEnvNames(url string) (usual, others []string) {
 	switch scheme, _, _ := strings.Cut(url, ":"); scheme {
 	case "s3":
 		return []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"},
@@ -50,7 +50,7 @@ func requiredSecrets(cfg *schema.Config, forge string) (list []secret) {
 		if !r.Plaintext {
 			add("the contents of "+cmp.Or(r.Identity, "the identity file"), "REQUEEN_IDENTITY")
 		}
-		usual, others := StorageVariables(r.URL)
+		usual, others := StorageEnvNames(r.URL)
 		others = slices.DeleteFunc(others, func(name string) bool { return os.Getenv(name) == "" })
 		add(fmt.Sprintf("for repository %q", r.Name), append(usual, others...)...)
 	}

@@ -32,16 +32,16 @@ const (
 	// notForkExpression is the workflow expression that is false for a pull request from a fork. It is true for events
 	// without a pull request, because both sides are then null.
 	notForkExpression = "github.event.pull_request.head.repo.id == github.event.pull_request.base.repo.id"
-	// runnerByOrigin selects another runner for forks. Gitea sends a job to a runner before it evaluates "if", so
+	// separateForkRunnerYAML selects another runner for forks. Gitea sends a job to a runner before it evaluates "if", so
 	// runs-on has to decide.
-	runnerByOrigin = "    # A fork's pull request gets another runner and no secrets, and is only validated.\n" +
+	separateForkRunnerYAML = "    # A fork's pull request gets another runner and no secrets, and is only validated.\n" +
 		"    runs-on: ${{ " + notForkExpression + " && 'swarm' || '%s' }}"
-	runnerWithoutForks = "    if: " + notForkExpression + " # not for forks\n    runs-on: swarm"
+	skipForksRunnerYAML = "    if: " + notForkExpression + " # not for forks\n    runs-on: swarm"
 
-	// currentMergeRef makes the rerun of a pull request's job check out GitHub's current test merge. By default, a
+	// currentTestMergeRefExpression makes the rerun of a pull request's job check out GitHub's current test merge. By default, a
 	// rerun gets the merge commit of the first run, whose plan would undo later merges. Other events keep their own
 	// commit.
-	currentMergeRef = "${{ github.event_name == 'pull_request' && github.ref || '' }}"
+	currentTestMergeRefExpression = "${{ github.event_name == 'pull_request' && github.ref || '' }}"
 
 	gitLabManualJobRule = `    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "web"
       when: manual # start only the job of the swarm that the request is for
@@ -90,14 +90,14 @@ func (w workflow) render() string {
 	switch w.Forge {
 	case GitHub:
 		checkout = "actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0"
-		checkoutInputs = `{ persist-credentials: false, ref: "` + currentMergeRef + `" }`
+		checkoutInputs = `{ persist-credentials: false, ref: "` + currentTestMergeRefExpression + `" }`
 		mergeQueue = "  merge_group:\n"
 		permissions = "permissions: { contents: read, pull-requests: write, statuses: write }\n"
-		runner = fmt.Sprintf(runnerByOrigin, "ubuntu-latest") + "\n    timeout-minutes: 1440"
+		runner = fmt.Sprintf(separateForkRunnerYAML, "ubuntu-latest") + "\n    timeout-minutes: 1440"
 	case Gitea:
-		runner = fmt.Sprintf(runnerByOrigin, "forks") // By default, every Gitea runner has the label ubuntu-latest.
+		runner = fmt.Sprintf(separateForkRunnerYAML, "forks") // By default, every Gitea runner has the label ubuntu-latest.
 	case Forgejo:
-		runner = runnerWithoutForks
+		runner = skipForksRunnerYAML
 	case GitLab:
 		template = gitlabTemplate
 		if w.Dir != "." {

@@ -16,26 +16,26 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Acceptance is one problem that a value of -approve accepts.
-type Acceptance struct {
+// AcceptedProblem is one problem that a value of -approve accepts.
+type AcceptedProblem struct {
 	Code string
 	// Clause describes the problem. Another problem with the same code has another clause.
 	Clause string
 }
 
-// Acceptances returns the observed problems that the approvals accept. now must be built from known.
-func (g Given) Acceptances(known observation.Knowledge, now assessment.Outcome) (list []Acceptance) {
-	st := known.MostComplete()
+// AcceptedProblems returns the observed problems that the approvals accept. now must be built from known.
+func (g Given) AcceptedProblems(known observation.Knowledge, now assessment.VerdictInput) (list []AcceptedProblem) {
+	st := known.InventoryOrLatestObservation()
 	if st == nil {
 		return nil
 	}
 	add := func(code string, clauses ...string) {
 		for _, clause := range clauses {
-			list = lists.AppendNew(list, Acceptance{code, clause})
+			list = lists.AppendIfAbsent(list, AcceptedProblem{code, clause})
 		}
 	}
 	for _, f := range g.AcceptedSuspectCopies(now) {
-		add(diag.DataShrunk, f.Reason()+describeLastLoss(st, f.Sources[0]))
+		add(diag.DataShrunk, f.Reason()+describeBackupBeforeLastLoss(st, f.Sources[0]))
 	}
 	if slices.Contains(g.Codes, diag.BackupsVanished) {
 		add(diag.BackupsVanished, describeVanishedBackups(st)...)
@@ -44,11 +44,11 @@ func (g Given) Acceptances(known observation.Knowledge, now assessment.Outcome) 
 		return list
 	}
 	for _, home := range cluster.Join(now.Config, st).Homes.All() {
-		if slices.Contains(g.AcceptedData, home.ID) {
-			add(diag.DataLeftBehind, describeHomeProblems(home)...)
+		if slices.Contains(g.AcceptedCurrentCopyDataIDs, home.ID) {
+			add(diag.DataLeftBehind, describeDataHomeProblems(home)...)
 		}
 	}
-	if record := st.Swarm.Record; g.MayReplaceRecord() && record.IsUnusable() {
+	if record := st.Swarm.Record; g.MayOverwriteUnusableStateRecord() && record.IsUnusable() {
 		source := "a manager's copy"
 		if record.CopyFrom == "" {
 			source = "a rebuilt one"
@@ -59,7 +59,7 @@ func (g Given) Acceptances(known observation.Knowledge, now assessment.Outcome) 
 }
 
 // AcceptedSuspectCopies returns the flaws of the suspect copies that the approvals accept.
-func (g Given) AcceptedSuspectCopies(now assessment.Outcome) []verdict.Flaw {
+func (g Given) AcceptedSuspectCopies(now assessment.VerdictInput) []verdict.Flaw {
 	if len(g.Codes) == 0 {
 		return nil
 	}
@@ -68,8 +68,8 @@ func (g Given) AcceptedSuspectCopies(now assessment.Outcome) []verdict.Flaw {
 	})
 }
 
-// describeLastLoss names the backup that precedes a source's newest loss, since two losses may have the same description.
-func describeLastLoss(st *state.State, source string) (text string) {
+// describeBackupBeforeLastLoss names the backup that precedes a source's newest loss, since two losses may have the same description.
+func describeBackupBeforeLastLoss(st *state.State, source string) (text string) {
 	for _, r := range st.Repositories {
 		for _, b := range r.Backups {
 			if d := b.Source(source); d != nil && d.LostSince != "" {
@@ -82,22 +82,22 @@ func describeLastLoss(st *state.State, source string) (text string) {
 
 func describeVanishedBackups(st *state.State) (clauses []string) {
 	for _, r := range st.Repositories {
-		if ids := lists.Set(lists.Map(r.Lost, func(a state.Absence) string { return a.ID })); len(ids) > 0 {
+		if ids := lists.SortedUnique(lists.Map(r.Lost, func(a state.Absence) string { return a.ID })); len(ids) > 0 {
 			clauses = append(clauses, fmt.Sprintf("repository %q has lost %s", r.Name, words.List(ids)))
 		}
 	}
 	return clauses
 }
 
-func describeHomeProblems(h cluster.Home) (clauses []string) {
+func describeDataHomeProblems(h cluster.Home) (clauses []string) {
 	names := func(hosts []state.HomeHost) string {
-		return words.List(lists.Set(lists.Map(hosts, func(on state.HomeHost) string { return on.Name })))
+		return words.List(lists.SortedUnique(lists.Map(hosts, func(on state.HomeHost) string { return on.Name })))
 	}
 	switch {
 	case len(h.MisplacedHosts) > 0:
 		clauses = append(clauses,
 			fmt.Sprintf("%s runs on %s without its %s from %s", h.Service, names(h.MisplacedHosts), h.ID, names(h.Hosts)))
-	case h.MayBeMirrored():
+	case h.HasOnlyPossibleMirrorConflicts():
 		clauses = append(clauses, h.Service+" "+cluster.DescribeUnexplainedWrites(h.ID, names(h.ConflictingHosts())))
 	case len(h.ConflictingCopies) > 0:
 		clauses = append(clauses, fmt.Sprintf("%s loses what it wrote to %s on %s", h.Service, h.ID, names(h.ConflictingHosts())))
@@ -111,11 +111,11 @@ func describeHomeProblems(h cluster.Home) (clauses []string) {
 // DescribeSplitData returns a sentence, with a space before it, for each pair of services that stop sharing their data
 // because another copy is accepted. st is an observation from before that is recorded, or nil.
 func (g Given) DescribeSplitData(cfg *schema.Config, st *state.State) (text string) {
-	if len(g.AcceptedData) == 0 || st == nil || st.Swarm == nil {
+	if len(g.AcceptedCurrentCopyDataIDs) == 0 || st == nil || st.Swarm == nil {
 		return ""
 	}
 	homes := cluster.Join(cfg, st).Homes.All()
-	for _, id := range g.AcceptedData {
+	for _, id := range g.AcceptedCurrentCopyDataIDs {
 		users := lists.Filter(homes, func(h cluster.Home) bool { return h.ID == id })
 		misplaced := lists.Find(users, func(h cluster.Home) bool { return len(h.MisplacedHosts) > 0 })
 		isFormerHome := func(on state.HomeHost) bool {

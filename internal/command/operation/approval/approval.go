@@ -26,12 +26,12 @@ import (
 type Given struct {
 	// Codes are the values of -approve.
 	Codes []string
-	// AcceptedData lists the IDs of the data whose services keep the copy that they run with now.
-	AcceptedData []string
-	// FileDigest is the digest of the plan file that the command applies, or "".
-	FileDigest string
-	// Reviewed is set if the reviewer has seen an earlier plan than the file. Only the backups that it lists are deleted.
-	Reviewed *review.Effects
+	// AcceptedCurrentCopyDataIDs lists the IDs of the data whose services keep the copy that they run with now.
+	AcceptedCurrentCopyDataIDs []string
+	// PlanFileDigest is the digest of the plan file that the command applies, or "".
+	PlanFileDigest string
+	// EarlierReviewedEffects is set if the reviewer has seen an earlier plan than the file. Only the backups that it lists are deleted.
+	EarlierReviewedEffects *review.Effects
 }
 
 // FromCodes returns the approvals that the values of -approve give.
@@ -39,22 +39,24 @@ func FromCodes(codes []string) Given {
 	given := Given{Codes: codes}
 	for _, code := range codes {
 		if id, isOfData := strings.CutPrefix(code, diag.DataLeftBehind+":"); isOfData {
-			given.AcceptedData = append(given.AcceptedData, id)
+			given.AcceptedCurrentCopyDataIDs = append(given.AcceptedCurrentCopyDataIDs, id)
 		}
 	}
 	return given
 }
 
-// MayReplaceRecord reports whether the command may overwrite a state record that is unreadable or of a newer release.
-func (g Given) MayReplaceRecord() bool { return slices.Contains(g.Codes, diag.RecordUnusable) }
+// MayOverwriteUnusableStateRecord reports whether the command may overwrite a state record that is unreadable or of a newer release.
+func (g Given) MayOverwriteUnusableStateRecord() bool {
+	return slices.Contains(g.Codes, diag.RecordUnusable)
+}
 
-// WithReplacedDirectories returns a copy in which the approval of a suspect copy also accepts the directory that it was
+// WithReplacedDirectoriesAccepted returns a copy in which the approval of a suspect copy also accepts the directory that it was
 // read from, if an observation shows that directory as replaced.
-func (g Given) WithReplacedDirectories(cfg *schema.Config, st *state.State) Given {
+func (g Given) WithReplacedDirectoriesAccepted(cfg *schema.Config, st *state.State) Given {
 	for _, code := range g.Codes {
 		id, isOfCopy := strings.CutPrefix(code, diag.DataShrunk+":")
-		if isOfCopy && cluster.Join(cfg, st).Homes.IsReportedAsReplaced(id) {
-			g.AcceptedData = lists.AppendNew(slices.Clip(g.AcceptedData), id)
+		if isOfCopy && cluster.Join(cfg, st).Homes.IsReplacementAlreadyReported(id) {
+			g.AcceptedCurrentCopyDataIDs = lists.AppendIfAbsent(slices.Clip(g.AcceptedCurrentCopyDataIDs), id)
 		}
 	}
 	return g
@@ -72,9 +74,9 @@ func Ask(ws *workspace.Workspace, p *plan.Plan, flags apply.Approval) (apply.App
 			view.DescribeApprovalReason(p, needed), strings.Join(needed, ", "))
 		answer = p.Cluster
 	}
-	err := ws.Confirm(question, answer, "Nothing was changed.",
+	err := ws.RequireTypedAnswer(question, answer, "Nothing was changed.",
 		"-auto-approve, or use a reviewed plan file: requeen plan -out FILE, then requeen apply FILE")
-	if exit, isDeclined := errors.AsType[terminal.ExitStatus](err); isDeclined {
+	if exit, isDeclined := errors.AsType[terminal.SilentExitStatus](err); isDeclined {
 		return flags, DeclinedError{exit}
 	}
 	flags.Typed = err == nil && answer != "yes"
@@ -82,13 +84,13 @@ func Ask(ws *workspace.Workspace, p *plan.Plan, flags apply.Approval) (apply.App
 }
 
 // DeclinedError reports that the user has not given the answer that approves a plan. Its message is already printed.
-type DeclinedError struct{ terminal.ExitStatus }
+type DeclinedError struct{ terminal.SilentExitStatus }
 
 // Unwrap returns the command's exit status.
-func (e DeclinedError) Unwrap() error { return e.ExitStatus }
+func (e DeclinedError) Unwrap() error { return e.SilentExitStatus }
 
-// Lapsed returns the error for an interrupted run that needs a new approval. missing is the error of apply.Check.
-func Lapsed(run workspace.InterruptedRun, missing error) diag.Diagnostic {
+// NeedsNewApprovalError returns the error for an interrupted run that needs a new approval. missing is the error of apply.Check.
+func NeedsNewApprovalError(run workspace.InterruptedRun, missing error) diag.Diagnostic {
 	row, _ := diag.Lookup(diag.ApprovalLapsed)
 	needed := apply.NeedsApproval(run.Plan)
 	detail := fmt.Sprintf("It started at %s: %s. It has not replaced or destroyed anything yet. "+
@@ -102,10 +104,10 @@ func Lapsed(run workspace.InterruptedRun, missing error) diag.Diagnostic {
 			"Or without a question: requeen apply -auto-approve -approve=" + strings.Join(needed, ",")}
 }
 
-// ClosedRunCovers reports whether the approval of an interrupted run, which was closed as stale, also covers a new plan,
+// StaleRunApprovalCoversPlan reports whether the approval of an interrupted run, which was closed as stale, also covers a new plan,
 // and prints why. digest is the value of -digest, or "".
-func ClosedRunCovers(ws *workspace.Workspace, run workspace.InterruptedRun, p *plan.Plan, digest string) bool {
-	if digest != "" && digest != run.Digest {
+func StaleRunApprovalCoversPlan(ws *workspace.Workspace, run workspace.InterruptedRun, p *plan.Plan, digest string) bool {
+	if digest != "" && digest != run.PlanDigest {
 		return false
 	}
 	differences := review.CompareRemainder(run.Plan, run.Done, p)
@@ -113,9 +115,9 @@ func ClosedRunCovers(ws *workspace.Workspace, run workspace.InterruptedRun, p *p
 		differences = append(differences, "The configuration was changed.")
 	}
 	if len(differences) > 0 {
-		ws.Sayf("The approval of the interrupted run does not cover the new plan. %s\n", strings.Join(differences, " "))
+		ws.PrintfWrappedUnlessJSON("The approval of the interrupted run does not cover the new plan. %s\n", strings.Join(differences, " "))
 		return false
 	}
-	ws.Sayf("The approval of the interrupted run covers this plan.\n")
+	ws.PrintfWrappedUnlessJSON("The approval of the interrupted run covers this plan.\n")
 	return true
 }

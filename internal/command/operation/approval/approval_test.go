@@ -53,10 +53,10 @@ func TestNobodyIsAsked(t *testing.T) {
 
 // TestLapsedNamesTheWaysOn: to approve it again, and to give it up.
 func TestLapsedNamesTheWaysOn(t *testing.T) {
-	c := workspace.InterruptedRun{Digest: "sha256:ab", Journal: apply.Journal{BeganAt: time.Date(2025, 3, 10, 3, 0, 0, 0, time.UTC)},
+	c := workspace.InterruptedRun{PlanDigest: "sha256:ab", Journal: apply.Journal{BeganAt: time.Date(2025, 3, 10, 3, 0, 0, 0, time.UTC)},
 		Plan: &plan.Plan{Summary: "1 recovery", Hazards: []plan.Hazard{{Code: "RQ125", Step: 1}},
 			Steps: []plan.Step{{ID: 1, Kind: plan.Restore, Risk: plan.Destructive}}}}
-	text := Lapsed(c, apply.Check(c.Plan, c.Digest, apply.Approval{Digest: "sha256:other"})).Error()
+	text := NeedsNewApprovalError(c, apply.Check(c.Plan, c.PlanDigest, apply.Approval{Digest: "sha256:other"})).Error()
 	for _, want := range []string{"2025-03-10 03:00 UTC", "Nothing was changed", "requeen abandon", "-approve=RQ125", "sha256:ab"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in:\n%s", want, text)
@@ -66,7 +66,7 @@ func TestLapsedNamesTheWaysOn(t *testing.T) {
 
 func TestAnAcceptedFaultIsDescribed(t *testing.T) {
 	home := state.DataHome{Directories: []state.HomeDirectory{{Node: "w1", Fault: state.DirectoryNotMounted}}}
-	if got := describeHomeProblems(cluster.Home{DataHome: home, Verdict: binding.Verdict{FaultyDirectories: home.Directories}}); len(got) != 1 || !strings.Contains(got[0], "is not mounted") {
+	if got := describeDataHomeProblems(cluster.Home{DataHome: home, Verdict: binding.Verdict{FaultyDirectories: home.Directories}}); len(got) != 1 || !strings.Contains(got[0], "is not mounted") {
 		t.Errorf("got %q", got)
 	}
 }

@@ -24,7 +24,7 @@ func Validate(
 ) (observation.Knowledge, error) {
 	v := validator{ws: ws, tracker: observer.Track(observation.Knowledge{})}
 	for _, value := range codes {
-		if err := v.check(ctx, value); err != nil {
+		if err := v.checkApproveValue(ctx, value); err != nil {
 			return v.tracker.Knowledge, err
 		}
 	}
@@ -36,7 +36,7 @@ type validator struct {
 	tracker *observation.Tracker
 }
 
-func (v validator) check(ctx context.Context, value string) error {
+func (v validator) checkApproveValue(ctx context.Context, value string) error {
 	code, subject, hasSubject := strings.Cut(value, ":")
 	_, isCode := diag.Lookup(code)
 	var checkSubject func(context.Context, string) error
@@ -44,11 +44,11 @@ func (v validator) check(ctx context.Context, value string) error {
 	case value == "", code == "step" && hasSubject, isCode && !hasSubject:
 		return nil
 	case code == diag.ServicesDown:
-		checkSubject = v.checkWorkload
+		checkSubject = v.checkWorkloadIDExists
 	case code == diag.DataLeftBehind:
-		checkSubject = v.checkData
+		checkSubject = v.checkDataIDExists
 	case code == diag.DataShrunk:
-		checkSubject = v.checkSource
+		checkSubject = v.checkSourceIsInSomeBackup
 	default:
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.NameUnmatched,
 			Summary: fmt.Sprintf("There is no code %q", value), Detail: "Nothing was changed.",
@@ -60,9 +60,9 @@ func (v validator) check(ctx context.Context, value string) error {
 	return checkSubject(ctx, subject)
 }
 
-// checkWorkload refuses the ID of a service or container that neither exists nor has a pending check. It refuses nothing
+// checkWorkloadIDExists refuses the ID of a service or container that neither exists nor has a pending check. It refuses nothing
 // while the swarm does not answer.
-func (v validator) checkWorkload(ctx context.Context, id string) error {
+func (v validator) checkWorkloadIDExists(ctx context.Context, id string) error {
 	st, err := v.tracker.Observe(ctx)
 	if err != nil || st.Swarm == nil {
 		return err
@@ -79,8 +79,8 @@ func (v validator) checkWorkload(ctx context.Context, id string) error {
 		Remedy: words.DidYouMean(id, ids, "copy the command from the problem: requeen status")}
 }
 
-// checkData refuses an ID that names no data of a service. It refuses nothing while the swarm does not answer.
-func (v validator) checkData(ctx context.Context, id string) error {
+// checkDataIDExists refuses an ID that names no data of a service. It refuses nothing while the swarm does not answer.
+func (v validator) checkDataIDExists(ctx context.Context, id string) error {
 	st, err := v.tracker.ObserveStorage(ctx)
 	if err != nil || st.Swarm == nil {
 		return err
@@ -96,15 +96,15 @@ func (v validator) checkData(ctx context.Context, id string) error {
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.NameUnmatched,
 		Summary: fmt.Sprintf("-approve names the data %q, which no service uses", id), Detail: "Nothing was changed.",
-		Remedy: words.DidYouMean(id, lists.Set(ids), "copy the command from the problem: requeen status")}
+		Remedy: words.DidYouMean(id, lists.SortedUnique(ids), "copy the command from the problem: requeen status")}
 }
 
-// checkSource refuses a source that no backup lists. It refuses nothing while a repository can't be read.
-func (v validator) checkSource(ctx context.Context, source string) error {
+// checkSourceIsInSomeBackup refuses a source that no backup lists. It refuses nothing while a repository can't be read.
+func (v validator) checkSourceIsInSomeBackup(ctx context.Context, source string) error {
 	var ids []string
 	for _, r := range v.ws.Config().Repositories {
-		stored, err := v.storedSources(ctx, r)
-		matchesSource := func(id string) bool { return state.AnyPatternMatches([]string{source}, id) }
+		stored, err := v.backedUpSourceIDs(ctx, r)
+		matchesSource := func(id string) bool { return state.AnyPatternMatchesID([]string{source}, id) }
 		if err != nil || slices.ContainsFunc(stored, matchesSource) {
 			return nil
 		}
@@ -112,11 +112,11 @@ func (v validator) checkSource(ctx context.Context, source string) error {
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.NameUnmatched,
 		Summary: fmt.Sprintf("-approve names %q, which is in no backup", source), Detail: "Nothing was changed.",
-		Remedy: words.DidYouMean(source, lists.Set(ids), "copy the command from the problem: requeen status")}
+		Remedy: words.DidYouMean(source, lists.SortedUnique(ids), "copy the command from the problem: requeen status")}
 }
 
-// storedSources returns the IDs of the sources in a repository's backups.
-func (v validator) storedSources(ctx context.Context, r schema.Repository) (ids []string, err error) {
+// backedUpSourceIDs returns the IDs of the sources in a repository's backups.
+func (v validator) backedUpSourceIDs(ctx context.Context, r schema.Repository) (ids []string, err error) {
 	options := v.ws.RepositoryOptions(v.ws.Config(), r, v.ws.JournalRoot())
 	options.NoNewBackups = true
 	repo, err := repository.Open(ctx, options)

@@ -30,7 +30,7 @@ type Assessor struct {
 	Damage *DamageLog
 
 	ws       *workspace.Workspace
-	checkers checkerCache
+	checkers adviceCheckerCache
 }
 
 // NewAssessor returns an Assessor that knows of no damage yet.
@@ -41,43 +41,43 @@ func NewAssessor(ws *workspace.Workspace) *Assessor {
 // NewBackups are the backups that a run has made.
 type NewBackups struct {
 	Made []state.Backup
-	// LeftOut lists the sources that each backup lacks, by its ID.
-	LeftOut map[string][]apply.LeftOut
+	// MissingSourcesByBackupID lists the sources that each backup lacks, by its ID.
+	MissingSourcesByBackupID map[string][]apply.LeftOut
 }
 
-// HasMade reports whether there is a new regular backup of a block.
-func (n NewBackups) HasMade(block string) bool {
+// HasRegularBackupOfBlock reports whether there is a new regular backup of a block.
+func (n NewBackups) HasRegularBackupOfBlock(block string) bool {
 	return slices.ContainsFunc(n.Made, func(b state.Backup) bool { return b.Backup == block && b.Kind == state.KindRegular })
 }
 
-// Outcome is all that a verdict on the applications' protection is based on.
-type Outcome struct {
+// VerdictInput is all that a verdict on the applications' protection is based on.
+type VerdictInput struct {
 	NewBackups
 	Config *schema.Config
 	At     time.Time
-	// Seen is the newest observation, or nil.
-	Seen *state.State
-	// Inventoried is the newest observation with the applications' data, or nil if none is up to date.
-	Inventoried *state.State
-	Damage      []repository.DamageFinding
+	// LatestObservation is the newest observation, or nil.
+	LatestObservation *state.State
+	// LatestObservationWithData is the newest observation with the applications' data, or nil if none is up to date.
+	LatestObservationWithData *state.State
+	Damage                    []repository.ResticDamageFinding
 
-	checkers   *checkerCache // may be nil
+	checkers   *adviceCheckerCache // may be nil
 	checkerKey checkerKey
 }
 
-// Outcome returns the input of a verdict. givenUp lists the data whose former copies the command gives up.
-func (a *Assessor) Outcome(known observation.Knowledge, givenUp []string, backups NewBackups) Outcome {
+// VerdictInput returns the input of a verdict. givenUp lists the data whose former copies the command gives up.
+func (a *Assessor) VerdictInput(known observation.Knowledge, givenUp []string, backups NewBackups) VerdictInput {
 	damage := a.Damage.Findings()
 	ids := lists.Map(backups.Made, func(b state.Backup) string { return b.ID })
-	return Outcome{
-		NewBackups:  backups,
-		Config:      a.ws.Config(),
-		At:          a.ws.Now(),
-		Seen:        known.Latest,
-		Inventoried: observation.WithGivenUp(known.Inventory(), givenUp),
-		Damage:      damage,
-		checkers:    &a.checkers,
-		checkerKey:  checkerKey{a.ws.Config(), known.Latest, known.Inventory(), fmt.Sprint(ids, givenUp, damage)},
+	return VerdictInput{
+		NewBackups:                backups,
+		Config:                    a.ws.Config(),
+		At:                        a.ws.Now(),
+		LatestObservation:         known.Latest,
+		LatestObservationWithData: observation.WithFormerCopiesAbandoned(known.ObservationWithHostData(), givenUp),
+		Damage:                    damage,
+		checkers:                  &a.checkers,
+		checkerKey:                checkerKey{a.ws.Config(), known.Latest, known.ObservationWithHostData(), fmt.Sprint(ids, givenUp, damage)},
 	}
 }
 
@@ -88,34 +88,34 @@ type Verdict struct {
 }
 
 // Verdict judges the newest observation, as if it already listed the new backups and the damage.
-func (o Outcome) Verdict() Verdict {
+func (o VerdictInput) Verdict() Verdict {
 	var st state.State
-	if seen := cmp.Or(o.Inventoried, o.Seen); seen != nil {
+	if seen := cmp.Or(o.LatestObservationWithData, o.LatestObservation); seen != nil {
 		st = *seen
 	}
 	newChecker := advice.NewCheckerForNow
-	if o.Inventoried == nil { // then only the backups say which applications there are
+	if o.LatestObservationWithData == nil { // then only the backups say which applications there are
 		st.Swarm, newChecker = nil, advice.NewCheckerForAfterRun
 	}
 	st.Repositories = slices.Clone(st.Repositories)
 	unread := map[string]string{}
 	for _, b := range o.Made {
 		if block := o.Config.Backup(b.Backup); block != nil {
-			addBackup(&st, block.Places(), b)
+			addBackupToObservation(&st, block.Places(), b)
 		}
-		for _, left := range o.LeftOut[b.ID] {
+		for _, left := range o.MissingSourcesByBackupID[b.ID] {
 			unread[left.Source] = left.Reason
 		}
 	}
-	addDamage(&st, o.Damage)
+	markDamagedBackups(&st, o.Damage)
 	c, now := cluster.Join(o.Config, &st), o.At.UTC()
-	report := verdict.Judge(verdict.Input{Cluster: c, Needs: c.DueBackups.Needs(now, nil), Now: now, ReadFailures: unread})
+	report := verdict.Judge(verdict.Input{Cluster: c, Needs: c.DueBackups.Needs(now, nil), Now: now, ReadErrorBySourceID: unread})
 	checker := o.checkers.getOrStore(o.checkerKey, newChecker(plan.Input{Config: o.Config, State: &st, Now: now}))
-	return Verdict{report.WithRemedies(checker.ReplaceRefusedCommands), c}
+	return Verdict{report.WithEditedRemedies(checker.ReplaceRefusedCommands), c}
 }
 
-// addBackup lists a backup in the first of its block's repositories that could be read.
-func addBackup(st *state.State, repositories []string, b state.Backup) {
+// addBackupToObservation lists a backup in the first of its block's repositories that could be read.
+func addBackupToObservation(st *state.State, repositories []string, b state.Backup) {
 	at := slices.IndexFunc(st.Repositories, func(r state.Repository) bool {
 		return slices.Contains(repositories, r.Name) && r.Looked == state.Present
 	})
@@ -128,9 +128,9 @@ func addBackup(st *state.State, repositories []string, b state.Backup) {
 	r.Backups = append([]state.Backup{b}, lists.Filter(r.Backups, func(o state.Backup) bool { return o.ID != b.ID })...)
 }
 
-// SuspectError returns the error for a new backup that is suspect, and so does not count (safety rule 16). It returns
+// ErrorIfBackupSuspect returns the error for a new backup that is suspect, and so does not count (safety rule 16). It returns
 // nil for any other backup.
-func SuspectError(b *state.Backup) error {
+func ErrorIfBackupSuspect(b *state.Backup) error {
 	if len(b.Suspect) == 0 {
 		return nil
 	}
@@ -139,23 +139,23 @@ func SuspectError(b *state.Backup) error {
 		Detail: strings.Join(b.Suspect, "; ") + ". It does not count as a recent backup.", Remedy: row.Remedy}
 }
 
-// checkerCache holds the advice.Checker of the last verdict, so that the next one does not plan the same restores again.
-type checkerCache struct {
+// adviceCheckerCache holds the advice.Checker of the last verdict, so that the next one does not plan the same restores again.
+type adviceCheckerCache struct {
 	mu   sync.Mutex
 	key  checkerKey
-	last *advice.Checker
+	last *advice.RestoreCommandChecker
 }
 
 // checkerKey identifies the input of a verdict.
 type checkerKey struct {
 	config            *schema.Config
 	seen, inventoried *state.State
-	// additions describes what the command has learned since those observations.
-	additions string
+	// learnedSinceObservations describes what the command has learned since those observations.
+	learnedSinceObservations string
 }
 
 // getOrStore returns the cached checker for a key, and otherwise stores and returns fresh. The cache may be nil.
-func (c *checkerCache) getOrStore(key checkerKey, fresh *advice.Checker) *advice.Checker {
+func (c *adviceCheckerCache) getOrStore(key checkerKey, fresh *advice.RestoreCommandChecker) *advice.RestoreCommandChecker {
 	if c == nil {
 		return fresh
 	}

@@ -14,8 +14,8 @@ func TestVerdictsShareACheckerUntilTheirInputChanges(t *testing.T) {
 	in := plantest.Given(t, plantest.DataRestoreCases()[0])
 	ws := workspacetest.With(t, in.Config)
 	s, known, backups := NewAssessor(ws), observation.WithInventory(ws, in.State), NewBackups{}
-	checker := func() *advice.Checker {
-		s.Outcome(known, nil, backups).Verdict()
+	checker := func() *advice.RestoreCommandChecker {
+		s.VerdictInput(known, nil, backups).Verdict()
 		return s.checkers.last
 	}
 	first := checker()

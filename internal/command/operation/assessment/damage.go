@@ -19,15 +19,15 @@ type DamageLog struct {
 	ws *workspace.Workspace
 
 	mu       sync.Mutex
-	findings []repository.DamageFinding
+	findings []repository.ResticDamageFinding
 }
 
-// Watch changes the options of repositories, so that they report damage to the log, and wait for a storage that is
+// InstallRepositoryCallbacks changes the options of repositories, so that they report damage to the log, and wait for a storage that is
 // unavailable until interrupted is closed.
-func (l *DamageLog) Watch(repositories map[string]repository.Options, interrupted <-chan struct{}) {
+func (l *DamageLog) InstallRepositoryCallbacks(repositories map[string]repository.Options, interrupted <-chan struct{}) {
 	for name, options := range repositories {
 		options.OnDamage = l.add
-		options.Outage = &repository.Outage{Interrupt: interrupted, Report: func(news string) {
+		options.Outage = &repository.Outage{Interrupt: interrupted, OnBeginOrEnd: func(news string) {
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			l.ws.Noticef("The storage of repository %q %s.\n", name, diag.Hide(news))
@@ -37,10 +37,10 @@ func (l *DamageLog) Watch(repositories map[string]repository.Options, interrupte
 }
 
 // add records a finding, and warns once for each node and repository.
-func (l *DamageLog) add(f repository.DamageFinding) {
+func (l *DamageLog) add(f repository.ResticDamageFinding) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	isReported := slices.ContainsFunc(l.findings, func(o repository.DamageFinding) bool {
+	isReported := slices.ContainsFunc(l.findings, func(o repository.ResticDamageFinding) bool {
 		return DamageSummary(o) == DamageSummary(f)
 	})
 	l.findings = append(l.findings, f)
@@ -51,50 +51,50 @@ func (l *DamageLog) add(f repository.DamageFinding) {
 }
 
 // Findings returns a copy of the findings so far.
-func (l *DamageLog) Findings() []repository.DamageFinding {
+func (l *DamageLog) Findings() []repository.ResticDamageFinding {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.findings)
 }
 
 // DamageSummary returns a line that names the node and the repository of a finding.
-func DamageSummary(f repository.DamageFinding) string {
-	return fmt.Sprintf("Stored data of %s is damaged in repository %q", f.Node, f.Repository)
+func DamageSummary(f repository.ResticDamageFinding) string {
+	return fmt.Sprintf("Stored data of %s is damaged in repository %q", f.Node, f.ResticName)
 }
 
 // DamageDetail returns the cause of a finding and what it has destroyed, without the last full stop.
-func DamageDetail(f repository.DamageFinding) string {
+func DamageDetail(f repository.ResticDamageFinding) string {
 	var sources []string
-	for _, d := range f.DamageByBackup {
-		sources = lists.AppendNew(sources, d.Sources...)
+	for _, d := range f.DamageByBackupID {
+		sources = lists.AppendIfAbsent(sources, d.Sources...)
 	}
 	slices.Sort(sources)
 	cost := "No backup has lost data"
 	if len(sources) > 0 {
 		cost = fmt.Sprintf("That affects %s in %s",
-			words.Few(sources, 3), words.Count(len(f.DamageByBackup), "backup", "backups"))
-	} else if f.IsPartial {
+			words.Few(sources, 3), words.Count(len(f.DamageByBackupID), "backup", "backups"))
+	} else if f.IsScanPartial {
 		cost = "No loss was found so far"
 	}
-	if f.RecordErr != nil {
+	if f.ManifestUpdateErr != nil {
 		cost += ". The damage could not be recorded in the repository"
 	}
-	if f.IsPartial {
+	if f.IsScanPartial {
 		cost += ". Only part of the data was read. To check a whole backup: requeen backup verify ID -read-all"
 	}
 	return words.Sentence(words.Capital(f.Cause)) + " " + cost
 }
 
-// addDamage marks the damaged backups in an observation that is older than the findings.
-func addDamage(st *state.State, findings []repository.DamageFinding) {
+// markDamagedBackups marks the damaged backups in an observation that is older than the findings.
+func markDamagedBackups(st *state.State, findings []repository.ResticDamageFinding) {
 	for _, f := range findings {
-		r := st.Repository(f.Repository)
+		r := st.Repository(f.ResticName)
 		if r == nil {
 			continue
 		}
 		r.Backups = slices.Clone(r.Backups)
 		for i := range r.Backups {
-			r.Backups[i].AddDamage(f.DamageByBackup[r.Backups[i].ID])
+			r.Backups[i].AddDamage(f.DamageByBackupID[r.Backups[i].ID])
 		}
 	}
 }

@@ -27,45 +27,45 @@ import (
 // activeRun serves the callbacks of package apply during one run, and collects what they report.
 type activeRun struct {
 	*Executor
-	prior    Prior // its Known is superseded by tracker
+	prior    PriorProgress // its Known is superseded by tracker
 	job      Job
 	tracker  *observation.Tracker
 	recorder recording.Recorder
 
-	unrecorded []state.Owed
-	hostnames  *HostnameTasks
-	view       *view.Run
+	unrecordedPendingChecks []state.Owed
+	containerHostnameTasks  *ContainerHostnameTasks
+	view                    *view.Run
 }
 
-func (e *Executor) begin(prior Prior, job Job) *activeRun {
+func (e *Executor) newActiveRun(prior PriorProgress, job Job) *activeRun {
 	return &activeRun{
-		Executor:  e,
-		prior:     prior,
-		job:       job,
-		tracker:   e.planner.Observer.Track(prior.Known),
-		recorder:  recording.Recorder{Workspace: e.ws, Interrupts: e.planner.Interrupts, Approvals: prior.Approvals},
-		hostnames: &HostnameTasks{},
+		Executor:               e,
+		prior:                  prior,
+		job:                    job,
+		tracker:                e.planner.Observer.Track(prior.Known),
+		recorder:               recording.Recorder{Workspace: e.ws, Interrupts: e.planner.Interrupts, Approvals: prior.Approvals},
+		containerHostnameTasks: &ContainerHostnameTasks{},
 	}
 }
 
-// complete adds what the callbacks have collected to the result of a run.
-func (a *activeRun) complete(run Run) Run {
+// withCollectedResults adds what the callbacks have collected to the result of a run.
+func (a *activeRun) withCollectedResults(run Run) Run {
 	run.Plan, run.Known, run.active = a.job.Plan, a.tracker.Knowledge, a
 	run.View = a.view
-	run.Unrecorded, run.HostnameTasks = a.unrecorded, a.hostnames.Tasks()
+	run.UnrecordedPendingChecks, run.ContainerHostnameTasks = a.unrecordedPendingChecks, a.containerHostnameTasks.Tasks()
 	return run
 }
 
-// newWorld returns the effects for the run's steps.
-func (a *activeRun) newWorld() *effects.World {
-	options := a.ws.Effects()
-	options.OnBackupStored = a.planner.Observer.Census.AddStored
-	options.OnHostname = func(kept engine.DataHostnameNotice) { a.hostnames.Add(kept) }
-	options.Schedule = func(block string) (reach.ScheduleInstallation, error) {
-		return schedulespec.Content(a.ws, a.tracker.Latest, block)
+// newStepEffects returns the effects for the run's steps.
+func (a *activeRun) newStepEffects() *effects.World {
+	options := a.ws.EffectsOptions()
+	options.OnBackupStored = a.planner.Observer.VanishedBackupDetector.AddNewlyStoredBackup
+	options.OnHostnameDependentData = func(kept engine.DataHostnameNotice) { a.containerHostnameTasks.Add(kept) }
+	options.ScheduleInstallationFor = func(block string) (reach.ScheduleInstallation, error) {
+		return schedulespec.BuildInstallation(a.ws, a.tracker.Latest, block)
 	}
-	a.assessor.Damage.Watch(options.Repositories, a.planner.Interrupts.Channel())
-	return a.ws.NewWorld(options)
+	a.assessor.Damage.InstallRepositoryCallbacks(options.Repositories, a.planner.Interrupts.LatestInterruptChannel())
+	return a.ws.NewEffectsWithSharedCache(options)
 }
 
 // wrapSink returns its sink unchanged. The lab's build replaces it, to inspect the daemons after every step.
@@ -88,46 +88,46 @@ func (a *activeRun) newRequest(interrupted <-chan struct{}) apply.Request {
 		Interrupt:      interrupted,
 		JournalRoot:    ws.JournalRoot(),
 		ToolVersion:    ws.Version,
-		Owner:          locking.Owner(),
+		Owner:          locking.ProcessOwnerName(),
 		ConfigSHA256:   ws.Config().SHA256,
 		NoLock:         ws.NoLock,
-		Only:           ws.BackupBlock,
+		Only:           ws.OnlyBackupBlockName,
 		ServiceTimeout: cluster.RecoveryRules(ws.Config()).ServiceTimeout,
-		LeaveOut:       job.Wish().Unwanted(job.Plan),
-		Wanted:         job.Wish().Wanted(job.Plan),
-		RecordOwed:     a.recordPending,
-		NewID:          func(now time.Time) string { return layout.NewID(now, rand.Reader) },
+		LeaveOut:       job.RequestForResumeComparison().Unwanted(job.Plan),
+		Wanted:         job.RequestForResumeComparison().Wanted(job.Plan),
+		RecordOwed:     a.recordPendingChecks,
+		NewID:          func(now time.Time) string { return layout.NewBackupID(now, rand.Reader) },
 	}
 }
 
-// recordPending adds pending checks to the state record. If that fails, the check stage tries again.
-func (a *activeRun) recordPending(ctx context.Context, seen *state.State, pending state.Owed) error {
+// recordPendingChecks adds pending checks to the state record. If that fails, the check stage tries again.
+func (a *activeRun) recordPendingChecks(ctx context.Context, seen *state.State, pending state.Owed) error {
 	if isMoveStage(a.job.Plan) { // the places change again if the move is undone, and the move's own record has them
 		pending.Debts = lists.Filter(pending.Debts, func(d state.Debt) bool { return d.Node == "" })
 		for i := range pending.Debts {
 			pending.Debts[i].Volumes = nil
 		}
 	}
-	err := a.recorder.Update(ctx, seen, recording.AddPending(pending))
+	err := a.recorder.UpdateRecordOnce(ctx, seen, recording.AddPendingChecks(pending))
 	if err != nil {
-		a.unrecorded = append(a.unrecorded, pending)
+		a.unrecordedPendingChecks = append(a.unrecordedPendingChecks, pending)
 	}
 	return err
 }
 
 func isMoveStage(p *plan.Plan) bool { return p.Move != nil && p.Move.Stage != "" }
 
-func (a *activeRun) saveCensus(ctx context.Context) {
-	a.tracker.Knowledge = a.planner.Observer.Census.Save(ctx, a.tracker.Knowledge, observation.SaveOptions{
-		AcceptsLoss: slices.Contains(a.job.Approval.Codes, diag.BackupsVanished),
-		IsLocalOnly: a.planner.Interrupts.WasRunInterrupted(),
+func (a *activeRun) saveKnownBackupLists(ctx context.Context) {
+	a.tracker.Knowledge = a.planner.Observer.VanishedBackupDetector.SaveListsAndNoteLosses(ctx, a.tracker.Knowledge, observation.SaveOptions{
+		AcceptsVanishedBackups: slices.Contains(a.job.Approval.Codes, diag.BackupsVanished),
+		IsLocalOnly:            a.planner.Interrupts.WasRunInterrupted(),
 	})
 }
 
-// refreshSources updates what an older plan says about the directories that it backs up. A directory that was replaced
+// refreshPlannedSourceDirectories updates what an older plan says about the directories that it backs up. A directory that was replaced
 // after planning would otherwise give a good copy, which supersedes the real data. A service that was redeployed with new
 // data would give a suspect one.
-func (a *activeRun) refreshSources(ctx context.Context) {
+func (a *activeRun) refreshPlannedSourceDirectories(ctx context.Context) {
 	steps := a.job.Plan.Steps
 	reads := lists.Filter(steps, func(step plan.Step) bool { return step.Kind == plan.ArchiveData && step.Data != nil })
 	if len(reads) == 0 || slices.ContainsFunc(steps, plan.Step.RestoresData) {
@@ -138,7 +138,7 @@ func (a *activeRun) refreshSources(ctx context.Context) {
 	if err != nil { // an interruption, which also ends the run
 		return
 	}
-	homes := cluster.Join(a.ws.Config(), observation.WithGivenUp(st, a.prior.GivenUp)).Homes
+	homes := cluster.Join(a.ws.Config(), observation.WithFormerCopiesAbandoned(st, a.prior.DataIDsWithAbandonedCopies)).Homes
 	for _, step := range reads {
 		for i, d := range step.Data.Sources {
 			source := &cluster.Source{Block: step.Backup, Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume,

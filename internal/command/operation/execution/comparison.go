@@ -28,23 +28,23 @@ import (
 func (e *Executor) CompareWithBackups(
 	ctx context.Context, known observation.Knowledge, list []document.Comparison,
 ) []plan.Hazard {
-	a := e.begin(Prior{Basis: planning.Basis{Known: known}}, Job{})
-	tasks, _ := a.compare(ctx, a.newWorld(), list)
+	a := e.newActiveRun(PriorProgress{Basis: planning.Basis{Known: known}}, Job{})
+	tasks, _ := a.compareWithBackups(ctx, a.newStepEffects(), list)
 	return tasks
 }
 
-// compare returns a task for each part that differs from its backup, and the pending checks for the services and
+// compareWithBackups returns a task for each part that differs from its backup, and the pending checks for the services and
 // containers among them. A comparison that fails counts as a difference.
-func (a *activeRun) compare(
+func (a *activeRun) compareWithBackups(
 	ctx context.Context, world *effects.World, list []document.Comparison,
 ) (tasks []plan.Hazard, faults []state.Debt) {
 	for _, one := range list {
-		c := comparison{Comparison: one, ws: a.ws, world: world, excluded: slices.Concat(a.job.Request.Exclude, one.Excluded)}
+		c := backupComparison{Comparison: one, ws: a.ws, world: world, excludedParts: slices.Concat(a.job.Request.Exclude, one.Excluded)}
 		if err := errors.Join(c.compareMounts(ctx), c.compareServices(ctx), c.compareContainers(ctx)); err != nil {
 			c.addTask("The result could not be compared with the backup: "+diag.Hide(err.Error()), "Compare it yourself",
 				"requeen backup diff "+c.Backup+" live")
 		}
-		tasks, faults = append(tasks, c.tasks...), append(faults, c.faults...)
+		tasks, faults = append(tasks, c.tasks...), append(faults, c.pendingChecksForDifferences...)
 	}
 	if a.tracker.Latest != nil && a.ws.AsOf == "" { // replace the restore commands that the planner would refuse
 		checker := advice.NewCheckerForAfterRun(plan.Input{Config: a.ws.Config(), State: a.tracker.Latest, Now: a.ws.Now().UTC()})
@@ -53,29 +53,31 @@ func (a *activeRun) compare(
 	return tasks, faults
 }
 
-// comparison finds the parts that differ from one backup.
-type comparison struct {
+// backupComparison finds the parts that differ from one backup.
+type backupComparison struct {
 	document.Comparison
 	ws    *workspace.Workspace
 	world *effects.World
-	// excluded lists the parts that the plan leaves out, or the command that continues it.
-	excluded []string
+	// excludedParts lists the parts that the plan leaves out, or the command that continues it.
+	excludedParts []string
 
 	tasks []plan.Hazard
-	// faults holds a pending check for each service or container that differs from the backup.
-	faults []state.Debt
+	// pendingChecksForDifferences holds a pending check for each service or container that differs from the backup.
+	pendingChecksForDifferences []state.Debt
 }
 
-func (c *comparison) isExcluded(part string) bool { return state.AnyPatternMatches(c.excluded, part) }
+func (c *backupComparison) isExcluded(part string) bool {
+	return state.AnyPatternMatchesID(c.excludedParts, part)
+}
 
-func (c *comparison) addTask(cause, instruction string, commands ...string) {
+func (c *backupComparison) addTask(cause, instruction string, commands ...string) {
 	task := plan.Hazard{Code: diag.NotAsItWas, Text: words.Sentence(cause), Remedy: instruction}
 	c.tasks = append(c.tasks, task.AsTask(document.TaskMissing, commands...))
 }
 
-// recordingFaults calls compare, and records the differences that it finds as a pending check of the named service, or
+// compareAndRecordPendingCheck calls compare, and records the differences that it finds as a pending check of the named service, or
 // of the named container on a node.
-func (c *comparison) recordingFaults(name, node string, compare func()) {
+func (c *backupComparison) compareAndRecordPendingCheck(name, node string, compare func()) {
 	before := len(c.tasks)
 	compare()
 	texts := lists.Map(c.tasks[before:], func(h plan.Hazard) string { return h.Text + " " + h.Remedy })
@@ -85,14 +87,14 @@ func (c *comparison) recordingFaults(name, node string, compare func()) {
 	pending := state.Debt{Name: name, Node: node, Action: state.ActionRestored, MayBeUnhealthy: true}
 	fault := state.Fault{Kind: state.FaultDefinition, Sources: []string{pending.ID()}, Node: node,
 		Text: strings.Join(texts, "\n")}
-	c.faults = append(c.faults, pending.WithFaults(fault))
+	c.pendingChecksForDifferences = append(c.pendingChecksForDifferences, pending.WithFaults(fault))
 }
 
-func (c *comparison) restoreCommand(part string) string {
+func (c *backupComparison) restoreCommand(part string) string {
 	return "requeen apply -restore=" + c.Backup + " -only=" + words.Argument(part)
 }
 
-func (c *comparison) compareServices(ctx context.Context) error {
+func (c *backupComparison) compareServices(ctx context.Context) error {
 	if len(c.Services) == 0 {
 		return nil
 	}
@@ -104,12 +106,12 @@ func (c *comparison) compareServices(ctx context.Context) error {
 			continue
 		}
 		now := lists.Find(live, func(s state.Spec) bool { return s.Kind == was.Kind && s.Name == was.Name })
-		c.recordingFaults(was.Name, "", func() { c.compareService(was, now) })
+		c.compareAndRecordPendingCheck(was.Name, "", func() { c.compareService(was, now) })
 	}
 	return err
 }
 
-func (c *comparison) compareService(held, live state.Spec) {
+func (c *backupComparison) compareService(held, live state.Spec) {
 	if live.Name == "" {
 		c.addTask("Service "+held.Name+" is gone", "Restore it", c.restoreCommand(held.Part()))
 	} else if paths := specdiff.DifferencesAfterRestore(held, live); len(paths) > 0 {
@@ -118,7 +120,7 @@ func (c *comparison) compareService(held, live state.Spec) {
 	}
 }
 
-func (c *comparison) compareContainers(ctx context.Context) error {
+func (c *backupComparison) compareContainers(ctx context.Context) error {
 	wanted := lists.Filter(c.Containers, func(o document.ComparedContainer) bool { return !c.isExcluded(o.Source) })
 	for _, onNode := range words.GroupBy(wanted, func(o document.ComparedContainer) string { return o.Node }) {
 		node := onNode[0].Node
@@ -128,20 +130,20 @@ func (c *comparison) compareContainers(ctx context.Context) error {
 			return err
 		}
 		for i, container := range onNode {
-			c.recordingFaults(held[i].Name, node, func() { c.compareContainer(container, held[i], live[i]) })
+			c.compareAndRecordPendingCheck(held[i].Name, node, func() { c.compareContainer(container, held[i], live[i]) })
 		}
 		detached, err := c.world.Contents.LostNetworkAttachments(ctx, c.Repository, c.Backup, node, ids)
 		if err != nil {
 			return err
 		}
 		for _, attachment := range detached {
-			c.reportDetached(attachment)
+			c.addNetworkReconnectTask(attachment)
 		}
 	}
 	return nil
 }
 
-func (c *comparison) compareContainer(container document.ComparedContainer, held, live state.Spec) {
+func (c *backupComparison) compareContainer(container document.ComparedContainer, held, live state.Spec) {
 	if live.Name == "" {
 		c.addTask("Container "+held.Name+" is gone", "Restore it", c.restoreCommand(container.Source))
 		return
@@ -157,7 +159,7 @@ func (c *comparison) compareContainer(container document.ComparedContainer, held
 			settings = append(settings, field)
 		case !isInLive:
 			aliases := strings.Fields(held.Fields[field].Value)[1:]
-			c.reportDetached(state.Attachment{Name: held.Name, Node: container.Node, Network: network, Aliases: aliases})
+			c.addNetworkReconnectTask(state.Attachment{Name: held.Name, Node: container.Node, Network: network, Aliases: aliases})
 		}
 	}
 	if len(settings) > 0 {
@@ -170,33 +172,33 @@ func (c *comparison) compareContainer(container document.ComparedContainer, held
 	}
 }
 
-// reportDetached adds the task of connecting a container to a network again, unless either is excluded.
-func (c *comparison) reportDetached(a state.Attachment) {
+// addNetworkReconnectTask adds the task of connecting a container to a network again, unless either is excluded.
+func (c *backupComparison) addNetworkReconnectTask(a state.Attachment) {
 	if !slices.ContainsFunc([]string{a.Part(), "application." + a.Application, "network." + a.Network}, c.isExcluded) {
 		c.addTask("Container "+a.Name+" is not on the network "+a.Network, "Connect it on "+a.Node,
 			document.Connection{Attachment: a}.Command())
 	}
 }
 
-func (c *comparison) compareMounts(ctx context.Context) (err error) {
+func (c *backupComparison) compareMounts(ctx context.Context) (err error) {
 	wanted := lists.Filter(c.Mounts, func(m document.KeptMount) bool { return !c.isExcluded(m.Source) })
 	for _, onNode := range words.GroupBy(wanted, func(m document.KeptMount) string { return m.Node }) {
 		h, isConnected := c.ws.Host(onNode[0].Node)
 		if !isConnected {
 			continue
 		}
-		found := h.InspectPaths(ctx, lists.Set(lists.Map(onNode, func(m document.KeptMount) string { return m.Path }))).Paths
+		found := h.InspectPaths(ctx, lists.SortedUnique(lists.Map(onNode, func(m document.KeptMount) string { return m.Path }))).Paths
 		for _, m := range onNode {
 			pathKind := lists.Find(found, func(p state.LocalPath) bool { return p.Path == m.Path }).Kind
-			err = errors.Join(err, c.compareMount(ctx, m, pathKind))
+			err = errors.Join(err, c.compareKeptMount(ctx, m, pathKind))
 		}
 	}
 	return err
 }
 
-// compareMount adds a task for a mount that the restore has kept, if it does not continue the backup's data. pathKind is
+// compareKeptMount adds a task for a mount that the restore has kept, if it does not continue the backup's data. pathKind is
 // what the host has at the mount's path.
-func (c *comparison) compareMount(ctx context.Context, m document.KeptMount, pathKind string) error {
+func (c *backupComparison) compareKeptMount(ctx context.Context, m document.KeptMount, pathKind string) error {
 	addTask := func(cause, part string) {
 		c.addTask(cause, "Unless you want the current state, restore it", c.restoreCommand(part))
 		if m.Optional {
@@ -208,8 +210,8 @@ func (c *comparison) compareMount(ctx context.Context, m document.KeptMount, pat
 		return fmt.Errorf("%s did not report the state of %s", m.Node, m.Path)
 	case isVacant && m.Inner != "":
 		choice := archive.NewSelection([]string{m.Inner})
-		err := planning.CountFiles(ctx, c.ws, workspace.BackupRef{Repository: c.Repository, ID: c.Backup}, m.Source, choice)
-		if choice.Files > 0 {
+		err := planning.CountAndSizeSelectedFiles(ctx, c.ws, workspace.BackupRef{Repository: c.Repository, ID: c.Backup}, m.Source, choice)
+		if choice.FileCount > 0 {
 			addTask(m.Path+" on "+m.Node+" is missing or an empty directory, unlike in the backup",
 				state.DataDirectory+"."+m.Path)
 		} else if !errors.As(err, new(*archive.MissingPathsError)) {

@@ -12,8 +12,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-func reportedBy(compare func(*comparison)) string {
-	c := &comparison{Comparison: document.Comparison{Backup: "B"}}
+func reportedBy(compare func(*backupComparison)) string {
+	c := &backupComparison{Comparison: document.Comparison{Backup: "B"}}
 	compare(c)
 	return strings.Join(lists.Map(c.tasks, func(h plan.Hazard) string { return h.Text + " " + h.Task.Commands }), "\n")
 }
@@ -41,7 +41,7 @@ func TestComparedService(t *testing.T) {
 		if want != "" {
 			want = "Service web differs from the backup in " + want + ". requeen apply -restore=B -only=service.web"
 		}
-		if got := reportedBy(func(c *comparison) { c.compareService(spec(""), spec(change)) }); got != want {
+		if got := reportedBy(func(c *backupComparison) { c.compareService(spec(""), spec(change)) }); got != want {
 			t.Errorf("%s: got %q, want %q", change, got, want)
 		}
 	}
@@ -66,7 +66,7 @@ func TestComparedContainer(t *testing.T) {
 		{"back", "front", "Container wiki is not on the network back. docker network connect --alias db back wiki"},
 		{held, "", "Container wiki is gone. requeen apply -restore=B -only=container.wiki@m1"},
 	} {
-		got := reportedBy(func(o *comparison) {
+		got := reportedBy(func(o *backupComparison) {
 			o.compareContainer(document.ComparedContainer{Source: "container.wiki@m1", Node: "m1"}, spec(held), spec(strings.ReplaceAll(held, c.was, c.is)))
 		})
 		if got != c.want {

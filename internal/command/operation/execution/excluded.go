@@ -30,7 +30,7 @@ func ExcludedPatterns(c *cluster.Cluster, aside restore.Aside) (patterns []strin
 		case isVolume || strings.HasSuffix(aside.Restore, "."+state.SourceKeyOnHost(s.ID())):
 			isInUse = true
 			patterns = append(patterns, s.Exclude...)
-		case top != "" && (isOnNode || s.Shared) && state.IsPathWithin(aside.Place, top):
+		case top != "" && (isOnNode || s.IsShared) && state.IsPathWithin(aside.Place, top):
 			isInUse = true
 			patterns = append(patterns, host.ExcludePatternsForSubdirectory(s.Exclude, strings.TrimPrefix(aside.Place, top))...)
 		}
@@ -46,9 +46,9 @@ func ExcludedPatterns(c *cluster.Cluster, aside restore.Aside) (patterns []strin
 	return patterns
 }
 
-// findExcludedAsides returns a task for each place where the run has set aside files that no undo brings back: backups
+// tasksForExcludedSetAsideFiles returns a task for each place where the run has set aside files that no undo brings back: backups
 // exclude them now, and the restored backup did not.
-func (a *activeRun) findExcludedAsides(ctx context.Context, world *effects.World) (tasks []plan.Hazard) {
+func (a *activeRun) tasksForExcludedSetAsideFiles(ctx context.Context, world *effects.World) (tasks []plan.Hazard) {
 	if len(world.Restores.Asides()) == 0 || a.tracker.Latest == nil {
 		return nil
 	}

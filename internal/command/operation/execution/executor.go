@@ -31,72 +31,72 @@ func NewExecutor(planner *planning.Planner, assessor *assessment.Assessor) *Exec
 	return &Executor{ws: planner.Workspace, planner: planner, assessor: assessor}
 }
 
-// Prepare precedes Execute. It updates what an older plan says about its sources, and marks the repositories that have lost
+// RefreshSourcesAndMarkLosses precedes Execute. It updates what an older plan says about its sources, and marks the repositories that have lost
 // backups before the job writes to them. It returns the updated Knowledge.
-func (e *Executor) Prepare(ctx context.Context, prior Prior, job Job) observation.Knowledge {
-	a := e.begin(prior, job)
+func (e *Executor) RefreshSourcesAndMarkLosses(ctx context.Context, prior PriorProgress, job Job) observation.Knowledge {
+	a := e.newActiveRun(prior, job)
 	if job.Origin != JustPlanned {
-		a.refreshSources(ctx)
+		a.refreshPlannedSourceDirectories(ctx)
 	}
 	if slices.ContainsFunc(job.Plan.Steps, plan.Step.Writes) {
-		e.planner.Observer.Census.MarkNewLosses(ctx)
+		e.planner.Observer.VanishedBackupDetector.MarkSuspectAfterNewLosses(ctx)
 	}
 	return a.tracker.Knowledge
 }
 
 // Execute runs the steps of a job, and starts none after interrupted is closed. It then prints the verdict on the job's
 // backups, and compares what it has restored with the backup.
-func (e *Executor) Execute(ctx context.Context, prior Prior, job Job, interrupted <-chan struct{}) Run {
-	a, p := e.begin(prior, job), job.Plan
+func (e *Executor) Execute(ctx context.Context, prior PriorProgress, job Job, interrupted <-chan struct{}) Run {
+	a, p := e.newActiveRun(prior, job), job.Plan
 	began := e.ws.Now()
 	request := a.newRequest(interrupted)
 	request.Unprotected = func(result apply.Result) []string { return a.describeBackupGaps(ctx, result) }
-	request.RecordRestored = a.recordRestored
-	confirmation := a.addConfirmation(&request)
-	if changesMoreThanBackups := planning.CheckOnlyBacksUp(p) != nil; changesMoreThanBackups {
+	request.RecordRestored = a.recordRestoredSources
+	confirmation := a.requireSavedPlanConfirmation(&request)
+	if changesMoreThanBackups := planning.CheckNoStepNeedsReview(p) != nil; changesMoreThanBackups {
 		a.tracker.DiscardInventory()
 	}
-	world := a.newWorld()
-	result, err := apply.Start(WithProbesFor(ctx, p), a.newPorts(world), request)
+	world := a.newStepEffects()
+	result, err := apply.Start(WithProbeReuseIfHostsUnchanged(ctx, p), a.newPorts(world), request)
 
 	run := Run{Result: result, Purpose: ForPlan, Began: began, Err: err, Plan: p}
-	run.IsUnconfirmed = confirmation.isPending && err != nil && !result.Resumed
+	run.EndedBeforePlanFileConfirmed = confirmation.isPending && err != nil && !result.Resumed
 	if len(result.Backups) > 0 {
-		a.saveCensus(ctx)
+		a.saveKnownBackupLists(ctx)
 	}
 	if !errors.Is(err, apply.ErrInterrupted) {
-		run.AtRisk, run.HasVerdict = a.printVerdict(ctx, result)
+		run.AtRiskApplications, run.HasPrintedBackupVerdict = a.printVerdictIfBackedUp(ctx, result)
 	}
-	run.Tasks = a.findTasks(ctx, world, run)
-	return a.complete(run)
+	run.UserTasks = a.findUserTasks(ctx, world, run)
+	return a.withCollectedResults(run)
 }
 
-// findTasks returns what a run leaves to the user.
-func (a *activeRun) findTasks(ctx context.Context, world *effects.World, run Run) []plan.Hazard {
+// findUserTasks returns what a run leaves to the user.
+func (a *activeRun) findUserTasks(ctx context.Context, world *effects.World, run Run) []plan.Hazard {
 	var hazards []plan.Hazard
-	if run.HasRestored() && !run.LacksData { // otherwise the error names the parts, and how to continue
-		differences, faults := a.compare(ctx, world, run.Plan.Comparisons)
+	if run.HasPassedAllRestoreSteps() && !run.LacksData { // otherwise the error names the parts, and how to continue
+		differences, faults := a.compareWithBackups(ctx, world, run.Plan.Comparisons)
 		hazards = differences
-		a.unrecorded = append(a.unrecorded, state.Owed{Debts: faults})
+		a.unrecordedPendingChecks = append(a.unrecordedPendingChecks, state.Owed{Debts: faults})
 	}
-	if run.HasRestored() || run.IsRolledBack || run.LacksData { // the plan that continues the run lacks these tasks
+	if run.HasPassedAllRestoreSteps() || run.IsRolledBack || run.LacksData { // the plan that continues the run lacks these tasks
 		hazards = append(hazards, run.Plan.Hazards...)
 	}
-	return TasksIn(a.ws, append(hazards, a.findExcludedAsides(ctx, world)...)...)
+	return UserTasksAmongHazards(a.ws, append(hazards, a.tasksForExcludedSetAsideFiles(ctx, world)...)...)
 }
 
-// ExecuteSafetyBackup runs a plan of backups without a verdict, for applications that are known to be broken.
-func (e *Executor) ExecuteSafetyBackup(ctx context.Context, prior Prior, encoded planning.Encoded) Run {
-	a := e.begin(prior, Job{Encoded: encoded})
-	interrupted, stop := e.planner.Interrupts.Watch(encoded.Plan)
+// ExecuteBackupWithoutVerdict runs a plan of backups without a verdict, for applications that are known to be broken.
+func (e *Executor) ExecuteBackupWithoutVerdict(ctx context.Context, prior PriorProgress, encoded planning.EncodedPlan) Run {
+	a := e.newActiveRun(prior, Job{EncodedPlan: encoded})
+	interrupted, stop := e.planner.Interrupts.WatchSignalsDuringRun(encoded.Plan)
 	defer stop()
-	result, err := apply.Start(ctx, a.newPorts(a.newWorld()), a.newRequest(interrupted))
-	return a.complete(Run{Result: result, Purpose: ForSupport, Err: err})
+	result, err := apply.Start(ctx, a.newPorts(a.newStepEffects()), a.newRequest(interrupted))
+	return a.withCollectedResults(Run{Result: result, Purpose: ForAuxiliaryWork, Err: err})
 }
 
 // MoveStage is a plan that the approval of a move covers.
 type MoveStage struct {
-	planning.Encoded
+	planning.EncodedPlan
 	// Interrupted is the move's own channel for an interrupt.
 	Interrupted <-chan struct{}
 	// StopApplications stops the applications during the last backup, given the run's newest observation. It is nil for
@@ -105,14 +105,14 @@ type MoveStage struct {
 }
 
 // ExecuteMoveStage starts or continues one stage of a move.
-func (e *Executor) ExecuteMoveStage(ctx context.Context, prior Prior, stage MoveStage) Run {
-	a := e.begin(prior, Job{Encoded: stage.Encoded, Options: Options{Approval: apply.Approval{Typed: true}}})
+func (e *Executor) ExecuteMoveStage(ctx context.Context, prior PriorProgress, stage MoveStage) Run {
+	a := e.newActiveRun(prior, Job{EncodedPlan: stage.EncodedPlan, Options: Options{Approval: apply.Approval{Typed: true}}})
 	request := a.newRequest(stage.Interrupted)
 	if stage.StopApplications != nil {
 		request.StopForMove = func(ctx context.Context) error { return stage.StopApplications(ctx, a.tracker.Latest) }
 	}
-	result, err := apply.Start(ctx, a.newPorts(a.newWorld()), request)
-	return a.complete(Run{Result: result, Purpose: ForMove, Err: err})
+	result, err := apply.Start(ctx, a.newPorts(a.newStepEffects()), request)
+	return a.withCollectedResults(Run{Result: result, Purpose: ForMove, Err: err})
 }
 
 // ExecuteInSandbox runs a plan in the workspace of a drill. It takes no locks, and records nothing in the swarm.
@@ -124,26 +124,26 @@ func (e *Executor) ExecuteInSandbox(
 		return err
 	}
 	approved := apply.Approval{Digest: encoded.Digest, Typed: true}
-	a := e.begin(Prior{}, Job{Encoded: encoded, Options: Options{Approval: approved}})
+	a := e.newActiveRun(PriorProgress{}, Job{EncodedPlan: encoded, Options: Options{Approval: approved}})
 	request := a.newRequest(nil)
 	request.JournalRoot, request.NoLock = journalRoot, true
 	request.Drill, request.RecordOwed = drill, nil
-	all := a.newPorts(a.newWorld())
+	all := a.newPorts(a.newStepEffects())
 	all.Locker, all.Sink = nil, sink
 	_, err = apply.Start(ctx, all, request)
 	return err
 }
 
-// CheckStillRunning checks again that the services which a run has waited for are up. known is the latest Knowledge.
-func (e *Executor) CheckStillRunning(ctx context.Context, known observation.Knowledge, run Run) Run {
+// RecheckAwaitedServices checks again that the services which a run has waited for are up. known is the latest Knowledge.
+func (e *Executor) RecheckAwaitedServices(ctx context.Context, known observation.Knowledge, run Run) Run {
 	a := run.active // the check belongs to package apply, and uses the ports of the run
-	a.tracker.Knowledge, a.unrecorded, a.hostnames = known, nil, &HostnameTasks{}
+	a.tracker.Knowledge, a.unrecordedPendingChecks, a.containerHostnameTasks = known, nil, &ContainerHostnameTasks{}
 	err := run.CheckStillRunning(ctx)
-	return a.complete(Run{Purpose: ForSupport, Err: err})
+	return a.withCollectedResults(Run{Purpose: ForAuxiliaryWork, Err: err})
 }
 
-// WithProbesFor returns a context that lets a plan reuse the hosts' recent probes, if its steps change no host.
-func WithProbesFor(ctx context.Context, p *plan.Plan) context.Context {
+// WithProbeReuseIfHostsUnchanged returns a context that lets a plan reuse the hosts' recent probes, if its steps change no host.
+func WithProbeReuseIfHostsUnchanged(ctx context.Context, p *plan.Plan) context.Context {
 	changesHost := func(s plan.Step) bool {
 		onlyReads := s.Kind == plan.ArchiveData || s.Kind == plan.Verify || s.Live
 		return !onlyReads && !s.OnRepository()

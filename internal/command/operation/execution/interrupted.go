@@ -9,29 +9,29 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Close closes the journal of an interrupted run that can't be finished. It restarts a manager that the run has stopped,
+// CloseInterruptedRun closes the journal of an interrupted run that can't be finished. It restarts a manager that the run has stopped,
 // and removes the run's temporary files.
-func (e *Executor) Close(ctx context.Context, prior Prior, job Job) Run {
-	defer e.ws.ReadAsPlanned(job.Plan)()
-	a := e.begin(prior, job)
-	interrupted, stop := e.planner.Interrupts.Watch(job.Plan)
+func (e *Executor) CloseInterruptedRun(ctx context.Context, prior PriorProgress, job Job) Run {
+	defer e.ws.SwitchRepositoriesToPlansAsOf(job.Plan)()
+	a := e.newActiveRun(prior, job)
+	interrupted, stop := e.planner.Interrupts.WatchSignalsDuringRun(job.Plan)
 	defer stop()
-	err := apply.Abandon(ctx, a.newPorts(a.newWorld()), a.newRequest(interrupted))
-	return a.complete(Run{Purpose: ForSupport, Err: err})
+	err := apply.Abandon(ctx, a.newPorts(a.newStepEffects()), a.newRequest(interrupted))
+	return a.withCollectedResults(Run{Purpose: ForAuxiliaryWork, Err: err})
 }
 
-// GiveUp undoes an interrupted run that has replaced nothing, and closes its journal. For a run that has gone further,
+// UndoInterruptedRun undoes an interrupted run that has replaced nothing, and closes its journal. For a run that has gone further,
 // the result's Err is an *apply.NotGivenUpError.
-func (e *Executor) GiveUp(ctx context.Context, prior Prior, job Job) Run {
-	defer e.ws.ReadAsPlanned(job.Plan)()
-	a := e.begin(prior, job)
+func (e *Executor) UndoInterruptedRun(ctx context.Context, prior PriorProgress, job Job) Run {
+	defer e.ws.SwitchRepositoriesToPlansAsOf(job.Plan)()
+	a := e.newActiveRun(prior, job)
 	if err := a.checkRecoveryIsReversible(ctx); err != nil {
-		return a.complete(Run{Purpose: ForSupport, Err: err})
+		return a.withCollectedResults(Run{Purpose: ForAuxiliaryWork, Err: err})
 	}
-	interrupted, stop := e.planner.Interrupts.Watch(job.Plan)
+	interrupted, stop := e.planner.Interrupts.WatchSignalsDuringRun(job.Plan)
 	defer stop()
-	err := apply.GiveUp(ctx, a.newPorts(a.newWorld()), a.newRequest(interrupted))
-	return a.complete(Run{Purpose: ForSupport, Err: err})
+	err := apply.GiveUp(ctx, a.newPorts(a.newStepEffects()), a.newRequest(interrupted))
+	return a.withCollectedResults(Run{Purpose: ForAuxiliaryWork, Err: err})
 }
 
 // checkRecoveryIsReversible returns an error if the hosts show that the job's recovery has gone too far to be undone.
@@ -52,16 +52,16 @@ func (a *activeRun) checkRecoveryIsReversible(ctx context.Context) error {
 	return nil
 }
 
-// GiveUpOnHosts undoes a recovery for which this machine has no journal. The caller must hold the locks.
-func (e *Executor) GiveUpOnHosts(ctx context.Context, prior Prior, left apply.LeftOnHosts) Run {
-	a := e.begin(prior, Job{Encoded: planning.Encoded{Plan: &plan.Plan{}}})
-	err := left.GiveUp(ctx, a.newPorts(a.newWorld()))
-	return a.complete(Run{Purpose: ForSupport, Err: err})
+// UndoRecoveryWithoutJournal undoes a recovery for which this machine has no journal. The caller must hold the locks.
+func (e *Executor) UndoRecoveryWithoutJournal(ctx context.Context, prior PriorProgress, left apply.LeftOnHosts) Run {
+	a := e.newActiveRun(prior, Job{EncodedPlan: planning.EncodedPlan{Plan: &plan.Plan{}}})
+	err := left.GiveUp(ctx, a.newPorts(a.newStepEffects()))
+	return a.withCollectedResults(Run{Purpose: ForAuxiliaryWork, Err: err})
 }
 
-// FindChanges returns the changes in the cluster that make the plan of an interrupted run stale. It runs no step.
-func (e *Executor) FindChanges(ctx context.Context, prior Prior, job Job) ([]plan.Change, Run) {
-	a := e.begin(prior, job)
-	changes, err := apply.Outdated(ctx, a.newPorts(a.newWorld()), a.newRequest(nil))
-	return changes, a.complete(Run{Purpose: ForSupport, Err: err})
+// FindChangesMakingPlanStale returns the changes in the cluster that make the plan of an interrupted run stale. It runs no step.
+func (e *Executor) FindChangesMakingPlanStale(ctx context.Context, prior PriorProgress, job Job) ([]plan.Change, Run) {
+	a := e.newActiveRun(prior, job)
+	changes, err := apply.Outdated(ctx, a.newPorts(a.newStepEffects()), a.newRequest(nil))
+	return changes, a.withCollectedResults(Run{Purpose: ForAuxiliaryWork, Err: err})
 }

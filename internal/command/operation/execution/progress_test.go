@@ -9,10 +9,10 @@ import (
 )
 
 func TestProgressIsAValue(t *testing.T) {
-	base := Progress{}.With(Run{}).With(Run{}).With(Run{})
-	made := base.With(Run{Result: apply.Result{Backups: []state.Backup{{ID: "a"}}}})
-	base.With(Run{})
-	if made.WithoutBackups(); len(made.NewBackups().Made) != 1 || len(base.Runs) != 3 {
+	base := Progress{}.WithRun(Run{}).WithRun(Run{}).WithRun(Run{})
+	made := base.WithRun(Run{Result: apply.Result{Backups: []state.Backup{{ID: "a"}}}})
+	base.WithRun(Run{})
+	if made.WithEarlierBackupsNotCounted(); len(made.BackupsOfLastPlanRun().Made) != 1 || len(base.Runs) != 3 {
 		t.Errorf("another copy has changed the runs: %+v", made.Runs)
 	}
 }
@@ -20,8 +20,8 @@ func TestProgressIsAValue(t *testing.T) {
 func TestProgressKeepsOnlyTheLatestObservation(t *testing.T) {
 	first, second := &state.State{}, &state.State{}
 	progress := Progress{}.
-		With(Run{Known: observation.Knowledge{Latest: first}, active: &activeRun{}}).
-		With(Run{Known: observation.Knowledge{Latest: second}})
+		WithRun(Run{Known: observation.Knowledge{Latest: first}, active: &activeRun{}}).
+		WithRun(Run{Known: observation.Knowledge{Latest: second}})
 	if progress.Known.Latest != second {
 		t.Error("the latest observation is lost")
 	}
@@ -32,15 +32,15 @@ func TestProgressKeepsOnlyTheLatestObservation(t *testing.T) {
 
 // The backups of a move's stages, and those before a rollback, must not be reported as the command's own.
 func TestOnlyTheRunsOfPlansMakeTheCommandsBackups(t *testing.T) {
-	run := func(purpose Purpose, id string) Run {
+	run := func(purpose RunPurpose, id string) Run {
 		return Run{Purpose: purpose, Result: apply.Result{Backups: []state.Backup{{ID: id}}}}
 	}
-	progress := Progress{}.With(run(ForSupport, "undo"))
-	if progress.HasRunSteps() || len(progress.NewBackups().Made) > 0 {
+	progress := Progress{}.WithRun(run(ForAuxiliaryWork, "undo"))
+	if progress.MayHaveChangedApplications() || len(progress.BackupsOfLastPlanRun().Made) > 0 {
 		t.Error("the backup before a rollback counts as a run")
 	}
-	progress = progress.With(run(ForPlan, "own")).With(Run{Purpose: ForSchedules}).WithMoveRun(run(ForPlan, "moved"))
-	if made := progress.NewBackups().Made; len(made) != 1 || made[0].ID != "own" {
+	progress = progress.WithRun(run(ForPlan, "own")).WithRun(Run{Purpose: ForSchedules}).WithMoveRun(run(ForPlan, "moved"))
+	if made := progress.BackupsOfLastPlanRun().Made; len(made) != 1 || made[0].ID != "own" {
 		t.Errorf("the command's backups are %+v", made)
 	}
 }

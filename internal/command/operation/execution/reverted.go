@@ -11,9 +11,9 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// recordRestored records the sources that some steps have restored. It implements apply.Request.RecordRestored. The
+// recordRestoredSources records the sources that some steps have restored. It implements apply.Request.RecordRestored. The
 // recovery of a lost host repeats those restores that were complete.
-func (a *activeRun) recordRestored(ctx context.Context, seen *state.State, steps []plan.Step) {
+func (a *activeRun) recordRestoredSources(ctx context.Context, seen *state.State, steps []plan.Step) {
 	done := *a.job.Plan
 	done.Steps = steps
 	parts := document.RevertedBy(&done, cluster.Join(a.ws.Config(), seen), a.ws.Now())
@@ -25,13 +25,13 @@ func (a *activeRun) recordRestored(ctx context.Context, seen *state.State, steps
 		})
 	}
 	if len(parts) > 0 {
-		_ = a.recordPending(ctx, seen, state.Owed{Reverted: parts}) // the check stage tries again
+		_ = a.recordPendingChecks(ctx, seen, state.Owed{Reverted: parts}) // the check stage tries again
 	}
 }
 
-// RecordReverted records in the swarm which of a run's restores a recovery would undo, until a backup follows them. It
+// RecordRestoresRecoveryWouldUndo records in the swarm which of a run's restores a recovery would undo, until a backup follows them. It
 // judges by the backups in run.Known, since a schedule may have added one after planning. It returns the amended run.
-func (e *Executor) RecordReverted(ctx context.Context, run Run) Run {
+func (e *Executor) RecordRestoresRecoveryWouldUndo(ctx context.Context, run Run) Run {
 	p, a := run.Plan, run.active
 	restores := p.Rollback != nil || slices.ContainsFunc(p.Steps, plan.Step.RestoresData)
 	if !restores || run.Known.Swarm() == nil {
@@ -43,19 +43,19 @@ func (e *Executor) RecordReverted(ctx context.Context, run Run) Run {
 		})
 	}
 	parts := lists.Filter(document.RevertedBy(p, cluster.Join(e.ws.Config(), run.Known.Latest), e.ws.Now()), isNotBackedUp)
-	run.Reverted = lists.Map(parts, func(part state.RevertedPart) string { return part.ID })
+	run.PartsRestoredFromOlderBackup = lists.Map(parts, func(part state.RevertedPart) string { return part.ID })
 	if !run.LacksData {
-		run.UpToDate = p.CompletelyRestored()
+		run.PartsRestoredFromLatest = p.CompletelyRestored()
 	}
 	if len(parts) == 0 {
 		return run
 	}
-	_ = a.recordPending(ctx, run.Known.Latest, state.Owed{Reverted: parts}) // the check stage tries again
-	run.Unrecorded = a.unrecorded
+	_ = a.recordPendingChecks(ctx, run.Known.Latest, state.Owed{Reverted: parts}) // the check stage tries again
+	run.UnrecordedPendingChecks = a.unrecordedPendingChecks
 	isUnforeseen := func(part state.RevertedPart) bool { return part.OutdatedAt.After(p.PlannedAt) }
 	if len(p.FollowingBackups()) == 0 && slices.ContainsFunc(parts, isUnforeseen) {
-		run.Tasks = append(run.Tasks,
-			BackupTask("Another backup was made after this plan, so a recovery would undo this restore."))
+		run.UserTasks = append(run.UserTasks,
+			BackUpRestoredStateTask("Another backup was made after this plan, so a recovery would undo this restore."))
 	}
 	return run
 }

@@ -20,102 +20,104 @@ type Options struct {
 	// Request decides which parts an interrupted restore leaves out.
 	Request  planning.Request
 	Approval apply.Approval
-	// IsUnattended is set by the command backup run, and not by a flag. Such a run skips an interrupted run that needs
+	// IsBackupRun is set by the command backup run, and not by a flag. Such a run skips an interrupted run that needs
 	// an approval, and installs no schedules.
-	IsUnattended bool
+	IsBackupRun bool
 }
 
-// Wish returns the request in the form that package asked compares with an interrupted run.
-func (o Options) Wish() asked.Wish { return o.Request.ForComparison(o.Approval.Digest) }
+// RequestForResumeComparison returns the request in the form that package asked compares with an interrupted run.
+func (o Options) RequestForResumeComparison() asked.Wish {
+	return o.Request.ForResumeComparison(o.Approval.Digest)
+}
 
-// Origin says where the plan of a job comes from.
-type Origin int
+// PlanOrigin says where the plan of a job comes from.
+type PlanOrigin int
 
 // The origins. A plan from a file or a journal may be out of date, so it is confirmed before it runs.
 const (
-	JustPlanned Origin = iota
-	FromFile
+	JustPlanned PlanOrigin = iota
+	FromPlanFile
 	FromJournal
 )
 
 // Job is a plan with its approval: the result of the approve stage, and the input of the execute stage.
 type Job struct {
-	planning.Encoded
+	planning.EncodedPlan
 	Options
-	Origin Origin
-	// LaterStep is set if the whole run appears as one numbered step of an earlier plan.
-	LaterStep *view.LaterStep
+	Origin PlanOrigin
+	// ShownAsLaterStep is set if the whole run appears as one numbered step of an earlier plan.
+	ShownAsLaterStep *view.PostPlanStepProgress
 }
 
 // ResumeJob returns the job for an interrupted run, which was approved when it began.
 func ResumeJob(run workspace.InterruptedRun, options Options) Job {
 	options.Approval.Typed = true
-	return Job{Encoded: planning.FromJournal(run), Options: options, Origin: FromJournal}
+	return Job{EncodedPlan: planning.PlanOfInterruptedRun(run), Options: options, Origin: FromJournal}
 }
 
 // CheckApproval returns an *apply.NotApprovedError unless the job's approval covers all its steps.
 func (j Job) CheckApproval() error { return apply.Check(j.Plan, j.Digest, j.Approval) }
 
-// Purpose says what a Run was for, which decides how it counts at the end of the command.
-type Purpose int
+// RunPurpose says what a Run was for, which decides how it counts at the end of the command.
+type RunPurpose int
 
 const (
 	// ForPlan is a run of the command's own plan, of an interrupted one, or of a backup that follows them.
-	ForPlan Purpose = iota
+	ForPlan RunPurpose = iota
 	// ForSchedules is a run that only installs schedules.
 	ForSchedules
 	// ForMove is a run in the workspace of a move's source or target cluster.
 	ForMove
-	// ForSupport is work around a plan, such as the backup before a rollback or the closing of a journal. The
+	// ForAuxiliaryWork is work around a plan, such as the backup before a rollback or the closing of a journal. The
 	// applications need no check for it.
-	ForSupport
+	ForAuxiliaryWork
 )
 
 // Run is the result of one call to package apply. It describes that call alone, and Progress collects those of a command.
 type Run struct {
 	apply.Result
 	Plan    *plan.Plan
-	Purpose Purpose
+	Purpose RunPurpose
 	Began   time.Time
 	// Err is nil if the run has succeeded.
 	Err error
 	// Known includes the observations of the run.
 	Known observation.Knowledge
 
-	// IsUnconfirmed reports that the run of a plan file has ended before the plan was confirmed, so that no step has begun.
-	IsUnconfirmed bool
-	// Unrecorded lists the pending checks that the state record does not have yet.
-	Unrecorded []state.Owed
-	// UpToDate and Reverted list the parts that the run has restored: from the backup that a recovery would use, and from
+	// EndedBeforePlanFileConfirmed reports that the run of a plan file has ended before the plan was confirmed, so that no step has begun.
+	EndedBeforePlanFileConfirmed bool
+	// UnrecordedPendingChecks lists the pending checks that the state record does not have yet.
+	UnrecordedPendingChecks []state.Owed
+	// PartsRestoredFromLatest and Reverted list the parts that the run has restored: from the backup that a recovery would use, and from
 	// an older one.
-	UpToDate, Reverted []string
+	PartsRestoredFromLatest, PartsRestoredFromOlderBackup []string
 
-	// HostnameTasks and Tasks are what the user has to do afterwards. HostnameTasks concern the container hostnames
+	// ContainerHostnameTasks and Tasks are what the user has to do afterwards. ContainerHostnameTasks concern the container hostnames
 	// under which restored data is stored, and Tasks everything else.
-	HostnameTasks, Tasks []plan.Hazard
-	// HasVerdict reports that a verdict on the run's backups was printed. AtRisk lists the applications that it has found
+	ContainerHostnameTasks, UserTasks []plan.Hazard
+	// HasPrintedBackupVerdict reports that a verdict on the run's backups was printed. AtRiskApplications lists the applications that it has found
 	// at risk or unprotected.
-	HasVerdict bool
-	AtRisk     []string
+	HasPrintedBackupVerdict bool
+	AtRiskApplications      []string
 
-	// View has printed the run. It is nil for JSON output, and for a job with a LaterStep.
+	// View has printed the run. It is nil for JSON output, and for a job with a ShownAsLaterStep.
 	View *view.Run
 
 	active *activeRun
 }
 
-// HasRestored reports whether the run has passed all steps that restore something, even if it has failed afterwards.
-func (r Run) HasRestored() bool {
+// HasPassedAllRestoreSteps reports whether the run has passed all steps that restore something, even if it has failed afterwards.
+func (r Run) HasPassedAllRestoreSteps() bool {
 	failure, isOfStep := errors.AsType[*apply.RunError](r.Err)
 	if !isOfStep {
 		return r.Err == nil
 	}
-	return failure.Step > len(r.Plan.Steps) || r.Plan.Recovery != nil && r.IsSwarmBack()
+	return failure.Step > len(r.Plan.Steps) || r.Plan.Recovery != nil && r.HasRecoveredSwarmAndData()
 }
 
-// IsSwarmBack reports whether the run has passed the steps that bring the swarm and its data back. It may have failed
+// HasRecoveredSwarmAndData reports whether the run has passed the steps that bring the swarm and its data back. It may have failed
 // afterwards: in a backup, or because a service does not run or a host did not return.
-func (r Run) IsSwarmBack() bool {
+func (r Run) HasRecoveredSwarmAndData() bool {
 	failure, isOfStep := errors.AsType[*apply.RunError](r.Err)
 	if !isOfStep || failure.Step == 0 {
 		return r.Err == nil

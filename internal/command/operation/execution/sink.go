@@ -27,7 +27,7 @@ func newView(ws *workspace.Workspace, p *plan.Plan) *view.Run {
 	screen.Verbose = ws.Verbose
 	clock := view.Clock{Now: ws.Now, AfterFunc: func(d time.Duration, f func()) { time.AfterFunc(d, f) }}
 	run := view.NewRun(screen, p, clock)
-	run.IsScheduled = ws.ScheduledOn != "" && !ws.Verbose
+	run.IsScheduled = ws.ScheduleNodeName != "" && !ws.Verbose
 	return run
 }
 
@@ -36,8 +36,8 @@ func (a *activeRun) newSink() apply.Sink {
 	switch {
 	case a.ws.JSON:
 		return NewSink(a.ws, a.job.Plan)
-	case a.job.LaterStep != nil:
-		return SinkFunc(a.job.LaterStep.Sink(a.job.Plan))
+	case a.job.ShownAsLaterStep != nil:
+		return SinkFunc(a.job.ShownAsLaterStep.EventHandler(a.job.Plan))
 	}
 	a.view = newView(a.ws, a.job.Plan)
 	return a.view

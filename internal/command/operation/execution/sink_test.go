@@ -20,7 +20,7 @@ func TestNoKeyInLines(t *testing.T) {
 	s := workspacetest.New(t, &out, io.Discard)
 	s.JSON = true
 	p := &plan.Plan{Steps: []plan.Step{{ID: 1, Command: "check " + key, Change: &plan.NodeChange{Labels: map[string]string{"join": key}}}}}
-	if err := planning.NewPlanner(s).Print(planning.Encoded{Plan: p, Digest: "sha256:00"}, nil); err != nil {
+	if err := planning.NewPlanner(s).Print(planning.EncodedPlan{Plan: p, Digest: "sha256:00"}, nil); err != nil {
 		t.Fatal(err)
 	}
 	NewSink(s, p).Event(apply.Event{Type: apply.Note, Text: "the command said " + key})

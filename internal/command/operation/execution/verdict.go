@@ -13,15 +13,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// verdict judges the applications' protection with a run's backups.
-func (a *activeRun) verdict(result apply.Result) assessment.Verdict {
-	backups := assessment.NewBackups{Made: result.Backups, LeftOut: result.LeftOut}
-	return a.assessor.Outcome(a.tracker.Knowledge, a.prior.GivenUp, backups).Verdict()
+// protectionVerdict judges the applications' protection with a run's backups.
+func (a *activeRun) protectionVerdict(result apply.Result) assessment.Verdict {
+	backups := assessment.NewBackups{Made: result.Backups, MissingSourcesByBackupID: result.LeftOut}
+	return a.assessor.VerdictInput(a.tracker.Knowledge, a.prior.DataIDsWithAbandonedCopies, backups).Verdict()
 }
 
-// ensureInventory observes the hosts' data, unless the plan's own observation is still valid.
-func (a *activeRun) ensureInventory(ctx context.Context) {
-	if a.tracker.Inventory() == nil && ctx.Err() == nil {
+// observeHostDataIfOutdated observes the hosts' data, unless the plan's own observation is still valid.
+func (a *activeRun) observeHostDataIfOutdated(ctx context.Context) {
+	if a.tracker.ObservationWithHostData() == nil && ctx.Err() == nil {
 		_, _ = a.tracker.ObserveStorage(ctx) // without it the verdict rests on the backups alone
 	}
 }
@@ -35,18 +35,18 @@ func (a *activeRun) describeBackupGaps(ctx context.Context, result apply.Result)
 	if len(made) == 0 || a.job.Plan.Recovery != nil {
 		return nil
 	}
-	a.ensureInventory(ctx)
-	for _, f := range a.verdict(result).Flaws {
-		if f.IsBackupGap() && slices.ContainsFunc(made, func(b state.Backup) bool { return f.Concerns(b.Backup, b.Only) }) {
-			texts = lists.AppendNew(texts, f.Text()+". "+words.Sentence(f.Remedy()))
+	a.observeHostDataIfOutdated(ctx)
+	for _, f := range a.protectionVerdict(result).Flaws {
+		if f.ConcernsUnreachableData() && slices.ContainsFunc(made, func(b state.Backup) bool { return f.IsRelevantToBackup(b.Backup, b.Only) }) {
+			texts = lists.AppendIfAbsent(texts, f.Text()+". "+words.Sentence(f.Remedy()))
 		}
 	}
 	return texts
 }
 
-// printVerdict prints how well the applications are protected, if the run has made a regular backup. It returns the names
+// printVerdictIfBackedUp prints how well the applications are protected, if the run has made a regular backup. It returns the names
 // of those at risk, and reports whether it has printed a verdict.
-func (a *activeRun) printVerdict(ctx context.Context, result apply.Result) (atRisk []string, isPrinted bool) {
+func (a *activeRun) printVerdictIfBackedUp(ctx context.Context, result apply.Result) (atRisk []string, isPrinted bool) {
 	var blocks []string
 	for _, b := range result.Backups {
 		if b.Kind == state.KindRegular {
@@ -57,25 +57,25 @@ func (a *activeRun) printVerdict(ctx context.Context, result apply.Result) (atRi
 		return nil, false
 	}
 	// A notification or a drill may use the inventory and the names later, even if nothing is printed.
-	a.ensureInventory(ctx)
-	observation.AddReportedTableNames(ctx, a.ws, a.tracker.Inventory(), result.Backups)
+	a.observeHostDataIfOutdated(ctx)
+	observation.DecryptTableNamesForAlarms(ctx, a.ws, a.tracker.ObservationWithHostData(), result.Backups)
 	if a.ws.JSON || a.job.Plan.Recovery != nil {
 		return nil, false
 	}
-	v := a.verdict(result)
+	v := a.protectionVerdict(result)
 	if !v.Cluster.Quorum.IsSwarmUsable() { // the backups alone show no undeclared node
-		a.ws.Sayf("\nThe swarm could not be observed after the backup, so it is not known whether all applications " +
+		a.ws.PrintfWrappedUnlessJSON("\nThe swarm could not be observed after the backup, so it is not known whether all applications " +
 			"are protected. To check: requeen status\n")
 		return nil, false
 	}
 	dir := a.ws.Chdir
-	if a.ws.ScheduledOn != "" { // a schedule's copy of the configuration has no identity, so it can't restore
+	if a.ws.ScheduleNodeName != "" { // a schedule's copy of the configuration has no identity, so it can't restore
 		dir = ""
 	}
-	flaws := lists.Filter(slices.Concat(v.Flaws, v.NewChanges()), func(f verdict.Flaw) bool {
-		return slices.Contains(blocks, f.Block)
+	flaws := lists.Filter(slices.Concat(v.Flaws, v.NewDataLossNotices()), func(f verdict.Flaw) bool {
+		return slices.Contains(blocks, f.BackupBlockName)
 	})
 	alarming := lists.Filter(v.Applications, verdict.Application.IsAlarming)
-	a.ws.Screen(a.ws.Out).Verdict(v.Applications, flaws, dir)
+	a.ws.Screen(a.ws.Out).WriteProtectionSummary(v.Applications, flaws, dir)
 	return lists.Map(alarming, func(app verdict.Application) string { return app.Name }), true
 }

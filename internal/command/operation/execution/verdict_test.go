@@ -37,8 +37,8 @@ func TestAQuickBackupFailsForItsDataOnAnUndeclaredNode(t *testing.T) {
 	cfg.Nodes = slices.DeleteFunc(cfg.Nodes, func(n schema.Node) bool { return n.Name == "w1" })
 	cfg.Backups[0].Applications = &schema.Applications{Images: schema.ImagesNone}
 	s := workspacetest.With(t, cfg)
-	prior := Prior{Basis: planning.Basis{Known: observation.WithInventory(s, st)}}
-	a := NewExecutor(planning.NewPlanner(s), assessment.NewAssessor(s)).begin(prior, Job{Encoded: planning.Encoded{Plan: &plan.Plan{}}})
+	prior := PriorProgress{Basis: planning.Basis{Known: observation.WithInventory(s, st)}}
+	a := NewExecutor(planning.NewPlanner(s), assessment.NewAssessor(s)).newActiveRun(prior, Job{EncodedPlan: planning.EncodedPlan{Plan: &plan.Plan{}}})
 	for only, want := range map[string]int{"application.shop": 1, "application.blog": 0} {
 		quick := state.Backup{ID: "quick", Kind: state.KindQuick, Backup: cfg.Backups[0].Name, Only: []string{only}}
 		if texts := a.describeBackupGaps(t.Context(), apply.Result{Backups: []state.Backup{quick}}); len(texts) != want {

@@ -45,18 +45,18 @@ func NewChecker(ws *workspace.Workspace, observer *observation.Observer, interru
 type Options struct {
 	// Request ends the pending checks of the containers that its -exclude names.
 	Request planning.Request
-	// GivenUp lists the data whose former copies are recorded as given up.
-	GivenUp []string
-	// RecordApplied updates the state record's entry on the last apply. It may be nil.
-	RecordApplied func(*state.Applied)
+	// DataIDsWithAbandonedCopies lists the data whose former copies are recorded as given up.
+	DataIDsWithAbandonedCopies []string
+	// UpdateLastApplyEntry updates the state record's entry on the last apply. It may be nil.
+	UpdateLastApplyEntry func(*state.Applied)
 
-	// HasFailed is set if the command has already failed. Nothing is waited for then, and only the pending checks end that
+	// HasCommandFailed is set if the command has already failed. Nothing is waited for then, and only the pending checks end that
 	// a run has seen pass.
-	HasFailed bool
-	// NeedsSwarm is set if the command can only succeed if the swarm answers, so that an election is waited for.
-	NeedsSwarm bool
-	// IsUnattended is set for a backup run.
-	IsUnattended bool
+	HasCommandFailed bool
+	// RequiresAnsweringSwarm is set if the command can only succeed if the swarm answers, so that an election is waited for.
+	RequiresAnsweringSwarm bool
+	// IsBackupRun is set for a backup run.
+	IsBackupRun bool
 }
 
 // Result is the result of the check stage.
@@ -67,8 +67,8 @@ type Result struct {
 	Err error
 	// Known includes the observations of the check.
 	Known observation.Knowledge
-	// AcceptedData lists the data of the command's approvals whose current copy is now their home.
-	AcceptedData []string
+	// AcceptedCurrentCopyDataIDs lists the data of the command's approvals whose current copy is now their home.
+	AcceptedCurrentCopyDataIDs []string
 }
 
 // Check judges the applications after a command's runs, and updates the state record.
@@ -76,29 +76,29 @@ func (c *Checker) Check(ctx context.Context, progress execution.Progress, option
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	k := &check{
-		Checker:      c,
-		options:      options,
-		runs:         summariseRuns(progress),
-		tracker:      c.observer.Track(progress.Known),
-		recorder:     recording.Recorder{Workspace: c.ws, Interrupts: c.interrupts, Approvals: progress.Approvals},
-		acceptedData: progress.Approvals.AcceptedData,
-		waits:        !options.HasFailed && !c.interrupts.WasRunInterrupted(),
+		Checker:                    c,
+		options:                    options,
+		runs:                       summariseRuns(progress),
+		tracker:                    c.observer.Track(progress.Known),
+		recorder:                   recording.Recorder{Workspace: c.ws, Interrupts: c.interrupts, Approvals: progress.Approvals},
+		acceptedCurrentCopyDataIDs: progress.Approvals.AcceptedCurrentCopyDataIDs,
+		waitsForSteadyFindings:     !options.HasCommandFailed && !c.interrupts.WasRunInterrupted(),
 	}
 	findings, err := k.run(ctx)
-	return Result{Findings: findings, Err: err, Known: k.tracker.Knowledge, AcceptedData: k.acceptedData}
+	return Result{Findings: findings, Err: err, Known: k.tracker.Knowledge, AcceptedCurrentCopyDataIDs: k.acceptedCurrentCopyDataIDs}
 }
 
 // check is one call to Check.
 type check struct {
 	*Checker
-	options      Options
-	runs         runFacts
-	tracker      *observation.Tracker
-	recorder     recording.Recorder
-	acceptedData []string
-	// waits is false if the first observation with a swarm decides.
-	waits bool
-	watch health.Watch
+	options                    Options
+	runs                       runFacts
+	tracker                    *observation.Tracker
+	recorder                   recording.Recorder
+	acceptedCurrentCopyDataIDs []string
+	// waitsForSteadyFindings is false if the first observation with a swarm decides.
+	waitsForSteadyFindings bool
+	watch                  health.Watch
 }
 
 // judgement is one observation of the applications, with what was expected of them and what was found.
@@ -109,7 +109,7 @@ type judgement struct {
 }
 
 func (k *check) run(ctx context.Context) ([]health.Finding, error) {
-	if wasSwarmDown := k.tracker.Latest != nil && k.tracker.Swarm() == nil; k.options.HasFailed && wasSwarmDown {
+	if wasSwarmDown := k.tracker.Latest != nil && k.tracker.Swarm() == nil; k.options.HasCommandFailed && wasSwarmDown {
 		return nil, nil
 	}
 	last, err := k.judgeUntilSteady(ctx)
@@ -120,16 +120,16 @@ func (k *check) run(ctx context.Context) ([]health.Finding, error) {
 			Remedy: "To check the swarm: requeen status"}
 	}
 	if err != nil {
-		k.recordUnchecked(ctx)
+		k.recordUnjudgedPendingChecks(ctx)
 		return nil, err
 	}
-	if !k.waits {
+	if !k.waitsForSteadyFindings {
 		last.expected.Debts = lists.Filter(last.expected.Debts, func(d state.Debt) bool {
-			return slices.Contains(k.runs.awaited, d.ID())
+			return slices.Contains(k.runs.workloadIDsSeenStable, d.ID())
 		})
 	}
-	err = k.record(ctx, last)
-	if k.waits { // whoever else was changing a workload has had enough time
+	err = k.recordHomesAndPendingChecks(ctx, last)
+	if k.waitsForSteadyFindings { // whoever else was changing a workload has had enough time
 		for i := range last.findings {
 			last.findings[i].IsInOtherHands = false
 		}
@@ -137,33 +137,33 @@ func (k *check) run(ctx context.Context) ([]health.Finding, error) {
 	return last.findings, err
 }
 
-// noticeDelay is how long the check waits before it names the workloads that it is waiting for.
-const noticeDelay = 10 * time.Second
+// waitingNoticeDelay is how long the check waits before it names the workloads that it is waiting for.
+const waitingNoticeDelay = 10 * time.Second
 
 // judgeUntilSteady judges the applications once a second, until the findings are steady or the service timeout has passed.
 func (k *check) judgeUntilSteady(ctx context.Context) (last judgement, err error) {
-	for _, id := range k.runs.awaited {
+	for _, id := range k.runs.workloadIDsSeenStable {
 		k.watch.SkipUptimeWait(id)
 	}
 	began, lastNamed := time.Now(), ""
 	deadline := began.Add(cmp.Or(cluster.RecoveryRules(k.ws.Config()).ServiceTimeout, schema.DefaultServiceTimeout))
-	err = health.Poll(ctx, workspace.SystemClock{}, deadline, time.Second, func() (isDone bool, err error) {
+	err = health.PollUntilSteady(ctx, workspace.SystemClock{}, deadline, time.Second, func() (isDone bool, err error) {
 		last.observed, err = k.observe(ctx, last.observed == nil)
 		if err != nil || last.observed.Swarm == nil {
-			waitsForElection := k.waits && k.options.NeedsSwarm && k.runs.hasRunSteps
+			waitsForElection := k.waitsForSteadyFindings && k.options.RequiresAnsweringSwarm && k.runs.hasRunSteps
 			return !waitsForElection || time.Since(began) > recording.ElectionTimeout, err
 		}
-		last.expected = k.expected(ctx, last.observed)
-		if !k.waits {
+		last.expected = k.healthExpectations(ctx, last.observed)
+		if !k.waitsForSteadyFindings {
 			last.findings = health.Judge(last.observed, last.expected)
-			return k.interrupts.WasRunInterrupted() || !k.restartAbandoned(ctx, last), nil
+			return k.interrupts.WasRunInterrupted() || !k.restartServicesSwarmGaveUp(ctx, last), nil
 		}
 		last.findings = k.watch.Judge(last.observed, last.expected, time.Now())
-		if k.restartAbandoned(ctx, last) {
+		if k.restartServicesSwarmGaveUp(ctx, last) {
 			return false, nil
 		}
-		unsteady := lists.Filter(last.findings, k.isUnsteady)
-		if names := Subjects(unsteady); len(unsteady) > 0 && names != lastNamed && time.Since(began) > noticeDelay {
+		unsteady := lists.Filter(last.findings, k.findingMayStillChange)
+		if names := DescribeWorkloadNames(unsteady); len(unsteady) > 0 && names != lastNamed && time.Since(began) > waitingNoticeDelay {
 			lastNamed = names
 			k.ws.Noticef("Waiting up to %s for %s.\n", words.Span(time.Until(deadline).Round(time.Second)), names)
 		}
@@ -172,13 +172,13 @@ func (k *check) judgeUntilSteady(ctx context.Context) (last judgement, err error
 	return last, err
 }
 
-// isUnsteady reports whether a finding may still change. A backup run does not wait for somebody else's deployment.
-func (k *check) isUnsteady(f health.Finding) bool {
-	return f.IsInOtherHands && !k.options.IsUnattended || !health.AreSteady([]health.Finding{f})
+// findingMayStillChange reports whether a finding may still change. A backup run does not wait for somebody else's deployment.
+func (k *check) findingMayStillChange(f health.Finding) bool {
+	return f.IsInOtherHands && !k.options.IsBackupRun || !health.HaveNothingToAwait([]health.Finding{f})
 }
 
-// Subjects returns the names of the workloads in some findings, as a short list for a sentence.
-func Subjects(findings []health.Finding) string {
+// DescribeWorkloadNames returns the names of the workloads in some findings, as a short list for a sentence.
+func DescribeWorkloadNames(findings []health.Finding) string {
 	names := lists.Map(findings, health.Finding.Subject)
 	for i := 1; i < len(names); i++ {
 		names[i] = health.SubjectMidSentence(names[i])
@@ -186,16 +186,16 @@ func Subjects(findings []health.Finding) string {
 	return words.Few(names, 8)
 }
 
-// restartAbandoned replaces the tasks of the services that the swarm has stopped restarting after a step, and reports
+// restartServicesSwarmGaveUp replaces the tasks of the services that the swarm has stopped restarting after a step, and reports
 // whether there were any.
-func (k *check) restartAbandoned(ctx context.Context, j judgement) (found bool) {
+func (k *check) restartServicesSwarmGaveUp(ctx context.Context, j judgement) (found bool) {
 	for _, f := range j.findings {
-		if f.IsInOtherHands || !slices.Contains(k.runs.mayRestart, f.Name) || !k.watch.NeedsForcedUpdate(j.observed, f) {
+		if f.IsInOtherHands || !slices.Contains(k.runs.restartableServices, f.Name) || !k.watch.ClaimForcedUpdateIfNeeded(j.observed, f) {
 			continue
 		}
 		found = true
 		k.ws.Noticef("The swarm no longer tries to start %s, so requeen replaces its tasks.\n", f.Name)
-		if err := k.ws.NewWorld(k.ws.Effects()).Shapes.RestartServiceTasks(ctx, j.observed, f.Name); err != nil {
+		if err := k.ws.NewEffectsWithSharedCache(k.ws.EffectsOptions()).Shapes.RestartServiceTasks(ctx, j.observed, f.Name); err != nil {
 			k.ws.Warn("The tasks of "+f.Name+" can't be replaced", err)
 		}
 	}
@@ -204,11 +204,11 @@ func (k *check) restartAbandoned(ctx context.Context, j judgement) (found bool) 
 
 // observe observes the swarm. It reads the hosts' data only if there is no inventory yet.
 func (k *check) observe(ctx context.Context, isFirst bool) (*state.State, error) {
-	inventory := k.tracker.Inventory()
+	inventory := k.tracker.ObservationWithHostData()
 	switch {
 	case inventory == nil:
 		return k.tracker.ObserveStorage(ctx)
-	case isFirst && k.isInventoryEnough():
+	case isFirst && k.canReusePlanObservation():
 		return inventory, nil
 	}
 	seen, err := k.tracker.ObserveEngines(ctx)
@@ -225,25 +225,25 @@ func (k *check) observe(ctx context.Context, isFirst bool) (*state.State, error)
 	return &st, nil
 }
 
-// isInventoryEnough reports whether the plan's own observation can be judged, because nothing has changed an application
+// canReusePlanObservation reports whether the plan's own observation can be judged, because nothing has changed an application
 // since, or a backup run has no pending check.
-func (k *check) isInventoryEnough() bool {
-	if !k.runs.hasRunSteps && k.tracker.Latest == k.tracker.Inventory() {
+func (k *check) canReusePlanObservation() bool {
+	if !k.runs.hasRunSteps && k.tracker.Latest == k.tracker.ObservationWithHostData() {
 		return true
 	}
 	swarm := k.tracker.Swarm()
-	hasNoPendingChecks := swarm != nil && swarm.Owed == nil && k.runs.unrecorded.Label() == ""
-	return k.options.IsUnattended && hasNoPendingChecks
+	hasNoPendingChecks := swarm != nil && swarm.Owed == nil && k.runs.unrecordedPendingChecks.Label() == ""
+	return k.options.IsBackupRun && hasNoPendingChecks
 }
 
-// expected returns what the applications of an observation are judged by.
-func (k *check) expected(ctx context.Context, st *state.State) health.Expected {
-	expected := forecast.HealthExpectations(k.join(st))
-	if st.Swarm.Lock != nil && st.Swarm.Lock.Owner == locking.Owner() {
-		expected.ActiveRun = ""
+// healthExpectations returns what the applications of an observation are judged by.
+func (k *check) healthExpectations(ctx context.Context, st *state.State) health.Expected {
+	expected := forecast.HealthExpectations(k.clusterAsIfRecorded(st))
+	if st.Swarm.Lock != nil && st.Swarm.Lock.Owner == locking.ProcessOwnerName() {
+		expected.ActiveRunDigest = ""
 	}
 	onDeclaredNodes := lists.Filter(expected.Debts, func(d state.Debt) bool { return k.ws.Config().Node(d.Node) != nil })
-	expected.Containers = containerStates(ctx, k.ws, onDeclaredNodes)
+	expected.ContainerStatesByID = queryStandaloneContainerStates(ctx, k.ws, onDeclaredNodes)
 	return expected
 }
 
@@ -253,13 +253,13 @@ func (c *Checker) JudgeOnce(ctx context.Context, workloads []state.Debt) ([]heal
 	if err != nil || st.Swarm == nil {
 		return nil, cmp.Or(err, apply.ErrNoManager)
 	}
-	expected := health.Expected{Owed: state.Owed{Debts: workloads}, Containers: containerStates(ctx, c.ws, workloads)}
+	expected := health.Expected{Owed: state.Owed{Debts: workloads}, ContainerStatesByID: queryStandaloneContainerStates(ctx, c.ws, workloads)}
 	return health.Judge(st, expected), nil
 }
 
-// containerStates asks the nodes for the state of the standalone containers among some workloads.
-func containerStates(ctx context.Context, ws *workspace.Workspace, workloads []state.Debt) map[string]state.ContainerState {
-	return health.ContainerStates(workloads, func(node string, names []string) (map[string]state.ContainerState, error) {
-		return ws.NewWorld(ws.Effects()).Scaling.ContainerStates(ctx, node, names)
+// queryStandaloneContainerStates asks the nodes for the state of the standalone containers among some workloads.
+func queryStandaloneContainerStates(ctx context.Context, ws *workspace.Workspace, workloads []state.Debt) map[string]state.ContainerState {
+	return health.QueryPendingContainerStates(workloads, func(node string, names []string) (map[string]state.ContainerState, error) {
+		return ws.NewEffectsWithSharedCache(ws.EffectsOptions()).Scaling.ContainerStates(ctx, node, names)
 	})
 }

@@ -37,39 +37,39 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Is reports whether an error was caused by a signal or a cancelled context.
-func Is(err error) bool {
+// IsInterruptError reports whether an error was caused by a signal or a cancelled context.
+func IsInterruptError(err error) bool {
 	return errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled)
 }
 
 // Handler carries an interrupt from the run that receives it to the stages that follow, as a context carries a
 // cancellation. Unlike a context, it lets the current step finish.
 type Handler struct {
-	cancelled   <-chan struct{}
-	lastWatched <-chan struct{}
-	hasSignal   bool
+	cancelled              <-chan struct{}
+	latestInterruptChannel <-chan struct{}
+	hasSignal              bool
 }
 
 // NewHandler returns a Handler. A caller that catches signals itself, as a CI job does, closes cancelled in their place.
 // Other callers pass nil.
 func NewHandler(cancelled <-chan struct{}) *Handler { return &Handler{cancelled: cancelled} }
 
-// Watch catches signals while a plan runs. It returns a channel that the first interrupt closes, and a function that
+// WatchSignalsDuringRun catches signals while a plan runs. It returns a channel that the first interrupt closes, and a function that
 // must be called when the run has ended.
-func (h *Handler) Watch(p *plan.Plan) (interrupted <-chan struct{}, stop func()) {
-	interrupted, stopCatching := Catch(p)
+func (h *Handler) WatchSignalsDuringRun(p *plan.Plan) (interrupted <-chan struct{}, stop func()) {
+	interrupted, stopCatching := CatchSignals(p)
 	if h.cancelled != nil {
 		interrupted = h.cancelled
 	}
-	h.lastWatched = interrupted
+	h.latestInterruptChannel = interrupted
 	return interrupted, func() {
 		stopCatching()
 		h.hasSignal = h.hasSignal || isClosed(interrupted)
 	}
 }
 
-// Channel returns the channel of the latest Watch, or nil before the first.
-func (h *Handler) Channel() <-chan struct{} { return h.lastWatched }
+// LatestInterruptChannel returns the channel of the latest Watch, or nil before the first.
+func (h *Handler) LatestInterruptChannel() <-chan struct{} { return h.latestInterruptChannel }
 
 // WasRunInterrupted reports whether an interrupt arrived during a Watch that has ended.
 func (h *Handler) WasRunInterrupted() bool { return h.hasSignal }
@@ -87,8 +87,8 @@ func (h *Handler) Err() error {
 // IgnoreCancellation disconnects the handler from its caller's cancellation, for work that undoes a cancelled operation.
 func (h *Handler) IgnoreCancellation() { h.cancelled = nil }
 
-// Sleep waits for a duration. It returns an error at once after an interrupt.
-func (h *Handler) Sleep(ctx context.Context, duration time.Duration) error {
+// SleepUnlessInterrupted waits for a duration. It returns an error at once after an interrupt.
+func (h *Handler) SleepUnlessInterrupted(ctx context.Context, duration time.Duration) error {
 	if err := h.Err(); err != nil {
 		return err
 	}
@@ -106,12 +106,12 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// Catch handles signals until stop is called. The first interrupt closes the returned channel. The second one ends the
+// CatchSignals handles signals until stop is called. The first interrupt closes the returned channel. The second one ends the
 // process, and the hosts finish their current work by themselves.
 //
 // SIGHUP and SIGPIPE are ignored. The terminal or a pager may go away, and the first Ctrl-C also ends a tee. None of
 // that may abort a step.
-func Catch(p *plan.Plan) (interrupted <-chan struct{}, stop func()) {
+func CatchSignals(p *plan.Plan) (interrupted <-chan struct{}, stop func()) {
 	signals, ignored := make(chan os.Signal, 2), make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	signal.Notify(ignored, syscall.SIGHUP, syscall.SIGPIPE)

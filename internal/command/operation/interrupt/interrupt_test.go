@@ -29,7 +29,7 @@ func TestTheSecondInterruptNamesWhatStaysDown(t *testing.T) {
 
 // unread is a run that says something once nobody reads it any more, and loses its terminal.
 func unread() {
-	first, stop := Catch(&plan.Plan{})
+	first, stop := CatchSignals(&plan.Plan{})
 	defer stop()
 	fmt.Println("step 1")
 	for _, s := range []syscall.Signal{syscall.SIGHUP, syscall.SIGTERM} {

@@ -15,8 +15,8 @@ import (
 	"github.com/requeen/requeen/internal/world/effects"
 )
 
-// Owner returns how this process is named in the locks that it holds.
-func Owner() string {
+// ProcessOwnerName returns how this process is named in the locks that it holds.
+func ProcessOwnerName() string {
 	name := "unknown"
 	if u, err := user.Current(); err == nil {
 		name = u.Username
@@ -25,8 +25,8 @@ func Owner() string {
 	return fmt.Sprintf("%s@%s pid %d", name, machine, os.Getpid())
 }
 
-// HighestToken returns the highest run token that any host has seen.
-func HighestToken(st *state.State) uint64 {
+// HighestRunTokenOnHosts returns the highest run token that any host has seen.
+func HighestRunTokenOnHosts(st *state.State) uint64 {
 	token := uint64(0)
 	for _, h := range st.Hosts {
 		token = max(token, h.RunToken)
@@ -34,16 +34,16 @@ func HighestToken(st *state.State) uint64 {
 	return token
 }
 
-// LockCluster takes the cluster's lock for the named run. It returns nil if no manager answers, because the swarm
+// LockClusterIfManagerAnswers takes the cluster's lock for the named run. It returns nil if no manager answers, because the swarm
 // stores the lock.
-func LockCluster(
+func LockClusterIfManagerAnswers(
 	ctx context.Context, ws *workspace.Workspace, locker apply.Locker, st *state.State, run string,
 ) (apply.ClusterLock, error) {
 	if st.Swarm == nil {
 		return nil, nil
 	}
 	return locker.LockCluster(ctx, apply.LockRequest{Cluster: ws.Config().Cluster.Name, SwarmID: st.Swarm.ID, Run: run,
-		Owner: Owner(), Above: HighestToken(st), Through: apply.Through(st),
+		Owner: ProcessOwnerName(), Above: HighestRunTokenOnHosts(st), Through: apply.Through(st),
 		AreSchedulesCurrent: st.SchedulesRunOnly(ws.Version)})
 }
 
@@ -53,19 +53,19 @@ type Locker interface {
 	Lock(ctx context.Context, repository, run string, above uint64) (apply.Lock, error)
 }
 
-// Request names the locks that LockAll takes besides the cluster's.
+// Request names the locks that LockClusterAndRepositories takes besides the cluster's.
 type Request struct {
-	// Run is how the locks describe their holder's work to other runs.
-	Run          string
-	Repositories []string
-	// MaySkip reports whether the command continues without the lock of a repository that has failed. If it is nil, the
+	// RunDescription is how the locks describe their holder's work to other runs.
+	RunDescription string
+	Repositories   []string
+	// MaySkipFailedRepository reports whether the command continues without the lock of a repository that has failed. If it is nil, the
 	// command does not. A lock that another run holds is never skipped.
-	MaySkip func(repository string, err error) bool
+	MaySkipFailedRepository func(repository string, err error) bool
 }
 
-// LockAll takes the cluster's lock, if the swarm answers, and the locks of some repositories. It returns the run token
+// LockClusterAndRepositories takes the cluster's lock, if the swarm answers, and the locks of some repositories. It returns the run token
 // for the hosts. The caller must call release even after an error.
-func LockAll(
+func LockClusterAndRepositories(
 	ctx context.Context, ws *workspace.Workspace, locker Locker, st *state.State, request Request,
 ) (token uint64, release func(), err error) {
 	var locks []apply.Lock
@@ -74,8 +74,8 @@ func LockAll(
 			_ = l.Release(context.WithoutCancel(ctx)) // it becomes stale by itself
 		}
 	}
-	token = HighestToken(st)
-	clusterLock, err := LockCluster(ctx, ws, locker, st, request.Run)
+	token = HighestRunTokenOnHosts(st)
+	clusterLock, err := LockClusterIfManagerAnswers(ctx, ws, locker, st, request.RunDescription)
 	if err != nil {
 		return 0, release, err
 	}
@@ -83,12 +83,12 @@ func LockAll(
 		locks, token = append(locks, clusterLock), clusterLock.Number()
 	}
 	for _, name := range request.Repositories {
-		held, err := locker.Lock(ctx, name, request.Run, token)
+		held, err := locker.Lock(ctx, name, request.RunDescription, token)
 		switch {
 		case err == nil:
 			locks, token = append(locks, held), max(token, held.Number())
 		case clusterLock != nil && errors.Is(err, apply.ErrNoRepositoryLock): // the cluster's lock excludes other runs
-		case errors.As(err, new(*apply.HeldError)), request.MaySkip == nil, !request.MaySkip(name, err):
+		case errors.As(err, new(*apply.HeldError)), request.MaySkipFailedRepository == nil, !request.MaySkipFailedRepository(name, err):
 			return 0, release, err
 		}
 	}
@@ -98,9 +98,9 @@ func LockAll(
 	return token, release, err
 }
 
-// ExplainHeld turns an *apply.HeldError into a diagnostic with the consequence for this command, and advice on how to
+// ExplainLockHeldError turns an *apply.HeldError into a diagnostic with the consequence for this command, and advice on how to
 // wait. It returns any other error unchanged.
-func ExplainHeld(err error, consequence, howToWait string) error {
+func ExplainLockHeldError(err error, consequence, howToWait string) error {
 	held, isHeld := errors.AsType[*apply.HeldError](err)
 	if !isHeld {
 		return err
@@ -114,8 +114,8 @@ func ExplainHeld(err error, consequence, howToWait string) error {
 		Remedy: fmt.Sprintf("%s. If its machine is gone for good: requeen force-unlock %d", howToWait, held.Lock.Number)}
 }
 
-// WhileHeld returns a context that is cancelled when a lock is lost.
-func WhileHeld(ctx context.Context, held apply.Lock) (context.Context, context.CancelFunc) {
+// ContextCancelledOnLockLoss returns a context that is cancelled when a lock is lost.
+func ContextCancelledOnLockLoss(ctx context.Context, held apply.Lock) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		select {
@@ -127,14 +127,14 @@ func WhileHeld(ctx context.Context, held apply.Lock) (context.Context, context.C
 	return ctx, cancel
 }
 
-// RequestHeartbeat asks the holder of a quiet lock for a sign of life, so that a later plan can tell whether it is dead.
+// RequestHeartbeatFromQuietHolder asks the holder of a quiet lock for a sign of life, so that a later plan can tell whether it is dead.
 // A recent heartbeat is enough, or a waiting command would cause two writes with each of its plans. st may be nil.
-func RequestHeartbeat(ctx context.Context, ws *workspace.Workspace, st *state.State) {
+func RequestHeartbeatFromQuietHolder(ctx context.Context, ws *workspace.Workspace, st *state.State) {
 	if st == nil || st.Swarm == nil || st.Swarm.Lock == nil {
 		return
 	}
 	if held := st.Swarm.Lock; held.IsQuiet && st.ObservedAt.Sub(held.AliveAt) >= state.LockStale/2 {
 		// If this fails, a dead holder is only noticed later.
-		_ = effects.New(ws.Effects()).Locks.RequestHeartbeat(ctx, st.Swarm.ID, apply.Through(st))
+		_ = effects.New(ws.EffectsOptions()).Locks.RequestHeartbeat(ctx, st.Swarm.ID, apply.Through(st))
 	}
 }

@@ -25,7 +25,7 @@ func TestLockAll(t *testing.T) {
 	for name, tt := range map[string]struct {
 		st      *state.State
 		refuses map[string]error
-		held    []string // with MaySkip
+		held    []string // with MaySkipFailedRepository
 		err     error
 	}{
 		"all":                           {answers, nil, []string{"", "nas"}, nil},
@@ -35,8 +35,8 @@ func TestLockAll(t *testing.T) {
 		"another run holds nas":         {silent, map[string]error{"nas": &heldNAS}, nil, &heldNAS},
 	} {
 		l := &fixture.LocksMemory{Refuses: tt.refuses}
-		token, release, err := LockAll(t.Context(), s, l, tt.st,
-			Request{Run: "abandon", Repositories: []string{"nas"}, MaySkip: func(string, error) bool { return true }})
+		token, release, err := LockClusterAndRepositories(t.Context(), s, l, tt.st,
+			Request{RunDescription: "abandon", Repositories: []string{"nas"}, MaySkipFailedRepository: func(string, error) bool { return true }})
 		if !errors.Is(err, tt.err) || !slices.Equal(l.Held, tt.held) || err == nil && token < 8 {
 			t.Errorf("%s: token %d, held %q, %v", name, token, l.Held, err)
 		}
@@ -44,7 +44,7 @@ func TestLockAll(t *testing.T) {
 			t.Errorf("%s: %q are not given back", name, l.Held)
 		}
 	}
-	if text := ExplainHeld(held, "Nothing was changed", "wait until it ends").Error(); !strings.Contains(text, "requeen force-unlock 12") {
+	if text := ExplainLockHeldError(held, "Nothing was changed", "wait until it ends").Error(); !strings.Contains(text, "requeen force-unlock 12") {
 		t.Errorf("the remedy can't be typed: %s", text)
 	}
 }

@@ -14,10 +14,10 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// The pause between two attempts to get a lock starts at firstPause, and doubles up to longestPause.
+// The pause between two attempts to get a lock starts at firstRetryDelay, and doubles up to maxRetryDelay.
 const (
-	firstPause   = 5 * time.Second
-	longestPause = 15 * time.Second
+	firstRetryDelay = 5 * time.Second
+	maxRetryDelay   = 15 * time.Second
 )
 
 // Waiter waits for the locks of other runs. All its waits together last at most as long as -lock-timeout.
@@ -25,25 +25,25 @@ type Waiter struct {
 	ws         *workspace.Workspace
 	interrupts *interrupt.Handler
 
-	began        time.Time // when the first wait began, or zero
-	pause        time.Duration
-	lastReported string // the other run that was last named to the user
-	hasWaited    bool   // since HasOutdatedPlan last returned true
+	firstWaitBeganAt   time.Time // when the first wait began, or zero
+	retryDelay         time.Duration
+	lastReportedHolder string // the other run that was last named to the user
+	hasWaited          bool   // since ShouldReplanAfterWait last returned true
 }
 
 // NewWaiter returns a Waiter whose timeout starts with its first wait.
 func NewWaiter(ws *workspace.Workspace, interrupts *interrupt.Handler) *Waiter {
-	return &Waiter{ws: ws, interrupts: interrupts, pause: firstPause}
+	return &Waiter{ws: ws, interrupts: interrupts, retryDelay: firstRetryDelay}
 }
 
-// Retry calls try until no other run blocks it. After the timeout it returns the last error, which names the holder.
-func (w *Waiter) Retry(ctx context.Context, try func() error) error {
+// RetryWhileLocked calls try until no other run blocks it. After the timeout it returns the last error, which names the holder.
+func (w *Waiter) RetryWhileLocked(ctx context.Context, try func() error) error {
 	for {
 		err := try()
-		if !IsBlocked(err) {
+		if !IsLockedByAnotherRun(err) {
 			return err
 		}
-		hasTimeLeft, interruption := w.Pause(ctx, describeHolder(err))
+		hasTimeLeft, interruption := w.WaitForNextAttempt(ctx, describeHolder(err))
 		if interruption != nil {
 			return interruption
 		}
@@ -53,35 +53,35 @@ func (w *Waiter) Retry(ctx context.Context, try func() error) error {
 	}
 }
 
-// Pause waits until the next attempt is due, and reports false at once if the timeout has passed. holder describes the
+// WaitForNextAttempt waits until the next attempt is due, and reports false at once if the timeout has passed. holder describes the
 // other run to the user. The only error is an interruption.
-func (w *Waiter) Pause(ctx context.Context, holder string) (hasTimeLeft bool, err error) {
+func (w *Waiter) WaitForNextAttempt(ctx context.Context, holder string) (hasTimeLeft bool, err error) {
 	if err := w.interrupts.Err(); err != nil {
 		return false, err
 	}
 	now := w.ws.Now()
-	if w.began.IsZero() {
-		w.began = now
+	if w.firstWaitBeganAt.IsZero() {
+		w.firstWaitBeganAt = now
 	}
-	left := w.ws.LockTimeout - now.Sub(w.began)
+	left := w.ws.LockTimeout - now.Sub(w.firstWaitBeganAt)
 	if left <= 0 {
 		return false, nil
 	}
-	if holder != w.lastReported {
-		w.lastReported = holder
+	if holder != w.lastReportedHolder {
+		w.lastReportedHolder = holder
 		limit := schema.FormatDuration(max(left.Round(time.Second), time.Second))
 		fmt.Fprintf(w.ws.Err, "Waiting for another run, at most %s: %s\n", limit, holder)
 	}
-	if err := w.interrupts.Sleep(ctx, min(w.pause, left)); err != nil {
+	if err := w.interrupts.SleepUnlessInterrupted(ctx, min(w.retryDelay, left)); err != nil {
 		return false, err
 	}
-	w.pause, w.hasWaited = min(2*w.pause, longestPause), true
+	w.retryDelay, w.hasWaited = min(2*w.retryDelay, maxRetryDelay), true
 	return true, nil
 }
 
-// HasOutdatedPlan reports whether a plan was refused as stale, before its first step, after a wait for another run. The
+// ShouldReplanAfterWait reports whether a plan was refused as stale, before its first step, after a wait for another run. The
 // caller should then plan again, which this method announces. It returns true once for each wait.
-func (w *Waiter) HasOutdatedPlan(err error) bool {
+func (w *Waiter) ShouldReplanAfterWait(err error) bool {
 	refusal, isStale := errors.AsType[*apply.StaleError](err)
 	if !w.hasWaited || !isStale || refusal.Begun {
 		return false
@@ -91,8 +91,8 @@ func (w *Waiter) HasOutdatedPlan(err error) bool {
 	return true
 }
 
-// IsBlocked reports whether an error means that another run holds a lock.
-func IsBlocked(err error) bool {
+// IsLockedByAnotherRun reports whether an error means that another run holds a lock.
+func IsLockedByAnotherRun(err error) bool {
 	switch {
 	case errors.As(err, new(*apply.HeldError)),
 		errors.As(err, new(*apply.BusyError)),
@@ -123,9 +123,9 @@ type RetryableError struct{ Cause error }
 func (e RetryableError) Error() string { return e.Cause.Error() }
 func (e RetryableError) Unwrap() error { return e.Cause }
 
-// AsRetryable wraps an error in a *RetryableError if another run has caused it before the first step. It returns any
+// MarkRetryableIfOtherRunCaused wraps an error in a *RetryableError if another run has caused it before the first step. It returns any
 // other error unchanged.
-func AsRetryable(err error) error {
+func MarkRetryableIfOtherRunCaused(err error) error {
 	isLocked := errors.As(err, new(*apply.HeldError)) || errors.As(err, new(*apply.BusyError))
 	refusal, isStale := errors.AsType[*apply.StaleError](err)
 	if isLocked || isStale && !refusal.Begun {
@@ -134,8 +134,8 @@ func AsRetryable(err error) error {
 	return err
 }
 
-// IsRetryable reports whether an error is a *RetryableError, or would be wrapped in one by AsRetryable.
+// IsRetryable reports whether an error is a *RetryableError, or would be wrapped in one by MarkRetryableIfOtherRunCaused.
 func IsRetryable(err error) bool {
-	_, isRetryable := AsRetryable(err).(*RetryableError)
+	_, isRetryable := MarkRetryableIfOtherRunCaused(err).(*RetryableError)
 	return isRetryable
 }

@@ -33,7 +33,7 @@ func TestLockTimeout(t *testing.T) {
 		"it ends":              {limit: time.Hour, errs: []error{held, held, nil}, tries: 3, told: "Waiting for another run, at most 1h: repository \"nas\" is locked by another run: bob@ci pid 7"},
 		"a copy's lock":        {limit: time.Hour, errs: []error{&lock.LockedError{Lock: held.Lock}, &lock.LockedError{Lock: held.Lock, Age: time.Minute}, nil}, tries: 3, told: "bob@ci pid 7"},
 		"this machine's":       {limit: time.Hour, errs: []error{&apply.BusyError{Journal: "/x"}, nil}, tries: 2, told: "Another process on this machine"},
-		"in words of its own":  {limit: time.Hour, errs: []error{ExplainHeld(held, "Nothing was changed", "wait until it ends"), nil}, tries: 2, told: "Another run holds the lock of repository \"nas\""},
+		"in words of its own":  {limit: time.Hour, errs: []error{ExplainLockHeldError(held, "Nothing was changed", "wait until it ends"), nil}, tries: 2, told: "Another run holds the lock of repository \"nas\""},
 		"without the flag":     {errs: []error{held}, want: held, tries: 1},
 		"it does not end":      {limit: 10 * time.Millisecond, errs: []error{held}, want: held, told: "at most 1s"},
 		"another error":        {limit: time.Hour, errs: []error{held, other}, want: other, tries: 2, told: "bob@ci"},
@@ -43,8 +43,8 @@ func TestLockTimeout(t *testing.T) {
 			s := workspacetest.New(t, io.Discard, said)
 			s.LockTimeout = tt.limit
 			waiter := NewWaiter(s, interrupt.NewHandler(nil))
-			waiter.pause = time.Millisecond
-			err := waiter.Retry(t.Context(), func() error {
+			waiter.retryDelay = time.Millisecond
+			err := waiter.RetryWhileLocked(t.Context(), func() error {
 				tries++
 				return tt.errs[min(tries, len(tt.errs))-1]
 			})
@@ -64,7 +64,7 @@ func TestInterruptEndsTheWait(t *testing.T) {
 	s := workspacetest.New(t, io.Discard, cancellingWriter{stop})
 	s.LockTimeout = time.Hour
 	waiter := NewWaiter(s, interrupt.NewHandler(nil))
-	if err := waiter.Retry(ctx, func() error { return &apply.HeldError{} }); !errors.Is(err, context.Canceled) {
+	if err := waiter.RetryWhileLocked(ctx, func() error { return &apply.HeldError{} }); !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
 }
@@ -82,7 +82,7 @@ func TestPlanAfterAWait(t *testing.T) {
 		"begun": {true, &apply.StaleError{Begun: true}, false}, "another error": {true, diag.Diagnostic{}, false}, "done": {true, nil, false},
 	} {
 		waiter := &Waiter{ws: workspacetest.New(t, io.Discard, io.Discard), hasWaited: tt.waited}
-		if waiter.HasOutdatedPlan(tt.err) != tt.anew || waiter.HasOutdatedPlan(tt.err) {
+		if waiter.ShouldReplanAfterWait(tt.err) != tt.anew || waiter.ShouldReplanAfterWait(tt.err) {
 			t.Errorf("%s: planned anew: %v", name, !tt.anew)
 		}
 	}
@@ -95,10 +95,10 @@ func TestAnInterruptWhileTheLockIsAskedFor(t *testing.T) {
 	s := workspacetest.New(t, io.Discard, io.Discard)
 	s.LockTimeout = time.Hour
 	waiter := NewWaiter(s, interrupt.NewHandler(nil))
-	waiter.pause = time.Millisecond
+	waiter.retryDelay = time.Millisecond
 	tries := 0
-	err := waiter.Retry(t.Context(), func() error { // as a run does it
-		interrupted, stop := waiter.interrupts.Watch(&plan.Plan{})
+	err := waiter.RetryWhileLocked(t.Context(), func() error { // as a run does it
+		interrupted, stop := waiter.interrupts.WatchSignalsDuringRun(&plan.Plan{})
 		defer stop()
 		if tries++; tries > 1 {
 			return nil // the lock is free, and the plan is run

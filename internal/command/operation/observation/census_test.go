@@ -36,13 +36,13 @@ func TestVanishedBackupsAreAnAlarm(t *testing.T) {
 		}
 	}
 	n.Config().Repositories = []schema.Repository{{Name: "offsite", URL: "file://" + dir, Plaintext: true}}
-	repo, err := repository.Open(ctx, catalog.RepositoryOptions(n.Config(), n.Config().Repositories[0], n.Journal))
+	repo, err := repository.Open(ctx, catalog.RepositoryOptions(n.Config(), n.Config().Repositories[0], n.JournalDir))
 	check(err)
 	id := func(i int) string { return fmt.Sprintf("20260201T000000Z-%06d", i) }
 	manifest := func(i int) string { return filepath.Join(dir, "prod", id(i), "manifest.json") }
 	observeNow := func() state.Repository {
-		observed := observe.Repositories(ctx, n.Config(), observe.Options{SeenRepositories: catalog.SeenRepositoriesDir(n.Journal)})
-		observer.Census.AddLosses(observed)
+		observed := observe.Repositories(ctx, n.Config(), observe.Options{SeenRepositories: catalog.SeenRepositoriesDir(n.JournalDir)})
+		observer.VanishedBackupDetector.AddLosses(observed)
 		known = observation.WithInventory(n, &state.State{Repositories: observed})
 		return observed[0]
 	}
@@ -55,9 +55,9 @@ func TestVanishedBackupsAreAnAlarm(t *testing.T) {
 		check(err)
 		_, err = w.Put(ctx, "swarm.tar", strings.NewReader("x"), nil)
 		check(err, w.Commit(ctx, b))
-		observer.Census.AddStored("offsite", &b)
-		known = observer.Census.Save(ctx, known, observation.SaveOptions{})
-		notifier.ReportRun("state", n.Now(), nil, assessor.Outcome(known, nil, assessment.NewBackups{Made: []state.Backup{b}}))
+		observer.VanishedBackupDetector.AddNewlyStoredBackup("offsite", &b)
+		known = observer.VanishedBackupDetector.SaveListsAndNoteLosses(ctx, known, observation.SaveOptions{})
+		notifier.NotifyOfBackupRunEnd("state", n.Now(), nil, assessor.VerdictInput(known, nil, assessment.NewBackups{Made: []state.Backup{b}}))
 		receiver.Expect(t, message, heartbeat)
 	}
 	night(1, "", true)
@@ -71,11 +71,11 @@ func TestVanishedBackupsAreAnAlarm(t *testing.T) {
 	mark := filepath.Join(dir, "prod.restic", "node-m1.00000000."+id(0), "requeen-suspect")
 	check(os.MkdirAll(filepath.Dir(mark), 0o700), os.WriteFile(filepath.Join(filepath.Dir(mark), "config"), nil, 0o600))
 	observeNow()
-	observer.Census.MarkNewLosses(ctx)
+	observer.VanishedBackupDetector.MarkSuspectAfterNewLosses(ctx)
 	check(os.Remove(mark)) // as the read-back does
 	night(4, "At least 1 backup has"+alarm, false)
 	observeNow()
-	if observer.Census.MarkNewLosses(ctx); os.Remove(mark) == nil {
+	if observer.VanishedBackupDetector.MarkSuspectAfterNewLosses(ctx); os.Remove(mark) == nil {
 		t.Error("one loss has the data read back twice")
 	}
 	check(os.WriteFile(manifest(2), whole, 0o600))
@@ -88,20 +88,20 @@ func TestVanishedBackupsAreAnAlarm(t *testing.T) {
 	night(6, "At least 4 backups have"+alarm, false)
 	night(7, "", false)
 	check(os.Rename(dir, dir+".away"), os.Mkdir(dir, 0o700))
-	device, err := filepath.Glob(filepath.Join(catalog.SeenRepositoriesDir(n.Journal), ".*"))
+	device, err := filepath.Glob(filepath.Join(catalog.SeenRepositoriesDir(n.JournalDir), ".*"))
 	check(err, os.WriteFile(device[0], []byte("0 2"), 0o600)) // a real disk is another device
 	if r := observeNow(); r.Looked == state.Present || len(r.Lost) != 4 {
 		t.Errorf("while the disk is not mounted: %+v", r)
 	}
 	check(os.Remove(dir), os.Rename(dir+".away", dir))
 
-	own := n.Journal
-	n.Journal = t.TempDir()
+	own := n.JournalDir
+	n.JournalDir = t.TempDir()
 	if r := observeNow(); len(r.Lost) != 4 {
 		t.Errorf("another machine sees the losses %v", r.Lost)
 	}
-	observer.Census.Save(ctx, known, observation.SaveOptions{AcceptsLoss: true})
-	n.Journal = own
+	observer.VanishedBackupDetector.SaveListsAndNoteLosses(ctx, known, observation.SaveOptions{AcceptsVanishedBackups: true})
+	n.JournalDir = own
 	night(8, allClear, true)
 
 	for i := range 110 {

@@ -8,8 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// leaderlessHeadStart is added to the time for which a swarm has been seen without a leader. Only the lab's build sets it.
-var leaderlessHeadStart time.Duration
+// labExtraLeaderlessTime is added to the time for which a swarm has been seen without a leader. Only the lab's build sets it.
+var labExtraLeaderlessTime time.Duration
 
 // leaderlessTimer measures how long a command has seen the swarm without a leader. A plan treats the quorum as lost only
 // after an election has had its time.
@@ -18,26 +18,26 @@ type leaderlessTimer struct {
 	wasStalled bool // in the previous observation
 }
 
-// update returns when the swarm was first seen without a leader, or zero if it answers in a new observation.
-func (t *leaderlessTimer) update(st *state.State, now func() time.Time) time.Time {
+// updateLeaderlessSince returns when the swarm was first seen without a leader, or zero if it answers in a new observation.
+func (t *leaderlessTimer) updateLeaderlessSince(st *state.State, now func() time.Time) time.Time {
 	switch {
 	case st.Swarm != nil:
 		t.since = time.Time{}
 	case st.Stall != nil && !t.wasStalled: // reading large raft logs takes a while, which must not count
-		t.since = now().Add(-leaderlessHeadStart)
+		t.since = now().Add(-labExtraLeaderlessTime)
 	case t.since.IsZero():
-		t.since = st.ObservedAt.Add(-leaderlessHeadStart)
+		t.since = st.ObservedAt.Add(-labExtraLeaderlessTime)
 	}
 	t.wasStalled = st.Stall != nil
 	return t.since
 }
 
-// taskHistory holds the services' containers from all observations of a command, by node. A container is the only proof
+// seenTaskContainersByNode holds the services' containers from all observations of a command, by node. A container is the only proof
 // that its service has written to a host's directory, and a restore or a recovery may remove it.
-type taskHistory map[string][]state.LocalContainer
+type seenTaskContainersByNode map[string][]state.LocalContainer
 
-// addTo records the containers of an observation, and gives each host's inventory all that were seen so far.
-func (history taskHistory) addTo(st *state.State) {
+// recordAndMergeIntoInventories records the containers of an observation, and gives each host's inventory all that were seen so far.
+func (history seenTaskContainersByNode) recordAndMergeIntoInventories(st *state.State) {
 	for _, h := range st.Hosts {
 		seen := history[h.Name]
 		current := lists.Map(h.Containers, asLocalContainer)

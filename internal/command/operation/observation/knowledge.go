@@ -21,18 +21,18 @@ type Knowledge struct {
 	Latest *state.State
 
 	inventory     *state.State
-	inventoryView *workspace.RepositoryView // the view in which inventory was observed
+	inventoryView *workspace.DecryptedBackupCache // the view in which inventory was observed
 }
 
 // WithInventory returns Knowledge whose newest observation includes the hosts' volumes and directories.
 func WithInventory(ws *workspace.Workspace, st *state.State) Knowledge {
-	return Knowledge{Latest: st, inventory: st, inventoryView: ws.RepositoryView()}
+	return Knowledge{Latest: st, inventory: st, inventoryView: ws.DecryptedBackupCache()}
 }
 
-// Inventory returns the newest observation that includes the hosts' volumes and directories. It returns nil if there is
+// ObservationWithHostData returns the newest observation that includes the hosts' volumes and directories. It returns nil if there is
 // none, or if it is out of date: after WithoutInventory, or a change of -as-of.
-func (k Knowledge) Inventory() *state.State {
-	if k.inventory == nil || k.inventoryView.IsOutdated() {
+func (k Knowledge) ObservationWithHostData() *state.State {
+	if k.inventory == nil || k.inventoryView.HasAsOfChanged() {
 		return nil
 	}
 	return k.inventory
@@ -41,8 +41,10 @@ func (k Knowledge) Inventory() *state.State {
 // WithoutInventory returns a copy without the inventory, for a caller that has changed what the inventory shows.
 func (k Knowledge) WithoutInventory() Knowledge { return Knowledge{Latest: k.Latest} }
 
-// MostComplete returns the inventory if there is one, and otherwise the newest observation or nil.
-func (k Knowledge) MostComplete() *state.State { return cmp.Or(k.Inventory(), k.Latest) }
+// InventoryOrLatestObservation returns the inventory if there is one, and otherwise the newest observation or nil.
+func (k Knowledge) InventoryOrLatestObservation() *state.State {
+	return cmp.Or(k.ObservationWithHostData(), k.Latest)
+}
 
 // Swarm returns the swarm in the newest observation. It returns nil if no manager answered, or nothing was observed.
 func (k Knowledge) Swarm() *state.Swarm {
@@ -125,16 +127,16 @@ func WithPendingChecks(st *state.State, pending state.Owed) *state.State {
 	return &next
 }
 
-// WithGivenUp returns a copy of an observation in which the former copies of some data are given up. st may be nil.
-func WithGivenUp(st *state.State, dataIDs []string) *state.State {
+// WithFormerCopiesAbandoned returns a copy of an observation in which the former copies of some data are given up. st may be nil.
+func WithFormerCopiesAbandoned(st *state.State, dataIDs []string) *state.State {
 	if len(dataIDs) == 0 || st == nil || st.Swarm == nil {
 		return st
 	}
 	return WithPendingChecks(st, health.MergePendingChecks(st.Swarm.Owed, state.Owed{GivenUp: dataIDs}))
 }
 
-// UndoBackup returns the backup that was made before a rollback, or nil if the newest observation lists none.
-func (k Knowledge) UndoBackup(rollback *plan.Rollback) *state.Backup {
+// BackupBeforeRollback returns the backup that was made before a rollback, or nil if the newest observation lists none.
+func (k Knowledge) BackupBeforeRollback(rollback *plan.Rollback) *state.Backup {
 	if k.Latest == nil {
 		return nil
 	}

@@ -11,17 +11,17 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// FollowMove switches the workspace to the target cluster if the declared move is already finished, and reports whether
+// SwitchConfigIfMoveFinished switches the workspace to the target cluster if the declared move is already finished, and reports whether
 // it has switched. A derived workspace keeps its configuration, and so does the schedule on a source node.
-func (o *Observer) FollowMove(ctx context.Context, st *state.State) bool {
+func (o *Observer) SwitchConfigIfMoveFinished(ctx context.Context, st *state.State) bool {
 	ws := o.ws
 	successors := ws.Config().Successors()
-	if len(successors) == 0 || ws.IsDerived() || successors[ws.ScheduledOn] != "" {
+	if len(successors) == 0 || ws.HasInjectedConfig() || successors[ws.ScheduleNodeName] != "" {
 		return false
 	}
 	swarm := st.Swarm
 	if swarm == nil {
-		swarm = o.ObserveIncoming(ctx).Swarm
+		swarm = o.ObserveMoveTargetNodes(ctx).Swarm
 	}
 	if swarm == nil || !swarm.Move.IsDecided() || !isDeclaredMove(swarm.Move, ws.Config(), st) {
 		return false
@@ -44,16 +44,16 @@ func isDeclaredMove(m *state.Move, cfg *schema.Config, st *state.State) bool {
 	})
 }
 
-// ObserveIncoming observes only the target nodes of the declared move. The result is empty if there are none, or if ctx
+// ObserveMoveTargetNodes observes only the target nodes of the declared move. The result is empty if there are none, or if ctx
 // is cancelled.
-func (o *Observer) ObserveIncoming(ctx context.Context) *state.State {
-	cfg := o.ws.Declared()
+func (o *Observer) ObserveMoveTargetNodes(ctx context.Context) *state.State {
+	cfg := o.ws.ConfigAsLoaded()
 	if len(cfg.Incoming) == 0 {
 		return &state.State{}
 	}
 	incoming := &schema.Config{Cluster: cfg.Cluster, Nodes: cfg.Incoming}
 	// The only possible error is the context's.
-	st, _ := observe.Read(ctx, incoming, o.ws.Pool(), observe.Options{Now: o.ws.Now, Storage: true})
+	st, _ := observe.Read(ctx, incoming, o.ws.HostConnections(), observe.Options{Now: o.ws.Now, Storage: true})
 	if st == nil {
 		return &state.State{}
 	}

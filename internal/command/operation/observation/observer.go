@@ -21,55 +21,55 @@ import (
 
 // Observer observes the cluster of a workspace. It remembers only what a single observation can't show.
 type Observer struct {
-	// Census detects backups that have vanished from the repositories.
-	Census *Census
+	// VanishedBackupDetector detects backups that have vanished from the repositories.
+	VanishedBackupDetector *VanishedBackupDetector
 
-	ws         *workspace.Workspace
-	leaderless leaderlessTimer
-	tasks      taskHistory
-	// dataRoots holds each node's last known Docker data root, because a daemon that a step has stopped can't be asked.
-	dataRoots map[string]string
-	// slowHosts holds the names of the hosts that were already reported as slow.
-	slowHosts sync.Map
+	ws                 *workspace.Workspace
+	leaderless         leaderlessTimer
+	seenTaskContainers seenTaskContainersByNode
+	// lastDockerDataRootByNode holds each node's last known Docker data root, because a daemon that a step has stopped can't be asked.
+	lastDockerDataRootByNode map[string]string
+	// hostsReportedSlow holds the names of the hosts that were already reported as slow.
+	hostsReportedSlow sync.Map
 	// unresponsiveEngines holds the names of the hosts whose Docker daemons have already timed out.
 	unresponsiveEngines sync.Map
 }
 
 // NewObserver returns an Observer for a workspace, which must be open before the first observation.
 func NewObserver(ws *workspace.Workspace) *Observer {
-	return &Observer{Census: newCensus(ws), ws: ws, tasks: taskHistory{}}
+	return &Observer{VanishedBackupDetector: newVanishedBackupDetector(ws), ws: ws, seenTaskContainers: seenTaskContainersByNode{}}
 }
 
 // Observe reads the hosts, the swarm and the repositories. The options select what else is read.
 func (o *Observer) Observe(ctx context.Context, options observe.Options) (*state.State, error) {
 	ws := o.ws
-	options.Now, options.OpenStore = ws.Now, ws.OpenStore
-	options.Manifests, options.Upkeep, options.Drilled = &ws.Manifests, ws.Upkeep, ws.Drilled()
+	options.Now, options.OpenStore = ws.Now, ws.OpenRepositoryStorage
+	options.Manifests, options.Upkeep, options.Drilled = &ws.ManifestCache, ws.DailyMaintenanceDir, ws.BackupBeingDrilled()
 	options.SeenRepositories = catalog.SeenRepositoriesDir(ws.JournalRoot())
-	options.DataRoots, options.Slow, options.Deaf = maps.Clone(o.dataRoots), o.reportSlowHost, &o.unresponsiveEngines
-	earlierCensus := o.Census.read()
-	st, err := observe.Read(ctx, ws.Config(), ws.Pool(), options)
-	if err == nil && o.FollowMove(ctx, st) {
-		st, err = observe.Read(ctx, ws.Config(), ws.Pool(), options)
+	options.DataRoots, options.Slow, options.Deaf = maps.Clone(o.lastDockerDataRootByNode), o.reportSlowHost, &o.unresponsiveEngines
+	earlierCensus := o.VanishedBackupDetector.readSavedBackupLists()
+	st, err := observe.Read(ctx, ws.Config(), ws.HostConnections(), options)
+	if err == nil && o.SwitchConfigIfMoveFinished(ctx, st) {
+		st, err = observe.Read(ctx, ws.Config(), ws.HostConnections(), options)
 	}
 	if st == nil {
 		o.leaderless.since = time.Time{}
 		return nil, err
 	}
-	st.FirstLookedAt = o.leaderless.update(st, ws.Now)
-	o.tasks.addTo(st)
+	st.FirstLookedAt = o.leaderless.updateLeaderlessSince(st, ws.Now)
+	o.seenTaskContainers.recordAndMergeIntoInventories(st)
 	o.rememberDataRoots(st)
-	isSwarmLost := st.Swarm == nil && slices.ContainsFunc(st.Hosts, IsNewHost)
-	if isSwarmLost || slices.ContainsFunc(st.Repositories, catalog.MayHaveLostBackups) {
+	isSwarmLost := st.Swarm == nil && slices.ContainsFunc(st.Hosts, IsHostWithoutSwarmState)
+	if isSwarmLost || slices.ContainsFunc(st.Repositories, catalog.IsEmptyOrHasDamagedBackup) {
 		ws.SuggestAsOfOnce(ctx)
 	}
-	o.Census.addLosses(earlierCensus, st.Repositories)
-	schedulespec.Inspect(ctx, ws, st)
+	o.VanishedBackupDetector.addVanishedBackups(earlierCensus, st.Repositories)
+	schedulespec.AddScheduleDriftToObservation(ctx, ws, st)
 	return st, err
 }
 
-// Refresh observes, and returns known with that observation added. The result is valid even with an error.
-func (o *Observer) Refresh(ctx context.Context, known Knowledge, options observe.Options) (Knowledge, error) {
+// ObserveAndUpdateKnowledge observes, and returns known with that observation added. The result is valid even with an error.
+func (o *Observer) ObserveAndUpdateKnowledge(ctx context.Context, known Knowledge, options observe.Options) (Knowledge, error) {
 	tracker := o.Track(known)
 	_, err := tracker.ObserveWith(ctx, options)
 	return tracker.Knowledge, err
@@ -77,16 +77,16 @@ func (o *Observer) Refresh(ctx context.Context, known Knowledge, options observe
 
 // ObserveRepositories reads only the repositories, and contacts no host.
 func (o *Observer) ObserveRepositories(ctx context.Context) []state.Repository {
-	return observe.Repositories(ctx, o.ws.Config(), observe.Options{Now: o.ws.Now, OpenStore: o.ws.OpenStore,
-		SeenRepositories: catalog.SeenRepositoriesDir(o.ws.JournalRoot()), Manifests: &o.ws.Manifests})
+	return observe.Repositories(ctx, o.ws.Config(), observe.Options{Now: o.ws.Now, OpenStore: o.ws.OpenRepositoryStorage,
+		SeenRepositories: catalog.SeenRepositoriesDir(o.ws.JournalRoot()), Manifests: &o.ws.ManifestCache})
 }
 
-// IsNewHost reports whether a host was reached, is in no swarm, and has no state of one on its disk.
-func IsNewHost(h state.Host) bool { return h.Looked == state.Present && h.Fresh() }
+// IsHostWithoutSwarmState reports whether a host was reached, is in no swarm, and has no state of one on its disk.
+func IsHostWithoutSwarmState(h state.Host) bool { return h.Looked == state.Present && h.Fresh() }
 
 // reportSlowHost prints, once for each host, that the command is waiting for it.
 func (o *Observer) reportSlowHost(node string, timeout time.Duration) {
-	if _, isReported := o.slowHosts.LoadOrStore(node, true); !isReported {
+	if _, isReported := o.hostsReportedSlow.LoadOrStore(node, true); !isReported {
 		o.ws.Noticef("%s is slow to respond. requeen waits up to %s without progress (connection { timeout }).\n",
 			node, schema.FormatDuration(timeout))
 	}
@@ -97,16 +97,16 @@ func (o *Observer) rememberDataRoots(st *state.State) {
 		if h.Engine.DataRoot == "" {
 			continue
 		}
-		if o.dataRoots == nil {
-			o.dataRoots = map[string]string{}
+		if o.lastDockerDataRootByNode == nil {
+			o.lastDockerDataRootByNode = map[string]string{}
 		}
-		o.dataRoots[h.Name] = h.Engine.DataRoot
+		o.lastDockerDataRootByNode[h.Name] = h.Engine.DataRoot
 	}
 }
 
-// ReportUncheckedHosts prints the hosts on which leftovers could not be looked for, and reports whether there are any.
+// ReportHostsUncheckedForLeftovers prints the hosts on which leftovers could not be looked for, and reports whether there are any.
 // If nodes is not empty, only those count.
-func ReportUncheckedHosts(ws *workspace.Workspace, st *state.State, nodes []string) bool {
+func ReportHostsUncheckedForLeftovers(ws *workspace.Workspace, st *state.State, nodes []string) bool {
 	var unchecked []words.NodeMessage
 	for _, h := range st.Hosts {
 		isSelected := len(nodes) == 0 || slices.Contains(nodes, h.Name)
@@ -127,7 +127,7 @@ func ReportUncheckedHosts(ws *workspace.Workspace, st *state.State, nodes []stri
 		}
 		unchecked = append(unchecked, words.NodeMessage{Node: h.Name, Text: h.Name + " could not be checked: " + text})
 	}
-	for _, text := range words.MergeNodeMessages(unchecked) {
+	for _, text := range words.MergeMessagesDifferingByNode(unchecked) {
 		fmt.Fprintln(ws.Err, words.Sentence(text))
 	}
 	return len(unchecked) > 0

@@ -64,11 +64,11 @@ func TestWhoIsWaitedForIsTold(t *testing.T) {
 }
 
 func TestADamagedCensusIsReadFromItsCopy(t *testing.T) {
-	c := newCensus(workspacetest.With(t, &schema.Config{Cluster: schema.Cluster{Name: "prod"}, Repositories: []schema.Repository{{Name: "main"}}}))
-	if err := errors.Join(c.write("main", make(census.History, 1)), os.WriteFile(c.file("main"), nil, 0o600)); err != nil {
+	c := newVanishedBackupDetector(workspacetest.With(t, &schema.Config{Cluster: schema.Cluster{Name: "prod"}, Repositories: []schema.Repository{{Name: "main"}}}))
+	if err := errors.Join(c.writeBackupList("main", make(census.History, 1)), os.WriteFile(c.backupListPath("main"), nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if len(c.read()["main"]) != 1 {
+	if len(c.readSavedBackupLists()["main"]) != 1 {
 		t.Error("the census has begun anew")
 	}
 }
@@ -76,10 +76,10 @@ func TestADamagedCensusIsReadFromItsCopy(t *testing.T) {
 func TestAnInventoryEndsWithItsViewOfTheRepositories(t *testing.T) {
 	ws := workspacetest.With(t, &schema.Config{})
 	known := WithInventory(ws, &state.State{})
-	if ws.ReadAsOf(""); known.Inventory() == nil {
+	if ws.SwitchRepositoriesToAsOf(""); known.ObservationWithHostData() == nil {
 		t.Error("the inventory is gone although -as-of is the same")
 	}
-	if ws.ReadAsOf("/then")(); known.Inventory() != nil || known.Latest == nil {
+	if ws.SwitchRepositoriesToAsOf("/then")(); known.ObservationWithHostData() != nil || known.Latest == nil {
 		t.Errorf("after a change of -as-of and back: %+v", known)
 	}
 }

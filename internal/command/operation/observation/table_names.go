@@ -11,12 +11,12 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// AddRestoredTableNames decrypts the names of the tables from before a loss, for each copy that a plan restores and that
+// DecryptTableNamesForRestore decrypts the names of the tables from before a loss, for each copy that a plan restores and that
 // has lost rows. It reports whether st has changed. Without the names, a plan names only the source.
-func AddRestoredTableNames(ctx context.Context, ws *workspace.Workspace, p *plan.Plan, st *state.State) (hasChanged bool) {
+func DecryptTableNamesForRestore(ctx context.Context, ws *workspace.Workspace, p *plan.Plan, st *state.State) (hasChanged bool) {
 	for _, step := range lists.Filter(p.Steps, plan.Step.RestoresSource) {
-		b := workspace.BackupRef{Repository: step.Repository, ID: step.DataRestore.Backup}.In(st)
-		source, _ := state.SplitRenamedSource(step.DataRestore.Kind + "." + step.DataRestore.Name)
+		b := workspace.BackupRef{Repository: step.Repository, ID: step.DataRestore.Backup}.FindInObservation(st)
+		source, _ := state.SplitSourceAndRestoreTarget(step.DataRestore.Kind + "." + step.DataRestore.Name)
 		if b == nil || !b.Holds(source) || !b.Source(source).HasLostRows() {
 			continue
 		}
@@ -27,9 +27,9 @@ func AddRestoredTableNames(ctx context.Context, ws *workspace.Workspace, p *plan
 	return hasChanged
 }
 
-// AddReportedTableNames decrypts the names of the tables that the alarms and changes of each block's newest backup refer
+// DecryptTableNamesForAlarms decrypts the names of the tables that the alarms and changes of each block's newest backup refer
 // to, if this machine has the identity. made lists backups that are newer than st. It does nothing if st is nil.
-func AddReportedTableNames(ctx context.Context, ws *workspace.Workspace, st *state.State, made []state.Backup) {
+func DecryptTableNamesForAlarms(ctx context.Context, ws *workspace.Workspace, st *state.State, made []state.Backup) {
 	if st == nil {
 		return
 	}
@@ -60,7 +60,7 @@ func AddReportedTableNames(ctx context.Context, ws *workspace.Workspace, st *sta
 
 // addTableNames adds the names of one backup's tables to st, and reports whether it has succeeded.
 func addTableNames(ctx context.Context, ws *workspace.Workspace, st *state.State, ref workspace.BackupRef) bool {
-	b, declared := ref.In(st), ws.Config().Repository(ref.Repository)
+	b, declared := ref.FindInObservation(st), ws.Config().Repository(ref.Repository)
 	if b == nil || declared == nil {
 		return false
 	}
@@ -68,7 +68,7 @@ func addTableNames(ctx context.Context, ws *workspace.Workspace, st *state.State
 	if err != nil {
 		return false
 	}
-	*b, err = contents.WithTableNames(ctx, repo, *b)
+	*b, err = contents.WithDecryptedTableNames(ctx, repo, *b)
 	_ = repo.Close()
 	return err == nil
 }

@@ -11,6 +11,6 @@ import (
 // observing for that long. The end-to-end tests build the program with that tag, and releases do not.
 func init() {
 	if d, err := time.ParseDuration(os.Getenv("RQ_TESTONLY_LOOKED_BEFORE")); err == nil {
-		leaderlessHeadStart = d
+		labExtraLeaderlessTime = d
 	}
 }

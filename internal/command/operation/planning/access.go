@@ -18,34 +18,34 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// repositoryAccess is the access to repositories that a recovery onto new hosts would lack.
-type repositoryAccess struct {
+// missingRepositoryAccess is the access to repositories that a recovery onto new hosts would lack.
+type missingRepositoryAccess struct {
 	missingLogins []plan.LoginLack
-	// unwritable holds the reason why this machine can't write to a repository, by the repository's name.
-	unwritable map[string]string
+	// unwritableReasonByRepository holds the reason why this machine can't write to a repository, by the repository's name.
+	unwritableReasonByRepository map[string]string
 }
 
 // maxParallelLogins limits how many nodes try their login at a server at the same time.
 const maxParallelLogins = 32
 
-// testNewHostAccess finds the access to repositories that a recovery onto new hosts would lack. It does so once, and only
+// testRepositoryAccessForRecovery finds the access to repositories that a recovery onto new hosts would lack. It does so once, and only
 // if the swarm is lost.
-func (b *builder) testNewHostAccess(ctx context.Context, st *state.State) {
-	if b.newHostAccess != nil || b.ws.Pool() == nil || b.ws.ScheduledOn != "" {
+func (b *builder) testRepositoryAccessForRecovery(ctx context.Context, st *state.State) {
+	if b.accessMissingOnNewHosts != nil || b.ws.HostConnections() == nil || b.ws.ScheduleNodeName != "" {
 		return
 	}
-	if st.Swarm != nil || !slices.ContainsFunc(st.Hosts, observation.IsNewHost) {
+	if st.Swarm != nil || !slices.ContainsFunc(st.Hosts, observation.IsHostWithoutSwarmState) {
 		return
 	}
-	access := &repositoryAccess{unwritable: b.findUnwritable(ctx, st)}
+	access := &missingRepositoryAccess{unwritableReasonByRepository: b.findUnwritableRepositories(ctx, st)}
 	for _, block := range b.ws.Config().Backups {
 		access.missingLogins = append(access.missingLogins, b.findMissingLogins(ctx, st, &block)...)
 	}
-	b.newHostAccess = access
+	b.accessMissingOnNewHosts = access
 }
 
-// findUnwritable returns why this machine can't write to the repositories that have backups, by their names.
-func (b *builder) findUnwritable(ctx context.Context, st *state.State) map[string]string {
+// findUnwritableRepositories returns why this machine can't write to the repositories that have backups, by their names.
+func (b *builder) findUnwritableRepositories(ctx context.Context, st *state.State) map[string]string {
 	causes := map[string]string{}
 	if onlyReads := b.noLock || b.ws.AsOf != ""; onlyReads {
 		return causes
@@ -69,15 +69,15 @@ func (b *builder) findUnwritable(ctx context.Context, st *state.State) map[strin
 func (b *builder) findMissingLogins(ctx context.Context, st *state.State, block *schema.Backup) (missing []plan.LoginLack) {
 	nodes := lists.Filter(NodeNames(b.ws.Config()), func(node string) bool {
 		h := st.Host(node)
-		return h != nil && observation.IsNewHost(*h) && (runsSchedule(block, node) || writesDirectly(block, node))
+		return h != nil && observation.IsHostWithoutSwarmState(*h) && (runsSchedule(block, node) || mayWriteDirectlyToStorage(block, node))
 	})
 	if block.Schedule != nil && slices.Contains(nodes, block.Schedule.On) {
-		missing = b.findMissingShares(ctx, block)
+		missing = b.findMissingFileRepositoryDirs(ctx, block)
 	}
 	for _, name := range schedulespec.SFTPRepositories(b.ws.Config(), block) {
 		schedulespec.WithSFTPServer(ctx, b.ws, st, name, func(ctx context.Context, server repository.Server) {
 			results := parallel.Map(nodes, maxParallelLogins, func(node string) plan.LoginLack {
-				return b.tryLogin(ctx, block, name, server, node)
+				return b.trySFTPLoginFromNode(ctx, block, name, server, node)
 			})
 			missing = append(missing, lists.Filter(results, func(l plan.LoginLack) bool { return l.Reason != "" })...)
 		})
@@ -85,8 +85,8 @@ func (b *builder) findMissingLogins(ctx context.Context, st *state.State, block 
 	return missing
 }
 
-// findMissingShares returns the file:// repositories of a backup block whose directories its schedule's host lacks.
-func (b *builder) findMissingShares(ctx context.Context, block *schema.Backup) (missing []plan.LoginLack) {
+// findMissingFileRepositoryDirs returns the file:// repositories of a backup block whose directories its schedule's host lacks.
+func (b *builder) findMissingFileRepositoryDirs(ctx context.Context, block *schema.Backup) (missing []plan.LoginLack) {
 	h, isConnected := b.ws.Host(block.Schedule.On)
 	if !isConnected {
 		return nil
@@ -110,19 +110,19 @@ func runsSchedule(block *schema.Backup, node string) bool {
 	return block.Schedule != nil && block.Schedule.On == node
 }
 
-// writesDirectly reports whether restic on a node may write the data of a backup block straight to the storage.
-func writesDirectly(block *schema.Backup, node string) bool {
+// mayWriteDirectlyToStorage reports whether restic on a node may write the data of a backup block straight to the storage.
+func mayWriteDirectlyToStorage(block *schema.Backup, node string) bool {
 	isOnNode := func(d schema.Data) bool { return d.Node == node }
 	return block.Direct && (block.Applications != nil || slices.ContainsFunc(block.Data, isOnNode))
 }
 
-// tryLogin tries a node's login at the SFTP server of the named repository. The result has no Reason if the node has a
+// trySFTPLoginFromNode tries a node's login at the SFTP server of the named repository. The result has no Reason if the node has a
 // login, or will get one.
-func (b *builder) tryLogin(
+func (b *builder) trySFTPLoginFromNode(
 	ctx context.Context, block *schema.Backup, name string, server repository.Server, node string,
 ) plan.LoginLack {
 	lack := plan.LoginLack{Backup: block.Name, Repository: name, Node: node,
-		IsDirect: name == block.Repository && writesDirectly(block, node)}
+		IsDirect: name == block.Repository && mayWriteDirectlyToStorage(block, node)}
 	h, isConnected := b.ws.Host(node)
 	if needsLogin := lack.IsDirect || runsSchedule(block, node); !isConnected || !needsLogin {
 		return lack
@@ -130,15 +130,15 @@ func (b *builder) tryLogin(
 	target, _ := schedulespec.SFTPTarget(b.ws.Config().Repository(name))
 	asRoot, err := h.TrySFTPLogin(ctx, target)
 	switch {
-	case err != nil || asRoot.Failure == "": // a host that fails has a finding of its own
+	case err != nil || asRoot.FailureMessage == "": // a host that fails has a finding of its own
 		return lack
 	case lack.IsDirect:
-		lack.Reason = "root's login fails: " + asRoot.Failure
+		lack.Reason = "root's login fails: " + asRoot.FailureMessage
 		lack.Remedy = "Give root on that host an SSH key that the server accepts, and connect once by hand. " +
 			"Or remove direct = true from the backup block."
 		return lack
 	case !block.Schedule.Authorize:
-		lack.Reason = "root's login fails: " + asRoot.Failure
+		lack.Reason = "root's login fails: " + asRoot.FailureMessage
 		lack.Remedy = "Add authorize = true to the schedule block. " +
 			"Or give root on that host an SSH key that the server accepts, and connect once by hand."
 		return lack
@@ -153,12 +153,12 @@ func (b *builder) tryLogin(
 			"Otherwise the run prints the key, and you must add it by hand."
 		return lack
 	}
-	if asRoot.IsReachable {
+	if asRoot.WasServerReached {
 		return lack
 	}
 	resolved, err := h.TrySFTPLogin(ctx, ssh.Target{Host: login.Host, User: login.User, Port: login.Port})
-	if err == nil && !resolved.IsReachable {
-		lack.Reason = resolved.Failure
+	if err == nil && !resolved.WasServerReached {
+		lack.Reason = resolved.FailureMessage
 		lack.Remedy = "Let that host reach port " + strconv.Itoa(login.Port) + " of " + login.Host + "."
 	}
 	return lack

@@ -21,19 +21,19 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// maxDecryptedBackups limits how many backups a command decrypts for a recovery. It tries the next one whenever a backup
+// maxBackupsDecryptedPerRecovery limits how many backups a command decrypts for a recovery. It tries the next one whenever a backup
 // turns out to be damaged.
-const maxDecryptedBackups = 4
+const maxBackupsDecryptedPerRecovery = 4
 
 // decryptRecoveryBackup decrypts the backup from which a plan restores the swarm, unless that was tried already or this
 // machine lacks the keys. It reports whether st has changed.
 func (b *builder) decryptRecoveryBackup(ctx context.Context, p *plan.Plan, st *state.State) bool {
-	openings := b.ws.RepositoryView().Openings
-	if !restoresSwarm(p) || len(openings) >= maxDecryptedBackups {
+	openings := b.ws.DecryptedBackupCache().DecryptionResultByBackup
+	if !restoresSwarm(p) || len(openings) >= maxBackupsDecryptedPerRecovery {
 		return false
 	}
 	ref := workspace.BackupRef{Repository: p.Recovery.Repository, ID: p.Recovery.Backup}
-	backup := ref.In(st)
+	backup := ref.FindInObservation(st)
 	if !b.canDecrypt(ref, backup) || backup.Opening != nil {
 		return false
 	}
@@ -43,9 +43,9 @@ func (b *builder) decryptRecoveryBackup(ctx context.Context, p *plan.Plan, st *s
 		return false
 	}
 	if specs != nil {
-		b.backupSpecs[ref] = specs
+		b.decryptedSpecsByBackup[ref] = specs
 	}
-	state.MarkDatabaseServers(opening.Applications(), st.ServerNames())
+	state.MarkEndedDatabaseServersStopped(opening.Applications(), st.ServerNames())
 	openings[ref], backup.Opening = opening, opening
 	if opening.Store == nil {
 		st.Parts = nil // they were compared with this backup, and the next plan may choose another
@@ -72,15 +72,15 @@ func (b *builder) decrypt(ctx context.Context, ref workspace.BackupRef, backup s
 	return contents.OpenContents(ctx, repo.WithSalvage(b.ws.NewSalvage(nil)), backup, key)
 }
 
-// compareWithBackup decrypts the backup from which a plan restores single objects, and compares it with the swarm. It
+// compareSwarmWithDecryptedBackup decrypts the backup from which a plan restores single objects, and compares it with the swarm. It
 // reports whether st has changed.
-func (b *builder) compareWithBackup(ctx context.Context, p *plan.Plan, st *state.State) bool {
-	if p.Opens == nil || b.ws.Pool() == nil || ctx.Err() != nil {
+func (b *builder) compareSwarmWithDecryptedBackup(ctx context.Context, p *plan.Plan, st *state.State) bool {
+	if p.Opens == nil || b.ws.HostConnections() == nil || ctx.Err() != nil {
 		return false
 	}
 	ref := workspace.BackupRef{Repository: p.Opens.Repository, ID: p.Opens.ID}
 	parts := state.Parts{Repository: ref.Repository, Backup: ref.ID}
-	backup := ref.In(st)
+	backup := ref.FindInObservation(st)
 	if !b.canDecrypt(ref, backup) {
 		parts.Problem = &state.Problem{
 			Text: "this machine does not have the repository's key (identity), " +
@@ -90,7 +90,7 @@ func (b *builder) compareWithBackup(ctx context.Context, p *plan.Plan, st *state
 		return true
 	}
 	b.noticef("Decrypting backup %s from repository %s …\n", ref.ID, ref.Repository)
-	err := b.readParts(ctx, p, st, backup, &parts)
+	err := b.readBackupAndSwarmObjects(ctx, p, st, backup, &parts)
 	if ctx.Err() != nil {
 		return false
 	}
@@ -105,12 +105,12 @@ func (b *builder) compareWithBackup(ctx context.Context, p *plan.Plan, st *state
 	return true
 }
 
-// readParts fills parts with a backup's objects, and with those of the swarm that they would be restored into: the
+// readBackupAndSwarmObjects fills parts with a backup's objects, and with those of the swarm that they would be restored into: the
 // running one, or the one that the plan restores first.
-func (b *builder) readParts(
+func (b *builder) readBackupAndSwarmObjects(
 	ctx context.Context, p *plan.Plan, st *state.State, backup *state.Backup, parts *state.Parts,
 ) (err error) {
-	reader := b.ws.SharedWorld().Contents
+	reader := b.ws.SharedCachingEffects().Contents
 	if restoresSwarm(p) {
 		parts.Held, parts.Live, err = reader.ComparedBackups(ctx, parts.Repository, parts.Backup,
 			p.Recovery.Repository, p.Recovery.Backup)
@@ -140,8 +140,8 @@ func secretsToCompare(r Request, b *state.Backup, parts *state.Parts) map[string
 
 // addDependencies adds the applications' dependencies to parts. A restore can do without them, so a failure is a warning.
 func (b *builder) addDependencies(ctx context.Context, st *state.State, backup *state.Backup, parts *state.Parts) {
-	reader := b.ws.SharedWorld().Contents
-	complete := lastCompleteBefore(st.Repository(parts.Repository).Backups, backup)
+	reader := b.ws.SharedCachingEffects().Contents
+	complete := previousBackupOfAllApplications(st.Repository(parts.Repository).Backups, backup)
 	var heldErr, liveErr error
 	parts.HeldUses, parts.HeldAttachments, heldErr = reader.HeldDependencies(ctx, parts.Repository, backup, complete)
 	if manager := cluster.Join(b.ws.Config(), st).Quorum.PreferredManager(); manager != nil {
@@ -154,8 +154,8 @@ func (b *builder) addDependencies(ctx context.Context, st *state.State, backup *
 	}
 }
 
-// lastCompleteBefore returns the newest readable backup of all applications that precedes b in its block, or nil.
-func lastCompleteBefore(backups []state.Backup, b *state.Backup) (last *state.Backup) {
+// previousBackupOfAllApplications returns the newest readable backup of all applications that precedes b in its block, or nil.
+func previousBackupOfAllApplications(backups []state.Backup, b *state.Backup) (last *state.Backup) {
 	for _, o := range backups {
 		isEarlier := o.Backup == b.Backup && o.ID < b.ID
 		if !isEarlier || o.IsPartial() || o.Problem != nil {
@@ -173,23 +173,23 @@ func lastCompleteBefore(backups []state.Backup, b *state.Backup) (last *state.Ba
 func (b *builder) addContainerChanges(ctx context.Context, backup *state.Backup, parts *state.Parts) {
 	parts.ContainerChanges = map[string][]string{}
 	wanted := lists.Filter(backup.Containers, func(c state.BackupContainer) bool {
-		return state.AnyPatternMatches(b.request.Only, "application."+c.Application) ||
+		return state.AnyPatternMatchesID(b.request.Only, "application."+c.Application) ||
 			slices.Contains(backup.ServerNames(), c.Name)
 	})
-	reader := b.ws.SharedWorld().Contents
+	reader := b.ws.SharedCachingEffects().Contents
 	for _, onNode := range words.GroupBy(wanted, func(c state.BackupContainer) string { return c.Node }) {
 		ids := lists.Map(onNode, state.BackupContainer.ID)
 		held, live, _ := reader.BackedUpAndLiveContainerSpecs(ctx, parts.Repository, backup.ID, onNode[0].Node, ids)
 		for i := range live {
 			if live[i].Name != "" {
-				parts.ContainerChanges[ids[i]] = specdiff.DifferingPaths(held[i], live[i])
+				parts.ContainerChanges[ids[i]] = specdiff.DifferingFieldPaths(held[i], live[i])
 			}
 		}
 	}
 }
 
-// findChosenFiles looks up the files of -files in their backup, and reports whether st has changed.
-func (b *builder) findChosenFiles(ctx context.Context, p *plan.Plan, st *state.State) bool {
+// findRequestedFilesInBackup looks up the files of -files in their backup, and reports whether st has changed.
+func (b *builder) findRequestedFilesInBackup(ctx context.Context, p *plan.Plan, st *state.State) bool {
 	step := lists.FindPointer(p.Steps, func(step *plan.Step) bool {
 		return step.Kind == plan.RestoreFiles && len(step.DataRestore.Routes) == 0
 	})
@@ -199,10 +199,10 @@ func (b *builder) findChosenFiles(ctx context.Context, p *plan.Plan, st *state.S
 	r := step.DataRestore
 	b.noticef("Looking for the files in backup %s …\n", r.Backup)
 	choice := archive.NewSelection(r.Paths)
-	err := CountFiles(ctx, b.ws, workspace.BackupRef{Repository: step.Repository, ID: r.Backup}, r.Kind+"."+r.Name, choice)
-	chosen := state.ChosenFiles{Backup: r.Backup, Files: choice.Files, Bytes: choice.Bytes}
+	err := CountAndSizeSelectedFiles(ctx, b.ws, workspace.BackupRef{Repository: step.Repository, ID: r.Backup}, r.Kind+"."+r.Name, choice)
+	chosen := state.ChosenFiles{Backup: r.Backup, Files: choice.FileCount, Bytes: choice.Bytes}
 	var missing *archive.MissingPathsError
-	var unlinked *archive.HardLinkTargetError
+	var unlinked *archive.UnselectedLinkTargetError
 	switch {
 	case errors.As(err, &missing):
 		chosen.Missing = missing.Paths
@@ -219,8 +219,8 @@ func (b *builder) findChosenFiles(ctx context.Context, p *plan.Plan, st *state.S
 	return true
 }
 
-// CountFiles reads one source of a backup, and adds the number and the size of the chosen files to choice.
-func CountFiles(
+// CountAndSizeSelectedFiles reads one source of a backup, and adds the number and the size of the chosen files to choice.
+func CountAndSizeSelectedFiles(
 	ctx context.Context, ws *workspace.Workspace, ref workspace.BackupRef, source string, choice *archive.Selection,
 ) error {
 	repo, err := ws.OpenRepository(ctx, *ws.Config().Repository(ref.Repository))
@@ -228,28 +228,28 @@ func CountFiles(
 		return err
 	}
 	defer func() { _ = repo.Close() }()
-	b, err := repo.Get(ctx, ref.ID)
+	b, err := repo.GetBackup(ctx, ref.ID)
 	if err != nil {
 		return err
 	}
-	held, err := catalog.SourceIn(&b, source)
+	held, err := catalog.SingleSourceNamed(&b, source)
 	if err != nil {
 		return err
 	}
 	return repo.WithSalvage(ws.NewSalvage(ws.Config().Repositories)).WriteSelectedFiles(ctx, b.ID, *held, choice, nil)
 }
 
-// findOwnedPaths answers a plan's queries for the applications' paths in shared directories, and reports whether st has
+// findApplicationPathsInSharedDirs answers a plan's queries for the applications' paths in shared directories, and reports whether st has
 // changed.
-func (b *builder) findOwnedPaths(ctx context.Context, p *plan.Plan, st *state.State) bool {
-	if len(p.OwnedQueries) == 0 || b.ws.Pool() == nil {
+func (b *builder) findApplicationPathsInSharedDirs(ctx context.Context, p *plan.Plan, st *state.State) bool {
+	if len(p.OwnedQueries) == 0 || b.ws.HostConnections() == nil {
 		return false
 	}
 	for _, query := range p.OwnedQueries {
-		paths, err := b.ws.SharedWorld().Contents.RestorableApplicationPaths(ctx, query, st.Host(query.Node).Storage)
+		paths, err := b.ws.SharedCachingEffects().Contents.RestorableApplicationPaths(ctx, query, st.Host(query.Node).Storage)
 		answer := state.OwnedAnswer{OwnedQuery: query, Paths: paths}
 		if err != nil {
-			answer.Problem = &state.Problem{Text: workspace.DescribeError(err)}
+			answer.Problem = &state.Problem{Text: workspace.DescribeErrorWithoutRemedy(err)}
 		}
 		st.Owned = append(st.Owned, answer)
 	}

@@ -40,9 +40,9 @@ func CheckBackupPlanned(p *plan.Plan, block string, isRequested bool) error {
 		Detail: p.Condition.Reason + " " + p.Summary + ".", Remedy: "to see what to do: requeen plan"}
 }
 
-// CheckOnlyBacksUp returns an error for a plan with a step that needs a review. It guards the backups that run without
+// CheckNoStepNeedsReview returns an error for a plan with a step that needs a review. It guards the backups that run without
 // one, whose plans are expected to have no such step.
-func CheckOnlyBacksUp(p *plan.Plan) error {
+func CheckNoStepNeedsReview(p *plan.Plan) error {
 	for _, s := range p.Steps {
 		if p.Recovery != nil || !s.MayRunUnreviewed() {
 			return diag.Diagnostic{Severity: diag.Error,

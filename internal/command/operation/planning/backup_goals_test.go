@@ -36,7 +36,7 @@ func TestWhatAScheduleRuns(t *testing.T) {
 		if len(p.Steps) == 0 {
 			t.Errorf("%s has no step: it tells nothing", name)
 		}
-		if err := CheckOnlyBacksUp(p); (err == nil) != runs {
+		if err := CheckNoStepNeedsReview(p); (err == nil) != runs {
 			t.Errorf("%s: %v, and it runs: %v", name, err, runs)
 		}
 	}
@@ -45,12 +45,12 @@ func TestWhatAScheduleRuns(t *testing.T) {
 // TestBackupOnly: a schedule's run does nothing that nobody has looked at.
 func TestBackupOnly(t *testing.T) {
 	for _, s := range []plan.Step{{Kind: plan.Stop, Backup: "state", Risk: plan.Interrupts}, {Kind: plan.PruneBackups, Backup: "state", Risk: plan.Safe}} {
-		if err := CheckOnlyBacksUp(&plan.Plan{Steps: []plan.Step{s}}); err != nil {
+		if err := CheckNoStepNeedsReview(&plan.Plan{Steps: []plan.Step{s}}); err != nil {
 			t.Errorf("%s: %v", s.Kind, err)
 		}
 	}
 	for _, s := range []plan.Step{{Kind: plan.Promote}, {Kind: plan.Init, Recovery: "r"}, {Kind: plan.Fence, Risk: plan.Destructive}, {Kind: plan.PutSchedule}, {Kind: plan.RemoveNode}} {
-		if CheckOnlyBacksUp(&plan.Plan{Steps: []plan.Step{s}}) == nil {
+		if CheckNoStepNeedsReview(&plan.Plan{Steps: []plan.Step{s}}) == nil {
 			t.Errorf("%s is run", s.Kind)
 		}
 	}

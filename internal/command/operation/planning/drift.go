@@ -42,15 +42,15 @@ func (p *Planner) FindDrift(st *state.State, now time.Time) (*plan.Drift, error)
 		}
 	}
 	for _, b := range cfg.Backups {
-		if problem := scheduleProblem(st, b); problem != "" {
+		if problem := whyScheduleDoesNotRun(st, b); problem != "" {
 			add(fmt.Sprintf("the schedule of backup %q is as declared", b.Name), b.Schedule.On, problem)
 		}
 	}
 	return drift, nil
 }
 
-// scheduleProblem returns why a declared schedule does not run, or "". Another release on its host is no drift.
-func scheduleProblem(st *state.State, b schema.Backup) string {
+// whyScheduleDoesNotRun returns why a declared schedule does not run, or "". Another release on its host is no drift.
+func whyScheduleDoesNotRun(st *state.State, b schema.Backup) string {
 	if b.Schedule == nil {
 		return ""
 	}

@@ -29,17 +29,17 @@ const (
 // LocalFacts returns which keys, variables and access this machine has. A plan from an observation file needs no secrets
 // and is the same on every machine, so there the result is empty.
 func (p *Planner) LocalFacts(st *state.State) plan.Here {
-	if p.Workspace.Pool() == nil {
+	if p.Workspace.HostConnections() == nil {
 		return plan.Here{}
 	}
 	cfg := p.Workspace.Config()
-	here := plan.Here{Known: true, Unset: unsetVariables(cfg), CannotDecrypt: map[string]string{},
+	here := plan.Here{Known: true, Unset: unsetEnvNames(cfg), CannotDecrypt: map[string]string{},
 		CannotSign: map[string]string{}, IdentityOn: map[string]string{}, OpensNone: map[string][]string{}}
 	here.BootID, here.MachineID = readTrimmed(bootIDFile), readTrimmed(machineIDFile)
-	if p.newHostAccess != nil {
-		here.LoginLacks, here.CannotStore = p.newHostAccess.missingLogins, p.newHostAccess.unwritable
+	if p.accessMissingOnNewHosts != nil {
+		here.LoginLacks, here.CannotStore = p.accessMissingOnNewHosts.missingLogins, p.accessMissingOnNewHosts.unwritableReasonByRepository
 	}
-	node := LocalNode(cfg, st)
+	node := LocalNodeName(cfg, st)
 	for _, r := range cfg.Repositories {
 		if why := IdentityProblem(r); why != "" {
 			here.CannotDecrypt[r.Name] = why
@@ -50,7 +50,7 @@ func (p *Planner) LocalFacts(st *state.State) plan.Here {
 		if _, err := os.Stat(r.Identity); node != "" && err == nil {
 			here.IdentityOn[r.Name] = node
 		}
-		if keys := unmatchedIdentityKeys(r); len(keys) > 0 {
+		if keys := publicKeysOfMismatchedIdentity(r); len(keys) > 0 {
 			here.OpensNone[r.Name] = keys
 		}
 	}
@@ -65,7 +65,7 @@ func (p *Planner) LocalFacts(st *state.State) plan.Here {
 func (p *Planner) localFactsForPlan(st *state.State, now time.Time) plan.Here {
 	ws, here := p.Workspace, p.LocalFacts(st)
 	if here.Known {
-		here.Restoring = BackupsBeingRestored(ws, now)
+		here.Restoring = BackupIDsOfPendingRestores(ws, now)
 		here.Refusing = apply.Refusing(ws.JournalRoot(), ws.Config().Cluster.Name, now)
 	}
 	return here
@@ -103,9 +103,9 @@ func describeRepositoryError(err error) string {
 	return known.What
 }
 
-// unmatchedIdentityKeys returns the public keys of a repository's identity file if it matches none of the recipients, as
+// publicKeysOfMismatchedIdentity returns the public keys of a repository's identity file if it matches none of the recipients, as
 // when those were copied from an example.
-func unmatchedIdentityKeys(r schema.Repository) []string {
+func publicKeysOfMismatchedIdentity(r schema.Repository) []string {
 	if r.Identity == "" || len(r.Recipients) == 0 {
 		return nil
 	}
@@ -120,22 +120,22 @@ func unmatchedIdentityKeys(r schema.Repository) []string {
 	return keys
 }
 
-// unsetVariables returns the environment variables that the configuration or a schedule names, and that are not set.
-func unsetVariables(cfg *schema.Config) []string {
+// unsetEnvNames returns the environment variables that the configuration or a schedule names, and that are not set.
+func unsetEnvNames(cfg *schema.Config) []string {
 	names := slices.Clone(cfg.Outside.Environment)
 	for _, b := range cfg.Backups {
 		if b.Schedule != nil {
 			names = append(names, b.Schedule.Environment...)
 		}
 	}
-	return slices.DeleteFunc(lists.Set(names), func(name string) bool {
+	return slices.DeleteFunc(lists.SortedUnique(names), func(name string) bool {
 		_, isSet := os.LookupEnv(name)
 		return isSet
 	})
 }
 
-// LocalNode returns the name of the declared node that is this machine, or "".
-func LocalNode(cfg *schema.Config, st *state.State) string {
+// LocalNodeName returns the name of the declared node that is this machine, or "".
+func LocalNodeName(cfg *schema.Config, st *state.State) string {
 	machineID := readTrimmed(machineIDFile)
 	bootID := readTrimmed(bootIDFile) // clones of an image may share a machine ID
 	isThisMachine := func(h *state.Host) bool {
@@ -155,9 +155,9 @@ func readTrimmed(name string) string {
 	return string(bytes.TrimSpace(text))
 }
 
-// FindHelpers looks for the helper program of each system that a host has, or that its schedules have a helper for. It
+// FindHelperProgramsForHostSystems looks for the helper program of each system that a host has, or that its schedules have a helper for. It
 // returns the systems that have one, and why the others have none.
-func FindHelpers(st *state.State) (found []string, missing map[string]plan.HelperLack) {
+func FindHelperProgramsForHostSystems(st *state.State) (found []string, missing map[string]plan.HelperLack) {
 	var systems []string
 	for _, h := range st.Hosts {
 		systems = append(systems, h.System)
@@ -165,9 +165,9 @@ func FindHelpers(st *state.State) (found []string, missing map[string]plan.Helpe
 			systems = append(systems, s.Helpers...)
 		}
 	}
-	helpers := host.NewHelperFinder(os.Getenv("RQ_HELPER"))
+	helpers := host.NewHelperBinaryFinder(os.Getenv("RQ_HELPER"))
 	found, missing = []string{}, map[string]plan.HelperLack{}
-	for _, system := range lists.Set(systems) {
+	for _, system := range lists.SortedUnique(systems) {
 		if system == "" {
 			continue
 		}

@@ -31,7 +31,7 @@ func TestWhoseTheIdentityIs(t *testing.T) {
 		"none":        {schema.Repository{Recipients: []string{example}}, nil},
 		"in clear":    {schema.Repository{Plaintext: true, Identity: file}, nil},
 	} {
-		if got := unmatchedIdentityKeys(c.r); !slices.Equal(got, c.want) {
+		if got := publicKeysOfMismatchedIdentity(c.r); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 // checkReboot returns an error for flags that can't be combined with -reboot.
 func (r Request) checkReboot(noLock bool) error {
-	if r.Reboot == "" || !(r.Restore != "" || r.Create || r.CutOver || noLock) {
+	if r.Reboot == "" || !(r.Restore != "" || r.CreateSwarm || r.CutOver || noLock) {
 		return nil
 	}
 	return flagError("-reboot can't be used with -restore, -create, -cut-over or -lock=false",
@@ -19,14 +19,14 @@ func (r Request) checkReboot(noLock bool) error {
 
 // mayMaintain reports whether the request is one that may reboot nodes or upgrade Docker.
 func (r Request) mayMaintain() bool {
-	isBackupWork := r.IsAuxiliary || r.Prune || len(r.Quick)+len(r.Schedules) > 0
-	return !isBackupWork && r.Restore == "" && !r.CutOver && r.Move.Stage == ""
+	isBackupWork := r.IsBackupAroundOtherPlan || r.OnlyPrune || len(r.OnlyBackUpApplications)+len(r.OnlyInstallSchedules) > 0
+	return !isBackupWork && r.Restore == "" && !r.CutOver && r.MoveStageRequest.Stage == ""
 }
 
 // maintenanceRequest permits reboots and upgrades only in the plan that a person has asked for.
 func (b *builder) maintenanceRequest() plan.MaintenanceRequest {
 	r := b.request
-	isOwnPlan := b.ws.BackupBlock == "" && !b.ws.IsDerived() && b.ws.AsOf == ""
+	isOwnPlan := b.ws.OnlyBackupBlockName == "" && !b.ws.HasInjectedConfig() && b.ws.AsOf == ""
 	return plan.MaintenanceRequest{IsAllowed: isOwnPlan && r.mayMaintain(), Reboot: r.Reboot, ReviewedBoots: r.ReviewedBoots}
 }
 

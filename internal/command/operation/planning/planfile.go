@@ -20,22 +20,22 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Encoded is a plan with the content and the digest of its file. Journals, locks and approvals refer to that digest.
-type Encoded struct {
+// EncodedPlan is a plan with the content and the digest of its file. Journals, locks and approvals refer to that digest.
+type EncodedPlan struct {
 	Plan   *plan.Plan
 	Digest string
 	Bytes  []byte
 }
 
 // Encode returns a plan with the content and the digest that its file would have.
-func Encode(p *plan.Plan) (Encoded, error) {
+func Encode(p *plan.Plan) (EncodedPlan, error) {
 	content, digest, err := planfile.Encode(p)
-	return Encoded{Plan: p, Digest: digest, Bytes: content}, err
+	return EncodedPlan{Plan: p, Digest: digest, Bytes: content}, err
 }
 
-// FromJournal returns the plan of an interrupted run.
-func FromJournal(run workspace.InterruptedRun) Encoded {
-	return Encoded{Plan: run.Plan, Digest: run.Digest, Bytes: run.PlanBytes}
+// PlanOfInterruptedRun returns the plan of an interrupted run.
+func PlanOfInterruptedRun(run workspace.InterruptedRun) EncodedPlan {
+	return EncodedPlan{Plan: run.Plan, Digest: run.PlanDigest, Bytes: run.PlanBytes}
 }
 
 // ReadPlan reads a plan file that the user has named, and returns the plan and its digest. If the file is no plan, the
@@ -44,14 +44,14 @@ func ReadPlan(file string) (*plan.Plan, string, error) {
 	p, digest, err := planfile.Read(file)
 	altered, isAltered := errors.AsType[*planfile.AlteredError](err)
 	switch {
-	case isAltered && !beginsAsPlan(file):
+	case isAltered && !mayBeDamagedPlanFile(file):
 		return nil, "", flagError(fmt.Sprintf("%q is not a plan file", file), "Nothing was done.",
 			"use a file that requeen plan -out has written. To plan from an observation: requeen plan -state FILE")
 	case isAltered:
 		row, _ := diag.Lookup(diag.PlanAltered)
 		return nil, "", diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: row.Title,
 			Detail: words.Sentence(file+": "+altered.Reason) + " Nothing was done.", Remedy: row.Remedy}
-	case errors.Is(err, fs.ErrNotExist) && namesBackup(file):
+	case errors.Is(err, fs.ErrNotExist) && isBackupIDOrLatest(file):
 		return nil, "", flagError(fmt.Sprintf("%q is a backup, and this command needs a plan file", file), "Nothing was done.",
 			fmt.Sprintf("to see what its restore would do: requeen plan -restore=%[1]s. "+
 				"To see what is in it: requeen backup show %[1]s", file))
@@ -62,9 +62,9 @@ func ReadPlan(file string) (*plan.Plan, string, error) {
 	return p, digest, err
 }
 
-// beginsAsPlan reports whether an unreadable file may be a plan that was truncated or edited. It reports true if that
+// mayBeDamagedPlanFile reports whether an unreadable file may be a plan that was truncated or edited. It reports true if that
 // can't be checked, as for a pipe.
-func beginsAsPlan(file string) bool {
+func mayBeDamagedPlanFile(file string) bool {
 	if info, err := os.Stat(file); err != nil || info.Mode()&fs.ModeNamedPipe != 0 {
 		return true
 	}
@@ -77,9 +77,9 @@ func beginsAsPlan(file string) bool {
 	return err != nil || bytes.Contains(savedtext.ToUTF8(head), []byte(`"planned_at"`))
 }
 
-// namesBackup reports whether an argument is a backup's ID, or "latest".
-func namesBackup(typed string) bool {
-	_, err := layout.ParseID(typed)
+// isBackupIDOrLatest reports whether an argument is a backup's ID, or "latest".
+func isBackupIDOrLatest(typed string) bool {
+	_, err := layout.ParseBackupIDTime(typed)
 	return typed == "latest" || err == nil
 }
 

@@ -31,21 +31,21 @@ type Planner struct {
 	Observer   *observation.Observer
 	Interrupts *interrupt.Handler
 
-	// backupSpecs caches the swarm objects in the backups that were decrypted for a recovery.
-	backupSpecs map[workspace.BackupRef][]state.Spec
-	// registryCache holds earlier lookups of images, because registries rate-limit them.
-	registryCache map[string]state.RegistryAnswer
-	// newHostAccess is nil until the access of new hosts to the repositories has been tested.
-	newHostAccess *repositoryAccess
+	// decryptedSpecsByBackup caches the swarm objects in the backups that were decrypted for a recovery.
+	decryptedSpecsByBackup map[workspace.BackupRef][]state.Spec
+	// registryAnswerByImage holds earlier lookups of images, because registries rate-limit them.
+	registryAnswerByImage map[string]state.RegistryAnswer
+	// accessMissingOnNewHosts is nil until the access of new hosts to the repositories has been tested.
+	accessMissingOnNewHosts *missingRepositoryAccess
 }
 
 // NewPlanner returns a Planner for a workspace, with a new Observer and a new interrupt handler.
 func NewPlanner(ws *workspace.Workspace) *Planner {
 	return &Planner{
-		Workspace:   ws,
-		Observer:    observation.NewObserver(ws),
-		Interrupts:  interrupt.NewHandler(ws.Cancelled),
-		backupSpecs: map[workspace.BackupRef][]state.Spec{},
+		Workspace:              ws,
+		Observer:               observation.NewObserver(ws),
+		Interrupts:             interrupt.NewHandler(ws.Cancelled),
+		decryptedSpecsByBackup: map[workspace.BackupRef][]state.Spec{},
 	}
 }
 
@@ -53,10 +53,10 @@ func NewPlanner(ws *workspace.Workspace) *Planner {
 type Basis struct {
 	Known     observation.Knowledge
 	Approvals approval.Given
-	// HasFinishedRun reports that the command has finished an interrupted run.
-	HasFinishedRun bool
-	// HasFinishedRecovery reports that such a run was a recovery.
-	HasFinishedRecovery bool
+	// HasFinishedInterruptedRun reports that the command has finished an interrupted run.
+	HasFinishedInterruptedRun bool
+	// HasFinishedInterruptedRecovery reports that such a run was a recovery.
+	HasFinishedInterruptedRecovery bool
 }
 
 // Result is the result of the plan stage.
@@ -75,18 +75,18 @@ func (p *Planner) Plan(ctx context.Context, basis Basis, request Request) (Resul
 	return b.result(planned), err
 }
 
-// PlanToRun is like Plan, for a command that is about to run the plan. It returns no plan after an interrupt, whether
+// PlanUnlessInterrupted is like Plan, for a command that is about to run the plan. It returns no plan after an interrupt, whether
 // that came during an earlier run, the observation, the wait for an election or the decryption of a backup.
-func (p *Planner) PlanToRun(ctx context.Context, basis Basis, request Request) (Result, error) {
+func (p *Planner) PlanUnlessInterrupted(ctx context.Context, basis Basis, request Request) (Result, error) {
 	b := p.newBuilder(basis, request)
-	planned, err := b.planToRun(ctx)
+	planned, err := b.planUnlessInterrupted(ctx)
 	return b.result(planned), err
 }
 
-// ObserveForFile observes all that a later plan of any request may need. It also returns the observation if no plan can
+// ObserveForAnyLaterPlan observes all that a later plan of any request may need. It also returns the observation if no plan can
 // be made from it.
-func (p *Planner) ObserveForFile(ctx context.Context) (*state.State, error) {
-	options := observe.Options{Containers: true, Links: true, Storage: true, SizeTime: sizeTimeout}
+func (p *Planner) ObserveForAnyLaterPlan(ctx context.Context) (*state.State, error) {
+	options := observe.Options{Containers: true, Links: true, Storage: true, SizeTime: sourceSizeMeasurementTimeout}
 	_, st, err := p.newBuilder(Basis{}, Request{}).planOnceQuorumIsKnown(ctx, options)
 	return st, err
 }
@@ -111,7 +111,7 @@ func (b *builder) result(p *plan.Plan) Result {
 	return Result{Plan: p, Basis: b.basis}
 }
 
-func (b *builder) planToRun(ctx context.Context) (*plan.Plan, error) {
+func (b *builder) planUnlessInterrupted(ctx context.Context) (*plan.Plan, error) {
 	if err := b.Interrupts.Err(); err != nil {
 		return nil, err
 	}
@@ -121,64 +121,64 @@ func (b *builder) planToRun(ctx context.Context) (*plan.Plan, error) {
 	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return nil, err
 	}
-	if ActiveRun(p) != "" {
-		locking.RequestHeartbeat(ctx, b.ws, b.tracker.Latest)
+	if DescribeOtherActiveRun(p) != "" {
+		locking.RequestHeartbeatFromQuietHolder(ctx, b.ws, b.tracker.Latest)
 	}
 	return p, nil
 }
 
-// ActiveRun returns a plan's description of another run that is active on a host, or "" if it names none.
-func ActiveRun(p *plan.Plan) string {
+// DescribeOtherActiveRun returns a plan's description of another run that is active on a host, or "" if it names none.
+func DescribeOtherActiveRun(p *plan.Plan) string {
 	return lists.Find(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.RunInProgress }).Reason
 }
 
 func (b *builder) plan(ctx context.Context) (*plan.Plan, error) {
-	recorded := b.ws.Recorded()
+	recorded := b.ws.ObservationFromFile()
 	switch {
-	case b.ws.AsOf != "" && (b.request.excludesRestore() || recorded != nil):
-		return nil, workspace.AsOfError("-as-of can't be used with -backup, -create, -cut-over, -reboot, -target or -state",
+	case b.ws.AsOf != "" && (b.request.conflictsWithRestore() || recorded != nil):
+		return nil, workspace.InvalidAsOfError("-as-of can't be used with -backup, -create, -cut-over, -reboot, -target or -state",
 			"leave out -as-of")
 	case recorded != nil:
-		return b.planRecorded(recorded)
-	case b.request.CutOver && !b.ws.IsDerived():
+		return b.planFromObservationFile(recorded)
+	case b.request.CutOver && !b.ws.HasInjectedConfig():
 		return b.planCutOver(ctx)
 	case b.request.CutOver:
-		b.request.Move.Arriving = b.Observer.ObserveIncoming(ctx).Hosts
+		b.request.MoveStageRequest.Arriving = b.Observer.ObserveMoveTargetNodes(ctx).Hosts
 	}
 	p, _, err := b.planOnceQuorumIsKnown(ctx, b.request.observeOptions(b.ws.Config()))
-	if err != nil || b.ws.AsOf == "" || !b.needsNoBackup(p) {
+	if err != nil || b.ws.AsOf == "" || !b.readsNoBackup(p) {
 		return p, err
 	}
-	if !b.basis.HasFinishedRun {
-		return nil, workspace.AsOfError("The swarm is running, and there is nothing to restore",
+	if !b.basis.HasFinishedInterruptedRun {
+		return nil, workspace.InvalidAsOfError("The swarm is running, and there is nothing to restore",
 			"to restore anyway, add -restore=latest. For new backups and the schedule, leave out -as-of")
 	}
-	b.ws.ReadAsOf("") // -as-of was meant for the finished run
+	b.ws.SwitchRepositoriesToAsOf("") // -as-of was meant for the finished run
 	return b.plan(ctx)
 }
 
-// needsNoBackup reports whether a plan for a running swarm reads no backup, so that -as-of has no purpose.
-func (b *builder) needsNoBackup(p *plan.Plan) bool {
+// readsNoBackup reports whether a plan for a running swarm reads no backup, so that -as-of has no purpose.
+func (b *builder) readsNoBackup(p *plan.Plan) bool {
 	if b.request.Restore != "" || b.tracker.Swarm() == nil {
 		return false
 	}
-	if p.Recovery != nil || len(workspace.RestoredBackups(p)) > 0 {
+	if p.Recovery != nil || len(workspace.BackupIDsRestoredByPlan(p)) > 0 {
 		return false
 	}
-	return len(p.Unmet) == 0 || b.basis.HasFinishedRun
+	return len(p.Unmet) == 0 || b.basis.HasFinishedInterruptedRun
 }
 
 // planCutOver plans a cut-over in the workspace that can see the move's record. What it observes there does not describe
 // this builder's configuration, so it is not added to the builder's Knowledge.
 func (b *builder) planCutOver(ctx context.Context) (*plan.Plan, error) {
-	planner := NewPlanner(b.ws.WithConfig(observation.MoveRecordConfig(b.ws.Declared())))
-	known, err := planner.Observer.Refresh(ctx, observation.Knowledge{}, observe.Options{})
+	planner := NewPlanner(b.ws.WithConfig(observation.MoveRecordConfig(b.ws.ConfigAsLoaded())))
+	known, err := planner.Observer.ObserveAndUpdateKnowledge(ctx, observation.Knowledge{}, observe.Options{})
 	if err != nil {
 		return nil, err
 	}
 	if !known.MoveRecord().IsOpen() {
-		cfg := b.ws.Declared()
-		if b.Observer.FollowMove(ctx, known.Latest) {
+		cfg := b.ws.ConfigAsLoaded()
+		if b.Observer.SwitchConfigIfMoveFinished(ctx, known.Latest) {
 			cfg = b.ws.Config()
 		}
 		planner, known = NewPlanner(b.ws.WithConfig(cfg)), observation.Knowledge{}
@@ -191,9 +191,9 @@ func (b *builder) planCutOver(ctx context.Context) (*plan.Plan, error) {
 	return p, err
 }
 
-// planRecorded plans from the observation in a file. It fails if the plan would give a node a label whose value the file
+// planFromObservationFile plans from the observation in a file. It fails if the plan would give a node a label whose value the file
 // hides.
-func (b *builder) planRecorded(recorded *state.State) (*plan.Plan, error) {
+func (b *builder) planFromObservationFile(recorded *state.State) (*plan.Plan, error) {
 	p, err := b.build(recorded, recorded.ObservedAt)
 	if err != nil {
 		return nil, err
@@ -222,8 +222,8 @@ func (b *builder) planRecorded(recorded *state.State) (*plan.Plan, error) {
 const (
 	// electionPollInterval is the pause between two observations of a swarm that may still elect a leader.
 	electionPollInterval = 5 * time.Second
-	// sizeTimeout is how long hosts may take to measure new sources for a plan.
-	sizeTimeout = 100 * time.Millisecond
+	// sourceSizeMeasurementTimeout is how long hosts may take to measure new sources for a plan.
+	sourceSizeMeasurementTimeout = 100 * time.Millisecond
 )
 
 // planOnceQuorumIsKnown observes and plans until it is clear whether the quorum is lost: a leader is seen, the disks
@@ -235,7 +235,7 @@ func (b *builder) planOnceQuorumIsKnown(ctx context.Context, options observe.Opt
 		if err != nil {
 			return nil, nil, err
 		}
-		p, err := b.planObserved(ctx, st)
+		p, err := b.planUntilQuestionsAnswered(ctx, st)
 		if err != nil || p.UndecidedUntil.IsZero() || !b.ws.Now().Before(p.UndecidedUntil) {
 			return p, st, err
 		}
@@ -253,12 +253,12 @@ func (b *builder) planOnceQuorumIsKnown(ctx context.Context, options observe.Opt
 	}
 }
 
-// planObserved plans from one observation. Planning does no I/O, so a plan may contain questions instead. Their answers
+// planUntilQuestionsAnswered plans from one observation. Planning does no I/O, so a plan may contain questions instead. Their answers
 // are added to the observation, and the plan is built again until none is left.
-func (b *builder) planObserved(ctx context.Context, st *state.State) (*plan.Plan, error) {
+func (b *builder) planUntilQuestionsAnswered(ctx context.Context, st *state.State) (*plan.Plan, error) {
 	b.addCachedAnswers(st)
-	b.basis.Approvals = b.basis.Approvals.WithReplacedDirectories(b.ws.Config(), st)
-	b.testNewHostAccess(ctx, st)
+	b.basis.Approvals = b.basis.Approvals.WithReplacedDirectoriesAccepted(b.ws.Config(), st)
+	b.testRepositoryAccessForRecovery(ctx, st)
 	for {
 		p, err := b.build(st, b.ws.Now())
 		if err != nil {
@@ -267,7 +267,7 @@ func (b *builder) planObserved(ctx context.Context, st *state.State) (*plan.Plan
 		if b.answerNextQuestion(ctx, p, st) {
 			continue
 		}
-		if observation.AddRestoredTableNames(ctx, b.ws, p, st) {
+		if observation.DecryptTableNamesForRestore(ctx, b.ws, p, st) {
 			return b.build(st, b.ws.Now())
 		}
 		return p, nil
@@ -277,11 +277,11 @@ func (b *builder) planObserved(ctx context.Context, st *state.State) (*plan.Plan
 // answerNextQuestion adds the answer to a plan's first open question to st, and reports whether there was one.
 func (b *builder) answerNextQuestion(ctx context.Context, p *plan.Plan, st *state.State) bool {
 	for _, answer := range []func(context.Context, *plan.Plan, *state.State) bool{
-		b.compareWithBackup,
-		b.findChosenFiles,
-		b.findOwnedPaths,
+		b.compareSwarmWithDecryptedBackup,
+		b.findRequestedFilesInBackup,
+		b.findApplicationPathsInSharedDirs,
 		b.decryptRecoveryBackup,
-		b.askRegistries,
+		b.checkImagesInRegistries,
 	} {
 		if answer(ctx, p, st) {
 			return true
@@ -292,9 +292,9 @@ func (b *builder) answerNextQuestion(ctx context.Context, p *plan.Plan, st *stat
 
 // addCachedAnswers adds the answers from the command's earlier plans to a new observation.
 func (b *builder) addCachedAnswers(st *state.State) {
-	st.Registries = b.registryCache
-	for ref, opening := range b.ws.RepositoryView().Openings {
-		if backup := ref.In(st); backup != nil {
+	st.Registries = b.registryAnswerByImage
+	for ref, opening := range b.ws.DecryptedBackupCache().DecryptionResultByBackup {
+		if backup := ref.FindInObservation(st); backup != nil {
 			backup.Opening = opening
 		}
 	}
@@ -305,43 +305,43 @@ func (b *builder) build(st *state.State, now time.Time) (*plan.Plan, error) {
 	r := b.request
 	in := plan.Input{
 		Config:      b.ws.Config(),
-		State:       observation.WithGivenUp(r.visibleState(st), b.basis.Approvals.AcceptedData),
+		State:       observation.WithFormerCopiesAbandoned(r.withoutOwnLockAndLaterBackups(st), b.basis.Approvals.AcceptedCurrentCopyDataIDs),
 		Now:         now.UTC(),
 		Zone:        time.Local,
 		ToolVersion: b.ws.Version,
 		Here:        b.localFactsForPlan(st, now),
 
-		NoLock: b.noLock, AsOf: b.ws.AsOf, HasRecovered: b.basis.HasFinishedRecovery,
+		NoLock: b.noLock, AsOf: b.ws.AsOf, HasRecovered: b.basis.HasFinishedInterruptedRecovery,
 
-		Backup: r.Backup, Create: r.Create, Targets: r.Targets, Move: r.Move,
-		Restore: r.Restore, Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.filePaths(), SkipBackup: r.SkipBackup,
-		Made: r.JustBackedUp, Quick: r.Quick, First: r.IsAuxiliary, AfterRestore: r.AfterRestore,
-		Prune: r.Prune, Schedules: r.Schedules, Maintenance: b.maintenanceRequest(),
+		Backup: r.Backup, Create: r.CreateSwarm, Targets: r.Targets, Move: r.MoveStageRequest,
+		Restore: r.Restore, Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.filePaths(), SkipBackup: r.SkipBackupBeforeRollback,
+		Made: r.BlocksJustBackedUp, Quick: r.OnlyBackUpApplications, First: r.IsBackupAroundOtherPlan, AfterRestore: r.AfterRestore,
+		Prune: r.OnlyPrune, Schedules: r.OnlyInstallSchedules, Maintenance: b.maintenanceRequest(),
 	}
 	in.Move.Ahead, in.Move.CutOver = true, r.CutOver
-	in.HelperSystems, in.HelperLacks = FindHelpers(st)
+	in.HelperSystems, in.HelperLacks = FindHelperProgramsForHostSystems(st)
 	p, err := plan.Build(in)
 	if err != nil {
 		return p, err
 	}
-	if b.basis.Approvals.MayReplaceRecord() {
-		p.Unmet = slices.DeleteFunc(p.Unmet, plan.Unmet.IsUnusableRecord)
+	if b.basis.Approvals.MayOverwriteUnusableStateRecord() {
+		p.Unmet = slices.DeleteFunc(p.Unmet, plan.Unmet.IsUnusableStateRecord)
 	}
-	b.addRequest(p, st)
+	b.addReplanInputsToPlan(p, st)
 	in.Maintenance = plan.MaintenanceRequest{} // the following checks plan recoveries
 	if isFinal := p.Opens == nil; isFinal {
-		advice.CheckPlan(in, p)
+		advice.ReplaceRefusedCommandsInPlan(in, p)
 	}
 	if b.isForReview() {
-		p.IfLost = loss.ChangedByPlan(in, LocalNode(b.ws.Config(), st), p)
+		p.IfLost = loss.ScenariosChangedByPlan(in, LocalNodeName(b.ws.Config(), st), p)
 	}
 	return p, nil
 }
 
 // isForReview reports whether a person reads the plan before it runs.
 func (b *builder) isForReview() bool {
-	isInternal := b.request.holdsLock || b.request.IsAuxiliary || b.ws.IsDerived()
-	return !isInternal && b.ws.BackupBlock == ""
+	isInternal := b.request.holdsClusterLock || b.request.IsBackupAroundOtherPlan || b.ws.HasInjectedConfig()
+	return !isInternal && b.ws.OnlyBackupBlockName == ""
 }
 
 // noticef prints a notice on the progress of planning, unless the request is quiet.

@@ -45,15 +45,15 @@ func TestPlanOfFileIsThatOfTheLook(t *testing.T) {
 			}
 			t.Chdir(c.Dir)
 			s := workspacetest.New(t, io.Discard, io.Discard)
-			s.State = file
+			s.ObservationFilePath = file
 			if err := s.Open(); err != nil {
 				t.Fatal(err)
 			}
-			if s.Pool() != nil {
+			if s.HostConnections() != nil {
 				t.Error("there is a pool of hosts")
 			}
 			live := workspace.New(s.Options)
-			if err := live.Load(); err != nil {
+			if err := live.LoadConfigOnce(); err != nil {
 				t.Fatal(err)
 			}
 			for _, w := range []Request{{}, {Backup: true}, {Restore: "latest"}} {
@@ -95,7 +95,7 @@ func TestAHiddenLabelIsPlannedRight(t *testing.T) {
 		"kept from before":  {before: held, refused: `The plan needs the label "smtp_password" of w1, which the observation hides`},
 	} {
 		s := workspacetest.New(t, io.Discard, io.Discard)
-		if err := s.Load(); err != nil {
+		if err := s.LoadConfigOnce(); err != nil {
 			t.Fatal(err)
 		}
 		s.Config().Node("w1").Labels = c.declared
@@ -116,7 +116,7 @@ func TestAHiddenLabelIsPlannedRight(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p, err := b.planRecorded(read)
+		p, err := b.planFromObservationFile(read)
 		if c.refused != "" {
 			if err == nil || !strings.Contains(err.Error(), c.refused) {
 				t.Errorf("%s: %v", what, err)
@@ -143,7 +143,7 @@ func TestAHiddenLabelIsPlannedRight(t *testing.T) {
 // no plan follows, and no other run is waited for.
 func TestAnInterruptInTheLastStepCounts(t *testing.T) {
 	s := NewPlanner(workspacetest.New(t, io.Discard, io.Discard))
-	first, stop := s.Interrupts.Watch(&plan.Plan{})
+	first, stop := s.Interrupts.WatchSignalsDuringRun(&plan.Plan{})
 	if err := syscall.Kill(os.Getpid(), syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
@@ -153,10 +153,10 @@ func TestAnInterruptInTheLastStepCounts(t *testing.T) {
 		t.Fatal("nobody hears of the interrupt")
 	}
 	stop()
-	if p, err := s.PlanToRun(t.Context(), Basis{}, Request{}); p.Plan != nil || !errors.Is(err, apply.ErrInterrupted) {
+	if p, err := s.PlanUnlessInterrupted(t.Context(), Basis{}, Request{}); p.Plan != nil || !errors.Is(err, apply.ErrInterrupted) {
 		t.Errorf("the plan %v is run (%v)", p, err)
 	}
-	if err := s.Interrupts.Sleep(t.Context(), time.Minute); !errors.Is(err, apply.ErrInterrupted) {
+	if err := s.Interrupts.SleepUnlessInterrupted(t.Context(), time.Minute); !errors.Is(err, apply.ErrInterrupted) {
 		t.Errorf("another run is waited for (%v)", err)
 	}
 }
@@ -170,22 +170,22 @@ func TestNothingIsRunAfterAnInterrupt(t *testing.T) {
 		}
 		t.Chdir(c.Dir)
 		ws := workspacetest.New(t, io.Discard, io.Discard)
-		ws.State = filepath.Join(t.TempDir(), "observed.json")
+		ws.ObservationFilePath = filepath.Join(t.TempDir(), "observed.json")
 		for i := range c.State.Repositories {
 			if r := &c.State.Repositories[i]; r.URL == "" {
 				r.URL = "file:///srv/backups" // which a real observation always has
 			}
 		}
-		if err := errors.Join(statefile.Write(ws.State, c.State, "0.1.0"), ws.Open()); err != nil {
+		if err := errors.Join(statefile.Write(ws.ObservationFilePath, c.State, "0.1.0"), ws.Open()); err != nil {
 			t.Fatal(err)
 		}
 		s := NewPlanner(ws)
-		if p, err := s.PlanToRun(t.Context(), Basis{}, Request{}); err != nil || len(p.Plan.Steps) == 0 {
+		if p, err := s.PlanUnlessInterrupted(t.Context(), Basis{}, Request{}); err != nil || len(p.Plan.Steps) == 0 {
 			t.Fatalf("there is nothing to run: %v", err)
 		}
 		ctx, interrupt := context.WithCancel(t.Context())
 		interrupt()
-		if p, err := s.PlanToRun(ctx, Basis{}, Request{}); p.Plan != nil || !errors.Is(err, context.Canceled) {
+		if p, err := s.PlanUnlessInterrupted(ctx, Basis{}, Request{}); p.Plan != nil || !errors.Is(err, context.Canceled) {
 			t.Errorf("the plan %v is run (%v)", p, err)
 		}
 		return

@@ -20,36 +20,36 @@ import (
 
 // Preview is what the plan command prints in addition to a plan.
 type Preview struct {
-	// NextStep is the sentence that says how to run the plan, or "".
-	NextStep string
-	// Interrupted describes what apply would first do with the interrupted runs.
-	Interrupted []view.InterruptedRun
+	// HowToApplyText is the sentence that says how to run the plan, or "".
+	HowToApplyText string
+	// InterruptedRuns describes what apply would first do with the interrupted runs.
+	InterruptedRuns []view.InterruptedRun
 }
 
 // Print writes a plan to standard output, as text or as JSON lines. seen is the observation that it was made from, or nil.
-func (p *Planner) Print(encoded Encoded, seen *state.State) error {
+func (p *Planner) Print(encoded EncodedPlan, seen *state.State) error {
 	return p.PrintPreview(encoded, seen, Preview{})
 }
 
 // PrintPreview is like Print, with the additions of the plan command.
-func (p *Planner) PrintPreview(encoded Encoded, seen *state.State, preview Preview) error {
+func (p *Planner) PrintPreview(encoded EncodedPlan, seen *state.State, preview Preview) error {
 	ws, shown := p.Workspace, encoded.Plan
 	diff := p.restoreDiff(shown)
 	if ws.JSON {
-		extra := recordedLines(ws)
+		extra := observationFileJSONLines(ws)
 		if diff != nil {
 			extra = append(extra, diff.Lines(shown.PlannedAt)...)
 		}
 		return terminal.WriteRedactedJSONLines(ws.Out, view.PlanLines(shown, encoded.Digest, extra...)...)
 	}
-	printRecorded(ws)
+	printObservationFileInfo(ws)
 	if diff != nil {
 		ws.Screen(ws.Out).RestoreDiff(*diff)
 	}
 	screen := ws.Screen(ws.Out)
-	screen.IsBackupRun, screen.Next, screen.Interrupted = ws.BackupBlock != "", preview.NextStep, preview.Interrupted
-	if shown.Recovery != nil && ws.Pool() != nil && seen != nil {
-		screen.Traffic = trafficNote(ws.Config(), seen, shown, ws.Effects().HostsAccessDirectly)
+	screen.IsBackupRun, screen.Next, screen.Interrupted = ws.OnlyBackupBlockName != "", preview.HowToApplyText, preview.InterruptedRuns
+	if shown.Recovery != nil && ws.HostConnections() != nil && seen != nil {
+		screen.Traffic = recoveryTrafficAdvice(ws.Config(), seen, shown, ws.EffectsOptions().DirectAccessByRepository)
 	}
 	screen.Plan(shown, encoded.Digest)
 	return nil
@@ -59,30 +59,30 @@ func (p *Planner) PrintPreview(encoded Encoded, seen *state.State, preview Previ
 func (p *Planner) PrintDrift(drift *plan.Drift) error {
 	ws := p.Workspace
 	if ws.JSON {
-		return terminal.WriteRedactedJSONLines(ws.Out, view.DriftLines(drift, ws.Version, recordedLines(ws)...)...)
+		return terminal.WriteRedactedJSONLines(ws.Out, view.DriftLines(drift, ws.Version, observationFileJSONLines(ws)...)...)
 	}
-	printRecorded(ws)
+	printObservationFileInfo(ws)
 	terminal.ScreenOf(ws.Out).Drift(drift)
 	return nil
 }
 
-func recordedObservation(ws *workspace.Workspace) view.Observation {
-	return view.Observation{File: ws.State, At: ws.Recorded().ObservedAt, Now: ws.Now()}
+func observationFileInfo(ws *workspace.Workspace) view.Observation {
+	return view.Observation{File: ws.ObservationFilePath, At: ws.ObservationFromFile().ObservedAt, Now: ws.Now()}
 }
 
-// printRecorded prints the name and the age of the observation file, if the plan is made from one.
-func printRecorded(ws *workspace.Workspace) {
-	if ws.Recorded() != nil {
-		terminal.ScreenOf(ws.Out).Observation(recordedObservation(ws))
+// printObservationFileInfo prints the name and the age of the observation file, if the plan is made from one.
+func printObservationFileInfo(ws *workspace.Workspace) {
+	if ws.ObservationFromFile() != nil {
+		terminal.ScreenOf(ws.Out).Observation(observationFileInfo(ws))
 	}
 }
 
-// recordedLines returns what printRecorded prints as a JSON line.
-func recordedLines(ws *workspace.Workspace) []any {
-	if ws.Recorded() == nil {
+// observationFileJSONLines returns what printObservationFileInfo prints as a JSON line.
+func observationFileJSONLines(ws *workspace.Workspace) []any {
+	if ws.ObservationFromFile() == nil {
 		return nil
 	}
-	return []any{recordedObservation(ws).Line()}
+	return []any{observationFileInfo(ws).Line()}
 }
 
 // restoreDiffTimeout limits how long printing a plan waits for the running swarm's objects.
@@ -91,16 +91,16 @@ const restoreDiffTimeout = 30 * time.Second
 // restoreDiff returns what a requested restore changes in the running swarm. It returns nil for any other plan, if the
 // backup was not decrypted, or if no manager answers.
 func (p *Planner) restoreDiff(shown *plan.Plan) *view.RestoreDiff {
-	if !restoresSwarm(shown) || !shown.Recovery.Asked || p.Workspace.Pool() == nil {
+	if !restoresSwarm(shown) || !shown.Recovery.Asked || p.Workspace.HostConnections() == nil {
 		return nil
 	}
-	held, isDecrypted := p.backupSpecs[workspace.BackupRef{Repository: shown.Recovery.Repository, ID: shown.Recovery.Backup}]
+	held, isDecrypted := p.decryptedSpecsByBackup[workspace.BackupRef{Repository: shown.Recovery.Repository, ID: shown.Recovery.Backup}]
 	if !isDecrypted {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), restoreDiffTimeout)
 	defer cancel()
-	live, _, err := effects.New(p.Workspace.Effects()).Contents.LiveSpecs(ctx, shown.Fingerprint.SwarmID)
+	live, _, err := effects.New(p.Workspace.EffectsOptions()).Contents.LiveSpecs(ctx, shown.Fingerprint.SwarmID)
 	if err != nil {
 		return nil
 	}
@@ -110,9 +110,9 @@ func (p *Planner) restoreDiff(shown *plan.Plan) *view.RestoreDiff {
 // notableTrafficBytes is the size from which a recovery through a slow line takes long enough to avoid it.
 const notableTrafficBytes = 1 << 30
 
-// trafficNote describes how much of a recovery's data pass through this machine, and how to avoid that. It returns "" if
+// recoveryTrafficAdvice describes how much of a recovery's data pass through this machine, and how to avoid that. It returns "" if
 // little does, or if this machine is a node. direct holds the repositories from which hosts fetch incremental data themselves.
-func trafficNote(cfg *schema.Config, st *state.State, p *plan.Plan, direct map[string]bool) string {
+func recoveryTrafficAdvice(cfg *schema.Config, st *state.State, p *plan.Plan, direct map[string]bool) string {
 	var total, fromBucket int64
 	byNode, largest := map[string]int64{}, ""
 	for _, step := range p.Steps {
@@ -120,7 +120,7 @@ func trafficNote(cfg *schema.Config, st *state.State, p *plan.Plan, direct map[s
 			continue
 		}
 		repo := st.Repository(step.Repository)
-		isIncremental := isIncrementalTree(repo, step.DataRestore)
+		isIncremental := restoresResticVolumeOrDirectory(repo, step.DataRestore)
 		if isIncremental && direct[step.Repository] {
 			continue
 		}
@@ -134,7 +134,7 @@ func trafficNote(cfg *schema.Config, st *state.State, p *plan.Plan, direct map[s
 		}
 	}
 	n := cfg.Node(largest)
-	if n == nil || total < notableTrafficBytes || LocalNode(cfg, st) != "" {
+	if n == nil || total < notableTrafficBytes || LocalNodeName(cfg, st) != "" {
 		return ""
 	}
 	less := ""
@@ -147,8 +147,8 @@ func trafficNote(cfg *schema.Config, st *state.State, p *plan.Plan, direct map[s
 		words.Size(total), less, n.Name, n.Address)
 }
 
-// isIncrementalTree reports whether a restore is of a volume or directory that restic holds. repo may be nil.
-func isIncrementalTree(repo *state.Repository, r *plan.DataRestore) bool {
+// restoresResticVolumeOrDirectory reports whether a restore is of a volume or directory that restic holds. repo may be nil.
+func restoresResticVolumeOrDirectory(repo *state.Repository, r *plan.DataRestore) bool {
 	isTree := r.Kind == state.DataVolume || r.Kind == state.DataDirectory
 	return isTree && repo != nil && slices.ContainsFunc(repo.Backups, func(b state.Backup) bool {
 		return b.ID == r.Backup && slices.ContainsFunc(b.Stored, state.StoredObject.InRestic)

@@ -11,21 +11,21 @@ import (
 
 // AssumeImagesAbsent makes plans treat some images as missing from their registries, without asking.
 func (p *Planner) AssumeImagesAbsent(images []string) {
-	p.registryCache = map[string]state.RegistryAnswer{}
+	p.registryAnswerByImage = map[string]state.RegistryAnswer{}
 	for _, image := range images {
-		p.registryCache[image] = state.RegistryAnswer{Has: state.Absent}
+		p.registryAnswerByImage[image] = state.RegistryAnswer{Has: state.Absent}
 	}
 }
 
-// askRegistries asks whether the images that a restore needs can be pulled, and reports whether st has new answers.
-func (b *builder) askRegistries(ctx context.Context, p *plan.Plan, st *state.State) bool {
-	containers := unaskedContainers(p, st)
-	if len(p.Images)+len(containers) == 0 || b.ws.Pool() == nil || ctx.Err() != nil {
+// checkImagesInRegistries asks whether the images that a restore needs can be pulled, and reports whether st has new answers.
+func (b *builder) checkImagesInRegistries(ctx context.Context, p *plan.Plan, st *state.State) bool {
+	containers := containersNeedingRegistryLookup(p, st)
+	if len(p.Images)+len(containers) == 0 || b.ws.HostConnections() == nil || ctx.Err() != nil {
 		return false
 	}
-	if b.registryCache == nil {
-		b.registryCache = map[string]state.RegistryAnswer{}
-		st.Registries = b.registryCache
+	if b.registryAnswerByImage == nil {
+		b.registryAnswerByImage = map[string]state.RegistryAnswer{}
+		st.Registries = b.registryAnswerByImage
 	}
 	var questions []ports.RegistryImage
 	for _, image := range p.Images {
@@ -38,7 +38,7 @@ func (b *builder) askRegistries(ctx context.Context, p *plan.Plan, st *state.Sta
 			}
 		}
 	}
-	restores := b.ws.SharedWorld().Restores
+	restores := b.ws.SharedCachingEffects().Restores
 	for i, answer := range restores.QueryRegistries(ctx, questions) {
 		st.Registries[questions[i].Reference] = answer
 	}
@@ -54,9 +54,9 @@ func (b *builder) askRegistries(ctx context.Context, p *plan.Plan, st *state.Sta
 	return len(questions)+len(withoutImage) > 0
 }
 
-// unaskedContainers returns the containers that a plan restores without loading their images, and whose images were not
+// containersNeedingRegistryLookup returns the containers that a plan restores without loading their images, and whose images were not
 // asked about yet.
-func unaskedContainers(p *plan.Plan, st *state.State) (list []ports.ContainerRestore) {
+func containersNeedingRegistryLookup(p *plan.Plan, st *state.State) (list []ports.ContainerRestore) {
 	for _, s := range p.Steps {
 		unasked := lists.Filter(s.Containers, func(c plan.ContainerWork) bool {
 			_, isAsked := st.Registries[c.ImageKey()]

@@ -18,21 +18,21 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Replan makes a new plan with the flags and the approvals that a saved plan was made with, so that the two can be
+// ReplanWithSavedRequest makes a new plan with the flags and the approvals that a saved plan was made with, so that the two can be
 // compared. reviewed are the saved plan's effects. It returns basis.Known with its own observation, but no inventory.
-func (p *Planner) Replan(
+func (p *Planner) ReplanWithSavedRequest(
 	ctx context.Context, basis Basis, saved *plan.Plan, reviewed review.Effects,
 ) (*plan.Plan, observation.Knowledge, error) {
-	mayReplaceRecord := basis.Approvals.MayReplaceRecord()
-	basis.Approvals = approval.Given{AcceptedData: saved.Request.Accepted}
+	mayReplaceRecord := basis.Approvals.MayOverwriteUnusableStateRecord()
+	basis.Approvals = approval.Given{AcceptedCurrentCopyDataIDs: saved.Request.Accepted}
 	if mayReplaceRecord {
 		basis.Approvals.Codes = []string{diag.RecordUnusable}
 	}
-	request := requestOf(saved).WithBackupOf(reviewed)
-	request.holdsLock, request.IsQuiet = !p.Workspace.NoLock, true
+	request := requestOf(saved).WithReviewedBackupChoice(reviewed)
+	request.holdsClusterLock, request.IsQuiet = !p.Workspace.NoLock, true
 	b := p.newBuilder(basis, request)
 	b.noLock = saved.Request.NoLock
-	planAgain := b.planToRun
+	planAgain := b.planUnlessInterrupted
 	if saved.Request.IsBackupUnopened {
 		planAgain = b.planWithoutDecrypting
 	}
@@ -49,28 +49,28 @@ func (b *builder) planWithoutDecrypting(ctx context.Context) (*plan.Plan, error)
 	return b.build(st, b.ws.Now())
 }
 
-// WithBackupOf returns the request for a plan that restores from the same backups as a reviewed one, and that
+// WithReviewedBackupChoice returns the request for a plan that restores from the same backups as a reviewed one, and that
 // reboots no node that has rebooted since.
-func (r Request) WithBackupOf(reviewed review.Effects) Request {
-	r.backupsAsOf, r.reviewedBackup = reviewed.BackupsAsOf, reviewed.Backup
+func (r Request) WithReviewedBackupChoice(reviewed review.Effects) Request {
+	r.hideBackupsStoredAfter, r.reviewedBackupID = reviewed.BackupsAsOf, reviewed.Backup
 	r.ReviewedBoots = reviewed.Boots
-	if _, isTime := state.ParseBackupTime(r.Restore, time.Time{}); isTime && reviewed.Backup != "" {
+	if _, isTime := state.ParseBackupCutoffTime(r.Restore, time.Time{}); isTime && reviewed.Backup != "" {
 		r.Restore = reviewed.Backup // a value such as 12h names another backup by now
 	}
 	return r
 }
 
-// visibleState returns a copy of an observation without what the request's plan must not see: the command's own lock,
+// withoutOwnLockAndLaterBackups returns a copy of an observation without what the request's plan must not see: the command's own lock,
 // and the backups that were stored after the review.
-func (r Request) visibleState(st *state.State) *state.State {
+func (r Request) withoutOwnLockAndLaterBackups(st *state.State) *state.State {
 	visible := *st
-	if r.holdsLock && st.Swarm != nil {
+	if r.holdsClusterLock && st.Swarm != nil {
 		visible.Swarm = new(*st.Swarm)
 		visible.Swarm.Lock = nil
 	}
-	if !r.backupsAsOf.IsZero() {
+	if !r.hideBackupsStoredAfter.IsZero() {
 		wasStored := func(b state.Backup) bool {
-			return b.ID == r.reviewedBackup || !b.UploadedAt.Truncate(time.Second).After(r.backupsAsOf)
+			return b.ID == r.reviewedBackupID || !b.UploadedAt.Truncate(time.Second).After(r.hideBackupsStoredAfter)
 		}
 		visible.Repositories = lists.Map(st.Repositories, func(repo state.Repository) state.Repository {
 			repo.Backups = lists.Filter(repo.Backups, wasStored)
@@ -80,13 +80,13 @@ func (r Request) visibleState(st *state.State) *state.State {
 	return &visible
 }
 
-// addRequest adds to a plan what a later apply needs to plan again, and to compare the two plans.
-func (b *builder) addRequest(p *plan.Plan, st *state.State) {
+// addReplanInputsToPlan adds to a plan what a later apply needs to plan again, and to compare the two plans.
+func (b *builder) addReplanInputsToPlan(p *plan.Plan, st *state.State) {
 	r := b.request
-	p.Request = &document.Request{Backup: r.Backup, Create: r.Create, CutOver: r.CutOver, SkipBackup: r.SkipBackup,
+	p.Request = &document.Request{Backup: r.Backup, Create: r.CreateSwarm, CutOver: r.CutOver, SkipBackup: r.SkipBackupBeforeRollback,
 		NoLock: b.noLock, Restore: r.Restore, Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files,
 		IsBackupUnopened: p.Recovery != nil && r.Restore != "" && !hasDecryptedBackup(st),
-		Accepted:         b.basis.Approvals.AcceptedData, BackupsAsOf: r.backupsAsOf, Reboot: r.Reboot,
+		Accepted:         b.basis.Approvals.AcceptedCurrentCopyDataIDs, BackupsAsOf: r.hideBackupsStoredAfter, Reboot: r.Reboot,
 		EndedBoots: r.endedBoots(st)}
 	if st.Swarm == nil {
 		return
@@ -98,7 +98,7 @@ func (b *builder) addRequest(p *plan.Plan, st *state.State) {
 			p.RemovedServices = append(p.RemovedServices, a.Name)
 		}
 	}
-	nameRemovedServices(p)
+	addRemovedServicesToHazard(p)
 }
 
 // restoresSwarm reports whether a plan replaces the swarm with the one in a backup.
@@ -112,8 +112,8 @@ func hasDecryptedBackup(st *state.State) bool {
 	})
 }
 
-// nameRemovedServices adds the removed services to the hazard that approves their removal, which every format shows.
-func nameRemovedServices(p *plan.Plan) {
+// addRemovedServicesToHazard adds the removed services to the hazard that approves their removal, which every format shows.
+func addRemovedServicesToHazard(p *plan.Plan) {
 	hazard := lists.FindPointer(p.Hazards, func(h *plan.Hazard) bool { return h.Code == diag.StateGoesBack })
 	if hazard == nil || len(p.RemovedServices) == 0 {
 		return
@@ -131,7 +131,7 @@ func requestOf(p *plan.Plan) Request {
 	if r == nil {
 		return Request{Targets: p.Targets}
 	}
-	return Request{Backup: r.Backup, Create: r.Create, CutOver: r.CutOver, SkipBackup: r.SkipBackup, Restore: r.Restore,
+	return Request{Backup: r.Backup, CreateSwarm: r.Create, CutOver: r.CutOver, SkipBackupBeforeRollback: r.SkipBackup, Restore: r.Restore,
 		Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files, Targets: p.Targets,
 		Reboot: r.Reboot, ReviewedBoots: p.Boots()}
 }
@@ -153,8 +153,8 @@ func RemainingRequest(run workspace.InterruptedRun) Request {
 	case slices.ContainsFunc(run.Plan.Steps, isRecorded):
 		r.Exclude = lists.Filter(r.Exclude, func(part string) bool { return part != plan.PartSwarm && !plan.IsObject(part) })
 	default:
-		return r.WithBackupOf(review.EffectsOf(run.Plan))
+		return r.WithReviewedBackupChoice(review.EffectsOf(run.Plan))
 	}
-	r.SkipBackup = false
+	r.SkipBackupBeforeRollback = false
 	return r.WithoutRestore()
 }

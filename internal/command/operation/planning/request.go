@@ -21,16 +21,16 @@ import (
 
 // Request is what a plan is asked to do, beyond reaching the declared configuration.
 type Request struct {
-	Backup  bool
-	Create  bool   // create the declared swarm from empty hosts
-	Restore string // a backup's ID, or "latest"
-	Onto    string // the node to restore onto, or "" to let the configuration decide
+	Backup      bool
+	CreateSwarm bool   // create the declared swarm from empty hosts
+	Restore     string // a backup's ID, or "latest"
+	Onto        string // the node to restore onto, or "" to let the configuration decide
 	// Targets limits the plan to some nodes, and to backup blocks written as backup.NAME. Nil means no limit.
 	Targets []string
 	// Only and Exclude name parts of a backup: swarm, volume.NAME, directory.NAME, image.NAME.
 	Only, Exclude []string
-	// SkipBackup rolls applications back without a backup of what is replaced.
-	SkipBackup bool
+	// SkipBackupBeforeRollback rolls applications back without a backup of what is replaced.
+	SkipBackupBeforeRollback bool
 	// Files are the paths to restore into the one volume or directory of Only, as they were typed.
 	Files []string
 	// CutOver asks for the cut-over of the declared move, and nothing else.
@@ -40,41 +40,41 @@ type Request struct {
 
 	// Commands set the following fields, for which there are no flags.
 
-	// Move asks for one stage of a move.
-	Move plan.MoveRequest
-	// Quick limits a backup to some applications.
-	Quick []string
-	// JustBackedUp lists the backup blocks that an interrupted run of the same request has just backed up.
-	JustBackedUp []string
+	// MoveStageRequest asks for one stage of a move.
+	MoveStageRequest plan.MoveRequest
+	// OnlyBackUpApplications limits a backup to some applications.
+	OnlyBackUpApplications []string
+	// BlocksJustBackedUp lists the backup blocks that an interrupted run of the same request has just backed up.
+	BlocksJustBackedUp []string
 	// ReviewedBoots holds the boots that an earlier plan of the same request ends. No node is rebooted a second time.
 	ReviewedBoots map[string]string
-	// IsAuxiliary marks a backup that precedes or follows the steps of another plan.
-	IsAuxiliary bool
+	// IsBackupAroundOtherPlan marks a backup that precedes or follows the steps of another plan.
+	IsBackupAroundOtherPlan bool
 	// AfterRestore is set for the backup that follows a restore.
 	AfterRestore *state.AfterRestore
-	// Schedules asks for the installation of these schedules, and nothing else.
-	Schedules []plan.LaterSchedule
-	// Prune asks for the removal of the backups that no rule keeps, and nothing else.
-	Prune bool
+	// OnlyInstallSchedules asks for the installation of these schedules, and nothing else.
+	OnlyInstallSchedules []plan.LaterSchedule
+	// OnlyPrune asks for the removal of the backups that no rule keeps, and nothing else.
+	OnlyPrune bool
 	// IsQuiet suppresses the notices on the progress of planning.
 	IsQuiet bool
 
-	// backupsAsOf hides the backups that were stored later, except reviewedBackup. WithBackupOf sets both.
-	backupsAsOf    time.Time
-	reviewedBackup string
-	// holdsLock reports that the cluster's lock belongs to this command.
-	holdsLock bool
+	// hideBackupsStoredAfter hides the backups that were stored later, except reviewedBackupID. WithReviewedBackupChoice sets both.
+	hideBackupsStoredAfter time.Time
+	reviewedBackupID       string
+	// holdsClusterLock reports that the cluster's lock belongs to this command.
+	holdsClusterLock bool
 }
 
-// IsSet reports whether any flag of a request is set.
-func (r Request) IsSet() bool {
-	choosesRestore := r.Restore != "" || r.Onto != "" || r.SkipBackup || len(r.Only)+len(r.Exclude)+len(r.Files) > 0
-	return choosesRestore || r.excludesRestore()
+// HasAnyFlag reports whether any flag of a request is set.
+func (r Request) HasAnyFlag() bool {
+	choosesRestore := r.Restore != "" || r.Onto != "" || r.SkipBackupBeforeRollback || len(r.Only)+len(r.Exclude)+len(r.Files) > 0
+	return choosesRestore || r.conflictsWithRestore()
 }
 
-// excludesRestore reports whether the request has a flag that can't be combined with a restore.
-func (r Request) excludesRestore() bool {
-	return r.Backup || r.Create || r.CutOver || r.Reboot != "" || len(r.Targets) > 0
+// conflictsWithRestore reports whether the request has a flag that can't be combined with a restore.
+func (r Request) conflictsWithRestore() bool {
+	return r.Backup || r.CreateSwarm || r.CutOver || r.Reboot != "" || len(r.Targets) > 0
 }
 
 // WithoutRestore returns the request without the flags that ask for a restore. It keeps Exclude, which also applies to
@@ -84,9 +84,9 @@ func (r Request) WithoutRestore() Request {
 	return r
 }
 
-// ForComparison returns the request in the form that package asked compares with an interrupted run. digest is the value
+// ForResumeComparison returns the request in the form that package asked compares with an interrupted run. digest is the value
 // of -digest, or "".
-func (r Request) ForComparison(digest string) asked.Wish {
+func (r Request) ForResumeComparison(digest string) asked.Wish {
 	return asked.Wish{Backup: r.Backup, Restore: r.Restore, Onto: r.Onto, Only: r.Only, Exclude: r.Exclude,
 		Files: r.filePaths(), Digest: digest}
 }
@@ -96,19 +96,19 @@ func (r Request) observeOptions(cfg *schema.Config) observe.Options {
 	isRestore := r.Restore != ""
 	return observe.Options{
 		Containers: isRestore,
-		Links:      isRestore || r.Move.Stage != "",
+		Links:      isRestore || r.MoveStageRequest.Stage != "",
 		Storage:    isRestore || len(cfg.Backups) > 0 || r.Reboot != "" || cfg.Cluster.Maintenance.Install != "",
-		SizeTime:   sizeTimeout,
-		Paths:      r.renamedPaths(),
+		SizeTime:   sourceSizeMeasurementTimeout,
+		Paths:      r.newPathsOfRenamedDirectories(),
 	}
 }
 
-// Check returns an error for flags that are malformed, or can't be combined. noLock is set for -lock=false.
-func (r Request) Check(noLock bool) error {
+// ValidateFlags returns an error for flags that are malformed, or can't be combined. noLock is set for -lock=false.
+func (r Request) ValidateFlags(noLock bool) error {
 	if err := catalog.CheckLatest(r.Restore, "-restore="); err != nil {
 		return err
 	}
-	if err := cmp.Or(r.checkFiles(), r.checkRenames(), r.checkPartNames(), r.checkPartCombination()); err != nil {
+	if err := cmp.Or(r.validateFilesFlag(), r.checkRenames(), r.checkPartNames(), r.checkPartCombination()); err != nil {
 		return err
 	}
 	if err := r.checkReboot(noLock); err != nil {
@@ -118,11 +118,11 @@ func (r Request) Check(noLock bool) error {
 	withoutCutOver := r
 	withoutCutOver.CutOver = false
 	switch {
-	case r.Create && (r.CutOver || isRestore || hasTargets || noLock):
+	case r.CreateSwarm && (r.CutOver || isRestore || hasTargets || noLock):
 		return flagError("-create can't be used with -restore, -cut-over, -target or -lock=false",
 			"-create builds the whole swarm from empty hosts, and makes its first backup.",
 			"remove those flags, or remove -create")
-	case r.CutOver && (withoutCutOver.IsSet() || noLock):
+	case r.CutOver && (withoutCutOver.HasAnyFlag() || noLock):
 		return flagError("-cut-over can't be used with -backup, -restore, -only, -exclude, -target or -lock=false",
 			"A cut-over moves everything that the configuration declares to move, and makes its own backup.",
 			"remove those flags")
@@ -157,32 +157,32 @@ func (r Request) targetsBackup() bool {
 	return slices.ContainsFunc(r.Targets, func(t string) bool { return strings.HasPrefix(t, plan.TargetBackup) })
 }
 
-// ResolveNames returns an error for a node or backup that the configuration does not declare. It rewrites the elements
+// ValidateNamesAndNormalizeTargets returns an error for a node or backup that the configuration does not declare. It rewrites the elements
 // of Targets that are written as Terraform addresses.
-func (r Request) ResolveNames(cfg *schema.Config) error {
-	if managers := Managers(cfg); r.Onto != "" && !slices.Contains(managers, r.Onto) {
+func (r Request) ValidateNamesAndNormalizeTargets(cfg *schema.Config) error {
+	if managers := ManagerNames(cfg); r.Onto != "" && !slices.Contains(managers, r.Onto) {
 		return flagError(fmt.Sprintf("There is no manager %q", r.Onto),
-			"-onto needs a manager from the configuration. requeen contacted nothing.", words.SuggestOneOf(r.Onto, managers))
+			"-onto needs a manager from the configuration. requeen contacted nothing.", words.SuggestAndListKnownNames(r.Onto, managers))
 	}
-	known := Targets(cfg)
+	known := ValidTargetValues(cfg)
 	for i, target := range r.Targets {
 		if slices.Contains(known, target) {
 			continue
 		}
-		name := nodeInAddress(target)
+		name := nodeNameInTerraformAddress(target)
 		if !slices.Contains(known, name) {
 			return flagError(fmt.Sprintf("There is no target %q", target),
 				"-target needs a node from the configuration, or a backup as backup.NAME. requeen contacted nothing.",
-				words.SuggestOneOf(target, known))
+				words.SuggestAndListKnownNames(target, known))
 		}
 		r.Targets[i] = name
 	}
 	return nil
 }
 
-// nodeInAddress returns the node's name in an address as Terraform writes it: m1 for node.m1 and for
+// nodeNameInTerraformAddress returns the node's name in an address as Terraform writes it: m1 for node.m1 and for
 // node.managers["m1"]. It returns "" for any other text.
-func nodeInAddress(target string) string {
+func nodeNameInTerraformAddress(target string) string {
 	name, ok := strings.CutPrefix(target, "node.")
 	if !ok {
 		return ""
@@ -193,8 +193,8 @@ func nodeInAddress(target string) string {
 	return name
 }
 
-// Targets returns the valid values of -target.
-func Targets(cfg *schema.Config) []string {
+// ValidTargetValues returns the valid values of -target.
+func ValidTargetValues(cfg *schema.Config) []string {
 	backups := lists.Map(cfg.Backups, func(b schema.Backup) string { return plan.TargetBackup + b.Name })
 	return append(backups, NodeNames(cfg)...)
 }
@@ -204,8 +204,8 @@ func NodeNames(cfg *schema.Config) []string {
 	return lists.Map(cfg.Nodes, func(n schema.Node) string { return n.Name })
 }
 
-// Managers returns the names of the declared managers.
-func Managers(cfg *schema.Config) []string {
+// ManagerNames returns the names of the declared managers.
+func ManagerNames(cfg *schema.Config) []string {
 	var names []string
 	for _, n := range cfg.Nodes {
 		if n.Role == schema.RoleManager {

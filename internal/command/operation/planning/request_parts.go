@@ -14,7 +14,7 @@ import (
 )
 
 // DataKinds are the kinds of a backup's parts other than the swarm and its objects.
-var DataKinds = []string{state.DataVolume, state.DataDirectory, state.DataImage, state.DatabaseIDKind, state.ContainerIDKind}
+var DataKinds = []string{state.DataVolume, state.DataDirectory, state.DataImage, state.DatabaseIDPrefix, state.ContainerIDPrefix}
 
 func isVolumeOrDirectory(part string) bool {
 	return strings.HasPrefix(part, state.DataVolume+".") || strings.HasPrefix(part, state.DataDirectory+".")
@@ -68,7 +68,7 @@ func (r Request) checkPartCombination() error {
 		return flagError("-only and -exclude=swarm need -restore",
 			"These flags choose parts for a restore, but there is no -restore.",
 			"add -restore=latest, or the ID of a backup")
-	case r.SkipBackup && !slices.ContainsFunc(r.Only, isApplication):
+	case r.SkipBackupBeforeRollback && !slices.ContainsFunc(r.Only, isApplication):
 		return flagError("-skip-backup needs -only=application.NAME",
 			"Only the rollback of an application makes a backup first.", "remove -skip-backup")
 	case namesObjects && namesSwarm:
@@ -86,7 +86,7 @@ func (r Request) checkPartCombination() error {
 	return nil
 }
 
-var volumeName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{1,254}$`)
+var volumeNamePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{1,254}$`)
 
 // checkRenames returns an error for a volume.OLD=NEW or a directory.OLD=NEW that is malformed, or can't be used with the
 // other flags.
@@ -97,7 +97,7 @@ func (r Request) checkRenames() error {
 			continue
 		}
 		subject, node, hasNode := strings.Cut(into, "@")
-		place := state.SourceVolumeOrPath(into)
+		place := state.UnescapeSourceNameWithoutNode(into)
 		isVolume := strings.HasPrefix(old, state.DataVolume+".")
 		why, remedy := "", "use -only=volume.OLD=NEW or -only=directory./OLD=/NEW. NEW@NODE chooses the node"
 		switch {
@@ -106,13 +106,13 @@ func (r Request) checkRenames() error {
 		case isVolume && strings.HasPrefix(place, state.DataVolume+"."):
 			why = "Only the old name takes the prefix \"volume.\"."
 			remedy = "use -only=" + old + "=" + strings.TrimPrefix(into, state.DataVolume+".")
-		case isVolume && !volumeName.MatchString(place):
+		case isVolume && !volumeNamePattern.MatchString(place):
 			why = fmt.Sprintf("%q is not the name of a volume.", place)
 		case !isVolume && !path.IsAbs(place):
 			why = fmt.Sprintf("%q is not an absolute path.", place)
-		case subject != state.SourceName(path.Clean(place), ""):
+		case subject != state.DiscoveredSourceName(path.Clean(place), ""):
 			why = "The new path is not in the normalized form that backups use."
-			remedy = "use -only=" + old + "=" + state.SourceName(path.Clean(place), node)
+			remedy = "use -only=" + old + "=" + state.DiscoveredSourceName(path.Clean(place), node)
 		case len(r.Files) > 0 || lists.Count(r.Only, isVolumeOrDirectory) < len(r.Only):
 			why = "OLD=NEW can be combined only with other volumes and directories, and not with -files."
 			remedy = "restore the rest with a separate command"
@@ -124,11 +124,11 @@ func (r Request) checkRenames() error {
 	return nil
 }
 
-// renamedPaths returns the new path of each directory.OLD=NEW.
-func (r Request) renamedPaths() (paths []string) {
+// newPathsOfRenamedDirectories returns the new path of each directory.OLD=NEW.
+func (r Request) newPathsOfRenamedDirectories() (paths []string) {
 	for _, part := range r.Only {
-		if _, into := state.SplitRenamedSource(part); path.IsAbs(into) {
-			paths = append(paths, state.SourceVolumeOrPath(into))
+		if _, into := state.SplitSourceAndRestoreTarget(part); path.IsAbs(into) {
+			paths = append(paths, state.UnescapeSourceNameWithoutNode(into))
 		}
 	}
 	return paths
@@ -143,8 +143,8 @@ func (r Request) filePaths() (paths []string) {
 	return slices.Compact(paths)
 }
 
-// checkFiles returns an error unless each value of -files is a path within the one volume or directory of -only.
-func (r Request) checkFiles() error {
+// validateFilesFlag returns an error unless each value of -files is a path within the one volume or directory of -only.
+func (r Request) validateFilesFlag() error {
 	if len(r.Files) == 0 {
 		return nil
 	}

@@ -11,30 +11,30 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// TryRestore observes the hosts, and plans the restore of one copy of a backup that the caller has just decrypted. It
+// PlanTrialRestore observes the hosts, and plans the restore of one copy of a backup that the caller has just decrypted. It
 // returns the node onto which the swarm would be restored, or else why it can't be.
-func (p *Planner) TryRestore(ctx context.Context, ref workspace.BackupRef) (onto, whyNot string, err error) {
+func (p *Planner) PlanTrialRestore(ctx context.Context, ref workspace.BackupRef) (onto, whyNot string, err error) {
 	if err := p.Workspace.Open(); err != nil {
 		return "", "", err
 	}
-	p.Workspace.RepositoryView().Openings = map[workspace.BackupRef]*state.Opening{ref: {}}
+	p.Workspace.DecryptedBackupCache().DecryptionResultByBackup = map[workspace.BackupRef]*state.Opening{ref: {}}
 	st, err := p.Observer.Observe(ctx, observe.Options{})
 	if err != nil {
 		return "", "", err
 	}
-	removeOtherCopies(st, ref)
+	hideOtherBackupCopies(st, ref)
 	b := p.newBuilder(Basis{}, Request{Restore: ref.ID})
 	b.addCachedAnswers(st)
 	planned, err := b.build(st, p.Workspace.Now())
 	if err != nil {
 		return "", "", err
 	}
-	onto, whyNot = restoreTarget(planned, ref)
+	onto, whyNot = restoreNodeOrReason(planned, ref)
 	return onto, whyNot, nil
 }
 
-// removeOtherCopies hides a backup in all other repositories, since a plan that uses another copy proves nothing.
-func removeOtherCopies(st *state.State, ref workspace.BackupRef) {
+// hideOtherBackupCopies hides a backup in all other repositories, since a plan that uses another copy proves nothing.
+func hideOtherBackupCopies(st *state.State, ref workspace.BackupRef) {
 	for i := range st.Repositories {
 		if r := &st.Repositories[i]; r.Name != ref.Repository {
 			r.Backups = slices.DeleteFunc(slices.Clone(r.Backups), func(b state.Backup) bool { return b.ID == ref.ID })
@@ -42,8 +42,8 @@ func removeOtherCopies(st *state.State, ref workspace.BackupRef) {
 	}
 }
 
-// restoreTarget returns the node onto which a plan restores a backup, or else why it does not restore that backup.
-func restoreTarget(p *plan.Plan, ref workspace.BackupRef) (onto, whyNot string) {
+// restoreNodeOrReason returns the node onto which a plan restores a backup, or else why it does not restore that backup.
+func restoreNodeOrReason(p *plan.Plan, ref workspace.BackupRef) (onto, whyNot string) {
 	if restoresSwarm(p) && p.Recovery.Backup == ref.ID && p.Recovery.Repository == ref.Repository {
 		return p.Recovery.Node, ""
 	}

@@ -36,12 +36,12 @@ func TestTheCopyThatWasOpenedIsPlanned(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return restoreTarget(p, at)
+		return restoreNodeOrReason(p, at)
 	}
 	if onto, why := planned(); onto != "" || why == "" {
 		t.Errorf("the first copy is planned, and it is taken for the second's: %q, %q", onto, why)
 	}
-	removeOtherCopies(st, at)
+	hideOtherBackupCopies(st, at)
 	if onto, why := planned(); onto == "" {
 		t.Errorf("it can't be planned: %s", why)
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/requeen/requeen/plan/stale"
 )
 
-// IsSuperseded reports whether another configuration has been applied since a plan was made.
-func IsSuperseded(p *plan.Plan, applied state.Applied) bool {
+// IsSupersededByLaterApply reports whether another configuration has been applied since a plan was made.
+func IsSupersededByLaterApply(p *plan.Plan, applied state.Applied) bool {
 	isLater := applied.At.After(p.PlannedAt)
 	if p.Request != nil {
 		isLater = applied.Generation > p.Request.Generation
@@ -23,7 +23,7 @@ func IsSuperseded(p *plan.Plan, applied state.Applied) bool {
 
 // CheckNotSuperseded returns an *apply.StaleError for a superseded plan. hasBegun reports that the plan's run has begun.
 func CheckNotSuperseded(p *plan.Plan, seen *state.State, hasBegun bool) error {
-	if seen.Swarm == nil || !IsSuperseded(p, seen.Swarm.Record.Applied) {
+	if seen.Swarm == nil || !IsSupersededByLaterApply(p, seen.Swarm.Record.Applied) {
 		return nil
 	}
 	applied := seen.Swarm.Record.Applied
@@ -33,17 +33,17 @@ func CheckNotSuperseded(p *plan.Plan, seen *state.State, hasBegun bool) error {
 	return &apply.StaleError{Changes: []plan.Change{change}, Begun: hasBegun}
 }
 
-// MayBeSuperseded reports whether an unusable state record could hide an apply that is later than the command's plan
+// UnusableRecordMayHideLaterApply reports whether an unusable state record could hide an apply that is later than the command's plan
 // file. It is false for a recovery, which never waits for the record.
-func (r Recorder) MayBeSuperseded(p *plan.Plan, seen *state.State) bool {
-	if r.Approvals.FileDigest == "" || r.Approvals.MayReplaceRecord() || p.Recovery != nil {
+func (r Recorder) UnusableRecordMayHideLaterApply(p *plan.Plan, seen *state.State) bool {
+	if r.Approvals.PlanFileDigest == "" || r.Approvals.MayOverwriteUnusableStateRecord() || p.Recovery != nil {
 		return false
 	}
 	return seen.Swarm != nil && seen.Swarm.Record.IsUnusable()
 }
 
-// MarkApplied changes the state record's entry on the last apply to say that a plan has begun or finished.
-func (r Recorder) MarkApplied(applied *state.Applied, p *plan.Plan, isFinished bool) {
+// MarkApplyBegunOrFinished changes the state record's entry on the last apply to say that a plan has begun or finished.
+func (r Recorder) MarkApplyBegunOrFinished(applied *state.Applied, p *plan.Plan, isFinished bool) {
 	switch {
 	case applied.ConfigSHA256 == p.ConfigSHA256, !review.AppliesConfiguration(p):
 	case applied.ConfigSHA256 == "" && len(review.EffectsOf(p).Changes) == 0: // it was in force before it was first recorded
@@ -51,8 +51,8 @@ func (r Recorder) MarkApplied(applied *state.Applied, p *plan.Plan, isFinished b
 	default:
 		*applied = state.Applied{ConfigSHA256: p.ConfigSHA256, Generation: applied.Generation + 1, At: r.Workspace.Now().UTC()}
 	}
-	digest := r.Approvals.FileDigest
-	if digest == "" || review.HasOnlyRoutineSteps(p) {
+	digest := r.Approvals.PlanFileDigest
+	if digest == "" || review.HasOnlyScheduledBackupSteps(p) {
 		return
 	}
 	if applied.Plan != digest {

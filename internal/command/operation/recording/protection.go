@@ -16,21 +16,21 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-const protectionTimeout = 30 * time.Second
+const protectionRecordTimeout = 30 * time.Second
 
-// RecordProtection stores the configuration's settings for the safety of backups on the managers, after a plan was
+// RecordBackupProtectionSettings stores the configuration's settings for the safety of backups on the managers, after a plan was
 // applied, so that later plans can show changes to them. A partial plan shows no such changes, so it records none. It
 // returns known, with a new observation if it needed one.
-func (r Recorder) RecordProtection(
+func (r Recorder) RecordBackupProtectionSettings(
 	ctx context.Context, observer *observation.Observer, known observation.Knowledge, p *plan.Plan,
 ) observation.Knowledge {
 	if known.Latest == nil && len(p.Protection) > 0 { // a saved plan without steps has observed nothing
 		var err error
-		if known, err = observer.Refresh(ctx, known, observe.Options{}); err != nil {
+		if known, err = observer.ObserveAndUpdateKnowledge(ctx, known, observe.Options{}); err != nil {
 			r.reportUnrecorded("the managers", err)
 		}
 	}
-	if known.Latest != nil && !r.Workspace.NoLock && !r.MayBeSuperseded(p, known.Latest) {
+	if known.Latest != nil && !r.Workspace.NoLock && !r.UnusableRecordMayHideLaterApply(p, known.Latest) {
 		r.writeProtection(ctx, p, known.Latest)
 	}
 	return known
@@ -43,13 +43,13 @@ func (r Recorder) writeProtection(ctx context.Context, p *plan.Plan, seen *state
 		record.Blocks = append(record.Blocks, *protection.Summarize(cfg, &cfg.Backups[i]))
 	}
 	isCurrent := func(stored *state.AppliedProtection) bool {
-		return stored != nil && slices.EqualFunc(stored.Blocks, record.Blocks, protection.Equal)
+		return stored != nil && slices.EqualFunc(stored.Blocks, record.Blocks, protection.HaveSameSettings)
 	}
 	last := seen.AppliedProtection()
-	if len(p.Protection) == 0 && mayHideChange(cfg, p, last) {
+	if len(p.Protection) == 0 && mayHideProtectionChange(cfg, p, last) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, protectionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, protectionRecordTimeout)
 	defer cancel()
 	failures := parallel.Map(seen.Hosts, len(seen.Hosts), func(h state.Host) error {
 		n := cfg.Node(h.Name)
@@ -70,22 +70,22 @@ func (r Recorder) writeProtection(ctx context.Context, p *plan.Plan, seen *state
 	}
 }
 
-// mayHideChange reports whether the protection may differ from the last recorded one, although a plan lists no change.
-func mayHideChange(cfg *schema.Config, p *plan.Plan, last *state.AppliedProtection) bool {
+// mayHideProtectionChange reports whether the protection may differ from the last recorded one, although a plan lists no change.
+func mayHideProtectionChange(cfg *schema.Config, p *plan.Plan, last *state.AppliedProtection) bool {
 	if last == nil {
-		return !comparesUnrecordedProtection(p)
+		return !comparesProtectionWithoutRecord(p)
 	}
 	if slices.ContainsFunc(last.Blocks, func(old state.Protection) bool { return cfg.Backup(old.Backup) == nil }) {
 		return true
 	}
 	return slices.ContainsFunc(cfg.Backups, func(b schema.Backup) bool {
-		return len(protection.Compare(formerProtection(&b, last), cfg, &b)) > 0
+		return len(protection.ChangedSettings(recordedProtectionOfBlock(&b, last), cfg, &b)) > 0
 	})
 }
 
-// comparesUnrecordedProtection reports whether a plan compares the protection even without a record. Only the complete
+// comparesProtectionWithoutRecord reports whether a plan compares the protection even without a record. Only the complete
 // plan of a recovery, of a new swarm or of a backup does.
-func comparesUnrecordedProtection(p *plan.Plan) bool {
+func comparesProtectionWithoutRecord(p *plan.Plan) bool {
 	switch {
 	case len(p.Targets) > 0:
 		return false
@@ -96,9 +96,9 @@ func comparesUnrecordedProtection(p *plan.Plan) bool {
 	return backsUp && !slices.ContainsFunc(p.Steps, plan.Step.RestoresData)
 }
 
-// formerProtection returns the recorded protection of a backup block. For a new block that is what other blocks gave its
+// recordedProtectionOfBlock returns the recorded protection of a backup block. For a new block that is what other blocks gave its
 // data, which may be no protection at all.
-func formerProtection(b *schema.Backup, last *state.AppliedProtection) *state.Protection {
+func recordedProtectionOfBlock(b *schema.Backup, last *state.AppliedProtection) *state.Protection {
 	if old := lists.FindPointer(last.Blocks, func(old *state.Protection) bool { return old.Backup == b.Name }); old != nil {
 		return old
 	}

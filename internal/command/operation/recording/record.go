@@ -30,48 +30,48 @@ type Recorder struct {
 	Approvals  approval.Given
 }
 
-func (r Recorder) manager() statemgr.Manager {
-	return statemgr.Manager{
-		Backend: r.Workspace.NewWorld(r.Workspace.Effects()).Shapes,
-		Force:   r.Approvals.MayReplaceRecord(),
-		OnCopyError: func(node string, err error) {
-			Warn(r.Workspace, "The state record was not copied to "+node, err)
+func (r Recorder) manager() statemgr.RecordWriter {
+	return statemgr.RecordWriter{
+		Backend:                    r.Workspace.NewEffectsWithSharedCache(r.Workspace.EffectsOptions()).Shapes,
+		MayOverwriteUnusableRecord: r.Approvals.MayOverwriteUnusableStateRecord(),
+		OnNodeCopyWriteError: func(node string, err error) {
+			WarnOfStateRecordError(r.Workspace, "The state record was not copied to "+node, err)
 		},
 	}
 }
 
-// Update changes the state record with a single attempt, as a run does between its steps.
-func (r Recorder) Update(ctx context.Context, st *state.State, change func(*statemgr.Record)) error {
-	return explain(r.manager().Update(ctx, st, change))
+// UpdateRecordOnce changes the state record with a single attempt, as a run does between its steps.
+func (r Recorder) UpdateRecordOnce(ctx context.Context, st *state.State, change func(*statemgr.Record)) error {
+	return asStateRecordError(r.manager().Update(ctx, st, change))
 }
 
-// Persist changes the state record at the end of a command. It retries for as long as an election takes, unless the
+// UpdateRecordWithRetries changes the state record at the end of a command. It retries for as long as an election takes, unless the
 // command was interrupted.
-func (r Recorder) Persist(ctx context.Context, st *state.State, change func(*statemgr.Record)) error {
+func (r Recorder) UpdateRecordWithRetries(ctx context.Context, st *state.State, change func(*statemgr.Record)) error {
 	manager := r.manager()
 	if manager.IsUpToDate(st, change) {
 		return nil
 	}
 	var err error
 	deadline := time.Now().Add(ElectionTimeout)
-	interruption := health.Poll(ctx, workspace.SystemClock{}, deadline, time.Second, func() (bool, error) {
+	interruption := health.PollUntilSteady(ctx, workspace.SystemClock{}, deadline, time.Second, func() (bool, error) {
 		err = manager.Update(ctx, st, change)
 		return err == nil || r.Interrupts.WasRunInterrupted() || errors.As(err, new(*statemgr.UnusableRecordError)), nil
 	})
 	if interruption != nil {
 		return interruption
 	}
-	return explain(err)
+	return asStateRecordError(err)
 }
 
-// AddPending returns the change that adds pending checks to the state record.
-func AddPending(pending state.Owed) func(*statemgr.Record) {
+// AddPendingChecks returns the change that adds pending checks to the state record.
+func AddPendingChecks(pending state.Owed) func(*statemgr.Record) {
 	return func(record *statemgr.Record) { record.Pending = health.MergePendingChecks(&record.Pending, pending) }
 }
 
-// ReplaceHomes puts the data homes of an observation into the record. It reports false, and changes nothing, if another
+// ReplaceDataHomesIfUnchanged puts the data homes of an observation into the record. It reports false, and changes nothing, if another
 // run has recorded other homes since that observation.
-func ReplaceHomes(record *statemgr.Record, c *cluster.Cluster) bool {
+func ReplaceDataHomesIfUnchanged(record *statemgr.Record, c *cluster.Cluster) bool {
 	current, next := statemgr.Record{Homes: record.Homes}, statemgr.Record{Homes: c.Homes.ToRecord()}
 	if !current.Equal(statemgr.Record{Homes: c.Observed.Swarm.Homes}) {
 		return current.Equal(next)
@@ -80,22 +80,22 @@ func ReplaceHomes(record *statemgr.Record, c *cluster.Cluster) bool {
 	return true
 }
 
-// RecordHomes records the data homes of a cluster that was observed with its inventory. It does nothing if the swarm
+// RecordDataHomes records the data homes of a cluster that was observed with its inventory. It does nothing if the swarm
 // can't be used.
-func (r Recorder) RecordHomes(ctx context.Context, c *cluster.Cluster) error {
+func (r Recorder) RecordDataHomes(ctx context.Context, c *cluster.Cluster) error {
 	if !c.Quorum.IsSwarmUsable() {
 		return nil
 	}
 	var isReplaced bool
-	err := r.Persist(ctx, c.Observed, func(record *statemgr.Record) { isReplaced = ReplaceHomes(record, c) })
+	err := r.UpdateRecordWithRetries(ctx, c.Observed, func(record *statemgr.Record) { isReplaced = ReplaceDataHomesIfUnchanged(record, c) })
 	if err == nil && !isReplaced {
 		return errors.New("another run has changed the state record in the meantime")
 	}
 	return err
 }
 
-// Warn prints an error of the state record as a warning with another summary.
-func Warn(ws *workspace.Workspace, summary string, err error) {
+// WarnOfStateRecordError prints an error of the state record as a warning with another summary.
+func WarnOfStateRecordError(ws *workspace.Workspace, summary string, err error) {
 	warnings := terminal.ErrorDiagnostics(err)
 	for i, w := range warnings {
 		warnings[i].Severity, warnings[i].Summary, warnings[i].Detail = diag.Warning, summary, cmp.Or(w.Detail, w.Summary)
@@ -103,27 +103,27 @@ func Warn(ws *workspace.Workspace, summary string, err error) {
 	ws.Screen(ws.Err).Diagnostics(warnings)
 }
 
-// explain turns the error of a write into a diagnostic that IsRecordError recognises. It keeps nil and an interruption.
-func explain(err error) error {
-	if err == nil || interrupt.Is(err) {
+// asStateRecordError turns the error of a write into a diagnostic that IsStateRecordError recognises. It keeps nil and an interruption.
+func asStateRecordError(err error) error {
+	if err == nil || interrupt.IsInterruptError(err) {
 		return err
 	}
 	if unusable, is := errors.AsType[*statemgr.UnusableRecordError](err); is {
-		return UnusableError(cluster.UnmetForUnusableRecord(unusable.Info))
+		return UnusableStateRecordError(cluster.UnmetForUnusableRecord(unusable.Info))
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.RecordUnusable, Summary: "The state record can't be written",
 		Detail: words.Sentence(diag.Hide(err.Error())),
 		Remedy: "repeat the command once the swarm accepts updates. To check the swarm: requeen status"}
 }
 
-// UnusableError returns a problem of the state record as an error.
-func UnusableError(problem *cluster.Unmet) error {
+// UnusableStateRecordError returns a problem of the state record as an error.
+func UnusableStateRecordError(problem *cluster.Unmet) error {
 	return diag.Diagnostic{Severity: diag.Error, Code: problem.Code, Summary: "The state record can't be used",
 		Detail: problem.Reason, Remedy: problem.Remedy}
 }
 
-// IsRecordError reports whether an error says that the state record can't be read or written.
-func IsRecordError(err error) bool {
+// IsStateRecordError reports whether an error says that the state record can't be read or written.
+func IsStateRecordError(err error) bool {
 	d, isDiagnostic := errors.AsType[diag.Diagnostic](err)
 	return isDiagnostic && d.Code == diag.RecordUnusable
 }

@@ -20,12 +20,12 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// VariablePrefix precedes the name of a -var variable among a schedule's values. No environment variable has a dot.
-const VariablePrefix = "var."
+// InputVariableKeyPrefix precedes the name of a -var variable among a schedule's values. No environment variable has a dot.
+const InputVariableKeyPrefix = "var."
 
-// Content returns the files, values and keys that the schedule of a backup block needs on its host. seen is the latest
+// BuildInstallation returns the files, values and keys that the schedule of a backup block needs on its host. seen is the latest
 // observation, which shows the nodes that can be reached. It may be nil.
-func Content(ws *workspace.Workspace, seen *state.State, backup string) (reach.ScheduleInstallation, error) {
+func BuildInstallation(ws *workspace.Workspace, seen *state.State, backup string) (reach.ScheduleInstallation, error) {
 	cfg := ws.Config()
 	b := cfg.Backup(backup)
 	if b == nil || b.Schedule == nil {
@@ -39,66 +39,66 @@ func Content(ws *workspace.Workspace, seen *state.State, backup string) (reach.S
 			Remedy: "rename it to something.auto.rqvars and remove -var-file, or set the values with -var or RQ_VAR_…"}
 	}
 	out := reach.ScheduleInstallation{ConfigFiles: map[string][]byte{}, SecretValues: map[string][]byte{}}
-	if err := addFiles(cfg, &out); err != nil {
+	if err := addConfigFiles(cfg, &out); err != nil {
 		return reach.ScheduleInstallation{}, err
 	}
-	if err := addValues(cfg, ws.Inputs, b, &out); err != nil {
+	if err := addEnvAndVarValues(cfg, ws.VariableInputs, b, &out); err != nil {
 		return reach.ScheduleInstallation{}, err
 	}
-	out.Repositories, out.DataTimeLimit, out.Incremental = b.Places(), DataTime(*b), b.Incremental
-	out.PrimaryRepository, out.HTMLOverviewPath = repositoryLocation(cfg, backup), b.Schedule.HTML
+	out.RepositoryLabels, out.DataTimeLimit, out.Incremental = b.Places(), MaxDataBackupDuration(*b), b.Incremental
+	out.PrimaryRepositoryLocation, out.HTMLOverviewPath = repositoryLocation(cfg, backup), b.Schedule.HTML
 	out.Protection = protection.Summarize(cfg, b)
-	out.LoginNodes, out.UnreachableLoginNodes = loginNodes(cfg, seen, b)
+	out.LoginNodes, out.UnreachableLoginNodes = loginNodesByReachability(cfg, seen, b)
 	out.RunsDrills = b.DrillBudget != nil
-	out.SFTPRepositories = authorizedRepositories(cfg, b)
+	out.SFTPRepositoryLabels = authorizedRepositories(cfg, b)
 	if b.Applications != nil { // a run may find a directory anywhere, and must not see an empty private one there
-		out.Directories = []string{"/tmp", "/var/tmp"}
+		out.HostDirectoriesToRead = []string{"/tmp", "/var/tmp"}
 	}
 	if len(b.Copies) > 0 {
-		out.DataTimeLimit += copyTime
+		out.DataTimeLimit += extraTimeForBackupCopy
 	}
 	for _, d := range b.Data {
 		if d.Node != b.Schedule.On {
 			continue
 		}
 		if d.Path != "" {
-			out.Directories = append(out.Directories, d.Path)
+			out.HostDirectoriesToRead = append(out.HostDirectoriesToRead, d.Path)
 		}
-		out.HasHostCommands = out.HasHostCommands || runsOnHost(d.Before) || runsOnHost(d.After)
+		out.HasHostCommands = out.HasHostCommands || runsOutsideContainer(d.Before) || runsOutsideContainer(d.After)
 	}
-	keys, err := signKeys(cfg, b)
-	out.SignKeys = keys
+	keys, err := privateSignKeysByRepository(cfg, b)
+	out.SignKeysByRepository = keys
 	return out, err
 }
 
 const (
-	// timeoutsPerSource counts the phases of a source that may each take its whole timeout: the command before, stopping
+	// timedPhasesPerSource counts the phases of a source that may each take its whole timeout: the command before, stopping
 	// the services, reading, and the command after.
-	timeoutsPerSource = 4
-	// timeoutsPerApplicationsBlock is how many times its timeout all sources of an applications block get together. The
+	timedPhasesPerSource = 4
+	// applicationsBlockTimeoutFactor is how many times its timeout all sources of an applications block get together. The
 	// number of sources that a run will find is not known when its schedule is installed.
-	timeoutsPerApplicationsBlock = 24
-	// copyTime is the extra time for a run that copies its backup. With the time of any run it adds up to a day, after
+	applicationsBlockTimeoutFactor = 24
+	// extraTimeForBackupCopy is the extra time for a run that copies its backup. With the time of any run it adds up to a day, after
 	// which the next run is due.
-	copyTime = 12 * time.Hour
+	extraTimeForBackupCopy = 12 * time.Hour
 )
 
-// DataTime returns how long a run may take to back up the data of a block.
-func DataTime(b schema.Backup) (sum time.Duration) {
+// MaxDataBackupDuration returns how long a run may take to back up the data of a block.
+func MaxDataBackupDuration(b schema.Backup) (sum time.Duration) {
 	if b.Applications != nil {
-		sum = timeoutsPerApplicationsBlock * b.Applications.Timeout
+		sum = applicationsBlockTimeoutFactor * b.Applications.Timeout
 	}
 	for _, d := range b.Data {
-		sum += timeoutsPerSource * d.Timeout
+		sum += timedPhasesPerSource * d.Timeout
 	}
 	return sum
 }
 
-// runsOnHost reports whether a command is declared, and runs outside any container.
-func runsOnHost(c *schema.Command) bool { return c != nil && c.Service == "" }
+// runsOutsideContainer reports whether a command is declared, and runs outside any container.
+func runsOutsideContainer(c *schema.Command) bool { return c != nil && c.Service == "" }
 
-// addFiles adds the configuration's files, and the files that it reads.
-func addFiles(cfg *schema.Config, out *reach.ScheduleInstallation) error {
+// addConfigFiles adds the configuration's files, and the files that it reads.
+func addConfigFiles(cfg *schema.Config, out *reach.ScheduleInstallation) error {
 	for _, f := range cfg.Files {
 		out.ConfigFiles[f.Name] = withoutUnlockKey(cfg, f.Bytes)
 	}
@@ -115,9 +115,9 @@ func addFiles(cfg *schema.Config, out *reach.ScheduleInstallation) error {
 	return nil
 }
 
-// addValues adds the values of environment variables and of -var. A variable that env() names, and that is not set on
+// addEnvAndVarValues adds the values of environment variables and of -var. A variable that env() names, and that is not set on
 // this machine, keeps its value on the host: another machine may have installed it.
-func addValues(cfg *schema.Config, inputs []schema.Input, b *schema.Backup, out *reach.ScheduleInstallation) error {
+func addEnvAndVarValues(cfg *schema.Config, inputs []schema.Input, b *schema.Backup, out *reach.ScheduleInstallation) error {
 	for _, name := range cfg.Outside.Environment {
 		if value, isSet := os.LookupEnv(name); isSet {
 			out.SecretValues[name] = withoutUnlockKey(cfg, []byte(value))
@@ -137,7 +137,7 @@ func addValues(cfg *schema.Config, inputs []schema.Input, b *schema.Backup, out 
 	}
 	for _, in := range inputs {
 		if in.File == "" {
-			out.SecretValues[VariablePrefix+in.Name] = withoutUnlockKey(cfg, []byte(in.Value))
+			out.SecretValues[InputVariableKeyPrefix+in.Name] = withoutUnlockKey(cfg, []byte(in.Value))
 		}
 	}
 	return nil
@@ -153,9 +153,9 @@ func withoutUnlockKey(cfg *schema.Config, value []byte) []byte {
 	return bytes.ReplaceAll(value, []byte(key.Reveal()), []byte(schema.WithheldUnlockKey))
 }
 
-// signKeys returns the private signing keys of a block's repositories, by name. A repository that only receives copies
+// privateSignKeysByRepository returns the private signing keys of a block's repositories, by name. A repository that only receives copies
 // with their original signatures needs none.
-func signKeys(cfg *schema.Config, b *schema.Backup) (map[string][]byte, error) {
+func privateSignKeysByRepository(cfg *schema.Config, b *schema.Backup) (map[string][]byte, error) {
 	keys := map[string][]byte{}
 	for i, name := range b.Places() {
 		r := cfg.Repository(name)
@@ -196,9 +196,9 @@ func repositoryLocation(cfg *schema.Config, backup string) string {
 	return ""
 }
 
-// loginNodes returns the nodes that a schedule's runs log in to, divided by whether an observation has reached them.
-func loginNodes(cfg *schema.Config, seen *state.State, b *schema.Backup) (reached, unreached []string) {
-	for _, name := range neededNodes(cfg, b) {
+// loginNodesByReachability returns the nodes that a schedule's runs log in to, divided by whether an observation has reached them.
+func loginNodesByReachability(cfg *schema.Config, seen *state.State, b *schema.Backup) (reached, unreached []string) {
+	for _, name := range remoteNodesUsedBySchedule(cfg, b) {
 		if wasReached(seen, name) {
 			reached = append(reached, name)
 		} else {
@@ -217,8 +217,8 @@ func wasReached(seen *state.State, node string) bool {
 	return h != nil && h.Looked == state.Present
 }
 
-// neededNodes returns the nodes that a schedule's runs work on, apart from its own host.
-func neededNodes(cfg *schema.Config, b *schema.Backup) (names []string) {
+// remoteNodesUsedBySchedule returns the nodes that a schedule's runs work on, apart from its own host.
+func remoteNodesUsedBySchedule(cfg *schema.Config, b *schema.Backup) (names []string) {
 	mayHoldData := func(node string) bool { // a dump has no node: it is made wherever its service runs
 		isOnNode := func(d schema.Data) bool { return d.Node == node || d.Node == "" }
 		return b.Applications != nil || slices.ContainsFunc(b.Data, isOnNode)

@@ -25,8 +25,8 @@ func TestStaleValues(t *testing.T) {
 		}
 		prints[name] = p
 	}
-	now := reach.ScheduleInstallation{SecretValues: map[string][]byte{"SAME": []byte("a"), "OTHER": []byte("b"), "NEW": []byte("n")}, SignKeys: map[string][]byte{"offsite": []byte("k")}}
-	if have, want := staleValues(prints, now), []string{"NEW", "OTHER", "var.gone"}; !slices.Equal(have, want) {
+	now := reach.ScheduleInstallation{SecretValues: map[string][]byte{"SAME": []byte("a"), "OTHER": []byte("b"), "NEW": []byte("n")}, SignKeysByRepository: map[string][]byte{"offsite": []byte("k")}}
+	if have, want := staleValueNames(prints, now), []string{"NEW", "OTHER", "var.gone"}; !slices.Equal(have, want) {
 		t.Errorf("stale are %v, want %v", have, want)
 	}
 }
@@ -49,22 +49,22 @@ func TestScheduleTakesWhatEveryRepositoryNeeds(t *testing.T) {
 			{Kind: schema.DataVolume, Node: "m1", Volume: "pg", Timeout: time.Hour, After: &schema.Command{Service: "db", Args: []string{"thaw"}}},
 		}}},
 	})
-	out, err := Content(s, nil, "state")
+	out, err := BuildInstallation(s, nil, "state")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(out.SignKeys) != 2 || string(out.SignKeys["offsite"]) != "k1" || string(out.SignKeys["nas"]) != "k2" {
-		t.Errorf("the keys are of %d repositories", len(out.SignKeys))
+	if len(out.SignKeysByRepository) != 2 || string(out.SignKeysByRepository["offsite"]) != "k1" || string(out.SignKeysByRepository["nas"]) != "k2" {
+		t.Errorf("the keys are of %d repositories", len(out.SignKeysByRepository))
 	}
-	if !slices.Equal(out.Repositories, []string{"offsite", "nas", "third"}) || !slices.Equal(out.Directories, []string{"/tmp/dumps"}) || out.HasHostCommands || out.DataTimeLimit != 4*time.Hour+copyTime {
-		t.Errorf("it stores in %v, reads %v, and runs commands: %v", out.Repositories, out.Directories, out.HasHostCommands)
+	if !slices.Equal(out.RepositoryLabels, []string{"offsite", "nas", "third"}) || !slices.Equal(out.HostDirectoriesToRead, []string{"/tmp/dumps"}) || out.HasHostCommands || out.DataTimeLimit != 4*time.Hour+extraTimeForBackupCopy {
+		t.Errorf("it stores in %v, reads %v, and runs commands: %v", out.RepositoryLabels, out.HostDirectoriesToRead, out.HasHostCommands)
 	}
 	s.Config().Backups[0].Data[2].After.Service = ""
-	if out, err = Content(s, nil, "state"); err != nil || !out.HasHostCommands {
+	if out, err = BuildInstallation(s, nil, "state"); err != nil || !out.HasHostCommands {
 		t.Errorf("a command on its own host is not told: %v", err)
 	}
 	s.Config().Repositories[1].SignKey = schema.Secret{}
-	if _, err := Content(s, nil, "state"); err == nil {
+	if _, err := BuildInstallation(s, nil, "state"); err == nil {
 		t.Error("the repository that it is made in has no key, and it is put there all the same")
 	}
 }
@@ -82,8 +82,8 @@ func TestTheUnlockKeyStaysHere(t *testing.T) {
 		Files:   []schema.File{{Name: "secret.auto.rqvars", Bytes: []byte(`unlock_key = "` + key + `"`)}},
 		Outside: schema.Outside{Environment: []string{"RQ_VAR_unlock_key", "RQ_TEST_DC"}, Files: []string{"keys.json"}},
 		Backups: []schema.Backup{{Name: "state", Repository: "offsite", Schedule: &schema.Schedule{On: "m1"}}}})
-	s.Inputs = []schema.Input{{Name: "unlock_key", Value: key + "\n"}}
-	out, err := Content(s, nil, "state")
+	s.VariableInputs = []schema.Input{{Name: "unlock_key", Value: key + "\n"}}
+	out, err := BuildInstallation(s, nil, "state")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,16 +104,16 @@ func TestTheUnlockKeyStaysHere(t *testing.T) {
 func TestScheduleOfApplications(t *testing.T) {
 	b := schema.Backup{Name: "state", Schedule: &schema.Schedule{On: "m1"}, Applications: &schema.Applications{Timeout: 2 * time.Hour}}
 	s := workspacetest.With(t, &schema.Config{Backups: []schema.Backup{b}})
-	with, err := Content(s, nil, "state")
-	if err != nil || !slices.Contains(with.Directories, "/var/tmp") || with.DataTimeLimit != 48*time.Hour {
-		t.Errorf("it reads %v within %s: %v", with.Directories, with.DataTimeLimit, err)
+	with, err := BuildInstallation(s, nil, "state")
+	if err != nil || !slices.Contains(with.HostDirectoriesToRead, "/var/tmp") || with.DataTimeLimit != 48*time.Hour {
+		t.Errorf("it reads %v within %s: %v", with.HostDirectoriesToRead, with.DataTimeLimit, err)
 	}
 }
 
 func TestRehearsalIsDueWhenItsNodeIsBack(t *testing.T) {
 	for looked, isDue := range map[state.Presence]bool{state.Absent: false, state.Present: true} {
 		st := &state.State{Hosts: []state.Host{{Name: "m1", Schedules: []state.HostSchedule{{Untried: []string{"w1"}}}}, {Name: "w1", Looked: looked}}}
-		renewPreflightChecks(st)
+		markSkippedPreflightChecksDue(st)
 		if why := st.Hosts[0].Schedules[0].Unrehearsed(); (why != "") != isDue {
 			t.Errorf("w1 is %v: %q", looked, why)
 		}

@@ -19,17 +19,17 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Inspect adds to an observation how its installed schedules differ from the declared ones.
-func Inspect(ctx context.Context, ws *workspace.Workspace, st *state.State) {
-	compareValues(ws, st)
-	readOldSchedules(ctx, ws, st)
-	renewPreflightChecks(st)
-	compareLogins(ctx, ws, st)
+// AddScheduleDriftToObservation adds to an observation how its installed schedules differ from the declared ones.
+func AddScheduleDriftToObservation(ctx context.Context, ws *workspace.Workspace, st *state.State) {
+	markStaleInstalledValues(ws, st)
+	readSchedulesOfEarlierReleases(ctx, ws, st)
+	markSkippedPreflightChecksDue(st)
+	markSchedulesWithOutdatedLogins(ctx, ws, st)
 }
 
-// compareValues marks the installed values that differ from those on this machine, and removes their fingerprints from
+// markStaleInstalledValues marks the installed values that differ from those on this machine, and removes their fingerprints from
 // the observation. Values that this machine lacks are not compared.
-func compareValues(ws *workspace.Workspace, st *state.State) {
+func markStaleInstalledValues(ws *workspace.Workspace, st *state.State) {
 	for i := range st.Hosts {
 		for k := range st.Hosts[i].Schedules {
 			installed := &st.Hosts[i].Schedules[k]
@@ -38,19 +38,19 @@ func compareValues(ws *workspace.Workspace, st *state.State) {
 			if installed.Cluster != ws.Config().Cluster.Name {
 				continue
 			}
-			if wanted, err := Content(ws, st, installed.Backup); err == nil { // it fails for an undeclared schedule
-				installed.Stale = staleValues(fingerprints, wanted)
+			if wanted, err := BuildInstallation(ws, st, installed.Backup); err == nil { // it fails for an undeclared schedule
+				installed.Stale = staleValueNames(fingerprints, wanted)
 			}
 		}
 	}
 }
 
-// staleValues returns the sorted names of the values that installing a schedule again would change or remove.
-func staleValues(fingerprints map[string]string, wanted reach.ScheduleInstallation) []string {
+// staleValueNames returns the sorted names of the values that installing a schedule again would change or remove.
+func staleValueNames(fingerprints map[string]string, wanted reach.ScheduleInstallation) []string {
 	var names []string
 	values := map[string][]byte{}
 	maps.Copy(values, wanted.SecretValues)
-	for repositoryName, key := range wanted.SignKeys {
+	for repositoryName, key := range wanted.SignKeysByRepository {
 		values[host.SignKeyValue(repositoryName)] = key
 	}
 	for name, value := range values {
@@ -59,7 +59,7 @@ func staleValues(fingerprints map[string]string, wanted reach.ScheduleInstallati
 		}
 	}
 	for name := range fingerprints {
-		if _, isWanted := values[name]; !isWanted && strings.HasPrefix(name, VariablePrefix) {
+		if _, isWanted := values[name]; !isWanted && strings.HasPrefix(name, InputVariableKeyPrefix) {
 			names = append(names, name)
 		}
 	}
@@ -69,9 +69,9 @@ func staleValues(fingerprints map[string]string, wanted reach.ScheduleInstallati
 
 const oldScheduleTimeout = 30 * time.Second
 
-// readOldSchedules finds the repository and the protection of the schedules that earlier releases have installed. Those
+// readSchedulesOfEarlierReleases finds the repository and the protection of the schedules that earlier releases have installed. Those
 // schedules do not record them, so their configuration is read. If that fails, both stay unknown.
-func readOldSchedules(ctx context.Context, ws *workspace.Workspace, st *state.State) {
+func readSchedulesOfEarlierReleases(ctx context.Context, ws *workspace.Workspace, st *state.State) {
 	ctx, cancel := context.WithTimeout(ctx, oldScheduleTimeout)
 	defer cancel()
 	for i := range st.Hosts {
@@ -103,7 +103,7 @@ func installedConfig(ctx context.Context, files map[string][]byte) *schema.Confi
 	defer func() { _ = dir.Close() }()
 	opts := schema.Options{Environ: []string{}}
 	for name, text := range files {
-		if variable, is := strings.CutPrefix(name, "values/"+VariablePrefix); is {
+		if variable, is := strings.CutPrefix(name, "values/"+InputVariableKeyPrefix); is {
 			opts.Inputs = append(opts.Inputs, schema.Input{Name: variable, Value: string(text)})
 			continue
 		}
@@ -120,8 +120,8 @@ func installedConfig(ctx context.Context, files map[string][]byte) *schema.Confi
 	return cfg
 }
 
-// renewPreflightChecks makes a schedule's preflight check due again once a node answers that it had to skip.
-func renewPreflightChecks(st *state.State) {
+// markSkippedPreflightChecksDue makes a schedule's preflight check due again once a node answers that it had to skip.
+func markSkippedPreflightChecksDue(st *state.State) {
 	for _, h := range st.Hosts {
 		for i := range h.Schedules {
 			if slices.ContainsFunc(h.Schedules[i].Untried, func(node string) bool { return wasReached(st, node) }) {

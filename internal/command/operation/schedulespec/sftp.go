@@ -72,9 +72,9 @@ func WithSFTPServer(
 	}
 }
 
-// compareLogins marks a schedule as stale if installing it again would renew its login at an SFTP server.
-func compareLogins(ctx context.Context, ws *workspace.Workspace, st *state.State) {
-	if ws.ScheduledOn != "" {
+// markSchedulesWithOutdatedLogins marks a schedule as stale if installing it again would renew its login at an SFTP server.
+func markSchedulesWithOutdatedLogins(ctx context.Context, ws *workspace.Workspace, st *state.State) {
+	if ws.ScheduleNodeName != "" {
 		return
 	}
 	cfg := ws.Config()

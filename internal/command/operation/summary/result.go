@@ -15,24 +15,24 @@ import (
 
 // resultLine returns the last line of an apply.
 func (s Summary) resultLine() (string, layout.Tone) {
-	switch err := s.Result.Err; {
+	switch err := s.ApplyResult.Err; {
 	case errors.Is(err, apply.ErrInterrupted):
 		return "Apply interrupted. The lines above say how to continue.", layout.Warning
-	case interrupt.Is(err): // outside a run, so the exit status is 1
+	case interrupt.IsInterruptError(err): // outside a run, so the exit status is 1
 		return "Apply cancelled by a signal.", layout.Warning
 	case errors.As(err, new(approval.DeclinedError)):
 		return "Apply cancelled: the plan was not approved.", layout.Warning
 	case err != nil:
-		return s.Result.failureLine(), layout.Danger
+		return s.ApplyResult.failureLine(), layout.Danger
 	}
 	text, tone := "Apply complete.", layout.Good
-	if !s.Result.HasRunSteps {
+	if !s.ApplyResult.HasRunSteps {
 		text = "Apply complete: no steps were needed."
 	}
-	if len(document.Tasks(s.Tasks, document.TaskRequired)) > 0 {
+	if len(document.Tasks(s.UserTasks, document.TaskRequired)) > 0 {
 		text, tone = text+" You still need to do the tasks above.", layout.Warning
 	}
-	if names := lists.AppendNew(lists.Map(s.Unrelated, health.Finding.Subject), s.Result.AtRisk...); len(names) > 0 {
+	if names := lists.AppendIfAbsent(lists.Map(s.UnrelatedUnhealthyWorkloads, health.Finding.Subject), s.ApplyResult.AtRiskApplications...); len(names) > 0 {
 		text += " " + words.Few(names, 2) + words.Plural(len(names), " needs", " need") + " attention."
 		tone = layout.Warning
 	}

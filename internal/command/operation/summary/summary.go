@@ -23,15 +23,15 @@ import (
 
 // Summary holds the last lines of a command. The zero value prints nothing.
 type Summary struct {
-	Tasks []plan.Hazard
-	// Unrelated lists the workloads that are unwell for reasons that requeen has not caused.
-	Unrelated []health.Finding
-	// Result is nil unless the command is an apply.
-	Result *Result
+	UserTasks []plan.Hazard
+	// UnrelatedUnhealthyWorkloads lists the workloads that are unwell for reasons that requeen has not caused.
+	UnrelatedUnhealthyWorkloads []health.Finding
+	// ApplyResult is nil unless the command is an apply.
+	ApplyResult *Result
 
-	// rollback is the last rollback that has changed something, and undoBackup the backup from before it. Both may be nil.
-	rollback   *plan.Rollback
-	undoBackup *state.Backup
+	// lastEffectiveRollback is the last rollback that has changed something, and backupBeforeRollback the backup from before it. Both may be nil.
+	lastEffectiveRollback *plan.Rollback
+	backupBeforeRollback  *state.Backup
 }
 
 // Result is what the last line of an apply is made from.
@@ -40,20 +40,20 @@ type Result struct {
 	HasRunSteps bool
 	// StepSummary says how many steps of the plan are done, and in what time. It is empty if the plan has not run.
 	StepSummary string
-	// AtRisk lists the applications that the last backup has left at risk or unprotected.
-	AtRisk []string
+	// AtRiskApplications lists the applications that the last backup has left at risk or unprotected.
+	AtRiskApplications []string
 }
 
 // Of returns the summary of a command's runs.
 func Of(progress execution.Progress) Summary {
-	s := Summary{Tasks: progress.Tasks}
+	s := Summary{UserTasks: progress.UserTasks}
 	for _, run := range progress.Runs {
 		if run.Purpose == execution.ForPlan && run.IsRolledBack {
-			s.rollback = run.Plan.Rollback
+			s.lastEffectiveRollback = run.Plan.Rollback
 		}
 	}
-	if s.rollback != nil {
-		s.undoBackup = progress.Known.UndoBackup(s.rollback)
+	if s.lastEffectiveRollback != nil {
+		s.backupBeforeRollback = progress.Known.BackupBeforeRollback(s.lastEffectiveRollback)
 	}
 	return s
 }
@@ -61,16 +61,16 @@ func Of(progress execution.Progress) Summary {
 // OfApply returns the summary of an apply that ends with err, given the findings of its check.
 func OfApply(progress execution.Progress, findings []health.Finding, err error) Summary {
 	s := Of(progress)
-	s.Unrelated = lists.Filter(findings, func(f health.Finding) bool {
+	s.UnrelatedUnhealthyWorkloads = lists.Filter(findings, func(f health.Finding) bool {
 		return f.Blame() == health.Itself && document.IsTrouble(f)
 	})
-	s.Result = &Result{Err: err, HasRunSteps: progress.HasRunSteps()}
-	if run := progress.ViewOf(progress.Plan); run != nil {
-		s.Result.StepSummary = run.Summary()
+	s.ApplyResult = &Result{Err: err, HasRunSteps: progress.MayHaveChangedApplications()}
+	if run := progress.ViewOfLastRun(progress.Plan); run != nil {
+		s.ApplyResult.StepSummary = run.Summary()
 	}
 	for _, run := range progress.Runs {
-		if run.Purpose == execution.ForPlan && run.HasVerdict {
-			s.Result.AtRisk = run.AtRisk
+		if run.Purpose == execution.ForPlan && run.HasPrintedBackupVerdict {
+			s.ApplyResult.AtRiskApplications = run.AtRiskApplications
 		}
 	}
 	return s
@@ -79,18 +79,18 @@ func OfApply(progress execution.Progress, findings []health.Finding, err error) 
 // Print writes the summary to standard output. JSON output has a note for each item, and no result line.
 func (s Summary) Print(ws *workspace.Workspace) {
 	if ws.JSON {
-		for _, h := range document.Tasks(s.Tasks, document.TaskOptional, document.TaskMissing, document.TaskRequired) {
+		for _, h := range document.Tasks(s.UserTasks, document.TaskOptional, document.TaskMissing, document.TaskRequired) {
 			writeNote(ws, apply.Event{Node: h.Node, Text: h.Text, Remedy: h.Remedy})
 		}
-		s.printUndo(ws)
-		s.printUnrelated(ws)
+		s.printRollbackUndoCommand(ws)
+		s.printUnrelatedUnhealthyWorkloads(ws)
 		return
 	}
-	s.printUnrelated(ws)
-	ws.Screen(ws.Out).Tasks(s.Tasks, ws.Chdir)
-	s.printUndo(ws)
-	if s.Result != nil {
-		ws.Screen(ws.Out).Result(s.resultLine())
+	s.printUnrelatedUnhealthyWorkloads(ws)
+	ws.Screen(ws.Out).WriteTasksLeftToUser(s.UserTasks, ws.Chdir)
+	s.printRollbackUndoCommand(ws)
+	if s.ApplyResult != nil {
+		ws.Screen(ws.Out).WriteResultLine(s.resultLine())
 	}
 }
 
@@ -99,11 +99,11 @@ func writeNote(ws *workspace.Workspace, note apply.Event) {
 	execution.WriteEventLine(ws.Out, note)
 }
 
-// PrintFailing writes the findings that fail an apply, each with its remedies. They precede the command's error. In text
+// PrintFindingsThatFailApply writes the findings that fail an apply, each with its remedies. They precede the command's error. In text
 // output it omits those that runErr already explains, and adds their remedies to that error.
-func PrintFailing(ws *workspace.Workspace, failing []health.Finding, runErr error) {
+func PrintFindingsThatFailApply(ws *workspace.Workspace, failing []health.Finding, runErr error) {
 	if !ws.JSON {
-		failing = moveIntoError(runErr, failing)
+		failing = mergeExplainedFindingsIntoError(runErr, failing)
 	}
 	problems := lists.Map(health.SortBySeverity(failing), func(f health.Finding) document.Trouble {
 		t := document.TroubleOf(f)
@@ -111,7 +111,7 @@ func PrintFailing(ws *workspace.Workspace, failing []health.Finding, runErr erro
 		return t
 	})
 	if !ws.JSON {
-		ws.Screen(ws.Out).FailingProblems(problems, ws.Chdir)
+		ws.Screen(ws.Out).WriteFailingProblems(problems, ws.Chdir)
 		return
 	}
 	for _, t := range problems {
@@ -119,9 +119,9 @@ func PrintFailing(ws *workspace.Workspace, failing []health.Finding, runErr erro
 	}
 }
 
-// moveIntoError adds the remedies of the findings that the error of a run explains to that error, and returns the other
+// mergeExplainedFindingsIntoError adds the remedies of the findings that the error of a run explains to that error, and returns the other
 // findings.
-func moveIntoError(runErr error, failing []health.Finding) []health.Finding {
+func mergeExplainedFindingsIntoError(runErr error, failing []health.Finding) []health.Finding {
 	failure, isOfRun := errors.AsType[*apply.RunError](runErr)
 	if !isOfRun {
 		return failing
@@ -131,25 +131,25 @@ func moveIntoError(runErr error, failing []health.Finding) []health.Finding {
 		return failing
 	}
 	isExplained := func(f health.Finding) bool {
-		return f.Blame() != health.Data && slices.Contains(notBack.Down, journal.Workload{Name: f.Name, Node: f.Node})
+		return f.Blame() != health.Data && slices.Contains(notBack.WorkloadsNotRunning, journal.Workload{Name: f.Name, Node: f.Node})
 	}
 	problems := lists.Map(lists.Filter(failing, isExplained), document.TroubleOf)
-	further := view.FurtherRemedies(failure.Diag.Detail+"\n"+failure.Diag.Remedy, problems)
+	further := view.RemediesNotInMessage(failure.Diag.Detail+"\n"+failure.Diag.Remedy, problems)
 	failure.Diag.Remedy = strings.TrimSpace(failure.Diag.Remedy + "\n" + further)
 	return slices.DeleteFunc(slices.Clone(failing), isExplained)
 }
 
-// DescribeMisplaced returns a line that names the services which run without their data.
-func DescribeMisplaced(findings []health.Finding) string {
+// DescribeServicesWithoutTheirData returns a line that names the services which run without their data.
+func DescribeServicesWithoutTheirData(findings []health.Finding) string {
 	return words.Count(len(findings), "service runs without its data", "services run without their data") + ": " +
-		healthcheck.Subjects(findings)
+		healthcheck.DescribeWorkloadNames(findings)
 }
 
-func (s Summary) printUnrelated(ws *workspace.Workspace) {
-	if len(s.Unrelated) == 0 {
+func (s Summary) printUnrelatedUnhealthyWorkloads(ws *workspace.Workspace) {
+	if len(s.UnrelatedUnhealthyWorkloads) == 0 {
 		return
 	}
-	each := lists.Map(s.Unrelated, func(f health.Finding) string {
+	each := lists.Map(s.UnrelatedUnhealthyWorkloads, func(f health.Finding) string {
 		if f.State == health.UpdateStuck {
 			return f.Subject() + " has a paused update"
 		}
@@ -160,5 +160,5 @@ func (s Summary) printUnrelated(ws *workspace.Workspace) {
 		writeNote(ws, apply.Event{Text: text, Remedy: "To see why: requeen status"})
 		return
 	}
-	ws.Sayf("%s To see why:\n$ %s", text, view.Typed(ws.Chdir, "status"))
+	ws.PrintfWrappedUnlessJSON("%s To see why:\n$ %s", text, view.Typed(ws.Chdir, "status"))
 }

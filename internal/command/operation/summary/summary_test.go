@@ -20,18 +20,18 @@ import (
 func TestApplyEndsWithOneResultLine(t *testing.T) {
 	for want, result := range map[string]Result{
 		"Apply complete: no steps were needed.\n":   {},
-		"shop needs attention.":                     {AtRisk: []string{"shop"}},
+		"shop needs attention.":                     {AtRiskApplications: []string{"shop"}},
 		"how to continue.":                          {Err: &apply.InterruptedError{}},
 		"Apply cancelled by a signal.":              {Err: context.Canceled},
-		"Apply cancelled":                           {Err: approval.DeclinedError{ExitStatus: 1}},
-		"Apply failed.":                             {Err: terminal.ExitStatus(1)},
+		"Apply cancelled":                           {Err: approval.DeclinedError{SilentExitStatus: 1}},
+		"Apply failed.":                             {Err: terminal.SilentExitStatus(1)},
 		"Apply failed: 3 of 4 steps done in 9 s.\n": {Err: diag.Diagnostic{Severity: diag.Error}, StepSummary: "3 of 4 steps done in 9 s"},
 	} {
 		for _, isJSON := range []bool{false, true} {
 			var out strings.Builder
 			ws := workspacetest.New(t, &out, io.Discard)
 			ws.JSON = isJSON
-			Summary{Result: &result}.Print(ws)
+			Summary{ApplyResult: &result}.Print(ws)
 			line := strings.TrimSpace(out.String())
 			if strings.Contains(out.String(), want) == isJSON || strings.Contains(line, "\n") || utf8.RuneCountInString(line) > 100 {
 				t.Errorf("JSON %v: got %q, want %q", isJSON, &out, want)
@@ -45,14 +45,16 @@ func TestLastLines(t *testing.T) {
 	ws := workspacetest.New(t, &out, io.Discard)
 	ws.Chdir, ws.AsOf = "prod", "3d"
 	var progress execution.Progress
-	addTasks := func(hazards ...plan.Hazard) { progress = progress.WithTasks(execution.TasksIn(ws, hazards...)...) }
+	addTasks := func(hazards ...plan.Hazard) {
+		progress = progress.WithTasks(execution.UserTasksAmongHazards(ws, hazards...)...)
+	}
 	restart := plan.Hazard{Text: "Old file.", Remedy: "Restart"}.AsTask(document.TaskRequired, "docker restart a", "docker restart b")
 	addTasks(restart, restart, plan.Hazard{Text: "No task."}, plan.Hazard{Text: "Set aside.", Remedy: "Remove it"}.AsTask(document.TaskOptional, "docker rm c"))
-	if parts := document.Tasks(progress.Tasks, document.TaskMissing); len(parts) > 0 {
+	if parts := document.Tasks(progress.UserTasks, document.TaskMissing); len(parts) > 0 {
 		t.Errorf("nothing is missing, but: %v", parts)
 	}
 	addTasks(plan.Hazard{Text: "Empty.", Remedy: "Restore it"}.AsTask(document.TaskMissing, "requeen apply -restore=B -only=volume.v"))
-	if len(document.Tasks(progress.Tasks, document.TaskMissing)) == 0 {
+	if len(document.Tasks(progress.UserTasks, document.TaskMissing)) == 0 {
 		t.Error("a missing part does not fail the command")
 	}
 	Of(progress).Print(ws)

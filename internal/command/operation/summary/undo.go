@@ -13,25 +13,25 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// printUndo prints the command that undoes a rollback, if the command has run one or a part of it.
-func (s Summary) printUndo(ws *workspace.Workspace) {
-	b := s.undoBackup
-	if b == nil || len(s.rollback.UndoParts) == 0 {
+// printRollbackUndoCommand prints the command that undoes a rollback, if the command has run one or a part of it.
+func (s Summary) printRollbackUndoCommand(ws *workspace.Workspace) {
+	b := s.backupBeforeRollback
+	if b == nil || len(s.lastEffectiveRollback.UndoParts) == 0 {
 		return
 	}
-	flags := lists.Map(undoFlags(s.rollback, b), words.Argument)
+	flags := lists.Map(rollbackUndoFlags(s.lastEffectiveRollback, b), words.Argument)
 	command := view.Typed(ws.Chdir, "apply -restore="+b.ID+" "+strings.Join(flags, " "))
 	limit := "holds the state of " + words.Time(b.FirstRead()) + ". Later writes are only in the data that was set aside"
 	if ws.JSON {
 		writeNote(ws, apply.Event{Backup: b.ID, Text: "this backup undoes the rollback. It " + limit, Remedy: command})
 		return
 	}
-	ws.Sayf("\nBackup %s %s.\nTo undo the rollback:\n$ %s\n", b.ID, limit, command)
+	ws.PrintfWrappedUnlessJSON("\nBackup %s %s.\nTo undo the rollback:\n$ %s\n", b.ID, limit, command)
 }
 
-// undoFlags returns the flags that select what a rollback has replaced, in the backup that was made before it. For a
+// rollbackUndoFlags returns the flags that select what a rollback has replaced, in the backup that was made before it. For a
 // service that ran outside its data home, that is the copy on the node where it ran.
-func undoFlags(r *plan.Rollback, b *state.Backup) []string {
+func rollbackUndoFlags(r *plan.Rollback, b *state.Backup) []string {
 	flags := slices.Clone(r.UndoParts)
 	var excluded []string
 	for _, flag := range flags {
@@ -45,9 +45,9 @@ func undoFlags(r *plan.Rollback, b *state.Backup) []string {
 		isOwn := !isOther(d.Application) && !slices.ContainsFunc(d.OtherApplications, isOther)
 		isSelected := isOwn || slices.Contains(flags, "-only="+d.ID())
 		switch {
-		case isSelected && b.Holds(copyInUse) && !state.AnyPatternMatches(excluded, copyInUse):
+		case isSelected && b.Holds(copyInUse) && !state.AnyPatternMatchesID(excluded, copyInUse):
 			flags = slices.DeleteFunc(flags, func(flag string) bool { return flag == "-only="+d.ID() })
-			flags = lists.AppendNew(flags, "-only="+copyInUse)
+			flags = lists.AppendIfAbsent(flags, "-only="+copyInUse)
 		case d.Missing && !isOther(d.Application):
 			flags = append(flags, "-exclude="+d.ID())
 		}

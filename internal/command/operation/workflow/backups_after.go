@@ -20,11 +20,11 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// backUpAfter makes the backups that follow a job. After a recovery or a restore their failure is only a warning, since
+// makeBackupsAfterJob makes the backups that follow a job. After a recovery or a restore their failure is only a warning, since
 // the restored state stands. With -create or -backup, in contrast, the backup itself was asked for.
-func (r *Runner) backUpAfter(ctx context.Context, progress execution.Progress, job execution.Job) (execution.Progress, error) {
-	progress, err := r.MakeFollowingBackups(ctx, progress, job.Plan, job.Options)
-	if err == nil || interrupt.Is(err) {
+func (r *Runner) makeBackupsAfterJob(ctx context.Context, progress execution.Progress, job execution.Job) (execution.Progress, error) {
+	progress, err := r.MakeBackupsAnnouncedByPlan(ctx, progress, job.Plan, job.Options)
+	if err == nil || interrupt.IsInterruptError(err) {
 		return progress, err
 	}
 	if wasRequested := job.Plan.Creates() || job.Plan.BackupRequested; wasRequested {
@@ -35,23 +35,23 @@ func (r *Runner) backUpAfter(ctx context.Context, progress execution.Progress, j
 		causes[i].Severity = diag.Warning
 	}
 	r.Workspace.Screen(r.Workspace.Err).Diagnostics(causes)
-	task := execution.BackupTask("The backup after this run has failed, so a recovery may use an older state.")
+	task := execution.BackUpRestoredStateTask("The backup after this run has failed, so a recovery may use an older state.")
 	return progress.WithTasks(task), nil
 }
 
-// MakeFollowingBackups makes the backups that a finished plan has announced. They are planned only now, because their
+// MakeBackupsAnnouncedByPlan makes the backups that a finished plan has announced. They are planned only now, because their
 // data are found in the running swarm. Like a schedule's backups, they need no review. It returns the first failure.
-func (r *Runner) MakeFollowingBackups(
+func (r *Runner) MakeBackupsAnnouncedByPlan(
 	ctx context.Context, progress execution.Progress, finished *plan.Plan, options execution.Options,
 ) (_ execution.Progress, err error) {
 	options.Approval = apply.Approval{} // it was for the finished plan
 	byApplications := func(b document.FollowingBackup) string { return strings.Join(b.Only, ",") }
 	for _, group := range words.GroupBy(finished.FollowingBackups(), byApplications) {
 		var failure error
-		job := execution.Job{Options: options, LaterStep: progress.ViewOf(finished).BeginBackup(group[0].Block)}
-		progress, failure = r.makeBackupGroup(ctx, progress, finished, job, group)
-		job.LaterStep.End(failure)
-		if interrupt.Is(failure) {
+		job := execution.Job{Options: options, ShownAsLaterStep: progress.ViewOfLastRun(finished).BeginBackupStep(group[0].Block)}
+		progress, failure = r.makeAnnouncedBackupsInOneRun(ctx, progress, finished, job, group)
+		job.ShownAsLaterStep.End(failure)
+		if interrupt.IsInterruptError(failure) {
 			return progress, failure
 		}
 		err = cmp.Or(err, failure)
@@ -59,12 +59,12 @@ func (r *Runner) MakeFollowingBackups(
 	return progress, err
 }
 
-// makeBackupGroup makes the following backups of the same applications in one run. It adds their plan to job.
-func (r *Runner) makeBackupGroup(
+// makeAnnouncedBackupsInOneRun makes the following backups of the same applications in one run. It adds their plan to job.
+func (r *Runner) makeAnnouncedBackupsInOneRun(
 	ctx context.Context, progress execution.Progress, finished *plan.Plan, job execution.Job,
 	group []document.FollowingBackup,
 ) (execution.Progress, error) {
-	request := planning.Request{Backup: true, IsAuxiliary: true, Quick: group[0].Only, IsQuiet: r.Workspace.JSON,
+	request := planning.Request{Backup: true, IsBackupAroundOtherPlan: true, OnlyBackUpApplications: group[0].Only, IsQuiet: r.Workspace.JSON,
 		Targets: lists.Map(group, func(b document.FollowingBackup) string { return plan.TargetBackup + b.Block })}
 	if !slices.Contains(finished.FirstBackups, group[0].Block) {
 		request.AfterRestore = &state.AfterRestore{Parts: finished.CompletelyRestored()}
@@ -73,12 +73,12 @@ func (r *Runner) makeBackupGroup(
 	if err != nil {
 		return progress, err
 	}
-	job.Encoded, err = planning.Encode(p)
-	if err = errors.Join(err, planning.CheckOnlyBacksUp(p)); err != nil {
+	job.EncodedPlan, err = planning.Encode(p)
+	if err = errors.Join(err, planning.CheckNoStepNeedsReview(p)); err != nil {
 		return progress, err
 	}
 	if len(p.Steps) > 0 {
-		r.announce(job, "The applications are restored. Backing them up now.")
+		r.printJobHeading(job, "The applications are restored. Backing them up now.")
 		if progress, err = r.Execute(ctx, progress, job); err != nil {
 			return progress, err
 		}
@@ -91,9 +91,9 @@ func (r *Runner) makeBackupGroup(
 	return progress, nil
 }
 
-// announce prints the heading of a job, unless the job appears as a numbered step of an earlier plan.
-func (r *Runner) announce(job execution.Job, heading string) {
-	if job.LaterStep == nil {
-		r.Workspace.Sayf("\n%s\n", heading)
+// printJobHeading prints the heading of a job, unless the job appears as a numbered step of an earlier plan.
+func (r *Runner) printJobHeading(job execution.Job, heading string) {
+	if job.ShownAsLaterStep == nil {
+		r.Workspace.PrintfWrappedUnlessJSON("\n%s\n", heading)
 	}
 }

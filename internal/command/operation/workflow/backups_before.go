@@ -21,15 +21,15 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// safetyBackupLifetime is how long a backup that was made before a risky plan stays pinned.
-const safetyBackupLifetime = 14 * 24 * time.Hour
+// safetyBackupPinDuration is how long a backup that was made before a risky plan stays pinned.
+const safetyBackupPinDuration = 14 * 24 * time.Hour
 
-// MakeSafetyBackups backs up what a job endangers: the living members of a replicated database that an old member returns
+// BackUpDataEndangeredByJob backs up what a job endangers: the living members of a replicated database that an old member returns
 // to, and the data that a rollback replaces. It makes each backup once, even if the job is interrupted and continued.
-func (r *Runner) MakeSafetyBackups(
+func (r *Runner) BackUpDataEndangeredByJob(
 	ctx context.Context, progress execution.Progress, job execution.Job,
 ) (execution.Progress, error) {
-	progress, err := r.protectLivingMembers(ctx, progress, job)
+	progress, err := r.protectRunningDatabaseMembers(ctx, progress, job)
 	if err != nil {
 		return progress, err
 	}
@@ -47,7 +47,7 @@ func (r *Runner) backUpBeforeRollback(
 	if err := job.CheckApproval(); err != nil {
 		return progress, err
 	}
-	defer ws.ReadAsOf("")()
+	defer ws.SwitchRepositoriesToAsOf("")()
 	begun, err := ws.FindInterruptedRun(job.Digest)
 	isExpired := !p.BegunUntil().IsZero() && ws.Now().After(p.BegunUntil()) // its run will refuse it
 	if err != nil || begun != nil || isExpired {
@@ -56,18 +56,18 @@ func (r *Runner) backUpBeforeRollback(
 	request := safetyBackupRequest(rollback.BackupBlock, rollback.BackupOnly)
 	request.IsQuiet = ws.JSON
 	backupPlan, progress, err := r.Plan(ctx, progress, request)
-	if err != nil || progress.Known.UndoBackup(rollback) != nil {
+	if err != nil || progress.Known.BackupBeforeRollback(rollback) != nil {
 		return progress, err
 	}
 
-	ws.Sayf("\nBacking up %s first, so that the rollback can be undone.\n", words.Some(rollback.Applications))
-	r.Observer.Census.MarkNewLosses(ctx)
+	ws.PrintfWrappedUnlessJSON("\nBacking up %s first, so that the rollback can be undone.\n", words.Some(rollback.Applications))
+	r.Observer.VanishedBackupDetector.MarkSuspectAfterNewLosses(ctx)
 	if p.AsOf != "" {
 		_ = markRepositories(ctx, ws, (*repository.Repository).MarkResticRepositoriesSuspect) // it has printed a warning
 	}
-	made, progress, err := r.executeSafetyBackup(ctx, progress, backupPlan, rollback.BackupBlock)
+	made, progress, err := r.executeBackupWithoutReporting(ctx, progress, backupPlan, rollback.BackupBlock)
 	switch {
-	case interrupt.Is(err), made == nil && locking.IsRetryable(err):
+	case interrupt.IsInterruptError(err), made == nil && locking.IsRetryable(err):
 		return progress, err
 	case made == nil:
 		return progress, rollbackBackupError(err)
@@ -79,38 +79,38 @@ func (r *Runner) backUpBeforeRollback(
 	if err := pinSafetyBackup(ctx, ws, made, pin); err != nil {
 		return progress, rollbackBackupError(err)
 	}
-	ws.Sayf("\nBackup %s is kept for %s. Starting the rollback.\n", made.ID, words.Span(safetyBackupLifetime))
+	ws.PrintfWrappedUnlessJSON("\nBackup %s is kept for %s. Starting the rollback.\n", made.ID, words.Span(safetyBackupPinDuration))
 	return progress, r.Interrupts.Err()
 }
 
 func safetyBackupRequest(block string, applications []string) planning.Request {
-	return planning.Request{Backup: true, IsAuxiliary: true, Quick: applications, Targets: []string{plan.TargetBackup + block}}
+	return planning.Request{Backup: true, IsBackupAroundOtherPlan: true, OnlyBackUpApplications: applications, Targets: []string{plan.TargetBackup + block}}
 }
 
-// executeSafetyBackup runs a plan of backups without hooks, messages or a verdict. It returns the backup of a block if
+// executeBackupWithoutReporting runs a plan of backups without hooks, messages or a verdict. It returns the backup of a block if
 // that was made, even if the run has failed for another reason.
-func (r *Runner) executeSafetyBackup(
+func (r *Runner) executeBackupWithoutReporting(
 	ctx context.Context, progress execution.Progress, p *plan.Plan, block string,
 ) (*state.Backup, execution.Progress, error) {
 	encoded, err := planning.Encode(p)
-	if err = errors.Join(err, planning.CheckOnlyBacksUp(p)); err != nil {
+	if err = errors.Join(err, planning.CheckNoStepNeedsReview(p)); err != nil {
 		return nil, progress, err
 	}
 	if !planning.MakesBackup(p, block) {
 		return nil, progress, planning.CheckBackupPlanned(p, block, true)
 	}
-	run := r.Executor.ExecuteSafetyBackup(ctx, progress.Prior(), encoded)
+	run := r.Executor.ExecuteBackupWithoutVerdict(ctx, progress.PriorForNextRun(), encoded)
 	made := lists.FindPointer(run.Backups, func(b *state.Backup) bool { return b.Backup == block && b.Kind != state.KindSafety })
 	if made == nil && run.Err == nil {
-		return nil, progress.With(run), errors.New("another run has made a backup in the meantime")
+		return nil, progress.WithRun(run), errors.New("another run has made a backup in the meantime")
 	}
-	return made, progress.With(run), run.Err
+	return made, progress.WithRun(run), run.Err
 }
 
-// pinSafetyBackup pins a backup for safetyBackupLifetime in each repository of its block. One success is enough.
+// pinSafetyBackup pins a backup for safetyBackupPinDuration in each repository of its block. One success is enough.
 func pinSafetyBackup(ctx context.Context, ws *workspace.Workspace, b *state.Backup, pin state.Pin) (err error) {
 	pin.At = ws.Now().UTC().Truncate(time.Second)
-	pin.Until = pin.At.Add(safetyBackupLifetime)
+	pin.Until = pin.At.Add(safetyBackupPinDuration)
 	isPinned := false
 	for _, name := range ws.Config().Backup(b.Backup).Places() {
 		repo, failure := ws.OpenRepository(ctx, *ws.Config().Repository(name))
@@ -138,7 +138,7 @@ func replacedSourcesMissingFrom(p *plan.Plan, b *state.Backup) (ids []string) {
 			id = inside.OuterID()
 		}
 		if d := cmp.Or(b.Source(id+"@"+step.Node), b.Source(id)); d != nil && (d.Missing || len(d.MissedWrites) > 0) {
-			ids = lists.AppendNew(ids, id)
+			ids = lists.AppendIfAbsent(ids, id)
 		}
 	}
 	return ids

@@ -21,56 +21,56 @@ import (
 // Execute runs the steps of an approved plan, and then the backups and the schedules that the plan announces.
 func (r *Runner) Execute(ctx context.Context, progress execution.Progress, job execution.Job) (execution.Progress, error) {
 	ws, p := r.Workspace, job.Plan
-	defer ws.ReadAsPlanned(p)()
-	run := r.executeSteps(ctx, progress, job)
+	defer ws.SwitchRepositoriesToPlansAsOf(p)()
+	run := r.executeStepsAndBackupHooks(ctx, progress, job)
 
 	var unmarked error
 	if ws.AsOf != "" {
-		if run.IsSwarmBack() {
-			defer adviseNewSecrets(ws, p)
+		if run.HasRecoveredSwarmAndData() {
+			defer adviseRotatingRestoredSecrets(ws, p)
 		}
-		run.Known, unmarked = r.returnToPresent(ctx, run)
+		run.Known, unmarked = r.endAsOfAndMarkRepositories(ctx, run)
 	}
-	if run.HasRestored() || run.LacksData {
-		run = r.Executor.RecordReverted(ctx, run)
+	if run.HasPassedAllRestoreSteps() || run.LacksData {
+		run = r.Executor.RecordRestoresRecoveryWouldUndo(ctx, run)
 	}
-	progress, err := progress.With(run), run.Err
+	progress, err := progress.WithRun(run), run.Err
 
 	if err == nil && len(p.FollowingBackups()) > 0 && !ws.NoLock {
-		progress, err = r.backUpAfter(ctx, progress, job)
+		progress, err = r.makeBackupsAfterJob(ctx, progress, job)
 		if err = cmp.Or(err, unmarked); err == nil {
-			progress, err = r.checkStillRunning(ctx, progress, run)
+			progress, err = r.recheckAwaitedServices(ctx, progress, run)
 		}
 	}
-	schedulesFollow := len(p.LaterSchedules) > 0 && !job.IsUnattended && run.IsSwarmBack()
-	if !schedulesFollow || interrupt.Is(err) {
+	schedulesFollow := len(p.LaterSchedules) > 0 && !job.IsBackupRun && run.HasRecoveredSwarmAndData()
+	if !schedulesFollow || interrupt.IsInterruptError(err) {
 		return progress, err
 	}
-	due := dueSchedules(ws.Config(), run, progress.NewBackups().Made)
-	return r.FinishWithSchedules(ctx, progress, p, due, err)
+	due := schedulesAnnouncedByRun(ws.Config(), run, progress.BackupsOfLastPlanRun().Made)
+	return r.InstallSchedulesAndJoinErrors(ctx, progress, p, due, err)
 }
 
-// executeSteps runs only the steps of a job, and then the hooks of its backups. An interrupt lets a hook finish, too.
-func (r *Runner) executeSteps(ctx context.Context, progress execution.Progress, job execution.Job) execution.Run {
-	progress.Known = r.Executor.Prepare(ctx, progress.Prior(), job)
-	interrupted, stop := r.Interrupts.Watch(job.Plan)
+// executeStepsAndBackupHooks runs only the steps of a job, and then the hooks of its backups. An interrupt lets a hook finish, too.
+func (r *Runner) executeStepsAndBackupHooks(ctx context.Context, progress execution.Progress, job execution.Job) execution.Run {
+	progress.Known = r.Executor.RefreshSourcesAndMarkLosses(ctx, progress.PriorForNextRun(), job)
+	interrupted, stop := r.Interrupts.WatchSignalsDuringRun(job.Plan)
 	defer stop()
-	run := r.Executor.Execute(ctx, progress.Prior(), job, interrupted)
+	run := r.Executor.Execute(ctx, progress.PriorForNextRun(), job, interrupted)
 	r.Notifier.AfterRun(run)
 	return run
 }
 
-// ExecuteUnattended is Execute for a plan that needs no approval.
-func (r *Runner) ExecuteUnattended(ctx context.Context, progress execution.Progress, p *plan.Plan) (execution.Progress, error) {
+// ExecuteWithoutApproval is Execute for a plan that needs no approval.
+func (r *Runner) ExecuteWithoutApproval(ctx context.Context, progress execution.Progress, p *plan.Plan) (execution.Progress, error) {
 	encoded, err := planning.Encode(p)
 	if err != nil {
 		return progress, err
 	}
-	return r.Execute(ctx, progress, execution.Job{Encoded: encoded, Options: execution.Options{IsUnattended: true}})
+	return r.Execute(ctx, progress, execution.Job{EncodedPlan: encoded, Options: execution.Options{IsBackupRun: true}})
 }
 
-// checkStillRunning returns an error if a service that a run has waited for has failed during the backups after it.
-func (r *Runner) checkStillRunning(
+// recheckAwaitedServices returns an error if a service that a run has waited for has failed during the backups after it.
+func (r *Runner) recheckAwaitedServices(
 	ctx context.Context, progress execution.Progress, run execution.Run,
 ) (execution.Progress, error) {
 	hasStoppedDocker := slices.ContainsFunc(r.Workspace.Config().Backups, func(b schema.Backup) bool {
@@ -79,20 +79,20 @@ func (r *Runner) checkStillRunning(
 	if hasStoppedDocker { // that looks like a crash of the daemon's tasks
 		return progress, nil
 	}
-	check := r.Executor.CheckStillRunning(ctx, progress.Known, run)
-	return progress.With(check), check.Err
+	check := r.Executor.RecheckAwaitedServices(ctx, progress.Known, run)
+	return progress.WithRun(check), check.Err
 }
 
-// returnToPresent ends -as-of after a run, and returns the updated Knowledge. It marks the repositories, so that new
+// endAsOfAndMarkRepositories ends -as-of after a run, and returns the updated Knowledge. It marks the repositories, so that new
 // backups reuse their data only after reading them back, and after a recovery not at all. If that fails, it warns, and
 // returns the error that the following backups must end with.
-func (r *Runner) returnToPresent(ctx context.Context, run execution.Run) (observation.Knowledge, error) {
+func (r *Runner) endAsOfAndMarkRepositories(ctx context.Context, run execution.Run) (observation.Knowledge, error) {
 	p, known := run.Plan, run.Known
-	r.Workspace.ReadAsOf("")
-	if p.Recovery == nil { // the undo of a rollback and RecordReverted need the present backups
-		known, _ = r.Observer.Refresh(ctx, known, observe.Options{})
+	r.Workspace.SwitchRepositoriesToAsOf("")
+	if p.Recovery == nil { // the undo of a rollback and RecordRestoresRecoveryWouldUndo need the present backups
+		known, _ = r.Observer.ObserveAndUpdateKnowledge(ctx, known, observe.Options{})
 	}
-	if !run.IsSwarmBack() || r.Workspace.NoLock {
+	if !run.HasRecoveredSwarmAndData() || r.Workspace.NoLock {
 		return known, nil
 	}
 	mark := (*repository.Repository).MarkResticRepositoriesSuspect
@@ -107,7 +107,7 @@ func markRepositories(
 	ctx context.Context, ws *workspace.Workspace, mark func(*repository.Repository, context.Context) error,
 ) error {
 	open, err := ws.OpenRepositories(ctx, "", "")
-	for _, repo := range open.Repositories {
+	for _, repo := range open.RepositoriesByName {
 		err = errors.Join(err, mark(repo, ctx), repo.Close())
 	}
 	if err == nil {
@@ -120,10 +120,10 @@ func markRepositories(
 		Remedy: "check the new backup: requeen backup verify -read-all latest"}
 }
 
-// adviseNewSecrets prints that a recovery with -as-of has also restored the secrets that an intruder may know.
-func adviseNewSecrets(ws *workspace.Workspace, p *plan.Plan) {
+// adviseRotatingRestoredSecrets prints that a recovery with -as-of has also restored the secrets that an intruder may know.
+func adviseRotatingRestoredSecrets(ws *workspace.Workspace, p *plan.Plan) {
 	if p.Recovery.MakesCluster() {
-		ws.Sayf("\nThe old passwords and keys were restored too. After a break-in, replace them: " +
+		ws.PrintfWrappedUnlessJSON("\nThe old passwords and keys were restored too. After a break-in, replace them: " +
 			"requeen explain break-in\n")
 	}
 }

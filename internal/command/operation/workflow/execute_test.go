@@ -12,7 +12,7 @@ import (
 func TestOnlyARecoveryAdvisesNewSecrets(t *testing.T) {
 	for _, recovery := range []*plan.Recovery{nil, {Rung: plan.RungRestore}} {
 		out := &strings.Builder{}
-		if adviseNewSecrets(workspacetest.New(t, out, io.Discard), &plan.Plan{Recovery: recovery}); strings.Contains(out.String(), "explain break-in") != (recovery != nil) {
+		if adviseRotatingRestoredSecrets(workspacetest.New(t, out, io.Discard), &plan.Plan{Recovery: recovery}); strings.Contains(out.String(), "explain break-in") != (recovery != nil) {
 			t.Errorf("%+v: %s", recovery, out)
 		}
 	}

@@ -19,9 +19,9 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// protectLivingMembers handles a job that returns an old member to a replicated database. It refuses the job if that
+// protectRunningDatabaseMembers handles a job that returns an old member to a replicated database. It refuses the job if that
 // member could erase the living ones, and otherwise backs those up.
-func (r *Runner) protectLivingMembers(
+func (r *Runner) protectRunningDatabaseMembers(
 	ctx context.Context, progress execution.Progress, job execution.Job,
 ) (execution.Progress, error) {
 	ws := r.Workspace
@@ -32,9 +32,9 @@ func (r *Runner) protectLivingMembers(
 	if err := job.CheckApproval(); err != nil {
 		return progress, err
 	}
-	defer ws.ReadAsOf("")()
+	defer ws.SwitchRepositoriesToAsOf("")()
 	for _, s := range stores {
-		if err := checkMembersKeepData(ctx, ws, s); err != nil && !slices.Contains(job.Approval.Codes, diag.ReplicaErased) {
+		if err := checkMembersSurviveOldPrimary(ctx, ws, s); err != nil && !slices.Contains(job.Approval.Codes, diag.ReplicaErased) {
 			return progress, err
 		}
 	}
@@ -44,21 +44,21 @@ func (r *Runner) protectLivingMembers(
 	}
 	withBlock := lists.Filter(stores, func(s document.StoreReturn) bool { return s.BackupBlock != "" })
 	for _, ofBlock := range words.GroupBy(withBlock, func(s document.StoreReturn) string { return s.BackupBlock }) {
-		if progress, err = r.backUpLivingMembers(ctx, progress, ofBlock); err != nil {
+		if progress, err = r.backUpRunningDatabaseMembers(ctx, progress, ofBlock); err != nil {
 			return progress, err
 		}
 	}
 	return progress, r.Interrupts.Err()
 }
 
-// checkMembersKeepData returns an error unless each living member of a database is known to keep its data when an older
+// checkMembersSurviveOldPrimary returns an error unless each living member of a database is known to keep its data when an older
 // primary returns: it is a primary itself, or follows a living one.
-func checkMembersKeepData(ctx context.Context, ws *workspace.Workspace, s document.StoreReturn) error {
+func checkMembersSurviveOldPrimary(ctx context.Context, ws *workspace.Workspace, s document.StoreReturn) error {
 	if !database.SecondariesResyncFromOlderPrimary(s.Kind) {
 		return nil
 	}
 	askMember := func(m document.StoreMember) (database.Standing, error) {
-		return ws.NewWorld(ws.Effects()).Restores.AskMember(ctx, m.Node, m.Member)
+		return ws.NewEffectsWithSharedCache(ws.EffectsOptions()).Restores.AskMember(ctx, m.Node, m.Member)
 	}
 	standings, errs := parallel.MapWithErrors(s.Living, parallel.Unlimited, askMember)
 	returning := words.List(document.MemberServices(s.Returning))
@@ -89,8 +89,8 @@ func checkMembersKeepData(ctx context.Context, ws *workspace.Workspace, s docume
 	return nil
 }
 
-// backUpLivingMembers makes and pins a backup of the running database members of some databases, which share a backup block.
-func (r *Runner) backUpLivingMembers(
+// backUpRunningDatabaseMembers makes and pins a backup of the running database members of some databases, which share a backup block.
+func (r *Runner) backUpRunningDatabaseMembers(
 	ctx context.Context, progress execution.Progress, stores []document.StoreReturn,
 ) (execution.Progress, error) {
 	ws := r.Workspace
@@ -99,7 +99,7 @@ func (r *Runner) backUpLivingMembers(
 		living = append(living, s.Living...)
 	}
 	block, names := stores[0].BackupBlock, words.Some(document.MemberServices(living))
-	only := lists.Set(lists.Map(living, func(m document.StoreMember) string { return "application." + m.Application }))
+	only := lists.SortedUnique(lists.Map(living, func(m document.StoreMember) string { return "application." + m.Application }))
 	if slices.Contains(only, "application.") || ws.Config().Backup(block).Applications == nil {
 		only = nil
 	}
@@ -110,10 +110,10 @@ func (r *Runner) backUpLivingMembers(
 		return progress, err
 	}
 
-	ws.Sayf("\nBacking up the newest data first, from %s.\n", names)
-	made, progress, err := r.executeSafetyBackup(ctx, progress, backupPlan, block)
+	ws.PrintfWrappedUnlessJSON("\nBacking up the newest data first, from %s.\n", names)
+	made, progress, err := r.executeBackupWithoutReporting(ctx, progress, backupPlan, block)
 	switch {
-	case interrupt.Is(err), made == nil && locking.IsRetryable(err):
+	case interrupt.IsInterruptError(err), made == nil && locking.IsRetryable(err):
 		return progress, err
 	case made == nil:
 		return progress, memberBackupError(err)
@@ -126,13 +126,13 @@ func (r *Runner) backUpLivingMembers(
 	if err := pinSafetyBackup(ctx, ws, made, state.Pin{Reason: "has " + names + " before an old member returned"}); err != nil {
 		return progress, memberBackupError(err)
 	}
-	ws.Sayf("\nBackup %s is kept for %s.\n", made.ID, words.Span(safetyBackupLifetime))
+	ws.PrintfWrappedUnlessJSON("\nBackup %s is kept for %s.\n", made.ID, words.Span(safetyBackupPinDuration))
 	return progress, nil
 }
 
 func memberBackupError(cause error) error {
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.OldMemberReturns,
 		Summary: "The backup of the running database members failed",
-		Detail:  words.Sentence(words.Capital(strings.TrimSpace(workspace.DescribeError(cause)))) + " Nothing was restored.",
+		Detail:  words.Sentence(words.Capital(strings.TrimSpace(workspace.DescribeErrorWithoutRemedy(cause)))) + " Nothing was restored.",
 		Remedy:  "Run the command again once a backup can be made"}
 }

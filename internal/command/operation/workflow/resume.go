@@ -29,77 +29,77 @@ import (
 // Resumed is the result of the stage that finishes interrupted runs.
 type Resumed struct {
 	execution.Progress
-	// IsRestoreDone reports that an interrupted run was the very restore that the command asks for, and is finished now.
-	IsRestoreDone bool
-	// BackedUp lists the backup blocks that the command asks for, and that a finished run has just backed up.
-	BackedUp []string
+	// IsRequestedRestoreDone reports that an interrupted run was the very restore that the command asks for, and is finished now.
+	IsRequestedRestoreDone bool
+	// BlocksJustBackedUp lists the backup blocks that the command asks for, and that a finished run has just backed up.
+	BlocksJustBackedUp []string
 	// Boots holds the boots that a finished run has ended.
 	Boots map[string]string
-	// Closed is an interrupted run that was closed as stale, and whose approval may cover the command's next plan. It is
+	// RunClosedAsStale is an interrupted run that was closed as stale, and whose approval may cover the command's next plan. It is
 	// nil if there is none.
-	Closed *workspace.InterruptedRun
+	RunClosedAsStale *workspace.InterruptedRun
 }
 
-// Remaining returns a request without what the finished runs have already done.
-func (r Resumed) Remaining(request planning.Request) planning.Request {
-	if r.IsRestoreDone {
+// RemainingRequest returns a request without what the finished runs have already done.
+func (r Resumed) RemainingRequest(request planning.Request) planning.Request {
+	if r.IsRequestedRestoreDone {
 		request = request.WithoutRestore()
 	}
-	request.JustBackedUp = slices.Concat(request.JustBackedUp, r.BackedUp)
+	request.BlocksJustBackedUp = slices.Concat(request.BlocksJustBackedUp, r.BlocksJustBackedUp)
 	if r.Boots != nil {
 		request.ReviewedBoots = r.Boots
 	}
 	return request
 }
 
-// Resume finishes the cluster's interrupted runs on this machine. It closes those that can't be finished, or that the
+// FinishOrCloseInterruptedRuns finishes the cluster's interrupted runs on this machine. It closes those that can't be finished, or that the
 // request no longer wants. earlier holds the progress so far, or the result of an attempt that another run has blocked.
-func (r *Runner) Resume(ctx context.Context, earlier Resumed, options execution.Options) (Resumed, error) {
+func (r *Runner) FinishOrCloseInterruptedRuns(ctx context.Context, earlier Resumed, options execution.Options) (Resumed, error) {
 	s := &resumption{Runner: r, options: options, result: earlier}
 	err := s.resumeAll(ctx)
 	return s.result, err
 }
 
-// ResumeUnattended finishes the interrupted runs that need no approval. Their backups don't count as the command's own.
-func (r *Runner) ResumeUnattended(ctx context.Context, progress execution.Progress) (execution.Progress, error) {
-	resumed, err := r.Resume(ctx, Resumed{Progress: progress}, execution.Options{IsUnattended: true})
+// ResumeRunsNeedingNoApproval finishes the interrupted runs that need no approval. Their backups don't count as the command's own.
+func (r *Runner) ResumeRunsNeedingNoApproval(ctx context.Context, progress execution.Progress) (execution.Progress, error) {
+	resumed, err := r.FinishOrCloseInterruptedRuns(ctx, Resumed{Progress: progress}, execution.Options{IsBackupRun: true})
 	if err != nil {
 		return resumed.Progress, err
 	}
-	return resumed.WithoutBackups(), nil
+	return resumed.WithEarlierBackupsNotCounted(), nil
 }
 
-// GiveUpOrClose undoes an interrupted run. If the run has gone too far for that, its journal is closed instead, and the
+// UndoOrCloseInterruptedRun undoes an interrupted run. If the run has gone too far for that, its journal is closed instead, and the
 // next plan continues from what the hosts show.
-func (r *Runner) GiveUpOrClose(ctx context.Context, progress execution.Progress, job execution.Job) (execution.Progress, error) {
-	run := r.Executor.GiveUp(ctx, progress.Prior(), job)
+func (r *Runner) UndoOrCloseInterruptedRun(ctx context.Context, progress execution.Progress, job execution.Job) (execution.Progress, error) {
+	run := r.Executor.UndoInterruptedRun(ctx, progress.PriorForNextRun(), job)
 	if errors.As(run.Err, new(*apply.NotGivenUpError)) {
-		progress = progress.With(run)
-		run = r.Executor.Close(ctx, progress.Prior(), job)
+		progress = progress.WithRun(run)
+		run = r.Executor.CloseInterruptedRun(ctx, progress.PriorForNextRun(), job)
 	}
-	return progress.With(run), run.Err
+	return progress.WithRun(run), run.Err
 }
 
-// CloseStale ends an interrupted run whose plan was refused as stale. It also returns the run if its approval may cover a
+// CloseRunWithStalePlan ends an interrupted run whose plan was refused as stale. It also returns the run if its approval may cover a
 // new plan, and otherwise nil. The approval of a destructive plan lapses if the run has not begun to replace anything.
-func (r *Runner) CloseStale(
+func (r *Runner) CloseRunWithStalePlan(
 	ctx context.Context, progress execution.Progress, run workspace.InterruptedRun, options execution.Options,
 	refusal *apply.StaleError,
 ) (_ *workspace.InterruptedRun, _ execution.Progress, err error) {
 	if !refusal.Closed {
-		if progress, err = r.GiveUpOrClose(ctx, progress, execution.ResumeJob(run, options)); err != nil {
+		if progress, err = r.UndoOrCloseInterruptedRun(ctx, progress, execution.ResumeJob(run, options)); err != nil {
 			return nil, progress, err
 		}
 	}
-	r.Workspace.Sayf("  The run can't continue: %s\n", strings.TrimSpace(describeChanges(refusal.Changes)+" "+refusal.Back))
+	r.Workspace.PrintfWrappedUnlessJSON("  The run can't continue: %s\n", strings.TrimSpace(describeChanges(refusal.Changes)+" "+refusal.Back))
 	seen := progress.Known.Latest
-	hasLapsed := !run.HasReplaced() && len(apply.NeedsApproval(run.Plan)) > 0
+	hasLapsed := !run.HasBegunDestructiveWork() && len(apply.NeedsApproval(run.Plan)) > 0
 	switch {
 	case hasLapsed, run.Plan.Move != nil, seen == nil:
 		return nil, progress, nil
 	case recording.CheckNotSuperseded(run.Plan, seen, true) != nil:
 		return nil, progress, nil
-	case r.Recorder(progress.Approvals).MayBeSuperseded(run.Plan, seen):
+	case r.Recorder(progress.Approvals).UnusableRecordMayHideLaterApply(run.Plan, seen):
 		return nil, progress, nil
 	}
 	return &run, progress, nil
@@ -121,7 +121,7 @@ func (s *resumption) resumeAll(ctx context.Context) error {
 	if err != nil || len(runs) == 0 {
 		return err
 	}
-	if err := s.checkExclusions(ctx); err != nil {
+	if err := s.refuseUnmatchedExcludes(ctx); err != nil {
 		return err
 	}
 	for _, run := range runs {
@@ -132,8 +132,8 @@ func (s *resumption) resumeAll(ctx context.Context) error {
 	return nil
 }
 
-// checkExclusions refuses an -exclude that matches nothing, before an interrupted run restores what was meant by it.
-func (s *resumption) checkExclusions(ctx context.Context) error {
+// refuseUnmatchedExcludes refuses an -exclude that matches nothing, before an interrupted run restores what was meant by it.
+func (s *resumption) refuseUnmatchedExcludes(ctx context.Context) error {
 	request := s.options.Request
 	if len(request.Exclude) == 0 {
 		return nil
@@ -152,39 +152,39 @@ func (s *resumption) checkExclusions(ctx context.Context) error {
 }
 
 func (s *resumption) resumeOne(ctx context.Context, run workspace.InterruptedRun) error {
-	if err := cmp.Or(s.Interrupts.Err(), run.Broken); err != nil {
+	if err := cmp.Or(s.Interrupts.Err(), run.PlanReadErr); err != nil {
 		return err
 	}
 	if isOpen, err := run.IsOpen(); err != nil || !isOpen { // finishing the previous run may have closed it
 		return err
 	}
-	if isHandled, err := s.handleMoveStage(ctx, run); isHandled {
+	if isHandled, err := s.closeOrSkipMoveStage(ctx, run); isHandled {
 		return err
 	}
 	switch ws := s.Workspace; {
-	case s.options.Wish().LeavesOut(run.ForComparison()):
-		ws.Sayf("The interrupted run does not continue, because -exclude leaves out what it restores: %s\n", run.Plan.Summary)
+	case s.options.RequestForResumeComparison().LeavesOut(run.ForResumeComparison()):
+		ws.PrintfWrappedUnlessJSON("The interrupted run does not continue, because -exclude leaves out what it restores: %s\n", run.Plan.Summary)
 		return s.close(ctx, run)
-	case run.Plan.Maintains() && s.options.IsUnattended:
+	case run.Plan.Maintains() && s.options.IsBackupRun:
 		return nil
 	case run.Plan.Maintains() && s.options.Request.CancelsReboots() && !run.Running:
-		ws.Sayf("The interrupted run does not continue, because you cancel its reboots: %s\n", run.Plan.Summary)
+		ws.PrintfWrappedUnlessJSON("The interrupted run does not continue, because you cancel its reboots: %s\n", run.Plan.Summary)
 		return s.close(ctx, run)
-	case isDumpOutdated(ws.Config(), s.options, run):
-		ws.Sayf("The interrupted run does not continue, because its database block or your request has changed: %s\n",
+	case isInterruptedDumpRestoreUnwanted(ws.Config(), s.options, run):
+		ws.PrintfWrappedUnlessJSON("The interrupted run does not continue, because its database block or your request has changed: %s\n",
 			run.Plan.Summary)
 		return s.close(ctx, run)
 	}
-	if continues, err := s.decide(ctx, run); err != nil || !continues {
+	if continues, err := s.decideWhetherRunContinues(ctx, run); err != nil || !continues {
 		return err
 	}
-	return s.finish(ctx, run)
+	return s.finishOrCloseRun(ctx, run)
 }
 
-// handleMoveStage deals with the interrupted stage of a move, and reports false if the run is to be resumed like any other.
+// closeOrSkipMoveStage deals with the interrupted stage of a move, and reports false if the run is to be resumed like any other.
 // A stage that only prepares the move is closed. The others are left to the cut-over for as long as a move is declared.
-func (s *resumption) handleMoveStage(ctx context.Context, run workspace.InterruptedRun) (isHandled bool, err error) {
-	cfg := s.Workspace.Declared()
+func (s *resumption) closeOrSkipMoveStage(ctx context.Context, run workspace.InterruptedRun) (isHandled bool, err error) {
+	cfg := s.Workspace.ConfigAsLoaded()
 	switch stage := run.MoveStage(); {
 	case stage == "":
 		return false, nil
@@ -195,20 +195,20 @@ func (s *resumption) handleMoveStage(ctx context.Context, run workspace.Interrup
 	case stage != document.StageBackup && stage != document.StageLast:
 		return cfg.DeclaresMove(), nil
 	}
-	prior := execution.Prior{Basis: planning.Basis{Approvals: s.result.Approvals}}
+	prior := execution.PriorProgress{Basis: planning.Basis{Approvals: s.result.Approvals}}
 	executor := NewRunner(s.Workspace.WithConfig(cfg)).Executor
-	closing := executor.Close(ctx, prior, execution.ResumeJob(run, execution.Options{}))
+	closing := executor.CloseInterruptedRun(ctx, prior, execution.ResumeJob(run, execution.Options{}))
 	s.result.Progress = s.result.WithMoveRun(closing)
 	return true, closing.Err
 }
 
-// isDumpOutdated reports whether a run has stopped while restoring a dump, and is no longer wanted as it was planned. The
+// isInterruptedDumpRestoreUnwanted reports whether a run has stopped while restoring a dump, and is no longer wanted as it was planned. The
 // state record keeps the database's clients waiting, and the next plan continues from there.
-func isDumpOutdated(cfg *schema.Config, options execution.Options, run workspace.InterruptedRun) bool {
+func isInterruptedDumpRestoreUnwanted(cfg *schema.Config, options execution.Options, run workspace.InterruptedRun) bool {
 	if run.Running {
 		return false
 	}
-	isOtherRequest := options.Request.Restore != "" && !options.Wish().Same(run.ForComparison())
+	isOtherRequest := options.Request.Restore != "" && !options.RequestForResumeComparison().Same(run.ForResumeComparison())
 	return slices.ContainsFunc(run.Plan.Steps, func(step plan.Step) bool {
 		isLastTried := slices.Index(run.Tried, step.ID) == max(len(run.Tried)-1, 0)
 		if !isLastTried || step.DataRestore == nil || step.DataRestore.Dump == nil {
@@ -218,12 +218,12 @@ func isDumpOutdated(cfg *schema.Config, options execution.Options, run workspace
 	})
 }
 
-// decide reports whether a run continues, and ends it if the command asks for another restore. A destructive run that has
+// decideWhetherRunContinues reports whether a run continues, and ends it if the command asks for another restore. A destructive run that has
 // not begun to destroy anything is treated like a new plan: it must still be valid, and needs a new approval.
-func (s *resumption) decide(ctx context.Context, run workspace.InterruptedRun) (continues bool, err error) {
+func (s *resumption) decideWhetherRunContinues(ctx context.Context, run workspace.InterruptedRun) (continues bool, err error) {
 	ws := s.Workspace
-	defer ws.ReadAsPlanned(run.Plan)()
-	fate, err := s.options.Wish().Fate(run.ForComparison(), func() (bool, error) {
+	defer ws.SwitchRepositoriesToPlansAsOf(run.Plan)()
+	fate, err := s.options.RequestForResumeComparison().Fate(run.ForResumeComparison(), func() (bool, error) {
 		st, err := s.observe(ctx)
 		return err == nil && run.Plan.Stands(st), err
 	})
@@ -231,58 +231,58 @@ func (s *resumption) decide(ctx context.Context, run workspace.InterruptedRun) (
 	case err != nil:
 		return false, err
 	case fate == asked.Closed:
-		ws.Sayf("The interrupted restore will not be finished, because you requested another restore: %s\n",
+		ws.PrintfWrappedUnlessJSON("The interrupted restore will not be finished, because you requested another restore: %s\n",
 			run.Plan.Summary)
 		return false, s.close(ctx, run)
 	case fate == asked.GivenUp:
-		ws.Sayf("requeen gives up the interrupted run, because you requested a restore: %s\n", run.Plan.Summary)
-		return false, s.giveUpOrClose(ctx, run)
-	case run.HasReplaced(), run.Running, len(apply.NeedsApproval(run.Plan)) == 0:
+		ws.PrintfWrappedUnlessJSON("requeen gives up the interrupted run, because you requested a restore: %s\n", run.Plan.Summary)
+		return false, s.undoOrCloseRun(ctx, run)
+	case run.HasBegunDestructiveWork(), run.Running, len(apply.NeedsApproval(run.Plan)) == 0:
 		return true, nil
 	}
 
-	changes, check := s.Executor.FindChanges(ctx, s.result.Prior(), execution.ResumeJob(run, s.options))
-	s.result.Progress = s.result.With(check)
+	changes, check := s.Executor.FindChangesMakingPlanStale(ctx, s.result.PriorForNextRun(), execution.ResumeJob(run, s.options))
+	s.result.Progress = s.result.WithRun(check)
 	if check.Err != nil {
 		return false, check.Err
 	}
 	if len(changes) > 0 {
-		ws.Sayf("The interrupted run does not continue: %s\n  %s\n  It has replaced nothing, so requeen gives it up.\n",
+		ws.PrintfWrappedUnlessJSON("The interrupted run does not continue: %s\n  %s\n  It has replaced nothing, so requeen gives it up.\n",
 			run.Plan.Summary, describeChanges(changes))
-		s.checkFinishedElsewhere(ctx, run, ws.Now())
-		return false, s.giveUpOrClose(ctx, run)
+		s.noteRestoreFinishedElsewhere(ctx, run, ws.Now())
+		return false, s.undoOrCloseRun(ctx, run)
 	}
-	return s.approveAgain(run)
+	return s.obtainNewApproval(run)
 }
 
-// approveAgain reports whether the flags or the user approve an interrupted run once more.
-func (s *resumption) approveAgain(run workspace.InterruptedRun) (isApproved bool, err error) {
+// obtainNewApproval reports whether the flags or the user approve an interrupted run once more.
+func (s *resumption) obtainNewApproval(run workspace.InterruptedRun) (isApproved bool, err error) {
 	ws, flags := s.Workspace, s.options.Approval
-	missing := apply.Check(run.Plan, run.Digest, flags)
+	missing := apply.Check(run.Plan, run.PlanDigest, flags)
 	switch {
 	case missing == nil:
 		return true, nil
-	case s.options.IsUnattended:
-		warning := approval.Lapsed(run, missing)
+	case s.options.IsBackupRun:
+		warning := approval.NeedsNewApprovalError(run, missing)
 		warning.Severity = diag.Warning
 		terminal.ScreenOf(ws.Err).Diagnostics(diag.Diagnostics{warning})
 		return false, nil
 	case ws.AutoApprove, flags.Digest != "", ws.NoPromptReason() != "":
-		return false, approval.Lapsed(run, missing)
+		return false, approval.NeedsNewApprovalError(run, missing)
 	}
-	ws.Sayf("A run was interrupted before it replaced or destroyed anything. It needs your approval again. " +
+	ws.PrintfWrappedUnlessJSON("A run was interrupted before it replaced or destroyed anything. It needs your approval again. " +
 		"To give it up: requeen abandon\n\n")
-	if err := s.Planner.Print(planning.FromJournal(run), s.result.Known.Latest); err != nil {
+	if err := s.Planner.Print(planning.PlanOfInterruptedRun(run), s.result.Known.Latest); err != nil {
 		return false, err
 	}
 	_, err = approval.Ask(ws, run.Plan, flags)
 	return err == nil, err
 }
 
-// finish runs the remaining steps of a run, or closes it if that turns out to be impossible.
-func (s *resumption) finish(ctx context.Context, run workspace.InterruptedRun) (err error) {
+// finishOrCloseRun runs the remaining steps of a run, or closes it if that turns out to be impossible.
+func (s *resumption) finishOrCloseRun(ctx context.Context, run workspace.InterruptedRun) (err error) {
 	if !run.Running { // otherwise it is not interrupted, which package apply reports
-		s.Workspace.Sayf("Finishing the interrupted run: %s\n", run.Plan.Summary)
+		s.Workspace.PrintfWrappedUnlessJSON("Finishing the interrupted run: %s\n", run.Plan.Summary)
 	}
 	began := s.Workspace.Now()
 	job := execution.ResumeJob(run, s.options)
@@ -293,7 +293,7 @@ func (s *resumption) finish(ctx context.Context, run workspace.InterruptedRun) (
 	refusal, isStale := errors.AsType[*apply.StaleError](err)
 	switch {
 	case err == nil:
-		s.noteFinished(run, began)
+		s.noteFulfilledRequestParts(run, began)
 		return nil
 	case run.Running && errors.As(err, new(*apply.NotApprovedError)): // it was interrupted after its journal was read
 		return s.resumeAll(ctx)
@@ -302,37 +302,37 @@ func (s *resumption) finish(ctx context.Context, run workspace.InterruptedRun) (
 	case !isStale:
 		return err
 	}
-	closed, progress, err := s.CloseStale(ctx, s.result.Progress, run, s.options, refusal)
+	closed, progress, err := s.CloseRunWithStalePlan(ctx, s.result.Progress, run, s.options, refusal)
 	s.result.Progress = progress
 	if err != nil {
 		return err
 	}
 	s.result.Plan = nil // a later failure must not record the closed plan as applied
-	s.result.Closed = cmp.Or(closed, s.result.Closed)
-	s.checkFinishedElsewhere(ctx, run, began)
+	s.result.RunClosedAsStale = cmp.Or(closed, s.result.RunClosedAsStale)
+	s.noteRestoreFinishedElsewhere(ctx, run, began)
 	return nil
 }
 
-// noteFinished adds to the result which parts of the command's request a finished run has fulfilled.
-func (s *resumption) noteFinished(run workspace.InterruptedRun, began time.Time) {
-	wish, result := s.options.Wish(), &s.result
-	result.HasFinishedRun = true
+// noteFulfilledRequestParts adds to the result which parts of the command's request a finished run has fulfilled.
+func (s *resumption) noteFulfilledRequestParts(run workspace.InterruptedRun, began time.Time) {
+	wish, result := s.options.RequestForResumeComparison(), &s.result
+	result.HasFinishedInterruptedRun = true
 	if boots := run.Plan.Boots(); boots != nil {
 		result.Boots = boots
 	}
-	result.HasFinishedRecovery = result.HasFinishedRecovery || run.Plan.Recovery != nil
-	result.IsRestoreDone = result.IsRestoreDone || wish.RestoredBy(run.ForComparison(), began)
-	result.BackedUp = slices.Concat(result.BackedUp, wish.BackedUpBy(run.ForComparison(), result.NewBackups().Made, began))
+	result.HasFinishedInterruptedRecovery = result.HasFinishedInterruptedRecovery || run.Plan.Recovery != nil
+	result.IsRequestedRestoreDone = result.IsRequestedRestoreDone || wish.RestoredBy(run.ForResumeComparison(), began)
+	result.BlocksJustBackedUp = slices.Concat(result.BlocksJustBackedUp, wish.BackedUpBy(run.ForResumeComparison(), result.BackupsOfLastPlanRun().Made, began))
 }
 
-// checkFinishedElsewhere keeps the command from repeating a restore that another machine has finished in place of run.
-func (s *resumption) checkFinishedElsewhere(ctx context.Context, run workspace.InterruptedRun, now time.Time) {
+// noteRestoreFinishedElsewhere keeps the command from repeating a restore that another machine has finished in place of run.
+func (s *resumption) noteRestoreFinishedElsewhere(ctx context.Context, run workspace.InterruptedRun, now time.Time) {
 	if s.options.Request.Restore == "" {
 		return
 	}
-	if st, err := s.observe(ctx); err == nil && s.options.Wish().FinishedElsewhere(run.ForComparison(), st, now) {
-		s.Workspace.Sayf("  This restore is already finished.\n")
-		s.result.IsRestoreDone = true
+	if st, err := s.observe(ctx); err == nil && s.options.RequestForResumeComparison().FinishedElsewhere(run.ForResumeComparison(), st, now) {
+		s.Workspace.PrintfWrappedUnlessJSON("  This restore is already finished.\n")
+		s.result.IsRequestedRestoreDone = true
 	}
 }
 
@@ -342,12 +342,12 @@ func (s *resumption) observe(ctx context.Context) (_ *state.State, err error) {
 }
 
 func (s *resumption) close(ctx context.Context, run workspace.InterruptedRun) error {
-	closing := s.Executor.Close(ctx, s.result.Prior(), execution.ResumeJob(run, s.options))
-	s.result.Progress = s.result.With(closing)
+	closing := s.Executor.CloseInterruptedRun(ctx, s.result.PriorForNextRun(), execution.ResumeJob(run, s.options))
+	s.result.Progress = s.result.WithRun(closing)
 	return closing.Err
 }
 
-func (s *resumption) giveUpOrClose(ctx context.Context, run workspace.InterruptedRun) (err error) {
-	s.result.Progress, err = s.GiveUpOrClose(ctx, s.result.Progress, execution.ResumeJob(run, s.options))
+func (s *resumption) undoOrCloseRun(ctx context.Context, run workspace.InterruptedRun) (err error) {
+	s.result.Progress, err = s.UndoOrCloseInterruptedRun(ctx, s.result.Progress, execution.ResumeJob(run, s.options))
 	return err
 }

@@ -27,23 +27,23 @@ func WarnOfInterruptedRuns(ws *workspace.Workspace) error {
 		row, _ := diag.Lookup(diag.UnfinishedRun)
 		remedy := row.Remedy
 		switch {
-		case isShownAsMove(ws.Config(), run):
+		case isStageOfDeclaredMove(ws.Config(), run):
 			continue
-		case !run.HasReplaced():
+		case !run.HasBegunDestructiveWork():
 			remedy = workspace.InterruptedRunRemedy
 		case run.Plan.KeepsSwarm(run.Intended):
 			remedy = "requeen apply may first restore the backup, regardless of this plan. " +
 				"To keep the swarm instead, as long as it has its quorum: requeen abandon"
 		}
 		terminal.ScreenOf(ws.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.UnfinishedRun,
-			Summary: row.Title, Detail: "Its plan is " + run.Digest + ", and its journal is in " + run.Dir + ".",
+			Summary: row.Title, Detail: "Its plan is " + run.PlanDigest + ", and its journal is in " + run.Dir + ".",
 			Remedy: remedy}})
 	}
 	return nil
 }
 
-// isShownAsMove reports whether a run is a stage of the declared move, whose state the plan itself describes.
-func isShownAsMove(cfg *schema.Config, run workspace.InterruptedRun) bool {
+// isStageOfDeclaredMove reports whether a run is a stage of the declared move, whose state the plan itself describes.
+func isStageOfDeclaredMove(cfg *schema.Config, run workspace.InterruptedRun) bool {
 	return run.MoveStage() != "" && cfg.DeclaresMove()
 }
 
@@ -59,18 +59,18 @@ func PreviewResume(
 	options, shown, seen := execution.Options{Request: request}, *planned.Plan, planned.Basis.Known.Latest
 	var previews []view.InterruptedRun
 	for _, run := range runs {
-		if run.Running || run.Broken != nil || isShownAsMove(ws.Config(), run) {
+		if run.Running || run.PlanReadErr != nil || isStageOfDeclaredMove(ws.Config(), run) {
 			continue
 		}
 		swarmStillRuns := func() (bool, error) { return seen != nil && run.Plan.Stands(seen), nil }
-		fate, err := options.Wish().Fate(run.ForComparison(), swarmStillRuns)
+		fate, err := options.RequestForResumeComparison().Fate(run.ForResumeComparison(), swarmStillRuns)
 		if err != nil {
 			return nil, nil, err
 		}
-		isUnwanted := options.Wish().LeavesOut(run.ForComparison()) || isDumpOutdated(ws.Config(), options, run)
+		isUnwanted := options.RequestForResumeComparison().LeavesOut(run.ForResumeComparison()) || isInterruptedDumpRestoreUnwanted(ws.Config(), options, run)
 		continues := fate == asked.GoesOn && !isUnwanted
 		previews = append(previews, view.InterruptedRun{Plan: run.Plan, Continues: continues,
-			NeedsApproval: !run.HasReplaced() && len(apply.NeedsApproval(run.Plan)) > 0})
+			NeedsApproval: !run.HasBegunDestructiveWork() && len(apply.NeedsApproval(run.Plan)) > 0})
 		if continues && seen != nil && ownsAllLocks(run, seen) {
 			shown.Hazards = lists.Filter(shown.Hazards, func(h plan.Hazard) bool { return h.Code != diag.LockHeld })
 		}
@@ -84,5 +84,5 @@ func ownsAllLocks(run workspace.InterruptedRun, st *state.State) bool {
 	if st.Swarm != nil {
 		locks = append(locks, st.Swarm.Lock)
 	}
-	return !slices.ContainsFunc(locks, func(l *state.Lock) bool { return l != nil && l.Run != run.Digest })
+	return !slices.ContainsFunc(locks, func(l *state.Lock) bool { return l != nil && l.Run != run.PlanDigest })
 }

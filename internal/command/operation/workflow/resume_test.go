@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 
 // decide reports whether a command with some options continues an interrupted run.
 func decide(t *testing.T, ws *workspace.Workspace, options execution.Options, run workspace.InterruptedRun) (bool, error) {
-	return (&resumption{Runner: NewRunner(ws), options: options}).decide(t.Context(), run)
+	return (&resumption{Runner: NewRunner(ws), options: options}).decideWhetherRunContinues(t.Context(), run)
 }
 
 // TestACodeApprovesNoOtherRestore: somebody types apply -restore=A -approve=RQ135, sees that A is
@@ -51,7 +51,7 @@ func TestACodeApprovesNoOtherRestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := filepath.Join(s.Journal, "prod", strings.TrimPrefix(digest, "sha256:"))
+	dir := filepath.Join(s.JournalDir, "prod", strings.TrimPrefix(digest, "sha256:"))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func TestACodeApprovesNoOtherRestore(t *testing.T) {
 		}
 	}
 	runs, err := s.InterruptedRuns()
-	if err != nil || len(runs) != 1 || runs[0].HasReplaced() {
+	if err != nil || len(runs) != 1 || runs[0].HasBegunDestructiveWork() {
 		t.Fatalf("%+v, %v", runs, err)
 	}
 	s.AutoApprove = true
@@ -96,7 +96,7 @@ func TestTheSameRestoreIsGoneOnWith(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := filepath.Join(s.Journal, "prod", strings.TrimPrefix(digest, "sha256:"))
+	dir := filepath.Join(s.JournalDir, "prod", strings.TrimPrefix(digest, "sha256:"))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func TestTheSameRestoreWithoutAVolumeIsAnotherOne(t *testing.T) {
 			{ID: 6, Kind: plan.Resume, Node: "m1", Risk: plan.Safe, DataRestore: &data, Recovery: id}},
 	}, `"type":"begin"`, `"type":"intent","step":1`)
 	runs, err := s.InterruptedRuns()
-	if err != nil || len(runs) != 1 || runs[0].Broken != nil || runs[0].HasReplaced() {
+	if err != nil || len(runs) != 1 || runs[0].PlanReadErr != nil || runs[0].HasBegunDestructiveWork() {
 		t.Fatalf("%+v, %v", runs, err)
 	}
 	s.AutoApprove = true
@@ -171,7 +171,7 @@ func withCutRun(t *testing.T, said io.Writer, p *plan.Plan, records ...string) *
 	if err != nil {
 		t.Fatal(err)
 	}
-	run, journal := filepath.Join(s.Journal, "prod", strings.TrimPrefix(digest, "sha256:")), ""
+	run, journal := filepath.Join(s.JournalDir, "prod", strings.TrimPrefix(digest, "sha256:")), ""
 	if err := os.MkdirAll(run, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -205,11 +205,11 @@ func TestLatestTypedAgainRestoresOnce(t *testing.T) {
 		}, `"type":"begin"`, `"type":"intent","step":1`, `"type":"outcome","step":1`, `"type":"intent","step":2`, `"type":"outcome","step":2`)
 		s.AutoApprove = true
 		opts := execution.Options{Request: planning.Request{Restore: asked}, Approval: apply.Approval{Codes: []string{"RQ131"}}}
-		resumed, err := NewRunner(s).Resume(t.Context(), Resumed{}, opts)
+		resumed, err := NewRunner(s).FinishOrCloseInterruptedRuns(t.Context(), Resumed{}, opts)
 		if err != nil || !strings.Contains(said.String(), "Finishing the interrupted run") {
 			t.Fatalf("the run is not finished: %v\n%s", err, &said)
 		}
-		if resumed.Remaining(opts.Request).Restore != "" {
+		if resumed.RemainingRequest(opts.Request).Restore != "" {
 			t.Errorf("the restore of %s is finished, and apply -restore=%s begins it once more\n%s", newestBackup, asked, &said)
 		}
 	}
@@ -249,7 +249,7 @@ func TestWhatIsLeftOutIsNotTriedAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := filepath.Join(s.Journal, "prod", strings.TrimPrefix(digest, "sha256:"))
+	dir := filepath.Join(s.JournalDir, "prod", strings.TrimPrefix(digest, "sha256:"))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -268,7 +268,7 @@ func TestWhatIsLeftOutIsNotTriedAgain(t *testing.T) {
 	if err != nil || len(runs) != 1 {
 		t.Fatalf("%d runs, %v", len(runs), err)
 	}
-	left := execution.Options{Request: planning.Request{Exclude: []string{"volume.pgdata"}}}.Wish().Unwanted(runs[0].Plan)
+	left := execution.Options{Request: planning.Request{Exclude: []string{"volume.pgdata"}}}.RequestForResumeComparison().Unwanted(runs[0].Plan)
 	if !slices.Equal(left, []string{"volume.pgdata"}) || slices.Contains(runs[0].Intended, 2) { // else it would be finished
 		t.Error("volume.pgdata is restored though it was left out")
 	}

@@ -23,28 +23,28 @@ import (
 
 // Runner holds the stages of one workspace. It has no state of its own.
 type Runner struct {
-	Workspace  *workspace.Workspace
-	Interrupts *interrupt.Handler
-	Observer   *observation.Observer
-	Planner    *planning.Planner
-	Executor   *execution.Executor
-	Checker    *healthcheck.Checker
-	Assessor   *assessment.Assessor
-	Notifier   *notify.Notifier
+	Workspace     *workspace.Workspace
+	Interrupts    *interrupt.Handler
+	Observer      *observation.Observer
+	Planner       *planning.Planner
+	Executor      *execution.Executor
+	HealthChecker *healthcheck.Checker
+	Assessor      *assessment.Assessor
+	Notifier      *notify.Notifier
 }
 
 // NewRunner returns the stages for a workspace, which need not be open yet.
 func NewRunner(ws *workspace.Workspace) *Runner {
 	planner, assessor := planning.NewPlanner(ws), assessment.NewAssessor(ws)
 	return &Runner{
-		Workspace:  ws,
-		Interrupts: planner.Interrupts,
-		Observer:   planner.Observer,
-		Planner:    planner,
-		Executor:   execution.NewExecutor(planner, assessor),
-		Checker:    healthcheck.NewChecker(ws, planner.Observer, planner.Interrupts),
-		Assessor:   assessor,
-		Notifier:   notify.New(ws),
+		Workspace:     ws,
+		Interrupts:    planner.Interrupts,
+		Observer:      planner.Observer,
+		Planner:       planner,
+		Executor:      execution.NewExecutor(planner, assessor),
+		HealthChecker: healthcheck.NewChecker(ws, planner.Observer, planner.Interrupts),
+		Assessor:      assessor,
+		Notifier:      notify.New(ws),
 	}
 }
 
@@ -60,7 +60,7 @@ func (r *Runner) Recorder(approvals approval.Given) recording.Recorder {
 func (r *Runner) Observe(
 	ctx context.Context, progress execution.Progress, options observe.Options,
 ) (_ execution.Progress, err error) {
-	progress.Known, err = r.Observer.Refresh(ctx, progress.Known, options)
+	progress.Known, err = r.Observer.ObserveAndUpdateKnowledge(ctx, progress.Known, options)
 	return progress, err
 }
 
@@ -68,32 +68,34 @@ func (r *Runner) Observe(
 func (r *Runner) Plan(
 	ctx context.Context, progress execution.Progress, request planning.Request,
 ) (*plan.Plan, execution.Progress, error) {
-	result, err := r.Planner.PlanToRun(ctx, progress.Basis, request)
+	result, err := r.Planner.PlanUnlessInterrupted(ctx, progress.Basis, request)
 	progress.Basis = result.Basis
 	return result.Plan, progress, err
 }
 
-// PlanWhenIdle is like Plan, but plans again while another run is active on a host. After the waiter's timeout it returns
+// PlanAfterOtherRunsEnd is like Plan, but plans again while another run is active on a host. After the waiter's timeout it returns
 // the plan that names that run.
-func (r *Runner) PlanWhenIdle(
+func (r *Runner) PlanAfterOtherRunsEnd(
 	ctx context.Context, progress execution.Progress, request planning.Request, waiter *locking.Waiter,
 ) (p *plan.Plan, _ execution.Progress, err error) {
 	for {
 		p, progress, err = r.Plan(ctx, progress, request)
-		if err != nil || planning.ActiveRun(p) == "" {
+		if err != nil || planning.DescribeOtherActiveRun(p) == "" {
 			return p, progress, err
 		}
-		hasTimeLeft, err := waiter.Pause(ctx, planning.ActiveRun(p))
+		hasTimeLeft, err := waiter.WaitForNextAttempt(ctx, planning.DescribeOtherActiveRun(p))
 		if err != nil || !hasTimeLeft {
 			return p, progress, err
 		}
 	}
 }
 
-// Outcome returns the input of a verdict on the applications' protection, after a command's runs so far.
-func (r *Runner) Outcome(progress execution.Progress) assessment.Outcome {
-	return r.Assessor.Outcome(progress.Known, progress.GivenUp(), progress.NewBackups())
+// ProtectionVerdictInput returns the input of a verdict on the applications' protection, after a command's runs so far.
+func (r *Runner) ProtectionVerdictInput(progress execution.Progress) assessment.VerdictInput {
+	return r.Assessor.VerdictInput(progress.Known, progress.DataIDsWithAbandonedCopies(), progress.BackupsOfLastPlanRun())
 }
 
-// SendMessages sends the messages and heartbeats for a command's runs so far.
-func (r *Runner) SendMessages(progress execution.Progress) { r.Notifier.Flush(r.Outcome(progress)) }
+// SendNotificationsAndHeartbeats sends the messages and heartbeats for a command's runs so far.
+func (r *Runner) SendNotificationsAndHeartbeats(progress execution.Progress) {
+	r.Notifier.SendQueuedNotifications(r.ProtectionVerdictInput(progress))
+}

@@ -34,9 +34,9 @@ func DeclaredSchedules(cfg *schema.Config) (list []plan.LaterSchedule) {
 	return list
 }
 
-// dueSchedules returns the schedules that a run's plan has announced. It marks those whose data are not all back, unless
+// schedulesAnnouncedByRun returns the schedules that a run's plan has announced. It marks those whose data are not all back, unless
 // the run or a backup in following has stored the data anyway: a scheduled backup can do no further harm then.
-func dueSchedules(cfg *schema.Config, run execution.Run, following []state.Backup) []plan.LaterSchedule {
+func schedulesAnnouncedByRun(cfg *schema.Config, run execution.Run, following []state.Backup) []plan.LaterSchedule {
 	list := slices.Clone(run.Plan.LaterSchedules)
 	for i, l := range list {
 		block := cfg.Backup(l.Backup)
@@ -49,24 +49,24 @@ func dueSchedules(cfg *schema.Config, run execution.Run, following []state.Backu
 	return list
 }
 
-// FinishWithSchedules installs the schedules with which a recovery, a move or the replacement of a host ends. earlier is
+// InstallSchedulesAndJoinErrors installs the schedules with which a recovery, a move or the replacement of a host ends. earlier is
 // what has failed since the swarm was back. It is returned, followed by the error for any missing schedule.
-func (r *Runner) FinishWithSchedules(
+func (r *Runner) InstallSchedulesAndJoinErrors(
 	ctx context.Context, progress execution.Progress, finished *plan.Plan, due []plan.LaterSchedule, earlier error,
 ) (execution.Progress, error) {
-	step := progress.ViewOf(finished).BeginSchedules()
+	step := progress.ViewOfLastRun(finished).BeginScheduleStep()
 	progress, err := r.installSchedules(ctx, progress, due, step)
 	step.End(err)
 	switch {
 	case err == nil:
 		return progress, earlier
-	case interrupt.Is(err):
+	case interrupt.IsInterruptError(err):
 		return progress, errors.Join(earlier, &apply.InterruptedError{
 			Done: "the swarm is back, but its schedule may be missing", Next: "to install it: requeen apply"})
 	}
 	var missing []string
 	for _, l := range due {
-		if !isInstalled(r.Workspace.Config(), progress.Known.Latest, l) {
+		if !isScheduleInstalledAndWorking(r.Workspace.Config(), progress.Known.Latest, l) {
 			missing = append(missing, l.Backup)
 		}
 	}
@@ -83,11 +83,11 @@ func (r *Runner) InstallSchedules(
 
 // installSchedules is InstallSchedules with the numbered step that shows the run. step may be nil.
 func (r *Runner) installSchedules(
-	ctx context.Context, progress execution.Progress, due []plan.LaterSchedule, step *view.LaterStep,
+	ctx context.Context, progress execution.Progress, due []plan.LaterSchedule, step *view.PostPlanStepProgress,
 ) (execution.Progress, error) {
-	p, progress, err := r.Plan(ctx, progress, planning.Request{Schedules: due, IsQuiet: r.Workspace.JSON})
+	p, progress, err := r.Plan(ctx, progress, planning.Request{OnlyInstallSchedules: due, IsQuiet: r.Workspace.JSON})
 	if err == nil && len(p.Steps) > 0 {
-		progress, err = r.executeSchedules(ctx, progress, p, step)
+		progress, err = r.executeScheduleInstallPlan(ctx, progress, p, step)
 		if !errors.Is(err, apply.ErrInterrupted) {
 			// Even a failed step may have started its timer. If this observation fails, the previous one serves.
 			progress, _ = r.Observe(ctx, progress, observe.Options{})
@@ -99,14 +99,14 @@ func (r *Runner) installSchedules(
 	return progress, CheckSchedulesPlanned(r.Workspace, p, due)
 }
 
-// ExecuteSchedules runs a plan that only installs schedules. It needs no review, because a recovery's plan has announced
+// ExecuteScheduleInstallPlan runs a plan that only installs schedules. It needs no review, because a recovery's plan has announced
 // it, or node add asks for it.
-func (r *Runner) ExecuteSchedules(ctx context.Context, progress execution.Progress, p *plan.Plan) (execution.Progress, error) {
-	return r.executeSchedules(ctx, progress, p, nil)
+func (r *Runner) ExecuteScheduleInstallPlan(ctx context.Context, progress execution.Progress, p *plan.Plan) (execution.Progress, error) {
+	return r.executeScheduleInstallPlan(ctx, progress, p, nil)
 }
 
-func (r *Runner) executeSchedules(
-	ctx context.Context, progress execution.Progress, p *plan.Plan, shownAs *view.LaterStep,
+func (r *Runner) executeScheduleInstallPlan(
+	ctx context.Context, progress execution.Progress, p *plan.Plan, shownAs *view.PostPlanStepProgress,
 ) (execution.Progress, error) {
 	for _, step := range p.Steps {
 		if !step.Schedules() {
@@ -117,12 +117,12 @@ func (r *Runner) executeSchedules(
 	if err != nil {
 		return progress, err
 	}
-	job := execution.Job{Encoded: encoded, LaterStep: shownAs}
-	r.announce(job, "Installing the schedule.")
-	err = r.NewLockWaiter().Retry(ctx, func() error {
-		run := r.executeSteps(ctx, progress, job)
+	job := execution.Job{EncodedPlan: encoded, ShownAsLaterStep: shownAs}
+	r.printJobHeading(job, "Installing the schedule.")
+	err = r.NewLockWaiter().RetryWhileLocked(ctx, func() error {
+		run := r.executeStepsAndBackupHooks(ctx, progress, job)
 		run.Purpose = execution.ForSchedules
-		progress = progress.With(run)
+		progress = progress.WithRun(run)
 		return run.Err
 	})
 	return progress, err
@@ -145,8 +145,8 @@ func CheckSchedulesPlanned(ws *workspace.Workspace, p *plan.Plan, due []plan.Lat
 	return causes.Err()
 }
 
-// isInstalled reports whether an observation shows a working schedule on its host. seen may be nil.
-func isInstalled(cfg *schema.Config, seen *state.State, l plan.LaterSchedule) bool {
+// isScheduleInstalledAndWorking reports whether an observation shows a working schedule on its host. seen may be nil.
+func isScheduleInstalledAndWorking(cfg *schema.Config, seen *state.State, l plan.LaterSchedule) bool {
 	if seen == nil || seen.Host(l.Node) == nil {
 		return false
 	}
@@ -177,15 +177,15 @@ func missingSchedulesError(finished *plan.Plan, missing []string, cause, earlier
 		remedy += " Then install the schedule: requeen apply"
 	}
 	code := causes[0].Code
-	if code == "" || locking.IsBlocked(cause) { // a caller that waits for locks would start the recovery again
+	if code == "" || locking.IsLockedByAnotherRun(cause) { // a caller that waits for locks would start the recovery again
 		code = diag.ScheduleUnplaced
 	}
-	return diag.Diagnostic{Severity: diag.Error, Code: code, Summary: describeWhatIsBack(finished, earlier) + ", but " + lack,
+	return diag.Diagnostic{Severity: diag.Error, Code: code, Summary: describeWhatPlanAchieved(finished, earlier) + ", but " + lack,
 		Detail: strings.TrimSpace(strings.Join(slices.Compact(details), " ")), Remedy: strings.Trim(remedy, " .")}
 }
 
-// describeWhatIsBack returns a clause on what a finished plan has achieved, given the error that it has ended with.
-func describeWhatIsBack(finished *plan.Plan, err error) string {
+// describeWhatPlanAchieved returns a clause on what a finished plan has achieved, given the error that it has ended with.
+func describeWhatPlanAchieved(finished *plan.Plan, err error) string {
 	failure, isOfStep := errors.AsType[*apply.RunError](err)
 	servicesFail := isOfStep && (failure.Diag.Code == diag.ServicesDown || failure.Diag.Code == diag.ApplicationsNotBack)
 	awaitsServices := slices.ContainsFunc(finished.Steps, func(s plan.Step) bool { return s.Kind == plan.AwaitServices })

@@ -34,7 +34,7 @@ func TestSchedulesFollowOnceTheSwarmIsBack(t *testing.T) {
 		"a service does not run": {&apply.RunError{Step: 4}, true},
 		"the plan is stale":      {&apply.StaleError{}, false},
 	} {
-		if (execution.Run{Plan: recoveryWithBackup(), Err: c.err}).IsSwarmBack() != c.back {
+		if (execution.Run{Plan: recoveryWithBackup(), Err: c.err}).HasRecoveredSwarmAndData() != c.back {
 			t.Errorf("%s: want %v", name, c.back)
 		}
 	}
@@ -43,11 +43,11 @@ func TestSchedulesFollowOnceTheSwarmIsBack(t *testing.T) {
 func TestOnlyASchedulesOwnDataHoldItBack(t *testing.T) {
 	cfg := &schema.Config{Backups: []schema.Backup{{Name: "apps", Applications: &schema.Applications{}}, {Name: "state"}}}
 	lacking := execution.Run{Plan: recoveryWithBackup(), Result: apply.Result{LacksData: true}}
-	if due := dueSchedules(cfg, lacking, nil); !due[0].LacksData || due[1].LacksData {
+	if due := schedulesAnnouncedByRun(cfg, lacking, nil); !due[0].LacksData || due[1].LacksData {
 		t.Errorf("data are lacking: %+v", due)
 	}
 	made := []state.Backup{{Backup: "apps", Data: []state.BackupData{{}}}}
-	if due := dueSchedules(cfg, lacking, made); due[0].LacksData {
+	if due := schedulesAnnouncedByRun(cfg, lacking, made); due[0].LacksData {
 		t.Errorf("a backup was made all the same: %+v", due)
 	}
 }
@@ -60,7 +60,7 @@ func TestAMissingScheduleIsSaidPlainly(t *testing.T) {
 	}
 	for _, code := range []string{diag.ServicesDown, diag.ApplicationsNotBack} {
 		down := &apply.RunError{Diag: diag.Diagnostic{Code: code}}
-		if d := missingSchedulesError(recoveryWithBackup(), nil, &apply.HeldError{}, down); !strings.HasPrefix(d.Summary, "The swarm is back") || locking.IsBlocked(d) {
+		if d := missingSchedulesError(recoveryWithBackup(), nil, &apply.HeldError{}, down); !strings.HasPrefix(d.Summary, "The swarm is back") || locking.IsLockedByAnotherRun(d) {
 			t.Errorf("%+v", d)
 		}
 	}

@@ -17,14 +17,14 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// AsOfError returns the error for a value of -as-of that can't be used.
-func AsOfError(summary, remedy string) error {
+// InvalidAsOfError returns the error for a value of -as-of that can't be used.
+func InvalidAsOfError(summary, remedy string) error {
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.PastUnreadable, Summary: summary,
 		Detail: "Nothing was done.", Remedy: remedy}
 }
 
-// AsOfFlag returns the flag for a suggested command, with a space before it. It returns "" for an empty value.
-func AsOfFlag(value string) string {
+// AsOfFlagSuffix returns the flag for a suggested command, with a space before it. It returns "" for an empty value.
+func AsOfFlagSuffix(value string) string {
 	if value == "" {
 		return ""
 	}
@@ -62,14 +62,14 @@ func (o *Options) ResolveAsOf(repositories []schema.Repository) error {
 		return nil
 	}
 	prefix, past := splitAsOf(o.AsOf)
-	switch at, isTime := state.ParseBackupTime(past, o.Now().Local()); {
+	switch at, isTime := state.ParseBackupCutoffTime(past, o.Now().Local()); {
 	case isTime && at.After(o.Now()):
-		return AsOfError("-as-of is in the future: "+words.LocalTime(at),
+		return InvalidAsOfError("-as-of is in the future: "+words.LocalTime(at),
 			"name an earlier time. A day without a time of day means the end of that day")
 	case isTime:
 		past = at.UTC().Format(time.RFC3339)
 	case !path.IsAbs(past):
-		return AsOfError(fmt.Sprintf("-as-of %q is neither a time nor an absolute path", past),
+		return InvalidAsOfError(fmt.Sprintf("-as-of %q is neither a time nor an absolute path", past),
 			`write yesterday, 12h, 3d, 2026-03-10, "2026-03-10 14:00", or a snapshot's path`)
 	}
 	o.AsOf = prefix + past
@@ -86,73 +86,73 @@ func (o *Options) ResolveAsOf(repositories []schema.Repository) error {
 	}
 	switch name := strings.TrimSuffix(prefix, "="); {
 	case name != "" && !slices.Contains(names, name):
-		return AsOfError(fmt.Sprintf("-as-of names the unknown repository %q", name),
+		return InvalidAsOfError(fmt.Sprintf("-as-of names the unknown repository %q", name),
 			words.DidYouMean(name, names, "use the name of a repository block, or leave out "+prefix))
 	case len(readable) == 0:
-		return AsOfError("No repository can be read as of "+o.AsOf,
+		return InvalidAsOfError("No repository can be read as of "+o.AsOf,
 			"give a time for an s3:// repository, or a snapshot's path for a file:// or sftp:// one. "+
 				"For other kinds of storage, restore the old versions with the provider's tools")
 	case len(readable) > 1 && path.IsAbs(past):
-		return AsOfError("The snapshot may belong to "+strings.Join(readable, " or "),
+		return InvalidAsOfError("The snapshot may belong to "+strings.Join(readable, " or "),
 			"name its repository: -as-of "+words.Argument(readable[0]+"="+past))
 	}
 	o.Noticef("Reading the backups as of %s.%s Other commands that read them need%s too.\n",
-		past, leftOut, AsOfFlag(o.AsOf))
+		past, leftOut, AsOfFlagSuffix(o.AsOf))
 	return nil
 }
 
-// ReadAsOf switches the repositories to a resolved value of -as-of, or to the present for "". A change replaces the
-// RepositoryView. The returned function switches back.
-func (w *Workspace) ReadAsOf(value string) (switchBack func()) {
+// SwitchRepositoriesToAsOf switches the repositories to a resolved value of -as-of, or to the present for "". A change replaces the
+// DecryptedBackupCache. The returned function switches back.
+func (w *Workspace) SwitchRepositoriesToAsOf(value string) (switchBack func()) {
 	before := w.AsOf
 	if value != before {
-		w.AsOf, w.Arguments = value, nil
-		w.view.isOutdated = true
-		w.view = newRepositoryView()
+		w.AsOf, w.ArgsForAsOfSuggestion = value, nil
+		w.decryptedBackupCache.hasAsOfChanged = true
+		w.decryptedBackupCache = newDecryptedBackupCache()
 		for i, r := range w.config.Repositories {
 			w.config.Repositories[i].AsOf = repositoryAsOf(r, value)
 		}
 	}
-	return func() { w.ReadAsOf(before) }
+	return func() { w.SwitchRepositoriesToAsOf(before) }
 }
 
-// ReadAsPlanned calls ReadAsOf with the value that a plan's steps need. A restore that began without -as-of may be
+// SwitchRepositoriesToPlansAsOf calls SwitchRepositoriesToAsOf with the value that a plan's steps need. A restore that began without -as-of may be
 // continued with it.
-func (w *Workspace) ReadAsPlanned(p *plan.Plan) (switchBack func()) {
-	onlyRestores := len(RestoredBackups(p)) > 0 && !slices.ContainsFunc(p.Steps, plan.Step.Writes)
+func (w *Workspace) SwitchRepositoriesToPlansAsOf(p *plan.Plan) (switchBack func()) {
+	onlyRestores := len(BackupIDsRestoredByPlan(p)) > 0 && !slices.ContainsFunc(p.Steps, plan.Step.Writes)
 	if p.AsOf == "" && onlyRestores {
-		return w.ReadAsOf(w.AsOf)
+		return w.SwitchRepositoriesToAsOf(w.AsOf)
 	}
-	return w.ReadAsOf(p.AsOf)
+	return w.SwitchRepositoriesToAsOf(p.AsOf)
 }
 
-// SuggestAsOf warns that a repository has lost backups, and prints the command that reads it as it was at a time. It
+// SuggestAsOfForLostBackups warns that a repository has lost backups, and prints the command that reads it as it was at a time. It
 // does nothing if at is "".
-func (w *Workspace) SuggestAsOf(name, at string) {
+func (w *Workspace) SuggestAsOfForLostBackups(name, at string) {
 	if at == "" {
 		return
 	}
-	w.asOfCommand = "requeen " + strings.Join(lists.Map(w.Arguments, words.Argument), " ") + AsOfFlag(at)
+	w.suggestedAsOfCommand = "requeen " + strings.Join(lists.Map(w.ArgsForAsOfSuggestion, words.Argument), " ") + AsOfFlagSuffix(at)
 	w.Screen(w.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.OldVersions,
 		Summary: fmt.Sprintf("Repository %q has lost backups, but its bucket has their old versions", name),
 		Detail: "The last backup before the loss was stored at " + at +
 			". After a break-in, see: requeen explain break-in",
-		Remedy: "to read the bucket as it was then:\n  " + w.asOfCommand}})
+		Remedy: "to read the bucket as it was then:\n  " + w.suggestedAsOfCommand}})
 }
 
-// SuggestAsOfOnce calls SuggestAsOf for each declared repository that has lost backups. It does so once, and only if
+// SuggestAsOfOnce calls SuggestAsOfForLostBackups for each declared repository that has lost backups. It does so once, and only if
 // the command accepts -as-of.
 func (w *Workspace) SuggestAsOfOnce(ctx context.Context) {
-	if len(w.Arguments) == 0 {
+	if len(w.ArgsForAsOfSuggestion) == 0 {
 		return
 	}
-	open, _ := w.OpenRepositories(ctx, w.Repository, "") // the command reports that failure
-	for name, repo := range open.Repositories {
-		w.SuggestAsOf(name, repo.AsOfTimeBeforeLoss(ctx))
+	open, _ := w.OpenRepositories(ctx, w.OnlyRepositoryName, "") // the command reports that failure
+	for name, repo := range open.RepositoriesByName {
+		w.SuggestAsOfForLostBackups(name, repo.AsOfTimeBeforeLoss(ctx))
 		_ = repo.Close()
 	}
-	w.Arguments = nil
+	w.ArgsForAsOfSuggestion = nil
 }
 
-// AsOfCommand returns the command that SuggestAsOf has printed, or "".
-func (w *Workspace) AsOfCommand() string { return w.asOfCommand }
+// SuggestedAsOfCommand returns the command that SuggestAsOfForLostBackups has printed, or "".
+func (w *Workspace) SuggestedAsOfCommand() string { return w.suggestedAsOfCommand }

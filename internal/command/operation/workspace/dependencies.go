@@ -21,12 +21,12 @@ import (
 type Dependencies struct {
 	Now     func() time.Time
 	Environ func() []string
-	// Connect prepares the connections to some hosts. It contacts none of them.
-	Connect func([]ssh.Target) (host.Machines, error)
-	// OpenStore opens the storage of a repository. If it is nil, the repository's URL decides.
-	OpenStore store.Opener
-	// IdentityFile, if set, replaces the identity of every encrypted repository.
-	IdentityFile string
+	// PrepareConnections prepares the connections to some hosts. It contacts none of them.
+	PrepareConnections func([]ssh.Target) (host.MachineProvider, error)
+	// OpenRepositoryStorage opens the storage of a repository. If it is nil, the repository's URL decides.
+	OpenRepositoryStorage store.Opener
+	// IdentityFileOverride, if set, replaces the identity of every encrypted repository.
+	IdentityFileOverride string
 	// Cancelled is closed after an interrupt that the caller has caught. No step starts afterwards.
 	Cancelled <-chan struct{}
 
@@ -35,16 +35,16 @@ type Dependencies struct {
 
 // SystemDependencies returns the real clock and environment, ssh, and the storage that repository URLs name.
 func SystemDependencies() Dependencies {
-	return Dependencies{Now: time.Now, Environ: os.Environ, Connect: connectBySSH, prepareHelper: host.PrecomputeHelperDigest}
+	return Dependencies{Now: time.Now, Environ: os.Environ, PrepareConnections: connectBySSH, prepareHelper: host.PrecomputeHelperDigest}
 }
 
-func connectBySSH(targets []ssh.Target) (host.Machines, error) {
+func connectBySSH(targets []ssh.Target) (host.MachineProvider, error) {
 	pool, err := host.NewPool(targets, host.Options{
-		SSHConfig:      os.Getenv("RQ_SSH_CONFIG"),
-		HelperPaths:    os.Getenv("RQ_HELPER"),
-		ResticPath:     os.Getenv("RQ_RESTIC"),
-		DecompressZstd: archive.Unzstd,
-		CompressZstd:   func(to io.Writer, from io.Reader) error { return archive.Compress(to, from, 1) },
+		SSHConfigPath:   os.Getenv("RQ_SSH_CONFIG"),
+		HelperPathList:  os.Getenv("RQ_HELPER"),
+		LocalResticPath: os.Getenv("RQ_RESTIC"),
+		DecompressZstd:  archive.Unzstd,
+		CompressZstd:    func(to io.Writer, from io.Reader) error { return archive.Compress(to, from, 1) },
 	})
 	if err != nil {
 		return nil, err
@@ -52,9 +52,9 @@ func connectBySSH(targets []ssh.Target) (host.Machines, error) {
 	return pool, nil
 }
 
-// ExpectBackup starts preparing the helper program that a backup sends to the hosts, while the command connects and
+// StartPreparingBackupHelper starts preparing the helper program that a backup sends to the hosts, while the command connects and
 // plans.
-func (d Dependencies) ExpectBackup() {
+func (d Dependencies) StartPreparingBackupHelper() {
 	if d.prepareHelper != nil {
 		d.prepareHelper()
 	}
@@ -79,7 +79,7 @@ func (d Dependencies) Getenv(name string) string {
 // RepositoryOptions returns the options that open a declared repository.
 func (d Dependencies) RepositoryOptions(cfg *schema.Config, r schema.Repository, journal string) repository.Options {
 	options := catalog.RepositoryOptions(cfg, r, journal)
-	options.OpenStore = d.OpenStore
+	options.OpenStore = d.OpenRepositoryStorage
 	return options
 }
 

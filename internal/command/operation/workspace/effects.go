@@ -9,28 +9,28 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Effects returns the options with which package effects reaches this configuration's hosts and repositories. They have
+// EffectsOptions returns the options with which package effects reaches this configuration's hosts and repositories. They have
 // none of the callbacks that a run of steps adds.
-func (w *Workspace) Effects() reach.Options {
+func (w *Workspace) EffectsOptions() reach.Options {
 	cfg := w.config
 	o := reach.Options{
-		Pool:                w.pool,
-		Nodes:               map[string]reach.Node{},
-		Repositories:        map[string]repository.Options{},
-		Manifests:           &w.Manifests,
-		Salvage:             w.NewSalvage(cfg.Repositories),
-		HostsAccessDirectly: map[string]bool{},
-		StoresUnlockKey:     escrowByBlock(cfg),
-		ListenAddr:          cfg.Cluster.ListenAddr,
-		DataPathAddr:        cfg.Cluster.DataPathAddr,
+		Pool:                     w.hostConnections,
+		Nodes:                    map[string]reach.Node{},
+		Repositories:             map[string]repository.Options{},
+		ManifestCache:            &w.ManifestCache,
+		Salvage:                  w.NewSalvage(cfg.Repositories),
+		DirectAccessByRepository: map[string]bool{},
+		StoresUnlockKeyByBlock:   storesUnlockKeyByBlock(cfg),
+		ListenAddr:               cfg.Cluster.ListenAddr,
+		DataPathAddr:             cfg.Cluster.DataPathAddr,
 		NewSwarm: reach.SwarmInitOptions{DataPathPort: cfg.Cluster.DataPathPort, DefaultAddrPool: cfg.Cluster.DefaultAddrPool,
 			SubnetSize: cfg.Cluster.DefaultAddrPoolMaskLength},
 		UnlockKeyPlaceholder: schema.WithheldUnlockKey,
 		QuietLock:            cfg.Cluster.QuietLock,
-		ScheduledOn:          w.ScheduledOn,
+		ScheduleNodeName:     w.ScheduleNodeName,
 		Now:                  w.Now,
-		MaxAges:              map[string]time.Duration{},
-		InDrillSandbox:       w.drilled != nil,
+		MaxAgeByBackupBlock:  map[string]time.Duration{},
+		InDrillSandbox:       w.backupBeingDrilled != nil,
 		ConfiguredUnlockKey: func() (string, bool) {
 			key := w.config.Cluster.UnlockKey
 			if !key.Known() {
@@ -42,19 +42,19 @@ func (w *Workspace) Effects() reach.Options {
 	for _, n := range cfg.Nodes {
 		if !n.Connection.None {
 			o.Nodes[n.Name] = reach.Node{Address: n.Address, Manager: n.Role == schema.RoleManager,
-				DockerUnit: n.Engine.Service, MaxDowntime: n.Engine.DownMax, Replaces: n.Replaces}
+				DockerUnit: n.Engine.Service, MaxDockerDowntime: n.Engine.DownMax, ReplacedNodeNames: n.Replaces}
 		}
 	}
 	for _, r := range cfg.Repositories {
 		options := w.RepositoryOptions(cfg, r, w.JournalRoot())
-		options.Upkeep = w.Upkeep
+		options.Upkeep = w.DailyMaintenanceDir
 		o.Repositories[r.Name] = options
 	}
 	for _, b := range cfg.Backups {
-		o.MaxAges[b.Name] = b.MaxAge
-		isDirect, isKnown := o.HostsAccessDirectly[b.Repository]
+		o.MaxAgeByBackupBlock[b.Name] = b.MaxAge
+		isDirect, isKnown := o.DirectAccessByRepository[b.Repository]
 		if b.Incremental && w.AsOf == "" { // a host can read only the present state of a repository
-			o.HostsAccessDirectly[b.Repository] = b.Direct && (isDirect || !isKnown)
+			o.DirectAccessByRepository[b.Repository] = b.Direct && (isDirect || !isKnown)
 		}
 	}
 	for _, file := range cfg.StoredFiles() {
@@ -63,9 +63,9 @@ func (w *Workspace) Effects() reach.Options {
 	return o
 }
 
-// escrowByBlock returns whether each backup block stores the unlock key with its backups. The key "" stands for safety
+// storesUnlockKeyByBlock returns whether each backup block stores the unlock key with its backups. The key "" stands for safety
 // copies, which store it if any block does.
-func escrowByBlock(cfg *schema.Config) map[string]bool {
+func storesUnlockKeyByBlock(cfg *schema.Config) map[string]bool {
 	escrow := map[string]bool{}
 	for _, b := range cfg.Backups {
 		escrow[b.Name] = b.KeyEscrow
@@ -74,17 +74,17 @@ func escrowByBlock(cfg *schema.Config) map[string]bool {
 	return escrow
 }
 
-// SharedWorld returns the effects that cache the backups which they decrypt, until -as-of changes.
-func (w *Workspace) SharedWorld() *effects.World {
-	if w.view.world == nil {
-		w.view.world = effects.New(w.Effects())
+// SharedCachingEffects returns the effects that cache the backups which they decrypt, until -as-of changes.
+func (w *Workspace) SharedCachingEffects() *effects.World {
+	if w.decryptedBackupCache.cachingEffects == nil {
+		w.decryptedBackupCache.cachingEffects = effects.New(w.EffectsOptions())
 	}
-	return w.view.world
+	return w.decryptedBackupCache.cachingEffects
 }
 
-// NewWorld returns new effects, which reuse the backups that SharedWorld has decrypted.
-func (w *Workspace) NewWorld(options reach.Options) *effects.World {
+// NewEffectsWithSharedCache returns new effects, which reuse the backups that SharedCachingEffects has decrypted.
+func (w *Workspace) NewEffectsWithSharedCache(options reach.Options) *effects.World {
 	world := effects.New(options)
-	world.Knows(w.view.world)
+	world.Knows(w.decryptedBackupCache.cachingEffects)
 	return world
 }

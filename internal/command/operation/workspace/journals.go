@@ -15,16 +15,20 @@ import (
 // InterruptedRun is a run that was started on this machine, and whose journal is still open.
 type InterruptedRun struct {
 	apply.Journal
-	Plan   *plan.Plan // nil if Broken is set
-	Digest string
-	Broken error // the reason why the journal's plan can't be read, or nil
+	Plan        *plan.Plan // nil if Broken is set
+	PlanDigest  string
+	PlanReadErr error // the reason why the journal's plan can't be read, or nil
 }
 
-// HasReplaced reports whether the run has begun to replace or destroy something.
-func (r InterruptedRun) HasReplaced() bool { return r.Broken == nil && r.Plan.Replaced(r.Intended) }
+// HasBegunDestructiveWork reports whether the run has begun to replace or destroy something.
+func (r InterruptedRun) HasBegunDestructiveWork() bool {
+	return r.PlanReadErr == nil && r.Plan.Replaced(r.Intended)
+}
 
-// ForComparison returns the run in the form that package asked compares with a new request.
-func (r InterruptedRun) ForComparison() asked.Cut { return asked.Cut{Journal: r.Journal, Plan: r.Plan} }
+// ForResumeComparison returns the run in the form that package asked compares with a new request.
+func (r InterruptedRun) ForResumeComparison() asked.Cut {
+	return asked.Cut{Journal: r.Journal, Plan: r.Plan}
+}
 
 // MoveStage returns the stage of a move that the run carries out, or "".
 func (r InterruptedRun) MoveStage() plan.MoveStage {
@@ -46,8 +50,8 @@ func (w *Workspace) InterruptedRuns() ([]InterruptedRun, error) {
 			continue
 		}
 		run := InterruptedRun{Journal: j}
-		if run.Plan, run.Digest, err = planfile.Decode(j.PlanBytes); err != nil {
-			run.Broken = fmt.Errorf("the journal of an unfinished run in %s: %w", j.Dir, err)
+		if run.Plan, run.PlanDigest, err = planfile.Decode(j.PlanBytes); err != nil {
+			run.PlanReadErr = fmt.Errorf("the journal of an unfinished run in %s: %w", j.Dir, err)
 		}
 		runs = append(runs, run)
 	}
@@ -57,23 +61,23 @@ func (w *Workspace) InterruptedRuns() ([]InterruptedRun, error) {
 // FindInterruptedRun returns the unfinished run of the plan with a digest, or nil if there is none.
 func (w *Workspace) FindInterruptedRun(digest string) (*InterruptedRun, error) {
 	runs, err := w.InterruptedRuns()
-	return lists.FindPointer(runs, func(run *InterruptedRun) bool { return run.Digest == digest }), err
+	return lists.FindPointer(runs, func(run *InterruptedRun) bool { return run.PlanDigest == digest }), err
 }
 
 // InterruptedRunRemedy is the remedy for an interrupted run that has replaced nothing.
 const InterruptedRunRemedy = "Type requeen apply to finish it or clean it up, or requeen abandon to give it up."
 
-// RestoredBackups returns the IDs of the backups from which a plan restores a swarm, objects or data.
-func RestoredBackups(p *plan.Plan) (ids []string) {
+// BackupIDsRestoredByPlan returns the IDs of the backups from which a plan restores a swarm, objects or data.
+func BackupIDsRestoredByPlan(p *plan.Plan) (ids []string) {
 	if p.Recovery != nil && p.Recovery.Rung == plan.RungRestore && p.Recovery.Backup != "" {
 		ids = append(ids, p.Recovery.Backup)
 	}
 	for _, step := range p.Steps {
 		if step.DataRestore != nil {
-			ids = lists.AppendNew(ids, step.DataRestore.Backup)
+			ids = lists.AppendIfAbsent(ids, step.DataRestore.Backup)
 		}
 		if step.Objects != nil {
-			ids = lists.AppendNew(ids, step.Objects.Backup)
+			ids = lists.AppendIfAbsent(ids, step.Objects.Backup)
 		}
 	}
 	return ids

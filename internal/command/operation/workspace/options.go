@@ -21,20 +21,20 @@ type Options struct {
 	Version string
 	// Chdir is the value of -chdir, which suggested commands repeat.
 	Chdir string
-	// Arguments is the command line of a command that accepts -as-of and was typed without it. It is nil for other
+	// ArgsForAsOfSuggestion is the command line of a command that accepts -as-of and was typed without it. It is nil for other
 	// commands, and once -as-of has been suggested.
-	Arguments []string
+	ArgsForAsOfSuggestion []string
 
-	Inputs      []schema.Input // -var and -var-file, in their order
-	State       string         // a file with an observation, which replaces the hosts and repositories
-	Repository  string         // the only repository to work on, or "" for all
-	AsOf        string         // the time or the snapshot at which repositories are read, or "" for the present
-	Journal     string         // the directory of the journals, or "" for the default
-	Timeout     time.Duration  // the timeout for every host, or 0 for the declared ones
-	LockTimeout time.Duration  // how long to wait for another run's lock
-	NoLock      bool           // -lock=false
-	AutoApprove bool           // skips the question, but approves no destructive step
-	JSON        bool
+	VariableInputs      []schema.Input // -var and -var-file, in their order
+	ObservationFilePath string         // a file with an observation, which replaces the hosts and repositories
+	OnlyRepositoryName  string         // the only repository to work on, or "" for all
+	AsOf                string         // the time or the snapshot at which repositories are read, or "" for the present
+	JournalDir          string         // the directory of the journals, or "" for the default
+	HostTimeoutOverride time.Duration  // the timeout for every host, or 0 for the declared ones
+	LockTimeout         time.Duration  // how long to wait for another run's lock
+	NoLock              bool           // -lock=false
+	AutoApprove         bool           // skips the question, but approves no destructive step
+	JSON                bool
 
 	// LintConfig returns warnings that Load prints with those of the configuration. It may be nil.
 	LintConfig func(*schema.Config) diag.Diagnostics
@@ -42,8 +42,8 @@ type Options struct {
 
 // JournalRoot returns the directory of the journals, and of the other records that this machine keeps.
 func (o *Options) JournalRoot() string {
-	if o.Journal != "" {
-		return o.Journal
+	if o.JournalDir != "" {
+		return o.JournalDir
 	}
 	if dir := o.Getenv("XDG_STATE_HOME"); dir != "" {
 		return filepath.Join(dir, "requeen")
@@ -61,22 +61,22 @@ func (o *Options) Warn(summary string, err error) {
 		Detail: err.Error() + ". The backup itself is fine."}})
 }
 
-// Printf writes to standard output, unless the output is JSON.
-func (o *Options) Printf(format string, args ...any) {
+// PrintfUnlessJSON writes to standard output, unless the output is JSON.
+func (o *Options) PrintfUnlessJSON(format string, args ...any) {
 	if !o.JSON {
 		fmt.Fprintf(o.Out, format, args...)
 	}
 }
 
-// Sayf is like Printf, but wraps the text to the terminal's width.
-func (o *Options) Sayf(format string, args ...any) {
+// PrintfWrappedUnlessJSON is like Printf, but wraps the text to the terminal's width.
+func (o *Options) PrintfWrappedUnlessJSON(format string, args ...any) {
 	if !o.JSON {
 		o.Screen(o.Out).Prose(fmt.Sprintf(format, args...))
 	}
 }
 
-// DescribeError returns the summary and the detail of an error as a clause, without its remedy.
-func DescribeError(err error) string {
+// DescribeErrorWithoutRemedy returns the summary and the detail of an error as a clause, without its remedy.
+func DescribeErrorWithoutRemedy(err error) string {
 	d := terminal.ErrorDiagnostics(err)[0]
 	return words.Clause(strings.TrimSpace(words.Sentence(d.Summary) + " " + d.Detail))
 }

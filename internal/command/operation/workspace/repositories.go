@@ -23,8 +23,8 @@ import (
 // BackupRef identifies a backup in one repository.
 type BackupRef struct{ Repository, ID string }
 
-// In returns the backup in an observation, or nil if the observation does not list it.
-func (ref BackupRef) In(st *state.State) *state.Backup {
+// FindInObservation returns the backup in an observation, or nil if the observation does not list it.
+func (ref BackupRef) FindInObservation(st *state.State) *state.Backup {
 	r := st.Repository(ref.Repository)
 	if r == nil {
 		return nil
@@ -32,24 +32,24 @@ func (ref BackupRef) In(st *state.State) *state.Backup {
 	return lists.FindPointer(r.Backups, func(b *state.Backup) bool { return b.ID == ref.ID })
 }
 
-// RepositoryView caches the backups that were decrypted while the repositories are read at one value of -as-of.
-type RepositoryView struct {
-	// Openings holds the result of each attempt to decrypt a backup for a recovery.
-	Openings map[BackupRef]*state.Opening
+// DecryptedBackupCache caches the backups that were decrypted while the repositories are read at one value of -as-of.
+type DecryptedBackupCache struct {
+	// DecryptionResultByBackup holds the result of each attempt to decrypt a backup for a recovery.
+	DecryptionResultByBackup map[BackupRef]*state.Opening
 
-	world      *effects.World // holds the decrypted contents; nil until SharedWorld is called
-	isOutdated bool
+	cachingEffects *effects.World // holds the decrypted contents; nil until SharedCachingEffects is called
+	hasAsOfChanged bool
 }
 
-func newRepositoryView() *RepositoryView {
-	return &RepositoryView{Openings: map[BackupRef]*state.Opening{}}
+func newDecryptedBackupCache() *DecryptedBackupCache {
+	return &DecryptedBackupCache{DecryptionResultByBackup: map[BackupRef]*state.Opening{}}
 }
 
-// IsOutdated reports whether the workspace has since switched to another value of -as-of.
-func (v *RepositoryView) IsOutdated() bool { return v.isOutdated }
+// HasAsOfChanged reports whether the workspace has since switched to another value of -as-of.
+func (v *DecryptedBackupCache) HasAsOfChanged() bool { return v.hasAsOfChanged }
 
-// RepositoryView returns the cache for the current value of -as-of.
-func (w *Workspace) RepositoryView() *RepositoryView { return w.view }
+// DecryptedBackupCache returns the cache for the current value of -as-of.
+func (w *Workspace) DecryptedBackupCache() *DecryptedBackupCache { return w.decryptedBackupCache }
 
 // OpenRepository opens one declared repository.
 func (w *Workspace) OpenRepository(ctx context.Context, r schema.Repository) (*repository.Repository, error) {
@@ -59,12 +59,12 @@ func (w *Workspace) OpenRepository(ctx context.Context, r schema.Repository) (*r
 // OpenRepositories loads the configuration, and opens the repository that only names, or all of them for "". into names
 // the repository in which a backup will be stored, and may be "".
 func (w *Workspace) OpenRepositories(ctx context.Context, only, into string) (catalog.Catalog, error) {
-	err := w.Load()
+	err := w.LoadConfigOnce()
 	if err != nil {
 		return catalog.Catalog{}, err
 	}
-	open := catalog.Catalog{Config: w.config, Repositories: map[string]*repository.Repository{}, Now: w.Now,
-		Notes: w.Err, OnLoss: w.SuggestAsOfOnce}
+	open := catalog.Catalog{Config: w.config, RepositoriesByName: map[string]*repository.Repository{}, Now: w.Now,
+		SkippedBackupNotes: w.Err, OnSuspectedBackupLoss: w.SuggestAsOfOnce}
 	var names []string
 	for _, r := range w.config.Repositories {
 		names = append(names, r.Name)
@@ -72,11 +72,11 @@ func (w *Workspace) OpenRepositories(ctx context.Context, only, into string) (ca
 			continue
 		}
 		options := w.RepositoryOptions(w.config, r, w.JournalRoot())
-		options.NoNewBackups, options.HostPasswords = r.Name != into, w.hostPasswords
+		options.NoNewBackups, options.HostPasswords = r.Name != into, w.fetchResticPasswordsFromHost
 		if r.Name == into {
 			options.AsOf = ""
 		}
-		if open.Repositories[r.Name], err = repository.Open(ctx, options); err != nil {
+		if open.RepositoriesByName[r.Name], err = repository.Open(ctx, options); err != nil {
 			return catalog.Catalog{}, err
 		}
 	}
@@ -86,7 +86,7 @@ func (w *Workspace) OpenRepositories(ctx context.Context, only, into string) (ca
 			Remedy: "add a repository block to the configuration. " +
 				"For a backup that was not made by requeen: requeen backup import FILE"}
 	}
-	if len(open.Repositories) == 0 {
+	if len(open.RepositoriesByName) == 0 {
 		return catalog.Catalog{}, diag.Diagnostic{Severity: diag.Error,
 			Summary: fmt.Sprintf("There is no repository %q", only),
 			Detail:  "The configuration has: " + strings.Join(names, ", "),
@@ -95,34 +95,34 @@ func (w *Workspace) OpenRepositories(ctx context.Context, only, into string) (ca
 	return open, nil
 }
 
-// OpenToRead is like OpenRepositories, but readers take the damaged parts of a backup from another repository.
-func (w *Workspace) OpenToRead(ctx context.Context, only string) (catalog.Catalog, error) {
+// OpenRepositoriesWithSalvage is like OpenRepositories, but readers take the damaged parts of a backup from another repository.
+func (w *Workspace) OpenRepositoriesWithSalvage(ctx context.Context, only string) (catalog.Catalog, error) {
 	open, err := w.OpenRepositories(ctx, only, "")
 	if err != nil {
 		return open, err
 	}
 	salvage := w.NewSalvage(w.config.Repositories)
-	for name, repo := range open.Repositories {
-		open.Repositories[name] = repo.WithSalvage(salvage)
+	for name, repo := range open.RepositoriesByName {
+		open.RepositoriesByName[name] = repo.WithSalvage(salvage)
 	}
 	return open, nil
 }
 
 // NewSalvage returns a Salvage that takes damaged parts from the given repositories, and prints a notice when it does.
-func (w *Workspace) NewSalvage(copies []schema.Repository) *repository.Salvage {
-	salvage := &repository.Salvage{Notify: func(line string) { w.Noticef("%s", line) }}
+func (w *Workspace) NewSalvage(copies []schema.Repository) *repository.SalvageContext {
+	salvage := &repository.SalvageContext{Notify: func(line string) { w.Noticef("%s", line) }}
 	for _, r := range copies {
 		salvage.FallbackRepositories = append(salvage.FallbackRepositories, w.RepositoryOptions(w.config, r, w.JournalRoot()))
 	}
 	return salvage
 }
 
-// hostPasswords asks a host for restic passwords. A command that has the identity never calls it, and never connects.
-func (w *Workspace) hostPasswords(ctx context.Context, node, prefix string) []string {
+// fetchResticPasswordsFromHost asks a host for restic passwords. A command that has the identity never calls it, and never connects.
+func (w *Workspace) fetchResticPasswordsFromHost(ctx context.Context, node, prefix string) []string {
 	if w.Open() != nil {
 		return nil
 	}
-	return reach.New(w.Effects()).ResticPasswordsOnHost(ctx, node, prefix)
+	return reach.New(w.EffectsOptions()).ResticPasswordsOnHost(ctx, node, prefix)
 }
 
 // CanDecrypt reports whether this machine has the keys of a backup: the repository's identity file, and for an
@@ -131,7 +131,7 @@ func CanDecrypt(cfg *schema.Config, r schema.Repository, b *state.Backup) bool {
 	if b.Autolocked && !cfg.Cluster.UnlockKey.Known() && !b.KeyEscrowed() {
 		return false
 	}
-	if b.PlainStored || r.Identity == encryption.EphemeralIdentityPath {
+	if b.PlainStored || r.Identity == encryption.EphemeralIdentityPseudoPath {
 		return true
 	}
 	if r.Identity == "" {

@@ -23,65 +23,65 @@ import (
 type Workspace struct {
 	Options
 
-	// BackupBlock is the only backup block that the command backs up. It is set for backup run.
-	BackupBlock string
-	// ScheduledOn is the node whose schedule has started the command, or "".
-	ScheduledOn string
-	// Upkeep limits the read-back and the pruning of a schedule that runs several times a day.
-	Upkeep repository.DailyTaskDir
-	// Manifests caches the manifests that were read from the repositories.
-	Manifests repository.ManifestCache
+	// OnlyBackupBlockName is the only backup block that the command backs up. It is set for backup run.
+	OnlyBackupBlockName string
+	// ScheduleNodeName is the node whose schedule has started the command, or "".
+	ScheduleNodeName string
+	// DailyMaintenanceDir limits the read-back and the pruning of a schedule that runs several times a day.
+	DailyMaintenanceDir repository.DailyTaskDir
+	// ManifestCache caches the manifests that were read from the repositories.
+	ManifestCache repository.ManifestCache
 
-	config           *schema.Config
-	configBeforeMove *schema.Config // nil unless UseConfigAfterMove has replaced config
-	isDerived        bool
+	config            *schema.Config
+	configBeforeMove  *schema.Config // nil unless UseConfigAfterMove has replaced config
+	hasInjectedConfig bool
 
-	pool     host.Machines // nil before Open, and if recorded is set
-	recorded *state.State
-	drilled  *state.Backup
+	hostConnections     host.MachineProvider // nil before Open, and if recorded is set
+	observationFromFile *state.State
+	backupBeingDrilled  *state.Backup
 
-	view        *RepositoryView
-	asOfCommand string // the command that SuggestAsOf has printed
+	decryptedBackupCache *DecryptedBackupCache
+	suggestedAsOfCommand string // the command that SuggestAsOfForLostBackups has printed
 }
 
 // New returns a workspace that has not loaded its configuration yet.
 func New(options Options) *Workspace {
-	return &Workspace{Options: options, view: newRepositoryView()}
+	return &Workspace{Options: options, decryptedBackupCache: newDecryptedBackupCache()}
 }
 
 // WithConfig returns a workspace for another configuration of the same hosts, such as the source or the target of a
 // move. It borrows the connections, so it must not be closed. It has its own copy of the options, and its own caches.
 func (w *Workspace) WithConfig(cfg *schema.Config) *Workspace {
 	derived := New(w.Options)
-	derived.config, derived.pool, derived.Upkeep = cfg, w.pool, w.Upkeep
-	derived.isDerived = true
-	derived.Arguments = nil // only the command's own workspace suggests -as-of
+	derived.config, derived.hostConnections, derived.DailyMaintenanceDir = cfg, w.hostConnections, w.DailyMaintenanceDir
+	derived.hasInjectedConfig = true
+	derived.ArgsForAsOfSuggestion = nil // only the command's own workspace suggests -as-of
 	return derived
 }
 
-// InSandbox returns a silent workspace for a drill. It reaches only the hosts of pool, and sees only one backup.
-func (w *Workspace) InSandbox(cfg *schema.Config, pool host.Machines, b *state.Backup) *Workspace {
+// ForDrillSandbox returns a silent workspace for a drill. It reaches only the hosts of pool, and sees only one backup.
+func (w *Workspace) ForDrillSandbox(cfg *schema.Config, pool host.MachineProvider, b *state.Backup) *Workspace {
 	sandbox := w.WithConfig(cfg)
-	sandbox.pool, sandbox.drilled = pool, b
+	sandbox.hostConnections, sandbox.backupBeingDrilled = pool, b
 	sandbox.NoLock, sandbox.JSON, sandbox.Out = false, false, io.Discard
 	return sandbox
 }
 
-// Load reads the configuration, unless that is done, and prints its warnings. environ adds to the environment.
-func (w *Workspace) Load(environ ...string) error {
+// LoadConfigOnce reads the configuration, unless that is done, and prints its warnings. environ adds to the environment.
+func (w *Workspace) LoadConfigOnce(environ ...string) error {
 	if w.config != nil {
 		return nil
 	}
-	cfg, ds := schema.Load(".", schema.Options{Inputs: w.Inputs, Environ: append(w.Environ(), environ...)})
+	cfg, ds := schema.Load(".", schema.Options{Inputs: w.VariableInputs, Environ: append(w.Environ(), environ...)})
 	if ds.HasErrors() {
 		return ds
 	}
 	for i := range cfg.Repositories {
-		if r := &cfg.Repositories[i]; w.IdentityFile != "" && !r.Plaintext {
-			r.Identity, r.IsIdentityUnset = w.IdentityFile, false
+		if r := &cfg.Repositories[i]; w.IdentityFileOverride != "" && !r.Plaintext {
+			r.Identity, r.IsIdentityUnset = w.IdentityFileOverride, false
 		}
 	}
-	if err := overrideTimeouts(cfg, w.Timeout); err != nil {
+	if err := overrideTimeouts(cfg, w.HostTimeoutOverride); err != nil {
 		return err
 	}
 	if err := w.ResolveAsOf(cfg.Repositories); err != nil {
@@ -114,39 +114,39 @@ func overrideTimeouts(cfg *schema.Config, timeout time.Duration) error {
 // Open loads the configuration and prepares the connections to its hosts, unless that is done. With the option State it
 // reads that file instead, and prepares no connections, so that no host can be reached.
 func (w *Workspace) Open() (err error) {
-	if err := w.Load(); err != nil || w.pool != nil {
+	if err := w.LoadConfigOnce(); err != nil || w.hostConnections != nil {
 		return err
 	}
-	if w.State == "" {
-		w.pool, err = w.Connect(observe.Targets(w.config.DuringMove()))
+	if w.ObservationFilePath == "" {
+		w.hostConnections, err = w.PrepareConnections(observe.Targets(w.config.DuringMove()))
 		return err
 	}
-	file, err := statefile.Read(w.State)
+	file, err := statefile.Read(w.ObservationFilePath)
 	if err != nil {
 		return err
 	}
-	w.recorded, err = observe.Declared(w.config, file.Observed())
+	w.observationFromFile, err = observe.Declared(w.config, file.Observed())
 	return err
 }
 
 // Close ends the connections to the hosts.
 func (w *Workspace) Close() {
-	if w.pool != nil {
-		w.pool.Close()
+	if w.hostConnections != nil {
+		w.hostConnections.Close()
 	}
 }
 
-// Unload closes the workspace, so that the next Load or Open reads the configuration and connects again.
-func (w *Workspace) Unload() {
+// CloseAndForgetConfig closes the workspace, so that the next Load or Open reads the configuration and connects again.
+func (w *Workspace) CloseAndForgetConfig() {
 	w.Close()
-	w.config, w.pool = nil, nil
+	w.config, w.hostConnections = nil, nil
 }
 
 // Config returns the configuration, or nil before Load.
 func (w *Workspace) Config() *schema.Config { return w.config }
 
-// Declared returns the configuration as it was loaded, even after UseConfigAfterMove.
-func (w *Workspace) Declared() *schema.Config { return cmp.Or(w.configBeforeMove, w.config) }
+// ConfigAsLoaded returns the configuration as it was loaded, even after UseConfigAfterMove.
+func (w *Workspace) ConfigAsLoaded() *schema.Config { return cmp.Or(w.configBeforeMove, w.config) }
 
 // UseConfigAfterMove replaces the configuration with the one that holds once the declared move is finished.
 func (w *Workspace) UseConfigAfterMove() {
@@ -156,17 +156,17 @@ func (w *Workspace) UseConfigAfterMove() {
 	}
 }
 
-// IsDerived reports whether the workspace was given its configuration by WithConfig or InSandbox.
-func (w *Workspace) IsDerived() bool { return w.isDerived }
+// HasInjectedConfig reports whether the workspace was given its configuration by WithConfig or ForDrillSandbox.
+func (w *Workspace) HasInjectedConfig() bool { return w.hasInjectedConfig }
 
-// Pool returns the connections to the hosts. It is nil before Open, and with the option State.
-func (w *Workspace) Pool() host.Machines { return w.pool }
+// HostConnections returns the connections to the hosts. It is nil before Open, and with the option State.
+func (w *Workspace) HostConnections() host.MachineProvider { return w.hostConnections }
 
 // Host returns the connection to a node. The workspace must be open.
-func (w *Workspace) Host(node string) (host.Machine, bool) { return w.pool.Machine(node) }
+func (w *Workspace) Host(node string) (host.Machine, bool) { return w.hostConnections.Machine(node) }
 
-// Recorded returns the observation that Open has read from the file of the option State, or nil.
-func (w *Workspace) Recorded() *state.State { return w.recorded }
+// ObservationFromFile returns the observation that Open has read from the file of the option State, or nil.
+func (w *Workspace) ObservationFromFile() *state.State { return w.observationFromFile }
 
-// Drilled returns the only backup that a sandbox sees, or nil for any other workspace.
-func (w *Workspace) Drilled() *state.Backup { return w.drilled }
+// BackupBeingDrilled returns the only backup that a sandbox sees, or nil for any other workspace.
+func (w *Workspace) BackupBeingDrilled() *state.Backup { return w.backupBeingDrilled }

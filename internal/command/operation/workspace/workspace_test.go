@@ -59,8 +59,8 @@ func TestAsOfFollowsThePlan(t *testing.T) {
 		{"/then", "", plan.Plan{Steps: []plan.Step{{Kind: plan.Verify, Repository: "nas"}}}},
 	} {
 		s := workspacetest.With(t, &schema.Config{Repositories: []schema.Repository{{Name: "nas", URL: "file:///b"}}})
-		s.ReadAsOf(test.typed)
-		back := s.ReadAsPlanned(&test.plan)
+		s.SwitchRepositoriesToAsOf(test.typed)
+		back := s.SwitchRepositoriesToPlansAsOf(&test.plan)
 		during := s.Config().Repositories[0].AsOf
 		if back(); during != test.want || s.Config().Repositories[0].AsOf != test.typed {
 			t.Errorf("with %q the steps read %q, want %q; afterwards %q", test.typed, during, test.want, s.Config().Repositories[0].AsOf)
@@ -73,8 +73,8 @@ func TestHowLongHostsAreWaitedFor(t *testing.T) {
 	workspacetest.EnterConfig(t, "\nnode \"w1\" {\n  address = \"10.0.0.21\"\n  role    = \"worker\"\n}\n")
 	for flag, want := range map[time.Duration][2]time.Duration{0: {7 * time.Minute, 0}, 10 * time.Minute: {10 * time.Minute, 10 * time.Minute}} {
 		s := workspacetest.New(t, io.Discard, io.Discard)
-		s.Timeout = flag
-		if err := s.Load(); err != nil {
+		s.HostTimeoutOverride = flag
+		if err := s.LoadConfigOnce(); err != nil {
 			t.Fatal(err)
 		}
 		if have := [2]time.Duration{s.Config().Node("m1").Connection.Timeout, s.Config().Node("w1").Connection.Timeout}; have != want {
@@ -89,7 +89,7 @@ func TestNamesakesShareNoRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j, err := journal.Open(s.Journal, "swarm", digest, raw, nil)
+	j, err := journal.Open(s.JournalDir, "swarm", digest, raw, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

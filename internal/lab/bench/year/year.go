@@ -54,19 +54,19 @@ func (y *Year) Make(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = repo.Close() }()
-	in, err := repo.OpenIncremental(ctx, "m1", password)
+	in, err := repo.OpenOrCreateNodeRestic(ctx, "m1", password)
 	if err != nil {
 		return err
 	}
-	made, _ := filepath.Glob(filepath.Join(dir, Cluster+layout.ResticSuffix, "node-*")) // the one that was just opened
+	made, _ := filepath.Glob(filepath.Join(dir, Cluster+layout.ResticDirSuffix, "node-*")) // the one that was just opened
 	y.Env = []string{"RESTIC_REPOSITORY=" + made[0], "RESTIC_PASSWORD=" + password, "RESTIC_CACHE_DIR=" + filepath.Join(y.Dir, "restic-cache")}
 	first, err := y.firstNight(ctx, made[0])
 	snapshot := state.Snapshot{Repository: filepath.Base(made[0]), ID: first}
 	for night := 0; night < y.Nights && err == nil; night++ {
 		at := time.Now().AddDate(0, 0, night-y.Nights)
 		if night > 0 {
-			snapshot, err = in.Compose(ctx, &restic.Composition{Host: "m1", Time: at, ChangedFilesSnapshot: first,
-				Folders: []restic.Folder{{Name: folder, Snapshot: snapshot.ID, SnapshotDir: folder, RequiredEntry: top, Changes: y.changes(night, at)}}})
+			snapshot, err = in.ComposeSnapshot(ctx, &restic.Composition{Host: "m1", Time: at, ChangedFilesSnapshotID: first,
+				Folders: []restic.ComposedFolder{{Name: folder, SourceSnapshotID: snapshot.ID, SnapshotDir: folder, RequiredEntryName: top, OverridingEntries: y.changes(night, at)}}})
 		}
 		if err == nil {
 			err = commit(ctx, repo, password, snapshot, at)
@@ -119,7 +119,7 @@ func commit(ctx context.Context, repo *repository.Repository, password string, s
 	if err := archive.WriteTar(&small, []archive.File{{Name: "password", Data: []byte(password), Mode: 0o600}}); err != nil {
 		return err
 	}
-	id := layout.NewID(at, rand.Reader)
+	id := layout.NewBackupID(at, rand.Reader)
 	object, err := repo.PutAhead(ctx, id, "password-node-m1.tar", &small, nil)
 	if err != nil {
 		return err

@@ -38,14 +38,14 @@ func Open(o store.Options) store.Store {
 		if err != nil {
 			return nil, err
 		}
-		return blob.NewBucket(&azureBucket{Driver: object.Driver{ParseResponse: azureAnswer}, client: client}), nil
+		return blob.NewBucket(&azureBucket{DriverBase: object.DriverBase{ParseResponse: azureAnswer}, client: client}), nil
 	}
 	patient := func(ctx context.Context) context.Context {
-		return policy.WithRetryOptions(ctx, policy.RetryOptions{MaxRetries: object.MaxUploadAttempts - 1, RetryDelay: object.Pause, MaxRetryDelay: 15 * object.Pause})
+		return policy.WithRetryOptions(ctx, policy.RetryOptions{MaxRetries: object.MaxPartUploadAttempts - 1, RetryDelay: object.Pause, MaxRetryDelay: 15 * object.Pause})
 	}
 	maxParts := func(context.Context, *blob.Bucket, string) int64 { return azureMaxBlocks }
-	restic := func(_ context.Context, dir string) (map[string]string, error) { return resticSettings(p, dir) }
-	return &object.Store{Service: s, BucketLocation: p, MaxParts: maxParts, OpenBucket: dial, WithUploadRetries: patient, ResticEnvironment: restic}
+	restic := func(_ context.Context, dir string) (map[string]string, error) { return resticEnvironment(p, dir) }
+	return &object.Store{Service: s, BucketLocation: p, MaxUploadParts: maxParts, OpenBucket: dial, WithUploadRetries: patient, ResticEnvironment: restic}
 }
 
 // azureConnection is a connection string, as Azure shows it.
@@ -98,7 +98,7 @@ func azureClient(p object.BucketLocation) (*container.Client, error) {
 		}
 		return made, nil
 	}
-	account := cmp.Or(p.Query.Get("storage_account"), os.Getenv("AZURE_STORAGE_ACCOUNT"), inConnection("AccountName"))
+	account := cmp.Or(p.UnconsumedQuery.Get("storage_account"), os.Getenv("AZURE_STORAGE_ACCOUNT"), inConnection("AccountName"))
 	if account == "" {
 		return nil, repoerr.Plain("the storage account is not known", "write it into the repository's url, ?storage_account=…, or set AZURE_STORAGE_ACCOUNT", nil)
 	}

@@ -35,7 +35,7 @@ func TestBlocksFitTheArchiveAtAzure(t *testing.T) {
 	for name, value := range map[string]string{"ACCOUNT": "", "KEY": "", "SAS_TOKEN": "", "CONNECTION_STRING": "BlobEndpoint=" + server.URL + "/acc;SharedAccessSignature=sv=1&sig=hush"} {
 		t.Setenv("AZURE_STORAGE_"+name, value)
 	}
-	err := store.WriteAll(store.WithSize(ctx, 300<<30), Open(storetest.At(t, "azblob://container")), "prod/x", storetest.Content(3, 9<<20))
+	err := store.WriteAll(store.WithExactSize(ctx, 300<<30), Open(storetest.At(t, "azblob://container")), "prod/x", storetest.Content(3, 9<<20))
 	if err != nil || largest != 8<<20 {
 		t.Errorf("blocks of %d bytes: %v", largest, err)
 	}

@@ -20,13 +20,13 @@ import (
 // azureBucket is a container as a store needs it. The blob library's own bucket would bring all of
 // Google's logins along.
 type azureBucket struct {
-	object.Driver
+	object.DriverBase
 	client *container.Client
 }
 
 // ListPaged gives a page of a listing.
 func (b *azureBucket) ListPaged(ctx context.Context, o *driver.ListOptions) (*driver.ListPage, error) {
-	prefix, from := object.EscapeKey(o.Prefix), string(o.PageToken)
+	prefix, from := object.EscapeParentDirs(o.Prefix), string(o.PageToken)
 	options := &container.ListBlobsHierarchyOptions{Prefix: &prefix}
 	if from != "" {
 		options.Marker = &from
@@ -40,13 +40,13 @@ func (b *azureBucket) ListPaged(ctx context.Context, o *driver.ListOptions) (*dr
 		return nil, errNoAzureListing
 	}
 	for _, p := range r.Segment.BlobPrefixes {
-		page.Objects = append(page.Objects, &driver.ListObject{Key: object.UnescapeKey(given(p.Name)), IsDir: true})
+		page.Objects = append(page.Objects, &driver.ListObject{Key: object.UnescapeParentDirs(given(p.Name)), IsDir: true})
 	}
 	for _, item := range r.Segment.BlobItems {
 		if item.Properties == nil {
 			return nil, errNoAzureListing
 		}
-		page.Objects = append(page.Objects, &driver.ListObject{Key: object.UnescapeKey(given(item.Name)),
+		page.Objects = append(page.Objects, &driver.ListObject{Key: object.UnescapeParentDirs(given(item.Name)),
 			Size: given(item.Properties.ContentLength), ModTime: given(item.Properties.LastModified)})
 	}
 	return page, nil
@@ -67,13 +67,13 @@ func given[T any](p *T) (value T) {
 
 // Delete removes an object.
 func (b *azureBucket) Delete(ctx context.Context, key string, _ *driver.DeleteOptions) error {
-	_, err := b.client.NewBlobClient(object.EscapeKey(key)).Delete(ctx, nil)
+	_, err := b.client.NewBlobClient(object.EscapeParentDirs(key)).Delete(ctx, nil)
 	return err
 }
 
 // NewRangeReader reads length bytes of an object from offset on, or to its end.
 func (b *azureBucket) NewRangeReader(ctx context.Context, key string, offset, length int64, _ *driver.ReaderOptions) (driver.Reader, error) {
-	r, err := b.client.NewBlobClient(object.EscapeKey(key)).DownloadStream(ctx, &blob.DownloadStreamOptions{Range: blob.HTTPRange{Offset: offset, Count: max(length, 0)}})
+	r, err := b.client.NewBlobClient(object.EscapeParentDirs(key)).DownloadStream(ctx, &blob.DownloadStreamOptions{Range: blob.HTTPRange{Offset: offset, Count: max(length, 0)}})
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +98,7 @@ func (b *azureBucket) NewTypedWriter(ctx context.Context, key, kind string, o *d
 		options.AccessConditions = &blob.AccessConditions{ModifiedAccessConditions: &blob.ModifiedAccessConditions{IfNoneMatch: &no}}
 	}
 	return &object.Upload{UploadStream: func(source io.Reader) error {
-		_, err := b.client.NewBlockBlobClient(object.EscapeKey(key)).UploadStream(ctx, source, options)
+		_, err := b.client.NewBlockBlobClient(object.EscapeParentDirs(key)).UploadStream(ctx, source, options)
 		return err
 	}}, nil
 }

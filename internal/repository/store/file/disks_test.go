@@ -29,7 +29,7 @@ func TestADiskOfAMountUnitIsWaitedFor(t *testing.T) {
 	text := func(file string) error { return os.WriteFile(file, []byte("[Mount]\nWhat=nas:/srv\n"), 0o644) }
 	put(vendor, text)
 	enable := func(file string) error { return os.Symlink(vendor, file) }
-	marker := filepath.Join(d.dir, layout.MarkerName)
+	marker := filepath.Join(d.dir, layout.RootMarkerFileName)
 	for _, name := range []string{unit, strings.TrimSuffix(unit, ".mount") + ".automount"} {
 		file := filepath.Join(units, "remote-fs.target.wants", name)
 		put(file, enable)

@@ -34,7 +34,7 @@ const (
 // Others write there too: where one host has everything, its databases and its engine would stop. And a
 // full repository has no room for its lock.
 const (
-	roomLeft  = state.ReservedRepositoryBytes
+	roomLeft  = state.MinFreeRepositoryBytes
 	lookEvery = 64 << 20
 )
 
@@ -54,7 +54,7 @@ type fileStore struct {
 // Open returns the store of a file:// URL. The first write makes its directory.
 func Open(o store.Options) store.Store {
 	s := newFileStore(filepath.Clean(o.URL.Path))
-	s.seen, s.noNewBackups = o.SeenRepositoriesDir, o.NoNewBackups
+	s.seen, s.noNewBackups = o.SeenRepositoriesDir, o.WillStoreNoBackup
 	return timeoutStore{s}
 }
 
@@ -216,10 +216,10 @@ func (s *fileStore) walk(ctx context.Context, dir string, found *[]store.Object)
 // and a file system put some there that only they can read, and no backup is less there for that.
 func foreign(dir string) bool {
 	top, name, _ := strings.Cut(dir, "/")
-	if strings.HasSuffix(top, layout.ResticSuffix) {
+	if strings.HasSuffix(top, layout.ResticDirSuffix) {
 		return strings.ContainsAny(filepath.Base(dir)[:1], "@#.")
 	}
-	_, err := layout.ParseID(name)
+	_, err := layout.ParseBackupIDTime(name)
 	return err != nil && name != layout.LockDir && name != layout.SharedImagesDir
 }
 
@@ -233,7 +233,7 @@ func (s *fileStore) ListNames(_ context.Context, prefix string) ([]string, error
 	}
 	var list []string
 	for _, e := range entries {
-		if prefix != "" || e.Name() != layout.MarkerName {
+		if prefix != "" || e.Name() != layout.RootMarkerFileName {
 			list = append(list, e.Name())
 		}
 	}

@@ -61,7 +61,7 @@ func (s *fileStore) uncovered(marker fs.FileInfo) error {
 		return nil // somebody has said since that the repository lies here
 	}
 	return s.elsewhere("nothing is mounted at "+before+", where the repository's disk or share used to be",
-		"Mount that disk or share", ". If the repository is in this directory now: "+layout.CreateMarkerCommand(s.root))
+		"Mount that disk or share", ". If the repository is in this directory now: "+layout.MarkerCreationShellCommand(s.root))
 }
 
 func (s *fileStore) withoutMarker() (used bool, err error) {
@@ -85,7 +85,7 @@ func (s *fileStore) withoutMarker() (used bool, err error) {
 		return true, nil
 	case remembered:
 		return false, s.elsewhere("its directory is empty, but held backups before",
-			"Mount the repository's disk or share", ". To start a new repository instead: "+layout.CreateMarkerCommand(s.root))
+			"Mount the repository's disk or share", ". To start a new repository instead: "+layout.MarkerCreationShellCommand(s.root))
 	case errors.Is(err, fs.ErrNotExist) && s.disks.wanted(s.root) != "" && s.disks.onRoot(s.root):
 		return false, s.elsewhere("its directory is missing, and nothing is mounted at "+s.disks.wanted(s.root),
 			"Mount the repository's disk or share",
@@ -94,7 +94,7 @@ func (s *fileStore) withoutMarker() (used bool, err error) {
 	return false, nil
 }
 
-func (s *fileStore) markerPath() string { return filepath.Join(s.root, layout.MarkerName) }
+func (s *fileStore) markerPath() string { return filepath.Join(s.root, layout.RootMarkerFileName) }
 
 // elsewhere is an error of a directory that is not the repository. Otherwise is what else can be done than
 // to mount its disk: nothing, for whoever looks for backups where none are.
@@ -143,7 +143,7 @@ func (s *fileStore) CheckWritable(_ context.Context, cluster string) error {
 	if _, err := s.look(); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(existing(s.path(cluster)), layout.ProbeName+"-*")
+	f, err := os.CreateTemp(existing(s.path(cluster)), layout.StorageProbeObjectName+"-*")
 	if err != nil {
 		return err
 	}
@@ -176,7 +176,7 @@ func (s *fileStore) usedBefore() (bool, error) {
 		}
 		inside, err := readDir(filepath.Join(s.root, c.Name()))
 		for _, e := range inside {
-			if _, err := layout.ParseID(e.Name()); err == nil || e.Name() == layout.LockDir {
+			if _, err := layout.ParseBackupIDTime(e.Name()); err == nil || e.Name() == layout.LockDir {
 				return true, nil
 			}
 		}

@@ -44,7 +44,7 @@ func TestARepositoryBesideWhatCantBeRead(t *testing.T) {
 	if used, err := r.usedBefore(); !used || err != nil {
 		t.Errorf("used %v: %v", used, err)
 	}
-	if err := r.begin(); err != nil || !absent(filepath.Join(d.dir, layout.MarkerName)) {
+	if err := r.begin(); err != nil || !absent(filepath.Join(d.dir, layout.RootMarkerFileName)) {
 		t.Errorf("only the cluster's own directory can be written to: %v", err)
 	}
 	if err := r.CheckWritable(t.Context(), "prod"); err != nil {

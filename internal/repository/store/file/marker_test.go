@@ -94,7 +94,7 @@ func TestAnUnmountedRepositoryIsNotEmpty(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.note(d.open().inodeMemory(), "0 2") // a real disk is another device
-	d.refuses("no mount point", "Mount the repository's disk", "touch "+d.dir+"/"+layout.MarkerName)
+	d.refuses("no mount point", "Mount the repository's disk", "touch "+d.dir+"/"+layout.RootMarkerFileName)
 	d.mkdir(d.dir)
 	d.refuses("an empty directory", "held backups before")
 	if err := os.RemoveAll(filepath.Dir(d.dir)); err != nil {
@@ -116,7 +116,7 @@ func TestARepositoryBeginsAnewWhenItIsSaid(t *testing.T) {
 	d.remove("")
 	d.refuses("a removed directory")
 	d.mkdir(d.dir)
-	if err := os.WriteFile(filepath.Join(d.dir, layout.MarkerName), nil, 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(d.dir, layout.RootMarkerFileName), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if list, err := d.open().List(ctx, "prod/"); err != nil || len(list) != 0 {
@@ -135,13 +135,13 @@ func TestARepositoryWithoutMarkerIsKnownByItsBackups(t *testing.T) {
 		if first, err := r.FirstUse(); first != nil || err != nil {
 			t.Errorf("with %s: %+v, %v", there, first, err)
 		}
-		if !absent(filepath.Join(d.dir, layout.MarkerName)) {
+		if !absent(filepath.Join(d.dir, layout.RootMarkerFileName)) {
 			t.Error("looking wrote a marker")
 		}
 		if err := r.CreateOnce(ctx, "prod/lock/000001.json", nil); err != nil {
 			t.Fatal(err)
 		}
-		if absent(filepath.Join(d.dir, layout.MarkerName)) {
+		if absent(filepath.Join(d.dir, layout.RootMarkerFileName)) {
 			t.Error("a lock wrote no marker")
 		}
 	}
@@ -157,7 +157,7 @@ func TestADiskOfTheTableIsWaitedFor(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.refuses("a share that is not mounted", "nothing is mounted at "+disk)
-	if err := os.WriteFile(filepath.Join(d.dir, layout.MarkerName), nil, 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(d.dir, layout.RootMarkerFileName), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
 	d.refuses("with what was there before the share", "nothing is mounted at "+disk)
@@ -185,9 +185,9 @@ func TestWhatAMountCoversIsNotTheRepository(t *testing.T) {
 		}
 	}
 	write(disk, time.Now().Add(time.Minute)) // as a look at the mounted disk has noted it
-	d.refuses("the copy below the mount point", "nothing is mounted at "+disk, "touch "+d.dir+"/"+layout.MarkerName)
+	d.refuses("the copy below the mount point", "nothing is mounted at "+disk, "touch "+d.dir+"/"+layout.RootMarkerFileName)
 	write(disk, time.Now().Add(-time.Minute))
-	if err := os.Chtimes(filepath.Join(d.dir, layout.MarkerName), time.Time{}, time.Now()); err != nil {
+	if err := os.Chtimes(filepath.Join(d.dir, layout.RootMarkerFileName), time.Time{}, time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	if list, err := d.open().List(ctx, "prod/"); err != nil || len(list) != 1 {
@@ -235,8 +235,8 @@ func TestMountPoint(t *testing.T) {
 // What is to be typed works also where a path has a space.
 func TestTouchCommand(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "it's a disk")
-	if out, err := exec.Command("sh", "-c", layout.CreateMarkerCommand(dir)).CombinedOutput(); err != nil || absent(filepath.Join(dir, layout.MarkerName)) {
-		t.Errorf("%s: %v\n%s", layout.CreateMarkerCommand(dir), err, out)
+	if out, err := exec.Command("sh", "-c", layout.MarkerCreationShellCommand(dir)).CombinedOutput(); err != nil || absent(filepath.Join(dir, layout.RootMarkerFileName)) {
+		t.Errorf("%s: %v\n%s", layout.MarkerCreationShellCommand(dir), err, out)
 	}
 }
 

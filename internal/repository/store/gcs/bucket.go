@@ -25,7 +25,7 @@ import (
 // googleBucket speaks the JSON interface of Google Cloud Storage, as far as a store needs it.
 // Google's own library brings a service mesh along, which would be half of the program.
 type googleBucket struct {
-	object.Driver
+	object.DriverBase
 	server string
 	name   string
 	client *http.Client
@@ -39,7 +39,7 @@ func (b *googleBucket) objects() string {
 }
 
 func (b *googleBucket) object(key string) string {
-	return b.objects() + "/" + url.PathEscape(object.EscapeKey(key))
+	return b.objects() + "/" + url.PathEscape(object.EscapeParentDirs(key))
 }
 
 // googleRefusal is an answer that is none of the expected ones.
@@ -131,7 +131,7 @@ func (o googleObject) kept() time.Time {
 
 // ListPaged gives a page of a listing.
 func (b *googleBucket) ListPaged(ctx context.Context, o *driver.ListOptions) (*driver.ListPage, error) {
-	query := url.Values{"prefix": {object.EscapeKey(o.Prefix)}, "delimiter": {o.Delimiter}, "pageToken": {string(o.PageToken)}}
+	query := url.Values{"prefix": {object.EscapeParentDirs(o.Prefix)}, "delimiter": {o.Delimiter}, "pageToken": {string(o.PageToken)}}
 	r, err := b.ask(ctx, googleTries, http.MethodGet, b.objects()+"?"+query.Encode(), nil, nil, http.StatusOK)
 	if err != nil {
 		return nil, noGoogleBucket(err)
@@ -148,14 +148,14 @@ func (b *googleBucket) ListPaged(ctx context.Context, o *driver.ListOptions) (*d
 	}
 	page := &driver.ListPage{NextPageToken: []byte(listing.NextPageToken)}
 	for _, prefix := range listing.Prefixes {
-		page.Objects = append(page.Objects, &driver.ListObject{Key: object.UnescapeKey(prefix), IsDir: true})
+		page.Objects = append(page.Objects, &driver.ListObject{Key: object.UnescapeParentDirs(prefix), IsDir: true})
 	}
 	for _, item := range listing.Items {
 		size, err := strconv.ParseInt(item.Size, 10, 64)
 		if err != nil {
 			return nil, errors.Join(errNoGoogleListing, err)
 		}
-		page.Objects = append(page.Objects, &driver.ListObject{Key: object.UnescapeKey(item.Name), Size: size, ModTime: item.Updated, AsFunc: func(as any) bool {
+		page.Objects = append(page.Objects, &driver.ListObject{Key: object.UnescapeParentDirs(item.Name), Size: size, ModTime: item.Updated, AsFunc: func(as any) bool {
 			kept, ok := as.(*time.Time)
 			if ok {
 				*kept = item.kept()
@@ -236,7 +236,7 @@ type googleUpload struct {
 
 // NewTypedWriter begins nothing yet.
 func (b *googleBucket) NewTypedWriter(ctx context.Context, key, _ string, o *driver.WriterOptions) (driver.Writer, error) {
-	query := url.Values{"name": {object.EscapeKey(key)}}
+	query := url.Values{"name": {object.EscapeParentDirs(key)}}
 	if o.IfNotExist {
 		query.Set("ifGenerationMatch", "0")
 	}
@@ -275,7 +275,7 @@ func (u *googleUpload) address(kind string) string {
 }
 
 func (u *googleUpload) whole(content []byte) error {
-	r, err := u.bucket.ask(u.ctx, object.MaxUploadAttempts, http.MethodPost, u.address("media"), map[string]string{"Content-Type": object.ContentType}, content, http.StatusOK)
+	r, err := u.bucket.ask(u.ctx, object.MaxPartUploadAttempts, http.MethodPost, u.address("media"), map[string]string{"Content-Type": object.ContentType}, content, http.StatusOK)
 	if err != nil {
 		return noGoogleBucket(err)
 	}
@@ -284,7 +284,7 @@ func (u *googleUpload) whole(content []byte) error {
 
 // begin gives the address to which the parts are sent.
 func (u *googleUpload) begin() (string, error) {
-	r, err := u.bucket.ask(u.ctx, object.MaxUploadAttempts, http.MethodPost, u.address("resumable"), map[string]string{"X-Upload-Content-Type": object.ContentType}, nil, http.StatusOK)
+	r, err := u.bucket.ask(u.ctx, object.MaxPartUploadAttempts, http.MethodPost, u.address("resumable"), map[string]string{"X-Upload-Content-Type": object.ContentType}, nil, http.StatusOK)
 	if err != nil {
 		return "", noGoogleBucket(err)
 	}
@@ -328,7 +328,7 @@ func (u *googleUpload) send(session string, part []byte, at int64, last bool) er
 		case !passing(err):
 			return err
 		}
-		if failed++; failed == object.MaxUploadAttempts {
+		if failed++; failed == object.MaxPartUploadAttempts {
 			return err
 		}
 		if err := wait.Sleep(u.ctx, object.PauseBefore(failed)); err != nil {

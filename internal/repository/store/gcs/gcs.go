@@ -38,7 +38,7 @@ func Open(o store.Options) store.Store {
 		return blob.NewBucket(bucket), nil
 	}
 	restic := func(ctx context.Context, dir string) (map[string]string, error) {
-		return resticSettings(ctx, p.Name, dir)
+		return resticEnvironment(ctx, p.Name, dir)
 	}
 	return &object.Store{
 		Service:        object.Service{Bucket: "bucket " + p.Name, Login: credentialsHint, Answered: parseErrorResponse},
@@ -47,7 +47,7 @@ func Open(o store.Options) store.Store {
 }
 
 func openGoogleBucket(ctx context.Context, name string) (*googleBucket, error) {
-	b := &googleBucket{Driver: object.Driver{ParseResponse: parseErrorResponse}, name: name, client: &http.Client{
+	b := &googleBucket{DriverBase: object.DriverBase{ParseResponse: parseErrorResponse}, name: name, client: &http.Client{
 		Transport: object.NewTransport(),
 		// Redirects are not followed, so that the token reaches no other server.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

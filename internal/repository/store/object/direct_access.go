@@ -11,7 +11,7 @@ import (
 // ResticSettings returns the environment variables with which restic on a host uses dir in the bucket as its
 // repository.
 func (s *Store) ResticSettings(ctx context.Context, dir string) (map[string]string, error) {
-	settings, err := s.ResticEnvironment(ctx, s.Prefix+dir)
+	settings, err := s.ResticEnvironment(ctx, s.KeyPrefix+dir)
 	if err != nil {
 		return nil, s.Service.Explain(err)
 	}
@@ -28,7 +28,7 @@ func (s *Store) TrustedCAs(ctx context.Context) ([]byte, error) {
 }
 
 // SignedLink returns a signed URL from which an object can be downloaded until life has passed. It returns
-// errors.ErrUnsupported if the provider can't sign URLs.
+// errors.ErrBackupAPIUnsupported if the provider can't sign URLs.
 func (s *Store) SignedLink(ctx context.Context, key string, life time.Duration) (string, error) {
 	if !s.CanSignURLs {
 		return "", errors.ErrUnsupported
@@ -37,5 +37,5 @@ func (s *Store) SignedLink(ctx context.Context, key string, life time.Duration) 
 	if err != nil {
 		return "", err
 	}
-	return bucket.SignedURL(ctx, s.Prefix+key, &blob.SignedURLOptions{Expiry: life})
+	return bucket.SignedURL(ctx, s.KeyPrefix+key, &blob.SignedURLOptions{Expiry: life})
 }

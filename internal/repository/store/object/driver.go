@@ -10,8 +10,8 @@ import (
 	"gocloud.dev/gcerrors"
 )
 
-// Driver implements the methods that requeen's own gocloud.dev/blob drivers have in common.
-type Driver struct {
+// DriverBase implements the methods that requeen's own gocloud.dev/blob drivers have in common.
+type DriverBase struct {
 	// The embedded Bucket is nil. It only supplies the methods that a Store never calls.
 	driver.Bucket
 	// ParseResponse extracts the server's response from an error. It returns false if the error contains none.
@@ -19,16 +19,16 @@ type Driver struct {
 }
 
 // Close implements driver.Bucket, and does nothing.
-func (Driver) Close() error { return nil }
+func (DriverBase) Close() error { return nil }
 
 // As implements driver.Bucket. It returns false, because the driver exposes no provider-specific types.
-func (Driver) As(any) bool { return false }
+func (DriverBase) As(any) bool { return false }
 
 // ErrorAs implements driver.Bucket. It returns false, because errors.As already works on the driver's errors.
-func (Driver) ErrorAs(error, any) bool { return false }
+func (DriverBase) ErrorAs(error, any) bool { return false }
 
 // ErrorCode classifies an error for the blob library as NotFound, FailedPrecondition or Unknown.
-func (d Driver) ErrorCode(err error) gcerrors.ErrorCode {
+func (d DriverBase) ErrorCode(err error) gcerrors.ErrorCode {
 	switch response, _ := d.ParseResponse(err); {
 	case response.Status == http.StatusNotFound:
 		return gcerrors.NotFound
@@ -66,7 +66,7 @@ func (u *Upload) Upload(source io.Reader) error {
 // Close returns the error of the upload. The blob library classifies only errors that Close returns.
 func (u *Upload) Close() error { return u.err }
 
-// Write always returns errors.ErrUnsupported, because a Store passes its data to Upload instead.
+// Write always returns errors.ErrBackupAPIUnsupported, because a Store passes its data to Upload instead.
 func (u *Upload) Write([]byte) (int, error) { return 0, errors.ErrUnsupported }
 
 // Google's and Azure's servers drop "../" from object names, so keys are stored there with that sequence escaped.
@@ -75,12 +75,12 @@ const (
 	escapedParentDirSequence = "..__0x2f__"
 )
 
-// EscapeKey escapes each "../" in a key, which Google's and Azure's servers would otherwise drop.
-func EscapeKey(key string) string {
+// EscapeParentDirs escapes each "../" in a key, which Google's and Azure's servers would otherwise drop.
+func EscapeParentDirs(key string) string {
 	return strings.ReplaceAll(key, parentDirSequence, escapedParentDirSequence)
 }
 
-// UnescapeKey restores each "../" that EscapeKey has escaped in an object's name.
-func UnescapeKey(stored string) string {
+// UnescapeParentDirs restores each "../" that EscapeParentDirs has escaped in an object's name.
+func UnescapeParentDirs(stored string) string {
 	return strings.ReplaceAll(stored, escapedParentDirSequence, parentDirSequence)
 }

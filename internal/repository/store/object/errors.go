@@ -236,18 +236,18 @@ func (a Answer) conflicts() bool {
 	return a.Code == "ConditionalRequestConflict" || a.Status == http.StatusConflict
 }
 
-// refusal returns store.ErrProtected or store.ErrDeclined for an answer that refuses a change for good,
+// refusal returns store.ErrUnderRetention or store.ErrChangeDeclined for an answer that refuses a change for good,
 // repoerr.ErrAway for that of a server that is busy or of its proxy, else nil.
 func (a Answer) refusal() error {
 	if a.keeps() {
-		return store.ErrProtected
+		return store.ErrUnderRetention
 	}
 	if a.IsLimit() {
 		return nil
 	}
 	switch a.Status {
 	case http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusConflict, http.StatusPreconditionFailed:
-		return store.ErrDeclined
+		return store.ErrChangeDeclined
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		return repoerr.ErrAway
 	}

@@ -12,5 +12,5 @@ import (
 func newMemoryStore(prefix string) *Store {
 	bucket := memblob.OpenBucket(nil)
 	silent := func(error) (Answer, bool) { return Answer{}, false }
-	return &Store{BucketLocation: BucketLocation{Prefix: prefix}, Service: Service{Answered: silent}, OpenBucket: func(context.Context) (*blob.Bucket, error) { return bucket, nil }}
+	return &Store{BucketLocation: BucketLocation{KeyPrefix: prefix}, Service: Service{Answered: silent}, OpenBucket: func(context.Context) (*blob.Bucket, error) { return bucket, nil }}
 }

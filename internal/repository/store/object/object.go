@@ -34,22 +34,22 @@ import (
 type Store struct {
 	Service Service
 	BucketLocation
-	// MaxParts returns the maximum number of parts in a multipart upload. It is nil if there is no limit.
-	MaxParts func(ctx context.Context, b *blob.Bucket, key string) int64
+	// MaxUploadParts returns the maximum number of parts in a multipart upload. It is nil if there is no limit.
+	MaxUploadParts func(ctx context.Context, b *blob.Bucket, key string) int64
 	// OpenBucket opens the bucket. It may read credentials from their usual locations, but defers all network requests that
 	// can wait.
 	OpenBucket func(context.Context) (*blob.Bucket, error)
-	// ProbeDeletionSafety implements ProbeSafety, and receives keys that include the store's prefix. It is nil if the
+	// ProbeDeletionProtection implements ProbeSafety, and receives keys that include the store's prefix. It is nil if the
 	// provider has no such test.
-	ProbeDeletionSafety func(ctx context.Context, b *blob.Bucket, key string, dirs []string) state.Safety
+	ProbeDeletionProtection func(ctx context.Context, b *blob.Bucket, key string, dirs []string) state.Safety
 	// BeforeList is passed to every listing as blob.ListOptions.BeforeList, so that the provider can validate the
 	// server's response.
 	BeforeList func(as func(any) bool) error
-	// NewBeforeWrite returns the blob.WriterOptions.BeforeWrite hook for an upload with the given part size. It is nil
+	// NewBeforeWriteHook returns the blob.WriterOptions.BeforeWrite hook for an upload with the given part size. It is nil
 	// if uploads need no setup.
-	NewBeforeWrite func(b *blob.Bucket, part int64) func(as func(any) bool) error
+	NewBeforeWriteHook func(b *blob.Bucket, part int64) func(as func(any) bool) error
 	// WithUploadRetries returns a context that makes the provider's library retry an upload for longer. It is nil if
-	// NewBeforeWrite or the library itself takes care of that.
+	// NewBeforeWriteHook or the library itself takes care of that.
 	WithUploadRetries func(context.Context) context.Context
 	// AbortUploads aborts the unfinished uploads below prefix that isAbandoned selects, and returns their keys. It is
 	// nil if the provider expires such uploads by itself.
@@ -62,9 +62,9 @@ type Store struct {
 	// PutSingleRequest stores an object with a single request that carries checksums. It is nil if the provider is sent
 	// no checksums.
 	PutSingleRequest func(ctx context.Context, b *blob.Bucket, key string, content []byte, sums Checksums) error
-	// IgnoredRange reports whether the server ignored a range request and is sending the object from its start. It is
+	// WasRangeIgnored reports whether the server ignored a range request and is sending the object from its start. It is
 	// nil if the provider's driver treats that as an error.
-	IgnoredRange func(*blob.Reader) bool
+	WasRangeIgnored func(*blob.Reader) bool
 	// ListVersions returns the object versions below prefix, newest first for each key. It is nil if versions can't be
 	// read from the provider.
 	ListVersions func(ctx context.Context, b *blob.Bucket, bucket, prefix string) ([]store.Version, error)
@@ -118,7 +118,7 @@ func (s *Store) OpenRange(ctx context.Context, key string, offset, length int64)
 	}
 	var in *blob.Reader
 	err = s.callConfirmingNotFound(ctx, bucket, key, func() (err error) {
-		in, err = bucket.NewRangeReader(ctx, s.Prefix+key, offset, length, nil)
+		in, err = bucket.NewRangeReader(ctx, s.KeyPrefix+key, offset, length, nil)
 		return err
 	})
 	if err != nil {
@@ -163,23 +163,23 @@ func (s *Store) callConfirmingNotFound(ctx context.Context, bucket *blob.Bucket,
 }
 
 func (s *Store) isListed(ctx context.Context, bucket *blob.Bucket, key string) (bool, error) {
-	found, err := s.listWithRetries(ctx, bucket, &blob.ListOptions{Prefix: s.Prefix + key})
-	return slices.ContainsFunc(found, func(o *blob.ListObject) bool { return o.Key == s.Prefix+key }), err
+	found, err := s.listWithRetries(ctx, bucket, &blob.ListOptions{Prefix: s.KeyPrefix + key})
+	return slices.ContainsFunc(found, func(o *blob.ListObject) bool { return o.Key == s.KeyPrefix+key }), err
 }
 
-// busyListingRetryLimit is how long a listing that a run needs is retried while the server is busy. It is much shorter
+// busyListingRetryTimeout is how long a listing that a run needs is retried while the server is busy. It is much shorter
 // than the limit for transfers (Patience), because it also delays a recovery that could do without the repository.
-const busyListingRetryLimit = 30 * time.Second
+const busyListingRetryTimeout = 30 * time.Second
 
 // listWithRetries returns all entries of a listing. If the store was opened to retry listings, it retries for up to
-// busyListingRetryLimit while the server is busy.
+// busyListingRetryTimeout while the server is busy.
 func (s *Store) listWithRetries(ctx context.Context, bucket *blob.Bucket, o *blob.ListOptions) ([]*blob.ListObject, error) {
 	for began, try := time.Now(), 1; ; try++ {
 		list, err := s.listOnce(ctx, bucket, o)
 		response, _ := s.Service.Answered(err)
 		busy := response.Status >= http.StatusInternalServerError || response.Status == http.StatusTooManyRequests
 		mayRetry := err != nil && s.retriesBusyListings && busy
-		if !mayRetry || time.Since(began) > busyListingRetryLimit {
+		if !mayRetry || time.Since(began) > busyListingRetryTimeout {
 			return list, s.Service.Explain(err)
 		}
 		if err := wait.Sleep(ctx, PauseBefore(try)); err != nil {
@@ -209,13 +209,13 @@ func (s *Store) List(ctx context.Context, prefix string) ([]store.Object, error)
 	if err != nil {
 		return nil, err
 	}
-	all, err := s.listWithRetries(ctx, bucket, &blob.ListOptions{Prefix: s.Prefix + prefix})
+	all, err := s.listWithRetries(ctx, bucket, &blob.ListOptions{Prefix: s.KeyPrefix + prefix})
 	if err != nil {
 		return nil, err
 	}
 	var found []store.Object
 	for _, o := range all {
-		key := strings.TrimPrefix(o.Key, s.Prefix)
+		key := strings.TrimPrefix(o.Key, s.KeyPrefix)
 		if strings.HasSuffix(key, "/") {
 			continue // a placeholder for a folder, as web consoles create them
 		}
@@ -235,13 +235,13 @@ func (s *Store) ListNames(ctx context.Context, prefix string) ([]string, error) 
 	if err != nil {
 		return nil, err
 	}
-	all, err := s.listWithRetries(ctx, bucket, &blob.ListOptions{Prefix: s.Prefix + prefix, Delimiter: "/"})
+	all, err := s.listWithRetries(ctx, bucket, &blob.ListOptions{Prefix: s.KeyPrefix + prefix, Delimiter: "/"})
 	if err != nil {
 		return nil, err
 	}
 	var list []string
 	for _, o := range all {
-		if key := strings.TrimPrefix(o.Key, s.Prefix+prefix); key != "" {
+		if key := strings.TrimPrefix(o.Key, s.KeyPrefix+prefix); key != "" {
 			list = append(list, path.Base(key))
 		}
 	}
@@ -255,10 +255,10 @@ func (s *Store) Remove(ctx context.Context, key string) error {
 	if err != nil {
 		return err
 	}
-	if s.TryDelete != nil && s.TryDelete(ctx, bucket, s.Prefix+key) {
+	if s.TryDelete != nil && s.TryDelete(ctx, bucket, s.KeyPrefix+key) {
 		return nil
 	}
-	err = s.callConfirmingNotFound(ctx, bucket, key, func() error { return bucket.Delete(ctx, s.Prefix+key) })
+	err = s.callConfirmingNotFound(ctx, bucket, key, func() error { return bucket.Delete(ctx, s.KeyPrefix+key) })
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -284,11 +284,11 @@ func (s *Store) AbortAbandonedUploads(
 	if err != nil {
 		return nil, err
 	}
-	aborted, err := s.AbortUploads(ctx, bucket, s.Prefix+prefix, func(key string, begun time.Time) bool {
-		return isAbandoned(strings.TrimPrefix(key, s.Prefix), begun)
+	aborted, err := s.AbortUploads(ctx, bucket, s.KeyPrefix+prefix, func(key string, begun time.Time) bool {
+		return isAbandoned(strings.TrimPrefix(key, s.KeyPrefix), begun)
 	})
 	for i := range aborted {
-		aborted[i] = strings.TrimPrefix(aborted[i], s.Prefix)
+		aborted[i] = strings.TrimPrefix(aborted[i], s.KeyPrefix)
 	}
 	if a, _ := s.Service.Answered(err); a.notBuilt() || a.Status == http.StatusForbidden {
 		return aborted, nil
@@ -310,28 +310,28 @@ type BucketLocation struct {
 	Name                string     // the name of the bucket
 	retriesBusyListings bool       // whether listings are retried for longer than the library retries them
 	minPartSize         int64      // the minimum size of an upload's parts in bytes, from the parameter part_size
-	Prefix              string     // the start of every key: "" or "some/path/"
-	Query               url.Values // the URL's parameters that have not been consumed yet
+	KeyPrefix           string     // the start of every key: "" or "some/path/"
+	UnconsumedQuery     url.Values // the URL's parameters that have not been consumed yet
 }
 
 // ParseLocation extracts the bucket, the key prefix and the parameters from the URL in a store's options.
 func ParseLocation(o store.Options) BucketLocation {
 	p := BucketLocation{
-		redactedURL: o.RedactedURL, Name: o.URL.Host, Prefix: strings.Trim(o.URL.Path, "/"), Query: o.URL.Query(),
+		redactedURL: o.RedactedURL, Name: o.URL.Host, KeyPrefix: strings.Trim(o.URL.Path, "/"), UnconsumedQuery: o.URL.Query(),
 		retriesBusyListings: o.RetryBusyListings,
 	}
 	mebibytes, _ := strconv.ParseInt(p.TakeParameter("part_size"), 10, 64) // repourl has validated the value
 	p.minPartSize = mebibytes << 20
-	if p.Prefix != "" {
-		p.Prefix += "/"
+	if p.KeyPrefix != "" {
+		p.KeyPrefix += "/"
 	}
 	return p
 }
 
 // TakeParameter returns the value of a URL parameter and removes the parameter from Query, to mark it as handled.
 func (p BucketLocation) TakeParameter(name string) string {
-	value := p.Query.Get(name)
-	p.Query.Del(name)
+	value := p.UnconsumedQuery.Get(name)
+	p.UnconsumedQuery.Del(name)
 	return value
 }
 
@@ -359,19 +359,19 @@ func (s *Store) ListRootNames(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	namePrefix := "2"
-	if _, err := layout.ParseID(path.Base(s.Prefix)); err == nil {
+	if _, err := layout.ParseBackupIDTime(path.Base(s.KeyPrefix)); err == nil {
 		namePrefix = layout.ManifestName
 	}
 	var names []string
 	for page := blob.FirstPageToken; len(page) > 0 && len(names) == 0; { // an empty page need not be the last one
 		var list []*blob.ListObject
 		list, page, err = bucket.ListPage(ctx, page, 1000,
-			&blob.ListOptions{Prefix: s.Prefix + namePrefix, Delimiter: "/", BeforeList: s.BeforeList})
+			&blob.ListOptions{Prefix: s.KeyPrefix + namePrefix, Delimiter: "/", BeforeList: s.BeforeList})
 		if err != nil {
 			return nil, err
 		}
 		for _, o := range list {
-			names = append(names, path.Base(strings.TrimPrefix(o.Key, s.Prefix)))
+			names = append(names, path.Base(strings.TrimPrefix(o.Key, s.KeyPrefix)))
 		}
 	}
 	return names, nil

@@ -16,7 +16,7 @@ import (
 
 // Patience is for how long a reader begins again without having got one more byte: a router that
 // starts anew, or a line that its provider ends each night, is back by then. Replaced in tests.
-var Patience = store.MaxOutage
+var Patience = store.MaxOutageWait
 
 // resuming reads an object and, when the connection breaks, goes on where it
 // was: what took an hour to come is not thrown away for one broken connection.
@@ -88,7 +88,7 @@ func (r *resuming) resume(cause error) {
 
 // skipRepeated reads up to the next byte where the server has ignored the range.
 func (r *resuming) skipRepeated() {
-	if r.store.IgnoredRange != nil && r.store.IgnoredRange(r.in) {
+	if r.store.WasRangeIgnored != nil && r.store.WasRangeIgnored(r.in) {
 		if _, err := io.CopyN(io.Discard, r.in, r.at); err != nil {
 			r.resume(err)
 		}
@@ -111,7 +111,7 @@ func (r *resuming) again(cause error) (*blob.Reader, error) {
 		if err != nil {
 			return nil, err
 		}
-		in, err := bucket.NewRangeReader(r.ctx, r.store.Prefix+r.key, r.at, -1, nil)
+		in, err := bucket.NewRangeReader(r.ctx, r.store.KeyPrefix+r.key, r.at, -1, nil)
 		if err == nil {
 			return in, nil
 		}

@@ -11,8 +11,8 @@ import (
 // objects in dirs. It experiments only on a test object at key.
 func (s *Store) ProbeSafety(ctx context.Context, key string, dirs ...string) state.Safety {
 	bucket, err := s.ensureBucketOpen(ctx)
-	if err != nil || s.ProbeDeletionSafety == nil {
+	if err != nil || s.ProbeDeletionProtection == nil {
 		return state.Safety{Result: state.SafetyUnknown, Reason: "the bucket could not be probed", IsTransient: true}
 	}
-	return s.ProbeDeletionSafety(ctx, bucket, s.Prefix+key, lists.Map(dirs, func(dir string) string { return s.Prefix + dir }))
+	return s.ProbeDeletionProtection(ctx, bucket, s.KeyPrefix+key, lists.Map(dirs, func(dir string) string { return s.KeyPrefix + dir }))
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// Versions returns the versions of each key below prefix, newest first. It returns errors.ErrUnsupported if requeen
+// Versions returns the versions of each key below prefix, newest first. It returns errors.ErrBackupAPIUnsupported if requeen
 // can't list versions for the provider.
 func (s *Store) Versions(ctx context.Context, prefix string) (map[string][]store.Version, error) {
 	if s.ListVersions == nil {
@@ -18,14 +18,14 @@ func (s *Store) Versions(ctx context.Context, prefix string) (map[string][]store
 	if err != nil {
 		return nil, err
 	}
-	all, err := s.ListVersions(ctx, bucket, s.Name, s.Prefix+prefix)
+	all, err := s.ListVersions(ctx, bucket, s.Name, s.KeyPrefix+prefix)
 	if response, _ := s.Service.Answered(err); response.notBuilt() {
 		return nil, nil // the server is treated like a bucket without versioning
 	}
 	byKey := map[string][]store.Version{}
 	for _, v := range all {
 		if !strings.HasSuffix(v.Key, "/") {
-			v.Key = strings.TrimPrefix(v.Key, s.Prefix)
+			v.Key = strings.TrimPrefix(v.Key, s.KeyPrefix)
 			byKey[v.Key] = append(byKey[v.Key], v)
 		}
 	}

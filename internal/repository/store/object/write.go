@@ -29,12 +29,12 @@ import (
 // to the part that is being filled.
 const ConcurrentUploadParts = 1
 
-// smallObjectSize is the size in bytes below which an object is uploaded without asking for an estimate of its size.
-const smallObjectSize = 1 << 20
+// smallObjectBytes is the size in bytes below which an object is uploaded without asking for an estimate of its size.
+const smallObjectBytes = 1 << 20
 
-// MaxUploadAttempts is the maximum number of attempts to send one part of an upload. They span five minutes, like
+// MaxPartUploadAttempts is the maximum number of attempts to send one part of an upload. They span five minutes, like
 // Patience. By default the libraries give up after seconds, which also loses all earlier parts.
-const MaxUploadAttempts = 24
+const MaxPartUploadAttempts = 24
 
 // ContentType is the MIME type with which every object is stored.
 const ContentType = "application/octet-stream"
@@ -86,16 +86,16 @@ func (s *Store) Create(ctx context.Context, key string) (store.Writer, error) {
 }
 
 // upload stores everything from source as an object. It calls choosePartSize only if the object has at least
-// smallObjectSize bytes.
+// smallObjectBytes bytes.
 func (s *Store) upload(
 	ctx context.Context, bucket *blob.Bucket, key string, source io.Reader, choosePartSize func() int64,
 ) error {
-	head, err := io.ReadAll(io.LimitReader(source, smallObjectSize))
+	head, err := io.ReadAll(io.LimitReader(source, smallObjectBytes))
 	if err != nil {
 		return err
 	}
 	partSize := int64(MinPartSize)
-	if len(head) == smallObjectSize {
+	if len(head) == smallObjectBytes {
 		partSize = choosePartSize()
 		defer limitMemoryForUpload(partSize)()
 	}
@@ -103,10 +103,10 @@ func (s *Store) upload(
 		BufferSize: int(partSize), MaxConcurrency: ConcurrentUploadParts,
 		ContentType: ContentType, DisableContentTypeDetection: true,
 	}
-	if s.NewBeforeWrite != nil {
-		options.BeforeWrite = s.NewBeforeWrite(bucket, partSize)
+	if s.NewBeforeWriteHook != nil {
+		options.BeforeWrite = s.NewBeforeWriteHook(bucket, partSize)
 	}
-	return bucket.Upload(ctx, s.Prefix+key, io.MultiReader(bytes.NewReader(head), source), options)
+	return bucket.Upload(ctx, s.KeyPrefix+key, io.MultiReader(bytes.NewReader(head), source), options)
 }
 
 // cancelUpload ends the upload without creating an object. If the provider deletes the parts of an upload whose source
@@ -171,13 +171,13 @@ func (s *Store) CreateOnce(ctx context.Context, key string, data []byte) error {
 		return err
 	}
 	for attempt := 0; ; attempt++ {
-		err := putIfAbsent(ctx, bucket, s.Prefix+key, data)
+		err := putIfAbsent(ctx, bucket, s.KeyPrefix+key, data)
 		response, _ := s.Service.Answered(err)
 		switch {
 		case err == nil:
 			return nil
 		case gcerrors.Code(err) == gcerrors.FailedPrecondition:
-			return s.checkExistingIsOwn(ctx, key, data)
+			return s.checkExistingHasContent(ctx, key, data)
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case response.unconditional():
@@ -199,9 +199,9 @@ func putIfAbsent(ctx context.Context, bucket *blob.Bucket, key string, data []by
 	})
 }
 
-// checkExistingIsOwn returns nil if the existing object at key contains exactly data, and so was created by this
+// checkExistingHasContent returns nil if the existing object at key contains exactly data, and so was created by this
 // caller. It returns fs.ErrExist if the object differs or has been removed in the meantime.
-func (s *Store) checkExistingIsOwn(ctx context.Context, key string, data []byte) error {
+func (s *Store) checkExistingHasContent(ctx context.Context, key string, data []byte) error {
 	got, err := store.ReadAll(ctx, s, key, int64(len(data)))
 	switch {
 	case err == nil && bytes.Equal(got, data):
@@ -236,27 +236,27 @@ const (
 // quarter larger than the estimate in ctx.
 func (s *Store) choosePartSize(ctx context.Context, bucket *blob.Bucket, key string) int64 {
 	least := max(MinPartSize, s.minPartSize)
-	if s.MaxParts == nil {
+	if s.MaxUploadParts == nil {
 		return least
 	}
 	size := store.ExpectedSize(ctx)
 	if size += size / 4; size <= LowestPartCountLimit*least {
 		return least
 	}
-	mebibytes := size/s.MaxParts(ctx, bucket, s.Prefix+key)>>20 + 1
+	mebibytes := size/s.MaxUploadParts(ctx, bucket, s.KeyPrefix+key)>>20 + 1
 	return min(max(mebibytes<<20, least), maxPartSize)
 }
 
-// uploadMemoryLimit is the Go runtime's soft memory limit during an upload. The upload's parts are most of the live
+// uploadSoftMemoryLimitBytes is the Go runtime's soft memory limit during an upload. The upload's parts are most of the live
 // heap, and at the collector's default pace as much garbage again would pile up.
-const uploadMemoryLimit = 28 << 20
+const uploadSoftMemoryLimitBytes = 28 << 20
 
 // partsInMemory is the number of parts that an upload to S3 holds in memory: the first part, the one being sent, and
 // the one being filled.
 const partsInMemory = 3
 
-// uploadMemory tracks the running uploads, which together determine the runtime's soft memory limit.
-var uploadMemory struct {
+// runningUploads tracks the running uploads, which together determine the runtime's soft memory limit.
+var runningUploads struct {
 	sync.Mutex
 	uploads int
 	before  int64 // the memory limit before the first of the uploads began
@@ -267,20 +267,20 @@ var uploadMemory struct {
 // called. Larger parts, and more than two uploads, raise the limit: with a limit below the live heap, the collector
 // would run constantly.
 func limitMemoryForUpload(partSize int64) (done func()) {
-	uploadMemory.Lock()
-	defer uploadMemory.Unlock()
-	if uploadMemory.uploads++; uploadMemory.uploads == 1 {
-		uploadMemory.before = debug.SetMemoryLimit(-1)
+	runningUploads.Lock()
+	defer runningUploads.Unlock()
+	if runningUploads.uploads++; runningUploads.uploads == 1 {
+		runningUploads.before = debug.SetMemoryLimit(-1)
 	}
 	more := partsInMemory * (partSize - MinPartSize)
-	uploadMemory.more += more
-	debug.SetMemoryLimit(min(uploadMemory.before, uploadMemoryLimit*int64(max(1, uploadMemory.uploads-1))+uploadMemory.more))
+	runningUploads.more += more
+	debug.SetMemoryLimit(min(runningUploads.before, uploadSoftMemoryLimitBytes*int64(max(1, runningUploads.uploads-1))+runningUploads.more))
 	return func() {
-		uploadMemory.Lock()
-		defer uploadMemory.Unlock()
-		uploadMemory.more -= more
-		if uploadMemory.uploads--; uploadMemory.uploads == 0 {
-			debug.SetMemoryLimit(uploadMemory.before)
+		runningUploads.Lock()
+		defer runningUploads.Unlock()
+		runningUploads.more -= more
+		if runningUploads.uploads--; runningUploads.uploads == 0 {
+			debug.SetMemoryLimit(runningUploads.before)
 		}
 	}
 }
@@ -317,7 +317,7 @@ func (s *Store) VerifiesChecksums(ctx context.Context, probeKey string) bool {
 			{SHA256: sha256.Sum256(other)},
 			{SHA256: sha256.Sum256(content), MD5: &wrongMD5},
 		} {
-			err := s.PutSingleRequest(ctx, bucket, s.Prefix+probeKey, content, wrong)
+			err := s.PutSingleRequest(ctx, bucket, s.KeyPrefix+probeKey, content, wrong)
 			if err == nil {
 				_ = s.Remove(ctx, probeKey) // if this fails, the next test overwrites the object
 			} else if response, _ := s.Service.Answered(err); slices.Contains(checksumMismatchCodes, response.Code) {
@@ -342,7 +342,7 @@ func (s *Store) PutWithChecksum(ctx context.Context, key string, content []byte,
 		digest := md5.Sum(content)
 		sums.MD5 = &digest
 	}
-	err = s.PutSingleRequest(ctx, bucket, s.Prefix+key, content, sums)
+	err = s.PutSingleRequest(ctx, bucket, s.KeyPrefix+key, content, sums)
 	if response, _ := s.Service.Answered(err); response.Status/100 == 4 && response.Status != http.StatusTooManyRequests {
 		s.checksumSupport.isConfirmed.Store(false)
 	}

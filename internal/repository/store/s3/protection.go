@@ -33,22 +33,22 @@ const firstVersionContent = "1"
 
 var errVersionGone = errors.New("the version is gone")
 
-// probeDeletionSafety determines whether backups in the bucket survive a misuse of the credentials. It tries to destroy
+// probeDeletionProtection determines whether backups in the bucket survive a misuse of the credentials. It tries to destroy
 // the versions of the test object that put names, and then checks the lifecycle rules that apply to dirs.
-func probeDeletionSafety(ctx context.Context, b *blob.Bucket, put s3.PutObjectInput, dirs []string) state.Safety {
+func probeDeletionProtection(ctx context.Context, b *blob.Bucket, put s3.PutObjectInput, dirs []string) state.Safety {
 	p := deletionProbe{bucket: put.Bucket, key: put.Key}
 	b.As(&p.client)
 	if err := p.createVersions(ctx, put); err != nil {
-		return unknownSafetyResult("a test file could not be written, overwritten and deleted", err)
+		return inconclusiveProbeResult("a test file could not be written, overwritten and deleted", err)
 	}
 	// R2 returns version IDs, but does not implement reading by them.
 	if err := p.checkFirstVersionReadable(ctx); errors.Is(err, errVersionGone) || hasErrorCode(err, "NotImplemented") {
 		return deletableResult("the bucket keeps no versions")
 	} else if err != nil {
-		return unknownSafetyResult("old versions could not be read", err)
+		return inconclusiveProbeResult("old versions could not be read", err)
 	}
 	if _, err := p.findDeleteMarker(ctx); err != nil || p.deleteMarkerID == nil {
-		return unknownSafetyResult("old versions could not be listed", err)
+		return inconclusiveProbeResult("old versions could not be listed", err)
 	}
 	if s := p.tryDeletingVersions(ctx); s.Result != state.SafetySafe {
 		return s
@@ -57,7 +57,7 @@ func probeDeletionSafety(ctx context.Context, b *blob.Bucket, put s3.PutObjectIn
 	if hasErrorCode(err, "NoSuchLifecycleConfiguration") {
 		return assessLifecycleRules(nil, dirs)
 	} else if err != nil {
-		return unknownSafetyResult("the key can't delete versions, but their expiry could not be read", err)
+		return inconclusiveProbeResult("the key can't delete versions, but their expiry could not be read", err)
 	}
 	return assessLifecycleRules(rules.Rules, dirs)
 }
@@ -148,11 +148,11 @@ func (p *deletionProbe) tryDeletingVersions(ctx context.Context) state.Safety {
 		return deletableResult("the key may delete versions, and Object Lock holds only the newer files")
 	}
 	if err := cmp.Or(listErr, readErr); err != nil {
-		return unknownSafetyResult("old versions could not be read", err)
+		return inconclusiveProbeResult("old versions could not be read", err)
 	}
 	for _, err := range answers {
 		if !hasErrorCode(err, "AccessDenied") {
-			return unknownSafetyResult("the deletion of a version was not denied", err)
+			return inconclusiveProbeResult("the deletion of a version was not denied", err)
 		}
 	}
 	return p.tryMinIOForceDelete(ctx)
@@ -168,7 +168,7 @@ func (p *deletionProbe) tryMinIOForceDelete(ctx context.Context) state.Safety {
 	if errors.Is(err, errVersionGone) {
 		return deletableResult("MinIO lets the key purge versions in a bucket without Object Lock")
 	} else if err != nil {
-		return unknownSafetyResult("a forced deletion was not denied", err)
+		return inconclusiveProbeResult("a forced deletion was not denied", err)
 	}
 	return state.Safety{Result: state.SafetySafe}
 }
@@ -255,9 +255,9 @@ func deletableResult(reason string) state.Safety {
 	return state.Safety{Result: state.SafetyDeletable, Reason: reason}
 }
 
-// unknownSafetyResult returns the result SafetyUnknown for a step of the probe that failed with err. The result is
+// inconclusiveProbeResult returns the result SafetyUnknown for a step of the probe that failed with err. The result is
 // transient unless the server denied the request or does not implement it.
-func unknownSafetyResult(step string, err error) state.Safety {
+func inconclusiveProbeResult(step string, err error) state.Safety {
 	answer, _ := parseErrorResponse(err)
 	if answer.IsLimit() {
 		answer.Code = "the account has reached a cap"

@@ -11,11 +11,11 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// resticSettings returns the environment variables with which restic uses dir in a bucket as its repository. The
+// resticEnvironment returns the environment variables with which restic uses dir in a bucket as its repository. The
 // credentials of a profile or a role are resolved to access keys on this machine.
-func resticSettings(ctx context.Context, o s3.Options, bucket, dir string) (map[string]string, error) {
+func resticEnvironment(ctx context.Context, o s3.Options, bucket, dir string) (map[string]string, error) {
 	if o.EndpointOptions.UseFIPSEndpoint == aws.FIPSEndpointStateEnabled {
-		return nil, store.DirectWriteError("restic would not use the FIPS endpoint")
+		return nil, store.DirectWriteUnsupportedError("restic would not use the FIPS endpoint")
 	}
 	endpoint := strings.TrimSuffix(aws.ToString(o.BaseEndpoint), "/")
 	if endpoint == "" {
@@ -26,7 +26,7 @@ func resticSettings(ctx context.Context, o s3.Options, bucket, dir string) (map[
 	}
 	server, err := url.Parse(endpoint)
 	if err != nil || server.Path != "" {
-		return nil, store.DirectWriteError("restic does not support an endpoint with a path")
+		return nil, store.DirectWriteUnsupportedError("restic does not support an endpoint with a path")
 	}
 	credentials, err := o.Credentials.Retrieve(ctx)
 	if err != nil {
@@ -40,11 +40,11 @@ func resticSettings(ctx context.Context, o s3.Options, bucket, dir string) (map[
 	}
 	server.Path = "/" + bucket + "/" + dir
 	return map[string]string{
-		store.ResticRepository:  "s3:" + server.String(),
-		store.ResticOption:      "s3.bucket-lookup=" + lookup,
-		"AWS_DEFAULT_REGION":    o.Region,
-		"AWS_ACCESS_KEY_ID":     credentials.AccessKeyID,
-		"AWS_SECRET_ACCESS_KEY": credentials.SecretAccessKey,
-		"AWS_SESSION_TOKEN":     credentials.SessionToken,
+		store.ResticRepositoryEnv: "s3:" + server.String(),
+		store.ResticOptionEnv:     "s3.bucket-lookup=" + lookup,
+		"AWS_DEFAULT_REGION":      o.Region,
+		"AWS_ACCESS_KEY_ID":       credentials.AccessKeyID,
+		"AWS_SECRET_ACCESS_KEY":   credentials.SecretAccessKey,
+		"AWS_SESSION_TOKEN":       credentials.SessionToken,
 	}, nil
 }

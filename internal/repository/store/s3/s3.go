@@ -52,7 +52,7 @@ func Open(o store.Options) store.Store {
 		KMSEncryptionID: p.TakeParameter("kmskeyid"),
 	}
 	connect := func(ctx context.Context) (*s3.Client, error) {
-		cfg, err := loadAWSConfig(ctx, p.Query, endpoint, role)
+		cfg, err := loadAWSConfig(ctx, p.UnconsumedQuery, endpoint, role)
 		if err != nil {
 			return nil, err
 		}
@@ -84,29 +84,29 @@ func Open(o store.Options) store.Store {
 			Bucket: "bucket " + p.Name, Login: credentialsHint, Gentle: true,
 			Answered: parseErrorResponse, IsOutOfParts: isTooManyPartsError,
 		},
-		BucketLocation: p,
-		OpenBucket:     dial,
-		BeforeList:     validateListingResponse,
-		NewBeforeWrite: newUploadConfigurer,
-		IgnoredRange:   ignoredRangeRequest,
-		ListVersions:   listVersions,
-		CanSignURLs:    true,
+		BucketLocation:     p,
+		OpenBucket:         dial,
+		BeforeList:         validateListingResponse,
+		NewBeforeWriteHook: newUploadConfigurer,
+		WasRangeIgnored:    wasRangeRequestIgnored,
+		ListVersions:       listVersions,
+		CanSignURLs:        true,
 		LoadCABundle: func(ctx context.Context) ([]byte, error) {
-			cfg, err := loadAWSConfig(ctx, p.Query, endpoint, role)
+			cfg, err := loadAWSConfig(ctx, p.UnconsumedQuery, endpoint, role)
 			if err != nil {
 				return nil, err
 			}
 			return readCABundle(cfg)
 		},
-		MaxParts: func(ctx context.Context, b *blob.Bucket, key string) int64 {
+		MaxUploadParts: func(ctx context.Context, b *blob.Bucket, key string) int64 {
 			begin := &s3.CreateMultipartUploadInput{Bucket: &p.Name, Key: &key, ServerSideEncryption: options.EncryptionType}
 			if options.KMSEncryptionID != "" {
 				begin.SSEKMSKeyId = &options.KMSEncryptionID
 			}
 			return probeMaxParts(ctx, b, begin)
 		},
-		ProbeDeletionSafety: func(ctx context.Context, b *blob.Bucket, key string, dirs []string) state.Safety {
-			return probeDeletionSafety(ctx, b, putInput(key), dirs)
+		ProbeDeletionProtection: func(ctx context.Context, b *blob.Bucket, key string, dirs []string) state.Safety {
+			return probeDeletionProtection(ctx, b, putInput(key), dirs)
 		},
 		PutSingleRequest: func(ctx context.Context, b *blob.Bucket, key string, content []byte, sums object.Checksums) error {
 			return putWithChecksums(ctx, b, putInput(key), content, sums)
@@ -122,13 +122,13 @@ func Open(o store.Options) store.Store {
 		},
 		ResticEnvironment: func(ctx context.Context, dir string) (map[string]string, error) {
 			if options.EncryptionType != "" || options.KMSEncryptionID != "" {
-				return nil, store.DirectWriteError("restic does not support ssetype or kmskeyid")
+				return nil, store.DirectWriteUnsupportedError("restic does not support ssetype or kmskeyid")
 			}
 			client, err := connect(ctx)
 			if err != nil {
 				return nil, err
 			}
-			return resticSettings(ctx, client.Options(), p.Name, dir)
+			return resticEnvironment(ctx, client.Options(), p.Name, dir)
 		},
 		AbortUploads: func(
 			ctx context.Context, b *blob.Bucket, prefix string, isAbandoned func(string, time.Time) bool,
@@ -272,7 +272,7 @@ func validateListingResponse(as func(any) bool) error {
 		ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler,
 	) (middleware.InitializeOutput, middleware.Metadata, error) {
 		out, metadata, err := next.HandleInitialize(ctx, in)
-		if err == nil && !isListing(out) {
+		if err == nil && !hasListingFields(out) {
 			err = errNotAListing
 		}
 		return out, metadata, err
@@ -285,8 +285,8 @@ func validateListingResponse(as func(any) bool) error {
 	return nil
 }
 
-// isListing reports whether a response has any of the fields that even the listing of an empty bucket has.
-func isListing(out middleware.InitializeOutput) bool {
+// hasListingFields reports whether a response has any of the fields that even the listing of an empty bucket has.
+func hasListingFields(out middleware.InitializeOutput) bool {
 	listing, ok := out.Result.(*s3.ListObjectsV2Output)
 	if !ok {
 		return false
@@ -304,7 +304,7 @@ func newUploadConfigurer(b *blob.Bucket, partSize int64) func(as func(any) bool)
 		client = s3.New(client.Options(), func(o *s3.Options) {
 			o.RetryMaxAttempts = 0 // the inherited limit is meant for all other requests
 			o.Retryer = retry.NewStandard(retryOnTooManyRequests, func(o *retry.StandardOptions) {
-				o.MaxAttempts = object.MaxUploadAttempts
+				o.MaxAttempts = object.MaxPartUploadAttempts
 				o.Backoff = retry.BackoffDelayerFunc(func(try int, _ error) (time.Duration, error) {
 					return object.PauseBefore(try), nil
 				})
@@ -387,9 +387,9 @@ func abortAbandonedUploads(
 	return aborted, nil
 }
 
-// ignoredRangeRequest reports whether the server, or a proxy in front of it, ignored a range request and is sending the
+// wasRangeRequestIgnored reports whether the server, or a proxy in front of it, ignored a range request and is sending the
 // object from its start.
-func ignoredRangeRequest(in *blob.Reader) bool {
+func wasRangeRequestIgnored(in *blob.Reader) bool {
 	var answer s3.GetObjectOutput
 	return in.As(&answer) && aws.ToString(answer.ContentRange) == ""
 }

@@ -23,14 +23,14 @@ type timeouts struct {
 	retryDelay time.Duration
 }
 
-var defaultTimeouts = timeouts{maxOutage: store.MaxOutage, idleTimeout: 2 * time.Minute, retryDelay: 3 * time.Second}
+var defaultTimeouts = timeouts{maxOutage: store.MaxOutageWait, idleTimeout: 2 * time.Minute, retryDelay: 3 * time.Second}
 
 const connectTimeout = 15 * time.Second
 
 // connection is one ssh process and the SFTP session that runs over it.
 type connection struct {
 	*sftp.Client
-	process     *ssh.Subsystem
+	process     *ssh.SubsystemProcess
 	idleTimeout time.Duration
 	idleTimer   *time.Timer // closes the connection when it fires; each response resets it
 	isLost      atomic.Bool

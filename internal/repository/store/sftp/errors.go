@@ -146,24 +146,24 @@ func (s *sftpStore) explainFileError(name string, err error) error {
 // minFreeBytes is the number of free bytes below which a disk counts as full.
 const minFreeBytes = 4 << 20
 
-var errFull = repoerr.Plain("the server's disk or quota is full", "", syscall.ENOSPC)
+var errDiskOrQuotaFull = repoerr.Plain("the server's disk or quota is full", "", syscall.ENOSPC)
 
-// detectDiskFull returns errFull if a change failed because the server's disk or quota is full, and otherwise err.
+// detectDiskFull returns errDiskOrQuotaFull if a change failed because the server's disk or quota is full, and otherwise err.
 // OpenSSH reports a full disk only as "Failure", so the free space is then queried.
 func (s *sftpStore) detectDiskFull(c *connection, err error) error {
 	if hasStatus(err, statusNoSpace, statusQuota) {
-		return errFull
+		return errDiskOrQuotaFull
 	}
 	if hasStatus(err, statusFailure) && c.hasOpenSSHExtension("statvfs") {
-		if disk, err := c.StatVFS(s.root); err == nil && isFull(disk) {
-			return errFull
+		if disk, err := c.StatVFS(s.root); err == nil && isOutOfSpaceOrInodes(disk) {
+			return errDiskOrQuotaFull
 		}
 	}
 	return err
 }
 
-// isFull reports whether a file system has run out of space or of inodes.
-func isFull(disk *sftp.StatVFS) bool {
+// isOutOfSpaceOrInodes reports whether a file system has run out of space or of inodes.
+func isOutOfSpaceOrInodes(disk *sftp.StatVFS) bool {
 	isOutOfSpace := disk.Bavail*disk.Frsize < minFreeBytes
 	isOutOfInodes := disk.Files > 0 && disk.Favail == 0
 	return isOutOfSpace || isOutOfInodes

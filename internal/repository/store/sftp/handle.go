@@ -17,8 +17,8 @@ type reopenableFile struct {
 	isClosed bool
 }
 
-// openOn returns the open file for the connection c, and opens the file first if c is a new connection.
-func (h *reopenableFile) openOn(c *connection) (*sftp.File, error) {
+// fileForConnection returns the open file for the connection c, and opens the file first if c is a new connection.
+func (h *reopenableFile) fileForConnection(c *connection) (*sftp.File, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.isClosed {

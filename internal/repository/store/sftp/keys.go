@@ -21,8 +21,8 @@ var _ store.SSHServer = (*sftpStore)(nil)
 // or at the root if the user is chrooted to the home directory.
 var authorizedKeysPaths = []string{".ssh/authorized_keys", "/.ssh/authorized_keys"}
 
-// maxAuthorizedKeysSize is the maximum number of bytes that are read from authorized_keys.
-const maxAuthorizedKeysSize = 4 << 20
+// maxAuthorizedKeysBytes is the maximum number of bytes that are read from authorized_keys.
+const maxAuthorizedKeysBytes = 4 << 20
 
 // ed25519KeyPattern is the regular expression for an ed25519 public key in the form "type base64". All such keys have
 // the same length.
@@ -113,10 +113,10 @@ func readAuthorizedKeys(c *connection) (name, text string, err error) {
 		}
 		var data []byte
 		if err == nil {
-			data, err = io.ReadAll(io.LimitReader(file, maxAuthorizedKeysSize))
+			data, err = io.ReadAll(io.LimitReader(file, maxAuthorizedKeysBytes))
 			err = errors.Join(err, file.Close())
 		}
-		if len(data) == maxAuthorizedKeysSize {
+		if len(data) == maxAuthorizedKeysBytes {
 			err = errors.New("it is too large")
 		}
 		if err != nil {

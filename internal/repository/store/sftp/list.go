@@ -78,7 +78,7 @@ func (s *sftpStore) readDirectory(ctx context.Context, key string) ([]fs.FileInf
 		return entries, nil
 	})
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, s.server.runWithReconnect(ctx, s.checkRoot)
+		return nil, s.server.runWithReconnect(ctx, s.checkRootExists)
 	}
 	return entries, s.explainFileError(dir, err)
 }
@@ -93,7 +93,7 @@ func (s *sftpStore) ListNames(ctx context.Context, prefix string) ([]string, err
 	entries, err := s.readDirectory(ctx, prefix)
 	var names []string
 	for _, e := range entries {
-		if prefix != "" || e.Name() != layout.MarkerName {
+		if prefix != "" || e.Name() != layout.RootMarkerFileName {
 			names = append(names, e.Name())
 		}
 	}

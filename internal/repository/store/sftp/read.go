@@ -40,13 +40,13 @@ func (s *sftpStore) OpenRange(ctx context.Context, key string, offset, length in
 	r.ctx, r.cancel = context.WithCancel(ctx)
 	r.handle.open = r.open
 	err := s.server.runWithReconnect(ctx, func(c *connection) error {
-		_, err := r.handle.openOn(c)
+		_, err := r.handle.fileForConnection(c)
 		return err
 	})
 	if err != nil {
 		_ = r.Close()
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil, 0, s.notFoundError(ctx, key)
+			return nil, 0, s.missingObjectOrRootError(ctx, key)
 		}
 		return nil, 0, s.explainFileError(r.path, err)
 	}
@@ -121,7 +121,7 @@ func (r *reader) nextChunk() ([]byte, error) {
 
 func (r *reader) fetchChunk(data []byte, offset int64) error {
 	return r.store.server.runWithReconnect(r.ctx, func(c *connection) error {
-		file, err := r.handle.openOn(c)
+		file, err := r.handle.fileForConnection(c)
 		if err != nil {
 			return err
 		}

@@ -19,5 +19,5 @@ func (s *sftpStore) ResticSettings(_ context.Context, dir string) (map[string]st
 	if target.User != "" {
 		u.User = url.User(target.User)
 	}
-	return map[string]string{store.ResticRepository: u.String()}, nil
+	return map[string]string{store.ResticRepositoryEnv: u.String()}, nil
 }

@@ -16,9 +16,9 @@ type address struct {
 	sshConfigFile string // the path of the ssh configuration file for ssh -F, or ""
 }
 
-// server holds the single connection that all stores with the same address share. Servers allow few connections, and a
+// sharedConnection holds the single connection that all stores with the same address share. Servers allow few connections, and a
 // run opens a repository many times.
-type server struct {
+type sharedConnection struct {
 	address
 	timeouts timeouts
 	window   *transferWindow
@@ -37,16 +37,16 @@ type connectAttempt struct {
 	endedAt time.Time
 }
 
-var servers sync.Map // maps each address to its *server
+var sharedConnectionsByAddress sync.Map // maps each address to its *server
 
-func sharedServer(a address) *server {
-	s, _ := servers.LoadOrStore(a, &server{address: a, timeouts: defaultTimeouts, window: newTransferWindow()})
-	return s.(*server)
+func sharedConnectionFor(a address) *sharedConnection {
+	s, _ := sharedConnectionsByAddress.LoadOrStore(a, &sharedConnection{address: a, timeouts: defaultTimeouts, window: newTransferWindow()})
+	return s.(*sharedConnection)
 }
 
-// currentAttempt returns the latest attempt to connect, and starts a new one if that attempt is outdated. A failed
+// reuseOrStartAttempt returns the latest attempt to connect, and starts a new one if that attempt is outdated. A failed
 // attempt stays current for a short time, because servers ban clients that fail to log in repeatedly.
-func (s *server) currentAttempt() *connectAttempt {
+func (s *sharedConnection) reuseOrStartAttempt() *connectAttempt {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if a := s.latestAttempt; a != nil && !a.isOutdated(s.timeouts.retryDelay) {
@@ -78,7 +78,7 @@ func (a *connectAttempt) isOutdated(pause time.Duration) bool {
 
 // shouldKeepReconnecting reports whether to try again after an attempt to connect has failed with err. That requires a
 // temporary failure of a server that was reachable before, and an outage that has not reached its time limit.
-func (s *server) shouldKeepReconnecting(err error) bool {
+func (s *sharedConnection) shouldKeepReconnecting(err error) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !errors.Is(err, errUnreachable) || !s.hasEverConnected {
@@ -88,9 +88,9 @@ func (s *server) shouldKeepReconnecting(err error) bool {
 }
 
 // connection returns the shared connection, and connects first if there is none. It keeps retrying during an outage.
-func (s *server) connection(ctx context.Context) (*connection, error) {
+func (s *sharedConnection) connection(ctx context.Context) (*connection, error) {
 	for ctx.Err() == nil {
-		a := s.currentAttempt()
+		a := s.reuseOrStartAttempt()
 		select {
 		case <-a.done:
 		case <-ctx.Done():
@@ -107,7 +107,7 @@ func (s *server) connection(ctx context.Context) (*connection, error) {
 // callWithReconnect calls f with the server's connection and returns the result. If the connection is lost, f is called
 // again with a new one, so f must be safe to repeat. If ctx is cancelled, the function returns at once, while f keeps
 // running until the server responds or the connection is closed.
-func callWithReconnect[T any](ctx context.Context, s *server, f func(*connection) (T, error)) (T, error) {
+func callWithReconnect[T any](ctx context.Context, s *sharedConnection, f func(*connection) (T, error)) (T, error) {
 	var none T
 	var firstLoss time.Time
 	for {
@@ -132,7 +132,7 @@ func callWithReconnect[T any](ctx context.Context, s *server, f func(*connection
 }
 
 // runWithReconnect calls f with the server's connection, and calls f again with a new connection if that one is lost.
-func (s *server) runWithReconnect(ctx context.Context, f func(*connection) error) error {
+func (s *sharedConnection) runWithReconnect(ctx context.Context, f func(*connection) error) error {
 	_, err := callWithReconnect(ctx, s, func(c *connection) (struct{}, error) { return struct{}{}, f(c) })
 	return err
 }

@@ -28,7 +28,7 @@ const (
 // sftpStore keeps objects in a directory on an SFTP server. Only MakeRoot creates that directory. A missing directory
 // means a mistyped URL or an unmounted disk, and must not look like an empty repository.
 type sftpStore struct {
-	server *server
+	server *sharedConnection
 	root   string // the repository's directory: absolute, or relative to the home directory
 }
 
@@ -40,13 +40,13 @@ func Open(o store.Options) store.Store {
 	if inHome, ok := strings.CutPrefix(root, "/~"); ok {
 		root = "." + inHome
 	}
-	return &sftpStore{server: sharedServer(address{target, os.Getenv("RQ_SSH_CONFIG")}), root: path.Clean(root)}
+	return &sftpStore{server: sharedConnectionFor(address{target, os.Getenv("RQ_SSH_CONFIG")}), root: path.Clean(root)}
 }
 
 func (s *sftpStore) path(key string) string { return path.Join(s.root, key) }
 
-// checkRoot returns an error unless the repository's directory exists.
-func (s *sftpStore) checkRoot(c *connection) error {
+// checkRootExists returns an error unless the repository's directory exists.
+func (s *sftpStore) checkRootExists(c *connection) error {
 	info, err := c.Stat(s.root)
 	isNoDirectory := err == nil && !info.IsDir()
 	if errors.Is(err, fs.ErrNotExist) || isNoDirectory {
@@ -55,21 +55,21 @@ func (s *sftpStore) checkRoot(c *connection) error {
 	return s.explainFileError(s.root, err)
 }
 
-// notFoundError returns the error for an object that was not found: fs.ErrNotExist if the repository's directory
+// missingObjectOrRootError returns the error for an object that was not found: fs.ErrNotExist if the repository's directory
 // exists, and otherwise the error about that directory.
-func (s *sftpStore) notFoundError(ctx context.Context, key string) error {
-	return cmp.Or(s.server.runWithReconnect(ctx, s.checkRoot), fmt.Errorf("%s: %w", key, fs.ErrNotExist))
+func (s *sftpStore) missingObjectOrRootError(ctx context.Context, key string) error {
+	return cmp.Or(s.server.runWithReconnect(ctx, s.checkRootExists), fmt.Errorf("%s: %w", key, fs.ErrNotExist))
 }
 
-// makeDirectory creates a directory and its missing parents below the repository's root. It never creates the root
+// makeDirectoryBelowRoot creates a directory and its missing parents below the repository's root. It never creates the root
 // itself.
-func (s *sftpStore) makeDirectory(c *connection, dir string) error {
+func (s *sftpStore) makeDirectoryBelowRoot(c *connection, dir string) error {
 	if dir == s.root {
-		return s.checkRoot(c)
+		return s.checkRootExists(c)
 	}
 	err := c.Mkdir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		if err := s.makeDirectory(c, path.Dir(dir)); err != nil {
+		if err := s.makeDirectoryBelowRoot(c, path.Dir(dir)); err != nil {
 			return err
 		}
 		err = c.Mkdir(dir)
@@ -90,7 +90,7 @@ func (s *sftpStore) Remove(ctx context.Context, key string) error {
 	return s.explainFileError(s.path(key), s.server.runWithReconnect(ctx, func(c *connection) error {
 		err := c.Remove(s.path(key))
 		if errors.Is(err, fs.ErrNotExist) {
-			return s.checkRoot(c)
+			return s.checkRootExists(c)
 		}
 		return err
 	}))
@@ -162,13 +162,13 @@ func (s *sftpStore) MakeRoot(ctx context.Context) (isMade bool, err error) {
 // CheckWritable checks write access by writing and removing a temporary file in the cluster's directory, or in the root if
 // that directory does not exist yet.
 func (s *sftpStore) CheckWritable(ctx context.Context, cluster string) error {
-	key := store.ProbeKey(cluster)
+	key := store.ProbeObjectKey(cluster)
 	err := s.server.runWithReconnect(ctx, func(c *connection) error {
 		_, err := c.Stat(s.path(cluster))
 		return err
 	})
 	if errors.Is(err, fs.ErrNotExist) {
-		key = layout.ProbeName
+		key = layout.StorageProbeObjectName
 	} else if err != nil {
 		return s.explainFileError(s.path(cluster), err)
 	}

@@ -53,7 +53,7 @@ func TestOneRunHasTheLock(t *testing.T) {
 			lockers := make([]*lock.Locker, 3)
 			for i := range lockers {
 				s := sshd.open(t, sshd.home)
-				s.server = &server{address: s.server.address, timeouts: defaultTimeouts, window: newTransferWindow()}
+				s.server = &sharedConnection{address: s.server.address, timeouts: defaultTimeouts, window: newTransferWindow()}
 				lockers[i] = lock.New(s, "sftp://nas", "prod", wait.RealClock)
 			}
 			for range 3 {
@@ -147,7 +147,7 @@ func TestWhatChangedDuringAnOutageIsNotContinued(t *testing.T) {
 	must(t, err)
 	_, err = w.Write(data)
 	must(t, err)
-	w.awaitChunks(0)
+	w.awaitChunksInFlightAtMost(0)
 	server.disconnect()
 	must(t, os.Truncate(filepath.Join(server.home, w.tempPath), 100))
 	if err := w.Commit(); !errors.Is(err, errUploadDataLost) || storetest.Keys(t, s, "prod/") != "" {
@@ -284,7 +284,7 @@ func TestTheWindowFillsALinkAndKeepsItsQueueShort(t *testing.T) {
 }
 
 var (
-	_ store.Directory  = (*sftpStore)(nil)
-	_ store.Remote     = (*sftpStore)(nil)
-	_ store.RootLister = (*sftpStore)(nil)
+	_ store.FileSystemStore = (*sftpStore)(nil)
+	_ store.Remote          = (*sftpStore)(nil)
+	_ store.RootLister      = (*sftpStore)(nil)
 )

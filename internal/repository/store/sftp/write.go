@@ -53,11 +53,11 @@ func (s *sftpStore) create(ctx context.Context, key string) (*writer, error) {
 	w.ctx, w.cancel = context.WithCancel(ctx)
 	w.handle.open = w.open
 	err := s.server.runWithReconnect(ctx, func(c *connection) error {
-		_, err := w.handle.openOn(c)
+		_, err := w.handle.fileForConnection(c)
 		// Another run may remove the new directory while it is still empty.
 		for try := 0; try < 3 && errors.Is(err, fs.ErrNotExist); try++ {
-			if err = s.makeDirectory(c, path.Dir(w.path)); err == nil {
-				_, err = w.handle.openOn(c)
+			if err = s.makeDirectoryBelowRoot(c, path.Dir(w.path)); err == nil {
+				_, err = w.handle.fileForConnection(c)
 			}
 		}
 		return s.detectDiskFull(c, err)
@@ -121,7 +121,7 @@ func (w *writer) Write(p []byte) (int, error) {
 		written += n
 		if len(w.buffer) == chunkSize {
 			w.sendBufferedChunk()
-			w.awaitChunks(maxChunksInFlight)
+			w.awaitChunksInFlightAtMost(maxChunksInFlight)
 		}
 	}
 	return written, w.err
@@ -144,9 +144,9 @@ func (w *writer) sendBufferedChunk() {
 	}))
 }
 
-// awaitChunks collects the results of finished chunks, and waits until at most limit chunks are in flight. It stops at
+// awaitChunksInFlightAtMost collects the results of finished chunks, and waits until at most limit chunks are in flight. It stops at
 // the first error, which it stores in w.err.
-func (w *writer) awaitChunks(limit int) {
+func (w *writer) awaitChunksInFlightAtMost(limit int) {
 	for w.err == nil && len(w.pending) > 0 {
 		if len(w.pending) <= limit && len(w.pending[0]) == 0 {
 			return
@@ -158,7 +158,7 @@ func (w *writer) awaitChunks(limit int) {
 
 func (w *writer) withFile(f func(*sftp.File) error) error {
 	return w.store.server.runWithReconnect(w.ctx, func(c *connection) error {
-		file, err := w.handle.openOn(c)
+		file, err := w.handle.fileForConnection(c)
 		if err != nil {
 			return err
 		}
@@ -171,7 +171,7 @@ func (w *writer) flushAndClose() error {
 	if w.err == nil && len(w.buffer) > 0 {
 		w.sendBufferedChunk()
 	}
-	w.awaitChunks(0)
+	w.awaitChunksInFlightAtMost(0)
 	if w.err != nil {
 		return w.err
 	}

@@ -51,10 +51,10 @@ func (k *RetentionStore) checkNotRetained(ctx context.Context, key string) error
 	if errors.Is(err, fs.ErrNotExist) || !k.Clock.Now().Before(k.RetainedUntil[key]) {
 		return nil
 	}
-	return fmt.Errorf("a retention policy keeps %s: %w", key, store.ErrProtected)
+	return fmt.Errorf("a retention policy keeps %s: %w", key, store.ErrUnderRetention)
 }
 
-// Create starts an object that is retained for a day. It returns store.ErrProtected if the key holds an object that is
+// Create starts an object that is retained for a day. It returns store.ErrUnderRetention if the key holds an object that is
 // still retained.
 func (k *RetentionStore) Create(ctx context.Context, key string) (store.Writer, error) {
 	if err := k.checkNotRetained(ctx, key); err != nil {
@@ -73,7 +73,7 @@ func (k *RetentionStore) CreateOnce(ctx context.Context, key string, data []byte
 	return err
 }
 
-// Remove deletes an object, or returns store.ErrProtected if the object is still retained.
+// Remove deletes an object, or returns store.ErrUnderRetention if the object is still retained.
 func (k *RetentionStore) Remove(ctx context.Context, key string) error {
 	if err := k.checkNotRetained(ctx, key); err != nil {
 		return err

@@ -82,7 +82,7 @@ func (c idempotenceCase) check(t *testing.T, s store.Store, prefix string, deliv
 			t.Errorf("%s %s: got %v, want %v", c.name, key, err, c.wantErr)
 		}
 	})
-	got, err := store.ReadAll(t.Context(), s, key, store.MaxRecordSize)
+	got, err := store.ReadAll(t.Context(), s, key, store.MaxMetadataObjectBytes)
 	if isAbsent := errors.Is(err, fs.ErrNotExist); string(got) != c.contentAfter || isAbsent != (c.contentAfter == "") {
 		t.Errorf("after %s %s, it holds %q: %v", c.name, key, got, err)
 	}

@@ -136,7 +136,7 @@ func createExec(r request) (containertypes.ExecCreateResponse, error) {
 		return containertypes.ExecCreateResponse{}, conflict("container " + r.id + " is not running")
 	}
 	stdout, stderr, status := o.execute(args)
-	if isStreamed := len(args) > 3 && strings.HasPrefix(args[3], "requeen-"); isStreamed { // see engine.ExecRequest.IsStreamed
+	if isStreamed := len(args) > 3 && strings.HasPrefix(args[3], "requeen-"); isStreamed { // see engine.ExecRequest.GuaranteesCompleteOutput
 		stdout += fmt.Sprintf("%s%03d", args[3], status)
 	}
 	var frames bytes.Buffer

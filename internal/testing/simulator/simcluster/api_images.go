@@ -53,7 +53,7 @@ func (m *machine) imageSummary(id string) image.Summary {
 }
 
 func listImages(r request) ([]image.Summary, error) {
-	return lists.Map(lists.Set(slices.Collect(maps.Values(r.host.images))), r.host.imageSummary), nil
+	return lists.Map(lists.SortedUnique(slices.Collect(maps.Values(r.host.images))), r.host.imageSummary), nil
 }
 
 func inspectImage(r request) (image.InspectResponse, error) {

@@ -17,7 +17,7 @@ import (
 func (c *Cluster) HeldLocks() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return lists.Set(slices.Concat(c.storage.heldLocks(), c.heldSwarmLocks()))
+	return lists.SortedUnique(slices.Concat(c.storage.heldLocks(), c.heldSwarmLocks()))
 }
 
 func (s *storage) heldLocks() []string {

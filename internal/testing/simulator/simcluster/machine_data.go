@@ -35,8 +35,8 @@ func (l *login) OpenSource(ctx context.Context, _ string, source host.DataSource
 	return stream, err
 }
 
-func (l *login) OpenPausedCopy(ctx context.Context, machineID string, c host.PausedCopy) (io.ReadCloser, error) {
-	return l.OpenSource(ctx, machineID, host.DataSource{Path: c.Directory, Exclude: c.Exclude})
+func (l *login) OpenPausedCopy(ctx context.Context, machineID string, c host.PausedCopyRequest) (io.ReadCloser, error) {
+	return l.OpenSource(ctx, machineID, host.DataSource{Path: c.Directory, Exclude: c.ExcludePatterns})
 }
 
 func (l *login) ChangedFiles(ctx context.Context, _ string, _ []string, _ time.Time) ([]string, error) {
@@ -218,8 +218,8 @@ func (l *login) EnsureResticPassword(context.Context, string, string, string) (s
 	return "", l.helperError()
 }
 
-func (l *login) BeginRestoreBatch(context.Context, []host.RestoreWithArchive) (host.RestoreBatch, error) {
-	return host.RestoreBatch{}, l.helperError()
+func (l *login) BeginRestoreBatch(context.Context, []host.RestoreWithArchive) (host.EmptyTargetRestoreBatch, error) {
+	return host.EmptyTargetRestoreBatch{}, l.helperError()
 }
 
 func (*login) EnsureRestic(context.Context) (string, error)               { return "/usr/bin/restic", nil }

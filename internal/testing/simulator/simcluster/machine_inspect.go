@@ -104,18 +104,18 @@ func (dir *inode) identity() state.DirectoryIdentity {
 	return state.DirectoryIdentity{Inode: fmt.Sprint(dir.number), BornAt: dir.born.UTC()}
 }
 
-func (l *login) IdentifyDirectories(ctx context.Context, paths []string, mounts []host.ContainerPath) host.DirectoryReport {
-	report := host.DirectoryReport{Identities: map[string]state.DirectoryIdentity{}}
+func (l *login) IdentifyDirectories(ctx context.Context, paths []string, mounts []host.ContainerMountSource) host.DirectoryIdentityReport {
+	report := host.DirectoryIdentityReport{IdentityByPath: map[string]state.DirectoryIdentity{}}
 	_ = l.do(ctx, "Directories", func(m *machine) error { // without an answer the directories are not identified
 		for _, name := range paths {
 			if dir := m.find(name); dir != nil {
-				report.Identities[name] = dir.identity()
+				report.IdentityByPath[name] = dir.identity()
 			}
 		}
-		report.HasMountTables = len(mounts) > 0
-		report.StaleMounts = lists.Filter(mounts, func(p host.ContainerPath) bool {
-			o := m.container(p.Container)
-			return o != nil && o.isRunning && !slices.Contains(o.mounted, m.find(p.Path))
+		report.HasAllMountTables = len(mounts) > 0
+		report.StaleMounts = lists.Filter(mounts, func(p host.ContainerMountSource) bool {
+			o := m.container(p.ContainerID)
+			return o != nil && o.isRunning && !slices.Contains(o.mounted, m.find(p.HostPath))
 		})
 		return nil
 	})
@@ -126,7 +126,7 @@ func (l *login) ListFiles(ctx context.Context, dir string, _ time.Duration) ([]h
 	files, err := ask(ctx, l, "ListFiles", func(m *machine) (files []host.ListedFile) {
 		for name, file := range m.find(dir).files() {
 			if !strings.Contains(name, asidePrefix) {
-				files = append(files, host.ListedFile{Path: name, Size: int64(len(file.content)), Modified: file.modified})
+				files = append(files, host.ListedFile{RelativePath: name, Size: int64(len(file.content)), Modified: file.modified})
 			}
 		}
 		return files
@@ -169,7 +169,7 @@ func (l *login) FindMountingProcesses(ctx context.Context, _ string, places []st
 		return lists.Map(places, func(place string) (found []host.MountingProcess) {
 			for _, o := range m.containers {
 				if o.isRunning && slices.Contains(o.mounted, m.find(place)) {
-					found = append(found, host.MountingProcess{PID: strconv.Itoa(o.pid), Cgroup: "/docker-" + o.id + ".scope"})
+					found = append(found, host.MountingProcess{PID: strconv.Itoa(o.pid), CgroupFileContent: "/docker-" + o.id + ".scope"})
 				}
 			}
 			return found
@@ -197,9 +197,9 @@ func (l *login) InspectLiveMounts(ctx context.Context, _ string, mounts []state.
 
 func (l *login) FindDatabases(ctx context.Context, dir string) (host.DatabaseReport, error) {
 	return ask(ctx, l, "Databases", func(m *machine) host.DatabaseReport {
-		found := host.DatabaseReport{Servers: m.databaseServers(), Directory: dir, SearchedAt: time.Now()}
+		found := host.DatabaseReport{Servers: m.databaseServers(), SearchedDirectory: dir, SearchedAt: time.Now()}
 		if dir != "" && m.find(dir+"/PG_VERSION") != nil {
-			found.MarkerFiles = []string{"./PG_VERSION"}
+			found.DataDirMarkerFiles = []string{"./PG_VERSION"}
 		}
 		return found
 	})

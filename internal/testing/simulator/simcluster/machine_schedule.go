@@ -57,52 +57,52 @@ func (l *login) WriteAppliedProtection(ctx context.Context, _, _ string, record 
 	})
 }
 
-func (l *login) EnsureScheduleKey(ctx context.Context, a host.ScheduleGuard) (string, error) {
-	key := state.ScheduleKey{Cluster: a.Cluster, Backup: a.Backup, Public: "ssh-ed25519 " + digest(a.MachineID+a.Backup)}
-	return key.Public, l.change(ctx, "MakeKey", a.MachineID, a.Token, func(m *machine) {
-		if access := &m.records.Access; access.Key(a.Cluster, a.Backup) == nil {
+func (l *login) EnsureScheduleKey(ctx context.Context, a host.ScheduleAccessGuard) (string, error) {
+	key := state.ScheduleKey{Cluster: a.ClusterLabel, Backup: a.BackupLabel, Public: "ssh-ed25519 " + digest(a.ExpectedMachineID+a.BackupLabel)}
+	return key.Public, l.change(ctx, "MakeKey", a.ExpectedMachineID, a.RunToken, func(m *machine) {
+		if access := &m.records.Access; access.Key(a.ClusterLabel, a.BackupLabel) == nil {
 			access.Keys = append(access.Keys, key)
 		}
 	})
 }
 
-func (l *login) RemoveScheduleKey(ctx context.Context, a host.ScheduleGuard) error {
-	return l.change(ctx, "RemoveKey", a.MachineID, a.Token, func(m *machine) {
-		m.records.Access.Keys = lists.Filter(m.records.Access.Keys, func(k state.ScheduleKey) bool { return k.Backup != a.Backup })
+func (l *login) RemoveScheduleKey(ctx context.Context, a host.ScheduleAccessGuard) error {
+	return l.change(ctx, "RemoveKey", a.ExpectedMachineID, a.RunToken, func(m *machine) {
+		m.records.Access.Keys = lists.Filter(m.records.Access.Keys, func(k state.ScheduleKey) bool { return k.Backup != a.BackupLabel })
 	})
 }
 
 // setRoutes replaces a key's routes to one node.
-func (l *login) setRoutes(ctx context.Context, a host.ScheduleGuard, node string, routes ...state.Route) error {
-	return l.change(ctx, "PutRoute", a.MachineID, a.Token, func(m *machine) {
-		if key := m.records.Access.Key(a.Cluster, a.Backup); key != nil {
+func (l *login) setRoutes(ctx context.Context, a host.ScheduleAccessGuard, node string, routes ...state.Route) error {
+	return l.change(ctx, "PutRoute", a.ExpectedMachineID, a.RunToken, func(m *machine) {
+		if key := m.records.Access.Key(a.ClusterLabel, a.BackupLabel); key != nil {
 			key.Routes = append(lists.Filter(key.Routes, func(r state.Route) bool { return r.Node != node }), routes...)
 		}
 	})
 }
 
-func (l *login) AddSSHRoute(ctx context.Context, a host.ScheduleGuard, r state.Route, hostKeys []string) error {
+func (l *login) AddSSHRoute(ctx context.Context, a host.ScheduleAccessGuard, r state.Route, hostKeys []string) error {
 	r.HostKeys = hostKeys
 	return l.setRoutes(ctx, a, r.Node, r)
 }
 
-func (l *login) RemoveSSHRoute(ctx context.Context, a host.ScheduleGuard, node string) error {
+func (l *login) RemoveSSHRoute(ctx context.Context, a host.ScheduleAccessGuard, node string) error {
 	return l.setRoutes(ctx, a, node)
 }
 
 // setGrants replaces the authorized keys of one schedule.
-func (l *login) setGrants(ctx context.Context, a host.ScheduleGuard, grants ...state.Grant) error {
-	return l.change(ctx, "Grant", a.MachineID, a.Token, func(m *machine) {
-		others := lists.Filter(m.records.Access.Grants, func(g state.Grant) bool { return g.Backup != a.Backup })
+func (l *login) setGrants(ctx context.Context, a host.ScheduleAccessGuard, grants ...state.Grant) error {
+	return l.change(ctx, "Grant", a.ExpectedMachineID, a.RunToken, func(m *machine) {
+		others := lists.Filter(m.records.Access.Grants, func(g state.Grant) bool { return g.Backup != a.BackupLabel })
 		m.records.Access.Grants = append(others, grants...)
 	})
 }
 
-func (l *login) AuthorizeScheduleKey(ctx context.Context, a host.ScheduleGuard, user, from, public string) (hostKeys []string, _ error) {
-	line := state.AuthorizedKeysLine(a.Cluster, a.Backup, from, public)
-	return []string{l.HostKey()}, l.setGrants(ctx, a, state.Grant{Cluster: a.Cluster, Backup: a.Backup, User: user, Line: line})
+func (l *login) AuthorizeScheduleKey(ctx context.Context, a host.ScheduleAccessGuard, user, from, public string) (hostKeys []string, _ error) {
+	line := state.AuthorizedKeysLine(a.ClusterLabel, a.BackupLabel, from, public)
+	return []string{l.HostKey()}, l.setGrants(ctx, a, state.Grant{Cluster: a.ClusterLabel, Backup: a.BackupLabel, User: user, Line: line})
 }
 
-func (l *login) RevokeScheduleKey(ctx context.Context, a host.ScheduleGuard) error {
+func (l *login) RevokeScheduleKey(ctx context.Context, a host.ScheduleAccessGuard) error {
 	return l.setGrants(ctx, a)
 }

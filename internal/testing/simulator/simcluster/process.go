@@ -72,7 +72,7 @@ func (p *Process) countCall(name string) bool {
 }
 
 // Connect implements workspace.Dependencies.Connect.
-func (p *Process) Connect(targets []ssh.Target) (host.Machines, error) {
+func (p *Process) Connect(targets []ssh.Target) (host.MachineProvider, error) {
 	all := logins{}
 	for _, target := range targets {
 		if target.Local {

@@ -111,7 +111,7 @@ func (b *bucket) List(ctx context.Context, prefix string) (list []store.Object, 
 
 func (b *bucket) ListNames(ctx context.Context, prefix string) ([]string, error) {
 	list, err := b.List(ctx, prefix)
-	return lists.Set(lists.Map(list, func(o store.Object) string { return components(o.Key[len(prefix):])[0] })), err
+	return lists.SortedUnique(lists.Map(list, func(o store.Object) string { return components(o.Key[len(prefix):])[0] })), err
 }
 
 func (b *bucket) Remove(ctx context.Context, key string) error {

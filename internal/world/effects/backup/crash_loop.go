@@ -16,9 +16,9 @@ import (
 
 const (
 	crashWatchInterval = time.Second
-	// maxFailedQueries is the number of failed engine queries after which watching for a crash loop ends without a
+	// maxFailedCrashWatchQueries is the number of failed engine queries after which watching for a crash loop ends without a
 	// verdict.
-	maxFailedQueries = 3
+	maxFailedCrashWatchQueries = 3
 )
 
 // markCrashLoopingDatabases returns the request's data with each Crashing field set to the database servers that are in
@@ -31,7 +31,7 @@ func (room *Effects) markCrashLoopingDatabases(ctx context.Context, req ports.St
 	return parallel.Map(req.Data, reach.MaxConcurrentNodes, func(stored ports.StoredData) ports.StoredData {
 		d := &stored.Data
 		planned := d.Crashing
-		silent := verdict.UnresponsiveServers(*d, req.Services, earlier)
+		silent := verdict.UnresponsiveDatabaseServers(*d, req.Services, earlier)
 		d.Crashing = nil
 		for _, server := range silent {
 			d.Silent = append(d.Silent, server.Name)
@@ -40,7 +40,7 @@ func (room *Effects) markCrashLoopingDatabases(ctx context.Context, req ports.St
 			switch result := watchForCrashLoop(ctx, query, wasCrashing, reportWait); {
 			case result == health.StaysUp:
 				d.Steady = append(d.Steady, server.Name)
-			case isCrashing(server, result, wasCrashing):
+			case countsAsCrashing(server, result, wasCrashing):
 				d.Crashing = append(d.Crashing, server.Name)
 			}
 		}
@@ -48,10 +48,10 @@ func (room *Effects) markCrashLoopingDatabases(ctx context.Context, req ports.St
 	})
 }
 
-// isCrashing reports whether a server that was not seen to stay up counts as crashing. A program that is only presumed
+// countsAsCrashing reports whether a server that was not seen to stay up counts as crashing. A program that is only presumed
 // to be a server counts only if it is in a crash loop, because a single failure proves too little.
-func isCrashing(server verdict.UnresponsiveServer, result health.CrashVerdict, wasCrashing bool) bool {
-	if server.IsPresumed {
+func countsAsCrashing(server verdict.UnresponsiveDatabaseServer, result health.CrashVerdict, wasCrashing bool) bool {
+	if server.IsOnlyPresumedDatabase {
 		return result == health.CrashLoop
 	}
 	return result != health.CrashUndecided || wasCrashing
@@ -88,8 +88,8 @@ func watchForCrashLoop(ctx context.Context, query func() (map[int]state.StartHis
 	reportWait func(),
 ) health.CrashVerdict {
 	watches := map[int]*health.CrashWatch{}
-	deadline := time.Now().Add(health.CrashWatchLimit)
-	for failedQueries := 0; failedQueries < maxFailedQueries; {
+	deadline := time.Now().Add(health.MaxCrashWatchDuration)
+	for failedQueries := 0; failedQueries < maxFailedCrashWatchQueries; {
 		starts, err := query()
 		isLast := !time.Now().Before(deadline)
 		switch {
@@ -121,8 +121,8 @@ func worstCrashVerdict(
 		if watches[slot] == nil {
 			watches[slot] = &health.CrashWatch{}
 		}
-		s.HasFailedBefore = s.HasFailedBefore || hasFailed
-		result := watches[slot].Add(s)
+		s.HasFailureOfUnknownLifetime = s.HasFailureOfUnknownLifetime || hasFailed
+		result := watches[slot].Observe(s)
 		if result == health.CrashUndecided && isLast {
 			result = watches[slot].VerdictAtTimeout()
 		}

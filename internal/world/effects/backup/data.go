@@ -105,7 +105,7 @@ func (room *Effects) StoreData(ctx context.Context, req ports.DataRequest, progr
 
 // StoreTogether stores sources of one node.
 func (room *Effects) StoreTogether(ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress)) []ports.DataResult {
-	results := room.Reach.Sources.StoreTogether(ctx, room.withResolvedPaths(ctx, list), progress)
+	results := room.Reach.Sources.StoreTogether(ctx, room.withSymlinkTargetsRecorded(ctx, list), progress)
 	for i, r := range results {
 		if errors.Is(r.Err, repoerr.ErrNoSpace) {
 			results[i].Err = fmt.Errorf("%w: %w", ports.ErrRepositoryFull, r.Err)

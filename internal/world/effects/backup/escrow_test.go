@@ -52,7 +52,7 @@ func TestEscrow(t *testing.T) {
 		t.Fatal(err)
 	}
 	var tar bytes.Buffer
-	if err := swarmcopy.WriteTar(&tar, dir); err != nil {
+	if err := swarmcopy.WriteTrimmedTar(&tar, dir); err != nil {
 		t.Fatal(err)
 	}
 	archive := filepath.Join(t.TempDir(), "swarm.tar")
@@ -61,9 +61,9 @@ func TestEscrow(t *testing.T) {
 	}
 	for _, escrow := range []bool{true, false} {
 		repo, root := encryptedRepository(t)
-		room := newEffects(reach.Options{Now: time.Now, StoresUnlockKey: map[string]bool{"state": escrow}, ConfiguredUnlockKey: func() (string, bool) { return raftdirtest.OtherUnlockKey, true }})
+		room := newEffects(reach.Options{Now: time.Now, StoresUnlockKeyByBlock: map[string]bool{"state": escrow}, ConfiguredUnlockKey: func() (string, bool) { return raftdirtest.OtherUnlockKey, true }})
 		at := time.Date(2026, 3, 1, 4, 0, 0, 0, time.UTC)
-		b, err := room.Put(t.Context(), repo, swarmcopy.Copy{TarPath: archive, Size: int64(tar.Len())}, state.Backup{ID: "20260301T040000Z-0a1b2c", Kind: state.KindRegular,
+		b, err := room.Put(t.Context(), repo, swarmcopy.SwarmDirectoryCopy{TarPath: archive, TarBytes: int64(tar.Len())}, state.Backup{ID: "20260301T040000Z-0a1b2c", Kind: state.KindRegular,
 			Cluster: "prod", Backup: "state", SwarmID: report.ClusterID, TakenAt: at, Raft: report, Verified: contents.LevelRaft,
 			Autolocked: true, KeySHA256: raftdir.Fingerprint([]byte(raftdirtest.UnlockKey))}, []byte(raftdirtest.UnlockKey), nil, func(ports.StoreProgress) {})
 		if err != nil || b.KeyEscrowed() != escrow {

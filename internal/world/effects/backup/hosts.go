@@ -57,7 +57,7 @@ func (room *Effects) BeginBackup(ctx context.Context, run ports.Run) error {
 		SwarmID: run.SwarmID, NodeID: run.NodeID, Token: run.Token, Autolocked: run.Autolocked,
 		MachineID: run.Host.MachineID, CertificateSHA256: run.Host.SwarmDir.CertificateSHA256,
 		Service: run.Host.Service.Unit, Socket: run.Host.Service.Socket,
-		SwarmDir: run.Host.SwarmDir.Path, DownMax: room.Reach.Nodes[run.Node].MaxDowntime, Live: run.Live,
+		SwarmDir: run.Host.SwarmDir.Path, DownMax: room.Reach.Nodes[run.Node].MaxDockerDowntime, Live: run.Live,
 		Confirm: run.Confirm,
 	}
 	if run.Autolocked {
@@ -119,7 +119,7 @@ func (room *Effects) Unlock(ctx context.Context, run ports.Run) error {
 // manager of the swarm.
 func (room *Effects) Reachable(ctx context.Context, node, nodeID string) (bool, string, error) {
 	return reachableFor(room.Reach.Managers(node), node, nodeID, func(name string) (nodes []state.SwarmNode, err error) {
-		return reach.QueryEngine(ctx, room.Reach, name, reach.CallTimeout, (*engine.Client).Nodes)
+		return reach.QueryEngine(ctx, room.Reach, name, reach.EngineCallTimeout, (*engine.Client).Nodes)
 	})
 }
 

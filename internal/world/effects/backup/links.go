@@ -9,11 +9,11 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/reach"
 )
 
-// withResolvedPaths returns a copy of one node's requests in which each explicitly configured source records where its
+// withSymlinkTargetsRecorded returns a copy of one node's requests in which each explicitly configured source records where its
 // path leads after symbolic links. Nothing is recorded if the host does not respond; reading the source reports that
 // failure.
-func (room *Effects) withResolvedPaths(ctx context.Context, list []ports.DataRequest) []ports.DataRequest {
-	ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
+func (room *Effects) withSymlinkTargetsRecorded(ctx context.Context, list []ports.DataRequest) []ports.DataRequest {
+	ctx, cancel := context.WithTimeout(ctx, reach.EngineCallTimeout)
 	defer cancel()
 	list = slices.Clone(list)
 	var sources []*state.BackupData
@@ -33,7 +33,7 @@ func (room *Effects) withResolvedPaths(ctx context.Context, list []ports.DataReq
 	report := h.InspectPaths(ctx, paths)
 	for i, p := range report.Paths {
 		if p.Kind != "" {
-			sources[i].Resolved = state.NewResolvedPath(p.Path, p.Real, report.Links[p.Path])
+			sources[i].Resolved = state.NewResolvedPath(p.Path, p.Real, report.RootOwnedSymlinksByPath[p.Path])
 		}
 	}
 	return list

@@ -25,7 +25,7 @@ func TestPinnedMeanwhile(t *testing.T) {
 	if removed, err := room.Remove(t.Context(), q); removed || err != nil {
 		t.Errorf("%v, %v", removed, err)
 	}
-	if _, err := repo.Get(t.Context(), ids[0]); err != nil {
+	if _, err := repo.GetBackup(t.Context(), ids[0]); err != nil {
 		t.Error(err)
 	}
 }

@@ -31,7 +31,7 @@ func (room *Effects) Remove(ctx context.Context, q ports.Removal) (bool, error) 
 			return false, err
 		}
 	}
-	b, err := repo.Get(ctx, q.ID)
+	b, err := repo.GetBackup(ctx, q.ID)
 	switch {
 	case errors.Is(err, repoerr.ErrNotFound):
 		if err := repo.RemoveIncomplete(ctx, q.ID); !errors.Is(err, repoerr.ErrRetained) {
@@ -60,7 +60,7 @@ func (room *Effects) Remove(ctx context.Context, q ports.Removal) (bool, error) 
 // stays tells whether a backup that is to stay is there, and could be restored as far as
 // its manifest and the sizes of its objects tell.
 func stays(ctx context.Context, repo *repository.Repository, q ports.Removal, id string) error {
-	b, err := repo.Get(ctx, id)
+	b, err := repo.GetBackup(ctx, id)
 	reason := ""
 	switch {
 	case errors.Is(err, repoerr.ErrNotFound):
@@ -117,7 +117,7 @@ func (room *Effects) Copy(ctx context.Context, q ports.CopyRequest, progress fun
 		return b, err
 	}
 	defer to.Close()
-	if b, err = from.Get(ctx, q.ID); err != nil {
+	if b, err = from.GetBackup(ctx, q.ID); err != nil {
 		return b, err
 	}
 	if b.SwarmID != q.SwarmID || b.Backup != q.Backup {

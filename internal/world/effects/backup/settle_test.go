@@ -19,8 +19,8 @@ import (
 // TestALiveBackupBelongsToRoot: who restores by hand unpacks it as root, with the owners that it names. The
 // swarm's keys must not belong to whoever has the number there of the user who ran requeen here.
 func TestALiveBackupBelongsToRoot(t *testing.T) {
-	c := swarmcopy.Copy{TarPath: filepath.Join(t.TempDir(), "swarm.tar"), Dir: t.TempDir()}
-	built := raftdirtest.Build(t, filepath.Join(c.Dir, "swarm"), raftdirtest.Options{Services: 1, TailSecrets: 1})
+	c := swarmcopy.SwarmDirectoryCopy{TarPath: filepath.Join(t.TempDir(), "swarm.tar"), ExtractedDir: t.TempDir()}
+	built := raftdirtest.Build(t, filepath.Join(c.ExtractedDir, "swarm"), raftdirtest.Options{Services: 1, TailSecrets: 1})
 	if err := os.WriteFile(c.TarPath, []byte("as the host sent it"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -56,8 +56,8 @@ func TestALiveBackupBelongsToRoot(t *testing.T) {
 // TestALiveCopyHoldsTheNewestWrite: the version of an object is the index before its own entry, and the disk does
 // not know yet that this one is committed. A forced engine forgets what is not marked so.
 func TestALiveCopyHoldsTheNewestWrite(t *testing.T) {
-	c := swarmcopy.Copy{TarPath: filepath.Join(t.TempDir(), "swarm.tar"), Dir: t.TempDir()}
-	built := raftdirtest.Build(t, filepath.Join(c.Dir, "swarm"), raftdirtest.Options{Secrets: 1, TailSecrets: 1})
+	c := swarmcopy.SwarmDirectoryCopy{TarPath: filepath.Join(t.TempDir(), "swarm.tar"), ExtractedDir: t.TempDir()}
+	built := raftdirtest.Build(t, filepath.Join(c.ExtractedDir, "swarm"), raftdirtest.Options{Secrets: 1, TailSecrets: 1})
 	if err := os.WriteFile(c.TarPath, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func TestALiveCopyHoldsTheNewestWrite(t *testing.T) {
 	if err := settle(t.Context(), c, req); err != nil {
 		t.Fatal(err)
 	}
-	r, err := raftdir.Verify(t.Context(), filepath.Join(c.Dir, "swarm"), raftdir.Options{})
+	r, err := raftdir.Verify(t.Context(), filepath.Join(c.ExtractedDir, "swarm"), raftdir.Options{})
 	if err != nil || r.Commit != built.Last || r.Objects.Secrets != 2 {
 		t.Errorf("committed up to %d of %d, %d secrets, %v", r.Commit, built.Last, r.Objects.Secrets, err)
 	}

@@ -42,7 +42,7 @@ type Effects struct {
 // putKey stores the unlock key beside the backup where that is declared; in clear it
 // is stored nowhere.
 func (room *Effects) putKey(ctx context.Context, writer *repository.Writer, manifest *state.Backup, key []byte) error {
-	if len(key) == 0 || manifest.PlainStored || !room.Reach.StoresUnlockKey[manifest.Backup] {
+	if len(key) == 0 || manifest.PlainStored || !room.Reach.StoresUnlockKeyByBlock[manifest.Backup] {
 		return nil
 	}
 	return keyring.StoreKey(ctx, writer, manifest, key)
@@ -91,7 +91,7 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 		return state.Backup{}, err
 	}
 	manifest := room.manifest(req, report, key)
-	manifest.Gaps, manifest.Misdated = state.RecentBackupGaps(req.Run.Backup, room.Reach.MaxAges[req.Run.Backup], earlier, manifest.TakenAt), state.FutureDatedBackupIDs(earlier, room.Reach.Now())
+	manifest.Gaps, manifest.Misdated = state.RecentBackupGaps(req.Run.Backup, room.Reach.MaxAgeByBackupBlock[req.Run.Backup], earlier, manifest.TakenAt), state.FutureDatedBackupIDs(earlier, room.Reach.Now())
 	earlier = lineage.BackupsContinuedBy(manifest, takenBefore(earlier, manifest.TakenAt, room.Reach.Now()))
 	manifest.Suspect = raftdir.Suspect(report, earlier, req.Emptied)
 	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
@@ -103,12 +103,12 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 	req.Data = room.markCrashLoopingDatabases(ctx, req, earlier, progress)
 	req.Data = markSuspect(req, earlier)
 	copies := lists.Map(req.Data, func(d ports.StoredData) state.BackupData { return d.Data })
-	manifest.StoppedServers = state.StoppedDatabaseServers(req.Services, copies, earlier)
+	manifest.StoppedServers = state.DatabaseServersNotFoundRunning(req.Services, copies, earlier)
 	if !req.Quick {
 		earlier = lists.Filter(earlier, func(b state.Backup) bool { return !slices.Contains(manifest.Misdated, b.ID) })
-		manifest.Changes = verdict.DataChanges(copies, req.Run.Backup, earlier, manifest.TakenAt, manifest.Gaps...)
+		manifest.Changes = verdict.DataChangesForManifest(copies, req.Run.Backup, earlier, manifest.TakenAt, manifest.Gaps...)
 		verdict.RecordApplications(&manifest, req.Services, slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.Found }), earlier)
-		verdict.MarkRepairs(&manifest, copies, earlier)
+		verdict.MarkRepairedDataLosses(&manifest, copies, earlier)
 	}
 	if err := room.Drills.Drilled(ctx, drill.DrillLimit, copied, key, req, &manifest, progress); err != nil {
 		return state.Backup{}, err
@@ -132,7 +132,7 @@ func (room *Effects) reportStored(repo *repository.Repository, b *state.Backup) 
 func markSuspect(req ports.StoreRequest, earlier []state.Backup) []ports.StoredData {
 	list := slices.Clone(req.Data)
 	copies := lists.Map(list, func(d ports.StoredData) state.BackupData { return d.Data })
-	for i, d := range verdict.MarkSuspect(copies, req.Run.Backup, earlier, func(id string) bool { return slices.Contains(req.Accepted, id) }) {
+	for i, d := range verdict.MarkSuspectCopies(copies, req.Run.Backup, earlier, func(id string) bool { return slices.Contains(req.Accepted, id) }) {
 		list[i].Data = d
 	}
 	return list
@@ -143,7 +143,7 @@ func markSuspect(req ports.StoreRequest, earlier []state.Backup) []ports.StoredD
 func (room *Effects) noteDisks(ctx context.Context, dataRoots map[string]string) {
 	for name, root := range dataRoots {
 		if h, err := room.Reach.Host(name); err == nil {
-			call, cancel := context.WithTimeout(ctx, reach.CallTimeout)
+			call, cancel := context.WithTimeout(ctx, reach.EngineCallTimeout)
 			_ = h.NoteDisk(call, path.Join(root, "swarm"))
 			cancel()
 		}
@@ -176,10 +176,10 @@ func (room *Effects) openBack(ctx context.Context, repo *repository.Repository, 
 	}
 }
 
-func (room *Effects) fetch(ctx context.Context, private *privatedir.Directory, req ports.StoreRequest, progress func(ports.StoreProgress)) (swarmcopy.Copy, error) {
+func (room *Effects) fetch(ctx context.Context, private *privatedir.Directory, req ports.StoreRequest, progress func(ports.StoreProgress)) (swarmcopy.SwarmDirectoryCopy, error) {
 	h, err := room.Reach.Host(req.Run.Node)
 	if err != nil {
-		return swarmcopy.Copy{}, err
+		return swarmcopy.SwarmDirectoryCopy{}, err
 	}
 	c, err := swarmcopy.DownloadAndExtract(private, req.Run.Node, req.Status.CopyBytes, progress, func() (io.ReadCloser, error) { return h.OpenCopy(ctx, req.Run.ID) })
 	if err != nil || !req.Status.Live {
@@ -190,8 +190,8 @@ func (room *Effects) fetch(ctx context.Context, private *privatedir.Directory, r
 
 // settle makes the copy of a running engine like one of a stopped engine, and packs it anew where that
 // changed it.
-func settle(ctx context.Context, c swarmcopy.Copy, req ports.StoreRequest) error {
-	changed, err := raftdir.SettleLive(ctx, filepath.Join(c.Dir, "swarm"))
+func settle(ctx context.Context, c swarmcopy.SwarmDirectoryCopy, req ports.StoreRequest) error {
+	changed, err := raftdir.SettleLive(ctx, filepath.Join(c.ExtractedDir, "swarm"))
 	var damaged *raftdir.Error
 	if errors.As(err, &damaged) {
 		return &ports.UnreadableError{Node: req.Run.Node, Err: err}
@@ -199,7 +199,7 @@ func settle(ctx context.Context, c swarmcopy.Copy, req ports.StoreRequest) error
 	if err != nil || !changed {
 		return err
 	}
-	packed := swarmcopy.StreamAsTar(filepath.Join(c.Dir, "swarm"))
+	packed := swarmcopy.StreamAsTar(filepath.Join(c.ExtractedDir, "swarm"))
 	file, err := os.OpenFile(c.TarPath, os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {
 		return errors.Join(err, packed.Close())
@@ -212,11 +212,11 @@ func settle(ctx context.Context, c swarmcopy.Copy, req ports.StoreRequest) error
 // sealed. Only an error about the copy itself is an UnreadableError, upon which
 // the copy is removed; one about this machine, such as too little memory, says
 // nothing about the copy.
-func (room *Effects) prove(ctx context.Context, c swarmcopy.Copy, req ports.StoreRequest, progress func(ports.StoreProgress)) (state.RaftReport, []byte, error) {
-	progress(ports.StoreProgress{Stage: "prove", Bytes: c.Size, Total: c.Size})
-	dir := filepath.Join(c.Dir, "swarm")
+func (room *Effects) prove(ctx context.Context, c swarmcopy.SwarmDirectoryCopy, req ports.StoreRequest, progress func(ports.StoreProgress)) (state.RaftReport, []byte, error) {
+	progress(ports.StoreProgress{Stage: "prove", Bytes: c.TarBytes, Total: c.TarBytes})
+	dir := filepath.Join(c.ExtractedDir, "swarm")
 	var key []byte
-	nodeKey, err := swarmcopy.ReadNodeKey(dir)
+	nodeKey, err := swarmcopy.ReadNodeTLSKey(dir)
 	if err == nil && raftdir.KeySealed(nodeKey) {
 		if key, err = room.keyFor(ctx, req, nodeKey); err != nil {
 			return state.RaftReport{}, nil, err
@@ -286,7 +286,7 @@ func (room *Effects) manifest(req ports.StoreRequest, report state.RaftReport, k
 		ID: req.Run.ID, FormatVersion: 1, ToolVersion: req.ToolVersion, Kind: state.KindRegular,
 		Cluster: req.Run.Cluster, Backup: req.Run.Backup, SwarmID: report.ClusterID, Epoch: report.Epoch, ParentEpoch: report.ParentEpoch,
 		Node: req.Run.Node, NodeID: report.NodeID, Address: req.Address, EngineVersion: req.EngineVersion,
-		Consistency: state.CopyStopped, DataRoots: req.DataRoots, ScheduledOn: room.Reach.ScheduledOn, TakenAt: req.TakenAt(),
+		Consistency: state.CopyStopped, DataRoots: req.DataRoots, ScheduledOn: room.Reach.ScheduleNodeName, TakenAt: req.TakenAt(),
 		Raft: report, Autolocked: len(key) > 0, Verified: "raft", VerifiedAt: room.Reach.Now().UTC(),
 	}
 	if len(key) > 0 {
@@ -300,7 +300,7 @@ func (room *Effects) manifest(req ports.StoreRequest, report state.RaftReport, k
 	return b
 }
 
-func (room *Effects) Put(ctx context.Context, repo *repository.Repository, c swarmcopy.Copy, manifest state.Backup, key []byte, data []ports.StoredData, progress func(ports.StoreProgress)) (_ state.Backup, err error) {
+func (room *Effects) Put(ctx context.Context, repo *repository.Repository, c swarmcopy.SwarmDirectoryCopy, manifest state.Backup, key []byte, data []ports.StoredData, progress func(ports.StoreProgress)) (_ state.Backup, err error) {
 	writer, err := begun(ctx, repo, manifest.ID, data)
 	if err != nil {
 		return state.Backup{}, err
@@ -317,7 +317,7 @@ func (room *Effects) Put(ctx context.Context, repo *repository.Repository, c swa
 	}
 	defer file.Close()
 	stored, err := writer.Put(ctx, "swarm.tar", file, func(n int64) {
-		progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n, Total: c.Size})
+		progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n, Total: c.TarBytes})
 	})
 	if err != nil {
 		return state.Backup{}, err

@@ -49,15 +49,15 @@ func (room *Effects) storeContainerDefinitions(ctx context.Context, writer *repo
 	if err != nil {
 		return err
 	}
-	file := archive.File{Name: state.ContainersFile, Data: append(text, '\n'), Mode: 0o600}
-	return reach.PutFilesAsArchive(ctx, writer, manifest, state.ContainersObject, file)
+	file := archive.File{Name: state.ContainerDefinitionsFileName, Data: append(text, '\n'), Mode: 0o600}
+	return reach.PutFilesAsArchive(ctx, writer, manifest, state.ContainerDefinitionsArchiveName, file)
 }
 
 // startListeningPortsQuery starts to query, in the background, on which ports the workloads listen on each node whose
 // data was read. The returned function waits for the answers and merges them. It omits nodes that fail or time out.
 func (room *Effects) startListeningPortsQuery(ctx context.Context, data []ports.StoredData) (result func() state.Listening) {
 	read := lists.Filter(data, func(d ports.StoredData) bool { return !d.Data.Missing })
-	nodes := lists.Set(lists.Map(read, func(d ports.StoredData) string { return d.Data.Node }))
+	nodes := lists.SortedUnique(lists.Map(read, func(d ports.StoredData) string { return d.Data.Node }))
 	answers := make([]state.Listening, len(nodes))
 	var asking sync.WaitGroup
 	for i, node := range nodes {

@@ -89,7 +89,7 @@ func openObjects(ctx context.Context, repo *repository.Repository, b state.Backu
 	}
 	defer func() {
 		if errors.Is(err, syscall.ENOSPC) { // it says how much is needed, and where
-			err = cmp.Or(private.EnsureRoom(2*swarmArchiveSize(b)+swarmcopy.RaftLoaderFreeSpace), err)
+			err = cmp.Or(private.EnsureRoom(2*swarmArchiveStoredBytes(b)+swarmcopy.RaftLoaderExtraDiskBytes), err)
 		}
 		err = errors.Join(err, private.Close())
 	}()

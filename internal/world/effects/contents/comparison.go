@@ -30,7 +30,7 @@ func (reader *Reader) backedUpContainerDefinitions(
 	}
 	defer func() { _ = repo.Close() }()
 	stored, err = ReadStoredJSON[map[string]engine.Definition](ctx, repo, backup,
-		state.ContainersObject, state.ContainersFile)
+		state.ContainerDefinitionsArchiveName, state.ContainerDefinitionsFileName)
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +50,7 @@ func (reader *Reader) BackedUpAndLiveContainerSpecs(
 	}
 	names := lists.Map(ids, func(id string) string { name, _ := state.SplitContainerID(id); return name })
 	err = reader.Reach.OnEngineFor(ctx, node, specsTimeout, func(ctx context.Context, c *engine.Client) error {
-		now, err := c.ContainerDefinitions(ctx, names)
+		now, err := c.ContainerDefinitionsByName(ctx, names)
 		for i, name := range names {
 			backedUp = append(backedUp, stored[ids[i]].ComparableSpec(name))
 			live = append(live, now[name].ComparableSpec(name))
@@ -91,7 +91,7 @@ func (reader *Reader) LostNetworkAttachments(
 
 // VolumeCreationTime returns the time at which a volume on a node was created.
 func (reader *Reader) VolumeCreationTime(ctx context.Context, node, name string) (at time.Time, err error) {
-	return reach.QueryEngine(ctx, reader.Reach, node, reach.CallTimeout,
+	return reach.QueryEngine(ctx, reader.Reach, node, reach.EngineCallTimeout,
 		func(c *engine.Client, ctx context.Context) (time.Time, error) { return c.VolumeCreated(ctx, name) })
 }
 
@@ -104,9 +104,9 @@ func (reader *Reader) LiveContainerDefinitions(
 	if len(list) == 0 {
 		return nil
 	}
-	_ = reader.Reach.OnEngineFor(ctx, list[0].Node, reach.SlowCallTimeout,
+	_ = reader.Reach.OnEngineFor(ctx, list[0].Node, reach.SlowEngineCallTimeout,
 		func(ctx context.Context, c *engine.Client) (err error) {
-			read, err = c.ContainerDefinitions(ctx, lists.Map(list, func(c state.BackupContainer) string { return c.Name }))
+			read, err = c.ContainerDefinitionsByName(ctx, lists.Map(list, func(c state.BackupContainer) string { return c.Name }))
 			return err
 		})
 	return read

@@ -134,7 +134,7 @@ func OpenContents(ctx context.Context, repo *repository.Repository, b state.Back
 		return notOpened(err), nil
 	}
 	isSwarms := func(object string) bool { return isNeededBySwarm(b, object) }
-	if err := cmp.Or(repo.VerifyWanted(ctx, b.ID, isSwarms), repo.VerifyAnySnapshotOpenable(ctx, b)); err != nil {
+	if err := cmp.Or(repo.VerifyWanted(ctx, b.ID, isSwarms), repo.ErrIfOnlyOlderBackupOpens(ctx, b)); err != nil {
 		return notOpened(err), nil
 	}
 	var store state.Store
@@ -177,7 +177,7 @@ func notOpened(err error) *state.Opening {
 		o.Problem.Code = diag.BackupUnfit
 	case errors.Is(err, raftdir.ErrWrongUnlockKey), errors.Is(err, raftdir.ErrLocked):
 		o.Problem.Code = diag.NoUnlockKey
-	case reach.IsAnyError(err, Untried):
+	case reach.MatchesAnyError(err, Untried):
 	default:
 		o.Damaged = inWords || errors.As(err, &ofCopy)
 	}

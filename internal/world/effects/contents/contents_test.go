@@ -44,7 +44,7 @@ func withData(t *testing.T) (*repository.Repository, state.Backup) {
 	if err := os.WriteFile(at, bytes.Repeat([]byte{0}, int(object.Size)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if b, err = repo.Get(t.Context(), b.ID); err != nil {
+	if b, err = repo.GetBackup(t.Context(), b.ID); err != nil {
 		t.Fatal(err)
 	}
 	return repo, b

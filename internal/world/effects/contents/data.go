@@ -49,14 +49,14 @@ func findInnerSource(
 	outer, stored, err := findBackedUpSource(ctx, repo, d)
 	held := outer.Narrowed(name, in)
 	held.Exclude = host.ExcludePatternsForSubdirectory(outer.Exclude, in.Path)
-	held.Stream = !IsFileSnapshot(stored)
+	held.Stream = !IsPerFileResticSnapshot(stored)
 	stored.Snapshot = state.Snapshot{}
 	return held, stored, err
 }
 
 // backupReader is the part of a repository that is needed to read a backup's manifest and objects.
 type backupReader interface {
-	Get(ctx context.Context, id string) (state.Backup, error)
+	GetBackup(ctx context.Context, id string) (state.Backup, error)
 	OpenObject(ctx context.Context, id, name string) (io.ReadCloser, error)
 }
 
@@ -66,7 +66,7 @@ type backupReader interface {
 func findBackedUpSource(
 	ctx context.Context, repo backupReader, d ports.DataRestore,
 ) (held state.BackupData, stored state.StoredObject, err error) {
-	if old, into := state.SplitRenamedSource(d.Name); into != "" {
+	if old, into := state.SplitSourceAndRestoreTarget(d.Name); into != "" {
 		d.Name = old
 		held, stored, err = findBackedUpSource(ctx, repo, d)
 		return held.WithoutPlace(), stored, err
@@ -74,7 +74,7 @@ func findBackedUpSource(
 	if d.Inside != nil {
 		return findInnerSource(ctx, repo, d)
 	}
-	b, err := repo.Get(ctx, d.Backup)
+	b, err := repo.GetBackup(ctx, d.Backup)
 	if err != nil {
 		return held, stored, err
 	}
@@ -106,8 +106,8 @@ func findBackedUpSource(
 	return held, stored, nil
 }
 
-// maxStoredJSONSize is the maximum number of bytes that are read from a backup's JSON list of sources or containers.
-const maxStoredJSONSize = 64 << 20
+// maxStoredJSONBytes is the maximum number of bytes that are read from a backup's JSON list of sources or containers.
+const maxStoredJSONBytes = 64 << 20
 
 // ReadEncryptedSourceList reads a backup's encrypted list of sources, which includes the fields that the public
 // manifest omits.
@@ -129,7 +129,7 @@ func ReadStoredJSON[T any](ctx context.Context, repo backupReader, backup, name,
 			break
 		}
 		if err == nil && header.Name == file {
-			err = json.NewDecoder(io.LimitReader(in, maxStoredJSONSize)).Decode(&value)
+			err = json.NewDecoder(io.LimitReader(in, maxStoredJSONBytes)).Decode(&value)
 		}
 		if err != nil {
 			return value, DamagedBackupError(backup, "the list of its data can't be read: "+err.Error())
@@ -139,13 +139,13 @@ func ReadStoredJSON[T any](ctx context.Context, repo backupReader, backup, name,
 	return value, err
 }
 
-// IsFileSnapshot reports whether a stored object is a restic snapshot of individual files, as opposed to an archive or
+// IsPerFileResticSnapshot reports whether a stored object is a restic snapshot of individual files, as opposed to an archive or
 // a single stream. Restic on the host restores such snapshots.
-func IsFileSnapshot(o state.StoredObject) bool { return o.InRestic() && !o.Snapshot.Stream }
+func IsPerFileResticSnapshot(o state.StoredObject) bool { return o.InRestic() && !o.Snapshot.Stream }
 
-// WithTableNames returns a copy of b whose database contents list all tables with their names. The names are encrypted,
+// WithDecryptedTableNames returns a copy of b whose database contents list all tables with their names. The names are encrypted,
 // so the repository needs its identity. After an error, b is returned unchanged.
-func WithTableNames(ctx context.Context, repo *repository.Repository, b state.Backup) (state.Backup, error) {
+func WithDecryptedTableNames(ctx context.Context, repo *repository.Repository, b state.Backup) (state.Backup, error) {
 	if !slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Contents != nil }) {
 		return b, nil
 	}
@@ -162,9 +162,9 @@ func WithTableNames(ctx context.Context, repo *repository.Repository, b state.Ba
 	return b, nil
 }
 
-// VolumeFromBackup returns the volume that a restore creates if the target volume does not exist. It has the target's
+// VolumeToCreateForRestore returns the volume that a restore creates if the target volume does not exist. It has the target's
 // name, and the driver, labels and options from the backup.
-func VolumeFromBackup(d ports.DataRestore, held state.BackupData) state.Volume {
+func VolumeToCreateForRestore(d ports.DataRestore, held state.BackupData) state.Volume {
 	return state.Volume{
 		Name: d.Volume, Driver: cmp.Or(held.Driver, "local"), Labels: held.Labels, Options: held.Options,
 	}

@@ -22,7 +22,7 @@ type shelf struct {
 	objects map[string][]byte
 }
 
-func (s shelf) Get(context.Context, string) (state.Backup, error) { return s.backup, nil }
+func (s shelf) GetBackup(context.Context, string) (state.Backup, error) { return s.backup, nil }
 
 func (s shelf) OpenObject(_ context.Context, _, name string) (io.ReadCloser, error) {
 	b, ok := s.objects[name]
@@ -57,7 +57,7 @@ func newShelf(t *testing.T) shelf {
 func TestAnotherVolumeGetsNoDriverOrLabels(t *testing.T) {
 	d := ports.DataRestore{Kind: "volume", Name: "pgdata=stage", Volume: "stage", Backup: "b1"}
 	held, _, err := findBackedUpSource(t.Context(), newShelf(t), d)
-	if diff := cmp.Diff(state.Volume{Name: "stage", Driver: "local"}, VolumeFromBackup(d, held)); err != nil || held.Name != "pgdata" || diff != "" {
+	if diff := cmp.Diff(state.Volume{Name: "stage", Driver: "local"}, VolumeToCreateForRestore(d, held)); err != nil || held.Name != "pgdata" || diff != "" {
 		t.Errorf("%+v, %v: %s", held, err, diff)
 	}
 }

@@ -48,7 +48,7 @@ func TestALostSwarmWaitsForNoData(t *testing.T) {
 	if err := archive.WriteTar(&volume, []archive.File{{Name: "rows", Data: data, Mode: 0o600}}); err != nil {
 		t.Fatal(err)
 	}
-	if err := swarmcopy.WriteTar(&swarm, dir); err != nil {
+	if err := swarmcopy.WriteTrimmedTar(&swarm, dir); err != nil {
 		t.Fatal(err)
 	}
 	writer, err := repo.Create(t.Context(), b.ID)

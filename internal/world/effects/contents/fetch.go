@@ -28,7 +28,7 @@ func (reader *Reader) Find(ctx context.Context, name, id string) (state.Backup, 
 		return state.Backup{}, false, err
 	}
 	defer repo.Close()
-	b, err := repo.Get(ctx, id)
+	b, err := repo.GetBackup(ctx, id)
 	switch {
 	case errors.Is(err, repoerr.ErrNotFound), errors.Is(err, repoerr.ErrManifest):
 		return state.Backup{}, false, nil
@@ -46,7 +46,7 @@ func (reader *Reader) FetchSwarmDirectory(
 ) (string, error) {
 	if op.Backup == "" {
 		copied, err := reader.FetchStoppedHostSwarmDirectory(ctx, private, op, progress)
-		return filepath.Join(copied.Dir, "swarm"), err
+		return filepath.Join(copied.ExtractedDir, "swarm"), err
 	}
 	repo, err := reader.Reach.OpenRepositoryWith(ctx, op.Repository, func(o *repository.Options) {
 		o.Salvage = reader.Reach.Salvage
@@ -57,7 +57,7 @@ func (reader *Reader) FetchSwarmDirectory(
 	}
 	defer repo.Close()
 	progress(ports.StoreProgress{Stage: "fetch"})
-	b, err := repo.Get(ctx, op.Backup)
+	b, err := repo.GetBackup(ctx, op.Backup)
 	switch {
 	case err != nil:
 		return "", err
@@ -67,7 +67,7 @@ func (reader *Reader) FetchSwarmDirectory(
 	if err := reader.Keys.RememberKey(ctx, repo, b); err != nil {
 		return "", err
 	}
-	if err := private.EnsureRoom(2*swarmArchiveSize(b) + swarmcopy.RaftLoaderFreeSpace); err != nil {
+	if err := private.EnsureRoom(2*swarmArchiveStoredBytes(b) + swarmcopy.RaftLoaderExtraDiskBytes); err != nil {
 		return "", err
 	}
 	mustVerify := func(object string) bool { return mustVerifyBeforeStopping(b, op, object) }
@@ -97,9 +97,9 @@ func mustVerifyBeforeStopping(b state.Backup, op ports.Operation, object string)
 	return op.Serves && slices.ContainsFunc(b.Data, isWanted)
 }
 
-// swarmArchiveSize returns the stored size of a backup's swarm archive. Application data is not counted, because it is
+// swarmArchiveStoredBytes returns the stored size of a backup's swarm archive. Application data is not counted, because it is
 // never unpacked on the machine that runs requeen.
-func swarmArchiveSize(b state.Backup) int64 {
+func swarmArchiveStoredBytes(b state.Backup) int64 {
 	return lists.Find(b.Stored, func(o state.StoredObject) bool { return strings.HasPrefix(o.Name, "swarm.tar") }).Size
 }
 
@@ -117,10 +117,10 @@ func DamagedBackupError(backup, why string) error {
 // private storage.
 func (reader *Reader) FetchStoppedHostSwarmDirectory(
 	ctx context.Context, private *privatedir.Directory, op ports.Operation, progress func(ports.StoreProgress),
-) (swarmcopy.Copy, error) {
+) (swarmcopy.SwarmDirectoryCopy, error) {
 	h, err := reader.Reach.Host(op.Node)
 	if err != nil {
-		return swarmcopy.Copy{}, err
+		return swarmcopy.SwarmDirectoryCopy{}, err
 	}
 	open := func() (io.ReadCloser, error) { return h.OpenHeld(ctx, reach.Surgery(op)) }
 	return swarmcopy.DownloadAndExtract(private, op.Node, op.Host.SwarmDir.Bytes, progress, open)

@@ -43,7 +43,7 @@ type Proved struct {
 // What is not proved is an error: it could not be restored.
 func (f Foreign) Prove(ctx context.Context) (Proved, error) {
 	p := Proved{dir: f.Found.Dir}
-	nodeKey, err := swarmcopy.ReadNodeKey(p.dir)
+	nodeKey, err := swarmcopy.ReadNodeTLSKey(p.dir)
 	if err == nil && raftdir.KeySealed(nodeKey) {
 		if p.key, err = opening(nodeKey, f.Keys); err != nil {
 			return p, err

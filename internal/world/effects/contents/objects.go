@@ -38,7 +38,7 @@ func (reader *Reader) ObjectsOf(ctx context.Context, name, id string) (*swarmobj
 		return nil, err
 	}
 	defer repo.Close()
-	b, err := repo.Get(ctx, id)
+	b, err := repo.GetBackup(ctx, id)
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +119,7 @@ func (reader *Reader) HeldDependencies(ctx context.Context, repository string, b
 		others := lists.Filter(complete.Containers, func(c state.BackupContainer) bool { return !state.IncludesApplication(b.Only, c.Application) })
 		err = errors.Join(err, reader.addDefinitions(ctx, containers, repository, complete.ID, others))
 	}
-	return applications.Dependencies(engine.Workloads(objects, containers)), engine.NetworkAttachments(objects, containers), err
+	return applications.InferApplicationDependencies(engine.Workloads(objects, containers)), engine.NetworkAttachments(objects, containers), err
 }
 
 // addDefinitions adds those of some containers of a backup to a map.
@@ -156,5 +156,5 @@ func (reader *Reader) LiveDependencies(ctx context.Context, manager string, host
 			containers[state.ContainerID(name, h.Name)] = d
 		}
 	}
-	return applications.Dependencies(engine.Workloads(objects, containers)), engine.NetworkAttachments(objects, containers), err
+	return applications.InferApplicationDependencies(engine.Workloads(objects, containers)), engine.NetworkAttachments(objects, containers), err
 }

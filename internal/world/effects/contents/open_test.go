@@ -43,7 +43,7 @@ func stored(t *testing.T, o raftdirtest.Options, spoil func(dir string)) (*repos
 	}
 	spoil(dir)
 	var tar bytes.Buffer
-	if err := swarmcopy.WriteTar(&tar, dir); err != nil {
+	if err := swarmcopy.WriteTrimmedTar(&tar, dir); err != nil {
 		t.Fatal(err)
 	}
 	repo, err := repository.Open(t.Context(), repository.Options{Name: "local", URL: "file://" + filepath.Join(root, "repo"), Cluster: "prod", Plaintext: true})

@@ -31,11 +31,11 @@ func (reader *Reader) RestorableApplicationPaths(
 		return nil, err
 	}
 	defer func() { _ = repo.Close() }()
-	b, err := repo.Get(ctx, q.Backup)
+	b, err := repo.GetBackup(ctx, q.Backup)
 	var definitions map[string]engine.Definition
 	if err == nil && slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return !c.Missing }) {
 		definitions, err = ReadStoredJSON[map[string]engine.Definition](ctx, repo, b.ID,
-			state.ContainersObject, state.ContainersFile)
+			state.ContainerDefinitionsArchiveName, state.ContainerDefinitionsFileName)
 	}
 	if err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ func (reader *Reader) RestorableApplicationPaths(
 		if !isThere {
 			return true
 		}
-		return o.IsNamedBy(q.Parts) || state.AnyPatternMatches(q.Parts, q.Outer.InnerID(o.Path))
+		return o.IsNamedBy(q.Parts) || state.AnyPatternMatchesID(q.Parts, q.Outer.InnerID(o.Path))
 	})
 	if len(owned) == 0 {
 		return nil, nil
@@ -70,7 +70,7 @@ func (reader *Reader) RestorableApplicationPaths(
 func (reader *Reader) observeUnknownPaths(ctx context.Context, node string, storage *state.Storage, paths []string) {
 	paths = lists.Filter(paths, func(p string) bool { return storage.Path(p) == nil })
 	if h, err := reader.Reach.Host(node); err == nil && len(paths) > 0 {
-		ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
+		ctx, cancel := context.WithTimeout(ctx, reach.EngineCallTimeout)
 		defer cancel()
 		storage.Paths = append(storage.Paths, h.InspectPaths(ctx, paths).Paths...)
 		slices.SortFunc(storage.Paths, func(a, b state.LocalPath) int { return strings.Compare(a.Path, b.Path) })
@@ -83,7 +83,7 @@ func ApplicationPathsIn(
 	b *state.Backup, outer state.BackupData, objects *swarmobjects.Objects, definitions map[string]engine.Definition,
 ) []state.OwnedPath {
 	node := lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.Name == outer.Node })
-	owners := applications.Owners{Hostname: node.Hostname}
+	owners := applications.CandidateFileOwners{Hostname: node.Hostname}
 	if outer.Kind == state.DataVolume {
 		owners.Volume, owners.VolumeDirectory = outer.Subject(), outer.Path
 	}
@@ -108,7 +108,7 @@ func ApplicationPathsIn(
 				state.LocalContainer{Project: name, ProjectFiles: []string{path.Join(outer.Path, o.Path)}})
 		}
 	}
-	return lists.Filter(owners.OwnedPathsIn(outer.Path), func(o state.OwnedPath) bool {
+	return lists.Filter(owners.ApplicationOwnedPathsBelow(outer.Path), func(o state.OwnedPath) bool {
 		return b.Source(outer.InnerID(o.Path)) == nil
 	})
 }

@@ -79,7 +79,7 @@ func (e *Effects) drillData(ctx context.Context, d *state.Drill, q dataDrill, pr
 		}
 		one, damaged := q.source(call, h, s, progress)
 		if one.Problem == "" && one.Files > 0 {
-			if list := e.drillDatabases(call, q, s, d.Node); list != nil {
+			if list := e.startDatabasesFromBackup(call, q, s, d.Node); list != nil {
 				one.Databases = &list
 			}
 		}
@@ -89,7 +89,7 @@ func (e *Effects) drillData(ctx context.Context, d *state.Drill, q dataDrill, pr
 		d.Damaged = d.Damaged || damaged
 		d.Data = append(d.Data, one)
 	}
-	d.Problem = strings.Join(append(problems, d.SourceProblems()...), "; ")
+	d.Problem = strings.Join(append(problems, d.FailedSourceMessages()...), "; ")
 	return nil
 }
 
@@ -112,7 +112,7 @@ func (q dataDrill) source(ctx context.Context, h host.Machine, s state.BackupDat
 		return out, damaged
 	}
 	defer object.Close()
-	listed := archive.NewListing(&wait.Reader{R: object, Report: read.Store})
+	listed := archive.NewTarValidator(&wait.Reader{R: object, Report: read.Store})
 	var done host.DataDrilled
 	var refused error
 	if s.Kind != state.DataImage && s.Dump == nil { // an image or a dump is read to its end, and no more

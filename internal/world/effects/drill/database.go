@@ -24,14 +24,14 @@ const databaseDrillTimeout = time.Hour
 // DatabaseError is the error of a database server that was started from a backup, or of the tools that were run against
 // it.
 type DatabaseError struct {
-	Message     string // the end of the error output, which may quote the database's data
-	CouldNotRun bool   // whether the database could not be tried at all; the message then names what is lacking
+	ErrorOutputTail string // the end of the error output, which may quote the database's data
+	CouldNotRun     bool   // whether the database could not be tried at all; the message then names what is lacking
 }
 
-func (f *DatabaseError) Error() string { return f.Message }
+func (f *DatabaseError) Error() string { return f.ErrorOutputTail }
 
-// ErrNoImage means that none of the candidate nodes could be reached and had the database's image.
-var ErrNoImage = errors.New("does not have its image, or can't be reached")
+// ErrNoNodeWithImage means that none of the candidate nodes could be reached and had the database's image.
+var ErrNoNodeWithImage = errors.New("does not have its image, or can't be reached")
 
 // BackedUpDatabase describes a database in a backup that is to be started in an isolated container.
 type BackedUpDatabase struct {
@@ -41,9 +41,9 @@ type BackedUpDatabase struct {
 	CandidateNodes []string // the candidate nodes; the first that has the database's image is used
 }
 
-// drillDatabases starts each database in a source from the backup, and returns the results. A database that fails to
+// startDatabasesFromBackup starts each database in a source from the backup, and returns the results. A database that fails to
 // start does not make the backup suspect, because it may only lack a setting from its service.
-func (e *Effects) drillDatabases(
+func (e *Effects) startDatabasesFromBackup(
 	ctx context.Context, q dataDrill, s state.BackupData, node string,
 ) (list []state.DrillDatabase) {
 	for _, db := range s.Databases {
@@ -55,13 +55,13 @@ func (e *Effects) drillDatabases(
 				state.DrillDatabase{Kind: db.Kind, Name: db.Name, Untried: "it has no data to start from"})
 			continue
 		}
-		command := database.KindByName(db.Kind).DrillCommand(db.Program, db.Libraries, containerDataDirectory)
+		command := database.KindByName(db.Kind).StartAndTestCopyCommand(db.Program, db.Libraries, containerDataDirectory)
 		backedUp := BackedUpDatabase{Source: s, Database: db, Open: q.open, CandidateNodes: []string{node, s.Node}}
 		err := e.runOnDatabaseCopy(ctx, backedUp, databaseDrillTimeout, io.Discard, command)
 		out := state.DrillDatabase{Kind: db.Kind, Name: db.Name, Started: err == nil}
 		var failure *DatabaseError
 		if errors.As(err, &failure) && !failure.CouldNotRun {
-			out.Said = failure.Message
+			out.Said = failure.ErrorOutputTail
 		} else if err != nil {
 			out.Untried = err.Error()
 		}
@@ -75,13 +75,13 @@ func (e *Effects) drillDatabases(
 func (e *Effects) DumpDatabase(ctx context.Context, c BackedUpDatabase, name, table string, to io.Writer) error {
 	const limit = 7 * 24 * time.Hour // practically unlimited, because the user can interrupt the dump
 	db := c.Database
-	command := database.KindByName(db.Kind).ExportCommand(db.Program, db.Libraries, containerDataDirectory, name, table)
+	command := database.KindByName(db.Kind).StartAndDumpCopyCommand(db.Program, db.Libraries, containerDataDirectory, name, table)
 	return e.runOnDatabaseCopy(ctx, c, limit, to, command)
 }
 
 // containerDataDirectory is the path of the database's files inside the temporary container that runs a backed-up
 // database.
-const containerDataDirectory = engine.IsolatedCommandDirectory + "/data"
+const containerDataDirectory = engine.IsolatedCommandFilesPath + "/data"
 
 // runOnDatabaseCopy runs a command in a temporary container that has the database's image and a copy of its files from
 // the backup. It returns a *DatabaseError if the command fails or can't be run in that image.
@@ -91,7 +91,7 @@ func (e *Effects) runOnDatabaseCopy(
 	db := c.Database
 	size := c.Source.Bytes
 	if database.KindByName(db.Kind).Name == "" {
-		return &DatabaseError{Message: "this version of requeen does not know the kind " + db.Kind, CouldNotRun: true}
+		return &DatabaseError{ErrorOutputTail: "this version of requeen does not know the kind " + db.Kind, CouldNotRun: true}
 	}
 	node, err := e.firstNodeWithImage(ctx, db.Image, c.CandidateNodes...)
 	if err != nil {
@@ -121,18 +121,18 @@ func (e *Effects) runOnDatabaseCopy(
 	if db.Kind == state.SQLite && db.Method == state.ByPause { // the rest of the source may be far larger
 		size = min(size, source.MaxPausedCopyBytes)
 	}
-	stderr := source.TailBuffer{Max: source.MaxOutputTailBytes}
+	stderr := source.TailBuffer{MaxBytes: source.MaxOutputTailBytes}
 	status := 0
 	err = e.Reach.OnEngineFor(ctx, node, limit, func(ctx context.Context, client *engine.Client) error {
 		info, err := client.Info(ctx)
 		if err == nil {
-			err = h.CheckFreeSpace(ctx, info.DataRoot, size+size/4+reservedFreeSpace)
+			err = h.CheckFreeSpace(ctx, info.DataRoot, size+size/4+reservedFreeDiskBytes)
 		}
 		if err != nil {
 			return err
 		}
 		status, err = client.RunIsolatedCommand(ctx, engine.IsolatedCommand{
-			Image: db.Image, User: cmp.Or(db.User, "0:0"), FilesArchive: files, Stdout: stdout, Stderr: &stderr, Command: command,
+			Image: db.Image, UIDAndGID: cmp.Or(db.User, "0:0"), FilesArchive: files, Stdout: stdout, Stderr: &stderr, Command: command,
 		})
 		return err
 	})
@@ -141,21 +141,21 @@ func (e *Effects) runOnDatabaseCopy(
 	case readErr != nil && !errors.Is(readErr, io.ErrClosedPipe):
 		return readErr
 	case errors.Is(err, engine.ErrNoShell):
-		return &DatabaseError{Message: engine.ErrNoShell.Error(), CouldNotRun: true}
+		return &DatabaseError{ErrorOutputTail: engine.ErrNoShell.Error(), CouldNotRun: true}
 	case err != nil || status == 0:
 		return err
 	}
 	message := strings.Join(strings.Fields(string(stderr.Kept)), " ")
 	return &DatabaseError{
-		Message:     cmp.Or(message, fmt.Sprintf("its tools ended with status %d", status)),
-		CouldNotRun: status == database.ExitStatusMissingTool,
+		ErrorOutputTail: cmp.Or(message, fmt.Sprintf("its tools ended with status %d", status)),
+		CouldNotRun:     status == database.ExitStatusMissingTool,
 	}
 }
 
-// reservedFreeSpace is the disk space in bytes that a drill must leave free for the node's own applications.
-const reservedFreeSpace = 1 << 30
+// reservedFreeDiskBytes is the disk space in bytes that a drill must leave free for the node's own applications.
+const reservedFreeDiskBytes = 1 << 30
 
-// firstNodeWithImage returns the first of the nodes that has the image with the given ID, or ErrNoImage.
+// firstNodeWithImage returns the first of the nodes that has the image with the given ID, or ErrNoNodeWithImage.
 func (e *Effects) firstNodeWithImage(ctx context.Context, id string, nodes ...string) (string, error) {
 	for _, node := range nodes {
 		var image engine.Image
@@ -167,7 +167,7 @@ func (e *Effects) firstNodeWithImage(ctx context.Context, id string, nodes ...st
 			return node, nil
 		}
 	}
-	return "", fmt.Errorf("%s %w", nodes[len(nodes)-1], ErrNoImage)
+	return "", fmt.Errorf("%s %w", nodes[len(nodes)-1], ErrNoNodeWithImage)
 }
 
 // repackDatabaseDirectory copies the entries below dir from a tar archive into a new tar archive, in which they lie

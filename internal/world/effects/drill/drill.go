@@ -51,7 +51,7 @@ const (
 const (
 	StageBoot    = "boot"
 	StageCompare = "compare"
-	StageData    = source.StageData
+	StageData    = source.ProgressStageReadingData
 )
 
 // Drill boots a backup on a node's host, apart from everything there, and compares what comes up with what
@@ -96,7 +96,7 @@ func (e *Effects) drillStored(ctx context.Context, repo string, b state.Backup, 
 	if err != nil {
 		return d, err
 	}
-	nodeKey, err := swarmcopy.ReadNodeKey(source)
+	nodeKey, err := swarmcopy.ReadNodeTLSKey(source)
 	if err != nil {
 		return d, fmt.Errorf("the node key can't be read: %w", err)
 	}
@@ -126,7 +126,7 @@ func (e *Effects) drill(ctx context.Context, node, made, source, out string, key
 	prepared, err := raftdir.Prepare(ctx, source, out, raftdir.Preparation{UnlockKey: key, Address: drillAddress, Epoch: drillEpoch,
 		KeepTail: true, Now: e.Reach.Now().Add(facts.Host.ClockSkew), RenewIfExpired: true})
 	var wrong *raftdir.Error
-	if errors.As(err, &wrong) && !errors.Is(err, raftdir.ErrPrepared) && !reach.IsAnyError(err, contents.Untried) {
+	if errors.As(err, &wrong) && !errors.Is(err, raftdir.ErrPrepared) && !reach.MatchesAnyError(err, contents.Untried) {
 		d.Problem = "no swarm directory can be made of it: " + wrong.Error()
 		return d, nil
 	}
@@ -159,7 +159,7 @@ func noJudge(d *state.Drill, made string, notRenewed error) error {
 	switch {
 	case said == "":
 		return nil
-	case state.IsNewerEngine(made, d.EngineVersion):
+	case state.IsNewerEngineMajorMinor(made, d.EngineVersion):
 		d.Problem = ""
 		return fmt.Errorf("the engine of %s is too old to judge the backup: it is %s, and the backup was made with %s. It said: %s", d.Node, d.EngineVersion, made, said)
 	case notRenewed != nil:
@@ -264,14 +264,14 @@ func leads(ctx context.Context, c *engine.Client) error {
 
 // Drilled boots a copy before it is stored, and notes that in its manifest. One that does not come back
 // whole is suspect; where the drill can't be tried, or not within limit, nothing is known of it.
-func (e *Effects) Drilled(ctx context.Context, limit time.Duration, c swarmcopy.Copy, key []byte, req ports.StoreRequest, b *state.Backup, progress func(ports.StoreProgress)) error {
+func (e *Effects) Drilled(ctx context.Context, limit time.Duration, c swarmcopy.SwarmDirectoryCopy, key []byte, req ports.StoreRequest, b *state.Backup, progress func(ports.StoreProgress)) error {
 	if req.Drill == "" {
 		return nil
 	}
-	out := c.Dir + ".drill"
+	out := c.ExtractedDir + ".drill"
 	call, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the drill did not end within %s", limit))
 	defer cancel()
-	d, err := e.drill(call, req.Drill, b.EngineVersion, filepath.Join(c.Dir, "swarm"), out, key, e.Reach.Now(), progress)
+	d, err := e.drill(call, req.Drill, b.EngineVersion, filepath.Join(c.ExtractedDir, "swarm"), out, key, e.Reach.Now(), progress)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

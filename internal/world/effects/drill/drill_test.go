@@ -47,7 +47,7 @@ func TestAnEngineThatNobodyCouldAskSaysNothingOfTheBackup(t *testing.T) {
 	if err := os.WriteFile(helper, []byte("of another system"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	pool, err := host.NewPool([]ssh.Target{{Name: "w1", Local: true, Become: "sudo"}}, host.Options{HelperPaths: helper})
+	pool, err := host.NewPool([]ssh.Target{{Name: "w1", Local: true, Become: "sudo"}}, host.Options{HelperPathList: helper})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +138,7 @@ func TestAHostThatHangsKeepsNoBackup(t *testing.T) {
 	}
 	defer pool.Close()
 	var b state.Backup
-	err = newEffects(reach.Options{Pool: pool, Now: time.Now}).Drilled(t.Context(), 200*time.Millisecond, swarmcopy.Copy{Dir: t.TempDir()}, nil,
+	err = newEffects(reach.Options{Pool: pool, Now: time.Now}).Drilled(t.Context(), 200*time.Millisecond, swarmcopy.SwarmDirectoryCopy{ExtractedDir: t.TempDir()}, nil,
 		ports.StoreRequest{Drill: "w1"}, &b, func(ports.StoreProgress) {})
 	if err != nil || len(b.Suspect) > 0 || b.Checked == nil || b.Checked.Drill.Untried != "the drill did not end within 200ms" {
 		t.Errorf("%v, suspect %q, %+v", err, b.Suspect, b.Checked)

@@ -19,10 +19,10 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// RunningContainers returns the IDs of a node's running containers, grouped by service name, or by container name for
+// RunningContainerIDsByName returns the IDs of a node's running containers, grouped by service name, or by container name for
 // standalone containers.
-func (e *Effects) RunningContainers(ctx context.Context, node string) (ids map[string][]string, err error) {
-	return reach.QueryEngine(ctx, e.Reach, node, reach.SlowCallTimeout,
+func (e *Effects) RunningContainerIDsByName(ctx context.Context, node string) (ids map[string][]string, err error) {
+	return reach.QueryEngine(ctx, e.Reach, node, reach.SlowEngineCallTimeout,
 		func(c *engine.Client, ctx context.Context) (map[string][]string, error) {
 			return c.ContainerIDsByWorkload(ctx, false)
 		})
@@ -31,7 +31,7 @@ func (e *Effects) RunningContainers(ctx context.Context, node string) (ids map[s
 // LastLogLines returns the last lines of a service's or container's log on a node, or nil. Of several containers it uses
 // the longest log, because the newest task may only just have started.
 func (e *Effects) LastLogLines(ctx context.Context, node, name string) (lines []string) {
-	_ = e.Reach.OnEngineFor(ctx, node, reach.SlowCallTimeout, func(ctx context.Context, c *engine.Client) error {
+	_ = e.Reach.OnEngineFor(ctx, node, reach.SlowEngineCallTimeout, func(ctx context.Context, c *engine.Client) error {
 		ids, err := c.ContainerIDsByWorkload(ctx, true)
 		for _, id := range ids[name] {
 			if last, _ := c.LastLogLines(ctx, id, 15); len(last) > len(lines) {
@@ -43,14 +43,14 @@ func (e *Effects) LastLogLines(ctx context.Context, node, name string) (lines []
 	return lines
 }
 
-// DatabaseClients returns the names of the workloads that must not start until the rows in the restored databases have been
+// WorkloadsHeldForRowCount returns the names of the workloads that must not start until the rows in the restored databases have been
 // counted. It returns nil if there is no database, or if a database depends on another container.
-func (s *Selection) DatabaseClients() []string {
-	servers := lists.Filter(s.Workloads, func(w Workload) bool { return w.IsDatabase })
+func (s *RestoreSelection) WorkloadsHeldForRowCount() []string {
+	servers := lists.Filter(s.WorkloadsToStart, func(w Workload) bool { return w.IsDatabase })
 	if len(servers) == 0 || slices.ContainsFunc(servers, func(w Workload) bool { return w.dependsOnOtherContainer }) {
 		return nil
 	}
-	clients := lists.Filter(s.Workloads, func(w Workload) bool { return !w.IsDatabase })
+	clients := lists.Filter(s.WorkloadsToStart, func(w Workload) bool { return !w.IsDatabase })
 	return lists.Map(clients, func(w Workload) string { return w.Name })
 }
 
@@ -58,7 +58,7 @@ func (s *Selection) DatabaseClients() []string {
 func (e *Effects) BlockServiceStarts(ctx context.Context, sandbox ports.Shape, services []string) error {
 	labels := map[string]string{}
 	for _, name := range services {
-		labels[engine.BlockStartLabelPrefix+name] = "true"
+		labels[engine.BlockServiceStartLabelPrefix+name] = "true"
 	}
 	guard := host.Guard{Cluster: sandbox.Cluster, MachineID: sandbox.Host.MachineID}
 	return e.Reach.GuardedEngine(ctx, sandbox.Node, guard, func(ctx context.Context, c *engine.Client) error {
@@ -87,7 +87,7 @@ func (e *Effects) FindUpstreamApplications(
 		files, _ := h.Output(ctx, ssh.Command{Script: printSmallFilesScript, Args: places})
 		texts = append(texts, files)
 	}
-	return applications.Dependencies(lists.Map(c.dependencyCandidates, func(peer applications.Workload) applications.Workload {
+	return applications.InferApplicationDependencies(lists.Map(c.dependencyCandidates, func(peer applications.Workload) applications.Workload {
 		if peer.Application == workload.ApplicationName {
 			peer.Env = texts
 		}
@@ -98,8 +98,8 @@ func (e *Effects) FindUpstreamApplications(
 // RowComparison is the result of comparing the row counts of a restored database with those that the backup recorded.
 type RowComparison struct {
 	MissingRowsMessage string // describes the missing rows without naming tables; "" if none are missing
-	Tables             int    // the number of recorded tables that were found with their rows
-	Keys               int    // the number of keys that were found in an in-memory database
+	IntactTableCount   int    // the number of recorded tables that were found with their rows
+	FoundKeyCount      int    // the number of keys that were found in an in-memory database
 }
 
 // CompareRestoredRows counts the rows of the database that runs on a restored source, and compares them with the recorded
@@ -143,9 +143,9 @@ func compareRows(restored, recorded state.Contents) (c RowComparison) {
 		case now.HasLostMost(was):
 			lost = append(lost, was)
 		case database.KindByName(recorded.Kind).IsInMemory():
-			c.Keys += int(now.Rows)
+			c.FoundKeyCount += int(now.Rows)
 		case !now.Unknown:
-			c.Tables++
+			c.IntactTableCount++
 		}
 	}
 	hasLostMostTables := len(lost) > max(1, len(filled)/2)
@@ -172,13 +172,13 @@ func (e *Effects) ListeningPorts(ctx context.Context, node string) (state.Listen
 		return nil, err
 	}
 	found := state.Listening{}
-	return found, e.Reach.OnEngineFor(ctx, node, reach.CallTimeout, func(ctx context.Context, client *engine.Client) error {
+	return found, e.Reach.OnEngineFor(ctx, node, reach.EngineCallTimeout, func(ctx context.Context, client *engine.Client) error {
 		running, err := client.Running(ctx)
 		for _, c := range running {
 			if c.ServiceName != "" {
 				IntersectListeningPorts(found, "service."+c.ServiceName, byID[c.ID])
 			} else {
-				IntersectListeningPorts(found, state.ContainerIDKind+"."+c.Name, byID[c.ID])
+				IntersectListeningPorts(found, state.ContainerIDPrefix+"."+c.Name, byID[c.ID])
 			}
 		}
 		return err

@@ -17,7 +17,7 @@ func TestARestoredDatabaseIsComparedWithItsRecord(t *testing.T) {
 		}
 		return state.NewContents(state.PostgreSQL, "db", tables)
 	}
-	if c := compareRows(contents(480, 0, 9, 70), contents(500, 3, 8, 70)); c.Tables != 2 {
+	if c := compareRows(contents(480, 0, 9, 70), contents(500, 3, 8, 70)); c.IntactTableCount != 2 {
 		t.Errorf("an empty table or the sessions count as found: %+v", c)
 	}
 	for _, c := range []struct {

@@ -28,7 +28,7 @@ type Workload struct {
 	ApplicationName         string // the name of the application that the workload belongs to
 	IsDatabase              bool
 	networks                []string // the swarm networks that a container joins, as "network.NAME"
-	definition              string   // the workload's part of the fingerprint; it may hold secrets
+	fingerprintInput        string   // the workload's part of the fingerprint; it may hold secrets
 	dependsOnOtherContainer bool     // whether the workload shares the namespaces or volumes of another container
 }
 
@@ -38,26 +38,26 @@ func (w Workload) ID() string { return w.Kind + "." + w.Name }
 // BackupApplications holds the applications in a backup, with their workloads, data and dependencies. A drill selects what
 // to restore from it.
 type BackupApplications struct {
-	backup               state.Backup // the manifest, with the encrypted volume names and paths filled in
-	sharedDirectories    state.Backup // holds only the directories that applications share, with the size of each owned path
-	workloads            []Workload
-	dependencies         map[string][]string     // the applications that each application depends on
-	dependencyCandidates []applications.Workload // all workloads, in the form that is used to find dependencies
+	backup                    state.Backup // the manifest, with the encrypted volume names and paths filled in
+	sharedDirectories         state.Backup // holds only the directories that applications share, with the size of each owned path
+	workloads                 []Workload
+	dependenciesByApplication map[string][]string     // the applications that each application depends on
+	dependencyCandidates      []applications.Workload // all workloads, in the form that is used to find dependencies
 }
 
-// Selection is the part of a backup that the drill of one application restores.
-type Selection struct {
+// RestoreSelection is the part of a backup that the drill of one application restores.
+type RestoreSelection struct {
 	Backup               state.Backup // the manifest, without the data and containers of other applications
-	Workloads            []Workload   // the workloads that are started, and must stay up
-	OnlySelectors        []string     // the values for the restore's -only flag
+	WorkloadsToStart     []Workload   // the workloads that are started, and must stay up
+	OnlyFlagValues       []string     // the values for the restore's -only flag
 	Bytes                int64        // the size of the data on disk
 	RequiredApplications []string     // the application, and the applications that its definitions depend on
 
 	// The remaining fields hold phrases for messages. If either of the first two is not empty, nothing is started.
-	MissingFromBackup  []string // parts that the backup should hold, but does not
-	RegistryOnlyImages []string // images that only a registry has
-	NotStarted         []string // workloads that are skipped, because they need privileges or are not in a partial backup
-	OmittedMounts      []string // mounts that a workload does not get, or gets empty
+	MissingFromBackup      []string // parts that the backup should hold, but does not
+	RegistryOnlyImages     []string // images that only a registry has
+	SkippedWorkloadPhrases []string // workloads that are skipped, because they need privileges or are not in a partial backup
+	OmittedMountPhrases    []string // mounts that a workload does not get, or gets empty
 }
 
 // ReadBackupApplications decrypts the service and container definitions in a backup, and returns the applications that can be
@@ -76,7 +76,7 @@ func (e *Effects) ReadBackupApplications(ctx context.Context, repository string,
 	var private state.Backup
 	if len(b.Containers) > 0 {
 		definitions, err = contents.ReadStoredJSON[map[string]engine.Definition](ctx, repo, b.ID,
-			state.ContainersObject, state.ContainersFile)
+			state.ContainerDefinitionsArchiveName, state.ContainerDefinitionsFileName)
 	}
 	if err == nil && len(b.Data) > 0 {
 		private.Data, err = contents.ReadEncryptedSourceList(ctx, repo, b.ID)
@@ -99,7 +99,7 @@ func newBackupApplications(
 	b state.Backup, objects *swarmobjects.Objects, definitions map[string]engine.Definition,
 ) *BackupApplications {
 	c := &BackupApplications{backup: b, dependencyCandidates: engine.Workloads(objects, definitions)}
-	c.dependencies = applications.Dependencies(c.dependencyCandidates)
+	c.dependenciesByApplication = applications.InferApplicationDependencies(c.dependencyCandidates)
 	_, restrictions := engine.IsolateObjectsForDrill(objects)
 	specs := map[string]string{}
 	for _, s := range objects.Services {
@@ -108,10 +108,10 @@ func newBackupApplications(
 	}
 	for _, a := range swarmobjects.Applications(objects.Services, nil) {
 		a.Tasks, a.Finished = objects.Tasks[a.Name], objects.Finished[a.Name]
-		c.dependencies[a.Name] = append(c.dependencies[a.Name], panels.DatabaseServicesByPanel[a.Name]...)
+		c.dependenciesByApplication[a.Name] = append(c.dependenciesByApplication[a.Name], panels.DatabaseServicesByPanel[a.Name]...)
 		c.workloads = append(c.workloads, Workload{
 			Application: a, DrillRestriction: restrictions[a.Name], Kind: "service",
-			ApplicationName: cmp.Or(a.Stack, a.Name), definition: specs[a.Name],
+			ApplicationName: cmp.Or(a.Stack, a.Name), fingerprintInput: specs[a.Name],
 		})
 	}
 	for _, held := range b.Containers {
@@ -121,8 +121,8 @@ func newBackupApplications(
 			Tasks: []state.PlannedTask{{NodeID: held.NodeID}}, Finished: !held.Running && !held.Restarting,
 		}
 		w := Workload{
-			Application: a, DrillRestriction: restriction, Kind: state.ContainerIDKind, ApplicationName: held.Application,
-			definition: held.Origin, dependsOnOtherContainer: len(definitions[held.ID()].Owners) > 0,
+			Application: a, DrillRestriction: restriction, Kind: state.ContainerIDPrefix, ApplicationName: held.Application,
+			fingerprintInput: held.Origin, dependsOnOtherContainer: len(definitions[held.ID()].Owners) > 0,
 		}
 		onlyThis := map[string]engine.Definition{held.ID(): definitions[held.ID()]}
 		for _, joined := range engine.Workloads(&swarmobjects.Objects{}, onlyThis) {
@@ -137,27 +137,27 @@ func newBackupApplications(
 	return c
 }
 
-// Applications returns the names of the backup's applications, sorted.
-func (c *BackupApplications) Applications() []string {
-	names := lists.Set(lists.Map(c.workloads, func(w Workload) string { return w.ApplicationName }))
+// ApplicationNames returns the names of the backup's applications, sorted.
+func (c *BackupApplications) ApplicationNames() []string {
+	names := lists.SortedUnique(lists.Map(c.workloads, func(w Workload) string { return w.ApplicationName }))
 	return lists.Filter(names, func(name string) bool { return state.IncludesApplication(c.backup.Only, name) })
 }
 
 // SelectForDrill returns the part of the backup that a drill of one application restores: the application, the additional
 // applications in upstreams, and everything that these depend on.
-func (c *BackupApplications) SelectForDrill(application string, upstreams ...string) *Selection {
-	own := append([]string{application}, applications.TransitiveDependencies(c.dependencies, application)...)
-	s := &Selection{Backup: c.backup, RequiredApplications: own}
+func (c *BackupApplications) SelectForDrill(application string, upstreams ...string) *RestoreSelection {
+	own := append([]string{application}, applications.TransitiveDependencies(c.dependenciesByApplication, application)...)
+	s := &RestoreSelection{Backup: c.backup, RequiredApplications: own}
 	s.Backup.Data, s.Backup.Containers = nil, nil
-	names := slices.Concat(s.RequiredApplications, upstreams, applications.TransitiveDependencies(c.dependencies, upstreams...))
+	names := slices.Concat(s.RequiredApplications, upstreams, applications.TransitiveDependencies(c.dependenciesByApplication, upstreams...))
 	backup := c.backupNarrowedTo(names)
 	for _, w := range c.workloads {
 		switch {
 		case !slices.Contains(names, w.ApplicationName), w.RequiredPrivilege != "" && !w.IsToRun():
 		case !state.IncludesApplication(c.backup.Only, w.ApplicationName):
-			s.NotStarted = lists.AppendNew(s.NotStarted, "this partial backup does not hold "+w.ApplicationName)
+			s.SkippedWorkloadPhrases = lists.AppendIfAbsent(s.SkippedWorkloadPhrases, "this partial backup does not hold "+w.ApplicationName)
 		case w.RequiredPrivilege != "":
-			s.NotStarted = append(s.NotStarted, w.Name+" needs "+w.RequiredPrivilege)
+			s.SkippedWorkloadPhrases = append(s.SkippedWorkloadPhrases, w.Name+" needs "+w.RequiredPrivilege)
 		default:
 			s.addWorkload(backup, w)
 		}
@@ -174,7 +174,7 @@ func (c *BackupApplications) SelectForDrill(application string, upstreams ...str
 
 // addWorkload adds a workload to the selection, with its image, data and definition from b. It records which of them b
 // lacks.
-func (s *Selection) addWorkload(b *state.Backup, w Workload) {
+func (s *RestoreSelection) addWorkload(b *state.Backup, w Workload) {
 	images := lists.Filter(b.Data, func(d state.BackupData) bool {
 		if d.Kind != state.DataImage {
 			return false
@@ -187,10 +187,10 @@ func (s *Selection) addWorkload(b *state.Backup, w Workload) {
 	case len(stored) > 0:
 	case !w.IsToRun():
 		return
-	case len(images) > 0, state.IsLocalImage(w.Image) && !w.Excluded:
-		s.MissingFromBackup = lists.AppendNew(s.MissingFromBackup, "the image "+w.Image)
+	case len(images) > 0, state.IsUnpullableImageReference(w.Image) && !w.Excluded:
+		s.MissingFromBackup = lists.AppendIfAbsent(s.MissingFromBackup, "the image "+w.Image)
 	default:
-		s.RegistryOnlyImages = lists.AppendNew(s.RegistryOnlyImages, w.Image)
+		s.RegistryOnlyImages = lists.AppendIfAbsent(s.RegistryOnlyImages, w.Image)
 	}
 	for _, d := range append(stored, w.usedSources(b)...) {
 		hasSamePlace := func(o state.BackupData) bool {
@@ -198,10 +198,10 @@ func (s *Selection) addWorkload(b *state.Backup, w Workload) {
 		}
 		switch {
 		case d.Missing:
-			s.MissingFromBackup = lists.AppendNew(s.MissingFromBackup, d.ID())
+			s.MissingFromBackup = lists.AppendIfAbsent(s.MissingFromBackup, d.ID())
 		case s.Backup.Source(d.ID()) != nil:
 		case slices.ContainsFunc(s.Backup.Data, hasSamePlace):
-			s.OmittedMounts = lists.AppendNew(s.OmittedMounts, w.Name+" runs without "+d.ID()+", on the copy of another node")
+			s.OmittedMountPhrases = lists.AppendIfAbsent(s.OmittedMountPhrases, w.Name+" runs without "+d.ID()+", on the copy of another node")
 		default:
 			d.Application, d.OtherApplications = w.ApplicationName, nil // so that the restore skips no directory as another's
 			plain := contents.WithPlainLocalStorage(d)
@@ -214,10 +214,10 @@ func (s *Selection) addWorkload(b *state.Backup, w Workload) {
 
 // addDefinition selects a workload's definition for the restore. If the workload is meant to run, it is also added to
 // Workloads, and the data and mounts that it will lack are recorded.
-func (s *Selection) addDefinition(b *state.Backup, w Workload) {
-	s.OnlySelectors = lists.AppendNew(s.OnlySelectors, append([]string{"application." + w.ApplicationName}, w.networks...)...)
+func (s *RestoreSelection) addDefinition(b *state.Backup, w Workload) {
+	s.OnlyFlagValues = lists.AppendIfAbsent(s.OnlyFlagValues, append([]string{"application." + w.ApplicationName}, w.networks...)...)
 	isNamed := func(c state.BackupContainer) bool { return c.Name == w.Name }
-	if w.Kind == state.ContainerIDKind && !slices.ContainsFunc(s.Backup.Containers, isNamed) {
+	if w.Kind == state.ContainerIDPrefix && !slices.ContainsFunc(s.Backup.Containers, isNamed) {
 		held := lists.Find(b.Containers, func(c state.BackupContainer) bool {
 			return isNamed(c) && c.Application == w.ApplicationName
 		})
@@ -231,7 +231,7 @@ func (s *Selection) addDefinition(b *state.Backup, w Workload) {
 		return
 	}
 	w.IsDatabase = slices.ContainsFunc(w.usedSources(b), w.isDatabaseServerOf)
-	s.Workloads = append(s.Workloads, w)
+	s.WorkloadsToStart = append(s.WorkloadsToStart, w)
 	isDumped := slices.ContainsFunc(s.Backup.Data, func(d state.BackupData) bool {
 		return d.Dump != nil && d.Dump.Service == w.Name
 	})
@@ -249,7 +249,7 @@ func (s *Selection) addDefinition(b *state.Backup, w Workload) {
 		}
 	}
 	for _, part := range without {
-		s.OmittedMounts = append(s.OmittedMounts, fmt.Sprintf("%s runs without %s", w.Name, part))
+		s.OmittedMountPhrases = append(s.OmittedMountPhrases, fmt.Sprintf("%s runs without %s", w.Name, part))
 	}
 }
 
@@ -302,14 +302,14 @@ func (w Workload) usesSource(d state.BackupData) bool {
 }
 
 func isDataMount(m state.DataMount) bool {
-	return m.Type == state.MountVolume || applications.IsDataPath(m.Source, "")
+	return m.Type == state.MountVolume || applications.MayHoldApplicationData(m.Source, "")
 }
 
 // Fingerprint returns a short hash of the selection's definitions, images and data locations, and of the path and text
 // of the page that the drill expects. The hash is stored unencrypted. So it is short, and it covers random IDs, which
 // keep anyone from guessing a secret from it.
-func (s *Selection) Fingerprint(path, text string) string {
-	parts := lists.Map(s.Workloads, func(w Workload) string { return w.definition })
+func (s *RestoreSelection) Fingerprint(path, text string) string {
+	parts := lists.Map(s.WorkloadsToStart, func(w Workload) string { return w.fingerprintInput })
 	for _, d := range s.Backup.Data {
 		holder := lists.Find(s.Backup.Stored, func(o state.StoredObject) bool { return o.Name == d.Object })
 		parts = append(parts, d.ID()+holder.Snapshot.Repository+jsonText(d.Image))

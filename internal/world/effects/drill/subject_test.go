@@ -48,7 +48,7 @@ func TestDrillSubject(t *testing.T) {
 		"built":   "[] [the image localhost/built:1] [] [] []",
 	} {
 		s := contents.SelectForDrill(name)
-		if got := fmt.Sprint(lists.Map(s.Backup.Data, state.BackupData.ID), s.MissingFromBackup, s.RegistryOnlyImages, s.NotStarted, s.OmittedMounts); got != want {
+		if got := fmt.Sprint(lists.Map(s.Backup.Data, state.BackupData.ID), s.MissingFromBackup, s.RegistryOnlyImages, s.SkippedWorkloadPhrases, s.OmittedMountPhrases); got != want {
 			t.Errorf("%s: %s, want %s", name, got, want)
 		}
 	}
@@ -63,7 +63,7 @@ func TestADrillIgnoresANeighboursDatabase(t *testing.T) {
 	}
 	for name, want := range map[string]bool{"web": false, "db": true} {
 		s := c.SelectForDrill(name)
-		if isCounted := len(s.Backup.Data[0].Contents) > 0; isCounted != want || s.Workloads[0].IsDatabase != want {
+		if isCounted := len(s.Backup.Data[0].Contents) > 0; isCounted != want || s.WorkloadsToStart[0].IsDatabase != want {
 			t.Errorf("%s: %+v", name, s)
 		}
 	}

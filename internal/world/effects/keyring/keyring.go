@@ -119,7 +119,7 @@ func (ring *Ring) LaterKeys(ctx context.Context, run ports.Run) ([][]byte, error
 // managers said where none of them gave that of the swarm.
 func (ring *Ring) KeyCandidates(ctx context.Context, node, swarmID string) ([][]byte, error) {
 	keys, refusals := keysOf(ring.Reach.Managers(node), swarmID, func(name string) (swarm string, key []byte, err error) {
-		return reach.QueryEngineWithSwarmID(ctx, ring.Reach, name, reach.CallTimeout, (*engine.Client).UnlockKey)
+		return reach.QueryEngineWithSwarmID(ctx, ring.Reach, name, reach.EngineCallTimeout, (*engine.Client).UnlockKey)
 	})
 	if key, ok := ring.Reach.ConfiguredUnlockKey(); ok {
 		keys = append(keys, []byte(key))

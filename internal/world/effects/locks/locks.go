@@ -163,7 +163,7 @@ func noLock(name string, err error) error {
 // watchHolder looks at the holder of a repository's lock, so that Lock need not begin only
 // then to find out whether it is dead.
 func (locker *Locker) watchHolder(ctx context.Context, name string) {
-	ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, reach.EngineCallTimeout)
 	defer cancel()
 	repo, err := locker.Reach.OpenRepository(ctx, name)
 	if err != nil {

@@ -32,7 +32,7 @@ func (e *Effects) RecordMaintenance(ctx context.Context, seen *state.State, m st
 	if seen.Swarm == nil {
 		return ports.ErrNoManager
 	}
-	manager := statemgr.Manager{Backend: e.Record, OnCopyError: func(string, error) {}}
+	manager := statemgr.RecordWriter{Backend: e.Record, OnNodeCopyWriteError: func(string, error) {}}
 	return manager.Update(ctx, seen, func(record *statemgr.Record) { record.Maintenance = m })
 }
 
@@ -58,13 +58,13 @@ func (e *Effects) MountPoints(ctx context.Context, h state.Host, paths []string)
 		if state.IsPathWithin(h.Engine.DataRoot, p.Real) || state.IsPathWithin(p.Real, h.Engine.DataRoot) {
 			continue
 		}
-		for _, nested := range report.NestedMounts {
+		for _, nested := range report.NestedDataMountPoints {
 			if below, isBelow := strings.CutPrefix(nested, p.Path+"/"); isBelow {
 				points = append(points, p.Real+"/"+below)
 			}
 		}
 	}
-	return slices.DeleteFunc(lists.Set(points), func(point string) bool { return point == "" || point == "/" }), nil
+	return slices.DeleteFunc(lists.SortedUnique(points), func(point string) bool { return point == "" || point == "/" }), nil
 }
 
 // MissingMounts returns the mount points on which nothing is mounted. Looking at them triggers an automounter.
@@ -120,7 +120,7 @@ func (e *Effects) change(r ports.Restart, change func(host.Machine, host.Restart
 		Service: r.Host.Service.Name(), Socket: r.Host.Service.Socket, Confirm: r.Confirm,
 	}
 	err := e.Reach.OnHost(r.Host.Name, func(m host.Machine) error { return change(m, restart) })
-	if reach.IsAnyError(err, refusals) {
+	if reach.MatchesAnyError(err, refusals) {
 		return errors.Join(err, ports.ErrRefused)
 	}
 	return err
@@ -137,7 +137,7 @@ func (e *Effects) RestartStatus(ctx context.Context, node string) (status state.
 
 // EngineInfo returns what a node's Docker engine reports about itself.
 func (e *Effects) EngineInfo(ctx context.Context, node string) (state.Engine, error) {
-	return reach.QueryEngine(ctx, e.Reach, node, reach.CallTimeout, (*engine.Client).Info)
+	return reach.QueryEngine(ctx, e.Reach, node, reach.EngineCallTimeout, (*engine.Client).Info)
 }
 
 // Verify runs a command of maintenance.verify, in the same way as one of recovery.verify.

@@ -13,10 +13,10 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// HostnameSearchOn returns the hooks with which an engine client finds out, on the given nodes, under which hostname a
+// DataHostnameFinderOn returns the hooks with which an engine client finds out, on the given nodes, under which hostname a
 // program has stored its data. Erlang programs such as RabbitMQ name their data after the host, and start empty if the
 // hostname changes.
-func (r *Reach) HostnameSearchOn(nodes ...string) engine.DataHostnameFinder {
+func (r *Reach) DataHostnameFinderOn(nodes ...string) engine.DataHostnameFinder {
 	search := func(ctx context.Context, mounts []engine.WritableMount) ([]engine.ErlangDataDirectory, error) {
 		found, errs := parallel.MapWithErrors(nodes, MaxConcurrentNodes, func(node string) ([]engine.ErlangDataDirectory, error) {
 			return r.findErlangNodeNames(ctx, node, mounts)
@@ -28,8 +28,8 @@ func (r *Reach) HostnameSearchOn(nodes ...string) engine.DataHostnameFinder {
 		return slices.Concat(found...), ctx.Err()
 	}
 	return engine.DataHostnameFinder{Search: search, Report: func(kept engine.DataHostnameNotice) {
-		if r.OnHostname != nil {
-			r.OnHostname(kept)
+		if r.OnHostnameDependentData != nil {
+			r.OnHostnameDependentData(kept)
 		}
 	}}
 }
@@ -37,7 +37,7 @@ func (r *Reach) HostnameSearchOn(nodes ...string) engine.DataHostnameFinder {
 // DependsOnHostname reports whether the program that uses a mount would probably start with empty data, unless its
 // container gets the hostname under which the data was written.
 func DependsOnHostname(m engine.WritableMount) bool {
-	return m.LooksLikeErlangData() && !m.HasFixedHostname
+	return m.LooksLikeErlangData() && !m.WorkloadHasFixedHostname
 }
 
 // findErlangNodeNames returns the Erlang node names under which data is stored in the given mounts on one node. It
@@ -50,13 +50,13 @@ func (r *Reach) findErlangNodeNames(
 		return nil, err
 	}
 	err = r.OnEngine(ctx, nodeName, func(ctx context.Context, c *engine.Client) error {
-		node, volumes, err := c.NodeAndVolumes(ctx)
+		node, volumes, err := c.NodeAndNonClusterVolumes(ctx)
 		search := func(byDirectory map[string][]engine.WritableMount) error {
 			found, err := h.FindErlangNodeDirs(ctx, slices.Sorted(maps.Keys(byDirectory)))
 			for _, n := range found {
-				for _, m := range byDirectory[n.Directory] {
+				for _, m := range byDirectory[n.SearchedDirectory] {
 					list = append(list, engine.ErlangDataDirectory{
-						Mount: m, Name: n.Name, ChangedAt: n.ChangedAt, NodeID: node.ID, NodeHostname: node.Hostname,
+						Mount: m, Name: n.ErlangNodeName, ChangedAt: n.ChangedAtUnixSeconds, NodeID: node.ID, NodeHostname: node.Hostname,
 					})
 				}
 			}

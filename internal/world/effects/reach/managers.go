@@ -38,7 +38,7 @@ func (r *Reach) Change(ctx context.Context, s ports.Shape, f func(context.Contex
 	return EachManager(ctx, s, func(m ports.Manager) error {
 		guard := host.Guard{Cluster: s.Cluster, Token: s.Token, MachineID: m.MachineID}
 		return r.GuardedEngine(ctx, m.Name, guard, func(ctx context.Context, c *engine.Client) error {
-			c.Hostnames = r.HostnameSearchOn(s.Engines...)
+			c.Hostnames = r.DataHostnameFinderOn(s.Engines...)
 			return OfSwarm(ctx, c, s, f)
 		})
 	})
@@ -71,7 +71,7 @@ func EachManager(ctx context.Context, s ports.Shape, f func(ports.Manager) error
 	for _, m := range s.Through {
 		err := f(m)
 		later := MayAnswerElsewhere(err)
-		if err == nil || ctx.Err() != nil || !later && !IsAnyError(err, closedHost) {
+		if err == nil || ctx.Err() != nil || !later && !MatchesAnyError(err, closedHost) {
 			return err
 		}
 		waits = waits || later
@@ -87,7 +87,7 @@ func EachManager(ctx context.Context, s ports.Shape, f func(ports.Manager) error
 // MayAnswerElsewhere tells whether another manager, or this one later, may answer what this
 // one did not. Nothing of what is asked for here does harm when it is asked twice.
 func MayAnswerElsewhere(err error) bool {
-	return IsAnyError(err, []error{engine.ErrNoLeader, engine.ErrNotManager, engine.ErrNotInSwarm, engine.ErrLocked, engine.ErrUnreachable,
+	return MatchesAnyError(err, []error{engine.ErrNoLeader, engine.ErrNotManager, engine.ErrNotInSwarm, engine.ErrLocked, engine.ErrUnreachable,
 		engine.ErrUndecided, engine.ErrVersionConflict, engine.ErrNameInUse, ssh.ErrUnreachable, ssh.ErrSlow})
 }
 
@@ -126,7 +126,7 @@ func (r *Reach) Managers(last string) []string {
 // rule 20).
 func (r *Reach) GuardedEngine(ctx context.Context, node string, guard host.Guard, f func(context.Context, *engine.Client) error) error {
 	return r.OnHost(node, func(h host.Machine) error {
-		return h.Guarded(ctx, guard, func(ctx context.Context) error { return r.OnEngineFor(ctx, node, SlowCallTimeout, f) })
+		return h.Guarded(ctx, guard, func(ctx context.Context) error { return r.OnEngineFor(ctx, node, SlowEngineCallTimeout, f) })
 	})
 }
 
@@ -162,5 +162,5 @@ func SwarmDir(h state.Host) string {
 // NoManager returns the error of a call that no manager has taken.
 func NoManager(refusals []words.NodeMessage) error {
 	return fmt.Errorf("%w: %s", ports.ErrNoManager,
-		cmp.Or(strings.Join(words.MergeNodeMessages(refusals), "; "), "no manager was found"))
+		cmp.Or(strings.Join(words.MergeMessagesDifferingByNode(refusals), "; "), "no manager was found"))
 }

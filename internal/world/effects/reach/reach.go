@@ -25,9 +25,9 @@ import (
 type Reach struct {
 	Options
 	Sources *source.Reader
-	Cache   repository.Cache
-	// volumeOptions holds the driver options of the volumes that were read. They may be secret, so they stay in memory.
-	volumeOptions parallel.SyncMap[volumeKey, map[string]string]
+	Cache   repository.BackupMetadataCache
+	// unredactedVolumeOptions holds the driver options of the volumes that were read. They may be secret, so they stay in memory.
+	unredactedVolumeOptions parallel.SyncMap[volumeKey, map[string]string]
 }
 
 // New returns a Reach for the given options. It opens no connection.
@@ -40,14 +40,14 @@ func New(o Options) *Reach {
 // MaxConcurrentNodes is the number of nodes that are queried concurrently.
 const MaxConcurrentNodes = 16
 
-// IsAnyError reports whether err matches any of the errors in kinds, according to errors.Is.
-func IsAnyError(err error, kinds []error) bool {
+// MatchesAnyError reports whether err matches any of the errors in kinds, according to errors.Is.
+func MatchesAnyError(err error, kinds []error) bool {
 	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }
 
-// SlowCallTimeout is the timeout for a slow engine call, such as swarm init or join. An engine takes up to 20 s to
+// SlowEngineCallTimeout is the timeout for a slow engine call, such as swarm init or join. An engine takes up to 20 s to
 // report that such a call continues in the background.
-const SlowCallTimeout = 60 * time.Second
+const SlowEngineCallTimeout = 60 * time.Second
 
 // OnHost calls f with the connection to a node's host.
 func (r *Reach) OnHost(node string, f func(host.Machine) error) error {
@@ -73,9 +73,9 @@ func IsEngineUnresponsive(err error) bool {
 	return errors.Is(err, engine.ErrUnreachable) || errors.Is(err, engine.ErrUndecided)
 }
 
-// CallTimeout is the timeout for an ordinary call to an engine's API. A swarm call blocks for 20 s when there is no
+// EngineCallTimeout is the timeout for an ordinary call to an engine's API. A swarm call blocks for 20 s when there is no
 // leader, so this timeout is shorter, and lets requeen ask another manager.
-const CallTimeout = 8 * time.Second
+const EngineCallTimeout = 8 * time.Second
 
 // Host returns the connection to a node's host, or an error if the configuration has none for the node.
 func (r *Reach) Host(node string) (host.Machine, error) {
@@ -86,9 +86,9 @@ func (r *Reach) Host(node string) (host.Machine, error) {
 	return h, nil
 }
 
-// OnEngine calls f with a client for a node's Docker engine, and a context that expires after CallTimeout.
+// OnEngine calls f with a client for a node's Docker engine, and a context that expires after HostCallTimeout.
 func (r *Reach) OnEngine(ctx context.Context, node string, f func(context.Context, *engine.Client) error) error {
-	return r.OnEngineFor(ctx, node, CallTimeout, f)
+	return r.OnEngineFor(ctx, node, EngineCallTimeout, f)
 }
 
 // OnEngineFor calls f with a client for a node's Docker engine, and a context that expires after limit. It prefixes the
@@ -138,22 +138,22 @@ func QueryEngine[T any](
 type LocalMachine struct{}
 
 const (
-	// reservedMemory is the memory that is reserved for requeen itself, and for the restic process that checks a
+	// reservedMemoryBytes is the memory that is reserved for requeen itself, and for the restic process that checks a
 	// snapshot.
-	reservedMemory = 160 << 20
-	// memoryPerArchive is the memory needed to transfer one node's full archive: a compressor, the parts of an upload,
+	reservedMemoryBytes = 160 << 20
+	// memoryBytesPerArchive is the memory needed to transfer one node's full archive: a compressor, the parts of an upload,
 	// and ssh.
-	memoryPerArchive = 48 << 20
+	memoryBytesPerArchive = 48 << 20
 )
 
 // NodesAtOnce returns how many nodes can transfer data concurrently within half of this machine's free memory. Full
 // archives may need more memory than restic snapshots.
 func (LocalMachine) NodesAtOnce(areArchives bool) int {
-	perNode := restic.MemoryPerHost()
+	perNode := restic.MemoryBytesPerHost()
 	if areArchives {
-		perNode = max(perNode, memoryPerArchive)
+		perNode = max(perNode, memoryBytesPerArchive)
 	}
-	return int((process.FreeMemory()/2 - reservedMemory) / perNode)
+	return int((process.AllocatableBytes()/2 - reservedMemoryBytes) / perNode)
 }
 
 // IsOperator reports whether a host is the machine on which requeen runs, by comparing their machine IDs.
@@ -184,23 +184,23 @@ type ScheduleInstallation struct {
 	ConfigFiles  map[string][]byte // the configuration's files, by their paths relative to its directory
 	SecretValues map[string][]byte // secret values, by the name of their variable or flag
 	// PreservedValueNames names the values that are unavailable on this machine, and stay unchanged on the host.
-	PreservedValueNames []string
-	SignKeys            map[string][]byte // the private signing keys, by the repository's label
+	PreservedValueNames  []string
+	SignKeysByRepository map[string][]byte // the private signing keys, by the repository's label
 
 	Protection *state.Protection // describes what the schedule's backup block protects
 
-	PrimaryRepository string        // the location of the repository in which scheduled runs make backups
-	Repositories      []string      // the labels of all repositories to which scheduled runs write
-	Directories       []string      // the host's directories that scheduled runs read
-	HTMLOverviewPath  string        // the path of the HTML overview that scheduled runs write on the host, or ""
-	HasHostCommands   bool          // whether the backup block has commands that run on the host
-	RunsDrills        bool          // whether scheduled runs perform restore drills of applications
-	DataTimeLimit     time.Duration // the time allowed for backing up data and for copying to other repositories
-	Incremental       bool          // whether the backups are incremental, which requires restic
+	PrimaryRepositoryLocation string        // the location of the repository in which scheduled runs make backups
+	RepositoryLabels          []string      // the labels of all repositories to which scheduled runs write
+	HostDirectoriesToRead     []string      // the host's directories that scheduled runs read
+	HTMLOverviewPath          string        // the path of the HTML overview that scheduled runs write on the host, or ""
+	HasHostCommands           bool          // whether the backup block has commands that run on the host
+	RunsDrills                bool          // whether scheduled runs perform restore drills of applications
+	DataTimeLimit             time.Duration // the time allowed for backing up data and for copying to other repositories
+	Incremental               bool          // whether the backups are incremental, which requires restic
 
 	LoginNodes            []string // the nodes to which scheduled runs log in
 	UnreachableLoginNodes []string // further nodes to which they log in, but which this machine can't reach now
-	SFTPRepositories      []string // the labels of the SFTP repositories whose servers must accept the schedule's key
+	SFTPRepositoryLabels  []string // the labels of the SFTP repositories whose servers must accept the schedule's key
 }
 
 // SwarmInitOptions holds the swarm settings that can only be set by "docker swarm init". Zero values select the engine's
@@ -212,12 +212,12 @@ type SwarmInitOptions struct {
 
 // Node holds the parts of a node's configuration that the effects need.
 type Node struct {
-	Address     string
-	Manager     bool
-	DockerUnit  string        // the systemd unit of the node's Docker engine, or "" to detect it on the host
-	MaxDowntime time.Duration // how long Docker may stay stopped for a backup before the host restarts it
-	// Replaces lists the names of the former nodes that this node has replaced.
-	Replaces []string
+	Address           string
+	Manager           bool
+	DockerUnit        string        // the systemd unit of the node's Docker engine, or "" to detect it on the host
+	MaxDockerDowntime time.Duration // how long Docker may stay stopped for a backup before the host restarts it
+	// ReplacedNodeNames lists the names of the former nodes that this node has replaced.
+	ReplacedNodeNames []string
 }
 
 // ConfigFile is one of requeen's configuration files, to be stored in a backup.
@@ -228,19 +228,19 @@ type ConfigFile struct {
 
 // Options holds the connections, settings and callbacks that the effects need.
 type Options struct {
-	Pool         host.Machines
-	Nodes        map[string]Node               // by the node's name
-	Repositories map[string]repository.Options // by the repository's name
-	Manifests    *repository.ManifestCache     // caches the manifests that the run has read; may be nil
-	Salvage      *repository.Salvage           // lets reads get past damage in a backup; may be nil
-	// HostsAccessDirectly is true for each repository, by name, that hosts access directly in all incremental backup
+	Pool          host.MachineProvider
+	Nodes         map[string]Node               // by the node's name
+	Repositories  map[string]repository.Options // by the repository's name
+	ManifestCache *repository.ManifestCache     // caches the manifests that the run has read; may be nil
+	Salvage       *repository.SalvageContext    // lets reads get past damage in a backup; may be nil
+	// DirectAccessByRepository is true for each repository, by name, that hosts access directly in all incremental backup
 	// blocks that use it.
-	HostsAccessDirectly map[string]bool
+	DirectAccessByRepository map[string]bool
 	// ConfiguredUnlockKey returns the swarm's unlock key from the configuration, and false if none is configured.
 	ConfiguredUnlockKey func() (key string, ok bool)
-	// StoresUnlockKey is true for each backup block, by label, whose backups include the swarm's unlock key. The label "" stands
+	// StoresUnlockKeyByBlock is true for each backup block, by label, whose backups include the swarm's unlock key. The label "" stands
 	// for safety copies.
-	StoresUnlockKey map[string]bool
+	StoresUnlockKeyByBlock map[string]bool
 	// ListenAddr and DataPathAddr are the configured addresses for a host that joins the swarm. With "" the host keeps
 	// its former value, or gets the engine's default.
 	ListenAddr   string
@@ -250,21 +250,21 @@ type Options struct {
 	// UnlockKeyPlaceholder is the placeholder that replaces the unlock key in the ConfigFiles that a schedule has
 	// installed. A backup puts the real key back, so that it holds the files as the user wrote them.
 	UnlockKeyPlaceholder string
-	// Schedule returns what must be installed on a host for the schedule of the backup block with the given label.
-	Schedule func(backup string) (ScheduleInstallation, error)
+	// ScheduleInstallationFor returns what must be installed on a host for the schedule of the backup block with the given label.
+	ScheduleInstallationFor func(backup string) (ScheduleInstallation, error)
 	// QuietLock is the setting quiet_lock, which makes the cluster lock write its heartbeat less often.
 	QuietLock bool
-	// ScheduledOn is the configured name of the node whose schedule started this run, or "" if the run is not a
+	// ScheduleNodeName is the configured name of the node whose schedule started this run, or "" if the run is not a
 	// scheduled one.
-	ScheduledOn string
-	Now         func() time.Time
-	// MaxAges holds the max_age setting of each backup block, by the block's label.
-	MaxAges map[string]time.Duration
+	ScheduleNodeName string
+	Now              func() time.Time
+	// MaxAgeByBackupBlock holds the max_age setting of each backup block, by the block's label.
+	MaxAgeByBackupBlock map[string]time.Duration
 	// OnBackupStored is called with each backup that was made in a repository, or copied into one. It may be nil.
 	OnBackupStored func(repository string, b *state.Backup)
-	// OnHostname is called for each service or container whose data depends on its hostname. It may be called
+	// OnHostnameDependentData is called for each service or container whose data depends on its hostname. It may be called
 	// concurrently, and more than once for the same one. It may be nil.
-	OnHostname func(engine.DataHostnameNotice)
+	OnHostnameDependentData func(engine.DataHostnameNotice)
 	// InDrillSandbox is set if Pool connects to a drill's sandbox. All definitions and volumes are then stripped of whatever
 	// could affect production.
 	InDrillSandbox bool

@@ -34,7 +34,7 @@ func (r *Reach) OpenRepositoryForBackup(
 	ctx context.Context, name string, set func(*repository.Options),
 ) (*repository.Repository, error) {
 	return r.OpenRepositoryWith(ctx, name, func(o *repository.Options) {
-		o.Manifests = r.Manifests
+		o.Manifests = r.ManifestCache
 		set(o)
 	})
 }

@@ -33,7 +33,9 @@ type sourceAccess struct{ r *Reach }
 
 func (d sourceAccess) Host(node string) (host.Machine, error) { return d.r.Host(node) }
 
-func (d sourceAccess) ReplacedNodeNames(node string) []string { return d.r.Nodes[node].Replaces }
+func (d sourceAccess) ReplacedNodeNames(node string) []string {
+	return d.r.Nodes[node].ReplacedNodeNames
+}
 
 func (d sourceAccess) Now() time.Time { return d.r.Now() }
 

@@ -40,7 +40,7 @@ func (r *Reach) WithMountedVolume(ctx context.Context, node string, v state.Volu
 	err = r.OnEngineFor(ssh.Lasting(ctx), node, volumeMountTimeout, func(ctx context.Context, c *engine.Client) error {
 		return c.WithVolumeMounted(ctx, v, cat, func(held engine.MountedVolume) error {
 			mounted := host.MountedVolume{Name: v.Name, Witness: held.PathViaContainerRoot}
-			useErr = use(DataLocation{Path: held.Directory, Mounted: mounted})
+			useErr = use(DataLocation{Path: held.HostMountPoint, Mounted: mounted})
 			return nil
 		})
 	})
@@ -52,7 +52,7 @@ func (r *Reach) WithMountedVolume(ctx context.Context, node string, v state.Volu
 
 // InspectVolume inspects a Docker volume on a node. A missing volume is no error, and has Looked set to state.Absent.
 func (r *Reach) InspectVolume(ctx context.Context, node, name string) (v state.Volume, err error) {
-	return QueryEngine(ctx, r, node, CallTimeout, func(c *engine.Client, ctx context.Context) (state.Volume, error) {
+	return QueryEngine(ctx, r, node, EngineCallTimeout, func(c *engine.Client, ctx context.Context) (state.Volume, error) {
 		return c.Volume(ctx, name)
 	})
 }
@@ -92,7 +92,7 @@ func (r *Reach) redactVolumeOptions(node string, v state.Volume) map[string]stri
 	if len(v.Options) == 0 {
 		return nil
 	}
-	r.volumeOptions.Set(volumeKey{node, v.Name}, v.Options)
+	r.unredactedVolumeOptions.Set(volumeKey{node, v.Name}, v.Options)
 	names := map[string]string{}
 	for name := range v.Options {
 		names[name] = RedactedOptionValue
@@ -107,7 +107,7 @@ func (r *Reach) UnredactedVolumeOptions(ctx context.Context, d state.BackupData)
 	if !HasRedactedOptions(d) {
 		return d.Options
 	}
-	if options := r.volumeOptions.Get(volumeKey{d.Node, d.Volume}); options != nil {
+	if options := r.unredactedVolumeOptions.Get(volumeKey{d.Node, d.Volume}); options != nil {
 		return options
 	}
 	if v, err := r.InspectVolume(ctx, d.Node, d.Volume); err == nil && len(v.Options) > 0 {

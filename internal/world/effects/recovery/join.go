@@ -172,7 +172,7 @@ func (room *Effects) listed(ctx context.Context, op ports.Operation) (bool, erro
 	if !op.Keep || op.NodeID == "" {
 		return false, nil
 	}
-	nodes, err := reach.QueryEngine(ctx, room.Reach, op.Source, reach.CallTimeout, (*engine.Client).Nodes)
+	nodes, err := reach.QueryEngine(ctx, room.Reach, op.Source, reach.EngineCallTimeout, (*engine.Client).Nodes)
 	return slices.ContainsFunc(nodes, func(n state.SwarmNode) bool { return n.ID == op.NodeID && n.Role == op.Role }), err
 }
 
@@ -180,7 +180,7 @@ func (room *Effects) listed(ctx context.Context, op ports.Operation) (bool, erro
 // or goes on, or has failed by one that it gave up and does not try again.
 // It is empty while the engine is held, so that nothing answers.
 func (room *Effects) joinState(ctx context.Context, op ports.Operation) state.Engine {
-	e, _ := reach.QueryEngine(ctx, room.Reach, op.Node, reach.CallTimeout, (*engine.Client).Info)
+	e, _ := reach.QueryEngine(ctx, room.Reach, op.Node, reach.EngineCallTimeout, (*engine.Client).Info)
 	return e
 }
 
@@ -254,7 +254,7 @@ func (room *Effects) Joined(ctx context.Context, op ports.Operation) (joined boo
 // NotReady goes by the source's list of nodes: no worker is asked, of which there
 // may be hundreds.
 func (room *Effects) NotReady(ctx context.Context, ops []ports.Operation) (names []string, err error) {
-	nodes, err := reach.QueryEngine(ctx, room.Reach, ops[0].Source, reach.CallTimeout, (*engine.Client).Nodes)
+	nodes, err := reach.QueryEngine(ctx, room.Reach, ops[0].Source, reach.EngineCallTimeout, (*engine.Client).Nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -284,7 +284,7 @@ func (room *Effects) TakeOver(ctx context.Context, op ports.Operation) error {
 }
 
 func (room *Effects) takeOver(ctx context.Context, op ports.Operation) error {
-	info, err := reach.QueryEngine(ctx, room.Reach, op.Node, reach.CallTimeout, (*engine.Client).Info)
+	info, err := reach.QueryEngine(ctx, room.Reach, op.Node, reach.EngineCallTimeout, (*engine.Client).Info)
 	switch {
 	case err != nil:
 		return err

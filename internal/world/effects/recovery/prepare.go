@@ -73,7 +73,7 @@ func unfit(op ports.Operation, err error) error {
 
 // rewrite makes the prepared directory and remembers what the swarm must hold.
 func (room *Effects) rewrite(ctx context.Context, source, out string, op ports.Operation) (raftdir.Prepared, error) {
-	nodeKey, err := swarmcopy.ReadNodeKey(source)
+	nodeKey, err := swarmcopy.ReadNodeTLSKey(source)
 	if errors.Is(err, fs.ErrNotExist) {
 		return raftdir.Prepared{}, &raftdir.Error{Kind: raftdir.ErrMissing, File: "certificates/swarm-node.key",
 			What: "it is missing",
@@ -186,8 +186,8 @@ func (room *Effects) Save(ctx context.Context, op ports.Operation, progress func
 	if err != nil {
 		return b, err
 	}
-	dir := filepath.Join(copied.Dir, "swarm")
-	nodeKey, err := swarmcopy.ReadNodeKey(dir)
+	dir := filepath.Join(copied.ExtractedDir, "swarm")
+	nodeKey, err := swarmcopy.ReadNodeTLSKey(dir)
 	if err != nil {
 		return b, err
 	}
@@ -195,7 +195,7 @@ func (room *Effects) Save(ctx context.Context, op ports.Operation, progress func
 	if err != nil {
 		return b, err
 	}
-	progress(ports.StoreProgress{Stage: "prove", Bytes: copied.Size, Total: copied.Size})
+	progress(ports.StoreProgress{Stage: "prove", Bytes: copied.TarBytes, Total: copied.TarBytes})
 	report, verified, err := room.readSurvivor(ctx, dir, key)
 	if err != nil {
 		return b, fmt.Errorf("%s: reading its swarm state: %w", op.Node, err)
@@ -254,12 +254,12 @@ func (room *Effects) besidePaths(ctx context.Context, held ports.Withheld) func(
 			if err != nil {
 				continue
 			}
-			call, cancel := context.WithTimeout(ctx, reach.SlowCallTimeout)
+			call, cancel := context.WithTimeout(ctx, reach.SlowEngineCallTimeout)
 			byPlace, _ := h.BesideEach(call, hosts[node].MachineID, paths[node], dirs)
 			cancel()
 			for _, place := range paths[node] {
 				for dir, name := range byPlace[place] {
-					all[dir] = lists.AppendNew(all[dir], name)
+					all[dir] = lists.AppendIfAbsent(all[dir], name)
 				}
 			}
 		}
@@ -309,12 +309,12 @@ func withSeen(op ports.Operation, log state.RaftReport) ports.Operation {
 // the directory that replaces it: its engine is down in between, so it is read once.
 type survivor struct {
 	private *privatedir.Directory
-	copied  swarmcopy.Copy
+	copied  swarmcopy.SwarmDirectoryCopy
 }
 
 // keepSurvivor leaves a copy that was stored for survivorRead. Where that never comes, private
 // storage ends with the process.
-func (room *Effects) keepSurvivor(op ports.Operation, private *privatedir.Directory, copied swarmcopy.Copy) bool {
+func (room *Effects) keepSurvivor(op ports.Operation, private *privatedir.Directory, copied swarmcopy.SwarmDirectoryCopy) bool {
 	if os.Remove(copied.TarPath) != nil { // its room is for what is made of the copy
 		return false
 	}
@@ -329,8 +329,8 @@ func (room *Effects) survivorRead(op ports.Operation) (private *privatedir.Direc
 	if s.private == nil {
 		return nil, "", nil
 	}
-	if err := s.private.EnsureRoom(op.Host.SwarmDir.Bytes + swarmcopy.RaftLoaderFreeSpace); err != nil {
+	if err := s.private.EnsureRoom(op.Host.SwarmDir.Bytes + swarmcopy.RaftLoaderExtraDiskBytes); err != nil {
 		return nil, "", errors.Join(err, s.private.Close())
 	}
-	return s.private, filepath.Join(s.copied.Dir, "swarm"), nil
+	return s.private, filepath.Join(s.copied.ExtractedDir, "swarm"), nil
 }

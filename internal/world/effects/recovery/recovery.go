@@ -204,7 +204,7 @@ func (room *Effects) Missing(ctx context.Context, op ports.Operation) (missing s
 		return "", false, nil
 	}
 	unlocked := false
-	err = room.Reach.OnEngineFor(ctx, op.Node, reach.SlowCallTimeout, func(ctx context.Context, c *engine.Client) error {
+	err = room.Reach.OnEngineFor(ctx, op.Node, reach.SlowEngineCallTimeout, func(ctx context.Context, c *engine.Client) error {
 		swarm, err := c.Swarm(ctx)
 		if err != nil {
 			return err

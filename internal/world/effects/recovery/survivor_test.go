@@ -62,8 +62,8 @@ func TestASurvivorIsReadOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	copied := swarmcopy.Copy{TarPath: filepath.Join(private.Dir(), "swarm.tar"), Dir: filepath.Join(private.Dir(), "extracted")}
-	raftdirtest.Build(t, filepath.Join(copied.Dir, "swarm"), raftdirtest.Options{Secrets: 3})
+	copied := swarmcopy.SwarmDirectoryCopy{TarPath: filepath.Join(private.Dir(), "swarm.tar"), ExtractedDir: filepath.Join(private.Dir(), "extracted")}
+	raftdirtest.Build(t, filepath.Join(copied.ExtractedDir, "swarm"), raftdirtest.Options{Secrets: 3})
 	if err := os.WriteFile(copied.TarPath, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -75,7 +75,7 @@ func (room *Effects) fileKey(op ports.Operation, key []byte) error {
 
 // LiveKey asks a manager for the unlock key.
 func (room *Effects) LiveKey(ctx context.Context, manager string) (key []byte, err error) {
-	key, err = reach.QueryEngine(ctx, room.Reach, manager, reach.CallTimeout, (*engine.Client).UnlockKey)
+	key, err = reach.QueryEngine(ctx, room.Reach, manager, reach.EngineCallTimeout, (*engine.Client).UnlockKey)
 	if err == nil && len(key) == 0 {
 		err = fmt.Errorf("%s: the swarm returned no unlock key", manager)
 	}
@@ -192,7 +192,7 @@ func (room *Effects) CountSealed(ctx context.Context, ops []ports.Operation, key
 		if err != nil {
 			return "", 0, err
 		}
-		info, asked := reach.QueryEngine(ctx, room.Reach, op.Node, reach.CallTimeout, (*engine.Client).Info)
+		info, asked := reach.QueryEngine(ctx, room.Reach, op.Node, reach.EngineCallTimeout, (*engine.Client).Info)
 		if manages := asked == nil && info.Active() && info.ControlAvailable; !manages { // nobody stops an engine that does not run
 			continue
 		}

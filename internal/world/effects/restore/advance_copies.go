@@ -51,9 +51,9 @@ type advanceCopyUpdater struct {
 	copies   []*advanceCopy
 }
 
-// addIfCopyable includes a source in the update. It skips sources that can't be copied ahead: those without their own
+// addIfCopyableAhead includes a source in the update. It skips sources that can't be copied ahead: those without their own
 // folder in a restic snapshot, dumps, and those without a permanent directory on the host.
-func (u *advanceCopyUpdater) addIfCopyable(d ports.DataRestore, r host.DataRestore, held state.BackupData) {
+func (u *advanceCopyUpdater) addIfCopyableAhead(d ports.DataRestore, r host.DataRestore, held state.BackupData) {
 	hasOwnFolder := held.Folder != "" && held.Inside == nil && held.Dump == nil
 	hasPermanentPlace := r.Place != "" && r.Mounted.Name == ""
 	if !hasOwnFolder || !hasPermanentPlace {
@@ -71,7 +71,7 @@ func (u *advanceCopyUpdater) updateCopies(ctx context.Context, isLast bool) erro
 	var updates []*host.MoveCopyUpdate
 	for _, some := range words.GroupBy(u.copies, func(c *advanceCopy) string { return c.backupID + "/" + c.source.Object }) {
 		sources := lists.Map(some, func(c *advanceCopy) state.BackupData { return c.source })
-		trees, versions, err := u.repo.Trees(ctx, some[0].backupID, sources)
+		trees, versions, err := u.repo.SourceTreesAndVersions(ctx, some[0].backupID, sources)
 		if err != nil {
 			return err
 		}
@@ -117,11 +117,11 @@ func (e *Effects) CopyAhead(
 		}
 	}
 	for _, d := range list {
-		c := lists.Find(u.copies, func(c *advanceCopy) bool { return c.IsCurrent && c.Key == advanceCopyKey(d) })
+		c := lists.Find(u.copies, func(c *advanceCopy) bool { return c.IsUpToDate && c.Key == advanceCopyKey(d) })
 		if c != nil {
 			out.Sources++
-			out.Files += c.Transfer.Files
-			out.Bytes += c.Transfer.Bytes
+			out.Files += c.TransferStats.Files
+			out.Bytes += c.TransferStats.Bytes
 		} else {
 			out.LeftOut = append(out.LeftOut, d.Kind+"."+d.Name)
 		}
@@ -133,7 +133,7 @@ func (e *Effects) CopyAhead(
 // them once its volume is created.
 func (e *Effects) addSourcesWithTargets(ctx context.Context, u *advanceCopyUpdater, list []ports.DataRestore) error {
 	dataRoot := sync.OnceValues(func() (string, error) {
-		info, err := reach.QueryEngine(ctx, e.Reach, list[0].Node, reach.CallTimeout, (*engine.Client).Info)
+		info, err := reach.QueryEngine(ctx, e.Reach, list[0].Node, reach.EngineCallTimeout, (*engine.Client).Info)
 		return info.DataRoot, err
 	})
 	for _, d := range list {
@@ -147,7 +147,7 @@ func (e *Effects) addSourcesWithTargets(ctx context.Context, u *advanceCopyUpdat
 				return err
 			}
 		}
-		u.addIfCopyable(d, hostRestore(d, reach.DataLocation{Path: place}), held)
+		u.addIfCopyableAhead(d, hostRestore(d, reach.DataLocation{Path: place}), held)
 	}
 	return nil
 }
@@ -161,7 +161,7 @@ func (e *Effects) expectedVolumeDirectory(
 	if err != nil || v.Looked != state.Absent {
 		return v.Directory(), err
 	}
-	v = contents.VolumeFromBackup(d, held)
+	v = contents.VolumeToCreateForRestore(d, held)
 	root, err := dataRoot()
 	v.Mountpoint = path.Join(root, "volumes", d.Volume, "_data")
 	return v.Directory(), err
@@ -210,8 +210,8 @@ func (e *Effects) stageFromAdvanceCopies(
 			continue
 		}
 		held, stored, err := e.Contents.FindBackedUpSource(ctx, repo, d)
-		if err == nil && contents.IsFileSnapshot(stored) {
-			u.addIfCopyable(d, restores[i], held)
+		if err == nil && contents.IsPerFileResticSnapshot(stored) {
+			u.addIfCopyableAhead(d, restores[i], held)
 		} else if err == nil { // the source is stored as a stream, so the copy's files are not from one moment
 			useless = append(useless, host.MoveCopy{Key: advanceCopyKey(d)})
 		}

@@ -104,9 +104,9 @@ func (e *Effects) SetAside(ctx context.Context, at ports.Shape, id, source strin
 	d.Kind, d.Name, _ = strings.Cut(source, ".")
 	switch d.Kind {
 	case state.DataVolume:
-		d.Volume = state.SourceVolumeOrPath(d.Name)
+		d.Volume = state.UnescapeSourceNameWithoutNode(d.Name)
 	case state.DataDirectory:
-		d.Path = state.SourceVolumeOrPath(d.Name)
+		d.Path = state.UnescapeSourceNameWithoutNode(d.Name)
 	default:
 		return nil, fmt.Errorf("%s is neither a volume nor a directory", source)
 	}
@@ -144,7 +144,7 @@ func whyNotOwnCopy(d ports.DataRestore, place reach.DataLocation) string {
 	switch {
 	case v.Shared || p.Server != "":
 		return "it is on a file server that other hosts also use"
-	case isHostPath && (!applications.IsDataPath(dir, root) || state.IsPathWithin(root, dir)):
+	case isHostPath && (!applications.MayHoldApplicationData(dir, root) || state.IsPathWithin(root, dir)):
 		return "it belongs to the host or its engine"
 	}
 	return ""
@@ -165,11 +165,11 @@ func (e *Effects) setLogsAside(ctx context.Context, d ports.DataRestore, held st
 	isRestored := func(source string) bool { // an excluded file stays, and needs its log
 		return state.IsPathWithin(source, d.Path) && (source == d.Path || !host.IsExcluded(strings.TrimPrefix(source, d.Path+"/"), held.Exclude))
 	}
-	return e.Reach.OnEngineFor(ctx, d.Node, scaling.ContainersTimeout, func(ctx context.Context, c *engine.Client) error {
+	return e.Reach.OnEngineFor(ctx, d.Node, scaling.ContainerOperationTimeout, func(ctx context.Context, c *engine.Client) error {
 		logs, err := c.FindContainerLayerLogs(ctx, isRestored, database.SQLiteLogSuffixes...)
 		for _, log := range logs {
-			if err == nil && !log.IsContainerRunning {
-				err = c.CopyAndTruncateLog(ctx, log, ".requeen-"+d.RestoreID)
+			if err == nil && !log.IsContainerRunningOrPaused {
+				err = c.CopyAndTruncateDatabaseLog(ctx, log, ".requeen-"+d.RestoreID)
 			}
 		}
 		return err

@@ -18,12 +18,12 @@ import (
 // ReadyContainers pulls the images and prepares the networks of the standalone containers that a restore will create.
 // It returns an error message for each container that could not be prepared, by name.
 func (e *Effects) ReadyContainers(ctx context.Context, r ports.ContainerRestore) (map[string]string, error) {
-	list, err := e.readContainerDefinitions(ctx, r)
+	list, err := e.readBackedUpDefinitions(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	problems := map[string]string{}
-	timeout := scaling.ContainersTimeout
+	timeout := scaling.ContainerOperationTimeout
 	return problems, e.Reach.OnEngineFor(ctx, r.Node, timeout, func(ctx context.Context, c *engine.Client) error {
 		for i, one := range list {
 			err := c.PrepareNetworksAndImage(ctx, one, r.List[i].LoadsImage)
@@ -41,18 +41,18 @@ func (e *Effects) ReadyContainers(ctx context.Context, r ports.ContainerRestore)
 // MakeContainers creates standalone containers from their definitions in backups, without starting them, and returns
 // the outcome for each. A container is created after those whose namespaces or volumes it shares.
 func (e *Effects) MakeContainers(ctx context.Context, r ports.ContainerRestore) ([]ports.ContainerMade, error) {
-	list, err := e.readContainerDefinitions(ctx, r)
+	list, err := e.readBackedUpDefinitions(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	made := make([]ports.ContainerMade, len(list))
 	return made, e.Scaling.OnEngineAfterGuardCheck(ctx, r.Shape, func(ctx context.Context, c *engine.Client) error {
-		c.Hostnames = e.Reach.HostnameSearchOn(r.Node)
+		c.Hostnames = e.Reach.DataHostnameFinderOn(r.Node)
 		if err := c.MatchRecreationHostnamesToData(ctx, list); err != nil {
 			return err
 		}
-		var starting []engine.Recreation
-		for _, i := range scaling.DependencyOrder(list) {
+		var starting []engine.ContainerRecreation
+		for _, i := range scaling.CreationOrderIndexes(list) {
 			aside, err := c.RecreateContainer(ctx, list[i])
 			if reach.IsEngineUnresponsive(err) || ctx.Err() != nil {
 				return cmp.Or(err, ctx.Err())
@@ -64,13 +64,13 @@ func (e *Effects) MakeContainers(ctx context.Context, r ports.ContainerRestore) 
 				starting = append(starting, list[i])
 			}
 		}
-		return e.Scaling.ContainersOn(r.Node, c).SaveDefinitions(ctx, starting)
+		return e.Scaling.ContainerControllerOn(r.Node, c).SaveDefinitions(ctx, starting)
 	})
 }
 
-// readContainerDefinitions reads from the backups what is needed to recreate each container in r.List, and returns the
+// readBackedUpDefinitions reads from the backups what is needed to recreate each container in r.List, and returns the
 // results in the same order.
-func (e *Effects) readContainerDefinitions(ctx context.Context, r ports.ContainerRestore) ([]engine.Recreation, error) {
+func (e *Effects) readBackedUpDefinitions(ctx context.Context, r ports.ContainerRestore) ([]engine.ContainerRecreation, error) {
 	h, err := e.Reach.Host(r.Node)
 	if err != nil {
 		return nil, err
@@ -80,9 +80,9 @@ func (e *Effects) readContainerDefinitions(ctx context.Context, r ports.Containe
 		return nil, err
 	}
 	defer func() { _ = repo.Close() }()
-	list := make([]engine.Recreation, len(r.List))
+	list := make([]engine.ContainerRecreation, len(r.List))
 	for _, some := range words.GroupBy(r.List, func(c ports.ContainerWork) string { return c.Backup }) {
-		b, err := repo.Get(ctx, some[0].Backup)
+		b, err := repo.GetBackup(ctx, some[0].Backup)
 		if err != nil {
 			return nil, err
 		}
@@ -90,7 +90,7 @@ func (e *Effects) readContainerDefinitions(ctx context.Context, r ports.Containe
 			return nil, contents.DamagedBackupError(b.ID, b.Problem.Text)
 		}
 		definitions, err := contents.ReadStoredJSON[map[string]engine.Definition](ctx, repo, b.ID,
-			state.ContainersObject, state.ContainersFile)
+			state.ContainerDefinitionsArchiveName, state.ContainerDefinitionsFileName)
 		if err != nil {
 			return nil, err
 		}
@@ -107,7 +107,7 @@ func (e *Effects) readContainerDefinitions(ctx context.Context, r ports.Containe
 				return nil, contents.DamagedBackupError(b.ID, "it does not hold "+c.Source)
 			default:
 				node := lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.Name == held.Node })
-				list[i] = engine.Recreation{
+				list[i] = engine.ContainerRecreation{
 					Definition: definitions[c.Source], Name: c.Name, Image: held.Image, RestoreID: r.RestoreID,
 					Volumes: c.Volumes, NodeNetworks: engine.LocalNetworksOfNode(definitions, held.Node),
 					Login: h.RegistryLogin, NodeHostname: node.Hostname,

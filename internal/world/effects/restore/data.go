@@ -63,7 +63,7 @@ func (e *Effects) ReadyData(ctx context.Context, d ports.DataRestore) error {
 			return err
 		}
 	}
-	if contents.IsFileSnapshot(stored) {
+	if contents.IsPerFileResticSnapshot(stored) {
 		return e.verifyOrSalvage(ctx, repo, d, held)
 	}
 	object, err := repo.OpenSource(ctx, d.Backup, held)
@@ -106,7 +106,7 @@ func (e *Effects) RestoreData(ctx context.Context, d ports.DataRestore, progress
 		r := hostRestore(d, place)
 		r.File, r.Backup, r.SHA256, r.Bytes, r.Files = held.File, d.Backup, stored.SHA256, held.SizeOnDisk(), held.Files
 		r.Apart, r.Exclude, r.OnlyStage = held.Apart, held.Exclude, d.OnlyStage
-		if contents.IsFileSnapshot(stored) {
+		if contents.IsPerFileResticSnapshot(stored) {
 			r.Snapshot = servedSnapshot(repo, d.Backup, stored, progress)
 			r.Snapshot.Tree = treeOf(repo, d.Backup, held, progress)
 		} else if held.Inside != nil && !held.Stream {
@@ -157,7 +157,7 @@ func (e *Effects) holdVolumes(ctx context.Context, d ports.DataRestore, volumes 
 	if len(volumes) == 0 {
 		return
 	}
-	if err := e.Scaling.StartHolders(ctx, d.Node, ports.Hold{Restore: d.RestoreID, Volumes: volumes}); err != nil && d.Unheld != nil {
+	if err := e.Scaling.StartHolders(ctx, d.Node, ports.PruneProtectionRequest{RestoreID: d.RestoreID, Volumes: volumes}); err != nil && d.Unheld != nil {
 		d.Unheld(err)
 	}
 }
@@ -170,7 +170,7 @@ func volumeOf(ctx context.Context, c *engine.Client, d ports.DataRestore, held s
 	if reach.HasRedactedOptions(held) {
 		return v, notMakeable(d, optionsUnknown)
 	}
-	err = c.CreateVolume(ctx, contents.VolumeFromBackup(d, held))
+	err = c.CreateVolume(ctx, contents.VolumeToCreateForRestore(d, held))
 	if reach.IsEngineUnresponsive(err) || ctx.Err() != nil {
 		return v, cmp.Or(err, ctx.Err())
 	}
@@ -192,7 +192,7 @@ func notMakeable(d ports.DataRestore, why string) error {
 			"then apply again: docker volume create " + d.Volume}
 }
 
-// sourceOpener is a repository's OpenSource or OpenStream.
+// sourceOpener is a repository's OpenSource or OpenSourceTarStream.
 type sourceOpener func(ctx context.Context, backup string, held state.BackupData) (io.ReadCloser, error)
 
 // openCounted returns a function that opens a source as an archive.
@@ -265,9 +265,9 @@ func (e *Effects) Aliases(ctx context.Context, places []ports.DataRestore, dirs 
 // servedSnapshot returns the snapshot of a backup's object for a host to restore.
 func servedSnapshot(repo *repository.Repository, backup string, o state.StoredObject, progress func(ports.StoreProgress)) *host.ResticSnapshot {
 	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
-	return &host.ResticSnapshot{ID: o.Snapshot.ID, Folder: o.Snapshot.Folder, WithConnection: func(ctx context.Context, run func(context.Context, host.ResticConnection) error) error {
-		return repo.ServeSnapshot(ctx, backup, o.Name, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
-			return run(ctx, host.ResticConnection{Password: password, Conn: conn})
+	return &host.ResticSnapshot{ID: o.Snapshot.ID, TopLevelDataFolder: o.Snapshot.Folder, WithConnection: func(ctx context.Context, run func(context.Context, host.ResticConnection) error) error {
+		return repo.ServeSnapshotToHost(ctx, backup, o.Name, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
+			return run(ctx, host.ResticConnection{PasswordAndStorageSettings: password, Conn: conn})
 		})
 	}}
 }
@@ -275,7 +275,7 @@ func servedSnapshot(repo *repository.Repository, backup string, o state.StoredOb
 // directSnapshot is servedSnapshot for a host that reads from the storage itself. Its progress is repeated each second,
 // also while nothing moves: restic ends by itself where the storage is silent.
 func directSnapshot(repo *repository.Repository, backup string, o state.StoredObject, progress func(ports.StoreProgress)) *host.ResticSnapshot {
-	return &host.ResticSnapshot{ID: o.Snapshot.ID, Folder: o.Snapshot.Folder, WithConnection: func(ctx context.Context, run func(context.Context, host.ResticConnection) error) error {
+	return &host.ResticSnapshot{ID: o.Snapshot.ID, TopLevelDataFolder: o.Snapshot.Folder, WithConnection: func(ctx context.Context, run func(context.Context, host.ResticConnection) error) error {
 		ctx, ended := context.WithCancel(ctx)
 		defer ended()
 		var written atomic.Int64
@@ -285,7 +285,7 @@ func directSnapshot(repo *repository.Repository, backup string, o state.StoredOb
 			}
 		}()
 		return repo.RunDirectRestore(ctx, backup, o.Name, written.Store, func(ctx context.Context, login string, conn io.ReadWriter) error {
-			return run(ctx, host.ResticConnection{Password: login, Conn: conn})
+			return run(ctx, host.ResticConnection{PasswordAndStorageSettings: login, Conn: conn})
 		})
 	}}
 }

@@ -16,9 +16,9 @@ import (
 	"github.com/requeen/requeen/internal/world/source"
 )
 
-// databaseStartupPeriod is the container age up to which a failed command may only mean that the database server is
+// databaseStartupGracePeriod is the container age up to which a failed command may only mean that the database server is
 // still starting. It is shorter than the time for which a run retries.
-const databaseStartupPeriod = 150 * time.Second
+const databaseStartupGracePeriod = 150 * time.Second
 
 func dumpRestoreRecord(h host.Machine, d ports.DataRestore) host.DumpRestoreRecord {
 	guard := host.Guard{Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID}
@@ -34,14 +34,14 @@ func (e *Effects) restoreDump(
 	out := ports.DataRestored{Place: d.Dump.Service, Bytes: bytes}
 	was, err := record.Progress(ctx)
 	out.Before = was.Phase == state.RestoreDone
-	out.Asides = was.FormerDataDumps
+	out.Asides = was.FormerDataDumpPaths
 	if err != nil || out.Before {
 		return out, err
 	}
 	isYoung := true // a container that has just exited counts as young too
 	_ = e.Reach.OnEngine(ctx, d.RunsOn, func(ctx context.Context, c *engine.Client) error {
 		_, created, err := c.ServiceContainer(ctx, d.Dump.Service)
-		isYoung = err != nil || e.Reach.Now().Sub(created) < databaseStartupPeriod
+		isYoung = err != nil || e.Reach.Now().Sub(created) < databaseStartupGracePeriod
 		return err
 	})
 	failed := func(err error) (ports.DataRestored, error) {
@@ -56,7 +56,7 @@ func (e *Effects) restoreDump(
 	switch {
 	case setsAside:
 		err = e.Reach.Sources.WithDump(ctx, d.RunsOn, d.Dump, func(dump io.Reader) error {
-			return record.SaveCurrentData(ctx, dump, bytes)
+			return record.SaveDumpOfCurrentData(ctx, dump, bytes)
 		})
 		isSaved = err == nil
 		if !isSaved && !d.Gone {
@@ -99,7 +99,7 @@ func (e *Effects) restoreDump(
 		return failed(err)
 	}
 	done, err := record.MarkFinished(ctx)
-	out.Asides = done.FormerDataDumps
+	out.Asides = done.FormerDataDumpPaths
 	if err != nil || d.RunsOn == d.Node {
 		return out, err
 	}
@@ -107,7 +107,7 @@ func (e *Effects) restoreDump(
 	record.Guard.MachineID = d.RunsOnMachine
 	server, err := e.Reach.Host(d.RunsOn)
 	if err == nil {
-		_, err = server.DumpRestoreRecord(record.Guard, record.ID, record.Name).MarkFinished(ctx)
+		_, err = server.DumpRestoreRecord(record.Guard, record.RestoreID, record.DatabaseLabel).MarkFinished(ctx)
 	}
 	return out, err
 }

@@ -62,8 +62,8 @@ func (e *Effects) RestoreFiles(
 			return err
 		}
 		done, err := h.RestoreFiles(ctx, host.FilesRestore{
-			Guard: hostGuard(d), ID: dataRestoreID(d) + fileRestoreIDSuffix, TargetDir: place.Path, Mounted: place.Mounted,
-			Paths: paths, Bytes: bytes, BeforeReplace: d.Replacing, WriteArchive: write,
+			Guard: hostGuard(d), ID: dataRestoreID(d) + singleFilesRestoreIDSuffix, TargetDir: place.Path, TemporaryMount: place.Mounted,
+			RelativePaths: paths, Bytes: bytes, BeforeReplace: d.Replacing, WriteArchive: write,
 		})
 		out = ports.FilesRestored{
 			Added: done.Added, Replaced: done.Replaced, Unchanged: done.Unchanged, Asides: done.Asides,
@@ -94,9 +94,9 @@ func (e *Effects) RestoreFiles(
 	return out, err
 }
 
-// fileRestoreIDSuffix is appended to the ID of a restore of individual files, so that the host's record of it does not
+// singleFilesRestoreIDSuffix is appended to the ID of a restore of individual files, so that the host's record of it does not
 // count as a restore of the whole source.
-const fileRestoreIDSuffix = ".single-files"
+const singleFilesRestoreIDSuffix = ".single-files"
 
 // mergeTraefikMiddlewares returns a tar archive with the host's Traefik middlewares file, extended by the backed-up
 // middlewares that the given route files need and that the host's file lacks. It returns nil if there is nothing to
@@ -104,10 +104,10 @@ const fileRestoreIDSuffix = ".single-files"
 func mergeTraefikMiddlewares(
 	ctx context.Context, h host.Machine, routes []string, writeOld func(io.Writer) error,
 ) ([]byte, error) {
-	files := h.ReadFiles(ctx, slices.Concat(routes, []string{panels.MiddlewaresFile}))
-	current, hasAnswered := files[panels.MiddlewaresFile]
+	files := h.ReadFiles(ctx, slices.Concat(routes, []string{panels.DokployMiddlewaresPath}))
+	current, hasAnswered := files[panels.DokployMiddlewaresPath]
 	if isTruncated := len(current) >= 1<<20; !hasAnswered || isTruncated {
-		return nil, errors.New(panels.MiddlewaresFile + " could not be read")
+		return nil, errors.New(panels.DokployMiddlewaresPath + " could not be read")
 	}
 	var names []string
 	for _, route := range routes {

@@ -69,10 +69,10 @@ func (e *Effects) loadImage(
 		return out, err
 	}
 	load := func() (string, error) { return e.streamImage(ctx, repo, l, held, len(torn) > 0, progress) }
-	if out.ID, err = e.loadDurably(ctx, l, []string{held.Image.ID}, torn, load); err != nil {
+	if out.ID, err = e.loadImageAndSyncDisks(ctx, l, []string{held.Image.ID}, torn, load); err != nil {
 		return ports.ImageLoaded{}, err
 	}
-	e.layers.forNode(l.Node).nodeIDsByBackupID.Store(held.Image.ID, out.ID)
+	e.layers.forNode(l.Node).loadedIDsByBackedUpID.Store(held.Image.ID, out.ID)
 	err = e.Reach.GuardedEngine(ctx, l.Node, guard, func(ctx context.Context, c *engine.Client) (err error) {
 		out.Aside, err = t.applyTag(ctx, tagger(c), out.ID)
 		return err
@@ -112,7 +112,7 @@ func (e *Effects) streamImage(
 	}
 	defer release()
 	if sendsAll {
-		clear(layers.sentLayers)
+		clear(layers.sentLayerNames)
 	}
 	progressSoFar := layers.progressCounter.Load
 	err = e.Reach.Sources.RunImageTransfer(ctx, l.Node, progressSoFar, func(ctx context.Context, c *engine.Client) error {
@@ -122,7 +122,7 @@ func (e *Effects) streamImage(
 				report(n)
 			}})
 		}
-		archive, err := repo.OpenStream(ctx, l.Backup, held)
+		archive, err := repo.OpenSourceTarStream(ctx, l.Backup, held)
 		if err == nil {
 			id, err = layers.loadWithoutSentLayers(archive, load)
 			_ = archive.Close()
@@ -170,17 +170,17 @@ type imageTagger interface {
 
 // tagAssignment gives an image from a backup its tag on an engine.
 type tagAssignment struct {
-	image            state.BackupImage
-	tag              string
-	replacedImageTag string // the tag that is given to the image being replaced
-	replace          bool   // whether the tag is taken from another image that has it
+	image                  state.BackupImage
+	tag                    string
+	replacedImageTag       string // the tag that is given to the image being replaced
+	takesTagFromOtherImage bool   // whether the tag is taken from another image that has it
 }
 
 // maxTagLength is the maximum length of an image's tag, which is the part after the repository's name and the colon.
 const maxTagLength = 128
 
 func newTagAssignment(l ports.ImageLoad, image state.BackupImage) tagAssignment {
-	t := tagAssignment{image: image, tag: cmp.Or(l.Tag, state.LoadedImageTag(image.Reference)), replace: l.Replace}
+	t := tagAssignment{image: image, tag: cmp.Or(l.Tag, state.TagForRestoredImage(image.Reference)), takesTagFromOtherImage: l.Replace}
 	suffix := "-before-" + l.RestoreID
 	maxLength := len(state.ImageRepository(t.tag)) + len(":") + maxTagLength - len(suffix)
 	t.replacedImageTag = t.tag[:min(len(t.tag), maxLength)] + suffix
@@ -190,7 +190,7 @@ func newTagAssignment(l ports.ImageLoad, image state.BackupImage) tagAssignment 
 // tagIfAlreadyOnNode tags the image if the node already has it, so that no transfer is needed. The argument id is the
 // ID that the image would have on the node. The result is empty if the image must be transferred.
 func (t tagAssignment) tagIfAlreadyOnNode(ctx context.Context, c imageTagger, id string) (out ports.ImageLoaded, err error) {
-	if out, err = t.checkAlreadyPresent(ctx, c); err != nil || out.Present {
+	if out, err = t.resolveAndTagIfPresent(ctx, c); err != nil || out.Present {
 		return out, err
 	}
 	staged, err := c.InspectImage(ctx, id)
@@ -201,11 +201,11 @@ func (t tagAssignment) tagIfAlreadyOnNode(ctx context.Context, c imageTagger, id
 	return out, err
 }
 
-// checkAlreadyPresent sets Present in its result if the image's reference already resolves to an acceptable image on
+// resolveAndTagIfPresent sets Present in its result if the image's reference already resolves to an acceptable image on
 // the node. An image that is found by a pinned digest also gets the tag, because its service may be switched to that
 // tag for the sake of other nodes.
-func (t tagAssignment) checkAlreadyPresent(ctx context.Context, c imageTagger) (out ports.ImageLoaded, err error) {
-	if state.IsPinnedImage(t.image.Reference) {
+func (t tagAssignment) resolveAndTagIfPresent(ctx context.Context, c imageTagger) (out ports.ImageLoaded, err error) {
+	if state.IsImmutableImageReference(t.image.Reference) {
 		pinned, err := c.InspectImage(ctx, t.image.Reference)
 		if err != nil {
 			return out, err
@@ -220,7 +220,7 @@ func (t tagAssignment) checkAlreadyPresent(ctx context.Context, c imageTagger) (
 	if err != nil || tagged.ID == "" {
 		return out, err
 	}
-	if t.replace && tagged.ID != t.image.ID {
+	if t.takesTagFromOtherImage && tagged.ID != t.image.ID {
 		return out, nil
 	}
 	out.Aside, err = t.findReplacedImageTag(ctx, c)
@@ -236,7 +236,7 @@ func (t tagAssignment) applyTag(ctx context.Context, c imageTagger, id string) (
 	case err != nil:
 	case tagged.ID == "":
 		err = c.TagImage(ctx, id, t.tag)
-	case tagged.ID != id && t.replace:
+	case tagged.ID != id && t.takesTagFromOtherImage:
 		if err = c.TagImage(ctx, tagged.ID, t.replacedImageTag); err == nil {
 			err = c.TagImage(ctx, id, t.tag)
 		}
@@ -250,7 +250,7 @@ func (t tagAssignment) applyTag(ctx context.Context, c imageTagger, id string) (
 // findReplacedImageTag returns the new tag of the image that this restore has replaced, in this or an earlier attempt.
 // It returns "" if no image was replaced.
 func (t tagAssignment) findReplacedImageTag(ctx context.Context, c imageTagger) (string, error) {
-	if !t.replace {
+	if !t.takesTagFromOtherImage {
 		return "", nil
 	}
 	former, err := c.InspectImage(ctx, t.replacedImageTag)
@@ -294,7 +294,7 @@ func (e *Effects) LoadImages(
 			return nil, err
 		}
 	}
-	if err := e.transferImages(ctx, repo, loads, held, progress); err != nil {
+	if err := e.loadMissingImagesUntagged(ctx, repo, loads, held, progress); err != nil {
 		return nil, err
 	}
 	err = e.Reach.GuardedEngine(ctx, first.Node, guardForTagChanges(first), func(ctx context.Context, c *engine.Client) error {
@@ -314,9 +314,9 @@ func (e *Effects) LoadImages(
 	return done, nil
 }
 
-// transferImages loads the images that the node lacks, without tagging them. It skips images that would get a different
+// loadMissingImagesUntagged loads the images that the node lacks, without tagging them. It skips images that would get a different
 // ID on the node.
-func (e *Effects) transferImages(
+func (e *Effects) loadMissingImagesUntagged(
 	ctx context.Context, repo *repository.Repository, loads []ports.ImageLoad, held []state.BackupData,
 	progress func(int, ports.StoreProgress),
 ) error {
@@ -333,7 +333,7 @@ func (e *Effects) transferImages(
 			if isImageOnNode(found) || slices.Contains(ids, image.ID) {
 				continue
 			}
-			if keepsImageID(image, l.Host) {
+			if wouldKeepImageID(image, l.Host) {
 				lacking = append(lacking, i)
 				ids = append(ids, image.ID)
 			}
@@ -345,16 +345,16 @@ func (e *Effects) transferImages(
 	}
 	layers := e.layers.forNode(first.Node)
 	var failure error // kept apart, so that the images loaded before it are still synced
-	_, err = e.loadDurably(ctx, first, ids, nil, func() (id string, _ error) {
+	_, err = e.loadImageAndSyncDisks(ctx, first, ids, nil, func() (id string, _ error) {
 		for _, i := range lacking {
 			stored := held[i].Image.ID
 			report := func(p ports.StoreProgress) { progress(i, p) }
 			id, failure = e.streamImage(ctx, repo, loads[i], held[i], false, report)
 			if failure != nil {
-				layers.failures.Store(stored, failure)
+				layers.loadErrorsByImageID.Store(stored, failure)
 				break
 			}
-			layers.nodeIDsByBackupID.Store(stored, id)
+			layers.loadedIDsByBackedUpID.Store(stored, id)
 			if id != stored {
 				break // after a power failure, an image with an unexpected ID could not be found
 			}
@@ -364,8 +364,8 @@ func (e *Effects) transferImages(
 	return cmp.Or(err, failure)
 }
 
-// keepsImageID reports whether an image will have the same ID on a host as in the backup, which requires the same kind
+// wouldKeepImageID reports whether an image will have the same ID on a host as in the backup, which requires the same kind
 // of image store. After a power failure, incompletely written images are found by that ID.
-func keepsImageID(image state.BackupImage, on state.Host) bool {
+func wouldKeepImageID(image state.BackupImage, on state.Host) bool {
 	return image.Store != "" && (image.Store == state.ImageStoreContainerd) == on.Engine.ContainerdImages
 }

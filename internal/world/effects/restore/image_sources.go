@@ -21,25 +21,25 @@ import (
 // nodeImageLoads tracks the images and layers that a run has sent to one node's engine. Images are loaded on a node one
 // at a time, so that each load can omit the layers that earlier loads have sent.
 type nodeImageLoads struct {
-	loadLock          chan struct{}   // holds an element while a load is running
-	sentLayers        map[string]bool // the layers sent so far, by their names in archives; only the running load uses it
-	progressCounter   atomic.Int64    // increases while any load makes progress
-	nodeIDsByBackupID sync.Map        // the IDs of loaded images on the node, by their IDs in the backup
-	// failures holds the errors of LoadImages, by the image's ID in the backup. The engine may list such an image
+	loadLock              chan struct{}   // holds an element while a load is running
+	sentLayerNames        map[string]bool // the layers sent so far, by their names in archives; only the running load uses it
+	progressCounter       atomic.Int64    // increases while any load makes progress
+	loadedIDsByBackedUpID sync.Map        // the IDs of loaded images on the node, by their IDs in the backup
+	// loadErrorsByImageID holds the errors of LoadImages, by the image's ID in the backup. The engine may list such an image
 	// although its load has failed.
-	failures sync.Map
+	loadErrorsByImageID sync.Map
 	// syncFailure holds the error of a failed disk sync, which fails all later loads.
 	syncFailure atomic.Pointer[error]
 
-	// incompleteImages caches the IDs of the images that may be incomplete on disk. It is nil until the host has been
+	// incompleteImageIDs caches the IDs of the images that may be incomplete on disk. It is nil until the host has been
 	// asked.
-	incompleteImages atomic.Pointer[[]string]
+	incompleteImageIDs atomic.Pointer[[]string]
 }
 
 // imageIDOnNode maps an image's ID in the backup to the ID that the image got when this run loaded it on the node. It
 // returns the ID unchanged if the run has not loaded the image.
 func (n *nodeImageLoads) imageIDOnNode(idInBackup string) string {
-	if id, isLoaded := n.nodeIDsByBackupID.Load(idInBackup); isLoaded {
+	if id, isLoaded := n.loadedIDsByBackedUpID.Load(idInBackup); isLoaded {
 		return id.(string)
 	}
 	return idInBackup
@@ -48,7 +48,7 @@ func (n *nodeImageLoads) imageIDOnNode(idInBackup string) string {
 // recordSyncFailure remembers err if it is a failed disk sync. All later loads of the run on this node then fail too,
 // because they would reuse layers that may be lost.
 func (n *nodeImageLoads) recordSyncFailure(err error) {
-	if errors.Is(err, host.ErrNotSynced) {
+	if errors.Is(err, host.ErrDiskSyncFailed) {
 		n.syncFailure.Store(&err)
 	}
 }
@@ -57,7 +57,7 @@ func (n *nodeImageLoads) earlierFailure(idInBackup string) error {
 	if err := n.syncFailure.Load(); err != nil {
 		return *err
 	}
-	if err, hasFailed := n.failures.Load(idInBackup); hasFailed {
+	if err, hasFailed := n.loadErrorsByImageID.Load(idInBackup); hasFailed {
 		return err.(error)
 	}
 	return nil
@@ -76,7 +76,7 @@ func (l *imageLoadsByNode) forNode(node string) *nodeImageLoads {
 		l.nodes = map[string]*nodeImageLoads{}
 	}
 	if l.nodes[node] == nil {
-		l.nodes[node] = &nodeImageLoads{loadLock: make(chan struct{}, 1), sentLayers: map[string]bool{}}
+		l.nodes[node] = &nodeImageLoads{loadLock: make(chan struct{}, 1), sentLayerNames: map[string]bool{}}
 	}
 	return l.nodes[node]
 }
@@ -108,7 +108,7 @@ func (n *nodeImageLoads) loadWithoutSentLayers(archive io.Reader, load func(io.R
 	lacking, sending := io.Pipe()
 	sent := make(chan []string, 1)
 	go func() {
-		layers, err := imagetar.OmitLoadedLayers(sending, archive, n.sentLayers)
+		layers, err := imagetar.OmitLoadedLayers(sending, archive, n.sentLayerNames)
 		_ = sending.CloseWithError(err)
 		sent <- layers
 	}()
@@ -116,7 +116,7 @@ func (n *nodeImageLoads) loadWithoutSentLayers(archive io.Reader, load func(io.R
 	_ = lacking.Close()
 	if layers := <-sent; err == nil {
 		for _, name := range layers {
-			n.sentLayers[name] = true
+			n.sentLayerNames[name] = true
 		}
 	}
 	return id, err
@@ -139,8 +139,8 @@ func (e *Effects) CopyImageToSandbox(ctx context.Context, node, id string, sandb
 }
 
 const (
-	// registryTimeout is how long planning waits in total for the responses of image registries.
-	registryTimeout              = 10 * time.Second
+	// totalRegistryQueryTimeout is how long planning waits in total for the responses of image registries.
+	totalRegistryQueryTimeout    = 10 * time.Second
 	maxConcurrentRegistryQueries = 8
 	pullTimeout                  = time.Hour
 )
@@ -149,11 +149,11 @@ const (
 // the same order. The answer of a failed lookup is unknown.
 func (e *Effects) QueryRegistries(ctx context.Context, images []ports.RegistryImage) []state.RegistryAnswer {
 	logins := lists.Map(images, func(image ports.RegistryImage) string { return e.registryAuthFromBackup(ctx, image) })
-	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
+	ctx, cancel := context.WithTimeout(ctx, totalRegistryQueryTimeout)
 	defer cancel()
 	answers := make([]state.RegistryAnswer, len(images))
 	parallel.EachIndex(len(images), maxConcurrentRegistryQueries, func(i int) {
-		_ = e.Reach.OnEngineFor(ctx, images[i].Node, registryTimeout,
+		_ = e.Reach.OnEngineFor(ctx, images[i].Node, totalRegistryQueryTimeout,
 			func(ctx context.Context, c *engine.Client) (err error) {
 				answers[i], err = c.LookUpImageInRegistry(ctx, images[i].Reference, logins[i])
 				return err
@@ -170,20 +170,20 @@ func (e *Effects) ContainersWithoutImages(
 	type question struct {
 		node       string
 		work       ports.ContainerWork
-		recreation engine.Recreation
+		recreation engine.ContainerRecreation
 		isGone     bool
 	}
 	var questions []question
 	for _, r := range restores {
-		list, _ := e.readContainerDefinitions(ctx, r)
+		list, _ := e.readBackedUpDefinitions(ctx, r)
 		for i := range list {
 			questions = append(questions, question{node: r.Node, work: r.List[i], recreation: list[i]})
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
+	ctx, cancel := context.WithTimeout(ctx, totalRegistryQueryTimeout)
 	defer cancel()
 	parallel.EachIndex(len(questions), maxConcurrentRegistryQueries, func(i int) {
-		_ = e.Reach.OnEngineFor(ctx, questions[i].node, registryTimeout,
+		_ = e.Reach.OnEngineFor(ctx, questions[i].node, totalRegistryQueryTimeout,
 			func(ctx context.Context, c *engine.Client) (err error) {
 				questions[i].isGone, err = c.IsImageGone(ctx, questions[i].recreation)
 				return err
@@ -222,5 +222,5 @@ func (e *Effects) registryAuthFromBackup(ctx context.Context, image ports.Regist
 
 // Storage lists the containers and images of a node.
 func (e *Effects) Storage(ctx context.Context, node string) (storage state.Storage, err error) {
-	return reach.QueryEngine(ctx, e.Reach, node, reach.CallTimeout, (*engine.Client).ListStorage)
+	return reach.QueryEngine(ctx, e.Reach, node, reach.EngineCallTimeout, (*engine.Client).ListStorage)
 }

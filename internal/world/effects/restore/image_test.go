@@ -68,7 +68,7 @@ func TestTagOfALoadedImage(t *testing.T) {
 		"pinned, resolves":  {pinned, false, imageIDs{pinned: "ours"}, imageIDs{pinned: "ours", own: "ours"}, ports.ImageLoaded{Present: true}},
 	} {
 		tag := newTagAssignment(ports.ImageLoad{RestoreID: "r1", Replace: c.replace}, state.BackupImage{Reference: c.reference, ID: "ours"})
-		got, err := tag.checkAlreadyPresent(t.Context(), c.before)
+		got, err := tag.resolveAndTagIfPresent(t.Context(), c.before)
 		if err == nil && !got.Present {
 			got.Aside, err = tag.applyTag(t.Context(), c.before, "ours")
 		}

@@ -25,7 +25,7 @@ func (e *Effects) checkSymlinksUnchanged(
 	if isManagedVolume || fillsNewHost || e.Reach.InDrillSandbox {
 		return nil
 	}
-	call, cancel := context.WithTimeout(ctx, reach.SlowCallTimeout)
+	call, cancel := context.WithTimeout(ctx, reach.SlowEngineCallTimeout)
 	defer cancel()
 	report := h.InspectPaths(call, []string{place.Path})
 	if report.Paths[0].Kind == "" {
@@ -35,10 +35,10 @@ func (e *Effects) checkSymlinksUnchanged(
 		return nil
 	}
 	now := report.LinkedPaths[0]
-	unplanned := lists.Filter(held.ChangedLinks(now, d.Backup), func(l state.Link) bool {
+	unplanned := lists.Filter(held.SymlinksChangedSinceBackup(now, d.Backup), func(l state.Link) bool {
 		return !slices.Contains(d.MovedLinks, l)
 	})
-	if len(unplanned) == 0 || !held.NeedsLinkApproval(now, d.Host.MachineID, d.Replace) {
+	if len(unplanned) == 0 || !held.NeedsApprovalForChangedSymlinks(now, d.Host.MachineID, d.Replace) {
 		return nil
 	}
 	changes := strings.Join(lists.Map(unplanned, held.DescribeLinkChange), "; ")

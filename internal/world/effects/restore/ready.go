@@ -69,7 +69,7 @@ func volumeToCheck(found state.Volume, d ports.DataRestore, held state.BackupDat
 	case reach.HasRedactedOptions(held):
 		return found, false, notMakeable(d, optionsUnknown)
 	}
-	v = contents.VolumeFromBackup(d, held)
+	v = contents.VolumeToCreateForRestore(d, held)
 	return v, v.BindDevice() != "", nil
 }
 
@@ -113,7 +113,7 @@ func (e *Effects) ForgetData(ctx context.Context, d ports.DataRestore) (replaced
 		return false, err
 	}
 	if d.Kind == state.DataDatabase {
-		left, err := dumpRestoreRecord(h, d).DiscardIfUntouched(ctx)
+		left, err := dumpRestoreRecord(h, d).DiscardIfDatabaseUnchanged(ctx)
 		return left.Phase != "", err
 	}
 	if d.Unmakes && d.Kind == state.DataVolume && path.Base(d.Path) == "_data" {
@@ -190,14 +190,14 @@ func (e *Effects) canStage(ctx context.Context, d ports.DataRestore) bool {
 		return false
 	}
 	defer func() { _ = repo.Close() }()
-	return contents.VolumeFromBackup(d, held).Driver == "local"
+	return contents.VolumeToCreateForRestore(d, held).Driver == "local"
 }
 
 // treeOf returns the files of a source for a restore that fetches only those which differ. A part of a server's
 // database is of no use, so all of one is set aside.
 func treeOf(repo *repository.Repository, backup string, held state.BackupData, progress func(ports.StoreProgress)) *host.SnapshotTree {
 	hasServer := len(held.Instances) > 0 || slices.ContainsFunc(held.Databases, func(db state.Database) bool { return db.Kind != state.SQLite })
-	return &host.SnapshotTree{Source: repo.Tree(backup, held), ForbidsHardLinks: hasServer,
+	return &host.SnapshotTree{Source: repo.SourceTree(backup, held), ForbidsHardLinks: hasServer,
 		Progress: func(bytes int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: bytes}) }}
 }
 

@@ -22,9 +22,9 @@ import (
 // salvagedSource is the readable part of a damaged source in a backup. The run caches it, because finding it requires
 // reading the whole source.
 type salvagedSource struct {
-	*repository.Salvaged
+	*repository.SalvagedSource
 	lossMessage string // a message that names the lost files and their older versions; "" if there is none
-	refusal     error  // the reason why the readable part must not be restored, or nil
+	refusalErr  error  // the reason why the readable part must not be restored, or nil
 }
 
 // restoreOrSalvage restores a source on a host. If its restic snapshot of files turns out to be damaged, it restores
@@ -39,14 +39,14 @@ func (e *Effects) restoreOrSalvage(
 	s, isKnown := known.(salvagedSource)
 	if !isKnown {
 		done, err := h.RestoreData(ctx, r, openCounted(repo.OpenSource, d.Backup, held, progress))
-		if r.Snapshot == nil || !reach.IsAnyError(err, []error{host.ErrUnpack, repoerr.ErrDigest, repoerr.ErrUnavailable}) {
+		if r.Snapshot == nil || !reach.MatchesAnyError(err, []error{host.ErrUnpack, repoerr.ErrDigest, repoerr.ErrUnavailable}) {
 			return done, err
 		}
 		if held.Inside != nil { // an inner source's archive is completed from other repositories, or fails
 			r.Snapshot = nil
 			return h.RestoreData(ctx, r, openCounted(repo.OpenSource, d.Backup, held, progress))
 		}
-		if s, err = e.findReadablePart(ctx, repo, d, held, err, reads); err != nil {
+		if s, err = e.salvageAndCacheSource(ctx, repo, d, held, err, reads); err != nil {
 			return done, err
 		}
 	}
@@ -57,14 +57,14 @@ func (e *Effects) restoreOrSalvage(
 	if err != nil {
 		return host.DataRestored{}, err
 	}
-	r.Snapshot.Tree.Source = s.Tree(held)
+	r.Snapshot.Tree.Source = s.SourceTree(held)
 	r.IsIncomplete = len(s.Lost) > 0
 	serve := func(ctx context.Context, run func(context.Context, host.ResticConnection) error) error {
-		return s.Serve(ctx, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
-			return run(ctx, host.ResticConnection{Password: password, Conn: conn})
+		return s.ServeSnapshotToHost(ctx, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
+			return run(ctx, host.ResticConnection{PasswordAndStorageSettings: password, Conn: conn})
 		})
 	}
-	r.Snapshot = &host.ResticSnapshot{ID: s.ID, Tree: r.Snapshot.Tree, Folder: held.Folder, WithConnection: serve}
+	r.Snapshot = &host.ResticSnapshot{ID: s.SnapshotID, Tree: r.Snapshot.Tree, TopLevelDataFolder: held.Folder, WithConnection: serve}
 	return h.RestoreData(ctx, r, nil)
 }
 
@@ -73,11 +73,11 @@ func (e *Effects) restoreOrSalvage(
 func (e *Effects) verifyOrSalvage(
 	ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData,
 ) error {
-	err := repo.VerifySource(ctx, d.Backup, held)
+	err := repo.VerifySourceBeforeRestore(ctx, d.Backup, held)
 	if !errors.Is(err, repoerr.ErrDigest) {
 		return err
 	}
-	s, err := e.findReadablePart(ctx, repo, d, held, err, nil)
+	s, err := e.salvageAndCacheSource(ctx, repo, d, held, err, nil)
 	if err != nil {
 		return err
 	}
@@ -88,20 +88,20 @@ func salvageCacheKey(d ports.DataRestore) [4]string {
 	return [4]string{d.Repository, d.Backup, d.Kind, d.Name}
 }
 
-// findReadablePart finds and caches the readable part of a source after reading it has failed. If the source is not
+// salvageAndCacheSource finds and caches the readable part of a source after reading it has failed. If the source is not
 // damaged, it returns the original failure.
-func (e *Effects) findReadablePart(
+func (e *Effects) salvageAndCacheSource(
 	ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData,
 	failure error, reads func(int64),
 ) (s salvagedSource, err error) {
-	if s.Salvaged, err = repo.SalvageSource(ctx, d.Backup, held, failure, reads); err != nil {
+	if s.SalvagedSource, err = repo.SalvageSource(ctx, d.Backup, held, failure, reads); err != nil {
 		return s, err
 	}
 	switch {
 	case s.IsAllLost():
-		s.refusal = s.LossError(ctx, held)
-	case slices.ContainsFunc(s.Lost, func(l repository.Loss) bool { return mayBelongToDatabase(held, l) }):
-		s.refusal = diag.Diagnostic{
+		s.refusalErr = s.LossError(ctx, held)
+	case slices.ContainsFunc(s.Lost, func(l repository.LostEntry) bool { return mayBelongToDatabase(held, l) }):
+		s.refusalErr = diag.Diagnostic{
 			Severity: diag.Error, Code: diag.BackupDamaged, Summary: "A database in " + held.ID() + " is damaged",
 			Detail: s.DescribeLoss(held) + " A database is not restored with a file missing.",
 			Remedy: s.SuggestLastIntactBackup(ctx, held),
@@ -129,7 +129,7 @@ func restoreFilesCommand(backup string, d state.BackupData, paths []string) stri
 func (s *salvagedSource) checkRestorePermitted(d ports.DataRestore, isFilled bool) error {
 	switch {
 	case s.lossMessage == "":
-		return s.refusal
+		return s.refusalErr
 	case d.Incomplete == nil:
 		return errors.New(s.lossMessage)
 	}
@@ -137,7 +137,7 @@ func (s *salvagedSource) checkRestorePermitted(d ports.DataRestore, isFilled boo
 }
 
 // mayBelongToDatabase reports whether a lost file or directory may belong to a database.
-func mayBelongToDatabase(held state.BackupData, l repository.Loss) bool {
+func mayBelongToDatabase(held state.BackupData, l repository.LostEntry) bool {
 	overlaps := func(dir string) bool {
 		dir, lost := path.Join("/", dir), "/"+l.Path
 		return dir == "/" || state.IsPathWithin(lost, dir) || state.IsPathWithin(dir, lost)
@@ -156,11 +156,11 @@ func mayBelongToDatabase(held state.BackupData, l repository.Loss) bool {
 
 // isSQLiteFile reports whether a lost file may belong to a SQLite database, judging by its name, its first bytes and
 // the log files next to it.
-func isSQLiteFile(l repository.Loss) bool {
+func isSQLiteFile(l repository.LostEntry) bool {
 	_, hasSQLiteName := database.MayBeSQLite(l.Path)
 	isThumbnails := strings.EqualFold(path.Base(l.Path), "Thumbs.db")
 	if hasSQLiteName && !isThumbnails {
 		return true
 	}
-	return database.IsSQLite(l.FirstBytes) || slices.ContainsFunc(database.SQLiteLogSuffixes, l.HasSibling)
+	return database.IsSQLite(l.FirstBytes) || slices.ContainsFunc(database.SQLiteLogSuffixes, l.HasSiblingWithSuffix)
 }

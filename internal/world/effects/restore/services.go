@@ -29,7 +29,7 @@ func (e *Effects) Connect(ctx context.Context, s ports.Shape, a state.Attachment
 // DetachedTasks returns the names of a node's running task containers that have lost all their networks, by service. It
 // implements ports.TaskInspector.
 func (e *Effects) DetachedTasks(ctx context.Context, node string) (names map[string][]string, err error) {
-	return reach.QueryEngine(ctx, e.Reach, node, reach.CallTimeout, (*engine.Client).TasksWithoutNetworkEndpoints)
+	return reach.QueryEngine(ctx, e.Reach, node, reach.EngineCallTimeout, (*engine.Client).TasksWithoutNetworkEndpoints)
 }
 
 // StopTasks kills the named task containers on s.Node. It implements ports.TaskInspector.
@@ -39,15 +39,15 @@ func (e *Effects) StopTasks(ctx context.Context, s ports.Shape, names []string) 
 	})
 }
 
-// mountsTimeout is the timeout for inspecting the mounts of all containers on a node, which may still be starting.
-const mountsTimeout = time.Minute
+// mountInspectionTimeout is the timeout for inspecting the mounts of all containers on a node, which may still be starting.
+const mountInspectionTimeout = time.Minute
 
 // LiveMounts returns the selected mounts of a node's running containers, as the containers' own processes see them. It
 // implements ports.MountInspector.
 func (e *Effects) LiveMounts(
 	ctx context.Context, node, machineID string, isWanted func(state.LiveMount) bool,
 ) ([]state.LiveMount, error) {
-	mounts, err := reach.QueryEngine(ctx, e.Reach, node, mountsTimeout,
+	mounts, err := reach.QueryEngine(ctx, e.Reach, node, mountInspectionTimeout,
 		func(c *engine.Client, ctx context.Context) ([]state.LiveMount, error) {
 			return c.RunningContainerMounts(ctx, isWanted)
 		})
@@ -58,7 +58,7 @@ func (e *Effects) LiveMounts(
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, mountsTimeout)
+	ctx, cancel := context.WithTimeout(ctx, mountInspectionTimeout)
 	defer cancel()
 	return h.InspectLiveMounts(ctx, machineID, mounts)
 }
@@ -68,16 +68,16 @@ func (e *Effects) LiveMounts(
 func (e *Effects) AdaptService(ctx context.Context, a ports.Adaptation) (changes []string, err error) {
 	err = e.Reach.Change(ctx, a.Shape, func(ctx context.Context, c *engine.Client) (err error) {
 		changes, err = c.AdaptService(ctx, a.Service, engine.ServiceChanges{
-			NodeSuccessors: a.Successors, FormerImage: a.FormerImage, Image: a.Image, DroppedConstraints: a.Dropped,
-			NamedVolumes: a.Volumes, Stop: a.Stop, RequiredNode: a.Tie, Restart: a.Restart,
+			NodeSuccessors: a.Successors, FormerImage: a.FormerImage, NewImage: a.Image, DroppedConstraints: a.Dropped,
+			NamedVolumes: a.Volumes, StopPermanently: a.Stop, RequiredNode: a.Tie, ForceRestart: a.Restart,
 		})
 		return err
 	})
 	return changes, reach.NoService(a.Shape, err)
 }
 
-// objectBatchSize is the number of swarm objects that are restored each time the host's guard is taken.
-const objectBatchSize = 100
+// swarmObjectsPerGuard is the number of swarm objects that are restored each time the host's guard is taken.
+const swarmObjectsPerGuard = 100
 
 // BringBack creates or updates swarm objects, such as services, networks and secrets, from their definitions in a
 // backup. After each batch it calls progress with the number of objects done.
@@ -95,7 +95,7 @@ func (e *Effects) BringBack(ctx context.Context, o ports.ObjectsBack, progress f
 		})
 	}
 	done := 0
-	for list := range slices.Chunk(slices.Concat(engine.OwnFirst(held, o.Kind, wanted)), objectBatchSize) {
+	for list := range slices.Chunk(slices.Concat(engine.OwnFirst(held, o.Kind, wanted)), swarmObjectsPerGuard) {
 		err := e.Reach.Change(ctx, o.Shape, func(ctx context.Context, c *engine.Client) error {
 			return c.BringBack(ctx, held, o.Kind, list)
 		})
@@ -118,7 +118,7 @@ func (e *Effects) BringBack(ctx context.Context, o ports.ObjectsBack, progress f
 // ports.StandbyKeeper.
 func (e *Effects) RefillStandby(ctx context.Context, d ports.DataRestore, name string) error {
 	source := state.BackupData{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path}
-	return e.Reach.Sources.RefillStandby(ctx, ports.DataRequest{Source: source, Host: d.Host}, name)
+	return e.Reach.Sources.RefillPostgresStandbyFromPrimary(ctx, ports.DataRequest{Source: source, Host: d.Host}, name)
 }
 
 // CheckStandby returns an error if a PostgreSQL standby on a node is not replicating from its primary. It implements

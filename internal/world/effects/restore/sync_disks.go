@@ -31,7 +31,7 @@ func (e *Effects) syncHostDisks(ctx context.Context, seen state.Host) error {
 	if err != nil || e.Reach.InDrillSandbox {
 		return err
 	}
-	if err = h.Disks(dockerDataRoot(seen)).Sync(ctx, e.Began); errors.Is(err, host.ErrNotSynced) {
+	if err = h.Disks(dockerDataRoot(seen)).Sync(ctx, e.Began); errors.Is(err, host.ErrDiskSyncFailed) {
 		return fmt.Errorf("%w: %w", ports.ErrDisk, err)
 	}
 	return err
@@ -40,7 +40,7 @@ func (e *Effects) syncHostDisks(ctx context.Context, seen state.Host) error {
 // incompleteImageIDs returns the IDs, as in the backup, of the images that may be incomplete on a node's disk, because
 // a reboot or a failed sync interrupted their load. The result is cached until a load fails or repairs them.
 func (e *Effects) incompleteImageIDs(ctx context.Context, l ports.ImageLoad) ([]string, error) {
-	known := &e.layers.forNode(l.Node).incompleteImages
+	known := &e.layers.forNode(l.Node).incompleteImageIDs
 	if ids := known.Load(); ids != nil {
 		return *ids, nil
 	}
@@ -58,11 +58,11 @@ func (e *Effects) incompleteImageIDs(ctx context.Context, l ports.ImageLoad) ([]
 // failedLoadSyncTimeout is the timeout for the disk sync that follows a failed or interrupted image load.
 const failedLoadSyncTimeout = 5 * time.Second
 
-// loadDurably calls load and then syncs the node's disks, so that no image is tagged before it is on disk. An engine
+// loadImageAndSyncDisks calls load and then syncs the node's disks, so that no image is tagged before it is on disk. An engine
 // reuses the layers that it has, even incomplete ones that belong to no image. So if torn lists incomplete images, the
 // image is loaded, removed together with its layers, and loaded again. The list backupIDs may name several images only
 // if torn is empty.
-func (e *Effects) loadDurably(
+func (e *Effects) loadImageAndSyncDisks(
 	ctx context.Context, l ports.ImageLoad, backupIDs, torn []string, load func() (string, error),
 ) (id string, err error) {
 	h, err := e.Reach.Host(l.Node)
@@ -72,13 +72,13 @@ func (e *Effects) loadDurably(
 	if e.Reach.InDrillSandbox {
 		return load()
 	}
-	known := &e.layers.forNode(l.Node).incompleteImages
+	known := &e.layers.forNode(l.Node).incompleteImageIDs
 	err = h.Disks(dockerDataRoot(l.Host)).LoadImagesAndSync(ctx, backupIDs, func() (err error) {
 		if id, err = load(); err != nil || len(torn) == 0 {
 			return err
 		}
-		err = e.Reach.OnEngineFor(ctx, l.Node, reach.SlowCallTimeout, func(ctx context.Context, c *engine.Client) error {
-			for _, image := range lists.AppendNew(slices.Clone(torn), id) {
+		err = e.Reach.OnEngineFor(ctx, l.Node, reach.SlowEngineCallTimeout, func(ctx context.Context, c *engine.Client) error {
+			for _, image := range lists.AppendIfAbsent(slices.Clone(torn), id) {
 				isOwn := image == id && slices.Contains(torn, backupIDs[0])
 				if err := c.RemoveUntaggedImage(ctx, image); err != nil && isOwn {
 					return fmt.Errorf("a reboot or a disk error has interrupted the load of the image, "+

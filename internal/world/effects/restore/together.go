@@ -49,22 +49,22 @@ func (e *Effects) UnpackTogether(
 	}
 	all, held := make([]host.RestoreWithArchive, len(list)), make([]state.BackupData, len(list))
 	for i, d := range list {
-		if all[i], held[i], err = e.prepareUnpacking(ctx, repo, d, counter()); err != nil {
+		if all[i], held[i], err = e.prepareUnpackInstructions(ctx, repo, d, counter()); err != nil {
 			return nil, err
 		}
 	}
 	if _, err := h.EnsureHelper(ctx); err != nil { // fails before any volume is created
 		return nil, err
 	}
-	made, err := e.ensurePlainVolumes(ctx, list, held, all)
-	var begun host.RestoreBatch
+	made, err := e.ensurePlainLocalVolumes(ctx, list, held, all)
+	var begun host.EmptyTargetRestoreBatch
 	var adopted []string
 	if err == nil {
 		restores := lists.Map(all, func(u host.RestoreWithArchive) host.DataRestore { return u.DataRestore })
 		adopted = e.stageFromAdvanceCopies(ctx, repo, list, restores, counter())
 		begun, err = h.BeginRestoreBatch(ctx, all)
 	}
-	e.removeUnrecordedVolumes(ctx, list, made, slices.Concat(adopted, begun.IDs()))
+	e.removeUnrecordedVolumes(ctx, list, made, slices.Concat(adopted, begun.RestoreIDs()))
 	if err != nil {
 		return nil, err
 	}
@@ -82,9 +82,9 @@ func (e *Effects) UnpackTogether(
 	return out, err
 }
 
-// prepareUnpacking returns the instructions with which a host unpacks one source, and the backup's record of the
+// prepareUnpackInstructions returns the instructions with which a host unpacks one source, and the backup's record of the
 // source. It also creates the target's missing parent directories. A volume's directory is filled in later.
-func (e *Effects) prepareUnpacking(
+func (e *Effects) prepareUnpackInstructions(
 	ctx context.Context, repo *repository.Repository, d ports.DataRestore, progress func(ports.StoreProgress),
 ) (host.RestoreWithArchive, state.BackupData, error) {
 	held, stored, err := e.Contents.FindBackedUpSource(ctx, repo, d)
@@ -93,7 +93,7 @@ func (e *Effects) prepareUnpacking(
 	}
 	u := host.RestoreWithArchive{
 		DataRestore: hostRestore(d, reach.DataLocation{Path: d.Path}),
-		Open:        openCounted(repo.OpenStream, d.Backup, held, progress),
+		OpenArchive: openCounted(repo.OpenSourceTarStream, d.Backup, held, progress),
 	}
 	u.File = held.File
 	u.Backup = d.Backup
@@ -102,17 +102,17 @@ func (e *Effects) prepareUnpacking(
 	u.Files = held.Files
 	u.Unused = func(context.Context) error { return nil } // unpacking does not touch the target
 	switch {
-	case contents.IsFileSnapshot(stored) && e.Reach.HostsAccessDirectly[d.Repository]:
+	case contents.IsPerFileResticSnapshot(stored) && e.Reach.DirectAccessByRepository[d.Repository]:
 		u.Snapshot = directSnapshot(repo, d.Backup, stored, progress)
-	case contents.IsFileSnapshot(stored):
+	case contents.IsPerFileResticSnapshot(stored):
 		u.Snapshot = servedSnapshot(repo, d.Backup, stored, progress)
 	}
 	return u, held, e.makeParents(ctx, d, held)
 }
 
-// ensurePlainVolumes creates the missing volumes that are plain local ones, and sets each plain volume's directory as
+// ensurePlainLocalVolumes creates the missing volumes that are plain local ones, and sets each plain volume's directory as
 // its target in all. Other volumes get no target. It reports for each source whether its volume was created.
-func (e *Effects) ensurePlainVolumes(
+func (e *Effects) ensurePlainLocalVolumes(
 	ctx context.Context, list []ports.DataRestore, held []state.BackupData, all []host.RestoreWithArchive,
 ) (isMade []bool, err error) {
 	isMade = make([]bool, len(list))
@@ -122,7 +122,7 @@ func (e *Effects) ensurePlainVolumes(
 			continue
 		}
 		all[i].Place = ""
-		if contents.VolumeFromBackup(d, held[i]).Plain() {
+		if contents.VolumeToCreateForRestore(d, held[i]).Plain() {
 			volumes = append(volumes, i)
 		}
 	}
@@ -151,7 +151,7 @@ func (e *Effects) ensurePlainVolumes(
 func (e *Effects) removeUnrecordedVolumes(ctx context.Context, list []ports.DataRestore, isMade []bool, begun []string) {
 	for i, d := range list {
 		if isMade[i] && !slices.Contains(begun, dataRestoreID(d)) {
-			err := e.Reach.OnEngineFor(context.WithoutCancel(ctx), d.Node, reach.SlowCallTimeout,
+			err := e.Reach.OnEngineFor(context.WithoutCancel(ctx), d.Node, reach.SlowEngineCallTimeout,
 				func(ctx context.Context, c *engine.Client) error { return c.RemoveVolume(ctx, d.Volume) })
 			if reach.IsEngineUnresponsive(err) {
 				return
@@ -175,7 +175,7 @@ func (e *Effects) FillTogether(
 	}
 	var filled []string
 	err = h.Guarded(ctx, hostGuard(list[0]), func(ctx context.Context) error {
-		users, err := e.findUsersOfTargets(ctx, list[0].Node, list[0].Host.MachineID, places, false)
+		users, err := e.findContainersAndProcessesUsing(ctx, list[0].Node, list[0].Host.MachineID, places, false)
 		if err != nil {
 			return err
 		}

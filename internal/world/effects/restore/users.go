@@ -29,17 +29,17 @@ func ignoreEnclosingMounts(byPlace map[string]map[string]string) {
 	}
 }
 
-// findUsersOfTargets returns the containers and processes that use each of the given directories or volumes on a node.
+// findContainersAndProcessesUsing returns the containers and processes that use each of the given directories or volumes on a node.
 // The kernel shows who has mounted a directory or a part of it. The engine adds the containers that can write to it
 // through a parent directory, unless areInner is set, and the containers that are about to restart.
-func (e *Effects) findUsersOfTargets(
+func (e *Effects) findContainersAndProcessesUsing(
 	ctx context.Context, node, machineID string, places []engine.Place, areInner bool,
 ) (users [][]engine.User, _ error) {
 	h, err := e.Reach.Host(node)
 	if err != nil {
 		return nil, err
 	}
-	err = e.Reach.OnEngineFor(ctx, node, reach.SlowCallTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+	err = e.Reach.OnEngineFor(ctx, node, reach.SlowEngineCallTimeout, func(ctx context.Context, c *engine.Client) (err error) {
 		var (
 			wg       sync.WaitGroup
 			mounting [][]engine.User
@@ -63,7 +63,7 @@ func (e *Effects) findUsersOfTargets(
 		users, err = c.UsersOfEach(ctx, places, resolveNames)
 		wg.Wait()
 		for i := range mounting {
-			users[i] = lists.AppendNew(users[i], mounting[i]...)
+			users[i] = lists.AppendIfAbsent(users[i], mounting[i]...)
 		}
 		return cmp.Or(err, mountErr)
 	})
@@ -82,12 +82,12 @@ func findUsersByMount(
 			continue
 		}
 		var others []string
-		cgroups := lists.Map(processes, func(p host.MountingProcess) string { return p.Cgroup })
+		cgroups := lists.Map(processes, func(p host.MountingProcess) string { return p.CgroupFileContent })
 		if users[i], others, err = c.UsersIn(ctx, cgroups); err != nil {
 			return nil, false, err
 		}
 		for _, p := range processes {
-			if slices.Contains(others, p.Cgroup) {
+			if slices.Contains(others, p.CgroupFileContent) {
 				users[i] = append(users[i], engine.User{Name: fmt.Sprintf("process %s (%s)", p.PID, p.Command)})
 				hasProcess = true
 			}
@@ -103,11 +103,11 @@ func (e *Effects) checkTargetUnused(ctx context.Context, d ports.DataRestore, pl
 	if place.IsBindVolume { // containers may also mount the bound directory by its path
 		places = append(places, engine.Place{Path: place.Path})
 	}
-	users, err := e.findUsersOfTargets(ctx, d.Node, d.Host.MachineID, places, d.Inside != nil || d.IsNested)
+	users, err := e.findContainersAndProcessesUsing(ctx, d.Node, d.Host.MachineID, places, d.Inside != nil || d.IsNested)
 	if err != nil {
 		return err
 	}
-	return targetInUseError(d, lists.AppendNew(nil, slices.Concat(users...)...))
+	return targetInUseError(d, lists.AppendIfAbsent(nil, slices.Concat(users...)...))
 }
 
 // targetInUseError returns a *ports.DataUsedError that names the users of a restore's target, or nil if there are none.

@@ -20,9 +20,9 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// ContainersTimeout is the timeout for an operation on a node's standalone containers, including the pulls of their
+// ContainerOperationTimeout is the timeout for an operation on a node's standalone containers, including the pulls of their
 // images.
-const ContainersTimeout = 2 * time.Hour
+const ContainerOperationTimeout = 2 * time.Hour
 
 // OnEngineAfterGuardCheck calls f with a client for the engine of s.Node, after the host's guard has confirmed that no
 // newer run has taken over. The guard is not held during f, which may run for longer than a guard can last.
@@ -34,14 +34,14 @@ func (scaler *Scaler) OnEngineAfterGuardCheck(
 	if err := scaler.Reach.GuardedEngine(ctx, s.Node, guard, doNothing); err != nil {
 		return err
 	}
-	return scaler.Reach.OnEngineFor(ctx, s.Node, ContainersTimeout, f)
+	return scaler.Reach.OnEngineFor(ctx, s.Node, ContainerOperationTimeout, f)
 }
 
 // StopContainers stops the named standalone containers on s.Node, and keeps their definitions on the host in case they
 // are pruned.
 func (scaler *Scaler) StopContainers(ctx context.Context, s ports.Shape, names []string) error {
 	return scaler.OnEngineAfterGuardCheck(ctx, s, func(ctx context.Context, c *engine.Client) error {
-		return NodeContainers{scaler, s.Node, c}.Stop(ctx, names)
+		return NodeContainerController{scaler, s.Node, c}.SaveDefinitionsAndStop(ctx, names)
 	})
 }
 
@@ -50,7 +50,7 @@ func (scaler *Scaler) StopContainers(ctx context.Context, s ports.Shape, names [
 func (scaler *Scaler) StartContainers(ctx context.Context, s ports.Shape, names []string) (map[string]string, error) {
 	problems := map[string]string{}
 	return problems, scaler.OnEngineAfterGuardCheck(ctx, s, func(ctx context.Context, c *engine.Client) error {
-		failures, err := NodeContainers{scaler, s.Node, c}.Start(ctx, names, s.ID)
+		failures, err := NodeContainerController{scaler, s.Node, c}.StartOrRecreate(ctx, names, s.ID)
 		for name, failure := range failures {
 			problems[name] = diag.Hide(failure.Error())
 			if reach.IsEngineUnresponsive(failure) {
@@ -65,15 +65,15 @@ func (scaler *Scaler) StartContainers(ctx context.Context, s ports.Shape, names 
 func (scaler *Scaler) ContainerStates(
 	ctx context.Context, node string, names []string,
 ) (states map[string]state.ContainerState, err error) {
-	return reach.QueryEngine(ctx, scaler.Reach, node, reach.CallTimeout,
+	return reach.QueryEngine(ctx, scaler.Reach, node, reach.EngineCallTimeout,
 		func(c *engine.Client, ctx context.Context) (map[string]state.ContainerState, error) {
 			return c.ContainerStates(ctx, names)
 		})
 }
 
-// DependencyOrder returns the indexes of list in the order in which the containers must be created: each comes after
+// CreationOrderIndexes returns the indexes of list in the order in which the containers must be created: each comes after
 // the containers whose namespaces or volumes it shares.
-func DependencyOrder(list []engine.Recreation) (order []int) {
+func CreationOrderIndexes(list []engine.ContainerRecreation) (order []int) {
 	isVisited := make([]bool, len(list))
 	var visit func(i int)
 	visit = func(i int) {
@@ -82,7 +82,7 @@ func DependencyOrder(list []engine.Recreation) (order []int) {
 		}
 		isVisited[i] = true
 		for _, owner := range slices.Sorted(maps.Values(list[i].Owners)) {
-			visit(slices.IndexFunc(list, func(o engine.Recreation) bool { return o.Name == owner }))
+			visit(slices.IndexFunc(list, func(o engine.ContainerRecreation) bool { return o.Name == owner }))
 		}
 		order = append(order, i)
 	}
@@ -92,35 +92,35 @@ func DependencyOrder(list []engine.Recreation) (order []int) {
 	return order
 }
 
-// NodeContainers stops and starts the standalone containers of one node. Hosting panels prune stopped containers, so
+// NodeContainerController stops and starts the standalone containers of one node. Hosting panels prune stopped containers, so
 // the host keeps each container's definition until the container has started again.
-type NodeContainers struct {
+type NodeContainerController struct {
 	scaler *Scaler
 	node   string
 	engine *engine.Client
 }
 
-// ContainersOn returns a value that stops and starts the standalone containers of a node through its engine client c.
-func (scaler *Scaler) ContainersOn(node string, c *engine.Client) NodeContainers {
-	return NodeContainers{scaler, node, c}
+// ContainerControllerOn returns a value that stops and starts the standalone containers of a node through its engine client c.
+func (scaler *Scaler) ContainerControllerOn(node string, c *engine.Client) NodeContainerController {
+	return NodeContainerController{scaler, node, c}
 }
 
 // maxStartRounds is the maximum number of rounds in which containers are started. A container can be pruned while it
 // waits for others to start, and is then recreated in the next round.
 const maxStartRounds = 3
 
-// Stop saves the definitions of the named containers on their host, and then stops the containers.
-func (s NodeContainers) Stop(ctx context.Context, names []string) error {
+// SaveDefinitionsAndStop saves the definitions of the named containers on their host, and then stops the containers.
+func (s NodeContainerController) SaveDefinitionsAndStop(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
-	definitions, err := s.engine.ContainerDefinitions(ctx, names)
+	definitions, err := s.engine.ContainerDefinitionsByName(ctx, names)
 	if err != nil {
 		return err
 	}
-	var list []engine.Recreation
+	var list []engine.ContainerRecreation
 	for name, d := range definitions {
-		list = append(list, engine.Recreation{Definition: d, Name: name})
+		list = append(list, engine.ContainerRecreation{Definition: d, Name: name})
 	}
 	if err := s.SaveDefinitions(ctx, list); err != nil {
 		return err
@@ -130,7 +130,7 @@ func (s NodeContainers) Stop(ctx context.Context, names []string) error {
 
 // SaveDefinitions saves the definitions of containers on their host, so that Start can recreate a container that was
 // pruned.
-func (s NodeContainers) SaveDefinitions(ctx context.Context, list []engine.Recreation) error {
+func (s NodeContainerController) SaveDefinitions(ctx context.Context, list []engine.ContainerRecreation) error {
 	var lines strings.Builder
 	for _, r := range list {
 		if err := json.NewEncoder(&lines).Encode(r); err != nil {
@@ -138,19 +138,19 @@ func (s NodeContainers) SaveDefinitions(ctx context.Context, list []engine.Recre
 		}
 	}
 	return s.scaler.Reach.OnHost(s.node, func(h host.Machine) error {
-		names := lists.Map(list, func(r engine.Recreation) string { return r.Name })
+		names := lists.Map(list, func(r engine.ContainerRecreation) string { return r.Name })
 		return h.SaveContainerDefinitions(ctx, names, lines.String())
 	})
 }
 
-// Start starts the named containers. It first recreates those that were removed or need a different hostname. It
+// StartOrRecreate starts the named containers. It first recreates those that were removed or need a different hostname. It
 // returns the error of each container that did not start, by name.
-func (s NodeContainers) Start(ctx context.Context, names []string, runID string) (map[string]error, error) {
+func (s NodeContainerController) StartOrRecreate(ctx context.Context, names []string, runID string) (map[string]error, error) {
 	h, err := s.scaler.Reach.Host(s.node)
 	if err != nil {
 		return nil, err
 	}
-	s.engine.Hostnames = s.scaler.Reach.HostnameSearchOn(s.node)
+	s.engine.Hostnames = s.scaler.Reach.DataHostnameFinderOn(s.node)
 	failures := map[string]error{}
 	pending := names
 	for try := range maxStartRounds {
@@ -187,7 +187,7 @@ func (s NodeContainers) Start(ctx context.Context, names []string, runID string)
 
 // recreateFromSavedDefinitions creates the named containers from the definitions that their host has saved. It sets or
 // clears each container's entry in failures.
-func (s NodeContainers) recreateFromSavedDefinitions(
+func (s NodeContainerController) recreateFromSavedDefinitions(
 	ctx context.Context, h host.Machine, names []string, failures map[string]error,
 ) error {
 	lines, err := h.ReadContainerDefinitions(ctx, names)
@@ -197,14 +197,14 @@ func (s NodeContainers) recreateFromSavedDefinitions(
 	for _, name := range names {
 		failures[name] = errors.New("it was removed, and its host has not kept its definition")
 	}
-	var list []engine.Recreation
+	var list []engine.ContainerRecreation
 	for line := range strings.Lines(lines) {
-		r := engine.Recreation{Login: h.RegistryLogin}
+		r := engine.ContainerRecreation{Login: h.RegistryLogin}
 		if json.Unmarshal([]byte(line), &r) == nil {
 			list = append(list, r)
 		}
 	}
-	for _, i := range DependencyOrder(list) {
+	for _, i := range CreationOrderIndexes(list) {
 		delete(failures, list[i].Name)
 		if err := s.engine.RecreatePrunedContainer(ctx, list[i]); err != nil {
 			failures[list[i].Name] = fmt.Errorf("it was removed, and can't be recreated: %w", err)

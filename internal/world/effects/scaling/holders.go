@@ -12,9 +12,9 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 )
 
-// holdersTimeout returns the timeout for starting or removing the holder containers of the given number of workloads.
-func holdersTimeout(workloads int) time.Duration {
-	return time.Duration(2+workloads) * reach.CallTimeout
+// holderContainersTimeout returns the timeout for starting or removing the holder containers of the given number of workloads.
+func holderContainersTimeout(workloads int) time.Duration {
+	return time.Duration(2+workloads) * reach.EngineCallTimeout
 }
 
 // protectFromPrune starts holders on a node. A holder is an idle container that keeps images and volumes in use, so
@@ -27,7 +27,7 @@ func (scaler *Scaler) protectFromPrune(ctx context.Context, node string, workloa
 	if err != nil {
 		return err
 	}
-	return scaler.Reach.OnEngineFor(ctx, node, holdersTimeout(workloads),
+	return scaler.Reach.OnEngineFor(ctx, node, holderContainersTimeout(workloads),
 		func(ctx context.Context, c *engine.Client) error {
 			findSleep := sync.OnceValues(func() (state.Program, error) { return h.ProgramWithLibraries(ctx, "sleep") })
 			return c.ProtectFromPrune(ctx, findSleep, holds...)
@@ -36,27 +36,29 @@ func (scaler *Scaler) protectFromPrune(ctx context.Context, node string, workloa
 
 // StartHolders starts idle containers on a node that keep the volumes and images in h in use, so that a prune does not
 // delete them. It implements ports.Holders.
-func (scaler *Scaler) StartHolders(ctx context.Context, node string, h ports.Hold) error {
-	return scaler.protectFromPrune(ctx, node, len(h.Containers)+len(h.LoadedImages), engine.PruneProtection{
-		Owner: h.Owner(), Containers: h.Containers, IncludesImages: h.Images,
-		IncludesAllTaskVolumes: h.AllTasks, Volumes: h.Volumes, LoadedImages: h.LoadedImages,
+func (scaler *Scaler) StartHolders(ctx context.Context, node string, h ports.PruneProtectionRequest) error {
+	return scaler.protectFromPrune(ctx, node, len(h.ContainerNames)+len(h.LoadedImages), engine.PruneProtection{
+		Owner: h.Owner(), ContainerNames: h.ContainerNames, IncludesContainerImages: h.IncludesContainerImages,
+		IncludesAllTaskVolumes: h.IncludesAllTaskVolumes, Volumes: h.Volumes, UnusedLoadedImageRefs: h.LoadedImages,
 	})
 }
 
 // ListHolders returns the services and restores whose images or volumes a holder container protects from pruning on a
 // node. It implements ports.Holders.
-func (scaler *Scaler) ListHolders(ctx context.Context, node string) ([]state.HolderOwner, error) {
-	return reach.QueryEngine(ctx, scaler.Reach, node, reach.CallTimeout, (*engine.Client).PruneProtectionOwners)
+func (scaler *Scaler) ListHolders(ctx context.Context, node string) ([]state.PlaceholderContainerOwner, error) {
+	return reach.QueryEngine(ctx, scaler.Reach, node, reach.EngineCallTimeout, (*engine.Client).PruneProtectionOwners)
 }
 
 // ReleaseHolders removes the holder containers of the given services or restores from a node, which ends their
 // protection from pruning. It implements ports.Holders.
-func (scaler *Scaler) ReleaseHolders(ctx context.Context, node string, owners []state.HolderOwner) error {
-	return scaler.Reach.OnEngineFor(ctx, node, holdersTimeout(len(owners)),
+func (scaler *Scaler) ReleaseHolders(ctx context.Context, node string, owners []state.PlaceholderContainerOwner) error {
+	return scaler.Reach.OnEngineFor(ctx, node, holderContainersTimeout(len(owners)),
 		func(ctx context.Context, c *engine.Client) error { return c.ReleasePruneProtection(ctx, owners) })
 }
 
-func serviceHolder(name string) state.HolderOwner { return state.HolderOwner{Service: name} }
+func serviceHolder(name string) state.PlaceholderContainerOwner {
+	return state.PlaceholderContainerOwner{TemporarilyStoppedService: name}
+}
 
 // HoldImages starts an idle holder container for each of the services on a node, so that a prune deletes neither its
 // image nor its volumes while the service has no task. It implements ports.ImageHolders.
@@ -71,8 +73,8 @@ func (scaler *Scaler) HoldImages(ctx context.Context, node string, services []st
 // implements ports.ImageHolders.
 func (scaler *Scaler) HeldImages(ctx context.Context, node string) ([]string, error) {
 	owners, err := scaler.ListHolders(ctx, node)
-	owners = lists.Filter(owners, func(h state.HolderOwner) bool { return h.Service != "" })
-	return lists.Map(owners, func(h state.HolderOwner) string { return h.Service }), err
+	owners = lists.Filter(owners, func(h state.PlaceholderContainerOwner) bool { return h.TemporarilyStoppedService != "" })
+	return lists.Map(owners, func(h state.PlaceholderContainerOwner) string { return h.TemporarilyStoppedService }), err
 }
 
 // ReleaseImages removes the holder containers that protect the services' images from pruning on a node. It implements

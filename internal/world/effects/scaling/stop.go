@@ -26,14 +26,14 @@ import (
 type Scaler struct{ Reach *reach.Reach }
 
 const (
-	// clientStopTimeout is how long to wait for a database's clients to stop before the database is stopped anyway.
-	clientStopTimeout     = 2 * time.Minute
-	containerPollInterval = 100 * time.Millisecond
+	// databaseClientStopTimeout is how long to wait for a database's clients to stop before the database is stopped anyway.
+	databaseClientStopTimeout = 2 * time.Minute
+	containerPollInterval     = 100 * time.Millisecond
 	// stopSignalTimeout is how long an engine may take to send the stop signal to a task whose service was scaled to 0.
 	stopSignalTimeout = 30 * time.Second
-	// maxConcurrentSaves is the number of in-memory database servers that save their data concurrently. Each may need
+	// maxConcurrentDatabaseSaves is the number of in-memory database servers that save their data concurrently. Each may need
 	// an SSH session.
-	maxConcurrentSaves = 3
+	maxConcurrentDatabaseSaves = 3
 )
 
 // containersToStop holds the running containers on one node that are about to be stopped, divided into database servers
@@ -41,14 +41,14 @@ const (
 type containersToStop struct {
 	nodeName           string
 	clients, databases []state.Container
-	inMemoryServers    []*source.MemoryServer
+	inMemoryServers    []*source.InMemoryDatabaseServer
 }
 
 // Stop stops workloads without losing acknowledged writes. It stops the clients first and waits for them, then has
 // in-memory database servers save their data, and then stops the databases. It implements ports.Stopper.
 func (scaler *Scaler) Stop(ctx context.Context, s ports.Stop) error {
 	nodes := lists.Map(s.Nodes, func(name string) *containersToStop { return &containersToStop{nodeName: name} })
-	classify := func(n *containersToStop) error { return scaler.classifyContainers(ctx, n, s.Workloads) }
+	classify := func(n *containersToStop) error { return scaler.findDatabasesAndClients(ctx, n, s.Workloads) }
 	for _, err := range parallel.Map(nodes, reach.MaxConcurrentNodes, classify) {
 		if err == nil {
 			continue
@@ -57,7 +57,7 @@ func (scaler *Scaler) Stop(ctx context.Context, s ports.Stop) error {
 			return err
 		}
 	}
-	if clients, mustStopFirst := databaseClients(s.Workloads, nodes); mustStopFirst {
+	if clients, mustStopFirst := nonDatabaseWorkloads(s.Workloads, nodes); mustStopFirst {
 		if err := s.Halt(ctx, clients); err != nil {
 			return err
 		}
@@ -65,28 +65,28 @@ func (scaler *Scaler) Stop(ctx context.Context, s ports.Stop) error {
 			return scaler.awaitClientsStopped(ctx, n, clients)
 		})
 	}
-	var servers []*source.MemoryServer
+	var servers []*source.InMemoryDatabaseServer
 	for _, n := range nodes {
 		servers = append(servers, n.inMemoryServers...)
 	}
 	err := saveDatabasesAndStop(ctx, s, servers)
 	if err != nil {
 		// A server that can't be unblocked accepts writes again by itself after database.WriteBlockDuration.
-		parallel.Map(servers, maxConcurrentSaves, func(m *source.MemoryServer) error {
+		parallel.Map(servers, maxConcurrentDatabaseSaves, func(m *source.InMemoryDatabaseServer) error {
 			return m.UnblockWrites(context.WithoutCancel(ctx))
 		})
 	}
 	return err
 }
 
-// classifyContainers fills n with the workloads' running containers on its node, divided into database servers and
+// findDatabasesAndClients fills n with the workloads' running containers on its node, divided into database servers and
 // clients. It also collects the in-memory servers that have a volume to save to.
-func (scaler *Scaler) classifyContainers(ctx context.Context, n *containersToStop, all ports.Workloads) error {
+func (scaler *Scaler) findDatabasesAndClients(ctx context.Context, n *containersToStop, all ports.Workloads) error {
 	h, err := scaler.Reach.Host(n.nodeName)
 	if err != nil {
 		return err
 	}
-	return scaler.Reach.OnEngineFor(ctx, n.nodeName, reach.SlowCallTimeout, func(ctx context.Context, c *engine.Client) error {
+	return scaler.Reach.OnEngineFor(ctx, n.nodeName, reach.SlowEngineCallTimeout, func(ctx context.Context, c *engine.Client) error {
 		running, err := c.Running(ctx)
 		running = lists.Filter(running, func(o state.Container) bool {
 			return slices.Contains(all.Services, o.ServiceName) || slices.Contains(all.Containers[n.nodeName], o.Name)
@@ -106,7 +106,7 @@ func (scaler *Scaler) classifyContainers(ctx context.Context, n *containersToSto
 				holdsFiles := func(m state.Mount) bool { return state.IsPathWithin(d.Directory, m.Target) }
 				hasVolume := len(o.AnonymousVolumes) > 0 || slices.ContainsFunc(o.Writable, holdsFiles)
 				if hasVolume && database.KindByName(d.Kind).IsInMemory() {
-					server := scaler.Reach.Sources.MemoryServer(n.nodeName, cmp.Or(o.ServiceName, o.Name), d)
+					server := scaler.Reach.Sources.InMemoryDatabaseServer(n.nodeName, cmp.Or(o.ServiceName, o.Name), d)
 					n.inMemoryServers = append(n.inMemoryServers, server)
 				}
 			}
@@ -115,9 +115,9 @@ func (scaler *Scaler) classifyContainers(ctx context.Context, n *containersToSto
 	})
 }
 
-// databaseClients returns the workloads that run no database server. It also reports whether they must be stopped
+// nonDatabaseWorkloads returns the workloads that run no database server. It also reports whether they must be stopped
 // first, which is the case if both clients and databases are running.
-func databaseClients(all ports.Workloads, nodes []*containersToStop) (clients ports.Workloads, mustStopFirst bool) {
+func nonDatabaseWorkloads(all ports.Workloads, nodes []*containersToStop) (clients ports.Workloads, mustStopFirst bool) {
 	clients = ports.Workloads{Services: all.Services, Containers: map[string][]string{}}
 	hasClients, hasDatabases := false, false
 	for _, n := range nodes {
@@ -144,7 +144,7 @@ func (scaler *Scaler) awaitClientsStopped(ctx context.Context, n *containersToSt
 	if len(tasks) == 0 {
 		return nil
 	}
-	return scaler.AwaitContainersStopped(ctx, n.nodeName, clientStopTimeout, func(o state.Container) bool {
+	return scaler.AwaitContainersStopped(ctx, n.nodeName, databaseClientStopTimeout, func(o state.Container) bool {
 		return slices.ContainsFunc(tasks, func(t state.Container) bool { return o.ID == t.ID })
 	})
 }
@@ -156,7 +156,7 @@ func (scaler *Scaler) AwaitContainersStopped(
 ) error {
 	return scaler.Reach.OnEngineFor(ctx, node, timeout, func(ctx context.Context, c *engine.Client) error {
 		for wait.Sleep(ctx, containerPollInterval) == nil {
-			call, cancel := context.WithTimeout(ctx, reach.SlowCallTimeout)
+			call, cancel := context.WithTimeout(ctx, reach.SlowEngineCallTimeout)
 			running, err := c.Running(call)
 			cancel()
 			if err != nil || !slices.ContainsFunc(running, isAwaited) {
@@ -168,25 +168,25 @@ func (scaler *Scaler) AwaitContainersStopped(
 }
 
 // saveDatabasesAndStop makes the in-memory database servers write their data to disk, and then stops all workloads.
-func saveDatabasesAndStop(ctx context.Context, s ports.Stop, servers []*source.MemoryServer) error {
+func saveDatabasesAndStop(ctx context.Context, s ports.Stop, servers []*source.InMemoryDatabaseServer) error {
 	report := func(failures []error) (err error) {
 		for i, failure := range failures {
 			if failure != nil {
-				err = cmp.Or(err, s.Unsaved(servers[i].Name, failure))
+				err = cmp.Or(err, s.Unsaved(servers[i].WorkloadName, failure))
 			}
 		}
 		return err
 	}
-	save := func(m *source.MemoryServer) error { return m.SaveAndBlockWrites(ctx) }
-	if err := report(parallel.Map(servers, maxConcurrentSaves, save)); err != nil {
+	save := func(m *source.InMemoryDatabaseServer) error { return m.SaveAndBlockWrites(ctx) }
+	if err := report(parallel.Map(servers, maxConcurrentDatabaseSaves, save)); err != nil {
 		return err
 	}
 	ending, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ended := make(chan []error, 1)
 	go func() {
-		shutDown := func(m *source.MemoryServer) error { return m.ShutDownWhenSignalled(ending) }
-		ended <- parallel.Map(servers, maxConcurrentSaves, shutDown)
+		shutDown := func(m *source.InMemoryDatabaseServer) error { return m.ShutDownWhenSignalled(ending) }
+		ended <- parallel.Map(servers, maxConcurrentDatabaseSaves, shutDown)
 	}()
 	if err := s.Halt(ctx, s.Workloads); err != nil {
 		return err
@@ -253,7 +253,7 @@ func (scaler *Scaler) Withhold(ctx context.Context, d ports.DataRestore) error {
 			return err
 		}
 		now := lists.Filter(d.Services, func(name string) bool { return !slices.Contains(d.StopsLater, name) })
-		if err := ScaleToZeroAndLabel(ctx, c, now, d.Label, record.Services); err != nil || len(d.StopsLater) > 0 {
+		if err := ScaleToZeroAndMarkWaiting(ctx, c, now, d.Label, record.Services); err != nil || len(d.StopsLater) > 0 {
 			return err
 		}
 		if err := c.RestoreWithheld(ctx, d.RestoreID, scaler.Reach.Now()); err != nil {
@@ -291,9 +291,9 @@ func (scaler *Scaler) Withheld(ctx context.Context, d ports.DataRestore) (all bo
 	return all, seen, err
 }
 
-// ScaleToZeroAndLabel scales services to 0, and labels each as waiting for the operation that label names. The map
+// ScaleToZeroAndMarkWaiting scales services to 0, and labels each as waiting for the operation that label names. The map
 // scales holds their original scales.
-func ScaleToZeroAndLabel(
+func ScaleToZeroAndMarkWaiting(
 	ctx context.Context, c *engine.Client, services []string, label string, scales map[string]string,
 ) error {
 	return ForEachExistingService(services, func(name string) error { return c.WithholdService(ctx, name, label, scales[name]) })
@@ -304,7 +304,7 @@ func ScaleToZeroAndLabel(
 func (scaler *Scaler) KeepVolumes(
 	ctx context.Context, node string, services []string,
 ) (volumes []ports.AnonymousVolume, err error) {
-	timeout := holdersTimeout(len(services))
+	timeout := holderContainersTimeout(len(services))
 	err = scaler.Reach.OnEngineFor(ctx, node, timeout, func(ctx context.Context, c *engine.Client) error {
 		found, err := c.PreserveAnonymousVolumes(ctx, services, time.Now())
 		volumes = lists.Map(found, func(v engine.AnonymousVolume) ports.AnonymousVolume {

@@ -13,8 +13,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/systemd"
 )
 
-func hostAccessIdentity(a ports.AccessAt, machineID string) host.ScheduleGuard {
-	return host.ScheduleGuard{Cluster: a.Cluster, Backup: a.Backup, MachineID: machineID, Token: a.Token}
+func scheduleGuardFor(a ports.AccessAt, machineID string) host.ScheduleAccessGuard {
+	return host.ScheduleAccessGuard{ClusterLabel: a.Cluster, BackupLabel: a.Backup, ExpectedMachineID: machineID, RunToken: a.Token}
 }
 
 // Authorize creates a schedule's SSH key if necessary, and lets the key log in to a node. The route to that node is
@@ -24,7 +24,7 @@ func (room *Effects) Authorize(ctx context.Context, a ports.AccessAt) error {
 	if err != nil {
 		return err
 	}
-	public, err := on.EnsureScheduleKey(ctx, hostAccessIdentity(a, a.OnMachineID))
+	public, err := on.EnsureScheduleKey(ctx, scheduleGuardFor(a, a.OnMachineID))
 	if err != nil || a.Node == a.On {
 		return err
 	}
@@ -32,12 +32,12 @@ func (room *Effects) Authorize(ctx context.Context, a ports.AccessAt) error {
 	if err != nil {
 		return err
 	}
-	hostKeys, err := node.AuthorizeScheduleKey(ctx, hostAccessIdentity(a, a.MachineID), a.User, a.From, public)
+	hostKeys, err := node.AuthorizeScheduleKey(ctx, scheduleGuardFor(a, a.MachineID), a.User, a.From, public)
 	if err != nil {
 		return err
 	}
 	route := state.Route{Node: a.Node, Address: a.Address, User: a.User, Port: a.Port}
-	return on.AddSSHRoute(ctx, hostAccessIdentity(a, a.OnMachineID), route, hostKeys)
+	return on.AddSSHRoute(ctx, scheduleGuardFor(a, a.OnMachineID), route, hostKeys)
 }
 
 // Revoke removes a schedule's SSH key from a node's authorized_keys. If the node is the schedule's own host, it deletes
@@ -48,13 +48,13 @@ func (room *Effects) Revoke(ctx context.Context, a ports.AccessAt) error {
 		return err
 	}
 	if a.Node == a.On {
-		return node.RemoveScheduleKey(ctx, hostAccessIdentity(a, a.MachineID))
+		return node.RemoveScheduleKey(ctx, scheduleGuardFor(a, a.MachineID))
 	}
-	if err := node.RevokeScheduleKey(ctx, hostAccessIdentity(a, a.MachineID)); err != nil || a.On == "" {
+	if err := node.RevokeScheduleKey(ctx, scheduleGuardFor(a, a.MachineID)); err != nil || a.On == "" {
 		return err
 	}
 	return room.Reach.OnHost(a.On, func(on host.Machine) error {
-		return on.RemoveSSHRoute(ctx, hostAccessIdentity(a, a.OnMachineID), a.Node)
+		return on.RemoveSSHRoute(ctx, scheduleGuardFor(a, a.OnMachineID), a.Node)
 	})
 }
 
@@ -70,7 +70,7 @@ func (room *Effects) authorizeAtSFTPServers(
 	if len(labels) == 0 {
 		return nil, nil
 	}
-	identity := host.ScheduleGuard{Cluster: s.Cluster, Backup: s.Backup, MachineID: s.Host.MachineID, Token: s.Token}
+	identity := host.ScheduleAccessGuard{ClusterLabel: s.Cluster, BackupLabel: s.Backup, ExpectedMachineID: s.Host.MachineID, RunToken: s.Token}
 	public, err := h.EnsureScheduleKey(ctx, identity)
 	if err != nil {
 		return nil, err
@@ -84,8 +84,8 @@ func (room *Effects) authorizeAtSFTPServers(
 			if !ok {
 				return fmt.Errorf("repository %q is not on an SFTP server", label)
 			}
-			owner := "requeen-schedule-" + systemd.ScheduleName(identity.Cluster, identity.Backup) + "@" +
-				state.MachineMark(identity.MachineID)
+			owner := "requeen-schedule-" + systemd.ScheduleName(identity.ClusterLabel, identity.BackupLabel) + "@" +
+				state.MachineMark(identity.ExpectedMachineID)
 			notAdded = server.AddKey(ctx, owner, public)
 			found, err := server.Login(ctx)
 			login = host.SFTPLogin(found)

@@ -27,7 +27,7 @@ type Effects struct{ Reach *reach.Reach }
 
 // ReadySchedule finds what a schedule takes along, and puts the programs on the host.
 func (room *Effects) ReadySchedule(ctx context.Context, s ports.ScheduleAt) error {
-	with, err := room.Reach.Schedule(s.Backup)
+	with, err := room.Reach.ScheduleInstallationFor(s.Backup)
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (room *Effects) putSchedule(ctx context.Context, s ports.ScheduleAt, rehear
 	if s.Host.MachineID == "" {
 		return errors.New(s.Node + " did not report its machine ID, so requeen sends it no keys")
 	}
-	with, err := room.Reach.Schedule(s.Backup)
+	with, err := room.Reach.ScheduleInstallationFor(s.Backup)
 	if err != nil {
 		return err
 	}
@@ -79,8 +79,8 @@ func (room *Effects) scheduled(s ports.ScheduleAt, with reach.ScheduleInstallati
 	written := room.writes(with, s.Textfile)
 	return host.Schedule{
 		Cluster: s.Cluster, Backup: s.Backup, MachineID: s.Host.MachineID, Token: s.Token, Declared: s.Declared, Version: s.Version,
-		Config: with.ConfigFiles, Values: with.SecretValues, Keep: with.PreservedValueNames, SignKeys: with.SignKeys,
-		StoresIn: with.PrimaryRepository, Protection: with.Protection,
+		Config: with.ConfigFiles, Values: with.SecretValues, Keep: with.PreservedValueNames, SignKeys: with.SignKeysByRepository,
+		StoresIn: with.PrimaryRepositoryLocation, Protection: with.Protection,
 		Units: systemd.ScheduleUnits{At: s.At, TimeZone: s.TimeZone, EverySeconds: s.EverySeconds, Open: openTo(with, written), DataSeconds: int64(with.DataTimeLimit / time.Second),
 			Paths: written,
 			Flags: systemd.ScheduleFlags{Node: s.Node, FreshSeconds: s.FreshSeconds, Exported: s.Exported, Textfile: s.Textfile}},
@@ -98,7 +98,7 @@ func openTo(with reach.ScheduleInstallation, written []string) systemd.ScheduleO
 	return systemd.ScheduleOpen{
 		Home:     anyWithin(written, "/home", "/root", "/run/user"),
 		System:   anyWithin(written, "/usr", "/etc", "/boot", "/efi"),
-		Tmp:      anyWithin(append(written, with.Directories...), "/tmp", "/var/tmp"),
+		Tmp:      anyWithin(append(written, with.HostDirectoriesToRead...), "/tmp", "/var/tmp"),
 		Commands: with.HasHostCommands,
 		Drills:   with.RunsDrills,
 	}
@@ -107,7 +107,7 @@ func openTo(with reach.ScheduleInstallation, written []string) systemd.ScheduleO
 // writes are the paths on the host that a run writes to.
 func (room *Effects) writes(with reach.ScheduleInstallation, textfile string) []string {
 	list := lists.Filter([]string{textfile, with.HTMLOverviewPath}, func(file string) bool { return file != "" })
-	for _, label := range with.Repositories {
+	for _, label := range with.RepositoryLabels {
 		if u, err := url.Parse(room.Reach.Repositories[label].URL); err == nil && u.Scheme == "file" {
 			list = append(list, u.Path)
 		}
@@ -132,16 +132,16 @@ func (room *Effects) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untr
 	if err != nil {
 		return nil, err
 	}
-	with, err := room.Reach.Schedule(s.Backup)
+	with, err := room.Reach.ScheduleInstallationFor(s.Backup)
 	if err != nil {
 		return nil, err
 	}
-	refused, err := room.authorizeAtSFTPServers(ctx, h, s, with.SFTPRepositories)
+	refused, err := room.authorizeAtSFTPServers(ctx, h, s, with.SFTPRepositoryLabels)
 	if err != nil {
 		return nil, err
 	}
 	rehearsal := &host.Rehearsal{ProbeToken: rand.Text(), Nodes: with.LoginNodes}
-	unprobed := room.putProbes(ctx, s, with.Repositories, rehearsal)
+	unprobed := room.putProbes(ctx, s, with.RepositoryLabels, rehearsal)
 	if err := room.putSchedule(ctx, s, rehearsal); err != nil {
 		return nil, err
 	}
@@ -157,7 +157,7 @@ func (room *Effects) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untr
 	}
 	for _, label := range rehearsal.Repositories {
 		_ = room.onProbes(ctx, label, func(ctx context.Context, r *repository.Repository) error {
-			r.DropProbes(ctx, s.Backup)
+			r.RemoveScheduleProbes(ctx, s.Backup)
 			return nil
 		})
 	}
@@ -168,7 +168,7 @@ func (room *Effects) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untr
 func (room *Effects) putProbes(ctx context.Context, s ports.ScheduleAt, labels []string, rehearsal *host.Rehearsal) (findings diag.Diagnostics) {
 	for _, label := range labels {
 		err := room.onProbes(ctx, label, func(ctx context.Context, r *repository.Repository) error {
-			return r.PutProbe(ctx, s.Backup, rehearsal.ProbeToken)
+			return r.PutScheduleProbe(ctx, s.Backup, rehearsal.ProbeToken)
 		})
 		if err == nil {
 			rehearsal.Repositories = append(rehearsal.Repositories, label)

@@ -23,12 +23,12 @@ func TestWhatIsOpenToASchedule(t *testing.T) {
 		want     systemd.ScheduleOpen
 		waits    []string // for the disks of these paths
 	}{
-		"nothing":             {reach.ScheduleInstallation{Repositories: []string{"bucket", "srv", "like"}}, "/var/lib/node-exporter/r.prom", systemd.ScheduleOpen{}, []string{"/var/lib/node-exporter/r.prom", "/srv/backups", "/homes/x"}},
-		"the first":           {reach.ScheduleInstallation{Repositories: []string{"home"}}, "", systemd.ScheduleOpen{Home: true}, []string{"/home/backups"}},
-		"a copy":              {reach.ScheduleInstallation{Repositories: []string{"bucket", "home", "tmp"}}, "", systemd.ScheduleOpen{Home: true, Tmp: true}, []string{"/home/backups", "/var/tmp/backups"}},
-		"the metrics":         {reach.ScheduleInstallation{Repositories: []string{"bucket"}}, "/etc/metrics/r.prom", systemd.ScheduleOpen{System: true}, []string{"/etc/metrics/r.prom"}},
-		"what it reads":       {reach.ScheduleInstallation{Repositories: []string{"bucket"}, Directories: []string{"/etc/traefik", "/tmp/dumps"}}, "", systemd.ScheduleOpen{Tmp: true}, nil},
-		"commands of its own": {reach.ScheduleInstallation{Repositories: []string{"bucket"}, HasHostCommands: true}, "", systemd.ScheduleOpen{Commands: true}, nil},
+		"nothing":             {reach.ScheduleInstallation{RepositoryLabels: []string{"bucket", "srv", "like"}}, "/var/lib/node-exporter/r.prom", systemd.ScheduleOpen{}, []string{"/var/lib/node-exporter/r.prom", "/srv/backups", "/homes/x"}},
+		"the first":           {reach.ScheduleInstallation{RepositoryLabels: []string{"home"}}, "", systemd.ScheduleOpen{Home: true}, []string{"/home/backups"}},
+		"a copy":              {reach.ScheduleInstallation{RepositoryLabels: []string{"bucket", "home", "tmp"}}, "", systemd.ScheduleOpen{Home: true, Tmp: true}, []string{"/home/backups", "/var/tmp/backups"}},
+		"the metrics":         {reach.ScheduleInstallation{RepositoryLabels: []string{"bucket"}}, "/etc/metrics/r.prom", systemd.ScheduleOpen{System: true}, []string{"/etc/metrics/r.prom"}},
+		"what it reads":       {reach.ScheduleInstallation{RepositoryLabels: []string{"bucket"}, HostDirectoriesToRead: []string{"/etc/traefik", "/tmp/dumps"}}, "", systemd.ScheduleOpen{Tmp: true}, nil},
+		"commands of its own": {reach.ScheduleInstallation{RepositoryLabels: []string{"bucket"}, HasHostCommands: true}, "", systemd.ScheduleOpen{Commands: true}, nil},
 	} {
 		if got := room.scheduled(ports.ScheduleAt{Textfile: tt.textfile}, tt.with).Units; got.Open != tt.want || !slices.Equal(got.Paths, tt.waits) {
 			t.Errorf("%s: %+v, and waits for %q", name, got.Open, got.Paths)

@@ -21,17 +21,17 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// MoveSwarm performs the operations of a move's cut-over on one swarm, which is either the source or the target. The move's
+// MoveOperations performs the operations of a move's cut-over on one swarm, which is either the source or the target. The move's
 // lock keeps other cut-overs out, and the move's record keeps all other plans out.
-type MoveSwarm struct {
+type MoveOperations struct {
 	effects *Effects
 	swarm   ports.Shape
 }
 
-// SwarmForMove returns the move operations for the swarm with the given ID, which is reached through the configured managers.
-func (room *Effects) SwarmForMove(swarmID string) MoveSwarm {
+// MoveOperationsOn returns the move operations for the swarm with the given ID, which is reached through the configured managers.
+func (room *Effects) MoveOperationsOn(swarmID string) MoveOperations {
 	managers := lists.Map(room.Reach.Managers(""), func(name string) ports.Manager { return ports.Manager{Name: name} })
-	return MoveSwarm{room, ports.Shape{SwarmID: swarmID, Through: managers}}
+	return MoveOperations{room, ports.Shape{SwarmID: swarmID, Through: managers}}
 }
 
 const (
@@ -43,10 +43,10 @@ const (
 
 // callManager calls f with a client for one of the swarm's managers. While no manager responds, it retries for up to
 // leaderWaitTimeout.
-func (s MoveSwarm) callManager(ctx context.Context, f func(context.Context, *engine.Client) error) error {
+func (s MoveOperations) callManager(ctx context.Context, f func(context.Context, *engine.Client) error) error {
 	for until := time.Now().Add(leaderWaitTimeout); ; {
 		err := reach.EachManager(ctx, s.swarm, func(m ports.Manager) error {
-			return s.effects.Reach.OnEngineFor(ctx, m.Name, reach.SlowCallTimeout,
+			return s.effects.Reach.OnEngineFor(ctx, m.Name, reach.SlowEngineCallTimeout,
 				func(ctx context.Context, c *engine.Client) error { return reach.OfSwarm(ctx, c, s.swarm, f) })
 		})
 		if !errors.Is(err, ports.ErrNoManager) || time.Now().After(until) || wait.Sleep(ctx, time.Second) != nil {
@@ -56,7 +56,7 @@ func (s MoveSwarm) callManager(ctx context.Context, f func(context.Context, *eng
 }
 
 // moveLock stores the lock of a move in a label of the swarm, for package clusterlock.
-type moveLock struct{ MoveSwarm }
+type moveLock struct{ MoveOperations }
 
 func (l moveLock) Change(ctx context.Context, change func(string) (string, bool)) error {
 	return l.callManager(ctx, func(ctx context.Context, c *engine.Client) error {
@@ -65,7 +65,7 @@ func (l moveLock) Change(ctx context.Context, change func(string) (string, bool)
 }
 
 // Lock takes the swarm's move lock for owner. It fails if another cut-over holds the lock.
-func (s MoveSwarm) Lock(ctx context.Context, owner string) (ports.ClusterLock, error) {
+func (s MoveOperations) Lock(ctx context.Context, owner string) (ports.ClusterLock, error) {
 	options := clusterlock.Options{Owner: owner, Run: "cut-over", Nonce: s.effects.Locks.Nonce}
 	held, err := clusterlock.Take(ctx, moveLock{s}, options)
 	if other := (*clusterlock.HeldError)(nil); errors.As(err, &other) {
@@ -77,7 +77,7 @@ func (s MoveSwarm) Lock(ctx context.Context, owner string) (ports.ClusterLock, e
 }
 
 // WriteMoveRecord writes the record of a move to a label of the swarm, or removes the record if m is nil.
-func (s MoveSwarm) WriteMoveRecord(ctx context.Context, m *state.Move) error {
+func (s MoveOperations) WriteMoveRecord(ctx context.Context, m *state.Move) error {
 	value := ""
 	if m != nil {
 		value = m.Label()
@@ -89,7 +89,7 @@ func (s MoveSwarm) WriteMoveRecord(ctx context.Context, m *state.Move) error {
 
 // forEachService calls f concurrently for each service in list, with a client for a manager. Services that the swarm
 // does not have are skipped.
-func (s MoveSwarm) forEachService(
+func (s MoveOperations) forEachService(
 	ctx context.Context, list []state.MovedService, f func(context.Context, *engine.Client, state.MovedService) error,
 ) error {
 	return scaling.ForEachExistingService(list, func(o state.MovedService) error {
@@ -100,14 +100,14 @@ func (s MoveSwarm) forEachService(
 	})
 }
 
-// stopTimeout is how long the tasks and containers of a move may take to stop.
-const stopTimeout = 15 * time.Minute
+// moveWorkloadStopTimeout is how long the tasks and containers of a move may take to stop.
+const moveWorkloadStopTimeout = 15 * time.Minute
 
 // StopWorkloads stops the move's services, and those of its standalone containers that are on the given nodes, and waits until
 // the tasks have ended. It protects their images and volumes from pruning, and marks the services so that no other run
 // scales them up. It calls onUnsaved for each workload that may lose writes, like ports.Stop.Unsaved, and onUnprotected
 // if the protection from pruning fails.
-func (s MoveSwarm) StopWorkloads(
+func (s MoveOperations) StopWorkloads(
 	ctx context.Context, m *state.Move, nodes []string, onUnsaved func(string, error) error, onUnprotected func(error),
 ) error {
 	all := ports.Workloads{Containers: map[string][]string{}}
@@ -122,7 +122,7 @@ func (s MoveSwarm) StopWorkloads(
 		if _, err := s.effects.Scaling.KeepVolumes(ctx, node, all.Services); err != nil {
 			return err
 		}
-		containers := ports.Hold{Restore: m.ID, Containers: all.Containers[node], Images: true}
+		containers := ports.PruneProtectionRequest{RestoreID: m.ID, ContainerNames: all.Containers[node], IncludesContainerImages: true}
 		err := errors.Join(
 			s.effects.Scaling.HoldImages(ctx, node, all.Services),
 			s.effects.Scaling.StartHolders(ctx, node, containers),
@@ -134,19 +134,19 @@ func (s MoveSwarm) StopWorkloads(
 	}
 	halt := func(ctx context.Context, some ports.Workloads) error {
 		err := s.callManager(ctx, func(ctx context.Context, c *engine.Client) error {
-			return scaling.ScaleToZeroAndLabel(ctx, c, some.Services, "move "+m.ID, scales)
+			return scaling.ScaleToZeroAndMarkWaiting(ctx, c, some.Services, "move "+m.ID, scales)
 		})
 		if err != nil {
 			return err
 		}
 		return errors.Join(parallel.Map(nodes, reach.MaxConcurrentNodes, func(node string) error {
-			return s.effects.Reach.OnEngineFor(ctx, node, stopTimeout, func(ctx context.Context, c *engine.Client) error {
-				return s.effects.Scaling.ContainersOn(node, c).Stop(ctx, some.Containers[node])
+			return s.effects.Reach.OnEngineFor(ctx, node, moveWorkloadStopTimeout, func(ctx context.Context, c *engine.Client) error {
+				return s.effects.Scaling.ContainerControllerOn(node, c).SaveDefinitionsAndStop(ctx, some.Containers[node])
 			})
 		})...)
 	}
 	err := s.effects.Scaling.Stop(ctx, ports.Stop{Workloads: all, Nodes: nodes, Unsaved: onUnsaved, Halt: halt})
-	for until := time.Now().Add(stopTimeout); err == nil; err = wait.Sleep(ctx, taskPollInterval) {
+	for until := time.Now().Add(moveWorkloadStopTimeout); err == nil; err = wait.Sleep(ctx, taskPollInterval) {
 		haveEnded, seen, err := s.effects.Scaling.Withheld(ctx, ports.DataRestore{Shape: s.swarm, Services: all.Services})
 		switch {
 		case err == nil && haveEnded:
@@ -154,7 +154,7 @@ func (s MoveSwarm) StopWorkloads(
 		case err != nil && !errors.Is(err, ports.ErrNoManager):
 			return err
 		case time.Now().After(until):
-			return cmp.Or(err, fmt.Errorf("after %s there are %s", words.Span(stopTimeout), seen))
+			return cmp.Or(err, fmt.Errorf("after %s there are %s", words.Span(moveWorkloadStopTimeout), seen))
 		}
 	}
 	return err
@@ -162,27 +162,27 @@ func (s MoveSwarm) StopWorkloads(
 
 // SetPlacementConstraints sets the placement constraints of each service in the move to what constraintsOf returns for that
 // service.
-func (s MoveSwarm) SetPlacementConstraints(
+func (s MoveOperations) SetPlacementConstraints(
 	ctx context.Context, m *state.Move, constraintsOf func(state.MovedService) []string,
 ) error {
 	return s.forEachService(ctx, m.Services, func(ctx context.Context, c *engine.Client, o state.MovedService) error {
-		return c.SetUserConstraints(ctx, o.Name, constraintsOf(o))
+		return c.ReplaceUserPlacementConstraints(ctx, o.Name, constraintsOf(o))
 	})
 }
 
 // RevertImagesAndVolumes gives the stopped services the image references and anonymous volumes that they had on their source
 // nodes.
-func (s MoveSwarm) RevertImagesAndVolumes(ctx context.Context, m *state.Move) error {
+func (s MoveOperations) RevertImagesAndVolumes(ctx context.Context, m *state.Move) error {
 	return s.forEachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error {
-		return c.ResetMovedService(ctx, o)
+		return c.PrepareMovedServiceForOldNode(ctx, o)
 	})
 }
 
 // SetServiceHostnames gives each stopped service the hostname under which its data on the given nodes was written, if the data
 // depends on the hostname.
-func (s MoveSwarm) SetServiceHostnames(ctx context.Context, m *state.Move, nodes []string) error {
+func (s MoveOperations) SetServiceHostnames(ctx context.Context, m *state.Move, nodes []string) error {
 	return s.callManager(ctx, func(ctx context.Context, c *engine.Client) error {
-		c.Hostnames = s.effects.Reach.HostnameSearchOn(nodes...)
+		c.Hostnames = s.effects.Reach.DataHostnameFinderOn(nodes...)
 		return c.MatchServiceHostnamesToData(ctx, lists.Map(m.Stopped(), func(o state.MovedService) string { return o.Name }))
 	})
 }
@@ -190,7 +190,7 @@ func (s MoveSwarm) SetServiceHostnames(ctx context.Context, m *state.Move, nodes
 // StartServices scales the stopped services back up, each on the node that holds its data. The map homes gives that
 // node's ID for the name of each source node. A second call removes the temporary placement constraints from the
 // services that run.
-func (s MoveSwarm) StartServices(ctx context.Context, m *state.Move, homes map[string]string) error {
+func (s MoveOperations) StartServices(ctx context.Context, m *state.Move, homes map[string]string) error {
 	return s.forEachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error {
 		return c.ReleaseService(ctx, o.Name, o.Scale, state.Home(homes[o.Home]))
 	})
@@ -198,7 +198,7 @@ func (s MoveSwarm) StartServices(ctx context.Context, m *state.Move, homes map[s
 
 // SetAvailability sets a node's availability, such as "active" or "drain". A node that the swarm does not have is no
 // error.
-func (s MoveSwarm) SetAvailability(ctx context.Context, nodeID, availability string) error {
+func (s MoveOperations) SetAvailability(ctx context.Context, nodeID, availability string) error {
 	err := s.callManager(ctx, func(ctx context.Context, c *engine.Client) error {
 		return c.UpdateNode(ctx, nodeID, engine.NodeChange{Availability: &availability})
 	})
@@ -210,12 +210,12 @@ func (s MoveSwarm) SetAvailability(ctx context.Context, nodeID, availability str
 
 // forEachSourceNode calls f concurrently for each source node that has standalone containers in the move, with a client
 // for that node and its containers.
-func (s MoveSwarm) forEachSourceNode(
+func (s MoveOperations) forEachSourceNode(
 	ctx context.Context, m *state.Move, f func(context.Context, *engine.Client, []state.MovedContainer) error,
 ) error {
 	byNode := words.GroupBy(m.Containers, func(c state.MovedContainer) string { return c.Node })
 	return errors.Join(parallel.Map(byNode, reach.MaxConcurrentNodes, func(list []state.MovedContainer) error {
-		return s.effects.Reach.OnEngineFor(ctx, list[0].Node, stopTimeout,
+		return s.effects.Reach.OnEngineFor(ctx, list[0].Node, moveWorkloadStopTimeout,
 			func(ctx context.Context, c *engine.Client) error { return f(ctx, c, list) })
 	})...)
 }
@@ -226,9 +226,9 @@ func containerNames(list []state.MovedContainer) []string {
 
 // ReadRestartPolicies reads the restart policy of each standalone container in the move from its engine, and stores the
 // policy in m.
-func (s MoveSwarm) ReadRestartPolicies(ctx context.Context, m *state.Move) error {
+func (s MoveOperations) ReadRestartPolicies(ctx context.Context, m *state.Move) error {
 	return s.forEachSourceNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
-		err := c.ReadRestartPolicies(ctx, list)
+		err := c.FillInRestartPolicies(ctx, list)
 		for _, read := range list {
 			at := slices.IndexFunc(m.Containers, func(o state.MovedContainer) bool {
 				return o.Node == read.Node && o.Name == read.Name
@@ -241,40 +241,40 @@ func (s MoveSwarm) ReadRestartPolicies(ctx context.Context, m *state.Move) error
 
 // DisableContainerRestarts clears the restart policies of the move's containers on the source nodes, so that they don't start
 // when their host reboots.
-func (s MoveSwarm) DisableContainerRestarts(ctx context.Context, m *state.Move) error {
+func (s MoveOperations) DisableContainerRestarts(ctx context.Context, m *state.Move) error {
 	return s.forEachSourceNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
-		return c.SetRestartPolicies(ctx, list, false)
+		return c.RestoreOrDisableRestartPolicies(ctx, list, false)
 	})
 }
 
 // StartContainers restores the restart policies of the move's containers on the source nodes, and starts those that
 // were running. A container that fails to start is no error here; the caller's wait for the containers reports it.
-func (s MoveSwarm) StartContainers(ctx context.Context, m *state.Move) error {
+func (s MoveOperations) StartContainers(ctx context.Context, m *state.Move) error {
 	return s.forEachSourceNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
-		err := c.SetRestartPolicies(ctx, list, true)
+		err := c.RestoreOrDisableRestartPolicies(ctx, list, true)
 		running := containerNames(lists.Filter(list, func(o state.MovedContainer) bool { return o.Running }))
-		_, failure := s.effects.Scaling.ContainersOn(list[0].Node, c).Start(ctx, running, m.ID)
+		_, failure := s.effects.Scaling.ContainerControllerOn(list[0].Node, c).StartOrRecreate(ctx, running, m.ID)
 		// The policies are set again, because a container that had to be recreated may lack its policy.
-		return errors.Join(err, failure, c.SetRestartPolicies(ctx, list, true))
+		return errors.Join(err, failure, c.RestoreOrDisableRestartPolicies(ctx, list, true))
 	})
 }
 
 // RenameSourceContainers renames the moved containers that remain on the source nodes, as a restore does with containers
 // that it replaces. It is meant for source nodes that stay in use.
-func (s MoveSwarm) RenameSourceContainers(ctx context.Context, m *state.Move) error {
+func (s MoveOperations) RenameSourceContainers(ctx context.Context, m *state.Move) error {
 	return s.forEachSourceNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		return c.StopAndRenameContainers(ctx, lists.Filter(list, func(o state.MovedContainer) bool { return o.IsHeld }), m.ID)
 	})
 }
 
 // RunningContainers returns the containers that are running on a node.
-func (s MoveSwarm) RunningContainers(ctx context.Context, node string) (list []state.Container, err error) {
-	return reach.QueryEngine(ctx, s.effects.Reach, node, reach.SlowCallTimeout, (*engine.Client).Running)
+func (s MoveOperations) RunningContainers(ctx context.Context, node string) (list []state.Container, err error) {
+	return reach.QueryEngine(ctx, s.effects.Reach, node, reach.SlowEngineCallTimeout, (*engine.Client).Running)
 }
 
 // ClearTargetNode removes the containers that the move has restored on a target node. If the whole swarm was being moved, the
 // node also leaves the new swarm, and the call waits for the node's tasks to end.
-func (s MoveSwarm) ClearTargetNode(ctx context.Context, m *state.Move, at ports.Shape) error {
+func (s MoveOperations) ClearTargetNode(ctx context.Context, m *state.Move, at ports.Shape) error {
 	successors := m.Successors()
 	err := s.effects.Scaling.OnEngineAfterGuardCheck(ctx, at, func(ctx context.Context, c *engine.Client) error {
 		return c.RemoveRestoredContainers(ctx, lists.Filter(m.Containers, func(o state.MovedContainer) bool {
@@ -291,7 +291,7 @@ func (s MoveSwarm) ClearTargetNode(ctx context.Context, m *state.Move, at ports.
 	if err != nil && !errors.Is(err, engine.ErrNotInSwarm) {
 		return err
 	}
-	return s.effects.Scaling.AwaitContainersStopped(ctx, at.Node, stopTimeout, func(o state.Container) bool {
+	return s.effects.Scaling.AwaitContainersStopped(ctx, at.Node, moveWorkloadStopTimeout, func(o state.Container) bool {
 		return o.TaskID != ""
 	})
 }

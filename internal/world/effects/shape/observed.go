@@ -25,7 +25,7 @@ func (room *Effects) WriteRecordCopy(ctx context.Context, cluster string, seen s
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, reach.EngineCallTimeout)
 	defer cancel()
 	return h.WriteStateRecordCopy(ctx, cluster, seen.MachineID, text)
 }
@@ -33,7 +33,7 @@ func (room *Effects) WriteRecordCopy(ctx context.Context, cluster string, seen s
 // RestartServiceTasks restarts all tasks of a service in the observed swarm, as "docker service update --force" does.
 func (room *Effects) RestartServiceTasks(ctx context.Context, seen *state.State, service string) error {
 	return room.callManagerOfObservedSwarm(ctx, seen, func(ctx context.Context, c *engine.Client) error {
-		_, err := c.AdaptService(ctx, service, engine.ServiceChanges{Restart: true})
+		_, err := c.AdaptService(ctx, service, engine.ServiceChanges{ForceRestart: true})
 		return err
 	})
 }
@@ -49,7 +49,7 @@ func (room *Effects) callManagerOfObservedSwarm(
 			swarm.Through = append(swarm.Through, ports.Manager{Name: h.Name})
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, reach.EngineCallTimeout)
 	defer cancel()
-	return MoveSwarm{room, swarm}.callManager(ctx, call)
+	return MoveOperations{room, swarm}.callManager(ctx, call)
 }

@@ -27,7 +27,7 @@ type Effects struct {
 
 // account is what the engine of the change's own host says of itself.
 func (room *Effects) account(ctx context.Context, s ports.Shape) (info state.Engine, err error) {
-	return reach.QueryEngine(ctx, room.Reach, s.Node, reach.CallTimeout, (*engine.Client).Info)
+	return reach.QueryEngine(ctx, room.Reach, s.Node, reach.EngineCallTimeout, (*engine.Client).Info)
 }
 
 // entry finds a node in the swarm's list, nil where it has none of this ID.

@@ -20,21 +20,21 @@ import (
 // StreamAsTar streams a swarm directory as a tar archive. Closing the reader stops the packing.
 func StreamAsTar(dir string) *io.PipeReader {
 	packed, done := io.Pipe()
-	go func() { _ = done.CloseWithError(WriteTar(done, dir)) }()
+	go func() { _ = done.CloseWithError(WriteTrimmedTar(done, dir)) }()
 	return packed
 }
 
 // TarSize returns the size in bytes of the tar archive of a swarm directory.
 func TarSize(dir string) (int64, error) { return io.Copy(io.Discard, StreamAsTar(dir)) }
 
-// ReadNodeKey returns the content of the node's TLS private key file in a swarm directory.
-func ReadNodeKey(dir string) ([]byte, error) {
+// ReadNodeTLSKey returns the content of the node's TLS private key file in a swarm directory.
+func ReadNodeTLSKey(dir string) ([]byte, error) {
 	return os.ReadFile(filepath.Join(dir, "certificates", "swarm-node.key"))
 }
 
-// WriteTar writes a swarm directory as a tar archive whose entry names begin with "swarm/". It omits the
+// WriteTrimmedTar writes a swarm directory as a tar archive whose entry names begin with "swarm/". It omits the
 // preallocated zeros at the end of each Raft log segment, because an engine accepts a segment with or without them.
-func WriteTar(w io.Writer, dir string) error {
+func WriteTrimmedTar(w io.Writer, dir string) error {
 	archive := tar.NewWriter(w)
 	err := filepath.WalkDir(dir, func(file string, e fs.DirEntry, err error) error {
 		if err != nil {
@@ -105,15 +105,15 @@ func sizeWithoutTrailingZeros(f *os.File, size int64) (int64, error) {
 	return min(size, (end+walPageSize-1)/walPageSize*walPageSize), nil
 }
 
-// RaftLoaderFreeSpace is the free space in bytes that reading a Raft log needs in addition to the copy of the swarm
+// RaftLoaderExtraDiskBytes is the free space in bytes that reading a Raft log needs in addition to the copy of the swarm
 // directory, because swarmkit's loader works on a further copy.
-const RaftLoaderFreeSpace = 192 << 20
+const RaftLoaderExtraDiskBytes = 192 << 20
 
-// Copy is a copy of a host's swarm directory in private storage.
-type Copy struct {
-	TarPath string // the path of the tar archive as the host sent it
-	Dir     string // the directory into which the archive was extracted
-	Size    int64  // the archive's size in bytes
+// SwarmDirectoryCopy is a copy of a host's swarm directory in private storage.
+type SwarmDirectoryCopy struct {
+	TarPath      string // the path of the tar archive as the host sent it
+	ExtractedDir string // the directory into which the archive was extracted
+	TarBytes     int64  // the archive's size in bytes
 }
 
 // DownloadAndExtract downloads the archive of a host's swarm directory into private storage, and extracts it. The size
@@ -121,9 +121,9 @@ type Copy struct {
 func DownloadAndExtract(
 	private *privatedir.Directory, node string, size int64,
 	progress func(ports.StoreProgress), open func() (io.ReadCloser, error),
-) (Copy, error) {
-	c := Copy{TarPath: filepath.Join(private.Dir(), "swarm.tar"), Dir: filepath.Join(private.Dir(), "extracted")}
-	if err := private.EnsureRoom(2*size + RaftLoaderFreeSpace); err != nil {
+) (SwarmDirectoryCopy, error) {
+	c := SwarmDirectoryCopy{TarPath: filepath.Join(private.Dir(), "swarm.tar"), ExtractedDir: filepath.Join(private.Dir(), "extracted")}
+	if err := private.EnsureRoom(2*size + RaftLoaderExtraDiskBytes); err != nil {
 		return c, err
 	}
 	stream, err := open()
@@ -135,22 +135,22 @@ func DownloadAndExtract(
 		_ = stream.Close()
 		return c, err
 	}
-	c.Size, _, err = archive.CopySparse(file, reach.NewProgressReader(stream, "fetch", size, progress))
+	c.TarBytes, _, err = archive.CopySparse(file, reach.NewProgressReader(stream, "fetch", size, progress))
 	if err = errors.Join(err, stream.Close(), file.Close()); err != nil {
 		return c, fmt.Errorf("%s: reading the copy of the swarm directory: %w", node, err)
 	}
 	return c, extract(c)
 }
 
-func extract(c Copy) error {
+func extract(c SwarmDirectoryCopy) error {
 	file, err := os.Open(c.TarPath)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	if err := os.Mkdir(c.Dir, 0o700); err != nil {
+	if err := os.Mkdir(c.ExtractedDir, 0o700); err != nil {
 		return err
 	}
-	_, err = archive.ExtractTar(file, c.Dir)
+	_, err = archive.ExtractTar(file, c.ExtractedDir)
 	return err
 }

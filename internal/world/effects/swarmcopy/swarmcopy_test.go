@@ -42,7 +42,7 @@ func TestALogGoesWithoutItsPreallocatedZeros(t *testing.T) {
 		"certificates/swarm-node.key": zeros,
 	})
 	var sent bytes.Buffer
-	if err := WriteTar(&sent, dir); err != nil {
+	if err := WriteTrimmedTar(&sent, dir); err != nil {
 		t.Fatal(err)
 	}
 	have := map[string][]byte{}

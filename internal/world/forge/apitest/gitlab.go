@@ -8,12 +8,12 @@ import (
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
-var gitLabSources = map[forge.Event]string{
+var gitLabSources = map[forge.JobTrigger]string{
 	forge.PullRequestEvent: "merge_request_event", forge.MergeQueueEvent: "merge_request_event", forge.PushEvent: "push",
 	forge.ScheduleEvent: "schedule", forge.ManualEvent: "web",
 }
 
-func (s *Server) gitLabEnvironment(e forge.Event, p *Pull, workspace string) map[string]string {
+func (s *Server) gitLabEnvironment(e forge.JobTrigger, p *Pull, workspace string) map[string]string {
 	env := map[string]string{
 		"GITLAB_CI": "true", "CI_API_V4_URL": s.URL + "/api/v4", "CI_PROJECT_ID": "7", "CI_PROJECT_DIR": workspace,
 		"CI_COMMIT_SHA": p.MergeCommit, "CI_COMMIT_BRANCH": "main",
@@ -91,7 +91,7 @@ func mergeRequest(p *Pull) object {
 func (p *Pull) approvers() (users []User) {
 	for _, review := range p.reviews {
 		if review.verdict == Approved {
-			users = lists.AppendNew(users, review.user)
+			users = lists.AppendIfAbsent(users, review.user)
 		} else if review.verdict != Commented {
 			users = slices.DeleteFunc(users, func(u User) bool { return u == review.user })
 		}

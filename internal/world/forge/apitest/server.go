@@ -208,7 +208,7 @@ func (s *Server) AddComment(p *Pull, user User, body string) *Comment {
 func (s *Server) Edit(c *Comment, body string) { c.Body, c.UpdatedAt = body, s.tick() }
 
 // Environment returns the variables that a runner gives a job. p is nil for a job on the newest commit of main.
-func (s *Server) Environment(e forge.Event, p *Pull, workspace string) map[string]string {
+func (s *Server) Environment(e forge.JobTrigger, p *Pull, workspace string) map[string]string {
 	if p == nil {
 		p = &Pull{MergeCommit: s.Main}
 	}
@@ -243,7 +243,7 @@ func (s *Server) Environment(e forge.Event, p *Pull, workspace string) map[strin
 	return env
 }
 
-var actionsEvents = map[forge.Event]string{
+var actionsEvents = map[forge.JobTrigger]string{
 	forge.PullRequestEvent: "pull_request", forge.MergeQueueEvent: "merge_group", forge.PushEvent: "push",
 	forge.ScheduleEvent: "schedule", forge.ManualEvent: "workflow_dispatch",
 }

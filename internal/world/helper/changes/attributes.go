@@ -7,23 +7,23 @@ import (
 )
 
 const (
-	// SELinuxLabel is the extended attribute that holds a file's SELinux label. It can't be removed, and a restore
+	// SELinuxLabelXattr is the extended attribute that holds a file's SELinux label. It can't be removed, and a restore
 	// relabels the files.
-	SELinuxLabel = "security.selinux"
-	// nfsAccessList is the extended attribute that holds a file's ACL on NFS version 4. Every file has this attribute,
+	SELinuxLabelXattr = "security.selinux"
+	// nfsACLXattr is the extended attribute that holds a file's ACL on NFS version 4. Every file has this attribute,
 	// and it can't be removed.
-	nfsAccessList = "system.nfs4_acl"
+	nfsACLXattr = "system.nfs4_acl"
 )
 
 // ExtendedAttributes returns the extended attributes of a file, including its ACLs.
 func ExtendedAttributes(path string) (map[string][]byte, error) { return attributes(path) }
 
-// SetAttributes replaces a file's extended attributes. Like restic, it skips attributes that the file system does not
+// ReplaceExtendedAttributes replaces a file's extended attributes. Like restic, it skips attributes that the file system does not
 // support.
-func SetAttributes(path string, wanted map[string][]byte) error {
+func ReplaceExtendedAttributes(path string, wanted map[string][]byte) error {
 	present, err := attributes(path)
 	for name := range present {
-		if name == SELinuxLabel || name == nfsAccessList {
+		if name == SELinuxLabelXattr || name == nfsACLXattr {
 			continue
 		}
 		if _, isWanted := wanted[name]; !isWanted {
@@ -31,7 +31,7 @@ func SetAttributes(path string, wanted map[string][]byte) error {
 		}
 	}
 	for name, value := range wanted {
-		if name != SELinuxLabel {
+		if name != SELinuxLabelXattr {
 			err = errors.Join(err, ignoreUnsupported(unix.Lsetxattr(path, name, value, 0)))
 		}
 	}

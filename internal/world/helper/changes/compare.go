@@ -44,10 +44,10 @@ type changedEntry struct {
 
 // walkAndCompare walks the tree and records which entries differ from the baseline. It reports whether nothing has
 // changed since the changed files were last copied, or since the baseline if none were copied yet.
-func (t *Tree) walkAndCompare() (isSame bool, _ error) {
+func (t *ChangeTracker) walkAndCompare() (isSame bool, _ error) {
 	found, journals := map[string]*changedEntry{}, map[string]*changedEntry{}
 	err := t.walk(func(l directoryListing) {
-		d := t.baseline[l.path]
+		d := t.baselineByDirPath[l.path]
 		if d == nil || d.inode != t.stableInode(&l.stat) { // A directory that was moved here brings files with old times.
 			d = &directoryBaseline{}
 		}
@@ -69,7 +69,7 @@ func (t *Tree) walkAndCompare() (isSame bool, _ error) {
 			e := &changedEntry{Entry{Path: path.Join(l.path, f.name)}, f.stat, now}
 			if !t.isAppendedLog(d, f) {
 				add(found, e)
-			} else if f.stat.Size <= maxJournalSize && !textLogPattern.MatchString(path.Join(t.root.Name(), e.Path)) {
+			} else if f.stat.Size <= maxDatabaseJournalBytes && !textLogPattern.MatchString(path.Join(t.root.Name(), e.Path)) {
 				add(journals, e)
 			}
 		}
@@ -81,17 +81,17 @@ func (t *Tree) walkAndCompare() (isSame bool, _ error) {
 		return false, err
 	}
 	t.changedEntries = found
-	isComplete := t.allChangesCopied || t.copiedEntries == nil
+	isComplete := t.allChangesCopied || t.copiedEntriesByPath == nil
 	isSameVersion := func(a, b *changedEntry) bool { return a.fingerprint == b.fingerprint }
-	return isComplete && maps.EqualFunc(found, t.copiedEntries, isSameVersion), nil
+	return isComplete && maps.EqualFunc(found, t.copiedEntriesByPath, isSameVersion), nil
 }
 
-// HasChanged reports whether the most recent comparison found any entry that differs from the baseline.
-func (t *Tree) HasChanged() bool { return len(t.changedEntries) > 0 }
+// HadChangesAtLastComparison reports whether the most recent comparison found any entry that differs from the baseline.
+func (t *ChangeTracker) HadChangesAtLastComparison() bool { return len(t.changedEntries) > 0 }
 
 // ChangedPaths returns the paths that differed from the baseline in the most recent comparison, relative to the
 // source's root.
-func (t *Tree) ChangedPaths() []string { return slices.Collect(maps.Keys(t.changedEntries)) }
+func (t *ChangeTracker) ChangedPaths() []string { return slices.Collect(maps.Keys(t.changedEntries)) }
 
 // CompareOptions holds the options for one attempt to bring the backup of a tree to a single point in time.
 type CompareOptions struct {
@@ -107,7 +107,7 @@ var ErrCopyFailed = errors.New("its changed files can't be set aside")
 // CompareAndCopyChanges reports whether the files that restic has read, together with the copies of changed files, show
 // the tree at a single point in time. If the tree has changed again and options.CopiesDir is set, CompareAndCopyChanges
 // copies the newly changed files.
-func (t *Tree) CompareAndCopyChanges(ctx context.Context, options CompareOptions) (isConsistent bool, _ error) {
+func (t *ChangeTracker) CompareAndCopyChanges(ctx context.Context, options CompareOptions) (isConsistent bool, _ error) {
 	began := time.Now()
 	isSame, err := t.walkAndCompare()
 	if isSame || err != nil {
@@ -136,37 +136,37 @@ func (t *Tree) CompareAndCopyChanges(ctx context.Context, options CompareOptions
 
 // copyChangedEntries copies the changed entries that have no current copy, and deletes outdated copies. It reports
 // whether all of the files stayed unchanged while they were copied.
-func (t *Tree) copyChangedEntries(ctx context.Context, options CompareOptions) (isUntouched bool, err error) {
-	former := t.copiedEntries
-	t.copiedEntries = map[string]*changedEntry{}
+func (t *ChangeTracker) copyChangedEntries(ctx context.Context, options CompareOptions) (isUntouched bool, err error) {
+	former := t.copiedEntriesByPath
+	t.copiedEntriesByPath = map[string]*changedEntry{}
 	t.allChangesCopied = false
 	isUntouched = true
 	for name, e := range former {
 		if now := t.changedEntries[name]; now != nil && now.fingerprint == e.fingerprint {
-			t.copiedEntries[name] = e
+			t.copiedEntriesByPath[name] = e
 		} else if e.Copy != "" {
 			_ = os.Remove(path.Join(options.CopiesDir, e.Copy)) // The whole directory is removed at the end anyway.
 		}
 	}
 	for name, e := range t.changedEntries {
-		if t.copiedEntries[name] != nil {
+		if t.copiedEntriesByPath[name] != nil {
 			continue
 		}
-		isSame, err := t.captureEntry(ctx, e, options)
+		isSame, err := t.captureMetadataAndContent(ctx, e, options)
 		if err == nil {
-			t.copiedEntries[name] = e
+			t.copiedEntriesByPath[name] = e
 		} else if !isGone(err) {
 			return false, err
 		}
 		isUntouched = isUntouched && isSame
 	}
-	t.allChangesCopied = len(t.copiedEntries) == len(t.changedEntries)
+	t.allChangesCopied = len(t.copiedEntriesByPath) == len(t.changedEntries)
 	return isUntouched, nil
 }
 
-// captureEntry fills in an entry's metadata, and copies the content of a regular file. It reports whether the file
+// captureMetadataAndContent fills in an entry's metadata, and copies the content of a regular file. It reports whether the file
 // still has the state that the walk saw.
-func (t *Tree) captureEntry(ctx context.Context, e *changedEntry, options CompareOptions) (isSame bool, err error) {
+func (t *ChangeTracker) captureMetadataAndContent(ctx context.Context, e *changedEntry, options CompareOptions) (isSame bool, err error) {
 	info, err := t.root.Lstat(e.Path)
 	if err != nil {
 		return false, err
@@ -200,15 +200,15 @@ func (t *Tree) captureEntry(ctx context.Context, e *changedEntry, options Compar
 	return unix.Lstat(fullPath, &after) == nil && t.fingerprintOf(name, &after) == e.fingerprint, nil
 }
 
-// FreeSpaceReserve is the number of bytes that must stay free on the disk that receives the copies of changed files.
-const FreeSpaceReserve = 512 << 20
+// ReservedFreeBytes is the number of bytes that must stay free on the disk that receives the copies of changed files.
+const ReservedFreeBytes = 512 << 20
 
-// copyChunkSize is the number of bytes that are copied between two checks for a cancelled context.
-const copyChunkSize = 32 << 20
+// bytesPerCancellationCheck is the number of bytes that are copied between two checks for a cancelled context.
+const bytesPerCancellationCheck = 32 << 20
 
 // copyFile copies a regular file into the directory options.CopiesDir, and returns the copy's file name. If the file is a
 // SQLite database that is mounted on its own, the copy also gets the transactions from the write-ahead log.
-func (t *Tree) copyFile(ctx context.Context, e *changedEntry, options CompareOptions) (name string, err error) {
+func (t *ChangeTracker) copyFile(ctx context.Context, e *changedEntry, options CompareOptions) (name string, err error) {
 	from, err := t.root.OpenFile(e.Path, os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return "", err
@@ -234,9 +234,9 @@ func (t *Tree) copyFile(ctx context.Context, e *changedEntry, options CompareOpt
 		return path.Base(to.Name()), err
 	}
 	needed := min(e.stat.Size, e.stat.Blocks*512)
-	if free := FreeBytes(options.CopiesDir); needed > 0 && free < needed+FreeSpaceReserve {
+	if free := FreeBytes(options.CopiesDir); needed > 0 && free < needed+ReservedFreeBytes {
 		return "", fmt.Errorf("%s has %d MB free, and %s needs %d MB there. Free some space, or exclude that file",
-			options.CopiesDir, free/1e6, e.Path, (needed+FreeSpaceReserve)/1e6)
+			options.CopiesDir, free/1e6, e.Path, (needed+ReservedFreeBytes)/1e6)
 	}
 	return path.Base(to.Name()), copySparseData(ctx, to, from, e.stat.Size)
 }
@@ -246,7 +246,7 @@ func (t *Tree) copyFile(ctx context.Context, e *changedEntry, options CompareOpt
 func copySparseData(ctx context.Context, to, from *os.File, size int64) error {
 	for at := int64(0); at < size; {
 		begin, end := nextDataRange(from, at, size)
-		at = min(end, begin+copyChunkSize)
+		at = min(end, begin+bytesPerCancellationCheck)
 		_, fromErr := from.Seek(begin, io.SeekStart)
 		_, toErr := to.Seek(begin, io.SeekStart)
 		if err := cmp.Or(fromErr, toErr, context.Cause(ctx)); err != nil {
@@ -284,11 +284,11 @@ func FreeBytes(dir string) int64 {
 	return int64(st.Bavail) * int64(st.Bsize) //nolint:unconvert // its type differs between systems
 }
 
-// Changes returns the changed entries with their copies. If any copy is missing, Changes instead returns every changed
+// CopiedOrStaleEntries returns the changed entries with their copies. If any copy is missing, Changes instead returns every changed
 // regular file with IsStale set.
-func (t *Tree) Changes() (list []Entry) {
+func (t *ChangeTracker) CopiedOrStaleEntries() (list []Entry) {
 	if t.allChangesCopied {
-		for _, e := range t.copiedEntries {
+		for _, e := range t.copiedEntriesByPath {
 			list = append(list, e.Entry)
 		}
 		return list

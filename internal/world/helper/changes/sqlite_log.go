@@ -24,7 +24,7 @@ type MountedSQLiteFile struct {
 
 // openSQLiteWAL opens the write-ahead log of a SQLite file that is mounted on its own. It returns nil if the tree is
 // not such a file, or if the log does not exist.
-func (t *Tree) openSQLiteWAL() (*os.File, error) {
+func (t *ChangeTracker) openSQLiteWAL() (*os.File, error) {
 	if t.MountedSQLite == (MountedSQLiteFile{}) {
 		return nil, nil
 	}
@@ -47,7 +47,7 @@ func (t *Tree) openSQLiteWAL() (*os.File, error) {
 
 // walFingerprint returns a fingerprint that changes with every write to the write-ahead log of a SQLite file that is
 // mounted on its own. It returns 0 only if there is no log.
-func (t *Tree) walFingerprint() fingerprint {
+func (t *ChangeTracker) walFingerprint() fingerprint {
 	log, err := t.openSQLiteWAL()
 	if log == nil && err == nil {
 		return 0
@@ -69,7 +69,7 @@ const (
 
 // applySQLiteWAL writes the committed pages from the write-ahead log of a mounted SQLite file into the file's copy, as
 // SQLite does after a crash. It does nothing if there is no log.
-func (t *Tree) applySQLiteWAL(ctx context.Context, e *changedEntry, to *os.File) error {
+func (t *ChangeTracker) applySQLiteWAL(ctx context.Context, e *changedEntry, to *os.File) error {
 	log, err := t.openSQLiteWAL()
 	if log == nil {
 		return err

@@ -45,7 +45,7 @@ func TestTheLogOfAMountedFileIsInItsCopy(t *testing.T) {
 		if isStill(t, tree, step) || !isStill(t, tree, CompareOptions{}) {
 			t.Fatalf("%s: the change is not seen, or does not end", c[0])
 		}
-		got, err := exec.Command("sqlite3", step.CopiesDir+"/"+tree.Changes()[0].Copy, "pragma integrity_check; select count(*) from notes").CombinedOutput()
+		got, err := exec.Command("sqlite3", step.CopiesDir+"/"+tree.CopiedOrStaleEntries()[0].Copy, "pragma integrity_check; select count(*) from notes").CombinedOutput()
 		if err != nil || strings.TrimSpace(string(got)) != "ok\n"+c[1] {
 			t.Errorf("%s: %v: %s", c[0], err, got)
 		}

@@ -22,9 +22,9 @@ func syncFailureFilePath() string {
 	return filepath.Join(cmp.Or(os.Getenv("records_dir"), "/var/lib/requeen"), "sync-failed")
 }
 
-// LastSyncFailure returns the time of the last failed sync on this host in Unix nanoseconds, or 0 if none has failed.
+// LastSyncFailureUnixNano returns the time of the last failed sync on this host in Unix nanoseconds, or 0 if none has failed.
 // Data that were written before that time and not yet synced may be lost.
-func LastSyncFailure() int64 {
+func LastSyncFailureUnixNano() int64 {
 	info, err := os.Stat(syncFailureFilePath())
 	if err != nil {
 		return 0

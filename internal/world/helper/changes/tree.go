@@ -22,14 +22,14 @@ type Source struct {
 	// IsExcluded reports whether a path relative to the source's root is left out of the backup. It is called only for
 	// paths whose parent directories are included.
 	IsExcluded func(relative string) bool
-	// SkippedDirs lists the subdirectories whose content is left out, such as mount points of other file systems. The paths
+	// DirsWithSkippedContent lists the subdirectories whose content is left out, such as mount points of other file systems. The paths
 	// are relative to the source's root.
-	SkippedDirs []string
+	DirsWithSkippedContent []string
 	// OnFirstWalkFile is called for each regular file of the first walk, from several goroutines. It may be nil.
 	OnFirstWalkFile func(relative string)
-	// NewWalkCounter is called before each walk, unless it is nil. The walk calls the returned function for each
+	// NewPerWalkFileCallback is called before each walk, unless it is nil. The walk calls the returned function for each
 	// regular file, from several goroutines.
-	NewWalkCounter func() func(File)
+	NewPerWalkFileCallback func() func(File)
 }
 
 // File describes a regular file that a walk has found.
@@ -49,9 +49,9 @@ type Size struct {
 	Holes          int64 // Holes is the part of Bytes that lies in holes of sparse files, and uses no disk space.
 }
 
-// Tree tracks the changes to a source since its baseline, which is the state of its files before restic read them. A
+// ChangeTracker tracks the changes to a source since its baseline, which is the state of its files before restic read them. A
 // Tree is not safe for concurrent use.
-type Tree struct {
+type ChangeTracker struct {
 	Source
 	Size // Size is the source's size at the most recent walk.
 	// MountedSQLite is set if the source is a single SQLite file whose write-ahead log is inside a container. The
@@ -68,13 +68,13 @@ type Tree struct {
 	// timestampResolution is the time within which two writes may leave the same timestamps.
 	timestampResolution time.Duration
 
-	mu       sync.Mutex
-	baseline map[string]*directoryBaseline // baseline maps each directory's relative path to its original state.
+	mu                sync.Mutex
+	baselineByDirPath map[string]*directoryBaseline // baseline maps each directory's relative path to its original state.
 
 	// changedEntries holds the entries that differed from the baseline at the last walk.
 	changedEntries map[string]*changedEntry
-	// copiedEntries holds the changed entries that have been copied, by relative path.
-	copiedEntries map[string]*changedEntry
+	// copiedEntriesByPath holds the changed entries that have been copied, by relative path.
+	copiedEntriesByPath map[string]*changedEntry
 	// allChangesCopied reports that every changed entry of one walk has been copied.
 	allChangesCopied bool
 }
@@ -99,7 +99,7 @@ type fingerprint uint64
 
 var fingerprintSeed = maphash.MakeSeed()
 
-func (t *Tree) fingerprintOf(name string, st *unix.Stat_t) fingerprint {
+func (t *ChangeTracker) fingerprintOf(name string, st *unix.Stat_t) fingerprint {
 	var log fingerprint
 	if name == t.singleFileName {
 		log = t.walFingerprint()
@@ -114,7 +114,7 @@ func (t *Tree) fingerprintOf(name string, st *unix.Stat_t) fingerprint {
 
 // stableInode returns a file's inode number, or 0 on file systems such as FUSE that may report a different number each
 // time.
-func (t *Tree) stableInode(st *unix.Stat_t) uint64 {
+func (t *ChangeTracker) stableInode(st *unix.Stat_t) uint64 {
 	if t.timestampSource == unknownTimestampSource {
 		return 0
 	}
@@ -122,16 +122,16 @@ func (t *Tree) stableInode(st *unix.Stat_t) uint64 {
 }
 
 // RecordBaseline records the baseline state of a source's files. The caller must call Flush before the files are read.
-func RecordBaseline(s Source) (*Tree, error) {
+func RecordBaseline(s Source) (*ChangeTracker, error) {
 	var rootStat unix.Stat_t
 	if err := unix.Stat(s.Path, &rootStat); err != nil {
 		return nil, fmt.Errorf("%s can't be read: %w", s.Path, err)
 	}
-	t := &Tree{
+	t := &ChangeTracker{
 		Source:              s,
 		timestampSource:     timestampSourceOf(s.Path),
 		timestampResolution: timestampResolutionOf(&rootStat),
-		baseline:            map[string]*directoryBaseline{},
+		baselineByDirPath:   map[string]*directoryBaseline{},
 	}
 	dir := s.Path
 	if isRegular(&rootStat) {
@@ -151,19 +151,19 @@ func RecordBaseline(s Source) (*Tree, error) {
 }
 
 // Close releases the handle of the source's directory.
-func (t *Tree) Close() { _ = t.root.Close() }
+func (t *ChangeTracker) Close() { _ = t.root.Close() }
 
 // IsFile reports whether the source is a single file.
-func (t *Tree) IsFile() bool { return t.singleFileName != "" }
+func (t *ChangeTracker) IsFile() bool { return t.singleFileName != "" }
 
 // RelativePathOf returns the path of an open directory, relative to the source's root. isInside is false if the tree's
 // baseline does not contain the directory.
-func (t *Tree) RelativePathOf(dir *os.File) (relative string, isInside bool) {
+func (t *ChangeTracker) RelativePathOf(dir *os.File) (relative string, isInside bool) {
 	var wanted, found unix.Stat_t
 	if unix.Fstat(int(dir.Fd()), &wanted) != nil {
 		return "", false
 	}
-	for relative, d := range t.baseline {
+	for relative, d := range t.baselineByDirPath {
 		if d.inode != wanted.Ino {
 			continue
 		}
@@ -174,7 +174,7 @@ func (t *Tree) RelativePathOf(dir *os.File) (relative string, isInside bool) {
 	return "", false
 }
 
-func (t *Tree) addToBaseline(l directoryListing) {
+func (t *ChangeTracker) addToBaseline(l directoryListing) {
 	d := &directoryBaseline{
 		inode:            t.stableInode(&l.stat),
 		selfFingerprint:  t.fingerprintOf("", &l.stat),
@@ -199,7 +199,7 @@ func (t *Tree) addToBaseline(l directoryListing) {
 	slices.Sort(d.fileFingerprints)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.baseline[l.path] = d
+	t.baselineByDirPath[l.path] = d
 }
 
 // isLogFileName reports whether a file name looks like that of a log file. Names such as 000012.log do not count,
@@ -217,13 +217,13 @@ func isLogFileName(name string) bool {
 // journal of a database.
 var textLogPattern = regexp.MustCompile(`(^|[/_.-])logs?/|(access|error|debug)[^/]*$`)
 
-// maxJournalSize is the size above which a log file is assumed not to be a database journal, because databases start a
+// maxDatabaseJournalBytes is the size above which a log file is assumed not to be a database journal, because databases start a
 // new journal before they reach this size.
-const maxJournalSize = 256 << 20
+const maxDatabaseJournalBytes = 256 << 20
 
 // isAppendedLog reports whether a file is a log that has only grown since the baseline, so that restic has read a valid
 // prefix of the log.
-func (t *Tree) isAppendedLog(d *directoryBaseline, f *file) bool {
+func (t *ChangeTracker) isAppendedLog(d *directoryBaseline, f *file) bool {
 	was, isLog := d.logSizes[f.name]
 	if !isLog || was.inode != t.stableInode(&f.stat) {
 		return false
@@ -233,8 +233,8 @@ func (t *Tree) isAppendedLog(d *directoryBaseline, f *file) bool {
 
 // RecordUnreadPath records that restic failed to read a path. It reports whether the path has vanished or differs from
 // the baseline.
-func (t *Tree) RecordUnreadPath(relative string) (hasChanged bool) {
-	if d := t.baseline[path.Dir(relative)]; d != nil {
+func (t *ChangeTracker) RecordUnreadPath(relative string) (hasChanged bool) {
+	if d := t.baselineByDirPath[path.Dir(relative)]; d != nil {
 		delete(d.logSizes, path.Base(relative))
 	}
 	name := path.Join(t.root.Name(), relative)
@@ -243,10 +243,10 @@ func (t *Tree) RecordUnreadPath(relative string) (hasChanged bool) {
 		return isGone(err)
 	}
 	if isDirectory(&st) {
-		d := t.baseline[relative]
+		d := t.baselineByDirPath[relative]
 		return d == nil || d.inode != t.stableInode(&st)
 	}
-	d := t.baseline[path.Dir(relative)]
+	d := t.baselineByDirPath[path.Dir(relative)]
 	if d == nil {
 		return true
 	}
@@ -254,10 +254,10 @@ func (t *Tree) RecordUnreadPath(relative string) (hasChanged bool) {
 	return !has
 }
 
-// Flush writes out the dirty pages of the trees' file systems, and waits until any further write would change a file's
+// FlushAndAwaitNewTimestamp writes out the dirty pages of the trees' file systems, and waits until any further write would change a file's
 // timestamps. Flush ignores ErrSyncFailed, because the failed write may concern any file on the disk, and must not
 // prevent the whole backup.
-func Flush(trees []*Tree) error {
+func FlushAndAwaitNewTimestamp(trees []*ChangeTracker) error {
 	if err := flushAndWait(trees); !errors.Is(err, ErrSyncFailed) {
 		return err
 	}
@@ -266,7 +266,7 @@ func Flush(trees []*Tree) error {
 
 // flushAndWait syncs each file system of the trees once, and waits for the coarsest timestamp resolution among them. It
 // continues after ErrSyncFailed, and returns that error at the end.
-func flushAndWait(trees []*Tree) (failed error) {
+func flushAndWait(trees []*ChangeTracker) (failed error) {
 	flushed := map[uint64]bool{}
 	tick := time.Duration(0)
 	for _, t := range trees {
@@ -290,14 +290,14 @@ func flushAndWait(trees []*Tree) (failed error) {
 	return failed
 }
 
-// FlushDirectory writes out the dirty pages of a directory's file system, and waits until any further write would
+// FlushDirAndAwaitNewTimestamp writes out the dirty pages of a directory's file system, and waits until any further write would
 // change a file's timestamps. Unlike Flush, it returns ErrSyncFailed.
-func FlushDirectory(dir *os.Root) error {
+func FlushDirAndAwaitNewTimestamp(dir *os.Root) error {
 	var st unix.Stat_t
 	if err := unix.Stat(dir.Name(), &st); err != nil {
 		return err
 	}
-	return flushAndWait([]*Tree{{root: dir, timestampResolution: timestampResolutionOf(&st)}})
+	return flushAndWait([]*ChangeTracker{{root: dir, timestampResolution: timestampResolutionOf(&st)}})
 }
 
 // timestampResolutionOf returns the time within which two writes may leave the same timestamps, on the file system of

@@ -19,16 +19,16 @@ func must(t *testing.T, err error) {
 }
 
 // observed returns the tree of a directory, ready to be read.
-func observed(t *testing.T, dir string) *Tree {
+func observed(t *testing.T, dir string) *ChangeTracker {
 	t.Helper()
 	tree, err := RecordBaseline(Source{Path: dir, IsExcluded: func(name string) bool { return name == "excluded" }})
 	must(t, err)
 	t.Cleanup(tree.Close)
-	must(t, Flush([]*Tree{tree}))
+	must(t, FlushAndAwaitNewTimestamp([]*ChangeTracker{tree}))
 	return tree
 }
 
-func isStill(t *testing.T, tree *Tree, s CompareOptions) bool {
+func isStill(t *testing.T, tree *ChangeTracker, s CompareOptions) bool {
 	t.Helper()
 	is, err := tree.CompareAndCopyChanges(t.Context(), s)
 	must(t, err)
@@ -76,7 +76,7 @@ func TestWritesThroughMmapAreSeen(t *testing.T) {
 	if isStill(t, tree, CompareOptions{}) {
 		t.Fatal("a write to a page that was dirty before the flush is no change")
 	}
-	if list := tree.Changes(); len(list) != 1 || !list[0].IsStale {
+	if list := tree.CopiedOrStaleEntries(); len(list) != 1 || !list[0].IsStale {
 		t.Errorf("the next backup would not read the file again: %+v", list)
 	}
 	isStill(t, tree, aside)
@@ -87,10 +87,10 @@ func TestWritesThroughMmapAreSeen(t *testing.T) {
 	if aside.IsPaused = true; !isStill(t, tree, aside) {
 		t.Fatal("a pause has not brought it to rest")
 	}
-	if !tree.HasChanged() {
+	if !tree.HadChangesAtLastComparison() {
 		t.Error("a tree at rest no longer counts as changed, so a pause that ends early would not mark it")
 	}
-	if content, _ := os.ReadFile(aside.CopiesDir + "/" + tree.Changes()[0].Copy); !bytes.Equal(content, page) {
+	if content, _ := os.ReadFile(aside.CopiesDir + "/" + tree.CopiedOrStaleEntries()[0].Copy); !bytes.Equal(content, page) {
 		t.Error("the copy is not the last")
 	}
 }
@@ -112,7 +112,7 @@ func TestACopyThatFailsLeavesWhatWasRead(t *testing.T) {
 	if _, err := tree.CompareAndCopyChanges(late, CompareOptions{CopiesDir: t.TempDir()}); !errors.Is(err, ErrCopyFailed) {
 		t.Fatal(err)
 	}
-	if list := tree.Changes(); len(list) != 1 || !list[0].IsStale || isStill(t, tree, CompareOptions{}) {
+	if list := tree.CopiedOrStaleEntries(); len(list) != 1 || !list[0].IsStale || isStill(t, tree, CompareOptions{}) {
 		t.Errorf("%+v", list)
 	}
 }
@@ -139,7 +139,7 @@ func TestAJournalIsAsNewAsTheFilesBesideIt(t *testing.T) {
 	write("one, two")
 	isStill(t, tree, CompareOptions{CopiesDir: t.TempDir()})
 	var names []string
-	for _, e := range tree.Changes() {
+	for _, e := range tree.CopiedOrStaleEntries() {
 		names = append(names, e.Path)
 	}
 	if slices.Sort(names); !slices.Equal(names, []string{"db-1.log", "db.data"}) {

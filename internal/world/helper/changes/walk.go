@@ -61,7 +61,7 @@ func (l directoryListing) forEachRegularFile(count func(File)) {
 
 // walk calls visit for each directory, from several goroutines, and updates t.Size. It skips subdirectories that vanish
 // during the walk.
-func (t *Tree) walk(visit func(directoryListing)) error {
+func (t *ChangeTracker) walk(visit func(directoryListing)) error {
 	var (
 		running  sync.WaitGroup
 		mu       sync.Mutex
@@ -70,8 +70,8 @@ func (t *Tree) walk(visit func(directoryListing)) error {
 		descend  func(string)
 		count    func(File)
 	)
-	if t.NewWalkCounter != nil {
-		count = t.NewWalkCounter()
+	if t.NewPerWalkFileCallback != nil {
+		count = t.NewPerWalkFileCallback()
 	}
 	workerSlots := make(chan struct{}, walkConcurrency-1)
 	descend = func(dir string) {
@@ -111,7 +111,7 @@ func (t *Tree) walk(visit func(directoryListing)) error {
 }
 
 // checkRootStillExists returns an error if the source's path no longer leads to the directory that was walked.
-func (t *Tree) checkRootStillExists() error {
+func (t *ChangeTracker) checkRootStillExists() error {
 	named, err := os.Stat(t.Path)
 	if t.IsFile() && err == nil {
 		return nil
@@ -125,7 +125,7 @@ func (t *Tree) checkRootStillExists() error {
 }
 
 // readDirectory reads one directory, and also returns the relative paths of its subdirectories.
-func (t *Tree) readDirectory(dir string) (l directoryListing, subdirs []string, _ error) {
+func (t *ChangeTracker) readDirectory(dir string) (l directoryListing, subdirs []string, _ error) {
 	l.path = dir
 	f, err := t.root.OpenFile(dir, os.O_RDONLY|unix.O_DIRECTORY, 0)
 	if err != nil {
@@ -152,7 +152,7 @@ func (t *Tree) readDirectory(dir string) (l directoryListing, subdirs []string, 
 		if t.excludes(relative) {
 			continue
 		}
-		if slices.Contains(t.SkippedDirs, relative) { // A stat could hang here, because the mount's file server may be gone.
+		if slices.Contains(t.DirsWithSkippedContent, relative) { // A stat could hang here, because the mount's file server may be gone.
 			l.names = append(l.names, name)
 			continue
 		}
@@ -172,13 +172,13 @@ func (t *Tree) readDirectory(dir string) (l directoryListing, subdirs []string, 
 }
 
 // excludes reports whether the source's patterns exclude a path. A source that is a single file is never excluded.
-func (t *Tree) excludes(relative string) bool {
+func (t *ChangeTracker) excludes(relative string) bool {
 	return !t.IsFile() && t.IsExcluded != nil && t.IsExcluded(relative)
 }
 
 // notExistIfReplaced returns fs.ErrNotExist if a symbolic link or a file has replaced the directory dir, and otherwise
 // returns err.
-func (t *Tree) notExistIfReplaced(dir string, err error) error {
+func (t *ChangeTracker) notExistIfReplaced(dir string, err error) error {
 	if info, statErr := t.root.Lstat(dir); statErr == nil && !info.IsDir() {
 		return fs.ErrNotExist
 	}

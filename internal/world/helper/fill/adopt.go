@@ -13,7 +13,7 @@ import (
 // records the restore as unpacked. It removes the other requested copies, because their restores need the disk space.
 // It returns the copies that it has moved.
 func (s AdvanceCopies) MoveIntoRestores(requests []Copy) (adopted []Copy, err error) {
-	others := s.unfinishedRestoresByPath()
+	others := s.unfinishedRestoreIDsByPath()
 	var places []Place
 	for _, c := range requests {
 		recorded := s.readRecord(c.Key)
@@ -40,7 +40,7 @@ func (s AdvanceCopies) moveIntoRestore(data string, c Copy) bool {
 	if hasSymlinkAncestor(p.Path) || s.Mounts.hasNestedOrMissingMount(p.Path) {
 		return false
 	}
-	if !s.recordFor(p).canBegin(p.Meta) {
+	if !s.recordFor(p).isNewOrNothingUnpacked(p.Meta) {
 		return false
 	}
 	occupancy, isKnown := targetOccupancy(p, isMountPoint)
@@ -50,7 +50,7 @@ func (s AdvanceCopies) moveIntoRestore(data string, c Copy) bool {
 	if occupancy == targetHadData && !c.Replaces {
 		return false
 	}
-	if s.recordFor(p).create(p.Meta, occupancy) != nil || makeParents(filepath.Dir(p.Path)) != nil {
+	if s.recordFor(p).createUnlessSameMeta(p.Meta, occupancy) != nil || makeParents(filepath.Dir(p.Path)) != nil {
 		return false
 	}
 	if os.Rename(data, unpacked) != nil {

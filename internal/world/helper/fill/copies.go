@@ -28,7 +28,7 @@ import (
 
 // AdvanceCopies manages the advance copies that a host keeps for a move into one cluster.
 type AdvanceCopies struct {
-	Host
+	LocalRestorer
 	Cluster string
 }
 
@@ -42,7 +42,7 @@ type Copy struct {
 	Holds []byte
 	// Attempt identifies the only attempt that may build the copy.
 	Attempt string `json:",omitempty"`
-	// Failure is the time of the host's last failed sync when the build began, as changes.LastSyncFailure returned it.
+	// Failure is the time of the host's last failed sync when the build began, as changes.LastSyncFailureUnixNano returned it.
 	Failure int64 `json:",omitempty"`
 
 	// The remaining fields belong to requests, and are not stored in the record.
@@ -55,19 +55,21 @@ type Copy struct {
 	Replaces bool `json:",omitempty"`
 }
 
-// CopiesDir is the subdirectory of requeen's state directory that holds the records of advance copies, with one
+// AdvanceCopyRecordsDir is the subdirectory of requeen's state directory that holds the records of advance copies, with one
 // directory for each cluster.
-const CopiesDir = "ahead"
+const AdvanceCopyRecordsDir = "ahead"
 
 const (
 	internalNamePrefix = ".requeen-" // restore_inside.sh does not count entries with this prefix as data.
-	dataDirName        = staging.TreeName
+	dataDirName        = staging.StagedTreeDirName
 	recordSuffix       = ".json"
 )
 
 func (c Copy) dataPath() string { return filepath.Join(c.Dir, dataDirName) }
 
-func (s AdvanceCopies) recordsDir() string { return filepath.Join(s.StateDir, CopiesDir, s.Cluster) }
+func (s AdvanceCopies) recordsDir() string {
+	return filepath.Join(s.StateDir, AdvanceCopyRecordsDir, s.Cluster)
+}
 
 func (s AdvanceCopies) recordFile(c Copy) string {
 	return filepath.Join(s.recordsDir(), c.Key+recordSuffix)
@@ -91,7 +93,7 @@ func (s AdvanceCopies) readRecord(key string) Copy {
 	if json.Unmarshal(text, &c) != nil {
 		return Copy{Key: key}
 	}
-	if c.Key != key || !strings.HasSuffix(c.Dir, filepath.Join(CopiesDir, s.Cluster, key)) {
+	if c.Key != key || !strings.HasSuffix(c.Dir, filepath.Join(AdvanceCopyRecordsDir, s.Cluster, key)) {
 		return Copy{Key: key}
 	}
 	if _, err := os.Lstat(c.dataPath()); err != nil {
@@ -118,7 +120,7 @@ func (s AdvanceCopies) remove(c Copy) error {
 	c.Holds = nil
 	if c.Dir != "" {
 		// Renaming the data invalidates the record even on a full disk, where the record could not be rewritten.
-		err := os.Rename(c.dataPath(), c.dataPath()+internalNamePrefix+CopiesDir)
+		err := os.Rename(c.dataPath(), c.dataPath()+internalNamePrefix+AdvanceCopyRecordsDir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -136,25 +138,25 @@ func (s AdvanceCopies) remove(c Copy) error {
 	return nil
 }
 
-// Prepare assigns the advance copies that are out of date to an attempt, and returns them together with the current
+// AssignOutdatedToAttempt assigns the advance copies that are out of date to an attempt, and returns them together with the current
 // ones. An assigned copy counts as empty until Finish, and its Place.Bytes is the amount by which the copy will grow.
 // Copies that could not be renamed into their targets are left out.
 //
 // isLast reports that the applications are stopped, so Prepare saves time: it measures no copy, and rebuilds none
 // merely to get a listing.
-func (s AdvanceCopies) Prepare(attempt string, requests []Copy, isLast bool) (prepared []Copy, _ error) {
+func (s AdvanceCopies) AssignOutdatedToAttempt(attempt string, requests []Copy, isLast bool) (prepared []Copy, _ error) {
 	needed := map[string]int64{}
 	for _, c := range requests {
 		recorded := s.readRecord(c.Key)
 		// A copy from an earlier release has no saved listing.
-		_, listingErr := os.Lstat(filepath.Join(recorded.Dir, staging.ListingName))
+		_, listingErr := os.Lstat(filepath.Join(recorded.Dir, staging.SavedListingFileName))
 		if recorded.hasVersion(c.Wanted) && (isLast || listingErr == nil) {
 			prepared = append(prepared, recorded)
 			continue
 		}
-		c.Dir = s.directoryFor(c)
+		c.Dir = s.safeDirectoryFor(c)
 		c.Attempt = attempt
-		c.Failure = changes.LastSyncFailure()
+		c.Failure = changes.LastSyncFailureUnixNano()
 		if c.canReuseDataOf(recorded) {
 			c.Place.Bytes = c.additionalBytesNeeded(isLast)
 		} else if err := s.remove(recorded); err != nil {
@@ -213,9 +215,9 @@ func (c Copy) additionalBytesNeeded(isLast bool) int64 {
 
 func (c Copy) hasVersion(wanted []byte) bool { return c.Holds != nil && bytes.Equal(c.Holds, wanted) }
 
-// directoryFor returns the directory for an advance copy, on the same mount as the restore target. It returns "" if no
+// safeDirectoryFor returns the directory for an advance copy, on the same mount as the restore target. It returns "" if no
 // safe directory exists.
-func (s AdvanceCopies) directoryFor(c Copy) string {
+func (s AdvanceCopies) safeDirectoryFor(c Copy) string {
 	own, err := filepath.EvalSymlinks(s.StateDir)
 	if err != nil {
 		return ""
@@ -225,21 +227,21 @@ func (s AdvanceCopies) directoryFor(c Copy) string {
 	}
 	mount := cmp.Or(s.Mounts.mountPointOf(c.Place.Path), "/")
 	if mount == cmp.Or(s.Mounts.mountPointOf(own), "/") {
-		return filepath.Join(own, CopiesDir, s.Cluster, c.Key)
+		return filepath.Join(own, AdvanceCopyRecordsDir, s.Cluster, c.Key)
 	}
-	top := filepath.Join(mount, internalNamePrefix+CopiesDir)
-	if _, err := os.Lstat(top); err == nil && !isPrivate(top, 0o077) {
+	top := filepath.Join(mount, internalNamePrefix+AdvanceCopyRecordsDir)
+	if _, err := os.Lstat(top); err == nil && !isOwnDirWithoutModeBits(top, 0o077) {
 		return ""
 	}
-	if !isPrivate(mount, 0o022) {
+	if !isOwnDirWithoutModeBits(mount, 0o022) {
 		return ""
 	}
 	return filepath.Join(top, s.Cluster, c.Key)
 }
 
-// isPrivate reports whether dir is a directory that belongs to the current user and has none of the forbidden
+// isOwnDirWithoutModeBits reports whether dir is a directory that belongs to the current user and has none of the forbidden
 // permission bits.
-func isPrivate(dir string, forbidden fs.FileMode) bool {
+func isOwnDirWithoutModeBits(dir string, forbidden fs.FileMode) bool {
 	info, err := os.Lstat(dir)
 	if err != nil || !info.IsDir() {
 		return false
@@ -265,7 +267,7 @@ func (s AdvanceCopies) prepareCopyDirectory(c Copy) error {
 	}
 	entries, _ := os.ReadDir(c.Dir)
 	for _, entry := range entries {
-		if entry.Name() != dataDirName && entry.Name() != staging.ListingName {
+		if entry.Name() != dataDirName && entry.Name() != staging.SavedListingFileName {
 			if err := os.RemoveAll(filepath.Join(c.Dir, entry.Name())); err != nil {
 				return err
 			}
@@ -308,16 +310,16 @@ func (s AdvanceCopies) checkNotTakenOver(c Copy) error {
 	return nil
 }
 
-// Finish syncs the copies that were built, and records which version of the data each one holds.
-func (s AdvanceCopies) Finish(built []Copy) error {
+// SyncAndRecordVersions syncs the copies that were built, and records which version of the data each one holds.
+func (s AdvanceCopies) SyncAndRecordVersions(built []Copy) error {
 	if err := errors.Join(lists.Map(built, s.checkNotTakenOver)...); err != nil {
 		return err
 	}
-	parents := lists.Set(lists.Map(built, func(c Copy) string { return filepath.Dir(c.Dir) }))
+	parents := lists.SortedUnique(lists.Map(built, func(c Copy) string { return filepath.Dir(c.Dir) }))
 	if err := syncEach(parents, changes.SyncFileSystem); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(built, func(c Copy) bool { return c.Failure != changes.LastSyncFailure() }) {
+	if slices.ContainsFunc(built, func(c Copy) bool { return c.Failure != changes.LastSyncFailureUnixNano() }) {
 		return fmt.Errorf("%w: a write has failed in the meantime", changes.ErrSyncFailed)
 	}
 	recordAsBuilt := func(c Copy) error { return s.writeRecord(Copy{Key: c.Key, Dir: c.Dir, Holds: c.Wanted}) }

@@ -33,25 +33,25 @@ func (p Place) siblingPathPrefix() string        { return p.Path + ".requeen-" +
 func (p Place) unpackedPath() string             { return p.siblingPathPrefix() + ".new" }
 func (p Place) attemptDir(attempt string) string { return p.siblingPathPrefix() + ".part." + attempt }
 
-// Host restores data into targets on the local machine. The caller must hold the host's lock.
-type Host struct {
+// LocalRestorer restores data into targets on the local machine. The caller must hold the host's lock.
+type LocalRestorer struct {
 	StateDir string // StateDir is requeen's state directory, which holds the restore records.
 	Mounts   Mounts
 }
 
-// maxFreeSpaceReserve caps the number of bytes that a restore must leave free for the Docker daemon and the other
+// maxReservedFreeBytes caps the number of bytes that a restore must leave free for the Docker daemon and the other
 // applications.
-const maxFreeSpaceReserve = 160_000_000
+const maxReservedFreeBytes = 160_000_000
 
 // BeginRestores creates the restore records and the temporary directories for the targets that are empty and need no
 // special handling. It returns these targets, and any that an interrupted run has already unpacked or filled.
-func (h Host) BeginRestores(attempt string, places []Place) (begun []Place, err error) {
+func (h LocalRestorer) BeginRestores(attempt string, places []Place) (begun []Place, err error) {
 	keepPartialDownloads(places)
-	others := h.unfinishedRestoresByPath()
+	others := h.unfinishedRestoreIDsByPath()
 	stages := map[[2]string]string{}
 	needed := map[string]int64{}
 	for _, p := range places {
-		if h.isReadyToFill(p) || h.isAlreadyFilled(p) {
+		if h.isUnpackedAndTargetEmpty(p) || h.isAlreadyFilled(p) {
 			begun = append(begun, p)
 			continue
 		}
@@ -59,7 +59,7 @@ func (h Host) BeginRestores(attempt string, places []Place) (begun []Place, err 
 		if hasOtherRestore {
 			continue
 		}
-		if !h.recordFor(p).canBegin(p.Meta) || !h.isEmptyAndReplaceable(p) {
+		if !h.recordFor(p).isNewOrNothingUnpacked(p.Meta) || !h.isEmptyAndReplaceable(p) {
 			continue
 		}
 		if p.isWorthResuming() && len(p.listAttemptDirs()) > 0 {
@@ -67,7 +67,7 @@ func (h Host) BeginRestores(attempt string, places []Place) (begun []Place, err 
 		}
 		mount := h.Mounts.mountPointOf(p.Path)
 		sum := needed[mount] + p.Bytes
-		if sum+min(sum/4, maxFreeSpaceReserve) > changes.FreeBytes(nearestExistingAncestor(p.Path)) {
+		if sum+min(sum/4, maxReservedFreeBytes) > changes.FreeBytes(nearestExistingAncestor(p.Path)) {
 			continue
 		}
 		key := [2]string{mount, cmp.Or(p.Snapshot, p.ID)}
@@ -81,9 +81,9 @@ func (h Host) BeginRestores(attempt string, places []Place) (begun []Place, err 
 	return begun, h.syncRecords(begun)
 }
 
-// isReadyToFill reports whether the data are completely unpacked next to the restore target, and the target is still
+// isUnpackedAndTargetEmpty reports whether the data are completely unpacked next to the restore target, and the target is still
 // empty.
-func (h Host) isReadyToFill(p Place) bool {
+func (h LocalRestorer) isUnpackedAndTargetEmpty(p Place) bool {
 	if _, err := os.Lstat(p.unpackedPath()); err != nil {
 		return false
 	}
@@ -95,7 +95,7 @@ func (h Host) isReadyToFill(p Place) bool {
 }
 
 // isAlreadyFilled reports whether an earlier call of FillEmptyTargets has moved the data into the restore target.
-func (h Host) isAlreadyFilled(p Place) bool {
+func (h LocalRestorer) isAlreadyFilled(p Place) bool {
 	r := h.recordFor(p)
 	status, _ := os.ReadFile(r.statusPath())
 	if !r.hasMeta(p.Meta) || r.lastPhase() != phaseRestored {
@@ -106,13 +106,13 @@ func (h Host) isAlreadyFilled(p Place) bool {
 
 // beginRestore removes the leftovers of earlier attempts, and creates the restore record of one target. It also creates
 // the temporary directory, unless the target shares that of another target.
-func (h Host) beginRestore(attempt string, p Place) error {
+func (h LocalRestorer) beginRestore(attempt string, p Place) error {
 	for _, leftOver := range append(p.listAttemptDirs(), p.unpackedPath()) {
 		if err := os.RemoveAll(leftOver); err != nil {
 			return err
 		}
 	}
-	if err := h.recordFor(p).create(p.Meta, targetWasEmpty); err != nil {
+	if err := h.recordFor(p).createUnlessSameMeta(p.Meta, targetWasEmpty); err != nil {
 		return err
 	}
 	if err := makeParents(filepath.Dir(p.Path)); err != nil || p.Stage != p.ID {
@@ -124,7 +124,7 @@ func (h Host) beginRestore(attempt string, p Place) error {
 // MoveUnpackedNextToTargets moves the data of each target whose ID is in completeIDs from the temporary directory to a
 // path next to the target, and returns the moved targets. It then removes the temporary directories, except those of
 // large targets that were unpacked only in part.
-func (h Host) MoveUnpackedNextToTargets(attempt string, places []Place, completeIDs []string) (moved []Place, err error) {
+func (h LocalRestorer) MoveUnpackedNextToTargets(attempt string, places []Place, completeIDs []string) (moved []Place, err error) {
 	parts := map[string]string{}
 	for _, p := range places {
 		parts[p.ID] = p.attemptDir(attempt)
@@ -183,9 +183,9 @@ func matchesTargetType(entry os.DirEntry, p Place) bool {
 
 // FillEmptyTargets renames the unpacked data into the restore targets that are still empty. It returns these targets,
 // and any that an interrupted run has already filled.
-func (h Host) FillEmptyTargets(places []Place) (filled []Place, err error) {
+func (h LocalRestorer) FillEmptyTargets(places []Place) (filled []Place, err error) {
 	before := lists.Filter(places, h.isAlreadyFilled)
-	places = lists.Filter(places, h.isReadyToFill)
+	places = lists.Filter(places, h.isUnpackedAndTargetEmpty)
 	if err := h.recordPhase(places, phaseSwapping, ""); err != nil {
 		return nil, err
 	}
@@ -204,7 +204,7 @@ func (h Host) FillEmptyTargets(places []Place) (filled []Place, err error) {
 		// Only hosts with SELinux have restorecon.
 		_ = exec.Command("restorecon", append([]string{"-R"}, paths...)...).Run()
 	}
-	if err := h.recordDirectoryIdentities(filled); err != nil {
+	if err := h.recordInodesAndBirthTimes(filled); err != nil {
 		return nil, err
 	}
 	return slices.Concat(before, filled), h.recordPhase(filled, phaseRestored, statusNothingSetAside)

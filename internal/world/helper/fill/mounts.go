@@ -73,9 +73,9 @@ func (m Mounts) mountPointOf(path string) (point string) {
 	return point
 }
 
-// preventRename reports whether mounts prevent replacing a path by a rename: the path is or contains a mount point, or
+// preventReplacingByRename reports whether mounts prevent replacing a path by a rename: the path is or contains a mount point, or
 // lies under a declared mount that is not active.
-func (m Mounts) preventRename(place string) bool {
+func (m Mounts) preventReplacingByRename(place string) bool {
 	return slices.Contains(m.Mounted, place) || m.hasNestedOrMissingMount(place)
 }
 

@@ -17,7 +17,7 @@ func TestMountsInTheWay(t *testing.T) {
 		"/mnt/old/photos":  false,
 		"/mnt/usb-1/app":   true,
 	} {
-		if got := m.preventRename(place); got != want {
+		if got := m.preventReplacingByRename(place); got != want {
 			t.Errorf("%s: got %t", place, got)
 		}
 	}

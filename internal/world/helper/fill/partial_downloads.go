@@ -6,13 +6,13 @@ import (
 	"path/filepath"
 )
 
-// minResumableDownloadSize is the size from which completing a partial download is faster than fetching the data again
+// minResumableDownloadBytes is the size from which completing a partial download is faster than fetching the data again
 // together with the other restore targets.
-const minResumableDownloadSize = 16 << 20
+const minResumableDownloadBytes = 16 << 20
 
-// resumedDownloadAttempt is the attempt name of the directory that keeps the files which an interrupted restic has
+// keptDownloadAttemptName is the attempt name of the directory that keeps the files which an interrupted restic has
 // fetched for one restore target.
-const resumedDownloadAttempt = "kept"
+const keptDownloadAttemptName = "kept"
 
 // listAttemptDirs returns the temporary directories that all attempts to unpack data have created next to the restore
 // target.
@@ -27,7 +27,7 @@ func (p Place) listAttemptDirs() (list []string) {
 }
 
 func (p Place) isWorthResuming() bool {
-	return p.Folder != "" && !p.IsFile && p.Bytes >= minResumableDownloadSize
+	return p.Folder != "" && !p.IsFile && p.Bytes >= minResumableDownloadBytes
 }
 
 // keepPartialDownloads preserves the files that an interrupted restic has fetched for several restore targets into one
@@ -40,7 +40,7 @@ func keepPartialDownloads(places []Place) {
 				if p.ID == first.ID || !p.isWorthResuming() {
 					continue
 				}
-				if isPrivate(part, 0o077) {
+				if isOwnDirWithoutModeBits(part, 0o077) {
 					p.keepPartialDownload(filepath.Join(part, dataDirName, p.Folder))
 				}
 			}
@@ -51,11 +51,11 @@ func keepPartialDownloads(places []Place) {
 // keepPartialDownload moves the partially fetched directory next to the restore target. It ignores failures, since the
 // files can be fetched again.
 func (p Place) keepPartialDownload(fetched string) {
-	kept := filepath.Join(p.attemptDir(resumedDownloadAttempt), dataDirName)
+	kept := filepath.Join(p.attemptDir(keptDownloadAttemptName), dataDirName)
 	if _, err := os.Lstat(fetched); err != nil {
 		return
 	}
-	if errors.Join(os.Mkdir(p.attemptDir(resumedDownloadAttempt), 0o700), os.Mkdir(kept, 0o700)) == nil {
+	if errors.Join(os.Mkdir(p.attemptDir(keptDownloadAttemptName), 0o700), os.Mkdir(kept, 0o700)) == nil {
 		_ = os.Rename(fetched, filepath.Join(kept, p.Folder))
 	}
 }

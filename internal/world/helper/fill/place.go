@@ -12,8 +12,8 @@ import (
 
 // isEmptyAndReplaceable reports whether a restore target is missing or is an empty directory, and no symbolic link or
 // mount prevents replacing it.
-func (h Host) isEmptyAndReplaceable(p Place) bool {
-	if hasSymlinkAncestor(p.Path) || h.Mounts.preventRename(p.Path) {
+func (h LocalRestorer) isEmptyAndReplaceable(p Place) bool {
+	if hasSymlinkAncestor(p.Path) || h.Mounts.preventReplacingByRename(p.Path) {
 		return false
 	}
 	info, err := os.Lstat(p.Path)

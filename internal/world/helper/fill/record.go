@@ -33,23 +33,23 @@ const (
 // the host can then skip the search for old data that were set aside.
 const statusNothingSetAside = "alone"
 
-// restoreRecord is the path of the directory in which a host tracks the progress of one restore.
-type restoreRecord string
+// restoreRecordDir is the path of the directory in which a host tracks the progress of one restore.
+type restoreRecordDir string
 
-func (h Host) recordFor(p Place) restoreRecord {
-	return restoreRecord(filepath.Join(h.StateDir, "restores", p.ID))
+func (h LocalRestorer) recordFor(p Place) restoreRecordDir {
+	return restoreRecordDir(filepath.Join(h.StateDir, "restores", p.ID))
 }
 
-func (r restoreRecord) metaPath() string   { return filepath.Join(string(r), "meta") }
-func (r restoreRecord) statusPath() string { return filepath.Join(string(r), "status") }
+func (r restoreRecordDir) metaPath() string   { return filepath.Join(string(r), "meta") }
+func (r restoreRecordDir) statusPath() string { return filepath.Join(string(r), "status") }
 
-func (r restoreRecord) hasMeta(meta string) bool {
+func (r restoreRecordDir) hasMeta(meta string) bool {
 	text, err := os.ReadFile(r.metaPath())
 	return err == nil && string(text) == meta+"\n"
 }
 
 // lastPhase returns the most recent phase of the restore, or "" if the record does not exist.
-func (r restoreRecord) lastPhase() (last string) {
+func (r restoreRecordDir) lastPhase() (last string) {
 	text, _ := os.ReadFile(r.statusPath())
 	for line := range strings.Lines(string(text)) {
 		last, _, _ = strings.Cut(line, " ")
@@ -59,26 +59,26 @@ func (r restoreRecord) lastPhase() (last string) {
 
 // mayShareLiveFiles reports whether the unpacked data may share hard links with the live data, and so may differ from
 // the backup. restore_stage.sh completes such a restore.
-func (r restoreRecord) mayShareLiveFiles() bool {
+func (r restoreRecordDir) mayShareLiveFiles() bool {
 	_, err := os.Lstat(filepath.Join(string(r), "linked"))
 	return err == nil
 }
 
-// canBegin reports whether the restore is new, or was interrupted before anything was unpacked.
-func (r restoreRecord) canBegin(meta string) bool {
+// isNewOrNothingUnpacked reports whether the restore is new, or was interrupted before anything was unpacked.
+func (r restoreRecordDir) isNewOrNothingUnpacked(meta string) bool {
 	if _, err := os.Lstat(string(r)); errors.Is(err, fs.ErrNotExist) {
 		return true
 	}
 	return r.hasMeta(meta) && r.lastPhase() == phaseBegun && !r.mayShareLiveFiles()
 }
 
-// create writes a new restore record, unless a record with the same meta exists. It builds the record under a temporary
+// createUnlessSameMeta writes a new restore record, unless a record with the same meta exists. It builds the record under a temporary
 // name, so that no reader sees an incomplete one.
-func (r restoreRecord) create(meta, occupancy string) error {
+func (r restoreRecordDir) createUnlessSameMeta(meta, occupancy string) error {
 	if r.hasMeta(meta) {
 		return nil
 	}
-	fresh := restoreRecord(filepath.Join(filepath.Dir(string(r)), ".new."+filepath.Base(string(r))))
+	fresh := restoreRecordDir(filepath.Join(filepath.Dir(string(r)), ".new."+filepath.Base(string(r))))
 	err := errors.Join(os.RemoveAll(string(fresh)), os.MkdirAll(string(fresh), 0o700),
 		os.WriteFile(fresh.metaPath(), []byte(meta+"\n"), 0o600), fresh.appendPhase(phaseBegun, occupancy))
 	if err == nil {
@@ -90,7 +90,7 @@ func (r restoreRecord) create(meta, occupancy string) error {
 	return os.Rename(string(fresh), string(r))
 }
 
-func (r restoreRecord) appendPhase(phase, text string) error {
+func (r restoreRecordDir) appendPhase(phase, text string) error {
 	f, err := os.OpenFile(r.statusPath(), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
@@ -101,7 +101,7 @@ func (r restoreRecord) appendPhase(phase, text string) error {
 }
 
 // recordPhase appends a phase to the restore records of the targets, and syncs the status files.
-func (h Host) recordPhase(places []Place, phase, text string) error {
+func (h LocalRestorer) recordPhase(places []Place, phase, text string) error {
 	var files []string
 	for _, p := range places {
 		if err := h.recordFor(p).appendPhase(phase, text); err != nil {
@@ -112,10 +112,10 @@ func (h Host) recordPhase(places []Place, phase, text string) error {
 	return syncAll(files)
 }
 
-// recordDirectoryIdentities records the inode number and birth time of each filled target. It runs the same stat
+// recordInodesAndBirthTimes records the inode number and birth time of each filled target. It runs the same stat
 // command as observations do. If stat does not answer for every target, nothing is recorded, which means that the
 // identities are unknown.
-func (h Host) recordDirectoryIdentities(places []Place) error {
+func (h LocalRestorer) recordInodesAndBirthTimes(places []Place) error {
 	paths := lists.Map(places, func(p Place) string { return p.Path })
 	stat := exec.Command("stat", append([]string{"-L", "-c", "%i %.9W", "--"}, paths...)...)
 	stat.Env = append(os.Environ(), "LC_ALL=C")
@@ -134,15 +134,15 @@ func (h Host) recordDirectoryIdentities(places []Place) error {
 	return syncAll(files)
 }
 
-func (h Host) syncRecords(places []Place) error {
+func (h LocalRestorer) syncRecords(places []Place) error {
 	if len(places) == 0 {
 		return nil
 	}
 	return syncAll([]string{filepath.Join(h.StateDir, "restores"), h.StateDir})
 }
 
-// unfinishedRestoresByPath returns the IDs of the host's unfinished restores, keyed by the path of their target.
-func (h Host) unfinishedRestoresByPath() map[string][]string {
+// unfinishedRestoreIDsByPath returns the IDs of the host's unfinished restores, keyed by the path of their target.
+func (h LocalRestorer) unfinishedRestoreIDsByPath() map[string][]string {
 	byPlace := map[string][]string{}
 	entries, _ := os.ReadDir(filepath.Join(h.StateDir, "restores"))
 	for _, entry := range entries {

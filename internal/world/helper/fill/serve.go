@@ -7,26 +7,26 @@ import (
 	"slices"
 )
 
-// Act names the operation that a Request asks for: one of the three steps of a restore, or an operation on a move's
+// Operation names the operation that a Request asks for: one of the three steps of a restore, or an operation on a move's
 // advance copies.
-type Act string
+type Operation string
 
 // Each of these operations calls the corresponding method of Host or AdvanceCopies.
 const (
-	BeginRestores             Act = "begin"
-	MoveUnpackedNextToTargets Act = "lay"
-	FillEmptyTargets          Act = "fill"
+	BeginRestores             Operation = "begin"
+	MoveUnpackedNextToTargets Operation = "lay"
+	FillEmptyTargets          Operation = "fill"
 
-	RemoveOtherCopies      Act = "keep-copies"
-	PrepareCopies          Act = "prepare-copies"
-	BuildCopy              Act = "build-copy" // The protocol of package staging follows this request.
-	FinishCopies           Act = "finish-copies"
-	MoveCopiesIntoRestores Act = "adopt-copies"
+	RemoveOtherCopies      Operation = "keep-copies"
+	PrepareCopies          Operation = "prepare-copies"
+	BuildCopy              Operation = "build-copy" // The protocol of package staging follows this request.
+	FinishCopies           Operation = "finish-copies"
+	MoveCopiesIntoRestores Operation = "adopt-copies"
 )
 
 // Request is the JSON document that "host-helper fill" reads from its standard input.
 type Request struct {
-	Act     Act
+	Act     Operation
 	Dir     string // Dir is requeen's state directory on the host.
 	Attempt string
 	Places  []Place
@@ -43,14 +43,14 @@ func Serve(in io.Reader, out io.Writer) (err error) {
 	if err := json.NewDecoder(in).Decode(&q); err != nil {
 		return err
 	}
-	h := Host{StateDir: q.Dir}
-	if slices.Contains([]Act{BeginRestores, FillEmptyTargets, PrepareCopies, MoveCopiesIntoRestores}, q.Act) {
+	h := LocalRestorer{StateDir: q.Dir}
+	if slices.Contains([]Operation{BeginRestores, FillEmptyTargets, PrepareCopies, MoveCopiesIntoRestores}, q.Act) {
 		if h.Mounts, err = ReadMounts(); err != nil {
 			return fmt.Errorf("the host's mounts are not known: %w", err)
 		}
 	}
 	var result any
-	switch copies := (AdvanceCopies{Host: h, Cluster: q.Cluster}); q.Act {
+	switch copies := (AdvanceCopies{LocalRestorer: h, Cluster: q.Cluster}); q.Act {
 	case BeginRestores:
 		result, err = h.BeginRestores(q.Attempt, q.Places)
 	case MoveUnpackedNextToTargets:
@@ -60,11 +60,11 @@ func Serve(in io.Reader, out io.Writer) (err error) {
 	case RemoveOtherCopies:
 		err = copies.RemoveAllExcept(q.Copies)
 	case PrepareCopies:
-		result, err = copies.Prepare(q.Attempt, q.Copies, q.IsLast)
+		result, err = copies.AssignOutdatedToAttempt(q.Attempt, q.Copies, q.IsLast)
 	case BuildCopy:
 		return copies.Build(q.Copies[0], in, out)
 	case FinishCopies:
-		err = copies.Finish(q.Copies)
+		err = copies.SyncAndRecordVersions(q.Copies)
 	case MoveCopiesIntoRestores:
 		result, err = copies.MoveIntoRestores(q.Copies)
 	default:

@@ -21,11 +21,11 @@ import (
 
 // These constants extend restic's REST protocol between a host and requeen.
 const (
-	// SignedURLHeader is the request header that asks for a signed URL. requeen returns the URL as a temporary redirect.
-	SignedURLHeader = "Requeen-Link"
-	// FetchedBytesEndpoint is the endpoint for progress reports. The "bytes" parameter of a POST is the amount that the host has
+	// RequestSignedURLHeader is the request header that asks for a signed URL. requeen returns the URL as a temporary redirect.
+	RequestSignedURLHeader = "Requeen-Link"
+	// ProgressReportEndpoint is the endpoint for progress reports. The "bytes" parameter of a POST is the amount that the host has
 	// fetched from signed URLs since its last report.
-	FetchedBytesEndpoint = "/fetched"
+	ProgressReportEndpoint = "/fetched"
 	// CACertificatesEndpoint is the endpoint that returns, as PEM, the CA certificates that requeen trusts for the storage in
 	// addition to the system's.
 	CACertificatesEndpoint = "/authorities"
@@ -46,7 +46,7 @@ func RunRestic(ctx context.Context, conn io.ReadWriter, output io.Writer, restic
 	defer func() { _ = web.Close() }()
 	go p.reportProgressUntilDone(ctx)
 	cmd := exec.CommandContext(ctx, restic, args...)
-	repository := fmt.Sprintf("RESTIC_REPOSITORY=rest:http://requeen:%s@%s/", p.secret, listener.Addr())
+	repository := fmt.Sprintf("RESTIC_REPOSITORY=rest:http://requeen:%s@%s/", p.resticAuthPassword, listener.Addr())
 	cmd.Env = append(os.Environ(), repository)
 	cmd.Stdout, cmd.Stderr = output, output
 	cmd.WaitDelay = time.Second

@@ -21,10 +21,10 @@ const (
 	storageConnectTimeout = 5 * time.Second
 	// storageIdleTimeout is how long the storage may send no data before a download from it is abandoned.
 	storageIdleTimeout = 20 * time.Second
-	// http2StreamWindow is the HTTP/2 flow control window: the number of bytes of one response that may be in flight
+	// http2StreamWindowBytes is the HTTP/2 flow control window: the number of bytes of one response that may be in flight
 	// from requeen.
-	http2StreamWindow = 4<<20 - 1
-	bufferSize        = 256 << 10
+	http2StreamWindowBytes = 4<<20 - 1
+	bufferSize             = 256 << 10
 )
 
 // discardLogger discards the HTTP server's messages about closed connections, because restic's own error gives the
@@ -36,10 +36,10 @@ var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 // proxy is the local HTTP handler that answers restic's read requests, with data from requeen or directly from the
 // storage.
 type proxy struct {
-	secret           string // secret is restic's password for the proxy, which keeps the host's other users out.
-	requeenTransport *http.Transport
-	storageTransport *http.Transport
-	storageTLSOnce   sync.Once // storageTLSOnce sets up TLS for the storage before the first request.
+	resticAuthPassword string // secret is restic's password for the proxy, which keeps the host's other users out.
+	requeenTransport   *http.Transport
+	storageTransport   *http.Transport
+	storageTLSOnce     sync.Once // storageTLSOnce sets up TLS for the storage before the first request.
 
 	// hasSignedURLFailed is set once a signed URL fails. All data then come from requeen.
 	hasSignedURLFailed atomic.Bool
@@ -53,7 +53,7 @@ func newProxy(conn *pipeConn, secret string) *proxy {
 		Protocols:          new(http.Protocols),
 		DisableCompression: true,
 		MaxConnsPerHost:    1,
-		HTTP2:              &http.HTTP2Config{MaxReadFrameSize: bufferSize, MaxReceiveBufferPerStream: http2StreamWindow},
+		HTTP2:              &http.HTTP2Config{MaxReadFrameSize: bufferSize, MaxReceiveBufferPerStream: http2StreamWindowBytes},
 	}
 	requeen.Protocols.SetUnencryptedHTTP2(true)
 	storage := &http.Transport{
@@ -63,13 +63,13 @@ func newProxy(conn *pipeConn, secret string) *proxy {
 		DisableCompression:  true,
 		MaxIdleConnsPerHost: 16,
 	}
-	return &proxy{secret: secret, requeenTransport: requeen, storageTransport: storage}
+	return &proxy{resticAuthPassword: secret, requeenTransport: requeen, storageTransport: storage}
 }
 
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, secret, _ := r.BasicAuth()
 	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
-	if !isRead || subtle.ConstantTimeCompare([]byte(secret), []byte(p.secret)) != 1 {
+	if !isRead || subtle.ConstantTimeCompare([]byte(secret), []byte(p.resticAuthPassword)) != 1 {
 		w.WriteHeader(http.StatusForbidden)
 		return
 	}
@@ -128,7 +128,7 @@ func (p *proxy) forwardToRequeen(r *http.Request, rangeHeader string, acceptsSig
 		q.Header.Set("Range", rangeHeader)
 	}
 	if acceptsSignedURL {
-		q.Header.Set(SignedURLHeader, "1")
+		q.Header.Set(RequestSignedURLHeader, "1")
 	}
 	return p.requeenTransport.RoundTrip(q)
 }
@@ -241,7 +241,7 @@ func (p *proxy) reportFetchedBytes(ctx context.Context) {
 	if bytes == 0 {
 		return
 	}
-	url := fmt.Sprintf("http://requeen%s?bytes=%d", FetchedBytesEndpoint, bytes)
+	url := fmt.Sprintf("http://requeen%s?bytes=%d", ProgressReportEndpoint, bytes)
 	q, err := http.NewRequestWithContext(ctx, http.MethodPost, url, nil)
 	if err != nil {
 		return

@@ -10,14 +10,14 @@ import (
 	"strings"
 )
 
-// ErrUnsupported reports that the low-level backup API can't be used for a server, so only pg_basebackup can copy it.
-var ErrUnsupported = errors.New("the low-level backup API does not cover it")
+// ErrBackupAPIUnsupported reports that the low-level backup API can't be used for a server, so only pg_basebackup can copy it.
+var ErrBackupAPIUnsupported = errors.New("the low-level backup API does not cover it")
 
 // Server describes how the host reaches a running PostgreSQL server and its files.
 type Server struct {
 	DataDirectory string // DataDirectory is the path of the server's data directory on the host.
 	ContainerRoot string // ContainerRoot is the host's path to the container's root directory.
-	Client        Client
+	Client        PsqlSessionRunner
 }
 
 // Backup is a PostgreSQL base backup in progress. It is not safe for concurrent use.
@@ -60,9 +60,9 @@ const (
 		current_setting('wal_block_size')::int as page_size`
 )
 
-// startAndStopCalls returns the SQL function calls for this server version that start and stop a non-exclusive backup.
+// startAndStopSQL returns the SQL function calls for this server version that start and stop a non-exclusive backup.
 // The start requests an immediate checkpoint, and the stop does not wait for the server's archive_command.
-func (s settings) startAndStopCalls() (start, stop string) {
+func (s settings) startAndStopSQL() (start, stop string) {
 	if s.Version < 150000 {
 		return "pg_start_backup('requeen', true, false)", "pg_stop_backup(false, false)"
 	}
@@ -83,19 +83,19 @@ func (b *Backup) start(server Server) (err error) {
 	if err := b.openDirectories(server); err != nil {
 		return err
 	}
-	if _, err := query[struct{}](b.session, disableTimeoutsSQL); err != nil {
+	if _, err := querySingleRow[struct{}](b.session, disableTimeoutsSQL); err != nil {
 		return err
 	}
-	if err := b.readSettings(); err != nil {
+	if err := b.readAndCheckSettings(); err != nil {
 		return err
 	}
-	start, _ := b.settings.startAndStopCalls()
+	start, _ := b.settings.startAndStopSQL()
 	for _, call := range []string{"pg_create_physical_replication_slot(" + slotNameSQL + ", true, true)", start} {
-		if _, err := query[struct{}](b.session, "select * from "+call); err != nil {
+		if _, err := querySingleRow[struct{}](b.session, "select * from "+call); err != nil {
 			return err
 		}
 	}
-	if b.controlFileContent, err = readControlFile(b.dataDir.FS()); err != nil {
+	if b.controlFileContent, err = readControlFileUntilValid(b.dataDir.FS()); err != nil {
 		return err
 	}
 	b.ExcludePatterns, err = excludePatterns(b.dataDir.FS())
@@ -120,53 +120,53 @@ func (b *Backup) openDirectories(server Server) error {
 	if b.WALDir, err = root.OpenRoot(path.Join(".", walPath)); err != nil {
 		return err
 	}
-	return b.checkDataPath()
+	return b.checkPathIsServerDataDir()
 }
 
-// checkDataPath returns ErrUnsupported unless the host directory that the caller reads is the server's data directory.
-func (b *Backup) checkDataPath() error {
+// checkPathIsServerDataDir returns ErrBackupAPIUnsupported unless the host directory that the caller reads is the server's data directory.
+func (b *Backup) checkPathIsServerDataDir() error {
 	inContainer, containerErr := b.dataDir.Stat(".")
 	onHost, hostErr := os.Stat(b.dataPath)
 	if cmp.Or(containerErr, hostErr) != nil || !os.SameFile(inContainer, onHost) {
-		return fmt.Errorf("%w: its data directory is not %s", ErrUnsupported, b.dataPath)
+		return fmt.Errorf("%w: its data directory is not %s", ErrBackupAPIUnsupported, b.dataPath)
 	}
 	return nil
 }
 
-// readSettings queries the server's settings, and returns ErrUnsupported if they rule out the low-level backup API.
-func (b *Backup) readSettings() (err error) {
-	switch b.settings, err = query[settings](b.session, selectSettingsSQL); {
+// readAndCheckSettings queries the server's settings, and returns ErrBackupAPIUnsupported if they rule out the low-level backup API.
+func (b *Backup) readAndCheckSettings() (err error) {
+	switch b.settings, err = querySingleRow[settings](b.session, selectSettingsSQL); {
 	case err != nil:
 		return err
 	case b.settings.IsStandby:
-		return fmt.Errorf("%w: it is a standby", ErrUnsupported)
+		return fmt.Errorf("%w: it is a standby", ErrBackupAPIUnsupported)
 	case !b.settings.IsSuperuser:
-		return fmt.Errorf("%w: its container has no superuser's login", ErrUnsupported)
+		return fmt.Errorf("%w: its container has no superuser's login", ErrBackupAPIUnsupported)
 	case b.settings.Tablespaces > 0:
-		return fmt.Errorf("%w: it has tablespaces", ErrUnsupported)
+		return fmt.Errorf("%w: it has tablespaces", ErrBackupAPIUnsupported)
 	}
 	return nil
 }
 
-// ExtraFiles lists the files that must be added to a copy of the data directory to make the copy consistent.
-type ExtraFiles struct {
-	// Contents holds the content of small files such as backup_label, keyed by their paths in the data directory.
-	Contents map[string][]byte
-	// WALFiles names the files in Backup.WALDir that must be copied into pg_wal. The server no longer writes to them.
-	WALFiles []string
+// ConsistencyFiles lists the files that must be added to a copy of the data directory to make the copy consistent.
+type ConsistencyFiles struct {
+	// ContentByPath holds the content of small files such as backup_label, keyed by their paths in the data directory.
+	ContentByPath map[string][]byte
+	// WALFileNames names the files in Backup.WALDir that must be copied into pg_wal. The server no longer writes to them.
+	WALFileNames []string
 	// FileTemplate and DirectoryTemplate supply the owner and mode for the added files and directories.
 	FileTemplate, DirectoryTemplate fs.FileInfo
 }
 
 // Stop ends the backup, and returns the files that make the copy consistent. It fails if the connection to the server
 // was lost at any time since Start.
-func (b *Backup) Stop() (a ExtraFiles, _ error) {
-	_, stop := b.settings.startAndStopCalls()
-	stopped, err := query[struct{ LSN, LabelFile string }](b.session, "select * from "+stop)
+func (b *Backup) Stop() (a ConsistencyFiles, _ error) {
+	_, stop := b.settings.startAndStopSQL()
+	stopped, err := querySingleRow[struct{ LSN, LabelFile string }](b.session, "select * from "+stop)
 	if err != nil {
 		return a, err
 	}
-	if err := cmp.Or(b.checkDataPath(), b.readSettings()); err != nil { // A tablespace may have been added.
+	if err := cmp.Or(b.checkPathIsServerDataDir(), b.readAndCheckSettings()); err != nil { // A tablespace may have been added.
 		return a, err
 	}
 	if b.requiredWAL, err = parseWALRange(stopped.LabelFile, stopped.LSN, b.settings); err != nil {
@@ -176,15 +176,15 @@ func (b *Backup) Stop() (a ExtraFiles, _ error) {
 	if err != nil {
 		return a, err
 	}
-	a.WALFiles = b.requiredWAL.segmentNames()
+	a.WALFileNames = b.requiredWAL.segmentNames()
 	for _, entry := range entries {
 		if strings.HasSuffix(entry.Name(), ".history") {
-			a.WALFiles = append(a.WALFiles, entry.Name())
+			a.WALFileNames = append(a.WALFileNames, entry.Name())
 		}
 	}
-	a.Contents = map[string][]byte{"backup_label": []byte(stopped.LabelFile), controlFile: b.controlFileContent}
-	for _, name := range a.WALFiles { // A restored server must not archive these files again.
-		a.Contents["pg_wal/archive_status/"+name+".done"] = nil
+	a.ContentByPath = map[string][]byte{"backup_label": []byte(stopped.LabelFile), controlFile: b.controlFileContent}
+	for _, name := range a.WALFileNames { // A restored server must not archive these files again.
+		a.ContentByPath["pg_wal/archive_status/"+name+".done"] = nil
 	}
 	if a.FileTemplate, err = b.dataDir.Stat(controlFile); err != nil {
 		return a, err

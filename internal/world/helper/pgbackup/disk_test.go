@@ -20,7 +20,7 @@ func TestFillingDiskEndsTheSession(t *testing.T) {
 			return free
 		})
 		<-b.session.ended
-		if _, err := b.Stop(); !errors.Is(err, errDiskFull) || free >= walFreeSpaceReserve || free < walFreeSpaceReserve-step {
+		if _, err := b.Stop(); !errors.Is(err, errDiskFull) || free >= walReservedFreeBytes || free < walReservedFreeBytes-step {
 			t.Errorf("the session has ended with %d bytes free: %v", free, err)
 		}
 	})

@@ -22,16 +22,16 @@ var alwaysExcludedPatterns = []string{
 	"base/*/t[0-9]*_[0-9]*", // These are temporary tables.
 }
 
-// maxUnloggedRelations limits how many unlogged relations get an exclusion pattern, since every file is matched against
+// maxExcludedUnloggedRelations limits how many unlogged relations get an exclusion pattern, since every file is matched against
 // every pattern. Any further unlogged relations are copied, which does no harm.
-const maxUnloggedRelations = 100
+const maxExcludedUnloggedRelations = 100
 
 // excludePatterns returns the patterns of the files to leave out of the backup. Besides alwaysExcludedPatterns, these
 // cover the content of unlogged relations, which a restored server replaces with their init forks.
 func excludePatterns(data fs.FS) ([]string, error) {
 	initForks, err := fs.Glob(data, "base/[0-9]*/[0-9]*_init")
 	patterns := slices.Clone(alwaysExcludedPatterns)
-	for _, fork := range initForks[:min(len(initForks), maxUnloggedRelations)] {
+	for _, fork := range initForks[:min(len(initForks), maxExcludedUnloggedRelations)] {
 		relation := strings.TrimSuffix(fork, "_init")
 		// The pattern matches further segments, _fsm and _vm.
 		patterns = append(patterns, relation, relation+"[._][0-9fv]*")
@@ -39,9 +39,9 @@ func excludePatterns(data fs.FS) ([]string, error) {
 	return patterns, err
 }
 
-// readControlFile returns the content of pg_control, and retries until its checksum is valid. A read can overlap with
+// readControlFileUntilValid returns the content of pg_control, and retries until its checksum is valid. A read can overlap with
 // the server's write, and replaying the WAL would not repair this file.
-func readControlFile(data fs.FS) ([]byte, error) {
+func readControlFileUntilValid(data fs.FS) ([]byte, error) {
 	const attempts, interval = 20, 10 * time.Millisecond
 	for range attempts {
 		content, err := fs.ReadFile(data, controlFile)

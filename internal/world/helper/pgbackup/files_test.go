@@ -39,11 +39,11 @@ func TestTornControlFileIsRefused(t *testing.T) {
 		checksum := crc32.Checksum(fields, crc32.MakeTable(crc32.Castagnoli))
 		return append(binary.NativeEndian.AppendUint32(fields, checksum), make([]byte, 7900)...)
 	}
-	if _, err := readControlFile(fstest.MapFS{controlFile: {Data: control(1)}}); err != nil {
+	if _, err := readControlFileUntilValid(fstest.MapFS{controlFile: {Data: control(1)}}); err != nil {
 		t.Error(err)
 	}
 	torn := slices.Concat(control(2)[:64], control(1)[64:])
-	if _, err := readControlFile(fstest.MapFS{controlFile: {Data: torn}}); err == nil {
+	if _, err := readControlFileUntilValid(fstest.MapFS{controlFile: {Data: torn}}); err == nil {
 		t.Error("a torn file was accepted")
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// Client runs database.BackupSessionCommand, a psql session, in the server's container until stdin ends.
-type Client func(stdin io.Reader, stdout io.Writer) error
+// PsqlSessionRunner runs database.PostgreSQLBackupSessionCommand, a psql session, in the server's container until stdin ends.
+type PsqlSessionRunner func(stdin io.Reader, stdout io.Writer) error
 
 // session is one psql connection to the PostgreSQL server.
 type session struct {
@@ -23,7 +23,7 @@ type session struct {
 	abort func(cause error)
 }
 
-func connect(client Client) *session {
+func connect(client PsqlSessionRunner) *session {
 	stdin, input := io.Pipe()
 	output, stdout := io.Pipe()
 	s := &session{input: input, output: bufio.NewReader(output), ended: make(chan struct{})}
@@ -41,8 +41,8 @@ func (s *session) readLine() (string, error) {
 	return strings.TrimSuffix(line, "\n"), err
 }
 
-// query runs a statement that returns exactly one row, and decodes the columns by name into a Row.
-func query[Row any](s *session, statement string) (row Row, _ error) {
+// querySingleRow runs a statement that returns exactly one row, and decodes the columns by name into a Row.
+func querySingleRow[Row any](s *session, statement string) (row Row, _ error) {
 	// A write fails only once the session has ended, and the read then returns the cause.
 	_, _ = fmt.Fprintf(s.input, "select row_to_json(result) from (%s) result;\n", statement)
 	line, err := s.readLine()
@@ -55,13 +55,13 @@ func query[Row any](s *session, statement string) (row Row, _ error) {
 	return row, nil
 }
 
-// closeTimeout limits the wait for psql to exit, which it can't do while its container is paused.
-const closeTimeout = 5 * time.Second
+// psqlExitTimeout limits the wait for psql to exit, which it can't do while its container is paused.
+const psqlExitTimeout = 5 * time.Second
 
 func (s *session) close() {
 	_ = s.input.Close()
 	select {
 	case <-s.ended:
-	case <-time.After(closeTimeout):
+	case <-time.After(psqlExitTimeout):
 	}
 }

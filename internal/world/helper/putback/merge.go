@@ -18,20 +18,20 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// merge moves the unpacked files from the staging directory into the restore target. It compares all files before it
+// stagedFilesMerge moves the unpacked files from the staging directory into the restore target. It compares all files before it
 // moves the first one. Files that already match the backup are left alone, so an interrupted attempt can be repeated.
-type merge struct {
+type stagedFilesMerge struct {
 	*restoreTarget
 	stagingRoot *os.Root
 	answer      Answer
 
-	moves []move
+	moves []plannedRename
 	// existingDirs lists the requested directories that already exist, innermost first.
 	existingDirs []existingDirectory
 }
 
-// move is a planned rename of one file or directory from the staging directory into the restore target.
-type move struct {
+// plannedRename is a planned rename of one file or directory from the staging directory into the restore target.
+type plannedRename struct {
 	name             string
 	fileCount        int
 	replacesExisting bool
@@ -49,7 +49,7 @@ func (p *restoreTarget) mergeStagedFiles() (Answer, error) {
 		return Answer{}, err
 	}
 	defer func() { _ = staged.Close() }()
-	m := &merge{restoreTarget: p, stagingRoot: staged}
+	m := &stagedFilesMerge{restoreTarget: p, stagingRoot: staged}
 	if err := m.compareDirectory("."); err != nil {
 		return m.answer, fmt.Errorf("%w. Nothing was changed", err)
 	}
@@ -80,7 +80,7 @@ func sortedEntryNames(root *os.Root, dir string) ([]string, error) {
 	return list, err
 }
 
-func (m *merge) compareDirectory(dir string) error {
+func (m *stagedFilesMerge) compareDirectory(dir string) error {
 	list, err := sortedEntryNames(m.stagingRoot, dir)
 	for _, name := range list {
 		if err == nil {
@@ -92,7 +92,7 @@ func (m *merge) compareDirectory(dir string) error {
 
 // compareEntry compares one unpacked entry with its counterpart in the restore target, and plans the moves that are
 // needed.
-func (m *merge) compareEntry(name string) error {
+func (m *stagedFilesMerge) compareEntry(name string) error {
 	wanted, err := m.stagingRoot.Lstat(name)
 	if err != nil {
 		return err
@@ -101,7 +101,7 @@ func (m *merge) compareEntry(name string) error {
 	isRequested := slices.ContainsFunc(m.Paths, func(p string) bool { return isWithin(name, p) })
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return m.planMove(move{name: name})
+		return m.planMove(plannedRename{name: name})
 	case err != nil:
 		return err
 	case wanted.IsDir() && present.IsDir():
@@ -117,10 +117,10 @@ func (m *merge) compareEntry(name string) error {
 		m.answer.Unchanged++
 		return nil
 	}
-	return m.planMove(move{name: name, replacesExisting: true})
+	return m.planMove(plannedRename{name: name, replacesExisting: true})
 }
 
-func (m *merge) isUnchanged(name string, a, b fs.FileInfo) bool {
+func (m *stagedFilesMerge) isUnchanged(name string, a, b fs.FileInfo) bool {
 	if !hasSameMetadata(a, b) {
 		return false
 	}
@@ -130,7 +130,7 @@ func (m *merge) isUnchanged(name string, a, b fs.FileInfo) bool {
 		return wanted == present && sysStat(a).Rdev == sysStat(b).Rdev
 	}
 	wanted, present := sha256.New(), sha256.New()
-	err := errors.Join(copyFile(wanted, m.stagingRoot, name, a.Size()), copyFile(present, m.targetRoot, name, a.Size()))
+	err := errors.Join(writeFirstBytes(wanted, m.stagingRoot, name, a.Size()), writeFirstBytes(present, m.targetRoot, name, a.Size()))
 	return err == nil && bytes.Equal(wanted.Sum(nil), present.Sum(nil))
 }
 
@@ -142,8 +142,8 @@ func hasSameMetadata(a, b fs.FileInfo) bool {
 	return a.Mode() == b.Mode() && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
 }
 
-// copyFile writes the first size bytes of a regular file to a writer.
-func copyFile(to io.Writer, root *os.Root, name string, size int64) error {
+// writeFirstBytes writes the first size bytes of a regular file to a writer.
+func writeFirstBytes(to io.Writer, root *os.Root, name string, size int64) error {
 	if info, err := root.Lstat(name); err != nil || !info.Mode().IsRegular() {
 		return errors.Join(fs.ErrInvalid, err)
 	}
@@ -158,7 +158,7 @@ func copyFile(to io.Writer, root *os.Root, name string, size int64) error {
 
 // planMove adds a move to the merge. It returns an error if a mount point is in the way, or if the file belongs to a
 // SQLite database.
-func (m *merge) planMove(mv move) error {
+func (m *stagedFilesMerge) planMove(mv plannedRename) error {
 	target := path.Join(m.path, mv.name)
 	for _, point := range m.mountPoints {
 		overlapsTarget := isWithin(target, point) || isWithin(point, target)
@@ -168,7 +168,7 @@ func (m *merge) planMove(mv move) error {
 	}
 	for _, root := range []*os.Root{m.stagingRoot, m.targetRoot} {
 		var head bytes.Buffer
-		_ = copyFile(&head, root, mv.name, database.FileHeaderSize) // A missing or short file is not a database.
+		_ = writeFirstBytes(&head, root, mv.name, database.FileHeaderSize) // A missing or short file is not a database.
 		if _, is := database.IsSQLiteDatabaseOrLog(mv.name, head.Bytes()); is {
 			m.answer.Database = mv.name
 			return fmt.Errorf("%s is a file of a SQLite database", target)
@@ -179,7 +179,7 @@ func (m *merge) planMove(mv move) error {
 	return nil
 }
 
-func (m *merge) countFiles(name string) (n int) {
+func (m *stagedFilesMerge) countFiles(name string) (n int) {
 	if info, err := m.stagingRoot.Lstat(name); err != nil || !info.IsDir() {
 		return 1
 	}
@@ -190,9 +190,9 @@ func (m *merge) countFiles(name string) (n int) {
 	return n
 }
 
-func (m *merge) moveAll() (err error) {
+func (m *stagedFilesMerge) moveAll() (err error) {
 	var aside *os.Root
-	if slices.ContainsFunc(m.moves, func(mv move) bool { return mv.replacesExisting }) {
+	if slices.ContainsFunc(m.moves, func(mv plannedRename) bool { return mv.replacesExisting }) {
 		if aside, err = m.newDirForReplacedFiles(); err != nil {
 			return err
 		}
@@ -202,7 +202,7 @@ func (m *merge) moveAll() (err error) {
 		count := &m.answer.Added
 		if mv.replacesExisting {
 			count = &m.answer.Replaced
-			err = m.replaceEntry(aside, mv.name)
+			err = m.swapAndSetOldAside(aside, mv.name)
 		} else {
 			err = renameBetweenRoots(m.stagingRoot, m.targetRoot, mv.name, renameNoReplace)
 		}
@@ -214,10 +214,10 @@ func (m *merge) moveAll() (err error) {
 	return nil
 }
 
-// replaceEntry swaps a live file for the restored one, and leaves the old file in the directory aside. The swap is
+// swapAndSetOldAside swaps a live file for the restored one, and leaves the old file in the directory aside. The swap is
 // atomic if the file system allows, so the application never finds the file missing. The old file never passes through
 // the staging directory, which is deleted afterwards.
-func (m *merge) replaceEntry(aside *os.Root, name string) error {
+func (m *stagedFilesMerge) swapAndSetOldAside(aside *os.Root, name string) error {
 	if err := aside.MkdirAll(path.Dir(name), 0o700); err != nil {
 		return err
 	}
@@ -260,7 +260,7 @@ func openDirectory(root *os.Root, name string) (*os.File, error) {
 
 // restoreDirectoryMetadata gives the existing directories the owner, mode and modification time that they have in the
 // backup.
-func (m *merge) restoreDirectoryMetadata() error {
+func (m *stagedFilesMerge) restoreDirectoryMetadata() error {
 	for _, d := range m.existingDirs {
 		f, err := openDirectory(m.targetRoot, d.name)
 		if err == nil {

@@ -109,9 +109,9 @@ func (p *restoreTarget) stagingDirName() string {
 	return p.workDirPrefix + stagingDirSuffix + p.Attempt
 }
 
-// createStagingDir removes the staging directories of earlier attempts, checks the free space, and creates a new
+// recreateStagingDir removes the staging directories of earlier attempts, checks the free space, and creates a new
 // staging directory, whose path it returns.
-func (p *restoreTarget) createStagingDir() (string, error) {
+func (p *restoreTarget) recreateStagingDir() (string, error) {
 	if _, err := p.removeStagingDirs(); err != nil {
 		return "", err
 	}
@@ -119,12 +119,12 @@ func (p *restoreTarget) createStagingDir() (string, error) {
 		return "", fmt.Errorf("%s are free in %s, and the files need %s",
 			words.DecimalSize(free), p.workRoot.Name(), words.DecimalSize(p.Bytes))
 	}
-	return path.Join(p.workRoot.Name(), p.stagingDirName()), p.makeRecordedDir(p.stagingDirName())
+	return path.Join(p.workRoot.Name(), p.stagingDirName()), p.makeDirWithRestoreRecord(p.stagingDirName())
 }
 
-// cleanUp removes the staging directories, and returns the directories that hold replaced files. If there are none, it
+// cleanUpAndListAsideDirs removes the staging directories, and returns the directories that hold replaced files. If there are none, it
 // also removes the restore's record.
-func (p *restoreTarget) cleanUp() ([]string, error) {
+func (p *restoreTarget) cleanUpAndListAsideDirs() ([]string, error) {
 	asides, err := p.removeStagingDirs()
 	if err == nil && len(asides) == 0 {
 		err = os.RemoveAll(p.recordPath())
@@ -157,13 +157,13 @@ func (p *restoreTarget) newDirForReplacedFiles() (*os.Root, error) {
 		}
 		name = fmt.Sprintf("%s.%d", p.workDirPrefix, n)
 	}
-	if err := p.makeRecordedDir(name); err != nil {
+	if err := p.makeDirWithRestoreRecord(name); err != nil {
 		return nil, err
 	}
 	return p.openVerifiedDir(name)
 }
 
-// openVerifiedDir opens a directory that makeRecordedDir has created, and verifies its owner and identity. The owner of
+// openVerifiedDir opens a directory that makeDirWithRestoreRecord has created, and verifies its owner and identity. The owner of
 // the parent directory may have substituted another directory.
 func (p *restoreTarget) openVerifiedDir(name string) (*os.Root, error) {
 	dir, err := p.workRoot.OpenRoot(name)
@@ -180,10 +180,10 @@ func (p *restoreTarget) openVerifiedDir(name string) (*os.Root, error) {
 
 func (p *restoreTarget) recordPath() string { return path.Join(p.Dir, "restores", p.ID) }
 
-// makeRecordedDir creates a directory, and registers it in a restore record so that "requeen status" lists it and
+// makeDirWithRestoreRecord creates a directory, and registers it in a restore record so that "requeen status" lists it and
 // "requeen host cleanup" removes it. The record has the format of restore_data.sh. Its phase is "restored" from the
 // start, because no later restore has to finish any of this work.
-func (p *restoreTarget) makeRecordedDir(name string) error {
+func (p *restoreTarget) makeDirWithRestoreRecord(name string) error {
 	meta := "id=" + p.ID + "\ncluster=" + p.Cluster + "\nplace=" + p.path + "\n"
 	if p.workRoot.Name() == p.path {
 		meta += "inside=1\n"

@@ -8,21 +8,21 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/fill"
 )
 
-// Act names the operation that a Request asks for.
-type Act string
+// Operation names the operation that a Request asks for.
+type Operation string
 
 // Begin creates the staging directory, and the caller then unpacks the files into it. Finish moves the files into the
 // restore target.
 const (
-	Begin              Act = "begin"
-	Finish             Act = "finish"
-	DiscardStagedFiles Act = "drop" // DiscardStagedFiles removes the staging directory without restoring anything.
+	Begin              Operation = "begin"
+	Finish             Operation = "finish"
+	DiscardStagedFiles Operation = "drop" // DiscardStagedFiles removes the staging directory without restoring anything.
 )
 
 // Request is the JSON document that "host-helper put-back" reads from its standard input. The caller must hold the
 // host's lock.
 type Request struct {
-	Act     Act
+	Act     Operation
 	Dir     string // Dir is requeen's state directory on the host.
 	ID      string // ID identifies the restore, and names its record on the host.
 	Cluster string
@@ -75,7 +75,7 @@ func (q Request) Do(mounts fill.Mounts) (a Answer, err error) {
 	defer p.close()
 	switch q.Act {
 	case Begin:
-		a.Stage, err = p.createStagingDir()
+		a.Stage, err = p.recreateStagingDir()
 		return a, err
 	case Finish:
 		a, err = p.mergeStagedFiles()
@@ -83,7 +83,7 @@ func (q Request) Do(mounts fill.Mounts) (a Answer, err error) {
 	default:
 		return a, fmt.Errorf("%q is not a stage of a restore", q.Act)
 	}
-	asides, endErr := p.cleanUp()
+	asides, endErr := p.cleanUpAndListAsideDirs()
 	a.Asides = asides
 	if err == nil {
 		err = endErr

@@ -18,21 +18,21 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// TreeName is the name of the restored tree inside the staging directory.
-const TreeName = "data"
+// StagedTreeDirName is the name of the restored tree inside the staging directory.
+const StagedTreeDirName = "data"
 
-// build updates the tree in a staging directory until it matches the listing of a backup.
-type build struct {
+// stagedTreeBuild updates the tree in a staging directory until it matches the listing of a backup.
+type stagedTreeBuild struct {
 	Request
 	requeen     *requeenConnection
 	stagingPath string
 	livePath    string
 
-	stagingRoot *os.Root
-	stagedTree  *os.Root
-	liveTree    *os.Root // liveTree is the live directory, or nil if there is none.
-	isLocal     bool     // isLocal reports that the file system is local, so timestamps reflect each write immediately.
-	listing     []Directory
+	stagingRoot       *os.Root
+	stagedTree        *os.Root
+	liveTree          *os.Root // liveTree is the live directory, or nil if there is none.
+	isLocalFileSystem bool     // isLocalFileSystem reports that the file system is local, so timestamps reflect each write immediately.
+	listing           []Directory
 
 	processedBytes atomic.Int64
 
@@ -52,7 +52,7 @@ type fileBatch struct {
 
 const batchSize = 256
 
-func (b *build) run() (err error) {
+func (b *stagedTreeBuild) run() (err error) {
 	if b.stagingRoot, err = openStagingDir(b.stagingPath); err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func (b *build) run() (err error) {
 	if b.liveTree, _ = openWithoutSymlinks(b.livePath); b.liveTree != nil {
 		defer func() { _ = b.liveTree.Close() }()
 	}
-	b.isLocal = changes.IsOnLocalFileSystem(b.stagingPath)
+	b.isLocalFileSystem = changes.IsOnLocalFileSystem(b.stagingPath)
 	b.claimedInodes = map[uint64]bool{}
 	b.missingChunks = map[ChunkID][]missingChunkLocation{}
 	if b.listing, err = b.loadListing(); err != nil {
@@ -84,7 +84,7 @@ func (b *build) run() (err error) {
 		return nil
 	}
 	// The files must reach the disk before their fingerprints do, in case the power fails.
-	if err := changes.FlushDirectory(b.stagingRoot); err != nil {
+	if err := changes.FlushDirAndAwaitNewTimestamp(b.stagingRoot); err != nil {
 		return err
 	}
 	return saveListing(b.stagingRoot, b.Version, b.listing)
@@ -92,36 +92,36 @@ func (b *build) run() (err error) {
 
 // openStagedTree opens the restored tree in the staging directory. restic unpacks a tree two levels deeper, so
 // openStagedTree first moves up whatever an interrupted restic has left.
-func (b *build) openStagedTree() (err error) {
+func (b *stagedTreeBuild) openStagedTree() (err error) {
 	if b.IsFile {
 		b.stagedTree, err = b.stagingRoot.OpenRoot(".")
 		return err
 	}
-	folder := path.Join(TreeName, b.Folder)
+	folder := path.Join(StagedTreeDirName, b.Folder)
 	if left, _ := fs.ReadDir(b.stagingRoot.FS(), folder); len(left) == 1 && left[0].IsDir() && b.mayHaveResticLeftover() {
 		const top = "top"
 		err = errors.Join(
 			b.stagingRoot.RemoveAll(top),
 			b.stagingRoot.Rename(path.Join(folder, left[0].Name()), top),
-			b.stagingRoot.RemoveAll(TreeName),
-			b.stagingRoot.Rename(top, TreeName),
+			b.stagingRoot.RemoveAll(StagedTreeDirName),
+			b.stagingRoot.Rename(top, StagedTreeDirName),
 		)
 	}
 	if err == nil {
-		b.stagedTree, err = b.stagingRoot.OpenRoot(TreeName)
+		b.stagedTree, err = b.stagingRoot.OpenRoot(StagedTreeDirName)
 	}
 	return err
 }
 
 // mayHaveResticLeftover reports whether a directory named b.Folder in the staged tree can only be restic's leftover,
 // because the backup has no top-level directory of that name.
-func (b *build) mayHaveResticLeftover() bool {
+func (b *stagedTreeBuild) mayHaveResticLeftover() bool {
 	return b.Folder != "" && !slices.Contains(b.listing[0].Below, b.Folder)
 }
 
 // reconcileDirectories creates the missing directories in the staged tree, and removes the entries that are not in the
 // listing.
-func (b *build) reconcileDirectories() error {
+func (b *stagedTreeBuild) reconcileDirectories() error {
 	for i := range b.listing {
 		d := &b.listing[i]
 		err := withDirectory(b.stagedTree, d.Path, func(dir directory) error { return b.reconcileDirectory(dir, d) })
@@ -134,7 +134,7 @@ func (b *build) reconcileDirectories() error {
 
 // reconcileDirectory removes the entries of one staged directory that the listing lacks or gives another type, and
 // creates the missing subdirectories.
-func (b *build) reconcileDirectory(dir directory, d *Directory) error {
+func (b *stagedTreeBuild) reconcileDirectory(dir directory, d *Directory) error {
 	if st, err := dir.stat("."); err != nil || b.fingerprintOf(&st) == d.Self.Verified {
 		return err
 	}
@@ -161,7 +161,7 @@ func (b *build) reconcileDirectory(dir directory, d *Directory) error {
 
 // reconcileFiles brings all files of the staged tree up to date. It runs a series of steps, each of which passes on
 // only the files that are not yet correct.
-func (b *build) reconcileFiles() error {
+func (b *stagedTreeBuild) reconcileFiles() error {
 	var all []fileBatch
 	for _, d := range b.listing {
 		for some := range slices.Chunk(d.Files, batchSize) {
@@ -179,7 +179,7 @@ func (b *build) reconcileFiles() error {
 		return err
 	}
 	// After the flush, every write changes a file's timestamps, even a write through mmap.
-	if err := changes.FlushDirectory(b.stagingRoot); err != nil {
+	if err := changes.FlushDirAndAwaitNewTimestamp(b.stagingRoot); err != nil {
 		return err
 	}
 	if left, err = b.runStepOnFiles(left, b.verifyStagedFile); err != nil {
@@ -207,7 +207,7 @@ type directoryPair struct {
 
 // runStepOnFiles runs a step on all files of the batches concurrently, and returns the files for which the step
 // returned false.
-func (b *build) runStepOnFiles(
+func (b *stagedTreeBuild) runStepOnFiles(
 	batches []fileBatch, step func(directoryPair, *File) (isDone bool, _ error),
 ) ([]fileBatch, error) {
 	left := make([]fileBatch, len(batches))
@@ -229,7 +229,7 @@ func (b *build) runStepOnFiles(
 	return slices.DeleteFunc(left, func(some fileBatch) bool { return len(some.files) == 0 }), err
 }
 
-func (b *build) runStepOnBatch(some fileBatch, step func(directoryPair, *File) (bool, error)) (fileBatch, error) {
+func (b *stagedTreeBuild) runStepOnBatch(some fileBatch, step func(directoryPair, *File) (bool, error)) (fileBatch, error) {
 	left := fileBatch{path: some.path}
 	live, _ := openDirectory(b.liveTree, some.path) // Without a live directory, the files are fetched.
 	defer live.close()
@@ -243,14 +243,14 @@ func (b *build) runStepOnBatch(some fileBatch, step func(directoryPair, *File) (
 				left.files = append(left.files, f)
 			}
 		}
-		return b.reportProgress(0)
+		return b.addAndReportProgress(0)
 	})
 	return left, err
 }
 
-// reportProgress adds to the number of processed bytes, and reports the sum to requeen a few times per second. It
+// addAndReportProgress adds to the number of processed bytes, and reports the sum to requeen a few times per second. It
 // returns an error once a later attempt has taken over the staging directory.
-func (b *build) reportProgress(bytes int64) error {
+func (b *stagedTreeBuild) addAndReportProgress(bytes int64) error {
 	sum := b.processedBytes.Add(bytes)
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -265,7 +265,7 @@ func (b *build) reportProgress(bytes int64) error {
 }
 
 // restoreHardLinks recreates the backup's hard links in the staged tree.
-func (b *build) restoreHardLinks() error {
+func (b *stagedTreeBuild) restoreHardLinks() error {
 	for _, d := range b.listing {
 		for _, f := range d.Files {
 			if f.FirstName == nil {
@@ -285,7 +285,7 @@ func (b *build) restoreHardLinks() error {
 }
 
 // restoreHardLink makes name a hard link to the staged file first, unless it already is one.
-func (b *build) restoreHardLink(at directoryPair, first *File, name string) error {
+func (b *stagedTreeBuild) restoreHardLink(at directoryPair, first *File, name string) error {
 	wanted, err := at.staged.Lstat(first.Name)
 	if present, _ := b.stagedTree.Lstat(name); err != nil || os.SameFile(wanted, present) {
 		return err
@@ -303,7 +303,7 @@ func (b *build) restoreHardLink(at directoryPair, first *File, name string) erro
 }
 
 // setDirectoryMetadata sets the owner, mode, attributes and time of the staged directories, innermost first.
-func (b *build) setDirectoryMetadata() error {
+func (b *stagedTreeBuild) setDirectoryMetadata() error {
 	for i := range slices.Backward(b.listing) {
 		self := &b.listing[i].Self
 		err := withDirectory(b.stagedTree, b.listing[i].Path, func(dir directory) error {
@@ -319,9 +319,9 @@ func (b *build) setDirectoryMetadata() error {
 	return nil
 }
 
-// claimInode reserves an inode for one file of the staged tree. It returns false if another file of the tree already
+// tryClaimInode reserves an inode for one file of the staged tree. It returns false if another file of the tree already
 // uses that inode.
-func (b *build) claimInode(st *unix.Stat_t) bool {
+func (b *stagedTreeBuild) tryClaimInode(st *unix.Stat_t) bool {
 	if st.Nlink == 1 {
 		return true
 	}

@@ -25,19 +25,19 @@ type Exclusion interface {
 	MayMatchBelow(dir string) bool
 }
 
-// Swap holds the old and the restored tree of a restore, and carries the entries that the backup excluded over to the
+// ExcludedEntryMover holds the old and the restored tree of a restore, and carries the entries that the backup excluded over to the
 // restored tree. The entries are renamed only after the trees have been swapped, because a staged tree may be deleted
 // at any time.
-type Swap struct {
+type ExcludedEntryMover struct {
 	old, restored *os.Root
 	exclusion     Exclusion
-	// workingFilePatterns caches the patterns of database working files, by directory.
-	workingFilePatterns map[string][]*regexp.Regexp
+	// databaseFilePatternsByDir caches the patterns of database working files, by directory.
+	databaseFilePatternsByDir map[string][]*regexp.Regexp
 }
 
-// WithSwap opens the old and the restored tree, calls use, and closes them again. The restored tree may be missing.
-func WithSwap(old, restored string, exclusion Exclusion, use func(*Swap) error) (err error) {
-	s := &Swap{exclusion: exclusion, workingFilePatterns: map[string][]*regexp.Regexp{}}
+// WithExcludedEntryMover opens the old and the restored tree, calls use, and closes them again. The restored tree may be missing.
+func WithExcludedEntryMover(old, restored string, exclusion Exclusion, use func(*ExcludedEntryMover) error) (err error) {
+	s := &ExcludedEntryMover{exclusion: exclusion, databaseFilePatternsByDir: map[string][]*regexp.Regexp{}}
 	if s.old, err = openWithoutSymlinks(old); err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func hasRegularFile(tree *os.Root, name string) bool {
 	return info != nil && info.Mode().IsRegular()
 }
 
-func (s *Swap) readOldDir(dir string) (entries []fs.DirEntry, err error) {
+func (s *ExcludedEntryMover) readOldDir(dir string) (entries []fs.DirEntry, err error) {
 	err = withDirectory(s.old, dir, func(d directory) error {
 		entries, err = d.file.ReadDir(-1)
 		return err
@@ -80,7 +80,7 @@ func (s *Swap) readOldDir(dir string) (entries []fs.DirEntry, err error) {
 
 // walkExcluded calls visit for the outermost entries below a directory of the old tree that must be carried over to the
 // restored tree.
-func (s *Swap) walkExcluded(dir string, visit func(name string, isDir bool) error) error {
+func (s *ExcludedEntryMover) walkExcluded(dir string, visit func(name string, isDir bool) error) error {
 	entries, err := s.readOldDir(dir)
 	for _, e := range entries {
 		switch name := path.Join(dir, e.Name()); {
@@ -97,7 +97,7 @@ func (s *Swap) walkExcluded(dir string, visit func(name string, isDir bool) erro
 
 // mustCarryOver reports whether an entry of the old tree must be carried over to the restored tree. A database's
 // journal and similar files follow the decision for the main database file.
-func (s *Swap) mustCarryOver(name string, isDir bool) bool {
+func (s *ExcludedEntryMover) mustCarryOver(name string, isDir bool) bool {
 	file, isSideFile := database.DatabaseOfAuxiliaryFile(name)
 	if isSideFile && !isDir && s.hasFileInEitherTree(file) {
 		name = file
@@ -105,22 +105,22 @@ func (s *Swap) mustCarryOver(name string, isDir bool) bool {
 	return s.exclusion.Matches(name) && !s.belongsToReplacedDatabase(name, isDir)
 }
 
-func (s *Swap) hasFileInEitherTree(name string) bool {
+func (s *ExcludedEntryMover) hasFileInEitherTree(name string) bool {
 	return hasRegularFile(s.old, name) || hasRegularFile(s.restored, name)
 }
 
-func (s *Swap) hasFileInBothTrees(name string) bool {
+func (s *ExcludedEntryMover) hasFileInBothTrees(name string) bool {
 	return hasRegularFile(s.old, name) && hasRegularFile(s.restored, name)
 }
 
 // belongsToReplacedDatabase reports whether an excluded entry belongs to a database that the restore replaces. That is
 // true of the database's working files and of directories that contain such files. It is also true of a file that the
 // backup contains despite the exclusion, because a database's own backup tool ignores exclusion patterns.
-func (s *Swap) belongsToReplacedDatabase(name string, isDir bool) bool {
+func (s *ExcludedEntryMover) belongsToReplacedDatabase(name string, isDir bool) bool {
 	for dir := name; dir != "."; {
 		dir = path.Dir(dir)
 		relative := strings.TrimPrefix(name, dir+"/")
-		for _, working := range s.replacedWorkingFiles(dir) {
+		for _, working := range s.replacedDatabaseFilePatterns(dir) {
 			if working.MatchString(relative) || s.hasFileInBothTrees(name) {
 				return true
 			}
@@ -137,12 +137,12 @@ func (s *Swap) belongsToReplacedDatabase(name string, isDir bool) bool {
 	return false
 }
 
-// replacedWorkingFiles returns the patterns of the working files of those databases in a directory that the restore
+// replacedDatabaseFilePatterns returns the patterns of the working files of those databases in a directory that the restore
 // replaces. Moving excluded entries between the trees does not change the result.
-func (s *Swap) replacedWorkingFiles(dir string) []*regexp.Regexp {
-	patterns, isKnown := s.workingFilePatterns[dir]
+func (s *ExcludedEntryMover) replacedDatabaseFilePatterns(dir string) []*regexp.Regexp {
+	patterns, isKnown := s.databaseFilePatternsByDir[dir]
 	if !isKnown {
-		patterns = database.WorkingFilePatterns(func(sign string) bool {
+		patterns = database.DataStoreStartupFilePatterns(func(sign string) bool {
 			sign = path.Join(dir, sign)
 			isOld, isRestored := lstatOrNil(s.old, sign) != nil, lstatOrNil(s.restored, sign) != nil
 			if isOld && isRestored {
@@ -150,7 +150,7 @@ func (s *Swap) replacedWorkingFiles(dir string) []*regexp.Regexp {
 			}
 			return (isOld || isRestored) && !s.exclusion.Matches(sign)
 		})
-		s.workingFilePatterns[dir] = patterns
+		s.databaseFilePatternsByDir[dir] = patterns
 	}
 	return patterns
 }
@@ -158,7 +158,7 @@ func (s *Swap) replacedWorkingFiles(dir string) []*regexp.Regexp {
 // PrepareCarryOver runs before the trees are swapped, and changes only the restored tree. It fails if an excluded entry could
 // not be carried over. If a database file is excluded, PrepareCarryOver removes its journal files from the restored tree,
 // because they are older than the database.
-func (s *Swap) PrepareCarryOver() error {
+func (s *ExcludedEntryMover) PrepareCarryOver() error {
 	top := lstatOrNil(s.restored, ".")
 	if top == nil {
 		return errors.New("the unpacked data is gone")
@@ -178,7 +178,7 @@ func (s *Swap) PrepareCarryOver() error {
 		var err error
 		for _, suffix := range database.AuxiliaryFileSuffixes {
 			if hasRegularFile(s.restored, name+suffix) && !hasRegularFile(s.restored, name) {
-				err = errors.Join(err, s.restored.Remove(name+suffix), changes.FlushDirectory(s.restored))
+				err = errors.Join(err, s.restored.Remove(name+suffix), changes.FlushDirAndAwaitNewTimestamp(s.restored))
 			}
 		}
 		return err
@@ -189,7 +189,7 @@ func sysStat(info fs.FileInfo) *syscall.Stat_t { return info.Sys().(*syscall.Sta
 
 // CarryOverExcluded runs after the trees are swapped, and moves the excluded entries from the old tree into the
 // restored one. It can be interrupted and repeated.
-func (s *Swap) CarryOverExcluded() error {
+func (s *ExcludedEntryMover) CarryOverExcluded() error {
 	if s.restored == nil {
 		return errors.New("the restored data is gone")
 	}
@@ -198,7 +198,7 @@ func (s *Swap) CarryOverExcluded() error {
 
 // moveToRestored renames one excluded entry from the old tree into the restored tree. It replaces nothing except an
 // empty directory. If a file's name has been taken since an interruption, the file stays in the old tree.
-func (s *Swap) moveToRestored(name string, isDir bool) error {
+func (s *ExcludedEntryMover) moveToRestored(name string, isDir bool) error {
 	if taken := lstatOrNil(s.restored, name); taken != nil {
 		if !isDir || !taken.IsDir() {
 			return nil
@@ -217,7 +217,7 @@ func (s *Swap) moveToRestored(name string, isDir bool) error {
 
 // withParentDirs calls use with an entry's parent directory, opened in both trees. It creates the parent in the
 // restored tree if necessary, and preserves that parent's modification time.
-func (s *Swap) withParentDirs(name string, use func(old, restored directory, base string) error) error {
+func (s *ExcludedEntryMover) withParentDirs(name string, use func(old, restored directory, base string) error) error {
 	dir := path.Dir(name)
 	if lstatOrNil(s.restored, dir) == nil {
 		if err := s.withParentDirs(dir, cloneEmptyDirectory); err != nil {
@@ -253,14 +253,14 @@ func cloneEmptyDirectory(old, restored directory, name string) error {
 	if err := restored.Mkdir(unnamed, 0o700); err != nil {
 		return err
 	}
-	if err := new(build).setMetadata(restored, unnamed, &f); err != nil {
+	if err := new(stagedTreeBuild).setMetadata(restored, unnamed, &f); err != nil {
 		return err
 	}
 	return restored.Rename(unnamed, name)
 }
 
-// FirstExcluded returns the path of an excluded file that is still in the old tree, or "" if there is none.
-func (s *Swap) FirstExcluded() (first string, err error) {
+// FirstExcludedPathInOldTree returns the path of an excluded file that is still in the old tree, or "" if there is none.
+func (s *ExcludedEntryMover) FirstExcludedPathInOldTree() (first string, err error) {
 	var visit func(string, bool) error
 	visit = func(name string, isDir bool) error {
 		if isDir {

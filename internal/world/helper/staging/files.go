@@ -22,7 +22,7 @@ import (
 // reuseExistingFile reports whether a staged file is unchanged since it was last verified. If the file is missing, it
 // first hard-links the live file into the staged tree, provided that its metadata match. For a file that still needs
 // verifying, it sets f.Verified to the fingerprint from before the content is read.
-func (b *build) reuseExistingFile(at directoryPair, f *File) (isDone bool, _ error) {
+func (b *stagedTreeBuild) reuseExistingFile(at directoryPair, f *File) (isDone bool, _ error) {
 	st, err := at.staged.stat(f.Name)
 	if errors.Is(err, fs.ErrNotExist) && b.mayHardLinkLiveFile(at, f) {
 		_ = unix.Linkat(at.live.fd, f.Name, at.staged.fd, f.Name, 0) // If linking fails, the file is copied.
@@ -39,7 +39,7 @@ func (b *build) reuseExistingFile(at directoryPair, f *File) (isDone bool, _ err
 		return false, nil
 	case err != nil:
 		return false, err
-	case !b.claimInode(&st), b.Copies && st.Nlink > 1:
+	case !b.tryClaimInode(&st), b.Copies && st.Nlink > 1:
 		return false, at.staged.Remove(f.Name)
 	}
 	current := b.fingerprintOf(&st)
@@ -50,7 +50,7 @@ func (b *build) reuseExistingFile(at directoryPair, f *File) (isDone bool, _ err
 
 // canPatchInPlace reports whether the staged file still holds a verified earlier version of f, and has no other hard
 // link, so that only the changed chunks need writing.
-func (b *build) canPatchInPlace(f *File, st *unix.Stat_t) bool {
+func (b *stagedTreeBuild) canPatchInPlace(f *File, st *unix.Stat_t) bool {
 	if f.previousVersion == nil || b.fingerprintOf(st) != f.previousVersion.Verified {
 		return false
 	}
@@ -60,8 +60,8 @@ func (b *build) canPatchInPlace(f *File, st *unix.Stat_t) bool {
 // mayHardLinkLiveFile reports whether the live file may be hard-linked into the staged tree if its content proves
 // correct. A SQLite database is never linked, so that it remains in the old tree together with its journal, which is
 // useless alone.
-func (b *build) mayHardLinkLiveFile(at directoryPair, f *File) bool {
-	if !b.isLocal || b.Copies {
+func (b *stagedTreeBuild) mayHardLinkLiveFile(at directoryPair, f *File) bool {
+	if !b.isLocalFileSystem || b.Copies {
 		return false
 	}
 	if at.live.Root == nil || !f.Mode.IsRegular() {
@@ -88,7 +88,7 @@ func isSQLite(dir directory, name string) bool {
 
 // verifyStagedFile reports whether a staged file matches the backup. It removes a wrong file that has other hard links,
 // so that no later step writes to a live file.
-func (b *build) verifyStagedFile(at directoryPair, f *File) (isDone bool, _ error) {
+func (b *stagedTreeBuild) verifyStagedFile(at directoryPair, f *File) (isDone bool, _ error) {
 	st, err := at.staged.stat(f.Name)
 	if err != nil {
 		return false, nil //nolint:nilerr // copyLocalChunks creates the file, or reports why it can't
@@ -104,7 +104,7 @@ func (b *build) verifyStagedFile(at directoryPair, f *File) (isDone bool, _ erro
 	return false, nil
 }
 
-func (b *build) hasExpectedContent(dir directory, f *File) (bool, error) {
+func (b *stagedTreeBuild) hasExpectedContent(dir directory, f *File) (bool, error) {
 	file, _ := dir.openRegular(f.Name, os.O_RDONLY) // If the file can't be opened, no chunk will match.
 	defer func() { _ = file.Close() }()
 	buffer := buffers.Get().(*[]byte)
@@ -114,7 +114,7 @@ func (b *build) hasExpectedContent(dir directory, f *File) (bool, error) {
 		if !readAndVerifyChunk(file, offset, c, buffer) {
 			return false, nil
 		}
-		if err := b.reportProgress(c.Size); err != nil {
+		if err := b.addAndReportProgress(c.Size); err != nil {
 			return false, err
 		}
 		offset += c.Size
@@ -135,12 +135,12 @@ func readAndVerifyChunk(file *os.File, offset int64, c Chunk, buffer *[]byte) bo
 // zeroChunkID returns the ID of the all-zero chunk into which restic divides the holes of sparse files.
 var zeroChunkID = sync.OnceValue(func() ChunkID { return ChunkIDOf(make([]byte, 512<<10)) })
 
-// maxFreeSpaceReserve caps the number of bytes that a build must leave free for the running applications.
-const maxFreeSpaceReserve = 200 << 20
+// maxReservedFreeBytes caps the number of bytes that a build must leave free for the running applications.
+const maxReservedFreeBytes = 200 << 20
 
 // checkFreeSpace returns a NoSpaceError if the disk has too little free space for the files in the batches. It also
 // counts these files in b.transfer.
-func (b *build) checkFreeSpace(batches []fileBatch) error {
+func (b *stagedTreeBuild) checkFreeSpace(batches []fileBatch) error {
 	var needed int64
 	_, err := b.runStepOnFiles(batches, func(at directoryPair, f *File) (bool, error) {
 		st, _ := at.staged.stat(f.Name) // A missing file has no blocks.
@@ -156,7 +156,7 @@ func (b *build) checkFreeSpace(batches []fileBatch) error {
 		b.transfer.Files++
 		return true, nil
 	})
-	needed += min(needed/4, maxFreeSpaceReserve)
+	needed += min(needed/4, maxReservedFreeBytes)
 	if free := changes.FreeBytes(b.stagingPath); err == nil && free < needed {
 		return &NoSpaceError{fmt.Sprintf("%s has %s free, and the files that differ from the backup need %s",
 			path.Dir(b.stagingPath), words.DecimalSize(free), words.DecimalSize(needed))}
@@ -173,7 +173,7 @@ type missingChunkLocation struct {
 
 // copyLocalChunks fills a staged file with the chunks that are available on the host, and records which chunks must be
 // fetched.
-func (b *build) copyLocalChunks(at directoryPair, f *File) (isDone bool, err error) {
+func (b *stagedTreeBuild) copyLocalChunks(at directoryPair, f *File) (isDone bool, err error) {
 	if !f.Mode.IsRegular() {
 		return false, at.staged.createSpecialFile(f)
 	}
@@ -197,9 +197,9 @@ func (b *build) copyLocalChunks(at directoryPair, f *File) (isDone bool, err err
 		case present[offset] == c:
 		case offset >= before.Size && c.ID == zeroChunkID(),
 			offset < before.Size && readAndVerifyChunk(staged, offset, c, buffer):
-			err = b.reportProgress(c.Size)
+			err = b.addAndReportProgress(c.Size)
 		case readAndVerifyChunk(live, offset, c, buffer):
-			err = errors.Join(writeChunk(staged, offset, *buffer), b.reportProgress(c.Size))
+			err = errors.Join(writeChunk(staged, offset, *buffer), b.addAndReportProgress(c.Size))
 		default:
 			b.mu.Lock()
 			b.missingChunks[c.ID] = append(b.missingChunks[c.ID], missingChunkLocation{at.path, f, offset})
@@ -234,7 +234,7 @@ func hasZeroBlockAt(file *os.File, offset int64) bool {
 }
 
 // fetchMissingChunks requests the missing chunks from requeen, and writes them into the staged files.
-func (b *build) fetchMissingChunks() error {
+func (b *stagedTreeBuild) fetchMissingChunks() error {
 	if len(b.missingChunks) == 0 {
 		return nil
 	}
@@ -250,7 +250,7 @@ func (b *build) fetchMissingChunks() error {
 			return errors.New("a received chunk does not match the requested one")
 		}
 		for _, g := range b.missingChunks[id] {
-			if err := errors.Join(b.reportProgress(int64(len(content))), b.writeFetchedChunk(g, content)); err != nil {
+			if err := errors.Join(b.addAndReportProgress(int64(len(content))), b.writeFetchedChunk(g, content)); err != nil {
 				return err
 			}
 		}
@@ -259,7 +259,7 @@ func (b *build) fetchMissingChunks() error {
 	return nil
 }
 
-func (b *build) writeFetchedChunk(g missingChunkLocation, content []byte) error {
+func (b *stagedTreeBuild) writeFetchedChunk(g missingChunkLocation, content []byte) error {
 	return withDirectory(b.stagedTree, g.directory, func(dir directory) error {
 		file, err := dir.openRegular(g.file.Name, os.O_RDWR)
 		if err != nil {
@@ -269,6 +269,6 @@ func (b *build) writeFetchedChunk(g missingChunkLocation, content []byte) error 
 	})
 }
 
-func (b *build) setFileMetadata(at directoryPair, f *File) (isDone bool, _ error) {
+func (b *stagedTreeBuild) setFileMetadata(at directoryPair, f *File) (isDone bool, _ error) {
 	return true, b.setMetadata(at.staged, f.Name, f)
 }

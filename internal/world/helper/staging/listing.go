@@ -86,17 +86,17 @@ type fingerprint struct {
 	Size, Modified, Changed int64
 }
 
-func (b *build) fingerprintOf(st *unix.Stat_t) fingerprint {
+func (b *stagedTreeBuild) fingerprintOf(st *unix.Stat_t) fingerprint {
 	m := fingerprint{Size: st.Size, Modified: st.Mtim.Nano(), Changed: st.Ctim.Nano()}
-	if b.isLocal { // FUSE may report a different inode number each time.
+	if b.isLocalFileSystem { // FUSE may report a different inode number each time.
 		m.Inode = st.Ino
 	}
 	return m
 }
 
-// ListingName is the name of the file in the staging directory that holds the last build's listing, with the
+// SavedListingFileName is the name of the file in the staging directory that holds the last build's listing, with the
 // fingerprints of the verified files.
-const ListingName = "listing"
+const SavedListingFileName = "listing"
 
 // sendListing encodes a listing one directory at a time, so that no buffer has to hold all of it.
 func sendListing(to *gob.Encoder, list []Directory) error {
@@ -119,7 +119,7 @@ func receiveListing(from *gob.Decoder) (list []Directory, err error) {
 // readSavedListing returns the listing that the last complete build has saved, and its version. It returns nil if there
 // is no readable listing.
 func readSavedListing(stage *os.Root) (list []Directory, version string) {
-	f, err := stage.Open(ListingName)
+	f, err := stage.Open(SavedListingFileName)
 	if err != nil {
 		return nil, ""
 	}
@@ -136,7 +136,7 @@ func readSavedListing(stage *os.Root) (list []Directory, version string) {
 
 // loadListing returns the listing of the requested version, and asks requeen for it unless the saved listing has that
 // version. Unchanged subtrees and the fingerprints of verified files are taken from the saved listing.
-func (b *build) loadListing() ([]Directory, error) {
+func (b *stagedTreeBuild) loadListing() ([]Directory, error) {
 	saved, version := readSavedListing(b.stagingRoot)
 	if saved != nil && version == b.Version {
 		return saved, nil
@@ -202,7 +202,7 @@ func (f *File) previousChunksByOffset() map[int64]Chunk {
 }
 
 func saveListing(stage *os.Root, version string, list []Directory) error {
-	f, err := stage.Create(ListingName)
+	f, err := stage.Create(SavedListingFileName)
 	if err != nil {
 		return err
 	}

@@ -39,21 +39,21 @@ func (f *File) matchesStat(st *unix.Stat_t) bool {
 func (f *File) matchesExtendedAttributes(dir directory) bool {
 	present, err := changes.ExtendedAttributes(path.Join(dir.Name(), f.Name))
 	wanted := maps.Clone(f.Attributes)
-	delete(present, changes.SELinuxLabel)
-	delete(wanted, changes.SELinuxLabel)
+	delete(present, changes.SELinuxLabelXattr)
+	delete(wanted, changes.SELinuxLabelXattr)
 	return err == nil && maps.EqualFunc(present, wanted, bytes.Equal)
 }
 
 // setMetadata gives a staged entry the owner, extended attributes, mode and time of f, and records the entry's
 // fingerprint in f.Verified.
-func (b *build) setMetadata(dir directory, name string, f *File) error {
+func (b *stagedTreeBuild) setMetadata(dir directory, name string, f *File) error {
 	st, err := dir.stat(name)
 	// The owner comes first, because changing it clears the setuid bit and the capabilities.
 	if err == nil && (st.Uid != f.UID || st.Gid != f.GID) {
 		err = dir.Lchown(name, int(f.UID), int(f.GID))
 	}
 	if err == nil && (f.Mode.Type() != fs.ModeSymlink || len(f.Attributes) > 0) {
-		err = changes.SetAttributes(dir.procFDPath(name), f.Attributes)
+		err = changes.ReplaceExtendedAttributes(dir.procFDPath(name), f.Attributes)
 	}
 	if err == nil && f.Mode.Type() != fs.ModeSymlink {
 		err = dir.Chmod(name, f.Mode)

@@ -30,7 +30,7 @@ type Request struct {
 	// IsLast reports that the staged tree replaces the live one right after this build, so the listing need not be
 	// saved for a later build.
 	IsLast bool
-	// IsFile reports that the source is a single file, which appears in the listing under the name TreeName.
+	// IsFile reports that the source is a single file, which appears in the listing under the name StagedTreeDirName.
 	IsFile bool
 }
 
@@ -79,9 +79,9 @@ const (
 // ErrHelperExited reports that the helper on the host exited before the build was complete.
 var ErrHelperExited = errors.New("the helper has ended")
 
-// Build asks the helper at the other end of a connection to build a staged tree, and supplies the listing and the
+// RequestAndServeBuild asks the helper at the other end of a connection to build a staged tree, and supplies the listing and the
 // chunks that the helper requests from source.
-func Build(
+func RequestAndServeBuild(
 	ctx context.Context, q Request, source Source, answers io.Reader, requests io.Writer, progress func(bytes int64),
 ) (none TransferStats, _ error) {
 	in := bufio.NewReader(answers)
@@ -148,7 +148,7 @@ func (p *requeenConnection) send(m helperMessage) error {
 	return p.encoder.Encode(m)
 }
 
-// Serve implements "host-helper stage", the host's end of Build. It builds the tree under the name TreeName in the
+// Serve implements "host-helper stage", the host's end of Build. It builds the tree under the name StagedTreeDirName in the
 // directory stagingDir, and reuses files from the live directory liveDir.
 func Serve(stagingDir, liveDir string, in io.Reader, out io.Writer) error {
 	if _, err := fmt.Fprint(out, protocolGreeting); err != nil {
@@ -158,7 +158,7 @@ func Serve(stagingDir, liveDir string, in io.Reader, out io.Writer) error {
 		decoder: gob.NewDecoder(flate.NewReader(bufio.NewReaderSize(in, bufferSize))),
 		encoder: gob.NewEncoder(out),
 	}
-	b := &build{requeen: p, stagingPath: stagingDir, livePath: liveDir, lastReportTime: time.Now()}
+	b := &stagedTreeBuild{requeen: p, stagingPath: stagingDir, livePath: liveDir, lastReportTime: time.Now()}
 	if err := p.decoder.Decode(&b.Request); err != nil {
 		return err
 	}

@@ -13,199 +13,199 @@ var files embed.FS
 // Preludes, which define the shell functions that other scripts use.
 var (
 	// GuardPrelude defines the functions that lock the host and check its machine ID, run token, tools and free space.
-	GuardPrelude = Join("first_line", "unit_directory", "sync", "needrestart", "guard")
+	GuardPrelude = JoinEmbeddedScripts("first_line", "unit_directory", "sync", "needrestart", "guard")
 	// SyncPrelude defines the functions that flush files to disk and record failed flushes.
-	SyncPrelude = Join("sync")
-	// ListPrelude defines the functions that list the backup runs, recoveries and set-aside data on a host.
-	ListPrelude = Join("first_line", "list")
+	SyncPrelude = JoinEmbeddedScripts("sync")
+	// ListRunsAndLeftoversPrelude defines the functions that list the backup runs, recoveries and set-aside data on a host.
+	ListRunsAndLeftoversPrelude = JoinEmbeddedScripts("first_line", "list")
 	// RecoveryPrelude defines the functions that the scripts of a swarm recovery share.
-	RecoveryPrelude = GuardPrelude + Join("mounts") + recoveryFunctions
+	RecoveryPrelude = GuardPrelude + JoinEmbeddedScripts("mounts") + recoveryFunctions
 
 	// dependentRestartFunctions defines the functions that restart the units and containers which stop together with an
 	// engine. It embeds the script of its own systemd unit, so that it works as part of any script.
-	dependentRestartFunctions = Join("along") + "start_along() { printf '%s' " + Quote(Join("start_along")) + "; }\n"
-	recoveryFunctions         = dependentRestartFunctions + Join("last_words", "surgery")
+	dependentRestartFunctions = JoinEmbeddedScripts("along") + "start_along() { printf '%s' " + Quote(JoinEmbeddedScripts("start_along")) + "; }\n"
+	recoveryFunctions         = dependentRestartFunctions + JoinEmbeddedScripts("last_words", "surgery")
 )
 
 // Scripts that observe a host, and change nothing.
 var (
 	// ProbeHost prints the facts about a host and its engine as key=value lines.
-	ProbeHost = Join("first_line", "mounts", "list", "schedules", "logins", "access", "host_keys", "last_words", "failure",
+	ProbeHost = JoinEmbeddedScripts("first_line", "mounts", "list", "schedules", "logins", "access", "host_keys", "last_words", "failure",
 		"restic_version", "probe")
 	// InspectPaths prints the mount table, and the kind, owner and symbolic links of each given path.
-	InspectPaths = Join("paths")
+	InspectPaths = JoinEmbeddedScripts("paths")
 	// PrintAncestorInodes prints the device and inode of each given directory and of its parents.
-	PrintAncestorInodes = GuardPrelude + Join("beside")
-	// InspectLiveMounts compares the files that containers see at their mounts with the host's.
-	InspectLiveMounts = GuardPrelude + Join("inside")
+	PrintAncestorInodes = GuardPrelude + JoinEmbeddedScripts("beside")
+	// CompareContainerMountsWithHost compares the files that containers see at their mounts with the host's.
+	CompareContainerMountsWithHost = GuardPrelude + JoinEmbeddedScripts("inside")
 	// PrintMountTables prints the mount tables of the host and of every other mount namespace.
-	PrintMountTables = GuardPrelude + Join("mounters")
+	PrintMountTables = GuardPrelude + JoinEmbeddedScripts("mounters")
 	// FindDatabases prints the processes that may be database servers, and the database files in a directory.
-	FindDatabases = GuardPrelude + Join("databases")
+	FindDatabases = GuardPrelude + JoinEmbeddedScripts("databases")
 	// ArchiveLiveRaftLog writes a tar archive of the certificates, snapshots and raft log of an engine that may be
 	// running.
-	ArchiveLiveRaftLog = GuardPrelude + Join("read_live")
+	ArchiveLiveRaftLog = GuardPrelude + JoinEmbeddedScripts("read_live")
 	// MeasureDirectories prints the size and the newest modification time of each given directory.
-	MeasureDirectories = Join("local_copies")
+	MeasureDirectories = JoinEmbeddedScripts("local_copies")
 	// IdentifyDirectories prints the inode and birth time of directories, and the mount tables of containers.
-	IdentifyDirectories = Join("directories")
+	IdentifyDirectories = JoinEmbeddedScripts("directories")
 	// ListFiles prints the size, modification time and path of the regular files below a directory.
-	ListFiles = Join("list_files")
+	ListFiles = JoinEmbeddedScripts("list_files")
 	// FindRestic prints the path and version of the host's own restic, and the host's platform.
-	FindRestic = Join("restic_version") + `say_restic; echo; echo "uname=$(uname -sm)"`
+	FindRestic = JoinEmbeddedScripts("restic_version") + `say_restic; echo; echo "uname=$(uname -sm)"`
 )
 
 // Scripts that back up a swarm's state.
 var (
 	// BeginBackupRun checks the host and starts the transient systemd unit of a backup run.
-	BeginBackupRun = GuardPrelude + Join("begin")
-	// BackupUnit is the script of a backup run's systemd unit. It stops the engine, copies the swarm directory, and
+	BeginBackupRun = GuardPrelude + JoinEmbeddedScripts("begin")
+	// BackupUnitScript is the script of a backup run's systemd unit. It stops the engine, copies the swarm directory, and
 	// starts and unlocks the engine. For a live backup it only copies.
-	BackupUnit = dependentRestartFunctions + Join("backup_unit")
-	// RecordSwarmDisk records the disk that holds the swarm directory, if neither fstab nor a mount unit names that
+	BackupUnitScript = dependentRestartFunctions + JoinEmbeddedScripts("backup_unit")
+	// RecordUnconfiguredSwarmDisk records the disk that holds the swarm directory, if neither fstab nor a mount unit names that
 	// disk.
-	RecordSwarmDisk = GuardPrelude + Join("mounts", "note_disk")
-	// RemoveBackupRun removes the files that a backup run has left on the host.
-	RemoveBackupRun = GuardPrelude + Join("remove")
-	// StartEngine starts a stopped engine, or restarts a running one.
-	StartEngine = RecoveryPrelude + Join("start")
+	RecordUnconfiguredSwarmDisk = GuardPrelude + JoinEmbeddedScripts("mounts", "note_disk")
+	// RemoveBackupRunFiles removes the files that a backup run has left on the host.
+	RemoveBackupRunFiles = GuardPrelude + JoinEmbeddedScripts("remove")
+	// StartOrRestartEngine starts a stopped engine, or restarts a running one.
+	StartOrRestartEngine = RecoveryPrelude + JoinEmbeddedScripts("start")
 )
 
 // Complete scripts for a swarm recovery.
 var (
 	// HoldHostLock checks the host and holds its lock until standard input ends, while the caller uses the engine's
 	// API.
-	HoldHostLock = GuardPrelude + recoveryFunctions + Join("guarded")
+	HoldHostLock = GuardPrelude + recoveryFunctions + JoinEmbeddedScripts("guarded")
 	// RemoveSetAsideSwarmDir removes a swarm directory that a recovery has set aside or staged.
-	RemoveSetAsideSwarmDir = GuardPrelude + Join("mounts", "needed", "remove_aside")
+	RemoveSetAsideSwarmDir = GuardPrelude + JoinEmbeddedScripts("mounts", "needed", "remove_aside")
 )
 
 // The operations of a swarm recovery. Each is a fragment that must follow RecoveryPrelude.
 var (
 	// KeepEngineStopped stops an engine and keeps it from starting, even after a reboot.
-	KeepEngineStopped = Join("hold")
+	KeepEngineStopped = JoinEmbeddedScripts("hold")
 	// FenceEngine stops an engine, keeps it from starting, and moves its raft state aside.
-	FenceEngine = Join("fence")
+	FenceEngine = JoinEmbeddedScripts("fence")
 	// StageSwarmDir unpacks a prepared swarm directory next to the one in use.
-	StageSwarmDir = Join("stage")
+	StageSwarmDir = JoinEmbeddedScripts("stage")
 	// SwapSwarmDir replaces the swarm directory in use with the staged one.
-	SwapSwarmDir = Join("swap")
-	// ReleaseEngine starts an engine that a recovery has kept from starting.
-	ReleaseEngine = Join("lift")
+	SwapSwarmDir = JoinEmbeddedScripts("swap")
+	// UnblockAndStartEngine starts an engine that a recovery has kept from starting.
+	UnblockAndStartEngine = JoinEmbeddedScripts("lift")
 	// AbandonRecovery abandons a recovery that has replaced nothing on the host, and starts the engine again.
-	AbandonRecovery = Join("give_up")
+	AbandonRecovery = JoinEmbeddedScripts("give_up")
 	// SetCertificatesAside moves a stopped engine's swarm certificates aside, so that the host joins as a new node.
-	SetCertificatesAside = Join("certificates_aside")
+	SetCertificatesAside = JoinEmbeddedScripts("certificates_aside")
 	// ReplaceNodeKey replaces a stopped engine's node key with the key on standard input.
-	ReplaceNodeKey = Join("node_key")
+	ReplaceNodeKey = JoinEmbeddedScripts("node_key")
 	// ArchiveStoppedSwarmDir writes a tar archive of the swarm directory of an engine that a recovery keeps stopped.
-	ArchiveStoppedSwarmDir = Join("read_held")
+	ArchiveStoppedSwarmDir = JoinEmbeddedScripts("read_held")
 )
 
 // Scripts that back up and restore the applications' data.
 var (
 	// ArchiveData writes a tar archive of a directory or a single file.
-	ArchiveData = GuardPrelude + Join("mounts", "tar_options", "data_tar", "data")
+	ArchiveData = GuardPrelude + JoinEmbeddedScripts("mounts", "tar_options", "data_tar", "data")
 	// ResticBackup runs restic backup on the files that the helper process has prepared.
-	ResticBackup = GuardPrelude + Join("restic", "data_restic")
+	ResticBackup = GuardPrelude + JoinEmbeddedScripts("restic", "data_restic")
 	// ResticBackupStream adds the helper process's output to a restic repository, as one file.
-	ResticBackupStream = GuardPrelude + Join("restic", "data_stream")
+	ResticBackupStream = GuardPrelude + JoinEmbeddedScripts("restic", "data_stream")
 	// EnsureResticPassword prints the restic password that the host stores under a name. If the host has none, it
 	// stores the one on standard input.
-	EnsureResticPassword = GuardPrelude + Join("restic_password")
+	EnsureResticPassword = GuardPrelude + JoinEmbeddedScripts("restic_password")
 	// ListResticPasswords prints the restic passwords that the host stores under names with a prefix.
-	ListResticPasswords = GuardPrelude + Join("restic_passwords")
+	ListResticPasswords = GuardPrelude + JoinEmbeddedScripts("restic_passwords")
 	// ManageContainerDefinitions stores, prints or deletes the definitions of stopped containers.
-	ManageContainerDefinitions = GuardPrelude + Join("stopped")
+	ManageContainerDefinitions = GuardPrelude + JoinEmbeddedScripts("stopped")
 	// RunConfiguredCommand runs a command from the configuration as root, while it holds the host's lock.
-	RunConfiguredCommand = GuardPrelude + Join("data_command")
+	RunConfiguredCommand = GuardPrelude + JoinEmbeddedScripts("data_command")
 	// ArchiveWhilePaused copies files while their containers are paused, and writes the copy as a tar archive.
-	ArchiveWhilePaused = GuardPrelude + Join("tar_options", "data_paused")
+	ArchiveWhilePaused = GuardPrelude + JoinEmbeddedScripts("tar_options", "data_paused")
 	// PauseContainers pauses containers until standard input ends or a time limit is reached.
-	PauseContainers = GuardPrelude + Join("data_pause")
+	PauseContainers = GuardPrelude + JoinEmbeddedScripts("data_pause")
 	// RunReadHelper runs the helper process that watches directories for changes while restic reads them.
-	RunReadHelper = GuardPrelude + Join("data_helper")
+	RunReadHelper = GuardPrelude + JoinEmbeddedScripts("data_helper")
 	// CreateLinksAndDirectory creates the symbolic links and the directory that a bind mount needs.
-	CreateLinksAndDirectory = GuardPrelude + Join("mounts", "make_mounts")
+	CreateLinksAndDirectory = GuardPrelude + JoinEmbeddedScripts("mounts", "make_mounts")
 	// SyncDisks flushes the file systems of requeen and of the engine, and tracks image loads that are not flushed yet.
-	SyncDisks = GuardPrelude + Join("sync_disks")
+	SyncDisks = GuardPrelude + JoinEmbeddedScripts("sync_disks")
 	// RunFillHelper runs one stage of "host-helper fill", which restores data into empty directories and keeps a move's
 	// copies.
-	RunFillHelper = GuardPrelude + Join("fill")
+	RunFillHelper = GuardPrelude + JoinEmbeddedScripts("fill")
 	// RestoreFiles unpacks individual files for a restore, or runs the helper process that moves them into place.
-	RestoreFiles = GuardPrelude + Join("unpack", "put_back")
+	RestoreFiles = GuardPrelude + JoinEmbeddedScripts("unpack", "put_back")
 	// CheckDiskMounted fails if the disk that belongs at an empty directory is not mounted.
-	CheckDiskMounted = GuardPrelude + Join("mounts", "data_mounted")
+	CheckDiskMounted = GuardPrelude + JoinEmbeddedScripts("mounts", "data_mounted")
 	// RecordDumpRestore records the progress of a database restore from a dump, and stores a dump of the former data.
-	RecordDumpRestore = GuardPrelude + Join("dump_aside")
-	// RestoreData runs one stage of the restore of a directory or a file, such as unpacking or swapping.
-	RestoreData = GuardPrelude + Join("mounts", "needed", "unpack", "restic", "restore_inside", "restore_stage",
+	RecordDumpRestore = GuardPrelude + JoinEmbeddedScripts("dump_aside")
+	// RunDataRestoreStage runs one stage of the restore of a directory or a file, such as unpacking or swapping.
+	RunDataRestoreStage = GuardPrelude + JoinEmbeddedScripts("mounts", "needed", "unpack", "restic", "restore_inside", "restore_stage",
 		"restore_excluded", "restore_data")
 	// RemoveSetAsideData removes former data that a restore has set aside.
-	RemoveSetAsideData = GuardPrelude + Join("mounts", "needed", "remove_data_aside")
+	RemoveSetAsideData = GuardPrelude + JoinEmbeddedScripts("mounts", "needed", "remove_data_aside")
 )
 
 // Scripts that start drills and sandboxes, and the scripts of their systemd units.
 var (
 	// StartDrill starts a systemd unit in which an isolated engine boots a prepared swarm directory.
-	StartDrill = GuardPrelude + Join("drill_host", "drill")
-	// DrillUnit is the script of the systemd unit that runs a drill's engine, in memory and without a network.
-	DrillUnit = Join("drill_apart", "drill_unit")
+	StartDrill = GuardPrelude + JoinEmbeddedScripts("drill_host", "drill")
+	// DrillUnitScript is the script of the systemd unit that runs a drill's engine, in memory and without a network.
+	DrillUnitScript = JoinEmbeddedScripts("drill_apart", "drill_unit")
 	// StartDataDrill starts a systemd unit that unpacks an application's data in isolation and checks it with a
 	// command.
-	StartDataDrill = GuardPrelude + Join("drill_data")
-	// DataDrillUnit is the script of the systemd unit that unpacks and checks an application's data in a drill.
-	DataDrillUnit = Join("drill_apart", "unpack", "drill_data_unit")
+	StartDataDrill = GuardPrelude + JoinEmbeddedScripts("drill_data")
+	// DataDrillUnitScript is the script of the systemd unit that unpacks and checks an application's data in a drill.
+	DataDrillUnitScript = JoinEmbeddedScripts("drill_apart", "unpack", "drill_data_unit")
 
 	// StartSandbox chooses a sandbox's resource limits, and starts its systemd unit.
-	StartSandbox = GuardPrelude + Join("drill_host", "sandbox")
-	// SandboxUnit is the script of a sandbox's systemd unit. It builds the sandbox's root file system.
-	SandboxUnit = Join("drill_apart", "sandbox_unit")
-	// SandboxInit is the first process of a sandbox. It starts the engine, and reports memory and disk shortages.
-	SandboxInit = Join("drill_apart", "sandbox_init")
+	StartSandbox = GuardPrelude + JoinEmbeddedScripts("drill_host", "sandbox")
+	// SandboxUnitScript is the script of a sandbox's systemd unit. It builds the sandbox's root file system.
+	SandboxUnitScript = JoinEmbeddedScripts("drill_apart", "sandbox_unit")
+	// SandboxInitScript is the first process of a sandbox. It starts the engine, and reports memory and disk shortages.
+	SandboxInitScript = JoinEmbeddedScripts("drill_apart", "sandbox_init")
 )
 
 // Scripts that reboot a host or install Docker on it.
 var (
 	// Reboot starts a reboot, unless the host has another boot ID by now.
-	Reboot = RecoveryPrelude + Join("restart", "reboot")
+	Reboot = RecoveryPrelude + JoinEmbeddedScripts("restart", "reboot")
 	// BeginInstall starts the transient systemd unit of an installation.
-	BeginInstall = RecoveryPrelude + Join("restart", "install")
+	BeginInstall = RecoveryPrelude + JoinEmbeddedScripts("restart", "install")
 	// InstallUnit is the script of that unit. It runs the configured command, and restarts the engine.
-	InstallUnit = Join("install_unit")
+	InstallUnit = JoinEmbeddedScripts("install_unit")
 	// FinishRestart starts the containers and units that a reboot or an installation has stopped.
-	FinishRestart = RecoveryPrelude + Join("restart", "restart_finish")
+	FinishRestart = RecoveryPrelude + JoinEmbeddedScripts("restart", "restart_finish")
 	// PrintRestartStatus prints the host's boot ID, and how far its last installation has come.
-	PrintRestartStatus = GuardPrelude + Join("restart_status")
+	PrintRestartStatus = GuardPrelude + JoinEmbeddedScripts("restart_status")
 )
 
 // Scripts that write the records which later plans read.
 var (
-	// WriteAppliedProtection replaces the host's record of the backup settings that were last applied.
-	WriteAppliedProtection = GuardPrelude + Join("record_protection")
+	// WriteAppliedBackupSettings replaces the host's record of the backup settings that were last applied.
+	WriteAppliedBackupSettings = GuardPrelude + JoinEmbeddedScripts("record_protection")
 	// WriteStateRecordCopy replaces the host's copy of a cluster's state record.
-	WriteStateRecordCopy = GuardPrelude + Join("record_copy")
+	WriteStateRecordCopy = GuardPrelude + JoinEmbeddedScripts("record_copy")
 )
 
 // Scripts that manage schedules and their SSH access.
 var (
 	// InstallSchedule installs a schedule's files and systemd units.
-	InstallSchedule = GuardPrelude + Join("textfile", "schedule_put")
+	InstallSchedule = GuardPrelude + JoinEmbeddedScripts("textfile", "schedule_put")
 	// RemoveSchedule removes a schedule's timer, service and files.
-	RemoveSchedule = GuardPrelude + Join("textfile", "schedule_take")
+	RemoveSchedule = GuardPrelude + JoinEmbeddedScripts("textfile", "schedule_take")
 	// RecordPreflightVerdict records the verdict of a schedule's preflight check.
-	RecordPreflightVerdict = GuardPrelude + Join("schedule_mark")
+	RecordPreflightVerdict = GuardPrelude + JoinEmbeddedScripts("schedule_mark")
 	// RunAsSchedule runs a requeen command in a temporary copy of a schedule's systemd service.
-	RunAsSchedule = GuardPrelude + Join("schedule_twin")
+	RunAsSchedule = GuardPrelude + JoinEmbeddedScripts("schedule_twin")
 
 	// ManageScheduleKey creates or removes a schedule's SSH key, and its ssh_config entries for nodes and SFTP servers.
-	ManageScheduleKey = GuardPrelude + Join("own_key")
+	ManageScheduleKey = GuardPrelude + JoinEmbeddedScripts("own_key")
 	// UpdateAuthorizedKeys adds, replaces or removes a schedule's line in authorized_keys.
-	UpdateAuthorizedKeys = GuardPrelude + Join("logins", "grant")
+	UpdateAuthorizedKeys = GuardPrelude + JoinEmbeddedScripts("logins", "grant")
 )
 
-// Join concatenates the embedded script files with the given names, which omit ".sh". It panics if a file is missing.
-func Join(names ...string) string {
+// JoinEmbeddedScripts concatenates the embedded script files with the given names, which omit ".sh". It panics if a file is missing.
+func JoinEmbeddedScripts(names ...string) string {
 	var script strings.Builder
 	for _, name := range names {
 		text, err := files.ReadFile(name + ".sh")
@@ -217,10 +217,10 @@ func Join(names ...string) string {
 	return script.String()
 }
 
-// Describe returns a short name for a command in the run log: the name of the script's last embedded file, followed by
+// NameForRunLog returns a short name for a command in the run log: the name of the script's last embedded file, followed by
 // any text after that file. A script without an embedded file is returned with its arguments. The arguments of an
 // embedded file are omitted, because they may contain a command from the configuration.
-func Describe(script string, args []string) string {
+func NameForRunLog(script string, args []string) string {
 	name, end := "", 0
 	entries, _ := files.ReadDir(".")
 	for _, f := range entries {

@@ -9,11 +9,11 @@ func TestScriptsAreNamed(t *testing.T) {
 		args   []string
 	}{
 		"data_command.sh":      {RunConfiguredCommand, []string{"pg_dump", "--password=geheim"}},
-		"begin.sh":             {BeginBackupRun, []string{BackupUnit}},
+		"begin.sh":             {BeginBackupRun, []string{BackupUnitScript}},
 		"guard.sh exec true":   {GuardPrelude + "exec\ttrue\n", []string{"x"}},
 		`cat "$1" /etc/some/x`: {`cat "$1"`, []string{"/etc/some/x"}},
 	} {
-		if have := Describe(c.script, c.args); have != want {
+		if have := NameForRunLog(c.script, c.args); have != want {
 			t.Errorf("%q is shown, not %q", have, want)
 		}
 	}

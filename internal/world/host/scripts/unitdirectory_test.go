@@ -12,7 +12,7 @@ import (
 // read-only. Who is not root finds /etc to be so.
 func TestUnitDirectory(t *testing.T) {
 	for at, want := range map[string]string{"/etc": "/etc.control", "/nonexistent": "/nonexistent"} {
-		cmd := exec.Command("/bin/sh", "-c", Join("unit_directory")+`unit_directory; echo "$units"`)
+		cmd := exec.Command("/bin/sh", "-c", JoinEmbeddedScripts("unit_directory")+`unit_directory; echo "$units"`)
 		cmd.Dir, cmd.Env = "/", []string{"units_dir=" + at}
 		if os.Getuid() == 0 {
 			cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}

@@ -27,16 +27,16 @@ var (
 	hostKeyLogPattern = regexp.MustCompile(`(?m)^debug1: Found (CA )?key in (.*):(\d+)\r?$`)
 )
 
-// maxLogDelay is how long to wait for ssh's log after a subsystem has answered. The log has its own pipe, so it may
+// maxSubsystemLogWait is how long to wait for ssh's log after a subsystem has answered. The log has its own pipe, so it may
 // arrive later.
-const maxLogDelay = time.Second
+const maxSubsystemLogWait = time.Second
 
 // AcceptedLogin returns the host, user, port and host key with which ssh has logged in. Call it only after the subsystem has
 // answered.
-func (s *Subsystem) AcceptedLogin() (AcceptedLogin, error) {
-	deadline := time.Now().Add(maxLogDelay)
+func (s *SubsystemProcess) AcceptedLogin() (AcceptedLogin, error) {
+	deadline := time.Now().Add(maxSubsystemLogWait)
 	for !strings.Contains(s.stderrLog.String(), "Sending subsystem") && time.Now().Before(deadline) {
-		time.Sleep(maxLogDelay / 100)
+		time.Sleep(maxSubsystemLogWait / 100)
 	}
 	return parseAcceptedLogin(s.stderrLog.String())
 }

@@ -14,10 +14,10 @@ const bulkLoginTimeout = 15 * time.Second
 // link.
 func (h *Host) UseSeparateBulkConnections() { h.separatesBulk.Store(true) }
 
-// startOnOwnConnection starts a bulk command over its own SSH connection. It returns nil if the command is not to have
+// tryStartOnBulkConnection starts a bulk command over its own SSH connection. It returns nil if the command is not to have
 // one, or if the login fails. The command has not run in that case. After a failed login, all later commands use the
 // shared connection too.
-func (h *Host) startOnOwnConnection(ctx context.Context, m *master, c Command) *Session {
+func (h *Host) tryStartOnBulkConnection(ctx context.Context, m *master, c Command) *Session {
 	wantsOwnConnection := c.IsBulk && h.separatesBulk.Load()
 	if m == nil || !wantsOwnConnection {
 		return nil

@@ -25,7 +25,7 @@ func (f *fakeSSH) host(t *testing.T, target Target, o Options) *Host {
 	if target.Host == "" {
 		target.Host = "m1.example.com"
 	}
-	o.Program, o.Describe = f.Path("ssh"), scripts.Describe
+	o.Program, o.Describe = f.Path("ssh"), scripts.NameForRunLog
 	p, err := NewPool([]Target{target}, o)
 	if err != nil {
 		t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 )
 
 func TestOnlyABulkInputWidensItsPipe(t *testing.T) {
-	for size, wantsWide := range map[int]bool{bulkThresholdBytes - 1: false, bulkThresholdBytes: true, 2*bulkThresholdBytes + 7: true} {
+	for size, wantsWide := range map[int]bool{pipeEnlargementThresholdBytes - 1: false, pipeEnlargementThresholdBytes: true, 2*pipeEnlargementThresholdBytes + 7: true} {
 		sent := make([]byte, size)
 		_, _ = rand.Read(sent)
 		from, to, err := os.Pipe()

@@ -76,15 +76,15 @@ func (h *Host) proxyWorksForOtherHosts(ctx context.Context) bool {
 	return false
 }
 
-// bracketedIPv4 matches an IPv4 address in brackets, as ssh -G prints it. The brackets have to be removed, because a
+// bracketedIPv4Pattern matches an IPv4 address in brackets, as ssh -G prints it. The brackets have to be removed, because a
 // URL allows them only around IPv6 addresses.
-var bracketedIPv4 = regexp.MustCompile(`\[([0-9.]+)\]`)
+var bracketedIPv4Pattern = regexp.MustCompile(`\[([0-9.]+)\]`)
 
 // lastJumpHost returns the last jump host in hops, which is the value of a ProxyJump option. It returns nil if there is
 // no valid one.
 func (h *Host) lastJumpHost(hops string) *Host {
 	comma := strings.LastIndexByte(hops, ',')
-	u, err := url.Parse("ssh://" + bracketedIPv4.ReplaceAllString(strings.TrimPrefix(hops[comma+1:], "ssh://"), "$1"))
+	u, err := url.Parse("ssh://" + bracketedIPv4Pattern.ReplaceAllString(strings.TrimPrefix(hops[comma+1:], "ssh://"), "$1"))
 	if err != nil {
 		return nil
 	}

@@ -5,16 +5,16 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// beginLogEntry starts the run log's entry for a command. It returns nil if the run log is off.
-func (h *Host) beginLogEntry(c Command) *runlog.Call {
+// beginRunLogEntry starts the run log's entry for a command. It returns nil if the run log is off.
+func (h *Host) beginRunLogEntry(c Command) *runlog.Call {
 	if !runlog.On() {
 		return nil
 	}
 	return runlog.Begin("host", h.target.Name, h.pool.o.Describe(c.Script, c.Args))
 }
 
-// endLogEntry completes a command's entry in the run log with its exit status. It does nothing if call is nil.
-func (s *Session) endLogEntry(call *runlog.Call) {
+// endRunLogEntry completes a command's entry in the run log with its exit status. It does nothing if call is nil.
+func (s *Session) endRunLogEntry(call *runlog.Call) {
 	if call == nil {
 		return
 	}

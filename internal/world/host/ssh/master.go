@@ -30,7 +30,7 @@ type master struct {
 	hostKey string
 	done    chan struct{} // closed when the process has ended
 
-	overflow *overflow // shared by a host's main connection and its extra ones
+	overflow *extraConnections // shared by a host's main connection and its extra ones
 }
 
 // readyWord is what the master's remote command prints, on both of its outputs:
@@ -191,11 +191,11 @@ func (h *Host) startMaster(ctx context.Context, patience time.Duration, answers 
 	m := &master{
 		path:     fmt.Sprintf("%s/%d.%d", h.pool.dir, h.index, h.masters.Add(1)),
 		log:      newReadyLog(answers),
-		overflow: newOverflow(),
+		overflow: newExtraConnections(),
 		done:     make(chan struct{}),
 	}
 	_ = os.Remove(m.path)
-	args := append(h.cipherArgs(ctx), h.masterArgs(m.path, patience)...)
+	args := append(h.argsToPreferAESCipher(ctx), h.masterArgs(m.path, patience)...)
 	m.cmd = exec.Command(h.pool.o.Program, args...)
 	detach(m.cmd)
 	m.cmd.Stderr = m.log

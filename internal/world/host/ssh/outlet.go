@@ -43,15 +43,15 @@ func (o *outlet) pass(to io.Writer) {
 	defer o.from.Close()
 	buf := make([]byte, pipeSize)
 	for passed := 0; ; {
-		if passed >= bulkThresholdBytes && len(buf) < BulkBufferSize {
+		if passed >= pipeEnlargementThresholdBytes && len(buf) < BulkCopyBufferBytes {
 			EnlargePipeBuffer(o.from)
-			buf = make([]byte, BulkBufferSize)
+			buf = make([]byte, BulkCopyBufferBytes)
 		}
 		if o.over.Load() {
 			_ = o.from.SetReadDeadline(time.Now().Add(HeldFor))
 		}
 		n, err := o.from.Read(buf)
-		if passed = min(passed+n, bulkThresholdBytes); n > 0 {
+		if passed = min(passed+n, pipeEnlargementThresholdBytes); n > 0 {
 			if _, failed := to.Write(buf[:n]); failed != nil {
 				o.err = failed
 				return

@@ -84,13 +84,13 @@ func (h *Host) start(ctx context.Context, slots chan struct{}, c Command) (*Sess
 		release()
 		return nil, err
 	}
-	if s := h.startOnOwnConnection(ctx, m, c); s != nil {
+	if s := h.tryStartOnBulkConnection(ctx, m, c); s != nil {
 		s.release = release
 		return s, nil
 	}
 	s, err := h.launch(ctx, m, c)
 	if err == nil && m != nil && s.refused() {
-		s, err = h.launchBeyondLimit(ctx, m, c)
+		s, err = h.launchAfterSessionRefused(ctx, m, c)
 	}
 	if err != nil {
 		release()
@@ -103,7 +103,7 @@ func (h *Host) start(ctx context.Context, slots chan struct{}, c Command) (*Sess
 // launch starts c over a master, or without one over a connection of its own. Its standard
 // input is not touched before the command runs.
 func (h *Host) launch(ctx context.Context, m *master, c Command) (*Session, error) {
-	call := h.beginLogEntry(c)
+	call := h.beginRunLogEntry(c)
 	if h.target.Sandbox != nil {
 		c = h.target.Sandbox.wrapCommand(c)
 	}
@@ -150,7 +150,7 @@ func (h *Host) launch(ctx context.Context, m *master, c Command) (*Session, erro
 		if taken := out.end(ctx); s.err == nil {
 			s.err = taken
 		}
-		s.endLogEntry(call)
+		s.endRunLogEntry(call)
 		close(s.ended)
 		if m != nil && s.begins() {
 			m.overflow.noteEndedSession()
@@ -216,7 +216,7 @@ func (h *Host) command(ctx context.Context, m *master, c Command) *exec.Cmd {
 	if m != nil {
 		args = h.sessionArgs(m.path)
 	} else if c.IsBulk {
-		args = append(h.cipherArgs(ctx), args...)
+		args = append(h.argsToPreferAESCipher(ctx), args...)
 	}
 	return exec.CommandContext(ctx, h.pool.o.Program, append(args, line)...)
 }
@@ -300,7 +300,7 @@ func (s *Session) Wait() error {
 		}
 	}
 	if s.hasOwnConnection() && status == 255 && !s.begins() {
-		return s.h.explainExtraLogin(s.h.classify(s.ctx, text))
+		return s.h.explainExtraConnectionError(s.h.classify(s.ctx, text))
 	}
 	if !s.h.target.Local && (status == 255 || status < 0) && (s.m == nil || s.h.lost(s.m)) {
 		return s.h.Fail(ErrUnreachable, diag.HostUnreachable,

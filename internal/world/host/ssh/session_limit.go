@@ -12,47 +12,47 @@ import (
 )
 
 const (
-	// promptConnections is how many extra connections are opened without waiting for a free session. A firewall may
+	// maxImmediateExtraConnections is how many extra connections are opened without waiting for a free session. A firewall may
 	// limit logins: ufw limit rejects the sixth within 30 seconds.
-	promptConnections = 2
-	// sessionWait is how long a command waits for a free session before any further connection is opened. The wait
+	maxImmediateExtraConnections = 2
+	// freeSessionWaitTimeout is how long a command waits for a free session before any further connection is opened. The wait
 	// must end, because the sessions' holders may be waiting for this command.
-	sessionWait = 3 * time.Second
+	freeSessionWaitTimeout = 3 * time.Second
 )
 
-// overflow holds the extra connections to a host whose sshd refuses sessions on the main one, because of a low
+// extraConnections holds the extra connections to a host whose sshd refuses sessions on the main one, because of a low
 // MaxSessions. They are reused, and end with the main connection.
-type overflow struct {
+type extraConnections struct {
 	// sessionEnded wakes the command that waits for a free session.
 	sessionEnded chan struct{}
-	// turn is held by the one command that is looking for a session. It guards the fields below.
-	turn    chan struct{}
-	masters []*master
-	// isUnshareable is set if sshd allows only the session that keeps a master open.
-	isUnshareable bool
+	// sessionSearchLock is held by the one command that is looking for a session. It guards the fields below.
+	sessionSearchLock chan struct{}
+	masters           []*master
+	// allowsOnlyMasterSession is set if sshd allows only the session that keeps a master open.
+	allowsOnlyMasterSession bool
 }
 
-func newOverflow() *overflow {
-	return &overflow{sessionEnded: make(chan struct{}, 1), turn: make(chan struct{}, 1)}
+func newExtraConnections() *extraConnections {
+	return &extraConnections{sessionEnded: make(chan struct{}, 1), sessionSearchLock: make(chan struct{}, 1)}
 }
 
-func (o *overflow) noteEndedSession() {
+func (o *extraConnections) noteEndedSession() {
 	select {
 	case o.sessionEnded <- struct{}{}:
 	default:
 	}
 }
 
-// launchBeyondLimit starts a command for which sshd has refused a session on the main connection. It uses a free
+// launchAfterSessionRefused starts a command for which sshd has refused a session on the main connection. It uses a free
 // session on any connection, and logs in again only if there is none.
-func (h *Host) launchBeyondLimit(ctx context.Context, main *master, c Command) (*Session, error) {
+func (h *Host) launchAfterSessionRefused(ctx context.Context, main *master, c Command) (*Session, error) {
 	o := main.overflow
-	release, err := Acquire(ctx, o.turn)
+	release, err := Acquire(ctx, o.sessionSearchLock)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	if o.isUnshareable {
+	if o.allowsOnlyMasterSession {
 		return h.launch(ctx, nil, c)
 	}
 	if s, err := h.launchOnFreeSession(ctx, main, c); s != nil || err != nil {
@@ -60,12 +60,12 @@ func (h *Host) launchBeyondLimit(ctx context.Context, main *master, c Command) (
 	}
 	extra, err := h.startMaster(ctx, 0, new(atomic.Bool))
 	if err != nil {
-		return nil, h.explainExtraLogin(err)
+		return nil, h.explainExtraConnectionError(err)
 	}
 	extra.overflow = o
 	s, err := h.launch(ctx, extra, c)
 	if err == nil && s.refused() {
-		o.isUnshareable = true
+		o.allowsOnlyMasterSession = true
 		extra.close()
 		return h.launch(ctx, nil, c)
 	}
@@ -81,8 +81,8 @@ func (h *Host) launchBeyondLimit(ctx context.Context, main *master, c Command) (
 // time.
 func (h *Host) launchOnFreeSession(ctx context.Context, main *master, c Command) (*Session, error) {
 	o := main.overflow
-	timeout := time.After(sessionWait)
-	for isLastTry := len(o.masters) < promptConnections; ; {
+	timeout := time.After(freeSessionWaitTimeout)
+	for isLastTry := len(o.masters) < maxImmediateExtraConnections; ; {
 		o.masters = slices.DeleteFunc(o.masters, func(m *master) bool { return !m.alive() })
 		for _, m := range slices.Concat(o.masters, []*master{main}) {
 			if s, err := h.launch(ctx, m, c); err != nil || !s.refused() {
@@ -102,9 +102,9 @@ func (h *Host) launchOnFreeSession(ctx context.Context, main *master, c Command)
 	}
 }
 
-// explainExtraLogin names the server's limits in the error of a connection that was needed beside a working one. It
+// explainExtraConnectionError names the server's limits in the error of a connection that was needed beside a working one. It
 // returns any other failure, such as a refused key, unchanged.
-func (h *Host) explainExtraLogin(err error) error {
+func (h *Host) explainExtraConnectionError(err error) error {
 	var failure *Error
 	isConnectionFailure := errors.Is(err, ErrUnreachable) || errors.Is(err, ErrSlow)
 	if !isConnectionFailure || !errors.As(err, &failure) {

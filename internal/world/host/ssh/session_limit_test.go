@@ -15,7 +15,7 @@ import (
 func hostWithSessionLimit(t *testing.T, maxSessions string) (*Host, server) {
 	t.Helper()
 	s := newSite(t, "MaxSessions "+maxSessions+"\n", "")
-	options := Options{SSHConfig: filepath.Join(filepath.Dir(s.dir), "config"), Describe: scripts.Describe}
+	options := Options{SSHConfig: filepath.Join(filepath.Dir(s.dir), "config"), Describe: scripts.NameForRunLog}
 	p, err := NewPool([]Target{{Name: "m1", Host: "gate"}}, options)
 	if err != nil {
 		t.Fatal(err)

@@ -41,7 +41,7 @@ func Fingerprints(keys []string) []string {
 			list = append(list, "SHA256:"+base64.RawStdEncoding.EncodeToString(sum[:]))
 		}
 	}
-	return lists.Set(list)
+	return lists.SortedUnique(list)
 }
 
 // sshMessages drops ssh's debug lines and leaves what a person would have seen.

@@ -15,9 +15,9 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// Subsystem is an ssh process with its own connection to a subsystem of a server, such as sftp. In and Out are the
+// SubsystemProcess is an ssh process with its own connection to a subsystem of a server, such as sftp. In and Out are the
 // subsystem's input and output. The server does not need to provide a shell.
-type Subsystem struct {
+type SubsystemProcess struct {
 	In  io.WriteCloser
 	Out io.Reader
 
@@ -30,16 +30,16 @@ type Subsystem struct {
 
 // StartSubsystem starts ssh for the named subsystem, with the same options as all other connections. It does not wait
 // for the login.
-func StartSubsystem(t Target, o Options, name string) (*Subsystem, error) {
+func StartSubsystem(t Target, o Options, name string) (*SubsystemProcess, error) {
 	if err := t.validate(); err != nil {
 		return nil, err
 	}
 	o.Program = cmp.Or(o.Program, "ssh")
 	pool := &Pool{o: o}
 	pool.defaultCiphers = pool.readDefaultCiphers
-	s := &Subsystem{host: newHost(pool, t, 0), stderrLog: newReadyLog(new(atomic.Bool)), exited: make(chan struct{})}
+	s := &SubsystemProcess{host: newHost(pool, t, 0), stderrLog: newReadyLog(new(atomic.Bool)), exited: make(chan struct{})}
 	args := s.host.connectionArgs(o.ConnectTimeout, "ControlMaster=no", "ControlPath=none", "LogLevel=DEBUG1")
-	args = slices.Concat([]string{"-s"}, s.host.cipherArgs(context.Background()), args, []string{name})
+	args = slices.Concat([]string{"-s"}, s.host.argsToPreferAESCipher(context.Background()), args, []string{name})
 	s.cmd = exec.Command(o.Program, args...)
 	detach(s.cmd)
 	s.cmd.WaitDelay = time.Second // A ProxyCommand may outlive ssh and keep stderr open.
@@ -70,7 +70,7 @@ func StartSubsystem(t Target, o Options, name string) (*Subsystem, error) {
 
 // Close closes the subsystem's input, and kills ssh if it does not exit within a second. It may be called more than
 // once.
-func (s *Subsystem) Close() {
+func (s *SubsystemProcess) Close() {
 	_ = s.In.Close()
 	select {
 	case <-s.exited:
@@ -82,7 +82,7 @@ func (s *Subsystem) Close() {
 }
 
 // Failure returns the classified error that ssh's log shows, and ssh's last message. Call it after Close.
-func (s *Subsystem) Failure() (failure *Error, message string) {
+func (s *SubsystemProcess) Failure() (failure *Error, message string) {
 	log := s.stderrLog.String()
 	return s.host.classify(context.Background(), log), words.LastLine(sshMessages(log))
 }
