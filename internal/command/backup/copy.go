@@ -23,12 +23,12 @@ type CopyOptions struct {
 
 // copiedBackup is the result of backup copy.
 type copiedBackup struct {
-	ID      string `json:"id"`
-	From    string `json:"from"`
-	To      string `json:"to"`
-	URL     string `json:"url"`
-	Objects int    `json:"objects"`
-	Bytes   int64  `json:"bytes"`
+	ID          string `json:"id"`
+	From        string `json:"from"`
+	To          string `json:"to"`
+	URL         string `json:"url"`
+	Objects     int    `json:"objects"`
+	StoredBytes int64  `json:"bytes"`
 	// IsReencrypted reports that the backup was encrypted again for the target. Otherwise the stored objects are
 	// identical.
 	IsReencrypted bool `json:"encrypted_anew"`
@@ -77,7 +77,7 @@ func (s *Commands) CopyBackup(ctx context.Context, opts CopyOptions, id string) 
 	}
 	fmt.Fprintf(s.Out, "Copied backup %s from repository %q to %q: %d files, %s, %s.\n", result.ID,
 		result.From, result.To,
-		result.Objects, words.Size(result.Bytes), encryption)
+		result.Objects, words.Size(result.StoredBytes), encryption)
 	return nil
 }
 
@@ -165,7 +165,7 @@ func (s *Commands) copyWithLock(
 		})
 		for _, o := range copied.Stored {
 			result.Objects++
-			result.Bytes += o.Size
+			result.StoredBytes += o.Size
 			result.IsReencrypted = result.IsReencrypted || !slices.Contains(b.Stored, o)
 		}
 		return err

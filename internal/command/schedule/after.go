@@ -78,7 +78,7 @@ func (s *Runner) wakeLeft(
 		p.Steps[i].ID = i + 1
 	}
 	p.Unmet, p.Summary = nil, "scale "+words.List(resting)+" back"
-	if progress, err = s.stages.ExecuteWithoutApproval(ctx, progress, p); err != nil {
+	if progress, err = s.stages.ExecuteForBackupRun(ctx, progress, p); err != nil {
 		return strings.ReplaceAll(err.Error(), "\n", "; "), progress, err
 	}
 	return "", progress, nil

@@ -79,7 +79,7 @@ func (s *Runner) backUpApplications(
 		return state.Backup{}, progress, planning.CheckBackupPlanned(p, block, true)
 	}
 	if err = planning.CheckNoStepNeedsReview(p); err == nil {
-		progress, err = s.stages.ExecuteWithoutApproval(ctx, progress, p)
+		progress, err = s.stages.ExecuteForBackupRun(ctx, progress, p)
 	}
 	if err != nil {
 		return state.Backup{}, progress, err

@@ -256,7 +256,7 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions, progress 
 	}
 	ctx = execution.WithProbeReuseIfHostsUnchanged(ctx, p)
 	if len(p.Steps) > 0 {
-		if progress, err = s.stages.ExecuteWithoutApproval(ctx, progress, p); err != nil {
+		if progress, err = s.stages.ExecuteForBackupRun(ctx, progress, p); err != nil {
 			return s.checkApplicationsAfterBackupRun(ctx, progress, locking.MarkRetryableIfOtherRunCaused(err))
 		}
 		for _, b := range progress.BackupsOfLastPlanRun().Made {

@@ -95,7 +95,7 @@ func (j *judge) noteUncheckedNodes(nodes []string) {
 		text := fmt.Sprintf("The volumes, files and images of %s were not checked, "+
 			"so it is not known whether a backup holds them.", words.Few(group.Names, maxListedNames))
 		cause := rootCause{unavailableNodeName: group.OnlyUnreachableNodeName}
-		if lists.Count(group.Names, j.isMisaddressed) == len(group.Names) {
+		if lists.Count(group.Names, j.hasExchangedAddress) == len(group.Names) {
 			cause = rootCause{addresses: true}
 		}
 		j.add(Finding{Severity: Note, Code: diag.NodeNotChecked, Text: text, Remedy: group.Remedy, follows: cause})

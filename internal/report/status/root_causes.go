@@ -20,7 +20,7 @@ type rootCause struct {
 
 // rootCauseOfFlaw returns what a flaw is a consequence of, or the zero value if the flaw needs its own remedy.
 func (j *judge) rootCauseOfFlaw(f verdict.Flaw) rootCause {
-	if isUnread := f.Kind == verdict.Missing || f.Kind == verdict.UncheckedNode; isUnread && j.isMisaddressed(f.Node) {
+	if isUnread := f.Kind == verdict.Missing || f.Kind == verdict.UncheckedNode; isUnread && j.hasExchangedAddress(f.Node) {
 		return rootCause{addresses: true}
 	}
 	if f.IsOfUnreachableHost {
@@ -39,7 +39,7 @@ func (j *judge) rootCauseOfFlaw(f verdict.Flaw) rootCause {
 	return rootCause{}
 }
 
-func (j *judge) isMisaddressed(node string) bool {
+func (j *judge) hasExchangedAddress(node string) bool {
 	return j.cluster.Membership.Node(node).IsMisaddressed()
 }
 

@@ -28,15 +28,17 @@ type SourceReader struct {
 	IsFile, HasIgnoredTarStream bool
 
 	folder          string
-	sharesPackCache bool // other Trees use the same pack cache, so Listing must keep it
+	sharesPackCache bool // other readers use the same pack cache, so Listing must keep it
 
-	listing                  []staging.Directory
-	knownSubtrees            map[string]staging.Subtree
-	firstPositionByFileID    map[changes.FileID]staging.Position
-	listingLenAtLastHardLink int // the length of the listing when the last file with hard links was added
+	listing               []staging.Directory
+	knownSubtrees         map[string]staging.Subtree
+	firstPositionByFileID map[changes.FileID]staging.Position
+	// listingLenAtLastHardLink is the number of directories that were listed when the last file with hard links was
+	// added. A directory that contains such a file gets no reusable Subtree.
+	listingLenAtLastHardLink int
 }
 
-// snapshotIndex holds the locations of all trees and data chunks. All Trees of one snapshot share it.
+// snapshotIndex holds the locations of all trees and data chunks. The readers of a snapshot share it.
 type snapshotIndex struct {
 	mu sync.Mutex // held while directories are read
 	snapshotComposer

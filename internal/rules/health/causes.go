@@ -247,14 +247,14 @@ func (j *judge) describeUnavailableNode(n *state.SwarmNode) (cause, remedy strin
 	case block.Availability == "active":
 		return cause, "To make the node active, as the configuration declares: requeen apply"
 	}
-	return cause, ActivateNodeRemedy(name)
+	return cause, ActivateDeclaredNodeRemedy(name)
 }
 
 // FinishMaintenanceRemedy is the remedy for a service that waits for a node in maintenance.
 const FinishMaintenanceRemedy = "To finish the maintenance: requeen apply"
 
-// ActivateNodeRemedy returns the remedy for a service that waits for a declared node which is drained or paused.
-func ActivateNodeRemedy(node string) string {
+// ActivateDeclaredNodeRemedy returns the remedy for a service that waits for a declared node which is drained or paused.
+func ActivateDeclaredNodeRemedy(node string) string {
 	return fmt.Sprintf(`Set availability = "active" in node %q, and then: requeen apply`, node)
 }
 

@@ -145,7 +145,7 @@ func sortByEpochThenNewest(versions []decodedRecord, epoch string) {
 
 // mergeLegacyLabels merges what older releases have written to the legacy labels into the record. If a host's copy was
 // selected, the swarm's record label is outdated, and so are the legacy labels. Only new pending checks are then taken
-// from them, and only if the labels were erased.
+// from them, and only if the swarm has lost its epoch label, as it does when another tool replaces its labels.
 func (r *currentRecord) mergeLegacyLabels(labels map[string]string, isEpochKnown bool) {
 	if r.copyNodeName != "" {
 		if !isEpochKnown {

@@ -168,7 +168,7 @@ func (p *Planner) reportServiceStaysDown(r forecast.Result) {
 		u.Remedy = fmt.Sprintf("Make %s active again. On a manager: docker node update --availability active %s",
 			r.NodeWithAllData.Name, p.Cluster.Membership.UniqueHostnameOrID(&r.NodeWithAllData.SwarmNode))
 		if r.NodeWithAllData.Declared != nil {
-			u.Remedy = health.ActivateNodeRemedy(r.NodeWithAllData.Name)
+			u.Remedy = health.ActivateDeclaredNodeRemedy(r.NodeWithAllData.Name)
 		}
 		if current := p.Cluster.Observed.NodeInMaintenance(); current != nil && current.NodeID == r.NodeWithAllData.ID {
 			u.Remedy = health.FinishMaintenanceRemedy

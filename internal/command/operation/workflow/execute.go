@@ -60,8 +60,8 @@ func (r *Runner) executeStepsAndBackupHooks(ctx context.Context, progress execut
 	return run
 }
 
-// ExecuteWithoutApproval is Execute for a plan that needs no approval.
-func (r *Runner) ExecuteWithoutApproval(ctx context.Context, progress execution.Progress, p *plan.Plan) (execution.Progress, error) {
+// ExecuteForBackupRun is Execute for the plan of a backup run, which needs no approval and installs no schedules.
+func (r *Runner) ExecuteForBackupRun(ctx context.Context, progress execution.Progress, p *plan.Plan) (execution.Progress, error) {
 	encoded, err := planning.Encode(p)
 	if err != nil {
 		return progress, err
