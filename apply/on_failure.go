@@ -39,7 +39,7 @@ type failurePolicy struct {
 	firstDeferredFailure        error    // firstDeferredFailure is the first failure that the run continued after. The run ends with it.
 	failedBackupBlockLabels     []string // failedBackupBlockLabels lists the labels of the blocks whose backups failed.
 	failedNodes                 []string // failedNodes lists the nodes that could not be brought back.
-	incompleteBackupBlockLabels []string // unmade becomes Result.Unmade.
+	incompleteBackupBlockLabels []string // incompleteBackupBlockLabels becomes Result.Unmade.
 
 	leavesRestartsToLaterPlan bool // leavesRestartsToLaterPlan is set if the run ends without restarting anything, and leaves that to a later plan.
 }

@@ -41,19 +41,19 @@ func (p *Process) ReleaseImages(ctx context.Context, node string, services []str
 	return p.ReleaseHolders(ctx, node, serviceHolders(services))
 }
 
-// StartHolders is ports.Holders'.
+// StartHolders is ports.PlaceholderContainers'.
 func (p *Process) StartHolders(_ context.Context, node string, h ports.PruneProtectionRequest) error {
 	return p.addHolders(node, h.Owner())
 }
 
-// ListHolders is ports.Holders'.
+// ListHolders is ports.PlaceholderContainers'.
 func (p *Process) ListHolders(_ context.Context, node string) ([]state.PlaceholderContainerOwner, error) {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
 	return slices.Clone(p.w.holders[node]), nil
 }
 
-// ReleaseHolders is ports.Holders'.
+// ReleaseHolders is ports.PlaceholderContainers'.
 func (p *Process) ReleaseHolders(_ context.Context, node string, owners []state.PlaceholderContainerOwner) error {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()

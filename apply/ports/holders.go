@@ -22,11 +22,11 @@ type PlaceholderContainers interface {
 
 // PruneProtectionRequest lists the volumes and images that a restore protects from a prune. No volume is created or changed for it.
 type PruneProtectionRequest struct {
-	RestoreID string // Restore is the ID of the restore, recovery or move.
+	RestoreID string // RestoreID is the ID of the restore, recovery or move.
 	// StoppedService or StoppedContainer is set instead of Restore for a workload that stays stopped after the run.
 	// The Volumes of such a service may have placeholders, and are held where a container uses them.
 	StoppedService, StoppedContainer string
-	// ContainerNames names standalone containers whose volumes are protected. If Images is set, their images are too.
+	// ContainerNames names standalone containers whose volumes are protected. If IncludesContainerImages is set, their images are too.
 	ContainerNames          []string
 	IncludesContainerImages bool
 	// IncludesAllTaskVolumes protects the volumes of the task containers of all services.

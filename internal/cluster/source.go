@@ -42,7 +42,7 @@ type Source struct {
 	Node, Volume, Path string
 	Image              *state.BackupImage
 	Dump               *schema.Dump
-	// File, Shared and Bytes are set only for a discovered source, as in applications.Source.
+	// IsFile, IsShared and Bytes are set only for a discovered source, as in applications.Source.
 	IsFile, IsShared        bool
 	Bytes                   int64
 	Layout                  *state.Layout
@@ -51,7 +51,7 @@ type Source struct {
 	// ReplacedAnonymousVolume is the anonymous volume of a service that is restored to this named volume. It is nil otherwise.
 	ReplacedAnonymousVolume *state.ServiceVolume
 
-	// Users and OwnedPaths describe whose data the source holds. They are empty if the backup block has no applications
+	// SourceUsers and OwnedPaths describe whose data the source holds. They are empty if the backup block has no applications
 	// block.
 	SourceUsers
 	OwnedPaths []state.OwnedPath

@@ -27,7 +27,7 @@ type barrierNode struct {
 	storeKeyPrefixes []string
 	hasAnnounced     bool
 	hasLeft          bool
-	votesByStoreKey  map[string][]bool // votes holds the node's vote in each call of Meet, by the key of an announced store.
+	votesByStoreKey  map[string][]bool // votesByStoreKey holds the node's vote in each call of Meet, by the key of an announced store.
 }
 
 // addParticipant adds a node, and must be called before any node starts reading. The node waits only for nodes with

@@ -31,7 +31,7 @@ type managerBackupTask struct {
 	*step.Task
 	runner *Runner
 
-	lastHostStatus       state.HostRun // status is the last observed state of the backup on its host.
+	lastHostStatus       state.HostRun // lastHostStatus is the last observed state of the backup on its host.
 	unitEndedSince       time.Time     // unitEndedSince is when the backup's systemd unit was first seen to have ended.
 	isEngineStartHandled bool          // isEngineStartHandled is set once StartEngine was called or found unnecessary.
 	isUnlockHandled      bool          // isUnlockHandled is set once Unlock was called or found unnecessary.

@@ -11,7 +11,7 @@ import (
 
 // lockRequirement describes one lock that a run needs, and when and why it needs the lock.
 type lockRequirement struct {
-	repositoryName string // repository is "" for the cluster lock.
+	repositoryName string // repositoryName is "" for the cluster lock.
 	optional       bool   // optional lets the run continue if the repository can't be used.
 	deadline       lockNeededBy
 	reason         lockReason
@@ -51,7 +51,7 @@ const (
 type lockDecisionInputs struct {
 	resumed, givenUp               bool
 	repositories                   []state.Repository // repositories are the declared repositories, as last observed.
-	repositoriesWithoutLockSupport map[string]bool    // unlockable names the repositories whose storage can't hold a lock.
+	repositoriesWithoutLockSupport map[string]bool    // repositoriesWithoutLockSupport names the repositories whose storage can't hold a lock.
 	// holdsClusterLock is set if the run holds the cluster lock, and clusterPending if it can't yet because no manager
 	// answers.
 	holdsClusterLock, isClusterLockPending bool

@@ -30,8 +30,8 @@ type Meter struct {
 	Estimated, Compressed bool // Estimated and Compressed are copied to ports.Overall.
 
 	mu                  sync.Mutex
-	expectedBytesByPart map[SourceTransferKey]int64 // sizes holds the expected bytes of each part.
-	unstartedParts      map[SourceTransferKey]bool  // waiting holds the parts whose transfer has not begun.
+	expectedBytesByPart map[SourceTransferKey]int64 // expectedBytesByPart holds the expected bytes of each part.
+	unstartedParts      map[SourceTransferKey]bool  // unstartedParts holds the parts whose transfer has not begun.
 	running             []*transfer
 	// finishedBytes is the size of the completed transfers, and transferredBytes counts the bytes that were actually
 	// transferred.
@@ -96,7 +96,7 @@ type transfer struct {
 	parts []SourceTransferKey
 
 	hasBegun           bool
-	accumulatedBytes   int64 // bytes is the sum of all increases of the count.
+	accumulatedBytes   int64 // accumulatedBytes is the sum of all increases of the count.
 	lastReportedBytes  int64 // lastReportedBytes is the most recent count.
 	measuredTotalBytes int64 // measuredTotalBytes replaces the expected size, unless it is 0.
 }

@@ -355,8 +355,8 @@ func punctuateUnlessCommand(text string) string {
 // missing.
 type IncompleteRestoreError struct {
 	error
-	WorkloadsNotRunning       []journal.Workload // Down lists the workloads that do not run. It is empty if only data is missing.
-	FailedReplicaServiceNames []string           // Members names the services that run but do not serve in their replicated stores.
+	WorkloadsNotRunning       []journal.Workload // WorkloadsNotRunning lists the workloads that do not run. It is empty if only data is missing.
+	FailedReplicaServiceNames []string           // FailedReplicaServiceNames names the services that run but do not serve in their replicated stores.
 }
 
 // WorkloadsDownOrDataMissingError returns the error for a finished restore after which a workload does not run or data is missing. It

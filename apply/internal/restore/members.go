@@ -27,7 +27,7 @@ import (
 type memberReplicationStatus struct {
 	state.Membership // Membership is the member's role at the time of the backup.
 	node             string
-	sourceIDs        []string // sources are the IDs of the member's data on its node.
+	sourceIDs        []string // sourceIDs are the IDs of the member's data on its node.
 	isRestored       bool     // isRestored is set if the plan restores this member.
 	current          database.Standing
 	err              error

@@ -336,9 +336,9 @@ func (b restoredSource) placementPriority() int {
 type restoredSource struct {
 	id                  string
 	host                *state.Host
-	volumeName          string     // volume is "" for a directory.
+	volumeName          string     // volumeName is "" for a directory.
 	originalNode        state.Home // originalNode is the node where the source was backed up, or "" if unknown.
-	stoppedServiceNames []string   // services were stopped for the restore.
+	stoppedServiceNames []string   // stoppedServiceNames were stopped for the restore.
 	// hasCopiesOnOtherNodes is set if the backup has sources of this name from several nodes.
 	hasCopiesOnOtherNodes bool
 	isDump                bool // isDump is set for a database dump, which belongs to no node.

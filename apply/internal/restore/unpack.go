@@ -38,7 +38,7 @@ type backgroundUnpack struct {
 	semaphore     chan struct{}        // semaphore limits the number of concurrent batches.
 	// isUnclaimedPrefetch is set if StartPrefetchToNewHosts began the transfers, and no step has needed them yet.
 	isUnclaimedPrefetch bool
-	transferredBytes    atomic.Int64 // bytes counts the bytes of all transfers.
+	transferredBytes    atomic.Int64 // transferredBytes counts the bytes of all transfers.
 	progressReportCount atomic.Int64 // progressReportCount counts the progress reports of all transfers.
 	cancels             []context.CancelFunc
 	workers             sync.WaitGroup

@@ -74,7 +74,7 @@ type Request struct {
 	// Drill is nil unless the plan has the steps of a drill.
 	Drill ports.Drill
 
-	journalWriteTestHook journal.Fault // fault is called around each journal write. Only tests set it.
+	journalWriteTestHook journal.Fault // journalWriteTestHook is called around each journal write. Only tests set it.
 }
 
 // ValidateAndDefault validates a request, and returns it with its defaults filled in.
@@ -129,7 +129,7 @@ type Result struct {
 	// Forced lists the services whose tasks the run has replaced, because the swarm had stopped restarting them.
 	Forced []string
 
-	checkStillRunningFunc func(context.Context) error // recheck implements CheckStillRunning. It is nil if the run waited for nothing.
+	checkStillRunningFunc func(context.Context) error // checkStillRunningFunc implements CheckStillRunning. It is nil if the run waited for nothing.
 }
 
 var (

@@ -31,7 +31,7 @@ type Run struct {
 	Progress *progress.Tracker
 	Result   Result
 
-	LatestObservation *state.State // Seen is the latest observation.
+	LatestObservation *state.State // LatestObservation is the latest observation.
 	LastKnownSwarm    *state.Swarm // LastKnownSwarm is the swarm from the latest observation in which a manager answered.
 	PendingChecks     *state.Owed  // PendingChecks holds the run's pending checks of applications, or nil if there are none.
 

@@ -145,7 +145,7 @@ func awaitPlaced(ctx context.Context, t *task) (string, error) {
 	return tally, t.services.RemoveTemporaryNodeConstraints(ctx, t.Step.Await.Services, t.EmitNote)
 }
 
-// guardPlacement is the guard of a step that needs an observation only for detectPlacementChange.
+// guardPlacement is the guard of a step that needs an observation only for detectOutdatedPlacementForecast.
 func guardPlacement(ctx context.Context, t *task) error {
 	if !t.IsFirstPlacementChange() {
 		return t.Locks.StillHolds(ctx)

@@ -125,7 +125,7 @@ type polledNodeChange struct {
 	actionName      string // actionName names the action in error messages, as in "Joining the swarm failed".
 	conditionFormat string // conditionFormat formats the awaited condition from the node's name.
 	guard           func(context.Context, *task) error
-	sendRequest     func(ports.Shaper, context.Context, ports.Shape) error // request requests the change.
+	sendRequest     func(ports.Shaper, context.Context, ports.Shape) error // sendRequest requests the change.
 	// isDone reports whether the change is complete.
 	isDone func(ports.Shaper, context.Context, ports.Shape) (bool, string, error)
 }

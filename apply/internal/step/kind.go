@@ -92,7 +92,7 @@ func (k Kind[T]) guardActAndWait(ctx context.Context, t *Task, own T) (string, e
 // ImplementationTable maps each combination of a step's purpose and kind to its implementation. The runners fill it.
 type ImplementationTable map[key]Implementation
 
-// Find returns the implementation of a step, or the zero Row if there is none.
+// Find returns the implementation of a step, or the zero Implementation if there is none.
 func (table ImplementationTable) Find(s plan.Step) Implementation {
 	purpose := s.Purpose()
 	if purpose == plan.ForBackup && s.Kind == plan.Archive && s.Live {
@@ -101,7 +101,7 @@ func (table ImplementationTable) Find(s plan.Step) Implementation {
 	return table[key{purpose, s.Kind}]
 }
 
-// Get returns the implementation of a kind for a purpose, or the zero Row if there is none.
+// Get returns the implementation of a kind for a purpose, or the zero Implementation if there is none.
 func (table ImplementationTable) Get(purpose plan.Purpose, kind plan.Kind) Implementation {
 	return table[key{purpose, kind}]
 }

@@ -13,7 +13,7 @@ import (
 
 // HostCopyLocation is the location of one host's copy of a service's volume or directory.
 type HostCopyLocation struct {
-	SourceID string // ID is the source's ID, such as "volume.pgdata".
+	SourceID string // SourceID is the source's ID, such as "volume.pgdata".
 	// Directory is the copy's path on the host. It is "" for a volume that is mounted only while a container uses it.
 	Directory string
 }

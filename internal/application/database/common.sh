@@ -2,14 +2,14 @@
 # the call of one function. Passwords stay in the environment of that script. A kind defines:
 #
 #   drill                    starts a server in the working directory and asks it something; see start_copy
-#   copy DIRECTORY SCRATCH   with a Tool: writes a tar archive, and at last requeen-whole to standard error
-#   snapshot ARGUMENT…       with a Snapshot or a SaverProcess: has the server write its data
+#   copy DIRECTORY SCRATCH   with a NativeBackupTool: writes a tar archive, and at last requeen-whole to standard error
+#   snapshot ARGUMENT…       with a Snapshot or a SaveOnlyProcessName: has the server write its data
 #   save MS ARGUMENT…        with a Snapshot: the same before a stop; it also blocks writes for MS milliseconds
 #   unblock, shut_down       with a Snapshot, and its arguments: ends that block, or the server
-#   survey DIRECTORY         with Omissions: prints "WORD NAME" for each, "link PATH<tab>TARGET" for links, and "libraries LIST"
+#   survey DIRECTORY         with PossibleCopyOmissions: prints "WORD NAME" for each, "link PATH<tab>TARGET" for links, and "libraries LIST"
 #   dump, restore            with SupportsDump: writes a dump of the running server, or feeds it with one
-#   member                   with SupportsReplication: prints what ParseMemberStatus reads; with a Snapshot it gets that one's arguments
-#   count LIMIT [DIRECTORY]  with a Server: prints what ParseCounts reads; with a Snapshot it gets that one's arguments
+#   member                   with SupportsReplication: prints what ParseReplicationStatus reads; with a Snapshot it gets that one's arguments
+#   count LIMIT [DIRECTORY]  with RecognitionRules: prints what ParseRowCounts reads; with a Snapshot it gets that one's arguments
 #
 # shellcheck disable=SC2034 # the kinds read the variables
 kind=$1

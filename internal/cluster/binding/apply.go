@@ -23,7 +23,7 @@ const (
 	DirectoryFound         EventKind = "found"       // the host has the recorded directory, or a new one with the same files
 	DirectoryLost          EventKind = "lost"        // the home's directory is missing, or has other files
 	UsedOutsideHome        EventKind = "used"        // a task runs on a copy that is not a home
-	UsedPossibleManualCopy EventKind = "used copy"   // like Used, but the files may have been copied from the home by hand
+	UsedPossibleManualCopy EventKind = "used copy"   // like UsedOutsideHome, but the files may have been copied from the home by hand
 	WrittenByService       EventKind = "written"     // the service has written to the copy between two observations
 	ChangedByUnknownWriter EventKind = "changed"     // an unknown program has written to the copy
 	AbandonedByService     EventKind = "abandoned"   // the service has left the copy without an operator's decision
@@ -36,7 +36,7 @@ const (
 const (
 	WritesReviewed         EventKind = "reviewed"  // all writes up to Event.At are accounted for
 	ServiceConfirmed       EventKind = "confirmed" // the service created at Event.At was seen with the recorded directories
-	RestoresApplied        EventKind = "followed"  // all restores up to Event.Restore are accounted for
+	RestoresApplied        EventKind = "followed"  // all restores up to Event.RestoreID are accounted for
 	SearchedForMirrors     EventKind = "surveyed"  // the hosts were first searched for copies that another program keeps
 	MirroredByOtherProgram EventKind = "mirrored"  // another program keeps copies of the directory
 )

@@ -7,7 +7,7 @@
 //   - Binding.Verdict reports what is wrong, and where the service should start.
 //
 // Restoring the swarm state or a service's definition never changes which copy is current. FromRecord and
-// Binding.Record convert between a binding and state.DataHome, which is its stored form.
+// Binding.ToRecord convert between a binding and state.DataHome, which is its stored form.
 //
 // The package must not read backups, hosts or the configuration. Package cluster turns those into an Observation.
 package binding

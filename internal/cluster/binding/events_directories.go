@@ -65,7 +65,7 @@ func (d *eventDeriver) homeDirectoryEvent(c Copy, n Node) Event {
 	return d.replacedDirectoryEvent(c, n)
 }
 
-// lostOrFoundEvent returns Lost if isLost is true. Otherwise it returns Found for a Missing copy, and no event for any
+// lostOrFoundEvent returns DirectoryLost if isLost is true. Otherwise it returns DirectoryFound for a Missing copy, and no event for any
 // other.
 func lostOrFoundEvent(c Copy, isLost bool, fault state.DirectoryFault) Event {
 	switch {

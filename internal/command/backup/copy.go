@@ -15,7 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// CopyOptions are the options of CopyBackup. Exactly one of To and ToURL must be set.
+// CopyOptions are the options of CopyBackup. Exactly one of ToRepositoryName and ToURL must be set.
 type CopyOptions struct {
 	FromRepositoryName, ToRepositoryName string // the names of declared repositories
 	ToURL                                string

@@ -79,7 +79,7 @@ type Runner struct {
 
 	// MergeCountsAsApproval is set by -approval=merge, with which a merge needs no reviewer.
 	MergeCountsAsApproval bool
-	// ManualRunRequestText and Digest are the inputs of a manual run, as the user has typed them.
+	// ManualRunRequestText and ManualRunDigestText are the inputs of a manual run, as the user has typed them.
 	ManualRunRequestText, ManualRunDigestText string
 
 	Log   io.Writer

@@ -61,7 +61,7 @@ func readKeyFromEnvOrFile(getenv func(string) string, variable string) (string, 
 	return strings.TrimSpace(strings.ReplaceAll(key, "\r\n", "\n")), nil
 }
 
-// KeyFiles holds the paths of the files that Secrets.Write has created.
+// KeyFiles holds the paths of the files that Secrets.WriteKeysAndSSHConfig has created.
 type KeyFiles struct {
 	SSHConfigPath string
 	// IdentityPath is "" if the job has no identity for decrypting backups.

@@ -74,7 +74,7 @@ func (c *cutOverRun) workloadsToCompareWithBackup(m *state.Move) []document.Comp
 		return nil
 	}
 	// This machine may not have the unlock key for the backup of an auto-locked swarm.
-	needsUnlockKey := c.moveRecordSwarmView.lastObservation().Swarm != nil && c.moveRecordSwarmView.lastObservation().Swarm.Autolock //
+	needsUnlockKey := c.moveRecordSwarmView.lastObservation().Swarm != nil && c.moveRecordSwarmView.lastObservation().Swarm.Autolock
 	moved := document.Comparison{Repository: block.Repository, Backup: m.Backup}
 	for _, s := range lists.Filter(m.Services, func(s state.MovedService) bool { return s.Ran && !needsUnlockKey }) {
 		moved.Services = append(moved.Services, s.Name)

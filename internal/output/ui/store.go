@@ -59,7 +59,7 @@ type DirectoryEntry struct {
 	Modified       time.Time
 }
 
-// FileSearchQuery is a search of the backups for the file names that contain Text, or for one exact Path.
+// FileSearchQuery is a search of the backups for the file names that contain NameSubstring, or for one exact ExactPath.
 type FileSearchQuery struct {
 	SourceIDs                []string // the IDs of the sources to search
 	NameSubstring, ExactPath string
@@ -71,7 +71,7 @@ type SearchResult struct {
 	UnsearchableSources []string // the sources that can't be searched, because they are stored as streams
 }
 
-// FileVersion is one version of a file, identified by its size and modification time. Name is the file's path, and Place is
+// FileVersion is one version of a file, identified by its size and modification time. Name is the file's path, and BackupPath is
 // in the last backup that holds the version.
 type FileVersion struct {
 	DirectoryEntry

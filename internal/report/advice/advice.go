@@ -18,7 +18,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// maxPlannedCommands limits how many distinct commands one Checker plans, because planning a large swarm takes time.
+// maxPlannedCommands limits how many distinct commands one RestoreCommandChecker plans, because planning a large swarm takes time.
 const maxPlannedCommands = 50
 
 // RestoreCommandChecker verifies that the planner would accept the restore commands in messages, given one configuration and one
@@ -35,7 +35,7 @@ type RestoreCommandChecker struct {
 	refusalByRequest map[string]*plan.Unmet // caches the planner's refusal of each request; nil means that the request is accepted
 }
 
-// NewCheckerForNow returns a Checker for commands that the user would type right away. The observation must include the hosts'
+// NewCheckerForNow returns a RestoreCommandChecker for commands that the user would type right away. The observation must include the hosts'
 // storage. Only the input's Config, State and Now are used.
 func NewCheckerForNow(in plan.Input) *RestoreCommandChecker {
 	return &RestoreCommandChecker{
@@ -47,7 +47,7 @@ func NewCheckerForNow(in plan.Input) *RestoreCommandChecker {
 	}
 }
 
-// NewCheckerForAfterRun returns a Checker for commands that the user would type after a run. That Checker replaces only
+// NewCheckerForAfterRun returns a RestoreCommandChecker for commands that the user would type after a run. That RestoreCommandChecker replaces only
 // the commands that the backups or the configuration rule out, whatever happens to the swarm.
 func NewCheckerForAfterRun(in plan.Input) *RestoreCommandChecker {
 	c := NewCheckerForNow(in)

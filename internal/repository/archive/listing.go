@@ -17,7 +17,7 @@ type TarValidator struct {
 	err     error
 }
 
-// NewTarValidator returns a Listing of the archive that is read from src. If src is nil, the archive must be passed to Write
+// NewTarValidator returns a TarValidator of the archive that is read from src. If src is nil, the archive must be passed to Write
 // instead.
 func NewTarValidator(src io.Reader) *TarValidator { return NewTarValidatorWithVisitor(src, nil) }
 
@@ -58,7 +58,7 @@ func (l *TarValidator) Abort() {
 	<-l.done
 }
 
-// Write passes the next bytes of the archive to the tar parser. It is for a Listing without a source reader.
+// Write passes the next bytes of the archive to the tar parser. It is for a TarValidator without a source reader.
 func (l *TarValidator) Write(p []byte) (int, error) {
 	l.bytes += int64(len(p))
 	return l.pipe.Write(p)

@@ -41,7 +41,7 @@ type Composition struct {
 	Host    string
 	Time    time.Time
 	Folders []ComposedFolder
-	// ChangedFilesSnapshotID is the ID of the snapshot that holds the copies of changed files to which Folder.Changes
+	// ChangedFilesSnapshotID is the ID of the snapshot that holds the copies of changed files to which Folder.OverridingEntries
 	// refer, or "" if there is none. A copy whose name has no directory is in ChangedFilesDir.
 	ChangedFilesSnapshotID string
 }

@@ -88,7 +88,7 @@ func (t *SourceReader) locateChunk(id staging.ChunkID) (blobLocation, error) {
 	return blobLocation{at.packID, indexBlob{name, "data", int64(at.offset), int64(at.length), int64(at.uncompressed)}}, nil
 }
 
-// ForFolder returns the Tree of another folder in the same snapshot, without reading the index again.
+// ForFolder returns the SourceReader of another folder in the same snapshot, without reading the index again.
 func (t *SourceReader) ForFolder(folder string) *SourceReader {
 	return &SourceReader{snapshotIndex: t.snapshotIndex, folder: folder, sharesPackCache: true}
 }

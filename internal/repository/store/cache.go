@@ -47,7 +47,7 @@ type cachedListing struct {
 }
 
 // WithCache wraps a bucket's store in a cache that keeps copies of small objects in dir. It returns s itself if dir is ""
-// or if s is a Directory.
+// or if s is a FileSystemStore.
 func WithCache(s Store, dir string) Store {
 	if _, isDirectory := As[FileSystemStore](s); isDirectory || dir == "" {
 		return s

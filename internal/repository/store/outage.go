@@ -46,7 +46,7 @@ func (o *OutageTracker) WrapWithRetries(s Store) Store {
 	return retryingStore{s, o}
 }
 
-// OutageTrackerOf returns the Outage that wraps s, or nil if there is none.
+// OutageTrackerOf returns the OutageTracker that wraps s, or nil if there is none.
 func OutageTrackerOf(s Store) *OutageTracker {
 	w, _ := withoutCache(s).(retryingStore)
 	return w.outage

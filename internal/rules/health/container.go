@@ -74,7 +74,7 @@ func (j *judge) pendingContainerFinding(debt *state.Debt) Finding {
 }
 
 // containerState returns the state of the container that a pending check is for. It prefers the state in
-// Expected.Containers, and falls back to the host's list of containers.
+// Expected.ContainerStatesByID, and falls back to the host's list of containers.
 func (j *judge) containerState(debt *state.Debt) state.ContainerState {
 	if s, isAnswered := j.ContainerStatesByID[debt.ID()]; isAnswered {
 		return s
@@ -103,7 +103,7 @@ func (j *judge) containerState(debt *state.Debt) state.ContainerState {
 }
 
 // QueryPendingContainerStates returns the states of the containers that have pending checks, keyed by ID, for use as
-// Expected.Containers. It calls ask once per node. If ask fails, that node's containers are reported as unknown.
+// Expected.ContainerStatesByID. It calls ask once per node. If ask fails, that node's containers are reported as unknown.
 func QueryPendingContainerStates(
 	debts []state.Debt, ask func(node string, names []string) (map[string]state.ContainerState, error),
 ) map[string]state.ContainerState {

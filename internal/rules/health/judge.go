@@ -11,7 +11,7 @@ import (
 
 // Expected holds what the configuration, the backups and earlier runs require of the services and containers.
 type Expected struct {
-	// DeclaredNodesByID maps swarm node IDs to their node blocks. If Nodes is nil, every node's current availability counts as
+	// DeclaredNodesByID maps swarm node IDs to their node blocks. If DeclaredNodesByID is nil, every node's current availability counts as
 	// declared.
 	DeclaredNodesByID map[string]DeclaredNode
 	// ReplacementNameByLostID maps the ID of each lost node to the name of the empty host that will replace it.

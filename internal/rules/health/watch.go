@@ -35,7 +35,7 @@ type Clock interface {
 }
 
 // PollUntilSteady calls round until it reports steady findings or an error, or until the deadline has passed, which is no error.
-// Rounds are at least pause apart. After a slow round Poll waits longer, because the starting tasks need the CPU.
+// Rounds are at least pause apart. After a slow round PollUntilSteady waits longer, because the starting tasks need the CPU.
 func PollUntilSteady(
 	ctx context.Context, clock Clock, deadline time.Time, pause time.Duration, round func() (isSteady bool, err error),
 ) error {

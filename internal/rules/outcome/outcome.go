@@ -62,7 +62,7 @@ const (
 // FailureKind classifies the reasons why an apply fails.
 type FailureKind int
 
-// These are the values of Kind, in order of precedence. An apply reports the first one that applies as its error.
+// These are the values of FailureKind, in order of precedence. An apply reports the first one that applies as its error.
 const (
 	None FailureKind = iota
 	FailedRun

@@ -50,7 +50,7 @@ func (n BackupRunResult) ShouldSendHeartbeat() bool {
 
 // History is the notification state that each run of a backup block stores on its machine for the next run.
 type History struct {
-	// Troubles holds the problems that have been reported and still exist, keyed by the values of Flaw.Keys.
+	// Troubles holds the problems that have been reported and still exist, keyed by the values of Flaw.StableKeys.
 	Troubles map[string]Trouble `json:"troubles,omitempty"`
 	// Trouble is set after a run with problems by older releases, which do not have Troubles.
 	Trouble string `json:"trouble,omitempty"`

@@ -11,7 +11,7 @@ import (
 // WithFault lets a test interrupt or break the writes of a run's journal.
 var WithFault func(apply.Request, journal.Fault) apply.Request
 
-// SetUp is for TestMain. It takes runstate.WithFault, which only the packages below apply can import, and lets
+// SetUp is for TestMain. It takes runstate.WithJournalWriteTestHook, which only the packages below apply can import, and lets
 // the tests' thousands of journals not wait for the disk.
 func SetUp(withFault func(apply.Request, journal.Fault) apply.Request) {
 	WithFault = withFault

@@ -111,9 +111,9 @@ func sendStdin(to types.HijackedResponse, input io.Reader) error {
 // ContainerLaunchInfo describes how a container was started. Command and Env may hold passwords.
 type ContainerLaunchInfo struct {
 	User
-	ImageID      string // Image is the image's ID.
+	ImageID      string // ImageID is the image's ID.
 	Command, Env []string
-	HostPID      int // PID is the main process's ID on the host.
+	HostPID      int // HostPID is the main process's ID on the host.
 }
 
 // InspectLaunchInfo returns the name, image, command, environment and process ID of a container.

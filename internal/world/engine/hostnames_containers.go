@@ -37,7 +37,7 @@ func writableContainerMounts(one container.InspectResponse, volumes map[string]s
 	}))
 }
 
-// MatchRecreationHostnamesToData sets the Hostname of each Recreation whose data are stored under the hostname that
+// MatchRecreationHostnamesToData sets the Hostname of each ContainerRecreation whose data are stored under the hostname that
 // Docker generated for the original container.
 func (c *Client) MatchRecreationHostnamesToData(ctx context.Context, list []ContainerRecreation) error {
 	former := make([]container.Config, len(list))

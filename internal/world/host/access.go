@@ -19,7 +19,7 @@ import (
 
 // ScheduleAccessGuard identifies a schedule whose SSH access is to be changed, and holds the values that the host checks first.
 type ScheduleAccessGuard struct {
-	// ClusterLabel and Backup are the labels of the schedule's cluster and backup blocks.
+	// ClusterLabel and BackupLabel are the labels of the schedule's cluster and backup blocks.
 	ClusterLabel, BackupLabel string
 	// ExpectedMachineID is the machine ID that the host must have.
 	ExpectedMachineID string

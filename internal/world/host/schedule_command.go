@@ -16,7 +16,7 @@ import (
 
 // ScheduleCommand describes a requeen command to run in the same environment as an installed schedule's runs.
 type ScheduleCommand struct {
-	// ClusterLabel and Backup are the labels of the schedule's cluster and backup blocks.
+	// ClusterLabel and BackupLabel are the labels of the schedule's cluster and backup blocks.
 	ClusterLabel, BackupLabel string
 	// Args are the arguments after "requeen". The host adds -on, -given, -journal and -export, as for "backup run". The
 	// arguments must contain no secret.

@@ -19,7 +19,7 @@ const inMemoryDatabaseSaveTimeout = 3 * time.Minute
 // InMemoryDatabaseServer controls a running database server that keeps its data in memory, such as Redis, so that the server can
 // be stopped without losing writes.
 type InMemoryDatabaseServer struct {
-	WorkloadName string // Name is the name of the server's service or container.
+	WorkloadName string // WorkloadName is the name of the server's service or container.
 
 	reader               *Reader
 	node                 string

@@ -18,7 +18,7 @@ import (
 // dataLocation is the location of a volume's or directory's files on a host.
 type dataLocation struct {
 	path           string
-	temporaryMount host.MountedVolume // mounted is set while a temporary container keeps the volume mounted at path.
+	temporaryMount host.MountedVolume // temporaryMount is set while a temporary container keeps the volume mounted at path.
 
 	// The following fields are set if the source's databases are copied separately.
 

@@ -19,13 +19,13 @@ func (b *HeadBuffer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// TailBuffer is a writer that keeps only the last Max bytes that were written to it, in Kept.
+// TailBuffer is a writer that keeps only the last MaxBytes bytes that were written to it, in Kept.
 type TailBuffer struct {
 	MaxBytes int
 	Kept     []byte
 }
 
-// Write appends p, and discards all but the last Max bytes. It never fails.
+// Write appends p, and discards all but the last MaxBytes bytes. It never fails.
 func (t *TailBuffer) Write(p []byte) (int, error) {
 	t.Kept = append(t.Kept, p[max(0, len(p)-t.MaxBytes):]...)
 	t.Kept = t.Kept[max(0, len(t.Kept)-t.MaxBytes):]

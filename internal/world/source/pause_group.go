@@ -70,7 +70,7 @@ func (b *snapshotBatch) makeCopiesConsistent(ctx context.Context, done []*batchI
 // point in time.
 type pauseGroup struct {
 	*snapshotBatch
-	remainingItems []*batchItem // items lists the sources that have not failed, and can still be made consistent.
+	remainingItems []*batchItem // remainingItems lists the sources that have not failed, and can still be made consistent.
 	// itemsStillChanging lists the items in which the most recent comparison found new changes.
 	itemsStillChanging      []*batchItem
 	writerNameByContainerID map[string]string // writerNameByContainerID maps the IDs of the writing containers to their names.

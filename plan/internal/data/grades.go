@@ -46,7 +46,7 @@ func (p *Planner) warnOfDatabaseOmissions(r Restore, held state.BackupData) {
 	}
 }
 
-// remedyByOmissionWord maps the Word of each database.Omission to the advice for it.
+// remedyByOmissionWord maps the Word of each database.OmittedDataCategory to the advice for it.
 var remedyByOmissionWord = map[string]string{
 	"unlogged": "Fill those tables again. To keep such rows in future backups, use ALTER TABLE … SET LOGGED, " +
 		"or add a database block.",

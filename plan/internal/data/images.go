@@ -27,7 +27,7 @@ type ImageLoad struct {
 	// WaitingServices lists the services that can't start until the image is loaded.
 	WaitingServices []string
 	OnlyIfMissing   bool // OnlyIfMissing is set if the image was not requested, and is only loaded where it is missing.
-	// Tag, if set, is the local tag that the image gets instead of its own. The waiting services are pinned to it.
+	// ReplacementLocalTag, if set, is the local tag that the image gets instead of its own. The waiting services are pinned to it.
 	ReplacementLocalTag string
 }
 

@@ -19,7 +19,7 @@ type HostReplacement struct {
 	Cluster schema.Cluster
 	OldNode state.BackupNode
 	NewHost *state.Host
-	// AllRestoredServices and Containers list everything that is restored, on any node.
+	// AllRestoredServices and AllRestoredContainers list everything that is restored, on any node.
 	AllRestoredServices     []state.Application
 	AllRestoredContainers   []state.BackupContainer
 	NeedsFileOwnershipCheck bool // NeedsFileOwnershipCheck is set if files are restored to the host, and their ownership has not been compared yet.

@@ -28,7 +28,7 @@ type Options struct {
 	// ConfigDir is the configuration's directory.
 	ConfigDir string
 	// ArchiveURL is the URL of the archive that jobs install. If it is "", the pinned archive stays. Without one, the
-	// release of Version is pinned.
+	// release of RunningVersion is pinned.
 	ArchiveURL string
 	// RunningVersion is the version of the running requeen.
 	RunningVersion string

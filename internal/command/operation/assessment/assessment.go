@@ -139,7 +139,7 @@ func ErrorIfBackupSuspect(b *state.Backup) error {
 		Detail: strings.Join(b.Suspect, "; ") + ". It does not count as a recent backup.", Remedy: row.Remedy}
 }
 
-// adviceCheckerCache holds the advice.Checker of the last verdict, so that the next one does not plan the same restores again.
+// adviceCheckerCache holds the advice.RestoreCommandChecker of the last verdict, so that the next one does not plan the same restores again.
 type adviceCheckerCache struct {
 	mu   sync.Mutex
 	key  checkerKey

@@ -88,12 +88,12 @@ type Run struct {
 	EndedBeforePlanFileConfirmed bool
 	// UnrecordedPendingChecks lists the pending checks that the state record does not have yet.
 	UnrecordedPendingChecks []state.Owed
-	// PartsRestoredFromLatest and Reverted list the parts that the run has restored: from the backup that a recovery would use, and from
+	// PartsRestoredFromLatest and PartsRestoredFromOlderBackup list the parts that the run has restored: from the backup that a recovery would use, and from
 	// an older one.
 	PartsRestoredFromLatest, PartsRestoredFromOlderBackup []string
 
-	// ContainerHostnameTasks and Tasks are what the user has to do afterwards. ContainerHostnameTasks concern the container hostnames
-	// under which restored data is stored, and Tasks everything else.
+	// ContainerHostnameTasks and UserTasks are what the user has to do afterwards. ContainerHostnameTasks concern the container hostnames
+	// under which restored data is stored, and UserTasks everything else.
 	ContainerHostnameTasks, UserTasks []plan.Hazard
 	// HasPrintedBackupVerdict reports that a verdict on the run's backups was printed. AtRiskApplications lists the applications that it has found
 	// at risk or unprotected.

@@ -1,6 +1,6 @@
 // Package interrupt decides what Ctrl-C and SIGTERM do to a command that runs a plan.
 //
-// While steps run, Handler.Watch catches the signals:
+// While steps run, Handler.WatchSignalsDuringRun catches the signals:
 //
 //  1. The first signal closes a channel that package apply watches. It finishes the current step, and runs only those
 //     that must follow, such as the start of a manager that it has stopped. It leaves the journal open, and returns

@@ -144,7 +144,7 @@ func (c *VanishedBackupDetector) AddNewlyStoredBackup(name string, b *state.Back
 	}
 }
 
-// SaveOptions are the options of Census.Save.
+// SaveOptions are the options of VanishedBackupDetector.SaveListsAndNoteLosses.
 type SaveOptions struct {
 	// AcceptsVanishedBackups notes the vanished backups as removed on purpose, which ends their alarm.
 	AcceptsVanishedBackups bool

@@ -113,7 +113,7 @@ func (y *Year) changes(night int, at time.Time) (list []changes.Entry) {
 	return list
 }
 
-// commit stores a backup of a snapshot. Unlike Incremental.PutAhead it does not check all trees again.
+// commit stores a backup of a snapshot. Unlike Incremental.PutUncommittedSnapshot it does not check all trees again.
 func commit(ctx context.Context, repo *repository.Repository, password string, s state.Snapshot, at time.Time) error {
 	var small bytes.Buffer
 	if err := archive.WriteTar(&small, []archive.File{{Name: "password", Data: []byte(password), Mode: 0o600}}); err != nil {

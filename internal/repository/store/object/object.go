@@ -328,7 +328,7 @@ func ParseLocation(o store.Options) BucketLocation {
 	return p
 }
 
-// TakeParameter returns the value of a URL parameter and removes the parameter from Query, to mark it as handled.
+// TakeParameter returns the value of a URL parameter and removes the parameter from UnconsumedQuery, to mark it as handled.
 func (p BucketLocation) TakeParameter(name string) string {
 	value := p.UnconsumedQuery.Get(name)
 	p.UnconsumedQuery.Del(name)

@@ -35,7 +35,7 @@ func (scaler *Scaler) protectFromPrune(ctx context.Context, node string, workloa
 }
 
 // StartHolders starts idle containers on a node that keep the volumes and images in h in use, so that a prune does not
-// delete them. It implements ports.Holders.
+// delete them. It implements ports.PlaceholderContainers.
 func (scaler *Scaler) StartHolders(ctx context.Context, node string, h ports.PruneProtectionRequest) error {
 	return scaler.protectFromPrune(ctx, node, len(h.ContainerNames)+len(h.LoadedImages), engine.PruneProtection{
 		Owner: h.Owner(), ContainerNames: h.ContainerNames, IncludesContainerImages: h.IncludesContainerImages,
@@ -44,13 +44,13 @@ func (scaler *Scaler) StartHolders(ctx context.Context, node string, h ports.Pru
 }
 
 // ListHolders returns the services and restores whose images or volumes a holder container protects from pruning on a
-// node. It implements ports.Holders.
+// node. It implements ports.PlaceholderContainers.
 func (scaler *Scaler) ListHolders(ctx context.Context, node string) ([]state.PlaceholderContainerOwner, error) {
 	return reach.QueryEngine(ctx, scaler.Reach, node, reach.EngineCallTimeout, (*engine.Client).PruneProtectionOwners)
 }
 
 // ReleaseHolders removes the holder containers of the given services or restores from a node, which ends their
-// protection from pruning. It implements ports.Holders.
+// protection from pruning. It implements ports.PlaceholderContainers.
 func (scaler *Scaler) ReleaseHolders(ctx context.Context, node string, owners []state.PlaceholderContainerOwner) error {
 	return scaler.Reach.OnEngineFor(ctx, node, holderContainersTimeout(len(owners)),
 		func(ctx context.Context, c *engine.Client) error { return c.ReleasePruneProtection(ctx, owners) })

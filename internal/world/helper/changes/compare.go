@@ -284,7 +284,7 @@ func FreeBytes(dir string) int64 {
 	return int64(st.Bavail) * int64(st.Bsize) //nolint:unconvert // its type differs between systems
 }
 
-// CopiedOrStaleEntries returns the changed entries with their copies. If any copy is missing, Changes instead returns every changed
+// CopiedOrStaleEntries returns the changed entries with their copies. If any copy is missing, CopiedOrStaleEntries instead returns every changed
 // regular file with IsStale set.
 func (t *ChangeTracker) CopiedOrStaleEntries() (list []Entry) {
 	if t.allChangesCopied {

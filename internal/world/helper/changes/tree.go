@@ -69,7 +69,7 @@ type ChangeTracker struct {
 	timestampResolution time.Duration
 
 	mu                sync.Mutex
-	baselineByDirPath map[string]*directoryBaseline // baseline maps each directory's relative path to its original state.
+	baselineByDirPath map[string]*directoryBaseline // baselineByDirPath maps each directory's relative path to its original state.
 
 	// changedEntries holds the entries that differed from the baseline at the last walk.
 	changedEntries map[string]*changedEntry

@@ -142,7 +142,7 @@ func (s AdvanceCopies) remove(c Copy) error {
 // ones. An assigned copy counts as empty until Finish, and its Place.Bytes is the amount by which the copy will grow.
 // Copies that could not be renamed into their targets are left out.
 //
-// isLast reports that the applications are stopped, so Prepare saves time: it measures no copy, and rebuilds none
+// isLast reports that the applications are stopped, so AssignOutdatedToAttempt saves time: it measures no copy, and rebuilds none
 // merely to get a listing.
 func (s AdvanceCopies) AssignOutdatedToAttempt(attempt string, requests []Copy, isLast bool) (prepared []Copy, _ error) {
 	needed := map[string]int64{}

@@ -36,7 +36,7 @@ var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 // proxy is the local HTTP handler that answers restic's read requests, with data from requeen or directly from the
 // storage.
 type proxy struct {
-	resticAuthPassword string // secret is restic's password for the proxy, which keeps the host's other users out.
+	resticAuthPassword string // resticAuthPassword is restic's password for the proxy, which keeps the host's other users out.
 	requeenTransport   *http.Transport
 	storageTransport   *http.Transport
 	storageTLSOnce     sync.Once // storageTLSOnce sets up TLS for the storage before the first request.
