@@ -7,7 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/rules/verdict"
 )
 
-// recordUnreadableSourcesAsGaps sets Plan.BackupGaps to the sources that the plan's backups should hold, but that no step can read.
+// recordUnreadableSourcesAsGaps sets Plan.BackupGaps to the sources that the plan's backups should hold, but that no
+// step can read.
 func (p *planner) recordUnreadableSourcesAsGaps() {
 	stores := lists.Filter(p.Plan.Steps, func(s Step) bool { return s.Kind == Verify })
 	if len(stores) == 0 || p.Plan.Recovery != nil || !p.Cluster.Quorum.IsSwarmUsable() {

@@ -29,8 +29,9 @@ type planner struct {
 	moves     *shape.Mover
 	schedules *schedule.Planner
 
-	restraints             shape.NodeChangePrecautions
-	unexpandedRestoreFlags []string // unexpandedRestoreFlags holds the flags of the requested restore, before their values are expanded.
+	restraints shape.NodeChangePrecautions
+	// unexpandedRestoreFlags holds the flags of the requested restore, before their values are expanded.
+	unexpandedRestoreFlags []string
 	// invariantSim and pictureSim are two simulations of the cluster before the first step. One checks the plan's
 	// invariants, and the other draws Plan.Picture.
 	invariantSim, pictureSim *simulation.Simulation
@@ -91,7 +92,8 @@ func (p *planner) runPhases(phases []phase) error {
 var stepKindsNeedingDockerAPI = []Kind{Retain, Init, Join, Leave, Unlock, RestoreVolume, LoadImage, MakeMounts,
 	StopContainers, RestoreContainers}
 
-// nodesMissingRequiredHelperBinary returns the nodes whose Docker API a step needs, but can't reach without requeen's helper program.
+// nodesMissingRequiredHelperBinary returns the nodes whose Docker API a step needs, but can't reach without requeen's
+// helper program.
 func (p *planner) nodesMissingRequiredHelperBinary() (nodes []*cluster.Node) {
 	for _, s := range p.Plan.Steps {
 		if !slices.Contains(stepKindsNeedingDockerAPI, s.Kind) {
@@ -127,8 +129,8 @@ func (p *planner) addHazardsAndSummary() {
 		p.backups.SettingsComparer.ReducedProtectionSummary()
 }
 
-// checkInvariantsAndSetPicture simulates the steps, and returns an error if one breaks an invariant. Otherwise it sets Plan.Picture,
-// which shows the cluster after each step.
+// checkInvariantsAndSetPicture simulates the steps, and returns an error if one breaks an invariant. Otherwise it sets
+// Plan.Picture, which shows the cluster after each step.
 func (p *planner) checkInvariantsAndSetPicture() error {
 	if err := simulation.Check(p.invariantSim, p.Plan, p.Cluster); err != nil {
 		return err

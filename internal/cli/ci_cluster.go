@@ -94,8 +94,8 @@ func (c *ciCluster) CheckFormat(ctx context.Context) ci.Result {
 	return result
 }
 
-// CheckDriftAndStatus fails if the swarm has drifted from the configuration, or if requeen status fails. The drift check ignores due
-// backups and leaves them to status, because any new volume makes a backup due.
+// CheckDriftAndStatus fails if the swarm has drifted from the configuration, or if requeen status fails. The drift
+// check ignores due backups and leaves them to status, because any new volume makes a backup due.
 func (c *ciCluster) CheckDriftAndStatus(ctx context.Context) ci.Result {
 	drift := c.runAndCaptureOutput(c.parent.Out, func(a *app) error {
 		return a.operations.Plan(ctx, operation.PlanOptions{RefreshOnly: true, DetailedExitCode: true,
@@ -163,7 +163,8 @@ func configurationFilePaths(cfg *schema.Config) []string {
 func (c *ciCluster) Apply(ctx context.Context, reviewed review.Effects) ci.Result {
 	c.planFileApproval.EarlierReviewedEffects = &reviewed
 	return c.runAndCaptureOutput(c.parent.Out, func(a *app) error {
-		return a.keepSummaryForFinalReport(a.operations.ApplyFile(context.WithoutCancel(ctx), c.planFileApproval, observation.Knowledge{},
+		return a.keepSummaryForFinalReport(a.operations.ApplyFile(context.WithoutCancel(ctx),
+			c.planFileApproval, observation.Knowledge{},
 			c.planFilePath))
 	})
 }

@@ -101,7 +101,8 @@ restore does not fail because it postpones a backup or a change to a node.`,
 	a.addVerboseFlag(cmd)
 	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false,
 		"without FILE: skip the confirmation (does not approve destructive steps)")
-	cmd.Flags().StringVar(&opts.ApprovedPlanDigest, "digest", "", "run only the plan with this `DIGEST`, and approve all of its steps")
+	cmd.Flags().StringVar(&opts.ApprovedPlanDigest, "digest", "",
+		"run only the plan with this `DIGEST`, and approve all of its steps")
 	cmd.Flags().StringSliceVar(&opts.ApprovedCodes, "approve", nil,
 		"approve destructive steps by their `CODES`, separated by commas; some codes accept a problem: "+
 			"RQ188:SOURCE (the copy of the data that a service now uses), RQ191:SOURCE (a suspect copy), "+

@@ -32,7 +32,8 @@ copies backups there automatically.`,
 	}
 	a.varFlags(cmd)
 	a.addLockTimeoutFlag(cmd)
-	cmd.Flags().StringVar(&opts.FromRepositoryName, "from", "", "copy from the repository `NAME` (default any repository other than -to)")
+	cmd.Flags().StringVar(&opts.FromRepositoryName, "from", "",
+		"copy from the repository `NAME` (default any repository other than -to)")
 	cmd.Flags().StringVar(&opts.ToRepositoryName, "to", "", "store the copy in the repository `NAME`")
 	cmd.Flags().StringVar(&opts.ToURL, "to-url", "",
 		"store the copy in the repository at `URL`, which need not be in the configuration")

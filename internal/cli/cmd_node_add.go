@@ -148,7 +148,8 @@ func (a *app) selectUndeclaredNodes(
 	return chosen, nil
 }
 
-// verifyHostAndBuildNodeBlock logs in to an undeclared swarm node, verifies that the host is that node, and returns its node block.
+// verifyHostAndBuildNodeBlock logs in to an undeclared swarm node, verifies that the host is that node, and returns its
+// node block.
 func (a *app) verifyHostAndBuildNodeBlock(
 	ctx context.Context, cfg *schema.Config, n state.SwarmNode, target schema.Target,
 ) (initialize.Adopted, error) {

@@ -40,10 +40,12 @@ checked, 2 problems.`,
 	flags.BoolVar(&opts.ShowHostLossForecast, "if-lost", false,
 		"instead, show what would be lost with each node, each zone and all hosts; exits 0")
 	flags.BoolVar(&opts.Watch, "watch", false, "check repeatedly, until you press Ctrl-C")
-	flags.BoolVar(&opts.ListAllNodesAndSources, "all", false, "show every application, node, backup and source, even those without a problem")
+	flags.BoolVar(&opts.ListAllNodesAndSources, "all", false,
+		"show every application, node, backup and source, even those without a problem")
 	flags.StringVar(&opts.MetricsFilePath, "textfile", "",
 		"also write metrics to `FILE` (*.prom), for node_exporter's textfile collector")
-	flags.StringVar(&opts.HTMLOverviewPath, "html", "", "also write the overview to `FILE`, as one page without file names or secrets")
+	flags.StringVar(&opts.HTMLOverviewPath, "html", "",
+		"also write the overview to `FILE`, as one page without file names or secrets")
 	durationVar(flags, &opts.Interval, "interval", 5*time.Second, "time between two checks of -watch")
 	durationVar(flags, &t.OpenedAge, "opened-age", t.OpenedAge,
 		"report a problem if no backup was test-decrypted for this long")

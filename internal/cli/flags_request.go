@@ -40,7 +40,12 @@ func addPlanRequestFlags(cmd *cobra.Command, request *planning.Request, helpPref
 	cmd.Flags().StringArrayVar(&request.Targets, "target", nil,
 		helpPrefix+"plan only for `TARGET`: a node's name or backup.NAME; may be repeated")
 	mayBe(cmd, "restore", cobra.CompletionWithDesc("latest", "the newest verified backup"))
-	kinds := map[string]completionKind{"only": completionOfRestoreParts, "exclude": completionOfRestoreParts, "target": completionOfTargets, "onto": completionOfManagers}
+	kinds := map[string]completionKind{
+		"only":    completionOfRestoreParts,
+		"exclude": completionOfRestoreParts,
+		"target":  completionOfTargets,
+		"onto":    completionOfManagers,
+	}
 	for flag, kind := range kinds {
 		annotateFlag(cmd, flag, valueKindAnnotation, string(kind))
 	}

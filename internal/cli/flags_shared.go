@@ -47,7 +47,8 @@ func (a *app) addLockTimeoutFlag(cmd *cobra.Command) {
 
 // addStateFlag adds -state to a command that makes a plan. helpPrefix is a prefix for the flag's help text.
 func (a *app) addStateFlag(cmd *cobra.Command, helpPrefix string) {
-	cmd.Flags().StringVar(&a.ObservationFilePath, "state", "", helpPrefix+"plan from `FILE`, written by requeen observe; contact nothing")
+	cmd.Flags().StringVar(&a.ObservationFilePath, "state", "",
+		helpPrefix+"plan from `FILE`, written by requeen observe; contact nothing")
 }
 
 // addCompactWarningsFlag adds -compact-warnings to a command that shows a plan.

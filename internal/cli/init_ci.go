@@ -20,7 +20,9 @@ func (f initFlags) prepareCIFilesIfRequested(ctx context.Context) (*pipeline.Set
 	if f.ci == "" && f.ciArchive == "" {
 		return nil, nil
 	}
-	return pipeline.Prepare(ctx, pipeline.Options{Forge: f.ci, ConfigDir: f.out, ArchiveURL: f.ciArchive, RunningVersion: version})
+	return pipeline.Prepare(ctx, pipeline.Options{
+		Forge: f.ci, ConfigDir: f.out, ArchiveURL: f.ciArchive, RunningVersion: version,
+	})
 }
 
 // checkCompleteForCI refuses to set up CI for a configuration that init would leave incomplete.

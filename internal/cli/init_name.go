@@ -55,7 +55,9 @@ func chooseClusterName(in initialize.Input, swarmID string, stored []backup.Stor
 	}
 	for _, id := range slices.Sorted(maps.Keys(in.Hosts)) {
 		for _, s := range in.Hosts[id].Schedules {
-			hasBackupsUnderName := func(c backup.StoredCluster) bool { return c.Name == s.Cluster && c.NewestReadableBackup.ID != "" }
+			hasBackupsUnderName := func(c backup.StoredCluster) bool {
+				return c.Name == s.Cluster && c.NewestReadableBackup.ID != ""
+			}
 			if !slices.ContainsFunc(stored, hasBackupsUnderName) {
 				return s.Cluster, false
 			}

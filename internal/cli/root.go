@@ -100,7 +100,8 @@ func Run(ctx context.Context, dependencies workspace.Dependencies, args []string
 	return a.printResultAndGetExitStatus(a.execute(ctx, root, args))
 }
 
-// keepSummaryForFinalReport stores a command's summary, which printResultAndGetExitStatus prints after any error, and returns err unchanged.
+// keepSummaryForFinalReport stores a command's summary, which printResultAndGetExitStatus prints after any error, and
+// returns err unchanged.
 func (a *app) keepSummaryForFinalReport(s summary.Summary, err error) error {
 	a.summary = s
 	return err

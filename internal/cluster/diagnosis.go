@@ -24,8 +24,8 @@ const (
 	FixByHand                        // requeen has no repair, and does not try again
 )
 
-// EngineFailureOrigin is the part of a host or swarm that causes an engine's failure. It decides which recovery strategy fixes the
-// failure.
+// EngineFailureOrigin is the part of a host or swarm that causes an engine's failure. It decides which recovery
+// strategy fixes the failure.
 type EngineFailureOrigin int
 
 // These are the origins.
@@ -81,13 +81,15 @@ var knownEngineFailures = []knownEngineFailure{
 	// Bolt names no file when it panics. The swarm's agent calls the other parts, so it comes last.
 	{errorPhrases: []string{"local-kv.db", "network controller"}, stackFrames: []string{"/libnetwork"},
 		isConfirmed: isBoltCorruption,
-		repair:      SetAsideFile, damagedFilePath: "network/files/local-kv.db", damagedFileDescription: "the host's own networks",
+		repair:      SetAsideFile, damagedFilePath: "network/files/local-kv.db",
+		damagedFileDescription: "the host's own networks",
 		lossDescription: "Networks that were created on this host with docker network create or Compose are lost, " +
 			"and their containers don't start until you recreate the networks and the containers. " +
 			"The swarm's networks come back"},
 	{errorPhrases: []string{"volume store metadata"}, stackFrames: []string{"/volume/service."},
 		isConfirmed: isBoltCorruption,
-		repair:      SetAsideFile, damagedFilePath: "volumes/metadata.db", damagedFileDescription: "the labels and options of volumes",
+		repair:      SetAsideFile, damagedFilePath: "volumes/metadata.db",
+		damagedFileDescription: "the labels and options of volumes",
 		lossDescription: "Volumes lose their labels, and docker volume inspect no longer shows their options. " +
 			"Their data is kept"},
 	{errorPhrases: []string{"buildkit"}, stackFrames: []string{"/builder-next", "moby/buildkit/"},
@@ -182,7 +184,8 @@ func DiagnoseEngine(h *state.Host) Diagnosis {
 	}
 	if at := slices.IndexFunc(knownEngineFailures, applies); at >= 0 {
 		k := knownEngineFailures[at]
-		d.Repair, d.Origin, d.DamagedFileDescription, d.LossDescription = k.repair, k.origin, k.damagedFileDescription, k.lossDescription
+		d.Repair, d.Origin, d.DamagedFileDescription, d.LossDescription = k.repair,
+			k.origin, k.damagedFileDescription, k.lossDescription
 		if k.repair == SetAsideFile {
 			d.DamagedFilePath = databasePathIfUnchanged(h, k.damagedFilePath)
 		}

@@ -8,9 +8,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// NodeNamesWithCurrentData returns the names of the nodes that hold the current data of a backup's volume or directory, if no plan
-// restores it. Without a recorded data home, that is the node of place, or the node to which a later restore has
-// brought the data.
+// NodeNamesWithCurrentData returns the names of the nodes that hold the current data of a backup's volume or directory,
+// if no plan restores it. Without a recorded data home, that is the node of place, or the node to which a later restore
+// has brought the data.
 func (dh *DataHomes) NodeNamesWithCurrentData(b *state.Backup, held state.BackupData, place *Source) []string {
 	id := held.Kind + "." + state.DiscoveredSourceName(cmp.Or(place.Volume, place.Path), "")
 	hosts, _ := dh.homeAndMisplacedHosts(id)

@@ -10,8 +10,8 @@ import (
 )
 
 // FormerNodeIdentities returns the node IDs and hostnames that the declared hosts have had in the swarm, according to the
-// recorded data homes, all backups and the old entries in the node list. Unlike BackupNodesWithSuccessors, it ignores the names of
-// node blocks, which may have passed to other hosts since.
+// recorded data homes, all backups and the old entries in the node list. Unlike BackupNodesWithSuccessors, it ignores
+// the names of node blocks, which may have passed to other hosts since.
 func (ms *Membership) FormerNodeIdentities() (list []FormerNode) {
 	seen := map[[2]string]bool{}
 	add := func(id, hostname string, n *Node) {
@@ -40,7 +40,9 @@ func (ms *Membership) FormerNodeIdentities() (list []FormerNode) {
 // RejoinedNodeByFormerID returns the declared node whose host once had the given node ID, and is now in the swarm under another
 // one. It returns nil if there is none.
 func (ms *Membership) RejoinedNodeByFormerID(nodeID string) *Node {
-	for _, h := range lists.Filter(hostsInHomesAndBackups(ms.Observed), func(h state.HomeHost) bool { return h.NodeID == nodeID }) {
+	for _, h := range lists.Filter(hostsInHomesAndBackups(ms.Observed), func(h state.HomeHost) bool {
+		return h.NodeID == nodeID
+	}) {
 		n := ms.nodeWithSameHost(h)
 		if n == nil || n.Entry == nil {
 			continue

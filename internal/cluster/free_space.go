@@ -9,8 +9,9 @@ import (
 // sizeEstimateBackupCount is the number of recent backups from which the size of the next one is estimated.
 const sizeEstimateBackupCount = 7
 
-// MedianBytesAddedPerBackup returns the median number of bytes that the block's recent backups have added to a repository, or 0 if that
-// is not known. It ignores the oldest incremental backup, whose size does not predict that of later ones.
+// MedianBytesAddedPerBackup returns the median number of bytes that the block's recent backups have added to a
+// repository, or 0 if that is not known. It ignores the oldest incremental backup, whose size does not predict that of
+// later ones.
 func (n *Need) MedianBytesAddedPerBackup(r *state.Repository) int64 {
 	var sizes []int64
 	for i := range r.Backups {

@@ -31,8 +31,8 @@ func newBackupHistory(cfg *schema.Config, st *state.State, swarmID string) *Back
 	return bh
 }
 
-// NewestUsableBackupSince returns the newest usable backup in the swarm's history that was taken after since and that fits accepts,
-// or nil. It may belong to any backup block, and may be a quick backup.
+// NewestUsableBackupSince returns the newest usable backup in the swarm's history that was taken after since and that
+// fits accepts, or nil. It may belong to any backup block, and may be a quick backup.
 func (bh *BackupHistory) NewestUsableBackupSince(since, now time.Time, fits func(*state.Backup) bool) *state.Backup {
 	selector := bh.LatestSelector(bh.ObservedRepositories(), now).AcceptingPartialBackups()
 	found := selector.NewestOnLikeliestBranch(func(b *state.Backup) bool { return b.TakenAt.After(since) && fits(b) })
@@ -107,8 +107,8 @@ func (bh *BackupHistory) LatestSelector(repositories []*state.Repository, now ti
 	return lineage.NewSelector(LineageInput(bh.Declared, bh.swarmID, repositories, now), live)
 }
 
-// ReadableManifestsOfSwarm returns the readable manifests of this swarm in all repositories. It leaves out those of another swarm with
-// the same cluster name.
+// ReadableManifestsOfSwarm returns the readable manifests of this swarm in all repositories. It leaves out those of
+// another swarm with the same cluster name.
 func (bh *BackupHistory) ReadableManifestsOfSwarm() []state.Backup {
 	var list []state.Backup
 	for _, r := range bh.Observed.Repositories {

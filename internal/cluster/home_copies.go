@@ -17,8 +17,8 @@ type OldCopy struct {
 	Node *Node
 }
 
-// UnusedCopiesOutsideHomes returns the unused copies of volumes and directories whose services all run on their data homes. Such a
-// copy may still have the newest writes. Shared storage is never an old copy.
+// UnusedCopiesOutsideHomes returns the unused copies of volumes and directories whose services all run on their data
+// homes. Such a copy may still have the newest writes. Shared storage is never an old copy.
 func (loc *BackupDataLocator) UnusedCopiesOutsideHomes() (list []OldCopy) {
 	for _, h := range loc.homes.All() {
 		homes, misplaced := loc.homes.homeAndMisplacedHosts(h.ID)

@@ -43,8 +43,8 @@ func MayHoldNodeLocalData(m state.DataMount) bool {
 	return !m.Shared && !isOfHost && !isOnlyRead
 }
 
-// dataEligibleForHome returns a service's volumes and directories that may have a data home. Disposable data and the data of a job
-// have none.
+// dataEligibleForHome returns a service's volumes and directories that may have a data home. Disposable data and the
+// data of a job have none.
 func (f *homeFinder) dataEligibleForHome(a *state.Application) (list []serviceData) {
 	if a.IsJob() {
 		return nil
@@ -104,7 +104,9 @@ func (f *homeFinder) volumesOrPathsOf(a *state.Application, m state.DataMount) (
 		volumes := n.Host.Storage.Volumes
 		subjects = append(subjects, lists.Map(volumes, func(v state.LocalVolume) string { return v.Name })...)
 	}
-	return lists.SortedUnique(lists.Filter(subjects, func(subject string) bool { return state.MountSourceMatches(m.Source, subject) }))
+	return lists.SortedUnique(lists.Filter(subjects, func(subject string) bool {
+		return state.MountSourceMatches(m.Source, subject)
+	}))
 }
 
 func (f *homeFinder) addTask(d *serviceData, t state.PlannedTask) {
@@ -167,7 +169,8 @@ func MayBeOnLocalDisk(storage *state.Storage, place *Source) bool {
 func IsExcludedFromBackups(cfg *schema.Config, a *state.Application, place *Source, storage *state.Storage) bool {
 	subject := cmp.Or(place.Volume, place.Path)
 	source := applications.Source{
-		Kind: place.Kind, Name: state.DiscoveredSourceName(subject, ""), VolumePathOrImageReference: subject, ReadFromNodeName: place.Node, IsExcludedByLabel: a.Excluded,
+		Kind: place.Kind, Name: state.DiscoveredSourceName(subject, ""), VolumePathOrImageReference: subject,
+		ReadFromNodeName: place.Node, IsExcludedByLabel: a.Excluded,
 	}
 	if storage != nil && storage.Volume(subject) != nil {
 		source.IsExcludedByLabel = source.IsExcludedByLabel || storage.Volume(subject).Excluded

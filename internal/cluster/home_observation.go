@@ -118,9 +118,10 @@ func awaitsUncheckedData(st *state.State, a *state.Application) bool {
 // nodeFacts returns the facts about a host's copy that can be observed without a backup. sentBackFrom are the nodes
 // that the service's state.ReturnedToDataNodeLabel names.
 func (f *homeFinder) nodeFacts(d serviceData, h listedHost, sentBackFrom []string) binding.Node {
-	facts := binding.Node{Host: h.HomeHost, IsDeclared: h.node != nil, IsUndeclaredAndDown: f.membership.isHostUndeclaredAndDown(h.HomeHost),
-		HasAssignedTask: slices.Contains(d.assignedHosts, h.HomeHost),
-		HasRunningTask:  slices.Contains(d.runningHosts, h.HomeHost)}
+	facts := binding.Node{Host: h.HomeHost, IsDeclared: h.node != nil,
+		IsUndeclaredAndDown: f.membership.isHostUndeclaredAndDown(h.HomeHost),
+		HasAssignedTask:     slices.Contains(d.assignedHosts, h.HomeHost),
+		HasRunningTask:      slices.Contains(d.runningHosts, h.HomeHost)}
 	if entry := f.membership.SwarmEntryByID(h.NodeID); entry != nil {
 		facts.IsSwarmMember = true
 		facts.MeetsConstraints = len(placement.UnsatisfiedConstraints(entry, state.OwnConstraints(d.service.Constraints))) == 0

@@ -156,7 +156,9 @@ func (f *homeFinder) resolveHome(d serviceData) (h Home, hasHome bool) {
 // areCopiesExcludedFromBackups reports whether hosts is not empty, and the copies on all of them are excluded from the backups on
 // purpose.
 func (f *homeFinder) areCopiesExcludedFromBackups(d serviceData, hosts []state.HomeHost) bool {
-	return len(hosts) > 0 && !slices.ContainsFunc(hosts, func(host state.HomeHost) bool { return !f.isCopyExcludedFromBackups(d, host) })
+	return len(hosts) > 0 && !slices.ContainsFunc(hosts, func(host state.HomeHost) bool {
+		return !f.isCopyExcludedFromBackups(d, host)
+	})
 }
 
 // homeAndMisplacedHosts returns the homes of a volume or directory, and the other hosts on which its services have

@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// ImageDigestsOfUnpinnedTags returns the digests of the images that tasks run, for services that name only a tag. It leaves out an
-// image without a digest, which can only be restored from the backup, where its ID is recorded.
+// ImageDigestsOfUnpinnedTags returns the digests of the images that tasks run, for services that name only a tag. It
+// leaves out an image without a digest, which can only be restored from the backup, where its ID is recorded.
 func (w *Workloads) ImageDigestsOfUnpinnedTags() (list []state.TaskImage) {
 	for _, n := range w.membership.Nodes {
 		if n.Host.Storage == nil {

@@ -13,9 +13,10 @@ import (
 func (ss *Sources) Inventory() *applications.Inventory {
 	if ss.cachedInventory == nil {
 		in := applications.DiscoveryInput{
-			Config:                      ss.Declared,
-			Nodes:                       ss.inventoryNodes(),
-			PreviouslyDiscoveredSources: applications.DiscoveredSourcesOfNewestBackups(ss.Declared.Cluster.Name, ss.Observed.OwnRepositories()),
+			Config: ss.Declared,
+			Nodes:  ss.inventoryNodes(),
+			PreviouslyDiscoveredSources: applications.DiscoveredSourcesOfNewestBackups(ss.Declared.Cluster.Name,
+				ss.Observed.OwnRepositories()),
 		}
 		if ss.quorum.IsSwarmUsable() {
 			in.Swarm, in.CurrentDataLocations = ss.Observed.Swarm, ss.homes.inventoryHomes()
@@ -57,8 +58,8 @@ func (ss *Sources) inventoryNodes() (list []applications.Node) {
 // Protection describes whether and how a source that applications use is backed up.
 type Protection struct {
 	applications.Source
-	// BackupBlockName is a backup block that backs up the source, and IDInBlock is the source's ID in that block. Both are empty if no
-	// block does.
+	// BackupBlockName is a backup block that backs up the source, and IDInBlock is the source's ID in that block. Both
+	// are empty if no block does.
 	BackupBlockName, IDInBlock string
 	// IsExcludedOnPurpose reports that no block backs up the source on purpose: because of a label, the attributes exclude or
 	// images, or because a registry has the image.
@@ -79,7 +80,8 @@ func (ss *Sources) Protections(needs []*Need) (list []Protection) {
 	for _, s := range inventory.Sources {
 		p := Protection{Source: s, IsExcludedOnPurpose: inventory.IsExcluded(s, nil)}
 		for _, n := range needs {
-			p.IsExcludedOnPurpose = p.IsExcludedOnPurpose || n.Block.TakesAllApplications() && inventory.IsExcluded(s, n.Block.Applications)
+			p.IsExcludedOnPurpose = p.IsExcludedOnPurpose ||
+				n.Block.TakesAllApplications() && inventory.IsExcluded(s, n.Block.Applications)
 			id := ss.idInBlock(n, s)
 			if id == "" || p.NewestBackup != nil {
 				continue

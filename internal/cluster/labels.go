@@ -109,7 +109,8 @@ func (dr *Drift) NeededUndeclaredLabelDifferences() (list []Unmet) {
 	return list
 }
 
-// DiffersOnlyByUndeclaredLabels reports whether a node's labels differ from the wanted ones only by additional, undeclared labels.
+// DiffersOnlyByUndeclaredLabels reports whether a node's labels differ from the wanted ones only by additional,
+// undeclared labels.
 func (dr *Drift) DiffersOnlyByUndeclaredLabels(n *Node) bool {
 	want, have := dr.WantedAndActualLabels(n)
 	all := Unmarked(have)

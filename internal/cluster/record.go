@@ -20,8 +20,8 @@ func (dh *DataHomes) ToRecord() []state.DataHome {
 	return slices.DeleteFunc(dh.All().ToRecord(), dh.awaitsUnlistedRepository)
 }
 
-// awaitsUnlistedRepository reports whether a data home is not recorded yet, and the only backups that could confirm it may be in a
-// repository that can't be listed.
+// awaitsUnlistedRepository reports whether a data home is not recorded yet, and the only backups that could confirm it
+// may be in a repository that can't be listed.
 func (dh *DataHomes) awaitsUnlistedRepository(h state.DataHome) bool {
 	if dh.history.repositoryOfUnlistableBlock() == "" {
 		return false
@@ -49,7 +49,9 @@ func (dh *DataHomes) StateRecordProblem() *Unmet {
 // UnconfirmedHomesProblem returns an unmet goal if new data homes can't be recorded because a repository can't be listed, or
 // nil.
 func (dh *DataHomes) UnconfirmedHomesProblem() *Unmet {
-	ids := lists.Map(lists.Filter(dh.All().ToRecord(), dh.awaitsUnlistedRepository), func(h state.DataHome) string { return h.ID })
+	ids := lists.Map(lists.Filter(dh.All().ToRecord(), dh.awaitsUnlistedRepository), func(h state.DataHome) string {
+		return h.ID
+	})
 	if len(ids) == 0 {
 		return nil
 	}

@@ -12,7 +12,8 @@ import (
 // BackupThatRecoveryWouldUse returns the backup from which a recovery would take a source or an application, or nil.
 func (bh *BackupHistory) BackupThatRecoveryWouldUse(part string, now time.Time) *state.Backup {
 	application, isApplication := strings.CutPrefix(part, "application.")
-	found := bh.LatestSelector(bh.ObservedRepositories(), now).AcceptingPartialBackups().NewestOnLikeliestBranch(func(b *state.Backup) bool {
+	found := bh.LatestSelector(bh.ObservedRepositories(),
+		now).AcceptingPartialBackups().NewestOnLikeliestBranch(func(b *state.Backup) bool {
 		if !isApplication {
 			return b.Holds(part) && b.Grade(part).CanStart()
 		}
@@ -32,9 +33,9 @@ func (bh *BackupHistory) HasBackupSinceRestore(part state.RevertedPart, now time
 	return b != nil && b.TakenAt.After(part.OutdatedAt)
 }
 
-// RestoredPartsAwaitingBackup returns the sources and applications that were restored to an older state and not backed up since, so
-// that a recovery would undo the restore. It leaves out those that are no longer backed up, and those whose restore is
-// unfinished.
+// RestoredPartsAwaitingBackup returns the sources and applications that were restored to an older state and not backed
+// up since, so that a recovery would undo the restore. It leaves out those that are no longer backed up, and those
+// whose restore is unfinished.
 func (ss *Sources) RestoredPartsAwaitingBackup(now time.Time) []state.RevertedPart {
 	if ss.Observed.Swarm == nil || ss.Observed.Swarm.Owed == nil {
 		return nil

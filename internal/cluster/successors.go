@@ -32,8 +32,9 @@ type FormerNode struct {
 	Successor *Node
 }
 
-// BackupNodesWithSuccessors returns the nodes in a backup that have a successor among the declared nodes. store is the backup's swarm
-// state, or nil if the backup was not opened. A node that the manifest does not name is identified by its hostname.
+// BackupNodesWithSuccessors returns the nodes in a backup that have a successor among the declared nodes. store is the
+// backup's swarm state, or nil if the backup was not opened. A node that the manifest does not name is identified by
+// its hostname.
 func (ms *Membership) BackupNodesWithSuccessors(b *state.Backup, store *state.Store) (list []FormerNode) {
 	for _, n := range nodesOfBackup(b, store) {
 		if successor := ms.Successor(n.Name, n.NodeID); successor != nil {
@@ -43,9 +44,9 @@ func (ms *Membership) BackupNodesWithSuccessors(b *state.Backup, store *state.St
 	return list
 }
 
-// FormerNodesForSwarmRestore is like BackupNodesWithSuccessors, for the restore of a whole swarm, which brings removed nodes back. A node
-// block need not list its predecessor forever: if only one node lacks a successor, the newer node that holds all its
-// data takes its place.
+// FormerNodesForSwarmRestore is like BackupNodesWithSuccessors, for the restore of a whole swarm, which brings removed
+// nodes back. A node block need not list its predecessor forever: if only one node lacks a successor, the newer node
+// that holds all its data takes its place.
 func (loc *BackupDataLocator) FormerNodesForSwarmRestore(b *state.Backup, store *state.Store) []FormerNode {
 	list := loc.membership.BackupNodesWithSuccessors(b, store)
 	lacksSuccessor := func(n state.BackupNode) bool { return loc.membership.Successor(n.Name, n.NodeID) == nil }

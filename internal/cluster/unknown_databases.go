@@ -22,7 +22,9 @@ func (w *Workloads) DatabaseLostByStop(service string) *AnonymousVolumeDatabase 
 		for _, task := range containersIfDatabaseSearchFailed(h, service) {
 			for _, m := range task.Mounts {
 				if m.AnonymousAt != "" && !w.durability.isDisposableAnonymousVolume(h.Storage, m.Source) {
-					return &AnonymousVolumeDatabase{Service: service, Node: h.Name, Volume: m.Source, HasFailedDatabaseSearch: true}
+					return &AnonymousVolumeDatabase{
+						Service: service, Node: h.Name, Volume: m.Source, HasFailedDatabaseSearch: true,
+					}
 				}
 			}
 		}

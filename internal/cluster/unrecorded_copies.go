@@ -70,7 +70,8 @@ func (dh *DataHomes) MayReachCurrentCopy(h state.DataHome) bool {
 	place := SourceFromID(h.ID)
 	return slices.ContainsFunc(binding.FromRecord(h).Copies, func(home binding.Copy) bool {
 		return home.Role == binding.Home && slices.ContainsFunc(dh.membership.Nodes, func(n *Node) bool {
-			isSeenOnOwnDisk := n.Host.Storage != nil && n.ContentAt(place) != ContentUnknown && MayBeOnLocalDisk(n.Host.Storage, place)
+			isSeenOnOwnDisk := n.Host.Storage != nil && n.ContentAt(place) != ContentUnknown &&
+				MayBeOnLocalDisk(n.Host.Storage, place)
 			lacksData := n.IsSeenWithoutFiles(h.ID) || home.Directory.Share != "" && isSeenOnOwnDisk
 			return n.Host.Looked == state.Present && n.isSameInstallationAs(home.Host) && !lacksData
 		})

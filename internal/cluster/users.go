@@ -52,8 +52,8 @@ func (ss *Sources) usersOfDeclaredSource(d schema.Data) (u SourceUsers) {
 	return u
 }
 
-// RunningContainersWritingTo returns the running containers on a node that have a writable mount of the volume, or of the path if volume
-// is "".
+// RunningContainersWritingTo returns the running containers on a node that have a writable mount of the volume, or of
+// the path if volume is "".
 func RunningContainersWritingTo(st *state.State, node, volume, path string) []state.LocalContainer {
 	isWritten := func(m state.DataMount) bool { return !m.ReadOnly && m.Source == cmp.Or(volume, path) }
 	for _, h := range st.Hosts {

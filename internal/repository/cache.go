@@ -12,10 +12,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// BackupMetadataCache keeps the parts of a backup that are needed again for each of its sources: the manifest, the list of its data,
-// restic's passwords and the locations of images. It lives in memory, and never keeps a failed or damaged read. It does
-// not notice later changes in the storage, so it suits restores, which verify the data that they read, but not checks
-// or removals. The zero value is ready to use, and is safe for concurrent use.
+// BackupMetadataCache keeps the parts of a backup that are needed again for each of its sources: the manifest, the list
+// of its data, restic's passwords and the locations of images. It lives in memory, and never keeps a failed or damaged
+// read. It does not notice later changes in the storage, so it suits restores, which verify the data that they read,
+// but not checks or removals. The zero value is ready to use, and is safe for concurrent use.
 type BackupMetadataCache struct {
 	backups            onceCache[state.Backup]
 	decodedObjects     onceCache[[]byte]

@@ -283,7 +283,9 @@ func (in *NodeResticRepository) singleAddedSnapshot(added restic.AddedData, err 
 
 // PutUncommittedSnapshot checks a snapshot, and stores the object with its password under the ID of a backup that is not yet
 // committed. Repository.Continue later adds that object to the backup.
-func (in *NodeResticRepository) PutUncommittedSnapshot(ctx context.Context, id string, s state.Snapshot) (state.StoredObject, error) {
+func (in *NodeResticRepository) PutUncommittedSnapshot(
+	ctx context.Context, id string, s state.Snapshot,
+) (state.StoredObject, error) {
 	store.RefreshCachedListing(ctx, in.repo.store, in.restic.Prefix)
 	err := in.recordIfDamage(ctx, in.restic.CheckSnapshotStructure(ctx, s.ID))
 	in.restic.FileCache = nil

@@ -61,7 +61,8 @@ func (r *Repository) recordResticDamage(ctx context.Context, name, password stri
 			return damageErr
 		}
 		if h.backup.AddDamage(d) {
-			if err := r.updateManifestCheckResults(ctx, h.backup.ID, func(m *state.Backup) bool { return m.AddDamage(d) }); err != nil {
+			if err := r.updateManifestCheckResults(ctx, h.backup.ID,
+				func(m *state.Backup) bool { return m.AddDamage(d) }); err != nil {
 				f.ManifestUpdateErr = err
 			}
 		}

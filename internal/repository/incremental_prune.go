@@ -247,7 +247,8 @@ func (h snapshotRef) nodeName() string {
 // password with the identity, or else asks the hosts that made the backups. It returns "" if both fail.
 func (r *Repository) passwordFromIdentityOrHosts(ctx context.Context, refs []snapshotRef) string {
 	newest := refs[0]
-	password, err := r.resticPasswordWithFallback(ctx, newest.backup.ID, newest.object, newest.backup.PlainStored, newest.backup.Recipients)
+	password, err := r.resticPasswordWithFallback(ctx, newest.backup.ID,
+		newest.object, newest.backup.PlainStored, newest.backup.Recipients)
 	if err == nil {
 		return password
 	}

@@ -40,9 +40,9 @@ func (in *NodeResticRepository) LoadRecentBackups(ctx context.Context) (RecentUn
 	return e, ctx.Err()
 }
 
-// BestParentSnapshotID returns the ID of the best parent snapshot for backing up sources, or "" if there is none. That is a recent
-// snapshot which holds the most of their bytes. The choice is needed because a node has several snapshots in a backup
-// that stops services for some of its sources.
+// BestParentSnapshotID returns the ID of the best parent snapshot for backing up sources, or "" if there is none. That
+// is a recent snapshot which holds the most of their bytes. The choice is needed because a node has several snapshots
+// in a backup that stops services for some of its sources.
 func (e RecentUndamagedBackups) BestParentSnapshotID(sources []state.BackupData) (parent string) {
 	most := int64(0)
 	for _, b := range e.backups {

@@ -8,9 +8,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// OpenSourceTarStream returns a source's tar archive, like OpenSource. If restic stores the source as one tar stream, OpenSourceTarStream
-// reads it without running restic, and the reader also has a Skip method. Unlike those of OpenSource, that reader's
-// errors have no remedy for the user, and record no damage.
+// OpenSourceTarStream returns a source's tar archive, like OpenSource. If restic stores the source as one tar stream,
+// OpenSourceTarStream reads it without running restic, and the reader also has a Skip method. Unlike those of
+// OpenSource, that reader's errors have no remedy for the user, and record no damage.
 func (r *Repository) OpenSourceTarStream(ctx context.Context, id string, d state.BackupData) (io.ReadCloser, error) {
 	b, o, err := r.object(ctx, id, d.Object)
 	if err != nil {

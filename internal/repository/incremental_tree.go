@@ -23,9 +23,9 @@ func (s *SalvagedSource) SourceTree(d state.BackupData) staging.Source {
 	return &sourceTree{repo: s.repo, backupID: s.backup.ID, source: d, salvaged: s}
 }
 
-// SourceTreesAndVersions is like Tree for several sources in the same snapshot. The trees share one index, and may be read concurrently.
-// versions has an opaque value for each source, which changes whenever its files do. That value is nil if the backup
-// holds the source only as a tar stream.
+// SourceTreesAndVersions is like Tree for several sources in the same snapshot. The trees share one index, and may be
+// read concurrently. versions has an opaque value for each source, which changes whenever its files do. That value is
+// nil if the backup holds the source only as a tar stream.
 func (r *Repository) SourceTreesAndVersions(
 	ctx context.Context, id string, list []state.BackupData,
 ) (trees []staging.Source, versions [][]byte, err error) {

@@ -132,9 +132,9 @@ func (r *Repository) recordDamageAndNameSources(
 		damageErr, len(names), len(sources), strings.Join(names, ", "))
 }
 
-// VerifySourceBeforeRestore verifies one source in restic before it is restored, which needs the identity. It reads a small source
-// completely. For a large source it only checks the snapshot's structure, unless damage is known. It does not read the
-// daily portion of files, because that covers the whole node.
+// VerifySourceBeforeRestore verifies one source in restic before it is restored, which needs the identity. It reads a
+// small source completely. For a large source it only checks the snapshot's structure, unless damage is known. It does
+// not read the daily portion of files, because that covers the whole node.
 func (r *Repository) VerifySourceBeforeRestore(ctx context.Context, id string, d state.BackupData) error {
 	o, password, err := r.objectAndResticPassword(ctx, id, d.Object)
 	if err != nil {

@@ -17,7 +17,8 @@ func (r *Repository) MeasurePathsInSource(
 ) (held []state.OwnedPath, err error) {
 	choice := archive.NewSelection(lists.Map(paths, func(o state.OwnedPath) string { return o.Path }))
 	err = r.WriteSelectedFiles(ctx, id, outer, choice, nil)
-	if err != nil && !errors.As(err, new(*archive.MissingPathsError)) && !errors.As(err, new(*archive.UnselectedLinkTargetError)) {
+	if err != nil && !errors.As(err, new(*archive.MissingPathsError)) &&
+		!errors.As(err, new(*archive.UnselectedLinkTargetError)) {
 		return nil, err
 	}
 	for i, o := range paths {

@@ -19,16 +19,18 @@ func scheduleProbeNamePrefix(backup string) string { return ".requeen-rehearsal=
 // PutScheduleProbe stores a probe object with a random token, so that the host which runs the schedule of a backup block can
 // confirm that it reaches the same repository.
 func (r *Repository) PutScheduleProbe(ctx context.Context, backup, token string) error {
-	if err := store.WriteAll(ctx, r.store, r.clusterKeyPrefix()+scheduleProbeNamePrefix(backup)+token, []byte(token)); err != nil {
+	if err := store.WriteAll(ctx, r.store, r.clusterKeyPrefix()+scheduleProbeNamePrefix(backup)+token,
+		[]byte(token)); err != nil {
 		return repoerr.Failed(r.url, "it can't be written to", "", "check write access to the repository", err)
 	}
 	return nil
 }
 
-// HasScheduleProbe reports whether the probe that PutScheduleProbe has stored with these arguments exists. It creates nothing, and
-// returns false for a directory whose disk is not mounted.
+// HasScheduleProbe reports whether the probe that PutScheduleProbe has stored with these arguments exists. It creates
+// nothing, and returns false for a directory whose disk is not mounted.
 func (r *Repository) HasScheduleProbe(ctx context.Context, backup, token string) (bool, error) {
-	text, err := store.ReadAll(ctx, r.store, r.clusterKeyPrefix()+scheduleProbeNamePrefix(backup)+token, store.MaxMetadataObjectBytes)
+	text, err := store.ReadAll(ctx, r.store, r.clusterKeyPrefix()+scheduleProbeNamePrefix(backup)+token,
+		store.MaxMetadataObjectBytes)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, repoerr.ErrNotMounted) {
 		return false, repoerr.Failed(r.url, "it can't be read", "", "check read access to the repository", err)
 	}

@@ -90,7 +90,8 @@ func (r *Repository) RecordDrillResult(ctx context.Context, p state.Proof) error
 		}
 		proofs = lists.Filter(proofs, func(o state.Proof) bool { return o.At.Sub(p.At) < wrongClock })
 		data, _ := json.Marshal(drillResultsToKeep(slices.Insert(proofs, 0, p))) // this type always encodes
-		err = store.WriteAll(ctx, r.store, fmt.Sprintf("%s%010d-%s.json", r.drillResultsKeyPrefix(), number, rand.Text()[:8]), data)
+		err = store.WriteAll(ctx, r.store,
+			fmt.Sprintf("%s%010d-%s.json", r.drillResultsKeyPrefix(), number, rand.Text()[:8]), data)
 	}
 	if err != nil {
 		return repoerr.Failed(r.url, "the result of the drill can't be stored", "The status command will not show it",

@@ -86,10 +86,11 @@ type SalvagedSource struct {
 // or completely lost.
 func (s *SalvagedSource) IsAllLost() bool { return len(s.Lost) > 0 && s.Lost[0].Path == "." }
 
-// ServeSnapshotToHost lets the restic that run starts on a host read the salvaged snapshot s.ID. reads is called with the bytes read
-// so far.
+// ServeSnapshotToHost lets the restic that run starts on a host read the salvaged snapshot s.ID. reads is called with
+// the bytes read so far.
 func (s *SalvagedSource) ServeSnapshotToHost(ctx context.Context, reads func(int64), run restic.RemoteRunner) error {
-	_, err := s.SalvagedSnapshot.ServeToHost(ctx, restic.Access{VisibleSnapshotIDs: []string{s.SnapshotID}, OnBytesRead: reads}, run)
+	_, err := s.SalvagedSnapshot.ServeToHost(ctx,
+		restic.Access{VisibleSnapshotIDs: []string{s.SnapshotID}, OnBytesRead: reads}, run)
 	return err
 }
 

@@ -84,7 +84,9 @@ func (r *Repository) olderBackupsWithSource(ctx context.Context, reference state
 
 // salvageFromOlderBackup salvages the given paths of a source from the older backup b. It returns nil if b does not
 // store the source in restic, or if salvaging fails.
-func (s *SalvagedSource) salvageFromOlderBackup(ctx context.Context, b state.Backup, source string, paths []string) *SalvagedSource {
+func (s *SalvagedSource) salvageFromOlderBackup(
+	ctx context.Context, b state.Backup, source string, paths []string,
+) *SalvagedSource {
 	d, scope := *b.Source(source), restic.SalvageScope{Paths: paths}
 	switch b.SnapshotOf(d).Repository {
 	case "":

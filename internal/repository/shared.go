@@ -137,10 +137,12 @@ func (r *Repository) PutSharedImage(
 	}, nil)
 }
 
-// ReuseIntactSharedImage searches the undamaged backups for a shared object that already holds the Docker image d, and copies that
-// backup's metadata of the image into d. It verifies the whole object first, because damage must not carry over to all
-// later backups.
-func (r *Repository) ReuseIntactSharedImage(ctx context.Context, d *state.BackupData) (_ state.StoredObject, found bool, _ error) {
+// ReuseIntactSharedImage searches the undamaged backups for a shared object that already holds the Docker image d, and
+// copies that backup's metadata of the image into d. It verifies the whole object first, because damage must not carry
+// over to all later backups.
+func (r *Repository) ReuseIntactSharedImage(
+	ctx context.Context, d *state.BackupData,
+) (_ state.StoredObject, found bool, _ error) {
 	all, err := r.readableBackupsNewestFirst(ctx)
 	if err != nil {
 		return state.StoredObject{}, false, err

@@ -18,9 +18,9 @@ var relativeTimeUnits = map[string]time.Duration{
 	"w": 7 * 24 * time.Hour,
 }
 
-// ParseBackupCutoffTime parses a time by which a user selects a backup, such as yesterday, 3d, 2026-03-10 or "2026-03-10 14:00". It
-// returns the time before which the backup must have been taken; a date means the end of that day. Dates and clock
-// times are in the time zone of now, unless they name another.
+// ParseBackupCutoffTime parses a time by which a user selects a backup, such as yesterday, 3d, 2026-03-10 or
+// "2026-03-10 14:00". It returns the time before which the backup must have been taken; a date means the end of that
+// day. Dates and clock times are in the time zone of now, unless they name another.
 func ParseBackupCutoffTime(text string, now time.Time) (before time.Time, isTime bool) {
 	if text == "yesterday" {
 		year, month, day := now.Date()

@@ -91,12 +91,14 @@ type ContainerState struct {
 const (
 	// UnfinishedContainerNameSuffix is the suffix of a container's name while a restore is still creating the container.
 	UnfinishedContainerNameSuffix = "-requeen-new"
-	// ReplacedContainerNameInfix separates a container's name from the ID of the restore that has renamed it to keep the old container.
+	// ReplacedContainerNameInfix separates a container's name from the ID of the restore that has renamed it to keep
+	// the old container.
 	ReplacedContainerNameInfix = "-before-"
 )
 
 // restoreSuffixPattern matches the suffixes that a restore adds to the name of an unfinished or replaced container.
-var restoreSuffixPattern = regexp.MustCompile(UnfinishedContainerNameSuffix + `$|` + ReplacedContainerNameInfix + `\d{8}T\d{6}Z-[0-9a-f]{6}$`)
+var restoreSuffixPattern = regexp.MustCompile(UnfinishedContainerNameSuffix +
+	`$|` + ReplacedContainerNameInfix + `\d{8}T\d{6}Z-[0-9a-f]{6}$`)
 
 // IsRestoreLeftoverName reports whether a container's name shows that a restore has not finished creating the container, or
 // has replaced it and kept it under a new name.

@@ -47,9 +47,9 @@ func databaseServerNames(backups []Backup) (names []string) {
 	return names
 }
 
-// DatabaseServersNotFoundRunning returns the names of the services that are database servers, but were not found running on any of a
-// new backup's copies. A service counts as a server if an earlier backup says so, or if it is the only writer of a
-// source with a database's files.
+// DatabaseServersNotFoundRunning returns the names of the services that are database servers, but were not found
+// running on any of a new backup's copies. A service counts as a server if an earlier backup says so, or if it is the
+// only writer of a source with a database's files.
 func DatabaseServersNotFoundRunning(services []Application, copies []BackupData, earlier []Backup) (names []string) {
 	known := databaseServerNames(earlier)
 	running := (&Backup{Data: copies}).ServerNames()
@@ -110,9 +110,9 @@ func (a *Application) hasExactWritableMountOf(d BackupData) bool {
 	})
 }
 
-// MarkEndedDatabaseServersStopped marks ended database servers as stopped, not finished, because a server never completes its work.
-// servers holds the names of the services that are database servers. The services are changed in place, and jobs are
-// skipped.
+// MarkEndedDatabaseServersStopped marks ended database servers as stopped, not finished, because a server never
+// completes its work. servers holds the names of the services that are database servers. The services are changed in
+// place, and jobs are skipped.
 func MarkEndedDatabaseServersStopped(services []Application, servers []string) {
 	for i := range services {
 		a := &services[i]

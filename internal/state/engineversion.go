@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// IsNewerEngineMajorMinor reports whether Docker version a is later than version b, comparing only the major and minor numbers. An
-// older Docker may not be able to read what a newer one wrote. It returns false if either version can't be parsed.
+// IsNewerEngineMajorMinor reports whether Docker version a is later than version b, comparing only the major and minor
+// numbers. An older Docker may not be able to read what a newer one wrote. It returns false if either version can't be
+// parsed.
 func IsNewerEngineMajorMinor(a, b string) bool {
 	var x, y [2]int
 	if n, _ := fmt.Sscanf(a, "%d.%d", &x[0], &x[1]); n != 2 {

@@ -29,7 +29,8 @@ func ParseLegacyFault(text string, isOfData bool) Fault {
 	addPlace := func(kind, subject, node string) {
 		f.Kind = FaultOwner
 		f.Node = node
-		f.Sources = lists.AppendIfAbsent(f.Sources, kind+"."+DiscoveredSourceName(subject, ""), kind+"."+DiscoveredSourceName(subject, node))
+		f.Sources = lists.AppendIfAbsent(f.Sources, kind+"."+DiscoveredSourceName(subject, ""),
+			kind+"."+DiscoveredSourceName(subject, node))
 	}
 	if match := legacyUnmappedOwnerPattern.FindStringSubmatch(text); match != nil {
 		addPlace(DataVolume, match[2], match[1])

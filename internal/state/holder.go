@@ -2,12 +2,13 @@ package state
 
 import "slices"
 
-// PlaceholderContainerOwner identifies on whose behalf requeen runs holder containers, which are idle containers that keep docker prune
-// from deleting volumes and images. Exactly one field is set.
+// PlaceholderContainerOwner identifies on whose behalf requeen runs holder containers, which are idle containers that
+// keep docker prune from deleting volumes and images. Exactly one field is set.
 type PlaceholderContainerOwner struct {
 	TemporarilyStoppedService string // the name of a service that a run has stopped temporarily
 	RestoreID                 string // the ID of a restore, a recovery or a move
-	// PermanentlyStoppedService and PermanentlyStoppedContainer are the name of a service or container that a run has stopped permanently.
+	// PermanentlyStoppedService and PermanentlyStoppedContainer are the name of a service or container that a run has
+	// stopped permanently.
 	PermanentlyStoppedService, PermanentlyStoppedContainer string
 }
 

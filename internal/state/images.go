@@ -54,7 +54,8 @@ func TagForRestoredImage(reference string) string {
 	return tag
 }
 
-// IsImmutableImageReference reports whether an image reference contains a digest or is an image ID, so that it can't change like a tag.
+// IsImmutableImageReference reports whether an image reference contains a digest or is an image ID, so that it can't
+// change like a tag.
 func IsImmutableImageReference(reference string) bool {
 	return strings.Contains(reference, "@") || IsImageID(reference)
 }
@@ -94,8 +95,8 @@ func HasRegistryHost(reference string) bool {
 	return hasPath && strings.ContainsAny(host, ".:")
 }
 
-// IsExactImageFormOfTag reports whether pin is a reference by which a restore may have pinned tag to an exact image: either the tag
-// with a digest, or a tag of the same repository that TagForRestoredImage created.
+// IsExactImageFormOfTag reports whether pin is a reference by which a restore may have pinned tag to an exact image:
+// either the tag with a digest, or a tag of the same repository that TagForRestoredImage created.
 func IsExactImageFormOfTag(pin, tag string) bool {
 	if IsImmutableImageReference(tag) || IsUnpullableImageReference(tag) {
 		return false

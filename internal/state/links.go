@@ -32,8 +32,8 @@ func (h *Host) LinkedPath(path string) *LinkedPath {
 	return lists.FindPointer(h.LinkedPaths, func(p *LinkedPath) bool { return p.Path == path })
 }
 
-// SymlinksChangedSinceBackup returns the symbolic links on the way to a path that are new or have another target than when the source
-// was backed up. backupID identifies the backup that holds the source.
+// SymlinksChangedSinceBackup returns the symbolic links on the way to a path that are new or have another target than
+// when the source was backed up. backupID identifies the backup that holds the source.
 //
 // A backup records no links for a path inside a directory, or for a path that was declared later, and older releases
 // recorded none for a declared source. A link that the backup can't have recorded counts as unchanged if it is older
@@ -58,10 +58,10 @@ func (d BackupData) SymlinksChangedSinceBackup(observed LinkedPath, backupID str
 	return moved
 }
 
-// NeedsApprovalForChangedSymlinks reports whether a restore needs an approval to write through symbolic links that have changed since
-// the backup. A missing or empty target needs one only on the machine that was backed up, where it may be the mount
-// point of an unmounted disk. A target with data needs one if the restore replaces data; other restores do not write
-// there.
+// NeedsApprovalForChangedSymlinks reports whether a restore needs an approval to write through symbolic links that have
+// changed since the backup. A missing or empty target needs one only on the machine that was backed up, where it may be
+// the mount point of an unmounted disk. A target with data needs one if the restore replaces data; other restores do
+// not write there.
 func (d BackupData) NeedsApprovalForChangedSymlinks(observed LinkedPath, machineID string, replacesData bool) bool {
 	if observed.IsMissingOrEmpty() {
 		return d.Machine != "" && d.Machine == MachineMark(machineID)
@@ -69,8 +69,8 @@ func (d BackupData) NeedsApprovalForChangedSymlinks(observed LinkedPath, machine
 	return replacesData
 }
 
-// readTimeOrBackupTime returns when the source was read. If that is not recorded, it returns the time at the start of the backup's
-// ID.
+// readTimeOrBackupTime returns when the source was read. If that is not recorded, it returns the time at the start of
+// the backup's ID.
 func (d BackupData) readTimeOrBackupTime(backupID string) time.Time {
 	if !d.TakenAt.IsZero() {
 		return d.TakenAt

@@ -49,5 +49,6 @@ func IsLogOrCacheName(name string) bool {
 	}
 	base := strings.ToLower(path.Base(name))
 	lastWord := base[strings.LastIndexAny(base, "_-.")+1:]
-	return slices.Contains(LogAndCacheDirectoryNames(), lastWord) || IsPathWithin(name, "/var/log") || IsPathWithin(name, "/var/cache")
+	return slices.Contains(LogAndCacheDirectoryNames(), lastWord) ||
+		IsPathWithin(name, "/var/log") || IsPathWithin(name, "/var/cache")
 }

@@ -63,8 +63,8 @@ func (d Database) IsAskedAtBackup() bool {
 	return database.KindByName(d.Kind).SupportsReplication && d.Kind != PostgreSQL
 }
 
-// replicatedStoreMemberships returns a Membership for each of the source's servers that may belong to a replicated store. For a backup
-// from an older release, which recorded only the databases, it derives the memberships from those.
+// replicatedStoreMemberships returns a Membership for each of the source's servers that may belong to a replicated
+// store. For a backup from an older release, which recorded only the databases, it derives the memberships from those.
 func (d *BackupData) replicatedStoreMemberships() (list []*Membership) {
 	if d.Missing || d.IsLeftBehind {
 		return nil

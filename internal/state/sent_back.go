@@ -15,8 +15,8 @@ const ReturnedToDataNodeLabel = "io.requeen.sent_back"
 // service was taken from, an @, and DataHome.ReviewedAt in Unix seconds.
 type SentBack string
 
-// NewReturnedToDataNodeValue returns the value of ReturnedToDataNodeLabel for a service that is taken off the named nodes. reviewedAt is the
-// current DataHome.ReviewedAt.
+// NewReturnedToDataNodeValue returns the value of ReturnedToDataNodeLabel for a service that is taken off the named
+// nodes. reviewedAt is the current DataHome.ReviewedAt.
 func NewReturnedToDataNodeValue(nodes []string, reviewedAt time.Time) SentBack {
 	return SentBack(strings.Join(nodes, ",") + "@" + strconv.FormatInt(reviewedAt.Unix(), 10))
 }

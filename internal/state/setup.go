@@ -81,8 +81,8 @@ func SplitUsernsDataRoot(reported string) (root, user, group string) {
 // firstEphemeralPort is the start of the ephemeral port range, from which the kernel and Docker choose ports.
 const firstEphemeralPort = 32768
 
-// FormatNonEphemeralPort formats a host port as 80/tcp, or as 127.0.0.1:80/tcp if it is bound to one address. It returns "" for port
-// 0 and for a port in the ephemeral range, which may have been chosen at random.
+// FormatNonEphemeralPort formats a host port as 80/tcp, or as 127.0.0.1:80/tcp if it is bound to one address. It
+// returns "" for port 0 and for a port in the ephemeral range, which may have been chosen at random.
 func FormatNonEphemeralPort(address string, number uint16, protocol string) string {
 	if number == 0 || number >= firstEphemeralPort {
 		return ""
@@ -93,7 +93,8 @@ func FormatNonEphemeralPort(address string, number uint16, protocol string) stri
 	return strconv.Itoa(int(number)) + "/" + protocol
 }
 
-// SplitPort splits a result of FormatNonEphemeralPort into the address, which is "" for all addresses, and the port, such as 80/tcp.
+// SplitPort splits a result of FormatNonEphemeralPort into the address, which is "" for all addresses, and the port,
+// such as 80/tcp.
 func SplitPort(fixed string) (address, port string) {
 	at := strings.LastIndexByte(fixed, ':')
 	return strings.Trim(fixed[:max(at, 0)], "[]"), fixed[at+1:]

@@ -32,8 +32,8 @@ func DiscoveredSourceName(subject, suffix string) string {
 	return name.String()
 }
 
-// UnescapeSourceNameWithoutNode returns the volume name, path or image reference in a discovered source's name. It reverses DiscoveredSourceName,
-// and drops the @NODE suffix.
+// UnescapeSourceNameWithoutNode returns the volume name, path or image reference in a discovered source's name. It
+// reverses DiscoveredSourceName, and drops the @NODE suffix.
 func UnescapeSourceNameWithoutNode(name string) string {
 	escaped, _, _ := strings.Cut(name, "@")
 	subject, err := url.PathUnescape(escaped)

@@ -14,8 +14,8 @@ const (
 	collapseFactor      = 5 // a count has collapsed if it fell by more than this factor
 )
 
-// ObjectCountSuspicionPrefix is the prefix of each reason in Backup.Suspect that is based on the number of services or nodes. Signed
-// manifests mark such reasons in no other way, so this text must never change.
+// ObjectCountSuspicionPrefix is the prefix of each reason in Backup.Suspect that is based on the number of services or
+// nodes. Signed manifests mark such reasons in no other way, so this text must never change.
 const ObjectCountSuspicionPrefix = "it holds "
 
 // legacyCountSuspicionPattern matches the reason for which releases up to 682e5215 marked a backup as suspect, when
@@ -27,9 +27,9 @@ func HasCountFallenBelowFifth(was, is int) bool {
 	return was >= minCountForCollapse && is*collapseFactor < was
 }
 
-// HasLostMostServicesAndObjects reports whether the swarm has lost more than half of its services since an earlier count, and nearly all
-// of its services, secrets and configs together. Losing only secrets and configs never counts, because Docker removes
-// only those that no service uses.
+// HasLostMostServicesAndObjects reports whether the swarm has lost more than half of its services since an earlier
+// count, and nearly all of its services, secrets and configs together. Losing only secrets and configs never counts,
+// because Docker removes only those that no service uses.
 func (o Objects) HasLostMostServicesAndObjects(earlier Objects) bool {
 	if o.Services*2 >= earlier.Services {
 		return false

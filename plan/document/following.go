@@ -78,7 +78,8 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 		}
 		isSamePart := func(earlier state.RevertedPart) bool { return earlier.ID == part.ID }
 		mixesRestores := s.Kind == RestoreFiles && slices.ContainsFunc(c.Sources.RestoredPartsAwaitingBackup(now), isSamePart)
-		if mixesRestores || s.targetsOtherNodeThanRecovery(c.Membership, c.History.BackupThatRecoveryWouldUse(part.ID, now), part.ID) {
+		if mixesRestores || s.targetsOtherNodeThanRecovery(c.Membership,
+			c.History.BackupThatRecoveryWouldUse(part.ID, now), part.ID) {
 			add(part, "") // Not even the restored backup has this state.
 			continue
 		}

@@ -75,8 +75,8 @@ func (f *sourceFinder) perTaskAnonymousVolumes() (list []state.ServiceVolume) {
 	return list
 }
 
-// PerTaskAnonymousVolumeIDs returns the sorted IDs of the anonymous volumes that can't be backed up because their service has several
-// tasks. It omits volumes that a backup block excludes.
+// PerTaskAnonymousVolumeIDs returns the sorted IDs of the anonymous volumes that can't be backed up because their
+// service has several tasks. It omits volumes that a backup block excludes.
 func (inv *Inventory) PerTaskAnonymousVolumeIDs() (ids []string) {
 	for _, v := range inv.perTaskVolumes {
 		id := state.DataVolume + "." + state.DiscoveredSourceName(v.String(), "")

@@ -33,7 +33,9 @@ func (inv *Inventory) SourcesIncludedBy(block schema.Backup) (list []Source) {
 	// A declared directory is left out of the discovered directory around it, because a restore uses its own copy.
 	for _, d := range block.Data {
 		if !d.Found && d.Kind == schema.DataDirectory {
-			excluded = append(excluded, Source{Kind: state.DataDirectory, ReadFromNodeName: d.Node, VolumePathOrImageReference: d.Path})
+			excluded = append(excluded, Source{
+				Kind: state.DataDirectory, ReadFromNodeName: d.Node, VolumePathOrImageReference: d.Path,
+			})
 		}
 	}
 	for i := range list {
@@ -45,8 +47,8 @@ func (inv *Inventory) SourcesIncludedBy(block schema.Backup) (list []Source) {
 	return list
 }
 
-// DirectoryArchiveContains reports whether the archive of the directory s contains the path of inner. An archive does not extend through
-// symbolic links or into other file systems.
+// DirectoryArchiveContains reports whether the archive of the directory s contains the path of inner. An archive does
+// not extend through symbolic links or into other file systems.
 func (s Source) DirectoryArchiveContains(inner Source) bool {
 	if s.Kind != state.DataDirectory || inner.Kind != state.DataDirectory {
 		return false
@@ -61,13 +63,14 @@ func (s Source) DirectoryArchiveContains(inner Source) bool {
 	if s.mountPoint != inner.mountPoint {
 		return false
 	}
-	hasNoLink := strings.TrimPrefix(inner.VolumePathOrImageReference, s.VolumePathOrImageReference) == strings.TrimPrefix(inner.realPath, s.realPath)
+	hasNoLink := strings.TrimPrefix(inner.VolumePathOrImageReference,
+		s.VolumePathOrImageReference) == strings.TrimPrefix(inner.realPath, s.realPath)
 	areRealPathsUnknown := s.realPath == "" && inner.realPath == ""
 	return hasNoLink || areRealPathsUnknown
 }
 
-// ExplicitlyDeclaringDataBlock returns the volume or directory block of a backup block that explicitly covers the source's data, or nil
-// if there is none.
+// ExplicitlyDeclaringDataBlock returns the volume or directory block of a backup block that explicitly covers the
+// source's data, or nil if there is none.
 func (s Source) ExplicitlyDeclaringDataBlock(block schema.Backup) *schema.Data {
 	if at := slices.IndexFunc(block.Data, s.isDeclaredBy); at >= 0 {
 		return &block.Data[at]

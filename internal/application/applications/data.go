@@ -203,8 +203,8 @@ func (f *sourceFinder) dataBindMountsOnNode(n *Node) (list []bindMount) {
 	return list
 }
 
-// tasksOrPlaceholderOnNode returns a service's tasks on a node. If the service has no task on any node, it returns a placeholder for the
-// first task, provided that the node was observed and satisfies the service's constraints.
+// tasksOrPlaceholderOnNode returns a service's tasks on a node. If the service has no task on any node, it returns a
+// placeholder for the first task, provided that the node was observed and satisfies the service's constraints.
 func (f *sourceFinder) tasksOrPlaceholderOnNode(a *state.Application, n *Node) []state.PlannedTask {
 	placed := slices.DeleteFunc(slices.Clone(a.Tasks), func(t state.PlannedTask) bool { return t.NodeID == "" })
 	if len(placed) > 0 || n.observedStorage() == nil {
@@ -224,7 +224,8 @@ func HostPathsToInspect(swarm *state.Swarm, h *state.Host, listed []state.Backup
 		swarm = &state.Swarm{}
 	}
 	paths := bindPathsWithPossibleCopies(swarm, h)
-	for _, b := range newFinder(DiscoveryInput{Swarm: swarm}).dataBindMountsOnNode(&Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}) {
+	for _, b := range newFinder(DiscoveryInput{Swarm: swarm}).dataBindMountsOnNode(
+		&Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}) {
 		paths = insertSortedUnique(paths, b.path)
 	}
 	if h.Storage != nil {

@@ -18,8 +18,9 @@ type Workload struct {
 	Env, Args      []string
 }
 
-// InferApplicationDependencies maps each application to the other applications whose host names appear in its environment or arguments,
-// and with which it shares a network. The result contains only sorted application names, and so no secrets.
+// InferApplicationDependencies maps each application to the other applications whose host names appear in its
+// environment or arguments, and with which it shares a network. The result contains only sorted application names, and
+// so no secrets.
 func InferApplicationDependencies(all []Workload) map[string][]string {
 	type address struct{ network, host string }
 	owners := map[address][]string{}

@@ -38,7 +38,9 @@ func DataDirectories(swarm *state.Swarm, h *state.Host) []ServiceDataDirectory {
 			}
 		}
 	}
-	return slices.SortedFunc(maps.Values(found), func(a, b ServiceDataDirectory) int { return strings.Compare(a.SourceID, b.SourceID) })
+	return slices.SortedFunc(maps.Values(found), func(a, b ServiceDataDirectory) int {
+		return strings.Compare(a.SourceID, b.SourceID)
+	})
 }
 
 // directoriesForMount returns the node's directories that a mount resolves to in any task, keyed by volume name or bind

@@ -15,7 +15,9 @@ type CurrentDataLocation struct {
 }
 
 func (f *sourceFinder) dataHomes(kind, subject string) []CurrentDataLocation {
-	return lists.Filter(f.CurrentDataLocations, func(h CurrentDataLocation) bool { return h.Kind == kind && h.VolumeNameOrPath == subject })
+	return lists.Filter(f.CurrentDataLocations, func(h CurrentDataLocation) bool {
+		return h.Kind == kind && h.VolumeNameOrPath == subject
+	})
 }
 
 // markCurrentAndStaleCopies marks each source as being on its home, the node that holds its current data, or as left
@@ -26,7 +28,8 @@ func (f *sourceFinder) markCurrentAndStaleCopies() {
 		if len(homes) == 0 {
 			continue
 		}
-		if s.IsOnNetworkShare && !s.isMountedByRunningContainer { // A share that is in use is not skipped: it may be another copy than a local home.
+		// A share that is in use is not skipped: it may be another copy than a local home.
+		if s.IsOnNetworkShare && !s.isMountedByRunningContainer {
 			continue
 		}
 		n := f.nodeByName(s.ReadFromNodeName)
@@ -43,11 +46,13 @@ func (f *sourceFinder) markCurrentAndStaleCopies() {
 			// A job counts on the nodes where it has run, unless a misplaced service uses the same copy.
 			if a.IsJob() || a.Finished {
 				isOfJob := func(c state.LocalContainer) bool { return c.Service == name }
-				return isObserved && !s.isMountedByRunningContainer && slices.ContainsFunc(n.observedStorage().Containers, isOfJob)
+				return isObserved && !s.isMountedByRunningContainer &&
+					slices.ContainsFunc(n.observedStorage().Containers, isOfJob)
 			}
 			return len(f.tasksOrPlaceholderOnNode(a, n)) > 0
 		}
-		s.IsOutdatedCopyOnOtherNode = !s.isCurrentCopy && len(s.Containers) == 0 && !slices.ContainsFunc(s.Services, isUserWithoutHome)
+		s.IsOutdatedCopyOnOtherNode = !s.isCurrentCopy && len(s.Containers) == 0 &&
+			!slices.ContainsFunc(s.Services, isUserWithoutHome)
 		isAbandoned := s.IsOutdatedCopyOnOtherNode && !s.isMountedByRunningContainer
 		if isAbandoned && (!isObserved || n.isSourceEmpty(s)) {
 			delete(f.sources, key)

@@ -26,7 +26,8 @@ func (f *sourceFinder) addImages() {
 			if image.Incomplete && f.backedUpImage(image.ID) == nil {
 				s.OnlyInRegistry = image.InRegistry
 				s.UnreadableReason = "Docker lacks a layer to save it, and no registry has confirmed that it has the image, " +
-					"so build it again or fetch the layer, with --user NAME before a private image: " + s.ContainerdFetchLayersCommand()
+					"so build it again or fetch the layer, with --user NAME before a private image: " +
+					s.ContainerdFetchLayersCommand()
 			}
 			read[key] = s
 		}
@@ -77,8 +78,8 @@ func (f *sourceFinder) backedUpImage(id string) *state.BackupImage {
 	}).Image
 }
 
-// ContainerdFetchLayersCommand returns the ctr command that downloads the missing layers of an image into containerd's store. `docker
-// pull` can't do that, because it skips layers that are already unpacked.
+// ContainerdFetchLayersCommand returns the ctr command that downloads the missing layers of an image into containerd's
+// store. `docker pull` can't do that, because it skips layers that are already unpacked.
 func (s Source) ContainerdFetchLayersCommand() string {
 	tag, _ := state.SplitImage(s.VolumePathOrImageReference)
 	name := state.ImageRepository(tag)

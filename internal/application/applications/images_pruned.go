@@ -56,9 +56,9 @@ func (f *sourceFinder) usersOfImage(image *state.BackupImage, n *Node) (list []w
 	return list
 }
 
-// PrunedImageForNextBackup returns a pruned image as the next backup of a block will see it, and reports whether the block's newest
-// backup lists the image. newest may be nil. If that backup lacks the image's data, the source is marked unreadable, so
-// that the next backup reports it missing too and retention keeps the last copy.
+// PrunedImageForNextBackup returns a pruned image as the next backup of a block will see it, and reports whether the
+// block's newest backup lists the image. newest may be nil. If that backup lacks the image's data, the source is marked
+// unreadable, so that the next backup reports it missing too and retention keeps the last copy.
 func (s Source) PrunedImageForNextBackup(newest *state.Backup) (_ Source, isListed bool) {
 	if newest == nil {
 		return s, false

@@ -39,8 +39,8 @@ type DiscoveryInput struct {
 	Config *schema.Config
 	Swarm  *state.Swarm
 	Nodes  []Node
-	// PreviouslyDiscoveredSources are the automatically discovered sources of the newest backups. Each stays in the inventory until it is
-	// known to be no longer needed.
+	// PreviouslyDiscoveredSources are the automatically discovered sources of the newest backups. Each stays in the
+	// inventory until it is known to be no longer needed.
 	PreviouslyDiscoveredSources []state.BackupData
 	CurrentDataLocations        []CurrentDataLocation
 }
@@ -88,8 +88,8 @@ type Source struct {
 	OnlyInRegistry bool
 	// IsImageOnlyInBackups reports that no node has the image any more, so that it exists only in backups.
 	IsImageOnlyInBackups bool
-	// IsOutdatedCopyOnOtherNode reports that the source is a copy of a service's data on a node other than the data's home, which is
-	// the node that holds the current data.
+	// IsOutdatedCopyOnOtherNode reports that the source is a copy of a service's data on a node other than the data's
+	// home, which is the node that holds the current data.
 	IsOutdatedCopyOnOtherNode bool
 
 	// isCurrentCopy reports that the source is on the node that holds the current data.
@@ -118,7 +118,8 @@ type Source struct {
 	owner, mode string
 	// nodesUsingShare are the nodes that use the source on its network share.
 	nodesUsingShare []string
-	// workloadsWritingToShare are the services and containers that may write to the source. They are set only for a network share.
+	// workloadsWritingToShare are the services and containers that may write to the source. They are set only for a
+	// network share.
 	workloadsWritingToShare []string
 	// nestedSourcePaths are the paths below this directory that are backed up as separate sources.
 	nestedSourcePaths []string
@@ -275,8 +276,8 @@ func insertSortedUnique(list []string, name string) []string {
 	return slices.Insert(list, at, name)
 }
 
-// markExcludedAndSortSources returns the sources in a deterministic order. It also marks a source as excluded if labels exclude all
-// its users.
+// markExcludedAndSortSources returns the sources in a deterministic order. It also marks a source as excluded if labels
+// exclude all its users.
 func (f *sourceFinder) markExcludedAndSortSources() []*Source {
 	var list []*Source
 	for _, s := range f.sources {
@@ -324,13 +325,15 @@ func (f *sourceFinder) mergeNetworkShareDuplicates() (list []*Source) {
 			kept.nodesUsingShare = insertSortedUnique(kept.nodesUsingShare, node)
 		}
 		kept.IsExcludedByLabel = kept.IsExcludedByLabel && other.IsExcludedByLabel
-		kept.shrinkLabels.distinctValuesOnWorkloads = lists.AppendIfAbsent(kept.shrinkLabels.distinctValuesOnWorkloads, other.shrinkLabels.distinctValuesOnWorkloads...)
+		kept.shrinkLabels.distinctValuesOnWorkloads = lists.AppendIfAbsent(kept.shrinkLabels.distinctValuesOnWorkloads,
+			other.shrinkLabels.distinctValuesOnWorkloads...)
 		list[at] = kept
 	}
 	// Drop an unreadable entry for a share that another node can read.
 	return slices.DeleteFunc(list, func(s *Source) bool {
 		return s.IsOnNetworkShare && s.UnreadableReason != "" && slices.ContainsFunc(list, func(o *Source) bool {
-			return o.IsOnNetworkShare && o.UnreadableReason == "" && o.Kind == s.Kind && o.VolumePathOrImageReference == s.VolumePathOrImageReference
+			return o.IsOnNetworkShare && o.UnreadableReason == "" && o.Kind == s.Kind &&
+				o.VolumePathOrImageReference == s.VolumePathOrImageReference
 		})
 	})
 }

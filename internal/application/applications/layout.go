@@ -101,8 +101,9 @@ func (inv *Inventory) LocalMountPathsExcludedBy(block schema.Backup) (list []sta
 	return list
 }
 
-// ShareAndExcludedPathsToInspect returns further host paths that must be inspected before a restore, besides the sources of the newest
-// backups: the paths on network shares in all backups, and the excluded paths in the newest backups.
+// ShareAndExcludedPathsToInspect returns further host paths that must be inspected before a restore, besides the
+// sources of the newest backups: the paths on network shares in all backups, and the excluded paths in the newest
+// backups.
 func ShareAndExcludedPathsToInspect(cluster string, repositories []state.Repository) (paths []string) {
 	for _, b := range NewestValidBackupByBlock(cluster, repositories) {
 		for _, e := range b.Excluded {

@@ -47,7 +47,9 @@ func InactiveCopyLocations(swarm *state.Swarm, h *state.Host) []HostCopyLocation
 			}
 		}
 	}
-	return slices.SortedFunc(maps.Values(found), func(a, b HostCopyLocation) int { return strings.Compare(a.SourceID, b.SourceID) })
+	return slices.SortedFunc(maps.Values(found), func(a, b HostCopyLocation) int {
+		return strings.Compare(a.SourceID, b.SourceID)
+	})
 }
 
 // localCopyLocations returns the volumes and directories on the node's local disks that the mounts resolve to in any

@@ -22,8 +22,9 @@ type ShrinkAllowance struct {
 // mayShrinkLabelValues holds the values of state.MayShrinkLabel on a volume itself, and on the services and containers that use
 // the source.
 type mayShrinkLabelValues struct {
-	onVolume                  string
-	distinctValuesOnWorkloads []string // distinctValuesOnWorkloads holds each distinct value once. "" stands for users without the label.
+	onVolume string
+	// distinctValuesOnWorkloads holds each distinct value once. "" stands for users without the label.
+	distinctValuesOnWorkloads []string
 }
 
 // allowance returns the parts of the source that the labels allow to shrink. The labels of its users allow the whole

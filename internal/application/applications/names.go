@@ -53,7 +53,9 @@ func (s *Source) nameWithoutSuffix() string {
 // the reference and the image ID.
 func imageNameSuffix(s *Source, group []*Source) string {
 	_, digest := state.SplitImage(s.VolumePathOrImageReference)
-	if digest != "" && !slices.ContainsFunc(group, func(o *Source) bool { return o != s && o.VolumePathOrImageReference == s.VolumePathOrImageReference }) {
+	if digest != "" && !slices.ContainsFunc(group, func(o *Source) bool {
+		return o != s && o.VolumePathOrImageReference == s.VolumePathOrImageReference
+	}) {
 		return state.ShortDigest(digest)
 	}
 	sum := state.SafeFileName(s.VolumePathOrImageReference + "@" + s.ImageID)
@@ -66,7 +68,9 @@ func (f *sourceFinder) sourceGettingUnsuffixedName(group []*Source) *Source {
 	if slices.ContainsFunc(group, func(s *Source) bool { return s.isCurrentCopy }) {
 		group = slices.DeleteFunc(slices.Clone(group), func(s *Source) bool { return s.IsOutdatedCopyOnOtherNode })
 	}
-	inUse := slices.DeleteFunc(slices.Clone(group), func(s *Source) bool { return !s.isMountedByRunningContainer && !s.isCurrentCopy })
+	inUse := slices.DeleteFunc(slices.Clone(group), func(s *Source) bool {
+		return !s.isMountedByRunningContainer && !s.isCurrentCopy
+	})
 	switch {
 	case len(group) == 1 && group[0].IsOutdatedCopyOnOtherNode:
 		return nil

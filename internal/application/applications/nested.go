@@ -92,7 +92,8 @@ func (s *Source) excludeNestedSource(inner *Source) {
 	})
 }
 
-// SeparatelyBackedUpSubpaths returns the paths below this directory that are backed up as separate sources, and left out of its copy.
+// SeparatelyBackedUpSubpaths returns the paths below this directory that are backed up as separate sources, and left
+// out of its copy.
 func (s Source) SeparatelyBackedUpSubpaths() []string { return s.nestedSourcePaths }
 
 // recordShareWriters records, for each source on a network share, which services and containers may write to it.
@@ -111,9 +112,12 @@ func (f *sourceFinder) mayWrite(user string, s *Source) bool {
 	var mounts []state.DataMount
 	if a := f.services[user]; a != nil {
 		mounts = a.Mounts
-	} else if n := f.nodeByName(s.ReadFromNodeName); n != nil && n.observedStorage() != nil && n.observedStorage().Container(user) != nil {
+	} else if n := f.nodeByName(s.ReadFromNodeName); n != nil &&
+		n.observedStorage() != nil && n.observedStorage().Container(user) != nil {
 		mounts = n.observedStorage().Container(user).Mounts
 	}
-	mounts = lists.Filter(mounts, func(m state.DataMount) bool { return state.MountSourceMatches(m.Source, s.VolumePathOrImageReference) })
+	mounts = lists.Filter(mounts, func(m state.DataMount) bool {
+		return state.MountSourceMatches(m.Source, s.VolumePathOrImageReference)
+	})
 	return len(mounts) == 0 || slices.ContainsFunc(mounts, func(m state.DataMount) bool { return !m.ReadOnly })
 }

@@ -92,9 +92,9 @@ func isProjectFolder(dir, project string) bool {
 	return strings.Contains(plain(path.Base(dir)), plain(project)) || plain(path.Base(parent)) == plain(project)
 }
 
-// ApplicationOwnedPathsBelow returns the sorted paths below dir that belong to particular applications. The paths need not exist, and a
-// project's folder is listed as well as the paths in it. A project's folder is omitted if it also contains another
-// application's files.
+// ApplicationOwnedPathsBelow returns the sorted paths below dir that belong to particular applications. The paths need
+// not exist, and a project's folder is listed as well as the paths in it. A project's folder is omitted if it also
+// contains another application's files.
 func (o CandidateFileOwners) ApplicationOwnedPathsBelow(dir string) []state.OwnedPath {
 	all := lists.Filter(o.pathClaims(), func(c applicationPathClaim) bool { return state.IsPathWithin(c.path, dir) })
 	owned := map[string]state.OwnedPath{}

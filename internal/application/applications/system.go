@@ -25,8 +25,8 @@ var systemDirectoryTrees = []string{
 	"/etc/docker", "/var/lib/docker", "/var/lib/containerd", "/var/lib/requeen", "/var/log/journal",
 }
 
-// MayHoldApplicationData reports whether a host path can hold application data, judging only by its name. dataRoot is Docker's data
-// root, or "" if that is unknown.
+// MayHoldApplicationData reports whether a host path can hold application data, judging only by its name. dataRoot is
+// Docker's data root, or "" if that is unknown.
 func MayHoldApplicationData(path, dataRoot string) bool {
 	switch {
 	case dataRoot != "" && state.IsPathWithin(path, dataRoot):

@@ -29,9 +29,9 @@ func (l *ServerCommandBuilder) CountPersistentKeysCommand() []string {
 	return l.kind.scriptCommand("count", l.args...)
 }
 
-// ParseRowCounts parses the output of a CountPersistentKeysCommand, which consists of lines "WORD COUNT ESTIMATE NAME" and a final line
-// "end". WORD is "table" (the table exists), "skip" (the table stores no rows), "rows" (counted up to the limit) or
-// "keys" (counted completely).
+// ParseRowCounts parses the output of a CountPersistentKeysCommand, which consists of lines "WORD COUNT ESTIMATE NAME"
+// and a final line "end". WORD is "table" (the table exists), "skip" (the table stores no rows), "rows" (counted up to
+// the limit) or "keys" (counted completely).
 func ParseRowCounts(output string, limit int64) (Counts, error) {
 	if !strings.Contains("\n"+output, "\nend\n") {
 		return nil, errors.New("the list of its tables is incomplete")

@@ -38,8 +38,8 @@ type Standing struct {
 	IsFinal bool
 }
 
-// ReplicationStatusCommand returns the command that prints a server's replication status for ParseReplicationStatus. The kind must have
-// SupportsReplication set. For PostgreSQL, use StandbyStatusOrRebuildCommand instead.
+// ReplicationStatusCommand returns the command that prints a server's replication status for ParseReplicationStatus.
+// The kind must have SupportsReplication set. For PostgreSQL, use StandbyStatusOrRebuildCommand instead.
 func (k Kind) ReplicationStatusCommand() []string { return k.scriptCommand("member") }
 
 // ReplicationStatusCommand returns the command that prints the server's replication status for ParseReplicationStatus.
@@ -47,8 +47,8 @@ func (l *ServerCommandBuilder) ReplicationStatusCommand() []string {
 	return l.kind.scriptCommand("member", l.args...)
 }
 
-// ParseReplicationStatus parses the output of a ReplicationStatusCommand, which is either "alone" or "member ROLE GROUP[/SHARD] POSITION
-// [FAULT]". A GROUP of "-" means that there is no group.
+// ParseReplicationStatus parses the output of a ReplicationStatusCommand, which is either "alone" or "member ROLE
+// GROUP[/SHARD] POSITION [FAULT]". A GROUP of "-" means that there is no group.
 func ParseReplicationStatus(output string) (Standing, error) {
 	for line := range strings.Lines(output) {
 		switch fields := strings.Fields(line); {

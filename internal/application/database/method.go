@@ -104,8 +104,8 @@ func CopyMethodFromSnapshotOutput(answer string) string {
 // IsInMemory reports whether a server of the kind loses writes if it is killed before it has saved them.
 func (k Kind) IsInMemory() bool { return k.Snapshot.ConnectionArgsAndEnv != nil }
 
-// ServerCommandBuilder builds the commands that connect to one running server whose kind has a Snapshot. The commands must run as the
-// server's user, with the environment variables in Env.
+// ServerCommandBuilder builds the commands that connect to one running server whose kind has a Snapshot. The commands
+// must run as the server's user, with the environment variables in Env.
 type ServerCommandBuilder struct {
 	Env  []string
 	kind Kind
@@ -123,8 +123,8 @@ func (l *ServerCommandBuilder) SnapshotCommand() []string {
 	return l.kind.scriptCommand("snapshot", l.args...)
 }
 
-// WriteBlockDuration is how long a server blocks writes after a BlockWritesAndSaveCommand. The block expires by itself, because requeen may
-// be killed before it has stopped the server.
+// WriteBlockDuration is how long a server blocks writes after a BlockWritesAndSaveCommand. The block expires by itself,
+// because requeen may be killed before it has stopped the server.
 const WriteBlockDuration = 2 * time.Minute
 
 // BlockWritesAndSaveCommand returns the command that makes the server block writes and save every write that it has acknowledged.

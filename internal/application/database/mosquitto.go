@@ -19,7 +19,9 @@ var mosquitto = Kind{
 
 // KindForSaveOnlyProcess returns the kind whose save-only process, such as mosquitto, has the given name.
 func KindForSaveOnlyProcess(process string) (kind Kind, found bool) {
-	at := slices.IndexFunc(supportedKinds, func(k Kind) bool { return k.SaveOnlyProcessName != "" && k.SaveOnlyProcessName == process })
+	at := slices.IndexFunc(supportedKinds, func(k Kind) bool {
+		return k.SaveOnlyProcessName != "" && k.SaveOnlyProcessName == process
+	})
 	if at < 0 {
 		return Kind{}, false
 	}

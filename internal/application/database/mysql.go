@@ -33,7 +33,8 @@ var mariaDB = Kind{
 	Name: MariaDB, DisplayName: "MariaDB", ShellFunctions: mySQLScript, SupportsReplication: true,
 	RecognitionRules: innoDBRecognitionRules(true),
 	NativeBackupTool: BackupTool{
-		ManifestMethodName: ByMariaDBBackup, CopyMethodPhrase: "by mariadb-backup", RequiredFilePatterns: []string{"ibdata1", "mysql/*.frm"},
+		ManifestMethodName: ByMariaDBBackup, CopyMethodPhrase: "by mariadb-backup",
+		RequiredFilePatterns: []string{"ibdata1", "mysql/*.frm"},
 		UsesScratchDirectory: true,
 	},
 	SupportsDump: true, AlternativeDumpKindName: MySQL,

@@ -31,17 +31,18 @@ var standbyScript string
 // ReplicationSlotsPhrase is the phrase with which messages and manifests name the replication slots that a copy lacks.
 const ReplicationSlotsPhrase = "its replication slots"
 
-// PrimaryUnreachableOutput is the output of a StandbyStatusOrRebuildCommand that failed because the standby has no network route to its primary.
+// PrimaryUnreachableOutput is the output of a StandbyStatusOrRebuildCommand that failed because the standby has no
+// network route to its primary.
 const PrimaryUnreachableOutput = "unreachable\n"
 
 // StandbyStatusUnknownOutput is the output of a StandbyStatusOrRebuildCommand that failed because no available login can read the
 // standby's replication status.
 const StandbyStatusUnknownOutput = "unknown\n"
 
-// StandbyStatusOrRebuildCommand returns the command that prints the replication status of the PostgreSQL server with the given data
-// directory. The command fails for a standby that does not replicate from its primary within a minute. If shouldRebuild
-// is true, the command instead replaces a standby's data with the primary's, and creates the standby's replication
-// slot. The command must run as the server's user.
+// StandbyStatusOrRebuildCommand returns the command that prints the replication status of the PostgreSQL server with
+// the given data directory. The command fails for a standby that does not replicate from its primary within a minute.
+// If shouldRebuild is true, the command instead replaces a standby's data with the primary's, and creates the standby's
+// replication slot. The command must run as the server's user.
 func StandbyStatusOrRebuildCommand(directory string, shouldRebuild bool) []string {
 	kind := postgreSQL
 	kind.ShellFunctions += standbyScript

@@ -6,13 +6,13 @@ import (
 	"slices"
 )
 
-// ServerRecognitionRules holds the rules that recognise a running database server by the name of its process and by the files in its
-// data directory. No name or pattern may contain white space.
+// ServerRecognitionRules holds the rules that recognise a running database server by the name of its process and by the
+// files in its data directory. No name or pattern may contain white space.
 type ServerRecognitionRules struct {
 	// ProcessNames are the server's process names as /proc/PID/comm shows them, at most 15 characters long.
 	ProcessNames []string
-	// OpenFileInDataDirectory is the name of a file that the server holds open in its data directory, which reveals that directory. If the
-	// name is "", the data directory is the process's working directory.
+	// OpenFileInDataDirectory is the name of a file that the server holds open in its data directory, which reveals
+	// that directory. If the name is "", the data directory is the process's working directory.
 	OpenFileInDataDirectory string
 	// AppendOnlyLogPattern is the glob pattern of an append-only log. A server that has such a file open would start
 	// from it, so a snapshot is not a sufficient backup.
@@ -53,8 +53,8 @@ type ProcessFactsRequest struct {
 	EntriesToInspect                              []string
 }
 
-// ProcessFactsRequests returns one ProcessFactsRequest for each process name of any known kind. Kinds that share a process name must
-// have the same lock file and log pattern.
+// ProcessFactsRequests returns one ProcessFactsRequest for each process name of any known kind. Kinds that share a
+// process name must have the same lock file and log pattern.
 func ProcessFactsRequests() (list []ProcessFactsRequest) {
 	for _, k := range supportedKinds {
 		if k.SaveOnlyProcessName != "" {
@@ -65,7 +65,8 @@ func ProcessFactsRequests() (list []ProcessFactsRequest) {
 			if at < 0 {
 				at = len(list)
 				list = append(list, ProcessFactsRequest{
-					Process: name, OpenFileInDataDirectory: k.RecognitionRules.OpenFileInDataDirectory, AppendOnlyLogPattern: k.RecognitionRules.AppendOnlyLogPattern,
+					Process: name, OpenFileInDataDirectory: k.RecognitionRules.OpenFileInDataDirectory,
+					AppendOnlyLogPattern: k.RecognitionRules.AppendOnlyLogPattern,
 				})
 			}
 			p := &list[at]
@@ -77,15 +78,16 @@ func ProcessFactsRequests() (list []ProcessFactsRequest) {
 	return list
 }
 
-// RecogniseServerProcess returns the kind of database that a process runs, given the process's name, title and data directory. found
-// is false if the process is no server that keeps data.
+// RecogniseServerProcess returns the kind of database that a process runs, given the process's name, title and data
+// directory. found is false if the process is no server that keeps data.
 func RecogniseServerProcess(process, title string, d FileTypesByName) (kind Kind, found bool) {
 	for _, k := range supportedKinds {
 		if !slices.Contains(k.RecognitionRules.ProcessNames, process) {
 			continue
 		}
 		if k.RecognitionRules.MatchesDataDirectory == nil || k.RecognitionRules.MatchesDataDirectory(d) {
-			return k, k.RecognitionRules.DatalessProcessTitle == nil || !k.RecognitionRules.DatalessProcessTitle.MatchString(title)
+			return k, k.RecognitionRules.DatalessProcessTitle == nil ||
+				!k.RecognitionRules.DatalessProcessTitle.MatchString(title)
 		}
 	}
 	return Kind{}, false

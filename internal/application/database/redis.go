@@ -26,7 +26,8 @@ var (
 func redisKind(name, title string, forks ...string) Kind {
 	return Kind{
 		Name: name, DisplayName: title, ShellFunctions: redisScript, IsCache: true, SupportsReplication: true,
-		RecognitionRules: ServerRecognitionRules{ProcessNames: append(forks, name+"-server"), AppendOnlyLogPattern: "*.aof", NeedsListenAddresses: true,
+		RecognitionRules: ServerRecognitionRules{ProcessNames: append(forks, name+"-server"),
+			AppendOnlyLogPattern: "*.aof", NeedsListenAddresses: true,
 			DatalessProcessTitle: regexp.MustCompile(`\[sentinel\]|\s--sentinel\b`)},
 		Snapshot: SnapshotMethod{
 			ConnectionArgsAndEnv: redisConnectionArguments,

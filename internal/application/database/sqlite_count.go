@@ -194,7 +194,9 @@ func (f *sqliteFile) mustReadPage(number uint32) []byte {
 // countOrEstimateTreeRows returns the number of rows in the b-tree whose root is the given page, and subtracts the rows that it
 // reads from *rowBudget. Once the budget is used up, it estimates the remaining subtrees from those that it has read.
 // If visit is not nil, it is called for each leaf cell.
-func (f *sqliteFile) countOrEstimateTreeRows(pageNumber uint32, depth int, rowBudget *int64, visit func(cell []byte)) (rows int64) {
+func (f *sqliteFile) countOrEstimateTreeRows(
+	pageNumber uint32, depth int, rowBudget *int64, visit func(cell []byte),
+) (rows int64) {
 	const indexBranch, tableBranch, indexLeaf, tableLeaf, maxDepth = 2, 5, 10, 13, 20
 	page := f.mustReadPage(pageNumber)
 	head := page

@@ -54,8 +54,8 @@ var replicatedKindByMarker = map[string]string{
 	"recovery-point-offset-checkpoint": "Kafka",
 }
 
-// ReplicatedKindFromMarkerFiles returns the kind name of the replicated data store, such as etcd, whose marker file is among files. It
-// returns "" if there is no such file.
+// ReplicatedKindFromMarkerFiles returns the kind name of the replicated data store, such as etcd, whose marker file is
+// among files. It returns "" if there is no such file.
 func ReplicatedKindFromMarkerFiles(files []string) string {
 	for _, file := range files {
 		if _, marker := matchStoreMarker(file); replicatedKindByMarker[marker] != "" {

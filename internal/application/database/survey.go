@@ -34,8 +34,8 @@ type Lack struct {
 // Link is a symbolic link in a server's data directory. Path is relative to that directory.
 type Link struct{ Path, Target string }
 
-// CopyCoverageSurveyCommand returns the command whose output ParseSurvey parses. The kind must have Omissions, and the command must
-// run as the server's user.
+// CopyCoverageSurveyCommand returns the command whose output ParseSurvey parses. The kind must have Omissions, and the
+// command must run as the server's user.
 func (k Kind) CopyCoverageSurveyCommand(directory string) []string {
 	return k.scriptCommand("survey", directory)
 }

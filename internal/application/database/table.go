@@ -16,8 +16,8 @@ type Kind struct {
 	DisplayName string
 	// RecognitionRules holds the rules that recognise a running server. It is empty for SQLite, which has no server.
 	RecognitionRules ServerRecognitionRules
-	// SaveOnlyProcessName is the name of a process that a backup only asks to save its data before the files are read. Such a kind
-	// has no Server, and a manifest lists it only if saving has failed.
+	// SaveOnlyProcessName is the name of a process that a backup only asks to save its data before the files are read.
+	// Such a kind has no Server, and a manifest lists it only if saving has failed.
 	SaveOnlyProcessName string
 	// IsCache reports that most servers of this kind are meant to start empty, so a server without a volume needs no
 	// warning.
@@ -30,8 +30,8 @@ type Kind struct {
 	// ShellFunctions defines the shell functions that run in the database's container. It is appended to common.sh, which lists
 	// the functions.
 	ShellFunctions string
-	// NativeBackupTool and Snapshot describe how a running server is copied, and at most one of them is set. If neither is set, the
-	// server is paused while its files are copied.
+	// NativeBackupTool and Snapshot describe how a running server is copied, and at most one of them is set. If neither
+	// is set, the server is paused while its files are copied.
 	NativeBackupTool BackupTool
 	Snapshot         SnapshotMethod
 	// PossibleCopyOmissions are the categories of data that a copy may lack. If there are any, Script must define the function
@@ -84,7 +84,8 @@ func (k Kind) MatchesDumpKind(name string) bool {
 //go:embed common.sh
 var commonScript string
 
-// ExitStatusMissingTool is the exit status with which a StartAndTestCopyCommand reports that the image lacks a tool that the test needs.
+// ExitStatusMissingTool is the exit status with which a StartAndTestCopyCommand reports that the image lacks a tool
+// that the test needs.
 const ExitStatusMissingTool = 69
 
 // scriptCommand returns the command line that calls a function of the kind's script.
@@ -105,8 +106,8 @@ func (k Kind) StartAndTestCopyCommand(program, libraries, directory string) []st
 	return k.scriptCommand("start_copy", program, libraries, directory)
 }
 
-// StartAndDumpCopyCommand returns a command that works like StartAndTestCopyCommand, and also writes a dump to standard output. An empty
-// database or table selects all of them.
+// StartAndDumpCopyCommand returns a command that works like StartAndTestCopyCommand, and also writes a dump to standard
+// output. An empty database or table selects all of them.
 func (k Kind) StartAndDumpCopyCommand(program, libraries, directory, database, table string) []string {
 	return k.scriptCommand("start_copy", program, libraries, directory, "dump", database, table)
 }

@@ -34,8 +34,9 @@ var startupFilesByDataStore = []struct {
 	{[]string{"master.mdf"}, regexp.MustCompile(`\.ldf$`)},
 }
 
-// DataStoreStartupFilePatterns returns patterns for the files that the data stores in a directory read at startup, such as write-ahead
-// logs. The patterns match paths relative to the directory. has reports whether the directory contains an entry.
+// DataStoreStartupFilePatterns returns patterns for the files that the data stores in a directory read at startup, such
+// as write-ahead logs. The patterns match paths relative to the directory. has reports whether the directory contains
+// an entry.
 func DataStoreStartupFilePatterns(has func(name string) bool) (patterns []*regexp.Regexp) {
 	for _, store := range startupFilesByDataStore {
 		if slices.ContainsFunc(store.signs, has) {

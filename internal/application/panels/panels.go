@@ -20,8 +20,8 @@ const DokployMiddlewaresPath = "/etc/dokploy/traefik/dynamic/middlewares.yml"
 // DeploymentPanel describes one deployment panel, such as Dokploy: how to recognise it, and the advice to print after a restore.
 type DeploymentPanel struct {
 	Name string
-	// ApplicationRecordPath and ApplicationRecordService locate the panel's record of its applications: in a file on the host, or in the data
-	// of another service. If both are "", the record is in the data of the panel itself.
+	// ApplicationRecordPath and ApplicationRecordService locate the panel's record of its applications: in a file on
+	// the host, or in the data of another service. If both are "", the record is in the data of the panel itself.
 	ApplicationRecordPath, ApplicationRecordService string
 	// NewAddressInstruction is the instruction to print when the panel is restored on another host.
 	NewAddressInstruction string
@@ -128,7 +128,8 @@ func (p DeploymentPanel) MayHaveDeployed(w Workload) bool {
 		return p.projectsDirectory != "" &&
 			(w.ProjectDirectory == "" || state.IsPathWithin(w.ProjectDirectory, p.projectsDirectory))
 	}
-	return slices.Contains(w.ReferencedObjects, "network."+p.applicationNetwork) && !slices.Contains(p.supportWorkloadNames, w.Name)
+	return slices.Contains(w.ReferencedObjects, "network."+p.applicationNetwork) &&
+		!slices.Contains(p.supportWorkloadNames, w.Name)
 }
 
 // ApplicationName returns the name under which the panel lists a workload's application.

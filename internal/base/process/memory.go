@@ -45,8 +45,9 @@ func readAllocatableBytes(root fs.FS) int64 {
 	return max(free, 0)
 }
 
-// cgroupMemoryFilesByController maps a controller's name in /proc/self/cgroup to the file with the memory limit, and to the line of
-// memory.stat that counts the usage without the page cache. The name is "memory" in cgroup v1, and empty in v2.
+// cgroupMemoryFilesByController maps a controller's name in /proc/self/cgroup to the file with the memory limit, and to
+// the line of memory.stat that counts the usage without the page cache. The name is "memory" in cgroup v1, and empty in
+// v2.
 var cgroupMemoryFilesByController = map[string]struct{ limit, used string }{
 	"":       {"memory.max", "anon "},
 	"memory": {"memory.limit_in_bytes", "total_rss "},

@@ -27,8 +27,9 @@ var (
 	parenthesesPattern = regexp.MustCompile(`\(([^()]+)\)`)
 	// commandWithProsePattern matches a supposed command that contains an English word outside of quotes. Such a clause only
 	// mentions the command, as in "requeen plan shows how".
-	commandWithProsePattern = regexp.MustCompile(`^(?:'[^']*'|\\.|[^'\\])*? (?:a|again|and|as|by|does|for|if|in|is|it|its|lists|` +
-		`may|of|or|reads|says|shows|that|the|them|to|where|with|without)(?: |$)`)
+	commandWithProsePattern = regexp.MustCompile(
+		`^(?:'[^']*'|\\.|[^'\\])*? (?:a|again|and|as|by|does|for|if|in|is|it|its|lists|` +
+			`may|of|or|reads|says|shows|that|the|them|to|where|with|without)(?: |$)`)
 )
 
 // CutSuggestedCommand splits a message around the first command that it suggests, and drops the punctuation after the command.

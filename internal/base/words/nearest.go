@@ -18,8 +18,8 @@ func DidYouMean(name string, known []string, otherwise string) string {
 	return "Did you mean " + Argument(meant) + "? If not, " + strings.ToLower(otherwise[:1]) + otherwise[1:]
 }
 
-// SuggestAndListKnownNames returns the remedy for an unknown name: a suggestion of a similar known name, if any, and a list of the known
-// names.
+// SuggestAndListKnownNames returns the remedy for an unknown name: a suggestion of a similar known name, if any, and a
+// list of the known names.
 func SuggestAndListKnownNames(name string, known []string) string {
 	return DidYouMean(name, known, "use one of "+Choices(known))
 }

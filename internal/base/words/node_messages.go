@@ -11,8 +11,8 @@ import (
 // NodeMessage is a message together with the name of the node that it is about.
 type NodeMessage struct{ Node, Text string }
 
-// MergeMessagesDifferingByNode merges the messages that differ only in their node's name and address. It returns the first message of each
-// group, followed by a sentence that lists the group's other nodes.
+// MergeMessagesDifferingByNode merges the messages that differ only in their node's name and address. It returns the
+// first message of each group, followed by a sentence that lists the group's other nodes.
 func MergeMessagesDifferingByNode(list []NodeMessage) []string {
 	var texts []string
 	for _, group := range GroupBy(list, func(t NodeMessage) string { return MaskNodeInMessage(t.Text, t.Node) }) {
@@ -88,8 +88,8 @@ func maskName(text, name string) string {
 	}
 }
 
-// AppendSameForNodesSentence appends "The same is true for …" with the given node names to a message. Without names, it returns the
-// message unchanged.
+// AppendSameForNodesSentence appends "The same is true for …" with the given node names to a message. Without names, it
+// returns the message unchanged.
 func AppendSameForNodesSentence(text string, also []string) string {
 	if len(also) == 0 {
 		return text

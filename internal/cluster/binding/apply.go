@@ -13,23 +13,25 @@ type EventKind string
 // These events change the role of the copy on one host.
 const (
 	// ClaimedAsHome makes a host a home: the first one, that of an additional replica, or one that mounts the share.
-	ClaimedAsHome          EventKind = "claimed"
-	ScaledDown             EventKind = "scaled down" // the service has fewer replicas than homes, and none on this host
-	Restored               EventKind = "restored"    // a restore has filled the host's directory
-	AcceptedByOperator     EventKind = "accepted"    // an operator has approved the directory that the service uses
-	RedeployedWithNewData  EventKind = "redeployed"  // the service was removed with its data, and deployed again with this directory
-	HomeSuperseded         EventKind = "superseded"  // another copy takes the place of this home
-	HomeGivenUp            EventKind = "given up"    // an operator has approved that the service runs without this home
-	DirectoryFound         EventKind = "found"       // the host has the recorded directory, or a new one with the same files
-	DirectoryLost          EventKind = "lost"        // the home's directory is missing, or has other files
-	UsedOutsideHome        EventKind = "used"        // a task runs on a copy that is not a home
-	UsedPossibleManualCopy EventKind = "used copy"   // like UsedOutsideHome, but the files may have been copied from the home by hand
-	WrittenByService       EventKind = "written"     // the service has written to the copy between two observations
-	ChangedByUnknownWriter EventKind = "changed"     // an unknown program has written to the copy
-	AbandonedByService     EventKind = "abandoned"   // the service has left the copy without an operator's decision
-	SentBackToHome         EventKind = "sent back"   // an operator has moved the service from this copy back to its home
-	OtherCopyChosen        EventKind = "dismissed"   // an approval or a restore has chosen another copy
-	CopyGone               EventKind = "gone"        // the copy or its host no longer exists
+	ClaimedAsHome      EventKind = "claimed"
+	ScaledDown         EventKind = "scaled down" // the service has fewer replicas than homes, and none on this host
+	Restored           EventKind = "restored"    // a restore has filled the host's directory
+	AcceptedByOperator EventKind = "accepted"    // an operator has approved the directory that the service uses
+	// the service was removed with its data, and deployed again with this directory
+	RedeployedWithNewData EventKind = "redeployed"
+	HomeSuperseded        EventKind = "superseded" // another copy takes the place of this home
+	HomeGivenUp           EventKind = "given up"   // an operator has approved that the service runs without this home
+	DirectoryFound        EventKind = "found"      // the host has the recorded directory, or a new one with the same files
+	DirectoryLost         EventKind = "lost"       // the home's directory is missing, or has other files
+	UsedOutsideHome       EventKind = "used"       // a task runs on a copy that is not a home
+	// like UsedOutsideHome, but the files may have been copied from the home by hand
+	UsedPossibleManualCopy EventKind = "used copy"
+	WrittenByService       EventKind = "written"   // the service has written to the copy between two observations
+	ChangedByUnknownWriter EventKind = "changed"   // an unknown program has written to the copy
+	AbandonedByService     EventKind = "abandoned" // the service has left the copy without an operator's decision
+	SentBackToHome         EventKind = "sent back" // an operator has moved the service from this copy back to its home
+	OtherCopyChosen        EventKind = "dismissed" // an approval or a restore has chosen another copy
+	CopyGone               EventKind = "gone"      // the copy or its host no longer exists
 )
 
 // These events change the binding as a whole.
@@ -73,13 +75,17 @@ var roleTransitionsByEvent = map[EventKind][]roleTransition{
 		{[]Role{PossiblyMovedByHand}, PossiblyMovedByHand},
 		{[]Role{HasUnexplainedWrites}, Diverged},
 	},
-	UsedPossibleManualCopy: {{[]Role{None, FormerReplicaHome, WritesGivenUp, LastUsedOutsideHome, PossiblyMovedByHand, HasUnexplainedWrites}, PossiblyMovedByHand}},
+	UsedPossibleManualCopy: {{[]Role{
+		None, FormerReplicaHome, WritesGivenUp, LastUsedOutsideHome, PossiblyMovedByHand, HasUnexplainedWrites,
+	}, PossiblyMovedByHand}},
 	WrittenByService:       {{[]Role{None, WritesGivenUp, HasUnexplainedWrites}, Diverged}},
 	ChangedByUnknownWriter: {{[]Role{None, WritesGivenUp}, HasUnexplainedWrites}},
 	AbandonedByService:     {{[]Role{LastUsedOutsideHome, PossiblyMovedByHand}, Diverged}},
 	SentBackToHome:         {{[]Role{None, LastUsedOutsideHome, PossiblyMovedByHand, Diverged}, WritesGivenUp}},
 	OtherCopyChosen:        {{[]Role{LastUsedOutsideHome, PossiblyMovedByHand, Diverged, HasUnexplainedWrites}, WritesGivenUp}},
-	CopyGone:               {{[]Role{FormerReplicaHome, LastUsedOutsideHome, PossiblyMovedByHand, Diverged, HasUnexplainedWrites, WritesGivenUp}, None}},
+	CopyGone: {{[]Role{
+		FormerReplicaHome, LastUsedOutsideHome, PossiblyMovedByHand, Diverged, HasUnexplainedWrites, WritesGivenUp,
+	}, None}},
 }
 
 // Apply returns the binding after an event.

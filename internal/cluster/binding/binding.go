@@ -68,8 +68,8 @@ type Binding struct {
 	WritesReviewedAt time.Time
 	// ServiceCreatedAt identifies the service that was last seen with the home's directories.
 	ServiceCreatedAt time.Time
-	// ServiceDefinedAt is the value that Service.CreatedOrRecoveredAt had when the service was last seen on a host that is not its
-	// home.
+	// ServiceDefinedAt is the value that Service.CreatedOrRecoveredAt had when the service was last seen on a host that
+	// is not its home.
 	ServiceDefinedAt time.Time
 	Writers          state.DirectoryWriters
 }

@@ -31,7 +31,8 @@ func (d *eventDeriver) detectWritesToOtherCopies() {
 		case isFirstObservation && isOfOtherProgram:
 			d.emit(Event{Kind: MirroredByOtherProgram})
 		case !isChanged:
-		case n.NewestContainerCreatedAt.After(d.binding.WritesReviewedAt), n.IsNamedBySentBackLabel, d.IsVolume && !n.MayBeUsedByOthers:
+		case n.NewestContainerCreatedAt.After(d.binding.WritesReviewedAt),
+			n.IsNamedBySentBackLabel, d.IsVolume && !n.MayBeUsedByOthers:
 			d.emit(Event{Kind: WrittenByService, Host: n.Host})
 		case !n.MayBeUsedByOthers && d.binding.Writers != state.WrittenByOtherPrograms:
 			d.emit(Event{Kind: ChangedByUnknownWriter, Host: n.Host})
@@ -87,7 +88,8 @@ func (d *eventDeriver) forgetGoneCopies() {
 func (d *eventDeriver) resolveConflictsIfSentHome() {
 	isOpen := func(c Copy) bool {
 		n := d.node(c.Host)
-		isExcluded := !n.MeetsConstraints || len(d.binding.homeCopies()) != 1 // no constraint can keep each replica on its own home
+		// no constraint can keep each replica on its own home
+		isExcluded := !n.MeetsConstraints || len(d.binding.homeCopies()) != 1
 		return c.Role == HasUnexplainedWrites || !n.IsNamedBySentBackLabel && (c.Role != LastUsedOutsideHome || !isExcluded)
 	}
 	if len(d.nonHomeNodes(hasAssignedTask)) > 0 || slices.ContainsFunc(d.binding.conflictingCopies(), isOpen) {

@@ -49,7 +49,8 @@ func (d *eventDeriver) homeDirectoryEvent(c Copy, n Node) Event {
 	switch {
 	case d.isIdleHostOfShare(n):
 		return lostOrFoundEvent(c, wasShare && n.HasLocalFiles && n.HasServiceUsedCopy, state.DirectoryNotMounted)
-	case n.IsDirectoryAbsent && d.binding.IsOnNetworkShare(): // a task creates its volume, and a directory below a mounted share is no fault
+	// a task creates its volume, and a directory below a mounted share is no fault
+	case n.IsDirectoryAbsent && d.binding.IsOnNetworkShare():
 		return lostOrFoundEvent(c, wasShare && !d.IsVolume && n.WouldCreateOnLocalDisk, state.DirectoryNotMounted)
 	case n.IsDirectoryAbsent: // otherwise a task is about to create the directory, or to fail
 		return lostOrFoundEvent(c, d.Service.ExpectsNoTask && n.BackedUpFiles == state.Absent, state.DirectoryRemoved)
@@ -65,8 +66,8 @@ func (d *eventDeriver) homeDirectoryEvent(c Copy, n Node) Event {
 	return d.replacedDirectoryEvent(c, n)
 }
 
-// lostOrFoundEvent returns DirectoryLost if isLost is true. Otherwise it returns DirectoryFound for a Missing copy, and no event for any
-// other.
+// lostOrFoundEvent returns DirectoryLost if isLost is true. Otherwise it returns DirectoryFound for a Missing copy, and
+// no event for any other.
 func lostOrFoundEvent(c Copy, isLost bool, fault state.DirectoryFault) Event {
 	switch {
 	case isLost:
@@ -166,6 +167,11 @@ func (d *eventDeriver) deriveRedeploymentEvents() {
 	}
 	d.emitFor(HomeSuperseded, unused)
 	for _, n := range deployedOn {
-		d.emit(Event{Kind: RedeployedWithNewData, Host: n.Host, Directory: n.directoryIdentity(), At: d.Service.CreatedAtBySwarmClock})
+		d.emit(Event{
+			Kind:      RedeployedWithNewData,
+			Host:      n.Host,
+			Directory: n.directoryIdentity(),
+			At:        d.Service.CreatedAtBySwarmClock,
+		})
 	}
 }

@@ -33,8 +33,8 @@ type Observation struct {
 // ServiceFacts holds the observed facts about the service that uses the data.
 type ServiceFacts struct {
 	IsRemoved bool
-	// CreatedAtBySwarmClock is the service's creation time by the swarm's clock, and CreatedAtByLocalClock is the same moment by this
-	// machine's.
+	// CreatedAtBySwarmClock is the service's creation time by the swarm's clock, and CreatedAtByLocalClock is the same
+	// moment by this machine's.
 	CreatedAtBySwarmClock, CreatedAtByLocalClock time.Time
 	// CreatedOrRecoveredAt is the later of the service's creation and the swarm's last recovery. Both replace its constraints.
 	CreatedOrRecoveredAt time.Time
@@ -53,8 +53,8 @@ type ServiceFacts struct {
 // Node holds the observed facts about a service's volume or directory on one host.
 type Node struct {
 	Host state.HomeHost
-	// IsDeclared reports that the host has a node block. IsUndeclaredAndDown reports that it has none, and is not a working node of
-	// the swarm.
+	// IsDeclared reports that the host has a node block. IsUndeclaredAndDown reports that it has none, and is not a
+	// working node of the swarm.
 	IsDeclared, IsUndeclaredAndDown bool
 	// HasAssignedTask reports that the host has a task that mounts the data, and HasRunningTask that the task runs.
 	HasAssignedTask, HasRunningTask bool
@@ -63,8 +63,8 @@ type Node struct {
 	HasRunningContainer bool
 	// IsSwarmMember reports that the swarm lists the host, and MeetsConstraints that it fulfils the service's constraints.
 	IsSwarmMember, MeetsConstraints bool
-	// IsNamedBySentBackLabel reports that the service's state.ReturnedToDataNodeLabel names the host: an operator has moved the service
-	// from this host back to its home.
+	// IsNamedBySentBackLabel reports that the service's state.ReturnedToDataNodeLabel names the host: an operator has
+	// moved the service from this host back to its home.
 	IsNamedBySentBackLabel bool
 
 	// IsDirectoryAbsent reports that the directory is seen not to exist, and IsSeenWithoutFiles that it is absent, empty or on a

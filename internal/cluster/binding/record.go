@@ -27,7 +27,8 @@ func (b Binding) ToRecord(v Verdict) state.DataHome {
 		h.Hosts = b.HomeHosts()
 		h.Spares = hostsOf(b.copiesWithRole(func(r Role) bool { return r == FormerReplicaHome }))
 	}
-	for _, role := range []Role{LastUsedOutsideHome, PossiblyMovedByHand, Diverged, HasUnexplainedWrites, WritesGivenUp} { // the copy that was last used is first
+	// the copy that was last used is first
+	for _, role := range []Role{LastUsedOutsideHome, PossiblyMovedByHand, Diverged, HasUnexplainedWrites, WritesGivenUp} {
 		h.Others = append(h.Others, hostsOf(b.copiesWithRole(func(r Role) bool { return r == role }))...)
 	}
 	for _, c := range b.conflictingCopies() {

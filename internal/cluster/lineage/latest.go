@@ -22,13 +22,14 @@ type Candidate struct {
 // BackupPredicate is a predicate that reports whether a backup holds what a command needs.
 type BackupPredicate func(*state.Backup) bool
 
-// CopyTestsStrictestFirst are the tests for a backup's copy of a data source, from the strictest to the weakest: the copy is good, is
-// not empty, or exists.
+// CopyTestsStrictestFirst are the tests for a backup's copy of a data source, from the strictest to the weakest: the
+// copy is good, is not empty, or exists.
 var CopyTestsStrictestFirst = []func(b *state.Backup, source string) bool{
 	(*state.Backup).HoldsWhole, (*state.Backup).HoldsAny, (*state.Backup).Holds,
 }
 
-// ReasonUnusableAsLatest returns why a backup can't be chosen as "latest" and has to be named by its ID, or "" if it can be chosen.
+// ReasonUnusableAsLatest returns why a backup can't be chosen as "latest" and has to be named by its ID, or "" if it
+// can be chosen.
 func ReasonUnusableAsLatest(b *state.Backup, now time.Time) string {
 	switch {
 	case b.Problem != nil:
@@ -107,8 +108,8 @@ func NewSelector(in Input, live *state.Swarm) Selector {
 	return s
 }
 
-// WithRunningEpoch returns a selector that treats the given epoch as that of the running swarm, for example the epoch of a certain
-// backup.
+// WithRunningEpoch returns a selector that treats the given epoch as that of the running swarm, for example the epoch
+// of a certain backup.
 func (s Selector) WithRunningEpoch(epoch, parent string) Selector {
 	l := maps.Clone(s.epochs)
 	l.AddObservedHost(epoch, parent, "", false)

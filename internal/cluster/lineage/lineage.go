@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// MaxClockSkew is how far the clocks of hosts may differ (safety rule 25), and MaxOperatorClockSkew how far those of two operators
-// may.
+// MaxClockSkew is how far the clocks of hosts may differ (safety rule 25), and MaxOperatorClockSkew how far those of
+// two operators may.
 const (
 	MaxClockSkew         = 5 * time.Minute
 	MaxOperatorClockSkew = 24 * time.Hour
@@ -108,9 +108,9 @@ func (l Lineage) Ancestors(name string) (list []string) {
 	return list
 }
 
-// EpochsWithoutSuccessor returns the epochs that no other epoch follows. Only their raft logs may survive a recovery. An epoch in which
-// a host is observed follows the first epoch even if the epochs between them are unknown. If only backups show such an
-// epoch, an operator has to decide.
+// EpochsWithoutSuccessor returns the epochs that no other epoch follows. Only their raft logs may survive a recovery.
+// An epoch in which a host is observed follows the first epoch even if the epochs between them are unknown. If only
+// backups show such an epoch, an operator has to decide.
 func (l Lineage) EpochsWithoutSuccessor() []string {
 	followed := map[string]bool{}
 	for name, e := range l {
@@ -131,7 +131,8 @@ func (l Lineage) EpochsWithoutSuccessor() []string {
 	})
 }
 
-// IsHostlessAndOutlivedBy reports whether no host is in the epoch name, and the epoch by made backups long after the last one of name.
+// IsHostlessAndOutlivedBy reports whether no host is in the epoch name, and the epoch by made backups long after the
+// last one of name.
 func (l Lineage) IsHostlessAndOutlivedBy(name, by string) bool {
 	return !l[name].HasObservedHost && l[by].LastBackupAt.After(l[name].LastBackupAt.Add(MaxOperatorClockSkew))
 }

@@ -45,8 +45,8 @@ func (s Selector) isGoodCopyInSuspectBackup(b *state.Backup, d state.BackupData)
 	return last == nil || d.Shared || d.SamePlace(last.Backup.Source(d.ID()))
 }
 
-// NewerBackupsOnBranch returns the backups on the swarm's branch that are newer than the given one, newest first. They may be partial
-// or unusable.
+// NewerBackupsOnBranch returns the backups on the swarm's branch that are newer than the given one, newest first. They
+// may be partial or unusable.
 func (s Selector) NewerBackupsOnBranch(than *state.Backup) []Candidate {
 	branch := s.runningSwarmEpochs
 	if branch == nil {

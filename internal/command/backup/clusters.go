@@ -56,7 +56,8 @@ func (c StoredCluster) String() string {
 	if c.NewestReadableBackup.ID == "" {
 		return c.Name
 	}
-	return terminal.PrintableText(fmt.Sprintf("%s (%s at %s, %s)", c.Name, c.NewestReadableBackup.Node, c.NewestReadableBackup.Address,
+	return terminal.PrintableText(fmt.Sprintf("%s (%s at %s, %s)", c.Name,
+		c.NewestReadableBackup.Node, c.NewestReadableBackup.Address,
 		words.Time(c.NewestReadableBackup.TakenAt)))
 }
 

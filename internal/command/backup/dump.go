@@ -360,8 +360,8 @@ func checkFileDoesNotExist(name string) error {
 		"name a new file in -out")
 }
 
-// writePrivateFileAtomically creates a file with mode 0600. It writes to a temporary file, which gets the final name only once it is
-// complete.
+// writePrivateFileAtomically creates a file with mode 0600. It writes to a temporary file, which gets the final name
+// only once it is complete.
 func writePrivateFileAtomically(name string, write func(io.Writer) error) error {
 	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".incomplete-*")
 	if err != nil {

@@ -73,7 +73,8 @@ func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 	}
 	screen := s.Screen(s.Out)
 	screen.CheckAdvice = s.restoreAdviceRewriter(ctx, nil)
-	screen.WriteFoundFiles(f.sortedVersions(), opts.ShowAllVersions, view.Typed(s.Chdir, "apply"+workspace.AsOfFlagSuffix(s.AsOf)))
+	screen.WriteFoundFiles(f.sortedVersions(), opts.ShowAllVersions,
+		view.Typed(s.Chdir, "apply"+workspace.AsOfFlagSuffix(s.AsOf)))
 	return f.errorIfIncompleteOrEmpty(len(backups))
 }
 

@@ -25,9 +25,10 @@ func (s *Commands) Pin(ctx context.Context, id, reason string) error {
 
 // Unpin removes a backup's pin, so that the keep rules apply to the backup again.
 func (s *Commands) Unpin(ctx context.Context, id string) error {
-	return s.changePinInAllRepositories(ctx, id, "not pinned", func(ctx context.Context, r *repository.Repository, id string) error {
-		return r.Unpin(ctx, id)
-	})
+	return s.changePinInAllRepositories(ctx, id,
+		"not pinned", func(ctx context.Context, r *repository.Repository, id string) error {
+			return r.Unpin(ctx, id)
+		})
 }
 
 // changePinInAllRepositories calls change for each repository, and prints the repositories in which the backup is now in newState

@@ -145,7 +145,9 @@ func tableLooksRenamed(last view.RowCountSpan, mark string, before, after state.
 	if last.Rows <= 0 || last.Transient || database.KindByName(after.Kind).IsCache {
 		return false
 	}
-	return !slices.ContainsFunc(verdict.FindRowDrops(before, after), func(o verdict.RowDrop) bool { return o.EarlierTable.Mark == mark })
+	return !slices.ContainsFunc(verdict.FindRowDrops(before, after), func(o verdict.RowDrop) bool {
+		return o.EarlierTable.Mark == mark
+	})
 }
 
 // matchesTableName reports whether text is the table's name, with or without its database prefix. An empty text matches

@@ -74,10 +74,12 @@ func IsEmptyOrHasDamagedBackup(r state.Repository) bool {
 	return r.Problem == nil && (len(r.Backups) == 0 || slices.ContainsFunc(r.Backups, isDamaged))
 }
 
-// RecordDrillWithBackupCopies stores a drill's result in the repository that the drill read. Unless the drill found damage, it also
-// stores the result with every intact copy of the backup, since any copy may one day be the only one left. It returns
-// the text of the errors, or "" on success.
-func (o Catalog) RecordDrillWithBackupCopies(ctx context.Context, read *repository.Repository, b state.Backup, d state.Drill) string {
+// RecordDrillWithBackupCopies stores a drill's result in the repository that the drill read. Unless the drill found
+// damage, it also stores the result with every intact copy of the backup, since any copy may one day be the only one
+// left. It returns the text of the errors, or "" on success.
+func (o Catalog) RecordDrillWithBackupCopies(
+	ctx context.Context, read *repository.Repository, b state.Backup, d state.Drill,
+) string {
 	failures := []error{read.RecordDrill(ctx, b.ID, d)}
 	for _, name := range slices.Sorted(maps.Keys(o.RepositoriesByName)) {
 		repo := o.RepositoriesByName[name]

@@ -32,7 +32,8 @@ type Cluster interface {
 	// Apply runs the most recent plan, and deletes only the backups that the reviewed effects list. After a
 	// cancellation, it finishes the current step.
 	Apply(ctx context.Context, reviewed review.Effects) Result
-	// CheckApplicationsWithoutApplying checks the applications as an apply of the most recent plan would, without running any step.
+	// CheckApplicationsWithoutApplying checks the applications as an apply of the most recent plan would, without
+	// running any step.
 	CheckApplicationsWithoutApplying(ctx context.Context) Result
 	// CheckDriftAndStatus fails if the swarm has drifted from the configuration, or if requeen status fails.
 	CheckDriftAndStatus(ctx context.Context) Result

@@ -21,8 +21,8 @@ func (r *Runner) hasEffectsWithoutInputChange(ctx context.Context, number int64,
 	return !changesInput, err
 }
 
-// pullChangesPlanInputFile reports whether a pull request changes a file that plans depend on. inputs is Plan.ConfigInputFiles, or nil if the
-// job has no plan.
+// pullChangesPlanInputFile reports whether a pull request changes a file that plans depend on. inputs is
+// Plan.ConfigInputFiles, or nil if the job has no plan.
 func (r *Runner) pullChangesPlanInputFile(ctx context.Context, number int64, inputs []string) (bool, error) {
 	changed, err := r.Forge.ChangedFiles(ctx, number)
 	return slices.ContainsFunc(changed, func(file forge.ChangedFile) bool {

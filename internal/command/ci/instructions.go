@@ -15,7 +15,8 @@ func (p *Plan) warningIfApplyWouldFail() string {
 	return ""
 }
 
-// errorIfApplyWouldFail returns ErrJobFailedAndLogged if an apply of the plan would fail, which also fails the pull request's job.
+// errorIfApplyWouldFail returns ErrJobFailedAndLogged if an apply of the plan would fail, which also fails the pull
+// request's job.
 func (p *Plan) errorIfApplyWouldFail() error { return Result{Failed: p.ExpectedOutcome.Fails()}.Err() }
 
 // HowToApply returns the instructions at the end of a plan's comment.

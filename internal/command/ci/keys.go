@@ -47,8 +47,8 @@ func ReadSecrets(getenv func(string) string) (s Secrets, err error) {
 	return s, nil
 }
 
-// readKeyFromEnvOrFile returns the key in an environment variable. If the value is an absolute path, as in a GitLab variable of the
-// type File, the key is read from that file.
+// readKeyFromEnvOrFile returns the key in an environment variable. If the value is an absolute path, as in a GitLab
+// variable of the type File, the key is read from that file.
 func readKeyFromEnvOrFile(getenv func(string) string, variable string) (string, error) {
 	key := getenv(variable)
 	if filepath.IsAbs(key) {

@@ -199,8 +199,8 @@ func (r *Runner) applyManually(ctx context.Context, waiting []mergeAwaitingManua
 	return cmp.Or(unreported, result.Err())
 }
 
-// findUnappliedMergesWithRequest returns the unapplied merges that have the same request, or whose started request is continued by
-// it.
+// findUnappliedMergesWithRequest returns the unapplied merges that have the same request, or whose started request is
+// continued by it.
 func (r *Runner) findUnappliedMergesWithRequest(
 	ctx context.Context, merged []forge.PullRequest, request Request,
 ) ([]mergeAwaitingManualRun, error) {
@@ -227,7 +227,9 @@ func (r *Runner) findUnappliedMergesWithRequest(
 		isUnfinished := c.statusIgnoringSignature().hasApplyStarted() && c.statusIgnoringSignature() != statusNotRepeated
 		isContinuation := isUnfinished && own.requestAfterInterruption().isEquivalent(request)
 		if isSame || isContinuation {
-			waiting = append(waiting, mergeAwaitingManualRun{comment: c, runOnlyContinuesRequest: !isSame, hasRequest: len(own) > 0})
+			waiting = append(waiting, mergeAwaitingManualRun{
+				comment: c, runOnlyContinuesRequest: !isSame, hasRequest: len(own) > 0,
+			})
 		}
 	}
 	return waiting, nil

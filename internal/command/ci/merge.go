@@ -19,7 +19,8 @@ func (r *Runner) handlePush(ctx context.Context) error {
 		return err
 	}
 	if pull.Number == 0 {
-		return cmp.Or(r.checkDirectPushNeedsNoApproval(ctx), r.checkEarlierRequestsHaveResults(ctx, placeholderPullMergedAt(r.Forge.ServerTime())))
+		return cmp.Or(r.checkDirectPushNeedsNoApproval(ctx),
+			r.checkEarlierRequestsHaveResults(ctx, placeholderPullMergedAt(r.Forge.ServerTime())))
 	}
 	return cmp.Or(r.planAndApplyOrRefuseMerge(ctx, pull), r.checkEarlierRequestsHaveResults(ctx, pull))
 }
@@ -101,7 +102,8 @@ func (r *Runner) planAndApplyOrRefuseMerge(ctx context.Context, pull forge.PullR
 		return err
 	}
 	return r.applyIfApproved(ctx, plannedMerge{
-		pull: pull, comment: c, requestFiles: files, request: request, plan: p, planResult: result, earlierUnappliedMerges: earlier,
+		pull: pull, comment: c, requestFiles: files, request: request,
+		plan: p, planResult: result, earlierUnappliedMerges: earlier,
 	})
 }
 
@@ -113,7 +115,8 @@ func (r *Runner) applyIfApproved(ctx context.Context, m plannedMerge) error {
 	m.comment.FoundOnlyDrift = isUnrelated && len(m.earlierUnappliedMerges) == 0
 	if m.comment.FoundOnlyDrift { // The status is not "applied", because the swarm differs from the configuration.
 		r.logf("\n%s\n%s", driftMessage, r.manualRunInstructions(nil, m.plan))
-		return r.writeMergeResultToComment(ctx, m.comment, statusRefused, driftMessage+collapsedCodeBlock("The drift", m.planResult.Output))
+		return r.writeMergeResultToComment(ctx, m.comment, statusRefused,
+			driftMessage+collapsedCodeBlock("The drift", m.planResult.Output))
 	}
 	approved := m.comment.Effects
 	reason, err := r.whyMergeDoesNotApprovePlan(ctx, m.pull, m.comment, m.request, m.plan)

@@ -31,8 +31,9 @@ var supersededMessages = map[laterCommitKind]string{
 		"To plan and apply the newest commit, run the workflow manually.",
 }
 
-// isSupersededByLaterCommit reports whether the job must leave the swarm to a later commit, and logs that. It also returns an error
-// if the pull request's request or reviewed effects then remain unapplied. pull is zero for a direct push.
+// isSupersededByLaterCommit reports whether the job must leave the swarm to a later commit, and logs that. It also
+// returns an error if the pull request's request or reviewed effects then remain unapplied. pull is zero for a direct
+// push.
 func (r *Runner) isSupersededByLaterCommit(ctx context.Context, pull forge.PullRequest) (bool, error) {
 	next, err := r.classifyLaterCommits(ctx, pull)
 	for attempt := 1; next == laterDirectPush && attempt < maxMergeLookups; attempt++ {

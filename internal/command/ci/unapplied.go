@@ -114,7 +114,9 @@ func (r *Runner) checkNoConfigLeftUnapplied(ctx context.Context, pull forge.Pull
 
 // commentResultOnEarlierMerges writes the result of the job of pull request number to the comments of the merges whose
 // changes that job has included. It skips merges with a request, which the job has not run.
-func (r *Runner) commentResultOnEarlierMerges(ctx context.Context, earlier []unappliedMerge, number int64, s pullRequestStatus) (err error) {
+func (r *Runner) commentResultOnEarlierMerges(
+	ctx context.Context, earlier []unappliedMerge, number int64, s pullRequestStatus,
+) (err error) {
 	message := fmt.Sprintf("The job of pull request %d included these changes. Its comment has the log.", number)
 	for _, merge := range earlier {
 		if !merge.hasRequest {

@@ -17,7 +17,8 @@ const maxAssumedMergeJobDuration = time.Hour
 
 func (r *Runner) runScheduledCheck(ctx context.Context) error {
 	result := r.Cluster.CheckDriftAndStatus(ctx)
-	return cmp.Or(r.checkEarlierRequestsHaveResults(ctx, placeholderPullMergedAt(r.Forge.ServerTime().Add(-maxAssumedMergeJobDuration))), result.Err())
+	return cmp.Or(r.checkEarlierRequestsHaveResults(ctx,
+		placeholderPullMergedAt(r.Forge.ServerTime().Add(-maxAssumedMergeJobDuration))), result.Err())
 }
 
 // checkEarlierRequestsHaveResults fails if a request that was merged before pull has no result, for example because its job was

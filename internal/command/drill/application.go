@@ -73,7 +73,8 @@ func (s *Driller) drillApplication(ctx context.Context, request drillRequest) (s
 		d.setProofFromProblem(problemFromBackupReadError(err))
 		return d.proof, ctx.Err()
 	}
-	d.proof.Fingerprint = d.backupApplications.SelectForDrill(request.Application).Fingerprint(request.ExpectedURLPath, request.ExpectedPageText)
+	d.proof.Fingerprint = d.backupApplications.SelectForDrill(request.Application).Fingerprint(request.ExpectedURLPath,
+		request.ExpectedPageText)
 	// The applications that this one forwards to (upstreams) are started only after a failure, because most proxies
 	// start without them, and name every application on the server.
 	for upstreams := d.attemptAndSuggestUpstreams(ctx, nil); upstreams != nil; {
@@ -83,8 +84,8 @@ func (s *Driller) drillApplication(ctx context.Context, request drillRequest) (s
 	return d.proof, ctx.Err()
 }
 
-// attemptAndSuggestUpstreams runs the drill in a new sandbox, together with the given upstream applications. It returns nil when the drill
-// is finished, or a longer list of upstreams for another attempt.
+// attemptAndSuggestUpstreams runs the drill in a new sandbox, together with the given upstream applications. It returns
+// nil when the drill is finished, or a longer list of upstreams for another attempt.
 func (d *drillRun) attemptAndSuggestUpstreams(ctx context.Context, upstreams []string) []string {
 	d.selection = d.backupApplications.SelectForDrill(d.Application, upstreams...)
 	d.rowComparisons = map[databaseKey]drill.RowComparison{}
@@ -93,7 +94,8 @@ func (d *drillRun) attemptAndSuggestUpstreams(ctx context.Context, upstreams []s
 		return nil
 	}
 	if err := d.startSandbox(ctx); err != nil {
-		d.setProofFromProblem(cmp.Or(d.previousAttemptProblem, inconclusiveProblem("%s", workspace.DescribeErrorWithoutRemedy(err))))
+		d.setProofFromProblem(cmp.Or(d.previousAttemptProblem,
+			inconclusiveProblem("%s", workspace.DescribeErrorWithoutRemedy(err))))
 		return nil
 	}
 	defer func() { _ = d.sandbox.Close() }() // Shortage has already reported why a sandbox stopped early
@@ -116,9 +118,9 @@ func (d *drillRun) attemptAndSuggestUpstreams(ctx context.Context, upstreams []s
 	return nil
 }
 
-// unstartedUpstreamApplications returns the applications that the failed workloads refer to and that the drill has not started. It
-// ignores a workload that runs without something it needs, such as the Docker socket, because that workload would fail
-// again.
+// unstartedUpstreamApplications returns the applications that the failed workloads refer to and that the drill has not
+// started. It ignores a workload that runs without something it needs, such as the Docker socket, because that workload
+// would fail again.
 func (d *drillRun) unstartedUpstreamApplications(ctx context.Context, found *drillProblem) (names []string) {
 	if found == nil || found.isNotCausedBySandbox {
 		return nil
@@ -132,7 +134,8 @@ func (d *drillRun) unstartedUpstreamApplications(ctx context.Context, found *dri
 		names = append(names, upstream...)
 	}
 	return lists.Filter(names, func(name string) bool {
-		return !slices.Contains(d.startedApplications(), name) && len(d.backupApplications.SelectForDrill(name).SkippedWorkloadPhrases) == 0
+		return !slices.Contains(d.startedApplications(), name) &&
+			len(d.backupApplications.SelectForDrill(name).SkippedWorkloadPhrases) == 0
 	})
 }
 
@@ -282,7 +285,9 @@ func (d *drillRun) restoreIntoSandbox(ctx context.Context) *drillProblem {
 	ws := planner.Workspace
 	d.checker = healthcheck.NewChecker(ws, planner.Observer, planner.Interrupts)
 	d.sandboxEffects = effects.New(ws.EffectsOptions())
-	request := planning.Request{Restore: d.Backup.ID, Only: d.selection.OnlyFlagValues, SkipBackupBeforeRollback: true, IsQuiet: true}
+	request := planning.Request{
+		Restore: d.Backup.ID, Only: d.selection.OnlyFlagValues, SkipBackupBeforeRollback: true, IsQuiet: true,
+	}
 	planned, err := planner.Plan(ctx, planning.Basis{}, request)
 	p := planned.Plan
 	if err == nil && len(p.Unmet) > 0 {

@@ -71,7 +71,8 @@ func problemFromBackupReadError(err error) *drillProblem {
 func (d *drillRun) problemEvidentFromBackup() *drillProblem {
 	switch s := d.selection; {
 	case len(s.MissingFromBackup) > 0:
-		return &drillProblem{result: state.ProofFailed, unencryptedReason: "the backup does not contain " + words.Some(s.MissingFromBackup),
+		return &drillProblem{result: state.ProofFailed,
+			unencryptedReason:    "the backup does not contain " + words.Some(s.MissingFromBackup),
 			isNotCausedBySandbox: true, isBackupIncomplete: true}
 	case len(s.RegistryOnlyImages) > 0:
 		return inconclusiveProblem(`a drill can't reach a registry, and the backup does not hold %s. `+

@@ -9,8 +9,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// recordProofUnlessSuperseded stores the result of a manual drill in the repository, and only warns if that fails. It skips the result
-// if a newer good backup exists, because the result then says nothing about the application's current state.
+// recordProofUnlessSuperseded stores the result of a manual drill in the repository, and only warns if that fails. It
+// skips the result if a newer good backup exists, because the result then says nothing about the application's current
+// state.
 func (s *Driller) recordProofUnlessSuperseded(ctx context.Context, repo *repository.Repository, p state.Proof) {
 	if s.AsOf != "" {
 		return

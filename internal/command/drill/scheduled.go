@@ -136,7 +136,8 @@ func (s *Driller) runScheduledDrill(
 	budget := time.AfterFunc(turn.Timeout, cancel)
 	defer budget.Stop()
 	p, err := s.drillApplication(limited, drillRequest{
-		Backup: b, Repository: repo.Name(), Application: turn.Application, ExpectedURLPath: page.Path, ExpectedPageText: page.Text,
+		Backup: b, Repository: repo.Name(), Application: turn.Application,
+		ExpectedURLPath: page.Path, ExpectedPageText: page.Text,
 		budgetTimer: budget, maxApplicationBytes: turn.MaxBytes, fingerprintWithProvedImages: turn.PassedFingerprint,
 	})
 	if err != nil && p.Result != state.ProofPassed {

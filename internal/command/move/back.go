@@ -40,7 +40,8 @@ func (c *cutOverRun) StopNew(ctx context.Context, m *state.Move) error {
 		}
 	}
 	if !m.Whole {
-		err = errors.Join(c.oldSwarmEffects.StopWorkloads(ctx, m, reached, c.noteDatabaseSaveFailure, c.printErrorNote), c.drainNewNodes(ctx, m))
+		err = errors.Join(c.oldSwarmEffects.StopWorkloads(ctx, m, reached, c.noteDatabaseSaveFailure, c.printErrorNote),
+			c.drainNewNodes(ctx, m))
 	}
 	for _, name := range reached {
 		at := ports.Shape{Cluster: view.Config().Cluster.Name, Node: name, Token: max(locking.HighestRunTokenOnHosts(st), 1),
@@ -111,7 +112,8 @@ func (c *cutOverRun) StartOld(ctx context.Context, m *state.Move) (err error) {
 		originalConstraints := func(s state.MovedService) []string { return s.Constraints }
 		err = errors.Join(err, c.oldSwarmEffects.SetPlacementConstraints(ctx, m, originalConstraints))
 	}
-	err = errors.Join(err, c.oldSwarmEffects.RevertImagesAndVolumes(ctx, m), c.oldSwarmEffects.SetServiceHostnames(ctx, m, m.Origins()))
+	err = errors.Join(err, c.oldSwarmEffects.RevertImagesAndVolumes(ctx, m),
+		c.oldSwarmEffects.SetServiceHostnames(ctx, m, m.Origins()))
 	if err != nil {
 		return err
 	}
@@ -163,8 +165,8 @@ func (c *cutOverRun) undoOrCloseStagesOrWarn(ctx context.Context, m *state.Move)
 	}
 }
 
-// abandonCutOverAfterApproval returns the applications to the old nodes after asking for approval, and reports whether it has handled the
-// command. It returns false if no cut-over is open and isForced (the -move flag) is not set.
+// abandonCutOverAfterApproval returns the applications to the old nodes after asking for approval, and reports whether
+// it has handled the command. It returns false if no cut-over is open and isForced (the -move flag) is not set.
 func (s *mover) abandonCutOverAfterApproval(ctx context.Context, isForced bool) (bool, error) {
 	record := s.openMoveRecordSwarmView()
 	if _, err := record.observe(ctx); err != nil {
@@ -229,7 +231,8 @@ func (s *mover) abandonCutOverAfterApproval(ctx context.Context, isForced bool) 
 			return moveError(fmt.Sprintf("The move was abandoned, but %s could not be fully returned to the "+
 				"earlier state", oldNodes), c.nonFatalReturnErrors, "to see the current state: requeen status")
 		}
-		s.PrintfWrappedUnlessJSON("\nThe applications run on %s again. If DNS points to %s, change it back.\n", oldNodes, newNodes)
+		s.PrintfWrappedUnlessJSON("\nThe applications run on %s again. If DNS points to %s, change it back.\n",
+			oldNodes, newNodes)
 		return nil
 	})
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// precopyBackupToNewNodes copies the newest backup to the new nodes of the declared move, so that the cut-over has less to transfer.
+// precopyBackupToNewNodes copies the newest backup to the new nodes of the declared move, so that the cut-over has less
+// to transfer.
 func (s *mover) precopyBackupToNewNodes(ctx context.Context, p *plan.Plan) error {
 	if err := s.runner.Interrupts.Err(); err != nil {
 		return err

@@ -26,8 +26,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// finishSuccessfulCutOver completes a successful cut-over: it makes the first backup on the new nodes, installs their schedules, and
-// reports the tasks that are left for the user.
+// finishSuccessfulCutOver completes a successful cut-over: it makes the first backup on the new nodes, installs their
+// schedules, and reports the tasks that are left for the user.
 func (c *cutOverRun) finishSuccessfulCutOver(ctx context.Context, m *state.Move, digest string) error {
 	view := c.viewAfterMove
 	if len(m.Applications) > 0 {
@@ -35,7 +35,8 @@ func (c *cutOverRun) finishSuccessfulCutOver(ctx context.Context, m *state.Move,
 	}
 	defer func() { view.runner.SendNotificationsAndHeartbeats(view.viewLocalProgress) }()
 	c.removeUnusedPrecopiedData(ctx, view, m)
-	c.mover.addUserTasks(view.runner.Executor.CompareWithBackups(ctx, view.viewLocalProgress.Known, c.workloadsToCompareWithBackup(m))...)
+	c.mover.addUserTasks(view.runner.Executor.CompareWithBackups(ctx,
+		view.viewLocalProgress.Known, c.workloadsToCompareWithBackup(m))...)
 	following := &plan.Plan{FirstBackups: []string{m.Block}, Steps: []plan.Step{{Kind: plan.AwaitServices}}}
 	err := c.checkNotInterrupted()
 	if err == nil {
@@ -74,7 +75,8 @@ func (c *cutOverRun) workloadsToCompareWithBackup(m *state.Move) []document.Comp
 		return nil
 	}
 	// This machine may not have the unlock key for the backup of an auto-locked swarm.
-	needsUnlockKey := c.moveRecordSwarmView.lastObservation().Swarm != nil && c.moveRecordSwarmView.lastObservation().Swarm.Autolock
+	needsUnlockKey := c.moveRecordSwarmView.lastObservation().Swarm != nil &&
+		c.moveRecordSwarmView.lastObservation().Swarm.Autolock
 	moved := document.Comparison{Repository: block.Repository, Backup: m.Backup}
 	for _, s := range lists.Filter(m.Services, func(s state.MovedService) bool { return s.Ran && !needsUnlockKey }) {
 		moved.Services = append(moved.Services, s.Name)

@@ -274,8 +274,8 @@ func (c *cutOverRun) StartNew(ctx context.Context, m *state.Move) (err error) {
 	return err
 }
 
-// createNewSwarmFromBackup creates the new swarm from the move's last backup, or continues an interrupted attempt. It restores the
-// backup only onto empty hosts, because an existing swarm may have accepted writes.
+// createNewSwarmFromBackup creates the new swarm from the move's last backup, or continues an interrupted attempt. It
+// restores the backup only onto empty hosts, because an existing swarm may have accepted writes.
 func (c *cutOverRun) createNewSwarmFromBackup(ctx context.Context, m *state.Move) (shape.MoveOperations, error) {
 	swarm := c.mover.swarmEffects(c.viewAfterMove, c.swarmID)
 	isFinished, err := c.resumeInterruptedStage(ctx, document.StageRestore, m)
@@ -284,7 +284,8 @@ func (c *cutOverRun) createNewSwarmFromBackup(ctx context.Context, m *state.Move
 	}
 	backup := m.Backup
 	isInUse := func(h state.Host) bool { return !h.Fresh() }
-	if c.applicationsStoppedAt.IsZero() && slices.ContainsFunc(c.viewBeforeMove.runner.Observer.ObserveMoveTargetNodes(ctx).Hosts, isInUse) {
+	if c.applicationsStoppedAt.IsZero() &&
+		slices.ContainsFunc(c.viewBeforeMove.runner.Observer.ObserveMoveTargetNodes(ctx).Hosts, isInUse) {
 		backup = ""
 	}
 	p, err := c.planStage(ctx, document.StageRestore, m, backup)

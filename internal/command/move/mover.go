@@ -83,7 +83,9 @@ func (s *mover) addUserTasks(hazards ...plan.Hazard) {
 // swarmEffects returns the effects that act on the given swarm through the nodes of a view.
 func (s *mover) swarmEffects(v *clusterView, swarmID string) shape.MoveOperations {
 	options := v.EffectsOptions()
-	options.OnHostnameDependentData = func(kept engine.DataHostnameNotice) { s.addUserTasks(execution.ContainerHostnameTask(kept)) }
+	options.OnHostnameDependentData = func(kept engine.DataHostnameNotice) {
+		s.addUserTasks(execution.ContainerHostnameTask(kept))
+	}
 	return effects.New(options).Shapes.MoveOperationsOn(swarmID)
 }
 

@@ -19,8 +19,9 @@ type stageRunner struct {
 	viewBeforeMove, viewDuringMove, viewAfterMove *clusterView // the nodes before, during and after the move
 	mover                                         *mover       // collects the results of all stages
 	interrupt                                     <-chan struct{}
-	hasStageMissedData                            bool          // a stage has finished without some of its data
-	collectedHazards                              []plan.Hazard // collected from the stages that have run; reported once the move is done
+	hasStageMissedData                            bool // a stage has finished without some of its data
+	// collected from the stages that have run; reported once the move is done
+	collectedHazards []plan.Hazard
 }
 
 func (s *mover) newStageRunner(interrupt <-chan struct{}) *stageRunner {

@@ -34,5 +34,7 @@ func (s *Notifier) NotifyOfUnloadableConfig(name, on string, isScheduled bool, g
 		remedy = "Install the schedule again: requeen apply"
 	}
 	reason := fmt.Sprintf("its configuration can't be used. On %s: %s", cmp.Or(on, machine), mistake)
-	s.sendDueMessagesAndHeartbeats([]runNotification{{block, verdict.ResultOfConfigFailure(cluster, name, reason, remedy, s.Now()), false}})
+	s.sendDueMessagesAndHeartbeats([]runNotification{
+		{block, verdict.ResultOfConfigFailure(cluster, name, reason, remedy, s.Now()), false},
+	})
 }

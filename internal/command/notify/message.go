@@ -38,8 +38,8 @@ func (m Message) splitByLength() []Message {
 	return []Message{m}
 }
 
-// titleAndBodyForService returns the title and body to send to the service with the given URL scheme. The title is empty if the service
-// does not support one.
+// titleAndBodyForService returns the title and body to send to the service with the given URL scheme. The title is
+// empty if the service does not support one.
 func (m Message) titleAndBodyForService(scheme string) (title, body string) {
 	var lines []string
 	for _, line := range append([]string{m.Title}, m.Lines...) {

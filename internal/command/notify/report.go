@@ -23,14 +23,17 @@ func (s *Notifier) buildRunResult(e hookEvent, outcome assessment.VerdictInput) 
 		outcome.Made = e.others
 	}
 	v := outcome.Verdict()
-	r = verdict.BackupRunResult{Cluster: e.Cluster, Block: e.Backup, Report: v.Report, ScheduledOn: s.ScheduleNodeName, Now: s.Now()}
+	r = verdict.BackupRunResult{
+		Cluster: e.Cluster, Block: e.Backup, Report: v.Report, ScheduledOn: s.ScheduleNodeName, Now: s.Now(),
+	}
 	newest := lists.FindPointer(outcome.Made, func(b *state.Backup) bool {
 		return b.Backup == e.Backup && b.Kind == state.KindRegular && len(b.Suspect) == 0
 	})
 	switch {
 	case e.drilled != "":
 		r.MadeNoBackup = true
-		r.Flaws = []verdict.Flaw{verdict.NewFlawWithoutApplications("drill", e.Backup, "the drill on "+e.where+" failed: "+failureCause(e),
+		r.Flaws = []verdict.Flaw{verdict.NewFlawWithoutApplications("drill",
+			e.Backup, "the drill on "+e.where+" failed: "+failureCause(e),
 			remedyForNotification(e.Remedy))}
 		return r
 	case e.Event == eventFailed && newest == nil:
@@ -47,7 +50,8 @@ func (s *Notifier) buildRunResult(e hookEvent, outcome assessment.VerdictInput) 
 	}
 	r.Flaws = v.AlarmingFlaws(e.Backup)
 	r.MadeNoBackup = s.Config().Backup(e.Backup).Applications != nil && !v.Cluster.Quorum.IsSwarmUsable()
-	r.OneTimeWarnings = slices.Concat(s.WarningsForNextMessage, v.DataLossWarnings(e.Backup), v.Cluster.Sources.StartFirstWarnings())
+	r.OneTimeWarnings = slices.Concat(s.WarningsForNextMessage,
+		v.DataLossWarnings(e.Backup), v.Cluster.Sources.StartFirstWarnings())
 	if e.Event == eventFailed && !alarmsExplainFailure(r, e.Code) {
 		r.Flaws = append(r.Flaws, verdict.NewFlawWithoutApplications("run "+e.Code, e.Backup,
 			"the backup was made, but its run failed: "+failureCause(e), remedyForNotification(e.Remedy)))

@@ -26,8 +26,8 @@ import (
 // totalDeliveryTimeout limits the total time for the messages and heartbeats of one command.
 var totalDeliveryTimeout = TotalDeliveryTimeout
 
-// keepLatestEventOfBlock keeps e as the latest event of its backup block, so that the command sends only one message per block when
-// it ends.
+// keepLatestEventOfBlock keeps e as the latest event of its backup block, so that the command sends only one message
+// per block when it ends.
 func (s *Notifier) keepLatestEventOfBlock(e hookEvent) {
 	if s.unsentEventByBlock == nil {
 		s.unsentEventByBlock = map[string]hookEvent{}
@@ -51,8 +51,8 @@ func (s *Notifier) NotifyOfBackupRunEnd(backup string, began time.Time, err erro
 	s.SendQueuedNotifications(outcome)
 }
 
-// SendQueuedNotifications sends the messages and heartbeats for the queued events, together with the findings in outcome. A failed
-// delivery is only a warning.
+// SendQueuedNotifications sends the messages and heartbeats for the queued events, together with the findings in
+// outcome. A failed delivery is only a warning.
 func (s *Notifier) SendQueuedNotifications(outcome assessment.VerdictInput) {
 	var list []runNotification
 	for name, e := range s.unsentEventByBlock {
@@ -227,8 +227,8 @@ type storedNotificationHistory struct {
 	SwarmID string `json:"swarm_id,omitempty"`
 }
 
-// notificationHistoryPath returns the path of a backup block's notification history, next to the journals. A second swarm with the
-// same cluster name gets a separate file.
+// notificationHistoryPath returns the path of a backup block's notification history, next to the journals. A second
+// swarm with the same cluster name gets a separate file.
 func (s *Notifier) notificationHistoryPath(result verdict.BackupRunResult) string {
 	stem := filepath.Join(s.JournalRoot(), "notified:"+result.Cluster+":"+result.Block) // labels can't contain a colon
 	if owner := loadHistory(stem + ".json").SwarmID; owner != "" && s.configuredSwarmIDOr(owner) != owner {

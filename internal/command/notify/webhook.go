@@ -66,8 +66,8 @@ func optionsWithPrefix(u *url.URL, prefix rune) map[string]string {
 
 const maxRedirects = 10
 
-// safeRedirectHTTPClient refuses redirects that would drop the request's body. It also omits the Referer header, which would reveal
-// the URL to another server.
+// safeRedirectHTTPClient refuses redirects that would drop the request's body. It also omits the Referer header, which
+// would reveal the URL to another server.
 var safeRedirectHTTPClient = &http.Client{CheckRedirect: func(next *http.Request, before []*http.Request) error {
 	if next.ContentLength < before[0].ContentLength || len(before) >= maxRedirects {
 		return http.ErrUseLastResponse
@@ -78,8 +78,8 @@ var safeRedirectHTTPClient = &http.Client{CheckRedirect: func(next *http.Request
 
 const maxResponseBytes = 4 << 10
 
-// doRequestExpectingSuccess sends a request, and returns the first bytes of the response's body. It returns an error unless the status
-// is below 300.
+// doRequestExpectingSuccess sends a request, and returns the first bytes of the response's body. It returns an error
+// unless the status is below 300.
 func doRequestExpectingSuccess(request *http.Request) ([]byte, error) {
 	answer, err := safeRedirectHTTPClient.Do(request)
 	if err != nil {

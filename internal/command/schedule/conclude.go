@@ -20,9 +20,10 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// checkApplicationsAfterBackupRun checks the applications at the end of a backup run, and returns the error that decides the run's exit
-// status. runErr is the error of the run's steps. Apart from that error, a backup run fails only if a service runs
-// without its data, or the state record is unusable. Even a failed run records which node holds each service's data.
+// checkApplicationsAfterBackupRun checks the applications at the end of a backup run, and returns the error that
+// decides the run's exit status. runErr is the error of the run's steps. Apart from that error, a backup run fails only
+// if a service runs without its data, or the state record is unusable. Even a failed run records which node holds each
+// service's data.
 func (s *Runner) checkApplicationsAfterBackupRun(
 	ctx context.Context, progress execution.Progress, runErr error,
 ) (execution.Progress, error) {
@@ -30,7 +31,9 @@ func (s *Runner) checkApplicationsAfterBackupRun(
 		return progress, runErr
 	}
 	planned := progress.Known.InventoryOrLatestObservation()
-	checked := s.stages.HealthChecker.Check(ctx, progress, healthcheck.Options{IsBackupRun: true, HasCommandFailed: runErr != nil})
+	checked := s.stages.HealthChecker.Check(ctx, progress, healthcheck.Options{
+		IsBackupRun: true, HasCommandFailed: runErr != nil,
+	})
 	progress.Known = checked.Known
 	findings, err := checked.Findings, checked.Err
 	switch {

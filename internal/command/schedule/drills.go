@@ -18,9 +18,9 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// prepareDrillKeyIfScheduled reports whether drills may follow a run, which is only the case for a run that a timer has started. It
-// must be called before the backup, because it creates the temporary key with which the drills decrypt that backup. If
-// mayFollow is true, the caller must call forgetKey after the drills.
+// prepareDrillKeyIfScheduled reports whether drills may follow a run, which is only the case for a run that a timer has
+// started. It must be called before the backup, because it creates the temporary key with which the drills decrypt that
+// backup. If mayFollow is true, the caller must call forgetKey after the drills.
 func (s *Runner) prepareDrillKeyIfScheduled(opts BackupRunOptions) (mayFollow bool, forgetKey func()) {
 	block := s.Config().Backup(opts.Name)
 	if opts.Last == "" || block.Schedule == nil {

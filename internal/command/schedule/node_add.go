@@ -53,8 +53,8 @@ type NodeFile struct {
 	Text []byte
 }
 
-// AddNodesAndUpdateSchedules writes the node files, and updates the installed schedules so that their runs reach the new nodes. If that
-// update can't be planned, it removes the files again.
+// AddNodesAndUpdateSchedules writes the node files, and updates the installed schedules so that their runs reach the
+// new nodes. If that update can't be planned, it removes the files again.
 func (s *Runner) AddNodesAndUpdateSchedules(ctx context.Context, files []NodeFile) (summary.Summary, error) {
 	var written []string
 	undo := func(cause error) error {
@@ -98,8 +98,8 @@ func createNewNodeFile(f NodeFile) error {
 	return nil
 }
 
-// planScheduleUpdateForNewNodes reloads the configuration, and returns a plan that only updates the schedules, or nil if there are no
-// schedules. It returns an error if a schedule can't be updated, or its update needs approval.
+// planScheduleUpdateForNewNodes reloads the configuration, and returns a plan that only updates the schedules, or nil
+// if there are no schedules. It returns an error if a schedule can't be updated, or its update needs approval.
 func (s *Runner) planScheduleUpdateForNewNodes(ctx context.Context) (_ *plan.Plan, progress execution.Progress, _ error) {
 	s.CloseAndForgetConfig()
 	if err := s.Open(); err != nil {

@@ -70,7 +70,8 @@ func (s *Runner) runPreflightCheck(ctx context.Context, opts BackupRunOptions) e
 			result.Findings = append(result.Findings, s.repositoryProblem(b, request.Repositories[i], opts.Given, err))
 		}
 	}
-	result.Findings = slices.Concat(result.Findings, logins, checkResticRunsIfIncremental(ctx, b), s.checkNotifyURLsAreSet(b, opts.Given))
+	result.Findings = slices.Concat(result.Findings, logins, checkResticRunsIfIncremental(ctx, b),
+		s.checkNotifyURLsAreSet(b, opts.Given))
 	return json.NewEncoder(s.Out).Encode(result)
 }
 
@@ -238,8 +239,8 @@ func loginRemedy(b *schema.Backup, err error) string {
 		"Or give root on %s its own ssh key without a passphrase, allow it on the node, and connect once by hand.", on)
 }
 
-// checkResticRunsIfIncremental returns a diagnostic if the backup is incremental and the restic program that the schedule's systemd
-// service names does not run.
+// checkResticRunsIfIncremental returns a diagnostic if the backup is incremental and the restic program that the
+// schedule's systemd service names does not run.
 func checkResticRunsIfIncremental(ctx context.Context, b *schema.Backup) diag.Diagnostics {
 	if !b.Incremental {
 		return nil

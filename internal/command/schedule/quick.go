@@ -38,8 +38,8 @@ func (opts BackupRunOptions) validateOnlyFlag() error {
 	return nil
 }
 
-// runSelectedApplicationsBackup implements backup run -only. It fails unless the backup has a consistent copy of all data, and prints
-// the command that restores it.
+// runSelectedApplicationsBackup implements backup run -only. It fails unless the backup has a consistent copy of all
+// data, and prints the command that restores it.
 func (s *Runner) runSelectedApplicationsBackup(
 	ctx context.Context, opts BackupRunOptions, progress execution.Progress,
 ) (execution.Progress, error) {
@@ -69,7 +69,8 @@ func (s *Runner) backUpApplications(
 			Detail:  "It has no applications block. No backup was made.",
 			Remedy:  "remove -only, or add this line to the block: applications {}"}
 	}
-	request := planning.Request{Targets: []string{plan.TargetBackup + block}, Backup: true, OnlyBackUpApplications: lists.SortedUnique(only),
+	request := planning.Request{Targets: []string{plan.TargetBackup + block},
+		Backup: true, OnlyBackUpApplications: lists.SortedUnique(only),
 		IsQuiet: s.JSON}
 	p, progress, err := s.stages.Plan(ctx, progress, request)
 	if err != nil {

@@ -51,8 +51,8 @@ func (s *Runner) ProbeSafety(ctx context.Context, cfg *schema.Config, name strin
 	return result
 }
 
-// probeBucketDeletionSafetyDaily runs the safety check of each of a backup block's buckets at most once per UTC day, and stores the
-// results on the schedule's host. It queues a warning for each bucket that has become less safe.
+// probeBucketDeletionSafetyDaily runs the safety check of each of a backup block's buckets at most once per UTC day,
+// and stores the results on the schedule's host. It queues a warning for each bucket that has become less safe.
 func (s *Runner) probeBucketDeletionSafetyDaily(ctx context.Context, backup string) {
 	results, history := map[string]state.Safety{}, map[string]safetyHistory{}
 	_ = s.readJSONFromJournalDir(deletionSafetyResultsFile, &results) // without results, each bucket is probed again
@@ -73,8 +73,9 @@ func (s *Runner) probeBucketDeletionSafetyDaily(ctx context.Context, backup stri
 		}
 		// The notifier sends each text only once, unless the delivery failed.
 		if text := history[name].Warning; text != "" {
-			s.notifier.WarningsForNextMessage = append(s.notifier.WarningsForNextMessage, state.Problem{Code: diag.BackupsDeletable, Text: text,
-				Remedy: status.DeletionSafetyRemedy})
+			s.notifier.WarningsForNextMessage = append(s.notifier.WarningsForNextMessage,
+				state.Problem{Code: diag.BackupsDeletable, Text: text,
+					Remedy: status.DeletionSafetyRemedy})
 		}
 	}
 }

@@ -18,7 +18,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// maxPlannedCommands limits how many distinct commands one RestoreCommandChecker plans, because planning a large swarm takes time.
+// maxPlannedCommands limits how many distinct commands one RestoreCommandChecker plans, because planning a large swarm
+// takes time.
 const maxPlannedCommands = 50
 
 // RestoreCommandChecker verifies that the planner would accept the restore commands in messages, given one configuration and one
@@ -31,12 +32,13 @@ type RestoreCommandChecker struct {
 	// deployedApplications returns the names of the swarm's applications.
 	deployedApplications func() []string
 
-	mu               sync.Mutex
-	refusalByRequest map[string]*plan.Unmet // caches the planner's refusal of each request; nil means that the request is accepted
+	mu sync.Mutex
+	// caches the planner's refusal of each request; nil means that the request is accepted
+	refusalByRequest map[string]*plan.Unmet
 }
 
-// NewCheckerForNow returns a RestoreCommandChecker for commands that the user would type right away. The observation must include the hosts'
-// storage. Only the input's Config, State and Now are used.
+// NewCheckerForNow returns a RestoreCommandChecker for commands that the user would type right away. The observation
+// must include the hosts' storage. Only the input's Config, State and Now are used.
 func NewCheckerForNow(in plan.Input) *RestoreCommandChecker {
 	return &RestoreCommandChecker{
 		in: plan.Input{Config: in.Config, State: in.State, Now: in.Now},
@@ -47,8 +49,9 @@ func NewCheckerForNow(in plan.Input) *RestoreCommandChecker {
 	}
 }
 
-// NewCheckerForAfterRun returns a RestoreCommandChecker for commands that the user would type after a run. That RestoreCommandChecker replaces only
-// the commands that the backups or the configuration rule out, whatever happens to the swarm.
+// NewCheckerForAfterRun returns a RestoreCommandChecker for commands that the user would type after a run. That
+// RestoreCommandChecker replaces only the commands that the backups or the configuration rule out, whatever happens to
+// the swarm.
 func NewCheckerForAfterRun(in plan.Input) *RestoreCommandChecker {
 	c := NewCheckerForNow(in)
 	c.ignoresOutages = true
@@ -85,7 +88,8 @@ func (c *RestoreCommandChecker) ReplaceRefusedInHazard(h plan.Hazard) plan.Hazar
 	return h
 }
 
-// ReplaceRefusedCommandsInPlan replaces the refused restore commands in all messages of p, in place. p must have been built from in.
+// ReplaceRefusedCommandsInPlan replaces the refused restore commands in all messages of p, in place. p must have been
+// built from in.
 func ReplaceRefusedCommandsInPlan(in plan.Input, p *plan.Plan) {
 	c := NewCheckerForNow(in)
 	c.ignoresOutages = len(p.Steps) > 0

@@ -76,8 +76,8 @@ func (c *RestoreCommandChecker) offersSafeAlternative(sentence string, refused r
 	})
 }
 
-// mayPredateRefusedBackup reports whether backup id may be older than the refused backup. The result is false only if id is known to
-// be the same backup or a newer one.
+// mayPredateRefusedBackup reports whether backup id may be older than the refused backup. The result is false only if
+// id is known to be the same backup or a newer one.
 func (c *RestoreCommandChecker) mayPredateRefusedBackup(id, refusedID string, u *plan.Unmet) bool {
 	if id == refusedID || refusedID == "latest" && strings.HasSuffix(u.Goal, " "+id) {
 		return false

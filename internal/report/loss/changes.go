@@ -14,9 +14,9 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// ScenariosChangedByPlan returns the host-loss scenarios that a plan makes worse or better, as they would be after the plan has run.
-// here is the node on which requeen runs, or "". ScenariosChangedByPlan returns early unless the plan changes nodes, a schedule or the
-// sources of a backup.
+// ScenariosChangedByPlan returns the host-loss scenarios that a plan makes worse or better, as they would be after the
+// plan has run. here is the node on which requeen runs, or "". ScenariosChangedByPlan returns early unless the plan
+// changes nodes, a schedule or the sources of a backup.
 func ScenariosChangedByPlan(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
 	changesData := func(c plan.ProtectionChange) bool {
 		return c.Setting == protection.Schedule || c.Setting == "sources"

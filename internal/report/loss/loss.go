@@ -144,7 +144,9 @@ func (s *lossPredictor) simulateLoss(kind document.LossKind, name string, nodes 
 		l.Swarm = document.SwarmNoQuorum
 	}
 	l.results = l.world.SimulateNodeFailure(l.lostNodeIDs, l.Swarm == document.SwarmWorks)
-	l.Applications = forecast.SortWorstOutcomeFirst(lists.Map(l.results, func(r forecast.Result) document.Forecast { return r.Forecast }))
+	l.Applications = forecast.SortWorstOutcomeFirst(lists.Map(l.results, func(r forecast.Result) document.Forecast {
+		return r.Forecast
+	}))
 	s.recordDataLoss(&l.Loss, s.recordReplicatedDatabases(&l.Loss))
 	return l
 }

@@ -33,7 +33,8 @@ func (j *judge) checkDiskSpace(n Node, h *state.Host) {
 	}
 	// docker system df does not count the containers' logs, which are three levels below the data root.
 	root := words.Argument(cmp.Or(h.Engine.DataRoot, j.in.Config.Node(n.Name).Engine.DataRoot, defaultDataRoot))
-	freeRoot := state.WithSetAsideCleanupAdvice("Free some space on that node: a full disk can damage Docker's state.", h.SetAsides)
+	freeRoot := state.WithSetAsideCleanupAdvice(
+		"Free some space on that node: a full disk can damage Docker's state.", h.SetAsides)
 	forBytes := fmt.Sprintf("%s To list the largest container logs, volumes and image layers, as root on %s: "+
 		"du -ahx -d 3 %s | sort -rh | head -20", freeRoot, n.Name, root)
 	forInodes := fmt.Sprintf("%s To list the directories with the most files, as root on %s: "+

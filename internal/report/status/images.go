@@ -26,7 +26,8 @@ func (j *judge) noteImagesNeedingRegistry() {
 			text := fmt.Sprintf("Docker on %s can't export the complete image %s, "+
 				"so a recovery needs the registry. The registry has the image now.", p.ReadFromNodeName, tag)
 			remedy := fmt.Sprintf("To include it in the next backup, run this on %s "+
-				"(for a private image, add --user NAME before the image): %s", p.ReadFromNodeName, p.ContainerdFetchLayersCommand())
+				"(for a private image, add --user NAME before the image): %s",
+				p.ReadFromNodeName, p.ContainerdFetchLayersCommand())
 			j.note(unexportableImagesSummary.topicAbout(tag), "", "", text, remedy)
 		default:
 			configured = lists.AppendIfAbsent(configured, tag)

@@ -52,7 +52,8 @@ func (r *Report) MergedFindings(all bool) (problems, notes []Finding) {
 		case !all && f.Severity == Note && f.topic != nil:
 			f = collapseNotes(group)
 		default:
-			f.Text = words.AppendSameForNodesSentence(f.Text, words.NodeNamesExceptFirst(group, func(f Finding) string { return f.Node }))
+			f.Text = words.AppendSameForNodesSentence(f.Text,
+				words.NodeNamesExceptFirst(group, func(f Finding) string { return f.Node }))
 		}
 		var results []Finding
 		for _, cause := range group {

@@ -27,7 +27,8 @@ func (j *judge) checkProtection() {
 		skippedKinds := []verdict.FlawKind{verdict.Overdue, verdict.NewApplication, verdict.NotIncluded, verdict.Misplaced}
 		if !slices.Contains(skippedKinds, f.Kind) {
 			j.add(Finding{
-				Severity: severity, Code: f.Code, Node: f.Node, Text: f.Text() + ".", Remedy: f.Remedy(), because: f.ObservedCause,
+				Severity: severity, Code: f.Code, Node: f.Node, Text: f.Text() + ".",
+				Remedy: f.Remedy(), because: f.ObservedCause,
 				follows: j.rootCauseOfFlaw(f),
 			})
 		}

@@ -18,8 +18,8 @@ import (
 // key is a hash of the URL, because a result is valid for only one URL.
 func DeletionSafetyKey(url string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(url))) }
 
-// DeletionSafetyFromURLScheme returns the deletion protection that follows from a repository's URL scheme alone. The result is nil for
-// S3, which has to be probed.
+// DeletionSafetyFromURLScheme returns the deletion protection that follows from a repository's URL scheme alone. The
+// result is nil for S3, which has to be probed.
 func DeletionSafetyFromURLScheme(url string) *state.Safety {
 	switch scheme, _, _ := strings.Cut(url, ":"); scheme {
 	case "s3":
@@ -71,7 +71,8 @@ func DeletionSafetyLine(repository string, s state.Safety, proviso string) strin
 		line = fmt.Sprintf("After a break-in, the backups in repository %q %s%s", repository, DescribeDeletionSafety(s), proviso)
 	case state.SafetySafe: // the probe does not try to change the bucket's settings
 		line = fmt.Sprintf("After a break-in, the backups in repository %q are %s%s. "+
-			"A key that may change the bucket's settings can remove this protection", repository, DescribeDeletionSafety(s), proviso)
+			"A key that may change the bucket's settings can remove this protection",
+			repository, DescribeDeletionSafety(s), proviso)
 	default:
 		line = fmt.Sprintf("Whether the backups in repository %q would survive a break-in is %s%s",
 			repository, DescribeDeletionSafety(s), proviso)

@@ -96,7 +96,8 @@ func findUnusedSources(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource
 func isInUse(inventory *applications.Inventory, d state.BackupData) bool {
 	return slices.ContainsFunc(inventory.Sources, func(s applications.Source) bool {
 		hasSameOwner := s.AnonymousVolumeOwner != "" && s.AnonymousVolumeOwner == state.UnescapeSourceNameWithoutNode(d.Name)
-		return s.Kind == d.Kind && (s.VolumePathOrImageReference == d.Subject() || s.VolumePathOrImageReference == d.RestoredSubject() || hasSameOwner)
+		return s.Kind == d.Kind && (s.VolumePathOrImageReference == d.Subject() ||
+			s.VolumePathOrImageReference == d.RestoredSubject() || hasSameOwner)
 	})
 }
 
@@ -104,7 +105,8 @@ func isInUse(inventory *applications.Inventory, d state.BackupData) bool {
 func isDeclaredVolumeGone(membership *cluster.Membership, n *cluster.Need, held state.BackupData) bool {
 	return slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
 		isDeclaredVolume := s.ID() == held.ID() && !s.IsDiscovered && s.Kind == state.DataVolume
-		return isDeclaredVolume && membership.Node(s.Node) != nil && membership.Node(s.Node).ContentAt(s) == cluster.ContentMissing
+		return isDeclaredVolume && membership.Node(s.Node) != nil &&
+			membership.Node(s.Node).ContentAt(s) == cluster.ContentMissing
 	})
 }
 

@@ -42,8 +42,8 @@ func (e *MissingPathsError) Error() string {
 	return fmt.Sprintf("the backup does not contain %q", e.Paths)
 }
 
-// UnselectedLinkTargetError reports a selected hard link whose target was not selected. A tar archive stores the content only under
-// the target's name.
+// UnselectedLinkTargetError reports a selected hard link whose target was not selected. A tar archive stores the
+// content only under the target's name.
 type UnselectedLinkTargetError struct{ Path, Target string }
 
 func (e *UnselectedLinkTargetError) Error() string {

@@ -15,9 +15,9 @@ type statement struct {
 	Action, Resource []string
 }
 
-// VersionProtectingPolicyJSON returns the JSON of an S3 policy that lets requeen's access key store and delete backups, but not destroy
-// their old versions. prefix must be empty or end with a slash. With a principal the result is a bucket policy, and
-// without one a user policy.
+// VersionProtectingPolicyJSON returns the JSON of an S3 policy that lets requeen's access key store and delete backups,
+// but not destroy their old versions. prefix must be empty or end with a slash. With a principal the result is a bucket
+// policy, and without one a user policy.
 //
 // readers are further principals that may read the objects. Ceph needs that, because its objects belong to the
 // uploader's account and not to the bucket's owner.

@@ -8,8 +8,8 @@ import (
 	"filippo.io/age"
 )
 
-// EphemeralIdentityPseudoPath is a placeholder for the path of an identity file. It makes LoadIdentities return the temporary key that
-// AddEphemeralRecipient has generated.
+// EphemeralIdentityPseudoPath is a placeholder for the path of an identity file. It makes LoadIdentities return the
+// temporary key that AddEphemeralRecipient has generated.
 const EphemeralIdentityPseudoPath = "(the key of this run)"
 
 // ephemeralKey is the temporary key of this process. It has both a classic and a post-quantum identity, because age
@@ -21,9 +21,9 @@ type ephemeralKey struct {
 
 var currentEphemeralKey atomic.Pointer[ephemeralKey]
 
-// AddEphemeralRecipient generates a temporary key, and adds it as a recipient of everything that this process encrypts until forget
-// is called. The process can then decrypt its own output without the user's identity. The key is never stored or listed
-// in a manifest, and it opens only data that the process has already had in plaintext.
+// AddEphemeralRecipient generates a temporary key, and adds it as a recipient of everything that this process encrypts
+// until forget is called. The process can then decrypt its own output without the user's identity. The key is never
+// stored or listed in a manifest, and it opens only data that the process has already had in plaintext.
 func AddEphemeralRecipient() (forget func(), _ error) {
 	classic, errClassic := age.GenerateX25519Identity()
 	hybrid, errHybrid := age.GenerateHybridIdentity()

@@ -178,7 +178,8 @@ func (m Marker) Bytes() []byte {
 	return append(data, '\n')
 }
 
-// StorageProbeObjectName is the name of the temporary object that is written, and removed at once, to test what a storage supports.
+// StorageProbeObjectName is the name of the temporary object that is written, and removed at once, to test what a
+// storage supports.
 const StorageProbeObjectName = ".requeen-probe"
 
 // MarkerCreationShellCommand returns the shell command that creates dir and marks it as a repository.

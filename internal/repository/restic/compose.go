@@ -22,8 +22,8 @@ type ComposedFolder struct {
 	// RequiredEntryName is the name of the directory or file that the folder must contain. Without that entry the folder is left
 	// out.
 	RequiredEntryName string
-	// FileNamesToConcatenate are names of files in the snapshot's directory. If there are any, the folder contains only its required
-	// entry, which is the concatenation of these files.
+	// FileNamesToConcatenate are names of files in the snapshot's directory. If there are any, the folder contains only
+	// its required entry, which is the concatenation of these files.
 	FileNamesToConcatenate []string
 	// OverridingEntries are entries that override those of Snapshot. Their paths are relative to the folder.
 	OverridingEntries []changes.Entry
@@ -151,7 +151,9 @@ func directoryWithConcatenatedFile(from directory, name string, pieces []string)
 		blobs = append(blobs, from[piece].blobIDs()...)
 	}
 	file.Content, _ = json.Marshal(blobs) // strings always encode
-	return directory{name: nodeForChangedEntry(&changes.Entry{Path: name, Mode: 0o600, Modified: placeholderTime, Links: 1}, file)}
+	return directory{
+		name: nodeForChangedEntry(&changes.Entry{Path: name, Mode: 0o600, Modified: placeholderTime, Links: 1}, file),
+	}
 }
 
 type snapshotFile struct {

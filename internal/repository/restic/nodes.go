@@ -96,7 +96,8 @@ func nodeForChangedEntry(e *changes.Entry, content nodeFields) rawNode {
 		modified = time.Time{}
 	}
 	f := nodeFields{
-		Name: name[1 : len(name)-1], Type: nodeTypeByFileMode[e.Mode.Type()], Mode: e.Mode, Modified: modified, Accessed: modified,
+		Name: name[1 : len(name)-1], Type: nodeTypeByFileMode[e.Mode.Type()],
+		Mode: e.Mode, Modified: modified, Accessed: modified,
 		UID: e.UID, GID: e.GID, Inode: e.Inode, DeviceID: e.Device, Target: e.Target, Device: e.Number,
 		Size: content.Size, Content: content.Content,
 	}

@@ -98,13 +98,16 @@ const (
 
 // Salvage builds a snapshot of the readable files within scope, and takes each blob from the first copy in which it is
 // intact. reads is called with the bytes read so far, and may be nil.
-func (s *Salvager) Salvage(ctx context.Context, snapshot string, scope SalvageScope, reads func(int64)) (SalvagedSnapshot, error) {
+func (s *Salvager) Salvage(
+	ctx context.Context, snapshot string, scope SalvageScope, reads func(int64),
+) (SalvagedSnapshot, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	own := s.copies[0]
 	var total int64
-	v := &salvageRun{scope: scope, copies: s.copies, isCopyIndexed: map[*repositoryCopy]bool{}, fileHeadsByFirstBlobID: map[string][]byte{},
-		packs: packAliasStore{own.Store, map[string]packOrigin{}}}
+	v := &salvageRun{scope: scope, copies: s.copies, isCopyIndexed: map[*repositoryCopy]bool{},
+		fileHeadsByFirstBlobID: map[string][]byte{},
+		packs:                  packAliasStore{own.Store, map[string]packOrigin{}}}
 	v.reportBytesRead = func(n int64) {
 		total += n
 		if reads != nil {
@@ -409,7 +412,9 @@ func (v *salvageRun) storeReadableEntries(ctx context.Context, t *salvagedTree) 
 		case f.Subtree != "":
 			v.Lost = append(v.Lost, LostEntry{Path: t.entryPath(name), IsDirectory: true})
 		case containsAny(v.LostBlobIDs, blobs) || containsAny(v.scope.KnownLostBlobIDs, blobs):
-			v.Lost = append(v.Lost, LostEntry{Path: t.entryPath(name), FirstBytes: v.fileHeadsByFirstBlobID[blobs[0]], parentEntries: t.entries})
+			v.Lost = append(v.Lost, LostEntry{
+				Path: t.entryPath(name), FirstBytes: v.fileHeadsByFirstBlobID[blobs[0]], parentEntries: t.entries,
+			})
 		default:
 			readable[name] = n
 		}

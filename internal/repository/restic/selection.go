@@ -144,7 +144,8 @@ func (c *FileSelection) WriteArchive(ctx context.Context, to io.Writer, withProg
 func (f selectedFile) tarHeader() *tar.Header {
 	n := f.node
 	h := &tar.Header{
-		Format: tar.FormatPAX, Typeflag: tarTypeByNodeType[n.Type], Name: "./" + f.path, Linkname: cmp.Or(string(n.RawTarget), n.Target),
+		Format: tar.FormatPAX, Typeflag: tarTypeByNodeType[n.Type],
+		Name: "./" + f.path, Linkname: cmp.Or(string(n.RawTarget), n.Target),
 		Mode: int64(n.Mode.Perm()), Uid: int(n.UID), Gid: int(n.GID), ModTime: n.Modified, PAXRecords: map[string]string{},
 		// This is how Linux encodes the major and minor numbers of a device.
 		Devmajor: int64(n.Device >> 8 & 0xfff), Devminor: int64(n.Device&0xff | n.Device>>12&0xfff00),

@@ -54,7 +54,8 @@ func WithCache(s Store, dir string) Store {
 	}
 	return &cachingStore{
 		Store: s, dir: dir,
-		listingsByPrefix: map[string]cachedListing{}, nameListingsByPrefix: map[string]cachedListing{}, lastSeenObjectsByKey: map[string]Object{},
+		listingsByPrefix: map[string]cachedListing{}, nameListingsByPrefix: map[string]cachedListing{},
+		lastSeenObjectsByKey: map[string]Object{},
 	}
 }
 

@@ -58,8 +58,8 @@ func (c Census) VanishedBackups() (lost []state.Absence) {
 	return lost
 }
 
-// WithRepositoryListing returns the history updated with a new listing of the repository. The first census of the result describes that
-// listing, and marks the backups that have vanished without explanation as lost.
+// WithRepositoryListing returns the history updated with a new listing of the repository. The first census of the
+// result describes that listing, and marks the backups that have vanished without explanation as lost.
 func (h History) WithRepositoryListing(r *state.Repository, rules Rules, now time.Time) History {
 	last, others := h.splitOffMatchingCensus(r)
 	next, missing := Census{Backups: map[string]Entry{}, Rules: rules}, map[string]Entry{}

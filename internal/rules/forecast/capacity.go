@@ -151,7 +151,8 @@ func (s *service) maxTasksThatFit(tasks []*task) (count int) {
 	}
 	for _, n := range candidateNodesOf(tasks) {
 		load := s.certainLoadOn(n)
-		for ; count < len(tasks) && s.schedulingRequirements().CheckCapacity(n.schedulerFilterProperties(), load) == nil; count++ {
+		for ; count < len(tasks) &&
+			s.schedulingRequirements().CheckCapacity(n.schedulerFilterProperties(), load) == nil; count++ {
 			load = load.Plus(capacityUsingTask{s, tasks[0]}.loadFor(s))
 		}
 	}

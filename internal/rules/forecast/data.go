@@ -123,13 +123,17 @@ func (s *service) dataOfTask(t *task) *taskData {
 func (s *service) originallyTiedNode() *Node {
 	tie := state.HomeIn(s.Constraints)
 	if tie.Block() != "" {
-		return lists.Find(s.world.nodes, func(n *Node) bool { return !n.joinsDuringSimulation && n.Declared != nil && n.Name == tie.Block() })
+		return lists.Find(s.world.nodes, func(n *Node) bool {
+			return !n.joinsDuringSimulation && n.Declared != nil && n.Name == tie.Block()
+		})
 	}
 	if tie != "" && !tie.Comes() {
 		return s.world.findOrAddFormerNode(state.BackupNode{NodeID: string(tie), Hostname: state.HostnameIn(s.Constraints)})
 	}
 	// A host that has joined with the hostname of a lost host may not have that host's data.
-	named := lists.Filter(s.world.nodes, func(n *Node) bool { return tie != "" && !n.joinsDuringSimulation && tie.Is(&n.SwarmNode) })
+	named := lists.Filter(s.world.nodes, func(n *Node) bool {
+		return tie != "" && !n.joinsDuringSimulation && tie.Is(&n.SwarmNode)
+	})
 	return cmp.Or(lists.Find(named, (*Node).WasLostBeforeChanges), lists.Find(named, (*Node).AcceptsNewTasks))
 }
 
@@ -235,8 +239,8 @@ func (w *World) hasDataFrom(n *Node, p dataLocation, home *Node) bool {
 	return w.Successor(home) == d && (!d.Fresh() || d.ContentAt(p.source()) == cluster.ContentData)
 }
 
-// RunningPredecessorsBySuccessor maps declared nodes to the undeclared nodes that they replace and that are still running. Undeclared
-// nodes without a successor are listed under the nil key.
+// RunningPredecessorsBySuccessor maps declared nodes to the undeclared nodes that they replace and that are still
+// running. Undeclared nodes without a successor are listed under the nil key.
 func (w *World) RunningPredecessorsBySuccessor() map[*cluster.Node][]*Node {
 	predecessors := map[*cluster.Node][]*Node{}
 	for _, old := range w.nodes {
@@ -343,7 +347,8 @@ func (s *service) mayPullMissingImage(n *Node) bool {
 // has the image without having pulled or pushed it. mayBeLocal is true if that can't be determined, because
 // containerd's image store gives every image a digest.
 func (s *service) isImageLocalOnly() (isLocal, mayBeLocal bool) {
-	if s.Image == "" || state.IsImmutableImageReference(s.Image) || s.world.cluster.Observed.Registries[s.Image].Has == state.Present {
+	if s.Image == "" || state.IsImmutableImageReference(s.Image) ||
+		s.world.cluster.Observed.Registries[s.Image].Has == state.Present {
 		return false, false
 	}
 	isLocal = strings.HasPrefix(s.Image, "localhost/")

@@ -14,7 +14,8 @@ import (
 
 // directoryFaultRepairOrder lists the faults of data directories in the order in which they have to be repaired. For example,
 // nothing can be restored to a share that is not mounted.
-var directoryFaultRepairOrder = []state.DirectoryFault{state.DirectoryNotMounted, state.DirectoryMountedLate, state.DirectoryRemoved,
+var directoryFaultRepairOrder = []state.DirectoryFault{state.DirectoryNotMounted,
+	state.DirectoryMountedLate, state.DirectoryRemoved,
 	state.DirectoryReplaced, state.DirectoryRecreated, state.DirectoryUnverified, state.DirectoryMountsUnknown}
 
 // findDirectoryFault returns a finding for a service that runs on the right nodes, but whose directories there do not
@@ -28,13 +29,16 @@ func (s *service) findDirectoryFault() (stray health.MisplacedService, isWrong b
 			for _, d := range lists.Filter(h.FaultyDirectories, func(d state.HomeDirectory) bool { return d.Fault == fault }) {
 				stray.MissingSourceIDs = lists.AppendIfAbsent(stray.MissingSourceIDs, h.ID)
 				nodes = lists.AppendIfAbsent(nodes, d.Node)
-				baselines = append(baselines, lostSourceBackup{h.ID, c.History.CopyWithExpectedFiles(h.ID, c.Membership.Node(d.Node))})
+				baselines = append(baselines, lostSourceBackup{
+					h.ID, c.History.CopyWithExpectedFiles(h.ID, c.Membership.Node(d.Node)),
+				})
 			}
 		}
 		if len(nodes) == 0 {
 			continue
 		}
-		stray.DirectoryFault, stray.Text = fault, cluster.DescribeDirectoryFault(fault, words.Some(stray.MissingSourceIDs), words.Some(nodes))+"."
+		stray.DirectoryFault, stray.Text = fault,
+			cluster.DescribeDirectoryFault(fault, words.Some(stray.MissingSourceIDs), words.Some(nodes))+"."
 		restart := health.SafeRestartCommand(c.Observed.Swarm, s.Name)
 		switch fault {
 		case state.DirectoryNotMounted:
@@ -89,7 +93,8 @@ func restoreRemedy(baselines []lostSourceBackup) string {
 	backup := baselines[0].copy.Backup
 	var parts []string
 	for _, b := range lists.Filter(baselines, func(b lostSourceBackup) bool { return b.copy.Backup.ID == backup.ID }) {
-		isInner := b.copy.Data.Found && state.UnescapeSourceNameWithoutNode(b.copy.Data.Name) != locationFromSourceID(b.sourceID).nameOrPath
+		isInner := b.copy.Data.Found &&
+			state.UnescapeSourceNameWithoutNode(b.copy.Data.Name) != locationFromSourceID(b.sourceID).nameOrPath
 		if isInner {
 			parts = lists.AppendIfAbsent(parts, b.sourceID)
 		} else {

@@ -38,8 +38,9 @@ func HealthExpectations(c *cluster.Cluster) health.Expected {
 	}
 	for _, n := range c.Membership.Nodes {
 		if n.Entry != nil {
-			expected.DeclaredNodesByID[n.Entry.ID] = health.DeclaredNode{Name: n.Declared.Name, Availability: n.Declared.Availability,
-				Replaces: n.Declared.Replaces}
+			expected.DeclaredNodesByID[n.Entry.ID] = health.DeclaredNode{Name: n.Declared.Name,
+				Availability: n.Declared.Availability,
+				Replaces:     n.Declared.Replaces}
 		}
 	}
 	for _, h := range c.Homes.All() {

@@ -62,7 +62,9 @@ func (w *World) ForecastsAfterHealthCheck(p *document.Plan, definitionIn Service
 
 // withProblemAfterPlan returns the forecast, extended by the problem that its service has after the plan, if it has one.
 // sure is the data that the service lacks in the best case, and possible is the data that it lacks in the worst case.
-func (w *World) withProblemAfterPlan(f document.Forecast, e *serviceStateAfterPlan, sure, possible missingData) document.Forecast {
+func (w *World) withProblemAfterPlan(
+	f document.Forecast, e *serviceStateAfterPlan, sure, possible missingData,
+) document.Forecast {
 	nodes := words.Some(nodeNames(e.candidateNodes))
 	switch areUnseen, areLost := w.dependsOnUnavailableNodes(e); {
 	case len(e.candidateNodes) == 0:
@@ -91,7 +93,9 @@ type serviceStateAfterPlan struct {
 
 // stateAfterPlanToCheck returns the predicted state of the forecast's service after the plan. It returns nil if the forecast
 // already reports a problem, or if there is nothing to check, as for a container or a global service.
-func (w *World) stateAfterPlanToCheck(f document.Forecast, p *document.Plan, definitionIn ServiceDefinitionLookup) *serviceStateAfterPlan {
+func (w *World) stateAfterPlanToCheck(
+	f document.Forecast, p *document.Plan, definitionIn ServiceDefinitionLookup,
+) *serviceStateAfterPlan {
 	s := w.serviceByName(f.Name)
 	if s == nil || f.Container || f.Outcome.IsTrouble() || f.Outcome == document.Stops {
 		return nil
@@ -110,7 +114,9 @@ func (w *World) stateAfterPlanToCheck(f document.Forecast, p *document.Plan, def
 
 // stateAfterDefinitionRestore returns the predicted state of a service whose definition the plan restores from a backup. It
 // returns nil if that definition is not known, or is not that of a replicated service which should run.
-func (w *World) stateAfterDefinitionRestore(s *service, p *document.Plan, definitionIn ServiceDefinitionLookup) *serviceStateAfterPlan {
+func (w *World) stateAfterDefinitionRestore(
+	s *service, p *document.Plan, definitionIn ServiceDefinitionLookup,
+) *serviceStateAfterPlan {
 	var e *serviceStateAfterPlan
 	var home state.Home
 	for _, step := range p.Steps {
@@ -127,7 +133,8 @@ func (w *World) stateAfterDefinitionRestore(s *service, p *document.Plan, defini
 		}
 		if step.Adapt != nil && e != nil {
 			dropped := lists.Find(step.Adapt.Dropped, func(d document.DroppedConstraints) bool { return d.Service == s.Name })
-			e.service.Constraints = lists.Filter(placement.RewriteConstraintsToSuccessors(e.service.Constraints, w.nodeReplacements(step.Adapt)),
+			e.service.Constraints = lists.Filter(placement.RewriteConstraintsToSuccessors(e.service.Constraints,
+				w.nodeReplacements(step.Adapt)),
 				func(c string) bool { return !slices.Contains(dropped.Constraints, c) })
 		}
 	}

@@ -236,8 +236,10 @@ func (r *Result) misplacementRemedies() (remedies []string) {
 	})
 	isTemplate := func(m state.DataMount) bool { return state.IsTemplate(m.Source) }
 	switch {
-	case slices.ContainsFunc(r.HomeNodes, (*Node).WasLostBeforeChanges), len(r.HomeNodes) == 1 && !slices.ContainsFunc(r.Data, mayBeThere):
-		mayBootLate := home.wasLostBeforeChanges && home.Declared != nil && s.world.Successor(home) == nil && !home.Declared.Fresh()
+	case slices.ContainsFunc(r.HomeNodes, (*Node).WasLostBeforeChanges),
+		len(r.HomeNodes) == 1 && !slices.ContainsFunc(r.Data, mayBeThere):
+		mayBootLate := home.wasLostBeforeChanges && home.Declared != nil &&
+			s.world.Successor(home) == nil && !home.Declared.Fresh()
 		if mayBootLate {
 			remedies = append(remedies, fmt.Sprintf("If %s is only slow to start, wait for it, "+
 				"because its data is newer than any backup. Then see how to move the service back: requeen status",

@@ -45,7 +45,9 @@ func (w *World) SimulateNodeFailure(ids []string, hasQuorum bool) (list []Result
 		r.Remedy = ""
 		list = append(list, r)
 	}
-	for _, s := range lists.Filter(w.services, func(s *service) bool { return !s.hasHadTaskEnded && len(s.possibleCurrentNodes()) == 0 }) {
+	for _, s := range lists.Filter(w.services, func(s *service) bool {
+		return !s.hasHadTaskEnded && len(s.possibleCurrentNodes()) == 0
+	}) {
 		r := s.forecastResult()
 		isDown := r.Outcome == document.Waits || r.Outcome == document.NoNode
 		if isDown && slices.ContainsFunc(r.HomeNodes, isLostNow) {

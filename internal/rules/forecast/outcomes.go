@@ -56,8 +56,8 @@ type Result struct {
 // UnsatisfiedConstraints returns the service's own placement constraints that node n does not satisfy.
 func (r Result) UnsatisfiedConstraints(n *Node) []string { return r.service.unsatisfiedConstraints(n) }
 
-// NamesForTakesAttribute returns the names to write into a node's takes attribute in order to move the service. That is the service's
-// own name or, if other services share its data, the application names of all those services.
+// NamesForTakesAttribute returns the names to write into a node's takes attribute in order to move the service. That is
+// the service's own name or, if other services share its data, the application names of all those services.
 func (r Result) NamesForTakesAttribute() []string {
 	s := r.service
 	sharers := lists.Filter(s.world.services, func(o *service) bool {
@@ -206,8 +206,8 @@ func (r *Result) permanentlyLeavesData() bool {
 	})
 }
 
-// FitsOtherThanDataNode reports whether a node other than NodeWithAllData satisfies the constraints of a replicated service, even if
-// that node currently accepts no tasks.
+// FitsOtherThanDataNode reports whether a node other than NodeWithAllData satisfies the constraints of a replicated
+// service, even if that node currently accepts no tasks.
 func (r Result) FitsOtherThanDataNode() bool {
 	s := r.service
 	isOtherFit := func(n *Node) bool { return n != r.NodeWithAllData && !n.isOutOfSwarm && s.satisfiesConstraints(n) }

@@ -81,7 +81,12 @@ type task struct {
 // addService adds a service to the simulation. It skips jobs without tasks, and idle services without data. scale is
 // requeen's record of having scaled the service to 0, and may be nil.
 func (w *World) addService(a *state.Application, constraints []string, scale *state.ServiceScale) {
-	s := &service{Application: a, world: w, userConstraints: state.OwnConstraints(constraints), constrainedToNode: state.HomeIn(constraints)}
+	s := &service{
+		Application:       a,
+		world:             w,
+		userConstraints:   state.OwnConstraints(constraints),
+		constrainedToNode: state.HomeIn(constraints),
+	}
 	replicas := a.Replicas
 	isTemporarilyStopped := scale != nil && scale.Scale != "" && !scale.ScaledBack
 	if isTemporarilyStopped {
@@ -114,7 +119,9 @@ func (s *service) newTask(p state.PlannedTask, n *Node) *task {
 		needsScheduling:      n == nil,
 		mayLackCapacity:      n == nil,
 		originalReservations: s.Demands.Reserved,
-		taskRestartFacts:     taskRestartFacts{limit: p.Restart, runsEarlierSpec: p.Outdated, hasLongRestartDelay: p.IsSlowToReplace()},
+		taskRestartFacts: taskRestartFacts{
+			limit: p.Restart, runsEarlierSpec: p.Outdated, hasLongRestartDelay: p.IsSlowToReplace(),
+		},
 	}
 	if p.Running {
 		t.runningTaskID = p.ID
@@ -240,7 +247,8 @@ func (s *service) unsatisfiedConstraints(n *Node) []string {
 // cannotEvaluate reports whether a placement constraint can't be evaluated, because it tests a property of the node
 // that is not known.
 func (n *Node) cannotEvaluate(constraint string) bool {
-	return n.HasUnknownLabels && placement.Parse(constraint).NodeLabelKey() != "" || placement.IsUndecidable(&n.SwarmNode, constraint)
+	return n.HasUnknownLabels && placement.Parse(constraint).NodeLabelKey() != "" ||
+		placement.IsUndecidable(&n.SwarmNode, constraint)
 }
 
 // satisfiesConstraints reports whether a node satisfies all placement constraints of the service, including the one
@@ -283,7 +291,8 @@ func (s *service) reconcileWithNode(n *Node) {
 		isOrphaned := s.IsJob() && n.isOutOfSwarm && len(t.candidateNodes) == 0 &&
 			(t.globalTaskNode == n || t.getsNoReplacement && t.lastNode == n)
 		// This also applies to a task that is still pending.
-		isRejected := s.IsJob() && t.globalTaskNode == n && !t.getsNoReplacement && n.AcceptsNewTasks() && !s.satisfiesConstraints(n)
+		isRejected := s.IsJob() && t.globalTaskNode == n && !t.getsNoReplacement &&
+			n.AcceptsNewTasks() && !s.satisfiesConstraints(n)
 		switch {
 		case t.candidateNodes[n] && !s.taskMayStayOn(t, n), isOrphaned, isRejected:
 			s.evictTask(t, n)
@@ -299,7 +308,8 @@ func (s *service) reconcileWithNode(n *Node) {
 // addCandidateNode makes node n a candidate for a task that needs a node, if n fits. It also records whether n lacks
 // the task's data.
 func (s *service) addCandidateNode(t *task, n *Node) {
-	isWaiting := t.needsScheduling && !t.getsNoReplacement && !t.candidateNodes[n] && (t.globalTaskNode == nil || t.globalTaskNode == n)
+	isWaiting := t.needsScheduling && !t.getsNoReplacement && !t.candidateNodes[n] &&
+		(t.globalTaskNode == nil || t.globalTaskNode == n)
 	if !isWaiting || !s.isEligibleNode(n) {
 		return
 	}

@@ -29,8 +29,8 @@ func (w *World) recordedHomes(p *document.Plan) []state.DataHome {
 	return w.cluster.Homes.All().ToRecord()
 }
 
-// SourceIDsPossiblyStillAtHome returns the source IDs of the data whose current copy may still be on its node when a recovery begins. It
-// returns nil if w is nil.
+// SourceIDsPossiblyStillAtHome returns the source IDs of the data whose current copy may still be on its node when a
+// recovery begins. It returns nil if w is nil.
 func (w *World) SourceIDsPossiblyStillAtHome(p *document.Plan) []string {
 	if w == nil {
 		return nil

@@ -16,7 +16,8 @@ import (
 // desiredTasks returns the tasks that should be running at this point of the simulation.
 func (s *service) desiredTasks() []*task {
 	return lists.Filter(s.allTasks(), func(t *task) bool {
-		return !t.isCompletedJobTask && (s.Mode != state.ModeGlobal || len(t.candidateNodes) > 0 || s.isEligibleNode(t.globalTaskNode))
+		return !t.isCompletedJobTask &&
+			(s.Mode != state.ModeGlobal || len(t.candidateNodes) > 0 || s.isEligibleNode(t.globalTaskNode))
 	})
 }
 
@@ -76,7 +77,8 @@ func (s *service) isProblemIfNotRunning(t *task) bool {
 	if t.originalNode != nil || t.isOnNewlyEligibleNode {
 		return true
 	}
-	fitsNone := len(t.candidateNodes) == 0 && !slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.taskMayStartOn(t, n) })
+	fitsNone := len(t.candidateNodes) == 0 &&
+		!slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.taskMayStartOn(t, n) })
 	return t.globalTaskNode == nil && fitsNone && t.lastNode != nil && s.dataOfTask(t).homeNode != nil
 }
 
@@ -153,7 +155,9 @@ func (s *service) explainMissingReplicas(tasks []*task) string {
 	case len(unable) > 0:
 		return s.describeMissingPathOrImage(unable)
 	case len(s.competingTasks(nodes)) > 0 && s.minRunningTasks(loose) < s.maxRunningTasks(loose):
-		rivals := lists.SortedUnique(lists.Map(s.competingTasks(nodes), func(h capacityUsingTask) string { return h.service.Name }))
+		rivals := lists.SortedUnique(lists.Map(s.competingTasks(nodes), func(h capacityUsingTask) string {
+			return h.service.Name
+		}))
 		return fmt.Sprintf("%s may use up the capacity of %s first", words.Few(rivals, 3), words.Some(nodeNames(nodes)))
 	}
 	return s.explainNoNode(loose)

@@ -28,7 +28,8 @@ type taskRestartFacts struct {
 	mayGetNoReplacement bool
 	// hasLongRestartDelay is set if the task's replacement starts only after a long restart delay.
 	hasLongRestartDelay bool
-	// mayBeReplacedByForcedUpdate is set if a forced update may have replaced the task, which then runs only if a node still fits.
+	// mayBeReplacedByForcedUpdate is set if a forced update may have replaced the task, which then runs only if a node
+	// still fits.
 	mayBeReplacedByForcedUpdate bool
 }
 
@@ -53,7 +54,8 @@ func (s *service) restartTasksOn(n *Node) {
 		if t.candidateNodes[n] && !t.isCompletedJobTask {
 			isSure := t.limit.Condition == "none" || t.limit.IsReached() && !t.limit.MayBeFewer && !t.limit.HasWindow
 			t.lastNode = n
-			s.endTaskUnderRestartPolicy(t, t.limit.IsReached() || t.limit.Condition != "" || s.IsJob(), isSure && len(t.candidateNodes) == 1)
+			s.endTaskUnderRestartPolicy(t, t.limit.IsReached() || t.limit.Condition != "" || s.IsJob(),
+				isSure && len(t.candidateNodes) == 1)
 			s.queueForcedUpdateIfDelayed(t, n)
 		}
 	}
@@ -83,8 +85,8 @@ func (s *service) queueGlobalUpdateIfDelayed(steps []document.Step) {
 	}
 }
 
-// endTaskUnderRestartPolicy ends a task and applies the restart policy. mayBeLast means that the policy may allow no replacement, and
-// isSure means that this is certain.
+// endTaskUnderRestartPolicy ends a task and applies the restart policy. mayBeLast means that the policy may allow no
+// replacement, and isSure means that this is certain.
 func (s *service) endTaskUnderRestartPolicy(t *task, mayBeLast, isSure bool) {
 	wasUnsure := t.mayGetNoReplacement
 	t.limit.Attempts++

@@ -144,8 +144,8 @@ func (w *World) simulateLeave(s document.Step, n *Node) {
 	}
 }
 
-// SimulateDockerRestart simulates a restart of the Docker engine on a node, which ends all its tasks and containers. It changes w and
-// returns it.
+// SimulateDockerRestart simulates a restart of the Docker engine on a node, which ends all its tasks and containers. It
+// changes w and returns it.
 func (w *World) SimulateDockerRestart(nodeID string) *World {
 	if n := w.nodesByID[nodeID]; n != nil {
 		w.simulateEngineRestart(n)
@@ -235,7 +235,8 @@ func (w *World) nodeReplacements(a *document.Adaptation) (successions []state.Su
 func (w *World) rewriteConstraints(a *document.Adaptation) {
 	successions := w.nodeReplacements(a)
 	for _, s := range w.services {
-		constraints := placement.RewriteConstraintsToSuccessors(state.WithHome(s.userConstraints, s.constrainedToNode), successions)
+		constraints := placement.RewriteConstraintsToSuccessors(
+			state.WithHome(s.userConstraints, s.constrainedToNode), successions)
 		if slices.Equal(constraints, state.WithHome(s.userConstraints, s.constrainedToNode)) {
 			continue
 		}
@@ -279,7 +280,8 @@ func (s *service) restartOnRestoredNode() {
 		})
 	}
 	homes := lists.Filter(s.world.nodes, func(n *Node) bool {
-		return !n.isOutOfSwarm && !n.Down() && slices.ContainsFunc(files, func(r restoreStep) bool { return r.nodeName == n.Name })
+		return !n.isOutOfSwarm && !n.Down() &&
+			slices.ContainsFunc(files, func(r restoreStep) bool { return r.nodeName == n.Name })
 	})
 	if len(homes) != 1 || len(s.originalNodes()) > 1 || len(s.unsatisfiedConstraints(homes[0])) > 0 {
 		return

@@ -64,13 +64,15 @@ func (j *judge) setReplicaCountsAndState(f *Finding, a *state.Application, r rep
 	case len(r.unplacedTasks)+r.withoutTask >= f.Wanted-f.Running && j.explainUnplacedReplicas(f, a, r.unplacedTasks):
 	case missingImagePattern.MatchString(a.Failure):
 		image, _ := state.SplitImage(a.Image)
-		f.markMissingImagePathOrNode(LacksImage, image, "the image "+image+" is missing", "Push, build or load the image."+restoreMissingHint)
+		f.markMissingImagePathOrNode(LacksImage, image, "the image "+image+" is missing",
+			"Push, build or load the image."+restoreMissingHint)
 	case missingMountSourcePattern.MatchString(a.Failure):
 		f.markMissingImagePathOrNode(LacksSource, missingMountPath(a),
 			"the mounted path "+cmp.Or(missingMountPath(a), "of a volume")+" is missing",
 			"Create the path on the node."+restoreMissingHint)
 	case plugins.Exists():
-		f.markMissingImagePathOrNode(LacksNode, missingPluginPattern.FindString(a.Failure), plugins.Cause(), plugins.InstallAdvice()+thenApplySuffix)
+		f.markMissingImagePathOrNode(LacksNode, missingPluginPattern.FindString(a.Failure),
+			plugins.Cause(), plugins.InstallAdvice()+thenApplySuffix)
 	case noSuitableNodePattern.MatchString(a.Failure):
 		f.markMissingImagePathOrNode(LacksNode, noSuitableNodePattern.FindStringSubmatch(a.Failure)[1],
 			"the swarm reports "+noSuitableNodePattern.FindString(a.Failure), reasons)
@@ -129,8 +131,8 @@ func (j *judge) hasEligibleNode(a *state.Application) bool {
 	})
 }
 
-// markMissingImagePathOrNode marks a service as short of replicas because an image, a path or a node is missing. Lack and Lacking,
-// which mark the service as blocked, are set only if no replica runs.
+// markMissingImagePathOrNode marks a service as short of replicas because an image, a path or a node is missing. Lack
+// and Lacking, which mark the service as blocked, are set only if no replica runs.
 func (f *Finding) markMissingImagePathOrNode(lack Lack, lacking, cause, remedy string) {
 	f.State, f.Cause, f.Remedy = Short, cause, remedy
 	if f.Running == 0 {

@@ -26,9 +26,12 @@ func (j *judge) markIfWithoutData(f *Finding, a *state.Application, debt *state.
 			return !slices.Contains(j.SourceIDsByService[a.Name], state.DataVolume+"."+state.DiscoveredSourceName(v.Volume, ""))
 		}))
 	}
-	isGivenUp := !slices.ContainsFunc(misplaced.MissingSourceIDs, func(id string) bool { return !state.AnyPatternMatchesID(j.GivenUp, id) })
+	isGivenUp := !slices.ContainsFunc(misplaced.MissingSourceIDs, func(id string) bool {
+		return !state.AnyPatternMatchesID(j.GivenUp, id)
+	})
 	f.Data = misplaced.MissingSourceIDs
-	if isGivenUp && misplaced.DirectoryFault == "" { // a fault that an approval can end has already been cleared from the data home
+	// a fault that an approval can end has already been cleared from the data home
+	if isGivenUp && misplaced.DirectoryFault == "" {
 		return
 	}
 	f.State, f.Lack = WithoutData, ""
@@ -117,8 +120,9 @@ func ReturnToDataRemedy(st *state.State, a *state.Application, home *state.Swarm
 		"docker service update" + sentBackLabelFlagIfNeeded(st, a) + pinToNodeArguments(st, a, home)
 }
 
-// sentBackLabelFlagIfNeeded returns the "docker service update" flag that sets state.ReturnedToDataNodeLabel. The result is "" if the state
-// record already knows every node that the service is leaving, so that a constraint alone resolves the conflict.
+// sentBackLabelFlagIfNeeded returns the "docker service update" flag that sets state.ReturnedToDataNodeLabel. The
+// result is "" if the state record already knows every node that the service is leaving, so that a constraint alone
+// resolves the conflict.
 func sentBackLabelFlagIfNeeded(st *state.State, a *state.Application) string {
 	var nodes []string
 	var reviewedAt time.Time
@@ -141,7 +145,8 @@ func sentBackLabelFlagIfNeeded(st *state.State, a *state.Application) string {
 	if len(nodes) == 0 {
 		return ""
 	}
-	return " --label-add " + words.Argument(state.ReturnedToDataNodeLabel+"="+string(state.NewReturnedToDataNodeValue(nodes, reviewedAt)))
+	return " --label-add " + words.Argument(state.ReturnedToDataNodeLabel+
+		"="+string(state.NewReturnedToDataNodeValue(nodes, reviewedAt)))
 }
 
 // KeepOneReplicaRemedy returns the remedy that scales a service down to the one replica on the node with its data. where is

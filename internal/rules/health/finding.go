@@ -240,7 +240,8 @@ func (f *Finding) markIfDiffersFromBackup(debt *state.Debt) {
 		return
 	}
 	wasFaulty := func(run string) bool { return slices.Contains(debt.FaultRuns, run) }
-	isReplaced := len(debt.FaultRuns) > 0 && len(f.runningTaskOrStartIDs) > 0 && !slices.ContainsFunc(f.runningTaskOrStartIDs, wasFaulty)
+	isReplaced := len(debt.FaultRuns) > 0 && len(f.runningTaskOrStartIDs) > 0 &&
+		!slices.ContainsFunc(f.runningTaskOrStartIDs, wasFaulty)
 	faults := debt.AllFaults()
 	if isReplaced {
 		faults = faultsConcerningData(*debt)

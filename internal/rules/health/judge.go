@@ -11,8 +11,8 @@ import (
 
 // Expected holds what the configuration, the backups and earlier runs require of the services and containers.
 type Expected struct {
-	// DeclaredNodesByID maps swarm node IDs to their node blocks. If DeclaredNodesByID is nil, every node's current availability counts as
-	// declared.
+	// DeclaredNodesByID maps swarm node IDs to their node blocks. If DeclaredNodesByID is nil, every node's current
+	// availability counts as declared.
 	DeclaredNodesByID map[string]DeclaredNode
 	// ReplacementNameByLostID maps the ID of each lost node to the name of the empty host that will replace it.
 	ReplacementNameByLostID map[string]string
@@ -124,7 +124,8 @@ func (j *judge) nodeName(n *state.SwarmNode) string {
 // isInactiveAsDeclared reports whether a node is drained or paused, and its block in the configuration also drains or
 // pauses it.
 func (j *judge) isInactiveAsDeclared(n *state.SwarmNode) bool {
-	return isDrainedOrPaused(n.Availability) && (j.DeclaredNodesByID == nil || isDrainedOrPaused(j.DeclaredNodesByID[n.ID].Availability))
+	return isDrainedOrPaused(n.Availability) &&
+		(j.DeclaredNodesByID == nil || isDrainedOrPaused(j.DeclaredNodesByID[n.ID].Availability))
 }
 
 func isDrainedOrPaused(availability string) bool {

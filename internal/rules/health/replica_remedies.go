@@ -85,7 +85,8 @@ func (j *judge) constraintsExcludingHomes(
 	a *state.Application, homes []*state.SwarmNode,
 ) (obstacles []string, candidates []*state.SwarmNode) {
 	for _, home := range homes {
-		obstacles = lists.AppendIfAbsent(obstacles, placement.UnsatisfiedConstraints(home, state.OwnConstraints(a.Constraints))...)
+		obstacles = lists.AppendIfAbsent(obstacles,
+			placement.UnsatisfiedConstraints(home, state.OwnConstraints(a.Constraints))...)
 	}
 	freed := *a
 	freed.Constraints = lists.Filter(a.Constraints, func(c string) bool { return !slices.Contains(obstacles, c) })

@@ -15,8 +15,8 @@ const (
 	// minStableUptime is how long a task must run before a Watch counts it. A restored swarm lists the tasks from the
 	// backup as running until their nodes report, and a program that can't start exits within moments.
 	minStableUptime = 4 * time.Second
-	// FailedStartsBeforeLongerWait is the number of consecutive failed starts after which a task counts as running only once it has run
-	// longer than they did.
+	// FailedStartsBeforeLongerWait is the number of consecutive failed starts after which a task counts as running only
+	// once it has run longer than they did.
 	FailedStartsBeforeLongerWait = 3
 	// recentCrashWindow is how long after a crash the service still counts as crashed, even if a new task is running.
 	recentCrashWindow = 2 * time.Minute
@@ -41,7 +41,8 @@ type replicaCounts struct {
 func (j *judge) serviceFinding(a *state.Application) Finding {
 	f := Finding{Name: a.Name, State: Runs, GiveUp: j.stopServiceCommand(a), Failure: a.Failure}
 	debt := j.pendingCheckByWorkloadID[f.ID()]
-	f.HasCrashed = a.IsToRun() && !a.CrashedAt.IsZero() && (!a.Ran() || j.observedAtBySwarmClock.Sub(a.CrashedAt) < recentCrashWindow)
+	f.HasCrashed = a.IsToRun() && !a.CrashedAt.IsZero() &&
+		(!a.Ran() || j.observedAtBySwarmClock.Sub(a.CrashedAt) < recentCrashWindow)
 	wasEndedByRun := false
 	if debt != nil {
 		isLastTaskOlder := !a.LastTaskAt.IsZero() && a.LastTaskAt.Before(debt.Since)
@@ -123,8 +124,8 @@ func (j *judge) waitsForRestore(a *state.Application) bool {
 	return isLabelled || slices.ContainsFunc(j.swarm.Restores, isWithheld)
 }
 
-// awaitsRestartDelayAfterRun reports whether a task is waiting for a long restart delay because a requeen run stopped the previous
-// task. debt may be nil.
+// awaitsRestartDelayAfterRun reports whether a task is waiting for a long restart delay because a requeen run stopped
+// the previous task. debt may be nil.
 func awaitsRestartDelayAfterRun(t state.PlannedTask, debt *state.Debt) bool {
 	return debt != nil && debt.MustStay && t.IsDelayedSince(debt.Since)
 }
@@ -153,7 +154,8 @@ func (j *judge) countReplicas(a *state.Application, wasEndedByRun bool, debt *st
 			slots[slot] = true
 			continue
 		}
-		isRetry := t.Crashes >= FailedStartsBeforeLongerWait && (!t.Running || j.observedAtBySwarmClock.Before(t.OutlastsAt.Add(minStableUptime)))
+		isRetry := t.Crashes >= FailedStartsBeforeLongerWait &&
+			(!t.Running || j.observedAtBySwarmClock.Before(t.OutlastsAt.Add(minStableUptime)))
 		r.isCrashing = r.isCrashing || isRetry
 		// A restored swarm lists the tasks from its backup as running, until their node reports or is marked as down.
 		isUnconfirmed := debt != nil && hasNode && n.Unheard()

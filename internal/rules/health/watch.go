@@ -220,8 +220,8 @@ func (h *workloadHistory) recordFailedUptimes(running map[string]time.Time, now 
 	}
 }
 
-// recordRunningAndExitedTasks records the tasks that are running now, and counts those that have exited. failed is the ID of a failed
-// task that may never have been observed running, or "".
+// recordRunningAndExitedTasks records the tasks that are running now, and counts those that have exited. failed is the
+// ID of a failed task that may never have been observed running, or "".
 func (h *workloadHistory) recordRunningAndExitedTasks(running map[string]time.Time, failed string, now time.Time) {
 	for _, id := range append(slices.Collect(maps.Keys(h.runningSinceByTaskID)), failed) {
 		if _, runs := running[id]; id != "" && !runs && !slices.Contains(h.exitedTaskIDs, id) {

@@ -90,7 +90,9 @@ type Result struct {
 
 // Decide returns whether an apply with the given facts fails, and all the reasons why.
 func Decide(facts Facts) Result {
-	result := Result{LeavesGoalsToNextApply: slices.ContainsFunc(facts.UnmetGoals, func(u cluster.Unmet) bool { return u.IsFollowUp })}
+	result := Result{
+		LeavesGoalsToNextApply: slices.ContainsFunc(facts.UnmetGoals, func(u cluster.Unmet) bool { return u.IsFollowUp }),
+	}
 	add := func(kind FailureKind, subject string, likelihood Likelihood) {
 		result.Causes = append(result.Causes, FailureCause{Kind: kind, Subject: subject, Likelihood: likelihood})
 	}

@@ -14,7 +14,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// RejectingFilter is the scheduler filter that rejected a node for a task. A nil RejectingFilter means that the node was accepted.
+// RejectingFilter is the scheduler filter that rejected a node for a task. A nil RejectingFilter means that the node
+// was accepted.
 type RejectingFilter interface {
 	// Explain returns Docker's message for a task that this filter rejected on the given number of nodes.
 	Explain(nodes int) string

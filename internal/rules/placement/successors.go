@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// RewriteConstraintsToSuccessors returns the constraints with each reference to a lost node rewritten to its replacement. That includes
-// the constraints that requeen added to keep a service with its data.
+// RewriteConstraintsToSuccessors returns the constraints with each reference to a lost node rewritten to its
+// replacement. That includes the constraints that requeen added to keep a service with its data.
 func RewriteConstraintsToSuccessors(constraints []string, list []state.Succession) []string {
 	changed := slices.Clone(constraints)
 	for i, text := range constraints {
@@ -27,7 +27,8 @@ func RewriteConstraintsToSuccessors(constraints []string, list []state.Successio
 func ConstraintsAfterMove(m *state.Move, st *state.State, constraints []string, targets map[string]state.SwarmNode) []string {
 	if len(m.Applications) > 0 {
 		target := targets[m.Nodes[0].To]
-		return append(lists.Filter(constraints, func(text string) bool { return !Parse(text).TestsNodeIDOrHostname() }), st.Tie(&target))
+		return append(lists.Filter(constraints, func(text string) bool { return !Parse(text).TestsNodeIDOrHostname() }),
+			st.Tie(&target))
 	}
 	return RewriteConstraintsToSuccessors(constraints, lists.Map(m.Nodes, func(n state.MovedNode) state.Succession {
 		to := targets[n.To]

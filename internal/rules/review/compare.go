@@ -12,8 +12,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// DescribeUnapprovedEffects returns a sentence for each effect of the new plan that the approval of the reviewed plan does not cover. An
-// empty result means that the approval is still valid.
+// DescribeUnapprovedEffects returns a sentence for each effect of the new plan that the approval of the reviewed plan
+// does not cover. An empty result means that the approval is still valid.
 func DescribeUnapprovedEffects(reviewed, now Effects) (differences []string) {
 	for _, impact := range now.Impacts {
 		if !slices.ContainsFunc(reviewed.Impacts, impact.isNoWorseThan) && impact.Outcome != document.Starts {

@@ -60,8 +60,9 @@ func (j *judge) checkIncludePatterns(n *cluster.Need) {
 	if patterns := j.Cluster.Sources.UnmatchedApplicationPatterns(n.Block.Included(), nil); len(patterns) > 0 {
 		j.flaws = append(j.flaws, Flaw{
 			Kind: UnmatchedInclude, BackupBlockName: n.Block.Name, Code: diag.IncludeUnmatched,
-			causeTemplate: fmt.Sprintf("backup %q includes %s, but there is no such application", n.Block.Name, words.List(patterns)),
-			remedy:        diag.Remedy(diag.IncludeUnmatched),
+			causeTemplate: fmt.Sprintf("backup %q includes %s, but there is no such application",
+				n.Block.Name, words.List(patterns)),
+			remedy: diag.Remedy(diag.IncludeUnmatched),
 		})
 	}
 }
@@ -125,11 +126,13 @@ func (j *judge) recordSwarmObjectCopies() {
 			held = nil
 		}
 		j.recordLastGoodCopy([]string{name}, "", held)
-		if !a.hasPartWithoutGoodCopy || slices.ContainsFunc(j.flaws, func(f Flaw) bool { return slices.Contains(f.Applications, name) }) {
+		if !a.hasPartWithoutGoodCopy ||
+			slices.ContainsFunc(j.flaws, func(f Flaw) bool { return slices.Contains(f.Applications, name) }) {
 			continue
 		}
 		f := Flaw{
-			Kind: NewApplication, State: NotProtected, Applications: []string{name}, RaisesNoAlarm: true, Code: diag.DataUnprotected,
+			Kind: NewApplication, State: NotProtected, Applications: []string{name},
+			RaisesNoAlarm: true, Code: diag.DataUnprotected,
 			causeTemplate: "it is new since the last backup", remedy: backUpNowRemedy,
 		}
 		if newest == nil {
@@ -162,8 +165,8 @@ func (j *judge) isApplicationNewSince(name string, b *state.Backup) bool {
 	})
 }
 
-// isContainerIncludedInBackups reports whether a standalone container counts as included in the backups: no label excludes it, and
-// either an applications block takes it or no such block covers its application.
+// isContainerIncludedInBackups reports whether a standalone container counts as included in the backups: no label
+// excludes it, and either an applications block takes it or no such block covers its application.
 func (j *judge) isContainerIncludedInBackups(c state.LocalContainer, node string) bool {
 	takesAny := false
 	for _, n := range j.Needs {

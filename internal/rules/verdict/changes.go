@@ -40,7 +40,8 @@ func (r Report) NewDataLossNotices() (list []Flaw) {
 		isNew := func(c state.DataChange) bool { return c.At.Equal(r.lastGoodBackupTimeByBlock[block]) }
 		for _, w := range r.groupedDataLossWarnings(lists.Filter(r.unrepairedChangesByBlock[block], isNew)) {
 			list = append(list, Flaw{
-				BackupBlockName: block, Code: w.Code, RaisesNoAlarm: true, causeTemplate: "note: " + words.Clause(w.Text), remedy: w.Remedy,
+				BackupBlockName: block, Code: w.Code, RaisesNoAlarm: true,
+				causeTemplate: "note: " + words.Clause(w.Text), remedy: w.Remedy,
 			})
 		}
 	}
@@ -84,7 +85,9 @@ func (r Report) groupedDataLossWarnings(changes []state.DataChange) (list []Data
 				text += ", and has lost all or most of " + words.Count(len(group)-1, "more table", "more tables")
 			}
 		}
-		change := DataLossWarning{DetectedAt: slices.MaxFunc(group, func(a, b state.DataChange) int { return a.At.Compare(b.At) }).At}
+		change := DataLossWarning{
+			DetectedAt: slices.MaxFunc(group, func(a, b state.DataChange) int { return a.At.Compare(b.At) }).At,
+		}
 		isDeployed := func(a Application) bool { return a.isDeployed && a.Name == c.Application }
 		if twin := lists.Find(group, func(c state.DataChange) bool { return c.Twin != "" }).Twin; twin != "" {
 			text += ". At the same time " + twin + " appeared without those data: a stack gets new volumes if it is renamed"
@@ -140,8 +143,8 @@ func isWholeSourceShrunk(c state.DataChange) bool {
 // backupsByID maps backup IDs to the backups in all repositories.
 type backupsByID map[string]*state.Backup
 
-// sourceCopyInBackup returns the copy of a source in the backup with the given ID. The result's BackupData is nil if the backup is
-// unknown or lacks the source.
+// sourceCopyInBackup returns the copy of a source in the backup with the given ID. The result's BackupData is nil if
+// the backup is unknown or lacks the source.
 func (all backupsByID) sourceCopyInBackup(id, source string) pastCopy {
 	b := all[id]
 	if b == nil {
@@ -151,5 +154,6 @@ func (all backupsByID) sourceCopyInBackup(id, source string) pastCopy {
 }
 
 func (all backupsByID) restoreCommand(id, part string) string {
-	return "requeen " + strings.Join(lists.Map(all.sourceCopyInBackup(id, part).backup.RestoreArguments(part), words.Argument), " ")
+	return "requeen " + strings.Join(lists.Map(all.sourceCopyInBackup(id, part).backup.RestoreArguments(part),
+		words.Argument), " ")
 }

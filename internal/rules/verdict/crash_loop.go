@@ -8,18 +8,20 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// UnresponsiveDatabaseServer is a database service or container that did not respond while its data was being backed up. The server
-// may be stopped, starting, rejecting requeen's login, or in a crash loop.
+// UnresponsiveDatabaseServer is a database service or container that did not respond while its data was being backed
+// up. The server may be stopped, starting, rejecting requeen's login, or in a crash loop.
 type UnresponsiveDatabaseServer struct {
 	Name string
-	// IsOnlyPresumedDatabase is true if no backup has recognised the workload as a database server. It is merely the only writer of
-	// a database's files, and may be a tool or a leftover container.
+	// IsOnlyPresumedDatabase is true if no backup has recognised the workload as a database server. It is merely the
+	// only writer of a database's files, and may be a tool or a leftover container.
 	IsOnlyPresumedDatabase bool
 }
 
 // UnresponsiveDatabaseServers returns the database servers that use the source of the new copy d, but did not respond while d was
 // being made.
-func UnresponsiveDatabaseServers(d state.BackupData, services []state.Application, earlier []state.Backup) (silent []UnresponsiveDatabaseServer) {
+func UnresponsiveDatabaseServers(
+	d state.BackupData, services []state.Application, earlier []state.Backup,
+) (silent []UnresponsiveDatabaseServer) {
 	if d.Missing || d.IsLeftBehind || d.Durability.IsDisposable() {
 		return nil
 	}
@@ -114,8 +116,8 @@ func (h copyHistory) checkServerCanStart(d *state.BackupData, name string, isCra
 	})
 }
 
-// markSuspectForCrashingServer marks a copy as suspect because its database server can't start. It does nothing if server is nil, or if
-// the copy is already suspect for lost rows.
+// markSuspectForCrashingServer marks a copy as suspect because its database server can't start. It does nothing if
+// server is nil, or if the copy is already suspect for lost rows.
 func markSuspectForCrashingServer(d *state.BackupData, server *state.Database) {
 	if server != nil && !d.HasLostRows() {
 		d.Suspect = "holds " + server.Words() + ", which can't start"

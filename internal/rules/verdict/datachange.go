@@ -33,7 +33,8 @@ func DataChangesForManifest(
 	}
 	l.newCopies = copies
 	for _, c := range l.newestBackup.Changes {
-		if state.TimeWithGapsShortened(now, gaps, 0).Sub(state.TimeWithGapsShortened(c.At, gaps, 0)) >= state.PreChangeBackupRetention {
+		if state.TimeWithGapsShortened(now, gaps,
+			0).Sub(state.TimeWithGapsShortened(c.At, gaps, 0)) >= state.PreChangeBackupRetention {
 			c.Before = ""
 		}
 		if c.Before != "" || now.Sub(c.SeenAt) < recurringDropWindow {
@@ -88,9 +89,9 @@ func DataChangesForManifest(
 	return l.list
 }
 
-// addUnlessCovered records change c, which happened after the copy before, unless c has no kind or the log already covers it. Once a
-// source has a change, only two more are recorded: the loss of another table, and the return of an abandoned source
-// without its data.
+// addUnlessCovered records change c, which happened after the copy before, unless c has no kind or the log already
+// covers it. Once a source has a change, only two more are recorded: the loss of another table, and the return of an
+// abandoned source without its data.
 func (l *dataChangeCollector) addUnlessCovered(before pastCopy, c state.DataChange) {
 	c.Source, c.Application, c.Before, c.At = before.ID(), before.Application, before.backup.ID, l.now
 	isKnown := slices.ContainsFunc(l.list, func(o state.DataChange) bool {
@@ -138,7 +139,8 @@ func (l *dataChangeCollector) addRowDrops(c pastCopy, d *state.BackupData) {
 					return c.Source == d.ID() && c.Part == o.EarlierTable.Mark
 				})
 				mayBeAccident := o.IsTableGone && earlierDrops < 2
-				return !hasAlarm && (mayBeAccident || !l.markSeenIfRecurringDrop(d.ID(), o.EarlierTable.Mark, o.EarlierTable.Rows, o.RemainingRows, minSignificantRowsLost))
+				return !hasAlarm && (mayBeAccident || !l.markSeenIfRecurringDrop(d.ID(), o.EarlierTable.Mark,
+					o.EarlierTable.Rows, o.RemainingRows, minSignificantRowsLost))
 			})
 			isNotable := func(o RowDrop) bool {
 				return isLargeRowLoss(list) || o.IsTableGone && o.EarlierTable.Rows >= minSteadyTableRows
@@ -173,7 +175,8 @@ func (l *dataChangeCollector) addRowAndSizeDrops(c pastCopy, d *state.BackupData
 	if shrunk := marked.ShrunkPaths(); len(shrunk) > 0 {
 		had, size = totalSizeOfPaths(c.BackupData, shrunk), totalSizeOfPaths(d, shrunk)
 	}
-	if part := commaSeparatedShrunkPathIDs(&marked); text != "" && !l.markSeenIfRecurringDrop(d.ID(), part, had.Bytes, size.Bytes, minSignificantBytesLost) {
+	if part := commaSeparatedShrunkPathIDs(&marked); text != "" &&
+		!l.markSeenIfRecurringDrop(d.ID(), part, had.Bytes, size.Bytes, minSignificantBytesLost) {
 		l.addUnlessCovered(c, state.DataChange{
 			Kind: state.SourceShrunk, Part: part, Text: text, Had: had.Bytes, Left: size.Bytes, SeenAt: l.now,
 		})
@@ -265,7 +268,8 @@ func (h copyHistory) classifyUnusedSource(was pastCopy, copies []state.BackupDat
 			continue
 		}
 		isNew := h.newestBackup.Source(d.ID()) == nil && !d.File
-		mayBeStale := isNew && (len(h.goodCopiesBySourceID[d.ID()]) > 0 || totalRows(&d)+minSignificantRowsLost <= totalRows(was.BackupData))
+		mayBeStale := isNew && (len(h.goodCopiesBySourceID[d.ID()]) > 0 ||
+			totalRows(&d)+minSignificantRowsLost <= totalRows(was.BackupData))
 		if mayBeStale && !was.File && !d.Missing {
 			kind = state.SourceRenewed
 			continue

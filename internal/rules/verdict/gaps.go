@@ -2,8 +2,8 @@ package verdict
 
 import "github.com/requeen/requeen/internal/state"
 
-// ConcernsUnreachableData reports whether the flaw concerns data that should be backed up but that no backup step can read: data on
-// an undeclared node, or a database without a volume.
+// ConcernsUnreachableData reports whether the flaw concerns data that should be backed up but that no backup step can
+// read: data on an undeclared node, or a database without a volume.
 func (f Flaw) ConcernsUnreachableData() bool {
 	return (f.Kind == UndeclaredNode || f.Kind == DatabaseWithoutVolume) && f.State == NotProtected
 }

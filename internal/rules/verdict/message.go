@@ -43,7 +43,9 @@ func (n Notification) TitleAndBody() (title string, lines []string) {
 	damage := lists.FindPointer(n.Report.Flaws, func(f *Flaw) bool { return f.Kind == OldDamage && f.BackupBlockName == n.Block })
 	ended := lists.AppendIfAbsent(nil, lists.Map(n.EndedProblems, func(t Trouble) string { return t.Text })...)
 	for _, text := range ended {
-		lasts := damage != nil && slices.ContainsFunc(n.EndedProblems, func(t Trouble) bool { return t.Text == text && t.isDamage })
+		lasts := damage != nil && slices.ContainsFunc(n.EndedProblems, func(t Trouble) bool {
+			return t.Text == text && t.isDamage
+		})
 		if first, _ := splitSentence(text); len(first) <= maxLineBytes && !lasts {
 			lines = append(lines, "Solved: "+words.Sentence(first))
 		}

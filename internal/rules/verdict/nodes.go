@@ -40,7 +40,9 @@ func (j *judge) checkUnobservedNodes(n *cluster.Need, protections []cluster.Prot
 				lacks := f
 				lacks.State, lacks.Sources = NotProtected, []string{p.ID()}
 				lacks.Applications = j.Cluster.Workloads.ApplicationsOf(p.Source)
-				lastGood := j.lastGoodBackupOf(n, &cluster.Source{Kind: p.Kind, Name: p.Name, Node: p.ReadFromNodeName, IsDiscovered: true})
+				lastGood := j.lastGoodBackupOf(n, &cluster.Source{
+					Kind: p.Kind, Name: p.Name, Node: p.ReadFromNodeName, IsDiscovered: true,
+				})
 				j.recordLastGoodCopy(lacks.Applications, p.ID(), lastGood)
 				j.flaws = append(j.flaws, lacks)
 				lacking = append(lacking, lacks.Applications...)
@@ -55,7 +57,9 @@ func (j *judge) checkUnobservedNodes(n *cluster.Need, protections []cluster.Prot
 			}
 		}
 		f.State = AtRisk
-		f.Applications = lists.Filter(j.includedApplicationsOnNode(n, name), func(a string) bool { return !slices.Contains(lacking, a) })
+		f.Applications = lists.Filter(j.includedApplicationsOnNode(n, name), func(a string) bool {
+			return !slices.Contains(lacking, a)
+		})
 		if len(f.Applications) > 0 {
 			j.flaws = append(j.flaws, f)
 		}

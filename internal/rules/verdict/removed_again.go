@@ -27,8 +27,8 @@ func (l *dataChangeCollector) addSourcesAbandonedAgain(earlier []state.Backup) {
 	}
 }
 
-// addApplicationsRemovedAgain adds a change to b for each removed application without data that a quick backup saw deployed again,
-// and that has since been removed once more. last is the block's newest regular backup.
+// addApplicationsRemovedAgain adds a change to b for each removed application without data that a quick backup saw
+// deployed again, and that has since been removed once more. last is the block's newest regular backup.
 func addApplicationsRemovedAgain(b *state.Backup, services []state.Application, last *state.Backup, earlier []state.Backup) {
 	for _, c := range b.Changes {
 		quick := lastQuickBackupUsing(c, last, earlier)

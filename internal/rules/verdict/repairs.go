@@ -180,7 +180,8 @@ func (l dataLoss) isSameOrReplacementSource(d *state.BackupData) bool {
 	if d.Missing || d.Unused || d.IsLeftBehind {
 		return false
 	}
-	isSuccessor := l.Kind == state.SourceRenewed && d.Application == l.Application && l.copyBeforeLoss.backup.Source(d.ID()) == nil
+	isSuccessor := l.Kind == state.SourceRenewed && d.Application == l.Application &&
+		l.copyBeforeLoss.backup.Source(d.ID()) == nil
 	return d.ID() == l.Source || isSuccessor
 }
 

@@ -20,16 +20,16 @@ type BackupRunResult struct {
 	OneTimeWarnings []state.Problem
 	// MadeNoBackup is true if the run made no backup, and therefore can't tell whether earlier flaws have been fixed.
 	MadeNoBackup bool
-	// IsSkippedForFreshBackup is true if the run was skipped because a fresh backup exists. Suspect data may have been restored since
-	// that backup, so it triggers no notification.
+	// IsSkippedForFreshBackup is true if the run was skipped because a fresh backup exists. Suspect data may have been
+	// restored since that backup, so it triggers no notification.
 	IsSkippedForFreshBackup bool
 	// ScheduledOn is the node whose schedule has started the run, or "" for a manual run.
 	ScheduledOn string
 	Now         time.Time
 }
 
-// NewFlawWithoutApplications returns a flaw that affects no particular application. name becomes its Kind, and must stay the same from one
-// backup run to the next.
+// NewFlawWithoutApplications returns a flaw that affects no particular application. name becomes its Kind, and must
+// stay the same from one backup run to the next.
 func NewFlawWithoutApplications(name, block, cause, remedy string) Flaw {
 	return Flaw{Kind: FlawKind(name), BackupBlockName: block, causeTemplate: cause, remedy: remedy}
 }
@@ -108,7 +108,8 @@ func (n BackupRunResult) CompareWithHistory(before History) Notification {
 		BackupRunResult: n,
 		NextHistory:     History{Troubles: map[string]Trouble{}, Applications: n.Report.applicationsByBlock[n.Block]},
 	}
-	if out.NextHistory.LastGood = n.Report.EarliestRestorePoint(out.NextHistory.Applications); len(out.NextHistory.Applications) == 0 {
+	if out.NextHistory.LastGood = n.Report.EarliestRestorePoint(
+		out.NextHistory.Applications); len(out.NextHistory.Applications) == 0 {
 		out.NextHistory.LastGood = n.Report.lastGoodBackupTimeByBlock[n.Block]
 	}
 	if n.Report.unreadableBlocks[n.Block] || n.MadeNoBackup && len(out.NextHistory.Applications) == 0 {
@@ -152,7 +153,9 @@ func (n BackupRunResult) CompareWithHistory(before History) Notification {
 		}
 	}
 	if before.Trouble != "" && len(n.Flaws) == 0 {
-		out.EndedProblems = append(out.EndedProblems, Trouble{Text: "the problem from the last run", Applications: out.NextHistory.Applications})
+		out.EndedProblems = append(out.EndedProblems, Trouble{
+			Text: "the problem from the last run", Applications: out.NextHistory.Applications,
+		})
 	}
 	hasNoEntries := len(before.Applications)+len(before.Troubles)+len(before.Warned) == 0
 	if isFirstRunHere := before.LastGood.IsZero() && hasNoEntries; isFirstRunHere {
@@ -160,8 +163,11 @@ func (n BackupRunResult) CompareWithHistory(before History) Notification {
 	}
 	before.Warned = lists.Map(before.Warned, rewordedWarnings.Replace)
 	silenced := slices.Concat(before.Warned, n.changesLeftToSchedule())
-	out.OneTimeWarnings = lists.Filter(n.OneTimeWarnings, func(w state.Problem) bool { return !slices.Contains(silenced, w.Text) })
-	out.NextHistory.Warned = slices.Concat(before.Warned, lists.Map(out.OneTimeWarnings, func(w state.Problem) string { return w.Text }))
+	out.OneTimeWarnings = lists.Filter(n.OneTimeWarnings, func(w state.Problem) bool {
+		return !slices.Contains(silenced, w.Text)
+	})
+	out.NextHistory.Warned = slices.Concat(before.Warned,
+		lists.Map(out.OneTimeWarnings, func(w state.Problem) string { return w.Text }))
 	if out.IsDue = out.IsDue || len(out.EndedProblems)+len(out.OneTimeWarnings) > 0; out.IsDue {
 		out.markReported()
 	}

@@ -181,8 +181,11 @@ func (h copyHistory) lastGoodCopy(id string, fits func(*state.BackupData) bool) 
 // replaces is also "" after an upgrade. all holds the copies of the new backup.
 func (h copyHistory) detectReplacedDatabase(d *state.BackupData, all []state.BackupData) (text, replaces string) {
 	for _, now := range d.Instances {
-		last := h.lastGoodCopy(d.ID(), func(o *state.BackupData) bool { return databaseInstanceAt(o, now.Kind, now.Directory) != nil })
-		if last != nil && (databaseInstanceAt(last, now.Kind, now.Directory).Mark == now.Mark || h.isInstanceFromOtherSource(d, now)) {
+		last := h.lastGoodCopy(d.ID(), func(o *state.BackupData) bool {
+			return databaseInstanceAt(o, now.Kind, now.Directory) != nil
+		})
+		if last != nil && (databaseInstanceAt(last, now.Kind, now.Directory).Mark == now.Mark ||
+			h.isInstanceFromOtherSource(d, now)) {
 			continue
 		}
 		server := lists.FindPointer(d.Databases, func(db *state.Database) bool {
@@ -213,8 +216,9 @@ func (h copyHistory) detectReplacedDatabase(d *state.BackupData, all []state.Bac
 	return "", ""
 }
 
-// isUpgradedByDumpAndReload reports whether a server's new database has a different image but the rows of the last copy, as after an
-// upgrade by dump and reload. Such a copy replaces nothing, and the last copy may not start with the new image.
+// isUpgradedByDumpAndReload reports whether a server's new database has a different image but the rows of the last
+// copy, as after an upgrade by dump and reload. Such a copy replaces nothing, and the last copy may not start with the
+// new image.
 func isUpgradedByDumpAndReload(last, d *state.BackupData, server state.Database) bool {
 	own := state.Contents{Kind: server.Kind, Name: server.Name}
 	was, now := last.ContentsLike(own), d.ContentsLike(own)

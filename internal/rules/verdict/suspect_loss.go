@@ -150,7 +150,8 @@ func (h copyHistory) markAndDescribeRowLoss(
 		return !trends[o.EarlierTable.Mark].behavesLikeQueue()
 	})
 	for _, o := range list {
-		isNearlyEmpty := o.RemainingRows*100 <= o.EarlierTable.Rows && !o.IsTableGone // the application may have written new rows since
+		// the application may have written new rows since
+		isNearlyEmpty := o.RemainingRows*100 <= o.EarlierTable.Rows && !o.IsTableGone
 		isEmptied := isNearlyEmpty && !isCache && trends[o.EarlierTable.Mark].hasOnlyGrown(o.EarlierTable)
 		if isEmptied || slices.Contains(reported.LostTables, o.EarlierTable.Mark) {
 			d.LostTables, text = lists.AppendIfAbsent(d.LostTables, o.EarlierTable.Mark), cmp.Or(text, o.describe(now))
@@ -183,7 +184,9 @@ func LostTableNames(d *state.BackupData, earlier *state.BackupData) []string {
 	marks := d.LostTables
 	for _, was := range earlier.Contents {
 		if now := d.ContentsLike(was); now != nil && len(d.LostTables) == 0 {
-			marks = slices.Concat(marks, lists.Map(FindRowDrops(was, *now), func(o RowDrop) string { return o.EarlierTable.Mark }))
+			marks = slices.Concat(marks, lists.Map(FindRowDrops(was, *now), func(o RowDrop) string {
+				return o.EarlierTable.Mark
+			}))
 		}
 	}
 	return tableNames(earlier, marks)

@@ -41,8 +41,8 @@ func restoredBackup(d state.BackupData, earlier []state.Backup) state.Backup {
 	return lists.Find(earlier, func(b state.Backup) bool { return b.ID == id })
 }
 
-// backupsWithPostRestoreCopies returns the quick backups and other blocks' backups, each reduced to the copies that were made right
-// after a restore. The block's next backup is compared with these copies.
+// backupsWithPostRestoreCopies returns the quick backups and other blocks' backups, each reduced to the copies that
+// were made right after a restore. The block's next backup is compared with these copies.
 func backupsWithPostRestoreCopies(block string, earlier []state.Backup) (list []state.Backup) {
 	for _, b := range earlier {
 		if isOutside := b.Kind == state.KindQuick || b.Backup != block; !isOutside || b.Problem != nil {

@@ -188,8 +188,8 @@ func (j *judge) recordLastGoodCopy(names []string, source string, good *state.Ba
 	}
 }
 
-// lowerAsOfToCopy lowers the application's AsOf to the time of a part's last good copy, or sets hasPartWithoutGoodCopy if the part has
-// none.
+// lowerAsOfToCopy lowers the application's AsOf to the time of a part's last good copy, or sets hasPartWithoutGoodCopy
+// if the part has none.
 func (a *Application) lowerAsOfToCopy(held Copy) {
 	if held.BackupID == "" {
 		a.hasPartWithoutGoodCopy = true
@@ -211,7 +211,8 @@ func (j *judge) buildReport() (r Report) {
 	r.unreadableBlocks, r.lastGoodBackupTimeByBlock = map[string]bool{}, map[string]time.Time{}
 	for _, n := range j.Needs {
 		if r.unreadableBlocks[n.Block.Name] = n.Repo == nil; n.Newest != nil {
-			r.lastGoodBackupTimeByBlock[n.Block.Name], r.unrepairedChangesByBlock[n.Block.Name] = n.Newest.TakenAt, j.unrepairedChanges(n)
+			r.lastGoodBackupTimeByBlock[n.Block.Name], r.unrepairedChangesByBlock[n.Block.Name] = n.Newest.TakenAt,
+				j.unrepairedChanges(n)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(j.applications)) {
@@ -237,8 +238,8 @@ func (r Report) AlarmingFlaws(block string) []Flaw {
 	return lists.Filter(r.Flaws, func(f Flaw) bool { return f.BackupBlockName == block && !f.RaisesNoAlarm })
 }
 
-// EarliestRestorePoint returns the earliest Application.AsOf among the named applications. The result is the zero time if any of them
-// lacks a good copy.
+// EarliestRestorePoint returns the earliest Application.AsOf among the named applications. The result is the zero time
+// if any of them lacks a good copy.
 func (r Report) EarliestRestorePoint(names []string) (at time.Time) {
 	for _, a := range r.Applications {
 		switch {

@@ -67,8 +67,8 @@ func (m RecordWriter) IsUpToDate(observed *state.State, change func(*Record)) bo
 	return len(managersWithOutdatedCopy(observed, text)) == 0
 }
 
-// computeUpdatedRecordAndLabels applies change to the record in labels. It returns the new record's JSON and the labels whose values
-// must be updated, or empty results if there is nothing to store.
+// computeUpdatedRecordAndLabels applies change to the record in labels. It returns the new record's JSON and the labels
+// whose values must be updated, or empty results if there is nothing to store.
 func (m RecordWriter) computeUpdatedRecordAndLabels(
 	observed *state.State, labels map[string]string, change func(*Record),
 ) (string, map[string]string, error) {

@@ -24,9 +24,9 @@ func StateRecordLabelsOnly(all map[string]string) (labels map[string]string) {
 	return labels
 }
 
-// PopulateSwarmFromRecord fills in the observed swarm's data locations, pending checks and epoch from the state record in its labels
-// and the hosts' copies. If the newest version is unreadable or from a newer release, it uses the best version that can
-// be read.
+// PopulateSwarmFromRecord fills in the observed swarm's data locations, pending checks and epoch from the state record
+// in its labels and the hosts' copies. If the newest version is unreadable or from a newer release, it uses the best
+// version that can be read.
 func PopulateSwarmFromRecord(st *state.State) {
 	swarm := st.Swarm
 	if swarm == nil {

@@ -32,7 +32,8 @@ type Definition struct {
 	Owners map[string]string `json:"owners,omitempty"`
 }
 
-// ContainerDefinitionsByName returns the definitions of the named containers, keyed by name. It omits containers that do not exist.
+// ContainerDefinitionsByName returns the definitions of the named containers, keyed by name. It omits containers that
+// do not exist.
 func (c *Client) ContainerDefinitionsByName(ctx context.Context, names []string) (map[string]Definition, error) {
 	return call(ctx, c, "inspect containers", func(ctx context.Context) (map[string]Definition, error) {
 		objects, err := c.listDaemonObjects(ctx)

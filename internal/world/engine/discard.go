@@ -11,8 +11,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 )
 
-// ReplaceDirectoryWithEmptyFile frees the disk space of a directory in a container, even a stopped one. Docker's API can't remove a
-// directory, so the directory is replaced with an empty file that belongs to owner (UID:GID).
+// ReplaceDirectoryWithEmptyFile frees the disk space of a directory in a container, even a stopped one. Docker's API
+// can't remove a directory, so the directory is replaced with an empty file that belongs to owner (UID:GID).
 func (c *Client) ReplaceDirectoryWithEmptyFile(ctx context.Context, id, dir, owner string) error {
 	header := tar.Header{Name: path.Base(dir), Mode: 0o600}
 	if _, err := fmt.Sscanf(owner, "%d:%d", &header.Uid, &header.Gid); err != nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// ContainerLayerDatabaseLog is a database log, such as SQLite's write-ahead log, whose database is bind-mounted as a single file. The log
-// lies next to that file, and therefore in the container's writable layer instead of on the host.
+// ContainerLayerDatabaseLog is a database log, such as SQLite's write-ahead log, whose database is bind-mounted as a
+// single file. The log lies next to that file, and therefore in the container's writable layer instead of on the host.
 type ContainerLayerDatabaseLog struct {
 	User
 	Container, Path string
@@ -72,8 +72,8 @@ func (c *Client) FindContainerLayerLogs(
 	return logs, nil
 }
 
-// CopyAndTruncateDatabaseLog copies a database log in a stopped container to the log's name plus suffix, and empties the original.
-// Docker's API can't rename a file.
+// CopyAndTruncateDatabaseLog copies a database log in a stopped container to the log's name plus suffix, and empties
+// the original. Docker's API can't rename a file.
 func (c *Client) CopyAndTruncateDatabaseLog(ctx context.Context, log ContainerLayerDatabaseLog, suffix string) error {
 	return c.do(ctx, "set aside a file in a container", func(ctx context.Context) error {
 		from, _, err := c.api.CopyFromContainer(ctx, log.Container, log.Path)

@@ -49,7 +49,8 @@ func (c *Client) protectLoadedImagesFromPrune(
 			return fmt.Errorf("the image %s has been removed since it was loaded", reference)
 		}
 		return c.do(ctx, "start a holder for "+reference, func(ctx context.Context) error {
-			return c.startHolderIfUnprotected(ctx, h.Owner, pruneProtectedObjects{image: reference, imageID: found.ID}, nil, sleep)
+			return c.startHolderIfUnprotected(ctx, h.Owner,
+				pruneProtectedObjects{image: reference, imageID: found.ID}, nil, sleep)
 		})
 	})
 	if unheld := missing[allowed:]; len(unheld) > 0 {

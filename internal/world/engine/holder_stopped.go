@@ -87,13 +87,17 @@ func holderLabelValue(owner state.PlaceholderContainerOwner) string {
 func pruneProtectionOwnerOf(s container.Summary) (state.PlaceholderContainerOwner, bool) {
 	label := s.Labels[state.HolderLabel]
 	name := label[strings.LastIndexByte(label, ' ')+1:]
-	owners := []state.PlaceholderContainerOwner{{TemporarilyStoppedService: name}, {RestoreID: name}, {PermanentlyStoppedService: name}, {PermanentlyStoppedContainer: name}}
+	owners := []state.PlaceholderContainerOwner{
+		{TemporarilyStoppedService: name}, {RestoreID: name}, {PermanentlyStoppedService: name},
+		{PermanentlyStoppedContainer: name},
+	}
 	owner := lists.Find(owners, func(o state.PlaceholderContainerOwner) bool { return holderLabelValue(o) == label })
 	return owner, owner != state.PlaceholderContainerOwner{}
 }
 
 func holderOwnerName(owner state.PlaceholderContainerOwner) string {
-	return cmp.Or(owner.TemporarilyStoppedService, owner.PermanentlyStoppedService, owner.PermanentlyStoppedContainer, owner.RestoreID)
+	return cmp.Or(owner.TemporarilyStoppedService, owner.PermanentlyStoppedService,
+		owner.PermanentlyStoppedContainer, owner.RestoreID)
 }
 
 // ProtectFromPrune protects volumes and images from a prune by starting idle holder containers that use them. It keeps
@@ -111,11 +115,12 @@ func (c *Client) ProtectFromPrune(ctx context.Context, sleep SleepProgramFinder,
 			return s.State == container.StateRunning
 		})
 		imagesErr := c.protectLoadedImagesFromPrune(ctx, h, running, sleep)
-		contentErrs := parallel.Map(h.objectsPerHolder(all), maxParallelHolderOperations, func(content pruneProtectedObjects) error {
-			return c.do(ctx, "start a holder for "+holderOwnerName(h.Owner), func(ctx context.Context) error {
-				return c.startHolderIfUnprotected(ctx, h.Owner, content, running, sleep)
+		contentErrs := parallel.Map(h.objectsPerHolder(all),
+			maxParallelHolderOperations, func(content pruneProtectedObjects) error {
+				return c.do(ctx, "start a holder for "+holderOwnerName(h.Owner), func(ctx context.Context) error {
+					return c.startHolderIfUnprotected(ctx, h.Owner, content, running, sleep)
+				})
 			})
-		})
 		return errors.Join(imagesErr, errors.Join(contentErrs...))
 	})...)
 }
@@ -247,7 +252,8 @@ func (c *Client) createAndStartHolder(
 
 // createHolderContainer creates a holder container with the given name. A service's first holder gets a fixed name
 // instead, because a schedule that still runs release 682e5215 removes it only by that name.
-func (c *Client) createHolderContainer(ctx context.Context, owner state.PlaceholderContainerOwner, name string, config *container.Config,
+func (c *Client) createHolderContainer(ctx context.Context,
+	owner state.PlaceholderContainerOwner, name string, config *container.Config,
 	host *container.HostConfig) (container.CreateResponse, error) {
 	if owner.TemporarilyStoppedService != "" {
 		made, err := c.api.ContainerCreate(ctx, config, host, nil, nil, "requeen-holder-image-"+owner.TemporarilyStoppedService)

@@ -27,8 +27,8 @@ const (
 	holderVolumeMountPath = "/volume"
 	// volumeMountTimeout is how long Docker may take to mount a volume. A plugin may have to attach a disk first.
 	volumeMountTimeout = 3 * time.Minute
-	// volumeHolderRemovalTimeout is how long WithVolumeMounted waits for the removal of its container, which also exits by itself once
-	// requeen disconnects.
+	// volumeHolderRemovalTimeout is how long WithVolumeMounted waits for the removal of its container, which also exits
+	// by itself once requeen disconnects.
 	volumeHolderRemovalTimeout = 20 * time.Second
 )
 

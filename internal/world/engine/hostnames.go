@@ -87,8 +87,8 @@ func (h DataHostnameFinder) withSearchResults(ctx context.Context, mounts ...[]W
 	return h, err
 }
 
-// hostnameDependentDirectoriesIn returns the Erlang data directories that the search found in the given mounts, most recently changed
-// first. It returns nil if a variable in env sets the node name of one of them explicitly.
+// hostnameDependentDirectoriesIn returns the Erlang data directories that the search found in the given mounts, most
+// recently changed first. It returns nil if a variable in env sets the node name of one of them explicitly.
 func (h DataHostnameFinder) hostnameDependentDirectoriesIn(mounts []WritableMount, env []string) []ErlangDataDirectory {
 	names := lists.Filter(h.foundDirectories, func(n ErlangDataDirectory) bool {
 		return slices.ContainsFunc(mounts, func(m WritableMount) bool {
@@ -244,8 +244,8 @@ func (c *Client) MatchServiceHostnamesToData(ctx context.Context, names []string
 	return err
 }
 
-// NodeAndNonClusterVolumes returns the Swarm ID and hostname of the Docker daemon's node, and the node's volumes other than cluster
-// volumes.
+// NodeAndNonClusterVolumes returns the Swarm ID and hostname of the Docker daemon's node, and the node's volumes other
+// than cluster volumes.
 func (c *Client) NodeAndNonClusterVolumes(ctx context.Context) (node state.SwarmNode, list []state.Volume, err error) {
 	err = c.do(ctx, "list volumes", func(ctx context.Context) error {
 		info, err := c.api.Info(ctx)

@@ -110,7 +110,8 @@ func (c *Client) MatchContainerHostnamesToData(ctx context.Context, names []stri
 	failures := map[string]error{}
 	for i, one := range list {
 		if !generatedHostnamePattern.MatchString(one.Config.Hostname) {
-			h.reportFixedHostnameMismatch(names[i], one.Config.Hostname, h.hostnameDependentDirectoriesIn(mounts[i], one.Config.Env))
+			h.reportFixedHostnameMismatch(names[i], one.Config.Hostname,
+				h.hostnameDependentDirectoriesIn(mounts[i], one.Config.Env))
 			continue
 		}
 		dataHostnames := lists.Map(h.hostnameDependentDirectoriesIn(mounts[i], one.Config.Env), ErlangDataDirectory.hostname)

@@ -12,9 +12,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// listImagesAndRepointContainers lists the Docker daemon's images, including the hidden ones that containers use. containerd's store
-// forgets a container's image when its tag is rebuilt, even without changes. If the tag still has the container's
-// manifest, listImagesAndRepointContainers updates the entry in containers to refer to the tag's image.
+// listImagesAndRepointContainers lists the Docker daemon's images, including the hidden ones that containers use.
+// containerd's store forgets a container's image when its tag is rebuilt, even without changes. If the tag still has
+// the container's manifest, listImagesAndRepointContainers updates the entry in containers to refer to the tag's image.
 func (c *Client) listImagesAndRepointContainers(ctx context.Context, containers []container.Summary) ([]image.Summary, error) {
 	images, err := c.api.ImageList(ctx, image.ListOptions{Manifests: true})
 	if err != nil {

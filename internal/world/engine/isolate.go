@@ -62,7 +62,8 @@ func (r *DrillRestriction) allowOrRecordDeniedBindMount(source string) bool {
 	if isTemplate {
 		fixed = path.Dir(fixed)
 	}
-	if path.IsAbs(fixed) && applications.MayHoldApplicationData(path.Clean(fixed), "") && applications.MayHoldApplicationData(path.Clean(source), "") {
+	if path.IsAbs(fixed) && applications.MayHoldApplicationData(path.Clean(fixed), "") &&
+		applications.MayHoldApplicationData(path.Clean(source), "") {
 		return true
 	}
 	if source != "/etc/localtime" && source != "/etc/timezone" {
@@ -157,7 +158,9 @@ func (r *DrillRestriction) isolateServiceSpec(original swarm.ServiceSpec, object
 			OomScoreAdj:    drillOOMScoreAdj,
 		},
 	}
-	task.Placement = &swarm.Placement{Constraints: []string{"node.labels." + BlockServiceStartLabelPrefix + original.Name + "!=true"}}
+	task.Placement = &swarm.Placement{
+		Constraints: []string{"node.labels." + BlockServiceStartLabelPrefix + original.Name + "!=true"},
+	}
 	// The memory limit is kept, because programs size their heaps by it.
 	if o := original.TaskTemplate.Resources; o != nil && o.Limits != nil {
 		task.Resources = &swarm.ResourceRequirements{Limits: &swarm.Limit{MemoryBytes: o.Limits.MemoryBytes}}

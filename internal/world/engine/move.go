@@ -12,8 +12,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// ReplaceUserPlacementConstraints replaces the user's own placement constraints of a service. It keeps the constraints that requeen has
-// added.
+// ReplaceUserPlacementConstraints replaces the user's own placement constraints of a service. It keeps the constraints
+// that requeen has added.
 func (c *Client) ReplaceUserPlacementConstraints(ctx context.Context, name string, constraints []string) error {
 	return c.rescale(ctx, "place a service", name, func(spec *swarm.ServiceSpec) error {
 		was := placedBy(spec)
@@ -34,9 +34,9 @@ func (c *Client) ReplaceUserPlacementConstraints(ctx context.Context, name strin
 	})
 }
 
-// PrepareMovedServiceForOldNode prepares a service that a move has stopped to run on its old node again. It restores the service's image
-// reference if a restore has changed it. It also mounts the service's former anonymous volumes by name, because a new
-// task would get empty ones.
+// PrepareMovedServiceForOldNode prepares a service that a move has stopped to run on its old node again. It restores
+// the service's image reference if a restore has changed it. It also mounts the service's former anonymous volumes by
+// name, because a new task would get empty ones.
 func (c *Client) PrepareMovedServiceForOldNode(ctx context.Context, was state.MovedService) error {
 	return c.rescale(ctx, "reset a service", was.Name, func(spec *swarm.ServiceSpec) error {
 		task := spec.TaskTemplate.ContainerSpec

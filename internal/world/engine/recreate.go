@@ -120,7 +120,9 @@ func (c *Client) stopAndRenameContainer(ctx context.Context, other container.Ins
 
 // createUnderTemporaryName creates a container under a temporary name, together with the image, volumes and networks
 // that it needs. It returns the container's ID.
-func (c *Client) createUnderTemporaryName(ctx context.Context, r ContainerRecreation, asked containerCreateRequest) (id string, err error) {
+func (c *Client) createUnderTemporaryName(
+	ctx context.Context, r ContainerRecreation, asked containerCreateRequest,
+) (id string, err error) {
 	name := r.Name + state.UnfinishedContainerNameSuffix
 	if err := c.api.ContainerRemove(ctx, name, container.RemoveOptions{}); err != nil && !errdefs.IsNotFound(err) {
 		return "", err
@@ -168,9 +170,9 @@ func (c *Client) createUnderTemporaryName(ctx context.Context, r ContainerRecrea
 	return made.ID, err
 }
 
-// findOriginalOrSubstituteImage returns a local reference to exactly the image that the container ran, or else to the substitute that
-// the user has tagged, or else "". id is the image's original ID. isTagTaken reports that the container's reference now
-// resolves to a different image.
+// findOriginalOrSubstituteImage returns a local reference to exactly the image that the container ran, or else to the
+// substitute that the user has tagged, or else "". id is the image's original ID. isTagTaken reports that the
+// container's reference now resolves to a different image.
 func (c *Client) findOriginalOrSubstituteImage(
 	ctx context.Context, r ContainerRecreation, id string,
 ) (reference string, isTagTaken bool, err error) {

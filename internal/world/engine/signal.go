@@ -8,14 +8,15 @@ import (
 	"github.com/docker/docker/api/types/filters"
 )
 
-// SystemTimeRFC3339 returns the current time of the Docker daemon's host in RFC 3339 format, as AwaitContainerSignalOrExit expects it.
+// SystemTimeRFC3339 returns the current time of the Docker daemon's host in RFC 3339 format, as
+// AwaitContainerSignalOrExit expects it.
 func (c *Client) SystemTimeRFC3339(ctx context.Context) (string, error) {
 	info, err := call(ctx, c, "read the engine's time", c.api.Info)
 	return info.SystemTime, err
 }
 
-// AwaitContainerSignalOrExit waits until Docker has sent a signal to a container or the container has exited. It counts events from
-// since, which is a result of SystemTimeRFC3339.
+// AwaitContainerSignalOrExit waits until Docker has sent a signal to a container or the container has exited. It counts
+// events from since, which is a result of SystemTimeRFC3339.
 func (c *Client) AwaitContainerSignalOrExit(ctx context.Context, id, since string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -59,7 +59,9 @@ func startHistoryOf(one container.InspectResponse, now time.Time) (_ state.Start
 	if !s.Running && !s.Restarting {
 		return state.StartHistory{}, s.Status == container.StateExited && !slices.Contains(cleanStopExitCodes, s.ExitCode)
 	}
-	starts := state.StartHistory{CurrentAttemptID: fmt.Sprint(one.ID, "/", one.RestartCount), HasFailureOfUnknownLifetime: one.RestartCount > 0}
+	starts := state.StartHistory{
+		CurrentAttemptID: fmt.Sprint(one.ID, "/", one.RestartCount), HasFailureOfUnknownLifetime: one.RestartCount > 0,
+	}
 	if startedAt, err := time.Parse(time.RFC3339Nano, s.StartedAt); err == nil && !s.Restarting {
 		starts.IsRunning = true
 		starts.Uptime = now.Sub(startedAt)

@@ -181,7 +181,9 @@ func (c *gitLabClient) Comments(ctx context.Context, number int64) (comments []C
 	notes, err := c.listMergeRequestNotes(ctx, number)
 	for _, note := range notes {
 		if !note.System {
-			comments = append(comments, Comment{ID: note.ID, Body: note.Body, IsKnownToBeByCIAccount: note.Author.ID == c.tokenUserID})
+			comments = append(comments, Comment{
+				ID: note.ID, Body: note.Body, IsKnownToBeByCIAccount: note.Author.ID == c.tokenUserID,
+			})
 		}
 	}
 	return comments, err

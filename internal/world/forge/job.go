@@ -178,8 +178,8 @@ func (e *jobEnvironmentReader) actionsPayload() (payload actionsEventPayload) {
 	return payload
 }
 
-// mergeQueueBranchPattern matches the temporary branch that GitHub's merge queue creates for each pull request. The payload of the
-// event does not name the pull request.
+// mergeQueueBranchPattern matches the temporary branch that GitHub's merge queue creates for each pull request. The
+// payload of the event does not name the pull request.
 var mergeQueueBranchPattern = regexp.MustCompile(`^gh-readonly-queue/.+/pr-(\d+)-[0-9a-f]+$`)
 
 func (e *jobEnvironmentReader) queuedPullRequestNumber(branch string) int64 {

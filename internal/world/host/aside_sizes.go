@@ -14,9 +14,9 @@ import (
 // setAsideMeasureTimeout is how long a host may take to measure the former data that restores have set aside.
 const setAsideMeasureTimeout = 2 * time.Second
 
-// MeasureFinishedSetAsideData sets Bytes for the directories of former data that finished restores have set aside. It measures them
-// with the function sizes. It skips unfinished restores, because their directories share files with the application, so
-// their size does not show how much disk space they take.
+// MeasureFinishedSetAsideData sets Bytes for the directories of former data that finished restores have set aside. It
+// measures them with the function sizes. It skips unfinished restores, because their directories share files with the
+// application, so their size does not show how much disk space they take.
 func MeasureFinishedSetAsideData(
 	ctx context.Context, asides []state.SetAside, sizes func(context.Context, []string, time.Duration) map[string]int64,
 ) {

@@ -21,8 +21,8 @@ import (
 type DatabaseReport struct {
 	// Servers are the database servers that run in containers.
 	Servers []state.LocalDatabase
-	// SaveOnRequestProcesses are the processes in containers, such as Mosquitto, that are only asked to save their data before their
-	// files are read. Only Kind and Container are set.
+	// SaveOnRequestProcesses are the processes in containers, such as Mosquitto, that are only asked to save their data
+	// before their files are read. Only Kind and Container are set.
 	SaveOnRequestProcesses []state.LocalDatabase
 	// SearchedDirectory is the directory that was searched, with symbolic links resolved.
 	SearchedDirectory string

@@ -52,7 +52,8 @@ func parseDirectories(lines []string, mounts []ContainerMountSource) DirectoryId
 		}
 	}
 	for _, m := range mounts {
-		if report.HasAllMountTables && containerLacksFileSystem(tables[m.ContainerID], mountContaining(m.HostPath, tables["host"])) {
+		if report.HasAllMountTables &&
+			containerLacksFileSystem(tables[m.ContainerID], mountContaining(m.HostPath, tables["host"])) {
 			report.StaleMounts = append(report.StaleMounts, m)
 		}
 	}

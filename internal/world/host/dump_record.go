@@ -40,8 +40,8 @@ func (r DumpRestoreRecord) Progress(ctx context.Context) (DumpRestoreProgress, e
 	return r.runScript(ctx, nil, "phase")
 }
 
-// SaveDumpOfCurrentData writes a dump of the database's current data to the host. bytes is the dump's estimated size. The dump is kept
-// only once the replacement of the data is recorded.
+// SaveDumpOfCurrentData writes a dump of the database's current data to the host. bytes is the dump's estimated size.
+// The dump is kept only once the replacement of the data is recorded.
 func (r DumpRestoreRecord) SaveDumpOfCurrentData(ctx context.Context, dump io.Reader, bytes int64) error {
 	_, err := r.runScript(ctx, nil, "begin")
 	if err == nil {
@@ -66,8 +66,8 @@ func (r DumpRestoreRecord) MarkFinished(ctx context.Context) (DumpRestoreProgres
 	return r.runScript(ctx, nil, "finish")
 }
 
-// DiscardIfDatabaseUnchanged removes the restore's record and files if the restore has not changed the database yet. Otherwise it removes
-// nothing.
+// DiscardIfDatabaseUnchanged removes the restore's record and files if the restore has not changed the database yet.
+// Otherwise it removes nothing.
 func (r DumpRestoreRecord) DiscardIfDatabaseUnchanged(ctx context.Context) (DumpRestoreProgress, error) {
 	return r.runScript(ctx, nil, "forget")
 }
@@ -80,7 +80,8 @@ func (r DumpRestoreRecord) runScript(ctx context.Context, stdin io.Reader, act .
 	}
 	var out strings.Builder
 	args := []string{
-		r.Host.pool.stateDir(), r.RestoreID, r.Guard.Cluster, strconv.FormatUint(r.Guard.Token, 10), r.Guard.MachineID, r.DatabaseLabel,
+		r.Host.pool.stateDir(), r.RestoreID, r.Guard.Cluster, strconv.FormatUint(r.Guard.Token, 10),
+		r.Guard.MachineID, r.DatabaseLabel,
 	}
 	command := ssh.Command{
 		Script: scripts.RecordDumpRestore, Args: append(args, act...), Stdin: stdin, Stdout: &out, Root: true,

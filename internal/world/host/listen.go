@@ -12,8 +12,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// temporaryTCPListenerScript accepts TCP connections on a port until its standard input ends. It runs for 30 s at most, because the
-// engine needs the port next. It needs no root, and leaves no systemd unit behind.
+// temporaryTCPListenerScript accepts TCP connections on a port until its standard input ends. It runs for 30 s at most,
+// because the engine needs the port next. It needs no root, and leaves no systemd unit behind.
 const temporaryTCPListenerScript = `command -v systemd-socket-activate >/dev/null 2>&1 || { echo 'Failed to find systemd-socket-activate'; exit 0; }
 LC_ALL=C SYSTEMD_LOG_LEVEL=info SYSTEMD_LOG_TARGET=console timeout 30 systemd-socket-activate --accept --listen "$1" sh -c : 2>&1 </dev/null &
 read -r _

@@ -24,7 +24,8 @@ func (h *Host) InspectLiveMounts(ctx context.Context, machineID string, mounts [
 		fmt.Fprintf(&input, "%d\n%s\n%s\n%d\n", m.Process, m.Target, m.Path, m.StartedAt.Unix())
 	}
 	out, err := h.Output(ctx, ssh.Command{
-		Script: scripts.CompareContainerMountsWithHost, Args: []string{machineID}, Stdin: strings.NewReader(input.String()), Root: true,
+		Script: scripts.CompareContainerMountsWithHost, Args: []string{machineID},
+		Stdin: strings.NewReader(input.String()), Root: true,
 	})
 	if err != nil {
 		return nil, h.refused(err)

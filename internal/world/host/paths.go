@@ -21,15 +21,15 @@ type PathReport struct {
 
 	// Paths has one entry for each requested path, in the order of the request.
 	Paths []state.LocalPath
-	// RootOwnedSymlinksByPath holds, for each path, the symbolic links that lead to it. A path has no entry if any of its links belongs
-	// to a user other than root, because a restore does not follow such a link.
+	// RootOwnedSymlinksByPath holds, for each path, the symbolic links that lead to it. A path has no entry if any of
+	// its links belongs to a user other than root, because a restore does not follow such a link.
 	RootOwnedSymlinksByPath map[string][]state.Link
 	// LinkedPaths lists the paths that have an entry in Links, with the modification times of their links.
 	LinkedPaths []state.LinkedPath
 	// ParentsNotOwnedByRoot lists the parent directories of the paths that are not owned by root:root.
 	ParentsNotOwnedByRoot []state.Parent
-	// NestedDataMountPoints lists the mount points below the paths whose file systems can hold data. Each begins with the path as it
-	// was requested, without resolving symbolic links.
+	// NestedDataMountPoints lists the mount points below the paths whose file systems can hold data. Each begins with
+	// the path as it was requested, without resolving symbolic links.
 	NestedDataMountPoints []string
 }
 
@@ -92,7 +92,9 @@ func parsePathReport(paths, lines []string) PathReport {
 			if mode, dir, _ := strings.Cut(second, " "); p.Owner == "" {
 				p.Owner, p.Mode = first, mode
 			} else if first != "0:0" {
-				r.ParentsNotOwnedByRoot = lists.AppendIfAbsent(r.ParentsNotOwnedByRoot, state.Parent{Path: dir, Owner: first, Mode: mode})
+				r.ParentsNotOwnedByRoot = lists.AppendIfAbsent(r.ParentsNotOwnedByRoot, state.Parent{
+					Path: dir, Owner: first, Mode: mode,
+				})
 			}
 		case "link":
 			r.RootOwnedSymlinksByPath[p.Path] = append(links, state.Link{Path: second})

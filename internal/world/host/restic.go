@@ -13,8 +13,8 @@ import (
 
 // ResticConnection connects one run of restic on a host to its repository.
 type ResticConnection struct {
-	// PasswordAndStorageSettings is the repository's password. If restic is to reach the storage directly, the storage's settings follow
-	// it.
+	// PasswordAndStorageSettings is the repository's password. If restic is to reach the storage directly, the
+	// storage's settings follow it.
 	PasswordAndStorageSettings string
 	// Conn carries restic's repository traffic over the command's standard input and output.
 	Conn io.ReadWriter
@@ -87,7 +87,8 @@ func (h *Host) RunReadHelper(ctx context.Context, machineID, helper string, stdi
 // ResticSnapshot identifies the restic snapshot from which a directory or a file is restored.
 type ResticSnapshot struct {
 	ID string
-	// TopLevelDataFolder is the top-level folder of the snapshot that holds the data, or "" if the data is at the snapshot's root.
+	// TopLevelDataFolder is the top-level folder of the snapshot that holds the data, or "" if the data is at the
+	// snapshot's root.
 	TopLevelDataFolder string
 	// WithConnection opens a connection to the snapshot's repository, and calls run with it.
 	WithConnection func(ctx context.Context, run func(context.Context, ResticConnection) error) error

@@ -48,7 +48,8 @@ func (h *Host) RestoreFiles(ctx context.Context, r FilesRestore) (FilesRestoreRe
 	}
 	q := putback.Request{
 		Act: putback.Begin, Dir: h.pool.stateDir(), ID: r.ID, Cluster: r.Cluster, Attempt: rand.Text()[:8],
-		Place: r.TargetDir, Volume: r.TemporaryMount.Name, Witness: r.TemporaryMount.Witness, Paths: r.RelativePaths, Bytes: r.Bytes,
+		Place: r.TargetDir, Volume: r.TemporaryMount.Name, Witness: r.TemporaryMount.Witness,
+		Paths: r.RelativePaths, Bytes: r.Bytes,
 	}
 	begun, err := h.sendFilesRestoreRequest(ctx, r.Guard, q)
 	if err != nil {

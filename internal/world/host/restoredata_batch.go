@@ -95,7 +95,9 @@ func (h *Host) UnpackRestoreBatch(ctx context.Context, b EmptyTargetRestoreBatch
 }
 
 // unpackIntoSharedStagingDir unpacks the data for a group of restore targets into one staging directory next to the first target.
-func (h *Host) unpackIntoSharedStagingDir(ctx context.Context, first RestoreWithArchive, attempt string, staged []fill.Place) error {
+func (h *Host) unpackIntoSharedStagingDir(
+	ctx context.Context, first RestoreWithArchive, attempt string, staged []fill.Place,
+) error {
 	if staged[0].Folder == "" {
 		return h.unpackData(ctx, first.DataRestore, attempt, first.OpenArchive)
 	}

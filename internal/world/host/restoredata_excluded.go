@@ -77,9 +77,9 @@ func runExcludedSubcommand(args []string, stdout io.Writer) error {
 	})
 }
 
-// withExcludedFilesPreserved returns r set up so that the helper binary preserves the files that the backup excluded. If no helper
-// binary is available for the host, a restore is still allowed if it fills an empty target or only has to leave mounts
-// in place.
+// withExcludedFilesPreserved returns r set up so that the helper binary preserves the files that the backup excluded.
+// If no helper binary is available for the host, a restore is still allowed if it fills an empty target or only has to
+// leave mounts in place.
 func (h *Host) withExcludedFilesPreserved(ctx context.Context, r DataRestore) (_ DataRestore, err error) {
 	argument := backupExclusions{r.Exclude, r.Apart}.jsonArgumentForHelper()
 	if argument == "" {

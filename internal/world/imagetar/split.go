@@ -65,8 +65,8 @@ type entry struct {
 	Layers []string
 }
 
-// parsedWithRawJSON is a parsed element of a JSON list, together with its original text. The text preserves the fields that T does
-// not declare.
+// parsedWithRawJSON is a parsed element of a JSON list, together with its original text. The text preserves the fields
+// that T does not declare.
 type parsedWithRawJSON[T entry | ociDescriptor] struct {
 	parsed T
 	raw    json.RawMessage
@@ -139,7 +139,9 @@ const ociManifestMediaType = "application/vnd.oci.image.manifest.v1+json"
 
 // selectCompleteManifestEntry adds the manifest.json entry of the image with the given ID to image, along with the entry's
 // files. It reports whether it found an entry whose layers are all in the archive.
-func (c *parsedArchive) selectCompleteManifestEntry(entries []parsedWithRawJSON[entry], id string, image *singleImageContents) bool {
+func (c *parsedArchive) selectCompleteManifestEntry(
+	entries []parsedWithRawJSON[entry], id string, image *singleImageContents,
+) bool {
 	for _, e := range entries {
 		config := path.Clean(e.parsed.Config)
 		isOfImage := image.files[config] || c.filesByName[config].jsonContentDigest == id

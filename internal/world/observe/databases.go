@@ -28,8 +28,8 @@ func withOneRetry[T any](
 	return result, err
 }
 
-// addRunningDatabaseServers adds the host's running database servers to storage, or marks them as unknown. The list is for a plan to
-// show; a backup detects the servers again.
+// addRunningDatabaseServers adds the host's running database servers to storage, or marks them as unknown. The list is
+// for a plan to show; a backup detects the servers again.
 func (l *look) addRunningDatabaseServers(ctx context.Context, m machine, storage *state.Storage) {
 	found, err := withOneRetry(ctx, l.o.HostTimeout, func(ctx context.Context) (host.DatabaseReport, error) {
 		return m.FindDatabases(ctx, "")
@@ -70,7 +70,9 @@ func (l *look) addSQLiteLogsLostOnStop(ctx context.Context, e engineAPI, h *stat
 		return e.FindContainerLayerLogs(ctx, func(source string) bool { return isMounted[path.Clean(source)] }, "-wal")
 	})
 	for _, task := range tasks {
-		task.SQLiteLog = lists.Find(logs, func(log engine.ContainerLayerDatabaseLog) bool { return log.Container == task.ID }).Path
+		task.SQLiteLog = lists.Find(logs, func(log engine.ContainerLayerDatabaseLog) bool {
+			return log.Container == task.ID
+		}).Path
 		task.IsSQLiteLogUnknown = err != nil && slices.ContainsFunc(task.Mounts, mayBeDatabase)
 	}
 }

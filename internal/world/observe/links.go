@@ -9,8 +9,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// observeRestoreSymlinksIfNeeded sets each host's LinkedPaths to the symbolic links through which a restore would write. It does so
-// only if the options ask for links or a plan may restore data. It needs no running engine.
+// observeRestoreSymlinksIfNeeded sets each host's LinkedPaths to the symbolic links through which a restore would
+// write. It does so only if the options ask for links or a plan may restore data. It needs no running engine.
 func (l *look) observeRestoreSymlinksIfNeeded(ctx context.Context, rows []row, s *state.State) {
 	if !l.o.Links && !l.mayRestoreWithoutFlag(rows, s) {
 		return

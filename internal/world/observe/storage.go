@@ -65,7 +65,8 @@ func (l *look) observeHostStorage(
 	}
 	r.host.Storage = &storage
 	l.addComposeProjectFiles(ctx, m, storage.Containers)
-	l.observePaths(ctx, m, &r.host, lists.AppendIfAbsent(applications.HostPathsToInspect(swarm, &r.host, backedUp), extraPaths...))
+	l.observePaths(ctx, m, &r.host,
+		lists.AppendIfAbsent(applications.HostPathsToInspect(swarm, &r.host, backedUp), extraPaths...))
 	l.addSQLiteLogsLostOnStop(ctx, r.engine, &r.host)
 	if swarm == nil {
 		return
@@ -91,7 +92,9 @@ func (l *look) observePaths(ctx context.Context, m machine, h *state.Host, paths
 		h.Storage.Paths = append(h.Storage.Paths, r.Paths...)
 		h.Storage.Parents = lists.AppendIfAbsent(h.Storage.Parents, r.ParentsNotOwnedByRoot...)
 		maps.Copy(h.Storage.Links, r.RootOwnedSymlinksByPath)
-		return lists.Filter(r.NestedDataMountPoints, func(p string) bool { return applications.MayHoldApplicationData(p, h.Engine.DataRoot) })
+		return lists.Filter(r.NestedDataMountPoints, func(p string) bool {
+			return applications.MayHoldApplicationData(p, h.Engine.DataRoot)
+		})
 	}
 	h.Storage.Links = map[string][]state.Link{}
 	nested := ask(paths)

@@ -18,8 +18,8 @@ const missingRaftDirConsequenceText = "the engine starts as an empty swarm witho
 
 var undecodableRecordError = Error{Kind: ErrLogDamaged, File: fileWAL, What: "a record can't be decoded", Why: whyLog}
 
-// checkRaftDirsExistAndUnused returns an error if the raft, WAL or snapshot directory is missing from the swarm directory dir, or if
-// an engine is using them.
+// checkRaftDirsExistAndUnused returns an error if the raft, WAL or snapshot directory is missing from the swarm
+// directory dir, or if an engine is using them.
 func checkRaftDirsExistAndUnused(dir string) error {
 	for _, sub := range []string{fileRaft, fileWAL, fileSnap} {
 		if err := needDir(dir, sub, missingRaftDirConsequenceText); err != nil {

@@ -60,8 +60,9 @@ type snapshotBatch struct {
 	backgroundTasks sync.WaitGroup
 	// resticMu allows one restic process at a time, because with direct uploads everything new in the storage is
 	// attributed to the current process.
-	resticMu               sync.Mutex
-	bytesAddedToRepository int64 // bytesAddedToRepository counts the bytes that restic has added to the repository. resticMu guards it.
+	resticMu sync.Mutex
+	// bytesAddedToRepository counts the bytes that restic has added to the repository. resticMu guards it.
+	bytesAddedToRepository int64
 
 	mu             sync.Mutex
 	spoolBytesLeft int64 // spoolBytesLeft is the disk space on the host that is still available for spooled streams.
@@ -94,8 +95,8 @@ type batchItem struct {
 	fileStats *fileStats
 	// isReadFileByFile reports that restic reads the source file by file, and not as a stream.
 	isReadFileByFile bool
-	// hasDatabaseNeedingConsistentCopy reports that the source contains a database that needs a point-in-time copy, regardless of the
-	// configured consistency.
+	// hasDatabaseNeedingConsistentCopy reports that the source contains a database that needs a point-in-time copy,
+	// regardless of the configured consistency.
 	hasDatabaseNeedingConsistentCopy bool
 	// hasIdleDatabaseFiles reports that the source contains the files of an idle database, which may become active during
 	// the backup.
@@ -136,8 +137,8 @@ func (it *batchItem) newRawFilesItemForMove() *batchItem {
 	return live
 }
 
-// readAndCommitSnapshot reads the batch's sources and commits their snapshot. The request first supplies the settings that all sources
-// share.
+// readAndCommitSnapshot reads the batch's sources and commits their snapshot. The request first supplies the settings
+// that all sources share.
 func (b *snapshotBatch) readAndCommitSnapshot(ctx context.Context, first ports.DataRequest) (err error) {
 	if b.host, err = b.access.Host(b.node); err != nil {
 		return err

@@ -96,11 +96,14 @@ func (b *snapshotBatch) runResticOnChangedFiles(ctx context.Context) (string, er
 
 // runRestic runs the host's restic on the paths that the helper has prepared. It returns the ID of the snapshot, and
 // the files that restic could not read.
-func (b *snapshotBatch) runRestic(ctx context.Context, parent string) (snapshot string, unread []restic.UnreadableFile, err error) {
+func (b *snapshotBatch) runRestic(
+	ctx context.Context, parent string,
+) (snapshot string, unread []restic.UnreadableFile, err error) {
 	report := restic.BackupReport{OnBytesProcessed: b.newProgressCallback()}
 	snapshot, err = b.serveRepositoryForOneSnapshot(ctx, parent, func(ctx context.Context, link host.ResticConnection) error {
 		backup := host.ResticBackupRequest{
-			MachineID: b.machineID, HelperWorkDir: b.helper.workDir, ParentSnapshotID: parent, ConsumeOutputLine: report.ParseLine,
+			MachineID: b.machineID, HelperWorkDir: b.helper.workDir,
+			ParentSnapshotID: parent, ConsumeOutputLine: report.ParseLine,
 		}
 		isIncomplete, err := b.host.RunResticBackup(ctx, backup, link)
 		switch {
@@ -114,8 +117,8 @@ func (b *snapshotBatch) runRestic(ctx context.Context, parent string) (snapshot 
 	return snapshot, report.UnreadableFiles, err
 }
 
-// serveRepositoryForOneSnapshot serves the repository to the restic process that run starts, and returns the ID of the one snapshot
-// that the process may add.
+// serveRepositoryForOneSnapshot serves the repository to the restic process that run starts, and returns the ID of the
+// one snapshot that the process may add.
 func (b *snapshotBatch) serveRepositoryForOneSnapshot(
 	ctx context.Context, parent string, run func(context.Context, host.ResticConnection) error,
 ) (string, error) {

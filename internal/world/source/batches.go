@@ -43,7 +43,11 @@ func (r *Reader) storeWithRestic(
 
 func newItem(req ports.DataRequest) *batchItem {
 	name := repository.SnapshotFolderName(req.Source)
-	return &batchItem{req: req, result: ports.StoredData{Data: req.Source}, snapshotFolder: restic.ComposedFolder{Name: name, SnapshotDir: name}}
+	return &batchItem{
+		req:            req,
+		result:         ports.StoredData{Data: req.Source},
+		snapshotFolder: restic.ComposedFolder{Name: name, SnapshotDir: name},
+	}
 }
 
 // storeBatches stores the items in batches, and sets each item's result. Most items share one batch. A volume that is

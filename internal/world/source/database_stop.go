@@ -65,9 +65,10 @@ func (m *InMemoryDatabaseServer) ShutDownWhenSignalled(ctx context.Context) erro
 	if m.writesBlockedAt.IsZero() {
 		return nil
 	}
-	err := m.reader.access.WithEngineClient(ctx, m.node, engineDataReadTimeout, func(ctx context.Context, c *engine.Client) error {
-		return c.AwaitContainerSignalOrExit(ctx, m.server.Container, m.daemonTimeBeforeSave)
-	})
+	err := m.reader.access.WithEngineClient(ctx, m.node,
+		engineDataReadTimeout, func(ctx context.Context, c *engine.Client) error {
+			return c.AwaitContainerSignalOrExit(ctx, m.server.Container, m.daemonTimeBeforeSave)
+		})
 	if err == nil {
 		_ = m.execInContainer(ctx, m.login.ShutdownCommand()) // The command is killed with its container.
 	}

@@ -63,7 +63,8 @@ func (r *Reader) copyWithDatabaseTool(ctx context.Context, node string, db found
 	defer func() { _ = archive.Close() }()
 	go func() {
 		stderrText, err := r.execInDatabaseContainer(call, node, db.server, engine.ExecRequest{
-			Stdout: sent, KeepsStdinOpen: true, GuaranteesCompleteOutput: true, Args: kind.BackupToolTarCommand(db.server.Directory),
+			Stdout: sent, KeepsStdinOpen: true, GuaranteesCompleteOutput: true,
+			Args: kind.BackupToolTarCommand(db.server.Directory),
 		})
 		if errors.Is(err, errDatabaseToolKilled) && kind.NativeBackupTool.UsesScratchDirectory {
 			// The Docker daemon keeps the files of a container that has exited, so remove the tool's scratch files. A
@@ -174,6 +175,7 @@ func (r *Reader) findDatabaseLogin(
 		_, _ = r.execInDatabaseContainer(ctx, node, server, e)
 		return content.String()
 	}
-	return database.KindByName(server.Kind).NewCommandBuilder(database.ServerContainerInfo{Command: started.Command, Env: started.Env,
+	return database.KindByName(server.Kind).NewCommandBuilder(database.ServerContainerInfo{Command: started.Command,
+		Env:           started.Env,
 		DataDirectory: server.Directory, ProcessTitle: server.Title, ListenAddresses: server.Addresses, ReadFile: readFile})
 }

@@ -30,8 +30,8 @@ const (
 	databasePauseLimit = 30 * time.Second
 	// MaxPausedCopyBytes is the largest number of bytes that requeen tries to copy while containers are paused.
 	MaxPausedCopyBytes = 8 << 30
-	// maxIndividuallyCopiedSQLiteFiles is the largest number of SQLite files that are copied individually during a pause. If a source has
-	// more, the whole source is copied during the pause.
+	// maxIndividuallyCopiedSQLiteFiles is the largest number of SQLite files that are copied individually during a
+	// pause. If a source has more, the whole source is copied during the pause.
 	maxIndividuallyCopiedSQLiteFiles = 200
 )
 
@@ -59,11 +59,12 @@ type databaseCopyError struct {
 }
 
 func (e *databaseCopyError) Error() string {
-	return fmt.Sprintf("%s can't be copied %s: %s", e.db.DisplayName(), database.DescribeCopyMethod(e.db.Method), messageOrGuardRefusalDetail(e.err))
+	return fmt.Sprintf("%s can't be copied %s: %s", e.db.DisplayName(),
+		database.DescribeCopyMethod(e.db.Method), messageOrGuardRefusalDetail(e.err))
 }
 
-// messageOrGuardRefusalDetail returns an error's message. If a guard on the host has refused, messageOrGuardRefusalDetail returns only the detail,
-// because the title and the remedy assume an outdated plan.
+// messageOrGuardRefusalDetail returns an error's message. If a guard on the host has refused,
+// messageOrGuardRefusalDetail returns only the detail, because the title and the remedy assume an outdated plan.
 func messageOrGuardRefusalDetail(err error) string {
 	var refusal *ssh.Error
 	if errors.Is(err, host.ErrGuard) && errors.As(err, &refusal) {

@@ -43,7 +43,9 @@ type fileBasedDatabases struct {
 // findFileBasedDatabases returns the file stores that a host's marker files indicate, leaving out excluded files and those of
 // the known databases.
 func findFileBasedDatabases(found host.DatabaseReport, known []foundDatabase, exclude []string) fileBasedDatabases {
-	s := fileBasedDatabases{sourcePath: found.SearchedDirectory, readStartedAt: found.SearchedAt, ignoredPatterns: slices.Clone(exclude)}
+	s := fileBasedDatabases{
+		sourcePath: found.SearchedDirectory, readStartedAt: found.SearchedAt, ignoredPatterns: slices.Clone(exclude),
+	}
 	for _, db := range known {
 		if database.KindByName(db.Kind).IsInMemory() { // An in-memory server may share its directory with a store.
 			s.ignoredPatterns = append(s.ignoredPatterns, "*.aof")
@@ -94,7 +96,8 @@ func (r *Reader) appendBusyFileStores(
 ) ([]foundDatabase, error) {
 	d := req.Source
 	db := foundDatabase{Database: state.Database{Kind: fileBasedDatabaseKind, Name: d.ID(), Method: state.ByPause}}
-	if db.pathsInSource = r.changedFileStoreDirs(ctx, d.Node, s, after.Add(-fileStoreBusyPeriodAfterChange)); len(db.pathsInSource) == 0 {
+	if db.pathsInSource = r.changedFileStoreDirs(ctx, d.Node, s,
+		after.Add(-fileStoreBusyPeriodAfterChange)); len(db.pathsInSource) == 0 {
 		return list, nil
 	}
 	err := r.access.WithEngineClient(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) error {
@@ -143,7 +146,8 @@ func (r *Reader) markDisturbedIfFileStoreChanged(
 // database, so that it needs a point-in-time copy.
 func (b *snapshotBatch) treatChangedStoresAsDatabases(ctx context.Context, trees []*batchItem) {
 	for _, it := range trees {
-		if !it.hasDatabaseNeedingConsistentCopy && len(b.changedFileStoreDirs(ctx, b.node, it.fileBasedDatabases, it.fileBasedDatabases.readStartedAt)) > 0 {
+		if !it.hasDatabaseNeedingConsistentCopy &&
+			len(b.changedFileStoreDirs(ctx, b.node, it.fileBasedDatabases, it.fileBasedDatabases.readStartedAt)) > 0 {
 			it.hasDatabaseNeedingConsistentCopy = true
 			it.result.Data.Busy = false
 		}

@@ -144,8 +144,8 @@ func (r *Reader) RunImageTransfer(
 	return err
 }
 
-// storeImageArchiveIfLoadable stores the output of "docker save" in the repository. If Docker could not load that archive, the upload gets
-// an error instead of io.EOF, so that nothing is stored.
+// storeImageArchiveIfLoadable stores the output of "docker save" in the repository. If Docker could not load that
+// archive, the upload gets an error instead of io.EOF, so that nothing is stored.
 func storeImageArchiveIfLoadable(
 	ctx context.Context, repo *repository.Repository, id string, out *ports.StoredData, saved io.Reader,
 	progress func(int64),

@@ -22,8 +22,10 @@ type dataLocation struct {
 
 	// The following fields are set if the source's databases are copied separately.
 
-	databaseCopiesArchiveHead     io.Reader // databaseCopiesArchiveHead is the beginning of the source's archive, with the copies of the databases.
-	patternsReplacedByArchiveHead []string  // patternsReplacedByArchiveHead lists the patterns of the files that databaseCopiesArchiveHead replaces.
+	// databaseCopiesArchiveHead is the beginning of the source's archive, with the copies of the databases.
+	databaseCopiesArchiveHead io.Reader
+	// patternsReplacedByArchiveHead lists the patterns of the files that databaseCopiesArchiveHead replaces.
+	patternsReplacedByArchiveHead []string
 }
 
 // inspectVolume inspects the Docker volume of a request, and returns an error if the volume does not exist. It returns
@@ -106,7 +108,8 @@ func (r *Reader) storeTarArchive(
 	}
 	defer func() { _ = repo.Close() }()
 	stream, err := h.OpenSource(ctx, req.Host.MachineID, host.DataSource{
-		Path: place.path, Exclude: slices.Concat(d.Exclude, place.patternsReplacedByArchiveHead), Witness: place.temporaryMount.Witness,
+		Path: place.path, Exclude: slices.Concat(d.Exclude, place.patternsReplacedByArchiveHead),
+		Witness: place.temporaryMount.Witness,
 	})
 	if err != nil {
 		return out, err

@@ -58,13 +58,14 @@ func isLogOrCacheFile(file string) bool {
 // logAndCacheRuleDigest returns a short digest of the built-in patterns for logs and caches, together with a source's
 // own patterns. Counts of files are comparable only if they were made under the same digest.
 func logAndCacheRuleDigest(patterns []string) string {
-	rule := fmt.Appendf(nil, "%q %q %q %q", logAndCacheDirectories, logAndCacheFilePatterns, databaseFilePatterns, lists.SortedUnique(patterns))
+	rule := fmt.Appendf(nil, "%q %q %q %q", logAndCacheDirectories, logAndCacheFilePatterns,
+		databaseFilePatterns, lists.SortedUnique(patterns))
 	sum := sha256.Sum256(rule)
 	return hex.EncodeToString(sum[:4])
 }
 
-// globWithLiteralPrefilter is a glob pattern together with its longest literal part. Searching for the literal first is much faster
-// than matching, which matters because every file of a source is tested, even during a pause.
+// globWithLiteralPrefilter is a glob pattern together with its longest literal part. Searching for the literal first is
+// much faster than matching, which matters because every file of a source is tested, even during a pause.
 type globWithLiteralPrefilter struct{ pattern, literal string }
 
 type namePatterns []globWithLiteralPrefilter

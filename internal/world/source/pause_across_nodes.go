@@ -63,7 +63,9 @@ func (b *snapshotBatch) makeReplicatedStoresConsistent(
 	ctx context.Context, stores map[string][]*batchItem,
 ) (settled []*batchItem) {
 	for _, key := range slices.Sorted(maps.Keys(stores)) {
-		m := &pauseGroup{snapshotBatch: b, remainingItems: lists.Filter(stores[key], func(it *batchItem) bool { return it.err == nil })}
+		m := &pauseGroup{
+			snapshotBatch: b, remainingItems: lists.Filter(stores[key], func(it *batchItem) bool { return it.err == nil }),
+		}
 		pauseID, hasPeers := "", true
 		for range crossNodePauseAttempts {
 			pauseID, hasPeers = m.pauseWithOtherNodes(ctx, key)
@@ -155,8 +157,8 @@ func (h *helperServer) crossNodePauseSignals(number int) crossNodePauseSignals {
 	return h.heldPausesByNumber[number]
 }
 
-// awaitReleaseWithinLimit waits until requeen releases the held pause, and reports whether that happened within maxCrossNodePauseWait of the
-// pause's beginning.
+// awaitReleaseWithinLimit waits until requeen releases the held pause, and reports whether that happened within
+// maxCrossNodePauseWait of the pause's beginning.
 func (h crossNodePauseSignals) awaitReleaseWithinLimit(ctx context.Context, began time.Time) bool {
 	select {
 	case <-h.ended:

@@ -237,7 +237,9 @@ func (m *pauseGroup) copyChangesWhilePaused(
 		for _, it := range m.remainingItems {
 			if len(containers) > 0 && a.Pause.Took > 0 {
 				it.result.Paused = a.Pause.Took
-				it.result.PausedContainers = lists.Map(containers, func(id string) string { return m.writerNameByContainerID[id] })
+				it.result.PausedContainers = lists.Map(containers, func(id string) string {
+					return m.writerNameByContainerID[id]
+				})
 			}
 		}
 		if err = a.Pause.err(); err == nil || a.Trees != nil {
@@ -245,7 +247,9 @@ func (m *pauseGroup) copyChangesWhilePaused(
 		}
 	}
 	if err != nil {
-		m.itemsStillChanging = lists.Filter(m.remainingItems, func(it *batchItem) bool { return it.hasDatabaseNeedingConsistentCopy || it.hasChangedSinceFirstWalk })
+		m.itemsStillChanging = lists.Filter(m.remainingItems, func(it *batchItem) bool {
+			return it.hasDatabaseNeedingConsistentCopy || it.hasChangedSinceFirstWalk
+		})
 	}
 	return err
 }
@@ -256,7 +260,8 @@ func (it *batchItem) markInconsistent(cause error) {
 	d := &it.result.Data
 	if errors.Is(cause, host.ErrPauseTimedOut) {
 		remedy := `exclude files, or set consistency = "live" in applications`
-		if it.hasDatabaseNeedingConsistentCopy || it.hasIdleDatabaseFiles { // A database is paused regardless of the consistency setting.
+		// A database is paused regardless of the consistency setting.
+		if it.hasDatabaseNeedingConsistentCopy || it.hasIdleDatabaseFiles {
 			remedy = "or give the source a block with quiesce"
 		}
 		why = fmt.Sprintf("its changes can't be read in a pause of %s. Raise pause_max, %s", it.maxPause(), remedy)

@@ -65,7 +65,9 @@ func (h *helperServer) startPostgresBackup(ctx context.Context, q startBackupReq
 			return err
 		}
 		defer func() { _ = pool.Close() }()
-		psql := engine.ExecRequest{Args: database.PostgreSQLBackupSessionCommand(q.Server.Directory), Stdin: stdin, Stdout: stdout}
+		psql := engine.ExecRequest{
+			Args: database.PostgreSQLBackupSessionCommand(q.Server.Directory), Stdin: stdin, Stdout: stdout,
+		}
 		_, err = New(h.newAccess(pool)).execInDatabaseContainer(ctx, q.Node, q.Server, psql)
 		return err
 	}

@@ -106,7 +106,11 @@ func (r *Reader) countRowsOfDatabase(
 	defer cancel()
 	var output strings.Builder
 	kind := database.KindByName(db.Kind)
-	e := engine.ExecRequest{Args: kind.RowCountCommand(state.ExactRowCountLimit, db.server.Directory), Stdout: &output, GuaranteesCompleteOutput: true}
+	e := engine.ExecRequest{
+		Args:                     kind.RowCountCommand(state.ExactRowCountLimit, db.server.Directory),
+		Stdout:                   &output,
+		GuaranteesCompleteOutput: true,
+	}
 	if kind.IsInMemory() {
 		login := r.findDatabaseLogin(ctx, d.Node, db.server, db.containerInfo)
 		e.Args, e.Env = login.CountPersistentKeysCommand(), login.Env
@@ -118,7 +122,8 @@ func (r *Reader) countRowsOfDatabase(
 	})
 	switch {
 	case db.Kind == state.SQLite && (len(files) == 0 || len(files) > maxIndividuallyCopiedSQLiteFiles):
-		return nil, fmt.Errorf("counting needs 1 to %d files with a common extension, such as .db", maxIndividuallyCopiedSQLiteFiles)
+		return nil, fmt.Errorf("counting needs 1 to %d files with a common extension, such as .db",
+			maxIndividuallyCopiedSQLiteFiles)
 	case db.Kind == state.SQLite:
 		h, err := r.access.Host(d.Node)
 		if err != nil {

@@ -17,8 +17,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// RefillPostgresStandbyFromPrimary refills a PostgreSQL standby from its primary. name is the standby's service or container, and req
-// names the source that holds its data directory. A server that is not a standby is left unchanged.
+// RefillPostgresStandbyFromPrimary refills a PostgreSQL standby from its primary. name is the standby's service or
+// container, and req names the source that holds its data directory. A server that is not a standby is left unchanged.
 func (r *Reader) RefillPostgresStandbyFromPrimary(ctx context.Context, req ports.DataRequest, name string) error {
 	v, err := r.inspectVolume(ctx, req)
 	if err != nil {
@@ -28,7 +28,9 @@ func (r *Reader) RefillPostgresStandbyFromPrimary(ctx context.Context, req ports
 		servers, err := r.awaitPostgresServers(ctx, req, place, name)
 		for _, db := range servers {
 			if !db.server.Spread {
-				e := engine.ExecRequest{Args: database.StandbyStatusOrRebuildCommand(db.server.Directory, true), Stdout: io.Discard}
+				e := engine.ExecRequest{
+					Args: database.StandbyStatusOrRebuildCommand(db.server.Directory, true), Stdout: io.Discard,
+				}
 				_, refillErr := r.execInDatabaseContainer(ctx, req.Source.Node, db.server, e)
 				err = cmp.Or(err, refillErr)
 			}

@@ -140,7 +140,9 @@ func (b *snapshotBatch) addStream(ctx context.Context, it *batchItem, s stream, 
 		read, err = b.spoolStreamOnHost(ctx, s, spoolRequest{Folder: it.snapshotFolder.Name, File: file, Order: order})
 	} else {
 		it.snapshotFolder.SnapshotDir = ""
-		run := host.ResticStreamRequest{MachineID: b.machineID, HelperPath: b.helperPath, HelperRequest: order, FileNameInSnapshot: file}
+		run := host.ResticStreamRequest{
+			MachineID: b.machineID, HelperPath: b.helperPath, HelperRequest: order, FileNameInSnapshot: file,
+		}
 		it.snapshotFolder.SourceSnapshotID, read, err = b.pipeStreamToRestic(ctx, s, run)
 	}
 	if err != nil {
@@ -181,7 +183,9 @@ func (b *snapshotBatch) spoolStreamOnHost(ctx context.Context, s stream, q spool
 
 // pipeStreamToRestic runs a separate restic process on the host, into which the helper pipes the stream. It returns the
 // ID of the snapshot.
-func (b *snapshotBatch) pipeStreamToRestic(ctx context.Context, s stream, run host.ResticStreamRequest) (string, streamed, error) {
+func (b *snapshotBatch) pipeStreamToRestic(
+	ctx context.Context, s stream, run host.ResticStreamRequest,
+) (string, streamed, error) {
 	report := streamOutputCollector{restic: restic.BackupReport{OnBytesProcessed: b.newProgressCallback()}}
 	run.ConsumeOutputLine = report.parseLine
 	snapshot, err := b.serveRepositoryForOneSnapshot(ctx, "", func(ctx context.Context, link host.ResticConnection) error {

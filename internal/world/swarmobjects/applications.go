@@ -203,14 +203,14 @@ func VolumeSubpath(m mount.Mount) string {
 	return strings.TrimPrefix(path.Join("/", m.VolumeOptions.Subpath), "/")
 }
 
-// PartlyExpandedMountSource returns the source of a service's mount. It fills in the template placeholders that are the same for all
-// of the service's tasks. Others may remain, so compare the result with state.MountSourceMatches.
+// PartlyExpandedMountSource returns the source of a service's mount. It fills in the template placeholders that are the
+// same for all of the service's tasks. Others may remain, so compare the result with state.MountSourceMatches.
 func PartlyExpandedMountSource(s *swarm.Service, m mount.Mount) string {
 	return state.ExpandServiceTemplate(m.Source, s.ID, s.Spec.Name, s.Spec.Labels)
 }
 
-// tasksDesiredRunningOrReady returns the tasks whose desired state is running or ready, sorted by slot. failed is the task with the
-// most recent error, or nil.
+// tasksDesiredRunningOrReady returns the tasks whose desired state is running or ready, sorted by slot. failed is the
+// task with the most recent error, or nil.
 func tasksDesiredRunningOrReady(tasks []swarm.Task) (list []state.PlannedTask, failed *swarm.Task) {
 	for i := range tasks {
 		t := &tasks[i]

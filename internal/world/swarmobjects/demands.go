@@ -32,8 +32,8 @@ func NodeDescription(d swarm.NodeDescription) *state.NodeDescription {
 	return described
 }
 
-// NodeDescriptionFromEngineInfo returns the node description that an engine will report when it joins a swarm. The result lists no
-// plugins, because docker info shows only some of them.
+// NodeDescriptionFromEngineInfo returns the node description that an engine will report when it joins a swarm. The
+// result lists no plugins, because docker info shows only some of them.
 func NodeDescriptionFromEngineInfo(info *system.Info) *state.NodeDescription {
 	d := swarm.NodeDescription{
 		Platform: swarm.Platform{OS: info.OSType, Architecture: info.Architecture},

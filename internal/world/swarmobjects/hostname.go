@@ -20,8 +20,8 @@ func DeployedHostname(spec *swarm.ServiceSpec) string {
 	return current
 }
 
-// OverrideHostname overrides the hostname in a service's spec, and records the deployed hostname in HostnameOverrideLabel. The spec
-// must have a ContainerSpec.
+// OverrideHostname overrides the hostname in a service's spec, and records the deployed hostname in
+// HostnameOverrideLabel. The spec must have a ContainerSpec.
 func OverrideHostname(spec *swarm.ServiceSpec, hostname string) {
 	deployed := DeployedHostname(spec)
 	spec.TaskTemplate.ContainerSpec.Hostname = hostname

@@ -30,7 +30,8 @@ func rabbitMQDataIDIfHostnameUnstable(s *swarm.Service) string {
 			continue
 		}
 		if m.Type == mount.TypeBind {
-			return state.DataDirectory + "." + state.DiscoveredSourceName(strings.TrimSuffix(PartlyExpandedMountSource(s, m), "/"), "")
+			return state.DataDirectory + "." +
+				state.DiscoveredSourceName(strings.TrimSuffix(PartlyExpandedMountSource(s, m), "/"), "")
 		}
 		return state.DataVolume + "." + state.DiscoveredSourceName(PartlyExpandedMountSource(s, m), "")
 	}

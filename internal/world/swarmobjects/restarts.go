@@ -12,9 +12,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// EqualExceptPlacementAndRuntime reports whether two task specs are equal apart from placement and runtime. The placement is ignored
-// because the swarm keeps a task if only the placement changes. The runtime is ignored because an engine reports it for
-// a service, but not for its tasks.
+// EqualExceptPlacementAndRuntime reports whether two task specs are equal apart from placement and runtime. The
+// placement is ignored because the swarm keeps a task if only the placement changes. The runtime is ignored because an
+// engine reports it for a service, but not for its tasks.
 func EqualExceptPlacementAndRuntime(a, b swarm.TaskSpec) bool {
 	a.Placement, b.Placement = nil, nil
 	a.Runtime, b.Runtime = "", ""
@@ -66,9 +66,9 @@ func restartLimit(s *swarm.Service, t *swarm.Task, earlier []swarm.Task) (l stat
 	return l
 }
 
-// mayBelongToOlderServiceVersion reports whether t, a task without a node, may belong to an earlier version of its service. After two
-// updates in quick succession, the swarm can create such a task even after the second update. The scheduler then sets
-// no error on the task.
+// mayBelongToOlderServiceVersion reports whether t, a task without a node, may belong to an earlier version of its
+// service. After two updates in quick succession, the swarm can create such a task even after the second update. The
+// scheduler then sets no error on the task.
 func mayBelongToOlderServiceVersion(s *swarm.Service, t *swarm.Task) bool {
 	if s.PreviousSpec == nil {
 		return false

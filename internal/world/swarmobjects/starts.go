@@ -32,7 +32,8 @@ func ReplicaStartsOnNode(s *swarm.Service, tasks []swarm.Task, nodeID string, no
 		switch {
 		case isMeantToRun(newest):
 			current := state.StartHistory{
-				CurrentAttemptID: newest.ID, IsRunning: isUp(newest), FailedAttemptLifetimes: precedingFailedTaskLifetimes(s, history),
+				CurrentAttemptID: newest.ID, IsRunning: isUp(newest),
+				FailedAttemptLifetimes: precedingFailedTaskLifetimes(s, history),
 			}
 			if current.IsRunning {
 				current.Uptime = now.Sub(newest.UpdatedAt)

@@ -140,8 +140,8 @@ func (p *Planner) unmetIfCannotSign(n *cluster.Need) *cluster.Unmet {
 	}
 }
 
-// ReportIfCannotLockOrSign adds an unmet goal if the due backup can't be stored, because locking is disabled or the backup can't be
-// signed.
+// ReportIfCannotLockOrSign adds an unmet goal if the due backup can't be stored, because locking is disabled or the
+// backup can't be signed.
 func (p *Planner) ReportIfCannotLockOrSign(n *cluster.Need) {
 	if p.In.NoLock {
 		p.AddUnmetBackup(n, unmetForDisabledLock(n))

@@ -26,7 +26,8 @@ const maxAgeProvingBlockInUse = 48 * time.Hour
 // those that reduce protection first. It does nothing for a plan that applies only a part of the configuration.
 func (p *SettingsComparer) RecordSettingChanges() {
 	in := p.In
-	isLimited := p.IsLimitedByTargetFlag() || in.Prune || in.Restore != "" || in.Move.Stage != "" || len(in.Schedules)+len(in.Quick) > 0
+	isLimited := p.IsLimitedByTargetFlag() || in.Prune || in.Restore != "" ||
+		in.Move.Stage != "" || len(in.Schedules)+len(in.Quick) > 0
 	if isLimited || p.Cluster.Membership.Identity.Problem != nil {
 		return
 	}
@@ -173,9 +174,9 @@ func (p *SettingsComparer) settingChangesOfBlock(b *schema.Backup, n *cluster.Ne
 // unchanged, because one was still in use at the last pruning.
 const maxDeletionsUnderUnchangedRules = 1
 
-// recordDeletionsForKeepChange records in c, a change of the keep rules, how many backups will be deleted once no saved plan refers
-// to them. It returns the largest net loss in one repository, after subtracting the backups that the plan adds. n may
-// be nil.
+// recordDeletionsForKeepChange records in c, a change of the keep rules, how many backups will be deleted once no saved
+// plan refers to them. It returns the largest net loss in one repository, after subtracting the backups that the plan
+// adds. n may be nil.
 func (p *SettingsComparer) recordDeletionsForKeepChange(c *document.ProtectionChange, n *cluster.Need) (most int) {
 	if n == nil || n.Block.Keep == nil {
 		return 0

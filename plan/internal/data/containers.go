@@ -41,8 +41,8 @@ func (c Container) isOnNewMachine() bool {
 	return c.BackupRecord.Machine != state.MachineMark(c.Node.Host.MachineID)
 }
 
-// IsLostWithHostOrSwarm reports whether the container was lost together with its host or its swarm. It is false if the same machine
-// has a newer container of that name, because that machine still has the data too.
+// IsLostWithHostOrSwarm reports whether the container was lost together with its host or its swarm. It is false if the
+// same machine has a newer container of that name, because that machine still has the data too.
 func (c Container) IsLostWithHostOrSwarm() bool {
 	if c.isOnNewMachine() {
 		return true
@@ -67,12 +67,15 @@ func anyMountUses(list []state.DataMount, place *cluster.Source) bool {
 // AddContainersToRestore adds to r the wanted containers, the containers of the interrupted restores that r takes over, and
 // the missing data and images that all these containers need. It returns a fault for each container that can't be
 // restored, and an unmet goal if the whole restore must be refused.
-func (p *ContainerChooser) AddContainersToRestore(r *Restore, wanted func(Container) bool) (faults []state.Fault, u *cluster.Unmet) {
+func (p *ContainerChooser) AddContainersToRestore(
+	r *Restore, wanted func(Container) bool,
+) (faults []state.Fault, u *cluster.Unmet) {
 	b := r.From.Backup
 	for _, held := range b.Containers {
 		c := Container{BackupRecord: held, Node: p.Cluster.Membership.Successor(held.Node, held.NodeID)}
 		isSettled := func() bool {
-			return r.Purpose != PurposeRecovery && c.OriginalExistsOnNode() && (c.existingContainerOfSameName().Running || !held.Running)
+			return r.Purpose != PurposeRecovery && c.OriginalExistsOnNode() &&
+				(c.existingContainerOfSameName().Running || !held.Running)
 		}
 		isTakenOver := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
 			func(o *cluster.PendingRestore) bool {
@@ -184,7 +187,8 @@ func (p *ContainerChooser) waitsForInterruptedRestore(r *Restore, c Container) b
 	})
 }
 
-// HostRecordedSourceAsRestored reports whether a host has recorded that the restore with the given ID has finished restoring the source.
+// HostRecordedSourceAsRestored reports whether a host has recorded that the restore with the given ID has finished
+// restoring the source.
 func (p *DestinationResolver) HostRecordedSourceAsRestored(restore, source string) bool {
 	was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, restore, source)
 	return was != nil && was.Phase == state.RestoreDone

@@ -57,7 +57,9 @@ func (p *DestinationResolver) nodeNameForDumpRecord(held state.BackupData, cfg *
 // SkipsSourceAlthoughWanted reports whether a restore skips the source held although it is wanted. That applies to a dump whose
 // server's files are restored too, a system directory of the host, an outdated copy, and a local copy whose path is now
 // on a network share. Naming the source in -only generally overrides this.
-func (p *DestinationResolver) SkipsSourceAlthoughWanted(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
+func (p *DestinationResolver) SkipsSourceAlthoughWanted(
+	b *state.Backup, held state.BackupData, wanted func(id string) bool,
+) bool {
 	if held.Dump == nil || slices.Contains(p.In.Only, held.ID()) ||
 		cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
 		isUnwanted := isSystemDirWithoutAppData(b, held) || p.wouldRestoreLocalCopyOntoShare(b, held)
@@ -169,7 +171,8 @@ func (p *Planner) addRestoreDumpStep(r Restore, d RestoredSource) {
 		Gone:         isNew,
 	}
 	id := p.AddRestoreStep(d.Node, document.RestoreVolume, risk, restoreDataTimeout, payload,
-		"Loads %s from backup %s (%s old, %s) into %s. %s", d.BackupRecord.ID(), b.ID, age, words.DecimalSize(d.BackupRecord.Bytes), how,
+		"Loads %s from backup %s (%s old, %s) into %s. %s", d.BackupRecord.ID(),
+		b.ID, age, words.DecimalSize(d.BackupRecord.Bytes), how,
 		current)
 	p.Plan.Steps[id-1].Repository = p.Places.LendingBackupByID(r.From, d.BackupRecord.Earlier).Repository
 	p.warnOfFlawedCopy(id, r, d.BackupRecord)
@@ -211,8 +214,8 @@ func (p *Planner) FaultsForUnloadedDumps(r Restore) (faults []state.Fault) {
 	return faults
 }
 
-// ServerVolumesOfUnloadedDumps returns the existing volumes of the database services whose dumps r does not load. Each service must
-// run on these volumes again.
+// ServerVolumesOfUnloadedDumps returns the existing volumes of the database services whose dumps r does not load. Each
+// service must run on these volumes again.
 func (p *Planner) ServerVolumesOfUnloadedDumps(r Restore) (list []document.VolumeAt) {
 	for _, held := range r.From.Backup.Data {
 		if held.Dump == nil || includesSource(r.Sources, held.ID()) ||

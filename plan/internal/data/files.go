@@ -138,8 +138,9 @@ func (f individualFilesRestore) sourceRefusal() *cluster.Unmet {
 	return nil
 }
 
-// DescribeDatabaseOverlappingPath returns a description of the database in held whose files overlap the path name, or "" if there is
-// none. A manifest does not list SQLite's files, so they are recognised by name here, and by content on the host.
+// DescribeDatabaseOverlappingPath returns a description of the database in held whose files overlap the path name, or
+// "" if there is none. A manifest does not list SQLite's files, so they are recognised by name here, and by content on
+// the host.
 func DescribeDatabaseOverlappingPath(held state.BackupData, name string) string {
 	overlaps := func(dir string) bool {
 		a, b := path.Join("/", name), path.Join("/", dir)

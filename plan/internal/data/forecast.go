@@ -18,8 +18,9 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// RecordRecoveryForecast records in the plan what a recovery does to each service and container. It returns the services to wait for,
-// and a fault for each service that stays down or lacks data because a manager is lost. r.From may be nil.
+// RecordRecoveryForecast records in the plan what a recovery does to each service and container. It returns the
+// services to wait for, and a fault for each service that stays down or lacks data because a manager is lost. r.From
+// may be nil.
 func (p *Planner) RecordRecoveryForecast(r Restore) (awaited []string, faults []state.Fault) {
 	world := p.swarmAfterRecovery(r)
 	if p.Plan.Recovery.Rung == document.RungForce {
@@ -184,7 +185,8 @@ func (p *Planner) serviceForecast(r Restore, a *state.Application, result foreca
 	for _, d := range r.Sources {
 		isFed := d.IsDump() && d.Destination.Dump.Service == a.Name
 		isNodeUnknown := len(a.Tasks) == 0 || d.BackupRecord.NodeID == ""
-		if isFed || ServiceUsedCopyAtBackup(a, &d.Destination, d.BackupRecord) || ServiceMountsSource(a, &d.Destination) && isNodeUnknown {
+		if isFed || ServiceUsedCopyAtBackup(a, &d.Destination, d.BackupRecord) ||
+			ServiceMountsSource(a, &d.Destination) && isNodeUnknown {
 			f.Data = append(f.Data, d.BackupRecord.ID())
 		}
 	}
@@ -302,7 +304,8 @@ func (p *Planner) setImageOriginInForecast(f *document.ServiceForecast, a *state
 	f.Image = document.ImageFromRegistry
 	tag, _ := state.SplitImage(a.Image)
 	wasLocal := slices.ContainsFunc(r.From.Backup.Data, isItsImage) || strings.HasPrefix(tag, "localhost/")
-	needsRegistry := len(image.Questions) > 0 && !p.Images.allTasksOnUnchangedMatchingHosts(a, func(*cluster.Node) bool { return true })
+	needsRegistry := len(image.Questions) > 0 &&
+		!p.Images.allTasksOnUnchangedMatchingHosts(a, func(*cluster.Node) bool { return true })
 	mayBeOnNodes := !areAllHostsWithoutSwarmState(takers) && image.Pull == "" && !needsRegistry
 	switch {
 	case image.Gone && !wasLocal:

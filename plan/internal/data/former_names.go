@@ -12,7 +12,8 @@ import (
 // formerNodes returns the nodes that existed at the time of backup b, and the earlier node IDs and hostnames that a
 // placement constraint still uses. A hostname that two hosts have had is cleared in the result.
 func (p *DestinationResolver) formerNodes(b *state.Backup) []cluster.FormerNode {
-	list, earlier := p.Cluster.Membership.BackupNodesWithSuccessors(b, b.Opening.Content()), p.Cluster.Membership.FormerNodeIdentities()
+	list, earlier := p.Cluster.Membership.BackupNodesWithSuccessors(b, b.Opening.Content()),
+		p.Cluster.Membership.FormerNodeIdentities()
 	all := slices.Concat(list, earlier)
 	for _, f := range earlier {
 		isListed := slices.ContainsFunc(list, func(o cluster.FormerNode) bool {

@@ -80,7 +80,9 @@ func (p *Planner) databaseWithRebuiltStandbys(r Restore, held state.BackupData) 
 // describeStandbyRebuild returns the sentence that the wait step adds about rebuilding PostgreSQL standbys, or "" if no
 // restored server has a standby.
 func (p *Planner) describeStandbyRebuild(r Restore) string {
-	if !slices.ContainsFunc(r.Sources, func(d RestoredSource) bool { return p.databaseWithRebuiltStandbys(r, d.BackupRecord) != nil }) {
+	if !slices.ContainsFunc(r.Sources, func(d RestoredSource) bool {
+		return p.databaseWithRebuiltStandbys(r, d.BackupRecord) != nil
+	}) {
 		return ""
 	}
 	return " Then rebuilds each restored PostgreSQL standby from its primary, creates its slot, " +

@@ -27,13 +27,16 @@ type ImageLoad struct {
 	// WaitingServices lists the services that can't start until the image is loaded.
 	WaitingServices []string
 	OnlyIfMissing   bool // OnlyIfMissing is set if the image was not requested, and is only loaded where it is missing.
-	// ReplacementLocalTag, if set, is the local tag that the image gets instead of its own. The waiting services are pinned to it.
+	// ReplacementLocalTag, if set, is the local tag that the image gets instead of its own. The waiting services are
+	// pinned to it.
 	ReplacementLocalTag string
 }
 
 // LoadsForMissingImages returns the wanted images of backup b that some target nodes lack. If replace is set, a node that has a
 // different image under the same tag also counts as lacking it.
-func (p *ImageChooser) LoadsForMissingImages(b *state.Backup, to *TargetSwarm, wanted func(id string) bool, replace bool) (list []ImageLoad) {
+func (p *ImageChooser) LoadsForMissingImages(
+	b *state.Backup, to *TargetSwarm, wanted func(id string) bool, replace bool,
+) (list []ImageLoad) {
 	held := p.wantedReadableImages(b, wanted)
 	list = p.loadsCreatingLocalTags(to, held)
 	for _, d := range held {
@@ -126,8 +129,8 @@ func reachableNodes(nodes []TargetNode) (list []*cluster.Node) {
 	return list
 }
 
-// hasImageUnderAllReferences reports whether node n has an image under the reference that each of users names, or under image.Reference
-// if users is empty. If exactly is set, that image must also have the ID of image.
+// hasImageUnderAllReferences reports whether node n has an image under the reference that each of users names, or under
+// image.Reference if users is empty. If exactly is set, that image must also have the ID of image.
 func hasImageUnderAllReferences(n *cluster.Node, image *state.BackupImage, users []*state.Application, exactly bool) bool {
 	finds := func(reference string) bool {
 		if n.Host.Storage == nil {
@@ -145,8 +148,8 @@ func hasImageUnderAllReferences(n *cluster.Node, image *state.BackupImage, users
 	return !slices.ContainsFunc(users, func(a *state.Application) bool { return !finds(a.Image) })
 }
 
-// allTasksOnUnchangedMatchingHosts reports whether service a ran, and each of its tasks is on a host that still has the same node ID and
-// satisfies fit.
+// allTasksOnUnchangedMatchingHosts reports whether service a ran, and each of its tasks is on a host that still has the
+// same node ID and satisfies fit.
 func (p *ImageChooser) allTasksOnUnchangedMatchingHosts(a *state.Application, fit func(*cluster.Node) bool) bool {
 	return a.Ran() && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
 		return !slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
@@ -220,7 +223,8 @@ func (p *Planner) AddLoadImageStep(r Restore, load ImageLoad) {
 	}
 	id := p.AddRestoreStep(load.Nodes[0], document.LoadImage, document.Safe, imageLoadStallTimeout, work,
 		"Loads the image %s (%s) from backup %s on %s%s",
-		state.UnescapeSourceNameWithoutNode(load.Source.Name), words.DecimalSize(load.Source.Bytes), work.Backup, words.Some(names), moved)
+		state.UnescapeSourceNameWithoutNode(load.Source.Name), words.DecimalSize(load.Source.Bytes),
+		work.Backup, words.Some(names), moved)
 	p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].With = p.Places.LendingBackupByID(r.From, load.Source.Earlier).Repository,
 		slices.Clip(names[1:])
 	p.Plan.Steps[id-1].Origin = &document.Origin{
@@ -252,15 +256,16 @@ type serviceImageChooser struct {
 	document.ServiceImage
 	expectedNodes []*cluster.Node // the nodes on which the service is expected to run
 	// taskImagesAtBackup lists the images that the service's tasks ran at the time of the backup.
-	taskImagesAtBackup       []state.TaskImage
-	taskImagesStoredInBackup []state.BackupData // taskImagesStoredInBackup lists those of taskImagesAtBackup that the backup stores.
+	taskImagesAtBackup []state.TaskImage
+	// taskImagesStoredInBackup lists those of taskImagesAtBackup that the backup stores.
+	taskImagesStoredInBackup []state.BackupData
 	// backupHasOtherImageWithTag is set if a node would get a different image with the same tag from the backup.
 	backupHasOtherImageWithTag bool
 }
 
 // PlanServiceImages decides how the named services get the images that they ran, and records that in the plan. It must be
-// called before LoadsForMissingImages and AddAdaptServicesStep. The services in required are working now, and must not be stopped if their
-// image is unavailable.
+// called before LoadsForMissingImages and AddAdaptServicesStep. The services in required are working now, and must not
+// be stopped if their image is unavailable.
 func (p *ImageChooser) PlanServiceImages(from *lineage.Candidate, to *TargetSwarm, services, required []string) {
 	for i := range to.Services {
 		a := &to.Services[i]
@@ -334,9 +339,10 @@ func (c *serviceImageChooser) readFromBackup(b *state.Backup) {
 	for _, t := range c.taskImagesAtBackup {
 		c.IDs = lists.AppendIfAbsent(c.IDs, t.ID, t.Digest)
 	}
-	c.backupHasOtherImageWithTag = len(c.taskImagesStoredInBackup) > 0 && slices.ContainsFunc(c.expectedNodes, func(n *cluster.Node) bool {
-		return c.differsFromAllTaskImages(c.imageVariantForNode(n, all, c.Reference).Image.ID)
-	})
+	c.backupHasOtherImageWithTag = len(c.taskImagesStoredInBackup) > 0 &&
+		slices.ContainsFunc(c.expectedNodes, func(n *cluster.Node) bool {
+			return c.differsFromAllTaskImages(c.imageVariantForNode(n, all, c.Reference).Image.ID)
+		})
 }
 
 // getOrRequestRegistryAnswer returns the registry's observed answer for an image reference. It also adds the reference to

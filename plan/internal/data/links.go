@@ -15,8 +15,8 @@ import (
 // RetargetedSymlinks describes the symbolic links in a source's path that point to other targets than when it was backed up.
 type RetargetedSymlinks struct {
 	Links []state.Link // Links are the changed symbolic links.
-	// TargetNeedingApproval is a path to which the links now lead, and which the restore may write to only with an approval. It is nil
-	// if no approval is needed.
+	// TargetNeedingApproval is a path to which the links now lead, and which the restore may write to only with an
+	// approval. It is nil if no approval is needed.
 	TargetNeedingApproval *state.LinkedPath
 }
 

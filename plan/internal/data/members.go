@@ -24,8 +24,9 @@ type restoredOrEmptiedSource struct {
 	startsEmpty bool // startsEmpty is set if the source is given up, so that its service starts without data.
 }
 
-// RecordRevertedDatabaseMembers records in the plan which members of replicated databases start with older or no data, and adds the
-// hazards for the members that keep running. A move carries current data, so it only gets the checks of replication.
+// RecordRevertedDatabaseMembers records in the plan which members of replicated databases start with older or no data,
+// and adds the hazards for the members that keep running. A move carries current data, so it only gets the checks of
+// replication.
 func (p *Planner) RecordRevertedDatabaseMembers() {
 	if len(p.Plan.Steps) == 0 {
 		return
@@ -37,7 +38,8 @@ func (p *Planner) RecordRevertedDatabaseMembers() {
 			keys := lists.Map(store, func(d *state.BackupData) string { return d.ID() + " " + d.AsMember().Service })
 			if !slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(seen, key) }) {
 				seen = append(seen, keys...)
-				p.recordRevertedMembersOf(store, lists.Filter(all, func(r restoredOrEmptiedSource) bool { return store.Has(r.id) }))
+				p.recordRevertedMembersOf(store,
+					lists.Filter(all, func(r restoredOrEmptiedSource) bool { return store.Has(r.id) }))
 			}
 		}
 	}
@@ -153,8 +155,8 @@ func (p *Planner) replicatedDatabasesOf(r restoredOrEmptiedSource) []state.Repli
 	return stores
 }
 
-// replicatedDatabaseHasMember reports whether store includes the member d. d comes from another backup, and its node may have been
-// replaced since.
+// replicatedDatabaseHasMember reports whether store includes the member d. d comes from another backup, and its node
+// may have been replaced since.
 func (p *Planner) replicatedDatabaseHasMember(store state.ReplicatedStore, d *state.BackupData) bool {
 	return slices.ContainsFunc(store, func(o *state.BackupData) bool {
 		isOnSameNode := p.Cluster.Membership.Successor(o.Node, o.NodeID) == p.Cluster.Membership.Successor(d.Node, d.NodeID)

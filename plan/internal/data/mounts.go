@@ -29,7 +29,8 @@ type mountExcludedFromBackup struct {
 func (p *Planner) excludedMounts(r Restore) (list []mountExcludedFromBackup) {
 	for _, e := range r.From.Backup.Excluded {
 		n := p.Cluster.Membership.Successor(e.Node, e.NodeID)
-		if isReachableAndIdentified(n) && !state.AnyPatternMatchesID(p.In.Exclude, state.DataDirectory+"."+state.DiscoveredSourceName(e.Path, e.Node)) {
+		if isReachableAndIdentified(n) &&
+			!state.AnyPatternMatchesID(p.In.Exclude, state.DataDirectory+"."+state.DiscoveredSourceName(e.Path, e.Node)) {
 			list = append(list, mountExcludedFromBackup{e, n})
 		}
 	}
@@ -179,7 +180,9 @@ func (p *DestinationResolver) unmountedShareRefusals(list []RestoredSource) (ref
 
 // RefuseUnmountedShares returns a refusal if any of hosts has not mounted the network share of a wanted source that its
 // predecessor used. Otherwise it returns nil.
-func (p *DestinationResolver) RefuseUnmountedShares(b *state.Backup, wanted func(id string) bool, hosts []*cluster.Node) *cluster.Unmet {
+func (p *DestinationResolver) RefuseUnmountedShares(
+	b *state.Backup, wanted func(id string) bool, hosts []*cluster.Node,
+) *cluster.Unmet {
 	var refusals []sourceRefusal
 	for _, held := range b.Data {
 		if wanted(held.ID()) {

@@ -75,7 +75,8 @@ func (p *Planner) stopsContainers(r Restore) bool {
 // AddRecordAndStopSteps adds the steps that record r in the swarm, and that stop its services and containers.
 func (p *Planner) AddRecordAndStopSteps(r Restore) {
 	changesService := func(d PendingObjectStep) bool { return d.ChangeNeedingApproval != "" }
-	changes := r.HasSourcesImagesOrContainers() || r.Purpose == PurposeRollback && slices.ContainsFunc(r.Objects.RemainingSteps.Steps, changesService)
+	changes := r.HasSourcesImagesOrContainers() ||
+		r.Purpose == PurposeRollback && slices.ContainsFunc(r.Objects.RemainingSteps.Steps, changesService)
 	if changes && r.Purpose != PurposeRecovery && p.needsResumeRecordInSwarm(r) {
 		risk, how := document.Interrupts, "Records the restore in the swarm"
 		if services, which := r.serviceNamesToStop(), "the services that use the data"; len(services) > 0 {
@@ -193,11 +194,12 @@ func (r Restore) withServices(keep func(state.Application) bool) Restore {
 	return r
 }
 
-// AddRestartWorkloadsSteps adds the step that starts the stopped services and containers again. Individually requested swarm objects are
-// restored only after that, so that their failure keeps no other service down.
+// AddRestartWorkloadsSteps adds the step that starts the stopped services and containers again. Individually requested
+// swarm objects are restored only after that, so that their failure keeps no other service down.
 func (p *Planner) AddRestartWorkloadsSteps(r Restore) {
 	p.warnOfSourcesFromOlderBackups(r)
-	hasRecord := r.Purpose == PurposeRecovery && r.HasSourcesImagesOrContainers() || r.Purpose == PurposeContinuation && len(r.Sources) == 0
+	hasRecord := r.Purpose == PurposeRecovery && r.HasSourcesImagesOrContainers() ||
+		r.Purpose == PurposeContinuation && len(r.Sources) == 0
 	if hasRecord || p.needsResumeRecordInSwarm(r) {
 		text := "Scales the services back up, now that their data is restored"
 		if r.Purpose == PurposeRollback {

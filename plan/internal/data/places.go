@@ -59,7 +59,9 @@ type sourceRefusal struct{ sourceID, code, node, reason, remedy string }
 
 // ResolveAllSourcesOrRefuse returns the wanted sources of backup c with their destinations. If any of them can't be restored, it
 // returns only a refusal, because a service must not find half of its data.
-func (p *DestinationResolver) ResolveAllSourcesOrRefuse(c *lineage.Candidate, wanted func(id string) bool) ([]RestoredSource, *cluster.Unmet) {
+func (p *DestinationResolver) ResolveAllSourcesOrRefuse(
+	c *lineage.Candidate, wanted func(id string) bool,
+) ([]RestoredSource, *cluster.Unmet) {
 	return p.resolveSources(c, wanted, true)
 }
 
@@ -211,8 +213,9 @@ func (p *DestinationResolver) nestedSourceRefusals(b *state.Backup, list []Resto
 					sourceID: outer.BackupRecord.ID(),
 					code:     diag.DataUnfit,
 					node:     outer.Destination.Node,
-					reason:   fmt.Sprintf("%s is inside %s, and would be moved aside with it", held.ID(), outer.BackupRecord.ID()),
-					remedy:   "Restore " + held.ID() + ", too.",
+					reason: fmt.Sprintf("%s is inside %s, and would be moved aside with it",
+						held.ID(), outer.BackupRecord.ID()),
+					remedy: "Restore " + held.ID() + ", too.",
 				})
 			}
 		}
@@ -222,7 +225,9 @@ func (p *DestinationResolver) nestedSourceRefusals(b *state.Backup, list []Resto
 
 // refusalsForReplacedExcludedPaths returns a refusal for each path in -exclude that would be replaced together with the directory
 // around it.
-func (p *DestinationResolver) refusalsForReplacedExcludedPaths(b *state.Backup, list []RestoredSource) (refusals []sourceRefusal) {
+func (p *DestinationResolver) refusalsForReplacedExcludedPaths(
+	b *state.Backup, list []RestoredSource,
+) (refusals []sourceRefusal) {
 	for _, d := range list {
 		for _, inner := range selection.PathsInside(p.In.Exclude, d.Destination.Path, d.BackupRecord.Node) {
 			isApart := slices.ContainsFunc(b.Data, func(o state.BackupData) bool { return o.Subject() == inner }) ||
@@ -275,7 +280,9 @@ func (p *DestinationResolver) mergeRefusals(b *state.Backup, list []sourceRefusa
 
 // resolveSourceDestination returns the source held with its destination, or the reason why it can't be restored. others are the
 // sources that have been accepted so far.
-func (p *DestinationResolver) resolveSourceDestination(b *state.Backup, held state.BackupData, others []RestoredSource) (RestoredSource, *sourceRefusal) {
+func (p *DestinationResolver) resolveSourceDestination(
+	b *state.Backup, held state.BackupData, others []RestoredSource,
+) (RestoredSource, *sourceRefusal) {
 	id := held.ID()
 	refuse := func(code, node, remedy, format string, args ...any) (RestoredSource, *sourceRefusal) {
 		return RestoredSource{}, &sourceRefusal{

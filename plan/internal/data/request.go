@@ -98,8 +98,8 @@ func rankedSourceGroupsByApplication(list []RestoredSource, services []state.App
 	return apps
 }
 
-// sortSourcesAndUpdateRank puts the application's small sources before its large ones, and its dumps last. It also adds rankLarge to
-// the rank of a large application.
+// sortSourcesAndUpdateRank puts the application's small sources before its large ones, and its dumps last. It also adds
+// rankLarge to the rank of a large application.
 func (app *applicationSourceGroup) sortSourcesAndUpdateRank(list []RestoredSource) {
 	if app.bytes >= largeDataThresholdBytes {
 		app.restoreRank += rankLarge

@@ -114,7 +114,8 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	if back {
 		links.TargetNeedingApproval = nil // Nothing is replaced a second time.
 	}
-	p.allowChangedSymlinks(id, d.BackupRecord, links, "To leave that path unchanged, add: "+words.Argument("-exclude="+d.BackupRecord.ID()))
+	p.allowChangedSymlinks(id, d.BackupRecord, links,
+		"To leave that path unchanged, add: "+words.Argument("-exclude="+d.BackupRecord.ID()))
 	p.warnOfFlawedCopy(id, r, d.BackupRecord)
 	p.warnOfDatabaseOmissions(r, d.BackupRecord)
 	p.warnOfCopyFromOtherMachine(r.From, d.BackupRecord)
@@ -192,7 +193,8 @@ func includesSource(list []RestoredSource, source string) bool {
 	return slices.ContainsFunc(list, func(d RestoredSource) bool { return d.BackupRecord.ID() == source })
 }
 
-// DescribePendingRestoreServices returns the services of an interrupted restore as a sorted list for a message, or "" if it has none.
+// DescribePendingRestoreServices returns the services of an interrupted restore as a sorted list for a message, or ""
+// if it has none.
 func DescribePendingRestoreServices(r *cluster.PendingRestore) string {
 	names := slices.Concat(r.Waiting, r.Again)
 	slices.Sort(names)
@@ -253,9 +255,10 @@ func (p *Planner) descendsViaRestore(from *state.Backup, held state.BackupData, 
 		}
 		return earlier.TakenAt.Before(from.TakenAt) && descendsFromCopy(&held, former)
 	}
-	return isSuccessor && slices.ContainsFunc(n.FinishedRestoresSince(held.ID(), earlier.TakenAt), func(r state.HostRestore) bool {
-		return !r.IsPartial && !r.IsDoneSince(held.TakenAt)
-	})
+	return isSuccessor &&
+		slices.ContainsFunc(n.FinishedRestoresSince(held.ID(), earlier.TakenAt), func(r state.HostRestore) bool {
+			return !r.IsPartial && !r.IsDoneSince(held.TakenAt)
+		})
 }
 
 // warnOfPlacementConflicts adds hazards for the services that may not start on the node to which d is restored. If a
@@ -336,7 +339,8 @@ func (r Restore) constraintsStillExcludingNode(s *state.ServiceScale, n *state.S
 		return nil
 	}
 	constraints := s.Constraints
-	if isAdapted := r.Objects == nil || slices.Contains(r.Objects.RemainingSteps.ServicesToAdapt, s.Name); isAdapted && r.Target != nil {
+	if isAdapted := r.Objects == nil || slices.Contains(r.Objects.RemainingSteps.ServicesToAdapt, s.Name); isAdapted &&
+		r.Target != nil {
 		constraints = placement.RewriteConstraintsToSuccessors(constraints, r.Target.Successions)
 	}
 	return placement.UnsatisfiedConstraints(n, constraints)
@@ -345,9 +349,11 @@ func (r Restore) constraintsStillExcludingNode(s *state.ServiceScale, n *state.S
 // replacesServiceSpec reports whether r replaces the spec of an existing service with the spec from the backup.
 func (r Restore) replacesServiceSpec(service string) bool {
 	objects := r.RequestedObjectSteps()
-	return slices.ContainsFunc(slices.Concat(objects.StepsBeforeData.Steps, objects.DatabaseServerSteps.Steps, objects.RemainingSteps.Steps),
+	return slices.ContainsFunc(slices.Concat(objects.StepsBeforeData.Steps,
+		objects.DatabaseServerSteps.Steps, objects.RemainingSteps.Steps),
 		func(d PendingObjectStep) bool {
-			return d.Step.Kind == document.UpdateService && d.ChangeNeedingApproval != "" && d.Step.Objects.Objects[0].Name == service
+			return d.Step.Kind == document.UpdateService && d.ChangeNeedingApproval != "" &&
+				d.Step.Objects.Objects[0].Name == service
 		})
 }
 
@@ -370,8 +376,8 @@ func (p *Planner) StartOnNodeRemedy(n *cluster.Node, excluding []string, service
 	return text + " " + service + ". " + addConstraintToStackFileMessage
 }
 
-// IsSourceWorthRestoring reports whether the source held is worth restoring along with the wanted sources: it is neither redundant
-// nor an empty anonymous volume.
+// IsSourceWorthRestoring reports whether the source held is worth restoring along with the wanted sources: it is
+// neither redundant nor an empty anonymous volume.
 func (p *DestinationResolver) IsSourceWorthRestoring(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
 	return !p.SkipsSourceAlthoughWanted(b, held, wanted) && !p.IsEmptyAnonymousVolume(held)
 }
@@ -382,7 +388,8 @@ func ServiceMountsAsData(a *state.Application, place *cluster.Source) bool {
 	own := *a
 	own.Mounts = lists.Filter(a.Mounts, func(m state.DataMount) bool {
 		dir := m.Directory()
-		return dir == "" || !state.IsPathWithin(place.Path, dir) || dir == place.Path || applications.MayHoldApplicationData(dir, "")
+		return dir == "" || !state.IsPathWithin(place.Path, dir) ||
+			dir == place.Path || applications.MayHoldApplicationData(dir, "")
 	})
 	return ServiceMountsSource(&own, place)
 }
@@ -425,7 +432,8 @@ const anonymousVolumeKeptMessage = "The current anonymous volume is kept for at 
 // -only. It need not be restored, because the next task gets an empty volume without any change to the service.
 func (p *DestinationResolver) IsEmptyAnonymousVolume(held state.BackupData) bool {
 	_, isOfService := held.ServiceVolume()
-	hasOnlyFolders := held.Lasting != nil && held.Lasting.Files == 0 && held.Bytes == held.Files*state.IncrementalFileOverheadBytes &&
+	hasOnlyFolders := held.Lasting != nil && held.Lasting.Files == 0 &&
+		held.Bytes == held.Files*state.IncrementalFileOverheadBytes &&
 		held.Grade().IsTrusted()
 	return isOfService && (held.Empty() || hasOnlyFolders) && !slices.Contains(p.In.Only, held.ID())
 }

@@ -165,8 +165,8 @@ func (d *TargetSwarm) AddUnobservedNodes(store *state.Store) {
 	}
 }
 
-// AddSuccessorIfIdentityDiffers records that the node with the given ID and hostname replaces the former node f, if either differs. The
-// former hostname is not mapped if a declared node has that hostname now.
+// AddSuccessorIfIdentityDiffers records that the node with the given ID and hostname replaces the former node f, if
+// either differs. The former hostname is not mapped if a declared node has that hostname now.
 func (d *TargetSwarm) AddSuccessorIfIdentityDiffers(st *state.State, f cluster.FormerNode, id, hostname string) {
 	s := state.Succession{FormerID: f.NodeID, ID: id}
 	isInUse := slices.ContainsFunc(d.ActiveNodes, func(n TargetNode) bool {
@@ -280,9 +280,9 @@ func (p *DestinationResolver) HasNoRunningTask(a *state.Application) bool {
 	})
 }
 
-// ServiceUsedCopyAtBackup reports whether service a was using the copy held at the time of the backup. The service must mount d, and
-// have had a task on the copy's node, unless the copy is on a network share or the service was misplaced on another
-// node.
+// ServiceUsedCopyAtBackup reports whether service a was using the copy held at the time of the backup. The service must
+// mount d, and have had a task on the copy's node, unless the copy is on a network share or the service was misplaced
+// on another node.
 func ServiceUsedCopyAtBackup(a *state.Application, d *cluster.Source, held state.BackupData) bool {
 	if !ServiceMountsSource(a, d) || held.IsLeftBehind {
 		return false
@@ -298,7 +298,8 @@ func ServiceUsedCopyAtBackup(a *state.Application, d *cluster.Source, held state
 func (p *Planner) AddAdaptServicesStep(r Restore, only []string) {
 	work := document.Adaptation{Successors: r.Target.successors}
 	for _, load := range r.Images {
-		if reference := load.Source.Image.Reference; state.IsImmutableImageReference(reference) && !slices.Contains(work.Images, reference) {
+		if reference := load.Source.Image.Reference; state.IsImmutableImageReference(reference) &&
+			!slices.Contains(work.Images, reference) {
 			work.Images = append(work.Images, reference)
 		}
 	}
@@ -416,9 +417,9 @@ func (p *Planner) DropUnfulfilledConstraints(r Restore) {
 	}
 }
 
-// dropUnsatisfiableConstraintsOf records which placement constraints service a loses if it was running and a recovery leaves no node
-// that satisfies them. It drops the constraints that exclude the node with the service's data, or else as few as
-// possible. It returns all constraints that the service loses.
+// dropUnsatisfiableConstraintsOf records which placement constraints service a loses if it was running and a recovery
+// leaves no node that satisfies them. It drops the constraints that exclude the node with the service's data, or else
+// as few as possible. It returns all constraints that the service loses.
 func (p *Planner) dropUnsatisfiableConstraintsOf(r Restore, a *state.Application) []string {
 	ran := false
 	switch r.Purpose {

@@ -11,7 +11,8 @@ import (
 func (p *DestinationResolver) RefuseMissingOrUndeclaredSources(b *state.Backup) *cluster.Unmet {
 	var refusals []sourceRefusal
 	for _, held := range b.Data {
-		isNeeded := p.FlagsSelectPart(held.ID()) && !p.SkipsSourceAlthoughWanted(b, held, p.FlagsSelectPart) && !p.IsEmptyAnonymousVolume(held)
+		isNeeded := p.FlagsSelectPart(held.ID()) && !p.SkipsSourceAlthoughWanted(b, held, p.FlagsSelectPart) &&
+			!p.IsEmptyAnonymousVolume(held)
 		if !isNeeded || held.Kind == state.DataImage {
 			continue
 		}

@@ -11,7 +11,9 @@ import (
 
 // refusalsForWALWithoutData returns a refusal for each PostgreSQL WAL directory that is requested without its data directory. The
 // server would keep its current data files, and lose the WAL that they need.
-func (p *DestinationResolver) refusalsForWALWithoutData(b *state.Backup, list []RestoredSource, wanted func(id string) bool) (refusals []sourceRefusal) {
+func (p *DestinationResolver) refusalsForWALWithoutData(
+	b *state.Backup, list []RestoredSource, wanted func(id string) bool,
+) (refusals []sourceRefusal) {
 	for _, d := range list {
 		id := d.BackupRecord.ID()
 		isRequested := p.FlagsSelectPart(id) || slices.Contains(p.In.Only, selection.SelectAllMissingParts)

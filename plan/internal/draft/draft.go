@@ -23,11 +23,12 @@ import (
 
 // Draft is a plan under construction, together with the input and the cluster model that it is built from.
 type Draft struct {
-	In                  Input
-	Cluster             *cluster.Cluster
-	Plan                *document.Plan
-	Sim                 *simulation.Simulation // Sim simulates the cluster's membership after the steps that have been added so far.
-	InitialQuorumMargin document.Margin        // InitialQuorumMargin is the quorum margin before the first step.
+	In      Input
+	Cluster *cluster.Cluster
+	Plan    *document.Plan
+	// Sim simulates the cluster's membership after the steps that have been added so far.
+	Sim                 *simulation.Simulation
+	InitialQuorumMargin document.Margin // InitialQuorumMargin is the quorum margin before the first step.
 	// BackupNeeds holds the status of each backup block. It is nil if the plan does not consider backups.
 	BackupNeeds             []*cluster.Need
 	NodesWithOtherActiveRun []string // NodesWithOtherActiveRun lists the nodes on which another requeen run is active.
@@ -117,9 +118,9 @@ func (p *Draft) StepsRestoreQuorum() bool {
 	return len(p.Plan.Steps) > 0 && p.Cluster.Observed.Swarm == nil && p.Cluster.Quorum.Tally().Spare() >= 0
 }
 
-// DeferGoalIfClusterLocked reports whether another run holds the cluster's lock, and if so records goal as unmet. The unfinished work of
-// an active run looks like the remains of an interrupted one, so this plan must leave the goal to that run. A backup
-// run does not bring a manager back.
+// DeferGoalIfClusterLocked reports whether another run holds the cluster's lock, and if so records goal as unmet. The
+// unfinished work of an active run looks like the remains of an interrupted one, so this plan must leave the goal to
+// that run. A backup run does not bring a manager back.
 func (p *Draft) DeferGoalIfClusterLocked(goal cluster.Goal) bool {
 	l := cluster.ActiveLock(p.Cluster.Observed)
 	if l == nil {

@@ -6,8 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/rules/health"
 )
 
-// InitialHealthFindings returns the health of the services and containers before the plan's first step. It returns nil if the swarm
-// is not usable.
+// InitialHealthFindings returns the health of the services and containers before the plan's first step. It returns nil
+// if the swarm is not usable.
 func (p *Draft) InitialHealthFindings() []health.Finding {
 	if p.cachedHealthFindings == nil && p.Cluster.Quorum.IsSwarmUsable() {
 		p.cachedHealthFindings = health.Judge(p.Cluster.Observed, forecast.HealthExpectations(p.Cluster))

@@ -43,8 +43,8 @@ func NewChecks(d *draft.Draft, finder *latest.Finder) *Checks { return &Checks{d
 // CanJoin reports whether a node's host can join the swarm without any change to the host.
 func (p *Checks) CanJoin(n *cluster.Node) bool { return CheckJoinable(p.Cluster.Membership, n) == nil }
 
-// UnmetIfHelperBinaryMissing returns an unmet goal if no requeen binary is available for a node's platform. It returns nil if one is
-// available, or if the platform is not known.
+// UnmetIfHelperBinaryMissing returns an unmet goal if no requeen binary is available for a node's platform. It returns
+// nil if one is available, or if the platform is not known.
 func (p *Checks) UnmetIfHelperBinaryMissing(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
 	if !p.IsKnownToLackHelperBinary(n) {
 		return nil
@@ -154,8 +154,8 @@ func (p *Checks) IsKnownToLackHelperBinary(n *cluster.Node) bool {
 	return n != nil && n.Host.System != "" && p.LacksHelperBinary(n)
 }
 
-// DescribeMissingHelperBinary returns a clause, to follow the node's name, that states which requeen binary the node needs and why that
-// binary is missing.
+// DescribeMissingHelperBinary returns a clause, to follow the node's name, that states which requeen binary the node
+// needs and why that binary is missing.
 func (p *Checks) DescribeMissingHelperBinary(n *cluster.Node) string {
 	why := p.In.HelperLacks[n.Host.System].Reason
 	if why == "" {
@@ -176,8 +176,8 @@ func (p *Checks) UnmetForMissingHelperBinary(goal cluster.Goal, n *cluster.Node)
 		Reason: words.Sentence(n.Declared.Name + " " + p.DescribeMissingHelperBinary(n)), Remedy: p.MissingHelperBinaryRemedy(n)}
 }
 
-// LacksBinaryForSudoRelay reports whether the node's engine is unreachable because its connection uses become. Such a connection is
-// relayed by the requeen binary on the host, and no binary is available for the node's platform.
+// LacksBinaryForSudoRelay reports whether the node's engine is unreachable because its connection uses become. Such a
+// connection is relayed by the requeen binary on the host, and no binary is available for the node's platform.
 func (p *Checks) LacksBinaryForSudoRelay(n *cluster.Node) bool {
 	return p.IsKnownToLackHelperBinary(n) && n.Declared.Connection.Become != ""
 }
@@ -187,9 +187,9 @@ func IsContainerUp(c state.Container) bool {
 	return c.State == "running" || c.State == "paused" || c.State == "restarting"
 }
 
-// WarnOfStoppingSurvivorContainers adds a warning about the standalone containers that end when a step stops the engine of a surviving
-// manager. The containers of tasks are reported separately. Forcing a new cluster on the running engine would not save
-// any task: the engine removes the swarm's containers anyway, and waits for an election
+// WarnOfStoppingSurvivorContainers adds a warning about the standalone containers that end when a step stops the engine
+// of a surviving manager. The containers of tasks are reported separately. Forcing a new cluster on the running engine
+// would not save any task: the engine removes the swarm's containers anyway, and waits for an election
 // (docs/background/engine-versions.md).
 func (p *Checks) WarnOfStoppingSurvivorContainers(step int, n *cluster.Node) {
 	if n.Host.ContainersLooked != state.Present {
@@ -258,9 +258,9 @@ func DescribeUnlockKeyDestination(to *document.KeyTo) string {
 	return fmt.Sprintf("is written to %s, encrypted for the recipients of repository %q", to.File, to.Repository)
 }
 
-// RotatedUnlockKeyDestination returns the destination of a rotated unlock key, or nil and the reason why there is none. The key is never
-// written in plain text, so a file needs a repository with recipients to encrypt it for. The recovery's repository is
-// preferred.
+// RotatedUnlockKeyDestination returns the destination of a rotated unlock key, or nil and the reason why there is none.
+// The key is never written in plain text, so a file needs a repository with recipients to encrypt it for. The
+// recovery's repository is preferred.
 func (p *Checks) RotatedUnlockKeyDestination() (to *document.KeyTo, reason string) {
 	declared := cluster.RecoveryRules(p.Cluster.Declared).UnlockKeyTo
 	switch {

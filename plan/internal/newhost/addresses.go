@@ -70,8 +70,8 @@ func suggestInterfaceSetting(h *state.Host, attribute, former string, isSeparate
 	return fmt.Sprintf("%s = %q", attribute, value)
 }
 
-// CheckHostHasClusterAddresses returns a Difference if the cluster block's listen_addr or data_path_addr names an address or interface
-// that the host does not have, and nil otherwise.
+// CheckHostHasClusterAddresses returns a Difference if the cluster block's listen_addr or data_path_addr names an
+// address or interface that the host does not have, and nil otherwise.
 func CheckHostHasClusterAddresses(c schema.Cluster, h *state.Host) *Difference {
 	for _, setting := range [][2]string{{"listen_addr", c.ListenAddr}, {"data_path_addr", c.DataPathAddr}} {
 		name, wanted := setting[0], state.HostOf(setting[1])

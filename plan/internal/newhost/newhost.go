@@ -20,9 +20,10 @@ type HostReplacement struct {
 	OldNode state.BackupNode
 	NewHost *state.Host
 	// AllRestoredServices and AllRestoredContainers list everything that is restored, on any node.
-	AllRestoredServices     []state.Application
-	AllRestoredContainers   []state.BackupContainer
-	NeedsFileOwnershipCheck bool // NeedsFileOwnershipCheck is set if files are restored to the host, and their ownership has not been compared yet.
+	AllRestoredServices   []state.Application
+	AllRestoredContainers []state.BackupContainer
+	// NeedsFileOwnershipCheck is set if files are restored to the host, and their ownership has not been compared yet.
+	NeedsFileOwnershipCheck bool
 }
 
 // Difference describes a way in which a replacement host differs from the old node, and how to fix that.
@@ -42,7 +43,8 @@ func (s HostReplacement) Differences() (list []Difference) {
 		found = append(found, CheckUserNamespaceRemap(s.OldNode, s.NewHost))
 	}
 	if s.NewHost.Fresh() { // A member of the swarm keeps its addresses.
-		found = append(found, CheckHostHasClusterAddresses(s.Cluster, s.NewHost), s.checkAddressBecomesPublic(), s.checkListenAddressWidens(),
+		found = append(found, CheckHostHasClusterAddresses(s.Cluster, s.NewHost),
+			s.checkAddressBecomesPublic(), s.checkListenAddressWidens(),
 			s.checkDataPathAddressDropped(), s.checkBridgeAddressSettings())
 	}
 	for _, d := range found {

@@ -12,9 +12,9 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// blockingRecoveryIDIfReleasable returns the ID of the recovery that keeps a host's engine from starting, if the engine can safely
-// be released with the state that it has. That is the case if the recovery has not changed that state, or if somebody
-// has joined the host to the cluster that the recovery created. It returns "" otherwise.
+// blockingRecoveryIDIfReleasable returns the ID of the recovery that keeps a host's engine from starting, if the engine
+// can safely be released with the state that it has. That is the case if the recovery has not changed that state, or if
+// somebody has joined the host to the cluster that the recovery created. It returns "" otherwise.
 func (p *strategyBase) blockingRecoveryIDIfReleasable(n *cluster.Node) string {
 	if id := recoveryThatOnlyBlocks(n); id != "" {
 		return id

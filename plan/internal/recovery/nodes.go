@@ -117,8 +117,8 @@ func (p *strategyBase) joinNewWorker(n *cluster.Node) {
 	})
 }
 
-// clockAndEngineAllowJoin reports whether a host's clock and engine settings allow it to join a swarm. If they don't, the next plan
-// reports the reason.
+// clockAndEngineAllowJoin reports whether a host's clock and engine settings allow it to join a swarm. If they don't,
+// the next plan reports the reason.
 func clockAndEngineAllowJoin(n *cluster.Node) bool {
 	return n.Host.ClockSkew.Abs() <= cluster.MaxSkew && !n.Host.HasLiveRestore()
 }

@@ -101,8 +101,8 @@ func (p *Planner) reportUnknownSwarmCondition() {
 	p.deferPlanIfEngineUnresponsive()
 }
 
-// prefersBackupToDamagedSurvivor reports whether to restore a backup instead of using the best surviving manager. That is the case if
-// restores are allowed, the survivor's raft log is damaged, and a backup is newer than that log.
+// prefersBackupToDamagedSurvivor reports whether to restore a backup instead of using the best surviving manager. That
+// is the case if restores are allowed, the survivor's raft log is damaged, and a backup is newer than that log.
 func (p *Planner) prefersBackupToDamagedSurvivor(survivor *cluster.Node) bool {
 	if !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowRestore) {
 		return false
@@ -135,8 +135,8 @@ func (p *Planner) StartWorkersAndAwaitServices() {
 	p.restores.PlanWaitAfterManagersStart(through, store)
 }
 
-// PlanRequestedSwarmRestore plans the restore of the swarm that the operator has requested with -restore. If the swarm is healthy,
-// this rolls it back to the time of the backup.
+// PlanRequestedSwarmRestore plans the restore of the swarm that the operator has requested with -restore. If the swarm
+// is healthy, this rolls it back to the time of the backup.
 func (p *Planner) PlanRequestedSwarmRestore() {
 	if p.IsAnotherRunActive() {
 		return
@@ -261,8 +261,8 @@ func (p *Planner) RejoinNodes() { p.rejoining.grow() }
 // StepsRestoreLeader reports whether the steps planned so far give the swarm a leader again.
 func (p *Planner) StepsRestoreLeader() bool { return p.StepsRestoreQuorum() || p.Plan.Recovery != nil }
 
-// ReportNoLeaderIfUnexplained adds an unmet goal if the swarm is not usable, unless the plan recovers it or already explains why it
-// can't.
+// ReportNoLeaderIfUnexplained adds an unmet goal if the swarm is not usable, unless the plan recovers it or already
+// explains why it can't.
 func (p *Planner) ReportNoLeaderIfUnexplained() {
 	if p.Cluster.Quorum.IsSwarmUsable() || p.StepsRestoreLeader() || p.hasReportedObstacle {
 		return

@@ -87,8 +87,10 @@ func (p *restoring) unmetForMissingCredentials(c *lineage.Candidate) (lacks []cl
 // helper program, and for the backup's images whose platform no host can run.
 func (p *restoring) unmetForUnsupportedPlatforms(c *lineage.Candidate) (lacks []cluster.Unmet) {
 	for _, n := range p.Cluster.Membership.Nodes {
-		if n.Doubt == nil && n.Fresh() && p.hosts.LacksBinaryForSudoRelay(n) { // The other hosts are checked when they get a step.
-			lacks = append(lacks, p.hosts.UnmetForMissingHelperBinary(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
+		// The other hosts are checked when they get a step.
+		if n.Doubt == nil && n.Fresh() && p.hosts.LacksBinaryForSudoRelay(n) {
+			lacks = append(lacks, p.hosts.UnmetForMissingHelperBinary(
+				cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
 		}
 	}
 	images := lists.Filter(c.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && !d.Missing })

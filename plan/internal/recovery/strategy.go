@@ -269,7 +269,8 @@ func (p *Planner) reportRaftStateLeftSetAside() bool {
 			u.Reason = fmt.Sprintf("Recovery %s was interrupted after it had moved the swarm state of %s aside, "+
 				"and before it had made a new cluster.", id, n.Declared.Name)
 			u.Remedy = "The old state is still on the hosts: requeen status lists it. " +
-				"If you had used -restore, plan with the same -restore again to finish it. Otherwise: " + p.commandToRestoreNewestState()
+				"If you had used -restore, plan with the same -restore again to finish it. Otherwise: " +
+				p.commandToRestoreNewestState()
 		}
 		p.AddUnmetGoal(u)
 		return true

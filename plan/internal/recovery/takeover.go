@@ -52,8 +52,8 @@ func (p *clusterReplacement) warnSafetyCopyCannotBeSigned(n *cluster.Node, why s
 // seconds.
 const workerReconnectTimeout = 30 * time.Second
 
-// addWorkerReconnectWaitStep adds a step that waits for the workers which reconnect by themselves, because a manager keeps an address
-// that they know. Those workers are not changed, and their tasks keep running.
+// addWorkerReconnectWaitStep adds a step that waits for the workers which reconnect by themselves, because a manager
+// keeps an address that they know. Those workers are not changed, and their tasks keep running.
 func (p *clusterReplacement) addWorkerReconnectWaitStep() {
 	if !p.keepsAnyManagerAddress(p.managersWithUsableLogs[0].Host.SwarmDir.Raft.Members) {
 		return
@@ -78,8 +78,9 @@ func (p *clusterReplacement) addWorkerReconnectWaitStep() {
 	}
 }
 
-// planJoinTokenRotationIfNeeded adds a step that rotates the join tokens. By default it does so only after a restore, which brings
-// back tokens that may have been revoked since (safety rule 14). recovery.rotate_join_tokens overrides the default.
+// planJoinTokenRotationIfNeeded adds a step that rotates the join tokens. By default it does so only after a restore,
+// which brings back tokens that may have been revoked since (safety rule 14). recovery.rotate_join_tokens overrides the
+// default.
 func (p *clusterReplacement) planJoinTokenRotationIfNeeded() {
 	want := p.Plan.Recovery.Rung == document.RungRestore
 	if asked := cluster.RecoveryRules(p.Cluster.Declared).RotateJoinTokens; asked != nil {
@@ -207,8 +208,8 @@ func (p *clusterReplacement) describeClusterInit(target *cluster.Node) string {
 		"If one answers, the recovery stops", words.List(names), words.Plural(len(names), "is", "are"))
 }
 
-// addStepsFencingOtherManagers adds the steps that stop every reachable manager except the target, and set its old state aside. The
-// leader is stopped last.
+// addStepsFencingOtherManagers adds the steps that stop every reachable manager except the target, and set its old
+// state aside. The leader is stopped last.
 func (p *clusterReplacement) addStepsFencingOtherManagers() {
 	list := p.Cluster.Membership.Managers()
 	sort.SliceStable(list, func(i, j int) bool {
@@ -235,8 +236,8 @@ func (p *clusterReplacement) addStepsFencingOtherManagers() {
 	}
 }
 
-// addStepsJoiningFencedManagers adds the steps that join the fenced managers to the new cluster, and replace the old node entries of
-// those that get a new ID.
+// addStepsJoiningFencedManagers adds the steps that join the fenced managers to the new cluster, and replace the old
+// node entries of those that get a new ID.
 func (p *clusterReplacement) addStepsJoiningFencedManagers() {
 	target, survivors := p.newLeader, p.managersWithUsableLogs
 	for _, n := range p.fencedManagers {
@@ -268,7 +269,8 @@ func (p *clusterReplacement) reportUnreachableManagers() {
 // manager. It is used when the old swarm's log replication had stalled, because the new cluster could stall in the same
 // way if the manager joined.
 func (p *clusterReplacement) leaveManagerOutOfSwarm(n, target *cluster.Node) {
-	p.addRecoveryStep(n, document.Start, document.Safe, hosts.StartDockerTimeout, "Starts %s's engine, in no swarm", n.Declared.Name)
+	p.addRecoveryStep(n, document.Start, document.Safe, hosts.StartDockerTimeout,
+		"Starts %s's engine, in no swarm", n.Declared.Name)
 	p.AddUnmetGoal(cluster.Unmet{Code: diag.ManagerGone, About: goalManager(n), Node: n.Declared.Name,
 		Reason: fmt.Sprintf("%s stays out of the swarm, so that the new cluster does not stall, too.", n.Declared.Name),
 		Remedy: fmt.Sprintf("Fix the network connection between %s and %s. The next plan joins it.",
@@ -337,8 +339,9 @@ func (p *clusterReplacement) reportMissingManager(n *cluster.Node) {
 			n.Declared.Name)})
 }
 
-// rejoinWorkersUnableToReconnect adds the steps that rejoin the workers which can't reconnect to the new cluster by themselves. A worker
-// only contacts the addresses of the old managers, so it needs help if none of those is a manager again.
+// rejoinWorkersUnableToReconnect adds the steps that rejoin the workers which can't reconnect to the new cluster by
+// themselves. A worker only contacts the addresses of the old managers, so it needs help if none of those is a manager
+// again.
 //
 // A worker with another root CA than the cluster's trusts none of its managers, whatever their addresses (safety rule
 // 13). A worker that the restored swarm does not list is rejected (safety rule 12).
@@ -409,9 +412,9 @@ func (p *clusterReplacement) keepsAnyManagerAddress(members []state.Member) bool
 	})
 }
 
-// planUnlockKeyRotationIfNeeded adds a step that rotates the unlock key of an auto-locked swarm. By default it does so only after a
-// restore, which brings back a key that others may have learned since (safety rule 14). recovery.rotate_unlock_key
-// overrides the default.
+// planUnlockKeyRotationIfNeeded adds a step that rotates the unlock key of an auto-locked swarm. By default it does so
+// only after a restore, which brings back a key that others may have learned since (safety rule 14).
+// recovery.rotate_unlock_key overrides the default.
 //
 // Only the engine can generate a key, and a key that nobody saved would lock out every manager for good. So if the new
 // key can't be saved anywhere, planUnlockKeyRotationIfNeeded adds a warning instead.

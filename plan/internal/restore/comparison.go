@@ -76,8 +76,11 @@ func (p *comparisonPlanner) planComparisonOfRequested(r data.Restore, objects []
 	}
 	p.addRunningContainersToComparison(r.From, containers...)
 	p.Data.WarnOfDatabasesNotInBackup(r.From.Backup, func(name string) bool {
-		isMade := selection.FindObjectByPartName(objects, "service."+name) != nil && p.Cluster.Workloads.ServiceByName(name) == nil ||
-			slices.ContainsFunc(r.Containers, func(c data.Container) bool { return c.BackupRecord.Name == name && !c.OriginalExistsOnNode() })
+		isMade := selection.FindObjectByPartName(objects, "service."+name) != nil &&
+			p.Cluster.Workloads.ServiceByName(name) == nil ||
+			slices.ContainsFunc(r.Containers, func(c data.Container) bool {
+				return c.BackupRecord.Name == name && !c.OriginalExistsOnNode()
+			})
 		return isMade || p.FlagsSelectApplication(p.Cluster.Workloads.ApplicationOf(name))
 	})
 	for _, held := range r.From.Backup.Data {
@@ -124,7 +127,8 @@ func (p *comparisonPlanner) unrestoredMounts(
 	if v := n.Host.Storage.Volume(place.Volume); isWanted && isPlainLocalVolume(v) {
 		m := document.KeptMount{Source: held.ID(), Node: place.Node, Path: v.Mountpoint, Optional: !isMounted}
 		isSameHost := held.Machine == state.MachineMark(n.Host.MachineID)
-		knowsCreation := state.IsNewerEngineMajorMinor(n.Host.Engine.Version, "23.0") // Older engines report the last change instead.
+		// Older engines report the last change instead.
+		knowsCreation := state.IsNewerEngineMajorMinor(n.Host.Engine.Version, "23.0")
 		wasRestoredSince := slices.ContainsFunc(n.RestoresOf(held.ID()), func(o state.HostRestore) bool {
 			return o.ID >= held.TakenAt.Format(state.IDTime)
 		})

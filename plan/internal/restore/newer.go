@@ -77,7 +77,8 @@ func (p *Planner) chooseNewerPartialBackups(
 			if slices.Contains(chosen, name) {
 				continue
 			}
-			why := cmp.Or(p.finder.DecryptionProblem(n.Candidate), p.whyApplicationBackupIsWorse(name, n.Backup, base.Backup, services))
+			why := cmp.Or(p.finder.DecryptionProblem(n.Candidate),
+				p.whyApplicationBackupIsWorse(name, n.Backup, base.Backup, services))
 			if why == "" {
 				why = obstacle(newerPartialBackup{n.Candidate, []string{name}})
 			}
@@ -106,7 +107,9 @@ func (p *Planner) chooseNewerPartialBackups(
 
 // applicationsUsingSource returns the applications in a backup that use one of its sources. A manifest names the users
 // only of an automatically found source, so the users of other sources are looked up in services.
-func (p *sharedPlannerState) applicationsUsingSource(b *state.Backup, held state.BackupData, services []state.Application) []string {
+func (p *sharedPlannerState) applicationsUsingSource(
+	b *state.Backup, held state.BackupData, services []state.Application,
+) []string {
 	names := append([]string{held.Application}, held.OtherApplications...)
 	place, _ := p.Cluster.Locator.CurrentLocationOf(b, held)
 	for i := range services {

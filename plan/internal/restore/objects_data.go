@@ -148,8 +148,8 @@ func (b objectData) containerIDsOfUnknownExistence() (ids []string) {
 	return ids
 }
 
-// buildNamedOrMissingRestore returns the restore of the data and containers that are named or missing, and of the images that nodes
-// lack. u is set if the restore is impossible.
+// buildNamedOrMissingRestore returns the restore of the data and containers that are named or missing, and of the
+// images that nodes lack. u is set if the restore is impossible.
 func (b objectData) buildNamedOrMissingRestore() (r data.Restore, u *cluster.Unmet) {
 	r = data.Restore{
 		ID:                   b.Data.NewRestoreID(b.from),
@@ -192,7 +192,8 @@ func (b objectData) buildNamedOrMissingRestore() (r data.Restore, u *cluster.Unm
 	if u = b.chooseAndPinServiceImages(); u != nil {
 		return r, u
 	}
-	r.Images = append(b.images.LoadsForMissingImages(b.from.Backup, b.to, b.FlagsSelectPart, true), b.loadsForImplicitlyNeededImages()...)
+	r.Images = append(b.images.LoadsForMissingImages(b.from.Backup, b.to, b.FlagsSelectPart, true),
+		b.loadsForImplicitlyNeededImages()...)
 	b.refuseIfDataNodeInactive(r)
 	b.refuseIfDataNodeLost(r)
 	b.lacks, u = b.Data.Containers.AddContainersToRestore(&r, func(c data.Container) bool {
@@ -213,8 +214,8 @@ func sortKeyOneIfOnlyMissing(d data.RestoredSource) int {
 	return 0
 }
 
-// loadsForImplicitlyNeededImages returns the loads of the images that -only does not name, but that a restored service needs or that
-// -only=missing finds missing.
+// loadsForImplicitlyNeededImages returns the loads of the images that -only does not name, but that a restored service
+// needs or that -only=missing finds missing.
 func (b objectData) loadsForImplicitlyNeededImages() (list []data.ImageLoad) {
 	unnamed := func(id string) bool { return !b.FlagsSelectPart(id) && !state.AnyPatternMatchesID(b.In.Exclude, id) }
 	services := b.createdOrUpdatedServices()
@@ -222,8 +223,9 @@ func (b objectData) loadsForImplicitlyNeededImages() (list []data.ImageLoad) {
 		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool {
 			return a.Image == load.Source.Image.Reference
 		})
-		isGone := len(load.WaitingServices) > 0 || b.Cluster.Locator.PresenceOnHosts(b.from.Backup, load.Source) == state.Absent &&
-			!b.isUsedOnlyByExcludedServices(load.Source.Image)
+		isGone := len(load.WaitingServices) > 0 ||
+			b.Cluster.Locator.PresenceOnHosts(b.from.Backup, load.Source) == state.Absent &&
+				!b.isUsedOnlyByExcludedServices(load.Source.Image)
 		load.OnlyIfMissing = true
 		if isNeeded || isGone && slices.Contains(b.In.Only, selection.SelectAllMissingParts) {
 			list = append(list, load)
@@ -273,8 +275,8 @@ func (b objectData) mustLoadDump(held state.BackupData, isRestored func(id strin
 	return false
 }
 
-// chooseAndPinServiceImages decides which images the restored services run, and adds pinned images to their updates. It returns an
-// unmet goal if a required image is no longer available.
+// chooseAndPinServiceImages decides which images the restored services run, and adds pinned images to their updates. It
+// returns an unmet goal if a required image is no longer available.
 func (b objectData) chooseAndPinServiceImages() *cluster.Unmet {
 	specs := lists.Map(slices.Concat(b.made, b.updated), func(o objectMade) state.Spec { return o.Spec })
 	specs = append(specs,
@@ -291,7 +293,8 @@ func (b objectData) chooseAndPinServiceImages() *cluster.Unmet {
 	}
 	b.images.PlanServiceImages(b.from, b.to, names, required)
 	for _, s := range specs {
-		if pin, now := b.Plan.ImageOf(s.Name).Pin, selection.FindObjectByPartName(b.parts.Live, s.Part()); pin != "" && now != nil {
+		if pin, now := b.Plan.ImageOf(s.Name).Pin,
+			selection.FindObjectByPartName(b.parts.Live, s.Part()); pin != "" && now != nil {
 			b.pinImageInUpdate(s, *now, pin)
 		}
 	}

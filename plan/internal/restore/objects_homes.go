@@ -50,7 +50,9 @@ func (b *objectsBack) nodesWithMatchingData(
 		if !data.ServiceMountsAsData(a, d) || !counts(held) {
 			continue
 		}
-		if at := slices.IndexFunc(restored, func(d data.RestoredSource) bool { return d.BackupRecord.ID() == held.ID() }); at >= 0 {
+		if at := slices.IndexFunc(restored, func(d data.RestoredSource) bool {
+			return d.BackupRecord.ID() == held.ID()
+		}); at >= 0 {
 			nodes = lists.AppendIfAbsent(nodes, restored[at].Node)
 		} else if !exists && !b.isSourceExcludedAndUnusable(a, held) {
 			nodes = lists.AppendIfAbsent(nodes, b.nodesWithSource(a, held)...)
@@ -90,9 +92,9 @@ func (b *objectsBack) isSourceExcludedAndUnusable(a *state.Application, held sta
 	return state.AnyPatternMatchesID(b.In.Exclude, held.ID()) && !slices.ContainsFunc(b.nodesWithSource(a, held), mayStart)
 }
 
-// temporaryConstraintNodeID returns the ID of the node to which a restored service is temporarily constrained until it runs: the only
-// node that has or gets the service's data. It returns "" if the swarm may choose. A service that is not expected to
-// run gets no constraint, because the constraint would never be removed.
+// temporaryConstraintNodeID returns the ID of the node to which a restored service is temporarily constrained until it
+// runs: the only node that has or gets the service's data. It returns "" if the swarm may choose. A service that is not
+// expected to run gets no constraint, because the constraint would never be removed.
 func (b *objectsBack) temporaryConstraintNodeID(o objectMade, restored []data.RestoredSource) string {
 	a := serviceFromSpec(o.Spec)
 	live := b.Cluster.Workloads.ServiceByName(o.Name)
@@ -351,7 +353,8 @@ func nodesSourceMovedTo(c *cluster.Cluster, b *state.Backup, held state.BackupDa
 	if !place.IsDiscovered || held.Shared || b.HoldsPerNode(held) {
 		return nil
 	}
-	return lists.Filter(lists.Map(c.Homes.NodeNamesWithCurrentData(b, held, place), c.Membership.Node), func(n *cluster.Node) bool {
-		return n != nil && n.Declared.Name != place.Node && n.PresenceOf(place, held) != state.Absent
-	})
+	return lists.Filter(lists.Map(c.Homes.NodeNamesWithCurrentData(b, held, place), c.Membership.Node),
+		func(n *cluster.Node) bool {
+			return n != nil && n.Declared.Name != place.Node && n.PresenceOf(place, held) != state.Absent
+		})
 }

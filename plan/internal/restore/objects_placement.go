@@ -16,8 +16,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// knownNodeLocalVolumesOf returns the volumes that a service mounts and that the configuration declares or the backup lists. It omits
-// found volumes that are shared, or of which several nodes have a copy.
+// knownNodeLocalVolumesOf returns the volumes that a service mounts and that the configuration declares or the backup
+// lists. It omits found volumes that are shared, or of which several nodes have a copy.
 func (b *objectsBack) knownNodeLocalVolumesOf(s state.Spec) (list []*cluster.Source) {
 	list = lists.Filter(b.Cluster.Sources.All, func(d *cluster.Source) bool { return !d.IsDiscovered })
 	a := serviceFromSpec(s)

@@ -209,7 +209,8 @@ func (b objectWriter) addDeploymentPanelUserTasks(r data.Restore) {
 			if releases = lists.Filter(releases, func(text string) bool { return text != "" }); len(releases) > 0 {
 				instruction += ": " + strings.Join(releases, "; ")
 			}
-			b.addRequiredPanelTask(panelRecordNotRestoredMessage(panel, kept)+panel.ActionThatUndoesRollback+" undoes the rollback.",
+			b.addRequiredPanelTask(panelRecordNotRestoredMessage(panel, kept)+
+				panel.ActionThatUndoesRollback+" undoes the rollback.",
 				instruction+".")
 		}
 		if len(deleted) > 0 && !restoresRecord {
@@ -262,7 +263,9 @@ func panelRecordSideEffectsMessage(panel panels.DeploymentPanel) string {
 
 // restorePanelRecordRemedy returns the instruction and the commands for restoring a panel's record of its applications. owner
 // is the application that stores the record.
-func (b objectWriter) restorePanelRecordRemedy(panel panels.DeploymentPanel, owner string) (instruction string, commands []string) {
+func (b objectWriter) restorePanelRecordRemedy(
+	panel panels.DeploymentPanel, owner string,
+) (instruction string, commands []string) {
 	commands = b.restoreFileCommands(panel.ApplicationRecordPath)
 	if panel.ApplicationRecordPath == "" && slices.Contains(latest.ApplicationsInBackup(b.parts, b.from.Backup), owner) {
 		commands = []string{"requeen apply -restore=" + b.parts.Backup + " -only=" + selection.ApplicationPrefix + owner}

@@ -101,7 +101,8 @@ func (p *Planner) addTaskIfCredentialsDiffer(from document.BackupAt, name, conta
 // from the backup.
 func describeChangedCredentials(parts *state.Parts, service, container string) (names []string) {
 	paths := parts.ContainerChanges[container]
-	was, is := selection.FindObjectByPartName(parts.Held, "service."+service), selection.FindObjectByPartName(parts.Live, "service."+service)
+	was, is := selection.FindObjectByPartName(parts.Held, "service."+service),
+		selection.FindObjectByPartName(parts.Live, "service."+service)
 	if was != nil && is != nil {
 		paths = specdiff.DifferingFieldPaths(*was, *is)
 		for _, part := range lists.SortedUnique(slices.Concat(was.Needs, is.Needs)) {

@@ -172,8 +172,8 @@ func (p *Planner) postponeApplicationBackups() {
 	}
 }
 
-// PlanEndOfInterruptedRecovery plans the last steps of an interrupted recovery whose nodes are back. The steps point the services'
-// constraints to the successors of lost nodes, and wait for the services.
+// PlanEndOfInterruptedRecovery plans the last steps of an interrupted recovery whose nodes are back. The steps point
+// the services' constraints to the successors of lost nodes, and wait for the services.
 func (p *Planner) PlanEndOfInterruptedRecovery() {
 	from, through := p.UnfinishedRecoveryBackup(), p.Cluster.Quorum.PreferredManager()
 	if from == nil || through == nil {
@@ -202,7 +202,8 @@ func (p *Planner) PlanEndOfInterruptedRecovery() {
 	if last := len(p.Plan.Steps) - 1; continues && p.Plan.Steps[last].Await != nil { // One wait step serves both.
 		r.ExtraWorkloadsToAwait, p.Plan.Steps = *p.Plan.Steps[last].Await, p.Plan.Steps[:last]
 	}
-	r.ExtraWorkloadsToAwait.All, r.ExtraWorkloadsToAwait.Services, r.ExtraWorkloadsToAwait.Volumes = true, nil, p.locationsOfTaskVolumes(r)
+	r.ExtraWorkloadsToAwait.All, r.ExtraWorkloadsToAwait.Services, r.ExtraWorkloadsToAwait.Volumes = true,
+		nil, p.locationsOfTaskVolumes(r)
 	r.ExtraWorkloadsToAwait.SlowToRestart = delayed
 	p.Data.AddWaitStep(r)
 	s := &p.Plan.Steps[len(p.Plan.Steps)-1]

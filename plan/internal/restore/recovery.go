@@ -122,7 +122,9 @@ func (p *Planner) PlanWaitAfterManagersStart(through *cluster.Node, store *state
 	if p.backsUpOnlySwarmState() || store != nil && len(store.Applications) == 0 {
 		return
 	}
-	p.Data.AddWaitStep(data.Restore{Purpose: data.PurposeRecovery, Manager: through, ExtraWorkloadsToAwait: document.ServiceWait{All: true}})
+	p.Data.AddWaitStep(data.Restore{
+		Purpose: data.PurposeRecovery, Manager: through, ExtraWorkloadsToAwait: document.ServiceWait{All: true},
+	})
 }
 
 // addApplicationRecoverySteps adds the steps and warnings that recover the applications once the new cluster exists.

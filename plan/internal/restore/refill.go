@@ -18,8 +18,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// ReplacementHostRestorer plans a refill: the restore of lost nodes' data to the empty hosts that replace them in a running swarm.
-// Package shape places its steps before and after the steps that join those hosts.
+// ReplacementHostRestorer plans a refill: the restore of lost nodes' data to the empty hosts that replace them in a
+// running swarm. Package shape places its steps before and after the steps that join those hosts.
 type ReplacementHostRestorer struct {
 	*sharedPlannerState
 	planner *Planner
@@ -165,7 +165,9 @@ func (p *ReplacementHostRestorer) targetAfterJoin(b *state.Backup, hosts []*clus
 			Role:     n.Declared.Role,
 			Labels:   p.Cluster.Drift.WantedLabels(n),
 		}
-		d.ActiveNodes = append(d.ActiveNodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: n.Declared.Labels != nil})
+		d.ActiveNodes = append(d.ActiveNodes, data.TargetNode{
+			SwarmNode: entry, Declared: n, LabelsKnown: n.Declared.Labels != nil,
+		})
 	}
 	for _, f := range p.Cluster.Membership.BackupNodesWithSuccessors(b, nil) {
 		old := p.Cluster.Membership.SwarmEntryByID(f.NodeID)
@@ -203,8 +205,8 @@ func (p *ReplacementHostRestorer) withBestCopies(newest *lineage.Candidate) *lin
 	return &lineage.Candidate{Backup: &b, Repository: newest.Repository}
 }
 
-// choosePartsJoiningHostsLack chooses the parts of a backup that the joining hosts lack, and stores them in p.choice. It returns an
-// unmet goal if they can't be restored.
+// choosePartsJoiningHostsLack chooses the parts of a backup that the joining hosts lack, and stores them in p.choice.
+// It returns an unmet goal if they can't be restored.
 func (p *ReplacementHostRestorer) choosePartsJoiningHostsLack(c *lineage.Candidate, to *data.TargetSwarm) *cluster.Unmet {
 	b, f := c.Backup, &p.choice
 	list, u := p.places.ResolveAllSourcesOrRefuse(c, func(id string) bool {
@@ -280,7 +282,9 @@ func (p *ReplacementHostRestorer) choosePartsJoiningHostsLack(c *lineage.Candida
 
 // joiningHostNeedsImage reports whether n is a joining host that needs an image: either its predecessor had the image, or a
 // service that uses the image has to run on n. On any other node, the image would let a service start without its data.
-func (p *ReplacementHostRestorer) joiningHostNeedsImage(to *data.TargetSwarm, n *cluster.Node, b *state.Backup, held state.BackupData) bool {
+func (p *ReplacementHostRestorer) joiningHostNeedsImage(
+	to *data.TargetSwarm, n *cluster.Node, b *state.Backup, held state.BackupData,
+) bool {
 	// No other node gets such a task, or its image, before the restart delay is over.
 	waitsThere := func(t state.PlannedTask) bool {
 		former := lists.Find(b.Nodes, func(o state.BackupNode) bool { return o.NodeID == t.NodeID })
@@ -431,7 +435,9 @@ func (p *ReplacementHostRestorer) crashesOnWorkingNode(a *state.Application) boo
 // restoreProvidesForService reports whether a restore provides something that a service needs: data, an image or an
 // adapted constraint.
 func restoreProvidesForService(r data.Restore, a *state.Application) bool {
-	return slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool { return data.ServiceMountsSource(a, &d.Destination) }) ||
+	return slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool {
+		return data.ServiceMountsSource(a, &d.Destination)
+	}) ||
 		slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return slices.Contains(l.WaitingServices, a.Name) }) ||
 		data.DescribeAdaptation(a, r.Target, nil) != ""
 }
@@ -445,7 +451,8 @@ func (p *ReplacementHostRestorer) chooseDumpsToLoad(
 	for _, held := range c.Backup.Data {
 		wasThere := held.Dump != nil && p.isNodeDownOrRemoved(held.NodeID) &&
 			slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID))
-		if !wasThere || !p.mayRestoreDumpOrContainer(held.ID()) || p.places.SkipsSourceAlthoughWanted(c.Backup, held, p.FlagsSelectPart) {
+		if !wasThere || !p.mayRestoreDumpOrContainer(held.ID()) ||
+			p.places.SkipsSourceAlthoughWanted(c.Backup, held, p.FlagsSelectPart) {
 			continue
 		}
 		from, server := p.places.LendingBackupByID(c, held.Earlier), p.Cluster.Workloads.ServiceByName(held.Dump.Service)

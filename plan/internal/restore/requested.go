@@ -65,7 +65,9 @@ func (p *Planner) planRequestedDataRestore() {
 		return
 	}
 	c, unread := p.DerivedSources.withMissingSubpaths(c, nil)
-	list, u := p.places.ResolveAllSourcesOrRefuse(c, func(id string) bool { return p.FlagsSelectPart(id) || isSubpathSource(c.Backup, id) })
+	list, u := p.places.ResolveAllSourcesOrRefuse(c, func(id string) bool {
+		return p.FlagsSelectPart(id) || isSubpathSource(c.Backup, id)
+	})
 	if u = cmp.Or(unread, u); u != nil {
 		p.AddUnmetGoal(p.finder.WithAlternativeBackupRemedy(*u, c.Backup))
 		return
@@ -116,7 +118,9 @@ func (p *Planner) planRequestedDataRestore() {
 		})
 	case len(r.Sources)+len(r.Images)+len(r.Containers) > 0:
 		p.Data.AddRestoreSteps(r)
-	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool { return p.FlagsSelectPartExplicitly(c.ID()) }):
+	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool {
+		return p.FlagsSelectPartExplicitly(c.ID())
+	}):
 		p.NothingToDoSummary = "the containers already match backup " + c.Backup.ID
 	default:
 		p.NothingToDoSummary = "no node is missing an image of backup " + c.Backup.ID
@@ -236,7 +240,8 @@ func (p *Planner) planRequestedParts() {
 	if !withData && p.In.Restore == "latest" {
 		p.finder.WarnOfOtherBranch(from.Backup, p.finder.OtherBranchNote())
 	}
-	b := &objectsBack{sharedPlannerState: p.sharedPlannerState, parts: parts, from: from, to: p.places.RunningSwarmAsTarget(from.Backup),
+	b := &objectsBack{sharedPlannerState: p.sharedPlannerState, parts: parts,
+		from: from, to: p.places.RunningSwarmAsTarget(from.Backup),
 		goal: goal, through: through, withData: withData}
 	if u := b.dataChoice().addMissingSubpaths(); u != nil {
 		p.AddUnmetGoal(*u)

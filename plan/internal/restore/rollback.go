@@ -47,7 +47,8 @@ func (p *Planner) planRollback(goal cluster.Goal, through *cluster.Node) {
 	}
 	from := p.search.CandidateOf(parts)
 	b := &rollback{unexpandedOnlySelectors: p.In.Only, unexpandedExcludeSelectors: p.In.Exclude,
-		objectsBack: &objectsBack{sharedPlannerState: p.sharedPlannerState, parts: parts, from: from, to: p.places.RunningSwarmAsTarget(from.Backup),
+		objectsBack: &objectsBack{sharedPlannerState: p.sharedPlannerState,
+			parts: parts, from: from, to: p.places.RunningSwarmAsTarget(from.Backup),
 			goal: goal, through: through, withData: true}}
 	if u := p.search.CheckApplicationsInBackup(goal, parts, from.Backup); u != nil {
 		p.AddUnmetGoal(*u)
@@ -125,7 +126,8 @@ func (b *rollback) takeOverInterruptedRollback(r *data.Restore) {
 		switch isOnlyOwn := lists.Count(users, isOwn) == len(users); {
 		case !isTaken && !hasOwn:
 		case pending.Rollback != nil &&
-			(isOnlyOwn || slices.Equal(pending.Rollback.Parts, selection.OnlyAndExcludeFlags(b.unexpandedOnlySelectors, b.unexpandedExcludeSelectors))):
+			(isOnlyOwn || slices.Equal(pending.Rollback.Parts,
+				selection.OnlyAndExcludeFlags(b.unexpandedOnlySelectors, b.unexpandedExcludeSelectors))):
 			r.SupersededRestoreIDs = lists.AppendIfAbsent(r.SupersededRestoreIDs, pending.ID)
 			r.ServicesKeptStopped = lists.AppendIfAbsent(r.ServicesKeptStopped, pending.Waiting...)
 			b.interruptedRollback = pending.Rollback
@@ -187,7 +189,8 @@ func (b *rollback) recordRollbackInPlan(r data.Restore) {
 	default:
 		d.BackupBlock = block.Name
 		if block.Applications != nil &&
-			!slices.ContainsFunc(b.unexpandedOnlySelectors, func(part string) bool { return b.quickBackupMayLack(part, undone) }) {
+			!slices.ContainsFunc(b.unexpandedOnlySelectors,
+				func(part string) bool { return b.quickBackupMayLack(part, undone) }) {
 			d.BackupOnly = undone
 		}
 	}
@@ -219,7 +222,8 @@ func (b *rollback) quickBackupMayLack(part string, applications []string) bool {
 // plan.
 func (b *rollback) planSteps(r data.Restore) {
 	if r.HasSourcesImagesOrContainers() || len(r.SupersededRestoreIDs) > 0 {
-		r.ServicesKeptStopped, r.ContainerIDsToStop = append(r.ServicesKeptStopped, b.servicesToStop()...), b.runningOrRestartableContainerIDs()
+		r.ServicesKeptStopped, r.ContainerIDsToStop = append(r.ServicesKeptStopped, b.servicesToStop()...),
+			b.runningOrRestartableContainerIDs()
 	}
 	// Updated services are always stopped first. Otherwise a task of the current release could be mistaken for the
 	// restored one, or the swarm could roll back to the current release.

@@ -107,7 +107,8 @@ func (b *rollback) refuseIncompleteRollback() {
 				return true
 			}
 			return held.Kind == d.Kind &&
-				slices.Contains([]string{state.UnescapeSourceNameWithoutNode(d.Name), d.Volume, d.Path}, state.UnescapeSourceNameWithoutNode(held.Name))
+				slices.Contains([]string{state.UnescapeSourceNameWithoutNode(d.Name), d.Volume, d.Path},
+					state.UnescapeSourceNameWithoutNode(held.Name))
 		})
 		if isMounted && !isListed && !d.Durability.IsDisposable() && !state.AnyPatternMatchesID(b.In.Exclude, d.ID()) {
 			ids = lists.AppendIfAbsent(ids, d.ID())
@@ -130,14 +131,16 @@ func (b *objectsBack) unrestoredDataIDs(r data.Restore, isSelected func(applicat
 			isInside := d.Destination.Path != "" && state.IsPathWithin(s.VolumePathOrImageReference, d.Destination.Path) &&
 				b.from.Backup.Source(s.ID()) == nil
 			isDivided := d.BackupRecord.Inside != nil && s.Kind == state.DataVolume && d.BackupRecord.Inside.OuterID() == s.ID()
-			isWhereUsed := d.Destination.Node == s.ReadFromNodeName || s.IsOnNetworkShare && d.BackupRecord.Shared || s.IsOutdatedCopyOnOtherNode ||
+			isWhereUsed := d.Destination.Node == s.ReadFromNodeName ||
+				s.IsOnNetworkShare && d.BackupRecord.Shared || s.IsOutdatedCopyOnOtherNode ||
 				d.Node == b.Cluster.Homes.OnlyMisplacedNode(s.ID())
 			return isWhereUsed && (isInside || isDivided || d.BackupRecord.ID() == s.ID() ||
 				slices.Contains([]string{d.Destination.Volume, d.Destination.Path}, s.VolumePathOrImageReference))
 		})
 		held := b.from.Backup.Source(s.ID())
 		// Without a restore step, or with -skip-backup, no backup saves the files that were written there since.
-		startsEmpty := held != nil && b.places.IsEmptyAnonymousVolume(*held) && r.HasSourcesImagesOrContainers() && !b.In.SkipBackup
+		startsEmpty := held != nil && b.places.IsEmptyAnonymousVolume(*held) &&
+			r.HasSourcesImagesOrContainers() && !b.In.SkipBackup
 		if s.Kind == state.DataImage || isBrought || startsEmpty {
 			continue
 		}

@@ -23,9 +23,10 @@ import (
 
 // subpathSelection selects the paths inside shared directories that are restored as sources of their own.
 type subpathSelection struct {
-	namedPaths                      []string // namedPaths lists paths by their names in -only.
-	rolledBackApplications          []string // rolledBackApplications lists the applications of which all paths are restored.
-	applicationsGettingMissingPaths []string // applicationsGettingMissingPaths lists the applications of which only the missing paths are restored.
+	namedPaths             []string // namedPaths lists paths by their names in -only.
+	rolledBackApplications []string // rolledBackApplications lists the applications of which all paths are restored.
+	// applicationsGettingMissingPaths lists the applications of which only the missing paths are restored.
+	applicationsGettingMissingPaths []string
 	// isRestoredWhole reports whether a directory is restored as a whole. It may be nil.
 	isRestoredWhole func(outer state.BackupData) bool
 }
@@ -48,7 +49,8 @@ func (p *SourceDeriver) withSubpathSources(
 		place, isPlaced := p.Cluster.Locator.CurrentLocationOf(c.Backup, outer)
 		outer.Path = cmp.Or(place.Path, p.multiApplicationVolumeMountpoint(outer, place))
 		isVolume := outer.Kind == state.DataVolume && outer.Path != ""
-		isDecided := state.AnyPatternMatchesID(choice.namedPaths, outer.ID()) || state.AnyPatternMatchesID(p.In.Exclude, outer.ID())
+		isDecided := state.AnyPatternMatchesID(choice.namedPaths, outer.ID()) ||
+			state.AnyPatternMatchesID(p.In.Exclude, outer.ID())
 		if !isPlaced || isDecided {
 			continue
 		}
@@ -66,7 +68,8 @@ func (p *SourceDeriver) withSubpathSources(
 			continue
 		}
 		if len(named) == 0 &&
-			!applications.MayOwnPathIn(outer, slices.Concat(choice.rolledBackApplications, choice.applicationsGettingMissingPaths)) {
+			!applications.MayOwnPathIn(outer,
+				slices.Concat(choice.rolledBackApplications, choice.applicationsGettingMissingPaths)) {
 			continue
 		}
 		parts := slices.Concat(named, lists.Map(choice.rolledBackApplications, func(name string) string {
@@ -104,8 +107,8 @@ func (p *SourceDeriver) withSubpathSources(
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}, divided, nil
 }
 
-// multiApplicationVolumeMountpoint returns the mountpoint of a plain local volume that several applications use. It returns "" for
-// any other source.
+// multiApplicationVolumeMountpoint returns the mountpoint of a plain local volume that several applications use. It
+// returns "" for any other source.
 func (p *SourceDeriver) multiApplicationVolumeMountpoint(held state.BackupData, place *cluster.Source) string {
 	n := p.Cluster.Membership.Node(place.Node)
 	if n == nil || n.Host.Storage == nil {
@@ -216,7 +219,8 @@ func (p *SourceDeriver) withMissingSubpaths(
 		func(s state.Spec) bool { return selection.IsService(s) && !selection.IsObjectExcluded(p.In.Exclude, s) }),
 		selection.ApplicationNameOf)
 	for _, held := range c.Backup.Containers {
-		isAskedFor := slices.Contains(p.In.Only, selection.SelectAllMissingParts) || state.AnyPatternMatchesID(p.In.Only, held.ID())
+		isAskedFor := slices.Contains(p.In.Only, selection.SelectAllMissingParts) ||
+			state.AnyPatternMatchesID(p.In.Only, held.ID())
 		if isAskedFor && !state.AnyPatternMatchesID(p.In.Exclude, held.ID()) &&
 			!state.AnyPatternMatchesID(p.In.Exclude, selection.ApplicationPrefix+held.Application) {
 			filled = append(filled, held.Application)

@@ -31,7 +31,8 @@ func PathsInside(parts []string, dir, node string) (paths []string) {
 // MaxPartsInMessage is the maximum number of a backup's parts that a message lists.
 const MaxPartsInMessage = 20
 
-// SelectablePartNames returns the names that -only accepts for the swarm, sources, databases and containers in a backup's manifest.
+// SelectablePartNames returns the names that -only accepts for the swarm, sources, databases and containers in a
+// backup's manifest.
 func SelectablePartNames(b *state.Backup) []string {
 	parts := []string{PartSwarm}
 	for _, d := range b.Data {
@@ -102,7 +103,9 @@ func SplitRename(part string) (pattern, as string) {
 
 // MatchesObject reports whether a pattern matches an object by the object's own name, its stack or its application.
 func MatchesObject(pattern string, s state.Spec) bool {
-	return slices.ContainsFunc(SelectorsOfSwarmObject(s), func(part string) bool { return state.AnyPatternMatchesID([]string{pattern}, part) })
+	return slices.ContainsFunc(SelectorsOfSwarmObject(s), func(part string) bool {
+		return state.AnyPatternMatchesID([]string{pattern}, part)
+	})
 }
 
 // IsObjectExcluded reports whether any pattern in exclude matches an object.
@@ -110,8 +113,8 @@ func IsObjectExcluded(exclude []string, s state.Spec) bool {
 	return slices.ContainsFunc(exclude, func(pattern string) bool { return MatchesObject(pattern, s) })
 }
 
-// LiveSecretNameByRequestedSecret returns the secrets of a backup that are requested, or that a requested service refers to. It maps
-// the name of each to the name of the live secret whose value it must be compared with.
+// LiveSecretNameByRequestedSecret returns the secrets of a backup that are requested, or that a requested service
+// refers to. It maps the name of each to the name of the live secret whose value it must be compared with.
 func LiveSecretNameByRequestedSecret(only, exclude []string, parts *state.Parts) map[string]string {
 	names := map[string]string{}
 	asked, _ := RequestedObjects(only, exclude, parts)

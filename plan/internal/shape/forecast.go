@@ -91,7 +91,8 @@ func (p *Planner) unavailableDataNodeRemedy(r forecast.Result) string {
 		return ""
 	case r.HomeNodes[0].WasLostBeforeChanges():
 		return p.lostDataRemedy(r)
-	case r.Outcome == document.Waits && canMoveViaTakesAttribute(r) && !slices.Contains(p.restraints.nodeNamesAwaitingMove, r.HomeNodes[0].Name):
+	case r.Outcome == document.Waits && canMoveViaTakesAttribute(r) &&
+		!slices.Contains(p.restraints.nodeNamesAwaitingMove, r.HomeNodes[0].Name):
 		text := fmt.Sprintf("To move it with its data instead, write takes = [%s] into another node's block.",
 			strings.Join(words.Quoted(r.NamesForTakesAttribute()), ", "))
 		if r.ConstrainedToNode != "" {
@@ -229,8 +230,8 @@ type dataNodeConstraintChange struct {
 	reason   string
 }
 
-// PrecautionsForReplanning returns the current restraints, plus any further ones that the plan's forecast shows to be needed. isNew is
-// true if there are further ones, in which case the plan has to be made again.
+// PrecautionsForReplanning returns the current restraints, plus any further ones that the plan's forecast shows to be
+// needed. isNew is true if there are further ones, in which case the plan has to be made again.
 func (p *Planner) PrecautionsForReplanning() (next NodeChangePrecautions, isNew bool) {
 	next = NodeChangePrecautions{constraintChangeByService: maps.Clone(p.restraints.constraintChangeByService),
 		nodeNamesAwaitingMove: slices.Clone(p.restraints.nodeNamesAwaitingMove)}
@@ -260,7 +261,8 @@ func (p *Planner) PrecautionsForReplanning() (next NodeChangePrecautions, isNew 
 			}
 		case r.IsCausedByChanges && p.hasDeclaredMove(r):
 			next.nodeNamesAwaitingMove = lists.AppendIfAbsent(next.nodeNamesAwaitingMove, r.HomeNodes[0].Name)
-		case canBeTied && (isParted || mayStrayLater || r.ConstrainedToNode != "" && !r.ConstrainedToNode.Is(&r.NodeWithAllData.SwarmNode)):
+		case canBeTied && (isParted || mayStrayLater || r.ConstrainedToNode != "" &&
+			!r.ConstrainedToNode.Is(&r.NodeWithAllData.SwarmNode)):
 			next.constraintChangeByService[r.Name] = dataNodeConstraintChange{r.NodeWithAllData.ConstraintValue(), fmt.Sprintf(
 				"Constrains %s to %s, so that it can't start on a node without %s. "+
 					"The constraint is removed once the service runs there again.",
@@ -310,7 +312,8 @@ func (p *Planner) isAllowedToStartWithoutData(r forecast.Result) bool {
 		return !r.HasDataToLose
 	}
 	homeName := r.HomeNodes[0].Name
-	return p.excludesAllSources(r.Data, homeName) || len(r.SourceIDsInBackup) > 0 && p.excludesAllSources(r.SourceIDsInBackup, homeName)
+	return p.excludesAllSources(r.Data, homeName) ||
+		len(r.SourceIDsInBackup) > 0 && p.excludesAllSources(r.SourceIDsInBackup, homeName)
 }
 
 // excludesAllSources reports whether -exclude names each of the source IDs, either alone or with the node as its suffix.
@@ -403,7 +406,8 @@ func (s *changePlanner) addServiceWaitStep() {
 	}
 	var names []string
 	for _, r := range forecast.NewObservedWorld(s.Cluster).SimulateSteps(s.Plan.Steps).AffectedServiceResults() {
-		isByShape := r.CausingStepID > 0 && s.Plan.Steps[r.CausingStepID-1].Shapes() && s.Plan.Steps[r.CausingStepID-1].Kind != document.Rebalance
+		isByShape := r.CausingStepID > 0 && s.Plan.Steps[r.CausingStepID-1].Shapes() &&
+			s.Plan.Steps[r.CausingStepID-1].Kind != document.Rebalance
 		keepsRunning := r.Service.Mode == state.ModeGlobal &&
 			slices.ContainsFunc(r.Before, func(name string) bool { return slices.Contains(r.After, name) })
 		isAwaited := slices.ContainsFunc(s.Plan.Steps, func(step document.Step) bool {

@@ -57,8 +57,8 @@ func NewMover(p *Planner, finder *latest.Finder, r *recovery.Planner, backups *b
 // timeouts.
 const cutOverStepTimeout = 12 * time.Hour
 
-// SelectMoveToCopyAhead returns and remembers the declared move whose data this run copies to the target nodes before the cut-over.
-// It returns nil if there is none.
+// SelectMoveToCopyAhead returns and remembers the declared move whose data this run copies to the target nodes before
+// the cut-over. It returns nil if there is none.
 func (p *Mover) SelectMoveToCopyAhead() *cluster.Move {
 	if p.In.Move.Ahead && !p.IsLimitedByTargetFlag() && p.In.Restore == "" && !p.In.NoLock {
 		p.moveToCopyAhead = p.Cluster.Moves.NextDeclaredMove()
@@ -84,7 +84,8 @@ func (p *Mover) AnnounceCopyAhead() {
 		describeMovedApplicationsOrNodes(&m.Move), to)
 	if !p.Cluster.Declared.Backup(m.Block).Incremental {
 		text = fmt.Sprintf("Then the same apply loads the images of %s on %s. "+
-			"Data is copied in advance only from a backup with incremental = true.", describeMovedApplicationsOrNodes(&m.Move), to)
+			"Data is copied in advance only from a backup with incremental = true.",
+			describeMovedApplicationsOrNodes(&m.Move), to)
 	}
 	p.Plan.Move = &document.Move{From: m.Origins(), To: m.Targets(), Ahead: text + " To move: requeen apply -cut-over"}
 }
@@ -167,8 +168,8 @@ func (p *Mover) PlanCutOver() {
 	}
 }
 
-// describeUnknownTakenApplications returns a sentence about the names in a takes attribute that match no application, or "" if all
-// names match.
+// describeUnknownTakenApplications returns a sentence about the names in a takes attribute that match no application,
+// or "" if all names match.
 func (p *Mover) describeUnknownTakenApplications() string {
 	known := p.Cluster.Sources.ApplicationNames()
 	for _, n := range p.Cluster.Declared.Nodes {
@@ -540,7 +541,8 @@ func (p *Mover) addUnmovedDataHazards(m *cluster.Move) {
 func (p *Mover) warnOfServiceChanges(m *cluster.Move) {
 	for _, s := range m.Services {
 		for _, target := range slices.Sorted(maps.Keys(s.Anonymous)) {
-			p.Plan.Hazards = append(p.Plan.Hazards, data.AnonymousVolumeReplacedHazard(state.ServiceVolume{Service: s.Name, Target: target}))
+			p.Plan.Hazards = append(p.Plan.Hazards,
+				data.AnonymousVolumeReplacedHazard(state.ServiceVolume{Service: s.Name, Target: target}))
 		}
 	}
 	for _, n := range m.Nodes {

@@ -127,7 +127,9 @@ func isSameMove(a, b *state.Move) bool {
 // applications are stopped, and removes their backup commands.
 func (s moveStagePlanner) limitToFinalBackupSources(n *cluster.Need, m *cluster.Move) {
 	if !m.Whole && len(m.AffectedApplications) > 0 {
-		n.ConvertToQuickBackup(lists.Map(m.AffectedApplications, func(name string) string { return selection.ApplicationPrefix + name }))
+		n.ConvertToQuickBackup(lists.Map(m.AffectedApplications, func(name string) string {
+			return selection.ApplicationPrefix + name
+		}))
 	}
 	var sources []*cluster.Source
 	for _, d := range s.Cluster.Sources.OfBlock(m.Block) {

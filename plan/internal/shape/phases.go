@@ -21,15 +21,15 @@ import (
 // Planner adds the steps that change a swarm's nodes and settings to a plan.
 type Planner struct {
 	*draft.Draft
-	// UnresolvedConfigDifferences lists the differences between the swarm and the configuration that the plan does not resolve. They are
-	// also the last elements of the plan's unmet goals.
+	// UnresolvedConfigDifferences lists the differences between the swarm and the configuration that the plan does not
+	// resolve. They are also the last elements of the plan's unmet goals.
 	UnresolvedConfigDifferences []cluster.Unmet
 
 	hosts      *hosts.Checks
 	restores   *restore.Planner
 	restraints NodeChangePrecautions
-	// hasComparedNodesAndSettings is set once PlanNodesAndSettings has run, which means that this plan compares the swarm's nodes and
-	// settings with the configuration.
+	// hasComparedNodesAndSettings is set once PlanNodesAndSettings has run, which means that this plan compares the
+	// swarm's nodes and settings with the configuration.
 	hasComparedNodesAndSettings bool
 	// serviceForecasts holds the forecast for each service after the plan's steps.
 	serviceForecasts []forecast.Result
@@ -44,8 +44,8 @@ func NewPlanner(d *draft.Draft, checks *hosts.Checks, restores *restore.Planner,
 // RefusesNodeChanges reports whether the plan refuses all node changes, because they would make a service lose its data.
 func (p *Planner) RefusesNodeChanges() bool { return len(p.restraints.refusalsOfAllNodeChanges) > 0 }
 
-// ChooseRestoresForEmptyHosts determines which data has to be restored on empty hosts before they join. It does nothing if this plan
-// can't change nodes.
+// ChooseRestoresForEmptyHosts determines which data has to be restored on empty hosts before they join. It does nothing
+// if this plan can't change nodes.
 func (p *Planner) ChooseRestoresForEmptyHosts() {
 	if p.nodeChangeBlocker().Reason == "" {
 		p.restores.Refill.ChooseDataToRestore()
@@ -215,7 +215,9 @@ func (s *changePlanner) addStepOnNode(n *cluster.Node, step document.Step, forma
 
 // addStepChangingSwarmNode appends a step that changes the swarm's node entry m. n is the corresponding declared node, or nil if
 // no node block declares it.
-func (s *changePlanner) addStepChangingSwarmNode(m *state.SwarmNode, n *cluster.Node, step document.Step, format string, args ...any) {
+func (s *changePlanner) addStepChangingSwarmNode(
+	m *state.SwarmNode, n *cluster.Node, step document.Step, format string, args ...any,
+) {
 	step.Entry = m.ID
 	if step.Change != nil {
 		step.OldNode = oldValues(m, step.Change)

@@ -115,8 +115,8 @@ func (p *Planner) findJoiningSuccessor(r forecast.Result) *cluster.Node {
 	)
 }
 
-// dataLossRemedyWithoutBlocks returns the remedy for a service that would lose its data, when requeen can't suggest node blocks that
-// move the data along.
+// dataLossRemedyWithoutBlocks returns the remedy for a service that would lose its data, when requeen can't suggest
+// node blocks that move the data along.
 func (p *Planner) dataLossRemedyWithoutBlocks(r forecast.Result, home *forecast.Node) string {
 	switch {
 	case r.Remedy != "":
@@ -165,7 +165,8 @@ func (e *suggestedNodeBlockEdits) asUnmetGoalIfAny(how, then string) []cluster.U
 		return nil
 	}
 	remedy := slices.Concat([]string{how}, e.furtherInstructions, []string{then, proceedWithoutDataRemedy(e.affectedServices...)})
-	u := dataSeparationRefusal("keep the services with their data", strings.Join(e.solvedProblemMessages, " ")+" No node is changed.",
+	u := dataSeparationRefusal("keep the services with their data",
+		strings.Join(e.solvedProblemMessages, " ")+" No node is changed.",
 		strings.Join(strings.Fields(strings.Join(remedy, " ")), " "))
 	for _, b := range e.editedBlocks {
 		// This can't fail, because the values come from a validated configuration and from node labels, which are
@@ -254,8 +255,8 @@ func (e *suggestedNodeBlockEdits) findReplacementHost(r forecast.Result, old *fo
 	})
 }
 
-// suggestRedeclaringAndReplacing suggests that a running, undeclared node is declared again, and that the new host n is declared as
-// its replacement. It does nothing if n is nil.
+// suggestRedeclaringAndReplacing suggests that a running, undeclared node is declared again, and that the new host n is
+// declared as its replacement. It does nothing if n is nil.
 func (e *suggestedNodeBlockEdits) suggestRedeclaringAndReplacing(old *forecast.Node, n *cluster.Node) {
 	if n == nil {
 		return

@@ -117,7 +117,8 @@ func (s *Setup) Write(ctx context.Context, cfg *schema.Config) (Result, error) {
 		s.addForgeInstructionsAndWarning()
 	}
 	if len(s.result.WrittenPaths) > 0 {
-		s.addUserInstruction("commit the files to a branch, and open a pull request for %s: its comment shows the plan", s.workflow.Branch)
+		s.addUserInstruction("commit the files to a branch, and open a pull request for %s: its comment shows the plan",
+			s.workflow.Branch)
 	}
 	return s.result, nil
 }

@@ -67,7 +67,8 @@ func (s *Setup) addRunnerInstructions(cfg *schema.Config) {
 	}
 }
 
-// addForgeInstructionsAndWarning adds the instructions for the forge's settings, and sets the warning about who can reach the hosts.
+// addForgeInstructionsAndWarning adds the instructions for the forge's settings, and sets the warning about who can
+// reach the hosts.
 func (s *Setup) addForgeInstructionsAndWarning() {
 	secrets := "create these secrets in the repository's settings for Actions:"
 	forks := "A fork gets no secrets, but can edit the workflow to ask for the swarm's runner.\n"
@@ -81,8 +82,10 @@ func (s *Setup) addForgeInstructionsAndWarning() {
 			"Mask the others, except values of fewer than 8 characters, which GitLab can't mask:"
 		forks = "Never run a fork's pipeline in this project: it would get the variables and the runner."
 		s.addUserInstruction("create a daily pipeline schedule for %s, which checks for drift", s.workflow.Branch)
-		s.addUserInstruction("in the settings for CI/CD variables, allow pipeline variables for Maintainers: manual runs need them")
-		s.addUserInstruction("on GitLab.com's Free tier, which has no project access tokens, use a bot account's token as REQUEEN_CI_TOKEN")
+		s.addUserInstruction(
+			"in the settings for CI/CD variables, allow pipeline variables for Maintainers: manual runs need them")
+		s.addUserInstruction(
+			"on GitLab.com's Free tier, which has no project access tokens, use a bot account's token as REQUEEN_CI_TOKEN")
 		s.addUserInstruction("give your existing jobs rules that keep them out of merge request, schedule and web pipelines")
 	default:
 		forks += "Keep the repository private, and never approve a fork's run unless you trust its author with the hosts."

@@ -14,5 +14,6 @@ func (s *Store) ProbeSafety(ctx context.Context, key string, dirs ...string) sta
 	if err != nil || s.ProbeDeletionProtection == nil {
 		return state.Safety{Result: state.SafetyUnknown, Reason: "the bucket could not be probed", IsTransient: true}
 	}
-	return s.ProbeDeletionProtection(ctx, bucket, s.KeyPrefix+key, lists.Map(dirs, func(dir string) string { return s.KeyPrefix + dir }))
+	return s.ProbeDeletionProtection(ctx, bucket, s.KeyPrefix+key,
+		lists.Map(dirs, func(dir string) string { return s.KeyPrefix + dir }))
 }

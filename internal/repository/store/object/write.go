@@ -274,7 +274,8 @@ func limitMemoryForUpload(partSize int64) (done func()) {
 	}
 	more := partsInMemory * (partSize - MinPartSize)
 	runningUploads.more += more
-	debug.SetMemoryLimit(min(runningUploads.before, uploadSoftMemoryLimitBytes*int64(max(1, runningUploads.uploads-1))+runningUploads.more))
+	debug.SetMemoryLimit(min(runningUploads.before,
+		uploadSoftMemoryLimitBytes*int64(max(1, runningUploads.uploads-1))+runningUploads.more))
 	return func() {
 		runningUploads.Lock()
 		defer runningUploads.Unlock()

@@ -40,7 +40,9 @@ type connectAttempt struct {
 var sharedConnectionsByAddress sync.Map // maps each address to its *server
 
 func sharedConnectionFor(a address) *sharedConnection {
-	s, _ := sharedConnectionsByAddress.LoadOrStore(a, &sharedConnection{address: a, timeouts: defaultTimeouts, window: newTransferWindow()})
+	s, _ := sharedConnectionsByAddress.LoadOrStore(a, &sharedConnection{
+		address: a, timeouts: defaultTimeouts, window: newTransferWindow(),
+	})
 	return s.(*sharedConnection)
 }
 

@@ -144,8 +144,8 @@ func (w *writer) sendBufferedChunk() {
 	}))
 }
 
-// awaitChunksInFlightAtMost collects the results of finished chunks, and waits until at most limit chunks are in flight. It stops at
-// the first error, which it stores in w.err.
+// awaitChunksInFlightAtMost collects the results of finished chunks, and waits until at most limit chunks are in
+// flight. It stops at the first error, which it stores in w.err.
 func (w *writer) awaitChunksInFlightAtMost(limit int) {
 	for w.err == nil && len(w.pending) > 0 {
 		if len(w.pending) <= limit && len(w.pending[0]) == 0 {

@@ -132,7 +132,8 @@ func (e *Effects) runOnDatabaseCopy(
 			return err
 		}
 		status, err = client.RunIsolatedCommand(ctx, engine.IsolatedCommand{
-			Image: db.Image, UIDAndGID: cmp.Or(db.User, "0:0"), FilesArchive: files, Stdout: stdout, Stderr: &stderr, Command: command,
+			Image: db.Image, UIDAndGID: cmp.Or(db.User, "0:0"), FilesArchive: files,
+			Stdout: stdout, Stderr: &stderr, Command: command,
 		})
 		return err
 	})

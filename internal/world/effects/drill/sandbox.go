@@ -43,8 +43,8 @@ func (e *Effects) LastLogLines(ctx context.Context, node, name string) (lines []
 	return lines
 }
 
-// WorkloadsHeldForRowCount returns the names of the workloads that must not start until the rows in the restored databases have been
-// counted. It returns nil if there is no database, or if a database depends on another container.
+// WorkloadsHeldForRowCount returns the names of the workloads that must not start until the rows in the restored
+// databases have been counted. It returns nil if there is no database, or if a database depends on another container.
 func (s *RestoreSelection) WorkloadsHeldForRowCount() []string {
 	servers := lists.Filter(s.WorkloadsToStart, func(w Workload) bool { return w.IsDatabase })
 	if len(servers) == 0 || slices.ContainsFunc(servers, func(w Workload) bool { return w.dependsOnOtherContainer }) {
@@ -87,12 +87,13 @@ func (e *Effects) FindUpstreamApplications(
 		files, _ := h.Output(ctx, ssh.Command{Script: printSmallFilesScript, Args: places})
 		texts = append(texts, files)
 	}
-	return applications.InferApplicationDependencies(lists.Map(c.dependencyCandidates, func(peer applications.Workload) applications.Workload {
-		if peer.Application == workload.ApplicationName {
-			peer.Env = texts
-		}
-		return peer
-	}))[workload.ApplicationName]
+	return applications.InferApplicationDependencies(
+		lists.Map(c.dependencyCandidates, func(peer applications.Workload) applications.Workload {
+			if peer.Application == workload.ApplicationName {
+				peer.Env = texts
+			}
+			return peer
+		}))[workload.ApplicationName]
 }
 
 // RowComparison is the result of comparing the row counts of a restored database with those that the backup recorded.

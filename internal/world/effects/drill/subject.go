@@ -108,7 +108,8 @@ func newBackupApplications(
 	}
 	for _, a := range swarmobjects.Applications(objects.Services, nil) {
 		a.Tasks, a.Finished = objects.Tasks[a.Name], objects.Finished[a.Name]
-		c.dependenciesByApplication[a.Name] = append(c.dependenciesByApplication[a.Name], panels.DatabaseServicesByPanel[a.Name]...)
+		c.dependenciesByApplication[a.Name] = append(c.dependenciesByApplication[a.Name],
+			panels.DatabaseServicesByPanel[a.Name]...)
 		c.workloads = append(c.workloads, Workload{
 			Application: a, DrillRestriction: restrictions[a.Name], Kind: "service",
 			ApplicationName: cmp.Or(a.Stack, a.Name), fingerprintInput: specs[a.Name],
@@ -149,13 +150,15 @@ func (c *BackupApplications) SelectForDrill(application string, upstreams ...str
 	own := append([]string{application}, applications.TransitiveDependencies(c.dependenciesByApplication, application)...)
 	s := &RestoreSelection{Backup: c.backup, RequiredApplications: own}
 	s.Backup.Data, s.Backup.Containers = nil, nil
-	names := slices.Concat(s.RequiredApplications, upstreams, applications.TransitiveDependencies(c.dependenciesByApplication, upstreams...))
+	names := slices.Concat(s.RequiredApplications, upstreams,
+		applications.TransitiveDependencies(c.dependenciesByApplication, upstreams...))
 	backup := c.backupNarrowedTo(names)
 	for _, w := range c.workloads {
 		switch {
 		case !slices.Contains(names, w.ApplicationName), w.RequiredPrivilege != "" && !w.IsToRun():
 		case !state.IncludesApplication(c.backup.Only, w.ApplicationName):
-			s.SkippedWorkloadPhrases = lists.AppendIfAbsent(s.SkippedWorkloadPhrases, "this partial backup does not hold "+w.ApplicationName)
+			s.SkippedWorkloadPhrases = lists.AppendIfAbsent(s.SkippedWorkloadPhrases,
+				"this partial backup does not hold "+w.ApplicationName)
 		case w.RequiredPrivilege != "":
 			s.SkippedWorkloadPhrases = append(s.SkippedWorkloadPhrases, w.Name+" needs "+w.RequiredPrivilege)
 		default:
@@ -201,7 +204,8 @@ func (s *RestoreSelection) addWorkload(b *state.Backup, w Workload) {
 			s.MissingFromBackup = lists.AppendIfAbsent(s.MissingFromBackup, d.ID())
 		case s.Backup.Source(d.ID()) != nil:
 		case slices.ContainsFunc(s.Backup.Data, hasSamePlace):
-			s.OmittedMountPhrases = lists.AppendIfAbsent(s.OmittedMountPhrases, w.Name+" runs without "+d.ID()+", on the copy of another node")
+			s.OmittedMountPhrases = lists.AppendIfAbsent(s.OmittedMountPhrases,
+				w.Name+" runs without "+d.ID()+", on the copy of another node")
 		default:
 			d.Application, d.OtherApplications = w.ApplicationName, nil // so that the restore skips no directory as another's
 			plain := contents.WithPlainLocalStorage(d)
@@ -215,7 +219,8 @@ func (s *RestoreSelection) addWorkload(b *state.Backup, w Workload) {
 // addDefinition selects a workload's definition for the restore. If the workload is meant to run, it is also added to
 // Workloads, and the data and mounts that it will lack are recorded.
 func (s *RestoreSelection) addDefinition(b *state.Backup, w Workload) {
-	s.OnlyFlagValues = lists.AppendIfAbsent(s.OnlyFlagValues, append([]string{"application." + w.ApplicationName}, w.networks...)...)
+	s.OnlyFlagValues = lists.AppendIfAbsent(s.OnlyFlagValues,
+		append([]string{"application." + w.ApplicationName}, w.networks...)...)
 	isNamed := func(c state.BackupContainer) bool { return c.Name == w.Name }
 	if w.Kind == state.ContainerIDPrefix && !slices.ContainsFunc(s.Backup.Containers, isNamed) {
 		held := lists.Find(b.Containers, func(c state.BackupContainer) bool {

@@ -56,7 +56,8 @@ func (r *Reach) findErlangNodeNames(
 			for _, n := range found {
 				for _, m := range byDirectory[n.SearchedDirectory] {
 					list = append(list, engine.ErlangDataDirectory{
-						Mount: m, Name: n.ErlangNodeName, ChangedAt: n.ChangedAtUnixSeconds, NodeID: node.ID, NodeHostname: node.Hostname,
+						Mount: m, Name: n.ErlangNodeName, ChangedAt: n.ChangedAtUnixSeconds,
+						NodeID: node.ID, NodeHostname: node.Hostname,
 					})
 				}
 			}

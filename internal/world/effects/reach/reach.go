@@ -238,8 +238,8 @@ type Options struct {
 	DirectAccessByRepository map[string]bool
 	// ConfiguredUnlockKey returns the swarm's unlock key from the configuration, and false if none is configured.
 	ConfiguredUnlockKey func() (key string, ok bool)
-	// StoresUnlockKeyByBlock is true for each backup block, by label, whose backups include the swarm's unlock key. The label "" stands
-	// for safety copies.
+	// StoresUnlockKeyByBlock is true for each backup block, by label, whose backups include the swarm's unlock key. The
+	// label "" stands for safety copies.
 	StoresUnlockKeyByBlock map[string]bool
 	// ListenAddr and DataPathAddr are the configured addresses for a host that joins the swarm. With "" the host keeps
 	// its former value, or gets the engine's default.

@@ -62,7 +62,8 @@ func (e *Effects) RestoreFiles(
 			return err
 		}
 		done, err := h.RestoreFiles(ctx, host.FilesRestore{
-			Guard: hostGuard(d), ID: dataRestoreID(d) + singleFilesRestoreIDSuffix, TargetDir: place.Path, TemporaryMount: place.Mounted,
+			Guard: hostGuard(d), ID: dataRestoreID(d) + singleFilesRestoreIDSuffix,
+			TargetDir: place.Path, TemporaryMount: place.Mounted,
 			RelativePaths: paths, Bytes: bytes, BeforeReplace: d.Replacing, WriteArchive: write,
 		})
 		out = ports.FilesRestored{

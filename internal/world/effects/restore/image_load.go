@@ -180,7 +180,9 @@ type tagAssignment struct {
 const maxTagLength = 128
 
 func newTagAssignment(l ports.ImageLoad, image state.BackupImage) tagAssignment {
-	t := tagAssignment{image: image, tag: cmp.Or(l.Tag, state.TagForRestoredImage(image.Reference)), takesTagFromOtherImage: l.Replace}
+	t := tagAssignment{
+		image: image, tag: cmp.Or(l.Tag, state.TagForRestoredImage(image.Reference)), takesTagFromOtherImage: l.Replace,
+	}
 	suffix := "-before-" + l.RestoreID
 	maxLength := len(state.ImageRepository(t.tag)) + len(":") + maxTagLength - len(suffix)
 	t.replacedImageTag = t.tag[:min(len(t.tag), maxLength)] + suffix
@@ -314,8 +316,8 @@ func (e *Effects) LoadImages(
 	return done, nil
 }
 
-// loadMissingImagesUntagged loads the images that the node lacks, without tagging them. It skips images that would get a different
-// ID on the node.
+// loadMissingImagesUntagged loads the images that the node lacks, without tagging them. It skips images that would get
+// a different ID on the node.
 func (e *Effects) loadMissingImagesUntagged(
 	ctx context.Context, repo *repository.Repository, loads []ports.ImageLoad, held []state.BackupData,
 	progress func(int, ports.StoreProgress),

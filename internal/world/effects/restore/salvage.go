@@ -64,7 +64,9 @@ func (e *Effects) restoreOrSalvage(
 			return run(ctx, host.ResticConnection{PasswordAndStorageSettings: password, Conn: conn})
 		})
 	}
-	r.Snapshot = &host.ResticSnapshot{ID: s.SnapshotID, Tree: r.Snapshot.Tree, TopLevelDataFolder: held.Folder, WithConnection: serve}
+	r.Snapshot = &host.ResticSnapshot{
+		ID: s.SnapshotID, Tree: r.Snapshot.Tree, TopLevelDataFolder: held.Folder, WithConnection: serve,
+	}
 	return h.RestoreData(ctx, r, nil)
 }
 

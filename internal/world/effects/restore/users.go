@@ -29,9 +29,9 @@ func ignoreEnclosingMounts(byPlace map[string]map[string]string) {
 	}
 }
 
-// findContainersAndProcessesUsing returns the containers and processes that use each of the given directories or volumes on a node.
-// The kernel shows who has mounted a directory or a part of it. The engine adds the containers that can write to it
-// through a parent directory, unless areInner is set, and the containers that are about to restart.
+// findContainersAndProcessesUsing returns the containers and processes that use each of the given directories or
+// volumes on a node. The kernel shows who has mounted a directory or a part of it. The engine adds the containers that
+// can write to it through a parent directory, unless areInner is set, and the containers that are about to restart.
 func (e *Effects) findContainersAndProcessesUsing(
 	ctx context.Context, node, machineID string, places []engine.Place, areInner bool,
 ) (users [][]engine.User, _ error) {

@@ -86,33 +86,34 @@ func (scaler *Scaler) findDatabasesAndClients(ctx context.Context, n *containers
 	if err != nil {
 		return err
 	}
-	return scaler.Reach.OnEngineFor(ctx, n.nodeName, reach.SlowEngineCallTimeout, func(ctx context.Context, c *engine.Client) error {
-		running, err := c.Running(ctx)
-		running = lists.Filter(running, func(o state.Container) bool {
-			return slices.Contains(all.Services, o.ServiceName) || slices.Contains(all.Containers[n.nodeName], o.Name)
-		})
-		if err != nil || len(running) == 0 {
-			return err
-		}
-		found, err := h.FindDatabases(ctx, "")
-		for _, o := range running {
-			servers := lists.Filter(found.Servers, func(d state.LocalDatabase) bool { return d.Container == o.ID })
-			if len(servers) == 0 {
-				n.clients = append(n.clients, o)
-				continue
+	return scaler.Reach.OnEngineFor(ctx, n.nodeName,
+		reach.SlowEngineCallTimeout, func(ctx context.Context, c *engine.Client) error {
+			running, err := c.Running(ctx)
+			running = lists.Filter(running, func(o state.Container) bool {
+				return slices.Contains(all.Services, o.ServiceName) || slices.Contains(all.Containers[n.nodeName], o.Name)
+			})
+			if err != nil || len(running) == 0 {
+				return err
 			}
-			n.databases = append(n.databases, o)
-			for _, d := range servers {
-				holdsFiles := func(m state.Mount) bool { return state.IsPathWithin(d.Directory, m.Target) }
-				hasVolume := len(o.AnonymousVolumes) > 0 || slices.ContainsFunc(o.Writable, holdsFiles)
-				if hasVolume && database.KindByName(d.Kind).IsInMemory() {
-					server := scaler.Reach.Sources.InMemoryDatabaseServer(n.nodeName, cmp.Or(o.ServiceName, o.Name), d)
-					n.inMemoryServers = append(n.inMemoryServers, server)
+			found, err := h.FindDatabases(ctx, "")
+			for _, o := range running {
+				servers := lists.Filter(found.Servers, func(d state.LocalDatabase) bool { return d.Container == o.ID })
+				if len(servers) == 0 {
+					n.clients = append(n.clients, o)
+					continue
+				}
+				n.databases = append(n.databases, o)
+				for _, d := range servers {
+					holdsFiles := func(m state.Mount) bool { return state.IsPathWithin(d.Directory, m.Target) }
+					hasVolume := len(o.AnonymousVolumes) > 0 || slices.ContainsFunc(o.Writable, holdsFiles)
+					if hasVolume && database.KindByName(d.Kind).IsInMemory() {
+						server := scaler.Reach.Sources.InMemoryDatabaseServer(n.nodeName, cmp.Or(o.ServiceName, o.Name), d)
+						n.inMemoryServers = append(n.inMemoryServers, server)
+					}
 				}
 			}
-		}
-		return err
-	})
+			return err
+		})
 }
 
 // nonDatabaseWorkloads returns the workloads that run no database server. It also reports whether they must be stopped

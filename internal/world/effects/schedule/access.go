@@ -14,7 +14,9 @@ import (
 )
 
 func scheduleGuardFor(a ports.AccessAt, machineID string) host.ScheduleAccessGuard {
-	return host.ScheduleAccessGuard{ClusterLabel: a.Cluster, BackupLabel: a.Backup, ExpectedMachineID: machineID, RunToken: a.Token}
+	return host.ScheduleAccessGuard{
+		ClusterLabel: a.Cluster, BackupLabel: a.Backup, ExpectedMachineID: machineID, RunToken: a.Token,
+	}
 }
 
 // Authorize creates a schedule's SSH key if necessary, and lets the key log in to a node. The route to that node is
@@ -70,7 +72,9 @@ func (room *Effects) authorizeAtSFTPServers(
 	if len(labels) == 0 {
 		return nil, nil
 	}
-	identity := host.ScheduleAccessGuard{ClusterLabel: s.Cluster, BackupLabel: s.Backup, ExpectedMachineID: s.Host.MachineID, RunToken: s.Token}
+	identity := host.ScheduleAccessGuard{
+		ClusterLabel: s.Cluster, BackupLabel: s.Backup, ExpectedMachineID: s.Host.MachineID, RunToken: s.Token,
+	}
 	public, err := h.EnsureScheduleKey(ctx, identity)
 	if err != nil {
 		return nil, err

@@ -122,7 +122,9 @@ func (s MoveOperations) StopWorkloads(
 		if _, err := s.effects.Scaling.KeepVolumes(ctx, node, all.Services); err != nil {
 			return err
 		}
-		containers := ports.PruneProtectionRequest{RestoreID: m.ID, ContainerNames: all.Containers[node], IncludesContainerImages: true}
+		containers := ports.PruneProtectionRequest{
+			RestoreID: m.ID, ContainerNames: all.Containers[node], IncludesContainerImages: true,
+		}
 		err := errors.Join(
 			s.effects.Scaling.HoldImages(ctx, node, all.Services),
 			s.effects.Scaling.StartHolders(ctx, node, containers),
@@ -140,9 +142,10 @@ func (s MoveOperations) StopWorkloads(
 			return err
 		}
 		return errors.Join(parallel.Map(nodes, reach.MaxConcurrentNodes, func(node string) error {
-			return s.effects.Reach.OnEngineFor(ctx, node, moveWorkloadStopTimeout, func(ctx context.Context, c *engine.Client) error {
-				return s.effects.Scaling.ContainerControllerOn(node, c).SaveDefinitionsAndStop(ctx, some.Containers[node])
-			})
+			return s.effects.Reach.OnEngineFor(ctx, node,
+				moveWorkloadStopTimeout, func(ctx context.Context, c *engine.Client) error {
+					return s.effects.Scaling.ContainerControllerOn(node, c).SaveDefinitionsAndStop(ctx, some.Containers[node])
+				})
 		})...)
 	}
 	err := s.effects.Scaling.Stop(ctx, ports.Stop{Workloads: all, Nodes: nodes, Unsaved: onUnsaved, Halt: halt})

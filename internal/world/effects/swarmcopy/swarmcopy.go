@@ -122,7 +122,9 @@ func DownloadAndExtract(
 	private *privatedir.Directory, node string, size int64,
 	progress func(ports.StoreProgress), open func() (io.ReadCloser, error),
 ) (SwarmDirectoryCopy, error) {
-	c := SwarmDirectoryCopy{TarPath: filepath.Join(private.Dir(), "swarm.tar"), ExtractedDir: filepath.Join(private.Dir(), "extracted")}
+	c := SwarmDirectoryCopy{
+		TarPath: filepath.Join(private.Dir(), "swarm.tar"), ExtractedDir: filepath.Join(private.Dir(), "extracted"),
+	}
 	if err := private.EnsureRoom(2*size + RaftLoaderExtraDiskBytes); err != nil {
 		return c, err
 	}

@@ -166,7 +166,9 @@ func (t *ChangeTracker) copyChangedEntries(ctx context.Context, options CompareO
 
 // captureMetadataAndContent fills in an entry's metadata, and copies the content of a regular file. It reports whether the file
 // still has the state that the walk saw.
-func (t *ChangeTracker) captureMetadataAndContent(ctx context.Context, e *changedEntry, options CompareOptions) (isSame bool, err error) {
+func (t *ChangeTracker) captureMetadataAndContent(
+	ctx context.Context, e *changedEntry, options CompareOptions,
+) (isSame bool, err error) {
 	info, err := t.root.Lstat(e.Path)
 	if err != nil {
 		return false, err
@@ -284,8 +286,8 @@ func FreeBytes(dir string) int64 {
 	return int64(st.Bavail) * int64(st.Bsize) //nolint:unconvert // its type differs between systems
 }
 
-// CopiedOrStaleEntries returns the changed entries with their copies. If any copy is missing, CopiedOrStaleEntries instead returns every changed
-// regular file with IsStale set.
+// CopiedOrStaleEntries returns the changed entries with their copies. If any copy is missing, CopiedOrStaleEntries
+// instead returns every changed regular file with IsStale set.
 func (t *ChangeTracker) CopiedOrStaleEntries() (list []Entry) {
 	if t.allChangesCopied {
 		for _, e := range t.copiedEntriesByPath {

@@ -22,8 +22,8 @@ type Source struct {
 	// IsExcluded reports whether a path relative to the source's root is left out of the backup. It is called only for
 	// paths whose parent directories are included.
 	IsExcluded func(relative string) bool
-	// DirsWithSkippedContent lists the subdirectories whose content is left out, such as mount points of other file systems. The paths
-	// are relative to the source's root.
+	// DirsWithSkippedContent lists the subdirectories whose content is left out, such as mount points of other file
+	// systems. The paths are relative to the source's root.
 	DirsWithSkippedContent []string
 	// OnFirstWalkFile is called for each regular file of the first walk, from several goroutines. It may be nil.
 	OnFirstWalkFile func(relative string)
@@ -68,8 +68,9 @@ type ChangeTracker struct {
 	// timestampResolution is the time within which two writes may leave the same timestamps.
 	timestampResolution time.Duration
 
-	mu                sync.Mutex
-	baselineByDirPath map[string]*directoryBaseline // baselineByDirPath maps each directory's relative path to its original state.
+	mu sync.Mutex
+	// baselineByDirPath maps each directory's relative path to its original state.
+	baselineByDirPath map[string]*directoryBaseline
 
 	// changedEntries holds the entries that differed from the baseline at the last walk.
 	changedEntries map[string]*changedEntry
@@ -254,9 +255,9 @@ func (t *ChangeTracker) RecordUnreadPath(relative string) (hasChanged bool) {
 	return !has
 }
 
-// FlushAndAwaitNewTimestamp writes out the dirty pages of the trees' file systems, and waits until any further write would change a file's
-// timestamps. Flush ignores ErrSyncFailed, because the failed write may concern any file on the disk, and must not
-// prevent the whole backup.
+// FlushAndAwaitNewTimestamp writes out the dirty pages of the trees' file systems, and waits until any further write
+// would change a file's timestamps. Flush ignores ErrSyncFailed, because the failed write may concern any file on the
+// disk, and must not prevent the whole backup.
 func FlushAndAwaitNewTimestamp(trees []*ChangeTracker) error {
 	if err := flushAndWait(trees); !errors.Is(err, ErrSyncFailed) {
 		return err

@@ -152,7 +152,8 @@ func (t *ChangeTracker) readDirectory(dir string) (l directoryListing, subdirs [
 		if t.excludes(relative) {
 			continue
 		}
-		if slices.Contains(t.DirsWithSkippedContent, relative) { // A stat could hang here, because the mount's file server may be gone.
+		// A stat could hang here, because the mount's file server may be gone.
+		if slices.Contains(t.DirsWithSkippedContent, relative) {
 			l.names = append(l.names, name)
 			continue
 		}

@@ -138,9 +138,9 @@ func (s AdvanceCopies) remove(c Copy) error {
 	return nil
 }
 
-// AssignOutdatedToAttempt assigns the advance copies that are out of date to an attempt, and returns them together with the current
-// ones. An assigned copy counts as empty until Finish, and its Place.Bytes is the amount by which the copy will grow.
-// Copies that could not be renamed into their targets are left out.
+// AssignOutdatedToAttempt assigns the advance copies that are out of date to an attempt, and returns them together with
+// the current ones. An assigned copy counts as empty until Finish, and its Place.Bytes is the amount by which the copy
+// will grow. Copies that could not be renamed into their targets are left out.
 //
 // isLast reports that the applications are stopped, so AssignOutdatedToAttempt saves time: it measures no copy, and rebuilds none
 // merely to get a listing.

@@ -124,7 +124,9 @@ func (h LocalRestorer) beginRestore(attempt string, p Place) error {
 // MoveUnpackedNextToTargets moves the data of each target whose ID is in completeIDs from the temporary directory to a
 // path next to the target, and returns the moved targets. It then removes the temporary directories, except those of
 // large targets that were unpacked only in part.
-func (h LocalRestorer) MoveUnpackedNextToTargets(attempt string, places []Place, completeIDs []string) (moved []Place, err error) {
+func (h LocalRestorer) MoveUnpackedNextToTargets(
+	attempt string, places []Place, completeIDs []string,
+) (moved []Place, err error) {
 	parts := map[string]string{}
 	for _, p := range places {
 		parts[p.ID] = p.attemptDir(attempt)

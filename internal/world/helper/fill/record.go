@@ -72,8 +72,8 @@ func (r restoreRecordDir) isNewOrNothingUnpacked(meta string) bool {
 	return r.hasMeta(meta) && r.lastPhase() == phaseBegun && !r.mayShareLiveFiles()
 }
 
-// createUnlessSameMeta writes a new restore record, unless a record with the same meta exists. It builds the record under a temporary
-// name, so that no reader sees an incomplete one.
+// createUnlessSameMeta writes a new restore record, unless a record with the same meta exists. It builds the record
+// under a temporary name, so that no reader sees an incomplete one.
 func (r restoreRecordDir) createUnlessSameMeta(meta, occupancy string) error {
 	if r.hasMeta(meta) {
 		return nil

@@ -23,8 +23,8 @@ import (
 const (
 	// RequestSignedURLHeader is the request header that asks for a signed URL. requeen returns the URL as a temporary redirect.
 	RequestSignedURLHeader = "Requeen-Link"
-	// ProgressReportEndpoint is the endpoint for progress reports. The "bytes" parameter of a POST is the amount that the host has
-	// fetched from signed URLs since its last report.
+	// ProgressReportEndpoint is the endpoint for progress reports. The "bytes" parameter of a POST is the amount that
+	// the host has fetched from signed URLs since its last report.
 	ProgressReportEndpoint = "/fetched"
 	// CACertificatesEndpoint is the endpoint that returns, as PEM, the CA certificates that requeen trusts for the storage in
 	// addition to the system's.

@@ -123,7 +123,8 @@ func (b *Backup) openDirectories(server Server) error {
 	return b.checkPathIsServerDataDir()
 }
 
-// checkPathIsServerDataDir returns ErrBackupAPIUnsupported unless the host directory that the caller reads is the server's data directory.
+// checkPathIsServerDataDir returns ErrBackupAPIUnsupported unless the host directory that the caller reads is the
+// server's data directory.
 func (b *Backup) checkPathIsServerDataDir() error {
 	inContainer, containerErr := b.dataDir.Stat(".")
 	onHost, hostErr := os.Stat(b.dataPath)
@@ -133,7 +134,8 @@ func (b *Backup) checkPathIsServerDataDir() error {
 	return nil
 }
 
-// readAndCheckSettings queries the server's settings, and returns ErrBackupAPIUnsupported if they rule out the low-level backup API.
+// readAndCheckSettings queries the server's settings, and returns ErrBackupAPIUnsupported if they rule out the
+// low-level backup API.
 func (b *Backup) readAndCheckSettings() (err error) {
 	switch b.settings, err = querySingleRow[settings](b.session, selectSettingsSQL); {
 	case err != nil:

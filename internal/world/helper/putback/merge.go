@@ -130,7 +130,8 @@ func (m *stagedFilesMerge) isUnchanged(name string, a, b fs.FileInfo) bool {
 		return wanted == present && sysStat(a).Rdev == sysStat(b).Rdev
 	}
 	wanted, present := sha256.New(), sha256.New()
-	err := errors.Join(writeFirstBytes(wanted, m.stagingRoot, name, a.Size()), writeFirstBytes(present, m.targetRoot, name, a.Size()))
+	err := errors.Join(writeFirstBytes(wanted, m.stagingRoot, name, a.Size()),
+		writeFirstBytes(present, m.targetRoot, name, a.Size()))
 	return err == nil && bytes.Equal(wanted.Sum(nil), present.Sum(nil))
 }
 

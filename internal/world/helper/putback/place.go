@@ -122,8 +122,8 @@ func (p *restoreTarget) recreateStagingDir() (string, error) {
 	return path.Join(p.workRoot.Name(), p.stagingDirName()), p.makeDirWithRestoreRecord(p.stagingDirName())
 }
 
-// cleanUpAndListAsideDirs removes the staging directories, and returns the directories that hold replaced files. If there are none, it
-// also removes the restore's record.
+// cleanUpAndListAsideDirs removes the staging directories, and returns the directories that hold replaced files. If
+// there are none, it also removes the restore's record.
 func (p *restoreTarget) cleanUpAndListAsideDirs() ([]string, error) {
 	asides, err := p.removeStagingDirs()
 	if err == nil && len(asides) == 0 {

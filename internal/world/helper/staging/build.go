@@ -28,10 +28,11 @@ type stagedTreeBuild struct {
 	stagingPath string
 	livePath    string
 
-	stagingRoot       *os.Root
-	stagedTree        *os.Root
-	liveTree          *os.Root // liveTree is the live directory, or nil if there is none.
-	isLocalFileSystem bool     // isLocalFileSystem reports that the file system is local, so timestamps reflect each write immediately.
+	stagingRoot *os.Root
+	stagedTree  *os.Root
+	liveTree    *os.Root // liveTree is the live directory, or nil if there is none.
+	// isLocalFileSystem reports that the file system is local, so timestamps reflect each write immediately.
+	isLocalFileSystem bool
 	listing           []Directory
 
 	processedBytes atomic.Int64

@@ -25,9 +25,9 @@ type Exclusion interface {
 	MayMatchBelow(dir string) bool
 }
 
-// ExcludedEntryMover holds the old and the restored tree of a restore, and carries the entries that the backup excluded over to the
-// restored tree. The entries are renamed only after the trees have been swapped, because a staged tree may be deleted
-// at any time.
+// ExcludedEntryMover holds the old and the restored tree of a restore, and carries the entries that the backup excluded
+// over to the restored tree. The entries are renamed only after the trees have been swapped, because a staged tree may
+// be deleted at any time.
 type ExcludedEntryMover struct {
 	old, restored *os.Root
 	exclusion     Exclusion

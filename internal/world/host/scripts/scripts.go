@@ -23,14 +23,16 @@ var (
 
 	// dependentRestartFunctions defines the functions that restart the units and containers which stop together with an
 	// engine. It embeds the script of its own systemd unit, so that it works as part of any script.
-	dependentRestartFunctions = JoinEmbeddedScripts("along") + "start_along() { printf '%s' " + Quote(JoinEmbeddedScripts("start_along")) + "; }\n"
-	recoveryFunctions         = dependentRestartFunctions + JoinEmbeddedScripts("last_words", "surgery")
+	dependentRestartFunctions = JoinEmbeddedScripts("along") + "start_along() { printf '%s' " +
+		Quote(JoinEmbeddedScripts("start_along")) + "; }\n"
+	recoveryFunctions = dependentRestartFunctions + JoinEmbeddedScripts("last_words", "surgery")
 )
 
 // Scripts that observe a host, and change nothing.
 var (
 	// ProbeHost prints the facts about a host and its engine as key=value lines.
-	ProbeHost = JoinEmbeddedScripts("first_line", "mounts", "list", "schedules", "logins", "access", "host_keys", "last_words", "failure",
+	ProbeHost = JoinEmbeddedScripts("first_line", "mounts", "list", "schedules",
+		"logins", "access", "host_keys", "last_words", "failure",
 		"restic_version", "probe")
 	// InspectPaths prints the mount table, and the kind, owner and symbolic links of each given path.
 	InspectPaths = JoinEmbeddedScripts("paths")
@@ -139,8 +141,9 @@ var (
 	// RecordDumpRestore records the progress of a database restore from a dump, and stores a dump of the former data.
 	RecordDumpRestore = GuardPrelude + JoinEmbeddedScripts("dump_aside")
 	// RunDataRestoreStage runs one stage of the restore of a directory or a file, such as unpacking or swapping.
-	RunDataRestoreStage = GuardPrelude + JoinEmbeddedScripts("mounts", "needed", "unpack", "restic", "restore_inside", "restore_stage",
-		"restore_excluded", "restore_data")
+	RunDataRestoreStage = GuardPrelude +
+		JoinEmbeddedScripts("mounts", "needed", "unpack", "restic", "restore_inside", "restore_stage",
+			"restore_excluded", "restore_data")
 	// RemoveSetAsideData removes former data that a restore has set aside.
 	RemoveSetAsideData = GuardPrelude + JoinEmbeddedScripts("mounts", "needed", "remove_data_aside")
 )
@@ -204,7 +207,8 @@ var (
 	UpdateAuthorizedKeys = GuardPrelude + JoinEmbeddedScripts("logins", "grant")
 )
 
-// JoinEmbeddedScripts concatenates the embedded script files with the given names, which omit ".sh". It panics if a file is missing.
+// JoinEmbeddedScripts concatenates the embedded script files with the given names, which omit ".sh". It panics if a
+// file is missing.
 func JoinEmbeddedScripts(names ...string) string {
 	var script strings.Builder
 	for _, name := range names {

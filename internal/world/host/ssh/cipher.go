@@ -25,8 +25,9 @@ func (p *Pool) readDefaultCiphers() []string {
 	return p.offeredCiphers(context.Background(), "-F", os.DevNull, "localhost")
 }
 
-// argsToPreferAESCipher returns the ssh arguments that make preferredAESCipher the first choice. It returns nil if this processor has no
-// AES instructions, if ssh does not offer that cipher, or if the user's configuration sets the host's ciphers.
+// argsToPreferAESCipher returns the ssh arguments that make preferredAESCipher the first choice. It returns nil if this
+// processor has no AES instructions, if ssh does not offer that cipher, or if the user's configuration sets the host's
+// ciphers.
 func (h *Host) argsToPreferAESCipher(ctx context.Context) []string {
 	if !hasAES {
 		return nil
