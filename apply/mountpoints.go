@@ -8,8 +8,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// remainingBareMountPointRestores returns the remaining steps that restore a bare mount point: a directory that was backed up from a
-// host's own disk, where other nodes mount a share.
+// remainingBareMountPointRestores returns the remaining steps that restore a bare mount point: a directory that was
+// backed up from a host's own disk, where other nodes mount a share.
 func (r *runner) remainingBareMountPointRestores() []plan.Step {
 	return lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
 		return s.DataRestore != nil && s.DataRestore.BareMountPoint != "" && r.Progress.Remains(s)

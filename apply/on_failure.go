@@ -33,15 +33,18 @@ type failurePolicy struct {
 	*stepRunners
 	runStep func(context.Context, plan.Step) error
 
-	nodesAwaitingRejoinRetry []string // nodesAwaitingRejoinRetry lists the nodes that failed to rejoin, and are retried after the others.
-	hasRetriedNodes          bool     // hasRetriedNodes is set once the postponed nodes have had their second attempt.
+	// nodesAwaitingRejoinRetry lists the nodes that failed to rejoin, and are retried after the others.
+	nodesAwaitingRejoinRetry []string
+	hasRetriedNodes          bool // hasRetriedNodes is set once the postponed nodes have had their second attempt.
 
-	firstDeferredFailure        error    // firstDeferredFailure is the first failure that the run continued after. The run ends with it.
+	// firstDeferredFailure is the first failure that the run continued after. The run ends with it.
+	firstDeferredFailure        error
 	failedBackupBlockLabels     []string // failedBackupBlockLabels lists the labels of the blocks whose backups failed.
 	failedNodes                 []string // failedNodes lists the nodes that could not be brought back.
 	incompleteBackupBlockLabels []string // incompleteBackupBlockLabels becomes Result.Unmade.
 
-	leavesRestartsToLaterPlan bool // leavesRestartsToLaterPlan is set if the run ends without restarting anything, and leaves that to a later plan.
+	// leavesRestartsToLaterPlan is set if the run ends without restarting anything, and leaves that to a later plan.
+	leavesRestartsToLaterPlan bool
 }
 
 // handleStepResult handles the result of a step. It returns the error that ends the run, or nil if the run continues.
@@ -76,7 +79,8 @@ func (f *failurePolicy) continueWithoutStoringOldCopy(ctx context.Context, s pla
 	if !isFailedOldCopy || ctx.Err() != nil || f.Locks.MayAct() != nil {
 		return failure
 	}
-	return f.NewTask(s).JournalStepLeftOut("the recovery continues without this step. The copy from run " + s.Run + " stays on " + s.Node +
+	return f.NewTask(s).JournalStepLeftOut("the recovery continues without this step. The copy from run " +
+		s.Run + " stays on " + s.Node +
 		" for a later plan")
 }
 

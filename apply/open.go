@@ -50,7 +50,8 @@ func newRunner(p Ports, req Request) *runner {
 	}
 
 	r.backups = &backup.Runner{SharedRunState: shared, Services: r.services, Hosts: p.Hosts, Archive: p.Archive, Data: p.Data}
-	r.restores = &restore.Runner{SharedRunState: shared, Services: r.services, Recoverer: p.Recoverer, Applications: p.Applications,
+	r.restores = &restore.Runner{SharedRunState: shared, Services: r.services,
+		Recoverer: p.Recoverer, Applications: p.Applications,
 		Containers: p.Containers, Objects: p.Objects, OnStagingFailure: r.onFailure.handleStagingFailure}
 	r.recoveries = &recovery.Runner{SharedRunState: shared, Restores: r.restores, Recoverer: p.Recoverer}
 	r.shapes = &shape.Runner{SharedRunState: shared, Services: r.services, Restores: r.restores, Shaper: p.Shaper, Hosts: p.Hosts}

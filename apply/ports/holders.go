@@ -6,9 +6,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// PlaceholderContainers manages holders: placeholder containers that protect the volumes of a restore from a prune, as ImageHolders
-// does for a stopped service. An ImageHolders may implement it. Every method is idempotent, and may be called
-// concurrently for several nodes.
+// PlaceholderContainers manages holders: placeholder containers that protect the volumes of a restore from a prune, as
+// ImageHolders does for a stopped service. An ImageHolders may implement it. Every method is idempotent, and may be
+// called concurrently for several nodes.
 type PlaceholderContainers interface {
 	// StartHolders starts holder containers on a node. They run until they are released, even across a restart of the
 	// engine.
@@ -20,13 +20,15 @@ type PlaceholderContainers interface {
 	ReleaseHolders(ctx context.Context, node string, owners []state.PlaceholderContainerOwner) error
 }
 
-// PruneProtectionRequest lists the volumes and images that a restore protects from a prune. No volume is created or changed for it.
+// PruneProtectionRequest lists the volumes and images that a restore protects from a prune. No volume is created or
+// changed for it.
 type PruneProtectionRequest struct {
 	RestoreID string // RestoreID is the ID of the restore, recovery or move.
 	// StoppedService or StoppedContainer is set instead of Restore for a workload that stays stopped after the run.
 	// The Volumes of such a service may have placeholders, and are held where a container uses them.
 	StoppedService, StoppedContainer string
-	// ContainerNames names standalone containers whose volumes are protected. If IncludesContainerImages is set, their images are too.
+	// ContainerNames names standalone containers whose volumes are protected. If IncludesContainerImages is set, their
+	// images are too.
 	ContainerNames          []string
 	IncludesContainerImages bool
 	// IncludesAllTaskVolumes protects the volumes of the task containers of all services.
@@ -38,5 +40,9 @@ type PruneProtectionRequest struct {
 
 // Owner returns the restore or stopped workload to which the holder containers for h belong.
 func (h PruneProtectionRequest) Owner() state.PlaceholderContainerOwner {
-	return state.PlaceholderContainerOwner{RestoreID: h.RestoreID, PermanentlyStoppedService: h.StoppedService, PermanentlyStoppedContainer: h.StoppedContainer}
+	return state.PlaceholderContainerOwner{
+		RestoreID:                   h.RestoreID,
+		PermanentlyStoppedService:   h.StoppedService,
+		PermanentlyStoppedContainer: h.StoppedContainer,
+	}
 }

@@ -22,12 +22,14 @@ type nodeBarrier struct {
 // barrierNode is one node that takes part in a rendezvous.
 type barrierNode struct {
 	*nodeBarrier
-	releaseConcurrencySlot func() // releaseConcurrencySlot gives up the node's concurrency slot, so that a node for which it waits can begin.
+	// releaseConcurrencySlot gives up the node's concurrency slot, so that a node for which it waits can begin.
+	releaseConcurrencySlot func()
 	// storeKeyPrefixes are the key prefixes of the replicated stores that the node may have members of.
 	storeKeyPrefixes []string
 	hasAnnounced     bool
 	hasLeft          bool
-	votesByStoreKey  map[string][]bool // votesByStoreKey holds the node's vote in each call of Meet, by the key of an announced store.
+	// votesByStoreKey holds the node's vote in each call of Meet, by the key of an announced store.
+	votesByStoreKey map[string][]bool
 }
 
 // addParticipant adds a node, and must be called before any node starts reading. The node waits only for nodes with

@@ -70,12 +70,13 @@ func (t *dataTask) stopServicesOrOmitSources(ctx context.Context) error {
 // stopServicesAndWait scales services to 0, clients before their databases, and waits until their tasks are gone.
 func (t *dataTask) stopServicesAndWait(ctx context.Context, services []string) error {
 	var scaled []string
-	err := t.services.StopClientsThenDatabases(ctx, ports.Workloads{Services: services}, func(ctx context.Context, some ports.Workloads) error {
-		defer func() { scaled = some.Services }()
-		return t.scaleDown(ctx, slices.DeleteFunc(slices.Clone(some.Services), func(name string) bool {
-			return slices.Contains(scaled, name)
-		}))
-	})
+	err := t.services.StopClientsThenDatabases(ctx,
+		ports.Workloads{Services: services}, func(ctx context.Context, some ports.Workloads) error {
+			defer func() { scaled = some.Services }()
+			return t.scaleDown(ctx, slices.DeleteFunc(slices.Clone(some.Services), func(name string) bool {
+				return slices.Contains(scaled, name)
+			}))
+		})
 	if err != nil {
 		return err
 	}
@@ -177,8 +178,8 @@ func (t *dataTask) hasServiceLeftAtZero(ctx context.Context) bool {
 	})
 }
 
-// awaitTasksAndJournalMissing waits for the services' tasks to run again, and journals a complaint for each service whose tasks do
-// not. Missing tasks do not end the run, since every service has its scale and the data has been read.
+// awaitTasksAndJournalMissing waits for the services' tasks to run again, and journals a complaint for each service
+// whose tasks do not. Missing tasks do not end the run, since every service has its scale and the data has been read.
 func (t *dataTask) awaitTasksAndJournalMissing(ctx context.Context) error {
 	had := t.alreadyResumedServices()
 	for _, name := range t.Step.Data.Services {

@@ -22,7 +22,9 @@ import (
 // the steps would, and otherwise it only observes.
 func (r *Runner) AwaitStoppedManagerUp(ctx context.Context, q *progress.Sequence, mayAct bool) (bool, string) {
 	seen := ""
-	waits := map[plan.Kind]func(context.Context, *managerBackupTask) (string, error){plan.Start: waitStarted, plan.Unlock: waitUnlocked}
+	waits := map[plan.Kind]func(context.Context, *managerBackupTask) (string, error){
+		plan.Start: waitStarted, plan.Unlock: waitUnlocked,
+	}
 	for _, k := range []plan.Kind{plan.Start, plan.Unlock} {
 		s, ok := q.Step(k)
 		if !ok || r.Journal.Done(s.ID) {
@@ -285,8 +287,8 @@ func (r *Runner) HasHostRefusedBackup(e *runerr.RunError) bool {
 	return q != nil && q.Refused && (r.Result.Resumed || runerr.Permanent(e.Err))
 }
 
-// AbandonInterruptedBackup gives up an interrupted backup: it brings the manager back and removes the backup's files from the host. A
-// complete copy that is not stored yet stays on the host for a new plan.
+// AbandonInterruptedBackup gives up an interrupted backup: it brings the manager back and removes the backup's files
+// from the host. A complete copy that is not stored yet stays on the host for a new plan.
 func (r *Runner) AbandonInterruptedBackup(ctx context.Context, q *progress.Sequence) error {
 	t := r.task(q.First())
 	_, found, err := t.interruptedBackupHostStatus(ctx)

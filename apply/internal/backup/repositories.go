@@ -228,9 +228,10 @@ func (t *copyOrPruneTask) tryPruneUnusedSnapshots(ctx context.Context, released 
 	if t.Locks.MayAct() != nil {
 		return
 	}
-	notes, err := runTransferWithStallTimeout(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) ([]string, error) {
-		return t.Optional.PruneSnapshots(call, t.Step.Repository, released, tell)
-	})
+	notes, err := runTransferWithStallTimeout(ctx,
+		t.Task, func(call context.Context, tell func(ports.StoreProgress)) ([]string, error) {
+			return t.Optional.PruneSnapshots(call, t.Step.Repository, released, tell)
+		})
 	for _, note := range notes {
 		t.Note(t.Step, "%s", note)
 	}
@@ -289,8 +290,8 @@ func (r *Runner) TakeDeferredRepositoryLock(ctx context.Context, s plan.Step) er
 // lockRetryInterval is the interval between attempts to take a lock that another run holds.
 const lockRetryInterval = 10 * time.Second
 
-// runTransferWithStallTimeout runs a transfer and reports its progress. It cancels the transfer if the run loses a lock, or if there is
-// no progress for the step's timeout.
+// runTransferWithStallTimeout runs a transfer and reports its progress. It cancels the transfer if the run loses a
+// lock, or if there is no progress for the step's timeout.
 func runTransferWithStallTimeout[T any](
 	ctx context.Context,
 	t *step.Task,

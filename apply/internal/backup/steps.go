@@ -57,30 +57,53 @@ func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 	step.Register(table, plan.ForBackup, r.newTask, map[plan.Kind]kind{
 		// This step starts a detached unit on the manager's host, which stops the engine, copies the swarm state, and
 		// starts and unlocks the engine by itself. The step ends once the unit has stopped the engine.
-		plan.Stop: {IsAlreadyDone: probeOnlyIfResumed(probeStored), CheckPreconditions: guardLaunch, Act: beginBackup, Wait: waitStopped},
+		plan.Stop: {
+			IsAlreadyDone:      probeOnlyIfResumed(probeStored),
+			CheckPreconditions: guardLaunch,
+			Act:                beginBackup,
+			Wait:               waitStopped,
+		},
 		// These steps wait for that unit, and for the leader to see the manager again. If the unit has ended early,
 		// they start or unlock the engine themselves.
 		plan.Archive: {IsAlreadyDone: probeOnlyIfResumed(probeStored), Wait: waitCopied, RunsAfterInterrupt: true},
 		plan.Start:   {IsAlreadyDone: probeOnlyIfResumed(probeBack), Wait: waitStarted, RunsAfterInterrupt: true},
 		plan.Unlock:  {IsAlreadyDone: probeOnlyIfResumed(probeBack), Wait: waitUnlocked, RunsAfterInterrupt: true},
 		plan.Verify:  {IsAlreadyDone: probeStored, Act: storeCopy, Wait: removeStoredCopy},
-		plan.CleanUp: {IsAlreadyDone: probeOnlyIfResumed(probeCleanedUp), CheckPreconditions: guardCleanUp, Wait: removeEarlierBackupFiles},
+		plan.CleanUp: {
+			IsAlreadyDone:      probeOnlyIfResumed(probeCleanedUp),
+			CheckPreconditions: guardCleanUp,
+			Wait:               removeEarlierBackupFiles,
+		},
 	})
 	step.Register(table, step.ForLiveBackup, r.newTask, map[plan.Kind]kind{
 		// The host's unit copies the swarm directory while the engine keeps running.
-		plan.Archive: {IsAlreadyDone: probeOnlyIfResumed(probeStored), CheckPreconditions: guardLaunch, Act: beginBackup, Wait: waitCopied},
+		plan.Archive: {
+			IsAlreadyDone:      probeOnlyIfResumed(probeStored),
+			CheckPreconditions: guardLaunch,
+			Act:                beginBackup,
+			Wait:               waitCopied,
+		},
 	})
 	step.Register(table, plan.ForBackup, r.newDataTask, map[plan.Kind]step.Kind[*dataTask]{
 		plan.Quiesce:     {Validate: readingPayload, CheckPreconditions: guardData, Act: quiesce},
 		plan.ArchiveData: {Validate: readingPayload, CheckPreconditions: guardData, Act: archiveData, Wait: dataSeen},
-		plan.Resume:      {Validate: readingPayload, CheckPreconditions: guardData, Act: resumeAfterBackup, RunsAfterInterrupt: true},
+		plan.Resume: {
+			Validate: readingPayload, CheckPreconditions: guardData, Act: resumeAfterBackup, RunsAfterInterrupt: true,
+		},
 	})
 	step.Register(table, plan.ForKeeping, r.newCopyOrPruneTask, map[plan.Kind]step.Kind[*copyOrPruneTask]{
 		// A copy between repositories depends on no host, and not on the swarm.
-		plan.CopyBackup: {Validate: r.validateCopyOrPruneStep, CheckPreconditions: guardCopy, Act: copyBackup, Wait: describeCopyOutcome},
+		plan.CopyBackup: {
+			Validate: r.validateCopyOrPruneStep, CheckPreconditions: guardCopy, Act: copyBackup, Wait: describeCopyOutcome,
+		},
 		// The guard applies the retention rules again, so that no backup is removed that has become necessary. Removal
 		// is requested even for a backup that seems gone, since an interrupted attempt may have left a part of it.
-		plan.PruneBackups: {Validate: r.validateCopyOrPruneStep, CheckPreconditions: guardPrune, Act: removeBackupsAndUploadLeftovers, Wait: describePruneOutcome},
+		plan.PruneBackups: {
+			Validate:           r.validateCopyOrPruneStep,
+			CheckPreconditions: guardPrune,
+			Act:                removeBackupsAndUploadLeftovers,
+			Wait:               describePruneOutcome,
+		},
 	})
 }
 
@@ -97,9 +120,11 @@ func probeOnlyIfResumed(p stepDoneProbe) stepDoneProbe {
 	}
 }
 
-// AssignIDsAndPrepareHosts assigns an ID to each remaining backup, and prepares its host. continueWithOthers decides whether a host
-// that can't be prepared ends the run.
-func (r *Runner) AssignIDsAndPrepareHosts(ctx context.Context, continueWithOthers func(context.Context, plan.Step, error) error) error {
+// AssignIDsAndPrepareHosts assigns an ID to each remaining backup, and prepares its host. continueWithOthers decides
+// whether a host that can't be prepared ends the run.
+func (r *Runner) AssignIDsAndPrepareHosts(
+	ctx context.Context, continueWithOthers func(context.Context, plan.Step, error) error,
+) error {
 	for _, q := range r.Progress.Backups {
 		isOnHostOrStored := q.OnHost || q.Gone
 		if q.Met || isOnHostOrStored || r.Journal.Done(q.Last().ID) || q.First().Kind == plan.CleanUp {

@@ -114,8 +114,8 @@ func (r *Set) takeNewSwarmLockForRelease(ctx context.Context) {
 	}
 }
 
-// HoldsOrSkipsClusterLock reports whether the run may assume that no other run acts on the swarm: it holds the cluster lock, or was
-// started with -lock=false.
+// HoldsOrSkipsClusterLock reports whether the run may assume that no other run acts on the swarm: it holds the cluster
+// lock, or was started with -lock=false.
 func (r *Set) HoldsOrSkipsClusterLock() bool { return r.cluster != nil || r.Request.NoLock }
 
 // IsReplacingSwarm reports whether a recovery is in the middle of replacing the swarm, so that a manager that still
@@ -130,8 +130,8 @@ func (r *Set) isStoppingOldSwarm() bool {
 	return r.hasRecoveryBegunWithoutNewSwarm(plan.Hold, plan.Fence)
 }
 
-// hasRecoveryBegunWithoutNewSwarm reports whether a recovery has begun a step of one of the kinds, and has not yet created the new
-// swarm.
+// hasRecoveryBegunWithoutNewSwarm reports whether a recovery has begun a step of one of the kinds, and has not yet
+// created the new swarm.
 func (r *Set) hasRecoveryBegunWithoutNewSwarm(kinds ...plan.Kind) bool {
 	begun, made := false, true
 	for _, s := range r.Plan.Steps {

@@ -49,9 +49,10 @@ const (
 
 // lockDecisionInputs holds the facts that decide which locks a run needs, besides the plan and its progress.
 type lockDecisionInputs struct {
-	resumed, givenUp               bool
-	repositories                   []state.Repository // repositories are the declared repositories, as last observed.
-	repositoriesWithoutLockSupport map[string]bool    // repositoriesWithoutLockSupport names the repositories whose storage can't hold a lock.
+	resumed, givenUp bool
+	repositories     []state.Repository // repositories are the declared repositories, as last observed.
+	// repositoriesWithoutLockSupport names the repositories whose storage can't hold a lock.
+	repositoriesWithoutLockSupport map[string]bool
 	// holdsClusterLock is set if the run holds the cluster lock, and clusterPending if it can't yet because no manager
 	// answers.
 	holdsClusterLock, isClusterLockPending bool
@@ -110,8 +111,8 @@ func repositoriesToLock(p *plan.Plan, run *progress.Tracker, at lockDecisionInpu
 	return slices.Sorted(maps.Keys(names))
 }
 
-// remainingStepsNeedClusterLock reports whether a remaining step needs the cluster lock, because it touches more than a repository or
-// uses a repository that can't be locked.
+// remainingStepsNeedClusterLock reports whether a remaining step needs the cluster lock, because it touches more than a
+// repository or uses a repository that can't be locked.
 func remainingStepsNeedClusterLock(p *plan.Plan, run *progress.Tracker, unlockable map[string]bool) bool {
 	return slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
 		return run.Remains(s) && (!s.OnRepository() || unlockable[s.Repository])

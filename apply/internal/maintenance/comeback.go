@@ -29,22 +29,24 @@ func awaitDocker(ctx context.Context, t *task) (string, error) {
 		return "", err
 	}
 	startAt, hasStarted := t.Clock.Now().Add(selfStartPeriod), false
-	return t.PollWithDescription(ctx, t.Step.Node+" is back in the swarm", func(ctx context.Context) (_ bool, _ string, err error) {
-		info, unanswered := t.engineInfo(ctx)
-		switch wanted := t.work.EngineVersion; {
-		case unanswered != nil || info.Failed():
-			if !hasStarted && !t.Clock.Now().Before(startAt) {
-				hasStarted, err = t.startDocker(ctx)
+	return t.PollWithDescription(ctx,
+		t.Step.Node+" is back in the swarm", func(ctx context.Context) (_ bool, _ string, err error) {
+			info, unanswered := t.engineInfo(ctx)
+			switch wanted := t.work.EngineVersion; {
+			case unanswered != nil || info.Failed():
+				if !hasStarted && !t.Clock.Now().Before(startAt) {
+					hasStarted, err = t.startDocker(ctx)
+				}
+				return t.SaveDescriptionUnlessDone(false, "Docker does not answer, or has not found its swarm", err)
+			case wanted != "" && state.CompareEngines(info.Version, wanted) != 0:
+				return false, "", step.NonRetryable(t.failure(t.Step.Node+" runs Docker "+info.Version+" instead of "+wanted,
+					"The install command has succeeded.",
+					"Check that maintenance.install installs $REQUEEN_ENGINE_VERSION.", nil))
+			case info.Locked():
+				return t.SaveDescriptionUnlessDone(t.sibling(plan.Unlock).ID != 0, "Docker waits for the unlock key", nil)
 			}
-			return t.SaveDescriptionUnlessDone(false, "Docker does not answer, or has not found its swarm", err)
-		case wanted != "" && state.CompareEngines(info.Version, wanted) != 0:
-			return false, "", step.NonRetryable(t.failure(t.Step.Node+" runs Docker "+info.Version+" instead of "+wanted,
-				"The install command has succeeded.", "Check that maintenance.install installs $REQUEEN_ENGINE_VERSION.", nil))
-		case info.Locked():
-			return t.SaveDescriptionUnlessDone(t.sibling(plan.Unlock).ID != 0, "Docker waits for the unlock key", nil)
-		}
-		return t.isReady(ctx)
-	})
+			return t.isReady(ctx)
+		})
 }
 
 // startDocker starts Docker, or restarts it if it has given up on its swarm, and reports whether it did. It waits while

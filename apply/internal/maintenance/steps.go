@@ -53,7 +53,9 @@ func (r *Runner) newTask(t *step.Task) *task {
 // Once a node has restarted, even an interrupted run lets it take tasks again.
 func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 	step.Register(table, document.ForMaintenance, r.newTask, map[plan.Kind]kind{
-		document.EnterMaintenance: {IsAlreadyDone: probeEnter, CheckPreconditions: guardEnter, Act: enter, Wait: awaitScheduledRuns},
+		document.EnterMaintenance: {
+			IsAlreadyDone: probeEnter, CheckPreconditions: guardEnter, Act: enter, Wait: awaitScheduledRuns,
+		},
 		document.Install:          {IsAlreadyDone: probeInstall, CheckPreconditions: guardRestart, Wait: install},
 		document.Reboot:           {IsAlreadyDone: probeReboot, CheckPreconditions: guardRestart, Wait: reboot},
 		plan.Start:                {Wait: awaitDocker, RunsAfterInterrupt: true},
@@ -132,7 +134,8 @@ func (t *task) isNeeded(ctx context.Context) (bool, error) {
 	case slices.Contains(r.doneNodes, t.Step.Node):
 		return false, nil
 	case !t.isCurrentNode():
-		return false, t.StalePlanError(t.SingleNodeChangeList(plan.RunGone, "Another run has ended the maintenance of %s", t.Step.Node))
+		return false, t.StalePlanError(t.SingleNodeChangeList(plan.RunGone,
+			"Another run has ended the maintenance of %s", t.Step.Node))
 	case t.Step.Kind != plan.TieService && !isDrain(t.Step):
 		return true, nil
 	case !t.needsRestart():

@@ -58,7 +58,8 @@ func guardOldManagersDown(ctx context.Context, t *task) error {
 func probeWorkerRejoined(_ context.Context, t *task) (bool, string, error) {
 	n := t.SwarmNode(t.LastObservedHost(t.Step.Node).Engine.NodeID)
 	isNewWorker := n != nil && n.ID != t.Step.NodeID && n.Role == state.RoleWorker
-	isRecovered := t.Plan.Recovery.MakesCluster() && t.LatestObservation.Swarm != nil && t.LatestObservation.Swarm.Epoch == t.Plan.Recovery.ID
+	isRecovered := t.Plan.Recovery.MakesCluster() && t.LatestObservation.Swarm != nil &&
+		t.LatestObservation.Swarm.Epoch == t.Plan.Recovery.ID
 	isUntouched := t.Result.Resumed && !t.Journal.Intended(t.Step.ID)
 	hasJoined := isNewWorker && isRecovered && n.Ready()
 	return hasJoined && isUntouched, t.Step.Node + " has already joined the swarm", nil

@@ -56,15 +56,22 @@ func awaitServices(ctx context.Context, t *task) (string, error) {
 // long or talk to a swarm have a probe.
 func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 	step.Register(table, plan.ForRecovery, r.newTask, map[plan.Kind]kind{
-		plan.Retain:     {Act: protectAnonymousVolumes},
-		plan.Hold:       {CheckPreconditions: guardOldManagersDown, Act: stopEngineAndKeepStopped},
-		plan.Fence:      {IsAlreadyDone: probeWorkerRejoined, CheckPreconditions: guardStopOldManager, Act: stopManagerAndSetStateAside},
-		plan.Save:       {Act: storeSurvivorSwarmStateCopy},
-		plan.Prepare:    {Act: prepareSwarmDirectory},
-		plan.Restore:    {Act: swapSwarmDirectory},
-		plan.Start:      {Act: letStart, Wait: waitLeader, RunsAfterInterrupt: true},
-		plan.Unlock:     {Act: unlockTogether, Wait: waitLeader, RunsAfterInterrupt: true},
-		plan.Init:       {IsAlreadyDone: probeIsLeader, CheckPreconditions: guardOldManagersDown, Act: forceCluster, Wait: awaitLeaderAndVerifyObjects},
+		plan.Retain: {Act: protectAnonymousVolumes},
+		plan.Hold:   {CheckPreconditions: guardOldManagersDown, Act: stopEngineAndKeepStopped},
+		plan.Fence: {
+			IsAlreadyDone: probeWorkerRejoined, CheckPreconditions: guardStopOldManager, Act: stopManagerAndSetStateAside,
+		},
+		plan.Save:    {Act: storeSurvivorSwarmStateCopy},
+		plan.Prepare: {Act: prepareSwarmDirectory},
+		plan.Restore: {Act: swapSwarmDirectory},
+		plan.Start:   {Act: letStart, Wait: waitLeader, RunsAfterInterrupt: true},
+		plan.Unlock:  {Act: unlockTogether, Wait: waitLeader, RunsAfterInterrupt: true},
+		plan.Init: {
+			IsAlreadyDone:      probeIsLeader,
+			CheckPreconditions: guardOldManagersDown,
+			Act:                forceCluster,
+			Wait:               awaitLeaderAndVerifyObjects,
+		},
 		plan.UpdateNode: {Act: takeOver},
 		plan.RemoveNode: {Act: removeEntry},
 		plan.Await:      {Wait: waitWorkers},
@@ -195,10 +202,11 @@ func (r *Runner) MayKeepEngineStopped() bool {
 	isHeldByStep := func(s plan.Step) bool {
 		return s.Kind.HoldsEngine() && r.Journal.Intended(s.ID) && !r.hasRestartedOrJoinedNode(s.Node)
 	}
-	return slices.ContainsFunc(r.Plan.Steps, isHeldByStep) || slices.ContainsFunc(r.LatestObservation.Hosts, func(h state.Host) bool {
-		return !r.hasRestartedOrJoinedNode(h.Name) &&
-			slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.Held })
-	})
+	return slices.ContainsFunc(r.Plan.Steps, isHeldByStep) ||
+		slices.ContainsFunc(r.LatestObservation.Hosts, func(h state.Host) bool {
+			return !r.hasRestartedOrJoinedNode(h.Name) &&
+				slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.Held })
+		})
 }
 
 // hasRestartedOrJoinedNode reports whether the recovery has started a node's engine again, or has joined the node to the swarm.
@@ -378,8 +386,8 @@ type fenceResult struct {
 	err          error
 }
 
-// stopManagerAndSetStateAside stops an old manager and sets its swarm state aside. If the step's host is in no swarm, the following
-// hosts that are in no swarm are fenced at the same time.
+// stopManagerAndSetStateAside stops an old manager and sets its swarm state aside. If the step's host is in no swarm,
+// the following hosts that are in no swarm are fenced at the same time.
 func stopManagerAndSetStateAside(ctx context.Context, t *task) error {
 	f, done := t.runner.fenceResultsByStepID[t.Step.ID]
 	if !done {

@@ -34,8 +34,8 @@ func awaitWorkloads(ctx context.Context, t *task) (string, error) {
 	return t.runner.AwaitPreviouslyRunningWorkloads(ctx, t.Task)
 }
 
-// AwaitPreviouslyRunningWorkloads waits for the services and containers that ran before, and returns a summary of how many run. It
-// journals a complaint for each that does not run, which fails the run once all other steps are done.
+// AwaitPreviouslyRunningWorkloads waits for the services and containers that ran before, and returns a summary of how
+// many run. It journals a complaint for each that does not run, which fails the run once all other steps are done.
 func (r *Runner) AwaitPreviouslyRunningWorkloads(ctx context.Context, base *step.Task) (string, error) {
 	t := &awaitTask{Task: base, runner: r}
 	list, err := t.pollWorkloadHealth(ctx)
@@ -355,12 +355,14 @@ func punctuateUnlessCommand(text string) string {
 // missing.
 type IncompleteRestoreError struct {
 	error
-	WorkloadsNotRunning       []journal.Workload // WorkloadsNotRunning lists the workloads that do not run. It is empty if only data is missing.
-	FailedReplicaServiceNames []string           // FailedReplicaServiceNames names the services that run but do not serve in their replicated stores.
+	// WorkloadsNotRunning lists the workloads that do not run. It is empty if only data is missing.
+	WorkloadsNotRunning []journal.Workload
+	// FailedReplicaServiceNames names the services that run but do not serve in their replicated stores.
+	FailedReplicaServiceNames []string
 }
 
-// WorkloadsDownOrDataMissingError returns the error for a finished restore after which a workload does not run or data is missing. It
-// returns nil if there are no complaints.
+// WorkloadsDownOrDataMissingError returns the error for a finished restore after which a workload does not run or data
+// is missing. It returns nil if there are no complaints.
 func (r *Runner) WorkloadsDownOrDataMissingError() error {
 	complaints := r.journalledRestoreProblems()
 	texts := uniqueProblemSentences(complaints)

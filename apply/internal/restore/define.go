@@ -232,7 +232,8 @@ func finishObjectsStep(_ context.Context, t *task) (string, error) {
 	o := t.Step.Objects
 	for _, object := range o.Objects {
 		if object.Home != "" {
-			t.runner.Services.TemporarilyConstrainedServices = append(t.runner.Services.TemporarilyConstrainedServices, object.Name)
+			t.runner.Services.TemporarilyConstrainedServices = append(
+				t.runner.Services.TemporarilyConstrainedServices, object.Name)
 		}
 	}
 	if t.Step.Kind == plan.UpdateService {

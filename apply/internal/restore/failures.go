@@ -83,7 +83,8 @@ func (f FailedApplications) StepWithoutFailedWorkloads(s plan.Step) plan.Step {
 	return s
 }
 
-// RestoreRecordWithoutUntouched returns the swarm's record of a restore, without the failed applications that the run leaves untouched.
+// RestoreRecordWithoutUntouched returns the swarm's record of a restore, without the failed applications that the run
+// leaves untouched.
 func (f FailedApplications) RestoreRecordWithoutUntouched(p *plan.Plan, id string) state.RestoreRecord {
 	r, isUntouched := BuildUnfinishedRestoreRecord(p, id), f.LeftUntouchedAndUnstopped().ContainsID
 	if f.LeftUntouchedAndUnstopped().hasAll(r.Sources) && p.Rollback != nil {

@@ -69,8 +69,8 @@ func (r *Runner) imageSourceIDsLoadedFor(node string) (sources []string) {
 	return sources
 }
 
-// DropFailedApplicationFromRun removes the failed parts and all that depends on them from the run, and returns nil so that the run
-// continues. It returns failure instead if continuing would help no other application.
+// DropFailedApplicationFromRun removes the failed parts and all that depends on them from the run, and returns nil so
+// that the run continues. It returns failure instead if continuing would help no other application.
 func (r *Runner) DropFailedApplicationFromRun(ctx context.Context, s plan.Step, failure error, failed []string) error {
 	dependents := r.restoreDependencyGraph(ctx)
 	d, _ := runerr.DiagnosticOf(failure)
@@ -195,7 +195,9 @@ func (r *Runner) droppedIfStepFails(s plan.Step) FailedApplications {
 	if st.Swarm == nil { // No manager has answered yet, so no live service is known.
 		st.Swarm = &state.Swarm{}
 	}
-	return FailedApplications{{Parts: BuildDependencyGraph(r.Plan, &st, nil).WithTransitiveDependents(SourceAndWorkloadIDs(s)...)}}
+	return FailedApplications{
+		{Parts: BuildDependencyGraph(r.Plan, &st, nil).WithTransitiveDependents(SourceAndWorkloadIDs(s)...)},
+	}
 }
 
 // isGenericRemedy reports whether a remedy only says to try again.

@@ -62,8 +62,8 @@ func loadImage(ctx context.Context, t *task) error {
 	return err
 }
 
-// hasNodeBecomeUnreachable observes the cluster again, and reports whether a node of the step has become unreachable while the swarm
-// still answers.
+// hasNodeBecomeUnreachable observes the cluster again, and reports whether a node of the step has become unreachable
+// while the swarm still answers.
 func (t *task) hasNodeBecomeUnreachable(ctx context.Context) bool {
 	reached := slices.DeleteFunc(append([]string{t.Step.Node}, t.Step.With...), t.IsUnreachable)
 	return t.Observe(ctx) == nil && t.LatestObservation.Swarm != nil && slices.ContainsFunc(reached, t.IsUnreachable)

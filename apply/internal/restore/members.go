@@ -152,7 +152,8 @@ func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreRetur
 // replicaMemberKey identifies a member of a replicated store by its service and node.
 type replicaMemberKey struct{ service, node string }
 
-// queryMemberReplicationStatus queries the replication status of each task of a store's services, and of its standalone containers.
+// queryMemberReplicationStatus queries the replication status of each task of a store's services, and of its standalone
+// containers.
 func (t *awaitTask) queryMemberReplicationStatus(
 	ctx context.Context,
 	s document.StoreReturn,
@@ -213,9 +214,11 @@ func (t *awaitTask) observedServiceOrEmpty(name string) *state.Application {
 	return t.LatestObservation.Swarm.Application(name)
 }
 
-// pendingChecksForFailedMembers returns a pending check, with the cause and remedy, for each member that has not rejoined its replicated
-// store or does not serve.
-func (t *awaitTask) pendingChecksForFailedMembers(s document.StoreReturn, members []memberReplicationStatus) (faults []state.Debt) {
+// pendingChecksForFailedMembers returns a pending check, with the cause and remedy, for each member that has not
+// rejoined its replicated store or does not serve.
+func (t *awaitTask) pendingChecksForFailedMembers(
+	s document.StoreReturn, members []memberReplicationStatus,
+) (faults []state.Debt) {
 	hadSecondary := slices.ContainsFunc(members, func(m memberReplicationStatus) bool { return m.Role == database.Secondary })
 	expectsSecondary := slices.ContainsFunc(members, func(m memberReplicationStatus) bool {
 		return m.Role != database.Primary && !m.isSecondaryWithoutReplication() && !m.isUnverifiable()
@@ -303,9 +306,11 @@ func sourcesOn(members []document.StoreMember, node string) []string {
 		func(m document.StoreMember) string { return m.Source })
 }
 
-// checksForMembersLosingWrites returns a fault for each member that was not restored, and whose replication position is now behind
-// its position in the backup taken before the restore.
-func (t *awaitTask) checksForMembersLosingWrites(s document.StoreReturn, members []memberReplicationStatus) (faults []state.Debt) {
+// checksForMembersLosingWrites returns a fault for each member that was not restored, and whose replication position is
+// now behind its position in the backup taken before the restore.
+func (t *awaitTask) checksForMembersLosingWrites(
+	s document.StoreReturn, members []memberReplicationStatus,
+) (faults []state.Debt) {
 	for _, living := range s.Living {
 		now := lists.Find(members, func(m memberReplicationStatus) bool {
 			return m.Service == living.Member.Service && m.node == living.Node

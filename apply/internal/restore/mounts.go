@@ -53,7 +53,8 @@ func (t *awaitTask) checkRestoredMounts(ctx context.Context) (texts []string) {
 			if m.Service != "" {
 				debt = state.Debt{Name: m.Service}
 			}
-			if kind, text := diagnoseRestoredMount(t.LatestObservation.Swarm, m, node, t.mountsAtBackup(m, stepsOf(m))); kind != "" {
+			if kind, text := diagnoseRestoredMount(t.LatestObservation.Swarm,
+				m, node, t.mountsAtBackup(m, stepsOf(m))); kind != "" {
 				fault := state.Fault{
 					Kind:    kind,
 					Sources: lists.Map(stepsOf(m), RestoredSourceID),
@@ -96,15 +97,18 @@ func (t *awaitTask) mountsAtBackup(m state.LiveMount, steps []plan.Step) (places
 		for _, p := range t.runner.manifestEntryForSource(r.Backup, RestoredSourceID(s)).Places {
 			if p.Path == m.PlaceIn(r.Volume, r.Path) {
 				places = append(places,
-					mountAtBackup{p, r.Backup, RestoredSourceID(s), t.Journal.Outcomes[s.ID].At.Add(t.LastObservedHost(s.Node).ClockSkew)})
+					mountAtBackup{
+						p, r.Backup, RestoredSourceID(s),
+						t.Journal.Outcomes[s.ID].At.Add(t.LastObservedHost(s.Node).ClockSkew),
+					})
 			}
 		}
 	}
 	return places
 }
 
-// diagnoseRestoredMount returns the kind of problem that a container has with a restored mount, and a message with the remedy. The
-// kind is "" if there is no problem.
+// diagnoseRestoredMount returns the kind of problem that a container has with a restored mount, and a message with the
+// remedy. The kind is "" if there is no problem.
 func diagnoseRestoredMount(swarm *state.Swarm, m state.LiveMount, node string, before []mountAtBackup) (state.FaultKind, string) {
 	subject, restart := "Container "+m.Container, "On "+node+":\n$ docker restart "+m.Container
 	if m.Service != "" {
@@ -160,8 +164,8 @@ func (t *awaitTask) backupOrStubByID(id string) *state.Backup {
 	return &state.Backup{ID: id}
 }
 
-// imageMismatchMessagesByService returns a message, by service name, for each service with a task that runs a different image than
-// at the backup.
+// imageMismatchMessagesByService returns a message, by service name, for each service with a task that runs a different
+// image than at the backup.
 func (t *awaitTask) imageMismatchMessagesByService(ctx context.Context) map[string]string {
 	known := lists.Filter(t.Plan.Images, func(image plan.ServiceImage) bool { return len(image.IDs) > 0 })
 	if t.Optional.ImageStager == nil || len(known) == 0 {
@@ -202,6 +206,7 @@ func (t *awaitTask) imageDiffersFromBackup(image plan.ServiceImage, id, node str
 	if loaded := t.runner.loadedImages; slices.ContainsFunc(loaded, isLoadOfImage) {
 		return !slices.Contains(loaded, loadedImage{node, image.Reference, id})
 	}
-	isOtherStore := image.Store != "" && (image.Store == state.ImageStoreContainerd) != t.LastObservedHost(node).Engine.ContainerdImages
+	isOtherStore := image.Store != "" &&
+		(image.Store == state.ImageStoreContainerd) != t.LastObservedHost(node).Engine.ContainerdImages
 	return !isOtherStore
 }

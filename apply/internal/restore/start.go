@@ -123,7 +123,8 @@ func (t *task) startStoppedContainers(ctx context.Context) error {
 		starts := !t.runner.isContainerStoppedPermanently(name, node) &&
 			(!slices.ContainsFunc(t.Plan.Steps, hasRestored) || state.AnyPatternMatchesID(t.Request.LeaveOut, id))
 		if t.runner.FailedApplications().ContainsID(id) {
-			starts = !t.failuresStayingStopped().ContainsID(id) && !t.runner.FailedApplications().LeftUntouchedAndUnstopped().ContainsID(id)
+			starts = !t.failuresStayingStopped().ContainsID(id) &&
+				!t.runner.FailedApplications().LeftUntouchedAndUnstopped().ContainsID(id)
 		}
 		if starts {
 			byNode[node] = append(byNode[node], name)
@@ -167,7 +168,8 @@ func awaitResumedServices(ctx context.Context, t *task) (seen string, err error)
 	if err != nil || t.runner.Services.Data == nil || t.IsAbandoning {
 		return seen, err
 	}
-	t.runner.Services.TemporarilyConstrainedServices = append(t.runner.Services.TemporarilyConstrainedServices, t.servicesToResume()...)
+	t.runner.Services.TemporarilyConstrainedServices = append(t.runner.Services.TemporarilyConstrainedServices,
+		t.servicesToResume()...)
 	if t.Plan.Recovery == nil {
 		t.runner.Services.FailRunForMisplacedService = t.JournalDeferredFailure
 	}
@@ -232,16 +234,18 @@ func (t *task) isDatabaseRestorePending() bool {
 		isBack := t.Journal.Done(s.ID) && !t.Journal.Outcomes[s.ID].LeftOut
 		isServer := func(db state.Database) bool { return db.Kind != state.SQLite }
 		return s.DataRestore.Dump != nil ||
-			!isBack && slices.ContainsFunc(t.runner.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s)).Databases, isServer)
+			!isBack && slices.ContainsFunc(t.runner.manifestEntryForSource(s.DataRestore.Backup,
+				RestoredSourceID(s)).Databases, isServer)
 	})
 }
 
-// restoreProgressAndDirectories returns the progress of the step's restore, and the directories that it restores. A source that was
-// left out counts as pending, because the resume step clears its target first.
+// restoreProgressAndDirectories returns the progress of the step's restore, and the directories that it restores. A
+// source that was left out counts as pending, because the resume step clears its target first.
 func (t *task) restoreProgressAndDirectories() (s restoring.Standing, directories []ports.DataRestore) {
 	id := t.Step.DataRestore.ID
 	s.Services = t.LatestObservation.Swarm.Applications
-	s.Waiting = slices.DeleteFunc(t.runner.servicesStoppedFor(&plan.DataRestore{ID: id}), t.runner.FailedApplications().HasService)
+	s.Waiting = slices.DeleteFunc(t.runner.servicesStoppedFor(&plan.DataRestore{ID: id}),
+		t.runner.FailedApplications().HasService)
 	for _, step := range t.Plan.Steps {
 		if !step.RestoresSource() || step.DataRestore.ID != id {
 			continue
@@ -264,7 +268,8 @@ func (t *task) restoreProgressAndDirectories() (s restoring.Standing, directorie
 // assignServicesToDataNodes selects the nodes that hold the restored data as the nodes on which the services start
 // next.
 func (t *task) assignServicesToDataNodes() {
-	t.runner.Services.VolumeNodeByService, t.runner.Services.HasOnlyDisposableDataByService = t.dataNodesByService(t.Step.DataRestore.ID)
+	t.runner.Services.VolumeNodeByService, t.runner.Services.HasOnlyDisposableDataByService = t.dataNodesByService(
+		t.Step.DataRestore.ID)
 	t.runner.Services.AssignSlotsToVolumeNodes()
 }
 

@@ -41,7 +41,8 @@ type Runner struct {
 	lastImagePrefetchStepID int
 	imageGuardObservedAt    time.Time     // imageGuardObservedAt is when the guard of an image step last observed the cluster.
 	loadedImages            []loadedImage // loadedImages lists the images that any step has loaded.
-	stopHelperUploads       func()        // stopHelperUploads cancels the uploads of StartHelperProgramUploads, and waits for them.
+	// stopHelperUploads cancels the uploads of StartHelperProgramUploads, and waits for them.
+	stopHelperUploads func()
 }
 
 // task holds the state of a running restore step.

@@ -23,7 +23,8 @@ import (
 // targetInUseTimeout is how long a restore waits for the tasks of stopped services to stop using its target.
 const targetInUseTimeout = 3 * time.Minute
 
-// restoreVolumeDirectoryOrDump restores one volume, directory or dump. A volume or directory is replaced only once no task uses it.
+// restoreVolumeDirectoryOrDump restores one volume, directory or dump. A volume or directory is replaced only once no
+// task uses it.
 func restoreVolumeDirectoryOrDump(ctx context.Context, t *task) (err error) {
 	what := t.Step.DataRestore.Kind + "." + t.Step.DataRestore.Name
 	if t.wasRestoredWithBatch() {
@@ -120,7 +121,8 @@ func describeVolumeOutcome(_ context.Context, t *task) (string, error) {
 		t.Routine.Mark(strings.TrimPrefix(aside, "; "))
 	}
 	switch {
-	case r.Kept && t.runner.wasRestoredWithEnclosingSource(t.Step, t.runner.manifestEntryForSource(d.Backup, RestoredSourceID(t.Step))):
+	case r.Kept && t.runner.wasRestoredWithEnclosingSource(t.Step,
+		t.runner.manifestEntryForSource(d.Backup, RestoredSourceID(t.Step))):
 		return t.Routine.Mark("it was restored with its parent directory"), nil
 	case r.Kept:
 		return fmt.Sprintf("Not restored, because %s is not empty. To replace its contents: requeen plan "+
@@ -158,7 +160,8 @@ func (t *task) startDatabaseAndLoadDump(ctx context.Context, report func(ports.S
 	if err := t.changeSwarmForRestore(ctx, "Starting "+service, t.runner.Recoverer.Release); err != nil {
 		return ports.DataRestored{}, err
 	}
-	t.runner.Services.TemporarilyConstrainedServices = lists.AppendIfAbsent(t.runner.Services.TemporarilyConstrainedServices, service)
+	t.runner.Services.TemporarilyConstrainedServices = lists.AppendIfAbsent(
+		t.runner.Services.TemporarilyConstrainedServices, service)
 	var late time.Time
 	for {
 		d := t.restoreRequest()

@@ -149,7 +149,8 @@ func (r *Runner) mayBeInsideOtherTarget(s plan.Step) bool {
 		if o.Node != s.Node {
 			return isTargetInside(s, o)
 		}
-		targetLiesIn := held.Kind == state.DataDirectory && held.LiesIn(r.manifestEntryForSource(o.DataRestore.Backup, RestoredSourceID(o)))
+		targetLiesIn := held.Kind == state.DataDirectory &&
+			held.LiesIn(r.manifestEntryForSource(o.DataRestore.Backup, RestoredSourceID(o)))
 		// A volume with driver options may lie anywhere. If both steps replace live data, its staged copy is at worst
 		// set aside.
 		replacesBoth := o.DataRestore.Replace && s.DataRestore.Replace && r.Plan.Recovery == nil
@@ -165,7 +166,9 @@ func (u *backgroundUnpack) stageBatch(ctx context.Context, r *Runner, w *unpackB
 	if ctx.Err() == nil {
 		transfer := u.meter.NewTransfer(meter.TransferName(parts), parts...)
 		w.unpacked, _ = r.Optional.UnpackTogether(ctx, w.requests, transfer.WrapProgress(u.newProgressCallback()))
-		transfer.FinishAllPartsExcept(lists.Filter(parts, func(p meter.SourceTransferKey) bool { return !w.isUnpacked(slices.Index(parts, p)) })...)
+		transfer.FinishAllPartsExcept(lists.Filter(parts, func(p meter.SourceTransferKey) bool {
+			return !w.isUnpacked(slices.Index(parts, p))
+		})...)
 	}
 	for i, d := range w.requests {
 		if ctx.Err() == nil && !w.isUnpacked(i) && w.steps[i].DataRestore.Bytes >= restoring.WorthUnpacking {

@@ -93,7 +93,9 @@ func (s *fallbackPorts) ListHolders(ctx context.Context, node string) ([]state.P
 }
 
 func (s *fallbackPorts) ReleaseHolders(ctx context.Context, node string, owners []state.PlaceholderContainerOwner) error {
-	services := slices.DeleteFunc(lists.Map(owners, func(h state.PlaceholderContainerOwner) string { return h.TemporarilyStoppedService }),
+	services := slices.DeleteFunc(lists.Map(owners, func(h state.PlaceholderContainerOwner) string {
+		return h.TemporarilyStoppedService
+	}),
 		func(name string) bool { return name == "" })
 	if len(services) == 0 {
 		return nil

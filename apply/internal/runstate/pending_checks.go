@@ -41,7 +41,8 @@ func (r *Run) mergePendingChecks(debts []state.Debt) state.Owed {
 // ClearFaultsOfRestoredIDs removes the faults that earlier runs have recorded for the given parts, which this run has restored.
 func (r *Run) ClearFaultsOfRestoredIDs(ctx context.Context, parts []string) {
 	hasFault := func(d state.Debt) bool { return d.Fault != "" }
-	if len(parts) > 0 && r.LatestObservation.Swarm.Owed != nil && slices.ContainsFunc(r.LatestObservation.Swarm.Owed.Debts, hasFault) {
+	if len(parts) > 0 && r.LatestObservation.Swarm.Owed != nil &&
+		slices.ContainsFunc(r.LatestObservation.Swarm.Owed.Debts, hasFault) {
 		r.tryWritePendingChecks(ctx, state.Owed{Restored: parts})
 	}
 }
@@ -64,7 +65,8 @@ func (r *Run) writePendingChecks(ctx context.Context, owed state.Owed) error {
 // application. If it returns an error, the step must not start. It returns no error for the steps of backups and
 // recoveries.
 func (r *Run) RecordChecksBeforeChange(ctx context.Context, next plan.Step) error {
-	isOldSwarm := r.Plan.Recovery.MakesCluster() && r.LatestObservation.Swarm != nil && !r.IsEpochStartedByPlan(r.LatestObservation.Swarm.Epoch)
+	isOldSwarm := r.Plan.Recovery.MakesCluster() && r.LatestObservation.Swarm != nil &&
+		!r.IsEpochStartedByPlan(r.LatestObservation.Swarm.Epoch)
 	if r.LatestObservation.Swarm == nil || isOldSwarm || r.hasPersistedPlanChecks {
 		return nil
 	}
@@ -146,8 +148,9 @@ func (r *Run) stopsSlowRestartingTask(t state.PlannedTask) bool {
 	})
 }
 
-// pendingChecksForServiceForecast returns the pending check for a service that the plan restarts or leaves waiting, which expects the
-// replicas that run now. It returns nil for a service that is already down, since the plan is not the cause.
+// pendingChecksForServiceForecast returns the pending check for a service that the plan restarts or leaves waiting,
+// which expects the replicas that run now. It returns nil for a service that is already down, since the plan is not the
+// cause.
 func (r *Run) pendingChecksForServiceForecast(f plan.Forecast, before []health.Finding) []state.Debt {
 	now := lists.Find(before, func(o health.Finding) bool { return o.Name == f.Name && o.Node == "" })
 	isDrained := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
@@ -179,8 +182,8 @@ func (r *Run) pendingChecksForServiceForecast(f plan.Forecast, before []health.F
 	return []state.Debt{debt}
 }
 
-// PendingChecksForAwaitedServices returns the pending checks for the services that a step waits for. before holds the health findings
-// from before the plan's changes, and may be nil.
+// PendingChecksForAwaitedServices returns the pending checks for the services that a step waits for. before holds the
+// health findings from before the plan's changes, and may be nil.
 func (r *Run) PendingChecksForAwaitedServices(s plan.Step, before []health.Finding) (debts []state.Debt) {
 	debt := state.Debt{Action: r.pendingCheckActionName(s), Replicas: 1, AllPlaced: true, MayWait: s.Await.All}
 	leavesDataUnchecked := func(h plan.Hazard) bool { return h.Code == diag.NodeNotChecked }

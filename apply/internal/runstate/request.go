@@ -129,7 +129,8 @@ type Result struct {
 	// Forced lists the services whose tasks the run has replaced, because the swarm had stopped restarting them.
 	Forced []string
 
-	checkStillRunningFunc func(context.Context) error // checkStillRunningFunc implements CheckStillRunning. It is nil if the run waited for nothing.
+	// checkStillRunningFunc implements CheckStillRunning. It is nil if the run waited for nothing.
+	checkStillRunningFunc func(context.Context) error
 }
 
 var (

@@ -30,7 +30,8 @@ func (r *ServiceScaler) ConstrainToJoinedNodes(ctx context.Context) {
 			continue
 		}
 		t := r.task(plan.Step{Kind: plan.TieService, TimeoutSeconds: 60})
-		if _, err := t.AdaptServiceIfExists(ctx, "Changing the constraints of", s.Name, ports.Adaptation{Tie: &home}); err != nil {
+		if _, err := t.AdaptServiceIfExists(ctx, "Changing the constraints of",
+			s.Name, ports.Adaptation{Tie: &home}); err != nil {
 			r.Emit(ports.Event{
 				Type: ports.Note,
 				Text: s.Name + " can't be scheduled until the next plan ties it to " + h.Name + ": " + err.Error(),

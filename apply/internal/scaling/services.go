@@ -32,12 +32,13 @@ type ServiceScaler struct {
 	Applications ports.Applications
 	ImageHolders ports.ImageHolders
 
-	// VolumeNodeByService maps each service to the node that holds its volumes. Volumes are local to a node, so a stopped service is
-	// constrained to that node (state.HomeIn) until its tasks run there again.
+	// VolumeNodeByService maps each service to the node that holds its volumes. Volumes are local to a node, so a
+	// stopped service is constrained to that node (state.HomeIn) until its tasks run there again.
 	VolumeNodeByService map[string]state.Home
 	// SlotNodesByService maps each replicated service to the node of each of its slots, in slot order.
 	SlotNodesByService map[string][]state.Home
-	// TemporarilyConstrainedServices lists the services that are scaled back up but may still have their temporary node constraint.
+	// TemporarilyConstrainedServices lists the services that are scaled back up but may still have their temporary node
+	// constraint.
 	TemporarilyConstrainedServices []string
 	// HasAwaitedAllServices is set once a step has waited for all services.
 	HasAwaitedAllServices bool
@@ -45,7 +46,8 @@ type ServiceScaler struct {
 	// restore into a running swarm sets it. If it is nil, such a service is only noted.
 	FailRunForMisplacedService func(text string) error
 
-	// HasOnlyDisposableDataByService marks the services whose data on their node in Homes is all disposable. They may start elsewhere.
+	// HasOnlyDisposableDataByService marks the services whose data on their node in Homes is all disposable. They may
+	// start elsewhere.
 	HasOnlyDisposableDataByService map[string]bool
 
 	// servicesResumedAfterCrashedRun lists the services that a crashed run had left at 0, and this run has scaled up.
@@ -82,7 +84,8 @@ func (t *Task) ServiceRequest(name string) ports.Shape {
 		return s
 	}
 	for _, d := range t.Step.Data.Sources {
-		if h := t.LatestObservation.Host(d.Node); h != nil && h.Engine.NodeID != "" && !slices.Contains(s.DataOn, h.Engine.NodeID) {
+		if h := t.LatestObservation.Host(d.Node); h != nil && h.Engine.NodeID != "" &&
+			!slices.Contains(s.DataOn, h.Engine.NodeID) {
 			s.DataOn = append(s.DataOn, h.Engine.NodeID)
 		}
 	}
@@ -166,11 +169,13 @@ func (t *Task) isScaledUp(ctx context.Context, name string) bool {
 	return runerr.IsA[*ports.NotAtRestError](err)
 }
 
-// AwaitServiceRunningOrRemoved waits until the deadline for a service to run its tasks or be removed, and reports whether that happened.
-// why is shown as the reason for the wait. An interrupt ends the wait, since nothing is being changed.
+// AwaitServiceRunningOrRemoved waits until the deadline for a service to run its tasks or be removed, and reports
+// whether that happened. why is shown as the reason for the wait. An interrupt ends the wait, since nothing is being
+// changed.
 func (t *Task) AwaitServiceRunningOrRemoved(ctx context.Context, name, why string, deadline time.Time) bool {
 	isUp, isAnnounced := false, false
-	_ = health.PollUntilSteady(ctx, t.Clock, deadline, t.Request.PollEvery, func() (bool, error) { // its only error is the context's
+	// its only error is the context's
+	_ = health.PollUntilSteady(ctx, t.Clock, deadline, t.Request.PollEvery, func() (bool, error) {
 		if isUp = t.isRunningOrRemoved(ctx, name); isUp || t.IsStopRequested() {
 			return true, nil
 		}
@@ -380,7 +385,9 @@ func (t *Task) reportMisplacedServices(ctx context.Context, complain func(text s
 		if current := t.SwarmNode(cluster.LoneNode(s)); current == nil || t.services.VolumeNodeByService[name].Is(current) {
 			continue
 		}
-		node := cmp.Or(lists.Find(t.LatestObservation.Hosts, func(h state.Host) bool { return h.IsNode(home.ID) }).Name, home.Hostname)
+		node := cmp.Or(lists.Find(t.LatestObservation.Hosts, func(h state.Host) bool {
+			return h.IsNode(home.ID)
+		}).Name, home.Hostname)
 		isOfAllSlots := func(volume string) bool { return s.Replicas <= 1 || !strings.Contains(volume, ".Task.Slot") }
 		volumes := lists.Map(lists.Filter(s.OwnVolumes, isOfAllSlots), func(volume string) state.NodeVolume {
 			return state.NodeVolume{

@@ -12,8 +12,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// RecordSlotsAndProtectFromPrune records where the services' slots run, and protects their volumes and images, which a prune could remove
-// while they have no tasks.
+// RecordSlotsAndProtectFromPrune records where the services' slots run, and protects their volumes and images, which a
+// prune could remove while they have no tasks.
 func (t *Task) RecordSlotsAndProtectFromPrune(ctx context.Context, services []string) error {
 	t.services.recordSlotNodes(services)
 	err := t.preserveAnonymousVolumes(ctx, services)
@@ -23,16 +23,20 @@ func (t *Task) RecordSlotsAndProtectFromPrune(ctx context.Context, services []st
 	return err
 }
 
-// StopClientsThenDatabases stops workloads by calling halt, clients before their databases. A server that fails to save its data is noted
-// and stopped anyway, since that failure may be the reason for a restore. Waiting for clients and saves does not count
-// against the step's timeout.
-func (t *Task) StopClientsThenDatabases(ctx context.Context, all ports.Workloads, halt func(context.Context, ports.Workloads) error) error {
+// StopClientsThenDatabases stops workloads by calling halt, clients before their databases. A server that fails to save
+// its data is noted and stopped anyway, since that failure may be the reason for a restore. Waiting for clients and
+// saves does not count against the step's timeout.
+func (t *Task) StopClientsThenDatabases(
+	ctx context.Context, all ports.Workloads, halt func(context.Context, ports.Workloads) error,
+) error {
 	if len(all.Services)+len(all.Containers) == 0 {
 		return halt(ctx, all)
 	}
 	left := t.Deadline.Sub(t.Clock.Now())
 	for node, names := range all.Containers {
-		t.ProtectFromPrune(ctx, ports.PruneProtectionRequest{RestoreID: t.Step.DataRestore.ID, ContainerNames: names, IncludesContainerImages: true}, node)
+		t.ProtectFromPrune(ctx, ports.PruneProtectionRequest{
+			RestoreID: t.Step.DataRestore.ID, ContainerNames: names, IncludesContainerImages: true,
+		}, node)
 	}
 	return t.Optional.Stop(ctx, ports.Stop{Workloads: all, Nodes: t.NodesWithRunningEngine(),
 		Halt: func(ctx context.Context, some ports.Workloads) error {

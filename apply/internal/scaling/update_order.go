@@ -23,7 +23,8 @@ func (r *ServiceScaler) RevertStopFirstOverrides(ctx context.Context) {
 	}
 	t := r.task(plan.Step{Kind: plan.Resume, TimeoutSeconds: 60})
 	var awaited []string
-	err := health.PollUntilSteady(ctx, r.Clock, r.Clock.Now().Add(serviceUpdateWaitTimeout), max(r.Request.PollEvery, time.Second),
+	err := health.PollUntilSteady(ctx, r.Clock, r.Clock.Now().Add(serviceUpdateWaitTimeout),
+		max(r.Request.PollEvery, time.Second),
 		func() (bool, error) {
 			if err := t.ObserveSwarm(ctx); err != nil {
 				return false, err
@@ -61,8 +62,8 @@ func mayReplaceTasks(s plan.Step) bool {
 		plan.AwaitServices}, s.Kind)
 }
 
-// mayHaveUpdateConfigOverrides reports whether a service may still have overridden update settings, so that another observation is
-// worthwhile. An await step has already observed the updates that preceded it.
+// mayHaveUpdateConfigOverrides reports whether a service may still have overridden update settings, so that another
+// observation is worthwhile. An await step has already observed the updates that preceded it.
 func (r *ServiceScaler) mayHaveUpdateConfigOverrides() bool {
 	steps := lists.Filter(r.Plan.Steps, mayReplaceTasks)
 	return steps[len(steps)-1].Kind != plan.AwaitServices || len(r.servicesWithUpdateOverride()) > 0

@@ -54,8 +54,12 @@ func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 			Wait:               waitUnscheduled,
 		},
 		// These effects may be repeated and check their own outcome, so they need neither a probe nor a wait.
-		plan.Authorize: {Validate: validateScheduleStep, CheckPreconditions: guardSSHEndpointIdentities, Act: authorizeScheduleSSHKey},
-		plan.Revoke:    {Validate: validateScheduleStep, CheckPreconditions: guardSSHEndpointIdentities, Act: revokeScheduleSSHKey},
+		plan.Authorize: {
+			Validate: validateScheduleStep, CheckPreconditions: guardSSHEndpointIdentities, Act: authorizeScheduleSSHKey,
+		},
+		plan.Revoke: {
+			Validate: validateScheduleStep, CheckPreconditions: guardSSHEndpointIdentities, Act: revokeScheduleSSHKey,
+		},
 	})
 }
 

@@ -60,8 +60,8 @@ func (t *task) isJoiningManagerOutsideSwarm(ctx context.Context) bool {
 	return h != nil && h.Engine.Swarmless()
 }
 
-// guardSwarmPortReachable refuses a node whose swarm port the leader can't reach. It skips a node that is already becoming a manager,
-// whose engine needs the port itself.
+// guardSwarmPortReachable refuses a node whose swarm port the leader can't reach. It skips a node that is already
+// becoming a manager, whose engine needs the port itself.
 func (t *task) guardSwarmPortReachable(ctx context.Context) error {
 	if n := t.SwarmNode(t.currentNodeID()); n != nil && n.Role == state.RoleManager {
 		return nil
@@ -111,7 +111,8 @@ func (t *task) revertFailedManagerAddition(ctx context.Context, err error) error
 		e.Diag.Code = diag.Stalled
 		runerr.TraitsOf(e).PlansAnew = true
 		e.Diag.Detail = fmt.Sprintf("%s So the change to %s can't be reverted.",
-			words.Sentence(runerr.ProblemText(t.LatestObservation.SwarmProblem, "the swarm commits no writes")), t.TargetDisplayName())
+			words.Sentence(runerr.ProblemText(t.LatestObservation.SwarmProblem, "the swarm commits no writes")),
+			t.TargetDisplayName())
 		e.Diag.Remedy = "To see how to return to one manager: requeen plan"
 		return err
 	}
@@ -169,9 +170,9 @@ func (t *task) nonWorkingNewManager() *state.SwarmNode {
 	return nil
 }
 
-// demoteOrRemoveNewManager makes a promoted node a worker again, or removes a joined node, and returns a sentence on the result. A
-// swarm demotes only members of its Raft group, so a promoted node that never became one has to rejoin. Its old entry
-// is removed last, so that a plan after an interruption still finds its labels.
+// demoteOrRemoveNewManager makes a promoted node a worker again, or removes a joined node, and returns a sentence on
+// the result. A swarm demotes only members of its Raft group, so a promoted node that never became one has to rejoin.
+// Its old entry is removed last, so that a plan after an interruption still finds its labels.
 func (t *task) demoteOrRemoveNewManager(ctx context.Context, n state.SwarmNode) (string, error) {
 	demote := plan.Step{Kind: plan.Demote, Entry: n.ID}
 	leave := plan.Step{Kind: plan.Leave, Entry: n.ID}
@@ -206,8 +207,9 @@ var revertKinds = map[plan.Kind]kind{
 	plan.RemoveNode: removeNodeKind,
 }
 
-// runUnplannedStepWithoutJournal performs a step that is not in the plan, without journalling it, and waits for its outcome. It runs
-// no guard: the engines themselves refuse a demotion that loses the quorum, and the leaving or removal of a manager.
+// runUnplannedStepWithoutJournal performs a step that is not in the plan, without journalling it, and waits for its
+// outcome. It runs no guard: the engines themselves refuse a demotion that loses the quorum, and the leaving or removal
+// of a manager.
 func (t *task) runUnplannedStepWithoutJournal(ctx context.Context) error {
 	k := revertKinds[t.Step.Kind]
 	if err := errors.Join(t.Locks.MayAct(), t.Observe(ctx)); err != nil {

@@ -68,8 +68,8 @@ func precopyToMoveTarget(ctx context.Context, t *task) error {
 	return nil
 }
 
-// StopApplicationsForMoveIfDue stops the applications during the last backup of a move, if s is the step that follows the copy of the
-// swarm state.
+// StopApplicationsForMoveIfDue stops the applications during the last backup of a move, if s is the step that follows
+// the copy of the swarm state.
 func (r *Runner) StopApplicationsForMoveIfDue(ctx context.Context, s plan.Step) error {
 	isLastBackup := r.Plan.Move != nil && r.Plan.Move.Stage == plan.StageLast
 	followsSwarmCopy := s.ID > 1 && r.Plan.Steps[s.ID-2].BeginsBackup()

@@ -33,9 +33,10 @@ type task struct {
 	runner   *Runner
 	services *scaling.Task
 
-	outsideSwarmSince              time.Time    // outsideSwarmSince is when the joining engine was first seen to be in no swarm.
-	hasUnlocked                    bool         // hasUnlocked is set once Unlock was called.
-	observationBeforeAddingManager *state.State // observationBeforeAddingManager is the observation from just before the step added a manager.
+	outsideSwarmSince time.Time // outsideSwarmSince is when the joining engine was first seen to be in no swarm.
+	hasUnlocked       bool      // hasUnlocked is set once Unlock was called.
+	// observationBeforeAddingManager is the observation from just before the step added a manager.
+	observationBeforeAddingManager *state.State
 }
 
 type kind = step.Kind[*task]
@@ -50,16 +51,17 @@ func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 // repeated, and their probes detect finished work, so a run can resume after an interruption at any point.
 func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 	step.Register(table, plan.ForShape, r.newTask, map[plan.Kind]kind{
-		plan.Init:          withValidationAndRerunProbe(requiresFirstHost, createSwarmKind),
-		plan.Join:          withValidationAndRerunProbe(requiresJoinRole, withManagerSafeguards(joinNodeKind)),
-		plan.Promote:       withValidationAndRerunProbe(requiresNodeID, withManagerSafeguards(promoteKind)),
-		plan.Demote:        withValidationAndRerunProbe(requiresNodeID, demoteKind),
-		plan.Leave:         withValidationAndRerunProbe(requiresLeavingHost, leaveKind),
-		plan.RemoveNode:    withValidationAndRerunProbe(requiresNodeID, removeNodeKind),
-		plan.UpdateNode:    withValidationAndRerunProbe(requiresNodeChange, updateNodeKind),
-		plan.UpdateSwarm:   withValidationAndRerunProbe(requiresSettings, updateSwarmKind),
-		plan.Rebalance:     withValidationAndRerunProbe(requiresService, rebalanceKind),
-		plan.TieService:    withValidationAndRerunProbe(requiresConstraint, kind{CheckPreconditions: guardPlacement, Act: tieService}),
+		plan.Init:        withValidationAndRerunProbe(requiresFirstHost, createSwarmKind),
+		plan.Join:        withValidationAndRerunProbe(requiresJoinRole, withManagerSafeguards(joinNodeKind)),
+		plan.Promote:     withValidationAndRerunProbe(requiresNodeID, withManagerSafeguards(promoteKind)),
+		plan.Demote:      withValidationAndRerunProbe(requiresNodeID, demoteKind),
+		plan.Leave:       withValidationAndRerunProbe(requiresLeavingHost, leaveKind),
+		plan.RemoveNode:  withValidationAndRerunProbe(requiresNodeID, removeNodeKind),
+		plan.UpdateNode:  withValidationAndRerunProbe(requiresNodeChange, updateNodeKind),
+		plan.UpdateSwarm: withValidationAndRerunProbe(requiresSettings, updateSwarmKind),
+		plan.Rebalance:   withValidationAndRerunProbe(requiresService, rebalanceKind),
+		plan.TieService: withValidationAndRerunProbe(requiresConstraint,
+			kind{CheckPreconditions: guardPlacement, Act: tieService}),
 		plan.AwaitServices: withValidationAndRerunProbe(requiresAwait, kind{Wait: awaitPlaced}),
 		plan.Start: withValidationAndRerunProbe(requiresReturningNode, kind{
 			IsAlreadyDone:      probeComeBack,
@@ -133,7 +135,9 @@ type polledNodeChange struct {
 func (s polledNodeChange) kind() kind {
 	return kind{
 		CheckPreconditions: s.guard,
-		IsAlreadyDone:      func(ctx context.Context, t *task) (bool, string, error) { return t.checkChangeComplete(ctx, s.isDone) },
+		IsAlreadyDone: func(ctx context.Context, t *task) (bool, string, error) {
+			return t.checkChangeComplete(ctx, s.isDone)
+		},
 		Act: func(ctx context.Context, t *task) error {
 			return t.requestChangeWithRetry(ctx, s.actionName, s.sendRequest)
 		},
@@ -191,7 +195,9 @@ func (t *task) requestChangeWithRetry(
 	doing string,
 	tell func(ports.Shaper, context.Context, ports.Shape) error,
 ) error {
-	return t.ChangeSwarmWithRetry(ctx, doing, func(ctx context.Context) error { return tell(t.runner.Shaper, ctx, t.PortRequest()) })
+	return t.ChangeSwarmWithRetry(ctx, doing, func(ctx context.Context) error {
+		return tell(t.runner.Shaper, ctx, t.PortRequest())
+	})
 }
 
 // markNonRetryableIfWaitFutile marks an error as non-retryable if waiting can't fix it: the swarm has stopped a service's update,

@@ -34,7 +34,8 @@ func (t *Task) CheckPreconditions(ctx context.Context, check func() []plan.Chang
 		if h := t.LatestObservation.Host(t.Step.Node); t.TouchesHost() && (h == nil || h.Looked != state.Present) {
 			return false, fmt.Errorf("%s can't be reached", t.Step.Node)
 		}
-		if list = slices.Concat(t.detectSwarmIDOrEpochChange(), t.DetectMachineChange(), t.detectOutdatedPlacementForecast()); len(list) == 0 {
+		if list = slices.Concat(t.detectSwarmIDOrEpochChange(), t.DetectMachineChange(),
+			t.detectOutdatedPlacementForecast()); len(list) == 0 {
 			list = check()
 		}
 		missing := slices.ContainsFunc(list, func(c plan.Change) bool { return c.Kind == plan.ManagerLost })
@@ -148,9 +149,9 @@ func (t *Task) CheckHostReachable(ctx context.Context) error {
 	return fmt.Errorf("%s can't be reached", t.Step.Node)
 }
 
-// WouldHaveQuorumWithStepManager reports whether the managers that are up would form a quorum together with the step's manager. An
-// unlock without a quorum hangs the engine. It uses the latest observation, as a second check after the planner's
-// count.
+// WouldHaveQuorumWithStepManager reports whether the managers that are up would form a quorum together with the step's
+// manager. An unlock without a quorum hangs the engine. It uses the latest observation, as a second check after the
+// planner's count.
 func (t *Task) WouldHaveQuorumWithStepManager() bool {
 	tally := cluster.Tally{Managers: len(t.Plan.Fingerprint.Managers), Up: 1}
 	if sw := t.LatestObservation.Swarm; sw != nil {
@@ -194,9 +195,11 @@ func (t *Task) ObserveSwarm(ctx context.Context) error {
 // Each guard still checks the locks, and each host checks for users of a target before replacing it.
 const reusedObservationMaxAge = 5 * time.Second
 
-// observeUnlessRecentIsReusable observes the cluster, unless applications are stopped and the step can reuse a recent observation.
+// observeUnlessRecentIsReusable observes the cluster, unless applications are stopped and the step can reuse a recent
+// observation.
 func (t *Task) observeUnlessRecentIsReusable(ctx context.Context) error {
-	isRecent := t.LatestObservation == t.reusableObservation && t.Clock.Now().Sub(t.reusableObservationAt) < reusedObservationMaxAge
+	isRecent := t.LatestObservation == t.reusableObservation &&
+		t.Clock.Now().Sub(t.reusableObservationAt) < reusedObservationMaxAge
 	if isRecent && t.canReuseObservation() {
 		return nil
 	}

@@ -32,8 +32,8 @@ type Kind[T any] struct {
 	// ActJournalsReplacementStart is set if Act itself journals the moment when it begins to replace something. Until then the
 	// run can be abandoned.
 	ActJournalsReplacementStart bool
-	// ManualRemedyDuringAbandon tells the operator what to do by hand if the step fails while a recovery is being abandoned. A kind
-	// that sets it runs even during the abandonment.
+	// ManualRemedyDuringAbandon tells the operator what to do by hand if the step fails while a recovery is being
+	// abandoned. A kind that sets it runs even during the abandonment.
 	ManualRemedyDuringAbandon string
 }
 

@@ -108,9 +108,11 @@ func (t *Task) changesOwnNode() bool {
 	return !t.Step.Kind.IsOnSwarm() && !t.Step.RestoresData() && !t.Step.BringsObjects()
 }
 
-// QueryOnceAndRefreshManagers runs one query, limited by runstate.EngineCallTimeout. If no manager answers, it observes again to find other
-// managers for the next query.
-func (t *Task) QueryOnceAndRefreshManagers(ctx context.Context, question func(context.Context) (bool, string, error)) (bool, string, error) {
+// QueryOnceAndRefreshManagers runs one query, limited by runstate.EngineCallTimeout. If no manager answers, it observes
+// again to find other managers for the next query.
+func (t *Task) QueryOnceAndRefreshManagers(
+	ctx context.Context, question func(context.Context) (bool, string, error),
+) (bool, string, error) {
 	call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 	defer cancel()
 	done, seen, err := question(call)
@@ -118,8 +120,8 @@ func (t *Task) QueryOnceAndRefreshManagers(ctx context.Context, question func(co
 	return done, seen, err
 }
 
-// ChangeSwarmWithRetry runs an idempotent change of the swarm like RetryWhileSwarmBusy. It observes again before each retry, because a
-// demoted or lost leader is succeeded by another.
+// ChangeSwarmWithRetry runs an idempotent change of the swarm like RetryWhileSwarmBusy. It observes again before each
+// retry, because a demoted or lost leader is succeeded by another.
 func (t *Task) ChangeSwarmWithRetry(ctx context.Context, doing string, act func(context.Context) error) error {
 	var refused error
 	return t.RetryWhileSwarmBusy(ctx, doing, func(ctx context.Context) error {

@@ -46,7 +46,7 @@ type Task struct {
 	LastPollDescription string // LastPollDescription describes what the latest poll found missing, for the timeout message.
 	KeptExistingData    bool   // KeptExistingData is set if the step has left existing data in its target unchanged.
 
-	ManagerBackupUnit BackupSystemdUnit // Unit is nil unless the step backs up a manager.
+	ManagerBackupUnit BackupSystemdUnit // ManagerBackupUnit is nil unless the step backs up a manager.
 	// DescribeHostAfterFailure describes the state in which a failure leaves the host. It may be nil.
 	DescribeHostAfterFailure func() string
 }
@@ -90,8 +90,8 @@ func (t *Task) JournalStepIntent(announces bool) error {
 	return t.Record(journal.Record{Type: journal.Intent, Announces: announces})
 }
 
-// JournalNothingToDo journals that the step has nothing to do. If an earlier attempt began the step, it is reported as done instead
-// of skipped.
+// JournalNothingToDo journals that the step has nothing to do. If an earlier attempt began the step, it is reported as
+// done instead of skipped.
 func (t *Task) JournalNothingToDo(seen string) error {
 	if t.Journal.Intended(t.Step.ID) {
 		return t.finishWithoutRunning(ports.Event{Type: ports.StepDone, Text: seen})
@@ -142,8 +142,8 @@ func (t *Task) Emit(e ports.Event) {
 	t.Run.Emit(e)
 }
 
-// HasJournalledRunFailingProblem reports whether a step has journalled a problem that fails the run. A complaint about a service's
-// missing tasks is not final, because the end of the run waits for these tasks again.
+// HasJournalledRunFailingProblem reports whether a step has journalled a problem that fails the run. A complaint about
+// a service's missing tasks is not final, because the end of the run waits for these tasks again.
 func (r *SharedRunState) HasJournalledRunFailingProblem(s plan.Step) bool {
 	return slices.ContainsFunc(r.Journal.Complaints[s.ID], func(c journal.Record) bool { return c.Service == "" })
 }

@@ -160,7 +160,8 @@ func (t *Task) AcknowledgeInterrupt() {
 		"A second interrupt exits at once, and the host continues by itself"})
 }
 
-// SaveDescriptionUnlessDone returns its arguments unchanged. Unless done is set, it saves seen in LastPollDescription for the timeout message.
+// SaveDescriptionUnlessDone returns its arguments unchanged. Unless done is set, it saves seen in LastPollDescription
+// for the timeout message.
 func (t *Task) SaveDescriptionUnlessDone(done bool, seen string, err error) (bool, string, error) {
 	if t.LastPollDescription = seen; done {
 		t.LastPollDescription = ""
@@ -348,7 +349,8 @@ func (t *Task) DamagedFileToSetAside(node string) string {
 // skipNodeRemedy returns a sentence, with a leading space, that explains how to continue without a node that does not
 // come back.
 func (t *Task) skipNodeRemedy() string {
-	return " To continue without this node: systemctl mask " + t.LastObservedHost(t.Step.Node).Service.Name() + " on " + t.Step.Node +
+	return " To continue without this node: systemctl mask " +
+		t.LastObservedHost(t.Step.Node).Service.Name() + " on " + t.Step.Node +
 		", then plan again."
 }
 

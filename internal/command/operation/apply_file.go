@@ -46,8 +46,8 @@ func (c *Commands) CheckApplicationsForPlanFile(ctx context.Context, file string
 	return report, err
 }
 
-// loadApprovedPlanFile reads a plan file and opens the workspace. It returns the plan if that matches the configuration, and the flags
-// approve it.
+// loadApprovedPlanFile reads a plan file and opens the workspace. It returns the plan if that matches the
+// configuration, and the flags approve it.
 func (c *Commands) loadApprovedPlanFile(opts ApplyOptions, file string) (job execution.Job, err error) {
 	if opts.CreateSwarm {
 		return job, diag.Diagnostic{Severity: diag.Error, Summary: "-create can't be used with a plan file",
@@ -86,7 +86,9 @@ func (c *Commands) loadApprovedPlanFile(opts ApplyOptions, file string) (job exe
 }
 
 // executeOrResumePlanFile runs the plan of a file, or continues its interrupted run.
-func (c *Commands) executeOrResumePlanFile(ctx context.Context, job execution.Job, progress execution.Progress) (execution.Progress, error) {
+func (c *Commands) executeOrResumePlanFile(
+	ctx context.Context, job execution.Job, progress execution.Progress,
+) (execution.Progress, error) {
 	p := job.Plan
 	isApplied, known, err := c.runner.Executor.CheckPlanFileAgainstRecord(ctx, progress.PriorForNextRun(), job)
 	progress.Known = known

@@ -58,7 +58,8 @@ func (c *Commands) check(
 	options := healthcheck.Options{Request: opts.Request, HasCommandFailed: runErr != nil, RequiresAnsweringSwarm: !hasOpenGoals,
 		DataIDsWithAbandonedCopies: progress.Approvals.AcceptedCurrentCopyDataIDs}
 	if mayHaveChangedCluster(progress, runErr) { // only then does the plan give anything up, or count as applied
-		options.DataIDsWithAbandonedCopies, options.UpdateLastApplyEntry = progress.DataIDsWithAbandonedCopies(), c.lastApplyRecordUpdater(progress, runErr)
+		options.DataIDsWithAbandonedCopies, options.UpdateLastApplyEntry = progress.DataIDsWithAbandonedCopies(),
+			c.lastApplyRecordUpdater(progress, runErr)
 	}
 	checked := c.runner.HealthChecker.Check(ctx, progress, options)
 	progress.Known = checked.Known
@@ -86,8 +87,8 @@ func mayHaveChangedCluster(progress execution.Progress, runErr error) bool {
 	return runErr == nil || progress.MayHaveChangedApplications()
 }
 
-// lastApplyRecordUpdater returns the change that records progress.Plan as applied. It keeps the entry of a later apply that has made
-// the plan stale.
+// lastApplyRecordUpdater returns the change that records progress.Plan as applied. It keeps the entry of a later apply
+// that has made the plan stale.
 func (c *Commands) lastApplyRecordUpdater(progress execution.Progress, runErr error) func(*state.Applied) {
 	isStale := errors.As(runErr, new(*apply.StaleError))
 	return func(applied *state.Applied) {

@@ -41,9 +41,11 @@ func (c *Commands) execute(
 	return progress, err
 }
 
-// executeWithSurroundingBackups runs a plan with the backups around it, and tells the hooks of the due backups that it does not make. If the
-// plan prepares a move, it then copies the new backup to the target cluster.
-func (c *Commands) executeWithSurroundingBackups(ctx context.Context, job execution.Job, progress execution.Progress) (execution.Progress, error) {
+// executeWithSurroundingBackups runs a plan with the backups around it, and tells the hooks of the due backups that it
+// does not make. If the plan prepares a move, it then copies the new backup to the target cluster.
+func (c *Commands) executeWithSurroundingBackups(
+	ctx context.Context, job execution.Job, progress execution.Progress,
+) (execution.Progress, error) {
 	progress, err := c.runner.BackUpDataEndangeredByJob(ctx, progress, job)
 	if err != nil {
 		return progress, err
@@ -98,7 +100,10 @@ func (c *Commands) userTasksOfEmptyPlan(ctx context.Context, p *plan.Plan, known
 	return lists.AppendIfAbsent(nil, execution.UserTasksAmongHazards(c.ws, append(differences, p.Hazards...)...)...)
 }
 
-func (c *Commands) recordBackupProtectionSettings(ctx context.Context, p *plan.Plan, progress execution.Progress) execution.Progress {
-	progress.Known = c.runner.Recorder(progress.Approvals).RecordBackupProtectionSettings(ctx, c.runner.Observer, progress.Known, p)
+func (c *Commands) recordBackupProtectionSettings(
+	ctx context.Context, p *plan.Plan, progress execution.Progress,
+) execution.Progress {
+	progress.Known = c.runner.Recorder(progress.Approvals).RecordBackupProtectionSettings(ctx,
+		c.runner.Observer, progress.Known, p)
 	return progress
 }

@@ -61,7 +61,9 @@ func applyError(progress execution.Progress, runErr error, checked healthcheck.R
 		HasFailedRun:        runErr != nil,
 		UnmetGoals:          progress.Plan.Unmet,
 		IsSwarmUnverifiable: checked.Err != nil,
-		UnrestoredPartTexts: lists.Map(tasksForBackupDifferences(progress.UserTasks), func(h plan.Hazard) string { return h.Text }),
+		UnrestoredPartTexts: lists.Map(tasksForBackupDifferences(progress.UserTasks), func(h plan.Hazard) string {
+			return h.Text
+		}),
 		WorkloadsWithProblems: lists.Map(checked.Findings, func(f health.Finding) outcome.ProblemWorkload {
 			return outcome.ProblemWorkload{Name: f.Subject(), Blame: f.Blame()}
 		}),
@@ -107,14 +109,15 @@ func unreachedGoalsError(p *plan.Plan) error {
 			u.Goal = ""
 		}
 		err := cluster.UnmetError(u)
-		err.Node, err.Detail = "", strings.TrimSpace(err.Detail+" "+GoalUnreachedAfterStepsMessage) // no step has failed on the node
+		// no step has failed on the node
+		err.Node, err.Detail = "", strings.TrimSpace(err.Detail+" "+GoalUnreachedAfterStepsMessage)
 		all = append(all, err)
 	}
 	return all
 }
 
-// describeGoalLeftToNextApply returns a sentence on a goal that a recovery or a restore leaves to the next apply. It names the work
-// to do, or else says what is wrong.
+// describeGoalLeftToNextApply returns a sentence on a goal that a recovery or a restore leaves to the next apply. It
+// names the work to do, or else says what is wrong.
 func describeGoalLeftToNextApply(u plan.Unmet) string {
 	if goaltext.DescribesUnplannedWork(u.Goal) {
 		return "Still to do: " + u.Goal + "."
@@ -126,8 +129,9 @@ func describeGoalLeftToNextApply(u plan.Unmet) string {
 // failingWorkloadsError returns the error for the findings that fail an apply.
 func failingWorkloadsError(failing []health.Finding) error {
 	d := diag.Diagnostic{Severity: diag.Error, Code: document.TroubleOf(health.SortBySeverity(failing)[0]).Code,
-		Summary: fmt.Sprintf("%s %s not as planned", healthcheck.DescribeWorkloadNames(failing), words.Plural(len(failing), "is", "are")),
-		Remedy:  "follow the advice above, and then: requeen apply"}
+		Summary: fmt.Sprintf("%s %s not as planned", healthcheck.DescribeWorkloadNames(failing),
+			words.Plural(len(failing), "is", "are")),
+		Remedy: "follow the advice above, and then: requeen apply"}
 	if !slices.ContainsFunc(failing, func(f health.Finding) bool { return f.Blame() != health.Data }) {
 		d.Summary = summary.DescribeServicesWithoutTheirData(failing)
 	}
@@ -148,8 +152,8 @@ func planOnlyExitStatus(p *plan.Plan, isDetailed bool) error {
 	return nil
 }
 
-// unmetGoalFailsPlan reports whether an unmet goal fails even a plan that has steps: a declared change is left out, or apply could
-// not lock the repository of a schedule. A service that is already unwell is no refusal.
+// unmetGoalFailsPlan reports whether an unmet goal fails even a plan that has steps: a declared change is left out, or
+// apply could not lock the repository of a schedule. A service that is already unwell is no refusal.
 func unmetGoalFailsPlan(p *plan.Plan, u plan.Unmet) bool {
 	installsScheduleThere := func(s plan.Step) bool {
 		return s.Kind == plan.PutSchedule && u.Because == cluster.Cause{Of: cluster.StorageProblem, Name: s.Repository}

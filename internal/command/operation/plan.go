@@ -46,7 +46,8 @@ func (c *Commands) Plan(ctx context.Context, opts PlanOptions) error {
 	}
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
-	if err := cmp.Or(refuseOverwritingNeededFile(ws, opts.OutputPath), opts.ValidateNamesAndNormalizeTargets(ws.Config())); err != nil {
+	if err := cmp.Or(refuseOverwritingNeededFile(ws, opts.OutputPath),
+		opts.ValidateNamesAndNormalizeTargets(ws.Config())); err != nil {
 		return err
 	}
 	if opts.RefreshOnly {
@@ -140,8 +141,8 @@ func (c *Commands) savePlan(file string, p *plan.Plan) error {
 	return nil
 }
 
-// checkSchedulesCanBeInstalled returns the error with which apply would refuse to install a plan's schedules. A recovery does not wait for
-// its schedules, and its plan names what they lack.
+// checkSchedulesCanBeInstalled returns the error with which apply would refuse to install a plan's schedules. A
+// recovery does not wait for its schedules, and its plan names what they lack.
 func checkSchedulesCanBeInstalled(ws *workspace.Workspace, p *plan.Plan, seen *state.State) error {
 	if needsNoSecrets := ws.ObservationFromFile() != nil; needsNoSecrets && len(ws.Config().Outside.VarFiles) == 0 {
 		return nil
@@ -163,7 +164,8 @@ func checkSchedulesCanBeInstalled(ws *workspace.Workspace, p *plan.Plan, seen *s
 	return nil
 }
 
-// checkEmptyPlanMatchesBackup returns an error for a plan without steps if its apply would find a part that differs from the backup.
+// checkEmptyPlanMatchesBackup returns an error for a plan without steps if its apply would find a part that differs
+// from the backup.
 func (c *Commands) checkEmptyPlanMatchesBackup(ctx context.Context, planned planning.Result) error {
 	missing := tasksForBackupDifferences(c.userTasksOfEmptyPlan(ctx, planned.Plan, planned.Basis.Known))
 	if len(missing) == 0 {

@@ -15,8 +15,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// minSecretSubstringLength is the length from which a variable's value counts as secret if a secret contains it. A name such as that of
-// a deployment stage is shorter.
+// minSecretSubstringLength is the length from which a variable's value counts as secret if a secret contains it. A name
+// such as that of a deployment stage is shorter.
 const minSecretSubstringLength = 12
 
 // variablesWithoutSecretValues returns -var and -var-file as a plan records them, without the values that are secret.
@@ -47,8 +47,8 @@ func overlapsSecret(value string, secret schema.Secret) bool {
 	return isPartOfSecret || strings.Contains(value, secret.Reveal())
 }
 
-// refuseOverwritingNeededFile refuses a value of -out that names a file which requeen needs. A name that the shell has completed wrongly
-// could replace the identity, and no backup could be decrypted any more.
+// refuseOverwritingNeededFile refuses a value of -out that names a file which requeen needs. A name that the shell has
+// completed wrongly could replace the identity, and no backup could be decrypted any more.
 func refuseOverwritingNeededFile(ws *workspace.Workspace, out string) error {
 	needed := []string{ws.ObservationFilePath}
 	for _, in := range ws.VariableInputs {
@@ -77,8 +77,8 @@ func refuseOverwritingNeededFile(ws *workspace.Workspace, out string) error {
 // maxKeyFileSize is larger than any file of keys.
 const maxKeyFileSize = 64 << 10
 
-// containsPrivateKeyOrToken reports whether a file contains a private key or a token. It reports false for a plan or an observation, which
-// may have one in a label, and may be replaced.
+// containsPrivateKeyOrToken reports whether a file contains a private key or a token. It reports false for a plan or an
+// observation, which may have one in a label, and may be replaced.
 func containsPrivateKeyOrToken(file string) bool {
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 		return false

@@ -83,9 +83,9 @@ func pinBackupsUntilPlanExpires(ctx context.Context, ws *workspace.Workspace, p 
 	return nil
 }
 
-// pinBackupCopiesUntilExpiry pins each copy of a backup until a plan expires, and reports whether any is pinned. It returns no error for the
-// newest backup of a repository: no prune deletes that while the repository can't be written, so a full disk blocks no
-// recovery.
+// pinBackupCopiesUntilExpiry pins each copy of a backup until a plan expires, and reports whether any is pinned. It
+// returns no error for the newest backup of a repository: no prune deletes that while the repository can't be written,
+// so a full disk blocks no recovery.
 func pinBackupCopiesUntilExpiry(
 	ctx context.Context, ws *workspace.Workspace, p *plan.Plan, seen *state.State, id string,
 ) (isPinned bool, err error) {

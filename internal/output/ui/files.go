@@ -110,7 +110,9 @@ func (p *page) filePage(at BackupPath, d *state.BackupData, f DirectoryEntry, ne
 	}
 	if slices.ContainsFunc(neighbours, isLog) {
 		p.writeMarkup(`<p class="note warn">This database is not complete without the log file next to it. `+
-			`<a href="{}">Download the whole folder</a>.</p>`, BackupPath{at.BackupID, at.SourceID, path.Dir(at.Path)}.pageURL("folder"))
+			`<a href="{}">Download the whole folder</a>.</p>`, BackupPath{
+			at.BackupID, at.SourceID, path.Dir(at.Path),
+		}.pageURL("folder"))
 	}
 	p.writeMarkup(`<div class="actions"><span>{}, changed {}</span><a class="button main" href="{}">Download</a>`+
 		`<a class="button" href="{}">All versions</a></div>`,

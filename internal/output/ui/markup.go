@@ -63,7 +63,8 @@ func replaceControlCharacters(text string) string {
 }
 
 func (p *page) begin(title string, reloads bool) {
-	p.writeMarkup(`<!DOCTYPE html><html lang="en"><head><meta charset="utf-8"><meta http-equiv="Content-Security-Policy" content="{}">
+	p.writeMarkup(
+		`<!DOCTYPE html><html lang="en"><head><meta charset="utf-8"><meta http-equiv="Content-Security-Policy" content="{}">
 <meta name="viewport" content="width=device-width, initial-scale=1"><meta name="referrer" content="no-referrer"><link rel="icon" href="data:,">
 <title>{} · requeen</title>`, contentSecurityPolicy(), title)
 	if reloads {

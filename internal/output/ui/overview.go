@@ -175,8 +175,8 @@ func (p *page) drillText(d verdict.Drills) string {
 	return strings.TrimSuffix(d.Text(verdict.RelativeTimeFormatter(p.Now))+": "+d.Reason, ": ")
 }
 
-// applicationsAndUnownedSources returns the names of the applications with data in the backups, and the IDs of the sources that belong
-// to no application.
+// applicationsAndUnownedSources returns the names of the applications with data in the backups, and the IDs of the
+// sources that belong to no application.
 func applicationsAndUnownedSources(backups []*state.Backup) (names []string) {
 	for _, b := range backups {
 		for _, d := range b.Data {

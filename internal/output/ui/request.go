@@ -81,7 +81,8 @@ func (r *authorizedRequest) serveBackupPath(name string) {
 	case "versions":
 		r.page.begin(base, false)
 		r.page.writeMarkup("<h1>Versions of {}</h1>", base)
-		r.page.writeSearchResults(r.store.Find(r.Context(), FileSearchQuery{SourceIDs: []string{at.SourceID}, ExactPath: at.Path}))
+		r.page.writeSearchResults(r.store.Find(r.Context(),
+			FileSearchQuery{SourceIDs: []string{at.SourceID}, ExactPath: at.Path}))
 		r.respondHTML(http.StatusOK, r.page.end())
 	case "file":
 		r.serveFile(at, d)

@@ -80,7 +80,8 @@ type FileVersion struct {
 	BackupCount   int
 }
 
-// distinctBackupsNewestFirst returns each backup once, newest first. It prefers an undamaged copy if several repositories hold the backup.
+// distinctBackupsNewestFirst returns each backup once, newest first. It prefers an undamaged copy if several
+// repositories hold the backup.
 func (o Overview) distinctBackupsNewestFirst() []*state.Backup {
 	byID := map[string]*state.Backup{}
 	for _, r := range o.Repositories {

@@ -15,8 +15,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// hostLossRowMergeThreshold is the number of rows in the table of simulated host losses above which nodes share a row even if their
-// applications differ.
+// hostLossRowMergeThreshold is the number of rows in the table of simulated host losses above which nodes share a row
+// even if their applications differ.
 const hostLossRowMergeThreshold = 12
 
 var hostLossTableHeader = []string{"IF LOST", "SWARM", "APPLICATIONS", "DATA LOSS", "RECOVERY"}

@@ -14,7 +14,8 @@ func abbreviateNames(names []string) []string {
 	if len(names) <= defaultMaxTableRows {
 		return names
 	}
-	return append(names[:maxUngroupedSimilarSteps:maxUngroupedSimilarSteps], fmt.Sprintf("%d more (-verbose)", len(names)-maxUngroupedSimilarSteps))
+	return append(names[:maxUngroupedSimilarSteps:maxUngroupedSimilarSteps],
+		fmt.Sprintf("%d more (-verbose)", len(names)-maxUngroupedSimilarSteps))
 }
 
 // unfencedManagerAddress returns the address of the undeclared old manager that a restore's hazard warns about, or "".

@@ -69,12 +69,14 @@ func largestApplicationsTable(sources []plannedSource) layout.Block {
 		} else if slices.ContainsFunc(own, func(source plannedSource) bool { return source.isUnmeasured }) {
 			bytes = "over " + bytes
 		}
-		table.Rows = append(table.Rows, layout.Row{Cells: []string{name(own), abbreviateNamesForCell(nodes), bytes, describeSourceKindCounts(own)}})
+		table.Rows = append(table.Rows,
+			layout.Row{Cells: []string{name(own), abbreviateNamesForCell(nodes), bytes, describeSourceKindCounts(own)}})
 	}
 	shownNames := lists.Map(shown, name)
 	others := lists.Filter(lists.Map(all, name), func(n string) bool { return !slices.Contains(shownNames, n) })
 	if len(others) > 0 {
-		return layout.UntitledSection(table, layout.Paragraph{Text: "also " + words.Few(others, maxListedNames) + " (each source: -verbose)"})
+		return layout.UntitledSection(table,
+			layout.Paragraph{Text: "also " + words.Few(others, maxListedNames) + " (each source: -verbose)"})
 	}
 	return table
 }

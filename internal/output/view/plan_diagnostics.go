@@ -83,7 +83,9 @@ func unmetGoalDiagnostics(list []plan.Unmet, isVerbose bool) (diagnostics layout
 		return keyByCause[cause]
 	}
 	for _, group := range words.GroupBy(messages, key) {
-		causes := lists.Map(words.GroupBy(group, func(m mergeableMessage) string { return m.text }), func(same []mergeableMessage) mergeableMessage {
+		causes := lists.Map(words.GroupBy(group, func(m mergeableMessage) string {
+			return m.text
+		}), func(same []mergeableMessage) mergeableMessage {
 			return same[0]
 		})
 		texts, _ := mergedTextsAndRemedy(causes, true)

@@ -53,7 +53,10 @@ func postPlanSteps(p *plan.Plan) (steps []postPlanStep) {
 
 // postPlanBackupStep returns the postPlanStep for backups that one run makes together. backups must not be empty.
 func postPlanBackupStep(p *plan.Plan, backups []document.FollowingBackup) postPlanStep {
-	s := postPlanStep{kind: postPlanBackup, backupBlockNames: lists.Map(backups, func(b document.FollowingBackup) string { return b.Block })}
+	s := postPlanStep{
+		kind:             postPlanBackup,
+		backupBlockNames: lists.Map(backups, func(b document.FollowingBackup) string { return b.Block }),
+	}
 	s.nodes, s.action = "-", "make "+describeBackupBlocks(s.backupBlockNames)
 	if only := backups[0].Only; len(only) > 0 {
 		s.action = "back up " + words.Some(only)

@@ -83,8 +83,8 @@ func (v planView) stepTable() layout.Table {
 	return layout.Table{Rows: append(rows, lists.Map(postPlanSteps(v.Plan), v.postPlanStepRow)...)}
 }
 
-// stepsGroupedByRow groups the plan's steps by table row. More than maxUngroupedSimilarSteps steps that differ only in their nodes or sources
-// share one row, unless the output is verbose.
+// stepsGroupedByRow groups the plan's steps by table row. More than maxUngroupedSimilarSteps steps that differ only in
+// their nodes or sources share one row, unless the output is verbose.
 func (v planView) stepsGroupedByRow() (groups [][]plan.Step) {
 	steps := v.Steps
 	if !v.isVerbose {
@@ -356,8 +356,8 @@ func dataActionText(step plan.Step) string {
 	return ""
 }
 
-// namesOrCount returns the names as a list, or their count if there are more than maxUngroupedSimilarSteps. Without names it returns
-// "the" and the plural.
+// namesOrCount returns the names as a list, or their count if there are more than maxUngroupedSimilarSteps. Without
+// names it returns "the" and the plural.
 func namesOrCount(list []string, plural string) string {
 	if len(list) > maxUngroupedSimilarSteps {
 		return fmt.Sprint(len(list), " ", plural)

@@ -79,7 +79,9 @@ func (a *stepProgress) sampleIfStalled(now time.Time) {
 // belong to an earlier transfer.
 func (a *stepProgress) addSample(now time.Time) {
 	moved := a.transfer.Moved
-	a.samples = slices.DeleteFunc(a.samples, func(s byteSample) bool { return now.Sub(s.at) > transferRateWindow || s.transferredBytes > moved })
+	a.samples = slices.DeleteFunc(a.samples, func(s byteSample) bool {
+		return now.Sub(s.at) > transferRateWindow || s.transferredBytes > moved
+	})
 	if moved >= minDisplayedBytes {
 		a.samples = append(a.samples, byteSample{now, moved})
 	}

@@ -22,8 +22,8 @@ func describeProtectionCounts(applications []verdict.Application) string {
 	return strings.Join(counts, ", ")
 }
 
-// WriteProtectionSummary writes the summary at the end of a run: the number of applications in each state of protection, and each flaw
-// with its remedy. dir is the value of -chdir.
+// WriteProtectionSummary writes the summary at the end of a run: the number of applications in each state of
+// protection, and each flaw with its remedy. dir is the value of -chdir.
 func (s Screen) WriteProtectionSummary(applications []verdict.Application, flaws []verdict.Flaw, dir string) {
 	if len(applications) > 0 {
 		s.printf("\n%s\n", s.paint(bold, "Applications: "+describeProtectionCounts(applications)+"."))

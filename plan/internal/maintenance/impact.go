@@ -63,7 +63,8 @@ func (p *Planner) findServicesToTie(n *node) (names []string) {
 	}
 	for _, r := range p.follow(p.drainSteps(n)).AffectedServiceResults() {
 		mayStray := r.Outcome == document.WithoutData || r.Outcome == document.Waits && r.FitsOtherThanDataNode()
-		canBeTied := r.NodeWithAllData != nil && r.NodeWithAllData.ID == n.Entry.ID && !r.Service.NoPlacement && !r.Service.IsHalfUpdated()
+		canBeTied := r.NodeWithAllData != nil && r.NodeWithAllData.ID == n.Entry.ID &&
+			!r.Service.NoPlacement && !r.Service.IsHalfUpdated()
 		if mayStray && canBeTied || r.ConstrainedToNode.Is(n.Entry) {
 			names = append(names, r.Name)
 		}

@@ -68,7 +68,8 @@ func (g Given) AcceptedSuspectCopies(now assessment.VerdictInput) []verdict.Flaw
 	})
 }
 
-// describeBackupBeforeLastLoss names the backup that precedes a source's newest loss, since two losses may have the same description.
+// describeBackupBeforeLastLoss names the backup that precedes a source's newest loss, since two losses may have the
+// same description.
 func describeBackupBeforeLastLoss(st *state.State, source string) (text string) {
 	for _, r := range st.Repositories {
 		for _, b := range r.Backups {

@@ -77,7 +77,9 @@ func (a *Assessor) VerdictInput(known observation.Knowledge, givenUp []string, b
 		LatestObservationWithData: observation.WithFormerCopiesAbandoned(known.ObservationWithHostData(), givenUp),
 		Damage:                    damage,
 		checkers:                  &a.checkers,
-		checkerKey:                checkerKey{a.ws.Config(), known.Latest, known.ObservationWithHostData(), fmt.Sprint(ids, givenUp, damage)},
+		checkerKey: checkerKey{
+			a.ws.Config(), known.Latest, known.ObservationWithHostData(), fmt.Sprint(ids, givenUp, damage),
+		},
 	}
 }
 
@@ -139,7 +141,8 @@ func ErrorIfBackupSuspect(b *state.Backup) error {
 		Detail: strings.Join(b.Suspect, "; ") + ". It does not count as a recent backup.", Remedy: row.Remedy}
 }
 
-// adviceCheckerCache holds the advice.RestoreCommandChecker of the last verdict, so that the next one does not plan the same restores again.
+// adviceCheckerCache holds the advice.RestoreCommandChecker of the last verdict, so that the next one does not plan the
+// same restores again.
 type adviceCheckerCache struct {
 	mu   sync.Mutex
 	key  checkerKey

@@ -22,8 +22,8 @@ type DamageLog struct {
 	findings []repository.ResticDamageFinding
 }
 
-// InstallRepositoryCallbacks changes the options of repositories, so that they report damage to the log, and wait for a storage that is
-// unavailable until interrupted is closed.
+// InstallRepositoryCallbacks changes the options of repositories, so that they report damage to the log, and wait for a
+// storage that is unavailable until interrupted is closed.
 func (l *DamageLog) InstallRepositoryCallbacks(repositories map[string]repository.Options, interrupted <-chan struct{}) {
 	for name, options := range repositories {
 		options.OnDamage = l.add

@@ -118,15 +118,16 @@ func (a *activeRun) recordPendingChecks(ctx context.Context, seen *state.State, 
 func isMoveStage(p *plan.Plan) bool { return p.Move != nil && p.Move.Stage != "" }
 
 func (a *activeRun) saveKnownBackupLists(ctx context.Context) {
-	a.tracker.Knowledge = a.planner.Observer.VanishedBackupDetector.SaveListsAndNoteLosses(ctx, a.tracker.Knowledge, observation.SaveOptions{
-		AcceptsVanishedBackups: slices.Contains(a.job.Approval.Codes, diag.BackupsVanished),
-		IsLocalOnly:            a.planner.Interrupts.WasRunInterrupted(),
-	})
+	a.tracker.Knowledge = a.planner.Observer.VanishedBackupDetector.SaveListsAndNoteLosses(ctx,
+		a.tracker.Knowledge, observation.SaveOptions{
+			AcceptsVanishedBackups: slices.Contains(a.job.Approval.Codes, diag.BackupsVanished),
+			IsLocalOnly:            a.planner.Interrupts.WasRunInterrupted(),
+		})
 }
 
-// refreshPlannedSourceDirectories updates what an older plan says about the directories that it backs up. A directory that was replaced
-// after planning would otherwise give a good copy, which supersedes the real data. A service that was redeployed with new
-// data would give a suspect one.
+// refreshPlannedSourceDirectories updates what an older plan says about the directories that it backs up. A directory
+// that was replaced after planning would otherwise give a good copy, which supersedes the real data. A service that was
+// redeployed with new data would give a suspect one.
 func (a *activeRun) refreshPlannedSourceDirectories(ctx context.Context) {
 	steps := a.job.Plan.Steps
 	reads := lists.Filter(steps, func(step plan.Step) bool { return step.Kind == plan.ArchiveData && step.Data != nil })

@@ -39,7 +39,9 @@ func (a *activeRun) compareWithBackups(
 	ctx context.Context, world *effects.World, list []document.Comparison,
 ) (tasks []plan.Hazard, faults []state.Debt) {
 	for _, one := range list {
-		c := backupComparison{Comparison: one, ws: a.ws, world: world, excludedParts: slices.Concat(a.job.Request.Exclude, one.Excluded)}
+		c := backupComparison{
+			Comparison: one, ws: a.ws, world: world, excludedParts: slices.Concat(a.job.Request.Exclude, one.Excluded),
+		}
 		if err := errors.Join(c.compareMounts(ctx), c.compareServices(ctx), c.compareContainers(ctx)); err != nil {
 			c.addTask("The result could not be compared with the backup: "+diag.Hide(err.Error()), "Compare it yourself",
 				"requeen backup diff "+c.Backup+" live")
@@ -75,8 +77,8 @@ func (c *backupComparison) addTask(cause, instruction string, commands ...string
 	c.tasks = append(c.tasks, task.AsTask(document.TaskMissing, commands...))
 }
 
-// compareAndRecordPendingCheck calls compare, and records the differences that it finds as a pending check of the named service, or
-// of the named container on a node.
+// compareAndRecordPendingCheck calls compare, and records the differences that it finds as a pending check of the named
+// service, or of the named container on a node.
 func (c *backupComparison) compareAndRecordPendingCheck(name, node string, compare func()) {
 	before := len(c.tasks)
 	compare()
@@ -187,7 +189,9 @@ func (c *backupComparison) compareMounts(ctx context.Context) (err error) {
 		if !isConnected {
 			continue
 		}
-		found := h.InspectPaths(ctx, lists.SortedUnique(lists.Map(onNode, func(m document.KeptMount) string { return m.Path }))).Paths
+		found := h.InspectPaths(ctx, lists.SortedUnique(lists.Map(onNode, func(m document.KeptMount) string {
+			return m.Path
+		}))).Paths
 		for _, m := range onNode {
 			pathKind := lists.Find(found, func(p state.LocalPath) bool { return p.Path == m.Path }).Kind
 			err = errors.Join(err, c.compareKeptMount(ctx, m, pathKind))
@@ -210,7 +214,8 @@ func (c *backupComparison) compareKeptMount(ctx context.Context, m document.Kept
 		return fmt.Errorf("%s did not report the state of %s", m.Node, m.Path)
 	case isVacant && m.Inner != "":
 		choice := archive.NewSelection([]string{m.Inner})
-		err := planning.CountAndSizeSelectedFiles(ctx, c.ws, workspace.BackupRef{Repository: c.Repository, ID: c.Backup}, m.Source, choice)
+		err := planning.CountAndSizeSelectedFiles(ctx, c.ws,
+			workspace.BackupRef{Repository: c.Repository, ID: c.Backup}, m.Source, choice)
 		if choice.FileCount > 0 {
 			addTask(m.Path+" on "+m.Node+" is missing or an empty directory, unlike in the backup",
 				state.DataDirectory+"."+m.Path)

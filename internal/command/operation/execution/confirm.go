@@ -21,9 +21,9 @@ import (
 	"github.com/requeen/requeen/plan/stale"
 )
 
-// CheckPlanFileAgainstRecord checks a plan file against the state record, before anything is locked or backed up. It reports whether
-// another machine has already applied the plan, and returns the updated Knowledge. A plan that has an interrupted run is
-// checked later, under the run's locks.
+// CheckPlanFileAgainstRecord checks a plan file against the state record, before anything is locked or backed up. It
+// reports whether another machine has already applied the plan, and returns the updated Knowledge. A plan that has an
+// interrupted run is checked later, under the run's locks.
 func (e *Executor) CheckPlanFileAgainstRecord(
 	ctx context.Context, prior PriorProgress, job Job,
 ) (isApplied bool, known observation.Knowledge, err error) {

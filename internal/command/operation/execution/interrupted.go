@@ -9,8 +9,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// CloseInterruptedRun closes the journal of an interrupted run that can't be finished. It restarts a manager that the run has stopped,
-// and removes the run's temporary files.
+// CloseInterruptedRun closes the journal of an interrupted run that can't be finished. It restarts a manager that the
+// run has stopped, and removes the run's temporary files.
 func (e *Executor) CloseInterruptedRun(ctx context.Context, prior PriorProgress, job Job) Run {
 	defer e.ws.SwitchRepositoriesToPlansAsOf(job.Plan)()
 	a := e.newActiveRun(prior, job)
@@ -20,8 +20,8 @@ func (e *Executor) CloseInterruptedRun(ctx context.Context, prior PriorProgress,
 	return a.withCollectedResults(Run{Purpose: ForAuxiliaryWork, Err: err})
 }
 
-// UndoInterruptedRun undoes an interrupted run that has replaced nothing, and closes its journal. For a run that has gone further,
-// the result's Err is an *apply.NotGivenUpError.
+// UndoInterruptedRun undoes an interrupted run that has replaced nothing, and closes its journal. For a run that has
+// gone further, the result's Err is an *apply.NotGivenUpError.
 func (e *Executor) UndoInterruptedRun(ctx context.Context, prior PriorProgress, job Job) Run {
 	defer e.ws.SwitchRepositoriesToPlansAsOf(job.Plan)()
 	a := e.newActiveRun(prior, job)

@@ -99,7 +99,8 @@ func (p Progress) BackupsOfLastPlanRun() (backups assessment.NewBackups) {
 	return backups
 }
 
-// DataIDsWithAbandonedCopies returns the IDs of the data whose former copies the command gives up, by its plan or by its approvals.
+// DataIDsWithAbandonedCopies returns the IDs of the data whose former copies the command gives up, by its plan or by
+// its approvals.
 func (p Progress) DataIDsWithAbandonedCopies() []string {
 	if p.Plan == nil {
 		return p.Approvals.AcceptedCurrentCopyDataIDs

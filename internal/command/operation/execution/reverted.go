@@ -29,8 +29,9 @@ func (a *activeRun) recordRestoredSources(ctx context.Context, seen *state.State
 	}
 }
 
-// RecordRestoresRecoveryWouldUndo records in the swarm which of a run's restores a recovery would undo, until a backup follows them. It
-// judges by the backups in run.Known, since a schedule may have added one after planning. It returns the amended run.
+// RecordRestoresRecoveryWouldUndo records in the swarm which of a run's restores a recovery would undo, until a backup
+// follows them. It judges by the backups in run.Known, since a schedule may have added one after planning. It returns
+// the amended run.
 func (e *Executor) RecordRestoresRecoveryWouldUndo(ctx context.Context, run Run) Run {
 	p, a := run.Plan, run.active
 	restores := p.Rollback != nil || slices.ContainsFunc(p.Steps, plan.Step.RestoresData)

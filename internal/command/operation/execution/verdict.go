@@ -37,15 +37,16 @@ func (a *activeRun) describeBackupGaps(ctx context.Context, result apply.Result)
 	}
 	a.observeHostDataIfOutdated(ctx)
 	for _, f := range a.protectionVerdict(result).Flaws {
-		if f.ConcernsUnreachableData() && slices.ContainsFunc(made, func(b state.Backup) bool { return f.IsRelevantToBackup(b.Backup, b.Only) }) {
+		if f.ConcernsUnreachableData() &&
+			slices.ContainsFunc(made, func(b state.Backup) bool { return f.IsRelevantToBackup(b.Backup, b.Only) }) {
 			texts = lists.AppendIfAbsent(texts, f.Text()+". "+words.Sentence(f.Remedy()))
 		}
 	}
 	return texts
 }
 
-// printVerdictIfBackedUp prints how well the applications are protected, if the run has made a regular backup. It returns the names
-// of those at risk, and reports whether it has printed a verdict.
+// printVerdictIfBackedUp prints how well the applications are protected, if the run has made a regular backup. It
+// returns the names of those at risk, and reports whether it has printed a verdict.
 func (a *activeRun) printVerdictIfBackedUp(ctx context.Context, result apply.Result) (atRisk []string, isPrinted bool) {
 	var blocks []string
 	for _, b := range result.Backups {
@@ -64,8 +65,9 @@ func (a *activeRun) printVerdictIfBackedUp(ctx context.Context, result apply.Res
 	}
 	v := a.protectionVerdict(result)
 	if !v.Cluster.Quorum.IsSwarmUsable() { // the backups alone show no undeclared node
-		a.ws.PrintfWrappedUnlessJSON("\nThe swarm could not be observed after the backup, so it is not known whether all applications " +
-			"are protected. To check: requeen status\n")
+		a.ws.PrintfWrappedUnlessJSON(
+			"\nThe swarm could not be observed after the backup, so it is not known whether all applications " +
+				"are protected. To check: requeen status\n")
 		return nil, false
 	}
 	dir := a.ws.Chdir

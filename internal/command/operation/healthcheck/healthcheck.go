@@ -85,7 +85,9 @@ func (c *Checker) Check(ctx context.Context, progress execution.Progress, option
 		waitsForSteadyFindings:     !options.HasCommandFailed && !c.interrupts.WasRunInterrupted(),
 	}
 	findings, err := k.run(ctx)
-	return Result{Findings: findings, Err: err, Known: k.tracker.Knowledge, AcceptedCurrentCopyDataIDs: k.acceptedCurrentCopyDataIDs}
+	return Result{
+		Findings: findings, Err: err, Known: k.tracker.Knowledge, AcceptedCurrentCopyDataIDs: k.acceptedCurrentCopyDataIDs,
+	}
 }
 
 // check is one call to Check.
@@ -163,7 +165,8 @@ func (k *check) judgeUntilSteady(ctx context.Context) (last judgement, err error
 			return false, nil
 		}
 		unsteady := lists.Filter(last.findings, k.findingMayStillChange)
-		if names := DescribeWorkloadNames(unsteady); len(unsteady) > 0 && names != lastNamed && time.Since(began) > waitingNoticeDelay {
+		if names := DescribeWorkloadNames(unsteady); len(unsteady) > 0 &&
+			names != lastNamed && time.Since(began) > waitingNoticeDelay {
 			lastNamed = names
 			k.ws.Noticef("Waiting up to %s for %s.\n", words.Span(time.Until(deadline).Round(time.Second)), names)
 		}
@@ -190,12 +193,14 @@ func DescribeWorkloadNames(findings []health.Finding) string {
 // whether there were any.
 func (k *check) restartServicesSwarmGaveUp(ctx context.Context, j judgement) (found bool) {
 	for _, f := range j.findings {
-		if f.IsInOtherHands || !slices.Contains(k.runs.restartableServices, f.Name) || !k.watch.ClaimForcedUpdateIfNeeded(j.observed, f) {
+		if f.IsInOtherHands || !slices.Contains(k.runs.restartableServices, f.Name) ||
+			!k.watch.ClaimForcedUpdateIfNeeded(j.observed, f) {
 			continue
 		}
 		found = true
 		k.ws.Noticef("The swarm no longer tries to start %s, so requeen replaces its tasks.\n", f.Name)
-		if err := k.ws.NewEffectsWithSharedCache(k.ws.EffectsOptions()).Shapes.RestartServiceTasks(ctx, j.observed, f.Name); err != nil {
+		if err := k.ws.NewEffectsWithSharedCache(k.ws.EffectsOptions()).Shapes.RestartServiceTasks(ctx,
+			j.observed, f.Name); err != nil {
 			k.ws.Warn("The tasks of "+f.Name+" can't be replaced", err)
 		}
 	}
@@ -253,13 +258,18 @@ func (c *Checker) JudgeOnce(ctx context.Context, workloads []state.Debt) ([]heal
 	if err != nil || st.Swarm == nil {
 		return nil, cmp.Or(err, apply.ErrNoManager)
 	}
-	expected := health.Expected{Owed: state.Owed{Debts: workloads}, ContainerStatesByID: queryStandaloneContainerStates(ctx, c.ws, workloads)}
+	expected := health.Expected{
+		Owed: state.Owed{Debts: workloads}, ContainerStatesByID: queryStandaloneContainerStates(ctx, c.ws, workloads),
+	}
 	return health.Judge(st, expected), nil
 }
 
 // queryStandaloneContainerStates asks the nodes for the state of the standalone containers among some workloads.
-func queryStandaloneContainerStates(ctx context.Context, ws *workspace.Workspace, workloads []state.Debt) map[string]state.ContainerState {
-	return health.QueryPendingContainerStates(workloads, func(node string, names []string) (map[string]state.ContainerState, error) {
-		return ws.NewEffectsWithSharedCache(ws.EffectsOptions()).Scaling.ContainerStates(ctx, node, names)
-	})
+func queryStandaloneContainerStates(
+	ctx context.Context, ws *workspace.Workspace, workloads []state.Debt,
+) map[string]state.ContainerState {
+	return health.QueryPendingContainerStates(workloads,
+		func(node string, names []string) (map[string]state.ContainerState, error) {
+			return ws.NewEffectsWithSharedCache(ws.EffectsOptions()).Scaling.ContainerStates(ctx, node, names)
+		})
 }

@@ -43,14 +43,16 @@ func summariseRuns(progress execution.Progress) runFacts {
 				facts.restartableServices = append(facts.restartableServices, service.Name)
 			}
 		}
-		facts.partsRestoredFromLatest = lists.Filter(append(facts.partsRestoredFromLatest, run.PartsRestoredFromLatest...), func(id string) bool {
+		facts.partsRestoredFromLatest = lists.Filter(append(facts.partsRestoredFromLatest,
+			run.PartsRestoredFromLatest...), func(id string) bool {
 			return !slices.Contains(run.PartsRestoredFromOlderBackup, id)
 		})
 	}
 	return facts
 }
 
-// clusterAsIfRecorded returns the cluster of an observation as if the command's pending checks and approvals were already recorded.
+// clusterAsIfRecorded returns the cluster of an observation as if the command's pending checks and approvals were
+// already recorded.
 func (k *check) clusterAsIfRecorded(st *state.State) *cluster.Cluster {
 	pending := k.updatedPendingChecks(observation.PendingChecks(st.Swarm))
 	return cluster.Join(k.ws.Config(), observation.WithPendingChecks(st, pending))
@@ -76,7 +78,8 @@ func (k *check) updatedPendingChecks(recorded state.Owed) state.Owed {
 // recordHomesAndPendingChecks writes the data homes to the state record, with the checks that the findings leave pending.
 func (k *check) recordHomesAndPendingChecks(ctx context.Context, j judgement) error {
 	c := k.clusterAsIfRecorded(j.observed)
-	k.acceptedCurrentCopyDataIDs = lists.Filter(k.acceptedCurrentCopyDataIDs, func(id string) bool { // a task that does not run has no copy to accept
+	// a task that does not run has no copy to accept
+	k.acceptedCurrentCopyDataIDs = lists.Filter(k.acceptedCurrentCopyDataIDs, func(id string) bool {
 		return !slices.ContainsFunc(c.Homes.All(), func(h cluster.Home) bool {
 			return h.ID == id && len(h.MisplacedHosts)+len(h.FaultyDirectories) > 0
 		})
@@ -110,7 +113,8 @@ func (k *check) recordUnjudgedPendingChecks(ctx context.Context) {
 	if k.runs.unrecordedPendingChecks.Label() == "" || k.tracker.Swarm() == nil {
 		return
 	}
-	err := k.recorder.UpdateRecordWithRetries(context.WithoutCancel(ctx), k.tracker.Latest, recording.AddPendingChecks(k.runs.unrecordedPendingChecks))
+	err := k.recorder.UpdateRecordWithRetries(context.WithoutCancel(ctx),
+		k.tracker.Latest, recording.AddPendingChecks(k.runs.unrecordedPendingChecks))
 	if err != nil {
 		recording.WarnOfStateRecordError(k.ws, "Later runs will not check the applications that this run has changed", err)
 	}

@@ -54,8 +54,8 @@ type Handler struct {
 // Other callers pass nil.
 func NewHandler(cancelled <-chan struct{}) *Handler { return &Handler{cancelled: cancelled} }
 
-// WatchSignalsDuringRun catches signals while a plan runs. It returns a channel that the first interrupt closes, and a function that
-// must be called when the run has ended.
+// WatchSignalsDuringRun catches signals while a plan runs. It returns a channel that the first interrupt closes, and a
+// function that must be called when the run has ended.
 func (h *Handler) WatchSignalsDuringRun(p *plan.Plan) (interrupted <-chan struct{}, stop func()) {
 	interrupted, stopCatching := CatchSignals(p)
 	if h.cancelled != nil {

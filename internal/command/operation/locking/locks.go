@@ -58,13 +58,13 @@ type Request struct {
 	// RunDescription is how the locks describe their holder's work to other runs.
 	RunDescription string
 	Repositories   []string
-	// MaySkipFailedRepository reports whether the command continues without the lock of a repository that has failed. If it is nil, the
-	// command does not. A lock that another run holds is never skipped.
+	// MaySkipFailedRepository reports whether the command continues without the lock of a repository that has failed.
+	// If it is nil, the command does not. A lock that another run holds is never skipped.
 	MaySkipFailedRepository func(repository string, err error) bool
 }
 
-// LockClusterAndRepositories takes the cluster's lock, if the swarm answers, and the locks of some repositories. It returns the run token
-// for the hosts. The caller must call release even after an error.
+// LockClusterAndRepositories takes the cluster's lock, if the swarm answers, and the locks of some repositories. It
+// returns the run token for the hosts. The caller must call release even after an error.
 func LockClusterAndRepositories(
 	ctx context.Context, ws *workspace.Workspace, locker Locker, st *state.State, request Request,
 ) (token uint64, release func(), err error) {
@@ -88,7 +88,8 @@ func LockClusterAndRepositories(
 		case err == nil:
 			locks, token = append(locks, held), max(token, held.Number())
 		case clusterLock != nil && errors.Is(err, apply.ErrNoRepositoryLock): // the cluster's lock excludes other runs
-		case errors.As(err, new(*apply.HeldError)), request.MaySkipFailedRepository == nil, !request.MaySkipFailedRepository(name, err):
+		case errors.As(err, new(*apply.HeldError)), request.MaySkipFailedRepository == nil,
+			!request.MaySkipFailedRepository(name, err):
 			return 0, release, err
 		}
 	}
@@ -127,8 +128,9 @@ func ContextCancelledOnLockLoss(ctx context.Context, held apply.Lock) (context.C
 	return ctx, cancel
 }
 
-// RequestHeartbeatFromQuietHolder asks the holder of a quiet lock for a sign of life, so that a later plan can tell whether it is dead.
-// A recent heartbeat is enough, or a waiting command would cause two writes with each of its plans. st may be nil.
+// RequestHeartbeatFromQuietHolder asks the holder of a quiet lock for a sign of life, so that a later plan can tell
+// whether it is dead. A recent heartbeat is enough, or a waiting command would cause two writes with each of its plans.
+// st may be nil.
 func RequestHeartbeatFromQuietHolder(ctx context.Context, ws *workspace.Workspace, st *state.State) {
 	if st == nil || st.Swarm == nil || st.Swarm.Lock == nil {
 		return

@@ -53,8 +53,8 @@ func (w *Waiter) RetryWhileLocked(ctx context.Context, try func() error) error {
 	}
 }
 
-// WaitForNextAttempt waits until the next attempt is due, and reports false at once if the timeout has passed. holder describes the
-// other run to the user. The only error is an interruption.
+// WaitForNextAttempt waits until the next attempt is due, and reports false at once if the timeout has passed. holder
+// describes the other run to the user. The only error is an interruption.
 func (w *Waiter) WaitForNextAttempt(ctx context.Context, holder string) (hasTimeLeft bool, err error) {
 	if err := w.interrupts.Err(); err != nil {
 		return false, err
@@ -123,8 +123,8 @@ type RetryableError struct{ Cause error }
 func (e RetryableError) Error() string { return e.Cause.Error() }
 func (e RetryableError) Unwrap() error { return e.Cause }
 
-// MarkRetryableIfOtherRunCaused wraps an error in a *RetryableError if another run has caused it before the first step. It returns any
-// other error unchanged.
+// MarkRetryableIfOtherRunCaused wraps an error in a *RetryableError if another run has caused it before the first step.
+// It returns any other error unchanged.
 func MarkRetryableIfOtherRunCaused(err error) error {
 	isLocked := errors.As(err, new(*apply.HeldError)) || errors.As(err, new(*apply.BusyError))
 	refusal, isStale := errors.AsType[*apply.StaleError](err)

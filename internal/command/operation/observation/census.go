@@ -22,8 +22,8 @@ import (
 	"github.com/requeen/requeen/plan/keeping"
 )
 
-// VanishedBackupDetector keeps this machine's list of the backups in each repository, by which it detects backups that have vanished.
-// Observations update the lists in memory, and Save writes them.
+// VanishedBackupDetector keeps this machine's list of the backups in each repository, by which it detects backups that
+// have vanished. Observations update the lists in memory, and Save writes them.
 type VanishedBackupDetector struct {
 	ws *workspace.Workspace
 
@@ -68,8 +68,8 @@ func (c *VanishedBackupDetector) keepRules() census.Rules {
 	return rules
 }
 
-// readSavedBackupLists returns the saved lists, by repository. Call it before listing the backups, because a concurrent run may record
-// a backup that the listing lacks.
+// readSavedBackupLists returns the saved lists, by repository. Call it before listing the backups, because a concurrent
+// run may record a backup that the listing lacks.
 func (c *VanishedBackupDetector) readSavedBackupLists() map[string]census.History {
 	saved := map[string]census.History{}
 	for _, r := range c.ws.Config().Repositories {
@@ -105,7 +105,8 @@ func (c *VanishedBackupDetector) writeBackupList(name string, history census.His
 	if err := errors.Join(err, os.MkdirAll(c.ws.JournalRoot(), 0o700)); err != nil {
 		return err
 	}
-	return errors.Join(atomicfile.Write(c.backupListPath(name), text), atomicfile.Write(c.backupListPath(name)+backupListCopySuffix, text))
+	return errors.Join(atomicfile.Write(c.backupListPath(name), text),
+		atomicfile.Write(c.backupListPath(name)+backupListCopySuffix, text))
 }
 
 // addVanishedBackups enters the vanished backups into observed. A repository that could not be listed keeps its earlier losses.
@@ -152,8 +153,9 @@ type SaveOptions struct {
 	IsLocalOnly bool
 }
 
-// SaveListsAndNoteLosses writes the lists on this machine, and notes the losses in the repositories for other machines. A failure is a
-// warning. If a loss was accepted, the returned Knowledge has no inventory, since that still shows the loss.
+// SaveListsAndNoteLosses writes the lists on this machine, and notes the losses in the repositories for other machines.
+// A failure is a warning. If a loss was accepted, the returned Knowledge has no inventory, since that still shows the
+// loss.
 func (c *VanishedBackupDetector) SaveListsAndNoteLosses(ctx context.Context, known Knowledge, options SaveOptions) Knowledge {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -173,7 +175,8 @@ func (c *VanishedBackupDetector) SaveListsAndNoteLosses(ctx context.Context, kno
 	return known
 }
 
-// RecordInitialBackupList records the backups that a schedule's first run should find. If that fails, the first run begins the list.
+// RecordInitialBackupList records the backups that a schedule's first run should find. If that fails, the first run
+// begins the list.
 func (c *VanishedBackupDetector) RecordInitialBackupList(ctx context.Context, repo *repository.Repository) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -184,8 +187,8 @@ func (c *VanishedBackupDetector) RecordInitialBackupList(ctx context.Context, re
 	}
 }
 
-// MarkSuspectAfterNewLosses marks the data of each repository with a new loss as suspect. Call it before a run that writes: whatever
-// has destroyed backups may also have overwritten the data that new ones build on.
+// MarkSuspectAfterNewLosses marks the data of each repository with a new loss as suspect. Call it before a run that
+// writes: whatever has destroyed backups may also have overwritten the data that new ones build on.
 func (c *VanishedBackupDetector) MarkSuspectAfterNewLosses(ctx context.Context) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -219,7 +222,9 @@ func (c *VanishedBackupDetector) markSuspectAfterNewLoss(ctx context.Context, pe
 }
 
 // updateMissingBackupNotes updates a repository's notes on its missing backups, and reports whether it has accepted a loss.
-func (c *VanishedBackupDetector) updateMissingBackupNotes(ctx context.Context, pending unsavedBackupList, options SaveOptions) (bool, error) {
+func (c *VanishedBackupDetector) updateMissingBackupNotes(
+	ctx context.Context, pending unsavedBackupList, options SaveOptions,
+) (bool, error) {
 	name, lost := pending.seen.Name, pending.history[0].VanishedBackups()
 	if len(lost)+len(pending.seen.Absences) == 0 || options.IsLocalOnly {
 		return false, nil

@@ -32,11 +32,12 @@ func (t *leaderlessTimer) updateLeaderlessSince(st *state.State, now func() time
 	return t.since
 }
 
-// seenTaskContainersByNode holds the services' containers from all observations of a command, by node. A container is the only proof
-// that its service has written to a host's directory, and a restore or a recovery may remove it.
+// seenTaskContainersByNode holds the services' containers from all observations of a command, by node. A container is
+// the only proof that its service has written to a host's directory, and a restore or a recovery may remove it.
 type seenTaskContainersByNode map[string][]state.LocalContainer
 
-// recordAndMergeIntoInventories records the containers of an observation, and gives each host's inventory all that were seen so far.
+// recordAndMergeIntoInventories records the containers of an observation, and gives each host's inventory all that were
+// seen so far.
 func (history seenTaskContainersByNode) recordAndMergeIntoInventories(st *state.State) {
 	for _, h := range st.Hosts {
 		seen := history[h.Name]

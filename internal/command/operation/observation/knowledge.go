@@ -29,8 +29,8 @@ func WithInventory(ws *workspace.Workspace, st *state.State) Knowledge {
 	return Knowledge{Latest: st, inventory: st, inventoryView: ws.DecryptedBackupCache()}
 }
 
-// ObservationWithHostData returns the newest observation that includes the hosts' volumes and directories. It returns nil if there is
-// none, or if it is out of date: after WithoutInventory, or a change of -as-of.
+// ObservationWithHostData returns the newest observation that includes the hosts' volumes and directories. It returns
+// nil if there is none, or if it is out of date: after WithoutInventory, or a change of -as-of.
 func (k Knowledge) ObservationWithHostData() *state.State {
 	if k.inventory == nil || k.inventoryView.HasAsOfChanged() {
 		return nil

@@ -11,8 +11,9 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// SwitchConfigIfMoveFinished switches the workspace to the target cluster if the declared move is already finished, and reports whether
-// it has switched. A derived workspace keeps its configuration, and so does the schedule on a source node.
+// SwitchConfigIfMoveFinished switches the workspace to the target cluster if the declared move is already finished, and
+// reports whether it has switched. A derived workspace keeps its configuration, and so does the schedule on a source
+// node.
 func (o *Observer) SwitchConfigIfMoveFinished(ctx context.Context, st *state.State) bool {
 	ws := o.ws
 	successors := ws.Config().Successors()

@@ -27,7 +27,8 @@ type Observer struct {
 	ws                 *workspace.Workspace
 	leaderless         leaderlessTimer
 	seenTaskContainers seenTaskContainersByNode
-	// lastDockerDataRootByNode holds each node's last known Docker data root, because a daemon that a step has stopped can't be asked.
+	// lastDockerDataRootByNode holds each node's last known Docker data root, because a daemon that a step has stopped
+	// can't be asked.
 	lastDockerDataRootByNode map[string]string
 	// hostsReportedSlow holds the names of the hosts that were already reported as slow.
 	hostsReportedSlow sync.Map
@@ -37,7 +38,9 @@ type Observer struct {
 
 // NewObserver returns an Observer for a workspace, which must be open before the first observation.
 func NewObserver(ws *workspace.Workspace) *Observer {
-	return &Observer{VanishedBackupDetector: newVanishedBackupDetector(ws), ws: ws, seenTaskContainers: seenTaskContainersByNode{}}
+	return &Observer{
+		VanishedBackupDetector: newVanishedBackupDetector(ws), ws: ws, seenTaskContainers: seenTaskContainersByNode{},
+	}
 }
 
 // Observe reads the hosts, the swarm and the repositories. The options select what else is read.
@@ -46,7 +49,8 @@ func (o *Observer) Observe(ctx context.Context, options observe.Options) (*state
 	options.Now, options.OpenStore = ws.Now, ws.OpenRepositoryStorage
 	options.Manifests, options.Upkeep, options.Drilled = &ws.ManifestCache, ws.DailyMaintenanceDir, ws.BackupBeingDrilled()
 	options.SeenRepositories = catalog.SeenRepositoriesDir(ws.JournalRoot())
-	options.DataRoots, options.Slow, options.Deaf = maps.Clone(o.lastDockerDataRootByNode), o.reportSlowHost, &o.unresponsiveEngines
+	options.DataRoots, options.Slow, options.Deaf = maps.Clone(o.lastDockerDataRootByNode),
+		o.reportSlowHost, &o.unresponsiveEngines
 	earlierCensus := o.VanishedBackupDetector.readSavedBackupLists()
 	st, err := observe.Read(ctx, ws.Config(), ws.HostConnections(), options)
 	if err == nil && o.SwitchConfigIfMoveFinished(ctx, st) {
@@ -104,8 +108,8 @@ func (o *Observer) rememberDataRoots(st *state.State) {
 	}
 }
 
-// ReportHostsUncheckedForLeftovers prints the hosts on which leftovers could not be looked for, and reports whether there are any.
-// If nodes is not empty, only those count.
+// ReportHostsUncheckedForLeftovers prints the hosts on which leftovers could not be looked for, and reports whether
+// there are any. If nodes is not empty, only those count.
 func ReportHostsUncheckedForLeftovers(ws *workspace.Workspace, st *state.State, nodes []string) bool {
 	var unchecked []words.NodeMessage
 	for _, h := range st.Hosts {

@@ -28,8 +28,8 @@ type missingRepositoryAccess struct {
 // maxParallelLogins limits how many nodes try their login at a server at the same time.
 const maxParallelLogins = 32
 
-// testRepositoryAccessForRecovery finds the access to repositories that a recovery onto new hosts would lack. It does so once, and only
-// if the swarm is lost.
+// testRepositoryAccessForRecovery finds the access to repositories that a recovery onto new hosts would lack. It does
+// so once, and only if the swarm is lost.
 func (b *builder) testRepositoryAccessForRecovery(ctx context.Context, st *state.State) {
 	if b.accessMissingOnNewHosts != nil || b.ws.HostConnections() == nil || b.ws.ScheduleNodeName != "" {
 		return
@@ -69,7 +69,8 @@ func (b *builder) findUnwritableRepositories(ctx context.Context, st *state.Stat
 func (b *builder) findMissingLogins(ctx context.Context, st *state.State, block *schema.Backup) (missing []plan.LoginLack) {
 	nodes := lists.Filter(NodeNames(b.ws.Config()), func(node string) bool {
 		h := st.Host(node)
-		return h != nil && observation.IsHostWithoutSwarmState(*h) && (runsSchedule(block, node) || mayWriteDirectlyToStorage(block, node))
+		return h != nil && observation.IsHostWithoutSwarmState(*h) &&
+			(runsSchedule(block, node) || mayWriteDirectlyToStorage(block, node))
 	})
 	if block.Schedule != nil && slices.Contains(nodes, block.Schedule.On) {
 		missing = b.findMissingFileRepositoryDirs(ctx, block)
@@ -116,8 +117,8 @@ func mayWriteDirectlyToStorage(block *schema.Backup, node string) bool {
 	return block.Direct && (block.Applications != nil || slices.ContainsFunc(block.Data, isOnNode))
 }
 
-// trySFTPLoginFromNode tries a node's login at the SFTP server of the named repository. The result has no Reason if the node has a
-// login, or will get one.
+// trySFTPLoginFromNode tries a node's login at the SFTP server of the named repository. The result has no Reason if the
+// node has a login, or will get one.
 func (b *builder) trySFTPLoginFromNode(
 	ctx context.Context, block *schema.Backup, name string, server repository.Server, node string,
 ) plan.LoginLack {

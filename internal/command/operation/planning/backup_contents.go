@@ -21,8 +21,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// maxBackupsDecryptedPerRecovery limits how many backups a command decrypts for a recovery. It tries the next one whenever a backup
-// turns out to be damaged.
+// maxBackupsDecryptedPerRecovery limits how many backups a command decrypts for a recovery. It tries the next one
+// whenever a backup turns out to be damaged.
 const maxBackupsDecryptedPerRecovery = 4
 
 // decryptRecoveryBackup decrypts the backup from which a plan restores the swarm, unless that was tried already or this
@@ -72,8 +72,8 @@ func (b *builder) decrypt(ctx context.Context, ref workspace.BackupRef, backup s
 	return contents.OpenContents(ctx, repo.WithSalvage(b.ws.NewSalvage(nil)), backup, key)
 }
 
-// compareSwarmWithDecryptedBackup decrypts the backup from which a plan restores single objects, and compares it with the swarm. It
-// reports whether st has changed.
+// compareSwarmWithDecryptedBackup decrypts the backup from which a plan restores single objects, and compares it with
+// the swarm. It reports whether st has changed.
 func (b *builder) compareSwarmWithDecryptedBackup(ctx context.Context, p *plan.Plan, st *state.State) bool {
 	if p.Opens == nil || b.ws.HostConnections() == nil || ctx.Err() != nil {
 		return false
@@ -105,8 +105,8 @@ func (b *builder) compareSwarmWithDecryptedBackup(ctx context.Context, p *plan.P
 	return true
 }
 
-// readBackupAndSwarmObjects fills parts with a backup's objects, and with those of the swarm that they would be restored into: the
-// running one, or the one that the plan restores first.
+// readBackupAndSwarmObjects fills parts with a backup's objects, and with those of the swarm that they would be
+// restored into: the running one, or the one that the plan restores first.
 func (b *builder) readBackupAndSwarmObjects(
 	ctx context.Context, p *plan.Plan, st *state.State, backup *state.Backup, parts *state.Parts,
 ) (err error) {
@@ -199,7 +199,8 @@ func (b *builder) findRequestedFilesInBackup(ctx context.Context, p *plan.Plan, 
 	r := step.DataRestore
 	b.noticef("Looking for the files in backup %s …\n", r.Backup)
 	choice := archive.NewSelection(r.Paths)
-	err := CountAndSizeSelectedFiles(ctx, b.ws, workspace.BackupRef{Repository: step.Repository, ID: r.Backup}, r.Kind+"."+r.Name, choice)
+	err := CountAndSizeSelectedFiles(ctx, b.ws, workspace.BackupRef{Repository: step.Repository, ID: r.Backup},
+		r.Kind+"."+r.Name, choice)
 	chosen := state.ChosenFiles{Backup: r.Backup, Files: choice.FileCount, Bytes: choice.Bytes}
 	var missing *archive.MissingPathsError
 	var unlinked *archive.UnselectedLinkTargetError
@@ -239,8 +240,8 @@ func CountAndSizeSelectedFiles(
 	return repo.WithSalvage(ws.NewSalvage(ws.Config().Repositories)).WriteSelectedFiles(ctx, b.ID, *held, choice, nil)
 }
 
-// findApplicationPathsInSharedDirs answers a plan's queries for the applications' paths in shared directories, and reports whether st has
-// changed.
+// findApplicationPathsInSharedDirs answers a plan's queries for the applications' paths in shared directories, and
+// reports whether st has changed.
 func (b *builder) findApplicationPathsInSharedDirs(ctx context.Context, p *plan.Plan, st *state.State) bool {
 	if len(p.OwnedQueries) == 0 || b.ws.HostConnections() == nil {
 		return false

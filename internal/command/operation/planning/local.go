@@ -37,7 +37,8 @@ func (p *Planner) LocalFacts(st *state.State) plan.Here {
 		CannotSign: map[string]string{}, IdentityOn: map[string]string{}, OpensNone: map[string][]string{}}
 	here.BootID, here.MachineID = readTrimmed(bootIDFile), readTrimmed(machineIDFile)
 	if p.accessMissingOnNewHosts != nil {
-		here.LoginLacks, here.CannotStore = p.accessMissingOnNewHosts.missingLogins, p.accessMissingOnNewHosts.unwritableReasonByRepository
+		here.LoginLacks, here.CannotStore = p.accessMissingOnNewHosts.missingLogins,
+			p.accessMissingOnNewHosts.unwritableReasonByRepository
 	}
 	node := LocalNodeName(cfg, st)
 	for _, r := range cfg.Repositories {
@@ -155,8 +156,8 @@ func readTrimmed(name string) string {
 	return string(bytes.TrimSpace(text))
 }
 
-// FindHelperProgramsForHostSystems looks for the helper program of each system that a host has, or that its schedules have a helper for. It
-// returns the systems that have one, and why the others have none.
+// FindHelperProgramsForHostSystems looks for the helper program of each system that a host has, or that its schedules
+// have a helper for. It returns the systems that have one, and why the others have none.
 func FindHelperProgramsForHostSystems(st *state.State) (found []string, missing map[string]plan.HelperLack) {
 	var systems []string
 	for _, h := range st.Hosts {

@@ -136,7 +136,8 @@ func (b *builder) plan(ctx context.Context) (*plan.Plan, error) {
 	recorded := b.ws.ObservationFromFile()
 	switch {
 	case b.ws.AsOf != "" && (b.request.conflictsWithRestore() || recorded != nil):
-		return nil, workspace.InvalidAsOfError("-as-of can't be used with -backup, -create, -cut-over, -reboot, -target or -state",
+		return nil, workspace.InvalidAsOfError(
+			"-as-of can't be used with -backup, -create, -cut-over, -reboot, -target or -state",
 			"leave out -as-of")
 	case recorded != nil:
 		return b.planFromObservationFile(recorded)
@@ -191,8 +192,8 @@ func (b *builder) planCutOver(ctx context.Context) (*plan.Plan, error) {
 	return p, err
 }
 
-// planFromObservationFile plans from the observation in a file. It fails if the plan would give a node a label whose value the file
-// hides.
+// planFromObservationFile plans from the observation in a file. It fails if the plan would give a node a label whose
+// value the file hides.
 func (b *builder) planFromObservationFile(recorded *state.State) (*plan.Plan, error) {
 	p, err := b.build(recorded, recorded.ObservedAt)
 	if err != nil {
@@ -253,8 +254,8 @@ func (b *builder) planOnceQuorumIsKnown(ctx context.Context, options observe.Opt
 	}
 }
 
-// planUntilQuestionsAnswered plans from one observation. Planning does no I/O, so a plan may contain questions instead. Their answers
-// are added to the observation, and the plan is built again until none is left.
+// planUntilQuestionsAnswered plans from one observation. Planning does no I/O, so a plan may contain questions instead.
+// Their answers are added to the observation, and the plan is built again until none is left.
 func (b *builder) planUntilQuestionsAnswered(ctx context.Context, st *state.State) (*plan.Plan, error) {
 	b.addCachedAnswers(st)
 	b.basis.Approvals = b.basis.Approvals.WithReplacedDirectoriesAccepted(b.ws.Config(), st)
@@ -304,8 +305,9 @@ func (b *builder) addCachedAnswers(st *state.State) {
 func (b *builder) build(st *state.State, now time.Time) (*plan.Plan, error) {
 	r := b.request
 	in := plan.Input{
-		Config:      b.ws.Config(),
-		State:       observation.WithFormerCopiesAbandoned(r.withoutOwnLockAndLaterBackups(st), b.basis.Approvals.AcceptedCurrentCopyDataIDs),
+		Config: b.ws.Config(),
+		State: observation.WithFormerCopiesAbandoned(r.withoutOwnLockAndLaterBackups(st),
+			b.basis.Approvals.AcceptedCurrentCopyDataIDs),
 		Now:         now.UTC(),
 		Zone:        time.Local,
 		ToolVersion: b.ws.Version,
@@ -314,8 +316,10 @@ func (b *builder) build(st *state.State, now time.Time) (*plan.Plan, error) {
 		NoLock: b.noLock, AsOf: b.ws.AsOf, HasRecovered: b.basis.HasFinishedInterruptedRecovery,
 
 		Backup: r.Backup, Create: r.CreateSwarm, Targets: r.Targets, Move: r.MoveStageRequest,
-		Restore: r.Restore, Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.filePaths(), SkipBackup: r.SkipBackupBeforeRollback,
-		Made: r.BlocksJustBackedUp, Quick: r.OnlyBackUpApplications, First: r.IsBackupAroundOtherPlan, AfterRestore: r.AfterRestore,
+		Restore: r.Restore, Onto: r.Onto, Only: r.Only, Exclude: r.Exclude,
+		Files: r.filePaths(), SkipBackup: r.SkipBackupBeforeRollback,
+		Made: r.BlocksJustBackedUp, Quick: r.OnlyBackUpApplications,
+		First: r.IsBackupAroundOtherPlan, AfterRestore: r.AfterRestore,
 		Prune: r.OnlyPrune, Schedules: r.OnlyInstallSchedules, Maintenance: b.maintenanceRequest(),
 	}
 	in.Move.Ahead, in.Move.CutOver = true, r.CutOver

@@ -47,7 +47,8 @@ func (p *Planner) PrintPreview(encoded EncodedPlan, seen *state.State, preview P
 		ws.Screen(ws.Out).RestoreDiff(*diff)
 	}
 	screen := ws.Screen(ws.Out)
-	screen.IsBackupRun, screen.Next, screen.Interrupted = ws.OnlyBackupBlockName != "", preview.HowToApplyText, preview.InterruptedRuns
+	screen.IsBackupRun, screen.Next, screen.Interrupted = ws.OnlyBackupBlockName != "",
+		preview.HowToApplyText, preview.InterruptedRuns
 	if shown.Recovery != nil && ws.HostConnections() != nil && seen != nil {
 		screen.Traffic = recoveryTrafficAdvice(ws.Config(), seen, shown, ws.EffectsOptions().DirectAccessByRepository)
 	}
@@ -94,7 +95,9 @@ func (p *Planner) restoreDiff(shown *plan.Plan) *view.RestoreDiff {
 	if !restoresSwarm(shown) || !shown.Recovery.Asked || p.Workspace.HostConnections() == nil {
 		return nil
 	}
-	held, isDecrypted := p.decryptedSpecsByBackup[workspace.BackupRef{Repository: shown.Recovery.Repository, ID: shown.Recovery.Backup}]
+	held, isDecrypted := p.decryptedSpecsByBackup[workspace.BackupRef{
+		Repository: shown.Recovery.Repository, ID: shown.Recovery.Backup,
+	}]
 	if !isDecrypted {
 		return nil
 	}
@@ -110,8 +113,9 @@ func (p *Planner) restoreDiff(shown *plan.Plan) *view.RestoreDiff {
 // notableTrafficBytes is the size from which a recovery through a slow line takes long enough to avoid it.
 const notableTrafficBytes = 1 << 30
 
-// recoveryTrafficAdvice describes how much of a recovery's data pass through this machine, and how to avoid that. It returns "" if
-// little does, or if this machine is a node. direct holds the repositories from which hosts fetch incremental data themselves.
+// recoveryTrafficAdvice describes how much of a recovery's data pass through this machine, and how to avoid that. It
+// returns "" if little does, or if this machine is a node. direct holds the repositories from which hosts fetch
+// incremental data themselves.
 func recoveryTrafficAdvice(cfg *schema.Config, st *state.State, p *plan.Plan, direct map[string]bool) string {
 	var total, fromBucket int64
 	byNode, largest := map[string]int64{}, ""

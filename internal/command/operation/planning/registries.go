@@ -54,8 +54,8 @@ func (b *builder) checkImagesInRegistries(ctx context.Context, p *plan.Plan, st 
 	return len(questions)+len(withoutImage) > 0
 }
 
-// containersNeedingRegistryLookup returns the containers that a plan restores without loading their images, and whose images were not
-// asked about yet.
+// containersNeedingRegistryLookup returns the containers that a plan restores without loading their images, and whose
+// images were not asked about yet.
 func containersNeedingRegistryLookup(p *plan.Plan, st *state.State) (list []ports.ContainerRestore) {
 	for _, s := range p.Steps {
 		unasked := lists.Filter(s.Containers, func(c plan.ContainerWork) bool {

@@ -18,8 +18,9 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// ReplanWithSavedRequest makes a new plan with the flags and the approvals that a saved plan was made with, so that the two can be
-// compared. reviewed are the saved plan's effects. It returns basis.Known with its own observation, but no inventory.
+// ReplanWithSavedRequest makes a new plan with the flags and the approvals that a saved plan was made with, so that the
+// two can be compared. reviewed are the saved plan's effects. It returns basis.Known with its own observation, but no
+// inventory.
 func (p *Planner) ReplanWithSavedRequest(
 	ctx context.Context, basis Basis, saved *plan.Plan, reviewed review.Effects,
 ) (*plan.Plan, observation.Knowledge, error) {
@@ -60,8 +61,8 @@ func (r Request) WithReviewedBackupChoice(reviewed review.Effects) Request {
 	return r
 }
 
-// withoutOwnLockAndLaterBackups returns a copy of an observation without what the request's plan must not see: the command's own lock,
-// and the backups that were stored after the review.
+// withoutOwnLockAndLaterBackups returns a copy of an observation without what the request's plan must not see: the
+// command's own lock, and the backups that were stored after the review.
 func (r Request) withoutOwnLockAndLaterBackups(st *state.State) *state.State {
 	visible := *st
 	if r.holdsClusterLock && st.Swarm != nil {
@@ -83,7 +84,8 @@ func (r Request) withoutOwnLockAndLaterBackups(st *state.State) *state.State {
 // addReplanInputsToPlan adds to a plan what a later apply needs to plan again, and to compare the two plans.
 func (b *builder) addReplanInputsToPlan(p *plan.Plan, st *state.State) {
 	r := b.request
-	p.Request = &document.Request{Backup: r.Backup, Create: r.CreateSwarm, CutOver: r.CutOver, SkipBackup: r.SkipBackupBeforeRollback,
+	p.Request = &document.Request{Backup: r.Backup, Create: r.CreateSwarm,
+		CutOver: r.CutOver, SkipBackup: r.SkipBackupBeforeRollback,
 		NoLock: b.noLock, Restore: r.Restore, Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files,
 		IsBackupUnopened: p.Recovery != nil && r.Restore != "" && !hasDecryptedBackup(st),
 		Accepted:         b.basis.Approvals.AcceptedCurrentCopyDataIDs, BackupsAsOf: r.hideBackupsStoredAfter, Reboot: r.Reboot,
@@ -131,7 +133,8 @@ func requestOf(p *plan.Plan) Request {
 	if r == nil {
 		return Request{Targets: p.Targets}
 	}
-	return Request{Backup: r.Backup, CreateSwarm: r.Create, CutOver: r.CutOver, SkipBackupBeforeRollback: r.SkipBackup, Restore: r.Restore,
+	return Request{Backup: r.Backup, CreateSwarm: r.Create, CutOver: r.CutOver,
+		SkipBackupBeforeRollback: r.SkipBackup, Restore: r.Restore,
 		Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files, Targets: p.Targets,
 		Reboot: r.Reboot, ReviewedBoots: p.Boots()}
 }

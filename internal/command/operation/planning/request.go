@@ -59,7 +59,8 @@ type Request struct {
 	// IsQuiet suppresses the notices on the progress of planning.
 	IsQuiet bool
 
-	// hideBackupsStoredAfter hides the backups that were stored later, except reviewedBackupID. WithReviewedBackupChoice sets both.
+	// hideBackupsStoredAfter hides the backups that were stored later, except reviewedBackupID.
+	// WithReviewedBackupChoice sets both.
 	hideBackupsStoredAfter time.Time
 	reviewedBackupID       string
 	// holdsClusterLock reports that the cluster's lock belongs to this command.
@@ -157,12 +158,13 @@ func (r Request) targetsBackup() bool {
 	return slices.ContainsFunc(r.Targets, func(t string) bool { return strings.HasPrefix(t, plan.TargetBackup) })
 }
 
-// ValidateNamesAndNormalizeTargets returns an error for a node or backup that the configuration does not declare. It rewrites the elements
-// of Targets that are written as Terraform addresses.
+// ValidateNamesAndNormalizeTargets returns an error for a node or backup that the configuration does not declare. It
+// rewrites the elements of Targets that are written as Terraform addresses.
 func (r Request) ValidateNamesAndNormalizeTargets(cfg *schema.Config) error {
 	if managers := ManagerNames(cfg); r.Onto != "" && !slices.Contains(managers, r.Onto) {
 		return flagError(fmt.Sprintf("There is no manager %q", r.Onto),
-			"-onto needs a manager from the configuration. requeen contacted nothing.", words.SuggestAndListKnownNames(r.Onto, managers))
+			"-onto needs a manager from the configuration. requeen contacted nothing.",
+			words.SuggestAndListKnownNames(r.Onto, managers))
 	}
 	known := ValidTargetValues(cfg)
 	for i, target := range r.Targets {

@@ -33,8 +33,8 @@ func CheckNotSuperseded(p *plan.Plan, seen *state.State, hasBegun bool) error {
 	return &apply.StaleError{Changes: []plan.Change{change}, Begun: hasBegun}
 }
 
-// UnusableRecordMayHideLaterApply reports whether an unusable state record could hide an apply that is later than the command's plan
-// file. It is false for a recovery, which never waits for the record.
+// UnusableRecordMayHideLaterApply reports whether an unusable state record could hide an apply that is later than the
+// command's plan file. It is false for a recovery, which never waits for the record.
 func (r Recorder) UnusableRecordMayHideLaterApply(p *plan.Plan, seen *state.State) bool {
 	if r.Approvals.PlanFileDigest == "" || r.Approvals.MayOverwriteUnusableStateRecord() || p.Recovery != nil {
 		return false

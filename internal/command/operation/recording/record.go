@@ -45,8 +45,8 @@ func (r Recorder) UpdateRecordOnce(ctx context.Context, st *state.State, change 
 	return asStateRecordError(r.manager().Update(ctx, st, change))
 }
 
-// UpdateRecordWithRetries changes the state record at the end of a command. It retries for as long as an election takes, unless the
-// command was interrupted.
+// UpdateRecordWithRetries changes the state record at the end of a command. It retries for as long as an election
+// takes, unless the command was interrupted.
 func (r Recorder) UpdateRecordWithRetries(ctx context.Context, st *state.State, change func(*statemgr.Record)) error {
 	manager := r.manager()
 	if manager.IsUpToDate(st, change) {
@@ -69,8 +69,8 @@ func AddPendingChecks(pending state.Owed) func(*statemgr.Record) {
 	return func(record *statemgr.Record) { record.Pending = health.MergePendingChecks(&record.Pending, pending) }
 }
 
-// ReplaceDataHomesIfUnchanged puts the data homes of an observation into the record. It reports false, and changes nothing, if another
-// run has recorded other homes since that observation.
+// ReplaceDataHomesIfUnchanged puts the data homes of an observation into the record. It reports false, and changes
+// nothing, if another run has recorded other homes since that observation.
 func ReplaceDataHomesIfUnchanged(record *statemgr.Record, c *cluster.Cluster) bool {
 	current, next := statemgr.Record{Homes: record.Homes}, statemgr.Record{Homes: c.Homes.ToRecord()}
 	if !current.Equal(statemgr.Record{Homes: c.Observed.Swarm.Homes}) {
@@ -87,7 +87,9 @@ func (r Recorder) RecordDataHomes(ctx context.Context, c *cluster.Cluster) error
 		return nil
 	}
 	var isReplaced bool
-	err := r.UpdateRecordWithRetries(ctx, c.Observed, func(record *statemgr.Record) { isReplaced = ReplaceDataHomesIfUnchanged(record, c) })
+	err := r.UpdateRecordWithRetries(ctx, c.Observed, func(record *statemgr.Record) {
+		isReplaced = ReplaceDataHomesIfUnchanged(record, c)
+	})
 	if err == nil && !isReplaced {
 		return errors.New("another run has changed the state record in the meantime")
 	}
@@ -103,7 +105,8 @@ func WarnOfStateRecordError(ws *workspace.Workspace, summary string, err error) 
 	ws.Screen(ws.Err).Diagnostics(warnings)
 }
 
-// asStateRecordError turns the error of a write into a diagnostic that IsStateRecordError recognises. It keeps nil and an interruption.
+// asStateRecordError turns the error of a write into a diagnostic that IsStateRecordError recognises. It keeps nil and
+// an interruption.
 func asStateRecordError(err error) error {
 	if err == nil || interrupt.IsInterruptError(err) {
 		return err

@@ -78,8 +78,8 @@ const (
 	// applicationsBlockTimeoutFactor is how many times its timeout all sources of an applications block get together. The
 	// number of sources that a run will find is not known when its schedule is installed.
 	applicationsBlockTimeoutFactor = 24
-	// extraTimeForBackupCopy is the extra time for a run that copies its backup. With the time of any run it adds up to a day, after
-	// which the next run is due.
+	// extraTimeForBackupCopy is the extra time for a run that copies its backup. With the time of any run it adds up to
+	// a day, after which the next run is due.
 	extraTimeForBackupCopy = 12 * time.Hour
 )
 
@@ -153,8 +153,8 @@ func withoutUnlockKey(cfg *schema.Config, value []byte) []byte {
 	return bytes.ReplaceAll(value, []byte(key.Reveal()), []byte(schema.WithheldUnlockKey))
 }
 
-// privateSignKeysByRepository returns the private signing keys of a block's repositories, by name. A repository that only receives copies
-// with their original signatures needs none.
+// privateSignKeysByRepository returns the private signing keys of a block's repositories, by name. A repository that
+// only receives copies with their original signatures needs none.
 func privateSignKeysByRepository(cfg *schema.Config, b *schema.Backup) (map[string][]byte, error) {
 	keys := map[string][]byte{}
 	for i, name := range b.Places() {
@@ -196,7 +196,8 @@ func repositoryLocation(cfg *schema.Config, backup string) string {
 	return ""
 }
 
-// loginNodesByReachability returns the nodes that a schedule's runs log in to, divided by whether an observation has reached them.
+// loginNodesByReachability returns the nodes that a schedule's runs log in to, divided by whether an observation has
+// reached them.
 func loginNodesByReachability(cfg *schema.Config, seen *state.State, b *schema.Backup) (reached, unreached []string) {
 	for _, name := range remoteNodesUsedBySchedule(cfg, b) {
 		if wasReached(seen, name) {

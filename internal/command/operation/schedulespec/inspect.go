@@ -69,8 +69,8 @@ func staleValueNames(fingerprints map[string]string, wanted reach.ScheduleInstal
 
 const oldScheduleTimeout = 30 * time.Second
 
-// readSchedulesOfEarlierReleases finds the repository and the protection of the schedules that earlier releases have installed. Those
-// schedules do not record them, so their configuration is read. If that fails, both stay unknown.
+// readSchedulesOfEarlierReleases finds the repository and the protection of the schedules that earlier releases have
+// installed. Those schedules do not record them, so their configuration is read. If that fails, both stay unknown.
 func readSchedulesOfEarlierReleases(ctx context.Context, ws *workspace.Workspace, st *state.State) {
 	ctx, cancel := context.WithTimeout(ctx, oldScheduleTimeout)
 	defer cancel()

@@ -22,7 +22,9 @@ import (
 
 // makeBackupsAfterJob makes the backups that follow a job. After a recovery or a restore their failure is only a warning, since
 // the restored state stands. With -create or -backup, in contrast, the backup itself was asked for.
-func (r *Runner) makeBackupsAfterJob(ctx context.Context, progress execution.Progress, job execution.Job) (execution.Progress, error) {
+func (r *Runner) makeBackupsAfterJob(
+	ctx context.Context, progress execution.Progress, job execution.Job,
+) (execution.Progress, error) {
 	progress, err := r.MakeBackupsAnnouncedByPlan(ctx, progress, job.Plan, job.Options)
 	if err == nil || interrupt.IsInterruptError(err) {
 		return progress, err
@@ -64,7 +66,8 @@ func (r *Runner) makeAnnouncedBackupsInOneRun(
 	ctx context.Context, progress execution.Progress, finished *plan.Plan, job execution.Job,
 	group []document.FollowingBackup,
 ) (execution.Progress, error) {
-	request := planning.Request{Backup: true, IsBackupAroundOtherPlan: true, OnlyBackUpApplications: group[0].Only, IsQuiet: r.Workspace.JSON,
+	request := planning.Request{Backup: true, IsBackupAroundOtherPlan: true,
+		OnlyBackUpApplications: group[0].Only, IsQuiet: r.Workspace.JSON,
 		Targets: lists.Map(group, func(b document.FollowingBackup) string { return plan.TargetBackup + b.Block })}
 	if !slices.Contains(finished.FirstBackups, group[0].Block) {
 		request.AfterRestore = &state.AfterRestore{Parts: finished.CompletelyRestored()}

@@ -50,7 +50,8 @@ func (r *Runner) Execute(ctx context.Context, progress execution.Progress, job e
 	return r.InstallSchedulesAndJoinErrors(ctx, progress, p, due, err)
 }
 
-// executeStepsAndBackupHooks runs only the steps of a job, and then the hooks of its backups. An interrupt lets a hook finish, too.
+// executeStepsAndBackupHooks runs only the steps of a job, and then the hooks of its backups. An interrupt lets a hook
+// finish, too.
 func (r *Runner) executeStepsAndBackupHooks(ctx context.Context, progress execution.Progress, job execution.Job) execution.Run {
 	progress.Known = r.Executor.RefreshSourcesAndMarkLosses(ctx, progress.PriorForNextRun(), job)
 	interrupted, stop := r.Interrupts.WatchSignalsDuringRun(job.Plan)

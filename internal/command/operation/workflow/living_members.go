@@ -34,7 +34,8 @@ func (r *Runner) protectRunningDatabaseMembers(
 	}
 	defer ws.SwitchRepositoriesToAsOf("")()
 	for _, s := range stores {
-		if err := checkMembersSurviveOldPrimary(ctx, ws, s); err != nil && !slices.Contains(job.Approval.Codes, diag.ReplicaErased) {
+		if err := checkMembersSurviveOldPrimary(ctx, ws, s); err != nil &&
+			!slices.Contains(job.Approval.Codes, diag.ReplicaErased) {
 			return progress, err
 		}
 	}
@@ -89,7 +90,8 @@ func checkMembersSurviveOldPrimary(ctx context.Context, ws *workspace.Workspace,
 	return nil
 }
 
-// backUpRunningDatabaseMembers makes and pins a backup of the running database members of some databases, which share a backup block.
+// backUpRunningDatabaseMembers makes and pins a backup of the running database members of some databases, which share a
+// backup block.
 func (r *Runner) backUpRunningDatabaseMembers(
 	ctx context.Context, progress execution.Progress, stores []document.StoreReturn,
 ) (execution.Progress, error) {
@@ -133,6 +135,7 @@ func (r *Runner) backUpRunningDatabaseMembers(
 func memberBackupError(cause error) error {
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.OldMemberReturns,
 		Summary: "The backup of the running database members failed",
-		Detail:  words.Sentence(words.Capital(strings.TrimSpace(workspace.DescribeErrorWithoutRemedy(cause)))) + " Nothing was restored.",
-		Remedy:  "Run the command again once a backup can be made"}
+		Detail: words.Sentence(words.Capital(strings.TrimSpace(workspace.DescribeErrorWithoutRemedy(cause)))) +
+			" Nothing was restored.",
+		Remedy: "Run the command again once a backup can be made"}
 }

@@ -67,7 +67,8 @@ func PreviewResume(
 		if err != nil {
 			return nil, nil, err
 		}
-		isUnwanted := options.RequestForResumeComparison().LeavesOut(run.ForResumeComparison()) || isInterruptedDumpRestoreUnwanted(ws.Config(), options, run)
+		isUnwanted := options.RequestForResumeComparison().LeavesOut(run.ForResumeComparison()) ||
+			isInterruptedDumpRestoreUnwanted(ws.Config(), options, run)
 		continues := fate == asked.GoesOn && !isUnwanted
 		previews = append(previews, view.InterruptedRun{Plan: run.Plan, Continues: continues,
 			NeedsApproval: !run.HasBegunDestructiveWork() && len(apply.NeedsApproval(run.Plan)) > 0})

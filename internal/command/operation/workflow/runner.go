@@ -73,8 +73,8 @@ func (r *Runner) Plan(
 	return result.Plan, progress, err
 }
 
-// PlanAfterOtherRunsEnd is like Plan, but plans again while another run is active on a host. After the waiter's timeout it returns
-// the plan that names that run.
+// PlanAfterOtherRunsEnd is like Plan, but plans again while another run is active on a host. After the waiter's timeout
+// it returns the plan that names that run.
 func (r *Runner) PlanAfterOtherRunsEnd(
 	ctx context.Context, progress execution.Progress, request planning.Request, waiter *locking.Waiter,
 ) (p *plan.Plan, _ execution.Progress, err error) {

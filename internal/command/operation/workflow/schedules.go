@@ -34,8 +34,9 @@ func DeclaredSchedules(cfg *schema.Config) (list []plan.LaterSchedule) {
 	return list
 }
 
-// schedulesAnnouncedByRun returns the schedules that a run's plan has announced. It marks those whose data are not all back, unless
-// the run or a backup in following has stored the data anyway: a scheduled backup can do no further harm then.
+// schedulesAnnouncedByRun returns the schedules that a run's plan has announced. It marks those whose data are not all
+// back, unless the run or a backup in following has stored the data anyway: a scheduled backup can do no further harm
+// then.
 func schedulesAnnouncedByRun(cfg *schema.Config, run execution.Run, following []state.Backup) []plan.LaterSchedule {
 	list := slices.Clone(run.Plan.LaterSchedules)
 	for i, l := range list {
@@ -49,8 +50,8 @@ func schedulesAnnouncedByRun(cfg *schema.Config, run execution.Run, following []
 	return list
 }
 
-// InstallSchedulesAndJoinErrors installs the schedules with which a recovery, a move or the replacement of a host ends. earlier is
-// what has failed since the swarm was back. It is returned, followed by the error for any missing schedule.
+// InstallSchedulesAndJoinErrors installs the schedules with which a recovery, a move or the replacement of a host ends.
+// earlier is what has failed since the swarm was back. It is returned, followed by the error for any missing schedule.
 func (r *Runner) InstallSchedulesAndJoinErrors(
 	ctx context.Context, progress execution.Progress, finished *plan.Plan, due []plan.LaterSchedule, earlier error,
 ) (execution.Progress, error) {
@@ -99,9 +100,11 @@ func (r *Runner) installSchedules(
 	return progress, CheckSchedulesPlanned(r.Workspace, p, due)
 }
 
-// ExecuteScheduleInstallPlan runs a plan that only installs schedules. It needs no review, because a recovery's plan has announced
-// it, or node add asks for it.
-func (r *Runner) ExecuteScheduleInstallPlan(ctx context.Context, progress execution.Progress, p *plan.Plan) (execution.Progress, error) {
+// ExecuteScheduleInstallPlan runs a plan that only installs schedules. It needs no review, because a recovery's plan
+// has announced it, or node add asks for it.
+func (r *Runner) ExecuteScheduleInstallPlan(
+	ctx context.Context, progress execution.Progress, p *plan.Plan,
+) (execution.Progress, error) {
 	return r.executeScheduleInstallPlan(ctx, progress, p, nil)
 }
 
@@ -180,8 +183,9 @@ func missingSchedulesError(finished *plan.Plan, missing []string, cause, earlier
 	if code == "" || locking.IsLockedByAnotherRun(cause) { // a caller that waits for locks would start the recovery again
 		code = diag.ScheduleUnplaced
 	}
-	return diag.Diagnostic{Severity: diag.Error, Code: code, Summary: describeWhatPlanAchieved(finished, earlier) + ", but " + lack,
-		Detail: strings.TrimSpace(strings.Join(slices.Compact(details), " ")), Remedy: strings.Trim(remedy, " .")}
+	return diag.Diagnostic{Severity: diag.Error, Code: code,
+		Summary: describeWhatPlanAchieved(finished, earlier) + ", but " + lack,
+		Detail:  strings.TrimSpace(strings.Join(slices.Compact(details), " ")), Remedy: strings.Trim(remedy, " .")}
 }
 
 // describeWhatPlanAchieved returns a clause on what a finished plan has achieved, given the error that it has ended with.

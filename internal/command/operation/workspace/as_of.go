@@ -101,8 +101,8 @@ func (o *Options) ResolveAsOf(repositories []schema.Repository) error {
 	return nil
 }
 
-// SwitchRepositoriesToAsOf switches the repositories to a resolved value of -as-of, or to the present for "". A change replaces the
-// DecryptedBackupCache. The returned function switches back.
+// SwitchRepositoriesToAsOf switches the repositories to a resolved value of -as-of, or to the present for "". A change
+// replaces the DecryptedBackupCache. The returned function switches back.
 func (w *Workspace) SwitchRepositoriesToAsOf(value string) (switchBack func()) {
 	before := w.AsOf
 	if value != before {
@@ -116,8 +116,8 @@ func (w *Workspace) SwitchRepositoriesToAsOf(value string) (switchBack func()) {
 	return func() { w.SwitchRepositoriesToAsOf(before) }
 }
 
-// SwitchRepositoriesToPlansAsOf calls SwitchRepositoriesToAsOf with the value that a plan's steps need. A restore that began without -as-of may be
-// continued with it.
+// SwitchRepositoriesToPlansAsOf calls SwitchRepositoriesToAsOf with the value that a plan's steps need. A restore that
+// began without -as-of may be continued with it.
 func (w *Workspace) SwitchRepositoriesToPlansAsOf(p *plan.Plan) (switchBack func()) {
 	onlyRestores := len(BackupIDsRestoredByPlan(p)) > 0 && !slices.ContainsFunc(p.Steps, plan.Step.Writes)
 	if p.AsOf == "" && onlyRestores {
@@ -126,13 +126,14 @@ func (w *Workspace) SwitchRepositoriesToPlansAsOf(p *plan.Plan) (switchBack func
 	return w.SwitchRepositoriesToAsOf(p.AsOf)
 }
 
-// SuggestAsOfForLostBackups warns that a repository has lost backups, and prints the command that reads it as it was at a time. It
-// does nothing if at is "".
+// SuggestAsOfForLostBackups warns that a repository has lost backups, and prints the command that reads it as it was at
+// a time. It does nothing if at is "".
 func (w *Workspace) SuggestAsOfForLostBackups(name, at string) {
 	if at == "" {
 		return
 	}
-	w.suggestedAsOfCommand = "requeen " + strings.Join(lists.Map(w.ArgsForAsOfSuggestion, words.Argument), " ") + AsOfFlagSuffix(at)
+	w.suggestedAsOfCommand = "requeen " + strings.Join(lists.Map(w.ArgsForAsOfSuggestion, words.Argument), " ") +
+		AsOfFlagSuffix(at)
 	w.Screen(w.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.OldVersions,
 		Summary: fmt.Sprintf("Repository %q has lost backups, but its bucket has their old versions", name),
 		Detail: "The last backup before the loss was stored at " + at +
@@ -140,8 +141,8 @@ func (w *Workspace) SuggestAsOfForLostBackups(name, at string) {
 		Remedy: "to read the bucket as it was then:\n  " + w.suggestedAsOfCommand}})
 }
 
-// SuggestAsOfOnce calls SuggestAsOfForLostBackups for each declared repository that has lost backups. It does so once, and only if
-// the command accepts -as-of.
+// SuggestAsOfOnce calls SuggestAsOfForLostBackups for each declared repository that has lost backups. It does so once,
+// and only if the command accepts -as-of.
 func (w *Workspace) SuggestAsOfOnce(ctx context.Context) {
 	if len(w.ArgsForAsOfSuggestion) == 0 {
 		return

@@ -35,7 +35,9 @@ type Dependencies struct {
 
 // SystemDependencies returns the real clock and environment, ssh, and the storage that repository URLs name.
 func SystemDependencies() Dependencies {
-	return Dependencies{Now: time.Now, Environ: os.Environ, PrepareConnections: connectBySSH, prepareHelper: host.PrecomputeHelperDigest}
+	return Dependencies{
+		Now: time.Now, Environ: os.Environ, PrepareConnections: connectBySSH, prepareHelper: host.PrecomputeHelperDigest,
+	}
 }
 
 func connectBySSH(targets []ssh.Target) (host.MachineProvider, error) {

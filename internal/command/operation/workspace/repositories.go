@@ -117,7 +117,8 @@ func (w *Workspace) NewSalvage(copies []schema.Repository) *repository.SalvageCo
 	return salvage
 }
 
-// fetchResticPasswordsFromHost asks a host for restic passwords. A command that has the identity never calls it, and never connects.
+// fetchResticPasswordsFromHost asks a host for restic passwords. A command that has the identity never calls it, and
+// never connects.
 func (w *Workspace) fetchResticPasswordsFromHost(ctx context.Context, node, prefix string) []string {
 	if w.Open() != nil {
 		return nil

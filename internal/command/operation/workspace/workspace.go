@@ -111,8 +111,8 @@ func overrideTimeouts(cfg *schema.Config, timeout time.Duration) error {
 	return nil
 }
 
-// Open loads the configuration and prepares the connections to its hosts, unless that is done. With the option ObservationFilePath it
-// reads that file instead, and prepares no connections, so that no host can be reached.
+// Open loads the configuration and prepares the connections to its hosts, unless that is done. With the option
+// ObservationFilePath it reads that file instead, and prepares no connections, so that no host can be reached.
 func (w *Workspace) Open() (err error) {
 	if err := w.LoadConfigOnce(); err != nil || w.hostConnections != nil {
 		return err
