@@ -12,8 +12,8 @@ import (
 // BackupThatRecoveryWouldUse returns the backup from which a recovery would take a source or an application, or nil.
 func (bh *BackupHistory) BackupThatRecoveryWouldUse(part string, now time.Time) *state.Backup {
 	application, isApplication := strings.CutPrefix(part, "application.")
-	found := bh.LatestSelector(bh.ObservedRepositories(),
-		now).AcceptingPartialBackups().NewestOnLikeliestBranch(func(b *state.Backup) bool {
+	selector := bh.LatestSelector(bh.ObservedRepositories(), now).AcceptingPartialBackups()
+	found := selector.NewestOnLikeliestBranch(func(b *state.Backup) bool {
 		if !isApplication {
 			return b.Holds(part) && b.Grade(part).CanStart()
 		}

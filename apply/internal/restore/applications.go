@@ -126,7 +126,8 @@ func (d DependentIDsByID) addMutual(part string, others ...string) {
 	}
 }
 
-// WithTransitiveDependents returns the sorted IDs of the failed parts and of everything that depends on them, directly or indirectly.
+// WithTransitiveDependents returns the sorted IDs of the failed parts and of everything that depends on them, directly
+// or indirectly.
 func (d DependentIDsByID) WithTransitiveDependents(failed ...string) []string {
 	parts := slices.Clone(failed)
 	for i := 0; i < len(parts); i++ {
@@ -147,7 +148,8 @@ func (w workload) mayNeedSource(s plan.Step, aliases map[string][]string) bool {
 		return false
 	case w.application == "":
 		return true
-	case s.Kind == plan.LoadImage && state.TagForRestoredImage(w.spec.Image) == state.TagForRestoredImage(state.UnescapeSourceNameWithoutNode(r.Name)):
+	case s.Kind == plan.LoadImage &&
+		state.TagForRestoredImage(w.spec.Image) == state.TagForRestoredImage(state.UnescapeSourceNameWithoutNode(r.Name)):
 		return true
 	}
 	return restoring.Standing{Aliases: aliases}.Needs(&w.spec, r)
@@ -189,8 +191,8 @@ func servicesAffectedByPlan(p *plan.Plan, swarm *state.Swarm) (list []workload) 
 	return list
 }
 
-// standaloneContainersInPlan returns the standalone containers that a plan acts on. Their details come from the backups, because a
-// run does not observe an engine's containers.
+// standaloneContainersInPlan returns the standalone containers that a plan acts on. Their details come from the
+// backups, because a run does not observe an engine's containers.
 func standaloneContainersInPlan(p *plan.Plan, st *state.State) (list []workload) {
 	for _, s := range p.Steps {
 		for _, c := range s.Containers {
@@ -263,8 +265,8 @@ func BuildUnfinishedRestoreRecord(p *plan.Plan, id string) (r state.RestoreRecor
 	return r
 }
 
-// serviceIDsWithRestoredSpecs returns the IDs of the services whose specs a plan restores, and the repository that holds the specs.
-// The swarm's record of a rollback lists them if the rollback restores nothing else.
+// serviceIDsWithRestoredSpecs returns the IDs of the services whose specs a plan restores, and the repository that
+// holds the specs. The swarm's record of a rollback lists them if the rollback restores nothing else.
 func serviceIDsWithRestoredSpecs(p *plan.Plan) (repository string, parts []string) {
 	for _, s := range p.Steps {
 		if s.Kind == plan.UpdateService {

@@ -19,8 +19,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// StageDataBeforeStoppingServices stages the data of a restore into a running swarm, before any service is stopped. It skips recoveries,
-// whose prepare step verifies the data if applications are still running.
+// StageDataBeforeStoppingServices stages the data of a restore into a running swarm, before any service is stopped. It
+// skips recoveries, whose prepare step verifies the data if applications are still running.
 func (r *Runner) StageDataBeforeStoppingServices(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == plan.RestoreVolume && r.Plan.Recovery == nil &&
@@ -33,7 +33,8 @@ func (r *Runner) StageDataBeforeStoppingServices(ctx context.Context) error {
 			return runerr.ErrInterrupted
 		}
 		if err != nil {
-			if err := r.OnStagingFailure(ctx, s, r.withOtherBackupRemedyIfDamaged(s, dataStagingFailedError(s, err))); err != nil {
+			if err := r.OnStagingFailure(ctx, s,
+				r.withOtherBackupRemedyIfDamaged(s, dataStagingFailedError(s, err))); err != nil {
 				return err
 			}
 		}
@@ -87,9 +88,10 @@ func (t *task) stageOrVerifyData(ctx context.Context) error {
 // areServicesStoppedFor reports whether services are already stopped for a restore, as after an interruption. Staging
 // is skipped then, because reading the archives twice would double the downtime.
 func (r *Runner) areServicesStoppedFor(restore string) bool {
-	return r.LatestObservation.Swarm != nil && slices.ContainsFunc(r.LatestObservation.Swarm.Restores, func(o state.RestoreRecord) bool {
-		return o.ID == restore && !o.WithheldAt.IsZero()
-	})
+	return r.LatestObservation.Swarm != nil &&
+		slices.ContainsFunc(r.LatestObservation.Swarm.Restores, func(o state.RestoreRecord) bool {
+			return o.ID == restore && !o.WithheldAt.IsZero()
+		})
 }
 
 // dataStagingFailedError returns the error for data that could not be staged or verified, before any service was stopped for
@@ -182,7 +184,8 @@ func (r *Runner) idsDependingOnStagedStep(s plan.Step) []string {
 	parts := SourceAndWorkloadIDs(s)
 	for _, image := range r.Plan.Images {
 		if s.Kind == plan.LoadImage &&
-			state.TagForRestoredImage(image.Reference) == state.TagForRestoredImage(state.UnescapeSourceNameWithoutNode(s.DataRestore.Name)) {
+			state.TagForRestoredImage(image.Reference) == state.TagForRestoredImage(
+				state.UnescapeSourceNameWithoutNode(s.DataRestore.Name)) {
 			parts = append(parts, ServicePrefix+image.Service)
 		}
 	}
@@ -202,7 +205,8 @@ func (t *task) stageImageOrNetwork(ctx context.Context) error {
 		})
 		if err := t.loadAndProtectImageOnNodes(ctx, t.Optional.ImageStager.StageImage, stagedImageID); err != nil {
 			return stagingError(RestoredSourceID(s)+" can't be loaded",
-				"Fix that, then run the same command again. To continue without the image, add: -exclude="+RestoredSourceID(s), err)
+				"Fix that, then run the same command again. To continue without the image, add: -exclude="+
+					RestoredSourceID(s), err)
 		}
 	case s.Kind == plan.CreateObjects && s.Objects.Kind == "network":
 		if err := t.runner.Objects.BringBack(ctx, ports.ObjectsBack{
@@ -226,8 +230,8 @@ func stagingError(summary, remedy string, err error) error {
 	}}
 }
 
-// pullImagesForRunningServices pulls the images that currently running services will need after the restore. The swarm pulls the images
-// of other services itself.
+// pullImagesForRunningServices pulls the images that currently running services will need after the restore. The swarm
+// pulls the images of other services itself.
 func (r *Runner) pullImagesForRunningServices(ctx context.Context) error {
 	for _, image := range lists.Filter(r.Plan.Images, func(image plan.ServiceImage) bool {
 		return image.Required && !r.FailedApplications().HasService(image.Service)

@@ -234,8 +234,8 @@ func (t *task) isDatabaseRestorePending() bool {
 		isBack := t.Journal.Done(s.ID) && !t.Journal.Outcomes[s.ID].LeftOut
 		isServer := func(db state.Database) bool { return db.Kind != state.SQLite }
 		return s.DataRestore.Dump != nil ||
-			!isBack && slices.ContainsFunc(t.runner.manifestEntryForSource(s.DataRestore.Backup,
-				RestoredSourceID(s)).Databases, isServer)
+			!isBack && slices.ContainsFunc(
+				t.runner.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s)).Databases, isServer)
 	})
 }
 

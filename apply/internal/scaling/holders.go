@@ -59,7 +59,9 @@ func (t *Task) protectServicesFromPrune(ctx context.Context, services []string) 
 // ProtectFromPrune starts holder containers on the nodes, which protect the volumes and images in h from a prune. A
 // failure is only noted.
 func (t *Task) ProtectFromPrune(ctx context.Context, h ports.PruneProtectionRequest, nodes ...string) {
-	for _, err := range ForEachNodeConcurrently(nodes, func(_ int, node string) error { return t.Optional.StartHolders(ctx, node, h) }) {
+	for _, err := range ForEachNodeConcurrently(nodes, func(_ int, node string) error {
+		return t.Optional.StartHolders(ctx, node, h)
+	}) {
 		t.NotePruneProtectionFailure(err)
 	}
 }
@@ -68,7 +70,9 @@ func (t *Task) ProtectFromPrune(ctx context.Context, h ports.PruneProtectionRequ
 func (t *Task) ProtectPermanentlyStoppedVolumes(ctx context.Context) {
 	for _, c := range t.Step.Containers {
 		if t.Step.Kind == plan.StopContainers && !c.Start {
-			t.ProtectFromPrune(ctx, ports.PruneProtectionRequest{StoppedContainer: c.Name, ContainerNames: []string{c.Name}}, t.Step.Node)
+			t.ProtectFromPrune(ctx, ports.PruneProtectionRequest{
+				StoppedContainer: c.Name, ContainerNames: []string{c.Name},
+			}, t.Step.Node)
 		}
 	}
 	if t.Step.Adapt == nil || t.LatestObservation.Swarm == nil {
@@ -78,7 +82,8 @@ func (t *Task) ProtectPermanentlyStoppedVolumes(ctx context.Context) {
 		if a := t.LatestObservation.Swarm.Application(name); a != nil {
 			mounts := lists.Filter(a.Mounts, func(m state.DataMount) bool { return m.Type == state.MountVolume })
 			volumes := lists.Map(mounts, func(m state.DataMount) string { return m.Source })
-			t.ProtectFromPrune(ctx, ports.PruneProtectionRequest{StoppedService: name, Volumes: volumes}, t.NodesWithRunningEngine()...)
+			t.ProtectFromPrune(ctx, ports.PruneProtectionRequest{StoppedService: name, Volumes: volumes},
+				t.NodesWithRunningEngine()...)
 		}
 	}
 }
@@ -94,7 +99,9 @@ func (r *ServiceScaler) ProtectRestoredVolumes(ctx context.Context) error {
 	parallel.Each(groups, parallel.Unlimited, func(group []plan.Step) {
 		volumes := lists.Map(group, func(s plan.Step) string { return s.DataRestore.Volume })
 		// The step of each volume tries again, and reports a failure.
-		_ = r.Optional.StartHolders(ctx, group[0].Node, ports.PruneProtectionRequest{RestoreID: group[0].DataRestore.ID, Volumes: volumes})
+		_ = r.Optional.StartHolders(ctx, group[0].Node, ports.PruneProtectionRequest{
+			RestoreID: group[0].DataRestore.ID, Volumes: volumes,
+		})
 	})
 	return ctx.Err()
 }
@@ -112,7 +119,9 @@ func (r *ServiceScaler) ProtectVolumesForRecovery(ctx context.Context, next plan
 		return !slices.Contains(r.protection.protectedNodes, node)
 	})
 	r.protection.protectedNodes = append(r.protection.protectedNodes, nodes...)
-	r.task(next).ProtectFromPrune(ctx, ports.PruneProtectionRequest{RestoreID: next.Recovery, IncludesAllTaskVolumes: true}, nodes...)
+	r.task(next).ProtectFromPrune(ctx, ports.PruneProtectionRequest{
+		RestoreID: next.Recovery, IncludesAllTaskVolumes: true,
+	}, nodes...)
 }
 
 // MarkPlaceholdersForRemoval marks the services' holder containers for removal at the end of the run.
@@ -184,7 +193,9 @@ func (r *ServiceScaler) belongsToThisRunsRestore(h state.PlaceholderContainerOwn
 // ownersNoLongerKeptStopped returns the holders whose workloads neither this run nor another one keeps stopped. The caller has
 // listed the holders before this method observes the swarm, so a run that started one has either ended or holds the
 // cluster lock.
-func (r *ServiceScaler) ownersNoLongerKeptStopped(ctx context.Context, owners []state.PlaceholderContainerOwner) []state.PlaceholderContainerOwner {
+func (r *ServiceScaler) ownersNoLongerKeptStopped(
+	ctx context.Context, owners []state.PlaceholderContainerOwner,
+) []state.PlaceholderContainerOwner {
 	scaled := lists.Filter(owners, r.hasScaled)
 	// A cut-over releases its holders when it ends. A copy ahead can't leave that to a cut-over, which may never follow.
 	isLeftToCutOver := r.Plan.Move != nil && r.Plan.Move.Stage != document.StageAhead
@@ -232,7 +243,8 @@ func (r *ServiceScaler) ownersWhoseServicesHaveTasks(
 		case h.TemporarilyStoppedService == "", !r.hasScaled(h) && t.isRunningOrRemoved(ctx, h.TemporarilyStoppedService):
 			rest = append(rest, h)
 		case !r.hasScaled(h):
-		case t.AwaitServiceRunningOrRemoved(ctx, h.TemporarilyStoppedService, "a container protects its volumes from pruning", deadline):
+		case t.AwaitServiceRunningOrRemoved(ctx, h.TemporarilyStoppedService,
+			"a container protects its volumes from pruning", deadline):
 			rest = append(rest, h)
 		default:
 			lacking = append(lacking, h.TemporarilyStoppedService)

@@ -63,8 +63,8 @@ func (s Source) DirectoryArchiveContains(inner Source) bool {
 	if s.mountPoint != inner.mountPoint {
 		return false
 	}
-	hasNoLink := strings.TrimPrefix(inner.VolumePathOrImageReference,
-		s.VolumePathOrImageReference) == strings.TrimPrefix(inner.realPath, s.realPath)
+	hasNoLink := strings.TrimPrefix(inner.VolumePathOrImageReference, s.VolumePathOrImageReference) ==
+		strings.TrimPrefix(inner.realPath, s.realPath)
 	areRealPathsUnknown := s.realPath == "" && inner.realPath == ""
 	return hasNoLink || areRealPathsUnknown
 }

@@ -26,7 +26,8 @@ type ApplyOptions struct {
 	ApprovedPlanDigest string
 	// ApprovedCodes holds the codes of the destructive steps and of the problems that are approved.
 	ApprovedCodes []string
-	// EarlierReviewedEffects is set if the reviewer has seen an earlier plan than the file. Only the backups that it lists are deleted.
+	// EarlierReviewedEffects is set if the reviewer has seen an earlier plan than the file. Only the backups that it
+	// lists are deleted.
 	EarlierReviewedEffects *review.Effects
 }
 
@@ -71,7 +72,9 @@ func (opts ApplyOptions) newProgress(known observation.Knowledge) execution.Prog
 
 // runOptions returns the flags that concern the run of a plan.
 func (opts ApplyOptions) runOptions() execution.Options {
-	return execution.Options{Request: opts.Request, Approval: apply.Approval{Digest: opts.ApprovedPlanDigest, Codes: opts.ApprovedCodes}}
+	return execution.Options{
+		Request: opts.Request, Approval: apply.Approval{Digest: opts.ApprovedPlanDigest, Codes: opts.ApprovedCodes},
+	}
 }
 
 // open opens the workspace, and validates the flags against its configuration.
@@ -112,7 +115,11 @@ func (c *Commands) finishInterruptedRuns(
 	if err != nil {
 		return resumeResult{progress: resumed.Progress, remainingRequest: opts.Request}, err
 	}
-	result := resumeResult{progress: resumed.Progress, remainingRequest: resumed.RemainingRequest(opts.Request), runClosedAsStale: resumed.RunClosedAsStale}
+	result := resumeResult{
+		progress:         resumed.Progress,
+		remainingRequest: resumed.RemainingRequest(opts.Request),
+		runClosedAsStale: resumed.RunClosedAsStale,
+	}
 	if result.runClosedAsStale == nil || result.remainingRequest.HasAnyFlag() {
 		return result, nil
 	}

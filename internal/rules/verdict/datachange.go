@@ -33,8 +33,8 @@ func DataChangesForManifest(
 	}
 	l.newCopies = copies
 	for _, c := range l.newestBackup.Changes {
-		if state.TimeWithGapsShortened(now, gaps,
-			0).Sub(state.TimeWithGapsShortened(c.At, gaps, 0)) >= state.PreChangeBackupRetention {
+		age := state.TimeWithGapsShortened(now, gaps, 0).Sub(state.TimeWithGapsShortened(c.At, gaps, 0))
+		if age >= state.PreChangeBackupRetention {
 			c.Before = ""
 		}
 		if c.Before != "" || now.Sub(c.SeenAt) < recurringDropWindow {

@@ -42,7 +42,9 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 	if n.Newest != nil && !j.Cluster.Quorum.IsSwarmUsable() {
 		for _, d := range lists.Filter(n.Newest.Data, func(d state.BackupData) bool { return d.Found }) {
 			newest := j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool { return b.Holds(d.ID()) })
-			list = append(list, sourceWithBackups{id: d.ID(), node: d.Node, applications: applicationsOf(&d), newestBackup: newest})
+			list = append(list, sourceWithBackups{
+				id: d.ID(), node: d.Node, applications: applicationsOf(&d), newestBackup: newest,
+			})
 		}
 	}
 	for i := range list {
@@ -122,10 +124,11 @@ func (j *judge) checkSource(n *cluster.Need, s sourceWithBackups) {
 	}
 }
 
-// hasAcceptedDataWithoutBackup reports whether a source holds new data that no backup has yet, because an approval or a redeployment has
-// given up the backed-up data.
+// hasAcceptedDataWithoutBackup reports whether a source holds new data that no backup has yet, because an approval or a
+// redeployment has given up the backed-up data.
 func (j *judge) hasAcceptedDataWithoutBackup(s sourceWithBackups) bool {
-	return s.observedSource != nil && (j.Cluster.Homes.IsAcceptedSinceLastBackup(s.observedSource) || j.Cluster.Homes.WasRedeployedWithNewData(s.observedSource))
+	return s.observedSource != nil && (j.Cluster.Homes.IsAcceptedSinceLastBackup(s.observedSource) ||
+		j.Cluster.Homes.WasRedeployedWithNewData(s.observedSource))
 }
 
 // hadNoSpaceFor reports whether backup b records that its repository had no space for a source.
@@ -134,8 +137,8 @@ func hadNoSpaceFor(b *state.Backup, source string) bool {
 	return d != nil && d.NoRoomIn != ""
 }
 
-// canIgnoreFlawsAsDisposable reports whether a source's flaws can be ignored because its data is disposable. The result is false if
-// the repository has damaged the copy or had no space for it, since that always matters.
+// canIgnoreFlawsAsDisposable reports whether a source's flaws can be ignored because its data is disposable. The result
+// is false if the repository has damaged the copy or had no space for it, since that always matters.
 func (j *judge) canIgnoreFlawsAsDisposable(n *cluster.Need, s sourceWithBackups) bool {
 	if n.Newest != nil && (n.Newest.IsDamaged(s.id) || hadNoSpaceFor(n.Newest, s.id)) {
 		return false
@@ -149,8 +152,10 @@ func copyForApplication(d *state.BackupData, application string) *state.BackupDa
 
 // goodBackupFor returns the newest backup whose copy of the source is good for the named application, or nil.
 func (s sourceWithBackups) goodBackupFor(application string) *state.Backup {
-	isNewest := s.newestBackup != nil && (s.newerBackupUnderFormerName == nil || s.newestBackup.TakenAt.After(s.newerBackupUnderFormerName.TakenAt))
-	if isNewest && !s.newestBackup.IsDamaged(s.id) && copyForApplication(s.newestBackup.Source(s.id), application).Grade().IsGood() {
+	isNewest := s.newestBackup != nil &&
+		(s.newerBackupUnderFormerName == nil || s.newestBackup.TakenAt.After(s.newerBackupUnderFormerName.TakenAt))
+	if isNewest && !s.newestBackup.IsDamaged(s.id) &&
+		copyForApplication(s.newestBackup.Source(s.id), application).Grade().IsGood() {
 		return s.newestBackup
 	}
 	return cmp.Or(s.newerBackupUnderFormerName, s.newestGoodBackup)
@@ -199,7 +204,8 @@ func (j *judge) addMissingSourceFlaw(n *cluster.Need, s sourceWithBackups) {
 	case reason != "":
 		f.causeTemplate = sourcesPlaceholder + " on " + s.node + " can't be read: " + words.Clause(reason)
 		f.remedy = "Fix that, or leave the source out of the configuration. Then: requeen apply -backup"
-		if j.Cluster.Homes.OnlyMisplacedNode(s.id) != nil || s.observedSource != nil && j.Cluster.Homes.DirectoryFault(s.observedSource) != "" {
+		if j.Cluster.Homes.OnlyMisplacedNode(s.id) != nil ||
+			s.observedSource != nil && j.Cluster.Homes.DirectoryFault(s.observedSource) != "" {
 			f.remedy = "Its service does not have this data (" + diag.DataLeftBehind + "). " +
 				"To see the choices: requeen status"
 		} else if s.newestGoodBackup != nil && j.isSourceMissingOrEmpty(s) {

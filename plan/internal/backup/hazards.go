@@ -365,8 +365,8 @@ func (p *DataBackupPlanner) warnOfPausedContainers(s document.Step) {
 	}
 }
 
-// warnOfOmittedIncrementalSources adds hazards for the incremental sources that step s leaves out. It adds one per cause, because a
-// missing restic affects many sources.
+// warnOfOmittedIncrementalSources adds hazards for the incremental sources that step s leaves out. It adds one per
+// cause, because a missing restic affects many sources.
 func (p *DataBackupPlanner) warnOfOmittedIncrementalSources(s document.Step) {
 	left := lists.Filter(s.Data.Sources, func(d document.DataSource) bool { return d.Incremental && d.LeftOut != "" })
 	for _, group := range words.GroupBy(left, func(d document.DataSource) string { return d.LeftOut }) {

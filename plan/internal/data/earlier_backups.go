@@ -13,8 +13,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// backupActuallyStoringSource returns the backup that actually stores the source held. That is b, unless b has borrowed the source
-// from another backup, of which only the ID and the time are set in the result.
+// backupActuallyStoringSource returns the backup that actually stores the source held. That is b, unless b has borrowed
+// the source from another backup, of which only the ID and the time are set in the result.
 func backupActuallyStoringSource(b *state.Backup, held state.BackupData) *state.Backup {
 	if held.Earlier == "" {
 		return b
@@ -172,7 +172,8 @@ func (p *DestinationResolver) TakeOverInterruptedRestores(goal cluster.Goal, r *
 		left := lists.Filter(former.Sources, func(source string) bool {
 			held := r.From.Backup.Source(source)
 			isUnderShare := held != nil && p.wouldRestoreLocalCopyOntoShare(r.From.Backup, *held)
-			return isVolumeDirectoryOrDumpID(source) && !isBrought(source) && !state.AnyPatternMatchesID(p.In.Exclude, source) && !isUnderShare
+			return isVolumeDirectoryOrDumpID(source) && !isBrought(source) &&
+				!state.AnyPatternMatchesID(p.In.Exclude, source) && !isUnderShare
 		})
 		if former.Ending || len(left) == 0 {
 			r.SupersededRestoreIDs = append(r.SupersededRestoreIDs, former.ID)
@@ -228,7 +229,8 @@ func (p *DestinationResolver) pendingPartIDsOfApplications(former *cluster.Pendi
 		case b.Container(source) != nil:
 			return isOwn(b.Container(source).Application)
 		default:
-			return isVolumeDirectoryOrDumpID(source) && slices.ContainsFunc(p.applicationsUsingSource(b, *b.Source(source)), isOwn)
+			return isVolumeDirectoryOrDumpID(source) &&
+				slices.ContainsFunc(p.applicationsUsingSource(b, *b.Source(source)), isOwn)
 		}
 	})
 	return append(parts, lists.Filter(former.Stopped, func(id string) bool {

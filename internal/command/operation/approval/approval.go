@@ -30,7 +30,8 @@ type Given struct {
 	AcceptedCurrentCopyDataIDs []string
 	// PlanFileDigest is the digest of the plan file that the command applies, or "".
 	PlanFileDigest string
-	// EarlierReviewedEffects is set if the reviewer has seen an earlier plan than the file. Only the backups that it lists are deleted.
+	// EarlierReviewedEffects is set if the reviewer has seen an earlier plan than the file. Only the backups that it
+	// lists are deleted.
 	EarlierReviewedEffects *review.Effects
 }
 
@@ -45,7 +46,8 @@ func FromCodes(codes []string) Given {
 	return given
 }
 
-// MayOverwriteUnusableStateRecord reports whether the command may overwrite a state record that is unreadable or of a newer release.
+// MayOverwriteUnusableStateRecord reports whether the command may overwrite a state record that is unreadable or of a
+// newer release.
 func (g Given) MayOverwriteUnusableStateRecord() bool {
 	return slices.Contains(g.Codes, diag.RecordUnusable)
 }
@@ -104,8 +106,8 @@ func NeedsNewApprovalError(run workspace.InterruptedRun, missing error) diag.Dia
 			"Or without a question: requeen apply -auto-approve -approve=" + strings.Join(needed, ",")}
 }
 
-// StaleRunApprovalCoversPlan reports whether the approval of an interrupted run, which was closed as stale, also covers a new plan,
-// and prints why. digest is the value of -digest, or "".
+// StaleRunApprovalCoversPlan reports whether the approval of an interrupted run, which was closed as stale, also covers
+// a new plan, and prints why. digest is the value of -digest, or "".
 func StaleRunApprovalCoversPlan(ws *workspace.Workspace, run workspace.InterruptedRun, p *plan.Plan, digest string) bool {
 	if digest != "" && digest != run.PlanDigest {
 		return false
@@ -115,7 +117,8 @@ func StaleRunApprovalCoversPlan(ws *workspace.Workspace, run workspace.Interrupt
 		differences = append(differences, "The configuration was changed.")
 	}
 	if len(differences) > 0 {
-		ws.PrintfWrappedUnlessJSON("The approval of the interrupted run does not cover the new plan. %s\n", strings.Join(differences, " "))
+		ws.PrintfWrappedUnlessJSON("The approval of the interrupted run does not cover the new plan. %s\n",
+			strings.Join(differences, " "))
 		return false
 	}
 	ws.PrintfWrappedUnlessJSON("The approval of the interrupted run covers this plan.\n")

@@ -31,8 +31,8 @@ func NewExecutor(planner *planning.Planner, assessor *assessment.Assessor) *Exec
 	return &Executor{ws: planner.Workspace, planner: planner, assessor: assessor}
 }
 
-// RefreshSourcesAndMarkLosses precedes Execute. It updates what an older plan says about its sources, and marks the repositories that have lost
-// backups before the job writes to them. It returns the updated Knowledge.
+// RefreshSourcesAndMarkLosses precedes Execute. It updates what an older plan says about its sources, and marks the
+// repositories that have lost backups before the job writes to them. It returns the updated Knowledge.
 func (e *Executor) RefreshSourcesAndMarkLosses(ctx context.Context, prior PriorProgress, job Job) observation.Knowledge {
 	a := e.newActiveRun(prior, job)
 	if job.Origin != JustPlanned {

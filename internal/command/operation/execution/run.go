@@ -84,19 +84,20 @@ type Run struct {
 	// Known includes the observations of the run.
 	Known observation.Knowledge
 
-	// EndedBeforePlanFileConfirmed reports that the run of a plan file has ended before the plan was confirmed, so that no step has begun.
+	// EndedBeforePlanFileConfirmed reports that the run of a plan file has ended before the plan was confirmed, so that
+	// no step has begun.
 	EndedBeforePlanFileConfirmed bool
 	// UnrecordedPendingChecks lists the pending checks that the state record does not have yet.
 	UnrecordedPendingChecks []state.Owed
-	// PartsRestoredFromLatest and PartsRestoredFromOlderBackup list the parts that the run has restored: from the backup that a recovery would use, and from
-	// an older one.
+	// PartsRestoredFromLatest and PartsRestoredFromOlderBackup list the parts that the run has restored: from the
+	// backup that a recovery would use, and from an older one.
 	PartsRestoredFromLatest, PartsRestoredFromOlderBackup []string
 
-	// ContainerHostnameTasks and UserTasks are what the user has to do afterwards. ContainerHostnameTasks concern the container hostnames
-	// under which restored data is stored, and UserTasks everything else.
+	// ContainerHostnameTasks and UserTasks are what the user has to do afterwards. ContainerHostnameTasks concern the
+	// container hostnames under which restored data is stored, and UserTasks everything else.
 	ContainerHostnameTasks, UserTasks []plan.Hazard
-	// HasPrintedBackupVerdict reports that a verdict on the run's backups was printed. AtRiskApplications lists the applications that it has found
-	// at risk or unprotected.
+	// HasPrintedBackupVerdict reports that a verdict on the run's backups was printed. AtRiskApplications lists the
+	// applications that it has found at risk or unprotected.
 	HasPrintedBackupVerdict bool
 	AtRiskApplications      []string
 
@@ -115,8 +116,8 @@ func (r Run) HasPassedAllRestoreSteps() bool {
 	return failure.Step > len(r.Plan.Steps) || r.Plan.Recovery != nil && r.HasRecoveredSwarmAndData()
 }
 
-// HasRecoveredSwarmAndData reports whether the run has passed the steps that bring the swarm and its data back. It may have failed
-// afterwards: in a backup, or because a service does not run or a host did not return.
+// HasRecoveredSwarmAndData reports whether the run has passed the steps that bring the swarm and its data back. It may
+// have failed afterwards: in a backup, or because a service does not run or a host did not return.
 func (r Run) HasRecoveredSwarmAndData() bool {
 	failure, isOfStep := errors.AsType[*apply.RunError](r.Err)
 	if !isOfStep || failure.Step == 0 {

@@ -32,7 +32,8 @@ func (s Summary) resultLine() (string, layout.Tone) {
 	if len(document.Tasks(s.UserTasks, document.TaskRequired)) > 0 {
 		text, tone = text+" You still need to do the tasks above.", layout.Warning
 	}
-	if names := lists.AppendIfAbsent(lists.Map(s.UnrelatedUnhealthyWorkloads, health.Finding.Subject), s.ApplyResult.AtRiskApplications...); len(names) > 0 {
+	if names := lists.AppendIfAbsent(lists.Map(s.UnrelatedUnhealthyWorkloads, health.Finding.Subject),
+		s.ApplyResult.AtRiskApplications...); len(names) > 0 {
 		text += " " + words.Few(names, 2) + words.Plural(len(names), " needs", " need") + " attention."
 		tone = layout.Warning
 	}

@@ -29,7 +29,8 @@ type Summary struct {
 	// ApplyResult is nil unless the command is an apply.
 	ApplyResult *Result
 
-	// lastEffectiveRollback is the last rollback that has changed something, and backupBeforeRollback the backup from before it. Both may be nil.
+	// lastEffectiveRollback is the last rollback that has changed something, and backupBeforeRollback the backup from
+	// before it. Both may be nil.
 	lastEffectiveRollback *plan.Rollback
 	backupBeforeRollback  *state.Backup
 }
@@ -99,8 +100,8 @@ func writeNote(ws *workspace.Workspace, note apply.Event) {
 	execution.WriteEventLine(ws.Out, note)
 }
 
-// PrintFindingsThatFailApply writes the findings that fail an apply, each with its remedies. They precede the command's error. In text
-// output it omits those that runErr already explains, and adds their remedies to that error.
+// PrintFindingsThatFailApply writes the findings that fail an apply, each with its remedies. They precede the command's
+// error. In text output it omits those that runErr already explains, and adds their remedies to that error.
 func PrintFindingsThatFailApply(ws *workspace.Workspace, failing []health.Finding, runErr error) {
 	if !ws.JSON {
 		failing = mergeExplainedFindingsIntoError(runErr, failing)
@@ -119,8 +120,8 @@ func PrintFindingsThatFailApply(ws *workspace.Workspace, failing []health.Findin
 	}
 }
 
-// mergeExplainedFindingsIntoError adds the remedies of the findings that the error of a run explains to that error, and returns the other
-// findings.
+// mergeExplainedFindingsIntoError adds the remedies of the findings that the error of a run explains to that error, and
+// returns the other findings.
 func mergeExplainedFindingsIntoError(runErr error, failing []health.Finding) []health.Finding {
 	failure, isOfRun := errors.AsType[*apply.RunError](runErr)
 	if !isOfRun {
@@ -131,7 +132,8 @@ func mergeExplainedFindingsIntoError(runErr error, failing []health.Finding) []h
 		return failing
 	}
 	isExplained := func(f health.Finding) bool {
-		return f.Blame() != health.Data && slices.Contains(notBack.WorkloadsNotRunning, journal.Workload{Name: f.Name, Node: f.Node})
+		return f.Blame() != health.Data &&
+			slices.Contains(notBack.WorkloadsNotRunning, journal.Workload{Name: f.Name, Node: f.Node})
 	}
 	problems := lists.Map(lists.Filter(failing, isExplained), document.TroubleOf)
 	further := view.RemediesNotInMessage(failure.Diag.Detail+"\n"+failure.Diag.Remedy, problems)

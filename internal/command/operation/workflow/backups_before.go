@@ -79,12 +79,18 @@ func (r *Runner) backUpBeforeRollback(
 	if err := pinSafetyBackup(ctx, ws, made, pin); err != nil {
 		return progress, rollbackBackupError(err)
 	}
-	ws.PrintfWrappedUnlessJSON("\nBackup %s is kept for %s. Starting the rollback.\n", made.ID, words.Span(safetyBackupPinDuration))
+	ws.PrintfWrappedUnlessJSON("\nBackup %s is kept for %s. Starting the rollback.\n",
+		made.ID, words.Span(safetyBackupPinDuration))
 	return progress, r.Interrupts.Err()
 }
 
 func safetyBackupRequest(block string, applications []string) planning.Request {
-	return planning.Request{Backup: true, IsBackupAroundOtherPlan: true, OnlyBackUpApplications: applications, Targets: []string{plan.TargetBackup + block}}
+	return planning.Request{
+		Backup:                  true,
+		IsBackupAroundOtherPlan: true,
+		OnlyBackUpApplications:  applications,
+		Targets:                 []string{plan.TargetBackup + block},
+	}
 }
 
 // executeBackupWithoutReporting runs a plan of backups without hooks, messages or a verdict. It returns the backup of a block if

@@ -35,8 +35,8 @@ type Resumed struct {
 	BlocksJustBackedUp []string
 	// Boots holds the boots that a finished run has ended.
 	Boots map[string]string
-	// RunClosedAsStale is an interrupted run that was closed as stale, and whose approval may cover the command's next plan. It is
-	// nil if there is none.
+	// RunClosedAsStale is an interrupted run that was closed as stale, and whose approval may cover the command's next
+	// plan. It is nil if there is none.
 	RunClosedAsStale *workspace.InterruptedRun
 }
 
@@ -52,15 +52,17 @@ func (r Resumed) RemainingRequest(request planning.Request) planning.Request {
 	return request
 }
 
-// FinishOrCloseInterruptedRuns finishes the cluster's interrupted runs on this machine. It closes those that can't be finished, or that the
-// request no longer wants. earlier holds the progress so far, or the result of an attempt that another run has blocked.
+// FinishOrCloseInterruptedRuns finishes the cluster's interrupted runs on this machine. It closes those that can't be
+// finished, or that the request no longer wants. earlier holds the progress so far, or the result of an attempt that
+// another run has blocked.
 func (r *Runner) FinishOrCloseInterruptedRuns(ctx context.Context, earlier Resumed, options execution.Options) (Resumed, error) {
 	s := &resumption{Runner: r, options: options, result: earlier}
 	err := s.resumeAll(ctx)
 	return s.result, err
 }
 
-// ResumeRunsNeedingNoApproval finishes the interrupted runs that need no approval. Their backups don't count as the command's own.
+// ResumeRunsNeedingNoApproval finishes the interrupted runs that need no approval. Their backups don't count as the
+// command's own.
 func (r *Runner) ResumeRunsNeedingNoApproval(ctx context.Context, progress execution.Progress) (execution.Progress, error) {
 	resumed, err := r.FinishOrCloseInterruptedRuns(ctx, Resumed{Progress: progress}, execution.Options{IsBackupRun: true})
 	if err != nil {
@@ -69,9 +71,11 @@ func (r *Runner) ResumeRunsNeedingNoApproval(ctx context.Context, progress execu
 	return resumed.WithEarlierBackupsNotCounted(), nil
 }
 
-// UndoOrCloseInterruptedRun undoes an interrupted run. If the run has gone too far for that, its journal is closed instead, and the
-// next plan continues from what the hosts show.
-func (r *Runner) UndoOrCloseInterruptedRun(ctx context.Context, progress execution.Progress, job execution.Job) (execution.Progress, error) {
+// UndoOrCloseInterruptedRun undoes an interrupted run. If the run has gone too far for that, its journal is closed
+// instead, and the next plan continues from what the hosts show.
+func (r *Runner) UndoOrCloseInterruptedRun(
+	ctx context.Context, progress execution.Progress, job execution.Job,
+) (execution.Progress, error) {
 	run := r.Executor.UndoInterruptedRun(ctx, progress.PriorForNextRun(), job)
 	if errors.As(run.Err, new(*apply.NotGivenUpError)) {
 		progress = progress.WithRun(run)
@@ -80,8 +84,9 @@ func (r *Runner) UndoOrCloseInterruptedRun(ctx context.Context, progress executi
 	return progress.WithRun(run), run.Err
 }
 
-// CloseRunWithStalePlan ends an interrupted run whose plan was refused as stale. It also returns the run if its approval may cover a
-// new plan, and otherwise nil. The approval of a destructive plan lapses if the run has not begun to replace anything.
+// CloseRunWithStalePlan ends an interrupted run whose plan was refused as stale. It also returns the run if its
+// approval may cover a new plan, and otherwise nil. The approval of a destructive plan lapses if the run has not begun
+// to replace anything.
 func (r *Runner) CloseRunWithStalePlan(
 	ctx context.Context, progress execution.Progress, run workspace.InterruptedRun, options execution.Options,
 	refusal *apply.StaleError,
@@ -91,7 +96,8 @@ func (r *Runner) CloseRunWithStalePlan(
 			return nil, progress, err
 		}
 	}
-	r.Workspace.PrintfWrappedUnlessJSON("  The run can't continue: %s\n", strings.TrimSpace(describeChanges(refusal.Changes)+" "+refusal.Back))
+	r.Workspace.PrintfWrappedUnlessJSON("  The run can't continue: %s\n",
+		strings.TrimSpace(describeChanges(refusal.Changes)+" "+refusal.Back))
 	seen := progress.Known.Latest
 	hasLapsed := !run.HasBegunDestructiveWork() && len(apply.NeedsApproval(run.Plan)) > 0
 	switch {
@@ -163,15 +169,19 @@ func (s *resumption) resumeOne(ctx context.Context, run workspace.InterruptedRun
 	}
 	switch ws := s.Workspace; {
 	case s.options.RequestForResumeComparison().LeavesOut(run.ForResumeComparison()):
-		ws.PrintfWrappedUnlessJSON("The interrupted run does not continue, because -exclude leaves out what it restores: %s\n", run.Plan.Summary)
+		ws.PrintfWrappedUnlessJSON(
+			"The interrupted run does not continue, because -exclude leaves out what it restores: %s\n",
+			run.Plan.Summary)
 		return s.close(ctx, run)
 	case run.Plan.Maintains() && s.options.IsBackupRun:
 		return nil
 	case run.Plan.Maintains() && s.options.Request.CancelsReboots() && !run.Running:
-		ws.PrintfWrappedUnlessJSON("The interrupted run does not continue, because you cancel its reboots: %s\n", run.Plan.Summary)
+		ws.PrintfWrappedUnlessJSON("The interrupted run does not continue, because you cancel its reboots: %s\n",
+			run.Plan.Summary)
 		return s.close(ctx, run)
 	case isInterruptedDumpRestoreUnwanted(ws.Config(), s.options, run):
-		ws.PrintfWrappedUnlessJSON("The interrupted run does not continue, because its database block or your request has changed: %s\n",
+		ws.PrintfWrappedUnlessJSON(
+			"The interrupted run does not continue, because its database block or your request has changed: %s\n",
 			run.Plan.Summary)
 		return s.close(ctx, run)
 	}
@@ -202,8 +212,8 @@ func (s *resumption) closeOrSkipMoveStage(ctx context.Context, run workspace.Int
 	return true, closing.Err
 }
 
-// isInterruptedDumpRestoreUnwanted reports whether a run has stopped while restoring a dump, and is no longer wanted as it was planned. The
-// state record keeps the database's clients waiting, and the next plan continues from there.
+// isInterruptedDumpRestoreUnwanted reports whether a run has stopped while restoring a dump, and is no longer wanted as
+// it was planned. The state record keeps the database's clients waiting, and the next plan continues from there.
 func isInterruptedDumpRestoreUnwanted(cfg *schema.Config, options execution.Options, run workspace.InterruptedRun) bool {
 	if run.Running {
 		return false
@@ -218,8 +228,9 @@ func isInterruptedDumpRestoreUnwanted(cfg *schema.Config, options execution.Opti
 	})
 }
 
-// decideWhetherRunContinues reports whether a run continues, and ends it if the command asks for another restore. A destructive run that has
-// not begun to destroy anything is treated like a new plan: it must still be valid, and needs a new approval.
+// decideWhetherRunContinues reports whether a run continues, and ends it if the command asks for another restore. A
+// destructive run that has not begun to destroy anything is treated like a new plan: it must still be valid, and needs
+// a new approval.
 func (s *resumption) decideWhetherRunContinues(ctx context.Context, run workspace.InterruptedRun) (continues bool, err error) {
 	ws := s.Workspace
 	defer ws.SwitchRepositoriesToPlansAsOf(run.Plan)()
@@ -235,7 +246,8 @@ func (s *resumption) decideWhetherRunContinues(ctx context.Context, run workspac
 			run.Plan.Summary)
 		return false, s.close(ctx, run)
 	case fate == asked.GivenUp:
-		ws.PrintfWrappedUnlessJSON("requeen gives up the interrupted run, because you requested a restore: %s\n", run.Plan.Summary)
+		ws.PrintfWrappedUnlessJSON("requeen gives up the interrupted run, because you requested a restore: %s\n",
+			run.Plan.Summary)
 		return false, s.undoOrCloseRun(ctx, run)
 	case run.HasBegunDestructiveWork(), run.Running, len(apply.NeedsApproval(run.Plan)) == 0:
 		return true, nil
@@ -247,7 +259,8 @@ func (s *resumption) decideWhetherRunContinues(ctx context.Context, run workspac
 		return false, check.Err
 	}
 	if len(changes) > 0 {
-		ws.PrintfWrappedUnlessJSON("The interrupted run does not continue: %s\n  %s\n  It has replaced nothing, so requeen gives it up.\n",
+		ws.PrintfWrappedUnlessJSON(
+			"The interrupted run does not continue: %s\n  %s\n  It has replaced nothing, so requeen gives it up.\n",
 			run.Plan.Summary, describeChanges(changes))
 		s.noteRestoreFinishedElsewhere(ctx, run, ws.Now())
 		return false, s.undoOrCloseRun(ctx, run)
@@ -322,7 +335,8 @@ func (s *resumption) noteFulfilledRequestParts(run workspace.InterruptedRun, beg
 	}
 	result.HasFinishedInterruptedRecovery = result.HasFinishedInterruptedRecovery || run.Plan.Recovery != nil
 	result.IsRequestedRestoreDone = result.IsRequestedRestoreDone || wish.RestoredBy(run.ForResumeComparison(), began)
-	result.BlocksJustBackedUp = slices.Concat(result.BlocksJustBackedUp, wish.BackedUpBy(run.ForResumeComparison(), result.BackupsOfLastPlanRun().Made, began))
+	result.BlocksJustBackedUp = slices.Concat(result.BlocksJustBackedUp,
+		wish.BackedUpBy(run.ForResumeComparison(), result.BackupsOfLastPlanRun().Made, began))
 }
 
 // noteRestoreFinishedElsewhere keeps the command from repeating a restore that another machine has finished in place of run.
@@ -330,7 +344,8 @@ func (s *resumption) noteRestoreFinishedElsewhere(ctx context.Context, run works
 	if s.options.Request.Restore == "" {
 		return
 	}
-	if st, err := s.observe(ctx); err == nil && s.options.RequestForResumeComparison().FinishedElsewhere(run.ForResumeComparison(), st, now) {
+	if st, err := s.observe(ctx); err == nil &&
+		s.options.RequestForResumeComparison().FinishedElsewhere(run.ForResumeComparison(), st, now) {
 		s.Workspace.PrintfWrappedUnlessJSON("  This restore is already finished.\n")
 		s.result.IsRequestedRestoreDone = true
 	}
