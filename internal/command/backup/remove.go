@@ -52,7 +52,8 @@ func (s *Commands) RemoveBackup(parent context.Context, id string, force bool) e
 	if !s.AutoApprove {
 		stop() // an interrupt ends the question, and the program
 		cluster := open.Config.Cluster.Name
-		if err := s.RequireTypedAnswer("Type the cluster's name to remove it: ", cluster, "Nothing was removed.", "-auto-approve"); err != nil {
+		const question = "Type the cluster's name to remove it: "
+		if err := s.RequireTypedClusterName(question, cluster, "Nothing was removed.", "-auto-approve"); err != nil {
 			return err
 		}
 		ctx, stop = terminal.CancelOnInterrupt(parent)

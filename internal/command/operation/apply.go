@@ -204,8 +204,12 @@ func (c *Commands) approve(opts ApplyOptions, planned planResult, closed *worksp
 		job.Approval.Digest, job.Approval.Typed = "", true
 		return job, nil
 	}
+	ask := approval.Ask
+	if planned.progress.HasFinishedInterruptedRun {
+		ask = approval.AskAfterRun
+	}
 	var err error
-	job.Approval, err = approval.Ask(c.ws, job.Plan, job.Approval)
+	job.Approval, err = ask(c.ws, job.Plan, job.Approval)
 	return job, err
 }
 

@@ -38,6 +38,7 @@ func TestTerminal(t *testing.T) {
 		"a line that rewrites itself": {[]string{"[1/2] …", "\r\x1b[Khalf", "\r\x1b[Kdone\r\n"},
 			[]string{"[1/2] … 0s-1s", "half 1s-2s", "done 2s-0s"}},
 		"what is in between is not seen": {[]string{"a\r\x1b[Kb"}, []string{"b 0s-0s"}},
+		"two lines that are redrawn":     {[]string{"a\r\nb\r\x1b[A\r\x1b[Jc"}, []string{"c 0s-0s", "0s-0s"}},
 		"cut within a character":         {[]string{"\xe2\x80", "\xa6"}, []string{"… 1s-0s"}},
 		"cut within a sequence":          {[]string{"\x1b[3", "2mok\x1b[0m"}, []string{"ok 1s-0s"}},
 		"longer than the terminal":       {[]string{"0123456789abcd"}, []string{"0123456789ab 0s-0s", "cd 0s-0s"}},
@@ -48,6 +49,9 @@ func TestTerminal(t *testing.T) {
 		}
 		if name == "longer than the terminal" && len(have) == 2 && strings.HasPrefix(have[0], "cd") {
 			have[0], have[1] = have[1], have[0] // both at once, in any order
+		}
+		if name == "two lines that are redrawn" && len(have) == 2 && have[0] == "0s-0s" {
+			have[0], have[1] = have[1], have[0]
 		}
 		if strings.Join(have, "|") != strings.Join(c.want, "|") {
 			t.Errorf("%s: %q, want %q", name, have, c.want)

@@ -112,7 +112,7 @@ func (t *terminal) put(r rune) {
 	t.dirty[t.row] = true
 }
 
-// escape takes a control sequence: m for the look, K for erasing.
+// escape takes a control sequence: m for the look, K and J for erasing, A for moving up.
 func (t *terminal) escape(data []byte) (int, error) {
 	if len(data) < 2 {
 		return 0, nil
@@ -132,6 +132,13 @@ func (t *terminal) escape(data []byte) (int, error) {
 			t.lines[t.row] = t.lines[t.row][:min(t.col, len(t.lines[t.row]))]
 		case data[i] == 'K' && arguments == "2":
 			t.lines[t.row] = nil
+		case data[i] == 'J' && arguments == "":
+			t.lines[t.row] = t.lines[t.row][:min(t.col, len(t.lines[t.row]))]
+			for row := t.row + 1; row < len(t.lines); row++ {
+				t.lines[row], t.dirty[row] = nil, true
+			}
+		case data[i] == 'A' && arguments == "":
+			t.row = max(t.row-1, 0)
 		default:
 			return 0, fmt.Errorf("the session printed the sequence %q, which this terminal does not know", data[:i+1])
 		}

@@ -38,6 +38,9 @@ type Terminal struct {
 	RetentionReasonsCommand string
 }
 
+// liveLines belongs to the process's terminal, which standard output and standard error share.
+var liveLines view.LiveLines
+
 // ScreenOf returns a screen for a stream. Colours and lines that update in place are used only on a terminal, and
 // colours only if NO_COLOR is not set.
 func ScreenOf(w io.Writer) view.Screen {
@@ -50,7 +53,7 @@ func ScreenOf(w io.Writer) view.Screen {
 		s.Width = min(width, 120)
 	}
 	dumb := os.Getenv("TERM") == "dumb"
-	s.Live = !dumb
+	s.Live, s.LiveLines = !dumb, &liveLines
 	s.Color = !dumb && os.Getenv("NO_COLOR") == ""
 	return s
 }
@@ -89,17 +92,32 @@ func (t *Terminal) NoPromptReason() string {
 // RequireTypedAnswer prints a question, and returns an error unless the user types answer. no is printed after any other reply.
 // flag is the command-line flag that skips the question.
 func (t *Terminal) RequireTypedAnswer(question, answer, no, flag string) error {
+	return t.confirm(question, answer, fmt.Sprintf("The expected answer was %q.", answer), no, flag)
+}
+
+// RequireTypedClusterName is RequireTypedAnswer for a question that asks for the cluster's name.
+func (t *Terminal) RequireTypedClusterName(question, cluster, no, flag string) error {
+	return t.confirm(question, cluster, fmt.Sprintf("The expected answer was the cluster's name, %q.", cluster), no, flag)
+}
+
+// confirm implements RequireTypedAnswer. hint is printed after a wrong reply that is not a refusal.
+func (t *Terminal) confirm(question, answer, hint, no, flag string) error {
 	if why := t.NoPromptReason(); why != "" {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't ask for your approval here",
 			Detail: why + " " + no, Remedy: "add " + flag}
 	}
-	fmt.Fprint(t.Out, question)
+	screen := ScreenOf(t.Out)
+	screen.Prompt(question)
 	line, _ := bufio.NewReader(t.In).ReadString('\n')
-	if strings.TrimSpace(line) != answer {
-		fmt.Fprintln(t.Out, no)
-		return SilentExitStatus(diag.ExitError)
+	reply := strings.TrimSpace(line)
+	if reply == answer {
+		return nil
 	}
-	return nil
+	if isRefusal := slices.Contains([]string{"", "n", "no"}, strings.ToLower(reply)); !isRefusal {
+		screen.Prose(hint)
+	}
+	fmt.Fprintln(t.Out, no)
+	return SilentExitStatus(diag.ExitError)
 }
 
 // CancelOnInterrupt returns a context that is cancelled by the first SIGINT or SIGTERM.

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -68,6 +69,7 @@ const (
 	resultSkipped     stepResult = "skipped"
 	resultFailed      stepResult = "failed"
 	resultInterrupted stepResult = "interrupted"
+	resultNotRun      stepResult = "not run"
 )
 
 func (r stepResult) isSuccess() bool { return r == resultDone || r == resultAlreadyDone }
@@ -80,18 +82,36 @@ func NewRun(s Screen, p *plan.Plan, clock Clock) *Run {
 	return r
 }
 
-// Summary returns how far the run has come, as in "24 of 25 steps done in 4 min 12 s".
+// Summary returns how far the run has come, as in "23 of 25 steps done in 4 min 12 s, 1 failed, 1 not run".
 func (r *Run) Summary() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	done := 0
-	for _, result := range r.results {
-		if result.isSuccess() {
-			done++
+	total := words.Count(len(r.out.titles), "step", "steps")
+	done := r.count(resultDone, resultAlreadyDone)
+	text := fmt.Sprintf("%d of %s done in %s", done, total, formatElapsed(r.clock.Now().Sub(r.began)))
+	for _, result := range []stepResult{resultFailed, resultInterrupted, resultSkipped, resultNotRun} {
+		if n := r.count(result); n > 0 {
+			text += fmt.Sprintf(", %d %s", n, result)
 		}
 	}
-	total := words.Count(len(r.out.titles), "step", "steps")
-	return fmt.Sprintf("%d of %s done in %s", done, total, formatElapsed(r.clock.Now().Sub(r.began)))
+	return text
+}
+
+// HasDoneAllSteps reports whether every step has succeeded.
+func (r *Run) HasDoneAllSteps() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.count(resultDone, resultAlreadyDone) == len(r.out.titles)
+}
+
+// count returns the number of steps that have one of some results. A step without a result counts as not run.
+func (r *Run) count(results ...stepResult) (n int) {
+	for i := range r.out.titles {
+		if slices.Contains(results, cmp.Or(r.results[i+1], resultNotRun)) {
+			n++
+		}
+	}
+	return n
 }
 
 // Event implements ports.Sink.
@@ -106,10 +126,7 @@ func (r *Run) Event(e ports.Event) {
 	case ports.RunStarted:
 		r.separate()
 	case ports.RunResumed:
-		for _, number := range e.DoneSteps {
-			r.results[number] = resultAlreadyDone
-		}
-		r.print(e.Text)
+		r.resumed(e)
 	case ports.StepStarted:
 		r.releaseError()
 		r.start(e.Step, r.clock.Now())
@@ -128,10 +145,21 @@ func (r *Run) Event(e ports.Event) {
 		r.print(r.closingText(e))
 	case ports.RunFailed:
 		r.stop(resultFailed)
+		r.reportBackupsNotRun()
 		if r.out.lastWrittenStepNumber > 0 {
 			r.separate()
 		}
 	}
+}
+
+// resumed reports the start of a later attempt. It omits the event's count of steps, which includes steps that run again
+// and lacks the later steps, and so would contradict the numbers that follow.
+func (r *Run) resumed(e ports.Event) {
+	for _, number := range e.DoneSteps {
+		r.results[number] = resultAlreadyDone
+	}
+	action, _, _ := strings.Cut(e.Text, " after ")
+	r.print(action)
 }
 
 // separate writes an empty line between the run and the plan or the error.
@@ -213,7 +241,7 @@ func (r *Run) end(number int, result stepResult, details ...string) {
 	details = lists.Filter(append(ended.pendingNotes, details...), func(text string) bool { return text != "" })
 	f, took := r.groupOfStep(number), now.Sub(ended.began)
 	if f != nil {
-		f.lastStepProgress = ended
+		f.lastStepProgress, f.totalDuration = ended, f.totalDuration+took
 	}
 	switch {
 	case r.IsScheduled && result.isSuccess():
@@ -232,7 +260,7 @@ func (r *Run) writeResult(number int, result stepResult, took time.Duration) {
 		r.out.writePermanentLine(number, "done in "+formatElapsed(took), layout.Good)
 	case resultAlreadyDone:
 		r.out.writePermanentLine(number, string(result), layout.Good)
-	case resultSkipped, resultInterrupted:
+	case resultSkipped, resultInterrupted, resultNotRun:
 		r.out.writePermanentLine(number, string(result), layout.Warning)
 	case resultFailed:
 		r.reportAllGroups() // the failure may be the run's last line
@@ -248,7 +276,6 @@ func (r *Run) stop(result stepResult) {
 		r.end(r.running[0].stepNumber, result)
 	}
 	r.heldError, r.hasFailedStep = "", false
-	r.out.eraseProgressLine()
 }
 
 // holdError keeps back the error of the first failed step. The error of a run describes only that failure, so the
@@ -318,7 +345,6 @@ func (r *Run) closingText(e ports.Event) string {
 func (r *Run) print(texts ...string) {
 	for _, text := range lists.Filter(texts, func(text string) bool { return text != "" }) {
 		if r.IsScheduled {
-			r.out.eraseProgressLine()
 			r.out.screen.printf("%s\n", asSentence(text))
 		} else {
 			r.out.writeDetail(asSentence(text))
@@ -326,9 +352,12 @@ func (r *Run) print(texts ...string) {
 	}
 }
 
-// refresh redraws the live line, and keeps a timer going while a step is running.
+// refresh redraws or erases the live lines, and keeps a timer going while a step is running.
 func (r *Run) refresh() {
 	if len(r.running) == 0 {
+		if r.idle == nil {
+			r.out.screen.LiveLines.erase()
+		}
 		return
 	}
 	if a := r.running[len(r.running)-1]; r.out.screen.Live {
@@ -344,8 +373,11 @@ func (r *Run) refresh() {
 func (r *Run) tick() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	defer r.refresh()
 	r.isTicking = false
+	if len(r.running) == 0 { // the live lines may belong to the next run by now
+		return
+	}
+	defer r.refresh()
 	now := r.clock.Now()
 	for _, a := range r.running {
 		a.sampleIfStalled(now)
@@ -358,7 +390,7 @@ func (r *Run) tick() {
 	}
 }
 
-// report overwrites the live line of a terminal, or writes a progress line to a log if one is due.
+// report redraws the live lines of a terminal, or writes a progress line to a log if one is due.
 func (r *Run) report(a *stepProgress, now time.Time) {
 	interval := logInterval
 	if r.IsScheduled {
@@ -366,7 +398,7 @@ func (r *Run) report(a *stepProgress, now time.Time) {
 	}
 	switch {
 	case r.out.screen.Live:
-		r.out.overwriteProgressLine(a.stepNumber, a.statusText(now))
+		r.out.drawProgress(a.stepNumber, a.statusText(now))
 	case now.Sub(a.loggedAt) >= interval:
 		r.logStatus(a, now)
 	}

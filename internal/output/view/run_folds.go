@@ -18,6 +18,7 @@ type similarStepGroup struct {
 
 	unreportedCount    int           // the number of finished steps that have no line yet
 	unreportedDuration time.Duration // the total duration of the unreported steps
+	totalDuration      time.Duration // the total duration of all steps that have ended
 	lastStepProgress   stepProgress  // the progress of the last finished step, whose transfer the next step continues
 }
 
@@ -51,17 +52,18 @@ func (r *Run) reportAllGroups() {
 	}
 }
 
-// reportFinishedStepsOfGroup writes one line for the finished steps of a fold that have no line yet, if there are any.
+// reportFinishedStepsOfGroup writes one line for the finished steps of a group that have no line yet, if there are any.
+// If all steps have succeeded, the line stands for the whole group, as in the plan.
 func (r *Run) reportFinishedStepsOfGroup(f *similarStepGroup) {
 	if f.unreportedCount == 0 {
 		return
 	}
-	title, count := f.stepTitle, fmt.Sprint(len(f.stepNumbers))
-	if f.unreportedCount < len(f.stepNumbers) {
-		count = fmt.Sprintf("%d of %d", f.unreportedCount, len(f.stepNumbers))
+	title, count, took := f.stepTitle, fmt.Sprint(len(f.stepNumbers)), f.totalDuration
+	if slices.ContainsFunc(f.stepNumbers, func(number int) bool { return !r.results[number].isSuccess() }) {
+		count, took = fmt.Sprintf("%d of %d", f.unreportedCount, len(f.stepNumbers)), f.unreportedDuration
 	}
 	title.action += " (" + count + " steps)"
-	r.out.writePermanentLineWithTitle(f.stepNumbers[0], title, "done in "+formatElapsed(f.unreportedDuration), layout.Good)
+	r.out.writePermanentLineWithTitle(f.stepNumbers[0], title, "done in "+formatElapsed(took), layout.Good)
 	r.reportedAt = r.clock.Now()
 	f.unreportedCount, f.unreportedDuration = 0, 0
 }

@@ -11,11 +11,33 @@ import (
 )
 
 // PostPlanStepProgress shows the progress of a backup or of the installation of schedules that follows a plan's own steps. That
-// work gets its own plan only when it starts, and the whole run of that plan appears as one step.
+// work gets its own plan only when it starts, and the whole run of that plan appears as one step. The backup
+// that precedes a risky plan is shown in the same way.
 type PostPlanStepProgress struct {
 	run    *Run
 	number int
 	began  time.Time
+}
+
+// BeginSafetyBackup begins a step that shows a backup of a block before a plan's steps. It has no number, because the
+// plan's table does not list it.
+func BeginSafetyBackup(s Screen, block string, clock Clock) *PostPlanStepProgress {
+	r := NewRun(s, &plan.Plan{}, clock)
+	r.out = newStepWriter(s, []stepTitle{{action: "make " + describeBackupBlocks([]string{block})}}, nil)
+	r.out.isUnnumbered = true
+	return &PostPlanStepProgress{run: r, number: 1, began: r.began}
+}
+
+// reportBackupsNotRun writes a line for each later backup, if a run has failed although it has reached its last step.
+func (r *Run) reportBackupsNotRun() {
+	if hasReachedLastStep := r.results[len(r.plan.Steps)] != "" && r.out.lastWrittenStepNumber > 0; !hasReachedLastStep {
+		return
+	}
+	for _, s := range postPlanSteps(r.plan) {
+		if s.kind == postPlanBackup && r.results[s.number] == "" {
+			r.end(s.number, resultNotRun)
+		}
+	}
 }
 
 // BeginBackupStep begins the step that makes a backup of a block. It returns nil if the plan lists no such step.
@@ -73,7 +95,10 @@ func (s *PostPlanStepProgress) EventHandler(p *plan.Plan) func(ports.Event) {
 			a.currentWorkText, a.transfer = titles[e.Step-1].nodes+": "+titles[e.Step-1].action, nil
 		case ports.StepProgress:
 			a.update(e, now)
-		case ports.StepDone, ports.StepSkipped, ports.Note:
+		case ports.StepDone, ports.StepSkipped:
+			a.currentWorkText, a.transfer = "", nil
+			r.note(e)
+		case ports.Note:
 			r.note(e)
 		case ports.StepFailed:
 			r.holdError(e.Error)

@@ -19,6 +19,8 @@ const (
 	maxNodeWidth, maxActionWidth = 20, 50
 	// minActionWidth is how much of an action a terminal keeps when it shortens the action to fit the status.
 	minActionWidth = 16
+	// maxStatusLines limits the lines of a status that is shown below its running step.
+	maxStatusLines = 3
 )
 
 var statusStyles = map[layout.Tone]style{layout.Good: green, layout.Warning: yellow, layout.Danger: red}
@@ -28,12 +30,15 @@ type stepWriter struct {
 	screen                 Screen
 	titles                 []stepTitle
 	nodeWidth, actionWidth int
+	isUnnumbered           bool // the lines have neither a number nor nodes
 
-	lastWrittenStepNumber int  // the number of the step whose line was written last, or 0
-	hasProgressLine       bool // the cursor is at the end of a line that will be overwritten
+	lastWrittenStepNumber int // the number of the step whose line was written last, or 0
 }
 
 func newStepWriter(s Screen, titles []stepTitle, folds []*similarStepGroup) stepWriter {
+	if s.LiveLines == nil {
+		s.LiveLines = new(LiveLines)
+	}
 	w := stepWriter{screen: s, titles: lists.Map(titles, stepTitle.printable)}
 	for _, title := range w.titles {
 		w.widenColumns(title.nodes, title.action)
@@ -71,19 +76,32 @@ func (w *stepWriter) counterPrefix(number int) string {
 	return fmt.Sprintf("[%*d/%s] ", len(total), number, total)
 }
 
-func (w *stepWriter) indent() string { return strings.Repeat(" ", len(w.counterPrefix(0))) }
+func (w *stepWriter) indent() string {
+	if w.isUnnumbered {
+		return "  "
+	}
+	return strings.Repeat(" ", len(w.counterPrefix(0)))
+}
+
+// lineHead returns the part of a step's line before its action.
+func (w *stepWriter) lineHead(number int, title stepTitle) string {
+	if w.isUnnumbered {
+		return ""
+	}
+	return fmt.Sprintf("%s%-*s  ", w.counterPrefix(number), w.nodeWidth, title.nodes)
+}
 
 // textBeforeStatus returns the part of a line before its status. For work outside any step it is only an indentation.
 func (w *stepWriter) textBeforeStatus(number int, title stepTitle, status string) string {
 	if number == 0 {
 		return w.indent()
 	}
-	head := fmt.Sprintf("%s%-*s  ", w.counterPrefix(number), w.nodeWidth, title.nodes)
+	head := w.lineHead(number, title)
 	available := layout.MaxWidth - utf8.RuneCountInString(head)
 	if w.screen.Width > 0 {
 		available = w.screen.Width - 1 - utf8.RuneCountInString(head+"  "+status)
 	}
-	available = max(available, minActionWidth)
+	available = max(available, min(utf8.RuneCountInString(title.action), minActionWidth), 1)
 	return fmt.Sprintf("%s%-*s  ", head, min(w.actionWidth, available), clip(title.action, available))
 }
 
@@ -94,7 +112,6 @@ func (w *stepWriter) writePermanentLine(number int, status string, tone layout.T
 
 // writePermanentLineWithTitle writes a line that is never overwritten, with the given title in place of the step's own.
 func (w *stepWriter) writePermanentLineWithTitle(number int, title stepTitle, status string, tone layout.Tone) {
-	w.eraseProgressLine()
 	status = plain(status)
 	head := w.textBeforeStatus(number, title, status)
 	if style, hasStyle := statusStyles[tone]; hasStyle {
@@ -106,7 +123,6 @@ func (w *stepWriter) writePermanentLineWithTitle(number int, title stepTitle, st
 
 // writeDetail writes a wrapped paragraph, which is indented if any step's line has been written before.
 func (w *stepWriter) writeDetail(text string) {
-	w.eraseProgressLine()
 	indent := ""
 	if w.lastWrittenStepNumber > 0 {
 		indent = w.indent()
@@ -114,24 +130,40 @@ func (w *stepWriter) writeDetail(text string) {
 	w.screen.paragraph(indent, text)
 }
 
-// overwriteProgressLine replaces the progress line on a terminal. It leaves the last column free, because a wrapped
-// line can't be overwritten.
-func (w *stepWriter) overwriteProgressLine(number int, status string) {
+// drawProgress shows a running step on a terminal. If its action and status don't fit on one line, the status follows
+// below. The last column stays free, because a line that wraps can't be redrawn.
+func (w *stepWriter) drawProgress(number int, status string) {
 	status = plain(status)
-	line := w.textBeforeStatus(number, w.title(number), status) + status
-	if w.screen.Width > 1 {
-		line = clip(line, w.screen.Width-1)
+	title, width := w.title(number), w.screen.Width-1
+	heading := w.lineHead(number, title) + title.action
+	var lines []string
+	switch {
+	case width < 1, number > 0 && utf8.RuneCountInString(heading+"  "+status) <= width:
+		lines = []string{w.textBeforeStatus(number, title, status) + status}
+	case number > 0:
+		lines = append([]string{heading}, w.statusLines(status, width)...)
+	default:
+		lines = w.statusLines(status, width)
 	}
-	fmt.Fprintf(w.screen.Out, "\r\x1b[K%s", line)
-	w.hasProgressLine = true
+	if width >= 1 {
+		lines = lists.Map(lines, func(line string) string { return clip(line, width) })
+	}
+	w.screen.LiveLines.draw(w.screen.Out, lines)
 }
 
-// eraseProgressLine removes the progress line from the terminal, if one is shown.
-func (w *stepWriter) eraseProgressLine() {
-	if w.hasProgressLine {
-		fmt.Fprint(w.screen.Out, "\r\x1b[K")
-		w.hasProgressLine = false
+// statusLines wraps a status into at most maxStatusLines indented lines. The last one may be longer than width.
+func (w *stepWriter) statusLines(status string, width int) []string {
+	first, rest, _ := strings.Cut(status, " ")
+	lines := []string{w.indent() + first}
+	for word := range strings.FieldsSeq(rest) {
+		last := len(lines) - 1
+		if utf8.RuneCountInString(lines[last]+" "+word) > width && len(lines) < maxStatusLines {
+			lines = append(lines, w.indent()+word)
+		} else {
+			lines[last] += " " + word
+		}
 	}
+	return lines
 }
 
 // asSentence adds a full stop to a text that does not end with a command. It capitalizes only a few words, because

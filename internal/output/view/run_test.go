@@ -4,23 +4,24 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/plan"
 )
 
-const (
-	mebibyte  = 1 << 20
-	eraseLine = "\r\x1b[K"
-)
+const mebibyte = 1 << 20
+
+// terminalTokens matches a control sequence or a single character.
+var terminalTokens = regexp.MustCompile(`(?s)\x1b\[[AJ]|.`)
 
 var logScreen, terminalScreen = view.Screen{}, view.Screen{Live: true, Width: 100}
 
@@ -28,12 +29,13 @@ var logScreen, terminalScreen = view.Screen{}, view.Screen{Live: true, Width: 10
 type testRun struct {
 	*view.Run
 	out    strings.Builder
+	width  int
 	now    time.Time
 	timers []func()
 }
 
 func newTestRun(s view.Screen, p *plan.Plan) *testRun {
-	r := &testRun{now: time.Unix(0, 0)}
+	r := &testRun{now: time.Unix(0, 0), width: s.Width}
 	s.Out = &r.out
 	r.Run = view.NewRun(s, p, view.Clock{
 		Now:       func() time.Time { return r.now },
@@ -68,12 +70,29 @@ func (r *testRun) transfer(step, seconds int, o ports.Overall) {
 }
 
 // visible returns the lines that a terminal is left with.
-func (r *testRun) visible() (text string) {
-	for line := range strings.Lines(r.out.String()) {
-		versions := strings.Split(line, eraseLine)
-		text += versions[len(versions)-1]
+func (r *testRun) visible() string {
+	rows, row, column := [][]rune{nil}, 0, 0
+	for _, token := range terminalTokens.FindAllString(r.out.String(), -1) {
+		switch token {
+		case "\x1b[J":
+			rows, rows[row] = rows[:row+1], rows[row][:column]
+		case "\x1b[A":
+			row--
+		case "\r":
+			column = 0
+		default:
+			if token == "\n" || r.width > 0 && column == r.width {
+				if row, column = row+1, 0; row == len(rows) {
+					rows = append(rows, nil)
+				}
+			}
+			if token != "\n" {
+				rows[row] = slices.Replace(rows[row], column, min(column+1, len(rows[row])), []rune(token)...)
+				column++
+			}
+		}
 	}
-	return text
+	return strings.Join(lists.Map(rows, func(row []rune) string { return string(row) }), "\n")
 }
 
 func (r *testRun) expect(t *testing.T, want string) {
@@ -125,7 +144,7 @@ func TestRunInALog(t *testing.T) {
 [3/3] m1  wait for api       failed after 1 min
 
 `)
-	if got, want := r.Summary(), "2 of 3 steps done in 3 min 13 s"; got != want {
+	if got, want := r.Summary(), "2 of 3 steps done in 3 min 13 s, 1 failed"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	if len(r.timers) > 0 {
@@ -157,14 +176,89 @@ func TestRunOnATerminal(t *testing.T) {
 	}
 }
 
-func TestLiveLineFitsANarrowTerminal(t *testing.T) {
-	r := newTestRun(view.Screen{Live: true, Width: 30}, smallRecovery())
-	r.start(2)
-	r.transfer(2, 5, ports.Overall{Total: 1000 * mebibyte})
-	for line := range strings.SplitSeq(r.out.String(), eraseLine) {
-		if utf8.RuneCountInString(line) >= 30 {
-			t.Errorf("%q would wrap, and could not be overwritten", line)
-		}
+func TestLiveLinesFitTheTerminal(t *testing.T) {
+	const head = "[2/3] w1  restore volume.db"
+	for width, want := range map[int]string{
+		68: head + "\n      50.0 of 1000.0 MiB, 10.0 MiB/s, 95 s left",
+		80: head + "  50.0 of 1000.0 MiB, 10.0 MiB/s, 95 s left",
+		20: "[2/3] w1  restore …\n      50.0 of\n      1000.0 MiB,\n      10.0 MiB/s, …",
+	} {
+		r := newTestRun(view.Screen{Live: true, Width: width}, smallRecovery())
+		r.start(2)
+		r.transfer(2, 5, ports.Overall{Total: 1000 * mebibyte})
+		r.expect(t, want)
+	}
+}
+
+func TestLiveLinesLeaveNothingBehind(t *testing.T) {
+	screen := view.Screen{Live: true, Width: 80, LiveLines: new(view.LiveLines)}
+	r := newTestRun(screen, smallRecovery())
+	screen.Out = &r.out
+	r.transfer(0, 1, ports.Overall{})
+	r.Event(ports.Event{Type: ports.RunStarted})
+	r.start(3)
+	r.Event(ports.Event{Type: ports.StepProgress, Step: 3, Text: strings.Repeat("x", 73)})
+	r.out.WriteString("^C")
+	r.wait(1)
+	screen.Prose("Another message.")
+	r.wait(1)
+	r.Event(stepDone(3, ""))
+	r.transfer(0, 1, ports.Overall{})
+	r.note(0, "")
+	r.expect(t, "\n\nAnother message.\n[3/3] m1  wait for api       done in 2 s\n")
+}
+
+func TestPromptWrapsBetweenWords(t *testing.T) {
+	var out strings.Builder
+	view.Screen{Out: &out, Width: 50}.Prompt("\nThis plan replaces data. To run it, type the cluster's name: ")
+	if want := "\nThis plan replaces data. To run it, type the\ncluster's name: "; out.String() != want {
+		t.Errorf("got %q, want %q", &out, want)
+	}
+}
+
+func TestBackupAfterAFailedRunIsShownAsNotRun(t *testing.T) {
+	p := smallRecovery()
+	p.Steps, p.FirstBackups = p.Steps[:1], []string{"state"}
+	r := newTestRun(logScreen, p)
+	r.Event(stepDone(1, ""))
+	r.Event(ports.Event{Type: ports.RunFailed})
+	r.expect(t, `
+[1/2] m1  start Docker         done in <1 s
+[2/2] -   make backup "state"  not run
+
+`)
+	if got, want := r.Summary(), "1 of 2 steps done in <1 s, 1 not run"; got != want || r.HasDoneAllSteps() {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestSafetyBackupIsOneLineWithoutANumber(t *testing.T) {
+	var out strings.Builder
+	clock := view.Clock{Now: func() time.Time { return time.Time{} }, AfterFunc: func(time.Duration, func()) {}}
+	step := view.BeginSafetyBackup(view.Screen{Out: &out}, "state", clock)
+	sink := step.EventHandler(&plan.Plan{Steps: []plan.Step{{ID: 1, Kind: plan.Archive, Node: "m1"}, {ID: 2, Kind: plan.Verify}}})
+	sink(stepDone(1, ""))
+	sink(stepDone(2, "Stored backup 1"))
+	sink(ports.Event{Type: ports.RunDone})
+	step.End(nil)
+	if want := "make backup \"state\"  done in <1 s\n  Stored backup 1.\n"; out.String() != want {
+		t.Errorf("got %q, want %q", &out, want)
+	}
+}
+
+func TestCompleteFoldCountsAllItsSteps(t *testing.T) {
+	p := &plan.Plan{}
+	for id := 1; id <= 5; id++ {
+		p.Steps = append(p.Steps, plan.Step{ID: id, Kind: plan.Promote, Node: fmt.Sprint("w", id)})
+	}
+	r := newTestRun(logScreen, p)
+	for id, text := range []string{"", "w2 was slow", "", "", ""} {
+		r.start(id + 1)
+		r.wait(1)
+		r.Event(stepDone(id+1, text))
+	}
+	if got := r.visible(); !strings.HasSuffix(got, "promote to manager (5 steps)  done in 5 s\n") || !r.HasDoneAllSteps() {
+		t.Error(got)
 	}
 }
 
@@ -268,7 +362,7 @@ func TestResumedRunCountsEarlierSteps(t *testing.T) {
 	r := newTestRun(logScreen, smallRecovery())
 	r.Event(ports.Event{Type: ports.RunResumed, Text: "Resuming the run after 1 of 3 steps", DoneSteps: []int{1}})
 	r.Event(ports.Event{Type: ports.StepSkipped, Step: 2})
-	r.expect(t, "Resuming the run after 1 of 3 steps.\n[2/3] w1  restore volume.db  already done\n")
+	r.expect(t, "Resuming the run.\n[2/3] w1  restore volume.db  already done\n")
 	if got := r.Summary(); !strings.HasPrefix(got, "2 of 3 steps done") {
 		t.Error(got)
 	}

@@ -17,6 +17,8 @@ type Screen struct {
 	Color bool // ANSI colours
 	Width int  // columns, 0 when not a terminal
 	Live  bool // the last line may be written over
+	// LiveLines is shared by all screens of a terminal. It may be nil.
+	LiveLines *LiveLines
 	// Compact shows warnings, and hazards that need no approval, in a line each.
 	Compact bool
 	// All lists every found source of a backup, and its object.
@@ -60,6 +62,7 @@ func (s Screen) paint(st style, text string) string {
 // it is written as its code.
 func (s Screen) printf(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
+	defer s.LiveLines.suspend()()
 	if !s.Color {
 		fmt.Fprint(s.Out, lines(text))
 		return

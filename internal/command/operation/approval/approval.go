@@ -67,16 +67,26 @@ func (g Given) WithReplacedDirectoriesAccepted(cfg *schema.Config, st *state.Sta
 // Ask asks the user to approve a plan, unless -auto-approve or -digest makes that unnecessary. A destructive plan needs
 // the cluster's name as the answer. Ask returns flags, the approval from the command line, with the answer added.
 func Ask(ws *workspace.Workspace, p *plan.Plan, flags apply.Approval) (apply.Approval, error) {
+	return ask(ws, p, flags, "Nothing was changed.")
+}
+
+// AskAfterRun is Ask for a command that has already finished an interrupted run, and so has changed something.
+func AskAfterRun(ws *workspace.Workspace, p *plan.Plan, flags apply.Approval) (apply.Approval, error) {
+	return ask(ws, p, flags, "No step of the new plan was run.")
+}
+
+// ask implements Ask. consequence is printed if the plan is not approved.
+func ask(ws *workspace.Workspace, p *plan.Plan, flags apply.Approval, consequence string) (apply.Approval, error) {
 	if ws.AutoApprove || flags.Digest != "" {
 		return flags, nil
 	}
-	question, answer := "\nRun these steps? Type \"yes\" to run them: ", "yes"
+	confirm, question, answer := ws.RequireTypedAnswer, "\nRun these steps? Type \"yes\" to run them: ", "yes"
 	if needed := apply.NeedsApproval(p); len(needed) > 0 && len(flags.Codes) == 0 {
-		question = fmt.Sprintf("\n%s (%s). To run it, type the cluster's name: ",
+		question = fmt.Sprintf("\n%s (%s).\nTo run it, type the cluster's name: ",
 			view.DescribeApprovalReason(p, needed), strings.Join(needed, ", "))
-		answer = p.Cluster
+		confirm, answer = ws.RequireTypedClusterName, p.Cluster
 	}
-	err := ws.RequireTypedAnswer(question, answer, "Nothing was changed.",
+	err := confirm(question, answer, consequence,
 		"-auto-approve, or use a reviewed plan file: requeen plan -out FILE, then requeen apply FILE")
 	if exit, isDeclined := errors.AsType[terminal.SilentExitStatus](err); isDeclined {
 		return flags, DeclinedError{exit}

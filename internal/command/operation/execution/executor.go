@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/observation"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
 	"github.com/requeen/requeen/internal/world/host"
@@ -86,11 +87,19 @@ func (a *activeRun) findUserTasks(ctx context.Context, world *effects.World, run
 }
 
 // ExecuteBackupWithoutVerdict runs a plan of backups without a verdict, for applications that are known to be broken.
-func (e *Executor) ExecuteBackupWithoutVerdict(ctx context.Context, prior PriorProgress, encoded planning.EncodedPlan) Run {
-	a := e.newActiveRun(prior, Job{EncodedPlan: encoded})
+// The run is shown as one step, which makes a backup of block.
+func (e *Executor) ExecuteBackupWithoutVerdict(
+	ctx context.Context, prior PriorProgress, encoded planning.EncodedPlan, block string,
+) Run {
+	job := Job{EncodedPlan: encoded}
+	if !e.ws.JSON {
+		job.ShownAsLaterStep = view.BeginSafetyBackup(runScreen(e.ws), block, runClock(e.ws))
+	}
+	a := e.newActiveRun(prior, job)
 	interrupted, stop := e.planner.Interrupts.WatchSignalsDuringRun(encoded.Plan)
 	defer stop()
 	result, err := apply.Start(ctx, a.newPorts(a.newStepEffects()), a.newRequest(interrupted))
+	job.ShownAsLaterStep.End(err)
 	return a.withCollectedResults(Run{Result: result, Purpose: ForAuxiliaryWork, Err: err})
 }
 

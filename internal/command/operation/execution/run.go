@@ -45,7 +45,7 @@ type Job struct {
 	planning.EncodedPlan
 	Options
 	Origin PlanOrigin
-	// ShownAsLaterStep is set if the whole run appears as one numbered step of an earlier plan.
+	// ShownAsLaterStep is set if the whole run appears as one step, such as a numbered step of an earlier plan.
 	ShownAsLaterStep *view.PostPlanStepProgress
 }
 

@@ -23,12 +23,19 @@ func NewSink(ws *workspace.Workspace, p *plan.Plan) apply.Sink {
 
 // newView returns the view that prints a plan's run as text.
 func newView(ws *workspace.Workspace, p *plan.Plan) *view.Run {
-	screen := terminal.ScreenOf(ws.Out)
-	screen.Verbose = ws.Verbose
-	clock := view.Clock{Now: ws.Now, AfterFunc: func(d time.Duration, f func()) { time.AfterFunc(d, f) }}
-	run := view.NewRun(screen, p, clock)
+	run := view.NewRun(runScreen(ws), p, runClock(ws))
 	run.IsScheduled = ws.ScheduleNodeName != "" && !ws.Verbose
 	return run
+}
+
+func runScreen(ws *workspace.Workspace) view.Screen {
+	screen := terminal.ScreenOf(ws.Out)
+	screen.Verbose = ws.Verbose
+	return screen
+}
+
+func runClock(ws *workspace.Workspace) view.Clock {
+	return view.Clock{Now: ws.Now, AfterFunc: func(d time.Duration, f func()) { time.AfterFunc(d, f) }}
 }
 
 // newSink returns the sink for the run's events, and keeps the run's view if it has one of its own.

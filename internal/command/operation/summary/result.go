@@ -20,6 +20,8 @@ func (s Summary) resultLine() (string, layout.Tone) {
 		return "Apply interrupted. The lines above say how to continue.", layout.Warning
 	case interrupt.IsInterruptError(err): // outside a run, so the exit status is 1
 		return "Apply cancelled by a signal.", layout.Warning
+	case errors.As(err, new(approval.DeclinedError)) && s.ApplyResult.HasFinishedInterruptedRun:
+		return "Apply cancelled: the earlier run is done, but the new plan was not approved.", layout.Warning
 	case errors.As(err, new(approval.DeclinedError)):
 		return "Apply cancelled: the plan was not approved.", layout.Warning
 	case err != nil:
@@ -42,8 +44,11 @@ func (s Summary) resultLine() (string, layout.Tone) {
 
 // failureLine says how far a failed apply has come. It does not repeat the error.
 func (r Result) failureLine() string {
-	if r.StepSummary == "" {
+	switch {
+	case r.StepSummary == "":
 		return "Apply failed. The lines above say why."
+	case r.HasDoneAllSteps:
+		return "Apply failed after its last step. The lines above say why."
 	}
 	return "Apply failed: " + r.StepSummary + "."
 }

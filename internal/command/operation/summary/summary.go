@@ -39,6 +39,10 @@ type Summary struct {
 type Result struct {
 	Err         error
 	HasRunSteps bool
+	// HasFinishedInterruptedRun reports that the command has finished an interrupted run before it made its own plan.
+	HasFinishedInterruptedRun bool
+	// HasDoneAllSteps reports that every step of the plan has succeeded.
+	HasDoneAllSteps bool
 	// StepSummary says how many steps of the plan are done, and in what time. It is empty if the plan has not run.
 	StepSummary string
 	// AtRiskApplications lists the applications that the last backup has left at risk or unprotected.
@@ -65,9 +69,10 @@ func OfApply(progress execution.Progress, findings []health.Finding, err error) 
 	s.UnrelatedUnhealthyWorkloads = lists.Filter(findings, func(f health.Finding) bool {
 		return f.Blame() == health.Itself && document.IsTrouble(f)
 	})
-	s.ApplyResult = &Result{Err: err, HasRunSteps: progress.MayHaveChangedApplications()}
+	s.ApplyResult = &Result{Err: err, HasRunSteps: progress.MayHaveChangedApplications(),
+		HasFinishedInterruptedRun: progress.HasFinishedInterruptedRun}
 	if run := progress.ViewOfLastRun(progress.Plan); run != nil {
-		s.ApplyResult.StepSummary = run.Summary()
+		s.ApplyResult.StepSummary, s.ApplyResult.HasDoneAllSteps = run.Summary(), run.HasDoneAllSteps()
 	}
 	for _, run := range progress.Runs {
 		if run.Purpose == execution.ForPlan && run.HasPrintedBackupVerdict {

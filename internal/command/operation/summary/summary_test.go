@@ -24,6 +24,8 @@ func TestApplyEndsWithOneResultLine(t *testing.T) {
 		"how to continue.":                          {Err: &apply.InterruptedError{}},
 		"Apply cancelled by a signal.":              {Err: context.Canceled},
 		"Apply cancelled":                           {Err: approval.DeclinedError{SilentExitStatus: 1}},
+		"the earlier run is done, but":              {Err: approval.DeclinedError{SilentExitStatus: 1}, HasFinishedInterruptedRun: true},
+		"Apply failed after its last step.":         {Err: terminal.SilentExitStatus(1), StepSummary: "4 of 4 steps done", HasDoneAllSteps: true},
 		"Apply failed.":                             {Err: terminal.SilentExitStatus(1)},
 		"Apply failed: 3 of 4 steps done in 9 s.\n": {Err: diag.Diagnostic{Severity: diag.Error}, StepSummary: "3 of 4 steps done in 9 s"},
 	} {

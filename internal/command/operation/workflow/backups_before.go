@@ -105,7 +105,7 @@ func (r *Runner) executeBackupWithoutReporting(
 	if !planning.MakesBackup(p, block) {
 		return nil, progress, planning.CheckBackupPlanned(p, block, true)
 	}
-	run := r.Executor.ExecuteBackupWithoutVerdict(ctx, progress.PriorForNextRun(), encoded)
+	run := r.Executor.ExecuteBackupWithoutVerdict(ctx, progress.PriorForNextRun(), encoded, block)
 	made := lists.FindPointer(run.Backups, func(b *state.Backup) bool { return b.Backup == block && b.Kind != state.KindSafety })
 	if made == nil && run.Err == nil {
 		return nil, progress.WithRun(run), errors.New("another run has made a backup in the meantime")

@@ -306,6 +306,7 @@ func (s *resumption) finishOrCloseRun(ctx context.Context, run workspace.Interru
 	refusal, isStale := errors.AsType[*apply.StaleError](err)
 	switch {
 	case err == nil:
+		s.Workspace.PrintfWrappedUnlessJSON("\nThe interrupted run has finished.\n\n")
 		s.noteFulfilledRequestParts(run, began)
 		return nil
 	case run.Running && errors.As(err, new(*apply.NotApprovedError)): // it was interrupted after its journal was read

@@ -65,5 +65,8 @@ func TestAnInterruptedRestoreIsApprovedAgain(t *testing.T) {
 		if got, err := decide(t, s, opts, runs[0]); got != goes || !strings.Contains(said.String(), "It needs your approval again") {
 			t.Errorf("%q was typed, and the run goes on: %t (%v)\n%s", typed, got, err, &said)
 		}
+		if hasHint := strings.Contains(said.String(), `was the cluster's name, "prod".`); hasHint != (typed == "yes") {
+			t.Errorf("%q was typed, and the expected answer is named: %t\n%s", typed, hasHint, &said)
+		}
 	}
 }

@@ -209,6 +209,9 @@ func TestLatestTypedAgainRestoresOnce(t *testing.T) {
 		if err != nil || !strings.Contains(said.String(), "Finishing the interrupted run") {
 			t.Fatalf("the run is not finished: %v\n%s", err, &said)
 		}
+		if !strings.HasSuffix(said.String(), "\nThe interrupted run has finished.\n\n") {
+			t.Errorf("no line separates the finished run from the next plan:\n%s", &said)
+		}
 		if resumed.RemainingRequest(opts.Request).Restore != "" {
 			t.Errorf("the restore of %s is finished, and apply -restore=%s begins it once more\n%s", newestBackup, asked, &said)
 		}
