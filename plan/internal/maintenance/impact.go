@@ -220,8 +220,8 @@ func (p *Planner) impactOn(service string) (f document.Forecast) {
 // staysAvailable reports whether a service has a replica on another node whenever one node is drained. If only one
 // other node fits, all replicas gather there, and stop together when that node's turn comes.
 func staysAvailable(r forecast.Result) bool {
-	staysSpread := r.Service.Mode == state.ModeGlobal || r.Service.MaxPerNode == 1 || len(r.After) > 1
-	return len(r.Before) > 1 && staysSpread
+	isOnePerNode := r.Service.Mode == state.ModeGlobal || r.Service.MaxPerNode == 1 || len(r.Service.HostPorts) > 0
+	return len(r.Before) > 1 && (isOnePerNode || len(r.After) > 1)
 }
 
 // warnOfRestart adds the warnings and approvals for the step that first stops Docker on a node.
