@@ -101,6 +101,9 @@ func reboot(ctx context.Context, t *task) (string, error) {
 			return t.runner.Maintainer.Reboot(ctx, r, t.work.BootID)
 		})
 		isOrdered = err == nil
+		if d, _ := runerr.DiagnosticOf(err); d.Code == diag.HostUnreachable { // The reboot often ends the connection.
+			return false, nil
+		}
 		return false, err
 	})
 }

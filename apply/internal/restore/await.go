@@ -289,10 +289,10 @@ func (t *awaitTask) reportOccupiedRestoreTargets(ctx context.Context) (texts []s
 }
 
 // RunningServicesSummary returns the summary of running services that the await step has journalled, or "" if no such
-// step has run.
+// step has run. A maintenance has no such summary, because each of its steps waits only for the services of one node.
 func (r *Runner) RunningServicesSummary() string {
 	wait := lists.Find(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.AwaitServices && !r.Journal.Outcomes[s.ID].Skipped
+		return s.Kind == plan.AwaitServices && !s.Maintains() && !r.Journal.Outcomes[s.ID].Skipped
 	})
 	return r.Journal.Outcomes[wait.ID].Text
 }

@@ -96,7 +96,11 @@ func nodeHas(p ports.Shaper, ctx context.Context, s ports.Shape) (bool, string, 
 }
 
 func waitNode(ctx context.Context, t *task) (string, error) {
-	return t.PollWithDescription(ctx, t.TargetDisplayName()+" matches the configuration", func(ctx context.Context) (bool, string, error) {
+	awaited := t.TargetDisplayName() + " matches the configuration"
+	if t.Step.Change != nil && t.Step.Change.Availability == state.AvailabilityDrain {
+		awaited = "the tasks on " + t.TargetDisplayName() + " have ended"
+	}
+	return t.PollWithDescription(ctx, awaited, func(ctx context.Context) (bool, string, error) {
 		done, seen, err := t.checkChangeComplete(ctx, nodeHas)
 		if over := !t.Clock.Now().Add(t.Request.PollEvery).Before(t.Deadline); over && err == nil && seen != "" && !done {
 			t.Note(t.Step, "%s is drained, but not empty yet. %s", t.TargetDisplayName(), seen)
