@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/lab"
 	"github.com/requeen/requeen/internal/lab/ledgerclient"
 )
@@ -17,7 +18,8 @@ func TestRollingReboot(t *testing.T) {
 	s := newLedgerSwarm(t, lab.Options{Name: "reboot", Suite: "sid", Managers: 1, Workers: 1, Autolock: true})
 
 	// The only manager's reboot loses the quorum, which needs an approval.
-	s.refuses(nil, "apply", "-auto-approve", "-reboot")
+	s.refuses([]string{diag.MaintenanceLosesQuorum, "ledger_db is down while w1 restarts", "ledger_web stays available"},
+		"apply", "-auto-approve", "-reboot")
 	s.expectShutdowns(0, s.nodes...)
 
 	s.does("plan", "-reboot", "-out", "reboot.plan")
@@ -141,5 +143,11 @@ func (s *ledgerSwarm) expectFinished() {
 	}
 	s.allBack()
 	s.nothingLeft()
+	for _, node := range s.nodes {
+		const list = `ls -d /var/lib/requeen/maintenance 2>/dev/null; systemctl list-units --all --no-legend 'requeen-install*'`
+		if left := s.on(node, list); left != "" {
+			s.t.Errorf("the maintenance has left this on %s:\n%s", node, left)
+		}
+	}
 	s.nothingToDo()
 }

@@ -45,7 +45,7 @@ func TestRebootContinues(t *testing.T) {
 	verify := s.serveCommand(func(string) bool {
 		return isHealthyAfterReboot.Load() || !slices.ContainsFunc(s.nodes, s.hasShutDown)
 	})
-	s.configureMaintenance(fmt.Sprintf("verify = [%q]", verify))
+	s.configureMaintenance(fmt.Sprintf("verify = [%q]\ntimeout = \"1m\"", verify))
 	leader := s.leader()
 
 	t.Log("verify fails after the first node")
