@@ -64,17 +64,24 @@ func (p *Planner) warnOfSourcesFromOlderBackups(r Restore) {
 	}
 }
 
-// wasWaitingForUnavailableNode reports whether the replicated service a uses data or an image that r takes from an
-// older backup. The service then had no task at the time of the backup only because the node with that data or image
-// was unavailable.
+// wasWaitingForUnavailableNode reports whether the replicated service a had no running task at the time of the backup
+// only because its node was unavailable. That is so if r takes the service's data or image from an older backup. It is
+// also so if r restores the data of a service that was waiting to start, not crashing, and that a node can run.
 func (r Restore) wasWaitingForUnavailableNode(a *state.Application) bool {
-	usesEarlier := slices.ContainsFunc(r.Sources, func(d RestoredSource) bool {
-		return r.IsFromOlderBackup(d.BackupRecord) && ServiceMountsSource(a, &d.Destination)
-	}) ||
-		slices.ContainsFunc(r.Images, func(l ImageLoad) bool {
-			return r.IsFromOlderBackup(l.Source) && l.Source.Image.Reference == a.Image
-		})
-	return usesEarlier && a.Mode == state.ModeReplicated && a.Replicas > 0
+	if a.Mode != state.ModeReplicated || a.Replicas == 0 {
+		return false
+	}
+	sources := lists.Filter(r.Sources, func(d RestoredSource) bool { return ServiceMountsSource(a, &d.Destination) })
+	hasOlderData := slices.ContainsFunc(sources, func(d RestoredSource) bool { return r.IsFromOlderBackup(d.BackupRecord) })
+	hasOlderImage := slices.ContainsFunc(r.Images, func(l ImageLoad) bool {
+		return r.IsFromOlderBackup(l.Source) && l.Source.Image.Reference == a.Image
+	})
+	if hasOlderData || hasOlderImage {
+		return true
+	}
+	// A task that ends with its node's Docker daemon may count as one crash.
+	wasWaitingToStart := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.Crashes <= 1 })
+	return len(sources) > 0 && wasWaitingToStart && len(r.Target.EligibleNodes(a)) > 0
 }
 
 // RestoredWithSwarmFilter returns a predicate that reports whether a source of backup c is restored together with the swarm. A
