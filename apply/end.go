@@ -79,6 +79,10 @@ func (r *runner) failedSources() error {
 		return nil
 	}
 	err := r.failedAtEnd(diag.SourcesFailed, texts)
+	if nodes := r.startedNodesWithOmittedData(); len(nodes) > 0 {
+		err.Diag.Remedy = "This run has started Docker on " + words.Few(nodes, 8) +
+			". To back up the missing data: requeen apply -backup"
+	}
 	lackedRoom := func(b state.Backup) bool {
 		return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.NoRoomIn != "" })
 	}
@@ -87,6 +91,23 @@ func (r *runner) failedSources() error {
 			"next repository. Back up again: requeen apply -backup"
 	}
 	return err
+}
+
+// startedNodesWithOmittedData returns the nodes whose data the backups lack because Docker was stopped there until this
+// run started it. It returns nil if the backups also lack data for another reason.
+func (r *runner) startedNodesWithOmittedData() (nodes []string) {
+	for _, b := range r.Result.Backups {
+		for _, omitted := range r.Result.LeftOut[b.ID] {
+			wasStarted := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+				return s.Kind == plan.Start && s.Node == omitted.Node && r.Journal.Done(s.ID)
+			})
+			if !wasStarted || !slices.Contains(r.Plan.NotChecked, omitted.Node) {
+				return nil
+			}
+			nodes = lists.AppendIfAbsent(nodes, omitted.Node)
+		}
+	}
+	return nodes
 }
 
 // failedAtEnd is the error of a run that has done all its steps.

@@ -98,9 +98,36 @@ func (t *dataTask) leaveOut(s plan.DataSource, step int, why string) error {
 	return t.recordData(step, ports.StoredData{Data: t.missingData(s, why)})
 }
 
+// omitSourcesAsPlanned journals that the backup continues without the sources that the plan omits, and reports each
+// reason once.
+func (t *dataTask) omitSourcesAsPlanned() error {
+	omitted := lists.Filter(t.Step.Data.Sources, func(s plan.DataSource) bool {
+		_, isJournalled := t.Journal.Data[t.Step.ID][s.ID()]
+		return !isJournalled && s.LeftOut != ""
+	})
+	for _, group := range words.GroupBy(omitted, func(s plan.DataSource) string { return s.LeftOut }) {
+		t.noteMissingSources(group, group[0].LeftOut)
+		for _, s := range group {
+			if err := t.recordData(t.Step.ID, ports.StoredData{Data: t.missingEntry(s, s.LeftOut)}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (t *dataTask) noteMissingSources(sources []plan.DataSource, why string) {
+	t.Note(t.Step, "the backup continues without %s: %s", words.Few(lists.Map(sources, plan.DataSource.ID), 8), why)
+}
+
 // missingData reports that the backup goes on without a source, and returns its entry for the manifest.
 func (t *dataTask) missingData(s plan.DataSource, why string) state.BackupData {
-	t.Note(t.Step, "the backup continues without %s: %s", s.ID(), why)
+	t.noteMissingSources([]plan.DataSource{s}, why)
+	return t.missingEntry(s, why)
+}
+
+// missingEntry returns the manifest's entry for a source that the backup lacks.
+func (t *dataTask) missingEntry(s plan.DataSource, why string) state.BackupData {
 	d := t.backupData(s)
 	d.Missing, d.Skipped, d.Failure, d.Consistency = true, s.LeftOut != "", why, ""
 	return d

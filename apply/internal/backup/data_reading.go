@@ -26,12 +26,8 @@ import (
 // in batches, those of several side by side. The services are seen down before:
 // somebody may have scaled one up since.
 func archiveData(ctx context.Context, t *dataTask) error {
-	for _, s := range t.Step.Data.Sources {
-		if _, done := t.Journal.Data[t.Step.ID][s.ID()]; !done && s.LeftOut != "" {
-			if err := t.leaveOut(s, t.Step.ID, s.LeftOut); err != nil {
-				return err
-			}
-		}
+	if err := t.omitSourcesAsPlanned(); err != nil {
+		return err
 	}
 	if len(t.unread()) == 0 {
 		return nil

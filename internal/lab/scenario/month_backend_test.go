@@ -156,6 +156,7 @@ func (b *labBackend) SetShareMounted(host string, isMounted bool) {
 func (b *labBackend) MakeDirectory(host, dir string) { b.on(host, "mkdir -p "+dir) }
 
 func (b *labBackend) PowerOff(string)               { b.unsupported("powering a host off") }
+func (b *labBackend) StopDocker(string)             { b.unsupported("stopping Docker") }
 func (b *labBackend) PowerOn(string)                { b.unsupported("powering a host on") }
 func (b *labBackend) ExchangeAddresses(_, _ string) { b.unsupported("exchanging addresses") }
 

@@ -179,6 +179,9 @@ func (j *judge) addMissingSourceFlaw(n *cluster.Need, s sourceWithBackups) {
 	reason, node := j.ReadErrorBySourceID[s.id], j.Cluster.Membership.Node(s.node)
 	if s.observedSource != nil {
 		o := j.Cluster.Sources.ReadObstacle(s.observedSource)
+		if d := n.Newest.Source(s.id); d != nil && d.Skipped {
+			reason = "" // The plan's obstacle may no longer exist.
+		}
 		reason, f.ObservedCause = cmp.Or(o.Text, reason), o.Because
 	}
 	switch {

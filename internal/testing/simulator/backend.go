@@ -20,6 +20,7 @@ type Backend interface {
 	Join(host string, isManager bool) error
 	PowerOff(host string)
 	PowerOn(host string)
+	StopDocker(host string)
 	Reinstall(host string)
 	WipeSwarmDirectory(host string)
 	SetHostname(host, hostname string)

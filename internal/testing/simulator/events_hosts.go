@@ -28,6 +28,9 @@ var hostEvents = []event{
 		a.host.isOff = true
 		r.backend.PowerOff(a.host.name)
 	}},
+	{usage: "stop-docker HOST", isHarmful: true, requires: isInSwarm, run: func(r *Run, a arguments) {
+		r.backend.StopDocker(a.host.name)
+	}},
 	{usage: "power-on HOST", weight: 2, requires: func(_ *Run, a arguments) bool { return a.host.isOff },
 		run: func(r *Run, a arguments) { r.powerOn(a.host) }},
 	{usage: "reinstall HOST", weight: 3, isHarmful: true, requires: isInSwarm, run: func(r *Run, a arguments) {

@@ -130,6 +130,9 @@ func (p *DataBackupPlanner) dataSource(d *cluster.Source) document.DataSource {
 	if d.IsOptional {
 		if o := p.Cluster.Sources.ReadObstacle(d); o.Code != "" {
 			s.LeftOut = words.Sentence(o.Text)
+			if d.IsDiscovered && p.startsDockerOnUncheckedNode(d.Node) {
+				s.LeftOut = "Docker was not running on " + d.Node + " when the plan was made."
+			}
 		}
 	}
 	return s

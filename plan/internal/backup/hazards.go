@@ -170,13 +170,30 @@ func (p *DataBackupPlanner) WarnOfDataNotBackedUp() {
 	}
 	if nodes := p.Cluster.Sources.Inventory().UnobservedNodes; len(nodes) > 0 {
 		p.Plan.NotChecked = slices.Clone(nodes)
-		for _, group := range p.Cluster.Membership.GroupUncheckedNodesByRemedy(nodes) {
+		if started := lists.Filter(nodes, p.startsDockerOnUncheckedNode); len(started) > 0 {
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+				Code:   diag.NodeNotChecked,
+				Text:   "The data of " + words.Few(started, 8) + " can't be listed until this plan has started Docker.",
+				Remedy: backUpAfterwardsRemedy,
+			})
+		}
+		others := slices.DeleteFunc(slices.Clone(nodes), p.startsDockerOnUncheckedNode)
+		for _, group := range p.Cluster.Membership.GroupUncheckedNodesByRemedy(others) {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 				Code: diag.NodeNotChecked, Node: group.OnlyUnreachableNodeName, Remedy: group.Remedy,
 				Text: "The volumes, files and images of " + words.Few(group.Names, 8) + " were not checked.",
 			})
 		}
 	}
+}
+
+const backUpAfterwardsRemedy = "To back up that data afterwards: requeen apply -backup"
+
+// startsDockerOnUncheckedNode reports whether the named node's data could not be listed only because Docker is stopped
+// there, and the plan starts it.
+func (p *DataBackupPlanner) startsDockerOnUncheckedNode(name string) bool {
+	n := p.Cluster.Membership.Node(name)
+	return n != nil && n.Back && n.Host.Storage == nil && n.Host.Service.Stopped()
 }
 
 // describeSourceCounts returns a phrase that counts the sources by kind, such as "2 volumes and 1 image".
@@ -377,6 +394,9 @@ func (p *DataBackupPlanner) warnOfOmittedIncrementalSources(s document.Step) {
 		p.AddHazard(diag.DataLeftOut, s.ID, node, "%s %s not in the backup: %s",
 			words.Few(lists.Map(group, document.DataSource.ID), 8),
 			words.Plural(len(group), "is", "are"), words.Clause(group[0].LeftOut))
+		if p.startsDockerOnUncheckedNode(node) {
+			p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy = backUpAfterwardsRemedy
+		}
 	}
 }
 

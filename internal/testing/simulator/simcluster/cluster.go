@@ -107,6 +107,12 @@ func (c *Cluster) PowerOff(name string) {
 	m.isUp = false
 }
 
+// StopDocker stops a host's Docker daemon. The host stays reachable.
+func (c *Cluster) StopDocker(name string) {
+	defer c.lock()()
+	c.host(name).stopEngine()
+}
+
 // PowerOn boots a host again.
 func (c *Cluster) PowerOn(name string) {
 	defer c.lock()()
