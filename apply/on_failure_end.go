@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -24,12 +26,15 @@ func (f *failurePolicy) endFailedRun(ctx context.Context, err error) error {
 			Remedy: "Work on the hosts continues by itself. To continue this run: requeen apply"})
 		return err
 	}
-	report := f.restartStoppedAndDescribe(ctx, err)
+	report, restoreRemedy := f.restartStoppedAndDescribe(ctx, err)
 	stale := f.closeJournalUnlessResumable(ctx, err)
 	f.services.ReleaseHolders(ctx, false)
 	f.Locks.ReleaseAll(ctx)
 	if errors.Is(err, ErrInterrupted) {
-		return f.endInterrupted(report)
+		return f.endInterrupted(report, restoreRemedy)
+	}
+	if restoreRemedy != "" {
+		report += " " + words.Sentence(words.Capital(restoreRemedy))
 	}
 	if runerr.CodeOf(err, "") != diag.ApplicationsNotBack {
 		report = strings.Join(append([]string{report}, f.restores.FailedApplications().CauseAndRetryMessages(f.Plan)...), "\n")
@@ -42,20 +47,21 @@ func (f *failurePolicy) endFailedRun(ctx context.Context, err error) error {
 
 // restartStoppedAndDescribe restarts the managers and services that a backup has stopped, and the applications whose data a
 // restore has not changed yet. It returns sentences on what runs and what does not. If the run has lost its locks, it
-// only observes.
-func (f *failurePolicy) restartStoppedAndDescribe(ctx context.Context, err error) string {
+// only observes. restoreRemedy says how to continue a restore whose applications stay stopped.
+func (f *failurePolicy) restartStoppedAndDescribe(ctx context.Context, err error) (report, restoreRemedy string) {
 	if f.leavesRestartsToLaterPlan {
-		return ""
+		return "", ""
 	}
 	mayAct := f.Locks.MayUndo(ctx, err)
-	report := f.backups.RestartStoppedManagers(ctx, err, mayAct)
+	report = f.backups.RestartStoppedManagers(ctx, err, mayAct)
 	report = strings.TrimSpace(report + " " + f.backups.RestartStoppedServices(ctx, mayAct))
-	report = strings.TrimSpace(report + " " + f.restores.RestartUnchangedApplications(ctx, mayAct))
+	restoreReport, restoreRemedy := f.restores.RestartUnchangedApplications(ctx, mayAct)
+	report = strings.TrimSpace(report + " " + restoreReport)
 	report = strings.TrimSpace(report + " " + f.maintenance.DescribeNode())
 	if mayAct {
 		f.services.ResumeServicesAfterRecovery(ctx)
 	}
-	return report
+	return report, restoreRemedy
 }
 
 // repositoryLockFailureError returns the error for a run that can't take the named repository's lock. The error closes a resumed
@@ -205,14 +211,17 @@ func (f *failurePolicy) hasStartFailedToElectLeader(ctx context.Context) bool {
 
 // endInterrupted reports that the run has stopped on request, and returns an error that describes its state and how to
 // continue.
-func (f *failurePolicy) endInterrupted(report string) error {
+func (f *failurePolicy) endInterrupted(report, restoreRemedy string) error {
 	e := &InterruptedError{Done: "nothing was started", Next: "to start again: requeen apply"}
+	if f.Plan.Request != nil && f.Plan.Request.Backup {
+		e.Next += " -backup"
+	}
 	if runstate.RestoresData(f.Plan) { // requeen apply alone would find nothing to do
 		e.Done, e.Next = "nothing was stopped or replaced", "to start again, repeat the whole command"
 	}
 	if f.Journal.EverActed {
 		e.Done = "the current step has finished, and no manager is stopped"
-		e.Next = "to continue: requeen apply"
+		e.Next = cmp.Or(restoreRemedy, "to continue: requeen apply")
 	}
 	if f.Plan.Recovery != nil && f.Journal.EverActed {
 		if f.recoveries.MayKeepEngineStopped() {

@@ -36,9 +36,10 @@ func StepIDs(p *plan.Plan, first int) (ids []int) {
 // RestartUnchangedApplications lets the services of a restore run again that the run does not bring to its
 // end, where their data are as they were: a failure is no reason for an application to stay
 // down. Where data were replaced or a place is empty they go on waiting, and the text says
-// why and what to type.
-func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool) string {
-	var texts []string
+// why. remedy says how to continue then, and is "" otherwise.
+func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool) (text, remedy string) {
+	const continueRemedy = "to continue: requeen apply"
+	var texts, pendingSources []string
 	for _, s := range r.Plan.Steps {
 		steps := restoreSteps(r.Plan, s.ID)
 		steps = slices.DeleteFunc(steps, func(s plan.Step) bool { return s.Kind == plan.AwaitServices })
@@ -52,10 +53,12 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 				"requeen plan shows the options.")
 			continue
 		} else if r.IsHalfRolledBack() {
-			texts = append(texts, "The rollback is not finished, so these stay stopped: "+who+". To finish it: requeen apply")
+			texts = append(texts, "The rollback is not finished, so these stay stopped: "+who+".")
+			remedy = continueRemedy
 			continue
 		} else if owed := r.owedContainers(steps); len(owed) > 0 && who == "" {
-			texts = append(texts, "Not restored yet: "+words.Few(owed, 8)+". To continue: requeen apply")
+			texts = append(texts, "Not restored yet: "+words.Few(owed, 8)+".")
+			remedy = continueRemedy
 			continue
 		} else if len(r.FailedApplications().StayingStoppedForRestore(s.DataRestore.ID)) > 0 {
 			reasons = []string{"an application could not be restored"}
@@ -70,13 +73,16 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 			}
 			reasons = []string{err.Error()}
 		}
-		sources := append(r.owedContainers(steps), lists.Map(volumeSteps(steps), RestoredSourceID)...)
-		texts = append(texts, fmt.Sprintf("These stay stopped until their data is restored: %s. Cause: "+
-			"%s. requeen apply continues the restore. To start them with the current data instead: requeen plan "+
-			"-exclude=%s -out now.plan, then requeen apply now.plan.",
-			who, strings.Join(reasons, "; "), strings.Join(sources, ",")))
+		pendingSources = slices.Concat(pendingSources, r.owedContainers(steps), lists.Map(volumeSteps(steps), RestoredSourceID))
+		texts = append(texts, fmt.Sprintf("These stay stopped until the restore is finished: %s. "+
+			"They can't run as before, because %s.", who, strings.Join(reasons, "; ")))
+		remedy = continueRemedy
 	}
-	return strings.Join(texts, " ")
+	if len(pendingSources) > 0 {
+		remedy += ". To start them with the current data instead: requeen plan -exclude=" +
+			strings.Join(pendingSources, ",") + " -out now.plan, then requeen apply now.plan"
+	}
+	return strings.Join(texts, " "), remedy
 }
 
 // withheldBy are the services that a quiesce step keeps from starting, without those that

@@ -3,6 +3,7 @@ package restore_test
 import (
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -91,6 +92,31 @@ func TestServicesWaitForWhatIsNotThere(t *testing.T) {
 		if db := w.Apps["db"]; db.Scale != 0 || db.Waits == "" || len(w.State().Swarm.Restores) != 1 {
 			t.Errorf("%s: %+v, pending %v", name, db, w.State().Swarm.Restores)
 		}
+	}
+}
+
+func TestAnInterruptedRestoreSaysOnceHowToContinue(t *testing.T) {
+	w := runtest.WithPlaces()
+	q := runtest.Request(runtest.RestorePlan(w, true), t.TempDir())
+	interrupt := make(chan struct{})
+	q.Interrupt = interrupt
+	stop := sync.OnceFunc(func() { close(interrupt) })
+	w.Hook = func(c applytest.Call) error {
+		if c.Port == "RestoreData" {
+			stop()
+		}
+		return nil
+	}
+	_, err, _ := runtest.Start(w.Process(), q)
+	interrupted, ok := errors.AsType[*apply.InterruptedError](err)
+	if !ok {
+		t.Fatalf("the run was not interrupted: %v", err)
+	}
+	if !strings.Contains(interrupted.Done, "can't run as before, because") || strings.Contains(interrupted.Done, "requeen") {
+		t.Errorf("the description is %q", interrupted.Done)
+	}
+	if !strings.HasPrefix(interrupted.Next, "to continue: requeen apply. To start them with the current data") {
+		t.Errorf("the remedy is %q", interrupted.Next)
 	}
 }
 
