@@ -296,7 +296,8 @@ func (r *Set) lockError(name string, err error) error {
 			Detail:  err.Error() + ". Two runs at once could stop two managers, so nothing was started.",
 			Remedy:  remedy}}
 	}
-	remedy, code := runerr.FixAndApply, diag.RepositoryUnusable
+	detail, remedy := describeLockFailure(err)
+	code := diag.RepositoryUnusable
 	if name == "" {
 		remedy, code = diag.Remedy(diag.NoClusterLock), diag.NoClusterLock
 	}
@@ -310,7 +311,21 @@ func (r *Set) lockError(name string, err error) error {
 	}
 	return &runerr.RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Code: code,
 		Summary: words.Capital(runerr.LockName(name)) + " could not be taken",
-		Detail:  err.Error() + ". Nothing was started without it.", Remedy: remedy}}
+		Detail:  detail + " Nothing was started.", Remedy: remedy}}
+}
+
+// describeLockFailure returns why a lock could not be taken, and what to do. The remedy repeats the user's command,
+// because a run without its lock has recorded nothing that a plain apply would continue.
+func describeLockFailure(err error) (detail, remedy string) {
+	d, hasDiagnostic := runerr.DiagnosticOf(err)
+	switch {
+	case hasDiagnostic && errors.Is(err, ports.ErrRepositoryReadOnly):
+		return "The repository is read-only: " + d.Detail,
+			"Give requeen write access to the repository, and run the same command again."
+	case hasDiagnostic && d.Remedy != "":
+		return runerr.WhatHappened(err), words.Sentence(words.Capital(d.Remedy))
+	}
+	return words.Sentence(err.Error()), "Once this is fixed, run the same command again."
 }
 
 // Set is the locks that a run holds, and what it knows of those that it lacks.

@@ -128,7 +128,8 @@ func (l *Locker) acquire(ctx context.Context, o Options) (*Held, error) {
 			l.noteUnconditional(ctx)
 		}
 		if err != nil {
-			return nil, repoerr.Failed(l.url, "its lock can't be taken", "Without it two runs could change the cluster at once",
+			return nil, repoerr.Failed(l.url, "its lock can't be taken",
+				"Without the lock, two runs could change the cluster at once",
 				"check write access to the repository, then run the command again", err)
 		}
 		if current != nil && !l.clock.Now().Before(deadline) && (!o.FindDead || seen.alive) {
