@@ -86,7 +86,7 @@ func BuildDependencyGraph(p *plan.Plan, st *state.State, aliases map[string][]st
 		}
 		source, r := RestoredSourceID(s), s.DataRestore
 		users := lists.Map(lists.Filter(workloads, func(w workload) bool {
-			return w.mayNeedSource(s, aliases)
+			return w.mayNeedSource(s, st, aliases)
 		}), func(w workload) string { return w.id })
 		if s.Origin != nil && s.Origin.Application != "" {
 			users = append(users, ApplicationPrefix+s.Origin.Application)
@@ -138,7 +138,7 @@ func (d DependentIDsByID) WithTransitiveDependents(failed ...string) []string {
 
 // mayNeedSource reports whether the workload needs the source that a step restores. A workload of an unknown application
 // is assumed to need it.
-func (w workload) mayNeedSource(s plan.Step, aliases map[string][]string) bool {
+func (w workload) mayNeedSource(s plan.Step, st *state.State, aliases map[string][]string) bool {
 	r := s.DataRestore
 	isElsewhere := w.node != "" && w.node != s.Node && !slices.Contains(s.With, w.node)
 	switch {
@@ -148,8 +148,7 @@ func (w workload) mayNeedSource(s plan.Step, aliases map[string][]string) bool {
 		return false
 	case w.application == "":
 		return true
-	case s.Kind == plan.LoadImage &&
-		state.TagForRestoredImage(w.spec.Image) == state.TagForRestoredImage(state.UnescapeSourceNameWithoutNode(r.Name)):
+	case s.Kind == plan.LoadImage && state.TagForRestoredImage(w.spec.Image) == restoredImageTag(st, r.Backup, r.Name):
 		return true
 	}
 	return restoring.Standing{Aliases: aliases}.Needs(&w.spec, r)

@@ -4,8 +4,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestWhatAFailureTakesOutOfARun(t *testing.T) {
@@ -38,5 +41,34 @@ func TestWhatAFailureTakesOutOfARun(t *testing.T) {
 		if got := strings.Join(d.WithTransitiveDependents(c.failed), " "); got != c.want {
 			t.Errorf("%s in epoch %q:\n got %s\nwant %s", c.failed, c.epoch, got, c.want)
 		}
+	}
+}
+
+// An image source's name omits the digest, so only the manifest shows which services run the image.
+func TestAServiceDependsOnItsImageWithADigest(t *testing.T) {
+	reference := "shop:1@sha256:" + strings.Repeat("a", 64)
+	image := state.BackupData{Kind: state.DataImage, Name: "shop:1", Image: &state.BackupImage{Reference: reference}}
+	st := &state.State{
+		Swarm: &state.Swarm{Applications: []state.Application{
+			{Name: "shop", Image: reference},
+			{Name: "other", Image: "shop:1@sha256:" + strings.Repeat("b", 64)},
+		}},
+		Repositories: []state.Repository{{Backups: []state.Backup{{ID: "b1", Data: []state.BackupData{image}}}}},
+	}
+	p := &plan.Plan{
+		Images: []document.ServiceImage{{Service: "shop", Reference: reference}},
+		Steps: []plan.Step{
+			{ID: 1, Kind: plan.Quiesce, DataRestore: &plan.DataRestore{ID: "r1", Services: []string{"other", "shop"}}},
+			{ID: 2, Kind: plan.LoadImage, DataRestore: &plan.DataRestore{ID: "r1", Backup: "b1", Kind: "image", Name: "shop:1"}},
+		},
+	}
+	affected := BuildDependencyGraph(p, st, nil).WithTransitiveDependents("image.shop:1")
+	if got, want := strings.Join(affected, " "), "application.shop image.shop:1 service.shop"; got != want {
+		t.Errorf("a failed load affects %s, want %s", got, want)
+	}
+	run := &runstate.Run{Plan: p, LatestObservation: st}
+	r := &Runner{SharedRunState: &step.SharedRunState{Run: run}}
+	if got, want := strings.Join(r.idsDependingOnStagedStep(p.Steps[1]), " "), "image.shop:1 service.shop"; got != want {
+		t.Errorf("failed staging affects %s, want %s", got, want)
 	}
 }

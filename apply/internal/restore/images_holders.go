@@ -19,11 +19,19 @@ type pruneProtectionReferenceFunc func(ports.ImageLoad, ports.ImageLoaded) strin
 // finalTag returns the tag that a load gives its image. It does so even if the image was already present, because an
 // interrupted run may have loaded it.
 func (t *task) finalTag(l ports.ImageLoad, _ ports.ImageLoaded) string {
-	reference := state.UnescapeSourceNameWithoutNode(l.Name)
-	if image := t.runner.manifestEntryForSource(l.Backup, state.DataImage+"."+l.Name).Image; image != nil {
-		reference = image.Reference // with its digest, which the source's name omits
+	return cmp.Or(l.Tag, restoredImageTag(t.LatestObservation, l.Backup, l.Name))
+}
+
+// restoredImageTag returns the tag that a backup's image source gets when it is loaded. The tag depends on the image's
+// digest, which the manifest has and the source's name omits.
+func restoredImageTag(st *state.State, backup, sourceName string) string {
+	for _, repository := range st.Repositories {
+		b := lists.Find(repository.Backups, func(b state.Backup) bool { return b.ID == backup })
+		if d := b.Source(state.DataImage + "." + sourceName); d != nil && d.Image != nil {
+			return state.TagForRestoredImage(d.Image.Reference)
+		}
 	}
-	return cmp.Or(l.Tag, state.TagForRestoredImage(reference))
+	return state.TagForRestoredImage(state.UnescapeSourceNameWithoutNode(sourceName))
 }
 
 // stagedImageID returns the ID of a staged image, which has no tag yet.

@@ -182,10 +182,12 @@ func (r *Runner) StageImagesAndNetworks(ctx context.Context) error {
 // whose current specs may name another image.
 func (r *Runner) idsDependingOnStagedStep(s plan.Step) []string {
 	parts := SourceAndWorkloadIDs(s)
+	if s.Kind != plan.LoadImage {
+		return parts
+	}
+	tag := restoredImageTag(r.LatestObservation, s.DataRestore.Backup, s.DataRestore.Name)
 	for _, image := range r.Plan.Images {
-		if s.Kind == plan.LoadImage &&
-			state.TagForRestoredImage(image.Reference) == state.TagForRestoredImage(
-				state.UnescapeSourceNameWithoutNode(s.DataRestore.Name)) {
+		if state.TagForRestoredImage(image.Reference) == tag {
 			parts = append(parts, ServicePrefix+image.Service)
 		}
 	}
