@@ -56,8 +56,10 @@ func (w *DataWork) Words(k Kind) string {
 				names = append(names, s.ID())
 			}
 		}
-		if found > 0 {
-			names = append(names, words.Count(found, "found source", "found sources"))
+		if found > 0 && len(names) > 0 {
+			names = append(names, words.Count(found, "other source", "other sources"))
+		} else if found > 0 {
+			names = append(names, words.Count(found, "source", "sources"))
 		}
 	}
 	if len(names) == 0 {

@@ -172,9 +172,8 @@ func (r *ServiceScaler) ReleaseHolders(ctx context.Context, wait bool) {
 	if len(lacking) > 0 {
 		r.Emit(ports.Event{
 			Type: ports.Note,
-			Text: fmt.Sprintf("Tasks of %s are missing, "+
-				"so requeen-holder-* containers protect the volumes and images from pruning. "+
-				"A later run removes them once the tasks are back", words.List(lacking)),
+			Text: fmt.Sprintf("Containers named requeen-holder-* keep docker prune from deleting the volumes and images "+
+				"of %s. A later run removes these containers once all tasks are running again", words.List(lacking)),
 		})
 	}
 }

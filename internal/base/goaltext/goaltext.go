@@ -26,7 +26,8 @@ func DescribesUnplannedWork(goal string) bool {
 	subject, rest, _ := strings.Cut(goal, " ")
 	verb, _, _ := strings.Cut(rest, " ")
 	isState := subject == "the" || subject == "run" || slices.Contains([]string{"is", "has", "takes"}, verb)
-	return goal != "" && !isState
+	isPrecondition := subject == "read" // The reason already says what can't be read.
+	return goal != "" && !isState && !isPrecondition
 }
 
 // NotPlannedMessage returns the sentence that names work which a plan leaves out.

@@ -158,7 +158,7 @@ func describeNetworkDifferences(changes []specdiff.Field) string {
 	var list []string
 	for _, c := range changes {
 		if c.Hidden {
-			list = append(list, c.Path+": another value")
+			list = append(list, c.Path+" differs (the values are not shown)")
 			continue
 		}
 		list = append(list,

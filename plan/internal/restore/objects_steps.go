@@ -25,7 +25,7 @@ const createTimeout = 10 * time.Minute
 func changed(f specdiff.Field) string {
 	switch {
 	case f.Hidden:
-		return f.Path + ": another value"
+		return f.Path + " changes (the values are not shown)"
 	case f.Was == "":
 		return f.Path + ": " + f.Is + " is added"
 	case f.Is == "":
