@@ -21,10 +21,13 @@ type NodeInMaintenance struct {
 	NodeID       string `json:"node_id"`      // the node's ID in the swarm
 	Availability string `json:"availability"` // active, pause or drain
 	// ReplacedVersion is the Docker version that an installation replaces. It is absent if nothing is installed.
-	ReplacedVersion string   `json:"replaced_version,omitempty"`
-	Mounts          []string `json:"mounts,omitempty"`     // the mount points below which applications have files
-	Services        []string `json:"services,omitempty"`   // the names of the services that must run again
-	Containers      []string `json:"containers,omitempty"` // the names of the standalone containers that must run again
+	ReplacedVersion string `json:"replaced_version,omitempty"`
+	// IsInstalling reports that an installation is not known to have succeeded. Docker's version does not show that,
+	// because a failed command may leave either version running.
+	IsInstalling bool     `json:"is_installing,omitempty"`
+	Mounts       []string `json:"mounts,omitempty"`     // the mount points below which applications have files
+	Services     []string `json:"services,omitempty"`   // the names of the services that must run again
+	Containers   []string `json:"containers,omitempty"` // the names of the standalone containers that must run again
 }
 
 // NodeInMaintenance returns the node whose maintenance has begun and is not finished, or nil. A node that has since

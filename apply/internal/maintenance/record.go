@@ -125,11 +125,23 @@ func enter(ctx context.Context, t *task) error {
 	current := *next.Current
 	if install := t.sibling(document.Install); install.ID != 0 {
 		current.ReplacedVersion = cmp.Or(current.ReplacedVersion, install.Maintenance.OldEngineVersion)
+		current.IsInstalling = true
 	}
 	if wait := t.sibling(plan.AwaitServices).Await; wait != nil {
 		current.Services = wait.Services
 		current.Containers = lists.Map(wait.Containers, func(c document.ContainerAt) string { return c.Name })
 	}
+	next.Current = &current
+	return t.writeRecord(ctx, next)
+}
+
+// recordInstalled records that the node's installation, if it had one, needs no repetition.
+func (t *task) recordInstalled(ctx context.Context) error {
+	next, current := *t.runner.record, *t.runner.record.Current
+	if !current.IsInstalling {
+		return nil
+	}
+	current.IsInstalling = false
 	next.Current = &current
 	return t.writeRecord(ctx, next)
 }

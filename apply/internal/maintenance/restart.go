@@ -109,15 +109,15 @@ func reboot(ctx context.Context, t *task) (string, error) {
 }
 
 // probeInstall waits for an installation that an earlier run has started, and reports whether it has succeeded.
+// A failed installation of any version may have left the packages half installed.
 func probeInstall(ctx context.Context, t *task) (isDone bool, seen string, err error) {
 	status, err := t.awaitNoInstallation(ctx)
 	if err != nil {
 		return false, "", err
 	}
-	isOfVersion := status.Version == t.work.EngineVersion
 	info, err := t.engineInfo(ctx)
 	hasVersion := err == nil && state.CompareEngines(info.Version, t.work.EngineVersion) == 0
-	isDone = hasVersion && !(isOfVersion && status.Install == state.InstallFailed)
+	isDone = hasVersion && status.Install != state.InstallFailed
 	return isDone, t.Step.Node + " already has Docker " + t.work.EngineVersion, nil
 }
 

@@ -166,7 +166,8 @@ func (t *task) needsRestart() bool {
 	h, reboot, install := t.LastObservedHost(t.Step.Node), t.sibling(document.Reboot), t.sibling(document.Install)
 	needsReboot := reboot.ID != 0 && !h.HasRebootedSince(reboot.Maintenance.BootID)
 	needsInstall := install.ID != 0 && state.CompareEngines(h.Engine.Version, install.Maintenance.EngineVersion) != 0
-	return needsReboot || needsInstall
+	mayHaveFailed := install.ID != 0 && t.isCurrentNode() && t.runner.record.Current.IsInstalling
+	return needsReboot || needsInstall || mayHaveFailed
 }
 
 // guardDrain refuses to drain a node on which a service with mounts runs that the plan has not accounted for, or whose

@@ -30,6 +30,7 @@ const (
 	StaysOff       Mishap = "stays-off"
 	LosesShare     Mishap = "loses-share"
 	FailsToInstall Mishap = "fails-to-install"
+	HalfInstalls   Mishap = "half-installs"
 )
 
 // RestartCounts counts requeen's reboots and successful installations on a host, and how many have cost the quorum.
@@ -41,6 +42,7 @@ type HostRestarts struct {
 	EngineVersion    string
 	Mishap           Mishap // the one that has not happened yet, or ""
 	IsRebootRequired bool
+	IsHalfInstalled  bool
 	// HasRecord reports that the host is a manager whose state record shows a maintenance.
 	HasRecord bool
 }
@@ -53,7 +55,7 @@ var maintenanceEvents = []event{
 	{usage: "require-reboot HOST", weight: 1, isInstant: true, requires: canRestart, run: func(r *Run, a arguments) {
 		r.restarter().RequireReboot(a.host.name)
 	}},
-	{usage: "mishap HOST stays-off|loses-share|fails-to-install", weight: 2, isHarmful: true, isInstant: true,
+	{usage: "mishap HOST stays-off|loses-share|fails-to-install|half-installs", weight: 2, isHarmful: true, isInstant: true,
 		requires: func(r *Run, a arguments) bool { return canRestart(r, a) && isInSwarm(r, a) },
 		run: func(r *Run, a arguments) {
 			a.host.mishap = Mishap(a.words[0])
@@ -128,6 +130,9 @@ func (r *Run) upgrade(a arguments) {
 	for _, h := range r.hosts {
 		if version := r.restarter().Restarts(h.name).EngineVersion; version != a.words[0] {
 			r.report(WrongRestart, nil, "version", fmt.Sprintf("apply exits 0, but %s has Docker %s", h.name, version))
+		}
+		if r.restarter().Restarts(h.name).IsHalfInstalled {
+			r.report(WrongRestart, nil, "packages", "apply exits 0, but "+h.name+" has half-installed packages")
 		}
 	}
 }

@@ -72,8 +72,7 @@ func (p *Planner) findWork(member *cluster.Node) *node {
 }
 
 func (p *Planner) needsInstall(n *node) bool {
-	// A command may fail after Docker has got the new version. The step then finds that failure on the host.
-	mayHaveFailed := n.begun != nil && n.begun.ReplacedVersion != "" && n.isDrained()
+	mayHaveFailed := n.begun != nil && n.begun.IsInstalling // The step finds out on the host.
 	differs := slices.Contains(p.Cluster.Drift.NodesWithOtherEngine(), n.Node)
 	return p.declared.Install != "" && (differs || mayHaveFailed)
 }

@@ -20,8 +20,9 @@ const (
 // restarts holds a host's state for reboots and installations.
 type restarts struct {
 	simulator.RestartCounts
-	engineVersion string
-	install       state.RestartStatus
+	engineVersion   string
+	isHalfInstalled bool
+	install         state.RestartStatus
 	// mishap is what goes wrong at the next reboot or installation, or "".
 	mishap simulator.Mishap
 }
@@ -67,6 +68,11 @@ func (l *login) BeginInstall(ctx context.Context, r host.Restart, i host.Install
 		m.after(installTime, func() {
 			if m.restarts.suffers(simulator.FailsToInstall) { // The old package is stopped, and the new one is missing.
 				status.Install, status.Output = state.InstallFailed, "Its exit status is 100."
+				return
+			}
+			if m.restarts.isHalfInstalled = m.restarts.suffers(simulator.HalfInstalls); m.restarts.isHalfInstalled {
+				status.Install, status.Output = state.InstallFailed, "Its exit status is 100."
+				m.isEngineUp = m.isUp && !m.isHeld() // in the old version
 				return
 			}
 			m.restarts.Installs++
@@ -132,7 +138,8 @@ func (c *Cluster) Restarts(name string) simulator.HostRestarts {
 	defer c.lock()()
 	m := c.host(name)
 	h := simulator.HostRestarts{RestartCounts: m.restarts.RestartCounts, EngineVersion: m.restarts.engineVersion,
-		Mishap: m.restarts.mishap, IsRebootRequired: m.records.IsRebootRequired}
+		Mishap: m.restarts.mishap, IsRebootRequired: m.records.IsRebootRequired,
+		IsHalfInstalled: m.restarts.isHalfInstalled}
 	if s := m.node.swarm; s != nil && s.leader() != nil {
 		h.HasRecord = strings.Contains(s.record().Spec.Annotations.Labels["io.requeen.state"], `"maintenance"`)
 	}
