@@ -1,6 +1,7 @@
 package plan_test
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -21,6 +22,7 @@ func maintenanceInput(t *testing.T, name string) plan.Input {
 	for i := range in.State.Hosts {
 		h := &in.State.Hosts[i]
 		h.BootID, h.Engine.Version = "boot-of-"+h.Name, "26.1.5+dfsg1"
+		h.Storage = cmp.Or(h.Storage, &state.Storage{})
 	}
 	for i := range in.State.Swarm.Nodes {
 		in.State.Swarm.Nodes[i].EngineVersion = "26.1.5+dfsg1"
@@ -64,6 +66,9 @@ func TestMaintenanceSelectsNodes(t *testing.T) {
 		"a manager is lost": {code: diag.MaintenanceRefused, edits: edits{rebootAll, func(in *plan.Input) {
 			in.Targets = []string{"m2"}
 			plantest.Lose(in.State, "m3")
+		}}},
+		"unknown storage": {code: diag.MaintenanceRefused, edits: edits{rebootAll, func(in *plan.Input) {
+			in.State.Host("w1").Storage = nil
 		}}},
 		"upgrade":         {edits: edits{declare("28.5.2", "true")}, installs: "m2 m3 m1 w1"},
 		"same version":    {edits: edits{declare("26.1.5", "true")}},

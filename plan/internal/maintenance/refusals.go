@@ -179,6 +179,9 @@ func (p *Planner) findNodeObstacle(n *node) (reason, remedy string) {
 		return n.name + " is not known to be in the swarm.", "Let it join first." + leaveOut
 	case !n.restarts():
 		return "", ""
+	case n.Host.Storage == nil && n.begun == nil: // The record has the mounts of a node that was begun.
+		return "Docker on " + n.name + " did not list its volumes and containers, so its mounts are not known.",
+			"Check that Docker answers there." + leaveOut
 	case !n.Fenceable():
 		return "No systemd unit is known that runs Docker on " + n.name + ".", "Set engine { service } for that node."
 	case n.Host.HasLiveRestore():

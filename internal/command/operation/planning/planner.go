@@ -233,6 +233,10 @@ func (b *builder) planOnceQuorumIsKnown(ctx context.Context, options observe.Opt
 	options.TryLocks = !b.noLock
 	for isFirst := true; ; isFirst = false {
 		st, err := b.tracker.ObserveWith(ctx, options)
+		if err == nil && !options.Storage && !st.UnfinishedMaintenance().IsZero() {
+			options.Storage = true // Continuing a maintenance needs the mounts and containers of the remaining nodes.
+			st, err = b.tracker.ObserveWith(ctx, options)
+		}
 		if err != nil {
 			return nil, nil, err
 		}
