@@ -143,6 +143,9 @@ func awaitMounts(ctx context.Context, t *task) (string, error) {
 		if t.IsUnreachable(t.Step.Node) { // The last observation is from while the host was down.
 			return false, t.CheckHostReachable(ctx)
 		}
+		if err := t.checkContainerMounts(ctx); err != nil {
+			return false, step.NonRetryable(err)
+		}
 		err = t.changeHost(ctx, "to start its containers", t.runner.Maintainer.FinishRestart)
 		return err == nil, err
 	})
@@ -160,6 +163,9 @@ func awaitServices(ctx context.Context, t *task) (string, error) {
 		texts := lists.Map(complaints, func(c journal.Record) string { return c.Text })
 		return "", t.failure("Not all applications run after the restart of "+t.Step.Node, strings.Join(texts, "\n"),
 			"Fix them, or remove them.", nil)
+	}
+	if err := t.checkContainerMounts(ctx); err != nil { // A container may have been starting at the earlier check.
+		return "", err
 	}
 	return tally, t.runner.Services.ForStep(t.Task).RemoveTemporaryNodeConstraints(ctx, t.Step.Await.Services, t.EmitNote)
 }
