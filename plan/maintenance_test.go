@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -44,7 +45,7 @@ func TestMaintenanceSelectsNodes(t *testing.T) {
 		}
 	}
 	recordBoots := func(in *plan.Input) {
-		in.State.Maintenance = &state.Maintenance{Boots: map[string]string{"m2": "earlier", "m3": "boot-of-m3"}}
+		in.State.Maintenance = &state.Maintenance{BeganAt: in.Now, Boots: map[string]string{"m2": "earlier", "m3": "boot-of-m3"}}
 	}
 	type edits = []func(*plan.Input)
 	tests := map[string]struct {
@@ -117,6 +118,42 @@ func TestJoinWarnsOfSplitOverlays(t *testing.T) {
 		p := plantest.PlanOf(t, in)
 		if nodesOfSteps(p, plan.Join) != "w1" || slices.Contains(plantest.CodesOf(p), diag.OverlayVersions) != warns {
 			t.Errorf("%s: steps: %s; codes: %v", version, plantest.StepsOf(p), plantest.CodesOf(p))
+		}
+	}
+}
+
+// unfinishedRebootInput returns a case in which a maintenance of the given age has yet to reboot m3.
+func unfinishedRebootInput(t *testing.T, age time.Duration) plan.Input {
+	t.Helper()
+	in := maintenanceInput(t, "fresh")
+	in.State.Maintenance = &state.Maintenance{BeganAt: in.Now.Add(-age), Boots: map[string]string{"m3": "boot-of-m3"}}
+	return in
+}
+
+func TestContinuedMaintenanceBacksUp(t *testing.T) {
+	const week = 7 * 24 * time.Hour
+	tests := map[string]struct {
+		age                time.Duration
+		reboot             document.RebootMode
+		isDrained, backsUp bool
+	}{
+		"recent":         {age: time.Hour},
+		"old":            {age: week, backsUp: true},
+		"other work":     {age: time.Hour, reboot: document.RebootAll, backsUp: true},
+		"cancelled":      {age: week, reboot: document.RebootCancel},
+		"a node is down": {age: week, isDrained: true},
+	}
+	for name, test := range tests {
+		in := unfinishedRebootInput(t, test.age)
+		in.Maintenance.Reboot = test.reboot
+		if test.isDrained {
+			id := in.State.Host("w1").NodeID()
+			entry := lists.FindPointer(in.State.Swarm.Nodes, func(n *state.SwarmNode) bool { return n.ID == id })
+			in.State.Maintenance.Current = &state.NodeInMaintenance{Name: "w1", NodeID: id, Availability: entry.Availability}
+			entry.Availability = state.AvailabilityDrain
+		}
+		if p := plantest.PlanOf(t, in); !p.Maintains() || test.backsUp != (nodesOfSteps(p, plan.Verify) != "") {
+			t.Errorf("%s: steps: %s; unmet: %+v", name, plantest.StepsOf(p), p.Unmet)
 		}
 	}
 }

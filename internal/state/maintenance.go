@@ -3,11 +3,14 @@ package state
 import (
 	"maps"
 	"slices"
+	"time"
 )
 
 // Maintenance records how far a rolling reboot or Docker upgrade has come, so that any machine can continue it. It is
 // part of the state record.
 type Maintenance struct {
+	// BeganAt is when the maintenance was first planned, or last planned with a backup.
+	BeganAt time.Time `json:"began_at,omitzero"`
 	// Boots maps the name of each node that is to be rebooted to its boot ID from before. A node with another boot ID
 	// is done.
 	Boots map[string]string `json:"boots,omitempty"`
@@ -62,7 +65,9 @@ func (s *State) UnfinishedMaintenance() Maintenance {
 	if current == nil && len(s.PendingReboots()) == 0 {
 		return Maintenance{}
 	}
-	return Maintenance{Boots: maps.Clone(s.Maintenance.Boots), Current: current}
+	unfinished := *s.Maintenance
+	unfinished.Boots, unfinished.Current = maps.Clone(unfinished.Boots), current
+	return unfinished
 }
 
 // IsZero reports whether m records no maintenance.

@@ -105,7 +105,12 @@ func (t *task) availabilityChanges() []plan.Change {
 
 // enter records the plan's reboots, and what the node must have again afterwards.
 func enter(ctx context.Context, t *task) error {
-	next := state.Maintenance{Boots: map[string]string{}, Current: t.runner.record.Current}
+	next := *t.runner.record
+	backsUp := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Verify })
+	if backsUp || next.IsZero() {
+		next.BeganAt = t.Plan.PlannedAt
+	}
+	next.Boots = map[string]string{}
 	maps.Copy(next.Boots, t.Plan.Boots())
 	maps.Copy(next.Boots, t.runner.record.Boots)
 	h := t.LastObservedHost(t.Step.Node)
@@ -190,10 +195,11 @@ func leave(ctx context.Context, t *task) error {
 	if err != nil {
 		return err
 	}
-	if t.work.IsLast {
-		return t.writeRecord(ctx, state.Maintenance{})
+	next := *t.runner.record
+	if next.Current = nil; t.work.IsLast || next.IsZero() {
+		next = state.Maintenance{}
 	}
-	return t.writeRecord(ctx, state.Maintenance{Boots: t.runner.record.Boots})
+	return t.writeRecord(ctx, next)
 }
 
 // removeConstraints unties the services that no wait has untied, such as those that were crashing before. On a node

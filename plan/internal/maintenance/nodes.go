@@ -6,6 +6,7 @@ package maintenance
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
@@ -135,8 +136,29 @@ func (p *Planner) needsUnlock(n *node) bool {
 	return n.votes() && cluster.NeedsUnlockKey(p.Cluster.Observed, n.Node)
 }
 
-// NeedsBackup reports whether the maintenance starts with a backup. One that continues has made its backup already.
-func (p *Planner) NeedsBackup() bool { return p.Cluster.Observed.UnfinishedMaintenance().IsZero() }
+// firstBackupValidity is how long the first backup of a maintenance also serves the runs that continue it.
+const firstBackupValidity = 24 * time.Hour
+
+// NeedsBackup reports whether the plan starts with a backup. It does before any restart, unless it only continues recent
+// work, or has to bring a node back first.
+func (p *Planner) NeedsBackup() bool {
+	record := p.Cluster.Observed.UnfinishedMaintenance()
+	isRecent := p.In.Now.Sub(record.BeganAt) < firstBackupValidity
+	wasInstalling := record.Current != nil && record.Current.ReplacedVersion != ""
+	needsBackup := func(n *node) bool {
+		_, isRebootRecorded := record.Boots[n.name]
+		isNewWork := n.reboots && !isRebootRecorded || n.installs && !wasInstalling
+		return isNewWork || n.restarts() && !isRecent
+	}
+	return !p.HasNodeDown() && slices.ContainsFunc(p.nodes, needsBackup)
+}
+
+// HasNodeDown reports whether an earlier run has left its node drained, or without a working Docker.
+func (p *Planner) HasNodeDown() bool {
+	return slices.ContainsFunc(p.nodes, func(n *node) bool {
+		return n.begun != nil && (n.Entry == nil || n.Entry.Ails() || n.isDrained())
+	})
+}
 
 // cancelsReboots reports whether the plan removes reboots from the record of an unfinished maintenance.
 func (p *Planner) cancelsReboots() bool {

@@ -93,7 +93,7 @@ func (p *Planner) hasOtherChanges() bool {
 func (p *Planner) goal() cluster.Goal {
 	names := words.Some(lists.Map(p.nodes, func(n *node) string { return n.name }))
 	switch {
-	case !p.NeedsBackup():
+	case !p.Cluster.Observed.UnfinishedMaintenance().IsZero():
 		return cluster.Goal{Value: "finish the maintenance"}
 	case slices.ContainsFunc(p.nodes, func(n *node) bool { return n.installs }):
 		return cluster.Goal{Value: "install Docker " + p.declared.EngineVersion + " on " + names}
