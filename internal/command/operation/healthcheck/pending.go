@@ -94,6 +94,7 @@ func (k *check) recordHomesAndPendingChecks(ctx context.Context, j judgement) er
 			return !c.History.HasBackupSinceRestore(part, k.ws.Now())
 		})
 		record.Pending = left
+		recording.RemoveEndedMaintenance(record, j.observed)
 		if k.options.UpdateLastApplyEntry != nil {
 			k.options.UpdateLastApplyEntry(&record.Applied)
 		}

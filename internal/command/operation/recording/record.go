@@ -80,6 +80,17 @@ func ReplaceDataHomesIfUnchanged(record *statemgr.Record, c *cluster.Cluster) bo
 	return true
 }
 
+// RemoveEndedMaintenance removes a maintenance that has nothing left to do, as after reboots by hand. Otherwise it would
+// look unfinished whenever one of its hosts can't be reached. One that has changed since the observation stays.
+func RemoveEndedMaintenance(record *statemgr.Record, observed *state.State) {
+	if observed.Maintenance == nil || !observed.UnfinishedMaintenance().IsZero() {
+		return
+	}
+	if (statemgr.Record{Maintenance: record.Maintenance}).Equal(statemgr.Record{Maintenance: *observed.Maintenance}) {
+		record.Maintenance = state.Maintenance{}
+	}
+}
+
 // RecordDataHomes records the data homes of a cluster that was observed with its inventory. It does nothing if the swarm
 // can't be used.
 func (r Recorder) RecordDataHomes(ctx context.Context, c *cluster.Cluster) error {
