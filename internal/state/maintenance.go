@@ -11,6 +11,8 @@ import (
 type Maintenance struct {
 	// BeganAt is when the maintenance was first planned, or last planned with a backup.
 	BeganAt time.Time `json:"began_at,omitzero"`
+	// Run is the digest of the plan that has last worked on the maintenance, as in Lock.Run.
+	Run string `json:"run,omitempty"`
 	// Boots maps the name of each node that is to be rebooted to its boot ID from before. A node with another boot ID
 	// is done.
 	Boots map[string]string `json:"boots,omitempty"`
@@ -68,6 +70,12 @@ func (s *State) UnfinishedMaintenance() Maintenance {
 	unfinished := *s.Maintenance
 	unfinished.Boots, unfinished.Current = maps.Clone(unfinished.Boots), current
 	return unfinished
+}
+
+// IsMaintenanceRunning reports whether the run of an unfinished maintenance holds the cluster's lock.
+func (s *State) IsMaintenanceRunning() bool {
+	m := s.UnfinishedMaintenance()
+	return !m.IsZero() && s.Swarm != nil && s.Swarm.Lock.Alive(s.ObservedAt) && s.Swarm.Lock.Run == m.Run
 }
 
 // IsZero reports whether m records no maintenance.

@@ -110,7 +110,7 @@ func enter(ctx context.Context, t *task) error {
 	if backsUp || next.IsZero() {
 		next.BeganAt = t.Plan.PlannedAt
 	}
-	next.Boots = map[string]string{}
+	next.Run, next.Boots = t.Request.Digest, map[string]string{}
 	maps.Copy(next.Boots, t.Plan.Boots())
 	maps.Copy(next.Boots, t.runner.record.Boots)
 	h := t.LastObservedHost(t.Step.Node)

@@ -16,7 +16,7 @@ func (s *Runner) yieldToMaintenance(opts BackupRunOptions, p *plan.Plan, seen *s
 	if seen == nil || seen.UnfinishedMaintenance().IsZero() {
 		return false, nil
 	}
-	if seen.Swarm != nil && !seen.Swarm.Lock.Alive(seen.ObservedAt) {
+	if seen.Swarm != nil && !seen.IsMaintenanceRunning() {
 		return false, nil
 	}
 	if seen.Swarm == nil || opts.On == "" { // Without a leader, the lock can't be read.
