@@ -157,3 +157,22 @@ func TestContinuedMaintenanceBacksUp(t *testing.T) {
 		}
 	}
 }
+
+func TestRecoveryOnlyWarnsOfUnfinishedMaintenance(t *testing.T) {
+	for name, edit := range map[string]func(*plan.Input){
+		"just finished": func(in *plan.Input) { in.HasRecovered = true },
+		"lost quorum": func(in *plan.Input) {
+			plantest.Lose(in.State, "m2")
+			plantest.Lose(in.State, "m3")
+			in.State.Swarm = nil
+		},
+	} {
+		in := unfinishedRebootInput(t, time.Hour)
+		edit(&in)
+		p := plantest.PlanOf(t, in)
+		warns := slices.Contains(plantest.CodesOf(p), diag.MaintenanceUnfinished)
+		if p.Maintains() || !warns || plantest.UnmetWith(p, diag.MaintenanceRefused) != nil {
+			t.Errorf("%s: steps: %s; hazards: %+v; unmet: %+v", name, plantest.StepsOf(p), p.Hazards, p.Unmet)
+		}
+	}
+}

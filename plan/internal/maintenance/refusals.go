@@ -24,8 +24,9 @@ func (p *Planner) CanBegin() bool {
 		p.reportLeftOut()
 		return false
 	}
-	if p.isRepair() && p.isOnlyDrift() { // A recovery does not fail for a different version.
+	if p.isRepair() && p.In.Maintenance.Reboot == "" { // A recovery fails only for work that a flag has asked for.
 		p.warnOfOtherEngines()
+		p.warnOf(p.Cluster.Drift.UnfinishedMaintenance())
 		return false
 	}
 	if p.DeferGoalIfClusterLocked(p.goal()) {
@@ -60,34 +61,44 @@ func (p *Planner) reportLeftOut() {
 }
 
 func (p *Planner) warnOfOtherEngines() {
-	if p.IsLimitedByTargetFlag() {
-		return
+	if !p.IsLimitedByTargetFlag() {
+		p.warnOf(p.Cluster.Drift.EngineDifferences())
 	}
-	for _, u := range p.Cluster.Drift.EngineDifferences() {
+}
+
+func (p *Planner) warnOf(differences []cluster.Unmet) {
+	for _, u := range differences {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: u.Code, Text: u.Reason, Remedy: u.Remedy})
 	}
 }
 
-// isOnlyDrift reports whether the declared Docker version is the only reason for the maintenance.
-func (p *Planner) isOnlyDrift() bool {
-	return p.In.Maintenance.Reboot == "" && p.Cluster.Observed.UnfinishedMaintenance().IsZero()
-}
-
-// isRepair reports whether the ordinary plan recovers the swarm, restores data or brings hosts into the swarm.
+// isRepair reports whether the command recovers the swarm, restores data or brings hosts into the swarm. Starting the
+// node whose maintenance has begun is part of that maintenance.
 func (p *Planner) isRepair() bool {
-	repairs := func(s document.Step) bool { return s.RestoresData() || s.BringsBack() || s.Kind == document.Join }
-	isRecovery := p.Plan.Recovery != nil || p.In.HasRecovered || !p.Cluster.Quorum.IsSwarmUsable()
-	return isRecovery || slices.ContainsFunc(p.Plan.Steps, repairs)
+	repairs := func(s document.Step) bool {
+		return s.RestoresData() || s.BringsBack() && !p.startsBegunNode(s) || s.Kind == document.Join
+	}
+	if p.In.HasRecovered || slices.ContainsFunc(p.Plan.Steps, repairs) {
+		return true
+	}
+	if r := p.Plan.Recovery; r != nil {
+		begun := p.Cluster.Observed.NodeInMaintenance()
+		startsOtherNode := func(s document.Step) bool { return s.Kind.StartsEngine() && s.Node != begun.Name }
+		return r.Rung != document.RungStart || begun == nil || slices.ContainsFunc(p.Plan.Steps, startsOtherNode)
+	}
+	return !p.Cluster.Quorum.IsSwarmUsable()
 }
 
-// hasOtherChanges reports whether the ordinary plan has steps that must come first. Starting the node whose maintenance
-// has begun is part of that maintenance.
+// hasOtherChanges reports whether the ordinary plan has steps that must come first.
 func (p *Planner) hasOtherChanges() bool {
-	begun := p.Cluster.Observed.NodeInMaintenance()
 	return p.Plan.Recovery != nil || slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
-		startsBegunNode := s.BringsBack() && begun != nil && s.Node == begun.Name && len(s.SetAside) == 0
-		return s.RestoresData() || s.BringsObjects() || s.Shapes() && !startsBegunNode
+		return s.RestoresData() || s.BringsObjects() || s.Shapes() && !p.startsBegunNode(s)
 	})
+}
+
+func (p *Planner) startsBegunNode(s document.Step) bool {
+	begun := p.Cluster.Observed.NodeInMaintenance()
+	return s.BringsBack() && begun != nil && s.Node == begun.Name && len(s.SetAside) == 0
 }
 
 func (p *Planner) goal() cluster.Goal {
@@ -153,6 +164,8 @@ func (p *Planner) findPlanObstacle() (reason, remedy string) {
 		return "The plan's other changes come first.", "Apply this plan, and then run: " + p.repeatCommand()
 	case !p.Cluster.Quorum.IsSwarmUsable():
 		return "A maintenance needs a swarm that has a leader.", "Bring the swarm back, and then run: " + p.repeatCommand()
+	case p.In.HasRecovered:
+		return "This command has just finished a recovery.", "Check the applications, and then run: " + p.repeatCommand()
 	case p.In.NoLock:
 		return "Without the lock (-lock=false), two runs could restart two managers at once.", diag.Remedy(diag.LockNeeded)
 	case p.IsAnotherRunActive():

@@ -20,7 +20,8 @@ func (r Request) checkReboot(noLock bool) error {
 // mayMaintain reports whether the request is one that may reboot nodes or upgrade Docker.
 func (r Request) mayMaintain() bool {
 	isBackupWork := r.IsBackupAroundOtherPlan || r.OnlyPrune || len(r.OnlyBackUpApplications)+len(r.OnlyInstallSchedules) > 0
-	return !isBackupWork && r.Restore == "" && !r.CutOver && r.MoveStageRequest.Stage == ""
+	isRestore := r.Restore != "" || r.FollowsRestore
+	return !isBackupWork && !isRestore && !r.CutOver && r.MoveStageRequest.Stage == ""
 }
 
 // maintenanceRequest permits reboots and upgrades only in the plan that a person has asked for.

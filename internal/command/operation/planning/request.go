@@ -48,6 +48,8 @@ type Request struct {
 	BlocksJustBackedUp []string
 	// ReviewedBoots holds the boots that an earlier plan of the same request ends. No node is rebooted a second time.
 	ReviewedBoots map[string]string
+	// FollowsRestore reports that the command has asked for a restore, which an interrupted run has just finished.
+	FollowsRestore bool
 	// IsBackupAroundOtherPlan marks a backup that precedes or follows the steps of another plan.
 	IsBackupAroundOtherPlan bool
 	// AfterRestore is set for the backup that follows a restore.

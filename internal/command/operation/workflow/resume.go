@@ -44,6 +44,7 @@ type Resumed struct {
 func (r Resumed) RemainingRequest(request planning.Request) planning.Request {
 	if r.IsRequestedRestoreDone {
 		request = request.WithoutRestore()
+		request.FollowsRestore = true
 	}
 	request.BlocksJustBackedUp = slices.Concat(request.BlocksJustBackedUp, r.BlocksJustBackedUp)
 	if r.Boots != nil {
