@@ -25,11 +25,13 @@ func (p *planner) withMaintenance() (*planner, error) {
 	if nodes.NeedsBackup() {
 		phases = next.firstBackupPhases(nodes)
 	}
-	phases = append(phases, nodes.AddSteps)
+	if nodes.HasNodeDown() {
+		phases = append(phases, nodes.AddSteps, next.planSchedules)
+	} else { // A schedule with an older release would wait for the lock, while the reboot waits for that schedule.
+		phases = append(phases, next.planSchedules, nodes.AddSteps)
+	}
 	if !p.IsLimitedByTargetFlag() && nodes.NeedsBackup() {
-		phases = append(phases, next.planSchedules, next.backups.CopyAndPrune.PlanCopies, next.backups.CopyAndPrune.PlanPrune)
-	} else if !p.IsLimitedByTargetFlag() {
-		phases = append(phases, next.planSchedules)
+		phases = append(phases, next.backups.CopyAndPrune.PlanCopies, next.backups.CopyAndPrune.PlanPrune)
 	}
 	err := next.runPhases(append(phases, next.reportStateRecordProblem))
 	next.Plan.Unmet = append(next.Plan.Unmet, p.shape.UnresolvedConfigDifferences...)

@@ -176,3 +176,14 @@ func TestRecoveryOnlyWarnsOfUnfinishedMaintenance(t *testing.T) {
 		}
 	}
 }
+
+func TestMaintenanceInstallsSchedulesFirst(t *testing.T) {
+	in := maintenanceInput(t, "fresh")
+	in.Maintenance.Reboot = document.RebootAll
+	in.Config.Backups[0].Schedule = &schema.Schedule{At: "03:10", On: "m1"}
+	p := plantest.PlanOf(t, in)
+	schedule, node := slices.IndexFunc(p.Steps, plan.Step.Schedules), slices.IndexFunc(p.Steps, plan.Step.Maintains)
+	if schedule < 0 || schedule > node {
+		t.Errorf("steps: %s; unmet: %+v", plantest.StepsOf(p), p.Unmet)
+	}
+}
