@@ -57,7 +57,7 @@ func (c *Commands) abandonRuns(ctx context.Context) (progress execution.Progress
 	}
 	hasUncheckedHosts := observation.ReportHostsUncheckedForLeftovers(ws, st, nil)
 	waiting := plan.Waiting(ws.Config(), st)
-	found.print(ws.Out, len(waiting) > 0, hasUncheckedHosts)
+	found.print(ws.Out, len(waiting) > 0 || !st.UnfinishedMaintenance().IsZero(), hasUncheckedHosts)
 
 	if len(found.runs)+len(found.recoveries) > 0 {
 		if progress, err = c.askAndGiveUp(ctx, found); err != nil {
@@ -74,7 +74,22 @@ func (c *Commands) abandonRuns(ctx context.Context) (progress execution.Progress
 		return progress, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: row.Title,
 			Detail: strings.Join(obstacles, " "), Remedy: row.Remedy}
 	}
-	return progress, nil
+	return progress, errorIfMaintenanceUnfinished(cluster.Join(ws.Config(), st))
+}
+
+// errorIfMaintenanceUnfinished reports a maintenance, which only a plan can end because its node has to be brought back.
+func errorIfMaintenanceUnfinished(c *cluster.Cluster) error {
+	unfinished := c.Drift.UnfinishedMaintenance()
+	if len(unfinished) == 0 {
+		return nil
+	}
+	detail := unfinished[0].Reason
+	if c.Observed.NodeInMaintenance() != nil {
+		detail += " The node may still be drained, and the services with data on it are then down."
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.MaintenanceUnfinished,
+		Summary: "abandon can't end a reboot or an upgrade", Detail: detail,
+		Remedy: "To bring the current node back and skip the remaining reboots: requeen apply -reboot=cancel"}
 }
 
 func (c *Commands) observeInterruptibly(ctx context.Context, options observe.Options) (*state.State, error) {
@@ -141,11 +156,11 @@ func findAbandonable(runs []abandonedRun, onHosts []cluster.LeftRecovery) (aband
 	return found, nil
 }
 
-// print describes what will be given up, and the consequences. hasWaitingServices reports that services are down for a run
-// that has no journal on this machine.
-func (a abandonable) print(out io.Writer, hasWaitingServices, hasUncheckedHosts bool) {
+// print describes what will be given up, and the consequences. hasOtherWork reports that the swarm shows unfinished work
+// that may have no journal on this machine.
+func (a abandonable) print(out io.Writer, hasOtherWork, hasUncheckedHosts bool) {
 	switch {
-	case len(a.runs)+len(a.recoveries)+len(a.obstacles) > 0 || hasWaitingServices:
+	case len(a.runs)+len(a.recoveries)+len(a.obstacles) > 0 || hasOtherWork:
 	case hasUncheckedHosts:
 		fmt.Fprintln(out, "requeen found no interrupted run on the hosts that it could check. "+
 			"Try again once every host can be checked: requeen abandon")
