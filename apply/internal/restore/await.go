@@ -355,10 +355,10 @@ func punctuateUnlessCommand(text string) string {
 // missing.
 type IncompleteRestoreError struct {
 	error
-	// WorkloadsNotRunning lists the workloads that do not run. It is empty if only data is missing.
-	WorkloadsNotRunning []journal.Workload
-	// FailedReplicaServiceNames names the services that run but do not serve in their replicated stores.
-	FailedReplicaServiceNames []string
+	// Down lists the workloads that do not run. It is empty if only data is missing.
+	Down []journal.Workload
+	// Members names the services that run but do not serve in their replicated stores.
+	Members []string
 }
 
 // WorkloadsDownOrDataMissingError returns the error for a finished restore after which a workload does not run or data

@@ -25,7 +25,7 @@ func TestARestoreNamesTheServicesThatAreNotBack(t *testing.T) {
 		q.ServiceTimeout = time.Minute
 		_, err, _ := runtest.Start(p, q)
 		var failed *apply.RunError
-		if cause, is := errors.AsType[*apply.NotBackError](err); !is || len(cause.WorkloadsNotRunning) != 1 || cause.WorkloadsNotRunning[0].Name != "db" {
+		if cause, is := errors.AsType[*apply.NotBackError](err); !is || len(cause.Down) != 1 || cause.Down[0].Name != "db" {
 			t.Errorf("the cause does not name db: %v", err)
 		}
 		if !errors.As(err, &failed) || failed.Diag.Code != diag.ServicesDown || failed.Diag.Detail != "Service db does not run: "+reason+"." {

@@ -93,14 +93,14 @@ func (d *drillRun) problemFromRestoreError(ctx context.Context, err error) *dril
 		isSame := func(o journal.Workload) bool {
 			return o.Name == w.Name && (o.Node != "") == (w.Kind == state.ContainerIDPrefix)
 		}
-		return hasFinished && slices.ContainsFunc(notBack.WorkloadsNotRunning, isSame)
+		return hasFinished && slices.ContainsFunc(notBack.Down, isSame)
 	})
 	found := workloadFailure("its restore did not finish")
 	switch names := lists.Map(down, func(w drill.Workload) string { return w.Name }); {
 	case diagnostic.Code == diag.ServicesDown && len(down) > 0:
 		found = workloadFailure(words.Some(names)+words.Plural(len(names), " does", " do")+" not start", down...)
-	case hasFinished && len(notBack.FailedReplicaServiceNames) > 0:
-		found = d.storeMemberProblem(notBack.FailedReplicaServiceNames)
+	case hasFinished && len(notBack.Members) > 0:
+		found = d.storeMemberProblem(notBack.Members)
 	case diagnostic.Code == diag.NoRoom:
 		found = inconclusiveProblem("%s has too little free space", d.proof.Node)
 	case isBackupDamage(err):

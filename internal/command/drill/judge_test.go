@@ -92,7 +92,7 @@ func TestFailedRestoreIsJudgedWhateverItsWords(t *testing.T) {
 	d := drillRun{selection: &drill.RestoreSelection{WorkloadsToStart: []drill.Workload{
 		workload("service", "db"), workload("container", "db"), workload("service", "web"), workload("container", "cache")}}}
 	found := d.problemFromRestoreError(t.Context(), &apply.RunError{Diag: diag.Diagnostic{Code: diag.ServicesDown, Detail: "Service web does not run"},
-		Err: &apply.NotBackError{WorkloadsNotRunning: []journal.Workload{{Name: "db"}, {Name: "cache", Node: "m1"}}}})
+		Err: &apply.NotBackError{Down: []journal.Workload{{Name: "db"}, {Name: "cache", Node: "m1"}}}})
 	if ids := lists.Map(found.failedWorkloads, drill.Workload.ID); found.result != state.ProofFailed || !slices.Equal(ids, []string{"service.db", "container.cache"}) {
 		t.Errorf("%s because of %q", found.result, ids)
 	}

@@ -138,7 +138,7 @@ func mergeExplainedFindingsIntoError(runErr error, failing []health.Finding) []h
 	}
 	isExplained := func(f health.Finding) bool {
 		return f.Blame() != health.Data &&
-			slices.Contains(notBack.WorkloadsNotRunning, journal.Workload{Name: f.Name, Node: f.Node})
+			slices.Contains(notBack.Down, journal.Workload{Name: f.Name, Node: f.Node})
 	}
 	problems := lists.Map(lists.Filter(failing, isExplained), document.TroubleOf)
 	further := view.RemediesNotInMessage(failure.Diag.Detail+"\n"+failure.Diag.Remedy, problems)
