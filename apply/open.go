@@ -185,7 +185,7 @@ func (r *runner) recordAttemptStart(context.Context) error {
 				event.DoneSteps = append(event.DoneSteps, s.ID)
 			}
 		}
-		event.Text = fmt.Sprintf("%s the run after %d of %d steps", verb, len(r.Journal.Outcomes), len(r.Plan.Steps))
+		event.Text = verb + " the run"
 	}
 	r.Emit(event)
 	return nil

@@ -152,14 +152,12 @@ func (r *Run) Event(e ports.Event) {
 	}
 }
 
-// resumed reports the start of a later attempt. It omits the event's count of steps, which includes steps that run again
-// and lacks the later steps, and so would contradict the numbers that follow.
+// resumed reports the start of a later attempt.
 func (r *Run) resumed(e ports.Event) {
 	for _, number := range e.DoneSteps {
 		r.results[number] = resultAlreadyDone
 	}
-	action, _, _ := strings.Cut(e.Text, " after ")
-	r.print(action)
+	r.print(e.Text)
 }
 
 // separate writes an empty line between the run and the plan or the error.

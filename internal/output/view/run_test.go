@@ -360,7 +360,7 @@ func TestStepErrorIsShownOnlyIfTheRunContinues(t *testing.T) {
 
 func TestResumedRunCountsEarlierSteps(t *testing.T) {
 	r := newTestRun(logScreen, smallRecovery())
-	r.Event(ports.Event{Type: ports.RunResumed, Text: "Resuming the run after 1 of 3 steps", DoneSteps: []int{1}})
+	r.Event(ports.Event{Type: ports.RunResumed, Text: "Resuming the run", DoneSteps: []int{1}})
 	r.Event(ports.Event{Type: ports.StepSkipped, Step: 2})
 	r.expect(t, "Resuming the run.\n[2/3] w1  restore volume.db  already done\n")
 	if got := r.Summary(); !strings.HasPrefix(got, "2 of 3 steps done") {
