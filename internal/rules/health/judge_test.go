@@ -73,7 +73,7 @@ func TestWhatFailsApplyAndStatus(t *testing.T) {
 		"no node has room for it":   {state.Application{Replicas: 1, Tasks: []state.PlannedTask{{Slot: 1}}, Failure: "no suitable node (insufficient resources on 1 node)"}, Expected{DeclaredNodesByID: declaring("drain")}, Short, false, always, "insufficient resources"},
 		"its data are not restored": {runs, Expected{Owed: owing(state.Debt{Fault: "It has no files.", IsFaultOfData: true, FaultRuns: []string{"t0"}})}, Differs, true, always, "It has no files."},
 		"drained by hand":           {onlyOnW1, Expected{DeclaredNodesByID: declaring("")}, Short, false, always, "is down"},
-		"its node is down":          {state.Application{Replicas: 1, Constraints: []string{"node.id==w2"}, Tasks: []state.PlannedTask{{Slot: 1}}}, Expected{}, Short, false, always, `replaces = ["w2"]`},
+		"its node is down":          {state.Application{Replicas: 1, Constraints: []string{"node.id==w2"}, Tasks: []state.PlannedTask{{Slot: 1}}}, Expected{}, Short, false, always, state.ReplaceLostHostAdvice("w2")},
 		"a replica waits":           {oneOfTwo, Expected{DeclaredNodesByID: declaring("drain"), Owed: owing(state.Debt{Replicas: 2, MayWait: true})}, Waits, false, never, "has 1 of 2 replicas"},
 		"it was to restart":         {oneOfTwo, Expected{DeclaredNodesByID: declaring("drain"), Owed: owing(state.Debt{Replicas: 2})}, Waits, true, always, "has 1 of 2 replicas"},
 		"it lacked one before":      {oneOfTwo, Expected{DeclaredNodesByID: declaring(""), Owed: owing(state.Debt{Replicas: 1, AllPlaced: true})}, Short, false, never, ""},
