@@ -84,7 +84,7 @@ func (t *sourceTree) withOpenTree(ctx context.Context, use func() error) (err er
 		case err != nil:
 			return err
 		case t.salvaged != nil:
-			t.tree, err = t.salvaged.Repository.OpenSourceReader(ctx, t.salvaged.SnapshotID, t.source.Folder)
+			t.tree, err = t.salvaged.OpenSourceReader(ctx, t.salvaged.SnapshotID, t.source.Folder)
 		default:
 			repo := t.repo.resticRepository(t.object.Snapshot.Repository, password)
 			t.tree, err = repo.OpenSourceReader(ctx, t.object.Snapshot.ID, t.source.Folder)

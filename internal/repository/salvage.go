@@ -89,7 +89,7 @@ func (s *SalvagedSource) IsAllLost() bool { return len(s.Lost) > 0 && s.Lost[0].
 // ServeSnapshotToHost lets the restic that run starts on a host read the salvaged snapshot s.ID. reads is called with
 // the bytes read so far.
 func (s *SalvagedSource) ServeSnapshotToHost(ctx context.Context, reads func(int64), run restic.RemoteRunner) error {
-	_, err := s.SalvagedSnapshot.ServeToHost(ctx,
+	_, err := s.ServeToHost(ctx,
 		restic.Access{VisibleSnapshotIDs: []string{s.SnapshotID}, OnBytesRead: reads}, run)
 	return err
 }

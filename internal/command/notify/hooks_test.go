@@ -230,10 +230,10 @@ func (s scripted) AfterRun(p *plan.Plan, result apply.Result, began time.Time, e
 }
 
 func (s scripted) ReportRun(backup string, began time.Time, err error) {
-	s.Notifier.NotifyOfBackupRunEnd(backup, began, err, s.outcome())
+	s.NotifyOfBackupRunEnd(backup, began, err, s.outcome())
 }
 
-func (s scripted) Flush() { s.Notifier.SendQueuedNotifications(s.outcome()) }
+func (s scripted) Flush() { s.SendQueuedNotifications(s.outcome()) }
 
 func (s scripted) IsUnreported(name string, err error) bool {
 	return s.Notifier.IsUnreported(name, err, s.result.NewBackups)

@@ -179,8 +179,8 @@ func (s *ledgerSwarm) killsRebootAt(node string) {
 		return len(ended) > 0 || s.hasShutDown(node), nil
 	})
 	_ = cmd.Process.Kill() // the exit status shows whether it had already ended
-	<-ended
-	s.t.Logf("the killed run has printed:\n%s", &output)
+	waitErr := <-ended
+	s.t.Logf("the killed run has ended (%v), and has printed:\n%s", waitErr, &output)
 	must(s.t, err)
 	if status := cmd.ProcessState.ExitCode(); status != -1 {
 		s.t.Fatalf("the run has ended with %d before it was killed", status)

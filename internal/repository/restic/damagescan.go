@@ -70,7 +70,7 @@ func (r Repository) ScanDamage(ctx context.Context, finding string, readLimit in
 func (t *DamageScan) recordIntactBlobs(ctx context.Context, pack fileEntry, blobs []indexBlob, mustRead bool) (err error) {
 	var content []byte
 	if mustRead {
-		content, err = store.ReadAll(ctx, t.Store, t.Repository.fileKey(dataDir, pack.Name), maxInMemoryFileBytes)
+		content, err = store.ReadAll(ctx, t.Store, t.fileKey(dataDir, pack.Name), maxInMemoryFileBytes)
 		if err != nil && !isSingleFileDamage(err) {
 			return err
 		}

@@ -390,7 +390,7 @@ func (v *salvageRun) indexRecoveredBlob(c *repositoryCopy, at blobLocation, rang
 	index := &v.output.pendingIndex
 	if len(index.Packs) == 0 || index.Packs[len(index.Packs)-1].ID != id {
 		index.Packs = append(index.Packs, indexPack{ID: id})
-		v.packs.originsByKey[v.fileKey(dataDir, id)] = packOrigin{c.Store, c.Repository.fileKey(dataDir, at.packID)}
+		v.packs.originsByKey[v.fileKey(dataDir, id)] = packOrigin{c.Store, c.fileKey(dataDir, at.packID)}
 	}
 	pack := &index.Packs[len(index.Packs)-1]
 	pack.Blobs = append(pack.Blobs, at.indexBlob)

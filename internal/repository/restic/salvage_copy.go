@@ -150,7 +150,7 @@ func (c *repositoryCopy) readPackRange(ctx context.Context, pack fileEntry, offs
 	if offset < 0 || length <= 0 || offset+length > pack.Size {
 		return nil, fmt.Errorf("%w: the pack %s is missing or too short", ErrDamaged, pack.Name)
 	}
-	in, _, err := c.Store.OpenRange(ctx, c.Repository.fileKey(dataDir, pack.Name), offset, length)
+	in, _, err := c.Store.OpenRange(ctx, c.fileKey(dataDir, pack.Name), offset, length)
 	if err != nil {
 		return nil, err
 	}

@@ -286,7 +286,7 @@ func (t *SourceReader) groupAdjacentChunkLocations(ids []staging.ChunkID) (runs 
 func (t *SourceReader) readAdjacentBlobs(ctx context.Context, run []blobLocation) []byte {
 	first, last := run[0], run[len(run)-1]
 	sealed := make([]byte, last.Offset+last.Length-first.Offset)
-	in, _, err := t.Store.OpenRange(ctx, t.Repository.fileKey(dataDir, first.packID), first.Offset, int64(len(sealed)))
+	in, _, err := t.Store.OpenRange(ctx, t.fileKey(dataDir, first.packID), first.Offset, int64(len(sealed)))
 	if err == nil {
 		_, _ = io.ReadFull(in, sealed)
 		_ = in.Close()

@@ -76,7 +76,7 @@ func (n *Node) WasLostBeforeChanges() bool { return n.wasLostBeforeChanges }
 func (n *Node) IsOutOfSwarm() bool { return n.isOutOfSwarm }
 
 // AcceptsNewTasks reports whether Swarm schedules new tasks on the node.
-func (n *Node) AcceptsNewTasks() bool { return !n.isOutOfSwarm && n.SwarmNode.TakesTasks() }
+func (n *Node) AcceptsNewTasks() bool { return !n.isOutOfSwarm && n.TakesTasks() }
 
 // ConstraintValue returns the value that identifies the node in the placement constraint which keeps a service on it.
 func (n *Node) ConstraintValue() state.Home {

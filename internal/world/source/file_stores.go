@@ -161,5 +161,5 @@ func (db foundDatabase) DisplayName() string {
 	if db.isFileStore() {
 		return "the store in " + db.Name
 	}
-	return db.Database.Words()
+	return db.Words()
 }

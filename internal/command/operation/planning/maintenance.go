@@ -10,7 +10,8 @@ import (
 
 // checkReboot returns an error for flags that can't be combined with -reboot.
 func (r Request) checkReboot(noLock bool) error {
-	if r.Reboot == "" || !(r.Restore != "" || r.CreateSwarm || r.CutOver || noLock) {
+	hasConflictingFlag := r.Restore != "" || r.CreateSwarm || r.CutOver || noLock
+	if r.Reboot == "" || !hasConflictingFlag {
 		return nil
 	}
 	return flagError("-reboot can't be used with -restore, -create, -cut-over or -lock=false",
