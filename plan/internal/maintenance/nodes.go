@@ -23,6 +23,8 @@ type Planner struct {
 	declared schema.Maintenance
 	// nodes lists the nodes to maintain, in their order.
 	nodes []*node
+	// awaitingBackup lists the nodes that are left out because they need a backup first, while another node is down.
+	awaitingBackup []*node
 	// ownHost is the name of the node that is left out because requeen runs on it, or "".
 	ownHost string
 }
@@ -56,6 +58,9 @@ func NewPlanner(d *draft.Draft, checks *hosts.Checks) *Planner {
 		}
 	}
 	slices.SortStableFunc(p.nodes, func(a, b *node) int { return cmp.Compare(a.turn(), b.turn()) })
+	if p.HasNodeDown() && slices.ContainsFunc(p.nodes[1:], p.needsBackup) {
+		p.nodes, p.awaitingBackup = p.nodes[:1], p.nodes[1:]
+	}
 	return p
 }
 
@@ -142,15 +147,16 @@ const firstBackupValidity = 24 * time.Hour
 // NeedsBackup reports whether the plan starts with a backup. It does before any restart, unless it only continues recent
 // work, or has to bring a node back first.
 func (p *Planner) NeedsBackup() bool {
+	return !p.HasNodeDown() && slices.ContainsFunc(p.nodes, p.needsBackup)
+}
+
+func (p *Planner) needsBackup(n *node) bool {
 	record := p.Cluster.Observed.UnfinishedMaintenance()
 	isRecent := p.In.Now.Sub(record.BeganAt) < firstBackupValidity
 	wasInstalling := record.Current != nil && record.Current.ReplacedVersion != ""
-	needsBackup := func(n *node) bool {
-		_, isRebootRecorded := record.Boots[n.name]
-		isNewWork := n.reboots && !isRebootRecorded || n.installs && !wasInstalling
-		return isNewWork || n.restarts() && !isRecent
-	}
-	return !p.HasNodeDown() && slices.ContainsFunc(p.nodes, needsBackup)
+	_, isRebootRecorded := record.Boots[n.name]
+	isNewWork := n.reboots && !isRebootRecorded || n.installs && !wasInstalling
+	return isNewWork || n.restarts() && !isRecent
 }
 
 // HasNodeDown reports whether an earlier run has left its node drained, or without a working Docker.

@@ -24,7 +24,7 @@ func (p *Planner) CanBegin() bool {
 		p.reportLeftOut()
 		return false
 	}
-	if p.isRepair() && p.In.Maintenance.Reboot == "" { // A recovery fails only for work that a flag has asked for.
+	if p.isRepair() && p.In.Maintenance.Reboot == "" { // A repair fails only for work that a flag has asked for.
 		p.warnOfOtherEngines()
 		p.warnOf(p.Cluster.Drift.UnfinishedMaintenance())
 		return false
@@ -43,6 +43,15 @@ func (p *Planner) CanBegin() bool {
 func (p *Planner) reportLeftOut() {
 	if p.declared.Install == "" {
 		p.warnOfOtherEngines()
+	}
+	if len(p.awaitingBackup) > 0 {
+		names := words.Some(lists.Map(p.awaitingBackup, func(n *node) string { return n.name }))
+		p.AddUnmetGoal(cluster.Unmet{
+			Code:   diag.MaintenanceRefused,
+			About:  cluster.Goal{Value: "restart " + names},
+			Reason: fmt.Sprintf("A backup comes before the restart of %s, and %s has to be back for that.", names, p.nodes[0].name),
+			Remedy: "Apply this plan, and then run: " + p.repeatCommand(),
+		})
 	}
 	if p.ownHost == "" {
 		return
@@ -72,17 +81,17 @@ func (p *Planner) warnOf(differences []cluster.Unmet) {
 	}
 }
 
-// isRepair reports whether the command recovers the swarm, restores data or brings hosts into the swarm. Starting the
-// node whose maintenance has begun is part of that maintenance.
+// isRepair reports whether the command recovers the swarm, restores data or brings hosts into the swarm. Bringing in
+// hosts does not count while a node is in maintenance, since the command would succeed and leave that node drained.
 func (p *Planner) isRepair() bool {
+	begun := p.Cluster.Observed.NodeInMaintenance()
 	repairs := func(s document.Step) bool {
-		return s.RestoresData() || s.BringsBack() && !p.startsBegunNode(s) || s.Kind == document.Join
+		return s.RestoresData() || begun == nil && (s.BringsBack() || s.Kind == document.Join)
 	}
 	if p.In.HasRecovered || slices.ContainsFunc(p.Plan.Steps, repairs) {
 		return true
 	}
 	if r := p.Plan.Recovery; r != nil {
-		begun := p.Cluster.Observed.NodeInMaintenance()
 		startsOtherNode := func(s document.Step) bool { return s.Kind.StartsEngine() && s.Node != begun.Name }
 		return r.Rung != document.RungStart || begun == nil || slices.ContainsFunc(p.Plan.Steps, startsOtherNode)
 	}
