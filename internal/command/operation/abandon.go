@@ -63,7 +63,9 @@ func (c *Commands) abandonRuns(ctx context.Context) (progress execution.Progress
 		if progress, err = c.askAndGiveUp(ctx, found); err != nil {
 			return progress, err
 		}
-		fmt.Fprintln(ws.Out, "Done. To see what to do next: requeen plan")
+		if st.UnfinishedMaintenance().IsZero() {
+			fmt.Fprintln(ws.Out, "Done. To see what to do next: requeen plan")
+		}
 		if st, err = c.observeInterruptibly(ctx, observe.Options{}); err != nil {
 			return progress, err
 		}
@@ -84,12 +86,20 @@ func errorIfMaintenanceUnfinished(c *cluster.Cluster) error {
 		return nil
 	}
 	detail := unfinished[0].Reason
-	if c.Observed.NodeInMaintenance() != nil {
+	remedy := "To bring the current node back and skip the remaining reboots: requeen apply -reboot=cancel"
+	current := c.Observed.NodeInMaintenance()
+	if current != nil {
 		detail += " The node may still be drained, and the services with data on it are then down."
 	}
+	switch {
+	case c.Observed.IsMaintenanceRunning():
+		detail, remedy = "Its run still holds the cluster's lock.", "Stop that run with Ctrl-C where it runs, or wait for it."
+	case current != nil && current.ReplacedVersion != "":
+		remedy = fmt.Sprintf("To go back, set engine_version = %q, and then run: requeen apply -reboot=cancel",
+			current.ReplacedVersion)
+	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.MaintenanceUnfinished,
-		Summary: "abandon can't end a reboot or an upgrade", Detail: detail,
-		Remedy: "To bring the current node back and skip the remaining reboots: requeen apply -reboot=cancel"}
+		Summary: "abandon can't end a reboot or an upgrade", Detail: detail, Remedy: remedy}
 }
 
 func (c *Commands) observeInterruptibly(ctx context.Context, options observe.Options) (*state.State, error) {
