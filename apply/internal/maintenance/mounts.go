@@ -23,8 +23,9 @@ func (t *task) checkContainerMounts(ctx context.Context) error {
 		if err != nil {
 			return false, err
 		}
-		if outdated := lists.Filter(suspects, func(m state.LiveMount) bool { return m.IsOutdated }); len(outdated) > 0 {
-			return false, step.NonRetryable(t.startedEarlyFailure(outdated))
+		early := lists.Filter(suspects, func(m state.LiveMount) bool { return m.IsOnOtherFileSystem })
+		if len(early) > 0 {
+			return false, step.NonRetryable(t.startedEarlyFailure(early))
 		}
 		for _, m := range suspects { // The container may be exiting.
 			t.LastPollDescription = "the mount " + m.Target + " of " + m.Container + " can't be read"
@@ -33,8 +34,8 @@ func (t *task) checkContainerMounts(ctx context.Context) error {
 	})
 }
 
-// findSuspectMounts returns the containers' mounts that are outdated or unreadable, and that lie on a recorded mount.
-// Others, such as Docker's socket, may be replaced without harm.
+// findSuspectMounts returns the containers' mounts that lie on a recorded mount of the host, and that are unreadable or
+// show another file system.
 func (t *task) findSuspectMounts(ctx context.Context) (suspects []state.LiveMount, err error) {
 	h := t.LastObservedHost(t.Step.Node)
 	mounts, err := t.Optional.LiveMounts(ctx, t.Step.Node, h.MachineID, func(state.LiveMount) bool { return true })
@@ -42,7 +43,7 @@ func (t *task) findSuspectMounts(ctx context.Context) (suspects []state.LiveMoun
 		return nil, err
 	}
 	isRecorded := func(point string) bool { return slices.Contains(t.runner.record.Current.Mounts, point) }
-	for _, m := range lists.Filter(mounts, func(m state.LiveMount) bool { return m.IsOutdated || m.IsUnreadable }) {
+	for _, m := range lists.Filter(mounts, func(m state.LiveMount) bool { return m.IsOnOtherFileSystem || m.IsUnreadable }) {
 		call, cancel := withCallTimeout(ctx)
 		points, err := t.runner.Maintainer.MountPoints(call, h, []string{m.Path})
 		cancel()
@@ -56,9 +57,9 @@ func (t *task) findSuspectMounts(ctx context.Context) (suspects []state.LiveMoun
 	return suspects, nil
 }
 
-func (t *task) startedEarlyFailure(outdated []state.LiveMount) error {
+func (t *task) startedEarlyFailure(early []state.LiveMount) error {
 	var details, restarts []string
-	for _, m := range outdated {
+	for _, m := range early {
 		name, restart := m.Container, "docker restart "+m.Container
 		if m.Service != "" {
 			name, restart = m.Service, health.SafeRestartCommand(t.LatestObservation.Swarm, m.Service)

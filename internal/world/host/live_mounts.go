@@ -48,6 +48,7 @@ func (h *Host) InspectLiveMounts(ctx context.Context, machineID string, mounts [
 		}
 		m := &mounts[number]
 		m.IsOutdated = inside != outside
+		m.IsOnOtherFileSystem = deviceOf(inside) != deviceOf(outside)
 		m.HostOwner = owner
 		m.UserOffset = first - firstInside
 		m.Seen = &state.MountedPlace{Owner: owner - m.UserOffset, HasFiles: hasFiles}
@@ -57,4 +58,10 @@ func (h *Host) InspectLiveMounts(ctx context.Context, machineID string, mounts [
 		}
 	}
 	return mounts, nil
+}
+
+// deviceOf returns the device number of a file ID in the form DEVICE:INODE.
+func deviceOf(fileID string) string {
+	device, _, _ := strings.Cut(fileID, ":")
+	return device
 }

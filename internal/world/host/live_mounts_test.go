@@ -36,3 +36,15 @@ func TestInsideTellsAnUnreadableMountFromAnEndedProcess(t *testing.T) {
 		t.Errorf("the mounts are %+v: %v", seen, err)
 	}
 }
+
+func TestInsideTellsAReplacedPathFromAnotherFileSystem(t *testing.T) {
+	f := newFakeHost(t)
+	mounts := []state.LiveMount{
+		{Process: os.Getpid(), Target: "/proc", Path: "/proc/self"}, {Process: os.Getpid(), Target: "/proc", Path: "/"},
+	}
+	seen, err := f.host.InspectLiveMounts(t.Context(), "machine1", mounts)
+	onOther := lists.Map(seen, func(m state.LiveMount) bool { return m.IsOnOtherFileSystem })
+	if err != nil || !slices.Equal(onOther, []bool{false, true}) || !seen[0].IsOutdated {
+		t.Errorf("the mounts are observed as %+v: %v", seen, err)
+	}
+}
