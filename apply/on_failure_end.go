@@ -212,12 +212,9 @@ func (f *failurePolicy) hasStartFailedToElectLeader(ctx context.Context) bool {
 // endInterrupted reports that the run has stopped on request, and returns an error that describes its state and how to
 // continue.
 func (f *failurePolicy) endInterrupted(report, restoreRemedy string) error {
-	e := &InterruptedError{Done: "nothing was started", Next: "to start again: requeen apply"}
-	if f.Plan.Request != nil && f.Plan.Request.Backup {
-		e.Next += " -backup"
-	}
-	if runstate.RestoresData(f.Plan) { // requeen apply alone would find nothing to do
-		e.Done, e.Next = "nothing was stopped or replaced", "to start again, repeat the whole command"
+	e := &InterruptedError{Done: "nothing was started", Next: "to start again, repeat the whole command"}
+	if runstate.RestoresData(f.Plan) {
+		e.Done = "nothing was stopped or replaced"
 	}
 	if f.Journal.EverActed {
 		e.Done = "the current step has finished, and no manager is stopped"
