@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// DirectoryIdentity distinguishes a directory from another one that later appears at the same path. It does not change
-// with writes or reboots.
+// DirectoryIdentity distinguishes a directory from another one that later appears at the same path. It stays Equal
+// across writes and reboots.
 type DirectoryIdentity struct {
 	// Inode is the decimal inode number of a directory on a host's local disk.
 	Inode string `json:"inode,omitempty"`
@@ -19,9 +19,11 @@ type DirectoryIdentity struct {
 	Share string `json:"share,omitempty"`
 }
 
-// Equal reports whether d and other identify the same directory.
+// Equal reports whether d and other identify the same directory. A birth time with a fraction of a second is enough,
+// because file systems such as overlayfs give a directory another inode number at each mount.
 func (d DirectoryIdentity) Equal(other DirectoryIdentity) bool {
-	return d.Inode == other.Inode && d.BornAt.Equal(other.BornAt) && d.Share == other.Share
+	hasPreciseBirthTime := d.BornAt.Nanosecond() != 0
+	return (hasPreciseBirthTime || d.Inode == other.Inode) && d.BornAt.Equal(other.BornAt) && d.Share == other.Share
 }
 
 // IsZero reports whether the directory's identity is unknown.
