@@ -89,7 +89,7 @@ func (p *Planner) checkData(n *node) {
 			refusal.Remedy = p.dataRemedy(r)
 		case ranBefore && r.Outcome.IsTrouble() && len(r.After) == 0:
 			refusal.Remedy = cmp.Or(r.Remedy, "Make sure that "+r.Name+" can start on "+n.name+
-				" again. A paused node takes no new tasks.")
+				` again. If the node is paused, declare availability = "active" and run: requeen apply`)
 		default:
 			continue
 		}
@@ -241,7 +241,28 @@ func (p *Planner) warnOfRestart(n *node, step document.Step) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Step: step.ID,
 			Text: r.Name + " " + r.Text, Remedy: "If it is to start empty, approve this code."})
 	}
-	p.hosts.WarnOfStandaloneContainers(step.ID, n.Node, n.Entry.RunningTasks)
+	p.warnOfContainersThatStayDown(n, step)
+}
+
+// warnOfContainersThatStayDown warns of the containers that nothing starts again. The impact names all others.
+func (p *Planner) warnOfContainersThatStayDown(n *node, step document.Step) {
+	if n.Host.Service.NoClient {
+		p.hosts.WarnOfStandaloneContainers(step.ID, n.Node, n.Entry.RunningTasks)
+	}
+	var names []string
+	for _, c := range cmp.Or(n.Host.Storage, &state.Storage{}).Containers {
+		if c.Temporary && c.Running {
+			names = append(names, c.Name)
+		}
+	}
+	if len(names) > 0 {
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+			Code: diag.TasksOnManager, Step: step.ID, Node: n.name,
+			Text: fmt.Sprintf("When %s restarts, %s %s for good. Docker removes a container that was run with --rm, "+
+				"and no backup has it.", n.name, words.List(names), words.Plural(len(names), "stops", "stop")),
+			Remedy: "Wait until such a container has finished, or create it again without --rm.",
+		})
+	}
 }
 
 // WarnOfSplitOverlays warns if the plan installs, or joins a host with, a Docker version that can't share encrypted
