@@ -15,7 +15,7 @@ type InterruptedRun struct {
 }
 
 func (r InterruptedRun) section() layout.Block {
-	body := []layout.Block{sentence("apply first closes this run without finishing it, since your request differs.")}
+	body := []layout.Block{sentence("apply first closes this run without finishing it. The plan below takes its place.")}
 	if r.Continues {
 		text := "Without a plan file, apply first finishes this run if it is still valid, and then plans again."
 		if r.NeedsApproval {

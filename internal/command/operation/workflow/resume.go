@@ -176,9 +176,9 @@ func (s *resumption) resumeOne(ctx context.Context, run workspace.InterruptedRun
 		return s.close(ctx, run)
 	case run.Plan.Maintains() && s.options.IsBackupRun:
 		return nil
-	case run.Plan.Maintains() && s.options.Request.CancelsReboots() && !run.Running:
-		ws.PrintfWrappedUnlessJSON("The interrupted run does not continue, because you cancel its reboots: %s\n",
-			run.Plan.Summary)
+	case isMaintenancePlannedAgain(s.options.Request, run):
+		ws.PrintfWrappedUnlessJSON("A new plan takes over from the interrupted run: %s\n", run.Plan.Summary)
+		s.result.Boots = run.Plan.Boots()
 		return s.close(ctx, run)
 	case isInterruptedDumpRestoreUnwanted(ws.Config(), s.options, run):
 		ws.PrintfWrappedUnlessJSON(
@@ -190,6 +190,19 @@ func (s *resumption) resumeOne(ctx context.Context, run workspace.InterruptedRun
 		return err
 	}
 	return s.finishOrCloseRun(ctx, run)
+}
+
+// isMaintenancePlannedAgain reports whether an interrupted maintenance is closed, so that a new plan continues from the
+// state record. That is so if the request cancels it, or if it would need a new approval: the new plan needs one only
+// for the nodes that remain.
+func isMaintenancePlannedAgain(request planning.Request, run workspace.InterruptedRun) bool {
+	if !run.Plan.Maintains() || run.Running {
+		return false
+	}
+	isRecorded := slices.ContainsFunc(run.Plan.Steps, func(step plan.Step) bool {
+		return step.Kind == document.EnterMaintenance && slices.Contains(run.Done, step.ID)
+	})
+	return request.CancelsReboots() || isRecorded && len(apply.NeedsApproval(run.Plan)) > 0
 }
 
 // closeOrSkipMoveStage deals with the interrupted stage of a move, and reports false if the run is to be resumed like any other.

@@ -68,7 +68,7 @@ func PreviewResume(
 			return nil, nil, err
 		}
 		isUnwanted := options.RequestForResumeComparison().LeavesOut(run.ForResumeComparison()) ||
-			isInterruptedDumpRestoreUnwanted(ws.Config(), options, run)
+			isInterruptedDumpRestoreUnwanted(ws.Config(), options, run) || isMaintenancePlannedAgain(request, run)
 		continues := fate == asked.GoesOn && !isUnwanted
 		previews = append(previews, view.InterruptedRun{Plan: run.Plan, Continues: continues,
 			NeedsApproval: !run.HasBegunDestructiveWork() && len(apply.NeedsApproval(run.Plan)) > 0})
