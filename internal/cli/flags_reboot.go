@@ -12,7 +12,7 @@ import (
 // addRebootFlag adds -reboot, whose value is optional.
 func addRebootFlag(cmd *cobra.Command, mode *document.RebootMode, helpPrefix string) {
 	usage := helpPrefix + "reboot the nodes one at a time. -reboot=required takes only those that have /run/reboot-required, " +
-		"and -reboot=cancel ends an unfinished maintenance without further reboots"
+		"and -reboot=cancel ends an unfinished maintenance without further reboots or installations"
 	cmd.Flags().VarPF(rebootValue{mode}, "reboot", "", usage).NoOptDefVal = "true"
 	mayBe(cmd, "reboot",
 		cobra.CompletionWithDesc(string(document.RebootRequired), "only the nodes that have /run/reboot-required"),

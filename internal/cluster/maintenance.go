@@ -68,10 +68,7 @@ func (dr *Drift) UnfinishedMaintenance() []Unmet {
 	default:
 		return nil
 	}
-	remedy := "To continue: requeen apply"
-	if len(pending) > 0 {
-		remedy = diag.Remedy(diag.MaintenanceUnfinished)
-	}
+	remedy := diag.Remedy(diag.MaintenanceUnfinished)
 	return []Unmet{Unmet{
 		Code:   diag.MaintenanceUnfinished,
 		About:  Goal{Value: "finish the maintenance"},

@@ -12,7 +12,7 @@ type RebootMode string
 const (
 	RebootAll      RebootMode = "all"
 	RebootRequired RebootMode = "required" // only the nodes that have the file /run/reboot-required
-	RebootCancel   RebootMode = "cancel"   // none, not even those that an unfinished maintenance has yet to reboot
+	RebootCancel   RebootMode = "cancel"   // none, not even in an unfinished maintenance; nothing is installed either
 )
 
 // MaintenanceWork marks a step as part of a node's reboot or Docker upgrade. Each kind of step uses only some fields.

@@ -65,11 +65,9 @@ func (t *task) describeWaysOn() string {
 	}
 	var ways []string
 	if current := record.Current; current != nil && current.ReplacedVersion != "" {
-		ways = append(ways, fmt.Sprintf("To go back, set engine_version = %q first.", current.ReplacedVersion))
+		ways = append(ways, fmt.Sprintf("To install the old version, set engine_version = %q first.", current.ReplacedVersion))
 	}
-	if len(record.Boots) > 0 {
-		ways = append(ways, "To skip the remaining reboots, add -reboot=cancel.")
-	}
+	ways = append(ways, "To bring the node back and leave the others alone, add -reboot=cancel.")
 	return strings.Join(append(ways, "To continue, from any machine: requeen apply"), " ")
 }
 
@@ -129,11 +127,11 @@ func (r *Runner) describeAvailability(name string, steps []plan.Step) string {
 func (r *Runner) describeRestart(s plan.Step) string {
 	what := "The reboot of " + s.Node
 	if s.Kind == document.Install {
-		what = fmt.Sprintf("The installation of Docker %s on %s", s.Maintenance.EngineVersion, s.Node)
+		what = "The install command on " + s.Node
 	}
 	switch {
 	case r.Journal.Done(s.ID):
-		return what + " is done."
+		return what + " has ended."
 	case r.Journal.Intended(s.ID):
 		return what + " was started."
 	}

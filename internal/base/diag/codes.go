@@ -1005,7 +1005,7 @@ var codes = []Code{
 	{MaintenanceUnfinished, Refusal, "A reboot or an upgrade is not finished",
 		"A run has failed or was interrupted. One node may still be drained, and the services with data on it are " +
 			"then down. The swarm records how far the run has come, so any machine can continue.",
-		"To skip the remaining reboots, add -reboot=cancel. To continue: requeen apply"},
+		"To bring the current node back and leave the others alone, add -reboot=cancel. To continue: requeen apply"},
 	{MaintenanceStopped, Refusal, "A reboot or an upgrade has stopped",
 		"A step has failed, so no further node was touched. The message describes the state of the current node. " +
 			"No node is rebooted twice when you continue.",

@@ -86,17 +86,12 @@ func errorIfMaintenanceUnfinished(c *cluster.Cluster) error {
 		return nil
 	}
 	detail := unfinished[0].Reason
-	remedy := "To bring the current node back and skip the remaining reboots: requeen apply -reboot=cancel"
-	current := c.Observed.NodeInMaintenance()
-	if current != nil {
+	remedy := "To bring the current node back and leave the others alone: requeen apply -reboot=cancel"
+	if c.Observed.NodeInMaintenance() != nil {
 		detail += " The node may still be drained, and the services with data on it are then down."
 	}
-	switch {
-	case c.Observed.IsMaintenanceRunning():
+	if c.Observed.IsMaintenanceRunning() {
 		detail, remedy = "Its run still holds the cluster's lock.", "Stop that run with Ctrl-C where it runs, or wait for it."
-	case current != nil && current.ReplacedVersion != "":
-		remedy = fmt.Sprintf("To go back, set engine_version = %q, and then run: requeen apply -reboot=cancel",
-			current.ReplacedVersion)
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.MaintenanceUnfinished,
 		Summary: "abandon can't end a reboot or an upgrade", Detail: detail, Remedy: remedy}

@@ -80,7 +80,11 @@ func (p *Planner) findWork(member *cluster.Node) *node {
 func (p *Planner) needsInstall(n *node) bool {
 	mayHaveFailed := n.begun != nil && n.begun.IsInstalling // The step finds out on the host.
 	differs := slices.Contains(p.Cluster.Drift.NodesWithOtherEngine(), n.Node)
-	return p.declared.Install != "" && (differs || mayHaveFailed)
+	return p.mayInstall() && (differs || mayHaveFailed)
+}
+
+func (p *Planner) mayInstall() bool {
+	return p.declared.Install != "" && p.In.Maintenance.Reboot != document.RebootCancel
 }
 
 func (p *Planner) needsReboot(n *node) bool {

@@ -41,7 +41,7 @@ func (p *Planner) CanBegin() bool {
 
 // reportLeftOut reports the work that no step of the maintenance does.
 func (p *Planner) reportLeftOut() {
-	if p.declared.Install == "" {
+	if !p.mayInstall() {
 		p.warnOfOtherEngines()
 	}
 	if len(p.awaitingBackup) > 0 {
