@@ -136,7 +136,10 @@ func (c *RestoreCommandChecker) plannerRefusal(r restoreRequest) *plan.Unmet {
 	}
 	refusals := c.refusalsOf(r, c.in.State)
 	if len(refusals) == 0 && hasData && slices.ContainsFunc(r.only, plan.IsObject) {
-		refusals = c.refusalsOf(data, c.in.State)
+		// Data alone can't finish an interrupted rollback, but the request itself can.
+		refusals = lists.Filter(c.refusalsOf(data, c.in.State), func(u plan.Unmet) bool {
+			return u.Code != diag.RollbackUnfinished
+		})
 	}
 	return lists.FindPointer(refusals, func(*plan.Unmet) bool { return true })
 }
