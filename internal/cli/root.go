@@ -28,6 +28,7 @@ import (
 	statuscommand "github.com/requeen/requeen/internal/command/status"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/privatedir"
@@ -46,7 +47,7 @@ func Main(linkedVersion string) {
 		os.Exit(reach.RunReadHelper(os.Args[3], os.Stdin, os.Stdout, os.Stderr))
 	}
 	if len(os.Args) > 1 && os.Args[1] == "host-helper" {
-		os.Exit(host.RunHelper(os.Args[2:], os.Stdin, os.Stdout))
+		os.Exit(host.RunHelper(os.Args[2:], archive.DecompressWithin, os.Stdin, os.Stdout))
 	}
 	os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }

@@ -67,8 +67,12 @@ func (t *sourceTree) Listing(ctx context.Context, known map[string]staging.Subtr
 	return list, err
 }
 
-func (t *sourceTree) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byte) error) error {
+func (t *sourceTree) Fetch(ctx context.Context, ids []staging.ChunkID, send func(staging.CompressedChunk) error) error {
 	return t.withOpenTree(ctx, func() error { return t.tree.Fetch(ctx, ids, send) })
+}
+
+func (t *sourceTree) VerifyChunk(ctx context.Context, id staging.ChunkID) error {
+	return t.withOpenTree(ctx, func() error { return t.tree.VerifyChunk(ctx, id) })
 }
 
 // withOpenTree opens the snapshot if necessary, and then calls use. It converts a failure into an error for the user,

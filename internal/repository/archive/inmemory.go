@@ -6,7 +6,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// These are the shared zstd encoder and decoder for in-memory buffers. Their options are valid, so creating them can't
+// These are the shared zstd encoder and decoders for in-memory buffers. Their options are valid, so creating them can't
 // fail.
 var (
 	inMemoryEncoder = sync.OnceValue(func() *zstd.Encoder {
@@ -15,6 +15,10 @@ var (
 	})
 	inMemoryDecoder = sync.OnceValue(func() *zstd.Decoder {
 		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(4<<30))
+		return d
+	})
+	boundedDecoder = sync.OnceValue(func() *zstd.Decoder {
+		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecodeAllCapLimit(true))
 		return d
 	})
 )
@@ -29,4 +33,9 @@ func DecompressAll(frames []byte) ([]byte, error) { return inMemoryDecoder().Dec
 // preallocate the buffer.
 func DecompressInto(buffer, frames []byte) ([]byte, error) {
 	return inMemoryDecoder().DecodeAll(frames, buffer)
+}
+
+// DecompressWithin is like DecompressInto, but fails if the result exceeds the capacity of buffer.
+func DecompressWithin(buffer, frames []byte) ([]byte, error) {
+	return boundedDecoder().DecodeAll(frames, buffer)
 }

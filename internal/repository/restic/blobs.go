@@ -264,6 +264,9 @@ func (k masterKey) decryptBlob(b indexBlob, sealed []byte) ([]byte, error) {
 	plain, err := k.decrypt(sealed)
 	if err == nil && b.Uncompressed > 0 {
 		plain, err = archive.DecompressInto(make([]byte, 0, min(b.Uncompressed, targetPackSize)), plain)
+		if err != nil {
+			err = fmt.Errorf("%w: the %s blob %.8s can't be decompressed: %w", ErrDamaged, b.Type, b.ID, err)
+		}
 	}
 	if err == nil && contentID(plain) != b.ID {
 		err = fmt.Errorf("%w: the %s blob %.8s does not match its checksum", ErrDamaged, b.Type, b.ID)

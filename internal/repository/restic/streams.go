@@ -117,6 +117,15 @@ func (r Repository) openBlobStream(ctx context.Context, key masterKey, blobs []b
 
 // readBlob downloads a single blob, and returns its verified plaintext.
 func (r Repository) readBlob(ctx context.Context, key masterKey, at blobLocation) ([]byte, error) {
+	sealed, err := r.readEncryptedBlob(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	return key.decryptBlob(at.indexBlob, sealed)
+}
+
+// readEncryptedBlob downloads a single blob, and returns it as it is stored.
+func (r Repository) readEncryptedBlob(ctx context.Context, at blobLocation) ([]byte, error) {
 	in, _, err := r.Store.OpenRange(ctx, r.fileKey(dataDir, at.packID), at.Offset, at.Length)
 	if err != nil {
 		return nil, err
@@ -126,7 +135,7 @@ func (r Repository) readBlob(ctx context.Context, key masterKey, at blobLocation
 	if _, err := io.ReadFull(in, sealed); err != nil {
 		return nil, fmt.Errorf("the pack %.8s can't be read: %w", at.packID, err)
 	}
-	return key.decryptBlob(at.indexBlob, sealed)
+	return sealed, nil
 }
 
 func (s *BlobStream) Read(p []byte) (int, error) {

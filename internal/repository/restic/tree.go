@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/world/helper/changes"
 	"github.com/requeen/requeen/internal/world/helper/staging"
@@ -225,9 +226,10 @@ func toStagingFile(name string, n nodeFields) staging.File {
 // maxRangeRequestBytes is the size in bytes beyond which no more adjacent blobs are added to one range request.
 const maxRangeRequestBytes = 2 << 20
 
-// Fetch calls send with the content of each chunk, in the order in which the chunks are stored. It downloads adjacent
-// chunks with a single request.
-func (t *SourceReader) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byte) error) error {
+// Fetch calls send with each chunk, in the order in which the chunks are stored. It downloads adjacent chunks with a
+// single request. It authenticates and decrypts them, but leaves it to the receiver to decompress them and to compare
+// them with their IDs.
+func (t *SourceReader) Fetch(ctx context.Context, ids []staging.ChunkID, send func(staging.CompressedChunk) error) error {
 	runs, err := t.groupAdjacentChunkLocations(ids)
 	if err != nil {
 		return err
@@ -243,12 +245,9 @@ func (t *SourceReader) Fetch(ctx context.Context, ids []staging.ChunkID, send fu
 		}
 		sealed := <-coming[i]
 		for _, at := range run {
-			plain, err := t.masterKey.decryptBlob(at.indexBlob, sealed[at.Offset-run[0].Offset:][:at.Length])
-			if err != nil {
-				plain, err = t.readBlob(ctx, t.masterKey, at)
-			}
+			frame, err := t.decryptToFrame(ctx, at, sealed[at.Offset-run[0].Offset:][:at.Length])
 			if err == nil {
-				err = send(plain)
+				err = send(staging.CompressedChunk{ID: chunkID(at.ID), Frame: frame})
 			}
 			if err != nil {
 				return err
@@ -256,6 +255,30 @@ func (t *SourceReader) Fetch(ctx context.Context, ids []staging.ChunkID, send fu
 		}
 	}
 	return nil
+}
+
+// decryptToFrame decrypts a downloaded blob, and returns its zstd frame. It downloads the blob again if it is not
+// authentic, and compresses a blob that restic has stored uncompressed.
+func (t *SourceReader) decryptToFrame(ctx context.Context, at blobLocation, sealed []byte) ([]byte, error) {
+	stored, err := t.masterKey.decrypt(sealed)
+	if err != nil {
+		if sealed, err = t.readEncryptedBlob(ctx, at); err == nil {
+			stored, err = t.masterKey.decrypt(sealed)
+		}
+	}
+	if err == nil && at.Uncompressed == 0 {
+		return archive.CompressAll(stored), nil
+	}
+	return stored, err
+}
+
+// VerifyChunk downloads and decompresses a chunk, and returns an ErrDamaged if its content does not match its ID.
+func (t *SourceReader) VerifyChunk(ctx context.Context, id staging.ChunkID) error {
+	at, err := t.locateChunk(id)
+	if err == nil {
+		_, err = t.readBlob(ctx, t.masterKey, at)
+	}
+	return err
 }
 
 // groupAdjacentChunkLocations returns the locations of the chunks in storage order, grouped into runs of adjacent blobs in the

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/store/file"
 	"github.com/requeen/requeen/internal/repository/store/storetest"
 	"github.com/requeen/requeen/internal/testing/seed"
@@ -56,13 +57,20 @@ func (c *copied) build(snapshot string) staging.TransferStats {
 	var err error
 	c.SourceReader, err = c.repo.OpenSourceReader(c.Context(), snapshot, "volume-a")
 	must(c.T, err)
-	here, there := net.Pipe()
-	defer func() { _ = here.Close() }()
-	go func() { _ = staging.Serve(c.dir+"/copy", "", there, there) }()
 	c.listed = 0
-	transfer, err := staging.RequestAndServeBuild(c.Context(), staging.Request{Version: snapshot}, c, here, here, func(int64) {})
+	transfer, err := c.buildFrom(c, snapshot)
 	must(c.T, err)
 	return transfer
+}
+
+func (c *copied) buildFrom(source staging.Source, version string) (staging.TransferStats, error) {
+	here, there := net.Pipe()
+	defer func() { _ = here.Close() }()
+	go func() {
+		_ = staging.Serve(c.dir+"/copy", "", archive.DecompressWithin, there, there)
+		_ = there.Close()
+	}()
+	return staging.RequestAndServeBuild(c.Context(), staging.Request{Version: version}, source, here, here, func(int64) {})
 }
 
 func (c *copied) backUp() string {
@@ -245,8 +253,8 @@ func TestFilesBesideAStreamAreCopied(t *testing.T) {
 			t.Errorf("the folder has files: %v, and its top is %s", hasFiles, top)
 		}
 	}
-	var archive strings.Builder
-	if must(t, c.repo.runResticDump(t.Context(), both.SnapshotIDs[0], "/volume-a/"+StreamFileName, nil, &archive)); archive.String() != "archive\n" {
-		t.Errorf("the stream beside the files is %q", archive.String())
+	var tar strings.Builder
+	if must(t, c.repo.runResticDump(t.Context(), both.SnapshotIDs[0], "/volume-a/"+StreamFileName, nil, &tar)); tar.String() != "archive\n" {
+		t.Errorf("the stream beside the files is %q", tar.String())
 	}
 }

@@ -40,7 +40,9 @@ const (
 // standard input and unlocks the engine. It gives the exit status: 0 done (also
 // when the engine is not locked), 3 wrong key, 1 any other failure, which is
 // told on standard error and never holds the key.
-func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
+//
+// The caller supplies decompress, because this package must not depend on a third-party library.
+func RunHelper(args []string, decompress staging.Decompressor, stdin io.Reader, stdout io.Writer) (status int) {
 	if len(args) == 0 {
 		return helperSays(errors.New("check, dial-socket or unlock is missing"))
 	}
@@ -60,7 +62,7 @@ func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
 	case "excluded":
 		return helperSays(runExcludedSubcommand(args[1:], stdout))
 	case "fill":
-		return helperSays(fill.Serve(stdin, stdout))
+		return helperSays(fill.Serve(decompress, stdin, stdout))
 	case "packs":
 		return packsMain(args[1:], stdin, stdout)
 	case "put-back":
@@ -72,7 +74,7 @@ func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
 		if args[0] == "unshare" {
 			return helperSays(staging.RemoveSharedHardLinks(args[1], args[2]))
 		}
-		return helperSays(staging.Serve(args[1], args[2], stdin, stdout))
+		return helperSays(staging.Serve(args[1], args[2], decompress, stdin, stdout))
 	case "widen-pipes":
 		ssh.EnlargePipeBuffer(os.Stdin)
 		ssh.EnlargePipeBuffer(os.Stdout)

@@ -89,7 +89,7 @@ type stalledSource struct {
 	meanwhile func()
 }
 
-func (s stalledSource) Fetch(context.Context, []staging.ChunkID, func([]byte) error) error {
+func (s stalledSource) Fetch(context.Context, []staging.ChunkID, func(staging.CompressedChunk) error) error {
 	s.meanwhile()
 	return errLine
 }
@@ -246,7 +246,7 @@ type failingDisk struct {
 	fail func()
 }
 
-func (s failingDisk) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byte) error) error {
+func (s failingDisk) Fetch(ctx context.Context, ids []staging.ChunkID, send func(staging.CompressedChunk) error) error {
 	s.fail()
 	return s.Source.Fetch(ctx, ids, send)
 }

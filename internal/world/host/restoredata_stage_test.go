@@ -17,6 +17,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/world/helper/changes"
 	"github.com/requeen/requeen/internal/world/helper/staging"
@@ -33,13 +34,14 @@ const largeFile = 20 << 20
 
 var errLine = errors.New("the line is down")
 
-func (s *stageHost) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byte) error) error {
-	return s.SourceReader.Fetch(ctx, ids, func(content []byte) error {
+func (s *stageHost) Fetch(ctx context.Context, ids []staging.ChunkID, send func(staging.CompressedChunk) error) error {
+	return s.SourceReader.Fetch(ctx, ids, func(c staging.CompressedChunk) error {
 		if s.failsAfter > 0 && s.fetched >= s.failsAfter {
 			return errLine
 		}
+		content, err := archive.DecompressAll(c.Frame)
 		s.fetched += len(content)
-		return send(content)
+		return errors.Join(err, send(c))
 	})
 }
 

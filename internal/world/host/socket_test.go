@@ -211,7 +211,7 @@ func TestUnlock(t *testing.T) {
 
 func TestRunHelperRefusesNonsense(t *testing.T) {
 	for _, args := range [][]string{nil, {"other"}, {"dial-socket"}, {"dial-socket", "/nonexistent/socket"}, {"unlock", "-x"}, {"unlock"}} {
-		if got := RunHelper(args, strings.NewReader(""), io.Discard); got != helperFailed {
+		if got := RunHelper(args, nil, strings.NewReader(""), io.Discard); got != helperFailed {
 			t.Errorf("%q: status %d", args, got)
 		}
 	}

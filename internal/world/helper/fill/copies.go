@@ -279,7 +279,7 @@ func (s AdvanceCopies) prepareCopyDirectory(c Copy) error {
 // Build runs the staging protocol on in and out to build a prepared copy, without the host's lock. The process must
 // exit when Build returns. Only the exit stops a build whose connection hangs, and releases the copy to an attempt that
 // has taken it over.
-func (s AdvanceCopies) Build(c Copy, in io.Reader, out io.Writer) error {
+func (s AdvanceCopies) Build(c Copy, decompress staging.Decompressor, in io.Reader, out io.Writer) error {
 	dir, err := syscall.Open(c.Dir, syscall.O_RDONLY, 0)
 	if err == nil {
 		err = errors.Join(syscall.Flock(dir, syscall.LOCK_EX), s.checkNotTakenOver(c))
@@ -291,7 +291,7 @@ func (s AdvanceCopies) Build(c Copy, in io.Reader, out io.Writer) error {
 		return err
 	}
 	ended := make(chan error, 1)
-	go func() { ended <- staging.Serve(c.Dir, "", in, out) }()
+	go func() { ended <- staging.Serve(c.Dir, "", decompress, in, out) }()
 	for ; err == nil; err = s.checkNotTakenOver(c) {
 		select {
 		case err := <-ended:

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
+
+	"github.com/requeen/requeen/internal/world/helper/staging"
 )
 
 // Operation names the operation that a Request asks for: one of the three steps of a restore, or an operation on a move's
@@ -38,7 +40,7 @@ type Request struct {
 
 // Serve executes one request. It answers with one line of JSON, which lists the restore targets or advance copies for
 // which the operation has succeeded.
-func Serve(in io.Reader, out io.Writer) (err error) {
+func Serve(decompress staging.Decompressor, in io.Reader, out io.Writer) (err error) {
 	var q Request
 	if err := json.NewDecoder(in).Decode(&q); err != nil {
 		return err
@@ -62,7 +64,7 @@ func Serve(in io.Reader, out io.Writer) (err error) {
 	case PrepareCopies:
 		result, err = copies.AssignOutdatedToAttempt(q.Attempt, q.Copies, q.IsLast)
 	case BuildCopy:
-		return copies.Build(q.Copies[0], in, out)
+		return copies.Build(q.Copies[0], decompress, in, out)
 	case FinishCopies:
 		err = copies.SyncAndRecordVersions(q.Copies)
 	case MoveCopiesIntoRestores:

@@ -25,6 +25,7 @@ const StagedTreeDirName = "data"
 type stagedTreeBuild struct {
 	Request
 	requeen     *requeenConnection
+	decompress  Decompressor
 	stagingPath string
 	livePath    string
 

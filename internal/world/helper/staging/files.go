@@ -169,6 +169,7 @@ type missingChunkLocation struct {
 	directory string
 	file      *File
 	offset    int64
+	size      int64
 }
 
 // copyLocalChunks fills a staged file with the chunks that are available on the host, and records which chunks must be
@@ -202,7 +203,7 @@ func (b *stagedTreeBuild) copyLocalChunks(at directoryPair, f *File) (isDone boo
 			err = errors.Join(writeChunk(staged, offset, *buffer), b.addAndReportProgress(c.Size))
 		default:
 			b.mu.Lock()
-			b.missingChunks[c.ID] = append(b.missingChunks[c.ID], missingChunkLocation{at.path, f, offset})
+			b.missingChunks[c.ID] = append(b.missingChunks[c.ID], missingChunkLocation{at.path, f, offset, c.Size})
 			b.transfer.Bytes += c.Size
 			b.mu.Unlock()
 		}
@@ -233,7 +234,17 @@ func hasZeroBlockAt(file *os.File, offset int64) bool {
 	return err == nil && bytes.Equal(present, zeroBlock[:])
 }
 
-// fetchMissingChunks requests the missing chunks from requeen, and writes them into the staged files.
+// chunkMismatchError reports that a received frame does not decompress to the content that the chunk's ID names.
+type chunkMismatchError struct{ id ChunkID }
+
+func (e *chunkMismatchError) Error() string {
+	return fmt.Sprintf("the chunk %.4x does not match its checksum on the host", e.id)
+}
+
+// decompressionSlack is the spare capacity in bytes that lets the zstd decoder copy in whole words, which is faster.
+const decompressionSlack = 64
+
+// fetchMissingChunks requests the missing chunks from requeen, verifies them, and writes them into the staged files.
 func (b *stagedTreeBuild) fetchMissingChunks() error {
 	if len(b.missingChunks) == 0 {
 		return nil
@@ -241,20 +252,27 @@ func (b *stagedTreeBuild) fetchMissingChunks() error {
 	if err := b.requeen.send(helperMessage{Lacks: slices.Collect(maps.Keys(b.missingChunks))}); err != nil {
 		return err
 	}
-	for content := []byte{}; len(b.missingChunks) > 0; {
-		if err := b.requeen.decoder.Decode(&content); err != nil {
+	var received CompressedChunk
+	var content []byte
+	for len(b.missingChunks) > 0 {
+		if err := b.requeen.decoder.Decode(&received); err != nil {
 			return err
 		}
-		id := ChunkIDOf(content)
-		if b.missingChunks[id] == nil {
-			return errors.New("a received chunk does not match the requested one")
+		locations := b.missingChunks[received.ID]
+		if locations == nil {
+			return errors.New("a received chunk was not requested")
 		}
-		for _, g := range b.missingChunks[id] {
+		var err error
+		content, err = b.decompress(slices.Grow(content[:0], int(locations[0].size)+decompressionSlack), received.Frame)
+		if err != nil || ChunkIDOf(content) != received.ID {
+			return &chunkMismatchError{received.ID}
+		}
+		for _, g := range locations {
 			if err := errors.Join(b.addAndReportProgress(int64(len(content))), b.writeFetchedChunk(g, content)); err != nil {
 				return err
 			}
 		}
-		delete(b.missingChunks, id)
+		delete(b.missingChunks, received.ID)
 	}
 	return nil
 }

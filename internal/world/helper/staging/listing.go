@@ -148,7 +148,7 @@ func (b *stagedTreeBuild) loadListing() ([]Directory, error) {
 	if err := b.requeen.send(helperMessage{NeedsListing: true, Known: known}); err != nil {
 		return nil, err
 	}
-	list, err := receiveListing(b.requeen.decoder)
+	list, err := b.requeen.receiveCompressedListing()
 	for i := 0; i < len(list); i++ {
 		d := list[i]
 		if at, isSaved := positions[d.Path]; d.Subtree.ID != "" && d.Subtree == known[d.Path] {

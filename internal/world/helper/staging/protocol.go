@@ -2,6 +2,7 @@ package staging
 
 import (
 	"bufio"
+	"cmp"
 	"compress/flate"
 	"context"
 	"encoding/gob"
@@ -43,9 +44,22 @@ type Source interface {
 	// has, by path. Listing may leave the entries of such a subtree blank, except for the Path, Self and Subtree of the
 	// subtree's root.
 	Listing(ctx context.Context, known map[string]Subtree) ([]Directory, error)
-	// Fetch calls send with the content of each requested chunk, in any order.
-	Fetch(ctx context.Context, ids []ChunkID, send func(content []byte) error) error
+	// Fetch calls send with each requested chunk, in any order. It need not compare a chunk's content with its ID,
+	// because the helper does.
+	Fetch(ctx context.Context, ids []ChunkID, send func(CompressedChunk) error) error
+	// VerifyChunk reads a chunk, and returns an error if its content does not match its ID. It tells damage in the
+	// backup from a fault of the host that has rejected the chunk.
+	VerifyChunk(ctx context.Context, id ChunkID) error
 }
+
+// CompressedChunk is the content of a chunk as a zstd frame.
+type CompressedChunk struct {
+	ID    ChunkID
+	Frame []byte
+}
+
+// Decompressor appends the content of a zstd frame to buffer, and fails if that exceeds the buffer's capacity.
+type Decompressor func(buffer, frame []byte) ([]byte, error)
 
 // NoSpaceError reports that the disk has too little free space for the files that differ from the backup.
 type NoSpaceError struct{ Text string }
@@ -67,6 +81,8 @@ type helperMessage struct {
 	Transfer  TransferStats
 	Failure   string
 	LacksRoom bool
+	// RejectedChunk is set if the build has failed because the content of this chunk did not match its ID.
+	RejectedChunk ChunkID
 }
 
 const (
@@ -109,10 +125,9 @@ func RequestAndServeBuild(
 		}
 	}()
 	out := bufio.NewWriterSize(requests, bufferSize)
-	compressor, _ := flate.NewWriter(out, flate.BestSpeed) // The level is valid.
-	to := gob.NewEncoder(compressor)
+	to := gob.NewEncoder(out)
 	for err := to.Encode(q); ; {
-		if isConnected := compressor.Flush() == nil && out.Flush() == nil; isConnected && err != nil {
+		if isConnected := out.Flush() == nil; isConnected && err != nil {
 			return none, err
 		}
 		switch m, isOpen := <-messages; {
@@ -120,6 +135,8 @@ func RequestAndServeBuild(
 			return none, ErrHelperExited
 		case m.LacksRoom:
 			return none, &NoSpaceError{m.Failure}
+		case m.RejectedChunk != "":
+			return none, cmp.Or(source.VerifyChunk(ctx, m.RejectedChunk), errors.New(m.Failure))
 		case m.Failure != "":
 			return none, errors.New(m.Failure)
 		case m.IsLast:
@@ -127,16 +144,24 @@ func RequestAndServeBuild(
 		case m.NeedsListing:
 			var list []Directory
 			if list, err = source.Listing(ctx, m.Known); err == nil {
-				err = sendListing(to, list)
+				err = sendCompressedListing(out, list)
 			}
 		default:
-			err = source.Fetch(ctx, m.Lacks, func(content []byte) error { return to.Encode(content) })
+			err = source.Fetch(ctx, m.Lacks, func(c CompressedChunk) error { return to.Encode(c) })
 		}
 	}
 }
 
+// sendCompressedListing writes a listing as a deflate stream of its own, between two messages.
+func sendCompressedListing(out io.Writer, list []Directory) error {
+	compressor, _ := flate.NewWriter(out, flate.BestSpeed) // The level is valid.
+	return errors.Join(sendListing(gob.NewEncoder(compressor), list), compressor.Close())
+}
+
 // requeenConnection is the helper's connection to the requeen process that requested the build.
 type requeenConnection struct {
+	// in is shared by decoder and the decompression of a listing. Neither reads ahead from a bufio.Reader.
+	in      *bufio.Reader
 	decoder *gob.Decoder
 	mu      sync.Mutex
 	encoder *gob.Encoder
@@ -148,17 +173,27 @@ func (p *requeenConnection) send(m helperMessage) error {
 	return p.encoder.Encode(m)
 }
 
+// receiveCompressedListing reads what sendCompressedListing has written, up to the end of its stream.
+func (p *requeenConnection) receiveCompressedListing() ([]Directory, error) {
+	stream := flate.NewReader(p.in)
+	list, err := receiveListing(gob.NewDecoder(stream))
+	if err == nil {
+		_, err = io.Copy(io.Discard, stream)
+	}
+	return list, err
+}
+
 // Serve implements "host-helper stage", the host's end of Build. It builds the tree under the name StagedTreeDirName in the
 // directory stagingDir, and reuses files from the live directory liveDir.
-func Serve(stagingDir, liveDir string, in io.Reader, out io.Writer) error {
+func Serve(stagingDir, liveDir string, decompress Decompressor, in io.Reader, out io.Writer) error {
 	if _, err := fmt.Fprint(out, protocolGreeting); err != nil {
 		return err
 	}
-	p := &requeenConnection{
-		decoder: gob.NewDecoder(flate.NewReader(bufio.NewReaderSize(in, bufferSize))),
-		encoder: gob.NewEncoder(out),
+	buffered := bufio.NewReaderSize(in, bufferSize)
+	p := &requeenConnection{in: buffered, decoder: gob.NewDecoder(buffered), encoder: gob.NewEncoder(out)}
+	b := &stagedTreeBuild{
+		requeen: p, decompress: decompress, stagingPath: stagingDir, livePath: liveDir, lastReportTime: time.Now(),
 	}
-	b := &stagedTreeBuild{requeen: p, stagingPath: stagingDir, livePath: liveDir, lastReportTime: time.Now()}
 	if err := p.decoder.Decode(&b.Request); err != nil {
 		return err
 	}
@@ -171,6 +206,9 @@ func Serve(stagingDir, liveDir string, in io.Reader, out io.Writer) error {
 	if err != nil {
 		last.Failure = err.Error()
 		last.LacksRoom = isOutOfSpace(err)
+	}
+	if mismatch, is := errors.AsType[*chunkMismatchError](err); is {
+		last.RejectedChunk = mismatch.id
 	}
 	return p.send(last)
 }
