@@ -31,6 +31,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/host/ssh"
 	"github.com/requeen/requeen/internal/world/privatedir"
 )
 
@@ -49,7 +50,9 @@ func Main(linkedVersion string) {
 	if len(os.Args) > 1 && os.Args[1] == "host-helper" {
 		os.Exit(host.RunHelper(os.Args[2:], archive.DecompressWithin, os.Stdin, os.Stdout))
 	}
-	os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	status := run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+	ssh.RemoveSubsystemSockets()
+	os.Exit(status)
 }
 
 // app holds the workspace and the command implementations for one command line. Flags that several commands share are

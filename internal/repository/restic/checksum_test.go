@@ -17,6 +17,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/store/file"
 	"github.com/requeen/requeen/internal/repository/store/s3"
 	"github.com/requeen/requeen/internal/repository/store/storetest"
 )
@@ -144,5 +146,56 @@ func TestChecksumsAreOnlyForPacksWithTheRightName(t *testing.T) {
 		if _, err := ask(t.Context(), r, Access{MayAdd: true}, http.MethodPost, dir+"/"+digest(content), content); err != nil || b.reads != i+1 {
 			t.Errorf("%s is not read back: %v", dir, err)
 		}
+	}
+}
+
+// hashingStore is a directory whose server may compute checksums.
+type hashingStore struct {
+	store.Store
+	canHash, corrupts bool
+	questions, reads  int
+}
+
+func (s *hashingStore) ConfirmsSHA256(ctx context.Context, key, sum string) bool {
+	s.questions++
+	if s.corrupts && store.WriteAll(ctx, s.Store, key, []byte("corrupt")) != nil {
+		return false
+	}
+	content, err := store.ReadAll(ctx, s.Store, key, maxInMemoryFileBytes)
+	return s.canHash && err == nil && contentID(content) == sum
+}
+
+func (s *hashingStore) Open(ctx context.Context, key string) (io.ReadCloser, error) {
+	s.reads++
+	return s.Store.Open(ctx, key)
+}
+
+func TestAServersSHA256ReplacesTheReadBack(t *testing.T) {
+	const all, large = packsPerReadBackSample, minServerHashedPackBytes
+	for name, c := range map[string]struct {
+		server                 hashingStore
+		dir                    string
+		size, questions, reads int
+		want                   error
+	}{
+		"confirms":        {hashingStore{canHash: true}, dataDir, large, all, 1, nil},
+		"can't hash":      {hashingStore{}, dataDir, large, all, all, nil},
+		"small packs":     {hashingStore{canHash: true}, dataDir, large - 1, 0, all, nil},
+		"indexes":         {hashingStore{canHash: true}, indexDir, large, 0, all, nil},
+		"corrupts a pack": {hashingStore{canHash: true, corrupts: true}, dataDir, large, 1, 1, ErrDamaged},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.server.Store = file.Open(storetest.At(t, "file://"+t.TempDir()))
+			r, content := Repository{Store: &c.server, Prefix: "prod.restic/a/"}, strings.Repeat("x", c.size)
+			_, err := r.withServer(t.Context(), Access{}, func(ctx context.Context, s *server) (err error) {
+				for i, id := 0, digest(content); i < all && err == nil; i++ {
+					err = s.addFile(ctx, c.dir, id, strings.NewReader(content), int64(c.size))
+				}
+				return err
+			})
+			if !errors.Is(err, c.want) || c.server.questions != c.questions || c.server.reads != c.reads {
+				t.Errorf("%d questions and %d reads, want %d and %d: %v", c.server.questions, c.server.reads, c.questions, c.reads, err)
+			}
+		})
 	}
 }

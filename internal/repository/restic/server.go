@@ -60,7 +60,7 @@ type server struct {
 	abort             context.CancelCauseFunc
 
 	activeRequests       sync.RWMutex // each request holds a read lock, so that shutdown can wait for all of them
-	checksummedPackCount atomic.Int64 // counts the packs that were sent with a checksum, from a random start
+	checksummedPackCount atomic.Int64 // counts the packs that the storage has verified, from a random start
 
 	mu           sync.Mutex
 	locks        map[string][]byte
@@ -270,28 +270,38 @@ func (s *server) addFile(ctx context.Context, dir, id string, body io.Reader, si
 	return nil
 }
 
-// writeAndVerifyFile stores a file, reads it back, and returns its size. It rejects content whose SHA-256 is not id, so
-// no file can be replaced by different bytes. The read-back is compared by a MAC with a one-time key, which is six
-// times faster than a second SHA-256.
+// writeAndVerifyFile stores a file, reads it back, and returns its size.
 func (r Repository) writeAndVerifyFile(ctx context.Context, dir, id string, body io.Reader) (int64, error) {
-	out, err := r.Store.Create(ctx, r.fileKey(dir, id))
+	size, readBack, err := r.writeFile(ctx, dir, id, body)
 	if err != nil {
 		return 0, err
 	}
+	return size, readBack()
+}
+
+// writeFile stores a file, and returns its size and a function that reads it back. It rejects content whose SHA-256 is
+// not id, so no file can be replaced by different bytes. The read-back is compared by a MAC with a one-time key, which
+// is six times faster than a second SHA-256.
+func (r Repository) writeFile(
+	ctx context.Context, dir, id string, body io.Reader,
+) (size int64, readBack func() error, _ error) {
+	out, err := r.Store.Create(ctx, r.fileKey(dir, id))
+	if err != nil {
+		return 0, nil, err
+	}
 	key := [32]byte(randomBytes(32))
 	sum, sent, stored := sha256.New(), poly1305.New(&key), poly1305.New(&key)
-	size, err := io.CopyBuffer(io.MultiWriter(out, sum, sent), body, make([]byte, copyBufferBytes))
+	size, err = io.CopyBuffer(io.MultiWriter(out, sum, sent), body, make([]byte, copyBufferBytes))
 	if err == nil && hex.EncodeToString(sum.Sum(nil)) != id {
 		err = fmt.Errorf("%s/%s was received with a wrong checksum", dir, id)
 	}
 	if err != nil {
 		out.Cancel()
-		return 0, err
+		return 0, nil, err
 	}
-	if err := out.Commit(); err != nil {
-		return 0, err
-	}
-	return size, r.hashFileAndVerify(ctx, dir, id, stored, func() bool { return stored.Verify(sent.Sum(nil)) })
+	return size, func() error {
+		return r.hashFileAndVerify(ctx, dir, id, stored, func() bool { return stored.Verify(sent.Sum(nil)) })
+	}, out.Commit()
 }
 
 // verifyFileDigest reads a file, and returns an ErrDamaged if it is missing or if its SHA-256 differs from its name. It

@@ -113,6 +113,13 @@ func PutWithChecksum(ctx context.Context, s Store, key string, content []byte, s
 	return err
 }
 
+// ServerHasher is implemented by stores whose server may be able to compute the SHA-256 of a stored object.
+type ServerHasher interface {
+	// ConfirmsSHA256 reports whether the server has read the object and found this SHA-256, which is in hexadecimal.
+	// False does not mean that the object is damaged: the caller has to read it to find out.
+	ConfirmsSHA256(ctx context.Context, key, sum string) bool
+}
+
 // URLSigner is implemented by stores that can issue signed URLs, which give temporary read access to one object without
 // the store's credentials.
 type URLSigner interface {

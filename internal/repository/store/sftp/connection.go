@@ -21,9 +21,14 @@ type timeouts struct {
 	idleTimeout time.Duration
 	// retryDelay is the delay between two attempts to connect.
 	retryDelay time.Duration
+	// hashProbe and hash are how long the server may take to compute the SHA-256 of a few bytes, and of an object.
+	hashProbe, hash time.Duration
 }
 
-var defaultTimeouts = timeouts{maxOutage: store.MaxOutageWait, idleTimeout: 2 * time.Minute, retryDelay: 3 * time.Second}
+var defaultTimeouts = timeouts{
+	maxOutage: store.MaxOutageWait, idleTimeout: 2 * time.Minute, retryDelay: 3 * time.Second,
+	hashProbe: 5 * time.Second, hash: 30 * time.Second,
+}
 
 const connectTimeout = 15 * time.Second
 

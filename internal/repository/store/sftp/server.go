@@ -22,6 +22,9 @@ type sharedConnection struct {
 	address
 	timeouts timeouts
 	window   *transferWindow
+	// hashersByRoot maps the directory of each repository to its *hasher. It outlasts a lost connection, so that a
+	// server that disconnects at a command is asked only once.
+	hashersByRoot sync.Map
 
 	mu               sync.Mutex
 	latestAttempt    *connectAttempt

@@ -63,6 +63,15 @@ func (l *link) Write(p []byte) (int, error) {
 // sftp-server, and HOME the directory that stands for the user's home.
 func startSSHD(t *testing.T, subsystem string) *sshd {
 	t.Helper()
+	if subsystem == "" {
+		return startSSHDWithConfig(t, "")
+	}
+	return startSSHDWithConfig(t, fmt.Sprintf("Subsystem sftp %[1]s\nForceCommand %[1]s\n", subsystem))
+}
+
+// startSSHDWithConfig starts a server with these lines of sshd_config, in which PROGRAM and HOME are replaced.
+func startSSHDWithConfig(t *testing.T, config string) *sshd {
+	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	s := &sshd{dir: t.TempDir(), home: t.TempDir(), port: listener.Addr().(*net.TCPAddr).Port}
@@ -73,11 +82,7 @@ func startSSHD(t *testing.T, subsystem string) *sshd {
 	must(t, err)
 	me, err := user.Current()
 	must(t, err)
-	subsystem = strings.ReplaceAll(subsystem, "HOME", s.home)
-	config := "DisableForwarding yes\n"
-	if subsystem != "" {
-		config += fmt.Sprintf("Subsystem sftp %[1]s\nForceCommand %[1]s\n", subsystem)
-	}
+	config = "DisableForwarding yes\n" + strings.ReplaceAll(config, "HOME", s.home)
 	s.write(t, "known_hosts", fmt.Sprintf("[127.0.0.1]:%d %s", s.port, hostKey))
 	s.write(t, "config", fmt.Sprintf("Host nas\nHostName 127.0.0.1\nUser %s\nIdentityFile %[2]s/user\nIdentityAgent none\nKexAlgorithms curve25519-sha256\n"+
 		"UserKnownHostsFile %[2]s/known_hosts\nGlobalKnownHostsFile /dev/null\n", me.Username, s.dir))

@@ -26,6 +26,7 @@ type SubsystemProcess struct {
 	stderrLog    *readyLog
 	stdoutCloser io.Closer
 	exited       chan struct{}
+	controlPath  string // the socket through which Output shares the connection, or "none"
 }
 
 // StartSubsystem starts ssh for the named subsystem, with the same options as all other connections. It does not wait
@@ -38,16 +39,16 @@ func StartSubsystem(t Target, o Options, name string) (*SubsystemProcess, error)
 	pool := &Pool{o: o}
 	pool.defaultCiphers = pool.readDefaultCiphers
 	s := &SubsystemProcess{host: newHost(pool, t, 0), stderrLog: newReadyLog(new(atomic.Bool)), exited: make(chan struct{})}
-	args := s.host.connectionArgs(o.ConnectTimeout, "ControlMaster=no", "ControlPath=none", "LogLevel=DEBUG1")
-	args = slices.Concat([]string{"-s"}, s.host.argsToPreferAESCipher(context.Background()), args, []string{name})
-	s.cmd = exec.Command(o.Program, args...)
-	detach(s.cmd)
-	s.cmd.WaitDelay = time.Second // A ProxyCommand may outlive ssh and keep stderr open.
 	out, outW, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	defer outW.Close()
+	args := s.host.connectionArgs(o.ConnectTimeout, append(s.prepareControlSocket(), "LogLevel=DEBUG1")...)
+	args = slices.Concat([]string{"-s"}, s.host.argsToPreferAESCipher(context.Background()), args, []string{name})
+	s.cmd = exec.Command(o.Program, args...)
+	detach(s.cmd)
+	s.cmd.WaitDelay = time.Second // A ProxyCommand may outlive ssh and keep stderr open.
 	s.Out, s.stdoutCloser = out, out
 	s.cmd.Stdout, s.cmd.Stderr = outW, s.stderrLog
 	if s.In, err = s.cmd.StdinPipe(); err == nil {
@@ -59,10 +60,12 @@ func StartSubsystem(t Target, o Options, name string) (*SubsystemProcess, error)
 	}
 	if err != nil {
 		_ = out.Close()
+		s.removeControlSocket()
 		return nil, fmt.Errorf("ssh can't be started: %w", err)
 	}
 	go func() {
 		_ = s.cmd.Wait()
+		s.removeControlSocket()
 		close(s.exited)
 	}()
 	return s, nil
