@@ -110,7 +110,7 @@ func (s *swarm) expiredRestored() {
 	s.loses(managerNames...)
 	p := s.plans("restore", "")
 	r := s.does("apply", "-digest", p.Digest, "recovery.plan")
-	if !hasText(r.both(), "the node certificate is renewed") {
+	if !hasText(r.both(), "node certificate is renewed") {
 		s.t.Errorf("apply does not say that it renewed the certificate:\n%s", r.both())
 	}
 	s.recovered(before, "w1")

@@ -169,7 +169,7 @@ func (s *swarm) identityHarms() []harm {
 			if err != nil {
 				s.t.Fatalf("%v: %s", err, out)
 			}
-		}, mend, []string{file, "belongs to none of the recipients", "find the identity"}},
+		}, mend, []string{file, "belongs to none of the recipients", "identity file of one of the recipients"}},
 	}
 }
 

@@ -49,12 +49,13 @@ func DescribeUnapprovedEffects(reviewed, now Effects) (differences []string) {
 	return differences
 }
 
-// DescribeNewUnmetGoals returns the reason and the remedy for each unmet goal of the new plan that the reviewed plan did not
-// have.
+// DescribeNewUnmetGoals returns the reason, code and remedy of each unmet goal of the new plan that the reviewed plan
+// did not have.
 func DescribeNewUnmetGoals(reviewed Effects, now *document.Plan) (texts []string) {
 	for _, u := range now.Unmet {
 		if !slices.Contains(reviewed.Unmet, goalWithCode(u)) {
-			texts = lists.AppendIfAbsent(texts, strings.TrimSpace(u.Reason+" "+words.Sentence(u.Remedy)))
+			reason := strings.TrimSuffix(u.Reason, ".") + " (" + u.Code + ")."
+			texts = lists.AppendIfAbsent(texts, strings.TrimSpace(reason+" "+words.Sentence(u.Remedy)))
 		}
 	}
 	return texts

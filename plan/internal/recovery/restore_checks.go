@@ -237,7 +237,9 @@ func (p *restoring) checkHostForRestore(c *lineage.Candidate, n *cluster.Node) *
 		return refuse(diag.BackupUnfit, "Backup %s is damaged and can't be restored: %s",
 			b.ID, words.Clause(b.Opening.Problem.Text))
 	case b.Opening != nil && b.Opening.Problem != nil && b.Opening.Problem.Code != "":
-		return refuse(b.Opening.Problem.Code, "Backup %s can't be opened: %s", b.ID, words.Clause(b.Opening.Problem.Text))
+		u := refuse(b.Opening.Problem.Code, "Backup %s can't be opened: %s", b.ID, words.Clause(b.Opening.Problem.Text))
+		u.Remedy = cmp.Or(words.Sentence(b.Opening.Problem.Remedy), u.Remedy)
+		return u
 	case p.hasWrongUnlockKey(b):
 		return refuse(diag.NoUnlockKey, "Backup %s needs the unlock key that was valid when it was made "+
 			"(fingerprint %s), but cluster.unlock_key is a different key (%s)", b.ID, b.KeySHA256, p.In.Here.UnlockKey)
