@@ -44,7 +44,7 @@ docker run -d --name proxy --restart always --stop-signal KILL -p 8081:80 localh
 	s.manager, s.members = next, []string{next}
 	must(t, os.Remove(filepath.Join(s.dir, "lab.rq.hcl")))
 	s.prints(s.does("backup", "get", "-config", "-out", "recovered", "-url", "file://"+s.repository(), "-identity", s.identity(), "-host", "m1=ssh://root@"+s.address(next)),
-		"listen_addr is "+s.address(next))
+		s.address(next)+":2377")
 	s.adopts("recovered/lab.rq.hcl")
 	refused = s.run("plan")
 	s.prints(refused, differences...)

@@ -238,7 +238,7 @@ func (p *restoring) checkHostForRestore(c *lineage.Candidate, n *cluster.Node) *
 			b.ID, words.Clause(b.Opening.Problem.Text))
 	case b.Opening != nil && b.Opening.Problem != nil && b.Opening.Problem.Code != "":
 		u := refuse(b.Opening.Problem.Code, "Backup %s can't be opened: %s", b.ID, words.Clause(b.Opening.Problem.Text))
-		u.Remedy = cmp.Or(words.Sentence(b.Opening.Problem.Remedy), u.Remedy)
+		u.Remedy = cmp.Or(words.Capital(words.Sentence(b.Opening.Problem.Remedy)), u.Remedy)
 		return u
 	case p.hasWrongUnlockKey(b):
 		return refuse(diag.NoUnlockKey, "Backup %s needs the unlock key that was valid when it was made "+
