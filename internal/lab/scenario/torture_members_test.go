@@ -63,7 +63,7 @@ func TestMembersAsSlots(t *testing.T) {
 	s.replacesHostOfLeader()
 
 	s.replacesHosts(memberNodes...)
-	s.restoresSlots()
+	s.restoresSlots("-approve=RQ467") // The newest backup was made while w2 was lost, so an older one is restored.
 	serves("first")
 }
 
