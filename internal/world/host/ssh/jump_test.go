@@ -112,7 +112,7 @@ func TestAJumpHostsTroubleIsNotTheHosts(t *testing.T) {
 	}{
 		"all is well":            {"", jump, func(*testing.T, site) {}, nil, ""},
 		"the host is off":        {"", jump, stopHost, ErrUnreachable, "gate is working, but can't connect to this host: Connection refused"},
-		"it is off, two hops":    {"", "ProxyJump gate,gate", stopHost, ErrUnreachable, "gate works"},
+		"it is off, two hops":    {"", "ProxyJump gate,gate", stopHost, ErrUnreachable, "gate is working"},
 		"a gate by its address":  {"", "ProxyJump 127.0.0.1:GATE_PORT", stopHost, ErrUnreachable, "the jump host 127.0.0.1:"},
 		"the gate is off":        {"", jump, stopGate, ErrJump, "jump host gate: gate: ssh: connect to host"},
 		"it is off, of two hops": {"", "ProxyJump gate,gate", stopGate, ErrJump, "Connection refused"},
@@ -178,7 +178,7 @@ func TestCommandsForHostKeysWorkAsPrinted(t *testing.T) {
 				commands := strings.Split(e.Diagnostic.Remedy, "\n$ ")
 				list, _, _ := strings.Cut(commands[1], "\n")
 				keys := shell(t, "/", strings.Replace(list, "/etc/ssh/ssh_host_*_key.pub", s.gate.dir+"/host.pub "+s.inner.dir+"/host.pub", 1))
-				if _, shown, _ := strings.Cut(e.Diagnostic.Detail, " shows SHA256:"); shown == "" || !strings.Contains(keys, shown) {
+				if _, shown, _ := strings.Cut(e.Diagnostic.Detail, " key is SHA256:"); shown == "" || !strings.Contains(keys, shown) {
 					t.Errorf("the key of %q is not in %s", e.Diagnostic.Detail, keys)
 				}
 				shell(t, "/", commands[2], "SSH_ASKPASS_REQUIRE=force", "SSH_ASKPASS="+s.dir+"/yes")

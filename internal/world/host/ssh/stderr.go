@@ -150,7 +150,7 @@ func (h *Host) keyUnknown(ctx context.Context, messages, key string) *Error {
 	detail := fmt.Sprintf("ssh does not know the host key of %s, and requeen never accepts an unverified key: %s",
 		h.target, words.LastLine(messages))
 	if key != "" {
-		detail += "; the host's key is " + key
+		detail = strings.TrimSuffix(detail, ".") + "; the host's key is " + key
 	}
 	return h.keyError(ErrHostKeyUnknown, diag.HostKeyUnknown, detail, "", h.acceptHostKeyCommand(ctx))
 }
