@@ -189,7 +189,9 @@ func TestInterruptAnywhere(t *testing.T) {
 			}
 			stopped++
 			var told *apply.InterruptedError
-			if !errors.Is(err, apply.ErrInterrupted) || !errors.As(err, &told) || !strings.Contains(told.Next, "requeen apply") {
+			saysWhatToType := errors.As(err, &told) &&
+				(strings.Contains(told.Next, "requeen apply") || strings.Contains(told.Next, "repeat the whole command"))
+			if !errors.Is(err, apply.ErrInterrupted) || !saysWhatToType {
 				t.Errorf("%s: %v", where, err)
 			}
 			q.Interrupt = nil

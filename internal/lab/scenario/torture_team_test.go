@@ -414,7 +414,7 @@ func (m *team) seesDrift() {
 	m.dailyJob().succeeds()
 	m.on(m.host("m1"), "docker node update --label-add by=hand "+m.host("db1"))
 	m.dailyJob().fails("db1")
-	m.merge("Undo what was done by hand", "")
+	m.merge("Undo what was done by hand", "# Applies the configuration as it is.")
 }
 
 var teamNodesAtLast = []string{"m1", "m2", "m3", "web1", "web2", "db1"}

@@ -339,7 +339,7 @@ func (y *year) checkLatest(a *application, h *harm, good *state.Backup) {
 	if h.isAway && y.stored[good.ID+a.source()] == *h.intact { // each night backs up the home's copy again
 		h.lastGood = good.ID
 		if good.ID == y.backups[0].ID {
-			choice = "At backup "
+			choice = "At the time of backup "
 		}
 	}
 	if good.ID != h.lastGood || !strings.Contains(fmt.Sprintf("%+v", p.Hazards), choice+h.lastGood) {
