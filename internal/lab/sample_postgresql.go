@@ -29,11 +29,7 @@ func (l *Lab) ImportPostgreSQL(ctx context.Context, node string, progress Progre
 	if err != nil || len(condaVersions) == 0 {
 		return err
 	}
-	packages := map[string]string{}
-	for _, version := range condaVersions {
-		packages["postgres"+version] = "postgresql=" + version
-	}
-	conda, err := condaPrograms(ctx, packages)
+	conda, err := InstallPostgreSQL(ctx, condaVersions...)
 	if err != nil {
 		return err
 	}
@@ -42,4 +38,14 @@ func (l *Lab) ImportPostgreSQL(ctx context.Context, node string, progress Progre
 		return err
 	}
 	return st.importImages(ctx, images, node)
+}
+
+// InstallPostgreSQL installs major versions of PostgreSQL from conda-forge, and returns the directory that has a
+// directory postgresVERSION for each. It needs micromamba.
+func InstallPostgreSQL(ctx context.Context, versions ...string) (string, error) {
+	packages := map[string]string{}
+	for _, version := range versions {
+		packages["postgres"+version] = "postgresql=" + version
+	}
+	return condaPrograms(ctx, packages)
 }

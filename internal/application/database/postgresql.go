@@ -16,8 +16,8 @@ const (
 var backupAPITool = BackupTool{ManifestMethodName: ByBackupAPI, CopyMethodPhrase: "by pg_backup_start"}
 
 // PostgreSQLBackupSessionCommand returns a command that prints the real paths of PostgreSQL's data directory and WAL directory,
-// one per line, and then executes the SQL statements from its standard input until one fails. The command must run as
-// the server's user.
+// one per line, and then executes the SQL statements from its standard input until one fails. Its session has no
+// timeouts, and holds a temporary replication slot if one is free. The command must run as the server's user.
 func PostgreSQLBackupSessionCommand(directory string) []string {
 	return postgreSQL.scriptCommand("backup_session", directory)
 }

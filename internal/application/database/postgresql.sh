@@ -83,8 +83,43 @@ may_replicate() {
 	return 1
 }
 
-copy() { # DIRECTORY
+# backup_address is postgres_address for both methods of backup. Their sessions have no timeouts, because a checkpoint
+# may take long, and a session is idle while the files are read.
+backup_address() { # DIRECTORY
 	postgres_address "$1" || fail "the server is still starting"
+	read -r version <"$1/PG_VERSION" || exit
+	export PGOPTIONS='-c search_path=pg_catalog -c client_min_messages=error -c statement_timeout=0 -c lock_timeout=0'
+	[ "${version%.*}" -lt 14 ] || PGOPTIONS="$PGOPTIONS -c idle_session_timeout=0"
+	[ "${version%.*}" -lt 17 ] || PGOPTIONS="$PGOPTIONS -c transaction_timeout=0"
+}
+
+# backup_psql runs the session of a backup. It first reserves the WAL with a slot that ends with the session. Without a
+# free slot the backup goes on, since both methods notice missing WAL.
+backup_psql() { # ARGUMENT…
+	has_limit="from pg_settings where name = 'max_slot_wal_keep_size' and setting <> '-1'"
+	# A new slot starts at the last checkpoint, which may be beyond the limit already.
+	[ -z "$(psql -XAtwc "select 1 $has_limit" </dev/null)" ] || psql -Xqwc checkpoint </dev/null 2>/dev/null
+	begin=$(psql -XAtwc 'select redo_lsn from pg_control_checkpoint()' </dev/null 2>/dev/null)
+	reserve="select from (select pg_create_physical_replication_slot('requeen_' || pg_backend_pid(), true, true) as slot
+		from pg_roles where rolname = current_user and (rolsuper or rolreplication)
+		and (select count(*) from pg_replication_slots) < current_setting('max_replication_slots')::int) made where slot is null"
+	{ said=$(psql -XAtqw -c "$reserve" "$@" 2>&1 >&4 4>&-); } 4>&1
+	status=$?
+	case $said in '' | *requeen-whole) ;; *) fail_if_beyond_limit </dev/null ;; esac
+	printf '%s\n' "$said" >&2
+	return "$status"
+}
+
+# A checkpoint that finds the slot too far behind ends its session, which psql reports like a crash.
+fail_if_beyond_limit() {
+	limit=$(psql -XAtwc "select current_setting(name) from pg_control_checkpoint(),
+		pg_size_bytes(current_setting('wal_segment_size')) segment, (select name, setting::bigint * 1048576 as bytes $has_limit) kept
+		where div(checkpoint_lsn - '0/0', segment) - div(pg_lsn '$begin' - '0/0', segment) > bytes / segment" 2>/dev/null)
+	[ -z "$limit" ] || fail "the server wrote more WAL during the backup than max_slot_wal_keep_size lets it keep ($limit), so raise that setting"
+}
+
+copy() { # DIRECTORY
+	backup_address "$1"
 	command -v pg_basebackup >/dev/null || fail "the image has no pg_basebackup"
 	postgres_login 'rolsuper or rolreplication' may_replicate
 
@@ -97,16 +132,15 @@ copy=$!
 wait "$copy" && echo requeen-whole >&2
 kill "$!" 2>/dev/null
 wait'
-	# The slot keeps the server from removing the log that the copy needs. It goes with this session.
-	exec psql -XAtqw -o /dev/null -c "select pg_create_physical_replication_slot('requeen_' || pg_backend_pid(), true, true)" -c '\! eval "$RQ_COPY"'
+	backup_psql -c '\! eval "$RQ_COPY"'
 }
 
 # A login that is no superuser's serves only to say so.
 backup_session() { # DIRECTORY
-	postgres_address "$1" || fail "the server is still starting"
+	backup_address "$1"
 	postgres_try_login rolsuper </dev/null || postgres_login true </dev/null
 	(cd "$1" && pwd -P && cd pg_wal && pwd -P) || exit
-	PGOPTIONS='-c search_path=pg_catalog -c client_min_messages=error' exec psql -XAtqw -v ON_ERROR_STOP=1
+	backup_psql -v ON_ERROR_STOP=1 -f -
 }
 
 # A dump is fed with psql, and stops at the first error but for roles that exist. Each database is dropped and made anew.

@@ -103,8 +103,9 @@ func (h *postgresHost) followsABaseBackup() {
 func (h *postgresHost) losesItsWAL() {
 	h.fallsBackAfter(`docker exec pg15 sh -ec "
 		psql -c 'alter system set max_slot_wal_keep_size = 1' -c 'select pg_reload_conf()'
-		for segment in 1 2 3 4 5; do psql -c 'select next_generation()' -c 'select pg_switch_wal()' -c checkpoint; done
-		psql -c 'alter system reset max_slot_wal_keep_size' -c 'select pg_reload_conf()'"`)
+		for segment in 1 2 3 4 5; do psql -c 'select next_generation()' -c 'select pg_switch_wal()' -c checkpoint; done"`,
+		"than max_slot_wal_keep_size lets it keep (1MB)")
+	h.on("m1", "docker exec pg15 psql -c 'alter system reset max_slot_wal_keep_size' -c 'select pg_reload_conf()'")
 }
 
 func (h *postgresHost) leavesNothingWhenKilled() {

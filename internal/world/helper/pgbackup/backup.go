@@ -45,20 +45,11 @@ type settings struct {
 	PageSize    uint64 `json:"page_size"`
 }
 
-const (
-	slotNameSQL = `'requeen_' || pg_backend_pid()`
-
-	// disableTimeoutsSQL turns off the session's timeouts, because a checkpoint may take a long time, and the session
-	// is idle while the files are read.
-	disableTimeoutsSQL = `select count(set_config(name, '0', false)) from pg_settings
-		where name in ('statement_timeout', 'idle_session_timeout', 'transaction_timeout')`
-
-	selectSettingsSQL = `select current_setting('server_version_num')::int as version,
+const selectSettingsSQL = `select current_setting('server_version_num')::int as version,
 		current_setting('is_superuser')::bool as is_superuser, pg_is_in_recovery() as is_standby,
 		(select count(*) from pg_tablespace where spcname not in ('pg_default', 'pg_global')) as tablespaces,
 		pg_size_bytes(current_setting('wal_segment_size')) as segment_size,
 		current_setting('wal_block_size')::int as page_size`
-)
 
 // startAndStopSQL returns the SQL function calls for this server version that start and stop a non-exclusive backup.
 // The start requests an immediate checkpoint, and the stop does not wait for the server's archive_command.
@@ -83,17 +74,12 @@ func (b *Backup) start(server Server) (err error) {
 	if err := b.openDirectories(server); err != nil {
 		return err
 	}
-	if _, err := querySingleRow[struct{}](b.session, disableTimeoutsSQL); err != nil {
-		return err
-	}
 	if err := b.readAndCheckSettings(); err != nil {
 		return err
 	}
 	start, _ := b.settings.startAndStopSQL()
-	for _, call := range []string{"pg_create_physical_replication_slot(" + slotNameSQL + ", true, true)", start} {
-		if _, err := querySingleRow[struct{}](b.session, "select * from "+call); err != nil {
-			return err
-		}
+	if _, err := querySingleRow[struct{}](b.session, "select * from "+start); err != nil {
+		return err
 	}
 	if b.controlFileContent, err = readControlFileUntilValid(b.dataDir.FS()); err != nil {
 		return err

@@ -1,7 +1,7 @@
 // Package pgbackup makes a base backup of a running PostgreSQL primary with the low-level backup API. It runs on the
 // server's host, and copies no table itself. Its caller takes these steps:
 //
-//  1. Start reserves the WAL with a temporary replication slot, and starts a non-exclusive backup.
+//  1. Start reserves the WAL with a temporary replication slot if one is free, and starts a non-exclusive backup.
 //  2. The caller reads the data directory, except for the files that match Backup.ExcludePatterns. Files may
 //     change, shrink or vanish meanwhile.
 //  3. Stop ends the backup, and returns the files that make the copy consistent.

@@ -59,7 +59,7 @@ func (r walRange) verify(wal fs.FS) error {
 	for _, position := range r.segmentStartPositions() {
 		err := r.verifySegment(wal, position)
 		if errors.Is(err, fs.ErrNotExist) {
-			err = errors.New("the server has removed it, as it does beyond max_slot_wal_keep_size")
+			err = errors.New("the server has removed it, as it does without a free replication slot or beyond max_slot_wal_keep_size")
 		}
 		if err != nil {
 			return fmt.Errorf("the backup needs the WAL segment %s, but %w", r.segmentName(position), err)
