@@ -119,6 +119,11 @@ func (p *Process) RefillStandby(_ context.Context, d ports.DataRestore, _ string
 	return p.atHost("RefillStandby", d.Shape, noEffectOnHost)
 }
 
+// StartTimeline is ports.TimelineStarter's. No server of the world archives its WAL.
+func (p *Process) StartTimeline(context.Context, ports.DataRestore, ports.RestoredServer) (int, error) {
+	return 0, nil
+}
+
 // AskMember is ports.MemberAsker's. No container of the world has a store's client.
 func (p *Process) AskMember(context.Context, string, state.Membership) (database.Standing, error) {
 	return database.Standing{}, ports.ErrNotAskable

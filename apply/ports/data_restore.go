@@ -218,5 +218,33 @@ type StandbyKeeper interface {
 	CheckStandby(ctx context.Context, node, name string) error
 }
 
+// TimelineStarter is a DataRestorer that can make a restored PostgreSQL primary continue on a new timeline.
+type TimelineStarter interface {
+	// StartTimeline replays the WAL of a data directory in d's source, on which no server may run, and returns the new
+	// timeline. It returns 0 if the directory needs none, and a *TimelineError if the server can only continue on its
+	// old one. It may be repeated.
+	StartTimeline(ctx context.Context, d DataRestore, s RestoredServer) (int, error)
+}
+
+// RestoredServer is a PostgreSQL server whose data directory has been restored.
+type RestoredServer struct {
+	// Database has the server's name, and whatever else the backup has recorded. Its Method is empty if the server was
+	// not running then.
+	Database state.Database
+	// Images may have the server's programs. The first that the node has is used, or else the first that it can pull.
+	Images []RegistryImage
+	// HighestTimeline is the highest timeline that any backup of the server records.
+	HighestTimeline int
+	// Asides are the directories that hold the source's former data.
+	Asides []string
+	// Mounts are those of the server's service or container. One may hold its WAL archive.
+	Mounts []state.DataMount
+}
+
+// TimelineError reports why no timeline could be started. The server can still start from its restored data.
+type TimelineError struct{ Cause string }
+
+func (e *TimelineError) Error() string { return e.Cause }
+
 // ErrNoServer reports that a container runs, and has not started its database.
 var ErrNoServer = errors.New("its server has not started")

@@ -76,6 +76,9 @@ type Database struct {
 	Lacks string `json:"lacks,omitempty"`
 	// Role is the replication role of a PostgreSQL server at the time of the backup: primary or secondary.
 	Role string `json:"role,omitempty"`
+	// Timeline is the highest timeline that a PostgreSQL server knew of. It is absent for the first timeline. A restore
+	// of any backup of that server continues on a higher one.
+	Timeline int `json:"timeline,omitempty"`
 
 	// A backup records the remaining fields for a server, so that a drill can start it.
 

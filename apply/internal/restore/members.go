@@ -201,7 +201,7 @@ func (t *awaitTask) queryMemberReplicationStatus(
 
 // wasStandaloneContainer reports whether a store's member ran as a standalone container when its backup was made.
 func (t *awaitTask) wasStandaloneContainer(s document.StoreReturn, m document.StoreMember) bool {
-	return slices.ContainsFunc(t.backupOrStubByID(s.Backup).Containers, func(c state.BackupContainer) bool {
+	return slices.ContainsFunc(t.runner.backupOrStubByID(s.Backup).Containers, func(c state.BackupContainer) bool {
 		return c.Name == m.Member.Service
 	})
 }
@@ -294,7 +294,7 @@ func (t *awaitTask) memberRejoinInstructions(s document.StoreReturn, m memberRep
 	case database.SecondariesMayDivergeSilently(s.Kind):
 		return "Fill the replicas from the primary, and set their replication up again, as the store's manual says"
 	case database.RestoreRebuildsSecondaries(s.Kind) && m.current.Fault != "" && len(m.sourceIDs) > 0:
-		arguments := t.backupOrStubByID(s.Backup).RestoreArguments(strings.Join(m.sourceIDs, ","))
+		arguments := t.runner.backupOrStubByID(s.Backup).RestoreArguments(strings.Join(m.sourceIDs, ","))
 		return "To set its data aside, and fill it from the primary: requeen " +
 			strings.Join(lists.Map(arguments, words.Argument), " ")
 	}

@@ -155,9 +155,9 @@ func diagnoseRestoredMount(swarm *state.Swarm, m state.LiveMount, node string, b
 
 // backupOrStubByID returns the backup with the given ID from any observed repository. If there is none, it returns a backup
 // with only the ID set.
-func (t *awaitTask) backupOrStubByID(id string) *state.Backup {
-	for _, r := range t.LatestObservation.Repositories {
-		if b := lists.FindPointer(r.Backups, func(b *state.Backup) bool { return b.ID == id }); b != nil {
+func (r *Runner) backupOrStubByID(id string) *state.Backup {
+	for _, repo := range r.LatestObservation.Repositories {
+		if b := lists.FindPointer(repo.Backups, func(b *state.Backup) bool { return b.ID == id }); b != nil {
 			return b
 		}
 	}

@@ -22,6 +22,9 @@ import (
 func resumeWorkloads(ctx context.Context, t *task) error {
 	t.ReuseObservation(nil)
 	t.forgetLeft(ctx)
+	if err := t.startRemainingTimelines(ctx); err != nil {
+		return err
+	}
 	if err := t.startStoppedContainers(ctx); err != nil {
 		return err
 	}

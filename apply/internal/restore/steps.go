@@ -76,7 +76,7 @@ func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 		plan.RestoreVolume: {
 			Validate:                    ValidateDataStep,
 			CheckPreconditions:          guardRestoreVolume,
-			Act:                         restoreVolumeDirectoryOrDump,
+			Act:                         restoreSource,
 			Wait:                        describeVolumeOutcome,
 			ActJournalsReplacementStart: true,
 		},

@@ -23,6 +23,14 @@ import (
 // targetInUseTimeout is how long a restore waits for the tasks of stopped services to stop using its target.
 const targetInUseTimeout = 3 * time.Minute
 
+// restoreSource restores the step's source, and prepares its database servers for their start.
+func restoreSource(ctx context.Context, t *task) error {
+	if err := restoreVolumeDirectoryOrDump(ctx, t); err != nil {
+		return err
+	}
+	return t.startTimelines(ctx)
+}
+
 // restoreVolumeDirectoryOrDump restores one volume, directory or dump. A volume or directory is replaced only once no
 // task uses it.
 func restoreVolumeDirectoryOrDump(ctx context.Context, t *task) (err error) {

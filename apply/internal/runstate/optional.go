@@ -36,6 +36,8 @@ type OptionalPorts struct {
 	Stager        ports.Stager
 	ImageStager   ports.ImageStager
 	StandbyKeeper ports.StandbyKeeper
+	// TimelineStarter may be nil. A restored PostgreSQL then stays on its timeline.
+	TimelineStarter ports.TimelineStarter
 	// Rehearser may be nil. A schedule is then installed without a preflight check.
 	Rehearser ports.Rehearser
 }
@@ -63,6 +65,7 @@ func OptionalPortsWithFallbacks(p ports.Ports) OptionalPorts {
 		AheadCopier:           portOrFallback[ports.AheadCopier](p.Recoverer, none),
 		MemberAsker:           portOrFallback[ports.MemberAsker](p.Recoverer, none),
 		StandbyKeeper:         portOrFallback[ports.StandbyKeeper](p.Recoverer, nil),
+		TimelineStarter:       portOrFallback[ports.TimelineStarter](p.Recoverer, nil),
 		ImageStager:           portOrFallback[ports.ImageStager](p.Applications, nil),
 		Prefetcher:            portOrFallback[ports.Prefetcher](p.Applications, none),
 		Connector:             portOrFallback[ports.Connector](p.Applications, none),

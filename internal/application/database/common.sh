@@ -6,7 +6,7 @@
 #   snapshot ARGUMENT…       with a Snapshot or a SaveOnlyProcessName: has the server write its data
 #   save MS ARGUMENT…        with a Snapshot: the same before a stop; it also blocks writes for MS milliseconds
 #   unblock, shut_down       with a Snapshot, and its arguments: ends that block, or the server
-#   survey DIRECTORY         with PossibleCopyOmissions: prints "WORD NAME" for each, "link PATH<tab>TARGET" for links, and "libraries LIST"
+#   survey DIRECTORY         with PossibleCopyOmissions: prints "WORD NAME" for each, "link PATH<tab>TARGET", "history FILE" and "libraries LIST"
 #   dump, restore            with SupportsDump: writes a dump of the running server, or feeds it with one
 #   member                   with SupportsReplication: prints what ParseReplicationStatus reads; with a Snapshot it gets that one's arguments
 #   count LIMIT [DIRECTORY]  with RecognitionRules: prints what ParseRowCounts reads; with a Snapshot it gets that one's arguments

@@ -66,6 +66,9 @@ survey() { # DIRECTORY
 	links .
 	! [ -L pg_wal ] || echo wal
 	echo "role $(postgres_role)"
+	for file in pg_wal/0000????.history; do
+		! [ -e "$file" ] || echo "history ${file##*/}"
+	done
 	for slot in pg_replslot/*; do
 		case ${slot#*/} in '*' | requeen_*) ;; *) echo "slot ${slot#*/}" ;; esac
 	done

@@ -22,6 +22,7 @@ type Survey struct {
 	Links     []Link // Links are the symbolic links in the data directory, which the kind's backup tool skips.
 	Libraries string // Libraries lists the libraries that the server preloaded, separated by commas.
 	Role      string // Role is Primary or Secondary, or "" if the server's files do not show the role.
+	Timeline  int    // Timeline is the highest timeline for which a PostgreSQL server has a history file, or 0.
 }
 
 // Lack is a category of data that the copy of one particular server lacks. Names lists the affected objects, and is
@@ -50,6 +51,9 @@ func (k Kind) ParseSurvey(output, method string) (s Survey) {
 	}
 	s.Libraries = strings.Join(values["libraries"], ",")
 	s.Role = strings.Join(values["role"], "")
+	for _, name := range values["history"] {
+		s.Timeline = max(s.Timeline, timelineOfHistoryFile(name))
+	}
 	for _, o := range k.PossibleCopyOmissions {
 		appliesToMethod := !o.AppliesOnlyToBackupTool || method == k.NativeBackupTool.ManifestMethodName
 		if names := values[o.SurveyKeyword]; names != nil && appliesToMethod {

@@ -1,7 +1,7 @@
 # Images of the databases that Debian has. It follows database_tools.sh.
 
 begin postgres
-copy "$pg"/bin/postgres "$pg"/bin/initdb "$pg"/bin/psql "$pg"/bin/pg_basebackup "$pg"/bin/pg_dump "$pg"/bin/pg_dumpall "$pg"/bin/pg_restore "$pg"/lib/plpgsql.so "$pg"/lib/dict_snowball.so
+copy "$pg"/bin/postgres "$pg"/bin/initdb "$pg"/bin/pg_controldata "$pg"/bin/psql "$pg"/bin/pg_basebackup "$pg"/bin/pg_dump "$pg"/bin/pg_dumpall "$pg"/bin/pg_restore "$pg"/lib/plpgsql.so "$pg"/lib/dict_snowball.so
 copy "$pg"/bin/pgbench "$pg"/bin/pg_amcheck "$pg"/lib/amcheck.so
 for tool in psql pg_dump pg_dumpall pg_restore; do ln -s "$pg"/bin/$tool "$root/bin/$tool"; done
 cp -rL --parents /usr/share/postgresql/15 /usr/share/zoneinfo/UTC "$root"

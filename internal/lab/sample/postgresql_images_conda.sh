@@ -4,7 +4,7 @@
 for version in $versions; do
 	begin "postgres$version"
 	prefix=$conda/postgres$version
-	names='postgres initdb psql pgbench pg_basebackup'
+	names='postgres initdb pg_controldata psql pgbench pg_basebackup'
 	[ "$version" -lt 14 ] || names="$names pg_amcheck"
 	for name in $names; do
 		copy "$prefix/bin/$name"

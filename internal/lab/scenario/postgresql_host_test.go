@@ -150,7 +150,10 @@ func (h *postgresHost) newestBy(method string) state.Backup {
 func (h *postgresHost) restores(b postgresBackup, flags ...string) {
 	h.t.Helper()
 	only := "-only=volume." + strings.Join(h.servers, ",volume.")
-	h.does(append([]string{"apply", "-auto-approve", "-approve=" + diag.DataReplaced, "-restore=" + b.ID, only}, flags...)...)
+	r := h.does(append([]string{"apply", "-auto-approve", "-approve=" + diag.DataReplaced, "-restore=" + b.ID, only}, flags...)...)
+	for _, server := range h.servers {
+		h.prints(r, "PostgreSQL of "+server+" continues on timeline")
+	}
 	h.holds(b.before)
 }
 

@@ -70,6 +70,7 @@ func TestDatabasesComeBackServing(t *testing.T) {
 	t.Log(h.applies(0, "-restore="+id, "-only=application.pair,application.broker").both())
 	h.succeeds(h.manager, `[ "$(docker exec broker /usr/bin/mosquitto_sub -h 127.0.0.1 -t door -C 1 -W 2)" = open ]`)
 	h.addsANote("2")
+	h.succeeds(h.manager, `[ "$(`+inPair("standby", "select received_tli from pg_stat_wal_receiver")+`)" = 2 ]`)
 	if active := h.on(h.manager, inPair("primary", "select slot_name from pg_replication_slots where active")); active != "first" {
 		t.Errorf("the active slots are %q", active)
 	}

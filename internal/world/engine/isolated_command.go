@@ -18,6 +18,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/pkg/stdcopy"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -33,19 +34,51 @@ const isolatedCommandHolderLabelValue = "a drill"
 // consumed when a container exits, and nothing else would reveal that loss.
 const isolatedCommandEntrypointScript = `read -r _ || exit; { "$@"; printf '%s%03d' "$0" $?; } </dev/null & read -r _`
 
+// watchedCommandEntrypointScript is isolatedCommandEntrypointScript for a command that can write to a service's data. It
+// also exits after a minute or two without a heartbeat. If requeen's machine is lost, its connection stays open, and
+// another run may start that service.
+const watchedCommandEntrypointScript = `read -r _ || exit; { "$@"; printf '%s%03d' "$0" $?; } </dev/null &
+beat=` + IsolatedCommandFilesPath + `/heartbeat
+trap exit TERM
+{ while sleep 60 && rm "$beat"; do :; done; kill $$; } >/dev/null 2>&1 &
+while : >"$beat" && read -r line && [ -n "$line" ]; do :; done`
+
+// heartbeatInterval is the time between the lines that keep watchedCommandEntrypointScript running.
+const heartbeatInterval = 10 * time.Second
+
 // ErrNoShell is returned by RunIsolatedCommand if the image has no sh.
 var ErrNoShell = errors.New("its image has no shell")
 
-// IsolatedCommand is a command that runs on a copy of some files, in a temporary container without a network and without access
-// to the host's files. Drills use it to start a database from a backup.
+// IsolatedCommand is a command that runs in a temporary container without a network. Drills use it to start a database
+// on a copy of its files, and restores to replay the log of a restored database.
 type IsolatedCommand struct {
+	// Name, if set, is the container's name. A container that an interrupted command has left under it is removed first.
+	Name  string
 	Image string
 	// UIDAndGID has the form UID:GID.
 	UIDAndGID string
 	Command   []string
-	// FilesArchive is a tar archive, which is unpacked in IsolatedCommandFilesPath.
-	FilesArchive   io.Reader
+	// FilesArchive is a tar archive, which is unpacked in IsolatedCommandFilesPath. If it is nil, that directory is in
+	// memory, and any user may write to it.
+	FilesArchive io.Reader
+	// Mounts are the only volumes and directories of the host that the command can reach. They exclude a
+	// FilesArchive.
+	Mounts         []IsolatedMount
 	Stdout, Stderr io.Writer
+}
+
+// IsolatedMount is an existing volume or host directory that an IsolatedCommand can reach at Target.
+type IsolatedMount struct {
+	state.DataMount
+	Target string
+}
+
+func (m IsolatedMount) dockerMount() mount.Mount {
+	out := mount.Mount{Type: mount.TypeBind, Source: m.Source, Target: m.Target, ReadOnly: m.ReadOnly}
+	if m.Type == state.MountVolume {
+		out.Type, out.VolumeOptions = mount.TypeVolume, &mount.VolumeOptions{NoCopy: true}
+	}
+	return out
 }
 
 // RunIsolatedCommand runs a command in a new, isolated container, and returns the command's exit status after all its output has
@@ -53,7 +86,12 @@ type IsolatedCommand struct {
 func (c *Client) RunIsolatedCommand(ctx context.Context, t IsolatedCommand) (int, error) {
 	status, err := call(ctx, c, "start a database from a backup", func(ctx context.Context) (_ int, err error) {
 		c.removeUnstartedDrillContainers(ctx)
-		name := "requeen-drill-" + strings.ToLower(rand.Text())
+		if t.Name != "" {
+			if err := c.removeHolderContainer(ctx, t.Name); err != nil {
+				return 0, err
+			}
+		}
+		name := cmp.Or(t.Name, "requeen-drill-"+strings.ToLower(rand.Text()))
 		defer func() {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Minute)
 			defer cancel()
@@ -68,19 +106,30 @@ func (c *Client) RunIsolatedCommand(ctx context.Context, t IsolatedCommand) (int
 }
 
 func (c *Client) runIsolatedCommand(ctx context.Context, name string, t IsolatedCommand) (int, error) {
+	script := isolatedCommandEntrypointScript
+	if len(t.Mounts) > 0 {
+		script = watchedCommandEntrypointScript
+	}
 	config := &container.Config{
 		Image:      t.Image,
-		Entrypoint: append([]string{"sh", "-c", isolatedCommandEntrypointScript, name}, t.Command...),
+		Entrypoint: append([]string{"sh", "-c", script, name}, t.Command...),
 		User:       t.UIDAndGID, WorkingDir: "/",
 		OpenStdin: true, StdinOnce: true, AttachStdin: true, AttachStdout: true, AttachStderr: true,
 		StopSignal:  "SIGKILL",
 		Labels:      map[string]string{state.HolderLabel: isolatedCommandHolderLabelValue, state.BackupOptOutLabel: "false"},
 		Healthcheck: &container.HealthConfig{Test: []string{"NONE"}},
 	}
+	files := mount.Mount{Type: mount.TypeVolume, Target: IsolatedCommandFilesPath}
+	if t.FilesArchive == nil {
+		files.Type, files.TmpfsOptions = mount.TypeTmpfs, &mount.TmpfsOptions{Mode: 0o777}
+	}
 	host := &container.HostConfig{
 		AutoRemove: true, NetworkMode: "none", SecurityOpt: []string{"no-new-privileges"}, OomScoreAdj: 900,
-		Mounts:    []mount.Mount{{Type: mount.TypeVolume, Target: IsolatedCommandFilesPath}},
+		Mounts:    append(lists.Map(t.Mounts, IsolatedMount.dockerMount), files),
 		LogConfig: container.LogConfig{Type: "none"},
+	}
+	if len(t.Mounts) > 0 { // The files carry the SELinux labels of their services.
+		host.SecurityOpt = append(host.SecurityOpt, "label=disable")
 	}
 	// The creation can't be cancelled, because Docker would finish it unnoticed and leave the container behind.
 	createCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
@@ -101,12 +150,19 @@ func (c *Client) runIsolatedCommand(ctx context.Context, name string, t Isolated
 	if err := c.api.CopyToContainer(ctx, name, "/", passwdArchive(t.UIDAndGID), container.CopyToContainerOptions{}); err != nil {
 		return 0, err
 	}
-	var copyOptions container.CopyToContainerOptions
-	if err := c.api.CopyToContainer(ctx, name, IsolatedCommandFilesPath, t.FilesArchive, copyOptions); err != nil {
-		return 0, err
+	if t.FilesArchive != nil {
+		var copyOptions container.CopyToContainerOptions
+		if err := c.api.CopyToContainer(ctx, name, IsolatedCommandFilesPath, t.FilesArchive, copyOptions); err != nil {
+			return 0, err
+		}
 	}
 	if _, err := io.WriteString(attached.Conn, "\n"); err != nil {
 		return 0, err
+	}
+	if len(t.Mounts) > 0 {
+		beating, stop := context.WithCancel(ctx)
+		defer stop()
+		go sendHeartbeats(beating, attached.Conn)
 	}
 	out := endMarkerStrippingWriter{
 		destination: t.Stdout, endMarker: name,
@@ -117,6 +173,17 @@ func (c *Client) runIsolatedCommand(ctx context.Context, name string, t Isolated
 		return 0, cmp.Or(ctx.Err(), err, errors.New("its container has ended too early"))
 	}
 	return strconv.Atoi(out.exitStatus)
+}
+
+func sendHeartbeats(ctx context.Context, to io.Writer) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(heartbeatInterval):
+			_, _ = io.WriteString(to, "alive\n")
+		}
+	}
 }
 
 // passwdArchive returns a tar archive with an /etc/passwd that has an entry for user (UID:GID). A service may run as a

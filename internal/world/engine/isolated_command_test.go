@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"io"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -21,5 +23,20 @@ func TestTrialOutputEndsWithItsStatus(t *testing.T) {
 				t.Errorf("%q in pieces of %d: %q, status %q", stream, size, got.String(), out.exitStatus)
 			}
 		}
+	}
+}
+
+// TestAWatchedCommandEndsWithoutHeartbeats keeps the script's input open, as a lost machine does.
+func TestAWatchedCommandEndsWithoutHeartbeats(t *testing.T) {
+	script := strings.NewReplacer(IsolatedCommandFilesPath, t.TempDir(), "sleep 60", "sleep 0.1").
+		Replace(watchedCommandEntrypointScript)
+	entrypoint := exec.CommandContext(t.Context(), "timeout", "60", "sh", "-c", script, "marker", "true")
+	input, err := entrypoint.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() { _, _ = io.WriteString(input, "\nalive\n") }()
+	if out, _ := entrypoint.Output(); string(out) != "marker000" || entrypoint.ProcessState.ExitCode() == 124 {
+		t.Errorf("the script has printed %q, and ended with %s", out, entrypoint.ProcessState)
 	}
 }

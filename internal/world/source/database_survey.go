@@ -31,6 +31,7 @@ func (r *Reader) queryDatabaseCopyOmissions(ctx context.Context, node string, db
 	db.Lacks = db.survey.DescribeOmissions()
 	db.Libraries = db.survey.Libraries
 	db.Role = db.survey.Role
+	db.Timeline = db.survey.Timeline
 	return nil
 }
 

@@ -68,6 +68,9 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	default:
 		what = "If the destination has data, that data is kept and nothing is restored"
 	}
+	if len(d.BackupRecord.PostgreSQLPrimaries()) > 0 {
+		what += ". A restored PostgreSQL primary continues on a new timeline"
+	}
 	notice := ""
 	if finished := p.describeCompletedServices(d); finished != "" && r.Purpose != PurposeRecovery {
 		what += ". " + finished

@@ -29,17 +29,19 @@ var engineRoutes = map[string]handler{
 	"POST /swarm/join":  acts(joinSwarm),
 	"POST /swarm/leave": acts(func(r request) error { r.host.leave(); return nil }),
 
-	"GET /containers/json":     replies(listContainers),
-	"GET /containers/*/json":   replies(inspectContainer),
-	"GET /containers/*/logs":   emptyBody,
-	"POST /containers/create":  replies(createContainer),
-	"POST /containers/*/start": onContainer((*machine).startContainer),
-	"POST /containers/*/stop":  onContainer((*machine).stopContainer),
-	"POST /containers/*/kill":  onContainer((*machine).stopContainer),
-	"DELETE /containers/*":     onContainer((*machine).removeContainer),
-	"POST /containers/*/exec":  replies(createExec),
-	"POST /exec/*/start":       func(r request) ([]byte, error) { return r.host.execs[r.id].output, nil },
-	"GET /exec/*/json":         replies(func(r request) (containertypes.ExecInspect, error) { return r.host.execs[r.id].ExecInspect, nil }),
+	"GET /containers/json":      replies(listContainers),
+	"GET /containers/*/json":    replies(inspectContainer),
+	"GET /containers/*/logs":    emptyBody,
+	"POST /containers/create":   replies(createContainer),
+	"POST /containers/*/start":  onContainer((*machine).startContainer),
+	"POST /containers/*/stop":   onContainer((*machine).stopContainer),
+	"POST /containers/*/kill":   onContainer((*machine).stopContainer),
+	"DELETE /containers/*":      onContainer((*machine).removeContainer),
+	"POST /containers/*/attach": attachContainer,
+	"PUT /containers/*/archive": emptyBody,
+	"POST /containers/*/exec":   replies(createExec),
+	"POST /exec/*/start":        func(r request) ([]byte, error) { return r.host.execs[r.id].output, nil },
+	"GET /exec/*/json":          replies(func(r request) (containertypes.ExecInspect, error) { return r.host.execs[r.id].ExecInspect, nil }),
 
 	"GET /volumes":         replies(listVolumes),
 	"GET /volumes/*":       replies(inspectVolume),
@@ -115,13 +117,24 @@ func inspectContainer(r request) (containertypes.InspectResponse, error) {
 
 func createContainer(r request) (containertypes.CreateResponse, error) {
 	spec := decode[containertypes.CreateRequest](r)
-	o := &container{name: r.URL.Query().Get("name"), image: spec.Image, labels: spec.Labels, env: spec.Env}
+	o := &container{name: r.URL.Query().Get("name"), image: spec.Image, labels: spec.Labels, env: spec.Env, entrypoint: spec.Entrypoint}
 	if o.name != "" && r.host.container(o.name) != nil {
 		return containertypes.CreateResponse{}, conflict("The container name " + o.name + " is already in use")
 	}
 	volumes := lists.Filter(spec.HostConfig.Mounts, func(m mount.Mount) bool { return m.Type == mount.TypeVolume })
 	err := r.host.createContainer(o, volumes)
 	return containertypes.CreateResponse{ID: o.id}, err
+}
+
+// attachContainer returns the output of an engine.IsolatedCommand, which runs at once.
+func attachContainer(r request) ([]byte, error) {
+	o := r.host.container(r.id)
+	if o == nil {
+		return nil, notFound("No such container: " + r.id)
+	}
+	var frames bytes.Buffer
+	mustGet(io.WriteString(stdcopy.NewStdWriter(&frames, stdcopy.Stdout), r.host.runOnRestoredData(o)+o.name+"000"))
+	return frames.Bytes(), nil
 }
 
 // execResult is the outcome of a command in a container, which runs as soon as it is created.

@@ -29,7 +29,7 @@ const (
 type container struct {
 	id, name, image, imageID   string
 	labels                     map[string]string
-	env                        []string
+	env, entrypoint            []string
 	mounts                     []containertypes.MountPoint
 	mounted                    []*inode // the directory of each mount, as of the start
 	pid                        int

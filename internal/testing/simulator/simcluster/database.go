@@ -60,11 +60,28 @@ func (m *machine) databaseServers() (servers []state.LocalDatabase) {
 	return servers
 }
 
+// callsFunction reports whether a command of package database calls a shell function.
+func callsFunction(args []string, function string) bool {
+	return slices.ContainsFunc(args, func(script string) bool { return strings.HasSuffix(script, "\n"+function+` "$@"`) })
+}
+
+// runOnRestoredData returns the output of a command that prepares a restored database. A replay starts a server, with
+// the same risk as any other.
+func (m *machine) runOnRestoredData(o *container) string {
+	if !callsFunction(o.entrypoint, "new_timeline") {
+		return "owner 999:999\n"
+	}
+	for _, p := range o.mounts {
+		if dir := m.find(p.Source); p.RW && dir != nil && dir.find("PG_VERSION") != nil {
+			m.cluster.startDatabase(dir)
+		}
+	}
+	return "2\n"
+}
+
 // execute answers the commands of package database, which it recognises by the shell function that they call.
 func (o *container) execute(args []string) (stdout, stderr string, status int) {
-	calls := func(function string) bool {
-		return slices.ContainsFunc(args, func(script string) bool { return strings.HasSuffix(script, "\n"+function+` "$@"`) })
-	}
+	calls := func(function string) bool { return callsFunction(args, function) }
 	switch {
 	case !o.isDatabase():
 	case calls("survey"):

@@ -1,0 +1,150 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// startTimelines makes each PostgreSQL primary in the step's restored source continue on a new timeline. A server for
+// which that is impossible still has to start, so the run only reports it.
+func (t *task) startTimelines(ctx context.Context) error {
+	starter := t.Optional.TimelineStarter
+	if starter == nil || t.volumeResult.Kept || t.Step.DataRestore.Dump != nil {
+		return nil
+	}
+	held := t.runner.manifestEntryForSource(t.Step.DataRestore.Backup, RestoredSourceID(t.Step))
+	for _, db := range held.PostgreSQLPrimaries() {
+		server := t.restoredServer(held, db)
+		if server.Database.Name == "" { // nothing is known to run on these files
+			continue
+		}
+		if t.volumeResult.Before && t.mayServiceStart(server.Database.Name) {
+			continue
+		}
+		if err := t.Locks.MayAct(); err != nil {
+			return err
+		}
+		name := server.Database.Words()
+		t.Emit(ports.Event{Type: ports.StepProgress, Text: "replaying the WAL of " + name})
+		timeline, err := starter.StartTimeline(ctx, t.restoreRequest(), server)
+		failure, staysOnTimeline := errors.AsType[*ports.TimelineError](err)
+		_, isInUse := errors.AsType[*ports.DataUsedError](err)
+		switch {
+		case isInUse && t.volumeResult.Before: // it has been started since an earlier attempt
+		case staysOnTimeline:
+			t.Note(t.Step, "%s stays on its old timeline, because %s. If it archives its WAL, "+
+				"point archive_command at an empty archive", name, words.Clause(diag.Hide(failure.Cause)))
+		case err != nil:
+			return t.WrapActionError(ctx, "Starting a new timeline for "+name, err)
+		case timeline > 0:
+			t.Note(t.Step, "%s continues on timeline %d", name, timeline)
+		}
+	}
+	return nil
+}
+
+// mayServiceStart reports whether the swarm has the named service, and does not keep it stopped for the step's restore.
+func (t *task) mayServiceStart(name string) bool {
+	return t.LatestObservation.Swarm != nil && t.LatestObservation.Swarm.Application(name) != nil &&
+		!slices.Contains(t.runner.servicesStoppedFor(t.Step.DataRestore), name)
+}
+
+// startRemainingTimelines runs startTimelines for the sources that an interrupted run has put in place, since it may
+// have ended before that. A second new timeline does no harm. A node's failure keeps no service waiting.
+func (t *task) startRemainingTimelines(ctx context.Context) error {
+	restore := t.Step.DataRestore
+	for _, h := range t.LatestObservation.Hosts {
+		for _, r := range h.DataRestores {
+			key, isOfRestore := strings.CutPrefix(r.ID, restore.ID+".")
+			isFinishedStep := func(s plan.Step) bool {
+				return s.Kind == plan.RestoreVolume && state.SourceKeyOnHost(RestoredSourceID(s)) == key && t.Journal.Done(s.ID)
+			}
+			if !isOfRestore || r.Phase != state.RestoreDone || r.IsPartial || slices.ContainsFunc(t.Plan.Steps, isFinishedStep) {
+				continue
+			}
+			held := t.runner.manifestEntryForSource(restore.Backup, key)
+			if len(held.PostgreSQLPrimaries()) == 0 {
+				continue
+			}
+			s := t.Step
+			s.Node, s.DataRestore = h.Name, new(*restore)
+			s.DataRestore.Kind, s.DataRestore.Name, s.DataRestore.Path = held.Kind, held.Name, r.Place
+			if held.Kind == state.DataVolume {
+				s.DataRestore.Volume, s.DataRestore.Path = held.RestoredSubject(), ""
+			}
+			earlier := t.runner.task(s)
+			earlier.volumeResult.Before = true
+			for _, aside := range lists.Filter(h.SetAsides, func(a state.SetAside) bool { return a.Restore == r.ID }) {
+				earlier.volumeResult.Asides = append(earlier.volumeResult.Asides, aside.Path)
+			}
+			if err := earlier.startTimelines(ctx); err != nil && t.MustEndRun(ctx, err) {
+				return err
+			} else if err != nil {
+				t.Note(t.Step, "the PostgreSQL in %s may stay on its old timeline: %s", held.ID(), runerr.WhatHappened(err))
+			}
+		}
+	}
+	return nil
+}
+
+// restoredServer collects what the backups and the swarm know about the server of a restored data directory.
+func (t *task) restoredServer(held state.BackupData, db state.Database) ports.RestoredServer {
+	var services []state.Application
+	if swarm := t.LatestObservation.Swarm; swarm != nil {
+		services = swarm.Applications
+	}
+	s := ports.RestoredServer{Database: db, Asides: t.volumeResult.Asides}
+	records := t.LatestObservation.PostgreSQLRecords(held, db.Directory)
+	for _, r := range records {
+		s.HighestTimeline = max(s.HighestTimeline, r.Timeline)
+	}
+	if db.Name == "" {
+		running := lists.Find(records, func(r state.Database) bool {
+			return path.Clean(r.Directory) == path.Clean(db.Directory) && held.MayBeMountedBy(r.Name, services)
+		})
+		s.Database.Name = cmp.Or(held.SoleWriterOfIdleDatabaseFiles(services), running.Name)
+		s.Database.Program = running.Program
+	}
+	name := s.Database.Name
+	planned := t.Plan.ImageOf(name)
+	references := []string{db.Image, planned.Pin, planned.Pull}
+	for _, l := range t.runner.loadedImages {
+		if l.node == t.Step.Node && l.reference == planned.Reference {
+			references = append(references, l.id)
+		}
+	}
+	if a := state.FindApplication(services, name); a != nil {
+		references, s.Mounts = append(references, a.Image), a.Mounts
+	} else if c := t.backedUpContainer(held.Node, name); c != nil {
+		references, s.Mounts = append(references, c.Image), c.Mounts
+	}
+	for _, reference := range lists.AppendIfAbsent(nil, append(references, planned.Reference)...) {
+		if reference != "" {
+			s.Images = append(s.Images, ports.RegistryImage{Node: t.Step.Node, Reference: reference, Service: name,
+				Repository: t.Step.Repository, Backup: t.Step.DataRestore.Backup})
+		}
+	}
+	return s
+}
+
+// backedUpContainer returns the record of a standalone container in the step's backup, or nil.
+func (t *task) backedUpContainer(node, name string) *state.BackupContainer {
+	containers := t.runner.backupOrStubByID(t.Step.DataRestore.Backup).Containers
+	at := slices.IndexFunc(containers, func(c state.BackupContainer) bool { return c.Name == name && c.Node == node })
+	if at < 0 {
+		return nil
+	}
+	return &containers[at]
+}

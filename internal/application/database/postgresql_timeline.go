@@ -1,0 +1,80 @@
+package database
+
+import (
+	_ "embed" // the script
+	"strconv"
+	"strings"
+)
+
+// A restored PostgreSQL primary must not write WAL under names that it has used before, because its archive would refuse
+// the files. So its WAL is replayed as an archive recovery, which starts a new timeline, before its service starts.
+
+//go:embed postgresql_timeline.sh
+var timelineScript string
+
+var timelineFunctions = Kind{Name: PostgreSQL, ShellFunctions: timelineScript}
+
+// TimelineInspection describes a restored data directory, and the WAL that its server has written elsewhere.
+type TimelineInspection struct {
+	// Owner is the owner of the data directory, as UID:GID.
+	Owner string
+	// HighestTimeline is the highest timeline that has a history file in the other directories, or 0.
+	HighestTimeline int
+	// ArchivedFiles names the WAL files that the data directory has yet to archive, but that an archive already has.
+	ArchivedFiles []string
+}
+
+// InspectTimelinesCommand returns the command whose output TimelineInspection.Add parses. It searches the other
+// directories three levels deep, and must run as root.
+func InspectTimelinesCommand(directory string, others []string) []string {
+	return timelineFunctions.scriptCommand("inspect", append([]string{directory}, others...)...)
+}
+
+// Add merges the output of an InspectTimelinesCommand into the inspection.
+func (i *TimelineInspection) Add(output string) {
+	for line := range strings.Lines(output) {
+		switch word, value, _ := strings.Cut(strings.TrimSpace(line), " "); word {
+		case "owner":
+			i.Owner = value
+		case "history":
+			i.HighestTimeline = max(i.HighestTimeline, timelineOfHistoryFile(value))
+		case "archived":
+			i.ArchivedFiles = append(i.ArchivedFiles, value)
+		}
+	}
+}
+
+// timelineOfHistoryFile returns the timeline that a name such as 0000000A.history.gz stands for, or 0.
+func timelineOfHistoryFile(name string) int {
+	digits, _, _ := strings.Cut(name, ".")
+	timeline, err := strconv.ParseUint(digits, 16, 16)
+	if err != nil {
+		return 0
+	}
+	return int(timeline)
+}
+
+// TimelineStart describes how to start a new timeline in a restored data directory.
+type TimelineStart struct {
+	TimelineInspection
+	Directory string
+	// WorkDirectory is the path of a directory that the command may create for its own files.
+	WorkDirectory string
+	// Program is the path of the server's executable, or "" if the command has to search for it.
+	Program string
+	// WasRunning reports that the backup has copied the directory from a running server.
+	WasRunning bool
+}
+
+// Command returns the command that replays the directory's WAL and starts a timeline above HighestTimeline. It prints
+// that timeline, or nothing if the directory is not that of a primary which can archive. It must run as the Owner while
+// no server uses the directory, and may be interrupted and repeated. It exits with ExitStatusMissingTool if the image
+// has no server of the directory's version.
+func (s TimelineStart) Command() []string {
+	wasRunning := "0"
+	if s.WasRunning {
+		wasRunning = "1"
+	}
+	return timelineFunctions.scriptCommand("new_timeline", s.Directory, s.WorkDirectory, s.Program, wasRunning,
+		strconv.Itoa(s.HighestTimeline), strings.Join(s.ArchivedFiles, " "))
+}

@@ -1,0 +1,148 @@
+# Starts a new timeline in a restored data directory on which no server runs. It follows common.sh.
+
+# inspect prints the owner of a data directory, and the WAL files that other directories show to exist already: all
+# history files, and those files that the data directory has yet to archive.
+inspect() { # DIRECTORY OTHER…
+	data=$1
+	shift
+	owner=$(stat -L -c %u:%g "$data") || exit
+	echo "owner $owner"
+	for other; do
+		for dir in "$other"/ "$other"/*/ "$other"/*/*/ "$other"/*/*/*/; do
+			for file in "$dir"0000????.history*; do
+				! [ -e "$file" ] || echo "history ${file##*/}"
+			done
+			! [ -d "$dir/archive_status" ] || continue # a server's own WAL is no archive
+			for file in "$data"/pg_wal/archive_status/*.ready; do
+				file=${file##*/} && file=${file%.ready}
+				! [ -e "$dir$file" ] && ! [ -e "$dir$file.gz" ] || echo "archived $file"
+			done
+		done
+	done
+}
+
+# find_server sets bin to the directory of the image's programs for the major version of the data.
+find_server() { # PROGRAM
+	for server in "$1" "$(command -v postgres)" "/usr/lib/postgresql/$version/bin/postgres" "/usr/pgsql-$version/bin/postgres"; do
+		case $("$server" -V 2>/dev/null) in *"(PostgreSQL) $version"[!0-9]*) bin=${server%/*} && return ;; esac
+	done
+	fail "its image has no PostgreSQL $version" 69
+}
+
+read_control() { control=$("$bin/pg_controldata" -D . 2>&1) || fail "$control"; }
+controlled() { printf '%s\n' "$control" | sed -n "s/^$1: *//p"; }
+current_timeline() { controlled "Latest checkpoint's TimeLineID"; }
+
+# needs_timeline fails for a standby, and for a server that can't archive. A standby before version 12 follows no new
+# timeline by default, so a primary that was shut down keeps its own.
+needs_timeline() {
+	! [ -e standby.signal ] && ! [ -e recovery.signal ] && ! [ -e recovery.conf ] || return
+	! grep -qs '^BACKUP FROM: standby' backup_label && [ "$state" != 'shut down in recovery' ] || return
+	[ "$(controlled 'wal_level setting')" != minimal ] || return
+	[ "$version" -ge 12 ] || [ "$state" != 'shut down' ]
+}
+
+# has_all_files fails if the replay would need a file behind a link or on another mount.
+has_all_files() {
+	! [ -L pg_wal ] && [ -d pg_wal/archive_status ] || return
+	[ "$state" != 'shut down' ] || return 0
+	! [ -L base ] && [ -z "$(ls pg_tblspc)" ] || return
+	for dir in base/[0-9]*; do
+		[ -d "$dir" ] && ! [ -L "$dir" ] && { [ -e backup_label ] || [ -e "$dir/PG_VERSION" ]; } || return
+	done
+}
+
+# has_two_phase_bug succeeds if the server might write to the old timeline after the switch, and then not start again.
+# That takes a prepared transaction in the replayed WAL, and a release before May 2021.
+has_two_phase_bug() {
+	[ "$state" != 'shut down' ] && [ "$(controlled 'max_prepared_xacts setting')" != 0 ] || return
+	minor=$("$bin/postgres" -V) && minor=${minor#*"(PostgreSQL) $version."} && minor=${minor%%[!0-9]*}
+	case $version in 10) fixed=17 ;; 11) fixed=12 ;; 12) fixed=7 ;; 13) fixed=3 ;; *) return 1 ;; esac
+	[ "${minor:-0}" -lt "$fixed" ]
+}
+
+# reserve_timelines makes the server skip the timelines up to HIGHEST: it takes the first that has no history file.
+# The files stay, because a standby fetches one for each number between its own timeline and its primary's.
+reserve_timelines() { # HIGHEST
+	number=$(current_timeline)
+	while [ $((number += 1)) -le "$1" ]; do
+		file=pg_wal/$(printf %08X "$number").history
+		[ -e "$file" ] || echo '# This timeline was used after the restored backup was made.' >"$file" || exit
+	done
+}
+
+# The original server has archived the copy's WAL, and a second attempt would fail forever. Only a server that was shut
+# down may have left files for its successor, as in a move.
+mark_archived() { # ARCHIVED
+	for file in pg_wal/0*; do
+		status=pg_wal/archive_status/${file##*/}
+		if [ -e "$status.ready" ] && [ "$state" = 'shut down' ]; then
+			case $1 in *"${file##*/}"*) ;; *) continue ;; esac
+		fi
+		: >"$status.done" && rm -f "$status.ready" || exit
+	done
+}
+
+# link_data fills a directory from which a server can work on the data. The server's settings, signal and lock stay in
+# there, so an interruption leaves the data as a crash would. A server that was shut down has nothing to replay and gets
+# no tables, because any recovery would empty the unlogged ones.
+link_data() { # WORK
+	mkdir -m 700 "$1" "$1/pg_stat" "$1/pg_stat_tmp" || exit
+	[ "$state" != 'shut down' ] || mkdir "$1/base" "$1/pg_tblspc" || exit
+	for entry in PG_VERSION backup_label base global pg_*; do
+		! [ -e "$entry" ] || [ -e "$1/$entry" ] || ln -s "$PWD/$entry" "$1/" || exit
+	done
+}
+
+# The values from pg_control must stay: a change is written to the WAL, and would stop standbys or erase commit times.
+server_settings() {
+	printf '%s\n' "$control" | sed -n -e 's/^max_prepared_xacts /max_prepared_transactions /' \
+		-e 's/^max_locks_per_xact /max_locks_per_transaction /' -e 's/^\([a-z_]*\) setting: */\1 = /p'
+	printf '%s\n' 'hot_standby = off' 'superuser_reserved_connections = 0' 'max_replication_slots = 1000'
+	[ "$version" -lt 18 ] || echo 'max_active_replication_origins = 1000'
+	# The service decides which WAL its standbys need.
+	if [ "$version" -ge 13 ]; then echo "wal_keep_size = '1000TB'"; else echo 'wal_keep_segments = 100000000'; fi
+}
+
+# recover replays the WAL in pg_wal as an archive recovery, which ends by starting a timeline.
+recover() { # WORK
+	server_settings >"$1/postgresql.conf" || exit
+	if [ "$version" -ge 12 ]; then
+		printf '%s\n' "restore_command = 'exit 1'" "recovery_target_timeline = 'current'" >>"$1/postgresql.conf"
+		: >"$1/recovery.signal"
+	else
+		echo "restore_command = 'exit 1'" >"$1/recovery.conf"
+	fi
+	# The database does not exist, so the server shuts down right after its recovery.
+	"$bin/postgres" --single -D "$1" 'requeen opens no database' </dev/null >"$1/log" 2>&1
+}
+
+# new_timeline prints the new timeline, or nothing if the data need none. With WAS-RUNNING 0 it leaves alone a directory
+# in which no server has run, such as a base backup that the user keeps. Status 69: the image does not fit the data.
+new_timeline() { # DIRECTORY WORK PROGRAM WAS-RUNNING HIGHEST ARCHIVED
+	export LC_ALL=C
+	umask 077
+	cd "$1" && read -r version <PG_VERSION || exit
+	[ "$4" = 1 ] || { [ -e postmaster.opts ] && ! [ -e backup_label ]; } || return 0
+	case $version in *.*) return 0 ;; esac # before version 10
+	find_server "$3"
+	read_control
+	state=$(controlled 'Database cluster state') former=$(current_timeline)
+	! [ -e backup_label ] || state='in backup'
+	needs_timeline || return 0
+	has_all_files || fail "its WAL or a tablespace lies outside of its data directory"
+	! has_two_phase_bug || fail "a release before $version.$fixed can't safely change its timeline with prepared transactions enabled"
+	reserve_timelines "$5"
+	mark_archived "$6"
+	link_data "$2"
+	recover "$2"
+	read_control
+	timeline=$(current_timeline)
+	[ "$timeline" -gt "$former" ] || fail "$(grep -E 'FATAL|PANIC' "$2/log" | head -n 1 | grep . || tail -n 3 "$2/log")"
+	: >"pg_wal/archive_status/$(printf %08X "$timeline").history.ready" || exit
+	for file in backup_label tablespace_map; do
+		! [ -e "$file" ] || mv "$file" "$file.old" || exit
+	done
+	sync . pg_wal pg_wal/archive_status 2>/dev/null
+	echo "$timeline"
+}

@@ -1,0 +1,58 @@
+package state
+
+import (
+	"path"
+	"slices"
+
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
+)
+
+// PostgreSQLPrimaries returns the PostgreSQL servers in a copy that need a new timeline after a restore. If none was
+// running, it returns an entry without a name or method for each data directory, whose files have to show the role.
+// Next to a running server, other data directories are taken for the user's own copies.
+func (d BackupData) PostgreSQLPrimaries() (servers []Database) {
+	running := lists.Filter(d.Databases, func(db Database) bool { return db.Kind == PostgreSQL })
+	if len(running) > 0 {
+		return lists.Filter(running, func(db Database) bool {
+			return db.Role != database.Secondary && db.Directory != "" && !db.IsFlawed()
+		})
+	}
+	for _, i := range d.Instances {
+		if i.Kind == PostgreSQL {
+			servers = append(servers, Database{Kind: PostgreSQL, Directory: i.Directory})
+		}
+	}
+	return servers
+}
+
+// PostgreSQLRecords returns what the backups record of the running PostgreSQL whose data directory is in a copy. That
+// includes its standbys, which may have been promoted, and the server under another source's name.
+func (s *State) PostgreSQLRecords(held BackupData, directory string) (records []Database) {
+	mark := held.instanceMark(directory)
+	for _, r := range s.Repositories {
+		for i := range r.Backups {
+			for _, d := range r.Backups[i].Data {
+				records = append(records, lists.Filter(d.Databases, func(db Database) bool {
+					if db.Kind != PostgreSQL {
+						return false
+					}
+					if other := d.instanceMark(db.Directory); mark != "" && other != "" {
+						return other == mark
+					}
+					return d.ID() == held.ID() && path.Clean(db.Directory) == path.Clean(directory)
+				})...)
+			}
+		}
+	}
+	return records
+}
+
+// instanceMark returns the mark of the database instance in a directory of the copy, or "" if none is recorded.
+func (d BackupData) instanceMark(directory string) string {
+	at := slices.IndexFunc(d.Instances, func(i Instance) bool { return path.Clean(i.Directory) == path.Clean(directory) })
+	if at < 0 {
+		return ""
+	}
+	return d.Instances[at].Mark
+}

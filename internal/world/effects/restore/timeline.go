@@ -1,0 +1,204 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/internal/world/source"
+)
+
+const (
+	// inspectionTimeout limits the search for history files, which may read a share whose server is gone.
+	inspectionTimeout = 2 * time.Minute
+	// replayTimeout limits the replay of a backup's WAL.
+	replayTimeout = 24 * time.Hour
+
+	// These are the paths in the temporary container at which the restored source, and any other directories, are mounted.
+	restoredSourcePath   = "/requeen-source"
+	otherDirectoriesPath = "/requeen-other"
+)
+
+// StartTimeline replays the WAL of a restored PostgreSQL primary in a temporary container, which starts a timeline that
+// its backups, its former data and its mounted directories do not know. It implements ports.TimelineStarter.
+func (e *Effects) StartTimeline(ctx context.Context, d ports.DataRestore, s ports.RestoredServer) (int, error) {
+	if e.Reach.InDrillSandbox { // a drill's server reaches no archive
+		return 0, nil
+	}
+	if d.Kind == state.DataVolume { // Docker would create a missing one
+		if v, err := e.Reach.InspectVolume(ctx, d.Node, d.Volume); err != nil || v.Looked != state.Present {
+			return 0, err
+		}
+	}
+	image, err := e.findOrPullImage(ctx, d.Node, s.Images)
+	if err != nil {
+		return 0, err
+	}
+	r := &replay{effects: e, restore: d, server: s, image: image}
+	r.directory = path.Join(restoredSourcePath, s.Database.Directory)
+	seen, err := r.inspect(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if err := r.checkUnused(ctx); err != nil {
+		return 0, err
+	}
+	seen.HighestTimeline = max(seen.HighestTimeline, s.HighestTimeline)
+	start := database.TimelineStart{
+		TimelineInspection: seen, Directory: r.directory, WorkDirectory: engine.IsolatedCommandFilesPath + "/data",
+		Program: s.Database.Program, WasRunning: s.Database.Method != "",
+	}
+	output, err := r.run(ctx, replayTimeout, seen.Owner, start.Command(), r.sourceMount())
+	if err != nil || output == "" {
+		return 0, err
+	}
+	return strconv.Atoi(strings.TrimSpace(output))
+}
+
+// findOrPullImage returns the first of the images that a node has, or else the first that it can pull.
+func (e *Effects) findOrPullImage(ctx context.Context, node string, images []ports.RegistryImage) (string, error) {
+	for _, image := range images {
+		found, err := reach.QueryEngine(ctx, e.Reach, node, reach.SlowEngineCallTimeout,
+			func(c *engine.Client, ctx context.Context) (engine.Image, error) {
+				return c.InspectImage(ctx, image.Reference)
+			})
+		if err != nil && (reach.IsEngineUnresponsive(err) || ctx.Err() != nil) || found.ID != "" {
+			return found.ID, err
+		}
+	}
+	cause := node + " lacks its image"
+	for _, image := range images {
+		if state.IsUnpullableImageReference(image.Reference) {
+			continue
+		}
+		err := e.PullImage(ctx, image)
+		if err == nil || ctx.Err() != nil {
+			return image.Reference, ctx.Err()
+		}
+		cause = "its image can't be pulled: " + err.Error()
+	}
+	return "", &ports.TimelineError{Cause: cause}
+}
+
+// replay runs commands on one restored data directory, in its server's image.
+type replay struct {
+	effects *Effects
+	restore ports.DataRestore
+	server  ports.RestoredServer
+	image   string
+	// directory is the path of the data directory in the temporary container.
+	directory string
+}
+
+func (r *replay) sourceMount() engine.IsolatedMount {
+	m := state.DataMount{Type: state.MountBind, Source: r.restore.Path}
+	if r.restore.Kind == state.DataVolume {
+		m = state.DataMount{Type: state.MountVolume, Source: r.restore.Volume}
+	}
+	return engine.IsolatedMount{DataMount: m, Target: restoredSourcePath}
+}
+
+// checkUnused returns a *ports.DataUsedError if a server may run on the data. Its lock file would not stop a second one
+// in another container.
+func (r *replay) checkUnused(ctx context.Context) error {
+	e, d := r.effects, r.restore
+	h, err := e.Reach.Host(d.Node)
+	if err != nil {
+		return err
+	}
+	return e.inExistingPlace(ctx, h, d, func(place reach.DataLocation) error { return e.checkTargetUnused(ctx, d, place) })
+}
+
+// inspect searches the former data and the server's other mounts for the WAL files that it has written. A directory
+// that can't be mounted, such as one that a new host lacks, does not hide the others.
+func (r *replay) inspect(ctx context.Context) (seen database.TimelineInspection, _ error) {
+	search := func(others ...engine.IsolatedMount) error {
+		paths := lists.Map(others, func(m engine.IsolatedMount) string { return m.Target })
+		command := database.InspectTimelinesCommand(r.directory, paths)
+		output, err := r.run(ctx, inspectionTimeout, "0:0", command, append(others, r.sourceMount())...)
+		seen.Add(output)
+		return err
+	}
+	others := r.otherMounts(ctx)
+	if err := search(others...); err == nil || len(others) == 0 {
+		return seen, err
+	}
+	if err := search(); err != nil {
+		return seen, err
+	}
+	for _, m := range others {
+		_ = search(m)
+	}
+	return seen, ctx.Err()
+}
+
+// otherMounts returns read-only mounts of the former WAL directory, and of whatever else the server can write to.
+func (r *replay) otherMounts(ctx context.Context) (mounts []engine.IsolatedMount) {
+	add := func(kind, name string) {
+		mounts = append(mounts, engine.IsolatedMount{
+			DataMount: state.DataMount{Type: kind, Source: name, ReadOnly: true},
+			Target:    fmt.Sprintf("%s/%d", otherDirectoriesPath, len(mounts)),
+		})
+	}
+	for _, aside := range r.server.Asides {
+		add(state.MountBind, aside)
+	}
+	for _, m := range r.server.Mounts {
+		if m.ReadOnly || m.Source == "" || m.Source == r.sourceMount().Source {
+			continue
+		}
+		if m.Type == state.MountVolume { // Docker would create a missing one
+			if v, err := r.effects.Reach.InspectVolume(ctx, r.restore.Node, m.Source); err != nil || v.Looked != state.Present {
+				continue
+			}
+		}
+		add(m.Type, m.Source)
+	}
+	return mounts
+}
+
+// run returns the output of a command. It returns a *ports.TimelineError only if the command has certainly ended.
+func (r *replay) run(
+	ctx context.Context, limit time.Duration, user string, command []string, mounts ...engine.IsolatedMount,
+) (string, error) {
+	doNothing := func(context.Context, *engine.Client) error { return nil }
+	if err := r.effects.Reach.GuardedEngine(ctx, r.restore.Node, hostGuard(r.restore), doNothing); err != nil {
+		return "", err
+	}
+	var stdout strings.Builder
+	stderr := source.TailBuffer{MaxBytes: source.MaxOutputTailBytes}
+	name := fmt.Sprintf("requeen-replay-%.8x", sha256.Sum256([]byte(r.sourceMount().Source)))
+	status := 0
+	err := r.effects.Reach.OnEngineFor(ctx, r.restore.Node, limit, func(ctx context.Context, c *engine.Client) (err error) {
+		status, err = c.RunIsolatedCommand(ctx, engine.IsolatedCommand{
+			Name: name, Image: r.image, UIDAndGID: user, Command: command, Mounts: mounts, Stdout: &stdout, Stderr: &stderr,
+		})
+		return err
+	})
+	switch {
+	case errors.Is(err, engine.ErrNoShell):
+		return "", &ports.TimelineError{Cause: engine.ErrNoShell.Error()}
+	case err != nil && (reach.IsEngineUnresponsive(err) || ctx.Err() != nil):
+		return "", err
+	case err != nil:
+		return "", &ports.TimelineError{Cause: err.Error()}
+	case status == database.ExitStatusMissingTool && r.server.Database.Program == "":
+		return "", nil // No server was seen on these files, and this image can't run one, as after a major upgrade.
+	case status != 0:
+		said := strings.Join(strings.Fields(string(stderr.Kept)), " ")
+		return "", &ports.TimelineError{Cause: cmp.Or(said, fmt.Sprintf("its tools ended with status %d", status))}
+	}
+	return stdout.String(), nil
+}
