@@ -48,6 +48,23 @@ func (s *State) PostgreSQLRecords(held BackupData, directory string) (records []
 	return records
 }
 
+// LastPostgreSQLIn returns the newest record of a PostgreSQL that ran in a directory of a source, or the zero value.
+func (s *State) LastPostgreSQLIn(source, directory string) (last Database) {
+	isThere := func(db Database) bool {
+		return db.Kind == PostgreSQL && path.Clean(db.Directory) == path.Clean(directory)
+	}
+	newest := ""
+	for _, r := range s.Repositories {
+		for i := range r.Backups {
+			b := &r.Backups[i]
+			if d := b.Source(source); d != nil && b.ID > newest && slices.ContainsFunc(d.Databases, isThere) {
+				last, newest = lists.Find(d.Databases, isThere), b.ID
+			}
+		}
+	}
+	return last
+}
+
 // instanceMark returns the mark of the database instance in a directory of the copy, or "" if none is recorded.
 func (d BackupData) instanceMark(directory string) string {
 	at := slices.IndexFunc(d.Instances, func(i Instance) bool { return path.Clean(i.Directory) == path.Clean(directory) })

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"path"
 	"slices"
 	"strings"
 
@@ -106,37 +105,49 @@ func (t *task) restoredServer(held state.BackupData, db state.Database) ports.Re
 		services = swarm.Applications
 	}
 	s := ports.RestoredServer{Database: db, Asides: t.volumeResult.Asides}
-	records := t.LatestObservation.PostgreSQLRecords(held, db.Directory)
-	for _, r := range records {
+	for _, r := range t.LatestObservation.PostgreSQLRecords(held, db.Directory) {
 		s.HighestTimeline = max(s.HighestTimeline, r.Timeline)
 	}
-	if db.Name == "" {
-		running := lists.Find(records, func(r state.Database) bool {
-			return path.Clean(r.Directory) == path.Clean(db.Directory) && held.MayBeMountedBy(r.Name, services)
-		})
-		s.Database.Name = cmp.Or(held.SoleWriterOfIdleDatabaseFiles(services), running.Name)
-		s.Database.Program = running.Program
+	if db.Name == "" { // the server was stopped during the backup
+		running := t.LatestObservation.LastPostgreSQLIn(held.ID(), db.Directory)
+		target := held
+		target.Volume, target.Path = t.Step.DataRestore.Volume, t.Step.DataRestore.Path
+		s.Database.Name = cmp.Or(target.SoleWriterOfIdleDatabaseFiles(services), running.Name)
+		s.Database.Image, s.Database.Program = running.Image, running.Program
 	}
 	name := s.Database.Name
 	planned := t.Plan.ImageOf(name)
-	references := []string{db.Image, planned.Pin, planned.Pull}
-	for _, l := range t.runner.loadedImages {
-		if l.node == t.Step.Node && l.reference == planned.Reference {
-			references = append(references, l.id)
-		}
-	}
+	current := ""
 	if a := state.FindApplication(services, name); a != nil {
-		references, s.Mounts = append(references, a.Image), a.Mounts
+		current, s.Mounts = a.Image, a.Mounts
 	} else if c := t.backedUpContainer(held.Node, name); c != nil {
-		references, s.Mounts = append(references, c.Image), c.Mounts
+		current, s.Mounts = c.Image, c.Mounts
 	}
-	for _, reference := range lists.AppendIfAbsent(nil, append(references, planned.Reference)...) {
+	references := slices.Concat([]string{s.Database.Image, planned.Pin, planned.Pull},
+		t.namesOfLoadedImage(cmp.Or(planned.Reference, current)), []string{current, planned.Reference})
+	for _, reference := range lists.AppendIfAbsent(nil, references...) {
 		if reference != "" {
 			s.Images = append(s.Images, ports.RegistryImage{Node: t.Step.Node, Reference: reference, Service: name,
 				Repository: t.Step.Repository, Backup: t.Step.DataRestore.Backup})
 		}
 	}
 	return s
+}
+
+// namesOfLoadedImage returns the IDs and tags under which the plan loads the backup's image for a reference.
+func (t *task) namesOfLoadedImage(reference string) (names []string) {
+	for _, l := range t.runner.loadedImages {
+		if l.node == t.Step.Node && l.reference == reference {
+			names = append(names, l.id)
+		}
+	}
+	for _, s := range lists.Filter(t.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.LoadImage }) {
+		image := t.runner.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s)).Image
+		if image != nil && image.Reference == reference {
+			names = append(names, s.DataRestore.Tag)
+		}
+	}
+	return names
 }
 
 // backedUpContainer returns the record of a standalone container in the step's backup, or nil.
