@@ -164,6 +164,9 @@ type BackupData struct {
 
 	// Databases are those that ran on it.
 	Databases []Database `json:"databases,omitempty"`
+	// EarlierCorruption lists the databases in which an earlier backup found corrupt pages, if this one could not verify
+	// their pages because the server was stopped or had to be paused.
+	EarlierCorruption []Database `json:"earlier_corruption,omitempty"`
 	// Member is set where it may belong to a store with members on several nodes.
 	Member *Membership `json:"member,omitempty"`
 	// HasLogInContainer reports that it is a SQLite file that is mounted alone, and that its container's log was read with it.
@@ -293,6 +296,12 @@ func (d BackupData) Public() BackupData {
 	d.Exclude, d.Apart, d.Resolved = nil, nil, d.Resolved.digestsOnly()
 	if d.Contents != nil {
 		d.Contents = lists.Map(d.Contents, Contents.Public)
+	}
+	if d.Databases != nil {
+		d.Databases = lists.Map(d.Databases, Database.withoutRelationNames)
+	}
+	if d.EarlierCorruption != nil {
+		d.EarlierCorruption = lists.Map(d.EarlierCorruption, Database.withoutRelationNames)
 	}
 	if !d.Found {
 		d.Application, d.OtherApplications, d.Containers = "", nil, nil

@@ -79,6 +79,8 @@ type Database struct {
 	// Timeline is the highest timeline that a PostgreSQL server knew of. It is absent for the first timeline. A restore
 	// of any backup of that server continues on a higher one.
 	Timeline int `json:"timeline,omitempty"`
+	// Pages is set if the backup has verified the checksums of a PostgreSQL server's data pages.
+	Pages *PageCheck `json:"pages,omitempty"`
 
 	// A backup records the remaining fields for a server, so that a drill can start it.
 
@@ -179,8 +181,9 @@ func (d Database) IsByTool() bool {
 	return found
 }
 
-// IsFlawed reports whether the database's copy may be inconsistent, or may lack writes from before the backup.
-func (d Database) IsFlawed() bool { return d.Method == ByReading || d.IsStale() }
+// IsFlawed reports whether the database's copy may be inconsistent, may lack writes from before the backup, or has
+// corrupt pages.
+func (d Database) IsFlawed() bool { return d.Method == ByReading || d.IsStale() || d.HasCorruptPages() }
 
 // IsStale reports whether the database's copy lacks recent writes, which the server kept in memory or in its container
 // instead of on a mount.
@@ -189,6 +192,9 @@ func (d Database) IsStale() bool { return d.Method == ByOldSnapshot || d.Method 
 // Flaw describes a flawed copy of the database for a message: a phrase that continues "the backup has", and the remedy.
 // source is the ID of the volume or directory that holds the database.
 func (d Database) Flaw(source string) (description, remedy string) {
+	if d.HasCorruptPages() {
+		return d.describeCorruptPages(), corruptPagesRemedy
+	}
 	if d.Method == ByOldSnapshot {
 		return "no new snapshot of " + d.Words() + ", since the server could not be made to write one",
 			database.KindByName(d.Kind).Snapshot.FailureRemedy

@@ -17,6 +17,8 @@ const (
 	GradeRuined
 	// GradeInconsistent means that the copy had to be a consistent point-in-time copy, and is not.
 	GradeInconsistent
+	// GradeCorruptPages means that a table or index of the copy's database was already corrupt on its server.
+	GradeCorruptPages
 	// GradeSuspect means that the source has lost rows, bytes or files since an earlier backup, perhaps on purpose.
 	GradeSuspect
 	// GradeStale means that the copy has an earlier state of a database, without the writes that the server kept
@@ -33,7 +35,7 @@ const (
 
 // CanStart reports whether an application can be expected to start on a copy of this grade. A recovery restores the
 // newest such copy.
-func (g Grade) CanStart() bool { return g >= GradeSuspect }
+func (g Grade) CanStart() bool { return g >= GradeCorruptPages }
 
 // IsTrusted reports whether all readable files in a copy of this grade can be trusted. A restore of selected parts uses
 // the newest such copy.
@@ -59,6 +61,8 @@ func (d *BackupData) Grade() Grade {
 		return GradeInconsistent
 	case d.Disturbed && !d.Busy && !isStale:
 		return GradeInconsistent
+	case d.HasCorruptPages():
+		return GradeCorruptPages
 	case d.IsSuspect():
 		return GradeSuspect
 	case isStale:

@@ -105,6 +105,9 @@ func (d BackupData) Narrowed(name string, in Inside) BackupData {
 	inner.Containers = nil
 	inner.Databases, inner.Instances, inner.Contents = nil, nil, nil
 	inner.Member = nil
+	inner.EarlierCorruption = slices.DeleteFunc(slices.Clone(d.EarlierCorruption), func(db Database) bool {
+		return RelativePath(db.Directory, in.Path) == ""
+	})
 	if d.Layout != nil {
 		inner.Layout = new(*d.Layout)
 		inner.Layout.Real = path.Join(d.Layout.Real, in.Path)

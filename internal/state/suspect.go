@@ -38,6 +38,8 @@ func (d *BackupData) Doubt() string {
 	case flawed >= 0:
 		description, _ := d.Databases[flawed].Flaw(d.ID())
 		return "it has " + description
+	case len(d.EarlierCorruption) > 0:
+		return "it probably still has " + d.EarlierCorruption[0].describeCorruptPages()
 	}
 	return "it may have been written to while it was read"
 }
@@ -65,7 +67,8 @@ func (b *Backup) HoldsGoodDatabase(id, service string) bool {
 	if b.HoldsWhole(id) {
 		return true
 	}
-	own := lists.Filter(b.Source(id).Databases, func(db Database) bool { return db.Name == service })
+	d := b.Source(id)
+	own := lists.Filter(slices.Concat(d.Databases, d.EarlierCorruption), func(db Database) bool { return db.Name == service })
 	return len(own) > 0 && !slices.ContainsFunc(own, Database.IsFlawed)
 }
 

@@ -24,6 +24,18 @@ func removeStoredCopy(ctx context.Context, t *managerBackupTask) (string, error)
 	return fmt.Sprintf("Stored backup %s in repository %q", t.Sequence.ID, t.Step.Repository), t.removeRun(ctx)
 }
 
+// withCorruptRelationNames returns a manifest with the names of its corrupt tables and indexes, which only the
+// encrypted part of a backup has. A scheduled run can't decrypt that part, and needs the names for its alarm.
+func withCorruptRelationNames(b state.Backup, stored []ports.StoredData) state.Backup {
+	b.Data = slices.Clone(b.Data)
+	for _, s := range stored {
+		if d := b.Source(s.Data.ID()); d != nil && d.HasCorruptPages() {
+			d.Databases = s.Data.Databases
+		}
+	}
+	return b
+}
+
 // storeCopy stores the backup unless its manifest is there.
 func storeCopy(ctx context.Context, t *managerBackupTask) error {
 	backup, found, err := t.find(ctx)
@@ -35,7 +47,7 @@ func storeCopy(ctx context.Context, t *managerBackupTask) error {
 			return err
 		}
 	}
-	t.Result.Backups = append(t.Result.Backups, backup)
+	t.Result.Backups = append(t.Result.Backups, withCorruptRelationNames(backup, t.Progress.DataOf(t.Sequence)))
 	if list := t.leftOut(backup); len(list) > 0 {
 		if t.Result.LeftOut == nil {
 			t.Result.LeftOut = map[string][]ports.LeftOut{}

@@ -152,6 +152,9 @@ func foundNote(d state.BackupData) string {
 	for _, db := range d.Databases {
 		notes = append(notes, db.Words()+", copied "+db.MethodWords())
 	}
+	if d.HasCorruptPages() {
+		notes = append(notes, "has corrupt pages")
+	}
 	if d.Disturbed {
 		notes = append(notes, "not from a single point in time")
 	}

@@ -28,6 +28,7 @@ const (
 	NewDamage             FlawKind = "damage"     // this run found damage; the repository and node are appended to the kind
 	OldDamage             FlawKind = "old damage" // earlier backups have damaged sources
 	Inconsistent          FlawKind = "torn"       // the copy may be inconsistent, because the source changed while it was read
+	CorruptPages          FlawKind = "corrupt"    // a database in the newest copy has pages with wrong checksums
 	FailedDrill           FlawKind = "drill"      // a database or an application failed a test restore
 	NewApplication        FlawKind = "new"        // the application is new, and the next backup will include it
 	NotIncluded           FlawKind = "untaken"    // no backup block includes the source

@@ -28,6 +28,7 @@ type volume struct {
 	crashes, isLocked           bool
 	history                     int64 // rows of a table that is dropped at 0
 	purgedAt                    time.Time
+	pages                       *state.PageCheck
 	// isIntact reports that these are the data that the application's owner wants.
 	isIntact bool
 }
@@ -220,7 +221,7 @@ func (s *server) read(id string, source plan.DataSource) state.BackupData {
 		if !v.isLocked {
 			d.Contents = []state.Contents{state.NewContents(state.PostgreSQL, a.name+"_main", tables).Public()}
 		}
-		d.Databases = []state.Database{{Kind: state.PostgreSQL, Name: a.name + "_main", Method: state.ByBaseBackup, Directory: "."}}
+		d.Databases = []state.Database{{Kind: state.PostgreSQL, Name: a.name + "_main", Method: state.ByBaseBackup, Directory: ".", Pages: v.pages}}
 	}
 	s.stored[id+d.ID()] = *v
 	return d

@@ -285,16 +285,15 @@ func (j *judge) checkNewestCopy(n *cluster.Need, s sourceWithBackups, d *state.B
 			causeTemplate: "the stored copy of " + sourcesPlaceholder + " is damaged", remedy: backUpNowRemedy,
 		})
 	}
+	for _, db := range d.CorruptDatabases() {
+		j.addCorruptPagesFlaw(n, s, db)
+	}
 	hasFlawedDatabase := false
 	for _, db := range d.Databases {
-		// A database's flaw affects only its own application, if that application is among the source's users.
-		own := s.applications
-		if name := j.Cluster.Workloads.ApplicationOf(db.Name); slices.Contains(own, name) {
-			own = []string{name}
-		}
+		own := j.applicationsAffectedBy(db, s)
 		started, failed, _ := DatabaseDrillTimes(j.Cluster.Observed, n.Block.Name, db)
 		switch {
-		case db.IsFlawed():
+		case db.IsFlawed() && !db.HasCorruptPages():
 			has, remedy := db.Flaw(s.id)
 			hasFlawedDatabase = true
 			add(Flaw{
@@ -318,6 +317,15 @@ func (j *judge) checkNewestCopy(n *cluster.Need, s sourceWithBackups, d *state.B
 				"Then: requeen apply -backup",
 		})
 	}
+}
+
+// applicationsAffectedBy returns the applications that a database's flaw affects: only its own, if that is among the
+// users of its source.
+func (j *judge) applicationsAffectedBy(db state.Database, s sourceWithBackups) []string {
+	if name := j.Cluster.Workloads.ApplicationOf(db.Name); slices.Contains(s.applications, name) {
+		return []string{name}
+	}
+	return s.applications
 }
 
 // lastGoodBackupID returns the ID of the newest backup, possibly a quick one, that has a good copy from before a

@@ -44,6 +44,7 @@ func MarkSuspectCopies(
 			continue
 		}
 		d.RestoredAsOf = restoredBackup(*d, earlier).TakenAt
+		d.EarlierCorruption = unverifiedCorruptDatabases(d, earlier)
 		if d.Dump != nil && d.AwayOn != "" { // the dump has the usual name, but is of another copy of the database
 			d.Suspect, d.Replaces = "was dumped on "+d.AwayOn+", away from the home of its data", d.ID()
 			continue

@@ -16,6 +16,11 @@ import (
 
 func markDamaged(b *state.Backup) { b.AddDamage(state.Damage{Sources: []string{b.Data[0].ID()}}) }
 
+func markCorrupt(b *state.Backup) {
+	pages := &state.PageCheck{CorruptFiles: []state.CorruptFile{{Path: "base/5/16384"}}}
+	b.Data[0].Databases = []state.Database{{Kind: state.PostgreSQL, Name: "db", Method: state.ByBaseBackup, Pages: pages}}
+}
+
 func TestARecoveryTakesTheNewestCopyThatCanStart(t *testing.T) {
 	method := func(method string) func(*state.Backup) {
 		return func(b *state.Backup) {
@@ -34,6 +39,7 @@ func TestARecoveryTakesTheNewestCopyThatCanStart(t *testing.T) {
 		}, false, "Rows are missing from shop.coupons."},
 		"fewer bytes":     {func(b *state.Backup) { b.Data[0].ShrunkFrom = 1 << 40 }, false, "has shrunk"},
 		"an old snapshot": {method(state.ByOldSnapshot), false, "no new snapshot"},
+		"corrupt pages":   {markCorrupt, false, "corrupt pages in PostgreSQL of db (file base/5/16384)"},
 		"torn":            {method(state.ByReading), true, "no consistent copy"},
 		"crashing":        {func(b *state.Backup) { b.Data[0].Suspect, b.Data[0].Crashing = "can't start", []string{"db"} }, true, "can't start"},
 		"damaged":         {markDamaged, true, "is damaged"},
@@ -81,7 +87,7 @@ func TestARecoveryFailsForATornStoreInASharedDirectory(t *testing.T) {
 }
 
 func TestARestoreOfPartsSkipsASuspectOrDamagedCopy(t *testing.T) {
-	for _, spoil := range []func(*state.Backup){markDamaged, func(b *state.Backup) { b.Data[0].ShrunkFrom = 1 << 40 }} {
+	for _, spoil := range []func(*state.Backup){markDamaged, markCorrupt, func(b *state.Backup) { b.Data[0].ShrunkFrom = 1 << 40 }} {
 		for _, part := range []string{"volume.pgdata", "volume.*"} {
 			in, older := plantest.Given(t, plantest.HeldCase("grades", "", []string{part}, func(_ *state.State, b *state.Backup) { spoil(b) })), plantest.HeldData(25*time.Hour)
 			in.State.Repositories[0].Backups = append(in.State.Repositories[0].Backups, older)

@@ -41,6 +41,9 @@ func DecryptTableNamesForAlarms(ctx context.Context, ws *workspace.Workspace, st
 			if isNewest {
 				hasNewer[b.Backup] = true
 			}
+			if isNewest && slices.ContainsFunc(b.Data, state.BackupData.HasCorruptPages) {
+				addTableNames(ctx, ws, st, workspace.BackupRef{Repository: r.Name, ID: b.ID})
+			}
 			if isWanted[b.ID] && !addTableNames(ctx, ws, st, workspace.BackupRef{Repository: r.Name, ID: b.ID}) {
 				break
 			}

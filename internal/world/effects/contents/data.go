@@ -146,7 +146,7 @@ func IsPerFileResticSnapshot(o state.StoredObject) bool { return o.InRestic() &&
 // WithDecryptedTableNames returns a copy of b whose database contents list all tables with their names. The names are encrypted,
 // so the repository needs its identity. After an error, b is returned unchanged.
 func WithDecryptedTableNames(ctx context.Context, repo *repository.Repository, b state.Backup) (state.Backup, error) {
-	if !slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Contents != nil }) {
+	if !slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Contents != nil || d.HasCorruptPages() }) {
 		return b, nil
 	}
 	full, err := ReadEncryptedSourceList(ctx, repo, b.ID)
@@ -156,7 +156,7 @@ func WithDecryptedTableNames(ctx context.Context, repo *repository.Repository, b
 	b.Data = slices.Clone(b.Data)
 	for _, d := range full {
 		if public := b.Source(d.ID()); public != nil {
-			public.Contents = d.Contents
+			public.Contents, public.Databases = d.Contents, d.Databases
 		}
 	}
 	return b, nil
