@@ -62,6 +62,16 @@ func (e RecentUndamagedBackups) BestParentSnapshotID(sources []state.BackupData)
 	return parent
 }
 
+// DatabasesInSnapshot returns the databases that a recent backup lists for its copy of a source in a snapshot.
+func (e RecentUndamagedBackups) DatabasesInSnapshot(snapshotID, source string) []state.Database {
+	for _, b := range e.backups {
+		if held := b.Source(source); held != nil && snapshotID != "" && b.SnapshotOf(*held).ID == snapshotID {
+			return held.Databases
+		}
+	}
+	return nil
+}
+
 // ReuseImageSnapshot returns a snapshot in the node's restic repository that already holds the Docker image d. If it finds one,
 // it copies that backup's metadata of the image into d.
 func (e RecentUndamagedBackups) ReuseImageSnapshot(d *state.BackupData) (_ state.Snapshot, found bool) {

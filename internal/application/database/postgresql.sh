@@ -125,11 +125,12 @@ copy() { # DIRECTORY
 	backup_address "$1"
 	command -v pg_basebackup >/dev/null || fail "the image has no pg_basebackup"
 	postgres_login 'rolsuper or rolreplication' may_replicate
+	case $(pg_basebackup --help) in *--no-verify-checksums*) export RQ_NO_VERIFY=--no-verify-checksums ;; esac # requeen verifies them
 
 	# Standard input ends when requeen does, and the copy ends with it. No process may outlive its parent: a server that
 	# is the container's first process would inherit it, and take its end for a crash of its own.
 	exec 3<&0
-	export RQ_COPY='pg_basebackup --host="$RQ_HOST" --no-password --pgdata=- --format=tar --wal-method=fetch --checkpoint=fast --label=requeen &
+	export RQ_COPY='pg_basebackup --host="$RQ_HOST" --no-password --pgdata=- --format=tar --wal-method=fetch --checkpoint=fast --label=requeen $RQ_NO_VERIFY &
 copy=$!
 { read -r _ <&3; kill "$copy"; } >/dev/null 2>&1 &
 wait "$copy" && echo requeen-whole >&2

@@ -142,6 +142,9 @@ func (h *postgresHost) newestBy(method string) state.Backup {
 		if !hasMethod || d.Stream != (method == database.ByBaseBackup) {
 			h.t.Fatalf("backup %s has not copied %s by %s: %+v", b.ID, server, method, d)
 		}
+		if pages := d.Databases[0].Pages; pages == nil || len(pages.CorruptFiles) > 0 {
+			h.t.Errorf("backup %s has verified the pages of %s with the result %+v", b.ID, server, pages)
+		}
 	}
 	return b
 }

@@ -3,6 +3,7 @@
 //
 //   - changes detects and copies the files that change while a backup reads them.
 //   - pgbackup holds a backup open on a PostgreSQL server while the server's files are read.
+//   - pgpages verifies the checksums of a PostgreSQL server's data pages.
 //   - staging builds a restored tree next to a volume or directory that is still in use.
 //   - fill restores data into empty volumes and directories.
 //   - packs serves a repository to the host's restic during a restore, and fetches pack files from signed URLs.

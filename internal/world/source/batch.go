@@ -91,6 +91,10 @@ type batchItem struct {
 	// individuallyMountedSQLite is set if the source is a single SQLite file whose write-ahead log the helper reads inside a
 	// container.
 	individuallyMountedSQLite foundDatabase
+	// observedAt is the host's time just before the helper recorded the state of the files.
+	observedAt time.Time
+	// parentSnapshotID is the snapshot from which restic has taken the unchanged files, or "".
+	parentSnapshotID string
 	// fileStats holds the file statistics from the helper's most recent walk.
 	fileStats *fileStats
 	// isReadFileByFile reports that restic reads the source file by file, and not as a stream.
@@ -216,6 +220,7 @@ func (b *snapshotBatch) readSources(ctx context.Context) (c *restic.Composition,
 	if err != nil {
 		return nil, err
 	}
+	b.verifyPostgresPages(ctx)
 	b.stopPostgresBackups(ctx)
 	b.makeCopiesConsistent(ctx, b.makeReplicatedStoresConsistent(ctx, stores))
 	hasCopies, err := b.collectChangedFiles(ctx)
@@ -307,6 +312,7 @@ func (b *snapshotBatch) startTrackingChanges(
 		return a.Observed, it.wrapError(err)
 	}
 	it.isReadFileByFile = true
+	it.observedAt = a.Observed.At
 	it.snapshotFolder.RequiredEntryName = path.Base(a.Observed.Path)
 	it.result.Apart = a.Observed.Apart
 	d.File = a.Observed.IsFile

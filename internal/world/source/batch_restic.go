@@ -50,6 +50,7 @@ func (b *snapshotBatch) runResticOnSources(ctx context.Context) error {
 	}
 	for _, it := range waiting {
 		it.snapshotFolder.SourceSnapshotID = snapshot
+		it.parentSnapshotID = parent
 	}
 	if len(unread) == 0 {
 		return nil

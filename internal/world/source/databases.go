@@ -41,6 +41,7 @@ type foundDatabase struct {
 	server        state.LocalDatabase // server is the running server. It is empty for SQLite.
 	containerInfo engine.ContainerLaunchInfo
 	survey        database.Survey
+	pageSettings  database.PageSettings
 	// pathsInSource lists the database's files and directories, relative to the source.
 	pathsInSource   []string
 	sqliteMainFiles []string // sqliteMainFiles lists the main SQLite files, without their journals.
@@ -173,7 +174,7 @@ func recordDatabaseResults(out *ports.StoredData, list []foundDatabase, failures
 	for _, db := range slices.DeleteFunc(slices.Clone(list), foundDatabase.isOmittedFromManifest) {
 		out.Fallbacks = append(out.Fallbacks, db.omissionMessages()...)
 		out.Data.Databases = append(out.Data.Databases, db.Database)
-		if db.IsFlawed() {
+		if db.IsFlawed() && !db.HasCorruptPages() {
 			out.Data.Disturbed = true
 		}
 	}
@@ -296,6 +297,9 @@ func (r *Reader) prepareDatabasesForCopy(ctx context.Context, node string, list 
 				"such as its log or a tablespace")}
 		}
 		if err := r.queryDatabaseCopyOmissions(ctx, node, db); err != nil {
+			return &databaseCopyError{*db, err}
+		}
+		if err := r.preparePageCheck(ctx, node, db); err != nil {
 			return &databaseCopyError{*db, err}
 		}
 		if db.Method == state.BySnapshot {

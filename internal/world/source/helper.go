@@ -50,6 +50,8 @@ type helperRequest struct {
 	AwaitHold, EndHold int
 	// StartBackup starts a base backup on the PostgreSQL server of an observed source.
 	StartBackup *startBackupRequest
+	// VerifyPages verifies the data pages of a server with an open base backup.
+	VerifyPages *verifyPagesRequest
 	// StopBackup and CloseBackup name the folder of a source whose PostgreSQL base backup is to be stopped or closed.
 	StopBackup, CloseBackup string
 }
@@ -122,6 +124,7 @@ type helperResponse struct {
 	Pause pauseOutcome
 
 	HasStartedBackup bool
+	Pages            *verifyPagesProgress
 	// WithoutWAL maps each source folder from which WAL directories were excluded to the folders of the PostgreSQL
 	// servers that own them.
 	WithoutWAL map[string][]string

@@ -171,6 +171,8 @@ func (h *helperServer) handleRequest(ctx context.Context, q helperRequest) (a he
 		a.Trees, err = h.prepareChangesForRestic(q.Changes)
 	case q.StartBackup != nil:
 		a.HasStartedBackup, err = h.startPostgresBackup(ctx, *q.StartBackup)
+	case q.VerifyPages != nil:
+		a.Pages, err = h.verifyPages(ctx, *q.VerifyPages)
 	case q.StopBackup != "":
 		err = h.stopPostgresBackup(q.StopBackup)
 	case q.CloseBackup != "":

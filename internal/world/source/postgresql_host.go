@@ -35,6 +35,8 @@ type postgresBackup struct {
 	*pgbackup.Backup
 	request      startBackupRequest
 	walDirHandle *os.File // walDirHandle is the open WAL directory, which restic reaches through this file descriptor.
+	// pages is nil until the verification of the data pages begins.
+	pages *pageVerification
 
 	// The following fields are set once the backup is stopped. They describe the files that are added to the copy of
 	// the data directory.

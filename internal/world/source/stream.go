@@ -28,6 +28,8 @@ type streamed struct {
 	Files, Bytes int64    // Files and Bytes are the entry count and the size of the stream's tar archive.
 	Changed      string   // Changed is tar's message about files that changed while they were read, or "".
 	Apart        []string // Apart lists the subdirectories whose content was left out, such as other mounts.
+	// CorruptFiles has the corrupt files of each database whose pages were verified, by its index in stream.Databases.
+	CorruptFiles map[int][]state.CorruptFile
 }
 
 // writeStream writes a stream, and counts the entries of its archive as it goes. The output is complete only if the
@@ -88,7 +90,13 @@ func (r *Reader) writeFilesArchive(ctx context.Context, s stream, to io.Writer) 
 	if err = cmp.Or(err, rest.Close()); err != nil {
 		return streamed{}, fmt.Errorf("%s: %s in %s: %w", d.Node, d.ID(), s.Rest.Path, err)
 	}
-	return streamed{Changed: rest.Changed(), Apart: rest.Apart()}, nil
+	read := streamed{Changed: rest.Changed(), Apart: rest.Apart(), CorruptFiles: map[int][]state.CorruptFile{}}
+	for i, db := range s.Databases {
+		if db.Pages != nil {
+			read.CorruptFiles[i] = db.Pages.CorruptFiles
+		}
+	}
+	return read, nil
 }
 
 type countingWriter struct {

@@ -31,6 +31,7 @@ type orderedDatabase struct {
 	Server            state.LocalDatabase
 	Paths, Containers []string
 	Survey            database.Survey
+	PageSettings      database.PageSettings
 }
 
 // streamOutcome is the result of writing a stream. The helper prints it as JSON on its last line, after streamOutcomePrefix.
@@ -96,6 +97,7 @@ func (o streamOrder) writeStream(ctx context.Context, doors func(*host.Pool) Clu
 	for _, db := range o.Databases {
 		o.Stream.Databases = append(o.Stream.Databases, foundDatabase{
 			Database: db.Database, server: db.Server, pathsInSource: db.Paths, writerContainers: db.Containers, survey: db.Survey,
+			pageSettings: db.PageSettings,
 		})
 	}
 	if o.Stream.Request.Source.Dump == nil {
@@ -112,7 +114,9 @@ func (s stream) encodeHelperRequest(socket string) ([]byte, error) {
 	o := streamOrder{Stream: s, Socket: socket}
 	for _, db := range s.Databases {
 		survey := database.Survey{Links: db.survey.Links}
-		o.Databases = append(o.Databases, orderedDatabase{db.Database, db.server, db.pathsInSource, db.writerContainers, survey})
+		o.Databases = append(o.Databases, orderedDatabase{
+			db.Database, db.server, db.pathsInSource, db.writerContainers, survey, db.pageSettings,
+		})
 	}
 	return json.Marshal(o)
 }
@@ -154,6 +158,11 @@ func (b *snapshotBatch) addStream(ctx context.Context, it *batchItem, s stream, 
 	it.result.Apart = read.Apart
 	d.Stream = true
 	d.Files, d.Bytes = read.Files, read.Bytes
+	for i, db := range s.Databases {
+		if db.Pages != nil {
+			db.Pages.CorruptFiles = read.CorruptFiles[i]
+		}
+	}
 	if read.Changed != "" {
 		d.Changed = true
 		d.Failure = read.Changed

@@ -88,6 +88,8 @@ func (o *container) execute(args []string) (stdout, stderr string, status int) {
 		return "", "", 0
 	case calls("member"):
 		return "alone\n", "", 0
+	case calls("page_settings"): // The model's files have no pages.
+		return "off 8192 131072 0\n", "", 0
 	case calls("count"):
 		return countRows(o.data()), "", 0
 	case calls("copy"):
