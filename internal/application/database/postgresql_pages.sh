@@ -1,8 +1,8 @@
 # The questions that verifying PostgreSQL's data pages needs. It follows postgresql.sh.
 
 pages_login() { # DIRECTORY
-	postgres_address "$1" || fail "the server is still starting"
-	export PGOPTIONS='-c search_path=pg_catalog -c statement_timeout=0 -c lock_timeout=0' PGCLIENTENCODING=UTF8
+	backup_address "$1"
+	export PGCLIENTENCODING=UTF8
 	postgres_login true
 }
 pages_query() { psql -XAtqw -F ' ' -c "$1"; }
