@@ -120,8 +120,8 @@ func (p *Process) RefillStandby(_ context.Context, d ports.DataRestore, _ string
 }
 
 // StartTimeline is ports.TimelineStarter's. No server of the world archives its WAL.
-func (p *Process) StartTimeline(context.Context, ports.DataRestore, ports.RestoredServer) (int, error) {
-	return 0, nil
+func (p *Process) StartTimeline(context.Context, ports.DataRestore, ports.RestoredServer) (ports.StartedTimeline, error) {
+	return ports.StartedTimeline{}, nil
 }
 
 // AskMember is ports.MemberAsker's. No container of the world has a store's client.

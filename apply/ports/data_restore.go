@@ -221,10 +221,20 @@ type StandbyKeeper interface {
 // TimelineStarter is a DataRestorer that can make a restored PostgreSQL primary continue on a new timeline.
 type TimelineStarter interface {
 	// StartTimeline replays the WAL of a data directory in d's source, on which no server may run, and returns the new
-	// timeline. It returns 0 if the directory needs none, and a *TimelineError if the server can only continue on its
-	// old one. It may be repeated.
-	StartTimeline(ctx context.Context, d DataRestore, s RestoredServer) (int, error)
+	// timeline. It returns a *TimelineError if the server can only continue on its old one. It may be repeated.
+	StartTimeline(ctx context.Context, d DataRestore, s RestoredServer) (StartedTimeline, error)
 }
+
+// StartedTimeline is the result of TimelineStarter.StartTimeline.
+type StartedTimeline struct {
+	// Number is that of the new timeline, or 0 if the data directory needs none.
+	Number int
+	// Unsearched lists the mounts that may show that the server has used this number before.
+	Unsearched []UnsearchedMount
+}
+
+// UnsearchedMount is a volume or host directory that could not be searched for a server's earlier timelines.
+type UnsearchedMount struct{ Source, Cause string }
 
 // RestoredServer is a PostgreSQL server whose data directory has been restored.
 type RestoredServer struct {

@@ -15,7 +15,7 @@ func (d BackupData) PostgreSQLPrimaries() (servers []Database) {
 	running := lists.Filter(d.Databases, func(db Database) bool { return db.Kind == PostgreSQL })
 	if len(running) > 0 {
 		return lists.Filter(running, func(db Database) bool {
-			return db.Role != database.Secondary && db.Directory != "" && !db.IsFlawed()
+			return db.Role != database.Secondary && db.Directory != ""
 		})
 	}
 	for _, i := range d.Instances {
@@ -25,6 +25,10 @@ func (d BackupData) PostgreSQLPrimaries() (servers []Database) {
 	}
 	return servers
 }
+
+// CanStartTimeline reports whether the WAL in a PostgreSQL server's copy may be replayed to start a new timeline. Files
+// that were read while the server wrote to them are left as they are.
+func (d Database) CanStartTimeline() bool { return d.Method != ByReading }
 
 // PostgreSQLRecords returns what the backups record of the running PostgreSQL whose data directory is in a copy. That
 // includes its standbys, which may have been promoted, and the server under another source's name.

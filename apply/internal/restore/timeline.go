@@ -32,10 +32,14 @@ func (t *task) startTimelines(ctx context.Context) error {
 		if t.volumeResult.Before && t.mayServiceStart(server.Database.Name) {
 			continue
 		}
+		name := server.Database.Words()
+		if !db.CanStartTimeline() {
+			t.noteOldTimeline(name, "its files were read while it ran, so its copy may be inconsistent")
+			continue
+		}
 		if err := t.Locks.MayAct(); err != nil {
 			return err
 		}
-		name := server.Database.Words()
 		t.Emit(ports.Event{Type: ports.StepProgress, Text: "replaying the WAL of " + name})
 		timeline, err := starter.StartTimeline(ctx, t.restoreRequest(), server)
 		failure, staysOnTimeline := errors.AsType[*ports.TimelineError](err)
@@ -43,15 +47,28 @@ func (t *task) startTimelines(ctx context.Context) error {
 		switch {
 		case isInUse && t.volumeResult.Before: // it has been started since an earlier attempt
 		case staysOnTimeline:
-			t.Note(t.Step, "%s stays on its old timeline, because %s. If it archives its WAL, "+
-				"point archive_command at an empty archive", name, words.Clause(diag.Hide(failure.Cause)))
+			t.noteOldTimeline(name, failure.Cause)
 		case err != nil:
 			return t.WrapActionError(ctx, "Starting a new timeline for "+name, err)
-		case timeline > 0:
-			t.Note(t.Step, "%s continues on timeline %d", name, timeline)
+		case timeline.Number > 0:
+			t.noteNewTimeline(name, timeline)
 		}
 	}
 	return nil
+}
+
+func (t *task) noteOldTimeline(server, cause string) {
+	t.Note(t.Step, "%s stays on its old timeline, because %s. If it archives its WAL, "+
+		"point archive_command at an empty archive", server, words.Clause(diag.Hide(cause)))
+}
+
+func (t *task) noteNewTimeline(server string, timeline ports.StartedTimeline) {
+	t.Note(t.Step, "%s continues on timeline %d", server, timeline.Number)
+	for _, m := range timeline.Unsearched {
+		t.Note(t.Step, "%s could not be searched for earlier timelines of %s: %s. If its WAL archive already has "+
+			"%08X.history, point archive_command at an empty archive",
+			m.Source, server, words.Clause(diag.Hide(m.Cause)), timeline.Number)
+	}
 }
 
 // mayServiceStart reports whether the swarm has the named service, and does not keep it stopped for the step's restore.

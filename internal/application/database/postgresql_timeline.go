@@ -21,16 +21,17 @@ type TimelineInspection struct {
 	// HighestTimeline is the highest timeline that has a history file in the other directories, or 0.
 	HighestTimeline int
 	// ArchivedFiles names the WAL files that the data directory has yet to archive, but that an archive already has.
+	// It is empty for the copy of a running server, all of whose WAL counts as archived.
 	ArchivedFiles []string
 }
 
-// InspectTimelinesCommand returns the command whose output TimelineInspection.Add parses. It searches the other
-// directories three levels deep, and must run as root.
-func InspectTimelinesCommand(directory string, others []string) []string {
-	return timelineFunctions.scriptCommand("inspect", append([]string{directory}, others...)...)
+// InspectCommand returns the command whose output Add parses. It searches the other directories three levels deep, fails
+// if one exists and can't be read, and must run as root.
+func (s TimelineStart) InspectCommand(others []string) []string {
+	return timelineFunctions.scriptCommand("inspect", append([]string{s.Directory, s.wasRunningArgument()}, others...)...)
 }
 
-// Add merges the output of an InspectTimelinesCommand into the inspection.
+// Add merges the output of a TimelineStart.InspectCommand into the inspection.
 func (i *TimelineInspection) Add(output string) {
 	for line := range strings.Lines(output) {
 		switch word, value, _ := strings.Cut(strings.TrimSpace(line), " "); word {
@@ -71,10 +72,13 @@ type TimelineStart struct {
 // no server uses the directory, and may be interrupted and repeated. It exits with ExitStatusMissingTool if the image
 // has no server of the directory's version.
 func (s TimelineStart) Command() []string {
-	wasRunning := "0"
-	if s.WasRunning {
-		wasRunning = "1"
-	}
-	return timelineFunctions.scriptCommand("new_timeline", s.Directory, s.WorkDirectory, s.Program, wasRunning,
+	return timelineFunctions.scriptCommand("new_timeline", s.Directory, s.WorkDirectory, s.Program, s.wasRunningArgument(),
 		strconv.Itoa(s.HighestTimeline), strings.Join(s.ArchivedFiles, " "))
+}
+
+func (s TimelineStart) wasRunningArgument() string {
+	if s.WasRunning {
+		return "1"
+	}
+	return "0"
 }

@@ -1,17 +1,19 @@
 # Starts a new timeline in a restored data directory on which no server runs. It follows common.sh.
 
 # inspect prints the owner of a data directory, and the WAL files that other directories show to exist already: all
-# history files, and those files that the data directory has yet to archive.
-inspect() { # DIRECTORY OTHER…
-	data=$1
-	shift
+# history files, and with WAS-RUNNING 0 those files that the data directory has yet to archive.
+inspect() { # DIRECTORY WAS-RUNNING OTHER…
+	data=$1 was_running=$2
+	shift 2
 	owner=$(stat -L -c %u:%g "$data") || exit
 	echo "owner $owner"
 	for other; do
+		! [ -d "$other" ] || { [ -r "$other" ] && [ -x "$other" ]; } || fail "permission denied"
 		for dir in "$other"/ "$other"/*/ "$other"/*/*/ "$other"/*/*/*/; do
 			for file in "$dir"0000????.history*; do
 				! [ -e "$file" ] || echo "history ${file##*/}"
 			done
+			[ "$was_running" = 0 ] || continue
 			! [ -d "$dir/archive_status" ] || continue # a server's own WAL is no archive
 			for file in "$data"/pg_wal/archive_status/*.ready; do
 				file=${file##*/} && file=${file%.ready}
@@ -34,12 +36,12 @@ controlled() { printf '%s\n' "$control" | sed -n "s/^$1: *//p"; }
 current_timeline() { controlled "Latest checkpoint's TimeLineID"; }
 
 # needs_timeline fails for a standby, and for a server that can't archive. A standby before version 12 follows no new
-# timeline by default, so a primary that was shut down keeps its own.
+# timeline by default, so only an online backup gets one: any other copy may be that of a move.
 needs_timeline() {
 	! [ -e standby.signal ] && ! [ -e recovery.signal ] && ! [ -e recovery.conf ] || return
 	! grep -qs '^BACKUP FROM: standby' backup_label && [ "$state" != 'shut down in recovery' ] || return
 	[ "$(controlled 'wal_level setting')" != minimal ] || return
-	[ "$version" -ge 12 ] || [ "$state" != 'shut down' ]
+	[ "$version" -ge 12 ] || [ -e backup_label ]
 }
 
 # has_all_files fails if the replay would need a file behind a link or on another mount.
@@ -61,33 +63,49 @@ has_two_phase_bug() {
 	[ "${minor:-0}" -lt "$fixed" ]
 }
 
+# create_provisionally creates a file in pg_wal unless it exists, and adds it to those that a failure removes.
+create_provisionally() { # FILE CONTENT
+	! [ -e "$1" ] || return 0
+	provisional="$provisional $1"
+	printf %b "$2" >"$1" || exit
+}
+
 # reserve_timelines makes the server skip the timelines up to HIGHEST: it takes the first that has no history file.
 # The files stay, because a standby fetches one for each number between its own timeline and its primary's.
 reserve_timelines() { # HIGHEST
 	number=$(current_timeline)
 	while [ $((number += 1)) -le "$1" ]; do
 		file=pg_wal/$(printf %08X "$number").history
-		[ -e "$file" ] || echo '# This timeline was used after the restored backup was made.' >"$file" || exit
+		create_provisionally "$file" '# This timeline was used after the restored backup was made.\n'
 	done
 }
 
-# The original server has archived the copy's WAL, and a second attempt would fail forever. Only a server that was shut
-# down may have left files for its successor, as in a move.
-mark_archived() { # ARCHIVED
+# The original server has archived the copy's WAL, and a second attempt would fail forever. Only a server that was not
+# running may have left files for its successor, as in a move. That includes one that was killed at its stop timeout.
+mark_archived() { # WAS-RUNNING ARCHIVED
 	for file in pg_wal/0*; do
 		status=pg_wal/archive_status/${file##*/}
-		if [ -e "$status.ready" ] && [ "$state" = 'shut down' ]; then
-			case $1 in *"${file##*/}"*) ;; *) continue ;; esac
+		if ! [ -e "$status.ready" ]; then
+			create_provisionally "$status.done" '' # on its old timeline, the server would still write to this segment
+			continue
 		fi
-		: >"$status.done" && rm -f "$status.ready" || exit
+		[ "$1" = 1 ] || case $2 in *"${file##*/}"*) ;; *) continue ;; esac
+		mv -f "$status.ready" "$status.done" || exit
 	done
+}
+
+# adopt_modes gives new files group access if the data directory has it, as a server does from version 11 on. The replay's
+# server takes its own modes from the directory that link_data creates.
+adopt_modes() {
+	umask 077
+	case $(stat -L -c %A .) in d???r?[xs]*) [ "$version" -lt 11 ] || umask 027 ;; esac
 }
 
 # link_data fills a directory from which a server can work on the data. The server's settings, signal and lock stay in
 # there, so an interruption leaves the data as a crash would. A server that was shut down has nothing to replay and gets
 # no tables, because any recovery would empty the unlogged ones.
 link_data() { # WORK
-	mkdir -m 700 "$1" "$1/pg_stat" "$1/pg_stat_tmp" || exit
+	mkdir "$1" "$1/pg_stat" "$1/pg_stat_tmp" || exit
 	[ "$state" != 'shut down' ] || mkdir "$1/base" "$1/pg_tblspc" || exit
 	for entry in PG_VERSION backup_label base global pg_*; do
 		! [ -e "$entry" ] || [ -e "$1/$entry" ] || ln -s "$PWD/$entry" "$1/" || exit
@@ -121,7 +139,6 @@ recover() { # WORK
 # in which no server has run, such as a base backup that the user keeps. Status 69: the image does not fit the data.
 new_timeline() { # DIRECTORY WORK PROGRAM WAS-RUNNING HIGHEST ARCHIVED
 	export LC_ALL=C
-	umask 077
 	cd "$1" && read -r version <PG_VERSION || exit
 	[ "$4" = 1 ] || { [ -e postmaster.opts ] && ! [ -e backup_label ]; } || return 0
 	case $version in *.*) return 0 ;; esac # before version 10
@@ -132,13 +149,17 @@ new_timeline() { # DIRECTORY WORK PROGRAM WAS-RUNNING HIGHEST ARCHIVED
 	needs_timeline || return 0
 	has_all_files || fail "its WAL or a tablespace lies outside of its data directory"
 	! has_two_phase_bug || fail "a release before $version.$fixed can't safely change its timeline with prepared transactions enabled"
+	adopt_modes
+	provisional=
+	trap 'rm -f $provisional' EXIT
 	reserve_timelines "$5"
-	mark_archived "$6"
+	mark_archived "$4" "$6"
 	link_data "$2"
 	recover "$2"
 	read_control
 	timeline=$(current_timeline)
 	[ "$timeline" -gt "$former" ] || fail "$(grep -E 'FATAL|PANIC' "$2/log" | head -n 1 | grep . || tail -n 3 "$2/log")"
+	trap - EXIT
 	: >"pg_wal/archive_status/$(printf %08X "$timeline").history.ready" || exit
 	for file in backup_label tablespace_map; do
 		! [ -e "$file" ] || mv "$file" "$file.old" || exit

@@ -24,6 +24,8 @@ type machine struct {
 	t        *testing.T
 	dir, bin string
 	version  int
+	// initdbFlags are additional flags for the primary's initdb.
+	initdbFlags []string
 }
 
 // forVersions runs a test with each of some major versions.
@@ -95,7 +97,7 @@ func (m *machine) newPrimary(settings ...string) server {
 	if m.version > 10 {
 		args = append(args, "--wal-segsize=1")
 	}
-	m.run(args...)
+	m.run(append(args, m.initdbFlags...)...)
 	s.configure("fsync = off", "shared_buffers = 4MB", "listen_addresses = ''", "archive_mode = on",
 		fmt.Sprintf("archive_command = 'test ! -f %[1]s/archive/%%f && cp %%p %[1]s/archive/%%f'", m.dir))
 	s.configure(settings...)

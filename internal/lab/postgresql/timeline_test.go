@@ -15,7 +15,7 @@ import (
 func (s server) timelineCommand(wasRunning bool) []string {
 	s.t.Helper()
 	start := database.TimelineStart{Directory: s.data(), WorkDirectory: s.dir + "/work", WasRunning: wasRunning}
-	start.Add(s.run(database.InspectTimelinesCommand(s.data(), []string{s.dir + "/archive"})...))
+	start.Add(s.run(start.InspectCommand([]string{s.dir + "/archive"})...))
 	s.shell("rm -rf work")
 	return start.Command()
 }
@@ -70,8 +70,8 @@ func TestOneCopyIsRestoredTwice(t *testing.T) {
 				}
 				s.query("select pg_switch_wal()")
 				makeCopy(s)
-				if m.version < 12 && name == "shut down" {
-					m.server("copy").expectNewTimeline(false, "")
+				if m.version < 12 && name != "online" {
+					m.server("copy").expectNewTimeline(name != "shut down", "")
 					return
 				}
 				for timeline := 2; timeline <= 3; timeline++ {
@@ -194,9 +194,71 @@ func TestDataThatCannotGetATimelineStillStart(t *testing.T) {
 	forVersions(t, func(m *machine) { // conda-forge's newest release of version 10 lacks the fix
 		s := m.newPrimary("max_prepared_transactions = 2")
 		s.query("begin; insert into rows values (2); prepare transaction 'open'")
-		s.stop("immediate")
+		s.baseBackup("-X fetch -D copy")
+		s.stop("fast")
+		s.restoreFrom("copy")
 		s.expectRefusal("before 10.17")
 		s.start()
 		s.query("commit prepared 'open'")
 	}, 10)
+}
+
+// TestAKilledServerKeepsItsBacklog moves a server whose archiver had not finished at the stop timeout.
+func TestAKilledServerKeepsItsBacklog(t *testing.T) {
+	forVersions(t, func(m *machine) {
+		s := m.newPrimary("archive_command = 'false'")
+		s.writeSegments(3)
+		s.stop("immediate")
+		m.shell("sed -i /\"'false'\"/d primary/postgresql.conf")
+		backlog := strings.Fields(m.shell("ls primary/pg_wal/archive_status | sed -n 's/.ready$//p'"))
+		if len(backlog) < 3 {
+			m.t.Fatalf("the backlog is %v", backlog)
+		}
+		m.shell("cp primary/pg_wal/" + backlog[0] + " archive")
+		running := database.TimelineStart{Directory: s.data(), WasRunning: true}
+		if running.Add(s.run(running.InspectCommand([]string{"archive"})...)); len(running.ArchivedFiles) > 0 {
+			m.t.Errorf("the archive is searched for the WAL of a running server: %v", running.ArchivedFiles)
+		}
+
+		s.expectNewTimeline(false, "2")
+		s.start()
+		s.awaitArchive()
+		m.shell("cd archive && ls " + strings.Join(backlog, " "))
+	}, 13, 18)
+}
+
+// TestAFailedReplayLeavesNoFiles gives the replay a server that can't start.
+func TestAFailedReplayLeavesNoFiles(t *testing.T) {
+	forVersions(t, func(m *machine) {
+		s := m.newPrimary()
+		s.writeSegments(2)
+		s.awaitArchive()
+		s.stop("immediate")
+		m.shell("touch archive/00000004.history && echo '# older' >primary/pg_wal/00000002.history && mv primary/pg_notify .")
+		before := m.shell("ls -R primary/pg_wal")
+		s.expectRefusal("pg_notify")
+		if after := m.shell("ls -R primary/pg_wal"); after != before {
+			m.t.Errorf("before the replay:\n%s\nafter it:\n%s", before, after)
+		}
+		m.shell("mv pg_notify primary && rm primary/pg_wal/00000002.history")
+		s.start()
+		s.expect("select count(*) from rows", "3")
+	}, 13, 18)
+}
+
+func TestNewFilesGetTheModesOfTheDataDirectory(t *testing.T) {
+	for mode, flags := range map[string][]string{"600": nil, "640": {"--allow-group-access"}} {
+		t.Run(mode, func(t *testing.T) {
+			forVersions(t, func(m *machine) {
+				m.initdbFlags = flags
+				s := m.newPrimary()
+				s.stop("fast")
+				m.shell("touch archive/00000002.history")
+				s.expectNewTimeline(false, "3")
+				if others := m.shell("find primary -type f ! -perm " + mode); others != "" {
+					m.t.Errorf("these files have another mode:\n%s", others)
+				}
+			}, 13, 18)
+		})
+	}
 }

@@ -68,7 +68,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	default:
 		what = "If the destination has data, that data is kept and nothing is restored"
 	}
-	if len(d.BackupRecord.PostgreSQLPrimaries()) > 0 {
+	if slices.ContainsFunc(d.BackupRecord.PostgreSQLPrimaries(), state.Database.CanStartTimeline) {
 		what += ". A restored PostgreSQL primary continues on a new timeline"
 	}
 	notice := ""

@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/application/database"
-	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/engine"
@@ -33,38 +33,41 @@ const (
 
 // StartTimeline replays the WAL of a restored PostgreSQL primary in a temporary container, which starts a timeline that
 // its backups, its former data and its mounted directories do not know. It implements ports.TimelineStarter.
-func (e *Effects) StartTimeline(ctx context.Context, d ports.DataRestore, s ports.RestoredServer) (int, error) {
+func (e *Effects) StartTimeline(
+	ctx context.Context, d ports.DataRestore, s ports.RestoredServer,
+) (started ports.StartedTimeline, _ error) {
 	if e.Reach.InDrillSandbox { // a drill's server reaches no archive
-		return 0, nil
+		return started, nil
 	}
 	if d.Kind == state.DataVolume { // Docker would create a missing one
 		if v, err := e.Reach.InspectVolume(ctx, d.Node, d.Volume); err != nil || v.Looked != state.Present {
-			return 0, err
+			return started, err
 		}
 	}
 	image, err := e.findOrPullImage(ctx, d.Node, s.Images)
 	if err != nil {
-		return 0, err
+		return started, err
 	}
 	r := &replay{effects: e, restore: d, server: s, image: image}
-	r.directory = path.Join(restoredSourcePath, s.Database.Directory)
-	seen, err := r.inspect(ctx)
-	if err != nil {
-		return 0, err
+	start := database.TimelineStart{
+		TimelineInspection: database.TimelineInspection{HighestTimeline: s.HighestTimeline},
+		Directory:          path.Join(restoredSourcePath, s.Database.Directory),
+		WorkDirectory:      engine.IsolatedCommandFilesPath + "/data",
+		Program:            s.Database.Program,
+		WasRunning:         s.Database.Method != "",
+	}
+	if started.Unsearched, err = r.inspect(ctx, &start); err != nil {
+		return started, err
 	}
 	if err := r.checkUnused(ctx); err != nil {
-		return 0, err
+		return started, err
 	}
-	seen.HighestTimeline = max(seen.HighestTimeline, s.HighestTimeline)
-	start := database.TimelineStart{
-		TimelineInspection: seen, Directory: r.directory, WorkDirectory: engine.IsolatedCommandFilesPath + "/data",
-		Program: s.Database.Program, WasRunning: s.Database.Method != "",
-	}
-	output, err := r.run(ctx, replayTimeout, seen.Owner, start.Command(), r.sourceMount())
+	output, err := r.run(ctx, replayTimeout, start.Owner, start.Command(), r.sourceMount())
 	if err != nil || output == "" {
-		return 0, err
+		return started, err
 	}
-	return strconv.Atoi(strings.TrimSpace(output))
+	started.Number, err = strconv.Atoi(strings.TrimSpace(output))
+	return started, err
 }
 
 // findOrPullImage returns the first of the images that a node has, or else the first that it can pull.
@@ -98,8 +101,6 @@ type replay struct {
 	restore ports.DataRestore
 	server  ports.RestoredServer
 	image   string
-	// directory is the path of the data directory in the temporary container.
-	directory string
 }
 
 func (r *replay) sourceMount() engine.IsolatedMount {
@@ -121,31 +122,52 @@ func (r *replay) checkUnused(ctx context.Context) error {
 	return e.inExistingPlace(ctx, h, d, func(place reach.DataLocation) error { return e.checkTargetUnused(ctx, d, place) })
 }
 
-// inspect searches the former data and the server's other mounts for the WAL files that it has written. A directory
-// that can't be mounted, such as one that a new host lacks, does not hide the others.
-func (r *replay) inspect(ctx context.Context) (seen database.TimelineInspection, _ error) {
-	search := func(others ...engine.IsolatedMount) error {
-		paths := lists.Map(others, func(m engine.IsolatedMount) string { return m.Target })
-		command := database.InspectTimelinesCommand(r.directory, paths)
-		output, err := r.run(ctx, inspectionTimeout, "0:0", command, append(others, r.sourceMount())...)
-		seen.Add(output)
+// inspect adds to start what the former data and the server's other mounts show of the WAL that it has written.
+func (r *replay) inspect(ctx context.Context, start *database.TimelineStart) ([]ports.UnsearchedMount, error) {
+	others, unknown := r.otherMounts(ctx)
+	unsearched, err := searchTogetherOrSingly(others, func(mounts ...engine.IsolatedMount) error {
+		command := start.InspectCommand(searchedDirectories(r.server, mounts))
+		output, err := r.run(ctx, inspectionTimeout, "0:0", command, append(mounts, r.sourceMount())...)
+		start.Add(output)
 		return err
-	}
-	others := r.otherMounts(ctx)
-	if err := search(others...); err == nil || len(others) == 0 {
-		return seen, err
-	}
-	if err := search(); err != nil {
-		return seen, err
-	}
-	for _, m := range others {
-		_ = search(m)
-	}
-	return seen, ctx.Err()
+	})
+	return append(unknown, unsearched...), cmp.Or(err, ctx.Err())
 }
 
-// otherMounts returns read-only mounts of the former WAL directory, and of whatever else the server can write to.
-func (r *replay) otherMounts(ctx context.Context) (mounts []engine.IsolatedMount) {
+// searchTogetherOrSingly searches all mounts at once, or else one by one, so that a directory that can't be mounted or
+// read does not hide the others. It returns an error only if a search without any of them fails too.
+func searchTogetherOrSingly(
+	mounts []engine.IsolatedMount, search func(...engine.IsolatedMount) error,
+) (unsearched []ports.UnsearchedMount, _ error) {
+	if err := search(mounts...); err == nil || len(mounts) == 0 {
+		return nil, err
+	}
+	if err := search(); err != nil {
+		return nil, err
+	}
+	for _, m := range mounts {
+		if err := search(m); err != nil {
+			unsearched = append(unsearched, ports.UnsearchedMount{Source: m.Source, Cause: err.Error()})
+		}
+	}
+	return unsearched, nil
+}
+
+// searchedDirectories returns the targets of the mounts, and the WAL directory in each one that holds the server's
+// former data. That may lie deeper than the search goes.
+func searchedDirectories(server ports.RestoredServer, mounts []engine.IsolatedMount) (directories []string) {
+	for _, m := range mounts {
+		directories = append(directories, m.Target)
+		if slices.Contains(server.Asides, m.Source) {
+			directories = append(directories, path.Join(m.Target, server.Database.Directory, "pg_wal"))
+		}
+	}
+	return directories
+}
+
+// otherMounts returns read-only mounts of the former data, and of whatever else the server can write to. It also
+// returns the volumes of which it is not known whether they exist.
+func (r *replay) otherMounts(ctx context.Context) (mounts []engine.IsolatedMount, unknown []ports.UnsearchedMount) {
 	add := func(kind, name string) {
 		mounts = append(mounts, engine.IsolatedMount{
 			DataMount: state.DataMount{Type: kind, Source: name, ReadOnly: true},
@@ -159,14 +181,20 @@ func (r *replay) otherMounts(ctx context.Context) (mounts []engine.IsolatedMount
 		if m.ReadOnly || m.Source == "" || m.Source == r.sourceMount().Source {
 			continue
 		}
-		if m.Type == state.MountVolume { // Docker would create a missing one
-			if v, err := r.effects.Reach.InspectVolume(ctx, r.restore.Node, m.Source); err != nil || v.Looked != state.Present {
-				continue
-			}
+		if m.Type != state.MountVolume {
+			add(m.Type, m.Source)
+			continue
 		}
-		add(m.Type, m.Source)
+		switch v, err := r.effects.Reach.InspectVolume(ctx, r.restore.Node, m.Source); {
+		case err != nil:
+			unknown = append(unknown, ports.UnsearchedMount{Source: m.Source, Cause: err.Error()})
+		case v.Looked == state.Present: // Docker would create a missing one
+			add(m.Type, m.Source)
+		case v.Looked != state.Absent:
+			unknown = append(unknown, ports.UnsearchedMount{Source: m.Source, Cause: "Docker could not inspect it"})
+		}
 	}
-	return mounts
+	return mounts, unknown
 }
 
 // run returns the output of a command. It returns a *ports.TimelineError only if the command has certainly ended.

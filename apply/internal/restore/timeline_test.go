@@ -1,0 +1,62 @@
+package restore_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/runtest"
+)
+
+// timelineStarter gives the same result for every server.
+type timelineStarter struct {
+	*applytest.Process
+	result ports.StartedTimeline
+}
+
+func (s timelineStarter) StartTimeline(context.Context, ports.DataRestore, ports.RestoredServer) (ports.StartedTimeline, error) {
+	return s.result, nil
+}
+
+func TestARestoreReportsTheTimelineOfEachPrimary(t *testing.T) {
+	const continues = "PostgreSQL of db continues on timeline 2"
+	corrupt := &state.PageCheck{CorruptFiles: []state.CorruptFile{{Path: "base/5/16384"}}}
+	for name, c := range map[string]struct {
+		method     string
+		pages      *state.PageCheck
+		unsearched []ports.UnsearchedMount
+		notes      []string
+	}{
+		"corrupt pages":     {method: state.ByBaseBackup, pages: corrupt, notes: []string{continues}},
+		"read while it ran": {method: state.ByReading, notes: []string{"stays on its old timeline, because its files were read"}},
+		"a share that hangs": {
+			method: state.ByPause, unsearched: []ports.UnsearchedMount{{Source: "/mnt/wal", Cause: "timed out"}},
+			notes: []string{continues, "/mnt/wal could not be searched for earlier timelines of PostgreSQL of db: timed out"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := runtest.WithPlaces()
+			for _, b := range w.Kept()["offsite"] {
+				if d := b.Source("volume.pgdata"); d != nil {
+					d.Databases = []state.Database{{Kind: state.PostgreSQL, Name: "db", Directory: ".", Method: c.method, Pages: c.pages}}
+				}
+			}
+			process := w.Process()
+			all := process.Ports()
+			all.Recoverer = timelineStarter{process, ports.StartedTimeline{Number: 2, Unsearched: c.unsearched}}
+			if _, err := apply.Start(t.Context(), all, runtest.Request(runtest.RestorePlan(w, true), t.TempDir())); err != nil {
+				t.Fatal(err)
+			}
+			notes := lists.Filter(process.Events, func(e ports.Event) bool { return strings.Contains(e.Text, "timeline") })
+			if !slices.EqualFunc(notes, c.notes, func(e ports.Event, want string) bool { return strings.Contains(e.Text, want) }) {
+				t.Errorf("the notes are %+v, want %q", notes, c.notes)
+			}
+		})
+	}
+}
