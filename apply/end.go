@@ -65,7 +65,7 @@ func (r *runner) failedSources() error {
 		for _, d := range b.Data {
 			texts = append(texts, lists.Map(d.MissedWrites, func(mount string) string { return missedWritesText(b.ID, d, mount) })...)
 			for _, db := range d.Databases {
-				if db.IsFlawed() && !d.Durability.IsDisposable() {
+				if db.IsFlawedOrCorrupt() && !d.Durability.IsDisposable() {
 					has, remedy := db.Flaw(d.ID())
 					texts = append(texts, fmt.Sprintf("Backup %s has %s. %s.", b.ID, has, remedy))
 				}

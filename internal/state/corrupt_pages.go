@@ -68,3 +68,14 @@ func (d BackupData) CorruptDatabases() []Database {
 
 // HasCorruptPages reports whether the source has any CorruptDatabases.
 func (d BackupData) HasCorruptPages() bool { return len(d.CorruptDatabases()) > 0 }
+
+// HasOnlyCorruptPages reports whether the copy has corrupt pages, and would have had a good grade without them.
+func (d BackupData) HasOnlyCorruptPages() bool {
+	return d.Grade() == GradeCorruptPages && !d.IsSuspect() && !slices.ContainsFunc(d.Databases, Database.IsStale)
+}
+
+// HoldsAllWrites reports whether a backup has a copy of a source that is not empty, and is trusted but for any corrupt
+// pages. Such a copy has the application's current data, so an older one must not take its place in a recovery.
+func (b *Backup) HoldsAllWrites(id string) bool {
+	return b.HoldsWhole(id) || b.Grade(id) == GradeCorruptPages && b.Source(id).HasOnlyCorruptPages() && b.HoldsAny(id)
+}

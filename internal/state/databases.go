@@ -181,16 +181,18 @@ func (d Database) IsByTool() bool {
 	return found
 }
 
-// IsFlawed reports whether the database's copy may be inconsistent, may lack writes from before the backup, or has
-// corrupt pages.
-func (d Database) IsFlawed() bool { return d.Method == ByReading || d.IsStale() || d.HasCorruptPages() }
+// IsFlawed reports whether the database's copy may be inconsistent, or may lack writes from before the backup.
+func (d Database) IsFlawed() bool { return d.Method == ByReading || d.IsStale() }
+
+// IsFlawedOrCorrupt reports whether the copy is flawed, or is a faithful copy of a database with corrupt pages.
+func (d Database) IsFlawedOrCorrupt() bool { return d.IsFlawed() || d.HasCorruptPages() }
 
 // IsStale reports whether the database's copy lacks recent writes, which the server kept in memory or in its container
 // instead of on a mount.
 func (d Database) IsStale() bool { return d.Method == ByOldSnapshot || d.Method == ByFileAlone }
 
-// Flaw describes a flawed copy of the database for a message: a phrase that continues "the backup has", and the remedy.
-// source is the ID of the volume or directory that holds the database.
+// Flaw describes a flawed or corrupt copy of the database for a message: a phrase that continues "the backup has", and
+// the remedy. source is the ID of the volume or directory that holds the database.
 func (d Database) Flaw(source string) (description, remedy string) {
 	if d.HasCorruptPages() {
 		return d.describeCorruptPages(), corruptPagesRemedy

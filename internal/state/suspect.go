@@ -29,7 +29,7 @@ func (d *BackupData) IsDoubtful() bool { return !d.Missing && !d.Grade().IsGood(
 // Doubt returns a clause that explains why the copy is not of the best grade, such as "it has changed while it was
 // read". The clause refers to the source as "it".
 func (d *BackupData) Doubt() string {
-	flawed := slices.IndexFunc(d.Databases, Database.IsFlawed)
+	flawed := slices.IndexFunc(d.Databases, Database.IsFlawedOrCorrupt)
 	switch {
 	case d.IsSuspect():
 		return "it " + d.SuspectWords()
@@ -69,7 +69,7 @@ func (b *Backup) HoldsGoodDatabase(id, service string) bool {
 	}
 	d := b.Source(id)
 	own := lists.Filter(slices.Concat(d.Databases, d.EarlierCorruption), func(db Database) bool { return db.Name == service })
-	return len(own) > 0 && !slices.ContainsFunc(own, Database.IsFlawed)
+	return len(own) > 0 && !slices.ContainsFunc(own, Database.IsFlawedOrCorrupt)
 }
 
 // DescribeShrinkage returns "has shrunk from X to Y" for two sizes in bytes.

@@ -30,13 +30,13 @@ func (s Selector) ForSingleSources() Selector {
 }
 
 // isGoodCopyInSuspectBackup reports whether a source's copy in a suspect backup continues its last copy in a usable
-// backup. An emptied swarm may have started its services again without data, so the copy must have files, have no flaw,
-// and come from the same machine.
+// backup. An emptied swarm may have started its services again without data, so the copy must have files, have no defect
+// but corrupt pages, and come from the same machine.
 func (s Selector) isGoodCopyInSuspectBackup(b *state.Backup, d state.BackupData) bool {
 	if d.Kind == state.DataImage || d.IsLeftBehind {
 		return false
 	}
-	if !b.IsSourceUnaffectedBySuspicion(d.ID()) || !b.HoldsWhole(d.ID()) {
+	if !b.IsSourceUnaffectedBySuspicion(d.ID()) || !b.HoldsAllWrites(d.ID()) {
 		return false
 	}
 	last := s.WithRunningEpoch(b.Epoch, b.ParentEpoch).NewestOnLikeliestBranch(func(o *state.Backup) bool {

@@ -80,7 +80,7 @@ func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name 
 	if err != nil {
 		return err
 	}
-	if held.db.IsFlawed() {
+	if held.db.IsFlawedOrCorrupt() {
 		flaw, _ := held.db.Flaw(held.source.ID())
 		fmt.Fprintf(s.Err, "Warning: backup %s has %s.\n", held.backupID, flaw)
 	}

@@ -161,7 +161,7 @@ func (p *page) warnOfSuspectCopy(d *state.BackupData) {
 	if d.IsDoubtful() {
 		p.writeMarkup(`<p class="note warn">This copy is suspect: {}</p>`, words.Sentence(d.Doubt()))
 	}
-	for _, db := range lists.Filter(d.Databases, state.Database.IsFlawed) {
+	for _, db := range lists.Filter(d.Databases, state.Database.IsFlawedOrCorrupt) {
 		has, _ := db.Flaw(d.ID())
 		p.writeMarkup(`<p class="note warn">This backup has {}</p>`, words.Sentence(has))
 	}

@@ -293,7 +293,7 @@ func (j *judge) checkNewestCopy(n *cluster.Need, s sourceWithBackups, d *state.B
 		own := j.applicationsAffectedBy(db, s)
 		started, failed, _ := DatabaseDrillTimes(j.Cluster.Observed, n.Block.Name, db)
 		switch {
-		case db.IsFlawed() && !db.HasCorruptPages():
+		case db.IsFlawed():
 			has, remedy := db.Flaw(s.id)
 			hasFlawedDatabase = true
 			add(Flaw{

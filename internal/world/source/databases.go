@@ -174,7 +174,7 @@ func recordDatabaseResults(out *ports.StoredData, list []foundDatabase, failures
 	for _, db := range slices.DeleteFunc(slices.Clone(list), foundDatabase.isOmittedFromManifest) {
 		out.Fallbacks = append(out.Fallbacks, db.omissionMessages()...)
 		out.Data.Databases = append(out.Data.Databases, db.Database)
-		if db.IsFlawed() && !db.HasCorruptPages() {
+		if db.IsFlawed() {
 			out.Data.Disturbed = true
 		}
 	}

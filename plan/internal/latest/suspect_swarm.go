@@ -54,7 +54,7 @@ func (p *Finder) withCopiesFromLaterSuspectBackups(c *lineage.Candidate) *lineag
 				return false
 			}
 			isLater := o.Epoch == b.Epoch && o.TakenAt.After(b.TakenAt)
-			if !isLater || !p.IsBeforeTimeLimit(o) {
+			if !isLater || !p.IsBeforeTimeLimit(o) || !p.IsCopyAcceptable(o, *o.Source(d.ID())) {
 				return false
 			}
 			return p.isSuspectInAllRepositories(o.ID) && (!restoresServices || ranSameImages(c.Backup, o, d))
@@ -92,7 +92,7 @@ func inheritUsers(later *state.BackupData, earlier state.BackupData) {
 			earlier.OtherApplications, earlier.Unused
 	}
 	// Otherwise an older dump would be loaded over these files.
-	if len(later.Databases) == 0 && earlier.Grade().IsGood() {
+	if len(later.Databases) == 0 && (earlier.Grade().IsGood() || earlier.HasOnlyCorruptPages()) {
 		later.Databases = earlier.Databases
 	}
 }

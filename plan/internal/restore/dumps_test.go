@@ -36,6 +36,11 @@ func TestADumpComesBackWithItsService(t *testing.T) {
 			edit: func(_ *state.State, b *state.Backup) {
 				b.Data[0].Databases = []state.Database{{Kind: state.PostgreSQL, Name: "shop_db", Method: state.ByBaseBackup}}
 			}},
+		"the server's files have corrupt pages": {only: "stack.shop", want: "image, volume.shop_1 on w1, create at home, await-services",
+			edit: func(_ *state.State, b *state.Backup) {
+				markCorrupt(b)
+				b.Data[0].Databases[0].Name = "shop_db"
+			}},
 		"the server ran away from its files": {only: "stack.shop", want: "image, volume.shop_1 on w1, create at home, await-services",
 			edit: func(_ *state.State, b *state.Backup) {
 				away := b.Data[0]

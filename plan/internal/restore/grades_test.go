@@ -167,3 +167,63 @@ func TestFilesWithoutTheirImageNameTheRollback(t *testing.T) {
 		}
 	}
 }
+
+func TestAReplacementGetsTheCorruptCopyOfDataThatHadMovedToItsPredecessor(t *testing.T) {
+	for _, hasShrunk := range []bool{false, true} {
+		var clean, corrupt state.Backup
+		p := plantest.Protected(t, plantest.ReplacedWorker(func(st *state.State) {
+			clean, corrupt = plantest.WithFound(st, 25*time.Hour, "volume.pg w1"), plantest.WithFound(st, time.Hour, "volume.pg w1")
+			clean.Data[0].Machine = "former"
+			if markCorrupt(&corrupt); hasShrunk { // the service may have run there without its data
+				corrupt.Data[0].ShrunkFrom = 1 << 40
+			}
+			plantest.Keep(st, corrupt, clean)
+		}), "")
+		want := corrupt.ID
+		if hasShrunk {
+			want = clean.ID
+		}
+		if !slices.Equal(restoredFrom(p), []string{want}) {
+			t.Errorf("shrunk: %t; the data are from %v, want %s", hasShrunk, restoredFrom(p), want)
+		}
+	}
+}
+
+func TestOnlyARecoveryTakesACorruptCopyFromABackupWithASuspectSwarm(t *testing.T) {
+	spoil := func(b *state.Backup) {
+		markCorrupt(b)
+		b.Suspect = []string{emptied}
+	}
+	for _, isSwarmLost := range []bool{false, true} {
+		if p, _, newer := planAfterLoss(t, isSwarmLost, spoil); !slices.Contains(sourcesFrom(p, newer.ID), "pg") {
+			t.Errorf("the swarm is lost: %t; the data are from %v", isSwarmLost, restoredFrom(p))
+		}
+	}
+	in, newer := plantest.Given(t, plantest.HeldCase("grades", "", []string{"volume.*"}, nil)), plantest.HeldData(time.Minute)
+	r := &in.State.Repositories[0]
+	clean := r.Backups[0].ID
+	spoil(&newer)
+	r.Backups = append([]state.Backup{newer}, r.Backups...)
+	if p, err := plan.Build(in); err != nil || !slices.Equal(restoredFrom(p), []string{clean}) {
+		t.Errorf("a restore of parts: %v, %+v", err, p)
+	}
+}
+
+func TestNoOlderDumpIsLoadedOverTheLaterFilesOfACorruptServer(t *testing.T) {
+	var older, newer state.Backup
+	g := plantest.Of("grades", "", func(st *state.State) {
+		older, newer = plantest.WithFound(st, 25*time.Hour, "volume.pg w1"), plantest.WithFound(st, 5*time.Hour, "volume.pg w1")
+		markCorrupt(&older)
+		older.Data[0].Databases[0].Name, newer.Suspect = "shop_db", []string{emptied}
+		holdOrders(st, &older)
+		plantest.Lost(st)
+		for _, node := range []string{"m1", "m2", "m3"} {
+			plantest.Wiped(st, node)
+		}
+		plantest.Keep(st, newer, older)
+	}).With(plantest.Ruled(3, plantest.AllRungs, ""))
+	g.Restore = "latest"
+	if p := plantest.Protected(t, g, ordersBlock); !slices.Equal(restoredFrom(p), []string{newer.ID}) {
+		t.Errorf("restores from %v\n%s", restoredFrom(p), plantest.InLines(p))
+	}
+}

@@ -138,10 +138,10 @@ func (p *ReplacementHostRestorer) JoinRefusal(n *cluster.Node) *cluster.Unmet {
 
 // backupWithBestCopy returns the newest backup with a copy of a source that its application can start on, or else the
 // newest backup with any copy, or else nil. If a trusted copy exists, an empty or suspect copy from another machine is
-// skipped, because the service has run there without its data.
+// skipped, because the service has run there without its data. Corrupt pages are no sign of that.
 func (p *ReplacementHostRestorer) backupWithBestCopy(listed state.BackupData) *lineage.Candidate {
 	trusted := p.finder.NewestUsableForSources(func(b *state.Backup) bool {
-		return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID())
+		return b.CopyOf(listed) != nil && b.HoldsAllWrites(b.CopyOf(listed).ID())
 	})
 	canStart := func(b *state.Backup) bool {
 		d := b.CopyOf(listed)
