@@ -20,9 +20,9 @@ type LiveMount struct {
 	// IsOutdated reports that the container still sees a file or directory that has since been replaced at Path on the
 	// host.
 	IsOutdated bool
-	// IsOnOtherFileSystem reports that the container sees another file system than the host does at Path, as it does if
-	// it has started before a disk was mounted there.
-	IsOnOtherFileSystem bool
+	// MayBeBelowMount reports that the container sees another file system or another directory than the host does at
+	// Path, as it does if it has started before something was mounted there. It is false for a replaced file or socket.
+	MayBeBelowMount bool
 	// IsUnreadable reports that the container is still running with the mount, but reading the mount fails or hangs.
 	IsUnreadable bool
 	// HostOwner is the user ID of the mounted path's owner, as the host sees it.

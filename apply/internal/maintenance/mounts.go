@@ -23,7 +23,7 @@ func (t *task) checkContainerMounts(ctx context.Context) error {
 		if err != nil {
 			return false, err
 		}
-		early := lists.Filter(suspects, func(m state.LiveMount) bool { return m.IsOnOtherFileSystem })
+		early := lists.Filter(suspects, func(m state.LiveMount) bool { return m.MayBeBelowMount })
 		if len(early) > 0 {
 			return false, step.NonRetryable(t.startedEarlyFailure(early))
 		}
@@ -35,7 +35,7 @@ func (t *task) checkContainerMounts(ctx context.Context) error {
 }
 
 // findSuspectMounts returns the containers' mounts that lie on a recorded mount of the host, and that are unreadable or
-// show another file system.
+// may show what lies below it.
 func (t *task) findSuspectMounts(ctx context.Context) (suspects []state.LiveMount, err error) {
 	h := t.LastObservedHost(t.Step.Node)
 	mounts, err := t.Optional.LiveMounts(ctx, t.Step.Node, h.MachineID, func(state.LiveMount) bool { return true })
@@ -43,7 +43,7 @@ func (t *task) findSuspectMounts(ctx context.Context) (suspects []state.LiveMoun
 		return nil, err
 	}
 	isRecorded := func(point string) bool { return slices.Contains(t.runner.record.Current.Mounts, point) }
-	for _, m := range lists.Filter(mounts, func(m state.LiveMount) bool { return m.IsOnOtherFileSystem || m.IsUnreadable }) {
+	for _, m := range lists.Filter(mounts, func(m state.LiveMount) bool { return m.MayBeBelowMount || m.IsUnreadable }) {
 		call, cancel := withCallTimeout(ctx)
 		points, err := t.runner.Maintainer.MountPoints(call, h, []string{m.Path})
 		cancel()

@@ -47,8 +47,9 @@ func (h *Host) InspectLiveMounts(ctx context.Context, machineID string, mounts [
 			return nil, fmt.Errorf("%s: unexpected answer about a mount: %q", h.Target().Name, line)
 		}
 		m := &mounts[number]
-		m.IsOutdated = inside != outside
-		m.IsOnOtherFileSystem = deviceOf(inside) != deviceOf(outside)
+		seen, current := parseMountedFile(inside), parseMountedFile(outside)
+		m.IsOutdated = seen != current
+		m.MayBeBelowMount = seen.mayBeBelow(current)
 		m.HostOwner = owner
 		m.UserOffset = first - firstInside
 		m.Seen = &state.MountedPlace{Owner: owner - m.UserOffset, HasFiles: hasFiles}
@@ -60,8 +61,20 @@ func (h *Host) InspectLiveMounts(ctx context.Context, machineID string, mounts [
 	return mounts, nil
 }
 
-// deviceOf returns the device number of a file ID in the form DEVICE:INODE.
-func deviceOf(fileID string) string {
-	device, _, _ := strings.Cut(fileID, ":")
-	return device
+// mountedFile identifies the file or directory behind a mount.
+type mountedFile struct {
+	device, inode string
+	isDirectory   bool
+}
+
+// parseMountedFile parses the output of stat's format %d:%i:%A.
+func parseMountedFile(text string) mountedFile {
+	device, rest, _ := strings.Cut(text, ":")
+	inode, mode, _ := strings.Cut(rest, ":")
+	return mountedFile{device: device, inode: inode, isDirectory: strings.HasPrefix(mode, "d")}
+}
+
+// mayBeBelow reports whether a mount may have covered f with current. Files and sockets are often just replaced.
+func (f mountedFile) mayBeBelow(current mountedFile) bool {
+	return f.device != current.device || f.isDirectory && f != current
 }

@@ -37,14 +37,23 @@ func TestInsideTellsAnUnreadableMountFromAnEndedProcess(t *testing.T) {
 	}
 }
 
-func TestInsideTellsAReplacedPathFromAnotherFileSystem(t *testing.T) {
+func TestInsideFindsAMountThatMayHaveComeTooLate(t *testing.T) {
 	f := newFakeHost(t)
 	mounts := []state.LiveMount{
-		{Process: os.Getpid(), Target: "/proc", Path: "/proc/self"}, {Process: os.Getpid(), Target: "/proc", Path: "/"},
+		{Process: os.Getpid(), Target: "/proc", Path: "/proc"},
+		{Process: os.Getpid(), Target: "/proc", Path: "/proc/self"}, // as after a bind mount within one file system
+		{Process: os.Getpid(), Target: "/proc", Path: "/"},
 	}
 	seen, err := f.host.InspectLiveMounts(t.Context(), "machine1", mounts)
-	onOther := lists.Map(seen, func(m state.LiveMount) bool { return m.IsOnOtherFileSystem })
-	if err != nil || !slices.Equal(onOther, []bool{false, true}) || !seen[0].IsOutdated {
+	below := lists.Map(seen, func(m state.LiveMount) bool { return m.MayBeBelowMount })
+	if err != nil || !slices.Equal(below, []bool{false, true, true}) {
 		t.Errorf("the mounts are observed as %+v: %v", seen, err)
+	}
+}
+
+func TestAReplacedFileIsNotBelowAMount(t *testing.T) {
+	seen := parseMountedFile("2049:12:-rw-r--r--")
+	if seen.mayBeBelow(parseMountedFile("2049:13:-rw-r--r--")) || !seen.mayBeBelow(parseMountedFile("2050:12:-rw-r--r--")) {
+		t.Error("only another file system shows that a file lies below a mount")
 	}
 }

@@ -187,7 +187,7 @@ func (l *login) InspectLiveMounts(ctx context.Context, _ string, mounts []state.
 			for i, dir := range o.mounted {
 				if dir != nil && o.mounts[i].Destination == live.Target {
 					live.IsOutdated, live.ChangedAt = dir != m.find(live.Path), dir.modified
-					live.IsOnOtherFileSystem = m.isOnShare(live.Path) && dir == m.root.find(live.Path)
+					live.MayBeBelowMount = m.isOnShare(live.Path) && dir == m.root.find(live.Path)
 					live.Seen = &state.MountedPlace{HasFiles: !dir.isEmpty()}
 				}
 			}

@@ -1,7 +1,8 @@
 # Reports what containers have behind their mounts, through their processes. Arguments: MACHINE. Standard input: four
 # lines for each mount: the process, the path in its container, the path of the host, and the container's start in seconds.
-# Each answer is one line: NUMBER, then ID OWNER CTIME inside and on the host, the first range of the process's user IDs,
-# and whether there are files. It is "unreadable NUMBER" if the process still has the mount, and reading fails or hangs.
+# Each answer is one line: NUMBER, then DEVICE:INODE:MODE OWNER CTIME inside and on the host, the first range of the
+# process's user IDs, and whether there are files. It is "unreadable NUMBER" if the process still has the mount, and
+# reading fails or hangs.
 # A mount gets none if its process has ended, has another root, or reaches it through a link.
 need stat timeout find
 guard_machine "$1"
@@ -32,7 +33,7 @@ while read -r pid && IFS= read -r target && IFS= read -r source && read -r start
 		# In a host that is a container itself, the ranges of its own namespace are those of the machine around it.
 		# shellcheck disable=SC3013 # every shell of a host has -ef
 		[ ! "/proc/$pid/ns/user" -ef /proc/self/ns/user ] || ids='0 0 4294967295'
-		if both=$(LC_ALL=C timeout -s KILL 5 stat -L --printf '%d:%i %u %.3Z ' -- "/proc/$pid/root$target" "$source" 2>/dev/null) &&
+		if both=$(LC_ALL=C timeout -s KILL 5 stat -L --printf '%d:%i:%A %u %.3Z ' -- "/proc/$pid/root$target" "$source" 2>/dev/null) &&
 			files=$(has_files "/proc/$pid/root$target" "$source" "$started"); then
 			echo "$number $both$ids $files"
 		elif is_mount_point "$pid" "$target"; then
