@@ -10,7 +10,8 @@ import (
 // DirectoryIdentity distinguishes a directory from another one that later appears at the same path. It stays Equal
 // across writes and reboots.
 type DirectoryIdentity struct {
-	// Inode is the decimal inode number of a directory on a host's local disk.
+	// Inode is the decimal inode number of a directory on a host's local disk. It is absent if the file system has a
+	// birth time, but no stable inode numbers.
 	Inode string `json:"inode,omitempty"`
 	// BornAt is the directory's birth time in UTC, by the host's clock. It is absent if the host does not report one.
 	BornAt time.Time `json:"born_at,omitzero"`
@@ -19,11 +20,11 @@ type DirectoryIdentity struct {
 	Share string `json:"share,omitempty"`
 }
 
-// Equal reports whether d and other identify the same directory. A birth time with a fraction of a second is enough,
-// because file systems such as overlayfs give a directory another inode number at each mount.
+// Equal reports whether d and other identify the same directory. The birth time alone decides only where there is no
+// stable inode number, because directories that are created together share it.
 func (d DirectoryIdentity) Equal(other DirectoryIdentity) bool {
-	hasPreciseBirthTime := d.BornAt.Nanosecond() != 0
-	return (hasPreciseBirthTime || d.Inode == other.Inode) && d.BornAt.Equal(other.BornAt) && d.Share == other.Share
+	hasOnlyBirthTime := !d.BornAt.IsZero() && (d.Inode == "" || other.Inode == "")
+	return (hasOnlyBirthTime || d.Inode == other.Inode) && d.BornAt.Equal(other.BornAt) && d.Share == other.Share
 }
 
 // IsZero reports whether the directory's identity is unknown.

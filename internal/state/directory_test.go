@@ -7,7 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-func TestAnInodeNumberDecidesOnlyWithoutAPreciseBirthTime(t *testing.T) {
+func TestABirthTimeDecidesAloneOnlyWithoutAnInodeNumber(t *testing.T) {
 	second := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	precise := second.Add(123456789)
 	for name, c := range map[string]struct {
@@ -15,7 +15,9 @@ func TestAnInodeNumberDecidesOnlyWithoutAPreciseBirthTime(t *testing.T) {
 		inode         string
 		isSame        bool
 	}{
-		"renumbered at a mount":      {precise, precise, "145", true},
+		"no stable inode numbers":    {precise, precise, "", true},
+		"created in the same tick":   {precise, precise, "145", false},
+		"nothing is known":           {time.Time{}, time.Time{}, "", false},
 		"an inode that is reused":    {precise, precise.Add(time.Millisecond), "142", false},
 		"born in the same second":    {second, second, "145", false},
 		"no birth time":              {time.Time{}, time.Time{}, "145", false},

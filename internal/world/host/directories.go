@@ -38,17 +38,28 @@ func (h *Host) IdentifyDirectories(ctx context.Context, paths []string, mounts [
 	return parseDirectories(h.outputLinesIgnoringErrors(ctx, command), mounts)
 }
 
+// overlayFileSystem is the type number of overlayfs, which may give a directory another inode number at each mount.
+const overlayFileSystem = "794c7630"
+
 func parseDirectories(lines []string, mounts []ContainerMountSource) DirectoryIdentityReport {
 	report := DirectoryIdentityReport{IdentityByPath: map[string]state.DirectoryIdentity{}}
 	tables := map[string][]mountEntry{}
 	for _, line := range lines {
 		owner, rest, _ := strings.Cut(line, " ")
-		if line == "complete" {
+		switch owner {
+		case "complete":
 			report.HasAllMountTables = true
-		} else if owner != "directory" {
+		case "directory":
+			if fields := strings.SplitN(rest, " ", 3); len(fields) == 3 {
+				report.IdentityByPath[fields[2]] = state.DirectoryIdentity{Inode: fields[0], BornAt: parseBirthTime(fields[1])}
+			}
+		case "filesystem":
+			kind, path, _ := strings.Cut(rest, " ")
+			if bornAt := report.IdentityByPath[path].BornAt; kind == overlayFileSystem && !bornAt.IsZero() {
+				report.IdentityByPath[path] = state.DirectoryIdentity{BornAt: bornAt}
+			}
+		default:
 			tables[owner] = append(tables[owner], parseMount(rest))
-		} else if fields := strings.SplitN(rest, " ", 3); len(fields) == 3 {
-			report.IdentityByPath[fields[2]] = state.DirectoryIdentity{Inode: fields[0], BornAt: parseBirthTime(fields[1])}
 		}
 	}
 	for _, m := range mounts {

@@ -40,3 +40,14 @@ func TestBirthTime(t *testing.T) {
 		}
 	}
 }
+
+func TestADirectoryOnOverlayfsKeepsItsIdentityWhenItIsRenumbered(t *testing.T) {
+	for kind, isSame := range map[string]bool{overlayFileSystem: true, "ef53": false} {
+		boot := func(inode string) DirectoryIdentityReport {
+			return parseDirectories([]string{"directory " + inode + " 1700000000.5 /srv/a b", "filesystem " + kind + " /srv/a b"}, nil)
+		}
+		if before, after := boot("12").IdentityByPath, boot("15").IdentityByPath; before["/srv/a b"].Equal(after["/srv/a b"]) != isSame {
+			t.Errorf("on the file system type %s, the directory was %v and is %v", kind, before, after)
+		}
+	}
+}
