@@ -176,6 +176,10 @@ func (s *resumption) resumeOne(ctx context.Context, run workspace.InterruptedRun
 		return s.close(ctx, run)
 	case run.Plan.Maintains() && s.options.IsBackupRun:
 		return nil
+	case haveRebootsEndedElsewhere(run, func() *state.State { return s.observeOrNil(ctx) }):
+		ws.PrintfWrappedUnlessJSON("The interrupted run does not continue, because another run has ended it: %s\n",
+			run.Plan.Summary)
+		return s.close(ctx, run)
 	case isMaintenancePlannedAgain(s.options.Request, run):
 		ws.PrintfWrappedUnlessJSON("A new plan takes over from the interrupted run: %s\n", run.Plan.Summary)
 		s.result.Boots = run.Plan.Boots()
@@ -190,19 +194,6 @@ func (s *resumption) resumeOne(ctx context.Context, run workspace.InterruptedRun
 		return err
 	}
 	return s.finishOrCloseRun(ctx, run)
-}
-
-// isMaintenancePlannedAgain reports whether an interrupted maintenance is closed, so that a new plan continues from the
-// state record. That is so if the request cancels it, or if it would need a new approval: the new plan needs one only
-// for the nodes that remain.
-func isMaintenancePlannedAgain(request planning.Request, run workspace.InterruptedRun) bool {
-	if !run.Plan.Maintains() || run.Running {
-		return false
-	}
-	isRecorded := slices.ContainsFunc(run.Plan.Steps, func(step plan.Step) bool {
-		return step.Kind == document.EnterMaintenance && slices.Contains(run.Done, step.ID)
-	})
-	return request.CancelsReboots() || isRecorded && len(apply.NeedsApproval(run.Plan)) > 0
 }
 
 // closeOrSkipMoveStage deals with the interrupted stage of a move, and reports false if the run is to be resumed like any other.
@@ -369,6 +360,15 @@ func (s *resumption) noteRestoreFinishedElsewhere(ctx context.Context, run works
 func (s *resumption) observe(ctx context.Context) (_ *state.State, err error) {
 	s.result.Progress, err = s.Observe(ctx, s.result.Progress, observe.Options{})
 	return s.result.Known.Latest, err
+}
+
+// observeOrNil returns nil if the observation fails. The run's own observation then reports the cause.
+func (s *resumption) observeOrNil(ctx context.Context) *state.State {
+	st, err := s.observe(ctx)
+	if err != nil {
+		return nil
+	}
+	return st
 }
 
 func (s *resumption) close(ctx context.Context, run workspace.InterruptedRun) error {

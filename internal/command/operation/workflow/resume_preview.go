@@ -68,7 +68,8 @@ func PreviewResume(
 			return nil, nil, err
 		}
 		isUnwanted := options.RequestForResumeComparison().LeavesOut(run.ForResumeComparison()) ||
-			isInterruptedDumpRestoreUnwanted(ws.Config(), options, run) || isMaintenancePlannedAgain(request, run)
+			isInterruptedDumpRestoreUnwanted(ws.Config(), options, run) || isMaintenancePlannedAgain(request, run) ||
+			haveRebootsEndedElsewhere(run, func() *state.State { return seen })
 		continues := fate == asked.GoesOn && !isUnwanted
 		previews = append(previews, view.InterruptedRun{Plan: run.Plan, Continues: continues,
 			NeedsApproval: !run.HasBegunDestructiveWork() && len(apply.NeedsApproval(run.Plan)) > 0})
