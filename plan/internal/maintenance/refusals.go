@@ -45,12 +45,13 @@ func (p *Planner) reportLeftOut() {
 		p.warnOfOtherEngines()
 	}
 	if len(p.awaitingBackup) > 0 {
-		names := words.Some(lists.Map(p.awaitingBackup, func(n *node) string { return n.name }))
+		waiting := lists.Map(p.awaitingBackup, func(n *node) string { return n.name })
+		names := words.Some(waiting)
 		p.AddUnmetGoal(cluster.Unmet{
 			Code:   diag.MaintenanceRefused,
 			About:  cluster.Goal{Value: "restart " + names},
 			Reason: fmt.Sprintf("A backup comes before the restart of %s, and %s has to be back for that.", names, p.nodes[0].name),
-			Remedy: "Apply this plan, and then run: " + p.repeatCommand(),
+			Remedy: "Apply this plan, and then run: " + p.commandFor(waiting),
 		})
 	}
 	if p.ownHost == "" {
@@ -126,7 +127,10 @@ func (p *Planner) refusal(reason, remedy string) cluster.Unmet {
 }
 
 // repeatCommand returns the command that repeats the request.
-func (p *Planner) repeatCommand() string {
+func (p *Planner) repeatCommand() string { return p.commandFor(p.Plan.Targets) }
+
+// commandFor returns the command that makes the same request for the given targets.
+func (p *Planner) commandFor(targets []string) string {
 	command := "requeen apply"
 	switch mode := p.In.Maintenance.Reboot; mode {
 	case document.RebootAll:
@@ -134,7 +138,7 @@ func (p *Planner) repeatCommand() string {
 	case document.RebootRequired, document.RebootCancel:
 		command += " -reboot=" + string(mode)
 	}
-	for _, target := range p.Plan.Targets {
+	for _, target := range targets {
 		command += " -target=" + words.Argument(target)
 	}
 	return command
