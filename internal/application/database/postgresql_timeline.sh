@@ -17,10 +17,15 @@ inspect() { # DIRECTORY WAS-RUNNING OTHER…
 			! [ -d "$dir/archive_status" ] || continue # a server's own WAL is no archive
 			for file in "$data"/pg_wal/archive_status/*.ready; do
 				file=${file##*/} && file=${file%.ready}
-				! [ -e "$dir$file" ] && ! [ -e "$dir$file.gz" ] || echo "archived $file"
+				! is_copy_of "$data/pg_wal/$file" "$dir$file" || echo "archived $file"
 			done
 		done
 	done
+}
+
+# is_copy_of compares the content, because an archived file may be cut short, or come from another server.
+is_copy_of() { # WAL-FILE ARCHIVED-FILE
+	if [ -e "$2" ]; then cmp -s "$1" "$2"; else [ -e "$2.gz" ] && gzip -dc "$2.gz" 2>/dev/null | cmp -s "$1" -; fi
 }
 
 # find_server sets bin to the directory of the image's programs for the major version of the data.
@@ -35,13 +40,11 @@ read_control() { control=$("$bin/pg_controldata" -D . 2>&1) || fail "$control"; 
 controlled() { printf '%s\n' "$control" | sed -n "s/^$1: *//p"; }
 current_timeline() { controlled "Latest checkpoint's TimeLineID"; }
 
-# needs_timeline fails for a standby, and for a server that can't archive. A standby before version 12 follows no new
-# timeline by default, so only an online backup gets one: any other copy may be that of a move.
+# needs_timeline fails for a standby, and for a server that can't archive.
 needs_timeline() {
 	! [ -e standby.signal ] && ! [ -e recovery.signal ] && ! [ -e recovery.conf ] || return
 	! grep -qs '^BACKUP FROM: standby' backup_label && [ "$state" != 'shut down in recovery' ] || return
-	[ "$(controlled 'wal_level setting')" != minimal ] || return
-	[ "$version" -ge 12 ] || [ -e backup_label ]
+	[ "$(controlled 'wal_level setting')" != minimal ]
 }
 
 # has_all_files fails if the replay would need a file behind a link or on another mount.
@@ -82,6 +85,7 @@ reserve_timelines() { # HIGHEST
 
 # The original server has archived the copy's WAL, and a second attempt would fail forever. Only a server that was not
 # running may have left files for its successor, as in a move. That includes one that was killed at its stop timeout.
+# A history file is archived before any segment, so one that still waits comes from an earlier attempt of this restore.
 mark_archived() { # WAS-RUNNING ARCHIVED
 	for file in pg_wal/0*; do
 		status=pg_wal/archive_status/${file##*/}
@@ -89,7 +93,7 @@ mark_archived() { # WAS-RUNNING ARCHIVED
 			create_provisionally "$status.done" '' # on its old timeline, the server would still write to this segment
 			continue
 		fi
-		[ "$1" = 1 ] || case $2 in *"${file##*/}"*) ;; *) continue ;; esac
+		[ "$1" = 1 ] && [ "${file##*.}" != history ] || case $2 in *"${file##*/}"*) ;; *) continue ;; esac
 		mv -f "$status.ready" "$status.done" || exit
 	done
 }
@@ -147,6 +151,11 @@ new_timeline() { # DIRECTORY WORK PROGRAM WAS-RUNNING HIGHEST ARCHIVED
 	state=$(controlled 'Database cluster state') former=$(current_timeline)
 	! [ -e backup_label ] || state='in backup'
 	needs_timeline || return 0
+	# A standby before version 12 follows no new timeline by default, and a stopped server's copy may be that of a move.
+	if [ "$version" -lt 12 ] && ! [ -e backup_label ]; then
+		[ "$4" = 1 ] || return 0
+		fail "before version 12, only an online backup can start a new one"
+	fi
 	has_all_files || fail "its WAL or a tablespace lies outside of its data directory"
 	! has_two_phase_bug || fail "a release before $version.$fixed can't safely change its timeline with prepared transactions enabled"
 	adopt_modes

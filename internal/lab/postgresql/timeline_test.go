@@ -4,6 +4,7 @@ package postgresql
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -70,8 +71,12 @@ func TestOneCopyIsRestoredTwice(t *testing.T) {
 				}
 				s.query("select pg_switch_wal()")
 				makeCopy(s)
-				if m.version < 12 && name != "online" {
-					m.server("copy").expectNewTimeline(name != "shut down", "")
+				switch {
+				case m.version < 12 && name == "shut down":
+					m.server("copy").expectNewTimeline(false, "")
+					return
+				case m.version < 12 && name != "online":
+					m.server("copy").expectRefusal("before version 12")
 					return
 				}
 				for timeline := 2; timeline <= 3; timeline++ {
@@ -178,6 +183,23 @@ func TestAnInterruptedReplayLeavesAServerThatStarts(t *testing.T) {
 	}, 13, 18)
 }
 
+// TestARepeatedReplayArchivesEveryHistoryFile matters because a recovery stops at the first history file that is missing.
+func TestARepeatedReplayArchivesEveryHistoryFile(t *testing.T) {
+	forVersions(t, func(m *machine) {
+		s := m.newPrimary()
+		s.baseBackup("-X fetch -D copy")
+		s.awaitArchive()
+		s.stop("fast")
+		s.restoreFrom("copy")
+		s.expectNewTimeline(true, "2")
+		s.expectNewTimeline(true, "3")
+		s.start()
+		s.writeSegments(1)
+		s.awaitArchive()
+		m.shell("ls archive/00000002.history archive/00000003.history")
+	}, 13, 18)
+}
+
 func TestDataThatCannotGetATimelineStillStart(t *testing.T) {
 	forVersions(t, func(m *machine) {
 		s := m.newPrimary()
@@ -215,6 +237,13 @@ func TestAKilledServerKeepsItsBacklog(t *testing.T) {
 			m.t.Fatalf("the backlog is %v", backlog)
 		}
 		m.shell("cp primary/pg_wal/" + backlog[0] + " archive")
+		m.shell("gzip <primary/pg_wal/" + backlog[1] + " >archive/" + backlog[1] + ".gz")
+		m.shell("head -c 8192 primary/pg_wal/" + backlog[2] + " >archive/" + backlog[2])
+		stopped := database.TimelineStart{Directory: s.data()}
+		if stopped.Add(s.run(stopped.InspectCommand([]string{"archive"})...)); !slices.Equal(stopped.ArchivedFiles, backlog[:2]) {
+			m.t.Errorf("of %v, these files count as archived: %v", backlog, stopped.ArchivedFiles)
+		}
+		m.shell("rm archive/" + backlog[1] + ".gz archive/" + backlog[2])
 		running := database.TimelineStart{Directory: s.data(), WasRunning: true}
 		if running.Add(s.run(running.InspectCommand([]string{"archive"})...)); len(running.ArchivedFiles) > 0 {
 			m.t.Errorf("the archive is searched for the WAL of a running server: %v", running.ArchivedFiles)
