@@ -1,6 +1,7 @@
 package state
 
 import (
+	"maps"
 	"path"
 	"slices"
 
@@ -52,21 +53,40 @@ func (s *State) PostgreSQLRecords(held BackupData, directory string) (records []
 	return records
 }
 
-// LastPostgreSQLIn returns the newest record of a PostgreSQL that ran in a directory of a source, or the zero value.
-func (s *State) LastPostgreSQLIn(source, directory string) (last Database) {
+// PostgreSQLAsOf returns the record of the PostgreSQL that last ran in a directory of a source before a backup. If no
+// earlier backup has one, it returns the oldest record, or the zero value. A later record may be of another version.
+func (s *State) PostgreSQLAsOf(backup, source, directory string) Database {
 	isThere := func(db Database) bool {
 		return db.Kind == PostgreSQL && path.Clean(db.Directory) == path.Clean(directory)
 	}
-	newest := ""
+	byBackup := map[string]Database{}
 	for _, r := range s.Repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
-			if d := b.Source(source); d != nil && b.ID > newest && slices.ContainsFunc(d.Databases, isThere) {
-				last, newest = lists.Find(d.Databases, isThere), b.ID
+			if d := b.Source(source); d != nil && slices.ContainsFunc(d.Databases, isThere) {
+				byBackup[b.ID] = lists.Find(d.Databases, isThere)
 			}
 		}
 	}
-	return last
+	chosen := ""
+	for _, id := range slices.Sorted(maps.Keys(byBackup)) {
+		if chosen == "" || id <= backup {
+			chosen = id
+		}
+	}
+	return byBackup[chosen]
+}
+
+// HoldsPostgreSQLPrimary reports whether a backup of the source has a PostgreSQL that gets a new timeline in a restore.
+func (s *State) HoldsPostgreSQLPrimary(source string) bool {
+	for _, r := range s.Repositories {
+		for i := range r.Backups {
+			if d := r.Backups[i].Source(source); d != nil && len(d.PostgreSQLPrimaries()) > 0 {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // instanceMark returns the mark of the database instance in a directory of the copy, or "" if none is recorded.

@@ -126,7 +126,7 @@ func (t *task) restoredServer(held state.BackupData, db state.Database) ports.Re
 		s.HighestTimeline = max(s.HighestTimeline, r.Timeline)
 	}
 	if db.Name == "" { // the server was stopped during the backup
-		running := t.LatestObservation.LastPostgreSQLIn(held.ID(), db.Directory)
+		running := t.LatestObservation.PostgreSQLAsOf(t.Step.DataRestore.Backup, held.ID(), db.Directory)
 		target := held
 		target.Volume, target.Path = t.Step.DataRestore.Volume, t.Step.DataRestore.Path
 		s.Database.Name = cmp.Or(target.SoleWriterOfIdleDatabaseFiles(services), running.Name)

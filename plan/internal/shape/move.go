@@ -251,6 +251,9 @@ func (p *Mover) addCutOverSteps(m *state.Move, from state.MovePhase) {
 			starts += ". " + setsAside
 			notices[document.StartNew] += setsAside + "."
 		}
+		if slices.ContainsFunc(m.Sources, p.Cluster.Observed.HoldsPostgreSQLPrimary) {
+			starts += ". A PostgreSQL primary of version 12 or later continues on a new timeline"
+		}
 		p.addCutOverStep(document.StartNew, m.Targets(), document.Interrupts,
 			"%s. Waits for every service and container that was running before. %s",
 			starts, failure)
