@@ -45,7 +45,7 @@ func (s *shop) survivesPowerCuts() {
 		data       = "/var/lib/docker/volumes/app/_data"
 		startImage = "docker run --rm --pull never --network none localhost/idle:1 /bin/sleep 0 && echo starts"
 	)
-	prepare := func(script string) { s.on("m1", script+"\nsync -f /var/lib/docker") }
+	prepare := func(script string) { s.on("m1", "set -e\n"+script+"\nsync -f /var/lib/docker") }
 	restore := func(part string) []string {
 		return []string{"apply", "-auto-approve", "-restore=latest", "-only=" + part}
 	}
