@@ -92,6 +92,13 @@ func (g *shaped) writes() {
 // It gives the kinds and nodes of the steps.
 func (g *shaped) applies() []string {
 	g.t.Helper()
+	steps := g.appliesSavedPlan()
+	g.nothingToDo()
+	return steps
+}
+
+func (g *shaped) appliesSavedPlan() []string {
+	g.t.Helper()
 	g.writes()
 	p := g.planFile("shape.plan")
 	var steps []string
@@ -99,7 +106,6 @@ func (g *shaped) applies() []string {
 		steps = append(steps, s.Kind+" "+s.Node)
 	}
 	g.does("apply", "-digest", p.Digest, "shape.plan")
-	g.nothingToDo()
 	return steps
 }
 
@@ -167,11 +173,13 @@ func (g *shaped) deadWorker() {
 	g.eventually(2*time.Minute, "w2 to be down for long enough", func() (bool, error) {
 		return len(g.planFile("early.plan").Steps) > 0, nil
 	})
-	if steps := g.applies(); !slices.Equal(steps, []string{"remove-node w2"}) {
+	if steps := g.appliesSavedPlan(); !slices.Equal(steps, []string{"remove-node w2"}) {
 		g.t.Errorf("the plan has the steps %v", steps)
 	}
 	g.wants("{{.Hostname}}", "m1", "m2", "m3", "w1")
-	g.nodes["w2"].role = ""
+	g.nodes["w2"].role = "" // No backup shows that w2 had joined, so its block would now declare a new host.
+	g.writes()
+	g.nothingToDo()
 }
 
 // readdressed declares another address for a manager that has it too.
