@@ -82,7 +82,8 @@ sha256sum --quiet -c sums && ./requeen host-helper check && systemctl is-active 
 	s.does(restore("image.localhost/idle:1")...)
 	s.afterPowerCut("the image", startImage, "starts")
 
-	prepare("docker rmi localhost/idle:1")
+	// The power cut may have undone the removal of the image's holder, which then stays until the next run.
+	prepare("docker ps -aq --filter label=io.requeen.holder | xargs -r docker rm -f; docker rmi localhost/idle:1")
 	s.on("m1", failDiskSyncs)
 	s.refuses([]string{"can't be synced"}, restore("image.localhost/idle:1")...)
 	s.afterPowerCut("an unsynced image", "docker images -q localhost/idle:1", "")
