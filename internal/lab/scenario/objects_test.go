@@ -27,7 +27,7 @@ services:
     secrets: [{source: key, target: tls.key, uid: "33", gid: "33", mode: 0400}]
     configs: [{source: conf, target: /etc/shop.conf, mode: 0440}]
     volumes: ["data:/srv", {type: tmpfs, target: /scratch, tmpfs: {size: 1048576}}]
-    healthcheck: {test: ["CMD", "/web", "-h"], interval: 1h, timeout: 5s, retries: 7, start_period: 1h}
+    healthcheck: {test: ["NONE"], interval: 1h, timeout: 5s, retries: 7, start_period: 1h}
     stop_grace_period: 3s
     stop_signal: SIGINT
     ulimits: {nofile: {soft: 1000, hard: 2000}}
