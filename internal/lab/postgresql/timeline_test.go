@@ -250,6 +250,7 @@ func TestAKilledServerKeepsItsBacklog(t *testing.T) {
 		}
 
 		s.expectNewTimeline(false, "2")
+		m.shell("rm -f primary/pg_stat/*") // version 13 has saved the failures of the first archive command
 		s.start()
 		s.awaitArchive()
 		m.shell("cd archive && ls " + strings.Join(backlog, " "))
