@@ -23,7 +23,13 @@ const (
 
 // labelByStorageStage maps the stages of storing a backup to the words on a progress line. Other stages are shown by their
 // names.
-var labelByStorageStage = map[string]string{ports.StageStore: "storing", ports.StageCheck: "checking"}
+var labelByStorageStage = map[string]string{
+	ports.StageStore: "storing",
+	ports.StageCheck: "checking",
+	"fetch":          "downloading",
+	"open":           "opening the swarm state",
+	"prove":          "checking the swarm state",
+}
 
 // stepProgress tracks the progress of a running step, or of work between steps.
 type stepProgress struct {
