@@ -41,7 +41,8 @@ func (s *swarm) comesBackWithSwap() {
 	service := s.service("web")
 	s.api(http.MethodPost, fmt.Sprintf("/services/%s/update?version=%d", service.ID, service.Version.Index),
 		service.with(s.t, `{"Limits":{"MemoryBytes":67108864},`+swap+`}`))
-	must(s.t, s.lab.WaitServices(s.ctx, "m1"))
+	// From a backup that is made during the update, the former release would come back.
+	s.succeedsOn("m1", "docker service inspect --format '{{.UpdateStatus.State}}' web | grep -x completed")
 	s.does("apply", "-auto-approve")
 	s.on("m1", "docker service rm web >/dev/null")
 	s.does("apply", "-auto-approve", "-restore=latest", "-only=service.web")
