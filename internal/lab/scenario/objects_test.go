@@ -26,7 +26,7 @@ services:
     ports: ["18080:80", {target: 81, published: 18081, protocol: udp, mode: host}]
     secrets: [{source: key, target: tls.key, uid: "33", gid: "33", mode: 0400}]
     configs: [{source: conf, target: /etc/shop.conf, mode: 0440}]
-    volumes: ["data:/srv", {type: tmpfs, target: /scratch, tmpfs: {size: 1048576}}]
+    volumes: ["cache:/srv", {type: tmpfs, target: /scratch, tmpfs: {size: 1048576}}]
     healthcheck: {test: ["NONE"], interval: 1h, timeout: 5s, retries: 7, start_period: 1h}
     stop_grace_period: 3s
     stop_signal: SIGINT
@@ -58,7 +58,7 @@ services:
   back: {driver: overlay, driver_opts: {encrypted: ""}, internal: true}
 secrets: {key: {file: ./key}}
 configs: {conf: {file: ./conf, template_driver: golang}}
-volumes: {data: {}, stock: {}}
+volumes: {cache: {}, stock: {}}
 `
 
 // deletedStack is docker stack rm, and what brings the stack back.
