@@ -28,7 +28,8 @@ func haveRebootsEndedElsewhere(run workspace.InterruptedRun, observe func() *sta
 	mayHaveEndedItself := slices.ContainsFunc(run.Plan.Steps, func(step plan.Step) bool {
 		return step.Kind == document.LeaveMaintenance && step.Maintenance.IsLast && slices.Contains(run.Tried, step.ID)
 	})
-	if run.Running || len(boots) == 0 || !hasRecordedMaintenance(run) || mayHaveEndedItself {
+	hasRecordedReboots := len(boots) > 0 && hasRecordedMaintenance(run)
+	if run.Running || !hasRecordedReboots || mayHaveEndedItself {
 		return false
 	}
 	st := observe()
