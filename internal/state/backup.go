@@ -21,6 +21,11 @@ type Repository struct {
 	NoConditionalWrites bool `json:"no_conditional_writes,omitempty"`
 	// Room is that of its file system. It is absent for a bucket, and where an SFTP server does not report it.
 	Room *Room `json:"room,omitempty"`
+	// WAL lists the stored WAL of all databases, oldest stream first. It is only read if a point_in_time block uses the
+	// repository.
+	WAL []WALStream `json:"wal,omitempty"`
+	// WALProblem is why the stored WAL could not be listed.
+	WALProblem *Problem `json:"wal_problem,omitempty"`
 	// Usage is nil where it was not measured. No plan needs it, so it is in no file.
 	Usage *Usage `json:"-"`
 	// Proofs are the results of the applications' drills. They are in no file either.

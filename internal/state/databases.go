@@ -2,6 +2,7 @@ package state
 
 import (
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/application/database"
 )
@@ -43,8 +44,12 @@ type LocalDatabase struct {
 	LinkedLog bool `json:"linked_log,omitempty"`
 	// AppendOnly reports that a Redis or Valkey server keeps an append-only file, which it would load at its next
 	// start.
-	AppendOnly bool   `json:"append_only,omitempty"`
-	Program    string `json:"-"` // the path of the server's executable in the container
+	AppendOnly bool `json:"append_only,omitempty"`
+	// HasWALSlot reports that a PostgreSQL server has the replication slot of a point_in_time block.
+	HasWALSlot bool `json:"has_wal_slot,omitempty"`
+	// WAL is set for a PostgreSQL server that a point_in_time block names.
+	WAL     *WALServer `json:"wal,omitempty"`
+	Program string     `json:"-"` // the path of the server's executable in the container
 	// Title is the process title that a Redis or Valkey server shows in place of its command line.
 	Title string `json:"-"`
 	// Addresses are the socket paths and ADDRESS:PORT pairs on which a Redis or Valkey server listens in its container.
@@ -81,6 +86,8 @@ type Database struct {
 	Timeline int `json:"timeline,omitempty"`
 	// Pages is set if the backup has verified the checksums of a PostgreSQL server's data pages.
 	Pages *PageCheck `json:"pages,omitempty"`
+	// WAL is set for the online copy of a PostgreSQL primary, on which stored WAL can be replayed.
+	WAL *WALBase `json:"wal,omitempty"`
 
 	// A backup records the remaining fields for a server, so that a drill can start it.
 
@@ -97,6 +104,8 @@ type DrillDatabase struct {
 	Name    string `json:"name"`              // the name of the database's service or standalone container
 	Started bool   `json:"started,omitempty"` // whether the server started and answered
 	Untried string `json:"untried,omitempty"` // why the drill did not try to start the server, if it did not
+	// ReplayedUntil is set if the drill has replayed the server's stored WAL up to that time.
+	ReplayedUntil time.Time `json:"replayed_until,omitzero"`
 	// Said is the last output of a server that failed to start. It may quote stored data, so manifests omit it.
 	Said string `json:"said,omitempty"`
 }

@@ -46,6 +46,8 @@ type RestoreRecord struct {
 	NewerSpecs bool `json:"newer_specs,omitempty"`
 	// Rollback is set where specs are restored too, before the services run again.
 	Rollback *RollbackRecord `json:"rollback,omitempty"`
+	// ReplayTo has the time up to which the stored WAL of each database is replayed. The zero time stands for all of it.
+	ReplayTo map[string]time.Time `json:"replay_to,omitempty"`
 }
 
 // restoreFormat is the version of the records that this requeen writes and reads; one
@@ -54,6 +56,9 @@ const restoreFormat = 1
 
 // rollbackFormat is that of a record with Rollback. An older requeen would restore the data alone.
 const rollbackFormat = 2
+
+// replayFormat is that of a record with ReplayTo. An older requeen would restore the base backup alone.
+const replayFormat = 3
 
 type versionedRestore struct {
 	FormatVersion int `json:"format_version,omitempty"`
@@ -76,6 +81,9 @@ func (r RestoreRecord) Label() (name, value string) {
 	if r.Rollback != nil {
 		format = rollbackFormat
 	}
+	if len(r.ReplayTo) > 0 {
+		format = replayFormat
+	}
 	text, err := json.Marshal(versionedRestore{format, r})
 	if err != nil { // strings, times and booleans alone
 		panic("state: a restore's record: " + err.Error())
@@ -95,7 +103,8 @@ func RestoreRecords(labels map[string]string) []RestoreRecord {
 		}
 		var r versionedRestore
 		err := json.Unmarshal([]byte(labels[name]), &r)
-		isKnown := r.FormatVersion <= restoreFormat || r.FormatVersion == rollbackFormat && r.Rollback != nil
+		isKnown := r.FormatVersion <= restoreFormat || r.FormatVersion == rollbackFormat && r.Rollback != nil ||
+			r.FormatVersion == replayFormat && len(r.ReplayTo) > 0
 		if err != nil || !isKnown || r.ID != id || r.Backup == "" || len(r.Sources) == 0 {
 			r.RestoreRecord = RestoreRecord{ID: id}
 		}

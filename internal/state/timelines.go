@@ -34,7 +34,7 @@ func (d Database) CanStartTimeline() bool { return d.Method != ByReading }
 // PostgreSQLRecords returns what the backups record of the running PostgreSQL whose data directory is in a copy. That
 // includes its standbys, which may have been promoted, and the server under another source's name.
 func (s *State) PostgreSQLRecords(held BackupData, directory string) (records []Database) {
-	mark := held.instanceMark(directory)
+	mark := held.InstanceMark(directory)
 	for _, r := range s.Repositories {
 		for i := range r.Backups {
 			for _, d := range r.Backups[i].Data {
@@ -42,7 +42,7 @@ func (s *State) PostgreSQLRecords(held BackupData, directory string) (records []
 					if db.Kind != PostgreSQL {
 						return false
 					}
-					if other := d.instanceMark(db.Directory); mark != "" && other != "" {
+					if other := d.InstanceMark(db.Directory); mark != "" && other != "" {
 						return other == mark
 					}
 					return d.ID() == held.ID() && path.Clean(db.Directory) == path.Clean(directory)
@@ -89,8 +89,8 @@ func (s *State) HoldsPostgreSQLPrimary(source string) bool {
 	return false
 }
 
-// instanceMark returns the mark of the database instance in a directory of the copy, or "" if none is recorded.
-func (d BackupData) instanceMark(directory string) string {
+// InstanceMark returns the mark of the database instance in a directory of the copy, or "" if none is recorded.
+func (d BackupData) InstanceMark(directory string) string {
 	at := slices.IndexFunc(d.Instances, func(i Instance) bool { return path.Clean(i.Directory) == path.Clean(directory) })
 	if at < 0 {
 		return ""

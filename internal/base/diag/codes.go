@@ -233,6 +233,14 @@ const (
 	MaintenanceUnfinished  = "RQ489"
 	MaintenanceStopped     = "RQ490"
 
+	WALRefused        = "RQ491"
+	WALNotStored      = "RQ492"
+	WALGap            = "RQ493"
+	TimeNotRestorable = "RQ494"
+	WALNotReplayed    = "RQ495"
+	OtherDataOlder    = "RQ496"
+	NewerWALUnused    = "RQ497"
+
 	KeyNotDelivered    = "RQ414"
 	RepositoryEmptied  = "RQ420"
 	DataUsed           = "RQ421"
@@ -1010,6 +1018,32 @@ var codes = []Code{
 		"A step has failed, so no further node was touched. The message describes the state of the current node. " +
 			"No node is rebooted twice when you continue.",
 		"Fix the cause, and then continue: requeen apply"},
+	{WALRefused, Refusal, "The WAL of a database can't be stored",
+		"A point_in_time block names a database that does not meet its conditions. requeen creates no replication slot " +
+			"that could fill the database's disk.",
+		"Change the setting that the message names, and then run: requeen apply"},
+	{WALNotStored, Refusal, "The newest WAL of a database is not stored",
+		"Storing the WAL has failed, or the last run is three intervals ago. A lost host would cost the commits since " +
+			"then. The server keeps its WAL up to max_slot_wal_keep_size.",
+		"To store the WAL now, or see why that fails: requeen backup wal NAME"},
+	{WALGap, Refusal, "The stored WAL of a database has a gap",
+		"No backup leads to the newest stored WAL. The server has exceeded max_slot_wal_keep_size, has lost its " +
+			"replication slot, or has got other data. No time since the gap can be restored until the next backup.",
+		"To start a new window with a backup: requeen apply"},
+	{TimeNotRestorable, Refusal, "A database can't be restored to that time",
+		"The time lies in none of the windows that the database's backups and stored WAL cover. requeen does not choose " +
+			"another time for you.",
+		"Name a time in one of the windows, or a backup's ID. To see the windows: requeen status"},
+	{WALNotReplayed, Refusal, "The WAL of a database could not be replayed",
+		"The replay has failed, or has ended before its target. It works on a copy, so the current data is unchanged.",
+		"Restore to an earlier time, or name the backup's ID to restore it without WAL."},
+	{OtherDataOlder, Hazard, "An application's other data is older than its database",
+		"The database gets its stored WAL, but the application's volumes and directories are restored as the backup has " +
+			"them. Rows may refer to files that are missing.",
+		"Check the application afterwards. To restore everything as of the backup, name its ID in -restore."},
+	{NewerWALUnused, Hazard, "A restore does not use the newest stored WAL",
+		"The database could be restored to a later time than this plan does.",
+		"To restore to a later time, name it in -restore."},
 	{KeyNotDelivered, Refusal, "The new unlock key was not delivered",
 		"The swarm has a new unlock key, but only its running managers know it. If all of them stop now, the swarm " +
 			"can't be unlocked.",

@@ -13,6 +13,9 @@ func Time(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 // LocalTime is a time in its own zone, as somebody has typed it.
 func LocalTime(t time.Time) string { return t.Format("2006-01-02 15:04 MST") }
 
+// Second returns a time to the second, in its own zone. In UTC, -restore accepts it.
+func Second(t time.Time) string { return t.Format("2006-01-02 15:04:05 MST") }
+
 // Span is a duration in a sentence: "40 s", "90 min", "26 h 5 min", "7 days 3 h".
 func Span(d time.Duration) string {
 	d = d.Abs()

@@ -1,0 +1,162 @@
+// Package walchain works out to which times a PostgreSQL database can be restored, from its base backups and its stored
+// WAL. It does no I/O.
+//
+// A Route leads from one base backup to the end of one stream, through the streams of the timelines in between. The
+// times that routes cover are the Windows. Retention says which routes have to stay.
+package walchain
+
+import (
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Archive is what the repositories hold of one database.
+type Archive struct {
+	Database string
+	// Streams has one entry for each repository that holds a stream.
+	Streams []Stream
+	Bases   []Base
+	// Unlisted names the repositories whose WAL is unknown.
+	Unlisted []string
+}
+
+// Stream is a stream in one repository.
+type Stream struct {
+	*state.WALStream
+	Repository string
+}
+
+// Base is the online copy of a database in a backup.
+type Base struct {
+	state.WALBase
+	Backup string
+	// Mark and Machine are "" if the backup does not record them.
+	Mark, Machine string
+	// IsTrusted reports that nothing is known against the copy.
+	IsTrusted bool
+}
+
+// Of returns what some repositories hold of a database.
+func Of(database string, repositories ...state.Repository) Archive {
+	a := Archive{Database: database}
+	for _, r := range repositories {
+		if r.Looked != state.Present || r.WALProblem != nil {
+			a.Unlisted = append(a.Unlisted, r.Name)
+		}
+		for i := range r.WAL {
+			if r.WAL[i].Database == database {
+				a.Streams = append(a.Streams, Stream{&r.WAL[i], r.Name})
+			}
+		}
+		for i := range r.Backups {
+			a.addBases(&r.Backups[i])
+		}
+	}
+	slices.SortStableFunc(a.Bases, func(x, y Base) int { return x.EndedAt.Compare(y.EndedAt) })
+	return a
+}
+
+func (a *Archive) addBases(b *state.Backup) {
+	if b.Problem != nil {
+		return
+	}
+	for _, held := range b.Data {
+		base, isBase := BaseIn(b.ID, held, a.Database)
+		if !isBase || held.IsLeftBehind || b.IsDamaged(held.ID()) {
+			continue
+		}
+		base.IsTrusted = b.Grade(held.ID()).IsTrusted()
+		if !slices.Contains(a.Bases, base) {
+			a.Bases = append(a.Bases, base)
+		}
+	}
+}
+
+// BaseIn returns the copy of a database in a backup's source, if WAL can be replayed on that copy.
+func BaseIn(backup string, held state.BackupData, database string) (_ Base, isBase bool) {
+	for _, db := range held.Databases {
+		if db.Name == database && db.WAL != nil && !held.Missing {
+			return Base{WALBase: *db.WAL, Backup: backup, Mark: held.InstanceMark(db.Directory), Machine: held.Machine}, true
+		}
+	}
+	return Base{}, false
+}
+
+// Newest returns the stream that was stored last, or nil if there is none.
+func (a Archive) Newest() (newest *Stream) {
+	for i, s := range a.Streams {
+		if newest == nil || s.Until().After(newest.Until()) {
+			newest = &a.Streams[i]
+		}
+	}
+	return newest
+}
+
+// StoredUntil returns the time up to which the newest stream is stored, or the zero time.
+func (a Archive) StoredUntil() time.Time {
+	if newest := a.Newest(); newest != nil {
+		return newest.Until()
+	}
+	return time.Time{}
+}
+
+// HasGap reports whether WAL is stored that no base backup leads to, so that the newest commits can't be restored.
+func (a Archive) HasGap() bool {
+	newest := a.Newest()
+	if newest == nil {
+		return false
+	}
+	return !slices.ContainsFunc(a.allRoutes(), func(r Route) bool {
+		return r.Stream().ID == newest.ID && r.End() >= newest.End()
+	})
+}
+
+// IsContinuedBy reports whether a running server still has the WAL that follows the newest stream.
+func (a Archive) IsContinuedBy(server *state.WALServer) bool {
+	newest := a.Newest()
+	if newest == nil || server == nil || server.Problem != nil || server.KeptFrom == 0 {
+		return false
+	}
+	return newest.Mark == server.Mark && newest.Timeline == server.Timeline && server.KeptFrom <= newest.End()
+}
+
+// StoredUpTo returns the archive as it would be if the server's WAL were stored at the given time. The server must
+// continue the newest stream.
+func (a Archive) StoredUpTo(now time.Time) Archive {
+	newest := a.Newest()
+	extended := *newest.WALStream
+	rest := state.WALBatch{Start: newest.End(), End: ^state.LSN(0), Until: now}
+	extended.Batches = append(slices.Clone(extended.Batches), rest)
+	a.Streams = append(slices.Clone(a.Streams), Stream{&extended, newest.Repository})
+	return a
+}
+
+// Window is a span of time to any second of which a database can be restored.
+type Window struct {
+	From time.Time `json:"from"` // the earliest time
+	To   time.Time `json:"to"`   // the latest time
+}
+
+// Contains reports whether a time lies in the window.
+func (w Window) Contains(at time.Time) bool { return !at.Before(w.From) && !at.After(w.To) }
+
+func (w Window) isEmpty() bool { return w.To.Before(w.From) }
+
+// Windows returns the times to which the database can be restored, oldest first.
+func (a Archive) Windows() (windows []Window) {
+	routes := a.allRoutes()
+	slices.SortFunc(routes, func(x, y Route) int { return x.From.Compare(y.From) })
+	for _, r := range routes {
+		last := len(windows) - 1
+		switch {
+		case r.isEmpty():
+		case last < 0 || r.From.After(windows[last].To):
+			windows = append(windows, r.Window)
+		case r.To.After(windows[last].To):
+			windows[last].To = r.To
+		}
+	}
+	return windows
+}

@@ -1,0 +1,150 @@
+package walchain
+
+import (
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Route is the stored WAL that leads from a base backup into one stream, as far as none is missing.
+type Route struct {
+	Base Base
+	// Window is empty while the stream does not reach beyond the base backup.
+	Window
+	// Legs has one entry for each timeline that needs segments of its own, and ends with the route's stream.
+	Legs []Leg
+}
+
+// Leg is the part of a route that lies in one stream: the segments from Start to End, which Batches hold.
+type Leg struct {
+	Stream     Stream
+	Start, End state.LSN
+	Batches    []state.WALBatch
+}
+
+func (r Route) lastLeg() Leg { return r.Legs[len(r.Legs)-1] }
+
+// Stream returns the stream in which the route ends.
+func (r Route) Stream() Stream { return r.lastLeg().Stream }
+
+// End returns the position after the route's last segment.
+func (r Route) End() state.LSN { return r.lastLeg().End }
+
+// RouteTo returns the route from a base backup to a time, or to the latest time that it can reach if target is zero.
+// The route ends with the first batch that covers the target.
+func (a Archive) RouteTo(base Base, target time.Time) (_ Route, exists bool) {
+	var best Route
+	for _, r := range a.routesFrom(base) {
+		fits := !r.isEmpty() && (target.IsZero() || r.Contains(target))
+		if fits && (!exists || r.To.After(best.To)) {
+			best, exists = r, true
+		}
+	}
+	if !exists {
+		return Route{}, false
+	}
+	last := &best.Legs[len(best.Legs)-1]
+	needed := len(last.Batches)
+	if target.IsZero() {
+		for last.Batches[needed-1].Until.IsZero() {
+			needed--
+		}
+	} else {
+		needed = 1 + slices.IndexFunc(last.Batches, func(b state.WALBatch) bool { return !b.Until.Before(target) })
+	}
+	last.Batches = last.Batches[:needed]
+	last.End, best.To = last.Batches[needed-1].End, last.Batches[needed-1].Until
+	return best, true
+}
+
+// EndsWithCommit reports whether the WAL has a commit at or after the route's end time, at which a replay can stop. A
+// run makes such a commit unless the server is idle. Then all of the route's commits lie before the idle time.
+func (r Route) EndsWithCommit() bool {
+	batches := r.lastLeg().Batches
+	return batches[len(batches)-1].HasSegments()
+}
+
+func (a Archive) allRoutes() (routes []Route) {
+	for _, base := range a.Bases {
+		routes = append(routes, a.routesFrom(base)...)
+	}
+	return routes
+}
+
+func (a Archive) routesFrom(base Base) (routes []Route) {
+	for _, stream := range a.Streams {
+		if r, exists := a.route(base, stream); exists {
+			routes = append(routes, r)
+		}
+	}
+	return routes
+}
+
+func (a Archive) route(base Base, stream Stream) (_ Route, exists bool) {
+	if !base.mayContinueIn(stream) {
+		return Route{}, false
+	}
+	r, position := Route{Base: base, Window: Window{From: base.EndedAt}}, base.End
+	if stream.Timeline != base.Timeline {
+		first := slices.IndexFunc(stream.History, func(f state.WALFork) bool { return f.Timeline == base.Timeline })
+		if first < 0 || stream.History[first].At < base.End {
+			return Route{}, false
+		}
+		for i := first; i < len(stream.History); i++ {
+			// The first segment of a timeline repeats its parent's WAL up to the fork.
+			fork := stream.SegmentStart(stream.History[i].At)
+			if fork <= position {
+				continue
+			}
+			leg, isStored := a.ancestorLeg(base, stream, i, position, fork)
+			if !isStored {
+				return Route{}, false
+			}
+			r.Legs, position = append(r.Legs, leg), fork
+		}
+		if stream.ServerStartedAt.After(r.From) {
+			r.From = stream.ServerStartedAt
+		}
+	}
+	leg := legFrom(stream, position)
+	r.Legs, r.To = append(r.Legs, leg), state.LastWALTime(leg.Batches)
+	return r, len(leg.Batches) > 0 || position > stream.End()
+}
+
+// mayContinueIn reports whether a stream may be that of the server which a base backup has copied. A server on other
+// machines may be a trial recovery. One that has started later on the same timeline may run on an older copy.
+func (b Base) mayContinueIn(s Stream) bool {
+	isSameInstance := b.Mark == "" || b.Mark == s.Mark
+	isSameMachine := b.Machine == "" || slices.Contains(s.Machines, b.Machine)
+	hasStartedLater := s.Timeline == b.Timeline && s.ServerStartedAt.After(b.EndedAt)
+	return isSameInstance && isSameMachine && !hasStartedLater
+}
+
+// ancestorLeg finds the segments from start to end on the timeline that has the given index in a stream's history.
+func (a Archive) ancestorLeg(base Base, of Stream, index int, start, end state.LSN) (_ Leg, isStored bool) {
+	for _, s := range slices.Backward(a.Streams) {
+		isAncestor := s.Timeline == of.History[index].Timeline && slices.Equal(s.History, of.History[:index])
+		if !isAncestor || s.Repository != of.Repository || !base.mayContinueIn(s) {
+			continue
+		}
+		if leg := legFrom(s, start); leg.End >= end {
+			last := slices.IndexFunc(leg.Batches, func(b state.WALBatch) bool { return b.End >= end })
+			leg.End, leg.Batches = end, leg.Batches[:last+1]
+			return leg, true
+		}
+	}
+	return Leg{}, false
+}
+
+// legFrom returns the batches of a stream that follow a position without a missing segment. Two runs at the same time
+// may have stored batches that overlap.
+func legFrom(s Stream, start state.LSN) Leg {
+	leg := Leg{Stream: s, Start: start, End: start}
+	for _, b := range s.Batches {
+		if b.Start <= leg.End && b.End >= leg.End {
+			leg.Batches, leg.End = append(leg.Batches, b), b.End
+		}
+	}
+	return leg
+}
