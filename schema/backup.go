@@ -37,7 +37,7 @@ var backupSpec = &blockSpec{
 		incrementalAttrs[0], incrementalAttrs[1],
 		hookAttrs[0], hookAttrs[1],
 	},
-	blocks: []*blockSpec{swarmSpec, applicationsSpec, volumeSpec, directorySpec, databaseSpec, keepSpec, scheduleSpec, drillSpec, notifySpec},
+	blocks: []*blockSpec{swarmSpec, applicationsSpec, volumeSpec, directorySpec, databaseSpec, keepSpec, scheduleSpec, pointInTimeSpec, drillSpec, notifySpec},
 	example: `backup "state" {
   repository = "offsite"
   max_age    = "24h"
@@ -54,7 +54,7 @@ var backupSpec = &blockSpec{
 // backupPlaces are what the checks over all blocks point at.
 type backupPlaces struct {
 	repository, from, escrow hcl.Range
-	direct                   hcl.Range
+	direct, pointInTime      hcl.Range
 	copies                   []hcl.Range
 	schedule                 schedulePlaces
 	drill                    hcl.Range    // of its on
@@ -98,6 +98,9 @@ func (l *loader) readBackups() {
 		}
 		if s := c.blocks["schedule"]; len(s) > 0 {
 			out.Schedule = l.readSchedule(l.read(scheduleSpec, s[0]), &at.schedule)
+		}
+		if p := c.blocks[pointInTimeSpec.name]; len(p) > 0 {
+			out.PointInTime, at.pointInTime = l.readPointInTime(l.read(pointInTimeSpec, p[0])), p[0].DefRange()
 		}
 		if d := c.blocks["drill"]; len(d) > 0 {
 			in := l.read(drillSpec, d[0])

@@ -107,6 +107,7 @@ func (l *loader) checkBackup(b Backup, at backupPlaces) {
 	l.rejectDirectToFileRepositories(b, at)
 	l.checkScheduledCopies(b, at)
 	l.checkSchedule(b, at.schedule)
+	l.checkPointInTime(b, at.pointInTime)
 	if b.Drill != nil && at.drill != (hcl.Range{}) {
 		l.reachable(b.Drill.On, at.drill, "Drill")
 	}

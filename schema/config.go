@@ -223,6 +223,8 @@ type Backup struct {
 	Schedule  *Schedule `json:",omitempty"` // when a host makes it by itself; nil = never
 	Drill     *Drill    `json:",omitempty"` // how often one is booted; nil = only by hand
 	Notify    *Notify   `json:",omitempty"` // who hears of its runs; nil = nobody
+	// PointInTime names the databases whose WAL the schedule stores; nil = none.
+	PointInTime *PointInTime `json:",omitempty"`
 	// DrillBudget and Expect are the drill block's settings for applications. Without a budget those are drilled by hand.
 	DrillBudget  *DrillBudget  `json:",omitempty"`
 	Expect       []Expectation `json:",omitempty"`

@@ -205,6 +205,7 @@ func (w *sourceWriter) backup(b *Backup, o SourceOptions) {
 		w.nested("keep", keepSource(b.Keep))
 	}
 	w.schedule(b.Schedule)
+	w.pointInTime(b.PointInTime)
 	w.drill(b)
 	w.writeNotify(b.Notify, o)
 	w.texts("on_success", b.OnSuccess)
