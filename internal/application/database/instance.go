@@ -125,8 +125,12 @@ func (f *InstanceFinder) AddFile(file string, content []byte) {
 	if f.idDigestsByDirectory[dir] == nil {
 		f.idDigestsByDirectory[dir] = make([][]string, len(identifierFiles))
 	}
+	f.idDigestsByDirectory[dir][at] = append(f.idDigestsByDirectory[dir][at], instanceMark(identifier))
+}
+
+func instanceMark(identifier []byte) string {
 	sum := sha256.Sum256(append([]byte("requeen\x00"), identifier...))
-	f.idDigestsByDirectory[dir][at] = append(f.idDigestsByDirectory[dir][at], hex.EncodeToString(sum[:6]))
+	return hex.EncodeToString(sum[:6])
 }
 
 // Instances returns the data directories that were found, sorted by path. It omits a directory that contains several

@@ -56,7 +56,7 @@ var postgreSQL = Kind{
 	Name: PostgreSQL, DisplayName: "PostgreSQL", ShellFunctions: postgreSQLScript, SupportsReplication: true,
 	RecognitionRules: ServerRecognitionRules{
 		ProcessNames:         []string{"postgres", "postmaster", ".postgres-wrapp"}, // Nix, and so Supabase, uses the last name.
-		EntriesToInspect:     []string{"PG_VERSION", "base", "pg_wal", "pg_tblspc"},
+		EntriesToInspect:     []string{"PG_VERSION", "base", "pg_wal", "pg_tblspc", WALSlotEntry},
 		MatchesDataDirectory: func(d FileTypesByName) bool { return d["PG_VERSION"].IsFile },
 		HasFilesOutsideDataDirectory: func(d FileTypesByName) bool {
 			return d["base"].IsLink || d["pg_wal"].IsLink || d["pg_tblspc"].HasEntries

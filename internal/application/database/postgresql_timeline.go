@@ -4,6 +4,7 @@ import (
 	_ "embed" // the script
 	"strconv"
 	"strings"
+	"time"
 )
 
 // A restored PostgreSQL primary must not write WAL under names that it has used before, because its archive would refuse
@@ -65,6 +66,26 @@ type TimelineStart struct {
 	Program string
 	// WasRunning reports that the backup has copied the directory from a running server.
 	WasRunning bool
+	// Recovery is zero unless stored WAL has been added to pg_wal.
+	Recovery Recovery
+}
+
+// Recovery says how far the WAL in pg_wal is replayed. The command fails if the replay ends earlier.
+type Recovery struct {
+	Timeline int       // Timeline is the one that the replay follows.
+	Target   time.Time // Target makes the replay stop before the first commit at or after that time.
+	End      uint64    // End is the position that a replay without a Target has to reach.
+}
+
+// arguments returns the last arguments of the function new_timeline.
+func (r Recovery) arguments() []string {
+	switch {
+	case r.Timeline == 0:
+		return nil
+	case r.Target.IsZero():
+		return []string{strconv.Itoa(r.Timeline), "", strconv.FormatUint(r.End, 10)}
+	}
+	return []string{strconv.Itoa(r.Timeline), r.Target.UTC().Format(time.DateTime) + "+00"}
 }
 
 // Command returns the command that replays the directory's WAL and starts a timeline above HighestTimeline. It prints
@@ -72,8 +93,19 @@ type TimelineStart struct {
 // no server uses the directory, and may be interrupted and repeated. It exits with ExitStatusMissingTool if the image
 // has no server of the directory's version.
 func (s TimelineStart) Command() []string {
-	return timelineFunctions.scriptCommand("new_timeline", s.Directory, s.WorkDirectory, s.Program, s.wasRunningArgument(),
-		strconv.Itoa(s.HighestTimeline), strings.Join(s.ArchivedFiles, " "))
+	return timelineFunctions.scriptCommand("new_timeline", s.arguments()...)
+}
+
+// CommandWithTest returns a command that also starts and tests the server afterwards, as Kind.StartAndTestCopyCommand does.
+func (s TimelineStart) CommandWithTest(libraries string) []string {
+	functions := Kind{Name: PostgreSQL, ShellFunctions: postgreSQLScript + timelineScript}
+	return functions.scriptCommand("replay_and_test", append([]string{libraries}, s.arguments()...)...)
+}
+
+func (s TimelineStart) arguments() []string {
+	args := []string{s.Directory, s.WorkDirectory, s.Program, s.wasRunningArgument(), strconv.Itoa(s.HighestTimeline),
+		strings.Join(s.ArchivedFiles, " ")}
+	return append(args, s.Recovery.arguments()...)
 }
 
 func (s TimelineStart) wasRunningArgument() string {

@@ -122,15 +122,39 @@ server_settings() {
 		-e 's/^max_locks_per_xact /max_locks_per_transaction /' -e 's/^\([a-z_]*\) setting: */\1 = /p'
 	printf '%s\n' 'hot_standby = off' 'superuser_reserved_connections = 0' 'max_replication_slots = 1000'
 	[ "$version" -lt 18 ] || echo 'max_active_replication_origins = 1000'
-	# The service decides which WAL its standbys need.
-	if [ "$version" -ge 13 ]; then echo "wal_keep_size = '1000TB'"; else echo 'wal_keep_segments = 100000000'; fi
+	# The service decides which WAL its standbys need. Stored WAL has holes, so the server must not reuse its files.
+	if [ -n "$followed" ]; then
+		printf '%s\n' 'wal_recycle = off' 'recovery_target_inclusive = off' 'recovery_target_action = promote'
+		[ -z "$target" ] || echo "recovery_target_time = '$target'"
+	elif [ "$version" -ge 13 ]; then
+		echo "wal_keep_size = '1000TB'"
+	else
+		echo 'wal_keep_segments = 100000000'
+	fi
+}
+
+# extend_segments gives the stored segments their full size. They arrive without the zeros at their ends.
+extend_segments() {
+	size=$(controlled 'Bytes per WAL segment')
+	for file in pg_wal/????????????????????????; do
+		said=$(dd if=/dev/null of="$file" bs=1 seek="$size" 2>&1) || fail "$said"
+	done
+}
+
+# has_replayed_to succeeds if the new timeline has left the followed one at a position, or later. A replay without a
+# target takes a missing or damaged record for the end of the WAL.
+has_replayed_to() { # POSITION
+	while read -r parent at _; do
+		[ -z "$at" ] || left=$parent fork=$at
+	done <"pg_wal/$(printf %08X "$timeline").history"
+	[ "$left" = "$followed" ] && [ $((0x${fork%/*} * 4294967296 + 0x${fork#*/})) -ge "$1" ]
 }
 
 # recover replays the WAL in pg_wal as an archive recovery, which ends by starting a timeline.
 recover() { # WORK
 	server_settings >"$1/postgresql.conf" || exit
 	if [ "$version" -ge 12 ]; then
-		printf '%s\n' "restore_command = 'exit 1'" "recovery_target_timeline = 'current'" >>"$1/postgresql.conf"
+		printf '%s\n' "restore_command = 'exit 1'" "recovery_target_timeline = '${followed:-current}'" >>"$1/postgresql.conf"
 		: >"$1/recovery.signal"
 	else
 		echo "restore_command = 'exit 1'" >"$1/recovery.conf"
@@ -141,8 +165,10 @@ recover() { # WORK
 
 # new_timeline prints the new timeline, or nothing if the data need none. With WAS-RUNNING 0 it leaves alone a directory
 # in which no server has run, such as a base backup that the user keeps. Status 69: the image does not fit the data.
-new_timeline() { # DIRECTORY WORK PROGRAM WAS-RUNNING HIGHEST ARCHIVED
+# If stored WAL has been added, the replay follows a timeline up to the time TARGET, or else up to the position END.
+new_timeline() { # DIRECTORY WORK PROGRAM WAS-RUNNING HIGHEST ARCHIVED [FOLLOWED TARGET END]
 	export LC_ALL=C
+	followed=$7 target=$8
 	cd "$1" && read -r version <PG_VERSION || exit
 	[ "$4" = 1 ] || { [ -e postmaster.opts ] && ! [ -e backup_label ]; } || return 0
 	case $version in *.*) return 0 ;; esac # before version 10
@@ -162,12 +188,14 @@ new_timeline() { # DIRECTORY WORK PROGRAM WAS-RUNNING HIGHEST ARCHIVED
 	provisional=
 	trap 'rm -f $provisional' EXIT
 	reserve_timelines "$5"
+	[ -z "$followed" ] || extend_segments
 	mark_archived "$4" "$6"
 	link_data "$2"
 	recover "$2"
 	read_control
 	timeline=$(current_timeline)
-	[ "$timeline" -gt "$former" ] || fail "$(grep -E 'FATAL|PANIC' "$2/log" | head -n 1 | grep . || tail -n 3 "$2/log")"
+	[ "$timeline" -gt "${followed:-$former}" ] || fail "$(grep -E 'FATAL|PANIC' "$2/log" | head -n 1 | grep . || tail -n 3 "$2/log")"
+	[ -z "$9" ] || has_replayed_to "$9" || fail "the replay has ended at $fork, before the end of the stored WAL"
 	trap - EXIT
 	: >"pg_wal/archive_status/$(printf %08X "$timeline").history.ready" || exit
 	for file in backup_label tablespace_map; do
@@ -175,4 +203,13 @@ new_timeline() { # DIRECTORY WORK PROGRAM WAS-RUNNING HIGHEST ARCHIVED
 	done
 	sync . pg_wal pg_wal/archive_status 2>/dev/null
 	echo "$timeline"
+}
+
+# replay_and_test is new_timeline, followed by a drill's test of the server. It also needs postgresql.sh.
+replay_and_test() { # LIBRARIES ARGUMENT…
+	libraries=$1
+	shift
+	replayed=$(new_timeline "$@") || exit
+	[ -n "$replayed" ] || fail "its WAL was not replayed"
+	start_copy "$3" "$libraries" "$1"
 }
