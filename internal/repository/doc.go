@@ -5,6 +5,7 @@
 //	<cluster>/<backup>/swarm.tar.zst.age, config.tar.zst.age, …  then, last:  manifest.json
 //	<cluster>/<backup>/checked-…, pinned-…, unpinned-…, kept-…, which are added later
 //	<cluster>/images/image-….tar.zst.age, each named by one manifest or by several
+//	<cluster>.wal/<database>/<stream>/, with an archive and a manifest for each batch of PostgreSQL's WAL
 //	<cluster>/lock/000012.json, 000012.heartbeat, 000011.released
 //
 // For a moment there may be a probe or a file that ends in .tmp. Without requeen a backup

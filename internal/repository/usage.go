@@ -11,7 +11,7 @@ import (
 // recently written ones. It lists every object.
 func (r *Repository) Usage(ctx context.Context, now time.Time) (*state.Usage, error) {
 	usage, recent := &state.Usage{}, now.AddDate(0, 0, -state.RecentDays)
-	for _, prefix := range []string{r.clusterKeyPrefix(), r.resticKeyPrefix()} {
+	for _, prefix := range []string{r.clusterKeyPrefix(), r.resticKeyPrefix(), r.WAL().prefix()} {
 		objects, err := r.store.List(ctx, prefix)
 		if err != nil {
 			return nil, err

@@ -206,19 +206,39 @@ func Verify(data []byte, keys []ed25519.PublicKey) (b state.Backup, forged strin
 	if err := errors.Join(json.Unmarshal(signed, &b), json.Unmarshal(rest, &b)); err != nil {
 		return b, "", err
 	}
-	if b.Signature == nil {
-		return b, "its manifest is not signed", nil
+	return b, checkSignature(signed, b.Signature, keys), nil
+}
+
+// SignedContent returns the part of a JSON document that its signature covers. forged says why none of the keys vouches
+// for it.
+func SignedContent(data []byte, keys []ed25519.PublicKey) (signed []byte, forged string, err error) {
+	var envelope struct {
+		Signature *state.Signature `json:"signature"`
 	}
-	sum, err := base64.StdEncoding.DecodeString(b.Signature.Ed25519)
+	if err := json.Unmarshal(data, &envelope); err != nil {
+		return nil, "", err
+	}
+	if signed, _, err = signedPart(data); err != nil {
+		return nil, "", err
+	}
+	return signed, checkSignature(signed, envelope.Signature, keys), nil
+}
+
+// checkSignature returns why a signature does not hold, or "". If it holds, its Key is set to the key that has made it.
+func checkSignature(signed []byte, signature *state.Signature, keys []ed25519.PublicKey) (forged string) {
+	if signature == nil {
+		return "its manifest is not signed"
+	}
+	sum, err := base64.StdEncoding.DecodeString(signature.Ed25519)
 	if err != nil || len(sum) != ed25519.SignatureSize {
-		return b, "its manifest's signature is malformed", nil
+		return "its manifest's signature is malformed"
 	}
 	message := append([]byte(signedHeader), signed...)
 	for _, key := range keys {
 		if ed25519.Verify(key, message, sum) {
-			b.Signature.Key = verifyKeyText(key)
-			return b, "", nil
+			signature.Key = verifyKeyText(key)
+			return ""
 		}
 	}
-	return b, "no key in verify_key matches its manifest's signature", nil
+	return "no key in verify_key matches its manifest's signature"
 }

@@ -42,6 +42,8 @@ const (
 	// ResticDirSuffix is appended to a cluster's label to form the name of the directory that holds its restic
 	// repositories.
 	ResticDirSuffix = ".restic"
+	// WALDirSuffix is appended to a cluster's label to form the name of the directory that holds its databases' WAL.
+	WALDirSuffix = ".wal"
 )
 
 // validNamePattern matches valid cluster labels and object names. They are safe as a path element on every file system,

@@ -1,0 +1,231 @@
+package repository
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// PostgreSQL's WAL lies in <cluster>.wal/<database>/<stream>/. Each batch has an archive, and a manifest that is written
+// last. Both are named after the batch, so one listing shows all batches. Writers need no lock, because no object is
+// ever replaced with other segments.
+
+// walFormatVersion is the version of the WAL manifests that this program reads and writes.
+const walFormatVersion = 1
+
+// WALArchive is the part of a repository that holds the WAL of a cluster's databases.
+type WALArchive struct{ repo *Repository }
+
+// WAL returns the repository's WAL archive.
+func (r *Repository) WAL() WALArchive { return WALArchive{r} }
+
+// WALManifest describes one stored batch, and repeats the description of its stream.
+type WALManifest struct {
+	FormatVersion int             `json:"format_version"`
+	Cluster       string          `json:"cluster"`
+	Stream        state.WALStream `json:"stream"`
+	Batch         state.WALBatch  `json:"batch"`
+	// Node is where the server ran, which the next run tries first.
+	Node string `json:"node"`
+	// Snapshot is the server's transaction snapshot at Batch.Until, by which the next run recognises an idle server.
+	Snapshot string `json:"snapshot,omitempty"`
+	// LastSegmentSHA256 is the digest of the segment before Batch.End. The next run continues the stream only on a server
+	// that has the same segment.
+	LastSegmentSHA256 string `json:"last_segment_sha256"`
+	// UsedBytes is the size of the segments without the zeros at their ends.
+	UsedBytes int64 `json:"used_bytes,omitempty"`
+	// Archive is nil for a batch without segments.
+	Archive    *state.StoredObject `json:"archive,omitempty"`
+	Recipients []string            `json:"recipients,omitempty"`
+	Signature  *state.Signature    `json:"signature,omitempty"`
+}
+
+// StoredStream is a stream with all its batches, and the manifest of the last one.
+type StoredStream struct {
+	state.WALStream
+	Last WALManifest
+}
+
+const walManifestSuffix, partialBatchWord = ".json", "partial"
+
+var batchNamePattern = regexp.MustCompile(`^([0-9A-F]{16})-([0-9A-F]{16})-([0-9]{8}T[0-9]{6}Z|` + partialBatchWord + `)(\..*)$`)
+
+func batchName(b state.WALBatch) string {
+	until := partialBatchWord
+	if !b.Until.IsZero() {
+		until = b.Until.UTC().Format(state.IDTime)
+	}
+	return fmt.Sprintf("%016X-%016X-%s", uint64(b.Start), uint64(b.End), until)
+}
+
+// parseBatchName returns the batch that a file belongs to, and the rest of the file's name.
+func parseBatchName(name string) (b state.WALBatch, suffix string, isBatch bool) {
+	parts := batchNamePattern.FindStringSubmatch(name)
+	if parts == nil {
+		return b, "", false
+	}
+	start, _ := strconv.ParseUint(parts[1], 16, 64)
+	end, _ := strconv.ParseUint(parts[2], 16, 64)
+	until, _ := time.Parse(state.IDTime, parts[3]) // a partial batch has no time
+	return state.WALBatch{Start: state.LSN(start), End: state.LSN(end), Until: until}, parts[4], start <= end
+}
+
+func (w WALArchive) prefix() string { return w.repo.cluster + layout.WALDirSuffix + "/" }
+
+func (w WALArchive) streamPrefix(s *state.WALStream) string {
+	return w.prefix() + s.Database + "/" + s.ID + "/"
+}
+
+func (w WALArchive) manifestKey(s *state.WALStream, b state.WALBatch) string {
+	return w.streamPrefix(s) + batchName(b) + walManifestSuffix
+}
+
+func (w WALArchive) failed(what string, cause error) error {
+	return repoerr.Failed(w.repo.url, what, "", "check the access to the repository", cause)
+}
+
+// Streams returns the streams of a database, or of all databases for "", oldest first.
+func (w WALArchive) Streams(ctx context.Context, database string) ([]StoredStream, error) {
+	streams, err := w.readStreams(ctx, database)
+	if errors.Is(err, fs.ErrNotExist) { // another run has replaced the manifest of an idle server since the listing
+		streams, err = w.readStreams(ctx, database)
+	}
+	if err != nil {
+		return nil, w.failed("its stored WAL can't be listed", err)
+	}
+	return streams, nil
+}
+
+// WALStreams returns the streams of all databases without their manifests, oldest first.
+func (r *Repository) WALStreams(ctx context.Context) ([]state.WALStream, error) {
+	streams, err := r.WAL().Streams(ctx, "")
+	return lists.Map(streams, func(s StoredStream) state.WALStream { return s.WALStream }), err
+}
+
+func (w WALArchive) readStreams(ctx context.Context, database string) (streams []StoredStream, _ error) {
+	byStream, err := w.objectsByStream(ctx, database)
+	if err != nil {
+		return nil, err
+	}
+	for _, dir := range slices.Sorted(maps.Keys(byStream)) {
+		named := state.WALStream{Database: path.Dir(dir), ID: path.Base(dir)}
+		// A batch with an invalid manifest counts as missing.
+		for batches := completeBatches(byStream[dir]); len(batches) > 0; batches = batches[:len(batches)-1] {
+			last, _, err := w.readManifest(ctx, &named, batches[len(batches)-1])
+			if errors.Is(err, repoerr.ErrManifest) {
+				continue
+			}
+			if err != nil {
+				return nil, err
+			}
+			stream := StoredStream{WALStream: last.Stream, Last: last}
+			stream.Batches = batches
+			streams = append(streams, stream)
+			break
+		}
+	}
+	slices.SortStableFunc(streams, func(a, b StoredStream) int { return strings.Compare(a.ID, b.ID) })
+	return streams, nil
+}
+
+// objectsByStream lists the files of each stream's directory, by DATABASE/STREAM.
+func (w WALArchive) objectsByStream(ctx context.Context, database string) (map[string][]store.Object, error) {
+	prefix := w.prefix()
+	if database != "" {
+		prefix += database + "/"
+	}
+	store.InvalidateCache(w.repo.store, prefix)
+	objects, err := w.repo.store.List(ctx, prefix)
+	byStream := map[string][]store.Object{}
+	for _, o := range objects {
+		dir := path.Dir(strings.TrimPrefix(o.Key, w.prefix()))
+		if strings.Count(dir, "/") == 1 && layout.IsBackupID(path.Base(dir)) {
+			byStream[dir] = append(byStream[dir], o)
+		}
+	}
+	return byStream, err
+}
+
+// completeBatches returns the batches that have a manifest, and an archive if they need one, sorted by their end.
+func completeBatches(objects []store.Object) (batches []state.WALBatch) {
+	hasArchive := map[state.WALBatch]bool{}
+	for _, o := range objects {
+		switch b, suffix, isBatch := parseBatchName(path.Base(o.Key)); {
+		case isBatch && suffix == walManifestSuffix:
+			batches = append(batches, b)
+		case isBatch && layout.IsStoredName(path.Base(o.Key)):
+			hasArchive[b] = true
+		}
+	}
+	slices.SortFunc(batches, func(a, b state.WALBatch) int {
+		return cmp.Or(cmp.Compare(a.End, b.End), cmp.Compare(a.Start, b.Start), a.Until.Compare(b.Until))
+	})
+	return slices.DeleteFunc(batches, func(b state.WALBatch) bool { return b.HasSegments() && !hasArchive[b] })
+}
+
+// Manifest returns the manifest of a batch. One that is damaged or not signed as required is a repoerr.ErrManifest.
+func (w WALArchive) Manifest(ctx context.Context, s *state.WALStream, b state.WALBatch) (WALManifest, error) {
+	m, _, err := w.readManifest(ctx, s, b)
+	if err != nil && !errors.Is(err, repoerr.ErrManifest) {
+		err = w.failed(w.manifestKey(s, b)+" can't be read", err)
+	}
+	return m, err
+}
+
+func (w WALArchive) readManifest(ctx context.Context, s *state.WALStream, b state.WALBatch) (m WALManifest, raw []byte, err error) {
+	key := w.manifestKey(s, b)
+	raw, err = store.ReadAll(ctx, w.repo.store, key, manifestLimit)
+	if err != nil && !errors.Is(err, repoerr.ErrTooLong) {
+		return m, nil, err
+	}
+	m, fault := w.decodeManifest(raw)
+	isOfBatch := m.Cluster == w.repo.cluster && w.manifestKey(&m.Stream, m.Batch) == key
+	hasArchive := m.Archive != nil && layout.IsStoredName(m.Archive.Name)
+	switch {
+	case fault != "":
+	case m.FormatVersion > walFormatVersion:
+		return m, nil, fmt.Errorf("%s has format %d, which needs a newer requeen", key, m.FormatVersion)
+	case !isOfBatch || m.Stream.SegmentBytes == 0 || hasArchive != b.HasSegments():
+		fault = "it does not describe that batch"
+	default:
+		return m, raw, nil
+	}
+	return m, nil, w.repo.refuse(repoerr.ErrManifest, key+" can't be used: "+fault, "", restoreAroundDamageRemedy, nil)
+}
+
+const restoreAroundDamageRemedy = "find out what changed the repository. A new backup does not need this WAL: requeen apply -backup"
+
+// decodeManifest returns a manifest, or else a clause that says why the bytes are none.
+func (w WALArchive) decodeManifest(raw []byte) (m WALManifest, fault string) {
+	if len(w.repo.verify) > 0 {
+		signed, forged, err := encryption.SignedContent(raw, w.repo.verify)
+		if err != nil {
+			return m, err.Error()
+		}
+		if forged != "" {
+			return m, forged
+		}
+		raw = signed
+	}
+	if err := json.Unmarshal(raw, &m); err != nil {
+		return m, err.Error()
+	}
+	return m, ""
+}

@@ -1,0 +1,72 @@
+package repository
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"io"
+	"strings"
+
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/wait"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// VerifyBatch compares the stored bytes of a batch with its manifest. It needs no identity.
+func (w WALArchive) VerifyBatch(ctx context.Context, m WALManifest) error {
+	if m.Archive == nil {
+		return nil
+	}
+	return w.readArchive(ctx, &m.Stream, *m.Archive, func(io.Reader) error { return nil })
+}
+
+// ReadBatch passes the tar archive of a batch to use, unless the batch has no segments. What use has read is valid only
+// if the error is nil.
+func (w WALArchive) ReadBatch(ctx context.Context, m WALManifest, use func(io.Reader) error) (err error) {
+	if m.Archive == nil {
+		return nil
+	}
+	var identities *encryption.Identities
+	if !strings.HasSuffix(m.Archive.Name, layout.UnencryptedSuffix) {
+		if identities, err = encryption.LoadIdentities(w.repo.identity); err != nil {
+			return err
+		}
+	}
+	return w.readArchive(ctx, &m.Stream, *m.Archive, func(in io.Reader) error {
+		if identities != nil {
+			if in, err = identities.Decrypt(in); err != nil {
+				return identities.ExplainDecryptError(err, m.Recipients)
+			}
+		}
+		plain, err := archive.Decompress(in, maxWindow)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = plain.Close() }()
+		return use(plain)
+	})
+}
+
+// readArchive passes the stored bytes of an archive to use, and then compares their digest.
+func (w WALArchive) readArchive(ctx context.Context, s *state.WALStream, want state.StoredObject, use func(io.Reader) error) error {
+	key := w.streamPrefix(s) + want.Name
+	in, err := w.repo.store.Open(ctx, key)
+	if err != nil {
+		return w.failed(key+" can't be read", err)
+	}
+	defer func() { _ = in.Close() }()
+	sum := &summing{w: io.Discard, hash: sha256.New()}
+	stored := io.TeeReader(&source{r: &wait.Reader{Ctx: ctx, R: in, Report: w.repo.opts.Reads}}, sum)
+	useErr := use(stored)
+	if _, err := io.Copy(io.Discard, stored); err != nil {
+		return cmp.Or(ctx.Err(), w.failed(key+" can't be read to its end", err))
+	}
+	if sum.size != want.Size || sum.hex() != want.SHA256 {
+		return w.repo.refuse(repoerr.ErrDigest, key+" is damaged: its SHA-256 differs from its manifest's", "",
+			restoreAroundDamageRemedy, nil)
+	}
+	return useErr
+}
