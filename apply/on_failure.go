@@ -265,10 +265,10 @@ func (f *failurePolicy) restartAfterFailedBackup(ctx context.Context, q *progres
 	return !slices.ContainsFunc(q.Data, f.Progress.Open)
 }
 
-// isIndependentFailure reports whether no other step depends on a failed step, as with a copy, a prune or a schedule.
-// It returns false if a repository has lost a backup that was to stay, so that nothing more is removed.
+// isIndependentFailure reports whether no other step depends on a failed step, as with a copy, a prune, a schedule
+// or a replication slot. It returns false if a repository has lost a backup that was to stay, so that nothing more is removed.
 func isIndependentFailure(s plan.Step, failure error) bool {
-	return s.Schedules() || s.OnRepository() && runerr.CodeOf(failure, "") != diag.RepositoryEmptied
+	return s.Schedules() || s.Purpose() == plan.ForWAL || s.OnRepository() && runerr.CodeOf(failure, "") != diag.RepositoryEmptied
 }
 
 // recordDeferredFailure records the failure of a step that the run continues after.
@@ -276,7 +276,7 @@ func (f *failurePolicy) recordDeferredFailure(s plan.Step, makesBackup bool, fai
 	f.firstDeferredFailure = cmp.Or(f.firstDeferredFailure, failure)
 	unmade := s.Backup // a node and a schedule have none
 	switch {
-	case s.Kind == plan.PruneBackups:
+	case s.Kind == plan.PruneBackups || s.Kind == plan.PruneWAL:
 		unmade = ""
 	case s.BringsBack():
 		f.failedNodes = append(f.failedNodes, s.Node)
@@ -295,7 +295,7 @@ func (f *failurePolicy) hasIndependentStepsLeft(s plan.Step) bool {
 			other = o.Node != s.Node
 		case o.OnRepository():
 			other = s.OnRepository() || s.Schedules()
-		case o.Schedules():
+		case o.Schedules() || o.Purpose() == plan.ForWAL:
 			other = true
 		}
 		return other && o.ID != s.ID && f.mayRunAfterFailure(o) && f.Progress.Remains(o)
@@ -308,5 +308,5 @@ func (f *failurePolicy) mayRunAfterFailure(s plan.Step) bool {
 		return !slices.Contains(f.failedNodes, s.Node)
 	}
 	isForBackup := s.Backup != "" && (s.Purpose() == plan.ForBackup || s.OnRepository())
-	return s.Schedules() || (isForBackup && !slices.Contains(f.failedBackupBlockLabels, s.Backup))
+	return s.Schedules() || s.Purpose() == plan.ForWAL || (isForBackup && !slices.Contains(f.failedBackupBlockLabels, s.Backup))
 }

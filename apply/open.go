@@ -19,6 +19,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/schedule"
 	"github.com/requeen/requeen/apply/internal/shape"
 	"github.com/requeen/requeen/apply/internal/step"
+	"github.com/requeen/requeen/apply/internal/wal"
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/progress"
 	"github.com/requeen/requeen/internal/base/diag"
@@ -62,7 +63,7 @@ func newRunner(p Ports, req Request) *runner {
 
 	for _, addKinds := range []func(step.ImplementationTable){r.backups.RegisterStepKinds, r.recoveries.RegisterStepKinds,
 		r.shapes.RegisterStepKinds, r.restores.RegisterStepKinds, r.schedules.RegisterStepKinds,
-		r.maintenance.RegisterStepKinds} {
+		r.maintenance.RegisterStepKinds, (&wal.Runner{Keeper: p.WALKeeper}).RegisterStepKinds} {
 		addKinds(r.kinds)
 	}
 	return r
@@ -146,6 +147,8 @@ func checkRequiredPorts(p Ports, pl *plan.Plan) error {
 			return errors.New("this program does not support changing nodes or swarm settings")
 		case s.Maintains() && p.Maintainer == nil:
 			return errors.New("this program does not support reboots and upgrades")
+		case (s.WAL != nil || len(s.Replays()) > 0) && p.WALKeeper == nil:
+			return errors.New("this program does not support storing or replaying PostgreSQL's WAL")
 		case s.BringsObjects() && p.Objects == nil:
 			return errors.New("this program does not support restoring swarm objects")
 		case needsApplications && p.Applications == nil:

@@ -197,6 +197,7 @@ func (p *planner) upkeep() []phase {
 		p.recovery.ReportNoLeaderIfUnexplained,
 		p.backups.DeferSafeBackupsPastRecovery,
 		p.backups.ReportBackupsWaitingForSwarm,
+		p.backups.PlanWALSlots,
 		p.backups.PlanDueBackupsUnlessRecovering,
 		p.moves.AnnounceCopyAhead,
 		p.shape.AnnouncePostponedNodes,
@@ -204,6 +205,7 @@ func (p *planner) upkeep() []phase {
 		p.shape.PlanNodesAndSettings,
 		p.stopIfRecoveryRefused,
 		p.planSchedules, // before a copy, which can take a day: from then on others may change the cluster
+		p.backups.WAL.PlanSlotRemovals,
 		p.backups.CopyAndPrune.PlanCopies,
 		p.backups.CopyAndPrune.PlanPrune,
 		p.reportStateRecordProblem,

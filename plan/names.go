@@ -170,6 +170,11 @@ const (
 	TakeSchedule      = document.TakeSchedule
 	Authorize         = document.Authorize
 	Revoke            = document.Revoke
+
+	CreateSlot = document.CreateSlot
+	StoreWAL   = document.StoreWAL
+	DropSlot   = document.DropSlot
+	PruneWAL   = document.PruneWAL
 )
 
 // The purposes of steps.
@@ -184,6 +189,7 @@ const (
 	ForMove     = document.ForMove
 
 	ForMaintenance = document.ForMaintenance
+	ForWAL         = document.ForWAL
 
 	StageLast   = document.StageLast
 	StageReturn = document.StageReturn

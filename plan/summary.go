@@ -50,7 +50,7 @@ func (p *planner) summary(needs []*cluster.Need) string {
 		parts = append(parts, text)
 	}
 	parts = append(parts, p.backups.CleanupSummary(needs), p.shape.Summary(), maintenance.Summary(p.Plan),
-		p.backups.CopyAndPrune.CopySummary(needs), p.backups.CopyAndPrune.PruneSummary(), p.schedules.Summary())
+		p.backups.CopyAndPrune.CopySummary(needs), p.backups.CopyAndPrune.PruneSummary(), p.schedules.Summary(), p.backups.WAL.Summary())
 	parts = slices.DeleteFunc(parts, func(text string) bool { return text == "" })
 	if len(parts) > 0 && p.Plan.Recovery == nil && !p.Plan.Creates() {
 		parts = append(parts, p.kept())

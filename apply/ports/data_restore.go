@@ -62,6 +62,9 @@ type DataRestore struct {
 	// restore with nothing unpacked, and so does a nil function.
 	Incomplete func(loss string, replacesData bool) error
 
+	// Replays are applied to the unpacked data, before those replace anything.
+	Replays []Replay
+
 	// Dump is set where a dump is restored. Release then only lets its service run.
 	Dump *state.Dump
 	// RunsOn is the node of the container that is fed with it, and RunsOnMachine that node's machine ID.

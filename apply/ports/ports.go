@@ -22,6 +22,8 @@ type Ports struct {
 	Shaper Shaper
 	// Maintainer may be nil if no plan reboots nodes or upgrades Docker.
 	Maintainer Maintainer
+	// WALKeeper may be nil if no backup has a point_in_time block.
+	WALKeeper WALKeeper
 	// Scheduler may be nil where no plan that puts schedules on hosts is run.
 	Scheduler Scheduler
 	// Objects may be nil where no plan that brings single objects back is run.

@@ -38,14 +38,16 @@ type ScheduleAt struct {
 	At           string // HH:MM, or Mon,Thu 03:10; "" where it is every so many seconds
 	TimeZone     string // of At; "" for the host's
 	EverySeconds int64
-	FreshSeconds int64    // how old a backup may be for a run to make no other
-	Exported     []string // names of values that a run gives to what it calls
-	Helpers      []string // the other systems whose programs go along, such as linux/arm64
-	Textfile     string   // where runs leave their metrics; "" for nowhere
-	Declared     string   // the digest of what is declared
-	Version      string   // of the requeen that puts it there
-	Token        uint64   // the lock's number (safety rule 20)
-	Host         state.Host
+	// WALEverySeconds is the interval of the timer that stores the WAL, or 0 for no such timer.
+	WALEverySeconds int64
+	FreshSeconds    int64    // how old a backup may be for a run to make no other
+	Exported        []string // names of values that a run gives to what it calls
+	Helpers         []string // the other systems whose programs go along, such as linux/arm64
+	Textfile        string   // where runs leave their metrics; "" for nowhere
+	Declared        string   // the digest of what is declared
+	Version         string   // of the requeen that puts it there
+	Token           uint64   // the lock's number (safety rule 20)
+	Host            state.Host
 }
 
 // Authorizer is a Scheduler that gives schedules their own ssh logins. What holds for the

@@ -197,7 +197,7 @@ func (q *Sequence) MetBy() string {
 	case plan.ForRecovery:
 		return "This recovery has already finished, and its swarm answers"
 	case plan.ForBackup, plan.ForShape, plan.ForKeeping, plan.ForSchedule, plan.ForObjects, plan.ForMove,
-		plan.ForMaintenance:
+		plan.ForMaintenance, plan.ForWAL:
 	}
 	return "the repository already has a recent enough backup"
 }

@@ -21,6 +21,7 @@ requeen backup get -config`,
 	}
 	cmd.AddCommand(
 		newBackupRunCommand(a),
+		newBackupWALCommand(a),
 		newBackupListCommand(a),
 		newBackupShowCommand(a),
 		newBackupVerifyCommand(a),

@@ -55,9 +55,7 @@ suspect, if copying it or deleting old ones failed, or if a service runs without
 		"wait at most this long for another run; 0 tries once (default one hour, longer if other backups need more time)")
 	flags.StringSliceVar(&opts.Only, "only", nil, "make a quick backup of only these `APPLICATIONS`, as application.NAME")
 	flags.StringVar(&opts.Textfile, "textfile", "", "afterwards, write metrics to `FILE`, like status -textfile")
-	flags.StringVar(&opts.On, "on", "", "for schedules: this machine is `NODE`")
-	flags.StringVar(&opts.Given, "given", "", "for schedules: read values of env() and -var, and signing keys, from `DIR`")
-	flags.StringSliceVar(&opts.Export, "export", nil, "for schedules: put these `NAMES` from -given into the environment")
+	addScheduleHostFlags(cmd, &opts)
 	flags.StringVar(&opts.Last, "last", "", "for schedules: write the result of the run to `FILE`")
 	flags.StringVar(&opts.After, "after", "",
 		"for schedules: clean up after a run whose process `ENDED` (exited, killed, crashed or dumped), "+

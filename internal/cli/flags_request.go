@@ -19,7 +19,7 @@ func addPlanRequestFlags(cmd *cobra.Command, request *planning.Request, helpPref
 		helpPrefix+"create the declared swarm from empty hosts, if the cluster has no backups")
 	cmd.Flags().StringVar(&request.Restore, "restore", "",
 		helpPrefix+"restore the backup `ID`, or latest, or the newest before a time such as yesterday or 3d; "+
-			"recovery.allow must permit restore")
+			"a database with point_in_time is restored to that time itself; recovery.allow must permit restore")
 	cmd.Flags().BoolVar(&request.CutOver, "cut-over", false,
 		helpPrefix+"stop the applications, and start them on the nodes that they move to (replaces, takes)")
 	addRebootFlag(cmd, &request.Reboot, helpPrefix)

@@ -192,6 +192,8 @@ type DataRestore struct {
 	Outer string `json:"outer,omitempty"`
 	// Nested are the sources inside the directory that this step leaves as they are, by their paths.
 	Nested []string `json:"nested,omitempty"`
+	// Replays are set for the PostgreSQL databases in the source that get their stored WAL.
+	Replays []Replay `json:"replays,omitempty"`
 	// Dump is set for the kind database. The step's node keeps what is set aside.
 	Dump *state.Dump `json:"dump,omitempty"`
 	// Replace sets aside what is in the place. Otherwise data are put only where
@@ -221,7 +223,7 @@ type DataRestore struct {
 type Origin struct {
 	Application string    `json:"application,omitempty"` // that it belonged to; empty where nothing was seen to use it
 	Node        string    `json:"node,omitempty"`        // that had a volume or directory, where that is not the step's
-	TakenAt     time.Time `json:"taken_at"`              // of the backup that holds it
+	TakenAt     time.Time `json:"taken_at"`              // of the backup that holds it, or up to which WAL is replayed
 }
 
 // ObjectsBack is what a step brings back of the single objects of a backup. It names them; their

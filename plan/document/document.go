@@ -217,6 +217,8 @@ type Step struct {
 	Tie *Tie `json:"tie,omitempty"`
 	// Maintenance is set for every step of a rolling reboot or Docker upgrade.
 	Maintenance *MaintenanceWork `json:"maintenance,omitempty"`
+	// WAL is set for the steps that keep a PostgreSQL database's WAL.
+	WAL *WALWork `json:"wal,omitempty"`
 	// Command is what a check or install step runs, as it was reviewed with the plan.
 	Command string `json:"command,omitempty"`
 	// Live tells of an archive step, and of the verify step after it, that the engine runs on

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
 )
 
 // FollowingBackup is a backup that the same apply plans and makes after the plan's steps. It stops no manager, and
@@ -76,6 +77,10 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 			add(part, "") // Even the restored backup has other data under the name without a node.
 			continue
 		}
+		if slices.ContainsFunc(c.Declared.Backups, s.restoresDatabaseOf(c)) {
+			add(part, "") // The database continues on a new timeline, whose WAL needs a base backup.
+			continue
+		}
 		isSamePart := func(earlier state.RevertedPart) bool { return earlier.ID == part.ID }
 		mixesRestores := s.Kind == RestoreFiles && slices.ContainsFunc(c.Sources.RestoredPartsAwaitingBackup(now), isSamePart)
 		if mixesRestores || s.targetsOtherNodeThanRecovery(c.Membership,
@@ -86,6 +91,22 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 		add(part, d.Backup)
 	}
 	return parts
+}
+
+// restoresDatabaseOf returns a function that reports whether the step restores the source of a database whose WAL a
+// backup block stores.
+func (s Step) restoresDatabaseOf(c *cluster.Cluster) func(schema.Backup) bool {
+	return func(block schema.Backup) bool {
+		if block.PointInTime == nil || s.Kind != RestoreVolume {
+			return false
+		}
+		id := s.DataRestore.Kind + "." + s.DataRestore.Name
+		return slices.ContainsFunc(c.History.ReadableManifestsOfSwarm(), func(b state.Backup) bool {
+			return b.Holds(id) && slices.ContainsFunc(b.Source(id).Databases, func(db state.Database) bool {
+				return slices.Contains(block.PointInTime.Databases, db.Name)
+			})
+		})
+	}
 }
 
 // targetsOtherNodeThanRecovery reports whether the step restores the source id to a different node than a recovery from

@@ -60,6 +60,8 @@ type Schedule struct {
 	At           string `json:"at,omitempty"`            // HH:MM, on every day or on those before it: Mon,Thu 03:10
 	TimeZone     string `json:"time_zone,omitempty"`     // of At; empty for the host's
 	EverySeconds int64  `json:"every_seconds,omitempty"` // from one run to the next
+	// WALEverySeconds is the interval of the timer that stores the WAL. It is absent without a point_in_time block.
+	WALEverySeconds int64 `json:"wal_every_seconds,omitempty"`
 	// FreshSeconds is how old a backup may be for a run to make no other.
 	FreshSeconds int64 `json:"fresh_seconds,omitempty"`
 	// Environment are the names of the environment variables whose values go along,

@@ -74,6 +74,12 @@ const (
 	CheckMounts      Kind = "check-mounts"      // the node's mounts are back, and its standalone containers start
 	LeaveMaintenance Kind = "leave-maintenance" // the state record shows the node as done
 
+	// These kinds keep the WAL of a PostgreSQL database in a point_in_time block. Step.WAL says of which.
+	CreateSlot Kind = "create-slot" // the server gets a replication slot, and its WAL is stored for the first time
+	StoreWAL   Kind = "store-wal"   // the WAL that the server has written since the last time is stored
+	DropSlot   Kind = "drop-slot"   // the server's replication slot is dropped
+	PruneWAL   Kind = "prune-wal"   // the WAL that is older than keep is deleted from a repository
+
 	// CopyAhead brings copies of a move's data to the new node, beside their places.
 	CopyAhead Kind = "copy-ahead"
 
@@ -113,6 +119,8 @@ const (
 	ForMove     Purpose = "move"     // applications go to other nodes
 	// ForMaintenance is the purpose of the steps that reboot nodes or upgrade Docker.
 	ForMaintenance Purpose = "maintenance"
+	// ForWAL is the purpose of the steps that make a PostgreSQL server keep its WAL, and that store it.
+	ForWAL Purpose = "wal"
 )
 
 // Effect is the change that a step makes to nodes, services or data. The forecast, the check for a stale plan and the
@@ -211,6 +219,7 @@ var (
 	forAnyStart = []Purpose{ForBackup, ForRecovery, ForShape, ForMaintenance}
 
 	forMaintenance = []Purpose{ForMaintenance}
+	forWAL         = []Purpose{ForWAL}
 )
 
 // kinds has one row for each kind of step.
@@ -265,6 +274,11 @@ var kinds = map[Kind]kindRow{
 	Reboot:           {word: "reboot", effect: EngineStops, site: onHost, purposes: forMaintenance, quorum: true},
 	CheckMounts:      {word: "check the mounts of", effect: NoEffect, site: onHost, purposes: forMaintenance, unseen: true},
 	LeaveMaintenance: {word: "end the maintenance of", effect: NoEffect, purposes: forMaintenance, quorum: true, unseen: true},
+
+	CreateSlot: {word: "create a replication slot on", effect: NoEffect, site: onHost, purposes: forWAL, unseen: true, unreviewed: true},
+	StoreWAL:   {word: "store the WAL on", effect: NoEffect, site: onHost, purposes: forWAL, unseen: true, unreviewed: true},
+	DropSlot:   {word: "drop a replication slot on", effect: NoEffect, site: onHost, purposes: forWAL, unseen: true},
+	PruneWAL:   {word: "prune the WAL in", effect: NoEffect, purposes: forKeeping, writes: true, unseen: true, unreviewed: true},
 
 	CopyAhead: {word: "copy ahead to", effect: NoEffect, purposes: []Purpose{ForData}, unseen: true},
 	CatchUp:   {word: "catch up on", effect: NoEffect, purposes: forMove, unseen: true},

@@ -80,7 +80,7 @@ func (s Step) Writes() bool { return s.Repository != "" && kinds[s.Kind].writes 
 // MayRunUnreviewed reports whether a scheduled run may execute the step although nobody has reviewed the plan. That
 // applies to non-destructive steps that a declared backup of the swarm or of application data needs.
 func (s Step) MayRunUnreviewed() bool {
-	isForBackups := s.Purpose() == ForBackup || s.Purpose() == ForKeeping
+	isForBackups := s.Purpose() == ForBackup || s.Purpose() == ForKeeping || s.Purpose() == ForWAL
 	return isForBackups && s.Risk != Destructive && kinds[s.Kind].unreviewed
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/apply/restoring"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -216,7 +217,7 @@ func standaloneContainersInPlan(p *plan.Plan, st *state.State) (list []workload)
 // BuildUnfinishedRestoreRecord returns the record that the swarm keeps of the unfinished restore with the given ID. One plan may
 // continue several restores.
 func BuildUnfinishedRestoreRecord(p *plan.Plan, id string) (r state.RestoreRecord) {
-	backups, targets := map[string]string{}, map[string]string{}
+	backups, targets, replayTo := map[string]string{}, map[string]string{}, map[string]time.Time{}
 	for _, s := range p.Steps {
 		d := s.DataRestore
 		if d == nil || d.ID != id {
@@ -248,6 +249,10 @@ func BuildUnfinishedRestoreRecord(p *plan.Plan, id string) (r state.RestoreRecor
 		r.Targets = targets
 		if d.Gone {
 			r.Gone = append(r.Gone, source)
+		}
+		for _, replay := range d.Replays {
+			replayTo[replay.Database] = replay.Target
+			r.ReplayTo = replayTo
 		}
 	}
 	if maps.DeleteFunc(backups, func(_, backup string) bool { return backup == r.Backup }); len(backups) > 0 {

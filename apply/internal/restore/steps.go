@@ -171,6 +171,7 @@ func (t *task) restoreRequest() ports.DataRestore {
 		Replacing:    t.journalDataReplacementStart,
 		Unheld:       t.services.NotePruneProtectionFailure,
 		Incomplete:   t.requireApprovalForMissingFiles,
+		Replays:      t.replays(),
 		Dump:         r.Dump,
 		Gone:         r.Gone,
 		MovedLinks:   r.MovedLinks,

@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // startTimelines makes each PostgreSQL primary in the step's restored source continue on a new timeline. A server for
@@ -28,6 +29,9 @@ func (t *task) startTimelines(ctx context.Context) error {
 		server := t.restoredServer(held, db)
 		if server.Database.Name == "" { // nothing is known to run on these files
 			continue
+		}
+		if slices.ContainsFunc(t.Step.Replays(), func(r document.Replay) bool { return r.Database == db.Name }) {
+			continue // Its replay has started a timeline.
 		}
 		if t.volumeResult.Before && t.mayServiceStart(server.Database.Name) {
 			continue
@@ -55,6 +59,26 @@ func (t *task) startTimelines(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// replays returns the step's replays of stored WAL, each with what is known of its server.
+func (t *task) replays() (replays []ports.Replay) {
+	for _, planned := range t.Step.Replays() {
+		held := t.runner.manifestEntryForSource(t.Step.DataRestore.Backup, RestoredSourceID(t.Step))
+		db := lists.Find(held.PostgreSQLPrimaries(), func(db state.Database) bool { return db.Name == planned.Database })
+		replays = append(replays, ports.Replay{
+			Replay: planned,
+			Server: t.restoredServer(held, db),
+			Began: func() {
+				t.Emit(ports.Event{Type: ports.StepProgress, Text: "replaying the stored WAL of " + db.Words()})
+			},
+			Ended: func(r ports.Replayed) {
+				t.Note(t.Step, "Replayed the WAL of %s up to %s", planned.Database, words.Second(r.Until.UTC()))
+				t.noteNewTimeline(db.Words(), r.StartedTimeline)
+			},
+		})
+	}
+	return replays
 }
 
 func (t *task) noteOldTimeline(server, cause string) {

@@ -128,6 +128,9 @@ func (r *Runner) canUnpackAhead(id string, s plan.Step) bool {
 	if s.Kind != plan.RestoreVolume || s.DataRestore.ID != id || s.DataRestore.Dump != nil {
 		return false
 	}
+	if len(s.Replays()) > 0 { // a replay needs the server's image, which an earlier step may load
+		return false
+	}
 	isSkipped := r.Journal.Done(s.ID) || r.Progress.ByStep[s.ID].Met || r.Progress.LeftBehind(s) || r.IsUnreachable(s.Node)
 	replacesLivingData := s.DataRestore.Replace && r.Plan.Recovery == nil
 	return !isSkipped && !replacesLivingData && !r.mayBeNested(s)

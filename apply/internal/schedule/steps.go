@@ -223,6 +223,8 @@ func (t *task) scheduleRequest() ports.ScheduleAt {
 		Version:      t.Request.ToolVersion,
 		Token:        t.Locks.HighestLock(),
 		Host:         t.LastObservedHost(t.Step.Node),
+
+		WALEverySeconds: d.WALEverySeconds,
 	}
 }
 

@@ -46,8 +46,8 @@ func (s *Commands) VerifyBackup(ctx context.Context, id, level, on string, readA
 		return err
 	}
 	done, err := s.verify(ctx, repo, b, level, on)
+	opens := level != state.LevelObjects && (b.PlainStored || s.Config().Repository(repo.Name()).Identity != "")
 	if err == nil {
-		opens := level != state.LevelObjects && (b.PlainStored || s.Config().Repository(repo.Name()).Identity != "")
 		done.Snapshots, err = repo.VerifySnapshots(ctx, b.ID, opens, readAll)
 	}
 	if err != nil {
@@ -64,6 +64,9 @@ func (s *Commands) VerifyBackup(ctx context.Context, id, level, on string, readA
 		unrecorded = err.Error()
 	} else if done.Drill != nil {
 		unrecorded = open.RecordDrillWithBackupCopies(ctx, repo, b, *done.Drill)
+	}
+	if done.WAL, err = s.verifyWAL(ctx, repo, b, opens); err != nil {
+		return err
 	}
 	if s.JSON {
 		err = terminal.WriteJSONLines(s.Out, struct {
@@ -102,6 +105,8 @@ type verified struct {
 	Drill *state.Drill `json:"drill,omitempty"`
 	// Snapshots are the sources that restic holds.
 	Snapshots []repository.SnapshotCheck `json:"snapshots,omitempty"`
+	// WAL is that of the databases in a point_in_time block.
+	WAL []verifiedWAL `json:"wal,omitempty"`
 }
 
 // verify proves the level that is asked for, or as much of it as can be.
@@ -151,6 +156,9 @@ func (s *Commands) showVerified(b state.Backup, done verified, unrecorded string
 	fmt.Fprintf(s.Out, "  %d files are present and unchanged\n", len(b.Stored))
 	for _, check := range done.Snapshots {
 		fmt.Fprintf(s.Out, "  %s\n", layout.Plain(describeSnapshotCheck(check)))
+	}
+	for _, v := range done.WAL {
+		_, _ = fmt.Fprintf(s.Out, "  %s\n", v)
 	}
 	if done.Level != state.LevelObjects {
 		r := done.Report

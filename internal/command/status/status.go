@@ -58,7 +58,7 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 		}
 		last = r.Verdict
 		if opts.MetricsFilePath != "" {
-			if err := writeMetricsFile(opts.MetricsFilePath, view.Metrics(r)); err != nil {
+			if err := WriteMetricsFile(opts.MetricsFilePath, view.Metrics(r)); err != nil {
 				return err
 			}
 		}
@@ -134,12 +134,12 @@ func (s *Monitor) showStatus(r *status.Report, opts StatusOptions) error {
 // WriteMetrics writes a report's metrics to a file for node_exporter's textfile collector. series selects the backup
 // blocks to include.
 func WriteMetrics(file string, r *status.Report, series func(backup string) bool) error {
-	return writeMetricsFile(file, view.MetricsOf(r, series))
+	return WriteMetricsFile(file, view.MetricsOf(r, series))
 }
 
-// writeMetricsFile writes text to a .prom file. The write is atomic and the file is world-readable, because the
+// WriteMetricsFile writes text to a .prom file. The write is atomic and the file is world-readable, because the
 // collector may read it at any time as another user.
-func writeMetricsFile(file, text string) error {
+func WriteMetricsFile(file, text string) error {
 	if !strings.HasSuffix(file, ".prom") {
 		return diag.Diagnostic{Severity: diag.Error, Summary: file + " does not end in .prom",
 			Detail: "node_exporter reads only .prom files.", Remedy: "use a .prom file in -textfile"}

@@ -35,6 +35,8 @@ func DescribeDrilledDatabase(db state.DrillDatabase) string {
 		return db.Words() + " passed the check of its files"
 	case db.Kind == state.SQLite:
 		return db.Words() + " failed the check of its files"
+	case db.Started && !db.ReplayedUntil.IsZero():
+		return db.Words() + " replayed its WAL up to " + words.Second(db.ReplayedUntil.UTC()) + ", started, and answers"
 	case db.Started:
 		return db.Words() + " started from the backup, and answers"
 	}

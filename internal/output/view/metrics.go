@@ -68,6 +68,7 @@ func (m *metrics) backups(list []status.Backup) {
 	each("requeen_backup_max_age_seconds", "The age at which a new backup is due.", func(b status.Backup) (float64, bool) { return float64(b.MaxAgeSeconds), true })
 	each("requeen_backup_stored", "Backups that the repository holds.", func(b status.Backup) (float64, bool) { return float64(b.Stored), b.Looked })
 	m.sources(list)
+	m.windows(list)
 	m.repositories(list)
 }
 

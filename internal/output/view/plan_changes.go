@@ -83,6 +83,12 @@ func stepChanges(step plan.Step) (diff layout.Diff) {
 			fmt.Sprintf("in repository %q, copied from %q", step.Repository, step.Copy.From))
 	case step.Prune != nil:
 		return deletedBackups(step)
+	case step.Kind == plan.CreateSlot && step.WAL != nil:
+		add(layout.Add, "replication slot of "+step.WAL.Database, "on "+step.Node)
+	case step.Kind == plan.DropSlot && step.WAL != nil:
+		add(layout.Remove, "replication slot of "+step.WAL.Database, "on "+step.Node)
+	case step.Kind == plan.PruneWAL && step.WAL != nil:
+		add(layout.Remove, "expired WAL of "+step.WAL.Database, fmt.Sprintf("in repository %q", step.Repository))
 	case step.Settings != nil:
 		old := step.OldSettings
 		if old == nil { // The plan of an earlier release has no old values, so only the new ones are shown.
@@ -118,14 +124,18 @@ func scheduleAttributes(s *document.Schedule) []layout.Attribute {
 	if s.At != "" {
 		when = attribute("at", s.At+" ("+cmp.Or(s.TimeZone, "the host's time")+")")
 	}
+	attributes := []layout.Attribute{when}
+	if s.WALEverySeconds > 0 {
+		attributes = append(attributes, attribute("stores WAL every", words.RoundSpan(time.Duration(s.WALEverySeconds)*time.Second)))
+	}
 	values := slices.Clone(s.Environment)
 	if s.SignKey {
 		values = append(values, "sign_key")
 	}
 	if len(values) == 0 {
-		return []layout.Attribute{when}
+		return attributes
 	}
-	return []layout.Attribute{when, attribute("values copied to the host", strings.Join(values, ", "))}
+	return append(attributes, attribute("values copied to the host", strings.Join(values, ", ")))
 }
 
 // scheduleLoginChanges returns the diff entries for the SSH logins that schedules get or lose.

@@ -306,7 +306,7 @@ func (v planView) shortActionText(step plan.Step) string {
 		containers := lists.Map(step.Await.Containers, func(c document.ContainerAt) string { return c.Name })
 		return "wait for " + namesOrCount(slices.Concat(step.Await.Services, containers), "services and containers")
 	}
-	return cmp.Or(maintenanceAction(step), dataActionText(step), actionTextByStepKind[step.Kind])
+	return cmp.Or(maintenanceAction(step), step.WALAction(), dataActionText(step), actionTextByStepKind[step.Kind])
 }
 
 // dataActionText returns a few words on what a step does to applications or their data, or "" for any other step.
@@ -333,6 +333,8 @@ func dataActionText(step plan.Step) string {
 		return "start " + namesOrCount(services, "services")
 	case step.Kind == plan.ArchiveData:
 		return data.Words(step.Kind)
+	case len(restore.Replays) > 0:
+		return "restore " + sourceID(step) + ", and replay its WAL"
 	case step.Kind == plan.RestoreVolume && step.RestoresData() && restore.Dump == nil:
 		return "restore " + sourceID(step)
 	case step.Kind == plan.LoadImage && step.RestoresData():

@@ -106,5 +106,8 @@ func backupDetails(r *status.Report, b status.Backup, all bool) (details []strin
 			details = append(details, describeDatabaseStatus(r, d))
 		}
 	}
+	for _, p := range b.PointInTime {
+		details = append(details, describeWindows(r, p))
+	}
 	return details
 }

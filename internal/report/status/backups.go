@@ -31,6 +31,7 @@ func (j *judge) backups() {
 		j.sources(f, &b)
 		j.drills(f, &b)
 		j.collectDatabases(f, &b)
+		j.collectWindows(f.Block, &b)
 		j.backup(f, b)
 		j.r.Backups = append(j.r.Backups, b)
 	}

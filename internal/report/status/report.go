@@ -161,10 +161,12 @@ type Backup struct {
 	BootSeconds float64   `json:"boot_seconds,omitempty"`
 	// Databases are those in its newest backup.
 	Databases []Database `json:"databases,omitempty"`
-	Stored    int        `json:"stored"`  // backups of this block that are in the repository
-	NoUse     int        `json:"no_use"`  // of them, damaged or suspect ones
-	Bytes     int64      `json:"bytes"`   // of the newest
-	InClear   bool       `json:"inclear"` // the newest is not encrypted
+	// PointInTime has an entry for each database whose WAL is stored.
+	PointInTime []PointInTime `json:"point_in_time,omitempty"`
+	Stored      int           `json:"stored"`  // backups of this block that are in the repository
+	NoUse       int           `json:"no_use"`  // of them, damaged or suspect ones
+	Bytes       int64         `json:"bytes"`   // of the newest
+	InClear     bool          `json:"inclear"` // the newest is not encrypted
 	// Copies are the repositories of a block with copies, in its order; the backup
 	// counts once each holds it.
 	Copies []Copy `json:"copies,omitempty"`

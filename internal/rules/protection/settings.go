@@ -58,7 +58,21 @@ func settingsOf(cfg *schema.Config, b *schema.Backup) (s settings) {
 	s.addMaxAgeAndSchedule(b)
 	s.addNotifications(b)
 	s.addDrills(b)
+	s.addPointInTime(b.PointInTime)
 	return s
+}
+
+func (s *settings) addPointInTime(p *schema.PointInTime) {
+	const effect = "A lost host costs all commits since the last backup, and no time in between can be restored."
+	if p == nil {
+		s.add("point_in_time", nil, losesValue, effect)
+		return
+	}
+	s.add("point_in_time", p.Databases, losesValue, effect)
+	s.add("point_in_time.every", []string{schema.FormatDuration(p.Every)}, decreasesAnyAmount,
+		"A lost host costs more commits.", -int64(p.Every.Seconds()))
+	s.add("point_in_time.keep", []string{schema.FormatDuration(p.Keep)}, decreasesAnyAmount,
+		"Older WAL is deleted.", int64(p.Keep.Seconds()))
 }
 
 func (s *settings) addApplications(a *schema.Applications) {

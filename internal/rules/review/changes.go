@@ -30,7 +30,7 @@ func newChange[T any](text string, details T, isDeclared bool) Change {
 
 // auxiliaryStepKinds lists the kinds of steps that only wait, or that prepare or clean up after other steps.
 var auxiliaryStepKinds = []document.Kind{document.Await, document.AwaitServices, document.Resume, document.LoadImage,
-	document.Retain, document.CleanUp, document.EnterMaintenance, document.CheckMounts}
+	document.Retain, document.CleanUp, document.EnterMaintenance, document.CheckMounts, document.StoreWAL}
 
 // isBackupOrAuxiliaryStep reports whether a step only makes or maintains backups, or supports other steps. Such a step is not a
 // change that needs a review.
@@ -51,7 +51,8 @@ func AppliesConfiguration(p *document.Plan) bool {
 }
 
 func changeOf(s document.Step) Change {
-	isDeclared := s.Schedules() || s.Purpose() == document.ForShape && s.Tie == nil && s.Kind != document.Rebalance
+	isDeclared := s.Schedules() || s.Purpose() == document.ForWAL ||
+		s.Purpose() == document.ForShape && s.Tie == nil && s.Kind != document.Rebalance
 	// Stored approvals have this risk in the ID of every step that removes a label. The plan's impacts show whether a
 	// service is affected.
 	if s.Risk == document.Safe && removesLabel(s) {
@@ -128,6 +129,10 @@ func withoutVolatileFields(s document.Step) document.Step {
 		d.ID, d.ObjectSHA256, s.DataRestore = "", "", &d
 		// The counts follow from the backup, and a plan from a saved observation can't compute them for -files.
 		d.Bytes, d.Files = 0, 0
+		d.Replays = slices.Clone(d.Replays)
+		for i, r := range d.Replays { // The other fields change whenever a schedule stores more WAL.
+			d.Replays[i] = document.Replay{Database: r.Database, Target: r.Target}
+		}
 	}
 	if d := s.Schedule; d != nil { // The other fields depend on the machine that makes the plan.
 		s.Schedule = &document.Schedule{
@@ -136,6 +141,8 @@ func withoutVolatileFields(s document.Step) document.Step {
 			TimeZone:     d.TimeZone,
 			EverySeconds: d.EverySeconds,
 			Access:       d.Access,
+
+			WALEverySeconds: d.WALEverySeconds,
 		}
 	}
 	if work := s.Maintenance; work != nil { // The other fields depend on the order of the nodes, and on where tasks run.
@@ -159,6 +166,8 @@ func describeStep(s document.Step) string {
 	switch {
 	case s.Tie != nil:
 		subjects = []string{s.Tie.Service}
+	case s.WAL != nil:
+		subjects = []string{s.WAL.Database}
 	case s.Objects != nil:
 		subjects = lists.Map(s.Objects.Objects, func(o document.ObjectBack) string { return o.Name })
 	case s.DataRestore != nil && s.DataRestore.Kind != "":

@@ -26,6 +26,8 @@ type Effects struct {
 	// BackupsAsOf is the time at which the backup to restore was chosen. When the same request is planned again,
 	// backups that were stored later are ignored.
 	BackupsAsOf time.Time `json:"backups_as_of,omitzero"`
+	// ReplayTarget is the time to which the plan restores databases from their stored WAL.
+	ReplayTarget time.Time `json:"replay_target,omitzero"`
 	// Boots maps each node that the plan reboots to its boot ID. When the same request is planned again, a node that has
 	// rebooted since is left alone.
 	Boots   map[string]string `json:"boots,omitempty"`
@@ -61,7 +63,7 @@ func EffectsOf(p *document.Plan) Effects {
 	e := Effects{Backup: firstRestoredBackupID(p), Changes: changesOf(p), Approvals: requiredApprovalCodes(p),
 		Losses: lossesOf(p)}
 	e.Interruptions, e.Deletions = describeBackupInterruptions(p), prunedBackupKeys(p.Steps...)
-	e.Boots = p.Boots()
+	e.Boots, e.ReplayTarget = p.Boots(), p.ReplayTarget()
 	if e.Backup != "" {
 		e.BackupsAsOf = p.PlannedAt
 		if p.Request != nil {

@@ -49,6 +49,7 @@ func (j *judge) checkBackupBlock(n *cluster.Need, protections []cluster.Protecti
 	slices.Sort(names)
 	j.applicationsByBlock[n.Block.Name] = names
 	j.checkBackupOverdue(n, names)
+	j.checkStoredWAL(n)
 	j.checkVanishedBackups(n)
 	j.noteDamagedOldBackups(n)
 	j.checkRetentionAndFreeSpace(n)

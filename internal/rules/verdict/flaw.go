@@ -29,6 +29,8 @@ const (
 	OldDamage             FlawKind = "old damage" // earlier backups have damaged sources
 	Inconsistent          FlawKind = "torn"       // the copy may be inconsistent, because the source changed while it was read
 	CorruptPages          FlawKind = "corrupt"    // a database in the newest copy has pages with wrong checksums
+	WALBehind             FlawKind = "wal behind" // the WAL of a running database has not been stored for three intervals
+	WALGap                FlawKind = "wal gap"    // no backup leads to a database's newest stored WAL
 	FailedDrill           FlawKind = "drill"      // a database or an application failed a test restore
 	NewApplication        FlawKind = "new"        // the application is new, and the next backup will include it
 	NotIncluded           FlawKind = "untaken"    // no backup block includes the source

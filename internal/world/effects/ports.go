@@ -50,6 +50,7 @@ func (w *World) Ports() ports.Ports {
 		Recoverer:    recoverer{Effects: w.Recoveries, restorer: restores},
 		Shaper:       w.Shapes,
 		Maintainer:   w.Maintenance,
+		WALKeeper:    w.WAL,
 		Scheduler:    w.Schedules,
 		Objects:      w.Restores,
 		Data:         data{Effects: w.Backups, Scaler: w.Scaling},

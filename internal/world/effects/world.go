@@ -1,8 +1,8 @@
 // Package effects makes the changes to hosts, Docker and repositories that a plan's steps ask for. It implements the
 // ports through which package apply runs plans.
 //
-// The subpackages backup, recovery, shape, restore and schedule have the same names as the packages that plan and run
-// their steps. The subpackage drill performs restore drills. All of them share these packages:
+// The subpackages backup, recovery, shape, restore, schedule and wal have the same names as the packages that plan and
+// run their steps. The subpackage drill performs restore drills. All of them share these packages:
 //
 //   - reach connects to hosts, engines, managers and repositories.
 //   - keyring finds the unlock key.
@@ -30,6 +30,7 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/scaling"
 	"github.com/requeen/requeen/internal/world/effects/schedule"
 	"github.com/requeen/requeen/internal/world/effects/shape"
+	"github.com/requeen/requeen/internal/world/effects/wal"
 )
 
 // World bundles the effects of all subpackages for one run. Their methods may be called concurrently.
@@ -44,6 +45,7 @@ type World struct {
 	Schedules   *schedule.Effects
 	Drills      *drill.Effects
 	Maintenance *maintenance.Effects
+	WAL         *wal.Effects
 }
 
 // New makes a World. Nothing is contacted.
@@ -57,6 +59,7 @@ func New(o reach.Options) *World {
 	w.Recoveries = &recovery.Effects{Reach: r, Keys: keys, Contents: w.Contents, Locks: w.Locks, Backups: w.Backups}
 	w.Shapes = &shape.Effects{Reach: r, Keys: keys, Locks: w.Locks, Scaling: w.Scaling, Recoveries: w.Recoveries}
 	w.Maintenance = &maintenance.Effects{Reach: r, Record: w.Shapes, Recoveries: w.Recoveries}
+	w.WAL = &wal.Effects{Reach: r}
 	w.Restores = &restore.Effects{Reach: r, Contents: w.Contents, Scaling: w.Scaling, Began: time.Now()}
 	return w
 }

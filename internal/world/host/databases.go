@@ -127,6 +127,7 @@ func parseDatabases(text string) (found DatabaseReport, err error) {
 			p.Kind = kind.Name
 			p.Spread = kind.HasFilesOutsideDataDirectory(p.dataDirEntries, p.nestedMountFileSample)
 			p.Addresses = p.listenAddresses()
+			p.HasWALSlot = p.dataDirEntries[database.WALSlotEntry].IsDirectory
 			p.LinkedLog = kind.HasOnlySymlinkedLogOutside(p.dataDirEntries, p.nestedMountFileSample)
 			found.Servers = append(found.Servers, withDataDirHostPaths(p.LocalDatabase, p.mounts, host.mounts))
 		} else if kind, isSaver := database.KindForSaveOnlyProcess(p.name); isSaver && p.Container != "" {

@@ -56,6 +56,8 @@ type DataRestore struct {
 	Snapshot *ResticSnapshot
 	// OnlyStage ends the restore once the data lie beside the place, which may be in use. Unused is not asked.
 	OnlyStage bool
+	// Prepare, which may be nil, changes the unpacked data before they count as unpacked. Its error discards them.
+	Prepare func(context.Context, StagedData) error
 	// IsIncomplete reports that the data lack files of the backup. A later attempt compares them with its own.
 	IsIncomplete bool
 
@@ -156,7 +158,12 @@ func (h *Host) RestoreData(ctx context.Context, r DataRestore, open func(context
 	default:
 		err = h.fillStagingDirectory(ctx, r, attempt, open)
 	}
-	if isUseless := err != nil && (!compares || errors.Is(err, ErrNoRoom)); isUseless && ctx.Err() == nil { // else the next attempt removes what there is
+	isUseless := err != nil && (!compares || errors.Is(err, ErrNoRoom))
+	if err == nil && attempt != "" && r.Prepare != nil {
+		err = h.prepareStagedData(ctx, r, attempt)
+		isUseless = err != nil
+	}
+	if isUseless && ctx.Err() == nil { // else the next attempt removes what there is
 		_, _, _ = h.dataCommand(ctx, r, nil, "drop", attempt)
 	}
 	switch {

@@ -89,6 +89,7 @@ type engineAPI interface {
 	Volume(ctx context.Context, name string) (state.Volume, error)
 	ListStorage(ctx context.Context) (state.Storage, error)
 	FindContainerLayerLogs(ctx context.Context, isWanted func(source string) bool, suffixes ...string) ([]engine.ContainerLayerDatabaseLog, error)
+	RunAsDatabaseUser(ctx context.Context, server state.LocalDatabase, command []string, stdout io.Writer) error
 	LookUpImageInRegistry(ctx context.Context, reference, login string) (state.RegistryAnswer, error)
 	Close() error
 }
@@ -98,6 +99,7 @@ type repositoryAPI interface {
 	URL() string // without credentials
 	ListWithAbsences(ctx context.Context) ([]state.Backup, []state.Absence, error)
 	Proofs(ctx context.Context) ([]state.Proof, error)
+	WALStreams(ctx context.Context) ([]state.WALStream, error)
 	ReadLock(ctx context.Context) (*state.Lock, error)
 	// FirstUse tells where a file:// repository would begin that was never used.
 	FirstUse() (*state.FirstUse, error)

@@ -24,7 +24,7 @@ func (l *look) repository(parent context.Context, d schema.Repository) state.Rep
 		r.URL = got.URL
 	}
 	if got.Looked == state.Present {
-		r.Absences = got.Absences
+		r.Absences, r.WAL, r.WALProblem = got.Absences, got.WAL, got.WALProblem
 		r.Looked, r.Backups, r.Lock, r.Proofs = got.Looked, got.Backups, got.Lock, got.Proofs
 		r.FirstUse, r.NoConditionalWrites, r.Room = got.FirstUse, got.NoConditionalWrites, got.Room
 	}
@@ -76,6 +76,11 @@ func (l *look) list(ctx context.Context, d schema.Repository) (r state.Repositor
 		return r, err
 	}
 	r.Looked = state.Present
+	if l.o.Storage && l.cfg.StoresWALIn(d.Name) {
+		if r.WAL, err = repository.WALStreams(ctx); err != nil { // the backups can be used all the same
+			r.WALProblem = repositoryProblem(err)
+		}
+	}
 	if r.Lock, err = repository.ReadLock(ctx); err != nil {
 		return r, err
 	}

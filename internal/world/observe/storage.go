@@ -73,6 +73,7 @@ func (l *look) observeHostStorage(
 	}
 	if len(storage.Containers) > 0 {
 		l.addRunningDatabaseServers(ctx, m, &storage)
+		l.addWALServers(ctx, r.engine, &storage)
 	}
 	lookUpIncompleteImagesInRegistries(ctx, m, r.engine, swarm, &storage)
 	storage.Copies = l.measureLocalCopies(ctx, m, swarm, &r.host)

@@ -78,7 +78,7 @@ func (r *Reader) copyWithDatabaseTool(ctx context.Context, node string, db found
 		}
 		_ = sent.CloseWithError(err)
 	}()
-	out = r.withPageCheck(call, node, db, out)
+	out = withWALBase(db, r.withPageCheck(call, node, db, out))
 	adder := &symlinkAppender{TarEntryWriter: out, dir: db.pathsInSource[0], pendingLinks: slices.Clone(db.survey.Links)}
 	if err := copyToolArchive(kind.NativeBackupTool, adder, archive, db.pathsInSource[0]); err != nil {
 		return err

@@ -124,6 +124,7 @@ type helperResponse struct {
 	Pause pauseOutcome
 
 	HasStartedBackup bool
+	WALBase          *state.WALBase // WALBase answers StopBackup.
 	Pages            *verifyPagesProgress
 	// WithoutWAL maps each source folder from which WAL directories were excluded to the folders of the PostgreSQL
 	// servers that own them.

@@ -26,6 +26,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/helper/changes"
 	"github.com/requeen/requeen/internal/world/host"
 )
@@ -174,7 +175,8 @@ func (h *helperServer) handleRequest(ctx context.Context, q helperRequest) (a he
 	case q.VerifyPages != nil:
 		a.Pages, err = h.verifyPages(ctx, *q.VerifyPages)
 	case q.StopBackup != "":
-		err = h.stopPostgresBackup(q.StopBackup)
+		a.WALBase = &state.WALBase{}
+		err = h.stopPostgresBackup(q.StopBackup, a.WALBase)
 	case q.CloseBackup != "":
 		err = h.closePostgresBackup(q.CloseBackup)
 	}

@@ -89,7 +89,8 @@ func (it *batchItem) failBackupUnlessRemoved(at unreadFileLocation, hasVanished 
 // its source.
 func (b *snapshotBatch) stopPostgresBackups(ctx context.Context) {
 	parallel.Each(b.itemsWithPostgresBackup(), maxConcurrentSources, func(it *batchItem) {
-		if _, err := b.helper.call(ctx, helperRequest{StopBackup: it.snapshotFolder.Name}); err != nil {
+		a, err := b.helper.call(ctx, helperRequest{StopBackup: it.snapshotFolder.Name})
+		if it.postgresWithOpenBaseBackup.WAL = a.WALBase; err != nil {
 			it.failPostgresBackup(err)
 		} else if b.markDisturbedIfFileStoreChanged(ctx, &it.result, it.databases, it.fileBasedDatabases) {
 			it.failPostgresBackup(errFileStoreChanged)

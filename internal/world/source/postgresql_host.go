@@ -157,7 +157,8 @@ func (t *trackedSource) isInOpenPostgresBackup(relative string) bool {
 	return state.IsPathWithin(path.Join(t.Path, relative), path.Join(t.Path, t.postgresBackup.request.Directory))
 }
 
-func (h *helperServer) stopPostgresBackup(folder string) error {
+// stopPostgresBackup stops a source's base backup, and records in base where its WAL ends.
+func (h *helperServer) stopPostgresBackup(folder string, base *state.WALBase) error {
 	t := h.trackedSource(folder)
 	b := t.postgresBackup
 	additions, err := b.Stop()
@@ -182,6 +183,7 @@ func (h *helperServer) stopPostgresBackup(folder string) error {
 		if err != nil {
 			return cmp.Or(b.VerifyWAL(), err)
 		}
+		extendWALBase(base, name, info.Size(), info.ModTime())
 		linked := path.Join(walLinkName(folder), name)
 		b.walPaths = append(b.walPaths, linked)
 		b.addDataDirEntry("pg_wal/"+name, info, linked, info.Size())

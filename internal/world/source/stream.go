@@ -30,6 +30,8 @@ type streamed struct {
 	Apart        []string // Apart lists the subdirectories whose content was left out, such as other mounts.
 	// CorruptFiles has the corrupt files of each database whose pages were verified, by its index in stream.Databases.
 	CorruptFiles map[int][]state.CorruptFile
+	// WALBases has one entry for each of stream.Databases, which is nil unless pg_basebackup has copied that database.
+	WALBases []*state.WALBase
 }
 
 // writeStream writes a stream, and counts the entries of its archive as it goes. The output is complete only if the
@@ -92,6 +94,7 @@ func (r *Reader) writeFilesArchive(ctx context.Context, s stream, to io.Writer) 
 	}
 	read := streamed{Changed: rest.Changed(), Apart: rest.Apart(), CorruptFiles: map[int][]state.CorruptFile{}}
 	for i, db := range s.Databases {
+		read.WALBases = append(read.WALBases, db.WAL)
 		if db.Pages != nil {
 			read.CorruptFiles[i] = db.Pages.CorruptFiles
 		}

@@ -162,6 +162,9 @@ func (b *snapshotBatch) addStream(ctx context.Context, it *batchItem, s stream, 
 		if db.Pages != nil {
 			db.Pages.CorruptFiles = read.CorruptFiles[i]
 		}
+		if db.WAL != nil && i < len(read.WALBases) && read.WALBases[i] != nil {
+			*db.WAL = *read.WALBases[i]
+		}
 	}
 	if read.Changed != "" {
 		d.Changed = true

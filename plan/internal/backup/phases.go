@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/plan/document"
@@ -14,6 +15,7 @@ import (
 	"github.com/requeen/requeen/plan/internal/hosts"
 	"github.com/requeen/requeen/plan/internal/latest"
 	"github.com/requeen/requeen/plan/internal/recovery"
+	"github.com/requeen/requeen/plan/internal/wal"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -23,6 +25,7 @@ type Planner struct {
 	Data             *DataBackupPlanner
 	CopyAndPrune     *CopyAndPrunePlanner
 	SettingsComparer *SettingsComparer
+	WAL              wal.Planner
 
 	finder   *latest.Finder
 	hosts    *hosts.Checks
@@ -51,7 +54,7 @@ type SettingsComparer struct {
 func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, r *recovery.Planner) *Planner {
 	sources := &DataBackupPlanner{d, finder}
 	repositories := &CopyAndPrunePlanner{d, sources}
-	return &Planner{d, sources, repositories, &SettingsComparer{d, repositories}, finder, checks, r}
+	return &Planner{d, sources, repositories, &SettingsComparer{d, repositories}, wal.Planner{Draft: d}, finder, checks, r}
 }
 
 // MoveBackupReason is the reason that a plan gives for a backup which a move to new hosts requires.
@@ -92,6 +95,17 @@ func (p *Planner) ReportBlockedBackups() {
 		case n.Suspect != nil:
 			p.AddUnmetBackup(n, unmetForSuspectBackup(n))
 		case n.Due:
+			p.ReportIfCannotLockOrSign(n)
+		}
+	}
+}
+
+// PlanWALSlots adds the steps that the point_in_time blocks need before a backup, which may make that backup due.
+func (p *Planner) PlanWALSlots() {
+	notDue := lists.Filter(p.TargetedBackupNeeds(), func(n *cluster.Need) bool { return !n.Due })
+	p.WAL.PlanSlots()
+	for _, n := range notDue {
+		if n.Due {
 			p.ReportIfCannotLockOrSign(n)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/wal"
 	"github.com/requeen/requeen/plan/keeping"
 )
 
@@ -52,6 +53,12 @@ func (p *CopyAndPrunePlanner) PlanPrune() {
 			for _, r := range n.Places {
 				p.pruneOne(n, r)
 			}
+		}
+	}
+	for _, n := range p.TargetedBackupNeeds() {
+		// WAL expires all the time, so a plan without a backup would hardly ever be empty.
+		if (n.Met || p.In.Prune) && !p.In.First && len(n.Quick) == 0 && p.recoveryUnlifted() == "" {
+			wal.Planner{Draft: p.Draft}.PlanPrune(n)
 		}
 	}
 }
@@ -156,6 +163,7 @@ func (p *CopyAndPrunePlanner) pruneOne(n *cluster.Need, r *state.Repository) {
 		return
 	}
 	p.retainAcrossGaps(n, r, m, made, verdicts)
+	p.retainBaseBackups(r, verdicts)
 	list, retained := document.Prune{Rules: rules, Remove: []document.Judged{}, Keep: []document.Judged{}}, p.retained(r)
 	var stays []document.Judged
 	for _, v := range verdicts {
@@ -204,6 +212,21 @@ func (p *CopyAndPrunePlanner) pruneOne(n *cluster.Need, r *state.Repository) {
 	p.AppendStep(document.Step{Kind: document.PruneBackups, Backup: n.Block.Name, Repository: r.Name, Prune: &list, Risk: document.Deletes, TimeoutSeconds: draft.Seconds(pruneTimeout),
 		Reason: fmt.Sprintf("Your keep rules (%s) no longer cover %d of %s%s. Permanently deletes %s, and leftovers of interrupted uploads.%s",
 			rules, len(list.Remove), ofBlock(len(list.Remove)+len(list.Keep), n.Block.Name), also, words.Plural(len(list.Remove), "it", "them"), chunks)})
+}
+
+// retainBaseBackups keeps the backups without which the stored WAL could not be replayed.
+func (p *CopyAndPrunePlanner) retainBaseBackups(r *state.Repository, verdicts []retention.Verdict) {
+	var bases []string
+	for _, other := range p.BackupNeeds { // Another block's WAL may continue this block's backups.
+		if other.Block.HasPlace(r.Name) {
+			bases = append(bases, wal.Planner{Draft: p.Draft}.BaseBackups(other, r)...)
+		}
+	}
+	for i, v := range verdicts {
+		if !v.Keep && slices.Contains(bases, v.ID) {
+			verdicts[i].Keep, verdicts[i].Reason = true, retention.Kept+"the stored WAL is replayed on it"
+		}
+	}
 }
 
 // ofBlock counts the backups of a block: 2 "state" backups.

@@ -74,6 +74,9 @@ func (p *Planner) stopsContainers(r Restore) bool {
 
 // AddRecordAndStopSteps adds the steps that record r in the swarm, and that stop its services and containers.
 func (p *Planner) AddRecordAndStopSteps(r Restore) {
+	if r.Purpose != PurposeRecovery {
+		p.addStoreWALSteps(r)
+	}
 	changesService := func(d PendingObjectStep) bool { return d.ChangeNeedingApproval != "" }
 	changes := r.HasSourcesImagesOrContainers() ||
 		r.Purpose == PurposeRollback && slices.ContainsFunc(r.Objects.RemainingSteps.Steps, changesService)

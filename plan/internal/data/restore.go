@@ -76,10 +76,15 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 		what += ". " + finished
 		notice = words.Sentence(finished)
 	}
+	replays := p.replaysFor(r, d)
+	if text := p.describeReplays(b, d.BackupRecord, replays); text != "" {
+		what, notice = what+"."+strings.TrimSuffix(text, "."), strings.TrimSpace(notice+text)
+	}
+	asOf := cmp.Or(replayedUntil(replays), b.FirstRead())
 	links := FindRetargetedSymlinks(r.From.Backup, d.BackupRecord, &d.Destination, d.Node, r.ReplacesExistingData)
 	where += d.describeSymlinkTarget(links)
 	moved := ""
-	origin := document.Origin{Application: d.BackupRecord.Application, TakenAt: b.FirstRead()}
+	origin := document.Origin{Application: d.BackupRecord.Application, TakenAt: asOf}
 	if d.BackupRecord.Node != d.Destination.Node {
 		moved = fmt.Sprintf(", from %s", d.BackupRecord.Node)
 		origin.Node = d.BackupRecord.Node
@@ -104,6 +109,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 		Gone:         gone,
 		Outer:        d.BackupRecord.OuterPath(),
 		Nested:       d.BackupRecord.NestedPaths(),
+		Replays:      replays,
 	}
 	id := p.AddRestoreStep(d.Node, document.RestoreVolume, risk, restoreDataTimeout, payload,
 		"Restores %s on %s from backup %s (%s old, %s in %s%s). %s",
@@ -121,6 +127,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 		"To leave that path unchanged, add: "+words.Argument("-exclude="+d.BackupRecord.ID()))
 	p.warnOfFlawedCopy(id, r, d.BackupRecord)
 	p.warnOfDatabaseOmissions(r, d.BackupRecord)
+	p.warnOfTimesAroundReplays(id, r, d, replays)
 	p.warnOfCopyFromOtherMachine(r.From, d.BackupRecord)
 	if away := d.BackupRecord.ID() + "@" + d.BackupRecord.AwayOn; b.Holds(away) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
@@ -143,7 +150,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	case displaced != "":
 		p.AddHazard(diag.DataReplaced, id, d.Destination.Node,
 			"The current data of %s is replaced by the data from %s ago (%s). %s",
-			where, words.Span(p.In.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), displaced)
+			where, words.Span(p.In.Now.Sub(asOf)), words.Time(asOf), displaced)
 	case gone:
 		p.finder.WarnOfOtherBranch(r.From.Backup, other)
 	case r.ReplacesExistingData:
@@ -153,7 +160,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 		}
 		p.AddHazard(diag.DataReplaced, id, d.Destination.Node,
 			"The current data of %s on %s is replaced by %s %s ago (%s). It is moved aside, not deleted%s",
-			where, d.Destination.Node, those, words.Span(p.In.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), unseen)
+			where, d.Destination.Node, those, words.Span(p.In.Now.Sub(asOf)), words.Time(asOf), unseen)
 	default:
 		p.AddHazard(diag.DataKept, id, d.Destination.Node, "If %s on %s holds any data, that data is kept and nothing is "+
 			"restored. To replace it: requeen plan -restore=%s -only=%s",

@@ -390,14 +390,6 @@ func LacksIdentity(r *schema.Repository) bool { return r.Identity == "" && !r.Pl
 // IsAmbiguous reports whether the last search for the latest backup found several branches to choose from.
 func (p *Finder) IsAmbiguous() bool { return p.lastChoice.IsAmbiguous() }
 
-// timeRequest describes a restore whose backup is chosen by a time instead of an ID.
-type timeRequest struct {
-	argument      string         // argument is the value of -restore, or "" if that value is not a time.
-	before        time.Time      // before is the time before which the backup must have been made. Zero means no limit.
-	summarySuffix string         // summarySuffix names the resolved backup, for the end of the plan's summary.
-	refusal       *cluster.Unmet // refusal is set if no backup matches the time.
-}
-
 // IsBeforeTimeLimit reports whether a backup was made before the restore's time limit, or there is no limit. The limit
 // is the time in -restore, or the time at which the requested parts were deleted.
 func (p *Finder) IsBeforeTimeLimit(b *state.Backup) bool {
@@ -414,44 +406,6 @@ func (p *Finder) AllBackups() []lineage.Candidate {
 func (p *Finder) ChoosesBackupAutomatically() bool {
 	return p.In.Restore == "" || p.In.Restore == "latest" || p.timeRequest.argument != ""
 }
-
-// limitSearchToRequestedTime replaces a time in Restore with "latest", and limits the search to the backups before that
-// time.
-func (p *Finder) limitSearchToRequestedTime() {
-	if before, isTime := state.ParseBackupCutoffTime(p.In.Restore, p.In.Now.In(cmp.Or(p.In.Zone, time.UTC))); isTime {
-		p.timeRequest = timeRequest{argument: p.In.Restore, before: before}
-		p.In.Restore, p.selector.TakenBefore = "latest", before
-	}
-}
-
-// resolveTimeToBackupID finds the backup for a time in -restore and stores its ID in Restore, so that the rest of the
-// planner need not search by time. If no backup matches, it records a refusal instead.
-func (p *Finder) resolveTimeToBackupID() {
-	if p.timeRequest.argument == "" {
-		return
-	}
-	before := p.timeRequest.before
-	c, why := p.RequestedBackup()
-	p.selector.TakenBefore = time.Time{}
-	if c != nil {
-		p.In.Restore = c.Backup.ID
-		p.timeRequest.summarySuffix = fmt.Sprintf("; %s means backup %s of %s", words.Argument(p.timeRequest.argument),
-			c.Backup.ID, words.LocalTime(c.Backup.TakenAt.In(before.Location())))
-		return
-	}
-	if len(p.lastChoice.NewerSkipped) == 0 && !p.lastChoice.IsAmbiguous() {
-		why = "no readable repository has a good backup from before " + words.LocalTime(before)
-	}
-	p.timeRequest.refusal = new(p.NoBackupGoal(cluster.RestoreGoal(p.timeRequest.argument), why))
-}
-
-// ResolvedTimeSummary returns the text for the end of the plan's summary that names the backup that a time in -restore resolved
-// to, or "" if there is none.
-func (p *Finder) ResolvedTimeSummary() string { return p.timeRequest.summarySuffix }
-
-// TimeRefusal returns the unmet goal if no backup matches the time in -restore. It returns nil if a backup matches, or
-// if -restore is not a time.
-func (p *Finder) TimeRefusal() *cluster.Unmet { return p.timeRequest.refusal }
 
 // IsFullApplicationBackup reports whether b is a complete backup from a block that backs up applications.
 func (p *Finder) IsFullApplicationBackup(b *state.Backup) bool {

@@ -67,6 +67,9 @@ func (p *Planner) scheduleOf(b schema.Backup) document.Schedule {
 	if d.Every > 0 {
 		s.FreshSeconds = s.EverySeconds / 2
 	}
+	if b.PointInTime != nil {
+		s.WALEverySeconds = int64(b.PointInTime.Every / time.Second)
+	}
 	s.Environment = lists.SortedUnique(append(slices.Clone(cfg.Outside.Environment), d.Environment...))
 	for _, f := range cfg.Files {
 		s.Files = append(s.Files, f.Name)

@@ -57,6 +57,9 @@ func (r Request) WithReviewedBackupChoice(reviewed review.Effects) Request {
 	r.ReviewedBoots = reviewed.Boots
 	if _, isTime := state.ParseBackupCutoffTime(r.Restore, time.Time{}); isTime && reviewed.Backup != "" {
 		r.Restore = reviewed.Backup // a value such as 12h names another backup by now
+		if !reviewed.ReplayTarget.IsZero() {
+			r.Restore = words.Second(reviewed.ReplayTarget.UTC())
+		}
 	}
 	return r
 }

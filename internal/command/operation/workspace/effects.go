@@ -21,6 +21,7 @@ func (w *Workspace) EffectsOptions() reach.Options {
 		Salvage:                  w.NewSalvage(cfg.Repositories),
 		DirectAccessByRepository: map[string]bool{},
 		StoresUnlockKeyByBlock:   storesUnlockKeyByBlock(cfg),
+		StoresWALByDatabase:      map[string]bool{},
 		ListenAddr:               cfg.Cluster.ListenAddr,
 		DataPathAddr:             cfg.Cluster.DataPathAddr,
 		NewSwarm: reach.SwarmInitOptions{DataPathPort: cfg.Cluster.DataPathPort, DefaultAddrPool: cfg.Cluster.DefaultAddrPool,
@@ -52,6 +53,9 @@ func (w *Workspace) EffectsOptions() reach.Options {
 	}
 	for _, b := range cfg.Backups {
 		o.MaxAgeByBackupBlock[b.Name] = b.MaxAge
+		for _, database := range b.WALDatabases() {
+			o.StoresWALByDatabase[database] = true
+		}
 		isDirect, isKnown := o.DirectAccessByRepository[b.Repository]
 		if b.Incremental && w.AsOf == "" { // a host can read only the present state of a repository
 			o.DirectAccessByRepository[b.Repository] = b.Direct && (isDirect || !isKnown)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/wait"
@@ -27,6 +28,8 @@ type dataDrill struct {
 	commands []ports.DrillCommand
 	open     func(ctx context.Context, d state.BackupData) (io.ReadCloser, error)
 	limit    time.Duration // of all data together, 0 for none
+	// walRepository may have WAL that follows the backup. It is nil for a backup that is still being made.
+	walRepository *repository.Repository
 }
 
 // aheadLimit is how long a backup waits to be stored until its data are judged: the lock is held meanwhile.

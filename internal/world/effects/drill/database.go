@@ -13,7 +13,10 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/internal/world/effects/wal"
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/source"
 )
@@ -39,6 +42,8 @@ type BackedUpDatabase struct {
 	Database       state.Database
 	Open           func(ctx context.Context, d state.BackupData) (io.ReadCloser, error)
 	CandidateNodes []string // the candidate nodes; the first that has the database's image is used
+
+	replay *wal.Replay // replay is added to the database's files, unless it is nil.
 }
 
 // startDatabasesFromBackup starts each database in a source from the backup, and returns the results. A database that fails to
@@ -57,11 +62,22 @@ func (e *Effects) startDatabasesFromBackup(
 		}
 		command := database.KindByName(db.Kind).StartAndTestCopyCommand(db.Program, db.Libraries, containerDataDirectory)
 		backedUp := BackedUpDatabase{Source: s, Database: db, Open: q.open, CandidateNodes: []string{node, s.Node}}
-		err := e.runOnDatabaseCopy(ctx, backedUp, databaseDrillTimeout, io.Discard, command)
+		replay, err := e.storedWALAfter(ctx, q.walRepository, q.backup, s, db)
+		if err == nil && replay != nil {
+			backedUp.replay, command = replay, replayAndStartCommand(db, replay)
+		}
+		if err == nil {
+			err = e.runOnDatabaseCopy(ctx, backedUp, databaseDrillTimeout, io.Discard, command)
+		}
 		out := state.DrillDatabase{Kind: db.Kind, Name: db.Name, Started: err == nil}
+		if out.Started && replay != nil {
+			out.ReplayedUntil = replay.Until()
+		}
 		var failure *DatabaseError
 		if errors.As(err, &failure) && !failure.CouldNotRun {
 			out.Said = failure.ErrorOutputTail
+		} else if replay != nil && reach.MatchesAnyError(err, []error{repoerr.ErrDigest, repoerr.ErrManifest}) {
+			out.Said = err.Error()
 		} else if err != nil {
 			out.Untried = err.Error()
 		}
@@ -90,6 +106,9 @@ func (e *Effects) runOnDatabaseCopy(
 ) error {
 	db := c.Database
 	size := c.Source.Bytes
+	if c.replay != nil {
+		size += c.replay.UsedBytes
+	}
 	if database.KindByName(db.Kind).Name == "" {
 		return &DatabaseError{ErrorOutputTail: "this version of requeen does not know the kind " + db.Kind, CouldNotRun: true}
 	}
@@ -113,7 +132,7 @@ func (e *Effects) runOnDatabaseCopy(
 		if db.Kind == state.SQLite {
 			err = repackSQLiteFiles(sent, object)
 		} else {
-			err = repackDatabaseDirectory(sent, object, db.Directory)
+			err = c.repack(ctx, sent, object)
 		}
 		read <- err
 		_ = sent.CloseWithError(err)
@@ -171,11 +190,11 @@ func (e *Effects) firstNodeWithImage(ctx context.Context, id string, nodes ...st
 	return "", fmt.Errorf("%s %w", nodes[len(nodes)-1], ErrNoNodeWithImage)
 }
 
-// repackDatabaseDirectory copies the entries below dir from a tar archive into a new tar archive, in which they lie
+// repack copies the entries of the database's directory from a tar archive into a new tar archive, in which they lie
 // below "data". It fails if there are no such entries.
-func repackDatabaseDirectory(to io.Writer, archive io.Reader, dir string) error {
+func (c BackedUpDatabase) repack(ctx context.Context, to io.Writer, archive io.Reader) error {
 	out := tar.NewWriter(to)
-	top := path.Join("/", dir)
+	top := path.Join("/", c.Database.Directory)
 	count := 0
 	err := source.CopyTarEntries(out, archive, func(name string) string {
 		if name = path.Join("/", name); !state.IsPathWithin(name, top) {
@@ -186,6 +205,9 @@ func repackDatabaseDirectory(to io.Writer, archive io.Reader, dir string) error 
 	})
 	if err == nil && count == 0 {
 		err = errNoDatabaseFiles
+	}
+	if err == nil && c.replay != nil {
+		err = appendWAL(ctx, out, c.Database, c.replay)
 	}
 	if err != nil {
 		return err

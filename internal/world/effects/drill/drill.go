@@ -66,7 +66,7 @@ func (e *Effects) Drill(ctx context.Context, b state.Backup, repo, node string, 
 	if closed == nil {
 		defer from.Close()
 	}
-	err = e.drillData(ctx, &d, dataDrill{backup: b.ID, data: b.Data, commands: commands, open: func(ctx context.Context, d state.BackupData) (io.ReadCloser, error) {
+	err = e.drillData(ctx, &d, dataDrill{backup: b.ID, data: b.Data, commands: commands, walRepository: from, open: func(ctx context.Context, d state.BackupData) (io.ReadCloser, error) {
 		if closed != nil { // which takes nothing back of what the engine said
 			return nil, closed
 		}

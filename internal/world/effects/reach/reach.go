@@ -241,6 +241,8 @@ type Options struct {
 	// StoresUnlockKeyByBlock is true for each backup block, by label, whose backups include the swarm's unlock key. The
 	// label "" stands for safety copies.
 	StoresUnlockKeyByBlock map[string]bool
+	// StoresWALByDatabase has the databases that a point_in_time block names.
+	StoresWALByDatabase map[string]bool
 	// ListenAddr and DataPathAddr are the configured addresses for a host that joins the swarm. With "" the host keeps
 	// its former value, or gets the engine's default.
 	ListenAddr   string

@@ -49,13 +49,7 @@ func (e *Effects) StartTimeline(
 		return started, err
 	}
 	r := &replay{effects: e, restore: d, server: s, image: image}
-	start := database.TimelineStart{
-		TimelineInspection: database.TimelineInspection{HighestTimeline: s.HighestTimeline},
-		Directory:          path.Join(restoredSourcePath, s.Database.Directory),
-		WorkDirectory:      engine.IsolatedCommandFilesPath + "/data",
-		Program:            s.Database.Program,
-		WasRunning:         s.Database.Method != "",
-	}
+	start := r.timelineStart()
 	if started.Unsearched, err = r.inspect(ctx, &start); err != nil {
 		return started, err
 	}
@@ -101,12 +95,32 @@ type replay struct {
 	restore ports.DataRestore
 	server  ports.RestoredServer
 	image   string
+	// stagedPath is set if the data are not in their place yet.
+	stagedPath string
+}
+
+func (r *replay) timelineStart() database.TimelineStart {
+	return database.TimelineStart{
+		TimelineInspection: database.TimelineInspection{HighestTimeline: r.server.HighestTimeline},
+		Directory:          path.Join(restoredSourcePath, r.server.Database.Directory),
+		WorkDirectory:      engine.IsolatedCommandFilesPath + "/data",
+		Program:            r.server.Database.Program,
+		WasRunning:         r.server.Database.Method != "",
+	}
+}
+
+// place returns the volume or directory that the restore fills.
+func (r *replay) place() state.DataMount {
+	if r.restore.Kind == state.DataVolume {
+		return state.DataMount{Type: state.MountVolume, Source: r.restore.Volume}
+	}
+	return state.DataMount{Type: state.MountBind, Source: r.restore.Path}
 }
 
 func (r *replay) sourceMount() engine.IsolatedMount {
-	m := state.DataMount{Type: state.MountBind, Source: r.restore.Path}
-	if r.restore.Kind == state.DataVolume {
-		m = state.DataMount{Type: state.MountVolume, Source: r.restore.Volume}
+	m := r.place()
+	if r.stagedPath != "" {
+		m = state.DataMount{Type: state.MountBind, Source: r.stagedPath}
 	}
 	return engine.IsolatedMount{DataMount: m, Target: restoredSourcePath}
 }
@@ -178,7 +192,7 @@ func (r *replay) otherMounts(ctx context.Context) (mounts []engine.IsolatedMount
 		add(state.MountBind, aside)
 	}
 	for _, m := range r.server.Mounts {
-		if m.ReadOnly || m.Source == "" || m.Source == r.sourceMount().Source {
+		if m.ReadOnly || m.Source == "" || m.Source == r.place().Source {
 			continue
 		}
 		if m.Type != state.MountVolume {
@@ -207,7 +221,7 @@ func (r *replay) run(
 	}
 	var stdout strings.Builder
 	stderr := source.TailBuffer{MaxBytes: source.MaxOutputTailBytes}
-	name := fmt.Sprintf("requeen-replay-%.8x", sha256.Sum256([]byte(r.sourceMount().Source)))
+	name := fmt.Sprintf("requeen-replay-%.8x", sha256.Sum256([]byte(r.place().Source)))
 	status := 0
 	err := r.effects.Reach.OnEngineFor(ctx, r.restore.Node, limit, func(ctx context.Context, c *engine.Client) (err error) {
 		status, err = c.RunIsolatedCommand(ctx, engine.IsolatedCommand{

@@ -82,7 +82,7 @@ func (room *Effects) scheduled(s ports.ScheduleAt, with reach.ScheduleInstallati
 		Config: with.ConfigFiles, Values: with.SecretValues, Keep: with.PreservedValueNames, SignKeys: with.SignKeysByRepository,
 		StoresIn: with.PrimaryRepositoryLocation, Protection: with.Protection,
 		Units: systemd.ScheduleUnits{At: s.At, TimeZone: s.TimeZone, EverySeconds: s.EverySeconds, Open: openTo(with, written), DataSeconds: int64(with.DataTimeLimit / time.Second),
-			Paths: written,
+			Paths: written, WALEverySeconds: s.WALEverySeconds,
 			Flags: systemd.ScheduleFlags{Node: s.Node, FreshSeconds: s.FreshSeconds, Exported: s.Exported, Textfile: s.Textfile}},
 	}
 }

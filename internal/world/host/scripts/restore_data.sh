@@ -491,6 +491,10 @@ forget() {
 case $act in
 look) look ;;
 drop) rm -rf "$aside.part.$8" ;; # of an attempt whose archive was not whole
+locate) # prints where an attempt has unpacked, in the form of a set-aside
+	[ -d "$aside.part.$8/data" ] || refuse 101 "$aside.part.$8 is gone: another attempt has begun"
+	tell "$aside.part.$8/data"
+	;;
 forget) forget ;;
 ready) ready "$8" "$9" "${10}" ;;
 begin) begin "$8" "$9" "${10}" "${11}" "${12}" "${13}" "${14}" "${15}" ;;

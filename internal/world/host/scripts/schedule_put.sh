@@ -63,16 +63,28 @@ if [ "$(due "$units/$unit.timer")" != "$(due "$base/files/unit.timer")" ] && ! r
 	systemctl stop "$unit.timer" 2>/dev/null # else it begins as soon as systemd reads it
 	touch "${stamps_dir:-/var/lib/systemd/timers}/stamp-$unit.timer" 2>/dev/null # a host without the directory knows of no run
 fi
-for u in target service timer; do
-	cat "$base/files/unit.$u" >"$units/.$unit.$u.new" && chmod 644 "$units/.$unit.$u.new" &&
-		sync "$units/.$unit.$u.new" && mv -f "$units/.$unit.$u.new" "$units/$unit.$u" || refuse 104 "$units/$unit.$u can't be written"
-done
+put_unit() { # FILE UNIT
+	cat "$base/files/$1" >"$units/.$2.new" && chmod 644 "$units/.$2.new" &&
+		sync "$units/.$2.new" && mv -f "$units/.$2.new" "$units/$2" || refuse 104 "$units/$2 can't be written"
+}
+for u in target service timer; do put_unit "unit.$u" "$unit.$u"; done
+timers=$unit.timer
+if [ -f "$base/files/unit.wal.timer" ]; then
+	for u in service timer; do put_unit "unit.wal.$u" "requeen-wal-$name.$u"; done
+	timers="$timers requeen-wal-$name.timer"
+else
+	remove_wal_units "$name"
+fi
 wants=$units/timers.target.wants
 case $units in
 *.control) # systemctl enables nothing there
-	(umask 022 && mkdir -p "$wants") && ln -sfn "../$unit.timer" "$wants/$unit.timer" || refuse 104 "$wants can't be written"
+	for timer in $timers; do
+		(umask 022 && mkdir -p "$wants") && ln -sfn "../$timer" "$wants/$timer" || refuse 104 "$wants can't be written"
+	done
 	;;
 esac
 systemctl daemon-reload || refuse 101 "systemd does not read its units"
-{ [ -L "$wants/$unit.timer" ] || systemctl enable --quiet "$unit.timer"; } && systemctl restart "$unit.timer" || refuse 101 "the timer $unit.timer can't be started"
+for timer in $timers; do
+	{ [ -L "$wants/$timer" ] || systemctl enable --quiet "$timer"; } && systemctl restart "$timer" || refuse 101 "the timer $timer can't be started"
+done
 sync -f "$base" "$units" || refuse 104 "the schedule can't be synced"

@@ -13,6 +13,7 @@ if [ -f "$units/$unit.timer" ]; then
 	systemctl disable --quiet "$unit.timer"
 	systemctl stop "$unit.timer"
 fi
+remove_wal_units "$name"
 # Without the host's lock, which the run may wait for.
 [ ! -f "$units/$unit.service" ] || systemctl stop "$unit.service" || refuse 106 "the service $unit.service does not end"
 systemctl stop "requeen-after-$name.service" 2>/dev/null # which is there after a run that failed

@@ -24,6 +24,10 @@ schedule_damage() { # DIR UNIT: sets damage to the first thing that is not as it
 		sum=${sum##*"$newline"}
 		case $sums in *"$newline$sum  $units/$2.$u$newline"*) ;; *) return ;; esac
 	done
+	for u in service timer; do
+		damage="requeen-wal-$name.$u was changed"
+		! [ -f "$1/files/unit.wal.$u" ] || [ "$(cat "$1/files/unit.wal.$u")" = "$(cat "$units/requeen-wal-$name.$u" 2>/dev/null)" ] || return
+	done
 	damage=
 }
 
@@ -79,6 +83,10 @@ list_schedules() {
 		set -- $(systemctl is-active "$unit.timer" "$unit.service" 2>/dev/null)
 		timer=$1
 		[ "$timer" != active ] || [ -L "$units/timers.target.wants/$unit.timer" ] || [ "$(systemctl is-enabled "$unit.timer" 2>/dev/null)" = enabled ] || timer="not enabled"
+		if [ "$timer" = active ] && [ -f "$r/files/unit.wal.timer" ]; then
+			[ -L "$units/timers.target.wants/requeen-wal-$name.timer" ] && systemctl is-active --quiet "requeen-wal-$name.timer" ||
+				timer="not active for the WAL"
+		fi
 		printf 'schedule.timer=%s\nschedule.service=%s\n' "$timer" "$2"
 	done
 }

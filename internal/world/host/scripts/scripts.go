@@ -42,6 +42,8 @@ var (
 	CompareContainerMountsWithHost = GuardPrelude + JoinEmbeddedScripts("inside")
 	// PrintMountTables prints the mount tables of the host and of every other mount namespace.
 	PrintMountTables = GuardPrelude + JoinEmbeddedScripts("mounters")
+	// AddWAL unpacks WAL files into a staged data directory.
+	AddWAL = GuardPrelude + JoinEmbeddedScripts("add_wal")
 	// FindDatabases prints the processes that may be database servers, and the database files in a directory.
 	FindDatabases = GuardPrelude + JoinEmbeddedScripts("databases")
 	// ArchiveLiveRaftLog writes a tar archive of the certificates, snapshots and raft log of an engine that may be

@@ -22,6 +22,6 @@ drop_textfile() { # FILE: unless a schedule writes it
 	for s in "$dir"/schedules/*:*/; do
 		[ "$(textfile_of "${s%/}")" != "$1" ] || return 0
 	done
-	rm -f "$1"
+	rm -f "$1" "${1%.prom}".wal-*.prom
 }
 

@@ -14,7 +14,9 @@ type ScheduleUnits struct {
 	At           string // HH:MM, with days of the week before it or without: Mon,Thu 03:10
 	TimeZone     string // of At; "" = the host's
 	EverySeconds int64  // where At is empty
-	DataSeconds  int64  // that the backup's data and copies may take
+	// WALEverySeconds is the interval of a second timer, which stores the WAL. It is 0 for no such timer.
+	WALEverySeconds int64
+	DataSeconds     int64 // that the backup's data and copies may take
 	// PassedOver are the moments at which the clocks go forward over At, as the
 	// function of that name returns them.
 	PassedOver []string
@@ -48,8 +50,12 @@ func (s Job) name() string { return ScheduleName(s.Cluster, s.Backup) }
 // Files returns the texts of the units, and of the script for other commands, by their file names in the
 // schedule's directory.
 func (u ScheduleUnits) Files(s Job) map[string][]byte {
-	return map[string][]byte{"unit.service": []byte(u.service(s)), "unit.timer": []byte(u.timer(s)), "unit.target": []byte(u.disks(s)),
+	files := map[string][]byte{"unit.service": []byte(u.service(s)), "unit.timer": []byte(u.timer(s)), "unit.target": []byte(u.disks(s)),
 		"command": []byte(u.script(s))}
+	if u.WALEverySeconds > 0 {
+		files["unit.wal.service"], files["unit.wal.timer"] = []byte(u.walService(s)), []byte(u.walTimer(s))
+	}
+	return files
 }
 
 // ScheduleOpen says what of the machine is open to a run though a service need not have
@@ -101,7 +107,8 @@ LockPersonality=yes
 SystemCallArchitectures=native
 `
 
-func (u ScheduleUnits) service(s Job) string {
+// confinement returns the settings that confine a service which runs no command of the configuration.
+func (u ScheduleUnits) confinement() string {
 	system, home, tmp := "full", "read-only", "yes"
 	if u.Open.System {
 		system = "no"
@@ -112,7 +119,11 @@ func (u ScheduleUnits) service(s Job) string {
 	if u.Open.Tmp {
 		tmp = "no"
 	}
-	confined, kills := fmt.Sprintf(confinedText, system, home, tmp), "mixed"
+	return fmt.Sprintf(confinedText, system, home, tmp)
+}
+
+func (u ScheduleUnits) service(s Job) string {
+	confined, kills := u.confinement(), "mixed"
 	if u.Open.Drills {
 		confined = forDrills.Replace(confined)
 	}
@@ -196,8 +207,13 @@ func (u ScheduleUnits) script(s Job) string {
 func (u ScheduleUnits) command(s Job) string {
 	f := u.Flags
 	words := slices.Concat(s.program(), []string{"backup", "run", s.Backup}, u.given(s), []string{"-last=" + s.Dir + "/last", fmt.Sprintf("-fresh=%ds", f.FreshSeconds)})
-	if f.Textfile != "" {
-		words = append(words, "-textfile="+f.Textfile)
+	return u.commandLine(words)
+}
+
+// commandLine adds the flag for the metrics to a command, and returns the command as a unit has it.
+func (u ScheduleUnits) commandLine(words []string) string {
+	if u.Flags.Textfile != "" {
+		words = append(words, "-textfile="+u.Flags.Textfile)
 	}
 	for i, w := range words {
 		words[i] = unitWord(w)

@@ -1,0 +1,61 @@
+package verdict
+
+import (
+	"fmt"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// checkStoredWAL adds a flaw for each running database of a point_in_time block whose newest commits can't be restored.
+// A database that is stopped writes no WAL.
+func (j *judge) checkStoredWAL(n *cluster.Need) {
+	for _, database := range n.Block.WALDatabases() {
+		server := j.Cluster.Observed.WALServer(database)
+		isRefused := server != nil && server.Problem != nil && server.Problem.Code != "" // every plan reports that
+		if server == nil || isRefused || n.Repo == nil {
+			continue
+		}
+		f := j.walFlaw(n, database, server)
+		if f.Kind == "" {
+			continue
+		}
+		f.State, f.BackupBlockName, f.Sources = AtRisk, n.Block.Name, []string{database}
+		for _, source := range n.Sources {
+			if lists.Find(source.Databases, func(db state.Database) bool { return db.Name == database }).Name != "" {
+				f.Applications = lists.SortedUnique(append(f.Applications, source.Applications...))
+			}
+		}
+		if len(f.Applications) == 0 {
+			f.State = ""
+		}
+		j.flaws = append(j.flaws, f)
+	}
+}
+
+func (j *judge) walFlaw(n *cluster.Need, database string, server *state.WALServer) Flaw {
+	st, maxLag := j.Cluster.Observed, n.Block.PointInTime.MaxLag()
+	archive := cluster.WALArchive(j.Cluster.Declared, st, database)
+	lag := st.ObservedAt.Sub(archive.StoredUntil())
+	isLate := lag > maxLag && st.ObservedAt.Sub(server.StartedAt) > maxLag
+	storeNow := "To store it now, or to see why that fails: requeen backup wal " + n.Block.Name
+	switch {
+	case len(archive.Unlisted) == len(n.Block.Places()):
+		return Flaw{Kind: WALBehind, Code: diag.WALNotStored, remedy: storeNow,
+			causeTemplate: "the stored WAL of " + sourcesPlaceholder + " can't be listed"}
+	case archive.Newest() == nil:
+		return Flaw{Kind: WALBehind, Code: diag.WALNotStored, remedy: "To begin storing it: requeen apply",
+			causeTemplate: "no WAL of " + sourcesPlaceholder + " is stored yet"}
+	case isLate:
+		return Flaw{Kind: WALBehind, Code: diag.WALNotStored, remedy: storeNow,
+			causeTemplate: fmt.Sprintf("the WAL of %s was last stored %s ago, and is due every %s",
+				sourcesPlaceholder, words.Span(lag), words.Span(n.Block.PointInTime.Every))}
+	case archive.HasGap() && cluster.ActiveLock(st) == nil: // An active run may be making the base backup.
+		return Flaw{Kind: WALGap, Code: diag.WALGap, remedy: diag.Remedy(diag.WALGap),
+			causeTemplate: "the stored WAL of " + sourcesPlaceholder + " has a gap, so its newest commits can't be restored"}
+	}
+	return Flaw{}
+}

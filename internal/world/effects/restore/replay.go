@@ -1,0 +1,173 @@
+package restore
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/walchain"
+	"github.com/requeen/requeen/internal/world/effects/wal"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+)
+
+// withReplays returns r with the replay of d's stored WAL as its preparation. The replay works on the staged copy, so
+// the current data stay in place if it fails.
+func (e *Effects) withReplays(
+	r host.DataRestore, d ports.DataRestore, held state.BackupData, progress func(ports.StoreProgress),
+) host.DataRestore {
+	if len(d.Replays) == 0 {
+		return r
+	}
+	r.SHA256 += "+" + d.RestoreID // No other restore may take the replayed files for the backup's.
+	r.Prepare = func(ctx context.Context, staged host.StagedData) error {
+		// A replay reports nothing, and has a timeout of its own.
+		defer reportEachSecond(ctx, func() { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: held.Bytes}) })()
+		for _, replay := range d.Replays {
+			if d.Replace && !d.Gone {
+				replay.Server.Asides = []string{r.Place}
+			}
+			if err := e.replayStoredWAL(ctx, d, held, replay, staged); err != nil {
+				return cmp.Or(ctx.Err(), replayFailure(d, replay, err))
+			}
+		}
+		return nil
+	}
+	return r
+}
+
+func reportEachSecond(ctx context.Context, report func()) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	stopped := make(chan struct{})
+	go func() {
+		defer close(stopped)
+		for tick := time.Tick(time.Second); ctx.Err() == nil; {
+			select {
+			case <-tick:
+				report()
+			case <-ctx.Done():
+			}
+		}
+	}()
+	return func() { cancel(); <-stopped }
+}
+
+// replayFailure does not wrap the cause, because damaged WAL must not be taken for a damaged backup.
+func replayFailure(d ports.DataRestore, replay ports.Replay, cause error) error {
+	detail := cause.Error()
+	if told, isDiagnostic := errors.AsType[diag.Diagnostic](cause); isDiagnostic {
+		detail = words.Sentence(told.Summary) + " " + told.Detail
+	}
+	return diag.Diagnostic{
+		Severity: diag.Error, Code: diag.WALNotReplayed, Node: d.Node,
+		Summary: "The WAL of " + replay.Database + " could not be replayed",
+		Detail:  words.Capital(words.Sentence(diag.Hide(detail))) + " Its current data is unchanged.",
+		Remedy: fmt.Sprintf("Fix the cause and repeat the command, or name an earlier time in -restore. "+
+			"To restore the backup without WAL: requeen plan -restore=%s -only=%s", d.Backup, words.Argument(d.Kind+"."+d.Name)),
+	}
+}
+
+func (e *Effects) replayStoredWAL(
+	ctx context.Context, d ports.DataRestore, held state.BackupData, planned ports.Replay, staged host.StagedData,
+) error {
+	planned.Began()
+	var repositories []*repository.Repository
+	for _, name := range planned.Repositories {
+		repo, err := e.Reach.OpenRepositoryForRestore(ctx, name)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = repo.Close() }()
+		repositories = append(repositories, repo)
+	}
+	stored, err := e.findStoredWAL(ctx, d, held, planned, repositories)
+	if err != nil {
+		return err
+	}
+	image, err := e.findOrPullImage(ctx, d.Node, planned.Server.Images)
+	if err != nil {
+		return err
+	}
+	if err := e.addWAL(ctx, d, staged, path.Join(staged.Path, planned.Server.Database.Directory, "pg_wal"), stored); err != nil {
+		return err
+	}
+	r := &replay{effects: e, restore: d, server: planned.Server, image: image, stagedPath: staged.Path}
+	start := r.timelineStart()
+	start.HighestTimeline, start.Recovery = max(start.HighestTimeline, stored.HighestTimeline), stored.Recovery()
+	result := ports.Replayed{Until: stored.Until()}
+	if result.Unsearched, err = r.inspect(ctx, &start); err != nil {
+		return err
+	}
+	output, err := r.run(ctx, replayTimeout, start.Owner, start.Command(), r.sourceMount())
+	if err != nil {
+		return err
+	}
+	if result.Number, err = strconv.Atoi(strings.TrimSpace(output)); err != nil {
+		return errors.New("its image has not replayed anything")
+	}
+	planned.Ended(result)
+	return nil
+}
+
+// findStoredWAL finds the WAL up to the planned time, and first stores the running server's if the plan says so.
+func (e *Effects) findStoredWAL(
+	ctx context.Context, d ports.DataRestore, held state.BackupData, planned ports.Replay, repositories []*repository.Repository,
+) (*wal.Replay, error) {
+	base, isBase := walchain.BaseIn(d.Backup, held, planned.Database)
+	if !isBase {
+		return nil, fmt.Errorf("backup %s has no online copy of the database", d.Backup)
+	}
+	stored, err := wal.FindReplay(ctx, planned.Database, base, planned.Target, repositories...)
+	if errors.Is(err, wal.ErrNoRoute) && planned.StoreFrom != "" {
+		source := ports.WALSource{Database: planned.Database, Node: planned.StoreFrom, Repositories: planned.Repositories}
+		if _, err := (&wal.Effects{Reach: e.Reach}).StoreWAL(ctx, source); err != nil {
+			return nil, fmt.Errorf("the server's newest WAL can't be stored: %w", err)
+		}
+		stored, err = wal.FindReplay(ctx, planned.Database, base, planned.Target, repositories...)
+	}
+	if err == nil && stored.Until().Before(planned.StoredUntil) {
+		err = fmt.Errorf("the WAL that can be read now ends at %s, but the plan has shown %s",
+			words.Second(stored.Until().UTC()), words.Second(planned.StoredUntil.UTC()))
+	}
+	return stored, err
+}
+
+// addWAL streams the stored WAL into the staged pg_wal.
+func (e *Effects) addWAL(ctx context.Context, d ports.DataRestore, staged host.StagedData, dir string, stored *wal.Replay) error {
+	// The replay needs some space of its own, for the new timeline's first segment and for tables that grow.
+	needed := stored.UsedBytes + stored.UsedBytes/4 + 2*int64(stored.Stream().SegmentBytes)
+	if err := e.Reach.OnHost(d.Node, func(h host.Machine) error { return h.CheckFreeSpace(ctx, dir, needed) }); err != nil {
+		return err
+	}
+	archive, out := io.Pipe()
+	written := make(chan error, 1)
+	go func() {
+		buffered := bufio.NewWriterSize(out, ssh.BulkCopyBufferBytes)
+		err := stored.WriteArchive(ctx, buffered)
+		if err == nil {
+			err = buffered.Flush()
+		}
+		_ = out.CloseWithError(err)
+		written <- err
+	}()
+	unpackErr := staged.AddWAL(ctx, dir, archive)
+	_ = archive.Close()
+	if err := <-written; err != nil && !errors.Is(err, io.ErrClosedPipe) {
+		return err
+	} else if err != nil {
+		return cmp.Or(unpackErr, err)
+	}
+	return unpackErr
+}

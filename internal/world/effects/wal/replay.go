@@ -1,0 +1,192 @@
+package wal
+
+import (
+	"archive/tar"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"time"
+
+	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/walchain"
+)
+
+// ErrNoRoute reports that the stored WAL does not lead from a base backup to the requested time.
+var ErrNoRoute = errors.New("the stored WAL does not lead")
+
+// Replay is the stored WAL that one replay needs.
+type Replay struct {
+	walchain.Route
+	// Target is the time before which all commits are restored, or zero for all that are stored.
+	Target time.Time
+	// HighestTimeline is the highest timeline of which the server has stored any WAL.
+	HighestTimeline int
+	// UsedBytes is about the disk space that the segments take without the zeros at their ends.
+	UsedBytes int64
+
+	// repositories are tried in order for each batch.
+	repositories []*repository.Repository
+}
+
+// FindReplay finds the WAL from a base backup up to target, or all stored WAL if target is zero. It reads the manifests,
+// so that a forged or damaged one is noticed before any data is transferred.
+func FindReplay(
+	ctx context.Context, name string, base walchain.Base, target time.Time, repositories ...*repository.Repository,
+) (*Replay, error) {
+	places := placeList(lists.Map(repositories, func(r *repository.Repository) *place { return &place{repo: r} }))
+	places.list(ctx, name)
+	r := &Replay{Target: target}
+	archive := walchain.Archive{Database: name}
+	for _, p := range places.usable() {
+		for i := range p.streams {
+			stream := walchain.Stream{WALStream: &p.streams[i].WALStream, Repository: p.repo.Name()}
+			if archive.Streams = append(archive.Streams, stream); stream.Mark == cmp.Or(base.Mark, stream.Mark) {
+				r.HighestTimeline = max(r.HighestTimeline, stream.Timeline)
+			}
+		}
+		r.repositories = append(r.repositories, p.repo)
+	}
+	var exists bool
+	if r.Route, exists = archive.RouteTo(base, target); !exists {
+		to := "any later time"
+		if !target.IsZero() {
+			to = words.Second(target.UTC())
+		}
+		return nil, cmp.Or(places.failures(), fmt.Errorf("%w from backup %s to %s", ErrNoRoute, base.Backup, to))
+	}
+	return r, r.measure(ctx)
+}
+
+func (r *Replay) measure(ctx context.Context) error {
+	type size struct {
+		bytes int64
+		err   error
+	}
+	for _, leg := range r.Legs {
+		sizes := parallel.Map(neededBatches(leg), store.MaxConcurrentReads, func(b state.WALBatch) (s size) {
+			s.err = r.withBatch(ctx, leg, b, func(_ repository.WALArchive, m repository.WALManifest) error {
+				s.bytes = m.UsedBytes
+				return nil
+			})
+			return s
+		})
+		for _, s := range sizes {
+			if r.UsedBytes += s.bytes; s.err != nil {
+				return s.err
+			}
+		}
+	}
+	return nil
+}
+
+func neededBatches(leg walchain.Leg) []state.WALBatch {
+	return lists.Filter(leg.Batches, func(b state.WALBatch) bool { return b.HasSegments() && b.End > leg.Start })
+}
+
+// withBatch calls use with each repository's copy of a batch, until that succeeds. It returns the first error otherwise.
+func (r *Replay) withBatch(
+	ctx context.Context, leg walchain.Leg, b state.WALBatch, use func(repository.WALArchive, repository.WALManifest) error,
+) (first error) {
+	for _, repo := range r.repositories {
+		m, err := repo.WAL().Manifest(ctx, leg.Stream.WALStream, b)
+		if err == nil {
+			err = use(repo.WAL(), m)
+		}
+		if err == nil {
+			return nil
+		}
+		if first == nil || repo.Name() == leg.Stream.Repository {
+			first = err
+		}
+	}
+	return first
+}
+
+// Until returns the time before which the replay restores all commits.
+func (r *Replay) Until() time.Time { return cmp.Or(r.Target, r.To) }
+
+// Recovery returns the settings with which PostgreSQL replays the WAL.
+func (r *Replay) Recovery() database.Recovery {
+	recovery := database.Recovery{Timeline: r.Stream().Timeline, End: uint64(r.End())}
+	if r.EndsWithCommit() {
+		recovery.Target = r.Target
+	}
+	return recovery
+}
+
+// VerifyDigests compares the stored files with their manifests. It needs no identity.
+func (r *Replay) VerifyDigests(ctx context.Context) error {
+	return r.eachBatch(ctx, func(_ walchain.Leg, from repository.WALArchive, m repository.WALManifest) error {
+		return from.VerifyBatch(ctx, m)
+	})
+}
+
+func (r *Replay) eachBatch(ctx context.Context, use func(walchain.Leg, repository.WALArchive, repository.WALManifest) error) error {
+	for _, leg := range r.Legs {
+		for _, b := range neededBatches(leg) {
+			useCopy := func(from repository.WALArchive, m repository.WALManifest) error { return use(leg, from, m) }
+			if err := r.withBatch(ctx, leg, b, useCopy); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// WriteArchive writes a tar archive of the entries of WriteEntries.
+func (r *Replay) WriteArchive(ctx context.Context, out io.Writer) error {
+	w := tar.NewWriter(out)
+	if err := r.WriteEntries(ctx, w, *entryHeader("", 0)); err != nil {
+		return err
+	}
+	return w.Close()
+}
+
+// WriteEntries writes the files for pg_wal, which are valid only if the error is nil. They get the template's owner, and
+// its name as their directory. The segments lack the zeros at their ends, which are most of a quiet server's WAL. A name
+// occurs again if its first copy was damaged.
+func (r *Replay) WriteEntries(ctx context.Context, out *tar.Writer, template tar.Header) error {
+	write := func(name string, content []byte) error {
+		header := template
+		header.Name, header.Size = path.Join(template.Name, name), int64(len(content))
+		return writeEntry(out, &header, content)
+	}
+	buffer := make([]byte, r.Stream().SegmentBytes)
+	return r.eachBatch(ctx, func(leg walchain.Leg, from repository.WALArchive, m repository.WALManifest) error {
+		return from.ReadBatch(ctx, m, func(in io.Reader) error { return copyBatch(write, tar.NewReader(in), leg, buffer) })
+	})
+}
+
+// copyBatch copies a batch's history file, and those of its segments that lie on a leg.
+func copyBatch(write func(name string, content []byte) error, from *tar.Reader, leg walchain.Leg, buffer []byte) error {
+	for {
+		header, err := from.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		timeline, start, isSegment := database.ParseWALSegmentName(header.Name, uint64(leg.Stream.SegmentBytes))
+		isOnLeg := isSegment && timeline == leg.Stream.Timeline && state.LSN(start) >= leg.Start && state.LSN(start) < leg.End
+		if !isOnLeg && header.Name != database.WALHistoryName(leg.Stream.Timeline) {
+			continue
+		}
+		content := buffer[:min(int64(len(buffer)), header.Size)]
+		if _, err := io.ReadFull(from, content); err != nil {
+			return err
+		}
+		if err := write(header.Name, content[:lengthWithoutZeros(content)]); err != nil {
+			return err
+		}
+	}
+}

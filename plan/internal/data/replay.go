@@ -1,0 +1,121 @@
+package data
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/selection"
+	"github.com/requeen/requeen/plan/internal/wal"
+)
+
+// replaysFor returns the stored WAL that a restore replays on the databases in one source:
+//
+//   - An interrupted restore replays what its record says.
+//   - A time in -restore is the target.
+//   - If requeen chooses the backup in order to bring lost data back, all stored WAL is replayed.
+//   - A backup that is named by its ID, or that is to undo later writes, gets none.
+func (p *Planner) replaysFor(r Restore, d RestoredSource) (replays []document.Replay) {
+	planner, held := wal.Planner{Draft: p.Draft}, d.BackupRecord
+	backup := cmp.Or(held.Earlier, r.From.Backup.ID)
+	pending := p.continuedRestore(r)
+	for _, database := range planner.DatabasesIn(backup, held) {
+		target := p.finder.RequestedTime()
+		isWanted := p.finder.ChoosesBackupAutomatically() && p.bringsLostDataBack(r, d) ||
+			!target.IsZero() && planner.Reaches(backup, held, database, target)
+		if pending != nil {
+			target, isWanted = pending.ReplayTo[database]
+		}
+		switch all, hasWAL := planner.ReplayAll(backup, held, database); {
+		case !isWanted:
+		case target.IsZero() && (hasWAL || pending != nil):
+			replays = append(replays, all)
+		case !target.IsZero() && (pending != nil || planner.Reaches(backup, held, database, target)):
+			replays = append(replays, planner.ReplayTo(backup, held, database, target))
+		}
+	}
+	return replays
+}
+
+// continuedRestore returns the interrupted restore that r finishes as it was planned, or nil.
+func (p *Planner) continuedRestore(r Restore) *cluster.PendingRestore {
+	return lists.Find(cluster.PendingRestores(p.Cluster.Observed), func(o *cluster.PendingRestore) bool {
+		return o.ID == r.ID || r.Purpose == PurposeContinuation && slices.Contains(r.SupersededRestoreIDs, o.ID)
+	})
+}
+
+// bringsLostDataBack reports whether the restore of a source is meant to give the newest state. Any other restore undoes
+// writes, and so does one that passes over a newer copy in which data were lost.
+func (p *Planner) bringsLostDataBack(r Restore, d RestoredSource) bool {
+	if r.Purpose == PurposeRecovery {
+		return true
+	}
+	id, taken := d.BackupRecord.ID(), backupActuallyStoringSource(r.From.Backup, d.BackupRecord).TakenAt
+	avoidsLoss := !p.FlagsSelectPart(selection.PartSwarm) &&
+		slices.ContainsFunc(p.Cluster.History.ReadableManifestsOfSwarm(), func(b state.Backup) bool {
+			return b.TakenAt.After(taken) && b.Holds(id) && b.Source(id).HasLostRows()
+		})
+	replacesData := r.ReplacesExistingData && !d.OnlyIfMissing && !d.IsDestinationEmpty()
+	return !replacesData && !avoidsLoss
+}
+
+// addStoreWALSteps adds the steps that store the last WAL of the running databases that r restores to an earlier time.
+func (p *Planner) addStoreWALSteps(r Restore) {
+	for _, d := range r.fileSources() {
+		for _, replay := range p.replaysFor(r, d) {
+			if !replay.Target.IsZero() {
+				wal.Planner{Draft: p.Draft}.AddStoreStep(replay)
+			}
+		}
+	}
+}
+
+// replayedUntil returns the earliest time to which some replays restore their databases, or zero if none is known.
+func replayedUntil(replays []document.Replay) (until time.Time) {
+	for _, replay := range replays {
+		if at := cmp.Or(replay.Target, replay.StoredUntil); until.IsZero() || at.Before(until) {
+			until = at
+		}
+	}
+	return until
+}
+
+// describeReplays returns the sentences on a source's replays, or "".
+func (p *Planner) describeReplays(b *state.Backup, held state.BackupData, replays []document.Replay) (text string) {
+	for _, replay := range replays {
+		text += " " + wal.Planner{Draft: p.Draft}.Describe(replay, b.ID, held)
+	}
+	return text
+}
+
+// warnOfTimesAroundReplays adds hazards for a database that does not get its newest WAL although requeen has chosen the
+// time, and for the data of its application that are older than the database.
+func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource, replays []document.Replay) {
+	planner, held := wal.Planner{Draft: p.Draft}, d.BackupRecord
+	b := backupActuallyStoringSource(r.From.Backup, held)
+	for _, database := range planner.DatabasesIn(b.ID, held) {
+		replay := lists.Find(replays, func(r document.Replay) bool { return r.Database == database })
+		if p.finder.ChoosesBackupAutomatically() && replay.Target.IsZero() && p.In.Move.Stage == "" {
+			planner.WarnOfNewerWAL(database, cmp.Or(replay.StoredUntil, b.TakenAt))
+		}
+	}
+	until := replayedUntil(replays)
+	older := lists.Filter(r.Sources, func(o RestoredSource) bool {
+		isOfApplication := held.Application != "" && o.BackupRecord.Application == held.Application
+		return isOfApplication && !p.Cluster.Durability.IsDisposableInBackup(o.BackupRecord) && len(p.replaysFor(r, o)) == 0
+	})
+	if until.IsZero() || len(older) == 0 {
+		return
+	}
+	taken := backupActuallyStoringSource(r.From.Backup, older[0].BackupRecord).FirstRead()
+	ids := lists.Map(older, func(o RestoredSource) string { return o.BackupRecord.ID() })
+	p.AddHazard(diag.OtherDataOlder, step, d.Destination.Node,
+		"The other data of %s (%s) is restored as of %s, and is %s older than the database %s",
+		held.Application, words.Some(ids), words.Time(taken), words.Span(until.Sub(taken)), replays[0].Database)
+}

@@ -1,0 +1,174 @@
+package wal
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/walchain"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// DatabasesIn returns the databases in a backup's source whose WAL a point_in_time block stores.
+func (p Planner) DatabasesIn(backup string, held state.BackupData) (names []string) {
+	if held.Inside != nil || held.IsLeftBehind {
+		return nil
+	}
+	for _, db := range held.PostgreSQLPrimaries() {
+		if db.Name == "" { // the server was stopped during the backup
+			db = p.Cluster.Observed.PostgreSQLAsOf(backup, held.ID(), db.Directory)
+		}
+		if p.Cluster.Declared.WALBackup(db.Name) != nil {
+			names = append(names, db.Name)
+		}
+	}
+	return names
+}
+
+// liveServer returns the running server that can still hand over the WAL after the stored one.
+func (p Planner) liveServer(database string) (_ server, exists bool) {
+	servers := p.serversOf(database)
+	if len(servers) != 1 || p.In.NoLock || p.In.AsOf != "" {
+		return server{}, false
+	}
+	return servers[0], p.archiveOf(database).IsContinuedBy(servers[0].WAL)
+}
+
+// reachableArchive returns a database's archive together with the WAL that its running server has yet to hand over.
+func (p Planner) reachableArchive(database string) walchain.Archive {
+	if _, isLive := p.liveServer(database); isLive {
+		return p.archiveOf(database).StoredUpTo(p.In.Now)
+	}
+	return p.archiveOf(database)
+}
+
+// Reaches reports whether a database's copy in a backup's source can be brought to a time.
+func (p Planner) Reaches(backup string, held state.BackupData, database string, target time.Time) bool {
+	base, isBase := walchain.BaseIn(backup, held, database)
+	_, hasRoute := p.reachableArchive(database).RouteTo(base, target)
+	return isBase && hasRoute
+}
+
+// ReplayTo returns the replay of a database up to a time that its copy reaches.
+func (p Planner) ReplayTo(backup string, held state.BackupData, database string, target time.Time) document.Replay {
+	replay := document.Replay{Database: database, Target: target.UTC(), Repositories: p.Cluster.Declared.WALBackup(database).Places()}
+	base, _ := walchain.BaseIn(backup, held, database)
+	_, isStored := p.archiveOf(database).RouteTo(base, target)
+	if s, isLive := p.liveServer(database); isLive && !isStored {
+		replay.StoreFrom = s.node.Declared.Name
+	}
+	return replay
+}
+
+// ReplayAll returns the replay of all WAL that is stored after a database's copy, unless there is known to be none.
+func (p Planner) ReplayAll(backup string, held state.BackupData, database string) (_ document.Replay, exists bool) {
+	archive := p.archiveOf(database)
+	base, isBase := walchain.BaseIn(backup, held, database)
+	route, hasRoute := archive.RouteTo(base, time.Time{})
+	replay := document.Replay{Database: database, StoredUntil: route.To, Repositories: p.Cluster.Declared.WALBackup(database).Places()}
+	return replay, isBase && (hasRoute || len(archive.Unlisted) == len(replay.Repositories))
+}
+
+// AddStoreStep adds the step that stores the last WAL of a database that is about to be replaced, if its server runs.
+func (p Planner) AddStoreStep(replay document.Replay) {
+	if s, isLive := p.liveServer(replay.Database); isLive {
+		work := &document.WALWork{Database: s.name, Repositories: replay.Repositories, PrecedesRestore: true}
+		p.addStep(s, document.StoreWAL, work, "Stores the newest WAL of "+s.name+", so that the restore can be undone.", "")
+	}
+}
+
+// inBothZones returns a time in UTC, followed by the local time if that differs.
+func (p Planner) inBothZones(at time.Time) string {
+	text, local := words.Second(at.UTC()), at.In(cmp.Or(p.In.Zone, time.UTC))
+	if _, offset := local.Zone(); offset != 0 {
+		text += " (" + words.Second(local) + " local time)"
+	}
+	return text
+}
+
+// Describe returns sentences on a replay: its base backup, its target, and what is lost.
+func (p Planner) Describe(replay document.Replay, backup string, held state.BackupData) string {
+	base, _ := walchain.BaseIn(backup, held, replay.Database)
+	onBase := fmt.Sprintf("on base backup %s of %s", backup, words.Time(base.EndedAt))
+	switch {
+	case !replay.Target.IsZero():
+		return fmt.Sprintf("Restores %s to %s, by replaying its WAL %s. The database loses all commits since then, those of the last %s.",
+			replay.Database, p.inBothZones(replay.Target), onBase, words.Span(p.In.Now.Sub(replay.Target)))
+	case replay.StoredUntil.IsZero():
+		return fmt.Sprintf("Replays all stored WAL of %s %s. That WAL can't be listed now, and the step fails unless it can be then.",
+			replay.Database, onBase)
+	}
+	return fmt.Sprintf("Replays all stored WAL of %s %s, up to %s. Any commits of the last %s are lost.",
+		replay.Database, onBase, p.inBothZones(replay.StoredUntil), words.Span(p.In.Now.Sub(replay.StoredUntil)))
+}
+
+// restoreCommand returns the command that plans the restore of a database to a time.
+func restoreCommand(database string, at time.Time) string {
+	return fmt.Sprintf("requeen plan -restore=%q -only=%s.%s", words.Second(at.UTC()), state.DatabaseIDPrefix, database)
+}
+
+// WarnOfNewerWAL adds a hazard if a database has stored WAL from after the time to which the plan restores it.
+func (p Planner) WarnOfNewerWAL(database string, restoredAt time.Time) {
+	archive := p.archiveOf(database)
+	hazard := document.Hazard{Code: diag.NewerWALUnused}
+	windows := archive.Windows()
+	switch last := len(windows) - 1; {
+	case last >= 0 && windows[last].To.After(restoredAt):
+		hazard.Text = fmt.Sprintf("%s is restored as of %s, but could be restored to any time up to %s.",
+			database, words.Second(restoredAt.UTC()), words.Second(windows[last].To.UTC()))
+		hazard.Remedy = "To restore it to that time: " + restoreCommand(database, windows[last].To)
+	case archive.StoredUntil().After(restoredAt):
+		hazard.Text = fmt.Sprintf("%s is restored as of %s. Its later WAL follows a gap, and can't be replayed.",
+			database, words.Second(restoredAt.UTC()))
+		hazard.Remedy = "If its former data still exists, keep that instead."
+	case len(archive.Unlisted) > 0:
+		hazard.Text = fmt.Sprintf("Repository %s can't be read now, and may have newer WAL of %s.",
+			words.List(words.Quoted(archive.Unlisted)), database)
+		hazard.Remedy = "To use that WAL, make the repository readable, and then plan again."
+	default:
+		return
+	}
+	p.Plan.Hazards = append(p.Plan.Hazards, hazard)
+}
+
+// RefuseTime returns the refusal to restore a database to a time that no backup reaches. byID is the command that
+// restores the last backup before that time instead, or "".
+func (p Planner) RefuseTime(goal cluster.Goal, database string, target time.Time, byID string) cluster.Unmet {
+	archive := p.reachableArchive(database)
+	windows := archive.Windows()
+	spans := lists.Map(windows, func(w walchain.Window) string {
+		return "from " + words.Second(w.From.UTC()) + " to " + words.Second(w.To.UTC())
+	})
+	reason := fmt.Sprintf("%s can't be restored to %s.", database, p.inBothZones(target))
+	switch {
+	case target.After(p.In.Now):
+		reason += " That time is in the future: it is now " + p.inBothZones(p.In.Now) + "."
+	case len(archive.Unlisted) > 0:
+		reason += " The WAL in repository " + words.List(words.Quoted(archive.Unlisted)) + " can't be listed now."
+	case slices.ContainsFunc(windows, func(w walchain.Window) bool { return w.Contains(target) }):
+		reason += " No backup that has all the requested parts leads to that time."
+	case len(windows) == 0:
+		reason += " None of its stored WAL follows a backup."
+	default:
+		reason += " Its backups and its WAL cover only the times " + strings.Join(spans, ", and ") + "."
+	}
+	var remedies []string
+	for _, w := range slices.Backward(windows) {
+		if w.To.Before(target) && !target.After(p.In.Now) {
+			remedies = append(remedies, "To restore it to the last possible time before that: "+restoreCommand(database, w.To))
+			break
+		}
+	}
+	if byID != "" {
+		remedies = append(remedies, "To restore the last backup before that time, without WAL: "+byID)
+	}
+	return cluster.Unmet{Code: diag.TimeNotRestorable, About: goal, Reason: reason,
+		Remedy: cmp.Or(strings.Join(remedies, ". "), diag.Remedy(diag.TimeNotRestorable))}
+}
