@@ -61,7 +61,7 @@ func jsonFields(t reflect.Type) []jsonField {
 func readWords(t *testing.T) *sourceWords {
 	t.Helper()
 	w := &sourceWords{types: map[string]string{}, fields: map[string]string{}, constants: map[string][]constant{}}
-	for _, dir := range []string{"plan", "plan/document", "internal/cluster", "internal/rules/retention", "apply/ports", "internal/state", "internal/state/statefile", "internal/output/view", "internal/base/diag", "internal/rules/specdiff", "internal/report/status", "internal/rules/health", "internal/rules/verdict", "internal/command/operation/execution", "internal/report/loss"} {
+	for _, dir := range []string{"plan", "plan/document", "internal/cluster", "internal/rules/retention", "apply/ports", "internal/state", "internal/state/statefile", "internal/state/walchain", "internal/output/view", "internal/base/diag", "internal/rules/specdiff", "internal/report/status", "internal/rules/health", "internal/rules/verdict", "internal/command/operation/execution", "internal/report/loss"} {
 		pkgs, err := parser.ParseDir(token.NewFileSet(), "../../"+dir, func(f fs.FileInfo) bool { return !strings.HasSuffix(f.Name(), "_test.go") }, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)

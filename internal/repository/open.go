@@ -196,7 +196,7 @@ func Clusters(ctx context.Context, raw, asOf string) ([]string, error) {
 		return nil, err
 	}
 	list := lists.Filter(all, func(label string) bool {
-		return layout.CheckClusterLabel(label) == nil && !strings.HasSuffix(label, layout.ResticDirSuffix)
+		return layout.CheckClusterLabel(label) == nil && !layout.IsBesideCluster(label)
 	})
 	if len(list) > 1 { // beside a cluster's directory there may be others, and files
 		list = slices.DeleteFunc(list, func(label string) bool {

@@ -87,7 +87,7 @@ type Database struct {
 	// Pages is set if the backup has verified the checksums of a PostgreSQL server's data pages.
 	Pages *PageCheck `json:"pages,omitempty"`
 	// WAL is set for the online copy of a PostgreSQL primary, on which stored WAL can be replayed.
-	WAL *WALBase `json:"wal,omitempty"`
+	WAL *WALBase `json:"wal,omitzero"`
 
 	// A backup records the remaining fields for a server, so that a drill can start it.
 

@@ -20,6 +20,9 @@ type WALBase struct {
 	EndedAt time.Time `json:"ended_at"`
 }
 
+// IsZero reports that the end of the copy's WAL is not recorded.
+func (b *WALBase) IsZero() bool { return b == nil || b.End == 0 }
+
 // WALStream is the WAL that was stored of one timeline of one server, without an interruption. A restore or a lost
 // replication slot begins a new stream.
 type WALStream struct {

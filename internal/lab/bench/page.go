@@ -38,6 +38,9 @@ var databaseFigures = []figure{
 	{sectionPostgreSQL, "first backup of", "", false},
 	{sectionPostgreSQL, "its next backup, 20,000 rows appended", "next backup of 3 GB of PostgreSQL, 20,000 rows appended", true},
 	{sectionPostgreSQL, "its next backup, 20,000 random updates", "", false},
+	{sectionPostgreSQL, "storing the WAL", "storing the WAL of 20,000 random updates in it", true},
+	{sectionPostgreSQL, "size of that WAL", "", false},
+	{sectionPostgreSQL, "memory to store", "", false},
 	{sectionPostgreSQL, "its restore", "", false},
 }
 

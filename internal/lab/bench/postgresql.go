@@ -143,7 +143,7 @@ func (p *postgresRun) measureFirstBackup(ctx context.Context, r *report, f *post
 		return err
 	}
 	what := "first backup of " + gigabytes(p.size) + " of PostgreSQL"
-	r.add(compared(what, "s", f.ours, byPgBackRest, f.peer, nil),
+	r.add(compared(what, "s", f.ours, byPgBackRest, f.peer, p.aim(1.5)),
 		compared(what, "s", f.ours, "restic on the same files", []float64{plain}, p.aim(1.2)))
 	return nil
 }
@@ -180,11 +180,18 @@ func (p *postgresRun) memoryRows(f postgresFigures, label string, other postgres
 func (p *postgresRun) measureUpdates(ctx context.Context, r *report) error {
 	update := fmt.Sprintf("update orders set customer = md5(customer) where id = any (array("+
 		"select 1 + abs(hashint4(n) %% %d) from generate_series(1, %d) n))", p.rows, changedRows)
-	var f postgresFigures
-	if err := p.backUpChange(ctx, "backup after updates", update, &f); err != nil {
+	first, wal, err := p.measureWAL(ctx, update)
+	if err != nil {
 		return err
 	}
-	r.add(compared("its next backup, 20,000 random updates", "s", f.ours, byPgBackRest, f.peer, nil))
+	var f postgresFigures
+	if err := p.backUp(ctx, "backup after updates", "incr", &f); err != nil {
+		return err
+	}
+	r.add(compared("its next backup, 20,000 random updates", "s", f.ours, byPgBackRest, f.peer, nil),
+		compared("storing the WAL of those updates", "s", []float64{wal.seconds}, "pgBackRest's incremental backup", f.peer, p.aim(0.25)),
+		compared("size of that WAL", "bytes", []float64{wal.bytes}, "pgBackRest's archive", []float64{wal.peerBytes}, p.aim(1.2)),
+		compared("memory to store that WAL", "bytes", []float64{wal.memory}, "one segment", []float64{first.memory}, p.aim(1.2)))
 	return nil
 }
 
@@ -286,6 +293,6 @@ func (p *postgresRun) measureRestore(ctx context.Context, r *report) error {
 		}
 		times[way.name] = []float64{seconds}
 	}
-	r.add(compared("its restore", "s", times["requeen"], byPgBackRest, times[byPgBackRest], nil))
+	r.add(compared("its restore", "s", times["requeen"], byPgBackRest, times[byPgBackRest], p.aim(1.5)))
 	return p.onHost(ctx, stopPeer)
 }

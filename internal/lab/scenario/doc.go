@@ -39,6 +39,7 @@
 //	incremental data, single files                TestDataIncremental
 //	databases, counted rows                       TestDatabases
 //	incremental PostgreSQL under pgbench          TestPostgreSQLUnderLoad
+//	stored WAL, restores to a time                TestPointInTime
 //	containers, panels, rollback, undo, drill     TestRoundTrip
 //	two nodes, slots, subpaths, other engines     TestRoundTripOfTwoNodes
 //	move                                          TestMoveOfAServer

@@ -46,6 +46,11 @@ const (
 	WALDirSuffix = ".wal"
 )
 
+// IsBesideCluster reports whether a directory at the top of a repository holds a cluster's restic repositories or its WAL.
+func IsBesideCluster(name string) bool {
+	return strings.HasSuffix(name, ResticDirSuffix) || strings.HasSuffix(name, WALDirSuffix)
+}
+
 // validNamePattern matches valid cluster labels and object names. They are safe as a path element on every file system,
 // and need no escaping in a URL.
 var validNamePattern = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,127}$`)

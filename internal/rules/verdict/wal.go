@@ -2,12 +2,14 @@ package verdict
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/walchain"
 )
 
 // checkStoredWAL adds a flaw for each running database of a point_in_time block whose newest commits can't be restored.
@@ -42,7 +44,10 @@ func (j *judge) walFlaw(n *cluster.Need, database string, server *state.WALServe
 	lag := st.ObservedAt.Sub(archive.StoredUntil())
 	isLate := lag > maxLag && st.ObservedAt.Sub(server.StartedAt) > maxLag
 	storeNow := "To store it now, or to see why that fails: requeen backup wal " + n.Block.Name
+	isNew := func(b walchain.Base) bool { return b.EndedAt.After(st.ObservedAt) }
 	switch {
+	case !archive.IsContinuedBy(server) && slices.ContainsFunc(archive.Bases, isNew):
+		// The run that has made this backup has begun a stream since the observation, or has reported why it could not.
 	case len(archive.Unlisted) == len(n.Block.Places()):
 		return Flaw{Kind: WALBehind, Code: diag.WALNotStored, remedy: storeNow,
 			causeTemplate: "the stored WAL of " + sourcesPlaceholder + " can't be listed"}

@@ -77,7 +77,7 @@ func (a *Archive) addBases(b *state.Backup) {
 // BaseIn returns the copy of a database in a backup's source, if WAL can be replayed on that copy.
 func BaseIn(backup string, held state.BackupData, database string) (_ Base, isBase bool) {
 	for _, db := range held.Databases {
-		if db.Name == database && db.WAL != nil && !held.Missing {
+		if db.Name == database && !db.WAL.IsZero() && !held.Missing {
 			return Base{WALBase: *db.WAL, Backup: backup, Mark: held.InstanceMark(db.Directory), Machine: held.Machine}, true
 		}
 	}

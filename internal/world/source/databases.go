@@ -173,7 +173,7 @@ func recordDatabaseResults(out *ports.StoredData, list []foundDatabase, failures
 	}
 	for _, db := range slices.DeleteFunc(slices.Clone(list), foundDatabase.isOmittedFromManifest) {
 		out.Fallbacks = append(out.Fallbacks, db.omissionMessages()...)
-		out.Data.Databases = append(out.Data.Databases, db.withoutUnusableWALBase())
+		out.Data.Databases = append(out.Data.Databases, db.Database)
 		if db.IsFlawed() {
 			out.Data.Disturbed = true
 		}
@@ -302,8 +302,9 @@ func (r *Reader) prepareDatabasesForCopy(ctx context.Context, node string, list 
 		if err := r.preparePageCheck(ctx, node, db); err != nil {
 			return &databaseCopyError{*db, err}
 		}
-		if db.WAL = nil; db.Method == state.ByBaseBackup {
-			db.WAL = &state.WALBase{} // The copy method fills it in, for all copies of db.
+		// A standby's copy does not end with a switch. The copy method fills the record in, for all copies of db.
+		if db.WAL = nil; db.Method == state.ByBaseBackup && db.Role == database.Primary {
+			db.WAL = &state.WALBase{}
 		}
 		if db.Method == state.BySnapshot {
 			method, err := r.saveMemoryToDisk(ctx, node, *db)

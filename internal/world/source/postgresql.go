@@ -90,7 +90,10 @@ func (it *batchItem) failBackupUnlessRemoved(at unreadFileLocation, hasVanished 
 func (b *snapshotBatch) stopPostgresBackups(ctx context.Context) {
 	parallel.Each(b.itemsWithPostgresBackup(), maxConcurrentSources, func(it *batchItem) {
 		a, err := b.helper.call(ctx, helperRequest{StopBackup: it.snapshotFolder.Name})
-		if it.postgresWithOpenBaseBackup.WAL = a.WALBase; err != nil {
+		if base := it.postgresWithOpenBaseBackup.WAL; base != nil && a.WALBase != nil {
+			*base = *a.WALBase
+		}
+		if err != nil {
 			it.failPostgresBackup(err)
 		} else if b.markDisturbedIfFileStoreChanged(ctx, &it.result, it.databases, it.fileBasedDatabases) {
 			it.failPostgresBackup(errFileStoreChanged)

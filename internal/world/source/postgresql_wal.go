@@ -41,11 +41,3 @@ func (w walBaseWriter) WriteHeader(h *tar.Header) error {
 	}
 	return w.TarEntryWriter.WriteHeader(h)
 }
-
-// withoutUnusableWALBase returns the database's record for a manifest. A standby's copy does not end with a switch.
-func (db foundDatabase) withoutUnusableWALBase() state.Database {
-	if db.WAL != nil && (db.WAL.End == 0 || !db.IsByTool() || db.Role != database.Primary) {
-		db.WAL = nil
-	}
-	return db.Database
-}

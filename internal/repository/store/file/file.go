@@ -216,7 +216,7 @@ func (s *fileStore) walk(ctx context.Context, dir string, found *[]store.Object)
 // and a file system put some there that only they can read, and no backup is less there for that.
 func foreign(dir string) bool {
 	top, name, _ := strings.Cut(dir, "/")
-	if strings.HasSuffix(top, layout.ResticDirSuffix) {
+	if layout.IsBesideCluster(top) {
 		return strings.ContainsAny(filepath.Base(dir)[:1], "@#.")
 	}
 	_, err := layout.ParseBackupIDTime(name)

@@ -1,0 +1,268 @@
+//go:build lab
+
+package scenario
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/state/walchain"
+)
+
+const pointInTimeBlock = `  point_in_time {
+    databases = ["database.shop_db"]
+    every     = "10s"
+  }
+`
+
+// walShop is a swarm whose worker runs PostgreSQL as the service shop_db, and whose manager runs the schedule.
+type walShop struct {
+	*shop
+	bucket, bucketDir string
+	messages          chan string
+}
+
+// TestPointInTime adds a point_in_time block to init's configuration, and restores a database under pgbench. make
+// torture adds damaged WAL, a lost slot, a drill and the loss of all hosts.
+func TestPointInTime(t *testing.T) {
+	s := newWALShop(t)
+	s.refuses([]string{diag.WALRefused, "max_slot_wal_keep_size"}, "apply", "-auto-approve")
+	s.expectSlots(0)
+	s.sql("alter system set max_slot_wal_keep_size = '1GB'")
+	s.sql("select pg_reload_conf()")
+	s.prints(s.appliesWithoutAlarm(), "create-slot")
+	s.expectSlots(1)
+
+	target, later := s.commitsForSomeSeconds(), s.commitsForSomeSeconds()
+	s.restoresTo(target)
+	s.restoresTo(later) // This undoes the first restore.
+	if torture() {
+		s.damagedWALChangesNothing()
+		s.lostSlotRaisesAlarm()
+		s.verifiesAndDrills()
+	}
+	s.replacesWorkerWithAllCommits()
+	if torture() {
+		s.recoversWithAllCommits()
+	}
+	if len(s.messages) > 0 {
+		t.Errorf("a message without a cause:\n%s", <-s.messages)
+	}
+
+	s.edit(pointInTimeBlock, "")
+	s.prints(s.appliesWithoutAlarm(), "drop-slot")
+	s.expectSlots(0)
+	if units := s.on("m1", "systemctl list-units --all --no-legend --plain 'requeen-wal-*'"); units != "" {
+		t.Errorf("m1 still has the units:\n%s", units)
+	}
+}
+
+func newWALShop(t *testing.T) *walShop {
+	t.Helper()
+	options := lab.Options{Name: "pitr", Suite: "sid", Managers: 1, Workers: 1}
+	s := &walShop{shop: &shop{swarm: newSwarm(t, options), manager: "m1", worker: "w1"}}
+	must(t, s.lab.ImportPostgreSQL(s.ctx, "w1", func(line string) { t.Log(line) }))
+	s.on("m1", `docker service create -d --no-resolve-image --name shop_db --label com.docker.stack.namespace=shop --dns 127.0.0.1 \
+		--constraint node.hostname==w1 --mount src=shop_pgdata,dst=/var/lib/postgresql --stop-signal INT -u postgres \
+		-e PGDATA=/var/lib/postgresql/data -e PGHOST=/tmp -e PATH=/usr/lib/postgresql/15/bin:/bin localhost/postgres15:1 \
+		sh -c `+singleQuoted(strings.Replace(postgresStartScript, "exec postgres", "exec postgres -c track_commit_timestamp=on", 1)))
+	s.succeeds("w1", inDatabase("pgbench -iq && psql -c 'create extension amcheck' -c 'alter table pgbench_history add id serial'"))
+
+	here, err := s.lab.Operator()
+	must(t, err)
+	s.bucket, s.bucketDir = s.bucketAt(here)
+	phone, messages := phoneAt(t, here)
+	s.messages, s.env = messages, append(s.env, "ALERT_URL=ntfy://"+phone+"/shop?scheme=http")
+	s.does("init", "-name", s.lab.Name(), "-out", "written", "-from", "ssh://root@"+s.address("m1"), "-repository", s.bucket,
+		"-identity", s.identity(), "-notify", "ALERT_URL", "-schedule", time.Now().Add(12*time.Hour).Format("15:04"))
+	s.adopts("written/cluster.rq.hcl")
+	s.edit("  schedule {\n", pointInTimeBlock+"  schedule {\n")
+	return s
+}
+
+func inDatabase(script string) string {
+	return "docker exec $(docker ps -qf name=shop_db) sh -c " + singleQuoted(script)
+}
+
+func (s *walShop) sql(statement string) string {
+	s.t.Helper()
+	return s.on("w1", inDatabase("psql -qAtc "+singleQuoted(statement)))
+}
+
+func (s *walShop) expectSlots(want int) {
+	s.t.Helper()
+	if got := s.sql("select count(*) from pg_replication_slots"); got != strconv.Itoa(want) {
+		s.t.Errorf("the server has %s replication slots, want %d", got, want)
+	}
+}
+
+// appliesWithoutAlarm expects the run, and the status after it, to find the application protected.
+func (s *walShop) appliesWithoutAlarm(flags ...string) result {
+	s.t.Helper()
+	r := s.does(append([]string{"apply", "-auto-approve"}, flags...)...)
+	for _, report := range []result{r, s.run("status")} {
+		if report.status != 0 || hasText(report.both(), "at risk") {
+			s.t.Errorf("exit %d, or an alarm:\n%s", report.status, report.both())
+		}
+	}
+	return r
+}
+
+// ledgerEntry describes the transactions of pgbench that have committed before a time.
+type ledgerEntry struct {
+	at      time.Time
+	commits string
+}
+
+func (s *walShop) commitsBefore(at time.Time) string {
+	s.t.Helper()
+	return s.sql(fmt.Sprintf("select count(*), md5(string_agg(id || ':' || delta, ' ' order by id)) from pgbench_history "+
+		"where pg_xact_commit_timestamp(xmin) < to_timestamp(%d)", at.Unix()))
+}
+
+// commitsForSomeSeconds runs pgbench, and returns the entry of a second in the middle of its run.
+func (s *walShop) commitsForSomeSeconds() ledgerEntry {
+	s.t.Helper()
+	s.on("w1", inDatabase("pgbench -n -c 2 -R 50 -T 4"))
+	seconds, err := strconv.ParseInt(s.sql("select floor(extract(epoch from max(mtime)))::bigint - 1 from pgbench_history"), 10, 64)
+	must(s.t, err)
+	at := time.Unix(seconds, 0).UTC()
+	return ledgerEntry{at, s.commitsBefore(at)}
+}
+
+// commitsAndAwaitsTheTimer runs pgbench, and waits until the schedule has stored all of its commits.
+func (s *walShop) commitsAndAwaitsTheTimer() ledgerEntry {
+	s.t.Helper()
+	s.commitsForSomeSeconds()
+	at := time.Now().UTC().Truncate(time.Second).Add(time.Second)
+	s.eventually(2*time.Minute, "the timer to store the WAL", func() (bool, error) {
+		windows := s.windows()
+		return len(windows) > 0 && windows[len(windows)-1].Contains(at), nil
+	})
+	return ledgerEntry{at, s.commitsBefore(at)}
+}
+
+func (s *walShop) windows() []walchain.Window {
+	s.t.Helper()
+	var status struct {
+		Backups []struct {
+			PointInTime []struct{ Windows []walchain.Window } `json:"point_in_time"`
+		}
+	}
+	must(s.t, json.Unmarshal([]byte(s.run("status", "-json").stdout), &status))
+	return status.Backups[0].PointInTime[0].Windows
+}
+
+func restoreFlags(at time.Time) []string {
+	return []string{"-approve=" + diag.DataReplaced, "-restore=" + at.Format(time.DateTime) + " UTC", "-only=database.shop_db"}
+}
+
+func (s *walShop) restoresTo(entry ledgerEntry) {
+	s.t.Helper()
+	s.appliesWithoutAlarm(restoreFlags(entry.at)...)
+	s.holdsExactly(entry)
+	s.expectSlots(1)
+}
+
+// holdsExactly expects a consistent primary with the entry's commits, and no others.
+func (s *walShop) holdsExactly(entry ledgerEntry) {
+	s.t.Helper()
+	s.succeeds("w1", inDatabase("psql -c ''"))
+	if got := s.commitsBefore(time.Now().Add(time.Hour)); got != entry.commits {
+		s.t.Fatalf("the server has the commits %s, want those before %s: %s", got, entry.at, entry.commits)
+	}
+	s.on("w1", inDatabase(`pg_amcheck --heapallindexed --parent-check && cd "$PGDATA" && ! ls *.signal && ! grep ^recovery_ *.conf`))
+}
+
+func (s *walShop) replacesWorkerWithAllCommits() {
+	s.t.Helper()
+	entry := s.commitsAndAwaitsTheTimer()
+	s.stopsWALTimer() // Otherwise the lost worker raises an alarm if the replacement takes three intervals.
+	must(s.t, s.lab.Break(s.ctx, "w1", lab.Destroy, lab.BreakOptions{}))
+	must(s.t, s.lab.Heal(s.ctx, "w1"))
+	s.succeeds("m1", "docker node ls | grep -q Down")
+	s.applies(0)
+	s.holdsExactly(entry)
+	s.appliesWithoutAlarm()
+	s.commitsAndAwaitsTheTimer()
+}
+
+func (s *walShop) stopsWALTimer() {
+	s.t.Helper()
+	unit := "requeen-wal-" + s.lab.Name() + ":state"
+	s.on("m1", "systemctl stop "+unit+".timer")
+	s.succeeds("m1", "systemctl show -P ActiveState "+unit+".service | grep -qx -e inactive -e failed")
+}
+
+func (s *walShop) recoversWithAllCommits() {
+	s.t.Helper()
+	entry := s.commitsAndAwaitsTheTimer()
+	for _, node := range []string{"m1", "w1"} {
+		must(s.t, s.lab.Break(s.ctx, node, lab.Destroy, lab.BreakOptions{}))
+	}
+	must(s.t, os.RemoveAll(s.journal))
+	s.atOnce([]string{"m1", "w1"}, func(node string) error { return s.lab.Heal(s.ctx, node) })
+	s.applies(0)
+	s.holdsExactly(entry)
+	s.commitsAndAwaitsTheTimer()
+}
+
+// damagedWALChangesNothing expects a restore that needs a damaged batch to fail, and to leave the current data running.
+func (s *walShop) damagedWALChangesNothing() {
+	s.t.Helper()
+	entry := s.commitsAndAwaitsTheTimer()
+	archives, err := filepath.Glob(filepath.Join(s.bucketDir, "*.wal", "shop_db", "*", "*.age"))
+	must(s.t, err)
+	flipBytes := func() {
+		for _, file := range archives {
+			content, err := os.ReadFile(file)
+			must(s.t, err)
+			content[len(content)/2] ^= 1
+			must(s.t, os.WriteFile(file, content, 0o600))
+		}
+	}
+	flipBytes()
+	s.refuses([]string{diag.WALNotReplayed}, append([]string{"apply", "-auto-approve"}, restoreFlags(entry.at.Add(-3*time.Second))...)...)
+	s.holdsExactly(entry)
+	s.refuses([]string{diag.WALGap}, "backup", "verify", "latest")
+	flipBytes()
+	s.appliesWithoutAlarm()
+}
+
+func (s *walShop) lostSlotRaisesAlarm() {
+	s.t.Helper()
+	s.commitsAndAwaitsTheTimer()
+	s.stopsWALTimer()
+	s.sql("select pg_drop_replication_slot(slot_name) from pg_replication_slots")
+	inGap := s.commitsForSomeSeconds()
+	s.on("w1", inDatabase("for i in 1 2 3 4 5 6; do pgbench -n -t 1 && psql -c 'select pg_switch_wal()' -c checkpoint; done"))
+	s.on("m1", "systemctl start requeen-wal-"+s.lab.Name()+":state.timer")
+	s.awaitsMessage(diag.WALGap)
+	if r := s.run("status"); r.status == 0 || !hasText(r.both(), diag.WALGap) {
+		s.t.Errorf("status exits with %d after a gap:\n%s", r.status, r.both())
+	}
+	s.appliesWithoutAlarm()
+	s.awaitsMessage("shop_db") // the end of the alarm
+	s.refuses([]string{diag.TimeNotRestorable}, append([]string{"apply", "-auto-approve"}, restoreFlags(inGap.at)...)...)
+}
+
+func (s *walShop) awaitsMessage(text string) {
+	s.t.Helper()
+	s.eventually(3*time.Minute, "a message", func() (bool, error) { return len(s.messages) > 0, nil })
+	s.prints(result{stdout: <-s.messages}, text)
+}
+
+func (s *walShop) verifiesAndDrills() {
+	s.t.Helper()
+	s.commitsAndAwaitsTheTimer()
+	s.prints(s.does("backup", "verify", "latest"), "the WAL of shop_db")
+	s.prints(s.does("backup", "drill", "-on", "w1"), "WAL")
+}
