@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 	"sort"
-	"strings"
 	"syscall"
 
 	"github.com/requeen/requeen/internal/base/diag"

@@ -41,7 +41,9 @@ func (p *postgresRun) measureWAL(ctx context.Context, statement string) (first, 
 		func() error { return p.storeWAL(ctx, config, &first) },
 		func() error { return onEachServer(statement) },
 		func() error { return p.storeWAL(ctx, config, &f) },
-		func() error { return p.onHost(ctx, serviceSQL("select pg_drop_replication_slot('"+database.WALSlotName+"')")) },
+		func() error {
+			return p.onHost(ctx, serviceSQL("select pg_drop_replication_slot('"+database.WALSlotName+"')"))
+		},
 	)
 	f.bytes, f.peerBytes = f.bytes-first.bytes, f.peerBytes-first.peerBytes
 	return first, f, err

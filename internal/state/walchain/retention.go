@@ -54,7 +54,8 @@ func (a Archive) Retain(cutoff time.Time) (r Retention) {
 
 // canReplace reports whether a route covers all of another one's times since the given one.
 func (r Route) canReplace(other Route, since time.Time) bool {
-	return r.Base.IsTrusted && r.Stream() == other.Stream() && !r.From.After(since) && !r.To.Before(other.To)
+	beginsInTime := !r.From.After(since) || !r.From.After(other.From)
+	return r.Base.IsTrusted && r.Stream() == other.Stream() && beginsInTime && !r.To.Before(other.To)
 }
 
 // expiredPart returns the batches at the beginning of a stream that are older than the cutoff, and on no needed route.

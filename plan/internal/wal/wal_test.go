@@ -1,0 +1,232 @@
+package wal_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/verdict"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+const (
+	pointInTimeBlock = "  point_in_time { databases = [\"database.db\"] }\n"
+	segmentBytes     = 16 << 20
+)
+
+func ago(span time.Duration) time.Time { return plantest.ObservedAt.Add(-span) }
+
+// positionAt returns the WAL position of a server that writes one segment in each hour.
+func positionAt(age time.Duration) state.LSN { return state.LSN(1000-age/time.Hour) * segmentBytes }
+
+func baseBackup(st *state.State, age time.Duration) state.Backup {
+	b := plantest.WithFound(st, age, "volume.pg w1")
+	b.Raft, b.OpenedAt = *plantest.Log("m2", 7, 940), ago(time.Hour)
+	b.Data[0].Application = "db"
+	b.Data[0].Databases = []state.Database{{Kind: state.PostgreSQL, Name: "db", Method: state.ByBaseBackup, Directory: ".",
+		WAL: &state.WALBase{Timeline: 1, End: positionAt(age), EndedAt: ago(age - time.Minute)}}}
+	return b
+}
+
+// hourlyStream has one batch for each hour between two ages.
+func hourlyStream(id string, from, to time.Duration) state.WALStream {
+	s := state.WALStream{Database: "db", ID: id, Mark: "one", Timeline: 1, SegmentBytes: segmentBytes, Machines: []string{"lost"}}
+	for age := from; age > to; age -= time.Hour {
+		s.Batches = append(s.Batches, state.WALBatch{Start: positionAt(age), End: positionAt(age - time.Hour), Until: ago(age - time.Hour)})
+	}
+	return s
+}
+
+// storeHistory stores backups from 5 and 29 hours ago, and the WAL from then until an hour ago.
+func storeHistory(st *state.State) {
+	plantest.Keep(st, baseBackup(st, 5*time.Hour), baseBackup(st, 29*time.Hour))
+	st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 30*time.Hour, time.Hour)}
+}
+
+// running is a healthy swarm whose service db runs PostgreSQL on w1.
+func running(edit func(*state.State, *state.LocalDatabase)) plantest.Golden {
+	return plantest.Of("running", "", func(st *state.State) {
+		for i := range st.Hosts {
+			st.Hosts[i].Storage = &state.Storage{}
+		}
+		service := plantest.RunningOn("db", "w1")
+		service.Mounts = []state.DataMount{{Type: state.MountVolume, Source: "pg"}}
+		st.Swarm.Applications = []state.Application{service}
+		const volume = "/var/lib/docker/volumes/pg/_data"
+		storage := &state.Storage{
+			Volumes:    []state.LocalVolume{{Name: "pg", Mountpoint: volume}},
+			Containers: []state.LocalContainer{{ID: "c1", Name: "db.1", Service: "db", Running: true, Mounts: service.Mounts}},
+			Databases: []state.LocalDatabase{{Kind: state.PostgreSQL, Container: "c1", Directory: "/data", Paths: []string{volume},
+				HasWALSlot: true, WAL: &state.WALServer{Mark: "one", Timeline: 1, KeptFrom: positionAt(2 * time.Hour)}}},
+		}
+		st.Host("w1").Storage = storage
+		storeHistory(st)
+		if edit != nil {
+			edit(st, &storage.Databases[0])
+		}
+	}).With(plantest.Ruled(3, plantest.AllRungs, ""))
+}
+
+func planWithBlock(t *testing.T, g plantest.Golden) *plan.Plan {
+	t.Helper()
+	return plantest.Protected(t, g, plantest.NightlyOnW1+pointInTimeBlock)
+}
+
+func has(p *plan.Plan, kind plan.Kind) bool { return slices.Contains(plantest.KindsOf(p), kind) }
+
+// onlyReplay returns the plan's replay with its base backup, or zero values.
+func onlyReplay(p *plan.Plan) (_ document.Replay, backup string) {
+	for _, s := range p.Steps {
+		if len(s.Replays()) > 0 {
+			return s.Replays()[0], s.DataRestore.Backup
+		}
+	}
+	return document.Replay{}, ""
+}
+
+func TestSlotsFollowTheBlock(t *testing.T) {
+	if p := planWithBlock(t, running(nil)); has(p, document.CreateSlot) || has(p, document.DropSlot) || has(p, plan.Verify) {
+		t.Errorf("a server whose WAL is stored gets the steps %s", plantest.StepsOf(p))
+	}
+	withoutSlot := running(func(_ *state.State, db *state.LocalDatabase) { db.HasWALSlot, db.WAL.KeptFrom = false, 0 })
+	if p := planWithBlock(t, withoutSlot); !has(p, document.CreateSlot) || !has(p, plan.Verify) {
+		t.Errorf("a server without a slot gets the steps %s; %s", plantest.StepsOf(p), plantest.UnmetText(p))
+	}
+	if p := plantest.Protected(t, running(nil), ""); !has(p, document.DropSlot) {
+		t.Errorf("without the block, the steps are %s", plantest.StepsOf(p))
+	}
+	unlimited := running(func(_ *state.State, db *state.LocalDatabase) {
+		db.WAL = &state.WALServer{Problem: &state.Problem{Code: diag.WALRefused, Text: "max_slot_wal_keep_size is not set"}}
+	})
+	if p := planWithBlock(t, unlimited); has(p, document.CreateSlot) || !plantest.Says(p, diag.WALRefused, "max_slot_wal_keep_size") {
+		t.Errorf("a server without a limit gets the steps %s; %s", plantest.StepsOf(p), plantest.UnmetText(p))
+	}
+}
+
+func TestRestoreToATime(t *testing.T) {
+	withGap := func(st *state.State, _ *state.LocalDatabase) {
+		st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 30*time.Hour, 20*time.Hour), hourlyStream("b", 10*time.Hour, time.Hour)}
+	}
+	for name, test := range map[string]struct {
+		age, baseAge time.Duration // baseAge is 0 if the time must be refused.
+		edit         func(*state.State, *state.LocalDatabase)
+		storeFrom    string
+	}{
+		"after the newest backup":       {age: 3 * time.Hour, baseAge: 5 * time.Hour},
+		"during the newest backup":      {age: 5*time.Hour - 30*time.Second, baseAge: 29 * time.Hour},
+		"after the stored WAL":          {age: time.Minute, baseAge: 5 * time.Hour, storeFrom: "w1"},
+		"before a gap":                  {age: 21 * time.Hour, baseAge: 29 * time.Hour, edit: withGap},
+		"in a gap":                      {age: 15 * time.Hour, edit: withGap},
+		"between a gap and next backup": {age: 7 * time.Hour, edit: withGap},
+		"in the future":                 {age: -time.Hour},
+	} {
+		g := running(test.edit)
+		g.Restore, g.Only = ago(test.age).UTC().Format(time.DateTime)+" UTC", []string{"volume.pg"}
+		p := planWithBlock(t, g)
+		replay, backup := onlyReplay(p)
+		if test.baseAge == 0 {
+			if len(p.Steps) > 0 || plantest.UnmetWith(p, diag.TimeNotRestorable) == nil {
+				t.Errorf("%s: the steps are %s; %s", name, plantest.StepsOf(p), plantest.UnmetText(p))
+			}
+		} else if !replay.Target.Equal(ago(test.age)) || backup != plantest.Aged(test.baseAge).ID || replay.StoreFrom != test.storeFrom {
+			t.Errorf("%s: the replay is %+v on backup %q; %s", name, replay, backup, plantest.UnmetText(p))
+		}
+	}
+}
+
+func TestRestoreByIDReplaysNothing(t *testing.T) {
+	g := running(nil)
+	g.Restore, g.Only = plantest.Aged(5*time.Hour).ID, []string{"volume.pg"}
+	p := planWithBlock(t, g)
+	if _, backup := onlyReplay(p); backup != "" || !has(p, plan.RestoreVolume) {
+		t.Errorf("%s\n%s", plantest.AllWords(p), plantest.UnmetText(p))
+	}
+}
+
+func TestLostHostsGetAllStoredWAL(t *testing.T) {
+	recovery := plantest.AllWiped("recovery", "")
+	storeHistory(recovery.State)
+	for _, g := range []plantest.Golden{plantest.ReplacedWorker(storeHistory), recovery} {
+		p := planWithBlock(t, g)
+		if replay, _ := onlyReplay(p); !replay.StoredUntil.Equal(ago(time.Hour)) || !replay.Target.IsZero() {
+			t.Errorf("%s: the replay is %+v\n%s\n%s", g.Name, replay, plantest.AllWords(p), plantest.UnmetText(p))
+		}
+		if _, backup := onlyReplay(plantest.Protected(t, g, "")); backup != "" {
+			t.Errorf("%s: a configuration without the block replays WAL", g.Name)
+		}
+	}
+}
+
+func TestUnlistedWALIsNotTakenForNone(t *testing.T) {
+	p := planWithBlock(t, plantest.ReplacedWorker(func(st *state.State) {
+		storeHistory(st)
+		st.Repositories[0].WAL, st.Repositories[0].WALProblem = nil, &state.Problem{Text: "timeout"}
+	}))
+	if _, backup := onlyReplay(p); backup == "" {
+		t.Errorf("the plan replays nothing:\n%s", plantest.AllWords(p))
+	}
+}
+
+func TestPruneKeepsTheBaseOfTheWindow(t *testing.T) {
+	g := running(func(st *state.State, _ *state.LocalDatabase) {
+		plantest.Keep(st, baseBackup(st, 5*time.Hour), baseBackup(st, 29*time.Hour), baseBackup(st, 53*time.Hour))
+		st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 54*time.Hour, time.Hour)}
+	})
+	g.Prune = true
+	p := plantest.Protected(t, g, plantest.NightlyOnW1+`
+  keep { last = 1 }
+  point_in_time {
+    databases = ["database.db"]
+    keep      = "1d"
+  }
+`)
+	var deleted []string
+	var expiredEnd state.LSN
+	for _, s := range p.Steps {
+		if s.Kind == document.PruneWAL {
+			expiredEnd = s.WAL.Expired[0].End
+		} else if s.Prune != nil {
+			deleted = lists.Map(s.Prune.Remove, func(b document.Judged) string { return b.ID })
+		}
+	}
+	if !slices.Equal(deleted, []string{plantest.Aged(53 * time.Hour).ID}) || expiredEnd != positionAt(30*time.Hour) {
+		t.Errorf("the plan deletes the backups %v, and the WAL up to %s\n%s", deleted, expiredEnd, plantest.UnmetText(p))
+	}
+}
+
+func TestLateWALAndGapsAreAlarms(t *testing.T) {
+	storedUntil := func(age time.Duration) func(*state.State, *state.LocalDatabase) {
+		return func(st *state.State, _ *state.LocalDatabase) {
+			batches := st.Repositories[0].WAL[0].Batches
+			batches[len(batches)-1].Until = ago(age)
+		}
+	}
+	for name, test := range map[string]struct {
+		edit func(*state.State, *state.LocalDatabase)
+		code string
+	}{
+		"two intervals":    {storedUntil(10 * time.Minute), ""},
+		"four intervals":   {storedUntil(20 * time.Minute), diag.WALNotStored},
+		"a stopped server": {func(st *state.State, _ *state.LocalDatabase) { st.Host("w1").Storage.Databases = nil }, ""},
+		"a gap": {func(st *state.State, _ *state.LocalDatabase) {
+			st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 30*time.Hour, 4*time.Hour), hourlyStream("b", 2*time.Hour, 0)}
+		}, diag.WALGap},
+	} {
+		g := running(test.edit)
+		g.Config = strings.Replace(g.Config, "  swarm {", plantest.NightlyOnW1+pointInTimeBlock+"  applications {}\n  swarm {", 1)
+		in := plantest.Given(t, g)
+		c := cluster.Join(in.Config, in.State)
+		report := verdict.Judge(verdict.Input{Cluster: c, Needs: c.DueBackups.Needs(in.Now, nil), Now: in.Now})
+		flaw := lists.Find(report.Flaws, func(f verdict.Flaw) bool { return f.Kind == verdict.WALBehind || f.Kind == verdict.WALGap })
+		if flaw.Code != test.code {
+			t.Errorf("%s: the alarm has the code %q, want %q", name, flaw.Code, test.code)
+		}
+	}
+}
