@@ -1,7 +1,10 @@
 package cluster
 
 import (
+	"strconv"
+
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/walchain"
 	"github.com/requeen/requeen/schema"
@@ -14,4 +17,15 @@ func WALArchive(cfg *schema.Config, st *state.State, database string) walchain.A
 	return walchain.Of(database, lists.Filter(st.Repositories, func(r state.Repository) bool {
 		return block != nil && block.HasPlace(r.Name)
 	})...)
+}
+
+// RestoreArgument returns the value of -restore that repeats a restore: the time to which it replays WAL, or else its
+// backup's ID.
+func RestoreArgument(r state.RestoreRecord) string {
+	for _, target := range r.ReplayTo { // A restore has only one target.
+		if !target.IsZero() {
+			return strconv.Quote(words.Second(target.UTC()))
+		}
+	}
+	return r.Backup
 }

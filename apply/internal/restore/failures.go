@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -140,7 +141,9 @@ func (f FailedApplications) CauseAndRetryMessages(p *plan.Plan) (lines []string)
 		command := "requeen apply"
 		isAllRecorded := g.Stopped && p.Rollback == nil && !slices.ContainsFunc(p.Steps, createsOrUpdatesServices)
 		if !isAllRecorded {
-			command += " -restore=" + backupIDOf(p, g.Restore) + " " +
+			record := BuildUnfinishedRestoreRecord(p, g.Restore)
+			record.Backup = backupIDOf(p, g.Restore)
+			command += " -restore=" + cluster.RestoreArgument(record) + " " +
 				strings.Join(lists.Map(again.RetryFlags(p), words.Argument), " ")
 		}
 		causes := lists.Map(own, func(g journal.GivenUp) string { return g.Cause })

@@ -232,6 +232,21 @@ func TestServerThatCouldFillItsDiskGetsNoSlot(t *testing.T) {
 	}, 10, 13)
 }
 
+// TestServerThatLosesItsLimitLosesItsSlot expects the next run to drop a slot that no run would advance any more.
+func TestServerThatLosesItsLimitLosesItsSlot(t *testing.T) {
+	forVersions(t, func(m *machine) {
+		s := m.newWALServer()
+		s.store()
+		s.query("alter system set max_slot_wal_keep_size = -1")
+		s.query("select pg_reload_conf()")
+		s.await("select current_setting('max_slot_wal_keep_size') = '-1'")
+		if _, err := s.tryToStore(s.client()); err == nil {
+			t.Error("a server without a limit was accepted")
+		}
+		s.expect("select count(*) from pg_replication_slots", "0")
+	}, 13)
+}
+
 // TestPageReplaysWAL runs the manual's commands for a restore by hand.
 func TestPageReplaysWAL(t *testing.T) {
 	page, err := pages.Read("../../../docs/how-to/point-in-time.md")

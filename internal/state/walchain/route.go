@@ -58,6 +58,14 @@ func (a Archive) RouteTo(base Base, target time.Time) (_ Route, exists bool) {
 	return best, true
 }
 
+// LacksWALAfter reports whether a stream has WAL from before and after a base backup's end, but not the WAL in between.
+func (a Archive) LacksWALAfter(base Base) bool {
+	return len(a.routesFrom(base)) == 0 && slices.ContainsFunc(a.Streams, func(s Stream) bool {
+		surroundsEnd := len(s.Batches) > 0 && s.Batches[0].Start <= base.End && base.End < s.End()
+		return surroundsEnd && s.Timeline == base.Timeline && base.mayContinueIn(s)
+	})
+}
+
 // EndsWithCommit reports whether the WAL has a commit at or after the route's end time, at which a replay can stop. A
 // run makes such a commit unless the server is idle. Then all of the route's commits lie before the idle time.
 func (r Route) EndsWithCommit() bool {

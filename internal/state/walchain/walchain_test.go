@@ -109,6 +109,15 @@ func TestRouteLeavesATimelineAtItsFork(t *testing.T) {
 	}
 }
 
+func TestOnlyAHoleIsMissingWAL(t *testing.T) {
+	archive := Archive{Streams: []Stream{stream("a", 0, nil, batch(20, 40, 5), batch(60, 80, 15))}}
+	for end, isMissing := range map[state.LSN]bool{10: false, 30: false, 50: true, 70: false, 90: false} {
+		if archive.LacksWALAfter(base("any", end, 3)) != isMissing {
+			t.Errorf("the WAL after %d must count as missing: %t", end, isMissing)
+		}
+	}
+}
+
 // TestRetentionKeepsEveryLaterTime applies each cutoff, and compares the times that can be restored before and after.
 func TestRetentionKeepsEveryLaterTime(t *testing.T) {
 	suspect := base("suspect", 50, 11)

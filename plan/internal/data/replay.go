@@ -18,35 +18,43 @@ import (
 // replaysFor returns the stored WAL that a restore replays on the databases in one source:
 //
 //   - An interrupted restore replays what its record says.
-//   - A time in -restore is the target.
+//   - A time in -restore is the target. If the flags name the source, a time that can't be reached has been refused.
+//     Otherwise, as with -only=missing, the replay gets as close as the stored WAL does.
 //   - If requeen chooses the backup in order to bring lost data back, all stored WAL is replayed.
 //   - A backup that is named by its ID, or that is to undo later writes, gets none.
 func (p *Planner) replaysFor(r Restore, d RestoredSource) (replays []document.Replay) {
 	planner, held := wal.Planner{Draft: p.Draft}, d.BackupRecord
 	backup := cmp.Or(held.Earlier, r.From.Backup.ID)
-	pending := p.continuedRestore(r)
+	pending := p.continuedRestore(r, held.ID())
 	for _, database := range planner.DatabasesIn(backup, held) {
 		target := p.finder.RequestedTime()
-		isWanted := p.finder.ChoosesBackupAutomatically() && p.bringsLostDataBack(r, d) ||
-			!target.IsZero() && planner.Reaches(backup, held, database, target)
-		if pending != nil {
-			target, isWanted = pending.ReplayTo[database]
+		all, hasWAL := planner.ReplayAll(backup, held, database)
+		var replaysToTarget, replaysAll bool
+		switch {
+		case pending != nil:
+			var isRecorded bool
+			target, isRecorded = pending.ReplayTo[database]
+			replaysToTarget, replaysAll = !target.IsZero(), isRecorded
+		case !target.IsZero():
+			replaysToTarget = planner.Reaches(backup, held, database, target)
+			replaysAll = !all.StoredUntil.IsZero() && all.StoredUntil.Before(target)
+		default:
+			replaysAll = hasWAL && p.finder.ChoosesBackupAutomatically() && p.bringsLostDataBack(r, d)
 		}
-		switch all, hasWAL := planner.ReplayAll(backup, held, database); {
-		case !isWanted:
-		case target.IsZero() && (hasWAL || pending != nil):
-			replays = append(replays, all)
-		case !target.IsZero() && (pending != nil || planner.Reaches(backup, held, database, target)):
+		if replaysToTarget {
 			replays = append(replays, planner.ReplayTo(backup, held, database, target))
+		} else if replaysAll {
+			replays = append(replays, all)
 		}
 	}
 	return replays
 }
 
-// continuedRestore returns the interrupted restore that r finishes as it was planned, or nil.
-func (p *Planner) continuedRestore(r Restore) *cluster.PendingRestore {
+// continuedRestore returns the interrupted restore of a source that r finishes as it was planned, or nil.
+func (p *Planner) continuedRestore(r Restore, source string) *cluster.PendingRestore {
 	return lists.Find(cluster.PendingRestores(p.Cluster.Observed), func(o *cluster.PendingRestore) bool {
-		return o.ID == r.ID || r.Purpose == PurposeContinuation && slices.Contains(r.SupersededRestoreIDs, o.ID)
+		isContinued := o.ID == r.ID || r.Purpose == PurposeContinuation && slices.Contains(r.SupersededRestoreIDs, o.ID)
+		return isContinued && slices.Contains(o.Sources, source)
 	})
 }
 
@@ -94,14 +102,14 @@ func (p *Planner) describeReplays(b *state.Backup, held state.BackupData, replay
 	return text
 }
 
-// warnOfTimesAroundReplays adds hazards for a database that does not get its newest WAL although requeen has chosen the
-// time, and for the data of its application that are older than the database.
+// warnOfTimesAroundReplays adds hazards for a database that gets neither a requested time nor its newest WAL, and for
+// the data of its application that are older than the database.
 func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource, replays []document.Replay) {
 	planner, held := wal.Planner{Draft: p.Draft}, d.BackupRecord
 	b := backupActuallyStoringSource(r.From.Backup, held)
 	for _, database := range planner.DatabasesIn(b.ID, held) {
 		replay := lists.Find(replays, func(r document.Replay) bool { return r.Database == database })
-		if p.finder.ChoosesBackupAutomatically() && replay.Target.IsZero() && p.In.Move.Stage == "" {
+		if replay.Target.IsZero() && p.In.Move.Stage == "" {
 			planner.WarnOfNewerWAL(database, cmp.Or(replay.StoredUntil, b.TakenAt))
 		}
 	}

@@ -432,7 +432,7 @@ func UnfinishedRollbackRefusal(goal cluster.Goal, r *cluster.PendingRestore, fla
 		Code:   diag.RollbackUnfinished,
 		About:  goal,
 		Reason: "A rollback to backup " + r.Backup + " was interrupted, and its applications are stopped.",
-		Remedy: "To finish it: requeen apply -restore=" + r.Backup + " " + strings.Join(flags, " "),
+		Remedy: "To finish it: requeen apply -restore=" + cluster.RestoreArgument(r.RestoreRecord) + " " + strings.Join(flags, " "),
 	}
 }
 

@@ -97,7 +97,8 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	list, u := choose(c, func(id string) bool { return slices.Contains(wanted, id) })
 	if u = cmp.Or(unfit, unread, u); u != nil {
 		if len(possible) > 0 && len(r.Newer) == 0 {
-			without = " To restore the other data now: requeen apply -restore=" + r.Backup + selection.FormatListFlag("only", possible) + "." + without
+			without = " To restore the other data now: requeen apply -restore=" + cluster.RestoreArgument(r.RestoreRecord) +
+				selection.FormatListFlag("only", possible) + "." + without
 		}
 		stuck(diag.LeftoverStuck, "A data restore was interrupted, and can't continue: "+u.Reason,
 			"To continue the restore, resolve that problem and plan again."+without)
@@ -165,7 +166,7 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.DescribePendingRestoreServices(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
 			Remedy: fmt.Sprintf("Choose which data to keep. To keep the current data: %[3]s. "+
 				"To go back to the backup and move the current data aside: requeen plan -restore=%[1]s%[2]s",
-				r.Backup, selection.FormatListFlag("only", wanted), keep)})
+				cluster.RestoreArgument(r.RestoreRecord), selection.FormatListFlag("only", wanted), keep)})
 		return
 	}
 	next.ID, next.ReplacesExistingData, next.SupersededRestoreIDs, next.FirstStepReason = p.Data.NewRestoreID(next.From), true, []string{r.ID}, since

@@ -14,11 +14,12 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/walchain"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // DatabasesIn returns the databases in a backup's source whose WAL a point_in_time block stores.
 func (p Planner) DatabasesIn(backup string, held state.BackupData) (names []string) {
-	if held.Inside != nil || held.IsLeftBehind {
+	if held.IsLeftBehind {
 		return nil
 	}
 	for _, db := range held.PostgreSQLPrimaries() {
@@ -32,10 +33,11 @@ func (p Planner) DatabasesIn(backup string, held state.BackupData) (names []stri
 	return names
 }
 
-// liveServer returns the running server that can still hand over the WAL after the stored one.
+// liveServer returns the running server that can still hand over the WAL after the stored one. A restore of the swarm
+// stops all servers first.
 func (p Planner) liveServer(database string) (_ server, exists bool) {
 	servers := p.serversOf(database)
-	if len(servers) != 1 || p.In.NoLock || p.In.AsOf != "" {
+	if len(servers) != 1 || p.In.NoLock || p.In.AsOf != "" || p.FlagsSelectPart(selection.PartSwarm) {
 		return server{}, false
 	}
 	return servers[0], p.archiveOf(database).IsContinuedBy(servers[0].WAL)
@@ -160,6 +162,11 @@ func (p Planner) RefuseTime(goal cluster.Goal, database string, target time.Time
 		reason += " Its backups and its WAL cover only the times " + strings.Join(spans, ", and ") + "."
 	}
 	var remedies []string
+	isYetToStore := target.After(archive.StoredUntil()) && archive.IsContinuedBy(p.Cluster.Observed.WALServer(database))
+	if isYetToStore && !target.After(p.In.Now) {
+		remedies = append(remedies, "Its server still has that WAL. To store it, before you plan again: requeen backup wal "+
+			p.Cluster.Declared.WALBackup(database).Name)
+	}
 	for _, w := range slices.Backward(windows) {
 		if w.To.Before(target) && !target.After(p.In.Now) {
 			remedies = append(remedies, "To restore it to the last possible time before that: "+restoreCommand(database, w.To))

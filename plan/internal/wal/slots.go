@@ -138,6 +138,9 @@ func (p Planner) fitServer(n *cluster.Need, database string) (_ server, isFit bo
 		return p.silentServer(s, refuse)
 	case s.WAL.Problem != nil:
 		return refuse(s.node.Declared.Name, s.WAL.Problem.Text, s.WAL.Problem.Remedy)
+	case !s.CanBeCopiedBy(state.ByBaseBackup):
+		return refuse(s.node.Declared.Name, "some of its files lie on another mount, so it gets no online copy",
+			"Keep its whole data directory, with pg_wal, in one volume.")
 	case !isBackedUp && len(n.Quick) == 0:
 		return refuse(s.node.Declared.Name, fmt.Sprintf("backup %q makes no online copy of its data", n.Block.Name),
 			"Keep its data in a volume or directory that the applications block includes, and that has no quiesce.")

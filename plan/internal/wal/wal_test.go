@@ -74,9 +74,16 @@ func running(edit func(*state.State, *state.LocalDatabase)) plantest.Golden {
 	}).With(plantest.Ruled(3, plantest.AllRungs, ""))
 }
 
+// inputWith adds applications, a schedule and some lines to a case's backup block.
+func inputWith(t *testing.T, g plantest.Golden, lines string) plan.Input {
+	t.Helper()
+	g.Config = strings.Replace(g.Config, "  swarm {", plantest.NightlyOnW1+lines+"  applications {}\n  swarm {", 1)
+	return plantest.Given(t, g)
+}
+
 func planWithBlock(t *testing.T, g plantest.Golden) *plan.Plan {
 	t.Helper()
-	return plantest.Protected(t, g, plantest.NightlyOnW1+pointInTimeBlock)
+	return plantest.PlanOf(t, inputWith(t, g, pointInTimeBlock))
 }
 
 func has(p *plan.Plan, kind plan.Kind) bool { return slices.Contains(plantest.KindsOf(p), kind) }
@@ -145,7 +152,17 @@ func TestRestoreByIDReplaysNothing(t *testing.T) {
 	g := running(nil)
 	g.Restore, g.Only = plantest.Aged(5*time.Hour).ID, []string{"volume.pg"}
 	p := planWithBlock(t, g)
-	if _, backup := onlyReplay(p); backup != "" || !has(p, plan.RestoreVolume) {
+	if _, backup := onlyReplay(p); backup != "" || !plantest.Warns(p, diag.NewerWALUnused, "could be restored") {
+		t.Errorf("%s\n%s", plantest.AllWords(p), plantest.UnmetText(p))
+	}
+}
+
+func TestRestoreOfTheSwarmNeedsStoredWAL(t *testing.T) {
+	g := running(nil)
+	g.Restore = "1m"
+	p := planWithBlock(t, g)
+	refusal := plantest.UnmetWith(p, diag.TimeNotRestorable)
+	if len(p.Steps) > 0 || refusal == nil || !strings.Contains(refusal.Remedy, "requeen backup wal state") {
 		t.Errorf("%s\n%s", plantest.AllWords(p), plantest.UnmetText(p))
 	}
 }
@@ -179,14 +196,15 @@ func TestPruneKeepsTheBaseOfTheWindow(t *testing.T) {
 		plantest.Keep(st, baseBackup(st, 5*time.Hour), baseBackup(st, 29*time.Hour), baseBackup(st, 53*time.Hour))
 		st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 54*time.Hour, time.Hour)}
 	})
-	g.Prune = true
-	p := plantest.Protected(t, g, plantest.NightlyOnW1+`
+	in := inputWith(t, g, `
   keep { last = 1 }
   point_in_time {
     databases = ["database.db"]
     keep      = "1d"
   }
 `)
+	in.Prune = true
+	p := plantest.PlanOf(t, in)
 	var deleted []string
 	var expiredEnd state.LSN
 	for _, s := range p.Steps {
@@ -197,7 +215,7 @@ func TestPruneKeepsTheBaseOfTheWindow(t *testing.T) {
 		}
 	}
 	if !slices.Equal(deleted, []string{plantest.Aged(53 * time.Hour).ID}) || expiredEnd != positionAt(30*time.Hour) {
-		t.Errorf("the plan deletes the backups %v, and the WAL up to %s\n%s", deleted, expiredEnd, plantest.UnmetText(p))
+		t.Errorf("the plan deletes the backups %v, and the WAL up to %s\n%s", deleted, expiredEnd, plantest.AllWords(p))
 	}
 }
 
@@ -219,9 +237,7 @@ func TestLateWALAndGapsAreAlarms(t *testing.T) {
 			st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 30*time.Hour, 4*time.Hour), hourlyStream("b", 2*time.Hour, 0)}
 		}, diag.WALGap},
 	} {
-		g := running(test.edit)
-		g.Config = strings.Replace(g.Config, "  swarm {", plantest.NightlyOnW1+pointInTimeBlock+"  applications {}\n  swarm {", 1)
-		in := plantest.Given(t, g)
+		in := inputWith(t, running(test.edit), pointInTimeBlock)
 		c := cluster.Join(in.Config, in.State)
 		report := verdict.Judge(verdict.Input{Cluster: c, Needs: c.DueBackups.Needs(in.Now, nil), Now: in.Now})
 		flaw := lists.Find(report.Flaws, func(f verdict.Flaw) bool { return f.Kind == verdict.WALBehind || f.Kind == verdict.WALGap })

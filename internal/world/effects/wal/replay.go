@@ -57,6 +57,9 @@ func FindReplay(
 	}
 	var exists bool
 	if r.Route, exists = archive.RouteTo(base, target); !exists {
+		if archive.LacksWALAfter(base) {
+			return nil, cmp.Or(places.failures(), fmt.Errorf("the first WAL after backup %s is missing", base.Backup))
+		}
 		to := "any later time"
 		if !target.IsZero() {
 			to = words.Second(target.UTC())

@@ -58,6 +58,11 @@ func (places placeList) store(ctx context.Context, s Server) (stored ports.Store
 		return stored, err
 	}
 	if cause, remedy := status.Obstacle(); cause != "" {
+		if status.KeptFrom != 0 { // No run advances that slot any more, and the server may have lost its limit.
+			if err := s.Client.DropSlot(); err != nil {
+				return stored, err
+			}
+		}
 		return stored, diag.Diagnostic{Severity: diag.Error, Code: diag.WALRefused, Node: s.Node,
 			Summary: "The WAL of " + s.Name + " can't be stored", Detail: words.Capital(words.Sentence(cause)), Remedy: remedy}
 	}
