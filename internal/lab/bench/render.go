@@ -55,6 +55,7 @@ var about = map[string]struct{ title, method string }{
 		"stopped server's files, without the WAL. pgBackRest backs up a copy of the server to the host's disk, with zstd,\n" +
 		"encryption, two processes and `start-fast`. Its archiving of WAL between backups is not counted.\n\n" +
 		"Appended rows change the table's last file, of up to 1 GiB, and its index. Random updates change every file.\n" +
+		"Their WAL is stored by one run of backup wal, and compared with what the same updates add to pgBackRest's archive.\n" +
 		"A restore goes into an empty directory, and ends when the server accepts writes. The rows' count and checksum must\n" +
 		"then be those of before. The ordinary volume is that of the smaller database while its server is stopped.\n" +
 		"The host's memory is measured as for [many files](#many-files)."},

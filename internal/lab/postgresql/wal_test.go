@@ -47,7 +47,8 @@ func TestRestoreToFiveTimes(t *testing.T) {
 // TestRestoreAcrossTimelines restores twice in place, and then to a time on each of the three timelines.
 func TestRestoreAcrossTimelines(t *testing.T) {
 	forVersions(t, func(m *machine) {
-		s, restored := m.newWALServer(), m.server("restored")
+		// With the default size, a restored server still has its first segment when its WAL is next stored.
+		s, restored := m.newWALServer("max_wal_size = 1GB"), m.server("restored")
 		s.store()
 		base := s.makeBase("base")
 		commitsByTime := map[time.Time]string{}
@@ -251,7 +252,7 @@ func TestServerThatLosesItsLimitLosesItsSlot(t *testing.T) {
 func TestPageReplaysWAL(t *testing.T) {
 	page, err := pages.Read("../../../docs/how-to/point-in-time.md")
 	must(t, err)
-	block, err := page.Marked("wal")
+	block, err := page.Marked("wal: run by TestPageReplaysWAL")
 	must(t, err)
 	forVersions(t, func(m *machine) {
 		s, restored := m.newWALServer(), m.server("restored")

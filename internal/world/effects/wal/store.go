@@ -69,7 +69,12 @@ func (places placeList) store(ctx context.Context, s Server) (stored ports.Store
 	places.copyMissing(ctx, s.Name)
 	for to := places.first(); to != nil; to = places.first() {
 		r := &run{server: s, status: status, to: to}
-		if to.err = r.store(ctx); to.err == nil {
+		if to.err = r.store(ctx); r.hasServerFailed && r.result.IsNewStream {
+			// A new stream may begin with segments that the slot does not keep, and a checkpoint may have removed them.
+			r = &run{server: s, status: status, to: to}
+			to.err = r.store(ctx)
+		}
+		if to.err == nil {
 			places.copyMissing(ctx, s.Name)
 			r.result.Uncopied = places.failures()
 			return r.result, nil
