@@ -64,7 +64,8 @@ func (t *task) startTimelines(ctx context.Context) error {
 // replays returns the step's replays of stored WAL, each with what is known of its server.
 func (t *task) replays() (replays []ports.Replay) {
 	for _, planned := range t.Step.Replays() {
-		held := t.runner.manifestEntryForSource(t.Step.DataRestore.Backup, RestoredSourceID(t.Step))
+		source, _ := state.SplitSourceAndRestoreTarget(RestoredSourceID(t.Step))
+		held := t.runner.manifestEntryForSource(t.Step.DataRestore.Backup, source)
 		db := lists.Find(held.PostgreSQLPrimaries(), func(db state.Database) bool { return db.Name == planned.Database })
 		replays = append(replays, ports.Replay{
 			Replay: planned,

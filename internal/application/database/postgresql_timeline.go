@@ -98,8 +98,17 @@ func (s TimelineStart) Command() []string {
 
 // CommandWithTest returns a command that also starts and tests the server afterwards, as Kind.StartAndTestCopyCommand does.
 func (s TimelineStart) CommandWithTest(libraries string) []string {
+	return s.commandWithStart(libraries, "", "", "")
+}
+
+// CommandWithDump returns a command that also writes a dump afterwards, as Kind.StartAndDumpCopyCommand does.
+func (s TimelineStart) CommandWithDump(libraries, database, table string) []string {
+	return s.commandWithStart(libraries, "dump", database, table)
+}
+
+func (s TimelineStart) commandWithStart(startArguments ...string) []string {
 	functions := Kind{Name: PostgreSQL, ShellFunctions: postgreSQLScript + timelineScript}
-	return functions.scriptCommand("replay_and_test", append([]string{libraries}, s.arguments()...)...)
+	return functions.scriptCommand("replay_and_start", append(startArguments, s.arguments()...)...)
 }
 
 func (s TimelineStart) arguments() []string {

@@ -205,11 +205,11 @@ new_timeline() { # DIRECTORY WORK PROGRAM WAS-RUNNING HIGHEST ARCHIVED [FOLLOWED
 	echo "$timeline"
 }
 
-# replay_and_test is new_timeline, followed by a drill's test of the server. It also needs postgresql.sh.
-replay_and_test() { # LIBRARIES ARGUMENT…
-	libraries=$1
-	shift
+# replay_and_start is new_timeline, followed by start_copy. It also needs postgresql.sh.
+replay_and_start() { # LIBRARIES DUMPS DATABASE TABLE ARGUMENT…
+	libraries=$1 dumps=$2 database=$3 table=$4
+	shift 4
 	replayed=$(new_timeline "$@") || exit
 	[ -n "$replayed" ] || fail "its WAL was not replayed"
-	start_copy "$3" "$libraries" "$1"
+	start_copy "$3" "$libraries" "$1" "$dumps" "$database" "$table"
 }

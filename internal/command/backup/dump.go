@@ -24,6 +24,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
 	trial "github.com/requeen/requeen/internal/world/effects/drill"
+	"github.com/requeen/requeen/internal/world/effects/wal"
 	"github.com/requeen/requeen/internal/world/source"
 )
 
@@ -80,6 +81,9 @@ func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name 
 	if err != nil {
 		return err
 	}
+	if held.replay, err = s.walUpToNamedTime(ctx, open.Config, held, id); err != nil {
+		return err
+	}
 	if held.db.IsFlawedOrCorrupt() {
 		flaw, _ := held.db.Flaw(held.source.ID())
 		fmt.Fprintf(s.Err, "Warning: backup %s has %s.\n", held.backupID, flaw)
@@ -114,6 +118,7 @@ type storedDatabase struct {
 	backupID string
 	source   state.BackupData
 	db       state.Database
+	replay   *wal.Replay // replay is nil unless the dump is of a time after the backup.
 }
 
 func (h storedDatabase) openSource(ctx context.Context, d state.BackupData) (io.ReadCloser, error) {
@@ -312,7 +317,8 @@ func (s *Commands) dumpViaTemporaryServer(ctx context.Context, opts DumpOptions,
 	node := cmp.Or(opts.ServerNodeName, h.source.Node)
 	out := &errorRecordingWriter{target: to}
 	fmt.Fprintf(s.Err, "Starting %s from backup %s on %s …\n", h.db.Words(), h.backupID, node)
-	stored := trial.BackedUpDatabase{Source: h.source, Database: h.db, Open: h.openSource, CandidateNodes: []string{node}}
+	stored := trial.BackedUpDatabase{Source: h.source, Database: h.db, Open: h.openSource, CandidateNodes: []string{node},
+		Replay: h.replay}
 	err = effects.New(s.EffectsOptions()).Drills.DumpDatabase(ctx, stored, opts.Database, opts.Table, out)
 	summary := h.db.Words() + " could not be dumped"
 	remedy := "extract its files: " + h.extractFilesCommand()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -42,6 +43,8 @@ func TestPointInTime(t *testing.T) {
 	s.expectSlots(1)
 
 	target, later := s.commitsForSomeSeconds(), s.commitsForSomeSeconds()
+	s.commitsAndAwaitsTheTimer()
+	s.copiesAsOf(later)
 	s.restoresTo(target)
 	s.restoresTo(later) // This undoes the first restore.
 	if torture() {
@@ -170,6 +173,24 @@ func (s *walShop) restoresTo(entry ledgerEntry) {
 	s.appliesWithoutAlarm(restoreFlags(entry.at)...)
 	s.holdsExactly(entry)
 	s.expectSlots(1)
+}
+
+// copiesAsOf expects a dump to have an entry's commits, and a restore into another volume to leave the server alone.
+func (s *walShop) copiesAsOf(entry ledgerEntry) {
+	s.t.Helper()
+	at, before := entry.at.Format(time.DateTime)+" UTC", s.sql("select pg_postmaster_start_time()")
+	dump := s.does("backup", "dump", at, "shop_db", "-database", "postgres", "-table", "pgbench_history", "-out", "-").stdout
+	rows := regexp.MustCompile(`(?m)^\d+\t`).FindAllString(dump, -1)
+	if !strings.HasPrefix(entry.commits, strconv.Itoa(len(rows))+"|") {
+		s.t.Errorf("the dump has %d rows, want the commits %s", len(rows), entry.commits)
+	}
+	if torture() {
+		s.prints(s.does("apply", "-auto-approve", "-restore="+at, "-only=volume.shop_pgdata=copy"), "Replayed the WAL")
+		s.on("w1", "test -e /var/lib/docker/volumes/copy/_data/data/PG_VERSION && docker volume rm copy")
+	}
+	if s.sql("select pg_postmaster_start_time()") != before {
+		s.t.Error("a copy has restarted the server")
+	}
 }
 
 // holdsExactly expects a consistent primary with the entry's commits, and no others.

@@ -26,8 +26,12 @@ func (v planView) restoreSections() (sections layout.Document) {
 	}
 	for _, steps := range words.GroupBy(v.Steps, backupOf) {
 		heading := "Restored from backup " + backupOf(steps[0])
-		if o := lists.Find(steps, func(s plan.Step) bool { return s.Origin != nil }).Origin; o != nil {
+		replaysWAL := func(s plan.Step) bool { return len(s.Replays()) > 0 } // Its origin is as new as that WAL.
+		if o := lists.Find(steps, func(s plan.Step) bool { return s.Origin != nil && !replaysWAL(s) }).Origin; o != nil {
 			heading += fmt.Sprintf(" (%s, %s ago)", words.Time(o.TakenAt), words.Span(v.PlannedAt.Sub(o.TakenAt)))
+		}
+		if slices.ContainsFunc(steps, replaysWAL) {
+			heading += " and stored WAL"
 		}
 		var diff layout.Diff
 		isHarmless := func(s plan.Step) bool { return restoresNonDumpSource(s) && s.Risk != plan.Destructive }

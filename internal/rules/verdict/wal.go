@@ -3,6 +3,7 @@ package verdict
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -42,7 +43,7 @@ func (j *judge) walFlaw(n *cluster.Need, database string, server *state.WALServe
 	st, maxLag := j.Cluster.Observed, n.Block.PointInTime.MaxLag()
 	archive := cluster.WALArchive(j.Cluster.Declared, st, database)
 	lag := st.ObservedAt.Sub(archive.StoredUntil())
-	isLate := lag > maxLag && st.ObservedAt.Sub(server.StartedAt) > maxLag
+	isLate := lag > maxLag && st.ObservedAt.Sub(server.StartedAt) > maxLag && !awaitsFirstTimer(archive, st.ObservedAt)
 	storeNow := "To store it now, or to see why that fails: requeen backup wal " + n.Block.Name
 	isNew := func(b walchain.Base) bool { return b.EndedAt.After(st.ObservedAt) }
 	switch {
@@ -63,4 +64,14 @@ func (j *judge) walFlaw(n *cluster.Need, database string, server *state.WALServe
 			causeTemplate: "the stored WAL of " + sourcesPlaceholder + " has a gap, so its newest commits can't be restored"}
 	}
 	return Flaw{}
+}
+
+// awaitsFirstTimer reports whether a stream has just got its first base backup. The run that makes that backup installs
+// the timer only afterwards.
+func awaitsFirstTimer(archive walchain.Archive, now time.Time) bool {
+	const restOfRun = time.Hour
+	storedUntil := archive.StoredUntil()
+	hasWindow := slices.ContainsFunc(archive.Windows(), func(w walchain.Window) bool { return w.Contains(storedUntil) })
+	later := lists.Filter(archive.Bases, func(b walchain.Base) bool { return b.EndedAt.After(storedUntil) })
+	return !hasWindow && len(later) == 1 && now.Sub(later[0].EndedAt) < restOfRun
 }

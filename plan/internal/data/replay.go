@@ -77,7 +77,7 @@ func (p *Planner) bringsLostDataBack(r Restore, d RestoredSource) bool {
 func (p *Planner) addStoreWALSteps(r Restore) {
 	for _, d := range r.fileSources() {
 		for _, replay := range p.replaysFor(r, d) {
-			if !replay.Target.IsZero() {
+			if !replay.Target.IsZero() && !wal.GoesElsewhere(d.BackupRecord) {
 				wal.Planner{Draft: p.Draft}.AddStoreStep(replay)
 			}
 		}

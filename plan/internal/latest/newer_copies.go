@@ -85,6 +85,9 @@ func (p *Finder) restoredCopies() (copies []restoredCopy) {
 			continue
 		}
 		work := s.DataRestore
+		if slices.ContainsFunc(work.Replays, func(r document.Replay) bool { return !r.Target.IsZero() }) {
+			continue // It gets all changes up to the requested time.
+		}
 		part := work.Kind + "." + work.Name
 		isContinued := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
 			func(r *cluster.PendingRestore) bool {

@@ -95,11 +95,20 @@ func (p Planner) inBothZones(at time.Time) string {
 	return text
 }
 
+// GoesElsewhere reports whether a source is restored into another volume or directory than its own, as with OLD=NEW.
+func GoesElsewhere(held state.BackupData) bool {
+	_, target := state.SplitSourceAndRestoreTarget(held.ID())
+	return target != ""
+}
+
 // Describe returns sentences on a replay: its base backup, its target, and what is lost.
 func (p Planner) Describe(replay document.Replay, backup string, held state.BackupData) string {
 	base, _ := walchain.BaseIn(backup, held, replay.Database)
 	onBase := fmt.Sprintf("on base backup %s of %s", backup, words.Time(base.EndedAt))
 	switch {
+	case !replay.Target.IsZero() && GoesElsewhere(held):
+		return fmt.Sprintf("Makes a copy of %s as of %s, by replaying its WAL %s. The database itself is not changed.",
+			replay.Database, p.inBothZones(replay.Target), onBase)
 	case !replay.Target.IsZero():
 		return fmt.Sprintf("Restores %s to %s, by replaying its WAL %s. The database loses all commits since then, those of the last %s.",
 			replay.Database, p.inBothZones(replay.Target), onBase, words.Span(p.In.Now.Sub(replay.Target)))

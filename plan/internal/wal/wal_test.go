@@ -233,6 +233,10 @@ func TestLateWALAndGapsAreAlarms(t *testing.T) {
 		"two intervals":    {storedUntil(10 * time.Minute), ""},
 		"four intervals":   {storedUntil(20 * time.Minute), diag.WALNotStored},
 		"a stopped server": {func(st *state.State, _ *state.LocalDatabase) { st.Host("w1").Storage.Databases = nil }, ""},
+		"a first backup of half an hour": {func(st *state.State, _ *state.LocalDatabase) {
+			plantest.Keep(st, baseBackup(st, 30*time.Minute))
+			st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 2*time.Hour, time.Hour)}
+		}, ""},
 		"a gap": {func(st *state.State, _ *state.LocalDatabase) {
 			st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 30*time.Hour, 4*time.Hour), hourlyStream("b", 2*time.Hour, 0)}
 		}, diag.WALGap},

@@ -41,9 +41,8 @@ type BackedUpDatabase struct {
 	Source         state.BackupData
 	Database       state.Database
 	Open           func(ctx context.Context, d state.BackupData) (io.ReadCloser, error)
-	CandidateNodes []string // the candidate nodes; the first that has the database's image is used
-
-	replay *wal.Replay // replay is added to the database's files, unless it is nil.
+	CandidateNodes []string    // the candidate nodes; the first that has the database's image is used
+	Replay         *wal.Replay // Replay is added to the database's files, unless it is nil.
 }
 
 // startDatabasesFromBackup starts each database in a source from the backup, and returns the results. A database that fails to
@@ -64,7 +63,7 @@ func (e *Effects) startDatabasesFromBackup(
 		backedUp := BackedUpDatabase{Source: s, Database: db, Open: q.open, CandidateNodes: []string{node, s.Node}}
 		replay, err := e.storedWALAfter(ctx, q.walRepository, q.backup, s, db)
 		if err == nil && replay != nil {
-			backedUp.replay, command = replay, replayAndStartCommand(db, replay)
+			backedUp.Replay, command = replay, replayIn(db, replay).CommandWithTest(db.Libraries)
 		}
 		if err == nil {
 			err = e.runOnDatabaseCopy(ctx, backedUp, databaseDrillTimeout, io.Discard, command)
@@ -92,6 +91,9 @@ func (e *Effects) DumpDatabase(ctx context.Context, c BackedUpDatabase, name, ta
 	const limit = 7 * 24 * time.Hour // practically unlimited, because the user can interrupt the dump
 	db := c.Database
 	command := database.KindByName(db.Kind).StartAndDumpCopyCommand(db.Program, db.Libraries, containerDataDirectory, name, table)
+	if c.Replay != nil {
+		command = replayIn(db, c.Replay).CommandWithDump(db.Libraries, name, table)
+	}
 	return e.runOnDatabaseCopy(ctx, c, limit, to, command)
 }
 
@@ -106,8 +108,8 @@ func (e *Effects) runOnDatabaseCopy(
 ) error {
 	db := c.Database
 	size := c.Source.Bytes
-	if c.replay != nil {
-		size += c.replay.UsedBytes
+	if c.Replay != nil {
+		size += c.Replay.UsedBytes
 	}
 	if database.KindByName(db.Kind).Name == "" {
 		return &DatabaseError{ErrorOutputTail: "this version of requeen does not know the kind " + db.Kind, CouldNotRun: true}
@@ -206,8 +208,8 @@ func (c BackedUpDatabase) repack(ctx context.Context, to io.Writer, archive io.R
 	if err == nil && count == 0 {
 		err = errNoDatabaseFiles
 	}
-	if err == nil && c.replay != nil {
-		err = appendWAL(ctx, out, c.Database, c.replay)
+	if err == nil && c.Replay != nil {
+		err = appendWAL(ctx, out, c.Database, c.Replay)
 	}
 	if err != nil {
 		return err

@@ -30,13 +30,12 @@ func (e *Effects) storedWALAfter(
 	return replay, err
 }
 
-// replayAndStartCommand returns the command that replays the WAL in a database's copy, and then starts and tests it.
-func replayAndStartCommand(db state.Database, replay *wal.Replay) []string {
-	start := database.TimelineStart{
+// replayIn describes the replay of stored WAL in the temporary container of a database's copy.
+func replayIn(db state.Database, replay *wal.Replay) database.TimelineStart {
+	return database.TimelineStart{
 		Directory: containerDataDirectory, WorkDirectory: containerDataDirectory + "/pgsql_tmp_requeen",
 		Program: db.Program, WasRunning: true, Recovery: replay.Recovery(),
 	}
-	return start.CommandWithTest(db.Libraries)
 }
 
 // appendWAL adds stored WAL to the archive of a database's copy.

@@ -73,7 +73,7 @@ func replayFailure(d ports.DataRestore, replay ports.Replay, cause error) error 
 	return diag.Diagnostic{
 		Severity: diag.Error, Code: diag.WALNotReplayed, Node: d.Node,
 		Summary: "The WAL of " + replay.Database + " could not be replayed",
-		Detail:  words.Capital(words.Sentence(diag.Hide(detail))) + " Its current data is unchanged.",
+		Detail:  "The cause: " + words.Sentence(diag.Hide(detail)) + " Its current data is unchanged.",
 		Remedy: fmt.Sprintf("Fix the cause and repeat the command, or name an earlier time in -restore. "+
 			"To restore the backup without WAL: requeen plan -restore=%s -only=%s", d.Backup, words.Argument(d.Kind+"."+d.Name)),
 	}
