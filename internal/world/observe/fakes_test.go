@@ -382,3 +382,9 @@ func (c *fakeClient) FindContainerLayerLogs(_ context.Context, isWanted func(str
 }
 
 func (c *fakeClient) ListStorage(context.Context) (state.Storage, error) { return state.Storage{}, nil }
+
+func (c *fakeClient) RunAsDatabaseUser(context.Context, state.LocalDatabase, []string, io.Writer) error {
+	return errors.New("no database runs in this fake")
+}
+
+func (r *fakeRepository) WALStreams(context.Context) ([]state.WALStream, error) { return nil, nil }
