@@ -101,6 +101,9 @@ func (s Step) restoresDatabaseOf(c *cluster.Cluster) func(schema.Backup) bool {
 			return false
 		}
 		id := s.DataRestore.Kind + "." + s.DataRestore.Name
+		if _, elsewhere := state.SplitSourceAndRestoreTarget(id); s.DataRestore.Inside != nil && elsewhere == "" {
+			id = s.DataRestore.Inside.OuterID()
+		}
 		return slices.ContainsFunc(c.History.ReadableManifestsOfSwarm(), func(b state.Backup) bool {
 			return b.Holds(id) && slices.ContainsFunc(b.Source(id).Databases, func(db state.Database) bool {
 				return slices.Contains(block.PointInTime.Databases, db.Name)

@@ -66,6 +66,9 @@ func (t *task) replays() (replays []ports.Replay) {
 	for _, planned := range t.Step.Replays() {
 		source, _ := state.SplitSourceAndRestoreTarget(RestoredSourceID(t.Step))
 		held := t.runner.manifestEntryForSource(t.Step.DataRestore.Backup, source)
+		if d := t.Step.DataRestore; d.Inside != nil {
+			held = t.runner.manifestEntryForSource(d.Backup, d.Inside.OuterID()).Narrowed(d.Name, *d.Inside)
+		}
 		db := lists.Find(held.PostgreSQLPrimaries(), func(db state.Database) bool { return db.Name == planned.Database })
 		replays = append(replays, ports.Replay{
 			Replay: planned,

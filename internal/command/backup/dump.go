@@ -81,7 +81,7 @@ func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name 
 	if err != nil {
 		return err
 	}
-	if held.replay, err = s.walUpToNamedTime(ctx, open.Config, held, id); err != nil {
+	if held, err = s.withWALUpToNamedTime(ctx, open, held, id); err != nil {
 		return err
 	}
 	if held.db.IsFlawedOrCorrupt() {

@@ -109,7 +109,7 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 	b := backupActuallyStoringSource(r.From.Backup, held)
 	for _, database := range planner.DatabasesIn(b.ID, held) {
 		replay := lists.Find(replays, func(r document.Replay) bool { return r.Database == database })
-		if replay.Target.IsZero() && p.In.Move.Stage == "" {
+		if replay.Target.IsZero() && p.In.Move.Stage == "" && !wal.GoesElsewhere(held) {
 			planner.WarnOfNewerWAL(database, cmp.Or(replay.StoredUntil, b.TakenAt))
 		}
 	}

@@ -3,9 +3,11 @@ package latest
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
@@ -72,7 +74,7 @@ func (p *Finder) resolveTimeToBackupID() {
 func (p *Finder) replayedDatabases(b *state.Backup) (all, unreached []string) {
 	planner := wal.Planner{Draft: p.Draft}
 	for _, held := range b.Data {
-		if !p.requestsWholeSource(held) {
+		if !p.requestsWholeSource(held) && !p.requestsDatabaseInside(held) {
 			continue
 		}
 		id := cmp.Or(held.Earlier, b.ID)
@@ -93,6 +95,15 @@ func (p *Finder) requestsWholeSource(held state.BackupData) bool {
 	isRenamed := slices.ContainsFunc(p.In.Only, func(part string) bool { return selection.PartNameWithoutRename(part) == held.ID() })
 	return isRenamed || p.FlagsSelectPart(held.ID()) || p.FlagsSelectApplication(held.Application) ||
 		slices.ContainsFunc(held.OtherApplications, p.FlagsSelectApplication)
+}
+
+// requestsDatabaseInside reports whether -only names a path inside a source that holds a PostgreSQL data directory.
+func (p *Finder) requestsDatabaseInside(held state.BackupData) bool {
+	named := selection.PathsInside(lists.Map(p.In.Only, selection.PartNameWithoutRename), held.Subject(), held.Node)
+	return len(p.In.Files) == 0 && slices.ContainsFunc(held.PostgreSQLPrimaries(), func(db state.Database) bool {
+		directory := path.Join(held.Subject(), db.Directory)
+		return slices.ContainsFunc(named, func(inner string) bool { return state.IsPathWithin(directory, inner) })
+	})
 }
 
 // earlierBaseBackup returns the newest backup before c from which all the databases reach the requested time, or nil. The
