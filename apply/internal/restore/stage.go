@@ -25,7 +25,7 @@ func (r *Runner) StageDataBeforeStoppingServices(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == plan.RestoreVolume && r.Plan.Recovery == nil &&
 			r.Plan.Move == nil
-		if !restoresIntoLivingSwarm || r.hasRestoreBegun(s) || r.isSkippedAfterFailure(s) {
+		if !restoresIntoLivingSwarm || r.hasRestoreBegun(s) || r.isSkippedAfterFailure(s) || r.replayAwaitsImage(s) {
 			continue
 		}
 		err := r.task(s).stageOrVerifyData(ctx)

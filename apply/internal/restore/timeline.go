@@ -85,6 +85,20 @@ func (t *task) replays() (replays []ports.Replay) {
 	return replays
 }
 
+// replayAwaitsImage reports whether a step's replay may need an image that the plan has yet to load. Such a step can't be
+// staged. For one that replaces data, that is assumed only if the image is known to be its server's.
+func (r *Runner) replayAwaitsImage(s plan.Step) bool {
+	replays := r.task(s).replays()
+	return len(replays) > 0 && slices.ContainsFunc(r.Plan.Steps, func(load plan.Step) bool {
+		if load.Kind != plan.LoadImage {
+			return false
+		}
+		image := r.manifestEntryForSource(load.DataRestore.Backup, RestoredSourceID(load)).Image
+		isOfServer := func(replay ports.Replay) bool { return image != nil && image.ID == replay.Server.Database.Image }
+		return s.Risk != plan.Destructive || slices.ContainsFunc(replays, isOfServer)
+	})
+}
+
 func (t *task) noteOldTimeline(server, cause string) {
 	t.Note(t.Step, "%s stays on its old timeline, because %s. If it archives its WAL, "+
 		"point archive_command at an empty archive", server, words.Clause(diag.Hide(cause)))
