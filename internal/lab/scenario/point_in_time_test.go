@@ -35,8 +35,7 @@ type walShop struct {
 // torture adds damaged WAL, a lost slot, a drill and the loss of all hosts.
 func TestPointInTime(t *testing.T) {
 	s := newWALShop(t)
-	s.refuses([]string{diag.WALRefused, "max_slot_wal_keep_size"}, "apply", "-auto-approve")
-	s.expectSlots(0)
+	s.prints(s.run("plan"), diag.WALRefused, "max_slot_wal_keep_size")
 	s.sql("alter system set max_slot_wal_keep_size = '1GB'")
 	s.sql("select pg_reload_conf()")
 	s.prints(s.appliesWithoutAlarm(), "create-slot")
@@ -212,8 +211,10 @@ func (s *walShop) replacesWorkerWithAllCommits() {
 	s.succeeds("m1", "docker node ls | grep -q Down")
 	s.applies(0)
 	s.holdsExactly(entry)
-	s.appliesWithoutAlarm()
 	s.commitsAndAwaitsTheTimer()
+	if r := s.appliesWithoutAlarm(); hasText(r.stdout, "archive-data") {
+		s.t.Errorf("the restored server has needed a second backup:\n%s", r.stdout)
+	}
 }
 
 func (s *walShop) stopsWALTimer() {

@@ -113,13 +113,14 @@ func (a Archive) HasGap() bool {
 	})
 }
 
-// IsContinuedBy reports whether a running server still has the WAL that follows the newest stream.
+// IsContinuedBy reports whether a running server still has the WAL that follows the newest stream. Its slot may be
+// ahead of that stream, because a run may have stored more since the repository was listed.
 func (a Archive) IsContinuedBy(server *state.WALServer) bool {
 	newest := a.Newest()
 	if newest == nil || server == nil || server.Problem != nil || server.KeptFrom == 0 {
 		return false
 	}
-	return newest.Mark == server.Mark && newest.Timeline == server.Timeline && server.KeptFrom <= newest.End()
+	return newest.Mark == server.Mark && newest.Timeline == server.Timeline
 }
 
 // StoredUpTo returns the archive as it would be if the server's WAL were stored at the given time. The server must

@@ -102,6 +102,10 @@ func TestSlotsFollowTheBlock(t *testing.T) {
 	if p := planWithBlock(t, running(nil)); has(p, document.CreateSlot) || has(p, document.DropSlot) || has(p, plan.Verify) {
 		t.Errorf("a server whose WAL is stored gets the steps %s", plantest.StepsOf(p))
 	}
+	justAdvanced := running(func(_ *state.State, db *state.LocalDatabase) { db.WAL.KeptFrom = positionAt(0) })
+	if p := planWithBlock(t, justAdvanced); has(p, plan.Verify) {
+		t.Errorf("a run between the listing and the server's answer causes the steps %s", plantest.StepsOf(p))
+	}
 	withoutSlot := running(func(_ *state.State, db *state.LocalDatabase) { db.HasWALSlot, db.WAL.KeptFrom = false, 0 })
 	if p := planWithBlock(t, withoutSlot); !has(p, document.CreateSlot) || !has(p, plan.Verify) {
 		t.Errorf("a server without a slot gets the steps %s; %s", plantest.StepsOf(p), plantest.UnmetText(p))
@@ -119,7 +123,9 @@ func TestSlotsFollowTheBlock(t *testing.T) {
 
 func TestRestoreToATime(t *testing.T) {
 	withGap := func(st *state.State, _ *state.LocalDatabase) {
-		st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 30*time.Hour, 20*time.Hour), hourlyStream("b", 10*time.Hour, time.Hour)}
+		st.Repositories[0].WAL = []state.WALStream{
+			hourlyStream("a", 30*time.Hour, 20*time.Hour), hourlyStream("b", 10*time.Hour, time.Hour),
+		}
 	}
 	for name, test := range map[string]struct {
 		age, baseAge time.Duration // baseAge is 0 if the time must be refused.
