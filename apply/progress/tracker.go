@@ -232,7 +232,7 @@ func (t *Tracker) OnlyOnRepositories() bool {
 // MakesRoom tells whether all that is left to do in a repository is to remove backups.
 func (t *Tracker) MakesRoom(name string) bool {
 	return !slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
-		return s.Repository == name && s.Risk != plan.Deletes && !t.journal.Done(s.ID)
+		return s.Repository == name && !isPrune(s) && !t.journal.Done(s.ID)
 	})
 }
 
@@ -240,7 +240,7 @@ func (t *Tracker) MakesRoom(name string) bool {
 // remove them: that needs no room there.
 func (t *Tracker) StoresNothing(name string) bool {
 	return !slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
-		return s.Repository == name && s.Writes() && s.Risk != plan.Deletes && !t.journal.Done(s.ID)
+		return s.Repository == name && s.Writes() && !isPrune(s) && !t.journal.Done(s.ID)
 	})
 }
 
@@ -280,3 +280,5 @@ func (t *Tracker) CommandsLeft() (texts []string) {
 	}
 	return texts
 }
+
+func isPrune(s plan.Step) bool { return s.Kind == plan.PruneBackups || s.Kind == plan.PruneWAL }

@@ -17,6 +17,8 @@ func TestTheWorldHasEveryOptionalPort(t *testing.T) {
 	actual.Observer, actual.Clock, actual.Sink = fake.Observer, fake.Clock, fake.Sink // the command adds these
 	// Only the simulator models reboots. Without this port a maintenance is refused, so no test can skip one unnoticed.
 	fake.Maintainer = actual.Maintainer
+	// Likewise for stored WAL, which only the lab has.
+	fake.WALKeeper = actual.WALKeeper
 	standIn := reflect.TypeOf(runstate.OptionalPortsWithFallbacks(ports.Ports{}).Stopper)
 	for name, world := range map[string]ports.Ports{"effects": actual, "applytest": fake} {
 		for _, all := range []reflect.Value{reflect.ValueOf(world), reflect.ValueOf(runstate.OptionalPortsWithFallbacks(world))} {
