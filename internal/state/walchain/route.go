@@ -111,8 +111,9 @@ func (a Archive) route(base Base, stream Stream) (_ Route, exists bool) {
 			}
 			r.Legs, position = append(r.Legs, leg), fork
 		}
-		if stream.ServerStartedAt.After(r.From) {
-			r.From = stream.ServerStartedAt
+		// The start is rounded down, and that second itself still belongs to the former timeline.
+		if started := stream.ServerStartedAt.Add(time.Second); started.After(r.From) {
+			r.From = started
 		}
 	}
 	leg := legFrom(stream, position)

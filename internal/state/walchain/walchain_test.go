@@ -20,7 +20,7 @@ func batch(start, end state.LSN, until int) state.WALBatch {
 func stream(id string, startedAt int, history []state.WALFork, batches ...state.WALBatch) Stream {
 	return Stream{Repository: "backups", WALStream: &state.WALStream{
 		ID: id, Mark: "shop", Machines: []string{"w1"}, Timeline: len(history) + 1, History: history,
-		SegmentBytes: segmentBytes, ServerStartedAt: minute(startedAt), Batches: batches,
+		SegmentBytes: segmentBytes, ServerStartedAt: minute(startedAt).Add(-time.Second), Batches: batches,
 	}}
 }
 
