@@ -9,7 +9,7 @@
 // internal/cluster.
 // It must not act, and must not hold anything secret: that a key is known is all it asks.
 //
-// build.go has the course: the kinds of plans, and the phases of each. The steps are written by the packages below
+// build.go lists the kinds of plans, and the phases of each. The steps are written by the packages below
 // internal: backup, recovery, shape, restore, maintenance, schedule and wal. Package apply has the same ones.
 // What a plan says is in package document; names.go gives it the names that importers use.
 // Package simulation proves what the rooms plan, and package stale tells whether a plan still fits.
