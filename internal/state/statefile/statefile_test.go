@@ -68,6 +68,9 @@ func draw(t *rapid.T, v reflect.Value, omitted bool) {
 			if v.Elem().Kind() == reflect.Slice && v.Elem().IsNil() {
 				v.SetZero() // JSON has one null for both
 			}
+			if value, isKnown := v.Interface().(interface{ IsZero() bool }); isKnown && omitted && value.IsZero() {
+				v.SetZero() // omitzero leaves out a value that its own type counts as absent
+			}
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
