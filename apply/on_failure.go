@@ -268,8 +268,12 @@ func (f *failurePolicy) restartAfterFailedBackup(ctx context.Context, q *progres
 // isIndependentFailure reports whether no other step depends on a failed step, as with a copy, a prune, a schedule
 // or a replication slot. It returns false if a repository has lost a backup that was to stay, so that nothing more is removed.
 func isIndependentFailure(s plan.Step, failure error) bool {
-	return s.Schedules() || s.Purpose() == plan.ForWAL || s.OnRepository() && runerr.CodeOf(failure, "") != diag.RepositoryEmptied
+	hasLostKeptBackup := runerr.CodeOf(failure, "") == diag.RepositoryEmptied
+	return needsNoBackup(s) || s.OnRepository() && !hasLostKeptBackup
 }
+
+// needsNoBackup reports whether a step is for a schedule or a replication slot, which work even if a backup has failed.
+func needsNoBackup(s plan.Step) bool { return s.Schedules() || s.Purpose() == plan.ForWAL }
 
 // recordDeferredFailure records the failure of a step that the run continues after.
 func (f *failurePolicy) recordDeferredFailure(s plan.Step, makesBackup bool, failure error) {
@@ -295,7 +299,7 @@ func (f *failurePolicy) hasIndependentStepsLeft(s plan.Step) bool {
 			other = o.Node != s.Node
 		case o.OnRepository():
 			other = s.OnRepository() || s.Schedules()
-		case o.Schedules() || o.Purpose() == plan.ForWAL:
+		case needsNoBackup(o):
 			other = true
 		}
 		return other && o.ID != s.ID && f.mayRunAfterFailure(o) && f.Progress.Remains(o)
@@ -308,5 +312,5 @@ func (f *failurePolicy) mayRunAfterFailure(s plan.Step) bool {
 		return !slices.Contains(f.failedNodes, s.Node)
 	}
 	isForBackup := s.Backup != "" && (s.Purpose() == plan.ForBackup || s.OnRepository())
-	return s.Schedules() || s.Purpose() == plan.ForWAL || (isForBackup && !slices.Contains(f.failedBackupBlockLabels, s.Backup))
+	return needsNoBackup(s) || isForBackup && !slices.Contains(f.failedBackupBlockLabels, s.Backup)
 }

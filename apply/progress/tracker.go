@@ -240,7 +240,8 @@ func (t *Tracker) MakesRoom(name string) bool {
 // remove them: that needs no room there.
 func (t *Tracker) StoresNothing(name string) bool {
 	return !slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
-		return s.Repository == name && s.Writes() && !isPrune(s) && !t.journal.Done(s.ID)
+		addsToRepository := s.Repository == name && s.Writes() && !isPrune(s)
+		return addsToRepository && !t.journal.Done(s.ID)
 	})
 }
 

@@ -25,7 +25,11 @@ func (r *Runner) StageDataBeforeStoppingServices(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == plan.RestoreVolume && r.Plan.Recovery == nil &&
 			r.Plan.Move == nil
-		if !restoresIntoLivingSwarm || r.hasRestoreBegun(s) || r.isSkippedAfterFailure(s) || r.replayAwaitsImage(s) {
+		if !restoresIntoLivingSwarm {
+			continue
+		}
+		needsNoStaging := r.hasRestoreBegun(s) || r.isSkippedAfterFailure(s)
+		if needsNoStaging || r.replayAwaitsImage(s) {
 			continue
 		}
 		err := r.task(s).stageOrVerifyData(ctx)
