@@ -182,9 +182,10 @@ func withRestic(most *int64) watch {
 		defer tick.Stop()
 		for {
 			sum := resident(strconv.Itoa(pid))
-			lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
-			for _, list := range lists {
-				children, _ := os.ReadFile(list)
+			// A glob would list the directory of each thread, which takes a tenth of a processor from requeen.
+			threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
+			for _, thread := range threads {
+				children, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%s/children", pid, thread.Name()))
 				for child := range strings.FieldsSeq(string(children)) {
 					if strings.HasPrefix(word("/proc/"+child+"/comm", 0), "restic") {
 						sum += resident(child)
