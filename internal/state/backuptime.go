@@ -44,3 +44,6 @@ func ParseBackupCutoffTime(text string, now time.Time) (before time.Time, isTime
 	}
 	return time.Time{}, false
 }
+
+// TimeArgument returns a time as a value of -restore that needs no quotes, and means the same in every time zone.
+func TimeArgument(at time.Time) string { return at.UTC().Format(time.RFC3339) }

@@ -106,8 +106,11 @@ func matchesGlobAcrossSlashes(pattern, text string) bool {
 // RestoreArguments returns the requeen arguments that restore exactly the source with the given ID, or a
 // comma-separated list of sources, from this backup. An ID without @NODE also matches the copies from other nodes, so
 // the arguments exclude those.
-func (b *Backup) RestoreArguments(id string) []string {
-	arguments := []string{"apply", "-restore=" + b.ID, "-only=" + id}
+func (b *Backup) RestoreArguments(id string) []string { return b.RestoreArgumentsWith(b.ID, id) }
+
+// RestoreArgumentsWith is RestoreArguments with another value of -restore that leads to this backup.
+func (b *Backup) RestoreArgumentsWith(restore, id string) []string {
+	arguments := []string{"apply", "-restore=" + restore, "-only=" + id}
 	named := strings.Split(id, ",")
 	for _, other := range b.Data {
 		if other.IsLeftBehind || slices.Contains(named, other.ID()) {

@@ -1,6 +1,7 @@
 package document
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -64,4 +65,14 @@ func (p *Plan) ReplayTarget() time.Time {
 		}
 	}
 	return time.Time{}
+}
+
+// ReplayedUntil returns the earliest time to which some replays restore their databases, or zero if none is known.
+func ReplayedUntil(replays []Replay) (until time.Time) {
+	for _, replay := range replays {
+		if at := cmp.Or(replay.Target, replay.StoredUntil); until.IsZero() || at.Before(until) {
+			until = at
+		}
+	}
+	return until
 }

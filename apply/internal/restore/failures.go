@@ -9,9 +9,9 @@ import (
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // FailedApplications lists the applications whose restore has failed, and that the run continues without.
@@ -126,6 +126,21 @@ func (f FailedApplications) RetryFlags(p *plan.Plan) (flags []string) {
 	return []string{"-only=" + strings.Join(lists.SortedUnique(lists.Filter(parts, f.ContainsID)), ",")}
 }
 
+// retryArgument returns the value of -restore that repeats a restore for the failed applications. If their databases were
+// to replay WAL, that is the time at which the first replay ends, since a restore by a backup's ID replays none.
+func (f FailedApplications) retryArgument(p *plan.Plan, restore string) string {
+	var replays []document.Replay
+	for _, s := range p.Steps {
+		if f.hasAll(SourceAndWorkloadIDs(s)) {
+			replays = append(replays, s.Replays()...)
+		}
+	}
+	if until := document.ReplayedUntil(replays); !until.IsZero() {
+		return state.TimeArgument(until)
+	}
+	return backupIDOf(p, restore)
+}
+
 // CauseAndRetryMessages returns one message for each failed application, with the cause and the command that retries its restore.
 func (f FailedApplications) CauseAndRetryMessages(p *plan.Plan) (lines []string) {
 	names := slices.Concat(lists.Map(f, failedApplicationNames)...)
@@ -141,9 +156,7 @@ func (f FailedApplications) CauseAndRetryMessages(p *plan.Plan) (lines []string)
 		command := "requeen apply"
 		isAllRecorded := g.Stopped && p.Rollback == nil && !slices.ContainsFunc(p.Steps, createsOrUpdatesServices)
 		if !isAllRecorded {
-			record := BuildUnfinishedRestoreRecord(p, g.Restore)
-			record.Backup = backupIDOf(p, g.Restore)
-			command += " -restore=" + cluster.RestoreArgument(record) + " " +
+			command += " -restore=" + again.retryArgument(p, g.Restore) + " " +
 				strings.Join(lists.Map(again.RetryFlags(p), words.Argument), " ")
 		}
 		causes := lists.Map(own, func(g journal.GivenUp) string { return g.Cause })

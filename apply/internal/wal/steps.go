@@ -82,11 +82,10 @@ func storeWAL(ctx context.Context, t *task) error {
 	if stored.Uncopied != nil {
 		t.Note(t.Step, "not every repository has the WAL of %s yet: %s", name, runerr.WhatHappened(stored.Uncopied))
 	}
-	until := words.Second(stored.Until.UTC())
-	t.outcome = fmt.Sprintf("Stored the WAL of %s up to %s", name, until)
+	t.outcome = fmt.Sprintf("Stored the WAL of %s up to %s", name, words.Second(stored.Until.UTC()))
 	if t.Step.WAL.PrecedesRestore {
-		t.outcome += fmt.Sprintf(". To undo the restore of the database later: requeen apply -restore=%q -only=%s.%s",
-			until, state.DatabaseIDPrefix, name)
+		t.outcome += fmt.Sprintf(". To undo the restore of the database later: requeen apply -restore=%s -only=%s.%s",
+			state.TimeArgument(stored.Until), state.DatabaseIDPrefix, name)
 	}
 	return nil
 }

@@ -114,5 +114,6 @@ func (j *judge) noteUnusedSources(list []UnusedSource) {
 		condition += ", finish the interrupted restore with requeen apply, and then"
 	}
 	text := fmt.Sprintf("Backup %s holds %s, which no application uses any more.", id, words.Few(names, maxListedNames))
-	j.find(Note, "", "", text, fmt.Sprintf("%s: requeen plan -restore=%s -only=missing", condition, id))
+	restore := j.cluster.History.RestoreArgumentForLostData(id, lists.Map(list, func(s UnusedSource) string { return s.Source })...)
+	j.find(Note, "", "", text, fmt.Sprintf("%s: requeen plan -restore=%s -only=missing", condition, restore))
 }

@@ -56,7 +56,7 @@ func (s *service) findDirectoryFault() (stray health.MisplacedService, isWrong b
 		case state.DirectoryRecreated:
 			stray.Remedy = "No restore can bring the files back. If you have your own copy, put it into the volume first."
 		default:
-			stray.Remedy = restoreRemedy(baselines)
+			stray.Remedy = restoreRemedy(c.History, baselines)
 		}
 		return stray, true
 	}
@@ -86,7 +86,7 @@ type lostSourceBackup struct {
 
 // restoreRemedy returns a remedy with the command that restores the lost data. The command covers only the sources
 // that are in the same backup as the first one.
-func restoreRemedy(baselines []lostSourceBackup) string {
+func restoreRemedy(history *cluster.BackupHistory, baselines []lostSourceBackup) string {
 	if baselines = lists.Filter(baselines, func(b lostSourceBackup) bool { return b.copy != nil }); len(baselines) == 0 {
 		return "To see which backups have the data: requeen backup list"
 	}
@@ -106,7 +106,8 @@ func restoreRemedy(baselines []lostSourceBackup) string {
 	if slices.ContainsFunc(baselines, isDirectory) {
 		remedy = "If the directory's disk is not mounted, mount it and restart the task. " + remedy
 	}
-	return remedy + strings.Join(lists.Map(backup.RestoreArguments(strings.Join(parts, ",")), words.Argument), " ")
+	arguments := backup.RestoreArgumentsWith(history.RestoreArgumentForLostData(backup.ID, parts...), strings.Join(parts, ","))
+	return remedy + strings.Join(lists.Map(arguments, words.Argument), " ")
 }
 
 // wasDataMovedByHand reports whether a service that runs outside its home node has a current copy of all its data there,

@@ -213,7 +213,8 @@ func (j *judge) addMissingSourceFlaw(n *cluster.Need, s sourceWithBackups) {
 				"To see the choices: requeen status"
 		} else if s.newestGoodBackup != nil && j.isSourceMissingOrEmpty(s) {
 			f.remedy = "To do without the source, leave it out of the configuration. To restore its last good copy: " +
-				"requeen plan -restore=" + s.newestGoodBackup.ID + " -only=" + words.Argument(s.id)
+				"requeen plan -restore=" + j.Cluster.History.RestoreArgumentForLostData(s.newestGoodBackup.ID, s.id) +
+				" -only=" + words.Argument(s.id)
 		}
 	case n.Newest.Source(s.id) == nil || n.Newest.Source(s.id).Skipped: // the obstacle no longer exists
 		f.remedy = backUpNowRemedy

@@ -114,7 +114,8 @@ func (p *DestinationResolver) WarnOfDataNotInBackup(c *lineage.Candidate, target
 		also := ""
 		if other := p.NewestOtherBackupWithSource(id, c.Backup, d.Block); other != nil {
 			also = ". Backup " + other.ID + " (" + words.Span(p.In.Now.Sub(other.TakenAt)) +
-				" old) has it. To restore it once the swarm is back: requeen plan -restore=" + other.ID + " -only=" + id
+				" old) has it. To restore it once the swarm is back: requeen plan -restore=" +
+				p.Cluster.History.RestoreArgumentForLostData(other.ID, id) + " -only=" + id
 		}
 		p.AddHazard(diag.DataNotHeld, 0, target.Declared.Name,
 			"Backup %s does not hold %s. Services that use it start with their current data, or with none%s",
@@ -174,7 +175,7 @@ func (p *DestinationResolver) TakeOverInterruptedRestores(goal cluster.Goal, r *
 			continue
 		}
 		if former.Rollback != nil && !former.Ending && !p.IsRollback() {
-			return UnfinishedRollbackRefusal(goal, former)
+			return p.UnfinishedRollbackRefusal(goal, former)
 		}
 		left := lists.Filter(former.Sources, func(source string) bool {
 			held := r.From.Backup.Source(source)

@@ -165,7 +165,7 @@ func lostManagerDataRemedy(world *forecast.World, r forecast.Result) string {
 			"add replaces = [%[1]q] to the block of its replacement, and then: requeen apply", home.Name)
 	case r.NewestBackupID != "":
 		return fmt.Sprintf("To restore the data: requeen plan -restore=%s%s",
-			r.NewestBackupID, selection.FormatListFlag("only", r.SourceIDsInBackup))
+			r.RestoreArgument(), selection.FormatListFlag("only", r.SourceIDsInBackup))
 	}
 	return ""
 }

@@ -3,7 +3,6 @@ package data
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -65,10 +64,7 @@ func (p *Planner) bringsLostDataBack(r Restore, d RestoredSource) bool {
 		return true
 	}
 	id, taken := d.BackupRecord.ID(), backupActuallyStoringSource(r.From.Backup, d.BackupRecord).TakenAt
-	avoidsLoss := !p.FlagsSelectPart(selection.PartSwarm) &&
-		slices.ContainsFunc(p.Cluster.History.ReadableManifestsOfSwarm(), func(b state.Backup) bool {
-			return b.TakenAt.After(taken) && b.Holds(id) && b.Source(id).HasLostRows()
-		})
+	avoidsLoss := !p.FlagsSelectPart(selection.PartSwarm) && p.Cluster.History.HasLostRowsSince(id, taken)
 	replacesData := r.ReplacesExistingData && !d.OnlyIfMissing && !d.IsDestinationEmpty()
 	return !replacesData && !avoidsLoss
 }
@@ -82,16 +78,6 @@ func (p *Planner) addStoreWALSteps(r Restore) {
 			}
 		}
 	}
-}
-
-// replayedUntil returns the earliest time to which some replays restore their databases, or zero if none is known.
-func replayedUntil(replays []document.Replay) (until time.Time) {
-	for _, replay := range replays {
-		if at := cmp.Or(replay.Target, replay.StoredUntil); until.IsZero() || at.Before(until) {
-			until = at
-		}
-	}
-	return until
 }
 
 // describeReplays returns the sentences on a source's replays, or "".
@@ -113,7 +99,7 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 			planner.WarnOfNewerWAL(database, cmp.Or(replay.StoredUntil, b.TakenAt))
 		}
 	}
-	until := replayedUntil(replays)
+	until := document.ReplayedUntil(replays)
 	older := lists.Filter(r.Sources, func(o RestoredSource) bool {
 		isOfApplication := held.Application != "" && o.BackupRecord.Application == held.Application
 		return isOfApplication && !p.Cluster.Durability.IsDisposableInBackup(o.BackupRecord) && len(p.replaysFor(r, o)) == 0

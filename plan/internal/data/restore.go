@@ -80,7 +80,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	if text := p.describeReplays(b, d.BackupRecord, replays); text != "" {
 		what, notice = what+"."+strings.TrimSuffix(text, "."), strings.TrimSpace(notice+text)
 	}
-	asOf := cmp.Or(replayedUntil(replays), b.FirstRead())
+	asOf := cmp.Or(document.ReplayedUntil(replays), b.FirstRead())
 	links := FindRetargetedSymlinks(r.From.Backup, d.BackupRecord, &d.Destination, d.Node, r.ReplacesExistingData)
 	where += d.describeSymlinkTarget(links)
 	moved := ""
@@ -164,7 +164,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	default:
 		p.AddHazard(diag.DataKept, id, d.Destination.Node, "If %s on %s holds any data, that data is kept and nothing is "+
 			"restored. To replace it: requeen plan -restore=%s -only=%s",
-			where, d.Destination.Node, b.ID, d.BackupRecord.ID())
+			where, d.Destination.Node, p.Cluster.History.RestoreArgumentForLostData(b.ID, d.BackupRecord.ID()), d.BackupRecord.ID())
 	}
 }
 
@@ -426,13 +426,16 @@ func (l ImageLoad) ReplacesTaggedImage() bool {
 
 // UnfinishedRollbackRefusal returns the refusal to end the interrupted rollback r with a restore of only data, because the
 // services would start with their newer specs. flags are appended to the command that finishes the rollback.
-func UnfinishedRollbackRefusal(goal cluster.Goal, r *cluster.PendingRestore, flags ...string) *cluster.Unmet {
+func (p *DestinationResolver) UnfinishedRollbackRefusal(
+	goal cluster.Goal, r *cluster.PendingRestore, flags ...string,
+) *cluster.Unmet {
 	flags = lists.Map(slices.Concat(r.Rollback.Parts, flags), words.Argument)
+	restore := p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, r.Sources...)
 	return &cluster.Unmet{
 		Code:   diag.RollbackUnfinished,
 		About:  goal,
 		Reason: "A rollback to backup " + r.Backup + " was interrupted, and its applications are stopped.",
-		Remedy: "To finish it: requeen apply -restore=" + cluster.RestoreArgument(r.RestoreRecord) + " " + strings.Join(flags, " "),
+		Remedy: "To finish it: requeen apply -restore=" + restore + " " + strings.Join(flags, " "),
 	}
 }
 
@@ -471,7 +474,8 @@ func (p *DestinationResolver) DescribeLostAnonymousVolume(b *state.Backup, held 
 	return fmt.Sprintf("Service %s starts with an empty anonymous volume at %s, "+
 		"because the engine of %s is restarted. Its files remain on that node, in the volume %s. "+
 		"Mount that volume, or restore them: requeen plan -restore=%s -only=%s", v.Service, v.Target, n.Declared.Name,
-		cmp.Or(n.AnonymousVolumeName(v), held.Anonymous), b.ID, words.Argument(held.ID()))
+		cmp.Or(n.AnonymousVolumeName(v), held.Anonymous), p.Cluster.History.RestoreArgumentForLostData(b.ID, held.ID()),
+		words.Argument(held.ID()))
 }
 
 // describeDisplacedAnonymousVolume returns a sentence on what happens to the newer data that a service has at the mount point of

@@ -61,8 +61,9 @@ func (p *Planner) faultsForDataOnlyInOtherBackups(r data.Restore) (faults []stat
 				share = ", and the network share may no longer have the data"
 			}
 			text := fmt.Sprintf("%s is not restored: backup %s does not include it%s. "+
-				"Backup %s of block %q (%s old) has it: requeen apply -restore=%[4]s -only=%[7]s",
-				held.ID(), own.ID, share, b.ID, b.Backup, words.Span(p.In.Now.Sub(b.TakenAt)), words.Argument(held.ID()))
+				"Backup %s of block %q (%s old) has it: requeen apply -restore=%s -only=%s",
+				held.ID(), own.ID, share, b.ID, b.Backup, words.Span(p.In.Now.Sub(b.TakenAt)),
+				p.Cluster.History.RestoreArgumentForLostData(b.ID, held.ID()), words.Argument(held.ID()))
 			faults = append(faults, state.NewNotRestoredFault(text, held.ID()))
 		}
 	}

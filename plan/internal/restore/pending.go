@@ -62,7 +62,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	wanted := slices.DeleteFunc(slices.Clone(r.Sources), func(source string) bool { return !p.FlagsSelectPart(source) })
 	switch {
 	case r.Rollback != nil && !r.Ending && !r.Declined && len(wanted) > 0:
-		p.AddUnmetGoal(*data.UnfinishedRollbackRefusal(goal, r, selection.OnlyAndExcludeFlags(nil, p.In.Exclude)...))
+		p.AddUnmetGoal(*p.places.UnfinishedRollbackRefusal(goal, r, selection.OnlyAndExcludeFlags(nil, p.In.Exclude)...))
 		return
 	case r.Ending || cluster.IsRestoreComplete(p.Cluster.Membership.Nodes, r) && !r.NewerSpecs:
 		end("All its data is in place. Scales the waiting services back up")
@@ -97,7 +97,8 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	list, u := choose(c, func(id string) bool { return slices.Contains(wanted, id) })
 	if u = cmp.Or(unfit, unread, u); u != nil {
 		if len(possible) > 0 && len(r.Newer) == 0 {
-			without = " To restore the other data now: requeen apply -restore=" + cluster.RestoreArgument(r.RestoreRecord) +
+			without = " To restore the other data now: requeen apply -restore=" +
+				p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, possible...) +
 				selection.FormatListFlag("only", possible) + "." + without
 		}
 		stuck(diag.LeftoverStuck, "A data restore was interrupted, and can't continue: "+u.Reason,
@@ -166,7 +167,7 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.DescribePendingRestoreServices(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
 			Remedy: fmt.Sprintf("Choose which data to keep. To keep the current data: %[3]s. "+
 				"To go back to the backup and move the current data aside: requeen plan -restore=%[1]s%[2]s",
-				cluster.RestoreArgument(r.RestoreRecord), selection.FormatListFlag("only", wanted), keep)})
+				p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, wanted...), selection.FormatListFlag("only", wanted), keep)})
 		return
 	}
 	next.ID, next.ReplacesExistingData, next.SupersededRestoreIDs, next.FirstStepReason = p.Data.NewRestoreID(next.From), true, []string{r.ID}, since

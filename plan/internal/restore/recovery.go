@@ -42,6 +42,9 @@ func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *clust
 	for _, held := range c.Backup.Data {
 		d, _ := p.Cluster.Locator.CurrentLocationOf(c.Backup, held)
 		leaveOut := func(text string) { lacks = append(lacks, state.NewNotRestoredFault(text, held.ID())) }
+		restore := func() string {
+			return p.Cluster.History.RestoreArgumentForLostData(cmp.Or(held.Earlier, c.Backup.ID), held.ID())
+		}
 		switch n := p.Cluster.Membership.Node(d.Node); {
 		case held.Kind == state.DataImage || !p.places.RestoredWithSwarmFilter(c)(held.ID()):
 		case held.Dump != nil:
@@ -52,7 +55,7 @@ func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *clust
 			if u := p.places.RefuseUnmountedShares(c.Backup, isThisSource, p.Cluster.Membership.Nodes); u != nil {
 				leaveOut(fmt.Sprintf("%s Mount the share on that host, then start its services again. "+
 					"If its data is lost, restore it afterwards: requeen plan -restore=%s -only=%s",
-					u.Reason, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
+					u.Reason, restore(), words.Argument(held.ID())))
 			} else if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
 				lost = append(lost, held.ID())
 			} else if text := p.places.DescribeLostAnonymousVolume(c.Backup, held, n); text != "" {
@@ -63,7 +66,7 @@ func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *clust
 			leaveOut(fmt.Sprintf("%s was on %s, which is lost, so its service may start without it. "+
 				"To restore it on another node, remove the block of %[2]s, add replaces = [%[2]q] to the other "+
 				"node's block, and plan again. Afterwards run: requeen plan -restore=%s -only=%s", held.ID(), held.Node,
-				cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
+				restore(), words.Argument(held.ID())))
 		}
 	}
 	for _, u := range p.places.CheckReplacementHosts(c.Backup, to.Services, p.Cluster.Membership.Nodes) {
@@ -78,7 +81,8 @@ func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *clust
 		}
 		if len(lost) > 0 {
 			text := fmt.Sprintf("%s %s not restored. %s Once that is fixed: requeen plan -restore=%s%s", words.Few(lost,
-				8), words.Plural(len(lost), "is", "are"), why, c.Backup.ID, selection.FormatListFlag("only", lost))
+				8), words.Plural(len(lost), "is", "are"), why, p.Cluster.History.RestoreArgumentForLostData(c.Backup.ID, lost...),
+				selection.FormatListFlag("only", lost))
 			lacks = append(lacks, p.faultsForLostSources(c.Backup, lost, text)...)
 		}
 	} else {
@@ -213,9 +217,10 @@ func (p *Planner) faultsForUnreadSources(r data.Restore) (faults []state.Fault) 
 		text := fmt.Sprintf("%s is not restored: it could not be read when backup %s was made.", held.ID(), b.ID)
 		sources := []string{held.ID()}
 		if other := p.places.NewestOtherBackupWithSource(held.ID(), b, b.Backup); other != nil {
-			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%[1]s -only=%[3]s",
-				other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), other.CopyOf(held).ID())
-			sources = lists.AppendIfAbsent(sources, other.CopyOf(held).ID())
+			id := other.CopyOf(held).ID()
+			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%s -only=%s",
+				other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), p.Cluster.History.RestoreArgumentForLostData(other.ID, id), id)
+			sources = lists.AppendIfAbsent(sources, id)
 		}
 		faults = append(faults, state.NewNotRestoredFault(text, sources...))
 	}

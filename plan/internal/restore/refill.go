@@ -329,7 +329,7 @@ func (p *ReplacementHostRestorer) belongsOnReplacementHosts(hosts []*cluster.Nod
 			Text: fmt.Sprintf("%s was on %s, whose host is lost. Its service now runs on %s, without this data.",
 				held.ID(), held.Node, d.Node),
 			Remedy: fmt.Sprintf("To restore the data on that node: requeen plan -restore=%s -only=%s",
-				cmp.Or(held.Earlier, b.ID), words.Argument(held.ID())),
+				p.Cluster.History.RestoreArgumentForLostData(cmp.Or(held.Earlier, b.ID), held.ID()), words.Argument(held.ID())),
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)
 		p.choice.restoreAfterJoin.ExtraWorkloadsToAwait.Faults = append(p.choice.restoreAfterJoin.ExtraWorkloadsToAwait.Faults,

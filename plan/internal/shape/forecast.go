@@ -130,7 +130,7 @@ func (p *Planner) lostDataRemedy(r forecast.Result) string {
 		return "To start it empty: " + excludeDataCommand(r)
 	}
 	return fmt.Sprintf("To restore the data on %s: requeen apply -restore=%s -only=%s",
-		heir.Declared.Name, r.NewestBackupID, words.Argument(strings.Join(r.SourceIDsInBackup, ",")))
+		heir.Declared.Name, r.RestoreArgument(), words.Argument(strings.Join(r.SourceIDsInBackup, ",")))
 }
 
 // excludeDataCommand returns the "requeen plan -exclude" command that lets the given services start without their data.

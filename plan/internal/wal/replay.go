@@ -122,7 +122,7 @@ func (p Planner) Describe(replay document.Replay, backup string, held state.Back
 
 // restoreCommand returns the command that plans the restore of a database to a time.
 func restoreCommand(database string, at time.Time) string {
-	return fmt.Sprintf("requeen plan -restore=%q -only=%s.%s", words.Second(at.UTC()), state.DatabaseIDPrefix, database)
+	return fmt.Sprintf("requeen plan -restore=%s -only=%s.%s", state.TimeArgument(at), state.DatabaseIDPrefix, database)
 }
 
 // WarnOfNewerWAL adds a hazard if a database has stored WAL from after the time to which the plan restores it.
