@@ -23,6 +23,9 @@ const (
 	byRestic       = "restic"
 )
 
+// firstBackupAim is the ratio to restic's time. By SFTP, the server also has to compute each pack's checksum.
+var firstBackupAim = map[storageKind]float64{bySFTP: 1.25, inBucket: 1.2}
+
 // largeServer is one server with one large volume, and a second host with its repositories.
 type largeServer struct {
 	*application
@@ -251,7 +254,7 @@ func (f *largeFigures) rows(kind storageKind, size int64) []Row {
 		return compared("processor time for each GB of "+what+", "+kind.words(), "s", seconds, "the aim", slices.Repeat([]float64{processorAim}, len(seconds)), aim(1))
 	}
 	rows := []Row{
-		compared("first backup of "+of, "s", f.first.ours, byRestic, f.first.restic, aim(1.2)),
+		compared("first backup of "+of, "s", f.first.ours, byRestic, f.first.restic, aim(firstBackupAim[kind])),
 		compared("next backup of "+of+", 1 % changed", "s", f.next.ours, byRestic, f.next.restic, nil),
 		compared("next backup of "+of+", 1 % changed", "s", f.next.ours, "restic and 1.5 s", later, aim(1)),
 		compared("recovery of "+of, "s", f.recovery.ours, byRestic, f.recovery.restic, aim(1.2)),

@@ -87,7 +87,9 @@ func (p Planner) planSlot(n *cluster.Need, database string) {
 	case s.WAL.KeptFrom == 0:
 		notice := fmt.Sprintf("The server keeps its WAL until that is stored, up to %s (max_slot_wal_keep_size).",
 			words.Size(s.WAL.KeepLimitBytes))
-		p.addStep(s, document.CreateSlot, work, "Creates a replication slot in "+database+", and stores its WAL. "+notice, notice)
+		reason := "Creates a replication slot in " + database + ", and stores its WAL. " + notice +
+			" If that limit is removed, the schedule drops the slot."
+		p.addStep(s, document.CreateSlot, work, reason, notice)
 	case !archive.IsContinuedBy(s.WAL):
 		p.addStep(s, document.StoreWAL, work, "Stores the WAL of "+database+", which continues none that is stored.", "")
 	case !archive.HasGap():
