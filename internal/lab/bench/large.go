@@ -180,7 +180,7 @@ func (l *largeServer) recovery(ctx context.Context, name string, way func(contex
 		took, err = l.timeUntil(ctx, "the service to run", way, func(ctx context.Context) bool {
 			time.Sleep(100 * time.Millisecond) // each question takes processor time from the way
 			var running []struct{ ID string }
-			return l.call(ctx, "m1", "GET", "/containers/json", nil, &running) == nil && len(running) > 0
+			return l.call(ctx, "m1", "GET", runningTasksPath, nil, &running) == nil && len(running) > 0
 		})
 		return err
 	})

@@ -178,7 +178,7 @@ func (f *fleet) recovery(ctx context.Context) (float64, error) {
 	allRun := func(ctx context.Context) bool {
 		for ; len(waiting) > 0; waiting = waiting[1:] {
 			var running []struct{ ID string }
-			if f.call(ctx, waiting[0], "GET", "/containers/json", nil, &running) != nil || len(running) == 0 {
+			if f.call(ctx, waiting[0], "GET", runningTasksPath, nil, &running) != nil || len(running) == 0 {
 				return false
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -186,3 +187,6 @@ func (s *swarm) call(ctx context.Context, node, method, path string, in, out any
 	}
 	return json.Unmarshal(data, out)
 }
+
+// runningTasksPath lists the running containers of services. It leaves out requeen's own, such as a lock's holder.
+var runningTasksPath = "/containers/json?filters=" + url.QueryEscape(`{"label":["com.docker.swarm.task.id"]}`)
