@@ -76,6 +76,18 @@ func TestAShellConfirmsOnlyIntactObjects(t *testing.T) {
 	}
 }
 
+func TestEitherProgramConfirms(t *testing.T) {
+	for missing, wantCommands := range map[string]int{"sha256sum": 2, "openssl": 3} {
+		// sha256sum stands in for OpenSSL, which this machine may lack. Both print a binary file's line alike.
+		server, commands := startScriptedSSHD(t, `case $SSH_ORIGINAL_COMMAND in `+missing+`*) exit 127 ;; esac
+openssl() { [ "$1 $2 $3" = "dgst -sha256 -r" ] && sha256sum -b "$4"; }; run`)
+		s, key, sum := storePack(t, server, "/~/swarm")
+		if !s.ConfirmsSHA256(t.Context(), key, sum) || commands() != wantCommands {
+			t.Errorf("without %s, the object is not confirmed by %d commands; there were %d", missing, wantCommands, commands())
+		}
+	}
+}
+
 func TestPathsAreQuotedOrNotSent(t *testing.T) {
 	server, commands := startScriptedSSHD(t, "echo welcome; echo warning >&2; run")
 	for name, isSent := range map[string]bool{
@@ -96,7 +108,7 @@ func TestServersWithoutCommandsConfirmNothing(t *testing.T) {
 		"forced internal-sftp": withShell + "ForceCommand internal-sftp\n",
 		"forced sftp-server":   withShell + "ForceCommand PROGRAM\n",
 		"one session":          withShell + "MaxSessions 1\n",
-		"no sha256sum":         withShell + "SetEnv PATH=HOME\n",
+		"no program":           withShell + "SetEnv PATH=HOME\n",
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := startSSHDWithConfig(t, config)
@@ -117,13 +129,13 @@ func TestAnUnreliableShellIsNotAskedAgain(t *testing.T) {
 		script   string
 		commands int
 	}{
-		"succeeds silently":     {"true", 1},
-		"echoes the command":    {`echo "$SSH_ORIGINAL_COMMAND"`, 1},
-		"answers from the name": {`set -- $SSH_ORIGINAL_COMMAND; echo "${2##*/}  $2"`, 1},
-		"sees another path":     {"cd /; run", 1},
-		"sees an intact copy":   {"mkdir copy; cp -r swarm copy; rm copy/swarm/prod/*.tmp; cd copy; run", 1},
-		"answers, but fails":    {"run; false", 1},
-		"prints without end":    {"yes", 1},
+		"succeeds silently":     {"true", 2},
+		"echoes the command":    {`echo "$SSH_ORIGINAL_COMMAND"`, 2},
+		"answers from the name": {`name=${SSH_ORIGINAL_COMMAND##* }; echo "${name##*/}  $name"`, 2},
+		"sees another path":     {"cd /; run", 2},
+		"sees an intact copy":   {"mkdir copy; cp -r swarm copy; rm copy/swarm/prod/*.tmp; cd copy; run", 2},
+		"answers, but fails":    {"run; false", 2},
+		"prints without end":    {"yes", 2},
 		"hangs":                 {hang, 1},
 		"fails after the probe": {afterProbe + "false", 2},
 		"hangs after the probe": {afterProbe + hang, 2},
