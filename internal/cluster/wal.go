@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
@@ -9,6 +11,11 @@ import (
 	"github.com/requeen/requeen/internal/state/walchain"
 	"github.com/requeen/requeen/schema"
 )
+
+// StoresWAL reports whether any backup block has a point_in_time block.
+func StoresWAL(cfg *schema.Config) bool {
+	return slices.ContainsFunc(cfg.Backups, func(b schema.Backup) bool { return b.PointInTime != nil })
+}
 
 // WALArchive returns the base backups and the WAL of a database, from the repositories of the backup block that stores
 // that WAL. The archive is empty if no block does.
@@ -20,36 +27,49 @@ func WALArchive(cfg *schema.Config, st *state.State, database string) walchain.A
 }
 
 // RestoreArgumentForLostData returns the value of -restore that brings lost sources back from a backup with as many of
-// their writes as possible. That is the backup's ID, unless stored WAL follows a database in them. A restore by ID
-// replays no WAL, so the value is then the time at which the WAL ends.
+// their writes as possible. A restore by ID replays no WAL, so that is the time at which the WAL of their databases ends.
+//
+// It is the backup's ID if no one time serves all of those databases, or if one of them has lost rows since, which a
+// replay would lose again. The plan of that restore then names the command for each database (RQ497).
 func (bh *BackupHistory) RestoreArgumentForLostData(backupID string, sourceIDs ...string) string {
-	if !slices.ContainsFunc(bh.Observed.Repositories, func(r state.Repository) bool { return len(r.WAL) > 0 }) {
+	if !StoresWAL(bh.Declared) {
 		return backupID
 	}
+	backups := bh.ReadableManifestsOfSwarm()
+	slices.SortFunc(backups, func(a, b state.Backup) int { return strings.Compare(b.ID, a.ID) })
 	var ends []time.Time
 	for _, source := range sourceIDs {
-		ends = append(ends, bh.endsOfWALAfter(backupID, source)...)
+		// A restore takes a source that the backup could not read from an earlier one.
+		backup := lists.Find(backups, func(b state.Backup) bool { return b.ID <= backupID && b.Holds(source) })
+		if backup.ID == "" {
+			continue
+		}
+		if bh.HasLostRowsSince(source, backup.TakenAt) {
+			return backupID
+		}
+		ends = append(ends, bh.endsOfWALAfter(backup, *backup.Source(source))...)
 	}
-	if len(ends) == 0 {
-		return backupID
+	// A time selects only among the backups before it.
+	named := lists.Find(backups, func(b state.Backup) bool { return b.ID == backupID })
+	if end := walchain.CommonEnd(ends); end.After(named.TakenAt) {
+		return state.TimeArgument(end)
 	}
-	return state.TimeArgument(slices.MinFunc(ends, time.Time.Compare))
+	return backupID
 }
 
-// endsOfWALAfter returns the latest time to which each database in a backup's source can be restored. It returns none if
-// a later copy has lost rows, because a replay would lose them again.
-func (bh *BackupHistory) endsOfWALAfter(backupID, source string) (ends []time.Time) {
-	backups := bh.ReadableManifestsOfSwarm()
-	backup := lists.Find(backups, func(b state.Backup) bool { return b.ID == backupID && b.Holds(source) })
-	if backup.ID == "" || bh.HasLostRowsSince(source, backup.TakenAt) {
-		return nil
-	}
-	held := *backup.Source(source)
+// endsOfWALAfter returns the latest time to which each database with a point_in_time block in a backup's source can be
+// restored. That time is zero if no WAL follows the database's copy.
+func (bh *BackupHistory) endsOfWALAfter(backup state.Backup, held state.BackupData) (ends []time.Time) {
 	for _, db := range held.PostgreSQLPrimaries() {
-		base, isBase := walchain.BaseIn(backupID, held, db.Name)
-		if route, exists := WALArchive(bh.Declared, bh.Observed, db.Name).RouteTo(base, time.Time{}); isBase && exists {
-			ends = append(ends, route.To)
+		name := cmp.Or(db.Name, bh.Observed.PostgreSQLAsOf(backup.ID, held.ID(), db.Directory).Name)
+		if bh.Declared.WALBackup(name) == nil {
+			continue
 		}
+		var route walchain.Route
+		if base, isBase := walchain.BaseIn(backup.ID, held, name); isBase {
+			route, _ = WALArchive(bh.Declared, bh.Observed, name).RouteTo(base, time.Time{})
+		}
+		ends = append(ends, route.To)
 	}
 	return ends
 }

@@ -1,7 +1,6 @@
 package document
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -65,14 +64,4 @@ func (p *Plan) ReplayTarget() time.Time {
 		}
 	}
 	return time.Time{}
-}
-
-// ReplayedUntil returns the earliest time to which some replays restore their databases, or zero if none is known.
-func ReplayedUntil(replays []Replay) (until time.Time) {
-	for _, replay := range replays {
-		if at := cmp.Or(replay.Target, replay.StoredUntil); until.IsZero() || at.Before(until) {
-			until = at
-		}
-	}
-	return until
 }

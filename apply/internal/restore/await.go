@@ -276,7 +276,7 @@ func (t *awaitTask) reportOccupiedRestoreTargets(ctx context.Context) (texts []s
 		if isOnNewHost && !wasRestoredSince && isNeeded && !t.runner.wasRestoredWithEnclosingSource(s, held) {
 			texts = append(texts, fmt.Sprintf("%s is not restored, because its target on %s contains other data. "+
 				"To replace that data: requeen plan -restore=%s -only=%s",
-				RestoredSourceID(s), s.Node, s.DataRestore.Backup, words.Argument(RestoredSourceID(s))))
+				RestoredSourceID(s), s.Node, restoreArgument(s.DataRestore.Backup, s), words.Argument(RestoredSourceID(s))))
 			for _, a := range t.LatestObservation.Swarm.Applications {
 				if a.MountsVolume(s.DataRestore.Volume) || s.DataRestore.Path != "" && a.UsesPath(s.DataRestore.Path) {
 					t.recordDifferenceFromBackup(ctx,

@@ -1,17 +1,19 @@
 package restore
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/walchain"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/document"
 )
 
 // FailedApplications lists the applications whose restore has failed, and that the run continues without.
@@ -126,19 +128,19 @@ func (f FailedApplications) RetryFlags(p *plan.Plan) (flags []string) {
 	return []string{"-only=" + strings.Join(lists.SortedUnique(lists.Filter(parts, f.ContainsID)), ",")}
 }
 
-// retryArgument returns the value of -restore that repeats a restore for the failed applications. If their databases were
-// to replay WAL, that is the time at which the first replay ends, since a restore by a backup's ID replays none.
-func (f FailedApplications) retryArgument(p *plan.Plan, restore string) string {
-	var replays []document.Replay
-	for _, s := range p.Steps {
-		if f.hasAll(SourceAndWorkloadIDs(s)) {
-			replays = append(replays, s.Replays()...)
+// restoreArgument returns the value of -restore that repeats some steps of a restore from a backup. If they replay WAL,
+// that is the time at which their replays end, since a restore by the backup's ID replays none.
+func restoreArgument(backup string, steps ...plan.Step) string {
+	var ends []time.Time
+	for _, s := range steps {
+		for _, replay := range s.Replays() {
+			ends = append(ends, cmp.Or(replay.Target, replay.StoredUntil))
 		}
 	}
-	if until := document.ReplayedUntil(replays); !until.IsZero() {
-		return state.TimeArgument(until)
+	if end := walchain.CommonEnd(ends); !end.IsZero() {
+		return state.TimeArgument(end)
 	}
-	return backupIDOf(p, restore)
+	return backup
 }
 
 // CauseAndRetryMessages returns one message for each failed application, with the cause and the command that retries its restore.
@@ -156,7 +158,8 @@ func (f FailedApplications) CauseAndRetryMessages(p *plan.Plan) (lines []string)
 		command := "requeen apply"
 		isAllRecorded := g.Stopped && p.Rollback == nil && !slices.ContainsFunc(p.Steps, createsOrUpdatesServices)
 		if !isAllRecorded {
-			command += " -restore=" + again.retryArgument(p, g.Restore) + " " +
+			steps := lists.Filter(p.Steps, func(s plan.Step) bool { return again.hasAll(SourceAndWorkloadIDs(s)) })
+			command += " -restore=" + restoreArgument(backupIDOf(p, g.Restore), steps...) + " " +
 				strings.Join(lists.Map(again.RetryFlags(p), words.Argument), " ")
 		}
 		causes := lists.Map(own, func(g journal.GivenUp) string { return g.Cause })

@@ -135,7 +135,7 @@ func describeVolumeOutcome(_ context.Context, t *task) (string, error) {
 	case r.Kept:
 		return fmt.Sprintf("Not restored, because %s is not empty. To replace its contents: requeen plan "+
 			"-restore=%s -only=%s.%s",
-			r.Place, d.Backup, d.Kind, d.Name), nil
+			r.Place, restoreArgument(d.Backup, t.Step), d.Kind, d.Name), nil
 	case r.Before:
 		return t.Routine.Mark("it was already restored") + aside, nil
 	case len(t.Journal.Complaints[t.Step.ID]) > 0 && d.Dump == nil:

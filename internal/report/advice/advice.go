@@ -164,7 +164,7 @@ func (c *RestoreCommandChecker) dataOnlyRequest(r restoreRequest) (data restoreR
 		exclude: append(lists.Filter(r.exclude, isNeitherSwarmNorObject), plan.PartSwarm),
 		only:    lists.Filter(r.only, isNeitherSwarmNorObject),
 	}
-	for _, held := range c.backupByID(r.backup).Data {
+	for _, held := range c.namedBackup(r.backup).Data {
 		isNamed := state.AnyPatternMatchesID(r.only, "application."+held.Application)
 		isMissing := slices.Contains(r.only, plan.PartMissing) && !c.mayBeDeployed(held.Application)
 		isCurrent := !held.Missing && !held.IsLeftBehind && !held.Unused
@@ -178,14 +178,19 @@ func (c *RestoreCommandChecker) dataOnlyRequest(r restoreRequest) (data restoreR
 
 func isNeitherSwarmNorObject(part string) bool { return part != plan.PartSwarm && !plan.IsObject(part) }
 
-// backupByID returns the readable backup with the given ID, or the zero Backup if no repository lists one.
-func (c *RestoreCommandChecker) backupByID(id string) state.Backup {
+// namedBackup returns the readable backup that a value of -restore names by its ID, or the newest one before a time. It
+// returns the zero Backup if no repository lists one.
+func (c *RestoreCommandChecker) namedBackup(argument string) (named state.Backup) {
+	before, isTime := state.ParseBackupCutoffTime(argument, c.in.Now)
 	for _, r := range c.in.State.Repositories {
-		if b := lists.Find(r.Backups, func(b state.Backup) bool { return b.ID == id && b.Problem == nil }); b.ID != "" {
-			return b
+		for _, b := range r.Backups {
+			isNamed := b.ID == argument || isTime && b.TakenAt.Before(before)
+			if isNamed && b.Problem == nil && b.ID > named.ID {
+				named = b
+			}
 		}
 	}
-	return state.Backup{}
+	return named
 }
 
 // mayBeDeployed reports whether an application may be deployed. The result is false only if the swarm was observed and

@@ -82,6 +82,6 @@ func (c *RestoreCommandChecker) mayPredateRefusedBackup(id, refusedID string, u 
 	if id == refusedID || refusedID == "latest" && strings.HasSuffix(u.Goal, " "+id) {
 		return false
 	}
-	refused := c.backupByID(refusedID)
-	return refused.ID == "" || c.backupByID(id).TakenAt.Before(refused.TakenAt)
+	refused := c.namedBackup(refusedID)
+	return refused.ID == "" || c.namedBackup(id).TakenAt.Before(refused.TakenAt)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 )
@@ -62,5 +63,17 @@ func TestAnotherRestoreFromTheSameBackupIsOffered(t *testing.T) {
 		if strings.HasSuffix(got, remedy) != isOffered {
 			t.Errorf("%s: %s", only, got)
 		}
+	}
+}
+
+func TestATimeNamesTheNewestBackupBeforeIt(t *testing.T) {
+	in := caseInput(t, "data-restore")
+	newest := in.State.Repositories[0].Backups[0]
+	c := NewCheckerForNow(in)
+	if got := c.namedBackup(state.TimeArgument(newest.TakenAt.Add(time.Second))); got.ID != newest.ID {
+		t.Errorf("a time after backup %s names the backup %q", newest.ID, got.ID)
+	}
+	if got := c.namedBackup(state.TimeArgument(newest.TakenAt)); got.ID == newest.ID {
+		t.Errorf("the time of backup %s names that backup", newest.ID)
 	}
 }

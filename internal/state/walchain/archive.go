@@ -134,6 +134,22 @@ func (a Archive) StoredUpTo(now time.Time) Archive {
 	return a
 }
 
+// maxEndSpread is how far apart the WAL of several databases may end if one run has stored it.
+const maxEndSpread = time.Minute
+
+// CommonEnd returns the time to which several databases can be restored together, given where the WAL of each ends. It
+// returns the zero time if an end is unknown, or if one database would lose more than the seconds of one run.
+func CommonEnd(ends []time.Time) time.Time {
+	if len(ends) == 0 {
+		return time.Time{}
+	}
+	first, last := slices.MinFunc(ends, time.Time.Compare), slices.MaxFunc(ends, time.Time.Compare)
+	if last.Sub(first) > maxEndSpread {
+		return time.Time{}
+	}
+	return first
+}
+
 // Window is a span of time to any second of which a database can be restored.
 type Window struct {
 	From time.Time `json:"from"` // the earliest time

@@ -3,6 +3,7 @@ package data
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -80,6 +81,16 @@ func (p *Planner) addStoreWALSteps(r Restore) {
 	}
 }
 
+// replayedUntil returns the earliest time to which some replays restore their databases, or zero if none is known.
+func replayedUntil(replays []document.Replay) (until time.Time) {
+	for _, replay := range replays {
+		if at := cmp.Or(replay.Target, replay.StoredUntil); until.IsZero() || at.Before(until) {
+			until = at
+		}
+	}
+	return until
+}
+
 // describeReplays returns the sentences on a source's replays, or "".
 func (p *Planner) describeReplays(b *state.Backup, held state.BackupData, replays []document.Replay) (text string) {
 	for _, replay := range replays {
@@ -99,7 +110,7 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 			planner.WarnOfNewerWAL(database, cmp.Or(replay.StoredUntil, b.TakenAt))
 		}
 	}
-	until := document.ReplayedUntil(replays)
+	until := replayedUntil(replays)
 	older := lists.Filter(r.Sources, func(o RestoredSource) bool {
 		isOfApplication := held.Application != "" && o.BackupRecord.Application == held.Application
 		return isOfApplication && !p.Cluster.Durability.IsDisposableInBackup(o.BackupRecord) && len(p.replaysFor(r, o)) == 0

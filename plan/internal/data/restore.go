@@ -80,7 +80,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	if text := p.describeReplays(b, d.BackupRecord, replays); text != "" {
 		what, notice = what+"."+strings.TrimSuffix(text, "."), strings.TrimSpace(notice+text)
 	}
-	asOf := cmp.Or(document.ReplayedUntil(replays), b.FirstRead())
+	asOf := cmp.Or(replayedUntil(replays), b.FirstRead())
 	links := FindRetargetedSymlinks(r.From.Backup, d.BackupRecord, &d.Destination, d.Node, r.ReplacesExistingData)
 	where += d.describeSymlinkTarget(links)
 	moved := ""

@@ -129,6 +129,18 @@ func (p *Finder) earlierBaseBackup(c *lineage.Candidate, databases []string) *li
 // RequestedTime returns the time that -restore names, or the zero time if it names none.
 func (p *Finder) RequestedTime() time.Time { return p.timeRequest.target }
 
+// ArgumentToRepeat returns the value of -restore that repeats the current restore from a backup. That is the backup's
+// ID, unless the ID would leave out WAL that the current restore may replay.
+func (p *Finder) ArgumentToRepeat(backup string) string {
+	switch {
+	case !cluster.StoresWAL(p.Cluster.Declared) || !p.ChoosesBackupAutomatically():
+		return backup
+	case p.RequestedTime().IsZero():
+		return "latest"
+	}
+	return state.TimeArgument(p.RequestedTime())
+}
+
 // ResolvedTimeSummary returns the text for the end of the plan's summary that names the backup that a time in -restore
 // resolved to, or "" if there is none.
 func (p *Finder) ResolvedTimeSummary() string { return p.timeRequest.summarySuffix }

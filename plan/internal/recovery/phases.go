@@ -152,7 +152,7 @@ func (p *Planner) PlanRequestedSwarmRestore() {
 				"It must be finished before another one can start.", id, name),
 			Remedy: fmt.Sprintf("Finish it first: requeen apply, without -restore. Then plan this restore again. "+
 				"If Docker does not start on %[1]s any more, switch %[1]s off instead, "+
-				"and restore on another manager: %[2]s", name, p.finder.RestoreCommand(p.In.Restore, onto))})
+				"and restore on another manager: %[2]s", name, p.finder.RestoreCommand(p.finder.ArgumentToRepeat(p.In.Restore), onto))})
 		return
 	}
 	if p.reportUnknownDataRoots(goal) {

@@ -206,7 +206,7 @@ func (p *restoring) restoreOnOtherManagerRemedy(c *lineage.Candidate) string {
 	}
 	return fmt.Sprintf(" To restore it on another manager (%s), set restore_onto = %q in the recovery block, "+
 		"then plan again. %s: %s",
-		strings.Join(names, " or "), names[0], or, p.finder.RestoreCommand(c.Backup.ID, names[0]))
+		strings.Join(names, " or "), names[0], or, p.finder.RestoreCommand(p.finder.ArgumentToRepeat(c.Backup.ID), names[0]))
 }
 
 // checkHostForRestore returns an unmet goal for the first reason why a backup can't be restored onto host n, or nil if

@@ -54,7 +54,7 @@ func (b objectChoice) refuseStartWithEmptyVolume(s state.Spec) {
 					"%s is on %s, which %s, and a backup has its data", s.Name, d.Volume, d.Node, why)
 		} else if n != nil && n.PresenceOf(d, state.BackupData{}) == state.Absent && !b.from.Backup.HoldsAny(d.ID()) {
 			b.refuse(s, fmt.Sprintf("To start it with an empty volume: -exclude=%s. Or restore its data first: "+
-				"requeen plan -restore=%s -only=%[1]s", d.ID(), other.Backup.ID),
+				"requeen plan -restore=%s -only=%[1]s", d.ID(), b.Cluster.History.RestoreArgumentForLostData(other.Backup.ID, d.ID())),
 				"Service %s would start with an empty volume: "+
 					"%s no longer exists on %s, and backup %s does not have its data",
 				s.Name, d.Volume, d.Node, b.parts.Backup)

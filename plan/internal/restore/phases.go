@@ -151,7 +151,7 @@ func (p *Planner) PlanRestOfInterruptedRestores() {
 				"or it will be restored: requeen apply" + selection.FormatListFlag("exclude", p.In.Exclude)
 		} else if r.Backup != "" && len(r.Sources) > 0 && len(r.Newer) == 0 {
 			remedy += " To restore the data now, without waiting for the nodes: requeen plan -restore=" +
-				r.Backup + selection.FormatListFlag("only", r.Sources)
+				p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, r.Sources...) + selection.FormatListFlag("only", r.Sources)
 		}
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: goal(r), Remedy: remedy,
 			Reason: "A data restore was interrupted. It continues once the nodes are back."})

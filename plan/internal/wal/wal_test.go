@@ -1,7 +1,6 @@
 package wal_test
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -255,28 +254,5 @@ func TestLateWALAndGapsAreAlarms(t *testing.T) {
 		if flaw.Code != test.code {
 			t.Errorf("%s: the alarm has the code %q, want %q", name, flaw.Code, test.code)
 		}
-	}
-}
-
-func TestRemedyForLostDataKeepsTheWAL(t *testing.T) {
-	recovery := plantest.AllWiped("recovery", "")
-	storeHistory(recovery.State)
-	for i := range recovery.State.Hosts {
-		recovery.State.Hosts[i].Storage = nil // The plan can't tell whether the volume has data, and explains both cases.
-	}
-	remedyOf := func(p *plan.Plan) string {
-		match := regexp.MustCompile(`-restore=(\S+) -only=volume.pg`).FindStringSubmatch(plantest.AllWords(p))
-		if match == nil {
-			t.Fatalf("the plan offers no restore:\n%s\n%s", plantest.AllWords(p), plantest.UnmetText(p))
-		}
-		return match[1]
-	}
-	later := running(nil)
-	later.Restore, later.Only = remedyOf(planWithBlock(t, recovery)), []string{"volume.pg"}
-	if replay, _ := onlyReplay(planWithBlock(t, later)); !replay.Target.Equal(ago(time.Hour)) {
-		t.Errorf("-restore=%s has the replay %+v", later.Restore, replay)
-	}
-	if restore := remedyOf(plantest.Protected(t, recovery, "")); restore != plantest.Aged(5*time.Hour).ID {
-		t.Errorf("without the block, the remedy has -restore=%s", restore)
 	}
 }

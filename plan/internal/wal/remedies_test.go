@@ -1,0 +1,79 @@
+package wal_test
+
+import (
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
+	"github.com/requeen/requeen/plan"
+)
+
+func TestRemedyForLostDataKeepsTheWAL(t *testing.T) {
+	recovery := plantest.AllWiped("recovery", "")
+	storeHistory(recovery.State)
+	for i := range recovery.State.Hosts {
+		recovery.State.Hosts[i].Storage = nil // The plan can't tell whether the volume has data, and explains both cases.
+	}
+	remedyOf := func(p *plan.Plan) string {
+		match := regexp.MustCompile(`-restore=(\S+) -only=volume.pg`).FindStringSubmatch(plantest.AllWords(p))
+		if match == nil {
+			t.Fatalf("the plan offers no restore:\n%s\n%s", plantest.AllWords(p), plantest.UnmetText(p))
+		}
+		return match[1]
+	}
+	later := running(nil)
+	later.Restore, later.Only = remedyOf(planWithBlock(t, recovery)), []string{"volume.pg"}
+	if replay, _ := onlyReplay(planWithBlock(t, later)); !replay.Target.Equal(ago(time.Hour)) {
+		t.Errorf("-restore=%s has the replay %+v", later.Restore, replay)
+	}
+	if restore := remedyOf(plantest.Protected(t, recovery, "")); restore != plantest.Aged(5*time.Hour).ID {
+		t.Errorf("without the block, the remedy has -restore=%s", restore)
+	}
+}
+
+func TestOneTimeMustServeAllLostDatabases(t *testing.T) {
+	const block = "  point_in_time { databases = [\"database.db\", \"database.wiki\"] }\n"
+	named := plantest.Aged(5 * time.Hour).ID
+	for name, test := range map[string]struct {
+		wikiEndsEarlier time.Duration
+		edit            func(r *state.Repository, wiki *state.BackupData)
+		want            string
+	}{
+		"one run has stored both": {wikiEndsEarlier: 2 * time.Second, want: state.TimeArgument(ago(time.Hour + 2*time.Second))},
+		"one has stopped earlier": {wikiEndsEarlier: 30 * time.Minute, want: named},
+		"one has no WAL":          {edit: func(r *state.Repository, _ *state.BackupData) { r.WAL = r.WAL[:1] }, want: named},
+		"one is in an older backup": {
+			edit: func(r *state.Repository, wiki *state.BackupData) {
+				r.Backups[1].Data = append(r.Backups[1].Data, *wiki)
+				wiki.Missing = true
+			},
+			wikiEndsEarlier: time.Second, want: state.TimeArgument(ago(time.Hour + time.Second)),
+		},
+		"one has lost rows since": {
+			edit: func(r *state.Repository, wiki *state.BackupData) {
+				later := plantest.Aged(2 * time.Hour)
+				later.SwarmID, later.Cluster, later.Data = r.Backups[0].SwarmID, r.Backups[0].Cluster, []state.BackupData{*wiki}
+				later.Data[0].LostSince = named
+				r.Backups = append(r.Backups, later)
+			},
+			want: named,
+		},
+	} {
+		in := inputWith(t, running(func(st *state.State, _ *state.LocalDatabase) {
+			r, wiki, stream := &st.Repositories[0], baseBackup(st, 5*time.Hour).Data[0], hourlyStream("b", 30*time.Hour, time.Hour)
+			wiki.Name, wiki.Databases[0].Name, stream.Database = "wiki", "wiki", "wiki"
+			stream.Batches[len(stream.Batches)-1].Until = ago(time.Hour + test.wikiEndsEarlier)
+			r.Backups[0].Data, r.WAL = append(r.Backups[0].Data, wiki), append(r.WAL, stream)
+			if test.edit != nil {
+				test.edit(r, &r.Backups[0].Data[1])
+			}
+		}), block)
+		history := cluster.Join(in.Config, in.State).History
+		if got := history.RestoreArgumentForLostData(named, "volume.pg", "volume.wiki"); got != test.want {
+			t.Errorf("%s: the remedy has -restore=%s, want %s", name, got, test.want)
+		}
+	}
+}
