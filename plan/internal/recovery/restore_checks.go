@@ -204,9 +204,13 @@ func (p *restoring) restoreOnOtherManagerRemedy(c *lineage.Candidate) string {
 	if p.In.Restore == "" && len(c.Backup.Data) > 0 { // An explicit -restore also overwrites existing data.
 		or = "Or, if the backup may also overwrite the current data"
 	}
+	restore := c.Backup.ID
+	if c.Backup.Kind != state.KindSafety { // Only its ID selects a safety copy.
+		restore = p.finder.ArgumentToRepeat(restore)
+	}
 	return fmt.Sprintf(" To restore it on another manager (%s), set restore_onto = %q in the recovery block, "+
 		"then plan again. %s: %s",
-		strings.Join(names, " or "), names[0], or, p.finder.RestoreCommand(p.finder.ArgumentToRepeat(c.Backup.ID), names[0]))
+		strings.Join(names, " or "), names[0], or, p.finder.RestoreCommand(restore, names[0]))
 }
 
 // checkHostForRestore returns an unmet goal for the first reason why a backup can't be restored onto host n, or nil if
