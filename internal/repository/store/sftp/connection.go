@@ -1,6 +1,7 @@
 package sftp
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -54,7 +55,8 @@ func connect(a address, idleTimeout time.Duration) (*connection, error) {
 		c.hasTimedOut.Store(true)
 		c.close()
 	})
-	if c.Client, err = sftp.NewClientPipe(processPipes{c}, processPipes{c}); err != nil {
+	responses, requests := bufio.NewReader(processPipes{c}), &packetWriter{WriteCloser: processPipes{c}}
+	if c.Client, err = sftp.NewClientPipe(responses, requests); err != nil {
 		c.idleTimer.Stop()
 		c.close()
 		return nil, a.explainConnectFailure(c, err)

@@ -113,9 +113,15 @@ func syncAndClose(file *sftp.File) error {
 	return errors.Join(err, file.Close())
 }
 
+// chunkBuffers holds the buffers of the chunks whose transfers have ended.
+var chunkBuffers = sync.Pool{New: func() any { return new([chunkSize]byte) }}
+
 func (w *writer) Write(p []byte) (int, error) {
 	written := 0
 	for written < len(p) && w.err == nil {
+		if w.buffer == nil {
+			w.buffer = chunkBuffers.Get().(*[chunkSize]byte)[:0]
+		}
 		n := min(len(p)-written, chunkSize-len(w.buffer))
 		w.buffer = append(w.buffer, p[written:written+n]...)
 		written += n
@@ -132,6 +138,7 @@ func (w *writer) sendBufferedChunk() {
 	data, offset := w.buffer, w.offset
 	w.buffer, w.offset = nil, offset+int64(len(data))
 	w.pending = append(w.pending, w.store.server.window.startTransfer(w.ctx, func() error {
+		defer chunkBuffers.Put((*[chunkSize]byte)(data[:chunkSize]))
 		return w.withFile(func(file *sftp.File) error {
 			if _, err := file.WriteAt(data, offset); err != nil {
 				return err
