@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/moby/swarmkit/v2/manager/state/raft/storage"
 	"go.etcd.io/raft/v3/raftpb"
@@ -34,6 +35,10 @@ func (n *successor) write(ctx context.Context, out string) error {
 
 // writeLog writes raft/ with swarmkit's own logger.
 func (n *successor) writeLog(ctx context.Context, raftDir string) error {
+	// The logger locks its files. A process that is forked meanwhile would share that lock until it calls exec, and the
+	// verification would take the log for that of a running engine.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 	logger := &storage.EncryptedRaftLogger{StateDir: raftDir, EncryptionKey: n.dek}
 	if err := logger.BootstrapNew(n.metadata); err != nil {
 		return err
