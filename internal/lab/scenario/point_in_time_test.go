@@ -32,7 +32,7 @@ type walShop struct {
 }
 
 // TestPointInTime adds a point_in_time block to init's configuration, and restores a database under pgbench. make
-// torture adds damaged WAL, a lost slot, a drill and the loss of all hosts.
+// torture adds a killed upload, damaged WAL, a lost slot, a drill and the loss of all hosts.
 func TestPointInTime(t *testing.T) {
 	s := newWALShop(t)
 	s.prints(s.run("plan"), diag.WALRefused, "max_slot_wal_keep_size")
@@ -47,6 +47,7 @@ func TestPointInTime(t *testing.T) {
 	s.restoresTo(target)
 	s.restoresTo(later) // This undoes the first restore.
 	if torture() {
+		s.killedUploadLosesNothing()
 		s.damagedWALChangesNothing()
 		s.lostSlotRaisesAlarm()
 		s.verifiesAndDrills()
@@ -224,6 +225,39 @@ func (s *walShop) stopsWALTimer() {
 	s.succeeds("m1", "systemctl show -P ActiveState "+unit+".service | grep -qx -e inactive -e failed")
 }
 
+func (s *walShop) startsWALTimer() {
+	s.t.Helper()
+	s.on("m1", "systemctl start requeen-wal-"+s.lab.Name()+":state.timer")
+}
+
+// killedUploadLosesNothing kills a run while it reads segments over a slow link. The slot must stay where it was, and
+// the WAL of the next run must lead to the commits in those segments.
+func (s *walShop) killedUploadLosesNothing() {
+	s.t.Helper()
+	const slotPosition, slowLinkBits = "select restart_lsn from pg_replication_slots", 10_000_000
+	s.commitsAndAwaitsTheTimer()
+	s.stopsWALTimer()
+	entry, kept := s.commitsForSomeSeconds(), s.sql(slotPosition)
+	s.sql("select pg_logical_emit_message(true, 'filler', repeat('x', 64 * 1024 * 1024))")
+
+	must(s.t, s.lab.LimitOperatorLink(s.ctx, slowLinkBits))
+	run := s.command(nil, "backup", "wal", "state")
+	must(s.t, run.Start())
+	s.succeeds("w1", "docker top $(docker ps -qf name=shop_db) | grep -q ' cat 0000'")
+	must(s.t, run.Process.Kill())
+	if err := run.Wait(); err == nil {
+		s.t.Fatal("the run has ended before it was killed")
+	}
+	must(s.t, s.lab.LimitOperatorLink(s.ctx, 0))
+	if position := s.sql(slotPosition); position != kept {
+		s.t.Errorf("the killed run has moved the slot from %s to %s", kept, position)
+	}
+
+	s.startsWALTimer()
+	s.commitsAndAwaitsTheTimer()
+	s.restoresTo(entry)
+}
+
 func (s *walShop) recoversWithAllCommits() {
 	s.t.Helper()
 	entry := s.commitsAndAwaitsTheTimer()
@@ -266,7 +300,7 @@ func (s *walShop) lostSlotRaisesAlarm() {
 	s.sql("select pg_drop_replication_slot(slot_name) from pg_replication_slots")
 	inGap := s.commitsForSomeSeconds()
 	s.on("w1", inDatabase("for i in 1 2 3 4 5 6; do pgbench -n -t 1 && psql -c 'select pg_switch_wal()' -c checkpoint; done"))
-	s.on("m1", "systemctl start requeen-wal-"+s.lab.Name()+":state.timer")
+	s.startsWALTimer()
 	s.awaitsMessage(diag.WALGap)
 	if r := s.run("status"); r.status == 0 || !hasText(r.both(), diag.WALGap) {
 		s.t.Errorf("status exits with %d after a gap:\n%s", r.status, r.both())
