@@ -65,11 +65,11 @@ func (bh *BackupHistory) endsOfWALAfter(backup state.Backup, held state.BackupDa
 		if bh.Declared.WALBackup(name) == nil {
 			continue
 		}
-		var route walchain.Route
+		var end time.Time
 		if base, isBase := walchain.BaseIn(backup.ID, held, name); isBase {
-			route, _ = WALArchive(bh.Declared, bh.Observed, name).RouteTo(base, time.Time{})
+			end = WALArchive(bh.Declared, bh.Observed, name).LatestTimeWithBasesUpTo(base)
 		}
-		ends = append(ends, route.To)
+		ends = append(ends, end)
 	}
 	return ends
 }

@@ -77,3 +77,15 @@ func TestOneTimeMustServeAllLostDatabases(t *testing.T) {
 		}
 	}
 }
+
+func TestRemedyFollowsARestoreToBeforeTheNewestBackup(t *testing.T) {
+	in := inputWith(t, running(func(st *state.State, _ *state.LocalDatabase) {
+		forked := hourlyStream("b", 20*time.Hour, 0)
+		forked.Timeline, forked.History = 2, []state.WALFork{{Timeline: 1, At: positionAt(20 * time.Hour)}}
+		st.Repositories[0].WAL = append(st.Repositories[0].WAL, forked)
+	}), pointInTimeBlock)
+	got := cluster.Join(in.Config, in.State).History.RestoreArgumentForLostData(plantest.Aged(5*time.Hour).ID, "volume.pg")
+	if want := state.TimeArgument(ago(0)); got != want {
+		t.Errorf("the remedy has -restore=%s, want the end of the new timeline, %s", got, want)
+	}
+}
