@@ -2,6 +2,8 @@ package data
 
 import (
 	"cmp"
+	"fmt"
+	"path"
 	"slices"
 	"time"
 
@@ -100,7 +102,7 @@ func (p *Planner) describeReplays(b *state.Backup, held state.BackupData, replay
 }
 
 // warnOfTimesAroundReplays adds hazards for a database that gets neither a requested time nor its newest WAL, and for
-// the data of its application that are older than the database.
+// the data of its application or in its source that are older than the database.
 func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource, replays []document.Replay) {
 	planner, held := wal.Planner{Draft: p.Draft}, d.BackupRecord
 	b := backupActuallyStoringSource(r.From.Backup, held)
@@ -111,16 +113,39 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 		}
 	}
 	until := replayedUntil(replays)
+	if until.IsZero() {
+		return
+	}
+	warnOfOlder := func(what string, taken time.Time) {
+		p.AddHazard(diag.OtherDataOlder, step, d.Destination.Node, "%s is restored as of %s, and is %s older than the database %s",
+			what, words.Time(taken), words.Span(until.Sub(taken)), replays[0].Database)
+	}
 	older := lists.Filter(r.Sources, func(o RestoredSource) bool {
 		isOfApplication := held.Application != "" && o.BackupRecord.Application == held.Application
 		return isOfApplication && !p.Cluster.Durability.IsDisposableInBackup(o.BackupRecord) && len(p.replaysFor(r, o)) == 0
 	})
-	if until.IsZero() || len(older) == 0 {
-		return
+	if len(older) > 0 {
+		ids := lists.Map(older, func(o RestoredSource) string { return o.BackupRecord.ID() })
+		warnOfOlder(fmt.Sprintf("The other data of %s (%s)", held.Application, words.Some(ids)),
+			backupActuallyStoringSource(r.From.Backup, older[0].BackupRecord).FirstRead())
 	}
-	taken := backupActuallyStoringSource(r.From.Backup, older[0].BackupRecord).FirstRead()
-	ids := lists.Map(older, func(o RestoredSource) string { return o.BackupRecord.ID() })
-	p.AddHazard(diag.OtherDataOlder, step, d.Destination.Node,
-		"The other data of %s (%s) is restored as of %s, and is %s older than the database %s",
-		held.Application, words.Some(ids), words.Time(taken), words.Span(until.Sub(taken)), replays[0].Database)
+	if users := usersOfOtherFiles(d, replays); len(users) > 0 {
+		warnOfOlder(fmt.Sprintf("The data of %s in %s", words.Some(users), held.ID()), b.FirstRead())
+	}
+}
+
+// usersOfOtherFiles returns the services, or else the applications, that share a source with its replayed databases and
+// may have files of their own in it.
+func usersOfOtherFiles(d RestoredSource, replays []document.Replay) []string {
+	fillsSource := func(db state.Database) bool { return path.Clean(db.Directory) == "." }
+	if slices.ContainsFunc(d.BackupRecord.PostgreSQLPrimaries(), fillsSource) {
+		return nil
+	}
+	services := lists.Filter(d.Destination.Quiesce, func(service string) bool {
+		return !slices.ContainsFunc(replays, func(r document.Replay) bool { return r.Database == service })
+	})
+	if len(services) > 0 {
+		return services
+	}
+	return d.BackupRecord.OtherApplications
 }

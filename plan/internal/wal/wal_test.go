@@ -256,3 +256,19 @@ func TestLateWALAndGapsAreAlarms(t *testing.T) {
 		}
 	}
 }
+
+func TestOlderFilesOfOtherServicesNeedApproval(t *testing.T) {
+	for directory, isWarned := range map[string]bool{"pg": true, ".": false} {
+		g := running(func(st *state.State, _ *state.LocalDatabase) {
+			web := plantest.RunningOn("web", "w1")
+			web.Mounts = st.Swarm.Applications[0].Mounts
+			st.Swarm.Applications = append(st.Swarm.Applications, web)
+			st.Repositories[0].Backups[0].Data[0].Databases[0].Directory = directory
+		})
+		g.Restore, g.Only = "3h", []string{"volume.pg"}
+		p := planWithBlock(t, g)
+		if _, backup := onlyReplay(p); backup == "" || plantest.Warns(p, diag.OtherDataOlder, "web in volume.pg") != isWarned {
+			t.Errorf("with the database in %q:\n%s\n%s", directory, plantest.AllWords(p), plantest.UnmetText(p))
+		}
+	}
+}
