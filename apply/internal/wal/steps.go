@@ -4,6 +4,7 @@ package wal
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/step"
@@ -12,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Runner runs the WAL steps of one plan.
@@ -84,10 +86,21 @@ func storeWAL(ctx context.Context, t *task) error {
 	}
 	t.outcome = fmt.Sprintf("Stored the WAL of %s up to %s", name, words.Second(stored.Until.UTC()))
 	if t.Step.WAL.PrecedesRestore {
-		t.outcome += fmt.Sprintf(". To undo the restore of the database later: requeen apply -restore=%s -only=%s.%s",
-			state.TimeArgument(stored.Until), state.DatabaseIDPrefix, name)
+		t.outcome += fmt.Sprintf(". To undo the restore of the database later: requeen apply -restore=%s -only=%s",
+			state.TimeArgument(stored.Until), words.Argument(restoredPart(t.Plan, name)))
 	}
 	return nil
+}
+
+// restoredPart returns the value of -only for what a plan restores of a database. The database's own ID would name all of
+// a directory of which the plan may restore only a part.
+func restoredPart(p *plan.Plan, database string) string {
+	for _, s := range p.Steps {
+		if slices.ContainsFunc(s.Replays(), func(r document.Replay) bool { return r.Database == database }) {
+			return s.DataRestore.Kind + "." + s.DataRestore.Name
+		}
+	}
+	return state.DatabaseIDPrefix + "." + database
 }
 
 func dropSlot(ctx context.Context, t *task) error {

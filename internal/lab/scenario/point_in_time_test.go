@@ -170,7 +170,7 @@ func restoreFlags(at time.Time) []string {
 
 func (s *walShop) restoresTo(entry ledgerEntry) {
 	s.t.Helper()
-	s.appliesWithoutAlarm(restoreFlags(entry.at)...)
+	s.prints(s.appliesWithoutAlarm(restoreFlags(entry.at)...), "To undo the restore", "-only=volume.shop_pgdata")
 	s.holdsExactly(entry)
 	s.expectSlots(1)
 }
