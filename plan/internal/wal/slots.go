@@ -124,8 +124,12 @@ func (p Planner) fitServer(n *cluster.Need, database string) (_ server, isFit bo
 		return server{}, false
 	case len(servers) == 0:
 		known := lists.Map(p.servers(), func(s server) string { return s.name })
-		return refuse("", "no PostgreSQL server runs under that name",
-			words.DidYouMean(database, known, "Deploy it, or remove it from the point_in_time block."))
+		remedy := "Deploy it, or remove it from the point_in_time block."
+		if p.archiveOf(database).Newest() != nil {
+			remedy = "If it was removed on purpose, remove it from the point_in_time block. Otherwise restore it, " +
+				"because a new deployment may start empty. To see how: requeen status"
+		}
+		return refuse("", "no PostgreSQL server runs under that name", words.DidYouMean(database, known, remedy))
 	case len(servers) > 1:
 		return refuse("", fmt.Sprintf("%d PostgreSQL servers run under that name", len(servers)),
 			"Run the primary as a service of its own, and name that one.")
