@@ -113,7 +113,7 @@ func syncAndClose(file *sftp.File) error {
 	return errors.Join(err, file.Close())
 }
 
-// chunkBuffers holds the buffers of the chunks whose transfers have ended.
+// chunkBuffers holds the buffers of the chunks that have been transferred.
 var chunkBuffers = sync.Pool{New: func() any { return new([chunkSize]byte) }}
 
 func (w *writer) Write(p []byte) (int, error) {
@@ -138,8 +138,7 @@ func (w *writer) sendBufferedChunk() {
 	data, offset := w.buffer, w.offset
 	w.buffer, w.offset = nil, offset+int64(len(data))
 	w.pending = append(w.pending, w.store.server.window.startTransfer(w.ctx, func() error {
-		defer chunkBuffers.Put((*[chunkSize]byte)(data[:chunkSize]))
-		return w.withFile(func(file *sftp.File) error {
+		err := w.withFile(func(file *sftp.File) error {
 			if _, err := file.WriteAt(data, offset); err != nil {
 				return err
 			}
@@ -148,6 +147,10 @@ func (w *writer) sendBufferedChunk() {
 			w.confirmedSize = max(w.confirmedSize, offset+int64(len(data)))
 			return nil
 		})
+		if err == nil { // A cancelled transfer may still be reading its buffer.
+			chunkBuffers.Put((*[chunkSize]byte)(data[:chunkSize]))
+		}
+		return err
 	}))
 }
 
