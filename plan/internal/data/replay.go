@@ -129,23 +129,32 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 		warnOfOlder(fmt.Sprintf("The other data of %s (%s)", held.Application, words.Some(ids)),
 			backupActuallyStoringSource(r.From.Backup, older[0].BackupRecord).FirstRead())
 	}
-	if users := usersOfOtherFiles(d, replays); len(users) > 0 {
+	if users := p.usersOfOtherFiles(r, d, replays); len(users) > 0 {
 		warnOfOlder(fmt.Sprintf("The data of %s in %s", words.Some(users), held.ID()), b.FirstRead())
 	}
 }
 
 // usersOfOtherFiles returns the services, or else the applications, that share a source with its replayed databases and
 // may have files of their own in it.
-func usersOfOtherFiles(d RestoredSource, replays []document.Replay) []string {
+func (p *Planner) usersOfOtherFiles(r Restore, d RestoredSource, replays []document.Replay) (names []string) {
 	fillsSource := func(db state.Database) bool { return path.Clean(db.Directory) == "." }
-	if slices.ContainsFunc(d.BackupRecord.PostgreSQLPrimaries(), fillsSource) {
+	if wal.GoesElsewhere(d.BackupRecord) || slices.ContainsFunc(d.BackupRecord.PostgreSQLPrimaries(), fillsSource) {
 		return nil
 	}
-	services := lists.Filter(d.Destination.Quiesce, func(service string) bool {
-		return !slices.ContainsFunc(replays, func(r document.Replay) bool { return r.Database == service })
-	})
-	if len(services) > 0 {
-		return services
+	var services []state.Application
+	if r.Target != nil {
+		services = r.Target.Services
+	} else if swarm := p.Cluster.Observed.Swarm; swarm != nil {
+		services = swarm.Applications
 	}
-	return d.BackupRecord.OtherApplications
+	for _, service := range services {
+		isReplayed := slices.ContainsFunc(replays, func(replay document.Replay) bool { return replay.Database == service.Name })
+		if !isReplayed && ServiceMountsSource(&service, &d.Destination) {
+			names = append(names, service.Name)
+		}
+	}
+	if len(names) == 0 {
+		return d.BackupRecord.OtherApplications
+	}
+	return names
 }
