@@ -29,7 +29,7 @@ const maxConcurrentHashes = 4
 var isSafeInAnyShell = regexp.MustCompile(`^[\pL\pM\pN /._+,:=@'-]+$`).MatchString
 
 // hashPrograms are the commands that print a file's SHA-256, in the order in which they are tried. OpenSSL uses the
-// processor's SHA instructions, and takes a quarter of the time of most builds of sha256sum.
+// processor's SHA instructions, which Debian 12's sha256sum does not.
 var hashPrograms = []string{"openssl dgst -sha256 -r", "sha256sum"}
 
 // hasher records whether a server computes the SHA-256 of the files in one repository.
@@ -40,8 +40,8 @@ type hasher struct {
 	slots     chan struct{}
 }
 
-// ConfirmsSHA256 has the server compute a file's SHA-256. The first call finds a program for that with a probe. After any
-// other failure the server is not asked again.
+// ConfirmsSHA256 has the server compute a file's SHA-256. The first call finds a program for that with a probe. If it finds
+// none, or if a later command fails, the server is not asked again.
 func (s *sftpStore) ConfirmsSHA256(ctx context.Context, key, sum string) bool {
 	if !isSafeInAnyShell(s.path(key)) {
 		return false
