@@ -26,8 +26,10 @@ var allowedDifferences = []struct {
 }{
 	{"IDs, start times, and the addresses that Docker chooses", regexp.MustCompile(` start$|\.ForceUpdate$`)},
 	{"Labels that begin with `io.requeen.`", regexp.MustCompile(`Labels\.io\.requeen\.`)},
-	{"A hostname that Docker generates, unless data are filed under it: then it is written into the definition",
-		regexp.MustCompile(` container\.Config\.Hostname$|-broker service\..*\.Hostname$`)},
+	{"The hostname that Docker generates for a task, unless data are filed under it: then it is written into the service",
+		regexp.MustCompile(`-broker service\..*\.Hostname$`)},
+	{"A container on the host's network gets an entry in `/etc/hosts` for its hostname, if the new host has another name",
+		regexp.MustCompile(`-agent container\.HostConfig\.ExtraHosts\.`)},
 	{"The name of an image whose tag has moved; the image is the same", regexp.MustCompile(`\.(Config|ContainerSpec)\.Image$`)},
 	{"A container's anonymous volume is mounted by its generated name, so `docker rm -v` leaves it", regexp.MustCompile(`\.Source, generated$`)},
 	{"Data and containers that a restore has set aside", regexp.MustCompile(`\.requeen-|^aside/`)},
@@ -181,11 +183,18 @@ func observeFacts(run func(script string) (string, error), applications []*drawn
 	for key, value := range seen {
 		if taskLabels.MatchString(key) || strings.Contains(key, "/main.db-") {
 			delete(seen, key)
-		} else if name := names[value]; name != "" && !strings.HasSuffix(key, "-broker hostname") {
+		} else if name := names[value]; name != "" && !seen.isKeptHostname(key) {
 			seen[key] = name
 		}
 	}
 	return seen, nil
+}
+
+// isKeptHostname reports whether a key is a hostname that a restore must keep: that of a broker or a standalone container.
+func (f facts) isKeptHostname(key string) bool {
+	part, fact, _ := strings.Cut(key, " ")
+	isHostname := fact == "hostname" || fact == "container.Config.Hostname"
+	return isHostname && (strings.HasSuffix(part, "-broker") || f[part+" name"] != "")
 }
 
 // generatedName matches the name that an engine generates for an anonymous volume.
@@ -213,6 +222,9 @@ func (f facts) addContainer(c inspectedContainer, networks map[string]string) st
 	f[key+" state"] += c.State.Status
 	f[key+" image"], f[key+" start"] = c.Image, c.ID+" "+c.State.StartedAt
 	f.addJSON(key+" container.Config", c.Config)
+	if isTask { // the fact "hostname" has what the task sees
+		delete(f, key+" container.Config.Hostname")
+	}
 	host := facts{}
 	host.addJSON(key+" container.HostConfig", c.HostConfig)
 	for field, value := range host {

@@ -20,7 +20,8 @@ import (
 )
 
 // containerCreateRequest holds the arguments with which Docker creates the container of a Definition again. It leaves out the
-// values that Docker generated for the original, because they would conflict or become stale.
+// values that Docker generated for the original, because they would conflict or become stale. The exception is the
+// hostname, which programs such as MongoDB and RabbitMQ record in their data.
 type containerCreateRequest struct {
 	config     *container.Config
 	hostConfig *container.HostConfig
@@ -53,7 +54,7 @@ func (d Definition) toCreateRequest(volumes map[string]string) (containerCreateR
 	c.originalContainerID = originalIDOfInspected(inspected)
 	c.imageID = inspected.Image
 	sharesNetwork := c.hostConfig.NetworkMode.IsContainer()
-	if sharesNetwork || c.hostConfig.UTSMode.IsHost() || strings.HasPrefix(inspected.ID, c.config.Hostname) {
+	if sharesNetwork || c.hostConfig.UTSMode.IsHost() {
 		c.config.Hostname = ""
 	}
 	if sharesNetwork {
@@ -64,6 +65,16 @@ func (d Definition) toCreateRequest(volumes map[string]string) (containerCreateR
 	c.volumesFromBinds = volumesFromBinds(c.hostConfig, inspected.Mounts)
 	c.copyUserNetworkSettings(inspected, d.Networks)
 	return c, nil
+}
+
+// resolveFormerNodeHostname lets a container on the host's network resolve the hostname that it has inherited from a
+// host of another name. That name would otherwise be unknown, or lead to the former host.
+func (c containerCreateRequest) resolveFormerNodeHostname(former, current string) {
+	isInherited := c.hostConfig.NetworkMode.IsHost() && former != "" && c.config.Hostname == former
+	entry := former + ":127.0.0.1"
+	if isInherited && former != current && !slices.Contains(c.hostConfig.ExtraHosts, entry) {
+		c.hostConfig.ExtraHosts = append(c.hostConfig.ExtraHosts, entry)
+	}
 }
 
 // hasSectionsNeededToRecreate reports whether an inspected container has every section that is needed to create it again.

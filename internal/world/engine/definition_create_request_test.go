@@ -43,8 +43,8 @@ func TestOnlyWhatWasAskedForOfANetworkIsReplayed(t *testing.T) {
 	if shop.MacAddress+c.endpointsByNetworkName["bridge"].MacAddress != "" || c.endpointsByNetworkName["lan"].MacAddress != "02:42:00:00:00:02" {
 		t.Errorf("only macvlan keeps a generated MAC address: %+v, %+v", shop, c.endpointsByNetworkName["lan"])
 	}
-	if c.endpointsByNetworkName["overlay"].IPAMConfig != nil || len(c.endpointsByNetworkName["bridge"].Aliases) > 0 || c.config.Hostname != "" {
-		t.Errorf("generated values are replayed: %+v, %+v, %q", c.endpointsByNetworkName["overlay"], c.endpointsByNetworkName["bridge"], c.config.Hostname)
+	if c.endpointsByNetworkName["overlay"].IPAMConfig != nil || len(c.endpointsByNetworkName["bridge"].Aliases) > 0 {
+		t.Errorf("generated values are replayed: %+v, %+v", c.endpointsByNetworkName["overlay"], c.endpointsByNetworkName["bridge"])
 	}
 }
 
@@ -95,5 +95,22 @@ func TestInOrderEndsAlsoInACircle(t *testing.T) {
 	at := func(name string) int { return slices.Index(order, name) }
 	if len(order) != 6 || at("disk") > at("db") || max(at("db"), at("cache")) > at("web") {
 		t.Errorf("the order is %q", order)
+	}
+}
+
+func TestRecreatedContainerKeepsItsHostname(t *testing.T) {
+	for _, c := range []struct{ mode, hostname, newHost, wantHosts string }{
+		{"bridge", "111111111111", "new", ""},
+		{"bridge", "old", "new", ""},
+		{"host", "old", "old", ""},
+		{"host", "old", "new", "old:127.0.0.1"},
+		{"host", "chosen", "new", ""},
+	} {
+		asked := creationOf(t, Definition{}, `"Hostname": "`+c.hostname+`"`, `"NetworkMode": "`+c.mode+`"`,
+			`"NetworkSettings": {}`, nil)
+		asked.resolveFormerNodeHostname("old", c.newHost)
+		if hosts := strings.Join(asked.hostConfig.ExtraHosts, " "); asked.config.Hostname != c.hostname || hosts != c.wantHosts {
+			t.Errorf("%+v: the hostname is %q, and the extra hosts are %q", c, asked.config.Hostname, hosts)
+		}
 	}
 }

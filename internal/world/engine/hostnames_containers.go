@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -20,8 +19,8 @@ import (
 var generatedHostnamePattern = regexp.MustCompile(`^[0-9a-f]{12}$`)
 
 // writableContainerMounts returns the writable data mounts of a container, or nil if the container has no hostname of
-// its own. volumes maps the old names of anonymous volumes to their new names.
-func writableContainerMounts(one container.InspectResponse, volumes map[string]string) []WritableMount {
+// its own.
+func writableContainerMounts(one container.InspectResponse) []WritableMount {
 	if one.HostConfig.NetworkMode.IsContainer() || one.HostConfig.UTSMode.IsHost() {
 		return nil
 	}
@@ -29,54 +28,12 @@ func writableContainerMounts(one container.InspectResponse, volumes map[string]s
 		asked := lists.Find(one.HostConfig.Mounts, func(o mount.Mount) bool { return o.Target == m.Destination })
 		return mount.Mount{
 			Type:          m.Type,
-			Source:        cmp.Or(volumes[m.Name], m.Name, m.Source),
+			Source:        cmp.Or(m.Name, m.Source),
 			Target:        m.Destination,
 			ReadOnly:      !m.RW,
 			VolumeOptions: asked.VolumeOptions,
 		}
 	}))
-}
-
-// MatchRecreationHostnamesToData sets the Hostname of each ContainerRecreation whose data are stored under the hostname that
-// Docker generated for the original container.
-func (c *Client) MatchRecreationHostnamesToData(ctx context.Context, list []ContainerRecreation) error {
-	former := make([]container.Config, len(list))
-	mounts := make([][]WritableMount, len(list))
-	for i, r := range list {
-		asked, err := r.createRequestWithHostname()
-		if err != nil {
-			continue
-		}
-		var was container.InspectResponse
-		isChosenByEngine := asked.config.Hostname == "" || generatedHostnamePattern.MatchString(asked.config.Hostname)
-		if isChosenByEngine && json.Unmarshal(r.Container, &was) == nil {
-			former[i] = *was.Config
-			mounts[i] = writableContainerMounts(was, r.Volumes)
-		}
-	}
-	h, err := c.Hostnames.withSearchResults(ctx, mounts...)
-	for i, was := range former {
-		usesFormerHostname := func(n ErlangDataDirectory) bool { return n.matchesHostname(was.Hostname) }
-		if slices.ContainsFunc(h.hostnameDependentDirectoriesIn(mounts[i], was.Env), usesFormerHostname) {
-			list[i].Hostname = was.Hostname
-			h.Report(DataHostnameNotice{WorkloadName: list[i].Name, HostnameInData: was.Hostname})
-		}
-	}
-	return err
-}
-
-// createRequestWithHostname returns the request that creates the container again, including the hostname that the new
-// container gets.
-func (r ContainerRecreation) createRequestWithHostname() (containerCreateRequest, error) {
-	asked, err := r.toCreateRequest(r.Volumes)
-	if err != nil {
-		return asked, err
-	}
-	hasNodeHostname := asked.hostConfig.NetworkMode.IsHost() && asked.config.Hostname == r.NodeHostname
-	if hasNodeHostname || r.Hostname != "" {
-		asked.config.Hostname = r.Hostname
-	}
-	return asked, nil
 }
 
 // MatchContainerHostnamesToData recreates each stopped container whose data are stored under the generated hostname of another
@@ -91,9 +48,9 @@ func (c *Client) MatchContainerHostnamesToData(ctx context.Context, names []stri
 		if one.State.Running {
 			return nil
 		} else if !generatedHostnamePattern.MatchString(one.Config.Hostname) {
-			return erlangMountsForFixedHostname(writableContainerMounts(one, nil))
+			return erlangMountsForFixedHostname(writableContainerMounts(one))
 		}
-		return writableContainerMounts(one, nil)
+		return writableContainerMounts(one)
 	})
 	h, err := c.Hostnames.withSearchResults(ctx, mounts...)
 	if err != nil || len(h.foundDirectories) == 0 {
@@ -116,8 +73,12 @@ func (c *Client) MatchContainerHostnamesToData(ctx context.Context, names []stri
 		}
 		dataHostnames := lists.Map(h.hostnameDependentDirectoriesIn(mounts[i], one.Config.Env), ErlangDataDirectory.hostname)
 		hostnames := lists.Filter(dataHostnames, generatedHostnamePattern.MatchString)
+		if len(hostnames) == 0 {
+			continue
+		}
 		isAsInBackup := one.State.Status == container.StateCreated && slices.Contains(hostnames, one.Config.Hostname)
-		if len(hostnames) == 0 || isAsInBackup {
+		if isAsInBackup {
+			h.Report(DataHostnameNotice{WorkloadName: names[i], HostnameInData: one.Config.Hostname})
 			continue
 		}
 		hostname := hostnames[0]
@@ -125,14 +86,14 @@ func (c *Client) MatchContainerHostnamesToData(ctx context.Context, names []stri
 			if o.Config.Hostname != hostname {
 				return false
 			}
-			directories := h.hostnameDependentDirectoriesIn(writableContainerMounts(o, nil), nil)
+			directories := h.hostnameDependentDirectoriesIn(writableContainerMounts(o), nil)
 			return slices.Contains(lists.Map(directories, ErlangDataDirectory.hostname), hostname)
 		}
 		if slices.ContainsFunc(slices.Concat(list, others), ownsData) {
 			continue
 		}
-		replacement := ContainerRecreation{Name: names[i], Image: one.Config.Image, Hostname: hostname, RestoreID: restoreID}
-		if err := c.replaceContainer(ctx, one, replacement); err != nil {
+		replacement := ContainerRecreation{Name: names[i], Image: one.Config.Image, RestoreID: restoreID}
+		if err := c.replaceContainer(ctx, one, replacement, hostname); err != nil {
 			failures[names[i]] = fmt.Errorf("it can't get the hostname %s, under which its data is stored: %w",
 				hostname, err)
 		}
@@ -140,16 +101,19 @@ func (c *Client) MatchContainerHostnamesToData(ctx context.Context, names []stri
 	return failures, nil
 }
 
-func (c *Client) replaceContainer(ctx context.Context, old container.InspectResponse, r ContainerRecreation) error {
+func (c *Client) replaceContainer(
+	ctx context.Context, old container.InspectResponse, r ContainerRecreation, hostname string,
+) error {
 	definitions, err := c.ContainerDefinitionsByName(ctx, []string{r.Name})
 	if err != nil {
 		return err
 	}
 	r.Definition = definitions[r.Name]
-	asked, err := r.createRequestWithHostname()
+	asked, err := r.toCreateRequest(nil)
 	if err != nil {
 		return err
 	}
+	asked.config.Hostname = hostname
 	return c.do(ctx, "create container", func(ctx context.Context) error {
 		id, err := c.createUnderTemporaryName(ctx, r, asked)
 		if err != nil {
@@ -163,7 +127,7 @@ func (c *Client) replaceContainer(ctx context.Context, old container.InspectResp
 		if err != nil {
 			return err
 		}
-		c.Hostnames.Report(DataHostnameNotice{WorkloadName: r.Name, HostnameInData: r.Hostname})
+		c.Hostnames.Report(DataHostnameNotice{WorkloadName: r.Name, HostnameInData: hostname})
 		return c.api.ContainerRename(ctx, id, r.Name)
 	})
 }

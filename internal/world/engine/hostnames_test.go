@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -55,25 +54,6 @@ func TestAServiceGetsTheHostnameOfItsData(t *testing.T) {
 		}
 		if (&swarmobjects.Objects{Services: []swarm.Service{{Spec: spec}}}).Awake(); task.Hostname != c.deployed || len(spec.Labels) > 0 {
 			t.Errorf("%s: a comparison sees %q and %v", name, task.Hostname, spec.Labels)
-		}
-	}
-}
-
-func TestAContainerKeepsOnlyTheHostnameOfItsData(t *testing.T) {
-	for _, c := range []struct{ mode, hostname, found, want string }{
-		{"bridge", "aaaaaaaaaaaa", "a:aaaaaaaaaaaa a:bbbbbbbbbbbb", "aaaaaaaaaaaa"},
-		{"bridge", "aaaaaaaaaaaa", "a:bbbbbbbbbbbb", ""},
-		{"bridge", "old", "", "old"},
-		{"host", "old", "", ""},
-		{"host", "old", "new:old", "old"},
-	} {
-		list := []ContainerRecreation{{NodeHostname: "old", Definition: Definition{Container: fmt.Appendf(nil, `{"Id": "aaaaaaaaaaaa00", "Config": {"Hostname": %q},
-			"HostConfig": {"NetworkMode": %q}, "NetworkSettings": {}, "Mounts": [{"Type": "volume", "Name": "mq", "RW": true}]}`, c.hostname, c.mode)}}}
-		if err := (&Client{Hostnames: filedAs(c.found, new(""))}).MatchRecreationHostnamesToData(t.Context(), list); err != nil {
-			t.Fatal(err)
-		}
-		if asked, err := list[0].createRequestWithHostname(); err != nil || asked.config.Hostname != c.want {
-			t.Errorf("%+v: got %+v, %v", c, asked.config, err)
 		}
 	}
 }

@@ -28,9 +28,8 @@ type ContainerRecreation struct {
 	Name, Image string
 	RestoreID   string
 	Volumes     map[string]string // Volumes maps the old names of anonymous volumes to their new names.
-	// Hostname, if set, replaces the hostname that Docker would generate. NodeHostname is the hostname of the
-	// container's former host.
-	Hostname, NodeHostname string
+	// NodeHostname is the hostname of the container's former host.
+	NodeHostname string
 	// NodeNetworks are all node-local networks that the backup has for the container's node. Their subnets are not
 	// given to any other network.
 	NodeNetworks []network.Summary
@@ -49,7 +48,7 @@ func (r ContainerRecreation) registryLogin(ctx context.Context) string {
 // container. A different container with the same name is stopped and renamed, and aside is its new name. An interrupted
 // call can be repeated.
 func (c *Client) RecreateContainer(ctx context.Context, r ContainerRecreation) (aside string, err error) {
-	asked, err := r.createRequestWithHostname()
+	asked, err := r.toCreateRequest(r.Volumes)
 	if err != nil {
 		return "", err
 	}
@@ -151,6 +150,7 @@ func (c *Client) createUnderTemporaryName(
 	if err != nil {
 		return "", err
 	}
+	asked.resolveFormerNodeHostname(r.NodeHostname, info.Name)
 	now, _ := time.Parse(time.RFC3339Nano, info.SystemTime)
 	asked.config.Labels[state.ContainerOriginLabel] = fmt.Sprintf("%s@%d", asked.originalContainerID, now.Unix())
 	first := &network.NetworkingConfig{} // Before API 1.44, Docker accepts only one network at creation.

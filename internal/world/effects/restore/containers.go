@@ -47,10 +47,6 @@ func (e *Effects) MakeContainers(ctx context.Context, r ports.ContainerRestore) 
 	}
 	made := make([]ports.ContainerMade, len(list))
 	return made, e.Scaling.OnEngineAfterGuardCheck(ctx, r.Shape, func(ctx context.Context, c *engine.Client) error {
-		c.Hostnames = e.Reach.DataHostnameFinderOn(r.Node)
-		if err := c.MatchRecreationHostnamesToData(ctx, list); err != nil {
-			return err
-		}
 		var starting []engine.ContainerRecreation
 		for _, i := range scaling.CreationOrderIndexes(list) {
 			aside, err := c.RecreateContainer(ctx, list[i])
