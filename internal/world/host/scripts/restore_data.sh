@@ -66,9 +66,34 @@ aside=$stem$id new=$stem$id.new
 
 mark() { # PHASE: durably, once
 	reached "$rec" "$1" && return
-	[ "$1" != restored ] || keep_excluded
+	[ "$1" != restored ] || { restrict_asides && keep_excluded; }
 	{ note "$rec" "$1" '' && sync "$rec/status"; } || refuse 104 "$rec/status can't be written"
 }
+
+# What is set aside beside the place may lie in an outer application's mount, such as a web root. Only root may read
+# it, as in a mount point. The record keeps its former owner and mode. No container mounts what is beside a volume.
+restrict_asides() {
+	[ -z "$inside" ] || return 0
+	case $place in */volumes/"${parent##*/}"/_data) return 0 ;; esac
+	for kept_path in "$stem${rec##*/}" "$stem${rec##*/}".[0-9]*; do
+		if [ -d "$kept_path" ]; then
+			restrict "$kept_path" 700
+		elif [ -f "$kept_path" ] && [ "$(stat -c %h "$kept_path")" = 1 ]; then # another link may be the restored file
+			restrict "$kept_path" 600
+		fi
+	done
+	return 0
+}
+
+# It goes through a descriptor, because the owner of the directory above may put a link there. A share may have no
+# owners or modes, and the data are restored all the same.
+restrict() ( # PATH MODE
+	exec <"$1" && [ "$(readlink /proc/self/fd/0)" = "$1" ] || exit
+	former=$rec/mode${1#"$stem${rec##*/}"}
+	[ -s "$former" ] || stat -L -c '%u:%g %a' /proc/self/fd/0 >"$former"
+	chown 0:0 /proc/self/fd/0
+	chmod "$2" /proc/self/fd/0
+) 2>/dev/null
 
 mark_filled() { # PLACE: ends a restore, and records the identity of the directory that has its data
 	reached "$rec" restored || { LC_ALL=C stat -L -c '%i %.9W' -- "$1" >"$rec/directory" && sync "$rec/directory"; } 2>/dev/null || :
@@ -140,6 +165,7 @@ exchange() { # RECORD PLACE BASE
 		{ mv -T "$3.new" "$2" && sync "${2%/*}/"; } || refuse 101 "$3.new can't be moved to $2"
 	fi
 	reached "$rec" swapping || refuse 101 "nothing is unpacked at $3.new"
+	restrict_asides
 	command -v restorecon >/dev/null 2>&1 && restorecon -R "$2" 2>/dev/null
 	keep_excluded
 	unshare_aside "$3"
