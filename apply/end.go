@@ -26,6 +26,7 @@ func (r *runner) report(ctx context.Context, err error) Result {
 		text := r.doneText(routine)
 		r.Emit(Event{Type: RunDone, Digest: r.Request.Digest, Text: text, Routine: routine, LeftOut: r.Result.LeftOut})
 	}
+	r.Result.HasBegunStep = r.Journal.EverActed
 	r.Result.LacksData = r.restores.HasFoundMissingData() || len(r.restores.FailedApplications()) > 0
 	r.Result.IsRolledBack = r.Plan.Rollback != nil && (err == nil || r.restores.IsHalfRolledBack())
 	return r.Result

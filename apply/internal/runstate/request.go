@@ -119,6 +119,8 @@ type Result struct {
 	Skipped []int    // Skipped lists the IDs of the steps that had nothing left to do.
 	Resumed bool     // Resumed is set if the run continued an earlier attempt.
 	Journal string   // Journal is the directory of the run's journal.
+	// HasBegunStep is set if this attempt or an earlier one has begun a step.
+	HasBegunStep bool
 	// LacksData is set if the wait for the services found that some data was not restored.
 	LacksData bool
 	// IsRolledBack is set if a rollback has changed something that can be undone.

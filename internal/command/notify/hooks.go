@@ -64,7 +64,7 @@ const (
 )
 
 // AfterRun tells the hooks of a plan's backups how its run ended. An interrupt is nobody's
-// failure, and a run that met another made none.
+// failure, and neither is a refusal. A run that met another made none.
 func (s *Notifier) AfterRun(run execution.Run) {
 	p, result, began, err := run.Plan, run.Result, run.Began, run.Err
 	s.wereAllManagersUpAtPlan = p.Condition.Name == plan.Healthy
@@ -79,7 +79,7 @@ func (s *Notifier) AfterRun(run execution.Run) {
 			s.successHook(b, result.LeftOut[b.ID], began, run.Known.Latest)
 		}
 	}
-	if err == nil || errors.Is(err, apply.ErrInterrupted) || locking.IsRetryable(err) {
+	if err == nil || errors.Is(err, apply.ErrInterrupted) || locking.IsRetryable(err) || WasRefused(run) {
 		return
 	}
 	for _, step := range p.Steps {
@@ -88,6 +88,17 @@ func (s *Notifier) AfterRun(run execution.Run) {
 			s.FailureHook(step.Backup, began, err)
 		}
 	}
+}
+
+// WasRefused reports whether a run has ended before its first step, for a cause that says nothing about its backups. A
+// plan that only makes backups has failed to do so if, for example, its repository can't be locked.
+func WasRefused(run execution.Run) bool {
+	if run.Err == nil || run.HasBegunStep || len(run.Backups) > 0 {
+		return false
+	}
+	hasOtherWork := planning.CheckNoStepNeedsReview(run.Plan) != nil
+	return hasOtherWork || errors.As(run.Err, new(*apply.NotApprovedError)) ||
+		errors.As(run.Err, new(*apply.StaleError)) || errors.As(run.Err, new(*apply.LockNeededError))
 }
 
 // AfterPlan tells the hooks of the backups that are due and that an applied plan does not make.

@@ -21,6 +21,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/workspacetest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -147,6 +148,30 @@ func TestHooksStayQuiet(t *testing.T) {
 	}
 	if list, _ := os.ReadDir(dir); len(list) > 0 {
 		t.Errorf("run were %v", list)
+	}
+}
+
+func TestRefusalBeforeTheFirstStepIsNoFailedBackup(t *testing.T) {
+	withReboot := backupPlan()
+	withReboot.Steps = append(withReboot.Steps, plan.Step{ID: 2, Kind: document.Reboot, Node: "w1"})
+	failure := &apply.RunError{Diag: diag.Diagnostic{Severity: diag.Error, Summary: "The repository can't be locked"}}
+	for name, c := range map[string]struct {
+		p                    *plan.Plan
+		err                  error
+		hasBegun, isReported bool
+	}{
+		"not approved":                {p: backupPlan(), err: &apply.NotApprovedError{Digest: "other"}},
+		"stale":                       {p: backupPlan(), err: &apply.StaleError{}},
+		"without the lock":            {p: backupPlan(), err: &apply.LockNeededError{}},
+		"other work can't begin":      {p: withReboot, err: failure},
+		"a backup alone can't begin":  {p: backupPlan(), err: failure, isReported: true},
+		"stale after its first steps": {p: withReboot, err: &apply.StaleError{Begun: true}, hasBegun: true, isReported: true},
+	} {
+		s, dir, _ := hooked(t)
+		s.AfterRun(c.p, apply.Result{HasBegunStep: c.hasBegun}, s.Now(), c.err)
+		if _, err := os.Stat(filepath.Join(dir, "failure")); (err == nil) != c.isReported {
+			t.Errorf("%s: on_failure has run: %v", name, err == nil)
+		}
 	}
 }
 

@@ -89,12 +89,7 @@ func (s *Notifier) sendDueMessagesAndHeartbeats(list []runNotification) {
 			all = append(all, blockHeartbeat(n.result.Block, n.recipients))
 		}
 	}
-	runDeliveries(all)
-	for _, d := range all {
-		if d.err != nil {
-			terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{d.diagnostic(diag.Warning)})
-		}
-	}
+	s.deliverAndWarn(all)
 	for _, n := range changes {
 		if n.IsDue && allMessagesFailed(all, n.Block) {
 			n.NextHistory = n.HistoryIfUndelivered(s.readHistory(n.BackupRunResult))
@@ -167,6 +162,16 @@ func runDeliveries(all []delivery) {
 	}
 	for i, err := range DeliverInParallel(ctx, sends) {
 		all[i].err = err
+	}
+}
+
+// deliverAndWarn runs all deliveries, and prints a warning for each that fails.
+func (s *Notifier) deliverAndWarn(all []delivery) {
+	runDeliveries(all)
+	for _, d := range all {
+		if d.err != nil {
+			terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{d.diagnostic(diag.Warning)})
+		}
 	}
 }
 

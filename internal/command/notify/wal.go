@@ -5,7 +5,6 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/output/terminal"
 )
 
 // NotifyOfWAL reports that an alarm on a database's WAL has begun, or has ended if problem is nil. It returns false if
@@ -28,11 +27,6 @@ func (s *Notifier) NotifyOfWAL(backup, database string, problem *diag.Diagnostic
 		return true
 	}
 	all := messageDeliveries(backup, recipients, message)
-	runDeliveries(all)
-	for _, d := range all {
-		if d.err != nil {
-			terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{d.diagnostic(diag.Warning)})
-		}
-	}
+	s.deliverAndWarn(all)
 	return !allMessagesFailed(all, backup)
 }

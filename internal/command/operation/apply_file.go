@@ -94,7 +94,6 @@ func (c *Commands) executeOrResumePlanFile(
 	progress.Known = known
 	switch {
 	case err != nil:
-		c.runner.Notifier.AfterPlan(p, c.ws.Now(), err)
 		return progress, err
 	case isApplied:
 		p.GivenUp = nil // its approval gives up nothing that has happened since

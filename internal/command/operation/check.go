@@ -21,17 +21,19 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// checkAndReport ends an apply, given its progress and the error of the last stage that ran. It sends the notifications,
-// checks the applications, and returns the summary and the error that decides the exit status.
+// checkAndReport ends an apply, given its progress and the error of the last stage that ran. It checks the applications,
+// sends the notifications, and returns the summary and the error that decides the exit status.
 func (c *Commands) checkAndReport(
 	ctx context.Context, opts ApplyOptions, progress execution.Progress, err error,
 ) (summary.Summary, error) {
-	c.runner.SendNotificationsAndHeartbeats(progress)
+	protection := c.runner.ProtectionVerdictInput(progress)
 	var checked healthcheck.Result
 	if needsCheck(progress, err) {
 		checked, progress = c.check(ctx, opts, progress, err)
 		err = applyError(progress, err, checked)
 	}
+	c.runner.Notifier.AfterMaintenance(progress, checked.Findings, err)
+	c.runner.Notifier.SendQueuedNotifications(protection)
 	report := summary.OfApply(progress, checked.Findings, err)
 	if c.ws.JSON { // there the line of an error must stay the last one
 		report.Print(c.ws)

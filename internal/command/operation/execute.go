@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/move"
+	"github.com/requeen/requeen/internal/command/notify"
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/interrupt"
 	"github.com/requeen/requeen/internal/command/operation/locking"
@@ -50,9 +51,14 @@ func (c *Commands) executeWithSurroundingBackups(
 	if err != nil {
 		return progress, err
 	}
-	began := c.ws.Now()
+	began, earlierRuns := c.ws.Now(), len(progress.Runs)
 	progress, err = c.runner.Execute(ctx, progress, job)
-	c.runner.Notifier.AfterPlan(job.Plan, began, err)
+	wasRefused := slices.ContainsFunc(progress.Runs[earlierRuns:], func(run execution.Run) bool {
+		return run.Plan == job.Plan && notify.WasRefused(run)
+	})
+	if !wasRefused {
+		c.runner.Notifier.AfterPlan(job.Plan, began, err)
+	}
 
 	// A source that the backup lacks does not keep the others from being copied.
 	hasPartialBackup := len(progress.BackupsOfLastPlanRun().Made) > 0 && !interrupt.IsInterruptError(err)

@@ -67,6 +67,7 @@ func HTTPAt(t *testing.T, ip string) *Receiver {
 		}
 	})
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: handler}
+	server.SetKeepAlivesEnabled(false) // An idle connection would stop the clock of a client that runs under synctest.
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(func() { _ = server.Close() })
 	return r
