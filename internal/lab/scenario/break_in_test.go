@@ -38,10 +38,11 @@ func TestBreakIn(t *testing.T) {
 	protected, home := objectstore.StartProtected(t, here), t.TempDir()
 	bucket := openBucket(t, protected)
 	phone, _ := phoneAt(t, here)
-	alertURL := "ntfy://" + phone + "/swarm?scheme=http"
-	s.env = append(append(s.env, "ALERT_URL="+alertURL), objectstore.ServerKey.Env()...)
+	alertURL, heartbeatURL := "ntfy://"+phone+"/swarm?scheme=http", "http://"+phone+heartbeatPath
+	s.env = append(append(s.env, "ALERT_URL="+alertURL, "HEARTBEAT_URL="+heartbeatURL), objectstore.ServerKey.Env()...)
 	const withoutDrills = `sed -i "/^  drill {/,/^  }/d" cluster.rq.hcl; ` // they would take five minutes
 	s.typesBlock("../README.md", "first hour", 4, home, "ntfy://ntfy.sh/YOUR-TOPIC", "'"+alertURL+"'", "s3://YOUR-BUCKET/swarm", "'"+protected.URL()+"'",
+		readmeHeartbeatURL, heartbeatURL,
 		"AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=…", "", "root@m1", "root@"+s.address("m1"), "requeen apply", withoutDrills+"requeen apply -auto-approve")
 
 	// The nights

@@ -35,6 +35,7 @@ func TestFirstHour(t *testing.T) {
 	phone, messages := phoneAt(t, here)
 
 	s.types(strings.NewReplacer("ntfy://ntfy.sh/YOUR-TOPIC", "'ntfy://"+phone+"/swarm?scheme=http'", "s3://YOUR-BUCKET/swarm", "'"+bucket+"'",
+		readmeHeartbeatURL, "http://"+phone+heartbeatPath,
 		"AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=…", "", "root@m1", "root@"+s.address("m1")))
 	if len(messages) != 2 {
 		t.Fatalf("notify test has sent %d messages, want one from here and one from m1", len(messages))
@@ -123,7 +124,10 @@ func (s *shop) reportsSteps(out string, actions ...string) {
 	s.hasNoVerboseLine(out)
 }
 
-// phoneAt starts a receiver at an address of this machine, and returns its port with the messages that arrive.
+const readmeHeartbeatURL, heartbeatPath = "https://hc.example.com/ping/TOKEN", "/heartbeat"
+
+// phoneAt starts a receiver at an address of this machine, and returns its port with the messages that arrive. It
+// ignores requests for heartbeatPath.
 func phoneAt(t *testing.T, host string) (address string, messages chan string) {
 	t.Helper()
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", host+":0")
@@ -131,7 +135,9 @@ func phoneAt(t *testing.T, host string) (address string, messages chan string) {
 	messages = make(chan string, 16)
 	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		messages <- r.Header.Get("Title") + "\n" + string(body)
+		if r.URL.Path != heartbeatPath {
+			messages <- r.Header.Get("Title") + "\n" + string(body)
+		}
 		_, _ = io.WriteString(w, "{}")
 	})}}
 	server.Start()
