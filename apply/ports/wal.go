@@ -35,6 +35,8 @@ type StoredWAL struct {
 	Bytes    int64     // is the stored size of those segments
 	// IsNewStream reports that the WAL does not continue what was stored before.
 	IsNewStream bool
+	// WasSlotDropped reports that the replication slot had gone since the last call, although the server kept running.
+	WasSlotDropped bool
 	// Uncopied has the errors of the repositories that lack the WAL, which another one has.
 	Uncopied error
 }

@@ -60,6 +60,7 @@ suspect, if copying it or deleting old ones failed, or if a service runs without
 	flags.StringVar(&opts.After, "after", "",
 		"for schedules: clean up after a run whose process `ENDED` (exited, killed, crashed or dumped), "+
 			"and make no backup")
+	flags.BoolVar(&opts.OnlyMetrics, "only-metrics", false, "for schedules: only write the metrics, and make no backup")
 	flags.BoolVar(&opts.Rehearse, "rehearse", false,
 		"for schedules: only run the preflight check of the repositories and logins")
 	return cmd

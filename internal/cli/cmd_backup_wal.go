@@ -15,8 +15,8 @@ func newBackupWALCommand(a *app) *cobra.Command {
 the last run, and then lets their servers remove it. It creates a server's replication slot
 if that is missing. It stops nothing, takes no lock, and needs no manager.
 
-The backup's schedule runs this command at each interval. The flags -on, -given and -export
-are meant for schedules only.
+The backup's schedule runs this command at each interval. The flags -on, -given, -export and
+-after are meant for schedules only.
 
 Exit status: 0 if every database can be restored up to now; 1 if a database's WAL could not
 be stored in all of its repositories, or if no backup leads to it.`,
@@ -32,6 +32,8 @@ be stored in all of its repositories, or if no backup leads to it.`,
 	cmd.Flags().StringVar(&opts.Textfile, "textfile", "",
 		"afterwards, write metrics next to `FILE`, with .wal-NAME.prom in place of .prom")
 	addScheduleHostFlags(cmd, &opts)
+	cmd.Flags().StringVar(&opts.After, "after", "",
+		"for schedules: only report a run that was killed, with systemd's `RESULT`")
 	return cmd
 }
 

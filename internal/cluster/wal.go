@@ -93,3 +93,6 @@ func (bh *BackupHistory) RestoreArgumentToRepeat(r state.RestoreRecord, sourceID
 	}
 	return bh.RestoreArgumentForLostData(r.Backup, sourceIDs...)
 }
+
+// WALGoal returns the goal that the WAL of a database is stored.
+func WALGoal(database string) Goal { return Goal{Value: "store the WAL of " + database} }

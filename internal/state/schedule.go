@@ -28,6 +28,8 @@ type HostSchedule struct {
 	// Rehearsal is why it does not count as rehearsed: "pending", "failed", "elsewhere" or "partial".
 	// It is empty once the rehearsal has passed.
 	Rehearsal string `json:"rehearsal,omitempty"`
+	// TextfileProblem is why its last run could not write the metrics.
+	TextfileProblem string `json:"textfile_problem,omitempty"`
 	// Untried are the nodes that were down during a rehearsal that has passed.
 	Untried []string `json:"-"`
 	// Running tells that a run is under way.

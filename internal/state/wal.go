@@ -97,6 +97,8 @@ type WALServer struct {
 	KeptFrom LSN `json:"kept_from,omitempty"`
 	// KeepLimitBytes is its setting max_slot_wal_keep_size.
 	KeepLimitBytes int64 `json:"keep_limit_bytes,omitempty"`
+	// OtherSlots names its other replication slots, to which that limit applies too.
+	OtherSlots []string `json:"other_slots,omitempty"`
 }
 
 // DatabaseName returns the name of the service or standalone container that runs a server, or "" if it is not listed.

@@ -151,7 +151,7 @@ func isScheduled(ctx context.Context, t *task) (bool, string, error) {
 	s, err := t.installedSchedule(ctx)
 	isCurrent := s != nil && s.Declared == t.Step.Schedule.Declared && len(s.Stale) == 0 && s.SkippedDay == "" &&
 		hasHelperProgramsForPlatforms(s, t.Step.Schedule.Helpers)
-	done := isCurrent && s.Sound() && s.Rehearsal == ""
+	done := isCurrent && s.Sound() && s.Rehearsal == "" && s.TextfileProblem == ""
 	return done, fmt.Sprintf("Installed the timer for backup %q on %s%s", t.Step.Schedule.Backup, t.Step.Node,
 		t.preflightSummary), err
 }

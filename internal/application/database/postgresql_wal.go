@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // WALSlotName is the name of the replication slot that keeps a server's WAL until requeen has stored it.
@@ -52,6 +54,10 @@ type WALStatus struct {
 	History        string `json:"history"` // History is the content of the timeline's history file.
 	// KeptFrom is the position from which the slot keeps the WAL, or 0 if the slot is missing or invalid.
 	KeptFrom uint64 `json:"kept_from"`
+	// HasSlot is also set for a slot that the server has given up.
+	HasSlot bool `json:"has_slot"`
+	// OtherSlots names the server's other replication slots, except for temporary ones.
+	OtherSlots []string `json:"other_slots"`
 }
 
 const (
@@ -65,6 +71,9 @@ select row_to_json(s) from (select
 	(select setting::bigint * 1048576 from pg_settings where name = 'max_slot_wal_keep_size') as keep_limit_bytes,
 	(select count(*) from pg_replication_slots where slot_name <> '` + WALSlotName + `')
 		< current_setting('max_replication_slots')::int as has_free_slot,
+	exists (select from ` + ownSlot + `) as has_slot,
+	(select array_agg(slot_name order by slot_name) from pg_replication_slots
+		where slot_name <> '` + WALSlotName + `' and not temporary) as other_slots,
 	pg_size_bytes(current_setting('wal_segment_size')) as segment_bytes,
 	encode(pg_read_binary_file('global/pg_control', 0, 8), 'hex') as system_id,
 	floor(extract(epoch from pg_postmaster_start_time()))::bigint as started_at,
@@ -129,10 +138,13 @@ func (s WALStatus) Obstacle() (cause, remedy string) {
 		return "its wal_level is minimal, so its WAL lacks data", "Set wal_level = replica, and restart it."
 	case s.Tablespaces > 0:
 		return "it has tablespaces, which a replay can't restore", "Move their tables to the default tablespace. " + otherwise
+	case s.SegmentBytes > largestSegmentBytes:
+		return "its WAL segments have 1 GiB, which is more than PostgreSQL can read as one value",
+			"Shut it down cleanly, and give it smaller segments with pg_resetwal --wal-segsize. " + otherwise
 	case s.KeepLimitBytes < 0:
-		return "max_slot_wal_keep_size is not set, so a replication slot could fill its disk",
-			"Choose a size that fits into the free space of its disk. It needs no restart. In psql, as a superuser: " +
-				"ALTER SYSTEM SET max_slot_wal_keep_size = '10GB'; SELECT pg_reload_conf();"
+		return "its max_slot_wal_keep_size is not set, so a replication slot could fill its disk",
+			"Choose a size that fits into the free space of its disk." + OtherSlotsNotice(s.OtherSlots) +
+				" The setting needs no restart. In psql, as a superuser: ALTER SYSTEM SET max_slot_wal_keep_size = '10GB'; SELECT pg_reload_conf();"
 	case s.KeepLimitBytes < minimumKeptSegments*int64(s.SegmentBytes):
 		return "its max_slot_wal_keep_size is too small to keep the WAL of one interval",
 			fmt.Sprintf("Set max_slot_wal_keep_size to at least %dMB.", minimumKeptSegments*s.SegmentBytes>>20)
@@ -141,6 +153,23 @@ func (s WALStatus) Obstacle() (cause, remedy string) {
 	}
 	return "", ""
 }
+
+// OtherSlotsNotice returns what max_slot_wal_keep_size means for a server's other replication slots, as sentences with a
+// leading space. It returns "" if there are none.
+func OtherSlotsNotice(slots []string) string {
+	if len(slots) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" The limit also applies to its %s %s. A standby or subscriber that falls further behind loses its "+
+		"slot, and needs a new copy.", words.Plural(len(slots), "slot", "slots"), words.List(slots))
+}
+
+// SlotDroppedNotice names the likely cause if a running server loses requeen's replication slot.
+const SlotDroppedNotice = "Its replication slot was dropped while the server kept running. Patroni does that unless " +
+	"its ignore_slots names " + WALSlotName + "."
+
+// largestSegmentBytes is the largest segment whose digest Reserve can ask for.
+const largestSegmentBytes = 512 << 20
 
 // minimumKeptSegments covers the last stored segment, the current one, and a switch by a backup in between.
 const minimumKeptSegments = 4

@@ -241,6 +241,10 @@ const (
 	OtherDataOlder    = "RQ496"
 	NewerWALUnused    = "RQ497"
 
+	SlotUnused        = "RQ507"
+	SlotDropped       = "RQ508"
+	MetricsNotWritten = "RQ509"
+
 	KeyNotDelivered    = "RQ414"
 	RepositoryEmptied  = "RQ420"
 	DataUsed           = "RQ421"
@@ -1022,9 +1026,19 @@ var codes = []Code{
 		"A point_in_time block names a database that does not meet its conditions. requeen creates no replication slot " +
 			"that could fill the database's disk.",
 		"Change the setting that the message names, and then run: requeen apply"},
+	{SlotUnused, Notice, "A replication slot keeps WAL that nothing stores",
+		"A PostgreSQL server has requeen's replication slot, but no point_in_time block names it. Its WAL grows up to " +
+			"max_slot_wal_keep_size, or until the disk is full.",
+		"To drop the slot: requeen apply"},
+	{SlotDropped, Notice, "A replication slot was dropped while its server was running",
+		"Without the slot, the server may remove WAL before it is stored. Patroni drops every slot that it does not know.",
+		"If Patroni manages the server, add the slot requeen_wal to its ignore_slots. To create the slot: requeen apply"},
+	{MetricsNotWritten, Notice, "A schedule can't write its metrics",
+		"The last run could not write the schedule's textfile, so Prometheus sees old metrics or none.",
+		"Make that file writable for root, or change textfile in the schedule block. Then run: requeen apply"},
 	{WALNotStored, Refusal, "The newest WAL of a database is not stored",
-		"Storing the WAL has failed, or the last run is three intervals ago. A lost host would cost the commits since " +
-			"then. The server keeps its WAL up to max_slot_wal_keep_size.",
+		"A run has failed or was killed, or the last run is three intervals ago. A lost host would cost the commits " +
+			"since then. The server keeps its WAL up to max_slot_wal_keep_size.",
 		"To store the WAL now, or see why that fails: requeen backup wal NAME"},
 	{WALGap, Refusal, "The stored WAL of a database has a gap",
 		"No backup leads to the newest stored WAL. The server has exceeded max_slot_wal_keep_size, has lost its " +

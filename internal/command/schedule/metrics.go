@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"github.com/requeen/requeen/internal/command/operation/observation"
-	statuscommand "github.com/requeen/requeen/internal/command/status"
+	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/schema"
 )
@@ -63,16 +63,25 @@ func (s *Runner) leaveMetrics(ctx context.Context, opts BackupRunOptions, known 
 	if opts.Textfile == "" {
 		return known
 	}
-	series := func(string) bool { return true }
-	if opts.On != "" {
-		series = seriesOf(s.Config(), opts.Name)
-	}
-	r, known, err := s.monitor.BuildReport(ctx, known, status.Defaults())
-	if err == nil {
-		err = statuscommand.WriteMetrics(opts.Textfile, r, series)
-	}
+	known, err := s.writeMetrics(ctx, opts, known)
 	if err != nil {
 		s.Warn("The metrics could not be written to "+opts.Textfile, err)
 	}
 	return known
+}
+
+// writeMetrics observes the cluster, and writes the textfile.
+func (s *Runner) writeMetrics(
+	ctx context.Context, opts BackupRunOptions, known observation.Knowledge,
+) (observation.Knowledge, error) {
+	series := func(string) bool { return true }
+	if opts.On != "" {
+		series = seriesOf(s.Config(), opts.Name)
+		s.removeMarker(textfileMarker) // Metrics that can be written again must not report the earlier failure.
+	}
+	r, known, err := s.monitor.BuildReport(ctx, known, status.Defaults())
+	if err == nil {
+		err = s.writeTextfile(opts, textfileMarker, opts.Textfile, view.MetricsOf(r, series))
+	}
+	return known, err
 }

@@ -71,7 +71,7 @@ func (s *Runner) runPreflightCheck(ctx context.Context, opts BackupRunOptions) e
 		}
 	}
 	result.Findings = slices.Concat(result.Findings, logins, checkResticRunsIfIncremental(ctx, b),
-		s.checkNotifyURLsAreSet(b, opts.Given))
+		s.checkNotifyURLsAreSet(b, opts.Given), s.checkTextfileIsWritable(opts, b))
 	return json.NewEncoder(s.Out).Encode(result)
 }
 

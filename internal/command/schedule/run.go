@@ -43,6 +43,8 @@ type BackupRunOptions struct {
 	After  string   // how the process of a failed run ended: clean up after it, and make no backup
 
 	Rehearse bool // try what a run needs, and make no backup
+	// OnlyMetrics writes the metrics, and makes no backup.
+	OnlyMetrics bool
 }
 
 // A run waits so long before it tries again to get the lock, and twice as long each time,
@@ -95,6 +97,11 @@ func (s *Runner) runBackup(ctx context.Context, opts BackupRunOptions) (progress
 		}
 		return progress, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup block %q", opts.Name),
 			Detail: "requeen contacted nothing.", Remedy: remedy}
+	}
+	if opts.OnlyMetrics {
+		var err error
+		progress.Known, err = s.writeMetrics(ctx, opts, progress.Known)
+		return progress, err
 	}
 	if opts.After != "" {
 		return s.afterRun(ctx, opts)

@@ -1,15 +1,20 @@
 package schedule
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
+	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/base/process"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/terminal"
@@ -29,6 +34,7 @@ const gapCheckInterval = time.Hour
 type walResult struct {
 	stored    ports.StoredWAL
 	isStopped bool
+	isKilled  bool
 	problem   *diag.Diagnostic
 }
 
@@ -44,16 +50,15 @@ func (s *Runner) StoreWAL(ctx context.Context, opts BackupRunOptions) error {
 		return err
 	}
 	history := s.loadWALHistory(block)
-	refusal := s.checkSameRepositoryAsApply(ctx, opts)
-	effects := &wal.Effects{Reach: reach.New(s.EffectsOptions())}
-	results := parallel.Map(block.PointInTime.Databases, maxConcurrentDatabases, func(database string) walResult {
-		if refusal != nil {
-			return walResult{problem: notStored(block, database, refusal)}
-		}
-		return s.storeWALOf(ctx, effects, block, database, history[database], opts.Given != "")
-	})
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
+	var results []walResult
+	if opts.After != "" {
+		results = resultsOfKilledRun(block, opts)
+	} else {
+		results = s.storeWALOfAll(ctx, opts, block, history)
+	}
+	if ctx.Err() != nil { // The exit status of an interrupt makes the schedule's service report it.
+		return &apply.InterruptedError{Done: "the servers keep the WAL that is not stored yet",
+			Next: "to store it: requeen backup wal " + block.Name}
 	}
 	var problems diag.Diagnostics
 	for i, database := range block.PointInTime.Databases {
@@ -70,6 +75,39 @@ func (s *Runner) StoreWAL(ctx context.Context, opts BackupRunOptions) error {
 		return problems
 	}
 	return nil
+}
+
+func (s *Runner) storeWALOfAll(
+	ctx context.Context, opts BackupRunOptions, block *schema.Backup, history map[string]*walHistory,
+) []walResult {
+	isScheduled := opts.Given != ""
+	if isScheduled {
+		defer process.SetOOMScore(os.Getpid(), process.OOMScoreScheduledRun)()
+	}
+	refusal := s.checkSameRepositoryAsApply(ctx, opts)
+	effects := &wal.Effects{Reach: reach.New(s.EffectsOptions())}
+	return parallel.Map(block.PointInTime.Databases, maxConcurrentDatabases, func(database string) walResult {
+		if refusal != nil {
+			cause := cmp.Or(effects.CheckSettings(ctx, ports.WALSource{Database: database}), refusal)
+			return walResult{problem: notStored(block, database, cause)}
+		}
+		return s.storeWALOf(ctx, effects, block, database, history[database], isScheduled)
+	})
+}
+
+// resultsOfKilledRun returns the results of a scheduled run whose process has ended as opts.After says.
+func resultsOfKilledRun(block *schema.Backup, opts BackupRunOptions) []walResult {
+	cause := "was killed or has crashed"
+	switch opts.After {
+	case "timeout":
+		cause = "took too long, so systemd has killed it"
+	case "oom-kill":
+		cause = "was killed, because the host ran out of memory"
+	}
+	return lists.Map(block.PointInTime.Databases, func(database string) walResult {
+		problem := notStored(block, database, fmt.Errorf("the scheduled run on %s %s", opts.On, cause))
+		return walResult{isKilled: true, problem: problem}
+	})
 }
 
 func (s *Runner) walBlock(name string) (*schema.Backup, error) {
@@ -102,12 +140,27 @@ func (s *Runner) storeWALOf(
 	if !isGapUnlikely {
 		result.problem, past.CheckedAt = s.checkForGap(ctx, block, database), s.Now()
 	}
+	if stored.WasSlotDropped {
+		s.reportDroppedSlot(database, result.problem)
+	}
 	if result.problem == nil && stored.Uncopied != nil {
 		result.problem = notStored(block, database, stored.Uncopied)
 		result.problem.Summary = "The WAL of " + database + " is not in all of its repositories"
 	}
 	return result
 }
+
+// reportDroppedSlot names the likely cause of a missing slot: in the problem if that is a gap, and else in a warning.
+func (s *Runner) reportDroppedSlot(name string, problem *diag.Diagnostic) {
+	if problem != nil && problem.Code == diag.WALGap {
+		problem.Detail = gapDetail + " " + database.SlotDroppedNotice
+		return
+	}
+	s.Screen(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.SlotDropped,
+		Summary: name + " has got a new replication slot", Detail: database.SlotDroppedNotice}})
+}
+
+const gapDetail = "No backup leads to its newest WAL, so its newest commits can't be restored."
 
 func notStored(block *schema.Backup, database string, cause error) *diag.Diagnostic {
 	told, isDiagnostic := errors.AsType[diag.Diagnostic](cause)
@@ -141,8 +194,8 @@ func (s *Runner) checkForGap(ctx context.Context, block *schema.Backup, database
 		return problem
 	}
 	return &diag.Diagnostic{Severity: diag.Error, Code: diag.WALGap, Summary: "The stored WAL of " + database + " has a gap",
-		Detail: "No backup leads to its newest WAL, so its newest commits can't be restored. That happens if the server " +
-			"exceeds max_slot_wal_keep_size, loses its replication slot, or gets other data.",
+		Detail: gapDetail + " That happens if the server exceeds max_slot_wal_keep_size, loses its replication slot, " +
+			"or gets other data.",
 		Remedy: diag.Remedy(diag.WALGap)}
 }
 

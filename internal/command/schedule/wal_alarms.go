@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"os"
@@ -9,7 +10,6 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/atomicfile"
-	statuscommand "github.com/requeen/requeen/internal/command/status"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/schema"
 )
@@ -24,15 +24,17 @@ type walHistory struct {
 	CheckedAt time.Time `json:"checked_at,omitzero"`
 	// ProblemSince is when the first of the latest runs with a problem has ended.
 	ProblemSince time.Time `json:"problem_since,omitzero"`
+	// WasKilled reports that one of those runs was killed.
+	WasKilled bool `json:"was_killed,omitempty"`
 	// NotifiedCode is the RQ code of the alarm that was last sent, and has not ended.
 	NotifiedCode string    `json:"notified_code,omitempty"`
 	NotifiedAt   time.Time `json:"notified_at,omitzero"`
 }
 
-// hasAlarm reports whether three runs in a row have had a problem. A shorter one may be a restart, or a restore whose
-// backup is still to come.
+// hasAlarm reports whether three runs in a row have had a problem, or one of them was killed. A shorter problem may be a
+// restart, or a restore whose backup is still to come.
 func (h *walHistory) hasAlarm(p *schema.PointInTime, now time.Time) bool {
-	return !h.ProblemSince.IsZero() && now.Sub(h.ProblemSince) > p.MaxLag()-p.Every*3/2
+	return h.WasKilled || !h.ProblemSince.IsZero() && now.Sub(h.ProblemSince) > p.MaxLag()-p.Every*3/2
 }
 
 func (s *Runner) walHistoryPath(block *schema.Backup) string {
@@ -58,14 +60,14 @@ func (s *Runner) recordAndNotify(block *schema.Backup, database string, h *walHi
 	switch {
 	case result.isStopped:
 	case result.problem == nil:
-		if h.ProblemSince = (time.Time{}); h.NotifiedCode != "" && s.notifier.NotifyOfWAL(block.Name, database, nil) {
+		h.ProblemSince, h.WasKilled = time.Time{}, false
+		if h.NotifiedCode != "" && s.notifier.NotifyOfWAL(block.Name, database, nil) {
 			h.NotifiedCode = ""
 		}
-	case h.ProblemSince.IsZero():
-		h.ProblemSince = now
-	case h.hasAlarm(block.PointInTime, now):
+	default:
+		h.ProblemSince, h.WasKilled = cmp.Or(h.ProblemSince, now), h.WasKilled || result.isKilled
 		isNews := h.NotifiedCode != result.problem.Code || now.Sub(h.NotifiedAt) >= alarmRepeatInterval
-		if isNews && s.notifier.NotifyOfWAL(block.Name, database, result.problem) {
+		if h.hasAlarm(block.PointInTime, now) && isNews && s.notifier.NotifyOfWAL(block.Name, database, result.problem) {
 			h.NotifiedCode, h.NotifiedAt = result.problem.Code, now
 		}
 	}
@@ -90,7 +92,7 @@ func (s *Runner) saveWALHistory(opts BackupRunOptions, block *schema.Backup, his
 	}
 	if opts.Textfile != "" { // The backup's own runs write that file, and do so far less often.
 		file := strings.TrimSuffix(opts.Textfile, ".prom") + ".wal-" + block.Name + ".prom"
-		if err := statuscommand.WriteMetricsFile(file, view.WALMetrics(s.Config().Cluster.Name, block.Name, runs)); err != nil {
+		if err := s.writeTextfile(opts, walTextfileMarker, file, view.WALMetrics(s.Config().Cluster.Name, block.Name, runs)); err != nil {
 			s.Warn("The metrics could not be written to "+file, err)
 		}
 	}

@@ -131,12 +131,6 @@ func (s *Monitor) showStatus(r *status.Report, opts StatusOptions) error {
 	return nil
 }
 
-// WriteMetrics writes a report's metrics to a file for node_exporter's textfile collector. series selects the backup
-// blocks to include.
-func WriteMetrics(file string, r *status.Report, series func(backup string) bool) error {
-	return WriteMetricsFile(file, view.MetricsOf(r, series))
-}
-
 // WriteMetricsFile writes text to a .prom file. The write is atomic and the file is world-readable, because the
 // collector may read it at any time as another user.
 func WriteMetricsFile(file, text string) error {

@@ -40,6 +40,7 @@
 //	databases, counted rows                       TestDatabases
 //	incremental PostgreSQL under pgbench          TestPostgreSQLUnderLoad
 //	stored WAL, restores to a time                TestPointInTime
+//	replication slots, WAL alarms, metrics        TestSlotsAndWALAlarms
 //	containers, panels, rollback, undo, drill     TestRoundTrip
 //	two nodes, slots, subpaths, other engines     TestRoundTripOfTwoNodes
 //	move                                          TestMoveOfAServer

@@ -60,7 +60,7 @@ func WALMetrics(cluster, backup string, runs []WALRun) string {
 	for _, run := range lists.Filter(runs, func(run WALRun) bool { return !run.StoredUntil.IsZero() }) {
 		m.sample(seconds(run.StoredUntil), "backup", backup, "database", run.Database)
 	}
-	m.family("requeen_wal_alarm", "1 if the WAL has a gap, or has not been stored for three intervals.")
+	m.family("requeen_wal_alarm", "1 if the WAL has a gap, has not been stored for three intervals, or its run was killed.")
 	for _, run := range runs {
 		m.sample(truth(run.HasAlarm), "backup", backup, "database", run.Database)
 	}

@@ -55,6 +55,7 @@ func Judge(in Input) (*Report, error) {
 		j.note(startFirstDatabasesSummary.topicAbout(), w.Code, "", w.Text, w.Remedy)
 	}
 	j.schedules()
+	j.checkReplicationSlots()
 	j.keys()
 	j.checkIdentityMatchesRecipients()
 	j.goals()

@@ -70,6 +70,10 @@ func (j *judge) schedule(node string, s state.HostSchedule) {
 	if why := s.Unrehearsed(); why != "" {
 		j.find(NeedsHand, diag.ScheduleUnrehearsed, node, fmt.Sprintf("The schedule of backup %q on %s may not work: %s.", s.Backup, node, why), "To see what to fix: requeen apply")
 	}
+	if s.TextfileProblem != "" {
+		j.find(NeedsHand, diag.MetricsNotWritten, node, fmt.Sprintf("The schedule of backup %q on %s can't write its metrics: %s",
+			s.Backup, node, words.Sentence(s.TextfileProblem)), "")
+	}
 	if lacking := j.lacksLast(node, s); len(lacking) > 0 {
 		j.find(NeedsHand, "", node, fmt.Sprintf("The last scheduled run of backup %q on %s succeeded, but its backup %s is not in repository %s.", s.Backup, node, s.Last.BackupID, words.List(lacking)),
 			fmt.Sprintf("If somebody else deleted that backup: requeen explain break-in. If nobody did, %[1]s may be storing its backups somewhere else. Check that both machines have the same repository. To repeat the schedule's preflight check, on %[1]s: systemctl stop %[2]s.timer. Then: requeen apply", node, unit))

@@ -227,6 +227,8 @@ func parseSchedules(lines []string, now time.Time) []state.HostSchedule {
 			s.Protection = parseScheduleBackupSettings(value)
 		case "damage":
 			s.Damage = strings.TrimSpace(value)
+		case "textfile_problem":
+			s.TextfileProblem = value
 		case "timer":
 			s.Timer = value
 		case "calendar":

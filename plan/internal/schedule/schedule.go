@@ -227,6 +227,8 @@ func (p *Planner) scheduleDiffers(n *cluster.Node, want document.Schedule) strin
 		return p.scheduleChange(have)
 	case len(uncarried(have, want)) > 0:
 		return "its runs need the requeen program for " + words.List(uncarried(have, want))
+	case have.TextfileProblem != "":
+		return "it could not write its metrics"
 	case have.SkippedDay != "":
 		return "the host's time zone has changed, so its timer would not run on " + have.SkippedDay
 	case len(have.Stale) > 0:

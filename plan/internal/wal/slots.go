@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -85,8 +86,7 @@ func (p Planner) planSlot(n *cluster.Need, database string) {
 	work := &document.WALWork{Database: database, Repositories: n.Block.Places()}
 	switch {
 	case s.WAL.KeptFrom == 0:
-		notice := fmt.Sprintf("The server keeps its WAL until that is stored, up to %s (max_slot_wal_keep_size).",
-			words.Size(s.WAL.KeepLimitBytes))
+		notice := slotNotice(s, archive)
 		reason := "Creates a replication slot in " + database + ", and stores its WAL. " + notice +
 			" If that limit is removed, the schedule drops the slot."
 		p.addStep(s, document.CreateSlot, work, reason, notice)
@@ -98,6 +98,16 @@ func (p Planner) planSlot(n *cluster.Need, database string) {
 	if !n.Due && !n.Met && !p.In.First {
 		n.Due, n.Reason = true, "the WAL of "+database+" needs a base backup"
 	}
+}
+
+// slotNotice returns what the user has to know before a server gets a replication slot.
+func slotNotice(s server, archive walchain.Archive) string {
+	notice := fmt.Sprintf("The server keeps its WAL until that is stored, up to %s (max_slot_wal_keep_size).",
+		words.Size(s.WAL.KeepLimitBytes)) + database.OtherSlotsNotice(s.WAL.OtherSlots)
+	if archive.WasSlotDropped(s.LocalDatabase) {
+		notice += " " + database.SlotDroppedNotice
+	}
+	return notice
 }
 
 func (p Planner) addStep(s server, kind document.Kind, work *document.WALWork, reason, notice string) {
@@ -112,7 +122,7 @@ func (p Planner) fitServer(n *cluster.Need, database string) (_ server, isFit bo
 	refuse := func(node, cause, remedy string) (server, bool) {
 		if !p.In.First { // The backup before or after a restore does not fail for this.
 			p.AddUnmetGoal(cluster.Unmet{
-				Code: diag.WALRefused, About: cluster.Goal{Value: "store the WAL of " + database}, Node: node,
+				Code: diag.WALRefused, About: cluster.WALGoal(database), Node: node,
 				Reason: fmt.Sprintf("The WAL of %s can't be stored, because %s.", database, words.Clause(cause)), Remedy: remedy,
 			})
 		}

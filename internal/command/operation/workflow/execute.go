@@ -58,6 +58,7 @@ func (r *Runner) executeStepsAndBackupHooks(ctx context.Context, progress execut
 	defer stop()
 	run := r.Executor.Execute(ctx, progress.PriorForNextRun(), job, interrupted)
 	r.Notifier.AfterRun(run)
+	r.writeMetricsOfNewSchedules(ctx, run)
 	return run
 }
 

@@ -11,9 +11,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/application/database"
-	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
@@ -22,15 +20,17 @@ import (
 // maxBatchBytes limits the WAL in one batch, so that the slot advances while a backlog is stored.
 const maxBatchBytes = 1 << 30
 
-// StoreWAL stores a server's new WAL in the first repository that takes it, and copies it to the others.
+// StoreWAL stores a server's new WAL in the first repository that takes it, and copies it to the others. It checks the
+// server's settings even if no repository can be used.
 func (e *Effects) StoreWAL(ctx context.Context, source ports.WALSource) (stored ports.StoredWAL, err error) {
 	places := e.openPlaces(ctx, source.Database, source.Repositories)
 	defer places.close()
-	if places.first() == nil {
-		return stored, places.failures()
+	first := places.first()
+	if first == nil {
+		return stored, cmp.Or(e.CheckSettings(ctx, source), places.failures())
 	}
-	if streams := places.first().streams; len(streams) > 0 {
-		source.Node = cmp.Or(source.Node, streams[len(streams)-1].Last.Node)
+	if n := len(first.streams); n > 0 {
+		source.Node = cmp.Or(source.Node, first.streams[n-1].Last.Node)
 	}
 	s, err := e.findServer(ctx, source)
 	if err != nil {
@@ -57,15 +57,10 @@ func (places placeList) store(ctx context.Context, s Server) (stored ports.Store
 	if err != nil {
 		return stored, err
 	}
-	if cause, remedy := status.Obstacle(); cause != "" {
-		if status.KeptFrom != 0 { // No run advances that slot any more, and the server may have lost its limit.
-			if err := s.Client.DropSlot(); err != nil {
-				return stored, err
-			}
-		}
-		return stored, diag.Diagnostic{Severity: diag.Error, Code: diag.WALRefused, Node: s.Node,
-			Summary: "The WAL of " + s.Name + " can't be stored", Detail: words.Capital(words.Sentence(cause)), Remedy: remedy}
+	if err := s.refuseIfUnfit(status); err != nil {
+		return stored, err
 	}
+	wasSlotDropped := places.wasSlotDropped(status)
 	places.copyMissing(ctx, s.Name)
 	for to := places.first(); to != nil; to = places.first() {
 		r := &run{server: s, status: status, to: to}
@@ -76,7 +71,7 @@ func (places placeList) store(ctx context.Context, s Server) (stored ports.Store
 		}
 		if to.err == nil {
 			places.copyMissing(ctx, s.Name)
-			r.result.Uncopied = places.failures()
+			r.result.Uncopied, r.result.WasSlotDropped = places.failures(), wasSlotDropped
 			return r.result, nil
 		}
 		if r.hasServerFailed {

@@ -59,6 +59,9 @@ list_schedules() {
 			echo
 		fi
 		[ ! -f "$r/journal/.safety" ] || printf 'schedule.safety=%s\n' "$(head -c 8192 "$r/journal/.safety" | tr -d '\n')"
+		for f in "$r"/journal/.textfile-wal "$r"/journal/.textfile; do
+			[ ! -f "$f" ] || printf 'schedule.textfile_problem=%s\n' "$(head -c 1024 "$f" | tr '\n' ' ')"
+		done
 		for f in "$r"/files/requeen-linux-*; do
 			[ ! -f "$f" ] || printf 'schedule.helper=%s\n' "${f##*-}"
 		done

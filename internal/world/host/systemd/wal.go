@@ -19,10 +19,17 @@ StartLimitIntervalSec=0
 Type=oneshot
 User=root
 UMask=0077
-OOMScoreAdjust=900
 ExecStart=%[5]s
+ExecStopPost=-/bin/sh -c '%[7]s' %[8]s %[5]s
 TimeoutStartSec=2h
 %[6]s`
+
+// walKillReportScript lets requeen report a run that could not do so itself. A run that exits 1 has handled its failure.
+// A stop job means that the host shuts down, or that somebody has asked systemd to stop the service. The arguments are
+// the service's name and its command. The run sets its own OOM score, since OOMScoreAdjust would apply to this too.
+const walKillReportScript = `case $$SERVICE_RESULT:$$EXIT_STATUS in success:* | exit-code:1) exit ;; esac; ` +
+	`case $$(systemctl list-jobs --no-legend "$$0") in *" stop "*) exit ;; esac; ` +
+	`exec "$$@" "-after=$$SERVICE_RESULT"`
 
 const walTimerText = `# Of requeen: it is replaced and removed by the plan.
 [Unit]
@@ -39,7 +46,8 @@ WantedBy=timers.target
 
 func (u ScheduleUnits) walService(s Job) string {
 	command := u.commandLine(slices.Concat(s.program(), []string{"backup", "wal", s.Backup}, u.given(s)))
-	return fmt.Sprintf(walServiceText, s.Backup, s.Cluster, s.name(), s.Dir, command, u.confinement())
+	return fmt.Sprintf(walServiceText, s.Backup, s.Cluster, s.name(), s.Dir, command, u.confinement(),
+		walKillReportScript, unitWord("requeen-wal-"+s.name()+".service"))
 }
 
 func (u ScheduleUnits) walTimer(s Job) string {
