@@ -12,7 +12,7 @@ import (
 
 // These constants are the values of the attribute images, which selects the images that an applications block stores.
 const (
-	ImagesLocal = "local" // only images that no registry outside the swarm is known to serve
+	ImagesLocal = "local" // only images that did not come from a registry outside the swarm
 	ImagesAll   = "all"
 	ImagesNone  = "none"
 )
@@ -55,8 +55,8 @@ const (
 
 var applicationsSpec = &blockSpec{
 	name: "applications", count: "at most one",
-	doc: "Backs up what the applications use: volumes, bind-mounted files and directories, images that are in no " +
-		"registry, and standalone containers. requeen discovers them on every declared node at each run. A `volume` " +
+	doc: "Backs up what the applications use: volumes, bind-mounted files and directories, images, " +
+		"and standalone containers. requeen discovers them on every declared node at each run. A `volume` " +
 		"or `directory` block for the same data takes precedence. See [Application " +
 		"data](../how-to/application-data.md).",
 	attrs: []attrSpec{
@@ -82,9 +82,10 @@ var applicationsSpec = &blockSpec{
 			doc: "Additional files, in any volume or directory, to treat as logs or caches. Uses the same patterns " +
 				"as `exclude_files`.",
 			misuse: []string{badFilePatternDoc}},
-		{name: "images", typ: `"local", "all" or "none"`, def: `"local"`,
-			doc: "Which images of services and containers are stored. `local`: only images that are not known to be " +
-				"in a registry outside the swarm. An unchanged image is stored once.",
+		{name: "images", typ: `"all", "local" or "none"`, def: `"all"`,
+			doc: "Which images of services and containers are stored. `local`: only images that did not come from a " +
+				"registry outside the swarm. An unchanged image is stored once. If a [registry does not " +
+				"confirm](sources.md#images) that it has one of the others, the application is at risk.",
 			misuse: []string{"anything else"}},
 		{name: "containers", typ: `"all" or "none"`, def: `"all"`,
 			doc: "Whether [containers outside the swarm](../how-to/application-data.md#standalone-containers) are " +
@@ -103,7 +104,7 @@ var applicationsSpec = &blockSpec{
 
 func (l *loader) readApplications(c *content, isIncremental bool) *Applications {
 	a := &Applications{
-		Images:       ImagesLocal,
+		Images:       ImagesAll,
 		Timeout:      l.readDataTimeout(c),
 		ExcludeFiles: l.readFilePatterns(c, "exclude_files"),
 		Range:        toRange(c.def),
@@ -198,7 +199,7 @@ func (w *sourceWriter) writeApplications(a *Applications, isIncremental bool) {
 	in.texts("exclude_files", a.ExcludeFiles)
 	in.texts("may_shrink", a.MayShrink)
 	in.texts("may_shrink_files", a.MayShrinkFiles)
-	if a.Images != ImagesLocal {
+	if a.Images != ImagesAll {
 		in.text("images", a.Images)
 	}
 	if a.NoContainers {

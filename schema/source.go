@@ -87,8 +87,8 @@ func (w *sourceWriter) cluster(c *Cluster, keyVariable string) {
 	} else if c.UnlockKey.Set() {
 		w.comment("", "unlock_key is left out, because it is a secret. Where no live manager can tell it:\nunlock_key = env(\"UNLOCK_KEY\")")
 	}
-	if c.StrictStatus {
-		w.line("strict_status", "true")
+	if c.LenientStatus {
+		w.line("strict_status", "false")
 	}
 	if c.QuietLock {
 		w.line("quiet_lock", "true")

@@ -1,6 +1,4 @@
-cluster "prod" {
-  strict_status = true
-}
+cluster "prod" {}
 
 node "m1" {
   address = "10.0.0.11"

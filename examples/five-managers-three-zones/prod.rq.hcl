@@ -16,9 +16,7 @@ locals {
   }
 }
 
-cluster "prod" {
-  strict_status = true
-}
+cluster "prod" {}
 
 node "manager" {
   for_each     = local.managers

@@ -15,9 +15,7 @@ locals {
   managers = { for i in range(1, 6) : "m${i}" => cidrhost("10.0.0.0/24", 10 + i) }
 }
 
-cluster "prod" {
-  strict_status = true
-}
+cluster "prod" {}
 
 node "manager" {
   for_each = local.managers

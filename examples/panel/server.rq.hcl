@@ -1,9 +1,7 @@
 # One server under a panel such as Dokploy or CapRover. The panel writes the services and
 # builds their images on the host, so nothing here names an application.
 
-cluster "server" {
-  strict_status = true
-}
+cluster "server" {}
 
 node "vps" {
   address = "203.0.113.10"

@@ -1,9 +1,7 @@
 # One manager at home. Nothing can be stopped without the control plane being away
 # for that long, and its own backup is all there is on the day its disk dies.
 
-cluster "home" {
-  strict_status = true
-}
+cluster "home" {}
 
 node "nas" {
   address = "192.168.1.10"

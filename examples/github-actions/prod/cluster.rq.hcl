@@ -1,6 +1,5 @@
 cluster "prod" {
-  prune_nodes   = true
-  strict_status = true
+  prune_nodes = true
 }
 
 locals {

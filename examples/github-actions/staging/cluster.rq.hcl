@@ -1,6 +1,5 @@
 cluster "staging" {
-  prune_nodes   = true
-  strict_status = true
+  prune_nodes = true
 }
 
 locals {

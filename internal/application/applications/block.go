@@ -105,7 +105,7 @@ func (s Source) isDeclaredBy(d schema.Data) bool {
 // block a, or because it lies in a backup repository. A nil block has the default settings.
 func (inv *Inventory) IsExcluded(s Source, a *schema.Applications) bool {
 	if a == nil {
-		a = &schema.Applications{Images: schema.ImagesLocal}
+		a = &schema.Applications{Images: schema.ImagesAll}
 	}
 	isContainerIncluded := func(name string) bool { return IncludesContainer(a, name, s.ReadFromNodeName) }
 	switch {

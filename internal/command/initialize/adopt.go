@@ -134,7 +134,7 @@ var defaultPool = []string{"10.0.0.0/8"}
 func (m *maker) cluster() {
 	s := m.in.Swarm
 	autolock := s.Autolock
-	c := schema.Cluster{Name: m.in.Name, ID: s.ID, Autolock: &autolock, StrictStatus: true}
+	c := schema.Cluster{Name: m.in.Name, ID: s.ID, Autolock: &autolock}
 	if autolock {
 		m.comment("cluster "+m.in.Name,
 			"The swarm is auto-locked. Its unlock key is needed only when no running manager can\n"+
@@ -204,7 +204,7 @@ func (m *maker) repository() {
 	m.out.Config.Repositories = []schema.Repository{r}
 	m.out.Config.Backups = []schema.Backup{{Name: backupName, Repository: repositoryName, MaxAge: backupMaxAge,
 		From: schema.FromFollower, Consistency: schema.ConsistencyLive,
-		Applications: &schema.Applications{Images: schema.ImagesLocal, Timeout: schema.DefaultDataTimeout}}}
+		Applications: &schema.Applications{Images: schema.ImagesAll, Timeout: schema.DefaultDataTimeout}}}
 	m.comment("backup "+backupName, "applications {} backs up the volumes, bind mounts and images that services and\n"+
 		"containers use, as found at each run. To leave some out: exclude = [\"volume.NAME\"]")
 	m.enableIncrementalIfResticRuns(&m.out.Config.Backups[0])

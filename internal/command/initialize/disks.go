@@ -122,7 +122,7 @@ func hasLaterTermAndIndex(log, other *state.RaftReport) bool {
 // declareClusterFromDisks adds the cluster block for a swarm that does not answer, using only what the hosts' disks
 // show.
 func (m *maker) declareClusterFromDisks() {
-	c := schema.Cluster{Name: m.in.Name, ID: m.in.Swarm.ID, StrictStatus: true}
+	c := schema.Cluster{Name: m.in.Name, ID: m.in.Swarm.ID}
 	for _, h := range m.in.Hosts {
 		if h.SwarmDir.Locked && SwarmID(&h) == c.ID {
 			c.UnlockKey = schema.UnknownSecret()

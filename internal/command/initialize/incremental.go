@@ -20,9 +20,6 @@ func (m *maker) enableIncrementalIfResticRuns(b *schema.Backup) {
 	b.Incremental, b.Applications.PauseMax = true, schema.DefaultPauseMax
 	m.comment(block, "incremental stores only what has changed, with restic. Containers whose files change\n"+
 		"during a backup are paused briefly. To never pause them: applications { consistency = \"live\" }")
-	b.Applications.Images = schema.ImagesAll
-	m.comment(block, "images = \"all\" lets a recovery work without any registry. Each image in use\n"+
-		"is stored once. To store only those that no registry has: images = \"local\"")
 }
 
 // findResticProblem returns the first reason why restic can't run on an observed host or on this machine, if there is

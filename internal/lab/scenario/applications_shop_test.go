@@ -43,13 +43,15 @@ func (s *shop) initialises() {
 	written := filepath.Join(s.dir, "written/cluster.rq.hcl")
 	text, err := os.ReadFile(written)
 	must(s.t, err)
-	text = []byte(strings.Replace(string(text), initApplications, "\n  applications {}", 1))
 	must(s.t, os.WriteFile(written, regexp.MustCompile(`(?m)^ *incremental +=.*\n`).ReplaceAll(text, nil), 0o600))
 	s.adopts("written/cluster.rq.hcl")
 }
 
-// initApplications is the block that init writes for incremental backups.
-const initApplications = "\n  applications { images = \"all\" }"
+// initApplications is the block that init writes.
+const initApplications = "\n  applications {}"
+
+// withoutImages replaces initApplications where the images don't matter.
+const withoutImages = "\n  applications { exclude = [\"image.*\"] }"
 
 func (s *shop) identity() string { return filepath.Join(s.lab.Dir(), "identity.txt") }
 

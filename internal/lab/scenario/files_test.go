@@ -37,7 +37,7 @@ func TestOneFile(t *testing.T) {
 	task := s.on("m1", "docker ps -qf name=gallery")
 	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+s.repository(), "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
-	s.edit(initApplications, "\n  applications { images = \"none\" }")
+	s.edit(initApplications, withoutImages)
 
 	s.does("backup", "run", "state")
 	s.putsBackWhatWasFound()

@@ -50,7 +50,7 @@ func newLedgerSwarm(t *testing.T, o lab.Options) *ledgerSwarm {
 	s.databaseNode, err = s.lab.DeployLedger(s.ctx, func(line string) { t.Log(line) })
 	must(t, err)
 	// Each node has its own build of the web image, so a replica that moves would make another backup due.
-	s.edit("swarm {\n    from = \"follower\"\n  }", "swarm { consistency = \"live\" }\n  applications { images = \"none\" }")
+	s.edit("swarm {\n    from = \"follower\"\n  }", "swarm { consistency = \"live\" }\n  applications { exclude = [\"image.*\"] }")
 	s.settings = s.readSettings()
 
 	s.writer = ledgerclient.StartWriter(s.ctx, nodes)

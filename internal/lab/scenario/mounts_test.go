@@ -115,7 +115,6 @@ func TestRecoveryOfMounts(t *testing.T) {
 	s.adopts("written/cluster.rq.hcl")
 	s.edit(initApplications, `
   applications {
-    images  = "all"
     exclude = ["directory./var/log/blog", "directory./srv/app/cache"]
   }`)
 	s.applies(0)

@@ -46,7 +46,7 @@ func newPostgresHost(t *testing.T, name string, condaVersions ...string) *postgr
 	h.does("init", "-name", h.lab.Name(), "-out", "written", "-from", "ssh://root@"+h.address("m1"),
 		"-repository", "file://"+h.repository(), "-identity", h.identity())
 	h.adopts("written/cluster.rq.hcl")
-	h.edit(`images = "all"`, `images = "none"`)
+	h.edit(initApplications, withoutImages)
 	return h
 }
 

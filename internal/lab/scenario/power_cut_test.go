@@ -58,7 +58,7 @@ func (s *shop) survivesPowerCuts() {
 	s.does("init", "-name", "shop", "-from", "ssh://root@"+s.address("m1"), "-repository", bucket,
 		"-new-identity", filepath.Join(s.t.TempDir(), "identity.txt"), "-schedule", time.Now().Add(12*time.Hour).Format("15:04"))
 	must(s.t, os.Rename(filepath.Join(s.dir, "cluster.rq.hcl"), filepath.Join(s.dir, "lab.rq.hcl")))
-	s.edit(`applications { images = "all" }`, `applications { exclude_files = ["/media"] }`)
+	s.edit(`applications {}`, `applications { exclude_files = ["/media"] }`)
 
 	s.does("apply", "-auto-approve")
 	s.on("m1", "echo lost >/root/unsynced")

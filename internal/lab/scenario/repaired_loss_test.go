@@ -23,7 +23,7 @@ func TestARepairedLossStaysClosed(t *testing.T) {
 	s.succeeds("w1", sql("create table orders as select generate_series(1, 500); create table items as select generate_series(1, 900)"))
 	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+s.repository(), "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
-	s.edit(initApplications, "\n  applications { images = \"none\" }")
+	s.edit(initApplications, withoutImages)
 	s.does("backup", "run", "state")
 
 	s.on("w1", sql("drop table orders"))

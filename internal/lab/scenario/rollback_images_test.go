@@ -45,7 +45,7 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 	s.script("m1", firstDeployment)
 	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+s.repository(), "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
-	s.edit(initApplications, "\n  applications {}")
+	s.edit(initApplications, "\n  applications { images = \"local\" }")
 	s.does("backup", "run", "state")
 	subnet := func(name string) string {
 		return s.on("m1", "docker network inspect -f '{{(index .IPAM.Config 0).Subnet}}' "+name)

@@ -80,7 +80,7 @@ func TestRoundTripOfTwoNodes(t *testing.T) {
 	s.on(s.manager, "for n in 1 2 3 4 5 6; do docker network create local$n && docker network connect local$n proxy; done") // an engine may take these before the overlay
 	s.deploys(s.all)
 	s.initialisesIncrementally()
-	s.edit(initApplications, "\n  applications {\n    images  = \"all\"\n    exclude = [\"volume.willow\"]\n  }")
+	s.edit(initApplications, "\n  applications {\n    exclude = [\"volume.willow\"]\n  }")
 	s.edit("\nbackup \"state\" {", weeklyWillow+"\nbackup \"state\" {")
 
 	if torture() {

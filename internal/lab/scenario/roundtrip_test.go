@@ -74,7 +74,7 @@ func (s *roundTrip) plays(t *testing.T, e episode) {
 }
 
 func (s *roundTrip) setsExclusions(excludes bool) {
-	block := map[bool]string{false: initApplications, true: "\n  applications {\n    images        = \"all\"\n    exclude_files = [\"media\"]\n  }"}
+	block := map[bool]string{false: initApplications, true: "\n  applications {\n    exclude_files = [\"media\"]\n  }"}
 	s.edit(block[s.excludes], block[excludes])
 	s.excludes = excludes
 }

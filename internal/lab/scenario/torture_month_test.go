@@ -37,7 +37,6 @@ func TestMonthAfterRelease(t *testing.T) {
 		expect exit 0
 		status
 		expect exit 0
-		set cluster sim strict_status true
 		misplace notes w1
 		expect tasks notes@w1 without its data
 		check

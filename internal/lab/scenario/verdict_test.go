@@ -48,7 +48,7 @@ func newWatchedServer(t *testing.T, unusedServices string) watchedServer {
 	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+s.repository(), "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
 	address := s.phone.receiver.Address
-	s.edit(initApplications, "\n  applications { images = \"none\" }\n  notify {\n urls = [\"ntfy://"+address+"/topic?scheme=http\"]\n heartbeat = \"http://"+address+"/beat\"\n }")
+	s.edit(initApplications, withoutImages+"\n  notify {\n urls = [\"ntfy://"+address+"/topic?scheme=http\"]\n heartbeat = \"http://"+address+"/beat\"\n }")
 	return s
 }
 

@@ -120,16 +120,16 @@ func TestApplications(t *testing.T) {
 			db := &in.State.Swarm.Applications[0]
 			db.Tasks[0].Running, db.Failure = false, "No such image: db:1"
 		}}, status.Attention, diag.DataLeftBehind, "db can't start on m2, which also lacks volume.db"},
-		"nothing ties it": {changes{protect, backUp, untied}, status.Fine, diag.DataLeftBehind, "db could start without its data: no constraint ties it to w1"},
-		"nothing ties it, with strict_status": {changes{protect, backUp, untied, func(in *status.Input) { in.Config.Cluster.StrictStatus = true }},
+		"nothing ties it, without strict_status": {changes{protect, backUp, untied, lenient}, status.Fine, diag.DataLeftBehind, "db could start without its data: no constraint ties it to w1"},
+		"nothing ties it": {changes{protect, backUp, untied},
 			status.Attention, diag.DataLeftBehind, "docker service update --constraint-add node.hostname==w1 db"},
 		"another node has an old copy": {changes{protect, backUp, func(in *status.Input) {
 			host(in, "m2").Storage = &state.Storage{Volumes: []state.LocalVolume{{Name: "db", Driver: "local"}}, Copies: []state.LocalCopy{{ID: "volume.db", Bytes: 2048, ChangedAt: in.Now}}}
 		}}, status.Fine, "", "m2 has another copy of volume.db, which has 2.0 KiB, and was last changed at"},
-		"its program fails":           {changes{protect, backUp, fails("task: non-zero exit (1)")}, status.Fine, "", ""},
-		"scaled to 0 since":           {changes{protect, backUp, fails("No such image: db:1"), func(in *status.Input) { in.State.Swarm.Applications[0].Replicas = 0 }}, status.Fine, "", "db has 0 replicas"},
-		"it has crashed for long":     {changes{protect, backUp, crashesForLong}, status.Fine, diag.ServiceWontRun, "docker service logs db"},
-		"the same with strict_status": {changes{protect, backUp, crashesForLong, func(in *status.Input) { in.Config.Cluster.StrictStatus = true }}, status.Attention, diag.ServiceWontRun, "docker service scale db=0"},
+		"its program fails":              {changes{protect, backUp, fails("task: non-zero exit (1)")}, status.Fine, "", ""},
+		"scaled to 0 since":              {changes{protect, backUp, fails("No such image: db:1"), func(in *status.Input) { in.State.Swarm.Applications[0].Replicas = 0 }}, status.Fine, "", "db has 0 replicas"},
+		"the next without strict_status": {changes{protect, backUp, crashesForLong, lenient}, status.Fine, diag.ServiceWontRun, "docker service logs db"},
+		"it has crashed for long":        {changes{protect, backUp, crashesForLong}, status.Attention, diag.ServiceWontRun, "docker service scale db=0"},
 		"a run owes it": {changes{protect, backUp, fails("task: non-zero exit (1)"), func(in *status.Input) {
 			in.State.Swarm.Owed = &state.Owed{Debts: []state.Debt{{Name: "db", Action: state.ActionRestored}}}
 		}}, status.Attention, diag.ServicesDown, "requeen has restored it"},
@@ -199,3 +199,5 @@ func TestAVolumeThatBackupsHoldUnderAnotherNameIsNotPending(t *testing.T) {
 		}
 	}
 }
+
+func lenient(in *status.Input) { in.Config.Cluster.LenientStatus = true }

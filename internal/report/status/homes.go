@@ -41,9 +41,9 @@ func (j *judge) checkUnconstrainedServices() {
 				"Label those nodes and constrain the service to that label, or create one service for each node.")
 			continue
 		}
-		severity := Note
-		if j.in.Config.Cluster.StrictStatus {
-			severity = NeedsHand
+		severity := NeedsHand
+		if j.in.Config.Cluster.LenientStatus {
+			severity = Note
 		}
 		j.add(Finding{
 			Severity: severity, Code: diag.DataLeftBehind, Text: text, IsUntied: true,

@@ -36,7 +36,7 @@ func (j *judge) checkServiceHealth() {
 	for _, f := range health.SortBySeverity(lists.Filter(findings, document.IsTrouble)) {
 		j.awaitedHosts[f.Name] = f.AwaitedHost
 		t, severity := document.TroubleOf(f), Note
-		if f.IsProblem(j.in.Config.Cluster.StrictStatus) {
+		if f.IsProblem(!j.in.Config.Cluster.LenientStatus) {
 			severity, t.GiveUp = NeedsHand, f.GiveUp
 		}
 		if j.r.Troubles = append(j.r.Troubles, t); j.isReportedElsewhere(f) {
