@@ -29,6 +29,10 @@ var repositorySpec = &blockSpec{
 		{name: "plaintext", typ: "bool", def: "false", doc: "Stores backups unencrypted. Anyone who can read the repository then has the swarm's keys and secrets."},
 		{name: "identity", typ: "path", def: "none", secret: true, doc: "The file with the private key that decrypts the backups. The path is relative to the configuration's directory. You need it only to read and restore backups. If it comes from an `env()` that is not set, it is treated as omitted.",
 			misuse: []string{"the key itself", "a path that begins with `~`"}},
+		{name: "survives_host_loss", typ: "bool", def: "false",
+			doc: "Declares that the backups outlive the node that has the repository, for example because another " +
+				"program copies them away. Otherwise an application is [at " +
+				"risk](../how-to/repositories.md#a-repository-on-a-node) if its only backups are on the node with its data."},
 	}, signingAttrs...),
 	notes: repositoryNotes,
 	example: `repository "offsite" {
@@ -54,6 +58,7 @@ func (l *loader) readRepositories() {
 		}
 		l.readRecipients(c, &r)
 		r.Identity, r.IsIdentityUnset = l.readIdentity(c)
+		r.SurvivesHostLoss = l.bool(c, "survives_host_loss", scope{}).val
 		l.readSigning(c, &r)
 		l.cfg.Repositories = append(l.cfg.Repositories, r)
 	}

@@ -174,6 +174,9 @@ func (w *sourceWriter) repository(r *Repository) {
 		w.line("plaintext", "true")
 	}
 	w.text("identity", r.Identity)
+	if r.SurvivesHostLoss {
+		w.line("survives_host_loss", "true")
+	}
 	w.signing(r)
 	w.end()
 }

@@ -67,6 +67,8 @@ type StoreRequest struct {
 	Homeless []state.Database
 	// TaskImages are the images that services run behind their tags.
 	TaskImages []state.TaskImage
+	// UnstoredImages are the images whose registries are asked whether they have them.
+	UnstoredImages []state.UnstoredImage
 	// Only are the applications of a partial backup, and Quick reports that it is made out of turn.
 	Only  []string
 	Quick bool

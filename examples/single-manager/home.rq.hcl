@@ -16,6 +16,9 @@ repository "usb" {
   url        = "file:///mnt/usb/swarm-backups"
   recipients = ["age10eyh46jjryc85nrdsqfwru3fdssfhr4rhw3jugfffpvgp9nh04ls26cyl6"]
   identity   = "/root/requeen-identity.txt"
+
+  # The disk can be plugged into another machine. It does not survive a fire or a theft.
+  survives_host_loss = true
 }
 
 backup "state" {

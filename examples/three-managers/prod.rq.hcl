@@ -4,7 +4,6 @@
 # backup needs it.
 
 cluster "prod" {
-
   autolock   = true
   unlock_key = env("PROD_UNLOCK_KEY")
 }

@@ -16,6 +16,9 @@ type Repository struct {
 	Lock    *Lock    `json:"lock,omitempty"`
 	// FirstUse is set while nothing was ever stored in a file:// repository.
 	FirstUse *FirstUse `json:"first_use,omitempty"`
+	// Share identifies the network share that holds a file:// repository, as LocalPath.Server does. It is only observed
+	// together with the hosts' data, and if requeen runs on a node.
+	Share string `json:"share,omitempty"`
 	// NoConditionalWrites tells that the storage can't hold the lock, as far as that was
 	// found out.
 	NoConditionalWrites bool `json:"no_conditional_writes,omitempty"`
@@ -197,6 +200,8 @@ type Backup struct {
 	StoppedServers []string `json:"stopped_servers,omitempty"`
 	// TaskImages are the images that services ran behind their tags.
 	TaskImages []TaskImage `json:"task_images,omitempty"`
+	// UnstoredImages are the images in use that the attribute images leaves to their registries.
+	UnstoredImages []UnstoredImage `json:"unstored_images,omitempty"`
 	// Listening has the TCP ports on which services and containers listened, by service.NAME and container.NAME.
 	Listening Listening `json:"listening,omitempty"`
 	// Nodes are the declared nodes as the swarm knew them, sorted by Name.

@@ -23,6 +23,8 @@ type State struct {
 	Stall         *Stall       `json:"stall,omitempty"`         // set where Swarm is nil because the swarm commits nothing
 	Repositories  []Repository `json:"repositories"`            // one for each declared, sorted by Name
 	Restic        Restic       `json:"restic,omitzero"`         // of the machine that observed
+	// ObservedOn is the declared node that is the machine that observed. It is absent if that machine is no node.
+	ObservedOn string `json:"observed_on,omitempty"`
 	// Maintenance is the reboot or upgrade in the state record. If no manager answers, it comes from a host's copy.
 	Maintenance *Maintenance `json:"maintenance,omitempty"`
 	// Parts are set while a plan is made that brings single objects back; no file has them.

@@ -63,6 +63,8 @@ type LocalContainer struct {
 	Mounts  []DataMount `json:"mounts,omitempty"`
 	Stack   string      `json:"stack,omitempty"`   // the stack of the container's service
 	Project string      `json:"project,omitempty"` // the container's Docker Compose project
+	// MountTargets maps the Source of each mount to its paths in the container. It is never serialized.
+	MountTargets map[string][]string `json:"-"`
 	// CreatedAt is when the container was created, by the host's clock. It is only set for a service's container.
 	CreatedAt time.Time `json:"created_at,omitzero"`
 	// MayShrink is the value of the container's label io.requeen.may_shrink, which declares data as logs or caches.

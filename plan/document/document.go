@@ -195,6 +195,8 @@ type Step struct {
 	Homeless []state.Database `json:"homeless,omitempty"`
 	// TaskImages are the images behind the tags of services, which a verify step notes in its backup.
 	TaskImages []state.TaskImage `json:"task_images,omitempty"`
+	// UnstoredImages are the images for which a verify step asks the registries, and notes the answers in its backup.
+	UnstoredImages []state.UnstoredImage `json:"unstored_images,omitempty"`
 	// Only are the applications whose data the backup of a verify step holds, where those are not all.
 	Only []string `json:"only,omitempty"`
 	// Quick reports that this backup is made out of turn, and counts for nothing in its block.

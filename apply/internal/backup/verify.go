@@ -163,7 +163,7 @@ func (t *managerBackupTask) storeRequest(st state.HostRun) ports.StoreRequest {
 		DataRoots: dataRoots(t.LatestObservation), Data: t.Progress.DataOf(t.Sequence), Emptied: slices.Contains(t.Request.Approval.Codes, diag.SuspectBackup), Drill: t.Step.Drill,
 		DrillCommands: t.drillCommands(), Nodes: backupNodes(t.LatestObservation), Omitted: omissions(t.Plan), Containers: t.Step.StoredContainers, Excluded: t.Step.Excluded,
 		Homeless: t.Step.Homeless, TaskImages: t.Step.TaskImages, Only: t.Step.Only, Quick: t.Step.Quick,
-		AfterRestore: t.Step.AfterRestore, Managers: t.ManagersToCall()}
+		UnstoredImages: t.Step.UnstoredImages, AfterRestore: t.Step.AfterRestore, Managers: t.ManagersToCall()}
 	if t.LatestObservation.Swarm != nil {
 		req.Services = t.LatestObservation.Swarm.Applications
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
 )
 
 // addImages adds a source for each image that a service or standalone container uses. For a service, these are the
@@ -22,6 +23,7 @@ func (f *sourceFinder) addImages() {
 			s := f.ensureSource(sourceKey{kind: state.DataImage, node: n.Name, subject: reference, variant: image.ID})
 			s.ImageID = image.ID
 			s.Bytes = image.Bytes
+			s.DigestReference = digestReference(reference, image)
 			s.IsInExternalRegistry = f.isInExternalRegistry(reference, n, image)
 			if image.Incomplete && f.backedUpImage(image.ID) == nil {
 				s.OnlyInRegistry = image.InRegistry
@@ -112,7 +114,31 @@ func imageOfTaskContainer(reference string, c state.LocalContainer, storage *sta
 	return storage.Resolve(reference)
 }
 
-// isInExternalRegistry reports whether a registry outside the swarm is known to have an image. The evidence is a
+// digestReference returns the name and digest under which a registry would serve an image, or "" if none is known. A tag
+// does not do, because it may have moved to another image.
+func digestReference(reference string, image *state.LocalImage) string {
+	if state.IsUnpullableImageReference(reference) {
+		return ""
+	}
+	tag, digest := state.SplitImage(reference)
+	if digest != "" {
+		return reference
+	}
+	prefix := state.ImageRepository(tag) + "@"
+	return lists.Find(image.Digests, func(d string) bool { return strings.HasPrefix(d, prefix) })
+}
+
+// ImagesLeftToRegistries returns the images that an applications block leaves out only because of its attribute images.
+// An exclude pattern or a label is the user's statement that an image is provided in another way.
+func (inv *Inventory) ImagesLeftToRegistries(a *schema.Applications) []Source {
+	withAll := *a
+	withAll.Images = schema.ImagesAll
+	return lists.Filter(inv.Sources, func(s Source) bool {
+		return s.Kind == state.DataImage && inv.IsExcluded(s, a) && !inv.IsExcluded(s, &withAll)
+	})
+}
+
+// isInExternalRegistry reports whether an image came from a registry outside the swarm. The evidence is a
 // digest, either in the service's spec or in Docker's classic image store, which records digests only for pulled or
 // pushed images. containerd's store is no evidence, because it has a digest for every image.
 func (f *sourceFinder) isInExternalRegistry(reference string, n *Node, image *state.LocalImage) bool {

@@ -82,7 +82,9 @@ type Source struct {
 	AnonymousVolumeOwner string
 
 	ImageID string
-	// IsInExternalRegistry reports that a registry outside the swarm is known to have the image.
+	// DigestReference is the name and digest under which a registry would serve the image, or "" if none is known.
+	DigestReference string
+	// IsInExternalRegistry reports that the image came from a registry outside the swarm, which may have removed it since.
 	IsInExternalRegistry bool
 	// OnlyInRegistry reports that Docker can't save the image and no backup contains it, but its registry has it.
 	OnlyInRegistry bool

@@ -6,7 +6,7 @@ import (
 )
 
 // supportedKinds lists every supported kind of database. If two kinds match a process, the first one wins.
-var supportedKinds = []Kind{postgreSQL, mySQL, mariaDB, mongoDB, redis, valkey, sqlite, mosquitto}
+var supportedKinds = []Kind{postgreSQL, mySQL, mariaDB, mongoDB, redis, valkey, sqlite, mosquitto, dragonfly}
 
 // Kind holds everything that is specific to one kind of database, such as PostgreSQL.
 type Kind struct {

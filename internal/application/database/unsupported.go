@@ -12,28 +12,51 @@ type UnsafeToCopyDataStore struct {
 	Title string
 	// ImagePatterns are glob patterns for the last path elements of the store's image names, without a tag.
 	ImagePatterns []string
-	// Reason is a clause that explains why a copy of the files is unsafe.
-	Reason string
-	// Remedy is the advice for the user, in complete sentences.
-	Remedy string
+	// DataDirectories are the paths at which the usual images keep the store's data.
+	DataDirectories []string
+	// OwnBackupPhrase completes "a before command that".
+	OwnBackupPhrase string
 }
-
-const (
-	noFileCopyReason   = "its documentation does not support copying its files, and such a copy may silently lose data"
-	ownSnapshotsRemedy = "If this source holds only its snapshots, nothing is needed. Otherwise have it write its " +
-		"own snapshots to another volume, or exclude the source if its index can be rebuilt."
-)
 
 var unsupportedStores = []UnsafeToCopyDataStore{
 	{Title: "Elasticsearch", ImagePatterns: []string{"elasticsearch", "elasticsearch-oss"},
-		Reason: noFileCopyReason, Remedy: ownSnapshotsRemedy},
-	{Title: "OpenSearch", ImagePatterns: []string{"opensearch"}, Reason: noFileCopyReason, Remedy: ownSnapshotsRemedy},
+		DataDirectories: []string{"/usr/share/elasticsearch/data", "/bitnami/elasticsearch/data"},
+		OwnBackupPhrase: "takes a snapshot into another volume"},
+	{Title: "OpenSearch", ImagePatterns: []string{"opensearch"},
+		DataDirectories: []string{"/usr/share/opensearch/data", "/bitnami/opensearch/data"},
+		OwnBackupPhrase: "takes a snapshot into another volume"},
 	{Title: "SQL Server", ImagePatterns: []string{"mssql/server", "mssql/rhel/server", "mssql-server*", "azure-sql-edge"},
-		Reason: "its documentation does not support copying its files while it runs",
-		Remedy: "Give the source a block with quiesce, or with a before command that runs BACKUP DATABASE."},
-	{Title: "Dragonfly", ImagePatterns: []string{"dragonflydb/dragonfly"},
-		Reason: "its files contain only its last snapshot, which may be of any age",
-		Remedy: "Give the source a block with quiesce, or with a before command that runs SAVE."},
+		DataDirectories: []string{"/var/opt/mssql/data"},
+		OwnBackupPhrase: "runs BACKUP DATABASE"},
+}
+
+// directoriesWithoutStoreData are the names of directories that hold a store's own backups, its settings or its logs.
+var directoriesWithoutStoreData = []string{
+	"backup", "backups", "snapshots", "config", "certs", "secrets", "plugins", "log", "logs",
+}
+
+// MayKeepDataIn reports whether the store may keep its data in a source of its container. targetsBySource lists the
+// paths at which each of the container's sources is mounted. If none is at a usual data directory, any source may hold
+// the data, unless its path suggests otherwise.
+func (s UnsafeToCopyDataStore) MayKeepDataIn(source string, targetsBySource map[string][]string) bool {
+	overlapsData := func(target string) bool {
+		return slices.ContainsFunc(s.DataDirectories, func(dir string) bool {
+			return strings.HasPrefix(dir+"/", target+"/") || strings.HasPrefix(target, dir+"/")
+		})
+	}
+	targets := targetsBySource[source]
+	if len(targets) == 0 || slices.ContainsFunc(targets, overlapsData) {
+		return true
+	}
+	for _, others := range targetsBySource {
+		if slices.ContainsFunc(others, overlapsData) {
+			return false
+		}
+	}
+	holdsNoData := func(name string) bool { return slices.Contains(directoriesWithoutStoreData, name) }
+	return slices.ContainsFunc(targets, func(target string) bool {
+		return !slices.ContainsFunc(strings.Split(target, "/"), holdsNoData)
+	})
 }
 
 // UnsafeToCopyStoreForImage returns the unsupported data store that an image runs, if any. repository is the image's

@@ -113,6 +113,8 @@ const (
 	ScheduleStray         = "RQ170"
 	BackupUnread          = "RQ171"
 	FirstUseOnRoot        = "RQ172"
+	BackupsOnDataHost     = "RQ515"
+	ImageUnconfirmed      = "RQ516"
 	NoConditionalWrites   = "RQ173"
 	BackupsRetained       = "RQ174"
 	IncludeUnmatched      = "RQ178"
@@ -599,8 +601,19 @@ var codes = []Code{
 			"add a database block."},
 	{StoreUnsupported, Hazard, "A data store may not be restorable from its files",
 		"The container runs a data store whose documentation does not support backups by copying files. requeen " +
-			"stores the files anyway.",
-		"Also back up the data store with its own tools."},
+			"stores the files anyway, and the application is at risk.",
+		"Give the source a block with quiesce, or with a before command that makes the store write its own backup. " +
+			"If the data is backed up elsewhere or can be rebuilt, add the source to exclude in the applications block."},
+	{BackupsOnDataHost, Hazard, "The only backups are on the host that has the data",
+		"The repository is on the disks of a node that has an application's data, or that is the only manager. If " +
+			"that host is lost, its backups are lost with it. Backups still succeed, but the application is at risk.",
+		"Keep the backups on another machine or in a bucket: change the repository's url, or add a second repository " +
+			"with copies. If its files outlive the host anyway, add to the repository block: survives_host_loss = true"},
+	{ImageUnconfirmed, Hazard, "An image is in no backup, and no registry was seen to have it",
+		"The attribute images leaves the image out, and its registry did not confirm at the last backup that it has " +
+			"the image. A new host could not start the application. Backups still succeed, but the application is at risk.",
+		"To store every image, remove images from the applications block. If you can provide the image in another " +
+			"way, add it to that block: exclude = [\"image.NAME:TAG\"]"},
 	{IncludeUnmatched, Hazard, "An include pattern matches no application",
 		"A pattern in the include list of an applications block matches no stack, Compose project, service or " +
 			"container, so nothing is backed up for it.",

@@ -196,6 +196,7 @@ func (m *maker) repository() {
 	if r.URL == "" {
 		r.URL = DefaultRepository
 		m.comment("repository "+repositoryName, "Fill in where backups are kept: not on one of the swarm's own nodes.")
+		m.warnIfDefaultRepositoryIsOnNode()
 	}
 	if len(r.Recipients) == 0 {
 		m.comment("repository "+repositoryName, "Fill in recipients = [\"age1…\"]: requeen keygen -out requeen-identity.txt prints one.\n"+
@@ -209,6 +210,19 @@ func (m *maker) repository() {
 		"containers use, as found at each run. To leave some out: exclude = [\"volume.NAME\"]")
 	m.enableIncrementalIfResticRuns(&m.out.Config.Backups[0])
 	m.configureUnattendedRuns(&m.out.Config.Backups[0])
+}
+
+// warnIfDefaultRepositoryIsOnNode warns that backups in DefaultRepository would be lost with the node that runs requeen.
+func (m *maker) warnIfDefaultRepositoryIsOnNode() {
+	if !m.in.From.Local {
+		return
+	}
+	m.out.Diagnostics = append(m.out.Diagnostics, diag.Diagnostic{
+		Severity: diag.Warning, Code: diag.BackupsOnDataHost, Summary: "The backups would be lost with this host",
+		Detail: "Without -repository, they go to " + DefaultRepository + ". Applications with data on this host stay at risk.",
+		Remedy: "Before the first apply, set the repository's url to another machine or a bucket, such as " +
+			"sftp://backup@nas/swarm or s3://BUCKET/swarm.",
+	})
 }
 
 // recovery allows every kind of recovery, so that none begins with an edit.

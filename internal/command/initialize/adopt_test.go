@@ -83,7 +83,7 @@ func TestNodes(t *testing.T) {
 			if !node(t, made, "m1").Connection.Local || node(t, made, "m2").Connection.SSH.String() != "root@10.0.0.12" {
 				t.Error("connections")
 			}
-		}, ""},
+		}, "The backups would be lost with this host"},
 		"an engine elsewhere": {func(in *initialize.Input) {
 			h := in.Hosts["m2id"]
 			h.Service.Unit, h.Engine.DataRoot = "dockerd.service", "/data/docker"

@@ -51,7 +51,7 @@ func (s *Notifier) buildRunResult(e hookEvent, outcome assessment.VerdictInput) 
 	r.Flaws = v.AlarmingFlaws(e.Backup)
 	r.MadeNoBackup = s.Config().Backup(e.Backup).Applications != nil && !v.Cluster.Quorum.IsSwarmUsable()
 	r.OneTimeWarnings = slices.Concat(s.WarningsForNextMessage,
-		v.DataLossWarnings(e.Backup), v.Cluster.Sources.StartFirstWarnings())
+		v.DataLossWarnings(e.Backup), v.SetupWarnings(e.Backup), v.Cluster.Sources.StartFirstWarnings())
 	if e.Event == eventFailed && !alarmsExplainFailure(r, e.Code) {
 		r.Flaws = append(r.Flaws, verdict.NewFlawWithoutApplications("run "+e.Code, e.Backup,
 			"the backup was made, but its run failed: "+failureCause(e), remedyForNotification(e.Remedy)))

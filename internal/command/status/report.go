@@ -2,7 +2,6 @@ package status
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
@@ -55,19 +54,13 @@ func (s *Monitor) buildReportWithSizes(
 
 // forecastLossPerHostFailure observes the cluster, and returns what would be lost if each of its hosts failed.
 func (s *Monitor) forecastLossPerHostFailure(ctx context.Context) (*loss.Table, error) {
-	options := observe.Options{Storage: true}
-	for _, r := range s.Config().Repositories { // a repository on a network share survives the loss of its host
-		if dir, isLocal := strings.CutPrefix(r.URL, "file://"); isLocal {
-			options.Paths = append(options.Paths, dir)
-		}
-	}
-	st, err := s.planner.Observer.Observe(ctx, options)
+	st, err := s.planner.Observer.Observe(ctx, observe.Options{Storage: true})
 	if err != nil {
 		return nil, err
 	}
 	in := plan.Input{Config: s.Config(), State: st, Now: s.Now().UTC()}
 	in.HelperSystems, in.HelperLacks = planning.FindHelperProgramsForHostSystems(st)
-	table, err := loss.Predict(in, planning.LocalNodeName(s.Config(), st))
+	table, err := loss.Predict(in)
 	if err != nil {
 		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-if-lost needs a working swarm",
 			Detail: "The swarm is not working at the moment.", Remedy: "to see why: requeen status"}

@@ -125,10 +125,10 @@ func (s *shop) newestHolds(sources []string) {
 	s.t.Helper()
 	files, err := filepath.Glob(filepath.Join(s.dir, "*.rq.hcl"))
 	must(s.t, err)
-	storesAll := slices.ContainsFunc(files, func(file string) bool {
+	storesAll := !slices.ContainsFunc(files, func(file string) bool {
 		text, err := os.ReadFile(file)
 		must(s.t, err)
-		return regexp.MustCompile(`(?m)^[^#\n]*images += "all"`).Match(text)
+		return regexp.MustCompile(`(?m)^[^#\n]*images += "local"`).Match(text)
 	})
 	var held []string
 	for _, d := range s.backups()[0].Data {

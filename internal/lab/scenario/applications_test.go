@@ -14,6 +14,7 @@ import (
 // swarm, and brings all of it back on new hosts with a newer engine.
 func TestApplications(t *testing.T) {
 	s := newShop(t, lab.Options{Name: "apps", Suite: "bookworm", Managers: 1, Workers: 1})
+	s.edit(initApplications, "\n  applications { images = \"local\" }") // the recovery pulls one image with its service's login
 	s.backsUpALaterStack()
 	s.restoresWhatIsMissing()
 	if torture() {

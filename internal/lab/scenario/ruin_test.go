@@ -49,7 +49,7 @@ func TestRuinedData(t *testing.T) {
 func (s watchedServer) deploysAfterThePlan() {
 	const deploy = `docker rm -f web; docker rmi -f localhost/web:new; date +%N >/tmp/release
 		tar -C /tmp -c release | docker import - localhost/web:new && docker create --name web localhost/web:new /release`
-	s.edit(`images = "none"`, `exclude = ["image.*:1"]`)
+	s.edit(`"image.*"`, `"image.*:1"`)
 	s.on("m1", deploy)
 	s.does("plan", "-backup", "-out", "backup.plan")
 	s.on("m1", deploy)

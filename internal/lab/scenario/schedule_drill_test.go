@@ -106,6 +106,8 @@ func (s *shop) initsSchedule(flags ...string) {
 	must(s.t, os.Remove(filepath.Join(s.dir, "lab.rq.hcl")))
 	s.does(append([]string{"init", "-name", s.lab.Name(), "-from", "ssh://root@" + s.address("m1"), "-repository", "file://" + s.shareRepository("m1"),
 		"-new-identity", filepath.Join(s.t.TempDir(), "identity.txt"), "-schedule", time.Now().Add(12 * time.Hour).Format("15:04")}, flags...)...)
+	must(s.t, os.Rename(filepath.Join(s.dir, "cluster.rq.hcl"), filepath.Join(s.dir, "lab.rq.hcl")))
+	s.edit(`repository "backups" {`, "repository \"backups\" {\n  survives_host_loss = true") // it stands in for a NAS
 	s.does("apply", "-auto-approve")
 }
 

@@ -91,7 +91,7 @@ func (s *swarm) zoneIsMissing(node string) {
 func (s *swarm) sharedRepository(node string) string {
 	s.t.Helper()
 	shared := s.shareRepository(node)
-	s.edit("file://"+s.repository(), "file://"+shared)
+	s.edit("file://"+s.repository()+`"`, "file://"+shared+`"`+"\n  survives_host_loss = true") // it stands in for a NAS
 	return shared
 }
 

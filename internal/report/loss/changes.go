@@ -15,9 +15,8 @@ import (
 )
 
 // ScenariosChangedByPlan returns the host-loss scenarios that a plan makes worse or better, as they would be after the
-// plan has run. here is the node on which requeen runs, or "". ScenariosChangedByPlan returns early unless the plan
-// changes nodes, a schedule or the sources of a backup.
-func ScenariosChangedByPlan(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
+// plan has run. It returns early unless the plan changes nodes, a schedule or the sources of a backup.
+func ScenariosChangedByPlan(in plan.Input, p *plan.Plan) (list []document.Loss) {
 	changesData := func(c plan.ProtectionChange) bool {
 		return c.Setting == protection.Schedule || c.Setting == "sources"
 	}
@@ -30,7 +29,7 @@ func ScenariosChangedByPlan(in plan.Input, here string, p *plan.Plan) (list []do
 	if in.Restore != "" || len(in.Targets) > 0 {
 		return nil
 	}
-	before := newLossPredictor(in, here)
+	before := newLossPredictor(in)
 	if !before.cluster.Quorum.IsSwarmUsable() {
 		return nil
 	}

@@ -9,10 +9,8 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"net/url"
 	"runtime"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
@@ -23,7 +21,6 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/schema"
 )
 
 // FormatVersion is the version of the JSON encoding of a Table.
@@ -43,7 +40,6 @@ var ErrNoSwarm = errors.New("the swarm is not working now")
 // lossPredictor holds an observed swarm and its backups, from which the consequences of losing hosts are predicted.
 type lossPredictor struct {
 	in                plan.Input
-	localNodeName     string // the node on which requeen runs, or ""
 	cluster           *cluster.Cluster
 	needs             []*cluster.Need
 	sourceProtections []cluster.Protection
@@ -53,13 +49,12 @@ type lossPredictor struct {
 	droppedSourceIDs []string
 }
 
-func newLossPredictor(in plan.Input, here string) *lossPredictor {
+func newLossPredictor(in plan.Input) *lossPredictor {
 	s := &lossPredictor{
 		in: plan.Input{
 			Config: in.Config, State: in.State, Now: in.Now,
 			HelperSystems: in.HelperSystems, HelperLacks: in.HelperLacks,
 		},
-		localNodeName:          here,
 		cluster:                cluster.Join(in.Config, in.State),
 		intervalSecondsByBlock: map[string]int64{},
 	}
@@ -80,10 +75,10 @@ func newLossPredictor(in plan.Input, here string) *lossPredictor {
 	return s
 }
 
-// Predict predicts the consequences of losing each node, each zone and all hosts of the observed swarm. here is the node on
-// which requeen runs, or "". The error is ErrNoSwarm if the swarm is not working.
-func Predict(in plan.Input, here string) (*Table, error) {
-	s := newLossPredictor(in, here)
+// Predict predicts the consequences of losing each node, each zone and all hosts of the observed swarm. The error
+// is ErrNoSwarm if the swarm is not working.
+func Predict(in plan.Input) (*Table, error) {
+	s := newLossPredictor(in)
 	if !s.cluster.Quorum.IsSwarmUsable() {
 		return nil, ErrNoSwarm
 	}
@@ -192,7 +187,7 @@ func (s *lossPredictor) recordDataLoss(l *document.Loss, replicated []string) {
 	sources, needs := s.sourceProtections, s.needs
 	st := s.stateWithoutRepositoriesOn(l.Nodes)
 	if slices.ContainsFunc(st.Repositories, func(r state.Repository) bool { return r.Problem == repositoryLostWithHost }) {
-		without := newLossPredictor(plan.Input{Config: s.in.Config, State: st, Now: s.in.Now}, "")
+		without := newLossPredictor(plan.Input{Config: s.in.Config, State: st, Now: s.in.Now})
 		sources, needs = without.sourceProtections, without.needs
 	}
 	note := func(b *state.Backup) {
@@ -233,43 +228,11 @@ var repositoryLostWithHost = &state.Problem{Text: "it is stored on a lost host"}
 func (s *lossPredictor) stateWithoutRepositoriesOn(nodes []string) *state.State {
 	st := *s.in.State
 	st.Repositories = lists.Map(st.Repositories, func(r state.Repository) state.Repository {
-		at, err := url.Parse(r.URL)
-		isOn := func(name string) bool {
-			h, server := st.Host(name), s.repositoryHostName(at)
-			declared := lists.Find(s.in.Config.Nodes, func(n schema.Node) bool { return n.Name == name })
-			if slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, server) {
-				return name == s.localNodeName
-			}
-			return server == declared.Connection.SSH.Host || h != nil && (server == h.Address || server == h.Hostname)
-		}
-		if r.Lock = nil; err == nil && slices.ContainsFunc(nodes, isOn) {
+		isLostWith := func(node string) bool { return cluster.IsRepositoryLostWith(s.in.Config, s.in.State, r.Name, node) }
+		if r.Lock = nil; slices.ContainsFunc(nodes, isLostWith) {
 			return state.Repository{Name: r.Name, URL: r.URL, Looked: state.Absent, Problem: repositoryLostWithHost}
 		}
 		return r
 	})
 	return &st
-}
-
-// repositoryHostName returns the name or address of the machine that hosts a repository, or "" for the machine that runs
-// requeen.
-func (s *lossPredictor) repositoryHostName(repository *url.URL) string {
-	switch repository.Scheme {
-	case "sftp":
-		return repository.Hostname()
-	case "file":
-		local := s.in.State.Host(s.localNodeName)
-		if local == nil { // requeen runs on a machine that is not a node.
-			return ""
-		}
-		// Server has the form "KIND SERVER:PATH" or "KIND //SERVER/PATH".
-		_, share, _ := strings.Cut(state.ObservedShareServer(local.Storage, repository.Path), " ")
-		if end := strings.IndexAny(strings.TrimPrefix(share, "//"), ":/"); end > 0 {
-			return strings.TrimPrefix(share, "//")[:end]
-		}
-		return share
-	}
-	if endpoint, err := url.Parse(repository.Query().Get("endpoint")); err == nil && endpoint.Host != "" {
-		return endpoint.Hostname()
-	}
-	return repository.Scheme + " provider"
 }

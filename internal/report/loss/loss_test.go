@@ -125,8 +125,10 @@ func TestRows(t *testing.T) {
 		"there is no backup":          {func(w team) { plantest.Keep(w.State) }, "", []string{"m2 works wiki stops no backup of volume.wiki", "and 1 more refused RQ"}},
 		"there is no schedule":        {func(w team) { w.State.Host("m1").Schedules = nil }, "", []string{"wiki stops the last 10 min; grows without a schedule"}},
 		"the repository is on a node": {func(team) {}, "m2", []string{"m2 works wiki stops no backup of volume.wiki refused", "shop stops up to 1 h a new host"}},
+		"it is declared to survive": {func(w team) { w.Config.Repositories[0].SurvivesHostLoss = true }, "m2",
+			[]string{"m2 works wiki stops up to 1 h a new host\n"}},
 		"a node serves the bucket": {func(w team) {
-			w.State.Repositories[0].URL = "s3://b/p?endpoint=http://" + w.State.Host("m2").Address + ":9000"
+			w.Config.Repositories[0].URL = "s3://b/p?endpoint=http://" + w.State.Host("m2").Address + ":9000"
 		}, "",
 			[]string{"m2 works wiki stops no backup of volume.wiki refused", "shop stops up to 1 h a new host"}},
 		"a service waits for a drained node": {func(w team) {
@@ -138,9 +140,10 @@ func TestRows(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := shop(t)
+			w.State.ObservedOn = c.here
 			c.edit(w)
 			before := string(plantest.Must(json.Marshal(w.State)))
-			table, err := loss.Predict(w.Input, c.here)
+			table, err := loss.Predict(w.Input)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -183,7 +186,7 @@ func TestChanges(t *testing.T) {
 			w := shop(t)
 			c.edit(&w)
 			p := plantest.PlanOf(t, w.Input)
-			p.IfLost = loss.ScenariosChangedByPlan(w.Input, "", p)
+			p.IfLost = loss.ScenariosChangedByPlan(w.Input, p)
 			if got := strings.Join(lists.Map(p.IfLost, func(l document.Loss) string { return l.Change + " " + l.Name }), ", "); got != c.want {
 				t.Errorf("got %q, want %q:\n%s", got, c.want, printed(p.IfLost))
 			}
@@ -235,7 +238,7 @@ func TestFiftyNodes(t *testing.T) {
 	w.backUp(48)
 	var table *loss.Table
 	spent := processorTime(t, func() (err error) {
-		table, err = loss.Predict(w.Input, "")
+		table, err = loss.Predict(w.Input)
 		return err
 	})
 	text, units := printed(table.Losses), spent/referenceTime(t, w.State)

@@ -107,7 +107,7 @@ func TestApplications(t *testing.T) {
 		"shrunk":                         {changes{protect, backUp, func(in *status.Input) { newest(in).Data[0].ShrunkFrom = 7 << 30 }}, status.Attention, diag.DataShrunk, "volume.db has shrunk from 7.0 GiB to 700.0 MiB"},
 		"a removed stack":                {changes{protect, backUp, func(in *status.Input) { in.State.Swarm.Applications = nil }}, status.Fine, "", "-restore=20250309T220000Z-0a1b2c -only=missing"},
 		"excluded since":                 {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Applications.Exclude = []string{"volume.db"} }}, status.Fine, "", ""},
-		"images left out":                {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Applications.Images = schema.ImagesNone }}, status.Fine, "", "needs a registry for db:1"},
+		"images left out":                {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Applications.Exclude = []string{"image.*"} }}, status.Fine, "", "needs a registry for db:1"},
 		"a misspelt expect":              {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Expect = []schema.Expectation{{Application: "bd"}} }}, status.Fine, "", `expect "bd"`},
 		"a right expect":                 {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Expect = []schema.Expectation{{Application: "db"}} }}, status.Fine, "", ""},
 		"no image":                       {changes{protect, backUp, fails("No such image: db:1")}, status.Attention, diag.ServiceWontRun, "db is down: the image db:1 is missing"},

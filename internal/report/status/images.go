@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -29,6 +30,7 @@ func (j *judge) noteImagesNeedingRegistry() {
 				"(for a private image, add --user NAME before the image): %s",
 				p.ReadFromNodeName, p.ContainerdFetchLayersCommand())
 			j.note(unexportableImagesSummary.topicAbout(tag), "", "", text, remedy)
+		case slices.ContainsFunc(j.flaws, func(f verdict.Flaw) bool { return slices.Contains(f.Sources, p.ID()) }):
 		default:
 			configured = lists.AppendIfAbsent(configured, tag)
 		}
@@ -37,7 +39,7 @@ func (j *judge) noteImagesNeedingRegistry() {
 		text := fmt.Sprintf("A recovery needs a registry for %s, which the backups leave out.",
 			words.Few(configured, maxListedNames))
 		j.find(Note, "", "", text,
-			`To back up every image, exclude none and set this in the applications block: images = "all"`)
+			"To back up every image, remove images and the image patterns of exclude from the applications block.")
 	}
 }
 

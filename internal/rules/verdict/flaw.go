@@ -37,6 +37,9 @@ const (
 	UnmatchedInclude      FlawKind = "unmatched"  // a pattern in "include" matches no application
 	LowSpace              FlawKind = "room"       // the repository's storage is filling up
 	Vanished              FlawKind = "vanished"   // backups are gone that requeen did not remove
+	BackupsOnDataHost     FlawKind = "same host"  // the only backups are on the host that has the data
+	UnsafeStoreCopy       FlawKind = "unsafe"     // a data store's files are copied although its manual forbids that
+	UnconfirmedImage      FlawKind = "image"      // an image is in no backup, and no registry was seen to have it
 	NoRetention           FlawKind = "retention"  // the backup block has no keep block
 )
 

@@ -76,6 +76,8 @@ type Input struct {
 	// ReadErrorBySourceID maps the IDs of the sources that the current run could not read to the reasons. Manifests do not record
 	// those reasons.
 	ReadErrorBySourceID map[string]string
+	// AreCopiesUnobserved is true if the current run may have copied backups since the repositories were listed.
+	AreCopiesUnobserved bool
 }
 
 // Report holds the protection state of every application, and the flaws that explain those states.
@@ -115,7 +117,7 @@ func Judge(in Input) Report {
 	j.noteUnprotectedSources(protections)
 	j.checkMisplacedServices()
 	j.checkDrills()
-	return j.buildReport()
+	return j.buildReport(protections)
 }
 
 type judge struct {
@@ -198,7 +200,7 @@ func (a *Application) lowerAsOfToCopy(held Copy) {
 	}
 }
 
-func (j *judge) buildReport() (r Report) {
+func (j *judge) buildReport(protections []cluster.Protection) (r Report) {
 	for _, a := range j.applications {
 		for _, held := range a.Sources {
 			a.lowerAsOfToCopy(held)
@@ -206,6 +208,7 @@ func (j *judge) buildReport() (r Report) {
 		}
 	}
 	j.recordSwarmObjectCopies()
+	j.checkRecoveryFromHostLoss(protections)
 	r.Flaws, r.applicationsByBlock, r.backupsByID = mergeFlaws(j.flaws), j.applicationsByBlock, j.backupsByID
 	r.unrepairedChangesByBlock = map[string][]state.DataChange{}
 	r.unreadableBlocks, r.lastGoodBackupTimeByBlock = map[string]bool{}, map[string]time.Time{}
@@ -233,9 +236,12 @@ func (j *judge) buildReport() (r Report) {
 	return r
 }
 
-// AlarmingFlaws returns the flaws of a backup block that the user must be alerted to, which are all except the notices.
+// AlarmingFlaws returns the flaws of a backup block that make its run count as failed in notifications. These are all
+// except the notices and the flaws of the setup.
 func (r Report) AlarmingFlaws(block string) []Flaw {
-	return lists.Filter(r.Flaws, func(f Flaw) bool { return f.BackupBlockName == block && !f.RaisesNoAlarm })
+	return lists.Filter(r.Flaws, func(f Flaw) bool {
+		return f.BackupBlockName == block && !f.RaisesNoAlarm && !f.isOfSetup()
+	})
 }
 
 // EarliestRestorePoint returns the earliest Application.AsOf among the named applications. The result is the zero time

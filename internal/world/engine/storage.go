@@ -188,6 +188,7 @@ func toLocalContainer(s container.Summary, isTemporary bool) state.LocalContaine
 		c.ProjectFiles = slices.Concat(c.ComposeFiles, envFiles)
 	}
 	isRunningTask := c.Service != "" && c.Running
+	c.MountTargets = mountTargetsBySource(s.Mounts)
 	for _, m := range s.Mounts {
 		switch {
 		case m.Type == mount.TypeVolume && anonymous.MatchString(m.Name):
@@ -206,6 +207,19 @@ func toLocalContainer(s container.Summary, isTemporary bool) state.LocalContaine
 	}
 	slices.SortFunc(c.Mounts, func(a, b state.DataMount) int { return cmp.Compare(a.Source, b.Source) })
 	return c
+}
+
+// mountTargetsBySource maps the name of each volume and the host path of each bind mount to its paths in the container.
+func mountTargetsBySource(mounts []container.MountPoint) map[string][]string {
+	if len(mounts) == 0 {
+		return nil
+	}
+	targets := map[string][]string{}
+	for _, m := range mounts {
+		source := cmp.Or(m.Name, path.Clean(m.Source))
+		targets[source] = append(targets[source], path.Clean(m.Destination))
+	}
+	return targets
 }
 
 // justStartedStatusPattern matches the status text of a container that has been up for less than five seconds.

@@ -63,6 +63,8 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 	l.observeStorageIfRequested(ctx, rows, s)
 	l.observeRestoreSymlinksIfNeeded(ctx, rows, s)
 	s.Hosts = hostsOf(rows)
+	s.ObservedOn = localNodeName(cfg, s)
+	l.observeRepositoryShares(ctx, s)
 	l.survey(ctx, s)
 	elsewhere(s)
 	state.PropagateDrillResults(s.Repositories)

@@ -67,6 +67,7 @@ func (p *Planner) addSwarmStateBackupSteps(n *cluster.Need, c choice) {
 			if n.Block.Applications != nil {
 				s.Homeless = p.databasesWithoutVolume(s.Only)
 			}
+			s.UnstoredImages = p.unstoredImages(n)
 			var why string
 			s.Drill, why = p.nodeForDueDrill(n)
 			if s.Drill != "" {

@@ -1,14 +1,12 @@
 package backup
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/application/applications"
-	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -256,25 +254,14 @@ func (p *DataBackupPlanner) warnOfPausedDatabases(s document.Step) {
 // warnOfUnsafeLiveDatastoreCopies adds a hazard for each data store whose files step s reads while the store is running,
 // although the store's manual forbids that.
 func (p *DataBackupPlanner) warnOfUnsafeLiveDatastoreCopies(s document.Step) {
-	for _, d := range s.Data.Sources {
-		isKeptAtRest := slices.ContainsFunc(p.Cluster.Sources.All, func(o *cluster.Source) bool {
-			return o.ID() == d.ID() && (len(o.Quiesce) > 0 || o.BeforeCommand != nil)
-		})
-		if d.LeftOut != "" || d.File {
-			continue
-		}
-		for _, c := range cluster.RunningContainersWritingTo(p.Cluster.Observed, d.Node, d.Volume, d.Path) {
-			store, found := database.UnsafeToCopyStoreForImage(state.ImageRepository(c.Image))
-			if found && !isKeptAtRest {
+	for _, n := range lists.Filter(p.BackupNeeds, func(n *cluster.Need) bool { return n.Block.Name == s.Backup }) {
+		for _, u := range p.Cluster.Sources.UnsafeStoreCopies(n) {
+			isRead := func(d document.DataSource) bool { return d.ID() == u.IDInBlock && d.LeftOut == "" }
+			if slices.ContainsFunc(s.Data.Sources, isRead) {
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
-					Code:   diag.StoreUnsupported,
-					Step:   s.ID,
-					Node:   d.Node,
-					Remedy: store.Remedy,
-					Text: fmt.Sprintf("%s of %s may not be restorable from %s: %s.", store.Title, cmp.Or(c.Service, c.Name),
-						d.ID(), store.Reason),
+					Code: diag.StoreUnsupported, Step: s.ID, Node: u.Mounted.ReadFromNodeName,
+					Text: u.Reason() + ".", Remedy: u.Remedy(),
 				})
-				break
 			}
 		}
 	}

@@ -111,7 +111,10 @@ func (o VerdictInput) Verdict() Verdict {
 	}
 	markDamagedBackups(&st, o.Damage)
 	c, now := cluster.Join(o.Config, &st), o.At.UTC()
-	report := verdict.Judge(verdict.Input{Cluster: c, Needs: c.DueBackups.Needs(now, nil), Now: now, ReadErrorBySourceID: unread})
+	report := verdict.Judge(verdict.Input{
+		Cluster: c, Needs: c.DueBackups.Needs(now, nil), Now: now,
+		ReadErrorBySourceID: unread, AreCopiesUnobserved: len(o.Made) > 0,
+	})
 	checker := o.checkers.getOrStore(o.checkerKey, newChecker(plan.Input{Config: o.Config, State: &st, Now: now}))
 	return Verdict{report.WithEditedRemedies(checker.ReplaceRefusedCommands), c}
 }

@@ -1,7 +1,6 @@
 package planning
 
 import (
-	"bytes"
 	"errors"
 	"os"
 	"slices"
@@ -16,14 +15,10 @@ import (
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/internal/world/raftdir"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
-)
-
-const (
-	machineIDFile = "/etc/machine-id"
-	bootIDFile    = "/proc/sys/kernel/random/boot_id"
 )
 
 // LocalFacts returns which keys, variables and access this machine has. A plan from an observation file needs no secrets
@@ -35,12 +30,12 @@ func (p *Planner) LocalFacts(st *state.State) plan.Here {
 	cfg := p.Workspace.Config()
 	here := plan.Here{Known: true, Unset: unsetEnvNames(cfg), CannotDecrypt: map[string]string{},
 		CannotSign: map[string]string{}, IdentityOn: map[string]string{}, OpensNone: map[string][]string{}}
-	here.BootID, here.MachineID = readTrimmed(bootIDFile), readTrimmed(machineIDFile)
+	here.MachineID, here.BootID = observe.MachineIdentity()
 	if p.accessMissingOnNewHosts != nil {
 		here.LoginLacks, here.CannotStore = p.accessMissingOnNewHosts.missingLogins,
 			p.accessMissingOnNewHosts.unwritableReasonByRepository
 	}
-	node := LocalNodeName(cfg, st)
+	node := st.ObservedOn
 	for _, r := range cfg.Repositories {
 		if why := IdentityProblem(r); why != "" {
 			here.CannotDecrypt[r.Name] = why
@@ -133,27 +128,6 @@ func unsetEnvNames(cfg *schema.Config) []string {
 		_, isSet := os.LookupEnv(name)
 		return isSet
 	})
-}
-
-// LocalNodeName returns the name of the declared node that is this machine, or "".
-func LocalNodeName(cfg *schema.Config, st *state.State) string {
-	machineID := readTrimmed(machineIDFile)
-	bootID := readTrimmed(bootIDFile) // clones of an image may share a machine ID
-	isThisMachine := func(h *state.Host) bool {
-		return h != nil && machineID != "" && h.MachineID == machineID && h.BootID == bootID
-	}
-	for _, n := range cfg.Nodes {
-		if n.Connection.Local || isThisMachine(st.Host(n.Name)) {
-			return n.Name
-		}
-	}
-	return ""
-}
-
-// readTrimmed returns a file's text without surrounding space, or "" if it can't be read.
-func readTrimmed(name string) string {
-	text, _ := os.ReadFile(name)
-	return string(bytes.TrimSpace(text))
 }
 
 // FindHelperProgramsForHostSystems looks for the helper program of each system that a host has, or that its schedules

@@ -341,7 +341,7 @@ func (b *builder) build(st *state.State, now time.Time) (*plan.Plan, error) {
 		advice.ReplaceRefusedCommandsInPlan(in, p)
 	}
 	if b.isForReview() {
-		p.IfLost = loss.ScenariosChangedByPlan(in, LocalNodeName(b.ws.Config(), st), p)
+		p.IfLost = loss.ScenariosChangedByPlan(in, p)
 	}
 	return p, nil
 }

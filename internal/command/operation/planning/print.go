@@ -138,7 +138,7 @@ func recoveryTrafficAdvice(cfg *schema.Config, st *state.State, p *plan.Plan, di
 		}
 	}
 	n := cfg.Node(largest)
-	if n == nil || total < notableTrafficBytes || LocalNodeName(cfg, st) != "" {
+	if n == nil || total < notableTrafficBytes || st.ObservedOn != "" {
 		return ""
 	}
 	less := ""

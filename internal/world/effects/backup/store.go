@@ -97,6 +97,7 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
 	manifest.Excluded, manifest.Homeless, manifest.Only, manifest.TaskImages = req.Excluded, req.Homeless, req.Only, req.TaskImages
 	manifest.Listening, manifest.AfterRestore = listening(), req.AfterRestore
+	manifest.UnstoredImages = room.confirmUnstoredImages(ctx, req.UnstoredImages, copied, key, earlier)
 	if req.Quick {
 		manifest.Kind = state.KindQuick
 	}

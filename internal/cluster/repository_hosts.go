@@ -1,0 +1,62 @@
+package cluster
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// IsRepositoryLostWith reports whether the named repository is stored on a node's host, and is not declared to survive
+// the loss of that host.
+func IsRepositoryLostWith(cfg *schema.Config, st *state.State, repository, node string) bool {
+	r, declared := cfg.Repository(repository), cfg.Node(node)
+	if r == nil || r.SurvivesHostLoss || declared == nil {
+		return false
+	}
+	server, isKnown := repositoryServer(r, st.Repository(repository))
+	if !isKnown {
+		return false
+	}
+	if slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, server) {
+		return node == st.ObservedOn
+	}
+	h := st.Host(node)
+	return server == declared.Connection.SSH.Host || server == declared.Address || h != nil && server == h.Hostname
+}
+
+// repositoryServer returns the name or address of the machine that stores a repository, or "" for the machine that runs
+// requeen. isKnown is false for a cloud provider's storage. observed may be nil.
+func repositoryServer(r *schema.Repository, observed *state.Repository) (server string, isKnown bool) {
+	at, err := url.Parse(r.URL)
+	switch {
+	case err != nil:
+		return "", false
+	case at.Scheme == "sftp":
+		return at.Hostname(), true
+	case at.Scheme == "file" && (observed == nil || observed.Share == ""):
+		return "", true
+	case at.Scheme == "file":
+		server = shareServer(observed.Share)
+		return server, server != ""
+	}
+	endpoint, err := url.Parse(at.Query().Get("endpoint"))
+	if err != nil || endpoint.Host == "" {
+		return "", false
+	}
+	return endpoint.Hostname(), true
+}
+
+// shareServer returns the server of a share of the form "KIND [USER@]SERVER:PATH" or "KIND //SERVER/PATH". It returns ""
+// for a cluster file system, whose share names no server.
+func shareServer(share string) string {
+	_, source, _ := strings.Cut(share, " ")
+	source = strings.TrimPrefix(source, "//")
+	end := strings.IndexAny(source, ":/")
+	if end < 0 {
+		return ""
+	}
+	return source[strings.IndexByte(source[:end], '@')+1 : end]
+}

@@ -1,0 +1,194 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// isOfSetup reports whether the flaw lies in what the configuration backs up, and where. Such a flaw puts applications
+// at risk although every backup succeeds.
+func (f Flaw) isOfSetup() bool {
+	return f.Kind == BackupsOnDataHost || f.Kind == UnsafeStoreCopy || f.Kind == UnconfirmedImage
+}
+
+// SetupWarnings returns the flaws of a block's setup as warnings, which a notification sends once.
+func (r Report) SetupWarnings(block string) (list []state.Problem) {
+	for _, f := range r.Flaws {
+		if f.BackupBlockName == block && f.isOfSetup() && !f.RaisesNoAlarm {
+			list = append(list, state.Problem{Code: f.Code, Text: f.Text() + ".", Remedy: f.Remedy()})
+		}
+	}
+	return list
+}
+
+// checkRecoveryFromHostLoss adds the flaws that keep an application from coming back after the loss of its host, although
+// its backups are good.
+func (j *judge) checkRecoveryFromHostLoss(protections []cluster.Protection) {
+	if !j.Cluster.Quorum.IsSwarmUsable() { // the hosts' data and shares may not have been observed
+		return
+	}
+	for _, n := range j.Cluster.Membership.Nodes {
+		j.checkBackupsOnHost(n, protections)
+	}
+	for _, n := range j.Needs {
+		j.checkUnsafeStoreCopies(n)
+		j.checkUnstoredImages(n, protections)
+	}
+}
+
+// addSetupFlaw adds a flaw for those of its applications that have good backups. The others have a flaw that matters more.
+func (j *judge) addSetupFlaw(f Flaw) {
+	f.State = AtRisk
+	f.Applications = lists.Filter(f.Applications, func(name string) bool {
+		a := j.applications[name]
+		return a != nil && a.isIncludedInBackups && !a.hasPartWithoutGoodCopy
+	})
+	if len(f.Applications) > 0 {
+		j.flaws = append(j.flaws, f)
+	}
+}
+
+// backupsOnHost records where the backups of one part of an application are, with respect to one host.
+type backupsOnHost struct {
+	block, repository string // a block and its repository on the host that has the part, if there is one
+	hasCopyElsewhere  bool
+	applications      []string
+}
+
+// checkBackupsOnHost adds a flaw for the applications with a part that is lost with a node's host, and whose only backups
+// are lost with it too. A part is a source, a standalone container, or the swarm's state if no other node is a manager.
+func (j *judge) checkBackupsOnHost(host *cluster.Node, protections []cluster.Protection) {
+	node := host.Declared.Name
+	isLost := func(repository string) bool {
+		return cluster.IsRepositoryLostWith(j.Cluster.Declared, j.Cluster.Observed, repository, node)
+	}
+	if !slices.ContainsFunc(j.Needs, func(n *cluster.Need) bool { return slices.ContainsFunc(n.Block.Places(), isLost) }) {
+		return
+	}
+	parts := map[string]*backupsOnHost{}
+	record := func(part string, n *cluster.Need, source string, applications []string) {
+		p := cmp.Or(parts[part], &backupsOnHost{})
+		parts[part], p.applications = p, lists.AppendIfAbsent(p.applications, applications...)
+		for _, repository := range n.Block.Places() {
+			switch {
+			case !j.mayHaveBackup(repository, n.Block.Name, source):
+			case !isLost(repository):
+				p.hasCopyElsewhere = true
+			case p.block == "":
+				p.block, p.repository = n.Block.Name, repository
+			}
+		}
+	}
+	for _, n := range j.Needs {
+		for _, s := range j.sourcesOf(n, protections) {
+			if j.isDataLostWith(node, s, protections) {
+				record("source "+cmp.Or(s.observedSource.Volume, s.observedSource.Path, s.id), n, s.id, s.applications)
+			}
+		}
+		if j.isOnlyManager(host) {
+			record("swarm", n, "", j.applicationsWithServices())
+		}
+		for _, c := range j.Cluster.Sources.StandaloneContainersOf(n.Block) {
+			if c.Node == node {
+				record("container "+c.Name, n, "", []string{c.Application})
+			}
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(parts)) {
+		if p := parts[key]; p.block != "" && !p.hasCopyElsewhere {
+			j.addSetupFlaw(Flaw{
+				Kind: BackupsOnDataHost, Code: diag.BackupsOnDataHost, BackupBlockName: p.block, Node: node,
+				Applications: p.applications,
+				causeTemplate: fmt.Sprintf("if %s is lost, the only backups are lost with it, because repository %q is on that host",
+					node, p.repository),
+				remedy: fmt.Sprintf("Change the url of repository %q to another machine or a bucket, or add a second "+
+					"repository with copies. If its files outlive %s anyway, add to its block: survives_host_loss = true",
+					p.repository, node),
+			})
+		}
+	}
+}
+
+// mayHaveBackup reports whether a repository may have a backup of a block that holds a source, or any backup of the block
+// if source is "". A repository that can't be read is reported by itself.
+func (j *judge) mayHaveBackup(repository, block, source string) bool {
+	r := j.Cluster.Observed.Repository(repository)
+	if r == nil || r.Looked != state.Present || j.AreCopiesUnobserved {
+		return true
+	}
+	return slices.ContainsFunc(r.Backups, func(b state.Backup) bool {
+		return b.Backup == block && b.Problem == nil && (source == "" || b.Holds(source))
+	})
+}
+
+// isDataLostWith reports whether a source is data that matters, and that is on the disks of the named node.
+func (j *judge) isDataLostWith(node string, s sourceWithBackups, protections []cluster.Protection) bool {
+	d := s.observedSource
+	if d == nil || s.node != node || d.Kind == state.DataImage || j.Cluster.Durability.IsDisposable(s.id) {
+		return false
+	}
+	isDeclaredOnShare := func(p cluster.Protection) bool { return p.IDInBlock == s.id && p.IsOnNetworkShare }
+	return !d.IsShared && !slices.ContainsFunc(protections, isDeclaredOnShare)
+}
+
+func (j *judge) isOnlyManager(n *cluster.Node) bool {
+	return n.Entry != nil && n.Entry.Votes() &&
+		lists.Count(j.Cluster.Observed.Swarm.Nodes, func(o state.SwarmNode) bool { return o.Votes() }) == 1
+}
+
+func (j *judge) applicationsWithServices() []string {
+	return lists.Map(j.Cluster.Observed.Swarm.Applications, func(a state.Application) string { return cmp.Or(a.Stack, a.Name) })
+}
+
+// checkUnsafeStoreCopies adds a flaw for each running data store whose files a block copies although that is unsafe.
+func (j *judge) checkUnsafeStoreCopies(n *cluster.Need) {
+	for _, u := range j.Cluster.Sources.UnsafeStoreCopies(n) {
+		if j.Cluster.Durability.IsDisposable(u.Mounted.ID()) {
+			continue
+		}
+		j.addSetupFlaw(Flaw{
+			Kind: UnsafeStoreCopy, Code: diag.StoreUnsupported, BackupBlockName: n.Block.Name,
+			Node: u.Mounted.ReadFromNodeName, Sources: []string{u.IDInBlock},
+			Applications:  []string{u.Container.Application()},
+			causeTemplate: u.Reason(), remedy: u.Remedy(),
+		})
+	}
+}
+
+// checkUnstoredImages adds a flaw for each image that a block leaves to its registry, unless the registry has confirmed
+// for the newest backup that it has the image. An image that no backup has asked about yet raises no alarm.
+func (j *judge) checkUnstoredImages(n *cluster.Need, protections []cluster.Protection) {
+	if !n.Block.TakesAllApplications() || n.Newest == nil {
+		return
+	}
+	for _, s := range j.Cluster.Sources.Inventory().ImagesLeftToRegistries(n.Block.Applications) {
+		isStoredByOtherBlock := slices.ContainsFunc(protections, func(p cluster.Protection) bool {
+			return p.ID() == s.ID() && p.BackupBlockName != ""
+		})
+		asked := lists.Filter(n.Newest.UnstoredImages, func(image state.UnstoredImage) bool { return image.ID == s.ImageID })
+		isConfirmed := slices.ContainsFunc(asked, func(image state.UnstoredImage) bool { return !image.ConfirmedAt.IsZero() })
+		if isStoredByOtherBlock || isConfirmed {
+			continue
+		}
+		f := Flaw{
+			Kind: UnconfirmedImage, Code: diag.ImageUnconfirmed, BackupBlockName: n.Block.Name, Sources: []string{s.ID()},
+			Applications:  j.Cluster.Workloads.ApplicationsOf(s),
+			causeTemplate: "the backups leave out " + sourcesPlaceholder + ", which no registry was seen to have",
+			remedy: fmt.Sprintf("To store every image, remove images = %q from backup %q. If you can provide an image in "+
+				"another way, add it to exclude in that applications block. Then: requeen apply -backup",
+				n.Block.Applications.Images, n.Block.Name),
+		}
+		if len(asked) == 0 {
+			f.RaisesNoAlarm, f.remedy = true, backUpNowRemedy
+			f.causeTemplate = "no backup has asked a registry for " + sourcesPlaceholder + " yet"
+		}
+		j.addSetupFlaw(f)
+	}
+}
