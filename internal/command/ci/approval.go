@@ -97,11 +97,31 @@ func (r *Runner) findApprover(
 	return "", rejections, nil
 }
 
+// whyEarlierMergesNeedOwnApproval returns why the plan of an approved merge can't be applied, or "" if it can. Its
+// approval covers no change of hooks, schedule.environment or direct that an earlier merge has made.
+func (r *Runner) whyEarlierMergesNeedOwnApproval(ctx context.Context, m plannedMerge) (string, error) {
+	var problems []string
+	for _, merge := range m.earlierUnappliedMerges {
+		if !merge.mayNeedOwnApprovalIn(m.plan, m.request) {
+			continue
+		}
+		problem, err := r.whyEffectsAreNotApproved(ctx, merge.pull, merge.comment)
+		if err != nil {
+			return "", err
+		}
+		if problem != "" {
+			problems = append(problems, fmt.Sprintf("Pull request %d may change a hook, environment or direct, "+
+				"so it needs its own approval: %s", merge.pull.Number, problem))
+		}
+	}
+	return strings.Join(problems, "\n"), nil
+}
+
 // combineApprovedEffectsOfMerges returns the sum of the approved effects of merges. own is the comment of the job's pull request.
 // reason says why the merges do not approve the plan, and is "" if they do.
 //
 // Each merge needs its own approval, even if the others cover the plan. The effects do not describe everything that a
-// merge changes, such as the commands that an installed schedule runs.
+// merge changes, such as the rest of the configuration that a schedule gets.
 func (r *Runner) combineApprovedEffectsOfMerges(
 	ctx context.Context, merges []unappliedMerge, own *comment, p *Plan,
 ) (approved review.Effects, reason string, err error) {

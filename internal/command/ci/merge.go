@@ -121,7 +121,9 @@ func (r *Runner) applyIfApproved(ctx context.Context, m plannedMerge) error {
 	approved := m.comment.Effects
 	reason, err := r.whyMergeDoesNotApprovePlan(ctx, m.pull, m.comment, m.request, m.plan)
 	mayCombine := len(m.earlierUnappliedMerges) > 0 && len(m.request) == 0
-	if err == nil && reason != "" && mayCombine {
+	if err == nil && reason == "" {
+		reason, err = r.whyEarlierMergesNeedOwnApproval(ctx, m)
+	} else if err == nil && mayCombine {
 		merges := slices.Clone(m.earlierUnappliedMerges)
 		if !isUnrelated {
 			merges = append(merges, unappliedMerge{pull: m.pull, comment: m.comment})

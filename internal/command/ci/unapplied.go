@@ -43,6 +43,19 @@ func (m unappliedMerge) mayHaveChangesIn(p *Plan) bool {
 	})
 }
 
+// mayNeedOwnApprovalIn reports whether a plan may contain a change of the merge that no other approval covers. The plan
+// of a request may install such a change with a schedule, without listing it.
+func (m unappliedMerge) mayNeedOwnApprovalIn(p *Plan, request Request) bool {
+	needsOwnApproval := func(c review.Change) bool { return c.NeedsOwnApproval }
+	planned := lists.Filter(p.Effects.Changes, needsOwnApproval)
+	if m.hasRequest || !m.comment.listsAllChangesOf(m.pull.HeadCommit) {
+		return len(planned) > 0
+	}
+	return slices.ContainsFunc(lists.Filter(m.comment.Effects.Changes, needsOwnApproval), func(old review.Change) bool {
+		return len(request) > 0 || slices.ContainsFunc(planned, func(c review.Change) bool { return c.Text == old.Text })
+	})
+}
+
 // findEarlierMergesInPlan returns the unapplied merges before pull whose changes the plan may contain.
 func (r *Runner) findEarlierMergesInPlan(ctx context.Context, pull forge.PullRequest, p *Plan) ([]unappliedMerge, error) {
 	if p.Effects.HasOnlyRoutineBackups() || p.OnlyRestoresOrBacksUp {

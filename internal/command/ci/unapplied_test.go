@@ -69,7 +69,7 @@ func TestAMergeThatCannotBeAppliedFailsLaterJobs(t *testing.T) {
 }
 
 func TestAnApprovalDoesNotCoverAnotherMergeWithTheSameEffects(t *testing.T) {
-	const install = "put-schedule on m1" // The change is the same whichever commands the schedule runs.
+	const install = "put-schedule on m1" // The change is the same whichever configuration the schedule gets.
 	for name, mergeUnapproved := range map[string]func(*team) *apitest.Pull{
 		"the job's own merge": func(w *team) *apitest.Pull {
 			p := w.propose(install)

@@ -13,10 +13,14 @@ import (
 const unlimitedValue = "all"
 
 // ChangedSettings returns the settings in which a backup block differs from the recorded ones in old, and marks each change
-// that weakens the protection. A setting that only one side has is not compared.
+// that weakens the protection. A setting that only one side has is not compared, unless it grants privileges that the
+// complete record of an older release does not show.
 func ChangedSettings(old *state.Protection, cfg *schema.Config, b *schema.Backup) (changes []document.ProtectionChange) {
 	for _, now := range settingsOf(cfg, b) {
 		was := old.Setting(now.Name)
+		if isComplete := old.Setting(Applications) != nil; was == nil && isComplete && now.grantsAnyPrivilege() {
+			changes = append(changes, document.ProtectionChange{Backup: b.Name, Setting: now.Name, OldUnknown: true, New: now.Values})
+		}
 		if was == nil || slices.Equal(was.Values, now.Values) {
 			continue
 		}

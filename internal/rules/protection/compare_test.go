@@ -2,11 +2,14 @@ package protection_test
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/requeen/requeen/internal/rules/protection"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -65,5 +68,43 @@ func TestSpellingIsNoChange(t *testing.T) {
 	b.Notify.URLs, b.Copies = []schema.Secret{schema.UnknownSecret()}, []string{"bucket", "nas"}
 	if list := protection.ChangedSettings(old, cfg, b); len(list) > 0 {
 		t.Errorf("%+v", list)
+	}
+}
+
+func TestAChangeOfPrivilegesIsListed(t *testing.T) {
+	for name, edit := range map[string]func(*schema.Backup){
+		"an argument":  func(b *schema.Backup) { b.OnFailure = []string{"curl", "other"} },
+		"a new hook":   func(b *schema.Backup) { b.Data[0].After = &schema.Command{Args: []string{"sh"}} },
+		"its service":  func(b *schema.Backup) { b.Data[0].Before.Service = "" },
+		"a drill":      func(b *schema.Backup) { b.Data[0].Drill = []string{"check"} },
+		"a variable":   func(b *schema.Backup) { b.Schedule.Environment = []string{"TOKEN"} },
+		"direct hosts": func(b *schema.Backup) { b.Direct = true },
+	} {
+		cfg, b := configured()
+		b.Schedule, b.Data[0].Before = &schema.Schedule{Every: time.Hour}, &schema.Command{Service: "db", Args: []string{"sync"}}
+		old := protection.Summarize(cfg, b)
+		edit(b)
+		if list := protection.ChangedSettings(old, cfg, b); !slices.ContainsFunc(list, grantsPrivileges) {
+			t.Errorf("%s: %+v", name, list)
+		}
+	}
+}
+
+func grantsPrivileges(c document.ProtectionChange) bool {
+	return protection.GrantsPrivileges(c.Setting)
+}
+
+func TestUnrecordedHooksAreListed(t *testing.T) {
+	cfg, b := configured()
+	old := protection.Summarize(cfg, b)
+	old.Settings = slices.DeleteFunc(old.Settings, func(s state.ProtectionSetting) bool {
+		return protection.GrantsPrivileges(s.Name)
+	})
+	if list := protection.ChangedSettings(old, cfg, b); len(list) != 1 || list[0].Setting != "hooks" || !list[0].OldUnknown {
+		t.Errorf("after an older release: %+v", list)
+	}
+	ofNewBlock := protection.EncryptionOfOtherBlocks(b, []state.Protection{*old})
+	if list := protection.ChangedSettings(ofNewBlock, cfg, b); len(list) != 1 || list[0].Setting != "hooks" {
+		t.Errorf("in a new block: %+v", list)
 	}
 }

@@ -24,7 +24,7 @@ func EncryptionFromManifests(
 }
 
 // EncryptionOfOtherBlocks returns the combined encryption settings (recipients and plaintext) of the other backup blocks, as the
-// baseline for a new block. The result is nil if they have none.
+// baseline for a new block, which has no privileges yet. The result is nil if they have none.
 func EncryptionOfOtherBlocks(b *schema.Backup, others []state.Protection) *state.Protection {
 	values := map[string][]string{}
 	for _, o := range others {
@@ -32,7 +32,11 @@ func EncryptionOfOtherBlocks(b *schema.Backup, others []state.Protection) *state
 			values[s.Name] = append(values[s.Name], s.Values...)
 		}
 	}
-	return encryptionSettings(b, values[Recipients], values[Plaintext])
+	baseline := encryptionSettings(b, values[Recipients], values[Plaintext])
+	if baseline != nil {
+		baseline.Settings = append(baseline.Settings, []state.ProtectionSetting{{Name: hooks}, {Name: environment}, {Name: direct}}...)
+	}
+	return baseline
 }
 
 func encryptionSettings(b *schema.Backup, readers, unencrypted []string) *state.Protection {

@@ -59,6 +59,7 @@ func settingsOf(cfg *schema.Config, b *schema.Backup) (s settings) {
 	s.addNotifications(b)
 	s.addDrills(b)
 	s.addPointInTime(b.PointInTime)
+	s.addPrivileges(b)
 	return s
 }
 

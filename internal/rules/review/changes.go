@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/protection"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -19,6 +20,9 @@ type Change struct {
 	// IsDeclared is set if the change only brings the cluster to its declared state. A later plan may omit such a
 	// change because it has been made in the meantime.
 	IsDeclared bool `json:"is_declared,omitempty"`
+	// NeedsOwnApproval is set if the change decides which commands a backup runs, or who gets its credentials. A plan
+	// does not show enough of that, so only a reviewer who has read the changed configuration can approve it.
+	NeedsOwnApproval bool `json:"needs_own_approval,omitempty"`
 }
 
 // changeIDHexDigits is the number of hexadecimal digits in the ID of a Change.
@@ -98,7 +102,9 @@ func changesOf(p *document.Plan) (changes []Change) {
 		}
 	}
 	for _, c := range p.Protection {
-		changes = append(changes, newChange("set "+c.Setting+" of backup "+c.Backup, c.New, true))
+		change := newChange("set "+c.Setting+" of backup "+c.Backup, c.New, true)
+		change.NeedsOwnApproval = protection.GrantsPrivileges(c.Setting)
+		changes = append(changes, change)
 	}
 	if p.Recovery != nil {
 		changes = append(changes, newChange(recoveryChangeText, []string{string(p.Recovery.Rung), p.Recovery.Backup}, false))

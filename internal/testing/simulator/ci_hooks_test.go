@@ -1,0 +1,65 @@
+package simulator_test
+
+import (
+	"testing"
+
+	"github.com/requeen/requeen/internal/world/forge"
+	"github.com/requeen/requeen/internal/world/forge/apitest"
+)
+
+const (
+	addHook    = "set backup state on_success [\"true\",\"one\"]\nrequeen fmt"
+	changeHook = "set backup state on_success [\"true\",\"two\"]\nrequeen fmt"
+	changeAge  = "set backup state max_age \"72h\"\nrequeen fmt"
+)
+
+// mergeWithoutReview plans and merges a change of the configuration, which its job then refuses.
+func (p *pipeline) mergeWithoutReview(edit string) {
+	p.t.Helper()
+	p.play(edit)
+	pull := p.Open("cluster.rq.hcl")
+	p.job(forge.PullRequestEvent, pull, 0, "")
+	p.Merge(pull)
+	p.job(forge.PushEvent, pull, 1, "No reviewer")
+}
+
+func inPipelineWithHook(t *testing.T, test func(*pipeline)) {
+	inPipeline(t, forge.GitHub, func(p *pipeline) {
+		p.play(addHook)
+		p.job(forge.PushEvent, p.review(p.Open("cluster.rq.hcl")), 0, "writer has approved")
+		test(p)
+	})
+}
+
+func TestCIApprovalCoversNoEarlierHook(t *testing.T) {
+	inPipelineWithHook(t, func(p *pipeline) {
+		p.mergeWithoutReview(changeHook)
+		p.play(changeAge)
+		p.job(forge.PushEvent, p.review(p.Open("cluster.rq.hcl")), 1, "Pull request 2 may change a hook")
+
+		p.play(addHook) // reverts the unapproved merge
+		p.job(forge.PushEvent, p.review(p.Open("cluster.rq.hcl")), 0, "writer has approved")
+		p.job(forge.ScheduleEvent, nil, 0, "")
+	})
+}
+
+func TestCIApprovalCoversNoHookThatIsPushedAfterIt(t *testing.T) {
+	inPipelineWithHook(t, func(p *pipeline) {
+		p.play(changeAge)
+		pull := p.Open("cluster.rq.hcl")
+		p.job(forge.PullRequestEvent, pull, 0, "")
+		p.Review(pull, apitest.Writer, apitest.Approved)
+		p.play(changeHook)
+		p.PushToMain()
+		p.Merge(pull)
+		p.job(forge.PushEvent, pull, 1, "Newly planned: set hooks of backup state")
+	})
+}
+
+func TestCIAppliesAHookBesideAnotherUnapprovedMerge(t *testing.T) {
+	inPipelineWithHook(t, func(p *pipeline) {
+		p.mergeWithoutReview(changeAge)
+		p.play(changeHook)
+		p.job(forge.PushEvent, p.review(p.Open("cluster.rq.hcl")), 0, "writer has approved")
+	})
+}
