@@ -233,6 +233,10 @@ func (w *World) missingDataAfterPlan(
 		if assumeBestCase {
 			continue
 		}
+		if ids := w.serviceByName(name).volumesGoneFromHome(p); len(ids) > 0 {
+			strays[name] = missingData{"starts without " + words.Some(ids) + ", which its node no longer has.", ids}
+			continue
+		}
 		for _, h := range after.Homes.All().OfService(name) {
 			if hosts := w.hostsWithUnmeasuredCopies(s, h.ID, homes); len(hosts) > 0 && !h.IsShare() {
 				text := fmt.Sprintf("is missing part of %s, because the copy on %s may differ from the backup.", h.ID,
@@ -242,6 +246,27 @@ func (w *World) missingDataAfterPlan(
 		}
 	}
 	return strays
+}
+
+// volumesGoneFromHome returns the source IDs of the backed-up volumes that a recovered service's node no longer has, and
+// that the plan neither restores nor gives up.
+func (s *service) volumesGoneFromHome(p *document.Plan) (ids []string) {
+	if !s.world.isRecovery() || s.getsDumpLoaded {
+		return nil
+	}
+	for _, d := range lists.Map(s.tasks, s.dataOfTask) {
+		for _, at := range d.locations {
+			if at.kind != state.DataVolume || at.endsWithContainer || d.homeNode.observedStorage() == nil {
+				continue
+			}
+			id, held := at.sourceID(), s.world.newestBackupOf(at, "")
+			isGone := held != nil && !held.Data.Empty() && d.homeNode.Declared.ContentAt(at.source()).IsMissingOrEmpty()
+			if isGone && len(s.restoreStepsFor(id)) == 0 && !state.AnyPatternMatchesID(p.GivenUp, id) {
+				ids = lists.AppendIfAbsent(ids, id)
+			}
+		}
+	}
+	return ids
 }
 
 // hasHomeOn reports whether the named node is recorded as holding any of the service's current data.

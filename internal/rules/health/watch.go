@@ -272,6 +272,36 @@ func (h *workloadHistory) refineFinding(f *Finding, j *judge, now time.Time) {
 	}
 }
 
+// IsAboutToStart reports whether the swarm is about to start a task of a service, so that the service's finding may still
+// change. It is false for a service that has no node, keeps failing, or waits for a long restart delay. f must be the
+// result of the last call to Judge.
+func (w *Watch) IsAboutToStart(st *state.State, f Finding, now time.Time) bool {
+	a, h := st.Swarm.Application(f.Name), w.historyOf(f.ID())
+	if f.Node != "" || a == nil || f.IsUp() || f.IsFinal || slices.ContainsFunc(a.Tasks, state.PlannedTask.WaitsLong) {
+		return false
+	}
+	if !h.stuckSince.IsZero() { // A node fits, and the scheduler has yet to notice that.
+		return now.Sub(h.stuckSince) < stuckTaskTimeout
+	}
+	return f.State == Starting
+}
+
+// HasUnconfirmedTask reports whether a service has a task that the swarm lists as running, but that may have ended. A
+// new cluster lists the tasks of its old state as running until their nodes report. Tasks on hosts that can't report
+// do not count.
+func (w *Watch) HasUnconfirmedTask(st *state.State, f Finding, now time.Time) bool {
+	a := st.Swarm.Application(f.Name)
+	if f.Node != "" || a == nil || f.State != Runs {
+		return false
+	}
+	return slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
+		if since, runs := w.historyOf(f.ID()).runningSinceByTaskID[t.ID]; runs {
+			return now.Sub(since) < minStableUptime
+		}
+		return t.Running && slices.ContainsFunc(st.Hosts, func(h state.Host) bool { return h.Engine.NodeID == t.NodeID })
+	})
+}
+
 // ClaimRestartIfStuck reports whether the named service should be restarted, because its tasks have not started for a while
 // although a node fits. It returns true at most once per service. The swarm's scheduler forgets a pending task once its
 // service has been updated, even if only a label changed; isDelayedByHostFailure describes the other cause.

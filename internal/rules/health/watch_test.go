@@ -157,3 +157,43 @@ func TestAProgramHasToOutlastItsLateCrash(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAServiceThatCanRunIsAboutToStart(t *testing.T) {
+	assigned, pending := []state.PlannedTask{{ID: "t1", Slot: 1, NodeID: "m1"}}, []state.PlannedTask{{ID: "t1", Slot: 1}}
+	delayed := []state.PlannedTask{{ID: "t1", Slot: 1, NodeID: "m1", IsDelayed: true, HasLongRestartDelay: true}}
+	for name, c := range map[string]struct {
+		service state.Application
+		seconds int
+	}{
+		"it runs":                {state.Application{Tasks: []state.PlannedTask{running}}, 0},
+		"its task is starting":   {state.Application{Tasks: assigned}, 60},
+		"a node has just opened": {state.Application{Tasks: pending, Failure: "no suitable node (1 node not available for new tasks)"}, 5},
+		"no node has room":       {state.Application{Tasks: pending, Failure: "no suitable node (insufficient resources on 1 node)"}, 0},
+		"its node is drained":    {onlyOnW1, 0},
+		"its node is down":       {state.Application{Tasks: pending, Constraints: []string{"node.id==w2"}}, 0},
+		"its image is missing":   {state.Application{Tasks: assigned, Failure: "No such image: db"}, 0},
+		"it keeps exiting":       {crashing(time.Hour, false), 0},
+		"its restart is delayed": {state.Application{Tasks: delayed}, 0},
+	} {
+		c.service.Replicas = 1
+		var w Watch
+		st, seconds := observed(c.service), 0
+		for now := began; seconds < 60 && w.IsAboutToStart(st, w.Judge(st, Expected{}, now)[0], now); seconds++ {
+			now = now.Add(time.Second)
+		}
+		if seconds != c.seconds {
+			t.Errorf("%s: it is about to start for %d s, want %d s", name, seconds, c.seconds)
+		}
+	}
+}
+
+func TestATaskOfANewClusterIsConfirmedByStayingUp(t *testing.T) {
+	var w Watch
+	st := observed(state.Application{Replicas: 1, Tasks: []state.PlannedTask{running}})
+	for _, uptime := range []time.Duration{0, minStableUptime} {
+		now := began.Add(uptime)
+		if got := w.HasUnconfirmedTask(st, w.Judge(st, Expected{}, now)[0], now); got != (uptime == 0) {
+			t.Errorf("after %s it is unconfirmed: %t", uptime, got)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -217,15 +218,19 @@ func (p *clusterReplacement) recoveredSwarm(b *state.Backup, store *state.Store)
 	return d
 }
 
-// recoveredAvailability returns the availability of a node in the new cluster. A node that keeps its entry and is
-// inactive in the recovered state counts as drained until the next apply.
+// recoveredAvailability returns the availability of a node in the new cluster. The declared one counts only if a step
+// sets it. Otherwise the node has that of the entry which it keeps or takes over, until the next apply.
 func (p *clusterReplacement) recoveredAvailability(n *cluster.Node, id string, store *state.Store) string {
-	setsAvailability := func(s document.Step) bool {
-		return s.Kind == document.UpdateNode && s.Node == n.Declared.Name && n.Declared.Availability != ""
-	}
 	declared := cmp.Or(n.Declared.Availability, schema.AvailabilityActive)
-	staysInactive := store != nil && store.Nodes[id].IsInactive && !slices.ContainsFunc(p.Plan.Steps, setsAvailability)
-	if staysInactive && declared == schema.AvailabilityActive {
+	update := lists.Find(p.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.UpdateNode && s.Node == n.Declared.Name
+	})
+	switch isSetByStep := update.Join != nil && update.Join.Availability != ""; {
+	case isSetByStep, store == nil:
+		return declared
+	case !store.Nodes[cmp.Or(update.Entry, id)].IsInactive:
+		return schema.AvailabilityActive
+	case declared == schema.AvailabilityActive: // The state does not say whether the node is drained or paused.
 		return schema.AvailabilityDrain
 	}
 	return declared
@@ -247,6 +252,9 @@ func (p *clusterReplacement) recoveredLabels(
 	}
 	if n.Declared.Labels != nil {
 		return p.Cluster.Drift.DeclaredAndNeededLabels(n, store.NodeLabels[id], store.Applications), true
+	}
+	if id == data.PlaceholderNodeID(n) { // A new entry that takes over no other has no labels.
+		return nil, true
 	}
 	_, isListed := store.Nodes[id]
 	return store.NodeLabels[id], isListed && store.NodeLabels != nil

@@ -147,7 +147,7 @@ func (k *check) judgeUntilSteady(ctx context.Context) (last judgement, err error
 	for _, id := range k.runs.workloadIDsSeenStable {
 		k.watch.SkipUptimeWait(id)
 	}
-	began, lastNamed := time.Now(), ""
+	began, lastNamed, isInventoryOutdated := time.Now(), "", false
 	deadline := began.Add(cmp.Or(cluster.RecoveryRules(k.ws.Config()).ServiceTimeout, schema.DefaultServiceTimeout))
 	err = health.PollUntilSteady(ctx, workspace.SystemClock{}, deadline, time.Second, func() (isDone bool, err error) {
 		last.observed, err = k.observe(ctx, last.observed == nil)
@@ -164,7 +164,16 @@ func (k *check) judgeUntilSteady(ctx context.Context) (last judgement, err error
 		if k.restartServicesSwarmGaveUp(ctx, last) {
 			return false, nil
 		}
-		unsteady := lists.Filter(last.findings, k.findingMayStillChange)
+		isStarting := func(f health.Finding) bool { return k.isStartingWithoutPendingCheck(last.observed, f) }
+		isInventoryOutdated = isInventoryOutdated || slices.ContainsFunc(last.findings, isStarting)
+		unsteady := lists.Filter(last.findings, func(f health.Finding) bool {
+			return k.findingMayStillChange(f) || isStarting(f)
+		})
+		if len(unsteady) == 0 && isInventoryOutdated { // A new task may have created an empty volume.
+			isInventoryOutdated = false
+			k.tracker.DiscardInventory()
+			return false, nil
+		}
 		if names := DescribeWorkloadNames(unsteady); len(unsteady) > 0 &&
 			names != lastNamed && time.Since(began) > waitingNoticeDelay {
 			lastNamed = names
@@ -178,6 +187,20 @@ func (k *check) judgeUntilSteady(ctx context.Context) (last judgement, err error
 // findingMayStillChange reports whether a finding may still change. A backup run does not wait for somebody else's deployment.
 func (k *check) findingMayStillChange(f health.Finding) bool {
 	return f.IsInOtherHands && !k.options.IsBackupRun || !health.HaveNothingToAwait([]health.Finding{f})
+}
+
+// isStartingWithoutPendingCheck reports whether a service is starting after the runs, although no plan has expected
+// that. Only its running task shows whether it has its data, so the check waits for it.
+func (k *check) isStartingWithoutPendingCheck(st *state.State, f health.Finding) bool {
+	if !k.runs.mayHaveStartedServices || f.Debt != nil {
+		return false
+	}
+	if !k.runs.hasMadeCluster {
+		return !slices.Contains(k.runs.servicesFailingBefore, f.Name) && k.watch.IsAboutToStart(st, f, time.Now())
+	}
+	a := st.Swarm.Application(f.Name)
+	mayHaveData := a != nil && len(a.Mounts) > 0
+	return k.watch.IsAboutToStart(st, f, time.Now()) || mayHaveData && k.watch.HasUnconfirmedTask(st, f, time.Now())
 }
 
 // DescribeWorkloadNames returns the names of the workloads in some findings, as a short list for a sentence.

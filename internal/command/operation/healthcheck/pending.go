@@ -13,11 +13,18 @@ import (
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/statemgr"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // runFacts is what the runs of a command have found out about the applications.
 type runFacts struct {
 	hasRunSteps bool
+	// mayHaveStartedServices is set if a run has changed nodes or restored something, which may let any service start.
+	mayHaveStartedServices bool
+	// hasMadeCluster is set if a run has made a new cluster.
+	hasMadeCluster bool
+	// servicesFailingBefore lists the services whose tasks did not come up before the runs either.
+	servicesFailingBefore []string
 	// unrecordedPendingChecks holds the pending checks that the state record does not have yet.
 	unrecordedPendingChecks state.Owed
 	// workloadIDsSeenStable lists the IDs of the workloads that a run has seen stay up.
@@ -38,6 +45,13 @@ func summariseRuns(progress execution.Progress) runFacts {
 			continue
 		}
 		facts.workloadIDsSeenStable = append(facts.workloadIDsSeenStable, run.Awaited...)
+		facts.hasMadeCluster = facts.hasMadeCluster || run.Plan.Recovery.MakesCluster()
+		facts.mayHaveStartedServices = facts.mayHaveStartedServices || slices.ContainsFunc(run.Plan.Steps, mayStartServices)
+		for _, t := range run.Plan.Troubles {
+			if t.State == string(health.Starting) || t.State == string(health.Crashes) {
+				facts.servicesFailingBefore = append(facts.servicesFailingBefore, t.Name)
+			}
+		}
 		for _, service := range run.Plan.Applications {
 			if run.Plan.MayForce(service.Name) && !slices.Contains(run.Forced, service.Name) {
 				facts.restartableServices = append(facts.restartableServices, service.Name)
@@ -49,6 +63,10 @@ func summariseRuns(progress execution.Progress) runFacts {
 		})
 	}
 	return facts
+}
+
+func mayStartServices(s document.Step) bool {
+	return s.OfRecovery() || s.Shapes() || s.RestoresData() || s.BringsObjects()
 }
 
 // clusterAsIfRecorded returns the cluster of an observation as if the command's pending checks and approvals were
