@@ -35,6 +35,8 @@ type Operation struct {
 	TermAbove       uint64
 	UpToDamage      bool // of a damaged log what stands before the damage is taken
 	FreshIdentity   bool
+	// ReplacedEpochs are the epochs that a restore replaces, and from which its backup does not descend.
+	ReplacedEpochs []string
 	// Serves tells that a swarm answers which a restore replaces: the applications run
 	// until it is stopped.
 	Serves bool

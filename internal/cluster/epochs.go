@@ -20,12 +20,25 @@ func (rec *Recoveries) lineageWithTrials() lineage.Lineage {
 	for _, n := range rec.membership.Nodes {
 		if r := n.Host.SwarmDir.Raft; Opened(r) {
 			l.AddObservedHost(r.Epoch, r.ParentEpoch, n.Declared.Name, true)
+			l.AddReplacedEpochs(r.Epoch, r.ReplacedEpochs)
 		}
 		if a := n.Host.Account; a != nil {
 			l.AddObservedHost(a.Epoch, a.ParentEpoch, n.Declared.Name, false)
+			l.AddReplacedEpochs(a.Epoch, a.ReplacedEpochs)
 		}
 	}
 	return l
+}
+
+// EpochsReplacedByRestoreOf returns the epochs of the declared hosts that end if backup b is restored, apart from its own
+// epoch and that epoch's ancestors.
+func (rec *Recoveries) EpochsReplacedByRestoreOf(b *state.Backup) []string {
+	l := rec.Lineage()
+	if s := rec.Observed.Swarm; s != nil && s.ID == b.SwarmID {
+		l.AddObservedHost(s.Epoch, s.ParentEpoch, s.SeenFrom, false)
+		l.AddReplacedEpochs(s.Epoch, s.ReplacedEpochs)
+	}
+	return l.DeclaredEpochsBeside(b.Epoch)
 }
 
 // LineageInput returns what a lineage is read from without a host.
@@ -54,8 +67,8 @@ func (rec *Recoveries) supersededEpochs() map[string]bool {
 		if epoch == "" || cut[epoch] {
 			continue
 		}
-		for _, ancestor := range append(l.Ancestors(epoch), "") {
-			left[ancestor] = true
+		for _, earlier := range append(l.Predecessors(epoch), "") {
+			left[earlier] = true
 		}
 	}
 	return left
@@ -143,7 +156,8 @@ func (rec *Recoveries) wasSwarmCreatedAfter(backups []lineage.Candidate) bool {
 	return !slices.ContainsFunc(rec.membership.Managers(), func(n *Node) bool { return n.Entry == nil })
 }
 
-// backupsOfLaterEpochs returns the backups whose epochs descend from that of the running swarm, except those of trials.
+// backupsOfLaterEpochs returns the backups whose epochs descend from that of the running swarm or have replaced it,
+// except those of trials.
 func (rec *Recoveries) backupsOfLaterEpochs() (list []lineage.Candidate) {
 	if rec.Observed.Swarm == nil {
 		return nil
@@ -154,7 +168,8 @@ func (rec *Recoveries) backupsOfLaterEpochs() (list []lineage.Candidate) {
 			b := &r.Backups[i]
 			isLater := b.Problem == nil && b.SwarmID == rec.membership.Identity.ID && b.Epoch != "" && b.Epoch != live
 			if isLater && !rec.ranOnOtherHosts(l, b.Epoch) &&
-				(b.ParentEpoch == live || slices.Contains(l.Ancestors(b.ParentEpoch), live)) {
+				(b.ParentEpoch == live || slices.Contains(l.Ancestors(b.ParentEpoch), live) ||
+					slices.Contains(b.Raft.ReplacedEpochs, live)) {
 				list = append(list, lineage.Candidate{Backup: b, Repository: r.Name})
 			}
 		}

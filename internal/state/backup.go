@@ -240,6 +240,11 @@ type BackupNode struct {
 	Setup    Setup  `json:"setup,omitzero"`    // absent where its engine did not answer
 }
 
+// HasSameIdentity reports whether placement constraints refer to both nodes by the same ID and hostname.
+func (n BackupNode) HasSameIdentity(o BackupNode) bool {
+	return n.NodeID == o.NodeID && n.Hostname == o.Hostname
+}
+
 // Levels of a check of a backup at rest, each on top of the one before.
 const (
 	LevelObjects = "objects" // every stored object is there and its digest holds
@@ -342,6 +347,7 @@ type RaftReport struct {
 	ClusterCreated time.Time `json:"cluster_created"`
 	Epoch          string    `json:"epoch,omitempty"`
 	ParentEpoch    string    `json:"parent_epoch,omitempty"`
+	ReplacedEpochs []string  `json:"replaced_epochs,omitempty"` // those that restores have replaced, apart from ancestors
 	NodeID         string    `json:"node_id"`
 	Role           string    `json:"role"`
 	CertExpiry     time.Time `json:"certificate_expiry"`

@@ -2,6 +2,8 @@ package state
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
@@ -17,6 +19,13 @@ const EpochLabel = "io.requeen.epoch"
 // ParentEpochLabel is the label beside it that names the epoch before, absent for
 // the first.
 const ParentEpochLabel = "io.requeen.parent-epoch"
+
+// ReplacedEpochsLabel is the label that lists, separated by spaces, the epochs that restores have replaced, and from
+// which the swarm does not descend. It is absent if there are none.
+const ReplacedEpochsLabel = "io.requeen.replaced-epochs"
+
+// ParseReplacedEpochs returns the epochs in a value of ReplacedEpochsLabel, or nil if there are none.
+func ParseReplacedEpochs(label string) []string { return slices.Collect(strings.FieldsSeq(label)) }
 
 // UnlockKeyLabel is the label beside them that names the recovery for which the
 // unlock key was made anew, written in the very update that did it, and whether the
@@ -48,8 +57,10 @@ type Swarm struct {
 	Epoch     string    `json:"epoch,omitempty"`
 	// ParentEpoch is the epoch that Epoch was opened after, "" for the first.
 	ParentEpoch string `json:"parent_epoch,omitempty"`
-	SeenFrom    string `json:"seen_from"` // the node's name in the configuration
-	Autolock    bool   `json:"autolock"`
+	// ReplacedEpochs are the epochs that restores have replaced, and from which Epoch does not descend.
+	ReplacedEpochs []string `json:"replaced_epochs,omitempty"`
+	SeenFrom       string   `json:"seen_from"` // the node's name in the configuration
+	Autolock       bool     `json:"autolock"`
 	// UnlockKeyKnown tells that a live manager gave the unlock key when asked;
 	// the key itself is never kept in a State.
 	UnlockKeyKnown bool `json:"unlock_key_known,omitempty"`
@@ -252,6 +263,8 @@ type Account struct {
 	Leader      string `json:"leader"` // the swarm's ID of the node that leads
 	Epoch       string `json:"epoch,omitempty"`
 	ParentEpoch string `json:"parent_epoch,omitempty"`
+	// ReplacedEpochs are the epochs that restores have replaced, and from which Epoch does not descend.
+	ReplacedEpochs []string `json:"replaced_epochs,omitempty"`
 }
 
 // Majority of so many managers is the quorum.

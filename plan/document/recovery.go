@@ -40,6 +40,9 @@ type Recovery struct {
 	DataPathAddr string `json:"data_path_addr,omitempty"`
 	Autolock     bool   `json:"autolock,omitempty"`
 	ParentEpoch  string `json:"parent_epoch,omitempty"`
+	// ReplacedEpochs are the epochs of the declared hosts that a restore replaces, and from which its backup does not
+	// descend. The new cluster records them.
+	ReplacedEpochs []string `json:"replaced_epochs,omitempty"`
 	// Repository is where the safety copy goes, or the backup comes from.
 	Repository string `json:"repository,omitempty"`
 	Backup     string `json:"backup,omitempty"` // the ID of the backup that is restored

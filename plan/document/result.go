@@ -15,12 +15,24 @@ import (
 func (p *Plan) ExpectedResultIfStepsSucceed() outcome.Result {
 	lacksRecord := func(u cluster.Unmet) bool { return u.Code == diag.RecordUnusable && !u.IsFollowUp }
 	return outcome.Decide(outcome.Facts{
-		UnmetGoals:            p.Unmet,
+		UnmetGoals:            slices.Concat(p.Unmet, p.schedulesOnUnreachableManagers()),
 		IsSwarmUnverifiable:   slices.ContainsFunc(p.Unmet, lacksRecord),
 		OmittedSources:        p.sourcesOmittedFromBackups(),
 		UnrestoredPartTexts:   p.unrestoredParts(),
 		WorkloadsWithProblems: p.expectedWorkloads(),
 	})
+}
+
+// schedulesOnUnreachableManagers returns a goal for each schedule that can't be installed after the plan's recovery,
+// because its host can't be reached.
+func (p *Plan) schedulesOnUnreachableManagers() (unmet []cluster.Unmet) {
+	for _, l := range p.LaterSchedules {
+		isItsHost := func(u Unfenced) bool { return u.Node == l.Node }
+		if p.Recovery != nil && !l.LacksData && slices.ContainsFunc(p.Recovery.Unfenced, isItsHost) {
+			unmet = append(unmet, cluster.Unmet{Code: diag.ScheduleUnplaced, Goal: "schedule backup " + l.Backup, Node: l.Node})
+		}
+	}
+	return unmet
 }
 
 // sourcesOmittedFromBackups returns the sources that will be missing from the backups that the plan makes.

@@ -110,6 +110,7 @@ func (t *task) recovererRequest(node string) ports.Operation {
 		ToolVersion:   t.Request.ToolVersion,
 		Routine:       t.Routine,
 	}
+	op.ReplacedEpochs = r.ReplacedEpochs
 	op.Serves = r.Backup != "" && t.LatestObservation.Swarm != nil
 	op.ReplacesLocked = op.Serves && t.LatestObservation.Swarm.Autolock
 	op.Withheld = t.runner.Restores.ServicesToKeepStopped()

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -41,6 +42,7 @@ type Epoch struct {
 	LastBackupAt        time.Time // the time of the epoch's newest backup, not counting safety copies
 
 	parentName       string
+	replacedNames    []string // the epochs that restores have replaced, and from which this one does not descend
 	managerAddresses []string // the addresses of the epoch's managers
 	hasDeclaredHost  bool     // the configuration declares one of the epoch's hosts
 }
@@ -57,6 +59,7 @@ func New(in Input) Lineage {
 			isOurs := b.SwarmID == in.SwarmID && b.Cluster == in.Cluster
 			if isOurs && b.Problem == nil && b.Kind != state.KindImported {
 				l[b.Epoch] = l[b.Epoch].withBackup(b, in)
+				l.AddReplacedEpochs(b.Epoch, b.Raft.ReplacedEpochs)
 			}
 		}
 	}
@@ -99,6 +102,30 @@ func (l Lineage) AddObservedHost(name, parent, host string, holds bool) {
 	l[name] = e
 }
 
+// AddReplacedEpochs records that the named epoch has taken the place of others, from which it does not descend.
+func (l Lineage) AddReplacedEpochs(name string, replaced []string) {
+	e := l[name]
+	e.replacedNames = lists.AppendIfAbsent(slices.Clip(e.replacedNames), replaced...)
+	l[name] = e
+}
+
+// Predecessors returns the ancestors of the named epoch, and the epochs that it is recorded to have replaced.
+func (l Lineage) Predecessors(name string) []string {
+	return lists.AppendIfAbsent(l.Ancestors(name), l[name].replacedNames...)
+}
+
+// DeclaredEpochsBeside returns the sorted epochs that ran on declared hosts, with their predecessors. It leaves out the
+// first epoch, the named one and its ancestors.
+func (l Lineage) DeclaredEpochsBeside(name string) (list []string) {
+	for other, e := range l {
+		if e.hasDeclaredHost {
+			list = slices.Concat(list, []string{other}, l.Predecessors(other))
+		}
+	}
+	line := append(l.Ancestors(name), name, "")
+	return lists.Filter(lists.SortedUnique(list), func(other string) bool { return !slices.Contains(line, other) })
+}
+
 // Ancestors returns the epochs from which the named epoch is known to descend, its parent first.
 func (l Lineage) Ancestors(name string) (list []string) {
 	for e, known := l[name]; known && name != "" && !slices.Contains(list, e.parentName); e, known = l[name] {
@@ -108,20 +135,24 @@ func (l Lineage) Ancestors(name string) (list []string) {
 	return list
 }
 
-// EpochsWithoutSuccessor returns the epochs that no other epoch follows. Only their raft logs may survive a recovery.
+// EpochsWithoutSuccessor returns the epochs that no other epoch follows or has replaced. Only their raft logs may
+// survive a recovery.
+//
 // An epoch in which a host is observed follows the first epoch even if the epochs between them are unknown. If only
 // backups show such an epoch, an operator has to decide.
 func (l Lineage) EpochsWithoutSuccessor() []string {
 	followed := map[string]bool{}
 	for name, e := range l {
 		if name != "" {
-			followed[e.parentName] = true
+			for _, earlier := range l.Predecessors(name) {
+				followed[earlier] = true
+			}
 			followed[""] = followed[""] || e.HasObservedHost
 		}
 	}
 	ends := slices.DeleteFunc(slices.Sorted(maps.Keys(l)), func(name string) bool { return followed[name] })
-	// After two restores in a row, drop the older epoch if no host is in it, it has no backup since the later one
-	// began, and the later one has continued.
+	// A restore onto other hosts records no replaced epoch, since it may be a trial. Drop the older epoch if no host is
+	// in it, it has no backup since the later one began, and the later one has continued.
 	return slices.DeleteFunc(slices.Clone(ends), func(name string) bool {
 		return !l[name].HasObservedHost && slices.ContainsFunc(ends, func(later string) bool {
 			since := EpochStart(later).Add(MaxOperatorClockSkew)
@@ -138,11 +169,14 @@ func (l Lineage) IsHostlessAndOutlivedBy(name, by string) bool {
 }
 
 // sortKey returns a key that sorts epochs by age. An epoch's name begins with a time, but the key sorts it after its
-// ancestors even if a clock was wrong.
+// predecessors even if a clock was wrong.
 func (l Lineage) sortKey(name string) string {
 	at := name
 	for i, ancestor := range l.Ancestors(name) {
 		at = max(at, ancestor+strings.Repeat("+", i+1))
+	}
+	for _, replaced := range l[name].replacedNames {
+		at = max(at, replaced+"+")
 	}
 	return at
 }
@@ -171,7 +205,7 @@ func (l Lineage) replaces(later, earlier string) bool {
 	if elsewhere && l[earlier].hasDeclaredHost {
 		return false
 	}
-	if !elsewhere && slices.Contains(l.Ancestors(later), earlier) {
+	if !elsewhere && slices.Contains(l.Predecessors(later), earlier) {
 		margin = MaxOperatorClockSkew // this looks like an ordinary recovery, so a short overlap is due to a wrong clock
 	}
 	return !l[earlier].LastBackupAt.After(EpochStart(later).Add(margin)) || l.IsHostlessAndOutlivedBy(earlier, later)

@@ -35,6 +35,8 @@ type recordHeader struct {
 	Lineage     string `json:"lineage"`                // identifies the swarm that the record belongs to
 	Epoch       string `json:"epoch,omitempty"`        // identifies the swarm's last recovery; empty before the first
 	ParentEpoch string `json:"parent_epoch,omitempty"` // the epoch before Epoch
+	// ReplacedEpochs is the value of state.ReplacedEpochsLabel.
+	ReplacedEpochs string `json:"replaced_epochs,omitempty"`
 }
 
 // swarmLineageID returns a text that identifies a swarm across recoveries: its ID and its creation time. The ID alone

@@ -91,6 +91,7 @@ func (m RecordWriter) computeUpdatedRecordAndLabels(
 	changed[state.StateRecordLabel] = text
 	changed[state.EpochLabel] = next.Epoch
 	changed[state.ParentEpochLabel] = next.ParentEpoch
+	changed[state.ReplacedEpochsLabel] = next.ReplacedEpochs
 	if isMoveLabelUnreadable(labels[state.MoveLabel]) {
 		changed[state.MoveLabel] = ""
 	}

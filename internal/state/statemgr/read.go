@@ -13,7 +13,7 @@ import (
 // StateRecordLabelsOnly returns the subset of a swarm's labels that this package reads, or nil if the swarm has none of them.
 func StateRecordLabelsOnly(all map[string]string) (labels map[string]string) {
 	for _, name := range []string{state.StateRecordLabel, state.EpochLabel, state.ParentEpochLabel, state.MoveLabel,
-		legacyHomesLabel, legacyPendingLabel} {
+		state.ReplacedEpochsLabel, legacyHomesLabel, legacyPendingLabel} {
 		if value, exists := all[name]; exists {
 			if labels == nil {
 				labels = map[string]string{}
@@ -41,6 +41,7 @@ func PopulateSwarmFromRecord(st *state.State) {
 	}
 	swarm.Homes = current.Homes
 	swarm.Epoch, swarm.ParentEpoch = current.Epoch, current.ParentEpoch
+	swarm.ReplacedEpochs = state.ParseReplacedEpochs(current.ReplacedEpochs)
 	swarm.Owed = nil
 	if current.Pending.Label() != "" {
 		swarm.Owed = &current.Pending
@@ -92,10 +93,10 @@ func readCurrentRecord(st *state.State, labels map[string]string) (r currentReco
 	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.copyNodeName, Applied: r.Applied}
 	r.mergeLegacyLabels(labels, isEpochKnown)
 
-	r.Epoch, r.ParentEpoch = epoch, labels[state.ParentEpochLabel]
+	r.Epoch, r.ParentEpoch, r.ReplacedEpochs = epoch, labels[state.ParentEpochLabel], labels[state.ReplacedEpochsLabel]
 	if len(versions) > 0 {
 		if labels[state.EpochLabel] == "" {
-			r.ParentEpoch = versions[0].ParentEpoch
+			r.ParentEpoch, r.ReplacedEpochs = versions[0].ParentEpoch, versions[0].ReplacedEpochs
 		}
 		r.markIfUnusable(versions[0])
 	}

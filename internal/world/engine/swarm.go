@@ -58,6 +58,7 @@ func swarmOf(cluster swarm.Swarm) state.Swarm {
 		Lock:           lock,
 		Restores:       state.RestoreRecords(cluster.Spec.Labels),
 		RecordLabels:   statemgr.StateRecordLabelsOnly(cluster.Spec.Labels),
+		ReplacedEpochs: state.ParseReplacedEpochs(cluster.Spec.Labels[state.ReplacedEpochsLabel]),
 		Move:           state.ParseMoveLabel(cluster.Spec.Labels[state.MoveLabel], cluster.Spec.Labels[state.EpochLabel]),
 
 		ID:           cluster.ID,

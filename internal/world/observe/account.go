@@ -160,7 +160,8 @@ func keepSides(rows []row, best *row, nodes []state.SwarmNode) {
 			continue
 		}
 		if n := state.Leader(r.account.Nodes); n != nil {
-			r.host.Account = &state.Account{Leader: n.ID, Epoch: r.account.Epoch, ParentEpoch: r.account.ParentEpoch}
+			r.host.Account = &state.Account{Leader: n.ID, Epoch: r.account.Epoch, ParentEpoch: r.account.ParentEpoch,
+				ReplacedEpochs: r.account.ReplacedEpochs}
 		}
 	}
 }

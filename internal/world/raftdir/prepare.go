@@ -39,6 +39,8 @@ type Preparation struct {
 	// Epoch is the value of state.EpochLabel that the new cluster gets; it
 	// can't be empty (safety rule 5).
 	Epoch string
+	// ReplacedEpochs are added to the source's state.ReplacedEpochsLabel.
+	ReplacedEpochs []string
 	// Lock is the value of state.LockLabel that the new cluster gets; empty for none. The
 	// source's is of a run that its swarm ended with.
 	Lock string

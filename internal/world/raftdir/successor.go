@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 
 	"github.com/moby/swarmkit/v2/api"
 	swarmid "github.com/moby/swarmkit/v2/identity"
@@ -114,6 +115,10 @@ func (n *successor) changeObjects(src *source, p Preparation, nodeID string) err
 			labels[state.ParentEpochLabel] = parent
 		}
 		labels[state.EpochLabel] = p.Epoch
+		if len(p.ReplacedEpochs) > 0 {
+			replaced := slices.Concat(state.ParseReplacedEpochs(labels[state.ReplacedEpochsLabel]), p.ReplacedEpochs)
+			labels[state.ReplacedEpochsLabel] = strings.Join(slices.Compact(slices.Sorted(slices.Values(replaced))), " ")
+		}
 		delete(labels, state.LockLabel)
 		if p.Lock != "" {
 			labels[state.LockLabel] = p.Lock

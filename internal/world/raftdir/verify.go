@@ -125,6 +125,7 @@ func describeSwarm(s *swarm, r *state.RaftReport) (c *api.Cluster, err error) {
 	}
 	r.Epoch = c.Spec.Annotations.Labels[state.EpochLabel]
 	r.ParentEpoch = c.Spec.Annotations.Labels[state.ParentEpochLabel]
+	r.ReplacedEpochs = state.ParseReplacedEpochs(c.Spec.Annotations.Labels[state.ReplacedEpochsLabel])
 	r.RootRotating = c.RootCA.RootRotation != nil
 	r.ExternalCA = len(c.Spec.CAConfig.ExternalCAs) > 0 || len(c.RootCA.CAKey) == 0
 	r.Autolock = c.Spec.EncryptionConfig.AutoLockManagers

@@ -143,6 +143,8 @@ func (p *restoring) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	r := p.createRecoveryInPlan(document.RungRestore, target.Declared.Name)
 	r.Backup, r.Repository, r.ParentEpoch, r.Autolock = b.ID, c.Repository, b.Epoch, b.Autolocked
 	r.Asked = p.In.Restore != ""
+	r.ReplacedEpochs = slices.DeleteFunc(p.Cluster.Recoveries.EpochsReplacedByRestoreOf(b),
+		func(epoch string) bool { return epoch == r.ID })
 	p.takeover.setClusterAddresses(r, target)
 	p.takeover.evidence(r, b.Raft.RaftID)
 	// The old host of a move stays in the old swarm, so it never comes back with that ID (safety rule 3).

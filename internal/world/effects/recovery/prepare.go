@@ -90,10 +90,11 @@ func (room *Effects) rewrite(ctx context.Context, source, out string, op ports.O
 	restore.WithheldAt = room.Reach.Now().UTC().Truncate(time.Second)
 	done, err := raftdir.Prepare(ctx, source, out, raftdir.Preparation{
 		UnlockKey: key, Address: op.Address, Epoch: op.ID, Lock: room.Locks.Reserved(op.Token), TermAbove: op.TermAbove, Removed: membersEver(op.RaftIDs), KeepTail: true,
-		Withheld:      raftdir.Withheld{Volumes: op.Withheld.Volumes, Paths: op.Withheld.Paths, Services: op.Withheld.Services, Tied: op.Withheld.Tied, Untied: op.Withheld.Untied, Restore: restore, Beside: room.besidePaths(ctx, op.Withheld)},
-		Servers:       op.Withheld.Servers,
-		UpToDamage:    op.UpToDamage && op.Backup == "",
-		FreshIdentity: op.FreshIdentity, Now: room.Reach.Now().Add(op.Host.ClockSkew), RenewIfExpired: true, RenewIfLost: op.Backup == "",
+		Withheld:       raftdir.Withheld{Volumes: op.Withheld.Volumes, Paths: op.Withheld.Paths, Services: op.Withheld.Services, Tied: op.Withheld.Tied, Untied: op.Withheld.Untied, Restore: restore, Beside: room.besidePaths(ctx, op.Withheld)},
+		Servers:        op.Withheld.Servers,
+		ReplacedEpochs: op.ReplacedEpochs,
+		UpToDamage:     op.UpToDamage && op.Backup == "",
+		FreshIdentity:  op.FreshIdentity, Now: room.Reach.Now().Add(op.Host.ClockSkew), RenewIfExpired: true, RenewIfLost: op.Backup == "",
 	})
 	if err != nil {
 		return done, err
