@@ -61,7 +61,8 @@ func (loc *BackupDataLocator) FormerNodesForSwarmRestore(b *state.Backup, store 
 	return append(list, FormerNode{orphans[0], holder})
 }
 
-// nodesOfBackup returns each node that a backup's manifest or swarm state lists, once. store may be nil.
+// nodesOfBackup returns each node that a backup's manifest or swarm state lists, once for each of its hostnames. A node
+// has several if it was renamed between the backups that a recovery merges. store may be nil.
 func nodesOfBackup(b *state.Backup, store *state.Store) (list []state.BackupNode) {
 	var entries map[string]state.StoreNode
 	if store != nil {
@@ -75,9 +76,10 @@ func nodesOfBackup(b *state.Backup, store *state.Store) (list []state.BackupNode
 		known = append(known, state.BackupNode{Name: entries[id].Hostname, NodeID: id})
 	}
 	seen := map[string]bool{"": true}
-	for _, n := range known {
+	for i, n := range known {
 		n.Hostname = cmp.Or(n.Hostname, entries[n.NodeID].Hostname)
-		if !seen[n.NodeID] {
+		wasRenamed := i < len(b.Nodes) && n.NodeID != "" && !slices.ContainsFunc(list, n.HasSameIdentity)
+		if !seen[n.NodeID] || wasRenamed {
 			seen[n.NodeID] = true
 			list = append(list, n)
 		}

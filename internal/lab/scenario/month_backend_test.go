@@ -160,10 +160,13 @@ func (b *labBackend) StopDocker(string)             { b.unsupported("stopping Do
 func (b *labBackend) PowerOn(string)                { b.unsupported("powering a host on") }
 func (b *labBackend) ExchangeAddresses(_, _ string) { b.unsupported("exchanging addresses") }
 
-func (b *labBackend) SetHostname(_, _ string) { b.unsupported("changing a hostname") }
-func (b *labBackend) SetStorageDown(bool)     { b.unsupported("an outage of the storage") }
-func (b *labBackend) Prefer(string)           { b.unsupported("influencing the scheduler") }
-func (b *labBackend) Wait(time.Duration)      { b.unsupported("letting time pass") }
+func (b *labBackend) SetHostname(host, hostname string) {
+	b.on(host, "echo "+hostname+" | tee /etc/hostname >/proc/sys/kernel/hostname && systemctl restart docker")
+}
+
+func (b *labBackend) SetStorageDown(bool) { b.unsupported("an outage of the storage") }
+func (b *labBackend) Prefer(string)       { b.unsupported("influencing the scheduler") }
+func (b *labBackend) Wait(time.Duration)  { b.unsupported("letting time pass") }
 
 func (b *labBackend) EraseSwarmLabels(string) error {
 	b.unsupported("erasing the swarm's labels")

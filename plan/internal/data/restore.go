@@ -128,7 +128,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	p.warnOfFlawedCopy(id, r, d.BackupRecord)
 	p.warnOfDatabaseOmissions(r, d.BackupRecord)
 	p.warnOfTimesAroundReplays(id, r, d, replays)
-	p.warnOfCopyFromOtherMachine(r.From, d.BackupRecord)
+	p.warnOfCopyFromOtherMachine(p.Places.LendingBackupByID(r.From, d.BackupRecord.Earlier), d.BackupRecord)
 	if away := d.BackupRecord.ID() + "@" + d.BackupRecord.AwayOn; b.Holds(away) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.ReadElsewhere,

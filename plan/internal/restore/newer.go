@@ -175,7 +175,7 @@ func (p *Planner) whyApplicationBackupIsWorse(name string, b, base *state.Backup
 	return ""
 }
 
-// mergeNewerBackups returns a copy of base into which the sources and containers of the newer backups in list are
+// mergeNewerBackups returns a copy of base into which the nodes, sources and containers of the newer backups in list are
 // merged. list must be sorted newest first. A source that several applications share comes from the newest of their
 // backups, and a source that only base has is kept.
 func (p *Planner) mergeNewerBackups(
@@ -183,6 +183,10 @@ func (p *Planner) mergeNewerBackups(
 ) *lineage.Candidate {
 	b := *base.Backup
 	for _, n := range slices.Backward(list) {
+		// The newer specs name the nodes as they were then, after any replacement or renaming of a host.
+		b.Nodes = slices.Concat(b.Nodes, lists.Filter(n.Backup.Nodes, func(node state.BackupNode) bool {
+			return !slices.ContainsFunc(b.Nodes, node.HasSameIdentity)
+		}))
 		isTaken := func(name string) bool { return slices.Contains(n.applications, name) }
 		taken := state.Backup{Data: lists.Filter(n.Backup.Data, func(d state.BackupData) bool {
 			owners := p.applicationsUsingSource(n.Backup, d, services)
@@ -374,6 +378,9 @@ func (p *Planner) addNewerSpecSteps(r *data.Restore) string {
 		}
 		b.applyPlannedServicesToTarget(r.Target, removed)
 		b.keepUpdatedServicesStopped(r)
+		if r.Purpose == data.PurposeRecovery {
+			p.restoreNodeLabels(n, b.parts.Held, r.Target)
+		}
 		if len(removed) > 0 {
 			r.Objects.StepsBeforeData.Steps = append(r.Objects.StepsBeforeData.Steps,
 				stopServicesStep(*r, removed, "backup "+n.Backup.ID+" no longer has"))
