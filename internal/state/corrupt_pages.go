@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
@@ -36,6 +37,9 @@ func (d Database) corruptFilesInUse() []CorruptFile {
 	}
 	return lists.Filter(d.Pages.CorruptFiles, func(f CorruptFile) bool { return !f.IsOrphaned })
 }
+
+// HasEncryptedPages reports whether the server loads an extension that encrypts its pages, which then can't be verified.
+func (d Database) HasEncryptedPages() bool { return strings.Contains(d.Libraries, "pg_tde") }
 
 // HasCorruptPages reports whether the backup has found a corrupt page in one of the database's tables or indexes.
 func (d Database) HasCorruptPages() bool { return len(d.corruptFilesInUse()) > 0 }

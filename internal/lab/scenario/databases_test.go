@@ -151,6 +151,7 @@ func (s databases) fallsBackWithoutALogin() {
 	acknowledged, r := s.backsUpUnderLoad()
 	s.prints(r, "PostgreSQL of data_postgres can't be copied by pg_basebackup", "rejects replication connection")
 	s.newestHasCopied(map[string]string{"postgres": "in a short pause"})
+	s.prints(s.run("status", "-all"), "has not verified the pages of PostgreSQL of data_postgres")
 	s.applies(0, "-restore=latest", "-only=database.data_postgres")
 	s.holds(map[string]int{"postgres": acknowledged["postgres"]})
 	s.on(s.worker, "sed -i '/replication/s/reject/scram-sha-256/' "+rules+" && "+s.in("postgres", "/sql 'select pg_reload_conf()'"))

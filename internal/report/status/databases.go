@@ -23,12 +23,13 @@ type Database struct {
 }
 
 // collectDatabases fills b.Databases with the databases in the block's newest backup, and when a drill last started
-// each.
+// each. It also adds the notes on their pages.
 func (j *judge) collectDatabases(f plan.Freshness, b *Backup) {
 	if f.Newest == nil {
 		return
 	}
 	for _, d := range f.Newest.Data {
+		j.noteUnverifiedPages(f.Newest, d)
 		for _, db := range d.Databases {
 			started, _, untried := verdict.DatabaseDrillTimes(j.in.State, b.Name, db)
 			if proved := verdict.LastPassedDrillAt(j.in.State, d.Application, j.in.Now); proved.After(started) {

@@ -38,8 +38,7 @@ func (r *Reader) pageClient(ctx context.Context, node string, server state.Local
 // preparePageCheck sets db.Pages if db is a PostgreSQL server whose pages can be verified. The copy method then fills
 // in the result, which all copies of db share.
 func (r *Reader) preparePageCheck(ctx context.Context, node string, db *foundDatabase) (err error) {
-	hasEncryptedPages := strings.Contains(db.Libraries, "pg_tde")
-	if db.Method != database.ByBaseBackup || hasEncryptedPages {
+	if db.Method != database.ByBaseBackup || db.HasEncryptedPages() {
 		return nil
 	}
 	if db.pageSettings, err = r.pageClient(ctx, node, db.server, 0).Settings(); db.pageSettings.HasChecksums {
