@@ -61,4 +61,8 @@ type Replay struct {
 type Replayed struct {
 	StartedTimeline
 	Until time.Time // the database has all commits before this time
+	// InvalidDatabases names the server's databases that an interrupted DROP DATABASE had made unusable before that time.
+	InvalidDatabases []string
+	// HasUnloggedTables reports that the server had unlogged tables at that time, which are now empty.
+	HasUnloggedTables bool
 }

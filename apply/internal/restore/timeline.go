@@ -78,6 +78,13 @@ func (t *task) replays() (replays []ports.Replay) {
 			},
 			Ended: func(r ports.Replayed) {
 				t.Note(t.Step, "Replayed the WAL of %s up to %s", planned.Database, words.Second(r.Until.UTC()))
+				for _, name := range r.InvalidDatabases {
+					t.Note(t.Step, "Database %q of %s is unusable, as it was at that time, because a DROP DATABASE had been "+
+						"interrupted. To get it back, restore to a time before that command", name, planned.Database)
+				}
+				if r.HasUnloggedTables {
+					t.Note(t.Step, "The unlogged tables of %s are empty, because the WAL lacks their rows", planned.Database)
+				}
 				t.noteNewTimeline(db.Words(), r.StartedTimeline)
 			},
 		})

@@ -4,7 +4,6 @@ import (
 	_ "embed" // the script
 	"strconv"
 	"strings"
-	"time"
 )
 
 // A restored PostgreSQL primary must not write WAL under names that it has used before, because its archive would refuse
@@ -29,7 +28,7 @@ type TimelineInspection struct {
 // InspectCommand returns the command whose output Add parses. It searches the other directories three levels deep, fails
 // if one exists and can't be read, and must run as root.
 func (s TimelineStart) InspectCommand(others []string) []string {
-	return timelineFunctions.scriptCommand("inspect", append([]string{s.Directory, s.wasRunningArgument()}, others...)...)
+	return timelineFunctions.scriptCommand("inspect", append([]string{s.Directory, flagArgument(s.WasRunning)}, others...)...)
 }
 
 // Add merges the output of a TimelineStart.InspectCommand into the inspection.
@@ -66,44 +65,28 @@ type TimelineStart struct {
 	Program string
 	// WasRunning reports that the backup has copied the directory from a running server.
 	WasRunning bool
-	// Recovery is zero unless stored WAL has been added to pg_wal.
-	Recovery Recovery
-}
-
-// Recovery says how far the WAL in pg_wal is replayed. The command fails if the replay ends earlier.
-type Recovery struct {
-	Timeline int       // Timeline is the one that the replay follows.
-	Target   time.Time // Target makes the replay stop before the first commit at or after that time.
-	End      uint64    // End is the position that a replay without a Target has to reach.
-}
-
-// arguments returns the last arguments of the function new_timeline.
-func (r Recovery) arguments() []string {
-	switch {
-	case r.Timeline == 0:
-		return nil
-	case r.Target.IsZero():
-		return []string{strconv.Itoa(r.Timeline), "", strconv.FormatUint(r.End, 10)}
-	}
-	return []string{strconv.Itoa(r.Timeline), r.Target.UTC().Format(time.DateTime) + "+00"}
+	// Libraries lists the libraries that the server has preloaded. An extension may need its own to replay its records.
+	Libraries string
+	// HasStoredWAL reports that stored WAL and the file RecoveryFileName have been added to pg_wal.
+	HasStoredWAL bool
 }
 
 // Command returns the command that replays the directory's WAL and starts a timeline above HighestTimeline. It prints
 // that timeline, or nothing if the directory is not that of a primary which can archive. It must run as the Owner while
 // no server uses the directory, and may be interrupted and repeated. It exits with ExitStatusMissingTool if the image
-// has no server of the directory's version.
+// has no server of the directory's version. With HasStoredWAL, ParseReplayResult parses its output.
 func (s TimelineStart) Command() []string {
 	return timelineFunctions.scriptCommand("new_timeline", s.arguments()...)
 }
 
 // CommandWithTest returns a command that also starts and tests the server afterwards, as Kind.StartAndTestCopyCommand does.
-func (s TimelineStart) CommandWithTest(libraries string) []string {
-	return s.commandWithStart(libraries, "", "", "")
+func (s TimelineStart) CommandWithTest() []string {
+	return s.commandWithStart("", "", "")
 }
 
 // CommandWithDump returns a command that also writes a dump afterwards, as Kind.StartAndDumpCopyCommand does.
-func (s TimelineStart) CommandWithDump(libraries, database, table string) []string {
-	return s.commandWithStart(libraries, "dump", database, table)
+func (s TimelineStart) CommandWithDump(database, table string) []string {
+	return s.commandWithStart("dump", database, table)
 }
 
 func (s TimelineStart) commandWithStart(startArguments ...string) []string {
@@ -112,13 +95,12 @@ func (s TimelineStart) commandWithStart(startArguments ...string) []string {
 }
 
 func (s TimelineStart) arguments() []string {
-	args := []string{s.Directory, s.WorkDirectory, s.Program, s.wasRunningArgument(), strconv.Itoa(s.HighestTimeline),
-		strings.Join(s.ArchivedFiles, " ")}
-	return append(args, s.Recovery.arguments()...)
+	return []string{s.Directory, s.WorkDirectory, s.Program, flagArgument(s.WasRunning), strconv.Itoa(s.HighestTimeline),
+		strings.Join(s.ArchivedFiles, " "), s.Libraries, flagArgument(s.HasStoredWAL)}
 }
 
-func (s TimelineStart) wasRunningArgument() string {
-	if s.WasRunning {
+func flagArgument(isSet bool) string {
+	if isSet {
 		return "1"
 	}
 	return "0"

@@ -1,5 +1,7 @@
 # Starts a new timeline in a restored data directory on which no server runs. It follows common.sh.
 
+recovery_file=pg_wal/requeen_recovery is_temporary=
+
 # inspect prints the owner of a data directory, and the WAL files that other directories show to exist already: all
 # history files, and with WAS-RUNNING 0 those files that the data directory has yet to archive.
 inspect() { # DIRECTORY WAS-RUNNING OTHER…
@@ -116,16 +118,25 @@ link_data() { # WORK
 	done
 }
 
+# recorded prints the values of a key in the file that comes with stored WAL, and nothing without such WAL.
+recorded() { [ "$has_stored_wal" = 0 ] || sed -n "s/^$1 //p" "$recovery_file"; } # KEY
+
 # The values from pg_control must stay: a change is written to the WAL, and would stop standbys or erase commit times.
+# If the stored WAL changes them, the replay takes the highest of each limit, and the last value of the others.
 server_settings() {
 	printf '%s\n' "$control" | sed -n -e 's/^max_prepared_xacts /max_prepared_transactions /' \
-		-e 's/^max_locks_per_xact /max_locks_per_transaction /' -e 's/^\([a-z_]*\) setting: */\1 = /p'
+		-e 's/^max_locks_per_xact /max_locks_per_transaction /' -e 's/^\([a-z_]*\) setting: */\1 /p' |
+		while read -r name value; do
+			changed=$(recorded "$name")
+			case $name in max_*) [ "${changed:-0}" -gt "$value" ] || changed= ;; esac
+			echo "$name = ${changed:-$value}"
+		done
 	printf '%s\n' 'hot_standby = off' 'superuser_reserved_connections = 0' 'max_replication_slots = 1000'
 	[ "$version" -lt 18 ] || echo 'max_active_replication_origins = 1000'
 	# The service decides which WAL its standbys need. Stored WAL has holes, so the server must not reuse its files.
 	if [ -n "$followed" ]; then
 		printf '%s\n' 'wal_recycle = off' 'recovery_target_inclusive = off' 'recovery_target_action = promote'
-		[ -z "$target" ] || echo "recovery_target_time = '$target'"
+		[ -z "$stop" ] || echo "recovery_target_lsn = '$stop'"
 	elif [ "$version" -ge 13 ]; then
 		echo "wal_keep_size = '1000TB'"
 	else
@@ -150,8 +161,9 @@ has_replayed_to() { # POSITION
 	[ "$left" = "$followed" ] && [ $((0x${fork%/*} * 4294967296 + 0x${fork#*/})) -ge "$1" ]
 }
 
-# recover replays the WAL in pg_wal as an archive recovery, which ends by starting a timeline.
-recover() { # WORK
+# recover replays the WAL in pg_wal as an archive recovery, and succeeds if that has ended by starting a timeline.
+recover() { # WORK LIBRARIES
+	link_data "$1"
 	server_settings >"$1/postgresql.conf" || exit
 	if [ "$version" -ge 12 ]; then
 		printf '%s\n' "restore_command = 'exit 1'" "recovery_target_timeline = '${followed:-current}'" >>"$1/postgresql.conf"
@@ -160,18 +172,51 @@ recover() { # WORK
 		echo "restore_command = 'exit 1'" >"$1/recovery.conf"
 	fi
 	# The database does not exist, so the server shuts down right after its recovery.
-	"$bin/postgres" --single -D "$1" 'requeen opens no database' </dev/null >"$1/log" 2>&1
+	"$bin/postgres" --single -D "$1" -c "shared_preload_libraries=$2" 'requeen opens no database' </dev/null >"$1/log" 2>&1
+	timeline=$(read_control && current_timeline) || exit
+	[ "$timeline" -gt "${followed:-$former}" ]
+}
+cause_in() { grep -E 'FATAL|PANIC' "$1" | head -n 1 | grep . || tail -n 3 "$1"; } # LOG
+
+# recover_with_libraries tries again without the libraries, since one may be missing or need the service's settings.
+recover_with_libraries() { # WORK LIBRARIES
+	! recover "$1" "$2" || return 0
+	cause=$(cause_in "$1/log")
+	[ -n "$2" ] || fail "$cause"
+	rm -rf "$1"
+	recover "$1" '' || fail "$cause; and without shared_preload_libraries: $(cause_in "$1/log")"
+}
+
+# check_databases fails if the replay has stopped within a DROP DATABASE. It prints the other unusable databases: the
+# original server had those too, so refusing them would refuse every later time.
+check_databases() { # WORK
+	for opened in template1 postgres; do
+		echo "copy (select oid, xmax, datconnlimit, dattablespace, datname from pg_database) to '$1/databases'" |
+			"$bin/postgres" --single -D "$1" "$opened" >"$1/log" 2>&1
+		! [ -s "$1/databases" ] || break
+	done
+	if ! [ -s "$1/databases" ]; then
+		[ -z "$(recorded dropping_xid)" ] || fail "its databases can't be listed: $(cause_in "$1/log")"
+		return 0
+	fi
+	while read -r oid xmax connections tablespace name; do
+		if [ "$connections" != -2 ] && { [ -d "base/$oid" ] || [ "$tablespace" != 1663 ]; }; then continue; fi
+		if recorded dropping_oid | grep -qx "$oid" || { [ "$xmax" != 0 ] && recorded dropping_xid | grep -qx "$xmax"; }; then
+			fail "DROP DATABASE $name had already begun at that time, so only an earlier time has that database"
+		fi
+		printf 'invalid %s\n' "$name"
+	done <"$1/databases"
 }
 
 # new_timeline prints the new timeline, or nothing if the data need none. With WAS-RUNNING 0 it leaves alone a directory
 # in which no server has run, such as a base backup that the user keeps. Status 69: the image does not fit the data.
-# If stored WAL has been added, the replay follows a timeline up to the time TARGET, or else up to the position END.
-new_timeline() { # DIRECTORY WORK PROGRAM WAS-RUNNING HIGHEST ARCHIVED [FOLLOWED TARGET END]
+new_timeline() { # DIRECTORY WORK PROGRAM WAS-RUNNING HIGHEST ARCHIVED LIBRARIES HAS-STORED-WAL
 	export LC_ALL=C
-	followed=$7 target=$8
+	has_stored_wal=$8
 	cd "$1" && read -r version <PG_VERSION || exit
 	[ "$4" = 1 ] || { [ -e postmaster.opts ] && ! [ -e backup_label ]; } || return 0
 	case $version in *.*) return 0 ;; esac # before version 10
+	followed=$(recorded timeline) && stop=$(recorded stop) && end=$(recorded end) || exit
 	find_server "$3"
 	read_control
 	state=$(controlled 'Database cluster state') former=$(current_timeline)
@@ -190,12 +235,16 @@ new_timeline() { # DIRECTORY WORK PROGRAM WAS-RUNNING HIGHEST ARCHIVED [FOLLOWED
 	reserve_timelines "$5"
 	[ -z "$followed" ] || extend_segments
 	mark_archived "$4" "$6"
-	link_data "$2"
-	recover "$2"
-	read_control
-	timeline=$(current_timeline)
-	[ "$timeline" -gt "${followed:-$former}" ] || fail "$(grep -E 'FATAL|PANIC' "$2/log" | head -n 1 | grep . || tail -n 3 "$2/log")"
-	[ -z "$9" ] || has_replayed_to "$9" || fail "the replay has ended at $fork, before the end of the stored WAL"
+	recover_with_libraries "$2" "$7"
+	[ -z "$end" ] || has_replayed_to "$end" || fail "the replay has ended at $fork, before the end of the stored WAL"
+	if [ -n "$followed" ]; then
+		check_databases "$2"
+		# A tablespace's files end with this container.
+		[ -n "$is_temporary" ] || [ -z "$(ls pg_tblspc)" ] ||
+			fail "it had a tablespace at that time, and only a time before its creation or after its removal can be restored"
+		for file in base/*/*_init; do ! [ -e "$file" ] || { echo unlogged && break; }; done
+		rm -f "$recovery_file"
+	fi
 	trap - EXIT
 	: >"pg_wal/archive_status/$(printf %08X "$timeline").history.ready" || exit
 	for file in backup_label tablespace_map; do
@@ -206,10 +255,10 @@ new_timeline() { # DIRECTORY WORK PROGRAM WAS-RUNNING HIGHEST ARCHIVED [FOLLOWED
 }
 
 # replay_and_start is new_timeline, followed by start_copy. It also needs postgresql.sh.
-replay_and_start() { # LIBRARIES DUMPS DATABASE TABLE ARGUMENT…
-	libraries=$1 dumps=$2 database=$3 table=$4
-	shift 4
+replay_and_start() { # DUMPS DATABASE TABLE ARGUMENT…
+	dumps=$1 database=$2 table=$3 is_temporary=1
+	shift 3
 	replayed=$(new_timeline "$@") || exit
 	[ -n "$replayed" ] || fail "its WAL was not replayed"
-	start_copy "$3" "$libraries" "$1" "$dumps" "$database" "$table"
+	start_copy "$3" "$7" "$1" "$dumps" "$database" "$table"
 }

@@ -31,6 +31,8 @@ type walServer struct {
 	server
 	identityFile, recipient string
 	repositories            []*repository.Repository
+	libraries               string // libraries are passed to each replay.
+	lastReplay              database.ReplayResult
 }
 
 func (m *machine) newWALServer(settings ...string) *walServer {
@@ -137,11 +139,17 @@ func (s *walServer) tryToReplay(into server, base walchain.Base, target time.Tim
 	unpack.Stdin = &archive
 	must(s.t, unpack.Run())
 	s.shell("rm -rf work")
-	start := database.TimelineStart{Directory: into.data(), WorkDirectory: s.dir + "/work", WasRunning: true, Recovery: replay.Recovery()}
+	for _, directory := range replay.Tablespaces {
+		s.run("mkdir", directory)
+	}
+	start := database.TimelineStart{Directory: into.data(), WorkDirectory: s.dir + "/work", WasRunning: true,
+		Libraries: s.libraries, HasStoredWAL: true}
 	start.HighestTimeline = replay.HighestTimeline
-	if said, err := s.command(start.Command()...).CombinedOutput(); err != nil {
+	said, err := s.command(start.Command()...).CombinedOutput()
+	if err != nil {
 		return fmt.Errorf("%w: %s", err, said)
 	}
+	s.lastReplay, _ = database.ParseReplayResult(string(said))
 	return nil
 }
 

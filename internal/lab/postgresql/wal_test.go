@@ -259,17 +259,20 @@ func TestPageReplaysWAL(t *testing.T) {
 		s.store()
 		restored.restoreFrom(s.makeBase("base").Backup)
 		must(t, s.runLoad(1))
+		s.query("create database shop")
 		target := s.nextSecond()
+		s.query("drop database shop")
 		must(t, s.runLoad(1))
 		s.store()
 		byHand := exec.Command("sh", "-euc", block.Text)
 		byHand.Env = append(os.Environ(), "cluster="+m.dir+"/repository1/shop", "identity="+s.identityFile, "database="+databaseName,
-			"data="+restored.data(), "wal="+m.dir+"/wal", "time="+target.Format(time.DateTime)+"+00")
+			"data="+restored.data(), "wal="+m.dir+"/wal", "time="+target.Format(time.DateTime), "PATH="+m.bin+":"+os.Getenv("PATH"))
 		if said, err := byHand.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, said)
 		}
 		restored.start()
 		restored.await("select not pg_is_in_recovery()")
+		restored.run("psql", "-Xh", restored.data()+".socket", "-c", "", "shop")
 		if got, want := restored.commitsBefore(time.Now()), s.commitsBefore(target); got != want {
 			t.Errorf("the server has the commits %s, want %s", got, want)
 		}

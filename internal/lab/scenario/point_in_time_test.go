@@ -46,6 +46,7 @@ func TestPointInTime(t *testing.T) {
 	s.copiesAsOf(later)
 	s.restoresTo(target)
 	s.restoresTo(later) // This undoes the first restore.
+	s.bringsDroppedDatabaseBack()
 	if torture() {
 		s.killedUploadLosesNothing()
 		s.damagedWALChangesNothing()
@@ -190,6 +191,27 @@ func (s *walShop) copiesAsOf(entry ledgerEntry) {
 	}
 	if s.sql("select pg_postmaster_start_time()") != before {
 		s.t.Error("a copy has restarted the server")
+	}
+}
+
+// bringsDroppedDatabaseBack dumps and restores a database as of a time at which the next commit is that of its drop. The
+// WAL before it has a tablespace, whose directory only the service's container had.
+func (s *walShop) bringsDroppedDatabaseBack() {
+	s.t.Helper()
+	s.stopsWALTimer() // Its runs commit.
+	s.on("w1", inDatabase(`mkdir -p /tmp/disk/space && psql -v ON_ERROR_STOP=1 -c "create tablespace space location '/tmp/disk/space'" \
+		-c 'create table brief tablespace space as select 1' -c 'drop table brief' -c 'drop tablespace space' \
+		-c 'create database orders' -c '\c orders' -c 'create table paid as select generate_series(1, 500) n'`))
+	at := time.Now().UTC().Truncate(time.Second).Add(time.Second)
+	s.sql(fmt.Sprintf("select pg_sleep_until(to_timestamp(%d))", at.Unix()))
+	s.sql("drop database orders")
+	s.startsWALTimer()
+	s.commitsAndAwaitsTheTimer()
+
+	s.prints(s.does("backup", "dump", at.Format(time.DateTime)+" UTC", "shop_db", "-database", "orders", "-out", "-"), "\n500\n")
+	s.appliesWithoutAlarm(restoreFlags(at)...)
+	if rows := s.on("w1", inDatabase("psql -Atc 'select count(*) from paid' orders")); rows != "500" {
+		s.t.Errorf("the restored table has %s rows, want 500", rows)
 	}
 }
 

@@ -66,13 +66,6 @@ func (a Archive) LacksWALAfter(base Base) bool {
 	})
 }
 
-// EndsWithCommit reports whether the WAL has a commit at or after the route's end time, at which a replay can stop. A
-// run makes such a commit unless the server is idle. Then all of the route's commits lie before the idle time.
-func (r Route) EndsWithCommit() bool {
-	batches := r.lastLeg().Batches
-	return batches[len(batches)-1].HasSegments()
-}
-
 func (a Archive) allRoutes() (routes []Route) {
 	for _, base := range a.Bases {
 		routes = append(routes, a.routesFrom(base)...)

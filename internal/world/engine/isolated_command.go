@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"strconv"
 	"strings"
 	"time"
@@ -63,8 +64,11 @@ type IsolatedCommand struct {
 	FilesArchive io.Reader
 	// Mounts are the only volumes and directories of the host that the command can reach. They exclude a
 	// FilesArchive.
-	Mounts         []IsolatedMount
-	Stdout, Stderr io.Writer
+	Mounts []IsolatedMount
+	// EmptyDirectories, if set, returns directories to create in the container for its user. It is called once the
+	// FilesArchive has been read.
+	EmptyDirectories func() []string
+	Stdout, Stderr   io.Writer
 }
 
 // IsolatedMount is an existing volume or host directory that an IsolatedCommand can reach at Target.
@@ -147,14 +151,14 @@ func (c *Client) runIsolatedCommand(ctx context.Context, name string, t Isolated
 	if err := c.api.ContainerStart(ctx, name, container.StartOptions{}); err != nil {
 		return 0, err
 	}
-	if err := c.api.CopyToContainer(ctx, name, "/", passwdArchive(t.UIDAndGID), container.CopyToContainerOptions{}); err != nil {
-		return 0, err
-	}
 	if t.FilesArchive != nil {
 		var copyOptions container.CopyToContainerOptions
 		if err := c.api.CopyToContainer(ctx, name, IsolatedCommandFilesPath, t.FilesArchive, copyOptions); err != nil {
 			return 0, err
 		}
+	}
+	if err := c.api.CopyToContainer(ctx, name, "/", t.rootArchive(), container.CopyToContainerOptions{}); err != nil {
+		return 0, err
 	}
 	if _, err := io.WriteString(attached.Conn, "\n"); err != nil {
 		return 0, err
@@ -186,14 +190,22 @@ func sendHeartbeats(ctx context.Context, to io.Writer) {
 	}
 }
 
-// passwdArchive returns a tar archive with an /etc/passwd that has an entry for user (UID:GID). A service may run as a
-// user that its image does not define, and PostgreSQL's programs look up that user's name.
-func passwdArchive(user string) io.Reader {
+// rootArchive returns a tar archive with the EmptyDirectories, and an /etc/passwd that has an entry for the command's
+// user. A service may run as a user that its image does not define, and PostgreSQL's programs look up that user's name.
+func (t IsolatedCommand) rootArchive() io.Reader {
 	var archive bytes.Buffer
-	text := fmt.Sprintf("root:x:0:0::/:/bin/sh\nrequeen:x:%s::/:/bin/sh\n", user)
+	text := fmt.Sprintf("root:x:0:0::/:/bin/sh\nrequeen:x:%s::/:/bin/sh\n", t.UIDAndGID)
 	w := tar.NewWriter(&archive)
 	_ = w.WriteHeader(&tar.Header{Name: "etc/passwd", Mode: 0o644, Size: int64(len(text))})
 	_, _ = io.WriteString(w, text)
+	if t.EmptyDirectories != nil {
+		header := tar.Header{Typeflag: tar.TypeDir, Mode: 0o700}
+		_, _ = fmt.Sscanf(t.UIDAndGID, "%d:%d", &header.Uid, &header.Gid)
+		for _, directory := range t.EmptyDirectories() {
+			header.Name = "." + path.Join("/", directory) + "/"
+			_ = w.WriteHeader(&header)
+		}
+	}
 	_ = w.Close()
 	return &archive
 }

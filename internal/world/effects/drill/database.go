@@ -63,7 +63,7 @@ func (e *Effects) startDatabasesFromBackup(
 		backedUp := BackedUpDatabase{Source: s, Database: db, Open: q.open, CandidateNodes: []string{node, s.Node}}
 		replay, err := e.storedWALAfter(ctx, q.walRepository, q.backup, s, db)
 		if err == nil && replay != nil {
-			backedUp.Replay, command = replay, replayIn(db, replay).CommandWithTest(db.Libraries)
+			backedUp.Replay, command = replay, replayIn(db).CommandWithTest()
 		}
 		if err == nil {
 			err = e.runOnDatabaseCopy(ctx, backedUp, databaseDrillTimeout, io.Discard, command)
@@ -92,7 +92,7 @@ func (e *Effects) DumpDatabase(ctx context.Context, c BackedUpDatabase, name, ta
 	db := c.Database
 	command := database.KindByName(db.Kind).StartAndDumpCopyCommand(db.Program, db.Libraries, containerDataDirectory, name, table)
 	if c.Replay != nil {
-		command = replayIn(db, c.Replay).CommandWithDump(db.Libraries, name, table)
+		command = replayIn(db).CommandWithDump(name, table)
 	}
 	return e.runOnDatabaseCopy(ctx, c, limit, to, command)
 }
@@ -154,7 +154,7 @@ func (e *Effects) runOnDatabaseCopy(
 		}
 		status, err = client.RunIsolatedCommand(ctx, engine.IsolatedCommand{
 			Image: db.Image, UIDAndGID: cmp.Or(db.User, "0:0"), FilesArchive: files,
-			Stdout: stdout, Stderr: &stderr, Command: command,
+			Stdout: stdout, Stderr: &stderr, Command: command, EmptyDirectories: c.tablespaces,
 		})
 		return err
 	})
@@ -172,6 +172,14 @@ func (e *Effects) runOnDatabaseCopy(
 		ErrorOutputTail: cmp.Or(message, fmt.Sprintf("its tools ended with status %d", status)),
 		CouldNotRun:     status == database.ExitStatusMissingTool,
 	}
+}
+
+// tablespaces returns the directories that the replay needs. They are known once the files have been read.
+func (c BackedUpDatabase) tablespaces() []string {
+	if c.Replay == nil {
+		return nil
+	}
+	return c.Replay.Tablespaces
 }
 
 // reservedFreeDiskBytes is the disk space in bytes that a drill must leave free for the node's own applications.

@@ -8,11 +8,10 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/repository"
@@ -105,18 +104,22 @@ func (e *Effects) replayStoredWAL(
 	}
 	r := &replay{effects: e, restore: d, server: planned.Server, image: image, stagedPath: staged.Path}
 	start := r.timelineStart()
-	start.HighestTimeline, start.Recovery = max(start.HighestTimeline, stored.HighestTimeline), stored.Recovery()
+	start.HighestTimeline, start.HasStoredWAL = max(start.HighestTimeline, stored.HighestTimeline), true
 	result := ports.Replayed{Until: stored.Until()}
 	if result.Unsearched, err = r.inspect(ctx, &start); err != nil {
 		return err
 	}
+	r.tablespaces = stored.Tablespaces
 	output, err := r.run(ctx, replayTimeout, start.Owner, start.Command(), r.sourceMount())
 	if err != nil {
 		return err
 	}
-	if result.Number, err = strconv.Atoi(strings.TrimSpace(output)); err != nil {
+	replayed, isReplayed := database.ParseReplayResult(output)
+	if !isReplayed {
 		return errors.New("its image has not replayed anything")
 	}
+	result.Number, result.InvalidDatabases = replayed.Timeline, replayed.InvalidDatabases
+	result.HasUnloggedTables = replayed.HasUnloggedTables
 	planned.Ended(result)
 	return nil
 }

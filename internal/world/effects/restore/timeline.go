@@ -97,6 +97,8 @@ type replay struct {
 	image   string
 	// stagedPath is set if the data are not in their place yet.
 	stagedPath string
+	// tablespaces are the directories that the replay of stored WAL needs in its container.
+	tablespaces []string
 }
 
 func (r *replay) timelineStart() database.TimelineStart {
@@ -106,6 +108,7 @@ func (r *replay) timelineStart() database.TimelineStart {
 		WorkDirectory:      engine.IsolatedCommandFilesPath + "/data",
 		Program:            r.server.Database.Program,
 		WasRunning:         r.server.Database.Method != "",
+		Libraries:          r.server.Database.Libraries,
 	}
 }
 
@@ -226,6 +229,7 @@ func (r *replay) run(
 	err := r.effects.Reach.OnEngineFor(ctx, r.restore.Node, limit, func(ctx context.Context, c *engine.Client) (err error) {
 		status, err = c.RunIsolatedCommand(ctx, engine.IsolatedCommand{
 			Name: name, Image: r.image, UIDAndGID: user, Command: command, Mounts: mounts, Stdout: &stdout, Stderr: &stderr,
+			EmptyDirectories: func() []string { return r.tablespaces },
 		})
 		return err
 	})

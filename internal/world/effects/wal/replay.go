@@ -18,6 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/walchain"
+	"github.com/requeen/requeen/internal/world/effects/wal/internal/records"
 )
 
 // ErrNoRoute reports that the stored WAL does not lead from a base backup to the requested time.
@@ -32,6 +33,8 @@ type Replay struct {
 	HighestTimeline int
 	// UsedBytes is about the disk space that the segments take without the zeros at their ends.
 	UsedBytes int64
+	// Tablespaces are the directories that the replay needs for the tablespaces which the WAL creates. WriteEntries sets it.
+	Tablespaces []string
 
 	// repositories are tried in order for each batch.
 	repositories []*repository.Repository
@@ -117,15 +120,6 @@ func (r *Replay) withBatch(
 // Until returns the time before which the replay restores all commits.
 func (r *Replay) Until() time.Time { return cmp.Or(r.Target, r.To) }
 
-// Recovery returns the settings with which PostgreSQL replays the WAL.
-func (r *Replay) Recovery() database.Recovery {
-	recovery := database.Recovery{Timeline: r.Stream().Timeline, End: uint64(r.End())}
-	if r.EndsWithCommit() {
-		recovery.Target = r.Target
-	}
-	return recovery
-}
-
 // VerifyDigests compares the stored files with their manifests. It needs no identity.
 func (r *Replay) VerifyDigests(ctx context.Context) error {
 	return r.eachBatch(ctx, func(_ walchain.Leg, from repository.WALArchive, m repository.WALManifest) error {
@@ -156,7 +150,7 @@ func (r *Replay) WriteArchive(ctx context.Context, out io.Writer) error {
 
 // WriteEntries writes the files for pg_wal, which are valid only if the error is nil. They get the template's owner, and
 // its name as their directory. The segments lack the zeros at their ends, which are most of a quiet server's WAL. A name
-// occurs again if its first copy was damaged.
+// occurs again if its first copy was damaged. The last file says how to replay the segments.
 func (r *Replay) WriteEntries(ctx context.Context, out *tar.Writer, template tar.Header) error {
 	write := func(name string, content []byte) error {
 		header := template
@@ -164,13 +158,38 @@ func (r *Replay) WriteEntries(ctx context.Context, out *tar.Writer, template tar
 		return writeEntry(out, &header, content)
 	}
 	buffer := make([]byte, r.Stream().SegmentBytes)
-	return r.eachBatch(ctx, func(leg walchain.Leg, from repository.WALArchive, m repository.WALManifest) error {
-		return from.ReadBatch(ctx, m, func(in io.Reader) error { return copyBatch(write, tar.NewReader(in), leg, buffer) })
+	scan := records.NewScan(r.Base.End, r.lastFork(), r.Target)
+	err := r.eachBatch(ctx, func(leg walchain.Leg, from repository.WALArchive, m repository.WALManifest) error {
+		attempt := scan.Clone()
+		err := from.ReadBatch(ctx, m, func(in io.Reader) error { return copyBatch(write, attempt, tar.NewReader(in), leg, buffer) })
+		if err == nil {
+			scan = attempt
+		}
+		return err
 	})
+	if err != nil {
+		return err
+	}
+	recovery, err := scan.Recovery(r.Stream().Timeline, r.End())
+	if err != nil {
+		return err
+	}
+	r.Tablespaces = recovery.Tablespaces
+	return write(database.RecoveryFileName, recovery.File())
 }
 
-// copyBatch copies a batch's history file, and those of its segments that lie on a leg.
-func copyBatch(write func(name string, content []byte) error, from *tar.Reader, leg walchain.Leg, buffer []byte) error {
+// lastFork returns the position at which the route's last timeline begins, or 0 if the base backup is on that timeline.
+func (r *Replay) lastFork() state.LSN {
+	if stream := r.Stream(); stream.Timeline != r.Base.Timeline {
+		return stream.History[len(stream.History)-1].At
+	}
+	return 0
+}
+
+// copyBatch copies a batch's history file, and those of its segments that lie on a leg. It adds these to the scan.
+func copyBatch(
+	write func(name string, content []byte) error, scan *records.Scan, from *tar.Reader, leg walchain.Leg, buffer []byte,
+) error {
 	for {
 		header, err := from.Next()
 		if errors.Is(err, io.EOF) {
@@ -187,6 +206,9 @@ func copyBatch(write func(name string, content []byte) error, from *tar.Reader, 
 		content := buffer[:min(int64(len(buffer)), header.Size)]
 		if _, err := io.ReadFull(from, content); err != nil {
 			return err
+		}
+		if isOnLeg {
+			scan.Add(state.LSN(start), content)
 		}
 		if err := write(header.Name, content[:lengthWithoutZeros(content)]); err != nil {
 			return err

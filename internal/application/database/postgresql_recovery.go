@@ -1,0 +1,89 @@
+package database
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// RecoveryFileName is the name of the file in pg_wal that holds a Recovery. It is written after the stored WAL, because
+// its content depends on that WAL.
+const RecoveryFileName = "requeen_recovery"
+
+// Recovery says how the stored WAL in pg_wal is replayed. The replay fails if it ends earlier.
+type Recovery struct {
+	Timeline int    // Timeline is the one that the replay follows.
+	Stop     uint64 // Stop is the position of the first record that is not replayed, or 0.
+	End      uint64 // End is the position that a replay without a Stop has to reach.
+	Settings WALSettings
+	// Tablespaces are the directories of the tablespaces that the WAL creates. The server's user has to own them.
+	Tablespaces []string
+	// UnfinishedDrops may have begun before Stop. The replay fails if one of them has left a database unusable.
+	UnfinishedDrops []Drop
+}
+
+// Drop is a transaction that may drop a database. Database is that database's OID, or 0 if it is not known.
+type Drop struct{ XID, Database uint32 }
+
+// WALSettings holds the settings whose changes a server writes to its WAL.
+type WALSettings struct {
+	// HaveChanged reports that the WAL has such a change. Otherwise the base backup's settings apply.
+	HaveChanged bool
+	// HighestLimits holds the highest value of each of the limitNames.
+	HighestLimits [len(limitNames)]uint32
+	// These are the last values of wal_level, wal_log_hints and track_commit_timestamp.
+	IsLogical, LogsHints, TracksCommitTimes bool
+}
+
+// limitNames lists the limits in the order of their WAL record.
+var limitNames = [...]string{
+	"max_connections", "max_worker_processes", "max_wal_senders", "max_prepared_transactions", "max_locks_per_transaction",
+}
+
+// File returns the content of the file RecoveryFileName, which the function recorded of the script reads.
+func (r Recovery) File() []byte {
+	file := fmt.Appendf(nil, "timeline %d\n", r.Timeline)
+	if r.Stop != 0 {
+		file = fmt.Appendf(file, "stop %X/%X\n", r.Stop>>32, uint32(r.Stop))
+	} else {
+		file = fmt.Appendf(file, "end %d\n", r.End)
+	}
+	for _, drop := range r.UnfinishedDrops {
+		file = fmt.Appendf(file, "dropping_xid %d\ndropping_oid %d\n", drop.XID, drop.Database)
+	}
+	if s := r.Settings; s.HaveChanged {
+		for i, name := range limitNames {
+			file = fmt.Appendf(file, "%s %d\n", name, s.HighestLimits[i])
+		}
+		level := "replica"
+		if s.IsLogical {
+			level = "logical"
+		}
+		file = fmt.Appendf(file, "wal_level %s\nwal_log_hints %t\ntrack_commit_timestamp %t\n", level, s.LogsHints, s.TracksCommitTimes)
+	}
+	return file
+}
+
+// ReplayResult is the output of a TimelineStart.Command that has replayed stored WAL.
+type ReplayResult struct {
+	Timeline int
+	// InvalidDatabases names the databases that an interrupted DROP DATABASE had left unusable on the original server too.
+	InvalidDatabases []string
+	// HasUnloggedTables reports that the replay has left some tables empty, because the WAL lacks their rows.
+	HasUnloggedTables bool
+}
+
+// ParseReplayResult parses that output. isReplayed is false if the command has not started a timeline.
+func ParseReplayResult(output string) (result ReplayResult, isReplayed bool) {
+	for line := range strings.Lines(output) {
+		line = strings.TrimSuffix(line, "\n")
+		if name, isInvalid := strings.CutPrefix(line, "invalid "); isInvalid {
+			result.InvalidDatabases = append(result.InvalidDatabases, name)
+		} else if line == "unlogged" {
+			result.HasUnloggedTables = true
+		} else {
+			result.Timeline, _ = strconv.Atoi(line)
+		}
+	}
+	return result, result.Timeline > 0
+}
