@@ -51,6 +51,8 @@ type WALManifest struct {
 	LastSegmentSHA256 string `json:"last_segment_sha256"`
 	// UsedBytes is the size of the segments without the zeros at their ends.
 	UsedBytes int64 `json:"used_bytes,omitempty"`
+	// Libraries is the server's shared_preload_libraries when the batch was stored.
+	Libraries string `json:"libraries,omitempty"`
 	// Archive is nil for a batch without segments.
 	Archive    *state.StoredObject `json:"archive,omitempty"`
 	Recipients []string            `json:"recipients,omitempty"`

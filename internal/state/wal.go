@@ -99,6 +99,8 @@ type WALServer struct {
 	KeepLimitBytes int64 `json:"keep_limit_bytes,omitempty"`
 	// OtherSlots names its other replication slots, to which that limit applies too.
 	OtherSlots []string `json:"other_slots,omitempty"`
+	// HasUnloggedTables reports that it has tables whose rows are not in its WAL.
+	HasUnloggedTables bool `json:"has_unlogged_tables,omitempty"`
 }
 
 // DatabaseName returns the name of the service or standalone container that runs a server, or "" if it is not listed.

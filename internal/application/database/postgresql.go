@@ -31,6 +31,9 @@ var standbyScript string
 // ReplicationSlotsPhrase is the phrase with which messages and manifests name the replication slots that a copy lacks.
 const ReplicationSlotsPhrase = "its replication slots"
 
+// UnloggedRowsPhrase is likewise the phrase for the rows of unlogged tables.
+const UnloggedRowsPhrase = "the rows of its unlogged tables"
+
 // PrimaryUnreachableOutput is the output of a StandbyStatusOrRebuildCommand that failed because the standby has no
 // network route to its primary.
 const PrimaryUnreachableOutput = "unreachable\n"
@@ -71,7 +74,7 @@ var postgreSQL = Kind{
 	},
 	PossibleCopyOmissions: []OmittedDataCategory{
 		// A server empties its unlogged tables whenever it recovers from its WAL.
-		{SurveyKeyword: "unlogged", Description: "the rows of its unlogged tables"},
+		{SurveyKeyword: "unlogged", Description: UnloggedRowsPhrase},
 		{SurveyKeyword: "slot", Description: ReplicationSlotsPhrase, AppliesOnlyToBackupTool: true},
 		{SurveyKeyword: "wal", Description: "the link to its separate WAL directory", AppliesOnlyToBackupTool: true},
 	},

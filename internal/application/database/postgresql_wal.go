@@ -58,6 +58,9 @@ type WALStatus struct {
 	HasSlot bool `json:"has_slot"`
 	// OtherSlots names the server's other replication slots, except for temporary ones.
 	OtherSlots []string `json:"other_slots"`
+	// Libraries is shared_preload_libraries, which a replay of the server's WAL may need.
+	Libraries         string `json:"libraries"`
+	HasUnloggedTables bool   `json:"has_unlogged_tables"`
 }
 
 const (
@@ -74,6 +77,8 @@ select row_to_json(s) from (select
 	exists (select from ` + ownSlot + `) as has_slot,
 	(select array_agg(slot_name order by slot_name) from pg_replication_slots
 		where slot_name <> '` + WALSlotName + `' and not temporary) as other_slots,
+	current_setting('shared_preload_libraries') as libraries,
+	exists (select from pg_database d, pg_ls_dir('base/' || d.oid, true, false) file where file ~ '_init$') as has_unlogged_tables,
 	pg_size_bytes(current_setting('wal_segment_size')) as segment_bytes,
 	encode(pg_read_binary_file('global/pg_control', 0, 8), 'hex') as system_id,
 	floor(extract(epoch from pg_postmaster_start_time()))::bigint as started_at,

@@ -158,7 +158,12 @@ func TestReplayReportsUnloggedTables(t *testing.T) {
 	forVersions(t, func(m *machine) {
 		s, base := m.newShopServer()
 		logged := s.nextSecond()
+		before, err := s.client().Status()
+		must(t, err)
 		s.query("alter table rows set unlogged")
+		if after, err := s.client().Status(); err != nil || before.HasUnloggedTables || !after.HasUnloggedTables {
+			t.Errorf("the server has reported %+v, and then %+v; %v", before, after, err)
+		}
 		unlogged := s.nextSecond()
 		s.store()
 		for at, want := range map[time.Time]bool{logged: false, unlogged: true} {
@@ -206,12 +211,16 @@ Datum mark(PG_FUNCTION_ARGS) {
 	PG_RETURN_VOID();
 }`
 
-// TestReplayLoadsLibraries needs a C compiler. The headers of conda-forge's version 18 don't fit Debian's C library.
+// TestReplayLoadsLibraries adds a library after the base backup. It needs a C compiler.
+// The headers of conda-forge's version 18 don't fit Debian's C library.
 func TestReplayLoadsLibraries(t *testing.T) {
 	forVersions(t, func(m *machine) {
 		m.run("sh", "-ec", `printf %s "$0" | cc -shared -fPIC -I"$(pg_config --includedir-server)" -o marks.so -x c -`, extensionSource)
 		library := m.dir + "/marks.so"
-		s, base := m.newShopServer("shared_preload_libraries = '" + library + "'")
+		s, base := m.newShopServer()
+		s.configure("shared_preload_libraries = '" + library + "'")
+		s.stop("fast")
+		s.start()
 		s.queryIn("shop", "insert into orders values (0)")
 		beforeMark := s.nextSecond()
 		s.query("create function mark() returns void language c as '" + library + "'; select mark()")
@@ -222,7 +231,7 @@ func TestReplayLoadsLibraries(t *testing.T) {
 		s.refusesReplay(base, afterMark, "missing")
 		s.restoresOrders(restored, base, beforeMark, "101")
 		restored.stop("fast")
-		s.libraries = library
+		s.libraries = ""
 		s.restoresOrders(restored, base, afterMark, "101")
 	}, 15)
 }

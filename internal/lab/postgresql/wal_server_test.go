@@ -31,7 +31,7 @@ type walServer struct {
 	server
 	identityFile, recipient string
 	repositories            []*repository.Repository
-	libraries               string // libraries are passed to each replay.
+	libraries               string // libraries are those that the base backup has recorded.
 	lastReplay              database.ReplayResult
 }
 
@@ -143,7 +143,7 @@ func (s *walServer) tryToReplay(into server, base walchain.Base, target time.Tim
 		s.run("mkdir", directory)
 	}
 	start := database.TimelineStart{Directory: into.data(), WorkDirectory: s.dir + "/work", WasRunning: true,
-		Libraries: s.libraries, HasStoredWAL: true}
+		Libraries: replay.Libraries(s.libraries), HasStoredWAL: true}
 	start.HighestTimeline = replay.HighestTimeline
 	said, err := s.command(start.Command()...).CombinedOutput()
 	if err != nil {

@@ -208,7 +208,10 @@ func (s *walShop) bringsDroppedDatabaseBack() {
 	s.startsWALTimer()
 	s.commitsAndAwaitsTheTimer()
 
-	s.prints(s.does("backup", "dump", at.Format(time.DateTime)+" UTC", "shop_db", "-database", "orders", "-out", "-"), "\n500\n")
+	dump := s.does("backup", "dump", at.Format(time.DateTime)+" UTC", "shop_db", "-database", "orders", "-out", "-").stdout
+	if !strings.Contains(dump, "\n500\n") {
+		s.t.Errorf("the dump lacks the last row:\n%s", dump)
+	}
 	s.appliesWithoutAlarm(restoreFlags(at)...)
 	if rows := s.on("w1", inDatabase("psql -Atc 'select count(*) from paid' orders")); rows != "500" {
 		s.t.Errorf("the restored table has %s rows, want 500", rows)

@@ -31,7 +31,7 @@ func (l *look) addWALServers(ctx context.Context, e engineAPI, storage *state.St
 			observed.Mark, observed.Timeline = status.Mark(), status.Timeline
 			observed.StartedAt = time.Unix(status.StartedAt, 0).UTC()
 			observed.KeptFrom, observed.KeepLimitBytes = state.LSN(status.KeptFrom), status.KeepLimitBytes
-			observed.OtherSlots = status.OtherSlots
+			observed.OtherSlots, observed.HasUnloggedTables = status.OtherSlots, status.HasUnloggedTables
 		}
 		storage.Databases[i].WAL = observed
 	}

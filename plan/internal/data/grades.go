@@ -46,6 +46,21 @@ func (p *Planner) warnOfDatabaseOmissions(r Restore, held state.BackupData) {
 	}
 }
 
+// warnOfNewUnloggedTables adds a hazard for each replayed database whose running server has unlogged tables, if its copy
+// in held had none.
+func (p *Planner) warnOfNewUnloggedTables(held state.BackupData, replays []document.Replay) {
+	for _, replay := range replays {
+		db := lists.Find(held.Databases, func(db state.Database) bool { return db.Name == replay.Database })
+		server := p.Cluster.Observed.WALServer(replay.Database)
+		if server != nil && server.HasUnloggedTables && !strings.Contains(db.Lacks, database.UnloggedRowsPhrase) {
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+				Code: diag.DatabaseLacks, Remedy: remedyByOmissionWord["unlogged"],
+				Text: db.Words() + " has unlogged tables now. Those that were unlogged at the restored time come back empty.",
+			}.AsTask(document.TaskRequired))
+		}
+	}
+}
+
 // remedyByOmissionWord maps the Word of each database.OmittedDataCategory to the advice for it.
 var remedyByOmissionWord = map[string]string{
 	"unlogged": "Fill those tables again. To keep such rows in future backups, use ALTER TABLE … SET LOGGED, " +

@@ -154,6 +154,20 @@ func TestRestoreToATime(t *testing.T) {
 	}
 }
 
+func TestReplayWarnsOfTablesThatBecameUnlogged(t *testing.T) {
+	toTime, byID := ago(3*time.Hour).UTC().Format(time.DateTime)+" UTC", plantest.Aged(5*time.Hour).ID
+	for _, test := range []struct {
+		restore            string
+		hasUnlogged, warns bool
+	}{{toTime, true, true}, {toTime, false, false}, {byID, true, false}} {
+		g := running(func(_ *state.State, db *state.LocalDatabase) { db.WAL.HasUnloggedTables = test.hasUnlogged })
+		g.Restore, g.Only = test.restore, []string{"volume.pg"}
+		if p := planWithBlock(t, g); plantest.Warns(p, diag.DatabaseLacks, "unlogged") != test.warns {
+			t.Errorf("%+v:\n%s", test, plantest.AllWords(p))
+		}
+	}
+}
+
 func TestRestoreByIDReplaysNothing(t *testing.T) {
 	g := running(nil)
 	g.Restore, g.Only = plantest.Aged(5*time.Hour).ID, []string{"volume.pg"}

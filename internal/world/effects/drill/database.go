@@ -63,7 +63,7 @@ func (e *Effects) startDatabasesFromBackup(
 		backedUp := BackedUpDatabase{Source: s, Database: db, Open: q.open, CandidateNodes: []string{node, s.Node}}
 		replay, err := e.storedWALAfter(ctx, q.walRepository, q.backup, s, db)
 		if err == nil && replay != nil {
-			backedUp.Replay, command = replay, replayIn(db).CommandWithTest()
+			backedUp.Replay, command = replay, replayIn(db, replay).CommandWithTest()
 		}
 		if err == nil {
 			err = e.runOnDatabaseCopy(ctx, backedUp, databaseDrillTimeout, io.Discard, command)
@@ -92,7 +92,7 @@ func (e *Effects) DumpDatabase(ctx context.Context, c BackedUpDatabase, name, ta
 	db := c.Database
 	command := database.KindByName(db.Kind).StartAndDumpCopyCommand(db.Program, db.Libraries, containerDataDirectory, name, table)
 	if c.Replay != nil {
-		command = replayIn(db).CommandWithDump(name, table)
+		command = replayIn(db, c.Replay).CommandWithDump(name, table)
 	}
 	return e.runOnDatabaseCopy(ctx, c, limit, to, command)
 }

@@ -31,10 +31,10 @@ func (e *Effects) storedWALAfter(
 }
 
 // replayIn describes the replay of stored WAL in the temporary container of a database's copy.
-func replayIn(db state.Database) database.TimelineStart {
+func replayIn(db state.Database, replay *wal.Replay) database.TimelineStart {
 	return database.TimelineStart{
 		Directory: containerDataDirectory, WorkDirectory: containerDataDirectory + "/pgsql_tmp_requeen",
-		Program: db.Program, WasRunning: true, Libraries: db.Libraries, HasStoredWAL: true,
+		Program: db.Program, WasRunning: true, Libraries: replay.Libraries(db.Libraries), HasStoredWAL: true,
 	}
 }
 

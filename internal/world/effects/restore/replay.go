@@ -105,6 +105,7 @@ func (e *Effects) replayStoredWAL(
 	r := &replay{effects: e, restore: d, server: planned.Server, image: image, stagedPath: staged.Path}
 	start := r.timelineStart()
 	start.HighestTimeline, start.HasStoredWAL = max(start.HighestTimeline, stored.HighestTimeline), true
+	start.Libraries = stored.Libraries(start.Libraries)
 	result := ports.Replayed{Until: stored.Until()}
 	if result.Unsearched, err = r.inspect(ctx, &start); err != nil {
 		return err

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/application/database"
@@ -36,6 +38,8 @@ type Replay struct {
 	// Tablespaces are the directories that the replay needs for the tablespaces which the WAL creates. WriteEntries sets it.
 	Tablespaces []string
 
+	// libraries lists the libraries that the server has preloaded while it wrote the WAL, newest batch first.
+	libraries []string
 	// repositories are tried in order for each batch.
 	repositories []*repository.Repository
 }
@@ -72,15 +76,17 @@ func FindReplay(
 	return r, r.measure(ctx)
 }
 
+// measure reads the size of the WAL, and its libraries, from the manifests.
 func (r *Replay) measure(ctx context.Context) error {
 	type size struct {
-		bytes int64
-		err   error
+		bytes     int64
+		libraries string
+		err       error
 	}
 	for _, leg := range r.Legs {
 		sizes := parallel.Map(neededBatches(leg), store.MaxConcurrentReads, func(b state.WALBatch) (s size) {
 			s.err = r.withBatch(ctx, leg, b, func(_ repository.WALArchive, m repository.WALManifest) error {
-				s.bytes = m.UsedBytes
+				s.bytes, s.libraries = m.UsedBytes, m.Libraries
 				return nil
 			})
 			return s
@@ -89,9 +95,24 @@ func (r *Replay) measure(ctx context.Context) error {
 			if r.UsedBytes += s.bytes; s.err != nil {
 				return s.err
 			}
+			r.libraries = lists.AppendIfAbsent(splitLibraries(s.libraries), r.libraries...)
 		}
 	}
 	return nil
+}
+
+// Libraries returns the replay's shared_preload_libraries: those of the WAL, and those of the base backup.
+func (r *Replay) Libraries(ofBase string) string {
+	return strings.Join(lists.AppendIfAbsent(slices.Clone(r.libraries), splitLibraries(ofBase)...), ",")
+}
+
+func splitLibraries(setting string) (names []string) {
+	for name := range strings.SplitSeq(setting, ",") {
+		if name = strings.TrimSpace(name); name != "" {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 func neededBatches(leg walchain.Leg) []state.WALBatch {

@@ -116,6 +116,7 @@ func (r *run) store(ctx context.Context) error {
 	} else {
 		r.last, r.result.IsNewStream = r.newStream(progress), true
 	}
+	r.last.Libraries = r.status.Libraries
 	r.last.Node, r.last.Stream.Machines = r.server.Node, lists.AppendIfAbsent(r.last.Stream.Machines, r.server.Machine)
 	hasFinishedSegment := state.LSN(progress.Position) >= r.last.Batch.End+r.segmentBytes()
 	if isIdle := progress.Snapshot == r.last.Snapshot && !hasFinishedSegment; isIdle {
