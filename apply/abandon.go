@@ -275,8 +275,8 @@ func (r *runner) forgetFetchedInVain(ctx context.Context, err error) {
 // forgetFetched removes the data that the recovery has fetched ahead onto a host, with the volumes that it has made for
 // them. Data that stay are in nobody's way.
 func (l LeftOnHosts) forgetFetched(ctx context.Context, ports Ports, h state.Host) {
-	if len(h.DataRestores) > 0 { // a holder that stays makes ForgetData fail, which is reported
-		_ = runstate.OptionalPortsWithFallbacks(ports).ReleaseHolders(ctx, h.Name, []state.PlaceholderContainerOwner{{RestoreID: l.Recovery}})
+	if len(h.DataRestores) > 0 && ports.Stopper != nil { // a holder that stays makes ForgetData fail, which is reported
+		_ = ports.Stopper.ReleaseHolders(ctx, h.Name, []state.PlaceholderContainerOwner{{RestoreID: l.Recovery}})
 	}
 	for _, left := range h.DataRestores {
 		source, isOwn := strings.CutPrefix(left.ID, l.Recovery+".")

@@ -45,7 +45,7 @@ func newRunner(p Ports, req Request) *runner {
 		SharedRunState:      shared,
 		Data:                p.Data,
 		Applications:        p.Applications,
-		ImageHolders:        p.ImageHolders,
+		Stopper:             p.Stopper,
 		VolumeNodeByService: map[string]state.Home{},
 		SlotNodesByService:  map[string][]state.Home{},
 	}
@@ -59,6 +59,7 @@ func newRunner(p Ports, req Request) *runner {
 	r.schedules = &schedule.Runner{SharedRunState: shared, Scheduler: p.Scheduler}
 	r.maintenance = &maintenance.Runner{SharedRunState: shared, Services: r.services, Restores: r.restores, Shaper: p.Shaper,
 		Hosts: p.Hosts, Maintainer: p.Maintainer}
+	shared.HoldThen = r.services.HoldWorkloadsOfStepThen
 	r.Locks.CheckHolds = r.recoveries.VerifyEnginesStillStopped
 
 	for _, addKinds := range []func(step.ImplementationTable){r.backups.RegisterStepKinds, r.recoveries.RegisterStepKinds,

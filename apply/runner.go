@@ -168,7 +168,6 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 	if err := r.RecordChecksBeforeChange(ctx, t.Step); err != nil {
 		return err
 	}
-	r.services.ProtectVolumesForRecovery(ctx, s)
 	r.recordRestored(ctx, s)
 	return k.Run(ctx, t) // probe, guard, journalled intent, effect, wait, journalled outcome
 }

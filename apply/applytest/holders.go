@@ -11,49 +11,41 @@ import (
 
 // These calls go to all nodes at once, so they are no points of the hook.
 
-func serviceHolders(services []string) []state.PlaceholderContainerOwner {
-	return lists.Map(services, func(name string) state.PlaceholderContainerOwner {
-		return state.PlaceholderContainerOwner{TemporarilyStoppedService: name}
-	})
+// Stop is ports.Stopper's. It takes the last of several services for the database of all other workloads.
+func (p *Process) Stop(ctx context.Context, s ports.Stop) error {
+	for _, node := range s.Nodes {
+		for _, h := range s.HoldsOn(node) {
+			if err := p.StartHolders(ctx, node, h); err != nil {
+				return err
+			}
+		}
+	}
+	if n := len(s.Services); n > 1 {
+		if err := s.Halt(ctx, ports.Workloads{Services: s.Services[:n-1], Containers: s.Containers}); err != nil {
+			return err
+		}
+	}
+	return s.Halt(ctx, s.Workloads)
 }
 
-func (p *Process) addHolders(node string, owners ...state.PlaceholderContainerOwner) error {
+// StartHolders is ports.Stopper's. The world does not know which workloads run on a node, so it holds only named ones.
+func (p *Process) StartHolders(_ context.Context, node string, h ports.PruneProtectionRequest) error {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
-	p.w.holders[node] = lists.AppendIfAbsent(p.w.holders[node], owners...)
+	if !h.EachService && !h.EachContainer {
+		p.w.holders[node] = lists.AppendIfAbsent(p.w.holders[node], h.Owner())
+	}
 	return nil
 }
 
-// HoldImages is ports.ImageHolders'.
-func (p *Process) HoldImages(_ context.Context, node string, services []string) error {
-	return p.addHolders(node, serviceHolders(services)...)
-}
-
-// HeldImages is ports.ImageHolders'.
-func (p *Process) HeldImages(ctx context.Context, node string) ([]string, error) {
-	owners, err := p.ListHolders(ctx, node)
-	owners = lists.Filter(owners, func(h state.PlaceholderContainerOwner) bool { return h.TemporarilyStoppedService != "" })
-	return lists.Map(owners, func(h state.PlaceholderContainerOwner) string { return h.TemporarilyStoppedService }), err
-}
-
-// ReleaseImages is ports.ImageHolders'.
-func (p *Process) ReleaseImages(ctx context.Context, node string, services []string) error {
-	return p.ReleaseHolders(ctx, node, serviceHolders(services))
-}
-
-// StartHolders is ports.PlaceholderContainers'.
-func (p *Process) StartHolders(_ context.Context, node string, h ports.PruneProtectionRequest) error {
-	return p.addHolders(node, h.Owner())
-}
-
-// ListHolders is ports.PlaceholderContainers'.
+// ListHolders is ports.Stopper's.
 func (p *Process) ListHolders(_ context.Context, node string) ([]state.PlaceholderContainerOwner, error) {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
 	return slices.Clone(p.w.holders[node]), nil
 }
 
-// ReleaseHolders is ports.PlaceholderContainers'.
+// ReleaseHolders is ports.Stopper's.
 func (p *Process) ReleaseHolders(_ context.Context, node string, owners []state.PlaceholderContainerOwner) error {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()

@@ -147,18 +147,6 @@ func (p *Process) StopTasks(_ context.Context, s ports.Shape, _ []string) error 
 	return p.atHost("StopTasks", s, noEffectOnHost)
 }
 
-var _ ports.Stopper = (*Process)(nil)
-
-// Stop takes the last of several services for the database of all other workloads.
-func (p *Process) Stop(ctx context.Context, s ports.Stop) error {
-	if n := len(s.Services); n > 1 {
-		if err := s.Halt(ctx, ports.Workloads{Services: s.Services[:n-1], Containers: s.Containers}); err != nil {
-			return err
-		}
-	}
-	return s.Halt(ctx, s.Workloads)
-}
-
 // SyncDisks is ports.DiskSyncer's.
 func (p *Process) SyncDisks(_ context.Context, hosts []state.Host) error {
 	return p.w.call("SyncDisks", hosts[0].Name, noEffect)

@@ -2,6 +2,7 @@ package ports
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/internal/state"
@@ -131,13 +132,6 @@ type ShareReader interface {
 	ReadShare(ctx context.Context, repository, node string, progress func(StoreProgress)) error
 }
 
-// Stopper is a Data that stops applications without losing a write that they have acknowledged.
-type Stopper interface {
-	// Stop halts the clients, waits for their end, has the servers save that keep their data in memory, and halts
-	// the databases. The databases' tasks may still be ending when it returns.
-	Stop(ctx context.Context, s Stop) error
-}
-
 // Workloads are services, and containers outside the swarm.
 type Workloads struct {
 	Services   []string
@@ -147,7 +141,15 @@ type Workloads struct {
 // Stop is a request to a Stopper. Its functions are called in the caller's goroutine.
 type Stop struct {
 	Workloads
-	Nodes []string // on which the workloads may run
+	// Nodes are those on which the workloads may run. RunsOn are those on which something is known to stop, so that
+	// they have to answer.
+	Nodes, RunsOn []string
+	// RestoreID is the ID of the restore or move that owns the holders of the Containers.
+	RestoreID string
+	// Holds lists, by node, what Halt takes out of use apart from the Workloads, or for longer than they are held.
+	Holds map[string][]PruneProtectionRequest
+	// GivesUpData is set if the workloads' data on the Nodes is being abandoned, so that nothing is held.
+	GivesUpData bool
 	// Halt scales some of the services to 0, and stops some of the containers. The last call has all workloads.
 	Halt func(context.Context, Workloads) error
 	// Unsaved is called for each service or container that may lose writes; name is "" where a whole node could not
@@ -155,26 +157,19 @@ type Stop struct {
 	Unsaved func(name string, cause error) error
 }
 
-// ImageHolders keeps the images and volumes of services in use while those have no task, so that no prune
-// takes them. A holder is a container that does nothing, and runs until it is released. Every
-// method may be called again, and for several nodes at once.
-type ImageHolders interface {
-	// HoldImages starts a holder for each of the services that has a container on the node, from that
-	// container's image and with the volumes of the service's containers.
-	HoldImages(ctx context.Context, node string, services []string) error
-	// HeldImages returns the services that have a holder on the node.
-	HeldImages(ctx context.Context, node string) ([]string, error)
-	// ReleaseImages removes the holders of the services from the node.
-	ReleaseImages(ctx context.Context, node string, services []string) error
-}
-
-// VolumeKeepers keeps the anonymous volumes of services that are about to be scaled to 0, which the engine would
-// delete with their containers. A keeper is a container that mounts them and never starts. An ImageHolders may
-// implement it.
-type VolumeKeepers interface {
-	// KeepVolumes creates keepers on a node, and returns the volumes that had none. After an error it returns
-	// those that it has found. It may be called again, and for several nodes at once.
-	KeepVolumes(ctx context.Context, node string, services []string) ([]AnonymousVolume, error)
+// HoldsOn returns all that must be held on a node before Halt is called.
+func (s Stop) HoldsOn(node string) []PruneProtectionRequest {
+	if s.GivesUpData {
+		return nil
+	}
+	holds := slices.Clone(s.Holds[node])
+	for _, name := range s.Services {
+		holds = append(holds, PruneProtectionRequest{Service: name})
+	}
+	if names := s.Containers[node]; len(names) > 0 {
+		holds = append(holds, PruneProtectionRequest{RestoreID: s.RestoreID, ContainerNames: names, IncludesContainerImages: true})
+	}
+	return holds
 }
 
 // AnonymousVolume is a volume without a name of a service's container.

@@ -6,10 +6,18 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// PlaceholderContainers manages holders: placeholder containers that protect the volumes of a restore from a prune, as
-// ImageHolders does for a stopped service. An ImageHolders may implement it. Every method is idempotent, and may be
-// called concurrently for several nodes.
-type PlaceholderContainers interface {
+// Stopper stops workloads, and manages their holders: idle containers that keep volumes and images in use, so that no
+// prune deletes them. Every method is idempotent, and those for one node may be called concurrently for several.
+type Stopper interface {
+	// Stop is the only way to stop or evict workloads. It first starts their holders. If one does not start, it halts
+	// nothing, and returns a diagnostic with the code diag.NoHolder. It then halts the clients, waits for their end,
+	// has the servers save that keep their data in memory, and halts the databases. The databases' tasks may still be
+	// ending when it returns.
+	Stop(ctx context.Context, s Stop) error
+	// KeepVolumes creates keepers for the anonymous volumes of services that are about to be scaled to 0, which the
+	// engine would delete with their containers. A keeper is a container that mounts them and never starts. It returns
+	// the volumes that had none, and after an error those that it has found.
+	KeepVolumes(ctx context.Context, node string, services []string) ([]AnonymousVolume, error)
 	// StartHolders starts holder containers on a node. They run until they are released, even across a restart of the
 	// engine.
 	StartHolders(ctx context.Context, node string, h PruneProtectionRequest) error
@@ -20,9 +28,14 @@ type PlaceholderContainers interface {
 	ReleaseHolders(ctx context.Context, node string, owners []state.PlaceholderContainerOwner) error
 }
 
-// PruneProtectionRequest lists the volumes and images that a restore protects from a prune. No volume is created or
+// PruneProtectionRequest lists the volumes and images that are protected from a prune. No volume is created or
 // changed for it.
 type PruneProtectionRequest struct {
+	// EachService and EachContainer are set instead of all other fields. They stand for every service that has a task
+	// on the node, and for every standalone container that runs there.
+	EachService, EachContainer bool
+	// Service is set instead of all other fields. It names a service whose containers' image and volumes are protected.
+	Service   string
 	RestoreID string // RestoreID is the ID of the restore, recovery or move.
 	// StoppedService or StoppedContainer is set instead of Restore for a workload that stays stopped after the run.
 	// The Volumes of such a service may have placeholders, and are held where a container uses them.
@@ -41,6 +54,7 @@ type PruneProtectionRequest struct {
 // Owner returns the restore or stopped workload to which the holder containers for h belong.
 func (h PruneProtectionRequest) Owner() state.PlaceholderContainerOwner {
 	return state.PlaceholderContainerOwner{
+		TemporarilyStoppedService:   h.Service,
 		RestoreID:                   h.RestoreID,
 		PermanentlyStoppedService:   h.StoppedService,
 		PermanentlyStoppedContainer: h.StoppedContainer,

@@ -34,10 +34,10 @@ type Ports struct {
 	Applications Applications
 	// Containers may be nil where no plan has steps on containers outside the swarm.
 	Containers Containers
-	// ImageHolders may be nil: then no container keeps the image of a service that has no task.
-	ImageHolders ImageHolders
-	Clock        Clock
-	Sink         Sink
+	// Stopper may be nil where no plan stops anything.
+	Stopper Stopper
+	Clock   Clock
+	Sink    Sink
 }
 
 // Observer looks at the world again: before the first effect, and where a guard

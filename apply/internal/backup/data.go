@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -90,6 +91,9 @@ func sourcesOf(s plan.Step) string {
 }
 
 func (t *dataTask) dataFailed(summary string, err error) error {
+	if failure, is := errors.AsType[*runerr.RunError](err); is && failure.Diag.Code == diag.NoHolder {
+		return failure
+	}
 	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.DataNotRead), summary, words.Sentence(words.Capital(runerr.WhatHappened(err))), diag.Remedy(diag.DataNotRead), err)
 }
 

@@ -2,77 +2,81 @@ package backup_test
 
 import (
 	"context"
-	"errors"
 	"slices"
-	"strings"
-	"sync"
 	"testing"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
-// holdersOnM2 are the holders of a swarm whose tasks run on m2.
-type holdersOnM2 struct {
-	mu      sync.Mutex
-	held    []string
-	refusal error
+// watchedHolders checks that db has a holder whenever the run scales it.
+type watchedHolders struct {
+	ports.Data
+	process *applytest.Process
+	t       *testing.T
 }
 
-func (h *holdersOnM2) HoldImages(_ context.Context, node string, services []string) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if node != "m2" {
+func (w watchedHolders) expectHolder(ctx context.Context) {
+	held, _ := w.process.ListHolders(ctx, "m2")
+	if !slices.Contains(held, state.PlaceholderContainerOwner{TemporarilyStoppedService: "db"}) {
+		w.t.Errorf("the holders are %v", held)
+	}
+}
+
+func (w watchedHolders) QuiesceService(ctx context.Context, s ports.Shape) (string, error) {
+	w.expectHolder(ctx)
+	return w.Data.QuiesceService(ctx, s)
+}
+
+func (w watchedHolders) ResumeService(ctx context.Context, s ports.Shape) error {
+	w.expectHolder(ctx)
+	return w.Data.ResumeService(ctx, s)
+}
+
+// A service is held from before its tasks go until they are back. A holder that was left for a removed service goes too.
+func TestImagesAreHeldWhileQuiesced(t *testing.T) {
+	w, p := runtest.WithData(nil)
+	process := w.Process()
+	if err := process.StartHolders(t.Context(), "m2", ports.PruneProtectionRequest{Service: "other"}); err != nil {
+		t.Fatal(err)
+	}
+	with := process.Ports()
+	with.Data = watchedHolders{with.Data, process, t}
+	if _, err := apply.Start(t.Context(), with, runtest.Request(p, t.TempDir())); err != nil {
+		t.Fatal(err)
+	}
+	runtest.TheBackup(t, w, "at the end")
+	if left, _ := process.ListHolders(t.Context(), "m2"); len(left) > 0 {
+		t.Errorf("left are %v", left)
+	}
+}
+
+type noHolder struct{ ports.Stopper }
+
+func (n noHolder) Stop(ctx context.Context, s ports.Stop) error {
+	if len(s.Services) == 0 {
+		return n.Stopper.Stop(ctx, s)
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.NoHolder, Summary: "No holder", Remedy: "Repair Docker."}
+}
+
+func TestABackupFailsWithoutAHolder(t *testing.T) {
+	w, p := runtest.WithData(nil)
+	w.Hook = func(c applytest.Call) error {
+		if c.Port == "QuiesceService" {
+			t.Error("a service is scaled to 0 without a holder")
+		}
 		return nil
 	}
-	if h.refusal == nil {
-		h.held = append(h.held, services...)
-	}
-	return h.refusal
-}
-
-func (h *holdersOnM2) HeldImages(_ context.Context, node string) ([]string, error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if node != "m2" {
-		return nil, nil
-	}
-	return slices.Clone(h.held), nil
-}
-
-func (h *holdersOnM2) ReleaseImages(_ context.Context, _ string, services []string) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.held = slices.DeleteFunc(h.held, func(name string) bool { return slices.Contains(services, name) })
-	return nil
-}
-
-// TestImagesAreHeldWhileQuiesced: from before the tasks go until they are back. A holder that was left for a removed
-// service goes too, and one that can't start costs no backup.
-func TestImagesAreHeldWhileQuiesced(t *testing.T) {
-	for _, refusal := range []error{nil, errors.New("no such runtime")} {
-		w, p := runtest.WithData(nil)
-		holders := &holdersOnM2{held: []string{"other"}, refusal: refusal}
-		w.Hook = func(c applytest.Call) error {
-			scales := c.Port == "QuiesceService" || c.Port == "ResumeService"
-			if scales && slices.Contains(holders.held, "db") != (refusal == nil) {
-				t.Errorf("at %s the holders are %q", c.Port, holders.held)
-			}
-			return nil
-		}
-		process := w.Process()
-		ports := process.Ports()
-		ports.ImageHolders = holders
-		if _, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir())); err != nil {
-			t.Fatal(err)
-		}
-		runtest.TheBackup(t, w, "at the end")
-		if len(holders.held) > 0 {
-			t.Errorf("left are %q", holders.held)
-		}
-		if notes := runtest.Texts(process, apply.Note); strings.Contains(notes, "prune") != (refusal != nil) {
-			t.Errorf("the notes are %s", notes)
-		}
+	with := w.Process().Ports()
+	with.Stopper = noHolder{with.Stopper}
+	_, err := apply.Start(t.Context(), with, runtest.Request(p, t.TempDir()))
+	if runerr.CodeOf(err, "") != diag.NoHolder {
+		t.Errorf("the run returns %v", err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 // keepersOnM2 finds one anonymous volume of db on m2.
 type keepersOnM2 struct {
-	holdersOnM2
+	ports.Stopper
 	failure error
 	isKept  bool
 }
@@ -43,7 +43,7 @@ func TestNoServiceStopsBeforeItsAnonymousVolumesAreKept(t *testing.T) {
 		}
 		process := w.Process()
 		with := process.Ports()
-		with.ImageHolders = keepers
+		keepers.Stopper, with.Stopper = with.Stopper, keepers
 		_, err := apply.Start(t.Context(), with, runtest.Request(p, t.TempDir()))
 		if (err == nil) != (failure == nil) {
 			t.Fatalf("with the failure %v the run returns %v", failure, err)

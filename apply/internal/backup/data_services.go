@@ -38,7 +38,7 @@ func (e *scaleDownError) Unwrap() error { return e.error }
 // wait has its own limit, independent of the time allowed for reading. If a service can't be stopped, its sources are
 // left out where that is permitted, and services that were stopped only for them start again.
 func (t *dataTask) stopServicesOrOmitSources(ctx context.Context) error {
-	if err := t.services.RecordSlotsAndProtectFromPrune(ctx, t.servicesToStopForUnreadSources()); err != nil {
+	if err := t.services.RecordSlotsAndKeepAnonymousVolumes(ctx, t.servicesToStopForUnreadSources()); err != nil {
 		return err
 	}
 	defer t.OverrideTimeout(t.Step.Data.StopTime())()
@@ -77,6 +77,9 @@ func (t *dataTask) stopServicesAndWait(ctx context.Context, services []string) e
 				return slices.Contains(scaled, name)
 			}))
 		})
+	if runerr.CodeOf(err, "") == diag.NoHolder {
+		return &scaleDownError{services, err}
+	}
 	if err != nil {
 		return err
 	}

@@ -34,12 +34,15 @@ func restoreContainers(ctx context.Context, t *task) error {
 		return !state.AnyPatternMatchesID(t.Request.LeaveOut, c.Source)
 	})
 	hold := ports.PruneProtectionRequest{RestoreID: t.Step.DataRestore.ID, ContainerNames: ContainerNames(list)}
-	t.services.ProtectFromPrune(ctx, hold, t.Step.Node) // existing containers with these names are about to be stopped
-	made, err := t.runner.Containers.MakeContainers(ctx, t.containerRequest(list))
-	if err != nil {
+	var made []ports.ContainerMade
+	err := t.services.HoldContainersThen(ctx, hold, func(ctx context.Context) (err error) {
+		made, err = t.runner.Containers.MakeContainers(ctx, t.containerRequest(list)) // stops those with the same names
 		return t.WrapActionError(ctx, "Creating containers on "+t.Step.Node, err)
+	})
+	if err != nil {
+		return err
 	}
-	t.services.ProtectFromPrune(ctx, hold, t.Step.Node) // the new containers may have to wait for others before they start
+	t.services.ProtectRestored(ctx, t.Step.Node, hold) // the new containers may have to wait for others before they start
 	starting := slices.DeleteFunc(UnrestoredContainersToRestart(t.Plan, t.Step), func(name string) bool {
 		return t.runner.FailedApplications().ContainsID(state.ContainerID(name, t.Step.Node))
 	})
@@ -75,7 +78,10 @@ func applyServiceSpecChanges(ctx context.Context, t *task) error {
 	if len(t.Step.Adapt.Connections) > 0 {
 		return t.attachToNetworks(ctx)
 	}
-	t.services.ProtectPermanentlyStoppedVolumes(ctx)
+	return t.services.HoldPermanentlyStoppedThen(ctx, t.adaptServices)
+}
+
+func (t *task) adaptServices(ctx context.Context) error {
 	successions := t.nodeReplacements()
 	for _, a := range t.LatestObservation.Swarm.Applications {
 		if only := t.Step.DataRestore.Services; len(only) > 0 && !slices.Contains(only, a.Name) {

@@ -43,7 +43,7 @@ func (t *task) protectImagesFromPrune(ctx context.Context, l ports.ImageLoad, re
 	if len(references) == 0 {
 		return nil
 	}
-	return t.Optional.StartHolders(ctx, l.Node, ports.PruneProtectionRequest{RestoreID: l.RestoreID, LoadedImages: references})
+	return t.runner.Services.Stopper.StartHolders(ctx, l.Node, ports.PruneProtectionRequest{RestoreID: l.RestoreID, LoadedImages: references})
 }
 
 // protectPrefetchedImages protects the images from a prune that were prefetched to one node.

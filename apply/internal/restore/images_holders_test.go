@@ -62,7 +62,7 @@ func TestARestoreHoldsTheImagesThatItLoads(t *testing.T) {
 			}
 			holders := &imageHolders{Process: w.Process(), refusal: c.refusal}
 			all := holders.Ports()
-			all.ImageHolders = holders
+			all.Stopper = holders
 			q := runtest.Request(p, t.TempDir())
 			q.Approval.Typed = true
 			if _, err := apply.Start(t.Context(), all, q); err != nil {

@@ -52,7 +52,7 @@ func (r *Runner) ServicesToKeepStopped() ports.Withheld {
 // stopServicesForRestore scales the step's services to 0 for a restore. It also stops the containers of the directly
 // following steps, so that all clients stop before their databases.
 func stopServicesForRestore(ctx context.Context, t *task) error {
-	if err := t.services.RecordSlotsAndProtectFromPrune(ctx, t.Step.DataRestore.Services); err != nil {
+	if err := t.services.RecordSlotsAndKeepAnonymousVolumes(ctx, t.Step.DataRestore.Services); err != nil {
 		return err
 	}
 	all := ports.Workloads{Services: t.Step.DataRestore.Services, Containers: map[string][]string{}}
@@ -95,7 +95,6 @@ func awaitServicesStopped(ctx context.Context, t *task) (string, error) {
 }
 
 func stopContainers(ctx context.Context, t *task) error {
-	t.services.ProtectPermanentlyStoppedVolumes(ctx)
 	node := t.Step.Node
 	all := ports.Workloads{Containers: map[string][]string{node: ContainerNames(t.Step.Containers)}}
 	return t.services.StopClientsThenDatabases(ctx, all, func(ctx context.Context, some ports.Workloads) error {

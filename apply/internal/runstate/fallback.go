@@ -3,12 +3,10 @@ package runstate
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/application/database"
-	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -40,8 +38,6 @@ func (s *fallbackPorts) StoreTogether(
 	}
 	return results
 }
-
-func (*fallbackPorts) Stop(ctx context.Context, s ports.Stop) error { return s.Halt(ctx, s.Workloads) }
 
 func (*fallbackPorts) Slept() time.Duration                                          { return 0 }
 func (*fallbackPorts) NodesAtOnce(bool) int                                          { return 0 }
@@ -75,32 +71,6 @@ func (*fallbackPorts) DetachedTasks(context.Context, string) (map[string][]strin
 
 func (*fallbackPorts) PruneSnapshots(context.Context, string, bool, progressFunc) ([]string, error) {
 	return nil, nil
-}
-
-func (*fallbackPorts) KeepVolumes(context.Context, string, []string) ([]ports.AnonymousVolume, error) {
-	return nil, nil
-}
-
-func (*fallbackPorts) StartHolders(context.Context, string, ports.PruneProtectionRequest) error {
-	return nil
-}
-
-func (s *fallbackPorts) ListHolders(ctx context.Context, node string) ([]state.PlaceholderContainerOwner, error) {
-	services, err := s.requiredPorts.ImageHolders.HeldImages(ctx, node)
-	return lists.Map(services, func(name string) state.PlaceholderContainerOwner {
-		return state.PlaceholderContainerOwner{TemporarilyStoppedService: name}
-	}), err
-}
-
-func (s *fallbackPorts) ReleaseHolders(ctx context.Context, node string, owners []state.PlaceholderContainerOwner) error {
-	services := slices.DeleteFunc(lists.Map(owners, func(h state.PlaceholderContainerOwner) string {
-		return h.TemporarilyStoppedService
-	}),
-		func(name string) bool { return name == "" })
-	if len(services) == 0 {
-		return nil
-	}
-	return s.requiredPorts.ImageHolders.ReleaseImages(ctx, node, services)
 }
 
 func (*fallbackPorts) LiveMounts(context.Context, string, string, func(state.LiveMount) bool) ([]state.LiveMount, error) {

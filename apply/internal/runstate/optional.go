@@ -13,10 +13,7 @@ type OptionalPorts struct {
 	ports.Operator
 	ports.ResticKeeper
 	ports.ShareReader
-	ports.Stopper
 	ports.DataTogether
-	ports.VolumeKeepers
-	ports.PlaceholderContainers
 	ports.TogetherRestorer
 	ports.FilesRestorer
 	ports.MountMaker
@@ -46,36 +43,33 @@ type OptionalPorts struct {
 func OptionalPortsWithFallbacks(p ports.Ports) OptionalPorts {
 	none := &fallbackPorts{p}
 	return OptionalPorts{
-		EngineObserver:        portOrFallback[ports.EngineObserver](p.Observer, none),
-		StorageObserver:       portOrFallback[ports.StorageObserver](p.Observer, none),
-		Sleeper:               portOrFallback[ports.Sleeper](p.Clock, none),
-		DiskSyncer:            portOrFallback[ports.DiskSyncer](p.Hosts, none),
-		SnapshotPruner:        portOrFallback[ports.SnapshotPruner](p.Archive, none),
-		Operator:              portOrFallback(p.Data, portOrFallback[ports.Operator](p.Recoverer, none)),
-		ResticKeeper:          portOrFallback[ports.ResticKeeper](p.Data, none),
-		ShareReader:           portOrFallback[ports.ShareReader](p.Data, none),
-		Stopper:               portOrFallback[ports.Stopper](p.Data, none),
-		DataTogether:          portOrFallback[ports.DataTogether](p.Data, none),
-		VolumeKeepers:         portOrFallback[ports.VolumeKeepers](p.ImageHolders, none),
-		PlaceholderContainers: portOrFallback[ports.PlaceholderContainers](p.ImageHolders, none),
-		Stager:                portOrFallback[ports.Stager](p.Recoverer, nil),
-		TogetherRestorer:      portOrFallback[ports.TogetherRestorer](p.Recoverer, none),
-		FilesRestorer:         portOrFallback[ports.FilesRestorer](p.Recoverer, none),
-		MountMaker:            portOrFallback[ports.MountMaker](p.Recoverer, none),
-		AheadCopier:           portOrFallback[ports.AheadCopier](p.Recoverer, none),
-		MemberAsker:           portOrFallback[ports.MemberAsker](p.Recoverer, none),
-		StandbyKeeper:         portOrFallback[ports.StandbyKeeper](p.Recoverer, nil),
-		TimelineStarter:       portOrFallback[ports.TimelineStarter](p.Recoverer, nil),
-		ImageStager:           portOrFallback[ports.ImageStager](p.Applications, nil),
-		Prefetcher:            portOrFallback[ports.Prefetcher](p.Applications, none),
-		Connector:             portOrFallback[ports.Connector](p.Applications, none),
-		TaskInspector:         portOrFallback[ports.TaskInspector](p.Applications, none),
-		MountInspector:        portOrFallback[ports.MountInspector](p.Applications, none),
-		SwarmCreator:          portOrFallback[ports.SwarmCreator](p.Shaper, none),
-		PortChecker:           portOrFallback[ports.PortChecker](p.Shaper, none),
-		Authorizer:            portOrFallback[ports.Authorizer](p.Scheduler, none),
-		EarlyStarter:          portOrFallback[ports.EarlyStarter](p.Recoverer, nil),
-		Rehearser:             portOrFallback[ports.Rehearser](p.Scheduler, nil),
+		EngineObserver:   portOrFallback[ports.EngineObserver](p.Observer, none),
+		StorageObserver:  portOrFallback[ports.StorageObserver](p.Observer, none),
+		Sleeper:          portOrFallback[ports.Sleeper](p.Clock, none),
+		DiskSyncer:       portOrFallback[ports.DiskSyncer](p.Hosts, none),
+		SnapshotPruner:   portOrFallback[ports.SnapshotPruner](p.Archive, none),
+		Operator:         portOrFallback(p.Data, portOrFallback[ports.Operator](p.Recoverer, none)),
+		ResticKeeper:     portOrFallback[ports.ResticKeeper](p.Data, none),
+		ShareReader:      portOrFallback[ports.ShareReader](p.Data, none),
+		DataTogether:     portOrFallback[ports.DataTogether](p.Data, none),
+		Stager:           portOrFallback[ports.Stager](p.Recoverer, nil),
+		TogetherRestorer: portOrFallback[ports.TogetherRestorer](p.Recoverer, none),
+		FilesRestorer:    portOrFallback[ports.FilesRestorer](p.Recoverer, none),
+		MountMaker:       portOrFallback[ports.MountMaker](p.Recoverer, none),
+		AheadCopier:      portOrFallback[ports.AheadCopier](p.Recoverer, none),
+		MemberAsker:      portOrFallback[ports.MemberAsker](p.Recoverer, none),
+		StandbyKeeper:    portOrFallback[ports.StandbyKeeper](p.Recoverer, nil),
+		TimelineStarter:  portOrFallback[ports.TimelineStarter](p.Recoverer, nil),
+		ImageStager:      portOrFallback[ports.ImageStager](p.Applications, nil),
+		Prefetcher:       portOrFallback[ports.Prefetcher](p.Applications, none),
+		Connector:        portOrFallback[ports.Connector](p.Applications, none),
+		TaskInspector:    portOrFallback[ports.TaskInspector](p.Applications, none),
+		MountInspector:   portOrFallback[ports.MountInspector](p.Applications, none),
+		SwarmCreator:     portOrFallback[ports.SwarmCreator](p.Shaper, none),
+		PortChecker:      portOrFallback[ports.PortChecker](p.Shaper, none),
+		Authorizer:       portOrFallback[ports.Authorizer](p.Scheduler, none),
+		EarlyStarter:     portOrFallback[ports.EarlyStarter](p.Recoverer, nil),
+		Rehearser:        portOrFallback[ports.Rehearser](p.Scheduler, nil),
 	}
 }
 

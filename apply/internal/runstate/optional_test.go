@@ -19,7 +19,7 @@ func TestTheWorldHasEveryOptionalPort(t *testing.T) {
 	fake.Maintainer = actual.Maintainer
 	// Likewise for stored WAL, which only the lab has.
 	fake.WALKeeper = actual.WALKeeper
-	standIn := reflect.TypeOf(runstate.OptionalPortsWithFallbacks(ports.Ports{}).Stopper)
+	standIn := reflect.TypeOf(runstate.OptionalPortsWithFallbacks(ports.Ports{}).DiskSyncer)
 	for name, world := range map[string]ports.Ports{"effects": actual, "applytest": fake} {
 		for _, all := range []reflect.Value{reflect.ValueOf(world), reflect.ValueOf(runstate.OptionalPortsWithFallbacks(world))} {
 			for field, port := range all.Fields() {

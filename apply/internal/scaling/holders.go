@@ -24,67 +24,22 @@ import (
 // pruneProtection tracks the placeholder containers that protect the volumes and images of stopped workloads from a
 // prune.
 type pruneProtection struct {
-	servicesWithOwnPlaceholders []string // servicesWithOwnPlaceholders lists the services whose holders this run has started.
-	// scaledServices lists the services that this run has scaled. Their holders may be from an earlier run.
+	// scaledServices lists the services that this run has scaled or evicted. Their holders may be from an earlier run.
 	scaledServices []string
 	protectedNodes []string // protectedNodes lists the nodes on which this run protects the volumes of all tasks.
 }
 
-// NotePruneProtectionFailure emits a note that a holder container could not start. The run continues, because a refusal
-// would leave the host without backups and restores.
+// NotePruneProtectionFailure emits a note that something which the run has restored got no holder. The run continues,
+// because the backup still has it.
 func (t *Task) NotePruneProtectionFailure(err error) {
-	t.Note(t.Step, "Do not prune until this run ends, because the volumes and images of stopped applications are "+
-		"not protected: %s",
+	t.Note(t.Step, "Do not prune until this run ends, because restored volumes or images are not protected: %s",
 		runerr.OneText(err))
 }
 
-// protectServicesFromPrune starts holder containers that protect the volumes and images of services that are about to
-// be scaled to 0.
-func (t *Task) protectServicesFromPrune(ctx context.Context, services []string) {
-	services = lists.Filter(services, func(name string) bool {
-		return !slices.Contains(t.services.protection.servicesWithOwnPlaceholders, name)
-	})
-	if t.services.ImageHolders == nil || len(services) == 0 {
-		return
-	}
-	t.services.protection.servicesWithOwnPlaceholders = append(t.services.protection.servicesWithOwnPlaceholders, services...)
-	t.services.MarkPlaceholdersForRemoval(services...)
-	for _, err := range ForEachNodeConcurrently(t.NodesWithRunningEngine(), func(_ int, node string) error {
-		return t.services.ImageHolders.HoldImages(ctx, node, services)
-	}) {
+// ProtectRestored starts holders for what the step has restored on a node. A failure is only noted.
+func (t *Task) ProtectRestored(ctx context.Context, node string, h ports.PruneProtectionRequest) {
+	if err := t.services.Stopper.StartHolders(ctx, node, h); err != nil {
 		t.NotePruneProtectionFailure(err)
-	}
-}
-
-// ProtectFromPrune starts holder containers on the nodes, which protect the volumes and images in h from a prune. A
-// failure is only noted.
-func (t *Task) ProtectFromPrune(ctx context.Context, h ports.PruneProtectionRequest, nodes ...string) {
-	for _, err := range ForEachNodeConcurrently(nodes, func(_ int, node string) error {
-		return t.Optional.StartHolders(ctx, node, h)
-	}) {
-		t.NotePruneProtectionFailure(err)
-	}
-}
-
-// ProtectPermanentlyStoppedVolumes protects the volumes from a prune whose services or containers the step stops permanently.
-func (t *Task) ProtectPermanentlyStoppedVolumes(ctx context.Context) {
-	for _, c := range t.Step.Containers {
-		if t.Step.Kind == plan.StopContainers && !c.Start {
-			t.ProtectFromPrune(ctx, ports.PruneProtectionRequest{
-				StoppedContainer: c.Name, ContainerNames: []string{c.Name},
-			}, t.Step.Node)
-		}
-	}
-	if t.Step.Adapt == nil || t.LatestObservation.Swarm == nil {
-		return
-	}
-	for _, name := range t.Step.Adapt.Stopped {
-		if a := t.LatestObservation.Swarm.Application(name); a != nil {
-			mounts := lists.Filter(a.Mounts, func(m state.DataMount) bool { return m.Type == state.MountVolume })
-			volumes := lists.Map(mounts, func(m state.DataMount) string { return m.Source })
-			t.ProtectFromPrune(ctx, ports.PruneProtectionRequest{StoppedService: name, Volumes: volumes},
-				t.NodesWithRunningEngine()...)
-		}
 	}
 }
 
@@ -99,29 +54,11 @@ func (r *ServiceScaler) ProtectRestoredVolumes(ctx context.Context) error {
 	parallel.Each(groups, parallel.Unlimited, func(group []plan.Step) {
 		volumes := lists.Map(group, func(s plan.Step) string { return s.DataRestore.Volume })
 		// The step of each volume tries again, and reports a failure.
-		_ = r.Optional.StartHolders(ctx, group[0].Node, ports.PruneProtectionRequest{
+		_ = r.Stopper.StartHolders(ctx, group[0].Node, ports.PruneProtectionRequest{
 			RestoreID: group[0].DataRestore.ID, Volumes: volumes,
 		})
 	})
 	return ctx.Err()
-}
-
-// ProtectVolumesForRecovery protects the volumes of all tasks from a prune before a recovery step. An engine removes
-// its task containers when it leaves its swarm, or finds itself in a new one.
-func (r *ServiceScaler) ProtectVolumesForRecovery(ctx context.Context, next plan.Step) {
-	if !next.OfRecovery() || next.Kind == plan.AwaitServices {
-		return
-	}
-	if r.Plan.Recovery == nil || r.Plan.Recovery.Rung == plan.RungStart {
-		return
-	}
-	nodes := lists.Filter(r.NodesWithRunningEngine(), func(node string) bool {
-		return !slices.Contains(r.protection.protectedNodes, node)
-	})
-	r.protection.protectedNodes = append(r.protection.protectedNodes, nodes...)
-	r.task(next).ProtectFromPrune(ctx, ports.PruneProtectionRequest{
-		RestoreID: next.Recovery, IncludesAllTaskVolumes: true,
-	}, nodes...)
 }
 
 // MarkPlaceholdersForRemoval marks the services' holder containers for removal at the end of the run.
@@ -135,19 +72,25 @@ const placeholderRemovalTaskTimeout = 30 * time.Second
 // ReleaseHolders removes the holder containers that are no longer needed, including those of earlier runs. If wait is
 // set, it first waits briefly for the tasks of the services that this run has scaled.
 func (r *ServiceScaler) ReleaseHolders(ctx context.Context, wait bool) {
-	if r.ImageHolders == nil || r.Data == nil || r.LatestObservation == nil || ctx.Err() != nil {
+	if r.Stopper == nil || r.Data == nil || r.LatestObservation == nil || ctx.Err() != nil {
 		return
 	}
 	for _, s := range r.Plan.Steps {
 		// A recovery restores a service's volumes after it has stopped the service.
-		if s.Adapt != nil && r.Journal.Done(s.ID) {
-			r.task(s).ProtectPermanentlyStoppedVolumes(ctx)
+		if s.Adapt == nil || !r.Journal.Done(s.ID) {
+			continue
+		}
+		t := r.task(s)
+		for node, holds := range t.permanentHolds() {
+			for _, h := range holds {
+				t.ProtectRestored(ctx, node, h)
+			}
 		}
 	}
 	nodes := r.NodesWithRunningEngine()
 	held := make([][]state.PlaceholderContainerOwner, len(nodes))
 	failed := ForEachNodeConcurrently(nodes, func(i int, node string) (err error) {
-		held[i], err = r.Optional.ListHolders(ctx, node)
+		held[i], err = r.Stopper.ListHolders(ctx, node)
 		return err
 	})
 	// A node that has failed meanwhile is no concern of a run that has stopped nothing.
@@ -156,12 +99,15 @@ func (r *ServiceScaler) ReleaseHolders(ctx context.Context, wait bool) {
 	}
 	owners := lists.AppendIfAbsent(nil, slices.Concat(held...)...)
 	unneeded, lacking := r.ownersWhoseServicesHaveTasks(ctx, r.ownersNoLongerKeptStopped(ctx, owners), wait)
+	isStillNeeded := r.holdersThatNodesNeed(ctx, unneeded)
 	failed = append(failed, ForEachNodeConcurrently(nodes, func(i int, node string) error {
-		released := lists.Filter(held[i], func(h state.PlaceholderContainerOwner) bool { return slices.Contains(unneeded, h) })
+		released := lists.Filter(held[i], func(h state.PlaceholderContainerOwner) bool {
+			return slices.Contains(unneeded, h) && !isStillNeeded(node, h)
+		})
 		if len(released) == 0 {
 			return nil
 		}
-		return r.Optional.ReleaseHolders(ctx, node, released)
+		return r.Stopper.ReleaseHolders(ctx, node, released)
 	})...)
 	for _, err := range failed {
 		r.Emit(ports.Event{
@@ -176,6 +122,20 @@ func (r *ServiceScaler) ReleaseHolders(ctx context.Context, wait bool) {
 				"of %s. A later run removes these containers once all tasks are running again", words.List(lacking)),
 		})
 	}
+}
+
+// holdersThatNodesNeed returns a function that reports whether a node needs the holder of one of the owners, although
+// that owner runs all that it can. Without an observation, a workload's holder stays.
+func (r *ServiceScaler) holdersThatNodesNeed(
+	ctx context.Context, owners []state.PlaceholderContainerOwner,
+) func(node string, h state.PlaceholderContainerOwner) bool {
+	isOfWorkload := func(h state.PlaceholderContainerOwner) bool { return h.RestoreID == "" }
+	if slices.ContainsFunc(owners, isOfWorkload) {
+		if seen, err := r.Optional.ObserveEngines(ctx); err == nil && seen.Swarm != nil {
+			return seen.NodeNeedsHolder
+		}
+	}
+	return func(_ string, h state.PlaceholderContainerOwner) bool { return isOfWorkload(h) }
 }
 
 func (r *ServiceScaler) hasScaled(h state.PlaceholderContainerOwner) bool {

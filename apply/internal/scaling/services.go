@@ -30,7 +30,7 @@ type ServiceScaler struct {
 	*step.SharedRunState
 	Data         ports.Data
 	Applications ports.Applications
-	ImageHolders ports.ImageHolders
+	Stopper      ports.Stopper
 
 	// VolumeNodeByService maps each service to the node that holds its volumes. Volumes are local to a node, so a
 	// stopped service is constrained to that node (state.HomeIn) until its tasks run there again.

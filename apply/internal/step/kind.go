@@ -49,7 +49,7 @@ func (k Kind[T]) runUnlessAlreadyDone(ctx context.Context, t *Task, own T) error
 			return t.JournalNothingToDo(seen)
 		}
 	}
-	seen, err := k.guardActAndWait(ctx, t, own)
+	seen, err := k.holdGuardActAndWait(ctx, t, own)
 	if errors.Is(err, ErrBackupAlreadyMade) {
 		t.Sequence.Met = true
 		return t.JournalNothingToDo(t.Sequence.MetBy())
@@ -62,6 +62,23 @@ func (k Kind[T]) runUnlessAlreadyDone(ctx context.Context, t *Task, own T) error
 	}
 	t.Emit(ports.Event{Type: ports.StepDone, Text: seen})
 	return nil
+}
+
+// holdGuardActAndWait runs the step once the workloads that it evicts are held. The guard comes second, so that its
+// observation is fresh when the step acts.
+func (k Kind[T]) holdGuardActAndWait(ctx context.Context, t *Task, own T) (seen string, err error) {
+	isHeld := false
+	err = t.HoldThen(ctx, t, func(ctx context.Context) (err error) {
+		isHeld = true
+		seen, err = k.guardActAndWait(ctx, t, own)
+		return err
+	})
+	if !isHeld && k.CheckPreconditions != nil && ctx.Err() == nil {
+		if cause := k.CheckPreconditions(ctx, own); cause != nil { // such as a host that has just failed
+			return "", cause
+		}
+	}
+	return seen, err
 }
 
 // guardActAndWait runs the guard, journals the intent, acts and waits. It returns the step's outcome text.

@@ -22,6 +22,8 @@ import (
 type SharedRunState struct {
 	*runstate.Run
 	Locks *locks.Set
+	// HoldThen calls act once holders protect the volumes and images of all that the step evicts or restarts.
+	HoldThen func(ctx context.Context, t *Task, act func(context.Context) error) error
 
 	meters []*meter.Meter
 	// areHostProbesCurrent is set if the hosts were probed after the last step that may have changed an engine.

@@ -235,6 +235,8 @@ const (
 	MaintenanceUnfinished  = "RQ489"
 	MaintenanceStopped     = "RQ490"
 
+	NoHolder = "RQ501"
+
 	WALRefused        = "RQ491"
 	WALNotStored      = "RQ492"
 	WALGap            = "RQ493"
@@ -1298,6 +1300,10 @@ var codes = []Code{
 		"requeen could not stop the application, or could not read and store all of its data. The services are " +
 			"scaled up again. No backup was made.",
 		"Fix the cause, then: requeen apply. Or set on_error = \"continue\" for this data."},
+	{NoHolder, Refusal, "Volumes and images can't be protected from a prune",
+		"Before requeen stops an application, it starts an idle container that keeps docker prune from deleting the " +
+			"application's volumes and images. That container did not start, so the step has stopped nothing.",
+		"Check that requeen reaches the node, and that Docker can start containers there. Then repeat the command."},
 	{ServicesNotResumed, Refusal, "Services are still scaled to 0",
 		"requeen scaled the services down to read their data, and could not scale them up again. The label " +
 			"io.requeen.scale records each service's previous scale.",

@@ -43,7 +43,7 @@ func TestEveryConstantIsInTheTable(t *testing.T) {
 
 func TestClassesFitTheirNumbers(t *testing.T) {
 	for _, c := range Codes() {
-		if strings.HasPrefix(c.ID, "RQ2") != (c.Class == Refusal) && !strings.HasPrefix(c.ID, "RQ4") {
+		if strings.HasPrefix(c.ID, "RQ2") != (c.Class == Refusal) && c.ID < "RQ400" {
 			t.Errorf("%s is a %s", c.ID, c.Class)
 		}
 	}

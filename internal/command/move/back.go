@@ -40,7 +40,7 @@ func (c *cutOverRun) StopNew(ctx context.Context, m *state.Move) error {
 		}
 	}
 	if !m.Whole {
-		err = errors.Join(c.oldSwarmEffects.StopWorkloads(ctx, m, reached, c.noteDatabaseSaveFailure, c.printErrorNote),
+		err = errors.Join(c.oldSwarmEffects.StopWorkloads(ctx, m, reached, true, c.noteDatabaseSaveFailure),
 			c.drainNewNodes(ctx, m))
 	}
 	for _, name := range reached {
@@ -49,7 +49,7 @@ func (c *cutOverRun) StopNew(ctx context.Context, m *state.Move) error {
 		err = errors.Join(err, c.mover.swarmEffects(view, c.swarmID).ClearTargetNode(ctx, m, at))
 	}
 	if m.Whole && err == nil {
-		c.removeVolumeHolderContainers(ctx, view, reached)
+		c.removeVolumeHolderContainers(ctx, m, view, reached)
 		err = c.removeSchedules(ctx, view, reached)
 	}
 	return err
@@ -123,9 +123,9 @@ func (c *cutOverRun) StartOld(ctx context.Context, m *state.Move) (err error) {
 	c.nonFatalReturnErrors = errors.Join(c.planAndExecuteStage(ctx, document.StageReturn, m),
 		c.oldSwarmEffects.StartServices(ctx, m, homes))
 	if m.Whole {
-		c.removeVolumeHolderContainers(ctx, c.moveRecordSwarmView, m.Origins())
+		c.removeVolumeHolderContainers(ctx, m, c.moveRecordSwarmView, m.Origins())
 	} else {
-		c.removeVolumeHolderContainers(ctx, c.viewDuringMove, slices.Concat(m.Origins(), m.Targets()))
+		c.removeVolumeHolderContainers(ctx, m, c.viewDuringMove, slices.Concat(m.Origins(), m.Targets()))
 	}
 	if m.ReplacesNodes() {
 		c.nonFatalReturnErrors = errors.Join(c.nonFatalReturnErrors, c.planAndExecuteStage(ctx, document.StageExpel, m))

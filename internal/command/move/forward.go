@@ -23,7 +23,6 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/shape"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/schema"
 )
 
 // CatchUp implements CutOverSteps.
@@ -153,7 +152,7 @@ func (c *cutOverRun) StopOld(ctx context.Context, m *state.Move) (string, error)
 		c.printNote("stopping the applications on " + words.Some(m.Origins()))
 		c.applicationsStoppedAt = c.viewBeforeMove.Now()
 		onSaveFailure := func(name string, cause error) error { return c.handleDatabaseSaveFailure(seen, m, name, cause) }
-		return c.oldSwarmEffects.StopWorkloads(ctx, m, m.Origins(), onSaveFailure, c.printErrorNote)
+		return c.oldSwarmEffects.StopWorkloads(ctx, m, m.Origins(), false, onSaveFailure)
 	})
 	if err != nil {
 		return "", err
@@ -196,8 +195,6 @@ func (c *cutOverRun) noteDatabaseSaveFailure(_ string, cause error) error {
 	c.printNote(cause.Error())
 	return nil
 }
-
-func (c *cutOverRun) printErrorNote(err error) { c.printNote(err.Error()) }
 
 // checkNoWritersOnOldNodes returns an error if a workload that could write to the moving data runs on an old node, as can
 // happen after a deployment or a reboot.
@@ -316,7 +313,7 @@ func (c *cutOverRun) redirectTasksToNewNodes(ctx context.Context, m *state.Move)
 		if m.ReplacesNodes() {
 			availability := cmp.Or(c.viewDuringMove.Config().Node(n.To).Availability, n.Availability)
 			err = errors.Join(err, c.oldSwarmEffects.SetAvailability(ctx, homes[n.Name], availability),
-				c.oldSwarmEffects.SetAvailability(ctx, n.ID, schema.AvailabilityDrain))
+				c.oldSwarmEffects.Drain(ctx, n.Name, n.ID, didDockerAnswer(st, n.Name)))
 		}
 	}
 	if err != nil {
@@ -348,9 +345,9 @@ func (c *cutOverRun) RetireOld(ctx context.Context, m *state.Move) error {
 		return err
 	}
 	if m.Whole { // the old swarm keeps its data and volume holders, so that a return stays possible
-		c.removeVolumeHolderContainers(ctx, c.viewAfterMove, m.Targets())
+		c.removeVolumeHolderContainers(ctx, m, c.viewAfterMove, m.Targets())
 	} else {
-		c.removeVolumeHolderContainers(ctx, c.viewDuringMove, slices.Concat(m.Origins(), m.Targets()))
+		c.removeVolumeHolderContainers(ctx, m, c.viewDuringMove, slices.Concat(m.Origins(), m.Targets()))
 		moved, err := c.mover.recordDataHomes(ctx, c.viewDuringMove)
 		if err != nil {
 			return err

@@ -13,7 +13,7 @@ import (
 // is final where the applications run. The stages of a move keep the holders, because a return needs the volumes on the
 // old nodes. On the view's other nodes it removes only the holders of restores, since a stage also loads images onto
 // nodes that do not move.
-func (c *cutOverRun) removeVolumeHolderContainers(ctx context.Context, view *clusterView, nodes []string) {
+func (c *cutOverRun) removeVolumeHolderContainers(ctx context.Context, m *state.Move, view *clusterView, nodes []string) {
 	st, err := view.observe(ctx)
 	if err != nil {
 		view.Warn("The requeen-holder-* containers stay until the next run", err)
@@ -31,6 +31,12 @@ func (c *cutOverRun) removeVolumeHolderContainers(ctx context.Context, view *clu
 			continue
 		}
 		isUnneeded := func(o state.PlaceholderContainerOwner) bool {
+			isMoved := m.Whole || m.ReplacesNodes() || slices.ContainsFunc(m.Services, func(s state.MovedService) bool {
+				return s.Name == o.TemporarilyStoppedService
+			})
+			if !isMoved && st.NodeNeedsHolder(h.Name, o) {
+				return false
+			}
 			return (slices.Contains(nodes, h.Name) || o.RestoreID != "") && !swarm.RecordsOwnerAsStopped(o)
 		}
 		owners, err := scaler.ListHolders(ctx, h.Name)

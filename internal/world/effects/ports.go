@@ -54,7 +54,7 @@ func (w *World) Ports() ports.Ports {
 		Scheduler:    w.Schedules,
 		Objects:      w.Restores,
 		Data:         data{Effects: w.Backups, Scaler: w.Scaling},
-		ImageHolders: w.Scaling,
+		Stopper:      w.Scaling,
 		Applications: w.Restores,
 		Containers:   restores,
 	}

@@ -30,10 +30,14 @@ func idleHolderContainerConfig(
 	labelValue, image string, program state.Program, args ...string,
 ) (*container.Config, *container.HostConfig) {
 	command := []string{path.Join(holderProgramMountPath, program.Name)}
+	files := map[string]string{}
+	maps.Copy(files, program.Files)
 	if program.Loader != "" {
-		command = []string{
-			path.Join(holderProgramMountPath, program.Loader), "--library-path", holderProgramMountPath, command[0],
-		}
+		// The loader runs under the program's name, because uutils chooses or checks its utility by the name of the
+		// file that the kernel has executed.
+		loader := path.Join("loader", program.Name)
+		files[loader] = program.Files[program.Loader]
+		command = []string{path.Join(holderProgramMountPath, loader), "--library-path", holderProgramMountPath, command[0]}
 	}
 	config := &container.Config{
 		Image: image, Entrypoint: append(command, args...), User: "65534:65534", WorkingDir: "/",
@@ -45,13 +49,14 @@ func idleHolderContainerConfig(
 	}
 	host := &container.HostConfig{
 		AutoRemove: true, NetworkMode: "none", ReadonlyRootfs: true, CapDrop: []string{"ALL"},
-		// Without label=disable, SELinux would not let the container run a file of the host.
-		SecurityOpt: []string{"no-new-privileges", "label=disable"},
+		// Without label=disable, SELinux would not let the container run a file of the host. Docker's snap can't
+		// start a container with no-new-privileges.
+		SecurityOpt: []string{"label=disable"},
 		LogConfig:   container.LogConfig{Type: "none"},
 	}
-	for _, name := range slices.Sorted(maps.Keys(program.Files)) {
+	for _, name := range slices.Sorted(maps.Keys(files)) {
 		host.Mounts = append(host.Mounts, mount.Mount{
-			Type: mount.TypeBind, Source: program.Files[name],
+			Type: mount.TypeBind, Source: files[name],
 			Target: path.Join(holderProgramMountPath, name), ReadOnly: true,
 		})
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
@@ -42,7 +43,16 @@ const (
 	emptyImageTagPrefix = "requeen-holder:"
 	// maxParallelHolderOperations is how many holder containers are started or removed in parallel.
 	maxParallelHolderOperations = 4
+
+	// A prune can remove a holder or its empty image until the holder runs, and a loop of prunes often does. It also
+	// causes errors that don't look like a removal, so any other failure gets a few attempts, too.
+	maxPrunedHolders, maxFailedHolders = 50, 4
+	// holderListTimeout limits the wait for a Docker daemon that does not answer at all.
+	holderListTimeout = 20 * time.Second
 )
+
+// ErrNoHolder means that a Docker daemon answers, but does not start a holder for something that needs one.
+var ErrNoHolder = errors.New("no holder has started")
 
 // PruneProtection lists volumes and images to protect from `docker system prune`, and the service, container or restore for which
 // they are protected.
@@ -57,6 +67,30 @@ type PruneProtection struct {
 	Volumes                []string
 	// UnusedLoadedImageRefs are the tags or IDs of images that a restore has loaded, and that no container uses yet.
 	UnusedLoadedImageRefs []string
+
+	// EachService and EachContainer are set instead of all other fields. They give a holder of its own to each service
+	// that has a task on the Docker daemon, and to each standalone container that runs there.
+	EachService, EachContainer bool
+}
+
+// perOwner returns one protection for each owner that h stands for. all lists the Docker daemon's containers.
+func (h PruneProtection) perOwner(all []container.Summary) (holds []PruneProtection) {
+	if !h.EachService && !h.EachContainer {
+		return []PruneProtection{h}
+	}
+	var services []string
+	for _, s := range all {
+		switch service := s.Labels[labelServiceName]; {
+		case isHolderContainer(s) || s.State == container.StateExited || s.State == container.StateDead:
+		case service != "" && h.EachService && !slices.Contains(services, service):
+			services = append(services, service)
+			holds = append(holds, PruneProtection{Owner: state.PlaceholderContainerOwner{TemporarilyStoppedService: service}})
+		case service == "" && h.EachContainer && s.State != container.StateCreated:
+			holds = append(holds, PruneProtection{Owner: state.PlaceholderContainerOwner{PermanentlyStoppedContainer: nameOf(s)},
+				ContainerNames: []string{nameOf(s)}, IncludesContainerImages: true})
+		}
+	}
+	return holds
 }
 
 // SleepProgramFinder returns the host's sleep executable, which an idle holder container runs. It is called only if a
@@ -103,13 +137,16 @@ func holderOwnerName(owner state.PlaceholderContainerOwner) string {
 // ProtectFromPrune protects volumes and images from a prune by starting idle holder containers that use them. It keeps
 // the holders that are already running. A service's protection covers all its containers on this Docker daemon. Volumes
 // that do not exist are skipped.
-func (c *Client) ProtectFromPrune(ctx context.Context, sleep SleepProgramFinder, holds ...PruneProtection) error {
-	all, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
+func (c *Client) ProtectFromPrune(ctx context.Context, sleep SleepProgramFinder, requests ...PruneProtection) error {
+	listing, cancel := context.WithTimeout(ctx, holderListTimeout)
+	defer cancel()
+	all, err := callWith(listing, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
 		return err
 	}
 	slices.SortFunc(all, func(a, b container.Summary) int { return cmp.Compare(b.Created, a.Created) })
-	return errors.Join(parallel.Map(holds, maxParallelHolderOperations, func(h PruneProtection) error {
+	holds := slices.Concat(lists.Map(requests, func(h PruneProtection) []PruneProtection { return h.perOwner(all) })...)
+	err = errors.Join(parallel.Map(holds, maxParallelHolderOperations, func(h PruneProtection) error {
 		holders := containersWithLabel(all, state.HolderLabel, holderLabelValue(h.Owner))
 		running := lists.Filter(holders, func(s container.Summary) bool {
 			return s.State == container.StateRunning
@@ -123,7 +160,16 @@ func (c *Client) ProtectFromPrune(ctx context.Context, sleep SleepProgramFinder,
 			})
 		return errors.Join(imagesErr, errors.Join(contentErrs...))
 	})...)
+	if err != nil && ctx.Err() == nil && !errors.Is(err, ErrUnreachable) {
+		return &noHolderError{err}
+	}
+	return err
 }
+
+// noHolderError marks an error as ErrNoHolder without changing its text.
+type noHolderError struct{ error }
+
+func (e *noHolderError) Unwrap() []error { return []error{ErrNoHolder, e.error} }
 
 // objectsPerHolder returns the image and volumes of each holder container that the protection needs. all lists the
 // Docker daemon's containers, newest first.
@@ -178,8 +224,25 @@ func volumesMountedBy(list []container.Summary) (names []string) {
 }
 
 // startHolderIfUnprotected starts a holder container for the image and volumes in content that none of the running
-// holders protects yet. It does nothing if all are protected.
+// holders protects yet. It does nothing if all are protected. Once it has succeeded, no prune removes the holder.
 func (c *Client) startHolderIfUnprotected(
+	ctx context.Context, owner state.PlaceholderContainerOwner, content pruneProtectedObjects, running []container.Summary,
+	sleep SleepProgramFinder,
+) error {
+	for pruned, failed := 0, 0; ; {
+		err := c.tryHolder(ctx, owner, content, running, sleep)
+		if errdefs.IsNotFound(err) || errdefs.IsConflict(err) { // A conflict means that the removal is under way.
+			pruned++
+		} else {
+			failed++
+		}
+		if err == nil || ctx.Err() != nil || pruned == maxPrunedHolders || failed == maxFailedHolders {
+			return err
+		}
+	}
+}
+
+func (c *Client) tryHolder(
 	ctx context.Context, owner state.PlaceholderContainerOwner, content pruneProtectedObjects, running []container.Summary,
 	sleep SleepProgramFinder,
 ) error {
@@ -199,10 +262,6 @@ func (c *Client) startHolderIfUnprotected(
 		return err
 	}
 	content.volumes = volumes
-	if err := c.createAndStartHolder(ctx, owner, content, program); !errdefs.IsNotFound(err) {
-		return err
-	}
-	// A prune removed the holder or its image before the holder had started, so try once more.
 	return c.createAndStartHolder(ctx, owner, content, program)
 }
 
@@ -240,7 +299,7 @@ func (c *Client) createAndStartHolder(
 	for _, volume := range content.volumes {
 		host.Mounts = append(host.Mounts, existingVolumeMount(volume))
 	}
-	made, err := c.createHolderContainer(ctx, owner, name, config, host)
+	made, err := c.api.ContainerCreate(ctx, config, host, nil, nil, name)
 	if err == nil {
 		err = c.startAndVerifyHolder(ctx, made.ID)
 	}
@@ -248,20 +307,6 @@ func (c *Client) createAndStartHolder(
 		return errors.Join(err, c.removeHolderAndItsEmptyImage(context.WithoutCancel(ctx), cmp.Or(made.ID, name), reference))
 	}
 	return nil
-}
-
-// createHolderContainer creates a holder container with the given name. A service's first holder gets a fixed name
-// instead, because a schedule that still runs release 682e5215 removes it only by that name.
-func (c *Client) createHolderContainer(ctx context.Context,
-	owner state.PlaceholderContainerOwner, name string, config *container.Config,
-	host *container.HostConfig) (container.CreateResponse, error) {
-	if owner.TemporarilyStoppedService != "" {
-		made, err := c.api.ContainerCreate(ctx, config, host, nil, nil, "requeen-holder-image-"+owner.TemporarilyStoppedService)
-		if !errdefs.IsConflict(err) {
-			return made, err
-		}
-	}
-	return c.api.ContainerCreate(ctx, config, host, nil, nil, name)
 }
 
 // existingVolumeMount returns a read-only mount that neither creates the volume nor copies files into it. Docker

@@ -2,14 +2,15 @@ package engine
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/docker/docker/api/types/container"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -22,35 +23,34 @@ func containerList(t *testing.T, list ...container.Summary) answer {
 	return answer{status: http.StatusOK, body: string(text)}
 }
 
-// A schedule that runs 682e5215 removes a service's holder by its name.
-func TestTheNameOfAServicesHolder(t *testing.T) {
-	created := answer{status: http.StatusCreated, body: `{"Id":"new"}`}
-	taken := answer{status: http.StatusConflict, body: `{"message":"the name is in use"}`, next: &created}
+func TestAHolderIsStartedAgainAfterAPrune(t *testing.T) {
+	started := answer{status: http.StatusNoContent}
+	gone := answer{status: http.StatusNotFound, body: `{"message":"No such container"}`, next: &started}
+	marked := answer{status: http.StatusConflict, body: `{"message":"container is marked for removal"}`, next: &gone}
 	for name, c := range map[string]struct {
-		create answer
-		want   string // the new holder's name
+		start     answer
+		wantTries int
+		wantErr   error
 	}{
-		"the first":     {created, `requeen-holder-image-shop`},
-		"a further one": {taken, `requeen-holder-shop-\w{8}`},
+		"pruned twice":  {marked, 3, nil},
+		"always pruned": {answer{status: marked.status, body: marked.body}, maxPrunedHolders, ErrNoHolder},
+		"no runtime":    {answer{status: http.StatusInternalServerError, body: `{"message":"no runtime"}`}, maxFailedHolders, ErrNoHolder},
 	} {
 		t.Run(name, func(t *testing.T) {
-			task := container.Summary{ID: "task", Image: "shop", ImageID: "i1", Labels: map[string]string{labelServiceName: "shop"}}
+			task := container.Summary{ID: "task", Image: "shop", ImageID: "i1", State: container.StateRunning,
+				Labels: map[string]string{labelServiceName: "shop"}}
 			r := newReplay(t, "1.41", map[string]answer{
 				"GET /containers/json":       containerList(t, task),
 				"GET /images/shop/json":      {status: http.StatusOK, body: `{"Id":"i1"}`},
-				"POST /containers/create":    c.create,
-				"POST /containers/new/start": {status: http.StatusNoContent},
-				"GET /containers/new/json":   {status: http.StatusOK, body: `{"State":{"Running":true}}`},
+				"POST /containers/create":    {status: http.StatusCreated, body: `{"Id":"new"}`},
+				"POST /containers/new/start": c.start,
+				"GET /containers/new/json":   {status: http.StatusOK, body: `{"State":{"Running":true},"Config":{}}`},
 			})
 			sleep := func() (state.Program, error) { return state.Program{Name: "sleep"}, nil }
-			if err := r.client().ProtectFromPrune(t.Context(), sleep, PruneProtection{Owner: state.PlaceholderContainerOwner{TemporarilyStoppedService: "shop"}}); err != nil {
-				t.Fatal(err)
-			}
-			if !slices.ContainsFunc(r.asked, regexp.MustCompile("name="+c.want+"$").MatchString) {
-				t.Errorf("want %s in %q", c.want, r.asked)
-			}
-			if slices.ContainsFunc(r.asked, func(line string) bool { return strings.Contains(line, "/containers/requeen-holder-") }) {
-				t.Errorf("another holder was touched: %q", r.asked)
+			err := r.client().ProtectFromPrune(t.Context(), sleep, PruneProtection{EachService: true})
+			tries := lists.Count(r.asked, func(line string) bool { return strings.Contains(line, "/containers/new/start") })
+			if !errors.Is(err, c.wantErr) || tries != c.wantTries {
+				t.Errorf("after %d tries the error is %v", tries, err)
 			}
 		})
 	}

@@ -11,14 +11,17 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// programFilesScript prints the paths of a program, its dynamic loader and its shared libraries.
+// programFilesScript prints the paths of a program, its dynamic loader and its shared libraries. The links to libraries
+// are not resolved, so that a container still starts after an upgrade has replaced their targets. With
+// coreutils-single, the program is a script for the binary coreutils, which also chooses its utility by its own name.
 const programFilesScript = `need "$1" readlink
 file=$(command -v "$1")
+case $(head -c 64 "$file" | tr -d '\000') in '#!'*--coreutils-prog-shebang*) file=$(command -v coreutils) ;; esac
 printf '\nprogram %s %s\n' "$1" "$(readlink -f "$file")"
 { ldd "$file" || LD_TRACE_LOADED_OBJECTS=1 "$file" --version; } 2>/dev/null | while read -r name arrow to _; do
 	[ "$arrow" = '=>' ] || to=$name
 	case $name in /*) kind=loader ;; *) kind=library ;; esac
-	case $to in /*) [ ! -f "$to" ] || printf '%s %s %s\n' $kind "${name##*/}" "$(readlink -f "$to")" ;; esac
+	case $to in /*) [ ! -f "$to" ] || printf '%s %s %s\n' $kind "${name##*/}" "$to" ;; esac
 done`
 
 // ProgramWithLibraries returns the paths of one of the host's programs, such as sleep, and of its dynamic loader and

@@ -85,6 +85,9 @@ func (p *Planner) describeOrder() string {
 		names := lists.Map(p.nodes, func(n *node) string { return n.name })
 		sentences = append(sentences, "One node at a time, in this order: "+strings.Join(names, ", ")+".")
 	}
+	if slices.ContainsFunc(p.nodes, (*node).restarts) {
+		sentences = append(sentences, "Idle containers protect volumes and images from a prune.")
+	}
 	if len(p.Cluster.Declared.Backups) == 0 {
 		sentences = append(sentences, "No backup is made first, because none is declared.")
 	}

@@ -223,6 +223,11 @@ func (s *changePlanner) addStepChangingSwarmNode(
 		step.OldNode = oldValues(m, step.Change)
 	}
 	if n != nil {
+		if held := s.Cluster.Observed.Swarm.ServicesWithVolumesOn(m.ID); len(held) > 0 && step.Kind == document.UpdateNode &&
+			step.Risk == document.Interrupts {
+			step.Notice = "Idle containers protect the volumes of " + words.Some(held) + " from a prune, " +
+				"until no service waits for the node."
+		}
 		s.addStepOnNode(n, step, format, args...)
 		return
 	}

@@ -117,7 +117,8 @@ func inspectContainer(r request) (containertypes.InspectResponse, error) {
 
 func createContainer(r request) (containertypes.CreateResponse, error) {
 	spec := decode[containertypes.CreateRequest](r)
-	o := &container{name: r.URL.Query().Get("name"), image: spec.Image, labels: spec.Labels, env: spec.Env, entrypoint: spec.Entrypoint}
+	o := &container{name: r.URL.Query().Get("name"), image: spec.Image, labels: spec.Labels, env: spec.Env, entrypoint: spec.Entrypoint,
+		restartsWithEngine: spec.HostConfig.RestartPolicy.IsAlways()}
 	if o.name != "" && r.host.container(o.name) != nil {
 		return containertypes.CreateResponse{}, conflict("The container name " + o.name + " is already in use")
 	}

@@ -34,6 +34,7 @@ type container struct {
 	mounted                    []*inode // the directory of each mount, as of the start
 	pid                        int
 	isRunning                  bool
+	restartsWithEngine         bool // it runs again before the restarted engine answers
 	exitCode                   int32
 	created, started, finished time.Time
 }

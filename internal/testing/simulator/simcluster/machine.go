@@ -86,7 +86,7 @@ func (m *machine) remove(name string) {
 func (m *machine) stopEngine() {
 	m.node.log, m.isEngineUp = m.currentLog(), false
 	for _, o := range m.containers {
-		if o.isRunning {
+		if o.isRunning && !o.restartsWithEngine {
 			o.exit(255)
 		}
 	}

@@ -98,7 +98,9 @@ func (m *machine) stopEngineGracefully() {
 	s := m.node.swarm
 	hadLeader := s != nil && s.leader() != nil
 	for _, o := range m.containers {
-		m.stopContainer(o)
+		if !o.restartsWithEngine {
+			m.stopContainer(o)
+		}
 	}
 	if m.stopEngine(); hadLeader && s.leader() == nil {
 		m.restarts.LostQuorums++

@@ -1,12 +1,19 @@
 package scaling
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/engine"
@@ -17,68 +24,68 @@ func holderContainersTimeout(workloads int) time.Duration {
 	return time.Duration(2+workloads) * reach.EngineCallTimeout
 }
 
-// protectFromPrune starts holders on a node. A holder is an idle container that keeps images and volumes in use, so
-// that a prune does not delete them. The number of workloads only determines the timeout.
-func (scaler *Scaler) protectFromPrune(ctx context.Context, node string, workloads int, holds ...engine.PruneProtection) error {
-	if scaler.Reach.InDrillSandbox { // nothing is pruned in a drill's sandbox
-		return nil
-	}
-	h, err := scaler.Reach.Host(node)
-	if err != nil {
-		return err
-	}
-	return scaler.Reach.OnEngineFor(ctx, node, holderContainersTimeout(workloads),
-		func(ctx context.Context, c *engine.Client) error {
-			findSleep := sync.OnceValues(func() (state.Program, error) { return h.ProgramWithLibraries(ctx, "sleep") })
-			return c.ProtectFromPrune(ctx, findSleep, holds...)
-		})
+// assumedWorkloadsPerNode determines the timeout for holding all workloads of a node, whose number only its engine knows.
+const assumedWorkloadsPerNode = 50
+
+// holdBeforeStop starts the holders that a stop needs on all its nodes. A node that does not answer is passed over,
+// unless something is known to stop there.
+func (scaler *Scaler) holdBeforeStop(ctx context.Context, s ports.Stop) error {
+	failures := parallel.Map(s.Nodes, parallel.Unlimited, func(node string) error {
+		err := scaler.startHolders(ctx, node, s.HoldsOn(node))
+		if err == nil || !errors.Is(err, engine.ErrNoHolder) && !slices.Contains(s.RunsOn, node) {
+			return nil
+		}
+		return diag.Diagnostic{Severity: diag.Error, Code: diag.NoHolder, Node: node,
+			Summary: "The volumes and images on " + node + " can't be protected from a prune",
+			Detail: "The idle container that keeps them in use did not start, so the step has stopped nothing: " +
+				words.Sentence(diag.Hide(strings.ReplaceAll(err.Error(), "\n", "; "))),
+			Remedy: diag.Remedy(diag.NoHolder)}
+	})
+	return cmp.Or(ctx.Err(), cmp.Or(failures...))
 }
 
 // StartHolders starts idle containers on a node that keep the volumes and images in h in use, so that a prune does not
-// delete them. It implements ports.PlaceholderContainers.
+// delete them. It implements ports.Stopper.
 func (scaler *Scaler) StartHolders(ctx context.Context, node string, h ports.PruneProtectionRequest) error {
-	return scaler.protectFromPrune(ctx, node, len(h.ContainerNames)+len(h.LoadedImages), engine.PruneProtection{
-		Owner: h.Owner(), ContainerNames: h.ContainerNames, IncludesContainerImages: h.IncludesContainerImages,
-		IncludesAllTaskVolumes: h.IncludesAllTaskVolumes, Volumes: h.Volumes, UnusedLoadedImageRefs: h.LoadedImages,
+	return scaler.startHolders(ctx, node, []ports.PruneProtectionRequest{h})
+}
+
+func (scaler *Scaler) startHolders(ctx context.Context, node string, requests []ports.PruneProtectionRequest) error {
+	if len(requests) == 0 || scaler.Reach.InDrillSandbox { // nothing is pruned in a drill's sandbox
+		return nil
+	}
+	machine, err := scaler.Reach.Host(node)
+	if err != nil {
+		return err
+	}
+	workloads := 0
+	holds := lists.Map(requests, func(h ports.PruneProtectionRequest) engine.PruneProtection {
+		workloads += max(1, len(h.ContainerNames)+len(h.LoadedImages))
+		if h.EachService || h.EachContainer {
+			workloads += assumedWorkloadsPerNode
+		}
+		return engine.PruneProtection{
+			Owner: h.Owner(), ContainerNames: h.ContainerNames, IncludesContainerImages: h.IncludesContainerImages,
+			IncludesAllTaskVolumes: h.IncludesAllTaskVolumes, Volumes: h.Volumes, UnusedLoadedImageRefs: h.LoadedImages,
+			EachService: h.EachService, EachContainer: h.EachContainer,
+		}
+	})
+	timeout := reach.SlowEngineCallTimeout + holderContainersTimeout(workloads) // a prune may cause several attempts
+	return scaler.Reach.OnEngineFor(ctx, node, timeout, func(ctx context.Context, c *engine.Client) error {
+		findSleep := sync.OnceValues(func() (state.Program, error) { return machine.ProgramWithLibraries(ctx, "sleep") })
+		return c.ProtectFromPrune(ctx, findSleep, holds...)
 	})
 }
 
 // ListHolders returns the services and restores whose images or volumes a holder container protects from pruning on a
-// node. It implements ports.PlaceholderContainers.
+// node. It implements ports.Stopper.
 func (scaler *Scaler) ListHolders(ctx context.Context, node string) ([]state.PlaceholderContainerOwner, error) {
 	return reach.QueryEngine(ctx, scaler.Reach, node, reach.EngineCallTimeout, (*engine.Client).PruneProtectionOwners)
 }
 
 // ReleaseHolders removes the holder containers of the given services or restores from a node, which ends their
-// protection from pruning. It implements ports.PlaceholderContainers.
+// protection from pruning. It implements ports.Stopper.
 func (scaler *Scaler) ReleaseHolders(ctx context.Context, node string, owners []state.PlaceholderContainerOwner) error {
 	return scaler.Reach.OnEngineFor(ctx, node, holderContainersTimeout(len(owners)),
 		func(ctx context.Context, c *engine.Client) error { return c.ReleasePruneProtection(ctx, owners) })
-}
-
-func serviceHolder(name string) state.PlaceholderContainerOwner {
-	return state.PlaceholderContainerOwner{TemporarilyStoppedService: name}
-}
-
-// HoldImages starts an idle holder container for each of the services on a node, so that a prune deletes neither its
-// image nor its volumes while the service has no task. It implements ports.ImageHolders.
-func (scaler *Scaler) HoldImages(ctx context.Context, node string, services []string) error {
-	holds := lists.Map(services, func(name string) engine.PruneProtection {
-		return engine.PruneProtection{Owner: serviceHolder(name)}
-	})
-	return scaler.protectFromPrune(ctx, node, len(holds), holds...)
-}
-
-// HeldImages returns the names of the services whose images a holder container protects from pruning on a node. It
-// implements ports.ImageHolders.
-func (scaler *Scaler) HeldImages(ctx context.Context, node string) ([]string, error) {
-	owners, err := scaler.ListHolders(ctx, node)
-	owners = lists.Filter(owners, func(h state.PlaceholderContainerOwner) bool { return h.TemporarilyStoppedService != "" })
-	return lists.Map(owners, func(h state.PlaceholderContainerOwner) string { return h.TemporarilyStoppedService }), err
-}
-
-// ReleaseImages removes the holder containers that protect the services' images from pruning on a node. It implements
-// ports.ImageHolders.
-func (scaler *Scaler) ReleaseImages(ctx context.Context, node string, services []string) error {
-	return scaler.ReleaseHolders(ctx, node, lists.Map(services, serviceHolder))
 }

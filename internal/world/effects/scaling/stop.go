@@ -44,9 +44,16 @@ type containersToStop struct {
 	inMemoryServers    []*source.InMemoryDatabaseServer
 }
 
-// Stop stops workloads without losing acknowledged writes. It stops the clients first and waits for them, then has
-// in-memory database servers save their data, and then stops the databases. It implements ports.Stopper.
+// Stop stops workloads without losing their volumes, their images or acknowledged writes. It starts their holders, stops
+// the clients and waits for them, has in-memory database servers save their data, and then stops the databases. It
+// implements ports.Stopper.
 func (scaler *Scaler) Stop(ctx context.Context, s ports.Stop) error {
+	if err := scaler.holdBeforeStop(ctx, s); err != nil {
+		return err
+	}
+	if len(s.Services)+len(s.Containers) == 0 {
+		return s.Halt(ctx, s.Workloads)
+	}
 	nodes := lists.Map(s.Nodes, func(name string) *containersToStop { return &containersToStop{nodeName: name} })
 	classify := func(n *containersToStop) error { return scaler.findDatabasesAndClients(ctx, n, s.Workloads) }
 	for _, err := range parallel.Map(nodes, reach.MaxConcurrentNodes, classify) {

@@ -104,11 +104,11 @@ func (s MoveOperations) forEachService(
 const moveWorkloadStopTimeout = 15 * time.Minute
 
 // StopWorkloads stops the move's services, and those of its standalone containers that are on the given nodes, and waits until
-// the tasks have ended. It protects their images and volumes from pruning, and marks the services so that no other run
-// scales them up. It calls onUnsaved for each workload that may lose writes, like ports.Stop.Unsaved, and onUnprotected
-// if the protection from pruning fails.
+// the tasks have ended. It marks the services so that no other run scales them up. It calls onUnsaved for each workload
+// that may lose writes, like ports.Stop.Unsaved. A return to the old nodes gives up the data on the new ones, so a new
+// node that can't start a holder does not prevent it.
 func (s MoveOperations) StopWorkloads(
-	ctx context.Context, m *state.Move, nodes []string, onUnsaved func(string, error) error, onUnprotected func(error),
+	ctx context.Context, m *state.Move, nodes []string, isReturn bool, onUnsaved func(string, error) error,
 ) error {
 	all := ports.Workloads{Containers: map[string][]string{}}
 	scales := map[string]string{}
@@ -121,17 +121,6 @@ func (s MoveOperations) StopWorkloads(
 		all.Containers[node] = containerNames(lists.Filter(m.Containers, isOnNode))
 		if _, err := s.effects.Scaling.KeepVolumes(ctx, node, all.Services); err != nil {
 			return err
-		}
-		containers := ports.PruneProtectionRequest{
-			RestoreID: m.ID, ContainerNames: all.Containers[node], IncludesContainerImages: true,
-		}
-		err := errors.Join(
-			s.effects.Scaling.HoldImages(ctx, node, all.Services),
-			s.effects.Scaling.StartHolders(ctx, node, containers),
-		)
-		if err != nil {
-			onUnprotected(fmt.Errorf("a prune could delete the volumes of the stopped applications, "+
-				"so don't prune until the move has finished: %w", err))
 		}
 	}
 	halt := func(ctx context.Context, some ports.Workloads) error {
@@ -148,7 +137,8 @@ func (s MoveOperations) StopWorkloads(
 				})
 		})...)
 	}
-	err := s.effects.Scaling.Stop(ctx, ports.Stop{Workloads: all, Nodes: nodes, Unsaved: onUnsaved, Halt: halt})
+	err := s.effects.Scaling.Stop(ctx, ports.Stop{Workloads: all, Nodes: nodes, RunsOn: nodes, RestoreID: m.ID,
+		GivesUpData: isReturn, Unsaved: onUnsaved, Halt: halt})
 	for until := time.Now().Add(moveWorkloadStopTimeout); err == nil; err = wait.Sleep(ctx, taskPollInterval) {
 		haveEnded, seen, err := s.effects.Scaling.Withheld(ctx, ports.DataRestore{Shape: s.swarm, Services: all.Services})
 		switch {
@@ -197,6 +187,19 @@ func (s MoveOperations) StartServices(ctx context.Context, m *state.Move, homes 
 	return s.forEachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error {
 		return c.ReleaseService(ctx, o.Name, o.Scale, state.Home(homes[o.Home]))
 	})
+}
+
+// Drain drains an old node after holding the services that it still runs. mustAnswer is false for a host that is known
+// not to answer.
+func (s MoveOperations) Drain(ctx context.Context, node, nodeID string, mustAnswer bool) error {
+	stop := ports.Stop{Nodes: []string{node}, Holds: map[string][]ports.PruneProtectionRequest{node: {{EachService: true}}},
+		Halt: func(ctx context.Context, _ ports.Workloads) error {
+			return s.SetAvailability(ctx, nodeID, state.AvailabilityDrain)
+		}}
+	if mustAnswer {
+		stop.RunsOn = stop.Nodes
+	}
+	return s.effects.Scaling.Stop(ctx, stop)
 }
 
 // SetAvailability sets a node's availability, such as "active" or "drain". A node that the swarm does not have is no
