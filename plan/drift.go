@@ -255,12 +255,12 @@ func Waiting(cfg *schema.Config, st *state.State) (texts []string) {
 			words.List(resting), words.Plural(len(resting), "has", "have"), l.Owner, words.Time(l.CreatedAt), words.Plural(len(resting), "it", "them"))}
 	}
 	for _, r := range pending {
-		if len(r.Waiting) == 0 {
+		if len(r.Waiting) == 0 || r.HasOnlyExcludedSources() {
 			continue
 		}
 		text := fmt.Sprintf("%s %s no tasks until an interrupted data restore is finished. To see how it continues: requeen plan.", words.List(r.Waiting), words.Plural(len(r.Waiting), "has", "have"))
 		if len(r.Sources) > 0 {
-			text += fmt.Sprintf(" To start %s with the current data instead: %s.", words.Plural(len(r.Waiting), "it", "them"), restore.KeepPlaces(r.Sources))
+			text += fmt.Sprintf(" To start %s with the current data instead: %s.", words.Plural(len(r.Waiting), "it", "them"), restore.KeepPlaces(r, r.Sources))
 		}
 		texts = append(texts, text)
 	}

@@ -130,7 +130,7 @@ func TestACutRestoreIsNeverForgotten(t *testing.T) {
 		case 1:
 			m.run(ask(), -1)
 		case 2:
-			p, err := plan.Build(plan.Input{Config: m.cfg, State: m.observe(), Now: m.now, ToolVersion: "test", Exclude: only})
+			p, err := plan.Build(plan.Input{Config: m.cfg, State: m.observe(), Now: m.now, ToolVersion: "test", Exclude: only, AcceptedLosses: only})
 			if err != nil {
 				t.Fatal(err)
 			}

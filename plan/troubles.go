@@ -7,13 +7,12 @@ import (
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // recordWorkloadProblems sets Plan.Troubles to the current problems of services and containers, and marks those that will
-// fail the apply. It also completes Plan.GivenUp.
+// fail the apply. It also sorts Plan.GivenUp.
 func (p *planner) recordWorkloadProblems() {
-	p.giveUpExcludedLostData()
+	p.Plan.GivenUp = lists.SortedUnique(p.Plan.GivenUp)
 	isOwnCommand := !p.In.Prune && len(p.In.Schedules) == 0 && p.In.Move.Stage == ""
 	if !isOwnCommand {
 		return
@@ -107,27 +106,4 @@ func (p *planner) restoresSourceOfEachFault(faults []state.Fault) bool {
 		})
 	}
 	return lists.Count(faults, restoresSource) == len(faults)
-}
-
-// giveUpExcludedLostData adds to Plan.GivenUp the lost data that -exclude names in a recovery, so that its services may run
-// without it. -exclude gives up nothing outside a recovery, nor data that still exists on the node where it belongs.
-func (p *planner) giveUpExcludedLostData() {
-	given := p.Plan.GivenUp
-	if p.Plan.Recovery != nil {
-		excluded := slices.Clone(p.In.Exclude)
-		atHome := p.SwarmAfterSteps.SourceIDsPossiblyStillAtHome(p.Plan)
-		for _, f := range p.Plan.Applications {
-			isExcluded := state.AnyPatternMatchesID(p.In.Exclude, selection.ApplicationPrefix+f.Application) ||
-				state.AnyPatternMatchesID(p.In.Exclude, "service."+f.Name)
-			if f.Outcome == document.WithoutData {
-				excluded = append(excluded, lists.Filter(f.Data, func(id string) bool {
-					return isExcluded || state.AnyPatternMatchesID(p.In.Exclude, id)
-				})...)
-			}
-		}
-		given = append(given, lists.Filter(excluded, func(name string) bool {
-			return !slices.ContainsFunc(atHome, func(id string) bool { return state.AnyPatternMatchesID([]string{name}, id) })
-		})...)
-	}
-	p.Plan.GivenUp = lists.SortedUnique(given)
 }

@@ -21,6 +21,13 @@ type PendingRestore struct {
 	Strange string
 }
 
+// WasMissing reports whether a source is a volume, directory or dump of which nothing was in place when the restore was
+// planned.
+func (r *PendingRestore) WasMissing(source string) bool {
+	isOtherPart := state.AnyPatternMatchesID([]string{state.DataImage + ".*", state.ContainerIDPrefix + ".*"}, source)
+	return !isOtherPart && (slices.Contains(r.Gone, source) || slices.Contains(r.Excluded, source))
+}
+
 // PendingRestores are the restores of data that are not at their end, sorted by ID.
 func PendingRestores(st *state.State) []*PendingRestore {
 	if st.Swarm == nil {

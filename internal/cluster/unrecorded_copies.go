@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/cluster/binding"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -62,18 +61,4 @@ func (bh *BackupHistory) hasBackedUpOldCopy(id string, n *Node) bool {
 		return d.IsLeftBehind && d.Node == n.Declared.Name && sourceIDWithoutNode(d.ID()) == id
 	}
 	return bh.NewestUsableBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isOldCopy) }) != nil
-}
-
-// MayReachCurrentCopy reports whether a reachable host may still have the current copy of a volume or directory. It
-// works without a running swarm.
-func (dh *DataHomes) MayReachCurrentCopy(h state.DataHome) bool {
-	place := SourceFromID(h.ID)
-	return slices.ContainsFunc(binding.FromRecord(h).Copies, func(home binding.Copy) bool {
-		return home.Role == binding.Home && slices.ContainsFunc(dh.membership.Nodes, func(n *Node) bool {
-			isSeenOnOwnDisk := n.Host.Storage != nil && n.ContentAt(place) != ContentUnknown &&
-				MayBeOnLocalDisk(n.Host.Storage, place)
-			lacksData := n.IsSeenWithoutFiles(h.ID) || home.Directory.Share != "" && isSeenOnOwnDisk
-			return n.Host.Looked == state.Present && n.isSameInstallationAs(home.Host) && !lacksData
-		})
-	})
 }

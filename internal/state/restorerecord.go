@@ -28,6 +28,9 @@ type RestoreRecord struct {
 	Targets map[string]string `json:"targets,omitempty"`
 	// Gone are the sources of which nothing was in place when the restore was planned.
 	Gone []string `json:"gone,omitempty"`
+	// Excluded are the sources that -exclude has left out while they were missing, and the containers that need them.
+	// No plan restores them unless it is asked to, and their services wait until then.
+	Excluded []string `json:"excluded,omitempty"`
 	// Services are those that are kept from starting, each with the scale that it is to
 	// have, as a value of ScaleLabel.
 	Services map[string]string `json:"services,omitempty"`
@@ -72,6 +75,12 @@ func (r RestoreRecord) Waits() string {
 		return ""
 	}
 	return PendingRestore{ID: r.ID, Backup: r.Backup, Repository: r.Repository, Replace: r.Replace, Sources: r.Sources}.Value()
+}
+
+// HasOnlyExcludedSources reports whether the restore has brought everything but what -exclude has left out.
+func (r RestoreRecord) HasOnlyExcludedSources() bool {
+	isWanted := func(source string) bool { return !slices.Contains(r.Excluded, source) }
+	return len(r.Excluded) > 0 && !slices.ContainsFunc(r.Sources, isWanted)
 }
 
 // Label is the record as a label on the swarm's spec.

@@ -217,6 +217,17 @@ type DataRestore struct {
 	TakesOver map[string][]string `json:"takes_over,omitempty"`
 	// Newer are the IDs of the backups from which single applications come in place of Backup, by application. Of the same steps.
 	Newer map[string]string `json:"newer,omitempty"`
+	// Postponed is what still waits after the restore. Of the same steps.
+	Postponed *Postponed `json:"postponed,omitempty"`
+}
+
+// Postponed is the missing data that -exclude leaves out of a restore, with the workloads that need it. These stay
+// stopped until the data is restored, or its loss is approved.
+type Postponed struct {
+	Repository string   `json:"repository"`           // the label of the repository with the restore's backup
+	Sources    []string `json:"sources"`              // the IDs of the volumes, directories and dumps
+	Services   []string `json:"services,omitempty"`   // the names of the services that stay stopped
+	Containers []string `json:"containers,omitempty"` // the IDs of the containers that are not created yet
 }
 
 // Origin is where a restored source is from.

@@ -255,6 +255,11 @@ func BuildUnfinishedRestoreRecord(p *plan.Plan, id string) (r state.RestoreRecor
 			r.ReplayTo = replayTo
 		}
 	}
+	if d := restoreWithPostponedData(p, id); d != nil {
+		r.ID, r.Backup, r.Repository = id, d.Backup, cmp.Or(r.Repository, d.Postponed.Repository)
+		r.Excluded = slices.Concat(d.Postponed.Sources, d.Postponed.Containers)
+		r.Sources, r.Gone = append(r.Sources, r.Excluded...), append(r.Gone, r.Excluded...)
+	}
 	if maps.DeleteFunc(backups, func(_, backup string) bool { return backup == r.Backup }); len(backups) > 0 {
 		r.Borrowed = backups
 	}

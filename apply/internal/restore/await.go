@@ -105,7 +105,7 @@ func (t *awaitTask) addPendingChecks(ctx context.Context) {
 		earlier = t.PendingChecks.Debts
 	}
 	debts := lists.Filter(t.PendingChecksForAwaitedServices(t.Step, nil), func(d state.Debt) bool {
-		return !t.runner.FailedApplications().HasService(d.Name)
+		return !t.runner.FailedApplications().HasService(d.Name) && !postponedAsFailures(t.Plan).HasService(d.Name)
 	})
 	for i, d := range debts {
 		debts[i] = lists.Find(append(slices.Clone(earlier), d), func(o state.Debt) bool { return o.ID() == d.ID() })

@@ -39,7 +39,7 @@ func StepIDs(p *plan.Plan, first int) (ids []int) {
 // why. remedy says how to continue then, and is "" otherwise.
 func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool) (text, remedy string) {
 	const continueRemedy = "to continue: requeen apply"
-	var texts, pendingSources []string
+	var texts, pendingSources, approvals []string
 	for _, s := range r.Plan.Steps {
 		steps := restoreSteps(r.Plan, s.ID)
 		steps = slices.DeleteFunc(steps, func(s plan.Step) bool { return s.Kind == plan.AwaitServices })
@@ -74,11 +74,17 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 			reasons = []string{err.Error()}
 		}
 		pendingSources = slices.Concat(pendingSources, r.owedContainers(steps), lists.Map(volumeSteps(steps), RestoredSourceID))
+		for _, o := range lists.Filter(volumeSteps(steps), func(o plan.Step) bool { return o.DataRestore.Gone && !r.isRestored(o) }) {
+			approvals = append(approvals, lossApproval(RestoredSourceID(o)))
+		}
 		texts = append(texts, fmt.Sprintf("These stay stopped until the restore is finished: %s. "+
 			"They can't run as before, because %s.", who, strings.Join(reasons, "; ")))
 		remedy = continueRemedy
 	}
-	if len(pendingSources) > 0 {
+	if len(approvals) > 0 {
+		remedy += ". To start them without the missing data instead: requeen apply -exclude=" +
+			strings.Join(pendingSources, ",") + " -approve=" + strings.Join(approvals, ",")
+	} else if len(pendingSources) > 0 {
 		remedy += ". To start them with the current data instead: requeen plan -exclude=" +
 			strings.Join(pendingSources, ",") + " -out now.plan, then requeen apply now.plan"
 	}
@@ -116,6 +122,9 @@ func (r *Runner) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons [
 	if r.LastKnownSwarm != nil && r.LastKnownSwarm.Epoch == steps[0].DataRestore.ID {
 		reasons = append(reasons, "the recovery has not restored all data")
 	}
+	if postponed := steps[0].DataRestore.Postponed; postponed != nil {
+		reasons = append(reasons, describePostponed(postponed))
+	}
 	if half := r.halfBefore(steps); half != "" {
 		reasons = append(reasons, half)
 	}
@@ -151,6 +160,9 @@ func (r *Runner) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons [
 func (r *Runner) lacksData(ctx context.Context, steps []plan.Step) string {
 	if r.IsHalfRolledBack() {
 		return "a part of the application is already rolled back"
+	}
+	if postponed := steps[0].DataRestore.Postponed; postponed != nil {
+		return describePostponed(postponed)
 	}
 	if owed := r.owedContainers(steps); len(owed) > 0 {
 		return "the restore has yet to bring back " + words.Few(owed, 8)

@@ -142,8 +142,7 @@ func (r *Runner) withOtherBackupRemedyIfDamaged(damaged plan.Step, err error) er
 		fmt.Sprintf(" To restore from an older backup, "+
 			"which requeen backup list shows: requeen plan -restore=ID -only=%s -out older.plan, "+
 			"then requeen apply older.plan. "+
-			"To continue without %s: requeen plan -exclude=%s -out now.plan, then requeen apply now.plan.",
-			strings.Join(left, ","), RestoredSourceID(damaged), RestoredSourceID(damaged))
+			"To continue without %s: %s.", strings.Join(left, ","), RestoredSourceID(damaged), commandToGoOnWithout(damaged))
 	return err
 }
 

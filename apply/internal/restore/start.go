@@ -35,12 +35,14 @@ func resumeWorkloads(ctx context.Context, t *task) error {
 	return t.changeSwarmForRestore(ctx, "Scaling the services back up", t.runner.Recoverer.Release)
 }
 
-// failuresStayingStopped returns the failed applications that stay stopped when the step's restore ends.
+// failuresStayingStopped returns the failed applications that stay stopped when the step's restore ends. What waits for
+// excluded data counts as one.
 func (t *task) failuresStayingStopped() FailedApplications {
+	postponed := postponedAsFailures(t.Plan).StayingStoppedForRestore(t.Step.DataRestore.ID)
 	if t.IsAbandoning {
-		return nil
+		return postponed
 	}
-	return t.runner.FailedApplications().StayingStoppedForRestore(t.Step.DataRestore.ID)
+	return append(postponed, t.runner.FailedApplications().StayingStoppedForRestore(t.Step.DataRestore.ID)...)
 }
 
 // servicesToResume returns the services that start again when the step's restore ends.
@@ -248,7 +250,7 @@ func (t *task) restoreProgressAndDirectories() (s restoring.Standing, directorie
 	id := t.Step.DataRestore.ID
 	s.Services = t.LatestObservation.Swarm.Applications
 	s.Waiting = slices.DeleteFunc(t.runner.servicesStoppedFor(&plan.DataRestore{ID: id}),
-		t.runner.FailedApplications().HasService)
+		append(postponedAsFailures(t.Plan), t.runner.FailedApplications()...).HasService)
 	for _, step := range t.Plan.Steps {
 		if !step.RestoresSource() || step.DataRestore.ID != id {
 			continue

@@ -321,6 +321,12 @@ func (r *Runner) SkipExcludedSources(context.Context) error {
 		if !slices.Contains(r.Request.LeaveOut, part) || isIrrevocable {
 			continue
 		}
+		if t.leavesOutMissingData() {
+			if err := t.keepUsersStopped(); err != nil {
+				return err
+			}
+			continue
+		}
 		if err := t.journalStepLeftOut("Excluded, so the current data stays"); err != nil {
 			return err
 		}

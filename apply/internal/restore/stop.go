@@ -33,6 +33,9 @@ func (r *Runner) ServicesToKeepStopped() ports.Withheld {
 		}
 		w.Services = append(w.Services, d.Services...)
 	}
+	if d := restoreWithPostponedData(r.Plan, r.Plan.Recovery.ID); d != nil {
+		w.Services = append(w.Services, d.Postponed.Services...)
+	}
 	for _, image := range r.Plan.Images {
 		if image.Pin != "" && len(record.Sources) > 0 { // without sources no step releases a service
 			w.Services = append(w.Services, image.Service)

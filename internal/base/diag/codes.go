@@ -249,6 +249,8 @@ const (
 	SlotDropped       = "RQ508"
 	MetricsNotWritten = "RQ509"
 
+	ExcludedDataMissing = "RQ511"
+
 	KeyNotDelivered    = "RQ414"
 	RepositoryEmptied  = "RQ420"
 	DataUsed           = "RQ421"
@@ -1247,12 +1249,17 @@ var codes = []Code{
 		"A local volume or directory stays on its node. The service would start without it on another node, or could " +
 			"never return to it. The plan therefore changes no node, and apply exits 1.",
 		"Add the node blocks that the message prints. They move the data, or restore it on the node that replaces a " +
-			"lost one. To start empty instead, plan with the printed -exclude flag, and approve RQ188."},
+			"lost one. To start empty instead, run the printed command, which approves RQ188."},
 	{ServiceWaits, Refusal, "A service waits for its data",
 		"requeen ties the service to the node that has its data, so that it does not start empty. That node is lost, " +
 			"or does not accept tasks.",
 		"Let that node accept tasks again. If it is permanently gone, add its name to replaces in the block of the " +
 			"node that takes its place."},
+	{ExcludedDataMissing, Refusal, "Excluded data is missing",
+		"-exclude has left data out of a restore, and the data is not in place. Its services stay stopped, and its " +
+			"containers are not created, so that no empty copy becomes the latest one. Meanwhile apply exits 1, and " +
+			"no backup is deleted.",
+		"Run the printed restore. To start without the data instead: requeen apply -approve=RQ188:volume.NAME"},
 	{NotCreated, Refusal, "The swarm can't be created",
 		"-create is for a cluster that never had a swarm. Every host must be empty, and every repository must be " +
 			"readable and contain no backups of the cluster. cluster.id must not be set, and auto-lock needs " +
@@ -1264,13 +1271,13 @@ var codes = []Code{
 			"can't receive the data. The message says which. The plan restores nothing, because services could " +
 			"otherwise start with empty data.",
 		"Choose a backup that contains the data, and check that its node is declared and can be reached. Or leave " +
-			"the data out with -exclude. Its services then start without it."},
+			"the data out with -exclude. If it is missing, its services then stay stopped."},
 	{WrittenSince, Destructive, "Newer data is set aside",
 		"A service was restarted before its data was restored, for example by docker stack deploy, and started with " +
 			"empty data. requeen still restores the data from the backup. What the service has written in the " +
 			"meantime is set aside in a neighbouring directory, until you delete it.",
-		"Approve this code. To keep the current data instead: requeen plan -exclude=volume.NAME -out now.plan, then " +
-			"requeen apply now.plan. To list afterwards what was set aside: requeen status -all"},
+		"Approve this code. To keep the current data instead: requeen apply -exclude=volume.NAME " +
+			"-approve=RQ188:volume.NAME. To list afterwards what was set aside: requeen status -all"},
 	{RestoreOvertaken, Refusal, "Services run without their restored data",
 		"A data restore was interrupted, and its services were restarted before it had finished, for example by " +
 			"docker stack deploy. Their current data may be worth more than the backup, so requeen changes nothing " +

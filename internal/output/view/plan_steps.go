@@ -329,6 +329,8 @@ func dataActionText(step plan.Step) string {
 		return "scale " + words.Few(services, maxListedNames) + " to 0"
 	case step.Kind == plan.Quiesce && step.RestoresData():
 		return "record the restore in the swarm"
+	case step.Kind == plan.Resume && restore.Postponed != nil:
+		return "start what has its data"
 	case step.Kind == plan.Resume && !step.GivesScaleBack() && len(restore.InPlaceOf) == 0:
 		return "start " + namesOrCount(services, "services")
 	case step.Kind == plan.ArchiveData:

@@ -73,6 +73,13 @@ func (j *judge) isReportedElsewhere(f health.Finding) bool {
 		})
 		return f.DirectoryFault == state.DirectoryReplaced && !hasOtherCopy && verdict.AreAllSourcesSuspect(j.flaws, f.Data)
 	}
+	waitsForExcludedData := func(r *cluster.PendingRestore) bool {
+		return r.HasOnlyExcludedSources() && slices.Contains(r.Waiting, f.Name)
+	}
+	hasGoal := slices.ContainsFunc(j.plan.Unmet, func(u plan.Unmet) bool { return u.Code == diag.ExcludedDataMissing })
+	if f.State == health.Stopped && hasGoal && slices.ContainsFunc(cluster.PendingRestores(j.in.State), waitsForExcludedData) {
+		return true
+	}
 	isItsGoal := func(u plan.Unmet) bool {
 		return u.Code == diag.ServiceWaits && f.Name != "" && u.About.Subject == f.Name
 	}

@@ -118,6 +118,10 @@ func (s *service) forecastResult() Result {
 		Forecast: document.Forecast{Name: s.Name, Application: s.applicationName(), Before: nodeNames(before),
 			After: nodeNames(after)}}
 	switch {
+	case s.waitsForExcludedData:
+		r.Outcome, r.After, r.IsCausedByChanges = document.Stops, nil, true
+		r.Text = "stays stopped, because its data is excluded and is missing."
+		return r
 	case s.IsJob() && s.definitionBackupID == "":
 		r.setJobOutcome()
 		return r

@@ -35,6 +35,8 @@ type service struct {
 	getsDumpLoaded bool
 	// isLeftAtZeroByPlan is set if the plan scales the service to 0 and leaves it so.
 	isLeftAtZeroByPlan bool
+	// waitsForExcludedData is set if the service stays stopped because -exclude leaves out its missing data.
+	waitsForExcludedData bool
 	// mayGetForcedUpdate is set if Swarm may not restart the service in time, in which case requeen forces an update.
 	mayGetForcedUpdate bool
 	// hasPendingForcedUpdate is set if a forced update of the service still has to be simulated.

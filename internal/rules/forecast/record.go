@@ -29,27 +29,6 @@ func (w *World) recordedHomes(p *document.Plan) []state.DataHome {
 	return w.cluster.Homes.All().ToRecord()
 }
 
-// SourceIDsPossiblyStillAtHome returns the source IDs of the data whose current copy may still be on its node when a
-// recovery begins. It returns nil if w is nil.
-func (w *World) SourceIDsPossiblyStillAtHome(p *document.Plan) []string {
-	if w == nil {
-		return nil
-	}
-	homes := w.recordedHomes(p)
-	recorded := lists.Map(homes, func(h state.DataHome) string { return h.ID })
-	for _, s := range w.services {
-		for _, d := range lists.Map(s.tasks, s.dataOfTask) {
-			for _, id := range lists.Map(d.locations, dataLocation.sourceID) {
-				if !d.homeNode.wasLostBeforeChanges && !slices.Contains(recorded, id) {
-					homes = append(homes,
-						state.DataHome{ID: id, Hosts: []state.HomeHost{{Name: d.homeNode.Name, NodeID: d.homeNode.ID}}})
-				}
-			}
-		}
-	}
-	return lists.Map(lists.Filter(homes, w.cluster.Homes.MayReachCurrentCopy), func(h state.DataHome) string { return h.ID })
-}
-
 // stateRecordAfterRecovery returns the data homes and the status of the state record that the swarm will have after the plan's
 // recovery.
 func (w *World) stateRecordAfterRecovery(p *document.Plan) ([]state.DataHome, state.RecordInfo) {

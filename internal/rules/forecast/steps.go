@@ -250,11 +250,18 @@ func (w *World) rewriteConstraints(a *document.Adaptation) {
 	}
 }
 
-// recordRestoreStep records the data or the image that a plan step restores on a node.
+// recordRestoreStep records the data or the image that a plan step restores on a node, and the services that go on
+// waiting for their data.
 func (w *World) recordRestoreStep(s document.Step) {
 	switch s.Kind.Effect() {
 	case document.DataArrive:
 		w.restoreSteps = append(w.restoreSteps, restoreStep{s.Node, s})
+	case document.ServicesStart:
+		if s.DataRestore != nil && s.DataRestore.Postponed != nil {
+			for _, o := range w.services {
+				o.waitsForExcludedData = o.waitsForExcludedData || slices.Contains(s.DataRestore.Postponed.Services, o.Name)
+			}
+		}
 	case document.ImageArrives:
 		for _, name := range append([]string{s.Node}, s.With...) {
 			w.nodeNamesGettingImages[name] = true

@@ -109,12 +109,20 @@ func (j *judge) describeStopByRun(a *state.Application) (cause, remedy string) {
 			"To return to the source cluster: requeen abandon. To continue: requeen apply -cut-over"
 	case !isKeptAway:
 		return "", ""
+	case j.waitsForExcludedData(a):
+		return "its data was excluded from a restore", "To see how to restore that data, or to give it up: requeen status"
 	case j.waitsForRestore(a):
 		return "it is waiting for an unfinished restore", "To continue: requeen apply"
 	case hasSavedScale:
 		return "an interrupted run has left it at 0 replicas", "To start it again: requeen apply"
 	}
 	return "", ""
+}
+
+func (j *judge) waitsForExcludedData(a *state.Application) bool {
+	return slices.ContainsFunc(j.swarm.Restores, func(r state.RestoreRecord) bool {
+		return r.HasOnlyExcludedSources() && r.Services[a.Name] != "" && r.Services[a.Name] != "0"
+	})
 }
 
 func (j *judge) waitsForRestore(a *state.Application) bool {

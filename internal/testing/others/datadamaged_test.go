@@ -18,7 +18,8 @@ func TestADamagedArchiveKeepsNobodyWaiting(t *testing.T) {
 		holds string
 	}{
 		{"-restore=ID -only=volume.pgdata -out", wish{restore: older, only: []string{"volume.pgdata"}}, older},
-		{"-exclude=volume.pgdata -out", wish{exclude: []string{"volume.pgdata"}}, ""},
+		{"-exclude=volume.pgdata -approve=RQ188:volume.pgdata",
+			wish{exclude: []string{"volume.pgdata"}, givenUp: []string{"volume.pgdata"}}, ""},
 	} {
 		s := newScene(t, filepath.Join(journalRoot(t), "world"))
 		s.past(4)

@@ -13,6 +13,7 @@ import (
 var (
 	restoreOnto = regexp.MustCompile(`restore_onto = "(\w+)"`)
 	goWithout   = regexp.MustCompile(`-exclude=([\w.,/:]*\w)`)
+	giveUp      = regexp.MustCompile(`RQ188:([\w./]*\w)`)
 )
 
 // decides does what the words leave to a person, once the world is as it stays: who is gone for
@@ -31,6 +32,12 @@ func (s *scene) decides(u *user, words string) {
 			without = append(without, strings.Split(m[1], ",")...)
 		}
 		without = slices.DeleteFunc(without, func(source string) bool { return slices.Contains(w.exclude, source) })
+		var lost []string
+		for _, m := range giveUp.FindAllStringSubmatch(words, -1) {
+			if !slices.Contains(w.givenUp, m[1]) {
+				lost = append(lost, m[1])
+			}
+		}
 		switch dead := s.dead(); {
 		case strings.Contains(words, "recovery { assume_dead }") && !slices.Equal(dead, s.cfg.Recovery.AssumeDead):
 			s.recovery().AssumeDead = dead
@@ -38,8 +45,8 @@ func (s *scene) decides(u *user, words string) {
 			s.recovery().RestoreOnto = onto[1]
 		case strings.Contains(words, "plan with the same -restore again") && w.restore == "":
 			w.restore = "latest"
-		case len(without) > 0:
-			w.exclude = append(w.exclude, without...)
+		case len(without)+len(lost) > 0:
+			w.exclude, w.givenUp = append(w.exclude, without...), append(w.givenUp, lost...)
 		default:
 			s.fail("nothing says how it runs again: %s is down; %s", down, words)
 			return

@@ -38,6 +38,7 @@ type wish struct {
 	onto    string
 	only    []string
 	exclude []string
+	givenUp []string // -approve=RQ188:SOURCE
 	targets []string
 }
 
@@ -153,7 +154,7 @@ const election = 130 * time.Second
 func (u *user) plan(w wish) (*plan.Plan, error) {
 	p, err := plan.Build(plan.Input{Config: u.s.cfg, State: u.look(), Now: u.s.w.Clock.Now(), ToolVersion: "test",
 		Backup: w.backup, First: w.first, Made: u.made, Restore: w.restore, Onto: w.onto, Only: w.only, Exclude: w.exclude, Targets: w.targets,
-		Here: plan.Here{Refusing: apply.Refusing(u.journals, applytest.ClusterName, u.s.w.Clock.Now())}})
+		AcceptedLosses: w.givenUp, Here: plan.Here{Refusing: apply.Refusing(u.journals, applytest.ClusterName, u.s.w.Clock.Now())}})
 	if err != nil {
 		u.s.fail("no plan can be made: %v", err)
 		return nil, err

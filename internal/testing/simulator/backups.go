@@ -98,7 +98,7 @@ func (r *Run) backUp() {
 	_, verdict, _ := strings.Cut(r.last.Stdout, "\nApplications: ")
 	r.noteReported(verdict)
 	for _, s := range r.services {
-		if r.dataProblem(s) != "" && mentions(verdict, s.name) {
+		if (r.dataProblem(s) != "" || s.wasLeftOut && r.isDown(s)) && mentions(verdict, s.name) {
 			r.checkLatestHas(s, s.backedUp)
 		}
 	}

@@ -20,10 +20,7 @@ import (
 	"github.com/requeen/requeen/plan/planfile"
 )
 
-const (
-	acceptFlag     = "-approve=" + diag.DataLeftBehind + ":"
-	acceptLossFlag = "-approve=" + diag.DataShrunk + ":"
-)
+const acceptFlag = "-approve=" + diag.DataLeftBehind + ":"
 
 // requeen runs a command, and checks that it has changed only what the approved plans name.
 func (r *Run) requeen(fault Fault, args ...string) Result {
@@ -100,6 +97,9 @@ func (r *Run) plan(flags []string) *savedPlan {
 	p := &savedPlan{file: fmt.Sprint("plan-", r.nextNumber()), configuration: r.configuration(), flags: flags, backedUp: map[*service][]string{}}
 	p.changesBefore = r.changes
 	r.requeen(Fault{}, append([]string{"plan", "-out", p.file}, flags...)...)
+	if r.followPermissionAdvice() {
+		return r.plan(flags)
+	}
 	text, err := os.ReadFile(filepath.Join(r.dir, p.file))
 	if err != nil {
 		return nil
@@ -167,8 +167,9 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 		r.checkStaysWithData(tasks)
 	}
 	for _, s := range r.services {
+		r.checkExclusionGivesNothingUp(p, s, tasks, approvals)
 		r.noteApprovedChanges(p, s, before[s], result)
-		if slices.Contains(approvals, acceptFlag+s.source()) || slices.Contains(approvals, acceptLossFlag+s.source()) {
+		if acceptsDataOf(approvals, s) {
 			r.noteAcceptedCopy(s, tasks, result)
 		}
 	}
@@ -186,6 +187,14 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 		r.harm()
 	}
 	return result
+}
+
+// acceptsDataOf reports whether one of the -approve flags accepts the data that a service has.
+func acceptsDataOf(approvals []string, s *service) bool {
+	return slices.ContainsFunc(approvals, func(flag string) bool {
+		codes := strings.Split(strings.TrimPrefix(flag, "-approve="), ",")
+		return slices.Contains(codes, diag.DataLeftBehind+":"+s.source()) || slices.Contains(codes, diag.DataShrunk+":"+s.source())
+	})
 }
 
 // noteSuccess updates the model after an apply has exited 0.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -38,12 +39,15 @@ func (r *Run) configure(a arguments) {
 	}
 	r.must(os.MkdirAll(filepath.Join(r.dir, "repository"), 0o700))
 	r.expectSuccess(r.requeen(Fault{}, args...))
-	r.backsUpData, r.harms = kind != "swarm-only", nil
+	r.backsUpData, r.usesDefaults, r.harms = kind != "swarm-only", kind == "minimal", nil
+	recovery := blockPattern("recovery").FindString(r.configuration())
 	switch kind {
 	case "minimal":
-		r.writeMinimalConfiguration("swarm { consistency = \"live\" }\n  applications {}")
+		r.writeMinimalConfiguration("swarm {}\n  applications {}", "")
+	case "live":
+		r.writeMinimalConfiguration("swarm { consistency = \"live\" }\n  applications {}", recovery)
 	case "swarm-only":
-		r.writeMinimalConfiguration(`swarm { from = "follower" }`)
+		r.writeMinimalConfiguration(`swarm { from = "follower" }`, recovery)
 	}
 	r.noteBackup(func() Result { return r.apply() })
 	r.expectSuccess(r.last)
@@ -55,8 +59,8 @@ func blockPattern(header string) *regexp.Regexp {
 	return regexp.MustCompile(`(?ms)^` + regexp.QuoteMeta(header) + ` [^\n]*\n.*?^}\n`)
 }
 
-// writeMinimalConfiguration keeps only the repository and the recovery of init's configuration.
-func (r *Run) writeMinimalConfiguration(contents string) {
+// writeMinimalConfiguration keeps only the repository of init's configuration. contents are those of the backup block.
+func (r *Run) writeMinimalConfiguration(contents, recovery string) {
 	text := fmt.Sprintf("cluster %q {\n}\n", clusterName)
 	for _, h := range r.hosts {
 		role := "worker"
@@ -66,7 +70,23 @@ func (r *Run) writeMinimalConfiguration(contents string) {
 		text += fmt.Sprintf("node %q {\n  address = %q\n  role = %q\n}\n", h.name, h.address, role)
 	}
 	text += fmt.Sprintf("backup %q {\n  repository = \"backups\"\n  max_age = \"24h\"\n  %s\n}\n", backupName, contents)
-	r.writeConfiguration(text + blockPattern("repository").FindString(r.configuration()) + blockPattern("recovery").FindString(r.configuration()))
+	r.writeConfiguration(text + blockPattern("repository").FindString(r.configuration()) + recovery)
+}
+
+var permissionAdvice = regexp.MustCompile(`To permit it, add ("[\w-]+") to recovery \{ allow \}`)
+
+// followPermissionAdvice adds the kind of recovery that the last command has asked for, and reports whether there was one.
+// It changes only a configuration that began without a recovery block.
+func (r *Run) followPermissionAdvice() bool {
+	match := permissionAdvice.FindStringSubmatch(unwrap(r.last.output()))
+	if !r.usesDefaults || match == nil || slices.Contains(r.permissions, match[1]) {
+		return false
+	}
+	if r.permissions = append(r.permissions, match[1]); !blockPattern("recovery").MatchString(r.configuration()) {
+		r.writeConfiguration(r.configuration() + "recovery {\n}\n")
+	}
+	r.setAttribute("recovery", "allow", "["+strings.Join(r.permissions, ", ")+"]")
+	return true
 }
 
 func nodeHeader(name string) string { return fmt.Sprintf("node %q", name) }

@@ -11,7 +11,7 @@ import (
 
 // commandEvents are what people and pipelines do with requeen.
 var commandEvents = []event{
-	{usage: "configure init|scheduled|minimal|swarm-only", run: (*Run).configure},
+	{usage: "configure init|scheduled|minimal|live|swarm-only", run: (*Run).configure},
 	{usage: "apply TEXT", weight: 4, run: func(r *Run, a arguments) { r.apply(a.words...) }},
 	{usage: "backup", weight: 4, run: func(r *Run, _ arguments) { r.backUp() }},
 	{usage: "status", weight: 2, isInstant: true, run: func(r *Run, _ arguments) { r.status() }},

@@ -48,8 +48,10 @@ var Exceptions = []Exception{
 		func(r *Run, b breach) bool {
 			return b.service.isAfresh && len(b.service.backedUp) == 0 && (b.isRecovery() || r.event == "migrate-disk")
 		}},
-	{"backup-stops-manager", Surprise, "The configuration `swarm-only` asks each backup to stop a manager's engine.",
-		func(r *Run, b breach) bool { return !r.backsUpData && r.host(b.stopped.Host).isManager }},
+	{"backup-stops-manager", Surprise, "In the configurations `minimal` and `swarm-only`, each backup stops a manager's engine.",
+		func(r *Run, b breach) bool {
+			return (r.usesDefaults || !r.backsUpData) && r.host(b.stopped.Host).isManager
+		}},
 	{"moved-by-hand", StaleAdvice, "requeen can't verify that a copy which was made by hand is complete.",
 		func(_ *Run, b breach) bool { return b.service.wasMovedByHand }},
 }

@@ -33,6 +33,8 @@ type service struct {
 	// isExcluded is set while the backup block leaves its data out.
 	isExcluded bool
 	mirror     mirrorState
+	// wasLeftOut is set once -exclude has named its data.
+	wasLeftOut bool
 	// wasSeen is set once any apply or backup has run beside the service.
 	wasSeen bool
 	// isKnown is set once a successful apply or backup has met the service. requeen can't know what happened before.

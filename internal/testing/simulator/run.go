@@ -72,6 +72,9 @@ type Run struct {
 	backsUpData    bool
 	backups        []knownBackup
 	saved          *savedPlan
+	// usesDefaults is set for the configuration minimal. permissions are the kinds of recovery that were added to it.
+	usesDefaults bool
+	permissions  []string
 	// No backup holds a write with a higher number than numberAtLastCommand, which is as of the previous events.
 	numberAtLastCommand int
 	// destroyed are the writes whose only copy was on a disk that is lost.

@@ -106,7 +106,11 @@ func (d drawer) followUps() []string {
 	case r.event == "restore":
 		return []string{"reinstall", "wipe-managers", "status"}
 	case slices.Contains([]string{"reinstall", "wipe-managers", "lose-quorum", "replace"}, r.event):
-		return []string{"check"}
+		return []string{"check", "check", "check", "leave-out apply|apply|swarm SERVICE"}
+	case r.event == "delete" || r.event == "prune-volume":
+		return []string{"leave-out swarm|application|missing SERVICE", "restore", "backup"}
+	case r.event == "leave-out":
+		return []string{"backup", "restore", "give-up", "clone", "redeploy", "reinstall", "wipe-managers"}
 	case r.event == "configure" && favourite.constraint == "" && len(r.hosts) > 3:
 		return []string{"lose-quorum"}
 	case r.event == "configure" && favourite.kind == kindBind:
@@ -158,7 +162,7 @@ func (d drawer) setUp() error {
 	if d.IntN(10) == 0 {
 		lines = append(lines, "unused-secrets create")
 	}
-	configurations := []string{"init", "scheduled", "minimal"}
+	configurations := []string{"init", "scheduled", "minimal", "live"}
 	if shape == "3 1" { // it needs a follower
 		configurations = append(configurations, "swarm-only", "swarm-only")
 	}

@@ -88,6 +88,11 @@ func (c *Client) RestoreEnding(ctx context.Context, id string) error {
 	return c.changeRestore(ctx, id, func(r *state.RestoreRecord) { r.Ending = true })
 }
 
+// MarkExcluded records that a restore leaves some of its sources out.
+func (c *Client) MarkExcluded(ctx context.Context, id string, sources []string) error {
+	return c.changeRestore(ctx, id, func(r *state.RestoreRecord) { r.Excluded = lists.AppendIfAbsent(r.Excluded, sources...) })
+}
+
 // RestoreRecords are the restores of data that are not at their end.
 func (c *Client) RestoreRecords(ctx context.Context) ([]state.RestoreRecord, error) {
 	cluster, err := call(ctx, c, "inspect data restores", c.api.SwarmInspect)
@@ -159,6 +164,7 @@ func (c *Client) LeaveRestore(ctx context.Context, id string, services, sources 
 		r.Stopped, r.Rollback = slices.DeleteFunc(r.Stopped, isBack), cmp.Or(rollback, r.Rollback)
 		if left := slices.DeleteFunc(slices.Clone(r.Sources), isBack); len(left) > 0 { // a record without sources can't be read
 			r.Sources, r.Gone = left, slices.DeleteFunc(r.Gone, isBack)
+			r.Excluded = slices.DeleteFunc(r.Excluded, isBack)
 		}
 	})
 	return scales, err

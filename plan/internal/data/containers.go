@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // restoreContainersStepTimeout limits the step that restores one node's containers, including the pulls of their images.
@@ -71,7 +72,7 @@ func (p *ContainerChooser) AddContainersToRestore(
 	r *Restore, wanted func(Container) bool,
 ) (faults []state.Fault, u *cluster.Unmet) {
 	b := r.From.Backup
-	for _, held := range b.Containers {
+	for _, held := range slices.Concat(b.Containers, p.waitingContainersNotIn(b)) {
 		c := Container{BackupRecord: held, Node: p.Cluster.Membership.Successor(held.Node, held.NodeID)}
 		isSettled := func() bool {
 			return r.Purpose != PurposeRecovery && c.OriginalExistsOnNode() &&
@@ -96,6 +97,12 @@ func (p *ContainerChooser) AddContainersToRestore(
 					held.Name, held.Node, b.ID, held.ID()))
 			}
 		case !wanted(c) && !isTakenOver || isSettled():
+		case p.applicationUsesAny(b, held.Application, r.Postponed.Sources):
+			r.Postponed.Containers = append(r.Postponed.Containers, held.ID())
+		case r.Purpose != PurposeContinuation && p.lacksExcludedData(b, c) != "":
+			id := p.lacksExcludedData(b, c)
+			leaveOut(fmt.Sprintf("Container %s is not restored: %s is excluded, and is missing. "+
+				"To start the container without it, add: %s.", held.Name, id, selection.ApproveLossFlag([]string{id})))
 		case r.Purpose != PurposeRecovery && p.waitsForInterruptedRestore(r, c):
 			if wanted(c) {
 				leaveOut(fmt.Sprintf("Container %s is not restored: its data is part of an interrupted restore. "+
@@ -177,7 +184,10 @@ func (p *ContainerChooser) waitsForInterruptedRestore(r *Restore, c Container) b
 		if !cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
 			return false
 		}
-		if includesSource(r.Sources, held.ID()) || state.AnyPatternMatchesID(p.In.Exclude, held.ID()) {
+		isStillAwaited := func(o *cluster.PendingRestore) bool {
+			return slices.Contains(o.Sources, held.ID()) && !p.places.EndsWaitFor(o, held.ID())
+		}
+		if includesSource(r.Sources, held.ID()) || !slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), isStillAwaited) {
 			return false
 		}
 		place, _ := p.Cluster.Locator.CurrentLocationOf(r.From.Backup, held)
@@ -210,7 +220,7 @@ func (p *ContainerChooser) addMissingDataAndImages(r *Restore) *cluster.Unmet {
 		if !isNeeded || isOnOtherNodes {
 			return false
 		}
-		return !includesSource(r.Sources, id) && !state.AnyPatternMatchesID(p.In.Exclude, id)
+		return !includesSource(r.Sources, id) && !state.AnyPatternMatchesID(p.In.Exclude, id) && !p.AcceptsLossOf(id)
 	})
 	for i := range gone {
 		gone[i].OnlyIfMissing = true

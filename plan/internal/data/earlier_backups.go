@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // backupActuallyStoringSource returns the backup that actually stores the source held. That is b, unless b has borrowed
@@ -155,7 +156,7 @@ func (p *DestinationResolver) remedyForSourceNotInBackup(id string, current *sta
 // TakeOverInterruptedRestores reconciles r with the interrupted restores that share its sources or services. An
 // interrupted restore ends together with r if r covers all that is left of it. Otherwise r takes over the parts of its
 // own applications, and the other applications stay stopped. TakeOverInterruptedRestores returns a refusal if r would
-// start an application without data that the application is waiting for, unless -exclude names that data.
+// start an application without data that the application is waiting for, unless EndsWaitFor allows that.
 func (p *DestinationResolver) TakeOverInterruptedRestores(goal cluster.Goal, r *Restore) *cluster.Unmet {
 	isBrought := func(source string) bool { return includesSource(r.Sources, source) }
 	isStopped := func(service string) bool {
@@ -180,8 +181,7 @@ func (p *DestinationResolver) TakeOverInterruptedRestores(goal cluster.Goal, r *
 		left := lists.Filter(former.Sources, func(source string) bool {
 			held := r.From.Backup.Source(source)
 			isUnderShare := held != nil && p.wouldRestoreLocalCopyOntoShare(r.From.Backup, *held)
-			return isVolumeDirectoryOrDumpID(source) && !isBrought(source) &&
-				!state.AnyPatternMatchesID(p.In.Exclude, source) && !isUnderShare
+			return isVolumeDirectoryOrDumpID(source) && !isBrought(source) && !p.EndsWaitFor(former, source) && !isUnderShare
 		})
 		if former.Ending || len(left) == 0 {
 			r.SupersededRestoreIDs = append(r.SupersededRestoreIDs, former.ID)
@@ -191,15 +191,20 @@ func (p *DestinationResolver) TakeOverInterruptedRestores(goal cluster.Goal, r *
 		parts := p.pendingPartIDsOfApplications(former, own)
 		isOwnPart := func(source string) bool { return slices.Contains(parts, source) }
 		if needed := lists.Filter(left, isOwnPart); len(needed) > 0 {
+			without, finish := "-exclude="+needed[0], "Finish that restore first (requeen plan without -restore), or restore"
+			if former.WasMissing(needed[0]) {
+				without = selection.GiveUpFlags(needed[:1])
+			}
+			if slices.Contains(former.Excluded, needed[0]) {
+				finish = "Restore"
+			}
 			return &cluster.Unmet{
 				Code:  diag.DataUnfit,
 				About: goal,
 				Reason: fmt.Sprintf("An interrupted restore has not yet restored %s from backup %s. "+
 					"This restore would start %s without that data.", needed[0], former.Backup,
 					cmp.Or(DescribePendingRestoreServices(former), "its services")),
-				Remedy: fmt.Sprintf("Finish that restore first "+
-					"(requeen plan without -restore), or restore %[1]s too (-only=%[1]s), "+
-					"or go on without it (-exclude=%[1]s).", needed[0]),
+				Remedy: fmt.Sprintf("%s %s too (-only=%[2]s), or go on without it (%s).", finish, needed[0], without),
 			}
 		}
 		if r.PartsTakenOverByRestoreID == nil {

@@ -19,7 +19,11 @@ func (p *Planner) PlanRestoresSource(r Restore, held state.BackupData) bool {
 }
 
 // VolumeLocationsAfterPlan returns the volume held once for each node that holds its current data after the plan has run.
+// It returns nothing for a restored volume that has no files, since a task finds the same on any node.
 func (p *Planner) VolumeLocationsAfterPlan(r Restore, held state.BackupData, place *cluster.Source) []document.VolumeAt {
+	if held.Empty() && p.PlanRestoresSource(r, held) {
+		return nil
+	}
 	nodes := []string{place.Node}
 	if !p.PlanRestoresSource(r, held) && p.Plan.Move == nil {
 		nodes = p.Cluster.Homes.NodeNamesWithCurrentData(r.From.Backup, held, place)

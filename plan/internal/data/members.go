@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/forecast"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // restoredOrEmptiedSource is a source that goes back in time: the plan restores it from a backup, or leaves it empty.
@@ -97,9 +98,6 @@ func (p *Planner) restoredOrEmptiedSources() (list []restoredOrEmptiedSource) {
 		}
 	}
 	given := p.Plan.GivenUp
-	if p.Plan.Recovery != nil {
-		given = slices.Concat(given, p.In.Exclude)
-	}
 	if len(given) == 0 {
 		return list
 	}
@@ -249,9 +247,8 @@ func (p *Planner) warnOfOutdatedMembers(s document.StoreReturn, back []restoredO
 	arePeers := slices.ContainsFunc(s.Members(), func(m document.StoreMember) bool {
 		return m.Member.Role == database.Peer
 	})
-	empty := "requeen plan -exclude=" + words.Argument(strings.Join(lists.Map(back, func(r restoredOrEmptiedSource) string {
-		return r.id
-	}), ","))
+	sourceID := func(r restoredOrEmptiedSource) string { return r.id }
+	empty := selection.GiveUpCommand(lists.Map(back, sourceID))
 	remedy := "To leave it empty instead: " + empty
 	isAskedFor := p.In.Restore != "" && p.Plan.Recovery == nil
 	switch {
@@ -336,8 +333,7 @@ func (p *Planner) warnOfMixedPointsInTime(store state.ReplicatedStore, back []re
 				"and the others from %s. A member may then fail to rejoin the others.",
 				store.Words(), words.List(ids), older[0].backup.ID, newest),
 			Remedy: fmt.Sprintf("To take all from one backup, add -restore=%s. "+
-				"To leave the older ones empty: -exclude=%s", older[0].backup.ID,
-				words.Argument(strings.Join(ids, ","))),
+				"To leave the older ones empty, add: %s", older[0].backup.ID, selection.GiveUpFlags(ids)),
 		})
 	} else if len(restored) > 1 && store.IsApart() {
 		p.AddHazard(diag.ServiceWontRun, 0, "",

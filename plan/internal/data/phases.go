@@ -65,7 +65,7 @@ func (p *Planner) AddRestoreSteps(r Restore) {
 // dump needs one even if no service is stopped, because an interruption leaves it half loaded.
 func (p *Planner) needsResumeRecordInSwarm(r Restore) bool {
 	return len(r.serviceNamesToStop())+len(r.dumpSources())+len(r.Containers)+len(r.PartsTakenOverByRestoreID) > 0 ||
-		p.stopsContainers(r)
+		p.stopsContainers(r) || r.PostponesData()
 }
 
 func (p *Planner) stopsContainers(r Restore) bool {
@@ -78,7 +78,7 @@ func (p *Planner) AddRecordAndStopSteps(r Restore) {
 		p.addStoreWALSteps(r)
 	}
 	changesService := func(d PendingObjectStep) bool { return d.ChangeNeedingApproval != "" }
-	changes := r.HasSourcesImagesOrContainers() ||
+	changes := r.HasSourcesImagesOrContainers() || r.PostponesData() && r.Purpose != PurposeContinuation ||
 		r.Purpose == PurposeRollback && slices.ContainsFunc(r.Objects.RemainingSteps.Steps, changesService)
 	if changes && r.Purpose != PurposeRecovery && p.needsResumeRecordInSwarm(r) {
 		risk, how := document.Interrupts, "Records the restore in the swarm"
@@ -213,7 +213,11 @@ func (p *Planner) AddRestartWorkloadsSteps(r Restore) {
 		if p.stopsContainers(r) {
 			text += ", and starts the containers that were stopped for them"
 		}
+		if r.PostponesData() {
+			text = "Starts what has its data. The swarm keeps a record of what waits for " + words.Some(r.Postponed.Sources)
+		}
 		p.AddRestoreStep(r.Manager, document.Resume, document.Safe, ResumeTimeout, r.swarmRecordPayload(), "%s", text)
+		p.ReportPostponedData(r.From.Backup.ID, r.Postponed)
 	}
 	if r.Purpose == PurposeSelectedParts && r.Objects != nil {
 		p.addDefinitionSteps(r, r.Objects.RemainingSteps)
@@ -237,6 +241,7 @@ func (p *Planner) AddWaitStep(r Restore) {
 		wait.Volumes = lists.AppendIfAbsent(wait.Volumes, p.perReplicaVolumes(r, wait.Services)...)
 		p.warnOfEarlyRuns(r, wait.Services)
 	}
+	wait.Services = lists.Filter(wait.Services, func(name string) bool { return !slices.Contains(r.Postponed.Services, name) })
 	wait.Lacks = state.UniqueFaultTexts(wait.Faults)
 	if !wait.All && len(wait.Services)+len(wait.Containers)+len(wait.Lacks) == 0 {
 		return

@@ -167,6 +167,8 @@ type Restore struct {
 
 	// ServicesKeptStopped lists services that stay stopped until the restore ends, whatever they mount.
 	ServicesKeptStopped []string
+	// Postponed holds the missing data that -exclude leaves out, and the workloads that go on waiting for it.
+	Postponed document.Postponed
 	// ContainerIDsToStop lists the IDs of containers that are stopped for the restore, whatever they mount.
 	ContainerIDsToStop []string
 	// SupersededRestoreIDs lists the IDs of the interrupted restores that end together with this one.
@@ -235,7 +237,7 @@ func (r Restore) dumpSources() []RestoredSource {
 
 // serviceNamesToStop returns the sorted names of the services that are stopped during the restore.
 func (r Restore) serviceNamesToStop() []string {
-	names := slices.Clone(r.ServicesKeptStopped)
+	names := slices.Concat(r.ServicesKeptStopped, r.Postponed.Services)
 	for _, d := range slices.Concat(r.fileSources(), r.dumpSources()) {
 		names = append(names, d.Destination.Quiesce...)
 	}
@@ -256,6 +258,7 @@ func (r Restore) swarmRecordPayload() document.DataRestore {
 		InPlaceOf: r.SupersededRestoreIDs,
 		TakesOver: r.PartsTakenOverByRestoreID,
 		Newer:     r.NewerBackupIDByApplication,
+		Postponed: r.PostponedPayload(),
 	}
 }
 

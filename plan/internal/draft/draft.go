@@ -74,6 +74,11 @@ func (p *Draft) FlagsSelectPart(part string) bool {
 	return (len(p.In.Only) == 0 || state.AnyPatternMatchesID(p.In.Only, part)) && !state.AnyPatternMatchesID(p.In.Exclude, part)
 }
 
+// AcceptsLossOf reports whether -approve lets services start without a source. -exclude alone never does.
+func (p *Draft) AcceptsLossOf(source string) bool {
+	return state.AnyPatternMatchesID(p.In.AcceptedLosses, source)
+}
+
 // FlagsSelectPartExplicitly reports whether -only explicitly selects a part of a backup, and -exclude does not exclude that part.
 func (p *Draft) FlagsSelectPartExplicitly(part string) bool {
 	return len(p.In.Only) > 0 && p.FlagsSelectPart(part)

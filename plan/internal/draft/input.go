@@ -33,6 +33,8 @@ type Input struct {
 	// Only and Exclude select the parts of a backup that are restored: the swarm itself, or data by kind and name. If
 	// Only is empty, every part that is not excluded is restored.
 	Only, Exclude []string
+	// AcceptedLosses lists the IDs of the data without which services may start (-approve=RQ188:SOURCE).
+	AcceptedLosses []string
 	// SkipBackup rolls applications back without a backup of what is replaced (-skip-backup).
 	SkipBackup bool
 	// Files lists the clean, relative paths to restore in the single volume or directory that Only names (-files).

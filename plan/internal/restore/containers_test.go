@@ -89,6 +89,7 @@ func TestContainersInARecovery(t *testing.T) {
 		"nor is one that ended again and again": {edit: func(b *state.Backup) { b.Containers[0].Restarting = true },
 			want: "notes, media, restore-containers[album proxy], resume, await 1, lacks 0"},
 		"one is left out": {exclude: []string{"container.album"}, want: "notes, media, restore-containers[proxy], resume, await 1, lacks 0"},
+		"its data is left out": {exclude: []string{"volume.media"}, want: "notes, restore-containers[proxy], resume, await 1, lacks 0"},
 		"an earlier backup has it": {edit: func(b *state.Backup) { b.Containers[0].Missing = true },
 			want: "notes, media, restore-containers[album proxy], resume, await 2, lacks 0"},
 		"no backup has it": {edit: func(b *state.Backup) { b.Containers[1].Missing = true },

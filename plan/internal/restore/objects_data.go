@@ -195,6 +195,7 @@ func (b objectData) buildNamedOrMissingRestore() (r data.Restore, u *cluster.Unm
 	r.Images = append(b.images.LoadsForMissingImages(b.from.Backup, b.to, b.FlagsSelectPart, true),
 		b.loadsForImplicitlyNeededImages()...)
 	b.refuseIfDataNodeInactive(r)
+	b.refuseIfExcludedDataMissing(r)
 	b.refuseIfDataNodeLost(r)
 	b.lacks, u = b.Data.Containers.AddContainersToRestore(&r, func(c data.Container) bool {
 		isMissing := slices.Contains(b.In.Only, selection.SelectAllMissingParts) &&
@@ -267,7 +268,7 @@ func (b objectData) mustLoadDump(held state.BackupData, isRestored func(id strin
 		b.Data.WarnOfSkippedDump(b.from.Backup, held)
 	case files != state.Absent:
 		b.refuse(b.made[at].Spec, fmt.Sprintf("To load the dump, add %s to -only. "+
-			"To start the service with whatever data it finds: -exclude=%[1]s", held.ID()),
+			"To start the service with whatever data it finds, apply with: %s", held.ID(), selection.GiveUpFlags([]string{held.ID()})),
 			"It is not known whether %s will find its data on the node where it starts", held.Dump.Service)
 	default:
 		return true

@@ -54,7 +54,7 @@ func (b *objectsBack) nodesWithMatchingData(
 			return d.BackupRecord.ID() == held.ID()
 		}); at >= 0 {
 			nodes = lists.AppendIfAbsent(nodes, restored[at].Node)
-		} else if !exists && !b.isSourceExcludedAndUnusable(a, held) {
+		} else if !exists && !b.isSourceGivenUp(a, held) {
 			nodes = lists.AppendIfAbsent(nodes, b.nodesWithSource(a, held)...)
 		}
 	}
@@ -62,7 +62,7 @@ func (b *objectsBack) nodesWithMatchingData(
 		return nodes
 	}
 	for _, h := range b.Cluster.Homes.All().OfService(o.Name) {
-		isGivenUp := !exists && state.AnyPatternMatchesID(b.In.Exclude, h.ID)
+		isGivenUp := !exists && b.AcceptsLossOf(h.ID)
 		if h.IsShare() || isGivenUp || !data.ServiceMountsSource(a, cluster.SourceFromID(h.ID)) {
 			continue
 		}
@@ -85,11 +85,11 @@ func (b *objectsBack) lastNodesIfAwayFromData(service string) (nodes []*cluster.
 	return nodes
 }
 
-// isSourceExcludedAndUnusable reports whether the user has abandoned a source: -exclude names it, and the service can't start on
+// isSourceGivenUp reports whether the user has abandoned a source: its loss is approved, and the service can't start on
 // any node that has it.
-func (b *objectsBack) isSourceExcludedAndUnusable(a *state.Application, held state.BackupData) bool {
+func (b *objectsBack) isSourceGivenUp(a *state.Application, held state.BackupData) bool {
 	mayStart := func(n *cluster.Node) bool { return b.mayStartOn(a, n) }
-	return state.AnyPatternMatchesID(b.In.Exclude, held.ID()) && !slices.ContainsFunc(b.nodesWithSource(a, held), mayStart)
+	return b.AcceptsLossOf(held.ID()) && !slices.ContainsFunc(b.nodesWithSource(a, held), mayStart)
 }
 
 // temporaryConstraintNodeID returns the ID of the node to which a restored service is temporarily constrained until it
@@ -321,8 +321,7 @@ func (b objectData) refuseIfDataNodeLost(r data.Restore) {
 				coversPath := place.Path != "" && d.Destination.Path != "" && state.IsPathWithin(place.Path, d.Destination.Path)
 				return isSameVolume || coversPath || d.IsDump()
 			})
-			isNeeded := data.ServiceMountsSource(serviceFromSpec(o.Spec), place) && !h.IsShare() &&
-				!state.AnyPatternMatchesID(b.In.Exclude, h.ID)
+			isNeeded := data.ServiceMountsSource(serviceFromSpec(o.Spec), place) && !h.IsShare() && !b.AcceptsLossOf(h.ID)
 			hasOnlyLostHosts := len(h.Hosts) > 0 && lists.Count(h.Hosts, isLost) == len(h.Hosts) && len(h.Others) == 0
 			if isNeeded && hasOnlyLostHosts && !isRestored && !b.refused {
 				b.refuse(o.Spec, "Restore that data from another backup first. To abandon the data and start "+
@@ -330,6 +329,29 @@ func (b objectData) refuseIfDataNodeLost(r data.Restore) {
 					"Service %s would start without %s, which was on the lost node %s and is not in this backup",
 					o.Name, h.ID, h.Hosts[0].Name)
 			}
+		}
+	}
+}
+
+// refuseIfExcludedDataMissing refuses to start a service if -exclude leaves out data that it needs, and that is missing.
+func (b objectData) refuseIfExcludedDataMissing(r data.Restore) {
+	for _, held := range b.places.MissingExcludedSources(r) {
+		place := b.places.RestoreLocationOf(b.from.Backup, held)
+		for _, o := range slices.Concat(b.made, b.updated) {
+			if o.Kind != "service" || b.refused || concurrentTaskCount(o.Spec, 1) == 0 {
+				continue
+			}
+			live := b.Cluster.Workloads.ServiceByName(o.Name)
+			if isRunning := live != nil && live.Ran(); isRunning || !usesSource(serviceFromSpec(o.Spec), held, place) {
+				continue
+			}
+			if b.AcceptsLossOf(held.ID()) {
+				b.Plan.GivenUp = append(b.Plan.GivenUp, held.ID())
+				continue
+			}
+			b.refuse(o.Spec, "To start it without that data, apply with "+selection.ApproveLossFlag([]string{held.ID()})+
+				". To restore everything else: -exclude="+o.Part(),
+				"Service %s would start without %s, which is excluded and is missing", o.Name, held.ID())
 		}
 	}
 }

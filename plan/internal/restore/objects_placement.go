@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/selection"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -44,17 +45,19 @@ func (b *objectsBack) knownNodeLocalVolumesOf(s state.Spec) (list []*cluster.Sou
 func (b objectChoice) refuseStartWithEmptyVolume(s state.Spec) {
 	for _, d := range b.knownNodeLocalVolumesOf(s) {
 		other := b.finder.NewestUsable(func(o *state.Backup) bool { return o.HoldsAny(d.ID()) })
-		if other == nil || state.AnyPatternMatchesID(b.In.Exclude, d.ID()) {
+		n := b.Cluster.Membership.Node(d.Node)
+		staysInPlace := state.AnyPatternMatchesID(b.In.Exclude, d.ID()) && n != nil && n.ContentAt(d) == cluster.ContentData
+		if other == nil || staysInPlace || b.AcceptsLossOf(d.ID()) {
 			continue
 		}
-		n := b.Cluster.Membership.Node(d.Node)
 		if why, remedy := b.whyVolumeNodeIsUnavailable(s, d); why != "" {
 			b.refuse(s, remedy+". To restore everything else: -exclude="+s.Part(),
 				"Service %s could start with an empty volume on another node: "+
 					"%s is on %s, which %s, and a backup has its data", s.Name, d.Volume, d.Node, why)
 		} else if n != nil && n.PresenceOf(d, state.BackupData{}) == state.Absent && !b.from.Backup.HoldsAny(d.ID()) {
-			b.refuse(s, fmt.Sprintf("To start it with an empty volume: -exclude=%s. Or restore its data first: "+
-				"requeen plan -restore=%s -only=%[1]s", d.ID(), b.Cluster.History.RestoreArgumentForLostData(other.Backup.ID, d.ID())),
+			b.refuse(s, fmt.Sprintf("To start it with an empty volume, apply with %s. Or restore its data first: "+
+				"requeen plan -restore=%s -only=%s", selection.ApproveLossFlag([]string{d.ID()}),
+				b.Cluster.History.RestoreArgumentForLostData(other.Backup.ID, d.ID()), d.ID()),
 				"Service %s would start with an empty volume: "+
 					"%s no longer exists on %s, and backup %s does not have its data",
 				s.Name, d.Volume, d.Node, b.parts.Backup)

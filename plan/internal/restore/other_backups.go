@@ -19,12 +19,13 @@ import (
 // holds.
 
 // faultsForDataOnlyInOtherBackups returns a fault for each source that a recovered service or container needs, that the
-// recovery's backup lacks, and that another backup has. Each fault names the newest backup with the source.
-func (p *Planner) faultsForDataOnlyInOtherBackups(r data.Restore) (faults []state.Fault) {
+// recovery's backup lacks, and that another backup has. Each fault names the newest backup with the source. A source
+// that -exclude names is postponed instead.
+func (p *Planner) faultsForDataOnlyInOtherBackups(r *data.Restore) (faults []state.Fault) {
 	if p.Plan.Move != nil {
 		return nil
 	}
-	own, users := r.From.Backup, p.recoveredServicesAndContainers(r)
+	own, users := r.From.Backup, p.recoveredServicesAndContainers(*r)
 	named, lacks := map[string]bool{}, map[[4]string]bool{}
 	isLacking := func(b *state.Backup, held state.BackupData) bool {
 		if held.Image != nil || named[held.ID()] {
@@ -56,6 +57,12 @@ func (p *Planner) faultsForDataOnlyInOtherBackups(r data.Restore) (faults []stat
 		b := c.Backup
 		for _, held := range lists.Filter(b.Data, func(held state.BackupData) bool { return isLacking(b, held) }) {
 			named[held.ID()] = true
+			if state.AnyPatternMatchesID(p.In.Exclude, held.ID()) {
+				if r.Purpose == data.PurposeRecovery { // A continuation goes by the swarm's record.
+					p.Data.PostponeIfMissing(r, b, held)
+				}
+				continue
+			}
 			share := ""
 			if held.Shared {
 				share = ", and the network share may no longer have the data"
@@ -94,7 +101,7 @@ type sourceInOtherBackup struct {
 	source         state.BackupData // source is the source's entry in sourceBackup.
 }
 
-// shouldBeRecovered reports whether the recovery should have the source: it is selected, the configuration neither excludes nor
+// shouldBeRecovered reports whether the recovery should have the source: -only selects it, the configuration neither excludes nor
 // forgets it, and it is neither unnecessary nor covered by another source.
 func (s sourceInOtherBackup) shouldBeRecovered() bool {
 	id := s.source.ID()
@@ -102,21 +109,9 @@ func (s sourceInOtherBackup) shouldBeRecovered() bool {
 		isExcluded := s.source.Found && b.Applications != nil && state.AnyPatternMatchesID(b.Applications.Exclude, id)
 		return b.Name == s.sourceBackup.Backup && (isExcluded || b.Keep != nil && state.AnyPatternMatchesID(b.Keep.Forget, id))
 	})
-	return s.FlagsSelectPart(id) && !isForgotten && !s.places.IsEmptyAnonymousVolume(s.source) &&
+	isSelected := len(s.In.Only) == 0 || state.AnyPatternMatchesID(s.In.Only, id)
+	return isSelected && !isForgotten && !s.places.IsEmptyAnonymousVolume(s.source) &&
 		!s.places.SkipsSourceAlthoughWanted(s.recoveryBackup, s.source, s.FlagsSelectPart)
-}
-
-// restoreLocationOf returns the location to which a backed-up source would be restored. Unlike Locator.CurrentLocationOf, it also
-// works for a source whose block has been removed from the configuration.
-func (p *sharedPlannerState) restoreLocationOf(b *state.Backup, held state.BackupData) *cluster.Source {
-	place, _ := p.Cluster.Locator.CurrentLocationOf(b, held)
-	if place.Kind == "" {
-		place = &cluster.Source{Kind: held.Kind, Path: held.Path}
-		if held.Kind == state.DataVolume {
-			place.Volume = cmp.Or(held.Volume, held.Name)
-		}
-	}
-	return place
 }
 
 // isMissingForService reports whether a service uses the source, and would find the source's data neither on its host nor among
@@ -126,7 +121,7 @@ func (s sourceInOtherBackup) isMissingForService(a state.Application) bool {
 	if a.Excluded && s.source.Found || state.AnyPatternMatchesID(s.In.Exclude, part) {
 		return false
 	}
-	place := s.restoreLocationOf(s.sourceBackup, s.source)
+	place := s.places.RestoreLocationOf(s.sourceBackup, s.source)
 	isThere := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID == s.source.NodeID })
 	isMissed := func(mounts ...state.DataMount) bool {
 		user := &state.Application{Name: a.Name, Mounts: mounts}
@@ -173,14 +168,14 @@ func (s sourceInOtherBackup) mayBeUsedAsAnonymousVolume(a *state.Application) bo
 	return s.sourceBackup.Backup != s.recoveryBackup.Backup &&
 		!slices.ContainsFunc(s.recoveryBackup.Data, func(d state.BackupData) bool {
 			return d.Image == nil && s.sourceBackup.CopyOf(d) == nil &&
-				usesSource(a, d, s.restoreLocationOf(s.recoveryBackup, d))
+				usesSource(a, d, s.places.RestoreLocationOf(s.recoveryBackup, d))
 		})
 }
 
 // isSubstitutedBy reports whether d, a source of the recovery's backup, provides the data that user expects at place.
 // user must have at most one mount.
 func (s sourceInOtherBackup) isSubstitutedBy(d state.BackupData, user *state.Application, place *cluster.Source) bool {
-	at, dir := s.restoreLocationOf(s.recoveryBackup, d), place.Path
+	at, dir := s.places.RestoreLocationOf(s.recoveryBackup, d), place.Path
 	if len(user.Mounts) > 0 && (dir == "" || state.IsPathWithin(user.Mounts[0].Directory(), dir)) {
 		dir = user.Mounts[0].Directory()
 	}

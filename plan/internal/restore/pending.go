@@ -48,18 +48,26 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 			"Plan with the version of requeen that started the restore.")
 		return
 	}
+	wanted, postponed := p.Data.SplitPendingRestore(r)
 	end := func(why string) {
-		p.Data.AddRestoreStep(through, document.Resume, document.Safe, data.ResumeTimeout, document.DataRestore{ID: r.ID, Backup: r.Backup, Services: r.Waiting}, "Data restore %s was interrupted. %s", r.ID, why)
 		rest := data.Restore{
 			ID: r.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: r.Backup}}, Target: &data.TargetSwarm{},
-			Manager: through, ServicesKeptStopped: r.Waiting,
+			Manager: through, ServicesKeptStopped: r.Waiting, Postponed: postponed,
 		}
+		payload := document.DataRestore{ID: r.ID, Backup: r.Backup, Services: r.Waiting, Postponed: rest.PostponedPayload()}
+		if len(r.Excluded) == 0 {
+			why = "Data restore " + r.ID + " was interrupted. " + why
+		}
+		p.Data.AddRestoreStep(through, document.Resume, document.Safe, data.ResumeTimeout, payload, "%s", why)
+		p.Data.ReportPostponedData(r.Backup, postponed)
 		if r.Rollback != nil { // its record does not say which containers it has stopped for good
 			rest.Objects = &data.SwarmObjectSteps{ContainerIDsLeftStopped: r.Stopped}
 		}
 		p.Data.AddWaitStep(rest)
 	}
-	wanted := slices.DeleteFunc(slices.Clone(r.Sources), func(source string) bool { return !p.FlagsSelectPart(source) })
+	isOnlyWaiting := r.HasOnlyExcludedSources() && len(r.Stopped) == 0 &&
+		len(postponed.Sources)+len(postponed.Containers) == len(r.Sources) &&
+		!slices.ContainsFunc(r.Waiting, func(name string) bool { return !slices.Contains(postponed.Services, name) })
 	switch {
 	case r.Rollback != nil && !r.Ending && !r.Declined && len(wanted) > 0:
 		p.AddUnmetGoal(*p.places.UnfinishedRollbackRefusal(goal, r, selection.OnlyAndExcludeFlags(nil, p.In.Exclude)...))
@@ -70,6 +78,15 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	case r.Declined:
 		end("Someone has removed the label " + state.ScaleWaitsLabel + " from its services, so they run with the current data. Deletes what was unpacked")
 		return
+	case isOnlyWaiting:
+		p.Data.ReportPostponedData(r.Backup, postponed)
+		return
+	case len(wanted) == 0 && len(postponed.Sources) > 0:
+		end("Starts what has its data, or may run without it. The rest waits for " + words.Some(postponed.Sources))
+		return
+	case len(wanted) == 0 && slices.ContainsFunc(r.Sources, p.AcceptsLossOf):
+		end("You gave up its data. Scales the waiting services back up, with the current data or with none")
+		return
 	case len(wanted) == 0:
 		end("You excluded all its data. " +
 			"Scales the waiting services back up, with the current data, and deletes what was unpacked")
@@ -79,7 +96,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	if c != nil {
 		c, why = p.withBackupsOfInterruptedRestore(c, r)
 	}
-	without := " To start the services with the current data instead: " + KeepPlaces(wanted)
+	without := " To start the services with the current data instead: " + KeepPlaces(r, wanted)
 	if c == nil {
 		stuck(diag.LeftoverStuck, "A data restore was interrupted, and can't continue: "+why,
 			"To continue the restore, resolve that problem and plan again."+without)
@@ -106,6 +123,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		return
 	}
 	next := data.Restore{ID: r.ID, From: c, Sources: list, ReplacesExistingData: r.Replace, Manager: through, ServicesKeptStopped: r.Waiting, FirstStepReason: "Continues data restore " + r.ID + ", which was interrupted", Purpose: data.PurposeContinuation}
+	next.Postponed = postponed
 	next.Target = p.places.RunningSwarmAsTarget(c.Backup)
 	if r.NewerSpecs && len(r.Again) == 0 { // else somebody has deployed since
 		if why := p.addNewerSpecSteps(&next); why != "" {
@@ -128,13 +146,13 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		return
 	}
 	if r.ID == p.Cluster.Observed.Swarm.Epoch {
-		next.ExtraWorkloadsToAwait.Faults = append(next.ExtraWorkloadsToAwait.Faults, p.faultsForDataOnlyInOtherBackups(next)...)
+		next.ExtraWorkloadsToAwait.Faults = append(next.ExtraWorkloadsToAwait.Faults, p.faultsForDataOnlyInOtherBackups(&next)...)
 	}
 	holdsUpNothing := len(r.Waiting)+len(r.Again)+len(r.Stopped)+len(next.Sources)+len(next.Containers) == 0
 	if away := p.Data.Containers.UnreachableNodes(c.Backup, wanted); len(away) > 0 && holdsUpNothing {
 		stuck(diag.LeftoverStuck, "A restore of containers was interrupted, and can't continue: "+words.List(away)+" can't be reached",
 			"Check that SSH reaches "+words.List(away)+", then plan again. "+
-				"To continue without the containers: "+KeepPlaces(wanted))
+				"To continue without the containers: "+KeepPlaces(r, wanted))
 		return
 	}
 	if len(r.Again) == 0 {
@@ -162,7 +180,7 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 	names, its := words.List(r.Again), words.Plural(len(r.Again), "its", "their")
 	since := fmt.Sprintf("Someone started %s again (perhaps with docker stack deploy) before "+
 		"%s data from backup %s was restored", names, its, r.Backup)
-	keep := KeepPlaces(wanted)
+	keep := KeepPlaces(r, wanted)
 	if !cluster.HasNoEarlierData(p.Cluster.Membership.Nodes, r) {
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.DescribePendingRestoreServices(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
 			Remedy: fmt.Sprintf("Choose which data to keep. To keep the current data: %[3]s. "+
@@ -180,8 +198,12 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 			since, words.Time(r.WithheldAt), names, words.List(wanted))})
 }
 
-// KeepPlaces is what to type so that services run without these data. An apply that is not
-// given that very plan would go on with the restore.
-func KeepPlaces(sources []string) string {
-	return "requeen plan" + selection.FormatListFlag("exclude", sources) + " -out now.plan, then requeen apply now.plan"
+// KeepPlaces returns the command that lets the services of a pending restore run without some of its sources. The loss of
+// those that were missing needs an approval.
+func KeepPlaces(r *cluster.PendingRestore, sources []string) string {
+	exclude := selection.FormatListFlag("exclude", sources)
+	if missing := lists.Filter(sources, r.WasMissing); len(missing) > 0 {
+		return "requeen apply" + exclude + " " + selection.ApproveLossFlag(missing)
+	}
+	return "requeen plan" + exclude + " -out now.plan, then requeen apply now.plan"
 }

@@ -145,6 +145,11 @@ func (p *Planner) PlanRestOfInterruptedRestores() {
 			p.goOnRestore(r)
 			continue
 		}
+		if r.HasOnlyExcludedSources() {
+			_, postponed := p.Data.SplitPendingRestore(r)
+			p.Data.ReportPostponedData(r.Backup, postponed)
+			continue
+		}
 		remedy := "Run requeen apply to bring the nodes back, then plan again."
 		if slices.ContainsFunc(r.Sources, func(source string) bool { return !p.FlagsSelectPart(source) }) {
 			remedy = "This plan brings the nodes back first. After that, exclude the data again, " +

@@ -144,7 +144,12 @@ func (p *Planner) addApplicationRecoverySteps(r data.Restore, faults []state.Fau
 		ran := lists.Filter(r.Target.Services, func(a state.Application) bool { return a.IsToRun() })
 		p.planImagesOfRecoveredServices(r, lists.Map(ran, func(a state.Application) string { return a.Name }))
 	}
-	faults = append(faults, p.faultsForDataOnlyInOtherBackups(r)...)
+	p.Data.PostponeExcludedData(&r, func(held state.BackupData) bool {
+		// A forced cluster gets only the data of replaced hosts. The other services wait for their nodes.
+		n := p.Cluster.Membership.Successor(held.Node, held.NodeID)
+		return p.Plan.Recovery.Rung == document.RungRestore || n != nil && n.Host.Looked == state.Present
+	})
+	faults = append(faults, p.faultsForDataOnlyInOtherBackups(&r)...)
 	p.recordNewerBackupsUsed(&r)
 	p.Data.DropUnfulfilledConstraints(r)
 	if !r.ImagesUnreadable {
@@ -181,7 +186,7 @@ func (p *Planner) warnOfStoppedInitContainers(r data.Restore) {
 		for _, m := range c.BackupRecord.Mounts {
 			place := &cluster.Source{Kind: state.DataVolume, Volume: m.Source}
 			isHeld := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool {
-				return d.Subject() == m.Source || p.restoreLocationOf(r.From.Backup, d).Volume == m.Source
+				return d.Subject() == m.Source || p.places.RestoreLocationOf(r.From.Backup, d).Volume == m.Source
 			})
 			isWritableVolume := m.Type == state.MountVolume && !m.ReadOnly
 			mayFill := !c.BackupRecord.Running && isWritableVolume && !isHeld && c.Node.ContentAt(place) != cluster.ContentData
@@ -273,7 +278,7 @@ func (p *Planner) UnfinishedRecoveryBackup() *lineage.Candidate {
 // is none.
 func (p *Planner) pendingRecoveryRestore() *cluster.PendingRestore {
 	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
-		if r.ID == p.Cluster.Observed.Swarm.Epoch {
+		if r.ID == p.Cluster.Observed.Swarm.Epoch && !r.HasOnlyExcludedSources() {
 			return r
 		}
 	}

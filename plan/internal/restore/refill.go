@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/rules/forecast"
+	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
@@ -66,7 +67,8 @@ func (p *ReplacementHostRestorer) ChooseDataToRestore() {
 	if f.unmet != nil {
 		return
 	}
-	if f.restoreBeforeJoin.HasSourcesImagesOrContainers() || f.restoreAfterJoin.HasSourcesImagesOrContainers() {
+	if f.restoreBeforeJoin.HasSourcesImagesOrContainers() || f.restoreAfterJoin.HasSourcesImagesOrContainers() ||
+		f.restoreAfterJoin.PostponesData() {
 		p.planner.postponeApplicationBackups()
 	}
 }
@@ -105,8 +107,8 @@ func (p *ReplacementHostRestorer) checkRepositoriesReadable() *cluster.Unmet {
 	}
 }
 
-// joinWithoutDataRemedy is the remedy that lets a host join without its data.
-const joinWithoutDataRemedy = "To join without the data: -exclude='volume.*,directory.*'"
+// joinWithoutDataRemedy is the remedy that lets a host join before its data is restored.
+const joinWithoutDataRemedy = "To join before the data is restored: -exclude='volume.*,directory.*'"
 
 // hasServiceConstrainedToLostNode reports whether a service has no task because its constraint names a node that has
 // been replaced, and no step adapts that constraint yet. This can happen after an interrupted refill.
@@ -261,6 +263,7 @@ func (p *ReplacementHostRestorer) choosePartsJoiningHostsLack(c *lineage.Candida
 		after.SupersededRestoreIDs = append(after.SupersededRestoreIDs, r.ID)
 		after.ServicesKeptStopped = append(after.ServicesKeptStopped, r.Waiting...)
 	}
+	p.postponeExcludedData(&after)
 	lost, _ := p.Data.Containers.AddContainersToRestore(&after, func(c data.Container) bool {
 		return slices.Contains(to.JoiningNodes, c.Node) && p.isNodeDownOrRemoved(c.BackupRecord.NodeID) &&
 			c.IsLostWithHostOrSwarm() && p.mayRestoreDumpOrContainer(c.BackupRecord.ID())
@@ -278,6 +281,24 @@ func (p *ReplacementHostRestorer) choosePartsJoiningHostsLack(c *lineage.Candida
 	})
 	f.restoreBeforeJoin, f.restoreAfterJoin = before, after
 	return nil
+}
+
+// postponeExcludedData keeps the workloads stopped that would start on a joining host without their excluded data. A
+// service with a running task is not stopped, so the join needs an approval of RQ188 if it starts another one.
+func (p *ReplacementHostRestorer) postponeExcludedData(after *data.Restore) {
+	b, to := after.From.Backup, after.Target
+	p.Data.PostponeExcludedData(after, func(held state.BackupData) bool {
+		place := p.places.RestoreLocationOf(b, held)
+		isRunningUser := func(a state.Application) bool {
+			return usesSource(&a, held, place) && health.JudgeService(p.Cluster.Observed, a.Name).Running > 0
+		}
+		isReplaced := p.isNodeDownOrRemoved(held.NodeID) &&
+			slices.Contains(to.JoiningNodes, p.Cluster.Membership.Successor(held.Node, held.NodeID))
+		if !isReplaced || cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
+			return false
+		}
+		return p.AcceptsLossOf(held.ID()) || !slices.ContainsFunc(to.Services, isRunningUser)
+	})
 }
 
 // joiningHostNeedsImage reports whether n is a joining host that needs an image: either its predecessor had the image, or a
@@ -399,7 +420,7 @@ func (p *ReplacementHostRestorer) AddStepsAfterJoin() {
 		}
 		after.ExtraWorkloadsToAwait.Services = append(after.ExtraWorkloadsToAwait.Services, a.Name)
 		for _, d := range before.Sources {
-			if d.Destination.Volume != "" && data.ServiceMountsSource(a, &d.Destination) {
+			if d.Destination.Volume != "" && !d.BackupRecord.Empty() && data.ServiceMountsSource(a, &d.Destination) {
 				after.ExtraWorkloadsToAwait.Volumes = append(after.ExtraWorkloadsToAwait.Volumes,
 					document.VolumeAt{Volume: d.Destination.Volume, Node: d.Destination.Node})
 			}

@@ -39,7 +39,7 @@ func (p *ReplacementHostRestorer) MustPrecedePendingRestores() bool {
 			return false
 		}
 		isLacking := n.Fresh() ||
-			slices.Contains(awaited, held.ID()) && n.ContentAt(p.restoreLocationOf(b, held)).IsMissingOrEmpty()
+			slices.Contains(awaited, held.ID()) && n.ContentAt(p.places.RestoreLocationOf(b, held)).IsMissingOrEmpty()
 		isNeeded := !p.places.IsEmptyAnonymousVolume(held) && !p.places.SkipsSourceAlthoughWanted(b, held, p.FlagsSelectPart)
 		return isLacking && isNeeded && p.FlagsSelectPart(held.ID())
 	})

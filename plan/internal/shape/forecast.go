@@ -18,6 +18,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/internal/hosts"
+	"github.com/requeen/requeen/plan/internal/selection"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -49,9 +50,6 @@ func (p *Planner) AddWorkloadForecast() {
 		case changesNodes:
 			p.Plan.Untouched++
 		}
-		if (r.Outcome.IsTrouble() || r.LeavesDataBehind) && p.isResponsibleForPlacement() && p.isAllowedToStartWithoutData(r) {
-			p.Plan.GivenUp = append(p.Plan.GivenUp, r.Data...)
-		}
 		if p.isResponsibleForPlacement() && !isRefused {
 			p.reportServiceStaysDown(r)
 			p.reportServiceWithoutData(r)
@@ -73,6 +71,8 @@ func (p *Planner) raiseRiskOfCausingStep(r forecast.Result) {
 		step.Risk = document.Destructive
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Step: r.CausingStepID,
 			Text: r.Name + " " + r.Text, Remedy: "Save those files with docker cp, and then approve this code."})
+	case r.Outcome == document.WithoutData && len(r.Data) > 0 && lists.Count(r.Data, p.AcceptsLossOf) == len(r.Data):
+		p.Plan.GivenUp = append(p.Plan.GivenUp, r.Data...)
 	case r.Outcome == document.WithoutData:
 		step.Risk = document.Destructive
 		p.Plan.GivenUp = append(p.Plan.GivenUp, r.Data...)
@@ -133,13 +133,13 @@ func (p *Planner) lostDataRemedy(r forecast.Result) string {
 		heir.Declared.Name, r.RestoreArgument(), words.Argument(strings.Join(r.SourceIDsInBackup, ",")))
 }
 
-// excludeDataCommand returns the "requeen plan -exclude" command that lets the given services start without their data.
+// excludeDataCommand returns the command that lets the given services start without their data.
 func excludeDataCommand(results ...forecast.Result) string {
 	var ids []string
 	for _, r := range results {
 		ids = lists.AppendIfAbsent(ids, r.Data...)
 	}
-	return "requeen plan -exclude=" + words.Argument(strings.Join(ids, ","))
+	return selection.GiveUpCommand(ids)
 }
 
 // reportServiceStaysDown adds an unmet goal for a service that remains down after the plan. That is the case if requeen
@@ -194,7 +194,7 @@ func (p *Planner) isUnavailableOnPurpose(n *forecast.Node) bool {
 // reportServiceWithoutData adds an unmet goal for a service that already runs without its data, and still does after
 // the plan.
 func (p *Planner) reportServiceWithoutData(r forecast.Result) {
-	if r.Outcome != document.WithoutData || r.IsCausedByChanges || p.isAllowedToStartWithoutData(r) ||
+	if r.Outcome != document.WithoutData || r.IsCausedByChanges || len(r.Data) == 0 && !r.HasDataToLose ||
 		p.InitialServiceHealth(r.Name).State != health.WithoutData {
 		return
 	}
@@ -305,8 +305,8 @@ func (p *Planner) isManagedByAnotherRun(r forecast.Result) bool {
 	return s != nil && (s.Waits != "" || s.Scale != "" && !s.ScaledBack)
 }
 
-// isAllowedToStartWithoutData reports whether a service may start without its data, because it has none or because -exclude
-// names all of it.
+// isAllowedToStartWithoutData reports whether a change that parts a service from its data is planned instead of refused,
+// because it has none or because -exclude names all of it. Only an approval of RQ188 then gives the data up.
 func (p *Planner) isAllowedToStartWithoutData(r forecast.Result) bool {
 	if len(r.Data) == 0 {
 		return !r.HasDataToLose

@@ -293,7 +293,7 @@ func TestAServiceAtZeroReplicasKeepsItsNode(t *testing.T) {
 		t.Fatalf("it is not refused: %s; %+v", plantest.StepsOf(refused), refused.Unmet)
 	}
 	w.exclude = []string{"volume.keys"}
-	if p := w.plan(); shapeSteps(p) == "" || !slices.Contains(p.GivenUp, "volume.keys") {
+	if p := w.plan(); shapeSteps(p) == "" || len(p.GivenUp) > 0 { // only an approval gives the data up
 		t.Errorf("without the data: %s; given up are %v", plantest.StepsOf(p), p.GivenUp)
 	}
 	w.exclude = nil

@@ -32,7 +32,7 @@ func replacedMember(t *testing.T, groups ...string) *team {
 func TestAnOldMemberNeedsAnApproval(t *testing.T) {
 	for name, edit := range map[string]func(*team){
 		"it is restored":             func(*team) {},
-		"it is left empty":           func(w *team) { w.exclude = []string{"volume.east"} },
+		"it is left empty":           func(w *team) { w.exclude, w.accepted = []string{"volume.east"}, []string{"volume.east"} },
 		"the living one has stopped": func(w *team) { w.st.Host("w2").Storage.Containers = nil },
 	} {
 		w := replacedMember(t, "a", "a")

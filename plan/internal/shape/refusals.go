@@ -82,7 +82,7 @@ func (p *Planner) nodeChangeRefusals(separated []forecast.Result) (list []cluste
 }
 
 // proceedWithoutDataRemedy returns the remedies that let a change proceed although services lose their data: to mark
-// the data as disposable for all runs, or to exclude it from this run.
+// the data as disposable for all runs, or to give it up once.
 func proceedWithoutDataRemedy(results ...forecast.Result) string {
 	once := "To continue without the data: " + excludeDataCommand(results...)
 	ids := slices.Concat(lists.Map(results, func(r forecast.Result) []string { return r.Data })...)

@@ -30,6 +30,7 @@ type team struct {
 	services []swarm.Service
 	tasks    []swarm.Task
 	exclude  []string
+	accepted []string // -approve=RQ188:SOURCE
 }
 
 func newTeam(t *testing.T) *team {
@@ -188,7 +189,8 @@ func (w *team) input() plan.Input {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	return plan.Input{Config: cfg, State: st, Now: plantest.ObservedAt, ToolVersion: "0.1.0", Exclude: w.exclude, Move: plan.MoveRequest{Ahead: true}}
+	return plan.Input{Config: cfg, State: st, Now: plantest.ObservedAt, ToolVersion: "0.1.0", Exclude: w.exclude,
+		AcceptedLosses: w.accepted, Move: plan.MoveRequest{Ahead: true}}
 }
 
 func (w *team) build(in plan.Input) *plan.Plan {

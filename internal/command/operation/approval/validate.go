@@ -79,7 +79,7 @@ func (v validator) checkWorkloadIDExists(ctx context.Context, id string) error {
 		Remedy: words.DidYouMean(id, ids, "copy the command from the problem: requeen status")}
 }
 
-// checkDataIDExists refuses an ID that names no data of a service. It refuses nothing while the swarm does not answer.
+// checkDataIDExists refuses an ID that is neither a service's data nor in a backup. It refuses nothing while the swarm does not answer.
 func (v validator) checkDataIDExists(ctx context.Context, id string) error {
 	st, err := v.tracker.ObserveStorage(ctx)
 	if err != nil || st.Swarm == nil {
@@ -91,8 +91,16 @@ func (v validator) checkDataIDExists(ctx context.Context, id string) error {
 			ids = append(ids, state.DataVolume+"."+volume.Volume)
 		}
 	}
+	for _, r := range cluster.PendingRestores(st) {
+		ids = append(ids, r.Sources...)
+	}
 	if slices.Contains(ids, id) {
 		return nil
+	}
+	for _, r := range v.ws.Config().Repositories { // the data of a removed service or a container has no home
+		if stored, _ := v.backedUpSourceIDs(ctx, r); slices.Contains(stored, id) {
+			return nil
+		}
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.NameUnmatched,
 		Summary: fmt.Sprintf("-approve names the data %q, which no service uses", id), Detail: "Nothing was changed.",

@@ -98,7 +98,7 @@ func (k *check) recordHomesAndPendingChecks(ctx context.Context, j judgement) er
 	c := k.clusterAsIfRecorded(j.observed)
 	// a task that does not run has no copy to accept
 	k.acceptedCurrentCopyDataIDs = lists.Filter(k.acceptedCurrentCopyDataIDs, func(id string) bool {
-		return !slices.ContainsFunc(c.Homes.All(), func(h cluster.Home) bool {
+		return !cluster.IsRestorePending(j.observed, id) && !slices.ContainsFunc(c.Homes.All(), func(h cluster.Home) bool {
 			return h.ID == id && len(h.MisplacedHosts)+len(h.FaultyDirectories) > 0
 		})
 	})

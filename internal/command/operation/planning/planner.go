@@ -321,7 +321,8 @@ func (b *builder) build(st *state.State, now time.Time) (*plan.Plan, error) {
 
 		Backup: r.Backup, Create: r.CreateSwarm, Targets: r.Targets, Move: r.MoveStageRequest,
 		Restore: r.Restore, Onto: r.Onto, Only: r.Only, Exclude: r.Exclude,
-		Files: r.filePaths(), SkipBackup: r.SkipBackupBeforeRollback,
+		AcceptedLosses: b.basis.Approvals.AcceptedCurrentCopyDataIDs,
+		Files:          r.filePaths(), SkipBackup: r.SkipBackupBeforeRollback,
 		Made: r.BlocksJustBackedUp, Quick: r.OnlyBackUpApplications,
 		First: r.IsBackupAroundOtherPlan, AfterRestore: r.AfterRestore,
 		Prune: r.OnlyPrune, Schedules: r.OnlyInstallSchedules, Maintenance: b.maintenanceRequest(),

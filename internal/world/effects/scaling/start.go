@@ -23,6 +23,11 @@ const maxConcurrentScaleUpdates = 4
 // removes the given sources from the swarm's record of the restore.
 func (scaler *Scaler) ReleaseEarly(ctx context.Context, d ports.DataRestore, sources []string) error {
 	return scaler.Reach.Change(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
+		if excluded := d.Record.Excluded; len(excluded) > 0 { // an interrupted restore has recorded them as wanted
+			if err := c.MarkExcluded(ctx, d.RestoreID, excluded); err != nil {
+				return err
+			}
+		}
 		return scaleUpBeforeRestoreEnds(ctx, c, d, d.Services, sources)
 	})
 }

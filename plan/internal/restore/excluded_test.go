@@ -1,0 +1,77 @@
+package restore_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
+	"github.com/requeen/requeen/plan"
+)
+
+// withApplications returns the input of a case whose backup block has applications.
+func withApplications(t *testing.T, g plantest.Golden) plan.Input {
+	t.Helper()
+	g.Config = strings.Replace(g.Config, "  swarm {", "  applications {}\n  swarm {", 1)
+	return plantest.Given(t, g)
+}
+
+func TestAContainerWaitsForItsExcludedData(t *testing.T) {
+	const media = "volume.media"
+	for name, c := range map[string]struct {
+		only, accepted       []string
+		restore              string
+		isStillWaiting, lost bool
+	}{
+		"a plain apply leaves it": {isStillWaiting: true},
+		"its data is restored":    {restore: "latest", only: []string{media}},
+		"its data is given up":    {accepted: []string{media}, lost: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := withApplications(t, plantest.Of(name, "", func(st *state.State) {
+				for i := range st.Hosts {
+					st.Hosts[i].Storage = &state.Storage{}
+				}
+				b := plantest.WithFound(st, 2*time.Hour, media+" m1")
+				b.Containers = []state.BackupContainer{plantest.HeldContainer("album", "m1", volumeMount("media"))}
+				plantest.Keep(st, plantest.WithFound(st, time.Hour), b) // the newer backup has neither
+				parts := []string{b.Containers[0].ID(), media}
+				st.Swarm.Restores = []state.RestoreRecord{
+					{ID: "20250309T020000Z-aaaaaa", Backup: b.ID, Repository: "local", Sources: parts, Gone: parts, Excluded: parts},
+				}
+			}).With(plantest.Ruled(3, plantest.AllRungs, "")))
+			in.Restore, in.Only, in.AcceptedLosses = c.restore, c.only, c.accepted
+			p, err := plan.Build(in)
+			if err != nil {
+				t.Fatal(err)
+			}
+			isWaiting := slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.ExcludedDataMissing })
+			restores := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume })
+			creates := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreContainers })
+			if isWaiting != c.isStillWaiting || creates == c.isStillWaiting || restores != (c.restore != "") {
+				t.Errorf("%s; %s", plantest.StepsOf(p), plantest.UnmetText(p))
+			}
+			if slices.Contains(p.GivenUp, media) != c.lost {
+				t.Errorf("the plan gives up %v", p.GivenUp)
+			}
+		})
+	}
+}
+
+func TestNoTaskMustReturnToARestoredVolumeWithoutFiles(t *testing.T) {
+	for files, want := range map[int64]int{1: 0, 5: 1} { // the first entry is the volume's own directory
+		p := plantest.Protected(t, plantest.ReplacedWorker(func(st *state.State) {
+			b := plantest.WithFound(st, time.Hour, "volume.pg w1")
+			b.Data[0].Files = files
+			plantest.Keep(st, b)
+		}), "")
+		wait := lists.Find(p.Steps, func(s plan.Step) bool { return s.Await != nil }).Await
+		if wait == nil || len(wait.Volumes) != want {
+			t.Errorf("with %d entries, the plan waits for %+v", files, wait)
+		}
+	}
+}
