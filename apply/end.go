@@ -152,9 +152,15 @@ func (r *runner) complaints(ctx context.Context) error {
 		return err
 	}
 	late := r.Clock.Now().Add(slowStart)
-	var texts []string
+	var texts, unrevoked []string
 	for _, s := range r.Plan.Steps {
 		if r.Plan.LetsBack(s) {
+			continue
+		}
+		if s.Kind == plan.Revoke {
+			for _, c := range r.Journal.Complaints[s.ID] {
+				unrevoked = append(unrevoked, words.Sentence(words.Capital(c.Text)))
+			}
 			continue
 		}
 		for _, c := range r.Journal.Complaints[s.ID] {
@@ -164,8 +170,13 @@ func (r *runner) complaints(ctx context.Context) error {
 		}
 	}
 	if len(texts) == 0 {
-		return cmp.Or(r.notBack(), r.failedSources(), r.recoveries.ServicesWithoutData())
+		err := cmp.Or(r.notBack(), r.failedSources(), r.recoveries.ServicesWithoutData())
+		if len(unrevoked) > 0 {
+			return errors.Join(err, r.failedAtEnd(diag.KeyNotRevoked, unrevoked))
+		}
+		return err
 	}
+	texts = append(texts, unrevoked...)
 	for _, name := range r.Progress.Behind() {
 		texts = append(texts, r.Progress.WhyBehind(name)+". A later plan brings this node back.")
 	}

@@ -2,6 +2,7 @@ package ports
 
 import (
 	"context"
+	"errors"
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -48,7 +49,17 @@ type ScheduleAt struct {
 	Version         string   // of the requeen that puts it there
 	Token           uint64   // the lock's number (safety rule 20)
 	Host            state.Host
+	// Credentials says which storage credentials are kept or replaced. No installed one is replaced unless it says so.
+	Credentials document.Credentials
 }
+
+// ErrCredentialsRefused means that the new storage credentials of a schedule have failed their test on its host, and
+// that the installed schedule is unchanged.
+var ErrCredentialsRefused = errors.New("the new credentials have failed their test")
+
+// ErrKeyNotRevoked means that an SFTP server may still accept a schedule's key, and that the schedule has forgotten
+// that server all the same.
+var ErrKeyNotRevoked = errors.New("the key may still be authorized")
 
 // Authorizer is a Scheduler that gives schedules their own ssh logins. What holds for the
 // methods of Scheduler holds for these.
@@ -56,7 +67,7 @@ type Authorizer interface {
 	// Authorize makes the schedule's key unless it is there. On another node than the schedule's
 	// it also adds the key to authorized_keys, and tries the login.
 	Authorize(ctx context.Context, a AccessAt) error
-	// Revoke removes the key from the node's authorized_keys, or the key itself from the schedule's host.
+	// Revoke removes the key from the authorized_keys of the node or of an SFTP server, or the key itself from the schedule's host.
 	Revoke(ctx context.Context, a AccessAt) error
 }
 

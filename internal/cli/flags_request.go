@@ -22,6 +22,8 @@ func addPlanRequestFlags(cmd *cobra.Command, request *planning.Request, helpPref
 			"a database with point_in_time is restored to that time itself; recovery.allow must permit restore")
 	cmd.Flags().BoolVar(&request.CutOver, "cut-over", false,
 		helpPrefix+"stop the applications, and start them on the nodes that they move to (replaces, takes)")
+	cmd.Flags().BoolVar(&request.ReplaceCredentials, "replace-credentials", false,
+		helpPrefix+"give the schedules the storage credentials of this shell, in place of the installed ones")
 	addRebootFlag(cmd, &request.Reboot, helpPrefix)
 	cmd.Flags().StringVar(&request.Onto, "onto", "",
 		"with -restore: restore on the manager `NODE` (default recovery.restore_onto, or the backup's own manager)")

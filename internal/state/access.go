@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
 )
@@ -65,3 +66,12 @@ func (k *ScheduleKey) Route(node string) *Route {
 func AuthorizedKeysLine(cluster, backup, from, public string) string {
 	return fmt.Sprintf("from=%q,restrict,port-forwarding %s requeen-schedule-%s:%s", from, public, cluster, backup)
 }
+
+const sftpRoutePrefix = "sftp:"
+
+// SFTPRouteName returns the name under which a schedule stores its route to an SFTP server. The name can't collide with
+// a node's name.
+func SFTPRouteName(server string) string { return sftpRoutePrefix + server }
+
+// SFTPServer returns the server as a repository's URL names it, and false if the route leads to a node.
+func (r Route) SFTPServer() (string, bool) { return strings.CutPrefix(r.Node, sftpRoutePrefix) }

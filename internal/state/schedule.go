@@ -37,6 +37,10 @@ type HostSchedule struct {
 	// Stale are the names of the values that are at hand here and are not those that
 	// were put there, sorted.
 	Stale []string `json:"stale,omitempty"`
+	// Credentials are the sorted names of the storage credentials that are installed with it.
+	Credentials []string `json:"credentials,omitempty"`
+	// OtherCredentials are those of them that have another value on the observing machine. That is no drift.
+	OtherCredentials []string `json:"other_credentials,omitempty"`
 	// Seen are the directories in which its runs found or made a file:// repository.
 	Seen []string `json:"seen,omitempty"`
 	// Helpers are the other systems whose programs it has, such as linux/arm64.

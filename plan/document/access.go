@@ -10,4 +10,8 @@ type Access struct {
 	Address string `json:"address,omitempty"` // Address is the address at which scheduled runs reach the step's node.
 	Port    int    `json:"port,omitempty"`    // Port is the SSH port of the step's node.
 	User    string `json:"user,omitempty"`    // User is the account whose authorized_keys file lists the key.
+	// Server is the SFTP server from which a revoke step removes the key, as a repository's URL names it. Port and User
+	// then belong to that server.
+	Server string `json:"server,omitempty"`
+	Key    string `json:"key,omitempty"` // Key is the public key that is removed from Server.
 }

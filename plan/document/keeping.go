@@ -74,6 +74,9 @@ type Schedule struct {
 	Files    []string `json:"files,omitempty"`
 	SignKey  bool     `json:"sign_key,omitempty"` // the sign_key of its repositories goes along
 	Textfile string   `json:"textfile,omitempty"` // where runs leave their metrics
+	// Credentials says where the storage credentials come from. Those that it does not name are new on the host, and
+	// come from the shell that applies the plan.
+	Credentials *Credentials `json:"credentials,omitempty"`
 	// Access is the login of an authorize or revoke step.
 	Access *Access `json:"access,omitempty"`
 	// Declared is the digest of all that, of the configuration, and of the version.

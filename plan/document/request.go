@@ -15,6 +15,8 @@ type Request struct {
 	Only       []string `json:"only,omitempty"`        // Only are the values of -only.
 	Exclude    []string `json:"exclude,omitempty"`     // Exclude are the values of -exclude.
 	Files      []string `json:"files,omitempty"`       // Files are the values of -files.
+	// ReplaceCredentials reports that -replace-credentials was given.
+	ReplaceCredentials bool `json:"replace_credentials,omitempty"`
 	// Reboot is the value of -reboot: all, required or cancel.
 	Reboot RebootMode `json:"reboot,omitempty"`
 	// EndedBoots maps each node that earlier runs of the same maintenance have rebooted to its boot ID from before.

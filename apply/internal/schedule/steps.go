@@ -41,7 +41,7 @@ func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 	step.Register(table, plan.ForSchedule, r.newTask, map[plan.Kind]kind{
 		plan.PutSchedule: {
 			Validate:           validateScheduleStep,
-			IsAlreadyDone:      isScheduled,
+			IsAlreadyDone:      needsNoInstallation,
 			CheckPreconditions: guardScheduleHostIdentity,
 			Act:                installSchedule,
 			Wait:               awaitScheduleReady,
@@ -118,6 +118,7 @@ func (t *task) installedSchedule(ctx context.Context) (*state.HostSchedule, erro
 // installSchedule installs the step's schedule on its host, and runs a preflight check if the port supports that.
 func installSchedule(ctx context.Context, t *task) error {
 	var findings diag.Diagnostics
+	var areCredentialsRefused bool
 	err := t.callScheduler(ctx,
 		fmt.Sprintf("The schedule of backup %q could not be installed on %s", t.Step.Schedule.Backup, t.Step.Node),
 		func(s ports.Scheduler, ctx context.Context, at ports.ScheduleAt) (err error) {
@@ -129,6 +130,7 @@ func installSchedule(ctx context.Context, t *task) error {
 			if len(untried) > 0 {
 				t.preflightSummary += ", but skipped " + words.List(untried) + ", which this machine can't reach now"
 			}
+			areCredentialsRefused = errors.Is(err, ports.ErrCredentialsRefused)
 			if errors.As(err, &findings) {
 				return nil
 			}
@@ -138,13 +140,27 @@ func installSchedule(ctx context.Context, t *task) error {
 		return err
 	}
 	// The findings are the cause, so that each is shown with its own remedy.
-	failure := runerr.OfStep(t.Step, diag.ScheduleUnrehearsed,
-		"The schedule is installed on "+t.Step.Node+", but its preflight check failed",
+	summary := "The schedule is installed on " + t.Step.Node + ", but its preflight check failed"
+	if areCredentialsRefused {
+		summary = "The new credentials failed their test on " + t.Step.Node + ", so the schedule was not changed"
+	}
+	failure := runerr.OfStep(t.Step, diag.ScheduleUnrehearsed, summary,
 		strings.Join(lists.Map(findings, func(d diag.Diagnostic) string {
 			return words.Sentence(d.Summary)
 		}), " "), "", findings)
 	runerr.TraitsOf(failure).PlansAnew = true
 	return failure
+}
+
+// needsNoInstallation reports whether the schedule is already as the step would leave it. No observation shows that for
+// replaced credentials, or for a key that an earlier step has revoked.
+func needsNoInstallation(ctx context.Context, t *task) (bool, string, error) {
+	done, seen, err := isScheduled(ctx, t)
+	followsRevocation := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
+		return s.Kind == plan.Revoke && s.Node == t.Step.Node && s.Schedule.Backup == t.Step.Schedule.Backup &&
+			s.Schedule.Access != nil && s.Schedule.Access.Server != ""
+	})
+	return done && !followsRevocation && len(t.Step.Schedule.CredentialChanges().Replaced) == 0, seen, err
 }
 
 func isScheduled(ctx context.Context, t *task) (bool, string, error) {
@@ -225,6 +241,7 @@ func (t *task) scheduleRequest() ports.ScheduleAt {
 		Host:         t.LastObservedHost(t.Step.Node),
 
 		WALEverySeconds: d.WALEverySeconds,
+		Credentials:     d.CredentialChanges(),
 	}
 }
 
@@ -279,6 +296,9 @@ func (t *task) changeAccess(
 	})
 	if err == nil || ctx.Err() != nil {
 		return err
+	}
+	if errors.Is(err, ports.ErrKeyNotRevoked) { // a server that is gone must not keep the schedule from its successor
+		return t.JournalDeferredFailure(err.Error())
 	}
 	what := fmt.Sprintf("The SSH key for the schedule of backup %q could not be %s on %s", s.Backup, done, t.Step.Node)
 	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.HostUnreachable), what, words.Sentence(err.Error()), remedy, err)

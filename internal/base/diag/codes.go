@@ -193,6 +193,9 @@ const (
 	SuspectWaits          = "RQ273"
 	ScheduleUnrehearsed   = "RQ274"
 	ScheduleDiffers       = "RQ275"
+	CredentialsReplaced   = "RQ518"
+	KeyNotRevoked         = "RQ519"
+	ScheduleUnitFailed    = "RQ520"
 	NoSuchService         = "RQ260"
 	FilesUnfit            = "RQ286"
 	DatabaseFiles         = "RQ287"
@@ -705,6 +708,17 @@ var codes = []Code{
 			"cold storage. The backup may be intact. requeen neither counts it nor deletes it.",
 		"Check that the storage is available and allows access, then try again. If a lifecycle rule moves backups to " +
 			"cold storage, exclude manifest.json from that rule."},
+	{CredentialsReplaced, Destructive, "A schedule's storage credentials are replaced",
+		"The schedule gets the storage credentials of the shell that runs apply, in place of those that it has. " +
+			"Anyone who breaks into the schedule's host can use them, so they must not be an administrator's.",
+		"Check that this shell has the credentials that are meant for the server, and approve this code."},
+	{KeyNotRevoked, Hazard, "A schedule's key could not be revoked",
+		"All other steps were done. requeen does not contact that SFTP server again.",
+		"If the server still exists, delete the line with that key from the login's .ssh/authorized_keys."},
+	{ScheduleUnitFailed, Hazard, "systemd failed to run a unit of the schedule",
+		"systemd on the schedule's host did not load, start or remove a unit. The preflight check and the test of " +
+			"notifications run in a temporary copy of the schedule's service, with its drop-ins.",
+		"Fix the cause that systemd reports on that host (journalctl -u 'requeen-*'), and repeat the command."},
 	{ScheduleForeign, Destructive, "A schedule from another configuration is stopped",
 		"The schedule on that host stores backups in another repository, or its backup block is not in this " +
 			"configuration. It may belong to another configuration directory, such as one from an earlier requeen " +

@@ -25,7 +25,7 @@ const (
 )
 
 // booleanFlags lists the flags whose value is a boolean. In other flags, a value such as 1 or f may be a name.
-var booleanFlags = []string{"backup", "create", "cut-over", "reboot"}
+var booleanFlags = []string{"backup", "create", "cut-over", "reboot", "replace-credentials"}
 
 // Request is a list of flags for plan and apply. It is never passed to a shell.
 type Request []string

@@ -388,7 +388,10 @@ func (c *cutOverRun) removeSchedules(ctx context.Context, s *clusterView, nodes 
 				at := ports.ScheduleAt{
 					Cluster: have.Cluster, Backup: have.Backup, Node: h.Name, Token: locking.HighestRunTokenOnHosts(st), Host: h,
 				}
-				err = errors.Join(err, world.Schedules.TakeSchedule(ctx, at))
+				notRemoved := world.Schedules.TakeSchedule(ctx, at)
+				if err = errors.Join(err, notRemoved); notRemoved == nil {
+					c.revokeSFTPLogins(ctx, world, at)
+				}
 			}
 		}
 	}

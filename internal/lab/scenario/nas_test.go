@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/requeen/requeen/internal/lab"
@@ -77,8 +78,10 @@ func (s *shop) hasOnlyKeyOf(node, nas, own string) {
 	s.t.Helper()
 	schedule := s.on(node, "ls /var/lib/requeen/schedules")
 	public := s.on(node, "cut -d' ' -f1,2 /var/lib/requeen/schedules/"+schedule+"/ssh/key.pub")
-	want := fmt.Sprintf("%s\nrestrict %s requeen-schedule-%s@%s:/backups/swarm", own, public, schedule, state.MachineMark(s.on(node, "cat /etc/machine-id")))
-	if have := s.on(nas, "cat "+nasKeys); have != want {
-		s.t.Errorf("the NAS has the keys\n%s\nwant\n%s", have, want)
+	end := fmt.Sprintf(" %s requeen-schedule-%s@%s:/backups/swarm", public, schedule, state.MachineMark(s.on(node, "cat /etc/machine-id")))
+	have := s.on(nas, "cat "+nasKeys)
+	line, keepsOwn := strings.CutPrefix(have, own+"\n")
+	if !keepsOwn || strings.Contains(line, "\n") || !strings.Contains(line, `restrict,command="`) || !strings.HasSuffix(line, end) {
+		s.t.Errorf("the NAS has the keys\n%s\nwant\n%s\nand a restricted line that ends in%s", have, own, end)
 	}
 }

@@ -52,6 +52,6 @@ func TestScheduleSafety(t *testing.T) {
 	s.on("m1", ageResult+"; "+startNight)
 	s.prints(s.does("status", "-all"), restricted)
 	s.env = append(s.env, objectstore.AdminKey.Env()...)
-	s.applies(0) // the schedule gets another key on the same day
+	s.applies(0, "-replace-credentials") // the schedule gets another key on the same day
 	s.prints(s.does("status", "-all"), unrestricted)
 }

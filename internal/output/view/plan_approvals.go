@@ -58,6 +58,7 @@ var effectTextByApprovalCode = map[string]string{
 	diag.HostDiffers:       "changes a node's addresses",
 	diag.ScheduleForeign:   "stops the schedule of another configuration",
 
+	diag.CredentialsReplaced:    "gives a schedule the storage credentials of this shell",
 	diag.MaintenanceLosesQuorum: "leaves the swarm without a leader for a while",
 	diag.EngineDowngrade:        "installs an older Docker version",
 }

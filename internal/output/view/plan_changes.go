@@ -100,6 +100,10 @@ func stepChanges(step plan.Step) (diff layout.Diff) {
 			scheduleAttributes(step.Schedule)...)
 	case step.Kind == plan.TakeSchedule && step.Schedule != nil:
 		add(layout.Remove, kindWithQuotedName("schedule", step.Schedule.Backup), "removed from "+step.Node)
+	case step.Schedule != nil && step.Schedule.Access != nil && step.Schedule.Access.Server != "":
+		login := step.Schedule.Access
+		add(layout.Remove, "sftp login",
+			fmt.Sprintf("for schedule %q of %s, as %s on %s", step.Schedule.Backup, step.Node, login.User, login.Server))
 	case step.Adapt != nil:
 		for _, name := range step.Adapt.Stopped {
 			add(layout.Update, kindWithQuotedName("service", name), "stays stopped")
@@ -128,7 +132,10 @@ func scheduleAttributes(s *document.Schedule) []layout.Attribute {
 	if s.WALEverySeconds > 0 {
 		attributes = append(attributes, attribute("stores WAL every", words.RoundSpan(time.Duration(s.WALEverySeconds)*time.Second)))
 	}
-	values := slices.Clone(s.Environment)
+	if c := s.CredentialChanges(); len(c.Kept) > 0 {
+		attributes = append(attributes, attribute("credentials that it keeps", strings.Join(c.Kept, ", ")))
+	}
+	values := s.ValuesFromShell()
 	if s.SignKey {
 		values = append(values, "sign_key")
 	}
@@ -141,7 +148,8 @@ func scheduleAttributes(s *document.Schedule) []layout.Attribute {
 // scheduleLoginChanges returns the diff entries for the SSH logins that schedules get or lose.
 func (v planView) scheduleLoginChanges() (diff layout.Diff) {
 	steps := lists.Filter(v.Steps, func(s plan.Step) bool {
-		return s.Schedule != nil && s.Schedule.Access != nil && s.Schedule.Access.On != s.Node
+		return s.Schedule != nil && s.Schedule.Access != nil && s.Schedule.Access.On != s.Node &&
+			s.Schedule.Access.Server == ""
 	})
 	for _, group := range words.GroupBy(steps, func(s plan.Step) string {
 		return fmt.Sprintln(s.Kind, s.Schedule.Backup, s.Schedule.Access.On, s.Schedule.Access.User)

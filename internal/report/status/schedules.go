@@ -96,6 +96,10 @@ func (j *judge) reportFailedRun(node, unit string, s state.HostSchedule) {
 		Text:   fmt.Sprintf("The last scheduled run of backup %q failed %s.", s.Backup, ago(j.in.Now, s.Last.EndedAt)),
 		Remedy: fmt.Sprintf("To see why, on %s: journalctl -u %s.service", node, unit),
 	}
+	if len(s.OtherCredentials) > 0 {
+		f.Remedy = fmt.Sprintf("If the storage refuses its credentials, %s installs those of this shell. %s",
+			state.ReplaceCredentialsCommand, f.Remedy)
+	}
 	var newest *state.Backup
 	if need := lists.Find(j.needs, func(n *cluster.Need) bool { return n.Block.Name == s.Backup }); need != nil {
 		newest = need.Newest

@@ -150,6 +150,9 @@ func withoutVolatileFields(s document.Step) document.Step {
 
 			WALEverySeconds: d.WALEverySeconds,
 		}
+		if replaced := d.CredentialChanges().Replaced; len(replaced) > 0 {
+			s.Schedule.Credentials = &document.Credentials{Replaced: replaced}
+		}
 	}
 	if work := s.Maintenance; work != nil { // The other fields depend on the order of the nodes, and on where tasks run.
 		s.Maintenance = &document.MaintenanceWork{BootID: work.BootID, EngineVersion: work.EngineVersion}

@@ -3,10 +3,13 @@ package host
 import (
 	"context"
 	"fmt"
+	"net/netip"
+	"path"
 	"regexp"
 	"strconv"
 	"strings"
 
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/host/scripts"
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
@@ -21,17 +24,19 @@ type SFTPLogin struct {
 	HostKey string
 	// IsCA reports whether HostKey belongs to a certificate authority, which must have signed the server's certificate.
 	IsCA bool
+	// Directory is the repository's directory: absolute, or relative to the one in which the login starts.
+	Directory string
 }
 
 var serverNamePattern = regexp.MustCompile(`^[\w:][\w.:-]*$`)
 
-// SFTPRouteName returns the name under which a schedule stores its ssh_config entry for an SFTP server. The name can't
-// collide with a node's name.
-func SFTPRouteName(alias string) string { return "sftp:" + alias }
+// sftpArgumentEscaper escapes text for use between double quotes in a command of the sftp client.
+var sftpArgumentEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // AddSFTPRoute adds an ssh_config entry with which a schedule's runs on this host reach an SFTP server. It tries the
-// login, and does not keep an entry that fails. The runs then use root's own SSH configuration.
-func (h *Host) AddSFTPRoute(ctx context.Context, a ScheduleAccessGuard, l SFTPLogin) error {
+// login, and does not keep an entry that fails to reach the repository's directory. The runs then use root's own SSH
+// configuration. from is the host's address from which the runs must connect, or "" for any.
+func (h *Host) AddSFTPRoute(ctx context.Context, a ScheduleAccessGuard, l SFTPLogin, from string) error {
 	isKey := l.HostKey != "" && publicKeyPattern.FindString(l.HostKey) == l.HostKey
 	hasValidNames := serverNamePattern.MatchString(l.Alias) &&
 		serverNamePattern.MatchString(l.Host) &&
@@ -43,9 +48,29 @@ func (h *Host) AddSFTPRoute(ctx context.Context, a ScheduleAccessGuard, l SFTPLo
 	if l.IsCA {
 		known = "@cert-authority " + known
 	}
-	name := SFTPRouteName(l.Alias)
+	name := state.SFTPRouteName(l.Alias)
 	config := fmt.Sprintf(sshHostBlockFormat, h.scheduleSSHDir(a), name, l.Host, l.User, l.Port, l.Alias)
-	_, err := h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "route", name, l.Alias, config, known, "sftp")
+	if from != "" {
+		if _, err := netip.ParseAddr(from); err != nil {
+			return err
+		}
+		config += "  BindAddress " + from + "\n"
+	}
+	directory := l.Directory
+	if !path.IsAbs(directory) {
+		directory = "./" + directory // so that it can't be taken for an option
+	}
+	check := `cd "` + sftpArgumentEscaper.Replace(directory) + `"`
+	_, err := h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "route", name, l.Alias, config, known, check)
+	return err
+}
+
+// RemoveSFTPRoute removes the ssh_config entry with which a schedule's runs on this host reach an SFTP server.
+func (h *Host) RemoveSFTPRoute(ctx context.Context, a ScheduleAccessGuard, server string) error {
+	if !serverNamePattern.MatchString(server) {
+		return fmt.Errorf("host: %q is not the name of a server", server)
+	}
+	_, err := h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "forget", state.SFTPRouteName(server))
 	return err
 }
 

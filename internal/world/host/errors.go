@@ -20,6 +20,8 @@ var (
 	ErrNoSchedule = fmt.Errorf("%w", ErrGuard)
 	// ErrNeeded is the ErrGuard of a set-aside that a process uses, or that holds a repository.
 	ErrNeeded = fmt.Errorf("%w", ErrGuard)
+	// ErrUnitFailed means that systemd did not load, start or remove a unit of a schedule.
+	ErrUnitFailed = errors.New("a unit failed")
 	// ErrToken: the host has seen a higher run token.
 	ErrToken = errors.New("run token refused")
 	// ErrRunInFlight: another run of the cluster is under way on the host.
@@ -102,6 +104,8 @@ var refusals = map[int]struct {
 }{
 	101: {ErrGuard, diag.PlanStale, ""},
 	120: {ErrNoSchedule, diag.PlanStale, ""},
+	110: {ErrUnitFailed, diag.ScheduleUnitFailed, ""},
+	114: {ErrGuard, diag.ScheduleUnplaced, ""},
 	121: {ErrNeeded, "", ""},
 	122: {ErrGuard, diag.DataUnfit, "Move the repository out of that directory. Or get the files with: requeen backup files"},
 	102: {ErrToken, diag.RunTokenRefused, ""},

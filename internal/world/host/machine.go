@@ -167,6 +167,7 @@ type ScheduleInstaller interface {
 	ScheduleFiles(ctx context.Context, cluster, backup string) (map[string][]byte, error)
 	UploadHelpersForPlatforms(ctx context.Context, systems []string) ([]byte, error)
 	RunPreflightCheck(ctx context.Context, s Schedule) (r RehearsalResult, err error)
+	TrySchedule(ctx context.Context, s Schedule) (RehearsalResult, error)
 	RecordPreflightVerdict(ctx context.Context, s Schedule, verdict string) error
 	RunAsSchedule(ctx context.Context, c ScheduleCommand) (CommandResult, error)
 	WriteAppliedProtection(ctx context.Context, cluster, machineID string, record state.AppliedProtection) error
@@ -176,7 +177,8 @@ type ScheduleInstaller interface {
 	RemoveSSHRoute(ctx context.Context, a ScheduleAccessGuard, node string) error
 	AuthorizeScheduleKey(ctx context.Context, a ScheduleAccessGuard, user, from, public string) ([]string, error)
 	RevokeScheduleKey(ctx context.Context, a ScheduleAccessGuard) error
-	AddSFTPRoute(ctx context.Context, a ScheduleAccessGuard, l SFTPLogin) error
+	AddSFTPRoute(ctx context.Context, a ScheduleAccessGuard, l SFTPLogin, from string) error
+	RemoveSFTPRoute(ctx context.Context, a ScheduleAccessGuard, server string) error
 	TrySFTPLogin(ctx context.Context, server ssh.Target) (SFTPLoginResult, error)
 }
 

@@ -20,6 +20,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/host/scripts"
 	"github.com/requeen/requeen/internal/world/host/ssh"
@@ -168,6 +169,11 @@ func directories(paths []string) []string {
 // PutSchedule puts a schedule on the host, with this program, and starts its timer. One
 // that is there is replaced. It may be called again.
 func (h *Host) PutSchedule(ctx context.Context, s Schedule) error {
+	return h.uploadSchedule(ctx, s, "")
+}
+
+// uploadSchedule installs a schedule, or only leaves its files in a subdirectory such as trialDirectory.
+func (h *Host) uploadSchedule(ctx context.Context, s Schedule, subdirectory string) error {
 	if err := s.validate(); err != nil {
 		return err
 	}
@@ -182,11 +188,11 @@ func (h *Host) PutSchedule(ctx context.Context, s Schedule) error {
 		}
 		s.Units.PassedOver = systemd.PassedOver(s.Units.At, zone, time.Now())
 	}
-	archive, err := s.archive(h.pool.stateDir() + "/schedules/" + s.name())
+	archive, err := s.archive(h.pool.stateDir() + "/schedules/" + s.name() + subdirectory)
 	if err != nil {
 		return err
 	}
-	args := []string{h.pool.stateDir(), s.name(), s.Cluster, strconv.FormatUint(s.Token, 10), s.MachineID, helper}
+	args := []string{h.pool.stateDir(), s.name(), s.Cluster, strconv.FormatUint(s.Token, 10), s.MachineID, helper, subdirectory}
 	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.InstallSchedule, Args: append(args, s.Keep...), Stdin: bytes.NewReader(archive), Root: true}))
 }
 
@@ -250,6 +256,10 @@ func parseSchedules(lines []string, now time.Time) []state.HostSchedule {
 		case "safety":
 			if json.Unmarshal([]byte(value), &s.Safety) != nil {
 				s.Safety = nil
+			}
+		case "value":
+			if state.IsCredential(value) {
+				s.Credentials = lists.SortedUnique(append(s.Credentials, value))
 			}
 		case "print":
 			name, print, _ := strings.Cut(value, " ")

@@ -22,6 +22,8 @@ type ScheduleCommand struct {
 	// arguments must contain no secret.
 	Args    []string
 	Timeout time.Duration
+
+	subdirectory string // of the schedule's directory, if the command uses other files than the installed ones
 }
 
 // CommandResult holds the output and the exit status of a command.
@@ -41,7 +43,7 @@ func (h *Host) RunAsSchedule(ctx context.Context, c ScheduleCommand) (CommandRes
 		return CommandResult{}, errors.New("host: the schedule's command has a line break")
 	}
 	seconds := max(int(c.Timeout/time.Second), 1)
-	args := []string{h.pool.stateDir(), systemd.ScheduleName(c.ClusterLabel, c.BackupLabel), strconv.Itoa(seconds)}
+	args := []string{h.pool.stateDir(), systemd.ScheduleName(c.ClusterLabel, c.BackupLabel), c.subdirectory, strconv.Itoa(seconds)}
 	out, err := h.Output(ctx, ssh.Command{Script: scripts.RunAsSchedule, Args: append(args, c.Args...), Root: true})
 	if err != nil {
 		return CommandResult{}, h.refused(err)

@@ -94,8 +94,24 @@ func ReadPreflightMarker(filesDir string) (verdict string, r Rehearsal, err erro
 
 // RunPreflightCheck runs, on the host, the preflight check that PutSchedule has stored with the schedule.
 func (h *Host) RunPreflightCheck(ctx context.Context, s Schedule) (r RehearsalResult, err error) {
+	return h.runPreflightCheck(ctx, s, "")
+}
+
+// trialDirectory is the subdirectory of a schedule's directory that holds the files of TrySchedule.
+const trialDirectory = "/trial"
+
+// TrySchedule runs the preflight check of a schedule from a temporary copy of its files, which has no SSH key. The
+// installed schedule is not changed, and its timers keep running.
+func (h *Host) TrySchedule(ctx context.Context, s Schedule) (RehearsalResult, error) {
+	if err := h.uploadSchedule(ctx, s, trialDirectory); err != nil {
+		return RehearsalResult{}, err
+	}
+	return h.runPreflightCheck(ctx, s, trialDirectory)
+}
+
+func (h *Host) runPreflightCheck(ctx context.Context, s Schedule, subdirectory string) (r RehearsalResult, err error) {
 	out, err := h.RunAsSchedule(ctx, ScheduleCommand{
-		ClusterLabel: s.Cluster, BackupLabel: s.Backup,
+		ClusterLabel: s.Cluster, BackupLabel: s.Backup, subdirectory: subdirectory,
 		Args: []string{"backup", "run", s.Backup, "-rehearse"}, Timeout: PreflightTimeout + 30*time.Second,
 	})
 	if err == nil && json.Unmarshal([]byte(out.Stdout), &r) != nil {

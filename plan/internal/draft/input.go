@@ -57,6 +57,8 @@ type Input struct {
 	HasRecovered bool
 	// Schedules, if set, limits the plan to installing these schedules after a recovery (Plan.LaterSchedules).
 	Schedules []document.LaterSchedule
+	// ReplaceCredentials gives the installed schedules the storage credentials of this machine (-replace-credentials).
+	ReplaceCredentials bool
 	// Move selects the part of a move to other hosts that the plan covers.
 	Move MoveRequest
 	// Maintenance permits reboots and Docker upgrades. The zero value permits neither.
@@ -95,6 +97,9 @@ type Here struct {
 	CannotDecrypt map[string]string
 	// Unset lists the environment variables that the configuration or a schedule needs, and that are not set.
 	Unset []string
+	// CredentialChecksums maps a backup block's name to a checksum of this machine's values for the storage credentials
+	// of its schedule.
+	CredentialChecksums map[string]string
 	// CannotStore maps a repository's name to the reason why this machine can't write to it. Writing is only tested
 	// when there are new hosts.
 	CannotStore map[string]string

@@ -84,7 +84,8 @@ func (p *Planner) describeSFTPKeyAuthorization(b schema.Backup) string {
 	if len(labels) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" Adds its key to your login's .ssh/authorized_keys on the SFTP server of repository %s.",
+	return fmt.Sprintf(" Adds its key to your login's .ssh/authorized_keys on the SFTP server of repository %s, "+
+		"restricted as far as that server allows.",
 		words.List(words.Quoted(labels)))
 }
 
@@ -165,6 +166,7 @@ func (p *Planner) planSSHRevocations(n *cluster.Node) {
 	for _, b := range cluster.SortedBackups(cfg) {
 		staysWithout := b.Schedule != nil && b.Schedule.On == name && !b.Schedule.Authorize
 		if staysWithout && n.Host.Access.Key(cfg.Cluster.Name, b.Name) != nil {
+			p.planSFTPRevocations(n, b.Name)
 			p.addSSHAccessStep(n, document.Revoke, b.Name, document.Access{On: name},
 				fmt.Sprintf("The schedule of backup %q no longer sets authorize. Removes its ssh key from %s.", b.Name,
 					name))

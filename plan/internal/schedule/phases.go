@@ -95,8 +95,9 @@ func (p *Planner) ReportMissingPrerequisites() {
 		}
 		lacksURL := b.Notify != nil &&
 			(slices.ContainsFunc(b.Notify.URLs, draft.IsSecretUnavailable) || draft.IsSecretUnavailable(b.Notify.Heartbeat))
+		fromShell := p.scheduleWithCredentials(b).ValuesFromShell()
 		unset := lists.Filter(p.In.Here.Unset, func(name string) bool {
-			return slices.Contains(b.Schedule.Environment, name) ||
+			return slices.Contains(b.Schedule.Environment, name) && slices.Contains(fromShell, name) ||
 				lacksURL && slices.Contains(p.Cluster.Declared.Outside.Environment, name)
 		})
 		if len(unset) > 0 {
@@ -122,6 +123,7 @@ func (p *Planner) PlanSchedules() {
 	case p.IsLimitedByTargetFlag() || p.In.Prune:
 	case p.defersSchedules():
 		p.announceDeferredSchedules()
+		p.reportPostponedReplacement()
 		if p.Plan.Recovery.MakesCluster() || p.Plan.Creates() {
 			p.ReportMissingPrerequisites()
 		}
@@ -161,7 +163,7 @@ func (p *Planner) announceDeferredSchedules() {
 		later := document.LaterSchedule{Backup: b.Name, Node: b.Schedule.On, LacksData: p.leavesDataUnrestored(b)}
 		later.Text = fmt.Sprintf("Backup %q will run on %s, %s. Unless the schedule is already in place, "+
 			"this installs requeen, the configuration%s, a service and a timer",
-			b.Name, later.Node, b.Schedule.Words(), goesAlong(p.scheduleOf(b)))
+			b.Name, later.Node, b.Schedule.Words(), goesAlong(*p.scheduleWithCredentials(b)))
 		if b.Schedule.Authorize {
 			later.Text += ", and authorizes the schedule's ssh key on the nodes that it needs"
 		}

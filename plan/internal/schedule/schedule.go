@@ -89,9 +89,14 @@ func (p *Planner) scheduleOf(b schema.Backup) document.Schedule {
 
 // declaredSchedules plans the steps that make the hosts' schedules what is declared.
 func (p *Planner) declaredSchedules() {
+	afterMove := map[string]*cluster.Node{} // by the backup's name
 	for _, n := range p.Cluster.Membership.Nodes {
 		for _, have := range n.Host.Schedules {
-			if have.Cluster == p.Cluster.Declared.Cluster.Name && n.Doubt == nil && n.Host.Looked == state.Present {
+			switch {
+			case have.Cluster != p.Cluster.Declared.Cluster.Name || n.Doubt != nil || n.Host.Looked != state.Present:
+			case p.outlivesMove(n, have.Backup):
+				afterMove[have.Backup] = n
+			default:
 				p.unschedule(n, have)
 			}
 		}
@@ -100,8 +105,9 @@ func (p *Planner) declaredSchedules() {
 		p.planSSHRevocations(n)
 	}
 	for _, b := range cluster.SortedBackups(p.Cluster.Declared) {
-		if b.Schedule != nil && !p.awaitsDocker(b.Schedule.On) {
-			p.schedule(b)
+		isPlaced := b.Schedule != nil && !p.awaitsDocker(b.Schedule.On) && p.schedule(b)
+		if former := afterMove[b.Name]; isPlaced && former != nil {
+			p.unschedule(former, *former.Host.Schedule(p.Cluster.Declared.Cluster.Name, b.Name))
 		}
 	}
 }
@@ -146,13 +152,15 @@ func (p *Planner) unschedule(n *cluster.Node, have state.HostSchedule) {
 		s.Repository = b.Repository
 	}
 	p.addScheduleStep(n, s)
+	p.planSFTPRevocations(n, have.Backup)
 }
 
-// schedule puts one where it is declared, unless it is there as it would be put now.
-func (p *Planner) schedule(b schema.Backup) {
+// schedule puts one where it is declared, unless it is there as it would be put now. It reports whether the
+// schedule is there after the plan.
+func (p *Planner) schedule(b schema.Backup) bool {
 	n := p.Cluster.Membership.Node(b.Schedule.On)
 	if n.Doubt != nil {
-		return // which is told
+		return false // which is told
 	}
 	goal := cluster.Goal{Value: fmt.Sprintf("schedule backup %q on %s, %s", b.Name, n.Declared.Name, b.Schedule.Words())}
 	unplaced := func(code, reason string) {
@@ -161,32 +169,36 @@ func (p *Planner) schedule(b schema.Backup) {
 	if n.Host.Looked != state.Present || n.Host.MachineID == "" {
 		unplaced(diag.ScheduleUnplaced, fmt.Sprintf("%s can't be checked, so it is not known whether the schedule is "+
 			"installed", n.Declared.Name))
-		return
+		return false
 	}
-	want := p.scheduleOf(b)
+	want := *p.scheduleWithCredentials(b)
 	want.Helpers = p.carriedHelpers(n, b.Name)
-	why := p.scheduleDiffers(n, want)
+	credentials := want.CredentialChanges()
+	why := cmp.Or(p.scheduleDiffers(n, want), p.whySFTPLoginsChange(n, b.Name))
+	if why == "" && len(credentials.Replaced) > 0 {
+		why = "its storage credentials are replaced"
+	}
 	if why == "" {
 		p.planSSHKeyAndLogins(b, n)
-		return
+		return true
 	}
-	if p.scheduleWaits(goal, b.Name, n) {
-		return
+	if p.scheduleWaits(goal, b.Name, n) || p.reportUnsetReplacements(goal, n, credentials.Replaced) {
+		return false
 	}
 	if slices.Contains(n.Host.LacksZones, want.TimeZone) {
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.ScheduleUnplaced, About: goal, Node: n.Declared.Name,
 			Reason: fmt.Sprintf("%s does not know the time zone %s, so its systemd would not start the timer.", n.Declared.Name, want.TimeZone),
 			Remedy: "Write the zone as region and city, such as \"America/New_York\". Or install the missing names on that host: Debian and Ubuntu have them in the package tzdata-legacy."})
-		return
+		return false
 	}
 	if p.hosts.LacksHelperBinary(n) {
 		p.AddUnmetGoal(p.hosts.UnmetForMissingHelperBinary(goal, n))
-		return
+		return false
 	}
 	if lack := p.Cluster.Observed.Restic.LackOn(&n.Host); b.Incremental && !n.Host.Restic.IsUsable() && lack.Exists() {
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.ResticMissing, About: goal, Node: n.Declared.Name, Remedy: state.InstallResticRemedy(n.Declared.Name),
 			Reason: fmt.Sprintf("Scheduled runs need restic on %s, and this machine has none that could be copied there.", n.Declared.Name)})
-		return
+		return false
 	}
 	for _, name := range b.Places() {
 		if r := p.Cluster.Declared.Repository(name); name != b.Repository && r != nil && !r.SignKeySet() {
@@ -194,22 +206,33 @@ func (p *Planner) schedule(b schema.Backup) {
 		}
 		if why := p.SigningProblem(name); why != "" {
 			unplaced(diag.NoSignKey, fmt.Sprintf("Scheduled backups must be signed, but the private key of repository %q can't be put on %s: %s", name, n.Declared.Name, why))
-			return
+			return false
 		}
 	}
 	p.planSSHKeyAndLogins(b, n)
-	p.addScheduleStep(n, document.Step{
+	if b.Schedule.Authorize { // otherwise its logins are revoked with its key
+		p.planSFTPRevocations(n, b.Name)
+	}
+	risk := document.Safe
+	if len(credentials.Replaced) > 0 {
+		risk = document.Destructive
+	}
+	step := p.addScheduleStep(n, document.Step{
 		Kind:           document.PutSchedule,
 		Schedule:       &want,
 		Repository:     b.Repository,
-		Risk:           document.Safe,
+		Risk:           risk,
 		TimeoutSeconds: draft.Seconds(scheduleTimeout),
 		Reason: words.Sentence(fmt.Sprintf("Schedules backup %q on %s, %s: %s. "+
 			"Installs requeen %s, the configuration%s, a service and a timer, "+
 			"for root only.%s Then runs a preflight check on that host",
 			b.Name, n.Declared.Name, b.Schedule.Words(), why, p.In.ToolVersion, goesAlong(want),
-			p.describeSFTPKeyAuthorization(b))),
+			describeKeptCredentials(credentials)+p.describeSFTPKeyAuthorization(b))),
 	})
+	if len(credentials.Replaced) > 0 {
+		p.addCredentialHazard(b, step, credentials.Replaced)
+	}
+	return true
 }
 
 // scheduleDiffers says why a schedule is to be put there, "" where it is as declared.
@@ -241,8 +264,8 @@ func (p *Planner) scheduleDiffers(n *cluster.Node, want document.Schedule) strin
 // goesAlong names the secrets that are put on the host.
 func goesAlong(s document.Schedule) string {
 	var list []string
-	if len(s.Environment) > 0 {
-		list = append(list, "the values of "+words.List(s.Environment))
+	if copied := s.ValuesFromShell(); len(copied) > 0 {
+		list = append(list, "the values of "+words.List(copied))
 	}
 	if s.SignKey {
 		list = append(list, "the sign_key of its repositories")
@@ -255,18 +278,19 @@ func goesAlong(s document.Schedule) string {
 
 // addScheduleStep adds a step that installs or removes a schedule. If the schedule that is there
 // protects something that this configuration does not, the step needs an approval.
-func (p *Planner) addScheduleStep(n *cluster.Node, s document.Step) {
+func (p *Planner) addScheduleStep(n *cluster.Node, s document.Step) (id int) {
 	why := p.foreignSchedule(n.Host.Schedule(p.Cluster.Declared.Cluster.Name, s.Schedule.Backup))
 	if why == "" {
-		p.AddNodeStep(n, s)
-		return
+		return p.AddNodeStep(n, s)
 	}
 	verb := "replaces"
 	if s.Kind == document.TakeSchedule {
 		verb = "removes"
 	}
 	s.Risk = document.Destructive
-	p.AddHazard(diag.ScheduleForeign, p.AddNodeStep(n, s), n.Declared.Name, "The schedule of backup %q on %s %s. This plan %s that schedule", s.Schedule.Backup, n.Declared.Name, why, verb)
+	id = p.AddNodeStep(n, s)
+	p.AddHazard(diag.ScheduleForeign, id, n.Declared.Name, "The schedule of backup %q on %s %s. This plan %s that schedule", s.Schedule.Backup, n.Declared.Name, why, verb)
+	return id
 }
 
 // foreignSchedule says why an installed schedule may be another configuration's, or returns "". have may be nil.

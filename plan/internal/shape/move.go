@@ -258,6 +258,7 @@ func (p *Mover) addCutOverSteps(m *state.Move, from state.MovePhase) {
 			"%s. Waits for every service and container that was running before. %s",
 			starts, failure)
 	}
+	p.addCredentialHazards(m)
 	p.addRenameOldCopiesStep(m.OldCopies)
 	p.addCutOverStep(document.RetireOld, m.Origins(), document.Safe, "%s", retires)
 	for i, step := range p.Plan.Steps {

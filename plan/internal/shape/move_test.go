@@ -173,3 +173,19 @@ func TestAnInterruptedCutOverHasNoStrangers(t *testing.T) {
 		}
 	}
 }
+
+func TestCutOverWithOtherCredentialsNeedsApproval(t *testing.T) {
+	config := strings.Replace(plantest.Ruled(3, plantest.AllRungs, ""), "  swarm {", movingBlock, 1) + newWorker
+	for _, others := range [][]string{nil, {"AWS_ACCESS_KEY_ID"}} {
+		in := plantest.Given(t, plantest.Golden{Config: config, State: movingSwarm()})
+		in.Move.CutOver = true
+		in.State.Swarm.Move = &state.Move{ID: "move1", Block: "state", Phase: state.MoveRetiring, Nodes: []state.MovedNode{{Name: "w1", To: "w2"}}}
+		installed := plantest.Placed("state")
+		installed.OtherCredentials = others
+		in.State.Host("w1").Schedules = []state.HostSchedule{installed}
+		p := plantest.PlanOf(t, in)
+		if asks := slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == "RQ518" }); asks != (others != nil) {
+			t.Errorf("with the other credentials %v:\n%s", others, plantest.AllWords(p))
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/command/catalog"
+	"github.com/requeen/requeen/internal/command/operation/schedulespec"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/encryption"
@@ -31,6 +32,7 @@ func (p *Planner) LocalFacts(st *state.State) plan.Here {
 	here := plan.Here{Known: true, Unset: unsetEnvNames(cfg), CannotDecrypt: map[string]string{},
 		CannotSign: map[string]string{}, IdentityOn: map[string]string{}, OpensNone: map[string][]string{}}
 	here.MachineID, here.BootID = observe.MachineIdentity()
+	here.CredentialChecksums = schedulespec.CredentialChecksums(cfg)
 	if p.accessMissingOnNewHosts != nil {
 		here.LoginLacks, here.CannotStore = p.accessMissingOnNewHosts.missingLogins,
 			p.accessMissingOnNewHosts.unwritableReasonByRepository

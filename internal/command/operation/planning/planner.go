@@ -137,7 +137,7 @@ func (b *builder) plan(ctx context.Context) (*plan.Plan, error) {
 	switch {
 	case b.ws.AsOf != "" && (b.request.conflictsWithRestore() || recorded != nil):
 		return nil, workspace.InvalidAsOfError(
-			"-as-of can't be used with -backup, -create, -cut-over, -reboot, -target or -state",
+			"-as-of can't be used with -backup, -create, -cut-over, -reboot, -replace-credentials, -target or -state",
 			"leave out -as-of")
 	case recorded != nil:
 		return b.planFromObservationFile(recorded)
@@ -327,7 +327,7 @@ func (b *builder) build(st *state.State, now time.Time) (*plan.Plan, error) {
 		First: r.IsBackupAroundOtherPlan, AfterRestore: r.AfterRestore,
 		Prune: r.OnlyPrune, Schedules: r.OnlyInstallSchedules, Maintenance: b.maintenanceRequest(),
 	}
-	in.Move.Ahead, in.Move.CutOver = true, r.CutOver
+	in.Move.Ahead, in.Move.CutOver, in.ReplaceCredentials = true, r.CutOver, r.ReplaceCredentials
 	in.HelperSystems, in.HelperLacks = FindHelperProgramsForHostSystems(st)
 	p, err := plan.Build(in)
 	if err != nil {
@@ -337,7 +337,7 @@ func (b *builder) build(st *state.State, now time.Time) (*plan.Plan, error) {
 		p.Unmet = slices.DeleteFunc(p.Unmet, plan.Unmet.IsUnusableStateRecord)
 	}
 	b.addReplanInputsToPlan(p, st)
-	in.Maintenance = plan.MaintenanceRequest{} // the following checks plan recoveries
+	in.Maintenance, in.ReplaceCredentials = plan.MaintenanceRequest{}, false // the following checks plan recoveries
 	if isFinal := p.Opens == nil; isFinal {
 		advice.ReplaceRefusedCommandsInPlan(in, p)
 	}

@@ -92,7 +92,7 @@ func (b *builder) addReplanInputsToPlan(p *plan.Plan, st *state.State) {
 		NoLock: b.noLock, Restore: r.Restore, Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files,
 		IsBackupUnopened: p.Recovery != nil && r.Restore != "" && !hasDecryptedBackup(st),
 		Accepted:         b.basis.Approvals.AcceptedCurrentCopyDataIDs, BackupsAsOf: r.hideBackupsStoredAfter, Reboot: r.Reboot,
-		EndedBoots: r.endedBoots(st)}
+		EndedBoots: r.endedBoots(st), ReplaceCredentials: r.ReplaceCredentials}
 	if st.Swarm == nil {
 		return
 	}
@@ -139,7 +139,7 @@ func requestOf(p *plan.Plan) Request {
 	return Request{Backup: r.Backup, CreateSwarm: r.Create, CutOver: r.CutOver,
 		SkipBackupBeforeRollback: r.SkipBackup, Restore: r.Restore,
 		Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files, Targets: p.Targets,
-		Reboot: r.Reboot, ReviewedBoots: p.Boots()}
+		Reboot: r.Reboot, ReviewedBoots: p.Boots(), ReplaceCredentials: r.ReplaceCredentials}
 }
 
 // RemainingRequest returns what is left of an interrupted run's request. The hosts and the swarm record what is left of a
@@ -152,6 +152,7 @@ func RemainingRequest(run workspace.InterruptedRun) Request {
 		return s.OfRecovery() || stopsForRestore && slices.Contains(run.Intended, s.ID)
 	}
 	r := requestOf(run.Plan)
+	r.ReplaceCredentials = false // this shell may have other credentials than those that were approved
 	r.Backup = r.Backup && slices.ContainsFunc(left, func(s plan.Step) bool { return s.Kind == plan.Verify })
 	switch {
 	case !slices.ContainsFunc(left, restores):

@@ -37,6 +37,8 @@ type Request struct {
 	CutOver bool
 	// Reboot asks for a rolling reboot.
 	Reboot document.RebootMode
+	// ReplaceCredentials gives the installed schedules the storage credentials of this shell.
+	ReplaceCredentials bool
 
 	// Commands set the following fields, for which there are no flags.
 
@@ -77,7 +79,7 @@ func (r Request) HasAnyFlag() bool {
 
 // conflictsWithRestore reports whether the request has a flag that can't be combined with a restore.
 func (r Request) conflictsWithRestore() bool {
-	return r.Backup || r.CreateSwarm || r.CutOver || r.Reboot != "" || len(r.Targets) > 0
+	return r.Backup || r.CreateSwarm || r.CutOver || r.Reboot != "" || r.ReplaceCredentials || len(r.Targets) > 0
 }
 
 // WithoutRestore returns the request without the flags that ask for a restore. It keeps Exclude, which also applies to
@@ -121,6 +123,10 @@ func (r Request) ValidateFlags(noLock bool) error {
 	withoutCutOver := r
 	withoutCutOver.CutOver = false
 	switch {
+	case r.ReplaceCredentials && (r.CreateSwarm || r.CutOver || r.Reboot != "" || isRestore || hasTargets || noLock):
+		return flagError("-replace-credentials can't be used with -create, -cut-over, -reboot, -restore, -target or -lock=false",
+			"Credentials are replaced by a plan that installs the schedules again.",
+			"replace them in a run of their own: "+state.ReplaceCredentialsCommand)
 	case r.CreateSwarm && (r.CutOver || isRestore || hasTargets || noLock):
 		return flagError("-create can't be used with -restore, -cut-over, -target or -lock=false",
 			"-create builds the whole swarm from empty hosts, and makes its first backup.",

@@ -45,6 +45,9 @@ func BuildInstallation(ws *workspace.Workspace, seen *state.State, backup string
 	if err := addEnvAndVarValues(cfg, ws.VariableInputs, b, &out); err != nil {
 		return reach.ScheduleInstallation{}, err
 	}
+	if err := addCredentials(cfg, seen, b, &out); err != nil {
+		return reach.ScheduleInstallation{}, err
+	}
 	out.RepositoryLabels, out.DataTimeLimit, out.Incremental = b.Places(), MaxDataBackupDuration(*b), b.Incremental
 	out.PrimaryRepositoryLocation, out.HTMLOverviewPath = repositoryLocation(cfg, backup), b.Schedule.HTML
 	out.Protection = protection.Summarize(cfg, b)
@@ -116,22 +119,22 @@ func addConfigFiles(cfg *schema.Config, out *reach.ScheduleInstallation) error {
 }
 
 // addEnvAndVarValues adds the values of environment variables and of -var. A variable that env() names, and that is not set on
-// this machine, keeps its value on the host: another machine may have installed it.
+// this machine, keeps its value on the host: another machine may have installed it. Storage credentials are left out.
 func addEnvAndVarValues(cfg *schema.Config, inputs []schema.Input, b *schema.Backup, out *reach.ScheduleInstallation) error {
-	for _, name := range cfg.Outside.Environment {
+	isCredential := func(name string) bool {
+		return state.IsCredential(name) && slices.Contains(b.Schedule.Environment, name)
+	}
+	for _, name := range slices.DeleteFunc(slices.Clone(cfg.Outside.Environment), isCredential) {
 		if value, isSet := os.LookupEnv(name); isSet {
 			out.SecretValues[name] = withoutUnlockKey(cfg, []byte(value))
 		} else if !slices.Contains(b.Schedule.Environment, name) {
 			out.PreservedValueNames = append(out.PreservedValueNames, name)
 		}
 	}
-	for _, name := range b.Schedule.Environment {
+	for _, name := range slices.DeleteFunc(slices.Clone(b.Schedule.Environment), isCredential) {
 		value, isSet := os.LookupEnv(name)
 		if !isSet {
-			return diag.Diagnostic{Severity: diag.Error,
-				Summary: fmt.Sprintf("%s is not set, but the schedule of backup %q lists it in environment", name, b.Name),
-				Detail:  "Scheduled runs would not have it.",
-				Remedy:  "set it where requeen apply runs, or remove it from environment"}
+			return unsetVariableError(name, b)
 		}
 		out.SecretValues[name] = []byte(value)
 	}
@@ -141,6 +144,13 @@ func addEnvAndVarValues(cfg *schema.Config, inputs []schema.Input, b *schema.Bac
 		}
 	}
 	return nil
+}
+
+func unsetVariableError(name string, b *schema.Backup) error {
+	return diag.Diagnostic{Severity: diag.Error,
+		Summary: fmt.Sprintf("%s is not set, but the schedule of backup %q lists it in environment", name, b.Name),
+		Detail:  "Scheduled runs would not have it.",
+		Remedy:  "set it where requeen apply runs, or remove it from environment"}
 }
 
 // withoutUnlockKey replaces the unlock key in a value or a file with a placeholder. A key that comes from a variable or

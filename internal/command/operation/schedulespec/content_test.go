@@ -1,6 +1,7 @@
 package schedulespec
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -117,5 +118,34 @@ func TestRehearsalIsDueWhenItsNodeIsBack(t *testing.T) {
 		if why := st.Hosts[0].Schedules[0].Unrehearsed(); (why != "") != isDue {
 			t.Errorf("w1 is %v: %q", looked, why)
 		}
+	}
+}
+
+func TestCredentialsOfTheShellAreNoDrift(t *testing.T) {
+	const secret = "AZURE_STORAGE_KEY"
+	ws := workspacetest.With(t, &schema.Config{Cluster: schema.Cluster{Name: "prod"}, Backups: []schema.Backup{
+		{Name: "state", Schedule: &schema.Schedule{On: "m1", Environment: []string{secret, "RQ_TEST_SITE"}}}}})
+	t.Setenv("RQ_TEST_SITE", "new")
+	observed := func() *state.State {
+		installed := state.HostSchedule{Cluster: "prod", Backup: "state", Credentials: []string{secret}, Prints: map[string]string{}}
+		for _, name := range []string{secret, "RQ_TEST_SITE"} {
+			installed.Prints[name], _ = host.Print([]byte("old"))
+		}
+		st := &state.State{Hosts: []state.Host{{Name: "m1", Schedules: []state.HostSchedule{installed}}}}
+		markStaleInstalledValues(ws, st)
+		return st
+	}
+	for value, isOther := range map[string]bool{"old": false, "new": true, "": false} {
+		if t.Setenv(secret, value); value == "" {
+			_ = os.Unsetenv(secret)
+		}
+		have := observed().Hosts[0].Schedules[0]
+		if !slices.Equal(have.Stale, []string{"RQ_TEST_SITE"}) || (len(have.OtherCredentials) > 0) != isOther {
+			t.Errorf("with %q, %v are stale and %v are others", value, have.Stale, have.OtherCredentials)
+		}
+	}
+	_ = os.Unsetenv(secret)
+	if _, err := BuildInstallation(ws, &state.State{}, "state"); err == nil {
+		t.Error("a first installation needs no credentials")
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/host/ssh"
 	"github.com/requeen/requeen/schema"
 )
@@ -94,8 +93,8 @@ func markSchedulesWithOutdatedLogins(ctx context.Context, ws *workspace.Workspac
 	}
 }
 
-// isLoginOutdated reports whether a server lacks a schedule's key and would let requeen add it, or has another host key
-// than the schedule knows. key may be nil.
+// isLoginOutdated reports whether requeen could add a schedule's key to a server or restrict it there, or whether the
+// server has another host key than the schedule knows. key may be nil.
 func isLoginOutdated(ctx context.Context, server repository.Server, key *state.ScheduleKey) bool {
 	if key == nil || key.Public == "" {
 		return true
@@ -107,7 +106,7 @@ func isLoginOutdated(ctx context.Context, server repository.Server, key *state.S
 	if err != nil || login.IsCA {
 		return false
 	}
-	route := key.Route(host.SFTPRouteName(login.Alias))
+	route := key.Route(state.SFTPRouteName(login.Alias))
 	if route == nil || route.Address != login.Host || route.Port != login.Port {
 		return false
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/netip"
 	"net/url"
 	"os"
 	"regexp"
@@ -38,6 +39,7 @@ func (s *sftpStore) Login(ctx context.Context) (store.Login, error) {
 		a, err := c.process.AcceptedLogin()
 		return store.Login{
 			Alias: s.server.target.Host, Host: a.Host, User: a.User, Port: a.Port, HostKey: a.HostKey, IsCA: a.IsCA,
+			Directory: s.root,
 		}, err
 	})
 }
@@ -45,7 +47,7 @@ func (s *sftpStore) Login(ctx context.Context) (store.Login, error) {
 func (s *sftpStore) HasKey(ctx context.Context, public string) (bool, error) {
 	return callWithReconnect(ctx, s.server, func(c *connection) (bool, error) {
 		name, text, err := readAuthorizedKeys(c)
-		if err != nil || hasKey(text, public) {
+		if line := findKeyLine(text, public); err != nil || line != "" && !isUnrestricted(line) {
 			return err == nil, err
 		}
 		file, err := c.OpenFile(name, os.O_WRONLY)
@@ -56,52 +58,129 @@ func (s *sftpStore) HasKey(ctx context.Context, public string) (bool, error) {
 	})
 }
 
-// AddKey adds a public key to authorized_keys, or overwrites the owner's earlier key. It writes only its own line, and
-// never creates, truncates or replaces the file. So an interruption leaves the other keys valid, and the file keeps the
-// owner and the mode that sshd requires.
-func (s *sftpStore) AddKey(ctx context.Context, owner, public string) error {
+// AddKey finds the options for a key by trying them, because no server tells which ones it supports, or from which
+// address it sees a host. It leaves a line alone that still works, or that somebody else has written.
+func (s *sftpStore) AddKey(ctx context.Context, key store.AuthorizedKey, tryLogin func(from string) error) error {
+	if !isEd25519Key(key.Public) {
+		return fmt.Errorf("%q is not an ed25519 key", key.Public)
+	}
+	if _, err := netip.ParseAddr(key.From); err != nil {
+		key.From = ""
+	}
+	current, err := callWithReconnect(ctx, s.server, func(c *connection) (string, error) {
+		_, text, err := readAuthorizedKeys(c)
+		return findKeyLine(text, key.Public), err
+	})
+	old, isOwn := parseKeyLine(current)
+	if err != nil || current != "" && !isOwn {
+		_ = tryLogin("")
+		return err
+	}
+	isSettled := isOwn && !isUnrestricted(current)
+	if isSettled && (old.from == "" || old.from == key.From) && tryLogin(old.from) == nil {
+		return nil
+	}
+	// Two clusters with the same name may share a login, but not a directory.
+	line := keyLine{public: key.Public, comment: url.PathEscape(key.Owner) + ":" + (&url.URL{Path: s.root}).EscapedPath()}
+	for _, line.options = range keyOptions {
+		if err := s.writeKeyLine(ctx, line); err != nil {
+			_ = tryLogin(old.from)
+			return err
+		}
+		if tryLogin("") == nil {
+			return s.settleKeyLine(ctx, line, key.From, tryLogin)
+		}
+	}
+	if isSettled { // no login works, so the options were not the cause
+		return s.writeKeyLine(ctx, old)
+	}
+	line.options = onlyInternalSFTP
+	return s.writeKeyLine(ctx, line)
+}
+
+// settleKeyLine finishes a line with which a login has succeeded. It limits the line to the address from, unless the
+// server sees the host under another one, as behind NAT.
+func (s *sftpStore) settleKeyLine(ctx context.Context, line keyLine, from string, tryLogin func(string) error) error {
+	if !line.forcesCommand() {
+		line.isLastResort = true
+		return s.writeKeyLine(ctx, line)
+	}
+	if from == "" {
+		return nil
+	}
+	limited := line
+	limited.from = from
+	if err := s.writeKeyLine(ctx, limited); err != nil || tryLogin(from) == nil {
+		return err
+	}
+	err := s.writeKeyLine(ctx, line)
+	_ = tryLogin("")
+	return err
+}
+
+// writeKeyLine replaces the lines that have the same key or the same comment.
+func (s *sftpStore) writeKeyLine(ctx context.Context, line keyLine) error {
+	return s.replaceLines(ctx, line.String(), func(other string) bool {
+		return hasKey(other, line.public) || isActive(other) && slices.Contains(strings.Fields(other), line.comment)
+	})
+}
+
+func (s *sftpStore) RemoveKey(ctx context.Context, public string) error {
 	if !isEd25519Key(public) {
 		return fmt.Errorf("%q is not an ed25519 key", public)
 	}
-	// Two clusters with the same name may share a login, but not a directory.
-	comment := url.PathEscape(owner) + ":" + (&url.URL{Path: s.root}).EscapedPath()
+	return s.replaceLines(ctx, "", func(line string) bool { return hasKey(line, public) })
+}
+
+// replaceLines removes some lines from authorized_keys, and appends added unless it is "". It never creates or replaces
+// the file, and moves no other line. So an interruption leaves the other keys valid, and the file keeps the owner and
+// the mode that sshd requires. A removed line in front of others becomes an empty comment.
+func (s *sftpStore) replaceLines(ctx context.Context, added string, isRemoved func(line string) bool) error {
 	return s.server.runWithReconnect(ctx, func(c *connection) error {
 		name, text, err := readAuthorizedKeys(c)
-		if err != nil || hasKey(text, public) {
+		if err != nil {
 			return err
 		}
-		offset, written := authorizedKeysEdit(text, public, comment)
-		flag := os.O_WRONLY
-		if offset == len(text) {
-			flag |= os.O_APPEND // somebody else may add a key meanwhile
+		end, offset := 0, 0 // end follows the last line that stays
+		for raw := range strings.Lines(text) {
+			line := strings.TrimRight(raw, "\r\n")
+			if isRemoved(line) {
+				blank := "#" + strings.Repeat(" ", len(line)-1)
+				if err := writeAt(c, name, os.O_WRONLY, blank, offset); err != nil {
+					return err
+				}
+			} else if !isBlankedLine(line) {
+				end = offset + len(raw)
+			}
+			offset += len(raw)
 		}
-		file, err := c.OpenFile(name, flag)
-		if err != nil {
-			return wrapWriteError(name, err)
+		// Somebody else may have added a key meanwhile. If the server can't truncate, the comments stay.
+		if end < len(text) && hasSize(c, name, len(text)) && c.Truncate(name, int64(end)) == nil {
+			text = text[:end]
 		}
-		_, err = file.WriteAt([]byte(written), int64(offset))
-		return wrapWriteError(name, errors.Join(err, syncAndClose(file)))
+		if added == "" {
+			return nil
+		}
+		written := added + "\n"
+		if text != "" && !strings.HasSuffix(text, "\n") {
+			written = "\n" + written
+		}
+		return writeAt(c, name, os.O_WRONLY|os.O_APPEND, written, len(text))
 	})
 }
 
-// authorizedKeysEdit returns the text to write into authorized_keys, and its offset. The edit overwrites the key on the
-// line that has the given comment, or appends a line if there is none.
-func authorizedKeysEdit(text, public, comment string) (offset int, written string) {
-	own := regexp.MustCompile(`(?m)^(?:[^#\s].* )?(` + ed25519KeyPattern + `) ` + regexp.QuoteMeta(comment) + `\r?$`)
-	if at := own.FindStringSubmatchIndex(text); at != nil {
-		return at[2], public
-	}
-	written = "restrict " + public + " " + comment + "\n"
-	if text != "" && !strings.HasSuffix(text, "\n") {
-		written = "\n" + written
-	}
-	return len(text), written
+func hasSize(c *connection, name string, size int) bool {
+	info, err := c.Stat(name)
+	return err == nil && info.Size() == int64(size)
 }
 
-func hasKey(text, public string) bool {
-	return public != "" && slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool {
-		return strings.Contains(line, public) && !strings.HasPrefix(strings.TrimSpace(line), "#")
-	})
+func writeAt(c *connection, name string, flag int, text string, offset int) error {
+	file, err := c.OpenFile(name, flag)
+	if err != nil {
+		return wrapWriteError(name, err)
+	}
+	_, err = file.WriteAt([]byte(text), int64(offset))
+	return wrapWriteError(name, errors.Join(err, syncAndClose(file)))
 }
 
 // readAuthorizedKeys returns the path and the content of the SFTP user's authorized_keys file.

@@ -12,11 +12,16 @@ import (
 
 func keyOf(letter string) string { return "ssh-ed25519 " + strings.Repeat(letter, 68) }
 
+// addKey adds a key to a server that accepts it with any options.
+func addKey(t *testing.T, s *sftpStore, owner, public string) error {
+	return s.AddKey(t.Context(), store.AuthorizedKey{Owner: owner, Public: public}, func(string) error { return nil })
+}
+
 func TestAddKeyKeepsOtherKeys(t *testing.T) {
 	s := startSSHD(t, "PROGRAM -d HOME")
 	here, beside := s.open(t, "/~/my%20backups"), s.open(t, "/~/other")
 	const owner, comment = "requeen-schedule-prod:state", " requeen-schedule-prod:state:my%20backups"
-	if err := here.AddKey(t.Context(), owner, keyOf("A")); !errors.Is(err, errNoAuthorizedKeys) {
+	if err := addKey(t, here, owner, keyOf("A")); !errors.Is(err, errNoAuthorizedKeys) {
 		t.Errorf("without a file: %v", err)
 	}
 	if entries, _ := os.ReadDir(s.home); len(entries) > 0 {
@@ -36,14 +41,20 @@ func TestAddKeyKeepsOtherKeys(t *testing.T) {
 		t.Errorf("a key in a comment counts: %v, %v", has, err)
 	}
 	for range 2 {
-		must(t, here.AddKey(t.Context(), owner, keyOf("A")))
+		must(t, addKey(t, here, owner, keyOf("A")))
 	}
-	holds(others + "\nrestrict " + keyOf("A") + comment + "\n")
+	options := keyOptions[0] + " "
+	holds(others + "\n" + options + keyOf("A") + comment + "\n")
 
-	must(t, beside.AddKey(t.Context(), owner, keyOf("D")))
-	must(t, here.AddKey(t.Context(), owner, keyOf("E")))
-	holds(others + "\nrestrict " + keyOf("E") + comment + "\nrestrict " + keyOf("D") + " " + owner + ":other\n")
-	if err := here.AddKey(t.Context(), owner, keyOf("F")+"\nssh-rsa G"); err == nil {
+	must(t, addKey(t, beside, owner, keyOf("D")))
+	must(t, addKey(t, here, owner, keyOf("E")))
+	blanked := "#" + strings.Repeat(" ", len(options+keyOf("A")+comment)-1) + "\n"
+	holds(others + "\n" + blanked + options + keyOf("D") + " " + owner + ":other\n" + options + keyOf("E") + comment + "\n")
+	for _, letter := range []string{"D", "E", "E"} {
+		must(t, here.RemoveKey(t.Context(), keyOf(letter)))
+	}
+	holds(others + "\n")
+	if err := addKey(t, here, owner, keyOf("F")+"\nssh-rsa G"); err == nil {
 		t.Error("two lines pass for a key")
 	}
 }
@@ -67,7 +78,7 @@ func TestLoginResolvesAnAlias(t *testing.T) {
 	s.write(t, "known_hosts", "# another server\nelsewhere "+keyOf("A")+"\n"+string(known))
 	login, err := s.open(t, "/~").Login(t.Context())
 	must(t, err)
-	want := store.Login{Alias: "nas", Host: "127.0.0.1", User: login.User, Port: s.port, HostKey: strings.Join(strings.Fields(string(known))[1:3], " ")}
+	want := store.Login{Alias: "nas", Host: "127.0.0.1", User: login.User, Port: s.port, Directory: ".", HostKey: strings.Join(strings.Fields(string(known))[1:3], " ")}
 	if login != want || login.User == "" {
 		t.Errorf("the login is %+v, want %+v", login, want)
 	}

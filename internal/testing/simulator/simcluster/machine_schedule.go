@@ -2,6 +2,8 @@ package simcluster
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
@@ -22,6 +24,12 @@ func (l *login) PutSchedule(ctx context.Context, s host.Schedule) error {
 		for name, value := range s.Values {
 			installed.Prints[name] = mustGet(host.Print(value))
 		}
+		if old := m.records.Schedule(s.Cluster, s.Backup); old != nil {
+			for _, name := range lists.Filter(s.Keep, func(name string) bool { return old.Prints[name] != "" }) {
+				installed.Prints[name] = old.Prints[name]
+			}
+		}
+		installed.Credentials = lists.Filter(slices.Sorted(maps.Keys(installed.Prints)), state.IsCredential)
 		if s.Rehearsal != nil {
 			installed.Rehearsal = state.RehearsalPending
 		}
@@ -38,6 +46,10 @@ func (*login) UploadHelpersForPlatforms(context.Context, []string) ([]byte, erro
 
 func (l *login) RunPreflightCheck(ctx context.Context, _ host.Schedule) (host.RehearsalResult, error) {
 	return host.RehearsalResult{}, l.ping(ctx, "Rehearse")
+}
+
+func (l *login) TrySchedule(ctx context.Context, s host.Schedule) (host.RehearsalResult, error) {
+	return l.RunPreflightCheck(ctx, s)
 }
 
 func (l *login) RecordPreflightVerdict(ctx context.Context, s host.Schedule, verdict string) error {

@@ -187,6 +187,12 @@ type ScheduleInstallation struct {
 	PreservedValueNames  []string
 	SignKeysByRepository map[string][]byte // the private signing keys, by the repository's label
 
+	// CredentialNames lists the schedule's storage credentials, which are not among SecretValues.
+	CredentialNames []string
+	// LocalCredentials holds this machine's values for them, and CredentialChecksum the checksum of those values.
+	LocalCredentials   map[string][]byte
+	CredentialChecksum string
+
 	Protection *state.Protection // describes what the schedule's backup block protects
 
 	PrimaryRepositoryLocation string        // the location of the repository in which scheduled runs make backups

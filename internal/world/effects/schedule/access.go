@@ -3,9 +3,14 @@ package schedule
 import (
 	"context"
 	"fmt"
+	"net"
+	"net/url"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
@@ -42,9 +47,12 @@ func (room *Effects) Authorize(ctx context.Context, a ports.AccessAt) error {
 	return on.AddSSHRoute(ctx, scheduleGuardFor(a, a.OnMachineID), route, hostKeys)
 }
 
-// Revoke removes a schedule's SSH key from a node's authorized_keys. If the node is the schedule's own host, it deletes
-// the key itself.
+// Revoke removes a schedule's SSH key from the authorized_keys of a node or an SFTP server. If the node is the
+// schedule's own host, it deletes the key itself.
 func (room *Effects) Revoke(ctx context.Context, a ports.AccessAt) error {
+	if a.Server != "" {
+		return room.revokeAtSFTPServer(ctx, a)
+	}
 	node, err := room.Reach.Host(a.Node)
 	if err != nil {
 		return err
@@ -58,6 +66,44 @@ func (room *Effects) Revoke(ctx context.Context, a ports.AccessAt) error {
 	return room.Reach.OnHost(a.On, func(on host.Machine) error {
 		return on.RemoveSSHRoute(ctx, scheduleGuardFor(a, a.OnMachineID), a.Node)
 	})
+}
+
+// sftpKeyTimeout limits all attempts to authorize a key at one SFTP server.
+const sftpKeyTimeout = 2 * time.Minute
+
+// revokeAtSFTPServer removes a schedule's key from an SFTP server, which no repository block may name any more. The
+// schedule's route is removed even if that fails, so that a server which is gone fails only one run.
+func (room *Effects) revokeAtSFTPServer(ctx context.Context, a ports.AccessAt) error {
+	notRemoved := removeKeyFromServer(ctx, a)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if a.On != "" {
+		err := room.Reach.OnHost(a.On, func(on host.Machine) error {
+			return on.RemoveSFTPRoute(ctx, scheduleGuardFor(a, a.OnMachineID), a.Server)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if notRemoved != nil {
+		return fmt.Errorf("%w for %s on %s (%s): %s", ports.ErrKeyNotRevoked, a.User, a.Server, a.Key,
+			words.Clause(diag.From(notRemoved)[0].Summary))
+	}
+	return nil
+}
+
+func removeKeyFromServer(ctx context.Context, a ports.AccessAt) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTime)
+	defer cancel()
+	home := url.URL{Scheme: "sftp", User: url.User(a.User), Host: net.JoinHostPort(a.Server, strconv.Itoa(a.Port)), Path: "/~"}
+	r, err := repository.Open(ctx, repository.Options{Name: a.Server, URL: home.String(), Cluster: a.Cluster})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = r.Close() }()
+	server, _ := r.SSHServer() // every sftp:// repository has one
+	return server.RemoveKey(ctx, a.Key)
 }
 
 // sftpLoginFailure explains why a schedule could not be given a login on a repository's SFTP server. It matters only if
@@ -79,22 +125,30 @@ func (room *Effects) authorizeAtSFTPServers(
 	if err != nil {
 		return nil, err
 	}
+	key := repository.AuthorizedKey{Public: public, From: room.Reach.Nodes[s.Node].Address,
+		Owner: "requeen-schedule-" + systemd.ScheduleName(s.Cluster, s.Backup) + "@" + state.MachineMark(s.Host.MachineID)}
 	var failures []sftpLoginFailure
 	for _, label := range labels {
 		var login host.SFTPLogin
-		var notAdded error
-		err := room.onProbes(ctx, label, func(ctx context.Context, r *repository.Repository) error {
+		var notAdded, loginErr error
+		limited, cancel := context.WithTimeout(ctx, sftpKeyTimeout)
+		err := room.onRepository(limited, label, func(limited context.Context, r *repository.Repository) error {
 			server, ok := r.SSHServer()
 			if !ok {
 				return fmt.Errorf("repository %q is not on an SFTP server", label)
 			}
-			owner := "requeen-schedule-" + systemd.ScheduleName(identity.ClusterLabel, identity.BackupLabel) + "@" +
-				state.MachineMark(identity.ExpectedMachineID)
-			notAdded = server.AddKey(ctx, owner, public)
-			found, err := server.Login(ctx)
+			found, err := server.Login(limited)
+			if err != nil {
+				return err
+			}
 			login = host.SFTPLogin(found)
-			return err
+			notAdded = server.AddKey(limited, key, func(from string) error {
+				loginErr = h.AddSFTPRoute(limited, identity, login, from)
+				return loginErr
+			})
+			return nil
 		})
+		cancel()
 		if err != nil {
 			failures = append(failures, sftpLoginFailure{
 				repository: label,
@@ -102,9 +156,8 @@ func (room *Effects) authorizeAtSFTPServers(
 			})
 			continue
 		}
-		// The login is tried even if the key could not be added, because somebody may have added it by hand.
-		if err := h.AddSFTPRoute(ctx, identity, login); err != nil {
-			failures = append(failures, describeLoginFailure(label, s.Node, public, login, notAdded, err))
+		if loginErr != nil {
+			failures = append(failures, describeLoginFailure(label, s.Node, public, login, notAdded, loginErr))
 		}
 	}
 	return failures, nil
@@ -118,7 +171,7 @@ func describeLoginFailure(label, node, publicKey string, l host.SFTPLogin, addKe
 	}
 	byHand := fmt.Sprintf("Add the key in the settings of the user %s on %s, "+
 		"or type this there as root, with the file that sshd reads:\n"+
-		"$ printf '\\n%%s\\n' 'restrict %s' >>~%[1]s/.ssh/authorized_keys\n", l.User, l.Host, publicKey)
+		"$ printf '\\n%%s\\n' 'restrict,command=\"internal-sftp\" %s' >>~%[1]s/.ssh/authorized_keys\n", l.User, l.Host, publicKey)
 	if addKeyErr != nil {
 		return sftpLoginFailure{label,
 			"requeen can't add the schedule's key there: " + words.Sentence(addKeyErr.Error()), byHand}

@@ -27,7 +27,7 @@ type Effects struct{ Reach *reach.Reach }
 
 // ReadySchedule finds what a schedule takes along, and puts the programs on the host.
 func (room *Effects) ReadySchedule(ctx context.Context, s ports.ScheduleAt) error {
-	with, err := room.Reach.ScheduleInstallationFor(s.Backup)
+	with, err := room.installationFor(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -46,32 +46,39 @@ func (room *Effects) ReadySchedule(ctx context.Context, s ports.ScheduleAt) erro
 
 // PutSchedule puts a schedule with all that it needs on the host, without a rehearsal.
 func (room *Effects) PutSchedule(ctx context.Context, s ports.ScheduleAt) error {
-	return room.putSchedule(ctx, s, nil)
-}
-
-func (room *Effects) putSchedule(ctx context.Context, s ports.ScheduleAt, rehearsal *host.Rehearsal) error {
-	h, err := room.Reach.Host(s.Node)
+	h, with, err := room.hostAndInstallation(ctx, s)
 	if err != nil {
 		return err
 	}
-	if s.Host.MachineID == "" {
-		return errors.New(s.Node + " did not report its machine ID, so requeen sends it no keys")
-	}
-	with, err := room.Reach.ScheduleInstallationFor(s.Backup)
+	schedule, err := room.scheduledWithPrograms(ctx, h, s, with, nil)
 	if err != nil {
 		return err
-	}
-	schedule := room.scheduled(s, with)
-	if schedule.Helpers, err = h.UploadHelpersForPlatforms(ctx, s.Helpers); err != nil {
-		return err
-	}
-	schedule.Rehearsal = rehearsal
-	if with.Incremental {
-		if schedule.Units.Restic, err = h.EnsureRestic(ctx); err != nil {
-			return err
-		}
 	}
 	return h.PutSchedule(ctx, schedule)
+}
+
+func (room *Effects) hostAndInstallation(ctx context.Context, s ports.ScheduleAt) (host.Machine, reach.ScheduleInstallation, error) {
+	h, err := room.Reach.Host(s.Node)
+	if err != nil {
+		return nil, reach.ScheduleInstallation{}, err
+	}
+	if s.Host.MachineID == "" {
+		return nil, reach.ScheduleInstallation{}, errors.New(s.Node + " did not report its machine ID, so requeen sends it no keys")
+	}
+	with, err := room.installationFor(ctx, s)
+	return h, with, err
+}
+
+// scheduledWithPrograms uploads the programs that a schedule needs, and returns the schedule with their paths.
+func (room *Effects) scheduledWithPrograms(
+	ctx context.Context, h host.Machine, s ports.ScheduleAt, with reach.ScheduleInstallation, rehearsal *host.Rehearsal,
+) (schedule host.Schedule, err error) {
+	schedule = room.scheduled(s, with)
+	schedule.Rehearsal = rehearsal
+	if schedule.Helpers, err = h.UploadHelpersForPlatforms(ctx, s.Helpers); err == nil && with.Incremental {
+		schedule.Units.Restic, err = h.EnsureRestic(ctx)
+	}
+	return schedule, err
 }
 
 // scheduled is a schedule as its host gets it.
@@ -128,13 +135,14 @@ const probeTime = 30 * time.Second
 // PutRehearsed puts a schedule on its host, and rehearses it there. Where the host gives no verdict, the
 // probes stay: the runs then look for them before they store anything.
 func (room *Effects) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untried []string, err error) {
-	h, err := room.Reach.Host(s.Node)
+	h, with, err := room.hostAndInstallation(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	with, err := room.Reach.ScheduleInstallationFor(s.Backup)
-	if err != nil {
-		return nil, err
+	if len(s.Credentials.Replaced) > 0 {
+		if err := room.tryCredentials(ctx, h, s, with); err != nil {
+			return nil, err
+		}
 	}
 	refused, err := room.authorizeAtSFTPServers(ctx, h, s, with.SFTPRepositoryLabels)
 	if err != nil {
@@ -142,26 +150,34 @@ func (room *Effects) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untr
 	}
 	rehearsal := &host.Rehearsal{ProbeToken: rand.Text(), Nodes: with.LoginNodes}
 	unprobed := room.putProbes(ctx, s, with.RepositoryLabels, rehearsal)
-	if err := room.putSchedule(ctx, s, rehearsal); err != nil {
+	schedule, err := room.scheduledWithPrograms(ctx, h, s, with, rehearsal)
+	if err != nil {
 		return nil, err
 	}
-	schedule := room.scheduled(s, with)
+	if err := h.PutSchedule(ctx, schedule); err != nil {
+		return nil, err
+	}
 	result, err := h.RunPreflightCheck(ctx, schedule)
 	if err != nil {
 		return nil, fmt.Errorf("its preflight check did not finish: %w", err)
 	}
 	addLoginFailuresToFindings(&result, refused)
+	room.adviseReplacingCredentials(&result, with)
 	result.Findings = append(result.Findings, unprobed...)
 	if err := h.RecordPreflightVerdict(ctx, schedule, result.Verdict(with.UnreachableLoginNodes)); err != nil {
 		return nil, err
 	}
+	room.removeProbes(ctx, s, rehearsal)
+	return with.UnreachableLoginNodes, result.Findings.Err()
+}
+
+func (room *Effects) removeProbes(ctx context.Context, s ports.ScheduleAt, rehearsal *host.Rehearsal) {
 	for _, label := range rehearsal.Repositories {
 		_ = room.onProbes(ctx, label, func(ctx context.Context, r *repository.Repository) error {
 			r.RemoveScheduleProbes(ctx, s.Backup)
 			return nil
 		})
 	}
-	return with.UnreachableLoginNodes, result.Findings.Err()
 }
 
 // putProbes writes the rehearsal's probe into the repositories, and returns a finding for each that takes none.
@@ -185,6 +201,10 @@ func (room *Effects) putProbes(ctx context.Context, s ports.ScheduleAt, labels [
 func (room *Effects) onProbes(ctx context.Context, label string, f func(context.Context, *repository.Repository) error) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
+	return room.onRepository(ctx, label, f)
+}
+
+func (room *Effects) onRepository(ctx context.Context, label string, f func(context.Context, *repository.Repository) error) error {
 	r, err := room.Reach.OpenRepository(ctx, label)
 	if err != nil {
 		return err

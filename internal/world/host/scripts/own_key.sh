@@ -2,7 +2,7 @@
 # Arguments: DIR NAME CLUSTER TOKEN MACHINE, and one of
 #   make CONFIG                   makes the key unless it is there, and prints its public half
 #   route NODE ALIAS CONF KNOWN   keeps the route to a node, if a login by it works
-#   route … sftp                  the same for an SFTP server, which needs no shell
+#   route … COMMAND               the same for an SFTP server, on which this command of sftp must succeed
 #   forget NODE                   removes that route
 #   remove                        removes the key and all routes
 dir=$1 name=$2 cluster=$3 token=$4 machine=$5 operation=$6
@@ -34,8 +34,12 @@ route)
 	mkdir -p "$own/nodes" && rm -f "$at.conf" || refuse 104 "$own/nodes can't be written"
 	put "$at.known_hosts" "$4"
 	put "$at.trial" "$3"
-	said=$(timeout 50 ssh -n ${5:+-s} -F "$at.trial" -o BatchMode=yes -o ConnectTimeout=20 -o LogLevel=ERROR -- "$2" "${5:-true}" 2>&1) ||
-		refuse 101 "the schedule's key does not get from here to $1: $(reason "${said:-no answer}" | tr -d '\r')"
+	if [ -n "$5" ]; then
+		case $2 in *:*) server="[$2]" ;; *) server=$2 ;; esac
+		said=$(printf '%s\n' "$5" | timeout 30 sftp -b - -F "$at.trial" -o ConnectTimeout=15 -o LogLevel=ERROR -- "$server" 2>&1 >/dev/null)
+	else
+		said=$(timeout 50 ssh -n -F "$at.trial" -o BatchMode=yes -o ConnectTimeout=20 -o LogLevel=ERROR -- "$2" true 2>&1)
+	fi || refuse 114 "the schedule's key does not get from here to $1: $(reason "${said:-no answer}" | tr -d '\r')"
 	mv -f "$at.trial" "$at.conf" || refuse 104 "$at.conf can't be written"
 	;;
 forget) rm -f "$own/nodes/$1.conf" "$own/nodes/$1.trial" "$own/nodes/$1.known_hosts" || refuse 104 "$own/nodes can't be written" ;;

@@ -1,10 +1,10 @@
 # Puts a schedule on the host: its files from a tar archive on standard input, the
 # program, which is there already, and its units. It may be begun again; what a cut try
 # left is made anew. A run that is under way keeps what it has opened.
-# Arguments: DIR NAME CLUSTER TOKEN MACHINE HELPER KEPT…; KEPT are the names of values
-# that are not at hand where this comes from, and stay as they are.
-dir=$1 name=$2 cluster=$3 token=$4 machine=$5 helper=$6
-shift 6
+# Arguments: DIR NAME CLUSTER TOKEN MACHINE HELPER TRIAL KEPT…; KEPT are the names of values
+# that stay as they are. With TRIAL, the files only go into that subdirectory, and nothing is installed.
+dir=$1 name=$2 cluster=$3 token=$4 machine=$5 helper=$6 trial=$7
+shift 7
 due() { # TIMER: at which time of day, nothing where it is not there or has none
 	[ -f "$1" ] && while IFS= read -r line; do
 		case $line in OnCalendar=*) echo "$line" && return ;; esac
@@ -19,7 +19,7 @@ lock_host
 guard_machine "$machine"
 guard_token "$cluster" "$token"
 [ -x "$helper" ] || refuse 101 "the program $helper is not there"
-rm -rf "$base/new"
+rm -rf "$base/new" "$base/trial"
 mkdir -p "$base/new" "$base/journal" && chmod 700 "$dir/schedules" "$base" "$base/new" "$base/journal" ||
 	refuse 104 "$base can't be made"
 tar -x --no-same-owner -C "$base/new" -f - && [ -f "$base/new/complete" ] || {
@@ -46,6 +46,11 @@ stat -L -c %s "$base/new/requeen" >"$base/new/size"
 		sha256sum "$p" || exit 1
 	done <paths >sums
 ) || refuse 104 "the schedule's files can't be written"
+if [ -n "$trial" ]; then
+	mkdir -p "$base$trial/journal" && mv "$base/new/rehearsal" "$base$trial/" && mv -T "$base/new" "$base$trial/files" ||
+		refuse 104 "$base$trial can't be written"
+	exit 0
+fi
 sync -f "$base/new" || refuse 104 "the schedule's files can't be written"
 # The mark comes first, so that no new file is ever taken for rehearsed.
 [ ! -f "$base/new/rehearsal" ] || mv -f "$base/new/rehearsal" "$base/rehearsal" ||
@@ -83,8 +88,8 @@ case $units in
 	done
 	;;
 esac
-systemctl daemon-reload || refuse 101 "systemd does not read its units"
+systemctl daemon-reload || refuse 110 "systemd does not read its units"
 for timer in $timers; do
-	{ [ -L "$wants/$timer" ] || systemctl enable --quiet "$timer"; } && systemctl restart "$timer" || refuse 101 "the timer $timer can't be started"
+	{ [ -L "$wants/$timer" ] || systemctl enable --quiet "$timer"; } && systemctl restart "$timer" || refuse 110 "the timer $timer can't be started"
 done
 sync -f "$base" "$units" || refuse 104 "the schedule can't be synced"

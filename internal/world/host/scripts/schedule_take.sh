@@ -21,10 +21,10 @@ systemctl reset-failed "requeen-after-$name.service" 2>/dev/null
 lock_host
 guard_token "$cluster" "$token"
 rm -f "$units/timers.target.wants/$unit.timer" "$units/$unit.timer" "$units/$unit.service" "$units/$unit.target" "$units/.$unit".*.new &&
-	systemctl daemon-reload || refuse 101 "the units of $unit can't be removed"
+	systemctl daemon-reload || refuse 110 "the units of $unit can't be removed"
 systemctl reset-failed "$unit.service" 2>/dev/null
 old=$(textfile_of "$base")
-rm -rf "$base" || refuse 101 "$base can't be removed"
+rm -rf "$base" || refuse 104 "$base can't be removed"
 drop_textfile "$old"
 rmdir "$dir/schedules" 2>/dev/null
-sync -f "$dir" && { [ ! -d "$units" ] || sync -f "$units"; } || refuse 101 "the removal of $unit can't be synced"
+sync -f "$dir" && { [ ! -d "$units" ] || sync -f "$units"; } || refuse 104 "the removal of $unit can't be synced"

@@ -53,6 +53,9 @@ list_schedules() {
 		[ -f "$r/files/prints" ] && while IFS= read -r line; do
 			printf 'schedule.print=%s\n' "$line"
 		done <"$r/files/prints"
+		for f in "$r"/files/values/* "$r"/old/values/*; do # an interrupted installation leaves them in old
+			[ ! -f "$f" ] || printf 'schedule.value=%s\n' "${f##*/}"
+		done
 		if [ -f "$r/last" ]; then
 			printf 'schedule.last='
 			head -c 4096 "$r/last" | tr -d '\n'
