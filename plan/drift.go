@@ -68,7 +68,8 @@ func FindDrift(cfg *schema.Config, st *state.State, now time.Time) *Drift {
 			d.Differs = append(d.Differs, move.Worded())
 		} else {
 			d.Differs = slices.Concat(d.Differs, c.Drift.Differences(), c.Drift.NeededUndeclaredLabelDifferences(),
-				c.Drift.EngineDifferences(), c.Drift.UnfinishedMaintenance(), applicationDrift(c))
+				c.Drift.EngineDifferences(), c.Drift.UnfinishedMaintenance(), c.Drift.UnfinishedInstalls(),
+				applicationDrift(c))
 		}
 	}
 	for _, n := range c.Membership.Nodes {

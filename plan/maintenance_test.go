@@ -71,6 +71,12 @@ func TestMaintenanceSelectsNodes(t *testing.T) {
 		"unknown storage": {code: diag.MaintenanceRefused, edits: edits{rebootAll, func(in *plan.Input) {
 			in.State.Host("w1").Storage = nil
 		}}},
+		"reboot after a failed installation": {code: diag.MaintenanceRefused, edits: edits{rebootAll, func(in *plan.Input) {
+			in.State.Host("w1").HasUnfinishedInstall = true
+		}}},
+		"failed installation without install": {code: diag.InstallUnfinished, edits: edits{func(in *plan.Input) {
+			in.State.Host("w1").HasUnfinishedInstall = true
+		}}},
 		"upgrade":         {edits: edits{declare("28.5.2", "true")}, installs: "m2 m3 m1 w1"},
 		"same version":    {edits: edits{declare("26.1.5", "true")}},
 		"downgrade":       {edits: edits{declare("25.0.5", "true")}, installs: "m2 m3 m1 w1", code: diag.EngineDowngrade},
@@ -185,5 +191,19 @@ func TestMaintenanceInstallsSchedulesFirst(t *testing.T) {
 	schedule, node := slices.IndexFunc(p.Steps, plan.Step.Schedules), slices.IndexFunc(p.Steps, plan.Step.Maintains)
 	if schedule < 0 || schedule > node {
 		t.Errorf("steps: %s; unmet: %+v", plantest.StepsOf(p), p.Unmet)
+	}
+}
+
+func TestUpgradeNamesContainersWithSocket(t *testing.T) {
+	for version, warns := range map[string]bool{"28.5.2": false, "29.0.0": true, "29.3.1": true} {
+		in := maintenanceInput(t, "fresh")
+		in.Config.Cluster.Maintenance = schema.Maintenance{EngineVersion: version, Install: "true"}
+		in.State.Host("w1").Storage.Containers = []state.LocalContainer{{Name: "traefik", Running: true,
+			Mounts: []state.DataMount{{Type: state.MountBind, Source: "/run/docker.sock", ReadOnly: true}}}}
+		p := plantest.PlanOf(t, in)
+		hazard := lists.Find(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.OldClientsRefused })
+		if strings.Contains(hazard.Text, "container traefik on w1") != warns {
+			t.Errorf("%s: hazards: %+v; unmet: %+v", version, p.Hazards, p.Unmet)
+		}
 	}
 }

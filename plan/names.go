@@ -138,6 +138,7 @@ const (
 	Leave             = document.Leave
 	UpdateSwarm       = document.UpdateSwarm
 	Rebalance         = document.Rebalance
+	Preflight         = document.Preflight
 	EnterMaintenance  = document.EnterMaintenance
 	Install           = document.Install
 	Reboot            = document.Reboot

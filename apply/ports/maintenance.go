@@ -3,6 +3,7 @@ package ports
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/requeen/requeen/internal/state"
 )
@@ -23,6 +24,13 @@ type Installation struct {
 	Command string // Command is the shell command from the configuration.
 }
 
+// Preparation is a command that prepares the installation of a Docker version, and restarts nothing.
+type Preparation struct {
+	Version string
+	Command string        // Command is the shell command from the configuration.
+	Timeout time.Duration // Timeout is how long the host lets the command run.
+}
+
 // ErrRefused marks the error of a host that has answered, and has refused a change. Asking again does not help.
 var ErrRefused = errors.New("the host has refused")
 
@@ -36,6 +44,12 @@ type Maintainer interface {
 	MountPoints(ctx context.Context, h state.Host, paths []string) ([]string, error)
 	// MissingMounts returns those of the mount points on which nothing is mounted.
 	MissingMounts(ctx context.Context, node string, points []string) ([]string, error)
+	// CheckVerifyCommand returns why a command of maintenance.verify can't be started on this machine, or "".
+	CheckVerifyCommand(ctx context.Context, command string) (problem string, err error)
+	// CheckInstallCommand returns why an installation could not start a command on the host, or "".
+	CheckInstallCommand(ctx context.Context, r Restart, command string) (problem string, err error)
+	// Prepare runs a preparation in the environment of an installation, and returns how it has ended.
+	Prepare(ctx context.Context, r Restart, p Preparation) (state.RestartStatus, error)
 	// Reboot starts a reboot, unless the host no longer has the given boot ID. It does not wait.
 	Reboot(ctx context.Context, r Restart, bootID string) error
 	// BeginInstall starts an installation that continues without the connection, unless one is running. It does not
@@ -46,7 +60,7 @@ type Maintainer interface {
 	// EngineInfo returns what a node's Docker engine reports about itself.
 	EngineInfo(ctx context.Context, node string) (state.Engine, error)
 	// FinishRestart starts the standalone containers and the systemd units that the restart has stopped, and removes
-	// the record of the installation.
+	// the record of a successful installation.
 	FinishRestart(ctx context.Context, r Restart) error
 	// Verify runs a command of maintenance.verify after a node, and calls line with each line of its output.
 	Verify(ctx context.Context, cluster, node, command string, line func(string)) error

@@ -11,11 +11,11 @@ import (
 
 // addRebootFlag adds -reboot, whose value is optional.
 func addRebootFlag(cmd *cobra.Command, mode *document.RebootMode, helpPrefix string) {
-	usage := helpPrefix + "reboot the nodes one at a time. -reboot=required takes only those that have /run/reboot-required, " +
+	usage := helpPrefix + "reboot the nodes one at a time. -reboot=required takes only those whose updates need it, " +
 		"and -reboot=cancel ends an unfinished maintenance without further reboots or installations"
 	cmd.Flags().VarPF(rebootValue{mode}, "reboot", "", usage).NoOptDefVal = "true"
 	mayBe(cmd, "reboot",
-		cobra.CompletionWithDesc(string(document.RebootRequired), "only the nodes that have /run/reboot-required"),
+		cobra.CompletionWithDesc(string(document.RebootRequired), "only the nodes whose updates need it"),
 		cobra.CompletionWithDesc(string(document.RebootCancel), "none of the nodes that are still to be rebooted"))
 }
 

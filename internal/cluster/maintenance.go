@@ -76,3 +76,24 @@ func (dr *Drift) UnfinishedMaintenance() []Unmet {
 		Remedy: remedy,
 	}.Worded()}
 }
+
+// UnfinishedInstalls returns a difference for each node whose last installation has not succeeded.
+func (dr *Drift) UnfinishedInstalls() (list []Unmet) {
+	remedy := "Its output is in " + state.InstallDirectory + "/log there. " + diag.Remedy(diag.InstallUnfinished)
+	if dr.Declared.Cluster.Maintenance.Install == "" {
+		remedy = "Set maintenance.install so that a plan installs again. Or complete the installation by hand, " +
+			"and then run on that host: rm -r " + state.InstallDirectory
+	}
+	for _, n := range dr.membership.Nodes {
+		if name := n.Declared.Name; n.Host.HasUnfinishedInstall {
+			list = append(list, Unmet{
+				Code:   diag.InstallUnfinished,
+				About:  Goal{Value: "complete the installation on " + name},
+				Node:   name,
+				Reason: "The last installation of Docker on " + name + " has not succeeded, so its packages may be half installed.",
+				Remedy: remedy,
+			}.Worded())
+		}
+	}
+	return list
+}

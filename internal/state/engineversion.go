@@ -57,3 +57,15 @@ func CanShareEncryptedOverlays(a, b string) bool {
 	}
 	return encryptsDifferently(a) == encryptsDifferently(b)
 }
+
+// OldestClientAPI returns the oldest API version that a client of the given Docker version may use, according to
+// Docker's release notes. It returns "" for a version before 29, which accepts every client that knows Swarm.
+func OldestClientAPI(version string) string {
+	switch {
+	case CompareEngines(version, "29.3.0") >= 0:
+		return "1.40"
+	case CompareEngines(version, "29.0.0") >= 0:
+		return "1.44"
+	}
+	return ""
+}

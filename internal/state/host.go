@@ -29,8 +29,14 @@ type Host struct {
 	BootID   string   `json:"boot_id,omitempty"`
 	System   string   `json:"system,omitempty"` // "linux/amd64", in Go's names
 	Restic   Restic   `json:"restic,omitzero"`  // the host's own
-	// IsRebootRequired reports that the host has the file /run/reboot-required.
+	// IsRebootRequired reports that the host's package manager asks for a reboot.
 	IsRebootRequired bool `json:"is_reboot_required,omitempty"`
+	// IsRebootNeedUnknown reports that the host's package manager leaves no file when it asks for a reboot, and that
+	// needs-restarting was not asked or gave no answer.
+	IsRebootNeedUnknown bool `json:"is_reboot_need_unknown,omitempty"`
+	// HasUnfinishedInstall reports that the last run of maintenance.install on the host has failed or is still running.
+	// Docker's version does not show that, because a failed command may leave either version running.
+	HasUnfinishedInstall bool `json:"has_unfinished_install,omitempty"`
 
 	// Addresses are those of its interfaces. A host without the program ip reports none.
 	Addresses []InterfaceAddress `json:"addresses,omitempty"`

@@ -27,8 +27,7 @@ type NodeInMaintenance struct {
 	Availability string `json:"availability"` // active, pause or drain
 	// ReplacedVersion is the Docker version that an installation replaces. It is absent if nothing is installed.
 	ReplacedVersion string `json:"replaced_version,omitempty"`
-	// IsInstalling reports that an installation is not known to have succeeded. Docker's version does not show that,
-	// because a failed command may leave either version running.
+	// IsInstalling is obsolete. It is only set in records and observations that older releases have saved.
 	IsInstalling bool     `json:"is_installing,omitempty"`
 	Mounts       []string `json:"mounts,omitempty"`     // the mount points below which applications have files
 	Services     []string `json:"services,omitempty"`   // the names of the services that must run again
@@ -103,3 +102,6 @@ type RestartStatus struct {
 	Version string // the Docker version that the last installation was asked for
 	Output  string // the last lines of a failed installation
 }
+
+// InstallDirectory is where a host keeps the command, output and exit status of its last installation.
+const InstallDirectory = "/var/lib/requeen/maintenance/install"

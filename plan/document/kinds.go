@@ -68,6 +68,7 @@ const (
 	UpdateService Kind = "update-service" // a service becomes what it was
 
 	// These kinds occur only in a rolling reboot or Docker upgrade, whose steps all have Step.Maintenance set.
+	Preflight        Kind = "preflight"         // the host and the configured commands are checked, and maintenance.prepare runs
 	EnterMaintenance Kind = "enter-maintenance" // the state record gets what the node must have again afterwards
 	Install          Kind = "install"           // the configured command installs a Docker version, and Docker restarts
 	Reboot           Kind = "reboot"            // the host reboots, and answers with a new boot ID
@@ -269,6 +270,7 @@ var kinds = map[Kind]kindRow{
 	CreateObjects: {word: "create by", effect: NoEffect, purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
 	UpdateService: {word: "update a service by", effect: NoEffect, purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
 
+	Preflight:        {word: "run the preflight check of", effect: NoEffect, site: onHost, purposes: forMaintenance, unseen: true},
 	EnterMaintenance: {word: "begin the maintenance of", effect: NoEffect, site: onHost, purposes: forMaintenance, quorum: true, unseen: true},
 	Install:          {word: "install Docker on", effect: EngineStops, site: onHost, purposes: forMaintenance, quorum: true},
 	Reboot:           {word: "reboot", effect: EngineStops, site: onHost, purposes: forMaintenance, quorum: true},

@@ -11,7 +11,7 @@ type RebootMode string
 // These are the values of the flag -reboot.
 const (
 	RebootAll      RebootMode = "all"
-	RebootRequired RebootMode = "required" // only the nodes that have the file /run/reboot-required
+	RebootRequired RebootMode = "required" // only the nodes whose package manager asks for a reboot
 	RebootCancel   RebootMode = "cancel"   // none, not even in an unfinished maintenance; nothing is installed either
 )
 

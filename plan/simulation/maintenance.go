@@ -9,6 +9,9 @@ import (
 // maintenance simulates a step of a reboot or an upgrade. It returns an error if two nodes would be in maintenance at
 // once, or if the step would lose a quorum that the other managers could keep.
 func (s *Simulation) maintenance(step document.Step) error {
+	if step.Kind == document.Preflight {
+		return nil
+	}
 	if s.nodeInMaintenance != "" && s.nodeInMaintenance != step.Node {
 		return fmt.Errorf("step %d: %s is maintained while %s is", step.ID, step.Node, s.nodeInMaintenance)
 	}

@@ -129,9 +129,6 @@ func (r *Runner) ReadyUnlocks(ctx context.Context) error {
 // awaitMounts waits for the mounts that the node had before, and then starts its standalone containers. A task that
 // starts earlier would write to the empty directory below a mount (safety rule 29).
 func awaitMounts(ctx context.Context, t *task) (string, error) {
-	if err := t.recordInstalled(ctx); err != nil {
-		return "", err
-	}
 	return "", t.Poll(ctx, t.Step.Node+" has its mounts", func(ctx context.Context) (bool, error) {
 		call, cancel := withCallTimeout(ctx)
 		defer cancel()

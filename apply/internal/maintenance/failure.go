@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -43,6 +44,8 @@ func (t *task) explainFailure(ctx context.Context, err error) error {
 func (t *task) defaultHint() string {
 	unit := t.LastObservedHost(t.Step.Node).Service.Typed()
 	switch t.Step.Kind {
+	case document.Preflight:
+		return "Check " + t.Step.Node + ". If maintenance.prepare is only slow, raise maintenance.timeout."
 	case document.Reboot:
 		return "Check the console of " + t.Step.Node + ". If the host is only slow, raise maintenance.timeout."
 	case document.Install:
@@ -56,11 +59,14 @@ func (t *task) defaultHint() string {
 }
 
 // installLog is the file on a host that has the output of its last installation.
-const installLog = "/var/lib/requeen/maintenance/install/log"
+const installLog = state.InstallDirectory + "/log"
 
 func (t *task) describeWaysOn() string {
 	record := t.runner.record
 	if record == nil || record.IsZero() {
+		if t.Step.Kind == document.Preflight {
+			return "No node is in maintenance. To continue, repeat the command."
+		}
 		return "To continue, repeat the command."
 	}
 	var ways []string

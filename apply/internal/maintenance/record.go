@@ -37,9 +37,8 @@ func probeEnter(ctx context.Context, t *task) (isDone bool, seen string, err err
 
 // guardEnter checks that the node may be taken down, unless an earlier run has already begun with it.
 func guardEnter(ctx context.Context, t *task) error {
-	if t.sibling(document.Reboot).ID != 0 && t.runner.Maintainer.IsOwnHost(t.LastObservedHost(t.Step.Node)) {
-		return t.failure("requeen runs on "+t.Step.Node+", so it can't reboot that host", "",
-			"Run requeen on another machine.", nil)
+	if err := t.checkNotOwnHost(); err != nil {
+		return err
 	}
 	if t.isCurrentNode() {
 		return t.CheckPreconditions(ctx, func() []plan.Change { return nil })
@@ -113,40 +112,22 @@ func enter(ctx context.Context, t *task) error {
 	next.Run, next.Boots = t.Request.Digest, map[string]string{}
 	maps.Copy(next.Boots, t.Plan.Boots())
 	maps.Copy(next.Boots, t.runner.record.Boots)
-	h := t.LastObservedHost(t.Step.Node)
 	if next.Current == nil {
-		next.Current = &state.NodeInMaintenance{Name: t.Step.Node, NodeID: t.Step.NodeID,
-			Availability: t.SwarmNode(t.Step.NodeID).Availability}
-		err := t.PollHost(ctx, func(ctx context.Context) (err error) {
-			call, cancel := withCallTimeout(ctx)
-			defer cancel()
-			next.Current.Mounts, err = t.runner.Maintainer.MountPoints(call, h, t.work.Paths)
-			return err
-		})
+		mounts, err := t.mountPoints(ctx)
 		if err != nil {
 			return err
 		}
+		next.Current = &state.NodeInMaintenance{Name: t.Step.Node, NodeID: t.Step.NodeID,
+			Availability: t.SwarmNode(t.Step.NodeID).Availability, Mounts: mounts}
 	}
 	current := *next.Current
 	if install := t.sibling(document.Install); install.ID != 0 {
 		current.ReplacedVersion = cmp.Or(current.ReplacedVersion, install.Maintenance.OldEngineVersion)
-		current.IsInstalling = true
 	}
 	if wait := t.sibling(plan.AwaitServices).Await; wait != nil {
 		current.Services = wait.Services
 		current.Containers = lists.Map(wait.Containers, func(c document.ContainerAt) string { return c.Name })
 	}
-	next.Current = &current
-	return t.writeRecord(ctx, next)
-}
-
-// recordInstalled records that the node's installation, if it had one, needs no repetition.
-func (t *task) recordInstalled(ctx context.Context) error {
-	next, current := *t.runner.record, *t.runner.record.Current
-	if !current.IsInstalling {
-		return nil
-	}
-	current.IsInstalling = false
 	next.Current = &current
 	return t.writeRecord(ctx, next)
 }

@@ -53,6 +53,7 @@ func (r *Runner) newTask(t *step.Task) *task {
 // Once a node has restarted, even an interrupted run lets it take tasks again.
 func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 	step.Register(table, document.ForMaintenance, r.newTask, map[plan.Kind]kind{
+		document.Preflight: {IsAlreadyDone: probePreflight, Wait: preflight},
 		document.EnterMaintenance: {
 			IsAlreadyDone: probeEnter, CheckPreconditions: guardEnter, Act: enter, Wait: awaitScheduledRuns,
 		},
@@ -129,7 +130,7 @@ func (t *task) isNeeded(ctx context.Context) (bool, error) {
 		r.record = new(t.LatestObservation.UnfinishedMaintenance())
 	}
 	switch {
-	case t.Step.Kind == document.EnterMaintenance || t.Step.Kind == document.LeaveMaintenance:
+	case t.Step.Kind == document.Preflight, t.Step.Kind == document.EnterMaintenance, t.Step.Kind == document.LeaveMaintenance:
 		return true, nil
 	case slices.Contains(r.doneNodes, t.Step.Node):
 		return false, nil
@@ -158,7 +159,12 @@ func (t *task) isCurrentNode() bool {
 
 // sibling returns the first step of a kind in the maintenance of the same node. Its ID is 0 if there is none.
 func (t *task) sibling(k plan.Kind) plan.Step {
-	return lists.Find(t.Sequence.Steps, func(s plan.Step) bool { return s.Kind == k })
+	return lists.Find(t.nodeSteps(), func(s plan.Step) bool { return s.Kind == k })
+}
+
+// nodeSteps returns all steps in the maintenance of the step's node.
+func (t *task) nodeSteps() []plan.Step {
+	return lists.Filter(t.Plan.Steps, func(s plan.Step) bool { return s.Maintains() && s.Node == t.Step.Node })
 }
 
 // needsRestart reports whether, by the latest observation, the plan may still have to reboot or upgrade the node.
@@ -166,7 +172,7 @@ func (t *task) needsRestart() bool {
 	h, reboot, install := t.LastObservedHost(t.Step.Node), t.sibling(document.Reboot), t.sibling(document.Install)
 	needsReboot := reboot.ID != 0 && !h.HasRebootedSince(reboot.Maintenance.BootID)
 	needsInstall := install.ID != 0 && state.CompareEngines(h.Engine.Version, install.Maintenance.EngineVersion) != 0
-	mayHaveFailed := install.ID != 0 && t.isCurrentNode() && t.runner.record.Current.IsInstalling
+	mayHaveFailed := install.ID != 0 && h.HasUnfinishedInstall
 	return needsReboot || needsInstall || mayHaveFailed
 }
 

@@ -237,6 +237,9 @@ const (
 	MaintenanceRefused     = "RQ488"
 	MaintenanceUnfinished  = "RQ489"
 	MaintenanceStopped     = "RQ490"
+	OldClientsRefused      = "RQ521"
+	InstallUnfinished      = "RQ522"
+	RebootNeedUnknown      = "RQ523"
 
 	NoHolder = "RQ501"
 
@@ -1048,11 +1051,25 @@ var codes = []Code{
 	{MaintenanceUnfinished, Refusal, "A reboot or an upgrade is not finished",
 		"A run has failed or was interrupted. One node may still be drained, and the services with data on it are " +
 			"then down. The swarm records how far the run has come, so any machine can continue.",
-		"To bring the current node back and leave the others alone, add -reboot=cancel. To continue: requeen apply"},
+		"To continue: requeen apply. To only bring the current node back: requeen apply -reboot=cancel"},
 	{MaintenanceStopped, Refusal, "A reboot or an upgrade has stopped",
 		"A step has failed, so no further node was touched. The message describes the state of the current node. " +
 			"No node is rebooted twice when you continue.",
 		"Fix the cause, and then continue: requeen apply"},
+	{OldClientsRefused, Destructive, "The new Docker refuses old clients of its socket",
+		"Docker 29.0 to 29.2 refuse clients that use an API older than 1.44, and later versions one older than 1.40. " +
+			"Such a client keeps running, so requeen can't see that it has stopped working. Traefik 3.6.0 and earlier " +
+			"lose their routes, also behind a socket proxy.",
+		"Upgrade those applications first, and check the sites with maintenance.verify. Then approve it."},
+	{InstallUnfinished, Refusal, "An installation of Docker has not succeeded",
+		"The host's packages may be half installed, whatever version Docker reports. The host keeps the record of " +
+			"the attempt until maintenance.install succeeds there. If you have completed the installation by hand, " +
+			"remove /var/lib/requeen/maintenance/install on the host.",
+		"Fix the cause, and then install again: requeen apply"},
+	{RebootNeedUnknown, Refusal, "It is not known whether a host needs a reboot",
+		"-reboot=required goes by /run/reboot-required and /run/reboot-needed. On a host without apt or zypper, " +
+			"it also asks needs-restarting -r. A host that gives no answer is not rebooted.",
+		"Install dnf-plugins-core or yum-utils on the host, or reboot it with -reboot and -target."},
 	{WALRefused, Refusal, "The WAL of a database can't be stored",
 		"A point_in_time block names a database that does not meet its conditions. requeen creates no replication slot " +
 			"that could fill the database's disk.",

@@ -61,6 +61,7 @@ var effectTextByApprovalCode = map[string]string{
 	diag.CredentialsReplaced:    "gives a schedule the storage credentials of this shell",
 	diag.MaintenanceLosesQuorum: "leaves the swarm without a leader for a while",
 	diag.EngineDowngrade:        "installs an older Docker version",
+	diag.OldClientsRefused:      "may cut applications off from Docker's socket",
 }
 
 // needsApprovalOnlyForEmptyHosts reports whether a plan needs approvals only because it restores a backup, onto hosts on which it

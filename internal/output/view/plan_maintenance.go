@@ -19,6 +19,11 @@ func maintenanceAction(step plan.Step) string {
 		return ""
 	}
 	switch step.Kind {
+	case document.Preflight:
+		if step.Command != "" {
+			return "check the host, and run maintenance.prepare"
+		}
+		return "check the host"
 	case document.EnterMaintenance:
 		return "check the swarm, and record the node's state"
 	case document.Install:
@@ -50,7 +55,10 @@ func addMaintenanceChange(c *layout.Change, step plan.Step) {
 // foldedMaintenance returns the rows for a plan's maintenance steps, each as a group of steps. Nodes that go through the
 // same sequence share their rows, even if their services differ.
 func foldedMaintenance(steps []plan.Step) (rows [][]plan.Step) {
-	rowsByNode := lists.Map(words.GroupBy(lists.Filter(steps, plan.Step.Maintains), plan.Step.Where), mergeConstraintSteps)
+	isPreflight := func(s plan.Step) bool { return s.Kind == document.Preflight }
+	rows = words.GroupBy(lists.Filter(steps, isPreflight), func(s plan.Step) string { return s.Command })
+	steps = lists.Filter(steps, func(s plan.Step) bool { return s.Maintains() && !isPreflight(s) })
+	rowsByNode := lists.Map(words.GroupBy(steps, plan.Step.Where), mergeConstraintSteps)
 	for _, similar := range words.GroupBy(rowsByNode, maintenanceSequence) {
 		for i := range similar[0] {
 			var row []plan.Step

@@ -212,7 +212,7 @@ func (j *judge) goals() {
 			j.add(f)
 		}
 	}
-	for _, u := range j.cluster.Drift.UnfinishedMaintenance() {
+	for _, u := range j.unfinishedMaintenance() {
 		if cluster.ActiveLock(j.in.State) == nil {
 			j.find(NeedsHand, u.Code, u.Node, u.Reason, u.Remedy)
 		}
@@ -237,6 +237,8 @@ func (j *judge) runs() {
 		remedy := "To finish it: requeen apply. To give it up: requeen abandon"
 		if swarm := j.in.State.Swarm; swarm != nil && swarm.Move.IsOpen() {
 			remedy = diag.Remedy(diag.MoveUnfinished)
+		} else if !j.in.State.UnfinishedMaintenance().IsZero() { // abandon does not bring a node back
+			remedy = diag.Remedy(diag.MaintenanceUnfinished)
 		} else if u.Replaced {
 			remedy = "To finish it: requeen apply"
 		}

@@ -253,7 +253,8 @@ func (j *judge) describeUnavailableNode(n *state.SwarmNode) (cause, remedy strin
 }
 
 // FinishMaintenanceRemedy is the remedy for a service that waits for a node in maintenance.
-const FinishMaintenanceRemedy = "To finish the maintenance: requeen apply"
+const FinishMaintenanceRemedy = "To finish the maintenance: requeen apply. " +
+	"To only bring the node back: requeen apply -reboot=cancel"
 
 // ActivateDeclaredNodeRemedy returns the remedy for a service that waits for a declared node which is drained or paused.
 func ActivateDeclaredNodeRemedy(node string) string {

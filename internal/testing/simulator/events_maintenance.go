@@ -16,6 +16,7 @@ import (
 // Restarter is a Backend whose hosts requeen can reboot and upgrade. Other backends have no maintenance events.
 type Restarter interface {
 	RequireReboot(host string)
+	SetDistribution(host string, d Distribution)
 	PrepareMishap(host string, mishap Mishap)
 	Restarts(host string) HostRestarts
 	// Placement returns the availability of each node, and the constraints of each service.
@@ -27,11 +28,20 @@ type Mishap string
 
 // The mishaps, as the event mishap names them.
 const (
-	StaysOff       Mishap = "stays-off"
-	LosesShare     Mishap = "loses-share"
-	FailsToInstall Mishap = "fails-to-install"
-	HalfInstalls   Mishap = "half-installs"
+	StaysOff          Mishap = "stays-off"
+	LosesShare        Mishap = "loses-share"
+	FailsToInstall    Mishap = "fails-to-install"
+	HalfInstalls      Mishap = "half-installs"
+	FailsAfterUpgrade Mishap = "fails-after-upgrade" // like HalfInstalls, but the new version runs
+	FailsToPrepare    Mishap = "fails-to-prepare"
+	LacksInstaller    Mishap = "lacks-installer"
 )
+
+// Distribution is a host's operating system. The zero value is one that creates a file when it needs a reboot.
+type Distribution string
+
+// RedHat answers needs-restarting -r. Any other distribution with a name can't tell whether it needs a reboot.
+const RedHat Distribution = "redhat"
 
 // RestartCounts counts requeen's reboots and successful installations on a host, and how many have cost the quorum.
 type RestartCounts struct{ Reboots, Installs, LostQuorums int }
@@ -55,13 +65,16 @@ var maintenanceEvents = []event{
 	{usage: "require-reboot HOST", weight: 1, isInstant: true, requires: canRestart, run: func(r *Run, a arguments) {
 		r.restarter().RequireReboot(a.host.name)
 	}},
-	{usage: "mishap HOST stays-off|loses-share|fails-to-install|half-installs", weight: 2, isHarmful: true, isInstant: true,
+	{usage: "distribution HOST redhat|other", isHarmful: true, isInstant: true, requires: canRestart,
+		run: func(r *Run, a arguments) { r.restarter().SetDistribution(a.host.name, Distribution(a.words[0])) }},
+	{usage: "mishap HOST stays-off|loses-share|fails-to-install|half-installs|fails-after-upgrade|fails-to-prepare|lacks-installer",
+		weight: 2, isHarmful: true, isInstant: true,
 		requires: func(r *Run, a arguments) bool { return canRestart(r, a) && isInSwarm(r, a) },
 		run: func(r *Run, a arguments) {
 			a.host.mishap = Mishap(a.words[0])
 			r.restarter().PrepareMishap(a.host.name, a.host.mishap)
 		}},
-	{usage: "verify-with true|false", isHarmful: true, isInstant: true, run: func(r *Run, a arguments) {
+	{usage: "verify-with true|false|./missing", isHarmful: true, isInstant: true, run: func(r *Run, a arguments) {
 		r.maintenance.verify = a.words[0]
 		r.declareMaintenance()
 	}},
@@ -92,7 +105,7 @@ var maintenanceBlock = regexp.MustCompile(`(?ms)^  maintenance \{.*?^  \}\n`)
 func (r *Run) declareMaintenance() {
 	block := "  maintenance {\n"
 	if version := r.maintenance.version; version != "" {
-		block += fmt.Sprintf("    engine_version = %q\n    install = \"install-docker\"\n", version)
+		block += fmt.Sprintf("    engine_version = %q\n    prepare = \"download-docker\"\n    install = \"install-docker\"\n", version)
 	}
 	if verify := r.maintenance.verify; verify != "" {
 		block += fmt.Sprintf("    verify = [%q]\n", verify)
@@ -131,9 +144,6 @@ func (r *Run) upgrade(a arguments) {
 		if version := r.restarter().Restarts(h.name).EngineVersion; version != a.words[0] {
 			r.report(WrongRestart, nil, "version", fmt.Sprintf("apply exits 0, but %s has Docker %s", h.name, version))
 		}
-		if r.restarter().Restarts(h.name).IsHalfInstalled {
-			r.report(WrongRestart, nil, "packages", "apply exits 0, but "+h.name+" has half-installed packages")
-		}
 	}
 }
 
@@ -164,8 +174,16 @@ func (r *Run) maintain(flags ...string) bool {
 }
 
 func (r *Run) checkMaintenanceHasEnded() {
-	if r.restarter() != nil && r.isMaintenanceRecorded() {
+	if r.restarter() == nil {
+		return
+	}
+	if r.isMaintenanceRecorded() {
 		r.report(WrongRestart, nil, "leftover", "apply exits 0, but the state record still has the maintenance")
+	}
+	for _, h := range r.hosts {
+		if r.restarter().Restarts(h.name).IsHalfInstalled {
+			r.report(WrongRestart, nil, "packages", "apply exits 0, but "+h.name+" has half-installed packages")
+		}
 	}
 }
 
@@ -196,7 +214,7 @@ func (r *Run) checkRestarts() {
 // hampersMaintenance reports whether a plan's maintenance may fail for a reason that only its run can find.
 func (r *Run) hampersMaintenance(p *plan.Plan) bool {
 	lacksShare := slices.ContainsFunc(r.hosts, func(h *host) bool { return h.lacksShare })
-	return p.Maintains() && (lacksShare || r.maintenance.verify == "false")
+	return p.Maintains() && (lacksShare || r.maintenance.verify != "" && r.maintenance.verify != "true")
 }
 
 // endMishaps withdraws the mishaps that have not happened.

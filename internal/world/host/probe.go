@@ -212,7 +212,8 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 	f.Host.Schedules, f.Host.Access = parseSchedules(schedules, after), parseSSHAccess(text)
 	f.Host.Protection = parseAppliedBackupSettings(v["protection"])
 	f.Host.RecordCopy = v["state_record"]
-	f.Host.IsRebootRequired = v["reboot_required"] != ""
+	f.Host.IsRebootRequired, f.Host.IsRebootNeedUnknown = v["reboot_required"] != "", v["reboot_need_unknown"] != ""
+	f.Host.HasUnfinishedInstall = v["unfinished_install"] != ""
 	f.Host.RunToken, _ = strconv.ParseUint(v["token"], 10, 64)
 	runs, err := ParseRuns(text)
 	if err != nil {

@@ -14,6 +14,9 @@ import (
 
 // Restarter reboots a host, and installs Docker on it.
 type Restarter interface {
+	NeedsReboot(ctx context.Context) (bool, error)
+	CheckInstallCommand(ctx context.Context, r Restart, command string) (problem string, err error)
+	PrepareInstall(ctx context.Context, r Restart, p InstallPreparation) (state.RestartStatus, error)
 	Reboot(ctx context.Context, r Restart, bootID string) error
 	BeginInstall(ctx context.Context, r Restart, i Installation) error
 	FinishRestart(ctx context.Context, r Restart) error
@@ -43,7 +46,7 @@ func (h *Host) BeginInstall(ctx context.Context, r Restart, i Installation) erro
 }
 
 // FinishRestart starts the standalone containers and systemd units that were up before the reboot or installation,
-// and removes the installation's files.
+// and removes the files of a successful installation.
 func (h *Host) FinishRestart(ctx context.Context, r Restart) error {
 	return h.runRestartScript(ctx, r, scripts.FinishRestart)
 }
@@ -62,16 +65,18 @@ func (h *Host) runRestartScript(ctx context.Context, r Restart, script string, a
 
 // RestartStatus returns the host's boot ID, and how far its last installation has come.
 func (h *Host) RestartStatus(ctx context.Context) (state.RestartStatus, error) {
-	out, err := h.Output(ctx, ssh.Command{Script: scripts.PrintRestartStatus, Args: []string{h.pool.stateDir()}, Root: true})
+	args := []string{h.pool.stateDir() + "/maintenance/install", "requeen-install.service"}
+	out, err := h.Output(ctx, ssh.Command{Script: scripts.PrintRestartStatus, Args: args, Root: true})
 	if err != nil {
 		return state.RestartStatus{}, err
 	}
-	return parseRestartStatus(out)
+	status, _, err := parseRestartStatus(out)
+	return status, err
 }
 
-func parseRestartStatus(out string) (status state.RestartStatus, err error) {
+// parseRestartStatus returns the status of an installation or a preparation, and the last lines of its output.
+func parseRestartStatus(out string) (status state.RestartStatus, output []string, err error) {
 	values := map[string]string{}
-	var output []string
 	for line := range strings.Lines(out) {
 		key, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
 		if values[key] = value; key == "log" && strings.TrimSpace(value) != "" {
@@ -79,7 +84,7 @@ func parseRestartStatus(out string) (status state.RestartStatus, err error) {
 		}
 	}
 	if _, isComplete := values["end"]; !isComplete || values["boot_id"] == "" {
-		return status, errors.New("the host's answer is incomplete")
+		return status, nil, errors.New("the host's answer is incomplete")
 	}
 	status = state.RestartStatus{BootID: values["boot_id"], Attempt: values["attempt"], Version: values["version"]}
 	switch exit := values["exit"]; {
@@ -96,5 +101,5 @@ func parseRestartStatus(out string) (status state.RestartStatus, err error) {
 	if status.Install == state.InstallFailed && len(output) > 0 {
 		status.Output += " Its last lines:\n" + strings.Join(output, "\n") + "\n"
 	}
-	return status, nil
+	return status, output, nil
 }

@@ -14,12 +14,12 @@ func TestParseRestartStatus(t *testing.T) {
 		"attempt=1\nexit=100\n":  state.InstallFailed,
 		"attempt=1\nexit=\n":     state.InstallFailed, // killed, as by a reboot
 	} {
-		status, err := parseRestartStatus("boot_id=b\n" + lines + "end=\n")
+		status, _, err := parseRestartStatus("boot_id=b\n" + lines + "end=\n")
 		if err != nil || status.BootID != "b" || status.Install != want {
 			t.Errorf("%q: %+v, %v", lines, status, err)
 		}
 	}
-	if _, err := parseRestartStatus("boot_id=b\nattempt=1\n"); err == nil {
+	if _, _, err := parseRestartStatus("boot_id=b\nattempt=1\n"); err == nil {
 		t.Error("a truncated answer was accepted")
 	}
 }

@@ -344,6 +344,8 @@ func (m *fakeMachine) InspectPaths(context.Context, []string) host.PathReport {
 	return host.PathReport{}
 }
 
+func (m *fakeMachine) NeedsReboot(context.Context) (bool, error) { return false, nil }
+
 func (m *fakeMachine) FindDatabases(context.Context, string) (host.DatabaseReport, error) {
 	return host.DatabaseReport{}, nil
 }

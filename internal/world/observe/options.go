@@ -47,6 +47,8 @@ type Options struct {
 	Paths    []string // that Storage also asks for
 	// Links asks every host which symbolic links lead to the places of data.
 	Links bool
+	// RebootNeeds runs needs-restarting on the hosts whose files don't show whether they need a reboot.
+	RebootNeeds bool
 	// Usage measures what each repository holds. That lists all its objects, which no plan or scheduled run should do.
 	Usage bool
 	// OpenStore is repository.Options.OpenStore.

@@ -52,6 +52,7 @@ type machine interface {
 	ListFiles(ctx context.Context, dir string, limit time.Duration) (files []host.ListedFile, isComplete bool)
 	ReadFiles(ctx context.Context, paths []string) map[string][]byte
 	FindDatabases(ctx context.Context, directory string) (host.DatabaseReport, error)
+	NeedsReboot(ctx context.Context) (bool, error)
 }
 
 // probe is what a host is asked for in one remote command.

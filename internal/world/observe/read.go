@@ -61,6 +61,7 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 	l.containers(ctx, rows, s.Swarm, s.Swarm == nil || o.Containers)
 	l.volumes(ctx, rows)
 	l.observeStorageIfRequested(ctx, rows, s)
+	l.observeRebootNeedsIfRequested(ctx, rows)
 	l.observeRestoreSymlinksIfNeeded(ctx, rows, s)
 	s.Hosts = hostsOf(rows)
 	s.ObservedOn = localNodeName(cfg, s)

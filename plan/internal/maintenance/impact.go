@@ -163,6 +163,9 @@ func (p *Planner) reportImpact() {
 	for _, n := range p.nodes {
 		for _, f := range n.containers {
 			f.IsDownMeanwhile, f.Text = true, "is down while "+n.name+" restarts."
+			if slices.Contains(p.socketContainers(n), f.Name) {
+				f.Text += " " + mayLoseSocket
+			}
 			list = append(list, f)
 		}
 	}
@@ -203,13 +206,19 @@ func (p *Planner) impactOn(service string) (f document.Forecast) {
 	if f.Outcome != document.Restarts {
 		return f
 	}
+	usesSocket := slices.Contains(p.socketServices(), service)
 	switch {
 	case len(downWith) > 0:
 		f.IsDownMeanwhile, f.Text = true, "is down while "+words.List(downWith)+" restarts."
 	case isInterrupted:
 		f.Text = "is down for a moment, while it moves to another node."
+	case usesSocket:
+		f.Text = "is restarted on one node at a time."
 	default:
 		f.Text = "stays available: only the replicas of one node stop at a time."
+	}
+	if usesSocket {
+		f.Text += " " + mayLoseSocket
 	}
 	if isForced {
 		f.Text += " If its restart policy starts no next task, requeen replaces all its tasks."

@@ -27,6 +27,8 @@ type Planner struct {
 	awaitingBackup []*node
 	// ownHost is the name of the node that is left out because requeen runs on it, or "".
 	ownHost string
+	// unknownNeed lists the names of the nodes of which -reboot=required can't tell whether they need a reboot.
+	unknownNeed []string
 }
 
 // node is a declared node, with the work that the maintenance does on it.
@@ -52,6 +54,9 @@ func NewPlanner(d *draft.Draft, checks *hosts.Checks) *Planner {
 			continue
 		}
 		n := p.findWork(member)
+		if d.In.Maintenance.Reboot == document.RebootRequired && !n.reboots && p.isRebootNeedUnknown(n) {
+			p.unknownNeed = append(p.unknownNeed, n.name)
+		}
 		p.spareOwnHost(n)
 		if n.restarts() || n.begun != nil {
 			p.nodes = append(p.nodes, n)
@@ -78,9 +83,8 @@ func (p *Planner) findWork(member *cluster.Node) *node {
 }
 
 func (p *Planner) needsInstall(n *node) bool {
-	mayHaveFailed := n.begun != nil && n.begun.IsInstalling // The step finds out on the host.
 	differs := slices.Contains(p.Cluster.Drift.NodesWithOtherEngine(), n.Node)
-	return p.mayInstall() && (differs || mayHaveFailed)
+	return p.mayInstall() && (differs || n.Host.HasUnfinishedInstall)
 }
 
 func (p *Planner) mayInstall() bool {
@@ -102,6 +106,14 @@ func (p *Planner) needsReboot(n *node) bool {
 		return n.Host.IsRebootRequired || n.Host.Looked != state.Present
 	}
 	return request.Reboot == document.RebootAll
+}
+
+// isRebootNeedUnknown reports whether a host can't tell if it needs a reboot, and has had none for this request.
+func (p *Planner) isRebootNeedUnknown(n *node) bool {
+	_, isRecorded := p.Cluster.Observed.UnfinishedMaintenance().Boots[n.name]
+	reviewed, isReviewed := p.In.Maintenance.ReviewedBoots[n.name]
+	hasRebooted := isRecorded || isReviewed && n.Host.HasRebootedSince(reviewed)
+	return n.Host.IsRebootNeedUnknown && !hasRebooted
 }
 
 // spareOwnHost drops the work that would end requeen's own process. A container shares the boot ID of its host, and

@@ -26,7 +26,7 @@ func (p *Planner) CanBegin() bool {
 	}
 	if p.isRepair() && p.In.Maintenance.Reboot == "" { // A repair fails only for work that a flag has asked for.
 		p.warnOfOtherEngines()
-		p.warnOf(p.Cluster.Drift.UnfinishedMaintenance())
+		p.warnOf(slices.Concat(p.Cluster.Drift.UnfinishedMaintenance(), p.Cluster.Drift.UnfinishedInstalls()))
 		return false
 	}
 	if p.DeferGoalIfClusterLocked(p.goal()) {
@@ -43,7 +43,9 @@ func (p *Planner) CanBegin() bool {
 func (p *Planner) reportLeftOut() {
 	if !p.mayInstall() {
 		p.warnOfOtherEngines()
+		p.reportUnfinishedInstalls()
 	}
+	p.reportUnknownRebootNeeds()
 	if len(p.awaitingBackup) > 0 {
 		waiting := lists.Map(p.awaitingBackup, func(n *node) string { return n.name })
 		names := words.Some(waiting)
@@ -67,6 +69,37 @@ func (p *Planner) reportLeftOut() {
 		Node:   p.ownHost,
 		Reason: fmt.Sprintf("requeen itself runs on %s, so it could not bring that node back.", p.ownHost),
 		Remedy: "Use a machine that is no node of the swarm, or another node, and there run: requeen " + request,
+	})
+}
+
+// reportUnfinishedInstalls reports the failed installations that the plan does not repeat. They don't fail a repair.
+func (p *Planner) reportUnfinishedInstalls() {
+	unfinished := lists.Filter(p.Cluster.Drift.UnfinishedInstalls(), func(u cluster.Unmet) bool {
+		return p.TargetFlagCoversNode(u.Node)
+	})
+	if p.isRepair() {
+		p.warnOf(unfinished)
+		return
+	}
+	for _, u := range unfinished {
+		p.AddUnmetGoal(u)
+	}
+}
+
+func (p *Planner) reportUnknownRebootNeeds() {
+	if len(p.unknownNeed) == 0 {
+		return
+	}
+	names, command := words.Some(p.unknownNeed), "requeen apply -reboot"
+	for _, name := range p.unknownNeed {
+		command += " -target=" + words.Argument(name)
+	}
+	p.AddUnmetGoal(cluster.Unmet{
+		Code:  diag.RebootNeedUnknown,
+		About: cluster.Goal{Value: "reboot " + names + " if required"},
+		Reason: fmt.Sprintf("It is not known whether %s %s a reboot, because needs-restarting -r gives no answer there.",
+			names, words.Plural(len(p.unknownNeed), "needs", "need")),
+		Remedy: "Install dnf-plugins-core or yum-utils there. To reboot in any case: " + command,
 	})
 }
 
@@ -205,6 +238,9 @@ func (p *Planner) findNodeObstacle(n *node) (reason, remedy string) {
 		return n.name + " is not known to be in the swarm.", "Let it join first." + leaveOut
 	case !n.restarts():
 		return "", ""
+	case n.Host.HasUnfinishedInstall && !n.installs:
+		return "The last installation of Docker on " + n.name + " has not succeeded, so Docker may not start after a reboot.",
+			"To see how to complete it: requeen status"
 	case n.Host.Storage == nil && n.begun == nil: // The record has the mounts of a node that was begun.
 		return "Docker on " + n.name + " did not list its volumes and containers, so its mounts are not known.",
 			"Check that Docker answers there." + leaveOut

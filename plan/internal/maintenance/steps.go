@@ -31,6 +31,7 @@ const (
 func (p *Planner) AddSteps() {
 	p.forecast()
 	for i, n := range p.nodes {
+		p.add(p.preflightSteps(i)...)
 		enter := p.enterStep(n)
 		if i == 0 {
 			enter.Notice = p.describeOrder()
@@ -56,6 +57,7 @@ func (p *Planner) AddSteps() {
 		cancel.Reason = "Cancels the reboots of " + words.Some(p.Cluster.Observed.PendingReboots()) + "."
 		p.add(cancel)
 	}
+	p.warnOfSocketClients()
 	p.reportImpact()
 	p.reportLeftOut()
 }
@@ -92,6 +94,33 @@ func (p *Planner) describeOrder() string {
 		sentences = append(sentences, "No backup is made first, because none is declared.")
 	}
 	return strings.Join(sentences, " ")
+}
+
+// preflightSteps returns the preflight steps that precede the node with the given index. All nodes are checked before
+// the first drain. A node that is already down does not wait for the checks of the others.
+func (p *Planner) preflightSteps(index int) []document.Step {
+	var checked []*node
+	switch isDown := p.HasNodeDown(); {
+	case index == 0 && isDown:
+		checked = p.nodes[:1]
+	case index == 0, index == 1 && isDown:
+		checked = p.nodes[index:]
+	}
+	return lists.Map(lists.Filter(checked, (*node).restarts), p.preflightStep)
+}
+
+func (p *Planner) preflightStep(n *node) document.Step {
+	reason := "Checks that " + n.name + " answers for its mounts, and that the configured commands can be started"
+	if !n.installs || p.declared.Prepare == "" {
+		return n.step(document.Preflight, hosts.NodeTimeout, reason)
+	}
+	s := n.step(document.Preflight, p.restartTimeout(), reason+". Runs maintenance.prepare there, and stops nothing")
+	s.Command = p.declared.Prepare
+	return s
+}
+
+func (p *Planner) restartTimeout() time.Duration {
+	return cmp.Or(p.declared.Timeout, schema.DefaultMaintenanceTimeout)
 }
 
 func (p *Planner) enterStep(n *node) document.Step {
@@ -150,7 +179,7 @@ func (n *node) availabilityStep(from, to, reason string) document.Step {
 
 // restartSteps returns the steps that stop Docker on the node: the installation, the reboot, or both.
 func (p *Planner) restartSteps(n *node) (steps []document.Step) {
-	timeout := cmp.Or(p.declared.Timeout, schema.DefaultMaintenanceTimeout)
+	timeout := p.restartTimeout()
 	if n.installs {
 		install := n.step(document.Install, timeout, fmt.Sprintf("Installs Docker %s on %s, and restarts Docker. "+
 			"The command continues if the connection is lost", p.declared.EngineVersion, n.name))

@@ -105,6 +105,8 @@ func (r Request) observeOptions(cfg *schema.Config) observe.Options {
 		Storage:    isRestore || len(cfg.Backups) > 0 || r.Reboot != "" || cfg.Cluster.Maintenance.Install != "",
 		SizeTime:   sourceSizeMeasurementTimeout,
 		Paths:      r.newPathsOfRenamedDirectories(),
+
+		RebootNeeds: r.Reboot == document.RebootRequired,
 	}
 }
 

@@ -76,7 +76,7 @@ func (m *machine) createContainer(o *container, mounts []mount.Mount) error {
 		if wanted.Type == mount.TypeVolume {
 			v := m.createVolume(wanted.Source, nil)
 			point.Name, point.Source, point.Driver = v.Name, v.Mountpoint, v.Driver
-		} else if o.taskID() != "" && m.find(wanted.Source) == nil {
+		} else if o.taskID() != "" && wanted.Source != engineSocket && m.find(wanted.Source) == nil {
 			return fmt.Errorf(`invalid mount config for type "bind": bind source path does not exist: %s`, wanted.Source)
 		}
 		o.mounts = append(o.mounts, point)

@@ -17,6 +17,7 @@ import (
 func (l *login) Probe(ctx context.Context, _ host.ProbeOptions) (host.Facts, error) {
 	return ask(ctx, l, "Probe", func(m *machine) host.Facts {
 		h := m.copyOfRecords()
+		m.restarts.describe(&h)
 		h.MachineID, h.Hostname, h.BootID, h.System, h.Restic = m.machineID, m.hostname, m.bootID, "linux/amd64", resticVersion
 		h.HostKey, h.HostKeys, h.Access.User, h.Access.Port = l.HostKey(), []string{l.HostKey()}, "root", 22
 		h.Service = state.Service{Unit: "docker.service", ActiveState: "inactive", FileState: "enabled"}

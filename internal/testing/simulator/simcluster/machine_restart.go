@@ -2,6 +2,7 @@ package simcluster
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -23,6 +24,11 @@ type restarts struct {
 	engineVersion   string
 	isHalfInstalled bool
 	install         state.RestartStatus
+	// isPrepared reports that maintenance.prepare has succeeded since the last installation.
+	isPrepared bool
+	// needsReboot reports that updates wait for a reboot, and distribution how the host shows that.
+	needsReboot  bool
+	distribution simulator.Distribution
 	// mishap is what goes wrong at the next reboot or installation, or "".
 	mishap simulator.Mishap
 }
@@ -36,6 +42,43 @@ func (r *restarts) suffers(mishap simulator.Mishap) bool {
 	return true
 }
 
+// describe adds to a host's probe what its files show of reboots and installations.
+func (r *restarts) describe(h *state.Host) {
+	h.IsRebootNeedUnknown = r.distribution != ""
+	h.IsRebootRequired = r.needsReboot && !h.IsRebootNeedUnknown
+	h.HasUnfinishedInstall = r.install.Install == state.InstallRunning || r.install.Install == state.InstallFailed
+}
+
+func (l *login) NeedsReboot(ctx context.Context) (needsReboot bool, err error) {
+	err = l.do(ctx, "NeedsReboot", func(m *machine) error {
+		if m.restarts.distribution != simulator.RedHat {
+			return errors.New("needs-restarting is missing or has failed")
+		}
+		needsReboot = m.restarts.needsReboot
+		return nil
+	})
+	return needsReboot, err
+}
+
+func (l *login) CheckInstallCommand(ctx context.Context, r host.Restart, command string) (problem string, err error) {
+	err = l.change(ctx, "CheckInstallCommand", r.MachineID, r.Token, func(m *machine) {
+		if m.restarts.suffers(simulator.LacksInstaller) {
+			problem = "the program " + command + " is not found"
+		}
+	})
+	return problem, err
+}
+
+func (l *login) PrepareInstall(ctx context.Context, r host.Restart, _ host.InstallPreparation) (state.RestartStatus, error) {
+	status := state.RestartStatus{Install: state.InstallSucceeded}
+	err := l.change(ctx, "PrepareInstall", r.MachineID, r.Token, func(m *machine) {
+		if m.restarts.isPrepared = !m.restarts.suffers(simulator.FailsToPrepare); !m.restarts.isPrepared {
+			status.Install, status.Output = state.InstallFailed, "Its exit status is 100."
+		}
+	})
+	return status, err
+}
+
 func (l *login) Reboot(ctx context.Context, r host.Restart, bootID string) error {
 	if err := confirm(ctx, r.Confirm); err != nil {
 		return err
@@ -46,7 +89,7 @@ func (l *login) Reboot(ctx context.Context, r host.Restart, bootID string) error
 		}
 		m.restarts.Reboots++
 		m.stopEngineGracefully()
-		m.isUp, m.records.IsRebootRequired = false, false
+		m.isUp, m.restarts.needsReboot = false, false
 		m.hasShare = m.hasShare && !m.restarts.suffers(simulator.LosesShare)
 		if !m.restarts.suffers(simulator.StaysOff) {
 			m.after(bootTime, m.boot)
@@ -66,23 +109,34 @@ func (l *login) BeginInstall(ctx context.Context, r host.Restart, i host.Install
 		*status = state.RestartStatus{Install: state.InstallRunning, Attempt: i.Attempt, Version: i.Version}
 		m.stopEngineGracefully()
 		m.after(installTime, func() {
-			if m.restarts.suffers(simulator.FailsToInstall) { // The old package is stopped, and the new one is missing.
+			// The old package is stopped, and the new one is missing.
+			lacksPackage := !m.restarts.isPrepared || m.restarts.suffers(simulator.LacksInstaller)
+			if lacksPackage || m.restarts.suffers(simulator.FailsToInstall) {
 				status.Install, status.Output = state.InstallFailed, "Its exit status is 100."
 				return
 			}
-			if m.restarts.isHalfInstalled = m.restarts.suffers(simulator.HalfInstalls); m.restarts.isHalfInstalled {
+			failsLate := m.restarts.suffers(simulator.FailsAfterUpgrade)
+			if failsLate {
+				m.restarts.engineVersion = i.Version
+			}
+			if m.restarts.isHalfInstalled = failsLate || m.restarts.suffers(simulator.HalfInstalls); m.restarts.isHalfInstalled {
 				status.Install, status.Output = state.InstallFailed, "Its exit status is 100."
-				m.isEngineUp = m.isUp && !m.isHeld() // in the old version
+				m.isEngineUp = m.isUp && !m.isHeld()
 				return
 			}
 			m.restarts.Installs++
+			m.restarts.isPrepared = false
 			status.Install, m.restarts.engineVersion, m.isEngineUp = state.InstallSucceeded, i.Version, m.isUp && !m.isHeld()
 		})
 	})
 }
 
 func (l *login) FinishRestart(ctx context.Context, r host.Restart) error {
-	return l.change(ctx, "FinishRestart", r.MachineID, r.Token, func(m *machine) { m.restarts.install = state.RestartStatus{} })
+	return l.change(ctx, "FinishRestart", r.MachineID, r.Token, func(m *machine) {
+		if m.restarts.install.Install != state.InstallFailed {
+			m.restarts.install = state.RestartStatus{}
+		}
+	})
 }
 
 func (l *login) RestartStatus(ctx context.Context) (state.RestartStatus, error) {
@@ -123,10 +177,16 @@ func (m *machine) after(delay time.Duration, f func()) {
 	})
 }
 
-// RequireReboot creates /run/reboot-required on a host.
+// RequireReboot gives a host updates that need a reboot.
 func (c *Cluster) RequireReboot(name string) {
 	defer c.lock()()
-	c.host(name).records.IsRebootRequired = true
+	c.host(name).restarts.needsReboot = true
+}
+
+// SetDistribution chooses how a host shows that it needs a reboot.
+func (c *Cluster) SetDistribution(name string, d simulator.Distribution) {
+	defer c.lock()()
+	c.host(name).restarts.distribution = d
 }
 
 // PrepareMishap makes a host's next reboot or installation go wrong. An empty mishap ends that.
@@ -140,7 +200,7 @@ func (c *Cluster) Restarts(name string) simulator.HostRestarts {
 	defer c.lock()()
 	m := c.host(name)
 	h := simulator.HostRestarts{RestartCounts: m.restarts.RestartCounts, EngineVersion: m.restarts.engineVersion,
-		Mishap: m.restarts.mishap, IsRebootRequired: m.records.IsRebootRequired,
+		Mishap: m.restarts.mishap, IsRebootRequired: m.restarts.needsReboot,
 		IsHalfInstalled: m.restarts.isHalfInstalled}
 	if s := m.node.swarm; s != nil && s.leader() != nil {
 		h.HasRecord = strings.Contains(s.record().Spec.Annotations.Labels["io.requeen.state"], `"maintenance"`)

@@ -94,6 +94,35 @@ func (e *Effects) inspect(ctx context.Context, node string, paths []string) (hos
 	return report, nil
 }
 
+// CheckVerifyCommand checks a command in the directory and the environment in which Verify would run it.
+func (e *Effects) CheckVerifyCommand(ctx context.Context, command string) (problem string, err error) {
+	var lines []string
+	check := ports.Operation{Command: host.CommandCheck(command)}
+	err = e.Recoveries.RunCheck(ctx, check, func(line string) { lines = append(lines, line) })
+	if err != nil && len(lines) > 0 {
+		return strings.Join(lines, " "), nil
+	}
+	return "", err
+}
+
+// CheckInstallCommand returns why an installation could not start a command on the host, or "".
+func (e *Effects) CheckInstallCommand(ctx context.Context, r ports.Restart, command string) (problem string, err error) {
+	err = e.change(r, func(m host.Machine, restart host.Restart) (err error) {
+		problem, err = m.CheckInstallCommand(ctx, restart, command)
+		return err
+	})
+	return problem, err
+}
+
+// Prepare runs a preparation in a systemd unit, and waits for its end.
+func (e *Effects) Prepare(ctx context.Context, r ports.Restart, p ports.Preparation) (status state.RestartStatus, err error) {
+	err = e.change(r, func(m host.Machine, restart host.Restart) (err error) {
+		status, err = m.PrepareInstall(ctx, restart, host.InstallPreparation(p))
+		return err
+	})
+	return status, err
+}
+
 // Reboot starts a reboot, unless the host no longer has the given boot ID.
 func (e *Effects) Reboot(ctx context.Context, r ports.Restart, bootID string) error {
 	return e.change(r, func(m host.Machine, restart host.Restart) error { return m.Reboot(ctx, restart, bootID) })

@@ -7,7 +7,8 @@ in_flight -
 other_hold -
 withhold_along
 confirm :
-{ rm -rf "$install" && mkdir -p "$install" && printf '%s\n' "$2" >"$install/version" &&
+# The earlier attempt stays until it is overwritten, so that a crash here does not hide its failure.
+{ rm -f "$install/exit" "$install/log" && mkdir -p "$install" && printf '%s\n' "$2" >"$install/version" &&
 	printf '%s\n' "$3" >"$install/command.sh" && printf '%s\n' "$4" >"$install/unit.sh" &&
 	printf '%s\n' "$1" >"$install/attempt" && sync "$install"/* "$install"; } || refuse 104 "$install can't be written"
 systemctl reset-failed "$install_unit" 2>/dev/null

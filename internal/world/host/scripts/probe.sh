@@ -30,7 +30,13 @@ for t in systemctl systemd-run tar cp base64 sha256sum du df stat timeout readli
 	command -v $t >/dev/null 2>&1 || say missing $t
 done
 command -v docker >/dev/null 2>&1 || say no_client 1
-[ ! -e /run/reboot-required ] || say reboot_required 1
+if [ -e /run/reboot-required ] || [ -e /run/reboot-needed ]; then
+	say reboot_required 1
+elif ! command -v apt-get >/dev/null 2>&1 && ! command -v zypper >/dev/null 2>&1; then
+	say reboot_need_unknown 1
+fi
+first_line "$dir/maintenance/install/exit"
+[ ! -e "$dir/maintenance/install/attempt" ] || [ "$line" = 0 ] || say unfinished_install 1
 
 take() { # PROPERTY: sets value, and takes its line out of what systemd has shown
 	value=

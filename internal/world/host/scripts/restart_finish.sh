@@ -2,4 +2,9 @@
 ! running "$install_unit" || refuse 103 "an installation is running on this host"
 release_along
 bring_along
-rm -rf "$maintenance"
+first_line "$install/exit"
+if [ -e "$install/attempt" ] && [ "$line" != 0 ]; then # a failed installation stays on record until one succeeds
+	rm -rf "$maintenance/prepare"
+else
+	rm -rf "$maintenance"
+fi

@@ -172,6 +172,12 @@ var (
 
 // Scripts that reboot a host or install Docker on it.
 var (
+	// AskNeedsRestarting prints whether needs-restarting asks for a reboot.
+	AskNeedsRestarting = JoinEmbeddedScripts("needs_restarting")
+	// CheckCommand fails if a shell command can't be started.
+	CheckCommand = JoinEmbeddedScripts("check_command")
+	// RunPreparation runs a command in a transient systemd unit, and prints how it has ended.
+	RunPreparation = GuardPrelude + JoinEmbeddedScripts("install_prepare", "restart_status")
 	// Reboot starts a reboot, unless the host has another boot ID by now.
 	Reboot = RecoveryPrelude + JoinEmbeddedScripts("restart", "reboot")
 	// BeginInstall starts the transient systemd unit of an installation.
