@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/reach"
