@@ -30,7 +30,7 @@ helpers: go-version
 
 # What people install, in dist/: see internal/packaging/build.sh.
 package: go-version
-	@internal/packaging/build.sh '$(TAGS)' '$(LDFLAGS)'
+	@VERSION='$(VERSION)' internal/packaging/build.sh '$(TAGS)' '-s -w'
 
 man: build
 	$(BIN) man -out bin/man

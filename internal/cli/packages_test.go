@@ -10,31 +10,33 @@ import (
 
 // packagers stand in for what builds and packs a release. nfpm writes the version of a pre-release with a ~.
 var packagers = map[string]string{
-	"git": "echo 1",
+	"git": `if [ "$1" = tag ]; then printf '%s\n' $GIT_TAGS; else echo 1; fi`,
 	"go": `case $1 in
 env) echo amd64 ;;
 install) cp "${0%/*}/$(basename "${2%@*}")" "$GOBIN" ;;
 build)
+	echo "$*" >built-with
 	while [ "$1" != -o ]; do shift; done
 	mkdir -p "${2%/*}" && cp "${0%/*}/requeen" "$2" ;;
 esac`,
-	"requeen": `case $1 in
--version) echo requeen version 0.1.0-rc.1 ;;
-man) echo page >"$3/requeen.1" ;;
-esac`,
+	"requeen": `[ "$1" != man ] || echo page >"$3/requeen.1"`,
 	"cyclonedx-gomod": `while [ "$1" != -output ]; do shift; done
 echo '{}' >"$2"`,
 	"nfpm": `echo "$ARCH" >"dist/requeen_0.1.0~rc.1_$ARCH.$5"`,
 }
 
-// TestChecksumsNameTheFilesOfAPreRelease as they can be downloaded: GitHub makes a dot of each ~ in a name.
-func TestChecksumsNameTheFilesOfAPreRelease(t *testing.T) {
+// buildPackages runs the packaging script with packagers in a new directory, and returns that.
+func buildPackages(t *testing.T, version, gitTags string) string {
+	t.Helper()
 	dir := t.TempDir()
 	script, err := os.ReadFile(filepath.Join(repositoryRoot, "internal", "packaging", "build.sh"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	files := map[string]string{"internal/packaging/build.sh": string(script), "LICENSE": "license", "README.md": "readme"}
+	files := map[string]string{
+		"internal/packaging/build.sh": string(script), "LICENSE": "license", "README.md": "readme",
+		"CHANGELOG.md": "# Changelog\n\n## 0.3.0\n\n### Upgrade steps\n\n## 0.2.0\n",
+	}
 	for name, text := range packagers {
 		files["bin/"+name] = "#!/bin/sh\n" + text + "\n"
 	}
@@ -48,10 +50,35 @@ func TestChecksumsNameTheFilesOfAPreRelease(t *testing.T) {
 		}
 	}
 	cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "internal/packaging/build.sh"), "tags", "flags")
-	cmd.Env = append(os.Environ(), "PATH="+filepath.Join(dir, "bin")+":"+os.Getenv("PATH"), "TARGETS=linux/amd64")
+	cmd.Env = append(os.Environ(), "PATH="+filepath.Join(dir, "bin")+":"+os.Getenv("PATH"), "TARGETS=linux/amd64",
+		"VERSION="+version, "GIT_TAGS="+gitTags)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	return dir
+}
+
+func TestVersionOfPackages(t *testing.T) {
+	for _, c := range []struct{ version, gitTags, want string }{
+		{"", "", "0.3.0"},
+		{"", "v0.3.0-rc.1", "0.3.0-rc.1"},
+		{"", "v0.2.1 v0.2.1-rc.1", "0.2.1"},
+		{"1.0.0", "v0.3.0", "1.0.0"},
+	} {
+		dir := buildPackages(t, c.version, c.gitTags)
+		arguments, err := os.ReadFile(filepath.Join(dir, "built-with"))
+		if err != nil || !strings.Contains(string(arguments), "-X main.version="+c.want+" ") {
+			t.Errorf("%+v: go %s: %v", c, arguments, err)
+		}
+		if _, err := os.Stat(filepath.Join(dir, "dist", "requeen_"+c.want+"_linux_amd64.tar.gz")); err != nil {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+// TestChecksumsNameTheFilesOfAPreRelease as they can be downloaded: GitHub makes a dot of each ~ in a name.
+func TestChecksumsNameTheFilesOfAPreRelease(t *testing.T) {
+	dir := buildPackages(t, "0.1.0-rc.1", "")
 	sums, err := os.ReadFile(filepath.Join(dir, "dist", "SHA256SUMS"))
 	if err != nil || strings.Contains(string(sums), "~") || !strings.Contains(string(sums), "  requeen_0.1.0.rc.1_amd64.deb\n") {
 		t.Errorf("%v\n%s", err, sums)

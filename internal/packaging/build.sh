@@ -6,7 +6,12 @@ cd "$(dirname "$0")/../.."
 umask 022 # packages take over the modes of files
 nfpm=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
 cyclonedx=github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
-tags=$1 ldflags=$2
+
+# The version is VERSION, or else the commit's tag, or else the changelog's top section.
+VERSION=${VERSION:-$(git tag --points-at HEAD --list 'v[0-9]*' | sed 's/-/~/' | sort -V | sed -n '$ { s/^v//; s/~/-/; p; }')}
+VERSION=${VERSION:-$(awk '$1 == "##" { if ($2 ~ /^[0-9]+\.[0-9]+\.[0-9]+/) print $2; exit }' CHANGELOG.md)}
+export VERSION=${VERSION:?the top section of CHANGELOG.md names no version}
+tags=$1 ldflags="$2 -X main.version=$VERSION"
 work=dist/build share=dist/build/share
 
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
@@ -25,8 +30,6 @@ build() { # SYSTEM ARCHITECTURE
 
 build linux "$(go env GOHOSTARCH)"
 native=$work/linux-$(go env GOHOSTARCH)/requeen
-VERSION=$("$native" -version | sed -n 's/^requeen version //p')
-export VERSION
 "$native" man -out "$share/man1"
 gzip -n9 "$share"/man1/*.1
 "$native" completion bash >"$share/requeen.bash"
