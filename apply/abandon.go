@@ -10,20 +10,21 @@ import (
 
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
-	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Abandon closes the journal of a run that is not to be finished. A manager
 // that the run stopped is brought back first, and what the run left on its host
 // is removed; only a whole copy that is not in the repository stays there, for
 // a new plan to adopt. It is an error when the manager can't be brought back.
-func Abandon(ctx context.Context, ports Ports, req Request) error {
-	return abandonOpen(ctx, ports, req, false)
+func Abandon(ctx context.Context, runPorts ports.Ports, req Request) error {
+	return abandonOpen(ctx, runPorts, req, false)
 }
 
 func (r *runner) abandon(ctx context.Context) error {
@@ -40,7 +41,7 @@ func (r *runner) abandon(ctx context.Context) error {
 		if half := r.restores.HalfGivenUp(ctx); half != "" {
 			return &NotGivenUpError{Reason: words.Capital(half)}
 		}
-		r.Emit(Event{Type: Note, Text: "No manager answers. Once one does, a new plan finds what this run left behind"})
+		r.Emit(ports.Event{Type: ports.Note, Text: "No manager answers. Once one does, a new plan finds what this run left behind"})
 		return r.abandoned()
 	}
 	_, unlocked := r.Locks.Take(ctx)
@@ -50,7 +51,7 @@ func (r *runner) abandon(ctx context.Context) error {
 	if runerr.IsHeld(unlocked) && !r.Locks.CanShare(unlocked) {
 		return unlocked
 	} else if unlocked != nil {
-		r.Emit(Event{Type: Note, Text: "Continuing without a lock that can't be taken", Error: unlocked.Error()})
+		r.Emit(ports.Event{Type: ports.Note, Text: "Continuing without a lock that can't be taken", Error: unlocked.Error()})
 	}
 	r.Locks.CountOnlyCluster()
 	if half := r.restores.HalfGivenUp(ctx); half != "" {
@@ -66,7 +67,7 @@ func (r *runner) abandon(ctx context.Context) error {
 	}
 	isLocked := unlocked == nil || r.Locks.HoldsCluster() // otherwise another run may have stopped the services
 	if text := r.backups.RestartStoppedServices(ctx, isLocked); text != "" {
-		r.Emit(Event{Type: Note, Text: text})
+		r.Emit(ports.Event{Type: ports.Note, Text: text})
 	}
 	if r.IsAbandoning {
 		if err := r.undo(ctx); err != nil {
@@ -101,11 +102,11 @@ func (r *runner) secretsAnew(ctx context.Context) error {
 // abandoned closes the journal, and tells what only that knows of.
 func (r *runner) abandoned() error {
 	for _, text := range r.Progress.CommandsLeft() {
-		r.Emit(Event{Type: Note, Text: text})
+		r.Emit(ports.Event{Type: ports.Note, Text: text})
 	}
 	hasCluster := false
 	for _, s := range r.Plan.Steps {
-		hasCluster = hasCluster || s.Kind == plan.Init && r.Journal.Intended(s.ID)
+		hasCluster = hasCluster || s.Kind == document.Init && r.Journal.Intended(s.ID)
 		if owed := r.kinds.Find(s).ManualRemedyDuringAbandon; hasCluster && owed != "" && !r.Journal.Done(s.ID) {
 			r.Note(s, "%s", owed)
 		}
@@ -138,13 +139,13 @@ func (e *NotGivenUpError) Unwrap() error { return e.Diagnostic() }
 // GiveUp ends a run that nobody wants any more and that has begun to replace and destroy
 // nothing: engines that it holds and services that it scaled to 0 run again, what it laid
 // on hosts is removed, and its journal is closed. Else the error is a *NotGivenUpError.
-func GiveUp(ctx context.Context, ports Ports, req Request) error {
-	return abandonOpen(ctx, ports, req, true)
+func GiveUp(ctx context.Context, runPorts ports.Ports, req Request) error {
+	return abandonOpen(ctx, runPorts, req, true)
 }
 
 // abandonOpen abandons a run unless it is over. With givesUp it also undoes it.
-func abandonOpen(ctx context.Context, ports Ports, req Request, givesUp bool) error {
-	r, err := openRunner(ports, req)
+func abandonOpen(ctx context.Context, runPorts ports.Ports, req Request, givesUp bool) error {
+	r, err := openRunner(runPorts, req)
 	if err != nil {
 		return err
 	}
@@ -220,7 +221,7 @@ type LeftOnHosts struct {
 // GiveUp lets the engines go that the recovery holds, and removes from the hosts what it
 // prepared and noted there. Where it has replaced something on any of them the error is a
 // *NotGivenUpError, and nothing was changed.
-func (l LeftOnHosts) GiveUp(ctx context.Context, ports Ports) error {
+func (l LeftOnHosts) GiveUp(ctx context.Context, runPorts ports.Ports) error {
 	var on []state.Host
 	for _, h := range l.Hosts {
 		for _, r := range h.Recoveries {
@@ -236,7 +237,7 @@ func (l LeftOnHosts) GiveUp(ctx context.Context, ports Ports) error {
 	}
 	for _, h := range on {
 		call, cancel := context.WithTimeout(ctx, letGoTime)
-		err := ports.Recoverer.GiveUp(call, Operation{ID: l.Recovery, Cluster: l.Cluster, Node: h.Name, Token: l.Token, Host: h})
+		err := runPorts.Recoverer.GiveUp(call, ports.Operation{ID: l.Recovery, Cluster: l.Cluster, Node: h.Name, Token: l.Token, Host: h})
 		cancel()
 		if err != nil {
 			return l.failed(h, err)
@@ -245,11 +246,11 @@ func (l LeftOnHosts) GiveUp(ctx context.Context, ports Ports) error {
 		if slices.Contains(l.held(), h.Name) {
 			text = "started Docker again, and " + text
 		}
-		ports.Sink.Event(Event{Type: Note, At: ports.Clock.Now().UTC(), Node: h.Name, Text: h.Name + ": " + text})
+		runPorts.Sink.Event(ports.Event{Type: ports.Note, At: runPorts.Clock.Now().UTC(), Node: h.Name, Text: h.Name + ": " + text})
 	}
 	if hasReplacedNothing := len(on) > 0; hasReplacedNothing { // so whatever it has restored was fetched ahead
 		for _, h := range l.Hosts {
-			l.forgetFetched(ctx, ports, h)
+			l.forgetFetched(ctx, runPorts, h)
 		}
 	}
 	return ctx.Err()
@@ -274,9 +275,9 @@ func (r *runner) forgetFetchedInVain(ctx context.Context, err error) {
 
 // forgetFetched removes the data that the recovery has fetched ahead onto a host, with the volumes that it has made for
 // them. Data that stay are in nobody's way.
-func (l LeftOnHosts) forgetFetched(ctx context.Context, ports Ports, h state.Host) {
-	if len(h.DataRestores) > 0 && ports.Stopper != nil { // a holder that stays makes ForgetData fail, which is reported
-		_ = ports.Stopper.ReleaseHolders(ctx, h.Name, []state.PlaceholderContainerOwner{{RestoreID: l.Recovery}})
+func (l LeftOnHosts) forgetFetched(ctx context.Context, runPorts ports.Ports, h state.Host) {
+	if len(h.DataRestores) > 0 && runPorts.Stopper != nil { // a holder that stays makes ForgetData fail, which is reported
+		_ = runPorts.Stopper.ReleaseHolders(ctx, h.Name, []state.PlaceholderContainerOwner{{RestoreID: l.Recovery}})
 	}
 	for _, left := range h.DataRestores {
 		source, isOwn := strings.CutPrefix(left.ID, l.Recovery+".")
@@ -284,12 +285,12 @@ func (l LeftOnHosts) forgetFetched(ctx context.Context, ports Ports, h state.Hos
 		if isOnlyFetched := isOwn && hasMovedNothing && left.WasEmpty; !isOnlyFetched {
 			continue
 		}
-		d := DataRestore{Shape: Shape{Cluster: l.Cluster, Node: h.Name, Token: l.Token, Host: h}, RestoreID: l.Recovery, Path: left.Place, Unmakes: true}
+		d := ports.DataRestore{Shape: ports.Shape{Cluster: l.Cluster, Node: h.Name, Token: l.Token, Host: h}, RestoreID: l.Recovery, Path: left.Place, Unmakes: true}
 		d.Kind, d.Name, _ = strings.Cut(source, ".")
 		call, cancel := context.WithTimeout(ctx, letGoTime)
-		_, err := ports.Recoverer.ForgetData(call, d)
+		_, err := runPorts.Recoverer.ForgetData(call, d)
 		if cancel(); err != nil {
-			ports.Sink.Event(Event{Type: Note, At: ports.Clock.Now().UTC(), Node: h.Name,
+			runPorts.Sink.Event(ports.Event{Type: ports.Note, At: runPorts.Clock.Now().UTC(), Node: h.Name,
 				Text: fmt.Sprintf("%s: the data that was downloaded next to %s stays there until the next recovery: %s",
 					h.Name, left.Place, runerr.OneText(err))})
 		}

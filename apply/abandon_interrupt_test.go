@@ -6,8 +6,9 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 )
@@ -32,8 +33,8 @@ func TestAnInterruptEndsGivingUp(t *testing.T) {
 	before, interrupt, told := held(), make(chan struct{}), false
 	q.Interrupt = interrupt
 	p := w.Process()
-	p.OnEvent = func(e apply.Event) {
-		if e.Type == apply.Note && !told { // that the lock is waited for
+	p.OnEvent = func(e ports.Event) {
+		if e.Type == ports.Note && !told { // that the lock is waited for
 			told = true
 			close(interrupt)
 		}
@@ -43,7 +44,7 @@ func TestAnInterruptEndsGivingUp(t *testing.T) {
 		t.Fatalf("told of the lock: %v, %d engines were held", told, before)
 	}
 	if !errors.Is(err, apply.ErrInterrupted) || held() != before {
-		t.Errorf("interrupted while it waits for a living run's lock: %v, and of %d engines that this run holds %d are held still\n%s", err, before, held(), runtest.Texts(p, apply.Note))
+		t.Errorf("interrupted while it waits for a living run's lock: %v, and of %d engines that this run holds %d are held still\n%s", err, before, held(), runtest.Texts(p, ports.Note))
 	}
 }
 

@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestApproval: no step of today's plans is destructive, so the plan is a made
@@ -20,15 +21,15 @@ func TestApproval(t *testing.T) {
 	w := applytest.New(3)
 	safe := runtest.ThePlan(w)
 	p := runtest.ThePlan(w)
-	p.Steps[0].Risk, p.Steps[2].Risk = plan.Destructive, plan.Destructive
-	p.Hazards = []plan.Hazard{{Code: diag.TasksOnManager, Step: 1}, {Code: diag.SingleManager}}
-	need := apply.NeedsApproval(p)
-	if !slices.Equal(need, []string{diag.TasksOnManager, "step:3"}) || len(apply.NeedsApproval(safe)) > 0 {
+	p.Steps[0].Risk, p.Steps[2].Risk = document.Destructive, document.Destructive
+	p.Hazards = []document.Hazard{{Code: diag.TasksOnManager, Step: 1}, {Code: diag.SingleManager}}
+	need := document.CodesNeedingApproval(p)
+	if !slices.Equal(need, []string{diag.TasksOnManager, "step:3"}) || len(document.CodesNeedingApproval(safe)) > 0 {
 		t.Fatalf("needs %v", need)
 	}
 	for _, c := range []struct {
 		name string
-		p    *plan.Plan
+		p    *document.Plan
 		a    apply.Approval
 		ok   bool
 	}{
@@ -69,8 +70,8 @@ func TestASwarmThatWasEmptied(t *testing.T) {
 		if err != nil || len(res.Backups) != 1 || (len(res.Backups[0].Suspect) == 0) != (codes != nil) {
 			t.Fatalf("%v: %v, %+v", codes, err, res.Backups)
 		}
-		if noted := strings.Contains(runtest.Texts(run, apply.Note), "requeen apply -backup -approve=RQ106"); noted != (codes == nil) {
-			t.Errorf("%v: noted is\n%s", codes, runtest.Texts(run, apply.Note))
+		if noted := strings.Contains(runtest.Texts(run, ports.Note), "requeen apply -backup -approve=RQ106"); noted != (codes == nil) {
+			t.Errorf("%v: noted is\n%s", codes, runtest.Texts(run, ports.Note))
 		}
 		w.Clock.Advance(time.Minute)
 	}

@@ -11,10 +11,12 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -107,7 +109,7 @@ func TestGiveUpABackupAnywhere(t *testing.T) {
 			process := w.Process()
 			err := apply.GiveUp(t.Context(), process.Ports(), q)
 			if _, still, _ := apply.Resume(q.JournalRoot, p.Cluster); err != nil || still || len(w.AtScale()) > 0 || !runtest.AllUp(w) || len(w.Violations()) > 0 {
-				t.Errorf("cut %d (%s), repository %q: %v, open %v, %v, all up %v, %v\n%s", at, cut.Where, away, err, still, w.AtScale(), runtest.AllUp(w), w.Violations(), runtest.Texts(process, apply.Note))
+				t.Errorf("cut %d (%s), repository %q: %v, open %v, %v, all up %v, %v\n%s", at, cut.Where, away, err, still, w.AtScale(), runtest.AllUp(w), w.Violations(), runtest.Texts(process, ports.Note))
 			}
 		}
 		if given < 50 {
@@ -119,7 +121,7 @@ func TestGiveUpABackupAnywhere(t *testing.T) {
 // Any manager dies for good while two others are backed up one after the other, and a schedule
 // is put on a third. What is begun is finished, and nothing new waits.
 func TestNoRunWaitsForAnyManagerThatIsGone(t *testing.T) {
-	planned := func(w *applytest.World) *plan.Plan {
+	planned := func(w *applytest.World) *document.Plan {
 		cfg := runtest.Config(w)
 		second := cfg.Backups[0]
 		cfg.Backups[0].From, second.Name, second.From = "m2", "weekly", "m3"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/applytest"
 )
 
 // TestFakeKeepsTheContract holds the fake to what the real world is held to on

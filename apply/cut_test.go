@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -23,7 +24,7 @@ func finishAfterCut(t *testing.T, w *applytest.World, q apply.Request, cut *runt
 	}
 	again, _, err := runtest.Resume(t, w, q)
 	if err != nil {
-		t.Errorf("cut %d (%s): %v\n%s", cut.At, cut.Where, err, runtest.Texts(again, apply.Note))
+		t.Errorf("cut %d (%s): %v\n%s", cut.At, cut.Where, err, runtest.Texts(again, ports.Note))
 		return
 	}
 	for _, wrong := range w.End(1) {

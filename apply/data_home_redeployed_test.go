@@ -7,19 +7,20 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // redeployed is a swarm in which db works on the node on.
 type redeployed struct {
-	apply.Data
-	apply.Observer
+	ports.Data
+	ports.Observer
 	on *string
 }
 
 // ServiceResumed: the engine's client has found out of the spec before that m2 has the data, see TestADeploymentDuringABackupMovesNoHome.
-func (r redeployed) ServiceResumed(ctx context.Context, s apply.Shape) (bool, string, error) {
+func (r redeployed) ServiceResumed(ctx context.Context, s ports.Shape) (bool, string, error) {
 	*r.on = "node2"
 	return r.Data.ServiceResumed(ctx, s)
 }

@@ -8,17 +8,18 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // startsAway is a swarm that starts db on m3 once it has its scale back. Its volume pgdata is on another node, and m3 makes
 // an empty one of that name.
 type startsAway struct {
-	apply.Observer
+	ports.Observer
 	home string // the ID of the node that has its data
 	back bool
 }
@@ -45,12 +46,12 @@ func (a *startsAway) Observe(ctx context.Context) (*state.State, error) {
 // TestNoRunEndsWellWithAServiceAwayFromItsData: the run has scaled db to 0 and back, and the swarm has started it on another
 // node, on an empty volume. Nothing ties it: so an ordinary stack is. Who took it down has to say that it is not back.
 func TestNoRunEndsWellWithAServiceAwayFromItsData(t *testing.T) {
-	for name, world := range map[string]func() (w *applytest.World, p *plan.Plan, home string){
-		"after a backup": func() (*applytest.World, *plan.Plan, string) {
+	for name, world := range map[string]func() (w *applytest.World, p *document.Plan, home string){
+		"after a backup": func() (*applytest.World, *document.Plan, string) {
 			w, p := runtest.WithData(nil)
 			return w, p, "node2"
 		},
-		"after a restore": func() (*applytest.World, *plan.Plan, string) {
+		"after a restore": func() (*applytest.World, *document.Plan, string) {
 			w := runtest.WithPlaces()
 			return w, runtest.RestorePlan(w, true), "node1"
 		},
@@ -58,27 +59,27 @@ func TestNoRunEndsWellWithAServiceAwayFromItsData(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w, p, home := world()
 			process := w.Process()
-			ports := process.Ports()
-			away := &startsAway{Observer: ports.Observer, home: home}
-			ports.Observer = away
+			runPorts := process.Ports()
+			away := &startsAway{Observer: runPorts.Observer, home: home}
+			runPorts.Observer = away
 			w.Hook = func(c applytest.Call) error {
 				away.back = away.back || c.Port == "ServiceResumed" || c.Port == "Released"
 				return nil
 			}
-			_, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir()))
+			_, err := apply.Start(t.Context(), runPorts, runtest.Request(p, t.TempDir()))
 			if !away.back {
 				t.Fatal("db was never scaled back: ", err)
 			}
 			var failed *apply.RunError
 			if !errors.As(err, &failed) || !strings.Contains(failed.Diag.Detail, "m3") {
-				t.Errorf("db works on m3 with an empty volume, its data are on %s, and the run ends with: %v\n%s", home, err, runtest.Texts(process, apply.Note))
+				t.Errorf("db works on m3 with an empty volume, its data are on %s, and the run ends with: %v\n%s", home, err, runtest.Texts(process, ports.Note))
 			}
 		})
 	}
 }
 
 // uploads is a swarm in which proxy, that rests while pgdata is restored, works on m2 with a volume of its own there.
-type uploads struct{ apply.Observer }
+type uploads struct{ ports.Observer }
 
 func (u uploads) Observe(ctx context.Context) (*state.State, error) {
 	st, err := u.Observer.Observe(ctx)
@@ -111,7 +112,7 @@ func TestARestoredServiceIsToldWhereItsDataAre(t *testing.T) {
 }
 
 // replicated is a swarm in which db works on m1 and proxy, its replica, on m2. Each has a volume pgdata of its own there.
-type replicated struct{ apply.Observer }
+type replicated struct{ ports.Observer }
 
 func (r replicated) Observe(ctx context.Context) (*state.State, error) {
 	st, err := r.Observer.Observe(ctx)
@@ -149,18 +150,18 @@ func TestAReplicaIsNotSentToThePrimarysVolume(t *testing.T) {
 
 // restedByOthers is a swarm in which another run has brought db to rest right after this one had given it its scale back.
 type restedByOthers struct {
-	apply.Data
-	apply.Observer
+	ports.Data
+	ports.Observer
 	up      bool // db had its tasks
 	resumed int  // since then
 }
 
-func (r *restedByOthers) ServiceResumed(ctx context.Context, s apply.Shape) (bool, string, error) {
+func (r *restedByOthers) ServiceResumed(ctx context.Context, s ports.Shape) (bool, string, error) {
 	r.up = true
 	return r.Data.ServiceResumed(ctx, s)
 }
 
-func (r *restedByOthers) ResumeService(ctx context.Context, s apply.Shape) error {
+func (r *restedByOthers) ResumeService(ctx context.Context, s ports.Shape) error {
 	if r.up {
 		r.resumed++
 	}
@@ -195,13 +196,13 @@ func TestNoServiceIsWokenThatAnotherRunReads(t *testing.T) {
 
 // drained is a swarm whose node2 was drained while db was at rest. Its volume is there, and it may start there alone.
 type drained struct {
-	apply.Data
-	apply.Observer
+	ports.Data
+	ports.Observer
 	back bool
 }
 
 // ServiceResumed says what effects.resumed makes of that: the node is ready, so that nothing is waited for.
-func (d *drained) ServiceResumed(context.Context, apply.Shape) (bool, string, error) {
+func (d *drained) ServiceResumed(context.Context, ports.Shape) (bool, string, error) {
 	d.back = true
 	return true, "db runs 0 of 1 tasks, and the swarm finds no node for the others", nil
 }
@@ -228,22 +229,22 @@ func (d *drained) Observe(ctx context.Context) (*state.State, error) {
 func TestNoBackupEndsWellWithItsDatabaseDown(t *testing.T) {
 	w, p := runtest.WithData(nil)
 	process := w.Process()
-	ports := process.Ports()
-	d := &drained{Data: ports.Data, Observer: ports.Observer}
-	ports.Data, ports.Observer = d, d
-	_, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir()))
+	runPorts := process.Ports()
+	d := &drained{Data: runPorts.Data, Observer: runPorts.Observer}
+	runPorts.Data, runPorts.Observer = d, d
+	_, err := apply.Start(t.Context(), runPorts, runtest.Request(p, t.TempDir()))
 	if !d.back {
 		t.Fatal("db was never scaled back: ", err)
 	}
 	var failed *apply.RunError
 	if !errors.As(err, &failed) || !strings.Contains(failed.Diag.Detail, "db is down: it is waiting for m2, which is drained") {
-		t.Errorf("db has no task since the backup, and the run ends with: %v\n%s", err, runtest.Texts(process, apply.Note))
+		t.Errorf("db has no task since the backup, and the run ends with: %v\n%s", err, runtest.Texts(process, ports.Note))
 	}
 }
 
 // pair is a swarm in which db and proxy both mount a volume pgdata of their node's own.
 type pair struct {
-	apply.Observer
+	ports.Observer
 	on          map[string]state.Home // the ID of the node on which each works, or worked before it was brought to rest
 	constraints map[string]string     // of their owner
 }

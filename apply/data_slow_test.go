@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -38,7 +39,7 @@ func TestDataCutAnywhere(t *testing.T) {
 				continue
 			}
 			if again, _, err := runtest.Resume(t, w, q); err != nil {
-				t.Errorf("%s: %v\n%s", where, err, runtest.Texts(again, apply.Note))
+				t.Errorf("%s: %v\n%s", where, err, runtest.Texts(again, ports.Note))
 				continue
 			}
 			runtest.TheBackup(t, w, where)

@@ -15,7 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/outcome"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // report ends a run that went well, and returns the result of any run.
@@ -24,7 +24,7 @@ func (r *runner) report(ctx context.Context, err error) Result {
 		r.services.ReleaseHolders(ctx, true)
 		routine := new(ports.Routine)
 		text := r.doneText(routine)
-		r.Emit(Event{Type: RunDone, Digest: r.Request.Digest, Text: text, Routine: routine, LeftOut: r.Result.LeftOut})
+		r.Emit(ports.Event{Type: ports.RunDone, Digest: r.Request.Digest, Text: text, Routine: routine, LeftOut: r.Result.LeftOut})
 	}
 	r.Result.HasBegunStep = r.Journal.EverActed
 	r.Result.LacksData = r.restores.HasFoundMissingData() || len(r.restores.FailedApplications()) > 0
@@ -33,9 +33,9 @@ func (r *runner) report(ctx context.Context, err error) Result {
 }
 
 // sayLeftOut says what a backup lacks, in a sentence without a full stop for each node and reason.
-func sayLeftOut(backup string, list []LeftOut) (texts []string) {
-	for _, group := range words.GroupBy(list, func(l LeftOut) string { return l.Node + " " + l.LastBackup + " " + l.Reason }) {
-		names := lists.Map(group, func(l LeftOut) string { return l.Source })
+func sayLeftOut(backup string, list []ports.LeftOut) (texts []string) {
+	for _, group := range words.GroupBy(list, func(l ports.LeftOut) string { return l.Node + " " + l.LastBackup + " " + l.Reason }) {
+		names := lists.Map(group, func(l ports.LeftOut) string { return l.Source })
 		l, it := group[0], words.Plural(len(group), "it", "them")
 		last := "no backup contains " + it
 		if l.LastBackup != "" {
@@ -51,7 +51,7 @@ func sayLeftOut(backup string, list []LeftOut) (texts []string) {
 func (r *runner) failedSources() error {
 	var texts []string
 	for _, b := range r.Result.Backups {
-		mayBeMissing := func(l LeftOut) bool {
+		mayBeMissing := func(l ports.LeftOut) bool {
 			d := b.Source(l.Source)
 			return d == nil ||
 				!outcome.MissingSource{IsDiscovered: d.Found, IsDisposable: d.Durability.IsDisposable(), IsRepositoryFull: d.NoRoomIn != ""}.FailsApply()
@@ -99,8 +99,8 @@ func (r *runner) failedSources() error {
 func (r *runner) startedNodesWithOmittedData() (nodes []string) {
 	for _, b := range r.Result.Backups {
 		for _, omitted := range r.Result.LeftOut[b.ID] {
-			wasStarted := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
-				return s.Kind == plan.Start && s.Node == omitted.Node && r.Journal.Done(s.ID)
+			wasStarted := slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
+				return s.Kind == document.Start && s.Node == omitted.Node && r.Journal.Done(s.ID)
 			})
 			if !wasStarted || !slices.Contains(r.Plan.NotChecked, omitted.Node) {
 				return nil
@@ -157,7 +157,7 @@ func (r *runner) complaints(ctx context.Context) error {
 		if r.Plan.LetsBack(s) {
 			continue
 		}
-		if s.Kind == plan.Revoke {
+		if s.Kind == document.Revoke {
 			for _, c := range r.Journal.Complaints[s.ID] {
 				unrevoked = append(unrevoked, words.Sentence(words.Capital(c.Text)))
 			}
@@ -187,7 +187,7 @@ func (r *runner) complaints(ctx context.Context) error {
 // applied once more after it has ended: all of its steps count as done then.
 func (r *runner) neverCame() (names []string) {
 	for _, s := range r.Plan.Steps {
-		if s.Kind != plan.Join || !s.OfRecovery() || !r.Plan.LetsBack(s) || !r.Progress.ByStep[s.ID].Met {
+		if s.Kind != document.Join || !s.OfRecovery() || !r.Plan.LetsBack(s) || !r.Progress.ByStep[s.ID].Met {
 			continue
 		}
 		if h := r.LatestObservation.Host(s.Node); h == nil || h.Looked != state.Present || !h.Engine.Active() {
@@ -226,7 +226,7 @@ const syncTimeout = 10 * time.Minute
 func (r *runner) syncDisks(ctx context.Context) error {
 	var nodes []string
 	for _, s := range r.Plan.Steps {
-		changesEngine := s.OfRecovery() || s.RestoresData() || s.BringsObjects() || s.Kind == plan.Join || s.Kind == plan.Init
+		changesEngine := s.OfRecovery() || s.RestoresData() || s.BringsObjects() || s.Kind == document.Join || s.Kind == document.Init
 		if changesEngine && r.Journal.Intended(s.ID) && !r.Progress.LeftBehind(s) {
 			nodes = append(append(nodes, s.Node), s.With...)
 		}

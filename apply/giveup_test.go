@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 )
@@ -278,8 +279,8 @@ func TestLeftOnHostsIsGivenUp(t *testing.T) {
 		if st := w.State(); len(st.Host("m1").Recoveries)+len(st.Host("m2").Recoveries)+len(st.Host("m3").Recoveries) > 0 || !runtest.AllUp(w) {
 			t.Errorf("after %s: something is left", after)
 		}
-		if !strings.Contains(runtest.Texts(p, apply.Note), "removed the files of recovery") {
-			t.Errorf("after %s: told %q", after, runtest.Texts(p, apply.Note))
+		if !strings.Contains(runtest.Texts(p, ports.Note), "removed the files of recovery") {
+			t.Errorf("after %s: told %q", after, runtest.Texts(p, ports.Note))
 		}
 	}
 }
@@ -347,7 +348,7 @@ func TestGiveUpWithoutARepository(t *testing.T) {
 		t.Error(err)
 	}
 	for _, wrong := range w.AtScale() {
-		t.Errorf("%s\n%s", wrong, runtest.Texts(process, apply.Note))
+		t.Errorf("%s\n%s", wrong, runtest.Texts(process, ports.Note))
 	}
 }
 

@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -284,7 +285,7 @@ func TestNoRecoveryWaitsForAnOldCopy(t *testing.T) {
 	if _, err, _ := runtest.Start(run, q); err != nil || w.State().Swarm == nil {
 		t.Errorf("the swarm is not back: %v", err)
 	}
-	if said := runtest.Texts(run, apply.StepSkipped); !strings.Contains(said, "the recovery continues without this step") {
+	if said := runtest.Texts(run, ports.StepSkipped); !strings.Contains(said, "the recovery continues without this step") {
 		t.Errorf("said is\n%s", said)
 	}
 }

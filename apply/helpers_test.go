@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -32,7 +32,7 @@ func planAndApply(t *testing.T, w *applytest.World, where string) {
 			q := runtest.Request(p, t.TempDir())
 			q.Digest = "sha256:" + strings.Repeat(fmt.Sprint(i), 64)
 			_, err, _ := runtest.Start(w.Process(), q)
-			var held *apply.HeldError
+			var held *ports.HeldError
 			if err != nil && !errors.As(err, &held) { // the lock of the killed run, until it is stale
 				t.Errorf("%s: %v", where, err)
 			}

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -91,17 +92,17 @@ func TestALateOrder(t *testing.T) {
 
 // silent is a reading in which nothing moves, as where a share's server is gone.
 type silent struct {
-	apply.Data
+	ports.Data
 	begun func()
 }
 
-func (s silent) StoreData(ctx context.Context, _ apply.DataRequest, _ func(apply.StoreProgress)) (apply.StoredData, error) {
+func (s silent) StoreData(ctx context.Context, _ ports.DataRequest, _ func(ports.StoreProgress)) (ports.StoredData, error) {
 	s.begun()
 	select {
 	case <-ctx.Done():
-		return apply.StoredData{}, ctx.Err()
+		return ports.StoredData{}, ctx.Err()
 	case <-time.After(10 * time.Second):
-		return apply.StoredData{}, errors.New("nobody ended it")
+		return ports.StoredData{}, errors.New("nobody ended it")
 	}
 }
 
@@ -128,25 +129,25 @@ func TestWhoInterruptsARestoreIsHeard(t *testing.T) {
 	q := runtest.Request(runtest.RestorePlan(w, true), t.TempDir())
 	ask, process := make(chan struct{}), w.Process()
 	q.Interrupt = ask
-	ports := process.Ports()
-	ports.Recoverer = unpacks{ports.Recoverer, func(tell func(apply.StoreProgress)) {
+	runPorts := process.Ports()
+	runPorts.Recoverer = unpacks{runPorts.Recoverer, func(tell func(ports.StoreProgress)) {
 		close(ask)
-		if tell(apply.StoreProgress{}); runtest.Texts(process, apply.Interrupted) == "" {
+		if tell(ports.StoreProgress{}); runtest.Texts(process, ports.Interrupted) == "" {
 			t.Error("nobody is told that the interrupt was heard")
 		}
 	}}
-	if _, err := apply.Start(t.Context(), ports, q); !errors.Is(err, apply.ErrInterrupted) {
+	if _, err := apply.Start(t.Context(), runPorts, q); !errors.Is(err, apply.ErrInterrupted) {
 		t.Errorf("it ends with: %v", err)
 	}
 }
 
 // unpacks is a restore that goes on for long.
 type unpacks struct {
-	apply.Recoverer
-	moves func(tell func(apply.StoreProgress))
+	ports.Recoverer
+	moves func(tell func(ports.StoreProgress))
 }
 
-func (u unpacks) RestoreData(ctx context.Context, d apply.DataRestore, tell func(apply.StoreProgress)) (apply.DataRestored, error) {
+func (u unpacks) RestoreData(ctx context.Context, d ports.DataRestore, tell func(ports.StoreProgress)) (ports.DataRestored, error) {
 	u.moves(tell)
 	return u.Recoverer.RestoreData(ctx, d, tell)
 }

@@ -9,7 +9,8 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/runfiles/journal"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -78,7 +79,7 @@ func TestTwoRunsOfOneJournal(t *testing.T) {
 	}()
 	<-inside
 	_, err, _ := runtest.Start(w.Process(), q)
-	var busy *apply.BusyError
+	var busy *journal.BusyError
 	if !errors.As(err, &busy) {
 		t.Error(err)
 	}

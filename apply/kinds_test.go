@@ -3,30 +3,30 @@ package apply
 import (
 	"testing"
 
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/plan/document"
 )
 
 // Every kind of step can be run for each of its purposes.
 func TestEveryKindIsRun(t *testing.T) {
-	table := newRunner(Ports{}, Request{}).kinds
-	for _, kind := range plan.Kinds() {
+	table := newRunner(ports.Ports{}, Request{}).kinds
+	for _, kind := range document.Kinds() {
 		for _, purpose := range kind.Purposes() {
-			s := plan.Step{Kind: kind}
+			s := document.Step{Kind: kind}
 			switch purpose {
-			case plan.ForBackup:
+			case document.ForBackup:
 				s.Backup = "state"
-			case plan.ForRecovery:
+			case document.ForRecovery:
 				s.Recovery = "20260301T120000Z-0a1b2c"
-			case plan.ForData:
-				s.DataRestore = &plan.DataRestore{}
-			case plan.ForObjects:
-				s.Objects = &plan.ObjectsBack{}
-			case plan.ForMaintenance:
+			case document.ForData:
+				s.DataRestore = &document.DataRestore{}
+			case document.ForObjects:
+				s.Objects = &document.ObjectsBack{}
+			case document.ForMaintenance:
 				s.Maintenance = &document.MaintenanceWork{}
-			case plan.ForMove: // the steps of a cut-over stand for plans of their own
+			case document.ForMove: // the steps of a cut-over stand for plans of their own
 				continue
-			case plan.ForShape, plan.ForKeeping, plan.ForSchedule:
+			case document.ForShape, document.ForKeeping, document.ForSchedule:
 			}
 			if have := s.Purpose(); have != purpose {
 				t.Errorf("%s is for %s, want %s", kind, have, purpose)
@@ -35,7 +35,7 @@ func TestEveryKindIsRun(t *testing.T) {
 			if k.Run == nil {
 				t.Errorf("nothing runs %s for %s", kind, purpose)
 			}
-			if purpose == plan.ForShape && (k.Validate == nil || k.Validate(s) == nil) {
+			if purpose == document.ForShape && (k.Validate == nil || k.Validate(s) == nil) {
 				t.Errorf("a %s that does not say what to do is not refused", kind)
 			}
 		}

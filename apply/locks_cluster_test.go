@@ -9,16 +9,18 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
 func refusedForLock(t *testing.T, err error) {
 	t.Helper()
-	var held *apply.HeldError
+	var held *ports.HeldError
 	if !errors.As(err, &held) || held.Repository != "" || !strings.Contains(err.Error(), "RQ402") && !strings.Contains(err.Error(), "cluster's lock") {
 		t.Errorf("the second run ends with: %v", err)
 	}
@@ -36,8 +38,8 @@ func TestServicesAreTheClusters(t *testing.T) {
 	var second error
 	runtest.Once(w, "StoreData", applytest.Before, func() {
 		left := *runtest.ThePlan(w)
-		left.Steps = []plan.Step{{ID: 1, Kind: plan.Resume, Node: "m1", NodeID: "node1", Repository: "offsite", Reason: "db is at rest", Risk: plan.Safe,
-			TimeoutSeconds: 300, Data: &plan.DataWork{Services: []string{"db"}}}}
+		left.Steps = []document.Step{{ID: 1, Kind: document.Resume, Node: "m1", NodeID: "node1", Repository: "offsite", Reason: "db is at rest", Risk: document.Safe,
+			TimeoutSeconds: 300, Data: &document.DataWork{Services: []string{"db"}}}}
 		_, second, _ = runtest.Start(w.Process(), runtest.Elsewhere(t, &left))
 	})
 	if _, err, _ := runtest.Start(w.Process(), runtest.Request(p, t.TempDir())); err != nil {
@@ -71,15 +73,15 @@ func TestADeadRunLeavesNoServiceDown(t *testing.T) {
 }
 
 // backupElsewhere is a plan that stops m3 for another block, in another repository.
-func backupElsewhere(w *applytest.World) *plan.Plan {
+func backupElsewhere(w *applytest.World) *document.Plan {
 	p := runtest.ThePlan(w)
 	for i := range p.Steps {
 		s := &p.Steps[i]
 		s.Node, s.NodeID, s.Backup, s.Repository = "m3", "node3", "weekly", "nas"
 	}
 	h := w.State().Host("m3")
-	p.Fingerprint.Hosts = []plan.HostPrint{{Name: "m3", MachineID: h.MachineID, HostKey: h.HostKey, NodeID: "node3", ClusterID: applytest.SwarmID}}
-	p.Fingerprint.NewestBackups = []plan.BackupPrint{{Backup: "weekly", Repository: "nas", MaxAgeSeconds: 86400}}
+	p.Fingerprint.Hosts = []document.HostPrint{{Name: "m3", MachineID: h.MachineID, HostKey: h.HostKey, NodeID: "node3", ClusterID: applytest.SwarmID}}
+	p.Fingerprint.NewestBackups = []document.BackupPrint{{Backup: "weekly", Repository: "nas", MaxAgeSeconds: 86400}}
 	for i := range p.Fingerprint.Managers {
 		m := &p.Fingerprint.Managers[i]
 		m.MustNotLead = m.NodeID == "node3"
@@ -163,10 +165,10 @@ func TestNothingIsUndoneWithoutTheLock(t *testing.T) {
 }
 
 // cannotLock is a repository whose storage does not honour conditional writes.
-type cannotLock struct{ apply.Archive }
+type cannotLock struct{ ports.Archive }
 
-func (cannotLock) Lock(context.Context, string, string, uint64) (apply.Lock, error) {
-	return nil, fmt.Errorf("%w: If-None-Match is ignored", apply.ErrNoRepositoryLock)
+func (cannotLock) Lock(context.Context, string, string, uint64) (ports.Lock, error) {
+	return nil, fmt.Errorf("%w: If-None-Match is ignored", ports.ErrNoRepositoryLock)
 }
 
 // TestStorageWithoutALock: backups are made under the cluster's lock alone, which keeps a
@@ -174,28 +176,28 @@ func (cannotLock) Lock(context.Context, string, string, uint64) (apply.Lock, err
 func TestStorageWithoutALock(t *testing.T) {
 	w := applytest.New(3)
 	process := w.Process()
-	ports := process.Ports()
-	ports.Archive = cannotLock{ports.Archive}
+	runPorts := process.Ports()
+	runPorts.Archive = cannotLock{runPorts.Archive}
 	var second error
 	runtest.Once(w, "Store.store", applytest.Before, func() {
 		others := w.Process().Ports()
 		others.Archive = cannotLock{others.Archive}
 		_, second = apply.Start(context.Background(), others, runtest.Elsewhere(t, runtest.ThePlan(w)))
 	})
-	if _, err := apply.Start(context.Background(), ports, runtest.Request(runtest.ThePlan(w), t.TempDir())); err != nil {
+	if _, err := apply.Start(context.Background(), runPorts, runtest.Request(runtest.ThePlan(w), t.TempDir())); err != nil {
 		t.Fatal(err)
 	}
 	refusedForLock(t, second)
 	runtest.MustEnd(t, w, 1)
-	if notes := runtest.Texts(process, apply.Note); strings.Count(notes, `Repository "offsite" can't be locked`) != 1 {
+	if notes := runtest.Texts(process, ports.Note); strings.Count(notes, `Repository "offsite" can't be locked`) != 1 {
 		t.Errorf("the notes are %q", notes)
 	}
 
 	w = applytest.New(3)
-	ports = w.Process().Ports()
-	ports.Archive, ports.Locker = cannotLock{ports.Archive}, nil // then nothing keeps another run away
-	_, err := apply.Start(context.Background(), ports, runtest.Request(runtest.ThePlan(w), t.TempDir()))
-	if !errors.Is(err, apply.ErrNoRepositoryLock) || w.Stops() != 0 {
+	runPorts = w.Process().Ports()
+	runPorts.Archive, runPorts.Locker = cannotLock{runPorts.Archive}, nil // then nothing keeps another run away
+	_, err := apply.Start(context.Background(), runPorts, runtest.Request(runtest.ThePlan(w), t.TempDir()))
+	if !errors.Is(err, ports.ErrNoRepositoryLock) || w.Stops() != 0 {
 		t.Errorf("without any lock: %v, %d stops", err, w.Stops())
 	}
 }
@@ -203,21 +205,21 @@ func TestStorageWithoutALock(t *testing.T) {
 func TestThePastNeedsNoNoteOnItsLock(t *testing.T) {
 	w := applytest.New(3)
 	process, p := w.Process(), runtest.ThePlan(w)
-	ports := process.Ports()
-	ports.Archive, p.AsOf = cannotLock{ports.Archive}, "/snapshot"
-	_, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir()))
-	if notes := runtest.Texts(process, apply.Note); err != nil || strings.Contains(notes, "hold a lock") {
+	runPorts := process.Ports()
+	runPorts.Archive, p.AsOf = cannotLock{runPorts.Archive}, "/snapshot"
+	_, err := apply.Start(t.Context(), runPorts, runtest.Request(p, t.TempDir()))
+	if notes := runtest.Texts(process, ports.Note); err != nil || strings.Contains(notes, "hold a lock") {
 		t.Errorf("%v, and the notes are %q", err, notes)
 	}
 }
 
 // asksForLock keeps what the cluster's lock was last asked for with.
 type asksForLock struct {
-	apply.Locker
-	last apply.LockRequest
+	ports.Locker
+	last ports.LockRequest
 }
 
-func (l *asksForLock) LockCluster(ctx context.Context, r apply.LockRequest) (apply.ClusterLock, error) {
+func (l *asksForLock) LockCluster(ctx context.Context, r ports.LockRequest) (ports.ClusterLock, error) {
 	l.last = r
 	return l.Locker.LockCluster(ctx, r)
 }
@@ -294,7 +296,7 @@ func TestARecoveryIsLeftAlone(t *testing.T) {
 			t.Fatalf("planned is %s: %v", runtest.StepWords(p), err)
 		}
 		_, other, _ := runtest.Start(w.Process(), runtest.Elsewhere(t, p))
-		var held *apply.HeldError
+		var held *ports.HeldError
 		if tried = true; !errors.As(other, &held) || held.Repository != "offsite" {
 			t.Errorf("the change of the shape: %v", other)
 		}
@@ -327,9 +329,9 @@ func TestASwarmThatWasMadeIsLocked(t *testing.T) {
 				return nil
 			}
 			if _, err, _ := runtest.Start(process, runtest.Approved(runtest.RecoveryPlan(t, w), t.TempDir())); err != nil {
-				t.Fatalf("%v\n%s", err, runtest.Texts(process, apply.StepFailed))
+				t.Fatalf("%v\n%s", err, runtest.Texts(process, ports.StepFailed))
 			}
-			if l.Rung != plan.RungStart && (others != refused || others == 0) {
+			if l.Rung != document.RungStart && (others != refused || others == 0) {
 				t.Errorf("the new swarm was locked at %d of %d moments", refused, others)
 			}
 			for _, wrong := range runtest.Recovered(w) {
@@ -344,7 +346,7 @@ func TestNoManagerTakesTheLock(t *testing.T) {
 	w := applytest.New(3)
 	w.Hook = func(c applytest.Call) error {
 		if c.Port == "LockCluster" {
-			return apply.ErrNoManager
+			return ports.ErrNoManager
 		}
 		return nil
 	}

@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 )
@@ -24,11 +25,11 @@ const (
 
 // slowLocker gives a lock that takes as long to look at as in truth where no manager answers.
 type slowLocker struct {
-	apply.Locker
+	ports.Locker
 	w *applytest.World
 }
 
-func (l slowLocker) LockCluster(ctx context.Context, r apply.LockRequest) (apply.ClusterLock, error) {
+func (l slowLocker) LockCluster(ctx context.Context, r ports.LockRequest) (ports.ClusterLock, error) {
 	lock, err := l.Locker.LockCluster(ctx, r)
 	if err != nil {
 		return nil, err
@@ -37,13 +38,13 @@ func (l slowLocker) LockCluster(ctx context.Context, r apply.LockRequest) (apply
 }
 
 type slowLock struct {
-	apply.ClusterLock
+	ports.ClusterLock
 	w *applytest.World
 }
 
 func (l slowLock) Check(ctx context.Context) error {
 	err := l.ClusterLock.Check(ctx)
-	if errors.Is(err, apply.ErrNoManager) {
+	if errors.Is(err, ports.ErrNoManager) {
 		for _, h := range l.w.State().Hosts {
 			if h.Looked != state.Present || h.Service.ActiveState == "active" { // one that is stopped refuses at once
 				l.w.Clock.Advance(silentFor)
@@ -55,11 +56,11 @@ func (l slowLock) Check(ctx context.Context) error {
 
 // impatient are hosts that wait for a confirmation as long as in truth.
 type impatient struct {
-	apply.Recoverer
+	ports.Recoverer
 	w *applytest.World
 }
 
-func (r impatient) confirmed(op apply.Operation) apply.Operation {
+func (r impatient) confirmed(op ports.Operation) ports.Operation {
 	look := op.Confirm
 	op.Confirm = func(ctx context.Context) error {
 		asked := r.w.Clock.Now()
@@ -72,11 +73,11 @@ func (r impatient) confirmed(op apply.Operation) apply.Operation {
 	return op
 }
 
-func (r impatient) Hold(ctx context.Context, op apply.Operation) error {
+func (r impatient) Hold(ctx context.Context, op ports.Operation) error {
 	return r.Recoverer.Hold(ctx, r.confirmed(op))
 }
 
-func (r impatient) Fence(ctx context.Context, op apply.Operation) (string, error) {
+func (r impatient) Fence(ctx context.Context, op ports.Operation) (string, error) {
 	return r.Recoverer.Fence(ctx, r.confirmed(op))
 }
 

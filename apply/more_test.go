@@ -7,15 +7,15 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // twice is a plan of two backups, into two repositories.
-func twice(w *applytest.World) *plan.Plan {
+func twice(w *applytest.World) *document.Plan {
 	p := runtest.ThePlan(w)
-	p.Fingerprint.NewestBackups = append(p.Fingerprint.NewestBackups, plan.BackupPrint{Backup: "other", Repository: "second", MaxAgeSeconds: 86400})
+	p.Fingerprint.NewestBackups = append(p.Fingerprint.NewestBackups, document.BackupPrint{Backup: "other", Repository: "second", MaxAgeSeconds: 86400})
 	for _, s := range p.Steps {
 		s.ID, s.Backup, s.Repository = len(p.Steps)+1, "other", "second"
 		p.Steps = append(p.Steps, s)

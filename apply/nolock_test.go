@@ -8,13 +8,15 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
-func noLockPlan(t *testing.T, w *applytest.World) *plan.Plan {
+func noLockPlan(t *testing.T, w *applytest.World) *document.Plan {
 	t.Helper()
 	st := w.State()
 	st.FirstLookedAt = st.ObservedAt.Add(-10 * time.Minute)
@@ -46,9 +48,9 @@ func TestRecoveriesWithoutTheLock(t *testing.T) {
 			q := runtest.Approved(p, t.TempDir())
 			q.NoLock = true
 			if _, err, _ := runtest.Start(proc, q); err != nil {
-				t.Fatalf("%v\n%s", err, runtest.Texts(proc, apply.StepFailed))
+				t.Fatalf("%v\n%s", err, runtest.Texts(proc, ports.StepFailed))
 			}
-			if note := runtest.Texts(proc, apply.Note); !strings.Contains(note, "RUNNING WITHOUT THE SHARED LOCK") {
+			if note := runtest.Texts(proc, ports.Note); !strings.Contains(note, "RUNNING WITHOUT THE SHARED LOCK") {
 				t.Errorf("the notes are %q", note)
 			}
 			for _, wrong := range runtest.Recovered(w) {
@@ -64,12 +66,12 @@ func TestWithoutTheLockNothingIsStored(t *testing.T) {
 	w := applytest.New(3)
 	plans := map[string]struct {
 		w *applytest.World
-		p *plan.Plan
+		p *document.Plan
 	}{"backup": {w, runtest.ThePlan(w)}}
 	w = runtest.Losses[0].Make()
 	plans["force"] = struct {
 		w *applytest.World
-		p *plan.Plan
+		p *document.Plan
 	}{w, runtest.RecoveryPlan(t, w)}
 	for name, c := range plans {
 		t.Run(name, func(t *testing.T) {
@@ -94,9 +96,9 @@ func TestWithoutTheLockNothingIsStored(t *testing.T) {
 }
 
 // hangs is a repository that never answers.
-type hangs struct{ apply.Archive }
+type hangs struct{ ports.Archive }
 
-func (hangs) Lock(ctx context.Context, _, _ string, _ uint64) (apply.Lock, error) {
+func (hangs) Lock(ctx context.Context, _, _ string, _ uint64) (ports.Lock, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
@@ -168,7 +170,7 @@ func repositoryLostAt(t *testing.T, at string) {
 	again := runtest.Approved(noLockPlan(t, w), q.JournalRoot)
 	again.NoLock = true
 	if _, err, _ := runtest.Start(proc, again); err != nil {
-		t.Fatalf("%v\n%s", err, runtest.Texts(proc, apply.StepFailed))
+		t.Fatalf("%v\n%s", err, runtest.Texts(proc, ports.StepFailed))
 	}
 	for _, wrong := range runtest.Recovered(w) {
 		t.Error(wrong)

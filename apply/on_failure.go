@@ -9,15 +9,16 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/apply/internal/progress"
 	"github.com/requeen/requeen/apply/internal/recovery"
 	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/apply/internal/runerr"
-	"github.com/requeen/requeen/apply/journal"
-	"github.com/requeen/requeen/apply/progress"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // failurePolicy decides which steps still run after a failure, and what is restarted. The runners carry out its
@@ -31,7 +32,7 @@ import (
 // endFailedRun, in on_failure_end.go, ends a run that has failed.
 type failurePolicy struct {
 	*stepRunners
-	runStep func(context.Context, plan.Step) error
+	runStep func(context.Context, document.Step) error
 
 	// nodesAwaitingRejoinRetry lists the nodes that failed to rejoin, and are retried after the others.
 	nodesAwaitingRejoinRetry []string
@@ -48,7 +49,7 @@ type failurePolicy struct {
 }
 
 // handleStepResult handles the result of a step. It returns the error that ends the run, or nil if the run continues.
-func (f *failurePolicy) handleStepResult(ctx context.Context, s plan.Step, err error) error {
+func (f *failurePolicy) handleStepResult(ctx context.Context, s document.Step, err error) error {
 	if err = f.continueWithoutPart(ctx, s, err); err == nil {
 		return nil
 	}
@@ -57,16 +58,16 @@ func (f *failurePolicy) handleStepResult(ctx context.Context, s plan.Step, err e
 
 // continueWithoutPart returns nil if the run can continue without the old copy, host or application of a failed step.
 // Otherwise it returns the error.
-func (f *failurePolicy) continueWithoutPart(ctx context.Context, s plan.Step, err error) error {
-	for _, rule := range []func(context.Context, plan.Step, error) error{f.continueWithoutStoringOldCopy,
+func (f *failurePolicy) continueWithoutPart(ctx context.Context, s document.Step, err error) error {
+	for _, rule := range []func(context.Context, document.Step, error) error{f.continueWithoutStoringOldCopy,
 		f.continueWithoutRejoiningHost, f.continueWithoutApplication} {
 		if err != nil {
 			err = rule(ctx, s, err)
 		}
 	}
-	if stale, is := errors.AsType[*StaleError](err); is && !s.OfRecovery() {
+	if staleErr, is := errors.AsType[*StaleError](err); is && !s.OfRecovery() {
 		for _, name := range f.Progress.Behind() { // a missing host may be why the plan is stale
-			stale.Changes = append(stale.Changes, runerr.Change(plan.HostGone, name, "%s", f.Progress.WhyBehind(name)))
+			staleErr.Changes = append(staleErr.Changes, runerr.Change(stale.HostGone, name, "%s", f.Progress.WhyBehind(name)))
 		}
 	}
 	return err
@@ -74,7 +75,7 @@ func (f *failurePolicy) continueWithoutPart(ctx context.Context, s plan.Step, er
 
 // continueWithoutStoringOldCopy lets a recovery continue if the copy from an earlier backup can't be stored, as in a full
 // repository. A later plan finds the copy on its host. It returns any other failure.
-func (f *failurePolicy) continueWithoutStoringOldCopy(ctx context.Context, s plan.Step, failure error) error {
+func (f *failurePolicy) continueWithoutStoringOldCopy(ctx context.Context, s document.Step, failure error) error {
 	isFailedOldCopy := f.Progress.OldCopy(s) && runerr.IsA[*RunError](failure)
 	if !isFailedOldCopy || ctx.Err() != nil || f.Locks.MayAct() != nil {
 		return failure
@@ -86,7 +87,7 @@ func (f *failurePolicy) continueWithoutStoringOldCopy(ctx context.Context, s pla
 
 // continueWithoutApplication removes the application of a failed restore step from the run and returns nil. It returns
 // the failure if the run must end.
-func (f *failurePolicy) continueWithoutApplication(ctx context.Context, s plan.Step, failure error) error {
+func (f *failurePolicy) continueWithoutApplication(ctx context.Context, s document.Step, failure error) error {
 	if !f.restores.AffectsOnlySomeApplications(s) || !runerr.IsA[*RunError](failure) || f.Observe(ctx) != nil {
 		return failure
 	}
@@ -96,7 +97,7 @@ func (f *failurePolicy) continueWithoutApplication(ctx context.Context, s plan.S
 // handleStagingFailure removes the application of a step that can't be staged from the run. For a step with several
 // containers or services, parts holds the IDs of the failed ones. It returns the error that ends the run, or nil if the
 // run continues.
-func (f *failurePolicy) handleStagingFailure(ctx context.Context, s plan.Step, failure error, parts ...string) error {
+func (f *failurePolicy) handleStagingFailure(ctx context.Context, s document.Step, failure error, parts ...string) error {
 	if f.Plan.Recovery != nil && f.Plan.Move == nil {
 		return ctx.Err() // only the recovered swarm knows the applications, so the step itself fails
 	}
@@ -106,7 +107,7 @@ func (f *failurePolicy) handleStagingFailure(ctx context.Context, s plan.Step, f
 	return f.giveUpParts(ctx, s, failure, parts)
 }
 
-func (f *failurePolicy) giveUpParts(ctx context.Context, s plan.Step, failure error, parts []string) error {
+func (f *failurePolicy) giveUpParts(ctx context.Context, s document.Step, failure error, parts []string) error {
 	if len(parts) == 0 || f.affectsWholeRun(ctx, s, failure) {
 		return failure
 	}
@@ -115,7 +116,7 @@ func (f *failurePolicy) giveUpParts(ctx context.Context, s plan.Step, failure er
 
 // affectsWholeRun reports whether a failure must end the whole run, rather than only one application's restore. That is
 // always so for a move, which keeps all applications in one cluster.
-func (f *failurePolicy) affectsWholeRun(ctx context.Context, s plan.Step, failure error) bool {
+func (f *failurePolicy) affectsWholeRun(ctx context.Context, s document.Step, failure error) bool {
 	mustEnd := f.MustEndRun(ctx, failure) || f.IsStopRequested() ||
 		slices.Contains([]string{diag.RunTokenRefused, diag.StorageAway}, runerr.CodeOf(failure, ""))
 	var run *RunError
@@ -128,7 +129,7 @@ func (f *failurePolicy) affectsWholeRun(ctx context.Context, s plan.Step, failur
 // unreachable or fails to rejoin. The applications and the other hosts do not wait for it, and a later plan brings it
 // back. It returns any other failure. If a recovery needs the unreachable host, the remedy explains how to plan without
 // it.
-func (f *failurePolicy) continueWithoutRejoiningHost(ctx context.Context, s plan.Step, failure error) error {
+func (f *failurePolicy) continueWithoutRejoiningHost(ctx context.Context, s document.Step, failure error) error {
 	var run *RunError
 	concernsHost := s.OfRecovery() || s.BringsBack()
 	if !concernsHost || !errors.As(failure, &run) {
@@ -182,14 +183,14 @@ func (f *failurePolicy) isUnreachableVoter(name string) bool {
 }
 
 // isPostponedForHostRetry reports whether a step is put off because its host is retried after the others.
-func (f *failurePolicy) isPostponedForHostRetry(s plan.Step) bool {
+func (f *failurePolicy) isPostponedForHostRetry(s document.Step) bool {
 	return slices.Contains(f.nodesAwaitingRejoinRetry, s.Node) && f.Plan.LetsBack(s)
 }
 
 // retryPostponedIfDue retries the postponed hosts if next is past the steps that restore a recovery's swarm and data.
-func (f *failurePolicy) retryPostponedIfDue(ctx context.Context, next plan.Step) error {
+func (f *failurePolicy) retryPostponedIfDue(ctx context.Context, next document.Step) error {
 	followsRecovery := f.Plan.Recovery != nil && !next.OfRecovery() && !next.RestoresData() && !next.BringsObjects()
-	if followsRecovery || next.OfRecovery() && next.Kind == plan.AwaitServices {
+	if followsRecovery || next.OfRecovery() && next.Kind == document.AwaitServices {
 		return f.retryPostponedHosts(ctx)
 	}
 	return nil
@@ -209,30 +210,30 @@ func (f *failurePolicy) retryPostponedHosts(ctx context.Context) error {
 }
 
 // omissionReason returns the reason why the run skips a step without attempting it, or "" if the step should run.
-func (f *failurePolicy) omissionReason(s plan.Step) string {
+func (f *failurePolicy) omissionReason(s document.Step) string {
 	switch {
 	case f.Progress.LeftBehind(s):
 		return f.skippedHostReason(s)
-	case s.Kind == plan.Save && f.Locks.Missed[s.Repository] != nil:
+	case s.Kind == document.Save && f.Locks.Missed[s.Repository] != nil:
 		return fmt.Sprintf("Repository %q can't be used, so the old swarm state is only set aside on %s", s.Repository,
 			s.Node)
 	}
 	return ""
 }
 
-func (f *failurePolicy) skippedHostReason(s plan.Step) string {
+func (f *failurePolicy) skippedHostReason(s document.Step) string {
 	return f.Progress.WhyBehind(s.Node) + ". The run continues without this node, and a later plan brings it back"
 }
 
 // isSkippedAfterFailure reports whether a step is skipped because an earlier backup or node has failed.
-func (f *failurePolicy) isSkippedAfterFailure(s plan.Step) bool {
+func (f *failurePolicy) isSkippedAfterFailure(s document.Step) bool {
 	return f.firstDeferredFailure != nil && !f.mayRunAfterFailure(s)
 }
 
 // continueWithIndependentSteps returns nil if the plan's other backups, copies, schedules and node restarts can continue after
 // one of them has failed. It first restarts what a failed backup has stopped, and saves the failure as the run's final
 // error. Otherwise it returns the error that ends the run.
-func (f *failurePolicy) continueWithIndependentSteps(ctx context.Context, s plan.Step, failure error) error {
+func (f *failurePolicy) continueWithIndependentSteps(ctx context.Context, s document.Step, failure error) error {
 	if f.firstDeferredFailure != nil && runerr.IsA[*StaleError](failure) {
 		return f.firstDeferredFailure // the first failure is why the rest of the plan is stale
 	}
@@ -267,20 +268,20 @@ func (f *failurePolicy) restartAfterFailedBackup(ctx context.Context, q *progres
 
 // isIndependentFailure reports whether no other step depends on a failed step, as with a copy, a prune, a schedule
 // or a replication slot. It returns false if a repository has lost a backup that was to stay, so that nothing more is removed.
-func isIndependentFailure(s plan.Step, failure error) bool {
+func isIndependentFailure(s document.Step, failure error) bool {
 	hasLostKeptBackup := runerr.CodeOf(failure, "") == diag.RepositoryEmptied
 	return needsNoBackup(s) || s.OnRepository() && !hasLostKeptBackup
 }
 
 // needsNoBackup reports whether a step is for a schedule or a replication slot, which work even if a backup has failed.
-func needsNoBackup(s plan.Step) bool { return s.Schedules() || s.Purpose() == plan.ForWAL }
+func needsNoBackup(s document.Step) bool { return s.Schedules() || s.Purpose() == document.ForWAL }
 
 // recordDeferredFailure records the failure of a step that the run continues after.
-func (f *failurePolicy) recordDeferredFailure(s plan.Step, makesBackup bool, failure error) {
+func (f *failurePolicy) recordDeferredFailure(s document.Step, makesBackup bool, failure error) {
 	f.firstDeferredFailure = cmp.Or(f.firstDeferredFailure, failure)
 	unmade := s.Backup // a node and a schedule have none
 	switch {
-	case s.Kind == plan.PruneBackups || s.Kind == plan.PruneWAL:
+	case s.Kind == document.PruneBackups || s.Kind == document.PruneWAL:
 		unmade = ""
 	case s.BringsBack():
 		f.failedNodes = append(f.failedNodes, s.Node)
@@ -291,8 +292,8 @@ func (f *failurePolicy) recordDeferredFailure(s plan.Step, makesBackup bool, fai
 }
 
 // hasIndependentStepsLeft reports whether any remaining step can still run after the failure of s.
-func (f *failurePolicy) hasIndependentStepsLeft(s plan.Step) bool {
-	return slices.ContainsFunc(f.Plan.Steps, func(o plan.Step) bool {
+func (f *failurePolicy) hasIndependentStepsLeft(s document.Step) bool {
+	return slices.ContainsFunc(f.Plan.Steps, func(o document.Step) bool {
 		other := o.Backup != s.Backup && f.Progress.BackupOf(o) != nil
 		switch {
 		case o.BringsBack():
@@ -307,10 +308,10 @@ func (f *failurePolicy) hasIndependentStepsLeft(s plan.Step) bool {
 }
 
 // mayRunAfterFailure reports whether a step may still run after a backup or a node of the plan has failed.
-func (f *failurePolicy) mayRunAfterFailure(s plan.Step) bool {
+func (f *failurePolicy) mayRunAfterFailure(s document.Step) bool {
 	if s.BringsBack() {
 		return !slices.Contains(f.failedNodes, s.Node)
 	}
-	isForBackup := s.Backup != "" && (s.Purpose() == plan.ForBackup || s.OnRepository())
+	isForBackup := s.Backup != "" && (s.Purpose() == document.ForBackup || s.OnRepository())
 	return needsNoBackup(s) || isForBackup && !slices.Contains(f.failedBackupBlockLabels, s.Backup)
 }

@@ -10,11 +10,13 @@ import (
 
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
-	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // endFailedRun ends a run that has failed or was interrupted. It restarts what the run has stopped, closes the journal
@@ -22,7 +24,7 @@ import (
 func (f *failurePolicy) endFailedRun(ctx context.Context, err error) error {
 	if err = f.closeIfBlockingNewPlans(err); ctx.Err() != nil {
 		f.Locks.ReleaseAll(ctx)
-		f.Emit(Event{Type: RunFailed, Digest: f.Request.Digest, Error: err.Error(),
+		f.Emit(ports.Event{Type: ports.RunFailed, Digest: f.Request.Digest, Error: err.Error(),
 			Remedy: "Work on the hosts continues by itself. To continue this run: requeen apply"})
 		return err
 	}
@@ -41,7 +43,7 @@ func (f *failurePolicy) endFailedRun(ctx context.Context, err error) error {
 	}
 	err = withRestartReport(err, report, stale)
 	d, _ := runerr.DiagnosticOf(err)
-	f.Emit(Event{Type: RunFailed, Digest: f.Request.Digest, Error: err.Error(), Remedy: d.Remedy})
+	f.Emit(ports.Event{Type: ports.RunFailed, Digest: f.Request.Digest, Error: err.Error(), Remedy: d.Remedy})
 	return err
 }
 
@@ -87,7 +89,7 @@ func (f *failurePolicy) repositoryLockFailureError(ctx context.Context, name str
 // hasReachableCopyTarget reports whether the plan copies the named repository's backups to another repository that is
 // reachable.
 func (f *failurePolicy) hasReachableCopyTarget(name string) bool {
-	return slices.ContainsFunc(f.Plan.Steps, func(s plan.Step) bool {
+	return slices.ContainsFunc(f.Plan.Steps, func(s document.Step) bool {
 		if s.Copy == nil || s.Copy.From != name {
 			return false
 		}
@@ -107,7 +109,7 @@ func (f *failurePolicy) closeIfBlockingNewPlans(err error) error {
 	if !hasFailed || !mayBeDropped {
 		return err
 	}
-	asked := f.Request.Only != "" && !slices.ContainsFunc(f.Plan.Steps, func(s plan.Step) bool {
+	asked := f.Request.Only != "" && !slices.ContainsFunc(f.Plan.Steps, func(s document.Step) bool {
 		return s.Backup == f.Request.Only
 	})
 	// No new plan would report again that services are down.
@@ -115,13 +117,13 @@ func (f *failurePolicy) closeIfBlockingNewPlans(err error) error {
 	if isVerdict || !asked && f.BeganWithinAnHour() {
 		return err
 	}
-	changes := []plan.Change{runerr.Change(plan.RunGone, run.Diag.Node,
+	changes := []stale.Change{runerr.Change(stale.RunGone, run.Diag.Node,
 		"The interrupted run failed again, so it is closed: %s",
 		strings.TrimSuffix(runerr.WhatHappened(err), "."))}
 	for _, s := range f.Plan.Steps {
-		if s.Kind == plan.Check && !f.Journal.Done(s.ID) {
+		if s.Kind == document.Check && !f.Journal.Done(s.ID) {
 			changes = append(changes,
-				runerr.Change(plan.RunGone, "", "No later run retries the command %q, so run it by hand", s.Command))
+				runerr.Change(stale.RunGone, "", "No later run retries the command %q, so run it by hand", s.Command))
 		}
 	}
 	return &StaleError{Step: run.Step, Node: run.Diag.Node, Closed: true, Begun: true, Changes: changes}
@@ -199,10 +201,10 @@ func (f *failurePolicy) closeJournalUnlessResumable(ctx context.Context, err err
 // hasStartFailedToElectLeader reports whether a recovery that only starts engines has produced no leader. Repeating it
 // would not help: a new plan observes the engines, and chooses the next recovery strategy if needed.
 func (f *failurePolicy) hasStartFailedToElectLeader(ctx context.Context) bool {
-	if f.Plan.Recovery == nil || f.Plan.Recovery.Rung != plan.RungStart {
+	if f.Plan.Recovery == nil || f.Plan.Recovery.Rung != document.RungStart {
 		return false
 	}
-	isBegunOtherStep := func(s plan.Step) bool { return !s.OfRecovery() && f.Journal.Intended(s.ID) }
+	isBegunOtherStep := func(s document.Step) bool { return !s.OfRecovery() && f.Journal.Intended(s.ID) }
 	if slices.ContainsFunc(f.Plan.Steps, isBegunOtherStep) {
 		return false
 	}
@@ -234,7 +236,7 @@ func (f *failurePolicy) endInterrupted(report, restoreRemedy string) error {
 	if report != "" {
 		e.Done = strings.TrimSuffix(report, ".")
 	}
-	f.Emit(Event{Type: Interrupted, Digest: f.Request.Digest, Text: e.Done, Remedy: e.Next})
+	f.Emit(ports.Event{Type: ports.Interrupted, Digest: f.Request.Digest, Text: e.Done, Remedy: e.Next})
 	return e
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/backup"
 	"github.com/requeen/requeen/apply/internal/locks"
 	"github.com/requeen/requeen/apply/internal/maintenance"
+	"github.com/requeen/requeen/apply/internal/progress"
 	"github.com/requeen/requeen/apply/internal/recovery"
 	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/apply/internal/runerr"
@@ -20,15 +21,15 @@ import (
 	"github.com/requeen/requeen/apply/internal/shape"
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/internal/wal"
-	"github.com/requeen/requeen/apply/journal"
-	"github.com/requeen/requeen/apply/progress"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
-func newRunner(p Ports, req Request) *runner {
+func newRunner(p ports.Ports, req Request) *runner {
 	run := &runstate.Run{
 		Observer:          p.Observer,
 		Clock:             p.Clock,
@@ -71,7 +72,7 @@ func newRunner(p Ports, req Request) *runner {
 }
 
 // openRunner validates a request and its plan, opens the journal, and returns the runner.
-func openRunner(ports Ports, req Request) (*runner, error) {
+func openRunner(ports ports.Ports, req Request) (*runner, error) {
 	req, err := runstate.ValidateAndDefault(req)
 	if err != nil {
 		return nil, err
@@ -95,7 +96,7 @@ func openRunner(ports Ports, req Request) (*runner, error) {
 }
 
 // openRunnerIfApproved is like open, but returns a *NotApprovedError unless the request's approval covers the plan.
-func openRunnerIfApproved(ports Ports, req Request) (*runner, error) {
+func openRunnerIfApproved(ports ports.Ports, req Request) (*runner, error) {
 	if req.Plan != nil && !req.Approval.AtWork {
 		if err := Check(req.Plan, req.Digest, req.Approval); err != nil {
 			return nil, err
@@ -119,7 +120,7 @@ func (r *runner) validatePlan() error {
 	for _, s := range r.Plan.Steps {
 		k := r.kinds.Find(s)
 		ofRecovery := r.Plan.Recovery != nil && r.Plan.Recovery.ID == s.Recovery
-		lacksRecovery := !ofRecovery && (s.OfRecovery() || s.Purpose() == plan.ForRecovery)
+		lacksRecovery := !ofRecovery && (s.OfRecovery() || s.Purpose() == document.ForRecovery)
 		if k.Run == nil || lacksRecovery {
 			return fmt.Errorf("step %d: this version of requeen can't run a step of kind %q", s.ID, s.Kind)
 		}
@@ -133,7 +134,7 @@ func (r *runner) validatePlan() error {
 }
 
 // checkRequiredPorts returns an error if a port that the plan needs is nil.
-func checkRequiredPorts(p Ports, pl *plan.Plan) error {
+func checkRequiredPorts(p ports.Ports, pl *document.Plan) error {
 	switch {
 	case pl.Recovery != nil && p.Recoverer == nil:
 		return errors.New("this program does not support recoveries")
@@ -141,7 +142,7 @@ func checkRequiredPorts(p Ports, pl *plan.Plan) error {
 		return errors.New("this program does not support restoring data")
 	}
 	for _, s := range pl.Steps {
-		needsApplications := s.Kind == plan.LoadImage || s.Kind == plan.Adapt || s.Tie != nil
+		needsApplications := s.Kind == document.LoadImage || s.Kind == document.Adapt || s.Tie != nil
 		hasContainers := len(s.Containers) > 0 || s.Await != nil && len(s.Await.Containers) > 0
 		switch {
 		case s.Shapes() && p.Shaper == nil:
@@ -175,7 +176,7 @@ func (r *runner) recordAttemptStart(context.Context) error {
 	if err := r.Record(rec); err != nil {
 		return err
 	}
-	event := Event{Type: RunStarted, Digest: r.Request.Digest, Text: r.Plan.Summary}
+	event := ports.Event{Type: ports.RunStarted, Digest: r.Request.Digest, Text: r.Plan.Summary}
 	if r.Result.Resumed {
 		verb := "Resuming"
 		if r.IsAbandoning {
@@ -183,7 +184,7 @@ func (r *runner) recordAttemptStart(context.Context) error {
 		} else if r.isClosing {
 			verb = "Closing"
 		}
-		event.Type = RunResumed
+		event.Type = ports.RunResumed
 		for _, s := range r.Plan.Steps {
 			if r.Journal.Done(s.ID) && !r.HasJournalledRunFailingProblem(s) {
 				event.DoneSteps = append(event.DoneSteps, s.ID)
@@ -211,8 +212,8 @@ func (r *runner) awaitLeaderIfResumed(ctx context.Context) error {
 	if !r.Result.Resumed || !needsLeader || !mayElectLeader {
 		return nil
 	}
-	r.Emit(Event{
-		Type: Note,
+	r.Emit(ports.Event{
+		Type: ports.Note,
 		Text: "No manager answers. Waiting for the managers to elect a leader",
 	})
 	from := r.Clock.Now()
@@ -296,8 +297,8 @@ func (r *runner) checkResticAvailable(ctx context.Context) error {
 }
 
 // nodesNeedingRestic returns the nodes on which a step needs restic. "" stands for the machine that runs requeen.
-func nodesNeedingRestic(s plan.Step, seen *state.State) (nodes []string) {
-	if s.Kind == plan.Quiesce && s.Data != nil {
+func nodesNeedingRestic(s document.Step, seen *state.State) (nodes []string) {
+	if s.Kind == document.Quiesce && s.Data != nil {
 		for _, d := range s.Data.Sources {
 			if d.Incremental && !d.Continue {
 				nodes = append(nodes, d.Node)
@@ -310,14 +311,14 @@ func nodesNeedingRestic(s plan.Step, seen *state.State) (nodes []string) {
 	switch o := storedObjectRestoredBy(s, seen); {
 	case o.Snapshot.Stream:
 		return []string{""}
-	case o.InRestic() && s.Kind != plan.RestoreFiles && s.DataRestore.Inside == nil: // requeen reads those files itself
+	case o.InRestic() && s.Kind != document.RestoreFiles && s.DataRestore.Inside == nil: // requeen reads those files itself
 		return []string{s.Node}
 	}
 	return nil
 }
 
 // storedObjectRestoredBy returns the stored object that a step restores, or the zero value if it is not found.
-func storedObjectRestoredBy(s plan.Step, seen *state.State) state.StoredObject {
+func storedObjectRestoredBy(s document.Step, seen *state.State) state.StoredObject {
 	r := seen.Repository(s.Repository)
 	if r == nil {
 		return state.StoredObject{}
@@ -364,7 +365,7 @@ func (e *NotApprovedError) Error() string { return e.Diagnostic().Error() }
 func (e *NotApprovedError) Unwrap() error { return e.Diagnostic() }
 
 // Check returns a *NotApprovedError unless the approval covers the plan with the given digest.
-func Check(p *plan.Plan, digest string, a Approval) error {
+func Check(p *document.Plan, digest string, a Approval) error {
 	if a.Digest != "" {
 		if a.Digest != digest {
 			return &NotApprovedError{Digest: digest}
@@ -374,7 +375,7 @@ func Check(p *plan.Plan, digest string, a Approval) error {
 	if a.Typed {
 		return nil
 	}
-	missing := lists.Filter(runstate.CodesNeedingApproval(p), func(code string) bool { return !slices.Contains(a.Codes, code) })
+	missing := lists.Filter(document.CodesNeedingApproval(p), func(code string) bool { return !slices.Contains(a.Codes, code) })
 	if len(missing) > 0 {
 		return &NotApprovedError{Missing: missing}
 	}

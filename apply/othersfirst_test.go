@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // ahead is a clock that is wrong.
 type ahead struct {
-	apply.Clock
+	ports.Clock
 	by time.Duration
 }
 

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // cutOff looks from a machine that reaches nothing.
-type cutOff struct{ apply.Observer }
+type cutOff struct{ ports.Observer }
 
 func (c cutOff) Observe(ctx context.Context) (*state.State, error) {
 	st, err := c.Observer.Observe(ctx)
@@ -69,15 +70,15 @@ func TestWhoIsToldOfACommandThatDidNotRun(t *testing.T) {
 		w.Orphan("m1")
 		process := w.Process()
 		if abandoned {
-			if err := apply.Abandon(t.Context(), process.Ports(), q); err != nil || !strings.Contains(runtest.Texts(process, apply.Note), told) {
-				t.Errorf("%v; told is\n%s", err, runtest.Texts(process, apply.Note))
+			if err := apply.Abandon(t.Context(), process.Ports(), q); err != nil || !strings.Contains(runtest.Texts(process, ports.Note), told) {
+				t.Errorf("%v; told is\n%s", err, runtest.Texts(process, ports.Note))
 			}
 			continue
 		}
 		_, err, _ := runtest.Start(process, q)
 		var stale *apply.StaleError
-		if !errors.As(err, &stale) || !stale.Closed || !strings.Contains(runtest.Texts(process, apply.Note), told) {
-			t.Errorf("%v; told is\n%s", err, runtest.Texts(process, apply.Note))
+		if !errors.As(err, &stale) || !stale.Closed || !strings.Contains(runtest.Texts(process, ports.Note), told) {
+			t.Errorf("%v; told is\n%s", err, runtest.Texts(process, ports.Note))
 		}
 	}
 }

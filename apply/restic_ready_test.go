@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // resticAnswer is a Data port whose check of restic ends with err.
@@ -30,7 +30,7 @@ func TestNoServiceWaitsForAResticThatDoesNotRun(t *testing.T) {
 		"the source may be lacked": {err: missing, goesOn: true},
 		"a connection was lost":    {err: errors.New("connection lost")},
 	} {
-		w, p := runtest.WithData(func(s *plan.DataSource) { s.Incremental, s.Continue = true, c.goesOn })
+		w, p := runtest.WithData(func(s *document.DataSource) { s.Incremental, s.Continue = true, c.goesOn })
 		process := w.Process()
 		ports := process.Ports()
 		ports.Data = resticAnswer{process, c.err}

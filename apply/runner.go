@@ -13,10 +13,10 @@ import (
 	"github.com/requeen/requeen/apply/internal/schedule"
 	"github.com/requeen/requeen/apply/internal/shape"
 	"github.com/requeen/requeen/apply/internal/step"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/runfiles/journal"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // runner carries one plan out. It knows no kind of step: each step runner adds its own to the table, in its steps.go.
@@ -31,7 +31,7 @@ type runner struct {
 // needs.
 type stepRunners struct {
 	*step.SharedRunState
-	ports    Ports
+	ports    ports.Ports
 	services *scaling.ServiceScaler
 
 	backups     *backup.Runner
@@ -45,7 +45,7 @@ type stepRunners struct {
 // Start runs a plan, or continues it where its journal shows that an earlier try was interrupted. The error of a run
 // that was asked to stop is ErrInterrupted. It is a *StaleError if something has changed that the plan rests on. Unless
 // that says that the journal is closed, the caller ends the run with GiveUp or Abandon.
-func Start(ctx context.Context, ports Ports, req Request) (Result, error) {
+func Start(ctx context.Context, ports ports.Ports, req Request) (Result, error) {
 	r, err := openRunnerIfApproved(ports, req)
 	if err != nil {
 		return Result{}, err
@@ -148,7 +148,7 @@ func (r *runner) runSteps(ctx context.Context) error {
 }
 
 // runStep passes over a step that has nothing to do, and runs any other by its row in the table of kinds.
-func (r *runner) runStep(ctx context.Context, s plan.Step) error {
+func (r *runner) runStep(ctx context.Context, s document.Step) error {
 	if r.Journal.Done(s.ID) {
 		return nil
 	}
@@ -173,14 +173,14 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 }
 
 // recordRestored reports the sources of a successful restore before its last step, after which no plan continues it.
-func (r *runner) recordRestored(ctx context.Context, next plan.Step) {
-	endsRestore := next.Kind == plan.Resume && next.DataRestore != nil
+func (r *runner) recordRestored(ctx context.Context, next document.Step) {
+	endsRestore := next.Kind == document.Resume && next.DataRestore != nil
 	canRecord := r.Request.RecordRestored != nil && r.LatestObservation.Swarm != nil
 	if !endsRestore || !canRecord || len(r.restores.FailedApplications()) > 0 {
 		return
 	}
-	r.Request.RecordRestored(ctx, r.LatestObservation, lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.RestoreVolume && r.Journal.Done(s.ID) && r.onFailure.omissionReason(s) == ""
+	r.Request.RecordRestored(ctx, r.LatestObservation, lists.Filter(r.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.RestoreVolume && r.Journal.Done(s.ID) && r.onFailure.omissionReason(s) == ""
 	}))
 }
 
@@ -218,7 +218,7 @@ func (r *runner) finish(ctx context.Context) error {
 }
 
 // adjustLocks gives back the locks that no remaining step needs, and takes those of the next step.
-func (r *runner) adjustLocks(ctx context.Context, next plan.Step) error {
+func (r *runner) adjustLocks(ctx context.Context, next document.Step) error {
 	if r.recoveries.IsSwarmBack() {
 		r.services.ResumeServicesAfterRecovery(ctx) // before the cluster's lock is given back, and before a command judges the swarm
 	}
@@ -229,7 +229,7 @@ func (r *runner) adjustLocks(ctx context.Context, next plan.Step) error {
 }
 
 // beforeStep does what is due between two steps.
-func (r *runner) beforeStep(ctx context.Context, next plan.Step) error {
+func (r *runner) beforeStep(ctx context.Context, next document.Step) error {
 	if err := r.onFailure.retryPostponedIfDue(ctx, next); err != nil {
 		return err
 	}

@@ -5,15 +5,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
 // timed is a world with a fresh backup, and the plan that puts its schedule on a node.
-func timed(t *testing.T, w *applytest.World, on string) *plan.Plan {
+func timed(t *testing.T, w *applytest.World, on string) *document.Plan {
 	t.Helper()
 	cfg := runtest.Config(w)
 	cfg.Backups[0].Schedule = &schema.Schedule{At: "03:10", On: on}
@@ -31,7 +32,7 @@ func freshWorld() *applytest.World {
 }
 
 // stepsOf are the kinds and nodes of a plan's steps.
-func stepsOf(p *plan.Plan) string {
+func stepsOf(p *document.Plan) string {
 	var words []string
 	for _, s := range p.Steps {
 		words = append(words, string(s.Kind)+" "+s.Node)
@@ -84,7 +85,7 @@ func TestScheduleNotAtHand(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "AWS_SECRET_ACCESS_KEY is not set") {
 		t.Errorf("the error is %v", err)
 	}
-	if begun := runtest.Texts(pr, apply.StepStarted); begun != "" {
+	if begun := runtest.Texts(pr, ports.StepStarted); begun != "" {
 		t.Errorf("begun was %s", begun)
 	}
 }

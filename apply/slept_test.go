@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -48,8 +49,8 @@ func TestARestoreThatSleptStopsNoMoreManagers(t *testing.T) {
 
 // offline is a machine whose network is away until a time: it reaches no manager and sees no host.
 type offline struct {
-	apply.Locker
-	apply.Observer
+	ports.Locker
+	ports.Observer
 	w     *applytest.World
 	until time.Time
 }
@@ -67,7 +68,7 @@ func (o *offline) Observe(ctx context.Context) (*state.State, error) {
 	return st, err
 }
 
-func (o *offline) LockCluster(ctx context.Context, r apply.LockRequest) (apply.ClusterLock, error) {
+func (o *offline) LockCluster(ctx context.Context, r ports.LockRequest) (ports.ClusterLock, error) {
 	lock, err := o.Locker.LockCluster(ctx, r)
 	if err != nil {
 		return nil, err
@@ -76,13 +77,13 @@ func (o *offline) LockCluster(ctx context.Context, r apply.LockRequest) (apply.C
 }
 
 type offlineLock struct {
-	apply.ClusterLock
+	ports.ClusterLock
 	o *offline
 }
 
 func (l offlineLock) Check(ctx context.Context) error {
 	if l.o.away() {
-		return apply.ErrNoManager
+		return ports.ErrNoManager
 	}
 	return l.ClusterLock.Check(ctx)
 }

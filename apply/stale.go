@@ -7,30 +7,32 @@ import (
 
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
-	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // skipMet marks what is done, and so not stale: a due backup that somebody else
 // has made meanwhile, and the recovery of a plan that came to its end before, as
 // long as the swarm that it made answers.
 func (r *runner) skipMet() {
-	if r.IsRerunOfFinishedPlan() && plan.Recovered(r.Plan, r.LatestObservation) {
+	if r.IsRerunOfFinishedPlan() && stale.Recovered(r.Plan, r.LatestObservation) {
 		for _, q := range r.Progress.ByStep {
-			q.Met = q.Met || q.Purpose == plan.ForRecovery
+			q.Met = q.Met || q.Purpose == document.ForRecovery
 		}
 	}
-	if r.IsRerunOfFinishedPlan() && (r.Plan.Recovery == nil || plan.Recovered(r.Plan, r.LatestObservation)) {
+	if r.IsRerunOfFinishedPlan() && (r.Plan.Recovery == nil || stale.Recovered(r.Plan, r.LatestObservation)) {
 		for _, q := range r.Progress.ByStep { // what was restored has been written to since
-			q.Met = q.Met || q.Purpose == plan.ForData
+			q.Met = q.Met || q.Purpose == document.ForData
 		}
 	}
 	for _, q := range r.Progress.Backups {
-		if q.Own && !r.Progress.Begun(q) && plan.Satisfied(r.Plan, r.LatestObservation, q.First().Backup) {
+		if q.Own && !r.Progress.Begun(q) && stale.Satisfied(r.Plan, r.LatestObservation, q.First().Backup) {
 			q.Met = true
 		}
 	}
@@ -49,9 +51,9 @@ func (r *runner) compare() error {
 }
 
 // changes returns the changes that matter to the remaining steps, and that the run has not made itself.
-func (r *runner) changes() []plan.Change {
+func (r *runner) changes() []stale.Change {
 	if r.IsSwarmLost() {
-		return []plan.Change{runerr.Change(plan.SwarmGone, "", "No manager of the swarm answers any more")}
+		return []stale.Change{runerr.Change(stale.SwarmGone, "", "No manager of the swarm answers any more")}
 	}
 	return slices.Concat(r.configurationChanges(), r.recoveries.DetectAbandonedElsewhere(), r.recoveries.DetectNewerRecovery(),
 		r.recoveries.DetectContinuedElsewhere(), r.restores.FinishedElsewhere(), r.restores.MissingBackup(), r.detectNewlyMountedShares(),
@@ -60,39 +62,39 @@ func (r *runner) changes() []plan.Change {
 
 // configurationChanges reports an edit of the configuration, unless the run is in the middle of a restore. Those steps
 // follow from the backup.
-func (r *runner) configurationChanges() []plan.Change {
+func (r *runner) configurationChanges() []stale.Change {
 	if r.Request.ConfigSHA256 == "" || r.Request.ConfigSHA256 == r.Plan.ConfigSHA256 {
 		return nil
 	}
 	next, isLeft := r.Progress.Next()
 	isRestoring := next.OfRecovery() || next.RestoresData() || next.BringsObjects()
-	repeatsCommand := next.Kind == plan.Check && r.Journal.Intended(next.ID) // the edit may have fixed it
+	repeatsCommand := next.Kind == document.Check && r.Journal.Intended(next.ID) // the edit may have fixed it
 	isAffected := isLeft && r.Journal.EverActed && !isRestoring
 	if !isAffected && !repeatsCommand && !r.Progress.Shapes() {
 		return nil
 	}
-	return []plan.Change{runerr.Change(plan.ConfigurationChanged, "", "The configuration was changed since the plan was made")}
+	return []stale.Change{runerr.Change(stale.ConfigurationChanged, "", "The configuration was changed since the plan was made")}
 }
 
 // outdatedUpkeep reports why an interrupted run should not continue with only copies and deletions. They would delay
 // the backups that are due by now, and a copy that always exceeds a schedule's time would prevent them.
-func (r *runner) outdatedUpkeep() (changes []plan.Change) {
+func (r *runner) outdatedUpkeep() (changes []stale.Change) {
 	if !r.Result.Resumed || !r.Progress.OnlyOnRepositories() {
 		return nil
 	}
 	if !r.BeganWithinAnHour() {
-		return []plan.Change{runerr.Change(plan.Expired, "", "The run is over an hour old, so the backups that are due come first")}
+		return []stale.Change{runerr.Change(stale.Expired, "", "The run is over an hour old, so the backups that are due come first")}
 	}
 	for _, s := range lists.Filter(r.Plan.Steps, r.Progress.Remains) {
 		if repository := r.LatestObservation.Repository(s.Repository); repository == nil || repository.Looked != state.Present || r.Locks.Missed[s.Repository] != nil {
-			changes = append(changes, runerr.Change(plan.RepositoryGone, "", "Repository %q can't be used any more", s.Repository))
+			changes = append(changes, runerr.Change(stale.RepositoryGone, "", "Repository %q can't be used any more", s.Repository))
 		}
 	}
 	return changes
 }
 
 // clusterChanges compares the cluster with what the plan expects after the steps in the journal.
-func (r *runner) clusterChanges() []plan.Change {
+func (r *runner) clusterChanges() []stale.Change {
 	done, left, node, open := 0, false, "", 0
 	for _, s := range r.Plan.Steps {
 		q := r.Progress.ByStep[s.ID]
@@ -109,9 +111,9 @@ func (r *runner) clusterChanges() []plan.Change {
 		return nil
 	}
 	first, replaces := r.Progress.Replacing()
-	how := plan.Done{Steps: done, Node: node, Replaced: replaces, ReplacedAt: r.Journal.Intents[first.ID].At}
+	how := stale.Done{Steps: done, Node: node, Replaced: replaces, ReplacedAt: r.Journal.Intents[first.ID].At}
 	changes := r.changed(how)
-	if len(changes) > 0 && open > 0 && r.Progress.ByStep[open].Purpose == plan.ForShape {
+	if len(changes) > 0 && open > 0 && r.Progress.ByStep[open].Purpose == document.ForShape {
 		// It was cut with its effect or without it.
 		how.Steps = open
 		if after := r.changed(how); len(after) < len(changes) {
@@ -130,7 +132,7 @@ func (r *runner) needsConfirmation() bool {
 // The locks wait for that run, and confirm compares again.
 func (r *runner) awaitsOtherRun(err error) bool {
 	refusal, isStale := errors.AsType[*StaleError](err)
-	isOtherChange := func(c plan.Change) bool { return c.Kind != plan.RunBegun }
+	isOtherChange := func(c stale.Change) bool { return c.Kind != stale.RunBegun }
 	isOnlyOtherRun := isStale && !slices.ContainsFunc(refusal.Changes, isOtherChange)
 	isComparedBeforeActing := r.needsConfirmation() && !r.Journal.EverActed
 	return isOnlyOtherRun && isComparedBeforeActing
@@ -168,7 +170,7 @@ func (r *runner) recordOmissions(context.Context) error {
 
 // Outdated tells what has changed of what a plan rests on since it was made, as the next
 // try of its run would find it. It looks, and changes nothing.
-func Outdated(ctx context.Context, ports Ports, req Request) ([]plan.Change, error) {
+func Outdated(ctx context.Context, ports ports.Ports, req Request) ([]stale.Change, error) {
 	r, err := openRunner(ports, req)
 	if err != nil {
 		return nil, err
@@ -185,21 +187,21 @@ func Outdated(ctx context.Context, ports Ports, req Request) ([]plan.Change, err
 
 // changed is what makes the plan stale. One that came to its end is not carried out
 // a second time: a recovery's ID and epoch are for one.
-func (r *runner) changed(done plan.Done) []plan.Change {
-	changes := slices.Concat(runstate.WithoutAlreadyDoneChanges(plan.Stale(r.Plan, r.LatestObservation, done)), r.backups.DetectUnjournalledBackups())
+func (r *runner) changed(done stale.Done) []stale.Change {
+	changes := slices.Concat(runstate.WithoutAlreadyDoneChanges(stale.Changes(r.Plan, r.LatestObservation, done)), r.backups.DetectUnjournalledBackups())
 	if !r.IsRerunOfFinishedPlan() {
 		return changes
 	}
 	if r.Plan.Recovery == nil && r.Progress.Shapes() { // what it made is to be there, not what it was made from
-		changes = append(runstate.WithoutAlreadyDoneChanges(plan.Stale(r.Plan, r.LatestObservation, plan.Done{Steps: len(r.Plan.Steps)})), r.backups.DetectUnjournalledBackups()...)
+		changes = append(runstate.WithoutAlreadyDoneChanges(stale.Changes(r.Plan, r.LatestObservation, stale.Done{Steps: len(r.Plan.Steps)})), r.backups.DetectUnjournalledBackups()...)
 	}
 	if r.Plan.Rollback != nil { // its specs would come back without their data
-		return []plan.Change{r.AlreadyAppliedChange()}
+		return []stale.Change{r.AlreadyAppliedChange()}
 	}
 	if r.Plan.Recovery == nil && (len(changes) > 0 || !r.Progress.BackupLeft()) {
 		return changes
 	}
-	return []plan.Change{r.AlreadyAppliedChange()}
+	return []stale.Change{r.AlreadyAppliedChange()}
 }
 
 // outOfSight ends the try of a run that was cut where no host at all can be reached from here.

@@ -6,8 +6,9 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -87,8 +88,8 @@ func TestMet(t *testing.T) {
 		if err != nil || len(res.Skipped) != len(p.Steps) || w.Stops() > 0 {
 			t.Errorf("%v, skipped %v, %d stops", err, res.Skipped, w.Stops())
 		}
-		if !strings.Contains(runtest.Texts(proc, apply.StepSkipped), "recent enough") {
-			t.Error(runtest.Texts(proc, apply.StepSkipped))
+		if !strings.Contains(runtest.Texts(proc, ports.StepSkipped), "recent enough") {
+			t.Error(runtest.Texts(proc, ports.StepSkipped))
 		}
 		runtest.MustEnd(t, w, 1)
 	}
@@ -199,7 +200,7 @@ func TestLockHeld(t *testing.T) {
 	w.Seize("offsite", "sha256:other")
 	q := runtest.Request(runtest.ThePlan(w), t.TempDir())
 	_, err, _ := runtest.Start(w.Process(), q)
-	var held *apply.HeldError
+	var held *ports.HeldError
 	var d diag.Diagnostic
 	if !errors.As(err, &held) || !errors.As(err, &d) || d.Code != diag.LockHeld || !strings.Contains(err.Error(), "somebody else") {
 		t.Error(err)

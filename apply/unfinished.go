@@ -15,8 +15,8 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/internal/step"
-	"github.com/requeen/requeen/apply/journal"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/runfiles/journal"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Journal is an earlier run that was begun and not finished.
@@ -72,7 +72,7 @@ func (j Journal) IsOpen() (bool, error) {
 
 // IsOfOtherSwarm reports whether the run is known not to concern the swarm with an ID. Two clusters may have one name.
 func (j Journal) IsOfOtherSwarm(id string) bool {
-	var p plan.Plan
+	var p document.Plan
 	if id == "" || json.Unmarshal(j.PlanBytes, &p) != nil {
 		return false
 	}
@@ -152,7 +152,7 @@ func Refusing(root, cluster string, now time.Time) (names []string) {
 		}
 		for _, r := range journal.Records(written.Dir) {
 			ended := r.Type == journal.Failed || r.Type == journal.Outcome && !r.Skipped
-			ofCopy := r.Kind == plan.Stop || r.Kind == plan.Archive || r.Kind == plan.Verify && (r.Again || r.Type == journal.Outcome)
+			ofCopy := r.Kind == document.Stop || r.Kind == document.Archive || r.Kind == document.Verify && (r.Again || r.Type == journal.Outcome)
 			if ended && ofCopy && !r.At.Before(last[r.Node].At) {
 				last[r.Node] = r
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
@@ -15,11 +16,11 @@ import (
 // large is an archive into which everything takes hours. It tells every minute that something
 // has moved, but in the last so many minutes.
 type large struct {
-	apply.Archive
+	ports.Archive
 	minutes, silent int
 }
 
-func (l large) takes(ctx context.Context, progress func(apply.StoreProgress)) error {
+func (l large) takes(ctx context.Context, progress func(ports.StoreProgress)) error {
 	for i := range l.minutes {
 		select {
 		case <-ctx.Done():
@@ -27,20 +28,20 @@ func (l large) takes(ctx context.Context, progress func(apply.StoreProgress)) er
 		case <-time.After(time.Minute):
 		}
 		if i < l.minutes-l.silent {
-			progress(apply.StoreProgress{Stage: apply.StageCheck, Bytes: int64(i) << 30})
+			progress(ports.StoreProgress{Stage: ports.StageCheck, Bytes: int64(i) << 30})
 		}
 	}
 	return nil
 }
 
-func (l large) Store(ctx context.Context, q apply.StoreRequest, progress func(apply.StoreProgress)) (state.Backup, error) {
+func (l large) Store(ctx context.Context, q ports.StoreRequest, progress func(ports.StoreProgress)) (state.Backup, error) {
 	if err := l.takes(ctx, progress); err != nil {
 		return state.Backup{}, err
 	}
 	return l.Archive.Store(ctx, q, progress)
 }
 
-func (l large) Copy(ctx context.Context, q apply.CopyRequest, progress func(apply.StoreProgress)) (state.Backup, error) {
+func (l large) Copy(ctx context.Context, q ports.CopyRequest, progress func(ports.StoreProgress)) (state.Backup, error) {
 	if err := l.takes(ctx, progress); err != nil {
 		return state.Backup{}, err
 	}
@@ -76,13 +77,13 @@ func TestABackupMayTakeHours(t *testing.T) {
 // slowHost is a host onto which data are restored over a slow line. It tells every minute that
 // something has moved, but in the last so many minutes.
 type slowHost struct {
-	apply.Recoverer
+	ports.Recoverer
 	large
 }
 
-func (s slowHost) RestoreData(ctx context.Context, d apply.DataRestore, progress func(apply.StoreProgress)) (apply.DataRestored, error) {
+func (s slowHost) RestoreData(ctx context.Context, d ports.DataRestore, progress func(ports.StoreProgress)) (ports.DataRestored, error) {
 	if err := s.takes(ctx, progress); err != nil {
-		return apply.DataRestored{}, err
+		return ports.DataRestored{}, err
 	}
 	return s.Recoverer.RestoreData(ctx, d, progress)
 }
@@ -115,11 +116,11 @@ func TestARestoreMayTakeHours(t *testing.T) {
 
 // slowBackup is one that takes a while to be read before a swarm is restored out of it.
 type slowBackup struct {
-	apply.Recoverer
+	ports.Recoverer
 	large
 }
 
-func (s slowBackup) Prepare(ctx context.Context, op apply.Operation, progress func(apply.StoreProgress)) (string, error) {
+func (s slowBackup) Prepare(ctx context.Context, op ports.Operation, progress func(ports.StoreProgress)) (string, error) {
 	if err := s.takes(ctx, progress); err != nil {
 		return "", err
 	}

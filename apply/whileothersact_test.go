@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestACutRestoreStaysOpenBesideABackup: a restore of data is cut once its services were scaled to
@@ -58,7 +60,7 @@ func TestLabelsAreReplacedDuringABackup(t *testing.T) {
 	process := w.Process()
 	_, err, _ := runtest.Start(process, runtest.Request(p, t.TempDir()))
 	if wrong := w.AtScale(); len(wrong) > 0 {
-		t.Errorf("the run ended with %v, and %v\n%s", err, wrong, runtest.Texts(process, apply.Note))
+		t.Errorf("the run ended with %v, and %v\n%s", err, wrong, runtest.Texts(process, ports.Note))
 	}
 	st := w.State()
 	if at := st.Swarm.Service("db"); at.Replicas == 0 {
@@ -156,8 +158,8 @@ func TestARunThatEndsWhileItIsLookedAt(t *testing.T) {
 	}
 	w.Hook = nil
 	for i, s := range q.Plan.Steps {
-		if s.Kind == plan.RestoreVolume {
-			q.Plan.Steps[i].Risk = plan.Destructive
+		if s.Kind == document.RestoreVolume {
+			q.Plan.Steps[i].Risk = document.Destructive
 		}
 	}
 	q.Approval = apply.Approval{Typed: true, AtWork: true}
@@ -177,12 +179,12 @@ func emptyPlace(t *testing.T) (*applytest.World, apply.Request) {
 	w.Places["m2 directory.etc"].Holds = "older"
 	q := runtest.Request(runtest.RestorePlan(w, true), t.TempDir())
 	for i, s := range q.Plan.Steps {
-		if s.Kind != plan.RestoreVolume {
+		if s.Kind != document.RestoreVolume {
 			continue
 		}
 		q.Plan.Steps[i].DataRestore.Gone = s.Node == "m1"
 		if s.Node == "m2" {
-			q.Plan.Steps[i].Risk = plan.Destructive
+			q.Plan.Steps[i].Risk = document.Destructive
 		}
 	}
 	q.Approval = apply.Approval{Typed: true}
@@ -284,7 +286,7 @@ func TestOtherObjectsOfTheSameBackupFinishNothing(t *testing.T) {
 	w.Clock.Advance(2 * time.Minute)
 	other := runtest.BringsBack(w)
 	other.Steps = other.Steps[:1]
-	other.Steps[0].Objects.Objects = []plan.ObjectBack{{Name: "frontend", ID: "n2"}}
+	other.Steps[0].Objects.Objects = []document.ObjectBack{{Name: "frontend", ID: "n2"}}
 	if _, err, _ := runtest.Start(w.Process(), runtest.SecondRequest(other, q.JournalRoot)); err != nil {
 		t.Fatal(err)
 	}
@@ -334,10 +336,10 @@ func TestNobodyIsStartedOnWhatWasLostSince(t *testing.T) {
 
 // copiedInto is a repository into which a colleague's run copies for hours. That run knows the cluster's lock, and
 // has given it back.
-type copiedInto struct{ apply.Archive }
+type copiedInto struct{ ports.Archive }
 
-func (copiedInto) Lock(_ context.Context, name, _ string, _ uint64) (apply.Lock, error) {
-	return nil, &apply.HeldError{Repository: name, Lock: state.Lock{Number: 7, Owner: "colleague@desk 1", Run: "sha256:copy", Cluster: true}}
+func (copiedInto) Lock(_ context.Context, name, _ string, _ uint64) (ports.Lock, error) {
+	return nil, &ports.HeldError{Repository: name, Lock: state.Lock{Number: 7, Owner: "colleague@desk 1", Run: "sha256:copy", Cluster: true}}
 }
 
 // TestACopyKeepsNoServiceDown: a restore was cut with its services down, and has replaced nothing. To give it up
@@ -368,7 +370,7 @@ func TestAScaleThatIsForgottenWhileTasksEnd(t *testing.T) {
 	process := w.Process()
 	_, err, _ := runtest.Start(process, runtest.Request(p, t.TempDir()))
 	if db := w.Apps["db"]; db.Scale != 3 {
-		t.Errorf("the run ended with %v, and db has the scale %d, and had 3; the next plan knows of %+v\n%s", err, db.Scale, w.State().Swarm.Services, runtest.Texts(process, apply.Note))
+		t.Errorf("the run ended with %v, and db has the scale %d, and had 3; the next plan knows of %+v\n%s", err, db.Scale, w.State().Swarm.Services, runtest.Texts(process, ports.Note))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestAsOfWritesNothing plans every case again with -as-of, which must also restore no less.
@@ -25,10 +26,10 @@ func TestAsOfWritesNothing(t *testing.T) {
 		switch {
 		case err != nil:
 			t.Errorf("%s: %v", g.Name, err)
-		case slices.ContainsFunc(past.Steps, plan.Step.Writes):
+		case slices.ContainsFunc(past.Steps, document.Step.Writes):
 			t.Errorf("%s writes: %s", g.Name, plantest.StepsOf(past))
 		case present.Recovery.MakesCluster() != past.Recovery.MakesCluster(),
-			slices.ContainsFunc(present.Steps, plan.Step.RestoresData) != slices.ContainsFunc(past.Steps, plan.Step.RestoresData):
+			slices.ContainsFunc(present.Steps, document.Step.RestoresData) != slices.ContainsFunc(past.Steps, document.Step.RestoresData):
 			t.Errorf("%s has the steps %s, and without -as-of %s", g.Name, plantest.StepsOf(past), plantest.StepsOf(present))
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/internal/shape"
 )
@@ -12,7 +13,7 @@ import (
 // Build decides what to do. The same input gives the same plan, byte for byte.
 // An error says that the plan would break an invariant: a mistake of this
 // package, never of the operator's.
-func Build(in Input) (*Plan, error) {
+func Build(in Input) (*document.Plan, error) {
 	if in.Config == nil || in.State == nil {
 		return nil, errors.New("plan: a configuration and an observation are needed")
 	}
@@ -34,7 +35,7 @@ func Build(in Input) (*Plan, error) {
 }
 
 // unlessRefused returns the plan, or one without steps if -exclude has a name that matches nothing.
-func unlessRefused(in Input, made *planner) (*Plan, error) {
+func unlessRefused(in Input, made *planner) (*document.Plan, error) {
 	unmatched := made.refusalsForUnmatchedExcludes(in.Exclude)
 	if len(unmatched) == 0 {
 		return made.Plan, nil

@@ -7,9 +7,10 @@ import (
 
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
-func needsOf(p *plan.Plan) string {
+func needsOf(p *document.Plan) string {
 	var words []string
 	for i, needs := range p.Needs() {
 		for _, n := range needs {
@@ -20,39 +21,39 @@ func needsOf(p *plan.Plan) string {
 }
 
 func TestNeeds(t *testing.T) {
-	worker, manager := &plan.JoinAs{Role: "worker"}, &plan.JoinAs{Role: "manager"}
+	worker, manager := &document.JoinAs{Role: "worker"}, &document.JoinAs{Role: "manager"}
 	for name, c := range map[string]struct {
-		steps []plan.Step
+		steps []document.Step
 		want  string
 	}{
 		"two backups of two managers": {
-			steps: []plan.Step{{Kind: plan.Stop, Node: "m2", Backup: "a"}, {Kind: plan.Start, Node: "m2", Backup: "a"}, {Kind: plan.Verify, Node: "m2", Backup: "a"},
-				{Kind: plan.Stop, Node: "m3", Backup: "b"}, {Kind: plan.Start, Node: "m3", Backup: "b"}},
+			steps: []document.Step{{Kind: document.Stop, Node: "m2", Backup: "a"}, {Kind: document.Start, Node: "m2", Backup: "a"}, {Kind: document.Verify, Node: "m2", Backup: "a"},
+				{Kind: document.Stop, Node: "m3", Backup: "b"}, {Kind: document.Start, Node: "m3", Backup: "b"}},
 			want: "2<1 the same node, 3<2 the same node, 4<2 one manager after the other, 5<4 the same node",
 		},
 		"workers join side by side, managers do not": {
-			steps: []plan.Step{{Kind: plan.Join, Node: "m2", Join: manager}, {Kind: plan.Join, Node: "w1", Join: worker}, {Kind: plan.Join, Node: "w2", Join: worker},
-				{Kind: plan.Join, Node: "m3", Join: manager}, {Kind: plan.UpdateNode, Node: "w1"}},
+			steps: []document.Step{{Kind: document.Join, Node: "m2", Join: manager}, {Kind: document.Join, Node: "w1", Join: worker}, {Kind: document.Join, Node: "w2", Join: worker},
+				{Kind: document.Join, Node: "m3", Join: manager}, {Kind: document.UpdateNode, Node: "w1"}},
 			want: "2<1 the swarm answers, 3<1 the swarm answers, 4<1 one manager after the other, 5<2 the same node, 5<4 the swarm answers",
 		},
 		"a recovery touches no manager before the new directory is laid beside": {
-			steps: []plan.Step{{Kind: plan.Prepare, Node: "m2", Recovery: "r"}, {Kind: plan.Fence, Node: "m1", Recovery: "r"}, {Kind: plan.Restore, Node: "m2", Recovery: "r"},
-				{Kind: plan.Init, Node: "m2", Recovery: "r"}, {Kind: plan.Await, Node: "w1", Recovery: "r"}, {Kind: plan.RotateJoinTokens, Node: "m2", Recovery: "r"}, {Kind: plan.Check, Node: "m2", Recovery: "r"}},
+			steps: []document.Step{{Kind: document.Prepare, Node: "m2", Recovery: "r"}, {Kind: document.Fence, Node: "m1", Recovery: "r"}, {Kind: document.Restore, Node: "m2", Recovery: "r"},
+				{Kind: document.Init, Node: "m2", Recovery: "r"}, {Kind: document.Await, Node: "w1", Recovery: "r"}, {Kind: document.RotateJoinTokens, Node: "m2", Recovery: "r"}, {Kind: document.Check, Node: "m2", Recovery: "r"}},
 			want: "2<1 one manager after the other, 3<2 one manager after the other, 4<3 the same node, 5<4 the swarm answers, 6<4 the same node, 7<5 all that came before, 7<6 the same node",
 		},
 		"side by side": {
-			steps: []plan.Step{{Kind: plan.Start, Node: "m1", With: []string{"m2"}}, {Kind: plan.Fence, Node: "m2"}},
+			steps: []document.Step{{Kind: document.Start, Node: "m1", With: []string{"m2"}}, {Kind: document.Fence, Node: "m2"}},
 			want:  "2<1 the same node",
 		},
 		"entries that are not declared": {
-			steps: []plan.Step{{Kind: plan.Demote, Entry: "x"}, {Kind: plan.RemoveNode, Entry: "x"}, {Kind: plan.RemoveNode, Entry: "y"}},
+			steps: []document.Step{{Kind: document.Demote, Entry: "x"}, {Kind: document.RemoveNode, Entry: "x"}, {Kind: document.RemoveNode, Entry: "y"}},
 			want:  "2<1 the same node, 3<1 the swarm answers",
 		},
 	} {
 		for i := range c.steps {
 			c.steps[i].ID = i + 1
 		}
-		if have := needsOf(&plan.Plan{Steps: c.steps}); have != c.want {
+		if have := needsOf(&document.Plan{Steps: c.steps}); have != c.want {
 			t.Errorf("%s:\n%s, want\n%s", name, have, c.want)
 		}
 	}
@@ -72,9 +73,9 @@ func TestNeedsPointBack(t *testing.T) {
 					t.Errorf("%s: step %d waits for step %d", g.Name, p.Steps[i].ID, n.Step)
 				}
 			}
-			if s := p.Steps[i]; i > 0 && s.Kind == plan.Stop && len(needs) == 0 {
+			if s := p.Steps[i]; i > 0 && s.Kind == document.Stop && len(needs) == 0 {
 				for _, before := range p.Steps[:i] {
-					if before.Kind == plan.Stop || before.Kind == plan.Start {
+					if before.Kind == document.Stop || before.Kind == document.Start {
 						t.Errorf("%s: step %d stops %s and waits for nothing", g.Name, s.ID, s.Node)
 					}
 				}

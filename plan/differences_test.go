@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
@@ -100,11 +101,11 @@ func TestDifferences(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg, st := shaped(t)
-			if list := plan.Differences(cfg, st); len(list) != 0 {
+			if list := cluster.Differences(cfg, st); len(list) != 0 {
 				t.Fatalf("of what is as declared: %+v", list)
 			}
 			c.change(cfg, st)
-			list := plan.Differences(cfg, st)
+			list := cluster.Differences(cfg, st)
 			if len(list) != 1 {
 				t.Fatalf("%d differences: %+v", len(list), list)
 			}
@@ -174,8 +175,8 @@ func TestEveryChangeIsOneDifference(t *testing.T) {
 			}
 		}
 		note(out > 0 && len(want) > 0)
-		list := plan.Differences(cfg, st)
-		if len(list) != count || !slices.Equal(list, plan.Differences(cfg, st)) {
+		list := cluster.Differences(cfg, st)
+		if len(list) != count || !slices.Equal(list, cluster.Differences(cfg, st)) {
 			r.Fatalf("%d changes, differences %+v", count, list)
 		}
 		p := plantest.Built(r, cfg, st)
@@ -227,7 +228,7 @@ func TestWhoIsInNoSwarm(t *testing.T) {
 		if c.change != nil {
 			c.change(st.Host("w1"))
 		}
-		list := plan.Differences(cfg, st)
+		list := cluster.Differences(cfg, st)
 		if c.remedy == "" && len(list) == 0 {
 			continue
 		}
@@ -262,7 +263,7 @@ func TestNoDifference(t *testing.T) {
 	} {
 		cfg, st := shaped(t)
 		change(cfg, st)
-		if list := plan.Differences(cfg, st); len(list) != 0 {
+		if list := cluster.Differences(cfg, st); len(list) != 0 {
 			t.Errorf("%s: %+v", name, list)
 		}
 	}

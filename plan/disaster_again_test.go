@@ -10,7 +10,7 @@ import (
 
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // strikes are what happens to a host between two plans.
@@ -36,7 +36,7 @@ func TestASecondDisaster(t *testing.T) {
 		d := e.World()
 		var log []string
 		fail := func(why string) { t.Fatalf("%s: %s\n%s", e, why, strings.Join(log, "\n")) }
-		runs := func(ask string, cut bool) (p *plan.Plan) {
+		runs := func(ask string, cut bool) (p *document.Plan) {
 			d.Ask = ask
 			if failed := plantest.Caught(func(t plantest.Fataler) { p = d.Plan(t) }); failed != "" {
 				fail("no plan: " + failed)

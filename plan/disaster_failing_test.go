@@ -7,7 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // lastingCause is what an engine's journal says after a start or an unlock has failed.
@@ -40,9 +40,9 @@ func (c lastingCause) strikes(h *state.Host) {
 }
 
 // firstOn is the first step of a plan that starts, unlocks or replaces something on a node, nil without one.
-func firstOn(p *plan.Plan, node string) *plan.Step {
+func firstOn(p *document.Plan, node string) *document.Step {
 	for i, s := range p.Steps {
-		if (s.Node == node || slices.Contains(s.With, node)) && (s.Kind.StartsEngine() || s.Kind == plan.Restore || s.Kind == plan.Fence) {
+		if (s.Node == node || slices.Contains(s.With, node)) && (s.Kind.StartsEngine() || s.Kind == document.Restore || s.Kind == document.Fence) {
 			return &p.Steps[i]
 		}
 	}
@@ -55,12 +55,12 @@ func TestOnlyALossNeedsApproval(t *testing.T) {
 		cfg, st := plantest.PowerCut(1)
 		lastingCauses[name].strikes(st.Host("m1"))
 		p := plantest.Build(t, cfg, st)
-		asks := slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.EngineFileLost })
+		asks := slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.EngineFileLost })
 		if s := firstOn(p, "m1"); s == nil || s.SetAside["m1"] != want || asks != (name == "networks") {
 			t.Errorf("%s: %+v, approval: %v", name, s, asks)
 		}
 		st.Host("m1").Service.Databases = nil
-		if s := firstOn(plantest.Build(t, cfg, st), "m1"); s == nil || s.Kind != plan.Start || len(s.SetAside) > 0 {
+		if s := firstOn(plantest.Build(t, cfg, st), "m1"); s == nil || s.Kind != document.Start || len(s.SetAside) > 0 {
 			t.Errorf("%s, moved by hand: %+v", name, s)
 		}
 	}
@@ -74,7 +74,7 @@ func TestAnUnknownCauseIsNoDeadEnd(t *testing.T) {
 		t.Errorf("%s; %s", plantest.StepsOf(p), plantest.UnmetText(p))
 	}
 	st.Host("m1").Service.ChangedSince = true
-	if s := firstOn(plantest.Build(t, cfg, st), "m1"); s == nil || s.Kind != plan.Start {
+	if s := firstOn(plantest.Build(t, cfg, st), "m1"); s == nil || s.Kind != document.Start {
 		t.Errorf("after a change: %+v", s)
 	}
 }
@@ -82,7 +82,7 @@ func TestAnUnknownCauseIsNoDeadEnd(t *testing.T) {
 // TestACertificateThatIsNotValidYetIsRenewed, unless it is the host's clock that is behind.
 func TestACertificateThatIsNotValidYetIsRenewed(t *testing.T) {
 	d := plantest.Emergency{Managers: []string{"stopped"}, Ahead: -1, Terms: plantest.Terms{Allow: plantest.Allowances()[15]}}.World()
-	for days, want := range map[int]plan.Rung{30: plan.RungForce, -1: ""} {
+	for days, want := range map[int]document.Rung{30: document.RungForce, -1: ""} {
 		st := d.Observe()
 		h := st.Host("m1")
 		h.Service.ActiveState, h.SwarmDir.CertificateStart = "active", d.Now.AddDate(0, 0, days)

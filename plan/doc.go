@@ -11,8 +11,8 @@
 //
 // build.go lists the kinds of plans, and the phases of each. The steps are written by the packages below
 // internal: backup, recovery, shape, restore, maintenance, schedule and wal. Package apply has the same ones.
-// What a plan says is in package document; names.go gives it the names that importers use.
-// Package simulation proves what the rooms plan, and package stale tells whether a plan still fits.
+// What a plan says is in package document.
+// Package simulation checks what those packages plan, and internal/rules/stale tells whether a plan still fits.
 //
 // Why it decides as it does stands in docs/background/safety.md: comments all over the module cite the
 // rules on that page by number, as in "safety rule 4".

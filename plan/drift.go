@@ -18,7 +18,7 @@ import (
 	"github.com/requeen/requeen/plan/internal/backup"
 	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/internal/restore"
-	"github.com/requeen/requeen/plan/simulation"
+	"github.com/requeen/requeen/plan/internal/simulation"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -26,11 +26,11 @@ import (
 // about it.
 type Drift struct {
 	Cluster    string
-	Condition  Condition
+	Condition  cluster.Condition
 	ObservedAt time.Time
 	// Differs are the goals that are not reached, each with what to type; nodes
 	// that can't be told apart or bound to their machine are among them.
-	Differs []Unmet
+	Differs []cluster.Unmet
 	Backups []BackupAge // sorted by Backup
 	Unseen  []Unseen    // nodes, then repositories, each sorted by name
 }
@@ -87,13 +87,13 @@ func FindDrift(cfg *schema.Config, st *state.State, now time.Time) *Drift {
 }
 
 // applicationDrift returns the problems with applications and with the state record for which an apply fails.
-func applicationDrift(c *cluster.Cluster) (list []Unmet) {
+func applicationDrift(c *cluster.Cluster) (list []cluster.Unmet) {
 	if !c.Quorum.IsSwarmUsable() {
 		return nil
 	}
 	for _, f := range health.FindingsThatFailApply(health.Judge(c.Observed, forecast.HealthExpectations(c))) {
 		t := document.TroubleOf(f)
-		list = append(list, Unmet{Code: t.Code, About: cluster.Goal{Value: "run " + t.Name + " as planned"}, Node: t.Node,
+		list = append(list, cluster.Unmet{Code: t.Code, About: cluster.Goal{Value: "run " + t.Name + " as planned"}, Node: t.Node,
 			Reason: t.Name + " " + t.Text, Remedy: "To see what to do: requeen status"}.Worded())
 	}
 	if problem := c.Homes.StateRecordProblem(); problem != nil {
@@ -137,15 +137,15 @@ func (d *Drift) Drifted() bool {
 	for _, b := range d.Backups {
 		due = due || b.Due
 	}
-	return due || len(d.Differs) > 0 || d.Condition.Name != Healthy && d.Condition.Name != Unknown
+	return due || len(d.Differs) > 0 || d.Condition.Name != cluster.Healthy && d.Condition.Name != cluster.Unknown
 }
 
 // Sure tells whether everything could be looked at.
-func (d *Drift) Sure() bool { return len(d.Unseen) == 0 && d.Condition.Name != Unknown }
+func (d *Drift) Sure() bool { return len(d.Unseen) == 0 && d.Condition.Name != cluster.Unknown }
 
 // Quorum is how the managers stand now: those that the swarm counts, or where no
 // manager tells, those declared.
-func Quorum(cfg *schema.Config, st *state.State) Margin {
+func Quorum(cfg *schema.Config, st *state.State) document.Margin {
 	return simulation.Begin(cluster.Join(cfg, st)).Margin()
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -137,7 +138,7 @@ func TestEveryEmergencyWithAFailingEngine(t *testing.T) {
 					case s == nil:
 					case s.Kind.StartsEngine() && s.SetAside[h.Name] == "":
 						f.Add(name+": the step is repeated", e, h.Name+": "+next.Summary)
-					case cause.isOfHost && (s.Kind == plan.Restore || s.Kind == plan.Fence && next.Recovery.Rung == plan.RungGrow):
+					case cause.isOfHost && (s.Kind == document.Restore || s.Kind == document.Fence && next.Recovery.Rung == document.RungGrow):
 						f.Add(name+": state is replaced in vain", e, h.Name+": "+next.Summary)
 					}
 				}

@@ -16,7 +16,7 @@ import (
 // refusalsForUnmatchedExcludes returns a refusal for each value of -exclude that matches nothing. It is called on the
 // finished plan. A value is accepted if it may match a part that could not be observed, unless the plan restores a part
 // with almost the same name.
-func (p *planner) refusalsForUnmatchedExcludes(exclude []string) (list []Unmet) {
+func (p *planner) refusalsForUnmatchedExcludes(exclude []string) (list []cluster.Unmet) {
 	if len(exclude) == 0 {
 		return nil
 	}
@@ -31,7 +31,7 @@ func (p *planner) refusalsForUnmatchedExcludes(exclude []string) (list []Unmet) 
 		if len(candidates) == 0 {
 			candidates = known.SortedNames()
 		}
-		list = append(list, Unmet{
+		list = append(list, cluster.Unmet{
 			Code:  diag.NameUnmatched,
 			About: cluster.Goal{Value: "leave out " + pattern},
 			Reason: "-exclude=" + words.Argument(pattern) +

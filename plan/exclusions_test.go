@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
@@ -67,7 +68,7 @@ func TestANameThatMatchesNothingIsRefused(t *testing.T) {
 				c.only = "application.shop"
 			}
 			p := plantest.BadRelease(t, c.only, c.exclude, c.edit)
-			isRefused := slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.NameUnmatched })
+			isRefused := slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.NameUnmatched })
 			switch text := plantest.InLines(p); {
 			case c.says == "" && isRefused:
 				t.Errorf("it is refused:\n%s", text)

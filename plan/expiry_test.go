@@ -5,8 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestAPlanThatReplacesDataExpires, unless it was begun, and one that destroys nothing
@@ -28,21 +30,21 @@ func TestAPlanThatReplacesDataExpires(t *testing.T) {
 		if until := p.BegunUntil(); until.IsZero() == want || want && !until.Equal(in.Now.Add(time.Hour)) {
 			t.Errorf("%s may be begun until %v", g.Name, until)
 		}
-		stale := func(after time.Duration, done plan.Done) (gone bool) {
+		hasExpired := func(after time.Duration, done stale.Done) (gone bool) {
 			in.State.ObservedAt = in.Now.Add(after)
-			for _, c := range plan.Stale(p, in.State, done) {
-				gone = gone || c.Kind == plan.Expired
+			for _, c := range stale.Changes(p, in.State, done) {
+				gone = gone || c.Kind == stale.Expired
 			}
 			return gone
 		}
-		if stale(time.Hour, plan.Done{}) || stale(2*time.Hour, plan.Done{}) != want {
+		if hasExpired(time.Hour, stale.Done{}) || hasExpired(2*time.Hour, stale.Done{}) != want {
 			t.Errorf("%s is stale at the wrong time", g.Name)
 		}
-		first := slices.IndexFunc(p.Steps, plan.Step.Replaces) // steps before it settle nothing
-		if want && (first < 0 || !stale(2*time.Hour, plan.Done{Steps: first, Node: "m1"})) {
+		first := slices.IndexFunc(p.Steps, document.Step.Replaces) // steps before it settle nothing
+		if want && (first < 0 || !hasExpired(2*time.Hour, stale.Done{Steps: first, Node: "m1"})) {
 			t.Errorf("%s has replaced nothing, and is gone on with", g.Name)
 		}
-		if stale(2*time.Hour, plan.Done{Steps: first + 1}) && want || stale(2*time.Hour, plan.Done{Steps: first, Replaced: true}) {
+		if hasExpired(2*time.Hour, stale.Done{Steps: first + 1}) && want || hasExpired(2*time.Hour, stale.Done{Steps: first, Replaced: true}) {
 			t.Errorf("%s was begun and is not finished", g.Name)
 		}
 	}

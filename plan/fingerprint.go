@@ -8,30 +8,31 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // fingerprint is what the plan's decisions rest on, and no more.
-func fingerprint(c *cluster.Cluster, p *Plan, needs []*cluster.Need) Fingerprint {
-	f := Fingerprint{SwarmID: cmp.Or(c.Membership.Identity.Replaces, c.Membership.Identity.ID), Managers: []ManagerPrint{}, Hosts: []HostPrint{}, NewestBackups: []BackupPrint{}}
+func fingerprint(c *cluster.Cluster, p *document.Plan, needs []*cluster.Need) document.Fingerprint {
+	f := document.Fingerprint{SwarmID: cmp.Or(c.Membership.Identity.Replaces, c.Membership.Identity.ID), Managers: []document.ManagerPrint{}, Hosts: []document.HostPrint{}, NewestBackups: []document.BackupPrint{}}
 	if s := c.Observed.Swarm; s != nil {
 		f.Epoch, f.Autolock, f.RaftIndexAtLeast = s.Epoch, s.Autolock, cmp.Or(s.LastingIndex, s.VersionIndex)
 		f.Managers = managerPrints(c.Quorum, p)
 	}
 	f.Hosts = hostPrints(c, p)
 	f.Entries = entryPrints(c.Membership, p)
-	if slices.ContainsFunc(p.Steps, Step.ChangesPlacement) && !p.Creates() {
+	if slices.ContainsFunc(p.Steps, document.Step.ChangesPlacement) && !p.Creates() {
 		f.Placed = f.PlacedIn(c.Observed.Swarm)
 	}
 	if p.Recovery != nil {
 		for _, s := range p.Recovery.Survivors {
-			f.Survivors = append(f.Survivors, SurvivorPrint{Name: s.Node, Term: s.Term, Index: s.Index})
+			f.Survivors = append(f.Survivors, document.SurvivorPrint{Name: s.Node, Term: s.Term, Index: s.Index})
 		}
 	}
 	for _, n := range needs {
 		if n.Repo == nil {
 			continue
 		}
-		b := BackupPrint{Backup: n.Block.Name, Repository: n.Block.Repository, MaxAgeSeconds: int64(n.Block.MaxAge / time.Second), Asked: n.Asked || n.Lacks}
+		b := document.BackupPrint{Backup: n.Block.Name, Repository: n.Block.Repository, MaxAgeSeconds: int64(n.Block.MaxAge / time.Second), Asked: n.Asked || n.Lacks}
 		if n.Here != nil {
 			b.ID, b.TakenAt = n.Here.ID, n.Here.TakenAt.UTC()
 		}
@@ -42,8 +43,8 @@ func fingerprint(c *cluster.Cluster, p *Plan, needs []*cluster.Need) Fingerprint
 
 // hostPrints are the machines that steps touch. One that can't be looked at is among
 // them only where its node is removed for that, or taken for lost by a recovery.
-func hostPrints(c *cluster.Cluster, p *Plan) []HostPrint {
-	seen, list := map[string]bool{"": true}, []HostPrint{}
+func hostPrints(c *cluster.Cluster, p *document.Plan) []document.HostPrint {
+	seen, list := map[string]bool{"": true}, []document.HostPrint{}
 	for _, s := range p.Steps {
 		for _, name := range append([]string{s.Node}, s.With...) {
 			n := c.Membership.Node(name)
@@ -51,7 +52,7 @@ func hostPrints(c *cluster.Cluster, p *Plan) []HostPrint {
 				continue
 			}
 			seen[name] = true
-			list = append(list, HostPrint{Name: name, MachineID: n.Host.MachineID, HostKey: n.Host.HostKey, NodeID: n.NodeID(), ClusterID: n.ClusterID(),
+			list = append(list, document.HostPrint{Name: name, MachineID: n.Host.MachineID, HostKey: n.Host.HostKey, NodeID: n.NodeID(), ClusterID: n.ClusterID(),
 				Absent: s.Shapes() && c.Drift.IsConsideredDead(n)})
 		}
 	}
@@ -59,7 +60,7 @@ func hostPrints(c *cluster.Cluster, p *Plan) []HostPrint {
 		for _, u := range p.Recovery.Unfenced {
 			if n := c.Membership.Node(u.Node); n != nil && n.Host.Looked != state.Present && !seen[u.Node] {
 				seen[u.Node] = true
-				list = append(list, HostPrint{Name: u.Node, Absent: true})
+				list = append(list, document.HostPrint{Name: u.Node, Absent: true})
 			}
 		}
 	}
@@ -68,8 +69,8 @@ func hostPrints(c *cluster.Cluster, p *Plan) []HostPrint {
 }
 
 // entryPrints are the entries that steps on the shape change.
-func entryPrints(membership *cluster.Membership, p *Plan) []EntryPrint {
-	var list []EntryPrint
+func entryPrints(membership *cluster.Membership, p *document.Plan) []document.EntryPrint {
+	var list []document.EntryPrint
 	at := map[string]int{}
 	for _, s := range p.Steps {
 		m := membership.SwarmEntryByID(s.Entry)
@@ -80,10 +81,10 @@ func entryPrints(membership *cluster.Membership, p *Plan) []EntryPrint {
 		if !known {
 			i = len(list)
 			at[m.ID] = i
-			list = append(list, EntryPrint{NodeID: m.ID, Name: s.Where()})
+			list = append(list, document.EntryPrint{NodeID: m.ID, Name: s.Where()})
 		}
 		n := membership.NodeByEntryID(m.ID)
-		list[i].Down = list[i].Down || s.Kind == RemoveNode && m.Lost() && (n == nil || !n.Back)
+		list[i].Down = list[i].Down || s.Kind == document.RemoveNode && m.Lost() && (n == nil || !n.Back)
 	}
 	sort.Slice(list, func(i, j int) bool { return list[i].NodeID < list[j].NodeID })
 	return list
@@ -91,15 +92,15 @@ func entryPrints(membership *cluster.Membership, p *Plan) []EntryPrint {
 
 // managerPrints are the voters as they were observed, before the plan's own
 // steps bring any of them back.
-func managerPrints(quorum *cluster.Quorum, p *Plan) []ManagerPrint {
-	list := []ManagerPrint{}
+func managerPrints(quorum *cluster.Quorum, p *document.Plan) []document.ManagerPrint {
+	list := []document.ManagerPrint{}
 	for _, v := range quorum.Voters {
-		m := ManagerPrint{NodeID: v.ID, Reachable: v.Entry.Reachable()}
+		m := document.ManagerPrint{NodeID: v.ID, Reachable: v.Entry.Reachable()}
 		if v.Node != nil {
 			m.Name = v.Node.Declared.Name
 		}
 		for _, s := range p.Steps {
-			if s.Kind == Stop && s.NodeID == v.ID && len(quorum.Voters) > 1 {
+			if s.Kind == document.Stop && s.NodeID == v.ID && len(quorum.Voters) > 1 {
 				m.MustNotLead = true
 			}
 		}

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestARecoveryDoesNotFailForFollowUpWork(t *testing.T) {
@@ -66,7 +68,7 @@ func TestABackupFollowsTheRestoreOfAnOlderState(t *testing.T) {
 }
 
 func TestTheBackupAfterARestoreStopsNoOtherService(t *testing.T) {
-	build := func(only string) *plan.Plan {
+	build := func(only string) *document.Plan {
 		in := plantest.Given(t, plantest.HeldCase("older", "", []string{only}, nil))
 		restoreOlder(&in)
 		p, err := plan.Build(in)
@@ -87,7 +89,7 @@ func TestABackupThatIsAskedForIsNoFollowUpWork(t *testing.T) {
 	in := lists.Find(plantest.Goldens(), func(g plantest.Golden) bool { return g.Name == "data-restore-lost-without" }).Input(t)
 	in.Backup, in.Restore = true, ""
 	p := plantest.PlanOf(t, in)
-	if p.Recovery == nil || !slices.ContainsFunc(p.OpenGoals(), func(u plan.Unmet) bool { return u.OfBackup("state") }) {
+	if p.Recovery == nil || !slices.ContainsFunc(p.OpenGoals(), func(u cluster.Unmet) bool { return u.OfBackup("state") }) {
 		t.Errorf("want a recovery that fails for its backup; unmet: %+v", p.Unmet)
 	}
 }

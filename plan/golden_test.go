@@ -11,9 +11,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/plan/document"
 )
 
 var update = flag.Bool("update", false, "write the golden cases anew")
@@ -71,14 +73,14 @@ func runGolden(t *testing.T, g plantest.Golden) {
 	if again, _, _ := planfile.Encode(second); !bytes.Equal(again, document) {
 		t.Error("the same input gives other bytes")
 	}
-	if ds := plan.Stale(p, in.State, plan.Done{}); plan.IsStale(ds) && len(p.Steps) > 0 {
+	if ds := stale.Changes(p, in.State, stale.Done{}); stale.Is(ds) && len(p.Steps) > 0 {
 		t.Errorf("the plan is stale at once: %+v", ds)
 	}
 }
 
 // classes checks that unmet goals carry refusals and hazards do not, but for a
 // lock, which apply refuses and plan only tells.
-func classes(t *testing.T, p *plan.Plan) {
+func classes(t *testing.T, p *document.Plan) {
 	t.Helper()
 	for _, u := range p.Unmet {
 		if c, known := diag.Lookup(u.Code); !known || c.Class != diag.Refusal {

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/backup"
 	"github.com/requeen/requeen/plan/internal/latest"
 	"github.com/requeen/requeen/plan/internal/maintenance"
@@ -46,7 +47,7 @@ func (p *planner) unreadHazard(r *state.Repository) {
 	if first == nil {
 		return
 	}
-	p.Plan.Hazards = append(p.Plan.Hazards, Hazard{Code: diag.BackupUnread, Remedy: cmp.Or(first.Remedy, diag.Remedy(diag.BackupUnread)),
+	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.BackupUnread, Remedy: cmp.Or(first.Remedy, diag.Remedy(diag.BackupUnread)),
 		Text: words.Sentence(fmt.Sprintf("%s in repository %q can't be read now, so %s neither used nor deleted: %s (%s)",
 			words.Count(len(list), "backup", "backups"), r.Name, words.Plural(len(list), "it is", "they are"), words.Some(list), words.Clause(first.Text)))})
 }
@@ -81,36 +82,36 @@ func (p *planner) hazards() {
 	p.openableHazards()
 	p.strayScheduleHazards()
 	p.withoutLock()
-	slices.SortStableFunc(p.Plan.Hazards, func(a, b Hazard) int {
+	slices.SortStableFunc(p.Plan.Hazards, func(a, b document.Hazard) int {
 		return cmp.Or(cmp.Compare(a.Step, b.Step), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Node, b.Node))
 	})
 }
 
 // stepHazards tells what a step costs. What a recovery does to nodes and data, its own part tells.
-func (p *planner) stepHazards(s Step) {
+func (p *planner) stepHazards(s document.Step) {
 	switch s.Kind {
-	case Stop:
+	case document.Stop:
 		p.backups.AddManagerStopHazards(s)
-	case Verify:
+	case document.Verify:
 		p.backups.AddEncryptionAndKeyHazards(s)
-	case Quiesce:
+	case document.Quiesce:
 		p.backups.Data.QuiesceHazards(s)
-	case ArchiveData:
+	case document.ArchiveData:
 		p.backups.Data.ArchiveHazards(s)
-	case Resume:
+	case document.Resume:
 		p.backups.Data.ResumeHazard(s)
-	case PruneBackups:
+	case document.PruneBackups:
 		p.backups.CopyAndPrune.PruneHazards(s)
-	case CopyBackup:
+	case document.CopyBackup:
 		p.backups.CopyAndPrune.PlaintextHazard(s)
-	case Join, Promote, Demote:
+	case document.Join, document.Promote, document.Demote:
 		p.shape.SpareHazard(s)
 		p.shape.SnapshotHazard(s)
-	case Leave:
+	case document.Leave:
 		p.shape.LeaveHazard(s)
-	case RemoveNode:
+	case document.RemoveNode:
 		p.shape.RemovalHazard(s)
-	case UpdateSwarm:
+	case document.UpdateSwarm:
 		p.shape.SettingsHazards(s)
 	}
 }
@@ -186,7 +187,7 @@ func (p *planner) openableHazards() {
 			p.AddHazard(diag.IdentityOnNode, 0, node, "The identity of repository %q is on this machine, which is node %s of the swarm", r.Name, node)
 		}
 		if keys := p.In.Here.OpensNone[r.Name]; len(keys) > 0 {
-			p.Plan.Hazards = append(p.Plan.Hazards, Hazard{Code: diag.NeverOpened,
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NeverOpened,
 				Text:   fmt.Sprintf("The identity of repository %q matches none of its recipients: it can't decrypt the backups that are stored there.", r.Name),
 				Remedy: fmt.Sprintf("Put the identity's public key into recipients (%s), and plan again. If backups are stored there already, make a new one: requeen apply -backup", strings.Join(keys, ", "))})
 		}
@@ -263,22 +264,22 @@ func (p *planner) hostHazards(needs []*cluster.Need) {
 			continue
 		}
 		tell := func(of cluster.CauseOf, pr *state.Problem, code, what string) {
-			if pr == nil || slices.ContainsFunc(p.Plan.Unmet, func(u Unmet) bool { return u.Because == n.Cause(of) }) {
+			if pr == nil || slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool { return u.Because == n.Cause(of) }) {
 				return
 			}
 			if _, known := diag.Lookup(pr.Code); known {
 				code = pr.Code
 			}
 			fix := cmp.Or(pr.Remedy, diag.Remedy(code))
-			p.Plan.Hazards = append(p.Plan.Hazards, Hazard{Code: code, Node: name, Text: words.Sentence(what + pr.Text), Remedy: fix})
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: code, Node: name, Text: words.Sentence(what + pr.Text), Remedy: fix})
 		}
 		tell(cluster.HostProblem, h.Problem, diag.HostUnreachable, name+": ")
 		if h.Looked != state.Present || !n.IsManager() {
 			continue
 		}
-		if !h.Service.Stopped() && n.State.State != NodeStopped { // else it can't answer
+		if !h.Service.Stopped() && n.State.State != cluster.NodeStopped { // else it can't answer
 			tell(cluster.EngineProblem, h.Engine.Problem, diag.EngineUnanswered, name+"'s engine: ")
-		} else if d := n.Diagnosis(); d.Crashed && d.Repair != cluster.SetAsideFile && n.State.State != NodeDamaged {
+		} else if d := n.Diagnosis(); d.Crashed && d.Repair != cluster.SetAsideFile && n.State.State != cluster.NodeDamaged {
 			tell(cluster.LastWords, &state.Problem{
 				Text:   fmt.Sprintf("it stopped by itself, with the message %q", d.EngineError),
 				Remedy: "If the cause remains, fix it first. Otherwise the engine stops again.",
@@ -342,12 +343,12 @@ func (p *planner) cloneHazard() {
 }
 
 // helperHazards names the program where a step goes on without it.
-func (p *planner) helperHazards(s Step) {
-	if s.Drill == "" && s.Kind != ArchiveData && s.Kind != PutSchedule {
+func (p *planner) helperHazards(s document.Step) {
+	if s.Drill == "" && s.Kind != document.ArchiveData && s.Kind != document.PutSchedule {
 		return // a plan may have a step for each node
 	}
 	warn := func(n *cluster.Node, consequence string) {
-		p.Plan.Hazards = append(p.Plan.Hazards, Hazard{Code: diag.HelperMissing, Step: s.ID, Node: n.Declared.Name,
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.HelperMissing, Step: s.ID, Node: n.Declared.Name,
 			Text: words.Sentence(fmt.Sprintf("%s: it %s", consequence, p.hosts.DescribeMissingHelperBinary(n))), Remedy: p.hosts.MissingHelperBinaryRemedy(n)})
 	}
 	for _, n := range p.Cluster.Membership.Nodes {
@@ -355,28 +356,28 @@ func (p *planner) helperHazards(s Step) {
 		case !p.hosts.IsKnownToLackHelperBinary(n):
 		case s.Drill == name && p.hosts.LacksBinaryForSudoRelay(n):
 			warn(n, "The drill can't run on "+name)
-		case s.Kind == ArchiveData && isIncrementalOn(s, name):
+		case s.Kind == document.ArchiveData && isIncrementalOn(s, name):
 			warn(n, "The data of "+name+" is stored as full archives")
-		case s.Kind == PutSchedule:
+		case s.Kind == document.PutSchedule:
 			warn(n, "Scheduled runs can't use sudo, unlock a manager or store only changes on "+name)
 		}
 	}
 }
 
 // isIncrementalOn reports whether a step stores data of the node with restic.
-func isIncrementalOn(s Step, node string) bool {
-	return s.Data != nil && slices.ContainsFunc(s.Data.Sources, func(d DataSource) bool { return d.Node == node && d.Incremental && d.LeftOut == "" })
+func isIncrementalOn(s document.Step, node string) bool {
+	return s.Data != nil && slices.ContainsFunc(s.Data.Sources, func(d document.DataSource) bool { return d.Node == node && d.Incremental && d.LeftOut == "" })
 }
 
 // scheduledResticHazards names the nodes that get restic from this machine, but can't from a schedule's host.
-func (p *planner) scheduledResticHazards(s Step) {
-	if s.Kind != PutSchedule || !p.Cluster.Declared.Backup(s.Schedule.Backup).Incremental {
+func (p *planner) scheduledResticHazards(s document.Step) {
+	if s.Kind != document.PutSchedule || !p.Cluster.Declared.Backup(s.Schedule.Backup).Incremental {
 		return
 	}
 	on := p.Cluster.Membership.Node(s.Node)
 	for _, n := range p.Cluster.Membership.Nodes {
 		if h := n.Host; h.System != "" && h.System != on.Host.System && !h.Restic.IsUsable() {
-			p.Plan.Hazards = append(p.Plan.Hazards, Hazard{
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 				Code:   diag.ResticMissing,
 				Step:   s.ID,
 				Node:   n.Declared.Name,

@@ -9,12 +9,13 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 const armRemedy = "Put it at /usr/bin/requeen-linux-arm64"
 
 // withoutArm builds the plan of a machine that has the program for amd64 alone.
-func withoutArm(t *testing.T, in plan.Input) *plan.Plan {
+func withoutArm(t *testing.T, in plan.Input) *document.Plan {
 	t.Helper()
 	in.HelperSystems = []string{"linux/amd64"}
 	in.HelperLacks = map[string]plan.HelperLack{"linux/arm64": {Reason: "it is not there", Remedy: armRemedy}}
@@ -40,7 +41,7 @@ func TestNoPlanFailsHalfwayForAHelper(t *testing.T) {
 			in.Config.Nodes[i].Connection.Become = "sudo"
 		}
 		p := withoutArm(t, in)
-		if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Init || s.Kind == plan.Join }) {
+		if slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.Init || s.Kind == document.Join }) {
 			t.Errorf("%s needs an engine that can't be reached", g.Name)
 		}
 		if len(p.Steps) == 0 && len(p.Unmet) > 0 && p.Unmet[0].Code == diag.HelperMissing && strings.Contains(p.Unmet[0].Remedy, armRemedy) {
@@ -83,7 +84,7 @@ func TestAScheduleNamesWhatItsRunsLack(t *testing.T) {
 	in.State.Host("w1").System, in.State.Host("w1").Restic = "linux/arm64", state.Restic{}
 	p := withoutArm(t, in)
 	for code, remedy := range map[string]string{diag.HelperMissing: armRemedy, diag.ResticMissing: "apt install restic"} {
-		if !slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool {
+		if !slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool {
 			return h.Code == code && h.Node == "w1" && strings.Contains(h.Remedy, remedy)
 		}) {
 			t.Errorf("no %s: %+v", code, p.Hazards)

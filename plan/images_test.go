@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestTheImageThatRan(t *testing.T) {
@@ -63,7 +64,7 @@ func TestTheImageThatRan(t *testing.T) {
 		})
 		pin := ""
 		for _, s := range p.Steps {
-			if s.Kind == plan.UpdateService || s.Kind == plan.CreateObjects {
+			if s.Kind == document.UpdateService || s.Kind == document.CreateObjects {
 				pin += s.Objects.Objects[0].Image
 			}
 		}
@@ -94,7 +95,7 @@ func TestThePlanNamesAContainerWhoseImageIsGone(t *testing.T) {
 		p := plantest.BadRelease(t, "application.shop", "", func(in *plan.Input) {
 			b := &in.State.Repositories[0].Backups[0]
 			b.Containers = []state.BackupContainer{plantest.HeldContainer("shop", "w1", nil)}
-			in.State.Registries = map[string]state.RegistryAnswer{plan.ContainerWork{Backup: b.ID, Source: "container.shop@w1"}.ImageKey(): {Has: has}}
+			in.State.Registries = map[string]state.RegistryAnswer{document.ContainerWork{Backup: b.ID, Source: "container.shop@w1"}.ImageKey(): {Has: has}}
 		})
 		if plantest.Warns(p, diag.ServiceWontRun, "Container shop can't be recreated") != (has == state.Absent) {
 			t.Errorf("the image is %v:\n%s", has, plantest.AllWords(p))

@@ -32,9 +32,9 @@ func maintenanceInput(t *testing.T, name string) plan.Input {
 	return in
 }
 
-func nodesOfSteps(p *plan.Plan, kind plan.Kind) string {
-	steps := lists.Filter(p.Steps, func(s plan.Step) bool { return s.Kind == kind })
-	return strings.Join(lists.Map(steps, func(s plan.Step) string { return s.Node }), " ")
+func nodesOfSteps(p *document.Plan, kind document.Kind) string {
+	steps := lists.Filter(p.Steps, func(s document.Step) bool { return s.Kind == kind })
+	return strings.Join(lists.Map(steps, func(s document.Step) string { return s.Node }), " ")
 }
 
 func TestMaintenanceSelectsNodes(t *testing.T) {
@@ -91,14 +91,14 @@ func TestMaintenanceSelectsNodes(t *testing.T) {
 				edit(&in)
 			}
 			p := plantest.PlanOf(t, in)
-			if nodesOfSteps(p, plan.Reboot) != test.reboots || nodesOfSteps(p, plan.Install) != test.installs {
+			if nodesOfSteps(p, document.Reboot) != test.reboots || nodesOfSteps(p, document.Install) != test.installs {
 				t.Errorf("steps: %s; unmet: %+v", plantest.StepsOf(p), p.Unmet)
 			}
-			hasCode := slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == test.code })
+			hasCode := slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == test.code })
 			if test.code == "" && len(p.Unmet) > 0 || test.code != "" && !hasCode && plantest.UnmetWith(p, test.code) == nil {
 				t.Errorf("want the code %q; hazards: %+v; unmet: %+v", test.code, p.Hazards, p.Unmet)
 			}
-			if startsAnew := p.Maintains() && in.State.Maintenance == nil; startsAnew != (nodesOfSteps(p, plan.Verify) != "") {
+			if startsAnew := p.Maintains() && in.State.Maintenance == nil; startsAnew != (nodesOfSteps(p, document.Verify) != "") {
 				t.Errorf("only a new maintenance starts with a backup: %s", plantest.StepsOf(p))
 			}
 		})
@@ -109,8 +109,8 @@ func TestMaintenanceUnlocksManagers(t *testing.T) {
 	in := maintenanceInput(t, "autolocked")
 	in.Maintenance.Reboot = document.RebootAll
 	p := plantest.PlanOf(t, in)
-	p.Steps = lists.Filter(p.Steps, plan.Step.Maintains)
-	if nodesOfSteps(p, plan.Unlock) != "m2 m3 m1" {
+	p.Steps = lists.Filter(p.Steps, document.Step.Maintains)
+	if nodesOfSteps(p, document.Unlock) != "m2 m3 m1" {
 		t.Errorf("steps: %s; unmet: %+v", plantest.StepsOf(p), p.Unmet)
 	}
 }
@@ -122,7 +122,7 @@ func TestJoinWarnsOfSplitOverlays(t *testing.T) {
 		plantest.Unlisted(in.State, "w1")
 		in.State.Host("w1").Engine.Version = version
 		p := plantest.PlanOf(t, in)
-		if nodesOfSteps(p, plan.Join) != "w1" || slices.Contains(plantest.CodesOf(p), diag.OverlayVersions) != warns {
+		if nodesOfSteps(p, document.Join) != "w1" || slices.Contains(plantest.CodesOf(p), diag.OverlayVersions) != warns {
 			t.Errorf("%s: steps: %s; codes: %v", version, plantest.StepsOf(p), plantest.CodesOf(p))
 		}
 	}
@@ -158,7 +158,7 @@ func TestContinuedMaintenanceBacksUp(t *testing.T) {
 			in.State.Maintenance.Current = &state.NodeInMaintenance{Name: "w1", NodeID: id, Availability: entry.Availability}
 			entry.Availability = state.AvailabilityDrain
 		}
-		if p := plantest.PlanOf(t, in); !p.Maintains() || test.backsUp != (nodesOfSteps(p, plan.Verify) != "") {
+		if p := plantest.PlanOf(t, in); !p.Maintains() || test.backsUp != (nodesOfSteps(p, document.Verify) != "") {
 			t.Errorf("%s: steps: %s; unmet: %+v", name, plantest.StepsOf(p), p.Unmet)
 		}
 	}
@@ -188,7 +188,7 @@ func TestMaintenanceInstallsSchedulesFirst(t *testing.T) {
 	in.Maintenance.Reboot = document.RebootAll
 	in.Config.Backups[0].Schedule = &schema.Schedule{At: "03:10", On: "m1"}
 	p := plantest.PlanOf(t, in)
-	schedule, node := slices.IndexFunc(p.Steps, plan.Step.Schedules), slices.IndexFunc(p.Steps, plan.Step.Maintains)
+	schedule, node := slices.IndexFunc(p.Steps, document.Step.Schedules), slices.IndexFunc(p.Steps, document.Step.Maintains)
 	if schedule < 0 || schedule > node {
 		t.Errorf("steps: %s; unmet: %+v", plantest.StepsOf(p), p.Unmet)
 	}
@@ -201,7 +201,7 @@ func TestUpgradeNamesContainersWithSocket(t *testing.T) {
 		in.State.Host("w1").Storage.Containers = []state.LocalContainer{{Name: "traefik", Running: true,
 			Mounts: []state.DataMount{{Type: state.MountBind, Source: "/run/docker.sock", ReadOnly: true}}}}
 		p := plantest.PlanOf(t, in)
-		hazard := lists.Find(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.OldClientsRefused })
+		hazard := lists.Find(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.OldClientsRefused })
 		if strings.Contains(hazard.Text, "container traefik on w1") != warns {
 			t.Errorf("%s: hazards: %+v; unmet: %+v", version, p.Hazards, p.Unmet)
 		}

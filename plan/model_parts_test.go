@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // parts is what a model has beside its managers: what a run has read of the
@@ -25,16 +25,16 @@ func (m *model) begin() {
 }
 
 // partStep does a step that is no manager's.
-func (m *model) partStep(p *plan.Plan, s plan.Step) bool {
+func (m *model) partStep(p *document.Plan, s document.Step) bool {
 	switch {
-	case s.Kind == plan.CopyBackup:
+	case s.Kind == document.CopyBackup:
 		m.copyStep(s)
 	case s.Schedules():
 		h := m.st.Host(s.Node)
 		h.Schedules = slices.DeleteFunc(h.Schedules, func(have state.HostSchedule) bool {
 			return have.Cluster == p.Cluster && have.Backup == s.Schedule.Backup
 		})
-		if s.Kind == plan.PutSchedule {
+		if s.Kind == document.PutSchedule {
 			h.Schedules = append(h.Schedules, state.HostSchedule{Cluster: p.Cluster, Backup: s.Schedule.Backup, Declared: s.Schedule.Declared, Version: "test", Timer: "active"})
 		}
 	case s.DataRestore != nil:
@@ -42,7 +42,7 @@ func (m *model) partStep(p *plan.Plan, s plan.Step) bool {
 	case s.Data != nil:
 		m.dataStep(s)
 	default:
-		if s.Kind == plan.Stop && len(m.atRest()) > 0 {
+		if s.Kind == document.Stop && len(m.atRest()) > 0 {
 			panic(fmt.Sprintf("step %d stops %s while %v are at rest", s.ID, s.Node, m.atRest()))
 		}
 		return false
@@ -50,7 +50,7 @@ func (m *model) partStep(p *plan.Plan, s plan.Step) bool {
 	return true
 }
 
-func (m *model) copyStep(s plan.Step) {
+func (m *model) copyStep(s document.Step) {
 	from, to, id := m.st.Repository(s.Copy.From), m.st.Repository(s.Repository), s.Copy.ID
 	if id == "" {
 		id = m.made[s.Backup]
@@ -101,19 +101,19 @@ func wake(s *state.ServiceScale) {
 	s.Scale, s.Waits = "", ""
 }
 
-func (m *model) dataStep(s plan.Step) {
+func (m *model) dataStep(s document.Step) {
 	for _, name := range s.Data.Services {
 		v := m.service(name)
 		switch {
 		case v == nil || v.Waits != "":
 			panic(fmt.Sprintf("step %d is on %s, which is not there or waits for its data", s.ID, name))
-		case s.Kind == plan.Quiesce:
+		case s.Kind == document.Quiesce:
 			rest(v)
-		case s.Kind == plan.Resume:
+		case s.Kind == document.Resume:
 			wake(v)
 		}
 	}
-	if s.Kind != plan.ArchiveData {
+	if s.Kind != document.ArchiveData {
 		return
 	}
 	for _, d := range s.Data.Sources {
@@ -142,14 +142,14 @@ func (m *model) holding(b state.Backup) state.Backup {
 	return b
 }
 
-func (m *model) restoreStep(p *plan.Plan, s plan.Step) {
+func (m *model) restoreStep(p *document.Plan, s document.Step) {
 	r := s.DataRestore
 	is := func(o state.RestoreRecord) bool { return o.ID == r.ID || slices.Contains(r.InPlaceOf, o.ID) }
 	switch s.Kind {
-	case plan.Quiesce:
+	case document.Quiesce:
 		record := state.RestoreRecord{ID: r.ID, Backup: r.Backup, Services: map[string]string{}, WithheldAt: m.now}
 		for _, o := range p.Steps {
-			if d := o.DataRestore; d != nil && d.ID == r.ID && o.Kind == plan.RestoreVolume {
+			if d := o.DataRestore; d != nil && d.ID == r.ID && o.Kind == document.RestoreVolume {
 				record.Repository, record.Replace, record.Sources = o.Repository, d.Replace, append(record.Sources, d.Kind+"."+d.Name)
 			}
 		}
@@ -160,14 +160,14 @@ func (m *model) restoreStep(p *plan.Plan, s plan.Step) {
 			}
 		}
 		m.swarm.Restores = append(slices.DeleteFunc(m.swarm.Restores, is), record)
-	case plan.RestoreVolume:
+	case document.RestoreVolume:
 		for _, name := range r.Services {
 			if v := m.service(name); v != nil && v.Waits == "" {
 				panic(fmt.Sprintf("step %d restores %s while %s runs", s.ID, r.Name, name))
 			}
 		}
 		m.restored[r.ID+" "+r.Kind+"."+r.Name]++
-	case plan.Resume:
+	case document.Resume:
 		for i := range m.swarm.Services {
 			v := &m.swarm.Services[i]
 			if waits, _ := state.ParsePendingRestore(v.Waits); waits.ID == r.ID || slices.Contains(r.Services, v.Name) {

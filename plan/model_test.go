@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -85,7 +86,7 @@ func hostOf(st *state.State, id string) *state.Host {
 	return nil
 }
 
-func (m *model) plan(t plantest.Fataler, backup bool) *plan.Plan {
+func (m *model) plan(t plantest.Fataler, backup bool) *document.Plan {
 	t.Helper()
 	st := m.observe()
 	p, err := plan.Build(plan.Input{Config: m.cfg, State: st, Now: m.now, ToolVersion: "test", Backup: backup})
@@ -98,7 +99,7 @@ func (m *model) plan(t plantest.Fataler, backup bool) *plan.Plan {
 
 // run does the first steps of a plan, all of them if n is negative. A cut run
 // leaves what it did; its unit is dead.
-func (m *model) run(p *plan.Plan, n int) {
+func (m *model) run(p *document.Plan, n int) {
 	m.begin()
 	for i, s := range p.Steps {
 		if i == n {
@@ -109,11 +110,11 @@ func (m *model) run(p *plan.Plan, n int) {
 	}
 }
 
-func (m *model) step(p *plan.Plan, s plan.Step) {
-	if s.Kind == plan.PruneBackups {
+func (m *model) step(p *document.Plan, s document.Step) {
+	if s.Kind == document.PruneBackups {
 		repo := m.st.Repository(s.Repository)
 		repo.Backups = slices.DeleteFunc(repo.Backups, func(b state.Backup) bool {
-			return slices.ContainsFunc(s.Prune.Remove, func(j plan.Judged) bool { return j.ID == b.ID })
+			return slices.ContainsFunc(s.Prune.Remove, func(j document.Judged) bool { return j.ID == b.ID })
 		})
 		return
 	}
@@ -129,7 +130,7 @@ func (m *model) step(p *plan.Plan, s plan.Step) {
 		return
 	}
 	run := s.Run
-	if s.Kind == plan.Stop {
+	if s.Kind == document.Stop {
 		run = fmt.Sprintf("%s-%06x", m.now.Format("20060102T150405Z"), s.ID)
 		h.Runs = append(h.Runs, state.HostRun{ID: run, Cluster: p.Cluster, Backup: s.Backup, Repository: s.Repository, SwarmID: p.SwarmID,
 			NodeID: s.NodeID, Phase: state.PhaseStopped, StoppedAt: m.now})
@@ -142,9 +143,9 @@ func (m *model) step(p *plan.Plan, s plan.Step) {
 	}
 	r := &h.Runs[slices.IndexFunc(h.Runs, func(r state.HostRun) bool { return r.ID == run })]
 	switch s.Kind {
-	case plan.Archive:
+	case document.Archive:
 		r.Phase, r.CopyIntact = state.PhaseCopied, true
-	case plan.Start:
+	case document.Start:
 		r.StartedAt = m.now
 		if r.Phase == state.PhaseCopied {
 			r.Phase = state.PhaseStarted
@@ -154,22 +155,22 @@ func (m *model) step(p *plan.Plan, s plan.Step) {
 		if !h.SwarmDir.Locked {
 			m.activate(h)
 		}
-	case plan.Unlock:
+	case document.Unlock:
 		r.UnlockedAt = m.now
 		m.activate(h)
-	case plan.Verify:
+	case document.Verify:
 		m.store(p, s, r)
 		fallthrough
-	case plan.CleanUp:
+	case document.CleanUp:
 		h.Runs = slices.DeleteFunc(h.Runs, func(r state.HostRun) bool { return r.ID == run })
 	}
 }
 
 // comeBack starts an engine that no run has stopped, or unlocks one.
-func (m *model) comeBack(s plan.Step, h *state.Host) {
+func (m *model) comeBack(s document.Step, h *state.Host) {
 	h.Service.ActiveState = "active"
 	h.Engine = state.Engine{Answered: state.Present, LocalNodeState: "locked"}
-	if s.Kind == plan.Unlock || !h.SwarmDir.Locked {
+	if s.Kind == document.Unlock || !h.SwarmDir.Locked {
 		m.activate(h)
 	}
 }
@@ -178,7 +179,7 @@ func (m *model) activate(h *state.Host) {
 	h.Engine = state.Engine{Answered: state.Present, LocalNodeState: "active", ControlAvailable: true, NodeID: h.SwarmDir.NodeID, ClusterID: m.swarm.ID}
 }
 
-func (m *model) store(p *plan.Plan, s plan.Step, r *state.HostRun) {
+func (m *model) store(p *document.Plan, s document.Step, r *state.HostRun) {
 	if !r.CopyIntact {
 		panic("a torn copy is verified")
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // drawObjects draws what a swarm may hold: all that a service needs is there, no port is taken twice, and no address.
@@ -82,19 +83,19 @@ func (m *swarmModel) find(kind, name string) int {
 	return slices.IndexFunc(m.live, func(s state.Spec) bool { return s.Kind == kind && strings.EqualFold(s.Name, name) })
 }
 
-func (m *swarmModel) does(step *plan.Step, held []state.Spec) error {
+func (m *swarmModel) does(step *document.Step, held []state.Spec) error {
 	objects := slices.Clone(step.Objects.Objects)
-	of := func(o plan.ObjectBack) state.Spec {
+	of := func(o document.ObjectBack) state.Spec {
 		return held[slices.IndexFunc(held, func(s state.Spec) bool { return s.ID == o.ID })]
 	}
-	slices.SortStableFunc(objects, func(a, b plan.ObjectBack) int { // what the swarm chooses comes last
+	slices.SortStableFunc(objects, func(a, b document.ObjectBack) int { // what the swarm chooses comes last
 		return cmp.Compare(len(of(a).ChosenPorts), len(of(b).ChosenPorts))
 	})
 	for _, o := range objects {
 		s := of(o)
 		s.ID = "new" + s.ID
 		at := m.find(s.Kind, s.Name)
-		if (at >= 0) != (step.Kind == plan.UpdateService) || at >= 0 && m.live[at].Version != o.Version {
+		if (at >= 0) != (step.Kind == document.UpdateService) || at >= 0 && m.live[at].Version != o.Version {
 			return fmt.Errorf("%s %s: there is %v", step.Kind, s.Part(), m.live)
 		}
 		if at >= 0 {
@@ -116,7 +117,7 @@ func (m *swarmModel) does(step *plan.Step, held []state.Spec) error {
 	return nil
 }
 
-func (m *swarmModel) network(s state.Spec, o plan.ObjectBack) (state.Spec, error) {
+func (m *swarmModel) network(s state.Spec, o document.ObjectBack) (state.Spec, error) {
 	free := func(subnet string) bool {
 		return !slices.ContainsFunc(m.live, func(n state.Spec) bool {
 			return slices.ContainsFunc(n.Subnets, func(theirs string) bool { return netip.MustParsePrefix(subnet).Overlaps(netip.MustParsePrefix(theirs)) })
@@ -175,7 +176,7 @@ func TestPlansOfObjectsCanBeCarriedOut(t *testing.T) {
 		held, m := drawObjects(t, "old"), swarmModel{live: drawObjects(t, "now")}
 		in := base
 		in.Only = only[rapid.SampledFrom([]string{"missing", "stack", "services", "two"}).Draw(t, "only")]
-		build := func() *plan.Plan {
+		build := func() *document.Plan {
 			st := *base.State
 			st.Parts = []state.Parts{{Repository: r.Name, Backup: r.Backups[0].ID, Held: held, Live: plantest.AlsoNode(slices.Clone(m.live))}}
 			in.State = &st

@@ -8,11 +8,12 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // timesTold counts the texts of a plan that say why a host, its engine or its disk can't be
 // looked at, and names those that do so without being about that host alone.
-func timesTold(p *plan.Plan, h state.Host, problem *state.Problem) (count int, elsewhere []string) {
+func timesTold(p *document.Plan, h state.Host, problem *state.Problem) (count int, elsewhere []string) {
 	tell := func(what, node, text string) {
 		switch {
 		case problem == nil || !strings.Contains(text, strings.TrimSuffix(problem.Text, ".")):

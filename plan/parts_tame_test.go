@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -131,7 +132,7 @@ func TestACutRestoreOfDataReachesTheSameEnd(t *testing.T) {
 		partRules(t, plan.Input{Config: m.cfg, State: m.observe(), Now: m.now, Restore: b.ID}, p)
 		cut := rapid.IntRange(0, len(p.Steps)).Draw(t, "cut after")
 		m.run(p, cut)
-		withheld := cut > 0 && p.Steps[0].Kind == plan.Quiesce
+		withheld := cut > 0 && p.Steps[0].Kind == document.Quiesce
 		note(withheld && cut < len(p.Steps))
 		for range rapid.IntRange(0, 3).Draw(t, "cuts") {
 			next := m.plan(t, false)
@@ -152,7 +153,7 @@ func TestACutRestoreOfDataReachesTheSameEnd(t *testing.T) {
 // TestPlansOfPartsKeepTheRules: of a world that is well, whatever it has beside its
 // managers; cut anywhere too.
 func TestPlansOfPartsKeepTheRules(t *testing.T) {
-	kinds := map[plan.Kind]int{}
+	kinds := map[document.Kind]int{}
 	seed.Check(t, func(t *rapid.T) {
 		m := drawTame(t)
 		for range 3 {
@@ -170,7 +171,7 @@ func TestPlansOfPartsKeepTheRules(t *testing.T) {
 			m.run(p, rapid.IntRange(0, len(p.Steps)).Draw(t, "cut after"))
 		}
 	})
-	for _, k := range []plan.Kind{plan.Quiesce, plan.ArchiveData, plan.Resume, plan.CopyBackup, plan.PutSchedule, plan.TakeSchedule, plan.PruneBackups} {
+	for _, k := range []document.Kind{document.Quiesce, document.ArchiveData, document.Resume, document.CopyBackup, document.PutSchedule, document.TakeSchedule, document.PruneBackups} {
 		if kinds[k] == 0 {
 			t.Errorf("no plan has a step of kind %s: %v", k, kinds)
 		}

@@ -8,10 +8,12 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -38,12 +40,12 @@ func TestEveryRestoreOfDataKeepsTheRules(t *testing.T) {
 			t.Fatal(err)
 		}
 		partRules(t, in, p)
-		for _, d := range plan.Stale(p, in.State, plan.Done{}) {
-			if len(p.Steps) > 0 && d.Kind != plan.AlreadyDone && d.Kind != plan.RunBegun {
+		for _, d := range stale.Changes(p, in.State, stale.Done{}) {
+			if len(p.Steps) > 0 && d.Kind != stale.AlreadyDone && d.Kind != stale.RunBegun {
 				t.Fatalf("stale at once: %+v", d)
 			}
 		}
-		if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume }) {
+		if slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume }) {
 			restores++
 		}
 		if p.Recovery != nil {
@@ -107,7 +109,7 @@ func emptied(st *state.State) {
 
 // partRules checks what a plan does to the applications' data, to copies and to
 // schedules, against what was observed.
-func partRules(t *rapid.T, in plan.Input, p *plan.Plan) {
+func partRules(t *rapid.T, in plan.Input, p *document.Plan) {
 	dataRules(t, in, p)
 	restoreRules(t, in, p)
 	storeRules(t, in, p)
@@ -116,13 +118,13 @@ func partRules(t *rapid.T, in plan.Input, p *plan.Plan) {
 
 // dataRules: what is brought to rest is read at once, and has its scale back before
 // anything else is done.
-func dataRules(t *rapid.T, in plan.Input, p *plan.Plan) {
-	var down *plan.Step
+func dataRules(t *rapid.T, in plan.Input, p *document.Plan) {
+	var down *document.Step
 	read := map[string]int{}
 	waits := waiting(in.State)
 	for i := range p.Steps {
 		s := &p.Steps[i]
-		if s.DataRestore != nil && s.Kind == plan.Resume {
+		if s.DataRestore != nil && s.Kind == document.Resume {
 			for _, name := range s.DataRestore.Services {
 				delete(waits, name)
 			}
@@ -131,10 +133,10 @@ func dataRules(t *rapid.T, in plan.Input, p *plan.Plan) {
 			t.Fatalf("step %d (%s) comes while %v are at rest", s.ID, s.Kind, down.Data.Services)
 		}
 		switch {
-		case p.Recovery == nil && s.Kind == plan.Stop && read[s.Backup] < len(in.Config.Backup(s.Backup).Data):
+		case p.Recovery == nil && s.Kind == document.Stop && read[s.Backup] < len(in.Config.Backup(s.Backup).Data):
 			t.Fatalf("step %d stops a manager for %s before its data are read", s.ID, s.Backup)
 		case s.Data == nil:
-		case s.Kind == plan.Quiesce:
+		case s.Kind == document.Quiesce:
 			for _, name := range s.Data.Services {
 				if waits[name] != "" {
 					t.Fatalf("step %d brings %s to rest, which waits for its data", s.ID, name)
@@ -143,7 +145,7 @@ func dataRules(t *rapid.T, in plan.Input, p *plan.Plan) {
 			if len(s.Data.Services) > 0 {
 				down = s
 			}
-		case s.Kind == plan.ArchiveData:
+		case s.Kind == document.ArchiveData:
 			read[s.Backup] += len(s.Data.Sources)
 			for _, d := range s.Data.Sources {
 				for _, name := range d.Quiesce {
@@ -180,7 +182,7 @@ func waiting(st *state.State) map[string]string {
 
 // restoreRules: nothing is restored into a place whose services run, and they run again
 // once all of it is back.
-func restoreRules(t *rapid.T, in plan.Input, p *plan.Plan) {
+func restoreRules(t *rapid.T, in plan.Input, p *document.Plan) {
 	waits, over := map[string]string{}, map[string]bool{}
 	for name, value := range waiting(in.State) {
 		r, _ := state.ParsePendingRestore(value)
@@ -194,23 +196,23 @@ func restoreRules(t *rapid.T, in plan.Input, p *plan.Plan) {
 			if len(open) > 0 {
 				t.Fatalf("step %d (%s) comes while services wait for their data", s.ID, s.Kind)
 			}
-		case s.Kind == plan.Quiesce:
+		case s.Kind == document.Quiesce:
 			open[r.ID] = true
 			for _, name := range r.Services {
 				waits[name] = r.ID
 			}
-		case s.Kind == plan.Resume:
+		case s.Kind == document.Resume:
 			delete(open, r.ID)
 			over[r.ID] = true
 			for _, name := range r.Services {
-				awaits := func(o plan.Step) bool {
+				awaits := func(o document.Step) bool {
 					return o.Await != nil && (o.Await.All || slices.Contains(o.Await.Services, name))
 				}
 				if p.Recovery == nil && !slices.ContainsFunc(p.Steps[s.ID:], awaits) {
 					t.Fatalf("step %d starts %s, and no step waits for it", s.ID, name)
 				}
 			}
-		case s.Kind == plan.AwaitServices:
+		case s.Kind == document.AwaitServices:
 		case over[r.ID]:
 			t.Fatalf("step %d restores data, and the services of %s were let loose", s.ID, r.ID)
 		default:
@@ -234,20 +236,20 @@ func restoreRules(t *rapid.T, in plan.Input, p *plan.Plan) {
 }
 
 // counts tells whether a backup can be relied on, apart from the planner's own judgement.
-func counts(in plan.Input, p *plan.Plan, block string, b *state.Backup) bool {
+func counts(in plan.Input, p *document.Plan, block string, b *state.Backup) bool {
 	return whole(in, p, block, b) && (in.State.Swarm == nil || b.Epoch == in.State.Swarm.Epoch)
 }
 
 // whole tells whether what a backup holds beside the swarm can be relied on, in whatever
 // epoch the swarm is.
-func whole(in plan.Input, p *plan.Plan, block string, b *state.Backup) bool {
+func whole(in plan.Input, p *document.Plan, block string, b *state.Backup) bool {
 	return b.Backup == block && b.Cluster == in.Config.Cluster.Name && b.Kind == state.KindRegular && b.Problem == nil && b.Verified != "" && len(b.Suspect) == 0 &&
 		b.SwarmID == p.SwarmID && !b.TakenAt.After(in.Now.Add(5*time.Minute))
 }
 
 // lastHolders are, for each source of data that a repository's backups of a block hold, the
 // newest of them.
-func lastHolders(in plan.Input, p *plan.Plan, repository, block string) map[string]string {
+func lastHolders(in plan.Input, p *document.Plan, repository, block string) map[string]string {
 	ids := map[string]string{}
 	list := slices.Clone(in.State.Repository(repository).Backups)
 	slices.SortStableFunc(list, func(a, b state.Backup) int { return cmp.Or(a.TakenAt.Compare(b.TakenAt), cmp.Compare(a.ID, b.ID)) })
@@ -264,7 +266,7 @@ func lastHolders(in plan.Input, p *plan.Plan, repository, block string) map[stri
 // storeRules: a copy is made of what is whole where it comes from, over nothing; and in
 // no repository the newest backup that counts is removed, or the last, or the newest that
 // holds a source of data which the plan brings no newer copy of.
-func storeRules(t *rapid.T, in plan.Input, p *plan.Plan) {
+func storeRules(t *rapid.T, in plan.Input, p *document.Plan) {
 	holds := map[string][]string{} // IDs that count, newest first, by repository and block
 	any := map[string]bool{}       // whatever lies there
 	sound := map[string]bool{}     // what can be copied, likewise with its ID
@@ -285,14 +287,14 @@ func storeRules(t *rapid.T, in plan.Input, p *plan.Plan) {
 	for _, s := range p.Steps {
 		at := s.Repository + " " + s.Backup
 		switch s.Kind {
-		case plan.ArchiveData:
+		case document.ArchiveData:
 			for _, d := range s.Data.Sources {
 				read[at+" "+d.ID()] = d.LeftOut == ""
 			}
-		case plan.Verify:
+		case document.Verify:
 			holds[at] = append([]string{s.Run}, holds[at]...)
 			sound[at+" "+s.Run] = true
-		case plan.CopyBackup:
+		case document.CopyBackup:
 			block := in.Config.Backup(s.Backup)
 			if !sound[s.Copy.From+" "+s.Backup+" "+s.Copy.ID] {
 				t.Fatalf("step %d copies %q out of %s, which does not hold it whole: %v", s.ID, s.Copy.ID, s.Copy.From, holds)
@@ -309,12 +311,12 @@ func storeRules(t *rapid.T, in plan.Input, p *plan.Plan) {
 				brings := i < 0 && read[s.Copy.From+" "+s.Backup+" "+d.ID()] || i >= 0 && from.Backups[i].Holds(d.ID())
 				read[at+" "+d.ID()] = read[at+" "+d.ID()] || brings
 			}
-		case plan.PruneBackups:
+		case document.PruneBackups:
 			if p.Recovery != nil || in.Restore != "" || in.NoLock {
 				t.Fatalf("step %d removes backups beside a recovery or without the lock", s.ID)
 			}
 			gone := func(id string) bool {
-				return slices.ContainsFunc(s.Prune.Remove, func(j plan.Judged) bool { return j.ID == id })
+				return slices.ContainsFunc(s.Prune.Remove, func(j document.Judged) bool { return j.ID == id })
 			}
 			if len(holds[at]) == 0 || gone(holds[at][0]) {
 				t.Fatalf("step %d removes the newest verified backup of %s: %v", s.ID, at, holds[at])
@@ -331,7 +333,7 @@ func storeRules(t *rapid.T, in plan.Input, p *plan.Plan) {
 
 // scheduleRules: a schedule is touched last but for what is on repositories alone, under the lock,
 // as it is declared, and never while the swarm is brought back.
-func scheduleRules(t *rapid.T, in plan.Input, p *plan.Plan) {
+func scheduleRules(t *rapid.T, in plan.Input, p *document.Plan) {
 	put := map[string]bool{}
 	for i, s := range p.Steps {
 		if !s.Schedules() {
@@ -345,7 +347,7 @@ func scheduleRules(t *rapid.T, in plan.Input, p *plan.Plan) {
 		}
 		b := in.Config.Backup(s.Schedule.Backup)
 		declared := b != nil && b.Schedule != nil && b.Schedule.On == s.Node
-		if (s.Kind == plan.PutSchedule) != declared || declared && put[b.Name] {
+		if (s.Kind == document.PutSchedule) != declared || declared && put[b.Name] {
 			t.Fatalf("step %d (%s) on %s is not as %q is declared", s.ID, s.Kind, s.Node, s.Schedule.Backup)
 		}
 		if declared {

@@ -9,11 +9,12 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/plan/simulation"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/simulation"
 )
 
 // refuseAndStopIfUnmet adds the unmet goal u and skips the remaining planning phases. It does nothing if u is nil.
-func (p *planner) refuseAndStopIfUnmet(u *Unmet) {
+func (p *planner) refuseAndStopIfUnmet(u *cluster.Unmet) {
 	if u != nil {
 		p.AddUnmetGoal(*u)
 		p.skipRemainingPhases = true
@@ -23,9 +24,9 @@ func (p *planner) refuseAndStopIfUnmet(u *Unmet) {
 // refuseWrongClusterOrBackupTime refuses the plan if the observed cluster or swarm is not the configured one, or if no backup
 // exists for the requested time.
 func (p *planner) refuseWrongClusterOrBackupTime() {
-	var otherCluster *Unmet
+	var otherCluster *cluster.Unmet
 	if observed, declared := p.In.State.Cluster, p.In.Config.Cluster.Name; observed != "" && observed != declared {
-		otherCluster = &Unmet{
+		otherCluster = &cluster.Unmet{
 			Code:   diag.WrongCluster,
 			About:  cluster.GoalCluster(p.In.Config),
 			Remedy: diag.Remedy(diag.WrongCluster),
@@ -91,7 +92,7 @@ func (p *planner) planRestoreOrDiscardSteps(restore phase) bool {
 	for _, n := range p.BackupNeeds {
 		n.Met = false // It may have been met by the copy that an interrupted run left.
 	}
-	p.Plan.Hazards = slices.DeleteFunc(p.Plan.Hazards, func(h Hazard) bool { return h.Step > 0 })
+	p.Plan.Hazards = slices.DeleteFunc(p.Plan.Hazards, func(h document.Hazard) bool { return h.Step > 0 })
 	return false
 }
 
@@ -139,8 +140,8 @@ func (p *planner) refuseIfTargetsSplitRecovery() bool {
 		return false // The partial plan is checked against the invariants separately.
 	}
 	back := words.List(p.In.Targets)
-	if all.Recovery.Rung == RungGrow {
-		i := slices.IndexFunc(all.Steps, func(s Step) bool {
+	if all.Recovery.Rung == document.RungGrow {
+		i := slices.IndexFunc(all.Steps, func(s document.Step) bool {
 			return s.OfRecovery() && slices.Contains(p.In.Targets, s.Node)
 		})
 		if i < 0 {
@@ -148,7 +149,7 @@ func (p *planner) refuseIfTargetsSplitRecovery() bool {
 		}
 		back = all.Steps[i].Node
 	}
-	p.AddUnmetGoal(Unmet{
+	p.AddUnmetGoal(cluster.Unmet{
 		Code:  diag.RecoveryTargeted,
 		About: cluster.Goal{Value: "plan a recovery for " + back + " alone"},
 		Reason: fmt.Sprintf("The cluster needs a recovery: %s. "+

@@ -14,7 +14,7 @@ import (
 	"github.com/requeen/requeen/plan/internal/restore"
 	"github.com/requeen/requeen/plan/internal/schedule"
 	"github.com/requeen/requeen/plan/internal/shape"
-	"github.com/requeen/requeen/plan/simulation"
+	"github.com/requeen/requeen/plan/internal/simulation"
 )
 
 // planner combines the specialised planners that add to one draft plan.
@@ -89,8 +89,8 @@ func (p *planner) runPhases(phases []phase) error {
 }
 
 // stepKindsNeedingDockerAPI lists the kinds of steps that need the Docker API of their own nodes.
-var stepKindsNeedingDockerAPI = []Kind{Retain, Init, Join, Leave, Unlock, RestoreVolume, LoadImage, MakeMounts,
-	StopContainers, RestoreContainers}
+var stepKindsNeedingDockerAPI = []document.Kind{document.Retain, document.Init, document.Join, document.Leave, document.Unlock, document.RestoreVolume, document.LoadImage, document.MakeMounts,
+	document.StopContainers, document.RestoreContainers}
 
 // nodesMissingRequiredHelperBinary returns the nodes whose Docker API a step needs, but can't reach without requeen's
 // helper program.
@@ -143,7 +143,7 @@ func (p *planner) planCutOver() {
 	p.moves.PlanCutOver()
 	p.recordWorkloadProblems()
 	p.backups.SettingsComparer.RecordSettingChanges()
-	p.Plan.Fingerprint = fingerprint(p.Cluster, &Plan{}, nil)
+	p.Plan.Fingerprint = fingerprint(p.Cluster, &document.Plan{}, nil)
 	p.Plan.Summary = p.moves.CutOverSummary() + p.backups.SettingsComparer.ReducedProtectionSummary()
 }
 
@@ -151,8 +151,8 @@ func (p *planner) planCutOver() {
 // backups are waiting for the leader.
 func (p *planner) moveLeaderGoalBeforeBackups() {
 	list := p.Plan.Unmet
-	lost := slices.IndexFunc(list, func(u Unmet) bool { return u.About == p.LeaderGoal() })
-	if lost > 0 && !slices.ContainsFunc(list[:lost], func(u Unmet) bool { return u.About.Aspect != cluster.Stored }) {
+	lost := slices.IndexFunc(list, func(u cluster.Unmet) bool { return u.About == p.LeaderGoal() })
+	if lost > 0 && !slices.ContainsFunc(list[:lost], func(u cluster.Unmet) bool { return u.About.Aspect != cluster.Stored }) {
 		p.Plan.Unmet = slices.Concat(list[lost:lost+1], list[:lost], list[lost+1:])
 	}
 }
@@ -160,7 +160,7 @@ func (p *planner) moveLeaderGoalBeforeBackups() {
 // setExpiryIfRisky sets Plan.Expires if the plan has a destructive step or restores swarm objects, unless the plan already has
 // a deadline, as a recovery does. A service or job from the time of the plan must not start unexpectedly weeks later.
 func (p *planner) setExpiryIfRisky() {
-	bounded := func(s Step) bool { return s.Destroys() || s.BringsObjects() }
+	bounded := func(s document.Step) bool { return s.Destroys() || s.BringsObjects() }
 	if slices.ContainsFunc(p.Plan.Steps, bounded) && p.Plan.BegunUntil().IsZero() {
 		p.Plan.Expires = p.Plan.PlannedAt.Add(document.Expiry)
 	}

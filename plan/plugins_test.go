@@ -7,7 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestAPlanNamesThePluginThatAServiceNeeds(t *testing.T) {
@@ -35,7 +35,7 @@ func TestAPlanNamesThePluginThatAServiceNeeds(t *testing.T) {
 			}
 		}
 		p := plantest.Build(t, in.Config, in.State)
-		if !slices.ContainsFunc(p.Applications, func(f plan.Forecast) bool {
+		if !slices.ContainsFunc(p.Applications, func(f document.Forecast) bool {
 			isSaid := strings.Contains(f.Text+strings.Join(f.Unjudged, " "), c.says)
 			return isSaid && strings.HasPrefix(f.Remedy, advice) == c.isAdvised && (f.Remedy != "") == c.isAdvised
 		}) {

@@ -11,11 +11,13 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -175,8 +177,8 @@ func TestEveryPlanKeepsTheRules(t *testing.T) {
 
 // rules checks a plan against what was observed, apart from the planner's own
 // simulation.
-func rules(t *rapid.T, in plan.Input, p *plan.Plan) {
-	var stopped *plan.Step
+func rules(t *rapid.T, in plan.Input, p *document.Plan) {
+	var stopped *document.Step
 	back, adopted := false, map[string]bool{}
 	for i := range p.Steps {
 		s := &p.Steps[i]
@@ -184,17 +186,17 @@ func rules(t *rapid.T, in plan.Input, p *plan.Plan) {
 			t.Fatalf("step %d comes between the stop of %s and its verify", s.ID, stopped.Node)
 		}
 		switch s.Kind {
-		case plan.Stop:
+		case document.Stop:
 			if adopted[s.Backup] {
 				t.Fatalf("step %d stops a manager for backup %s, which a cut run's copy meets", s.ID, s.Backup)
 			}
 			stopped, back = s, false
 			mayStop(t, in, *s)
-		case plan.Start:
+		case document.Start:
 			back = (in.State.Swarm == nil || !in.State.Swarm.Autolock) && !in.State.Host(s.Node).SwarmDir.Locked
-		case plan.Unlock:
+		case document.Unlock:
 			back = true
-		case plan.Verify:
+		case document.Verify:
 			if stopped != nil && !back {
 				t.Fatalf("%s is verified before it is back", s.Node)
 			}
@@ -216,7 +218,7 @@ func rules(t *rapid.T, in plan.Input, p *plan.Plan) {
 	partRules(t, in, p)
 }
 
-func mayStop(t *rapid.T, in plan.Input, s plan.Step) {
+func mayStop(t *rapid.T, in plan.Input, s document.Step) {
 	voters, up, leads := 0, 0, false
 	for _, n := range in.State.Swarm.Nodes {
 		if n.Reachability != "" || n.Leader || n.ManagerAddr != "" {
@@ -307,14 +309,14 @@ func tear(m *model) {
 
 func finished(t *rapid.T, m *model) {
 	p := m.plan(t, false)
-	if m.late && !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind != plan.PruneBackups }) {
+	if m.late && !slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind != document.PruneBackups }) {
 		m.run(p, -1)
 		p = m.plan(t, false)
 	}
 	if wrong := m.settled(); wrong != "" {
 		t.Fatalf("%s; the plans were: %q; %+v", wrong, m.plans, p.Unmet)
 	}
-	unmet := slices.DeleteFunc(slices.Clone(p.Unmet), func(u plan.Unmet) bool {
+	unmet := slices.DeleteFunc(slices.Clone(p.Unmet), func(u cluster.Unmet) bool {
 		return u.Code == diag.DataNotFresh && m.st.Host(u.Node).Looked != state.Present
 	})
 	if len(p.Steps) > 0 || len(unmet) > 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestQuiesceLosesNoSQLiteLog(t *testing.T) {
@@ -29,7 +29,7 @@ func TestQuiesceLosesNoSQLiteLog(t *testing.T) {
 		p := plantest.PlanOf(t, plantest.Given(t, g))
 		kinds, refusal := plantest.KindsOf(p), plantest.UnmetWith(p, diag.DataUnusable)
 		isSaid := plantest.Warns(p, diag.DataLeftOut, cause) || refusal != nil && strings.Contains(refusal.Reason, cause)
-		if slices.Contains(kinds, plan.Quiesce) != c.isStopped || slices.Contains(kinds, plan.Verify) != c.isBackupMade || isSaid == c.isStopped {
+		if slices.Contains(kinds, document.Quiesce) != c.isStopped || slices.Contains(kinds, document.Verify) != c.isBackupMade || isSaid == c.isStopped {
 			t.Errorf("%+v: steps %v, hazards %+v, unmet %+v", c, kinds, p.Hazards, p.Unmet)
 		}
 	}
@@ -60,7 +60,7 @@ func TestAFailedProbeRefusesOnlyAStopThatMayLoseData(t *testing.T) {
 		}
 		swarm {`, 1)
 		kinds := plantest.KindsOf(plantest.PlanOf(t, plantest.Given(t, g)))
-		if slices.Contains(kinds, plan.Quiesce) != c.isStopped || !slices.Contains(kinds, plan.Verify) {
+		if slices.Contains(kinds, document.Quiesce) != c.isStopped || !slices.Contains(kinds, document.Verify) {
 			t.Errorf("%s: the steps are %v", name, kinds)
 		}
 	}

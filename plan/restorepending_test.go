@@ -9,10 +9,12 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestEachRestoreHasItsOwnName: a restore that is asked for is none of those before. Its
@@ -29,7 +31,7 @@ func TestEachRestoreHasItsOwnName(t *testing.T) {
 		if s.DataRestore.ID == former.ID {
 			t.Errorf("step %d has the name of the former restore", s.ID)
 		}
-		if (s.Kind == plan.Quiesce || s.Kind == plan.Resume) && !slices.Equal(s.DataRestore.InPlaceOf, []string{former.ID}) {
+		if (s.Kind == document.Quiesce || s.Kind == document.Resume) && !slices.Equal(s.DataRestore.InPlaceOf, []string{former.ID}) {
 			t.Errorf("step %d leaves the former restore as it is: %+v", s.ID, s.DataRestore)
 		}
 	}
@@ -48,10 +50,10 @@ func TestScaledUpByHandIsNotResumed(t *testing.T) {
 		Services: map[string]string{"web": "2"}, WithheldAt: in.Now.Add(-time.Hour)}}
 	in.State.Swarm.Services[1].Replicas = 3
 	p, err := plan.Build(in)
-	if err != nil || !slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.RestoreOvertaken }) {
+	if err != nil || !slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.RestoreOvertaken }) {
 		t.Fatalf("%v: %+v", err, p.Unmet)
 	}
-	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Resume }) {
+	if slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.Resume }) {
 		t.Errorf("planned: %s", plantest.StepsOf(p))
 	}
 }
@@ -64,10 +66,10 @@ func TestPendingDataAreNamedWhileNodesComeBack(t *testing.T) {
 	r := state.PendingRestore{ID: "20250309T020000Z-aaaaaa", Backup: "20250309T010000Z-aaaaaa", Repository: "local", Sources: []string{"volume.pgdata"}}
 	in.State.Swarm.Services = []state.ServiceScale{{ID: "s1", Name: "web", Mode: "replicated", Scale: "2", Waits: r.Value()}}
 	p, err := plan.Build(in)
-	if err != nil || p.Recovery == nil || p.Recovery.Rung != plan.RungGrow {
+	if err != nil || p.Recovery == nil || p.Recovery.Rung != document.RungGrow {
 		t.Fatalf("%v: %s", err, p.Summary)
 	}
-	if !slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool {
+	if !slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool {
 		return u.Goal == "the data of web are back" && strings.HasSuffix(u.Remedy, "requeen plan -restore="+r.Backup+" -only=volume.pgdata")
 	}) {
 		t.Errorf("web waits for its data, and the plan names %+v", p.Unmet)
@@ -90,7 +92,7 @@ func TestACutRestoreIsNeverForgotten(t *testing.T) {
 				only = append(only, d.ID())
 			}
 		}
-		ask := func() *plan.Plan {
+		ask := func() *document.Plan {
 			p, err := plan.Build(plan.Input{Config: m.cfg, State: m.observe(), Now: m.now, ToolVersion: "test", Restore: b.ID, Only: only})
 			if err != nil || len(p.Unmet) > 0 {
 				t.Fatalf("%v: %+v", err, p.Unmet)
@@ -101,7 +103,7 @@ func TestACutRestoreIsNeverForgotten(t *testing.T) {
 			return
 		}
 		p := ask()
-		if p.Steps[0].Kind != plan.Quiesce {
+		if p.Steps[0].Kind != document.Quiesce {
 			return
 		}
 		m.run(p, rapid.IntRange(1, len(p.Steps)-2).Draw(t, "cut after")) // before the resume step
@@ -114,9 +116,9 @@ func TestACutRestoreIsNeverForgotten(t *testing.T) {
 		}
 		told++
 		next := m.plan(t, false)
-		unmet := slices.ContainsFunc(next.Unmet, func(u plan.Unmet) bool { return u.Code == diag.RestoreOvertaken })
-		hazard := slices.ContainsFunc(next.Hazards, func(h plan.Hazard) bool { return h.Code == diag.WrittenSince })
-		replaces := slices.ContainsFunc(next.Steps, func(s plan.Step) bool { return s.DataRestore != nil })
+		unmet := slices.ContainsFunc(next.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.RestoreOvertaken })
+		hazard := slices.ContainsFunc(next.Hazards, func(h document.Hazard) bool { return h.Code == diag.WrittenSince })
+		replaces := slices.ContainsFunc(next.Steps, func(s document.Step) bool { return s.DataRestore != nil })
 		if unmet == gone || hazard != gone && v.Mode == "replicated" || replaces != gone {
 			t.Fatalf("%s was deployed anew, there was nothing: %v; the plan: %s, %+v, %+v", name, gone, next.Summary, next.Unmet, next.Hazards)
 		}
@@ -173,7 +175,7 @@ func TestWhatIsLeftOutIsNotAdvised(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool {
+	if !slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool {
 		return u.Goal == "the data of web are back" && strings.HasSuffix(u.Remedy, "requeen apply -exclude=volume.pgdata")
 	}) {
 		t.Errorf("the plan advises %+v", p.Unmet)

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -160,7 +161,7 @@ func (c *community) host(n schema.Node) state.Host {
 }
 
 // plan builds from a look.
-func (c *community) plan(t plantest.Fataler) *plan.Plan {
+func (c *community) plan(t plantest.Fataler) *document.Plan {
 	t.Helper()
 	p, err := plan.Build(plan.Input{Config: c.cfg, State: c.observe(), Now: c.now, ToolVersion: "test"})
 	if err != nil {
@@ -170,7 +171,7 @@ func (c *community) plan(t plantest.Fataler) *plan.Plan {
 }
 
 // step does what a step does on real engines, and complains where they would refuse.
-func (c *community) step(s plan.Step) {
+func (c *community) step(s document.Step) {
 	c.now = c.now.Add(5 * time.Second)
 	if c.up() < len(c.voters)/2+1 {
 		c.complain("step %s asks a swarm that has no quorum", s.Kind)
@@ -182,30 +183,30 @@ func (c *community) step(s plan.Step) {
 		return
 	}
 	switch s.Kind {
-	case plan.Start:
+	case document.Start:
 		if m := c.machines[s.Node]; m == nil || !m.stopped || m.id != s.NodeID {
 			c.complain("a node is started that is not stopped, or is another one")
 		} else {
 			m.stopped = false
 		}
-	case plan.Join:
+	case document.Join:
 		c.join(s)
-	case plan.Promote:
+	case document.Promote:
 		c.promote(s, entry)
-	case plan.Demote:
+	case document.Demote:
 		c.demote(s, entry)
-	case plan.Leave:
+	case document.Leave:
 		c.leave(s, entry)
-	case plan.RemoveNode:
+	case document.RemoveNode:
 		if c.votes(s.Entry) || entry.Role == schema.RoleManager {
 			c.complain("a manager's entry is removed")
 		}
 		delete(c.nodes, s.Entry)
-	case plan.UpdateNode:
+	case document.UpdateNode:
 		c.update(s)
-	case plan.UpdateSwarm:
+	case document.UpdateSwarm:
 		c.spec(s)
-	case plan.Rebalance:
+	case document.Rebalance:
 		c.forced[s.Service]++
 	default:
 		c.complain("a step of kind %s", s.Kind)
@@ -215,7 +216,7 @@ func (c *community) step(s plan.Step) {
 	}
 }
 
-func (c *community) join(s plan.Step) {
+func (c *community) join(s document.Step) {
 	m := c.machines[s.Node]
 	if m == nil || m.off || m.id != "" {
 		c.complain("a host joins that can't")
@@ -230,7 +231,7 @@ func (c *community) join(s plan.Step) {
 	c.enter(m.id, s.Node, m.address, s.Join.Role)
 }
 
-func (c *community) promote(s plan.Step, n *state.SwarmNode) {
+func (c *community) promote(s document.Step, n *state.SwarmNode) {
 	if c.votes(n.ID) || !c.runs(n.ID) {
 		c.complain("a node is promoted that is a manager, or down")
 		return
@@ -239,7 +240,7 @@ func (c *community) promote(s plan.Step, n *state.SwarmNode) {
 	c.voters = append(c.voters, n.ID)
 }
 
-func (c *community) demote(s plan.Step, n *state.SwarmNode) {
+func (c *community) demote(s document.Step, n *state.SwarmNode) {
 	if !c.votes(n.ID) {
 		c.complain("a worker is demoted")
 	}
@@ -257,7 +258,7 @@ func (c *community) demote(s plan.Step, n *state.SwarmNode) {
 	}
 }
 
-func (c *community) leave(s plan.Step, n *state.SwarmNode) {
+func (c *community) leave(s document.Step, n *state.SwarmNode) {
 	m := c.machines[s.Node]
 	if c.votes(n.ID) || m == nil || m.off || m.id != n.ID || s.NodeID != n.ID {
 		c.complain("a node leaves that is a manager, can't be reached, or is another one")
@@ -266,7 +267,7 @@ func (c *community) leave(s plan.Step, n *state.SwarmNode) {
 	m.id, m.address, n.ChangedAt = "", "", c.now
 }
 
-func (c *community) update(s plan.Step) {
+func (c *community) update(s document.Step) {
 	id := s.Entry
 	if id == "" {
 		id = c.machines[s.Node].id
@@ -285,7 +286,7 @@ func (c *community) update(s plan.Step) {
 	n.ChangedAt = c.now
 }
 
-func (c *community) spec(s plan.Step) {
+func (c *community) spec(s document.Step) {
 	if on := s.Settings.Autolock; on != nil {
 		c.autolock = *on
 		if s.KeyTo != nil {
@@ -304,7 +305,7 @@ func set[T any](to *T, from *T) {
 }
 
 // settle plans and runs until nothing is left to do, and gives the last plan.
-func (c *community) settle(t plantest.Fataler) *plan.Plan {
+func (c *community) settle(t plantest.Fataler) *document.Plan {
 	t.Helper()
 	for range 4 {
 		p := c.plan(t)

@@ -10,8 +10,10 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -21,12 +23,12 @@ var everyCut = flag.Bool("every-cut", false, "cut edits of swarms of more than f
 // chance, after one.
 func (e edit) check(f *plantest.Failures, chance *rand.Rand) (cuts int) {
 	whole := e.world()
-	var first, last *plan.Plan
+	var first, last *document.Plan
 	if failed := plantest.Caught(func(t plantest.Fataler) { first = whole.plan(t) }); failed != "" {
 		f.Add("no plan: "+plantest.KindOf(failed), e, failed)
 		return 0
 	}
-	if changes := plan.Stale(first, whole.observe(), plan.Done{}); len(changes) > 0 {
+	if changes := stale.Changes(first, whole.observe(), stale.Done{}); len(changes) > 0 {
 		f.Add("stale at once: "+string(changes[0].Kind), e, changes[0].Text)
 	}
 	at := func(int) bool { return true }
@@ -59,7 +61,7 @@ func (e edit) check(f *plantest.Failures, chance *rand.Rand) (cuts int) {
 		if e.removeDown {
 			d.now = d.now.Add(48 * observedSpan) // a demotion changes the entry, from when on it counts as down anew
 		}
-		var end *plan.Plan
+		var end *document.Plan
 		if d.goesOn(first.Steps[i+1:]) {
 			continue // what is planned is what was left to do, and ends where that ended
 		}
@@ -68,7 +70,7 @@ func (e edit) check(f *plantest.Failures, chance *rand.Rand) (cuts int) {
 			continue
 		}
 		where := fmt.Sprintf("cut after %s: ", first.Steps[i].Kind)
-		if d.forced["web"] == 0 && whole.forced["web"] > 0 && slices.ContainsFunc(first.Steps[:i+1], func(s plan.Step) bool { return s.Change != nil && s.Change.Labels["io.requeen.rebalance"] != "" }) {
+		if d.forced["web"] == 0 && whole.forced["web"] > 0 && slices.ContainsFunc(first.Steps[:i+1], func(s document.Step) bool { return s.Change != nil && s.Change.Labels["io.requeen.rebalance"] != "" }) {
 			f.Add(where+"nothing is spread over a node that joined", e, plantest.StepsOf(first))
 		}
 		e.judge(f, where, d, first, end)
@@ -80,9 +82,9 @@ func (e edit) check(f *plantest.Failures, chance *rand.Rand) (cuts int) {
 }
 
 // goesOn tells whether the next plan is word for word the rest of another.
-func (c *community) goesOn(rest []plan.Step) bool {
+func (c *community) goesOn(rest []document.Step) bool {
 	p, err := plan.Build(plan.Input{Config: c.cfg, State: c.observe(), Now: c.now, ToolVersion: "test"})
-	return err == nil && slices.EqualFunc(p.Steps, rest, func(a, b plan.Step) bool {
+	return err == nil && slices.EqualFunc(p.Steps, rest, func(a, b document.Step) bool {
 		return a.Kind == b.Kind && a.Node == b.Node && a.Entry == b.Entry && a.Service == b.Service &&
 			reflect.DeepEqual(a.Join, b.Join) && reflect.DeepEqual(a.Change, b.Change) && reflect.DeepEqual(a.Settings, b.Settings)
 	})
@@ -90,7 +92,7 @@ func (c *community) goesOn(rest []plan.Step) bool {
 
 // walk runs one step, and looks at what it has come to: the quorum by the world's own
 // count.
-func (e edit) walk(f *plantest.Failures, c *community, p *plan.Plan, s plan.Step) {
+func (e edit) walk(f *plantest.Failures, c *community, p *document.Plan, s document.Step) {
 	up, voters, led := c.up(), len(c.voters), c.leader
 	declared := 0
 	for _, n := range c.cfg.Nodes {
@@ -98,7 +100,7 @@ func (e edit) walk(f *plantest.Failures, c *community, p *plan.Plan, s plan.Step
 			declared++
 		}
 	}
-	moves := s.Kind == plan.Demote && s.ID < len(p.Steps) && p.Steps[s.ID].Kind == plan.Leave
+	moves := s.Kind == document.Demote && s.ID < len(p.Steps) && p.Steps[s.ID].Kind == document.Leave
 	c.step(s)
 	if gone := up - c.up(); gone > 0 && !moves && c.up() < declared {
 		f.Add("a manager is demoted before the declared ones are up", e, plantest.StepsOf(p))
@@ -106,9 +108,9 @@ func (e edit) walk(f *plantest.Failures, c *community, p *plan.Plan, s plan.Step
 	if d := voters - len(c.voters); d > 1 || d < -1 || len(c.voters) == 0 {
 		f.Add("two at once", e, plantest.StepsOf(p))
 	}
-	if s.Kind == plan.Demote && s.Entry == led {
+	if s.Kind == document.Demote && s.Entry == led {
 		for _, later := range p.Steps[s.ID:] {
-			if later.Kind == plan.Demote {
+			if later.Kind == document.Demote {
 				f.Add("the leader is not the last to be demoted", e, plantest.StepsOf(p))
 			}
 		}
@@ -120,13 +122,13 @@ func (e edit) walk(f *plantest.Failures, c *community, p *plan.Plan, s plan.Step
 
 // resumed looks whether a run that goes on with its journal finds its plan stale,
 // after the step and in the middle of it.
-func (e edit) resumed(f *plantest.Failures, c *community, p *plan.Plan, s plan.Step) {
+func (e edit) resumed(f *plantest.Failures, c *community, p *document.Plan, s document.Step) {
 	st := c.observe()
-	for _, done := range []plan.Done{{Steps: s.ID}, {Steps: s.ID - 1, Node: s.Node}} {
+	for _, done := range []stale.Done{{Steps: s.ID}, {Steps: s.ID - 1, Node: s.Node}} {
 		if done.Steps == 0 && done.Node == "" {
 			continue // nothing is known of a run: it is planned anew
 		}
-		if changes := plan.Stale(p, st, done); len(changes) > 0 {
+		if changes := stale.Changes(p, st, done); len(changes) > 0 {
 			f.Add(fmt.Sprintf("stale after %s: %s", s.Kind, changes[0].Kind), e, fmt.Sprintf("%+v: %s (%s)", done, changes[0].Text, plantest.StepsOf(p)))
 		}
 	}
@@ -145,7 +147,7 @@ func (e edit) onlyManagerMoves() bool {
 }
 
 // judge looks at a world in which nothing is left to do.
-func (e edit) judge(f *plantest.Failures, where string, c *community, first, last *plan.Plan) {
+func (e edit) judge(f *plantest.Failures, where string, c *community, first, last *document.Plan) {
 	for _, b := range c.broken {
 		f.Add(where+b, e, plantest.StepsOf(first))
 	}

@@ -9,11 +9,13 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -76,8 +78,8 @@ func TestEveryShapePlanKeepsTheRules(t *testing.T) {
 			t.Fatal(err)
 		}
 		rules(t, in, p)
-		for _, d := range plan.Stale(p, in.State, plan.Done{}) {
-			if len(p.Steps) > 0 && d.Kind != plan.AlreadyDone && d.Kind != plan.RunBegun {
+		for _, d := range stale.Changes(p, in.State, stale.Done{}) {
+			if len(p.Steps) > 0 && d.Kind != stale.AlreadyDone && d.Kind != stale.RunBegun {
 				t.Fatalf("stale at once: %+v", d)
 			}
 		}
@@ -99,7 +101,7 @@ func TestEveryShapePlanKeepsTheRules(t *testing.T) {
 	})
 }
 
-func shapeRules(t *rapid.T, in plan.Input, p *plan.Plan) {
+func shapeRules(t *rapid.T, in plan.Input, p *document.Plan) {
 	up, entries := map[string]bool{}, map[string]bool{}
 	if in.State.Swarm != nil {
 		for _, m := range in.State.Swarm.Nodes {
@@ -111,7 +113,7 @@ func shapeRules(t *rapid.T, in plan.Input, p *plan.Plan) {
 	}
 	for i, s := range p.Steps {
 		switch {
-		case s.Kind == plan.Start || s.Kind == plan.Unlock:
+		case s.Kind == document.Start || s.Kind == document.Unlock:
 			up[s.NodeID] = true
 			continue
 		case !s.Shapes():
@@ -120,17 +122,17 @@ func shapeRules(t *rapid.T, in plan.Input, p *plan.Plan) {
 			t.Fatalf("step %d changes the shape beside a recovery or without the lock", s.ID)
 		case s.Entry != "" && !entries[s.Entry]:
 			t.Fatalf("step %d is on an entry that is not there", s.ID)
-		case s.Node == "" && (s.Host == "" && s.Entry == "" || s.Kind == plan.Join || s.Kind == plan.Leave || s.Kind == plan.Promote):
+		case s.Node == "" && (s.Host == "" && s.Entry == "" || s.Kind == document.Join || s.Kind == document.Leave || s.Kind == document.Promote):
 			t.Fatalf("step %d (%s) is on no declared node", s.ID, s.Kind)
 		}
 		switch _, voter := up[s.Entry]; {
-		case s.Kind == plan.Join && s.Join.Role == "manager":
+		case s.Kind == document.Join && s.Join.Role == "manager":
 			up["?"+s.Node] = true
-		case s.Kind == plan.Promote:
+		case s.Kind == document.Promote:
 			up[s.Entry] = true
-		case s.Kind == plan.Demote:
+		case s.Kind == document.Demote:
 			delete(up, s.Entry)
-		case (s.Kind == plan.Leave || s.Kind == plan.RemoveNode) && voter:
+		case (s.Kind == document.Leave || s.Kind == document.RemoveNode) && voter:
 			t.Fatalf("step %d takes a voter out", s.ID)
 		}
 		count := 0
@@ -142,7 +144,7 @@ func shapeRules(t *rapid.T, in plan.Input, p *plan.Plan) {
 		if count < len(up)/2+1 {
 			t.Fatalf("after step %d (%s %s) %d of %d are up: %s", s.ID, s.Kind, s.Where(), count, len(up), plantest.StepsOf(p))
 		}
-		if i > 0 && p.Steps[i-1].Kind == plan.Stop {
+		if i > 0 && p.Steps[i-1].Kind == document.Stop {
 			t.Fatalf("step %d changes the shape while a manager is down", s.ID)
 		}
 	}

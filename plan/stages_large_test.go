@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Workers that are only waited for are counted once they are many, and come back all
@@ -36,13 +37,13 @@ func TestPictureCountsManyWorkers(t *testing.T) {
 		if len(p.Picture.Nodes) != 3 || len(text) > 2000 {
 			t.Errorf("%d nodes, %d bytes: %.400s", len(p.Picture.Nodes), len(text), text)
 		}
-		var last []plan.PictureWorkers
+		var last []document.PictureWorkers
 		for _, c := range p.Picture.Changes {
 			if c.Workers != nil {
 				last = c.Workers
 			}
 		}
-		if len(last) != 1 || last[0] != (plan.PictureWorkers{Look: plan.LookUp, Count: 200}) {
+		if len(last) != 1 || last[0] != (document.PictureWorkers{Look: document.LookUp, Count: 200}) {
 			t.Errorf("at the end the workers are %+v", last)
 		}
 	}

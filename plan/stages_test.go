@@ -5,6 +5,7 @@ import (
 
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // The picture and the margins are two accounts of one simulation: after every step
@@ -15,7 +16,7 @@ func TestPicturesShowWhatTheMarginsCount(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		nodes := map[string]plan.PictureNode{}
+		nodes := map[string]document.PictureNode{}
 		for _, n := range p.Picture.Nodes {
 			if _, twice := nodes[n.Name]; twice {
 				t.Errorf("%s: two nodes are called %s", g.Name, n.Name)
@@ -35,15 +36,15 @@ func TestPicturesShowWhatTheMarginsCount(t *testing.T) {
 			}
 			managers, up, leaders := 0, 0, 0
 			for _, n := range nodes {
-				if n.Part == plan.PartManager {
+				if n.Part == document.PartManager {
 					managers++
-					if n.Look == plan.LookUp {
+					if n.Look == document.LookUp {
 						up++
 					}
 				}
 				if n.Leader {
 					leaders++
-					if n.Part != plan.PartManager || n.Look != plan.LookUp {
+					if n.Part != document.PartManager || n.Look != document.LookUp {
 						t.Errorf("%s: after step %d %s leads and is a %s that is %s", g.Name, step.ID, n.Name, n.Part, n.Look)
 					}
 				}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
@@ -16,60 +17,60 @@ import (
 var shapeStaleCases = map[string]struct {
 	golden string
 	after  func(*state.State)
-	done   plan.Done
-	want   []plan.ChangeKind
+	done   stale.Done
+	want   []stale.ChangeKind
 	says   string
 }{
-	"m2 joined, as the plan says": {golden: "reshape-grow", after: func(st *state.State) { comeIn(st, "m2", "10.0.0.12") }, done: plan.Done{Steps: 1}},
+	"m2 joined, as the plan says": {golden: "reshape-grow", after: func(st *state.State) { comeIn(st, "m2", "10.0.0.12") }, done: stale.Done{Steps: 1}},
 	"m2 joined, and its outcome was not written": {golden: "reshape-grow", after: func(st *state.State) { comeIn(st, "m2", "10.0.0.12") },
-		done: plan.Done{Node: "m2"}},
+		done: stale.Done{Node: "m2"}},
 	"m2 joined by hand": {golden: "reshape-grow", after: func(st *state.State) { comeIn(st, "m2", "10.0.0.12") },
-		want: []plan.ChangeKind{plan.VotersChanged, plan.HostChanged, plan.HostChanged}, says: "m2"},
+		want: []stale.ChangeKind{stale.VotersChanged, stale.HostChanged, stale.HostChanged}, says: "m2"},
 	"m3 joined by hand while m2 did": {golden: "reshape-grow", after: func(st *state.State) {
 		comeIn(st, "m2", "10.0.0.12")
 		comeIn(st, "m3", "10.0.0.13")
-	}, done: plan.Done{Steps: 1}, want: []plan.ChangeKind{plan.VotersChanged, plan.HostChanged, plan.HostChanged}, says: "m3"},
+	}, done: stale.Done{Steps: 1}, want: []stale.ChangeKind{stale.VotersChanged, stale.HostChanged, stale.HostChanged}, says: "m3"},
 	"m2 joined another swarm": {golden: "reshape-grow", after: func(st *state.State) {
 		comeIn(st, "m2", "10.0.0.12")
 		st.Host("m2").Engine.ClusterID, st.Host("m2").SwarmDir.ClusterID = "an0ther", "an0ther"
-	}, done: plan.Done{Steps: 1}, want: []plan.ChangeKind{plan.HostChanged, plan.HostChanged}, says: "m2"},
-	"m2 is demoted, as the plan says": {golden: "reshape-shrink", after: func(st *state.State) { stepDown(st, "m2") }, done: plan.Done{Steps: 1}},
-	"m2 is demoted by hand":           {golden: "reshape-shrink", after: func(st *state.State) { stepDown(st, "m2") }, want: []plan.ChangeKind{plan.VotersChanged}, says: "m2 is no longer a manager"},
-	"m3 is demoted by hand":           {golden: "reshape-swap", after: func(st *state.State) { stepDown(st, "m1") }, done: plan.Done{Steps: 1}, want: []plan.ChangeKind{plan.VotersChanged}, says: "m1"},
+	}, done: stale.Done{Steps: 1}, want: []stale.ChangeKind{stale.HostChanged, stale.HostChanged}, says: "m2"},
+	"m2 is demoted, as the plan says": {golden: "reshape-shrink", after: func(st *state.State) { stepDown(st, "m2") }, done: stale.Done{Steps: 1}},
+	"m2 is demoted by hand":           {golden: "reshape-shrink", after: func(st *state.State) { stepDown(st, "m2") }, want: []stale.ChangeKind{stale.VotersChanged}, says: "m2 is no longer a manager"},
+	"m3 is demoted by hand":           {golden: "reshape-swap", after: func(st *state.State) { stepDown(st, "m1") }, done: stale.Done{Steps: 1}, want: []stale.ChangeKind{stale.VotersChanged}, says: "m1"},
 	"an undeclared manager is demoted, and its outcome was not written": {golden: "reshape-moved-host", after: func(st *state.State) {
 		comeIn(st, "m3", "10.0.0.33")
 		stepDown(st, "m3")
-	}, done: plan.Done{Steps: 1}},
-	"w1 is promoted, as the plan says":                  {golden: "reshape-swap", after: func(st *state.State) { stepUp(st, "w1") }, done: plan.Done{Steps: 1}},
-	"w1 is promoted by hand":                            {golden: "reshape-swap", after: func(st *state.State) { stepUp(st, "w1") }, want: []plan.ChangeKind{plan.VotersChanged}, says: "w1"},
-	"w1 is gone from the list":                          {golden: "reshape-swap", after: func(st *state.State) { plantest.Unlisted(st, "w1") }, want: []plan.ChangeKind{plan.EntryGone}, says: "w1"},
+	}, done: stale.Done{Steps: 1}},
+	"w1 is promoted, as the plan says":                  {golden: "reshape-swap", after: func(st *state.State) { stepUp(st, "w1") }, done: stale.Done{Steps: 1}},
+	"w1 is promoted by hand":                            {golden: "reshape-swap", after: func(st *state.State) { stepUp(st, "w1") }, want: []stale.ChangeKind{stale.VotersChanged}, says: "w1"},
+	"w1 is gone from the list":                          {golden: "reshape-swap", after: func(st *state.State) { plantest.Unlisted(st, "w1") }, want: []stale.ChangeKind{stale.EntryGone}, says: "w1"},
 	"a host can't be reached where an entry is changed": {golden: "shape-availability", after: func(st *state.State) { st.Host("m2").Looked = state.Absent }},
 	"a host is another machine where an entry is changed": {golden: "shape-availability", after: func(st *state.State) { st.Host("m2").MachineID = "x" },
-		want: []plan.ChangeKind{plan.HostChanged}, says: "m2"},
+		want: []stale.ChangeKind{stale.HostChanged}, says: "m2"},
 	"a host that is to join can't be reached": {golden: "reshape-grow", after: func(st *state.State) { st.Host("m2").Looked = state.Absent },
-		want: []plan.ChangeKind{plan.HostGone}, says: "m2"},
+		want: []stale.ChangeKind{stale.HostGone}, says: "m2"},
 	"a dead worker's host is back": {golden: "reshape-dead-worker", after: func(st *state.State) { *st.Host("w1") = plantest.Host("w1", "10.0.0.21", "worker") },
-		want: []plan.ChangeKind{plan.HostBack}, says: "w1 can be reached again"},
+		want: []stale.ChangeKind{stale.HostBack}, says: "w1 can be reached again"},
 	"a dead worker is seen again": {golden: "reshape-dead-worker", after: func(st *state.State) { plantest.Member(st, "w1").Status = "ready" },
-		want: []plan.ChangeKind{plan.EntryBack}, says: "w1"},
+		want: []stale.ChangeKind{stale.EntryBack}, says: "w1"},
 	"an undeclared node that was down is up": {golden: "shape-prune", after: func(st *state.State) { plantest.Member(st, "w9").Status = "ready" },
-		want: []plan.ChangeKind{plan.EntryBack}, says: "w9"},
-	"auto-lock is on, as the plan says": {golden: "reshape-autolock-on", after: func(st *state.State) { st.Swarm.Autolock = true }, done: plan.Done{Steps: 1}},
+		want: []stale.ChangeKind{stale.EntryBack}, says: "w9"},
+	"auto-lock is on, as the plan says": {golden: "reshape-autolock-on", after: func(st *state.State) { st.Swarm.Autolock = true }, done: stale.Done{Steps: 1}},
 	"auto-lock is on, and its outcome was not written": {golden: "reshape-autolock-on", after: func(st *state.State) { st.Swarm.Autolock = true },
-		done: plan.Done{Node: "m1"}},
-	"auto-lock is on by hand": {golden: "reshape-autolock-on", after: func(st *state.State) { st.Swarm.Autolock = true }, want: []plan.ChangeKind{plan.SwarmChanged}, says: "Auto-lock is on"},
+		done: stale.Done{Node: "m1"}},
+	"auto-lock is on by hand": {golden: "reshape-autolock-on", after: func(st *state.State) { st.Swarm.Autolock = true }, want: []stale.ChangeKind{stale.SwarmChanged}, says: "Auto-lock is on"},
 	"m4 has left, as the plan says": {golden: "reshape-address-leader", after: func(st *state.State) {
 		stepDown(st, "m4")
 		goOut(st, "m4")
-	}, done: plan.Done{Steps: 3}},
+	}, done: stale.Done{Steps: 3}},
 	"m4 has left before it was told to": {golden: "reshape-address-leader", after: func(st *state.State) {
 		stepDown(st, "m4")
 		goOut(st, "m4")
-	}, done: plan.Done{Steps: 1, Node: "m4"}, want: []plan.ChangeKind{}},
+	}, done: stale.Done{Steps: 1, Node: "m4"}, want: []stale.ChangeKind{}},
 	"the newest object was the entry that the plan removed": {golden: "reshape-dead-worker", after: func(st *state.State) {
 		plantest.Unlisted(st, "w1")
 		st.Swarm.VersionIndex = 900
-	}, done: plan.Done{Steps: 1}},
+	}, done: stale.Done{Steps: 1}},
 }
 
 // comeIn makes a host a manager of the swarm under a new ID.
@@ -114,8 +115,8 @@ func TestShapeStale(t *testing.T) {
 			now := copied(in.State)
 			now.ObservedAt = now.ObservedAt.Add(time.Minute)
 			c.after(&now)
-			var kinds []plan.ChangeKind
-			changes := plan.Stale(p, &now, c.done)
+			var kinds []stale.ChangeKind
+			changes := stale.Changes(p, &now, c.done)
 			for _, change := range changes {
 				kinds = append(kinds, change.Kind)
 			}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
@@ -35,7 +36,7 @@ func TestStaleSurvivor(t *testing.T) {
 		if c.other {
 			p.Recovery.Node = "m2"
 		}
-		if got := plan.IsStale(plan.Stale(p, in.State, plan.Done{})); got != c.stale {
+		if got := stale.Is(stale.Changes(p, in.State, stale.Done{})); got != c.stale {
 			t.Errorf("%s: stale is %v, want %v", c.what, got, c.stale)
 		}
 		*log, p.Recovery.Node = was, chosen
@@ -53,7 +54,7 @@ func TestTheFurthestManagerIsStartedBesideOldOnes(t *testing.T) {
 		h.Engine = state.Engine{Answered: state.Present, Version: "28.5.2", LocalNodeState: "active", NodeID: plantest.IDOf(name), ClusterID: plantest.SwarmID, SwarmError: plantest.NoLeader}
 	}
 	p := plantest.Build(t, cfg, st)
-	if changes := plan.Stale(p, st, plan.Done{}); strings.Join(plantest.Started(p), " ") != "m1" || plan.IsStale(changes) {
+	if changes := stale.Changes(p, st, stale.Done{}); strings.Join(plantest.Started(p), " ") != "m1" || stale.Is(changes) {
 		t.Errorf("%s: %+v", p.Summary, changes)
 	}
 }
@@ -66,7 +67,7 @@ func TestAnAwaitedWorkerMakesNoRecoveryStale(t *testing.T) {
 		t.Fatal(err)
 	}
 	plantest.Lose(in.State, "w1")
-	if changes := plan.Stale(p, in.State, plan.Done{}); !strings.Contains(plantest.StepsOf(p), "await w1") || plan.IsStale(changes) {
+	if changes := stale.Changes(p, in.State, stale.Done{}); !strings.Contains(plantest.StepsOf(p), "await w1") || stale.Is(changes) {
 		t.Errorf("%s: %+v", plantest.StepsOf(p), changes)
 	}
 }
@@ -78,14 +79,14 @@ func TestStaleByAStateThatIsFound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if changes := plan.Stale(p, in.State, plan.Done{}); plan.IsStale(changes) {
+	if changes := stale.Changes(p, in.State, stale.Done{}); stale.Is(changes) {
 		t.Fatalf("nothing has changed: %+v", changes)
 	}
 	in.State.Host("m1").SwarmDir = state.SwarmDir{Presence: state.Present, Path: "/data/docker/swarm", NodeID: "n1", HasRaft: true}
-	if changes := plan.Stale(p, in.State, plan.Done{}); len(changes) != 1 || changes[0].Kind != plan.HostChanged || changes[0].Node != "m1" {
+	if changes := stale.Changes(p, in.State, stale.Done{}); len(changes) != 1 || changes[0].Kind != stale.HostChanged || changes[0].Node != "m1" {
 		t.Errorf("m1 holds a state: %+v", changes)
 	}
-	if changes := plan.Stale(p, in.State, plan.Done{Replaced: true}); plan.IsStale(changes) {
+	if changes := stale.Changes(p, in.State, stale.Done{Replaced: true}); stale.Is(changes) {
 		t.Errorf("the plan itself has put it there: %+v", changes)
 	}
 }

@@ -9,13 +9,15 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
-func targeted(t *testing.T, in plan.Input, targets ...string) *plan.Plan {
+func targeted(t *testing.T, in plan.Input, targets ...string) *document.Plan {
 	t.Helper()
 	in.Targets = targets
 	p, err := plan.Build(in)
@@ -66,15 +68,15 @@ func TestTargetNode(t *testing.T) {
 	on := true
 	in.Config.Cluster.Autolock = &on
 	p := targeted(t, in, "w1")
-	if len(p.Steps) != 1 || p.Steps[0].Kind != plan.UpdateNode || p.Steps[0].Node != "w1" || len(p.Unmet) > 0 {
+	if len(p.Steps) != 1 || p.Steps[0].Kind != document.UpdateNode || p.Steps[0].Node != "w1" || len(p.Unmet) > 0 {
 		t.Errorf("steps: %s, unmet: %+v", plantest.StepsOf(p), p.Unmet)
 	}
 	whole, err := plan.Build(in)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, kind := range []plan.Kind{plan.Stop, plan.UpdateSwarm, plan.UpdateNode} {
-		if !slices.ContainsFunc(whole.Steps, func(s plan.Step) bool { return s.Kind == kind }) {
+	for _, kind := range []document.Kind{document.Stop, document.UpdateSwarm, document.UpdateNode} {
+		if !slices.ContainsFunc(whole.Steps, func(s document.Step) bool { return s.Kind == kind }) {
 			t.Errorf("the whole has no %s: %s", kind, plantest.StepsOf(whole))
 		}
 	}
@@ -154,7 +156,7 @@ func TestFindDrift(t *testing.T) {
 	if d := find("shape-availability", nil); !d.Drifted() || len(d.Differs) != 1 || d.Differs[0].Node != "m2" {
 		t.Errorf("shape: %+v", d)
 	}
-	if d := find("force", nil); !d.Drifted() || d.Condition.Name == plan.Healthy {
+	if d := find("force", nil); !d.Drifted() || d.Condition.Name == cluster.Healthy {
 		t.Errorf("force: %+v", d)
 	}
 	if d := find("one-machine-twice", nil); !d.Drifted() || d.Differs[0].Code != diag.OneMachineTwice {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -33,11 +34,11 @@ func (p *planner) recordWorkloadProblems() {
 // addExpectedFinalCheckProblems adds to the plan the problems that the check after the last step is expected to find.
 func (p *planner) addExpectedFinalCheckProblems() {
 	p.Plan.Applications = p.SwarmAfterSteps.WithUnmountedShareProblems(p.Plan.Applications)
-	if p.Plan.Recovery != nil || slices.ContainsFunc(p.Plan.Steps, Step.BringsObjects) {
+	if p.Plan.Recovery != nil || slices.ContainsFunc(p.Plan.Steps, document.Step.BringsObjects) {
 		p.Plan.Applications = p.SwarmAfterSteps.ForecastsAfterHealthCheck(p.Plan, p.restores.ServiceInBackup)
 	}
 	if problem := p.SwarmAfterSteps.StateRecordProblem(p.Plan); problem != nil &&
-		!slices.ContainsFunc(p.Plan.Unmet, Unmet.IsUnusableStateRecord) {
+		!slices.ContainsFunc(p.Plan.Unmet, cluster.Unmet.IsUnusableStateRecord) {
 		p.AddUnmetGoal(*problem)
 	}
 }
@@ -60,28 +61,30 @@ func (p *planner) mayResolveProblem(f health.Finding) bool {
 		return true
 	}
 	if f.State == health.WithoutData {
-		isStopped := func(o Forecast) bool { return o.Name == f.Name && o.Outcome == document.Waits && len(o.After) == 0 }
+		isStopped := func(o document.Forecast) bool {
+			return o.Name == f.Name && o.Outcome == document.Waits && len(o.After) == 0
+		}
 		if f.DirectoryFault == "" && slices.ContainsFunc(p.Plan.Applications, isStopped) {
 			return true
 		}
-		isRestarted := func(o Forecast) bool { return o.Name == f.Name && o.Outcome == document.Restarts }
+		isRestarted := func(o document.Forecast) bool { return o.Name == f.Name && o.Outcome == document.Restarts }
 		if f.DirectoryFault == state.DirectoryMountedLate && slices.ContainsFunc(p.Plan.Applications, isRestarted) {
 			return true
 		}
-		restoresDirectory := func(s Step) bool {
+		restoresDirectory := func(s document.Step) bool {
 			return s.RestoresData() && slices.Contains(f.Data, s.DataRestore.Kind+"."+s.DataRestore.Name)
 		}
 		if f.DirectoryFault != "" && slices.ContainsFunc(p.Plan.Steps, restoresDirectory) {
 			return true
 		}
 		movesHome := len(p.In.Files) == 0 // A restore of individual files does not change where the current data is.
-		isRestored := func(o Forecast) bool { return movesHome && o.Name == f.Name && o.Outcome == document.Restored }
+		isRestored := func(o document.Forecast) bool { return movesHome && o.Name == f.Name && o.Outcome == document.Restored }
 		if slices.ContainsFunc(p.Plan.Applications, isRestored) {
 			return true
 		}
 		return !slices.ContainsFunc(f.Data, func(id string) bool { return !state.AnyPatternMatchesID(p.Plan.GivenUp, id) })
 	}
-	isStarted := func(s Step) bool {
+	isStarted := func(s document.Step) bool {
 		if s.GivesScaleBack() && slices.Contains(s.Data.Services, f.Name) {
 			return true
 		}
@@ -90,7 +93,7 @@ func (p *planner) mayResolveProblem(f health.Finding) bool {
 		}
 		return s.Await != nil && (s.Await.All || slices.Contains(s.Await.Services, f.Name))
 	}
-	isChanged := func(o Forecast) bool { return o.Name == f.Name && !o.Outcome.IsTrouble() }
+	isChanged := func(o document.Forecast) bool { return o.Name == f.Name && !o.Outcome.IsTrouble() }
 	if p.Plan.Move.IsCutOver() && f.State == health.Stopped {
 		return true
 	}
@@ -100,7 +103,7 @@ func (p *planner) mayResolveProblem(f health.Finding) bool {
 // restoresSourceOfEachFault reports whether the plan restores at least one source of each fault, which resolves that fault.
 func (p *planner) restoresSourceOfEachFault(faults []state.Fault) bool {
 	restoresSource := func(fault state.Fault) bool {
-		return slices.ContainsFunc(p.Plan.Steps, func(s Step) bool {
+		return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
 			isRestore := s.Kind.Effect() == document.DataArrive && s.Kind != document.RestoreFiles
 			return isRestore && slices.Contains(fault.Sources, s.DataRestore.Kind+"."+s.DataRestore.Name)
 		})

@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/output/view"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // The formats of graph.
@@ -65,7 +65,7 @@ func (a *app) graph(ctx context.Context, w planning.Request, format string, args
 }
 
 // graphed is the plan in the file, or one that is made now.
-func (a *app) graphed(ctx context.Context, w planning.Request, args []string) (*plan.Plan, error) {
+func (a *app) graphed(ctx context.Context, w planning.Request, args []string) (*document.Plan, error) {
 	if len(args) == 0 {
 		return a.operations.BuildPlan(ctx, w)
 	}

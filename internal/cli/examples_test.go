@@ -13,11 +13,12 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/internal/state/statefile"
 	"github.com/requeen/requeen/internal/testing/pages"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -99,7 +100,7 @@ func TestReadme(t *testing.T) {
 	if !strings.Contains(page("docs/start/plans.md"), "```text\n"+page("examples/first/plan.txt")+"```") {
 		t.Error("the plan of docs/start/plans.md is not examples/first/plan.txt")
 	}
-	for _, risk := range []plan.Risk{plan.Safe, plan.Interrupts, plan.Deletes, plan.Destructive} {
+	for _, risk := range []document.Risk{document.Safe, document.Interrupts, document.Deletes, document.Destructive} {
 		if !strings.Contains(page("docs/start/plans.md"), "`"+string(risk)+"`") {
 			t.Errorf("docs/start/plans.md does not explain the risk %s", risk)
 		}

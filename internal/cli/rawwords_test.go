@@ -18,7 +18,7 @@ func TestNodesAreJudgedOnce(t *testing.T) {
 				return err
 			}
 			switch filepath.ToSlash(path) {
-			case "../../internal/state", "../../internal/cluster", "../../internal/lab", "../../apply/applytest":
+			case "../../internal/state", "../../internal/cluster", "../../internal/lab", "../../internal/testing/applytest":
 				return filepath.SkipDir
 			}
 			if d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {

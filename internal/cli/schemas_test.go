@@ -18,7 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/report/loss"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state/statefile"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestSchemasAreFresh holds the published schemas to the types that are encoded:
@@ -67,7 +67,7 @@ func schemaText(t *testing.T, name string) string {
 	var body object
 	switch name {
 	case schemas.Plan:
-		body = append(object{{"title", "A plan of requeen"}, {"description", planAbout}}, g.object(reflect.TypeFor[plan.Plan](), fixed{"format_version": plan.FormatVersion})...)
+		body = append(object{{"title", "A plan of requeen"}, {"description", planAbout}}, g.object(reflect.TypeFor[document.Plan](), fixed{"format_version": document.FormatVersion})...)
 		body.property("digest", object{{"type", "string"}, {"pattern", "^sha256:[0-9a-f]{64}$"},
 			{"description", "The digest by which the plan is approved: of the document's bytes before the line that holds it."}})
 	case schemas.Observation:

@@ -16,17 +16,19 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/output/view/schemas"
 	"github.com/requeen/requeen/internal/report/status"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/statefile"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -83,7 +85,7 @@ type goldenCase struct {
 	name  string
 	dir   string
 	state *state.State
-	plan  *plan.Plan
+	plan  *document.Plan
 	bytes []byte // of the plan
 }
 
@@ -154,7 +156,7 @@ func TestSchemasHoldForWhatIsWritten(t *testing.T) {
 // they go on, are found done, fail, are interrupted, and are refused.
 func TestSchemaHoldsForRuns(t *testing.T) {
 	s := compiled(t, schemas.ApplyStream)
-	seen := map[apply.EventType]bool{}
+	seen := map[ports.EventType]bool{}
 	for name, change := range map[string]func(*applytest.World, *apply.Request){
 		"well":   func(*applytest.World, *apply.Request) {},
 		"failed": func(w *applytest.World, _ *apply.Request) { w.Faults.Unreadable = true },
@@ -177,7 +179,7 @@ func TestSchemaHoldsForRuns(t *testing.T) {
 			q.Interrupt, w.Faults = nil, applytest.Faults{}
 		}
 	}
-	for _, want := range []apply.EventType{apply.RunStarted, apply.RunResumed, apply.StepStarted, apply.StepProgress, apply.StepDone, apply.StepFailed, apply.Interrupted, apply.RunDone, apply.RunFailed} {
+	for _, want := range []ports.EventType{ports.RunStarted, ports.RunResumed, ports.StepStarted, ports.StepProgress, ports.StepDone, ports.StepFailed, ports.Interrupted, ports.RunDone, ports.RunFailed} {
 		if !seen[want] {
 			t.Errorf("no run told %s", want)
 		}
@@ -254,7 +256,7 @@ func fill(w *sourceWords, v reflect.Value) {
 // schemas are closed, so that one which they lack is refused.
 func TestSchemasHaveEveryField(t *testing.T) {
 	words := readWords(t)
-	p := new(plan.Plan)
+	p := new(document.Plan)
 	fill(words, reflect.ValueOf(p).Elem())
 	document, _, err := planfile.Encode(p)
 	if err != nil {

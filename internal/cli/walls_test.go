@@ -21,14 +21,15 @@ var walls = map[string]string{
 	"state":       "application/database",
 	"/schema":     "application/database repository/recipients repository/repourl",
 	"cluster":     "state /schema application rules/health rules/placement",
-	"rules":       "state /schema application cluster /plan/document /plan/keeping repository/recipients",
+	"rules":       "state /schema application cluster /plan/document repository/recipients",
 	"/plan":       "state /schema application cluster rules repository/recipients",
 	"report":      "state /schema application cluster rules /plan",
-	"/apply":      "state application/database cluster rules/health rules/outcome rules/placement /plan",
+	"/apply":      "state application/database cluster rules/health rules/keeping rules/outcome rules/placement rules/stale /plan runfiles/journal",
+	"runfiles":    "/plan/document /apply/ports",
 	"repository":  "state world/helper world/host/ssh",
 	"world":       "state /schema application cluster rules repository /apply/ports",
-	"output":      "state /schema rules report /plan /apply/ports",
-	"command":     "state /schema application cluster rules /plan report /apply repository world output",
+	"output":      "state /schema cluster rules report /plan /apply/ports",
+	"command":     "state /schema application cluster rules /plan report /apply runfiles repository world output",
 	"cli":         "state /schema cluster rules/review /plan report /apply repository world output command lab /docs",
 	"/cmd":        "cli",
 }
@@ -84,7 +85,7 @@ var doors = map[string]string{
 }
 
 // noVendors are the packages which reach no door at all, however indirectly.
-var noVendors = []string{"internal/state", "internal/state/statefile", "internal/base/diag", "plan/planfile", "apply", "internal/output/view", "internal/lab", "internal/world/host", "internal/rules/retention"}
+var noVendors = []string{"internal/state", "internal/state/statefile", "internal/base/diag", "internal/runfiles/planfile", "apply", "internal/output/view", "internal/lab", "internal/world/host", "internal/rules/retention"}
 
 func TestWalls(t *testing.T) {
 	pkgs, err := packages.Load(&packages.Config{Mode: packages.NeedName | packages.NeedImports | packages.NeedDeps}, "../../...")

@@ -7,7 +7,9 @@
 //   - verdict decides whether backups protect each application. It also detects lost rows and files, decides when a
 //     notification is due, and chooses the next drill.
 //   - protection summarises the settings of a backup block, and decides which changes weaken its protection.
-//   - retention implements the keep rules. plan/keeping finds the backups that stay in spite of them.
+//   - retention implements the keep rules.
+//   - keeping finds the backups that stay in spite of those rules, and chooses the backup to copy.
+//   - stale compares a saved plan with a new observation.
 //   - review decides whether the approval of one plan covers another.
 //   - census detects backups that have vanished from a repository.
 //   - specdiff compares two specs, for "backup diff" and after a restore. world/swarmobjects chooses their fields.

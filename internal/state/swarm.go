@@ -219,6 +219,14 @@ func (n *SwarmNode) Lost() bool { return !n.Ready() && !n.Leader && !n.Reachable
 // Ails reports whether the swarm misses anything of the node: its tasks, or its vote.
 func (n *SwarmNode) Ails() bool { return !n.Ready() || n.Votes() && !n.Reachable() }
 
+// FindSwarmNode returns the swarm's entry for a node ID, or nil if there is none.
+func (s *State) FindSwarmNode(nodeID string) *SwarmNode {
+	if s.Swarm == nil || nodeID == "" {
+		return nil
+	}
+	return lists.FindPointer(s.Swarm.Nodes, func(n *SwarmNode) bool { return n.ID == nodeID })
+}
+
 // Leader is the node that leads, nil where none does.
 func Leader(nodes []SwarmNode) *SwarmNode {
 	return lists.FindPointer(nodes, func(n *SwarmNode) bool { return n.Leader })

@@ -2,5 +2,5 @@
 // what is shown with them.
 //
 // It is plain data, with what follows from the data alone. It must not decide what a plan
-// holds: package plan does, whose importers know these types by its own names.
+// holds: package plan does.
 package document

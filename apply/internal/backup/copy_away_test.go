@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -171,7 +172,7 @@ func TestABackupIsMadeWhileAnotherIsCopied(t *testing.T) {
 			runtest.ExpectBoth(t, w)
 			continue
 		}
-		var held *apply.HeldError
+		var held *ports.HeldError
 		if err == nil || errors.As(err, &held) || !strings.Contains(err.Error(), `could not be copied to repository "nas"`) || len(w.Backups("offsite")) != 1 {
 			t.Errorf("%v; in the first are %v", err, w.Backups("offsite"))
 		}

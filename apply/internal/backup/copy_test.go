@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
@@ -57,7 +58,7 @@ func TestCopyOneDown(t *testing.T) {
 	if told.Code != diag.RepositoryUnusable || !strings.Contains(told.Detail, `stays in repository "offsite"`) || len(res.Backups) != 1 {
 		t.Errorf("%+v, backups %d", told, len(res.Backups))
 	}
-	if have := runtest.Texts(run, apply.Note); !strings.Contains(have, `Repository "nas" can't be locked now`) {
+	if have := runtest.Texts(run, ports.Note); !strings.Contains(have, `Repository "nas" can't be locked now`) {
 		t.Errorf("noted is %s", have)
 	}
 	w.AddRepository("nas")

@@ -8,18 +8,19 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/apply/internal/progress"
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/internal/scaling"
 	"github.com/requeen/requeen/apply/internal/step"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/apply/progress"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // dataTask is a step on the data of applications.
@@ -31,18 +32,18 @@ type dataTask struct {
 
 func (r *Runner) newDataTask(t *step.Task) *dataTask { return &dataTask{t, r, r.Services.ForStep(t)} }
 
-func (r *Runner) dataTask(s plan.Step) *dataTask { return r.newDataTask(r.NewTask(s)) }
+func (r *Runner) dataTask(s document.Step) *dataTask { return r.newDataTask(r.NewTask(s)) }
 
 // guardData refuses where the swarm or a host is another than the plan's.
 func guardData(ctx context.Context, t *dataTask) error {
-	return t.CheckPreconditions(ctx, func() []plan.Change {
+	return t.CheckPreconditions(ctx, func() []stale.Change {
 		return slices.Concat(lists.Map(t.Step.With, t.DetectMachineChangeOf)...)
 	})
 }
 
 // readingPayload refuses a step on the data of a backup that does not say of which.
-func readingPayload(s plan.Step) error {
-	if s.Data == nil || s.Kind == plan.ArchiveData && (s.Backup == "" || len(s.Data.Sources) == 0) {
+func readingPayload(s document.Step) error {
+	if s.Data == nil || s.Kind == document.ArchiveData && (s.Backup == "" || len(s.Data.Sources) == 0) {
 		return fmt.Errorf("step %d (%s) does not name its data", s.ID, s.Kind)
 	}
 	return nil
@@ -52,7 +53,7 @@ func readingPayload(s plan.Step) error {
 func quiesce(ctx context.Context, t *dataTask) error {
 	for _, c := range t.Step.Data.Commands {
 		if err := t.before(ctx, c); err != nil {
-			if err := t.without(ctx, err, func(s plan.DataSource) bool { return s.ID() == c.Source }); err != nil {
+			if err := t.without(ctx, err, func(s document.DataSource) bool { return s.ID() == c.Source }); err != nil {
 				return err
 			}
 		}
@@ -61,20 +62,20 @@ func quiesce(ctx context.Context, t *dataTask) error {
 }
 
 // toRead are the step's sources that are not left out.
-func (t *dataTask) toRead() []plan.DataSource {
-	return lists.Filter(t.Step.Data.Sources, func(s plan.DataSource) bool {
+func (t *dataTask) toRead() []document.DataSource {
+	return lists.Filter(t.Step.Data.Sources, func(s document.DataSource) bool {
 		return s.LeftOut == "" && !t.Journal.Data[t.Sequence.Reading()][s.ID()].Data.Missing
 	})
 }
 
 // without leaves the sources out that an error concerns. Where one of them must not be
 // missing, the error is the step's.
-func (t *dataTask) without(ctx context.Context, err error, concerns func(plan.DataSource) bool) error {
+func (t *dataTask) without(ctx context.Context, err error, concerns func(document.DataSource) bool) error {
 	if t.MustEndRun(ctx, err) {
 		return err
 	}
 	list := lists.Filter(t.toRead(), concerns)
-	if len(list) == 0 || slices.ContainsFunc(list, func(s plan.DataSource) bool { return !s.Continue }) {
+	if len(list) == 0 || slices.ContainsFunc(list, func(s document.DataSource) bool { return !s.Continue }) {
 		return t.dataFailed("The applications that use "+sourcesOf(t.Step)+" could not be stopped", err)
 	}
 	for _, s := range list {
@@ -85,8 +86,8 @@ func (t *dataTask) without(ctx context.Context, err error, concerns func(plan.Da
 	return nil
 }
 
-func sourcesOf(s plan.Step) string {
-	names := lists.Map(s.Data.Sources, plan.DataSource.ID)
+func sourcesOf(s document.Step) string {
+	names := lists.Map(s.Data.Sources, document.DataSource.ID)
 	return strings.Join(names, ", ")
 }
 
@@ -98,18 +99,18 @@ func (t *dataTask) dataFailed(summary string, err error) error {
 }
 
 // leaveOut journals that the backup goes on without a source.
-func (t *dataTask) leaveOut(s plan.DataSource, step int, why string) error {
+func (t *dataTask) leaveOut(s document.DataSource, step int, why string) error {
 	return t.recordData(step, ports.StoredData{Data: t.missingData(s, why)})
 }
 
 // omitSourcesAsPlanned journals that the backup continues without the sources that the plan omits, and reports each
 // reason once.
 func (t *dataTask) omitSourcesAsPlanned() error {
-	omitted := lists.Filter(t.Step.Data.Sources, func(s plan.DataSource) bool {
+	omitted := lists.Filter(t.Step.Data.Sources, func(s document.DataSource) bool {
 		_, isJournalled := t.Journal.Data[t.Step.ID][s.ID()]
 		return !isJournalled && s.LeftOut != ""
 	})
-	for _, group := range words.GroupBy(omitted, func(s plan.DataSource) string { return s.LeftOut }) {
+	for _, group := range words.GroupBy(omitted, func(s document.DataSource) string { return s.LeftOut }) {
 		t.noteMissingSources(group, group[0].LeftOut)
 		for _, s := range group {
 			if err := t.recordData(t.Step.ID, ports.StoredData{Data: t.missingEntry(s, s.LeftOut)}); err != nil {
@@ -120,18 +121,18 @@ func (t *dataTask) omitSourcesAsPlanned() error {
 	return nil
 }
 
-func (t *dataTask) noteMissingSources(sources []plan.DataSource, why string) {
-	t.Note(t.Step, "the backup continues without %s: %s", words.Few(lists.Map(sources, plan.DataSource.ID), 8), why)
+func (t *dataTask) noteMissingSources(sources []document.DataSource, why string) {
+	t.Note(t.Step, "the backup continues without %s: %s", words.Few(lists.Map(sources, document.DataSource.ID), 8), why)
 }
 
 // missingData reports that the backup goes on without a source, and returns its entry for the manifest.
-func (t *dataTask) missingData(s plan.DataSource, why string) state.BackupData {
-	t.noteMissingSources([]plan.DataSource{s}, why)
+func (t *dataTask) missingData(s document.DataSource, why string) state.BackupData {
+	t.noteMissingSources([]document.DataSource{s}, why)
 	return t.missingEntry(s, why)
 }
 
 // missingEntry returns the manifest's entry for a source that the backup lacks.
-func (t *dataTask) missingEntry(s plan.DataSource, why string) state.BackupData {
+func (t *dataTask) missingEntry(s document.DataSource, why string) state.BackupData {
 	d := t.backupData(s)
 	d.Missing, d.Skipped, d.Failure, d.Consistency = true, s.LeftOut != "", why, ""
 	return d
@@ -143,7 +144,7 @@ func (t *dataTask) recordData(step int, d ports.StoredData) error {
 }
 
 // backupData is what is known of a source before it is read.
-func (t *dataTask) backupData(s plan.DataSource) state.BackupData {
+func (t *dataTask) backupData(s document.DataSource) state.BackupData {
 	d := state.BackupData{Kind: s.Kind, Name: s.Name, Node: s.Node, Volume: s.Volume, Path: s.Path, Consistency: s.Consistency, Quiesced: slices.Clone(s.Quiesce),
 		Exclude: s.Exclude, Found: s.Found, File: s.File, Shared: s.Shared, Containers: s.Containers, Dump: s.Dump, Layout: s.Layout,
 		Application: s.Application, OtherApplications: s.OtherApplications, Owned: s.Owned, MayShrink: s.MayShrink, Crashing: s.Crashing, Unused: s.Unused,
@@ -196,7 +197,7 @@ func (r *Runner) readAnew(q *progress.Sequence) error {
 
 // outdated is why data that were read do not count any more, "" where they do.
 func (r *Runner) outdated(d *progress.Sequence) string {
-	if d.First().Kind == plan.Quiesce && r.Journal.Done(d.First().ID) && !r.Journal.Done(d.Reading()) {
+	if d.First().Kind == document.Quiesce && r.Journal.Done(d.First().ID) && !r.Journal.Done(d.Reading()) {
 		return "the run was interrupted, and all of this data must be from the same point in time"
 	}
 	for _, stored := range r.Journal.Data[d.Reading()] {
@@ -217,7 +218,7 @@ func (r *Runner) RestartStoppedServices(ctx context.Context, effects bool) strin
 	var back, resting []string
 	for _, s := range r.Plan.Steps {
 		q := r.Progress.ByStep[s.ID]
-		if s.Kind != plan.Resume || q == nil || !q.OnData || r.Journal.Done(s.ID) {
+		if s.Kind != document.Resume || q == nil || !q.OnData || r.Journal.Done(s.ID) {
 			continue
 		}
 		t := r.dataTask(s)
@@ -261,7 +262,7 @@ func (r *Runner) RestartStoppedServices(ctx context.Context, effects bool) strin
 
 // before runs a command that comes before its data are read; where it is to run in a
 // service that a cut try has brought to rest, that has its tasks again first.
-func (t *dataTask) before(ctx context.Context, c plan.DataCommand) error {
+func (t *dataTask) before(ctx context.Context, c document.DataCommand) error {
 	if err := t.serviceUp(ctx, c.Service); err != nil {
 		return err
 	}
@@ -292,12 +293,12 @@ func (t *dataTask) afterwards(ctx context.Context) error {
 }
 
 // mayFail tells whether the run succeeds without what is done for a command's source.
-func (t *dataTask) mayFail(c plan.DataCommand) bool {
-	return slices.ContainsFunc(t.Step.Data.Sources, func(s plan.DataSource) bool { return s.ID() == c.Source && s.Continue })
+func (t *dataTask) mayFail(c document.DataCommand) bool {
+	return slices.ContainsFunc(t.Step.Data.Sources, func(s document.DataSource) bool { return s.ID() == c.Source && s.Continue })
 }
 
 // dataCommand runs a command of the plan within its own time.
-func (t *dataTask) dataCommand(ctx context.Context, c plan.DataCommand) error {
+func (t *dataTask) dataCommand(ctx context.Context, c document.DataCommand) error {
 	if err := t.Locks.StillHolds(ctx); err != nil {
 		return err
 	}
@@ -313,7 +314,7 @@ func (t *dataTask) dataCommand(ctx context.Context, c plan.DataCommand) error {
 
 // readsDirectory reports whether a directory, named without links, is a found source of the plan's backup.
 func (t *dataTask) readsDirectory(dir string) bool {
-	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-		return s.Data != nil && slices.ContainsFunc(s.Data.Sources, func(d plan.DataSource) bool { return d.Layout != nil && d.Layout.Real == dir })
+	return slices.ContainsFunc(t.Plan.Steps, func(s document.Step) bool {
+		return s.Data != nil && slices.ContainsFunc(s.Data.Sources, func(d document.DataSource) bool { return d.Layout != nil && d.Layout.Real == dir })
 	})
 }

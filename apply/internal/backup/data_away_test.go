@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -27,7 +28,7 @@ func TestNoServiceWaitsForARepository(t *testing.T) {
 			t.Errorf("%s: %v", port, err)
 		}
 		if wrong := append(w.AtScale(), w.Violations()...); len(wrong) > 0 || !runtest.AllUp(w) {
-			t.Errorf("%s: all up %v, %v\n%s", port, runtest.AllUp(w), wrong, runtest.Texts(process, apply.Note))
+			t.Errorf("%s: all up %v, %v\n%s", port, runtest.AllUp(w), wrong, runtest.Texts(process, ports.Note))
 		}
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -48,7 +48,7 @@ func TestNoServiceStopsBeforeItsAnonymousVolumesAreKept(t *testing.T) {
 		if (err == nil) != (failure == nil) {
 			t.Fatalf("with the failure %v the run returns %v", failure, err)
 		}
-		said := runtest.Texts(process, apply.Note)
+		said := runtest.Texts(process, ports.Note)
 		if err != nil {
 			said = err.Error()
 		}

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // slowNodes takes a second for the data of each node, and a minute for those of w1.
@@ -42,7 +42,7 @@ func TestMemoryDecidesHowManyNodesAreRead(t *testing.T) {
 			for i := 1; i <= 7; i++ {
 				node := fmt.Sprint("w", i)
 				w.AddWorker(node)
-				reading.Sources = append(reading.Sources, plan.DataSource{Kind: "volume", Name: node, Node: node, Volume: "local", TimeoutSeconds: 600})
+				reading.Sources = append(reading.Sources, document.DataSource{Kind: "volume", Name: node, Node: node, Volume: "local", TimeoutSeconds: 600})
 			}
 			nodes := &slowNodes{Process: w.Process(), began: time.Now()}
 			through := nodes.Ports()

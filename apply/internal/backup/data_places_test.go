@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestABackupExpectsOnlyTheFilesThatItHolds(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	sources := []plan.DataSource{{Kind: state.DataDirectory, Name: "srv", Path: "/srv"}, {Kind: state.DataDirectory, Name: "disk", Path: "/srv/disk"},
+	sources := []document.DataSource{{Kind: state.DataDirectory, Name: "srv", Path: "/srv"}, {Kind: state.DataDirectory, Name: "disk", Path: "/srv/disk"},
 		{Kind: state.DataDirectory, Name: "media", Path: "/media", Exclude: []string{"*.mkv"}}}
 	for name, c := range map[string]struct {
 		source, path string
@@ -36,7 +36,7 @@ func TestABackupExpectsOnlyTheFilesThatItHolds(t *testing.T) {
 }
 
 func TestWritesToAReplacedPathAreMissedUnlessTheyAreLogs(t *testing.T) {
-	sources := []plan.DataSource{{Kind: state.DataDirectory, Name: "srv", Path: "/srv"}}
+	sources := []document.DataSource{{Kind: state.DataDirectory, Name: "srv", Path: "/srv"}}
 	for path, want := range map[string]int{"/srv": 1, "/srv/uploads": 1, "/srv/access.log": 0, "/opt": 0} {
 		mount := state.LiveMount{Container: "web", Path: path, IsOutdated: true, IsWritable: true, Seen: &state.MountedPlace{HasFiles: true}}
 		if have := missedWrites(state.BackupData{Kind: state.DataDirectory, Name: "srv"}, sources, []state.LiveMount{mount}); len(have) != want {

@@ -20,6 +20,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // archiveData reads every source that the journal does not hold yet: those of one node
@@ -35,7 +36,7 @@ func archiveData(ctx context.Context, t *dataTask) error {
 	if err := t.stopServicesOrOmitSources(ctx); err != nil {
 		return err
 	}
-	nodes := map[string][]plan.DataSource{}
+	nodes := map[string][]document.DataSource{}
 	for _, s := range t.unread() {
 		nodes[s.Node] = append(nodes[s.Node], s)
 	}
@@ -62,8 +63,8 @@ func archiveData(ctx context.Context, t *dataTask) error {
 }
 
 // unread are the sources of which the journal does not say what became of them, and those of the same moment.
-func (t *dataTask) unread() (list []plan.DataSource) {
-	isUnread := func(s plan.DataSource) bool {
+func (t *dataTask) unread() (list []document.DataSource) {
+	isUnread := func(s document.DataSource) bool {
 		_, done := t.Journal.Data[t.Step.ID][s.ID()]
 		return !done
 	}
@@ -88,11 +89,11 @@ type reading struct {
 	told time.Time
 }
 
-func (r *reading) all(ctx context.Context, nodes map[string][]plan.DataSource) {
+func (r *reading) all(ctx context.Context, nodes map[string][]document.DataSource) {
 	r.sideBySide = len(nodes) > 1
 	atOnce := plan.DataNodesAtOnce
 	if r.sideBySide {
-		atOnce = max(atOnce, r.t.Optional.NodesAtOnce(slices.ContainsFunc(r.t.Step.Data.Sources, func(s plan.DataSource) bool { return !s.Incremental })))
+		atOnce = max(atOnce, r.t.Optional.NodesAtOnce(slices.ContainsFunc(r.t.Step.Data.Sources, func(s document.DataSource) bool { return !s.Incremental })))
 	}
 	names, meetings := slices.Sorted(maps.Keys(nodes)), &nodeBarrier{id: r.t.Clock.Now().UTC().Format(state.IDTime), changed: make(chan struct{})}
 	parties := lists.Map(names, func(name string) *barrierNode {
@@ -117,14 +118,14 @@ func (r *reading) all(ctx context.Context, nodes map[string][]plan.DataSource) {
 	reading.Wait()
 }
 
-func (r *reading) node(ctx context.Context, list []plan.DataSource, own *barrierNode) {
+func (r *reading) node(ctx context.Context, list []document.DataSource, own *barrierNode) {
 	mounts := r.mountsOf(ctx, list)
 	defer mounts()
 	for _, group := range splitIntoReadBatches(list) {
 		if ctx.Err() != nil {
 			return
 		}
-		stopsServices := slices.ContainsFunc(group, func(s plan.DataSource) bool { return len(s.Quiesce) > 0 })
+		stopsServices := slices.ContainsFunc(group, func(s document.DataSource) bool { return len(s.Quiesce) > 0 })
 		if !group[0].Incremental || stopsServices { // the helper alone can hold a pause, and no stopped service waits for other nodes
 			own.leave()
 		}
@@ -141,7 +142,7 @@ func (r *reading) node(ctx context.Context, list []plan.DataSource, own *barrier
 	}
 }
 
-func (r *reading) request(s plan.DataSource) ports.DataRequest {
+func (r *reading) request(s document.DataSource) ports.DataRequest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return ports.DataRequest{ID: r.t.Sequence.ID, Repository: r.t.Step.Repository, Source: r.t.backupData(s), SideBySide: r.sideBySide, Host: r.t.LastObservedHost(s.Node),
@@ -191,7 +192,7 @@ func (r *reading) fail(err error) {
 }
 
 // ended journals what became of a source; its error ends the reading.
-func (r *reading) ended(ctx context.Context, s plan.DataSource, stored ports.StoredData, err error) error {
+func (r *reading) ended(ctx context.Context, s document.DataSource, stored ports.StoredData, err error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
@@ -236,7 +237,7 @@ func (r *reading) ended(ctx context.Context, s plan.DataSource, stored ports.Sto
 // tellDisturbed looks, once the data is read, whether its services were down all the
 // while: somebody may have scaled one up. What was read is kept, and no more said to be
 // of one moment.
-func (t *dataTask) tellDisturbed(ctx context.Context, nodes map[string][]plan.DataSource) error {
+func (t *dataTask) tellDisturbed(ctx context.Context, nodes map[string][]document.DataSource) error {
 	up := map[string]string{}
 	for _, name := range t.servicesToStopForUnreadSources() {
 		why, err := t.disturbed(ctx, name)
@@ -307,7 +308,7 @@ func dataSeen(_ context.Context, t *dataTask) (string, error) {
 
 // mountsOf begins to observe the mounts of a node's sources, and returns the function that waits for them. A backup
 // without these notes is as good as an older one, so an error is none of the backup's.
-func (r *reading) mountsOf(ctx context.Context, sources []plan.DataSource) func() []state.LiveMount {
+func (r *reading) mountsOf(ctx context.Context, sources []document.DataSource) func() []state.LiveMount {
 	node := sources[0].Node
 	machineID := r.request(sources[0]).Host.MachineID
 	mounts := sync.OnceValue(func() []state.LiveMount {
@@ -319,7 +320,7 @@ func (r *reading) mountsOf(ctx context.Context, sources []plan.DataSource) func(
 }
 
 // innermostSource returns the ID of the source that holds a mount's files, "" for none.
-func innermostSource(sources []plan.DataSource, m state.LiveMount) (id string) {
+func innermostSource(sources []document.DataSource, m state.LiveMount) (id string) {
 	shortest := ""
 	for _, s := range sources {
 		place := m.PlaceIn(s.Volume, s.Path)
@@ -334,12 +335,12 @@ func innermostSource(sources []plan.DataSource, m state.LiveMount) (id string) {
 const settledAfter = time.Minute
 
 // mountedPlaces returns the notes for a source that has been read.
-func mountedPlaces(d state.BackupData, sources []plan.DataSource, mounts []state.LiveMount) (places []state.MountedPlace) {
+func mountedPlaces(d state.BackupData, sources []document.DataSource, mounts []state.LiveMount) (places []state.MountedPlace) {
 	for _, m := range mounts {
 		if m.Seen == nil || m.IsOutdated || innermostSource(sources, m) != d.ID() {
 			continue
 		}
-		source := lists.Find(sources, func(s plan.DataSource) bool { return s.ID() == d.ID() })
+		source := lists.Find(sources, func(s document.DataSource) bool { return s.ID() == d.ID() })
 		p := *m.Seen
 		p.Path = m.PlaceIn(source.Volume, source.Path)
 		areInCopy := p.Path == "." && !d.Empty() || d.TakenAt.Sub(m.ChangedAt) > settledAfter
@@ -352,8 +353,8 @@ func mountedPlaces(d state.BackupData, sources []plan.DataSource, mounts []state
 }
 
 // missedWrites returns the mounts whose writes are not in a source, because its path was replaced under them.
-func missedWrites(d state.BackupData, sources []plan.DataSource, mounts []state.LiveMount) (names []string) {
-	source := lists.Find(sources, func(s plan.DataSource) bool { return s.ID() == d.ID() })
+func missedWrites(d state.BackupData, sources []document.DataSource, mounts []state.LiveMount) (names []string) {
+	source := lists.Find(sources, func(s document.DataSource) bool { return s.ID() == d.ID() })
 	for _, m := range mounts {
 		isLog := d.MayShrink || state.IsLogOrCacheName(m.Path) && d.Durability != state.DeclaredDurable
 		mayBeLeftOut := len(source.Exclude)+len(source.MayShrinkFiles) > 0 && m.PlaceIn(source.Volume, source.Path) != "."
@@ -372,7 +373,7 @@ func (r *Runner) readingMeter() *meter.Meter {
 	m := r.AddProgressMeter()
 	m.Estimated = true
 	for _, s := range r.Plan.Steps {
-		if s.Kind != plan.ArchiveData || !r.WillRun(s) {
+		if s.Kind != document.ArchiveData || !r.WillRun(s) {
 			continue
 		}
 		for _, source := range r.dataTask(s).unread() {
@@ -383,7 +384,7 @@ func (r *Runner) readingMeter() *meter.Meter {
 	return m
 }
 
-func readPart(s plan.Step, source plan.DataSource) meter.SourceTransferKey {
+func readPart(s document.Step, source document.DataSource) meter.SourceTransferKey {
 	return meter.SourceTransferKey{StepID: s.ID, Source: source.ID(), Node: source.Node}
 }
 
@@ -400,7 +401,7 @@ func (r *Runner) lastStored(repository, source string) *state.BackupData {
 }
 
 // expectedSize returns how much a backup will read of a source. last may be nil.
-func expectedSize(s plan.DataSource, last *state.BackupData) int64 {
+func expectedSize(s document.DataSource, last *state.BackupData) int64 {
 	switch {
 	case last == nil:
 		return cmp.Or(s.Bytes, meter.UnknownSize)

@@ -9,20 +9,20 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/internal/step"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // servicesToStopForUnreadSources returns the step's services that must be stopped for a source that is still to be read.
 func (t *dataTask) servicesToStopForUnreadSources() []string {
 	sources := t.toRead()
 	return slices.DeleteFunc(slices.Clone(t.Step.Data.Services), func(name string) bool {
-		return !slices.ContainsFunc(sources, func(s plan.DataSource) bool { return slices.Contains(s.Quiesce, name) })
+		return !slices.ContainsFunc(sources, func(s document.DataSource) bool { return slices.Contains(s.Quiesce, name) })
 	})
 }
 
@@ -55,7 +55,7 @@ func (t *dataTask) stopServicesOrOmitSources(ctx context.Context) error {
 			t.Note(t.Step, "%v. Scaling it to 0 again", awake)
 			continue
 		}
-		err = t.without(ctx, err, func(s plan.DataSource) bool {
+		err = t.without(ctx, err, func(s document.DataSource) bool {
 			return slices.ContainsFunc(s.Quiesce, func(name string) bool {
 				return slices.Contains(scaleErr.services, name)
 			})
@@ -149,7 +149,7 @@ func (t *dataTask) awaitNoTasks(ctx context.Context, services []string) error {
 		return &scaleDownError{pending, err}
 	}
 	for _, name := range services {
-		if descriptions[name] != "" && t.Step.Kind == plan.Quiesce {
+		if descriptions[name] != "" && t.Step.Kind == document.Quiesce {
 			t.Note(t.Step, "%s", descriptions[name])
 		}
 	}
@@ -292,7 +292,7 @@ func (t *dataTask) recordServiceVolumeNodes() {
 // readsVolumeOnOtherNode reports whether the step reads a volume of the service on another node than the one where the
 // service runs. That happens if a deployment has moved the service to an empty volume since the plan was made.
 func (t *dataTask) readsVolumeOnOtherNode(s *state.ServiceScale) bool {
-	return slices.ContainsFunc(t.Step.Data.Sources, func(d plan.DataSource) bool {
+	return slices.ContainsFunc(t.Step.Data.Sources, func(d document.DataSource) bool {
 		h := t.LatestObservation.Host(d.Node)
 		isVolumeOfService := state.AnyMountSourceMatches(s.OwnVolumes, d.Volume) && slices.Contains(d.Quiesce, s.Name)
 		if !isVolumeOfService || h == nil {

@@ -8,9 +8,10 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestDataIsReadWhileItsServiceIsDown(t *testing.T) {
@@ -31,7 +32,7 @@ func TestDataIsReadWhileItsServiceIsDown(t *testing.T) {
 func TestDataThatCantBeRead(t *testing.T) {
 	for name, goesOn := range map[string]bool{"fail": false, "continue": true} {
 		t.Run(name, func(t *testing.T) {
-			w, p := runtest.WithData(func(s *plan.DataSource) { s.Continue = goesOn })
+			w, p := runtest.WithData(func(s *document.DataSource) { s.Continue = goesOn })
 			w.Unread = map[string]bool{"volume.pgdata": true}
 			process := w.Process()
 			res, err, _ := runtest.Start(process, runtest.Request(p, t.TempDir()))
@@ -58,7 +59,7 @@ func TestDataThatCantBeRead(t *testing.T) {
 			if left := res.LeftOut[id]; len(left) != 1 || left[0].Source != "volume.pgdata" || left[0].Node != "m2" || left[0].Reason == "" {
 				t.Errorf("left out is %+v", res.LeftOut)
 			}
-			if end := runtest.Texts(process, apply.RunDone); !strings.Contains(end, "Backup "+id+" was made without volume.pgdata on m2") || !strings.Contains(end, "no backup contains it") {
+			if end := runtest.Texts(process, ports.RunDone); !strings.Contains(end, "Backup "+id+" was made without volume.pgdata on m2") || !strings.Contains(end, "no backup contains it") {
 				t.Errorf("the run ends with %s", end)
 			}
 		})
@@ -99,8 +100,8 @@ func TestServicesLeftAtRest(t *testing.T) {
 		t.Fatal("nothing was left at rest")
 	}
 	left := runtest.ThePlan(w)
-	left.Steps = []plan.Step{{ID: 1, Kind: plan.Resume, Node: "m1", NodeID: "node1", Repository: "offsite", Reason: "because", Risk: plan.Safe, TimeoutSeconds: 300,
-		Data: &plan.DataWork{Services: []string{"db"}}}}
+	left.Steps = []document.Step{{ID: 1, Kind: document.Resume, Node: "m1", NodeID: "node1", Repository: "offsite", Reason: "because", Risk: document.Safe, TimeoutSeconds: 300,
+		Data: &document.DataWork{Services: []string{"db"}}}}
 	if _, err, _ := runtest.Start(w.Process(), runtest.Request(left, t.TempDir())); err != nil {
 		t.Fatal(err)
 	}

@@ -12,17 +12,17 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // groupByPointInTime groups the sources that must be copied at the same point in time, because they pause the same
 // containers. The groups keep the order of the list.
-func groupByPointInTime(list []plan.DataSource) (groups [][]plan.DataSource) {
+func groupByPointInTime(list []document.DataSource) (groups [][]document.DataSource) {
 	for rest := slices.Clone(list); len(rest) > 0; {
-		group := []plan.DataSource{rest[0]}
+		group := []document.DataSource{rest[0]}
 		rest = rest[1:]
 		for i := 0; i < len(group); i++ {
-			rest = slices.DeleteFunc(rest, func(s plan.DataSource) bool {
+			rest = slices.DeleteFunc(rest, func(s document.DataSource) bool {
 				belongs := sharePausedWorkload(group[i], s)
 				if belongs {
 					group = append(group, s)
@@ -36,7 +36,7 @@ func groupByPointInTime(list []plan.DataSource) (groups [][]plan.DataSource) {
 }
 
 // sharePausedWorkload reports whether two sources on the same node pause a common service or container.
-func sharePausedWorkload(a, b plan.DataSource) bool {
+func sharePausedWorkload(a, b document.DataSource) bool {
 	if a.Node != b.Node || a.PauseSeconds == 0 || b.PauseSeconds == 0 {
 		return false
 	}
@@ -49,10 +49,10 @@ func sharePausedWorkload(a, b plan.DataSource) bool {
 // splitIntoReadBatches splits a node's sources into the groups that are read in one call. All incremental sources on local
 // disks form the first batch. Full archives, and sources on a file server that may hang, get one batch for each point
 // in time.
-func splitIntoReadBatches(list []plan.DataSource) (all [][]plan.DataSource) {
-	var together []plan.DataSource
+func splitIntoReadBatches(list []document.DataSource) (all [][]document.DataSource) {
+	var together []document.DataSource
 	for _, group := range groupByPointInTime(list) {
-		if slices.ContainsFunc(group, func(s plan.DataSource) bool { return !s.Incremental || s.Shared }) {
+		if slices.ContainsFunc(group, func(s document.DataSource) bool { return !s.Incremental || s.Shared }) {
 			all = append(all, group)
 		} else {
 			together = append(together, group...)
@@ -68,7 +68,7 @@ func splitIntoReadBatches(list []plan.DataSource) (all [][]plan.DataSource) {
 // batch gets the sum of its sources' timeouts. If it covers only stalls, the batch gets the longest.
 func (r *reading) backUpSourceBatch(
 	ctx context.Context,
-	group []plan.DataSource,
+	group []document.DataSource,
 	others ports.Rendezvous,
 ) (results []ports.DataResult) {
 	momentOf := map[string]int{}
@@ -90,7 +90,7 @@ func (r *reading) backUpSourceBatch(
 	}
 	call, moves, cancel := withSourceReadTimeout(ctx, limit, group[0])
 	defer cancel()
-	parts := lists.Map(group, func(s plan.DataSource) meter.SourceTransferKey { return readPart(r.t.Step, s) })
+	parts := lists.Map(group, func(s document.DataSource) meter.SourceTransferKey { return readPart(r.t.Step, s) })
 	transfer := r.meter.NewTransfer(meter.TransferName(parts), parts...)
 	defer transfer.FinishAllPartsExcept()
 	progress := func(i int, p ports.StoreProgress) {
@@ -121,14 +121,14 @@ func (r *reading) backUpSourceBatch(
 
 // hasIdleTimeout reports whether a source's timeout limits only the time without progress, instead of the whole
 // transfer.
-func hasIdleTimeout(s plan.DataSource) bool { return s.Incremental && len(s.Quiesce) == 0 }
+func hasIdleTimeout(s document.DataSource) bool { return s.Incremental && len(s.Quiesce) == 0 }
 
 // withSourceReadTimeout returns a context that limits the time for reading a source. A first incremental upload may take days.
 // So if no service is stopped for the source, the limit starts again whenever onProgress gets a new byte count.
 func withSourceReadTimeout(
 	ctx context.Context,
 	limit time.Duration,
-	s plan.DataSource,
+	s document.DataSource,
 ) (_ context.Context, onProgress func(bytes int64), cancel func()) {
 	if !hasIdleTimeout(s) {
 		call, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it was not read within %s", limit))

@@ -5,19 +5,19 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestAnIncrementalUploadLastsWhileItMoves(t *testing.T) {
 	for name, c := range map[string]struct {
-		source     plan.DataSource
+		source     document.DataSource
 		step       int64
 		isOverTime bool
 	}{
-		"moving":   {plan.DataSource{Incremental: true}, 1, false},
-		"stalled":  {plan.DataSource{Incremental: true}, 0, true},
-		"quiesced": {plan.DataSource{Incremental: true, Quiesce: []string{"db"}}, 1, true},
-		"archive":  {plan.DataSource{}, 1, true},
+		"moving":   {document.DataSource{Incremental: true}, 1, false},
+		"stalled":  {document.DataSource{Incremental: true}, 0, true},
+		"quiesced": {document.DataSource{Incremental: true, Quiesce: []string{"db"}}, 1, true},
+		"archive":  {document.DataSource{}, 1, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			call, moves, cancel := withSourceReadTimeout(t.Context(), time.Hour, c.source)

@@ -9,21 +9,22 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestACommandAfterFails: the data are read by then, so the backup is made, and the run says
 // at its end what failed.
 func TestACommandAfterFails(t *testing.T) {
 	for _, goesOn := range []bool{false, true} {
-		w, p := runtest.WithData(func(s *plan.DataSource) { s.Continue = goesOn })
+		w, p := runtest.WithData(func(s *document.DataSource) { s.Continue = goesOn })
 		p.Steps[2].Data.Commands[0].Args = []string{"fail-to-tell"}
 		process := w.Process()
 		_, err, _ := runtest.Start(process, runtest.Request(p, t.TempDir()))
 		runtest.TheBackup(t, w, "a command after failed")
-		if told := runtest.Texts(process, apply.Note); !strings.Contains(told, `the command "fail-to-tell" of volume.pgdata: it ended with 1`) {
+		if told := runtest.Texts(process, ports.Note); !strings.Contains(told, `the command "fail-to-tell" of volume.pgdata: it ended with 1`) {
 			t.Errorf("told is\n%s", told)
 		}
 		var failed *apply.RunError
@@ -34,9 +35,9 @@ func TestACommandAfterFails(t *testing.T) {
 }
 
 // stayAway is a swarm in which services have their scale and none of their tasks.
-type stayAway struct{ apply.Data }
+type stayAway struct{ ports.Data }
 
-func (stayAway) ServiceResumed(_ context.Context, s apply.Shape) (bool, string, error) {
+func (stayAway) ServiceResumed(_ context.Context, s ports.Shape) (bool, string, error) {
 	return false, s.Service + " runs 0 of 3 tasks", nil
 }
 
@@ -56,11 +57,11 @@ func TestAServiceThatIsNotUpAgain(t *testing.T) {
 
 // startsSlowly is a swarm in which services have their tasks only once a manager was stopped.
 type startsSlowly struct {
-	apply.Data
+	ports.Data
 	w *applytest.World
 }
 
-func (s startsSlowly) ServiceResumed(ctx context.Context, of apply.Shape) (bool, string, error) {
+func (s startsSlowly) ServiceResumed(ctx context.Context, of ports.Shape) (bool, string, error) {
 	if s.w.Stops() == 0 {
 		return false, of.Service + " runs 0 of 3 tasks", nil
 	}
@@ -72,12 +73,12 @@ func (s startsSlowly) ServiceResumed(ctx context.Context, of apply.Shape) (bool,
 func TestAServiceThatTakesLongToStart(t *testing.T) {
 	w, p := runtest.WithData(nil)
 	process := w.Process()
-	ports := process.Ports()
-	ports.Data = startsSlowly{ports.Data, w}
-	if _, err := apply.Start(context.Background(), ports, runtest.Request(p, t.TempDir())); err != nil {
+	runPorts := process.Ports()
+	runPorts.Data = startsSlowly{runPorts.Data, w}
+	if _, err := apply.Start(context.Background(), runPorts, runtest.Request(p, t.TempDir())); err != nil {
 		t.Errorf("the run ends with: %v", err)
 	}
-	if told := runtest.Texts(process, apply.Note); !strings.Contains(told, "some tasks do not run yet: db runs 0 of 3 tasks") {
+	if told := runtest.Texts(process, ports.Note); !strings.Contains(told, "some tasks do not run yet: db runs 0 of 3 tasks") {
 		t.Errorf("told is\n%s", told)
 	}
 	runtest.TheBackup(t, w, "its service took long to start")
@@ -86,12 +87,12 @@ func TestAServiceThatTakesLongToStart(t *testing.T) {
 // startsAnew is a swarm in which a service takes ten minutes to start, and begins anew when the engine
 // under it is stopped for the backup.
 type startsAnew struct {
-	apply.Data
+	ports.Data
 	w     *applytest.World
 	since *time.Time // when it was looked for first after that
 }
 
-func (s startsAnew) ServiceResumed(ctx context.Context, of apply.Shape) (bool, string, error) {
+func (s startsAnew) ServiceResumed(ctx context.Context, of ports.Shape) (bool, string, error) {
 	now := s.w.Clock.Now()
 	if s.w.Stops() > 0 && s.since.IsZero() {
 		*s.since = now
@@ -141,11 +142,11 @@ func TestNoRoomForTheJournal(t *testing.T) {
 
 // refuses is a swarm that does not take the new scale of one service.
 type refuses struct {
-	apply.Data
+	ports.Data
 	service string
 }
 
-func (r refuses) ResumeService(ctx context.Context, s apply.Shape) error {
+func (r refuses) ResumeService(ctx context.Context, s ports.Shape) error {
 	if s.Service == r.service {
 		return errors.New("rpc error: port '80' is already in use")
 	}
@@ -181,19 +182,19 @@ func TestServicesDoNotWaitForACopy(t *testing.T) {
 	w.Clock.Advance(5 * time.Minute)
 	w.Seize("offsite", "sha256:another")
 	next := runtest.ThePlan(w)
-	next.Steps = append([]plan.Step{{ID: 1, Kind: plan.Resume, Node: "m1", NodeID: "node1", Reason: "db is at rest", Risk: plan.Safe,
-		TimeoutSeconds: 300, Data: &plan.DataWork{Services: []string{"db"}}}}, next.Steps...)
+	next.Steps = append([]document.Step{{ID: 1, Kind: document.Resume, Node: "m1", NodeID: "node1", Reason: "db is at rest", Risk: document.Safe,
+		TimeoutSeconds: 300, Data: &document.DataWork{Services: []string{"db"}}}}, next.Steps...)
 	for i := range next.Steps {
 		next.Steps[i].ID = i + 1
 	}
 	process := w.Process()
 	_, err, _ := runtest.Start(process, runtest.Elsewhere(t, next))
-	var held *apply.HeldError
+	var held *ports.HeldError
 	if !errors.As(err, &held) || held.Repository != "offsite" || w.Stops() != 0 {
 		t.Errorf("%d stops, %v", w.Stops(), err)
 	}
 	for _, wrong := range w.AtScale() {
-		t.Errorf("%s\n%s", wrong, runtest.Texts(process, apply.Note))
+		t.Errorf("%s\n%s", wrong, runtest.Texts(process, ports.Note))
 	}
 }
 
@@ -214,7 +215,7 @@ func TestACutRunWakesItsServicesBesideACopy(t *testing.T) {
 			t.Fatalf("nothing is at rest, or %v", err)
 		}
 		_, err, _ = runtest.Start(w.Process(), q)
-		var held *apply.HeldError
+		var held *ports.HeldError
 		if wrong := w.AtScale(); !errors.As(err, &held) || len(wrong) > 0 || strings.Contains(err.Error(), "scaled to 0") {
 			t.Errorf("cut after %s: %v: %v", port, wrong, err)
 		}
@@ -232,7 +233,7 @@ func TestACutRunWakesItsServicesBesideACopy(t *testing.T) {
 // at rest. The run ends, nobody else has its lock, and the service has its scale back once
 // they answer.
 func TestServicesOutliveALostQuorum(t *testing.T) {
-	w, p := runtest.WithData(func(s *plan.DataSource) { s.Quiesce = []string{"db", "web"} })
+	w, p := runtest.WithData(func(s *document.DataSource) { s.Quiesce = []string{"db", "web"} })
 	w.AddApplication("web", 1)
 	for i := range p.Steps {
 		if d := p.Steps[i].Data; d != nil && len(d.Services) > 0 {
@@ -280,7 +281,7 @@ func TestServicesOutliveTheirRepository(t *testing.T) {
 			t.Errorf("away after %s: no error", port)
 		}
 		for _, wrong := range w.AtScale() {
-			t.Errorf("away after %s: %s\n%v\n%s", port, wrong, err, runtest.Texts(process, apply.Note))
+			t.Errorf("away after %s: %s\n%v\n%s", port, wrong, err, runtest.Texts(process, ports.Note))
 		}
 	}
 }
@@ -303,7 +304,7 @@ func TestARecoveryLeavesNoServiceAtRest(t *testing.T) {
 		return nil
 	}
 	back := runtest.RecoveryPlan(t, w)
-	if back.Recovery == nil || back.Recovery.Rung != plan.RungStart {
+	if back.Recovery == nil || back.Recovery.Rung != document.RungStart {
 		t.Fatalf("planned: %s", back.Summary)
 	}
 	if _, err, _ := runtest.Start(w.Process(), runtest.Approved(back, t.TempDir())); err != nil {
@@ -316,11 +317,11 @@ func TestARecoveryLeavesNoServiceAtRest(t *testing.T) {
 
 // comesLate is a service whose tasks take a while to start.
 type comesLate struct {
-	apply.Data
+	ports.Data
 	asked *int
 }
 
-func (c comesLate) ServiceResumed(ctx context.Context, s apply.Shape) (bool, string, error) {
+func (c comesLate) ServiceResumed(ctx context.Context, s ports.Shape) (bool, string, error) {
 	if *c.asked++; *c.asked < 3 {
 		return false, s.Service + " has 0 of 3 tasks", nil
 	}

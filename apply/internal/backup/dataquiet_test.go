@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
@@ -49,7 +50,7 @@ func TestCommandInAServiceThatACutLeftAtRest(t *testing.T) {
 			continue
 		}
 		if again, _, err := runtest.Resume(t, w, q); err != nil {
-			t.Errorf("%s: %v\n%s", where, err, runtest.Texts(again, apply.Note))
+			t.Errorf("%s: %v\n%s", where, err, runtest.Texts(again, ports.Note))
 			continue
 		}
 		runtest.TheBackup(t, w, where)

@@ -7,14 +7,15 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // withTwo is withData with a second volume on another node, which web uses.
-func withTwo(edit func(db, web *plan.DataSource)) (*applytest.World, *plan.Plan) {
+func withTwo(edit func(db, web *document.DataSource)) (*applytest.World, *document.Plan) {
 	w, p := runtest.WithData(nil)
 	w.AddApplication("web", 2)
 	for i := range p.Steps {
@@ -34,17 +35,17 @@ func withTwo(edit func(db, web *plan.DataSource)) (*applytest.World, *plan.Plan)
 
 // others act on the services between two calls of a run.
 type others struct {
-	apply.Data
+	ports.Data
 	after func(port, service string)
 }
 
-func (o others) QuiesceService(ctx context.Context, s apply.Shape) (string, error) {
+func (o others) QuiesceService(ctx context.Context, s ports.Shape) (string, error) {
 	scale, err := o.Data.QuiesceService(ctx, s)
 	o.after("QuiesceService", s.Service)
 	return scale, err
 }
 
-func (o others) ResumeService(ctx context.Context, s apply.Shape) error {
+func (o others) ResumeService(ctx context.Context, s ports.Shape) error {
 	err := o.Data.ResumeService(ctx, s)
 	o.after("ResumeService", s.Service)
 	return err
@@ -72,7 +73,7 @@ func runWith(w *applytest.World, q apply.Request, act func(port, service string)
 // nobody else is kept at rest for it.
 func TestAServiceThatIsRemovedEndsTheWait(t *testing.T) {
 	for _, goesOn := range []bool{false, true} {
-		w, p := withTwo(func(_, web *plan.DataSource) { web.Continue = goesOn })
+		w, p := withTwo(func(_, web *document.DataSource) { web.Continue = goesOn })
 		w.Lingering = map[string]bool{"web": true}
 		_, down, err := runWith(w, runtest.Request(p, t.TempDir()), func(port, service string) {
 			if service == "web" && port == "QuiesceService" {
@@ -99,7 +100,7 @@ func TestAServiceThatIsRemovedEndsTheWait(t *testing.T) {
 // not as long as the reading may take.
 func TestTasksThatDoNotEnd(t *testing.T) {
 	for _, stop := range []time.Duration{0, 10 * time.Minute} {
-		w, p := withTwo(func(_, web *plan.DataSource) { web.Continue = true })
+		w, p := withTwo(func(_, web *document.DataSource) { web.Continue = true })
 		for i := range p.Steps {
 			if d := p.Steps[i].Data; d != nil {
 				d.StopSeconds = int(stop / time.Second)
@@ -112,7 +113,7 @@ func TestTasksThatDoNotEnd(t *testing.T) {
 		if wrong := w.AtScale(); err != nil || down < longest || down > longest+30*time.Second || len(wrong) > 0 {
 			t.Errorf("db was at rest for %s where %s are given, at the end %v: %v", down, longest, wrong, err)
 		}
-		if told := runtest.Texts(process, apply.Note); !strings.Contains(told, "Web has 1 task that is not over.\n") || strings.Contains(told, "db has") {
+		if told := runtest.Texts(process, ports.Note); !strings.Contains(told, "Web has 1 task that is not over.\n") || strings.Contains(told, "db has") {
 			t.Errorf("told is\n%s", told)
 		}
 	}
@@ -148,14 +149,14 @@ func TestAnAutoscaler(t *testing.T) {
 
 // deploys is a swarm that brings a new release of every service to its tasks, until some time.
 type deploys struct {
-	apply.Data
+	ports.Data
 	clock *applytest.Clock
 	until time.Time
 }
 
-func (d deploys) QuiesceService(ctx context.Context, s apply.Shape) (string, error) {
+func (d deploys) QuiesceService(ctx context.Context, s ports.Shape) (string, error) {
 	if d.clock.Now().Before(d.until) {
-		return "", &apply.UpdatingError{Service: s.Service}
+		return "", &ports.UpdatingError{Service: s.Service}
 	}
 	return d.Data.QuiesceService(ctx, s)
 }
@@ -184,18 +185,18 @@ func TestADeploymentIsWaitedFor(t *testing.T) {
 // deploysWeb is a swarm that brings a new release of web to its tasks for hours, and in which the tasks
 // of the others take a moment to end.
 type deploysWeb struct {
-	apply.Data
+	ports.Data
 	looked map[string]bool
 }
 
-func (d deploysWeb) QuiesceService(ctx context.Context, s apply.Shape) (string, error) {
+func (d deploysWeb) QuiesceService(ctx context.Context, s ports.Shape) (string, error) {
 	if s.Service == "web" {
-		return "", &apply.UpdatingError{Service: s.Service}
+		return "", &ports.UpdatingError{Service: s.Service}
 	}
 	return d.Data.QuiesceService(ctx, s)
 }
 
-func (d deploysWeb) ServiceQuiesced(ctx context.Context, s apply.Shape) (bool, string, error) {
+func (d deploysWeb) ServiceQuiesced(ctx context.Context, s ports.Shape) (bool, string, error) {
 	done, seen, err := d.Data.ServiceQuiesced(ctx, s)
 	if done && !d.looked[s.Service] {
 		d.looked[s.Service] = true
@@ -207,7 +208,7 @@ func (d deploysWeb) ServiceQuiesced(ctx context.Context, s apply.Shape) (bool, s
 // TestADeploymentCostsNoOtherData: a backup that may be made without the data of a service that gets a
 // new release is made without them, and the tasks of the others have their time to end.
 func TestADeploymentCostsNoOtherData(t *testing.T) {
-	w, p := withTwo(func(_, web *plan.DataSource) { web.Continue = true })
+	w, p := withTwo(func(_, web *document.DataSource) { web.Continue = true })
 	for i := range p.Steps {
 		if d := p.Steps[i].Data; d != nil {
 			d.Services = []string{"web", "db"}
@@ -231,7 +232,7 @@ func TestADeploymentCostsNoOtherData(t *testing.T) {
 // cut. The service ran in between, so both are read anew.
 func TestVolumesOfOneMoment(t *testing.T) {
 	for at := 1; ; at++ {
-		w, p := withTwo(func(_, wal *plan.DataSource) { wal.Node = "m2" })
+		w, p := withTwo(func(_, wal *document.DataSource) { wal.Node = "m2" })
 		cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
 		q := cut.Attach(w, runtest.Request(p, t.TempDir()))
 		_, _, killed := runtest.Start(w.Process(), q)
@@ -245,7 +246,7 @@ func TestVolumesOfOneMoment(t *testing.T) {
 			continue
 		}
 		if again, _, err := runtest.Resume(t, w, q); err != nil {
-			t.Errorf("cut %d (%s): %v\n%s", at, cut.Where, err, runtest.Texts(again, apply.Note))
+			t.Errorf("cut %d (%s): %v\n%s", at, cut.Where, err, runtest.Texts(again, ports.Note))
 			continue
 		}
 		data := w.State().Repositories[0].Backups[0].Data
@@ -259,7 +260,7 @@ func TestVolumesOfOneMoment(t *testing.T) {
 // TestAScaleIsGivenBackOnce: web's tasks do not end, its source is left out, and web has its scale again.
 // Its owner then scales it to 0, and the end of the run leaves that as it is.
 func TestAScaleIsGivenBackOnce(t *testing.T) {
-	w, p := withTwo(func(_, web *plan.DataSource) { web.Continue = true })
+	w, p := withTwo(func(_, web *document.DataSource) { web.Continue = true })
 	w.Lingering = map[string]bool{"web": true}
 	resumed := 0
 	_, _, err := runWith(w, runtest.Request(p, t.TempDir()), func(port, service string) {

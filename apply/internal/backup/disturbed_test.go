@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -25,7 +25,7 @@ func TestWhatRanBeforeAnElection(t *testing.T) {
 				}
 				until = w.Clock.Now().Add(90 * time.Second)
 			case c.Port == "ServiceQuiesced" && c.Stage == applytest.Before && w.Clock.Now().Before(until):
-				return apply.ErrNoManager
+				return ports.ErrNoManager
 			}
 			return nil
 		}

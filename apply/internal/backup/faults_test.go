@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -132,7 +132,7 @@ func TestHostAway(t *testing.T) {
 			t.Fatal(err)
 		}
 		runtest.MustEnd(t, w, 1)
-		notes := runtest.Texts(p, apply.Note)
+		notes := runtest.Texts(p, ports.Note)
 		if !strings.Contains(notes, "m2 does not answer. The host restarts Docker by itself, no later than ") ||
 			!strings.Contains(notes, "m2 answers again") || strings.Count(notes, "does not answer") != 1 {
 			t.Errorf("notes:\n%s", notes)
@@ -223,7 +223,7 @@ func TestProgress(t *testing.T) {
 	var last time.Time
 	waits := 0
 	for _, e := range p.Events {
-		if e.Type != apply.StepProgress || e.Stage != "" {
+		if e.Type != ports.StepProgress || e.Stage != "" {
 			continue
 		}
 		waits++
@@ -235,7 +235,7 @@ func TestProgress(t *testing.T) {
 	if waits == 0 {
 		t.Error("no wait was told of")
 	}
-	if p.Events[0].Type != apply.RunStarted || p.Events[len(p.Events)-1].Type != apply.RunDone {
+	if p.Events[0].Type != ports.RunStarted || p.Events[len(p.Events)-1].Type != ports.RunDone {
 		t.Errorf("from %v to %v", p.Events[0].Type, p.Events[len(p.Events)-1].Type)
 	}
 }

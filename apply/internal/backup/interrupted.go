@@ -8,13 +8,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/apply/internal/progress"
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/step"
-	"github.com/requeen/requeen/apply/journal"
-	"github.com/requeen/requeen/apply/progress"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // AwaitStoppedManagerUp waits, within the steps' timeouts, until the manager that a backup has stopped is up again. It reports
@@ -22,10 +23,10 @@ import (
 // the steps would, and otherwise it only observes.
 func (r *Runner) AwaitStoppedManagerUp(ctx context.Context, q *progress.Sequence, mayAct bool) (bool, string) {
 	seen := ""
-	waits := map[plan.Kind]func(context.Context, *managerBackupTask) (string, error){
-		plan.Start: waitStarted, plan.Unlock: waitUnlocked,
+	waits := map[document.Kind]func(context.Context, *managerBackupTask) (string, error){
+		document.Start: waitStarted, document.Unlock: waitUnlocked,
 	}
-	for _, k := range []plan.Kind{plan.Start, plan.Unlock} {
+	for _, k := range []document.Kind{document.Start, document.Unlock} {
 		s, ok := q.Step(k)
 		if !ok || r.Journal.Done(s.ID) {
 			continue
@@ -54,7 +55,7 @@ func (r *Runner) AwaitStoppedManagerUp(ctx context.Context, q *progress.Sequence
 // manualStartCommand returns the commands with which the operator can start and unlock a backup's manager.
 func (r *Runner) manualStartCommand(q *progress.Sequence) string {
 	s := "systemctl start " + r.LastObservedHost(q.First().Node).Service.Typed() + " on " + q.First().Node
-	if _, ok := q.Step(plan.Unlock); ok {
+	if _, ok := q.Step(document.Unlock); ok {
 		s += " and docker swarm unlock"
 	}
 	return s
@@ -96,13 +97,13 @@ func (r *Runner) reconcileBackup(ctx context.Context, q *progress.Sequence) erro
 		return t.markBackupHostLost(err)
 	case stored:
 		q.OnHost = true
-	case slices.ContainsFunc(q.Steps, func(s plan.Step) bool { return r.Journal.Again[s.ID] }):
+	case slices.ContainsFunc(q.Steps, func(s document.Step) bool { return r.Journal.Again[s.ID] }):
 		return t.discardAndResetBackup(ctx, "the earlier attempt could not be finished")
 	case !onHost && !r.Journal.Done(q.First().ID):
 		// The intent was journalled, but the backup never began. Its step begins it now.
 	case !onHost:
-		return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: []plan.Change{
-			runerr.Change(plan.RunGone, t.Step.Node,
+		return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: []stale.Change{
+			runerr.Change(stale.RunGone, t.Step.Node,
 				"Node %s no longer has run %s, and its backup is not in repository %q", t.Step.Node, q.ID, t.Step.Repository)}}
 	case !copied(st) && !st.UnitActive:
 		return t.discardAndResetBackup(ctx, "the earlier attempt ended before its copy was complete")
@@ -179,7 +180,7 @@ func guardCleanUp(ctx context.Context, t *managerBackupTask) error {
 	if err != nil || why == "" {
 		return err
 	}
-	return t.StalePlanError([]plan.Change{runerr.Change(plan.HostChanged, t.Step.Node, "%s", why)})
+	return t.StalePlanError([]stale.Change{runerr.Change(stale.HostChanged, t.Step.Node, "%s", why)})
 }
 
 // DescribeAutoRestart returns a clause that describes when the host restarts its engine without requeen, or "" if that
@@ -221,8 +222,8 @@ func (t *managerBackupTask) unreachableReason(err error) string {
 // the run.
 func (t *managerBackupTask) markBackupHostLost(err error) error {
 	t.Sequence.Lost = true
-	return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: []plan.Change{
-		runerr.Change(plan.HostGone, t.Step.Node, "Run %s was interrupted on %s, which can't be reached now: %s",
+	return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: []stale.Change{
+		runerr.Change(stale.HostGone, t.Step.Node, "Run %s was interrupted on %s, which can't be reached now: %s",
 			t.Sequence.ID, t.Step.Node, t.unreachableReason(err))}}
 }
 
@@ -274,7 +275,7 @@ func (r *Runner) tryRemoveUnfinishedBackup(ctx context.Context, q *progress.Sequ
 // IsOldCopyUnusable reports whether the error means that a copy left by an earlier run can't be stored as a backup. The
 // next plan then takes a new copy.
 func (r *Runner) IsOldCopyUnusable(e *runerr.RunError) bool {
-	if e == nil || !runerr.TraitsOf(e).Again || r.Progress.KindOf(e.Step) != plan.Verify {
+	if e == nil || !runerr.TraitsOf(e).Again || r.Progress.KindOf(e.Step) != document.Verify {
 		return false
 	}
 	return !r.Progress.ByStep[e.Step].Own
@@ -334,7 +335,7 @@ func (r *Runner) reobserveAndCheckQuorum(ctx context.Context) bool {
 // autoRestartDeadline returns the latest time at which the host restarts its engine without requeen, or false if that
 // is unknown or the engine is not stopped. The archive step's timeout is the host's own limit (engine.down_max).
 func (t *managerBackupTask) autoRestartDeadline() (time.Time, bool) {
-	archive, ok := t.Sequence.Step(plan.Archive)
+	archive, ok := t.Sequence.Step(document.Archive)
 	if !ok || archive.Live {
 		return time.Time{}, false
 	}
@@ -342,7 +343,7 @@ func (t *managerBackupTask) autoRestartDeadline() (time.Time, bool) {
 		return t.lastHostStatus.StoppedAt.Add(archive.Timeout()), true
 	}
 	if in, ok := t.Journal.Intents[t.Sequence.First().ID]; ok {
-		stop, _ := t.Sequence.Step(plan.Stop)
+		stop, _ := t.Sequence.Step(document.Stop)
 		return in.At.Add(stop.Timeout() + archive.Timeout()), true
 	}
 	return time.Time{}, false

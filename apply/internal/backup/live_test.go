@@ -8,9 +8,10 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestLiveCopyIsMadeAgain: a copy that does not hold all that it has to is made again, a few times.
@@ -32,8 +33,8 @@ func TestLiveCopyIsMadeAgain(t *testing.T) {
 			_, err := apply.Start(t.Context(), p.Ports(), runtest.Request(runtest.LivePlan(w), t.TempDir()))
 			runtest.RanOn(t, w)
 			if failing == 2 {
-				if err != nil || copies != 3 || !strings.Contains(runtest.Texts(p, apply.Note), "Copying the swarm state of m2 again") {
-					t.Errorf("%d copies, %v\n%s", copies, err, runtest.Texts(p, apply.Note))
+				if err != nil || copies != 3 || !strings.Contains(runtest.Texts(p, ports.Note), "Copying the swarm state of m2 again") {
+					t.Errorf("%d copies, %v\n%s", copies, err, runtest.Texts(p, ports.Note))
 				}
 				runtest.MustEnd(t, w, 1)
 				return
@@ -106,7 +107,7 @@ func TestLiveNeedsALeader(t *testing.T) {
 // TestAManagerWhoseCopyDoesNotVerifyIsPassedOver: its log may be damaged on its disk, which its engine does
 // not notice while it runs. The next plan copies another one.
 func TestAManagerWhoseCopyDoesNotVerifyIsPassedOver(t *testing.T) {
-	for name, of := range map[string]func(*applytest.World) *plan.Plan{"stopped": runtest.ThePlan, "live": runtest.LivePlan} {
+	for name, of := range map[string]func(*applytest.World) *document.Plan{"stopped": runtest.ThePlan, "live": runtest.LivePlan} {
 		w := applytest.New(3)
 		w.Faults.Unreadable = true
 		root := t.TempDir()
@@ -122,7 +123,7 @@ func TestAManagerWhoseCopyDoesNotVerifyIsPassedOver(t *testing.T) {
 // TestACopyHoldsWhatTheSwarmHadWhenItBegan: a host refuses a backup, and takes it hours later. Its manager has
 // lost the others meanwhile, and lacks what they wrote since.
 func TestACopyHoldsWhatTheSwarmHadWhenItBegan(t *testing.T) {
-	for name, of := range map[string]func(*applytest.World) *plan.Plan{"stopped": runtest.ThePlan, "live": runtest.LivePlan} {
+	for name, of := range map[string]func(*applytest.World) *document.Plan{"stopped": runtest.ThePlan, "live": runtest.LivePlan} {
 		t.Run(name, func(t *testing.T) {
 			w := applytest.New(3)
 			w.Hook = func(c applytest.Call) error {

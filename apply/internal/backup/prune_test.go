@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -33,7 +35,7 @@ func days(n int) (*applytest.World, []string) {
 }
 
 // pruning is the plan that keeps the last so many; asked takes a backup first.
-func pruning(t *testing.T, w *applytest.World, last int, asked bool) *plan.Plan {
+func pruning(t *testing.T, w *applytest.World, last int, asked bool) *document.Plan {
 	t.Helper()
 	cfg := runtest.Config(w)
 	cfg.Backups[0].Keep = &schema.Keep{Last: last}
@@ -41,7 +43,7 @@ func pruning(t *testing.T, w *applytest.World, last int, asked bool) *plan.Plan 
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n := len(p.Steps); n == 0 || p.Steps[n-1].Kind != plan.PruneBackups {
+	if n := len(p.Steps); n == 0 || p.Steps[n-1].Kind != document.PruneBackups {
 		t.Fatalf("no pruning is planned: %s", p.Summary)
 	}
 	return p
@@ -99,11 +101,11 @@ func TestPruneMakesRoom(t *testing.T) {
 	w.Faults.NoRoomToLock = true
 	p := w.Process()
 	res, err, _ := runtest.Start(p, runtest.Request(pruning(t, w, 2, false), t.TempDir()))
-	if err != nil || !slices.Equal(res.Removed, ids[:3]) || !strings.Contains(runtest.Texts(p, apply.Note), "can't be locked, because it is full") {
-		t.Errorf("%v, removed %v\n%s", err, res.Removed, runtest.Texts(p, apply.Note))
+	if err != nil || !slices.Equal(res.Removed, ids[:3]) || !strings.Contains(runtest.Texts(p, ports.Note), "can't be locked, because it is full") {
+		t.Errorf("%v, removed %v\n%s", err, res.Removed, runtest.Texts(p, ports.Note))
 	}
 	runtest.MustEnd(t, w, 2)
-	if _, err, _ := runtest.Start(w.Process(), runtest.Request(pruning(t, w, 1, true), t.TempDir())); !errors.Is(err, apply.ErrRepositoryFull) || w.Stops() > 0 {
+	if _, err, _ := runtest.Start(w.Process(), runtest.Request(pruning(t, w, 1, true), t.TempDir())); !errors.Is(err, ports.ErrRepositoryFull) || w.Stops() > 0 {
 		t.Errorf("%v, %d stops", err, w.Stops())
 	}
 }
@@ -116,8 +118,8 @@ func TestPruneLess(t *testing.T) {
 	w.DropBackup("offsite", ids[0])
 	p := w.Process()
 	res, err, _ := runtest.Start(p, q)
-	if err != nil || !slices.Equal(res.Removed, ids[1:2]) || !strings.Contains(runtest.Texts(p, apply.Note), "Keeping backup "+ids[2]) {
-		t.Errorf("%v, removed %v\n%s", err, res.Removed, runtest.Texts(p, apply.Note))
+	if err != nil || !slices.Equal(res.Removed, ids[1:2]) || !strings.Contains(runtest.Texts(p, ports.Note), "Keeping backup "+ids[2]) {
+		t.Errorf("%v, removed %v\n%s", err, res.Removed, runtest.Texts(p, ports.Note))
 	}
 	expectLeft(t, w, ids[2:4])
 }
@@ -200,14 +202,14 @@ func TestPruneWhatIsRetained(t *testing.T) {
 	until := map[string]time.Time{ids[0]: {}, ids[1]: time.Date(2026, 4, 1, 0, 0, 0, 0, time.UTC)}
 	q := runtest.Request(pruning(t, w, 2, false), t.TempDir())
 	process := w.Process()
-	ports := process.Ports()
-	ports.Archive = retains{ports.Archive, until}
-	result, err := apply.Start(t.Context(), ports, q)
+	runPorts := process.Ports()
+	runPorts.Archive = retains{runPorts.Archive, until}
+	result, err := apply.Start(t.Context(), runPorts, q)
 	if err != nil || !slices.Equal(result.Removed, ids[2:3]) {
 		t.Errorf("removed are %v: %v", result.Removed, err)
 	}
 	expectLeft(t, w, append(ids[:2:2], ids[3:]...))
-	said := runtest.Texts(process, apply.Note) + runtest.Texts(process, apply.StepDone)
+	said := runtest.Texts(process, ports.Note) + runtest.Texts(process, ports.StepDone)
 	for _, want := range []string{ids[0] + " stays until its storage's retention policy allows deleting it", ids[1] + " stays until 2026-04-01 00:00 UTC", "Deleted 1 of 3 backups. A retention policy still protects 2"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("%q is not said:\n%s", want, said)
@@ -217,13 +219,13 @@ func TestPruneWhatIsRetained(t *testing.T) {
 
 // retains is an archive with a retention policy on some backups.
 type retains struct {
-	apply.Archive
+	ports.Archive
 	until map[string]time.Time
 }
 
-func (r retains) Remove(ctx context.Context, q apply.Removal) (bool, error) {
+func (r retains) Remove(ctx context.Context, q ports.Removal) (bool, error) {
 	if until, kept := r.until[q.ID]; kept {
-		return false, &apply.RetainedError{ID: q.ID, Until: until, Err: errors.New("403")}
+		return false, &ports.RetainedError{ID: q.ID, Until: until, Err: errors.New("403")}
 	}
 	return r.Archive.Remove(ctx, q)
 }
@@ -245,8 +247,8 @@ func TestPruneInterrupted(t *testing.T) {
 		return nil
 	}
 	p := w.Process()
-	if _, err, _ := runtest.Start(p, q); err != nil || !strings.Contains(runtest.Texts(p, apply.Interrupted), "Finishing this step first") {
-		t.Errorf("%v\n%s", err, runtest.Texts(p, apply.Interrupted))
+	if _, err, _ := runtest.Start(p, q); err != nil || !strings.Contains(runtest.Texts(p, ports.Interrupted), "Finishing this step first") {
+		t.Errorf("%v\n%s", err, runtest.Texts(p, ports.Interrupted))
 	}
 	expectLeft(t, w, ids[3:])
 }

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -31,7 +31,7 @@ func TestApplyUnlocksWithoutItsUnit(t *testing.T) {
 		t.Errorf("%v", called)
 	}
 	runtest.MustEnd(t, w, 1)
-	if !strings.Contains(runtest.Texts(proc, apply.Note), "Unlocking the manager") {
-		t.Error(runtest.Texts(proc, apply.Note))
+	if !strings.Contains(runtest.Texts(proc, ports.Note), "Unlocking the manager") {
+		t.Error(runtest.Texts(proc, ports.Note))
 	}
 }

@@ -14,8 +14,10 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/keeping"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // copyOrPruneTask holds the state of a running step that copies or removes backups.
@@ -23,10 +25,10 @@ type copyOrPruneTask struct {
 	*step.Task
 	runner *Runner
 
-	pruneDecision         plan.Pruning // pruneDecision is the guard's latest decision on which backups must stay.
-	removedCount          int          // removedCount counts the backups that a prune step has removed.
-	storageProtectedCount int          // storageProtectedCount counts the backups that the storage's retention policy protects.
-	copiedBackupID        string       // copiedBackupID is the ID of the backup that a copy step copies.
+	pruneDecision         keeping.Pruning // pruneDecision is the guard's latest decision on which backups must stay.
+	removedCount          int             // removedCount counts the backups that a prune step has removed.
+	storageProtectedCount int             // storageProtectedCount counts the backups that the storage's retention policy protects.
+	copiedBackupID        string          // copiedBackupID is the ID of the backup that a copy step copies.
 }
 
 func (r *Runner) newCopyOrPruneTask(t *step.Task) *copyOrPruneTask {
@@ -44,10 +46,10 @@ func guardCopy(ctx context.Context, t *copyOrPruneTask) error {
 		if err := t.Observe(ctx); err != nil {
 			return err
 		}
-		t.copiedBackupID = plan.CopyNow(t.Plan, t.Step, t.LatestObservation)
+		t.copiedBackupID = keeping.CopyNow(t.Plan, t.Step, t.LatestObservation)
 	}
 	if t.copiedBackupID == "" {
-		return t.StalePlanError([]plan.Change{runerr.Change(plan.RepositoryGone, "",
+		return t.StalePlanError([]stale.Change{runerr.Change(stale.RepositoryGone, "",
 			"Repository %q has no verified backup from backup %q to copy", t.Step.Copy.From, t.Step.Backup)})
 	}
 	return t.Locks.StillHolds(ctx)
@@ -78,7 +80,7 @@ func copyBackup(ctx context.Context, t *copyOrPruneTask) error {
 
 // copyFailedError returns the error for a backup that is stored in its first repository but could not be copied to the
 // step's repository.
-func copyFailedError(s plan.Step, id string, err error) error {
+func copyFailedError(s document.Step, id string, err error) error {
 	id = cmp.Or(id, "from this plan")
 	return runerr.OfStep(s, runerr.CodeOf(err, diag.RepositoryUnusable),
 		fmt.Sprintf("The backup %s could not be copied to repository %q", id, s.Repository),
@@ -90,7 +92,7 @@ func copyFailedError(s plan.Step, id string, err error) error {
 }
 
 // MissingLockError returns the error for a step whose repository could not be locked, or nil if the step can run.
-func (r *Runner) MissingLockError(s plan.Step) error {
+func (r *Runner) MissingLockError(s document.Step) error {
 	err := r.Locks.Missed[s.Repository]
 	switch {
 	case err == nil || s.RestoresData(): // a restore only reads the repository
@@ -115,22 +117,22 @@ func describePruneOutcome(_ context.Context, t *copyOrPruneTask) (string, error)
 // guardPrune applies the retention rules again to a new observation. It refuses the step if the swarm has changed, or
 // if no verified backup would remain.
 func guardPrune(ctx context.Context, t *copyOrPruneTask) error {
-	return t.CheckPreconditions(ctx, func() []plan.Change {
+	return t.CheckPreconditions(ctx, func() []stale.Change {
 		r := t.LatestObservation.Repository(t.Step.Repository)
 		if r == nil || r.Looked != state.Present {
-			return []plan.Change{runerr.Change(plan.RepositoryGone, "", "Repository %q can't be read any more",
+			return []stale.Change{runerr.Change(stale.RepositoryGone, "", "Repository %q can't be read any more",
 				t.Step.Repository)}
 		}
-		now, err := plan.PruneNow(t.Plan, t.Step, t.LatestObservation)
+		now, err := keeping.PruneNow(t.Plan, t.Step, t.LatestObservation)
 		switch {
 		case err != nil:
-			return []plan.Change{runerr.Change(plan.BackupNeeded, "", "The retention rules can't be checked again: %v",
+			return []stale.Change{runerr.Change(stale.BackupNeeded, "", "The retention rules can't be checked again: %v",
 				err)}
 		case now.Newest == "":
-			return []plan.Change{runerr.Change(plan.BackupNeeded, "",
+			return []stale.Change{runerr.Change(stale.BackupNeeded, "",
 				"Repository %q no longer has a verified backup from backup %q", t.Step.Repository, t.Step.Backup)}
 		case now.Last:
-			return []plan.Change{runerr.Change(plan.BackupNeeded, "",
+			return []stale.Change{runerr.Change(stale.BackupNeeded, "",
 				"Backup %s is now the newest verified one from backup %q", now.Newest, t.Step.Backup)}
 		}
 		t.pruneDecision = now
@@ -211,12 +213,12 @@ func (t *copyOrPruneTask) removeBackup(ctx context.Context, id string) error {
 }
 
 // validateCopyOrPruneStep returns an error if a copy or prune step lacks a required field.
-func (r *Runner) validateCopyOrPruneStep(s plan.Step) error {
+func (r *Runner) validateCopyOrPruneStep(s document.Step) error {
 	of := s.Repository != "" && s.Backup != "" && r.Plan.SwarmID != ""
 	switch {
-	case s.Kind == plan.PruneBackups && (!of || s.Prune == nil):
+	case s.Kind == document.PruneBackups && (!of || s.Prune == nil):
 		return fmt.Errorf("step %d (%s) does not say which backups of which swarm it removes", s.ID, s.Kind)
-	case s.Kind == plan.CopyBackup && (!of || s.Copy == nil || s.Copy.From == ""):
+	case s.Kind == document.CopyBackup && (!of || s.Copy == nil || s.Copy.From == ""):
 		return fmt.Errorf("step %d (%s) does not say which backup of which swarm it copies", s.ID, s.Kind)
 	}
 	return nil
@@ -244,8 +246,8 @@ func (t *copyOrPruneTask) tryPruneUnusedSnapshots(ctx context.Context, released 
 // pruneSnapshotsAfterBackup prunes unused snapshots after an incremental backup is stored, unless a later step does so.
 // A backup block without keep rules has no prune step.
 func (t *copyOrPruneTask) pruneSnapshotsAfterBackup(ctx context.Context, b state.Backup) {
-	prunesLater := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.PruneBackups && s.Repository == t.Step.Repository && s.ID > t.Step.ID
+	prunesLater := slices.ContainsFunc(t.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.PruneBackups && s.Repository == t.Step.Repository && s.ID > t.Step.ID
 	})
 	if !prunesLater && slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) {
 		t.tryPruneUnusedSnapshots(ctx, false)
@@ -254,7 +256,7 @@ func (t *copyOrPruneTask) pruneSnapshotsAfterBackup(ctx context.Context, b state
 
 // TakeDeferredRepositoryLock takes the repository lock that the run has put off until this step. If another run holds the lock, a
 // prune step is omitted, and a copy step waits up to its timeout and then fails. The next plan catches up on both.
-func (r *Runner) TakeDeferredRepositoryLock(ctx context.Context, s plan.Step) error {
+func (r *Runner) TakeDeferredRepositoryLock(ctx context.Context, s document.Step) error {
 	if !r.Locks.Deferred[s.Repository] || r.Journal.Done(s.ID) {
 		return nil
 	}
@@ -264,7 +266,7 @@ func (r *Runner) TakeDeferredRepositoryLock(ctx context.Context, s plan.Step) er
 		if !errors.As(err, &held) {
 			return err
 		}
-		if s.Kind != plan.CopyBackup {
+		if s.Kind != document.CopyBackup {
 			return r.NewTask(s).JournalStepLeftOut("Another run is using repository " + strconv.Quote(s.Repository) +
 				", so the next plan deletes these backups")
 		}

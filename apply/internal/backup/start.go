@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // nudgeAfter is for how long a manager whose unit has ended may be missing
@@ -122,7 +122,7 @@ func engineUp(st state.HostRun) bool {
 
 // unlockFollows tells that the manager only becomes reachable in a later step.
 func (t *managerBackupTask) unlockFollows() bool {
-	s, ok := t.Sequence.Step(plan.Unlock)
+	s, ok := t.Sequence.Step(document.Unlock)
 	return ok && s.ID != t.Step.ID && !t.Journal.Done(s.ID)
 }
 

@@ -9,10 +9,11 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/scaling"
 	"github.com/requeen/requeen/apply/internal/step"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Runner runs the backup, copy and prune steps of one plan.
@@ -50,14 +51,14 @@ func (r *Runner) newTask(base *step.Task) *managerBackupTask {
 	return t
 }
 
-func (r *Runner) task(s plan.Step) *managerBackupTask { return r.newTask(r.NewTask(s)) }
+func (r *Runner) task(s document.Step) *managerBackupTask { return r.newTask(r.NewTask(s)) }
 
 // RegisterStepKinds registers the backup, copy and prune steps in the table.
 func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
-	step.Register(table, plan.ForBackup, r.newTask, map[plan.Kind]kind{
+	step.Register(table, document.ForBackup, r.newTask, map[document.Kind]kind{
 		// This step starts a detached unit on the manager's host, which stops the engine, copies the swarm state, and
 		// starts and unlocks the engine by itself. The step ends once the unit has stopped the engine.
-		plan.Stop: {
+		document.Stop: {
 			IsAlreadyDone:      probeOnlyIfResumed(probeStored),
 			CheckPreconditions: guardLaunch,
 			Act:                beginBackup,
@@ -65,40 +66,40 @@ func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 		},
 		// These steps wait for that unit, and for the leader to see the manager again. If the unit has ended early,
 		// they start or unlock the engine themselves.
-		plan.Archive: {IsAlreadyDone: probeOnlyIfResumed(probeStored), Wait: waitCopied, RunsAfterInterrupt: true},
-		plan.Start:   {IsAlreadyDone: probeOnlyIfResumed(probeBack), Wait: waitStarted, RunsAfterInterrupt: true},
-		plan.Unlock:  {IsAlreadyDone: probeOnlyIfResumed(probeBack), Wait: waitUnlocked, RunsAfterInterrupt: true},
-		plan.Verify:  {IsAlreadyDone: probeStored, Act: storeCopy, Wait: removeStoredCopy},
-		plan.CleanUp: {
+		document.Archive: {IsAlreadyDone: probeOnlyIfResumed(probeStored), Wait: waitCopied, RunsAfterInterrupt: true},
+		document.Start:   {IsAlreadyDone: probeOnlyIfResumed(probeBack), Wait: waitStarted, RunsAfterInterrupt: true},
+		document.Unlock:  {IsAlreadyDone: probeOnlyIfResumed(probeBack), Wait: waitUnlocked, RunsAfterInterrupt: true},
+		document.Verify:  {IsAlreadyDone: probeStored, Act: storeCopy, Wait: removeStoredCopy},
+		document.CleanUp: {
 			IsAlreadyDone:      probeOnlyIfResumed(probeCleanedUp),
 			CheckPreconditions: guardCleanUp,
 			Wait:               removeEarlierBackupFiles,
 		},
 	})
-	step.Register(table, step.ForLiveBackup, r.newTask, map[plan.Kind]kind{
+	step.Register(table, step.ForLiveBackup, r.newTask, map[document.Kind]kind{
 		// The host's unit copies the swarm directory while the engine keeps running.
-		plan.Archive: {
+		document.Archive: {
 			IsAlreadyDone:      probeOnlyIfResumed(probeStored),
 			CheckPreconditions: guardLaunch,
 			Act:                beginBackup,
 			Wait:               waitCopied,
 		},
 	})
-	step.Register(table, plan.ForBackup, r.newDataTask, map[plan.Kind]step.Kind[*dataTask]{
-		plan.Quiesce:     {Validate: readingPayload, CheckPreconditions: guardData, Act: quiesce},
-		plan.ArchiveData: {Validate: readingPayload, CheckPreconditions: guardData, Act: archiveData, Wait: dataSeen},
-		plan.Resume: {
+	step.Register(table, document.ForBackup, r.newDataTask, map[document.Kind]step.Kind[*dataTask]{
+		document.Quiesce:     {Validate: readingPayload, CheckPreconditions: guardData, Act: quiesce},
+		document.ArchiveData: {Validate: readingPayload, CheckPreconditions: guardData, Act: archiveData, Wait: dataSeen},
+		document.Resume: {
 			Validate: readingPayload, CheckPreconditions: guardData, Act: resumeAfterBackup, RunsAfterInterrupt: true,
 		},
 	})
-	step.Register(table, plan.ForKeeping, r.newCopyOrPruneTask, map[plan.Kind]step.Kind[*copyOrPruneTask]{
+	step.Register(table, document.ForKeeping, r.newCopyOrPruneTask, map[document.Kind]step.Kind[*copyOrPruneTask]{
 		// A copy between repositories depends on no host, and not on the swarm.
-		plan.CopyBackup: {
+		document.CopyBackup: {
 			Validate: r.validateCopyOrPruneStep, CheckPreconditions: guardCopy, Act: copyBackup, Wait: describeCopyOutcome,
 		},
 		// The guard applies the retention rules again, so that no backup is removed that has become necessary. Removal
 		// is requested even for a backup that seems gone, since an interrupted attempt may have left a part of it.
-		plan.PruneBackups: {
+		document.PruneBackups: {
 			Validate:           r.validateCopyOrPruneStep,
 			CheckPreconditions: guardPrune,
 			Act:                removeBackupsAndUploadLeftovers,
@@ -123,11 +124,11 @@ func probeOnlyIfResumed(p stepDoneProbe) stepDoneProbe {
 // AssignIDsAndPrepareHosts assigns an ID to each remaining backup, and prepares its host. continueWithOthers decides
 // whether a host that can't be prepared ends the run.
 func (r *Runner) AssignIDsAndPrepareHosts(
-	ctx context.Context, continueWithOthers func(context.Context, plan.Step, error) error,
+	ctx context.Context, continueWithOthers func(context.Context, document.Step, error) error,
 ) error {
 	for _, q := range r.Progress.Backups {
 		isOnHostOrStored := q.OnHost || q.Gone
-		if q.Met || isOnHostOrStored || r.Journal.Done(q.Last().ID) || q.First().Kind == plan.CleanUp {
+		if q.Met || isOnHostOrStored || r.Journal.Done(q.Last().ID) || q.First().Kind == document.CleanUp {
 			continue
 		}
 		if q.ID == "" {
@@ -159,12 +160,12 @@ func (r *Runner) AssignIDsAndPrepareHosts(
 // CheckEarlierSnapshots checks the incremental data that earlier backups have stored for each node to be backed up,
 // while all services still run. A storage error is only noted, and left to the step that writes to that storage.
 func (r *Runner) CheckEarlierSnapshots(ctx context.Context) {
-	if slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Quick }) { // somebody waits for a quick backup
+	if slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool { return s.Quick }) { // somebody waits for a quick backup
 		return
 	}
 	isRead := map[[2]string]bool{}
 	for _, s := range r.Plan.Steps {
-		if s.Kind != plan.ArchiveData || r.Journal.Done(s.ID) {
+		if s.Kind != document.ArchiveData || r.Journal.Done(s.ID) {
 			continue
 		}
 		for _, d := range s.Data.Sources {
@@ -177,7 +178,7 @@ func (r *Runner) CheckEarlierSnapshots(ctx context.Context) {
 }
 
 // checkNodeSnapshots checks the incremental data that the step's repository already holds for one node.
-func (r *Runner) checkNodeSnapshots(ctx context.Context, s plan.Step, node string) {
+func (r *Runner) checkNodeSnapshots(ctx context.Context, s document.Step, node string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r.Locks.WhileLocked(ctx, cancel)
@@ -203,7 +204,7 @@ func (r *Runner) removeFailedUploads(ctx context.Context) {
 	}
 	swept := map[string]bool{}
 	for _, s := range r.Plan.Steps {
-		if s.Kind != plan.ArchiveData || r.Journal.Done(s.ID) || swept[s.Repository] {
+		if s.Kind != document.ArchiveData || r.Journal.Done(s.ID) || swept[s.Repository] {
 			continue
 		}
 		if backup := r.Progress.ByStep[s.ID].Of; backup == nil || backup.Met {
@@ -220,13 +221,13 @@ func (r *Runner) removeFailedUploads(ctx context.Context) {
 
 // DetectUnjournalledBackups returns a change for each backup that began on one of the plan's hosts after the plan was
 // made, and is not in the journal. Either another machine has partly applied the plan, or the journal is lost.
-func (r *Runner) DetectUnjournalledBackups() []plan.Change {
+func (r *Runner) DetectUnjournalledBackups() []stale.Change {
 	known := map[string]bool{}
 	for _, q := range r.Progress.Backups {
 		known[q.ID] = true
 	}
 	planned := r.Plan.PlannedAt.UTC().Format(state.IDTime)
-	var list []plan.Change
+	var list []stale.Change
 	for _, print := range r.Plan.Fingerprint.Hosts {
 		h := r.LatestObservation.Host(print.Name)
 		if h == nil {
@@ -234,7 +235,7 @@ func (r *Runner) DetectUnjournalledBackups() []plan.Change {
 		}
 		for _, run := range h.Runs {
 			if run.Cluster == r.Plan.Cluster && !known[run.ID] && run.ID >= planned {
-				list = append(list, runerr.Change(plan.RunBegun, h.Name,
+				list = append(list, runerr.Change(stale.RunBegun, h.Name,
 					"Run %s started on %s after the plan was made, "+
 						"and this machine has no journal of it. A new plan finishes it", run.ID, h.Name))
 			}

@@ -11,14 +11,14 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/internal/step"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 )
 
 func probeStored(_ context.Context, t *managerBackupTask) (bool, string, error) {
@@ -42,7 +42,7 @@ func guardStop(ctx context.Context, t *managerBackupTask) error {
 	if err := t.PollHost(ctx, t.CheckHostReachable); err != nil {
 		return err
 	}
-	if plan.Satisfied(t.Plan, t.LatestObservation, t.Step.Backup) {
+	if stale.Satisfied(t.Plan, t.LatestObservation, t.Step.Backup) {
 		return step.ErrBackupAlreadyMade
 	}
 	unfit := t.unstoppable
@@ -269,14 +269,14 @@ func (t *managerBackupTask) awaitRun(ctx context.Context, isSure func(state.Host
 
 // moved tells what about the step's host is not as the plan has it: the
 // machine, its key, the node and the swarm (safety rule 17).
-func (t *managerBackupTask) moved() []plan.Change {
-	all := plan.Stale(t.Plan, t.LatestObservation, plan.Done{Steps: t.Step.ID - 1, Node: t.Step.Node, Replaced: true})
-	return lists.Filter(all, func(c plan.Change) bool { return c.Kind == plan.HostChanged && c.Node == t.Step.Node })
+func (t *managerBackupTask) moved() []stale.Change {
+	all := stale.Changes(t.Plan, t.LatestObservation, stale.Done{Steps: t.Step.ID - 1, Node: t.Step.Node, Replaced: true})
+	return lists.Filter(all, func(c stale.Change) bool { return c.Kind == stale.HostChanged && c.Node == t.Step.Node })
 }
 
 // unstoppable tells what is in the way of stopping the step's manager now. It counts by itself, apart
 // from the planner: a fault of the plan must not cost the quorum.
-func (t *managerBackupTask) unstoppable() []plan.Change {
+func (t *managerBackupTask) unstoppable() []stale.Change {
 	list := t.unreachable()
 	if t.LatestObservation.Swarm == nil {
 		return list
@@ -284,7 +284,7 @@ func (t *managerBackupTask) unstoppable() []plan.Change {
 	tally := cluster.Counted(t.LatestObservation.Swarm.Nodes)
 	alone := tally.Managers == 1 && t.Step.Margin.Managers <= 1
 	if tally.Spare() < 1 && !alone {
-		list = append(list, runerr.Change(plan.ManagerLost, t.Step.Node,
+		list = append(list, runerr.Change(stale.ManagerLost, t.Step.Node,
 			"The quorum would be lost: %d of %d managers are reachable and %d are needed", tally.Up, tally.Managers, tally.Needed()))
 	}
 	return list
@@ -292,13 +292,13 @@ func (t *managerBackupTask) unstoppable() []plan.Change {
 
 // unreachable tells what is in the way of copying the step's manager now: without a leader nobody can
 // say how much of the swarm's state the copy has to hold.
-func (t *managerBackupTask) unreachable() []plan.Change {
-	list := runstate.WithoutAlreadyDoneChanges(plan.Stale(t.Plan, t.LatestObservation, plan.Done{Steps: t.Step.ID - 1, Replaced: true}))
+func (t *managerBackupTask) unreachable() []stale.Change {
+	list := runstate.WithoutAlreadyDoneChanges(stale.Changes(t.Plan, t.LatestObservation, stale.Done{Steps: t.Step.ID - 1, Replaced: true}))
 	if t.LatestObservation.Swarm == nil {
-		return append(list, runerr.Change(plan.SwarmGone, "", "No manager answers for the swarm"))
+		return append(list, runerr.Change(stale.SwarmGone, "", "No manager answers for the swarm"))
 	}
 	if me := t.SwarmNode(t.Step.NodeID); me == nil || !me.Reachable() {
-		list = append(list, runerr.Change(plan.ManagerLost, t.Step.Node, "%s is not a reachable manager now", t.Step.Node))
+		list = append(list, runerr.Change(stale.ManagerLost, t.Step.Node, "%s is not a reachable manager now", t.Step.Node))
 	}
 	return list
 }

@@ -11,13 +11,14 @@ import (
 
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/step"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func removeStoredCopy(ctx context.Context, t *managerBackupTask) (string, error) {
@@ -182,8 +183,8 @@ func (t *managerBackupTask) storeRequest(st state.HostRun) ports.StoreRequest {
 
 // isReplacedImage reports whether a deployment removed a planned image, so that its successor was stored.
 func (t *managerBackupTask) isReplacedImage(id string, stored []ports.StoredData) bool {
-	return slices.ContainsFunc(t.Plan.Steps, func(step plan.Step) bool {
-		return step.Data != nil && slices.ContainsFunc(step.Data.Sources, func(s plan.DataSource) bool {
+	return slices.ContainsFunc(t.Plan.Steps, func(step document.Step) bool {
+		return step.Data != nil && slices.ContainsFunc(step.Data.Sources, func(s document.DataSource) bool {
 			isOther := func(d ports.StoredData) bool {
 				return d.Data.Image != nil && d.Data.ID() == s.ID() && d.Data.Image.ID != id
 			}
@@ -285,7 +286,7 @@ func (t *managerBackupTask) removeRun(ctx context.Context) error {
 
 // drillCommands are those of the step that judge the backup's data.
 func (t *managerBackupTask) drillCommands() (list []ports.DrillCommand) {
-	return lists.Map(t.Step.DrillCommands, func(c plan.DataCommand) ports.DrillCommand {
+	return lists.Map(t.Step.DrillCommands, func(c document.DataCommand) ports.DrillCommand {
 		return ports.DrillCommand{Source: c.Source, Args: c.Args, Seconds: c.TimeoutSeconds}
 	})
 }
@@ -296,7 +297,7 @@ func (t *managerBackupTask) noteDrill(id string, d state.Drill) {
 		t.Note(t.Step, "Backup %s was stored without a drill on %s: %s", id, t.Step.Drill, d.Untried)
 	}
 	for _, one := range d.Data {
-		toJudge := slices.ContainsFunc(t.Step.DrillCommands, func(c plan.DataCommand) bool { return c.Source == one.Source })
+		toJudge := slices.ContainsFunc(t.Step.DrillCommands, func(c document.DataCommand) bool { return c.Source == one.Source })
 		if one.Untried != "" && toJudge {
 			t.Note(t.Step, "%s was not checked on %s, but backup %s was stored anyway: %s", one.Source, t.Step.Drill,
 				id, one.Untried)
@@ -319,7 +320,7 @@ func (t *managerBackupTask) acceptedCopy(b state.Backup, d state.BackupData) *st
 }
 
 // omissions counts what a plan knows to be in no backup; nil where there is nothing.
-func omissions(p *plan.Plan) *state.BackupOmissions {
+func omissions(p *document.Plan) *state.BackupOmissions {
 	if len(p.Unprotected)+len(p.NotChecked) == 0 {
 		return nil
 	}
@@ -361,7 +362,7 @@ const oldCopyTime = 5 * time.Minute
 
 // markAccepted marks the copies for which a person has given up the earlier ones, by an approval or by a restore.
 func (t *managerBackupTask) markAccepted(list []ports.StoredData) {
-	planned := map[string]plan.DataSource{}
+	planned := map[string]document.DataSource{}
 	for _, s := range t.Plan.Steps {
 		if s.Data == nil || s.Backup != t.Step.Backup {
 			continue

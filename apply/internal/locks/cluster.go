@@ -10,7 +10,6 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -80,8 +79,8 @@ func (r *Set) managersForLocking() []ports.Manager {
 	if r.LatestObservation.Swarm == nil && len(r.finishedSwarmOrEngineStarts()) == 0 || r.IsReplacingSwarm() {
 		return nil
 	}
-	list := lists.Map(r.finishedSwarmOrEngineStarts(), func(s plan.Step) ports.Manager { return ports.Manager{Name: s.Node} })
-	for _, m := range runstate.AvailableManagers(r.LatestObservation) {
+	list := lists.Map(r.finishedSwarmOrEngineStarts(), func(s document.Step) ports.Manager { return ports.Manager{Name: s.Node} })
+	for _, m := range ports.AvailableManagers(r.LatestObservation) {
 		if !slices.ContainsFunc(list, func(have ports.Manager) bool { return have.Name == m.Name }) {
 			list = append(list, m)
 		}
@@ -101,7 +100,7 @@ func (r *Set) TakePendingClusterLock(ctx context.Context) error {
 // Such a swarm is locked for this run from the start, and perhaps only the reply was lost.
 func (r *Set) takeNewSwarmLockForRelease(ctx context.Context) {
 	for _, s := range r.Plan.Steps {
-		isUnconfirmed := s.Kind == plan.Init && r.Journal.Intended(s.ID) && !r.Journal.Done(s.ID)
+		isUnconfirmed := s.Kind == document.Init && r.Journal.Intended(s.ID) && !r.Journal.Done(s.ID)
 		if !r.clusterPending || !isUnconfirmed {
 			continue
 		}
@@ -121,25 +120,25 @@ func (r *Set) HoldsOrSkipsClusterLock() bool { return r.cluster != nil || r.Requ
 // IsReplacingSwarm reports whether a recovery is in the middle of replacing the swarm, so that a manager that still
 // answers belongs to the old swarm.
 func (r *Set) IsReplacingSwarm() bool {
-	return r.leftOldSwarm && r.isStoppingOldSwarm() || r.hasRecoveryBegunWithoutNewSwarm(plan.Restore, plan.Init)
+	return r.leftOldSwarm && r.isStoppingOldSwarm() || r.hasRecoveryBegunWithoutNewSwarm(document.Restore, document.Init)
 }
 
 // isStoppingOldSwarm reports whether a recovery has begun to stop the managers of the swarm that it replaces. The old
 // swarm keeps answering until a majority of them is down.
 func (r *Set) isStoppingOldSwarm() bool {
-	return r.hasRecoveryBegunWithoutNewSwarm(plan.Hold, plan.Fence)
+	return r.hasRecoveryBegunWithoutNewSwarm(document.Hold, document.Fence)
 }
 
 // hasRecoveryBegunWithoutNewSwarm reports whether a recovery has begun a step of one of the kinds, and has not yet
 // created the new swarm.
-func (r *Set) hasRecoveryBegunWithoutNewSwarm(kinds ...plan.Kind) bool {
+func (r *Set) hasRecoveryBegunWithoutNewSwarm(kinds ...document.Kind) bool {
 	begun, made := false, true
 	for _, s := range r.Plan.Steps {
 		if !s.OfRecovery() {
 			continue
 		}
 		begun = begun || slices.Contains(kinds, s.Kind) && r.Journal.Intended(s.ID)
-		if s.Kind == plan.Init {
+		if s.Kind == document.Init {
 			made = r.Journal.Done(s.ID)
 		}
 	}
@@ -147,11 +146,11 @@ func (r *Set) hasRecoveryBegunWithoutNewSwarm(kinds ...plan.Kind) bool {
 }
 
 // finishedSwarmOrEngineStarts returns the finished steps that have created a swarm or started an engine.
-func (r *Set) finishedSwarmOrEngineStarts() []plan.Step {
-	return lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return startsSwarmOrEngine(s) && r.Journal.Done(s.ID) })
+func (r *Set) finishedSwarmOrEngineStarts() []document.Step {
+	return lists.Filter(r.Plan.Steps, func(s document.Step) bool { return startsSwarmOrEngine(s) && r.Journal.Done(s.ID) })
 }
 
-func startsSwarmOrEngine(s plan.Step) bool {
+func startsSwarmOrEngine(s document.Step) bool {
 	return s.Kind.Effect() == document.SwarmMade || s.Kind.StartsEngine()
 }
 
@@ -166,7 +165,7 @@ func (r *Set) DropOldSwarmLock() {
 // ReleaseUnneededLocks releases the cluster lock once the remaining steps use only repositories, because a copy to a remote
 // repository can take hours. Before such a copy it also releases the locks of other repositories in which only pruning
 // is left, and defers them until needed.
-func (r *Set) ReleaseUnneededLocks(ctx context.Context, next plan.Step) {
+func (r *Set) ReleaseUnneededLocks(ctx context.Context, next document.Step) {
 	if remainingStepsNeedClusterLock(r.Plan, r.Progress, r.unlockable) {
 		return
 	}
@@ -174,7 +173,7 @@ func (r *Set) ReleaseUnneededLocks(ctx context.Context, next plan.Step) {
 		r.release(ctx, heldLock{"", r.cluster})
 		r.drop("")
 	}
-	if next.Kind != plan.CopyBackup || r.Journal.Done(next.ID) {
+	if next.Kind != document.CopyBackup || r.Journal.Done(next.ID) {
 		return
 	}
 	r.held = slices.DeleteFunc(r.held, func(h heldLock) bool {

@@ -11,7 +11,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // highestToken is the highest run token that any host has seen.
@@ -168,7 +168,7 @@ func since(from, to time.Time) time.Duration {
 
 // RetakeLost takes the locks again that were lost since their repositories were away for a while,
 // before a step on a repository. Where one can't be had the run goes on without it.
-func (r *Set) RetakeLost(ctx context.Context, s plan.Step) {
+func (r *Set) RetakeLost(ctx context.Context, s document.Step) {
 	if !s.OnRepository() || r.Journal.Done(s.ID) {
 		return
 	}
@@ -247,7 +247,7 @@ func (r *Set) leaderless() bool {
 	}
 	left := cluster.Counted(r.LastKnownSwarm.Nodes)
 	for _, n := range r.LastKnownSwarm.Nodes {
-		if n.Reachable() && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.NodeID == n.ID && r.Progress.HasStopped(s) }) {
+		if n.Reachable() && slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool { return s.NodeID == n.ID && r.Progress.HasStopped(s) }) {
 			left.Up--
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // ownLockPatience is how long a run waits for the lock that an earlier try of
@@ -39,7 +39,7 @@ func (r *Set) HoldsCluster() bool { return r.cluster != nil }
 func (r *Set) CountOnlyCluster() { r.onlyClusterCounts = r.HoldsCluster() }
 
 // CountFor lets those locks count that a step needs.
-func (r *Set) CountFor(s plan.Step) {
+func (r *Set) CountFor(s document.Step) {
 	if r.stepRepository = ""; s.OnRepository() {
 		r.stepRepository = s.Repository
 	}
@@ -274,7 +274,7 @@ func (r *Set) repositories() []string {
 // readsFrom tells whether the plan restores anything out of a repository.
 func (r *Set) readsFrom(repository string) bool {
 	rec := r.Plan.Recovery
-	return rec != nil && rec.Backup != "" && rec.Repository == repository || slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+	return rec != nil && rec.Backup != "" && rec.Repository == repository || slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
 		return s.Repository == repository && (s.RestoresData() || s.BringsObjects())
 	})
 }

@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/requeen/requeen/apply/progress"
+	"github.com/requeen/requeen/apply/internal/progress"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // lockRequirement describes one lock that a run needs, and when and why it needs the lock.
@@ -61,7 +61,7 @@ type lockDecisionInputs struct {
 // requiredLocks returns the locks that the rest of a run needs, in the order in which they are taken: the cluster lock,
 // then the repositories' locks by name. A run whose steps are all done takes locks only to release those that its
 // interrupted attempt has left.
-func requiredLocks(p *plan.Plan, run *progress.Tracker, at lockDecisionInputs) (table []lockRequirement) {
+func requiredLocks(p *document.Plan, run *progress.Tracker, at lockDecisionInputs) (table []lockRequirement) {
 	if remainingStepsNeedClusterLock(p, run, at.repositoriesWithoutLockSupport) || run.AllDone() {
 		table = []lockRequirement{{deadline: atStart}}
 		if at.isClusterLockPending {
@@ -75,7 +75,7 @@ func requiredLocks(p *plan.Plan, run *progress.Tracker, at lockDecisionInputs) (
 		if repositoryReceivesOnlyCopies(p, run, name) {
 			need.reason, need.deadline = forCopiesOnly, beforeFirstUse
 		}
-		isUsed := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Repository == name && !run.IsDone(s) })
+		isUsed := slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Repository == name && !run.IsDone(s) })
 		if isCovered && !isUsed {
 			need.reason = toExcludeOlderReleases
 		} else if isCovered && swarmComesFirst {
@@ -93,7 +93,7 @@ func requiredLocks(p *plan.Plan, run *progress.Tracker, at lockDecisionInputs) (
 // Steps that change the cluster's shape use no repository but lock every declared one, because a run of an older
 // release locks at least one of them and knows no other lock. Steps that begin while no manager answers lock every
 // reachable one, since nothing else makes them visible to another run.
-func repositoriesToLock(p *plan.Plan, run *progress.Tracker, at lockDecisionInputs) []string {
+func repositoriesToLock(p *document.Plan, run *progress.Tracker, at lockDecisionInputs) []string {
 	names := map[string]bool{}
 	for _, s := range p.Steps {
 		if run.Remains(s) || (at.resumed && !run.ByStep[s.ID].Met) {
@@ -113,15 +113,15 @@ func repositoriesToLock(p *plan.Plan, run *progress.Tracker, at lockDecisionInpu
 
 // remainingStepsNeedClusterLock reports whether a remaining step needs the cluster lock, because it touches more than a
 // repository or uses a repository that can't be locked.
-func remainingStepsNeedClusterLock(p *plan.Plan, run *progress.Tracker, unlockable map[string]bool) bool {
-	return slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
+func remainingStepsNeedClusterLock(p *document.Plan, run *progress.Tracker, unlockable map[string]bool) bool {
+	return slices.ContainsFunc(p.Steps, func(s document.Step) bool {
 		return run.Remains(s) && (!s.OnRepository() || unlockable[s.Repository])
 	})
 }
 
 // repositoryReceivesOnlyCopies reports whether a run can continue without the named repository, because its backups are stored in
 // another repository first.
-func repositoryReceivesOnlyCopies(p *plan.Plan, run *progress.Tracker, name string) bool {
+func repositoryReceivesOnlyCopies(p *document.Plan, run *progress.Tracker, name string) bool {
 	direct := map[string]bool{}
 	for _, s := range p.Steps {
 		if s.Repository != "" && !s.OnRepository() {

@@ -4,22 +4,22 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/requeen/requeen/apply/journal"
-	"github.com/requeen/requeen/apply/progress"
+	"github.com/requeen/requeen/apply/internal/progress"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // planOf numbers the steps.
-func planOf(recovery *plan.Recovery, steps ...plan.Step) *plan.Plan {
+func planOf(recovery *document.Recovery, steps ...document.Step) *document.Plan {
 	for i := range steps {
 		steps[i].ID = i + 1
 	}
-	return &plan.Plan{Cluster: "prod", Recovery: recovery, Steps: steps}
+	return &document.Plan{Cluster: "prod", Recovery: recovery, Steps: steps}
 }
 
 // progressOf returns the progress of a run whose first steps are done.
-func progressOf(t *testing.T, p *plan.Plan, done int) *progress.Tracker {
+func progressOf(t *testing.T, p *document.Plan, done int) *progress.Tracker {
 	t.Helper()
 	sequences, err := progress.Group(p)
 	if err != nil {
@@ -43,16 +43,16 @@ func progressOf(t *testing.T, p *plan.Plan, done int) *progress.Tracker {
 }
 
 func TestLockTable(t *testing.T) {
-	stop := plan.Step{Kind: plan.Stop, Node: "m2", Backup: "state", Repository: "nas"}
-	verify := plan.Step{Kind: plan.Verify, Node: "m2", Backup: "state", Repository: "nas"}
-	copying := plan.Step{Kind: plan.CopyBackup, Backup: "state", Repository: "bucket", Copy: &plan.Copying{From: "nas"}}
-	demote := plan.Step{Kind: plan.Demote, Node: "m3"}
+	stop := document.Step{Kind: document.Stop, Node: "m2", Backup: "state", Repository: "nas"}
+	verify := document.Step{Kind: document.Verify, Node: "m2", Backup: "state", Repository: "nas"}
+	copying := document.Step{Kind: document.CopyBackup, Backup: "state", Repository: "bucket", Copy: &document.Copying{From: "nas"}}
+	demote := document.Step{Kind: document.Demote, Node: "m3"}
 	backup, onlyCopy := planOf(nil, stop, verify, copying), planOf(nil, copying)
 	reshaping, reshapingWithBackup := planOf(nil, demote), planOf(nil, stop, verify, copying, demote)
-	recovery := planOf(&plan.Recovery{ID: "r"},
-		plan.Step{Kind: plan.Prepare, Node: "m1", Recovery: "r", Repository: "nas"},
-		plan.Step{Kind: plan.Restore, Node: "m1", Recovery: "r", Risk: plan.Destructive},
-		plan.Step{Kind: plan.Init, Node: "m1", Recovery: "r", Risk: plan.Destructive},
+	recovery := planOf(&document.Recovery{ID: "r"},
+		document.Step{Kind: document.Prepare, Node: "m1", Recovery: "r", Repository: "nas"},
+		document.Step{Kind: document.Restore, Node: "m1", Recovery: "r", Risk: document.Destructive},
+		document.Step{Kind: document.Init, Node: "m1", Recovery: "r", Risk: document.Destructive},
 		stop, verify, copying)
 
 	cluster, clusterLater := lockRequirement{deadline: atStart}, lockRequirement{deadline: onceSwarmAnswers}
@@ -65,7 +65,7 @@ func TestLockTable(t *testing.T) {
 
 	for _, c := range []struct {
 		name string
-		plan *plan.Plan
+		plan *document.Plan
 		done int
 		at   lockDecisionInputs
 		want []lockRequirement

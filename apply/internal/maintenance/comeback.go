@@ -10,13 +10,13 @@ import (
 
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/step"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // selfStartPeriod is how long Docker gets to start and find its swarm by itself, before requeen starts it.
@@ -43,7 +43,7 @@ func awaitDocker(ctx context.Context, t *task) (string, error) {
 					"The install command has succeeded.",
 					"Check that maintenance.install installs $REQUEEN_ENGINE_VERSION.", nil))
 			case info.Locked():
-				return t.SaveDescriptionUnlessDone(t.sibling(plan.Unlock).ID != 0, "Docker waits for the unlock key", nil)
+				return t.SaveDescriptionUnlessDone(t.sibling(document.Unlock).ID != 0, "Docker waits for the unlock key", nil)
 			}
 			return t.isReady(ctx)
 		})
@@ -73,7 +73,7 @@ func (t *task) startDocker(ctx context.Context) (bool, error) {
 func (t *task) isReady(ctx context.Context) (bool, string, error) {
 	return t.SaveDescriptionUnlessDone(t.QueryOnceAndRefreshManagers(ctx, func(ctx context.Context) (bool, string, error) {
 		request := t.PortRequest()
-		if slices.ContainsFunc(t.Plan.Fingerprint.Managers, func(m plan.ManagerPrint) bool { return m.NodeID == t.Step.NodeID }) {
+		if slices.ContainsFunc(t.Plan.Fingerprint.Managers, func(m document.ManagerPrint) bool { return m.NodeID == t.Step.NodeID }) {
 			request.Role = state.RoleManager
 		}
 		isReady, seen, err := t.runner.Shaper.NodeReady(ctx, request)
@@ -115,7 +115,7 @@ func unlock(ctx context.Context, t *task) (string, error) {
 // ReadyUnlocks fetches the unlock key before the first change. Later, no manager may be able to provide it.
 func (r *Runner) ReadyUnlocks(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
-		if s.Kind != plan.Unlock || !s.Maintains() || r.Journal.Done(s.ID) || r.IsUnreachable(s.Node) {
+		if s.Kind != document.Unlock || !s.Maintains() || r.Journal.Done(s.ID) || r.IsUnreachable(s.Node) {
 			continue
 		}
 		if err := r.Hosts.Ready(ctx, r.ManagerBackupRequest(s)); err != nil {

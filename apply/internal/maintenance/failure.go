@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -50,7 +49,7 @@ func (t *task) defaultHint() string {
 		return "Check the console of " + t.Step.Node + ". If the host is only slow, raise maintenance.timeout."
 	case document.Install:
 		return "The command may still be running. Its output is in " + installLog + " on " + t.Step.Node + "."
-	case plan.Start, plan.Unlock:
+	case document.Start, document.Unlock:
 		return fmt.Sprintf("Check Docker's log on %s (journalctl -u %s).", t.Step.Node, unit)
 	case document.CheckMounts:
 		return "Mount what is missing on " + t.Step.Node + "."
@@ -84,7 +83,7 @@ func (r *Runner) DescribeNode() string {
 		return ""
 	}
 	name := r.record.Current.Name
-	steps := lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return s.Maintains() && s.Node == name })
+	steps := lists.Filter(r.Plan.Steps, func(s document.Step) bool { return s.Maintains() && s.Node == name })
 	if len(steps) == 0 {
 		return ""
 	}
@@ -94,7 +93,7 @@ func (r *Runner) DescribeNode() string {
 			sentences = append(sentences, r.describeRestart(s))
 		}
 	}
-	if slices.ContainsFunc(steps, func(s plan.Step) bool { return s.Kind == plan.Unlock && r.mayBeLocked(steps, s) }) {
+	if slices.ContainsFunc(steps, func(s document.Step) bool { return s.Kind == document.Unlock && r.mayBeLocked(steps, s) }) {
 		sentences = append(sentences, "The manager may be locked.")
 	}
 	sentences = append(sentences, r.describeAvailability(name, steps), "No further node was touched.")
@@ -102,14 +101,14 @@ func (r *Runner) DescribeNode() string {
 }
 
 // mayBeLocked reports whether a step may have restarted Docker, and the unlock step after it has not finished.
-func (r *Runner) mayBeLocked(steps []plan.Step, unlock plan.Step) bool {
-	restart := lists.Find(steps, func(s plan.Step) bool { return s.ID == unlock.ID-2 }) // A start step lies between them.
+func (r *Runner) mayBeLocked(steps []document.Step, unlock document.Step) bool {
+	restart := lists.Find(steps, func(s document.Step) bool { return s.ID == unlock.ID-2 }) // A start step lies between them.
 	return r.Journal.Intended(restart.ID) && !r.Journal.Done(unlock.ID)
 }
 
-func (r *Runner) describeAvailability(name string, steps []plan.Step) string {
+func (r *Runner) describeAvailability(name string, steps []document.Step) string {
 	drain := lists.Find(steps, isDrain)
-	activation := lists.Find(steps, func(s plan.Step) bool { return s.Change != nil && !isDrain(s) })
+	activation := lists.Find(steps, func(s document.Step) bool { return s.Change != nil && !isDrain(s) })
 	isDrained := activation.ID != 0 && !r.Journal.Done(activation.ID) && (drain.ID == 0 || r.Journal.Intended(drain.ID))
 	if !isDrained {
 		return "The availability of " + name + " is " + r.record.Current.Availability + ", as before."
@@ -130,7 +129,7 @@ func (r *Runner) describeAvailability(name string, steps []plan.Step) string {
 }
 
 // describeRestart returns a sentence on how far an install or reboot step has come.
-func (r *Runner) describeRestart(s plan.Step) string {
+func (r *Runner) describeRestart(s document.Step) string {
 	what := "The reboot of " + s.Node
 	if s.Kind == document.Install {
 		what = "The install command on " + s.Node

@@ -9,7 +9,6 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -79,7 +78,7 @@ func (t *task) checkVerifyCommands(ctx context.Context) error {
 	call, cancel := withCallTimeout(ctx)
 	defer cancel()
 	for _, s := range t.nodeSteps() {
-		if s.Kind != plan.Check {
+		if s.Kind != document.Check {
 			continue
 		}
 		switch problem, err := t.runner.Maintainer.CheckVerifyCommand(call, s.Command); {

@@ -13,8 +13,8 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/outcome"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -41,10 +41,10 @@ func guardEnter(ctx context.Context, t *task) error {
 		return err
 	}
 	if t.isCurrentNode() {
-		return t.CheckPreconditions(ctx, func() []plan.Change { return nil })
+		return t.CheckPreconditions(ctx, func() []stale.Change { return nil })
 	}
 	if other := t.runner.record.Current; other != nil {
-		return t.StalePlanError(t.SingleNodeChangeList(plan.RunBegun, "Another run has begun the maintenance of %s", other.Name))
+		return t.StalePlanError(t.SingleNodeChangeList(stale.RunBegun, "Another run has begun the maintenance of %s", other.Name))
 	}
 	if missing := t.sourcesMissingFromBackups(); len(missing) > 0 {
 		return t.failure("The backup before the maintenance is incomplete", "It lacks "+words.Some(missing)+".",
@@ -72,7 +72,7 @@ func (t *task) sourcesMissingFromBackups() (ids []string) {
 // as unknown until they have reconnected.
 func (t *task) awaitHealthySwarm(ctx context.Context) error {
 	isMaintained := func(id string) bool {
-		return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool { return s.Maintains() && s.NodeID == id })
+		return slices.ContainsFunc(t.Plan.Steps, func(s document.Step) bool { return s.Maintains() && s.NodeID == id })
 	}
 	isInTheWay := func(n state.SwarmNode) bool { return n.Ails() && (n.Votes() || isMaintained(n.ID)) }
 	return t.Poll(ctx, "the swarm is healthy", func(ctx context.Context) (bool, error) {
@@ -91,13 +91,13 @@ func (t *task) awaitHealthySwarm(ctx context.Context) error {
 }
 
 // availabilityChanges returns a change if the node no longer has the availability that the plan would give back.
-func (t *task) availabilityChanges() []plan.Change {
+func (t *task) availabilityChanges() []stale.Change {
 	n, drain := t.SwarmNode(t.Step.NodeID), lists.Find(t.Sequence.Steps, isDrain)
 	switch {
 	case n == nil:
-		return t.SingleNodeChangeList(plan.EntryGone, "The swarm no longer has the node %s", t.Step.Node)
+		return t.SingleNodeChangeList(stale.EntryGone, "The swarm no longer has the node %s", t.Step.Node)
 	case drain.OldNode != nil && drain.OldNode.Availability != n.Availability:
-		return t.SingleNodeChangeList(plan.HostChanged, "%s has the availability %s now", t.Step.Node, n.Availability)
+		return t.SingleNodeChangeList(stale.HostChanged, "%s has the availability %s now", t.Step.Node, n.Availability)
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func (t *task) availabilityChanges() []plan.Change {
 // enter records the plan's reboots, and what the node must have again afterwards.
 func enter(ctx context.Context, t *task) error {
 	next := *t.runner.record
-	backsUp := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Verify })
+	backsUp := slices.ContainsFunc(t.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Verify })
 	if backsUp || next.IsZero() {
 		next.BeganAt = t.Plan.PlannedAt
 	}
@@ -124,7 +124,7 @@ func enter(ctx context.Context, t *task) error {
 	if install := t.sibling(document.Install); install.ID != 0 {
 		current.ReplacedVersion = cmp.Or(current.ReplacedVersion, install.Maintenance.OldEngineVersion)
 	}
-	if wait := t.sibling(plan.AwaitServices).Await; wait != nil {
+	if wait := t.sibling(document.AwaitServices).Await; wait != nil {
 		current.Services = wait.Services
 		current.Containers = lists.Map(wait.Containers, func(c document.ContainerAt) string { return c.Name })
 	}

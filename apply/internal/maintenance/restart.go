@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 )
 
 func withCallTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -53,14 +53,14 @@ func (t *task) changeHost(ctx context.Context, what string, change func(context.
 
 // guardRestart checks, right before Docker stops, that the other managers are up and that the node is still drained.
 func guardRestart(ctx context.Context, t *task) error {
-	return t.CheckPreconditions(ctx, func() []plan.Change {
+	return t.CheckPreconditions(ctx, func() []stale.Change {
 		switch n := t.SwarmNode(t.Step.NodeID); {
 		case n == nil:
-			return t.SingleNodeChangeList(plan.EntryGone, "The swarm no longer has the node %s", t.Step.Node)
+			return t.SingleNodeChangeList(stale.EntryGone, "The swarm no longer has the node %s", t.Step.Node)
 		case t.work.NeedsDrain && !n.Drained():
-			return t.SingleNodeChangeList(plan.HostChanged, "%s is no longer drained", t.Step.Node)
+			return t.SingleNodeChangeList(stale.HostChanged, "%s is no longer drained", t.Step.Node)
 		case !t.work.NeedsDrain && len(t.LatestObservation.Swarm.Nodes) > 1:
-			return t.SingleNodeChangeList(plan.HostChanged, "%s is no longer the only node, so it has to be drained", t.Step.Node)
+			return t.SingleNodeChangeList(stale.HostChanged, "%s is no longer the only node, so it has to be drained", t.Step.Node)
 		}
 		return t.missingManagers()
 	})

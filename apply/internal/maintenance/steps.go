@@ -16,8 +16,8 @@ import (
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -52,28 +52,28 @@ func (r *Runner) newTask(t *step.Task) *task {
 // RegisterStepKinds registers the maintenance steps in the table, which must already have the steps that change nodes.
 // Once a node has restarted, even an interrupted run lets it take tasks again.
 func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
-	step.Register(table, document.ForMaintenance, r.newTask, map[plan.Kind]kind{
+	step.Register(table, document.ForMaintenance, r.newTask, map[document.Kind]kind{
 		document.Preflight: {IsAlreadyDone: probePreflight, Wait: preflight},
 		document.EnterMaintenance: {
 			IsAlreadyDone: probeEnter, CheckPreconditions: guardEnter, Act: enter, Wait: awaitScheduledRuns,
 		},
 		document.Install:          {IsAlreadyDone: probeInstall, CheckPreconditions: guardRestart, Wait: install},
 		document.Reboot:           {IsAlreadyDone: probeReboot, CheckPreconditions: guardRestart, Wait: reboot},
-		plan.Start:                {Wait: awaitDocker, RunsAfterInterrupt: true},
-		plan.Unlock:               {Wait: unlock, RunsAfterInterrupt: true},
+		document.Start:            {Wait: awaitDocker, RunsAfterInterrupt: true},
+		document.Unlock:           {Wait: unlock, RunsAfterInterrupt: true},
 		document.CheckMounts:      {Wait: awaitMounts, RunsAfterInterrupt: true},
-		plan.AwaitServices:        {Wait: awaitServices},
-		plan.Check:                {Act: verify},
+		document.AwaitServices:    {Wait: awaitServices},
+		document.Check:            {Act: verify},
 		document.LeaveMaintenance: {IsAlreadyDone: probeLeave, Act: leave},
 	})
-	for _, name := range plan.Kinds() {
+	for _, name := range document.Kinds() {
 		if !slices.Contains(name.Purposes(), document.ForMaintenance) {
 			continue
 		}
 		row := table.Get(document.ForMaintenance, name)
 		if row.Run == nil {
-			row = table.Get(plan.ForShape, name)
-			row.RunsAfterInterrupt = name == plan.UpdateNode
+			row = table.Get(document.ForShape, name)
+			row.RunsAfterInterrupt = name == document.UpdateNode
 		}
 		table.Set(document.ForMaintenance, name, r.withMaintenanceChecks(row))
 	}
@@ -82,7 +82,7 @@ func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 // withMaintenanceChecks extends a step's implementation with what all steps of a maintenance have in common.
 func (r *Runner) withMaintenanceChecks(row step.Implementation) step.Implementation {
 	validate, run := row.Validate, row.Run
-	row.Validate = func(s plan.Step) error {
+	row.Validate = func(s document.Step) error {
 		if validate == nil {
 			return validateStep(s)
 		}
@@ -101,7 +101,7 @@ func (r *Runner) withMaintenanceChecks(row step.Implementation) step.Implementat
 	return row
 }
 
-func validateStep(s plan.Step) error {
+func validateStep(s document.Step) error {
 	var missing string
 	switch {
 	case s.Node == "" || s.NodeID == "" || s.Maintenance == nil:
@@ -110,9 +110,9 @@ func validateStep(s plan.Step) error {
 		missing = "boot ID"
 	case s.Kind == document.Install && s.Maintenance.EngineVersion == "":
 		missing = "Docker version"
-	case (s.Kind == document.Install || s.Kind == plan.Check) && s.Command == "":
+	case (s.Kind == document.Install || s.Kind == document.Check) && s.Command == "":
 		missing = "command"
-	case s.Kind == plan.AwaitServices && s.Await == nil:
+	case s.Kind == document.AwaitServices && s.Await == nil:
 		missing = "services"
 	default:
 		return nil
@@ -135,9 +135,9 @@ func (t *task) isNeeded(ctx context.Context) (bool, error) {
 	case slices.Contains(r.doneNodes, t.Step.Node):
 		return false, nil
 	case !t.isCurrentNode():
-		return false, t.StalePlanError(t.SingleNodeChangeList(plan.RunGone,
+		return false, t.StalePlanError(t.SingleNodeChangeList(stale.RunGone,
 			"Another run has ended the maintenance of %s", t.Step.Node))
-	case t.Step.Kind != plan.TieService && !isDrain(t.Step):
+	case t.Step.Kind != document.TieService && !isDrain(t.Step):
 		return true, nil
 	case !t.needsRestart():
 		return false, nil
@@ -147,7 +147,7 @@ func (t *task) isNeeded(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-func isDrain(s plan.Step) bool {
+func isDrain(s document.Step) bool {
 	return s.Change != nil && s.Change.Availability == state.AvailabilityDrain
 }
 
@@ -158,13 +158,13 @@ func (t *task) isCurrentNode() bool {
 }
 
 // sibling returns the first step of a kind in the maintenance of the same node. Its ID is 0 if there is none.
-func (t *task) sibling(k plan.Kind) plan.Step {
-	return lists.Find(t.nodeSteps(), func(s plan.Step) bool { return s.Kind == k })
+func (t *task) sibling(k document.Kind) document.Step {
+	return lists.Find(t.nodeSteps(), func(s document.Step) bool { return s.Kind == k })
 }
 
 // nodeSteps returns all steps in the maintenance of the step's node.
-func (t *task) nodeSteps() []plan.Step {
-	return lists.Filter(t.Plan.Steps, func(s plan.Step) bool { return s.Maintains() && s.Node == t.Step.Node })
+func (t *task) nodeSteps() []document.Step {
+	return lists.Filter(t.Plan.Steps, func(s document.Step) bool { return s.Maintains() && s.Node == t.Step.Node })
 }
 
 // needsRestart reports whether, by the latest observation, the plan may still have to reboot or upgrade the node.
@@ -182,12 +182,12 @@ func (t *task) guardDrain(ctx context.Context) error {
 	if t.IsStopRequested() {
 		return runerr.ErrInterrupted
 	}
-	return t.CheckPreconditions(ctx, func() (changes []plan.Change) {
+	return t.CheckPreconditions(ctx, func() (changes []stale.Change) {
 		for _, a := range t.LatestObservation.Swarm.Applications {
 			isHere := slices.ContainsFunc(a.Tasks, func(task state.PlannedTask) bool { return task.NodeID == t.Step.NodeID })
 			isSafe := len(a.Mounts) == 0 || a.Mode != state.ModeReplicated || slices.Contains(t.work.Unconstrained, a.Name)
 			if isHere && !isSafe && state.HomeIn(a.Constraints) != state.Home(t.Step.NodeID) {
-				changes = append(changes, t.SingleNodeChangeList(plan.ServicesMoved,
+				changes = append(changes, t.SingleNodeChangeList(stale.ServicesMoved,
 					"%s was deployed or moved to %s after the plan was made, so the drain could separate it from its data",
 					a.Name, t.Step.Node)...)
 			}
@@ -197,10 +197,10 @@ func (t *task) guardDrain(ctx context.Context) error {
 }
 
 // missingManagers returns a change for each other manager that is not fully up.
-func (t *task) missingManagers() (changes []plan.Change) {
+func (t *task) missingManagers() (changes []stale.Change) {
 	for _, n := range t.LatestObservation.Swarm.Nodes {
 		if n.Votes() && n.ID != t.Step.NodeID && !n.Manages() {
-			changes = append(changes, t.SingleNodeChangeList(plan.ManagerLost, "The manager %s is not reachable", n.Hostname)...)
+			changes = append(changes, t.SingleNodeChangeList(stale.ManagerLost, "The manager %s is not reachable", n.Hostname)...)
 		}
 	}
 	return changes

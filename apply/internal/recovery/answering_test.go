@@ -6,24 +6,25 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
 // partitioned is a manager that has lost the two others, and two workers; all three
 // managers' hosts but its own are out of reach. The plan forces a cluster out of it, or
 // restores a backup onto it.
-func partitioned(t *testing.T, rung plan.Rung) (*applytest.World, *plan.Plan) {
+func partitioned(t *testing.T, rung document.Rung) (*applytest.World, *document.Plan) {
 	t.Helper()
 	w := applytest.New(3)
 	w.AddWorker("w1")
 	w.AddWorker("w2")
 	w.Crash("m2")
 	w.Crash("m3")
-	if rung == plan.RungRestore {
+	if rung == document.RungRestore {
 		w.AddBackup("offsite", "state", "20260301T020000Z-0a1b2c")
 		w.Wipe("m1")
 	}
@@ -44,7 +45,7 @@ func partitioned(t *testing.T, rung plan.Rung) (*applytest.World, *plan.Plan) {
 // TestEveryNodeListensBeforeAForce: who could hear a manager that is taken for lost is
 // asked before anything is stopped, and again before the new cluster is made.
 func TestEveryNodeListensBeforeAForce(t *testing.T) {
-	for _, rung := range []plan.Rung{plan.RungForce, plan.RungRestore} {
+	for _, rung := range []document.Rung{document.RungForce, document.RungRestore} {
 		t.Run(string(rung), func(t *testing.T) {
 			w, p := partitioned(t, rung)
 			asked, before := map[string]int{}, map[string]string{}
@@ -79,7 +80,7 @@ func TestEveryNodeListensBeforeAForce(t *testing.T) {
 func TestAMajorityThatAWorkerHearsIsNotForced(t *testing.T) {
 	for since, port := range map[string]string{"the beginning": "Observe", "the swap": "Swap"} {
 		t.Run(since, func(t *testing.T) {
-			w, p := partitioned(t, plan.RungForce)
+			w, p := partitioned(t, document.RungForce)
 			calls := map[string]int{}
 			w.Hook = func(c applytest.Call) error {
 				if calls[c.Port]++; c.Port == port {
@@ -103,7 +104,7 @@ func TestAMajorityThatAWorkerHearsIsNotForced(t *testing.T) {
 // hears one has to be known.
 func TestANodeThatCanNotListenIsTold(t *testing.T) {
 	for node, refused := range map[string]bool{"w1": false, "m1": true} {
-		w, p := partitioned(t, plan.RungForce)
+		w, p := partitioned(t, document.RungForce)
 		w.Hook = func(c applytest.Call) error {
 			if c.Port == "Answering" && c.Node == node {
 				return errors.New("it has no bash")
@@ -115,7 +116,7 @@ func TestANodeThatCanNotListenIsTold(t *testing.T) {
 		if (err != nil) != refused {
 			t.Errorf("%s: %v", node, err)
 		}
-		if said := runtest.Texts(proc, apply.Note); !refused && !strings.Contains(said, "w1 (it has no bash)") {
+		if said := runtest.Texts(proc, ports.Note); !refused && !strings.Contains(said, "w1 (it has no bash)") {
 			t.Errorf("it is not told that %s can't listen: %s", node, said)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // rotateUnlockKey makes the key anew and delivers it at once: until then nobody
@@ -112,7 +112,7 @@ func waitWorkers(ctx context.Context, t *task) (string, error) {
 // IsSwarmBack tells whether nothing is left of a recovery but commands that judge the swarm, and hosts that
 // are let back into it.
 func (r *Runner) IsSwarmBack() bool {
-	return r.Plan.Recovery != nil && !slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+	return r.Plan.Recovery != nil && !slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
 		return s.OfRecovery() && !s.Kind.Judges() && !r.Plan.LetsBack(s) && r.Progress.Remains(s)
 	})
 }
@@ -120,7 +120,7 @@ func (r *Runner) IsSwarmBack() bool {
 // ServicesWithoutData is the error of a recovery after which services or containers wait for data that another
 // run was to restore. The plan may not know of them before the swarm answers.
 func (r *Runner) ServicesWithoutData() error {
-	if r.Plan.Recovery == nil || slices.ContainsFunc(r.Plan.Steps, plan.Step.RestoresData) {
+	if r.Plan.Recovery == nil || slices.ContainsFunc(r.Plan.Steps, document.Step.RestoresData) {
 		return nil
 	}
 	var texts []string

@@ -11,18 +11,19 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // together lets no fence begin before all of them have.
 type together struct {
-	apply.Recoverer
+	ports.Recoverer
 	begun *sync.WaitGroup
 }
 
-func (r together) Fence(ctx context.Context, op apply.Operation) (aside string, err error) {
+func (r together) Fence(ctx context.Context, op ports.Operation) (aside string, err error) {
 	r.begun.Done()
 	all := make(chan struct{})
 	go func() { r.begun.Wait(); close(all) }()
@@ -140,7 +141,7 @@ func TestRecoveryReleasesAHostThatSomebodyJoined(t *testing.T) {
 	if _, err, _ := runtest.Start(process, q); err != nil || joined == "" {
 		t.Fatalf("%q was joined by hand: %v", joined, err)
 	}
-	if told := runtest.Texts(process, apply.Note); strings.Contains(told, "and then retrying") {
+	if told := runtest.Texts(process, ports.Note); strings.Contains(told, "and then retrying") {
 		t.Errorf("%s could not be let go at once: %s", joined, told)
 	}
 	for _, r := range w.State().Host(joined).Recoveries {

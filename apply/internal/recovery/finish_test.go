@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
 )
 
 // locked is the loss of an auto-locked swarm.
@@ -92,8 +92,8 @@ func TestAMendedCommandClosesTheRun(t *testing.T) {
 	_ = ends(t, w, q, diag.CheckFailed)
 	q.ConfigSHA256 = "another"
 	_, _, err := runtest.Resume(t, w, q)
-	var stale *apply.StaleError
-	if !errors.As(err, &stale) || stale.Changes[0].Kind != plan.ConfigurationChanged {
+	var staleErr *apply.StaleError
+	if !errors.As(err, &staleErr) || staleErr.Changes[0].Kind != stale.ConfigurationChanged {
 		t.Fatal(err)
 	}
 	proc := w.Process()

@@ -14,8 +14,9 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // guardOldManagersDown has every reachable node check again that no manager answers that the operator has declared
@@ -68,7 +69,7 @@ func probeWorkerRejoined(_ context.Context, t *task) (bool, string, error) {
 // guardStopOldManager checks that a manager may be stopped and have its swarm state set aside. It calls guardOldManagersDown if
 // no earlier step of the plan stops an engine, as in a plan that continues an interrupted recovery.
 func guardStopOldManager(ctx context.Context, t *task) error {
-	if t.Plan.Recovery.Rung == plan.RungGrow {
+	if t.Plan.Recovery.Rung == document.RungGrow {
 		return guardManagerNotRejoined(ctx, t)
 	}
 	forces := false
@@ -76,7 +77,7 @@ func guardStopOldManager(ctx context.Context, t *task) error {
 		if s.ID < t.Step.ID && s.Kind.HoldsEngine() {
 			return nil
 		}
-		forces = forces || s.Kind == plan.Init
+		forces = forces || s.Kind == document.Init
 	}
 	if !forces {
 		return nil // the host joins a swarm that answers
@@ -100,7 +101,7 @@ func guardManagerNotRejoined(ctx context.Context, t *task) error {
 	}
 	for _, n := range sw.Nodes {
 		if n.ID == h.Engine.NodeID && (n.Leader || n.Reachable()) {
-			return t.StalePlanError([]plan.Change{runerr.Change(plan.EntryBack, t.Step.Node,
+			return t.StalePlanError([]stale.Change{runerr.Change(stale.EntryBack, t.Step.Node,
 				"Node %s is active in the swarm again, and the plan would stop it", t.Step.Node)})
 		}
 	}
@@ -132,7 +133,7 @@ func (r *Runner) answeringOldManagersRemedy(heard []ports.Hearing) string {
 	var undeclared []string
 	for _, h := range heard {
 		undeclared = lists.AppendIfAbsent(undeclared, lists.Filter(h.Answers, func(address string) bool {
-			return !slices.ContainsFunc(r.Plan.Recovery.Unfenced, func(u plan.Unfenced) bool {
+			return !slices.ContainsFunc(r.Plan.Recovery.Unfenced, func(u document.Unfenced) bool {
 				return u.Address == address && u.Node != ""
 			})
 		})...)
@@ -160,7 +161,7 @@ func (r *Runner) describeAnsweringOldManagers(heard []ports.Hearing) string {
 	var parts []string
 	for _, a := range addresses {
 		name := "The manager at " + a
-		if i := slices.IndexFunc(r.Plan.Recovery.Unfenced, func(u plan.Unfenced) bool {
+		if i := slices.IndexFunc(r.Plan.Recovery.Unfenced, func(u document.Unfenced) bool {
 			return u.Address == a && u.Node != ""
 		}); i >= 0 {
 			name = r.Plan.Recovery.Unfenced[i].Node + " (" + a + ")"
@@ -181,7 +182,7 @@ func (r *Runner) VerifyEnginesStillStopped(ctx context.Context) error {
 		if changes := slices.Concat(r.DetectAbandonedElsewhere(), r.DetectContinuedElsewhere()); len(changes) > 0 {
 			return &runerr.StaleError{Changes: changes, Begun: true}
 		}
-		unseen := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+		unseen := slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
 			return r.Progress.HasStopped(s) && r.IsUnreachable(s.Node)
 		})
 		if !unseen {
@@ -199,14 +200,14 @@ func (r *Runner) VerifyEnginesStillStopped(ctx context.Context) error {
 // DetectAbandonedElsewhere returns a change if a host that the run has prepared or stopped no longer knows the
 // recovery, because it was abandoned from another machine. That can happen even if the run was interrupted right before
 // its first destructive step, and leaves nothing to continue.
-func (r *Runner) DetectAbandonedElsewhere() []plan.Change {
-	if r.Plan.Recovery == nil || slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+func (r *Runner) DetectAbandonedElsewhere() []stale.Change {
+	if r.Plan.Recovery == nil || slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
 		return s.Replaces() && r.Journal.Done(s.ID)
 	}) {
 		return nil
 	}
 	for _, s := range r.Plan.Steps {
-		preparesOrStops := s.Kind == plan.Prepare || s.Kind == plan.Hold
+		preparesOrStops := s.Kind == document.Prepare || s.Kind == document.Hold
 		if !s.OfRecovery() || !preparesOrStops || !r.Journal.Done(s.ID) {
 			continue
 		}
@@ -215,7 +216,7 @@ func (r *Runner) DetectAbandonedElsewhere() []plan.Change {
 			continue
 		}
 		if !slices.ContainsFunc(h.Recoveries, func(l state.HostRecovery) bool { return l.ID == s.Recovery }) {
-			return []plan.Change{runerr.Change(plan.RunGone, s.Node,
+			return []stale.Change{runerr.Change(stale.RunGone, s.Node,
 				"Node %s no longer has recovery %s, so the recovery was abandoned", s.Node, s.Recovery)}
 		}
 	}
@@ -225,8 +226,8 @@ func (r *Runner) DetectAbandonedElsewhere() []plan.Change {
 // DetectContinuedElsewhere returns a change if the run has stopped an engine that its recovery no longer holds,
 // although the run has not released it. Somebody has then continued the recovery from another machine, and the hosts
 // that this run would still fence belong to the resulting swarm.
-func (r *Runner) DetectContinuedElsewhere() []plan.Change {
-	begun := func(s plan.Step) bool { return r.Journal.Intended(s.ID) || r.Journal.Done(s.ID) }
+func (r *Runner) DetectContinuedElsewhere() []stale.Change {
+	begun := func(s document.Step) bool { return r.Journal.Intended(s.ID) || r.Journal.Done(s.ID) }
 	for _, s := range r.Plan.Steps {
 		if !s.Kind.HoldsEngine() || !r.Journal.Done(s.ID) || r.Progress.LeftBehind(s) {
 			continue
@@ -235,12 +236,12 @@ func (r *Runner) DetectContinuedElsewhere() []plan.Change {
 		if h == nil || h.Looked != state.Present {
 			continue
 		}
-		letsGo := func(o plan.Step) bool {
-			return o.OfRecovery() && o.Node == s.Node && (o.Kind == plan.Start || o.Kind == plan.Join) && begun(o)
+		letsGo := func(o document.Step) bool {
+			return o.OfRecovery() && o.Node == s.Node && (o.Kind == document.Start || o.Kind == document.Join) && begun(o)
 		}
 		holds := func(l state.HostRecovery) bool { return l.ID == s.Recovery && l.Held }
 		if !slices.ContainsFunc(r.Plan.Steps, letsGo) && !slices.ContainsFunc(h.Recoveries, holds) {
-			return []plan.Change{runerr.Change(plan.RunGone, s.Node,
+			return []stale.Change{runerr.Change(stale.RunGone, s.Node,
 				"Recovery %s no longer keeps Docker stopped on %s: somebody has finished the recovery from another machine, "+
 					"or abandoned it", s.Recovery, s.Node)}
 		}
@@ -253,7 +254,7 @@ func (r *Runner) DetectContinuedElsewhere() []plan.Change {
 //
 // The epochs that the plan knew are older. Any other epoch is newer if this run has already created its cluster.
 // Otherwise the timestamps in the IDs decide, with a margin for the clocks of the planning machines.
-func (r *Runner) DetectNewerRecovery() []plan.Change {
+func (r *Runner) DetectNewerRecovery() []stale.Change {
 	rec, sw := r.Plan.Recovery, r.LatestObservation.Swarm
 	if !rec.MakesCluster() || sw == nil || !r.Journal.EverActed {
 		return nil
@@ -261,10 +262,10 @@ func (r *Runner) DetectNewerRecovery() []plan.Change {
 	if slices.Contains([]string{"", rec.ID, rec.ParentEpoch, r.Plan.Epoch}, sw.Epoch) {
 		return nil
 	}
-	made := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Init && r.Journal.Done(s.ID) })
+	made := slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Init && r.Journal.Done(s.ID) })
 	if !made && cluster.LongBefore(sw.Epoch, rec.ID) {
 		return nil
 	}
-	return []plan.Change{runerr.Change(plan.SwarmChanged, "",
+	return []stale.Change{runerr.Change(stale.SwarmChanged, "",
 		"The swarm is in epoch %q: it was recovered again after this recovery (%s) started", sw.Epoch, rec.ID)}
 }

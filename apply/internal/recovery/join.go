@@ -14,7 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // probeJoined lets the host go, too: somebody may have joined it by hand while it was held, and its engine would
@@ -119,7 +119,7 @@ func rotateJoinTokens(ctx context.Context, t *task) error {
 // letStart starts the engines of the first rung, or lets go the one whose
 // directory was replaced.
 func letStart(ctx context.Context, t *task) error {
-	if t.Plan.Recovery.Rung != plan.RungStart {
+	if t.Plan.Recovery.Rung != document.RungStart {
 		return t.RunActionWithDeadline(ctx, "Starting Docker", func(ctx context.Context) error { return t.runner.Recoverer.Lift(ctx, t.recovererRequest(t.Step.Node)) })
 	}
 	err := t.RunActionWithDeadline(ctx, "Starting Docker", func(ctx context.Context) error {
@@ -173,7 +173,7 @@ func unlockTogether(ctx context.Context, t *task) error {
 }
 
 // lastUp is the last step that starts or unlocks engines for the recovery.
-func lastUp(p *plan.Plan) (last int) {
+func lastUp(p *document.Plan) (last int) {
 	for _, s := range p.Steps {
 		if s.OfRecovery() && s.Kind.StartsEngine() {
 			last = s.ID
@@ -185,7 +185,7 @@ func lastUp(p *plan.Plan) (last int) {
 // waitLeader waits for a leader where the step is the last of the first rung that
 // brings engines up.
 func waitLeader(ctx context.Context, t *task) (string, error) {
-	if t.Plan.Recovery.Rung != plan.RungStart || t.Step.ID != lastUp(t.Plan) {
+	if t.Plan.Recovery.Rung != document.RungStart || t.Step.ID != lastUp(t.Plan) {
 		return t.Routine.Mark("Docker is running on " + t.Step.Node), nil
 	}
 	return t.PollWithDescription(ctx, "a leader answers", func(ctx context.Context) (bool, string, error) {

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestRecoveryWithoutALeaderForAWhile: a swarm that grows back loses its leader between
@@ -29,11 +29,11 @@ func TestRecoveryWithoutALeaderForAWhile(t *testing.T) {
 			}
 			var text strings.Builder
 			for _, e := range process.Events {
-				if e.Type == apply.Note {
+				if e.Type == ports.Note {
 					text.WriteString(e.Text + "\n")
 				}
 			}
-			joins := slices.ContainsFunc(q.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Join })
+			joins := slices.ContainsFunc(q.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Join })
 			if joins && !strings.Contains(text.String(), "Joining again") {
 				t.Errorf("nobody is told that a host joins anew:\n%s", text.String())
 			}

@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -26,13 +27,13 @@ func TestAFailedJoinIsNotReportedAsDone(t *testing.T) {
 	}
 	proc := w.Process()
 	_, _, _ = runtest.Start(proc, q)
-	var last apply.Event
+	var last ports.Event
 	for _, e := range proc.Events {
-		if e.Kind == string(plan.Join) && e.Node == refused {
+		if e.Kind == string(document.Join) && e.Node == refused {
 			last = e
 		}
 	}
-	if last.Type != apply.StepSkipped || !last.Omitted || !strings.Contains(last.Text, "the join is refused") {
+	if last.Type != ports.StepSkipped || !last.Omitted || !strings.Contains(last.Text, "the join is refused") {
 		t.Errorf("the join of %s ends with %+v", refused, last)
 	}
 }
@@ -149,7 +150,7 @@ func TestABrokenEngineKeepsNoBackupWaiting(t *testing.T) {
 			return nil
 		}
 		root := t.TempDir()
-		for night, as := range []func(*plan.Plan, string) apply.Request{runtest.Request, runtest.SecondRequest} {
+		for night, as := range []func(*document.Plan, string) apply.Request{runtest.Request, runtest.SecondRequest} {
 			w.Clock.Advance(25 * time.Hour)
 			cfg := runtest.Config(w)
 			if n := cfg.Node("w1"); n != nil {

@@ -6,15 +6,16 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // mendedSince is a plan that makes m2 anew, whose raft log was of no use. Somebody has brought m2
 // back since, so that nothing may stop it.
-func mendedSince(t *testing.T, w *applytest.World) *plan.Plan {
+func mendedSince(t *testing.T, w *applytest.World) *document.Plan {
 	t.Helper()
 	w.SetEngine("m2", false)
 	st := w.State()
@@ -25,7 +26,7 @@ func mendedSince(t *testing.T, w *applytest.World) *plan.Plan {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p.Recovery == nil || p.Recovery.Rung != plan.RungGrow || p.Steps[0].Kind != plan.Fence {
+	if p.Recovery == nil || p.Recovery.Rung != document.RungGrow || p.Steps[0].Kind != document.Fence {
 		t.Fatalf("planned: %s", p.Summary)
 	}
 	w.SetEngine("m2", true)

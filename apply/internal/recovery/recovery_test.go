@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -28,7 +29,7 @@ func TestRecoveriesReachTheirEnd(t *testing.T) {
 			}
 			proc := w.Process()
 			if _, err, _ := runtest.Start(proc, runtest.Approved(p, t.TempDir())); err != nil {
-				t.Fatalf("%v\n%s", err, runtest.Texts(proc, apply.StepFailed))
+				t.Fatalf("%v\n%s", err, runtest.Texts(proc, ports.StepFailed))
 			}
 			for _, wrong := range runtest.Recovered(w) {
 				t.Error(wrong)

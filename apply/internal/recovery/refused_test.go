@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestUnopenedBackupLeavesNothing: a backup that can't be opened is refused before
@@ -56,7 +56,7 @@ func TestBackupBehindARecoveryMayGoStale(t *testing.T) {
 	q := runtest.Approved(runtest.RecoveryPlan(t, w), t.TempDir())
 	last := ""
 	for _, s := range q.Plan.Steps {
-		if s.Kind == plan.Stop {
+		if s.Kind == document.Stop {
 			last = s.Node
 		}
 	}

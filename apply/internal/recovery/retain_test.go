@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 )
@@ -37,7 +37,7 @@ func TestVolumesAreRetainedBeforeAnEngineStops(t *testing.T) {
 	}
 	proc := w.Process()
 	if _, err, _ := runtest.Start(proc, runtest.Approved(p, t.TempDir())); err != nil {
-		t.Fatalf("%v\n%s", err, runtest.Texts(proc, apply.StepFailed))
+		t.Fatalf("%v\n%s", err, runtest.Texts(proc, ports.StepFailed))
 	}
 	if len(order) < 3 || order[0] != "Retain m3" || strings.Contains(strings.Join(order[1:], " "), "Retain") {
 		t.Errorf("the order is %q", order)

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestEnginesThatStartInVain: after a power cut the managers have other addresses and find no
@@ -23,7 +23,7 @@ func TestEnginesThatStartInVain(t *testing.T) {
 		w := runtest.Losses[4].Make()
 		goes(w)
 		q := runtest.Approved(runtest.RecoveryPlan(t, w), t.TempDir())
-		if q.Plan.Recovery == nil || q.Plan.Recovery.Rung != plan.RungStart {
+		if q.Plan.Recovery == nil || q.Plan.Recovery.Rung != document.RungStart {
 			t.Fatalf("%s: planned: %s", name, q.Plan.Summary)
 		}
 		_, err, _ := runtest.Start(w.Process(), q)
@@ -36,7 +36,7 @@ func TestEnginesThatStartInVain(t *testing.T) {
 		if w.Faults.Broken != nil {
 			w.Wipe("m2") // as it was told to
 		}
-		if p := runtest.RecoveryPlan(t, w); p.Recovery == nil || p.Recovery.Rung != plan.RungForce {
+		if p := runtest.RecoveryPlan(t, w); p.Recovery == nil || p.Recovery.Rung != document.RungForce {
 			t.Errorf("%s: then %s; %+v", name, p.Summary, p.Unmet)
 		}
 	}
@@ -54,7 +54,7 @@ func TestTheLastStateStaysInItsPlace(t *testing.T) {
 			w.Faults.Broken[name] = true
 		}
 		q := runtest.Approved(runtest.RecoveryPlan(t, w), t.TempDir())
-		if q.Plan.Recovery == nil || q.Plan.Recovery.Rung != plan.RungStart {
+		if q.Plan.Recovery == nil || q.Plan.Recovery.Rung != document.RungStart {
 			t.Fatalf("%d managers: planned: %s", managers, q.Plan.Summary)
 		}
 		if _, err, _ := runtest.Start(w.Process(), q); err == nil || strings.Contains(err.Error(), "mv -T") {

@@ -18,7 +18,6 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -46,7 +45,7 @@ func (r *Runner) newTask(base *step.Task) *task {
 	return t
 }
 
-func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
+func (r *Runner) task(s document.Step) *task { return r.newTask(r.NewTask(s)) }
 
 func awaitServices(ctx context.Context, t *task) (string, error) {
 	return t.runner.Restores.AwaitPreviouslyRunningWorkloads(ctx, t.Task)
@@ -55,35 +54,35 @@ func awaitServices(ctx context.Context, t *task) (string, error) {
 // RegisterStepKinds registers the recovery steps in the table. Their effects are idempotent, so only steps that take
 // long or talk to a swarm have a probe.
 func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
-	step.Register(table, plan.ForRecovery, r.newTask, map[plan.Kind]kind{
-		plan.Retain: {Act: protectAnonymousVolumes},
-		plan.Hold:   {CheckPreconditions: guardOldManagersDown, Act: stopEngineAndKeepStopped},
-		plan.Fence: {
+	step.Register(table, document.ForRecovery, r.newTask, map[document.Kind]kind{
+		document.Retain: {Act: protectAnonymousVolumes},
+		document.Hold:   {CheckPreconditions: guardOldManagersDown, Act: stopEngineAndKeepStopped},
+		document.Fence: {
 			IsAlreadyDone: probeWorkerRejoined, CheckPreconditions: guardStopOldManager, Act: stopManagerAndSetStateAside,
 		},
-		plan.Save:    {Act: storeSurvivorSwarmStateCopy},
-		plan.Prepare: {Act: prepareSwarmDirectory},
-		plan.Restore: {Act: swapSwarmDirectory},
-		plan.Start:   {Act: letStart, Wait: waitLeader, RunsAfterInterrupt: true},
-		plan.Unlock:  {Act: unlockTogether, Wait: waitLeader, RunsAfterInterrupt: true},
-		plan.Init: {
+		document.Save:    {Act: storeSurvivorSwarmStateCopy},
+		document.Prepare: {Act: prepareSwarmDirectory},
+		document.Restore: {Act: swapSwarmDirectory},
+		document.Start:   {Act: letStart, Wait: waitLeader, RunsAfterInterrupt: true},
+		document.Unlock:  {Act: unlockTogether, Wait: waitLeader, RunsAfterInterrupt: true},
+		document.Init: {
 			IsAlreadyDone:      probeIsLeader,
 			CheckPreconditions: guardOldManagersDown,
 			Act:                forceCluster,
 			Wait:               awaitLeaderAndVerifyObjects,
 		},
-		plan.UpdateNode: {Act: takeOver},
-		plan.RemoveNode: {Act: removeEntry},
-		plan.Await:      {Wait: waitWorkers},
+		document.UpdateNode: {Act: takeOver},
+		document.RemoveNode: {Act: removeEntry},
+		document.Await:      {Wait: waitWorkers},
 
-		plan.RotateJoinTokens: {Act: rotateJoinTokens,
+		document.RotateJoinTokens: {Act: rotateJoinTokens,
 			ManualRemedyDuringAbandon: "the join tokens from the backup are still valid. " +
 				"On a manager: docker swarm join-token --rotate worker && docker swarm join-token --rotate manager"},
-		plan.RotateUnlockKey: {Act: rotateUnlockKey, Wait: waitResealed,
+		document.RotateUnlockKey: {Act: rotateUnlockKey, Wait: waitResealed,
 			ManualRemedyDuringAbandon: "the old unlock key is still valid. On a manager: docker swarm unlock-key --rotate"},
-		plan.Check:         {Act: runCheck},
-		plan.AwaitServices: {Validate: restore.ValidateApplicationStep, Wait: awaitServices},
-		plan.Join:          {IsAlreadyDone: probeJoined, CheckPreconditions: guardClocks, Act: joinSwarm, Wait: waitJoined},
+		document.Check:         {Act: runCheck},
+		document.AwaitServices: {Validate: restore.ValidateApplicationStep, Wait: awaitServices},
+		document.Join:          {IsAlreadyDone: probeJoined, CheckPreconditions: guardClocks, Act: joinSwarm, Wait: waitJoined},
 	})
 }
 
@@ -114,7 +113,7 @@ func (t *task) recovererRequest(node string) ports.Operation {
 	op.Serves = r.Backup != "" && t.LatestObservation.Swarm != nil
 	op.ReplacesLocked = op.Serves && t.LatestObservation.Swarm.Autolock
 	op.Withheld = t.runner.Restores.ServicesToKeepStopped()
-	op.Unfenced = lists.Map(r.Unfenced, func(u plan.Unfenced) string { return u.Address })
+	op.Unfenced = lists.Map(r.Unfenced, func(u document.Unfenced) string { return u.Address })
 	if node == t.Step.Node {
 		op.NodeID = t.Step.NodeID
 	}
@@ -136,7 +135,7 @@ func (r *Runner) machineIDOf(node string) string {
 	if h := r.LatestObservation.Host(node); h != nil && h.MachineID != "" {
 		return h.MachineID
 	}
-	return lists.Find(r.Plan.Fingerprint.Hosts, func(f plan.HostPrint) bool { return f.Name == node }).MachineID
+	return lists.Find(r.Plan.Fingerprint.Hosts, func(f document.HostPrint) bool { return f.Name == node }).MachineID
 }
 
 // recovererRequestPerNode returns one Recoverer request for each node of the step.
@@ -183,7 +182,7 @@ func (r *Runner) unlockKeyDestination() ports.KeyTo {
 
 // isSwarmStateCopyPending reports whether a safety copy of the surviving manager is still to be stored.
 func (r *Runner) isSwarmStateCopyPending() bool {
-	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Save && !r.Journal.Done(s.ID) })
+	return slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Save && !r.Journal.Done(s.ID) })
 }
 
 // describeHostAfterFailure returns a sentence on the state in which a failure of the step leaves its host, or "".
@@ -200,7 +199,7 @@ func (t *task) describeHostAfterFailure() string {
 // MayKeepEngineStopped reports whether a recovery may be keeping an engine stopped, through a step of this run or of an
 // earlier one.
 func (r *Runner) MayKeepEngineStopped() bool {
-	isHeldByStep := func(s plan.Step) bool {
+	isHeldByStep := func(s document.Step) bool {
 		return s.Kind.HoldsEngine() && r.Journal.Intended(s.ID) && !r.hasRestartedOrJoinedNode(s.Node)
 	}
 	return slices.ContainsFunc(r.Plan.Steps, isHeldByStep) ||
@@ -212,7 +211,7 @@ func (r *Runner) MayKeepEngineStopped() bool {
 
 // hasRestartedOrJoinedNode reports whether the recovery has started a node's engine again, or has joined the node to the swarm.
 func (r *Runner) hasRestartedOrJoinedNode(node string) bool {
-	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+	return slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
 		startsEngine := s.Kind.StartsEngine() || s.Kind.Effect() == document.NodeJoins
 		return s.OfRecovery() && s.Node == node && startsEngine && r.Journal.Done(s.ID)
 	})
@@ -376,7 +375,7 @@ func LostHostRemedy(name string) string {
 
 // recoveryNotReadyError returns the error for a recovery whose preparation has failed. Its remedy includes planning
 // without a host that is permanently lost.
-func recoveryNotReadyError(s plan.Step, err error) error {
+func recoveryNotReadyError(s document.Step, err error) error {
 	summary := fmt.Sprintf("Step %d (%s %s) can't be prepared", s.ID, s.Kind, s.Where())
 	return runerr.Unready(s, err, summary, runerr.FixAndApply+LostHostRemedy(s.Node), "This attempt changed nothing.")
 }
@@ -415,7 +414,7 @@ func (t *task) beginConcurrentFences() ([]*task, error) {
 		return all, nil
 	}
 	for _, s := range t.Plan.Steps[t.Step.ID:] {
-		if s.Kind != plan.Fence || !s.OfRecovery() {
+		if s.Kind != document.Fence || !s.OfRecovery() {
 			break
 		}
 		if !t.WillRun(s) || !t.runner.hasNoSwarmState(s.Node) {

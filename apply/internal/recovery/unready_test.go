@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -47,7 +47,7 @@ func TestALateBackupLooksAnew(t *testing.T) {
 		p := runtest.RecoveryPlan(t, w)
 		stopped, other := "", "m2"
 		for _, s := range p.Steps {
-			if s.Kind == plan.Stop {
+			if s.Kind == document.Stop {
 				stopped = s.Node
 			}
 		}

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/apply/restoring"
+	"github.com/requeen/requeen/apply/internal/restoring"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // These prefixes begin the IDs of applications and services, as the -only flag takes them.
@@ -20,24 +20,24 @@ const (
 )
 
 // RestoredSourceID returns the ID of the volume, directory, image or dump that a step restores, such as "volume.pgdata".
-func RestoredSourceID(s plan.Step) string { return s.DataRestore.Kind + "." + s.DataRestore.Name }
+func RestoredSourceID(s document.Step) string { return s.DataRestore.Kind + "." + s.DataRestore.Name }
 
 // SourceAndWorkloadIDs returns the IDs of the sources, containers or services that a step acts on. It returns nil for a step that
 // concerns the whole restore.
-func SourceAndWorkloadIDs(s plan.Step) (parts []string) {
+func SourceAndWorkloadIDs(s document.Step) (parts []string) {
 	switch {
 	case s.RestoresSource():
 		return []string{RestoredSourceID(s)}
 	case s.SharedVolume != "":
 		return []string{s.SharedVolume}
 	case createsOrUpdatesServices(s):
-		return lists.Map(s.Objects.Objects, func(o plan.ObjectBack) string { return ServicePrefix + o.Name })
+		return lists.Map(s.Objects.Objects, func(o document.ObjectBack) string { return ServicePrefix + o.Name })
 	}
-	return lists.Map(s.Containers, func(c plan.ContainerWork) string { return state.ContainerID(c.Name, s.Node) })
+	return lists.Map(s.Containers, func(c document.ContainerWork) string { return state.ContainerID(c.Name, s.Node) })
 }
 
 // createsOrUpdatesServices reports whether a step creates services or restores their specs.
-func createsOrUpdatesServices(s plan.Step) bool {
+func createsOrUpdatesServices(s document.Step) bool {
 	return s.Objects != nil && s.Objects.Kind == "service" && s.Await == nil
 }
 
@@ -65,7 +65,7 @@ type workload struct {
 
 // BuildDependencyGraph builds the dependency graph of what a plan restores. st.Swarm must not be nil. aliases holds the other
 // paths of the directories that services mount.
-func BuildDependencyGraph(p *plan.Plan, st *state.State, aliases map[string][]string) DependentIDsByID {
+func BuildDependencyGraph(p *document.Plan, st *state.State, aliases map[string][]string) DependentIDsByID {
 	d := DependentIDsByID{}
 	workloads := append(servicesAffectedByPlan(p, st.Swarm), standaloneContainersInPlan(p, st)...)
 	for _, w := range workloads {
@@ -94,7 +94,7 @@ func BuildDependencyGraph(p *plan.Plan, st *state.State, aliases map[string][]st
 		}
 		d[source] = append(d[source], users...)
 		// A running application gets all of its data or none. A recovery restores whatever it can.
-		if r.ID != st.Swarm.Epoch && (s.Kind == plan.RestoreVolume || r.Replace) {
+		if r.ID != st.Swarm.Epoch && (s.Kind == document.RestoreVolume || r.Replace) {
 			d.addMutual(source, users...)
 		}
 		if r.Dump != nil { // loading a dump starts its database server
@@ -111,9 +111,9 @@ func BuildDependencyGraph(p *plan.Plan, st *state.State, aliases map[string][]st
 
 // isTargetInside reports whether the target of inner is inside the directory that outer restores. On a share, the
 // steps' nodes may differ.
-func isTargetInside(inner, outer plan.Step) bool {
+func isTargetInside(inner, outer document.Step) bool {
 	dir := outer.DataRestore.Path
-	if inner.Kind != plan.RestoreVolume || dir == "" {
+	if inner.Kind != document.RestoreVolume || dir == "" {
 		return false
 	}
 	isOnSameDisk := inner.Node == outer.Node || inner.DataRestore.Outer != ""
@@ -139,7 +139,7 @@ func (d DependentIDsByID) WithTransitiveDependents(failed ...string) []string {
 
 // mayNeedSource reports whether the workload needs the source that a step restores. A workload of an unknown application
 // is assumed to need it.
-func (w workload) mayNeedSource(s plan.Step, st *state.State, aliases map[string][]string) bool {
+func (w workload) mayNeedSource(s document.Step, st *state.State, aliases map[string][]string) bool {
 	r := s.DataRestore
 	isElsewhere := w.node != "" && w.node != s.Node && !slices.Contains(s.With, w.node)
 	switch {
@@ -149,14 +149,14 @@ func (w workload) mayNeedSource(s plan.Step, st *state.State, aliases map[string
 		return false
 	case w.application == "":
 		return true
-	case s.Kind == plan.LoadImage && state.TagForRestoredImage(w.spec.Image) == restoredImageTag(st, r.Backup, r.Name):
+	case s.Kind == document.LoadImage && state.TagForRestoredImage(w.spec.Image) == restoredImageTag(st, r.Backup, r.Name):
 		return true
 	}
 	return restoring.Standing{Aliases: aliases}.Needs(&w.spec, r)
 }
 
 // servicesAffectedByPlan returns the services that a plan stops, creates or waits for.
-func servicesAffectedByPlan(p *plan.Plan, swarm *state.Swarm) (list []workload) {
+func servicesAffectedByPlan(p *document.Plan, swarm *state.Swarm) (list []workload) {
 	var names, created, applications []string
 	for _, s := range swarm.Services {
 		if s.Waits != "" && p.Recovery != nil {
@@ -193,7 +193,7 @@ func servicesAffectedByPlan(p *plan.Plan, swarm *state.Swarm) (list []workload) 
 
 // standaloneContainersInPlan returns the standalone containers that a plan acts on. Their details come from the
 // backups, because a run does not observe an engine's containers.
-func standaloneContainersInPlan(p *plan.Plan, st *state.State) (list []workload) {
+func standaloneContainersInPlan(p *document.Plan, st *state.State) (list []workload) {
 	for _, s := range p.Steps {
 		for _, c := range s.Containers {
 			id := state.ContainerID(c.Name, s.Node)
@@ -216,7 +216,7 @@ func standaloneContainersInPlan(p *plan.Plan, st *state.State) (list []workload)
 
 // BuildUnfinishedRestoreRecord returns the record that the swarm keeps of the unfinished restore with the given ID. One plan may
 // continue several restores.
-func BuildUnfinishedRestoreRecord(p *plan.Plan, id string) (r state.RestoreRecord) {
+func BuildUnfinishedRestoreRecord(p *document.Plan, id string) (r state.RestoreRecord) {
 	backups, targets, replayTo := map[string]string{}, map[string]string{}, map[string]time.Time{}
 	for _, s := range p.Steps {
 		d := s.DataRestore
@@ -227,10 +227,10 @@ func BuildUnfinishedRestoreRecord(p *plan.Plan, id string) (r state.RestoreRecor
 			r.Newer = d.Newer
 		}
 		if isOfRecovery := p.Recovery != nil || id == p.Epoch; isOfRecovery || len(d.Newer) > 0 {
-			r.NewerSpecs = slices.ContainsFunc(p.Steps, plan.Step.BringsObjects)
+			r.NewerSpecs = slices.ContainsFunc(p.Steps, document.Step.BringsObjects)
 		}
-		if s.Kind == plan.RestoreContainers {
-			sources := lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })
+		if s.Kind == document.RestoreContainers {
+			sources := lists.Map(s.Containers, func(c document.ContainerWork) string { return c.Source })
 			r.ID, r.Repository = d.ID, s.Repository
 			r.Sources = append(r.Sources, sources...)
 			r.Gone = append(r.Gone, sources...)
@@ -276,24 +276,24 @@ func BuildUnfinishedRestoreRecord(p *plan.Plan, id string) (r state.RestoreRecor
 
 // serviceIDsWithRestoredSpecs returns the IDs of the services whose specs a plan restores, and the repository that
 // holds the specs. The swarm's record of a rollback lists them if the rollback restores nothing else.
-func serviceIDsWithRestoredSpecs(p *plan.Plan) (repository string, parts []string) {
+func serviceIDsWithRestoredSpecs(p *document.Plan) (repository string, parts []string) {
 	for _, s := range p.Steps {
-		if s.Kind == plan.UpdateService {
+		if s.Kind == document.UpdateService {
 			repository, parts = s.Repository, append(parts, s.Objects.Kind+"."+s.Objects.Objects[0].Name)
 		}
 	}
 	return repository, parts
 }
 
-func ContainerNames(list []plan.ContainerWork) []string {
-	return lists.Map(list, func(c plan.ContainerWork) string { return c.Name })
+func ContainerNames(list []document.ContainerWork) []string {
+	return lists.Map(list, func(c document.ContainerWork) string { return c.Name })
 }
 
 // TemporarilyStoppedContainerIDs returns the IDs of the containers that a restore stops, and has to start again.
-func TemporarilyStoppedContainerIDs(p *plan.Plan, restore string) (ids []string) {
+func TemporarilyStoppedContainerIDs(p *document.Plan, restore string) (ids []string) {
 	for _, s := range p.Steps {
 		for _, c := range s.Containers {
-			if s.Kind == plan.StopContainers && s.DataRestore.ID == restore && c.Start {
+			if s.Kind == document.StopContainers && s.DataRestore.ID == restore && c.Start {
 				ids = append(ids, state.ContainerID(c.Name, s.Node))
 			}
 		}
@@ -302,20 +302,20 @@ func TemporarilyStoppedContainerIDs(p *plan.Plan, restore string) (ids []string)
 }
 
 // LeavesContainerStopped reports whether the step stops the named container on the node without starting it again.
-func LeavesContainerStopped(s plan.Step, name, node string) bool {
-	isListed := slices.ContainsFunc(s.Containers, func(c plan.ContainerWork) bool { return c.Name == name && !c.Start })
-	return s.Kind == plan.StopContainers && s.Node == node && isListed
+func LeavesContainerStopped(s document.Step, name, node string) bool {
+	isListed := slices.ContainsFunc(s.Containers, func(c document.ContainerWork) bool { return c.Name == name && !c.Start })
+	return s.Kind == document.StopContainers && s.Node == node && isListed
 }
 
 // UnrestoredContainersToRestart returns the names of the containers that a rollback has stopped but does not restore. They
 // start together with the containers that the step restores, which may depend on them.
-func UnrestoredContainersToRestart(p *plan.Plan, s plan.Step) (names []string) {
+func UnrestoredContainersToRestart(p *document.Plan, s document.Step) (names []string) {
 	if p.Rollback == nil {
 		return nil
 	}
 	for _, id := range TemporarilyStoppedContainerIDs(p, s.DataRestore.ID) {
 		name, node := state.SplitContainerID(id)
-		isAdded := slices.ContainsFunc(p.Steps, func(o plan.Step) bool { return LeavesContainerStopped(o, name, node) })
+		isAdded := slices.ContainsFunc(p.Steps, func(o document.Step) bool { return LeavesContainerStopped(o, name, node) })
 		if node == s.Node && !isAdded && !slices.Contains(ContainerNames(s.Containers), name) {
 			names = append(names, name)
 		}

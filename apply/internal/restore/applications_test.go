@@ -7,7 +7,6 @@ import (
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -19,17 +18,17 @@ func TestWhatAFailureTakesOutOfARun(t *testing.T) {
 		{Name: "shop_db", Stack: "shop", Mounts: []state.DataMount{volume("rows")}},
 		{Name: "shop_web", Stack: "shop", Image: "shop:1", Mounts: []state.DataMount{volume("certs")}},
 	}}
-	p := &plan.Plan{}
-	add := func(kind plan.Kind, r plan.DataRestore) {
+	p := &document.Plan{}
+	add := func(kind document.Kind, r document.DataRestore) {
 		r.ID = "r1"
-		p.Steps = append(p.Steps, plan.Step{ID: len(p.Steps) + 1, Kind: kind, DataRestore: &r})
+		p.Steps = append(p.Steps, document.Step{ID: len(p.Steps) + 1, Kind: kind, DataRestore: &r})
 	}
-	add(plan.Quiesce, plan.DataRestore{Services: []string{"blog", "proxy", "shop_db", "shop_web"}})
-	add(plan.LoadImage, plan.DataRestore{Kind: "image", Name: "shop:1"})
-	add(plan.RestoreVolume, plan.DataRestore{Kind: "volume", Name: "rows", Volume: "rows"})
-	add(plan.RestoreVolume, plan.DataRestore{Kind: "volume", Name: "certs", Volume: "certs"})
-	add(plan.RestoreVolume, plan.DataRestore{Kind: "directory", Name: "/srv", Path: "/srv"})
-	add(plan.RestoreVolume, plan.DataRestore{Kind: "directory", Name: "/srv/disk", Path: "/srv/disk"})
+	add(document.Quiesce, document.DataRestore{Services: []string{"blog", "proxy", "shop_db", "shop_web"}})
+	add(document.LoadImage, document.DataRestore{Kind: "image", Name: "shop:1"})
+	add(document.RestoreVolume, document.DataRestore{Kind: "volume", Name: "rows", Volume: "rows"})
+	add(document.RestoreVolume, document.DataRestore{Kind: "volume", Name: "certs", Volume: "certs"})
+	add(document.RestoreVolume, document.DataRestore{Kind: "directory", Name: "/srv", Path: "/srv"})
+	add(document.RestoreVolume, document.DataRestore{Kind: "directory", Name: "/srv/disk", Path: "/srv/disk"})
 	for _, c := range []struct{ epoch, failed, want string }{
 		{"r1", "volume.rows", "application.shop service.shop_db service.shop_web volume.rows"},
 		{"r1", "image.shop:1", "application.shop image.shop:1 service.shop_db service.shop_web"},
@@ -55,11 +54,11 @@ func TestAServiceDependsOnItsImageWithADigest(t *testing.T) {
 		}},
 		Repositories: []state.Repository{{Backups: []state.Backup{{ID: "b1", Data: []state.BackupData{image}}}}},
 	}
-	p := &plan.Plan{
+	p := &document.Plan{
 		Images: []document.ServiceImage{{Service: "shop", Reference: reference}},
-		Steps: []plan.Step{
-			{ID: 1, Kind: plan.Quiesce, DataRestore: &plan.DataRestore{ID: "r1", Services: []string{"other", "shop"}}},
-			{ID: 2, Kind: plan.LoadImage, DataRestore: &plan.DataRestore{ID: "r1", Backup: "b1", Kind: "image", Name: "shop:1"}},
+		Steps: []document.Step{
+			{ID: 1, Kind: document.Quiesce, DataRestore: &document.DataRestore{ID: "r1", Services: []string{"other", "shop"}}},
+			{ID: 2, Kind: document.LoadImage, DataRestore: &document.DataRestore{ID: "r1", Backup: "b1", Kind: "image", Name: "shop:1"}},
 		},
 	}
 	affected := BuildDependencyGraph(p, st, nil).WithTransitiveDependents("image.shop:1")

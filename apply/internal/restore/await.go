@@ -11,14 +11,14 @@ import (
 
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/step"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // awaitTask holds the state of a running step that waits for services and containers to run.
@@ -113,7 +113,7 @@ func (t *awaitTask) addPendingChecks(ctx context.Context) {
 		if a == nil {
 			continue
 		}
-		for _, v := range lists.Filter(t.Step.Await.Volumes, func(v plan.VolumeAt) bool {
+		for _, v := range lists.Filter(t.Step.Await.Volumes, func(v document.VolumeAt) bool {
 			return a.MountsVolume(v.Volume)
 		}) {
 			debts[i].Volumes = lists.AppendIfAbsent(slices.Clone(debts[i].Volumes), state.NodeVolume(v))
@@ -134,11 +134,11 @@ func (t *awaitTask) addPendingChecks(ctx context.Context) {
 // service may need that node, so the later wait decides.
 func (t *awaitTask) isAwaitedAfterJoin(d state.Debt) bool {
 	later := t.Plan.Steps[t.Step.ID:]
-	join := slices.IndexFunc(later, func(s plan.Step) bool { return s.Kind == plan.Join })
+	join := slices.IndexFunc(later, func(s document.Step) bool { return s.Kind == document.Join })
 	if join < 0 || t.Plan.Recovery != nil || d.Node != "" {
 		return false
 	}
-	return slices.ContainsFunc(later[join:], func(s plan.Step) bool {
+	return slices.ContainsFunc(later[join:], func(s document.Step) bool {
 		return s.Await != nil && slices.Contains(s.Await.Services, d.Name)
 	})
 }
@@ -156,9 +156,9 @@ func (t *awaitTask) restoredSourceAndContainerIDs() (parts []string) {
 		if t.runner.hasRestoredData(s) {
 			parts = append(parts, RestoredSourceID(s))
 		}
-		if s.Kind == plan.RestoreContainers {
-			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
-			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string {
+		if s.Kind == document.RestoreContainers {
+			parts = append(parts, lists.Map(s.Containers, func(c document.ContainerWork) string { return c.Source })...)
+			parts = append(parts, lists.Map(s.Containers, func(c document.ContainerWork) string {
 				return state.ContainerIDPrefix + "." + c.Name
 			})...)
 		}
@@ -226,7 +226,7 @@ func (t *awaitTask) replaceTasksMissingNetworks(ctx context.Context, list []heal
 
 // isContainerFailureReported reports whether an earlier step has already journalled why a container does not run.
 func (t *awaitTask) isContainerFailureReported(name, node string) bool {
-	return slices.ContainsFunc(t.Plan.Steps[:t.Step.ID-1], func(s plan.Step) bool {
+	return slices.ContainsFunc(t.Plan.Steps[:t.Step.ID-1], func(s document.Step) bool {
 		return slices.ContainsFunc(t.Journal.Complaints[s.ID], func(c journal.Record) bool {
 			return c.Down == journal.Workload{Name: name, Node: node}
 		})
@@ -265,7 +265,7 @@ func failedCheckJournalRecord(f health.Finding) journal.Record {
 // source. Shares are exempt, because a file server is expected to have kept its data.
 func (t *awaitTask) reportOccupiedRestoreTargets(ctx context.Context) (texts []string) {
 	for _, s := range t.Plan.Steps {
-		if s.Kind != plan.RestoreVolume || !t.Journal.Outcomes[s.ID].Kept {
+		if s.Kind != document.RestoreVolume || !t.Journal.Outcomes[s.ID].Kept {
 			continue
 		}
 		held, h := t.runner.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s)), t.LatestObservation.Host(s.Node)
@@ -291,8 +291,8 @@ func (t *awaitTask) reportOccupiedRestoreTargets(ctx context.Context) (texts []s
 // RunningServicesSummary returns the summary of running services that the await step has journalled, or "" if no such
 // step has run. A maintenance has no such summary, because each of its steps waits only for the services of one node.
 func (r *Runner) RunningServicesSummary() string {
-	wait := lists.Find(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.AwaitServices && !s.Maintains() && !r.Journal.Outcomes[s.ID].Skipped
+	wait := lists.Find(r.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.AwaitServices && !s.Maintains() && !r.Journal.Outcomes[s.ID].Skipped
 	})
 	return r.Journal.Outcomes[wait.ID].Text
 }
@@ -300,8 +300,8 @@ func (r *Runner) RunningServicesSummary() string {
 // HasFoundMissingData reports whether an await step has journalled a complaint about data, rather than about a workload
 // that does not run.
 func (r *Runner) HasFoundMissingData() bool {
-	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.AwaitServices && slices.ContainsFunc(r.Journal.Complaints[s.ID], func(c journal.Record) bool {
+	return slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.AwaitServices && slices.ContainsFunc(r.Journal.Complaints[s.ID], func(c journal.Record) bool {
 			return c.Down.Name == ""
 		})
 	})
@@ -324,7 +324,7 @@ func notRunningJournalRecord(name, node, why string) journal.Record {
 func (r *Runner) journalledRestoreProblems() (list []journal.Record) {
 	for _, s := range r.Plan.Steps {
 		for _, c := range r.Journal.Complaints[s.ID] {
-			if s.Kind == plan.AwaitServices || s.RestoresData() && c.Service == "" {
+			if s.Kind == document.AwaitServices || s.RestoresData() && c.Service == "" {
 				list = append(list, c)
 			}
 		}
@@ -463,14 +463,14 @@ func (t *awaitTask) restartStuckServices(ctx context.Context, list []health.Find
 
 // ResumedButUnawaitedServices returns the services that a resume step starts in a running swarm, and that no step of the plan
 // waits for. Only plans of older releases have such services.
-func ResumedButUnawaitedServices(p *plan.Plan, resume plan.Step) []string {
+func ResumedButUnawaitedServices(p *document.Plan, resume document.Step) []string {
 	isLivingSwarm := p.Recovery == nil && p.Rollback == nil
-	resumesAfterRestore := resume.Kind == plan.Resume && resume.RestoresData()
+	resumesAfterRestore := resume.Kind == document.Resume && resume.RestoresData()
 	if !isLivingSwarm || !resumesAfterRestore {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(resume.DataRestore.Services), func(name string) bool {
-		return slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
+		return slices.ContainsFunc(p.Steps, func(s document.Step) bool {
 			return s.Await != nil && (s.Await.All || slices.Contains(s.Await.Services, name))
 		})
 	})

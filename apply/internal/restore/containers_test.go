@@ -9,10 +9,11 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 const (
@@ -22,21 +23,21 @@ const (
 )
 
 // withContainers returns withPlaces with containers outside the swarm, and the plan that restores it.
-func withContainers() (*applytest.World, *plan.Plan) {
+func withContainers() (*applytest.World, *document.Plan) {
 	w := runtest.WithPlaces()
 	w.Containers = map[string]*applytest.Container{adminer: {Uses: "m1 volume.pgdata", Running: true}, edge: {Running: true}}
 	w.HeldContainers = map[string]applytest.Container{edge: {Uses: "m2 directory.etc"}}
 	p := runtest.RestorePlan(w, true)
 	backup := p.Steps[0].DataRestore.Backup
-	step := func(kind plan.Kind, node string, list ...plan.ContainerWork) plan.Step {
+	step := func(kind document.Kind, node string, list ...document.ContainerWork) document.Step {
 		s := p.Steps[0]
-		s.Kind, s.Node, s.Containers, s.DataRestore = kind, node, list, &plan.DataRestore{ID: s.DataRestore.ID, Backup: backup}
+		s.Kind, s.Node, s.Containers, s.DataRestore = kind, node, list, &document.DataRestore{ID: s.DataRestore.ID, Backup: backup}
 		return s
 	}
-	restore := step(plan.RestoreContainers, "m2", plan.ContainerWork{Name: "edge", Source: edge, Backup: backup, Start: true}, plan.ContainerWork{Name: "job", Source: job, Backup: backup})
-	await := step(plan.AwaitServices, "m1")
-	restore.Repository, await.Await = "offsite", &plan.ServiceWait{Containers: []plan.ContainerAt{{Name: "edge", Node: "m2"}}}
-	p.Steps = []plan.Step{p.Steps[0], step(plan.StopContainers, "m1", plan.ContainerWork{Name: "adminer", Start: true}), p.Steps[1], p.Steps[2], restore, p.Steps[3], await}
+	restore := step(document.RestoreContainers, "m2", document.ContainerWork{Name: "edge", Source: edge, Backup: backup, Start: true}, document.ContainerWork{Name: "job", Source: job, Backup: backup})
+	await := step(document.AwaitServices, "m1")
+	restore.Repository, await.Await = "offsite", &document.ServiceWait{Containers: []document.ContainerAt{{Name: "edge", Node: "m2"}}}
+	p.Steps = []document.Step{p.Steps[0], step(document.StopContainers, "m1", document.ContainerWork{Name: "adminer", Start: true}), p.Steps[1], p.Steps[2], restore, p.Steps[3], await}
 	for i := range p.Steps {
 		p.Steps[i].ID = i + 1
 	}
@@ -126,7 +127,7 @@ func TestARestoreThatChangedNothingStartsItsContainersAgain(t *testing.T) {
 }
 
 // rollsContainersBack returns withContainers as a rollback without data. adminer is only stopped, beside edge.
-func rollsContainersBack() (*applytest.World, *plan.Plan) {
+func rollsContainersBack() (*applytest.World, *document.Plan) {
 	w, p := withContainers()
 	w.Containers["container.adminer@m2"] = &applytest.Container{Running: true}
 	p.Steps[1].Node = "m2"
@@ -134,7 +135,7 @@ func rollsContainersBack() (*applytest.World, *plan.Plan) {
 	for i := range p.Steps {
 		p.Steps[i].ID = i + 1
 	}
-	p.Rollback = &plan.Rollback{ID: p.Steps[0].DataRestore.ID, Backup: p.Steps[0].DataRestore.Backup, Applications: []string{"shop"}}
+	p.Rollback = &document.Rollback{ID: p.Steps[0].DataRestore.ID, Backup: p.Steps[0].DataRestore.Backup, Applications: []string{"shop"}}
 	return w, p
 }
 
@@ -175,7 +176,7 @@ func TestAPrunedContainerIsNamed(t *testing.T) {
 		}
 		process := w.Process()
 		_, err, _ := runtest.Start(process, runtest.Request(p, t.TempDir()))
-		if said := fmt.Sprint(err, runtest.Texts(process, apply.Note)); !strings.Contains(said, says) || (err == nil) != (containersNow(w) == containersRestored) {
+		if said := fmt.Sprint(err, runtest.Texts(process, ports.Note)); !strings.Contains(said, says) || (err == nil) != (containersNow(w) == containersRestored) {
 			t.Errorf("removed %s its stop: %s; the containers are: %s", stage, said, containersNow(w))
 		}
 	}
@@ -184,7 +185,7 @@ func TestAPrunedContainerIsNamed(t *testing.T) {
 func TestAFailedMoveNamesNoCommandForItsNewContainers(t *testing.T) {
 	w, p := withContainers()
 	w.HeldContainers[edge] = applytest.Container{Problem: "the port is taken"}
-	p.Move = &plan.Move{Stage: "start"}
+	p.Move = &document.Move{Stage: "start"}
 	_, err, _ := runtest.Start(w.Process(), runtest.Request(p, t.TempDir()))
 	var failed *apply.RunError
 	if !errors.As(err, &failed) || !strings.Contains(failed.Diag.Detail, "the port is taken") || strings.Contains(failed.Diag.Detail, "docker start") {

@@ -7,15 +7,16 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // directories is a swarm in which services mount no volumes, but directories of the nodes on which they work.
 type directories struct {
-	apply.Observer
+	ports.Observer
 	on map[string]state.Home
 }
 
@@ -37,7 +38,7 @@ func (d directories) Observe(ctx context.Context) (*state.State, error) {
 // rests for the volume of another one, and has a directory as well.
 func TestEachServiceStartsWhereItsDirectoryIs(t *testing.T) {
 	const backup = "20260228T030000Z-bbbbbb"
-	for name, onM1 := range map[string]plan.DataRestore{
+	for name, onM1 := range map[string]document.DataRestore{
 		"two directories":                  {Kind: "directory", Name: "pg", Path: "/srv/pg", Services: []string{"db"}},
 		"another's volume and a directory": {Kind: "volume", Name: "pg", Volume: "pgdata", Services: []string{"db"}},
 	} {
@@ -66,7 +67,7 @@ func TestEachServiceStartsWhereItsDirectoryIs(t *testing.T) {
 
 // moved is a swarm in which db works on m3, on the volume pgdata of m3, until it is sent elsewhere.
 type moved struct {
-	apply.Observer
+	ports.Observer
 	told *runtest.Homed
 }
 

@@ -6,16 +6,16 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 var waveVolumes = []string{"a", "b", "c", "d"}
 
 // withWave returns a swarm whose services each use an empty volume of m1, and the plan that fills these volumes.
-func withWave() (*applytest.World, *plan.Plan) {
+func withWave() (*applytest.World, *document.Plan) {
 	w := applytest.New(3)
 	w.Places, w.Apps = map[string]*applytest.Place{}, map[string]*applytest.App{}
 	var places []string
@@ -27,7 +27,7 @@ func withWave() (*applytest.World, *plan.Plan) {
 	p := runtest.RestorePlan(w, false)
 	quiesce, volume, release := p.Steps[0], p.Steps[1], p.Steps[3]
 	quiesce.DataRestore.Services, release.DataRestore.Services = waveVolumes, waveVolumes
-	p.Steps = []plan.Step{quiesce}
+	p.Steps = []document.Step{quiesce}
 	for _, name := range waveVolumes {
 		r := *volume.DataRestore
 		r.Name, r.Volume, r.Services = name, name, []string{name}

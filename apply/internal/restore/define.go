@@ -14,11 +14,12 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/placement"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
-func (t *task) containerRequest(list []plan.ContainerWork) ports.ContainerRestore {
+func (t *task) containerRequest(list []document.ContainerWork) ports.ContainerRestore {
 	return ports.ContainerRestore{
 		Shape:      t.PortRequest(),
 		RestoreID:  t.Step.DataRestore.ID,
@@ -30,7 +31,7 @@ func (t *task) containerRequest(list []plan.ContainerWork) ports.ContainerRestor
 // restoreContainers creates the step's containers, and starts those that were running at the backup. The failure of one
 // container does not block the others.
 func restoreContainers(ctx context.Context, t *task) error {
-	list := lists.Filter(t.Step.Containers, func(c plan.ContainerWork) bool {
+	list := lists.Filter(t.Step.Containers, func(c document.ContainerWork) bool {
 		return !state.AnyPatternMatchesID(t.Request.LeaveOut, c.Source)
 	})
 	hold := ports.PruneProtectionRequest{RestoreID: t.Step.DataRestore.ID, ContainerNames: ContainerNames(list)}
@@ -166,9 +167,9 @@ func createEmptyMounts(ctx context.Context, t *task) error {
 
 // wasRestoredWithEnclosingSource reports whether an earlier step has already restored the step's data as part of an enclosing
 // source, such as the directory that contains a symlink's target.
-func (r *Runner) wasRestoredWithEnclosingSource(s plan.Step, held state.BackupData) bool {
-	return slices.ContainsFunc(r.Plan.Steps[:s.ID-1], func(o plan.Step) bool {
-		isRestored := o.Kind == plan.RestoreVolume && o.Node == s.Node && !r.Journal.Outcomes[o.ID].Kept
+func (r *Runner) wasRestoredWithEnclosingSource(s document.Step, held state.BackupData) bool {
+	return slices.ContainsFunc(r.Plan.Steps[:s.ID-1], func(o document.Step) bool {
+		isRestored := o.Kind == document.RestoreVolume && o.Node == s.Node && !r.Journal.Outcomes[o.ID].Kept
 		hasOwnDisk := held.Layout != nil && held.Layout.Mount != ""
 		return isRestored && !hasOwnDisk && held.LiesIn(r.manifestEntryForSource(o.DataRestore.Backup, RestoredSourceID(o)))
 	})
@@ -205,7 +206,7 @@ func (t *task) attachToNetworks(ctx context.Context) error {
 }
 
 func guardObjects(ctx context.Context, t *task) error {
-	return t.CheckPreconditions(ctx, func() []plan.Change { return nil })
+	return t.CheckPreconditions(ctx, func() []stale.Change { return nil })
 }
 
 // restoreSwarmObjects creates or updates the step's swarm objects from a backup. It returns a *runerr.StaleError if another
@@ -225,7 +226,7 @@ func restoreSwarmObjects(ctx context.Context, t *task) error {
 				}
 			})
 			if taken, is := errors.AsType[*ports.NameTakenError](refused); is {
-				changes := []plan.Change{runerr.Change(plan.SwarmChanged, "", "%s", taken.Text)}
+				changes := []stale.Change{runerr.Change(stale.SwarmChanged, "", "%s", taken.Text)}
 				return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: changes}
 			}
 			return refused
@@ -242,14 +243,14 @@ func finishObjectsStep(_ context.Context, t *task) (string, error) {
 				t.runner.Services.TemporarilyConstrainedServices, object.Name)
 		}
 	}
-	if t.Step.Kind == plan.UpdateService {
+	if t.Step.Kind == document.UpdateService {
 		return fmt.Sprintf("Restored the definition of %s from backup %s", o.Objects[0].Name, o.Backup), nil
 	}
 	return "Restored " + words.Count(len(o.Objects), o.Kind, o.Kind+"s"), nil
 }
 
 // validateObjectsStep returns an error if a step that restores swarm objects lacks a required field.
-func validateObjectsStep(s plan.Step) error {
+func validateObjectsStep(s document.Step) error {
 	namesObjects := s.Objects != nil && s.Objects.Backup != "" && len(s.Objects.Objects) > 0
 	if !namesObjects || s.Repository == "" {
 		return fmt.Errorf("step %d (%s %s) does not say what it restores", s.ID, s.Kind, s.Node)

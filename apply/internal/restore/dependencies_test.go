@@ -6,10 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -32,7 +31,7 @@ func TestAnApplicationAndItsDatabaseFailTogether(t *testing.T) {
 func TestAFailedConnectionFailsTheRunAtItsEnd(t *testing.T) {
 	w, p := withTwoApplications()
 	step := p.Steps[0]
-	step.Kind = plan.Adapt
+	step.Kind = document.Adapt
 	step.Adapt = &document.Adaptation{Connections: []document.Connection{{For: "db", Attachment: state.Attachment{Name: "edge", Node: "m2", Network: "db_net"}}}}
 	p.Steps = slices.Insert(p.Steps, len(p.Steps)-2, step)
 	for i := range p.Steps {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 

@@ -8,20 +8,21 @@ import (
 
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // restoreSteps are the steps of a plan that belong to a restore of data, by the ID of its
 // first, which lets its services wait; nil where the step is none.
-func restoreSteps(p *plan.Plan, first int) (list []plan.Step) {
+func restoreSteps(p *document.Plan, first int) (list []document.Step) {
 	for _, s := range p.Steps {
-		begins := s.ID == first && s.Kind == plan.Quiesce && s.RestoresData()
+		begins := s.ID == first && s.Kind == document.Quiesce && s.RestoresData()
 		if begins || len(list) > 0 && s.DataRestore != nil && s.DataRestore.ID == list[0].DataRestore.ID {
 			list = append(list, s)
 		}
@@ -29,8 +30,8 @@ func restoreSteps(p *plan.Plan, first int) (list []plan.Step) {
 	return list
 }
 
-func StepIDs(p *plan.Plan, first int) (ids []int) {
-	return lists.Map(restoreSteps(p, first), func(s plan.Step) int { return s.ID })
+func StepIDs(p *document.Plan, first int) (ids []int) {
+	return lists.Map(restoreSteps(p, first), func(s document.Step) int { return s.ID })
 }
 
 // RestartUnchangedApplications lets the services of a restore run again that the run does not bring to its
@@ -42,7 +43,7 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 	var texts, pendingSources, approvals []string
 	for _, s := range r.Plan.Steps {
 		steps := restoreSteps(r.Plan, s.ID)
-		steps = slices.DeleteFunc(steps, func(s plan.Step) bool { return s.Kind == plan.AwaitServices })
+		steps = slices.DeleteFunc(steps, func(s document.Step) bool { return s.Kind == document.AwaitServices })
 		if len(steps) == 0 || !r.Journal.Intended(s.ID) || r.Journal.Done(steps[len(steps)-1].ID) {
 			continue
 		}
@@ -74,7 +75,7 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 			reasons = []string{err.Error()}
 		}
 		pendingSources = slices.Concat(pendingSources, r.owedContainers(steps), lists.Map(volumeSteps(steps), RestoredSourceID))
-		for _, o := range lists.Filter(volumeSteps(steps), func(o plan.Step) bool { return o.DataRestore.Gone && !r.isRestored(o) }) {
+		for _, o := range lists.Filter(volumeSteps(steps), func(o document.Step) bool { return o.DataRestore.Gone && !r.isRestored(o) }) {
 			approvals = append(approvals, lossApproval(RestoredSourceID(o)))
 		}
 		texts = append(texts, fmt.Sprintf("These stay stopped until the restore is finished: %s. "+
@@ -93,24 +94,24 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 
 // withheldBy are the services that a quiesce step keeps from starting, without those that
 // the swarm is seen not to have.
-func (r *Runner) withheldBy(s plan.Step) []string {
+func (r *Runner) withheldBy(s document.Step) []string {
 	return slices.DeleteFunc(slices.Clone(s.DataRestore.Services), func(name string) bool {
 		return r.LatestObservation.Swarm != nil && r.LatestObservation.Swarm.Services != nil && r.LatestObservation.Swarm.Service(name) == nil
 	})
 }
 
 // isRestored reports whether the host remembers that a step's restore has put the data in their place.
-func (r *Runner) isRestored(s plan.Step) bool {
+func (r *Runner) isRestored(s document.Step) bool {
 	h := r.LastObservedHost(s.Node)
 	was := h.Restore(s.DataRestore.ID, RestoredSourceID(s))
 	return was != nil && was.Phase == state.RestoreDone
 }
 
-func volumeSteps(steps []plan.Step) []plan.Step {
-	return lists.Filter(steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume })
+func volumeSteps(steps []document.Step) []document.Step {
+	return lists.Filter(steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume })
 }
 
-func (r *Runner) observePlace(ctx context.Context, s plan.Step) (ports.DataPlace, error) {
+func (r *Runner) observePlace(ctx context.Context, s document.Step) (ports.DataPlace, error) {
 	ctx, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 	defer cancel()
 	return r.Recoverer.LookData(ctx, r.task(s).restoreRequest())
@@ -118,7 +119,7 @@ func (r *Runner) observePlace(ctx context.Context, s plan.Step) (ports.DataPlace
 
 // unlikeBefore says of which data of a restore it is not sure that they are as they were,
 // and there: nil where it is of all of them.
-func (r *Runner) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons []string) {
+func (r *Runner) unlikeBefore(ctx context.Context, steps []document.Step) (reasons []string) {
 	if r.LastKnownSwarm != nil && r.LastKnownSwarm.Epoch == steps[0].DataRestore.ID {
 		reasons = append(reasons, "the recovery has not restored all data")
 	}
@@ -157,7 +158,7 @@ func (r *Runner) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons [
 // lacksData says which data of a restore are not what its services ran on before: somebody else has gone on
 // with it, or they were lost, and an engine would start a database on an empty volume. It objects to less
 // than unlikeBefore does: somebody gives the run up, and a host that is gone must not keep it open.
-func (r *Runner) lacksData(ctx context.Context, steps []plan.Step) string {
+func (r *Runner) lacksData(ctx context.Context, steps []document.Step) string {
 	if r.IsHalfRolledBack() {
 		return "a part of the application is already rolled back"
 	}
@@ -186,9 +187,9 @@ func (r *Runner) lacksData(ctx context.Context, steps []plan.Step) string {
 
 // halfBefore says that the restore takes the place of one that was cut between its data, ""
 // where it does not: its services waited before, and were not to run on half of them.
-func (r *Runner) halfBefore(steps []plan.Step) string {
+func (r *Runner) halfBefore(steps []document.Step) string {
 	first := steps[0]
-	if slices.ContainsFunc(r.Plan.Hazards, func(h plan.Hazard) bool { return h.Code == diag.WrittenSince && h.Step == first.ID }) {
+	if slices.ContainsFunc(r.Plan.Hazards, func(h document.Hazard) bool { return h.Code == diag.WrittenSince && h.Step == first.ID }) {
 		return "" // they ran before, too
 	}
 	var back, late []string
@@ -239,15 +240,15 @@ func (t *task) forgetLeft(ctx context.Context) {
 
 // owedContainers returns the IDs of the containers that a restore brings, once it is too late to give the restore up:
 // some may have been made or set aside, or their empty host may have joined. Only the swarm's record leads a new plan to them.
-func (r *Runner) owedContainers(steps []plan.Step) (ids []string) {
+func (r *Runner) owedContainers(steps []document.Step) (ids []string) {
 	first := steps[0].DataRestore
 	hasBegun := !r.Plan.Opened(first.ID) || len(supersededRestoreIDs(first)) > 0
 	for _, s := range r.Plan.Steps[steps[0].ID:] {
-		isOwn := s.Kind == plan.RestoreContainers && s.DataRestore.ID == first.ID
-		isIrreversible := isOwn || s.Kind == plan.Join
+		isOwn := s.Kind == document.RestoreContainers && s.DataRestore.ID == first.ID
+		isIrreversible := isOwn || s.Kind == document.Join
 		hasBegun = hasBegun || isIrreversible && r.Journal.Intended(s.ID)
 		if isOwn {
-			ids = append(ids, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
+			ids = append(ids, lists.Map(s.Containers, func(c document.ContainerWork) string { return c.Source })...)
 		}
 	}
 	if !hasBegun {
@@ -261,18 +262,18 @@ func (r *Runner) owedContainers(steps []plan.Step) (ids []string) {
 func (r *Runner) IsHalfRolledBack() bool { return r.hasRolledBack(r.Plan.Steps) }
 
 // hasRolledBack is isHalfRolledBack for some of the steps.
-func (r *Runner) hasRolledBack(steps []plan.Step) bool {
+func (r *Runner) hasRolledBack(steps []document.Step) bool {
 	if r.Plan.Rollback == nil {
 		return false
 	}
-	return !r.Plan.Opened(r.Plan.Rollback.ID) || slices.ContainsFunc(steps, func(s plan.Step) bool {
-		changes := s.Replaces() || s.Kind == plan.Adapt || s.Kind == plan.RestoreContainers || s.BringsObjects()
+	return !r.Plan.Opened(r.Plan.Rollback.ID) || slices.ContainsFunc(steps, func(s document.Step) bool {
+		changes := s.Replaces() || s.Kind == document.Adapt || s.Kind == document.RestoreContainers || s.BringsObjects()
 		return changes && r.Journal.Effective(s.ID)
 	})
 }
 
 // giveUpRestore ends a restore that has replaced nothing. The next try begins it anew, with all its applications.
-func (r *Runner) giveUpRestore(ctx context.Context, steps []plan.Step) error {
+func (r *Runner) giveUpRestore(ctx context.Context, steps []document.Step) error {
 	first := r.task(r.FailedApplications().StepWithoutFailedWorkloads(steps[0]))
 	if err := r.forgetUnpacked(ctx, steps); err != nil {
 		return err
@@ -294,7 +295,7 @@ func (r *Runner) giveUpRestore(ctx context.Context, steps []plan.Step) error {
 }
 
 // forgetUnpacked removes what the steps have unpacked. It fails where one has put its data in place.
-func (r *Runner) forgetUnpacked(ctx context.Context, steps []plan.Step) error {
+func (r *Runner) forgetUnpacked(ctx context.Context, steps []document.Step) error {
 	first := r.task(steps[0])
 	for _, s := range volumeSteps(steps) {
 		if !r.Journal.Intended(s.ID) {
@@ -315,8 +316,8 @@ func (r *Runner) forgetUnpacked(ctx context.Context, steps []plan.Step) error {
 
 // keepsUnpacked reports whether a source, named as its host does, is in its place or waits for a later run.
 func (t *task) keepsUnpacked(source string) bool {
-	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-		if s.Kind != plan.RestoreVolume || state.SourceKeyOnHost(RestoredSourceID(s)) != source {
+	return slices.ContainsFunc(t.Plan.Steps, func(s document.Step) bool {
+		if s.Kind != document.RestoreVolume || state.SourceKeyOnHost(RestoredSourceID(s)) != source {
 			return false
 		}
 		outcome, isDone := t.Journal.Outcomes[s.ID]
@@ -370,8 +371,8 @@ func (r *Runner) RestoresHalf() bool {
 }
 
 // FinishedElsewhere reports that another run has finished the restore, before this one had replaced anything.
-func (r *Runner) FinishedElsewhere() []plan.Change {
-	s := lists.Find(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && !r.Journal.Intended(s.ID) })
+func (r *Runner) FinishedElsewhere() []stale.Change {
+	s := lists.Find(r.Plan.Steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume && !r.Journal.Intended(s.ID) })
 	_, hasReplaced := r.Progress.Replacing()
 	wasInterruptedBeforeReplacing := r.Result.Resumed && !hasReplaced && s.ID != 0
 	if !wasInterruptedBeforeReplacing || r.LatestObservation.Swarm == nil {
@@ -381,14 +382,14 @@ func (r *Runner) FinishedElsewhere() []plan.Change {
 	if was := h.Restore(s.DataRestore.ID, RestoredSourceID(s)); was == nil || was.Phase != state.RestoreDone || !r.task(s).wasRestoreEndedElsewhere() {
 		return nil
 	}
-	return []plan.Change{runerr.Change(plan.ServicesBack, s.Node, "Another run has finished the restore %s", s.DataRestore.ID)}
+	return []stale.Change{runerr.Change(stale.ServicesBack, s.Node, "Another run has finished the restore %s", s.DataRestore.ID)}
 }
 
 // MissingBackup reports that an interrupted run can't restore its next source: the repository no longer has the backup,
 // and the host has not unpacked it yet.
-func (r *Runner) MissingBackup() []plan.Change {
+func (r *Runner) MissingBackup() []stale.Change {
 	s, isLeft := r.Progress.Next()
-	if !isLeft || !r.Result.Resumed || s.Kind != plan.RestoreVolume {
+	if !isLeft || !r.Result.Resumed || s.Kind != document.RestoreVolume {
 		return nil
 	}
 	isNeeded := func(b state.Backup) bool { return b.ID == s.DataRestore.Backup }
@@ -400,12 +401,12 @@ func (r *Runner) MissingBackup() []plan.Change {
 	if was := h.Restore(s.DataRestore.ID, RestoredSourceID(s)); was != nil && was.Phase != state.RestoreBegun {
 		return nil
 	}
-	return []plan.Change{runerr.Change(plan.RepositoryGone, s.Node,
+	return []stale.Change{runerr.Change(stale.RepositoryGone, s.Node,
 		"Backup %s, which contains %s, is no longer in repository %q", s.DataRestore.Backup, RestoredSourceID(s), s.Repository)}
 }
 
 // DamagedData tells that the archive of data which were to be put back is damaged. No other try
 // mends that: the swarm keeps what is still to come, and a new plan goes by it.
 func (r *Runner) DamagedData(e *runerr.RunError) bool {
-	return e.Diag.Code == diag.BackupDamaged && r.Progress.KindOf(e.Step) == plan.RestoreVolume
+	return e.Diag.Code == diag.BackupDamaged && r.Progress.KindOf(e.Step) == document.RestoreVolume
 }

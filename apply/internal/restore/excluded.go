@@ -3,28 +3,27 @@ package restore
 import (
 	"slices"
 
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
 // This file keeps workloads stopped whose data is missing, and is left out by -exclude.
 
 // restoreWithPostponedData returns a payload of the restore with the given ID that postpones data, or nil if it has none.
-func restoreWithPostponedData(p *plan.Plan, id string) *plan.DataRestore {
-	return lists.Find(p.Steps, func(s plan.Step) bool {
+func restoreWithPostponedData(p *document.Plan, id string) *document.DataRestore {
+	return lists.Find(p.Steps, func(s document.Step) bool {
 		return s.DataRestore != nil && s.DataRestore.ID == id && s.DataRestore.Postponed != nil
 	}).DataRestore
 }
 
 // postponedAsFailures returns what a plan postpones in the form of failed applications, which stay stopped in the same way.
-func postponedAsFailures(p *plan.Plan) (list FailedApplications) {
+func postponedAsFailures(p *document.Plan) (list FailedApplications) {
 	for _, s := range p.Steps {
-		if d := s.DataRestore; s.Kind == plan.Resume && d != nil && d.Postponed != nil {
+		if d := s.DataRestore; s.Kind == document.Resume && d != nil && d.Postponed != nil {
 			parts := slices.Concat(d.Postponed.Sources, d.Postponed.Containers, lists.Map(d.Postponed.Services, serviceID))
 			list = append(list, journal.GivenUp{Restore: d.ID, Stopped: true, Parts: parts})
 		}
@@ -42,7 +41,7 @@ func describePostponed(postponed *document.Postponed) string {
 func lossApproval(source string) string { return diag.DataLeftBehind + ":" + source }
 
 // commandToGoOnWithout returns the command that starts the services of a step without restoring its source.
-func commandToGoOnWithout(s plan.Step) string {
+func commandToGoOnWithout(s document.Step) string {
 	source := RestoredSourceID(s)
 	if s.DataRestore.Gone {
 		return "requeen apply -exclude=" + source + " -approve=" + lossApproval(source)
@@ -53,7 +52,7 @@ func commandToGoOnWithout(s plan.Step) string {
 // leavesOutMissingData reports whether skipping the step would start a workload on an empty target without an approval.
 func (t *task) leavesOutMissingData() bool {
 	d, source := t.Step.DataRestore, RestoredSourceID(t.Step)
-	if t.Step.Kind != plan.RestoreVolume || !d.Gone || slices.Contains(t.Request.Approval.Codes, lossApproval(source)) {
+	if t.Step.Kind != document.RestoreVolume || !d.Gone || slices.Contains(t.Request.Approval.Codes, lossApproval(source)) {
 		return false
 	}
 	isUsed := t.Step.Origin == nil || t.Step.Origin.Application != ""

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/walchain"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // FailedApplications lists the applications whose restore has failed, and that the run continues without.
@@ -45,7 +45,7 @@ func (f FailedApplications) LeftUntouchedAndUnstopped() FailedApplications {
 }
 
 // OmitsStep reports whether the run skips a step entirely because of the failed applications.
-func (f FailedApplications) OmitsStep(p *plan.Plan, s plan.Step) bool {
+func (f FailedApplications) OmitsStep(p *document.Plan, s document.Step) bool {
 	switch {
 	case len(f) == 0:
 		return false
@@ -53,12 +53,12 @@ func (f FailedApplications) OmitsStep(p *plan.Plan, s plan.Step) bool {
 		return f.hasAll(SourceAndWorkloadIDs(s))
 	case s.RestoresData(): // a restore is not begun if all of its sources have failed
 		sources := BuildUnfinishedRestoreRecord(p, s.DataRestore.ID).Sources
-		return f.LeftUntouchedAndUnstopped().hasAll(sources) && !slices.ContainsFunc(p.Steps, func(o plan.Step) bool {
+		return f.LeftUntouchedAndUnstopped().hasAll(sources) && !slices.ContainsFunc(p.Steps, func(o document.Step) bool {
 			return createsOrUpdatesServices(o) && !f.OmitsStep(p, o)
 		})
 	}
 	// A backup would store the empty targets, and a check would fail because of them.
-	return s.Purpose() == plan.ForBackup || s.Purpose() == plan.ForKeeping || s.Kind == plan.Check
+	return s.Purpose() == document.ForBackup || s.Purpose() == document.ForKeeping || s.Kind == document.Check
 }
 
 func (f FailedApplications) hasAll(parts []string) bool {
@@ -66,19 +66,19 @@ func (f FailedApplications) hasAll(parts []string) bool {
 }
 
 // StepWithoutFailedWorkloads returns a copy of a step without the containers and services of the failed applications.
-func (f FailedApplications) StepWithoutFailedWorkloads(s plan.Step) plan.Step {
+func (f FailedApplications) StepWithoutFailedWorkloads(s document.Step) document.Step {
 	if len(f) == 0 {
 		return s
 	}
-	s.Containers = without(s.Containers, func(c plan.ContainerWork) bool {
+	s.Containers = without(s.Containers, func(c document.ContainerWork) bool {
 		return f.ContainsID(state.ContainerID(c.Name, s.Node))
 	})
 	switch {
 	case createsOrUpdatesServices(s):
 		objects := *s.Objects
-		objects.Objects = without(objects.Objects, func(o plan.ObjectBack) bool { return f.HasService(o.Name) })
+		objects.Objects = without(objects.Objects, func(o document.ObjectBack) bool { return f.HasService(o.Name) })
 		s.Objects = &objects
-	case s.RestoresData() && (s.Kind == plan.Quiesce || s.Kind == plan.Resume):
+	case s.RestoresData() && (s.Kind == document.Quiesce || s.Kind == document.Resume):
 		r := *s.DataRestore
 		r.Services = without(r.Services, f.LeftUntouchedAndUnstopped().HasService)
 		s.DataRestore = &r
@@ -88,7 +88,7 @@ func (f FailedApplications) StepWithoutFailedWorkloads(s plan.Step) plan.Step {
 
 // RestoreRecordWithoutUntouched returns the swarm's record of a restore, without the failed applications that the run
 // leaves untouched.
-func (f FailedApplications) RestoreRecordWithoutUntouched(p *plan.Plan, id string) state.RestoreRecord {
+func (f FailedApplications) RestoreRecordWithoutUntouched(p *document.Plan, id string) state.RestoreRecord {
 	r, isUntouched := BuildUnfinishedRestoreRecord(p, id), f.LeftUntouchedAndUnstopped().ContainsID
 	if f.LeftUntouchedAndUnstopped().hasAll(r.Sources) && p.Rollback != nil {
 		r.Repository, r.Sources = serviceIDsWithRestoredSpecs(p)
@@ -105,7 +105,7 @@ func without[T any](list []T, match func(T) bool) []T {
 }
 
 // RetryFlags returns the -only and -exclude flags that repeat the restore for just the failed applications.
-func (f FailedApplications) RetryFlags(p *plan.Plan) (flags []string) {
+func (f FailedApplications) RetryFlags(p *document.Plan) (flags []string) {
 	if back := p.Rollback; back != nil {
 		for _, name := range back.Applications {
 			if f.ContainsID(ApplicationPrefix + name) {
@@ -120,7 +120,7 @@ func (f FailedApplications) RetryFlags(p *plan.Plan) (flags []string) {
 	var parts []string
 	for _, s := range p.Steps {
 		if len(s.Containers) > 0 {
-			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
+			parts = append(parts, lists.Map(s.Containers, func(c document.ContainerWork) string { return c.Source })...)
 		} else {
 			parts = append(parts, SourceAndWorkloadIDs(s)...)
 		}
@@ -130,7 +130,7 @@ func (f FailedApplications) RetryFlags(p *plan.Plan) (flags []string) {
 
 // restoreArgument returns the value of -restore that repeats some steps of a restore from a backup. If they replay WAL,
 // that is the time at which their replays end, since a restore by the backup's ID replays none.
-func restoreArgument(backup string, steps ...plan.Step) string {
+func restoreArgument(backup string, steps ...document.Step) string {
 	var ends []time.Time
 	for _, s := range steps {
 		for _, replay := range s.Replays() {
@@ -144,7 +144,7 @@ func restoreArgument(backup string, steps ...plan.Step) string {
 }
 
 // CauseAndRetryMessages returns one message for each failed application, with the cause and the command that retries its restore.
-func (f FailedApplications) CauseAndRetryMessages(p *plan.Plan) (lines []string) {
+func (f FailedApplications) CauseAndRetryMessages(p *document.Plan) (lines []string) {
 	names := slices.Concat(lists.Map(f, failedApplicationNames)...)
 	for _, name := range lists.SortedUnique(names) {
 		own := lists.Filter(f, func(g journal.GivenUp) bool { return slices.Contains(failedApplicationNames(g), name) })
@@ -158,7 +158,7 @@ func (f FailedApplications) CauseAndRetryMessages(p *plan.Plan) (lines []string)
 		command := "requeen apply"
 		isAllRecorded := g.Stopped && p.Rollback == nil && !slices.ContainsFunc(p.Steps, createsOrUpdatesServices)
 		if !isAllRecorded {
-			steps := lists.Filter(p.Steps, func(s plan.Step) bool { return again.hasAll(SourceAndWorkloadIDs(s)) })
+			steps := lists.Filter(p.Steps, func(s document.Step) bool { return again.hasAll(SourceAndWorkloadIDs(s)) })
 			command += " -restore=" + restoreArgument(backupIDOf(p, g.Restore), steps...) + " " +
 				strings.Join(lists.Map(again.RetryFlags(p), words.Argument), " ")
 		}
@@ -178,8 +178,8 @@ func failedApplicationNames(g journal.GivenUp) []string {
 	return g.Parts
 }
 
-func backupIDOf(p *plan.Plan, restore string) string {
-	if s := lists.Find(p.Steps, plan.Step.BringsObjects); s.Objects != nil {
+func backupIDOf(p *document.Plan, restore string) string {
+	if s := lists.Find(p.Steps, document.Step.BringsObjects); s.Objects != nil {
 		return s.Objects.Backup
 	}
 	return BuildUnfinishedRestoreRecord(p, restore).Backup

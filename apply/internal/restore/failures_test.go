@@ -10,38 +10,38 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // failingDatabase is a restore of two applications in which db, with the container adminer, fails.
 type failingDatabase struct {
-	spoil   func(*applytest.World, *plan.Plan)
+	spoil   func(*applytest.World, *document.Plan)
 	fate    string
 	command string
 	record  string // of the swarm at the end
 }
 
 var failingDatabases = map[string]failingDatabase{
-	"in the stage": {func(w *applytest.World, _ *plan.Plan) { w.Damaged = "pgdata" },
+	"in the stage": {func(w *applytest.World, _ *document.Plan) { w.Damaged = "pgdata" },
 		"was not touched", " -restore=20260228T030000Z-bbbbbb -only=volume.pgdata", ""},
-	"with its data as they were": {func(w *applytest.World, _ *plan.Plan) {
+	"with its data as they were": {func(w *applytest.World, _ *document.Plan) {
 		w.Places["m1 volume.pgdata"] = &applytest.Place{Holds: "now", Stranger: "psql", IsLate: true}
 	},
 		"is not restored", " -restore=20260228T030000Z-bbbbbb -only=volume.pgdata", ""},
-	"without data": {func(w *applytest.World, _ *plan.Plan) {
+	"without data": {func(w *applytest.World, _ *document.Plan) {
 		w.Places["m1 volume.pgdata"] = &applytest.Place{Stranger: "psql", IsLate: true}
 	},
 		"stays stopped", "", "[volume.pgdata] [db] [container.adminer@m1]"},
-	"in a rollback": {func(w *applytest.World, p *plan.Plan) {
+	"in a rollback": {func(w *applytest.World, p *document.Plan) {
 		w.Places["m1 volume.pgdata"] = &applytest.Place{Stranger: "psql", IsLate: true}
-		p.Rollback = &plan.Rollback{ID: p.Steps[0].DataRestore.ID, Applications: []string{"db", "proxy"}, Parts: []string{"-only=application.*"}}
+		p.Rollback = &document.Rollback{ID: p.Steps[0].DataRestore.ID, Applications: []string{"db", "proxy"}, Parts: []string{"-only=application.*"}}
 	}, "stays stopped", " -restore=20260228T030000Z-bbbbbb -only=application.db", "[volume.pgdata] [db] [container.adminer@m1] [-only=application.db]"},
 }
 
-func withTwoApplications() (*applytest.World, *plan.Plan) {
+func withTwoApplications() (*applytest.World, *document.Plan) {
 	w, p := withContainers()
 	for i := range p.Steps {
 		p.Steps[i].Origin = nil
@@ -137,11 +137,11 @@ func TestOneOfTwoStoppedApplicationsComesBackAlone(t *testing.T) {
 	w.Clock.Advance(5 * time.Minute)
 	w.Containers[edge].Running = false
 	former, next := p.Steps[0].DataRestore.ID, runtest.RestorePlan(w, true)
-	next.Steps = slices.DeleteFunc(next.Steps, func(s plan.Step) bool { return s.DataRestore.Name == "etc" })
+	next.Steps = slices.DeleteFunc(next.Steps, func(s document.Step) bool { return s.DataRestore.Name == "etc" })
 	for i := range next.Steps {
 		s := &next.Steps[i]
 		s.ID, s.DataRestore.ID, s.DataRestore.Services = i+1, next.PlannedAt.UTC().Format("20060102T150405Z")+"-cccccc", []string{"db"}
-		if s.Kind != plan.RestoreVolume {
+		if s.Kind != document.RestoreVolume {
 			s.DataRestore.TakesOver = map[string][]string{former: {"volume.pgdata", "container.adminer@m1"}}
 		}
 	}

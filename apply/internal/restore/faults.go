@@ -8,7 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // recordMissingDataFaults records faults for the data that the plan does not restore, and for files that were lost
@@ -34,7 +34,7 @@ func (t *awaitTask) faultsAnnouncedByPlan() []state.Fault {
 		return t.Step.Await.Faults
 	}
 	return lists.Map(t.Step.Await.Lacks, func(text string) state.Fault {
-		isItsForecast := func(f plan.Forecast) bool { return strings.HasPrefix(text, f.Name+" "+f.Text) }
+		isItsForecast := func(f document.Forecast) bool { return strings.HasPrefix(text, f.Name+" "+f.Text) }
 		if slices.ContainsFunc(t.Plan.Applications, isItsForecast) {
 			return state.Fault{Kind: state.FaultLostNode, Text: text}
 		}

@@ -8,16 +8,16 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/apply/internal/restoring"
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/apply/restoring"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // The failure of one application must not keep the others down. The journal records the parts that have failed, and
@@ -28,21 +28,21 @@ import (
 func (r *Runner) FailedApplications() FailedApplications { return r.Journal.GivenUp }
 
 // isSkippedAfterFailure reports whether the run skips a step because an application has failed.
-func (r *Runner) isSkippedAfterFailure(s plan.Step) bool {
+func (r *Runner) isSkippedAfterFailure(s document.Step) bool {
 	return r.FailedApplications().OmitsStep(r.Plan, s)
 }
 
 // AffectsOnlySomeApplications reports whether a failure of the step affects only some applications, rather than the
 // whole run.
-func (r *Runner) AffectsOnlySomeApplications(s plan.Step) bool {
+func (r *Runner) AffectsOnlySomeApplications(s document.Step) bool {
 	isNewerSpec := s.BringsObjects() && r.Plan.Recovery != nil
-	return s.RestoresSource() || s.Kind == plan.MakeMounts || len(s.Containers) > 0 || isNewerSpec
+	return s.RestoresSource() || s.Kind == document.MakeMounts || len(s.Containers) > 0 || isNewerSpec
 }
 
 // IDsFailingWithStep returns the IDs of the sources, containers and services that fail together with a step. If the
 // step's node is unreachable, these include all that remain to be restored there, so that the run waits for the node
 // only once.
-func (r *Runner) IDsFailingWithStep(s plan.Step) []string {
+func (r *Runner) IDsFailingWithStep(s document.Step) []string {
 	parts := SourceAndWorkloadIDs(s)
 	for _, o := range r.Plan.Steps {
 		isOnSameNode := s.RestoresData() && o.Node == s.Node
@@ -53,7 +53,7 @@ func (r *Runner) IDsFailingWithStep(s plan.Step) []string {
 	return lists.Filter(parts, func(part string) bool { return !r.FailedApplications().ContainsID(part) })
 }
 
-func (r *Runner) needsUnreachableNode(s plan.Step) bool {
+func (r *Runner) needsUnreachableNode(s document.Step) bool {
 	isPending := s.RestoresData() && !r.Journal.Done(s.ID)
 	return isPending && r.task(s).TouchesHost() && r.IsUnreachable(s.Node)
 }
@@ -62,7 +62,7 @@ func (r *Runner) needsUnreachableNode(s plan.Step) bool {
 func (r *Runner) imageSourceIDsLoadedFor(node string) (sources []string) {
 	for _, s := range r.Plan.Steps {
 		isForNode := s.Node == node || slices.Contains(s.With, node)
-		if s.Kind == plan.LoadImage && isForNode && r.Journal.Done(s.ID) {
+		if s.Kind == document.LoadImage && isForNode && r.Journal.Done(s.ID) {
 			sources = append(sources, RestoredSourceID(s))
 		}
 	}
@@ -71,7 +71,7 @@ func (r *Runner) imageSourceIDsLoadedFor(node string) (sources []string) {
 
 // DropFailedApplicationFromRun removes the failed parts and all that depends on them from the run, and returns nil so
 // that the run continues. It returns failure instead if continuing would help no other application.
-func (r *Runner) DropFailedApplicationFromRun(ctx context.Context, s plan.Step, failure error, failed []string) error {
+func (r *Runner) DropFailedApplicationFromRun(ctx context.Context, s document.Step, failure error, failed []string) error {
 	dependents := r.restoreDependencyGraph(ctx)
 	d, _ := runerr.DiagnosticOf(failure)
 	g := journal.GivenUp{Parts: dependents.WithTransitiveDependents(failed...), Remedy: d.Remedy,
@@ -82,7 +82,7 @@ func (r *Runner) DropFailedApplicationFromRun(ctx context.Context, s plan.Step, 
 	if len(r.FailedApplications()) == 0 && !slices.ContainsFunc(slices.Collect(maps.Keys(dependents)), isOther) {
 		return failure
 	}
-	if of := cmp.Or(s.DataRestore, lists.Find(r.Plan.Steps, plan.Step.RestoresData).DataRestore); of != nil {
+	if of := cmp.Or(s.DataRestore, lists.Find(r.Plan.Steps, document.Step.RestoresData).DataRestore); of != nil {
 		g.Restore = of.ID
 	}
 	g.Stopped, g.Untouched = r.decideFailedApplicationState(ctx, g.Restore, own)
@@ -103,10 +103,10 @@ func (r *Runner) DropFailedApplicationFromRun(ctx context.Context, s plan.Step, 
 // restoreDependencyGraph returns the dependency graph of what the plan restores. If the hosts can't resolve symlinks, paths are
 // compared as text.
 func (r *Runner) restoreDependencyGraph(ctx context.Context) DependentIDsByID {
-	directories := lists.Filter(volumeSteps(r.Plan.Steps), func(s plan.Step) bool {
+	directories := lists.Filter(volumeSteps(r.Plan.Steps), func(s document.Step) bool {
 		return s.DataRestore.Path != "" && !r.IsUnreachable(s.Node)
 	})
-	places := lists.Map(directories, func(s plan.Step) ports.DataRestore { return r.task(s).restoreRequest() })
+	places := lists.Map(directories, func(s document.Step) ports.DataRestore { return r.task(s).restoreRequest() })
 	var aliases map[string][]string
 	dirs := restoring.Standing{Services: r.LatestObservation.Swarm.Applications}.Directories()
 	if starter := r.Optional.EarlyStarter; starter != nil && len(dirs) > 0 {
@@ -121,20 +121,20 @@ func (r *Runner) restoreDependencyGraph(ctx context.Context) DependentIDsByID {
 // If both results are false, the applications start again: their data is unchanged, and the data staged for them has
 // been removed.
 func (r *Runner) decideFailedApplicationState(ctx context.Context, id string, own FailedApplications) (stopped, untouched bool) {
-	stop := lists.Find(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.Quiesce && s.RestoresData() && s.DataRestore.ID == id
+	stop := lists.Find(r.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.Quiesce && s.RestoresData() && s.DataRestore.ID == id
 	})
 	isRecorded := slices.ContainsFunc(r.LatestObservation.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID == id })
 	if stop.ID == 0 { // a recovery has kept the services stopped, or no service uses the data
 		return isRecorded, !isRecorded && !r.Journal.EverActed
 	}
 	hasWaitedBefore := !r.Plan.Opened(id) || len(supersededRestoreIDs(stop.DataRestore)) > 0
-	getsEmptyHost := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Join })
+	getsEmptyHost := slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Join })
 	if !r.Journal.Intended(stop.ID) {
 		stopped = getsEmptyHost || slices.ContainsFunc(r.LatestObservation.Swarm.Restores, own.OverlapsRestore)
 		return stopped, !stopped
 	}
-	steps := lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
+	steps := lists.Filter(r.Plan.Steps, func(s document.Step) bool {
 		return s.ID == stop.ID || slices.ContainsFunc(SourceAndWorkloadIDs(s), own.ContainsID)
 	})
 	if hasWaitedBefore || getsEmptyHost || r.hasRolledBack(steps) {
@@ -144,7 +144,7 @@ func (r *Runner) decideFailedApplicationState(ctx context.Context, id string, ow
 }
 
 // supersededRestoreIDs returns the IDs of the earlier restores that a restore replaces or takes services over from.
-func supersededRestoreIDs(r *plan.DataRestore) []string {
+func supersededRestoreIDs(r *document.DataRestore) []string {
 	return slices.AppendSeq(slices.Clone(r.InPlaceOf), maps.Keys(r.TakesOver))
 }
 
@@ -152,7 +152,7 @@ func supersededRestoreIDs(r *plan.DataRestore) []string {
 // applications.
 func (r *Runner) skipStepsOfFailedApplications() error {
 	for _, s := range r.Plan.Steps {
-		isMountOfAbsentNode := len(r.FailedApplications()) > 0 && s.Kind == plan.MakeMounts && r.needsUnreachableNode(s)
+		isMountOfAbsentNode := len(r.FailedApplications()) > 0 && s.Kind == document.MakeMounts && r.needsUnreachableNode(s)
 		if r.Journal.Done(s.ID) || (!r.isSkippedAfterFailure(s) && !isMountOfAbsentNode) {
 			continue
 		}
@@ -190,7 +190,7 @@ func (r *Runner) FailedApplicationsError() error {
 }
 
 // droppedIfStepFails returns the parts that would be removed from the run if the step failed.
-func (r *Runner) droppedIfStepFails(s plan.Step) FailedApplications {
+func (r *Runner) droppedIfStepFails(s document.Step) FailedApplications {
 	st := state.State{Swarm: r.LastKnownSwarm, Repositories: r.LatestObservation.Repositories}
 	if st.Swarm == nil { // No manager has answered yet, so no live service is known.
 		st.Swarm = &state.Swarm{}

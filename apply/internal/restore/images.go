@@ -19,7 +19,7 @@ import (
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // imageObservationMaxAge is how long consecutive image steps may reuse one observation. That is safe because a load
@@ -29,7 +29,7 @@ const imageObservationMaxAge = 10 * time.Second
 // guardImageLoad runs guardDataRestore unless a preceding image step has just done so, and checks that all nodes of the
 // step are still the planned machines.
 func guardImageLoad(ctx context.Context, t *task) error {
-	followsLoad := t.Step.ID > 1 && t.Plan.Steps[t.Step.ID-2].Kind == plan.LoadImage
+	followsLoad := t.Step.ID > 1 && t.Plan.Steps[t.Step.ID-2].Kind == document.LoadImage
 	if isObserved := followsLoad &&
 		t.Clock.Now().Before(t.runner.imageGuardObservedAt.Add(imageObservationMaxAge)); !isObserved {
 		if err := guardDataRestore(ctx, t); err != nil {
@@ -160,20 +160,20 @@ func (t *task) loadImagesConcurrently(ctx context.Context, loader imageLoader, l
 // replaces data or rolls anything back. It does nothing for other restores, where a container that can't be created
 // must not keep the others down.
 func (r *Runner) PrepareContainers(ctx context.Context) error {
-	replacesData := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.RestoreVolume && s.Destroys()
+	replacesData := slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.RestoreVolume && s.Destroys()
 	})
 	if _, hasBegun := r.Progress.Replacing(); hasBegun || !replacesData && r.Plan.Rollback == nil {
 		return nil
 	}
 	var lacks, sources []string
-	var failed plan.Step
+	var failed document.Step
 	for _, s := range r.Plan.Steps {
-		if s.Kind != plan.RestoreContainers || r.areServicesStoppedFor(s.DataRestore.ID) ||
+		if s.Kind != document.RestoreContainers || r.areServicesStoppedFor(s.DataRestore.ID) ||
 			!slices.Contains(r.NodesWithRunningEngine(), s.Node) {
 			continue
 		}
-		list := lists.Filter(r.FailedApplications().StepWithoutFailedWorkloads(s).Containers, func(c plan.ContainerWork) bool {
+		list := lists.Filter(r.FailedApplications().StepWithoutFailedWorkloads(s).Containers, func(c document.ContainerWork) bool {
 			return c.Start && !state.AnyPatternMatchesID(r.Request.LeaveOut, c.Source)
 		})
 		if len(list) == 0 {
@@ -227,7 +227,7 @@ func (t *task) prefetchImages(ctx context.Context) {
 	}
 	parts, loads := map[string][]meter.SourceTransferKey{}, map[string][]ports.ImageLoad{} // by node
 	for _, s := range t.Plan.Steps[t.Step.ID-1:] {
-		if s.Kind != plan.LoadImage || s.Repository != t.Step.Repository || s.DataRestore.Replace {
+		if s.Kind != document.LoadImage || s.Repository != t.Step.Repository || s.DataRestore.Replace {
 			break
 		}
 		t.runner.lastImagePrefetchStepID = s.ID

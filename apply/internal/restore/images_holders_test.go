@@ -9,11 +9,11 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // imageHolders records the loaded images that are held, and fails to hold them if it has a refusal.
@@ -54,8 +54,8 @@ func TestARestoreHoldsTheImagesThatItLoads(t *testing.T) {
 			p := runtest.RestorePlan(w, true)
 			load := p.Steps[1]
 			restore := load.DataRestore.ID
-			load.Kind = plan.LoadImage
-			load.DataRestore = &plan.DataRestore{ID: restore, Backup: load.DataRestore.Backup, Kind: state.DataImage, Name: "db:1", Tag: c.tag}
+			load.Kind = document.LoadImage
+			load.DataRestore = &document.DataRestore{ID: restore, Backup: load.DataRestore.Backup, Kind: state.DataImage, Name: "db:1", Tag: c.tag}
 			p.Steps = slices.Insert(p.Steps, 1, load)
 			for i := range p.Steps {
 				p.Steps[i].ID, p.Steps[i].Origin = i+1, nil

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestAnImageThatFailsLeavesItsApplicationAlone(t *testing.T) {
@@ -20,9 +20,9 @@ func TestAnImageThatFailsLeavesItsApplicationAlone(t *testing.T) {
 			w.Images, w.Damaged = map[string][]string{}, "db:1"
 			w.AddBackupOf("offsite", "state", "20260228T030000Z-bbbbbb", "m1 volume.pgdata", "m2 directory.etc", "m1 image.db:1")
 			p := runtest.RestorePlan(w, true)
-			p.Images = []plan.ServiceImage{{Service: "db", Reference: "db:1", Nodes: []string{"m1"}, Pull: "db:1", Required: verb == "pulled"}}
+			p.Images = []document.ServiceImage{{Service: "db", Reference: "db:1", Nodes: []string{"m1"}, Pull: "db:1", Required: verb == "pulled"}}
 			if load := p.Steps[1]; verb == "loaded" {
-				load.Kind, load.DataRestore = plan.LoadImage, &plan.DataRestore{ID: load.DataRestore.ID, Backup: load.DataRestore.Backup, Kind: state.DataImage, Name: "db:1"}
+				load.Kind, load.DataRestore = document.LoadImage, &document.DataRestore{ID: load.DataRestore.ID, Backup: load.DataRestore.Backup, Kind: state.DataImage, Name: "db:1"}
 				p.Steps = slices.Insert(p.Steps, 1, load)
 			}
 			for i := range p.Steps {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/base/diag"
@@ -18,8 +17,8 @@ import (
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -121,11 +120,11 @@ func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreRetur
 	if t.Optional.StandbyKeeper == nil || !database.RestoreRebuildsSecondaries(s.Kind) {
 		return nil, nil
 	}
-	stepOf := func(m document.StoreMember) plan.Step {
+	stepOf := func(m document.StoreMember) document.Step {
 		// an earlier run has restored the member, or it stays empty
-		none := plan.Step{DataRestore: &plan.DataRestore{Backup: s.Backup}}
-		return lists.Find(append(slices.Clone(t.Plan.Steps), none), func(step plan.Step) bool {
-			return step.ID == 0 || step.Kind == plan.RestoreVolume && RestoredSourceID(step) == m.Source
+		none := document.Step{DataRestore: &document.DataRestore{Backup: s.Backup}}
+		return lists.Find(append(slices.Clone(t.Plan.Steps), none), func(step document.Step) bool {
+			return step.ID == 0 || step.Kind == document.RestoreVolume && RestoredSourceID(step) == m.Source
 		})
 	}
 	unfilled := map[replicaMemberKey]error{}

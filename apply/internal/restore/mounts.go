@@ -12,7 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // At the end of a restore, the run checks that each task and container sees the restored data through its mounts.
@@ -20,15 +20,15 @@ import (
 // checkRestoredMounts returns a message for each container that does not see the restored data or can't use its files,
 // and records the faults.
 func (t *awaitTask) checkRestoredMounts(ctx context.Context) (texts []string) {
-	restored := lists.Filter(t.Plan.Steps, func(s plan.Step) bool {
+	restored := lists.Filter(t.Plan.Steps, func(s document.Step) bool {
 		return t.runner.hasRestoredData(s) && s.DataRestore.Dump == nil
 	})
 	nodes := lists.Filter(t.NodesWithRunningEngine(), func(node string) bool {
-		return slices.ContainsFunc(restored, func(s plan.Step) bool { return s.Node == node })
+		return slices.ContainsFunc(restored, func(s document.Step) bool { return s.Node == node })
 	})
 	found := parallel.Map(nodes, parallel.Unlimited, func(node string) []state.Debt {
-		stepsOf := func(m state.LiveMount) []plan.Step {
-			return lists.Filter(restored, func(s plan.Step) bool {
+		stepsOf := func(m state.LiveMount) []document.Step {
+			return lists.Filter(restored, func(s document.Step) bool {
 				return s.Node == node && m.PlaceIn(s.DataRestore.Volume, s.DataRestore.Path) != ""
 			})
 		}
@@ -76,10 +76,10 @@ func (t *awaitTask) checkRestoredMounts(ctx context.Context) (texts []string) {
 }
 
 // hasRestoredData reports whether a step has finished and has actually written its volume, directory or dump.
-func (r *Runner) hasRestoredData(s plan.Step) bool {
+func (r *Runner) hasRestoredData(s document.Step) bool {
 	outcome, isDone := r.Journal.Outcomes[s.ID]
 	isPassedOver := outcome.Kept || outcome.LeftOut
-	return s.Kind == plan.RestoreVolume && isDone && !isPassedOver
+	return s.Kind == document.RestoreVolume && isDone && !isPassedOver
 }
 
 // mountAtBackup describes a mounted path as containers saw it at the time of a backup.
@@ -91,7 +91,7 @@ type mountAtBackup struct {
 
 // mountsAtBackup returns what the backups of the given steps recorded about a mount's path. Older backups record
 // nothing.
-func (t *awaitTask) mountsAtBackup(m state.LiveMount, steps []plan.Step) (places []mountAtBackup) {
+func (t *awaitTask) mountsAtBackup(m state.LiveMount, steps []document.Step) (places []mountAtBackup) {
 	for _, s := range steps {
 		r := s.DataRestore
 		for _, p := range t.runner.manifestEntryForSource(r.Backup, RestoredSourceID(s)).Places {
@@ -167,7 +167,7 @@ func (r *Runner) backupOrStubByID(id string) *state.Backup {
 // imageMismatchMessagesByService returns a message, by service name, for each service with a task that runs a different
 // image than at the backup.
 func (t *awaitTask) imageMismatchMessagesByService(ctx context.Context) map[string]string {
-	known := lists.Filter(t.Plan.Images, func(image plan.ServiceImage) bool { return len(image.IDs) > 0 })
+	known := lists.Filter(t.Plan.Images, func(image document.ServiceImage) bool { return len(image.IDs) > 0 })
 	if t.Optional.ImageStager == nil || len(known) == 0 {
 		return nil
 	}
@@ -193,7 +193,7 @@ func (t *awaitTask) imageMismatchMessagesByService(ctx context.Context) map[stri
 
 // imageDiffersFromBackup reports whether the image with the given ID on a node is known to differ from the image that the service
 // ran at the backup.
-func (t *awaitTask) imageDiffersFromBackup(image plan.ServiceImage, id, node string, storage *state.Storage) bool {
+func (t *awaitTask) imageDiffersFromBackup(image document.ServiceImage, id, node string, storage *state.Storage) bool {
 	isIt := func(reference string) bool {
 		found := storage.Resolve(reference)
 		return found != nil && found.ID == id

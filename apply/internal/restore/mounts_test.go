@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // mountingEngine has a container with one mount.
@@ -50,7 +51,7 @@ func TestARestoreFailsIfAContainerDoesNotSeeItsData(t *testing.T) {
 		"it mounts another subpath":       {state.LiveMount{Subpath: "other", Seen: sees(7, false)}, sees(33, true), ""},
 	} {
 		w, p := withContainers()
-		restored := lists.Find(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume })
+		restored := lists.Find(p.Steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume })
 		if c.mount.Container = "busy"; c.mount.Volume == "" {
 			c.mount.Volume = restored.DataRestore.Volume
 		}
@@ -69,7 +70,7 @@ func TestARestoreFailsIfAContainerDoesNotSeeItsData(t *testing.T) {
 
 // notingObserver gives each source of each backup the note of one mount.
 type notingObserver struct {
-	apply.Observer
+	ports.Observer
 	place state.MountedPlace
 }
 

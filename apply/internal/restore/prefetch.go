@@ -6,12 +6,12 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/requeen/requeen/apply/restoring"
+	"github.com/requeen/requeen/apply/internal/restoring"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // A recovery spends most of its time waiting for the swarm: for its state, for probes of the old managers, and for
@@ -24,8 +24,8 @@ func (r *Runner) StartHelperProgramUploads(ctx context.Context) {
 	if r.Plan.Recovery == nil {
 		return
 	}
-	waves := restoring.Waves(lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.RestoreVolume && !r.Journal.Done(s.ID) && !r.IsUnreachable(s.Node)
+	waves := restoring.Waves(lists.Filter(r.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.RestoreVolume && !r.Journal.Done(s.ID) && !r.IsUnreachable(s.Node)
 	}))
 	ctx, cancel := context.WithCancel(ctx)
 	atOnce := r.maxConcurrentNodes()
@@ -50,7 +50,7 @@ func (r *Runner) StopTransfers() {
 // StartPrefetchToNewHosts starts prefetching data to the new hosts of a recovery, for next and the steps after it. A joining
 // manager must receive the swarm state in time, so no data crosses a manager's network link until the last manager has
 // joined.
-func (r *Runner) StartPrefetchToNewHosts(ctx context.Context, next plan.Step) {
+func (r *Runner) StartPrefetchToNewHosts(ctx context.Context, next document.Step) {
 	bringsSwarm := next.OfRecovery() && r.Plan.Recovery.MakesCluster() && r.Plan.Move == nil
 	if !bringsSwarm || r.Journal.Done(next.ID) {
 		return
@@ -62,14 +62,14 @@ func (r *Runner) StartPrefetchToNewHosts(ctx context.Context, next plan.Step) {
 	if len(volumeSteps(steps)) == 0 {
 		return
 	}
-	awaitsManager := slices.ContainsFunc(steps, func(s plan.Step) bool {
-		return s.Kind == plan.Join && s.Join.Role == state.RoleManager
+	awaitsManager := slices.ContainsFunc(steps, func(s document.Step) bool {
+		return s.Kind == document.Join && s.Join.Role == state.RoleManager
 	})
 	isOperatorsManager := func(h state.Host) bool { return !r.joinsAsWorker(h.Name) && r.Optional.IsOperator(h) }
 	if awaitsManager && slices.ContainsFunc(r.LatestObservation.Hosts, isOperatorsManager) {
 		return
 	}
-	r.startUnpackOnNodes(ctx, r.Plan.Recovery.ID, steps, func(ofNode []plan.Step) bool {
+	r.startUnpackOnNodes(ctx, r.Plan.Recovery.ID, steps, func(ofNode []document.Step) bool {
 		node := ofNode[0].Node
 		mayUseLink := !awaitsManager || r.joinsAsWorker(node)
 		hasEmptyTargets := r.isOnNewHost(ofNode[0]) && !slices.ContainsFunc(ofNode, r.mayTargetBeInUse)
@@ -81,7 +81,7 @@ func (r *Runner) StartPrefetchToNewHosts(ctx context.Context, next plan.Step) {
 
 // mayFitDataAndSwarmState reports whether a node has enough free space for the steps' data and for the swarm that is to
 // start there. It returns true if the free space is unknown.
-func (r *Runner) mayFitDataAndSwarmState(ofNode []plan.Step) bool {
+func (r *Runner) mayFitDataAndSwarmState(ofNode []document.Step) bool {
 	free, isKnown := r.LastObservedHost(ofNode[0].Node).SwarmDir.RootRoom()
 	for _, s := range ofNode {
 		free -= s.DataRestore.Bytes
@@ -101,20 +101,20 @@ func (r *Runner) CancelPrefetches() bool {
 }
 
 func (r *Runner) joinsAsWorker(node string) bool {
-	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.Join && s.Node == node && s.Join.Role == state.RoleWorker
+	return slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.Join && s.Node == node && s.Join.Role == state.RoleWorker
 	})
 }
 
 // isOnNewHost reports whether a step's host was in no swarm when the plan was made, and is still the same machine.
-func (r *Runner) isOnNewHost(s plan.Step) bool {
-	isNew := func(h plan.HostPrint) bool { return h.Name == s.Node && h.NodeID == "" }
+func (r *Runner) isOnNewHost(s document.Step) bool {
+	isNew := func(h document.HostPrint) bool { return h.Name == s.Node && h.NodeID == "" }
 	return slices.ContainsFunc(r.Plan.Fingerprint.Hosts, isNew) && len(r.task(s).DetectMachineChange()) == 0
 }
 
 // mayTargetBeInUse reports whether a step's target is not known to be empty, or may still be used by the old swarm
 // because it is a share or the device of a volume with driver options.
-func (r *Runner) mayTargetBeInUse(s plan.Step) bool {
+func (r *Runner) mayTargetBeInUse(s document.Step) bool {
 	held := r.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s))
 	return !s.DataRestore.Gone || held.Shared || held.Mounted
 }

@@ -7,10 +7,11 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // probeLog notes how the first observation of each wait for services was made.
@@ -20,9 +21,9 @@ type probeLog struct {
 	kinds   []string
 }
 
-func (l *probeLog) Event(e apply.Event) {
-	if e.Type == apply.StepStarted {
-		l.isFirst = e.Kind == string(plan.AwaitServices)
+func (l *probeLog) Event(e ports.Event) {
+	if e.Type == ports.StepStarted {
+		l.isFirst = e.Kind == string(document.AwaitServices)
 	}
 	l.Process.Event(e)
 }
@@ -44,9 +45,9 @@ func TestHostsAreProbedAgainAfterAStepThatMayChangeThem(t *testing.T) {
 	w := applytest.New(1)
 	w.SetEngine("m1", false)
 	p := runtest.RecoveryPlan(t, w)
-	first := slices.IndexFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Check })
+	first := slices.IndexFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.Check })
 	wait := p.Steps[first]
-	wait.Kind, wait.Command, wait.Await = plan.AwaitServices, "", &plan.ServiceWait{All: true}
+	wait.Kind, wait.Command, wait.Await = document.AwaitServices, "", &document.ServiceWait{All: true}
 	p.Steps = slices.Insert(slices.Insert(p.Steps, first+1, wait), first, wait, wait)
 	for i := range p.Steps {
 		p.Steps[i].ID = i + 1

@@ -6,15 +6,16 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // readOnly is a repository that can be read and takes nothing, not even a lock: a file system that was
 // mounted anew read-only after an error, or credentials that may only read.
-type readOnly struct{ apply.Archive }
+type readOnly struct{ ports.Archive }
 
-func (readOnly) Lock(context.Context, string, string, uint64) (apply.Lock, error) {
-	return nil, fmt.Errorf("%w: read-only file system", apply.ErrRepositoryReadOnly)
+func (readOnly) Lock(context.Context, string, string, uint64) (ports.Lock, error) {
+	return nil, fmt.Errorf("%w: read-only file system", ports.ErrRepositoryReadOnly)
 }
 
 // TestDataComeOutOfARepositoryThatIsReadOnly: to bring data back nothing is written there, and the cluster's

@@ -8,9 +8,10 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestAFailedRestoreLeavesNobodyDown: where a restore of data fails with every place as it
@@ -125,16 +126,16 @@ func TestAnInterruptedRestoreSaysOnceHowToContinue(t *testing.T) {
 // written since, and a restore that was overtaken is left for a new plan to judge.
 func TestRestoreThatOthersMeddleWith(t *testing.T) {
 	for name, tt := range map[string]struct {
-		meddle  func(*applytest.World, *plan.Plan)
+		meddle  func(*applytest.World, *document.Plan)
 		pending int
 	}{
-		"deployed": {func(w *applytest.World, _ *plan.Plan) {
+		"deployed": {func(w *applytest.World, _ *document.Plan) {
 			w.Apps["db"].Scale, w.Apps["db"].Waits, w.Apps["db"].Recorded = 2, "", ""
 		}, 1},
-		"given up": {func(w *applytest.World, p *plan.Plan) {
+		"given up": {func(w *applytest.World, p *document.Plan) {
 			w.Places["m2 directory.etc"].Holds = "older"
 			end := *p
-			end.Steps = []plan.Step{p.Steps[3]}
+			end.Steps = []document.Step{p.Steps[3]}
 			end.Steps[0].ID = 1
 			if _, err, _ := runtest.Start(w.Process(), runtest.SecondRequest(&end, t.TempDir())); err != nil {
 				t.Fatal(err)
@@ -157,8 +158,8 @@ func TestRestoreThatOthersMeddleWith(t *testing.T) {
 		w.Clock.Advance(time.Minute)
 		tt.meddle(w, p)
 		_, err, _ := runtest.Start(w.Process(), q)
-		var stale *apply.StaleError
-		if !errors.As(err, &stale) || len(stale.Changes) != 1 || stale.Changes[0].Kind != plan.ServicesBack || !stale.Closed {
+		var staleErr *apply.StaleError
+		if !errors.As(err, &staleErr) || len(staleErr.Changes) != 1 || staleErr.Changes[0].Kind != stale.ServicesBack || !staleErr.Closed {
 			t.Fatalf("%s: %v", name, err)
 		}
 		if place := w.Places["m1 volume.pgdata"]; place.Holds != "now" || w.Restores() != 2 || len(w.State().Swarm.Restores) != tt.pending {
@@ -192,7 +193,7 @@ func TestNobodyRunsOnHalfOfTheirData(t *testing.T) {
 	p := runtest.RestorePlan(w, true)
 	former := p.Steps[0].DataRestore.ID
 	for _, s := range p.Steps {
-		if s.DataRestore.ID = p.PlannedAt.UTC().Format("20060102T150405Z") + "-cccccc"; s.Kind != plan.RestoreVolume {
+		if s.DataRestore.ID = p.PlannedAt.UTC().Format("20060102T150405Z") + "-cccccc"; s.Kind != document.RestoreVolume {
 			s.DataRestore.InPlaceOf = []string{former}
 		}
 	}

@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -31,7 +32,7 @@ func TestARestoreNamesTheServicesThatAreNotBack(t *testing.T) {
 		if !errors.As(err, &failed) || failed.Diag.Code != diag.ServicesDown || failed.Diag.Detail != "Service db does not run: "+reason+"." {
 			t.Errorf("%s: the run ends with: %v", reason, err)
 		}
-		if took, shown := w.Clock.Now().Sub(began), runtest.Texts(p, apply.StepProgress); took > 2*time.Minute || !strings.Contains(shown, "db: "+reason) {
+		if took, shown := w.Clock.Now().Sub(began), runtest.Texts(p, ports.StepProgress); took > 2*time.Minute || !strings.Contains(shown, "db: "+reason) {
 			t.Errorf("%s: the run takes %s, and shows:\n%s", reason, took, shown)
 		}
 	}

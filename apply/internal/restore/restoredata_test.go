@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestRestoreDataInTurn(t *testing.T) {
@@ -23,7 +24,7 @@ func TestRestoreDataInTurn(t *testing.T) {
 	for _, wrong := range runtest.RestoreEnds(w) {
 		t.Error(wrong)
 	}
-	if told := runtest.Texts(p, apply.StepDone); !strings.Contains(told, "the previous files that differed are set aside in now") {
+	if told := runtest.Texts(p, ports.StepDone); !strings.Contains(told, "the previous files that differed are set aside in now") {
 		t.Errorf("told:\n%s", told)
 	}
 	calls := w.Restores()
@@ -81,7 +82,7 @@ func TestRestoreDataKeeps(t *testing.T) {
 	if place := w.Places["m1 volume.pgdata"]; place.Holds != "now" || len(place.Asides) > 0 || w.Restores() != 1 || w.Apps["db"].Scale != 2 {
 		t.Errorf("the volume %+v, %d restored", place, w.Restores())
 	}
-	if told := runtest.Texts(p, apply.StepDone); !strings.Contains(told, "-restore=20260228T030000Z-bbbbbb -only=volume.pgdata") {
+	if told := runtest.Texts(p, ports.StepDone); !strings.Contains(told, "-restore=20260228T030000Z-bbbbbb -only=volume.pgdata") {
 		t.Errorf("told:\n%s", told)
 	}
 }
@@ -202,7 +203,7 @@ func TestRestoresOfDataAreKeptApart(t *testing.T) {
 	p := runtest.RestorePlan(w, true)
 	const one, other = "20260301T030000Z-aaaaaa", "20260302T030000Z-cccccc"
 	p.Steps[0].DataRestore.Services, p.Steps[3].DataRestore.Services = []string{"db"}, []string{"db"}
-	p.Steps = []plan.Step{p.Steps[0], p.Steps[1], p.Steps[3], p.Steps[0], p.Steps[2], p.Steps[3]}
+	p.Steps = []document.Step{p.Steps[0], p.Steps[1], p.Steps[3], p.Steps[0], p.Steps[2], p.Steps[3]}
 	for i := range p.Steps {
 		p.Steps[i].ID = i + 1
 		if i >= 3 {

@@ -6,18 +6,17 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/restore"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
 func TestRetryReplaysWhatTheFailedRestoreWould(t *testing.T) {
 	const backup = "20250309T220000Z-0a1b2c"
 	at := time.Date(2025, 3, 10, 2, 55, 0, 0, time.UTC)
-	restoreOf := func(volume string, replays ...document.Replay) plan.Step {
+	restoreOf := func(volume string, replays ...document.Replay) document.Step {
 		work := &document.DataRestore{ID: "r1", Backup: backup, Kind: "volume", Name: volume, Replays: replays}
-		return plan.Step{Kind: plan.RestoreVolume, DataRestore: work}
+		return document.Step{Kind: document.RestoreVolume, DataRestore: work}
 	}
-	p := &plan.Plan{Steps: []plan.Step{
+	p := &document.Plan{Steps: []document.Step{
 		restoreOf("all", document.Replay{Database: "shop_db", StoredUntil: at}),
 		restoreOf("target", document.Replay{Database: "wiki_db", Target: at.Add(-time.Hour)}),
 		restoreOf("uploads"),

@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 )
 
 // withRollback returns an application after a bad release, and the plan that rolls it back.
-func withRollback() (*applytest.World, *plan.Plan) {
+func withRollback() (*applytest.World, *document.Plan) {
 	w := applytest.New(3)
 	w.Places = map[string]*applytest.Place{"m1 volume.pgdata": {Holds: "now"}, "m2 directory.etc": {Holds: "now"}}
 	w.Apps = map[string]*applytest.App{"db": {Uses: "m1 volume.pgdata", Scale: 2}, "proxy": {Uses: "m2 directory.etc", Scale: 1}, "worker": {Uses: "m1 volume.pgdata", Scale: 1}}
@@ -31,33 +31,33 @@ func withRollback() (*applytest.World, *plan.Plan) {
 	w.AddBackupOf("offsite", "state", oldBackup, "m1 volume.pgdata", "m2 directory.etc", "m1 image."+oldImage)
 	p := runtest.RestorePlan(w, true)
 	id, all := p.Steps[0].DataRestore.ID, []string{"db", "proxy", "worker"}
-	step := func(kind plan.Kind, edit func(*plan.Step)) plan.Step {
+	step := func(kind document.Kind, edit func(*document.Step)) document.Step {
 		s := p.Steps[0]
-		s.Kind, s.Repository, s.DataRestore = kind, "offsite", &plan.DataRestore{ID: id, Backup: oldBackup, Services: all}
+		s.Kind, s.Repository, s.DataRestore = kind, "offsite", &document.DataRestore{ID: id, Backup: oldBackup, Services: all}
 		edit(&s)
 		return s
 	}
-	update := func(name string) plan.Step {
-		return step(plan.UpdateService, func(s *plan.Step) {
-			s.DataRestore, s.Risk, s.Objects = nil, plan.Destructive, &plan.ObjectsBack{Backup: oldBackup, Kind: "service", Objects: []plan.ObjectBack{{Name: name, Version: 1}}}
+	update := func(name string) document.Step {
+		return step(document.UpdateService, func(s *document.Step) {
+			s.DataRestore, s.Risk, s.Objects = nil, document.Destructive, &document.ObjectsBack{Backup: oldBackup, Kind: "service", Objects: []document.ObjectBack{{Name: name, Version: 1}}}
 		})
 	}
-	p.Steps = []plan.Step{
-		step(plan.Quiesce, func(s *plan.Step) { s.Repository = "" }),
-		step(plan.StopContainers, func(s *plan.Step) { s.Containers = []plan.ContainerWork{{Name: "cache", Start: true}} }),
-		step(plan.LoadImage, func(s *plan.Step) {
-			s.Risk, s.DataRestore = plan.Destructive, &plan.DataRestore{ID: id, Backup: oldBackup, Kind: state.DataImage, Name: oldImage, Replace: true}
+	p.Steps = []document.Step{
+		step(document.Quiesce, func(s *document.Step) { s.Repository = "" }),
+		step(document.StopContainers, func(s *document.Step) { s.Containers = []document.ContainerWork{{Name: "cache", Start: true}} }),
+		step(document.LoadImage, func(s *document.Step) {
+			s.Risk, s.DataRestore = document.Destructive, &document.DataRestore{ID: id, Backup: oldBackup, Kind: state.DataImage, Name: oldImage, Replace: true}
 		}),
 		p.Steps[1], p.Steps[2],
-		step(plan.StopContainers, func(s *plan.Step) { s.Containers = []plan.ContainerWork{{Name: "cache"}} }),
-		step(plan.Adapt, func(s *plan.Step) { s.Adapt = &plan.Adaptation{Stopped: []string{"worker"}} }),
+		step(document.StopContainers, func(s *document.Step) { s.Containers = []document.ContainerWork{{Name: "cache"}} }),
+		step(document.Adapt, func(s *document.Step) { s.Adapt = &document.Adaptation{Stopped: []string{"worker"}} }),
 		update("db"), update("proxy"),
-		step(plan.Resume, func(s *plan.Step) { s.Repository = "" }),
+		step(document.Resume, func(s *document.Step) { s.Repository = "" }),
 	}
 	for i := range p.Steps {
 		p.Steps[i].ID = i + 1
 	}
-	p.Rollback = &plan.Rollback{ID: p.PlannedAt.UTC().Format(state.IDTime) + "-aaaaaa", Backup: oldBackup, Applications: []string{"shop"}, Parts: []string{"-only=application.shop"}}
+	p.Rollback = &document.Rollback{ID: p.PlannedAt.UTC().Format(state.IDTime) + "-aaaaaa", Backup: oldBackup, Applications: []string{"shop"}, Parts: []string{"-only=application.shop"}}
 	return w, p
 }
 
@@ -81,7 +81,7 @@ func runningNow(w *applytest.World) string {
 func TestARollbackThatEndsInItsStageHasNothingToUndo(t *testing.T) {
 	w, p := withRollback()
 	await := p.Steps[len(p.Steps)-1]
-	await.ID, await.Kind, await.Await = await.ID+1, plan.AwaitServices, &plan.ServiceWait{Services: []string{"db"}}
+	await.ID, await.Kind, await.Await = await.ID+1, document.AwaitServices, &document.ServiceWait{Services: []string{"db"}}
 	p.Steps = append(p.Steps, await)
 	q, interrupt := runtest.Request(p, t.TempDir()), make(chan struct{}, 1)
 	q.Approval.Typed = true

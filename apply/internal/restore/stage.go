@@ -16,14 +16,14 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // StageDataBeforeStoppingServices stages the data of a restore into a running swarm, before any service is stopped. It
 // skips recoveries, whose prepare step verifies the data if applications are still running.
 func (r *Runner) StageDataBeforeStoppingServices(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
-		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == plan.RestoreVolume && r.Plan.Recovery == nil &&
+		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == document.RestoreVolume && r.Plan.Recovery == nil &&
 			r.Plan.Move == nil
 		if !restoresIntoLivingSwarm {
 			continue
@@ -100,7 +100,7 @@ func (r *Runner) areServicesStoppedFor(restore string) bool {
 
 // dataStagingFailedError returns the error for data that could not be staged or verified, before any service was stopped for
 // it.
-func dataStagingFailedError(s plan.Step, err error) error {
+func dataStagingFailedError(s document.Step, err error) error {
 	id := s.DataRestore.Kind + "." + s.DataRestore.Name
 	d, ok := runerr.DiagnosticOf(err)
 	var used *ports.DataUsedError
@@ -122,7 +122,7 @@ func dataStagingFailedError(s plan.Step, err error) error {
 
 // withOtherBackupRemedyIfDamaged extends the remedy of an error about a damaged archive with the commands that restore the
 // application from another backup. It returns other errors unchanged.
-func (r *Runner) withOtherBackupRemedyIfDamaged(damaged plan.Step, err error) error {
+func (r *Runner) withOtherBackupRemedyIfDamaged(damaged document.Step, err error) error {
 	var run *runerr.RunError
 	if !errors.As(err, &run) || !r.DamagedData(run) {
 		return err
@@ -147,8 +147,8 @@ func (r *Runner) withOtherBackupRemedyIfDamaged(damaged plan.Step, err error) er
 }
 
 // hasRestoreBegun reports whether this run or an earlier one has begun the restore that a step belongs to.
-func (r *Runner) hasRestoreBegun(s plan.Step) bool {
-	isJournalled := slices.ContainsFunc(r.Plan.Steps[:s.ID], func(o plan.Step) bool {
+func (r *Runner) hasRestoreBegun(s document.Step) bool {
+	isJournalled := slices.ContainsFunc(r.Plan.Steps[:s.ID], func(o document.Step) bool {
 		return o.DataRestore != nil && o.DataRestore.ID == s.DataRestore.ID && r.Journal.Intended(o.ID)
 	})
 	isRecorded := r.areServicesStoppedFor(s.DataRestore.ID) || r.isRestored(s)
@@ -161,7 +161,7 @@ func (r *Runner) StageImagesAndNetworks(ctx context.Context) error {
 	if r.Optional.ImageStager == nil || r.Plan.Recovery != nil || len(r.Plan.Steps) == 0 {
 		return nil
 	}
-	stop := slices.IndexFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce && s.RestoresData() })
+	stop := slices.IndexFunc(r.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Quiesce && s.RestoresData() })
 	if stop >= 0 && r.areServicesStoppedFor(r.Plan.Steps[stop].DataRestore.ID) {
 		return nil
 	}
@@ -183,9 +183,9 @@ func (r *Runner) StageImagesAndNetworks(ctx context.Context) error {
 
 // idsDependingOnStagedStep returns the IDs of a step's parts. For an image step, it adds the services that are to run the image,
 // whose current specs may name another image.
-func (r *Runner) idsDependingOnStagedStep(s plan.Step) []string {
+func (r *Runner) idsDependingOnStagedStep(s document.Step) []string {
 	parts := SourceAndWorkloadIDs(s)
-	if s.Kind != plan.LoadImage {
+	if s.Kind != document.LoadImage {
 		return parts
 	}
 	tag := restoredImageTag(r.LatestObservation, s.DataRestore.Backup, s.DataRestore.Name)
@@ -202,7 +202,7 @@ func (r *Runner) idsDependingOnStagedStep(s plan.Step) []string {
 func (t *task) stageImageOrNetwork(ctx context.Context) error {
 	switch s := t.Step; {
 	case t.Journal.Intended(s.ID) || t.Journal.Done(s.ID) || t.runner.isSkippedAfterFailure(s):
-	case s.Kind == plan.LoadImage && !state.AnyPatternMatchesID(t.Request.LeaveOut, RestoredSourceID(s)):
+	case s.Kind == document.LoadImage && !state.AnyPatternMatchesID(t.Request.LeaveOut, RestoredSourceID(s)):
 		t.Emit(ports.Event{
 			Type:    ports.Note,
 			Text:    t.Routine.Mark("Loading " + RestoredSourceID(s) + " before anything is stopped"),
@@ -213,7 +213,7 @@ func (t *task) stageImageOrNetwork(ctx context.Context) error {
 				"Fix that, then run the same command again. To continue without the image, add: -exclude="+
 					RestoredSourceID(s), err)
 		}
-	case s.Kind == plan.CreateObjects && s.Objects.Kind == "network":
+	case s.Kind == document.CreateObjects && s.Objects.Kind == "network":
 		if err := t.runner.Objects.BringBack(ctx, ports.ObjectsBack{
 			Shape:       t.PortRequest(),
 			Repository:  s.Repository,
@@ -238,7 +238,7 @@ func stagingError(summary, remedy string, err error) error {
 // pullImagesForRunningServices pulls the images that currently running services will need after the restore. The swarm
 // pulls the images of other services itself.
 func (r *Runner) pullImagesForRunningServices(ctx context.Context) error {
-	for _, image := range lists.Filter(r.Plan.Images, func(image plan.ServiceImage) bool {
+	for _, image := range lists.Filter(r.Plan.Images, func(image document.ServiceImage) bool {
 		return image.Required && !r.FailedApplications().HasService(image.Service)
 	}) {
 		if r.IsStopRequested() {

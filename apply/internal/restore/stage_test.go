@@ -8,13 +8,13 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestDataThatIsNotReady: who can't be made ready for a restore is told in its words, and
 // that nothing was stopped.
 func TestDataThatIsNotReady(t *testing.T) {
-	s := plan.Step{ID: 3, Node: "w1", DataRestore: &plan.DataRestore{Kind: "volume", Name: "pg"}}
+	s := document.Step{ID: 3, Node: "w1", DataRestore: &document.DataRestore{Kind: "volume", Name: "pg"}}
 	for _, tt := range []struct {
 		err              error
 		code, word, next string

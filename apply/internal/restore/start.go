@@ -7,15 +7,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/apply/internal/restoring"
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/apply/restoring"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // resumeWorkloads starts the containers and scales up the services that were stopped for the step's restore.
@@ -99,7 +99,7 @@ func (t *task) startContainers(ctx context.Context, node string, names []string)
 // remedyUnlessMoving returns the remedy for a failed container, or "" on the target cluster of a move. A failed move
 // returns to the source cluster and removes the container.
 func (r *Runner) remedyUnlessMoving(remedy string) string {
-	if r.Plan.Move != nil && r.Plan.Move.Stage != plan.StageReturn {
+	if r.Plan.Move != nil && r.Plan.Move.Stage != document.StageReturn {
 		return ""
 	}
 	return remedy
@@ -121,8 +121,8 @@ func (t *task) startStoppedContainers(ctx context.Context) error {
 	byNode := map[string][]string{}
 	for _, id := range ids {
 		name, node := state.SplitContainerID(id)
-		hasRestored := func(s plan.Step) bool {
-			return s.Kind == plan.RestoreContainers && s.Node == node && t.Journal.Done(s.ID) &&
+		hasRestored := func(s document.Step) bool {
+			return s.Kind == document.RestoreContainers && s.Node == node && t.Journal.Done(s.ID) &&
 				slices.Contains(append(ContainerNames(s.Containers), UnrestoredContainersToRestart(t.Plan, s)...), name)
 		}
 		starts := !t.runner.isContainerStoppedPermanently(name, node) &&
@@ -158,7 +158,7 @@ var ErrNoContainers = errors.New("this program does not support starting or stop
 
 // isContainerStoppedPermanently reports whether a rollback has stopped a container permanently.
 func (r *Runner) isContainerStoppedPermanently(name, node string) bool {
-	return r.Plan.Rollback != nil && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+	return r.Plan.Rollback != nil && slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
 		return LeavesContainerStopped(s, name, node) && r.Journal.Done(s.ID)
 	})
 }
@@ -180,7 +180,7 @@ func awaitResumedServices(ctx context.Context, t *task) (seen string, err error)
 	}
 	if names := ResumedButUnawaitedServices(t.Plan, t.Step); len(names) > 0 {
 		defer t.OverrideTimeout(t.Request.ServiceTimeout)()
-		t.Step.Await = &plan.ServiceWait{Services: names}
+		t.Step.Await = &document.ServiceWait{Services: names}
 		return awaitWorkloads(ctx, t)
 	}
 	return seen, nil
@@ -232,7 +232,7 @@ func (t *task) startRestoredApplicationsEarly(ctx context.Context) error {
 // that database, so none may start early. A server runs while its dump is loaded, so a restore with a dump counts until
 // its end.
 func (t *task) isDatabaseRestorePending() bool {
-	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
+	return slices.ContainsFunc(t.Plan.Steps, func(s document.Step) bool {
 		if !s.RestoresSource() || s.DataRestore.ID != t.Step.DataRestore.ID || t.runner.isSkippedAfterFailure(s) {
 			return false
 		}
@@ -249,7 +249,7 @@ func (t *task) isDatabaseRestorePending() bool {
 func (t *task) restoreProgressAndDirectories() (s restoring.Standing, directories []ports.DataRestore) {
 	id := t.Step.DataRestore.ID
 	s.Services = t.LatestObservation.Swarm.Applications
-	s.Waiting = slices.DeleteFunc(t.runner.servicesStoppedFor(&plan.DataRestore{ID: id}),
+	s.Waiting = slices.DeleteFunc(t.runner.servicesStoppedFor(&document.DataRestore{ID: id}),
 		append(postponedAsFailures(t.Plan), t.runner.FailedApplications()...).HasService)
 	for _, step := range t.Plan.Steps {
 		if !step.RestoresSource() || step.DataRestore.ID != id {
@@ -360,7 +360,7 @@ type restoredSource struct {
 func (t *task) restoredSources(restore string) (list []restoredSource) {
 	waited, planned := t.runner.servicesStoppedFor(t.Step.DataRestore), map[string]bool{}
 	for _, s := range t.Plan.Steps {
-		if s.Kind != plan.RestoreVolume || s.DataRestore.ID != restore {
+		if s.Kind != document.RestoreVolume || s.DataRestore.ID != restore {
 			continue
 		}
 		h := t.LatestObservation.Host(s.Node)
@@ -388,7 +388,7 @@ func (t *task) restoredSources(restore string) (list []restoredSource) {
 
 // servicesStoppedFor returns the services that are stopped for a restore: those that the restore names, and those that
 // a recovery has found to use its data.
-func (r *Runner) servicesStoppedFor(d *plan.DataRestore) []string {
+func (r *Runner) servicesStoppedFor(d *document.DataRestore) []string {
 	names := slices.Clone(d.Services)
 	if r.LatestObservation.Swarm == nil {
 		return names

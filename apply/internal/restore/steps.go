@@ -11,9 +11,10 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/scaling"
 	"github.com/requeen/requeen/apply/internal/step"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
@@ -29,7 +30,7 @@ type Runner struct {
 	Objects      ports.Objects
 	// OnStagingFailure is called when a step can't be staged. It returns nil if the run continues without the given parts,
 	// and otherwise the error that ends the run.
-	OnStagingFailure func(ctx context.Context, s plan.Step, failure error, parts ...string) error
+	OnStagingFailure func(ctx context.Context, s document.Step, failure error, parts ...string) error
 
 	meter     *meter.Meter // meter sums the restored bytes. It is nil until the first transfer.
 	unpacking *backgroundUnpack
@@ -61,39 +62,39 @@ func (r *Runner) newTask(t *step.Task) *task {
 	return &task{Task: t, runner: r, services: r.Services.ForStep(t)}
 }
 
-func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
+func (r *Runner) task(s document.Step) *task { return r.newTask(r.NewTask(s)) }
 
 // RegisterStepKinds registers the steps that restore data and swarm objects in the table. All of them can be repeated,
 // because each service's label names the restore that it waits for, and each host records what was restored.
 func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
-	step.Register(table, plan.ForData, r.newTask, map[plan.Kind]kind{
-		plan.Quiesce: {
+	step.Register(table, document.ForData, r.newTask, map[document.Kind]kind{
+		document.Quiesce: {
 			Validate:           ValidateDataStep,
 			CheckPreconditions: guardDataRestore,
 			Act:                stopServicesForRestore,
 			Wait:               awaitServicesStopped,
 		},
-		plan.RestoreVolume: {
+		document.RestoreVolume: {
 			Validate:                    ValidateDataStep,
 			CheckPreconditions:          guardRestoreVolume,
 			Act:                         restoreSource,
 			Wait:                        describeVolumeOutcome,
 			ActJournalsReplacementStart: true,
 		},
-		plan.RestoreFiles: {
+		document.RestoreFiles: {
 			Validate:                    ValidateDataStep,
 			CheckPreconditions:          guardRestoreFiles,
 			Act:                         restoreFiles,
 			Wait:                        describeFilesOutcome,
 			ActJournalsReplacementStart: true,
 		},
-		plan.LoadImage:         {Validate: ValidateDataStep, CheckPreconditions: guardImageLoad, Act: loadImage},
-		plan.Adapt:             {Validate: ValidateDataStep, CheckPreconditions: guardDataRestore, Act: applyServiceSpecChanges},
-		plan.MakeMounts:        {Validate: ValidateDataStep, CheckPreconditions: guardDataRestore, Act: createEmptyMounts},
-		plan.StopContainers:    {Validate: ValidateDataStep, CheckPreconditions: guardDataRestore, Act: stopContainers},
-		plan.RestoreContainers: {Validate: ValidateDataStep, CheckPreconditions: guardDataRestore, Act: restoreContainers},
-		plan.AwaitServices:     {Validate: ValidateDataStep, Wait: awaitWorkloads},
-		plan.Resume: {
+		document.LoadImage:         {Validate: ValidateDataStep, CheckPreconditions: guardImageLoad, Act: loadImage},
+		document.Adapt:             {Validate: ValidateDataStep, CheckPreconditions: guardDataRestore, Act: applyServiceSpecChanges},
+		document.MakeMounts:        {Validate: ValidateDataStep, CheckPreconditions: guardDataRestore, Act: createEmptyMounts},
+		document.StopContainers:    {Validate: ValidateDataStep, CheckPreconditions: guardDataRestore, Act: stopContainers},
+		document.RestoreContainers: {Validate: ValidateDataStep, CheckPreconditions: guardDataRestore, Act: restoreContainers},
+		document.AwaitServices:     {Validate: ValidateDataStep, Wait: awaitWorkloads},
+		document.Resume: {
 			Validate:           ValidateDataStep,
 			CheckPreconditions: guardDataRestore,
 			Act:                resumeWorkloads,
@@ -101,23 +102,23 @@ func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 			RunsAfterInterrupt: true,
 		},
 	})
-	step.Register(table, plan.ForObjects, r.newTask, map[plan.Kind]kind{
-		plan.CreateObjects: {
+	step.Register(table, document.ForObjects, r.newTask, map[document.Kind]kind{
+		document.CreateObjects: {
 			Validate:           validateObjectsStep,
 			CheckPreconditions: guardObjects,
 			Act:                restoreSwarmObjects,
 			Wait:               finishObjectsStep,
 		},
-		plan.UpdateService: {
+		document.UpdateService: {
 			Validate:           validateObjectsStep,
 			CheckPreconditions: guardObjects,
 			Act:                restoreSwarmObjects,
 			Wait:               finishObjectsStep,
 		},
-		plan.AwaitServices: {Validate: validateObjectsStep, Wait: awaitWorkloads},
+		document.AwaitServices: {Validate: validateObjectsStep, Wait: awaitWorkloads},
 	})
 	if drill := r.Request.Drill; drill != nil {
-		step.Register(table, document.ForDrill, r.newTask, map[plan.Kind]kind{
+		step.Register(table, document.ForDrill, r.newTask, map[document.Kind]kind{
 			document.HoldClients: {Act: func(ctx context.Context, _ *task) error { return drill.HoldClients(ctx) }},
 			document.CheckRows:   {Act: checkDrillDatabases},
 		})
@@ -194,12 +195,12 @@ const hostAnswerTimeout = 10 * time.Minute
 // refuses the step if somebody has ended the restore or restarted its services.
 func guardDataRestore(ctx context.Context, t *task) error {
 	defer t.OverrideTimeout(min(hostAnswerTimeout, t.Step.Timeout()))()
-	return t.CheckPreconditions(ctx, func() []plan.Change {
+	return t.CheckPreconditions(ctx, func() []stale.Change {
 		switch {
-		case t.Step.Kind == plan.Resume || t.Step.Kind == plan.Adapt:
+		case t.Step.Kind == document.Resume || t.Step.Kind == document.Adapt:
 			return nil
-		case t.Step.Kind == plan.RestoreVolume && t.wasRestoreEndedElsewhere():
-			return []plan.Change{runerr.Change(plan.ServicesBack, t.Step.Node,
+		case t.Step.Kind == document.RestoreVolume && t.wasRestoreEndedElsewhere():
+			return []stale.Change{runerr.Change(stale.ServicesBack, t.Step.Node,
 				"Restore %s has since been finished or abandoned, so its services keep their current data",
 				t.Step.DataRestore.ID)}
 		}
@@ -223,8 +224,8 @@ func (t *task) wasRestoreEndedElsewhere() bool {
 	if plan.Declined(t.LatestObservation, id) {
 		return true
 	}
-	withheld := t.IsEpochStartedByPlan(id) || slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.Quiesce && s.DataRestore != nil && s.DataRestore.ID == id && s.ID < t.Step.ID
+	withheld := t.IsEpochStartedByPlan(id) || slices.ContainsFunc(t.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.Quiesce && s.DataRestore != nil && s.DataRestore.ID == id && s.ID < t.Step.ID
 	})
 	isRecorded := func(r state.RestoreRecord) bool { return r.ID == id }
 	isWaiting := func(s state.ServiceScale) bool {
@@ -236,12 +237,12 @@ func (t *task) wasRestoreEndedElsewhere() bool {
 
 // detectRestartedServices returns a change if services run that the restore had stopped. They may have written data,
 // which must not be set aside unannounced.
-func (t *task) detectRestartedServices() []plan.Change {
+func (t *task) detectRestartedServices() []stale.Change {
 	names := restartedServices(t.LatestObservation, t.Step.DataRestore.ID)
 	if len(names) == 0 {
 		return nil
 	}
-	return []plan.Change{runerr.Change(plan.ServicesBack, t.Step.Node,
+	return []stale.Change{runerr.Change(stale.ServicesBack, t.Step.Node,
 		"Somebody has started %s again, for example with docker stack deploy, while the restore is unfinished",
 		strings.Join(names, ", "))}
 }
@@ -280,10 +281,10 @@ func (t *task) pollRestoreCondition(
 }
 
 // ValidateDataStep returns an error if a step that restores data lacks a required field.
-func ValidateDataStep(s plan.Step) error {
+func ValidateDataStep(s document.Step) error {
 	r := s.DataRestore
 	hasPlace := r.Volume+r.Path != "" || r.Dump.HasCommands()
-	restoresData := s.Kind == plan.RestoreVolume || s.Kind == plan.RestoreFiles
+	restoresData := s.Kind == document.RestoreVolume || s.Kind == document.RestoreFiles
 	lacksSource := restoresData && (slices.Contains([]string{r.Kind, r.Name, s.Repository}, "") || !hasPlace)
 	if slices.Contains([]string{s.Node, r.ID, r.Backup}, "") || lacksSource {
 		return fmt.Errorf("step %d (%s %s) does not say what it restores, or where", s.ID, s.Kind, s.Node)
@@ -293,11 +294,11 @@ func ValidateDataStep(s plan.Step) error {
 
 // ValidateApplicationStep returns an error if a step that loads an image, adapts services or waits for them lacks a
 // required field.
-func ValidateApplicationStep(s plan.Step) error {
+func ValidateApplicationStep(s document.Step) error {
 	namesImage := s.DataRestore != nil && s.DataRestore.Name != "" && s.Repository != ""
-	loadsNothing := s.Kind == plan.LoadImage && !namesImage
-	adaptsNothing := s.Kind == plan.Adapt && s.Adapt == nil
-	awaitsNothing := s.Kind == plan.AwaitServices && s.Await == nil
+	loadsNothing := s.Kind == document.LoadImage && !namesImage
+	adaptsNothing := s.Kind == document.Adapt && s.Adapt == nil
+	awaitsNothing := s.Kind == document.AwaitServices && s.Await == nil
 	if loadsNothing || adaptsNothing || awaitsNothing {
 		return fmt.Errorf("step %d (%s %s) does not say what to do", s.ID, s.Kind, s.Node)
 	}
@@ -317,7 +318,7 @@ func (r *Runner) SkipExcludedSources(context.Context) error {
 				return t.RecordFailure(err)
 			}
 		}
-		isIrrevocable := r.Journal.Done(s.ID) || s.Kind == plan.RestoreVolume && r.Journal.Effective(s.ID)
+		isIrrevocable := r.Journal.Done(s.ID) || s.Kind == document.RestoreVolume && r.Journal.Effective(s.ID)
 		if !slices.Contains(r.Request.LeaveOut, part) || isIrrevocable {
 			continue
 		}
@@ -351,14 +352,14 @@ func (r *Runner) progressMeter() *meter.Meter {
 	}
 	m := r.AddProgressMeter()
 	for _, s := range r.Plan.Steps {
-		if transfers := s.RestoresSource() || s.Kind == plan.RestoreFiles; !transfers || !r.WillRun(s) {
+		if transfers := s.RestoresSource() || s.Kind == document.RestoreFiles; !transfers || !r.WillRun(s) {
 			continue
 		}
 		for _, node := range append([]string{s.Node}, s.With...) {
 			m.AddExpectedBytes(meterPart(s, node), s.DataRestore.Bytes)
 		}
 		// For files that restic has stored, only the bytes read from the repository can be counted.
-		if s.Kind == plan.RestoreFiles || r.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s)).Estimated {
+		if s.Kind == document.RestoreFiles || r.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s)).Estimated {
 			m.Estimated, m.Compressed = true, true
 		}
 	}
@@ -366,6 +367,6 @@ func (r *Runner) progressMeter() *meter.Meter {
 	return m
 }
 
-func meterPart(s plan.Step, node string) meter.SourceTransferKey {
+func meterPart(s document.Step, node string) meter.SourceTransferKey {
 	return meter.SourceTransferKey{StepID: s.ID, Source: RestoredSourceID(s), Node: node}
 }

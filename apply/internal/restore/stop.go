@@ -8,7 +8,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // ServicesToKeepStopped describes the services that a recovered swarm must keep stopped until their data is restored.
@@ -59,9 +59,9 @@ func stopServicesForRestore(ctx context.Context, t *task) error {
 		return err
 	}
 	all := ports.Workloads{Services: t.Step.DataRestore.Services, Containers: map[string][]string{}}
-	var steps []plan.Step
+	var steps []document.Step
 	for _, s := range t.Plan.Steps[t.Step.ID:] { // such a container may be a service's client, or its database
-		if s.Kind != plan.StopContainers || len(all.Services) == 0 {
+		if s.Kind != document.StopContainers || len(all.Services) == 0 {
 			break
 		}
 		steps = append(steps, s)
@@ -109,7 +109,7 @@ func stopContainers(ctx context.Context, t *task) error {
 // containersToStop returns the names of the containers that the step's restore stops on the step's node.
 func (t *task) containersToStop() (names []string) {
 	for _, s := range t.Plan.Steps {
-		if s.Kind == plan.StopContainers && s.Node == t.Step.Node && s.DataRestore.ID == t.Step.DataRestore.ID {
+		if s.Kind == document.StopContainers && s.Node == t.Step.Node && s.DataRestore.ID == t.Step.DataRestore.ID {
 			names = append(names, ContainerNames(s.Containers)...)
 		}
 	}

@@ -9,15 +9,16 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
-	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/internal/step"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // targetInUseTimeout is how long a restore waits for the tasks of stopped services to stop using its target.
@@ -228,7 +229,7 @@ func (t *task) awaitDatabaseTask(ctx context.Context, service string) (node stri
 
 // isDumpPartlyLoaded reports whether the step restores a dump into a database that the latest restore, of any run, has
 // left partly loaded.
-func (r *Runner) isDumpPartlyLoaded(s plan.Step) bool {
+func (r *Runner) isDumpPartlyLoaded(s document.Step) bool {
 	var last state.HostRestore
 	for _, h := range r.LatestObservation.Hosts {
 		for _, was := range h.DataRestores {
@@ -249,7 +250,7 @@ func (t *task) requireApprovalForMissingFiles(loss string, replacesData bool) er
 	refusal := diag.Diagnostic{Severity: diag.Error, Code: diag.IncompleteCopy, Node: t.Step.Node,
 		Summary: "An incomplete copy would replace " + source, Detail: words.Sentence(loss),
 		Remedy: "Use another backup. Or, to restore it without these files, repeat the command with -approve=" +
-			strings.Join(append(runstate.CodesNeedingApproval(t.Plan), diag.IncompleteCopy), ",")}
+			strings.Join(append(document.CodesNeedingApproval(t.Plan), diag.IncompleteCopy), ",")}
 	recorded := t.Journal.Complaints[t.Step.ID]
 	switch {
 	// an earlier attempt was allowed
@@ -271,10 +272,10 @@ func (t *task) requireApprovalForMissingFiles(loss string, replacesData bool) er
 // files aside.
 func guardRestoreFiles(ctx context.Context, t *task) error {
 	defer t.OverrideTimeout(min(hostAnswerTimeout, t.Step.Timeout()))()
-	return t.CheckPreconditions(ctx, func() []plan.Change {
+	return t.CheckPreconditions(ctx, func() []stale.Change {
 		for _, r := range t.LatestObservation.Swarm.Restores {
 			if plan.NamedBy(r.Sources, RestoredSourceID(t.Step)) {
-				return []plan.Change{runerr.Change(plan.RunBegun, t.Step.Node,
+				return []stale.Change{runerr.Change(stale.RunBegun, t.Step.Node,
 					"A restore of all of %s has begun since the plan was made", RestoredSourceID(t.Step))}
 			}
 		}

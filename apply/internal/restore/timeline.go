@@ -13,7 +13,6 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -94,15 +93,15 @@ func (t *task) replays() (replays []ports.Replay) {
 
 // replayAwaitsImage reports whether a step's replay may need an image that the plan has yet to load. Such a step can't be
 // staged. For one that replaces data, that is assumed only if the image is known to be its server's.
-func (r *Runner) replayAwaitsImage(s plan.Step) bool {
+func (r *Runner) replayAwaitsImage(s document.Step) bool {
 	replays := r.task(s).replays()
-	return len(replays) > 0 && slices.ContainsFunc(r.Plan.Steps, func(load plan.Step) bool {
-		if load.Kind != plan.LoadImage {
+	return len(replays) > 0 && slices.ContainsFunc(r.Plan.Steps, func(load document.Step) bool {
+		if load.Kind != document.LoadImage {
 			return false
 		}
 		image := r.manifestEntryForSource(load.DataRestore.Backup, RestoredSourceID(load)).Image
 		isOfServer := func(replay ports.Replay) bool { return image != nil && image.ID == replay.Server.Database.Image }
-		return s.Risk != plan.Destructive || slices.ContainsFunc(replays, isOfServer)
+		return s.Risk != document.Destructive || slices.ContainsFunc(replays, isOfServer)
 	})
 }
 
@@ -133,8 +132,8 @@ func (t *task) startRemainingTimelines(ctx context.Context) error {
 	for _, h := range t.LatestObservation.Hosts {
 		for _, r := range h.DataRestores {
 			key, isOfRestore := strings.CutPrefix(r.ID, restore.ID+".")
-			isFinishedStep := func(s plan.Step) bool {
-				return s.Kind == plan.RestoreVolume && state.SourceKeyOnHost(RestoredSourceID(s)) == key && t.Journal.Done(s.ID)
+			isFinishedStep := func(s document.Step) bool {
+				return s.Kind == document.RestoreVolume && state.SourceKeyOnHost(RestoredSourceID(s)) == key && t.Journal.Done(s.ID)
 			}
 			if !isOfRestore || r.Phase != state.RestoreDone || r.IsPartial || slices.ContainsFunc(t.Plan.Steps, isFinishedStep) {
 				continue
@@ -207,7 +206,7 @@ func (t *task) namesOfLoadedImage(reference string) (names []string) {
 			names = append(names, l.id)
 		}
 	}
-	for _, s := range lists.Filter(t.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.LoadImage }) {
+	for _, s := range lists.Filter(t.Plan.Steps, func(s document.Step) bool { return s.Kind == document.LoadImage }) {
 		image := t.runner.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s)).Image
 		if image != nil && image.Reference == reference {
 			names = append(names, s.DataRestore.Tag)

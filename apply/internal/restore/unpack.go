@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/meter"
+	"github.com/requeen/requeen/apply/internal/restoring"
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/apply/restoring"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // nodeConcurrencyFloor is the minimum number of nodes that receive data and images concurrently, however little memory is
@@ -46,7 +46,7 @@ type backgroundUnpack struct {
 
 // unpackBatch is a batch of sources that are restored together on one node.
 type unpackBatch struct {
-	steps    []plan.Step
+	steps    []document.Step
 	requests []ports.DataRestore
 	unpacked []ports.Unpacked // unpacked holds the result of each request, once done is closed.
 	done     chan struct{}
@@ -60,7 +60,7 @@ func (t *task) startBackgroundUnpack(ctx context.Context) {
 		u.allowRetryOnFailedNodes()
 	}
 	t.runner.startUnpackOnNodes(ctx, t.Step.DataRestore.ID, t.Plan.Steps[t.Step.ID-1:],
-		func([]plan.Step) bool { return true })
+		func([]document.Step) bool { return true })
 }
 
 // startUnpackOnNodes starts staging the steps' data in the background, on each node that isReady accepts and that has
@@ -68,8 +68,8 @@ func (t *task) startBackgroundUnpack(ctx context.Context) {
 func (r *Runner) startUnpackOnNodes(
 	ctx context.Context,
 	id string,
-	steps []plan.Step,
-	isReady func(ofNode []plan.Step) bool,
+	steps []document.Step,
+	isReady func(ofNode []document.Step) bool,
 ) {
 	if r.unpacking == nil || r.unpacking.restoreID != id {
 		r.stopUnpacking()
@@ -82,12 +82,12 @@ func (r *Runner) startUnpackOnNodes(
 		}
 	}
 	u := r.unpacking
-	steps = lists.Filter(steps, func(s plan.Step) bool { return !u.startedNodes[s.Node] && r.canUnpackAhead(id, s) })
+	steps = lists.Filter(steps, func(s document.Step) bool { return !u.startedNodes[s.Node] && r.canUnpackAhead(id, s) })
 	for node, ofNode := range restoring.Waves(steps) {
 		if u.startedNodes[node] = isReady(slices.Concat(ofNode...)); !u.startedNodes[node] {
 			continue
 		}
-		waves := lists.Map(ofNode, func(steps []plan.Step) *unpackBatch {
+		waves := lists.Map(ofNode, func(steps []document.Step) *unpackBatch {
 			w := &unpackBatch{steps: steps, done: make(chan struct{})}
 			for _, s := range steps {
 				d := r.task(s).restoreRequest()
@@ -124,8 +124,8 @@ func (u *backgroundUnpack) allowRetryOnFailedNodes() {
 	}
 }
 
-func (r *Runner) canUnpackAhead(id string, s plan.Step) bool {
-	if s.Kind != plan.RestoreVolume || s.DataRestore.ID != id || s.DataRestore.Dump != nil {
+func (r *Runner) canUnpackAhead(id string, s document.Step) bool {
+	if s.Kind != document.RestoreVolume || s.DataRestore.ID != id || s.DataRestore.Dump != nil {
 		return false
 	}
 	if len(s.Replays()) > 0 { // a replay needs the server's image, which an earlier step may load
@@ -138,14 +138,14 @@ func (r *Runner) canUnpackAhead(id string, s plan.Step) bool {
 
 // mayBeNested reports whether a step's target may lie inside the target of another step, which staging would make look
 // non-empty. A target behind symlinks is known only after its step has created them.
-func (r *Runner) mayBeNested(s plan.Step) bool {
+func (r *Runner) mayBeNested(s document.Step) bool {
 	return len(r.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s)).Links()) > 0 || r.mayBeInsideOtherTarget(s)
 }
 
-func (r *Runner) mayBeInsideOtherTarget(s plan.Step) bool {
+func (r *Runner) mayBeInsideOtherTarget(s document.Step) bool {
 	held := r.manifestEntryForSource(s.DataRestore.Backup, RestoredSourceID(s))
-	return slices.ContainsFunc(r.Plan.Steps, func(o plan.Step) bool {
-		isDirectory := o.Kind == plan.RestoreVolume && o.DataRestore.Path != ""
+	return slices.ContainsFunc(r.Plan.Steps, func(o document.Step) bool {
+		isDirectory := o.Kind == document.RestoreVolume && o.DataRestore.Path != ""
 		if !isDirectory || o.ID == s.ID {
 			return false
 		}
@@ -165,7 +165,7 @@ func (r *Runner) mayBeInsideOtherTarget(s plan.Step) bool {
 // stageBatch stages the data of a batch. Large sources that can't be unpacked with the others are staged one by one.
 func (u *backgroundUnpack) stageBatch(ctx context.Context, r *Runner, w *unpackBatch) {
 	defer close(w.done)
-	parts := lists.Map(w.steps, func(s plan.Step) meter.SourceTransferKey { return meterPart(s, s.Node) })
+	parts := lists.Map(w.steps, func(s document.Step) meter.SourceTransferKey { return meterPart(s, s.Node) })
 	if ctx.Err() == nil {
 		transfer := u.meter.NewTransfer(meter.TransferName(parts), parts...)
 		w.unpacked, _ = r.Optional.UnpackTogether(ctx, w.requests, transfer.WrapProgress(u.newProgressCallback()))

@@ -8,13 +8,14 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // RunError is a run that ended without reaching its goal: what happened, why it
@@ -58,7 +59,7 @@ func (e *RunError) Unwrap() []error {
 type StaleError struct {
 	Step    int // the step whose guard found it, 0 before the first
 	Node    string
-	Changes []plan.Change
+	Changes []stale.Change
 	// Closed tells that the run's journal was closed: there is nothing of it
 	// to finish.
 	Closed bool
@@ -71,7 +72,7 @@ type StaleError struct {
 
 // Diagnostic is the error with its remedy.
 func (e *StaleError) Diagnostic() diag.Diagnostic {
-	changes := lists.Map(e.Changes, func(c plan.Change) words.NodeMessage { return words.NodeMessage{Node: c.Node, Text: c.Text} })
+	changes := lists.Map(e.Changes, func(c stale.Change) words.NodeMessage { return words.NodeMessage{Node: c.Node, Text: c.Text} })
 	done := "Nothing was changed."
 	if e.Begun {
 		done = "No further step was started."
@@ -177,7 +178,7 @@ func JournalFailed(err error) error {
 
 // OfStep makes a step's failure. detail may end with what is known of the
 // manager's return.
-func OfStep(s plan.Step, code, summary, detail, remedy string, err error) *RunError {
+func OfStep(s document.Step, code, summary, detail, remedy string, err error) *RunError {
 	return &RunError{Step: s.ID, Err: err, Diag: diag.Diagnostic{
 		Severity: diag.Error, Code: code, Node: s.Node,
 		Summary: summary, Detail: detail, Remedy: remedy,
@@ -215,7 +216,7 @@ const FixAndApply = "Once this is fixed, run requeen apply again."
 
 // Unready is the failure of a step whose needs can't be met. Summary and remedy are for an error that has none;
 // outcome says what the run has not done.
-func Unready(s plan.Step, err error, summary, remedy, outcome string) error {
+func Unready(s document.Step, err error, summary, remedy, outcome string) error {
 	d, ok := DiagnosticOf(err)
 	if !ok {
 		d = diag.Diagnostic{Summary: summary, Detail: err.Error() + ".", Remedy: remedy}
@@ -226,7 +227,7 @@ func Unready(s plan.Step, err error, summary, remedy, outcome string) error {
 }
 
 // NotReady is unready for a backup.
-func NotReady(s plan.Step, err error) error {
+func NotReady(s document.Step, err error) error {
 	return Unready(s, err, s.Node+" can't be prepared for its backup", FixAndApply, "No manager was stopped for it.")
 }
 
@@ -257,8 +258,8 @@ func SentencesOf(err error) string {
 }
 
 // Change is one that only a run sees.
-func Change(kind plan.ChangeKind, node, format string, args ...any) plan.Change {
-	return plan.Change{Kind: kind, Node: node, Text: words.Capital(fmt.Sprintf(format, args...)) + ".", Remedy: diag.Remedy(diag.PlanStale)}
+func Change(kind stale.ChangeKind, node, format string, args ...any) stale.Change {
+	return stale.Change{Kind: kind, Node: node, Text: words.Capital(fmt.Sprintf(format, args...)) + ".", Remedy: diag.Remedy(diag.PlanStale)}
 }
 
 func ProblemText(p *state.Problem, otherwise string) string {
@@ -271,12 +272,12 @@ func ProblemText(p *state.Problem, otherwise string) string {
 // NeedsRepository ends a run of which nothing is left but what a new plan finds by itself once the
 // repository is back.
 func NeedsRepository(name string, err error) *StaleError {
-	return &StaleError{Closed: true, Begun: true, Changes: []plan.Change{
-		Change(plan.RepositoryGone, "",
+	return &StaleError{Closed: true, Begun: true, Changes: []stale.Change{
+		Change(stale.RepositoryGone, "",
 			"The remaining steps need repository %q, which can't be used now: %s", name, OneText(err))}}
 }
 
-func NotDelivered(s plan.Step, err error) error {
+func NotDelivered(s document.Step, err error) error {
 	row, _ := diag.Lookup(diag.KeyNotDelivered)
 	return OfStep(s, diag.KeyNotDelivered, row.Title, words.Capital(strings.TrimSuffix(err.Error(), "."))+". "+row.Meaning, row.Remedy, err)
 }

@@ -4,9 +4,9 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/world/effects"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 )

@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -64,14 +63,14 @@ func (r *Run) writePendingChecks(ctx context.Context, owed state.Owed) error {
 // RecordChecksBeforeChange writes the plan's pending checks to the state record, before the first step that changes an
 // application. If it returns an error, the step must not start. It returns no error for the steps of backups and
 // recoveries.
-func (r *Run) RecordChecksBeforeChange(ctx context.Context, next plan.Step) error {
+func (r *Run) RecordChecksBeforeChange(ctx context.Context, next document.Step) error {
 	isOldSwarm := r.Plan.Recovery.MakesCluster() && r.LatestObservation.Swarm != nil &&
 		!r.IsEpochStartedByPlan(r.LatestObservation.Swarm.Epoch)
 	if r.LatestObservation.Swarm == nil || isOldSwarm || r.hasPersistedPlanChecks {
 		return nil
 	}
 	isChange := next.Shapes() || next.RestoresData() || next.BringsObjects()
-	stopsOrAwaits := next.Kind == plan.Quiesce || next.Kind == plan.Stop || next.Await != nil
+	stopsOrAwaits := next.Kind == document.Quiesce || next.Kind == document.Stop || next.Await != nil
 	if !isChange && !stopsOrAwaits {
 		r.rewriteErasedStateRecord(ctx)
 		return nil
@@ -94,7 +93,7 @@ func (r *Run) RecordChecksBeforeChange(ctx context.Context, next plan.Step) erro
 
 // isRecovering reports whether the plan is a recovery, or restores the applications of an interrupted recovery.
 func (r *Run) isRecovering() bool {
-	return r.Plan.Recovery != nil || slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+	return r.Plan.Recovery != nil || slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
 		awaitsAll := s.Await != nil && s.Await.All
 		continuesRecovery := s.DataRestore != nil && r.Plan.Epoch != "" && s.DataRestore.ID == r.Plan.Epoch
 		return awaitsAll || continuesRecovery
@@ -123,7 +122,7 @@ func (r *Run) pendingChecksForPlannedServices() []state.Debt {
 		}
 	}
 	// A task may exit with status 0 when its engine stops.
-	stopsEngine := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind.Effect() == document.EngineStops })
+	stopsEngine := slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool { return s.Kind.Effect() == document.EngineStops })
 	for i, d := range debts {
 		a := r.LatestObservation.Swarm.Application(d.Name)
 		hasRunWithoutFinishing := a != nil && a.Ran() && a.Completed == 0
@@ -142,7 +141,7 @@ func (r *Run) pendingChecksForPlannedServices() []state.Debt {
 // stopsSlowRestartingTask reports whether the plan stops the engine of a task whose replacement would wait for a long
 // restart delay.
 func (r *Run) stopsSlowRestartingTask(t state.PlannedTask) bool {
-	return t.IsSlowToReplace() && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+	return t.IsSlowToReplace() && slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
 		h := r.LatestObservation.Host(s.Node)
 		return s.Kind.Effect() == document.EngineStops && h != nil && h.IsNode(t.NodeID)
 	})
@@ -151,9 +150,9 @@ func (r *Run) stopsSlowRestartingTask(t state.PlannedTask) bool {
 // pendingChecksForServiceForecast returns the pending check for a service that the plan restarts or leaves waiting,
 // which expects the replicas that run now. It returns nil for a service that is already down, since the plan is not the
 // cause.
-func (r *Run) pendingChecksForServiceForecast(f plan.Forecast, before []health.Finding) []state.Debt {
+func (r *Run) pendingChecksForServiceForecast(f document.Forecast, before []health.Finding) []state.Debt {
 	now := lists.Find(before, func(o health.Finding) bool { return o.Name == f.Name && o.Node == "" })
-	isDrained := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+	isDrained := slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
 		return s.Change != nil && s.Change.Availability == state.AvailabilityDrain && slices.Contains(f.Before, s.Node)
 	})
 	debt := state.Debt{
@@ -184,9 +183,9 @@ func (r *Run) pendingChecksForServiceForecast(f plan.Forecast, before []health.F
 
 // PendingChecksForAwaitedServices returns the pending checks for the services that a step waits for. before holds the
 // health findings from before the plan's changes, and may be nil.
-func (r *Run) PendingChecksForAwaitedServices(s plan.Step, before []health.Finding) (debts []state.Debt) {
+func (r *Run) PendingChecksForAwaitedServices(s document.Step, before []health.Finding) (debts []state.Debt) {
 	debt := state.Debt{Action: r.pendingCheckActionName(s), Replicas: 1, AllPlaced: true, MayWait: s.Await.All}
-	leavesDataUnchecked := func(h plan.Hazard) bool { return h.Code == diag.NodeNotChecked }
+	leavesDataUnchecked := func(h document.Hazard) bool { return h.Code == diag.NodeNotChecked }
 	debt.HasUncheckedData = slices.Contains(r.Plan.Asked, "-only=missing") &&
 		slices.ContainsFunc(r.Plan.Hazards, leavesDataUnchecked)
 	names := s.Await.Services
@@ -215,7 +214,7 @@ func (r *Run) PendingChecksForAwaitedServices(s plan.Step, before []health.Findi
 
 // withRestartPolicy adjusts a pending check for a service whose tasks the plan ends, and which the swarm does not
 // replace at once.
-func (r *Run) withRestartPolicy(s plan.Step, debt state.Debt) state.Debt {
+func (r *Run) withRestartPolicy(s document.Step, debt state.Debt) state.Debt {
 	var a *state.Application
 	epoch := ""
 	if swarm := r.LatestObservation.Swarm; swarm != nil {
@@ -231,12 +230,12 @@ func (r *Run) withRestartPolicy(s plan.Step, debt state.Debt) state.Debt {
 }
 
 // PendingCheckForContainer returns the pending check for a container that a step waits for.
-func (r *Run) PendingCheckForContainer(s plan.Step, c plan.ContainerAt) state.Debt {
+func (r *Run) PendingCheckForContainer(s document.Step, c document.ContainerAt) state.Debt {
 	return state.Debt{Name: c.Name, Node: c.Node, Action: r.pendingCheckActionName(s), MayBeUnhealthy: c.Unhealthy}
 }
 
 // pendingCheckActionName returns the state.Debt action that describes what the plan does to the workloads that a step waits for.
-func (r *Run) pendingCheckActionName(s plan.Step) string {
+func (r *Run) pendingCheckActionName(s document.Step) string {
 	switch {
 	case s.RestoresData() || s.BringsObjects() || r.Plan.Recovery.MakesCluster():
 		return state.ActionRestored

@@ -9,12 +9,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // DefaultPollEvery is the polling interval if Request.PollEvery is not set.
@@ -22,7 +21,7 @@ const DefaultPollEvery = 500 * time.Millisecond
 
 // Request holds the plan, the approval and the options for one run.
 type Request struct {
-	Plan *plan.Plan
+	Plan *document.Plan
 	// Digest is the plan file's digest: "sha256:" and 64 hex digits. The journal and the lock are bound to it.
 	Digest string
 	// PlanBytes is the plan file as it was read. The journal keeps it, so that
@@ -62,13 +61,13 @@ type Request struct {
 	RecordOwed func(ctx context.Context, seen *state.State, owed state.Owed) error
 	// RecordRestored is called with the steps that have restored sources, before the swarm's record of that restore is
 	// removed. It may be nil.
-	RecordRestored func(ctx context.Context, seen *state.State, steps []plan.Step)
+	RecordRestored func(ctx context.Context, seen *state.State, steps []document.Step)
 
 	// Confirm returns an error if the plan's approval no longer holds. It is called under the locks before the first
 	// step of each attempt, unless the run has begun to replace something. It may be nil.
 	Confirm func(ctx context.Context, seen *state.State, isResumed bool) error
 	// Omits returns why a step that has not begun must not run, or "". It may be nil.
-	Omits func(plan.Step) string
+	Omits func(document.Step) string
 	// StopForMove stops the applications in the last backup of a move.
 	StopForMove func(context.Context) error
 	// Drill is nil unless the plan has the steps of a drill.
@@ -160,38 +159,6 @@ type Approval struct {
 	// AtWork is set if another process was executing the run when it was observed. That counts as an approval only if
 	// the run has begun to replace something.
 	AtWork bool
-}
-
-// CodesNeedingApproval returns the sorted codes that must be approved before a plan runs: those of destructive hazards and of
-// every hazard of a destructive step, and "step:N" for a destructive step without a hazard. The result is empty if
-// nothing is destructive.
-func CodesNeedingApproval(p *plan.Plan) []string {
-	var need []string
-	add := func(s string) {
-		need = lists.AppendIfAbsent(need, s)
-	}
-	for _, h := range p.Hazards {
-		if row, ok := diag.Lookup(h.Code); ok && row.Class == diag.Destructive {
-			add(h.Code)
-		}
-	}
-	for _, s := range p.Steps {
-		if s.Risk != plan.Destructive {
-			continue
-		}
-		named := false
-		for _, h := range p.Hazards {
-			if h.Step == s.ID {
-				named = true
-				add(h.Code)
-			}
-		}
-		if !named {
-			add(fmt.Sprintf("step:%d", s.ID))
-		}
-	}
-	slices.Sort(need)
-	return need
 }
 
 // WithJournalWriteTestHook returns the request with a hook by which a test can interrupt or fail journal writes.

@@ -3,19 +3,19 @@
 package runstate
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/apply/internal/progress"
 	"github.com/requeen/requeen/apply/internal/runerr"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/apply/progress"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Run holds the state of one attempt to execute a plan.
@@ -26,7 +26,7 @@ type Run struct {
 	Optional OptionalPorts
 
 	Request  Request
-	Plan     *plan.Plan
+	Plan     *document.Plan
 	Journal  *journal.File
 	Progress *progress.Tracker
 	Result   Result
@@ -96,15 +96,7 @@ func (r *Run) LastObservedHost(node string) state.Host {
 
 // SwarmNode returns the swarm's entry for a node ID in the latest observation, or nil if there is none.
 func (r *Run) SwarmNode(nodeID string) *state.SwarmNode {
-	return FindSwarmNode(r.LatestObservation, nodeID)
-}
-
-// FindSwarmNode returns the swarm's entry for a node ID in an observation, or nil if there is none.
-func FindSwarmNode(st *state.State, nodeID string) *state.SwarmNode {
-	if st.Swarm == nil || nodeID == "" {
-		return nil
-	}
-	return lists.FindPointer(st.Swarm.Nodes, func(n *state.SwarmNode) bool { return n.ID == nodeID })
+	return r.LatestObservation.FindSwarmNode(nodeID)
 }
 
 // IsUnreachable reports whether the latest observation failed to reach the named host.
@@ -134,7 +126,7 @@ func (r *Run) Emit(e ports.Event) {
 	r.Sink.Event(e)
 }
 
-func (r *Run) Note(s plan.Step, format string, args ...any) {
+func (r *Run) Note(s document.Step, format string, args ...any) {
 	r.Emit(ports.Event{
 		Type: ports.Note,
 		Step: s.ID,
@@ -186,8 +178,8 @@ func (r *Run) IsRerunOfFinishedPlan() bool {
 }
 
 // AlreadyAppliedChange returns the change that makes a plan stale because it was already applied.
-func (r *Run) AlreadyAppliedChange() plan.Change {
-	return runerr.Change(plan.RunGone, "", "This plan was already applied at %s",
+func (r *Run) AlreadyAppliedChange() stale.Change {
+	return runerr.Change(stale.RunGone, "", "This plan was already applied at %s",
 		r.Journal.FinishedAt.UTC().Format(time.RFC3339))
 }
 
@@ -204,51 +196,9 @@ const MaxBackupDataAge = time.Hour
 // ElectionTimeout is how long a swarm may be without a leader before its quorum counts as lost (safety rule 27).
 const ElectionTimeout = 120 * time.Second
 
-// AvailableManagers returns the managers that can take API calls for the swarm, the leader first.
-func AvailableManagers(st *state.State) []ports.Manager {
-	return AvailableManagersWithLast(st, func(*state.Host) bool { return false })
-}
-
-// AvailableManagersWithLast is like AvailableManagers, but sorts the managers for which last returns true to the end.
-func AvailableManagersWithLast(st *state.State, last func(*state.Host) bool) []ports.Manager {
-	type candidate struct {
-		ports.Manager
-		rank int
-	}
-	var list []candidate
-	for i := range st.Hosts {
-		h := &st.Hosts[i]
-		if h.Looked != state.Present || !h.Engine.ControlAvailable {
-			continue
-		}
-		c := candidate{ports.Manager{Name: h.Name, NodeID: h.Engine.NodeID, MachineID: h.MachineID}, 2}
-		if n := FindSwarmNode(st, h.Engine.NodeID); n != nil {
-			c.Address = n.ManagerAddr
-			switch {
-			case n.Leader:
-				c.rank = 0
-			case n.Reachable():
-				c.rank = 1
-			}
-		}
-		if last(h) {
-			c.rank = 3
-		}
-		list = append(list, c)
-	}
-	slices.SortStableFunc(list, func(a, b candidate) int {
-		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.Name, b.Name))
-	})
-	managers := make([]ports.Manager, len(list))
-	for i, c := range list {
-		managers[i] = c.Manager
-	}
-	return managers
-}
-
 // RestoresData reports whether any step of the plan restores application data.
-func RestoresData(p *plan.Plan) bool {
-	return slices.ContainsFunc(p.Steps, plan.Step.RestoresData)
+func RestoresData(p *document.Plan) bool {
+	return slices.ContainsFunc(p.Steps, document.Step.RestoresData)
 }
 
 const (
@@ -279,14 +229,14 @@ func (r *Run) IsSwarmLost() bool {
 }
 
 // isUnfinishedSwarmStartStep reports whether a step is unfinished and may be the reason why no manager answers yet.
-func (r *Run) isUnfinishedSwarmStartStep(s plan.Step) bool {
+func (r *Run) isUnfinishedSwarmStartStep(s document.Step) bool {
 	recovery, q := r.Plan.Recovery, r.Progress.ByStep[s.ID]
 	switch {
 	case r.Journal.Done(s.ID):
 		return false
 	case s.OfRecovery():
-		startsQuorum := s.Kind.StartsEngine() && (recovery.Rung == plan.RungStart || s.Node == recovery.Node)
-		return startsQuorum || s.Kind == plan.Restore || s.Kind == plan.Init
+		startsQuorum := s.Kind.StartsEngine() && (recovery.Rung == document.RungStart || s.Node == recovery.Node)
+		return startsQuorum || s.Kind == document.Restore || s.Kind == document.Init
 	case s.Shapes():
 		return recovery == nil
 	}
@@ -299,14 +249,14 @@ func (r *Run) isUnfinishedSwarmStartStep(s plan.Step) bool {
 
 // WithoutAlreadyDoneChanges returns the changes that make a plan stale. It drops those that only mean that somebody else has
 // already done a step.
-func WithoutAlreadyDoneChanges(changes []plan.Change) []plan.Change {
-	return slices.DeleteFunc(changes, func(c plan.Change) bool { return c.Kind == plan.AlreadyDone })
+func WithoutAlreadyDoneChanges(changes []stale.Change) []stale.Change {
+	return slices.DeleteFunc(changes, func(c stale.Change) bool { return c.Kind == stale.AlreadyDone })
 }
 
 // hasLostRecoveredState reports whether the recovery's swarm state is gone: no remaining step restores it, and the
 // manager that had it is now empty or no longer declared.
 func (r *Run) hasLostRecoveredState() bool {
-	isStateToCome := func(s plan.Step) bool { return s.Kind == plan.Restore && !r.Journal.Done(s.ID) }
+	isStateToCome := func(s document.Step) bool { return s.Kind == document.Restore && !r.Journal.Done(s.ID) }
 	if r.Plan.Recovery == nil || r.Plan.Recovery.Node == "" || slices.ContainsFunc(r.Plan.Steps, isStateToCome) {
 		return false
 	}
@@ -323,5 +273,5 @@ func (r *Run) haveAllManagersLostSwarmState() bool {
 			return false
 		}
 	}
-	return len(r.Plan.Fingerprint.Managers) > 0 && !slices.ContainsFunc(r.Plan.Steps, plan.Step.OfRecovery)
+	return len(r.Plan.Fingerprint.Managers) > 0 && !slices.ContainsFunc(r.Plan.Steps, document.Step.OfRecovery)
 }

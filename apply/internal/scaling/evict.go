@@ -9,7 +9,6 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -29,9 +28,9 @@ func (r *ServiceScaler) HoldWorkloadsOfStepThen(ctx context.Context, base *step.
 		return t.holdNodeThen(ctx, ports.PruneProtectionRequest{EachService: true, EachContainer: true}, act)
 	case evictsTasks(s):
 		return t.holdNodeThen(ctx, ports.PruneProtectionRequest{EachService: true}, act)
-	case s.Kind == plan.Rebalance:
+	case s.Kind == document.Rebalance:
 		return t.holdUpdatedServicesThen(ctx, []string{s.Service}, act)
-	case s.Kind == plan.UpdateService && s.Objects != nil:
+	case s.Kind == document.UpdateService && s.Objects != nil:
 		names := lists.Map(s.Objects.Objects, func(o document.ObjectBack) string { return o.Name })
 		return t.holdUpdatedServicesThen(ctx, names, act)
 	}
@@ -39,11 +38,11 @@ func (r *ServiceScaler) HoldWorkloadsOfStepThen(ctx context.Context, base *step.
 }
 
 // evictsTasks reports whether a step takes its node out of the swarm, drains it, or removes a label that tasks need.
-func evictsTasks(s plan.Step) bool {
-	if s.Kind != plan.UpdateNode || s.Change == nil {
-		return s.Kind == plan.Leave
+func evictsTasks(s document.Step) bool {
+	if s.Kind != document.UpdateNode || s.Change == nil {
+		return s.Kind == document.Leave
 	}
-	return s.Change.Availability == state.AvailabilityDrain || s.Risk == plan.Interrupts
+	return s.Change.Availability == state.AvailabilityDrain || s.Risk == document.Interrupts
 }
 
 // holdThen calls act once the holders run. The nodes in mustAnswer are known to run something that act ends.
@@ -105,7 +104,7 @@ func (t *Task) holdUpdatedServicesThen(ctx context.Context, names []string, act 
 // holdForRecoveryThen holds the volumes of all tasks, once for each node that answers. An engine removes its task
 // containers when it leaves its swarm, or finds itself in a new one.
 func (t *Task) holdForRecoveryThen(ctx context.Context, act func(context.Context) error) error {
-	if t.Step.Kind == plan.AwaitServices || t.Plan.Recovery == nil || t.Plan.Recovery.Rung == plan.RungStart {
+	if t.Step.Kind == document.AwaitServices || t.Plan.Recovery == nil || t.Plan.Recovery.Rung == document.RungStart {
 		return act(ctx)
 	}
 	protection, holds := &t.services.protection, holdsByNode{}
@@ -139,7 +138,7 @@ func (t *Task) HoldPermanentlyStoppedThen(ctx context.Context, act func(context.
 func (t *Task) permanentHolds() holdsByNode {
 	holds := holdsByNode{}
 	for _, c := range t.Step.Containers {
-		if t.Step.Kind == plan.StopContainers && !c.Start {
+		if t.Step.Kind == document.StopContainers && !c.Start {
 			holds[t.Step.Node] = append(holds[t.Step.Node],
 				ports.PruneProtectionRequest{StoppedContainer: c.Name, ContainerNames: []string{c.Name}})
 		}

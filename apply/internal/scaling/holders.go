@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -46,13 +45,13 @@ func (t *Task) ProtectRestored(ctx context.Context, node string, h ports.PrunePr
 // ProtectRestoredVolumes protects the existing volumes that the plan restores from a prune, with one holder container
 // for each node and restore. A volume that a step creates gets its holder from that step.
 func (r *ServiceScaler) ProtectRestoredVolumes(ctx context.Context) error {
-	steps := lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.RestoreVolume && s.DataRestore.Volume != "" &&
+	steps := lists.Filter(r.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.RestoreVolume && s.DataRestore.Volume != "" &&
 			slices.Contains(r.NodesWithRunningEngine(), s.Node)
 	})
-	groups := words.GroupBy(steps, func(s plan.Step) string { return s.Node + " " + s.DataRestore.ID })
-	parallel.Each(groups, parallel.Unlimited, func(group []plan.Step) {
-		volumes := lists.Map(group, func(s plan.Step) string { return s.DataRestore.Volume })
+	groups := words.GroupBy(steps, func(s document.Step) string { return s.Node + " " + s.DataRestore.ID })
+	parallel.Each(groups, parallel.Unlimited, func(group []document.Step) {
+		volumes := lists.Map(group, func(s document.Step) string { return s.DataRestore.Volume })
 		// The step of each volume tries again, and reports a failure.
 		_ = r.Stopper.StartHolders(ctx, group[0].Node, ports.PruneProtectionRequest{
 			RestoreID: group[0].DataRestore.ID, Volumes: volumes,
@@ -144,7 +143,7 @@ func (r *ServiceScaler) hasScaled(h state.PlaceholderContainerOwner) bool {
 
 // belongsToThisRunsRestore reports whether a holder belongs to a restore or recovery of this run.
 func (r *ServiceScaler) belongsToThisRunsRestore(h state.PlaceholderContainerOwner) bool {
-	return h.RestoreID != "" && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+	return h.RestoreID != "" && slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
 		return s.Recovery == h.RestoreID || s.RestoresData() && s.DataRestore.ID == h.RestoreID
 	})
 }
@@ -191,7 +190,7 @@ func (r *ServiceScaler) ownersWhoseServicesHaveTasks(
 	owners []state.PlaceholderContainerOwner,
 	wait bool,
 ) (rest []state.PlaceholderContainerOwner, lacking []string) {
-	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{}})
+	t := r.task(document.Step{Kind: document.Resume, Data: &document.DataWork{}})
 	deadline := r.Clock.Now()
 	if wait {
 		deadline = deadline.Add(placeholderRemovalTaskTimeout)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // ConstrainToJoinedNodes constrains the services that wait for a declared node to the node ID that its host got when it
@@ -29,7 +29,7 @@ func (r *ServiceScaler) ConstrainToJoinedNodes(ctx context.Context) {
 		if n := r.SwarmNodeForHome(home); n == nil || !n.Ready() {
 			continue
 		}
-		t := r.task(plan.Step{Kind: plan.TieService, TimeoutSeconds: 60})
+		t := r.task(document.Step{Kind: document.TieService, TimeoutSeconds: 60})
 		if _, err := t.AdaptServiceIfExists(ctx, "Changing the constraints of",
 			s.Name, ports.Adaptation{Tie: &home}); err != nil {
 			r.Emit(ports.Event{

@@ -15,14 +15,15 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/internal/step"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // ServiceScaler stops and restarts services for a run, and tracks the services that the run has scaled.
@@ -66,7 +67,7 @@ type Task struct {
 // ForStep returns a Task that acts on services on behalf of the given step.
 func (r *ServiceScaler) ForStep(t *step.Task) *Task { return &Task{t, r} }
 
-func (r *ServiceScaler) task(s plan.Step) *Task { return r.ForStep(r.NewTask(s)) }
+func (r *ServiceScaler) task(s document.Step) *Task { return r.ForStep(r.NewTask(s)) }
 
 // ServiceRequest returns the request that ports get for an operation on the named service.
 func (t *Task) ServiceRequest(name string) ports.Shape {
@@ -248,7 +249,7 @@ func (r *ServiceScaler) ResumeServicesAfterRecovery(ctx context.Context) {
 // resumeStoppedServicesOutsidePlan scales up the services that an earlier run has stopped, and that no step of the plan handles.
 func (r *ServiceScaler) resumeStoppedServicesOutsidePlan(ctx context.Context) {
 	names := slices.DeleteFunc(plan.AtRest(r.LatestObservation), func(name string) bool {
-		return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+		return slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
 			if s.Data != nil && slices.Contains(s.Data.Services, name) {
 				return true
 			}
@@ -258,7 +259,7 @@ func (r *ServiceScaler) resumeStoppedServicesOutsidePlan(ctx context.Context) {
 	if len(names) == 0 {
 		return
 	}
-	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: names}, TimeoutSeconds: 60})
+	t := r.task(document.Step{Kind: document.Resume, Data: &document.DataWork{Services: names}, TimeoutSeconds: 60})
 	text := "Scaled these services back up, which an interrupted run had left at 0: " + strings.Join(names, ", ")
 	if resting, err := t.ScaleAllBackUp(ctx); len(resting) > 0 {
 		text = fmt.Sprintf("an interrupted run may have left %s scaled to 0. The next plan scales them back up: %v",
@@ -274,11 +275,11 @@ const resumedTasksTimeout = 2 * time.Minute
 
 // AwaitResumedBeforeCheckCommand waits, if next runs a check command, for the tasks of the services that a crashed run had left
 // stopped. If the tasks do not start, the check command reports what is missing.
-func (r *ServiceScaler) AwaitResumedBeforeCheckCommand(ctx context.Context, next plan.Step) {
-	if next.Kind != plan.Check {
+func (r *ServiceScaler) AwaitResumedBeforeCheckCommand(ctx context.Context, next document.Step) {
+	if next.Kind != document.Check {
 		return
 	}
-	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.servicesResumedAfterCrashedRun}})
+	t := r.task(document.Step{Kind: document.Resume, Data: &document.DataWork{Services: r.servicesResumedAfterCrashedRun}})
 	late := r.Clock.Now().Add(resumedTasksTimeout)
 	for _, name := range r.servicesResumedAfterCrashedRun {
 		t.AwaitServiceRunningOrRemoved(ctx, name, "a check command runs next", late)
@@ -350,7 +351,7 @@ func (r *ServiceScaler) RemoveRemainingConstraints(ctx context.Context) error {
 	if len(r.TemporarilyConstrainedServices) == 0 || r.LatestObservation.Swarm == nil || !r.Locks.HoldsOrSkipsClusterLock() {
 		return nil
 	}
-	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.TemporarilyConstrainedServices}})
+	t := r.task(document.Step{Kind: document.Resume, Data: &document.DataWork{Services: r.TemporarilyConstrainedServices}})
 	late := r.Clock.Now().Add(constrainedTasksTimeout)
 	for _, name := range r.TemporarilyConstrainedServices {
 		if r.LatestObservation.Swarm == nil {

@@ -6,7 +6,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // recordSlotNodes records the node of each slot of the services that are about to be stopped.
@@ -33,8 +33,8 @@ func (r *ServiceScaler) recordSlotNodes(services []string) {
 // AssignSlotsToVolumeNodes assigns the slots of replicated services to the nodes where the plan expects their volumes.
 func (r *ServiceScaler) AssignSlotsToVolumeNodes() {
 	var volumes []state.NodeVolume
-	for _, s := range lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return s.Await != nil }) {
-		volumes = lists.AppendIfAbsent(volumes, lists.Map(s.Await.Volumes, func(v plan.VolumeAt) state.NodeVolume {
+	for _, s := range lists.Filter(r.Plan.Steps, func(s document.Step) bool { return s.Await != nil }) {
+		volumes = lists.AppendIfAbsent(volumes, lists.Map(s.Await.Volumes, func(v document.VolumeAt) state.NodeVolume {
 			return state.NodeVolume(v)
 		})...)
 	}

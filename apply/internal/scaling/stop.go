@@ -13,7 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // RecordSlotsAndKeepAnonymousVolumes prepares services for being scaled to 0.
@@ -135,7 +135,7 @@ func (t *Task) preserveAnonymousVolumes(ctx context.Context, services []string) 
 
 // restoresAnonymous reports whether the plan mounts a restored volume in the place of an anonymous one.
 func (t *Task) restoresAnonymous(v ports.AnonymousVolume) bool {
-	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
+	return slices.ContainsFunc(t.Plan.Steps, func(s document.Step) bool {
 		return s.Adapt != nil && slices.Contains(s.Adapt.Volumes, state.ServiceVolume{Service: v.Service, Target: v.Target})
 	})
 }

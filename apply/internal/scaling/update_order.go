@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // serviceUpdateWaitTimeout is how long the end of a run waits for Swarm to finish and monitor its updates.
@@ -21,7 +21,7 @@ func (r *ServiceScaler) RevertStopFirstOverrides(ctx context.Context) {
 	if r.Data == nil || !slices.ContainsFunc(r.Plan.Steps, mayReplaceTasks) || !r.mayHaveUpdateConfigOverrides() {
 		return
 	}
-	t := r.task(plan.Step{Kind: plan.Resume, TimeoutSeconds: 60})
+	t := r.task(document.Step{Kind: document.Resume, TimeoutSeconds: 60})
 	var awaited []string
 	err := health.PollUntilSteady(ctx, r.Clock, r.Clock.Now().Add(serviceUpdateWaitTimeout),
 		max(r.Request.PollEvery, time.Second),
@@ -57,16 +57,16 @@ func (r *ServiceScaler) RevertStopFirstOverrides(ctx context.Context) {
 	}
 }
 
-func mayReplaceTasks(s plan.Step) bool {
-	return slices.Contains([]plan.Kind{plan.UpdateService, plan.Adapt, plan.Rebalance, plan.TieService,
-		plan.AwaitServices}, s.Kind)
+func mayReplaceTasks(s document.Step) bool {
+	return slices.Contains([]document.Kind{document.UpdateService, document.Adapt, document.Rebalance, document.TieService,
+		document.AwaitServices}, s.Kind)
 }
 
 // mayHaveUpdateConfigOverrides reports whether a service may still have overridden update settings, so that another
 // observation is worthwhile. An await step has already observed the updates that preceded it.
 func (r *ServiceScaler) mayHaveUpdateConfigOverrides() bool {
 	steps := lists.Filter(r.Plan.Steps, mayReplaceTasks)
-	return steps[len(steps)-1].Kind != plan.AwaitServices || len(r.servicesWithUpdateOverride()) > 0
+	return steps[len(steps)-1].Kind != document.AwaitServices || len(r.servicesWithUpdateOverride()) > 0
 }
 
 // servicesWithUpdateOverride returns the services with overridden update settings. It omits services that are stopped

@@ -14,7 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Runner runs the steps of one plan that install, remove and authorize backup schedules.
@@ -34,19 +34,19 @@ type kind = step.Kind[*task]
 
 func (r *Runner) newTask(t *step.Task) *task { return &task{Task: t, runner: r} }
 
-func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
+func (r *Runner) task(s document.Step) *task { return r.newTask(r.NewTask(s)) }
 
 // RegisterStepKinds registers the schedule steps in the table.
 func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
-	step.Register(table, plan.ForSchedule, r.newTask, map[plan.Kind]kind{
-		plan.PutSchedule: {
+	step.Register(table, document.ForSchedule, r.newTask, map[document.Kind]kind{
+		document.PutSchedule: {
 			Validate:           validateScheduleStep,
 			IsAlreadyDone:      needsNoInstallation,
 			CheckPreconditions: guardScheduleHostIdentity,
 			Act:                installSchedule,
 			Wait:               awaitScheduleReady,
 		},
-		plan.TakeSchedule: {
+		document.TakeSchedule: {
 			Validate:           validateScheduleStep,
 			IsAlreadyDone:      isUnscheduled,
 			CheckPreconditions: guardScheduleHostIdentity,
@@ -54,17 +54,17 @@ func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 			Wait:               waitUnscheduled,
 		},
 		// These effects may be repeated and check their own outcome, so they need neither a probe nor a wait.
-		plan.Authorize: {
+		document.Authorize: {
 			Validate: validateScheduleStep, CheckPreconditions: guardSSHEndpointIdentities, Act: authorizeScheduleSSHKey,
 		},
-		plan.Revoke: {
+		document.Revoke: {
 			Validate: validateScheduleStep, CheckPreconditions: guardSSHEndpointIdentities, Act: revokeScheduleSSHKey,
 		},
 	})
 }
 
 // validateScheduleStep returns an error if a schedule step lacks its backup block or its node.
-func validateScheduleStep(s plan.Step) error {
+func validateScheduleStep(s document.Step) error {
 	if s.Schedule == nil || s.Schedule.Backup == "" || s.Node == "" {
 		return fmt.Errorf("step %d (%s) does not say which schedule on which node it is for", s.ID, s.Kind)
 	}
@@ -74,7 +74,7 @@ func validateScheduleStep(s plan.Step) error {
 // Prepare checks that everything is available that the schedules to be installed need, before any step changes a host.
 func (r *Runner) Prepare(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
-		if s.Kind != plan.PutSchedule || r.Journal.Done(s.ID) {
+		if s.Kind != document.PutSchedule || r.Journal.Done(s.ID) {
 			continue
 		}
 		if err := r.Scheduler.ReadySchedule(ctx, r.task(s).scheduleRequest()); err != nil {
@@ -156,8 +156,8 @@ func installSchedule(ctx context.Context, t *task) error {
 // replaced credentials, or for a key that an earlier step has revoked.
 func needsNoInstallation(ctx context.Context, t *task) (bool, string, error) {
 	done, seen, err := isScheduled(ctx, t)
-	followsRevocation := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.Revoke && s.Node == t.Step.Node && s.Schedule.Backup == t.Step.Schedule.Backup &&
+	followsRevocation := slices.ContainsFunc(t.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.Revoke && s.Node == t.Step.Node && s.Schedule.Backup == t.Step.Schedule.Backup &&
 			s.Schedule.Access != nil && s.Schedule.Access.Server != ""
 	})
 	return done && !followsRevocation && len(t.Step.Schedule.CredentialChanges().Replaced) == 0, seen, err

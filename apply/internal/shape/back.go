@@ -7,8 +7,9 @@ import (
 
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // startAgain starts the engine of a node that the swarm lists.
@@ -18,7 +19,7 @@ func startAgain(ctx context.Context, t *task) error {
 }
 
 func probeComeBack(ctx context.Context, t *task) (bool, string, error) {
-	if t.Step.Kind == plan.Start && t.unlockComes() {
+	if t.Step.Kind == document.Start && t.unlockComes() {
 		return t.waitsForKey(ctx)
 	}
 	return t.checkChangeComplete(ctx, comeBack)
@@ -36,8 +37,8 @@ func comeBack(p ports.Shaper, ctx context.Context, s ports.Shape) (bool, string,
 
 // unlockComes tells whether a later step unlocks the node.
 func (t *task) unlockComes() bool {
-	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-		return s.ID > t.Step.ID && s.Kind == plan.Unlock && s.BringsBack() && s.Node == t.Step.Node
+	return slices.ContainsFunc(t.Plan.Steps, func(s document.Step) bool {
+		return s.ID > t.Step.ID && s.Kind == document.Unlock && s.BringsBack() && s.Node == t.Step.Node
 	})
 }
 
@@ -58,19 +59,19 @@ func (t *task) waitsForKey(ctx context.Context) (bool, string, error) {
 // guardComeBack refuses a host that is not the plan's, and a manager's state that the
 // swarm knows nothing of any more: started, it would not be what the plan says.
 func guardComeBack(ctx context.Context, t *task) error {
-	return t.CheckPreconditions(ctx, func() []plan.Change {
+	return t.CheckPreconditions(ctx, func() []stale.Change {
 		h, n := t.LatestObservation.Host(t.Step.Node), t.SwarmNode(t.Step.NodeID)
 		holds := slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.Held })
 		switch id := h.NodeID(); {
 		case n == nil:
-			return t.SingleNodeChangeList(plan.EntryGone, "The swarm has no node %s any more", t.Step.NodeID)
+			return t.SingleNodeChangeList(stale.EntryGone, "The swarm has no node %s any more", t.Step.NodeID)
 		case id != t.Step.NodeID || h.SwarmID() != "" && h.SwarmID() != t.Plan.SwarmID:
-			return t.SingleNodeChangeList(plan.HostChanged, "%s is now node %q of swarm %q, but was node %s of swarm %s",
+			return t.SingleNodeChangeList(stale.HostChanged, "%s is now node %q of swarm %q, but was node %s of swarm %s",
 				t.Step.Node, id, h.SwarmID(), t.Step.NodeID, t.Plan.SwarmID)
 		case holds:
-			return t.SingleNodeChangeList(plan.HostChanged, "A recovery keeps Docker stopped on %s", t.Step.Node)
+			return t.SingleNodeChangeList(stale.HostChanged, "A recovery keeps Docker stopped on %s", t.Step.Node)
 		case h.SwarmDir.HasRaft && !n.Votes():
-			return t.SingleNodeChangeList(plan.VotersChanged,
+			return t.SingleNodeChangeList(stale.VotersChanged,
 				"%s has a manager's state, but the swarm no longer lists it as a manager", t.Step.Node)
 		}
 		return nil
@@ -90,7 +91,7 @@ func (t *task) comingBack() ports.Run {
 func waitComeBack(ctx context.Context, t *task) (string, error) {
 	return t.PollWithDescription(ctx, t.Step.Node+" is active in the swarm", func(ctx context.Context) (bool, string, error) {
 		done, seen, err := probeComeBack(ctx, t)
-		if !done && t.Step.Kind == plan.Unlock && !t.hasUnlocked {
+		if !done && t.Step.Kind == document.Unlock && !t.hasUnlocked {
 			err = t.unlockAgain(ctx)
 		}
 		return done, seen, err
@@ -125,7 +126,7 @@ func (t *task) unlockAgain(ctx context.Context) error {
 // is started without it is locked.
 func (r *Runner) ReadyUnlocks(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
-		if s.Kind != plan.Unlock || !s.BringsBack() || r.Journal.Done(s.ID) {
+		if s.Kind != document.Unlock || !s.BringsBack() || r.Journal.Done(s.ID) {
 			continue
 		}
 		if r.IsUnreachable(s.Node) {

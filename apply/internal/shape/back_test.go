@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -32,8 +33,8 @@ func TestTheDeadComeBackDuringTheBackup(t *testing.T) {
 			}
 			runtest.Once(w, "Store.store", applytest.Before, func() { w.Boot(name) })
 			_, err, _ = runtest.Start(w.Process(), runtest.Approved(p, t.TempDir()))
-			var stale *apply.StaleError
-			if !errors.As(err, &stale) || stale.Changes[0].Kind != plan.EntryBack {
+			var staleErr *apply.StaleError
+			if !errors.As(err, &staleErr) || staleErr.Changes[0].Kind != stale.EntryBack {
 				t.Errorf("%s ends with: %v", runtest.StepWords(p), err)
 			}
 			runtest.MustEnd(t, w, 1)

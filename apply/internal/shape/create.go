@@ -3,7 +3,7 @@ package shape
 import (
 	"context"
 
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/rules/stale"
 )
 
 // createSwarmKind is the step kind that creates a new swarm. The run learns the swarm's ID from its next observation,
@@ -46,7 +46,7 @@ func guardCreateSwarm(ctx context.Context, t *task) error {
 		if err := t.Observe(ctx); err != nil {
 			return err
 		}
-		if changes := plan.Stale(t.Plan, t.LatestObservation, plan.Done{}); len(changes) > 0 {
+		if changes := stale.Changes(t.Plan, t.LatestObservation, stale.Done{}); len(changes) > 0 {
 			return t.StalePlanError(changes)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // withManagerSafeguards wraps a step kind that may add a manager. The wrapper checks the node's swarm port first, and
@@ -37,7 +37,7 @@ func withManagerSafeguards(k kind) kind {
 	k.Wait = func(ctx context.Context, t *task) (string, error) {
 		seen, err := wait(ctx, t)
 		// a promoted worker is already ready, and is listed as reachable without a write
-		if err == nil && t.Step.Kind == plan.Promote {
+		if err == nil && t.Step.Kind == document.Promote {
 			err = t.Poll(ctx, "the swarm commits writes", func(ctx context.Context) (bool, error) {
 				err := t.Observe(ctx)
 				return err == nil && t.LatestObservation.Swarm != nil, err
@@ -53,7 +53,7 @@ func (t *task) addsManager() bool { return t.PortRequest().Role == state.RoleMan
 // isJoiningManagerOutsideSwarm observes the cluster again, and reports whether the engine that was to join as a manager is in no
 // swarm.
 func (t *task) isJoiningManagerOutsideSwarm(ctx context.Context) bool {
-	if t.Step.Kind != plan.Join || !t.addsManager() || t.Observe(ctx) != nil {
+	if t.Step.Kind != document.Join || !t.addsManager() || t.Observe(ctx) != nil {
 		return false
 	}
 	h := t.LatestObservation.Host(t.Step.Node)
@@ -92,7 +92,7 @@ func openPortRemedy(e *ports.PortClosedError) string {
 
 // currentNodeID returns the swarm node ID of the step's node, or "" if its host has not joined yet.
 func (t *task) currentNodeID() string {
-	if h := t.LatestObservation.Host(t.Step.Node); h != nil && t.Step.Kind == plan.Join {
+	if h := t.LatestObservation.Host(t.Step.Node); h != nil && t.Step.Kind == document.Join {
 		return h.NodeID()
 	}
 	return t.TargetNodeID()
@@ -150,7 +150,7 @@ func (t *task) nonWorkingNewManager() *state.SwarmNode {
 	if t.LatestObservation.Swarm == nil || h == nil || h.Engine.Answered != state.Present {
 		return nil
 	}
-	if t.Step.Kind == plan.Promote && h.SwarmDir.Role == state.RoleWorker {
+	if t.Step.Kind == document.Promote && h.SwarmDir.Role == state.RoleWorker {
 		return nil // the node waits for its certificate, and runs its tasks meanwhile
 	}
 	at := slices.IndexFunc(t.LatestObservation.Swarm.Nodes, func(n state.SwarmNode) bool {
@@ -158,7 +158,7 @@ func (t *task) nonWorkingNewManager() *state.SwarmNode {
 			return n.ID == id
 		}
 		// An engine that gives up a join forgets its ID, and its entry stays.
-		isNew := runstate.FindSwarmNode(t.observationBeforeAddingManager, n.ID) == nil && !n.Votes()
+		isNew := t.observationBeforeAddingManager.FindSwarmNode(n.ID) == nil && !n.Votes()
 		return isNew && (n.Addr == "" || n.Addr == h.Address)
 	})
 	if at < 0 {
@@ -174,20 +174,20 @@ func (t *task) nonWorkingNewManager() *state.SwarmNode {
 // the result. A swarm demotes only members of its Raft group, so a promoted node that never became one has to rejoin.
 // Its old entry is removed last, so that a plan after an interruption still finds its labels.
 func (t *task) demoteOrRemoveNewManager(ctx context.Context, n state.SwarmNode) (string, error) {
-	demote := plan.Step{Kind: plan.Demote, Entry: n.ID}
-	leave := plan.Step{Kind: plan.Leave, Entry: n.ID}
-	remove := plan.Step{Kind: plan.RemoveNode, Entry: n.ID}
-	steps, left := []plan.Step{leave, remove}, "The change was reverted, so %s is not in a swarm."
-	switch promoted := t.Step.Kind == plan.Promote; {
+	demote := document.Step{Kind: document.Demote, Entry: n.ID}
+	leave := document.Step{Kind: document.Leave, Entry: n.ID}
+	remove := document.Step{Kind: document.RemoveNode, Entry: n.ID}
+	steps, left := []document.Step{leave, remove}, "The change was reverted, so %s is not in a swarm."
+	switch promoted := t.Step.Kind == document.Promote; {
 	case promoted && n.Votes():
-		steps, left = []plan.Step{demote}, "The change was reverted, so %s is a worker again."
+		steps, left = []document.Step{demote}, "The change was reverted, so %s is a worker again."
 	case promoted:
-		steps = []plan.Step{leave, {Kind: plan.Join, Join: &plan.JoinAs{Role: state.RoleWorker}},
-			{Kind: plan.UpdateNode, Change: &plan.NodeChange{Availability: n.Availability, Labels: n.Labels}}, remove}
+		steps = []document.Step{leave, {Kind: document.Join, Join: &document.JoinAs{Role: state.RoleWorker}},
+			{Kind: document.UpdateNode, Change: &document.NodeChange{Availability: n.Availability, Labels: n.Labels}}, remove}
 		left = "The change was reverted, so %s is a worker again, with its labels. " +
 			"It has a new node ID, because a swarm can't demote a node that never had a vote."
 	case n.Votes():
-		steps = []plan.Step{demote, leave, remove}
+		steps = []document.Step{demote, leave, remove}
 	}
 	for _, s := range steps {
 		s.ID, s.Node, s.TimeoutSeconds = t.Step.ID, t.Step.Node, t.Step.TimeoutSeconds
@@ -199,12 +199,12 @@ func (t *task) demoteOrRemoveNewManager(ctx context.Context, n state.SwarmNode) 
 }
 
 // revertKinds are the step kinds that demoteOrRemoveNewManager uses to revert a node.
-var revertKinds = map[plan.Kind]kind{
-	plan.Demote:     demoteKind,
-	plan.Leave:      leaveKind,
-	plan.Join:       joinNodeKind,
-	plan.UpdateNode: updateNodeKind,
-	plan.RemoveNode: removeNodeKind,
+var revertKinds = map[document.Kind]kind{
+	document.Demote:     demoteKind,
+	document.Leave:      leaveKind,
+	document.Join:       joinNodeKind,
+	document.UpdateNode: updateNodeKind,
+	document.RemoveNode: removeNodeKind,
 }
 
 // runUnplannedStepWithoutJournal performs a step that is not in the plan, without journalling it, and waits for its
@@ -218,7 +218,7 @@ func (t *task) runUnplannedStepWithoutJournal(ctx context.Context) error {
 	err := k.Act(ctx, t)
 	// An engine that is asking to join the Raft group calls itself a manager, and can leave only between two of its
 	// attempts.
-	for err != nil && t.Step.Kind == plan.Leave && t.Clock.Now().Before(t.Deadline) {
+	for err != nil && t.Step.Kind == document.Leave && t.Clock.Now().Before(t.Deadline) {
 		if over := errors.Join(t.Sleep(ctx, t.Request.PollEvery), t.Locks.MayAct()); over != nil {
 			return over
 		}

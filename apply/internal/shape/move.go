@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // precopyToMoveTarget pulls images and updates the data copies on the target node of a move to the state of a backup, before the
@@ -70,8 +70,8 @@ func precopyToMoveTarget(ctx context.Context, t *task) error {
 
 // StopApplicationsForMoveIfDue stops the applications during the last backup of a move, if s is the step that follows
 // the copy of the swarm state.
-func (r *Runner) StopApplicationsForMoveIfDue(ctx context.Context, s plan.Step) error {
-	isLastBackup := r.Plan.Move != nil && r.Plan.Move.Stage == plan.StageLast
+func (r *Runner) StopApplicationsForMoveIfDue(ctx context.Context, s document.Step) error {
+	isLastBackup := r.Plan.Move != nil && r.Plan.Move.Stage == document.StageLast
 	followsSwarmCopy := s.ID > 1 && r.Plan.Steps[s.ID-2].BeginsBackup()
 	if !isLastBackup || !followsSwarmCopy {
 		return nil

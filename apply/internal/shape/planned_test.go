@@ -6,9 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -126,7 +127,7 @@ var wishes = []wish{
 	}},
 }
 
-func planShape(t *testing.T, w *applytest.World, x wish) *plan.Plan {
+func planShape(t *testing.T, w *applytest.World, x wish) *document.Plan {
 	t.Helper()
 	p, err := plan.Build(plan.Input{Config: runtest.Declared(w, x.declare), State: w.State(), Now: w.Clock.Now(), Create: x.name == "create"})
 	if err != nil {

@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // effects are the calls that change something.
@@ -35,23 +36,23 @@ func afterwards(edit func(*state.State)) func(*state.State) {
 
 // shapeRefusals are steps that would do harm: why, by what there is or is seen.
 var shapeRefusals = map[string]struct {
-	step plan.Step
+	step document.Step
 	make func(*applytest.World)
 	edit func(*state.State)
 	says string
 }{
-	"a demotion too many": {on(plan.Demote, "m2", "node2"), func(w *applytest.World) { w.Crash("m3") }, nil, "would lose the quorum: 1 of the 2 other managers are up, and they need 2"},
-	"a demotion under way": {on(plan.Demote, "m2", "node2"), nil, func(st *state.State) {
+	"a demotion too many": {on(document.Demote, "m2", "node2"), func(w *applytest.World) { w.Crash("m3") }, nil, "would lose the quorum: 1 of the 2 other managers are up, and they need 2"},
+	"a demotion under way": {on(document.Demote, "m2", "node2"), nil, func(st *state.State) {
 		st.Swarm.Nodes[1].Leader, st.Swarm.Nodes[1].Reachability, st.Swarm.Nodes[3].Role = false, "unreachable", "worker"
 		st.Swarm.Nodes = append(st.Swarm.Nodes, state.SwarmNode{ID: "node4", Role: "manager", Status: "ready", Reachability: "reachable"})
 	}, "would lose the quorum: 1 of the 2 other managers are up"},
-	"a manager that leaves":   {on(plan.Leave, "m2", "node2"), nil, nil, "m2 is a manager: it has to be demoted"},
-	"a manager by its engine": {on(plan.Leave, "w1", "id-w1"), nil, onHost("w1", func(h *state.Host) { h.Engine.ControlAvailable = true }), "w1 is a manager"},
-	"another node":            {on(plan.Leave, "w1", "id-w1"), nil, onHost("w1", func(h *state.Host) { h.Engine.NodeID = "other" }), "w1 is the node other now; it was id-w1"},
-	"a manager's entry":       {on(plan.RemoveNode, "", "node3"), nil, nil, "m3 (node3) is a manager"},
-	"a node that takes part":  {on(plan.RemoveNode, "w1", "id-w1"), nil, nil, "w1 is active in the swarm"},
-	"a worker that is down":   {on(plan.Promote, "w1", "id-w1"), func(w *applytest.World) { w.Crash("w1") }, nil, "w1 is down instead of ready"},
-	"no such node":            {on(plan.Promote, "w1", "elsewhere"), nil, nil, "no node elsewhere"},
+	"a manager that leaves":   {on(document.Leave, "m2", "node2"), nil, nil, "m2 is a manager: it has to be demoted"},
+	"a manager by its engine": {on(document.Leave, "w1", "id-w1"), nil, onHost("w1", func(h *state.Host) { h.Engine.ControlAvailable = true }), "w1 is a manager"},
+	"another node":            {on(document.Leave, "w1", "id-w1"), nil, onHost("w1", func(h *state.Host) { h.Engine.NodeID = "other" }), "w1 is the node other now; it was id-w1"},
+	"a manager's entry":       {on(document.RemoveNode, "", "node3"), nil, nil, "m3 (node3) is a manager"},
+	"a node that takes part":  {on(document.RemoveNode, "w1", "id-w1"), nil, nil, "w1 is active in the swarm"},
+	"a worker that is down":   {on(document.Promote, "w1", "id-w1"), func(w *applytest.World) { w.Crash("w1") }, nil, "w1 is down instead of ready"},
+	"no such node":            {on(document.Promote, "w1", "elsewhere"), nil, nil, "no node elsewhere"},
 	"state on the disk": {join("w2", "worker"), nil, onHost("w2", func(h *state.Host) {
 		h.SwarmDir = state.SwarmDir{Presence: state.Present, Path: "/d/swarm", NodeID: "x", ClusterID: "other"}
 	}), "/d/swarm on w2 contains the state of the swarm other"},
@@ -68,16 +69,16 @@ var shapeRefusals = map[string]struct {
 		st.Host("m1").ClockSkew = -3 * time.Minute
 	}, "w2 and the manager m1 differ by 6m0s"},
 	"another machine":         {join("w2", "worker"), nil, afterwards(onHost("w2", func(h *state.Host) { h.MachineID = "swapped" })), "w2 is the machine swapped"},
-	"a start of another node": {back(plan.Start, "m3", "node3"), stops("m3"), onHost("m3", func(h *state.Host) { h.SwarmDir.NodeID = "other" }), `m3 is now node "other"`},
-	"a start of a held engine": {back(plan.Start, "m3", "node3"), stops("m3"), onHost("m3", func(h *state.Host) {
+	"a start of another node": {back(document.Start, "m3", "node3"), stops("m3"), onHost("m3", func(h *state.Host) { h.SwarmDir.NodeID = "other" }), `m3 is now node "other"`},
+	"a start of a held engine": {back(document.Start, "m3", "node3"), stops("m3"), onHost("m3", func(h *state.Host) {
 		h.Recoveries = []state.HostRecovery{{ID: "r", Cluster: applytest.ClusterName, Held: true}}
 	}), "A recovery keeps Docker stopped on m3"},
-	"a start of a demoted manager": {back(plan.Start, "m3", "node3"), stops("m3"), func(st *state.State) {
+	"a start of a demoted manager": {back(document.Start, "m3", "node3"), stops("m3"), func(st *state.State) {
 		n := &st.Swarm.Nodes[3]
 		n.Reachability, n.ManagerAddr, n.Role = "", "", "worker"
 	}, "m3 has a manager's state"},
-	"a start of a node that is gone": {back(plan.Start, "m3", "node3"), stops("m3"), func(st *state.State) { st.Swarm.Nodes = st.Swarm.Nodes[:3] }, "The swarm has no node node3 any more"},
-	"another epoch":                  {on(plan.Promote, "w1", "id-w1"), nil, func(st *state.State) { st.Swarm.Epoch = "newer" }, "has been recovered since: it is now in the epoch newer, and was in the first epoch"},
+	"a start of a node that is gone": {back(document.Start, "m3", "node3"), stops("m3"), func(st *state.State) { st.Swarm.Nodes = st.Swarm.Nodes[:3] }, "The swarm has no node node3 any more"},
+	"another epoch":                  {on(document.Promote, "w1", "id-w1"), nil, func(st *state.State) { st.Swarm.Epoch = "newer" }, "has been recovered since: it is now in the epoch newer, and was in the first epoch"},
 }
 
 // stops stops an engine behind the run's back.
@@ -98,9 +99,9 @@ func TestShapeGuards(t *testing.T) {
 	for name, c := range shapeRefusals {
 		t.Run(name, func(t *testing.T) {
 			w := threeAndAWorker()
-			p := shapePlan(w, []plan.Step{c.step})
+			p := shapePlan(w, []document.Step{c.step})
 			if h := w.State().Host(c.step.Node); h != nil && name == "another machine" {
-				p.Fingerprint.Hosts = []plan.HostPrint{{Name: h.Name, MachineID: h.MachineID, HostKey: h.HostKey}}
+				p.Fingerprint.Hosts = []document.HostPrint{{Name: h.Name, MachineID: h.MachineID, HostKey: h.HostKey}}
 			}
 			if c.make != nil {
 				c.make(w)
@@ -146,7 +147,7 @@ func TestAManagerThatIsMissingForAMomentRefusesNothing(t *testing.T) {
 			}
 		}
 	}}
-	if _, err := apply.Start(t.Context(), ports, runtest.Request(shapePlan(w, []plan.Step{on(plan.Demote, "m2", "node2")}), t.TempDir())); err != nil || looks < 5 {
+	if _, err := apply.Start(t.Context(), ports, runtest.Request(shapePlan(w, []document.Step{on(document.Demote, "m2", "node2")}), t.TempDir())); err != nil || looks < 5 {
 		t.Errorf("after %d looks: %v", looks, err)
 	}
 }
@@ -154,7 +155,7 @@ func TestAManagerThatIsMissingForAMomentRefusesNothing(t *testing.T) {
 // TestLastManagerIsNotDemoted, whatever the plan says.
 func TestLastManagerIsNotDemoted(t *testing.T) {
 	w := applytest.New(1)
-	_, err, _ := runtest.Start(w.Process(), runtest.Request(shapePlan(w, []plan.Step{on(plan.Demote, "m1", "node1")}), t.TempDir()))
+	_, err, _ := runtest.Start(w.Process(), runtest.Request(shapePlan(w, []document.Step{on(document.Demote, "m1", "node1")}), t.TempDir()))
 	if err == nil || !strings.Contains(err.Error(), "would lose the quorum: 0 of the 0 other managers") {
 		t.Error(err)
 	}
@@ -163,17 +164,17 @@ func TestLastManagerIsNotDemoted(t *testing.T) {
 // TestShapeStepsSayWhatTheyDo or the plan is not run.
 func TestShapeStepsSayWhatTheyDo(t *testing.T) {
 	w := applytest.New(3)
-	for _, s := range []plan.Step{{Kind: plan.Join, Node: "m2"}, {Kind: plan.Join, Join: &plan.JoinAs{Role: "manager"}}, {Kind: plan.Join, Node: "m2", Join: &plan.JoinAs{Role: "manager", Keep: true}},
-		{Kind: plan.Promote, Node: "m2"}, {Kind: plan.Demote}, {Kind: plan.Leave, Entry: "node2"}, {Kind: plan.RemoveNode, Node: "m2"},
-		{Kind: plan.UpdateNode, Node: "m2"}, {Kind: plan.UpdateSwarm, Node: "m1"}, {Kind: plan.Rebalance, Node: "m1"}} {
-		_, err, _ := runtest.Start(w.Process(), runtest.Request(shapePlan(w, []plan.Step{s}), t.TempDir()))
+	for _, s := range []document.Step{{Kind: document.Join, Node: "m2"}, {Kind: document.Join, Join: &document.JoinAs{Role: "manager"}}, {Kind: document.Join, Node: "m2", Join: &document.JoinAs{Role: "manager", Keep: true}},
+		{Kind: document.Promote, Node: "m2"}, {Kind: document.Demote}, {Kind: document.Leave, Entry: "node2"}, {Kind: document.RemoveNode, Node: "m2"},
+		{Kind: document.UpdateNode, Node: "m2"}, {Kind: document.UpdateSwarm, Node: "m1"}, {Kind: document.Rebalance, Node: "m1"}} {
+		_, err, _ := runtest.Start(w.Process(), runtest.Request(shapePlan(w, []document.Step{s}), t.TempDir()))
 		if err == nil || !strings.Contains(err.Error(), "step 1 ("+string(s.Kind)) || w.Calls() != 0 {
 			t.Errorf("%s: %v, calls %d", s.Kind, err, w.Calls())
 		}
 	}
 	ports := w.Process().Ports()
 	ports.Shaper = nil
-	if _, err := apply.Start(t.Context(), ports, runtest.Request(shapePlan(w, []plan.Step{on(plan.Demote, "m2", "node2")}), t.TempDir())); err == nil || !strings.Contains(err.Error(), "changing nodes") {
+	if _, err := apply.Start(t.Context(), ports, runtest.Request(shapePlan(w, []document.Step{on(document.Demote, "m2", "node2")}), t.TempDir())); err == nil || !strings.Contains(err.Error(), "changing nodes") {
 		t.Errorf("without ports: %v", err)
 	}
 }
@@ -181,7 +182,7 @@ func TestShapeStepsSayWhatTheyDo(t *testing.T) {
 // mended is a change that fails for a reason, and goes on once that is mended.
 func TestShapeFailuresAreGoneOnWith(t *testing.T) {
 	for name, c := range map[string]struct {
-		step   plan.Step
+		step   document.Step
 		broken func(*applytest.World)
 		mend   func(*applytest.World)
 		says   []string
@@ -190,9 +191,9 @@ func TestShapeFailuresAreGoneOnWith(t *testing.T) {
 			[]string{"w2 could not join the swarm", "remote CA does not match", "requeen apply"}},
 		"no way to a manager": {join("w2", "worker"), func(w *applytest.World) { w.Faults.Walled = map[string]bool{"w2": true} }, func(w *applytest.World) { w.Faults.Walled = nil },
 			[]string{"Joining the swarm failed on w2", "no manager can be connected to"}},
-		"an update that is paused": {plan.Step{Kind: plan.Rebalance, Node: "m1", Service: "web"}, func(w *applytest.World) { w.Faults.UpdateStops = "paused" }, func(w *applytest.World) { w.MendService("web") },
+		"an update that is paused": {document.Step{Kind: document.Rebalance, Node: "m1", Service: "web"}, func(w *applytest.World) { w.Faults.UpdateStops = "paused" }, func(w *applytest.World) { w.MendService("web") },
 			[]string{"update of web is paused: a task did not start", "docker service ps web"}},
-		"a key that can't be delivered": {plan.Step{Kind: plan.UpdateSwarm, Node: "m1", KeyTo: &plan.KeyTo{Command: "keep"}, Settings: &plan.SwarmChange{Autolock: yes()}},
+		"a key that can't be delivered": {document.Step{Kind: document.UpdateSwarm, Node: "m1", KeyTo: &document.KeyTo{Command: "keep"}, Settings: &document.SwarmChange{Autolock: yes()}},
 			func(w *applytest.World) { w.Faults.Undelivered = true }, func(w *applytest.World) { w.Faults.Undelivered = false }, []string{diag.KeyNotDelivered, "can't be written"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -200,7 +201,7 @@ func TestShapeFailuresAreGoneOnWith(t *testing.T) {
 			w.AddHost("w2")
 			w.AddService("web")
 			c.broken(w)
-			q := runtest.Request(shapePlan(w, []plan.Step{c.step}), t.TempDir())
+			q := runtest.Request(shapePlan(w, []document.Step{c.step}), t.TempDir())
 			_, err, _ := runtest.Start(w.Process(), q)
 			var run *apply.RunError
 			if !errors.As(err, &run) {
@@ -230,14 +231,14 @@ func TestShapeTakesEveryLock(t *testing.T) {
 	w := applytest.New(3)
 	w.AddRepository("second")
 	p := w.Process()
-	steps := []plan.Step{on(plan.Demote, "m3", "node3")}
+	steps := []document.Step{on(document.Demote, "m3", "node3")}
 	if _, err, _ := runtest.Start(p, runtest.Request(shapePlan(w, steps), t.TempDir())); err != nil || p.Locks() < 2 {
 		t.Errorf("locks %d, %v", p.Locks(), err)
 	}
 
 	w = applytest.New(3)
 	w.Seize("offsite", "sha256:another") // by an older release, which knows no other lock
-	var held *apply.HeldError
+	var held *ports.HeldError
 	if _, err, _ := runtest.Start(w.Process(), runtest.Request(shapePlan(w, steps), t.TempDir())); !errors.As(err, &held) || shape(w) != "m1 m2 m3 |  | " {
 		t.Errorf("with another's lock: %v, %s", err, shape(w))
 	}
@@ -251,16 +252,16 @@ func TestShapeTakesEveryLock(t *testing.T) {
 	w = applytest.New(3)
 	w.DropRepository("offsite")
 	p = w.Process()
-	if _, err, _ := runtest.Start(p, runtest.Request(shapePlan(w, steps), t.TempDir())); err != nil || runtest.Texts(p, apply.Note) != "" {
-		t.Errorf("without a repository, under the cluster's lock: %v, %s", err, runtest.Texts(p, apply.Note))
+	if _, err, _ := runtest.Start(p, runtest.Request(shapePlan(w, steps), t.TempDir())); err != nil || runtest.Texts(p, ports.Note) != "" {
+		t.Errorf("without a repository, under the cluster's lock: %v, %s", err, runtest.Texts(p, ports.Note))
 	}
 	w = applytest.New(3)
 	w.DropRepository("offsite")
 	p = w.Process()
-	ports := p.Ports()
-	ports.Locker = nil
-	if _, err := apply.Start(t.Context(), ports, runtest.Request(shapePlan(w, steps), t.TempDir())); err != nil || !strings.Contains(runtest.Texts(p, apply.Note), "there is no repository") {
-		t.Errorf("without any lock: %v, %s", err, runtest.Texts(p, apply.Note))
+	runPorts := p.Ports()
+	runPorts.Locker = nil
+	if _, err := apply.Start(t.Context(), runPorts, runtest.Request(shapePlan(w, steps), t.TempDir())); err != nil || !strings.Contains(runtest.Texts(p, ports.Note), "there is no repository") {
+		t.Errorf("without any lock: %v, %s", err, runtest.Texts(p, ports.Note))
 	}
 }
 
@@ -296,7 +297,7 @@ func TestShapeGoesOnWithAnotherLeader(t *testing.T) {
 		}
 		return nil
 	}
-	if _, err, _ := runtest.Start(w.Process(), runtest.Request(shapePlan(w, []plan.Step{on(plan.Promote, "w1", "id-w1")}), t.TempDir())); err != nil || shape(w) != "w1 m3 m4 m5 |  | m1 m2" {
+	if _, err, _ := runtest.Start(w.Process(), runtest.Request(shapePlan(w, []document.Step{on(document.Promote, "w1", "id-w1")}), t.TempDir())); err != nil || shape(w) != "w1 m3 m4 m5 |  | m1 m2" {
 		t.Errorf("%v, %s", err, shape(w))
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -54,8 +54,8 @@ func TestADrainIsRefusedIfADatabaseHasComeSinceItsPlan(t *testing.T) {
 	p := planShape(t, w, availabilityOfW1("drain"))
 	w.Apps["db"] = db
 	_, err, _ := runtest.Start(w.Process(), runtest.Approved(p, t.TempDir()))
-	var stale *apply.StaleError
-	if !errors.As(err, &stale) || stale.Changes[0].Kind != plan.ServicesMoved || len(w.NotRunning()) > 0 {
+	var staleErr *apply.StaleError
+	if !errors.As(err, &staleErr) || staleErr.Changes[0].Kind != stale.ServicesMoved || len(w.NotRunning()) > 0 {
 		t.Errorf("the plan is applied: %v", err)
 	}
 }

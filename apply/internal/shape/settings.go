@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 )
 
 // updateSwarmKind gives the swarm its settings. Where auto-lock is turned on, the
@@ -154,5 +154,5 @@ func guardPlacement(ctx context.Context, t *task) error {
 	if !t.IsFirstPlacementChange() {
 		return t.Locks.StillHolds(ctx)
 	}
-	return t.CheckPreconditions(ctx, func() []plan.Change { return nil })
+	return t.CheckPreconditions(ctx, func() []stale.Change { return nil })
 }

@@ -6,17 +6,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // reshaping is a plan that changes a swarm's shape, by what it is for.
 type reshaping struct {
 	name  string
 	make  func() *applytest.World
-	steps []plan.Step
+	steps []document.Step
 	// ends tells what is not as it must be at the end.
 	ends func(w *applytest.World) []string
 }
@@ -50,16 +50,16 @@ func looks(want string) func(*applytest.World) []string {
 	}
 }
 
-func join(node, role string) plan.Step {
-	return plan.Step{Kind: plan.Join, Node: node, Join: &plan.JoinAs{Role: role}}
+func join(node, role string) document.Step {
+	return document.Step{Kind: document.Join, Node: node, Join: &document.JoinAs{Role: role}}
 }
 
-func on(k plan.Kind, node, entry string) plan.Step {
-	return plan.Step{Kind: k, Node: node, Entry: entry}
+func on(k document.Kind, node, entry string) document.Step {
+	return document.Step{Kind: k, Node: node, Entry: entry}
 }
 
-func back(k plan.Kind, node, id string) plan.Step {
-	return plan.Step{Kind: k, Node: node, NodeID: id}
+func back(k document.Kind, node, id string) document.Step {
+	return document.Step{Kind: k, Node: node, NodeID: id}
 }
 
 func yes() *bool { v := true; return &v }
@@ -71,8 +71,8 @@ var reshapings = []reshaping{
 		w.AddHost("m3")
 		w.AddHost("w1")
 		return w
-	}, []plan.Step{join("m2", "manager"), join("m3", "manager"), join("w1", "worker"),
-		{Kind: plan.UpdateNode, Node: "m3", Change: &plan.NodeChange{Availability: "drain", Labels: map[string]string{"zone": "b"}}}},
+	}, []document.Step{join("m2", "manager"), join("m3", "manager"), join("w1", "worker"),
+		{Kind: document.UpdateNode, Node: "m3", Change: &document.NodeChange{Availability: "drain", Labels: map[string]string{"zone": "b"}}}},
 		func(w *applytest.World) []string {
 			wrong := looks("m2 m3 m1 | w1 | ")(w)
 			for _, n := range w.State().Swarm.Nodes {
@@ -86,23 +86,23 @@ var reshapings = []reshaping{
 		w := applytest.New(3)
 		w.AddWorker("w1")
 		return w
-	}, []plan.Step{on(plan.Promote, "w1", "id-w1"), on(plan.Demote, "m3", "node3"), on(plan.Demote, "m1", "node1")}, looks("w1 m2 | m1 m3 | ")},
+	}, []document.Step{on(document.Promote, "w1", "id-w1"), on(document.Demote, "m3", "node3"), on(document.Demote, "m1", "node1")}, looks("w1 m2 | m1 m3 | ")},
 	{"shrink", func() *applytest.World { return applytest.New(3) },
-		[]plan.Step{on(plan.Demote, "m3", "node3"), on(plan.Leave, "m3", "node3"), on(plan.RemoveNode, "m3", "node3"),
-			on(plan.Demote, "m2", "node2"), on(plan.Leave, "m2", "node2"), on(plan.RemoveNode, "", "node2")}, looks("m1 |  | ")},
+		[]document.Step{on(document.Demote, "m3", "node3"), on(document.Leave, "m3", "node3"), on(document.RemoveNode, "m3", "node3"),
+			on(document.Demote, "m2", "node2"), on(document.Leave, "m2", "node2"), on(document.RemoveNode, "", "node2")}, looks("m1 |  | ")},
 	{"readdress the leader", func() *applytest.World { return applytest.New(3) },
-		[]plan.Step{on(plan.Demote, "m1", "node1"), on(plan.Leave, "m1", "node1"), on(plan.RemoveNode, "m1", "node1"), join("m1", "manager"),
-			{Kind: plan.UpdateNode, Node: "m1", Change: &plan.NodeChange{Labels: map[string]string{"zone": "a"}}}}, looks("m1 m2 m3 |  | ")},
+		[]document.Step{on(document.Demote, "m1", "node1"), on(document.Leave, "m1", "node1"), on(document.RemoveNode, "m1", "node1"), join("m1", "manager"),
+			{Kind: document.UpdateNode, Node: "m1", Change: &document.NodeChange{Labels: map[string]string{"zone": "a"}}}}, looks("m1 m2 m3 |  | ")},
 	{"dead", func() *applytest.World {
 		w := applytest.New(3)
 		w.AddWorker("w1")
 		w.Crash("m3")
 		w.Crash("w1")
 		return w
-	}, []plan.Step{on(plan.Demote, "m3", "node3"), on(plan.RemoveNode, "m3", "node3"), on(plan.RemoveNode, "w1", "id-w1")}, looks("m1 m2 |  | ")},
-	{"settings", func() *applytest.World { return applytest.New(3) }, []plan.Step{{Kind: plan.UpdateSwarm, Node: "m1",
-		KeyTo:    &plan.KeyTo{Command: "keep"},
-		Settings: &plan.SwarmChange{Autolock: yes(), TaskHistoryLimit: ptr(int64(3)), CertExpiry: ptr(30 * 24 * time.Hour)}}},
+	}, []document.Step{on(document.Demote, "m3", "node3"), on(document.RemoveNode, "m3", "node3"), on(document.RemoveNode, "w1", "id-w1")}, looks("m1 m2 |  | ")},
+	{"settings", func() *applytest.World { return applytest.New(3) }, []document.Step{{Kind: document.UpdateSwarm, Node: "m1",
+		KeyTo:    &document.KeyTo{Command: "keep"},
+		Settings: &document.SwarmChange{Autolock: yes(), TaskHistoryLimit: ptr(int64(3)), CertExpiry: ptr(30 * 24 * time.Hour)}}},
 		func(w *applytest.World) []string {
 			made, delivered := w.Keys()
 			if v := w.Settings(); !w.Autolock || !w.Sealed() || v.TaskHistoryLimit != 3 || v.CertExpiry != 30*24*time.Hour || made != 1 || delivered != 1 {
@@ -115,7 +115,7 @@ var reshapings = []reshaping{
 		w.AddWorker("w1")
 		w.SetTasks("w1", 2)
 		return w
-	}, []plan.Step{{Kind: plan.UpdateNode, Entry: "id-w1", Change: &plan.NodeChange{Availability: "drain"}}, on(plan.RemoveNode, "", "id-w1")}, looks("m1 m2 m3 |  | ")},
+	}, []document.Step{{Kind: document.UpdateNode, Entry: "id-w1", Change: &document.NodeChange{Availability: "drain"}}, on(document.RemoveNode, "", "id-w1")}, looks("m1 m2 m3 |  | ")},
 	{"come back", func() *applytest.World {
 		w := applytest.New(5)
 		w.AddWorker("w1")
@@ -123,7 +123,7 @@ var reshapings = []reshaping{
 		w.SetEngine("m5", false)
 		w.Forgets("m4")
 		return w
-	}, []plan.Step{back(plan.Start, "m4", "node4"), back(plan.Start, "m5", "node5"), back(plan.Start, "w1", "id-w1")}, looks("m1 m2 m3 m4 m5 | w1 | ")},
+	}, []document.Step{back(document.Start, "m4", "node4"), back(document.Start, "m5", "node5"), back(document.Start, "w1", "id-w1")}, looks("m1 m2 m3 m4 m5 | w1 | ")},
 	{"come back, auto-locked", func() *applytest.World {
 		w := applytest.New(3)
 		w.Autolock = true
@@ -131,7 +131,7 @@ var reshapings = []reshaping{
 		w.SetEngine("m3", false)
 		w.SetEngine("w1", false)
 		return w
-	}, []plan.Step{back(plan.Start, "m3", "node3"), back(plan.Unlock, "m3", "node3"), back(plan.Start, "w1", "id-w1")}, looks("m1 m2 m3 | w1 | ")},
+	}, []document.Step{back(document.Start, "m3", "node3"), back(document.Unlock, "m3", "node3"), back(document.Start, "w1", "id-w1")}, looks("m1 m2 m3 | w1 | ")},
 	{"spread", func() *applytest.World {
 		w := applytest.New(3)
 		w.AddWorker("w1")
@@ -139,8 +139,8 @@ var reshapings = []reshaping{
 		w.AddService("web")
 		w.AddService("db")
 		return w
-	}, []plan.Step{{Kind: plan.UpdateNode, Node: "w1", Entry: "id-w1", Change: &plan.NodeChange{Availability: "drain"}},
-		{Kind: plan.Rebalance, Node: "m1", Service: "web"}, {Kind: plan.Rebalance, Node: "m1", Service: "db"}},
+	}, []document.Step{{Kind: document.UpdateNode, Node: "w1", Entry: "id-w1", Change: &document.NodeChange{Availability: "drain"}},
+		{Kind: document.Rebalance, Node: "m1", Service: "web"}, {Kind: document.Rebalance, Node: "m1", Service: "db"}},
 		func(w *applytest.World) []string {
 			if web, db := w.Forced("web"), w.Forced("db"); len(web) != 1 || len(db) != 1 || web[0] == db[0] {
 				return []string{fmt.Sprintf("updated with force: %v, %v", web, db)}
@@ -153,11 +153,11 @@ func ptr[T any](v T) *T { return &v }
 
 // shapePlan is the plan of the steps. It binds no host and no voter: that is the
 // planner's, and what apply relies on here is its own.
-func shapePlan(w *applytest.World, steps []plan.Step) *plan.Plan {
-	p := &plan.Plan{FormatVersion: 1, Cluster: applytest.ClusterName, SwarmID: applytest.SwarmID, PlannedAt: w.Clock.Now(),
-		Summary: "the shape", Fingerprint: plan.Fingerprint{SwarmID: applytest.SwarmID, Autolock: w.Autolock}}
+func shapePlan(w *applytest.World, steps []document.Step) *document.Plan {
+	p := &document.Plan{FormatVersion: 1, Cluster: applytest.ClusterName, SwarmID: applytest.SwarmID, PlannedAt: w.Clock.Now(),
+		Summary: "the shape", Fingerprint: document.Fingerprint{SwarmID: applytest.SwarmID, Autolock: w.Autolock}}
 	for _, s := range steps {
-		s.ID, s.Risk, s.Reason, s.TimeoutSeconds = len(p.Steps)+1, plan.Safe, "because", 60
+		s.ID, s.Risk, s.Reason, s.TimeoutSeconds = len(p.Steps)+1, document.Safe, "because", 60
 		p.Steps = append(p.Steps, s)
 	}
 	return p
@@ -174,7 +174,7 @@ func TestReshaping(t *testing.T) {
 			q := runtest.Request(shapePlan(w, r.steps), t.TempDir())
 			res, err, _ := runtest.Start(p, q)
 			if err != nil || len(res.Skipped) > 0 {
-				t.Fatalf("%v, skipped %v\n%s", err, res.Skipped, runtest.Texts(p, apply.Note))
+				t.Fatalf("%v, skipped %v\n%s", err, res.Skipped, runtest.Texts(p, ports.Note))
 			}
 			for _, wrong := range r.reshaped(w) {
 				t.Error(wrong)
@@ -197,7 +197,7 @@ func TestReshaping(t *testing.T) {
 func TestServicesAreSpreadOnceForAPlan(t *testing.T) {
 	w := applytest.New(3)
 	w.AddService("web")
-	steps := []plan.Step{{Kind: plan.Rebalance, Node: "m1", Service: "web"}}
+	steps := []document.Step{{Kind: document.Rebalance, Node: "m1", Service: "web"}}
 	for i, c := range []struct {
 		digit string
 		want  int

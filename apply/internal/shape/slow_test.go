@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -94,7 +95,7 @@ func TestReshapingCutAnywhere(t *testing.T) {
 				}
 				w.Clock.Advance(time.Duration(at%4) * 2 * time.Second)
 				if p, _, err := runtest.Resume(t, w, q); err != nil {
-					t.Errorf("cut %d (%s): %v\n%s", at, cut.Where, err, runtest.Texts(p, apply.Note))
+					t.Errorf("cut %d (%s): %v\n%s", at, cut.Where, err, runtest.Texts(p, ports.Note))
 					continue
 				}
 				for _, wrong := range r.reshaped(w) {
@@ -146,10 +147,10 @@ func TestReshapingInterrupted(t *testing.T) {
 			q.Interrupt = ask
 			p := w.Process()
 			begun := -1
-			p.OnEvent = func(e apply.Event) {
-				if e.Type == apply.StepStarted && when.N < at {
+			p.OnEvent = func(e ports.Event) {
+				if e.Type == ports.StepStarted && when.N < at {
 					begun = e.Step
-				} else if e.Type == apply.StepStarted && e.Step > begun+1 {
+				} else if e.Type == ports.StepStarted && e.Step > begun+1 {
 					t.Errorf("%s, interrupt %d: step %d is begun", r.name, at, e.Step)
 				}
 			}

@@ -14,8 +14,9 @@ import (
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Runner runs the steps of one plan that change a swarm's nodes and settings, or copy data for a move.
@@ -45,38 +46,38 @@ func (r *Runner) newTask(t *step.Task) *task {
 	return &task{Task: t, runner: r, services: r.Services.ForStep(t)}
 }
 
-func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
+func (r *Runner) task(s document.Step) *task { return r.newTask(r.NewTask(s)) }
 
 // RegisterStepKinds registers the steps that change a cluster's nodes and settings in the table. All of them can be
 // repeated, and their probes detect finished work, so a run can resume after an interruption at any point.
 func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
-	step.Register(table, plan.ForShape, r.newTask, map[plan.Kind]kind{
-		plan.Init:        withValidationAndRerunProbe(requiresFirstHost, createSwarmKind),
-		plan.Join:        withValidationAndRerunProbe(requiresJoinRole, withManagerSafeguards(joinNodeKind)),
-		plan.Promote:     withValidationAndRerunProbe(requiresNodeID, withManagerSafeguards(promoteKind)),
-		plan.Demote:      withValidationAndRerunProbe(requiresNodeID, demoteKind),
-		plan.Leave:       withValidationAndRerunProbe(requiresLeavingHost, leaveKind),
-		plan.RemoveNode:  withValidationAndRerunProbe(requiresNodeID, removeNodeKind),
-		plan.UpdateNode:  withValidationAndRerunProbe(requiresNodeChange, updateNodeKind),
-		plan.UpdateSwarm: withValidationAndRerunProbe(requiresSettings, updateSwarmKind),
-		plan.Rebalance:   withValidationAndRerunProbe(requiresService, rebalanceKind),
-		plan.TieService: withValidationAndRerunProbe(requiresConstraint,
+	step.Register(table, document.ForShape, r.newTask, map[document.Kind]kind{
+		document.Init:        withValidationAndRerunProbe(requiresFirstHost, createSwarmKind),
+		document.Join:        withValidationAndRerunProbe(requiresJoinRole, withManagerSafeguards(joinNodeKind)),
+		document.Promote:     withValidationAndRerunProbe(requiresNodeID, withManagerSafeguards(promoteKind)),
+		document.Demote:      withValidationAndRerunProbe(requiresNodeID, demoteKind),
+		document.Leave:       withValidationAndRerunProbe(requiresLeavingHost, leaveKind),
+		document.RemoveNode:  withValidationAndRerunProbe(requiresNodeID, removeNodeKind),
+		document.UpdateNode:  withValidationAndRerunProbe(requiresNodeChange, updateNodeKind),
+		document.UpdateSwarm: withValidationAndRerunProbe(requiresSettings, updateSwarmKind),
+		document.Rebalance:   withValidationAndRerunProbe(requiresService, rebalanceKind),
+		document.TieService: withValidationAndRerunProbe(requiresConstraint,
 			kind{CheckPreconditions: guardPlacement, Act: tieService}),
-		plan.AwaitServices: withValidationAndRerunProbe(requiresAwait, kind{Wait: awaitPlaced}),
-		plan.Start: withValidationAndRerunProbe(requiresReturningNode, kind{
+		document.AwaitServices: withValidationAndRerunProbe(requiresAwait, kind{Wait: awaitPlaced}),
+		document.Start: withValidationAndRerunProbe(requiresReturningNode, kind{
 			IsAlreadyDone:      probeComeBack,
 			CheckPreconditions: guardComeBack,
 			Act:                startAgain,
 			Wait:               waitComeBack,
 		}),
-		plan.Unlock: withValidationAndRerunProbe(requiresReturningNode, kind{
+		document.Unlock: withValidationAndRerunProbe(requiresReturningNode, kind{
 			IsAlreadyDone:      probeComeBack,
 			CheckPreconditions: guardComeBack,
 			Wait:               waitComeBack,
 		}),
 	})
-	step.Register(table, plan.ForData, r.newTask, map[plan.Kind]kind{
-		plan.CopyAhead: {
+	step.Register(table, document.ForData, r.newTask, map[document.Kind]kind{
+		document.CopyAhead: {
 			Validate:           restore.ValidateDataStep,
 			CheckPreconditions: func(ctx context.Context, t *task) error { return r.Restores.GuardMoveStep(ctx, t.Task) },
 			Act:                precopyToMoveTarget,
@@ -104,7 +105,7 @@ func withValidationAndRerunProbe(needs stepFieldRequirement, k kind) kind {
 		case t.isUndoneByLaterStep():
 			return true, "This step was already done, and a later step of this plan has undone it", nil
 		}
-		return false, "", t.StalePlanError([]plan.Change{t.AlreadyAppliedChange()})
+		return false, "", t.StalePlanError([]stale.Change{t.AlreadyAppliedChange()})
 	}
 	return k
 }
@@ -167,8 +168,8 @@ const workerCertificateDelay = 30 * time.Second
 // A node that is removed earlier rejoins the Raft group as an unlisted member. The swarm then needs a larger quorum,
 // and can lose it for no visible reason.
 func (t *task) awaitWorkerCertificate(ctx context.Context) error {
-	at := slices.IndexFunc(t.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.Demote && t.runner.task(s).TargetNodeID() == t.TargetNodeID()
+	at := slices.IndexFunc(t.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.Demote && t.runner.task(s).TargetNodeID() == t.TargetNodeID()
 	})
 	if n := t.SwarmNode(t.TargetNodeID()); at < 0 || n != nil && n.Down() { // no node is listed during a leader election
 		return nil
@@ -232,54 +233,54 @@ func (t *task) markNonRetryableIfWaitFutile(err error) error {
 // isUndoneByLaterStep reports whether a later step of the plan removes the step's node or replaces its labels. The
 // step's effect is then no longer visible after the plan was applied.
 func (t *task) isUndoneByLaterStep() bool {
-	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
+	return slices.ContainsFunc(t.Plan.Steps, func(s document.Step) bool {
 		switch entry := t.runner.task(s).TargetNodeID(); {
 		case s.ID <= t.Step.ID || !s.Shapes():
 			return false
-		case s.Kind == plan.UpdateNode && t.Step.Kind == plan.UpdateNode:
+		case s.Kind == document.UpdateNode && t.Step.Kind == document.UpdateNode:
 			isSameNode := s.Node == t.Step.Node && entry == t.TargetNodeID()
 			return isSameNode && s.Change.Labels != nil && t.Step.Change.Labels != nil
 		default:
-			return s.Kind == plan.RemoveNode && t.TargetNodeID() != "" && entry == t.TargetNodeID()
+			return s.Kind == document.RemoveNode && t.TargetNodeID() != "" && entry == t.TargetNodeID()
 		}
 	})
 }
 
 // stepFieldRequirement describes the fields that a step kind requires.
 type stepFieldRequirement struct {
-	description string               // description names the required information in the error message.
-	isMet       func(plan.Step) bool // isMet reports whether a step has the required fields.
+	description string                   // description names the required information in the error message.
+	isMet       func(document.Step) bool // isMet reports whether a step has the required fields.
 }
 
 var (
-	requiresNodeID = stepFieldRequirement{"which entry it is for", func(s plan.Step) bool {
+	requiresNodeID = stepFieldRequirement{"which entry it is for", func(s document.Step) bool {
 		return s.Entry != "" || s.NodeID != ""
 	}}
-	requiresFirstHost = stepFieldRequirement{"on which host the plan begins", func(s plan.Step) bool {
+	requiresFirstHost = stepFieldRequirement{"on which host the plan begins", func(s document.Step) bool {
 		return s.Node != "" && s.ID == 1
 	}}
-	requiresLeavingHost = stepFieldRequirement{"which host leaves", func(s plan.Step) bool {
+	requiresLeavingHost = stepFieldRequirement{"which host leaves", func(s document.Step) bool {
 		return s.Node != "" && requiresNodeID.isMet(s)
 	}}
-	requiresReturningNode = stepFieldRequirement{"which node comes back", func(s plan.Step) bool {
+	requiresReturningNode = stepFieldRequirement{"which node comes back", func(s document.Step) bool {
 		return s.Node != "" && s.NodeID != ""
 	}}
-	requiresNodeChange = stepFieldRequirement{"what to change on which node", func(s plan.Step) bool {
+	requiresNodeChange = stepFieldRequirement{"what to change on which node", func(s document.Step) bool {
 		return s.Change != nil && (s.Entry != "" || s.Node != "")
 	}}
-	requiresSettings   = stepFieldRequirement{"what to change", func(s plan.Step) bool { return s.Settings != nil }}
-	requiresService    = stepFieldRequirement{"which service it is for", func(s plan.Step) bool { return s.Service != "" }}
-	requiresConstraint = stepFieldRequirement{"which service it ties", func(s plan.Step) bool {
+	requiresSettings   = stepFieldRequirement{"what to change", func(s document.Step) bool { return s.Settings != nil }}
+	requiresService    = stepFieldRequirement{"which service it is for", func(s document.Step) bool { return s.Service != "" }}
+	requiresConstraint = stepFieldRequirement{"which service it ties", func(s document.Step) bool {
 		return s.Tie != nil && s.Tie.Service != ""
 	}}
-	requiresAwait    = stepFieldRequirement{"which services it waits for", func(s plan.Step) bool { return s.Await != nil }}
-	requiresJoinRole = stepFieldRequirement{"which host joins, in which role", func(s plan.Step) bool {
+	requiresAwait    = stepFieldRequirement{"which services it waits for", func(s document.Step) bool { return s.Await != nil }}
+	requiresJoinRole = stepFieldRequirement{"which host joins, in which role", func(s document.Step) bool {
 		return s.Node != "" && s.Join != nil && (s.Join.Role == state.RoleManager || s.Join.Role == state.RoleWorker)
 	}}
 )
 
 // check returns an error if a step lacks the required fields, or joins a host in a way that only a recovery may.
-func (needs stepFieldRequirement) check(s plan.Step) error {
+func (needs stepFieldRequirement) check(s document.Step) error {
 	switch {
 	case !needs.isMet(s):
 		return fmt.Errorf("step %d (%s %s) does not say %s", s.ID, s.Kind, s.Node, needs.description)
@@ -291,7 +292,7 @@ func (needs stepFieldRequirement) check(s plan.Step) error {
 }
 
 // nodeStepPreparationError returns the error for a node or settings step whose preparation has failed.
-func nodeStepPreparationError(s plan.Step, err error) error {
+func nodeStepPreparationError(s document.Step, err error) error {
 	return runerr.Unready(s, err, fmt.Sprintf("Step %d (%s) can't be prepared", s.ID, s.Kind), runerr.FixAndApply,
 		"This attempt changed nothing.")
 }

@@ -10,25 +10,26 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // listening lets a test hear what the ports are told, and answer in their place.
 type listening struct {
-	apply.Shaper
-	told func(what string, s apply.Shape) error
+	ports.Shaper
+	told func(what string, s ports.Shape) error
 }
 
-func (l listening) SetRole(ctx context.Context, s apply.Shape) error {
+func (l listening) SetRole(ctx context.Context, s ports.Shape) error {
 	if err := l.told("SetRole", s); err != nil {
 		return err
 	}
 	return l.Shaper.SetRole(ctx, s)
 }
 
-func (l listening) ChangeSwarm(ctx context.Context, s apply.Shape) error {
+func (l listening) ChangeSwarm(ctx context.Context, s ports.Shape) error {
 	if err := l.told("ChangeSwarm", s); err != nil {
 		return err
 	}
@@ -39,18 +40,18 @@ func (l listening) ChangeSwarm(ctx context.Context, s apply.Shape) error {
 // the last then.
 func TestShapeGoesThroughTheLeader(t *testing.T) {
 	for _, c := range []struct {
-		step plan.Step
+		step document.Step
 		want string
 	}{
-		{on(plan.Demote, "m1", "node1"), "m2 m3 m1"},
-		{on(plan.Demote, "", "node1"), "m2 m3 m1"},
-		{on(plan.Demote, "m2", "node2"), "m1 m3 m2"},
-		{plan.Step{Kind: plan.UpdateSwarm, Node: "m1", Settings: &plan.SwarmChange{ElectionTick: ptr(7)}}, "m1 m2 m3"},
+		{on(document.Demote, "m1", "node1"), "m2 m3 m1"},
+		{on(document.Demote, "", "node1"), "m2 m3 m1"},
+		{on(document.Demote, "m2", "node2"), "m1 m3 m2"},
+		{document.Step{Kind: document.UpdateSwarm, Node: "m1", Settings: &document.SwarmChange{ElectionTick: ptr(7)}}, "m1 m2 m3"},
 	} {
 		w := applytest.New(3)
-		ports := w.Process().Ports()
+		runPorts := w.Process().Ports()
 		var names []string
-		ports.Shaper = listening{ports.Shaper, func(_ string, s apply.Shape) error {
+		runPorts.Shaper = listening{runPorts.Shaper, func(_ string, s ports.Shape) error {
 			for _, m := range s.Through {
 				names = append(names, m.Name)
 				if m.MachineID == "" || m.NodeID == "" || m.Address == "" {
@@ -59,7 +60,7 @@ func TestShapeGoesThroughTheLeader(t *testing.T) {
 			}
 			return nil
 		}}
-		if _, err := apply.Start(t.Context(), ports, runtest.Request(shapePlan(w, []plan.Step{c.step}), t.TempDir())); err != nil || strings.Join(names, " ") != c.want {
+		if _, err := apply.Start(t.Context(), runPorts, runtest.Request(shapePlan(w, []document.Step{c.step}), t.TempDir())); err != nil || strings.Join(names, " ") != c.want {
 			t.Errorf("%s %s%s: through %v, %v", c.step.Kind, c.step.Node, c.step.Entry, names, err)
 		}
 	}
@@ -76,23 +77,23 @@ func TestShapeIsToldAgain(t *testing.T) {
 	}{
 		{func(n int) error {
 			if n <= 3 {
-				return fmt.Errorf("%w: m1: no leader", apply.ErrNoManager)
+				return fmt.Errorf("%w: m1: no leader", ports.ErrNoManager)
 			}
 			return nil
 		}, 4, ""},
 		{func(int) error { return refusal }, 1, "refused"},
-		{func(int) error { return apply.ErrNoManager }, 100, "no manager of the swarm answers"},
+		{func(int) error { return ports.ErrNoManager }, 100, "no manager of the swarm answers"},
 	} {
 		w := applytest.New(3)
 		w.AddWorker("w1")
 		p, n := w.Process(), 0
-		ports := p.Ports()
-		ports.Shaper = listening{ports.Shaper, func(string, apply.Shape) error { n++; return c.answers(n) }}
-		_, err := apply.Start(t.Context(), ports, runtest.Request(shapePlan(w, []plan.Step{on(plan.Promote, "w1", "id-w1")}), t.TempDir()))
+		runPorts := p.Ports()
+		runPorts.Shaper = listening{runPorts.Shaper, func(string, ports.Shape) error { n++; return c.answers(n) }}
+		_, err := apply.Start(t.Context(), runPorts, runtest.Request(shapePlan(w, []document.Step{on(document.Promote, "w1", "id-w1")}), t.TempDir()))
 		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) || c.times < 100 && n != c.times || n < min(c.times, 100) {
 			t.Errorf("told %d times, %v", n, err)
 		}
-		if notes := runtest.Texts(p, apply.Note); c.times > 1 && strings.Count(notes, "no manager accepts the change now") != 1 {
+		if notes := runtest.Texts(p, ports.Note); c.times > 1 && strings.Count(notes, "no manager accepts the change now") != 1 {
 			t.Errorf("the notes are %q", notes)
 		}
 	}
@@ -103,12 +104,12 @@ func TestShapeWaitsForAnElection(t *testing.T) {
 	for away, ok := range map[time.Duration]bool{40 * time.Second: true, time.Hour: false} {
 		w := applytest.New(3)
 		w.AddWorker("w1")
-		p := shapePlan(w, []plan.Step{
-			{Kind: plan.UpdateNode, Node: "w1", Entry: "id-w1", Change: &plan.NodeChange{Labels: map[string]string{"a": "1"}}},
-			{Kind: plan.UpdateNode, Node: "w1", Entry: "id-w1", Change: &plan.NodeChange{Labels: map[string]string{"a": "2"}}}})
+		p := shapePlan(w, []document.Step{
+			{Kind: document.UpdateNode, Node: "w1", Entry: "id-w1", Change: &document.NodeChange{Labels: map[string]string{"a": "1"}}},
+			{Kind: document.UpdateNode, Node: "w1", Entry: "id-w1", Change: &document.NodeChange{Labels: map[string]string{"a": "2"}}}})
 		for _, n := range w.State().Swarm.Nodes {
 			if n.Reachability != "" {
-				p.Fingerprint.Managers = append(p.Fingerprint.Managers, plan.ManagerPrint{NodeID: n.ID, Name: n.Hostname, Reachable: true})
+				p.Fingerprint.Managers = append(p.Fingerprint.Managers, document.ManagerPrint{NodeID: n.ID, Name: n.Hostname, Reachable: true})
 			}
 		}
 		q := runtest.Request(p, t.TempDir())
@@ -134,7 +135,7 @@ func TestShapeWaitsForAnElection(t *testing.T) {
 // has the certificate of a manager still.
 func TestARemovedLeaderJoinsNothing(t *testing.T) {
 	w := applytest.New(3)
-	p := shapePlan(w, []plan.Step{on(plan.Demote, "", "node1"), on(plan.RemoveNode, "", "node1")})
+	p := shapePlan(w, []document.Step{on(document.Demote, "", "node1"), on(document.RemoveNode, "", "node1")})
 	if _, err, _ := runtest.Start(w.Process(), runtest.Request(p, t.TempDir())); err != nil || shape(w) != "m2 m3 |  | " {
 		t.Errorf("%v, %s", err, shape(w))
 	}
@@ -148,11 +149,11 @@ func TestDrainedNodeThatIsNotEmpty(t *testing.T) {
 	w.SetTasks("w1", 2)
 	w.Faults.NeverEmpty = true
 	p := w.Process()
-	_, err, _ := runtest.Start(p, runtest.Request(shapePlan(w, []plan.Step{{Kind: plan.UpdateNode, Node: "w1", Entry: "id-w1", Change: &plan.NodeChange{Availability: "drain"}}}), t.TempDir()))
-	if notes := runtest.Texts(p, apply.Note); err != nil || !strings.Contains(notes, "w1 is drained, but not empty yet. Tasks still running on the node: 2") {
+	_, err, _ := runtest.Start(p, runtest.Request(shapePlan(w, []document.Step{{Kind: document.UpdateNode, Node: "w1", Entry: "id-w1", Change: &document.NodeChange{Availability: "drain"}}}), t.TempDir()))
+	if notes := runtest.Texts(p, ports.Note); err != nil || !strings.Contains(notes, "w1 is drained, but not empty yet. Tasks still running on the node: 2") {
 		t.Errorf("%v, %s", err, notes)
 	}
-	if !slices.ContainsFunc(p.Events, func(e apply.Event) bool { return e.Type == apply.RunDone }) {
+	if !slices.ContainsFunc(p.Events, func(e ports.Event) bool { return e.Type == ports.RunDone }) {
 		t.Error("the run did not come to its end")
 	}
 }

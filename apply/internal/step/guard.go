@@ -12,8 +12,9 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // CheckPreconditions observes the cluster and returns a *runerr.StalePlanError if the swarm, the node's machine or the
@@ -21,8 +22,8 @@ import (
 //
 // It waits for a swarm without a leader, since the previous step may have caused an election. It also waits briefly for
 // a missing manager, since a swarm sometimes lists one that has just started as unreachable.
-func (t *Task) CheckPreconditions(ctx context.Context, check func() []plan.Change) error {
-	var list []plan.Change
+func (t *Task) CheckPreconditions(ctx context.Context, check func() []stale.Change) error {
+	var list []stale.Change
 	until := t.Clock.Now().Add(unreachableManagerTimeout)
 	err := t.Poll(ctx, "the managers answer", func(ctx context.Context) (bool, error) {
 		if err := t.observeUnlessRecentIsReusable(ctx); err != nil {
@@ -38,7 +39,7 @@ func (t *Task) CheckPreconditions(ctx context.Context, check func() []plan.Chang
 			t.detectOutdatedPlacementForecast()); len(list) == 0 {
 			list = check()
 		}
-		missing := slices.ContainsFunc(list, func(c plan.Change) bool { return c.Kind == plan.ManagerLost })
+		missing := slices.ContainsFunc(list, func(c stale.Change) bool { return c.Kind == stale.ManagerLost })
 		return !missing || !t.Clock.Now().Before(until), nil
 	})
 	if err != nil {
@@ -59,12 +60,12 @@ func (t *Task) TouchesHost() bool {
 }
 
 // detectSwarmIDOrEpochChange returns a change if the observed swarm's ID or epoch is not the one that the plan expects.
-func (t *Task) detectSwarmIDOrEpochChange() []plan.Change {
+func (t *Task) detectSwarmIDOrEpochChange() []stale.Change {
 	switch sw := t.LatestObservation.Swarm; {
 	case sw.ID != t.Plan.SwarmID:
-		return []plan.Change{runerr.Change(plan.SwarmChanged, "", "The swarm is %s; it was %s", sw.ID, t.Plan.SwarmID)}
+		return []stale.Change{runerr.Change(stale.SwarmChanged, "", "The swarm is %s; it was %s", sw.ID, t.Plan.SwarmID)}
 	case sw.Epoch != t.Plan.Epoch && !t.IsEpochStartedByPlan(sw.Epoch):
-		return []plan.Change{runerr.Change(plan.SwarmChanged, "",
+		return []stale.Change{runerr.Change(stale.SwarmChanged, "",
 			"The swarm has been recovered since: it is now in %s, and was in %s", cluster.EpochName(sw.Epoch),
 			cluster.EpochName(t.Plan.Epoch))}
 	}
@@ -73,18 +74,18 @@ func (t *Task) detectSwarmIDOrEpochChange() []plan.Change {
 
 // DetectMachineChange returns a change if the step's host is no longer the machine that the plan was made for (safety
 // rule 17).
-func (t *Task) DetectMachineChange() []plan.Change { return t.DetectMachineChangeOf(t.Step.Node) }
+func (t *Task) DetectMachineChange() []stale.Change { return t.DetectMachineChangeOf(t.Step.Node) }
 
 // DetectMachineChangeOf returns a change if a node's host is reachable and is no longer the machine that the plan was
 // made for.
-func (t *Task) DetectMachineChangeOf(node string) []plan.Change {
+func (t *Task) DetectMachineChangeOf(node string) []stale.Change {
 	h := t.LatestObservation.Host(node)
 	if h == nil || h.Looked != state.Present {
 		return nil
 	}
 	for _, f := range t.Plan.Fingerprint.Hosts {
 		if f.Name == h.Name && f.MachineID != "" && !f.SameMachine(h) {
-			return t.SingleNodeChangeList(plan.HostChanged, "%s is the machine %s with the host key %s; it was %s with %s",
+			return t.SingleNodeChangeList(stale.HostChanged, "%s is the machine %s with the host key %s; it was %s with %s",
 				h.Name, h.MachineID, h.HostKey, f.MachineID, f.HostKey)
 		}
 	}
@@ -96,14 +97,14 @@ func (t *Task) IsFirstPlacementChange() bool {
 	if t.Plan.Fingerprint.Placed == nil {
 		return false
 	}
-	isFirst := lists.Find(t.Plan.Steps, plan.Step.ChangesPlacement).ID == t.Step.ID
+	isFirst := lists.Find(t.Plan.Steps, document.Step.ChangesPlacement).ID == t.Step.ID
 	return isFirst && !t.Journal.Intended(t.Step.ID)
 }
 
 // detectOutdatedPlacementForecast returns a change if the step is the first to affect placement and the plan's forecast is
 // outdated. That is so if a service with mounts has moved to an affected node or lost its node, or if a service that is
 // to be constrained has left its node.
-func (t *Task) detectOutdatedPlacementForecast() []plan.Change {
+func (t *Task) detectOutdatedPlacementForecast() []stale.Change {
 	if !t.IsFirstPlacementChange() {
 		return nil
 	}
@@ -111,7 +112,7 @@ func (t *Task) detectOutdatedPlacementForecast() []plan.Change {
 	var moved []string
 	for _, placed := range slices.Concat(was, now) {
 		name, _, _ := strings.Cut(placed, "@")
-		isTied := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool { return s.Tie != nil && s.Tie.Service == name })
+		isTied := slices.ContainsFunc(t.Plan.Steps, func(s document.Step) bool { return s.Tie != nil && s.Tie.Service == name })
 		isNew := !slices.Contains(was, placed) && !t.hasRestoredAndStarted(name)
 		if isNew || isTied && !slices.Contains(now, placed) {
 			moved = lists.AppendIfAbsent(moved, name)
@@ -120,15 +121,15 @@ func (t *Task) detectOutdatedPlacementForecast() []plan.Change {
 	if len(moved) == 0 {
 		return nil
 	}
-	return t.SingleNodeChangeList(plan.ServicesMoved,
+	return t.SingleNodeChangeList(stale.ServicesMoved,
 		"The tasks of %s have moved to other nodes since the plan was made, "+
 			"so its steps could separate them from their data", words.Some(moved))
 }
 
 // hasRestoredAndStarted reports whether this run has restored the data of a service, and has started it.
 func (t *Task) hasRestoredAndStarted(service string) bool {
-	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-		endsRestore := s.Kind == plan.Resume && s.RestoresData()
+	return slices.ContainsFunc(t.Plan.Steps, func(s document.Step) bool {
+		endsRestore := s.Kind == document.Resume && s.RestoresData()
 		return endsRestore && t.Journal.Done(s.ID) && slices.Contains(s.DataRestore.Services, service)
 	})
 }
@@ -177,7 +178,7 @@ var ErrNoQuorumForUnlock = errors.New("too few other managers are up for a quoru
 // awaits a recovery's applications. Such a step changes no engine, and its scripts check the machine and the run token
 // themselves.
 func (t *Task) canReuseHostProbes() bool {
-	return t.Plan.Recovery != nil && (t.Step.RestoresData() || t.Step.Kind == plan.AwaitServices)
+	return t.Plan.Recovery != nil && (t.Step.RestoresData() || t.Step.Kind == document.AwaitServices)
 }
 
 // ObserveSwarm observes the cluster again. For consecutive steps that share host probes, it queries the engines and
@@ -221,10 +222,10 @@ func (t *Task) canReuseObservation() bool {
 		return false
 	}
 	switch s := t.Step; {
-	case s.Kind == plan.Quiesce || s.Kind == plan.Adapt:
+	case s.Kind == document.Quiesce || s.Kind == document.Adapt:
 		return false
 	// the step chooses the nodes on which services start
-	case s.RestoresData() && (s.Kind == plan.Resume || s.DataRestore.Dump != nil):
+	case s.RestoresData() && (s.Kind == document.Resume || s.DataRestore.Dump != nil):
 		return len(t.LatestObservation.Hosts) == 1 && len(t.LatestObservation.Swarm.Nodes) == 1
 	}
 	return t.Step.RestoresData() || t.Step.BringsObjects()

@@ -7,16 +7,16 @@ import (
 	"context"
 	"errors"
 
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/runfiles/journal"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Kind defines how the steps of one kind are run. T is the task type of the runner that owns the kind. Functions that
 // the kind does not need are nil.
 type Kind[T any] struct {
 	// Validate returns an error if a step lacks a required field. It is called before any step runs.
-	Validate func(plan.Step) error
+	Validate func(document.Step) error
 	// IsAlreadyDone reports whether the step's effect is already in place, with a description of the evidence.
 	IsAlreadyDone func(context.Context, T) (done bool, seen string, err error)
 	// CheckPreconditions checks the step's preconditions against a new observation, immediately before Act.
@@ -110,42 +110,42 @@ func (k Kind[T]) guardActAndWait(ctx context.Context, t *Task, own T) (string, e
 type ImplementationTable map[key]Implementation
 
 // Find returns the implementation of a step, or the zero Implementation if there is none.
-func (table ImplementationTable) Find(s plan.Step) Implementation {
+func (table ImplementationTable) Find(s document.Step) Implementation {
 	purpose := s.Purpose()
-	if purpose == plan.ForBackup && s.Kind == plan.Archive && s.Live {
+	if purpose == document.ForBackup && s.Kind == document.Archive && s.Live {
 		purpose = ForLiveBackup
 	}
 	return table[key{purpose, s.Kind}]
 }
 
 // Get returns the implementation of a kind for a purpose, or the zero Implementation if there is none.
-func (table ImplementationTable) Get(purpose plan.Purpose, kind plan.Kind) Implementation {
+func (table ImplementationTable) Get(purpose document.Purpose, kind document.Kind) Implementation {
 	return table[key{purpose, kind}]
 }
 
 // Set adds or replaces the implementation of a kind for a purpose.
-func (table ImplementationTable) Set(purpose plan.Purpose, kind plan.Kind, row Implementation) {
+func (table ImplementationTable) Set(purpose document.Purpose, kind document.Kind, row Implementation) {
 	table[key{purpose, kind}] = row
 }
 
 type key struct {
-	purpose plan.Purpose
-	kind    plan.Kind
+	purpose document.Purpose
+	kind    document.Kind
 }
 
 // Implementation is a Kind without its type parameter, as the run loop uses it.
 type Implementation struct {
-	Validate                  func(plan.Step) error
+	Validate                  func(document.Step) error
 	Run                       func(context.Context, *Task) error
 	RunsAfterInterrupt        bool
 	ManualRemedyDuringAbandon string
 }
 
 // ForLiveBackup is the table's purpose for the step that copies a manager's state without stopping its engine.
-const ForLiveBackup plan.Purpose = "live backup"
+const ForLiveBackup document.Purpose = "live backup"
 
 // Register registers a runner's step kinds in the table. It ignores kinds that have neither Act nor Wait.
-func Register[T any](table ImplementationTable, purpose plan.Purpose, newTask func(*Task) T, kinds map[plan.Kind]Kind[T]) {
+func Register[T any](table ImplementationTable, purpose document.Purpose, newTask func(*Task) T, kinds map[document.Kind]Kind[T]) {
 	for name, k := range kinds {
 		if k.Act != nil || k.Wait != nil {
 			run := func(ctx context.Context, t *Task) error { return k.runUnlessAlreadyDone(ctx, t, newTask(t)) }

@@ -11,7 +11,6 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -62,7 +61,7 @@ func (t *Task) recoveryStyleRunID() string {
 // TargetNodeID returns the swarm node ID that the step acts on. "" stands for the host's current ID, which was unknown
 // when the plan was made.
 func (t *Task) TargetNodeID() string {
-	if t.Step.Entry == "" && t.Step.Kind != plan.UpdateNode && t.Step.Kind != plan.Join {
+	if t.Step.Entry == "" && t.Step.Kind != document.UpdateNode && t.Step.Kind != document.Join {
 		return t.Step.NodeID
 	}
 	return t.Step.Entry
@@ -98,7 +97,7 @@ func digestHex(digest string) string { return strings.TrimPrefix(digest, "sha256
 // ManagersToCall returns the managers that can take the step's API calls, the leader first. The step's own node comes
 // last, because the change may demote it.
 func (t *Task) ManagersToCall() []ports.Manager {
-	return runstate.AvailableManagersWithLast(t.LatestObservation, func(h *state.Host) bool {
+	return ports.AvailableManagersWithLast(t.LatestObservation, func(h *state.Host) bool {
 		return t.changesOwnNode() && (h.Name == t.Step.Node || h.Engine.NodeID == t.TargetNodeID())
 	})
 }

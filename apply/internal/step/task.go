@@ -9,13 +9,14 @@ import (
 
 	"github.com/requeen/requeen/apply/internal/locks"
 	"github.com/requeen/requeen/apply/internal/meter"
+	"github.com/requeen/requeen/apply/internal/progress"
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/apply/progress"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // SharedRunState holds the state, locks and progress meters that all steps of one run use.
@@ -37,7 +38,7 @@ type SharedRunState struct {
 // Task holds the state of one running step. Each runner embeds it in a type that adds the state of its own step kinds.
 type Task struct {
 	*SharedRunState
-	Step        plan.Step
+	Step        document.Step
 	Sequence    *progress.Sequence
 	Routine     *ports.Routine
 	Deadline    time.Time
@@ -62,7 +63,7 @@ type BackupSystemdUnit interface {
 	HasTriedEngine() bool
 }
 
-func (r *SharedRunState) NewTask(s plan.Step) *Task {
+func (r *SharedRunState) NewTask(s document.Step) *Task {
 	return &Task{
 		SharedRunState: r,
 		Step:           s,
@@ -73,7 +74,7 @@ func (r *SharedRunState) NewTask(s plan.Step) *Task {
 }
 
 // BeginStep returns the task for the step that runs next, and updates the run's shared state for that step.
-func (r *SharedRunState) BeginStep(s plan.Step) *Task {
+func (r *SharedRunState) BeginStep(s document.Step) *Task {
 	t := r.NewTask(s)
 	r.areHostProbesCurrent = r.areHostProbesCurrent && t.canReuseHostProbes()
 	r.Locks.CountFor(s)
@@ -146,7 +147,7 @@ func (t *Task) Emit(e ports.Event) {
 
 // HasJournalledRunFailingProblem reports whether a step has journalled a problem that fails the run. A complaint about
 // a service's missing tasks is not final, because the end of the run waits for these tasks again.
-func (r *SharedRunState) HasJournalledRunFailingProblem(s plan.Step) bool {
+func (r *SharedRunState) HasJournalledRunFailingProblem(s document.Step) bool {
 	return slices.ContainsFunc(r.Journal.Complaints[s.ID], func(c journal.Record) bool { return c.Service == "" })
 }
 
@@ -171,16 +172,16 @@ func (t *Task) JournalDeferredFailure(text string) error {
 }
 
 // StalePlanError returns the error that refuses the step because of the listed changes since planning.
-func (t *Task) StalePlanError(list []plan.Change) error {
+func (t *Task) StalePlanError(list []stale.Change) error {
 	return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Changes: list, Begun: t.Journal.EverActed}
 }
 
 // SingleNodeChangeList returns a list with a single change for the step's node. Unlike runerr.Change it does not capitalize the
 // text, which may begin with a node's name.
-func (t *Task) SingleNodeChangeList(kind plan.ChangeKind, format string, args ...any) []plan.Change {
+func (t *Task) SingleNodeChangeList(kind stale.ChangeKind, format string, args ...any) []stale.Change {
 	c := runerr.Change(kind, t.Step.Node, "")
 	c.Text = fmt.Sprintf(format, args...) + "."
-	return []plan.Change{c}
+	return []stale.Change{c}
 }
 
 // MustEndRun reports whether the whole run must end, because it was cancelled or interrupted or lacks a lock. The error
@@ -191,17 +192,17 @@ func (r *SharedRunState) MustEndRun(ctx context.Context, err error) bool {
 }
 
 // ManagerBackupRequest returns the request that the Hosts port gets for the manager backup that a step belongs to.
-func (r *SharedRunState) ManagerBackupRequest(s plan.Step) ports.Run {
+func (r *SharedRunState) ManagerBackupRequest(s document.Step) ports.Run {
 	q := r.Progress.ByStep[s.ID]
 	run := ports.Run{
 		ID: q.ID, Cluster: r.Plan.Cluster, Backup: s.Backup, Repository: s.Repository,
 		Node: s.Node, NodeID: s.NodeID, SwarmID: r.Plan.SwarmID,
 		Autolocked: r.Plan.Fingerprint.Autolock, Token: r.Locks.HighestLock(), Host: r.LastObservedHost(s.Node),
 	}
-	if _, unlocks := q.Step(plan.Unlock); unlocks || run.Host.SwarmDir.Locked {
+	if _, unlocks := q.Step(document.Unlock); unlocks || run.Host.SwarmDir.Locked {
 		run.Autolocked = true
 	}
-	if archive, ok := q.Step(plan.Archive); ok && archive.Live {
+	if archive, ok := q.Step(document.Archive); ok && archive.Live {
 		run.Live, run.Autolocked = true, false
 	}
 	return run
@@ -217,7 +218,7 @@ func (r *SharedRunState) AddProgressMeter() *meter.Meter {
 
 // OwnAndReplacedRestoreIDs returns the IDs of the data restores that a step belongs to: its own first, then the earlier restores
 // that it replaces.
-func OwnAndReplacedRestoreIDs(s plan.Step) []string {
+func OwnAndReplacedRestoreIDs(s document.Step) []string {
 	if s.DataRestore == nil {
 		return nil
 	}
@@ -226,6 +227,6 @@ func OwnAndReplacedRestoreIDs(s plan.Step) []string {
 
 // WillRun reports whether a step will still run: it is not done, its goal is not met, and the run has not given up its
 // host.
-func (r *SharedRunState) WillRun(s plan.Step) bool {
+func (r *SharedRunState) WillRun(s document.Step) bool {
 	return !r.Journal.Done(s.ID) && !r.Progress.ByStep[s.ID].Met && !r.Progress.LeftBehind(s)
 }

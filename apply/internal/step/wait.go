@@ -16,7 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // NonRetryable marks an error so that Poll returns it at once instead of retrying.
@@ -149,7 +149,7 @@ func (t *Task) AcknowledgeInterrupt() {
 		})
 		return
 	}
-	if p := t.Step.Purpose(); p != plan.ForBackup && p != plan.ForRecovery {
+	if p := t.Step.Purpose(); p != document.ForBackup && p != document.ForRecovery {
 		t.Emit(ports.Event{
 			Type: ports.Interrupted,
 			Text: "Finishing this step first. A second interrupt exits at once, and requeen apply continues from there",
@@ -200,12 +200,12 @@ func (t *Task) timeoutError(what string) error {
 	if t.LastPollError == nil && t.LastPollDescription != "" {
 		detail += " " + words.Capital(t.LastPollDescription) + "."
 	}
-	if t.Sequence.Purpose == plan.ForData && t.Step.Kind == plan.Quiesce && t.LastPollError == nil {
+	if t.Sequence.Purpose == document.ForData && t.Step.Kind == document.Quiesce && t.LastPollError == nil {
 		remedy = "docker service ps " + strings.Join(t.Step.DataRestore.Services, " ") +
 			" shows the tasks that are still running. Once they have ended, run requeen apply again to continue " +
 			"from this step."
 	}
-	waitsForEngine := t.Sequence.Purpose != plan.ForShape && !t.Sequence.OnData && t.Sequence.Purpose != plan.ForData
+	waitsForEngine := t.Sequence.Purpose != document.ForShape && !t.Sequence.OnData && t.Sequence.Purpose != document.ForData
 	if t.LastPollError == nil && t.LastPollDescription != "" && waitsForEngine {
 		remedy += " If this persists while Docker is running, restart Docker: systemctl restart " +
 			t.LastObservedHost(t.Step.Node).Service.Typed() + " on " + t.Step.Node + "."
@@ -213,7 +213,7 @@ func (t *Task) timeoutError(what string) error {
 	if t.Step.BringsBack() {
 		remedy += t.skipNodeRemedy()
 	}
-	if t.Step.Kind == plan.Unlock {
+	if t.Step.Kind == document.Unlock {
 		code = diag.ManagerLeftLocked
 		remedy = "Run requeen apply again, or docker swarm unlock on " + t.Step.Node + "."
 	}
@@ -333,7 +333,7 @@ func (t *Task) detectEngineCrash(ctx context.Context) *runerr.RunError {
 // needsNewPlanAfterCrash reports whether a crash of the step's engine closes the run, so that a new plan follows. That
 // is so if nothing is half done.
 func (t *Task) needsNewPlanAfterCrash() bool {
-	return t.Step.BringsBack() || t.Step.OfRecovery() && t.Plan.Recovery.Rung == plan.RungStart
+	return t.Step.BringsBack() || t.Step.OfRecovery() && t.Plan.Recovery.Rung == document.RungStart
 }
 
 // DamagedFileToSetAside returns the damaged file that the step must set aside on a node, or "" if the node's engine no longer

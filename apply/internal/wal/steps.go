@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -37,13 +36,13 @@ func (r *Runner) RegisterStepKinds(table step.ImplementationTable) {
 			Wait:               func(_ context.Context, t *task) (string, error) { return t.outcome, nil },
 		}
 	}
-	step.Register(table, plan.ForWAL, newTask, map[plan.Kind]step.Kind[*task]{
-		plan.CreateSlot: kind(storeWAL), plan.StoreWAL: kind(storeWAL), plan.DropSlot: kind(dropSlot),
+	step.Register(table, document.ForWAL, newTask, map[document.Kind]step.Kind[*task]{
+		document.CreateSlot: kind(storeWAL), document.StoreWAL: kind(storeWAL), document.DropSlot: kind(dropSlot),
 	})
-	step.Register(table, plan.ForKeeping, newTask, map[plan.Kind]step.Kind[*task]{plan.PruneWAL: kind(pruneWAL)})
+	step.Register(table, document.ForKeeping, newTask, map[document.Kind]step.Kind[*task]{document.PruneWAL: kind(pruneWAL)})
 }
 
-func validateStep(s plan.Step) error {
+func validateStep(s document.Step) error {
 	if s.WAL == nil || s.WAL.Database == "" {
 		return fmt.Errorf("step %d (%s) does not say which database it is for", s.ID, s.Kind)
 	}
@@ -94,7 +93,7 @@ func storeWAL(ctx context.Context, t *task) error {
 
 // restoredPart returns the value of -only for what a plan restores of a database. The database's own ID would name all of
 // a directory of which the plan may restore only a part.
-func restoredPart(p *plan.Plan, database string) string {
+func restoredPart(p *document.Plan, database string) string {
 	for _, s := range p.Steps {
 		if slices.ContainsFunc(s.Replays(), func(r document.Replay) bool { return r.Database == database }) {
 			return s.DataRestore.Kind + "." + s.DataRestore.Name

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
@@ -32,9 +32,9 @@ func TestCopyLock(t *testing.T) {
 	}{
 		"a directory":              {url: directory},
 		"a bucket":                 {url: bucket, answers: true, asked: true},
-		"another run is at work":   {url: bucket, answers: true, asked: true, refuses: &apply.HeldError{Lock: state.Lock{Number: 12}}, code: diag.LockHeld, remedy: "requeen force-unlock 12"},
+		"another run is at work":   {url: bucket, answers: true, asked: true, refuses: &ports.HeldError{Lock: state.Lock{Number: 12}}, code: diag.LockHeld, remedy: "requeen force-unlock 12"},
 		"no manager answers":       {url: bucket, asked: true, code: diag.NoClusterLock, remedy: "-to-url file:///"},
-		"none takes the lock down": {url: bucket, answers: true, asked: true, refuses: fmt.Errorf("%w: m1 is busy", apply.ErrNoManager), code: diag.NoClusterLock, remedy: "requeen status"},
+		"none takes the lock down": {url: bucket, answers: true, asked: true, refuses: fmt.Errorf("%w: m1 is busy", ports.ErrNoManager), code: diag.NoClusterLock, remedy: "requeen status"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			to, err := repository.Open(t.Context(), repository.Options{URL: tt.url, Cluster: "prod", Plaintext: true})
@@ -43,12 +43,12 @@ func TestCopyLock(t *testing.T) {
 			}
 			defer to.Close()
 			locks, asked := &fixture.LocksMemory{Refuses: map[string]error{"": tt.refuses}}, false
-			lock, err := lockRepositoryOrCluster(t.Context(), to, "backup copy", "nothing was copied", func() (apply.ClusterLock, error) {
+			lock, err := lockRepositoryOrCluster(t.Context(), to, "backup copy", "nothing was copied", func() (ports.ClusterLock, error) {
 				asked = true
 				if !tt.answers {
 					return nil, nil
 				}
-				return locks.LockCluster(t.Context(), apply.LockRequest{})
+				return locks.LockCluster(t.Context(), ports.LockRequest{})
 			})
 			if asked != tt.asked || (len(locks.Held) == 1) != (tt.asked && err == nil) {
 				t.Errorf("asked for the cluster's lock: %v, held: %q", asked, locks.Held)

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/operation/locking"
@@ -21,7 +21,7 @@ import (
 // a clause for the error, such as "nothing was copied".
 func lockRepositoryOrCluster(
 	ctx context.Context, to *repository.Repository, run, consequence string, cluster clusterLocker,
-) (apply.Lock, error) {
+) (ports.Lock, error) {
 	own, refused := to.Lock().Acquire(ctx, lock.Options{Run: run, FindDead: true})
 	if !errors.Is(refused, repoerr.ErrNoConditionalWrites) {
 		return own, refused
@@ -31,15 +31,15 @@ func lockRepositoryOrCluster(
 
 // lockClusterInstead acquires the cluster's lock in place of a repository's lock. reason and consequence are clauses
 // for the error: why the repository can't be locked, and what the failure means for the command.
-func lockClusterInstead(reason, consequence string, cluster clusterLocker) (lock apply.Lock, err error) {
+func lockClusterInstead(reason, consequence string, cluster clusterLocker) (lock ports.Lock, err error) {
 	held, err := cluster()
-	var other *apply.HeldError
+	var other *ports.HeldError
 	switch {
 	case held != nil:
 		return held, nil
 	case errors.As(err, &other):
 		return nil, locking.ExplainLockHeldError(err, reason+", so "+consequence, "wait until the other run ends")
-	case err != nil && !errors.Is(err, apply.ErrNoManager):
+	case err != nil && !errors.Is(err, ports.ErrNoManager):
 		return nil, err
 	}
 	return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NoClusterLock,
@@ -54,7 +54,7 @@ func lockClusterInstead(reason, consequence string, cluster clusterLocker) (lock
 func (s *Commands) withRepositoryLock(
 	ctx context.Context, to *repository.Repository, run string, store func(context.Context) error,
 ) error {
-	return s.withLock(ctx, func() (apply.Lock, error) {
+	return s.withLock(ctx, func() (ports.Lock, error) {
 		return lockRepositoryOrCluster(ctx, to, run, "nothing was copied", s.newClusterLocker(ctx, run))
 	}, store)
 }
@@ -62,9 +62,9 @@ func (s *Commands) withRepositoryLock(
 // withLock calls do while it holds the lock that acquire returns, and waits if another run has that lock. The context
 // of do is cancelled if the lock is lost.
 func (s *Commands) withLock(
-	ctx context.Context, acquire func() (apply.Lock, error), do func(context.Context) error,
+	ctx context.Context, acquire func() (ports.Lock, error), do func(context.Context) error,
 ) (err error) {
-	var lock apply.Lock
+	var lock ports.Lock
 	err = locking.NewWaiter(s.Workspace, s.planner.Interrupts).RetryWhileLocked(ctx, func() (err error) {
 		lock, err = acquire()
 		return err
@@ -82,10 +82,10 @@ func (s *Commands) withLock(
 }
 
 // clusterLocker acquires the cluster's lock. It returns a nil lock if no manager answers.
-type clusterLocker func() (apply.ClusterLock, error)
+type clusterLocker func() (ports.ClusterLock, error)
 
 func (s *Commands) newClusterLocker(ctx context.Context, run string) clusterLocker {
-	return func() (apply.ClusterLock, error) {
+	return func() (ports.ClusterLock, error) {
 		if err := s.Open(); err != nil {
 			return nil, err
 		}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/catalog"
@@ -71,7 +71,7 @@ func (s *Commands) RemoveBackup(parent context.Context, id string, force bool) e
 
 // removeLock takes the lock of the repository that a backup is removed from. One that is full has no
 // room for a lock, and is where people remove backups: the cluster's stands in.
-func removeLock(ctx context.Context, from *repository.Repository, run string, cluster clusterLocker) (lock apply.Lock, full bool, err error) {
+func removeLock(ctx context.Context, from *repository.Repository, run string, cluster clusterLocker) (lock ports.Lock, full bool, err error) {
 	const undone = "nothing was removed from it"
 	lock, err = lockRepositoryOrCluster(ctx, from, run, undone, cluster)
 	if full = errors.Is(err, repoerr.ErrNoSpace); full {
@@ -84,7 +84,7 @@ func removeLock(ctx context.Context, from *repository.Repository, run string, cl
 func (s *Commands) removeFrom(ctx context.Context, r *removal, repo *repository.Repository) error {
 	id, full := r.backup.ID, false
 	run := "backup remove " + id
-	return s.withLock(ctx, func() (lock apply.Lock, err error) {
+	return s.withLock(ctx, func() (lock ports.Lock, err error) {
 		lock, full, err = removeLock(ctx, repo, run, s.newClusterLocker(ctx, run))
 		return lock, err
 	}, func(ctx context.Context) error {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
@@ -66,8 +66,8 @@ func TestRemoveLock(t *testing.T) {
 	}{
 		"there is room":          {url: "file://" + filepath.Join(t.TempDir(), "backups")},
 		"there is none":          {url: full, held: 1, full: true},
-		"another run is at work": {url: full, refuses: &apply.HeldError{Lock: state.Lock{Number: 12}}, full: true, says: "nothing was removed"},
-		"no manager answers":     {url: full, refuses: apply.ErrNoManager, full: true, says: "first free a megabyte"},
+		"another run is at work": {url: full, refuses: &ports.HeldError{Lock: state.Lock{Number: 12}}, full: true, says: "nothing was removed"},
+		"no manager answers":     {url: full, refuses: ports.ErrNoManager, full: true, says: "first free a megabyte"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			from, err := repository.Open(t.Context(), repository.Options{URL: tt.url, Cluster: "prod", Plaintext: true})
@@ -76,8 +76,8 @@ func TestRemoveLock(t *testing.T) {
 			}
 			defer func() { _ = from.Close() }()
 			locks := &fixture.LocksMemory{Refuses: map[string]error{"": tt.refuses}}
-			lock, isFull, err := removeLock(t.Context(), from, "backup remove", func() (apply.ClusterLock, error) {
-				return locks.LockCluster(t.Context(), apply.LockRequest{})
+			lock, isFull, err := removeLock(t.Context(), from, "backup remove", func() (ports.ClusterLock, error) {
+				return locks.LockCluster(t.Context(), ports.LockRequest{})
 			})
 			if isFull != tt.full || len(locks.Held) != tt.held || (err == nil) != (tt.says == "") || (lock == nil) != (err != nil) {
 				t.Fatalf("full: %v, held: %q, lock: %v, %v", isFull, locks.Held, lock, err)

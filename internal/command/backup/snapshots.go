@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/repository"
@@ -39,7 +39,7 @@ func (s *Commands) removeFromOutOfSpaceRepository(
 	if !slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) {
 		return nil
 	}
-	acquire := func() (apply.Lock, error) { return repo.Lock().Acquire(ctx, o) }
+	acquire := func() (ports.Lock, error) { return repo.Lock().Acquire(ctx, o) }
 	err := s.withLock(ctx, acquire, func(ctx context.Context) error {
 		s.pruneDataOfRemovedBackups(ctx, repo)
 		return nil

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -23,7 +23,6 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/drill"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/privatedir"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
@@ -291,7 +290,7 @@ func (d *drillRun) restoreIntoSandbox(ctx context.Context) *drillProblem {
 	planned, err := planner.Plan(ctx, planning.Basis{}, request)
 	p := planned.Plan
 	if err == nil && len(p.Unmet) > 0 {
-		err = errors.New(strings.Join(lists.Map(p.Unmet, func(u plan.Unmet) string { return u.Reason }), " "))
+		err = errors.New(strings.Join(lists.Map(p.Unmet, func(u cluster.Unmet) string { return u.Reason }), " "))
 	}
 	if err != nil {
 		return inconclusiveProblem("its restore can't be planned: %s", workspace.DescribeErrorWithoutRemedy(err))
@@ -322,21 +321,21 @@ func (d *drillRun) restoreIntoSandbox(ctx context.Context) *drillProblem {
 
 // progressSink returns an event sink that prints the long steps of a restore, and their progress every ten seconds. It
 // also stops the budget's timer once the data is restored.
-func (d *drillRun) progressSink(p *plan.Plan) apply.Sink {
+func (d *drillRun) progressSink(p *document.Plan) ports.Sink {
 	var shown time.Time
-	return execution.SinkFunc(func(e apply.Event) {
-		kind := plan.Kind(e.Kind)
-		followsDataRestore := kind == plan.AwaitServices || kind == document.CheckRows
+	return execution.SinkFunc(func(e ports.Event) {
+		kind := document.Kind(e.Kind)
+		followsDataRestore := kind == document.AwaitServices || kind == document.CheckRows
 		switch {
-		case e.Type == apply.RunStarted:
-		case e.Type == apply.StepStarted && followsDataRestore && d.budgetTimer != nil:
+		case e.Type == ports.RunStarted:
+		case e.Type == ports.StepStarted && followsDataRestore && d.budgetTimer != nil:
 			d.budgetTimer.Stop()
-		case e.Type == apply.StepDone && (kind == plan.LoadImage || kind == plan.RestoreVolume):
+		case e.Type == ports.StepDone && (kind == document.LoadImage || kind == document.RestoreVolume):
 			source := p.Steps[e.Step-1].DataRestore
 			d.printProgress("  restored %s.%s", source.Kind, source.Name)
-		case (e.Type == apply.StepDone || e.Type == apply.Note) && kind == plan.AwaitServices:
+		case (e.Type == ports.StepDone || e.Type == ports.Note) && kind == document.AwaitServices:
 			d.printProgress("  %s", e.Text)
-		case e.Type != apply.StepProgress || e.At.Sub(shown) < 10*time.Second:
+		case e.Type != ports.StepProgress || e.At.Sub(shown) < 10*time.Second:
 			return
 		case e.Text != "":
 			d.printProgress("  %s", e.Text)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/catalog"
@@ -91,7 +91,7 @@ func Failure(cfg *schema.Config, b state.Backup, drill state.Drill) error {
 			"try again, or choose another node with -on"
 		if d.Files == 0 {
 			summary, remedy = d.Source+" of backup "+b.ID+" could not be read", "once it can be read, run the drill again"
-		} else if !slices.ContainsFunc(commands, func(c apply.DrillCommand) bool { return c.Source == d.Source }) {
+		} else if !slices.ContainsFunc(commands, func(c ports.DrillCommand) bool { return c.Source == d.Source }) {
 			continue
 		}
 		if d.Untried != "" {
@@ -110,14 +110,14 @@ func Failure(cfg *schema.Config, b state.Backup, drill state.Drill) error {
 }
 
 // drillCommands are the declared commands that judge the data of a backup.
-func drillCommands(cfg *schema.Config, b state.Backup) (list []apply.DrillCommand) {
+func drillCommands(cfg *schema.Config, b state.Backup) (list []ports.DrillCommand) {
 	block := cfg.Backup(b.Backup)
 	if block == nil {
 		return nil
 	}
 	for _, d := range block.Data {
 		if len(d.Drill) > 0 {
-			list = append(list, apply.DrillCommand{Source: d.ID(), Args: d.Drill, Seconds: int(d.Timeout / time.Second)})
+			list = append(list, ports.DrillCommand{Source: d.ID(), Args: d.Drill, Seconds: int(d.Timeout / time.Second)})
 		}
 	}
 	return list
@@ -161,7 +161,7 @@ func (s *Driller) Boot(ctx context.Context, on, repo string, b state.Backup) (st
 	o := s.EffectsOptions()
 	o.Pool = pool
 	told := ""
-	d, err := effects.New(o).Drills.Drill(ctx, b, repo, target.Name, drillCommands(s.Config(), b), func(p apply.StoreProgress) {
+	d, err := effects.New(o).Drills.Drill(ctx, b, repo, target.Name, drillCommands(s.Config(), b), func(p ports.StoreProgress) {
 		if text := drillStages[p.Stage]; text != "" && text != told && !s.JSON {
 			told = text
 			fmt.Fprintf(s.Err, "%s %s …\n", text, target.Name)

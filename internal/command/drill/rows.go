@@ -3,19 +3,18 @@ package drill
 import (
 	"context"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // rowCountCheck implements ports.Drill for the restore steps that compare row counts before any client can change them.
 type rowCountCheck struct {
 	*drillRun
-	shape                      apply.Shape
+	shape                      ports.Shape
 	databaseClientsToHold      []string                // the database clients to hold back
 	standaloneClientContainers []string                // the clients that are standalone containers
 	cancelRestore              context.CancelCauseFunc // cancels the restore if the sandbox fails
@@ -23,12 +22,12 @@ type rowCountCheck struct {
 
 // addRowCountStepsToPlan adds the steps that compare row counts to a restore's plan, and returns the port that runs them. If the
 // application has no database clients, it returns the unchanged plan and nil.
-func (d *drillRun) addRowCountStepsToPlan(p *plan.Plan, abort context.CancelCauseFunc) (*plan.Plan, ports.Drill) {
+func (d *drillRun) addRowCountStepsToPlan(p *document.Plan, abort context.CancelCauseFunc) (*document.Plan, ports.Drill) {
 	c := &rowCountCheck{drillRun: d, databaseClientsToHold: d.selection.WorkloadsHeldForRowCount(), cancelRestore: abort}
 	if len(c.databaseClientsToHold) == 0 {
 		return p, nil
 	}
-	c.shape = apply.Shape{Cluster: p.Cluster, Node: d.proof.Node,
+	c.shape = ports.Shape{Cluster: p.Cluster, Node: d.proof.Node,
 		Host: state.Host{MachineID: d.sandbox.Host().Target().Sandbox.ID}}
 	p, c.standaloneClientContainers = p.WithRowCheck(c.databaseClientsToHold)
 	return p, c

@@ -10,10 +10,10 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/initialize"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/seed"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -207,7 +207,7 @@ func TestRoundTrip(t *testing.T) {
 			h.Name, h.Address = n.Hostname, n.Addr
 			st.Hosts = append(st.Hosts, h)
 		}
-		if list := plan.Differences(cfg, st); len(list) != 0 {
+		if list := cluster.Differences(cfg, st); len(list) != 0 {
 			r.Fatalf("%+v\n%s", list, text)
 		}
 	})

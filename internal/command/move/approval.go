@@ -5,13 +5,13 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // cutOverToResume returns the recorded cut-over that an approved plan continues, or nil if the plan starts a new one.
 // It returns an error if the plan is stale or has expired. The plan that started a cut-over may continue it on any
 // machine and at any time, unless that would lose data.
-func cutOverToResume(p *plan.Plan, digest string, record *state.Move, now time.Time) (*state.Move, error) {
+func cutOverToResume(p *document.Plan, digest string, record *state.Move, now time.Time) (*state.Move, error) {
 	isOwn := record != nil && record.PlanDigest == digest
 	switch {
 	case isOwn && !losesDataIfContinued(record):

@@ -7,7 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestAPlanContinuesOnlyWhatWasApproved(t *testing.T) {
@@ -37,7 +37,7 @@ func TestAPlanContinuesOnlyWhatWasApproved(t *testing.T) {
 		if c.isLate {
 			now = now.Add(time.Second)
 		}
-		open, err := cutOverToResume(&plan.Plan{Expires: expires, Move: &plan.Move{Continues: c.continues}}, digest, c.record, now)
+		open, err := cutOverToResume(&document.Plan{Expires: expires, Move: &document.Move{Continues: c.continues}}, digest, c.record, now)
 		if refusal, _ := errors.AsType[diag.Diagnostic](err); refusal.Code != c.code || (open != nil) != c.isContinued {
 			t.Errorf("%s: continues %+v, error %v", name, open, err)
 		}

@@ -14,7 +14,6 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/locking"
 	"github.com/requeen/requeen/internal/command/operation/workflow"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
@@ -142,7 +141,7 @@ func (c *cutOverRun) StartOld(ctx context.Context, m *state.Move) (err error) {
 // beginReturnToOldNodes starts the step that returns to the old nodes, and must be called before that step changes anything. An
 // interrupt that caused the return does not also cancel it.
 func (c *cutOverRun) beginReturnToOldNodes(ctx context.Context, m *state.Move) {
-	if c.currentStep == plan.GoBack {
+	if c.currentStep == document.GoBack {
 		return
 	}
 	if c.checkNotInterrupted() != nil {
@@ -153,7 +152,7 @@ func (c *cutOverRun) beginReturnToOldNodes(ctx context.Context, m *state.Move) {
 		}
 	}
 	c.hasStepFailed = true
-	c.beginStep(plan.GoBack)
+	c.beginStep(document.GoBack)
 	c.undoOrCloseStagesOrWarn(ctx, m)
 }
 
@@ -213,7 +212,7 @@ func (s *mover) abandonCutOverAfterApproval(ctx context.Context, isForced bool) 
 			return true, err
 		}
 	}
-	return true, s.withMoveLock(ctx, &plan.Plan{}, func(ctx context.Context, c *cutOverRun, now *state.Move) error {
+	return true, s.withMoveLock(ctx, &document.Plan{}, func(ctx context.Context, c *cutOverRun, now *state.Move) error {
 		if now == nil || now.Label() != m.Label() {
 			return errors.New("the move has changed in the meantime; try again")
 		}

@@ -9,13 +9,12 @@ import (
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
 // precopyBackupToNewNodes copies the newest backup to the new nodes of the declared move, so that the cut-over has less
 // to transfer.
-func (s *mover) precopyBackupToNewNodes(ctx context.Context, p *plan.Plan) error {
+func (s *mover) precopyBackupToNewNodes(ctx context.Context, p *document.Plan) error {
 	if err := s.runner.Interrupts.Err(); err != nil {
 		return err
 	}
@@ -42,7 +41,7 @@ func (s *mover) precopyBackupToNewNodes(ctx context.Context, p *plan.Plan) error
 
 // precopyBackupAndPlanRestore copies the newest backup to the new nodes, and returns the plan that would restore it there.
 // It warns about services that would run differently on the new nodes.
-func (g *stageRunner) precopyBackupAndPlanRestore(ctx context.Context, m *state.Move) (*plan.Plan, error) {
+func (g *stageRunner) precopyBackupAndPlanRestore(ctx context.Context, m *state.Move) (*document.Plan, error) {
 	ahead, err := g.planStage(ctx, document.StageAhead, m, "")
 	if err == nil {
 		_, err = g.executeStage(ctx, ahead, m.Whole, nil)

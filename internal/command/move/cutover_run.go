@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/command/operation/execution"
@@ -14,7 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/locking"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/shape"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // cutOverRun implements CutOverSteps on real clusters, and holds the state of one command's cut-over.
@@ -23,14 +24,14 @@ type cutOverRun struct {
 	moveRecordSwarmView *clusterView         // observes the swarm that stores the move's record, which is the old swarm
 	oldSwarmEffects     shape.MoveOperations // acts on the old swarm
 	swarmID             string               // the same before and after the move
-	approvedPlan        *plan.Plan           // the plan that the user approved
+	approvedPlan        *document.Plan       // the plan that the user approved
 	approvedPlanDigest  string               // the digest of the approved plan
 	approvedCodes       []string             // the RQ codes that the user approved
-	jsonEventSink       apply.Sink           // receives the JSON events; nil for text output
+	jsonEventSink       ports.Sink           // receives the JSON events; nil for text output
 
 	newNodesConfirmedOff []string // the new nodes that don't answer, and that the user has confirmed to be switched off
 
-	currentStep           plan.Kind // the step that is running
+	currentStep           document.Kind // the step that is running
 	hasStepFailed         bool
 	wasInterrupted        bool
 	applicationsStoppedAt time.Time // when this command stopped the applications; zero if it did not
@@ -44,7 +45,7 @@ var _ CutOverSteps = (*cutOverRun)(nil)
 // withMoveLock acquires the move's lock, reads the move's record again, and calls work with that record, which may be
 // nil.
 func (s *mover) withMoveLock(
-	ctx context.Context, p *plan.Plan, work func(context.Context, *cutOverRun, *state.Move) error,
+	ctx context.Context, p *document.Plan, work func(context.Context, *cutOverRun, *state.Move) error,
 ) error {
 	record := s.openMoveRecordSwarmView()
 	st, err := record.observe(ctx)
@@ -65,9 +66,9 @@ func (s *mover) withMoveLock(
 	ctx, cancel := locking.ContextCancelledOnLockLoss(ctx, lock)
 	defer cancel()
 	if _, err := record.observe(ctx); err != nil || record.lastObservation().Swarm == nil {
-		return cmp.Or(err, apply.ErrNoManager)
+		return cmp.Or(err, ports.ErrNoManager)
 	}
-	interrupted, stop := interrupt.CatchSignals(&plan.Plan{Move: &plan.Move{}})
+	interrupted, stop := interrupt.CatchSignals(&document.Plan{Move: &document.Move{}})
 	defer stop()
 	c.stageRunner = s.newStageRunner(interrupted)
 	if s.JSON {
@@ -90,11 +91,11 @@ func (s *mover) runCutOver(ctx context.Context, job execution.Job) error {
 			return err
 		}
 		c.approvedCodes, c.approvedPlanDigest = job.Approval.Codes, digest
-		c.emitJSONEvent(apply.Event{Type: apply.RunStarted, Digest: digest, Text: p.Summary})
+		c.emitJSONEvent(ports.Event{Type: ports.RunStarted, Digest: digest, Text: p.Summary})
 		m, err := CutOver(ctx, c, open)
 		if err != nil {
 			err = c.explainFailure(m, err)
-			c.emitJSONEvent(apply.Event{Type: apply.RunFailed, Digest: digest, Error: err.Error()})
+			c.emitJSONEvent(ports.Event{Type: ports.RunFailed, Digest: digest, Error: err.Error()})
 			return err
 		}
 		return c.finishSuccessfulCutOver(ctx, m, digest)
@@ -118,35 +119,35 @@ func (c *cutOverRun) checkNotInterrupted() error {
 
 // beginStep reports that the previous step of the cut-over is done, unless it failed, and that the step of the given
 // kind has started.
-func (c *cutOverRun) beginStep(kind plan.Kind) {
+func (c *cutOverRun) beginStep(kind document.Kind) {
 	if c.currentStep == kind {
 		return
 	}
 	if !c.hasStepFailed {
-		c.emitStep(apply.StepDone)
+		c.emitStep(ports.StepDone)
 	}
 	c.currentStep, c.hasStepFailed = kind, false
-	c.emitStep(apply.StepStarted)
-	if at := slices.IndexFunc(c.approvedPlan.Steps, func(s plan.Step) bool { return s.Kind == kind }); at >= 0 {
+	c.emitStep(ports.StepStarted)
+	if at := slices.IndexFunc(c.approvedPlan.Steps, func(s document.Step) bool { return s.Kind == kind }); at >= 0 {
 		title := kind.Word()
-		if kind == plan.RetireOld { // the node stays in the swarm if only some of its applications move
+		if kind == document.RetireOld { // the node stays in the swarm if only some of its applications move
 			title = "finish the move from"
 		}
 		c.viewBeforeMove.PrintfWrappedUnlessJSON("\nStep %d of %d: %s %s\n", at+1, len(c.approvedPlan.Steps), title,
 			c.approvedPlan.Steps[at].Node)
-	} else if kind == plan.GoBack {
+	} else if kind == document.GoBack {
 		c.viewBeforeMove.PrintfWrappedUnlessJSON("\nReturning to the old nodes.\n")
 	}
 }
 
-func (c *cutOverRun) emitStep(event apply.EventType) {
-	if s := lists.FindPointer(c.approvedPlan.Steps, func(s *plan.Step) bool { return s.Kind == c.currentStep }); s != nil {
-		c.emitJSONEvent(apply.Event{Type: event, Step: s.ID, Kind: string(s.Kind), Node: s.Node})
+func (c *cutOverRun) emitStep(event ports.EventType) {
+	if s := lists.FindPointer(c.approvedPlan.Steps, func(s *document.Step) bool { return s.Kind == c.currentStep }); s != nil {
+		c.emitJSONEvent(ports.Event{Type: event, Step: s.ID, Kind: string(s.Kind), Node: s.Node})
 	}
 }
 
 // emitJSONEvent writes a JSON event of the cut-over itself, if the output is JSON. The events of its stages appear in between.
-func (c *cutOverRun) emitJSONEvent(e apply.Event) {
+func (c *cutOverRun) emitJSONEvent(e ports.Event) {
 	e.At = c.viewBeforeMove.Now().UTC()
 	if c.jsonEventSink != nil {
 		c.jsonEventSink.Event(e)
@@ -154,6 +155,6 @@ func (c *cutOverRun) emitJSONEvent(e apply.Event) {
 }
 
 func (c *cutOverRun) printNote(text string) {
-	c.emitJSONEvent(apply.Event{Type: apply.Note, Text: text})
+	c.emitJSONEvent(ports.Event{Type: ports.Note, Text: text})
 	c.viewBeforeMove.PrintfWrappedUnlessJSON("  %s\n", text)
 }

@@ -22,7 +22,6 @@ import (
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -37,7 +36,7 @@ func (c *cutOverRun) finishSuccessfulCutOver(ctx context.Context, m *state.Move,
 	c.removeUnusedPrecopiedData(ctx, view, m)
 	c.mover.addUserTasks(view.runner.Executor.CompareWithBackups(ctx,
 		view.viewLocalProgress.Known, c.workloadsToCompareWithBackup(m))...)
-	following := &plan.Plan{FirstBackups: []string{m.Block}, Steps: []plan.Step{{Kind: plan.AwaitServices}}}
+	following := &document.Plan{FirstBackups: []string{m.Block}, Steps: []document.Step{{Kind: document.AwaitServices}}}
 	err := c.checkNotInterrupted()
 	if err == nil {
 		err = c.mover.runInView(view, func(progress execution.Progress) (execution.Progress, error) {
@@ -50,13 +49,13 @@ func (c *cutOverRun) finishSuccessfulCutOver(ctx context.Context, m *state.Move,
 		})
 	}
 	text, tasks := c.describeOutcome(m, view)
-	isInOutcome := func(h plan.Hazard) bool {
+	isInOutcome := func(h document.Hazard) bool {
 		return h.Step > 0 && (h.Code == diag.ServiceAdapted || h.Code == diag.ConstraintDropped)
 	}
 	c.mover.addUserTasks(slices.DeleteFunc(c.collectedHazards, isInOutcome)...)
-	c.emitStep(apply.StepDone)
-	remedies := lists.Map(tasks, func(h plan.Hazard) string { return h.Remedy })
-	c.emitJSONEvent(apply.Event{Type: apply.RunDone, Digest: digest, Text: text, Remedy: strings.Join(remedies, " ")})
+	c.emitStep(ports.StepDone)
+	remedies := lists.Map(tasks, func(h document.Hazard) string { return h.Remedy })
+	c.emitJSONEvent(ports.Event{Type: ports.RunDone, Digest: digest, Text: text, Remedy: strings.Join(remedies, " ")})
 	if !view.JSON {
 		view.Screen(view.Out).WriteMoveOutcome(text)
 		c.mover.addUserTasks(tasks...)
@@ -105,9 +104,9 @@ func (c *cutOverRun) removeUnusedPrecopiedData(ctx context.Context, s *clusterVi
 }
 
 // describeOutcome returns the summary of a finished move, and the tasks that are left for the user.
-func (c *cutOverRun) describeOutcome(m *state.Move, newView *clusterView) (text string, tasks []plan.Hazard) {
+func (c *cutOverRun) describeOutcome(m *state.Move, newView *clusterView) (text string, tasks []document.Hazard) {
 	add := func(kind document.TaskKind, instruction string, commands ...string) {
-		tasks = append(tasks, plan.Hazard{Remedy: instruction}.AsTask(kind, commands...))
+		tasks = append(tasks, document.Hazard{Remedy: instruction}.AsTask(kind, commands...))
 	}
 	old := words.Some(m.Origins())
 	text = "The applications run on " + words.Some(m.Targets()) + "."

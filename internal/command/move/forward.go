@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
@@ -21,7 +20,6 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
 	"github.com/requeen/requeen/internal/world/effects/shape"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -31,7 +29,7 @@ func (c *cutOverRun) CatchUp(ctx context.Context) (*state.Move, error) {
 	if c.viewBeforeMove.Now().After(c.approvedPlan.BegunUntil()) {
 		return nil, expiredPlanError("The applications run on " + words.Some(c.approvedPlan.Move.From) + ".")
 	}
-	c.beginStep(plan.CatchUp)
+	c.beginStep(document.CatchUp)
 	closeErr := c.undoOrCloseInterruptedStages(ctx, c.viewBeforeMove.Config().MovesWholeSwarm())
 	resumeErr := c.mover.runInView(c.viewBeforeMove, func(progress execution.Progress) (execution.Progress, error) {
 		return c.viewBeforeMove.runner.ResumeRunsNeedingNoApproval(ctx, progress)
@@ -67,7 +65,7 @@ func (c *cutOverRun) CatchUp(ctx context.Context) (*state.Move, error) {
 		return nil, err
 	}
 	lacksApproval := func(code string) bool {
-		return slices.Contains(apply.NeedsApproval(restorePlan), code) && !slices.Contains(c.approvedCodes, code)
+		return slices.Contains(document.CodesNeedingApproval(restorePlan), code) && !slices.Contains(c.approvedCodes, code)
 	}
 	if lacksApproval(diag.ConstraintDropped) {
 		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved,
@@ -127,7 +125,7 @@ func (c *cutOverRun) replanApprovedMove(ctx context.Context) (*state.Move, error
 // runBackupStage plans and runs a stage that makes a backup. It returns the backup without an error even if some data
 // is missing from it.
 func (c *cutOverRun) runBackupStage(
-	ctx context.Context, stage plan.MoveStage, m *state.Move, stop stopApplicationsFunc,
+	ctx context.Context, stage document.MoveStage, m *state.Move, stop stopApplicationsFunc,
 ) (*state.Backup, error) {
 	p, err := c.planStage(ctx, stage, m, "")
 	if err != nil {
@@ -142,7 +140,7 @@ func (c *cutOverRun) runBackupStage(
 
 // StopOld implements CutOverSteps.
 func (c *cutOverRun) StopOld(ctx context.Context, m *state.Move) (string, error) {
-	c.beginStep(plan.StopOld)
+	c.beginStep(document.StopOld)
 	if m.ReplacesNodes() {
 		if err := c.planAndExecuteStage(ctx, document.StageJoin, m); err != nil {
 			return "", err
@@ -223,7 +221,7 @@ func (c *cutOverRun) checkNoWritersOnOldNodes(ctx context.Context, m *state.Move
 // Restore implements CutOverSteps. In the move of a whole swarm it restores nothing, because the recovery in StartNew
 // restores the data, and starts each application as early as possible.
 func (c *cutOverRun) Restore(ctx context.Context, m *state.Move) error {
-	c.beginStep(plan.StartNew)
+	c.beginStep(document.StartNew)
 	if c.applicationsStoppedAt.IsZero() { // an earlier run stopped the applications
 		if err := c.checkNoWritersOnOldNodes(ctx, m); err != nil {
 			return err
@@ -240,7 +238,7 @@ func (c *cutOverRun) Restore(ctx context.Context, m *state.Move) error {
 
 // StartNew implements CutOverSteps.
 func (c *cutOverRun) StartNew(ctx context.Context, m *state.Move) (err error) {
-	c.beginStep(plan.StartNew)
+	c.beginStep(document.StartNew)
 	if c.applicationsStoppedAt.IsZero() {
 		if err := c.checkNoWritersOnOldNodes(ctx, m); err != nil {
 			return err
@@ -356,7 +354,7 @@ func (c *cutOverRun) RetireOld(ctx context.Context, m *state.Move) error {
 			return err
 		}
 	}
-	c.beginStep(plan.RetireOld)
+	c.beginStep(document.RetireOld)
 	if len(m.Applications) > 0 {
 		return c.oldSwarmEffects.RenameSourceContainers(ctx, m)
 	}
@@ -368,7 +366,7 @@ func (c *cutOverRun) RetireOld(ctx context.Context, m *state.Move) error {
 	}
 	st, err := c.viewAfterMove.observe(ctx)
 	if err != nil || st.Swarm == nil {
-		return cmp.Or(err, apply.ErrNoManager)
+		return cmp.Or(err, ports.ErrNoManager)
 	}
 	arrival := state.Move{ID: m.ID, Phase: state.MoveDone, Epoch: st.Swarm.Epoch, Whole: true, IsArrival: true,
 		Block: m.Block, Nodes: m.Nodes}

@@ -28,7 +28,7 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/shape"
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/observe"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -58,7 +58,7 @@ func RunCutOver(
 // PrecopyBackupToNewNodes copies the newest backup to the new nodes of a move. It is called after the steps of the plan p, which
 // announced the copy, and returns the command's updated progress.
 func PrecopyBackupToNewNodes(
-	ctx context.Context, runner *workflow.Runner, progress execution.Progress, p *plan.Plan,
+	ctx context.Context, runner *workflow.Runner, progress execution.Progress, p *document.Plan,
 ) (execution.Progress, error) {
 	s := newMover(runner, progress)
 	err := s.precopyBackupToNewNodes(ctx, p)
@@ -74,7 +74,7 @@ func Abandon(ctx context.Context, runner *workflow.Runner, isForced bool) (bool,
 }
 
 // addUserTasks adds the hazards that require action from the user to the command's final summary.
-func (s *mover) addUserTasks(hazards ...plan.Hazard) {
+func (s *mover) addUserTasks(hazards ...document.Hazard) {
 	s.tasksMu.Lock()
 	defer s.tasksMu.Unlock()
 	s.progress = s.progress.WithTasks(execution.UserTasksAmongHazards(s.Workspace, hazards...)...)
@@ -122,7 +122,7 @@ func (s *mover) runInView(v *clusterView, stages func(execution.Progress) (execu
 }
 
 // planInView makes a plan in a view without printing notices.
-func (s *mover) planInView(ctx context.Context, v *clusterView, request planning.Request) (p *plan.Plan, err error) {
+func (s *mover) planInView(ctx context.Context, v *clusterView, request planning.Request) (p *document.Plan, err error) {
 	request.IsQuiet = true
 	err = s.runInView(v, func(progress execution.Progress) (_ execution.Progress, err error) {
 		p, progress, err = v.runner.Plan(ctx, progress, request)

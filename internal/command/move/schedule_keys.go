@@ -7,7 +7,6 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/world/effects"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -26,7 +25,7 @@ func (c *cutOverRun) revokeSFTPLogins(ctx context.Context, world *effects.World,
 		err := world.Schedules.Revoke(ctx, ports.AccessAt{Cluster: removed.Cluster, Backup: removed.Backup, Node: removed.Node,
 			Access: document.Access{Server: server, User: route.User, Port: route.Port, Key: key.Public}})
 		if err != nil {
-			task := plan.Hazard{Code: diag.KeyNotRevoked, Node: removed.Node,
+			task := document.Hazard{Code: diag.KeyNotRevoked, Node: removed.Node,
 				Text: words.Sentence(words.Capital(err.Error())), Remedy: diag.Remedy(diag.KeyNotRevoked)}
 			c.mover.addUserTasks(task.AsTask(document.TaskRequired))
 		}

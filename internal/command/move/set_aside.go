@@ -13,7 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // renameDataOnOldNodes renames the copies of the data on the old nodes that the approved plan lists. A failure is only a
@@ -22,7 +22,7 @@ func (c *cutOverRun) renameDataOnOldNodes(ctx context.Context, m *state.Move, mo
 	if len(c.approvedPlan.Move.SetAside) == 0 {
 		return nil
 	}
-	c.beginStep(plan.SetAside)
+	c.beginStep(document.SetAside)
 	restores := effects.New(c.viewDuringMove.EffectsOptions()).Restores
 	token := max(locking.HighestRunTokenOnHosts(moved.Observed), 1)
 	for _, planned := range c.approvedPlan.Move.SetAside {

@@ -21,7 +21,7 @@ type stageRunner struct {
 	interrupt                                     <-chan struct{}
 	hasStageMissedData                            bool // a stage has finished without some of its data
 	// collected from the stages that have run; reported once the move is done
-	collectedHazards []plan.Hazard
+	collectedHazards []document.Hazard
 }
 
 func (s *mover) newStageRunner(interrupt <-chan struct{}) *stageRunner {
@@ -32,7 +32,7 @@ func (s *mover) newStageRunner(interrupt <-chan struct{}) *stageRunner {
 
 // viewForStage returns the view in which a stage is planned and run. Backup stages don't see the new nodes, so that the
 // copies on those nodes are not backed up as sources.
-func (g *stageRunner) viewForStage(stage plan.MoveStage, isWhole bool) *clusterView {
+func (g *stageRunner) viewForStage(stage document.MoveStage, isWhole bool) *clusterView {
 	switch {
 	case stage == document.StageBackup, stage == document.StageLast, isWhole && stage == document.StageReturn:
 		return g.viewBeforeMove
@@ -45,8 +45,8 @@ func (g *stageRunner) viewForStage(stage plan.MoveStage, isWhole bool) *clusterV
 // planStage returns the plan of a stage, and an error if the plan has unmet goals. restore is the ID of the backup from
 // which a whole swarm is created, or "".
 func (g *stageRunner) planStage(
-	ctx context.Context, stage plan.MoveStage, m *state.Move, restore string,
-) (*plan.Plan, error) {
+	ctx context.Context, stage document.MoveStage, m *state.Move, restore string,
+) (*document.Plan, error) {
 	request := planning.Request{Restore: restore, MoveStageRequest: plan.MoveRequest{Stage: stage, Record: m}}
 	p, err := g.mover.planInView(ctx, g.viewForStage(stage, m.Whole), request)
 	if err != nil {
@@ -56,7 +56,7 @@ func (g *stageRunner) planStage(
 }
 
 // unmetGoalsError returns the unmet goals of a plan as an error, or nil if there are none.
-func unmetGoalsError(p *plan.Plan) error {
+func unmetGoalsError(p *document.Plan) error {
 	var causes diag.Diagnostics
 	for _, u := range p.Unmet {
 		causes = append(causes, cluster.UnmetError(u))
@@ -70,7 +70,7 @@ type stopApplicationsFunc func(ctx context.Context, seen *state.State) error
 // executeStage runs the plan of a stage, which the approval of the move already covers. stop is nil except for the
 // stage that makes the last backup.
 func (g *stageRunner) executeStage(
-	ctx context.Context, p *plan.Plan, isWhole bool, stop stopApplicationsFunc,
+	ctx context.Context, p *document.Plan, isWhole bool, stop stopApplicationsFunc,
 ) (result apply.Result, err error) {
 	encoded, err := planning.Encode(p)
 	if err != nil || len(p.Steps) == 0 {
@@ -96,7 +96,7 @@ func (g *stageRunner) executeEncodedStage(
 	return result, err
 }
 
-func (g *stageRunner) planAndExecuteStage(ctx context.Context, stage plan.MoveStage, m *state.Move) error {
+func (g *stageRunner) planAndExecuteStage(ctx context.Context, stage document.MoveStage, m *state.Move) error {
 	p, err := g.planStage(ctx, stage, m, "")
 	if err == nil {
 		_, err = g.executeStage(ctx, p, m.Whole, nil)
@@ -107,7 +107,7 @@ func (g *stageRunner) planAndExecuteStage(ctx context.Context, stage plan.MoveSt
 // resumeInterruptedStage resumes an interrupted run of a stage, and reports whether there was one that was not stale.
 // If there was none, it undoes or closes the interrupted runs of all stages.
 func (g *stageRunner) resumeInterruptedStage(
-	ctx context.Context, stage plan.MoveStage, m *state.Move,
+	ctx context.Context, stage document.MoveStage, m *state.Move,
 ) (isFinished bool, err error) {
 	runs, err := g.viewBeforeMove.InterruptedRuns()
 	for _, run := range runs {

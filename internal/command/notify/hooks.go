@@ -14,8 +14,10 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/process"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/assessment"
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/locking"
@@ -23,6 +25,7 @@ import (
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -47,7 +50,7 @@ type hookEvent struct {
 	// Drill is what came of booting it before it was stored, nil where no drill was due.
 	Drill *state.Drill `json:"drill,omitempty"`
 	// Missing is the declared data that the backup was made without.
-	Missing []apply.LeftOut `json:"missing,omitempty"`
+	Missing []ports.LeftOut `json:"missing,omitempty"`
 	Code    string          `json:"code,omitempty"` // an RQ code
 	Error   string          `json:"error,omitempty"`
 	Remedy  string          `json:"remedy,omitempty"`
@@ -67,7 +70,7 @@ const (
 // failure, and neither is a refusal. A run that met another made none.
 func (s *Notifier) AfterRun(run execution.Run) {
 	p, result, began, err := run.Plan, run.Result, run.Began, run.Err
-	s.wereAllManagersUpAtPlan = p.Condition.Name == plan.Healthy
+	s.wereAllManagersUpAtPlan = p.Condition.Name == cluster.Healthy
 	told, lacks := map[string]bool{}, uncopied(p, result, err)
 	for i := range result.Backups {
 		if b := &result.Backups[i]; b.Kind == state.KindRegular && !told[b.Backup] && !lacks[b.Backup] && b.TakenAt.After(began.Add(-time.Hour)) {
@@ -83,7 +86,7 @@ func (s *Notifier) AfterRun(run execution.Run) {
 		return
 	}
 	for _, step := range p.Steps {
-		if (step.Kind == plan.Verify || step.Kind == plan.CopyBackup) && !step.OfRecovery() && !step.Quick && !told[step.Backup] {
+		if (step.Kind == document.Verify || step.Kind == document.CopyBackup) && !step.OfRecovery() && !step.Quick && !told[step.Backup] {
 			told[step.Backup] = true
 			s.FailureHook(step.Backup, began, err)
 		}
@@ -103,7 +106,7 @@ func WasRefused(run execution.Run) bool {
 
 // AfterPlan tells the hooks of the backups that are due and that an applied plan does not make.
 // One that another run keeps back has not failed, nor has one that comes after a recovery.
-func (s *Notifier) AfterPlan(p *plan.Plan, began time.Time, err error) {
+func (s *Notifier) AfterPlan(p *document.Plan, began time.Time, err error) {
 	if errors.Is(err, apply.ErrInterrupted) || locking.IsRetryable(err) || err == nil && p.Recovery != nil {
 		return
 	}
@@ -116,7 +119,7 @@ func (s *Notifier) AfterPlan(p *plan.Plan, began time.Time, err error) {
 
 // uncopied are the backups that a run which ended so did not bring into each of their
 // repositories: they do not count yet, whatever the first of these holds.
-func uncopied(p *plan.Plan, result apply.Result, err error) map[string]bool {
+func uncopied(p *document.Plan, result apply.Result, err error) map[string]bool {
 	lacks := map[string]bool{}
 	for _, backup := range result.Unmade {
 		lacks[backup] = true
@@ -130,14 +133,14 @@ func uncopied(p *plan.Plan, result apply.Result, err error) map[string]bool {
 		ended = at.Step
 	}
 	for _, step := range p.Steps {
-		if step.Kind == plan.CopyBackup && step.ID >= ended {
+		if step.Kind == document.CopyBackup && step.ID >= ended {
 			lacks[step.Backup] = true
 		}
 	}
 	return lacks
 }
 
-func (s *Notifier) successHook(b *state.Backup, left []apply.LeftOut, began time.Time, seen *state.State) {
+func (s *Notifier) successHook(b *state.Backup, left []ports.LeftOut, began time.Time, seen *state.State) {
 	block := s.Config().Backup(b.Backup)
 	if block == nil {
 		return
@@ -153,7 +156,7 @@ func (s *Notifier) successHook(b *state.Backup, left []apply.LeftOut, began time
 	s.runHook("on_success", block.OnSuccess, e)
 }
 
-func (s *Notifier) FailureHook(backup string, began time.Time, err error, missing ...apply.LeftOut) {
+func (s *Notifier) FailureHook(backup string, began time.Time, err error, missing ...ports.LeftOut) {
 	block := s.Config().Backup(backup)
 	if block == nil {
 		return
@@ -213,12 +216,12 @@ func (s *Notifier) runHook(name string, command []string, e hookEvent) {
 
 // lacks is the declared data that a backup was made without: what could not be read, and
 // all of it in the backup that a recovery ends with.
-func (s *Notifier) lacks(block *schema.Backup, b *state.Backup, left []apply.LeftOut, seen *state.State) []apply.LeftOut {
+func (s *Notifier) lacks(block *schema.Backup, b *state.Backup, left []ports.LeftOut, seen *state.State) []ports.LeftOut {
 	for _, d := range block.Data {
 		if b.Source(d.ID()) != nil {
 			continue
 		}
-		out := apply.LeftOut{Source: d.ID(), Node: d.Node, Reason: "the backup at the end of a recovery contains only the swarm; the next backup reads the data"}
+		out := ports.LeftOut{Source: d.ID(), Node: d.Node, Reason: "the backup at the end of a recovery contains only the swarm; the next backup reads the data"}
 		if seen != nil {
 			if last := plan.NewestWith(seen, *b, d.ID()); last != nil {
 				out.LastBackup, out.LastAt = last.ID, last.TakenAt

@@ -10,16 +10,17 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/assessment"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // A backup of which a copy failed does not count: its hook for failure is run, and not
 // that for success; what fails after the copies is no failure of the backup.
 func TestHooksOfCopies(t *testing.T) {
-	p := &plan.Plan{Steps: []plan.Step{{ID: 1, Kind: plan.Verify, Node: "m2", Backup: "state", Repository: "offsite"},
-		{ID: 2, Kind: plan.CopyBackup, Backup: "state", Repository: "nas"}, {ID: 3, Kind: plan.PruneBackups, Backup: "state", Repository: "nas"}}}
+	p := &document.Plan{Steps: []document.Step{{ID: 1, Kind: document.Verify, Node: "m2", Backup: "state", Repository: "offsite"},
+		{ID: 2, Kind: document.CopyBackup, Backup: "state", Repository: "nas"}, {ID: 3, Kind: document.PruneBackups, Backup: "state", Repository: "nas"}}}
 	at := func(step int) error {
 		return &apply.RunError{Step: step, Err: errors.New("no room"), Diag: diag.Diagnostic{Severity: diag.Error, Summary: "It failed"}}
 	}
@@ -58,7 +59,7 @@ func TestHooksOfCopies(t *testing.T) {
 func TestHookOfABackupWithoutItsCopy(t *testing.T) {
 	s, dir, _ := hooked(t)
 	p := backupPlan()
-	p.Unmet = []plan.Unmet{{Code: diag.RepositoryUnusable, Goal: `backup "state": a copy in repository nas`,
+	p.Unmet = []cluster.Unmet{{Code: diag.RepositoryUnusable, Goal: `backup "state": a copy in repository nas`,
 		Reason: `Repository "nas" is not mounted.`}}
 	s.AfterRun(p, apply.Result{Backups: []state.Backup{{ID: "20260301T031012Z-abcdef", Kind: state.KindRegular, Backup: "state", TakenAt: s.Now()}}}, s.Now(), nil)
 	if e := event(t, dir, "failure"); e.Code != diag.RepositoryUnusable || !strings.Contains(e.Error, `Repository "nas"`) {

@@ -13,14 +13,16 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/assessment"
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/locking"
 	"github.com/requeen/requeen/internal/command/operation/observation"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/workspacetest"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
@@ -40,8 +42,8 @@ func hooked(t *testing.T, failure ...string) (s scripted, dir string, said *byte
 	return s, dir, said
 }
 
-func backupPlan() *plan.Plan {
-	return &plan.Plan{Steps: []plan.Step{{ID: 1, Kind: plan.Verify, Node: "m2", Backup: "state"}}}
+func backupPlan() *document.Plan {
+	return &document.Plan{Steps: []document.Step{{ID: 1, Kind: document.Verify, Node: "m2", Backup: "state"}}}
 }
 
 func event(t *testing.T, dir, name string) (e hookEvent) {
@@ -84,8 +86,8 @@ func TestHookOfABackupWithoutItsData(t *testing.T) {
 	s.result.LatestObservation = &state.State{ObservedAt: began, Repositories: []state.Repository{{Name: "offsite", Backups: []state.Backup{before}}}}
 	made := state.Backup{ID: "20260301T031012Z-abcdef", Kind: state.KindRegular, Cluster: "prod", Backup: "state", TakenAt: began,
 		Data: []state.BackupData{{Kind: "volume", Name: "pgdata", Missing: true}}}
-	left := apply.LeftOut{Source: "volume.pgdata", Node: "w1", Reason: "w1 can't be reached"}
-	s.AfterRun(backupPlan(), apply.Result{Backups: []state.Backup{made}, LeftOut: map[string][]apply.LeftOut{made.ID: {left}}}, began, nil)
+	left := ports.LeftOut{Source: "volume.pgdata", Node: "w1", Reason: "w1 can't be reached"}
+	s.AfterRun(backupPlan(), apply.Result{Backups: []state.Backup{made}, LeftOut: map[string][]ports.LeftOut{made.ID: {left}}}, began, nil)
 	e := event(t, dir, "success")
 	if len(e.Missing) != 2 || e.Missing[0] != left || e.Missing[1].Source != "directory.etc" || e.Missing[1].Reason == "" || e.Missing[1].LastBackup != before.ID || !e.Missing[1].LastAt.Equal(before.TakenAt) {
 		t.Errorf("missing are %+v", e.Missing)
@@ -95,23 +97,23 @@ func TestHookOfABackupWithoutItsData(t *testing.T) {
 // TestHookOfWhatAPlanDoesNotReach: a backup that is due and has no step is told, whatever else
 // ran; not what another run or a recovery keeps back until the next plan.
 func TestHookOfWhatAPlanDoesNotReach(t *testing.T) {
-	unmet := func(code, goal string) []plan.Unmet {
-		return []plan.Unmet{{Code: code, Goal: goal, Reason: "w1 is no ready node.", Remedy: "Look."}}
+	unmet := func(code, goal string) []cluster.Unmet {
+		return []cluster.Unmet{{Code: code, Goal: goal, Reason: "w1 is no ready node.", Remedy: "Look."}}
 	}
 	due := `backup "state": a verified backup younger than 24 h`
 	for name, c := range map[string]struct {
-		p    *plan.Plan
+		p    *document.Plan
 		err  error
 		told bool
 	}{
-		"its data can't be read":    {&plan.Plan{Unmet: unmet(diag.DataUnfit, due)}, nil, true},
-		"and another step failed":   {&plan.Plan{Unmet: unmet(diag.DataUnfit, due)}, errors.New("broken"), true},
-		"another goal":              {&plan.Plan{Unmet: unmet(diag.NodeDiffers, "m1 is a manager")}, nil, false},
-		"another backup":            {&plan.Plan{Unmet: unmet(diag.DataUnfit, `backup "other": a verified backup`)}, nil, false},
-		"another run is at work":    {&plan.Plan{Unmet: unmet(diag.RunInProgress, due)}, nil, false},
-		"interrupted":               {&plan.Plan{Unmet: unmet(diag.DataUnfit, due)}, apply.ErrInterrupted, false},
-		"the swarm is back first":   {&plan.Plan{Unmet: unmet(diag.NotHealthy, due), Recovery: &plan.Recovery{}}, nil, false},
-		"the swarm is not back yet": {&plan.Plan{Unmet: unmet(diag.NotHealthy, due), Recovery: &plan.Recovery{}}, errors.New("broken"), true},
+		"its data can't be read":    {&document.Plan{Unmet: unmet(diag.DataUnfit, due)}, nil, true},
+		"and another step failed":   {&document.Plan{Unmet: unmet(diag.DataUnfit, due)}, errors.New("broken"), true},
+		"another goal":              {&document.Plan{Unmet: unmet(diag.NodeDiffers, "m1 is a manager")}, nil, false},
+		"another backup":            {&document.Plan{Unmet: unmet(diag.DataUnfit, `backup "other": a verified backup`)}, nil, false},
+		"another run is at work":    {&document.Plan{Unmet: unmet(diag.RunInProgress, due)}, nil, false},
+		"interrupted":               {&document.Plan{Unmet: unmet(diag.DataUnfit, due)}, apply.ErrInterrupted, false},
+		"the swarm is back first":   {&document.Plan{Unmet: unmet(diag.NotHealthy, due), Recovery: &document.Recovery{}}, nil, false},
+		"the swarm is not back yet": {&document.Plan{Unmet: unmet(diag.NotHealthy, due), Recovery: &document.Recovery{}}, errors.New("broken"), true},
 	} {
 		s, dir, _ := hooked(t)
 		s.AfterPlan(c.p, s.Now(), c.err)
@@ -143,7 +145,7 @@ func TestHookOfACommandThatFailed(t *testing.T) {
 
 func TestHooksStayQuiet(t *testing.T) {
 	s, dir, _ := hooked(t)
-	for _, err := range []error{apply.ErrInterrupted, &apply.HeldError{Repository: "offsite"}} {
+	for _, err := range []error{apply.ErrInterrupted, &ports.HeldError{Repository: "offsite"}} {
 		s.AfterRun(backupPlan(), apply.Result{}, s.Now(), err)
 	}
 	if list, _ := os.ReadDir(dir); len(list) > 0 {
@@ -153,10 +155,10 @@ func TestHooksStayQuiet(t *testing.T) {
 
 func TestRefusalBeforeTheFirstStepIsNoFailedBackup(t *testing.T) {
 	withReboot := backupPlan()
-	withReboot.Steps = append(withReboot.Steps, plan.Step{ID: 2, Kind: document.Reboot, Node: "w1"})
+	withReboot.Steps = append(withReboot.Steps, document.Step{ID: 2, Kind: document.Reboot, Node: "w1"})
 	failure := &apply.RunError{Diag: diag.Diagnostic{Severity: diag.Error, Summary: "The repository can't be locked"}}
 	for name, c := range map[string]struct {
-		p                    *plan.Plan
+		p                    *document.Plan
 		err                  error
 		hasBegun, isReported bool
 	}{
@@ -199,9 +201,9 @@ func TestHookFails(t *testing.T) {
 func TestFailureHookNamesAFoundSourceThatIsMissing(t *testing.T) {
 	s, dir, _ := hooked(t)
 	made := state.Backup{ID: "20260301T031012Z-abcdef", Kind: state.KindRegular, Backup: "state", TakenAt: s.Now(), Verified: "raft"}
-	left := apply.LeftOut{Source: "directory./srv/media", Node: "w1", Reason: "w1 can't be reached"}
+	left := ports.LeftOut{Source: "directory./srv/media", Node: "w1", Reason: "w1 can't be reached"}
 	err := &apply.RunError{Step: 2, Diag: diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "Some data are missing"}}
-	s.AfterRun(backupPlan(), apply.Result{Backups: []state.Backup{made}, LeftOut: map[string][]apply.LeftOut{made.ID: {left}}}, s.Now(), err)
+	s.AfterRun(backupPlan(), apply.Result{Backups: []state.Backup{made}, LeftOut: map[string][]ports.LeftOut{made.ID: {left}}}, s.Now(), err)
 	if e := event(t, dir, "failure"); e.Code != diag.SourcesFailed || len(e.Missing) != 1 || e.Missing[0] != left {
 		t.Errorf("the event is %+v", e)
 	}
@@ -211,7 +213,7 @@ func TestFailureHookNamesAFoundSourceThatIsMissing(t *testing.T) {
 // says that the backup failed which the other is about to make.
 func TestARunWaitsForAnotherOfTheSameMachine(t *testing.T) {
 	s, dir, _ := hooked(t)
-	busy := fmt.Errorf("finishing what was cut: %w", &apply.BusyError{Journal: "/root/.local/state/requeen/prod/0a1b"})
+	busy := fmt.Errorf("finishing what was cut: %w", &journal.BusyError{Journal: "/root/.local/state/requeen/prod/0a1b"})
 	var again *locking.RetryableError
 	if !errors.As(locking.MarkRetryableIfOtherRunCaused(busy), &again) {
 		t.Errorf("it fails: %v", locking.MarkRetryableIfOtherRunCaused(busy))
@@ -249,7 +251,7 @@ func (s scripted) outcome() assessment.VerdictInput {
 }
 
 // AfterRun also keeps the run's backups for the outcome, as a command does.
-func (s scripted) AfterRun(p *plan.Plan, result apply.Result, began time.Time, err error) {
+func (s scripted) AfterRun(p *document.Plan, result apply.Result, began time.Time, err error) {
 	s.result.Made, s.result.MissingSourcesByBackupID = result.Backups, result.LeftOut
 	s.Notifier.AfterRun(execution.Run{Plan: p, Result: result, Began: began, Err: err, Known: observation.Knowledge{Latest: s.result.LatestObservation}})
 }

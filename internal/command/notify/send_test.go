@@ -11,11 +11,11 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/notify/notifytest"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/fixture"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -129,7 +129,7 @@ func TestNotifyMargin(t *testing.T) {
 
 		n.JournalDir = t.TempDir()
 		healthy := backupPlan() // so the run itself has stopped that manager
-		healthy.Condition.Name = plan.Healthy
+		healthy.Condition.Name = cluster.Healthy
 		n.AfterRun(healthy, apply.Result{Backups: []state.Backup{n.backup()}}, n.Now(), nil)
 		n.Flush()
 		n.expect("", true)

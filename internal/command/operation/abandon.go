@@ -19,6 +19,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/summary"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
 	"github.com/requeen/requeen/internal/world/observe"
@@ -126,7 +127,7 @@ func findAbandonable(runs []abandonedRun, onHosts []cluster.LeftRecovery) (aband
 	hasJournal := map[string]bool{} // by the recovery's ID
 	for _, run := range runs {
 		if run.Running {
-			return found, &apply.BusyError{Journal: run.Dir}
+			return found, &journal.BusyError{Journal: run.Dir}
 		}
 		if run.PlanReadErr != nil {
 			return found, run.PlanReadErr

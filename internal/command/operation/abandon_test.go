@@ -9,14 +9,15 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/runfiles/journal"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // aRestore is a cut run of a plan that replaces a directory in its third step.
 func aRestore(id string, intended ...int) abandonedRun {
 	return abandonedRun{InterruptedRun: workspace.InterruptedRun{Journal: apply.Journal{BeganAt: time.Date(2025, 3, 10, 3, 0, 0, 0, time.UTC), Intended: intended},
-		Plan: &plan.Plan{Summary: "1 recovery", Recovery: &plan.Recovery{ID: id, Rung: plan.RungRestore}, Hazards: []plan.Hazard{{Code: "RQ125", Step: 3}},
-			Steps: []plan.Step{{ID: 1, Kind: plan.Prepare, Recovery: id}, {ID: 2, Kind: plan.Hold, Recovery: id}, {ID: 3, Kind: plan.Restore, Recovery: id, Risk: plan.Destructive}}}}}
+		Plan: &document.Plan{Summary: "1 recovery", Recovery: &document.Recovery{ID: id, Rung: document.RungRestore}, Hazards: []document.Hazard{{Code: "RQ125", Step: 3}},
+			Steps: []document.Step{{ID: 1, Kind: document.Prepare, Recovery: id}, {ID: 2, Kind: document.Hold, Recovery: id}, {ID: 3, Kind: document.Restore, Recovery: id, Risk: document.Destructive}}}}}
 }
 
 // TestUnwanted: journals and hosts tell of one recovery once, and what has gone too far is
@@ -40,7 +41,7 @@ func TestUnwanted(t *testing.T) {
 	}
 	running := aRestore("a", 1)
 	running.Running = true
-	var busy *apply.BusyError
+	var busy *journal.BusyError
 	if _, err := findAbandonable([]abandonedRun{running}, nil); !errors.As(err, &busy) {
 		t.Errorf("a run that is at work: %v", err)
 	}

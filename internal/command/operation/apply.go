@@ -6,6 +6,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/approval"
 	"github.com/requeen/requeen/internal/command/operation/assessment"
 	"github.com/requeen/requeen/internal/command/operation/execution"
@@ -16,7 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/workflow"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/rules/review"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // ApplyOptions are the flags of apply.
@@ -155,7 +156,7 @@ func (c *Commands) applyRemainderOfStaleRun(
 	if resumed.progress, err = c.execute(ctx, approved, planned.progress, waiter); err != nil {
 		return resumed, err
 	}
-	if slices.ContainsFunc(approved.Plan.OpenGoals(), func(u plan.Unmet) bool { return u.Fails || opts.Restore != "" }) {
+	if slices.ContainsFunc(approved.Plan.OpenGoals(), func(u cluster.Unmet) bool { return u.Fails || opts.Restore != "" }) {
 		return resumed, unreachedGoalsError(approved.Plan) // the command's own plan would hide those goals
 	}
 	return resumed, nil
@@ -180,7 +181,7 @@ func (c *Commands) observeAndPlan(
 	return planResult{encoded, progress}, err
 }
 
-func (c *Commands) encodeAndPrintPlan(p *plan.Plan, progress execution.Progress) (planning.EncodedPlan, error) {
+func (c *Commands) encodeAndPrintPlan(p *document.Plan, progress execution.Progress) (planning.EncodedPlan, error) {
 	encoded, err := planning.Encode(p)
 	if err != nil {
 		return encoded, err

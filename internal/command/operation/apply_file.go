@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/approval"
@@ -158,8 +159,8 @@ func (c *Commands) closeStaleRunAndReplan(
 // printAlreadyApplied prints the empty run of a plan that another machine has applied.
 func (c *Commands) printAlreadyApplied(job execution.Job) {
 	sink, now := execution.NewSink(c.ws, job.Plan), c.ws.Now().UTC()
-	sink.Event(apply.Event{Type: apply.RunStarted, At: now, Digest: job.Digest, Text: job.Plan.Summary})
-	sink.Event(apply.Event{Type: apply.RunDone, At: now, Digest: job.Digest,
+	sink.Event(ports.Event{Type: ports.RunStarted, At: now, Digest: job.Digest, Text: job.Plan.Summary})
+	sink.Event(ports.Event{Type: ports.RunDone, At: now, Digest: job.Digest,
 		Text: "the plan was already applied, so there was nothing to do"})
 }
 
@@ -171,16 +172,16 @@ func (c *Commands) printPlanFileWithoutSteps(job execution.Job) {
 		return
 	}
 	sink, now := execution.NewSink(c.ws, p), c.ws.Now().UTC()
-	sink.Event(apply.Event{Type: apply.RunStarted, At: now, Digest: job.Digest, Text: p.Summary})
+	sink.Event(ports.Event{Type: ports.RunStarted, At: now, Digest: job.Digest, Text: p.Summary})
 	for _, u := range p.Unmet {
 		problem := cluster.UnmetError(u)
 		text := strings.TrimSpace("not reached by this plan: " + u.Code + " " + problem.Summary + ". " + problem.Detail)
-		sink.Event(apply.Event{Type: apply.Note, At: now, Node: u.Node, Text: text, Remedy: u.Remedy})
+		sink.Event(ports.Event{Type: ports.Note, At: now, Node: u.Node, Text: text, Remedy: u.Remedy})
 	}
-	end := apply.Event{Type: apply.RunDone, At: now, Digest: job.Digest,
+	end := ports.Event{Type: ports.RunDone, At: now, Digest: job.Digest,
 		Text: "the plan has no steps, so there was nothing to do"}
 	if len(p.Unmet) > 0 {
-		end = apply.Event{Type: apply.RunFailed, At: now, Digest: job.Digest,
+		end = ports.Event{Type: ports.RunFailed, At: now, Digest: job.Digest,
 			Error:  "something is due, but the plan has no step for it",
 			Remedy: "Follow the remedies in the notes above, then run requeen plan again."}
 	}

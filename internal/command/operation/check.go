@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/healthcheck"
 	"github.com/requeen/requeen/internal/command/operation/interrupt"
@@ -17,7 +18,6 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/summary"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -114,9 +114,9 @@ func (c *Commands) printRecordedApprovals(codes, dataIDs []string, splitData str
 }
 
 // tasksLeftToNextApply returns a task for each goal that a recovery or a restore leaves to the next apply.
-func tasksLeftToNextApply(p *plan.Plan) (tasks []plan.Hazard) {
-	for _, u := range lists.Filter(p.Unmet, func(u plan.Unmet) bool { return u.IsFollowUp }) {
-		task := plan.Hazard{Code: u.Code, Node: u.Node, Text: describeGoalLeftToNextApply(u), Remedy: "To continue"}
+func tasksLeftToNextApply(p *document.Plan) (tasks []document.Hazard) {
+	for _, u := range lists.Filter(p.Unmet, func(u cluster.Unmet) bool { return u.IsFollowUp }) {
+		task := document.Hazard{Code: u.Code, Node: u.Node, Text: describeGoalLeftToNextApply(u), Remedy: "To continue"}
 		switch u.Code {
 		case diag.NotHealthy, diag.NodeDiffers, diag.SwarmDiffers: // these have only waited for the recovery
 			tasks = append(tasks, task.AsTask(document.TaskRequired, "requeen apply"))

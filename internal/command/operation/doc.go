@@ -7,6 +7,7 @@
 //
 // Each stage is a subpackage, which imports only those listed above it:
 //
+//   - asked compares an interrupted run with the current request.
 //   - workspace holds what lasts for a command: the options, the configuration, connections and caches.
 //   - interrupt handles Ctrl-C, and locking takes locks and waits for them.
 //   - schedulespec computes what a schedule needs on its host.

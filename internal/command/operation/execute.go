@@ -14,7 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/locking"
 	"github.com/requeen/requeen/internal/command/operation/observation"
 	"github.com/requeen/requeen/internal/command/operation/recording"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // execute runs an approved plan, and tries again while another run holds a lock. The plan becomes the one by which the
@@ -36,7 +36,7 @@ func (c *Commands) execute(
 		}
 		return err
 	})
-	if err == nil && !slices.ContainsFunc(p.OpenGoals(), func(u plan.Unmet) bool { return u.Fails }) {
+	if err == nil && !slices.ContainsFunc(p.OpenGoals(), func(u cluster.Unmet) bool { return u.Fails }) {
 		progress = c.recordBackupProtectionSettings(ctx, p, progress)
 	}
 	return progress, err
@@ -87,7 +87,7 @@ func (c *Commands) executeCutOver(
 }
 
 // executeWithoutSteps handles a plan that has nothing to run, and returns the command's progress with that plan.
-func (c *Commands) executeWithoutSteps(ctx context.Context, p *plan.Plan, progress execution.Progress) execution.Progress {
+func (c *Commands) executeWithoutSteps(ctx context.Context, p *document.Plan, progress execution.Progress) execution.Progress {
 	progress.Plan = p
 	if len(p.OpenGoals()) > 0 {
 		return progress
@@ -97,9 +97,9 @@ func (c *Commands) executeWithoutSteps(ctx context.Context, p *plan.Plan, progre
 }
 
 // userTasksOfEmptyPlan returns the tasks of a plan that has nothing to run, including its differences from the backup.
-func (c *Commands) userTasksOfEmptyPlan(ctx context.Context, p *plan.Plan, known observation.Knowledge) []plan.Hazard {
+func (c *Commands) userTasksOfEmptyPlan(ctx context.Context, p *document.Plan, known observation.Knowledge) []document.Hazard {
 	defer c.ws.SwitchRepositoriesToPlansAsOf(p)()
-	var differences []plan.Hazard
+	var differences []document.Hazard
 	if len(p.Comparisons) > 0 {
 		differences = c.runner.Executor.CompareWithBackups(ctx, known, p.Comparisons)
 	}
@@ -107,7 +107,7 @@ func (c *Commands) userTasksOfEmptyPlan(ctx context.Context, p *plan.Plan, known
 }
 
 func (c *Commands) recordBackupProtectionSettings(
-	ctx context.Context, p *plan.Plan, progress execution.Progress,
+	ctx context.Context, p *document.Plan, progress execution.Progress,
 ) execution.Progress {
 	progress.Known = c.runner.Recorder(progress.Approvals).RecordBackupProtectionSettings(ctx,
 		c.runner.Observer, progress.Known, p)

@@ -19,7 +19,6 @@ import (
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/rules/outcome"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -61,7 +60,7 @@ func applyError(progress execution.Progress, runErr error, checked healthcheck.R
 		HasFailedRun:        runErr != nil,
 		UnmetGoals:          progress.Plan.Unmet,
 		IsSwarmUnverifiable: checked.Err != nil,
-		UnrestoredPartTexts: lists.Map(tasksForBackupDifferences(progress.UserTasks), func(h plan.Hazard) string {
+		UnrestoredPartTexts: lists.Map(tasksForBackupDifferences(progress.UserTasks), func(h document.Hazard) string {
 			return h.Text
 		}),
 		WorkloadsWithProblems: lists.Map(checked.Findings, func(f health.Finding) outcome.ProblemWorkload {
@@ -85,7 +84,7 @@ func applyError(progress execution.Progress, runErr error, checked healthcheck.R
 }
 
 // tasksForBackupDifferences returns the tasks for the parts that differ from their backup.
-func tasksForBackupDifferences(tasks []plan.Hazard) []plan.Hazard {
+func tasksForBackupDifferences(tasks []document.Hazard) []document.Hazard {
 	return document.Tasks(tasks, document.TaskMissing)
 }
 
@@ -93,12 +92,12 @@ func tasksForBackupDifferences(tasks []plan.Hazard) []plan.Hazard {
 const GoalUnreachedAfterStepsMessage = "The plan's steps are done, but they do not solve this."
 
 // unreachedGoalsError returns the error for the goals that an applied plan does not reach.
-func unreachedGoalsError(p *plan.Plan) error {
+func unreachedGoalsError(p *document.Plan) error {
 	if len(p.Steps) == 0 { // the printed plan has just named the goals
 		return terminal.SilentExitStatus(diag.ExitError)
 	}
 	var all diag.Diagnostics
-	cause := func(u plan.Unmet) string { return u.Code + u.Reason + u.Remedy }
+	cause := func(u cluster.Unmet) string { return u.Code + u.Reason + u.Remedy }
 	for _, goals := range words.GroupBy(p.OpenGoals(), cause) {
 		u := goals[0]
 		if u.HCL != "" {
@@ -118,7 +117,7 @@ func unreachedGoalsError(p *plan.Plan) error {
 
 // describeGoalLeftToNextApply returns a sentence on a goal that a recovery or a restore leaves to the next apply. It
 // names the work to do, or else says what is wrong.
-func describeGoalLeftToNextApply(u plan.Unmet) string {
+func describeGoalLeftToNextApply(u cluster.Unmet) string {
 	if goaltext.DescribesUnplannedWork(u.Goal) {
 		return "Still to do: " + u.Goal + "."
 	}
@@ -139,10 +138,10 @@ func failingWorkloadsError(failing []health.Finding) error {
 }
 
 // planOnlyExitStatus returns the exit status of a command that only shows a plan. isDetailed is set for -detailed-exitcode.
-func planOnlyExitStatus(p *plan.Plan, isDetailed bool) error {
+func planOnlyExitStatus(p *document.Plan, isDetailed bool) error {
 	hasSteps := len(p.Steps) > 0
 	switch {
-	case slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return unmetGoalFailsPlan(p, u) }):
+	case slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return unmetGoalFailsPlan(p, u) }):
 		return terminal.SilentExitStatus(diag.ExitError)
 	case hasSteps && isDetailed:
 		return terminal.SilentExitStatus(diag.ExitChanges)
@@ -154,9 +153,9 @@ func planOnlyExitStatus(p *plan.Plan, isDetailed bool) error {
 
 // unmetGoalFailsPlan reports whether an unmet goal fails even a plan that has steps: a declared change is left out, or
 // apply could not lock the repository of a schedule. A service that is already unwell is no refusal.
-func unmetGoalFailsPlan(p *plan.Plan, u plan.Unmet) bool {
-	installsScheduleThere := func(s plan.Step) bool {
-		return s.Kind == plan.PutSchedule && u.Because == cluster.Cause{Of: cluster.StorageProblem, Name: s.Repository}
+func unmetGoalFailsPlan(p *document.Plan, u cluster.Unmet) bool {
+	installsScheduleThere := func(s document.Step) bool {
+		return s.Kind == document.PutSchedule && u.Because == cluster.Cause{Of: cluster.StorageProblem, Name: s.Repository}
 	}
 	if u.Code == diag.RepositoryUnusable && slices.ContainsFunc(p.Steps, installsScheduleThere) {
 		return true

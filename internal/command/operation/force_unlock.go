@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -75,8 +75,8 @@ func describeUnlockFailure(err error) string {
 	if d, is := errors.AsType[diag.Diagnostic](err); is {
 		text = d.Summary
 	}
-	if errors.Is(err, apply.ErrNoManager) {
-		text = apply.ErrNoManager.Error()
+	if errors.Is(err, ports.ErrNoManager) {
+		text = ports.ErrNoManager.Error()
 	}
 	return words.Capital(words.Sentence(text))
 }

@@ -15,12 +15,12 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/statefile"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/plan/planfile"
 )
 
 // PlanOptions are the flags of plan.
@@ -130,7 +130,7 @@ func (c *Commands) saveAndPrintPlan(opts PlanOptions, planned planning.Result) e
 	return nil
 }
 
-func (c *Commands) savePlan(file string, p *plan.Plan) error {
+func (c *Commands) savePlan(file string, p *document.Plan) error {
 	if err := planfile.Write(file, p); err != nil {
 		return err
 	}
@@ -143,18 +143,18 @@ func (c *Commands) savePlan(file string, p *plan.Plan) error {
 
 // checkSchedulesCanBeInstalled returns the error with which apply would refuse to install a plan's schedules. A
 // recovery does not wait for its schedules, and its plan names what they lack.
-func checkSchedulesCanBeInstalled(ws *workspace.Workspace, p *plan.Plan, seen *state.State) error {
+func checkSchedulesCanBeInstalled(ws *workspace.Workspace, p *document.Plan, seen *state.State) error {
 	if needsNoSecrets := ws.ObservationFromFile() != nil; needsNoSecrets && len(ws.Config().Outside.VarFiles) == 0 {
 		return nil
 	}
 	var blocks []string
 	for _, step := range p.Steps {
-		if step.Kind == plan.PutSchedule {
+		if step.Kind == document.PutSchedule {
 			blocks = append(blocks, step.Schedule.Backup)
 		}
 	}
 	if p.Recovery == nil && !ws.NoLock {
-		blocks = append(blocks, lists.Map(p.LaterSchedules, func(l plan.LaterSchedule) string { return l.Backup })...)
+		blocks = append(blocks, lists.Map(p.LaterSchedules, func(l document.LaterSchedule) string { return l.Backup })...)
 	}
 	for _, block := range blocks {
 		if _, err := schedulespec.BuildInstallation(ws, seen, block); err != nil {
@@ -173,7 +173,7 @@ func (c *Commands) checkEmptyPlanMatchesBackup(ctx context.Context, planned plan
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.NotAsItWas,
 		Summary: "The plan has no steps, but not everything is as in the backup",
-		Detail:  strings.Join(lists.Map(missing, func(h plan.Hazard) string { return h.Text + " " + h.Remedy }), "\n")}
+		Detail:  strings.Join(lists.Map(missing, func(h document.Hazard) string { return h.Text + " " + h.Remedy }), "\n")}
 }
 
 // showDrift prints how the cluster, or the observation in a file, differs from the configuration.
@@ -208,7 +208,7 @@ func (c *Commands) showDrift(ctx context.Context, opts PlanOptions) (err error) 
 }
 
 // BuildPlan returns the plan for a request, and does not print it.
-func (c *Commands) BuildPlan(ctx context.Context, request planning.Request) (*plan.Plan, error) {
+func (c *Commands) BuildPlan(ctx context.Context, request planning.Request) (*document.Plan, error) {
 	if err := c.openForRequest(request); err != nil {
 		return nil, err
 	}

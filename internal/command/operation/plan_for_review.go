@@ -12,9 +12,9 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/approval"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // ReviewPlan is a saved plan for a review in a pipeline.
@@ -43,7 +43,7 @@ func (c *Commands) PlanForReview(ctx context.Context, opts ApplyOptions, file st
 	}
 	acceptances := progress.Approvals.AcceptedProblems(progress.Known, c.observedOutcome(progress))
 	for _, a := range acceptances {
-		p.Hazards = append(p.Hazards, plan.Hazard{Code: a.Code, Text: "The request accepts that " + a.Clause + ".",
+		p.Hazards = append(p.Hazards, document.Hazard{Code: a.Code, Text: "The request accepts that " + a.Clause + ".",
 			Remedy: "If that is not intended, see the other remedies: requeen status"})
 	}
 	if err := pinBackupsUntilPlanExpires(ctx, c.ws, p, progress.Known.InventoryOrLatestObservation()); err != nil {
@@ -61,7 +61,7 @@ func (c *Commands) PlanForReview(ctx context.Context, opts ApplyOptions, file st
 
 // pinBackupsUntilPlanExpires keeps every machine's prunes from removing the backups that a plan restores until it expires. The
 // plan gets a warning only if that fails. Pinning can't be a step, since the review comes before all steps. seen may be nil.
-func pinBackupsUntilPlanExpires(ctx context.Context, ws *workspace.Workspace, p *plan.Plan, seen *state.State) error {
+func pinBackupsUntilPlanExpires(ctx context.Context, ws *workspace.Workspace, p *document.Plan, seen *state.State) error {
 	if p.BegunUntil().IsZero() || p.AsOf != "" || seen == nil { // no removal changes the past
 		return nil
 	}
@@ -75,7 +75,7 @@ func pinBackupsUntilPlanExpires(ctx context.Context, ws *workspace.Workspace, p 
 				Detail: words.Sentence(diag.Hide(err.Error())) + " A prune could delete it during the review.",
 				Remedy: "make the repository writable, and run the job again. Or restore without the pipeline"}
 		default:
-			p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.OlderHoldsData,
+			p.Hazards = append(p.Hazards, document.Hazard{Code: diag.OlderHoldsData,
 				Text:   fmt.Sprintf("Backup %s could not be pinned. A prune may delete it once a newer backup exists.", id),
 				Remedy: "To keep it: requeen backup pin " + id})
 		}
@@ -87,7 +87,7 @@ func pinBackupsUntilPlanExpires(ctx context.Context, ws *workspace.Workspace, p 
 // returns no error for the newest backup of a repository: no prune deletes that while the repository can't be written,
 // so a full disk blocks no recovery.
 func pinBackupCopiesUntilExpiry(
-	ctx context.Context, ws *workspace.Workspace, p *plan.Plan, seen *state.State, id string,
+	ctx context.Context, ws *workspace.Workspace, p *document.Plan, seen *state.State, id string,
 ) (isPinned bool, err error) {
 	for _, r := range ws.Config().Repositories {
 		b := workspace.BackupRef{Repository: r.Name, ID: id}.FindInObservation(seen)

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // longestAfter is for how long services are given their scale back after a run. The next one does so, too.
@@ -70,7 +71,7 @@ func (s *Runner) wakeLeft(
 	if len(resting) == 0 {
 		return "", progress, nil
 	}
-	p.Steps = slices.DeleteFunc(p.Steps, func(step plan.Step) bool { return !step.GivesScaleBack() })
+	p.Steps = slices.DeleteFunc(p.Steps, func(step document.Step) bool { return !step.GivesScaleBack() })
 	if len(p.Steps) == 0 {
 		return words.List(resting) + " may be scaled down by a run that is still active", progress, nil
 	}
@@ -88,8 +89,8 @@ func (s *Runner) wakeLeft(
 func (s *Runner) mayRest() (bool, error) {
 	runs, err := s.InterruptedRuns()
 	return slices.ContainsFunc(runs, func(c workspace.InterruptedRun) bool {
-		return c.PlanReadErr == nil && slices.ContainsFunc(c.Plan.Steps, func(step plan.Step) bool {
-			return step.Kind == plan.Quiesce && slices.Contains(c.Intended, step.ID)
+		return c.PlanReadErr == nil && slices.ContainsFunc(c.Plan.Steps, func(step document.Step) bool {
+			return step.Kind == document.Quiesce && slices.Contains(c.Intended, step.ID)
 		})
 	}), err
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"strings"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/atomicfile"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/cluster"
@@ -19,7 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -100,7 +99,7 @@ func createNewNodeFile(f NodeFile) error {
 
 // planScheduleUpdateForNewNodes reloads the configuration, and returns a plan that only updates the schedules, or nil
 // if there are no schedules. It returns an error if a schedule can't be updated, or its update needs approval.
-func (s *Runner) planScheduleUpdateForNewNodes(ctx context.Context) (_ *plan.Plan, progress execution.Progress, _ error) {
+func (s *Runner) planScheduleUpdateForNewNodes(ctx context.Context) (_ *document.Plan, progress execution.Progress, _ error) {
 	s.CloseAndForgetConfig()
 	if err := s.Open(); err != nil {
 		return nil, progress, err
@@ -118,7 +117,7 @@ func (s *Runner) planScheduleUpdateForNewNodes(ctx context.Context) (_ *plan.Pla
 	if err != nil {
 		return nil, progress, err
 	}
-	if need := apply.NeedsApproval(p); len(need) > 0 {
+	if need := document.CodesNeedingApproval(p); len(need) > 0 {
 		return nil, progress, diag.Diagnostic{Severity: diag.Error, Code: need[0],
 			Summary: "The schedule can't be updated without approval",
 			Detail:  "The installed schedule may belong to another configuration.",

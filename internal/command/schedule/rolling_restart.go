@@ -6,13 +6,13 @@ import (
 
 	"github.com/requeen/requeen/internal/command/operation/locking"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // yieldToMaintenance reports whether a backup run must leave its plan alone, because a reboot or an upgrade is under way.
 // That has begun with a backup, and won't restart a host on which a schedule runs. So a schedule's run ends without an
 // error, and any other run gets a *locking.RetryableError. A maintenance that has stopped excuses nothing.
-func (s *Runner) yieldToMaintenance(opts BackupRunOptions, p *plan.Plan, seen *state.State) (yields bool, err error) {
+func (s *Runner) yieldToMaintenance(opts BackupRunOptions, p *document.Plan, seen *state.State) (yields bool, err error) {
 	if seen == nil || seen.UnfinishedMaintenance().IsZero() {
 		return false, nil
 	}

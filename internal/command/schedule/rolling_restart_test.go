@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestRunYieldsOnlyToRunningMaintenance(t *testing.T) {
@@ -17,7 +17,7 @@ func TestRunYieldsOnlyToRunningMaintenance(t *testing.T) {
 			Swarm:       &state.Swarm{Lock: &state.Lock{Run: holder, AliveAt: now}},
 			Maintenance: &state.Maintenance{Run: "sha256:maintenance", Boots: map[string]string{"m1": "boot"}},
 		}
-		yields, err := newRunner(t, nil).yieldToMaintenance(BackupRunOptions{On: "m1"}, &plan.Plan{}, seen)
+		yields, err := newRunner(t, nil).yieldToMaintenance(BackupRunOptions{On: "m1"}, &document.Plan{}, seen)
 		if yields != want || err != nil {
 			t.Errorf("with the lock of %s: yields = %t, error = %v", holder, yields, err)
 		}

@@ -24,6 +24,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/summary"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -318,7 +319,7 @@ func upFor() time.Duration {
 }
 
 // newestCounting returns the ID and time of the newest backup of a block that counts. Without one the ID is empty.
-func newestCounting(p *plan.Plan, name string) state.Backup {
+func newestCounting(p *document.Plan, name string) state.Backup {
 	for _, b := range p.Fingerprint.NewestBackups {
 		if b.Backup == name && b.ID != "" {
 			return state.Backup{ID: b.ID, TakenAt: b.TakenAt}

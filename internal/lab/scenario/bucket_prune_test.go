@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
@@ -34,8 +34,8 @@ func TestBucketIsEmptiedInAPrune(t *testing.T) {
 	o := repository.Options{Name: "offsite", URL: strings.Trim(string(url), `"`), Cluster: "prod", Plaintext: true}
 	ids := threeBackups(t, o)
 	w := effects.New(reach.Options{Now: time.Now, Repositories: map[string]repository.Options{"offsite": o}})
-	removal := func(id string) apply.Removal {
-		return apply.Removal{Repository: "offsite", ID: id, Backup: "state", SwarmID: "swarm1", Keeps: ids[2]}
+	removal := func(id string) ports.Removal {
+		return ports.Removal{Repository: "offsite", ID: id, Backup: "state", SwarmID: "swarm1", Keeps: ids[2]}
 	}
 	if removed, err := w.Backups.Remove(t.Context(), removal(ids[0])); !removed || err != nil {
 		t.Fatal(removed, err)
@@ -48,7 +48,7 @@ func TestBucketIsEmptiedInAPrune(t *testing.T) {
 		t.Fatal(found, err)
 	}
 	removed, err := w.Backups.Remove(t.Context(), removal(ids[1]))
-	var gone *apply.NotKeptError
+	var gone *ports.NotKeptError
 	if removed || !errors.As(err, &gone) || gone.ID != ids[2] {
 		t.Errorf("the bucket is empty, and what was said is %v, %v", removed, err)
 	}

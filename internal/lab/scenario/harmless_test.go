@@ -15,7 +15,7 @@ import (
 
 	"github.com/requeen/requeen/internal/lab"
 	"github.com/requeen/requeen/internal/testing/pages"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // harmlessSetup starts the service site, with a certificate in certbot's layout and data behind links, and the
@@ -91,18 +91,18 @@ func (s *swarm) hasNoHolders(nodes ...string) {
 }
 
 // pausesAt applies a plan, and calls during when the first step of a kind begins. The run is killed if during returns false.
-func (s harmless) pausesAt(kind plan.Kind, during func() bool, flags ...string) error {
+func (s harmless) pausesAt(kind document.Kind, during func() bool, flags ...string) error {
 	s.t.Helper()
 	file, paused := filepath.Join(s.t.TempDir(), "plan"), filepath.Join(s.t.TempDir(), "paused")
 	s.does(append([]string{"plan", "-out", file}, flags...)...)
-	document, err := os.ReadFile(file)
+	encoded, err := os.ReadFile(file)
 	must(s.t, err)
 	var p struct {
 		Digest string
-		Steps  []plan.Step
+		Steps  []document.Step
 	}
-	must(s.t, json.Unmarshal(document, &p))
-	step := 1 + slices.IndexFunc(p.Steps, func(s plan.Step) bool { return s.Kind == kind })
+	must(s.t, json.Unmarshal(encoded, &p))
+	step := 1 + slices.IndexFunc(p.Steps, func(s document.Step) bool { return s.Kind == kind })
 	var out bytes.Buffer
 	cmd := s.command([]string{fmt.Sprintf("RQ_TESTONLY_PAUSE_AFTER_JOURNAL_WRITE=step=%d:%s", step, paused)}, "apply", "-digest", p.Digest, file)
 	cmd.Stdout, cmd.Stderr = &out, &out
@@ -137,7 +137,7 @@ func (s harmless) prunes() bool {
 func (s harmless) backupsSurvivePrunes() {
 	s.on("m1", pruneAll)
 	volumes := s.on("m1", listVolumes)
-	must(s.t, s.pausesAt(plan.Resume, func() bool {
+	must(s.t, s.pausesAt(document.Resume, func() bool {
 		if now := s.on("m1", listVolumes); now != volumes {
 			s.t.Errorf("the volumes were\n%s\nand with the holder they are\n%s", volumes, now)
 		}
@@ -146,7 +146,7 @@ func (s harmless) backupsSurvivePrunes() {
 	s.has("1 1 1 1 key1", "1 1")
 
 	s.on("m1", pruneAll)
-	_ = s.pausesAt(plan.Resume, func() bool { return false }, "-backup")
+	_ = s.pausesAt(document.Resume, func() bool { return false }, "-backup")
 	s.on("m1", "systemctl restart docker")
 	s.succeeds("m1", "docker node ls")
 	s.prunes()
@@ -164,7 +164,7 @@ func (s harmless) rollbackKeepsRenewedKey() {
 	if hasText(planned.both(), "RQ483") {
 		s.t.Error("the rollback asks about a link")
 	}
-	must(s.t, s.pausesAt(plan.Resume, s.prunes, flags...))
+	must(s.t, s.pausesAt(document.Resume, s.prunes, flags...))
 	s.has("1 1 1 1 key2", "1 1")
 }
 
@@ -231,7 +231,7 @@ func (s harmless) movedLinksNeedApproval() {
 	s.on("m1", "ln -sfn disk1 /srv/current; ln -sfn disk1/media /srv/media")
 
 	movesLink := func() bool { s.on("m1", "ln -sfn disk2/media /srv/media"); return true }
-	if s.pausesAt(plan.Quiesce, movesLink, "-restore=latest", "-only=volume.media") == nil {
+	if s.pausesAt(document.Quiesce, movesLink, "-restore=latest", "-only=volume.media") == nil {
 		s.t.Error("the run succeeds, although the link has moved after its start")
 	}
 	if got := oneLine(s.on("m1", readOthers)); got != "1 other key2" {
@@ -245,6 +245,6 @@ func (s harmless) recoveriesSurvivePrunes() {
 	s.applies(0, "-backup")
 	s.on("m1", `docker swarm leave --force; docker rm -f $(docker ps -aq); docker volume rm $(docker volume ls -q)
 		rm -r /srv/disk1 /srv/current /srv/media /etc/letsencrypt`)
-	must(s.t, s.pausesAt(plan.Resume, s.prunes))
+	must(s.t, s.pausesAt(document.Resume, s.prunes))
 	s.has("1 1 1 1 key2", "1 1")
 }

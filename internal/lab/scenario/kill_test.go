@@ -15,7 +15,7 @@ import (
 )
 
 // killVariable makes the program under test kill itself with SIGKILL after
-// that many journal writes; see apply/journal/testonly_lab.go.
+// that many journal writes; see internal/runfiles/journal/testonly_lab.go.
 const killVariable = "RQ_TESTONLY_KILL_AFTER_JOURNAL_WRITE"
 
 // journalWrites is how many writes a whole run makes.

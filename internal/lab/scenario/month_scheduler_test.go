@@ -9,9 +9,8 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/plan/planfile"
 )
 
 const (
@@ -34,7 +33,7 @@ func TestForecastOnRealScheduler(t *testing.T) {
 	must(t, err)
 	for name, want := range map[string]document.Outcome{"once": document.Restarts, "pinned": document.NoNode,
 		"tries": document.Restarts, "port": document.NoNode, "halfway": document.MayNotRun} {
-		if f := lists.Find(p.Applications, func(f plan.Forecast) bool { return f.Name == name }); f.Outcome != want {
+		if f := lists.Find(p.Applications, func(f document.Forecast) bool { return f.Name == name }); f.Outcome != want {
 			t.Fatalf("%s has the outcome %q, want %s", name, f.Outcome, want)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // pauseVariable makes the program under test wait after that many journal writes;
-// see apply/journal/testonly_lab.go.
+// see internal/runfiles/journal/testonly_lab.go.
 const pauseVariable = "RQ_TESTONLY_PAUSE_AFTER_JOURNAL_WRITE"
 
 // aCut is a way in which the network to a step's host is cut.

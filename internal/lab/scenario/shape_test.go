@@ -14,18 +14,19 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/world/effects"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/observe"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
 // real are the ports of the swarm's configuration.
-func (s *swarm) real() (apply.Ports, *schema.Config) {
+func (s *swarm) real() (ports.Ports, *schema.Config) {
 	s.t.Helper()
 	cfg, ds := schema.Load(s.dir, schema.Options{Environ: os.Environ()})
 	if ds.HasErrors() {
@@ -40,8 +41,8 @@ func (s *swarm) real() (apply.Ports, *schema.Config) {
 }
 
 // Event logs what happens in a run.
-func (s *swarm) Event(e apply.Event) {
-	if e.Type != apply.StepProgress {
+func (s *swarm) Event(e ports.Event) {
+	if e.Type != ports.StepProgress {
 		s.t.Logf("%s %s %d %s %s %s%s", e.At.Format("15:04:05.0"), e.Type, e.Step, e.Kind, e.Node, e.Text, e.Error)
 	}
 }
@@ -58,7 +59,7 @@ func (s *swarm) keepsTheShapeContract(t *testing.T) {
 }
 
 // shaping is a run of a plan that was made by hand.
-func (s *swarm) shaping(steps ...plan.Step) (apply.Ports, apply.Request) {
+func (s *swarm) shaping(steps ...document.Step) (ports.Ports, apply.Request) {
 	s.t.Helper()
 	ports, cfg := s.real()
 	st, err := ports.Observer.Observe(s.ctx)
@@ -66,11 +67,11 @@ func (s *swarm) shaping(steps ...plan.Step) (apply.Ports, apply.Request) {
 	if st.Swarm == nil {
 		s.t.Fatalf("no swarm: %+v", st.SwarmProblem)
 	}
-	p := &plan.Plan{FormatVersion: 1, Cluster: cfg.Cluster.Name, SwarmID: st.Swarm.ID, Epoch: st.Swarm.Epoch, ConfigSHA256: cfg.SHA256, PlannedAt: time.Now().UTC(), Summary: "by hand",
-		Fingerprint: plan.Fingerprint{SwarmID: st.Swarm.ID, Epoch: st.Swarm.Epoch, Autolock: st.Swarm.Autolock}}
+	p := &document.Plan{FormatVersion: 1, Cluster: cfg.Cluster.Name, SwarmID: st.Swarm.ID, Epoch: st.Swarm.Epoch, ConfigSHA256: cfg.SHA256, PlannedAt: time.Now().UTC(), Summary: "by hand",
+		Fingerprint: document.Fingerprint{SwarmID: st.Swarm.ID, Epoch: st.Swarm.Epoch, Autolock: st.Swarm.Autolock}}
 	for _, step := range steps {
-		step.ID, step.Risk, step.Reason, step.TimeoutSeconds = len(p.Steps)+1, plan.Safe, "by hand", 180
-		if h := st.Host(step.Node); h != nil && step.Entry == "" && !slices.Contains([]plan.Kind{plan.Join, plan.UpdateNode, plan.UpdateSwarm, plan.Rebalance}, step.Kind) {
+		step.ID, step.Risk, step.Reason, step.TimeoutSeconds = len(p.Steps)+1, document.Safe, "by hand", 180
+		if h := st.Host(step.Node); h != nil && step.Entry == "" && !slices.Contains([]document.Kind{document.Join, document.UpdateNode, document.UpdateSwarm, document.Rebalance}, step.Kind) {
 			step.Entry = h.SwarmDir.NodeID
 		}
 		p.Steps = append(p.Steps, step)
@@ -81,7 +82,7 @@ func (s *swarm) shaping(steps ...plan.Step) (apply.Ports, apply.Request) {
 		NewID: func(now time.Time) string { return layout.NewBackupID(now, rand.Reader) }, ToolVersion: "test", Owner: "test"}
 }
 
-func (s *swarm) reshapes(steps ...plan.Step) {
+func (s *swarm) reshapes(steps ...document.Step) {
 	s.t.Helper()
 	ports, q := s.shaping(steps...)
 	_, err := apply.Start(s.ctx, ports, q)
@@ -118,23 +119,23 @@ func (s *swarm) expectRoles(want map[string]string) {
 
 var asMade = map[string]string{"m1": "manager", "m2": "manager", "m3": "manager", "w1": "worker", "w2": "worker"}
 
-func of(k plan.Kind, node string) plan.Step { return plan.Step{Kind: k, Node: node} }
+func of(k document.Kind, node string) document.Step { return document.Step{Kind: k, Node: node} }
 
-func joins(node, role string) plan.Step {
-	return plan.Step{Kind: plan.Join, Node: node, Join: &plan.JoinAs{Role: role}}
+func joins(node, role string) document.Step {
+	return document.Step{Kind: document.Join, Node: node, Join: &document.JoinAs{Role: role}}
 }
 
 func (s *swarm) changesRoles() {
-	s.reshapes(of(plan.Promote, "w2"))
+	s.reshapes(of(document.Promote, "w2"))
 	s.expectRoles(map[string]string{"m1": "manager", "m2": "manager", "m3": "manager", "w1": "worker", "w2": "manager"})
-	s.reshapes(of(plan.Demote, "w2"))
+	s.reshapes(of(document.Demote, "w2"))
 	s.expectRoles(asMade)
 }
 
 // again is a node that leaves and joins anew, with its labels.
-func again(node string) []plan.Step {
-	return []plan.Step{of(plan.Demote, node), of(plan.Leave, node), of(plan.RemoveNode, node), joins(node, "manager"),
-		{Kind: plan.UpdateNode, Node: node, Change: &plan.NodeChange{Availability: "drain", Labels: map[string]string{"again": node}}}}
+func again(node string) []document.Step {
+	return []document.Step{of(document.Demote, node), of(document.Leave, node), of(document.RemoveNode, node), joins(node, "manager"),
+		{Kind: document.UpdateNode, Node: node, Change: &document.NodeChange{Availability: "drain", Labels: map[string]string{"again": node}}}}
 }
 
 func (s *swarm) movesTheLeader() {
@@ -174,8 +175,8 @@ func (s *swarm) cutWhileReshaped() {
 func (s *swarm) setsTheSwarm() {
 	on, off, limit := true, false, int64(2)
 	file := s.dir + "/key"
-	s.reshapes(plan.Step{Kind: plan.UpdateSwarm, Node: "m1", KeyTo: &plan.KeyTo{Command: "cat >" + file},
-		Settings: &plan.SwarmChange{Autolock: &on, TaskHistoryLimit: &limit}})
+	s.reshapes(document.Step{Kind: document.UpdateSwarm, Node: "m1", KeyTo: &document.KeyTo{Command: "cat >" + file},
+		Settings: &document.SwarmChange{Autolock: &on, TaskHistoryLimit: &limit}})
 	key, err := os.ReadFile(file)
 	must(s.t, err)
 	if want := s.on("m1", "docker swarm unlock-key -q"); strings.TrimSpace(string(key)) != want || want == "" {
@@ -184,7 +185,7 @@ func (s *swarm) setsTheSwarm() {
 	if have := s.on("m1", `docker info -f '{{.Swarm.Cluster.Spec.EncryptionConfig.AutoLockManagers}} {{.Swarm.Cluster.Spec.Orchestration.TaskHistoryRetentionLimit}}'`); !strings.HasPrefix(have, "true ") {
 		s.t.Errorf("the swarm is %s", have)
 	}
-	s.reshapes(plan.Step{Kind: plan.UpdateSwarm, Node: "m1", Settings: &plan.SwarmChange{Autolock: &off}})
+	s.reshapes(document.Step{Kind: document.UpdateSwarm, Node: "m1", Settings: &document.SwarmChange{Autolock: &off}})
 	if have := s.on("m1", `docker info -f '{{.Swarm.Cluster.Spec.EncryptionConfig.AutoLockManagers}}'`); have != "false" {
 		s.t.Errorf("auto-lock is %s", have)
 	}
@@ -193,7 +194,7 @@ func (s *swarm) setsTheSwarm() {
 func (s *swarm) spreads() {
 	forced := func() string { return s.on("m1", `docker service inspect -f '{{.Spec.TaskTemplate.ForceUpdate}}' web`) }
 	before := forced()
-	ports, q := s.shaping(plan.Step{Kind: plan.Rebalance, Node: "m1", Service: "web"}, plan.Step{Kind: plan.Rebalance, Node: "m1", Service: "nosuchservice"})
+	ports, q := s.shaping(document.Step{Kind: document.Rebalance, Node: "m1", Service: "web"}, document.Step{Kind: document.Rebalance, Node: "m1", Service: "nosuchservice"})
 	_, err := apply.Start(s.ctx, ports, q)
 	must(s.t, err)
 	after := forced()
@@ -207,9 +208,9 @@ func (s *swarm) spreads() {
 // managers, one of which is down, none but that one is demoted.
 func (s *swarm) refusesShapes() {
 	s.on("w2", "docker swarm leave && docker swarm init --advertise-addr $(hostname -I | cut -d' ' -f1) >/dev/null")
-	ports, q := s.shaping(joins("w2", "worker"))
+	runPorts, q := s.shaping(joins("w2", "worker"))
 	var stale *apply.StaleError
-	if _, err := apply.Start(s.ctx, ports, q); !errors.As(err, &stale) || !strings.Contains(err.Error(), "is in the swarm") {
+	if _, err := apply.Start(s.ctx, runPorts, q); !errors.As(err, &stale) || !strings.Contains(err.Error(), "is in the swarm") {
 		s.t.Errorf("a host of another swarm: %v", err)
 	}
 	s.on("w2", "systemctl stop docker.socket docker; rm /var/lib/docker/swarm/docker-state.json; systemctl start docker")
@@ -217,18 +218,18 @@ func (s *swarm) refusesShapes() {
 		out, err := s.lab.Run(s.ctx, "w2", "docker info -f '{{.Swarm.LocalNodeState}}'")
 		return strings.TrimSpace(out) == "inactive", err
 	})
-	ports, q = s.shaping(joins("w2", "worker"))
-	if _, err := apply.Start(s.ctx, ports, q); !errors.As(err, &stale) || !strings.Contains(err.Error(), "state of the swarm") {
+	runPorts, q = s.shaping(joins("w2", "worker"))
+	if _, err := apply.Start(s.ctx, runPorts, q); !errors.As(err, &stale) || !strings.Contains(err.Error(), "state of the swarm") {
 		s.t.Errorf("a host with another swarm's state: %v", err)
 	}
-	st, err := ports.Observer.Observe(s.ctx)
+	st, err := runPorts.Observer.Observe(s.ctx)
 	must(s.t, err)
 	h := *st.Host("w2")
 	h.SwarmDir = state.SwarmDir{}
 	leader := st.Host(s.leader())
-	shape := apply.Shape{Cluster: q.Plan.Cluster, SwarmID: q.Plan.SwarmID, Node: "w2", Role: "worker", Token: h.RunToken, Host: h,
-		Through: []apply.Manager{{Name: leader.Name, NodeID: leader.Engine.NodeID, MachineID: leader.MachineID, Address: leader.Address + ":2377"}}}
-	if err := ports.Shaper.JoinNode(s.ctx, shape); err == nil || !strings.Contains(err.Error(), "already has swarm state") {
+	shape := ports.Shape{Cluster: q.Plan.Cluster, SwarmID: q.Plan.SwarmID, Node: "w2", Role: "worker", Token: h.RunToken, Host: h,
+		Through: []ports.Manager{{Name: leader.Name, NodeID: leader.Engine.NodeID, MachineID: leader.MachineID, Address: leader.Address + ":2377"}}}
+	if err := runPorts.Shaper.JoinNode(s.ctx, shape); err == nil || !strings.Contains(err.Error(), "already has swarm state") {
 		s.t.Errorf("the port alone: %v", err)
 	}
 	s.on("w2", "systemctl stop docker.socket docker; rm -r /var/lib/docker/swarm; systemctl reset-failed docker; systemctl start docker")
@@ -243,11 +244,11 @@ func (s *swarm) refusesShapes() {
 		list, err := s.managers(leader.Name)
 		return list[followers[0]] == "unreachable", err
 	})
-	ports, q = s.shaping(of(plan.Demote, followers[1]))
-	if _, err := apply.Start(s.ctx, ports, q); !errors.As(err, &stale) || !strings.Contains(err.Error(), "would lose the quorum: 1 of the 2 other managers are up") {
+	runPorts, q = s.shaping(of(document.Demote, followers[1]))
+	if _, err := apply.Start(s.ctx, runPorts, q); !errors.As(err, &stale) || !strings.Contains(err.Error(), "would lose the quorum: 1 of the 2 other managers are up") {
 		s.t.Errorf("a demotion too many: %v", err)
 	}
-	s.reshapes(of(plan.Demote, followers[0]), of(plan.RemoveNode, followers[0]))
+	s.reshapes(of(document.Demote, followers[0]), of(document.RemoveNode, followers[0]))
 	if list, err := s.managers(leader.Name); err != nil || len(list) != 2 {
 		s.t.Errorf("after the dead manager is removed the managers are %v, %v", list, err)
 	}

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
@@ -70,20 +70,20 @@ func TestStatusIsNotJustFineWhileDataAreUnprotected(t *testing.T) {
 }
 
 func TestFirstSources(t *testing.T) {
-	a := &status.Applications{NotChecked: []string{"w2"}, Pending: []plan.UnprotectedSource{
+	a := &status.Applications{NotChecked: []string{"w2"}, Pending: []document.UnprotectedSource{
 		{Source: "volume.db", Node: "w1", Bytes: 700 << 20, Services: []string{"db"}}, {Source: "directory./srv/notes", Node: "m1", Containers: []string{"notes"}}}}
 	golden(t, filepath.Join("testdata", "applications", "init.txt"), shown(view.Screen{Width: 80}, func(s view.Screen) { s.WriteFirstBackupSources(a) }))
 }
 
 // manyServices is a plan that reads 200 found sources, and whose last 30 services have problems.
 func manyServices() view.Review {
-	p := &plan.Plan{Cluster: "prod", Summary: "a backup", Condition: plan.Condition{Name: plan.Healthy, Reason: "m1 leads."}, FirstBackups: []string{"state"},
-		Recovery: &plan.Recovery{Rung: plan.RungRestore, ID: "e1", Backup: "b1", Repository: "nas", Node: "m1", Address: "10.0.0.11:2377"},
-		Steps:    []plan.Step{{ID: 1, Kind: plan.ArchiveData, Node: "w1", Risk: plan.Safe, Reason: "Reads.", Margin: plan.Margin{Managers: 1, Up: 1, Quorum: 1}, Data: &plan.DataWork{}}}}
+	p := &document.Plan{Cluster: "prod", Summary: "a backup", Condition: cluster.Condition{Name: cluster.Healthy, Reason: "m1 leads."}, FirstBackups: []string{"state"},
+		Recovery: &document.Recovery{Rung: document.RungRestore, ID: "e1", Backup: "b1", Repository: "nas", Node: "m1", Address: "10.0.0.11:2377"},
+		Steps:    []document.Step{{ID: 1, Kind: document.ArchiveData, Node: "w1", Risk: document.Safe, Reason: "Reads.", Margin: document.Margin{Managers: 1, Up: 1, Quorum: 1}, Data: &document.DataWork{}}}}
 	for i := range 200 {
 		name := fmt.Sprintf("app%03d", i)
-		p.Steps[0].Data.Sources = append(p.Steps[0].Data.Sources, plan.DataSource{Kind: state.DataVolume, Name: name, Node: "w1", Found: true, Bytes: int64(i) << 20, Services: []string{name}})
-		s := plan.ServiceForecast{Name: name, Ran: i > 0, Image: document.ImageFromBackup, Data: []string{"volume." + name}, Nodes: []string{"w1"}}
+		p.Steps[0].Data.Sources = append(p.Steps[0].Data.Sources, document.DataSource{Kind: state.DataVolume, Name: name, Node: "w1", Found: true, Bytes: int64(i) << 20, Services: []string{name}})
+		s := document.ServiceForecast{Name: name, Ran: i > 0, Image: document.ImageFromBackup, Data: []string{"volume." + name}, Nodes: []string{"w1"}}
 		if i >= 170 {
 			s.Problems = []string{"no node has the label " + []string{"ssd", "gpu"}[i%2]}
 		}
@@ -115,13 +115,13 @@ func TestPlansOfApplications(t *testing.T) {
 }
 
 func TestNothingToDoButDataAreUnprotected(t *testing.T) {
-	for code, change := range map[string]func(*plan.Plan){
-		diag.DataUnprotected: func(p *plan.Plan) { p.Unprotected = []plan.UnprotectedSource{{Source: "volume.db"}} },
-		diag.NodeNotChecked:  func(p *plan.Plan) { p.NotChecked = []string{"w2"} },
+	for code, change := range map[string]func(*document.Plan){
+		diag.DataUnprotected: func(p *document.Plan) { p.Unprotected = []document.UnprotectedSource{{Source: "volume.db"}} },
+		diag.NodeNotChecked:  func(p *document.Plan) { p.NotChecked = []string{"w2"} },
 	} {
 		r := reviewed(t, "fresh")
 		change(r.Plan)
-		r.Plan.Hazards = append(r.Plan.Hazards, plan.Hazard{Code: code, Text: "Something is open."})
+		r.Plan.Hazards = append(r.Plan.Hazards, document.Hazard{Code: code, Text: "Something is open."})
 		for _, text := range []string{r.Markdown(), page(t, r), shown(view.Screen{}, func(s view.Screen) { s.Nothing(r.Plan) }),
 			shown(view.Screen{Compact: true}, func(s view.Screen) { s.Plan(r.Plan, r.Digest) })} {
 			if !strings.Contains(text, "Nothing to do, but") || !strings.Contains(text, code) || strings.Contains(text, "everything is as configured") {

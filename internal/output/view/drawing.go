@@ -7,7 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // The measures of a picture, in its own units: a phone shows one about as wide.
@@ -35,7 +35,7 @@ type drawing struct {
 // band is a zone, or what is outside of the swarm.
 type band struct {
 	title string
-	boxes []plan.PictureNode
+	boxes []document.PictureNode
 	words string // of those that are only counted
 }
 
@@ -51,19 +51,19 @@ func draw(f frame) drawing {
 		case len(zones) > 1:
 			b.title = "no zone"
 		}
-		b.boxes = f.part(plan.PartManager, zone)
-		rest, workers := countIn(f.workers, zone), f.part(plan.PartWorker, zone)
+		b.boxes = f.part(document.PartManager, zone)
+		rest, workers := countIn(f.workers, zone), f.part(document.PartWorker, zone)
 		for _, n := range workers {
 			if len(workers) <= mostBoxes || f.changed[n.Name] && len(b.boxes) < drawMost*3 {
 				b.boxes = append(b.boxes, n)
 			} else {
-				rest = append(rest, plan.PictureWorkers{Look: n.Look, Count: 1})
+				rest = append(rest, document.PictureWorkers{Look: n.Look, Count: 1})
 			}
 		}
 		b.words = tally(rest)
 		d.bands = append(d.bands, b)
 	}
-	if out := f.part(plan.PartOutside, ""); len(out) > 0 {
+	if out := f.part(document.PartOutside, ""); len(out) > 0 {
 		b := band{title: "outside of the swarm", boxes: out}
 		if len(out) > drawMost*3 {
 			b.boxes, b.words = out[:drawMost*3], words.Count(len(out)-drawMost*3, "more", "more")
@@ -103,8 +103,8 @@ func hostnames(f frame) map[string]string {
 	return names
 }
 
-func countIn(groups []plan.PictureWorkers, zone string) []plan.PictureWorkers {
-	return lists.Filter(groups, func(g plan.PictureWorkers) bool { return g.Zone == zone })
+func countIn(groups []document.PictureWorkers, zone string) []document.PictureWorkers {
+	return lists.Filter(groups, func(g document.PictureWorkers) bool { return g.Zone == zone })
 }
 
 // same tells whether two drawings look alike.
@@ -171,17 +171,17 @@ func (w *svgWriter) band(b band) {
 }
 
 // box writes a node: a manager has corners, a worker is round.
-func (w *svgWriter) box(b *strings.Builder, n plan.PictureNode, x, y, width int) {
+func (w *svgWriter) box(b *strings.Builder, n document.PictureNode, x, y, width int) {
 	class, round := "off", 4
 	switch {
-	case n.Look == plan.LookHeld || n.Look == plan.LookFenced:
+	case n.Look == document.LookHeld || n.Look == document.LookFenced:
 		class = "kept"
-	case n.Part == plan.PartOutside:
+	case n.Part == document.PartOutside:
 		class = "away"
-	case n.Look == plan.LookUp:
+	case n.Look == document.LookUp:
 		class = "up"
 	}
-	if n.Part == plan.PartWorker {
+	if n.Part == document.PartWorker {
 		round = drawBox / 2
 	}
 	if w.marks.changed[n.Name] {
@@ -207,7 +207,7 @@ func (w *svgWriter) box(b *strings.Builder, n plan.PictureNode, x, y, width int)
 
 // slots writes a slot for each manager that counts, those that are up filled, with
 // the line that has to be reached.
-func (w *svgWriter) slots(m plan.Margin) {
+func (w *svgWriter) slots(m document.Margin) {
 	if m.Managers == 0 {
 		return
 	}

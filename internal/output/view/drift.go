@@ -7,13 +7,14 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/plan"
 )
 
 // DifferenceLine is something that is otherwise than it is declared.
 type DifferenceLine struct {
 	Line
-	plan.Unmet
+	cluster.Unmet
 }
 
 // BackupAgeLine is how a backup block stands.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // maxStepsWithDiagrams is the largest number of steps that get diagrams. A page with more would be too large to read.
@@ -13,7 +13,7 @@ const maxStepsWithDiagrams = 150
 
 // diagramsByStepNumber returns the "Before" and "After" diagrams of each step, by the step's number. A step that changes nothing
 // in the diagram has none.
-func diagramsByStepNumber(p *plan.Plan) map[int][]layout.Block {
+func diagramsByStepNumber(p *document.Plan) map[int][]layout.Block {
 	figures := map[int][]layout.Block{}
 	few := len(p.Steps) <= maxStepsWithDiagrams
 	changes := 0
@@ -37,7 +37,7 @@ func diagramsByStepNumber(p *plan.Plan) map[int][]layout.Block {
 }
 
 // nodesActedOn returns the set of nodes that a step acts on, by their names in the diagram.
-func nodesActedOn(s plan.Step) map[string]bool {
+func nodesActedOn(s document.Step) map[string]bool {
 	acted := map[string]bool{s.Node: true}
 	if s.Node == "" && s.Entry != "" { // an entry that no node block declares
 		acted[fmt.Sprintf("%s (node %s)", s.Host, s.Entry[:min(8, len(s.Entry))])] = true
@@ -50,7 +50,7 @@ func nodesActedOn(s plan.Step) map[string]bool {
 
 // overviewDiagrams returns diagrams of the cluster before the plan, at the step where the fewest managers may fail, and
 // at the end. It returns nil if the steps change nothing in the diagram.
-func overviewDiagrams(p *plan.Plan) []layout.Figure {
+func overviewDiagrams(p *document.Plan) []layout.Figure {
 	thin := thinnest(p)
 	var list []layout.Figure
 	for _, f := range frames(p, func(place int, _ bool) bool { return place == thin || place == len(p.Steps) }) {

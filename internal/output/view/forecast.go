@@ -7,8 +7,8 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -29,20 +29,20 @@ var outcomePhrases = map[document.Outcome][2]string{
 
 // forecastsOf returns what the plan expects to happen to each service. For a recovery that an older release has
 // planned, it converts Plan.Services.
-func forecastsOf(p *plan.Plan) []plan.Forecast {
+func forecastsOf(p *document.Plan) []document.Forecast {
 	if len(p.Applications) > 0 {
 		return p.Applications
 	}
-	var troubles, others []plan.Forecast
+	var troubles, others []document.Forecast
 	for _, s := range p.Services {
 		if len(s.Problems) > 0 {
-			troubles = append(troubles, plan.Forecast{
+			troubles = append(troubles, document.Forecast{
 				Name: s.Name, Application: s.Name, Outcome: document.MayNotRun,
 				Text: "may not run: " + strings.Join(s.Problems, "; ") + ".",
 			})
 		} else if s.Ran {
 			others = append(others,
-				plan.Forecast{Name: s.Name, Application: s.Name, Outcome: document.Starts, Text: "runs afterwards."})
+				document.Forecast{Name: s.Name, Application: s.Name, Outcome: document.Starts, Text: "runs afterwards."})
 		}
 	}
 	return append(troubles, others...)
@@ -50,13 +50,13 @@ func forecastsOf(p *plan.Plan) []plan.Forecast {
 
 // describeOutcomeCounts returns the number of services and containers with each outcome as a phrase, or "" if the plan has no
 // forecast.
-func describeOutcomeCounts(p *plan.Plan) string {
+func describeOutcomeCounts(p *document.Plan) string {
 	var parts []string
-	isShort := func(f plan.Forecast) bool {
+	isShort := func(f document.Forecast) bool {
 		return f.Outcome == document.NoNode && f.Replicas != nil && f.Replicas.Most > 0
 	}
 	for _, outcome := range document.Outcomes {
-		all := lists.Filter(forecastsOf(p), func(f plan.Forecast) bool { return f.Outcome == outcome && !f.Refused })
+		all := lists.Filter(forecastsOf(p), func(f document.Forecast) bool { return f.Outcome == outcome && !f.Refused })
 		short := lists.Count(all, isShort)
 		if n := len(all) - short; n > 0 {
 			parts = append(parts, words.Count(n, outcomePhrases[outcome][0], outcomePhrases[outcome][1]))
@@ -65,7 +65,7 @@ func describeOutcomeCounts(p *plan.Plan) string {
 			parts = append(parts, words.Count(short, "lacks replicas", "lack replicas"))
 		}
 	}
-	if n := lists.Count(forecastsOf(p), func(f plan.Forecast) bool { return f.Refused }); n > 0 {
+	if n := lists.Count(forecastsOf(p), func(f document.Forecast) bool { return f.Refused }); n > 0 {
 		parts = slices.Insert(parts, 0, words.Count(n, "would be without its data", "would be without their data"))
 	}
 	if p.Untouched > 0 {
@@ -74,8 +74,8 @@ func describeOutcomeCounts(p *plan.Plan) string {
 	return strings.Join(parts, ", ")
 }
 
-func hasForecastProblem(p *plan.Plan) bool {
-	return slices.ContainsFunc(forecastsOf(p), func(f plan.Forecast) bool { return f.Outcome.IsTrouble() })
+func hasForecastProblem(p *document.Plan) bool {
+	return slices.ContainsFunc(forecastsOf(p), func(f document.Forecast) bool { return f.Outcome.IsTrouble() })
 }
 
 // impactSection returns the section on how the plan affects the applications, the quorum, and the consequences of
@@ -92,10 +92,10 @@ func (v planView) forecastDiff() (diff layout.Diff) {
 	if v.isCompact {
 		remainingRows = 0
 	}
-	news := lists.Filter(forecastsOf(v.Plan), func(f plan.Forecast) bool {
+	news := lists.Filter(forecastsOf(v.Plan), func(f document.Forecast) bool {
 		return f.Refused || !v.isListedAsCurrentProblem(f.Name+" "+f.Text, f.Remedy)
 	})
-	key := func(f plan.Forecast) string { return fmt.Sprint(f.Text, f.Remedy, f.Unjudged, f.Refused) }
+	key := func(f document.Forecast) string { return fmt.Sprint(f.Text, f.Remedy, f.Unjudged, f.Refused) }
 	for _, group := range words.GroupBy(news, key) {
 		f, action, most := group[0], layout.Update, defaultMaxTableRows
 		switch {
@@ -122,10 +122,10 @@ func (v planView) forecastDiff() (diff layout.Diff) {
 		if f.Refused {
 			text += " The change is therefore refused."
 		}
-		if !slices.ContainsFunc(v.Unmet, func(u plan.Unmet) bool { return u.Remedy == f.Remedy }) {
+		if !slices.ContainsFunc(v.Unmet, func(u cluster.Unmet) bool { return u.Remedy == f.Remedy }) {
 			text += "\n" + f.Remedy
 		}
-		subjects := lists.Map(group, func(f plan.Forecast) string { return f.Name })
+		subjects := lists.Map(group, func(f document.Forecast) string { return f.Name })
 		diff = append(diff, changeOf(action, words.Few(subjects, most), text))
 	}
 	if omitted > 0 {
@@ -138,12 +138,12 @@ func (v planView) forecastDiff() (diff layout.Diff) {
 // quorumDiff returns a diff with how many managers may fail at the plan's weakest point and at its end. It returns nil
 // if no step changes nodes, or if there is only one manager.
 func (v planView) quorumDiff() layout.Diff {
-	changesNodes := slices.ContainsFunc(v.Steps, func(s plan.Step) bool { return !s.Kind.Unseen() })
-	hasSeveral := slices.ContainsFunc(v.Steps, func(s plan.Step) bool { return s.Margin.Managers > 1 })
+	changesNodes := slices.ContainsFunc(v.Steps, func(s document.Step) bool { return !s.Kind.Unseen() })
+	hasSeveral := slices.ContainsFunc(v.Steps, func(s document.Step) bool { return s.Margin.Managers > 1 })
 	if !changesNodes || !hasSeveral && len(v.Fingerprint.Managers) <= 1 {
 		return nil
 	}
-	lowest := slices.MinFunc(v.Steps, func(a, b plan.Step) int { return a.Margin.Spare - b.Margin.Spare })
+	lowest := slices.MinFunc(v.Steps, func(a, b document.Step) int { return a.Margin.Spare - b.Margin.Spare })
 	last := v.Steps[len(v.Steps)-1].Margin
 	text := describeQuorumMarginBriefly(last) + " at the end."
 	if lowest.Margin.Spare < last.Spare && lowest.Margin.Managers > 0 {

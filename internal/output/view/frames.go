@@ -9,26 +9,26 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // frame is the cluster at one moment of a plan.
 type frame struct {
 	after   int // the step's place, counted from 1; 0 is before the first
-	nodes   []plan.PictureNode
-	workers []plan.PictureWorkers
-	margin  plan.Margin
+	nodes   []document.PictureNode
+	workers []document.PictureWorkers
+	margin  document.Margin
 	changed map[string]bool // by name, of the step before it
 }
 
 // frames gives the cluster before the first step and after each step that is asked
 // for; wanted is told the places of the steps that change something. It is empty for
 // a plan without a picture.
-func frames(p *plan.Plan, wanted func(place int, changes bool) bool) []frame {
+func frames(p *document.Plan, wanted func(place int, changes bool) bool) []frame {
 	if p.Picture == nil {
 		return nil
 	}
-	nodes, zones := map[string]plan.PictureNode{}, map[string]string{}
+	nodes, zones := map[string]document.PictureNode{}, map[string]string{}
 	for _, n := range p.Picture.Nodes {
 		nodes[n.Name], zones[n.Name] = n, n.Zone
 	}
@@ -55,14 +55,14 @@ func frames(p *plan.Plan, wanted func(place int, changes bool) bool) []frame {
 }
 
 // counted is the margin of what was observed, which no step tells.
-func counted(nodes map[string]plan.PictureNode) plan.Margin {
-	var m plan.Margin
+func counted(nodes map[string]document.PictureNode) document.Margin {
+	var m document.Margin
 	for _, n := range nodes {
-		if n.Part != plan.PartManager {
+		if n.Part != document.PartManager {
 			continue
 		}
 		m.Managers++
-		if n.Look == plan.LookUp {
+		if n.Look == document.LookUp {
 			m.Up++
 		}
 	}
@@ -71,14 +71,14 @@ func counted(nodes map[string]plan.PictureNode) plan.Margin {
 	return m
 }
 
-func sortedNodes(nodes map[string]plan.PictureNode) []plan.PictureNode {
+func sortedNodes(nodes map[string]document.PictureNode) []document.PictureNode {
 	list := slices.Collect(maps.Values(nodes))
-	slices.SortFunc(list, func(a, b plan.PictureNode) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(list, func(a, b document.PictureNode) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }
 
 // moment says when a frame is.
-func (f frame) moment(p *plan.Plan) string {
+func (f frame) moment(p *document.Plan) string {
 	switch {
 	case len(p.Steps) == 0:
 		return "Now"
@@ -91,15 +91,17 @@ func (f frame) moment(p *plan.Plan) string {
 }
 
 // part are the nodes of a frame that are of one part, in one zone.
-func (f frame) part(part plan.Part, zone string) []plan.PictureNode {
-	return lists.Filter(f.nodes, func(n plan.PictureNode) bool { return n.Part == part && (n.Zone == zone || part == plan.PartOutside) })
+func (f frame) part(part document.Part, zone string) []document.PictureNode {
+	return lists.Filter(f.nodes, func(n document.PictureNode) bool {
+		return n.Part == part && (n.Zone == zone || part == document.PartOutside)
+	})
 }
 
 // zones are the zones that members of the swarm have, sorted.
 func (f frame) zones() []string {
 	seen := map[string]bool{}
 	for _, n := range f.nodes {
-		if n.Part != plan.PartOutside {
+		if n.Part != document.PartOutside {
 			seen[n.Zone] = true
 		}
 	}
@@ -118,11 +120,11 @@ func (f frame) tell() string {
 			word += ", leads"
 		}
 		switch {
-		case n.Part == plan.PartManager:
+		case n.Part == document.PartManager:
 			parts = append(parts, "manager "+n.Name+": "+word)
-		case n.Part == plan.PartWorker:
+		case n.Part == document.PartWorker:
 			parts = append(parts, "worker "+n.Name+": "+word)
-		case n.Look != plan.LookOut && n.Look != plan.LookRemoved:
+		case n.Look != document.LookOut && n.Look != document.LookRemoved:
 			parts = append(parts, n.Name+": outside the swarm, "+word)
 		default:
 			parts = append(parts, n.Name+": "+word)
@@ -139,16 +141,16 @@ func (f frame) tell() string {
 }
 
 // tally counts workers by how they stand: "workers: 5 up, 1 down".
-func tally(groups []plan.PictureWorkers) string {
-	sum := map[plan.Look]int{}
+func tally(groups []document.PictureWorkers) string {
+	sum := map[document.Look]int{}
 	for _, g := range groups {
 		sum[g.Look] += g.Count
 	}
 	looks := slices.Sorted(maps.Keys(sum))
-	slices.SortStableFunc(looks, func(a, b plan.Look) int { // what is up goes first
-		return boolInt(b == plan.LookUp) - boolInt(a == plan.LookUp)
+	slices.SortStableFunc(looks, func(a, b document.Look) int { // what is up goes first
+		return boolInt(b == document.LookUp) - boolInt(a == document.LookUp)
 	})
-	parts := lists.Map(looks, func(look plan.Look) string { return words.Count(sum[look], string(look), string(look)) })
+	parts := lists.Map(looks, func(look document.Look) string { return words.Count(sum[look], string(look), string(look)) })
 	if len(parts) == 0 {
 		return ""
 	}
@@ -157,11 +159,11 @@ func tally(groups []plan.PictureWorkers) string {
 
 // thinnest is the place of the step after which the fewest managers could still
 // fail, the first of several; 0 where none is thinner than both ends.
-func thinnest(p *plan.Plan) int {
+func thinnest(p *document.Plan) int {
 	if len(p.Steps) == 0 || p.Picture == nil {
 		return 0
 	}
-	nodes := map[string]plan.PictureNode{}
+	nodes := map[string]document.PictureNode{}
 	for _, n := range p.Picture.Nodes {
 		nodes[n.Name] = n
 	}

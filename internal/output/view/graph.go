@@ -4,17 +4,17 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // group are the steps of one node, or of several side by side.
 type group struct {
 	name  string
-	steps []plan.Step
+	steps []document.Step
 }
 
 // groups are the steps by node, in the order in which the nodes come.
-func groups(p *plan.Plan) []*group {
+func groups(p *document.Plan) []*group {
 	var list []*group
 	byName := map[string]*group{}
 	for _, s := range p.Steps {
@@ -31,7 +31,7 @@ func groups(p *plan.Plan) []*group {
 }
 
 // stepLabel is a step in a graph, whose group says the node.
-func stepLabel(s plan.Step) string {
+func stepLabel(s document.Step) string {
 	label := fmt.Sprintf("%d %s", s.ID, plain(string(s.Kind)))
 	for _, more := range []string{s.Backup, s.Service} {
 		if more != "" {
@@ -43,7 +43,7 @@ func stepLabel(s plan.Step) string {
 
 // DotGraph is a plan's steps, grouped by node, each with the steps that it waits for,
 // in the language of Graphviz.
-func DotGraph(p *plan.Plan) string {
+func DotGraph(p *document.Plan) string {
 	var b strings.Builder
 	b.WriteString("digraph requeen {\n  rankdir = TB\n  newrank = true\n")
 	fmt.Fprintf(&b, "  label = %s\n  labelloc = t\n  fontname = \"sans-serif\"\n", dotQuoted("Cluster "+clip(plain(p.Cluster), 80)+" is "+plain(string(p.Condition.Name))))
@@ -70,28 +70,28 @@ func dotQuoted(text string) string {
 }
 
 // dotLabel is a step's label, with what it may cost below.
-func dotLabel(s plan.Step) string {
+func dotLabel(s document.Step) string {
 	label := dotQuoted(stepLabel(s))
-	if s.Risk == plan.Safe {
+	if s.Risk == document.Safe {
 		return label
 	}
 	return strings.TrimSuffix(label, `"`) + `\n` + strings.TrimPrefix(dotQuoted(plain(string(s.Risk))), `"`)
 }
 
 // dotRisk draws what the word of a risk says.
-func dotRisk(r plan.Risk) string {
+func dotRisk(r document.Risk) string {
 	switch r {
-	case plan.Destructive, plan.Deletes:
+	case document.Destructive, document.Deletes:
 		return `, color = "#b42318", penwidth = 3`
-	case plan.Interrupts:
+	case document.Interrupts:
 		return `, color = "#b54708", penwidth = 2`
 	}
 	return ""
 }
 
 // dotWhy draws what waits for another node's step, and says why on a touch.
-func dotWhy(w plan.Why) string {
-	if w == plan.SameNode {
+func dotWhy(w document.Why) string {
+	if w == document.SameNode {
 		return ""
 	}
 	return " [style = dashed, tooltip = " + dotQuoted(string(w)) + "]"

@@ -15,9 +15,10 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/testing/seed"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // hostile are names and texts that try to be something else: markup, mentions,
@@ -31,7 +32,7 @@ var hostile = []string{
 }
 
 // poisoned is a plan in which every text from outside is the same.
-func poisoned(text string) *plan.Plan {
+func poisoned(text string) *document.Plan {
 	p := forced()
 	p.Cluster, p.ToolVersion, p.Summary, p.SwarmID, p.Epoch, p.ConfigSHA256 = text, text, text, text, text, text
 	p.Condition.Reason = text + " " + text
@@ -39,29 +40,29 @@ func poisoned(text string) *plan.Plan {
 	for i := range p.Recovery.Survivors {
 		p.Recovery.Survivors[i].Node, p.Recovery.Survivors[i].Loses = text, text
 	}
-	p.Recovery.Unfenced = append(p.Recovery.Unfenced, plan.Unfenced{Node: text, Address: text})
-	p.Recovery.Containers = []plan.Ending{{Node: text, Name: text, Service: text, Fate: plan.Fate(text)}}
+	p.Recovery.Unfenced = append(p.Recovery.Unfenced, document.Unfenced{Node: text, Address: text})
+	p.Recovery.Containers = []document.Ending{{Node: text, Name: text, Service: text, Fate: document.Fate(text)}}
 	for i := range p.Steps {
 		s := &p.Steps[i]
 		s.Node, s.Reason, s.Backup, s.Service, s.Command, s.With = text, text+" "+text, text, text, text, []string{text, text, text, text + "4"}
 	}
-	p.Steps[1].Kind, p.Steps[1].Risk = plan.Kind(text), plan.Risk(text)
-	p.Hazards = append(p.Hazards, plan.Hazard{Code: text, Step: 1, Node: text, Text: text, Remedy: text})
-	p.Unmet = []plan.Unmet{{Code: text, Goal: text, Node: text, Reason: text, Remedy: text}}
-	p.Services = []plan.ServiceForecast{{Name: text, Problems: []string{text}}, {Name: text, Ran: true, Image: text, Data: []string{text}, Nodes: []string{text}}}
-	p.LaterSchedules = []plan.LaterSchedule{{Backup: text, Node: text, Text: text}}
-	change := plan.ProtectionChange{Backup: text, Setting: text, Old: []string{text}, New: []string{text, text}, Effect: text}
-	p.Protection = []plan.ProtectionChange{change, change}
+	p.Steps[1].Kind, p.Steps[1].Risk = document.Kind(text), document.Risk(text)
+	p.Hazards = append(p.Hazards, document.Hazard{Code: text, Step: 1, Node: text, Text: text, Remedy: text})
+	p.Unmet = []cluster.Unmet{{Code: text, Goal: text, Node: text, Reason: text, Remedy: text}}
+	p.Services = []document.ServiceForecast{{Name: text, Problems: []string{text}}, {Name: text, Ran: true, Image: text, Data: []string{text}, Nodes: []string{text}}}
+	p.LaterSchedules = []document.LaterSchedule{{Backup: text, Node: text, Text: text}}
+	change := document.ProtectionChange{Backup: text, Setting: text, Old: []string{text}, New: []string{text, text}, Effect: text}
+	p.Protection = []document.ProtectionChange{change, change}
 	p.Protection[0].Less = true
 	p.FirstBackups, p.NotChecked = []string{text}, []string{text}
-	p.Steps[0].Kind, p.Steps[0].Data = plan.ArchiveData, &plan.DataWork{Sources: []plan.DataSource{{Kind: text, Name: text, Node: text, Found: true, Services: []string{text}, Containers: []string{text}}}}
-	p.Fingerprint.Hosts = []plan.HostPrint{{Name: text, MachineID: text, HostKey: text}}
-	p.Fingerprint.NewestBackups = []plan.BackupPrint{{Backup: text, Repository: text, ID: text}}
-	p.Picture = &plan.Picture{
-		Nodes: []plan.PictureNode{{Name: text, Part: plan.PartManager, Look: plan.Look(text), Zone: text, Leader: true}, {Name: "m1", Part: plan.Part(text), Look: plan.LookUp},
-			{Name: "out", Part: plan.PartOutside, Look: plan.LookHeld, Zone: text}},
-		Workers: []plan.PictureWorkers{{Zone: text, Look: plan.Look(text), Count: 3}},
-		Changes: []plan.PictureChange{{Step: 2, Nodes: []plan.PictureNode{{Name: text, Part: plan.PartManager, Look: plan.LookHeld}}}},
+	p.Steps[0].Kind, p.Steps[0].Data = document.ArchiveData, &document.DataWork{Sources: []document.DataSource{{Kind: text, Name: text, Node: text, Found: true, Services: []string{text}, Containers: []string{text}}}}
+	p.Fingerprint.Hosts = []document.HostPrint{{Name: text, MachineID: text, HostKey: text}}
+	p.Fingerprint.NewestBackups = []document.BackupPrint{{Backup: text, Repository: text, ID: text}}
+	p.Picture = &document.Picture{
+		Nodes: []document.PictureNode{{Name: text, Part: document.PartManager, Look: document.Look(text), Zone: text, Leader: true}, {Name: "m1", Part: document.Part(text), Look: document.LookUp},
+			{Name: "out", Part: document.PartOutside, Look: document.LookHeld, Zone: text}},
+		Workers: []document.PictureWorkers{{Zone: text, Look: document.Look(text), Count: 3}},
+		Changes: []document.PictureChange{{Step: 2, Nodes: []document.PictureNode{{Name: text, Part: document.PartManager, Look: document.LookHeld}}}},
 	}
 	return p
 }

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -58,9 +58,9 @@ type ObservationLine struct {
 // ConditionLine is the cluster's condition.
 type ConditionLine struct {
 	Line
-	Cluster   string             `json:"cluster"`
-	Condition plan.ConditionName `json:"condition"`
-	Reason    string             `json:"reason"`
+	Cluster   string                `json:"cluster"`
+	Condition cluster.ConditionName `json:"condition"`
+	Reason    string                `json:"reason"`
 }
 
 // PartialLine tells that a plan is about its targets alone.
@@ -79,25 +79,25 @@ type UndecidedLine struct {
 // RecoveryLine is what a plan brings back, and on which evidence.
 type RecoveryLine struct {
 	Line
-	plan.Recovery
+	document.Recovery
 }
 
 // StepLine is a step of a plan.
 type StepLine struct {
 	Line
-	plan.Step
+	document.Step
 }
 
 // HazardLine is something to know before approving.
 type HazardLine struct {
 	Line
-	plan.Hazard
+	document.Hazard
 }
 
 // UnmetLine is a goal that a plan does not reach.
 type UnmetLine struct {
 	Line
-	plan.Unmet
+	cluster.Unmet
 }
 
 // PlanSummaryLine is the last line of a plan.
@@ -111,7 +111,7 @@ type PlanSummaryLine struct {
 	PlannedAt  time.Time `json:"planned_at"`
 	Expires    time.Time `json:"expires,omitzero"` // until when a plan that destroys may be begun; absent where it destroys nothing
 	// Applications are the services and containers that the plan changes, the worst outcome first.
-	Applications []plan.Forecast `json:"applications,omitempty"`
+	Applications []document.Forecast `json:"applications,omitempty"`
 	// Troubles are the services and containers that are not as they should be now, the gravest first.
 	Troubles []document.Trouble `json:"troubles,omitempty"`
 	// WillFail reports that an apply of the plan ends with status 1, even if all its steps succeed.
@@ -121,11 +121,11 @@ type PlanSummaryLine struct {
 	// Untouched counts the other services, in a plan that changes nodes.
 	Untouched int `json:"untouched,omitempty"`
 	// Unprotected is what applications use and no backup block takes.
-	Unprotected []plan.UnprotectedSource `json:"unprotected,omitempty"`
+	Unprotected []document.UnprotectedSource `json:"unprotected,omitempty"`
 	// NotChecked are the nodes of which it is not known what applications keep there.
 	NotChecked []string `json:"not_checked,omitempty"`
 	// Services say of each service of a restored swarm whether it will be able to run.
-	Services []plan.ServiceForecast `json:"services,omitempty"`
+	Services []document.ServiceForecast `json:"services,omitempty"`
 	// FirstBackups are the backup blocks whose first backup of the new cluster, or with the new hosts, follows the steps.
 	FirstBackups []string `json:"first_backups,omitempty"`
 	// RestoreBackups follow a rollback or a restore of older data, so that a recovery uses the restored state.
@@ -133,11 +133,11 @@ type PlanSummaryLine struct {
 	// BackupStops are the services that the backups after the steps scale to 0 while they read their data.
 	BackupStops []string `json:"backup_stops,omitempty"`
 	// LaterSchedules are the schedules that the same apply installs after the steps and the first backups.
-	LaterSchedules []plan.LaterSchedule `json:"later_schedules,omitempty"`
+	LaterSchedules []document.LaterSchedule `json:"later_schedules,omitempty"`
 	// Move is set where the plan is for a move to other nodes.
-	Move *plan.Move `json:"move,omitempty"`
+	Move *document.Move `json:"move,omitempty"`
 	// Protection lists how the configuration changes what protects the cluster, less protection first.
-	Protection []plan.ProtectionChange `json:"protection,omitempty"`
+	Protection []document.ProtectionChange `json:"protection,omitempty"`
 	// IfLost are the losses that the plan makes worse or better.
 	IfLost []document.Loss `json:"if_lost,omitempty"`
 }
@@ -158,7 +158,7 @@ func NewVersionLine(command, tool string, at time.Time) VersionLine {
 // condition, what the plan is limited to, until when it is undecided, what is
 // recovered and on which evidence, one for each step, hazard and unmet goal, and a
 // summary with the digest. The same plan has the same lines.
-func PlanLines(p *plan.Plan, digest string, given ...any) []any {
+func PlanLines(p *document.Plan, digest string, given ...any) []any {
 	of := func(kind string) Line { return line(kind, p.PlannedAt) }
 	lines := append([]any{NewVersionLine("plan", p.ToolVersion, p.PlannedAt)}, given...)
 	lines = append(lines, ConditionLine{of(LineCondition), p.Cluster, p.Condition.Name, p.Condition.Reason})

@@ -10,15 +10,17 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // drifted has all that the view of a drift can show.
 func drifted() *plan.Drift {
 	at := forced().PlannedAt
-	return &plan.Drift{Cluster: "prod", ObservedAt: at, Condition: plan.Condition{Name: plan.Degraded, Reason: "m1 leads; 2 of 3 managers are reachable, quorum 2; m3 is missing"},
-		Differs: []plan.Unmet{{Code: "RQ218", Goal: "m2 has the availability active", Node: "m2", Reason: "m2 has the availability drain in the swarm and is declared active.", Remedy: "Type on a manager: docker node update --availability active m2"}},
+	return &plan.Drift{Cluster: "prod", ObservedAt: at, Condition: cluster.Condition{Name: cluster.Degraded, Reason: "m1 leads; 2 of 3 managers are reachable, quorum 2; m3 is missing"},
+		Differs: []cluster.Unmet{{Code: "RQ218", Goal: "m2 has the availability active", Node: "m2", Reason: "m2 has the availability drain in the swarm and is declared active.", Remedy: "Type on a manager: docker node update --availability active m2"}},
 		Backups: []plan.BackupAge{
 			{Backup: "state", Repository: "nas", ID: "20250309T010000Z-aaaaaa", TakenAt: at.Add(-26 * time.Hour), Age: 26 * time.Hour, MaxAge: 24 * time.Hour, Due: true, Reason: "newest verified backup is 26 h old (2025-03-09 01:00 UTC); max_age is 24 h."},
 			{Backup: "weekly", Repository: "nas", MaxAge: 168 * time.Hour, Reason: "newest verified backup is 26 h old (2025-03-09 01:00 UTC); max_age is 7 days."},
@@ -28,7 +30,7 @@ func drifted() *plan.Drift {
 
 func TestDriftScreens(t *testing.T) {
 	now := forced().PlannedAt
-	nothing := &plan.Drift{Cluster: "prod", ObservedAt: now, Condition: plan.Condition{Name: plan.Healthy, Reason: "m1 leads; 3 of 3 managers are reachable, quorum 2."}}
+	nothing := &plan.Drift{Cluster: "prod", ObservedAt: now, Condition: cluster.Condition{Name: cluster.Healthy, Reason: "m1 leads; 3 of 3 managers are reachable, quorum 2."}}
 	for name, d := range map[string]*plan.Drift{"drift": drifted(), "no-drift": nothing} {
 		for _, width := range []int{80, 200} {
 			var out bytes.Buffer
@@ -44,8 +46,8 @@ func TestDriftScreens(t *testing.T) {
 func TestPartialPlanScreens(t *testing.T) {
 	p := forced()
 	p.Recovery, p.Targets = nil, []string{"backup.state", "manager-b"}
-	done := &plan.Plan{Cluster: "prod", PlannedAt: p.PlannedAt, Condition: p.Condition, Targets: []string{"m1"}, Summary: "partial, for m1 alone: nothing to do"}
-	for name, p := range map[string]*plan.Plan{"partial": p, "partial-done": done} {
+	done := &document.Plan{Cluster: "prod", PlannedAt: p.PlannedAt, Condition: p.Condition, Targets: []string{"m1"}, Summary: "partial, for m1 alone: nothing to do"}
+	for name, p := range map[string]*document.Plan{"partial": p, "partial-done": done} {
 		for _, width := range []int{80, 200} {
 			var out bytes.Buffer
 			view.Screen{Out: &out, Width: width, Verbose: true}.Plan(p, "sha256:0")
@@ -70,7 +72,7 @@ func TestObservationOfTheFuture(t *testing.T) {
 func TestEveryLineIsVersioned(t *testing.T) {
 	p := forced()
 	p.Targets, p.UndecidedUntil = []string{"m1"}, p.PlannedAt
-	p.Unmet = []plan.Unmet{{Code: "RQ218"}}
+	p.Unmet = []cluster.Unmet{{Code: "RQ218"}}
 	seen := view.Observation{File: "x", At: p.PlannedAt, Now: p.PlannedAt}.Line()
 	lines := view.PlanLines(p, "sha256:0", seen)
 	lines = append(lines, view.DriftLines(drifted(), "0.1.0", seen)...)

@@ -11,7 +11,6 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -31,14 +30,14 @@ func HostLossRows(list []document.Loss, now time.Time, isAll bool) (rows [][]str
 			describeRecoveryMethod(l)}
 	}
 	groups := words.GroupBy(list, func(l document.Loss) string {
-		names := lists.Map(l.Applications, func(f plan.Forecast) string { return f.Name })
+		names := lists.Map(l.Applications, func(f document.Forecast) string { return f.Name })
 		return fmt.Sprint(l.Kind, l.Change, cells(l)[1:], l.Unsaved, names)
 	})
 	if len(groups) > hostLossRowMergeThreshold && !isAll {
 		groups = words.GroupBy(list, func(l document.Loss) string {
 			return fmt.Sprint(l.Kind, l.Change, l.Swarm, describeRecoveryMethod(l), l.DataAsOf.IsZero(), l.IntervalSeconds,
 				len(l.Unsaved) > 0, len(l.Unchecked) > 0,
-				lists.SortedUnique(lists.Map(l.Applications, func(f plan.Forecast) document.Outcome { return f.Outcome })))
+				lists.SortedUnique(lists.Map(l.Applications, func(f document.Forecast) document.Outcome { return f.Outcome })))
 		})
 	}
 	for _, group := range groups {
@@ -75,18 +74,20 @@ func describeLostHosts(group []document.Loss) string {
 // describeAffectedApplications describes what the loss of hosts would do to each application. If the services of an
 // application fare differently, it names them instead.
 func describeAffectedApplications(group []document.Loss) string {
-	var all []plan.Forecast
+	var all []document.Forecast
 	for _, l := range group {
 		all = append(all, l.Applications...)
 	}
-	slices.SortStableFunc(all, func(a, b plan.Forecast) int {
+	slices.SortStableFunc(all, func(a, b document.Forecast) int {
 		return slices.Index(document.Outcomes, a.Outcome) - slices.Index(document.Outcomes, b.Outcome)
 	})
 	var parts []string
-	for _, alike := range words.GroupBy(all, func(f plan.Forecast) string { return hostLossEffectPhrases(f)[0] }) {
+	for _, alike := range words.GroupBy(all, func(f document.Forecast) string { return hostLossEffectPhrases(f)[0] }) {
 		verbs := hostLossEffectPhrases(alike[0])
-		names := lists.SortedUnique(lists.Map(alike, func(f plan.Forecast) string {
-			differs := func(o plan.Forecast) bool { return o.Application == f.Application && hostLossEffectPhrases(o) != verbs }
+		names := lists.SortedUnique(lists.Map(alike, func(f document.Forecast) string {
+			differs := func(o document.Forecast) bool {
+				return o.Application == f.Application && hostLossEffectPhrases(o) != verbs
+			}
 			if slices.ContainsFunc(all, differs) {
 				return f.Name
 			}
@@ -104,7 +105,7 @@ func describeAffectedApplications(group []document.Loss) string {
 }
 
 // hostLossEffectPhrases returns the phrase for what the loss of a host does to a service, in the singular and the plural.
-func hostLossEffectPhrases(f plan.Forecast) [2]string {
+func hostLossEffectPhrases(f document.Forecast) [2]string {
 	switch {
 	case f.Members != nil:
 		count := fmt.Sprintf("%d of %d members", f.Members.Wanted-f.Members.Least, f.Members.Wanted)
@@ -127,7 +128,7 @@ func hostLossEffectPhrases(f plan.Forecast) [2]string {
 	}[f.Outcome]
 }
 
-func keptReplicas(f plan.Forecast) string {
+func keptReplicas(f document.Forecast) string {
 	return fmt.Sprintf("%d of %d", f.Replicas.Least, f.Replicas.Wanted)
 }
 
@@ -157,7 +158,7 @@ func describeDataLoss(group []document.Loss, now time.Time) string {
 
 func describeRecoveryMethod(l document.Loss) string {
 	text := words.Plural(len(l.Nodes), "a new host", "new hosts")
-	lacksData := func(f plan.Forecast) bool { return f.Outcome == document.WithoutData }
+	lacksData := func(f document.Forecast) bool { return f.Outcome == document.WithoutData }
 	switch {
 	case l.Refused && l.Obstacle.Code == diag.NotAllowed:
 		return "refused by recovery.allow"

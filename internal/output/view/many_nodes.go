@@ -5,7 +5,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // abbreviateNames returns a short list of names unchanged. For a long list, it returns the first few names and a count
@@ -19,10 +19,10 @@ func abbreviateNames(names []string) []string {
 }
 
 // unfencedManagerAddress returns the address of the undeclared old manager that a restore's hazard warns about, or "".
-func unfencedManagerAddress(p *plan.Plan, h plan.Hazard) string {
-	if h.Code != diag.ManagerUnfenced || p.Recovery == nil || p.Recovery.Rung != plan.RungRestore {
+func unfencedManagerAddress(p *document.Plan, h document.Hazard) string {
+	if h.Code != diag.ManagerUnfenced || p.Recovery == nil || p.Recovery.Rung != document.RungRestore {
 		return ""
 	}
-	isNamed := func(u plan.Unfenced) bool { return u.Node == "" && names(h.Text, u.Address) }
+	isNamed := func(u document.Unfenced) bool { return u.Node == "" && names(h.Text, u.Address) }
 	return lists.Find(p.Recovery.Unfenced, isNamed).Address
 }

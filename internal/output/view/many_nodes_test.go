@@ -14,7 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // fleet returns a swarm with three managers, whose global service has a volume on each node.
@@ -38,13 +38,13 @@ func fleet(nodes int) plantest.Golden {
 	return plantest.Golden{State: st, Config: config}
 }
 
-func fleetBackup(t *testing.T, nodes int) *plan.Plan {
+func fleetBackup(t *testing.T, nodes int) *document.Plan {
 	t.Helper()
 	return plantest.PlanOf(t, plantest.Given(t, fleet(nodes)))
 }
 
 // fleetRecovery returns the plan that recovers all nodes onto empty hosts at new addresses.
-func fleetRecovery(t *testing.T, nodes int) *plan.Plan {
+func fleetRecovery(t *testing.T, nodes int) *document.Plan {
 	t.Helper()
 	g := fleet(nodes)
 	st := g.State
@@ -68,7 +68,7 @@ func fleetRecovery(t *testing.T, nodes int) *plan.Plan {
 }
 
 // fleetRun returns the log of a run in which each step takes three seconds, and reports progress.
-func fleetRun(p *plan.Plan, more ...ports.Event) string {
+func fleetRun(p *document.Plan, more ...ports.Event) string {
 	r := newTestRun(logScreen, p)
 	r.Event(ports.Event{Type: ports.RunStarted})
 	for _, step := range p.Steps {
@@ -85,7 +85,7 @@ func fleetRun(p *plan.Plan, more ...ports.Event) string {
 }
 
 func TestManyNodesAddNoLines(t *testing.T) {
-	for name, build := range map[string]func(*testing.T, int) *plan.Plan{"backup": fleetBackup, "recovery": fleetRecovery} {
+	for name, build := range map[string]func(*testing.T, int) *document.Plan{"backup": fleetBackup, "recovery": fleetRecovery} {
 		some, many := build(t, 24), build(t, 100)
 		golden(t, filepath.Join("testdata", "plan", "fleet-"+name+".txt"), planText(view.Screen{Width: 100}, some)+fleetRun(some))
 		for _, c := range []struct {
@@ -105,16 +105,16 @@ func TestManyNodesAddNoLines(t *testing.T) {
 
 func TestManyNodesKeepWhatDecides(t *testing.T) {
 	p := fleetRecovery(t, 24)
-	stepOn := func(kind plan.Kind, node string) *plan.Step {
-		return &p.Steps[slices.IndexFunc(p.Steps, func(s plan.Step) bool { return s.Kind == kind && s.Node == node })]
+	stepOn := func(kind document.Kind, node string) *document.Step {
+		return &p.Steps[slices.IndexFunc(p.Steps, func(s document.Step) bool { return s.Kind == kind && s.Node == node })]
 	}
-	p.Recovery.Unfenced = append(p.Recovery.Unfenced, plan.Unfenced{Node: "m4", Address: "10.0.0.14:2377", Acknowledged: true})
-	stepOn(plan.RestoreVolume, "w9").Origin.Node = "old9"
-	lost := stepOn(plan.RemoveNode, "w8")
+	p.Recovery.Unfenced = append(p.Recovery.Unfenced, document.Unfenced{Node: "m4", Address: "10.0.0.14:2377", Acknowledged: true})
+	stepOn(document.RestoreVolume, "w9").Origin.Node = "old9"
+	lost := stepOn(document.RemoveNode, "w8")
 	lost.Entry, lost.Node = "old8", "m2"
 	text := planText(view.Screen{}, p) + fleetRun(p,
-		ports.Event{Type: ports.Note, Step: stepOn(plan.Join, "w7").ID, Text: "Joining again"},
-		ports.Event{Type: ports.StepFailed, Step: stepOn(plan.UpdateNode, "w6").ID, Error: "no leader"})
+		ports.Event{Type: ports.Note, Step: stepOn(document.Join, "w7").ID, Text: "Joining again"},
+		ports.Event{Type: ports.StepFailed, Step: stepOn(document.UpdateNode, "w6").ID, Error: "no leader"})
 	for _, want := range []string{"[RQ121]", "10.0.0.11:2377", "10.0.0.12:2377", "10.0.0.13:2377", "m4 (10.0.0.14:2377), listed in assume_dead",
 		"\n ip route add unreachable 10.0.0.11\n", "\n ip route add unreachable 10.0.0.12\n",
 		"\n ip route add unreachable 10.0.0.13\n",

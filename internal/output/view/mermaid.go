@@ -7,7 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // mermaidText is a text from outside within a quoted label: what could be markup of
@@ -27,14 +27,14 @@ const mermaidClasses = `  classDef up fill:#d1fadf,stroke:#05603a,color:#05261a
 
 // MermaidGraph is a plan's steps, grouped by node, each with the steps that it waits
 // for, as a flowchart of mermaid.
-func MermaidGraph(p *plan.Plan) string {
+func MermaidGraph(p *document.Plan) string {
 	var b strings.Builder
 	b.WriteString("flowchart TB\n")
 	for i, g := range groups(p) {
 		fmt.Fprintf(&b, "  subgraph g%d[\"%s\"]\n", i, mermaidText(clip(g.name, 60)))
 		for _, s := range g.steps {
 			risk := ""
-			if s.Risk != plan.Safe {
+			if s.Risk != document.Safe {
 				risk = "<br/>" + mermaidText(string(s.Risk))
 			}
 			fmt.Fprintf(&b, "    s%d[\"%s%s\"]:::%s\n", s.ID, mermaidText(stepLabel(s)), risk, mermaidRisk(s.Risk))
@@ -44,7 +44,7 @@ func MermaidGraph(p *plan.Plan) string {
 	for i, needs := range p.Needs() {
 		for _, n := range needs {
 			arrow := "-->"
-			if n.Why != plan.SameNode {
+			if n.Why != document.SameNode {
 				arrow = "-.->"
 			}
 			fmt.Fprintf(&b, "  s%d %s s%d\n", n.Step, arrow, p.Steps[i].ID)
@@ -54,12 +54,12 @@ func MermaidGraph(p *plan.Plan) string {
 	return b.String()
 }
 
-func mermaidRisk(r plan.Risk) string {
+func mermaidRisk(r document.Risk) string {
 	switch r {
-	case plan.Interrupts, plan.Destructive:
+	case document.Interrupts, document.Destructive:
 		return string(r)
-	case plan.Deletes:
-		return string(plan.Destructive)
+	case document.Deletes:
+		return string(document.Destructive)
 	}
 	return "safe"
 }
@@ -70,7 +70,7 @@ const mostInPicture = 16
 // mermaidCluster is the cluster before the plan, after the step at which the fewest
 // managers may fail, and at the end; moments that look alike are drawn once. It is
 // empty for a plan without a picture, and for one that changes nothing of it.
-func mermaidCluster(p *plan.Plan) string {
+func mermaidCluster(p *document.Plan) string {
 	thin := thinnest(p)
 	list := frames(p, func(place int, _ bool) bool { return place == thin || place == len(p.Steps) })
 	if len(list) == 0 {
@@ -103,16 +103,16 @@ func mermaidBoxes(f frame, moment int) string {
 		}
 		boxes++
 	}
-	for _, part := range []plan.Part{plan.PartManager, plan.PartWorker, plan.PartOutside} {
+	for _, part := range []document.Part{document.PartManager, document.PartWorker, document.PartOutside} {
 		for _, n := range f.nodes {
 			if n.Part != part {
 				continue
 			}
 			word, class := string(n.Look), "off"
 			switch {
-			case part == plan.PartOutside:
+			case part == document.PartOutside:
 				class = "out"
-			case n.Look == plan.LookUp:
+			case n.Look == document.LookUp:
 				class = "up"
 			}
 			if n.Leader {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/plan"
@@ -13,8 +14,8 @@ import (
 
 // conditions are all that a cluster can be in, so that each is a series from the first
 // look on.
-var conditions = []plan.ConditionName{plan.Healthy, plan.Degraded, plan.Stalled, plan.Locked, plan.Leaderless, plan.Stopped, plan.Orphaned, plan.AbsentAll,
-	plan.Split, plan.Forked, plan.Foreign, plan.Unknown}
+var conditions = []cluster.ConditionName{cluster.Healthy, cluster.Degraded, cluster.Stalled, cluster.Locked, cluster.Leaderless, cluster.Stopped, cluster.Orphaned, cluster.AbsentAll,
+	cluster.Split, cluster.Forked, cluster.Foreign, cluster.Unknown}
 
 // Metrics is a report in the text format of Prometheus. A manager that was not
 // seen up counts as down; of backups and schedules that are not known there is no sample.

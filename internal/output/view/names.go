@@ -5,11 +5,11 @@ import (
 	"unicode/utf8"
 
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/cluster"
 )
 
 // goalOf is the title of a goal, with its node where the title does not name it.
-func goalOf(u plan.Unmet) string {
+func goalOf(u cluster.Unmet) string {
 	if u.Node != "" && !names(u.Goal, u.Node) {
 		return u.Goal + " (" + u.Node + ")"
 	}

@@ -3,7 +3,7 @@ package view
 import (
 	"testing"
 
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/cluster"
 )
 
 func TestAGoalNamesItsNode(t *testing.T) {
@@ -16,7 +16,7 @@ func TestAGoalNamesItsNode(t *testing.T) {
 		"volume.m1-data is in a backup": "volume.m1-data is in a backup (m1)",
 		"":                              " (m1)",
 	} {
-		if have := goalOf(plan.Unmet{Goal: goal, Node: "m1"}); have != want {
+		if have := goalOf(cluster.Unmet{Goal: goal, Node: "m1"}); have != want {
 			t.Errorf("%q, want %q", have, want)
 		}
 	}

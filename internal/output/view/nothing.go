@@ -8,24 +8,23 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
 // Nothing writes why applying a saved plan without steps did nothing, and what it does not reach.
-func (s Screen) Nothing(p *plan.Plan) {
+func (s Screen) Nothing(p *document.Plan) {
 	v, result := s.planView(p), nothingToDo(p)
 	if len(p.Unmet) > 0 {
 		result = layout.Paragraph{Text: "Nothing was done: the plan has no steps."}
 	} else if result.Tone == layout.Good {
 		result.Text = "Nothing to do: the plan has no steps."
 	}
-	gaps := v.hazardDiagnostics(func(h plan.Hazard) bool { return h.Code == diag.DataUnprotected || h.Code == diag.NodeNotChecked })
+	gaps := v.hazardDiagnostics(func(h document.Hazard) bool { return h.Code == diag.DataUnprotected || h.Code == diag.NodeNotChecked })
 	s.writeDocument(slices.Concat(v.diffSections(), layout.Document{v.partial(), result}, unmetGoalDiagnostics(p.Unmet, s.Verbose), gaps)...)
 }
 
 // nothingToDo returns the result of a plan without steps and unmet goals.
-func nothingToDo(p *plan.Plan) layout.Paragraph {
+func nothingToDo(p *document.Plan) layout.Paragraph {
 	tone := layout.Good
 	if len(p.Away)+len(p.Troubles) > 0 || dataGap(p) != "" || describeProtectionChange(p) != "" {
 		tone = layout.Warning
@@ -33,7 +32,7 @@ func nothingToDo(p *plan.Plan) layout.Paragraph {
 	return layout.Paragraph{Text: nothingToDoText(p), Tone: tone}
 }
 
-func nothingToDoText(p *plan.Plan) string {
+func nothingToDoText(p *document.Plan) string {
 	if news := describeProtectionChange(p); news != "" {
 		return "No steps, but " + news + "."
 	}
@@ -56,7 +55,7 @@ func nothingToDoText(p *plan.Plan) string {
 }
 
 // dataGap says in a clause which application data may be in no backup, "" where the plan knows of none.
-func dataGap(p *plan.Plan) string {
+func dataGap(p *document.Plan) string {
 	switch {
 	case len(p.Unprotected) > 0:
 		return fmt.Sprintf("some application data is not in any backup (%s)", describeSourceCount(p.Unprotected))

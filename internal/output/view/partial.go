@@ -3,12 +3,12 @@ package view
 import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // PartialText says of a partial plan what it is about and what that means; "" of a
 // whole one.
-func PartialText(p *plan.Plan) string {
+func PartialText(p *document.Plan) string {
 	if len(p.Targets) == 0 {
 		return ""
 	}

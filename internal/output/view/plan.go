@@ -10,12 +10,12 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // planView builds the one document of a plan, which text, Markdown and HTML render.
 type planView struct {
-	*plan.Plan
+	*document.Plan
 	approvals          []string
 	isVerbose          bool // every step has a row and its reason
 	isCompact          bool // a warning has one line
@@ -27,7 +27,7 @@ type planView struct {
 	figures            map[int][]layout.Block // by step ID
 }
 
-func (s Screen) planView(p *plan.Plan) planView {
+func (s Screen) planView(p *document.Plan) planView {
 	return planView{Plan: p, approvals: requiredApprovals(p), isVerbose: s.Verbose, isCompact: s.Compact,
 		isBackupRun: s.IsBackupRun, traffic: s.Traffic, reasons: s.Reasons, interrupted: s.Interrupted}
 }
@@ -37,14 +37,14 @@ func (s Screen) writeDocument(blocks ...layout.Block) {
 }
 
 // Plan writes a plan. The digest is the last line, and is never wrapped.
-func (s Screen) Plan(p *plan.Plan, digest string) {
+func (s Screen) Plan(p *document.Plan, digest string) {
 	v := s.planView(p)
 	s.writeDocument(append(v.body(), layout.UntitledSection(v.conditions(), layout.Paragraph{Label: "Next", Text: s.Next}, v.total()))...)
 	s.printf("Digest: %s\n", digest)
 }
 
 // Changes writes only the diff and the steps of a plan.
-func (s Screen) Changes(p *plan.Plan) {
+func (s Screen) Changes(p *document.Plan) {
 	v := s.planView(p)
 	s.writeDocument(append(v.diffSections(), v.steps())...)
 	s.printf("\n")
@@ -124,8 +124,8 @@ func (v planView) conditions() layout.Block {
 
 // total returns the plan in one line.
 func (v planView) total() layout.Block {
-	count := func(risk plan.Risk) int {
-		return lists.Count(v.Steps, func(s plan.Step) bool { return v.displayedRisk(s) == risk })
+	count := func(risk document.Risk) int {
+		return lists.Count(v.Steps, func(s document.Step) bool { return v.displayedRisk(s) == risk })
 	}
 	total, deleted := layout.Paragraph{Label: "Plan"}, 0
 	for _, s := range v.Steps {
@@ -134,9 +134,9 @@ func (v planView) total() layout.Block {
 		}
 	}
 	parts := slices.Concat([]string{words.Count(v.displayedStepCount(), "step", "steps")},
-		countIfAny(count(plan.Interrupts), "interrupting", "interrupting"), countIfAny(deleted, "backup to delete", "backups to delete"))
+		countIfAny(count(document.Interrupts), "interrupting", "interrupting"), countIfAny(deleted, "backup to delete", "backups to delete"))
 	losesNothing := len(v.Steps) > 0 && deleted+len(v.approvals) == 0 && !v.LessensProtection()
-	if n := count(plan.Destructive); n > 0 || losesNothing {
+	if n := count(document.Destructive); n > 0 || losesNothing {
 		parts = append(parts, fmt.Sprint(n, " destructive"))
 	}
 	parts = append(parts, countIfAny(len(v.unmetDiagnostics()), "unsolved problem", "unsolved problems")...)

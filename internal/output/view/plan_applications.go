@@ -8,7 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // maxApplicationRows is how many applications get a table row in a short plan, and maxListedNames how many others are named
@@ -25,21 +25,21 @@ type plannedSource struct {
 
 // discoveredSourcesTable returns a table of the discovered sources that a step backs up. If there are many, it groups them by
 // application.
-func (v planView) discoveredSourcesTable(step plan.Step) layout.Block {
-	if step.Kind != plan.ArchiveData || step.Data == nil {
+func (v planView) discoveredSourcesTable(step document.Step) layout.Block {
+	if step.Kind != document.ArchiveData || step.Data == nil {
 		return nil
 	}
-	found := lists.Filter(step.Data.Sources, func(d plan.DataSource) bool { return d.Found && d.LeftOut == "" })
+	found := lists.Filter(step.Data.Sources, func(d document.DataSource) bool { return d.Found && d.LeftOut == "" })
 	if len(found) > maxApplicationRows+1 && !v.isVerbose {
-		return largestApplicationsTable(lists.Map(found, func(d plan.DataSource) plannedSource {
+		return largestApplicationsTable(lists.Map(found, func(d document.DataSource) plannedSource {
 			return plannedSource{
 				application: cmp.Or(d.Application, d.ID()), kind: d.Kind, nodes: []string{d.Node},
 				bytes: d.Bytes, isUnmeasured: d.Bytes == 0,
 			}
 		}))
 	}
-	return sourceTable(lists.Map(found, func(d plan.DataSource) plan.UnprotectedSource {
-		return plan.UnprotectedSource{
+	return sourceTable(lists.Map(found, func(d document.DataSource) document.UnprotectedSource {
+		return document.UnprotectedSource{
 			Source: d.ID(), Node: d.Node, Bytes: d.Bytes, Services: d.Services, Containers: d.Containers,
 		}
 	}))

@@ -7,18 +7,18 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // requiredApprovals returns the values of -approve that a plan needs.
-func requiredApprovals(p *plan.Plan) (approvals []string) {
+func requiredApprovals(p *document.Plan) (approvals []string) {
 	for _, h := range p.Hazards {
 		if hazardNeedsApproval(p, h) {
 			approvals = append(approvals, h.Code)
 		}
 	}
 	for _, s := range p.Steps {
-		if s.Risk == plan.Destructive && len(stepHazardCodes(p, s.ID)) == 0 {
+		if s.Risk == document.Destructive && len(stepHazardCodes(p, s.ID)) == 0 {
 			approvals = append(approvals, fmt.Sprint("step:", s.ID))
 		}
 	}
@@ -27,15 +27,15 @@ func requiredApprovals(p *plan.Plan) (approvals []string) {
 
 // hazardNeedsApproval reports whether a hazard must be approved before the plan runs, because the hazard or its step is
 // destructive.
-func hazardNeedsApproval(p *plan.Plan, h plan.Hazard) bool {
+func hazardNeedsApproval(p *document.Plan, h document.Hazard) bool {
 	if row, _ := diag.Lookup(h.Code); row.Class == diag.Destructive {
 		return true
 	}
-	return slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.ID == h.Step && s.Risk == plan.Destructive })
+	return slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.ID == h.Step && s.Risk == document.Destructive })
 }
 
 // DescribeApprovalReason returns a sentence, without its full stop, on why a plan needs the approvals.
-func DescribeApprovalReason(p *plan.Plan, approvals []string) string {
+func DescribeApprovalReason(p *document.Plan, approvals []string) string {
 	if needsApprovalOnlyForEmptyHosts(p, approvals) {
 		return "This plan restores a backup onto hosts that are in no swarm"
 	}
@@ -66,9 +66,9 @@ var effectTextByApprovalCode = map[string]string{
 
 // needsApprovalOnlyForEmptyHosts reports whether a plan needs approvals only because it restores a backup, onto hosts on which it
 // replaces nothing.
-func needsApprovalOnlyForEmptyHosts(p *plan.Plan, approvals []string) bool {
-	isInSwarm := func(h plan.HostPrint) bool { return h.NodeID != "" || h.ClusterID != "" }
-	replacesData := func(s plan.Step) bool { return s.Kind != plan.Restore && s.Risk == plan.Destructive }
+func needsApprovalOnlyForEmptyHosts(p *document.Plan, approvals []string) bool {
+	isInSwarm := func(h document.HostPrint) bool { return h.NodeID != "" || h.ClusterID != "" }
+	replacesData := func(s document.Step) bool { return s.Kind != document.Restore && s.Risk == document.Destructive }
 	isLoss := func(code string) bool {
 		switch code {
 		case diag.StateGoesBack, diag.ManagerUnfenced, diag.ConstraintDropped, diag.OlderCopyUsed:
@@ -83,7 +83,7 @@ func needsApprovalOnlyForEmptyHosts(p *plan.Plan, approvals []string) bool {
 }
 
 // stepHazardCodes returns the codes of the hazards of the step with an ID.
-func stepHazardCodes(p *plan.Plan, id int) []string {
+func stepHazardCodes(p *document.Plan, id int) []string {
 	var codes []string
 	for _, h := range p.Hazards {
 		if h.Step == id && !slices.Contains(codes, h.Code) {

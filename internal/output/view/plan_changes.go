@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -44,10 +43,10 @@ func (v planView) swarmChanges() (diff layout.Diff) {
 	case v.Creates():
 		diff = append(diff, changeOf(layout.Add, swarm, "created on "+v.Steps[0].Node))
 	case r == nil:
-	case r.Rung == plan.RungForce:
+	case r.Rung == document.RungForce:
 		note := fmt.Sprintf("rebuilt from the state of %s (%s)", r.Node, r.Address)
 		diff = append(diff, changeOf(layout.Update, swarm, note))
-	case r.Rung == plan.RungRestore:
+	case r.Rung == document.RungRestore:
 		note := fmt.Sprintf("restored on %s (%s) from backup %s in repository %q", r.Node, r.Address, r.Backup, r.Repository)
 		diff = append(diff, changeOf(layout.Update, swarm, note))
 	}
@@ -55,8 +54,8 @@ func (v planView) swarmChanges() (diff layout.Diff) {
 		diff = append(diff, changeOf(layout.Remove, kindWithQuotedName("service", name), "unless the restored swarm has it"))
 	}
 	if m := v.Move; m.IsCutOver() {
-		moving := lists.Filter(v.Applications, func(f plan.Forecast) bool { return f.Outcome == document.Moves })
-		subject := words.Few(lists.Map(moving, func(f plan.Forecast) string { return f.Name }), defaultMaxTableRows)
+		moving := lists.Filter(v.Applications, func(f document.Forecast) bool { return f.Outcome == document.Moves })
+		subject := words.Few(lists.Map(moving, func(f document.Forecast) string { return f.Name }), defaultMaxTableRows)
 		diff = append(diff, changeOf(layout.Update, cmp.Or(subject, "applications"), "",
 			layout.Attribute{Name: "node", Old: words.List(m.From), New: words.List(m.To)}))
 		for _, c := range m.SetAside {
@@ -67,12 +66,12 @@ func (v planView) swarmChanges() (diff layout.Diff) {
 }
 
 // stepChanges returns the diff entries of a step, except those for nodes, SSH keys and restored items.
-func stepChanges(step plan.Step) (diff layout.Diff) {
+func stepChanges(step document.Step) (diff layout.Diff) {
 	add := func(action layout.DiffSymbol, subject, note string, attributes ...layout.Attribute) {
 		diff = append(diff, changeOf(action, subject, note, attributes...))
 	}
 	switch {
-	case step.Kind == plan.Verify:
+	case step.Kind == document.Verify:
 		note := fmt.Sprintf("in repository %q", step.Repository)
 		if len(step.Only) > 0 {
 			note += ", only of " + words.List(step.Only)
@@ -83,11 +82,11 @@ func stepChanges(step plan.Step) (diff layout.Diff) {
 			fmt.Sprintf("in repository %q, copied from %q", step.Repository, step.Copy.From))
 	case step.Prune != nil:
 		return deletedBackups(step)
-	case step.Kind == plan.CreateSlot && step.WAL != nil:
+	case step.Kind == document.CreateSlot && step.WAL != nil:
 		add(layout.Add, "replication slot of "+step.WAL.Database, "on "+step.Node)
-	case step.Kind == plan.DropSlot && step.WAL != nil:
+	case step.Kind == document.DropSlot && step.WAL != nil:
 		add(layout.Remove, "replication slot of "+step.WAL.Database, "on "+step.Node)
-	case step.Kind == plan.PruneWAL && step.WAL != nil:
+	case step.Kind == document.PruneWAL && step.WAL != nil:
 		add(layout.Remove, "expired WAL of "+step.WAL.Database, fmt.Sprintf("in repository %q", step.Repository))
 	case step.Settings != nil:
 		old := step.OldSettings
@@ -95,10 +94,10 @@ func stepChanges(step plan.Step) (diff layout.Diff) {
 			old = &document.SwarmChange{}
 		}
 		add(layout.Update, "swarm settings", "", settingAttributes(old, step.Settings)...)
-	case step.Kind == plan.PutSchedule && step.Schedule != nil:
+	case step.Kind == document.PutSchedule && step.Schedule != nil:
 		add(layout.Add, kindWithQuotedName("schedule", step.Schedule.Backup), "installed or updated on "+step.Node,
 			scheduleAttributes(step.Schedule)...)
-	case step.Kind == plan.TakeSchedule && step.Schedule != nil:
+	case step.Kind == document.TakeSchedule && step.Schedule != nil:
 		add(layout.Remove, kindWithQuotedName("schedule", step.Schedule.Backup), "removed from "+step.Node)
 	case step.Schedule != nil && step.Schedule.Access != nil && step.Schedule.Access.Server != "":
 		login := step.Schedule.Access
@@ -113,7 +112,7 @@ func stepChanges(step plan.Step) (diff layout.Diff) {
 		}
 	}
 	for _, c := range step.Containers {
-		if step.Kind == plan.StopContainers && !c.Start {
+		if step.Kind == document.StopContainers && !c.Start {
 			add(layout.Update, kindWithQuotedName("container", c.Name), "stays stopped on "+step.Node)
 		}
 	}
@@ -147,16 +146,16 @@ func scheduleAttributes(s *document.Schedule) []layout.Attribute {
 
 // scheduleLoginChanges returns the diff entries for the SSH logins that schedules get or lose.
 func (v planView) scheduleLoginChanges() (diff layout.Diff) {
-	steps := lists.Filter(v.Steps, func(s plan.Step) bool {
+	steps := lists.Filter(v.Steps, func(s document.Step) bool {
 		return s.Schedule != nil && s.Schedule.Access != nil && s.Schedule.Access.On != s.Node &&
 			s.Schedule.Access.Server == ""
 	})
-	for _, group := range words.GroupBy(steps, func(s plan.Step) string {
+	for _, group := range words.GroupBy(steps, func(s document.Step) string {
 		return fmt.Sprintln(s.Kind, s.Schedule.Backup, s.Schedule.Access.On, s.Schedule.Access.User)
 	}) {
 		s, action := group[0].Schedule, layout.Remove
 		note := fmt.Sprintf("for schedule %q on %s", s.Backup, words.List(lists.Map(group, stepTargetName)))
-		if group[0].Kind == plan.Authorize {
+		if group[0].Kind == document.Authorize {
 			action = layout.Add
 			note = fmt.Sprintf("%s, as %s, only from %s (%s)", note, s.Access.User, s.Access.On, s.Access.From)
 		}

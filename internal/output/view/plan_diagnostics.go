@@ -11,9 +11,10 @@ import (
 	"github.com/requeen/requeen/internal/base/goaltext"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // mergeableMessage holds the texts of a hazard or an unmet goal, so that similar ones can be merged.
@@ -57,7 +58,7 @@ func mergedTextsAndRemedy(group []mergeableMessage, namesAll bool) (texts []stri
 }
 
 func (v planView) unmetDiagnostics() layout.Document {
-	return unmetGoalDiagnostics(lists.Map(v.Unmet, func(u plan.Unmet) plan.Unmet {
+	return unmetGoalDiagnostics(lists.Map(v.Unmet, func(u cluster.Unmet) cluster.Unmet {
 		if !v.isVerbose && v.isListedAsCurrentProblem(u.Reason, u.Remedy) {
 			u.Reason, _ = goaltext.SplitHeadlineAndDetail(u.Reason)
 			u.Remedy = "See the current problems above."
@@ -68,8 +69,8 @@ func (v planView) unmetDiagnostics() layout.Document {
 
 // unmetGoalDiagnostics returns a diagnostic for each problem that keeps the plan from reaching a goal. Goals with the
 // same reason share one.
-func unmetGoalDiagnostics(list []plan.Unmet, isVerbose bool) (diagnostics layout.Document) {
-	messages := lists.Map(list, func(u plan.Unmet) mergeableMessage {
+func unmetGoalDiagnostics(list []cluster.Unmet, isVerbose bool) (diagnostics layout.Document) {
+	messages := lists.Map(list, func(u cluster.Unmet) mergeableMessage {
 		m := mergeableMessage{code: u.Code, goal: goalOf(u), text: u.Reason, remedy: u.Remedy, hcl: u.HCL}
 		if !isVerbose {
 			m.subject = cmp.Or(sourceIDPattern.FindString(u.Goal), u.Node)
@@ -117,17 +118,17 @@ func describeUnplannedWork(group []mergeableMessage) (sentences []string) {
 
 // needsOperatorDecision reports whether a hazard asks the operator to decide: it needs an approval, or it offers a choice that
 // does not block the run.
-func (v planView) needsOperatorDecision(h plan.Hazard) bool {
+func (v planView) needsOperatorDecision(h document.Hazard) bool {
 	return hazardNeedsApproval(v.Plan, h) || h.Code == diag.DataShrunk
 }
 
 // mergeUnreachableHostHazards returns the hazards with those that only follow from an unreachable host moved into the text
 // of that host's hazard.
-func mergeUnreachableHostHazards(hazards []plan.Hazard) []plan.Hazard {
+func mergeUnreachableHostHazards(hazards []document.Hazard) []document.Hazard {
 	hazards = slices.Clone(hazards)
-	var independent []*plan.Hazard
+	var independent []*document.Hazard
 	for i, h := range hazards {
-		cause := lists.FindPointer(hazards, func(o *plan.Hazard) bool {
+		cause := lists.FindPointer(hazards, func(o *document.Hazard) bool {
 			mayFollow := h.Code == diag.NodeNotChecked || h.Code == diag.DataLeftOut
 			return mayFollow && h.Node != "" && o.Node == h.Node && o.Code == diag.HostUnreachable
 		})
@@ -137,7 +138,7 @@ func mergeUnreachableHostHazards(hazards []plan.Hazard) []plan.Hazard {
 		}
 		cause.Text += " " + words.Clause(h.Text) + " [" + h.Code + "]."
 	}
-	return lists.Map(independent, func(h *plan.Hazard) plan.Hazard { return *h })
+	return lists.Map(independent, func(h *document.Hazard) document.Hazard { return *h })
 }
 
 func (v planView) warnings() layout.Document {
@@ -146,7 +147,7 @@ func (v planView) warnings() layout.Document {
 		merged.Hazards = mergeUnreachableHostHazards(v.Hazards)
 		v.Plan = &merged
 	}
-	list := v.hazardDiagnostics(func(h plan.Hazard) bool {
+	list := v.hazardDiagnostics(func(h document.Hazard) bool {
 		isStandingAdvice := h.Code == diag.ContainersPaused || h.Code == diag.IdentityOnNode // init and status show it
 		return !v.needsOperatorDecision(h) && (!isStandingAdvice || v.isVerbose || v.isReview)
 	})
@@ -161,8 +162,8 @@ func (v planView) decisionDiagnostics() layout.Document {
 }
 
 // hazardDiagnostics returns the diagnostics of the selected hazards. Hazards with the same code and remedy share one.
-func (v planView) hazardDiagnostics(isSelected func(plan.Hazard) bool) (diagnostics layout.Document) {
-	key := func(h plan.Hazard) string {
+func (v planView) hazardDiagnostics(isSelected func(document.Hazard) bool) (diagnostics layout.Document) {
+	key := func(h document.Hazard) string {
 		m := v.hazardMessage(h)
 		return fmt.Sprint(hazardNeedsApproval(v.Plan, h), h.Code, m.maskSubjectIn(m.remedy))
 	}
@@ -191,9 +192,9 @@ func (v planView) hazardDiagnostics(isSelected func(plan.Hazard) bool) (diagnost
 }
 
 // matchesReplacedSourcesExactly reports whether a group of hazards is about exactly the sources that the diff lists as replaced.
-func (v planView) matchesReplacedSourcesExactly(group []plan.Hazard) bool {
-	replaced := lists.Filter(v.Steps, func(s plan.Step) bool { return restoresNonDumpSource(s) && s.Risk == plan.Destructive })
-	approves := func(h plan.Hazard, s plan.Step) bool { return h.Code == diag.DataReplaced && h.Step == s.ID }
+func (v planView) matchesReplacedSourcesExactly(group []document.Hazard) bool {
+	replaced := lists.Filter(v.Steps, func(s document.Step) bool { return restoresNonDumpSource(s) && s.Risk == document.Destructive })
+	approves := func(h document.Hazard, s document.Step) bool { return h.Code == diag.DataReplaced && h.Step == s.ID }
 	return !v.isReview && slices.EqualFunc(group, replaced, approves) // a pull request's comment may truncate the diff
 }
 
@@ -205,7 +206,7 @@ const maxHeadlineLength = 2 * layout.MaxWidth
 // approve them, so it is not shown.
 var routineRestoreHazardCodes = []string{diag.DataReplaced, diag.ImageReplaced, diag.ServiceReplaced, diag.StateGoesBack}
 
-func (v planView) hazardMessage(h plan.Hazard) mergeableMessage {
+func (v planView) hazardMessage(h document.Hazard) mergeableMessage {
 	m := mergeableMessage{code: h.Code, text: h.Text, remedy: h.Remedy}
 	if v.isVerbose {
 		return m
@@ -213,7 +214,7 @@ func (v planView) hazardMessage(h plan.Hazard) mergeableMessage {
 	if slices.Contains(routineRestoreHazardCodes, h.Code) && h.Remedy == diag.Remedy(h.Code) {
 		m.remedy = ""
 	}
-	step := lists.Find(v.Steps, func(s plan.Step) bool { return s.ID == h.Step })
+	step := lists.Find(v.Steps, func(s document.Step) bool { return s.ID == h.Step })
 	switch address := unfencedManagerAddress(v.Plan, h); {
 	case h.Code == diag.BackupsRemoved && step.Prune != nil:
 		m.text, _, _ = strings.Cut(h.Text, ": ") // the diff has the IDs

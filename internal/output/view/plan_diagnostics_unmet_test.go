@@ -5,10 +5,11 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/plan/document"
 )
 
-func planText(p *plan.Plan) string {
+func planText(p *document.Plan) string {
 	var out strings.Builder
 	Screen{Out: &out, Width: 200}.Plan(p, "sha256:1")
 	return out.String()
@@ -16,7 +17,7 @@ func planText(p *plan.Plan) string {
 
 func TestTheReasonLeadsAnUnmetGoal(t *testing.T) {
 	const away = "w1 can't be reached. Its data stays as it is."
-	text := planText(&plan.Plan{Unmet: []plan.Unmet{
+	text := planText(&document.Plan{Unmet: []cluster.Unmet{
 		{Code: diag.NodeDiffers, Node: "w2", Goal: "w2 has the declared labels", Reason: "The labels of w2 differ."},
 		{Code: diag.DataUnfit, Goal: "restore volume.a", Reason: away},
 		{Code: diag.DataUnfit, Goal: "restore volume.b", Reason: away},
@@ -40,7 +41,7 @@ func TestTheReasonLeadsAnUnmetGoal(t *testing.T) {
 }
 
 func TestAnUnreachableHostIsOneWarning(t *testing.T) {
-	p := &plan.Plan{Hazards: []plan.Hazard{
+	p := &document.Plan{Hazards: []document.Hazard{
 		{Code: diag.NodeNotChecked, Node: "w1", Text: "The volumes of w1 were not checked.", Remedy: "Second remedy."},
 		{Code: diag.HostUnreachable, Node: "w1", Text: "w1: no route to host.", Remedy: "Check SSH."},
 		{Code: diag.DataLeftOut, Node: "w2", Text: "volume.a is not in the backup.", Remedy: "Create it."},

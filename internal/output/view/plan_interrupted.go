@@ -4,12 +4,12 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // InterruptedRun describes an interrupted run that apply finishes or closes before it makes a new plan.
 type InterruptedRun struct {
-	Plan          *plan.Plan
+	Plan          *document.Plan
 	Continues     bool
 	NeedsApproval bool
 }

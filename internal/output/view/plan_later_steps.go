@@ -6,11 +6,10 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
-// postPlanStepKind is the kind of a postPlanStep, which the plan's table shows where other steps have their plan.Kind.
+// postPlanStepKind is the kind of a postPlanStep, which the plan's table shows where other steps have their document.Kind.
 type postPlanStepKind string
 
 const (
@@ -29,7 +28,7 @@ type postPlanStep struct {
 }
 
 // postPlanSteps returns the backups and the installation of schedules that apply runs after the plan's own steps.
-func postPlanSteps(p *plan.Plan) (steps []postPlanStep) {
+func postPlanSteps(p *document.Plan) (steps []postPlanStep) {
 	if len(p.Steps) == 0 {
 		return nil // apply runs nothing for a plan without steps
 	}
@@ -52,7 +51,7 @@ func postPlanSteps(p *plan.Plan) (steps []postPlanStep) {
 }
 
 // postPlanBackupStep returns the postPlanStep for backups that one run makes together. backups must not be empty.
-func postPlanBackupStep(p *plan.Plan, backups []document.FollowingBackup) postPlanStep {
+func postPlanBackupStep(p *document.Plan, backups []document.FollowingBackup) postPlanStep {
 	s := postPlanStep{
 		kind:             postPlanBackup,
 		backupBlockNames: lists.Map(backups, func(b document.FollowingBackup) string { return b.Block }),
@@ -68,7 +67,7 @@ func postPlanBackupStep(p *plan.Plan, backups []document.FollowingBackup) postPl
 }
 
 // postPlanScheduleStep returns the postPlanStep that installs the schedules after the plan's own steps.
-func postPlanScheduleStep(p *plan.Plan) postPlanStep {
+func postPlanScheduleStep(p *document.Plan) postPlanStep {
 	s := postPlanStep{kind: postPlanSchedule}
 	var nodes []string
 	for _, l := range p.LaterSchedules {

@@ -8,13 +8,12 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
 // maintenanceAction returns the action of a step that only a maintenance has, or has in that sense. It returns "" for
 // any other step.
-func maintenanceAction(step plan.Step) string {
+func maintenanceAction(step document.Step) string {
 	if !step.Maintains() {
 		return ""
 	}
@@ -30,7 +29,7 @@ func maintenanceAction(step plan.Step) string {
 		return "install Docker " + step.Maintenance.EngineVersion
 	case document.Reboot:
 		return "reboot the host"
-	case plan.Start:
+	case document.Start:
 		return "wait for Docker"
 	case document.CheckMounts:
 		return "wait for the mounts"
@@ -41,7 +40,7 @@ func maintenanceAction(step plan.Step) string {
 }
 
 // addMaintenanceChange adds a step's reboot or new Docker version to the diff entry of its node.
-func addMaintenanceChange(c *layout.Change, step plan.Step) {
+func addMaintenanceChange(c *layout.Change, step document.Step) {
 	switch work := step.Maintenance; {
 	case step.Kind == document.Reboot:
 		c.Note = "is rebooted"
@@ -54,14 +53,14 @@ func addMaintenanceChange(c *layout.Change, step plan.Step) {
 
 // foldedMaintenance returns the rows for a plan's maintenance steps, each as a group of steps. Nodes that go through the
 // same sequence share their rows, even if their services differ.
-func foldedMaintenance(steps []plan.Step) (rows [][]plan.Step) {
-	isPreflight := func(s plan.Step) bool { return s.Kind == document.Preflight }
-	rows = words.GroupBy(lists.Filter(steps, isPreflight), func(s plan.Step) string { return s.Command })
-	steps = lists.Filter(steps, func(s plan.Step) bool { return s.Maintains() && !isPreflight(s) })
-	rowsByNode := lists.Map(words.GroupBy(steps, plan.Step.Where), mergeConstraintSteps)
+func foldedMaintenance(steps []document.Step) (rows [][]document.Step) {
+	isPreflight := func(s document.Step) bool { return s.Kind == document.Preflight }
+	rows = words.GroupBy(lists.Filter(steps, isPreflight), func(s document.Step) string { return s.Command })
+	steps = lists.Filter(steps, func(s document.Step) bool { return s.Maintains() && !isPreflight(s) })
+	rowsByNode := lists.Map(words.GroupBy(steps, document.Step.Where), mergeConstraintSteps)
 	for _, similar := range words.GroupBy(rowsByNode, maintenanceSequence) {
 		for i := range similar[0] {
-			var row []plan.Step
+			var row []document.Step
 			for _, ofNode := range similar {
 				row = append(row, ofNode[i]...)
 			}
@@ -73,19 +72,19 @@ func foldedMaintenance(steps []plan.Step) (rows [][]plan.Step) {
 }
 
 // mergeConstraintSteps returns the rows of one node: one for all its constraints, and one for each other step.
-func mergeConstraintSteps(steps []plan.Step) (rows [][]plan.Step) {
+func mergeConstraintSteps(steps []document.Step) (rows [][]document.Step) {
 	for i, step := range steps {
 		if i > 0 && step.Tie != nil && steps[i-1].Tie != nil {
 			rows[len(rows)-1] = append(rows[len(rows)-1], step)
 		} else {
-			rows = append(rows, []plan.Step{step})
+			rows = append(rows, []document.Step{step})
 		}
 	}
 	return rows
 }
 
 // maintenanceSequence returns a key that is equal for nodes whose rows differ only in their services.
-func maintenanceSequence(rows [][]plan.Step) (key string) {
+func maintenanceSequence(rows [][]document.Step) (key string) {
 	for _, row := range rows {
 		key += fmt.Sprintln(row[0].Kind, row[0].Risk, row[0].Change)
 	}
@@ -93,7 +92,7 @@ func maintenanceSequence(rows [][]plan.Step) (key string) {
 }
 
 // withAllServices returns a copy of a row's first step that names the services and containers of all its steps.
-func withAllServices(row []plan.Step) plan.Step {
+func withAllServices(row []document.Step) document.Step {
 	first := row[0]
 	var wait document.ServiceWait
 	for _, step := range row {

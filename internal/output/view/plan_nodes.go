@@ -13,7 +13,6 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -21,8 +20,8 @@ import (
 // share an entry.
 func (v planView) nodeChanges() (diff layout.Diff) {
 	var all []layout.Change
-	byEntry := words.GroupBy(v.Steps, func(s plan.Step) string {
-		isJoining := func(o plan.Step) bool { return o.Kind == plan.Join && o.Node == s.Node }
+	byEntry := words.GroupBy(v.Steps, func(s document.Step) string {
+		isJoining := func(o document.Step) bool { return o.Kind == document.Join && o.Node == s.Node }
 		if s.Node != "" && slices.ContainsFunc(v.Steps, isJoining) {
 			return s.Node
 		}
@@ -51,7 +50,7 @@ func (v planView) nodeChanges() (diff layout.Diff) {
 }
 
 // nodeChange combines the steps on one node into a diff entry whose subject is the node's name.
-func nodeChange(steps []plan.Step) layout.Change {
+func nodeChange(steps []document.Step) layout.Change {
 	c := changeOf(layout.Update, stepTargetName(steps[0]), "")
 	set := func(attributes ...layout.Attribute) {
 		for _, a := range attributes {
@@ -63,8 +62,8 @@ func nodeChange(steps []plan.Step) layout.Change {
 			}
 		}
 	}
-	removals := lists.Filter(steps, func(s plan.Step) bool { return s.Kind == plan.RemoveNode })
-	if i := slices.IndexFunc(steps, func(s plan.Step) bool { return s.Kind == plan.Join && s.Join != nil }); i >= 0 {
+	removals := lists.Filter(steps, func(s document.Step) bool { return s.Kind == document.RemoveNode })
+	if i := slices.IndexFunc(steps, func(s document.Step) bool { return s.Kind == document.Join && s.Join != nil }); i >= 0 {
 		join := steps[i].Join
 		c.Action, c.Note = layout.Add, "joins as a "+join.Role
 		if join.Keep {
@@ -74,8 +73,8 @@ func nodeChange(steps []plan.Step) layout.Change {
 			c.Note += ", and replaces " + words.Count(len(removals), "old entry", "old entries")
 		}
 		set(nodeAttributes(nil, &document.NodeChange{Availability: join.Availability, Labels: join.Labels})...)
-		steps = lists.Filter(steps[i:], func(s plan.Step) bool { return s.Entry == "" })
-	} else if len(removals) > 0 && removals[0].Risk == plan.Safe { // the host stays, under another ID
+		steps = lists.Filter(steps[i:], func(s document.Step) bool { return s.Entry == "" })
+	} else if len(removals) > 0 && removals[0].Risk == document.Safe { // the host stays, under another ID
 		return changeOf(layout.Update, c.Subject, "replaces the old entry "+removals[0].Entry)
 	} else if len(removals) > 0 {
 		return changeOf(layout.Remove, c.Subject, "entry "+removals[0].Entry+" is removed from the swarm")
@@ -85,11 +84,11 @@ func nodeChange(steps []plan.Step) layout.Change {
 		switch {
 		case step.Maintains():
 			addMaintenanceChange(&c, step)
-		case step.Kind == plan.Promote:
+		case step.Kind == document.Promote:
 			set(layout.Attribute{Name: "role", Old: worker, New: manager})
-		case step.Kind == plan.Demote:
+		case step.Kind == document.Demote:
 			set(layout.Attribute{Name: "role", Old: manager, New: worker})
-		case step.Kind == plan.Leave:
+		case step.Kind == document.Leave:
 			c.Action, c.Note = layout.Remove, "leaves the swarm"
 		case step.Change != nil:
 			set(nodeAttributes(step.OldNode, step.Change)...)
@@ -142,7 +141,7 @@ func nodeAttributes(old, next *document.NodeChange) (list []layout.Attribute) {
 }
 
 // withMaskedLabels returns a copy of a step in which the values of sensitive labels are masked.
-func withMaskedLabels(step plan.Step) plan.Step {
+func withMaskedLabels(step document.Step) document.Step {
 	for _, field := range []**document.NodeChange{&step.Change, &step.OldNode} {
 		if *field != nil {
 			change := **field

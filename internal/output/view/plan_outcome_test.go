@@ -7,14 +7,14 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/view"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/plan/planfile"
 )
 
 // panelPlan returns a plan for a lab with twenty applications in Dokploy's layout.
-func panelPlan(t *testing.T, name string) *plan.Plan {
+func panelPlan(t *testing.T, name string) *document.Plan {
 	t.Helper()
 	p, _, err := planfile.Read(filepath.Join("testdata", "plan", "panel-"+name+".json"))
 	if err != nil {
@@ -32,7 +32,7 @@ func TestPlansUnderAPanel(t *testing.T) {
 				p.Hazards[i].Remedy = diag.Remedy(h.Code)
 			}
 		}
-		p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.IdentityOnNode, Text: "The identity is here."})
+		p.Hazards = append(p.Hazards, document.Hazard{Code: diag.IdentityOnNode, Text: "The identity is here."})
 		text := planText(view.Screen{Width: 80}, p)
 		fits(t, name, text, 80)
 		golden(t, filepath.Join("testdata", "plan", "panel-"+name+"-80.txt"), text)
@@ -47,11 +47,11 @@ func TestPlansUnderAPanel(t *testing.T) {
 
 func TestAnOutcomeHidesNoLoss(t *testing.T) {
 	p := panelPlan(t, "rollback")
-	p.Steps = append(p.Steps, plan.Step{ID: 90, Kind: plan.Adapt, Adapt: &document.Adaptation{Stopped: []string{"worker"}}, Notice: "A side effect."},
-		plan.Step{ID: 91, Kind: plan.StopContainers, Containers: []document.ContainerWork{{Name: "job"}}})
-	p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.DataReplaced, Text: "The copy is older.", Remedy: "Use the newer one."},
-		plan.Hazard{Code: diag.NotAsItWas, Text: "A volume is lost.", Remedy: "Restore it."}.AsTask(document.TaskMissing))
-	p.Unmet = []plan.Unmet{{Code: diag.PartUnfit, Reason: "A port is taken."}}
+	p.Steps = append(p.Steps, document.Step{ID: 90, Kind: document.Adapt, Adapt: &document.Adaptation{Stopped: []string{"worker"}}, Notice: "A side effect."},
+		document.Step{ID: 91, Kind: document.StopContainers, Containers: []document.ContainerWork{{Name: "job"}}})
+	p.Hazards = append(p.Hazards, document.Hazard{Code: diag.DataReplaced, Text: "The copy is older.", Remedy: "Use the newer one."},
+		document.Hazard{Code: diag.NotAsItWas, Text: "A volume is lost.", Remedy: "Restore it."}.AsTask(document.TaskMissing))
+	p.Unmet = []cluster.Unmet{{Code: diag.PartUnfit, Reason: "A port is taken."}}
 	text := unwrapped(planText(view.Screen{}, p))
 	for _, want := range []string{`"worker" stays stopped`, `"job" stays stopped`, "A side effect.",
 		"The copy is older. Use the newer one.", "A volume is lost [" + diag.NotAsItWas + "] Restore it.",
@@ -64,10 +64,10 @@ func TestAnOutcomeHidesNoLoss(t *testing.T) {
 
 func TestAnEarlierReleasesPlanShowsSideEffects(t *testing.T) {
 	p := panelPlan(t, "rollback")
-	restore := lists.FindPointer(p.Steps, func(s *plan.Step) bool { return s.Kind == plan.RestoreVolume })
+	restore := lists.FindPointer(p.Steps, func(s *document.Step) bool { return s.Kind == document.RestoreVolume })
 	restore.Reason += " The job runs again."
-	p.Steps = append(p.Steps, plan.Step{ID: 90, Kind: plan.RetireOld, Reason: "Takes w1 out of the swarm."},
-		plan.Step{ID: 91, Kind: plan.Adapt, Reason: "Connects a to the network b. A service gets new tasks for that."})
+	p.Steps = append(p.Steps, document.Step{ID: 90, Kind: document.RetireOld, Reason: "Takes w1 out of the swarm."},
+		document.Step{ID: 91, Kind: document.Adapt, Reason: "Connects a to the network b. A service gets new tasks for that."})
 	text := unwrapped(planText(view.Screen{}, p))
 	for _, want := range []string{"The job runs again.", "Takes w1 out of the swarm.", "gets new tasks"} {
 		if !strings.Contains(text, want) {
@@ -79,9 +79,9 @@ func TestAnEarlierReleasesPlanShowsSideEffects(t *testing.T) {
 func TestAnApprovalDoesNotRepeatTheReplacedSources(t *testing.T) {
 	p := serverRecovery(t)
 	for i, step := range p.Steps {
-		if step.Kind == plan.RestoreVolume && step.DataRestore.Volume != "" {
-			p.Steps[i].Risk = plan.Destructive
-			p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.DataReplaced, Step: step.ID,
+		if step.Kind == document.RestoreVolume && step.DataRestore.Volume != "" {
+			p.Steps[i].Risk = document.Destructive
+			p.Hazards = append(p.Hazards, document.Hazard{Code: diag.DataReplaced, Step: step.ID,
 				Text: `The data of volume "` + step.DataRestore.Volume + `" are replaced.`})
 		}
 	}

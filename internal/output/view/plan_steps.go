@@ -12,26 +12,25 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
 // riskWeakensProtection is shown in place of the risk of an otherwise safe step that reduces the protection of backups.
-const riskWeakensProtection plan.Risk = "weakens"
+const riskWeakensProtection document.Risk = "weakens"
 
-var riskTones = map[plan.Risk]layout.Tone{
-	plan.Interrupts: layout.Warning, riskWeakensProtection: layout.Warning,
-	plan.Deletes: layout.Critical, plan.Destructive: layout.Critical,
+var riskTones = map[document.Risk]layout.Tone{
+	document.Interrupts: layout.Warning, riskWeakensProtection: layout.Warning,
+	document.Deletes: layout.Critical, document.Destructive: layout.Critical,
 }
 
 // displayedRisk returns the risk to show for a step, which can differ from the risk in the plan file.
-func (v planView) displayedRisk(step plan.Step) plan.Risk {
-	isOfItsBlock := func(c plan.ProtectionChange) bool { return c.Less && c.Backup == step.Schedule.Backup }
+func (v planView) displayedRisk(step document.Step) document.Risk {
+	isOfItsBlock := func(c document.ProtectionChange) bool { return c.Less && c.Backup == step.Schedule.Backup }
 	switch {
-	case step.Risk == plan.Safe && step.Schedule != nil && slices.ContainsFunc(v.Protection, isOfItsBlock):
+	case step.Risk == document.Safe && step.Schedule != nil && slices.ContainsFunc(v.Protection, isOfItsBlock):
 		return riskWeakensProtection
 	case !v.isVerbose && step.Purpose() == document.ForRecovery && needsApprovalOnlyForEmptyHosts(v.Plan, v.approvals):
-		return plan.Safe // the hosts are empty, so nothing is stopped or replaced
+		return document.Safe // the hosts are empty, so nothing is stopped or replaced
 	}
 	return step.Risk
 }
@@ -58,7 +57,7 @@ type stepTitle struct{ nodes, action string }
 // stepTitles returns the titles of the plan's steps in order, followed by those of the backups and schedules that
 // apply runs afterwards.
 func (v planView) stepTitles() []stepTitle {
-	titles := lists.Map(v.Steps, func(s plan.Step) stepTitle { return v.groupTitle([]plan.Step{s}) })
+	titles := lists.Map(v.Steps, func(s document.Step) stepTitle { return v.groupTitle([]document.Step{s}) })
 	return append(titles, lists.Map(postPlanSteps(v.Plan), func(s postPlanStep) stepTitle { return s.stepTitle })...)
 }
 
@@ -71,7 +70,7 @@ func (v planView) numberedStepLabel(number int, kind string) string {
 }
 
 // stepNodesOrRepositories returns the nodes or repositories that some steps act on.
-func stepNodesOrRepositories(steps ...plan.Step) (nodes []string) {
+func stepNodesOrRepositories(steps ...document.Step) (nodes []string) {
 	for _, s := range steps {
 		nodes = lists.AppendIfAbsent(lists.AppendIfAbsent(nodes, stepTargetName(s)), s.With...)
 	}
@@ -85,12 +84,12 @@ func (v planView) stepTable() layout.Table {
 
 // stepsGroupedByRow groups the plan's steps by table row. More than maxUngroupedSimilarSteps steps that differ only in
 // their nodes or sources share one row, unless the output is verbose.
-func (v planView) stepsGroupedByRow() (groups [][]plan.Step) {
+func (v planView) stepsGroupedByRow() (groups [][]document.Step) {
 	steps := v.Steps
 	if !v.isVerbose {
-		groups, steps = foldedMaintenance(steps), slices.DeleteFunc(slices.Clone(steps), plan.Step.Maintains)
+		groups, steps = foldedMaintenance(steps), slices.DeleteFunc(slices.Clone(steps), document.Step.Maintains)
 	}
-	for _, group := range words.GroupBy(steps, func(step plan.Step) string {
+	for _, group := range words.GroupBy(steps, func(step document.Step) string {
 		action := v.describeAction(step)
 		if restoresNonDumpSource(step) {
 			action = words.MaskNodeInMessage(action, sourceID(step))
@@ -103,12 +102,12 @@ func (v planView) stepsGroupedByRow() (groups [][]plan.Step) {
 			groups = slices.AppendSeq(groups, slices.Chunk(group, 1))
 		}
 	}
-	slices.SortFunc(groups, func(a, b []plan.Step) int { return a[0].ID - b[0].ID })
+	slices.SortFunc(groups, func(a, b []document.Step) int { return a[0].ID - b[0].ID })
 	return groups
 }
 
 // groupTitle returns the title of the row for one step, or for several similar ones.
-func (v planView) groupTitle(group []plan.Step) stepTitle {
+func (v planView) groupTitle(group []document.Step) stepTitle {
 	step, action := group[0], v.describeAction(group[0])
 	if len(group) > 1 && restoresNonDumpSource(step) {
 		action = strings.Replace(action, sourceID(step), describeSourceKindCounts(lists.Map(group, restoredSource)), 1)
@@ -121,20 +120,20 @@ func (v planView) postPlanStepRow(s postPlanStep) layout.Row {
 	return layout.Row{Cells: []string{v.numberedStepLabel(s.number, string(s.kind)), s.nodes, s.action}, Details: details}
 }
 
-func (v planView) stepRow(group []plan.Step) layout.Row {
+func (v planView) stepRow(group []document.Step) layout.Row {
 	step, title, risk := group[0], v.groupTitle(group), v.displayedRisk(group[0])
 	var remarks []string
 	if len(group) > 1 {
 		remarks = append(remarks, words.Count(len(group), "step", "steps"))
 	}
-	if risk != plan.Safe {
+	if risk != document.Safe {
 		remarks = append(remarks, string(risk))
 	}
 	if len(remarks) > 0 {
 		title.action += " (" + strings.Join(remarks, ", ") + ")"
 	}
 	details, nodes := v.stepDetails(step), stepNodesOrRepositories(group...)
-	if isShortened := len(nodes) > maxUngroupedSimilarSteps; isShortened && (risk != plan.Safe || v.isVerbose) {
+	if isShortened := len(nodes) > maxUngroupedSimilarSteps; isShortened && (risk != document.Safe || v.isVerbose) {
 		details = append(details, layout.Paragraph{Label: "Nodes", Text: strings.Join(nodes, ", ")})
 	}
 	name := v.numberedStepLabel(step.ID, string(step.Kind))
@@ -142,14 +141,14 @@ func (v planView) stepRow(group []plan.Step) layout.Row {
 }
 
 // stepDetails returns what must be reviewed with a step: its side effects, the commands that it runs, and its sources.
-func (v planView) stepDetails(step plan.Step) []layout.Block {
+func (v planView) stepDetails(step document.Step) []layout.Block {
 	text := v.sideEffectNotice(step)
 	if v.isVerbose {
 		text = step.Reason + "\nThen " + DescribeQuorumMargin(step.Margin) + "."
 		if codes := stepHazardCodes(v.Plan, step.ID); len(codes) > 0 {
 			text += " See " + words.List(codes) + "."
 		}
-	} else if step.Kind == plan.ArchiveData && step.Data != nil {
+	} else if step.Kind == document.ArchiveData && step.Data != nil {
 		text = describeDatabaseMethods(step.Data.Sources)
 	} else if v.shortActionText(step) == "" {
 		_, text, _ = strings.Cut(step.Reason, ". ")
@@ -179,14 +178,14 @@ func (v planView) stepDetails(step plan.Step) []layout.Block {
 
 // redundantSentenceCounts maps each kind of step that can have a notice to the number of sentences at the start of its
 // reason that only repeat the step's row and the diff.
-var redundantSentenceCounts = map[plan.Kind]int{
-	plan.StopOld: 0, plan.StartNew: 0, plan.RetireOld: 0,
-	plan.Adapt: 1, plan.Rebalance: 2, plan.RestoreVolume: 2, plan.UpdateService: 2, plan.Prepare: 3,
+var redundantSentenceCounts = map[document.Kind]int{
+	document.StopOld: 0, document.StartNew: 0, document.RetireOld: 0,
+	document.Adapt: 1, document.Rebalance: 2, document.RestoreVolume: 2, document.UpdateService: 2, document.Prepare: 3,
 }
 
 // sideEffectNotice returns the description of a step's side effects, or "". Plans from earlier releases have no Notice
 // field, so their side effects are taken from the end of the reason.
-func (v planView) sideEffectNotice(step plan.Step) string {
+func (v planView) sideEffectNotice(step document.Step) string {
 	covered, canHaveNotice := redundantSentenceCounts[step.Kind]
 	if isCurrent := v.Request != nil || step.Notice != ""; isCurrent || !canHaveNotice {
 		return step.Notice
@@ -203,9 +202,9 @@ func labeledRedactedCommand(label, command string) string {
 func commandLine(args []string) string { return strings.Join(lists.Map(args, words.Argument), " ") }
 
 // describeDatabaseMethods returns a line for each dump, and for each method by which databases are copied.
-func describeDatabaseMethods(sources []plan.DataSource) (text string) {
+func describeDatabaseMethods(sources []document.DataSource) (text string) {
 	var databases []state.Database
-	for _, d := range lists.Filter(sources, func(d plan.DataSource) bool { return d.LeftOut == "" }) {
+	for _, d := range lists.Filter(sources, func(d document.DataSource) bool { return d.LeftOut == "" }) {
 		databases = append(databases, d.Databases...)
 		if d.Dump != nil && d.Dump.Kind != "" {
 			text += d.ID() + " is " + d.Dump.Words() + ".\n"
@@ -221,76 +220,76 @@ func describeDatabaseMethods(sources []plan.DataSource) (text string) {
 }
 
 // describeAction returns a few words on what a step does. It falls back to the first sentence of the step's reason.
-func (v planView) describeAction(step plan.Step) string {
+func (v planView) describeAction(step document.Step) string {
 	first, _, _ := strings.Cut(step.Reason, ". ")
 	return cmp.Or(v.shortActionText(step), words.Clause(first))
 }
 
 // actionTextByStepKind maps a kind of step to its short description, for the kinds whose description needs no details.
-var actionTextByStepKind = map[plan.Kind]string{
-	plan.Stop:             "stop Docker",
-	plan.Start:            "start Docker",
-	plan.Unlock:           "unlock the manager",
-	plan.Archive:          "copy the swarm state",
-	plan.Retain:           "protect anonymous volumes",
-	plan.Hold:             "stop Docker until the new cluster exists",
-	plan.Fence:            "stop Docker, and move any swarm state aside",
-	plan.Save:             "store a safety copy of the swarm state",
-	plan.Prepare:          "build the new swarm state",
-	plan.Restore:          "install the new state, move any old one aside",
-	plan.Init:             "start the new cluster",
-	plan.RemoveNode:       "remove the node entry",
-	plan.UpdateNode:       "set labels and availability",
-	plan.Await:            "wait for workers to reconnect",
-	plan.RotateJoinTokens: "replace the join tokens",
-	plan.RotateUnlockKey:  "replace the unlock key",
-	plan.Check:            "run your check",
-	plan.Promote:          "promote to manager",
-	plan.Demote:           "demote to worker",
-	plan.Leave:            "leave the swarm",
-	plan.UpdateSwarm:      "change the swarm's settings",
-	plan.Adapt:            "adapt services to their nodes and images",
-	plan.CopyAhead:        "copy the data while the applications run",
-	document.CatchUp:      "back up, and copy the changes while the applications run",
-	plan.StopOld:          "stop the applications, and back up their last writes",
-	plan.StartNew:         "restore the last changes, and start the applications",
-	plan.RetireOld:        "finish the move, and make a backup",
-	document.SetAside:     "rename the old copies",
-	plan.CopyBackup:       "copy the backup",
-	plan.PutSchedule:      "install the binary, the configuration and a timer",
-	plan.TakeSchedule:     "remove the timer, the binary and the keys",
-	plan.Authorize:        "set up the schedule's ssh key",
-	plan.Revoke:           "remove the schedule's ssh key",
+var actionTextByStepKind = map[document.Kind]string{
+	document.Stop:             "stop Docker",
+	document.Start:            "start Docker",
+	document.Unlock:           "unlock the manager",
+	document.Archive:          "copy the swarm state",
+	document.Retain:           "protect anonymous volumes",
+	document.Hold:             "stop Docker until the new cluster exists",
+	document.Fence:            "stop Docker, and move any swarm state aside",
+	document.Save:             "store a safety copy of the swarm state",
+	document.Prepare:          "build the new swarm state",
+	document.Restore:          "install the new state, move any old one aside",
+	document.Init:             "start the new cluster",
+	document.RemoveNode:       "remove the node entry",
+	document.UpdateNode:       "set labels and availability",
+	document.Await:            "wait for workers to reconnect",
+	document.RotateJoinTokens: "replace the join tokens",
+	document.RotateUnlockKey:  "replace the unlock key",
+	document.Check:            "run your check",
+	document.Promote:          "promote to manager",
+	document.Demote:           "demote to worker",
+	document.Leave:            "leave the swarm",
+	document.UpdateSwarm:      "change the swarm's settings",
+	document.Adapt:            "adapt services to their nodes and images",
+	document.CopyAhead:        "copy the data while the applications run",
+	document.CatchUp:          "back up, and copy the changes while the applications run",
+	document.StopOld:          "stop the applications, and back up their last writes",
+	document.StartNew:         "restore the last changes, and start the applications",
+	document.RetireOld:        "finish the move, and make a backup",
+	document.SetAside:         "rename the old copies",
+	document.CopyBackup:       "copy the backup",
+	document.PutSchedule:      "install the binary, the configuration and a timer",
+	document.TakeSchedule:     "remove the timer, the binary and the keys",
+	document.Authorize:        "set up the schedule's ssh key",
+	document.Revoke:           "remove the schedule's ssh key",
 }
 
 // shortActionText returns a few words on what a step does, or "" if only the step's reason describes its effects.
-func (v planView) shortActionText(step plan.Step) string {
-	host := lists.Find(v.Fingerprint.Hosts, func(h plan.HostPrint) bool { return h.Name == step.Node })
-	endsRestore := step.Kind == plan.Resume && step.RestoresData() && v.Recovery == nil
-	beginsOrRestores := func(s plan.Step) bool {
+func (v planView) shortActionText(step document.Step) string {
+	host := lists.Find(v.Fingerprint.Hosts, func(h document.HostPrint) bool { return h.Name == step.Node })
+	endsRestore := step.Kind == document.Resume && step.RestoresData() && v.Recovery == nil
+	beginsOrRestores := func(s document.Step) bool {
 		if s.RestoresSource() {
 			return true
 		}
-		return s.Kind == plan.Quiesce && s.RestoresData() && s.DataRestore.ID == step.DataRestore.ID
+		return s.Kind == document.Quiesce && s.RestoresData() && s.DataRestore.ID == step.DataRestore.ID
 	}
 	switch {
-	case step.Kind.HoldsEngine() && host.NodeID+host.ClusterID == "" && v.displayedRisk(step) == plan.Safe:
+	case step.Kind.HoldsEngine() && host.NodeID+host.ClusterID == "" && v.displayedRisk(step) == document.Safe:
 		return "make sure that no old swarm is running"
 	case endsRestore && !slices.ContainsFunc(v.Steps, beginsOrRestores):
 		return "" // the step may close an interrupted restore whose data was never restored
 	case endsRestore && len(step.DataRestore.Services)+len(step.DataRestore.InPlaceOf) == 0:
 		return "finish the restore, and start what it stopped"
-	case step.Kind == plan.Start && step.Risk == plan.Interrupts:
+	case step.Kind == document.Start && step.Risk == document.Interrupts:
 		return "restart Docker"
-	case step.Kind == plan.Verify && step.Drill != "":
+	case step.Kind == document.Verify && step.Drill != "":
 		return "test the backup in a drill on " + step.Drill + ", and store it"
-	case step.Kind == plan.Verify:
+	case step.Kind == document.Verify:
 		return "check the backup, and store it"
-	case step.Kind == plan.RemoveNode && step.Risk == plan.Safe:
+	case step.Kind == document.RemoveNode && step.Risk == document.Safe:
 		return "remove an old node entry"
-	case step.Kind == plan.Join:
+	case step.Kind == document.Join:
 		return "join as a " + cmp.Or(step.Role(), "node")
-	case step.Kind == plan.Rebalance:
+	case step.Kind == document.Rebalance:
 		return "restart " + step.Service + " to spread its tasks"
 	case step.Change != nil && step.Change.Labels == nil:
 		return "set the availability to " + step.Change.Availability
@@ -310,9 +309,9 @@ func (v planView) shortActionText(step plan.Step) string {
 }
 
 // dataActionText returns a few words on what a step does to applications or their data, or "" for any other step.
-func dataActionText(step plan.Step) string {
+func dataActionText(step document.Step) string {
 	// A step has only the fields that apply to its kind.
-	var data plan.DataWork
+	var data document.DataWork
 	if step.Data != nil {
 		data = *step.Data
 	}
@@ -325,29 +324,29 @@ func dataActionText(step plan.Step) string {
 	switch {
 	case len(data.Commands) > 0 && len(services) == 0:
 		return "run your commands"
-	case step.Kind == plan.Quiesce && len(services) > 0:
+	case step.Kind == document.Quiesce && len(services) > 0:
 		return "scale " + words.Few(services, maxListedNames) + " to 0"
-	case step.Kind == plan.Quiesce && step.RestoresData():
+	case step.Kind == document.Quiesce && step.RestoresData():
 		return "record the restore in the swarm"
-	case step.Kind == plan.Resume && restore.Postponed != nil:
+	case step.Kind == document.Resume && restore.Postponed != nil:
 		return "start what has its data"
-	case step.Kind == plan.Resume && !step.GivesScaleBack() && len(restore.InPlaceOf) == 0:
+	case step.Kind == document.Resume && !step.GivesScaleBack() && len(restore.InPlaceOf) == 0:
 		return "start " + namesOrCount(services, "services")
-	case step.Kind == plan.ArchiveData:
+	case step.Kind == document.ArchiveData:
 		return data.Words(step.Kind)
 	case len(restore.Replays) > 0:
 		return "restore " + sourceID(step) + ", and replay its WAL"
-	case step.Kind == plan.RestoreVolume && step.RestoresData() && restore.Dump == nil:
+	case step.Kind == document.RestoreVolume && step.RestoresData() && restore.Dump == nil:
 		return "restore " + sourceID(step)
-	case step.Kind == plan.LoadImage && step.RestoresData():
+	case step.Kind == document.LoadImage && step.RestoresData():
 		return "load " + sourceID(step)
-	case step.Kind == plan.RestoreFiles && len(restore.Routes) > 0:
+	case step.Kind == document.RestoreFiles && len(restore.Routes) > 0:
 		return "add missing middlewares for the restored routes"
-	case step.Kind == plan.RestoreFiles:
+	case step.Kind == document.RestoreFiles:
 		return "restore " + words.Count(len(restore.Paths), "path", "paths") + " without stopping anything"
-	case step.Kind == plan.StopContainers:
+	case step.Kind == document.StopContainers:
 		return "stop " + words.List(containers)
-	case step.Kind == plan.RestoreContainers && step.Risk == plan.Safe: // a riskier step also replaces containers
+	case step.Kind == document.RestoreContainers && step.Risk == document.Safe: // a riskier step also replaces containers
 		return "restore " + namesOrCount(containers, "containers")
 	case step.Objects != nil:
 		objects := lists.Map(step.Objects.Objects, func(o document.ObjectBack) string { return cmp.Or(o.As, o.Name) })

@@ -7,16 +7,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/view"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/plan/planfile"
 )
 
 // serverRecovery returns the plan that recovers the lab's server of twenty applications onto an empty host.
-func serverRecovery(t *testing.T) *plan.Plan {
+func serverRecovery(t *testing.T) *document.Plan {
 	t.Helper()
 	p, _, err := planfile.Read(filepath.Join("testdata", "plan", "server-recovery.json"))
 	if err != nil {
@@ -25,7 +24,7 @@ func serverRecovery(t *testing.T) *plan.Plan {
 	return p
 }
 
-func planText(s view.Screen, p *plan.Plan) string {
+func planText(s view.Screen, p *document.Plan) string {
 	return shown(s, func(s view.Screen) { s.Plan(p, "sha256:0") })
 }
 
@@ -57,13 +56,13 @@ func TestServerRecoveryWithAnHourlyBackupIsSummarised(t *testing.T) {
 	const hourly = "20261228T082800Z-aaaaaa"
 	p, newer := serverRecovery(t), map[string]string{"app01": hourly, "app17": hourly}
 	for _, step := range p.Steps {
-		if step.Kind == plan.Resume {
+		if step.Kind == document.Resume {
 			step.DataRestore.Newer = newer
 		} else if step.Origin != nil && newer[step.Origin.Application] != "" {
 			step.DataRestore.Backup = hourly
 		}
 	}
-	p.Hazards = append(p.Hazards, plan.Hazard{Code: "RQ153", Text: "app01 and app17 come from backup " + hourly + "."})
+	p.Hazards = append(p.Hazards, document.Hazard{Code: "RQ153", Text: "app01 and app17 come from backup " + hourly + "."})
 	text := planText(view.Screen{Width: 80}, p)
 	if strings.Count(text, "\n") > 52 || !regexp.MustCompile("Restored from backup "+hourly+`(.+\n)+.*app01(.+\n)*.*app17`).MatchString(text) {
 		t.Errorf("the plan is too long, or does not name the hourly backup:\n%s", text)
@@ -73,10 +72,10 @@ func TestServerRecoveryWithAnHourlyBackupIsSummarised(t *testing.T) {
 // A group hides nothing that sets one of its sources apart.
 func TestGroupedSourcesKeepTheirDifferences(t *testing.T) {
 	p := serverRecovery(t)
-	p.Fingerprint.Hosts = append(p.Fingerprint.Hosts, plan.HostPrint{Name: "m2"})
+	p.Fingerprint.Hosts = append(p.Fingerprint.Hosts, document.HostPrint{Name: "m2"})
 	for i := range p.Steps {
 		step := &p.Steps[i]
-		if step.Kind != plan.RestoreVolume || step.DataRestore.Volume == "" {
+		if step.Kind != document.RestoreVolume || step.DataRestore.Volume == "" {
 			continue
 		}
 		fate := "They are moved aside, not deleted."
@@ -86,8 +85,8 @@ func TestGroupedSourcesKeepTheirDifferences(t *testing.T) {
 		if step.DataRestore.Volume == "app01_db" {
 			step.Origin.Node = "w1"
 		}
-		step.Risk, step.Reason = plan.Destructive, "Restores it. "+fate
-		p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.DataReplaced, Step: step.ID, Node: step.Node, Remedy: "Approve it.",
+		step.Risk, step.Reason = document.Destructive, "Restores it. "+fate
+		p.Hazards = append(p.Hazards, document.Hazard{Code: diag.DataReplaced, Step: step.ID, Node: step.Node, Remedy: "Approve it.",
 			Text: fmt.Sprintf("The current data of volume %q on m1 are replaced. %s", step.DataRestore.Volume, fate)})
 	}
 	text := unwrapped(planText(view.Screen{}, p))
@@ -105,18 +104,18 @@ func TestGroupedSourcesKeepTheirDifferences(t *testing.T) {
 func unwrapped(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 func TestEqualChangesAndProblemsAppearOnce(t *testing.T) {
-	p := &plan.Plan{}
+	p := &document.Plan{}
 	for i, label := range []string{"ssd", "ssd", "hdd", "ssd", "ssd"} {
 		node, source := fmt.Sprint("w", i+1), fmt.Sprint("volume.data", i+1)
-		p.Steps = append(p.Steps, plan.Step{ID: i + 1, Kind: plan.UpdateNode, Node: node, Risk: plan.Safe,
-			OldNode: &plan.NodeChange{}, Change: &plan.NodeChange{Labels: map[string]string{"disk": label}}})
-		p.Unmet = append(p.Unmet, plan.Unmet{Code: diag.DataUnfit, Goal: source + " is restored", Reason: source + " has no node.",
+		p.Steps = append(p.Steps, document.Step{ID: i + 1, Kind: document.UpdateNode, Node: node, Risk: document.Safe,
+			OldNode: &document.NodeChange{}, Change: &document.NodeChange{Labels: map[string]string{"disk": label}}})
+		p.Unmet = append(p.Unmet, cluster.Unmet{Code: diag.DataUnfit, Goal: source + " is restored", Reason: source + " has no node.",
 			Remedy: "To do without it: requeen plan -exclude=" + source})
 	}
 	const text, remedy = "runs on w2 without its data.", "Send it back."
 	p.Troubles = []document.Trouble{{Name: "shop", Text: text, Remedy: remedy, Fails: true}}
-	p.Applications = []plan.Forecast{{Name: "shop", Outcome: document.WithoutData, Text: text, Remedy: remedy}}
-	p.Unmet = append(p.Unmet, plan.Unmet{Code: diag.DataLeftBehind, Goal: "run shop with its data", Reason: "shop " + text, Remedy: remedy})
+	p.Applications = []document.Forecast{{Name: "shop", Outcome: document.WithoutData, Text: text, Remedy: remedy}}
+	p.Unmet = append(p.Unmet, cluster.Unmet{Code: diag.DataLeftBehind, Goal: "run shop with its data", Reason: "shop " + text, Remedy: remedy})
 	golden(t, filepath.Join("testdata", "plan", "equal.txt"), planText(view.Screen{}, p))
 }
 
@@ -136,7 +135,7 @@ func TestPlansHideNoDecision(t *testing.T) {
 				t.Errorf("%s: %s is shown: %v\n%s", file, h.Code, isShown, text)
 			}
 		}
-		approvals := apply.NeedsApproval(p)
+		approvals := document.CodesNeedingApproval(p)
 		_, decisions, asks := strings.Cut(text, "\nNeeds approval: ")
 		hasFlag := strings.Contains(decisions, "-approve="+strings.Join(approvals, ",")+"\n")
 		if asks != (len(approvals) > 0) || hasFlag != asks || strings.Contains(decisions, "\nGoal") {

@@ -7,15 +7,15 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // describeProtectionChange returns a clause if the configuration changes how well the data is protected, or "".
-func describeProtectionChange(p *plan.Plan) string {
+func describeProtectionChange(p *document.Plan) string {
 	switch {
 	case p.LessensProtection():
 		return "the configuration gives less protection"
-	case slices.ContainsFunc(p.Protection, func(c plan.ProtectionChange) bool { return !c.OldUnknown }):
+	case slices.ContainsFunc(p.Protection, func(c document.ProtectionChange) bool { return !c.OldUnknown }):
 		return "the configuration changes the protection"
 	}
 	return ""
@@ -23,9 +23,9 @@ func describeProtectionChange(p *plan.Plan) string {
 
 // protectionDiff returns the changes of backup settings that reduce protection if isLess is true, and all other such
 // changes if it is false.
-func protectionDiff(p *plan.Plan, isLess bool) (diff layout.Diff) {
-	changes := lists.Filter(p.Protection, func(c plan.ProtectionChange) bool { return c.Less == isLess })
-	for _, block := range words.GroupBy(changes, func(c plan.ProtectionChange) string { return c.Backup }) {
+func protectionDiff(p *document.Plan, isLess bool) (diff layout.Diff) {
+	changes := lists.Filter(p.Protection, func(c document.ProtectionChange) bool { return c.Less == isLess })
+	for _, block := range words.GroupBy(changes, func(c document.ProtectionChange) string { return c.Backup }) {
 		// A pull request's comment keeps or omits a change as a whole, so no change may be very long.
 		for some := range slices.Chunk(block, maxListedNames) {
 			attributes := lists.Map(some, protectionAttribute)
@@ -35,7 +35,7 @@ func protectionDiff(p *plan.Plan, isLess bool) (diff layout.Diff) {
 	return diff
 }
 
-func protectionAttribute(c plan.ProtectionChange) layout.Attribute {
+func protectionAttribute(c document.ProtectionChange) layout.Attribute {
 	a := layout.Attribute{Name: c.Setting, Old: cmp.Or(words.List(c.Old), "none"), New: cmp.Or(words.List(c.New), "none")}
 	if c.OldUnknown {
 		a.Old = "(not known)"

@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/output/view"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
-var protectionChanges = []plan.ProtectionChange{
+var protectionChanges = []document.ProtectionChange{
 	{Backup: "state", Setting: "sources", Old: []string{"volume.shop_db", "volume.shop_files"}, New: []string{"left out"}, Less: true},
 	{Backup: "state", Setting: "exclude", New: []string{"volume.shop_*"}, Less: true, Effect: "New backups lack what matches."},
 	{Backup: "state", Setting: "keep", OldUnknown: true, New: []string{"last 1"}, Less: true, Deletes: 4, Effect: `4 of 5 backups in "local" will be deleted.`},

@@ -7,17 +7,17 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // fewBackups is how many deleted backups are listed singly.
 const fewBackups = 5
 
 // deletedBackups returns the diff of a prune step. Many backups become ranges, in which no backup is kept.
-func deletedBackups(step plan.Step) (diff layout.Diff) {
+func deletedBackups(step document.Step) (diff layout.Diff) {
 	list := step.Prune.Remove
-	continues := func(a, b plan.Judged) bool {
-		isBetween := func(k plan.Judged) bool { return !k.TakenAt.Before(a.TakenAt) && !k.TakenAt.After(b.TakenAt) }
+	continues := func(a, b document.Judged) bool {
+		isBetween := func(k document.Judged) bool { return !k.TakenAt.Before(a.TakenAt) && !k.TakenAt.After(b.TakenAt) }
 		return len(list) > fewBackups && a.Short() == b.Short() && !slices.ContainsFunc(step.Prune.Keep, isBetween)
 	}
 	for first, last := 0, 0; first < len(list); first = last + 1 {
@@ -35,8 +35,8 @@ func deletedBackups(step plan.Step) (diff layout.Diff) {
 }
 
 // retention returns why each backup is deleted or kept, or else the command that shows it.
-func (v planView) retention(prune *plan.Prune) layout.Block {
-	row := func(j plan.Judged) layout.Row { return layout.Row{Cells: []string{j.ID, j.Why()}} }
+func (v planView) retention(prune *document.Prune) layout.Block {
+	row := func(j document.Judged) layout.Row { return layout.Row{Cells: []string{j.ID, j.Why()}} }
 	switch {
 	case prune == nil:
 	case v.isVerbose:

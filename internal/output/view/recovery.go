@@ -10,22 +10,22 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
-func recoveryText(r *plan.Recovery) string {
+func recoveryText(r *document.Recovery) string {
 	var parts []string
 	switch r.Rung {
-	case plan.RungStart:
+	case document.RungStart:
 		if r.LosesFile {
 			return "starts or unlocks the existing managers. A damaged file is set aside. ID " + r.ID + "."
 		}
 		return "starts or unlocks the existing managers. Nothing is replaced or lost. ID " + r.ID + "."
-	case plan.RungGrow:
+	case document.RungGrow:
 		return "lets managers join the running swarm again. ID " + r.ID + "."
-	case plan.RungForce:
+	case document.RungForce:
 		parts = append(parts, fmt.Sprintf("builds a new cluster from %s (%s)", r.Node, r.Address))
-	case plan.RungRestore:
+	case document.RungRestore:
 		parts = append(parts, fmt.Sprintf("restores backup %s from repository %q on %s (%s)", r.Backup, r.Repository,
 			r.Node, r.Address))
 	}
@@ -38,7 +38,7 @@ func recoveryText(r *plan.Recovery) string {
 	return strings.Join(parts, ", ") + epochText(r) + "."
 }
 
-func epochText(r *plan.Recovery) string {
+func epochText(r *document.Recovery) string {
 	text := ". New epoch: " + r.ID
 	if r.ParentEpoch != "" && r.ParentEpoch != r.ID {
 		text += " (before: " + r.ParentEpoch + ")"
@@ -46,21 +46,21 @@ func epochText(r *plan.Recovery) string {
 	return text
 }
 
-func recoveryDetails(r *plan.Recovery) layout.Block {
+func recoveryDetails(r *document.Recovery) layout.Block {
 	if r == nil {
 		return nil
 	}
-	endings := lists.Map(r.Containers, func(c plan.Ending) layout.Row { return layout.Row{Cells: []string{endingText(c)}} })
+	endings := lists.Map(r.Containers, func(c document.Ending) layout.Row { return layout.Row{Cells: []string{endingText(c)}} })
 	return layout.UntitledSection(layout.Paragraph{Label: "Recovery", Text: recoveryText(r)}, titled("Containers that stop", layout.Table{Rows: endings}))
 }
 
 // survivors compares the managers from which a new cluster could be made.
 func (v planView) survivors() layout.Block {
-	isInHazard := slices.ContainsFunc(v.Hazards, func(h plan.Hazard) bool { return h.Code == diag.StateReplaced })
+	isInHazard := slices.ContainsFunc(v.Hazards, func(h document.Hazard) bool { return h.Code == diag.StateReplaced })
 	if v.Recovery == nil || isInHazard && !v.isVerbose {
 		return nil
 	}
-	return titled("Surviving managers", layout.Table{Rows: lists.Map(v.Recovery.Survivors, func(s plan.Survivor) layout.Row {
+	return titled("Surviving managers", layout.Table{Rows: lists.Map(v.Recovery.Survivors, func(s document.Survivor) layout.Row {
 		choice := "chosen"
 		if !s.Chosen {
 			choice = "with this one you would lose " + s.Loses
@@ -71,8 +71,8 @@ func (v planView) survivors() layout.Block {
 
 // unfenced returns the managers that may still run, except those that a hazard names.
 func (v planView) unfenced() (diff layout.Diff) {
-	for _, u := range cmp.Or(v.Recovery, &plan.Recovery{}).Unfenced {
-		namesIt := func(h plan.Hazard) bool {
+	for _, u := range cmp.Or(v.Recovery, &document.Recovery{}).Unfenced {
+		namesIt := func(h document.Hazard) bool {
 			return h.Code == diag.ManagerUnfenced && names(h.Text, cmp.Or(u.Node, u.Address))
 		}
 		if v.isVerbose || !slices.ContainsFunc(v.Hazards, namesIt) {
@@ -83,7 +83,7 @@ func (v planView) unfenced() (diff layout.Diff) {
 }
 
 // unfencedText names who can't be fenced. The step that makes the new cluster says that it is probed again.
-func unfencedText(u plan.Unfenced) string {
+func unfencedText(u document.Unfenced) string {
 	name, said := u.Node, ""
 	if name == "" {
 		name = "not in the configuration"
@@ -95,7 +95,7 @@ func unfencedText(u plan.Unfenced) string {
 }
 
 // endingText says how a container ends.
-func endingText(c plan.Ending) string {
+func endingText(c document.Ending) string {
 	name := cmp.Or(c.Name, c.Container[:min(12, len(c.Container))])
 	text := fmt.Sprintf("container %s on %s is %s", name, c.Node, c.Fate)
 	if c.Restarts {

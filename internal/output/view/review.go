@@ -12,13 +12,12 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
 // Review is a plan as it is given to whoever approves it.
 type Review struct {
-	Plan   *plan.Plan
+	Plan   *document.Plan
 	Digest string
 	// File is the plan file, and Dir the directory of -chdir, as the command that
 	// applies it has to name them; Dir is empty where there was none.

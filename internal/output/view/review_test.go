@@ -8,9 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/view"
-	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // reviewed is one of plan's golden plans as it is given to a reviewer.
@@ -70,7 +71,7 @@ func TestReviewNamesEveryManagerOnce(t *testing.T) {
 func TestReviewNamesEveryServiceThatIsDown(t *testing.T) {
 	r := reviewed(t, "due")
 	for i := range 40 {
-		r.Plan.Hazards = append(r.Plan.Hazards, plan.Hazard{Code: "RQ160", Step: 1, Remedy: "Choose a quiet hour.",
+		r.Plan.Hazards = append(r.Plan.Hazards, document.Hazard{Code: "RQ160", Step: 1, Remedy: "Choose a quiet hour.",
 			Text: fmt.Sprintf("shop_db%d is down for up to 66 min, while volume \"data%d\" on w1 is read.", i, i)})
 	}
 	for i, text := 0, r.Markdown(); i < 40; i++ {
@@ -158,24 +159,24 @@ func TestReviewTellsWhatApproves(t *testing.T) {
 }
 
 // large is a plan of many steps, with everything that a step can have.
-func largePlan(steps int, word string) *plan.Plan {
+func largePlan(steps int, word string) *document.Plan {
 	p := forced()
 	p.Steps, p.Hazards = nil, nil
-	p.Picture = &plan.Picture{}
+	p.Picture = &document.Picture{}
 	for i := range steps {
 		name := "w" + strings.Repeat("0", i%3) + word + string(rune('a'+i%26))
-		s := plan.Step{ID: i + 1, Kind: plan.UpdateNode, Node: name, Reason: strings.Repeat("The labels of "+word+" are put back. ", 8), Risk: plan.Safe, Margin: plan.Margin{Managers: 3, Up: 3, Quorum: 2, Spare: 1}}
+		s := document.Step{ID: i + 1, Kind: document.UpdateNode, Node: name, Reason: strings.Repeat("The labels of "+word+" are put back. ", 8), Risk: document.Safe, Margin: document.Margin{Managers: 3, Up: 3, Quorum: 2, Spare: 1}}
 		switch {
 		case i%100 == 7:
-			s.Kind, s.Risk = plan.RemoveNode, plan.Destructive
-			p.Hazards = append(p.Hazards, plan.Hazard{Code: "RQ121", Step: s.ID, Text: strings.Repeat("It is gone with "+word+". ", 30), Remedy: strings.Repeat("Look at "+word+". ", 20)})
+			s.Kind, s.Risk = document.RemoveNode, document.Destructive
+			p.Hazards = append(p.Hazards, document.Hazard{Code: "RQ121", Step: s.ID, Text: strings.Repeat("It is gone with "+word+". ", 30), Remedy: strings.Repeat("Look at "+word+". ", 20)})
 		case i%50 == 3:
-			s.Kind, s.Risk = plan.Demote, plan.Interrupts
+			s.Kind, s.Risk = document.Demote, document.Interrupts
 		}
 		p.Steps = append(p.Steps, s)
-		p.Picture.Nodes = append(p.Picture.Nodes, plan.PictureNode{Name: name + string(rune('A'+i/26%26)), Part: plan.PartWorker, Look: plan.LookUp})
-		p.Picture.Changes = append(p.Picture.Changes, plan.PictureChange{Step: s.ID, Nodes: []plan.PictureNode{{Name: name, Part: plan.PartWorker, Look: plan.LookDown}}})
-		p.Unmet = append(p.Unmet, plan.Unmet{Code: "RQ218", Goal: name + " has its labels", Node: name, Reason: fmt.Sprintf("It has %s%d", word, i), Remedy: "Type docker node update " + word})
+		p.Picture.Nodes = append(p.Picture.Nodes, document.PictureNode{Name: name + string(rune('A'+i/26%26)), Part: document.PartWorker, Look: document.LookUp})
+		p.Picture.Changes = append(p.Picture.Changes, document.PictureChange{Step: s.ID, Nodes: []document.PictureNode{{Name: name, Part: document.PartWorker, Look: document.LookDown}}})
+		p.Unmet = append(p.Unmet, cluster.Unmet{Code: "RQ218", Goal: name + " has its labels", Node: name, Reason: fmt.Sprintf("It has %s%d", word, i), Remedy: "Type docker node update " + word})
 	}
 	p.Summary = strings.Repeat("update "+word+", ", steps)
 	p.Condition.Reason = strings.Repeat(word+" is down; ", steps)
@@ -235,9 +236,9 @@ func TestPageIsBounded(t *testing.T) {
 
 func TestNoFormatShowsAPasswordLabel(t *testing.T) {
 	r, labels := reviewed(t, "fresh"), map[string]string{"db_password": "hunter2"}
-	r.Plan.Steps = []plan.Step{{ID: 1, Kind: plan.Join, Node: "w1", Join: &plan.JoinAs{Role: "worker", Labels: labels}},
-		{ID: 2, Kind: plan.UpdateNode, Node: "w2", Change: &plan.NodeChange{Labels: labels},
-			OldNode: &plan.NodeChange{Labels: map[string]string{"db_password": "hunter1"}}}}
+	r.Plan.Steps = []document.Step{{ID: 1, Kind: document.Join, Node: "w1", Join: &document.JoinAs{Role: "worker", Labels: labels}},
+		{ID: 2, Kind: document.UpdateNode, Node: "w2", Change: &document.NodeChange{Labels: labels},
+			OldNode: &document.NodeChange{Labels: map[string]string{"db_password": "hunter1"}}}}
 	lines, err := json.Marshal(view.PlanLines(r.Plan, r.Digest))
 	if err != nil || r.Plan.Steps[0].Join.Labels["db_password"] != "hunter2" {
 		t.Fatalf("the plan has lost the value: %v", err)

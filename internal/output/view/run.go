@@ -12,7 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 const (
@@ -43,7 +43,7 @@ type Run struct {
 
 	mu    sync.Mutex
 	clock Clock
-	plan  *plan.Plan
+	plan  *document.Plan
 	out   stepWriter
 	began time.Time
 
@@ -75,7 +75,7 @@ const (
 func (r stepResult) isSuccess() bool { return r == resultDone || r == resultAlreadyDone }
 
 // NewRun returns the view of a run of p that begins now.
-func NewRun(s Screen, p *plan.Plan, clock Clock) *Run {
+func NewRun(s Screen, p *document.Plan, clock Clock) *Run {
 	v, now := s.planView(p), clock.Now()
 	r := &Run{clock: clock, plan: p, began: now, reportedAt: now, results: map[int]stepResult{}, folds: v.similarStepGroups()}
 	r.out = newStepWriter(s, v.stepTitles(), r.folds)
@@ -207,18 +207,18 @@ func (r *Run) progress(e ports.Event) {
 }
 
 func (r *Run) stepEnded(e ports.Event) {
-	step := lists.Find(r.plan.Steps, func(s plan.Step) bool { return s.ID == e.Step })
+	step := lists.Find(r.plan.Steps, func(s document.Step) bool { return s.ID == e.Step })
 	switch text := r.detailOf(e); {
 	case e.Type == ports.StepFailed:
 		r.end(e.Step, resultFailed)
 		r.holdError(e.Error)
-	case e.FailsRun && step.Kind == plan.AwaitServices: // the run's error has the count of running services
+	case e.FailsRun && step.Kind == document.AwaitServices: // the run's error has the count of running services
 		r.end(e.Step, resultFailed)
 	case e.FailsRun:
 		r.end(e.Step, resultFailed, text)
 	case e.Omitted:
 		r.end(e.Step, resultSkipped, text)
-	case r.IsScheduled && step.Kind != plan.Verify:
+	case r.IsScheduled && step.Kind != document.Verify:
 		r.end(e.Step, resultDone)
 	case e.Type == ports.StepSkipped:
 		r.end(e.Step, resultAlreadyDone, text)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // similarStepGroup tracks a group of similar steps that share one row of the plan's table. During the run, the steps that
@@ -26,7 +26,7 @@ type similarStepGroup struct {
 func (v planView) similarStepGroups() (folds []*similarStepGroup) {
 	for _, group := range v.stepsGroupedByRow() {
 		if len(group) > 1 && !group[0].Maintains() { // A maintenance finishes one node before it begins the next.
-			numbers := lists.Map(group, func(s plan.Step) int { return s.ID })
+			numbers := lists.Map(group, func(s document.Step) int { return s.ID })
 			folds = append(folds, &similarStepGroup{stepTitle: v.groupTitle(group).printable(), stepNumbers: numbers})
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // PostPlanStepProgress shows the progress of a backup or of the installation of schedules that follows a plan's own steps. That
@@ -22,7 +22,7 @@ type PostPlanStepProgress struct {
 // BeginSafetyBackup begins a step that shows a backup of a block before a plan's steps. It has no number, because the
 // plan's table does not list it.
 func BeginSafetyBackup(s Screen, block string, clock Clock) *PostPlanStepProgress {
-	r := NewRun(s, &plan.Plan{}, clock)
+	r := NewRun(s, &document.Plan{}, clock)
 	r.out = newStepWriter(s, []stepTitle{{action: "make " + describeBackupBlocks([]string{block})}}, nil)
 	r.out.isUnnumbered = true
 	return &PostPlanStepProgress{run: r, number: 1, began: r.began}
@@ -77,7 +77,7 @@ func (r *Run) beginPostPlanStep(matches func(postPlanStep) bool) *PostPlanStepPr
 }
 
 // EventHandler returns the function that shows the events of the step's own plan.
-func (s *PostPlanStepProgress) EventHandler(p *plan.Plan) func(ports.Event) {
+func (s *PostPlanStepProgress) EventHandler(p *document.Plan) func(ports.Event) {
 	r := s.run
 	titles := r.out.screen.planView(p).stepTitles()
 	return func(e ports.Event) {

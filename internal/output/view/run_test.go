@@ -15,7 +15,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/output/view"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 const mebibyte = 1 << 20
@@ -34,7 +34,7 @@ type testRun struct {
 	timers []func()
 }
 
-func newTestRun(s view.Screen, p *plan.Plan) *testRun {
+func newTestRun(s view.Screen, p *document.Plan) *testRun {
 	r := &testRun{now: time.Unix(0, 0), width: s.Width}
 	s.Out = &r.out
 	r.Run = view.NewRun(s, p, view.Clock{
@@ -110,11 +110,11 @@ func stepDone(step int, text string, routine ...string) ports.Event {
 	return e
 }
 
-func smallRecovery() *plan.Plan {
-	return &plan.Plan{Steps: []plan.Step{
-		{ID: 1, Kind: plan.Start, Node: "m1", Risk: plan.Safe},
-		{ID: 2, Kind: plan.RestoreVolume, Node: "w1", DataRestore: &plan.DataRestore{Kind: "volume", Name: "db"}},
-		{ID: 3, Kind: plan.AwaitServices, Node: "m1", Await: &plan.ServiceWait{Services: []string{"api"}}},
+func smallRecovery() *document.Plan {
+	return &document.Plan{Steps: []document.Step{
+		{ID: 1, Kind: document.Start, Node: "m1", Risk: document.Safe},
+		{ID: 2, Kind: document.RestoreVolume, Node: "w1", DataRestore: &document.DataRestore{Kind: "volume", Name: "db"}},
+		{ID: 3, Kind: document.AwaitServices, Node: "m1", Await: &document.ServiceWait{Services: []string{"api"}}},
 	}}
 }
 
@@ -236,7 +236,7 @@ func TestSafetyBackupIsOneLineWithoutANumber(t *testing.T) {
 	var out strings.Builder
 	clock := view.Clock{Now: func() time.Time { return time.Time{} }, AfterFunc: func(time.Duration, func()) {}}
 	step := view.BeginSafetyBackup(view.Screen{Out: &out}, "state", clock)
-	sink := step.EventHandler(&plan.Plan{Steps: []plan.Step{{ID: 1, Kind: plan.Archive, Node: "m1"}, {ID: 2, Kind: plan.Verify}}})
+	sink := step.EventHandler(&document.Plan{Steps: []document.Step{{ID: 1, Kind: document.Archive, Node: "m1"}, {ID: 2, Kind: document.Verify}}})
 	sink(stepDone(1, ""))
 	sink(stepDone(2, "Stored backup 1"))
 	sink(ports.Event{Type: ports.RunDone})
@@ -247,9 +247,9 @@ func TestSafetyBackupIsOneLineWithoutANumber(t *testing.T) {
 }
 
 func TestCompleteFoldCountsAllItsSteps(t *testing.T) {
-	p := &plan.Plan{}
+	p := &document.Plan{}
 	for id := 1; id <= 5; id++ {
-		p.Steps = append(p.Steps, plan.Step{ID: id, Kind: plan.Promote, Node: fmt.Sprint("w", id)})
+		p.Steps = append(p.Steps, document.Step{ID: id, Kind: document.Promote, Node: fmt.Sprint("w", id)})
 	}
 	r := newTestRun(logScreen, p)
 	for id, text := range []string{"", "w2 was slow", "", "", ""} {
@@ -291,9 +291,9 @@ func TestRunUsesThePlansNumbersAndWords(t *testing.T) {
 }
 
 func TestFoldedStepsShareALine(t *testing.T) {
-	p := &plan.Plan{}
+	p := &document.Plan{}
 	for id := 1; id <= 6; id++ {
-		p.Steps = append(p.Steps, plan.Step{ID: id, Kind: plan.Promote, Node: fmt.Sprint("w", id)})
+		p.Steps = append(p.Steps, document.Step{ID: id, Kind: document.Promote, Node: fmt.Sprint("w", id)})
 	}
 	r := newTestRun(logScreen, p)
 	for id, text := range []string{"", "w2 was slow", "", ""} {
@@ -381,7 +381,7 @@ func TestPreparationsShareALine(t *testing.T) {
 func TestFirstBackupAndScheduleAreNumberedSteps(t *testing.T) {
 	p := smallRecovery()
 	p.Steps, p.FirstBackups = p.Steps[:1], []string{"state"}
-	p.LaterSchedules = []plan.LaterSchedule{{Backup: "state", Node: "m1"}}
+	p.LaterSchedules = []document.LaterSchedule{{Backup: "state", Node: "m1"}}
 	for _, want := range []string{`2. backup    -   make backup "state"`, `3. schedule  m1  schedule backup "state"`, "Plan: 3 steps"} {
 		if text := planText(logScreen, p); !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
@@ -393,7 +393,7 @@ func TestFirstBackupAndScheduleAreNumberedSteps(t *testing.T) {
 	r.Event(stepDone(1, ""))
 	backup := r.BeginBackupStep("state")
 	r.wait(2)
-	sink := backup.EventHandler(&plan.Plan{Steps: []plan.Step{{ID: 1, Kind: plan.Archive, Node: "m1"}, {ID: 2, Kind: plan.Verify}}})
+	sink := backup.EventHandler(&document.Plan{Steps: []document.Step{{ID: 1, Kind: document.Archive, Node: "m1"}, {ID: 2, Kind: document.Verify}}})
 	sink(ports.Event{Type: ports.RunStarted})
 	sink(ports.Event{Type: ports.StepStarted, Step: 1})
 	r.wait(30)
@@ -417,7 +417,7 @@ func TestFirstBackupAndScheduleAreNumberedSteps(t *testing.T) {
 }
 
 func TestScheduledRunLogsOnlyWhatIsNotRoutine(t *testing.T) {
-	p := &plan.Plan{Steps: []plan.Step{{ID: 1, Kind: plan.Archive, Node: "m1"}, {ID: 2, Kind: plan.Verify, Node: "m1"}}}
+	p := &document.Plan{Steps: []document.Step{{ID: 1, Kind: document.Archive, Node: "m1"}, {ID: 2, Kind: document.Verify, Node: "m1"}}}
 	r, routine := newTestRun(logScreen, p), new(ports.Routine)
 	r.IsScheduled = true
 	r.Event(ports.Event{Type: ports.RunStarted})

@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/report/status"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // defaultMaxTableRows is how many sources or services a table lists, unless a flag asks for all.
@@ -20,8 +20,8 @@ var sourceTableHeader = []string{"SOURCE", "NODE", "SIZE", "USED BY"}
 
 // largestSources returns up to most sources, the largest in their original order, and a clause such as "and 3 more". It
 // returns the whole list and "" if that would omit at most one.
-func largestSources(list []plan.UnprotectedSource, most int) (shown []plan.UnprotectedSource, rest string) {
-	return largestBy(list, most, func(s plan.UnprotectedSource) int64 { return s.Bytes })
+func largestSources(list []document.UnprotectedSource, most int) (shown []document.UnprotectedSource, rest string) {
+	return largestBy(list, most, func(s document.UnprotectedSource) int64 { return s.Bytes })
 }
 
 func largestBy[T any](list []T, most int, size func(T) int64) (shown []T, rest string) {
@@ -40,7 +40,7 @@ func largestBy[T any](list []T, most int, size func(T) int64) (shown []T, rest s
 }
 
 // sourceRows returns a table row for each source, with the columns of sourceTableHeader.
-func sourceRows(list []plan.UnprotectedSource) (rows [][]string) {
+func sourceRows(list []document.UnprotectedSource) (rows [][]string) {
 	for _, s := range list {
 		size := "-"
 		if s.Bytes > 0 {
@@ -72,12 +72,12 @@ func (s Screen) writeOmittedRowsHint(indent, rest, toSeeAll string) {
 }
 
 // describeSourceCount returns the number of sources with their total size, as far as that is known.
-func describeSourceCount(list []plan.UnprotectedSource) string {
+func describeSourceCount(list []document.UnprotectedSource) string {
 	text := words.Count(len(list), "source", "sources")
 	switch bytes := status.TotalKnownBytes(list); {
 	case bytes == 0:
 		return text
-	case slices.ContainsFunc(list, func(s plan.UnprotectedSource) bool { return s.Bytes == 0 }):
+	case slices.ContainsFunc(list, func(s document.UnprotectedSource) bool { return s.Bytes == 0 }):
 		return text + ", at least " + words.Size(bytes)
 	default:
 		return text + ", " + words.Size(bytes)
@@ -95,7 +95,7 @@ func (s Screen) WriteFirstBackupSources(a *status.Applications) {
 	case len(a.Pending) > 0:
 		s.paragraph("", fmt.Sprintf("Not backed up yet (%s). The first backup will include them:",
 			describeSourceCount(a.Pending)))
-		isImage := func(p plan.UnprotectedSource) bool { return strings.HasPrefix(p.Source, "image.") }
+		isImage := func(p document.UnprotectedSource) bool { return strings.HasPrefix(p.Source, "image.") }
 		images := lists.Filter(a.Pending, isImage)
 		data, _ := largestSources(slices.DeleteFunc(slices.Clone(a.Pending), isImage), defaultMaxTableRows)
 		shownImages, _ := largestSources(images, max(0, defaultMaxTableRows-len(data)))
@@ -119,10 +119,10 @@ func (s Screen) WriteFirstBackupSources(a *status.Applications) {
 	s.printf("\n")
 }
 
-func sourceSection(title string, list []plan.UnprotectedSource) layout.Block {
+func sourceSection(title string, list []document.UnprotectedSource) layout.Block {
 	return layout.Section{Title: title + " (" + describeSourceCount(list) + ")", Blocks: []layout.Block{sourceTable(list)}}
 }
 
-func sourceTable(list []plan.UnprotectedSource) layout.Table {
+func sourceTable(list []document.UnprotectedSource) layout.Table {
 	return tableOf(sourceTableHeader, sourceRows(list))
 }

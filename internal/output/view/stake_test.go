@@ -5,25 +5,25 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestOnlyEmptyHostsLoseNothing(t *testing.T) {
 	goesBack := []string{diag.ManagerUnfenced, diag.StateGoesBack}
 	for name, c := range map[string]struct {
-		host      plan.HostPrint
-		risk      plan.Risk
+		host      document.HostPrint
+		risk      document.Risk
 		approvals []string
 		destroys  bool
 	}{
-		"empty hosts":     {plan.HostPrint{}, plan.Safe, goesBack, false},
-		"fewer hosts":     {plan.HostPrint{}, plan.Safe, []string{diag.StateGoesBack, diag.ConstraintDropped}, false},
-		"a swarm's node":  {plan.HostPrint{NodeID: "n1"}, plan.Safe, goesBack, true},
-		"data in the way": {plan.HostPrint{}, plan.Destructive, goesBack, true},
-		"another loss":    {plan.HostPrint{}, plan.Safe, []string{diag.StateGoesBack, diag.SharedMounts}, true},
+		"empty hosts":     {document.HostPrint{}, document.Safe, goesBack, false},
+		"fewer hosts":     {document.HostPrint{}, document.Safe, []string{diag.StateGoesBack, diag.ConstraintDropped}, false},
+		"a swarm's node":  {document.HostPrint{NodeID: "n1"}, document.Safe, goesBack, true},
+		"data in the way": {document.HostPrint{}, document.Destructive, goesBack, true},
+		"another loss":    {document.HostPrint{}, document.Safe, []string{diag.StateGoesBack, diag.SharedMounts}, true},
 	} {
-		p := &plan.Plan{Steps: []plan.Step{{Kind: plan.Restore, Risk: plan.Destructive}, {Kind: plan.RestoreVolume, Risk: c.risk}}}
-		p.Fingerprint.Hosts = []plan.HostPrint{c.host}
+		p := &document.Plan{Steps: []document.Step{{Kind: document.Restore, Risk: document.Destructive}, {Kind: document.RestoreVolume, Risk: c.risk}}}
+		p.Fingerprint.Hosts = []document.HostPrint{c.host}
 		if text := DescribeApprovalReason(p, c.approvals); strings.Contains(text, "destroys") != c.destroys {
 			t.Errorf("%s: %s", name, text)
 		}
@@ -32,17 +32,17 @@ func TestOnlyEmptyHostsLoseNothing(t *testing.T) {
 
 // No step of a cut-over is destructive, but Docker deletes the anonymous volumes of the services that it stops.
 func TestACutOverThatLosesDataSaysSo(t *testing.T) {
-	p := &plan.Plan{Steps: []plan.Step{{Kind: plan.StopOld, Risk: plan.Interrupts}}}
+	p := &document.Plan{Steps: []document.Step{{Kind: document.StopOld, Risk: document.Interrupts}}}
 	if text := DescribeApprovalReason(p, []string{diag.NotMoved}); !strings.Contains(text, "destroys") {
 		t.Error(text)
 	}
 }
 
 func TestARestoreSaysWhatItReplaces(t *testing.T) {
-	if text := DescribeApprovalReason(&plan.Plan{}, []string{diag.FilesReplaced}); !strings.Contains(text, "puts files back") {
+	if text := DescribeApprovalReason(&document.Plan{}, []string{diag.FilesReplaced}); !strings.Contains(text, "puts files back") {
 		t.Error(text)
 	}
-	if text := DescribeApprovalReason(&plan.Plan{}, []string{diag.FilesReplaced, "step:2"}); !strings.Contains(text, "destroys") {
+	if text := DescribeApprovalReason(&document.Plan{}, []string{diag.FilesReplaced, "step:2"}); !strings.Contains(text, "destroys") {
 		t.Error(text)
 	}
 }

@@ -8,9 +8,9 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/report/status"
-	"github.com/requeen/requeen/plan"
 )
 
 // Status writes the verdict, the applications, the problems and notes, and then the nodes and backups.
@@ -19,7 +19,7 @@ func (s Screen) Status(r *status.Report, all bool) {
 	problems, notes := r.MergedFindings(all)
 	blocks := []layout.Block{statusVerdict(r, problems), statusApplicationTable(r, all)}
 	blocks = append(blocks, lists.Map(problems, statusProblem)...)
-	if r.Condition.Name != plan.Healthy && r.Condition.Name != plan.Degraded {
+	if r.Condition.Name != cluster.Healthy && r.Condition.Name != cluster.Degraded {
 		blocks = append(blocks, sentence("To read how a recovery works: requeen explain recovery"))
 	}
 	blocks = append(blocks, layout.UntitledSection(lists.Map(notes, statusNote)...), statusNodeTable(r, all))
@@ -46,7 +46,7 @@ func statusQuorum(r *status.Report) string {
 	q, up, leader := r.Quorum, "up", r.Leader+" leads"
 	if r.Leader == "" {
 		up, leader = "seen up", "no leader found"
-		if r.Condition.Name == plan.Stalled {
+		if r.Condition.Name == cluster.Stalled {
 			leader = "no writes are being committed"
 		}
 	}
@@ -55,7 +55,7 @@ func statusQuorum(r *status.Report) string {
 		return text
 	}
 	text += fmt.Sprintf(", quorum %d", q.Quorum)
-	if mayHaveQuorum := r.Condition.Name == plan.Unknown && q.Spare < 0; !mayHaveQuorum {
+	if mayHaveQuorum := r.Condition.Name == cluster.Unknown && q.Spare < 0; !mayHaveQuorum {
 		text += ", " + describeSpareManagers(q)
 	}
 	return text + "; " + leader

@@ -9,9 +9,9 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/report/status"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -24,7 +24,7 @@ func statusNodeTable(r *status.Report, all bool) layout.Block {
 	isOfNode := func(f status.Finding) bool {
 		return f.Node != "" && f.Severity != status.Note && f.Code != diag.DataShrunk
 	}
-	hasProblem := r.Condition.Name != plan.Healthy || slices.ContainsFunc(r.Nodes, status.Node.Unseen) ||
+	hasProblem := r.Condition.Name != cluster.Healthy || slices.ContainsFunc(r.Nodes, status.Node.Unseen) ||
 		len(r.Nodes) > 1 && slices.ContainsFunc(r.Findings, isOfNode)
 	if !all && !hasProblem {
 		return nil

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -34,7 +35,7 @@ type RestoreCommandChecker struct {
 
 	mu sync.Mutex
 	// caches the planner's refusal of each request; nil means that the request is accepted
-	refusalByRequest map[string]*plan.Unmet
+	refusalByRequest map[string]*cluster.Unmet
 }
 
 // NewCheckerForNow returns a RestoreCommandChecker for commands that the user would type right away. The observation
@@ -45,7 +46,7 @@ func NewCheckerForNow(in plan.Input) *RestoreCommandChecker {
 		deployedApplications: sync.OnceValue(func() []string {
 			return cluster.Join(in.Config, in.State).Sources.ApplicationNames()
 		}),
-		refusalByRequest: map[string]*plan.Unmet{},
+		refusalByRequest: map[string]*cluster.Unmet{},
 	}
 }
 
@@ -79,7 +80,7 @@ func (c *RestoreCommandChecker) ReplaceRefusedCommands(text string) string {
 
 // ReplaceRefusedInHazard returns the hazard with the refused restore commands in its text and remedy replaced. If the
 // remedy changes, the hazard's task keeps only an instruction and loses its commands.
-func (c *RestoreCommandChecker) ReplaceRefusedInHazard(h plan.Hazard) plan.Hazard {
+func (c *RestoreCommandChecker) ReplaceRefusedInHazard(h document.Hazard) document.Hazard {
 	remedy := c.ReplaceRefusedCommands(h.Remedy)
 	if remedy != h.Remedy && h.Task.Kind != "" {
 		h.Task.Instruction, h.Task.Commands = remedy, ""
@@ -90,7 +91,7 @@ func (c *RestoreCommandChecker) ReplaceRefusedInHazard(h plan.Hazard) plan.Hazar
 
 // ReplaceRefusedCommandsInPlan replaces the refused restore commands in all messages of p, in place. p must have been
 // built from in.
-func ReplaceRefusedCommandsInPlan(in plan.Input, p *plan.Plan) {
+func ReplaceRefusedCommandsInPlan(in plan.Input, p *document.Plan) {
 	c := NewCheckerForNow(in)
 	c.ignoresOutages = len(p.Steps) > 0
 	for i, u := range p.Unmet {
@@ -109,7 +110,7 @@ func ReplaceRefusedCommandsInPlan(in plan.Input, p *plan.Plan) {
 
 // planOrReuseRefusal returns why the planner refuses a request, and caches the answer. The result is nil if the request is
 // accepted, and also if maxPlannedCommands requests have already been planned.
-func (c *RestoreCommandChecker) planOrReuseRefusal(r restoreRequest) *plan.Unmet {
+func (c *RestoreCommandChecker) planOrReuseRefusal(r restoreRequest) *cluster.Unmet {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	key := fmt.Sprintf("%q", r)
@@ -123,7 +124,7 @@ func (c *RestoreCommandChecker) planOrReuseRefusal(r restoreRequest) *plan.Unmet
 
 // plannerRefusal returns why the planner refuses a request, or nil if the planner accepts it. Outages are ignored for a
 // request that restores the swarm, because the outcome depends on host checks that only the real plan performs.
-func (c *RestoreCommandChecker) plannerRefusal(r restoreRequest) *plan.Unmet {
+func (c *RestoreCommandChecker) plannerRefusal(r restoreRequest) *cluster.Unmet {
 	data, hasData := c.dataOnlyRequest(r)
 	if c.ignoresOutages || r.restoresSwarm() {
 		if !hasData || !c.isRefusedWithoutSwarm(data) {
@@ -137,15 +138,15 @@ func (c *RestoreCommandChecker) plannerRefusal(r restoreRequest) *plan.Unmet {
 	refusals := c.refusalsOf(r, c.in.State)
 	if len(refusals) == 0 && hasData && slices.ContainsFunc(r.only, plan.IsObject) {
 		// Data alone can't finish an interrupted rollback, but the request itself can.
-		refusals = lists.Filter(c.refusalsOf(data, c.in.State), func(u plan.Unmet) bool {
+		refusals = lists.Filter(c.refusalsOf(data, c.in.State), func(u cluster.Unmet) bool {
 			return u.Code != diag.RollbackUnfinished
 		})
 	}
-	return lists.FindPointer(refusals, func(*plan.Unmet) bool { return true })
+	return lists.FindPointer(refusals, func(*cluster.Unmet) bool { return true })
 }
 
 // isBackupOrDataUnfit reports whether the planner refused because the backup or its data is unusable for the request.
-func isBackupOrDataUnfit(u *plan.Unmet) bool {
+func isBackupOrDataUnfit(u *cluster.Unmet) bool {
 	return u.Code == diag.DataUnfit || u.Code == diag.BackupUnfit
 }
 
@@ -153,7 +154,7 @@ func isBackupOrDataUnfit(u *plan.Unmet) bool {
 func (c *RestoreCommandChecker) isRefusedWithoutSwarm(data restoreRequest) bool {
 	withoutSwarm := *c.in.State
 	withoutSwarm.Swarm = nil
-	return slices.ContainsFunc(c.refusalsOf(data, &withoutSwarm), func(u plan.Unmet) bool { return isBackupOrDataUnfit(&u) })
+	return slices.ContainsFunc(c.refusalsOf(data, &withoutSwarm), func(u cluster.Unmet) bool { return isBackupOrDataUnfit(&u) })
 }
 
 // dataOnlyRequest returns a request for only the data that r would restore, and whether r restores any data. The
@@ -201,13 +202,13 @@ func (c *RestoreCommandChecker) mayBeDeployed(application string) bool {
 
 // refusalsOf plans a request against st, and returns the planner's reasons for refusing the restore. The result is nil
 // if the planner does not refuse.
-func (c *RestoreCommandChecker) refusalsOf(r restoreRequest, st *state.State) []plan.Unmet {
+func (c *RestoreCommandChecker) refusalsOf(r restoreRequest, st *state.State) []cluster.Unmet {
 	p, err := plan.Build(plan.Input{Config: withPlaceholderIdentities(c.in.Config), State: st, Now: c.in.Now,
 		Restore: r.backup, Onto: r.onto, Only: r.only, Exclude: r.exclude, Files: r.files})
 	if err != nil || len(p.Steps) > 0 || p.Opens != nil {
 		return nil
 	}
-	return lists.Filter(p.Unmet, func(u plan.Unmet) bool {
+	return lists.Filter(p.Unmet, func(u cluster.Unmet) bool {
 		isOfRestore := u.About.Aspect == cluster.Anything || u.OfRestore()
 		// A missing program or another active run may not apply where and when the user types the command.
 		isIncidental := slices.Contains([]string{diag.ResticMissing, diag.RunInProgress, diag.RecordUnusable}, u.Code)

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/cluster"
 )
 
 // maxExclusionAttempts limits how many times more parts are excluded from a refused command. Each attempt may be
@@ -19,7 +19,7 @@ var excludeFlagPattern = regexp.MustCompile(`: -exclude=(.+?)(?:\. [A-Z].*|\.? ?
 
 // textForRefusedCommand returns the text that replaces a refused command: the reason for the refusal, followed by those of the
 // planner's remedies that would work.
-func (c *RestoreCommandChecker) textForRefusedCommand(r restoreRequest, typed string, u *plan.Unmet) string {
+func (c *RestoreCommandChecker) textForRefusedCommand(r restoreRequest, typed string, u *cluster.Unmet) string {
 	var remedies []string
 	isPartly, hasDropped := false, false
 	for _, sentence := range strings.SplitAfter(u.Remedy, ". ") {
@@ -48,7 +48,7 @@ func finalPeriod(sentence string) string { return sentence[len(strings.TrimSuffi
 
 // findAcceptedExcludeFlag returns an -exclude flag that makes the planner accept a refused request, and whether one was
 // found.
-func (c *RestoreCommandChecker) findAcceptedExcludeFlag(r restoreRequest, u *plan.Unmet) (flag string, works bool) {
+func (c *RestoreCommandChecker) findAcceptedExcludeFlag(r restoreRequest, u *cluster.Unmet) (flag string, works bool) {
 	var excluded []string
 	for range maxExclusionAttempts {
 		match := excludeFlagPattern.FindStringSubmatch(u.Remedy)
@@ -68,7 +68,7 @@ func (c *RestoreCommandChecker) findAcceptedExcludeFlag(r restoreRequest, u *pla
 // offersSafeAlternative reports whether a sentence recommends restores that the planner accepts and that undo no more
 // than the refused restore. Restoring an older backup, or the whole swarm instead of one source, would discard data
 // that was never lost.
-func (c *RestoreCommandChecker) offersSafeAlternative(sentence string, refused restoreRequest, u *plan.Unmet) bool {
+func (c *RestoreCommandChecker) offersSafeAlternative(sentence string, refused restoreRequest, u *cluster.Unmet) bool {
 	alternatives := findRestoreCommands(sentence)
 	return len(alternatives) > 0 && !slices.ContainsFunc(alternatives, func(a restoreCommand) bool {
 		isWider := a.restoresSwarm() && !refused.restoresSwarm()
@@ -78,7 +78,7 @@ func (c *RestoreCommandChecker) offersSafeAlternative(sentence string, refused r
 
 // mayPredateRefusedBackup reports whether backup id may be older than the refused backup. The result is false only if
 // id is known to be the same backup or a newer one.
-func (c *RestoreCommandChecker) mayPredateRefusedBackup(id, refusedID string, u *plan.Unmet) bool {
+func (c *RestoreCommandChecker) mayPredateRefusedBackup(id, refusedID string, u *cluster.Unmet) bool {
 	if id == refusedID || refusedID == "latest" && strings.HasSuffix(u.Goal, " "+id) {
 		return false
 	}

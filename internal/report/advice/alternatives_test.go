@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
@@ -59,7 +60,7 @@ func TestAnotherRestoreFromTheSameBackupIsOffered(t *testing.T) {
 	refused := restoreRequest{backup: id, only: []string{"database.shop"}}
 	for only, isOffered := range map[string]bool{"service.db_postgres": true, "volume.unknown": false} {
 		remedy := "Deploy it, or restore it too: requeen plan -restore=" + id + " -only=" + only + "."
-		got := NewCheckerForNow(in).textForRefusedCommand(refused, "", &plan.Unmet{Reason: "The swarm lacks its service", Remedy: remedy})
+		got := NewCheckerForNow(in).textForRefusedCommand(refused, "", &cluster.Unmet{Reason: "The swarm lacks its service", Remedy: remedy})
 		if strings.HasSuffix(got, remedy) != isOffered {
 			t.Errorf("%s: %s", only, got)
 		}

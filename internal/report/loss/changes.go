@@ -16,11 +16,11 @@ import (
 
 // ScenariosChangedByPlan returns the host-loss scenarios that a plan makes worse or better, as they would be after the
 // plan has run. It returns early unless the plan changes nodes, a schedule or the sources of a backup.
-func ScenariosChangedByPlan(in plan.Input, p *plan.Plan) (list []document.Loss) {
-	changesData := func(c plan.ProtectionChange) bool {
+func ScenariosChangedByPlan(in plan.Input, p *document.Plan) (list []document.Loss) {
+	changesData := func(c document.ProtectionChange) bool {
 		return c.Setting == protection.Schedule || c.Setting == "sources"
 	}
-	if !slices.ContainsFunc(p.Steps, plan.Step.ChangesPlacement) && !slices.ContainsFunc(p.Protection, changesData) {
+	if !slices.ContainsFunc(p.Steps, document.Step.ChangesPlacement) && !slices.ContainsFunc(p.Protection, changesData) {
 		return nil
 	}
 	if p.Recovery != nil || p.Move != nil {
@@ -44,7 +44,7 @@ func ScenariosChangedByPlan(in plan.Input, p *plan.Plan) (list []document.Loss) 
 	})
 	for _, l := range losses {
 		old := lists.Find(was, func(o hostLossScenario) bool { return o.Kind == l.Kind && o.Name == l.Name })
-		inherits := func(step plan.Step) bool { return step.RestoresData() && slices.Contains(l.Nodes, step.Node) }
+		inherits := func(step document.Step) bool { return step.RestoresData() && slices.Contains(l.Nodes, step.Node) }
 		if old.Kind == "" && slices.ContainsFunc(p.Steps, inherits) { // a replacement node inherits the old risks
 			continue
 		}
@@ -73,7 +73,7 @@ func isWorkloadRunning(losses []hostLossScenario, name string) bool {
 }
 
 // afterPlan returns a predictor for the swarm as it would be once the plan has run. The backups stay as they are now.
-func (s *lossPredictor) afterPlan(p *plan.Plan) *lossPredictor {
+func (s *lossPredictor) afterPlan(p *document.Plan) *lossPredictor {
 	next, st := *s, *s.in.State
 	st.Swarm = forecast.NewObservedWorld(s.cluster).SimulateSteps(p.Steps).SimulatedSwarm()
 	st.Hosts = slices.Clone(st.Hosts)
@@ -94,7 +94,7 @@ func (s *lossPredictor) afterPlan(p *plan.Plan) *lossPredictor {
 	next.intervalSecondsByBlock = map[string]int64{}
 	for _, b := range s.in.Config.Backups {
 		next.intervalSecondsByBlock[b.Name] = s.intervalSecondsByBlock[b.Name]
-		isRescheduled := slices.ContainsFunc(p.Protection, func(c plan.ProtectionChange) bool {
+		isRescheduled := slices.ContainsFunc(p.Protection, func(c document.ProtectionChange) bool {
 			return c.Backup == b.Name && c.Setting == protection.Schedule
 		})
 		if b.Schedule == nil {
@@ -103,7 +103,7 @@ func (s *lossPredictor) afterPlan(p *plan.Plan) *lossPredictor {
 			next.intervalSecondsByBlock[b.Name] = int64(b.Schedule.Period().Seconds())
 		}
 	}
-	for _, c := range lists.Filter(p.Protection, func(c plan.ProtectionChange) bool { return c.Setting == "sources" }) {
+	for _, c := range lists.Filter(p.Protection, func(c document.ProtectionChange) bool { return c.Setting == "sources" }) {
 		next.droppedSourceIDs = append(next.droppedSourceIDs, c.Old...)
 	}
 	return &next

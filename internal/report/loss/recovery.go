@@ -23,10 +23,10 @@ import (
 // returns the loss, completed with any obstacle that the planner found.
 func (s *lossPredictor) planRecovery(l hostLossScenario) document.Loss {
 	in := s.planInputAfterLoss(l)
-	l.planAndRecordOutcome(in, func(p *plan.Plan) bool {
+	l.planAndRecordOutcome(in, func(p *document.Plan) bool {
 		isLeftOut := func(name string) bool {
-			return !slices.ContainsFunc(p.Steps, func(step plan.Step) bool {
-				return step.Kind == plan.Join && step.Node == name
+			return !slices.ContainsFunc(p.Steps, func(step document.Step) bool {
+				return step.Kind == document.Join && step.Node == name
 			})
 		}
 		return p.Recovery.MakesCluster() || l.Swarm == document.SwarmWorks && !slices.ContainsFunc(l.Nodes, isLeftOut)
@@ -38,7 +38,7 @@ func (s *lossPredictor) planRecovery(l hostLossScenario) document.Loss {
 	}
 	for _, in.Restore = range slices.Sorted(maps.Keys(copies)) {
 		if in.Only = copies[in.Restore]; !l.Refused {
-			l.planAndRecordOutcome(in, func(p *plan.Plan) bool { return len(p.Steps) > 0 })
+			l.planAndRecordOutcome(in, func(p *document.Plan) bool { return len(p.Steps) > 0 })
 		}
 	}
 	l.Obstacle = withoutSimulatedHostnames(l.Obstacle, l.Nodes)
@@ -50,7 +50,7 @@ const simulatedHostnamePrefix = "new-"
 
 // withoutSimulatedHostnames returns a copy of u that does not mention simulated hostnames. The reason names the replaced
 // node instead, and a remedy with such a hostname gives way to the code's general remedy.
-func withoutSimulatedHostnames(u *plan.Unmet, nodes []string) *plan.Unmet {
+func withoutSimulatedHostnames(u *cluster.Unmet, nodes []string) *cluster.Unmet {
 	if u == nil {
 		return nil
 	}
@@ -66,30 +66,30 @@ func withoutSimulatedHostnames(u *plan.Unmet, nodes []string) *plan.Unmet {
 
 // planAndRecordOutcome builds one plan of the recovery, and records in l its obstacle and the age of the data that it
 // restores. isPlanned reports whether the plan does its job; otherwise the recovery counts as refused.
-func (l *hostLossScenario) planAndRecordOutcome(in plan.Input, isPlanned func(*plan.Plan) bool) {
+func (l *hostLossScenario) planAndRecordOutcome(in plan.Input, isPlanned func(*document.Plan) bool) {
 	p, err := plan.Build(in)
 	if err != nil {
-		p = &plan.Plan{Unmet: []plan.Unmet{{Reason: err.Error()}}}
+		p = &document.Plan{Unmet: []cluster.Unmet{{Reason: err.Error()}}}
 	}
 	// A service that has started empty gets its data from the next plan, so that is no failure.
-	failure := lists.FindPointer(p.Unmet, func(u *plan.Unmet) bool {
+	failure := lists.FindPointer(p.Unmet, func(u *cluster.Unmet) bool {
 		return u.Fails && (u.Code != diag.DataLeftBehind || len(p.Steps) == 0)
 	})
 	if !isPlanned(p) {
-		cause := lists.FindPointer(p.Unmet, func(u *plan.Unmet) bool {
+		cause := lists.FindPointer(p.Unmet, func(u *cluster.Unmet) bool {
 			return u.About.Aspect != cluster.Stored && u.About.Aspect != cluster.Read
 		})
 		l.Refused = true
-		l.Obstacle = cmp.Or(failure, cause, &plan.Unmet{Reason: p.Summary})
+		l.Obstacle = cmp.Or(failure, cause, &cluster.Unmet{Reason: p.Summary})
 		return
 	}
-	h := lists.Find(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.DataNotHeld })
+	h := lists.Find(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.DataNotHeld })
 	if h.Code != "" && failure == nil {
-		failure = &plan.Unmet{Code: h.Code, Reason: h.Text, Remedy: h.Remedy}
+		failure = &cluster.Unmet{Code: h.Code, Reason: h.Text, Remedy: h.Remedy}
 	}
 	l.Obstacle = cmp.Or(l.Obstacle, failure)
 	for _, step := range p.Steps {
-		if step.Kind == plan.RestoreVolume && step.Origin != nil {
+		if step.Kind == document.RestoreVolume && step.Origin != nil {
 			lowerDataAsOf(&l.Loss, step.Origin.TakenAt)
 		}
 	}

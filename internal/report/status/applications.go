@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/rules/verdict"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // maxListedNames is the maximum number of sources, nodes or services that a finding lists by name.
@@ -61,16 +61,16 @@ func (j *judge) backUpAllDataRemedy() string {
 	return "To back them up, add this line to one of the backup blocks: applications {}"
 }
 
-func sourceNames(list []plan.UnprotectedSource) string {
-	names := lists.Map(list, func(s plan.UnprotectedSource) string { return s.Source })
+func sourceNames(list []document.UnprotectedSource) string {
+	names := lists.Map(list, func(s document.UnprotectedSource) string { return s.Source })
 	return words.Few(names, maxListedNames)
 }
 
 // noteSourcesAwaitingFirstBackup adds a note on the new sources that the next backup will include. Overdue sources are left to
 // other findings.
-func (j *judge) noteSourcesAwaitingFirstBackup(list []plan.UnprotectedSource) {
+func (j *judge) noteSourcesAwaitingFirstBackup(list []document.UnprotectedSource) {
 	for _, b := range j.r.Backups {
-		waiting := slices.DeleteFunc(slices.Clone(list), func(p plan.UnprotectedSource) bool {
+		waiting := slices.DeleteFunc(slices.Clone(list), func(p document.UnprotectedSource) bool {
 			return !slices.ContainsFunc(b.Sources, func(s Source) bool {
 				isOnTime := !s.Late && !s.Missing
 				return s.Name == p.Source && isOnTime && !s.Disposable

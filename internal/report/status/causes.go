@@ -5,7 +5,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -30,7 +30,7 @@ func (j *judge) place(f Finding) int {
 	switch {
 	case f.Node != "" && f.because != cluster.Cause{} && f.because == j.unseen[f.Node] && j.hangsOn(f.Node):
 		return 0
-	case f.because.Of == cluster.ConditionReason && j.r.Condition.Name == plan.Unknown:
+	case f.because.Of == cluster.ConditionReason && j.r.Condition.Name == cluster.Unknown:
 		return 1
 	}
 	return 2
@@ -39,11 +39,11 @@ func (j *judge) place(f Finding) int {
 // hangsOn tells whether more than a node itself waits until it can be looked at: a goal, or the
 // whole cluster, unless that comes back without it.
 func (j *judge) hangsOn(node string) bool {
-	if slices.ContainsFunc(j.plan.Unmet, func(u plan.Unmet) bool { return u.Node == node }) {
+	if slices.ContainsFunc(j.plan.Unmet, func(u cluster.Unmet) bool { return u.Node == node }) {
 		return true
 	}
 	n, r := j.in.Config.Node(node), j.plan.Recovery
-	return n != nil && n.Role == schema.RoleManager && j.r.Condition.Name != plan.Healthy && (r == nil || r.Rung != plan.RungStart)
+	return n != nil && n.Role == schema.RoleManager && j.r.Condition.Name != cluster.Healthy && (r == nil || r.Rung != document.RungStart)
 }
 
 // keepUnexplainedCondition shows the finding on a degraded cluster unless each manager that is down has its own problem.

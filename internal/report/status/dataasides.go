@@ -8,7 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -89,7 +89,7 @@ func (j *judge) restores() {
 	for _, s := range j.plan.Steps {
 		r := s.DataRestore
 		// The plan for an empty host resumes services, too.
-		endsPending := r != nil && s.Kind == plan.Resume && (isPending(r.ID) || slices.ContainsFunc(r.InPlaceOf, isPending))
+		endsPending := r != nil && s.Kind == document.Resume && (isPending(r.ID) || slices.ContainsFunc(r.InPlaceOf, isPending))
 		if endsPending && !s.OfRecovery() && j.plan.Recovery == nil {
 			who := "Services are waiting for it"
 			if len(r.Services) > 0 {

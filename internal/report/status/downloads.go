@@ -8,7 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -58,7 +58,7 @@ func (d *Downloads) addBackupBlock(b *schema.Backup, r *schema.Repository, store
 // sources.
 func EstimateInitialDownloads(cfg *schema.Config, used *Applications) (d Downloads) {
 	b := &cfg.Backups[0]
-	isData := func(p plan.UnprotectedSource) bool { return !strings.HasPrefix(p.Source, "image.") }
+	isData := func(p document.UnprotectedSource) bool { return !strings.HasPrefix(p.Source, "image.") }
 	data := TotalKnownBytes(lists.Filter(used.Pending, isData))
 	readBack := data
 	if b.Incremental {

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -68,7 +69,7 @@ func Judge(in Input) (*Report, error) {
 
 type judge struct {
 	in   Input
-	plan *plan.Plan
+	plan *document.Plan
 	left []cluster.LeftRecovery
 	r    *Report
 	// cluster has the found sources among its backups' data, and needs are its backup blocks.
@@ -110,10 +111,10 @@ func (f Finding) saysTheSame(o Finding) bool {
 func (j *judge) swarm() {
 	c, q := j.r.Condition, j.r.Quorum
 	switch c.Name {
-	case plan.Healthy:
-	case plan.Unknown:
+	case cluster.Healthy:
+	case cluster.Unknown:
 		j.lost(CannotTell, "", "The state of the cluster is unknown. "+c.Reason)
-	case plan.Degraded:
+	case cluster.Degraded:
 		remedy := comesBack(j.plan)
 		j.add(Finding{Severity: NeedsHand, Text: "The cluster is degraded. " + c.Reason,
 			Remedy: cmp.Or(remedy, "The other problems say what to do."), IsRedundant: remedy == ""})
@@ -160,7 +161,7 @@ func (j *judge) lost(s Severity, code, text string) {
 			text += " " + u.Reason
 		}
 	}
-	j.add(Finding{Severity: s, Code: code, Text: text, Remedy: cmp.Or(remedy, plan.ByHand(j.in.Config, j.in.State)), because: condition})
+	j.add(Finding{Severity: s, Code: code, Text: text, Remedy: cmp.Or(remedy, cluster.ByHand(j.in.Config, j.in.State)), because: condition})
 }
 
 // goals takes over what a plan does not reach, and what is not as it is declared until
@@ -180,7 +181,7 @@ func (j *judge) goals() {
 		if u.Code == diag.DataLeftBehind { // see checkServiceHealth
 			continue
 		}
-		isOfRefusedChange := func(f plan.Forecast) bool { return f.Refused && len(f.Before) > 0 }
+		isOfRefusedChange := func(f document.Forecast) bool { return f.Refused && len(f.Before) > 0 }
 		if u.Code == diag.DataStayBehind && slices.ContainsFunc(j.plan.Applications, isOfRefusedChange) {
 			u.Reason = "The declared node changes are refused because of their consequences: " + u.Reason
 		}
@@ -198,9 +199,9 @@ func (j *judge) goals() {
 		}
 		j.add(f)
 	}
-	for _, u := range plan.Differences(j.in.Config, j.in.State) {
+	for _, u := range cluster.Differences(j.in.Config, j.in.State) {
 		switch n := j.cluster.Membership.Node(u.Node); {
-		case slices.ContainsFunc(j.plan.Unmet, func(o plan.Unmet) bool { return o.About == u.About }):
+		case slices.ContainsFunc(j.plan.Unmet, func(o cluster.Unmet) bool { return o.About == u.About }):
 		case u.About.Aspect == cluster.HasLabels && j.cluster.Drift.DiffersOnlyByUndeclaredLabels(n):
 			j.find(Note, u.Code, u.Node, u.Reason+" An apply removes such labels.", cluster.UndeclaredLabelAdvice(n))
 		default:

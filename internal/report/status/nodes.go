@@ -10,12 +10,11 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 )
 
 // nodes judges every declared node.
 func (j *judge) nodes() {
-	for _, ns := range plan.NodeStates(j.in.Config, j.in.State) {
+	for _, ns := range cluster.NodeStates(j.in.Config, j.in.State) {
 		h := j.in.State.Host(ns.Name)
 		if h == nil {
 			h = &state.Host{Name: ns.Name}
@@ -78,35 +77,35 @@ func (j *judge) nodeState(n Node, h *state.Host) {
 	}
 	down := n.Ails()
 	switch {
-	case n.State == plan.NodeUnknown && h.Target == "none":
+	case n.State == cluster.NodeUnknown && h.Target == "none":
 		if down {
 			j.find(NeedsHand, "", n.Name, n.Name+": "+n.Reason+".", "On that host: systemctl start "+h.Service.Typed())
 		}
-	case n.State == plan.NodeUnknown && j.elsewhere(h): // said with the recovery
+	case n.State == cluster.NodeUnknown && j.elsewhere(h): // said with the recovery
 		j.unseen[n.Name] = cluster.Cause{Of: cluster.HeldElsewhere, Name: n.Name}
-	case n.State == plan.NodeUnknown, n.State == plan.NodeInactive:
+	case n.State == cluster.NodeUnknown, n.State == cluster.NodeInactive:
 		j.unjudged(n, h, down)
-	case n.State == plan.NodeStopped && holder(h) != nil: // said with the recovery
-	case n.State == plan.NodeStopped && slices.ContainsFunc(h.Runs, func(r state.HostRun) bool { return r.UnitActive }):
+	case n.State == cluster.NodeStopped && holder(h) != nil: // said with the recovery
+	case n.State == cluster.NodeStopped && slices.ContainsFunc(h.Runs, func(r state.HostRun) bool { return r.UnitActive }):
 		j.find(NeedsHand, "", n.Name, where,
 			"Don't start Docker there now: that would corrupt the backup. The run that stopped Docker will start it again.")
-	case n.State == plan.NodeStopped && j.cluster.Membership.Node(n.Name).Diagnosis().NeedsManualRepair() && j.in.State.Swarm == nil:
+	case n.State == cluster.NodeStopped && j.cluster.Membership.Node(n.Name).Diagnosis().NeedsManualRepair() && j.in.State.Swarm == nil:
 		j.down(n, "", where, j.cluster.Membership.Node(n.Name).Diagnosis().Remedy(h.Service))
-	case n.State == plan.NodeStopped:
+	case n.State == cluster.NodeStopped:
 		j.down(n, "", where, j.back(n.Name, j.led(start)))
-	case n.State == plan.NodeLocked:
+	case n.State == cluster.NodeLocked:
 		j.down(n, diag.ManagerLeftLocked, where, j.back(n.Name, j.led("If a requeen run left it locked: requeen apply. Otherwise, on "+n.Name+": docker swarm unlock")))
-	case slices.ContainsFunc(j.plan.Unmet, func(u plan.Unmet) bool { return u.Code == diag.PortClosed && u.Node == n.Name }): // said there
-	case (n.State == plan.NodeOrphaned || n.State == plan.NodeDamaged) && holder(h) != nil:
-	case n.State == plan.NodeOrphaned, n.State == plan.NodeDamaged:
+	case slices.ContainsFunc(j.plan.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.PortClosed && u.Node == n.Name }): // said there
+	case (n.State == cluster.NodeOrphaned || n.State == cluster.NodeDamaged) && holder(h) != nil:
+	case n.State == cluster.NodeOrphaned, n.State == cluster.NodeDamaged:
 		j.down(n, "", where, j.back(n.Name, j.led("First copy its swarm directory to a safe place. Then let the node leave (docker swarm leave --force) and join again. If no other manager is left, don't do this: it may have the last copy of the swarm.")))
-	case n.State == plan.NodeForeign:
+	case n.State == cluster.NodeForeign:
 		j.find(NeedsHand, diag.WrongCluster, n.Name, where, "Correct the node's address or connection, or set cluster.id.")
-	case n.State == plan.NodeActive && down:
+	case n.State == cluster.NodeActive && down:
 		j.find(NeedsHand, "", n.Name, fmt.Sprintf("The swarm reports %s as %s, although Docker runs there.", n.Name, seenAs(n)),
 			"Check the network between the nodes (ports 2377, 7946, 4789). Then, on "+n.Name+": journalctl -u "+h.Service.Typed())
 	}
-	if h.Looked == state.Present && h.Problem != nil && n.State != plan.NodeUnknown {
+	if h.Looked == state.Present && h.Problem != nil && n.State != cluster.NodeUnknown {
 		j.add(Finding{Severity: CannotTell, Code: h.Problem.Code, Node: n.Name, Text: n.Name + ": " + words.Sentence(h.Problem.Text), Remedy: h.Problem.Remedy,
 			because: cluster.Cause{Of: cluster.HostProblem, Name: n.Name}})
 	}

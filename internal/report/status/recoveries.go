@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -114,15 +115,15 @@ func phaseWords(p state.RecoveryPhase) string {
 
 // comesBack says what a plan would do about the condition, "" where it plans no
 // recovery.
-func comesBack(p *plan.Plan) string {
+func comesBack(p *document.Plan) string {
 	if p.Recovery == nil || len(p.Steps) == 0 {
 		return ""
 	}
-	how := map[plan.Rung]string{
-		plan.RungStart:   "it starts Docker or unlocks managers, and nothing is lost",
-		plan.RungForce:   "it builds a new cluster from " + p.Recovery.Node,
-		plan.RungRestore: "it restores backup " + p.Recovery.Backup + " on " + p.Recovery.Node,
-		plan.RungGrow:    "it lets managers join again",
+	how := map[document.Rung]string{
+		document.RungStart:   "it starts Docker or unlocks managers, and nothing is lost",
+		document.RungForce:   "it builds a new cluster from " + p.Recovery.Node,
+		document.RungRestore: "it restores backup " + p.Recovery.Backup + " on " + p.Recovery.Node,
+		document.RungGrow:    "it lets managers join again",
 	}[p.Recovery.Rung]
 	if p.Recovery.LosesFile {
 		how = "it sets a damaged file aside and starts Docker"
@@ -164,7 +165,7 @@ const (
 // down finds a node that takes no part in the swarm.
 func (j *judge) down(n Node, code, text, remedy string) {
 	c := j.r.Condition
-	told := c.Name != plan.Healthy && c.Name != plan.Degraded && strings.Contains(c.Reason, "("+words.Clause(n.Reason)+")")
+	told := c.Name != cluster.Healthy && c.Name != cluster.Degraded && strings.Contains(c.Reason, "("+words.Clause(n.Reason)+")")
 	j.add(Finding{Severity: NeedsHand, Code: code, Node: n.Name, Text: text, Remedy: remedy,
 		IsRedundant: told && text == stateOf(n) && n.Role == schema.RoleManager && (remedy == seePlan || remedy == followCluster)})
 }

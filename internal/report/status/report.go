@@ -73,16 +73,16 @@ const FormatVersion = 1
 
 // Report is the account of a cluster. Times are UTC, durations in seconds.
 type Report struct {
-	FormatVersion int            `json:"format_version"`
-	Cluster       string         `json:"cluster"`
-	SwarmID       string         `json:"swarm_id,omitempty"`
-	Epoch         string         `json:"epoch,omitempty"`
-	ObservedAt    time.Time      `json:"observed_at"`
-	Verdict       Verdict        `json:"verdict"`
-	Condition     plan.Condition `json:"condition"`
-	Quorum        plan.Margin    `json:"quorum"`
-	Leader        string         `json:"leader,omitempty"`
-	Autolock      bool           `json:"autolock"`
+	FormatVersion int               `json:"format_version"`
+	Cluster       string            `json:"cluster"`
+	SwarmID       string            `json:"swarm_id,omitempty"`
+	Epoch         string            `json:"epoch,omitempty"`
+	ObservedAt    time.Time         `json:"observed_at"`
+	Verdict       Verdict           `json:"verdict"`
+	Condition     cluster.Condition `json:"condition"`
+	Quorum        document.Margin   `json:"quorum"`
+	Leader        string            `json:"leader,omitempty"`
+	Autolock      bool              `json:"autolock"`
 	// AutolockUnknown tells that Autolock is false only because no manager could be looked at.
 	AutolockUnknown bool         `json:"autolock_unknown,omitempty"`
 	UnlockKeyKnown  bool         `json:"unlock_key_known"` // a manager tells it, or the configuration has it
@@ -113,7 +113,7 @@ type Report struct {
 
 // Node is a declared node as it stands.
 type Node struct {
-	plan.NodeState
+	cluster.NodeState
 	Fine              bool              `json:"fine"` // no finding that needs a hand or could not be told is about it
 	EngineVersion     string            `json:"engine_version,omitempty"`
 	Availability      string            `json:"availability,omitempty"`
@@ -135,7 +135,7 @@ type Node struct {
 // finding is about it says nothing then.
 func (n Node) Unseen() bool {
 	entry := state.SwarmNode{Status: n.Status}
-	return n.State == plan.NodeUnknown && !entry.Ready()
+	return n.State == cluster.NodeUnknown && !entry.Ready()
 }
 
 // Backup is how a backup block stands.

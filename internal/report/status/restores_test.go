@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestServicesThatWaitAreToldBesideNodes: a database has no tasks since its restore was cut, and a
@@ -32,7 +33,7 @@ func TestTheRefillOfAnEmptyHostIsNoInterruptedRestore(t *testing.T) {
 	g.Config = strings.Replace(g.Config, "  swarm {", "  applications {}\n  swarm {", 1)
 	in := plantest.Given(t, g)
 	p, err := plan.Build(in)
-	if err != nil || !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Resume }) {
+	if err != nil || !slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.Resume }) {
 		t.Fatalf("the plan has no step that looks like the end of a restore: %v", err)
 	}
 	r, err := status.Judge(status.Input{Config: in.Config, State: in.State, Now: in.Now, Thresholds: status.Defaults()})

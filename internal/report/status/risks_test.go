@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 )
 
 func TestRisksOfASwarmThatWorks(t *testing.T) {
@@ -22,22 +22,22 @@ func TestRisksOfASwarmThatWorks(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		change    func(*status.Input)
-		condition plan.ConditionName
+		condition cluster.ConditionName
 		verdict   status.Verdict
 		says      string
 	}{
-		"room":                 {root("m1", 1<<35, 1<<19), plan.Healthy, status.Fine, ""},
-		"little room":          {root("m1", 1<<29, 1<<19), plan.Healthy, status.Attention, "free in Docker's data root"},
-		"a full data root":     {root("m1", 0, 1<<19), plan.Degraded, status.Attention, "free in Docker's data root"},
-		"no inodes":            {root("m1", 1<<35, 0), plan.Degraded, status.Attention, "inodes free"},
-		"a worker's data root": {root("w1", 0, 1<<19), plan.Healthy, status.Attention, "w1 has only"},
-		"live-restore":         {func(in *status.Input) { host(in, "m2").Service.LiveRestore = true }, plan.Degraded, status.Attention, "configured with live-restore"},
-		"a clone":              {worker(func(n *state.SwarmNode) { n.Hostname = "copy" }), plan.Healthy, status.Attention, "under the hostname copy"},
-		"a clone or NAT":       {worker(func(n *state.SwarmNode) { n.Addr = "10.0.0.99" }), plan.Healthy, status.Fine, "sees w1 at 10.0.0.99"},
+		"room":                 {root("m1", 1<<35, 1<<19), cluster.Healthy, status.Fine, ""},
+		"little room":          {root("m1", 1<<29, 1<<19), cluster.Healthy, status.Attention, "free in Docker's data root"},
+		"a full data root":     {root("m1", 0, 1<<19), cluster.Degraded, status.Attention, "free in Docker's data root"},
+		"no inodes":            {root("m1", 1<<35, 0), cluster.Degraded, status.Attention, "inodes free"},
+		"a worker's data root": {root("w1", 0, 1<<19), cluster.Healthy, status.Attention, "w1 has only"},
+		"live-restore":         {func(in *status.Input) { host(in, "m2").Service.LiveRestore = true }, cluster.Degraded, status.Attention, "configured with live-restore"},
+		"a clone":              {worker(func(n *state.SwarmNode) { n.Hostname = "copy" }), cluster.Healthy, status.Attention, "under the hostname copy"},
+		"a clone or NAT":       {worker(func(n *state.SwarmNode) { n.Addr = "10.0.0.99" }), cluster.Healthy, status.Fine, "sees w1 at 10.0.0.99"},
 		"a rotation waits": {func(in *status.Input) {
 			in.State.Swarm.RootRotating = true
 			worker(func(n *state.SwarmNode) { n.Status, n.OldCertificate = "down", true })(in)
-		}, plan.Healthy, status.Attention, "is waiting for w1"},
+		}, cluster.Healthy, status.Attention, "is waiting for w1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := judged(t, "fresh", c.change)

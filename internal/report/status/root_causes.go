@@ -8,7 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // rootCause identifies a problem whose remedy also ends other findings. At most one field is set.
@@ -45,7 +45,7 @@ func (j *judge) hasExchangedAddress(node string) bool {
 
 // restoreTargetNodeName returns the node on which a plain apply restores a source, or "" if it does not restore the source.
 func (j *judge) restoreTargetNodeName(source string) string {
-	return lists.Find(j.plan.Steps, func(s plan.Step) bool {
+	return lists.Find(j.plan.Steps, func(s document.Step) bool {
 		return s.RestoresData() && s.DataRestore.Kind+"."+s.DataRestore.Name == source
 	}).Node
 }

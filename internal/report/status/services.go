@@ -13,7 +13,6 @@ import (
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -76,11 +75,11 @@ func (j *judge) isReportedElsewhere(f health.Finding) bool {
 	waitsForExcludedData := func(r *cluster.PendingRestore) bool {
 		return r.HasOnlyExcludedSources() && slices.Contains(r.Waiting, f.Name)
 	}
-	hasGoal := slices.ContainsFunc(j.plan.Unmet, func(u plan.Unmet) bool { return u.Code == diag.ExcludedDataMissing })
+	hasGoal := slices.ContainsFunc(j.plan.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.ExcludedDataMissing })
 	if f.State == health.Stopped && hasGoal && slices.ContainsFunc(cluster.PendingRestores(j.in.State), waitsForExcludedData) {
 		return true
 	}
-	isItsGoal := func(u plan.Unmet) bool {
+	isItsGoal := func(u cluster.Unmet) bool {
 		return u.Code == diag.ServiceWaits && f.Name != "" && u.About.Subject == f.Name
 	}
 	return slices.ContainsFunc(j.plan.Unmet, isItsGoal)

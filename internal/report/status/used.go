@@ -7,7 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -15,9 +15,9 @@ import (
 // can't start.
 type Applications struct {
 	// Unprotected lists the sources that no backup block includes.
-	Unprotected []plan.UnprotectedSource `json:"unprotected,omitempty"`
+	Unprotected []document.UnprotectedSource `json:"unprotected,omitempty"`
 	// Pending lists the sources that a backup block includes, but that are in no backup yet.
-	Pending []plan.UnprotectedSource `json:"pending,omitempty"`
+	Pending []document.UnprotectedSource `json:"pending,omitempty"`
 	// NotChecked lists the nodes whose volumes, files and images could not be observed.
 	NotChecked []string `json:"not_checked,omitempty"`
 	// Unused lists the sources in each block's newest backup that no longer exist, or that no application uses any
@@ -55,7 +55,7 @@ func findUnprotectedSources(c *cluster.Cluster, needs []*cluster.Need, unknown [
 	}
 	a := &Applications{NotChecked: c.Sources.Inventory().UnobservedNodes}
 	for _, p := range c.Sources.Protections(needs) {
-		source := plan.UnprotectedSource{
+		source := document.UnprotectedSource{
 			Source: p.ID(), Node: p.ReadFromNodeName, Bytes: p.Bytes, Services: p.Services, Containers: p.Containers,
 		}
 		switch {
@@ -111,7 +111,7 @@ func isDeclaredVolumeGone(membership *cluster.Membership, n *cluster.Need, held 
 }
 
 // TotalKnownBytes returns the total size of the sources in bytes. A source of unknown size counts as 0.
-func TotalKnownBytes(list []plan.UnprotectedSource) (bytes int64) {
+func TotalKnownBytes(list []document.UnprotectedSource) (bytes int64) {
 	for _, s := range list {
 		bytes += s.Bytes
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 )
 
 // checkReplicationSlots reports the slots of requeen's that can fill a disk, and those that have gone.
@@ -29,7 +28,7 @@ func (j *judge) checkReplicationSlot(node, name string, server state.LocalDataba
 	isDeclared := j.in.Config.WALBackup(name) != nil
 	isRefused := server.WAL != nil && server.WAL.Problem != nil && server.WAL.Problem.Code != ""
 	// A plan does not look at the servers while another run is active, or if it can't use the backup's repository.
-	isReportedByPlan := slices.ContainsFunc(j.plan.Unmet, func(u plan.Unmet) bool { return u.About == cluster.WALGoal(name) })
+	isReportedByPlan := slices.ContainsFunc(j.plan.Unmet, func(u cluster.Unmet) bool { return u.About == cluster.WALGoal(name) })
 	switch {
 	case !isDeclared && server.HasWALSlot:
 		j.find(NeedsHand, diag.SlotUnused, node, fmt.Sprintf("%s has a replication slot of requeen's, but no point_in_time "+

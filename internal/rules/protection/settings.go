@@ -9,8 +9,8 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/repository/recipients"
+	"github.com/requeen/requeen/internal/rules/keeping"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan/keeping"
 	"github.com/requeen/requeen/schema"
 )
 

@@ -5,10 +5,10 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/keeping"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/keeping"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestDamageCostsOnlyItsApplication(t *testing.T) {
@@ -24,7 +24,7 @@ func TestDamageCostsOnlyItsApplication(t *testing.T) {
 		t.Error("no backup is due")
 	}
 	m := cluster.Measure{Cluster: newest.Cluster, Block: newest.Backup, SwarmID: newest.SwarmID, Now: s.now}
-	kept, err := keeping.Judge(m, plan.KeepRules{Last: 1}, s.backups[:2])
+	kept, err := keeping.Judge(m, document.KeepRules{Last: 1}, s.backups[:2])
 	if err != nil || len(kept) != 2 || !kept[0].Keep || !kept[1].Keep {
 		t.Errorf("the newest backup and the last whole copy have to stay: %+v, %v", kept, err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -118,7 +119,7 @@ func TestAnIncludeThatMatchesNothingIsReported(t *testing.T) {
 	if alarms := r.AlarmingFlaws("hourly"); len(alarms) != 1 || !strings.Contains(alarms[0].Text(), "includes application.store,") {
 		t.Errorf("%+v", alarms)
 	}
-	if !slices.ContainsFunc(s.plan(plan.Input{}).Hazards, func(h plan.Hazard) bool { return h.Code == diag.IncludeUnmatched }) {
+	if !slices.ContainsFunc(s.plan(plan.Input{}).Hazards, func(h document.Hazard) bool { return h.Code == diag.IncludeUnmatched }) {
 		t.Error("the plan does not mention it")
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -186,7 +187,7 @@ func (s *server) observe() *state.State {
 	return st
 }
 
-func (s *server) plan(in plan.Input) *plan.Plan {
+func (s *server) plan(in plan.Input) *document.Plan {
 	in.Config, in.State, in.Now = s.cfg, s.observe(), s.now
 	p, err := plan.Build(in)
 	if err != nil {
@@ -196,7 +197,7 @@ func (s *server) plan(in plan.Input) *plan.Plan {
 }
 
 // read returns the copy of a source that a plan names.
-func (s *server) read(id string, source plan.DataSource) state.BackupData {
+func (s *server) read(id string, source document.DataSource) state.BackupData {
 	machine := source.Node
 	if host := lists.FindPointer(s.observe().Hosts, func(h *state.Host) bool { return h.Name == source.Node }); host != nil && host.MachineID != "" {
 		machine = state.MachineMark(host.MachineID)
@@ -233,24 +234,24 @@ func (s *server) backUp() bool { return s.backUpIn(s.cfg.Backups[0].Name) }
 // backUpIn is backUp of any block, or its quick backup of some applications.
 func (s *server) backUpIn(block string, quick ...string) bool {
 	p, b := s.plan(plan.Input{Backup: true, Quick: quick, Targets: []string{plan.TargetBackup + block}}), s.model
-	if !slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Kind == plan.Verify }) {
+	if !slices.ContainsFunc(p.Steps, func(step document.Step) bool { return step.Kind == document.Verify }) {
 		return false
 	}
 	b.ID, b.TakenAt, b.UploadedAt = s.now.Format(state.IDTime)+"-000000", s.now, s.now
 	b.Stored = []state.StoredObject{{Name: "data", Size: 1 << 30, SHA256: b.ID}}
 	earlier := slices.Clone(s.backups)
 	for _, step := range p.Steps {
-		if step.Kind == plan.ArchiveData {
-			b.Data = append(b.Data, lists.Map(step.Data.Sources, func(source plan.DataSource) state.BackupData { return s.read(b.ID, source) })...)
+		if step.Kind == document.ArchiveData {
+			b.Data = append(b.Data, lists.Map(step.Data.Sources, func(source document.DataSource) state.BackupData { return s.read(b.ID, source) })...)
 		}
-		if step.Kind == plan.Verify {
+		if step.Kind == document.Verify {
 			if b.Backup, b.Only = block, step.Only; step.Quick {
 				b.Kind = state.KindQuick
 			}
 		}
 		if step.Prune != nil {
 			s.backups = slices.DeleteFunc(s.backups, func(o state.Backup) bool {
-				return slices.ContainsFunc(step.Prune.Remove, func(j plan.Judged) bool { return j.ID == o.ID })
+				return slices.ContainsFunc(step.Prune.Remove, func(j document.Judged) bool { return j.ID == o.ID })
 			})
 		}
 	}

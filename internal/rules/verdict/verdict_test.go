@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -198,7 +199,7 @@ func TestTheFlawOfADatabaseTaintsNoOther(t *testing.T) {
 	}
 	for part, usesOlder := range map[string]bool{"database.shop_main": false, shop.source(): true} {
 		p := s.plan(plan.Input{Restore: "latest", Only: []string{part}})
-		if slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return strings.Contains(h.Text, "the older backup "+s.backups[1].ID) }) != usesOlder {
+		if slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return strings.Contains(h.Text, "the older backup "+s.backups[1].ID) }) != usesOlder {
 			t.Errorf("%s: %+v", part, p.Hazards)
 		}
 	}
@@ -301,8 +302,8 @@ func TestARestoreOfEverythingTakesTheLastRealDatabase(t *testing.T) {
 	s.night()
 	for restore, want := range map[string]state.Backup{"latest": first, s.backups[0].ID: s.backups[0]} {
 		p := s.plan(plan.Input{Restore: restore, Exclude: []string{plan.PartSwarm}})
-		step := lists.FindPointer(p.Steps, func(step *plan.Step) bool {
-			return step.Kind == plan.RestoreVolume && step.DataRestore.Name == shop.volume
+		step := lists.FindPointer(p.Steps, func(step *document.Step) bool {
+			return step.Kind == document.RestoreVolume && step.DataRestore.Name == shop.volume
 		})
 		if step == nil || step.DataRestore.ObjectSHA256 != want.Stored[0].SHA256 {
 			t.Errorf("%s: %+v %+v", restore, p.Steps, p.Unmet)

@@ -8,13 +8,13 @@ import (
 	"testing/synctest"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // fetchLog notes for each node the last step that had begun when its data were fetched.
@@ -24,8 +24,8 @@ type fetchLog struct {
 	fetched chan [2]string
 }
 
-func (l *fetchLog) Event(e apply.Event) {
-	if e.Type == apply.StepStarted {
+func (l *fetchLog) Event(e ports.Event) {
+	if e.Type == ports.StepStarted {
 		synctest.Wait() // for the transfers that began before this step
 		<-l.step
 		l.step <- e.Kind + " " + e.Node
@@ -41,7 +41,7 @@ func (l *fetchLog) UnpackTogether(ctx context.Context, list []ports.DataRestore,
 }
 
 // lostWithData returns the recovery of empty hosts, with data on the worker and on a manager.
-func lostWithData(t *testing.T) (*scene, *plan.Plan) {
+func lostWithData(t *testing.T) (*scene, *document.Plan) {
 	t.Helper()
 	s := newScene(t, t.TempDir())
 	s.useApplications()
@@ -74,7 +74,7 @@ func TestFetchingKeepsTheManagersLinksFree(t *testing.T) {
 			for f := range log.fetched {
 				after[f[0]] = f[1]
 			}
-			lastManager := lists.Filter(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Join && s.Join.Role == state.RoleManager })[1]
+			lastManager := lists.Filter(p.Steps, func(s document.Step) bool { return s.Kind == document.Join && s.Join.Role == state.RoleManager })[1]
 			want := map[string]string{"w1": "", "m2": "join " + lastManager.Node}
 			if workerWaits {
 				want["w1"] = want["m2"]
@@ -97,7 +97,7 @@ func TestGivingARecoveryUpRemovesTheFetchedData(t *testing.T) {
 			}
 			return errors.New("the host does not answer")
 		}
-		process.OnEvent = func(apply.Event) { synctest.Wait() } // for the transfers
+		process.OnEvent = func(ports.Event) { synctest.Wait() } // for the transfers
 		if _, err := apply.Start(t.Context(), process.Ports(), q); err == nil || !hasFetched() {
 			t.Fatalf("the run has ended with %v, and has fetched data: %t", err, hasFetched())
 		}
@@ -118,7 +118,7 @@ func TestAStateThatCannotBePreparedLeavesNoFetchedData(t *testing.T) {
 			}
 			return errors.New("the unlock key is wrong")
 		}
-		process.OnEvent = func(apply.Event) {
+		process.OnEvent = func(ports.Event) {
 			synctest.Wait() // for the transfers
 			hadFetched = hadFetched || hasFetched()
 		}
@@ -149,12 +149,12 @@ func (l *lateWorker) Answering(_ context.Context, ops []ports.Operation) []ports
 
 func TestAProbeThatFetchingDelaysIsRepeated(t *testing.T) {
 	s, p := lostWithData(t)
-	p.Recovery.Unfenced = []plan.Unfenced{{Address: "10.9.9.9:2377"}}
+	p.Recovery.Unfenced = []document.Unfenced{{Address: "10.9.9.9:2377"}}
 	worker := &lateWorker{Process: s.w.Process()}
 	through := worker.Ports()
 	through.Recoverer = worker
 	_, err := apply.Start(t.Context(), through, runtest.Approved(p, t.TempDir()))
-	if run, is := errors.AsType[*apply.RunError](err); !is || run.Diag.Code != diag.ManagerAnswers || p.Steps[run.Step-1].Kind != plan.Hold {
+	if run, is := errors.AsType[*apply.RunError](err); !is || run.Diag.Code != diag.ManagerAnswers || p.Steps[run.Step-1].Kind != document.Hold {
 		t.Errorf("the run does not end before its hold: %v", err)
 	}
 }

@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/testing/applytest"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func failureOf(t *testing.T, s *scene, err error, code string) diag.Diagnostic {
@@ -84,7 +84,7 @@ func TestAnExcludedImageIsNamedAsTheCause(t *testing.T) {
 		t.Errorf("the failure says %q", d.Detail)
 	}
 	next, _ := s.user("operator").plan(wish{})
-	if slices.ContainsFunc(next.Steps, plan.Step.RestoresSource) {
+	if slices.ContainsFunc(next.Steps, document.Step.RestoresSource) {
 		t.Errorf("the next plan restores what was excluded: %s", next.Summary)
 	}
 }

@@ -9,11 +9,12 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
 // planned returns the plan for the world as edit changes its observation.
-func planned(t *testing.T, s *scene, in plan.Input, edit func(*state.State)) *plan.Plan {
+func planned(t *testing.T, s *scene, in plan.Input, edit func(*state.State)) *document.Plan {
 	t.Helper()
 	in.Config, in.State = s.cfg, s.user("operator").look()
 	in.Now = s.w.Clock.Now()
@@ -44,7 +45,7 @@ func TestWhatARecoveryForecasts(t *testing.T) {
 		}},
 	} {
 		p := planned(t, totalLoss.scene(t, journalRoot(t)), plan.Input{}, c.edit)
-		if !slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == c.code && strings.Contains(h.Text, c.text) }) {
+		if !slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == c.code && strings.Contains(h.Text, c.text) }) {
 			t.Errorf("no hazard %s with %q: %s", c.code, c.text, notReached(p))
 		}
 		if wait := p.Steps[len(p.Steps)-1].Await; wait == nil || !slices.Equal(wait.Services, []string{"db", "proxy", "web"}) {

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -103,7 +104,7 @@ func (s *scene) breakWeb(port string) {
 }
 
 // firstBackups makes the backups with which a recovery ends.
-func (u *user) firstBackups(recovery *plan.Plan) error {
+func (u *user) firstBackups(recovery *document.Plan) error {
 	w := wish{first: true}
 	for _, name := range recovery.FirstBackups {
 		w.targets = append(w.targets, plan.TargetBackup+name)

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply/applytest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/testing/applytest"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestARestoreThatWasEndedStaysEnded: a restore was cut when it came to its data, and somebody lets
@@ -74,7 +74,7 @@ func TestARestoreThatEndedIsNotBegunAnew(t *testing.T) {
 	s := k.scene(t, journalRoot(t))
 	s.cfg.Backup("state").MaxAge = 90 * 24 * time.Hour // so that no plan has other steps
 	called, u := s.w.Hook, s.user("operator")
-	cutAt := func(port string, run func(wish) (*plan.Plan, error), asked wish) {
+	cutAt := func(port string, run func(wish) (*document.Plan, error), asked wish) {
 		t.Helper()
 		s.w.Hook = func(c applytest.Call) error {
 			if c.Port == port && c.Stage == applytest.Before {

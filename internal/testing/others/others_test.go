@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // world is one of those that are tried.
@@ -131,7 +131,7 @@ func (s *scene) settle(u *user) (words string, err error) {
 }
 
 // notReached is what a plan says is not as it is to be, and what it is to mend.
-func notReached(p *plan.Plan) string {
+func notReached(p *document.Plan) string {
 	words := unmetWords(p)
 	for _, h := range p.Hazards {
 		words += "; " + h.Text

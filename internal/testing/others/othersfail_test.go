@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/applytest"
 )
 
 // TestABackupThatFailsKeepsNoOtherWaiting: one backup can't be made for days, since its repository

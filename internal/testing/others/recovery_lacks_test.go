@@ -6,6 +6,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -32,7 +33,7 @@ func TestARecoveryNamesAllLacksAtOnce(t *testing.T) {
 		"without the lock":          {plan.Input{NoLock: true, Here: plan.Here{CannotStore: readOnly}}, "linux/amd64", nil, true},
 	} {
 		p := planned(t, totalLoss.scene(t, journalRoot(t)), c.in, imageFor(c.platform))
-		codes := lists.Map(p.Unmet, func(u plan.Unmet) string { return u.Code })
+		codes := lists.Map(p.Unmet, func(u cluster.Unmet) string { return u.Code })
 		isUnnamed := func(code string) bool { return !slices.Contains(codes, code) }
 		if slices.ContainsFunc(c.lacks, isUnnamed) || (p.Recovery != nil) != c.recovers {
 			t.Errorf("%s: %s: %s", name, p.Summary, notReached(p))

@@ -4,17 +4,19 @@ import (
 	"errors"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
-	"github.com/requeen/requeen/apply/asked"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/internal/command/operation/asked"
+	"github.com/requeen/requeen/internal/runfiles/journal"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
+	"github.com/requeen/requeen/internal/testing/applytest"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // cutRun is a run that has a journal here and is not at its end.
 type cutRun struct {
 	apply.Journal
-	p      *plan.Plan
+	p      *document.Plan
 	digest string
 }
 
@@ -85,7 +87,7 @@ func (u *user) stillGood(c cutRun) (goes, agreed bool, err error) {
 	if c.p.Replaced(c.Intended) || c.Running {
 		return true, false, nil
 	}
-	if len(apply.NeedsApproval(c.p)) == 0 {
+	if len(document.CodesNeedingApproval(c.p)) == 0 {
 		return true, false, nil
 	}
 	process := u.s.w.Process()
@@ -169,7 +171,7 @@ func (u *user) abandon() error {
 	known := map[string]bool{}
 	for _, c := range list {
 		if c.Running {
-			return &apply.BusyError{Journal: c.Dir}
+			return &journal.BusyError{Journal: c.Dir}
 		}
 		if c.p.Recovery != nil {
 			known[c.p.Recovery.ID] = true
@@ -201,13 +203,13 @@ func (u *user) giveUpOnHosts(l cluster.LeftRecovery) (err error) {
 	process := u.s.w.Process()
 	defer process.Kill()
 	defer func() { u.s.tell("%s gives up the recovery %s, by its hosts: %v", u.name, l.ID, err) }()
-	ports, token := process.Ports(), uint64(0)
+	runPorts, token := process.Ports(), uint64(0)
 	for _, h := range u.look().Hosts {
 		token = max(token, h.RunToken)
 	}
 	for _, r := range u.s.cfg.Repositories {
-		lock, err := ports.Archive.Lock(ctx, r.Name, "abandon", token)
-		var held *apply.HeldError
+		lock, err := runPorts.Archive.Lock(ctx, r.Name, "abandon", token)
+		var held *ports.HeldError
 		switch {
 		case errors.As(err, &held):
 			return err
@@ -220,7 +222,7 @@ func (u *user) giveUpOnHosts(l cluster.LeftRecovery) (err error) {
 	for _, now := range cluster.LeftRecoveries(u.s.cfg, u.look()) {
 		if now.ID == l.ID && now.Ends() {
 			on := apply.LeftOnHosts{Cluster: applytest.ClusterName, Recovery: l.ID, Hosts: u.look().Hosts, Token: token}
-			return on.GiveUp(ctx, ports)
+			return on.GiveUp(ctx, runPorts)
 		}
 	}
 	return &apply.NotGivenUpError{Reason: "The recovery has changed since it was looked at"}

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/testing/applytest"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // snapshot is what of the world can't be had back once it is gone.
@@ -182,7 +182,7 @@ func (s *scene) owes(c applytest.Call) {
 		return
 	}
 	for _, step := range s.working[len(s.working)-1].p.Steps {
-		if step.Kind != plan.RestoreVolume {
+		if step.Kind != document.RestoreVolume {
 			continue
 		}
 		r, key := step.DataRestore, step.Node+" "+step.DataRestore.Kind+"."+step.DataRestore.Name

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/testing/applytest"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // allStopped returns a swarm with a backup of its applications, whose engines are all stopped.
@@ -61,7 +61,7 @@ func TestThePlanOfAStartNamesAWorkerThatIsAway(t *testing.T) {
 	s.w.Faults.Unreached = map[string]bool{"w1": true}
 	p, err := s.user("operator").apply(wish{})
 	namesService(t, s, err, "web")
-	if !slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.ServiceWontRun && h.Node == "w1" }) {
+	if !slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.ServiceWontRun && h.Node == "w1" }) {
 		t.Errorf("the hazards are %+v", p.Hazards)
 	}
 }

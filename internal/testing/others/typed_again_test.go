@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply/applytest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/testing/applytest"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // cutAt ends the first run once it has made a call.
@@ -142,10 +142,10 @@ func TestABackupTypedAgainHoldsWhatWasWrittenSince(t *testing.T) {
 // has read. The restore does not finish the backup, and has to give proxy its tasks back all the same.
 func TestNobodyStaysDownAfterARestore(t *testing.T) {
 	asked := wish{restore: "latest", only: []string{"volume.pgdata"}}
-	for name, restore := range map[string]func(s *scene, m3 *user) (*plan.Plan, error){
-		"on the same machine":  func(_ *scene, m3 *user) (*plan.Plan, error) { return m3.apply(asked) },
-		"from another machine": func(s *scene, _ *user) (*plan.Plan, error) { return s.user("operator").apply(asked) },
-		"by a reviewed plan":   func(_ *scene, m3 *user) (*plan.Plan, error) { return m3.applyFile(asked) },
+	for name, restore := range map[string]func(s *scene, m3 *user) (*document.Plan, error){
+		"on the same machine":  func(_ *scene, m3 *user) (*document.Plan, error) { return m3.apply(asked) },
+		"from another machine": func(s *scene, _ *user) (*document.Plan, error) { return s.user("operator").apply(asked) },
+		"by a reviewed plan":   func(_ *scene, m3 *user) (*document.Plan, error) { return m3.applyFile(asked) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, journalRoot(t))

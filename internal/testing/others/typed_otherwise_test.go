@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/applytest"
 )
 
 func kindOf(name string) work {

@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // user is a machine on which requeen is typed. What it does is what the commands do, with a
@@ -45,7 +47,7 @@ type wish struct {
 // run is a plan that is carried out.
 type run struct {
 	by      *user
-	p       *plan.Plan
+	p       *document.Plan
 	digest  string
 	process *applytest.Process
 	// approved tells that somebody has approved it, and that this still holds: he was asked
@@ -69,7 +71,7 @@ var ctx = context.Background()
 
 // apply is requeen apply: it finishes what was cut, plans, asks and runs. It gives the new
 // plan.
-func (u *user) apply(w wish) (p *plan.Plan, err error) {
+func (u *user) apply(w wish) (p *document.Plan, err error) {
 	u.asks, u.done, u.made = w, false, nil
 	defer func() { u.asks = wish{} }()
 	if err := u.resume(); err != nil {
@@ -83,7 +85,7 @@ func (u *user) apply(w wish) (p *plan.Plan, err error) {
 
 // applyFile is requeen plan -out FILE, and requeen apply FILE once that was read: what was
 // cut is left as it is.
-func (u *user) applyFile(w wish) (p *plan.Plan, err error) {
+func (u *user) applyFile(w wish) (p *document.Plan, err error) {
 	p, err = u.plan(w)
 	if err != nil || len(p.Steps) == 0 {
 		return p, err
@@ -92,7 +94,7 @@ func (u *user) applyFile(w wish) (p *plan.Plan, err error) {
 }
 
 // runPlan is requeen apply FILE.
-func (u *user) runPlan(p *plan.Plan) (*plan.Plan, error) {
+func (u *user) runPlan(p *document.Plan) (*document.Plan, error) {
 	raw, digest, err := planfile.Encode(p)
 	if err != nil {
 		return p, err
@@ -104,8 +106,8 @@ func (u *user) runPlan(p *plan.Plan) (*plan.Plan, error) {
 }
 
 // agrees is the person at the prompt, who is asked where a plan destroys.
-func (u *user) agrees(p *plan.Plan, digest string) bool {
-	if u.alone || len(apply.NeedsApproval(p)) == 0 {
+func (u *user) agrees(p *document.Plan, digest string) bool {
+	if u.alone || len(document.CodesNeedingApproval(p)) == 0 {
 		return false
 	}
 	u.s.tell("%s approves %s", u.name, p.Summary)
@@ -151,7 +153,7 @@ func (u *user) look() *state.State {
 // election is longer than managers take to elect a leader.
 const election = 130 * time.Second
 
-func (u *user) plan(w wish) (*plan.Plan, error) {
+func (u *user) plan(w wish) (*document.Plan, error) {
 	p, err := plan.Build(plan.Input{Config: u.s.cfg, State: u.look(), Now: u.s.w.Clock.Now(), ToolVersion: "test",
 		Backup: w.backup, First: w.first, Made: u.made, Restore: w.restore, Onto: w.onto, Only: w.only, Exclude: w.exclude, Targets: w.targets,
 		AcceptedLosses: w.givenUp, Here: plan.Here{Refusing: apply.Refusing(u.journals, applytest.ClusterName, u.s.w.Clock.Now())}})
@@ -163,7 +165,7 @@ func (u *user) plan(w wish) (*plan.Plan, error) {
 	return p, nil
 }
 
-func unmetWords(p *plan.Plan) string {
+func unmetWords(p *document.Plan) string {
 	text := ""
 	for _, m := range p.Unmet {
 		text += fmt.Sprintf("; unmet %s %s: %s (%s)", m.Code, m.Goal, m.Reason, m.Remedy)
@@ -171,7 +173,7 @@ func unmetWords(p *plan.Plan) string {
 	return text
 }
 
-func (u *user) request(p *plan.Plan, digest string, raw []byte) apply.Request {
+func (u *user) request(p *document.Plan, digest string, raw []byte) apply.Request {
 	// Whoever goes on with a run has asked before, where the plan asks for it.
 	return apply.Request{Plan: p, Digest: digest, PlanBytes: raw, JournalRoot: u.journals, Approval: apply.Approval{Typed: true},
 		ToolVersion: "test", Owner: u.name, LeaveOut: u.asks.meant().Unwanted(p), Wanted: u.asks.meant().Wanted(p), ConfigSHA256: u.s.cfg.SHA256, Only: u.only,
@@ -185,14 +187,14 @@ func (u *user) request(p *plan.Plan, digest string, raw []byte) apply.Request {
 func (u *user) run(r *run, raw []byte) (err error) {
 	s := u.s
 	r.by, r.process, r.down = u, s.w.Process(), map[string]time.Time{}
-	r.process.OnEvent = func(e apply.Event) {
-		if e.Type == apply.Note {
+	r.process.OnEvent = func(e ports.Event) {
+		if e.Type == ports.Note {
 			u.notes = append(u.notes, e.Text)
 		}
-		if e.Type == apply.StepStarted {
+		if e.Type == ports.StepStarted {
 			r.step = e.Step
 		}
-		if e.Type == apply.StepDone && r.p.Steps[e.Step-1].Kind == plan.AwaitServices && len(r.sawDown) == 0 {
+		if e.Type == ports.StepDone && r.p.Steps[e.Step-1].Kind == document.AwaitServices && len(r.sawDown) == 0 {
 			s.awaited = nil // all were back: what fails later is no part of the recovery
 		}
 	}

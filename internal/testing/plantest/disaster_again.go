@@ -5,7 +5,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func (d *Disaster) Strike(i int, what string) {
@@ -43,7 +43,7 @@ func (d *Disaster) joinByHand(i int) {
 
 // Obeys does by hand what a plan asks for: of two sides it moves the last one's directory aside,
 // and it removes a hold.
-func (d *Disaster) Obeys(p *plan.Plan) (any bool) {
+func (d *Disaster) Obeys(p *document.Plan) (any bool) {
 	for i := range d.St.Hosts {
 		h := &d.St.Hosts[i]
 		if Says(p, diag.NotHealthy, "There are two versions of the swarm") && Says(p, diag.NotHealthy, d.Disks[i].Log.Epoch+" on "+h.Name+". ") {

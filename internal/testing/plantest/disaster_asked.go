@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Asked asks for the latest backup, and cuts what is planned after every step. It
@@ -16,7 +17,7 @@ func (w *Walk) Asked(e Emergency) (cuts int) {
 	w.From, w.Had = e, len(w.Seen)
 	d := e.World()
 	d.Ask = "latest"
-	var p *plan.Plan
+	var p *document.Plan
 	if failed := Caught(func(t Fataler) { p = d.Plan(t) }); failed != "" {
 		w.Fail("no plan: "+KindOf(failed), "%s", failed)
 		return 0
@@ -36,19 +37,19 @@ func (w *Walk) Asked(e Emergency) (cuts int) {
 	return cuts
 }
 
-func (w *Walk) broke(d *Disaster, p *plan.Plan) {
+func (w *Walk) broke(d *Disaster, p *document.Plan) {
 	for _, b := range d.Broken {
 		w.Fail(KindOf(b), "%s (%s)", b, p.Summary)
 	}
 	d.Broken = nil
 }
 
-func (w *Walk) askedCut(d *Disaster, s plan.Step, again string) {
+func (w *Walk) askedCut(d *Disaster, s document.Step, again string) {
 	where := fmt.Sprintf("cut after %s, asked again: %v: ", s.Kind, again != "")
 	d.Now = d.Now.Add(3 * time.Minute)
 	if again != "" {
 		d.Ask = again
-		var next *plan.Plan
+		var next *document.Plan
 		if failed := Caught(func(t Fataler) { next = d.Plan(t) }); failed != "" {
 			w.Fail(where+"no plan: "+KindOf(failed), "%s", failed)
 			return
@@ -61,7 +62,7 @@ func (w *Walk) askedCut(d *Disaster, s plan.Step, again string) {
 	}
 	d.Ask = ""
 	o := w.Settle(d, time.Minute)
-	if again == "" && slices.ContainsFunc(o.last, func(u plan.Unmet) bool { return u.Code == diag.LeftoverStuck }) ||
+	if again == "" && slices.ContainsFunc(o.last, func(u cluster.Unmet) bool { return u.Code == diag.LeftoverStuck }) ||
 		slices.Contains(w.From.Managers, "unreachable") && !w.From.Dead && len(o.last) > 0 {
 		return // what is left to do is said
 	}

@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // backup does what a step of a backup, or of what a cut run left, does on a host.
-func (d *Disaster) backup(p *plan.Plan, s plan.Step, i int) {
+func (d *Disaster) backup(p *document.Plan, s document.Step, i int) {
 	h, k := &d.St.Hosts[i], &d.Disks[i]
-	if s.Kind == plan.Stop {
+	if s.Kind == document.Stop {
 		if !k.Up {
 			d.complain("step %d stops %s, which is down", s.ID, s.Node)
 		}
@@ -30,22 +30,22 @@ func (d *Disaster) backup(p *plan.Plan, s plan.Step, i int) {
 	}
 	r := &h.Runs[j]
 	switch s.Kind {
-	case plan.Archive:
+	case document.Archive:
 		if k.Up {
 			d.complain("step %d copies %s while it runs", s.ID, s.Node)
 		}
 		r.Phase, r.CopyIntact = state.PhaseCopied, true
-	case plan.Start:
+	case document.Start:
 		k.Up, k.sealed, r.StartedAt = true, h.SwarmDir.Locked, d.Now
 		if r.Phase == state.PhaseCopied {
 			r.Phase = state.PhaseStarted
 		}
-	case plan.Unlock:
+	case document.Unlock:
 		k.sealed, r.UnlockedAt = false, d.Now
 		if len(d.Live()) == 0 {
 			d.complain("step %d unlocks without a quorum: the engine hangs", s.ID)
 		}
-	case plan.Verify:
+	case document.Verify:
 		if !r.CopyIntact {
 			d.complain("step %d verifies a torn copy", s.ID)
 		}
@@ -55,7 +55,7 @@ func (d *Disaster) backup(p *plan.Plan, s plan.Step, i int) {
 		b.Raft = state.RaftReport{Term: 7, Index: k.Log.Index}
 		d.store(s.Repository, b, d.swarm(k.Log.Epoch).Nodes)
 		h.Runs = slices.Delete(h.Runs, j, j+1)
-	case plan.CleanUp:
+	case document.CleanUp:
 		h.Runs = slices.Delete(h.Runs, j, j+1)
 	}
 }

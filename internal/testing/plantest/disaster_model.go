@@ -10,6 +10,7 @@ import (
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -319,7 +320,7 @@ func (l *Lineage) leader(d *Disaster, up []int) string {
 }
 
 // Plan builds from a look.
-func (d *Disaster) Plan(t Fataler) *plan.Plan {
+func (d *Disaster) Plan(t Fataler) *document.Plan {
 	t.Helper()
 	st := d.Observe()
 	p, err := plan.Build(plan.Input{Config: d.Cfg, State: st, Now: d.Now, ToolVersion: "test", Restore: d.Ask, NoLock: d.noLock})
@@ -330,7 +331,7 @@ func (d *Disaster) Plan(t Fataler) *plan.Plan {
 }
 
 // Run does the first n steps of a plan, all where n is negative.
-func (d *Disaster) Run(p *plan.Plan, n int) {
+func (d *Disaster) Run(p *document.Plan, n int) {
 	facts := d.facts()
 	for i, s := range p.Steps {
 		if i == n {

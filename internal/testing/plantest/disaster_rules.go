@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -69,7 +70,7 @@ func (d *Disaster) copies() []Content {
 
 // do does a step, and looks whether it kept the rules of every plan. Nothing here
 // is told by the planner's own simulation, which is held against it.
-func (d *Disaster) do(p *plan.Plan, s plan.Step, before facts) (after facts) {
+func (d *Disaster) do(p *document.Plan, s document.Step, before facts) (after facts) {
 	d.Now = d.Now.Add(5 * time.Second)
 	d.step(p, s)
 	after = d.facts()
@@ -99,7 +100,7 @@ func (d *Disaster) do(p *plan.Plan, s plan.Step, before facts) (after facts) {
 }
 
 // margin holds the margin that the plan shows against the world.
-func (d *Disaster) margin(s plan.Step, after facts, wrong func(string, ...any)) {
+func (d *Disaster) margin(s document.Step, after facts, wrong func(string, ...any)) {
 	m := s.Margin
 	switch {
 	case m.Quorum != m.Managers/2+1 || m.Spare != m.Up-m.Quorum:
@@ -112,18 +113,18 @@ func (d *Disaster) margin(s plan.Step, after facts, wrong func(string, ...any)) 
 }
 
 // stops tells whether a step takes its node out of the control plane.
-func stops(k plan.Kind) bool {
-	return k == plan.Stop || k == plan.Hold || k == plan.Fence || k == plan.Leave
+func stops(k document.Kind) bool {
+	return k == document.Stop || k == document.Hold || k == document.Fence || k == document.Leave
 }
 
 // onlyManager tells whether a plan says that a step stops the only manager.
-func onlyManager(p *plan.Plan, s plan.Step) bool {
-	return slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.SingleManager && h.Step == s.ID })
+func onlyManager(p *document.Plan, s document.Step) bool {
+	return slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.SingleManager && h.Step == s.ID })
 }
 
 // mayReturn complains of a manager that could run again beside a forced cluster:
 // one that is neither held nor known to be out of reach.
-func (d *Disaster) mayReturn(p *plan.Plan, s plan.Step, i int) {
+func (d *Disaster) mayReturn(p *document.Plan, s document.Step, i int) {
 	h, k := &d.St.Hosts[i], &d.Disks[i]
 	node := d.Cfg.Node(h.Name)
 	if node == nil || node.Role != schema.RoleManager {
@@ -142,7 +143,7 @@ func (d *Disaster) mayReturn(p *plan.Plan, s plan.Step, i int) {
 		if u.Node != h.Name {
 			continue
 		}
-		if !u.Acknowledged && !slices.ContainsFunc(p.Hazards, func(z plan.Hazard) bool { return z.Code == diag.ManagerUnfenced && z.Node == h.Name }) {
+		if !u.Acknowledged && !slices.ContainsFunc(p.Hazards, func(z document.Hazard) bool { return z.Code == diag.ManagerUnfenced && z.Node == h.Name }) {
 			d.complain("step %d forces %s, and nobody is told that %s can't be fenced", s.ID, s.Node, h.Name)
 		}
 		return
@@ -151,7 +152,7 @@ func (d *Disaster) mayReturn(p *plan.Plan, s plan.Step, i int) {
 }
 
 // furthest complains of a survivor that is behind another one whose log can be read.
-func (d *Disaster) furthest(s plan.Step, i int) {
+func (d *Disaster) furthest(s document.Step, i int) {
 	own := d.Disks[i].Log
 	for j := range d.Disks {
 		if h, k := &d.St.Hosts[j], &d.Disks[j]; !k.Off && h.SwarmDir.HasRaft && k.Log.Epoch == own.Epoch && k.Log.Index > own.Index {
@@ -162,7 +163,7 @@ func (d *Disaster) furthest(s plan.Step, i int) {
 
 // Rest tells what is not as it should be where a plan has no step: "" where all is,
 // or the plan says of it that it is not.
-func (d *Disaster) Rest(p *plan.Plan) string {
+func (d *Disaster) Rest(p *document.Plan) string {
 	live := d.Live()
 	if len(live) == 0 {
 		return ""
@@ -172,7 +173,7 @@ func (d *Disaster) Rest(p *plan.Plan) string {
 	}
 	l := d.swarm(live[0])
 	said := func(name string) bool {
-		return slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool {
+		return slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool {
 			return u.Node == name || strings.Contains(u.Reason+u.Goal, name)
 		})
 	}
@@ -200,10 +201,10 @@ func (d *Disaster) Rest(p *plan.Plan) string {
 			return "a run is left on " + h.Name
 		}
 	}
-	unmet := slices.DeleteFunc(slices.Clone(p.Unmet), func(u plan.Unmet) bool {
+	unmet := slices.DeleteFunc(slices.Clone(p.Unmet), func(u cluster.Unmet) bool {
 		return u.Code == diag.LockNeeded || u.Code == diag.QuorumWouldBeLost && len(l.Members) == 2
 	})
-	if p.Condition.Name != plan.Healthy || len(unmet) > 0 {
+	if p.Condition.Name != cluster.Healthy || len(unmet) > 0 {
 		return fmt.Sprintf("all is there, and the plan says %s, and unmet: %s", p.Condition.Name, UnmetText(p))
 	}
 	return ""

@@ -5,12 +5,12 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
 // step does what a step does on real hosts, and complains where they would refuse.
-func (d *Disaster) step(p *plan.Plan, s plan.Step) {
+func (d *Disaster) step(p *document.Plan, s document.Step) {
 	switch i := d.at(s.Node); {
 	case i < 0:
 		d.shape(s)
@@ -21,7 +21,7 @@ func (d *Disaster) step(p *plan.Plan, s plan.Step) {
 	case s.Shapes():
 		d.shape(s)
 		return
-	case s.Kind == plan.Adapt:
+	case s.Kind == document.Adapt:
 		d.led(s)
 		return
 	case s.Recovery == "":
@@ -31,65 +31,65 @@ func (d *Disaster) step(p *plan.Plan, s plan.Step) {
 	i := d.at(s.Node)
 	h := &d.St.Hosts[i]
 	switch s.Kind {
-	case plan.Start:
+	case document.Start:
 		d.start(p, s)
-	case plan.Unlock:
+	case document.Unlock:
 		d.unlock(s)
-	case plan.Hold:
+	case document.Hold:
 		d.hold(i, s, state.RecoveryHeld)
-	case plan.Save:
+	case document.Save:
 		d.save(s, i)
-	case plan.Prepare:
+	case document.Prepare:
 		d.prepare(p, s, i)
-	case plan.Fence:
+	case document.Fence:
 		d.hold(i, s, state.RecoveryFenced)
 		d.setAside(i, s)
 		h.SwarmDir.HasRaft, h.SwarmDir.HasStateFile = false, false
-	case plan.Restore:
+	case document.Restore:
 		d.swap(p, s, i)
-	case plan.Init:
+	case document.Init:
 		d.force(p, s, i)
-	case plan.Join:
+	case document.Join:
 		d.join(s, i)
-	case plan.UpdateNode, plan.RemoveNode:
+	case document.UpdateNode, document.RemoveNode:
 		d.entry(s, i)
-	case plan.AwaitServices:
+	case document.AwaitServices:
 		d.led(s)
-	case plan.RotateUnlockKey, plan.Check:
+	case document.RotateUnlockKey, document.Check:
 		d.finish(p, s)
 	}
 }
 
 // onEntry tells whether a step asks the swarm, and not the node's own host.
-func onEntry(k plan.Kind) bool {
+func onEntry(k document.Kind) bool {
 	switch k {
-	case plan.UpdateNode, plan.RemoveNode, plan.Promote, plan.Demote, plan.UpdateSwarm, plan.Rebalance, plan.Check:
+	case document.UpdateNode, document.RemoveNode, document.Promote, document.Demote, document.UpdateSwarm, document.Rebalance, document.Check:
 		return true
 	}
 	return false
 }
 
 // finish is what asks the swarm that was brought back.
-func (d *Disaster) finish(p *plan.Plan, s plan.Step) {
+func (d *Disaster) finish(p *document.Plan, s document.Step) {
 	l := d.led(s)
 	if l == nil {
 		return
 	}
-	if s.Kind == plan.RotateUnlockKey && (!d.account(l).Autolock || s.KeyTo == nil) {
+	if s.Kind == document.RotateUnlockKey && (!d.account(l).Autolock || s.KeyTo == nil) {
 		d.complain("step %d makes a key anew that nothing is locked with, or for nowhere", s.ID)
 	}
 	for _, later := range p.Steps[s.ID:] {
-		if later.Recovery != "" && later.Kind != plan.Check && s.Kind == plan.Check {
+		if later.Recovery != "" && later.Kind != document.Check && s.Kind == document.Check {
 			d.complain("step %d checks before step %d (%s) of the recovery", s.ID, later.ID, later.Kind)
 		}
-		if later.Kind == plan.Join && s.Kind == plan.RotateUnlockKey && later.Join.Role == schema.RoleManager {
+		if later.Kind == document.Join && s.Kind == document.RotateUnlockKey && later.Join.Role == schema.RoleManager {
 			d.complain("step %d makes the key anew before %s, whose key is sealed with the old one, joins", s.ID, later.Node)
 		}
 	}
 }
 
 // led is the swarm that a step asks; nil, with a complaint, where none answers.
-func (d *Disaster) led(s plan.Step) *Lineage {
+func (d *Disaster) led(s document.Step) *Lineage {
 	live := d.Live()
 	if len(live) != 1 {
 		d.complain("step %d (%s %s) asks a swarm, and %d live", s.ID, s.Kind, s.Node, len(live))
@@ -109,7 +109,7 @@ func (d *Disaster) recovery(h *state.Host, id string) *state.HostRecovery {
 
 // open begins a recovery on a host; one that let the host go is over there, and
 // two never hold it.
-func (d *Disaster) open(h *state.Host, s plan.Step) *state.HostRecovery {
+func (d *Disaster) open(h *state.Host, s document.Step) *state.HostRecovery {
 	for _, r := range h.Recoveries {
 		if r.Held && r.ID != s.Recovery {
 			d.complain("step %d (%s %s): recovery %s holds the host", s.ID, s.Kind, h.Name, r.ID)
@@ -132,7 +132,7 @@ func (d *Disaster) open(h *state.Host, s plan.Step) *state.HostRecovery {
 	return r
 }
 
-func (d *Disaster) hold(i int, s plan.Step, phase state.RecoveryPhase) {
+func (d *Disaster) hold(i int, s document.Step, phase state.RecoveryPhase) {
 	r := d.open(&d.St.Hosts[i], s)
 	r.Held = true
 	switch r.Phase {
@@ -147,7 +147,7 @@ func (d *Disaster) hold(i int, s plan.Step, phase state.RecoveryPhase) {
 }
 
 // setAside moves what a swarm directory holds beside it.
-func (d *Disaster) setAside(i int, s plan.Step) {
+func (d *Disaster) setAside(i int, s document.Step) {
 	h, k := &d.St.Hosts[i], &d.Disks[i]
 	if h.SwarmDir.HasRaft {
 		k.Aside = append(slices.Clone(k.Aside), k.Log)
@@ -158,7 +158,7 @@ func (d *Disaster) setAside(i int, s plan.Step) {
 }
 
 // lift lets a host's engine start.
-func (d *Disaster) lift(i int, s plan.Step) {
+func (d *Disaster) lift(i int, s document.Step) {
 	h, k := &d.St.Hosts[i], &d.Disks[i]
 	r := d.recovery(h, s.Recovery)
 	if r == nil {
@@ -176,8 +176,8 @@ func (d *Disaster) lift(i int, s plan.Step) {
 }
 
 // start starts engines, or lets one go.
-func (d *Disaster) start(p *plan.Plan, s plan.Step) {
-	if p.Recovery.Rung != plan.RungStart {
+func (d *Disaster) start(p *document.Plan, s document.Step) {
+	if p.Recovery.Rung != document.RungStart {
 		d.lift(d.at(s.Node), s)
 		return
 	}
@@ -200,7 +200,7 @@ func (d *Disaster) start(p *plan.Plan, s plan.Step) {
 }
 
 // unlock gives the key to all at once; without a quorum the engines hang.
-func (d *Disaster) unlock(s plan.Step) {
+func (d *Disaster) unlock(s document.Step) {
 	for _, name := range append([]string{s.Node}, s.With...) {
 		k := d.disk(name)
 		if !k.Up {
@@ -215,7 +215,7 @@ func (d *Disaster) unlock(s plan.Step) {
 
 // save stores what a held host holds. What was saved before of the same state is
 // not told apart from it.
-func (d *Disaster) save(s plan.Step, i int) {
+func (d *Disaster) save(s document.Step, i int) {
 	h, k := &d.St.Hosts[i], d.Disks[i]
 	if r := d.recovery(h, s.Recovery); r == nil || !r.Held {
 		d.complain("step %d copies %s, which is not held", s.ID, s.Node)
@@ -238,13 +238,13 @@ func (d *Disaster) store(repository string, b state.Backup, nodes []state.SwarmN
 	d.listed = listed
 }
 
-func (d *Disaster) prepare(p *plan.Plan, s plan.Step, i int) {
+func (d *Disaster) prepare(p *document.Plan, s document.Step, i int) {
 	h := &d.St.Hosts[i]
 	r := d.open(h, s)
-	if p.Recovery.Rung == plan.RungForce && !r.Held {
+	if p.Recovery.Rung == document.RungForce && !r.Held {
 		d.complain("step %d reads %s before it is held", s.ID, s.Node)
 	}
-	if p.Recovery.Rung == plan.RungForce {
+	if p.Recovery.Rung == document.RungForce {
 		d.furthest(s, i)
 	}
 	r.Staged = h.SwarmDir.Path + ".requeen-" + s.Recovery + ".new"
@@ -254,7 +254,7 @@ func (d *Disaster) prepare(p *plan.Plan, s plan.Step, i int) {
 }
 
 // swap puts the prepared directory in its place.
-func (d *Disaster) swap(p *plan.Plan, s plan.Step, i int) {
+func (d *Disaster) swap(p *document.Plan, s document.Step, i int) {
 	h, k := &d.St.Hosts[i], &d.Disks[i]
 	r := d.recovery(h, s.Recovery)
 	if r == nil || !r.Held || r.Staged == "" {
@@ -293,7 +293,7 @@ func (d *Disaster) swap(p *plan.Plan, s plan.Step, i int) {
 }
 
 // restored is the backup that a plan restores, nil where it forces a survivor.
-func (d *Disaster) restored(p *plan.Plan) *state.Backup {
+func (d *Disaster) restored(p *document.Plan) *state.Backup {
 	if p.Recovery.Backup == "" {
 		return nil
 	}
@@ -308,7 +308,7 @@ func (d *Disaster) restored(p *plan.Plan) *state.Backup {
 
 // force makes a swarm out of a prepared directory. Old managers that it meets it
 // evicts, so that none may run.
-func (d *Disaster) force(p *plan.Plan, s plan.Step, i int) {
+func (d *Disaster) force(p *document.Plan, s document.Step, i int) {
 	h, k := &d.St.Hosts[i], &d.Disks[i]
 	if !k.Up || h.SwarmDir.HasStateFile || k.Log.Epoch != s.Recovery {
 		d.complain("step %d forces %s, which is not ready for it", s.ID, s.Node)
@@ -325,7 +325,7 @@ func (d *Disaster) force(p *plan.Plan, s plan.Step, i int) {
 	h.SwarmDir.HasStateFile, h.SwarmDir.Locked = true, p.Recovery.Autolock
 }
 
-func (d *Disaster) join(s plan.Step, i int) {
+func (d *Disaster) join(s document.Step, i int) {
 	h, k := &d.St.Hosts[i], &d.Disks[i]
 	l := d.led(s)
 	if l == nil {
@@ -360,9 +360,9 @@ func (d *Disaster) join(s plan.Step, i int) {
 	}
 }
 
-func (d *Disaster) entry(s plan.Step, i int) {
+func (d *Disaster) entry(s document.Step, i int) {
 	l := d.led(s)
-	if l == nil || s.Kind == plan.UpdateNode {
+	if l == nil || s.Kind == document.UpdateNode {
 		return
 	}
 	if slices.Contains(l.Members, s.Entry) || s.Entry == d.St.Hosts[i].SwarmDir.NodeID {

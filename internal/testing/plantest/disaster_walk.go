@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Walk goes to every world to which plans lead, cut or whole: of each it plans, runs
@@ -40,19 +41,19 @@ type Outcome struct {
 	open bool   // it is being found out
 	End  string // of all plans, run one after the other
 	Live bool   // a swarm answers then
-	last []plan.Unmet
+	last []cluster.Unmet
 	// climbs tells that a plan on the way, cut or whole, takes a rung above the
 	// first: only that asks whether the configuration allows it.
 	Climbs bool
 
 	// Of the first plan.
-	rung    plan.Rung
-	cond    plan.ConditionName
+	rung    document.Rung
+	cond    cluster.ConditionName
 	steps   int
 	shapes  bool // none but on the cluster's shape
 	summary string
-	unmet   []plan.Unmet
-	hazards []plan.Hazard
+	unmet   []cluster.Unmet
+	hazards []document.Hazard
 }
 
 func (w *Walk) Fail(kind, format string, args ...any) {
@@ -81,15 +82,15 @@ func (w *Walk) Settle(d *Disaster, while time.Duration) *Outcome {
 	}
 	d = d.copy()
 	d.Now = d.Now.Add(while)
-	var p *plan.Plan
+	var p *document.Plan
 	if failed := Caught(func(t Fataler) { p = d.Plan(t) }); failed != "" {
 		w.Fail("no plan: "+KindOf(failed), "%s", failed)
 		o.open, o.End = false, "no plan"
 		return o
 	}
 	o.rung, o.cond, o.steps, o.summary, o.unmet, o.hazards = RungOf(p), p.Condition.Name, len(p.Steps), p.Summary, p.Unmet, p.Hazards
-	o.shapes = !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return !s.Shapes() })
-	o.Climbs = o.rung == plan.RungForce || o.rung == plan.RungRestore
+	o.shapes = !slices.ContainsFunc(p.Steps, func(s document.Step) bool { return !s.Shapes() })
+	o.Climbs = o.rung == document.RungForce || o.rung == document.RungRestore
 	if len(p.Steps) > 0 {
 		w.through(d, p, o)
 		return o
@@ -103,16 +104,16 @@ func (w *Walk) Settle(d *Disaster, while time.Duration) *Outcome {
 
 // cutting is a world in which a run was cut, and what came of it.
 type cutting struct {
-	after plan.Step
+	after document.Step
 	how   string
 	world *Disaster // nil where what came of it is known
 	came  *Outcome
 }
 
 // through runs a plan to its end, and cuts it after every step.
-func (w *Walk) through(d *Disaster, p *plan.Plan, o *Outcome) {
+func (w *Walk) through(d *Disaster, p *document.Plan, o *Outcome) {
 	var cuts []cutting
-	add := func(s plan.Step, how string, d *Disaster) {
+	add := func(s document.Step, how string, d *Disaster) {
 		c := cutting{after: s, how: how}
 		w.buf = d.key(w.buf[:0])
 		if c.came = w.Seen[string(w.buf)]; c.came == nil {
@@ -170,7 +171,7 @@ func (w *Walk) through(d *Disaster, p *plan.Plan, o *Outcome) {
 // keyless tells whether only the unlock key is missing, which no live manager tells
 // any more since the only one was stopped: its own host was handed it for the start.
 func (w *Walk) keyless(o *Outcome) bool {
-	return w.From.Autolock && !w.From.Key && !o.Live && slices.ContainsFunc(o.last, func(u plan.Unmet) bool {
+	return w.From.Autolock && !w.From.Key && !o.Live && slices.ContainsFunc(o.last, func(u cluster.Unmet) bool {
 		return u.Code == diag.NoUnlockKey || u.Code == diag.NotAllowed && strings.HasPrefix(u.Reason, "Unlocking ")
 	})
 }
@@ -178,20 +179,20 @@ func (w *Walk) keyless(o *Outcome) bool {
 // halfRestarted is the world after a start step that was cut between stopping the
 // engines that forgot their swarm and letting them go, or starting them; nil where there
 // are none.
-func (d *Disaster) halfRestarted(s plan.Step) *Disaster {
-	if i := d.at(s.Node); s.Kind == plan.Start && s.BringsBack() && d.Disks[i].Forgot {
+func (d *Disaster) halfRestarted(s document.Step) *Disaster {
+	if i := d.at(s.Node); s.Kind == document.Start && s.BringsBack() && d.Disks[i].Forgot {
 		c := d.copy()
 		c.Disks[i].Up, c.Disks[i].Forgot = false, false
 		return c
 	}
-	if s.Kind != plan.Start || s.Recovery == "" {
+	if s.Kind != document.Start || s.Recovery == "" {
 		return nil
 	}
 	c, any := d.copy(), false
 	for _, name := range append([]string{s.Node}, s.With...) {
 		if i := c.at(name); c.Disks[i].Forgot {
 			any = true
-			c.hold(i, plan.Step{Kind: plan.Hold, Node: name, Recovery: s.Recovery}, state.RecoveryHeld)
+			c.hold(i, document.Step{Kind: document.Hold, Node: name, Recovery: s.Recovery}, state.RecoveryHeld)
 		}
 	}
 	if !any {
@@ -216,9 +217,9 @@ func (w *Walk) Check(e Emergency) *Outcome {
 		w.Fail("no swarm answers at the end", "%s, unmet %s", o.summary, unmetWords(o.last))
 	case want == "" && c.Running < c.Quorum && (o.steps > 0 || len(o.unmet) == 0):
 		w.Fail("no swarm can be brought back, and the plan does not say so", "%s", o.summary)
-	case w.NoLock && o.steps > 0 && !slices.ContainsFunc(o.hazards, func(h plan.Hazard) bool { return h.Code == diag.NoSharedLock }):
+	case w.NoLock && o.steps > 0 && !slices.ContainsFunc(o.hazards, func(h document.Hazard) bool { return h.Code == diag.NoSharedLock }):
 		w.Fail("that there is no lock is not said", "%s", o.summary)
-	case o.steps == 0 && len(o.unmet) == 0 && o.cond != plan.Healthy && o.cond != plan.Degraded:
+	case o.steps == 0 && len(o.unmet) == 0 && o.cond != cluster.Healthy && o.cond != cluster.Degraded:
 		w.Fail("nothing is planned and nothing is said", "%s", o.cond)
 	}
 	return o
@@ -226,7 +227,7 @@ func (w *Walk) Check(e Emergency) *Outcome {
 
 // Expected is the lowest rung that reaches a leader and is allowed, "" where none
 // is: the ladder told apart from the planner's own reasoning.
-func (e Emergency) Expected() plan.Rung {
+func (e Emergency) Expected() document.Rung {
 	c := e.Count()
 	may := func(word string) bool { return slices.Contains(e.Allow, word) }
 	openable := e.Key || !e.Autolock
@@ -234,34 +235,34 @@ func (e Emergency) Expected() plan.Rung {
 		e.Managers[0] != "unreachable" && (e.Dead || !slices.Contains(e.Managers, "unreachable")) // safety rule 4
 	switch {
 	case c.Running >= c.Quorum && slices.Contains(e.Managers, "forgot"):
-		return plan.RungGrow
+		return document.RungGrow
 	case c.Running >= c.Quorum:
 		return ""
 	case c.Running+c.Startable >= c.Quorum:
 		if c.sealed > 0 && (!e.Key || !may("unlock")) || c.down > 0 && !may("start") {
 			return ""
 		}
-		return plan.RungStart
+		return document.RungStart
 	case c.Logs > 0:
 		if openable && may("force_new_cluster") {
-			return plan.RungForce
+			return document.RungForce
 		}
 	case restore:
-		return plan.RungRestore
+		return document.RungRestore
 	}
 	return ""
 }
 
-func RungOf(p *plan.Plan) plan.Rung {
+func RungOf(p *document.Plan) document.Rung {
 	if p.Recovery == nil {
 		return ""
 	}
 	return p.Recovery.Rung
 }
 
-func UnmetText(p *plan.Plan) string { return unmetWords(p.Unmet) }
+func UnmetText(p *document.Plan) string { return unmetWords(p.Unmet) }
 
-func unmetWords(list []plan.Unmet) string {
+func unmetWords(list []cluster.Unmet) string {
 	var words []string
 	for _, u := range list {
 		words = append(words, u.Code+" "+u.Reason)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -21,17 +22,17 @@ type Golden struct {
 	About   string
 	Config  string
 	State   *state.State
-	Backup  bool                 // plan -backup
-	NoLock  bool                 // plan -lock=false
-	Prune   bool                 // backup prune
-	helpers []string             // Input.HelperSystems
-	Restore string               // plan -restore
-	onto    string               // plan -onto
-	Only    []string             // plan -only
-	Exclude []string             // plan -exclude
-	Later   []plan.LaterSchedule // Input.Schedules
-	Codes   []string             // that the plan must show, as hazards or unmet goals
-	Steps   string               // the kinds and nodes in order
+	Backup  bool                     // plan -backup
+	NoLock  bool                     // plan -lock=false
+	Prune   bool                     // backup prune
+	helpers []string                 // Input.HelperSystems
+	Restore string                   // plan -restore
+	onto    string                   // plan -onto
+	Only    []string                 // plan -only
+	Exclude []string                 // plan -exclude
+	Later   []document.LaterSchedule // Input.Schedules
+	Codes   []string                 // that the plan must show, as hazards or unmet goals
+	Steps   string                   // the kinds and nodes in order
 }
 
 // casesDir returns plan/testdata, from the directory of package plan or of one of its rooms.
@@ -65,7 +66,7 @@ func (g Golden) Input(t testing.TB) plan.Input {
 }
 
 // StepsOf is a plan's steps as "stop m2, archive m2, …".
-func StepsOf(p *plan.Plan) string {
+func StepsOf(p *document.Plan) string {
 	text := ""
 	for i, s := range p.Steps {
 		if i > 0 {
@@ -77,7 +78,7 @@ func StepsOf(p *plan.Plan) string {
 }
 
 // CodesOf are the codes that a plan shows: unmet goals, then hazards.
-func CodesOf(p *plan.Plan) []string {
+func CodesOf(p *document.Plan) []string {
 	var codes []string
 	for _, u := range p.Unmet {
 		codes = append(codes, u.Code)

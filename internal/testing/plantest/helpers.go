@@ -11,10 +11,11 @@ import (
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
-func Built(t Fataler, cfg *schema.Config, st *state.State) *plan.Plan {
+func Built(t Fataler, cfg *schema.Config, st *state.State) *document.Plan {
 	t.Helper()
 	p, err := plan.Build(plan.Input{Config: cfg, State: st, Now: ObservedAt})
 	if err != nil {

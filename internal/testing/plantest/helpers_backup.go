@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -39,7 +41,7 @@ func LoadText(t *testing.T, text string) *schema.Config {
 	return cfg
 }
 
-func PlanOf(t *testing.T, in plan.Input) *plan.Plan {
+func PlanOf(t *testing.T, in plan.Input) *document.Plan {
 	t.Helper()
 	p, err := plan.Build(in)
 	if err != nil {
@@ -48,7 +50,7 @@ func PlanOf(t *testing.T, in plan.Input) *plan.Plan {
 	return p
 }
 
-func UnmetWith(p *plan.Plan, code string) *plan.Unmet {
+func UnmetWith(p *document.Plan, code string) *cluster.Unmet {
 	for i := range p.Unmet {
 		if p.Unmet[i].Code == code {
 			return &p.Unmet[i]
@@ -68,7 +70,7 @@ func Database(t testing.TB, last int, list ...state.Backup) plan.Input {
 	return plan.Input{Config: cfg, State: st, Now: ObservedAt, ToolVersion: "test"}
 }
 
-func KindsOf(p *plan.Plan) (list []plan.Kind) {
+func KindsOf(p *document.Plan) (list []document.Kind) {
 	for _, s := range p.Steps {
 		list = append(list, s.Kind)
 	}

@@ -7,12 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
-func Build(t *testing.T, cfg *schema.Config, st *state.State) *plan.Plan {
+func Build(t *testing.T, cfg *schema.Config, st *state.State) *document.Plan {
 	t.Helper()
 	p, err := plan.Build(plan.Input{Config: cfg, State: st, Now: ObservedAt, ToolVersion: "test"})
 	if err != nil {
@@ -33,7 +35,7 @@ func BackedUp(age time.Duration, epoch string) state.Backup {
 }
 
 // Restoring is what plan -restore gives.
-func Restoring(t *testing.T, cfg *schema.Config, st *state.State, id, onto string) *plan.Plan {
+func Restoring(t *testing.T, cfg *schema.Config, st *state.State, id, onto string) *document.Plan {
 	t.Helper()
 	cfg.Repositories[0].Identity = "/root/identity.txt"
 	p, err := plan.Build(plan.Input{Config: cfg, State: st, Now: ObservedAt, ToolVersion: "test", Restore: id, Onto: onto})
@@ -44,8 +46,8 @@ func Restoring(t *testing.T, cfg *schema.Config, st *state.State, id, onto strin
 }
 
 // Says tells whether an unmet goal of a code has a text in its reason or remedy.
-func Says(p *plan.Plan, code, text string) bool {
-	return slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == code && strings.Contains(u.Reason+" "+u.Remedy, text) })
+func Says(p *document.Plan, code, text string) bool {
+	return slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return u.Code == code && strings.Contains(u.Reason+" "+u.Remedy, text) })
 }
 
 // PowerCut is a swarm of so many managers whose engines are all down, with the state on their
@@ -67,10 +69,10 @@ func PowerCut(managers int) (*schema.Config, *state.State) {
 }
 
 // Started are the managers whose engines a plan starts as they are.
-func Started(p *plan.Plan) []string {
+func Started(p *document.Plan) []string {
 	var names []string
 	for _, s := range p.Steps {
-		if s.Kind == plan.Start && p.Recovery != nil && p.Recovery.Rung == plan.RungStart {
+		if s.Kind == document.Start && p.Recovery != nil && p.Recovery.Rung == document.RungStart {
 			names = append(append(names, s.Node), s.With...)
 		}
 	}
@@ -98,6 +100,6 @@ func OfEpoch(age time.Duration, epoch, parent string) state.Backup {
 }
 
 // Warns tells whether a hazard of a code has a text in its own or in its remedy.
-func Warns(p *plan.Plan, code, text string) bool {
-	return slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == code && strings.Contains(h.Text+" "+h.Remedy, text) })
+func Warns(p *document.Plan, code, text string) bool {
+	return slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == code && strings.Contains(h.Text+" "+h.Remedy, text) })
 }

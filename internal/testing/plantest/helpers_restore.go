@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // HeldContainer returns a running container of a backup, which is an application of its own.
@@ -19,7 +20,7 @@ func HeldContainer(name, node string, mounts []state.DataMount) state.BackupCont
 }
 
 // ToldBy are the hazards of some codes, with what to do about them.
-func ToldBy(p *plan.Plan, codes ...string) (text string) {
+func ToldBy(p *document.Plan, codes ...string) (text string) {
 	for _, h := range p.Hazards {
 		if slices.Contains(codes, h.Code) {
 			text += h.Text + " " + h.Remedy + "\n"
@@ -33,20 +34,20 @@ func BindMounts(paths ...string) []state.DataMount {
 }
 
 // Brought lists what the steps of a plan bring back, and where.
-func Brought(p *plan.Plan) string {
+func Brought(p *document.Plan) string {
 	var list []string
 	for _, s := range p.Steps {
 		text := string(s.Kind)
 		switch {
 		case s.RestoresSource():
 			text = fmt.Sprintf("%s.%s on %s", s.DataRestore.Kind, s.DataRestore.Name, s.Node)
-			if s.Kind == plan.LoadImage {
+			if s.Kind == document.LoadImage {
 				text = "image"
 			}
 			if s.DataRestore.Replace {
 				text += " replacing"
 			}
-		case s.Kind == plan.CreateObjects && s.Objects.Objects[0].Home != "":
+		case s.Kind == document.CreateObjects && s.Objects.Objects[0].Home != "":
 			text += " at home"
 		}
 		list = append(list, text)
@@ -87,7 +88,7 @@ func Given(t *testing.T, g Golden) plan.Input {
 }
 
 // InLines is a plan in one line a step, hazard and unmet goal.
-func InLines(p *plan.Plan) string {
+func InLines(p *document.Plan) string {
 	var lines []string
 	for _, s := range p.Steps {
 		names := []string{}
@@ -141,7 +142,7 @@ func WithFound(st *state.State, age time.Duration, sources ...string) state.Back
 }
 
 // Protected plans a case whose block has applications, and the lines given.
-func Protected(t *testing.T, g Golden, lines string) *plan.Plan {
+func Protected(t *testing.T, g Golden, lines string) *document.Plan {
 	t.Helper()
 	g.Config = strings.Replace(g.Config, "  swarm {", lines+"  applications {}\n  swarm {", 1)
 	p, err := plan.Build(Given(t, g))
@@ -173,7 +174,7 @@ func ReplacedWorker(edit func(*state.State)) Golden {
 
 // BadRelease is the stack shop on w1 after a release: its tag was built again, shop_web has another spec, and
 // shop_worker is new. The service blog is its neighbour.
-func BadRelease(t *testing.T, only, exclude string, edit func(*plan.Input)) *plan.Plan {
+func BadRelease(t *testing.T, only, exclude string, edit func(*plan.Input)) *document.Plan {
 	t.Helper()
 	g := HeldCase("rollback", "", strings.Fields(only), func(st *state.State, b *state.Backup) {
 		st.Swarm.Services, b.Data = nil, nil
@@ -223,7 +224,7 @@ func BadRelease(t *testing.T, only, exclude string, edit func(*plan.Input)) *pla
 }
 
 // AllWords returns every sentence of a plan.
-func AllWords(p *plan.Plan) string {
+func AllWords(p *document.Plan) string {
 	texts := []string{p.Summary, InLines(p)}
 	for _, s := range p.Steps {
 		texts = append(texts, s.Reason)

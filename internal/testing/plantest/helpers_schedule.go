@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 const NightlyOnW1 = "  schedule {\n    at = \"03:10\"\n    on = \"w1\"\n  }\n"
@@ -31,7 +32,7 @@ func AllWiped(name, about string, sources ...string) Golden {
 func laterScheduleCases() []Golden {
 	later := func(name, about string, lacksData bool, edit func(*state.State)) Golden {
 		g := withNightly(Of(name, about, edit))
-		g.Later = []plan.LaterSchedule{{Backup: "state", Node: "w1", LacksData: lacksData}}
+		g.Later = []document.LaterSchedule{{Backup: "state", Node: "w1", LacksData: lacksData}}
 		return g
 	}
 	noLock := later("schedule-later-no-lock", "After a recovery without the lock, a schedule that is missing is named.", false, nil)
@@ -51,7 +52,7 @@ func laterScheduleCases() []Golden {
 }
 
 // ScheduleStep builds and gives the one schedule step; nil where there is none.
-func ScheduleStep(t *testing.T, in plan.Input) *plan.Step {
+func ScheduleStep(t *testing.T, in plan.Input) *document.Step {
 	t.Helper()
 	p, err := plan.Build(in)
 	if err != nil {

@@ -6,18 +6,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
 // TwoPlaces is a world with a second repository, and the plan of a block that is kept
 // in both.
-func TwoPlaces(t *testing.T) (*applytest.World, func() *plan.Plan) {
+func TwoPlaces(t *testing.T) (*applytest.World, func() *document.Plan) {
 	w := applytest.New(3)
 	w.AddRepository("nas")
-	return w, func() *plan.Plan {
+	return w, func() *document.Plan {
 		t.Helper()
 		cfg := Config(w)
 		cfg.Repositories = append(cfg.Repositories, schema.Repository{Name: "nas", URL: "file:///nas", Plaintext: true})
@@ -30,7 +31,7 @@ func TwoPlaces(t *testing.T) (*applytest.World, func() *plan.Plan) {
 	}
 }
 
-func StepWords(p *plan.Plan) string {
+func StepWords(p *document.Plan) string {
 	var words []string
 	for _, s := range p.Steps {
 		words = append(words, string(s.Kind)+" "+s.Where())
@@ -47,26 +48,26 @@ func ExpectBoth(t *testing.T, w *applytest.World) {
 }
 
 // WithData is a world with an application, and the plan of a backup that takes its volume.
-func WithData(edit func(*plan.DataSource)) (*applytest.World, *plan.Plan) {
+func WithData(edit func(*document.DataSource)) (*applytest.World, *document.Plan) {
 	w := applytest.New(3)
 	w.AddApplication("db", 3)
 	p := ThePlan(w)
-	source := plan.DataSource{Kind: "volume", Name: "pgdata", Node: "m2", Volume: "pgdata", Consistency: "quiesced", Quiesce: []string{"db"}, TimeoutSeconds: 600}
+	source := document.DataSource{Kind: "volume", Name: "pgdata", Node: "m2", Volume: "pgdata", Consistency: "quiesced", Quiesce: []string{"db"}, TimeoutSeconds: 600}
 	if edit != nil {
 		edit(&source)
 	}
-	command := func(name string) []plan.DataCommand {
-		return []plan.DataCommand{{Source: source.ID(), Node: "m2", Args: []string{name}, TimeoutSeconds: 60}}
+	command := func(name string) []document.DataCommand {
+		return []document.DataCommand{{Source: source.ID(), Node: "m2", Args: []string{name}, TimeoutSeconds: 60}}
 	}
-	services, sources := []string{"db"}, []plan.DataSource{source}
-	var steps []plan.Step
-	add := func(kind plan.Kind, work plan.DataWork) {
-		steps = append(steps, plan.Step{Kind: kind, Node: "m2", NodeID: "node2", Backup: "state", Repository: "offsite", Reason: "because", Risk: plan.Safe,
-			Margin: plan.Margin{Managers: 3, Up: 3, Quorum: 2}, TimeoutSeconds: 700, Data: &work})
+	services, sources := []string{"db"}, []document.DataSource{source}
+	var steps []document.Step
+	add := func(kind document.Kind, work document.DataWork) {
+		steps = append(steps, document.Step{Kind: kind, Node: "m2", NodeID: "node2", Backup: "state", Repository: "offsite", Reason: "because", Risk: document.Safe,
+			Margin: document.Margin{Managers: 3, Up: 3, Quorum: 2}, TimeoutSeconds: 700, Data: &work})
 	}
-	add(plan.Quiesce, plan.DataWork{Services: services, Commands: command("checkpoint"), Sources: sources})
-	add(plan.ArchiveData, plan.DataWork{Services: services, Sources: sources})
-	add(plan.Resume, plan.DataWork{Services: services, Commands: command("tell"), Sources: sources})
+	add(document.Quiesce, document.DataWork{Services: services, Commands: command("checkpoint"), Sources: sources})
+	add(document.ArchiveData, document.DataWork{Services: services, Sources: sources})
+	add(document.Resume, document.DataWork{Services: services, Commands: command("tell"), Sources: sources})
 	p.Steps = append(steps, p.Steps...)
 	for i := range p.Steps {
 		p.Steps[i].ID = i + 1
@@ -90,11 +91,11 @@ func TheBackup(t *testing.T, w *applytest.World, where string) {
 }
 
 // LivePlan copies m2 while its engine runs.
-func LivePlan(w *applytest.World) *plan.Plan {
+func LivePlan(w *applytest.World) *document.Plan {
 	p := ThePlan(w)
-	var steps []plan.Step
+	var steps []document.Step
 	for _, s := range p.Steps {
-		if s.Kind == plan.Archive || s.Kind == plan.Verify {
+		if s.Kind == document.Archive || s.Kind == document.Verify {
 			s.ID, s.Live, s.Margin.Up = len(steps)+1, true, 3
 			steps = append(steps, s)
 		}
@@ -128,7 +129,7 @@ func Config(w *applytest.World) *schema.Config {
 	return c
 }
 
-func Build(t *testing.T, w *applytest.World) *plan.Plan {
+func Build(t *testing.T, w *applytest.World) *document.Plan {
 	t.Helper()
 	p, err := plan.Build(plan.Input{Config: Config(w), State: w.State(), Now: w.Clock.Now()})
 	if err != nil {

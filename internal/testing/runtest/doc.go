@@ -5,7 +5,7 @@ import (
 	"os"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 )
 
 // WithFault lets a test interrupt or break the writes of a run's journal.

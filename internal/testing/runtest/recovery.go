@@ -7,33 +7,34 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
 // Loss is a swarm that has lost its quorum, by what brings it back.
 type Loss struct {
 	Name  string
-	Rung  plan.Rung
+	Rung  document.Rung
 	Make  func() *applytest.World
 	Kinds string // that the plan has, in order, each once
 }
 
 var Losses = []Loss{
-	{"force", plan.RungForce, func() *applytest.World {
+	{"force", document.RungForce, func() *applytest.World {
 		w := applytest.New(3)
 		w.Orphan("m2")
 		w.Orphan("m3")
 		return w
 	}, "hold save prepare fence restore start init join stop archive verify"},
-	{"force-crashed", plan.RungForce, func() *applytest.World {
+	{"force-crashed", document.RungForce, func() *applytest.World {
 		w := applytest.New(3)
 		w.Crash("m2")
 		w.Orphan("m3")
 		return w
 	}, "hold save prepare fence restore start init join"},
-	{"restore", plan.RungRestore, func() *applytest.World {
+	{"restore", document.RungRestore, func() *applytest.World {
 		w := applytest.New(3)
 		w.AddBackup("offsite", "state", "20260301T020000Z-0a1b2c")
 		for _, m := range []string{"m1", "m2", "m3"} {
@@ -41,14 +42,14 @@ var Losses = []Loss{
 		}
 		return w
 	}, "prepare hold fence restore start init join rotate-join-tokens"},
-	{"force-locked", plan.RungForce, func() *applytest.World {
+	{"force-locked", document.RungForce, func() *applytest.World {
 		w := applytest.New(3)
 		w.Autolock = true
 		w.Orphan("m2")
 		w.Orphan("m3")
 		return w
 	}, "hold save prepare fence restore start init join rotate-unlock-key check stop archive unlock verify"},
-	{"start", plan.RungStart, func() *applytest.World {
+	{"start", document.RungStart, func() *applytest.World {
 		w := applytest.New(3)
 		w.SetEngine("m1", false)
 		w.SetEngine("m2", false)
@@ -65,12 +66,12 @@ func RecoveryConfig(w *applytest.World) *schema.Config {
 	return c
 }
 
-func RecoveryPlan(t *testing.T, w *applytest.World) *plan.Plan {
+func RecoveryPlan(t *testing.T, w *applytest.World) *document.Plan {
 	t.Helper()
 	return PlanOf(t, w, RecoveryConfig(w))
 }
 
-func PlanOf(t *testing.T, w *applytest.World, cfg *schema.Config) *plan.Plan {
+func PlanOf(t *testing.T, w *applytest.World, cfg *schema.Config) *document.Plan {
 	t.Helper()
 	st := w.State()
 	st.FirstLookedAt = st.ObservedAt.Add(-10 * time.Minute)
@@ -82,7 +83,7 @@ func PlanOf(t *testing.T, w *applytest.World, cfg *schema.Config) *plan.Plan {
 }
 
 // Approved is a run of the plan that was reviewed.
-func Approved(p *plan.Plan, root string) apply.Request {
+func Approved(p *document.Plan, root string) apply.Request {
 	q := Request(p, root)
 	q.Approval = apply.Approval{Digest: q.Digest}
 	return q
@@ -105,7 +106,7 @@ func Recovered(w *applytest.World) []string {
 	return wrong
 }
 
-func KindsOf(p *plan.Plan) string {
+func KindsOf(p *document.Plan) string {
 	var words []string
 	for _, s := range p.Steps {
 		words = append(words, string(s.Kind))

@@ -6,29 +6,28 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/plan/document"
 )
 
 // BringsBack is a plan that brings a stack back.
-func BringsBack(w *applytest.World) *plan.Plan {
+func BringsBack(w *applytest.World) *document.Plan {
 	p := ThePlan(w)
 	p.Steps = nil
-	for i, o := range []plan.ObjectsBack{
-		{Kind: "network", Objects: []plan.ObjectBack{{Name: "backend", ID: "n1"}}},
-		{Kind: "secret", Objects: []plan.ObjectBack{{Name: "a", ID: "s1"}, {Name: "b", ID: "s2"}, {Name: "c", ID: "s3"}}},
-		{Kind: "service", Objects: []plan.ObjectBack{{Name: "web", ID: "v1"}}},
+	for i, o := range []document.ObjectsBack{
+		{Kind: "network", Objects: []document.ObjectBack{{Name: "backend", ID: "n1"}}},
+		{Kind: "secret", Objects: []document.ObjectBack{{Name: "a", ID: "s1"}, {Name: "b", ID: "s2"}, {Name: "c", ID: "s3"}}},
+		{Kind: "service", Objects: []document.ObjectBack{{Name: "web", ID: "v1"}}},
 	} {
 		o.Backup = "20260301T000000Z-000001"
-		p.Steps = append(p.Steps, plan.Step{ID: i + 1, Kind: plan.CreateObjects, Node: "m1", NodeID: "node1", Repository: "offsite", Objects: &o,
-			Reason: "because", Risk: plan.Safe, Margin: plan.Margin{Managers: 3, Up: 3, Quorum: 2, Spare: 1}, TimeoutSeconds: 600})
+		p.Steps = append(p.Steps, document.Step{ID: i + 1, Kind: document.CreateObjects, Node: "m1", NodeID: "node1", Repository: "offsite", Objects: &o,
+			Reason: "because", Risk: document.Safe, Margin: document.Margin{Managers: 3, Up: 3, Quorum: 2, Spare: 1}, TimeoutSeconds: 600})
 	}
 	return p
 }
 
 // SecondRequest is a request of another plan.
-func SecondRequest(p *plan.Plan, dir string) apply.Request {
+func SecondRequest(p *document.Plan, dir string) apply.Request {
 	q := Request(p, dir)
 	q.Digest = "sha256:" + strings.Repeat("cd", 32)
 	return q
@@ -44,26 +43,26 @@ func WithPlaces() *applytest.World {
 }
 
 // RestorePlan restores both as one application, as package plan makes it.
-func RestorePlan(w *applytest.World, replace bool) *plan.Plan {
+func RestorePlan(w *applytest.World, replace bool) *document.Plan {
 	st := w.State()
-	p := &plan.Plan{FormatVersion: 1, Cluster: applytest.ClusterName, SwarmID: applytest.SwarmID, PlannedAt: st.ObservedAt, Summary: "data",
-		Expires: st.ObservedAt.Add(time.Hour), Fingerprint: plan.Fingerprint{SwarmID: applytest.SwarmID}}
+	p := &document.Plan{FormatVersion: 1, Cluster: applytest.ClusterName, SwarmID: applytest.SwarmID, PlannedAt: st.ObservedAt, Summary: "data",
+		Expires: st.ObservedAt.Add(time.Hour), Fingerprint: document.Fingerprint{SwarmID: applytest.SwarmID}}
 	for _, n := range st.Swarm.Nodes {
-		p.Fingerprint.Managers = append(p.Fingerprint.Managers, plan.ManagerPrint{NodeID: n.ID, Name: n.Hostname, Reachable: true})
+		p.Fingerprint.Managers = append(p.Fingerprint.Managers, document.ManagerPrint{NodeID: n.ID, Name: n.Hostname, Reachable: true})
 	}
 	for _, name := range []string{"m1", "m2"} {
 		h := st.Host(name)
-		p.Fingerprint.Hosts = append(p.Fingerprint.Hosts, plan.HostPrint{Name: name, MachineID: h.MachineID, HostKey: h.HostKey, NodeID: h.SwarmDir.NodeID, ClusterID: applytest.SwarmID})
+		p.Fingerprint.Hosts = append(p.Fingerprint.Hosts, document.HostPrint{Name: name, MachineID: h.MachineID, HostKey: h.HostKey, NodeID: h.SwarmDir.NodeID, ClusterID: applytest.SwarmID})
 	}
-	add := func(k plan.Kind, node, repository string, r plan.DataRestore) {
+	add := func(k document.Kind, node, repository string, r document.DataRestore) {
 		r.ID, r.Backup, r.Replace = "20260301T030000Z-aaaaaa", "20260228T030000Z-bbbbbb", replace
-		p.Steps = append(p.Steps, plan.Step{ID: len(p.Steps) + 1, Kind: k, Node: node, Repository: repository, Reason: "because", Risk: plan.Safe,
-			Margin: plan.Margin{Managers: 3, Up: 3, Quorum: 2}, TimeoutSeconds: 300, DataRestore: &r})
+		p.Steps = append(p.Steps, document.Step{ID: len(p.Steps) + 1, Kind: k, Node: node, Repository: repository, Reason: "because", Risk: document.Safe,
+			Margin: document.Margin{Managers: 3, Up: 3, Quorum: 2}, TimeoutSeconds: 300, DataRestore: &r})
 	}
-	add(plan.Quiesce, "m1", "", plan.DataRestore{Services: []string{"db", "gone", "proxy"}})
-	add(plan.RestoreVolume, "m1", "offsite", plan.DataRestore{Kind: "volume", Name: "pgdata", Volume: "pgdata", Services: []string{"db"}})
-	add(plan.RestoreVolume, "m2", "offsite", plan.DataRestore{Kind: "directory", Name: "etc", Path: "/etc/app", Services: []string{"proxy"}})
-	add(plan.Resume, "m1", "", plan.DataRestore{Services: []string{"db", "gone", "proxy"}})
+	add(document.Quiesce, "m1", "", document.DataRestore{Services: []string{"db", "gone", "proxy"}})
+	add(document.RestoreVolume, "m1", "offsite", document.DataRestore{Kind: "volume", Name: "pgdata", Volume: "pgdata", Services: []string{"db"}})
+	add(document.RestoreVolume, "m2", "offsite", document.DataRestore{Kind: "directory", Name: "etc", Path: "/etc/app", Services: []string{"proxy"}})
+	add(document.Resume, "m1", "", document.DataRestore{Services: []string{"db", "gone", "proxy"}})
 	p.Steps[1].Origin, p.Steps[2].Origin = &document.Origin{Application: "shop"}, &document.Origin{Application: "shop"}
 	return p
 }

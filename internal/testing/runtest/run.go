@@ -8,9 +8,10 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/testing/applytest"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Points counts every place at which a run can be cut: before and after each
@@ -81,11 +82,11 @@ func AllUp(w *applytest.World) bool {
 
 // Homed keeps what a release is told of the nodes that have the data.
 type Homed struct {
-	apply.Recoverer
+	ports.Recoverer
 	Homes map[string]state.Home
 }
 
-func (h *Homed) Release(ctx context.Context, d apply.DataRestore) error {
+func (h *Homed) Release(ctx context.Context, d ports.DataRestore) error {
 	h.Homes = d.Homes
 	return h.Recoverer.Release(ctx, d)
 }
@@ -93,33 +94,33 @@ func (h *Homed) Release(ctx context.Context, d apply.DataRestore) error {
 var Digest = "sha256:" + strings.Repeat("ab", 32)
 
 // ThePlan is a backup of m2, as package plan makes it for the world.
-func ThePlan(w *applytest.World) *plan.Plan {
+func ThePlan(w *applytest.World) *document.Plan {
 	st := w.State()
-	p := &plan.Plan{FormatVersion: 1, Cluster: applytest.ClusterName, SwarmID: applytest.SwarmID, PlannedAt: st.ObservedAt,
-		Summary: "1 backup", Fingerprint: plan.Fingerprint{SwarmID: applytest.SwarmID, Autolock: w.Autolock}}
+	p := &document.Plan{FormatVersion: 1, Cluster: applytest.ClusterName, SwarmID: applytest.SwarmID, PlannedAt: st.ObservedAt,
+		Summary: "1 backup", Fingerprint: document.Fingerprint{SwarmID: applytest.SwarmID, Autolock: w.Autolock}}
 	for _, n := range st.Swarm.Nodes {
 		p.Fingerprint.Managers = append(p.Fingerprint.Managers,
-			plan.ManagerPrint{NodeID: n.ID, Name: n.Hostname, Reachable: true, MustNotLead: n.ID == "node2"})
+			document.ManagerPrint{NodeID: n.ID, Name: n.Hostname, Reachable: true, MustNotLead: n.ID == "node2"})
 	}
 	h := st.Host("m2")
-	p.Fingerprint.Hosts = []plan.HostPrint{{Name: "m2", MachineID: h.MachineID, HostKey: h.HostKey, NodeID: "node2", ClusterID: applytest.SwarmID}}
-	p.Fingerprint.NewestBackups = []plan.BackupPrint{{Backup: "state", Repository: "offsite", MaxAgeSeconds: 86400}}
-	add := func(k plan.Kind, seconds int) {
-		p.Steps = append(p.Steps, plan.Step{ID: len(p.Steps) + 1, Kind: k, Node: "m2", NodeID: "node2", Backup: "state",
-			Repository: "offsite", Reason: "because", Risk: plan.Safe, Margin: plan.Margin{Managers: 3, Up: 2, Quorum: 2}, TimeoutSeconds: seconds})
+	p.Fingerprint.Hosts = []document.HostPrint{{Name: "m2", MachineID: h.MachineID, HostKey: h.HostKey, NodeID: "node2", ClusterID: applytest.SwarmID}}
+	p.Fingerprint.NewestBackups = []document.BackupPrint{{Backup: "state", Repository: "offsite", MaxAgeSeconds: 86400}}
+	add := func(k document.Kind, seconds int) {
+		p.Steps = append(p.Steps, document.Step{ID: len(p.Steps) + 1, Kind: k, Node: "m2", NodeID: "node2", Backup: "state",
+			Repository: "offsite", Reason: "because", Risk: document.Safe, Margin: document.Margin{Managers: 3, Up: 2, Quorum: 2}, TimeoutSeconds: seconds})
 	}
-	add(plan.Stop, 60)
-	add(plan.Archive, 120)
-	add(plan.Start, 120)
+	add(document.Stop, 60)
+	add(document.Archive, 120)
+	add(document.Start, 120)
 	if w.Autolock {
-		add(plan.Unlock, 120)
+		add(document.Unlock, 120)
 	}
-	add(plan.Verify, 3600)
+	add(document.Verify, 3600)
 	return p
 }
 
 // Request is a run of the plan with journals under root.
-func Request(p *plan.Plan, root string) apply.Request {
+func Request(p *document.Plan, root string) apply.Request {
 	n := 0
 	return apply.Request{Plan: p, Digest: Digest, PlanBytes: []byte(p.Summary), JournalRoot: root,
 		NewID: func(now time.Time) string {
@@ -154,7 +155,7 @@ func MustEnd(t *testing.T, w *applytest.World, backups int) {
 	}
 }
 
-func Texts(p *applytest.Process, kind apply.EventType) string {
+func Texts(p *applytest.Process, kind ports.EventType) string {
 	var b strings.Builder
 	for _, e := range p.Events {
 		if e.Type == kind {
@@ -165,7 +166,7 @@ func Texts(p *applytest.Process, kind apply.EventType) string {
 }
 
 // Elsewhere is a request of a plan as another machine makes it, with a journal of its own.
-func Elsewhere(t *testing.T, p *plan.Plan) apply.Request {
+func Elsewhere(t *testing.T, p *document.Plan) apply.Request {
 	q := Request(p, t.TempDir())
 	q.Digest, q.Owner = "sha256:"+strings.Repeat("cd", 32), "schedule@m3 7"
 	q.NewID = func(now time.Time) string { return now.Format("20060102T150405Z") + "-ffffff" }

@@ -4,9 +4,9 @@ import (
 	"context"
 	"strings"
 
-	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -35,7 +35,7 @@ func NodeOf(c *schema.Config, name string) *schema.Node {
 
 // SeenAs lets every look show something else than there is.
 type SeenAs struct {
-	apply.Observer
+	ports.Observer
 	Edit func(*state.State)
 }
 

@@ -13,7 +13,6 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -75,7 +74,7 @@ func (r *Run) checkPrintedRestores(args []string, began time.Time) {
 	// What a plan recommends is for after its steps. Its apply prints that again.
 	isForLater := args[0] == "plan" && r.last.Status == 0 || r.last.Hit != ""
 	for _, printed := range printedRestores(r.lastMessages(args)) {
-		restoresIt := func(p *plan.Plan) bool { return restoresFrom(p, printed.backup) }
+		restoresIt := func(p *document.Plan) bool { return restoresFrom(p, printed.backup) }
 		isRequested := flagValue(args, "-restore=") == printed.backup || slices.ContainsFunc(r.unfinished, restoresIt)
 		if !isRequested && !returnPattern.MatchString(printed.sentence) {
 			r.checkLossIsOpen(printed)
@@ -86,8 +85,8 @@ func (r *Run) checkPrintedRestores(args []string, began time.Time) {
 	}
 }
 
-func restoresFrom(p *plan.Plan, backup string) bool {
-	return slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.DataRestore != nil && s.DataRestore.Backup == backup })
+func restoresFrom(p *document.Plan, backup string) bool {
+	return slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.DataRestore != nil && s.DataRestore.Backup == backup })
 }
 
 // checkIsAccepted plans a printed restore, once for each event and configuration.

@@ -12,12 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/plan/planfile"
 )
 
 const acceptFlag = "-approve=" + diag.DataLeftBehind + ":"
@@ -57,7 +56,7 @@ func (r *Run) stateDir() string { return filepath.Join(r.dir, fmt.Sprint("state-
 var printedDigest = regexp.MustCompile(`(?m)^Digest: sha256:(\w+)$`)
 
 // printedPlans returns the plans that the last command has both printed and begun.
-func (r *Run) printedPlans() (plans []*plan.Plan) {
+func (r *Run) printedPlans() (plans []*document.Plan) {
 	for _, match := range printedDigest.FindAllStringSubmatch(r.last.Stdout, -1) {
 		text, err := os.ReadFile(filepath.Join(r.stateDir(), "requeen", "sim", match[1], "plan.json"))
 		if errors.Is(err, fs.ErrNotExist) {
@@ -78,7 +77,7 @@ func (r *Run) takeFault() (fault Fault) {
 
 // savedPlan is a plan file that somebody has reviewed.
 type savedPlan struct {
-	*plan.Plan
+	*document.Plan
 	file, digest, configuration string
 	flags                       []string
 	// backedUp is each service's field of that name, as of the review.
@@ -140,8 +139,8 @@ func (p *savedPlan) hidesRequest() bool {
 }
 
 // isBlockedByRun reports whether a plan has no steps because an earlier run still seems to be at work.
-func isBlockedByRun(p *plan.Plan) bool {
-	return len(p.Steps) == 0 && slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.RunInProgress })
+func isBlockedByRun(p *document.Plan) bool {
+	return len(p.Steps) == 0 && slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.RunInProgress })
 }
 
 func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
@@ -150,7 +149,7 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 	if continuesOthers {
 		args = slices.Concat([]string{"apply", "-auto-approve"}, p.flags, approvals)
 		for _, approved := range append(r.unfinished, p.Plan) {
-			args = lists.AppendIfAbsent(args, lists.Map(apply.NeedsApproval(approved), func(code string) string { return "-approve=" + code })...)
+			args = lists.AppendIfAbsent(args, lists.Map(document.CodesNeedingApproval(approved), func(code string) string { return "-approve=" + code })...)
 		}
 	}
 	r.unfinished = append(r.unfinished, p.Plan)
@@ -181,7 +180,7 @@ func (r *Run) applyPlan(p *savedPlan, approvals []string) Result {
 		r.saved.isFromBeforeRepair = true
 	}
 	if result.Status == 0 {
-		isEnded := func(approved *plan.Plan) bool { return continuesOthers || approved == p.Plan }
+		isEnded := func(approved *document.Plan) bool { return continuesOthers || approved == p.Plan }
 		p.hasSucceeded, r.unfinished = true, slices.DeleteFunc(r.unfinished, isEnded)
 	} else if len(p.Steps) > 0 {
 		r.harm()
@@ -225,20 +224,20 @@ func (r *Run) noteAcceptedCopy(s *service, before []Task, result Result) {
 }
 
 // forecastOf returns what a plan does to a service. Its outcome is empty if the plan does not affect the service.
-func forecastOf(p *plan.Plan, s *service) document.Forecast {
+func forecastOf(p *document.Plan, s *service) document.Forecast {
 	return lists.Find(p.Applications, func(f document.Forecast) bool { return f.Name == s.name })
 }
 
 // hasHazard reports whether a plan has a hazard with a code that names a service or its data.
-func hasHazard(p *plan.Plan, code string, s *service) bool {
-	return slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == code && mentions(h.Text, s.name) })
+func hasHazard(p *document.Plan, code string, s *service) bool {
+	return slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == code && mentions(h.Text, s.name) })
 }
 
 // replacesData reports whether a plan has a step that restores all of a service's data from a backup.
-func replacesData(p *plan.Plan, s *service) bool {
-	return p.Move == nil && s.isDurable() && slices.ContainsFunc(p.Steps, func(step plan.Step) bool {
+func replacesData(p *document.Plan, s *service) bool {
+	return p.Move == nil && s.isDurable() && slices.ContainsFunc(p.Steps, func(step document.Step) bool {
 		d := step.DataRestore
-		if step.Kind != plan.RestoreVolume || d == nil {
+		if step.Kind != document.RestoreVolume || d == nil {
 			return false
 		}
 		return s.volume() != "" && d.Volume == s.volume() || d.Path == s.directory()
@@ -246,10 +245,10 @@ func replacesData(p *plan.Plan, s *service) bool {
 }
 
 // startsWithoutData reports whether a plan needs an approval because it starts a service without its data.
-func startsWithoutData(p *plan.Plan, s *service) bool {
+func startsWithoutData(p *document.Plan, s *service) bool {
 	f := forecastOf(p, s)
 	isAnnounced := f.Outcome == document.WithoutData && !f.Refused && len(f.Before) == 0
-	return isAnnounced && slices.Contains(apply.NeedsApproval(p), diag.DataLeftBehind)
+	return isAnnounced && slices.Contains(document.CodesNeedingApproval(p), diag.DataLeftBehind)
 }
 
 // noteApprovedChanges updates the model after a plan has run. To approve a restore gives up the writes since its
@@ -259,13 +258,13 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 	if requested != "" && s.isRemoved {
 		r.giveUpDeletedWrites(s)
 	}
-	leavesWrites := func(h plan.Hazard) bool {
+	leavesWrites := func(h document.Hazard) bool {
 		return h.Code == diag.LeftAsItIs && h.Node != "" && r.mentionedIn(h.Text) == s
 	}
 	if left := lists.Find(p.Hazards, leavesWrites).Node; left != "" && result.Status == 0 {
 		r.giveUpWritesOn(s, left)
 	}
-	restoresDefinitions := func(approved *plan.Plan) bool { return approved.Recovery != nil || len(approved.Asked) > 0 }
+	restoresDefinitions := func(approved *document.Plan) bool { return approved.Recovery != nil || len(approved.Asked) > 0 }
 	if requested != "" || slices.ContainsFunc(r.unfinished, restoresDefinitions) {
 		r.followDefinition(s)
 	}
@@ -320,14 +319,14 @@ func (r *Run) followDefinition(s *service) {
 		s.isRemoved = r.backend.Docker(manager.name, "service", "inspect", s.name) != nil
 	}
 	if count := len(r.tasksOf(s)); count > 0 {
-		mayHaveRestored := func(p *plan.Plan) bool { return p.Recovery != nil || affects(p, s) }
+		mayHaveRestored := func(p *document.Plan) bool { return p.Recovery != nil || affects(p, s) }
 		// A paused update leaves tasks of the former release running.
 		s.replicas, s.isBroken = count, s.isBroken && !slices.ContainsFunc(r.unfinished, mayHaveRestored)
 	}
 }
 
 // affects reports whether a plan's impact names a service.
-func affects(p *plan.Plan, s *service) bool { return forecastOf(p, s).Outcome != "" }
+func affects(p *document.Plan, s *service) bool { return forecastOf(p, s).Outcome != "" }
 
 // finding is a problem or a note of status -json.
 type finding struct {

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // exclusionEvents leave a service's data out of an apply or a restore. That gives up none of its writes.
@@ -34,7 +34,7 @@ func (r *Run) checkExclusionGivesNothingUp(p *savedPlan, s *service, before []Ta
 		return
 	}
 	s.wasLeftOut = true
-	isApproved := acceptsDataOf(approvals, s) || slices.Contains(apply.NeedsApproval(p.Plan), diag.DataLeftBehind)
+	isApproved := acceptsDataOf(approvals, s) || slices.Contains(document.CodesNeedingApproval(p.Plan), diag.DataLeftBehind)
 	if isApproved || !r.isCovered(s) || len(s.backedUp) == 0 {
 		return
 	}

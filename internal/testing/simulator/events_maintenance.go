@@ -7,10 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Restarter is a Backend whose hosts requeen can reboot and upgrade. Other backends have no maintenance events.
@@ -204,7 +203,9 @@ func (r *Run) checkRestarts() {
 			r.report(WrongRestart, nil, "reboots", h.name+" was rebooted twice for one request")
 		}
 	}
-	approves := func(p *plan.Plan) bool { return slices.Contains(apply.NeedsApproval(p), diag.MaintenanceLosesQuorum) }
+	approves := func(p *document.Plan) bool {
+		return slices.Contains(document.CodesNeedingApproval(p), diag.MaintenanceLosesQuorum)
+	}
 	if lostQuorums > r.maintenance.lostQuorums && !slices.ContainsFunc(r.unfinished, approves) {
 		r.report(WrongRestart, nil, "quorum", "a restart has cost the quorum, which no plan has said")
 	}
@@ -212,7 +213,7 @@ func (r *Run) checkRestarts() {
 }
 
 // hampersMaintenance reports whether a plan's maintenance may fail for a reason that only its run can find.
-func (r *Run) hampersMaintenance(p *plan.Plan) bool {
+func (r *Run) hampersMaintenance(p *document.Plan) bool {
 	lacksShare := slices.ContainsFunc(r.hosts, func(h *host) bool { return h.lacksShare })
 	return p.Maintains() && (lacksShare || r.maintenance.verify != "" && r.maintenance.verify != "true")
 }

@@ -9,10 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -99,7 +97,7 @@ func (r *Run) expectNoAlarm(result Result, alarm string, p *savedPlan) {
 // checkNeedsNoApproval checks that a plan without a request needs an approval only after a harmful event. An
 // upgrade may need one at any time, because it waits until a recovery is over.
 func (r *Run) checkNeedsNoApproval(p *savedPlan) {
-	if codes := apply.NeedsApproval(p.Plan); len(codes) > 0 && len(r.harms) == 0 && !p.Maintains() {
+	if codes := document.CodesNeedingApproval(p.Plan); len(codes) > 0 && len(r.harms) == 0 && !p.Maintains() {
 		r.report(FalseAlarm, r.mentionedIn(r.last.output()), codes[0], "the plan asks for an approval after harmless events")
 	}
 }
@@ -168,7 +166,7 @@ func (r *Run) checkRecoveryKeepsData(p *savedPlan) {
 func (r *Run) checkNoSurprise(tasks []Task, copies map[string][]string) {
 	running := lists.Map(r.backend.Tasks(), func(t Task) string { return t.ID })
 	for _, t := range tasks {
-		announces := func(p *plan.Plan) bool { return announcesStop(p, t) }
+		announces := func(p *document.Plan) bool { return announcesStop(p, t) }
 		isUnannounced := !slices.Contains(running, t.ID) && !slices.ContainsFunc(r.unfinished, announces)
 		if isUnannounced && !r.isPermitted(Surprise, breach{service: r.serviceOf(t), stopped: t}) {
 			r.report(Surprise, r.service(t.Service), r.event, fmt.Sprintf("no plan has said that %s stops on %s", t.Service, t.Host))
@@ -177,7 +175,7 @@ func (r *Run) checkNoSurprise(tasks []Task, copies map[string][]string) {
 	for hostName, files := range r.copies() {
 		for _, file := range without(copies[hostName], files) {
 			s := lists.Find(r.services, func(s *service) bool { return s.directory() == path.Dir(file) })
-			announces := func(p *plan.Plan) bool { return announcesDataChange(p, s, hostName) }
+			announces := func(p *document.Plan) bool { return announcesDataChange(p, s, hostName) }
 			if s == nil && !slices.Contains(r.storedWrites(), path.Base(file)) {
 				r.report(Surprise, nil, "deletion", fmt.Sprintf("%s was set aside on %s, and is deleted", file, hostName))
 			}
@@ -197,7 +195,7 @@ func (r *Run) checkStaysWithData(before []Task) {
 		isWarning := func(f document.Forecast) bool {
 			return f.Name == s.name && (f.Outcome.IsTrouble() || f.Outcome == document.Restored)
 		}
-		announces := func(p *plan.Plan) bool { return slices.ContainsFunc(p.Applications, isWarning) }
+		announces := func(p *document.Plan) bool { return slices.ContainsFunc(p.Applications, isWarning) }
 		taskCount := lists.Count(before, func(o Task) bool { return o.Service == s.name })
 		isOnlyTask := r.isCovered(s) && s.replicas == 1 && s.kind != kindShare && taskCount == 1
 		if hadData && isOnlyTask && slices.ContainsFunc(r.tasksOf(s), isAway) && !slices.ContainsFunc(r.unfinished, announces) {
@@ -206,17 +204,19 @@ func (r *Run) checkStaysWithData(before []Task) {
 	}
 }
 
-func announcesStop(p *plan.Plan, t Task) bool {
+func announcesStop(p *document.Plan, t Task) bool {
 	stops := func(f document.Forecast) bool { return f.Name == t.Service && f.Outcome != document.Starts }
-	names := func(step plan.Step) bool { return step.Kind != plan.ArchiveData && mentions(step.Reason, t.Service) }
+	names := func(step document.Step) bool {
+		return step.Kind != document.ArchiveData && mentions(step.Reason, t.Service)
+	}
 	return p.Recovery != nil || slices.ContainsFunc(p.Applications, stops) || slices.ContainsFunc(p.Steps, names)
 }
 
-func announcesDataChange(p *plan.Plan, s *service, hostName string) bool {
-	return slices.ContainsFunc(p.Steps, func(step plan.Step) bool {
+func announcesDataChange(p *document.Plan, s *service, hostName string) bool {
+	return slices.ContainsFunc(p.Steps, func(step document.Step) bool {
 		encoded, _ := json.Marshal(step) // it was decoded from JSON
 		namesHost := s.kind == kindShare || step.Node == hostName || mentions(step.Reason, hostName)
-		return step.Kind != plan.ArchiveData && namesHost && strings.Contains(string(encoded), cmp.Or(s.volume(), s.directory()))
+		return step.Kind != document.ArchiveData && namesHost && strings.Contains(string(encoded), cmp.Or(s.volume(), s.directory()))
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // The kinds of services.
@@ -246,5 +246,5 @@ func (r *Run) giveUpWritesOn(s *service, hostName string) {
 
 // awaitsRestore reports whether a later command may continue an approved restore of a service's data.
 func (r *Run) awaitsRestore(s *service) bool {
-	return slices.ContainsFunc(r.unfinished, func(p *plan.Plan) bool { return replacesData(p, s) })
+	return slices.ContainsFunc(r.unfinished, func(p *document.Plan) bool { return replacesData(p, s) })
 }

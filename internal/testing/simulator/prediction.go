@@ -7,7 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/output/view"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // prediction is what the last line of plan -json says about the result of the apply.
@@ -17,7 +17,7 @@ type prediction struct {
 	DependsOn []string `json:"result_depends_on"`
 }
 
-func (r *Run) predictionOf(p *plan.Plan) (predicted prediction) {
+func (r *Run) predictionOf(p *document.Plan) (predicted prediction) {
 	lines := view.PlanLines(p, "")
 	summary, err := json.Marshal(lines[len(lines)-1])
 	r.must(err)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Invariant names one of the properties that every script must keep.
@@ -80,7 +80,7 @@ type Run struct {
 	// destroyed are the writes whose only copy was on a disk that is lost.
 	destroyed []string
 	// unfinished are the approved plans of failed runs, which a later command may continue.
-	unfinished []*plan.Plan
+	unfinished []*document.Plan
 	// isPlanningAgain is set while an apply first finishes an interrupted run. The plan that it then prints is approved, too.
 	isPlanningAgain bool
 

@@ -26,8 +26,8 @@ type choice struct {
 
 // choose picks the manager to copy for a backup, or says why none can be. One that is stopped for
 // it is no leader, and the others are a quorum without it; one that runs on may be any.
-// Three places hold this rule again on purpose, as guards: mayStop in plan/simulation,
-// managerPrints in plan/fingerprint.go, and voters in plan/stale/stale.go.
+// Three places hold this rule again on purpose, as guards: mayStop in plan/internal/simulation,
+// managerPrints in plan/fingerprint.go, and voters in internal/rules/stale/stale.go.
 func (p *Planner) choose(n *cluster.Need) (choice, *cluster.Unmet) {
 	if n.Block.From != "" && n.Block.From != schema.FromFollower {
 		return p.named(n)

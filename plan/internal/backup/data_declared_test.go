@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -65,7 +66,7 @@ func TestABlockKeepsTheMethodAndThePause(t *testing.T) {
 		}
 		var have []source
 		for _, step := range p.Steps {
-			if step.Kind != plan.ArchiveData {
+			if step.Kind != document.ArchiveData {
 				continue
 			}
 			for _, s := range step.Data.Sources {

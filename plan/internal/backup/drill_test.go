@@ -7,7 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -35,7 +35,7 @@ func TestADrillIsDue(t *testing.T) {
 		}
 		on := "no verify step"
 		for _, s := range plantest.Build(t, cfg, st).Steps {
-			if s.Kind == plan.Verify {
+			if s.Kind == document.Verify {
 				on = s.Drill
 				if strings.Contains(s.Reason, "test-boots it") != c.due {
 					t.Errorf("%s: %s", name, s.Reason)
@@ -57,7 +57,7 @@ func TestADrillJudgesData(t *testing.T) {
 		{Kind: schema.DataDirectory, Name: "web", Node: "m1", Path: "/srv/web", Timeout: time.Minute, OnError: schema.OnErrorFail},
 	}
 	for _, s := range plantest.Build(t, cfg, st).Steps {
-		if s.Kind != plan.Verify {
+		if s.Kind != document.Verify {
 			continue
 		}
 		if len(s.DrillCommands) != 1 || s.DrillCommands[0].Source != "directory.app" || s.DrillCommands[0].Node != "m3" || s.DrillCommands[0].TimeoutSeconds != 60 ||

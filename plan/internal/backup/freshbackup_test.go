@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -19,7 +19,7 @@ func TestOneSealedManagerHoldsNoRecoveryUp(t *testing.T) {
 	plantest.Forgot(st, "m2")
 	plantest.Forgot(st, "m3")
 	st.Host("m2").SwarmDir.Raft = plantest.Log("m2", 7, 970)
-	if p := plantest.Build(t, cfg, st); p.Recovery == nil || p.Recovery.Rung != plan.RungForce || p.Recovery.Node != "m2" {
+	if p := plantest.Build(t, cfg, st); p.Recovery == nil || p.Recovery.Rung != document.RungForce || p.Recovery.Node != "m2" {
 		t.Errorf("the swarm is not brought back: %s; %+v", p.Summary, p.Unmet)
 	}
 }

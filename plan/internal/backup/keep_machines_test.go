@@ -6,9 +6,10 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/rules/keeping"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // sevenNights are the backups of a week that have what began empty.
@@ -78,7 +79,7 @@ func TestACopyThatComesKeepsTheLastOfADeadNode(t *testing.T) {
 	in.Config.Repositories = append(in.Config.Repositories, offsite)
 	in.State.Repositories = append(in.State.Repositories, state.Repository{Name: "offsite", URL: offsite.URL, Looked: state.Present, Backups: append(slices.Clone(nights[1:5]), real)})
 	p := plantest.Built(t, in.Config, in.State)
-	if !slices.Contains(plantest.KindsOf(p), plan.CopyBackup) {
+	if !slices.Contains(plantest.KindsOf(p), document.CopyBackup) {
 		t.Fatalf("nothing is copied:\n%s", plantest.InLines(p))
 	}
 	if ids := removed(p); slices.Contains(ids, real.ID) {
@@ -93,11 +94,11 @@ func TestACopyGoesOnlyWithTheNewestOfItsMachine(t *testing.T) {
 	in := plantest.Database(t, 7, append(sevenNights("m2", ""), newer, older)...)
 	in.Config.Backups[0].Data[0].Node = "m2"
 	p := plantest.Built(t, in.Config, in.State)
-	at := slices.IndexFunc(p.Steps, func(s plan.Step) bool { return s.Prune != nil })
+	at := slices.IndexFunc(p.Steps, func(s document.Step) bool { return s.Prune != nil })
 	if at < 0 || !slices.Equal(removed(p), []string{older.ID}) {
 		t.Fatalf("removed are %v, want %s", removed(p), older.ID)
 	}
-	now, err := plan.PruneNow(p, p.Steps[at], in.State)
+	now, err := keeping.PruneNow(p, p.Steps[at], in.State)
 	if err != nil {
 		t.Fatal(err)
 	}

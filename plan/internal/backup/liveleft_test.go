@@ -7,7 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -29,7 +29,7 @@ func TestALiveCopyThatWasLeft(t *testing.T) {
 	cfg, st = left(1, "m1")
 	plantest.Down(st, "m1")
 	plantest.Silent(st, "no manager answers")
-	if p := plantest.Build(t, cfg, st); !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Verify && s.Run != "" }) {
+	if p := plantest.Build(t, cfg, st); !slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.Verify && s.Run != "" }) {
 		t.Errorf("without one: %s", plantest.StepsOf(p))
 	}
 }

@@ -10,10 +10,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/requeen/requeen/internal/rules/protection"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/plan/document"
 )
 
 const (
@@ -57,7 +58,7 @@ func applied(t *testing.T, text string, st *state.State) {
 	st.Host("m2").Protection = record
 }
 
-func changesOf(t *testing.T, in plan.Input) (*plan.Plan, []string) {
+func changesOf(t *testing.T, in plan.Input) (*document.Plan, []string) {
 	t.Helper()
 	p, err := plan.Build(in)
 	if err != nil {
@@ -153,7 +154,7 @@ func TestScheduleStepSaysWhatChanges(t *testing.T) {
 		c := pullRequests()[name]
 		in := plantest.Given(t, plantest.Of(name, "", protectedShop).With(strings.Replace(before, c.old, c.new, 1)))
 		applied(t, before, in.State)
-		if s := plantest.ScheduleStep(t, in); s == nil || s.Risk != plan.Safe || !strings.Contains(s.Reason, want) {
+		if s := plantest.ScheduleStep(t, in); s == nil || s.Risk != document.Safe || !strings.Contains(s.Reason, want) {
 			t.Errorf("%s: %+v", name, s)
 		}
 	}

@@ -11,12 +11,12 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/keeping"
 	"github.com/requeen/requeen/internal/rules/retention"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/internal/wal"
-	"github.com/requeen/requeen/plan/keeping"
 )
 
 const pruneTimeout = 3600 * time.Second

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -54,13 +55,13 @@ func (s *nightly) run(t *testing.T, night int, ahead time.Duration) {
 	}
 	s.backups = append([]state.Backup{b}, s.backups...)
 	for _, step := range p.Steps {
-		if step.Kind == plan.PruneBackups {
+		if step.Kind == document.PruneBackups {
 			s.backups = slices.DeleteFunc(s.backups, func(b state.Backup) bool {
-				return slices.ContainsFunc(step.Prune.Remove, func(j plan.Judged) bool { return j.ID == b.ID })
+				return slices.ContainsFunc(step.Prune.Remove, func(j document.Judged) bool { return j.ID == b.ID })
 			})
 		}
 	}
-	s.isWarned = s.isWarned || slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.ClockMayBeAhead })
+	s.isWarned = s.isWarned || slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.ClockMayBeAhead })
 }
 
 func TestAClockThatJumpsAheadDeletesNothingEarly(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/keeping"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/keeping"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // With the rules that init writes, a bad night on 31 January leaves January its newest good copy.
@@ -27,7 +27,7 @@ func TestABadNightAtTheEndOfAMonth(t *testing.T) {
 			backups[i].Data = []state.BackupData{d}
 		}
 		m := cluster.Measure{Cluster: "prod", Block: "state", SwarmID: plantest.SwarmID, Now: plantest.ObservedAt}
-		verdicts, err := keeping.Judge(m, plan.KeepRules{Last: 3, Daily: 7, Weekly: 4, Monthly: 6}, backups)
+		verdicts, err := keeping.Judge(m, document.KeepRules{Last: 3, Daily: 7, Weekly: 4, Monthly: 6}, backups)
 		if err != nil {
 			t.Fatal(err)
 		}

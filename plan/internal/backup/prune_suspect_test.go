@@ -6,11 +6,11 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/keeping"
 	"github.com/requeen/requeen/internal/rules/retention"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/plan/keeping"
 )
 
 func TestASuspectBackupStaysWhileItHasTheNewestGoodCopy(t *testing.T) {

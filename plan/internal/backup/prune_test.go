@@ -8,15 +8,18 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/requeen/requeen/internal/rules/keeping"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
 // pruned is a plan that removes backups, from a swarm with backups a day apart.
-func pruned(t testing.TB, days int, keep schema.Keep) (plan.Input, *plan.Plan) {
+func pruned(t testing.TB, days int, keep schema.Keep) (plan.Input, *document.Plan) {
 	t.Helper()
 	cfg, st := plantest.Literal(3, "state"), plantest.Observed(3)
 	cfg.Backups[0].Keep = &keep
@@ -29,9 +32,9 @@ func pruned(t testing.TB, days int, keep schema.Keep) (plan.Input, *plan.Plan) {
 	return in, p
 }
 
-func stale(p *plan.Plan, st *state.State) string {
+func changesSince(p *document.Plan, st *state.State) string {
 	var words []string
-	for _, c := range plan.Stale(p, st, plan.Done{}) {
+	for _, c := range stale.Changes(p, st, stale.Done{}) {
 		words = append(words, string(c.Kind)+": "+c.Text)
 	}
 	return strings.Join(words, "\n")
@@ -50,14 +53,14 @@ func TestAnAdoptedCopyRemovesNotWhatItReplaces(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, s := range p.Steps {
-		if s.Kind == plan.PruneBackups && (len(s.Prune.Remove) != 1 || s.Prune.Remove[0].ID != st.Repositories[0].Backups[1].ID) {
+		if s.Kind == document.PruneBackups && (len(s.Prune.Remove) != 1 || s.Prune.Remove[0].ID != st.Repositories[0].Backups[1].ID) {
 			t.Errorf("removed: %+v", s.Prune.Remove)
 		}
 	}
-	if p.Steps[len(p.Steps)-1].Kind != plan.PruneBackups {
+	if p.Steps[len(p.Steps)-1].Kind != document.PruneBackups {
 		t.Errorf("nothing is removed: %s", p.Summary)
 	}
-	if have := stale(p, st); have != "" {
+	if have := changesSince(p, st); have != "" {
 		t.Error(have)
 	}
 }
@@ -77,10 +80,10 @@ func TestACopyAndWhatItReplaces(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(p.Steps) != 2 || p.Steps[0].Kind != plan.CopyBackup || p.Steps[1].Kind != plan.PruneBackups {
+	if len(p.Steps) != 2 || p.Steps[0].Kind != document.CopyBackup || p.Steps[1].Kind != document.PruneBackups {
 		t.Errorf("steps: %s", p.Summary)
 	}
-	if have := stale(p, st); have != "" {
+	if have := changesSince(p, st); have != "" {
 		t.Error(have)
 	}
 }
@@ -96,18 +99,18 @@ func TestPruneStale(t *testing.T) {
 		`has no verified "state" backup`: nil,
 	} {
 		in.State.Repositories[0].Backups = left
-		if have := stale(p, in.State); want == "" && have != "" || !strings.Contains(have, want) {
+		if have := changesSince(p, in.State); want == "" && have != "" || !strings.Contains(have, want) {
 			t.Errorf("with %d left: %q, want %q", len(left), have, want)
 		}
 	}
 	doubted := slices.Clone(list)
 	doubted[0].Suspect, doubted[1].Verified = []string{"it went back"}, ""
 	in.State.Repositories[0].Backups = doubted
-	if have := stale(p, in.State); !strings.Contains(have, string(plan.BackupNeeded)) {
+	if have := changesSince(p, in.State); !strings.Contains(have, string(stale.BackupNeeded)) {
 		t.Errorf("with the newest in doubt: %q", have)
 	}
 	in.State.Repositories[0] = state.Repository{Name: "local", Looked: state.Absent}
-	if have := stale(p, in.State); !strings.Contains(have, string(plan.RepositoryGone)) {
+	if have := changesSince(p, in.State); !strings.Contains(have, string(stale.RepositoryGone)) {
 		t.Errorf("without its repository: %q", have)
 	}
 }
@@ -116,7 +119,7 @@ func TestPruneStale(t *testing.T) {
 func TestPruneNow(t *testing.T) {
 	in, p := pruned(t, 6, schema.Keep{Last: 3})
 	in.State.Repositories[0].Backups = in.State.Repositories[0].Backups[1:] // somebody removed the newest
-	now, err := plan.PruneNow(p, p.Steps[0], in.State)
+	now, err := keeping.PruneNow(p, p.Steps[0], in.State)
 	if err != nil || now.Newest != in.State.Repositories[0].Backups[0].ID || len(now.Stay) != 1 || now.Stay[0].ID != in.State.Repositories[0].Backups[2].ID || now.Last {
 		t.Errorf("%+v, %v", now, err)
 	}
@@ -135,8 +138,8 @@ func TestPruneNowKeepsWhatIsRestored(t *testing.T) {
 		in, p := pruned(t, 6, schema.Keep{Last: 2})
 		oldest := p.Steps[0].Prune.Remove[0].ID
 		begins(in.State, oldest)
-		now, err := plan.PruneNow(p, p.Steps[0], in.State)
-		if err != nil || now.Newest == "" || !slices.ContainsFunc(now.Stay, func(j plan.Judged) bool { return j.ID == oldest }) {
+		now, err := keeping.PruneNow(p, p.Steps[0], in.State)
+		if err != nil || now.Newest == "" || !slices.ContainsFunc(now.Stay, func(j document.Judged) bool { return j.ID == oldest }) {
 			t.Errorf("a restore %s needs %s: %+v, %v", name, oldest, now, err)
 		}
 	}
@@ -153,7 +156,7 @@ func TestPruneProperties(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		i := slices.IndexFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.PruneBackups })
+		i := slices.IndexFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.PruneBackups })
 		if i < 0 {
 			return
 		}
@@ -179,7 +182,7 @@ func TestPruneProperties(t *testing.T) {
 		if newest == "" || goes[newest] {
 			t.Fatalf("the newest that counts, %q, goes", newest)
 		}
-		if plan.IsStale(plan.Stale(p, in.State, plan.Done{})) {
+		if stale.Is(stale.Changes(p, in.State, stale.Done{})) {
 			t.Fatal("the plan is stale at once")
 		}
 		repo.Backups = left

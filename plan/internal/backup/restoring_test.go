@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -19,7 +20,7 @@ func TestPruneKeepsWhatIsToBeRestored(t *testing.T) {
 		t.Fatal(err)
 	}
 	list := p.Steps[0].Prune
-	named := func(j plan.Judged) bool { return j.ID == asked }
+	named := func(j document.Judged) bool { return j.ID == asked }
 	if slices.ContainsFunc(list.Remove, named) || !slices.ContainsFunc(list.Keep, named) || len(list.Remove) != 3 {
 		t.Errorf("removed are %v", list.Remove)
 	}

@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 const verifyKeyLine = "  verify_key = [\"ed25519:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\"]\n"
@@ -18,7 +20,7 @@ func signed(more string) string {
 	return strings.Replace(plantest.LocalRepository, "  identity", verifyKeyLine+more+"  identity", 1)
 }
 
-func hasHazard(p *plan.Plan, code string) bool {
+func hasHazard(p *document.Plan, code string) bool {
 	for _, h := range p.Hazards {
 		if h.Code == code {
 			return true
@@ -63,7 +65,7 @@ func TestBackupThatIsNotSigned(t *testing.T) {
 	st.Repositories[0].Backups = []state.Backup{b}
 	cfg := plantest.LoadText(t, plantest.Config(3, signed("  sign_key = \"/etc/requeen/sign.key\"\n"), plantest.StateBackup)+"\nrecovery {\n  allow = [\"restore\"]\n  restore_onto = \"m1\"\n}\n")
 	p := plantest.PlanOf(t, plan.Input{Config: cfg, State: st, Now: plantest.ObservedAt})
-	if !hasHazard(p, diag.BackupNotSigned) || hasHazard(p, diag.BackupDamaged) || len(p.Steps) == 0 || len(p.Unmet) > 0 || p.Condition.Name != plan.Healthy {
+	if !hasHazard(p, diag.BackupNotSigned) || hasHazard(p, diag.BackupDamaged) || len(p.Steps) == 0 || len(p.Unmet) > 0 || p.Condition.Name != cluster.Healthy {
 		t.Errorf("%+v\n%+v", p.Hazards, p.Unmet)
 	}
 	for _, ask := range []string{b.ID, "latest"} {
@@ -84,7 +86,7 @@ func TestOpenableHazards(t *testing.T) {
 	old := one
 	old.ID, old.TakenAt, old.OpenedAt, old.Recipients = "20250308T020000Z-0a1b2c", plantest.ObservedAt.Add(-2000), plantest.ObservedAt, []string{"age1old"}
 	st.Repositories[0].Backups = []state.Backup{one, old}
-	build := func(text string) *plan.Plan {
+	build := func(text string) *document.Plan {
 		return plantest.PlanOf(t, plan.Input{Config: plantest.LoadText(t, text), State: st, Now: plantest.ObservedAt, Here: plan.Here{Known: true, IdentityOn: map[string]string{"local": "m1"}}})
 	}
 	p := build(plantest.Config(3))
@@ -105,7 +107,7 @@ func TestOpenableHazards(t *testing.T) {
 func TestAnIdentityOfNoRecipientIsTold(t *testing.T) {
 	t.Parallel()
 	p := plantest.PlanOf(t, plan.Input{Config: plantest.LoadText(t, plantest.Config(3)), State: plantest.Observed(3), Now: plantest.ObservedAt, Here: plan.Here{Known: true, OpensNone: map[string][]string{"local": {"age1own"}}}})
-	if !slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool {
+	if !slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool {
 		return h.Code == diag.NeverOpened && strings.Contains(h.Remedy, "age1own")
 	}) {
 		t.Errorf("%+v", p.Hazards)

@@ -7,14 +7,17 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/rules/keeping"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
 // removed are the backups that a plan removes.
-func removed(p *plan.Plan) (ids []string) {
+func removed(p *document.Plan) (ids []string) {
 	for _, s := range p.Steps {
 		if s.Prune != nil {
 			for _, j := range s.Prune.Remove {
@@ -47,7 +50,7 @@ func TestTheLastBackupWithTheDataIsNotPruned(t *testing.T) {
 		if ids := removed(p); slices.Contains(ids, holds) || len(ids) != c.gone {
 			t.Errorf("%s: %s holds the volume, and removed are %v", name, holds, ids)
 		}
-		if !slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool {
+		if !slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool {
 			return h.Code == diag.KeptForData && strings.Contains(h.Text, holds) && strings.Contains(h.Text, "volume.pgdata")
 		}) {
 			t.Errorf("%s: that it stays for the volume is not told: %+v", name, p.Hazards)
@@ -64,7 +67,7 @@ func TestAPruneStepKeepsWhatTheNewBackupDoesNotHold(t *testing.T) {
 	p := plantest.Built(t, in.Config, in.State)
 	last := in.State.Repositories[0].Backups[0].ID
 	step := p.Steps[len(p.Steps)-1]
-	step.Prune.Remove = append(step.Prune.Remove, plan.Judged{ID: last}) // an hour later it would be
+	step.Prune.Remove = append(step.Prune.Remove, document.Judged{ID: last}) // an hour later it would be
 	for _, tried := range []bool{true, false} {
 		made := plantest.MadeWithout(0, false)
 		if !tried {
@@ -74,11 +77,11 @@ func TestAPruneStepKeepsWhatTheNewBackupDoesNotHold(t *testing.T) {
 		later.ObservedAt = plantest.ObservedAt.Add(2 * time.Hour)
 		later.Repositories = []state.Repository{in.State.Repositories[0]}
 		later.Repositories[0].Backups = append([]state.Backup{made}, in.State.Repositories[0].Backups...)
-		now, err := plan.PruneNow(p, step, &later)
+		now, err := keeping.PruneNow(p, step, &later)
 		if err != nil {
 			t.Fatal(err)
 		}
-		stays := slices.ContainsFunc(now.Stay, func(j plan.Judged) bool { return j.ID == last && strings.Contains(j.Reason, "volume.pgdata") })
+		stays := slices.ContainsFunc(now.Stay, func(j document.Judged) bool { return j.ID == last && strings.Contains(j.Reason, "volume.pgdata") })
 		if stays != tried {
 			t.Errorf("read in vain: %v; stays: %+v", tried, now.Stay)
 		}
@@ -107,7 +110,7 @@ func TestABackupOfTheSwarmAloneMeetsNoPlanThatReadsData(t *testing.T) {
 		later := *in.State
 		later.Repositories = []state.Repository{in.State.Repositories[0]}
 		later.Repositories[0].Backups = append([]state.Backup{c.made}, in.State.Repositories[0].Backups...)
-		if met := plan.Satisfied(p, &later, "state"); met != c.met {
+		if met := stale.Satisfied(p, &later, "state"); met != c.met {
 			t.Errorf("%s: met is %v", what, met)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestASuspectBackupKeepsNoDataWaiting: the newest backup is suspect, and was made without a volume
@@ -27,7 +28,7 @@ func TestASuspectBackupKeepsNoDataWaiting(t *testing.T) {
 		}
 		read := 0
 		for _, s := range p.Steps {
-			if s.Kind == plan.ArchiveData {
+			if s.Kind == document.ArchiveData {
 				read++
 			}
 		}

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -31,14 +33,14 @@ func TestACopyStaysWhileItIsNotKnownToBeStored(t *testing.T) {
 		st := plantest.Observed(3)
 		st.Host("m2").Runs = []state.HostRun{run}
 		plantest.Keep(st, c.list...)
-		if kinds := plantest.KindsOf(plantest.Built(t, plantest.Literal(3, "state"), st)); slices.Contains(kinds, plan.CleanUp) != c.goes || slices.Contains(kinds, plan.Stop) {
+		if kinds := plantest.KindsOf(plantest.Built(t, plantest.Literal(3, "state"), st)); slices.Contains(kinds, document.CleanUp) != c.goes || slices.Contains(kinds, document.Stop) {
 			t.Errorf("%s: planned is %v", name, kinds)
 		}
 	}
 }
 
 // inBoth declares a block that is kept in two repositories, with a volume whose node is gone.
-func inBoth(t *testing.T, keep *schema.Keep, local, nas []state.Backup) *plan.Plan {
+func inBoth(t *testing.T, keep *schema.Keep, local, nas []state.Backup) *document.Plan {
 	t.Helper()
 	in := plantest.Database(t, 9, local...)
 	in.Config.Repositories = append(in.Config.Repositories, schema.Repository{Name: "nas", URL: "file:///mnt/nas", Recipients: []string{"age1"}})
@@ -70,10 +72,10 @@ func TestOldDataIsCopiedOnce(t *testing.T) {
 		"a later one holds it empty":      {nil, []state.Backup{empty, old}, []state.Backup{empty}, true},
 	} {
 		p := inBoth(t, c.keep, slices.Clone(c.local), slices.Clone(c.nas))
-		copied := slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
-			return s.Kind == plan.CopyBackup && s.Repository == "nas" && s.Copy.ID == old.ID
+		copied := slices.ContainsFunc(p.Steps, func(s document.Step) bool {
+			return s.Kind == document.CopyBackup && s.Repository == "nas" && s.Copy.ID == old.ID
 		})
-		refused := slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.BackupNotCopied })
+		refused := slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.BackupNotCopied })
 		if copied != c.copied || refused {
 			t.Errorf("%s: planned is %s; not reached is %+v", name, strings.TrimSpace(p.Summary), p.Unmet)
 		}

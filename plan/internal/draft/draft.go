@@ -17,7 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/selection"
-	"github.com/requeen/requeen/plan/simulation"
+	"github.com/requeen/requeen/plan/internal/simulation"
 	"github.com/requeen/requeen/schema"
 )
 

@@ -6,6 +6,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestAutoLockThatWasTurnedOffStaysOff: auto-lock was turned off, and the other managers were lost a moment later. The
@@ -20,7 +21,7 @@ func TestAutoLockThatWasTurnedOffStaysOff(t *testing.T) {
 		h.SwarmDir.Locked, h.SwarmDir.Raft.Autolock, h.SwarmDir.Raft.Unlocks = true, false, true
 	}).With(plantest.Ruled(3, plantest.ForceAlone, plantest.AKey)))
 	p, err := plan.Build(in)
-	if err != nil || p.Recovery == nil || p.Recovery.Rung != plan.RungForce {
+	if err != nil || p.Recovery == nil || p.Recovery.Rung != document.RungForce {
 		t.Fatalf("%v\n%s", err, plantest.InLines(p))
 	}
 	if p.Recovery.Autolock {

@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -51,7 +51,7 @@ func TestABegunSwarmOfSeveralIsReplaced(t *testing.T) {
 			t.Errorf("no %s: %s", join, plantest.StepsOf(p))
 		}
 	}
-	if !slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.SwarmEnds }) {
+	if !slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.SwarmEnds }) {
 		t.Error("the approval does not say that another swarm ends")
 	}
 }

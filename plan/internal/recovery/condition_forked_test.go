@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -21,7 +21,7 @@ func TestATrialStopsNoSwarm(t *testing.T) {
 	trial.Epoch = plantest.CutID
 	plantest.Keep(st, trial, own)
 	way := "move its backups out of the repository (prod/" + trial.ID + ` in repository "local")`
-	if p := plantest.Build(t, cfg, st); p.Condition.Name != plan.Forked || !plantest.Says(p, diag.NotHealthy, way) || strings.Contains(plantest.UnmetText(p), own.ID) {
+	if p := plantest.Build(t, cfg, st); p.Condition.Name != cluster.Forked || !plantest.Says(p, diag.NotHealthy, way) || strings.Contains(plantest.UnmetText(p), own.ID) {
 		t.Errorf("%s: %+v", p.Condition.Name, p.Unmet)
 	}
 	plantest.Keep(st, own)
@@ -53,13 +53,13 @@ func TestATrialOnOtherHostsForksNothing(t *testing.T) {
 				cfg.Nodes = append(cfg.Nodes, *n)
 			}
 		}
-		if got := cluster.ConditionOf(cfg, st); (got.Name == plan.Forked) != c.isForked {
+		if got := cluster.ConditionOf(cfg, st); (got.Name == cluster.Forked) != c.isForked {
 			t.Errorf("%s: %+v", name, got)
 		}
 		if c.declared != nil || c.isForked {
 			continue
 		}
-		if p := plantest.Build(t, cfg, st); !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Verify }) || !plantest.Warns(p, diag.OtherSwarmStores, later.ID) {
+		if p := plantest.Build(t, cfg, st); !slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.Verify }) || !plantest.Warns(p, diag.OtherSwarmStores, later.ID) {
 			t.Errorf("%s: %s; %s", name, p.Summary, plantest.UnmetText(p))
 		}
 	}
@@ -69,7 +69,7 @@ func TestATrialOnOtherHostsForksNothing(t *testing.T) {
 func TestASwarmThatWentOnAfterATrialIsStartedAfterAPowerCut(t *testing.T) {
 	cfg, st := plantest.PowerCut(3)
 	plantest.Keep(st, madeOn(declaredHost, plantest.OfEpoch(time.Hour, "", "")), madeOn(otherHost, plantest.OfEpoch(5*time.Hour, epochAgo(6*time.Hour), "")))
-	if p := plantest.Build(t, cfg, st); !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Start }) {
+	if p := plantest.Build(t, cfg, st); !slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.Start }) {
 		t.Errorf("%s; %s", p.Summary, plantest.UnmetText(p))
 	}
 }

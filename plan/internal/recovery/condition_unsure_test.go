@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -28,7 +29,7 @@ func TestWorkersThatAreToBeManagersHoldNothingUp(t *testing.T) {
 		h.ContainersLooked = st.Host(name).ContainersLooked
 		*st.Host(name) = h
 	}
-	if p := plantest.Build(t, cfg, st); p.Recovery == nil || p.Recovery.Rung != plan.RungRestore || p.Recovery.Node != "m1" {
+	if p := plantest.Build(t, cfg, st); p.Recovery == nil || p.Recovery.Rung != document.RungRestore || p.Recovery.Node != "m1" {
 		t.Errorf("%s: %s; %+v", p.Condition.Name, p.Summary, p.Unmet)
 	}
 }
@@ -72,7 +73,7 @@ func TestWorkersOfALivingSwarmAreNoLostManagers(t *testing.T) {
 			t.Errorf("m1 unseen: %t; %s; %s; %+v", unseen, p.Condition.Reason, p.Summary, p.Unmet)
 		}
 		p, err := plan.Build(plan.Input{Config: cfg, State: st, Now: st.ObservedAt, Restore: "latest"})
-		if err != nil || p.Recovery == nil || p.Recovery.Rung != plan.RungRestore {
+		if err != nil || p.Recovery == nil || p.Recovery.Rung != document.RungRestore {
 			t.Errorf("m1 unseen: %t; asked for: %v, %s; %+v", unseen, err, p.Summary, p.Unmet)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -52,7 +52,7 @@ func TestADamagedBackupReachesNoFurther(t *testing.T) {
 		}
 		plantest.Keep(st, list...)
 	})
-	if p := plantest.Build(t, allAllowed(1), g.State); p.Recovery == nil || p.Recovery.Rung != plan.RungForce {
+	if p := plantest.Build(t, allAllowed(1), g.State); p.Recovery == nil || p.Recovery.Rung != document.RungForce {
 		t.Errorf("planned: %s; %s", p.Summary, plantest.UnmetText(p))
 	}
 }

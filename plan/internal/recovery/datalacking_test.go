@@ -8,7 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -27,7 +27,7 @@ func TestDataOfAnotherBlockIsNotForgotten(t *testing.T) {
 		plantest.Wiped(st, h.Name)
 	}
 	p := plantest.Build(t, cfg, st)
-	if p.Recovery == nil || !slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool {
+	if p.Recovery == nil || !slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool {
 		return h.Code == diag.DataNotHeld && strings.Contains(h.Text, "requeen plan -restore="+nightly.ID+" -only=volume.pgdata")
 	}) {
 		t.Errorf("%s: %+v; %+v", p.Summary, p.Hazards, p.Unmet)

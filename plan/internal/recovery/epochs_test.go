@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -19,11 +20,11 @@ func TestAnEpochThatWasLeftIsNoSurvivor(t *testing.T) {
 	const epoch = "20250310T010000Z-c0ffee"
 	for name, c := range map[string]struct {
 		held bool // m1 holds a log of the newer epoch
-		rung plan.Rung
+		rung document.Rung
 		node string
 	}{
-		"in a log":    {true, plan.RungForce, "m1"},
-		"in a backup": {false, plan.RungRestore, "m1"},
+		"in a log":    {true, document.RungForce, "m1"},
+		"in a backup": {false, document.RungRestore, "m1"},
 	} {
 		e := plantest.Emergency{Managers: []string{"forgot", "forgot", "empty"}, Ahead: -1, Terms: plantest.Terms{Backup: "fresh", Allow: plantest.Allowances()[15]}}
 		if !c.held {
@@ -70,10 +71,10 @@ func TestOneRestoreAfterAnother(t *testing.T) {
 	for _, held := range []bool{true, false} { // m1 holds the state, or its disk is empty, too
 		cfg, st := plantest.PowerCut(3)
 		cfg.Repositories[0].Identity = "/root/identity.txt"
-		want := plan.RungForce
+		want := document.RungForce
 		st.Host("m1").SwarmDir.Raft.Epoch = second
 		if !held {
-			want = plan.RungRestore
+			want = document.RungRestore
 			plantest.Wiped(st, "m1")
 		}
 		plantest.Wiped(st, "m2")
@@ -87,7 +88,7 @@ func TestOneRestoreAfterAnother(t *testing.T) {
 	}
 }
 
-func hazarded(p *plan.Plan, code, node string) bool {
+func hazarded(p *document.Plan, code, node string) bool {
 	for _, h := range p.Hazards {
 		if h.Code == code && h.Node == node {
 			return true
@@ -137,7 +138,7 @@ func TestAPowerCutChoosesNoVersion(t *testing.T) {
 			r.NodeID, r.StartedAt = plantest.IDOf("m1"), time.Time{}
 			st.Host("m1").Runs, st.Host("m1").Service.ExitedAt = []state.HostRun{r}, r.StoppedAt
 		}
-		starts := func(s plan.Step) bool { return s.Kind == plan.Start }
+		starts := func(s document.Step) bool { return s.Kind == document.Start }
 		if p := plantest.Build(t, cfg, st); slices.ContainsFunc(p.Steps, starts) || !plantest.Says(p, diag.NotHealthy, "There are two versions of the swarm") {
 			t.Errorf("a run left m1 down: %v: %s; %s", left, p.Summary, plantest.UnmetText(p))
 		}

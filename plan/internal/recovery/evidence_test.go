@@ -7,16 +7,18 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
 // olderAsked is a swarm that was forced last month and is in term 1015 since. A backup
 // from before that is asked for, while m3 is off and said to be dead. What others says of
 // the repository comes beside it.
-func olderAsked(t *testing.T, others ...state.Backup) *plan.Plan {
+func olderAsked(t *testing.T, others ...state.Backup) *document.Plan {
 	t.Helper()
 	cfg, st := plantest.Literal(3, "state"), plantest.Observed(3)
 	cfg.Cluster.ID = plantest.SwarmID
@@ -64,7 +66,7 @@ func TestRestoreKnowsWhatEveryManifestTells(t *testing.T) {
 // new cluster no room for elections.
 func TestImpossibleTermIsPassedOver(t *testing.T) {
 	p := olderAsked(t, since(1<<63, "feeb1e"))
-	told := slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.ImplausibleTerm })
+	told := slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.ImplausibleTerm })
 	if r := p.Recovery; r.TermAbove != 7 || !slices.Contains(r.RaftIDs, "feeb1e") || !told {
 		t.Errorf("terms above %d, without the members %v, told %v", r.TermAbove, r.RaftIDs, told)
 	}
@@ -86,13 +88,13 @@ func TestManagersOutOfSightAreProbed(t *testing.T) {
 	st.Hosts = append(st.Hosts, off)
 	cfg.Nodes = append(cfg.Nodes, schema.Node{Name: "w2", Address: "10.0.0.22", Role: schema.RoleWorker})
 	p, err := plan.Build(plan.Input{Config: cfg, State: st, Now: plantest.ObservedAt, ToolVersion: "test"})
-	if err != nil || p.Recovery == nil || p.Recovery.Rung != plan.RungForce {
+	if err != nil || p.Recovery == nil || p.Recovery.Rung != document.RungForce {
 		t.Fatal(err, p.Summary, p.Unmet)
 	}
 	if u := p.Recovery.Unfenced; len(u) != 1 || u[0].Address != "10.0.0.14:2377" {
 		t.Errorf("probed: %+v", u)
 	}
-	if !slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool {
+	if !slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool {
 		return h.Code == diag.ManagerUnfenced && strings.Contains(h.Text, "10.0.0.14:2377")
 	}) {
 		t.Error("nobody is told of the manager that can't be fenced")
@@ -118,7 +120,7 @@ func TestNoSurvivorIsStoppedBeforeItIsReady(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if p.Recovery != nil || !slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == code && u.Node == "m1" }) {
+		if p.Recovery != nil || !slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return u.Code == code && u.Node == "m1" }) {
 			t.Errorf("%s: %s, %+v", code, p.Summary, p.Unmet)
 		}
 	}
@@ -141,7 +143,7 @@ func TestALogThatCouldNotBeReadIsThere(t *testing.T) {
 	old := plantest.Aged(48 * time.Hour)
 	old.PlainStored, old.Raft, old.Stored = true, *plantest.Log("m2", 7, 940), []state.StoredObject{{Name: "swarm.tar.zst", Size: 400_000}}
 	plantest.Keep(st, old)
-	build := func(restore string) *plan.Plan {
+	build := func(restore string) *document.Plan {
 		p, err := plan.Build(plan.Input{Config: cfg, State: st, Now: plantest.ObservedAt, ToolVersion: "test", Restore: restore})
 		if err != nil {
 			t.Fatal(err)
@@ -149,7 +151,7 @@ func TestALogThatCouldNotBeReadIsThere(t *testing.T) {
 		return p
 	}
 	p := build("")
-	said := slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool {
+	said := slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool {
 		return u.Node == "m1" && strings.Contains(u.Reason, "no private directory") && strings.Contains(u.Remedy, "-restore=latest")
 	})
 	if len(p.Steps) > 0 || !said {

@@ -5,8 +5,9 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestTheOthersAreStartedWhereOneIsElsewhere: after a power cut somebody typed docker swarm init on
@@ -15,7 +16,7 @@ func TestTheOthersAreStartedWhereOneIsElsewhere(t *testing.T) {
 	cfg, st := plantest.PowerCut(3)
 	cfg.Cluster.ID = plantest.SwarmID
 	plantest.Abroad(st, "m3")
-	if p := plantest.Build(t, cfg, st); p.Condition.Name != plan.Foreign || strings.Join(plantest.Started(p), " ") != "m1 m2" {
+	if p := plantest.Build(t, cfg, st); p.Condition.Name != cluster.Foreign || strings.Join(plantest.Started(p), " ") != "m1 m2" {
 		t.Errorf("%s: %s; %+v", p.Condition.Name, p.Summary, p.Unmet)
 	}
 	plantest.Wiped(st, "m2")
@@ -24,7 +25,7 @@ func TestTheOthersAreStartedWhereOneIsElsewhere(t *testing.T) {
 	}
 	plantest.Wiped(st, "m3") // by that
 	st.Host("m1").Engine.SwarmError = plantest.NoLeader
-	if p := plantest.Build(t, cfg, st); p.Recovery == nil || p.Recovery.Rung != plan.RungForce {
+	if p := plantest.Build(t, cfg, st); p.Recovery == nil || p.Recovery.Rung != document.RungForce {
 		t.Errorf("once it has left: %s; %+v", p.Summary, p.Unmet)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -45,7 +45,7 @@ func TestAnIdleRecoveryKeepsNothingBack(t *testing.T) {
 		if p.Summary != want || len(p.Unmet) > 0 {
 			t.Errorf("%s: %s; %v", r.Phase, p.Summary, p.Unmet)
 		}
-		told := slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool {
+		told := slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool {
 			return h.Code == diag.RecoveryLeft && h.Node == "m2" && strings.Contains(h.Remedy, "requeen abandon")
 		})
 		if told != (r.Staged != "") {
@@ -66,7 +66,7 @@ func TestWhatARecoveryKeepsBackIsTold(t *testing.T) {
 		t.Fatalf("the plan goes on with it, so that this shows nothing: %s", p.Summary)
 	}
 	for _, code := range []string{diag.ScheduleWaits, diag.PruneWaits} {
-		if !slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == code && strings.Contains(u.Reason, "not finished on m2") }) {
+		if !slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return u.Code == code && strings.Contains(u.Reason, "not finished on m2") }) {
 			t.Errorf("%s is not told: %+v", code, p.Unmet)
 		}
 	}
@@ -201,8 +201,8 @@ func TestWhatALivingRecoveryHoldsIsItsOwn(t *testing.T) {
 		}
 		st.Swarm.Lock = plantest.LockedBy(silent)
 		p := plantest.Build(t, cfg, st)
-		touched := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Node == "m2" })
-		told := slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool {
+		touched := slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Node == "m2" })
+		told := slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool {
 			return u.Code == diag.RunInProgress && strings.Contains(u.Goal, "m2") && strings.Contains(u.Reason, "The next plan shows what remains") // the run may be a backup
 		})
 		if touched != starts || told == starts {
@@ -249,10 +249,10 @@ func TestNoManagerIsStoppedBesideALivingRecovery(t *testing.T) {
 		st.Swarm.Nodes = st.Swarm.Nodes[:1]
 		st.Swarm.Lock = plantest.LockedBy(silent)
 		p := plantest.Build(t, cfg, st)
-		if (len(p.Steps) > 0) != joins || slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Stop }) {
+		if (len(p.Steps) > 0) != joins || slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.Stop }) {
 			t.Errorf("silent for %s: %s", silent, p.Summary)
 		}
-		waits := slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.RunInProgress && strings.HasPrefix(u.Goal, "backup") })
+		waits := slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.RunInProgress && strings.HasPrefix(u.Goal, "backup") })
 		if waits == joins {
 			t.Errorf("silent for %s: the backup waits: %v, %+v", silent, waits, p.Unmet)
 		}

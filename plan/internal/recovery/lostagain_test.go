@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestWhoIsNoMemberIsNotMissed: m1 leads three managers and restarts, and m4 and m5 are declared
@@ -31,7 +32,7 @@ func TestWhoIsNoMemberIsNotMissed(t *testing.T) {
 		t.Errorf("during an election: %s", p.Summary)
 	}
 	st.FirstLookedAt = st.ObservedAt.Add(-3 * time.Minute)
-	if p := plantest.Build(t, cfg, st); p.Recovery == nil || p.Recovery.Rung != plan.RungForce {
+	if p := plantest.Build(t, cfg, st); p.Recovery == nil || p.Recovery.Rung != document.RungForce {
 		t.Errorf("after it: %s", p.Summary)
 	}
 }
@@ -60,7 +61,7 @@ func TestNoLogIsLeft(t *testing.T) {
 		t.Errorf("without a backup: %+v", p.Unmet)
 	}
 	plantest.Keep(st, plantest.BackedUp(time.Hour, ""))
-	if p := plantest.Build(t, cfg, st); p.Recovery == nil || p.Recovery.Rung != plan.RungRestore || p.Recovery.Node != "m1" || p.Recovery.Asked {
+	if p := plantest.Build(t, cfg, st); p.Recovery == nil || p.Recovery.Rung != document.RungRestore || p.Recovery.Node != "m1" || p.Recovery.Asked {
 		t.Errorf("with one: %s; %+v", p.Summary, p.Unmet)
 	}
 	cfg.Recovery.Allow = nil
@@ -150,7 +151,7 @@ func TestARecoveredClusterIsLost(t *testing.T) {
 		b := plantest.BackedUp(time.Hour, plantest.CutID)
 		b.ParentEpoch = ""
 		plantest.Keep(st, b)
-		for how, p := range map[string]*plan.Plan{"typed": plantest.Restoring(t, cfg, st, "latest", ""), "by itself": plantest.Build(t, cfg, st)} {
+		for how, p := range map[string]*document.Plan{"typed": plantest.Restoring(t, cfg, st, "latest", ""), "by itself": plantest.Build(t, cfg, st)} {
 			if p.Recovery == nil || p.Recovery.ID == plantest.CutID || p.Recovery.ParentEpoch != plantest.CutID {
 				t.Errorf("%s, %s: %s; %+v; %+v", name, how, p.Summary, p.Recovery, p.Unmet)
 			}
@@ -179,7 +180,7 @@ func TestATornStateFileIsOfASwarm(t *testing.T) {
 	plantest.Cut(st, "m1", state.RecoveryLifted)
 	d := &st.Host("m1").SwarmDir
 	d.HasStateFile, d.TornStateFile = true, true
-	if p := plantest.Build(t, cfg, st); p.Recovery == nil || p.Recovery.Rung != plan.RungForce || p.Recovery.ID == plantest.CutID || p.Recovery.ParentEpoch != plantest.CutID {
+	if p := plantest.Build(t, cfg, st); p.Recovery == nil || p.Recovery.Rung != document.RungForce || p.Recovery.ID == plantest.CutID || p.Recovery.ParentEpoch != plantest.CutID {
 		t.Errorf("%s: %+v; %+v", p.Summary, p.Recovery, p.Unmet)
 	}
 }
@@ -235,7 +236,7 @@ func TestWhatARecoveryHoldsNoBackupStarts(t *testing.T) {
 	h := st.Host("m1")
 	h.Runs, h.Service.ExitedAt = []state.HostRun{r}, r.StoppedAt
 	p := plantest.Build(t, cfg, st)
-	if p.Recovery == nil || slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Start && s.Run != "" }) {
+	if p.Recovery == nil || slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.Start && s.Run != "" }) {
 		t.Errorf("%s; %+v", p.Summary, p.Unmet)
 	}
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -38,7 +38,7 @@ func TestARecoveredSwarmThatLostItsLogIsTold(t *testing.T) {
 		if p := plantest.Build(t, cfg, st); !plantest.Says(p, diag.NotHealthy, "requeen plan -only=swarm -restore=latest") || plantest.Says(p, diag.NotHealthy, "trial") {
 			t.Errorf("after %q: %s; %s", parent, p.Summary, plantest.UnmetText(p))
 		}
-		if p := plantest.Restoring(t, cfg, st, "latest", ""); plantest.RungOf(p) != plan.RungRestore {
+		if p := plantest.Restoring(t, cfg, st, "latest", ""); plantest.RungOf(p) != document.RungRestore {
 			t.Errorf("after %q, typed: %s; %s", parent, p.Summary, plantest.UnmetText(p))
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
 )
 
 func TestNodeStates(t *testing.T) {
@@ -15,67 +15,67 @@ func TestNodeStates(t *testing.T) {
 	inactive := state.Engine{Answered: state.Present, LocalNodeState: "inactive"}
 	for name, c := range map[string]struct {
 		edit func(st *state.State, m2 *state.Host)
-		want plan.NodeStateName
+		want cluster.NodeStateName
 		says string
 	}{
-		"well":              {func(*state.State, *state.Host) {}, plan.NodeActive, "in the swarm"},
-		"not tried":         {func(_ *state.State, h *state.Host) { *h = state.Host{Name: "m2"} }, plan.NodeUnknown, "not checked"},
-		"no connection":     {func(st *state.State, _ *state.Host) { plantest.Lose(st, "m2") }, plan.NodeUnknown, "no route"},
-		"the swarm sees it": {func(st *state.State, h *state.Host) { h.Looked = state.Absent }, plan.NodeUnknown, "the swarm reports it as ready and reachable"},
-		"locked":            {func(st *state.State, _ *state.Host) { plantest.Locked(st, "m2") }, plan.NodeLocked, "key"},
-		"stopped":           {func(st *state.State, _ *state.Host) { plantest.Down(st, "m2") }, plan.NodeStopped, "on the disk"},
+		"well":              {func(*state.State, *state.Host) {}, cluster.NodeActive, "in the swarm"},
+		"not tried":         {func(_ *state.State, h *state.Host) { *h = state.Host{Name: "m2"} }, cluster.NodeUnknown, "not checked"},
+		"no connection":     {func(st *state.State, _ *state.Host) { plantest.Lose(st, "m2") }, cluster.NodeUnknown, "no route"},
+		"the swarm sees it": {func(st *state.State, h *state.Host) { h.Looked = state.Absent }, cluster.NodeUnknown, "the swarm reports it as ready and reachable"},
+		"locked":            {func(st *state.State, _ *state.Host) { plantest.Locked(st, "m2") }, cluster.NodeLocked, "key"},
+		"stopped":           {func(st *state.State, _ *state.Host) { plantest.Down(st, "m2") }, cluster.NodeStopped, "on the disk"},
 		"stopped, disk empty": {func(_ *state.State, h *state.Host) {
 			h.Engine, h.Service.ActiveState = off, "failed"
 			h.SwarmDir = state.SwarmDir{Presence: state.Absent}
-		}, plan.NodeEmpty, "no swarm directory"},
+		}, cluster.NodeEmpty, "no swarm directory"},
 		"stopped, disk unread": {func(_ *state.State, h *state.Host) {
 			h.Engine, h.Service.ActiveState = off, "failed"
 			h.SwarmDir = state.SwarmDir{}
 		},
-			plan.NodeUnknown, "could not be read"},
+			cluster.NodeUnknown, "could not be read"},
 		"stopped, key missing": {func(_ *state.State, h *state.Host) {
 			h.Engine, h.Service.ActiveState, h.SwarmDir.HasKey = off, "inactive", false
-		}, plan.NodeDamaged, "the node key"},
-		"runs without an answer": {func(_ *state.State, h *state.Host) { h.Engine = off }, plan.NodeUnknown, "does not answer"},
-		"is starting":            {func(_ *state.State, h *state.Host) { h.Engine, h.Service.ActiveState = off, "activating" }, plan.NodeUnknown, "activating"},
-		"orphaned":               {func(_ *state.State, h *state.Host) { h.Engine = inactive }, plan.NodeOrphaned, "on the disk"},
+		}, cluster.NodeDamaged, "the node key"},
+		"runs without an answer": {func(_ *state.State, h *state.Host) { h.Engine = off }, cluster.NodeUnknown, "does not answer"},
+		"is starting":            {func(_ *state.State, h *state.Host) { h.Engine, h.Service.ActiveState = off, "activating" }, cluster.NodeUnknown, "activating"},
+		"orphaned":               {func(_ *state.State, h *state.Host) { h.Engine = inactive }, cluster.NodeOrphaned, "on the disk"},
 		"empty": {func(_ *state.State, h *state.Host) {
 			h.Engine = inactive
 			h.SwarmDir = state.SwarmDir{Presence: state.Absent}
-		}, plan.NodeEmpty, ""},
-		"inactive, disk unread": {func(_ *state.State, h *state.Host) { h.Engine = inactive; h.SwarmDir = state.SwarmDir{} }, plan.NodeInactive, ""},
-		"runs on a torn disk":   {func(_ *state.State, h *state.Host) { h.SwarmDir.HasRaft = false }, plan.NodeDamaged, "the raft log"},
-		"stuck at error":        {func(_ *state.State, h *state.Host) { h.Engine.LocalNodeState = "error" }, plan.NodeActive, "though"},
+		}, cluster.NodeEmpty, ""},
+		"inactive, disk unread": {func(_ *state.State, h *state.Host) { h.Engine = inactive; h.SwarmDir = state.SwarmDir{} }, cluster.NodeInactive, ""},
+		"runs on a torn disk":   {func(_ *state.State, h *state.Host) { h.SwarmDir.HasRaft = false }, cluster.NodeDamaged, "the raft log"},
+		"stuck at error":        {func(_ *state.State, h *state.Host) { h.Engine.LocalNodeState = "error" }, cluster.NodeActive, "though"},
 		"error": {func(st *state.State, h *state.Host) {
 			h.Engine.LocalNodeState, h.Engine.SwarmError = "error", "certificate has expired"
 			plantest.Drop(st, "m2")
-		}, plan.NodeUnknown, "expired"},
+		}, cluster.NodeUnknown, "expired"},
 		"error, expired": {func(st *state.State, h *state.Host) {
 			plantest.Expire(st, "m2")
 			plantest.Drop(st, "m2")
-		}, plan.NodeOrphaned, "expired at"},
+		}, cluster.NodeOrphaned, "expired at"},
 		"error, expired by its own clock alone": {func(st *state.State, h *state.Host) {
 			plantest.Expire(st, "m2")
 			plantest.Drop(st, "m2")
 			h.SwarmDir.CertificateExpiry, h.ClockSkew = plantest.ObservedAt.Add(time.Hour), 2*time.Hour
-		}, plan.NodeUnknown, "its clock runs"},
-		"error, its clock was wrong when it started": {func(st *state.State, _ *state.Host) { plantest.GaveUp(st, "m2", plantest.NotYetValid) }, plan.NodeOrphaned, "The cause is gone"},
+		}, cluster.NodeUnknown, "its clock runs"},
+		"error, its clock was wrong when it started": {func(st *state.State, _ *state.Host) { plantest.GaveUp(st, "m2", plantest.NotYetValid) }, cluster.NodeOrphaned, "The cause is gone"},
 		"error, its clock is wrong": {func(st *state.State, h *state.Host) {
 			plantest.GaveUp(st, "m2", plantest.NotYetValid)
 			h.ClockSkew = -48 * time.Hour
-		}, plan.NodeUnknown, "its clock is 48 h behind"},
-		"error, it had no address": {func(st *state.State, _ *state.Host) { plantest.GaveUp(st, "m2", noAddress("10.0.0.12")) }, plan.NodeOrphaned, "The cause is gone"},
-		"error, it was moved":      {func(st *state.State, _ *state.Host) { plantest.GaveUp(st, "m2", noAddress("192.0.2.7")) }, plan.NodeUnknown, "192.0.2.7"},
-		"pending":                  {func(_ *state.State, h *state.Host) { h.Engine.LocalNodeState = "pending" }, plan.NodeActive, "not found"},
+		}, cluster.NodeUnknown, "its clock is 48 h behind"},
+		"error, it had no address": {func(st *state.State, _ *state.Host) { plantest.GaveUp(st, "m2", noAddress("10.0.0.12")) }, cluster.NodeOrphaned, "The cause is gone"},
+		"error, it was moved":      {func(st *state.State, _ *state.Host) { plantest.GaveUp(st, "m2", noAddress("192.0.2.7")) }, cluster.NodeUnknown, "192.0.2.7"},
+		"pending":                  {func(_ *state.State, h *state.Host) { h.Engine.LocalNodeState = "pending" }, cluster.NodeActive, "not found"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			st := plantest.Observed(3)
 			c.edit(st, st.Host("m2"))
-			for _, n := range plan.NodeStates(plantest.Literal(3, "state"), st) {
+			for _, n := range cluster.NodeStates(plantest.Literal(3, "state"), st) {
 				switch {
 				case n.Name == "m2" && (n.State != c.want || !strings.Contains(n.Reason, c.says)):
 					t.Errorf("m2 is %s (%s), want %s (%s)", n.State, n.Reason, c.want, c.says)
-				case n.Name != "m2" && n.State != plan.NodeActive:
+				case n.Name != "m2" && n.State != cluster.NodeActive:
 					t.Errorf("%s is %s (%s)", n.Name, n.State, n.Reason)
 				}
 			}
@@ -105,27 +105,27 @@ func TestConditionWithoutAnAccount(t *testing.T) {
 			st.Host(m).SwarmDir.HasKey = false
 		},
 	}
-	for states, want := range map[string]plan.ConditionName{
-		"uuuuu": plan.Unknown, "uuuss": plan.Unknown, "uusss": plan.Stopped, "aaass": plan.Unknown, "aasss": plan.Leaderless,
-		"nnnss": plan.Leaderless, "nnuuu": plan.Unknown, "nnnuu": plan.Leaderless, "lllss": plan.Locked, "lnnnn": plan.Locked,
-		"sssss": plan.Stopped, "seeee": plan.Stopped, "ooooo": plan.Orphaned, "oooss": plan.Stopped, "oeeee": plan.Orphaned,
-		"eeeee": plan.AbsentAll, "eeeeu": plan.Unknown, "eeeed": plan.AbsentAll, "ddddd": plan.AbsentAll, "ddddu": plan.Unknown,
+	for states, want := range map[string]cluster.ConditionName{
+		"uuuuu": cluster.Unknown, "uuuss": cluster.Unknown, "uusss": cluster.Stopped, "aaass": cluster.Unknown, "aasss": cluster.Leaderless,
+		"nnnss": cluster.Leaderless, "nnuuu": cluster.Unknown, "nnnuu": cluster.Leaderless, "lllss": cluster.Locked, "lnnnn": cluster.Locked,
+		"sssss": cluster.Stopped, "seeee": cluster.Stopped, "ooooo": cluster.Orphaned, "oooss": cluster.Stopped, "oeeee": cluster.Orphaned,
+		"eeeee": cluster.AbsentAll, "eeeeu": cluster.Unknown, "eeeed": cluster.AbsentAll, "ddddd": cluster.AbsentAll, "ddddu": cluster.Unknown,
 	} {
 		st := plantest.Observed(5)
 		plantest.Silent(st, "nobody answers")
 		for i := range states {
 			edits[states[i]](st, "m"+string(rune('1'+i)))
 		}
-		if have := plan.ConditionOf(plantest.Literal(5), st); have.Name != want || have.Reason == "" {
+		if have := cluster.ConditionOf(plantest.Literal(5), st); have.Name != want || have.Reason == "" {
 			t.Errorf("%s: %s (%s), want %s", states, have.Name, have.Reason, want)
 		}
 	}
 }
 
 func TestMatching(t *testing.T) {
-	states := func(st *state.State) map[string]plan.NodeState {
-		m := map[string]plan.NodeState{}
-		for _, n := range plan.NodeStates(plantest.Literal(3), st) {
+	states := func(st *state.State) map[string]cluster.NodeState {
+		m := map[string]cluster.NodeState{}
+		for _, n := range cluster.NodeStates(plantest.Literal(3), st) {
 			m[n.Name] = n
 		}
 		return m

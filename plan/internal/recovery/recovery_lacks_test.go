@@ -16,7 +16,7 @@ import (
 
 func TestARecoveryNamesAllLacks(t *testing.T) {
 	const notified = plantest.NightlyOnW1 + "  notify { urls = [env(\"ALERT_URL\")] }\n  swarm {"
-	build := func(isAutolocked bool, here plan.Here) *plan.Plan {
+	build := func(isAutolocked bool, here plan.Here) *document.Plan {
 		st := plantest.Observed(3)
 		b := plantest.WithFound(st, 5*time.Hour)
 		b.Raft, b.Autolocked = *plantest.Log("m2", 7, 940), isAutolocked
@@ -30,7 +30,7 @@ func TestARecoveryNamesAllLacks(t *testing.T) {
 		here.Known, here.Unset = true, []string{"ALERT_URL"}
 		return plantest.PlanOf(t, plan.Input{Config: cfg, State: st, Now: plantest.ObservedAt, Here: here})
 	}
-	names := func(p *plan.Plan, code, text string) {
+	names := func(p *document.Plan, code, text string) {
 		t.Helper()
 		if u := plantest.UnmetWith(p, code); u == nil || !strings.Contains(u.Reason, text) {
 			t.Errorf("no %s with %q: %+v", code, text, p.Unmet)
@@ -62,7 +62,7 @@ func TestARecoveryLeavesTheHostsLogAlone(t *testing.T) {
 			if s.Await != nil && len(s.Await.Lacks) > 0 {
 				t.Errorf("the recovery would fail: %q", s.Await.Lacks)
 			}
-			if s.Kind == plan.RestoreVolume {
+			if s.Kind == document.RestoreVolume {
 				ids = append(ids, s.DataRestore.Path)
 			}
 		}
@@ -83,7 +83,7 @@ func TestARecoveryDropsNoDataBelowTheHostsLog(t *testing.T) {
 	for i := range in.State.Repositories[0].Backups {
 		in.State.Repositories[0].Backups[i].Opening = &state.Opening{Store: &state.Store{Applications: []state.Application{blog}}}
 	}
-	if p := plantest.PlanOf(t, in); !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume }) {
+	if p := plantest.PlanOf(t, in); !slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume }) {
 		t.Errorf("/var/log is left out: %s", p.Summary)
 	}
 }

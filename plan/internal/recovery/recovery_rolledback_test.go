@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -51,12 +52,12 @@ func TestRolledBackManagersElectNobodyAlone(t *testing.T) {
 	before, st := plantest.PowerCut(3)
 	p := plantest.Build(t, before, st)
 	_, after := rolledBack(3, 2)
-	if plan.IsStale(plan.Stale(p, st, plan.Done{})) || !plan.IsStale(plan.Stale(p, after, plan.Done{})) {
-		t.Errorf("%s: as it was %+v, after it %+v", p.Summary, plan.Stale(p, st, plan.Done{}), plan.Stale(p, after, plan.Done{}))
+	if stale.Is(stale.Changes(p, st, stale.Done{})) || !stale.Is(stale.Changes(p, after, stale.Done{})) {
+		t.Errorf("%s: as it was %+v, after it %+v", p.Summary, stale.Changes(p, st, stale.Done{}), stale.Changes(p, after, stale.Done{}))
 	}
 	cfg, st := rolledBack(3, 2)
-	if p := plantest.Build(t, cfg, st); plan.IsStale(plan.Stale(p, st, plan.Done{})) {
-		t.Errorf("%s: %+v", p.Summary, plan.Stale(p, st, plan.Done{}))
+	if p := plantest.Build(t, cfg, st); stale.Is(stale.Changes(p, st, stale.Done{})) {
+		t.Errorf("%s: %+v", p.Summary, stale.Changes(p, st, stale.Done{}))
 	}
 
 	// They have elected a leader since, without m1: nobody but a person can choose.
@@ -69,7 +70,7 @@ func TestRolledBackManagersElectNobodyAlone(t *testing.T) {
 	// m1 can't start as it lies, and what it holds is not given up for that.
 	cfg, st = rolledBack(3, 2)
 	st.Host("m1").SwarmDir.HasStateFile = false
-	if p := plantest.Build(t, cfg, st); len(plantest.Started(p)) > 0 || p.Recovery == nil || p.Recovery.Rung != plan.RungForce || p.Recovery.Node != "m1" {
+	if p := plantest.Build(t, cfg, st); len(plantest.Started(p)) > 0 || p.Recovery == nil || p.Recovery.Rung != document.RungForce || p.Recovery.Node != "m1" {
 		t.Errorf("started are %v: %s; %+v", plantest.Started(p), p.Summary, p.Unmet)
 	}
 }
@@ -113,7 +114,7 @@ func TestALeaderThatNeverComesIsNotWaitedFor(t *testing.T) {
 		t.Errorf("during an election: %s; %+v", p.Summary, p.Unmet)
 	}
 	st.FirstLookedAt = st.ObservedAt.Add(-3 * time.Minute)
-	if p := plantest.Build(t, cfg, st); p.Recovery == nil || p.Recovery.Rung != plan.RungForce || p.Recovery.Node != "m1" {
+	if p := plantest.Build(t, cfg, st); p.Recovery == nil || p.Recovery.Rung != document.RungForce || p.Recovery.Node != "m1" {
 		t.Errorf("after it: %s; %+v", p.Summary, p.Unmet)
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -34,9 +34,9 @@ func TestAnothersEntryIsNotReplaced(t *testing.T) {
 
 // TestAWorkerThatTheBackupLacksJoinsAnew: w1 was replaced after the backup. It would never reconnect by itself.
 func TestAWorkerThatTheBackupLacksJoinsAnew(t *testing.T) {
-	for listedAs, want := range map[string][]plan.Kind{
-		plantest.IDOf("w1"): {plan.Await},
-		"former":            {plan.Fence, plan.Join, plan.UpdateNode, plan.RemoveNode},
+	for listedAs, want := range map[string][]document.Kind{
+		plantest.IDOf("w1"): {document.Await},
+		"former":            {document.Fence, document.Join, document.UpdateNode, document.RemoveNode},
 	} {
 		cfg, st := plantest.Literal(1, "state"), plantest.Observed(1)
 		cfg.Recovery = &schema.Recovery{Allow: []string{schema.AllowRestore}}
@@ -47,12 +47,12 @@ func TestAWorkerThatTheBackupLacksJoinsAnew(t *testing.T) {
 			plantest.IDOf("m1"): {Hostname: "m1", Addr: "10.0.0.11"}, listedAs: {Hostname: "w1", Addr: cfg.Node("w1").Address}}}}
 		plantest.Keep(st, b)
 		p := plantest.Restoring(t, cfg, st, "latest", "")
-		var have []plan.Kind
+		var have []document.Kind
 		for _, s := range p.Steps {
 			if s.Node == "w1" {
 				have = append(have, s.Kind)
 			}
-			if s.Kind == plan.Join && s.Join.Keep {
+			if s.Kind == document.Join && s.Join.Keep {
 				t.Errorf("%s joins with a certificate that the swarm refuses", s.Node)
 			}
 		}

@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -44,7 +46,7 @@ func TestNoManagerOfBeforeARecoveryIsStarted(t *testing.T) {
 	b.Epoch, b.Raft.Epoch = epoch, epoch
 	plantest.Keep(st, b)
 	p := plantest.Build(t, cfg, st)
-	told := slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool {
+	told := slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool {
 		return u.Code == diag.NotHealthy && strings.Contains(u.Reason, b.ID) && strings.Contains(u.Remedy, "requeen plan -restore=latest")
 	})
 	if len(p.Steps) > 0 || !told {
@@ -64,7 +66,7 @@ func TestATrialInTheRepositoryIsAnotherVersion(t *testing.T) {
 	b.Raft.Epoch, b.Raft.ParentEpoch = b.Epoch, b.ParentEpoch
 	plantest.Keep(st, b)
 	p := plantest.Build(t, cfg, st)
-	told := slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return strings.Contains(u.Reason, "two versions of the swarm") })
+	told := slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return strings.Contains(u.Reason, "two versions of the swarm") })
 	if len(p.Steps) > 0 || !told {
 		t.Errorf("planned in place of a choice: %s; %+v", p.Summary, p.Unmet)
 	}
@@ -161,7 +163,7 @@ func TestTheNewerStateIsForcedBesideAnOldQuorum(t *testing.T) {
 	h.SwarmDir.HasStateFile = false
 	r := h.SwarmDir.Raft
 	r.Epoch, r.Term, r.Index, r.Members = "20250310T010000Z-c0ffee", 1007, 970, r.Members[:1]
-	if p := plantest.Build(t, cfg, st); len(plantest.Started(p)) > 0 || p.Recovery == nil || p.Recovery.Rung != plan.RungForce || p.Recovery.Node != "m1" {
+	if p := plantest.Build(t, cfg, st); len(plantest.Started(p)) > 0 || p.Recovery == nil || p.Recovery.Rung != document.RungForce || p.Recovery.Node != "m1" {
 		t.Errorf("started are %v: %s; %+v", plantest.Started(p), p.Summary, p.Unmet)
 	}
 }
@@ -184,7 +186,7 @@ func TestATrialElsewhereKeepsNoManagerDown(t *testing.T) {
 	h := st.Host("m2")
 	h.Runs, h.Service.ExitedAt = []state.HostRun{r}, r.StoppedAt
 	p := plantest.Build(t, cfg, st)
-	if !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Start && s.Node == "m2" }) {
+	if !slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.Start && s.Node == "m2" }) {
 		t.Errorf("m2 is left down: %s; %+v", p.Summary, p.Unmet)
 	}
 }
@@ -240,7 +242,7 @@ func TestWhatABackupStoppedMayBeLeft(t *testing.T) {
 		h.Runs, h.Service.ExitedAt = []state.HostRun{r}, r.StoppedAt
 		p := plantest.Build(t, cfg, st)
 		for _, s := range p.Steps {
-			if s.Kind == plan.Start && (s.Node == "m1" || slices.Contains(s.With, "m1")) {
+			if s.Kind == document.Start && (s.Node == "m1" || slices.Contains(s.With, "m1")) {
 				t.Errorf("the swarm answers %v: m1 is started beside it: %s", answers, p.Summary)
 			}
 		}
@@ -305,7 +307,7 @@ func TestNoClusterIsMadeOnAnEngineThatCantStart(t *testing.T) {
 	for _, name := range []string{"m3", "m4", "m5"} {
 		plantest.Wiped(st, name)
 	}
-	if p := plantest.Build(t, cfg, st); plantest.RungOf(p) != plan.RungForce || p.Recovery.Node != "m2" || !hazarded(p, diag.EngineUnanswered, "m1") {
+	if p := plantest.Build(t, cfg, st); plantest.RungOf(p) != document.RungForce || p.Recovery.Node != "m2" || !hazarded(p, diag.EngineUnanswered, "m1") {
 		t.Errorf("m2 has the same log: %s; %s; %+v", plantest.StepsOf(p), plantest.UnmetText(p), p.Hazards)
 	}
 	cfg, st = plantest.Literal(3, "state"), plantest.Observed(3)
@@ -333,7 +335,7 @@ func TestASwapThatCantBeEndedBlocksNothing(t *testing.T) {
 	b.Raft = *plantest.Log("m1", 7, 940)
 	plantest.Keep(st, b)
 	p, err := plan.Build(plan.Input{Config: cfg, State: st, Now: plantest.ObservedAt, ToolVersion: "test", Restore: b.ID, Onto: "m2"})
-	if err != nil || p.Recovery == nil || p.Recovery.ID != st.Host("m1").Recoveries[0].ID || !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Restore && s.Node == "m2" }) {
+	if err != nil || p.Recovery == nil || p.Recovery.ID != st.Host("m1").Recoveries[0].ID || !slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.Restore && s.Node == "m2" }) {
 		t.Errorf("the restore that was asked for: %s; %+v, %v", p.Summary, p.Unmet, err)
 	}
 }

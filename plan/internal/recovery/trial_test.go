@@ -8,10 +8,11 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/keeping"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/keeping"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -39,7 +40,7 @@ func TestATrialOnOtherHostsIsToldOfWhenTheManagersAreLost(t *testing.T) {
 		cfg, st := plantest.EmptyManagers()
 		first := madeOn(c.first, plantest.OfEpoch(3*time.Hour, "", ""))
 		plantest.Keep(st, madeOn(c.later, plantest.OfEpoch(time.Hour, plantest.EpochC, "")), first)
-		for _, p := range []*plan.Plan{plantest.Build(t, cfg, st), plantest.Restoring(t, cfg, st, "latest", "")} {
+		for _, p := range []*document.Plan{plantest.Build(t, cfg, st), plantest.Restoring(t, cfg, st, "latest", "")} {
 			isRefused := plantest.Says(p, diag.BackupUnfit, "(made on "+otherHost+")") && plantest.Says(p, diag.BackupUnfit, "requeen plan -restore="+first.ID)
 			if isRefused != c.tells || (p.Recovery == nil) != c.tells {
 				t.Errorf("%s: %s; %s", name, p.Summary, plantest.UnmetText(p))
@@ -107,8 +108,8 @@ func TestATrialOnAClonePushesOutNoData(t *testing.T) {
 			t.Fatal(err)
 		}
 		deletes := func(id string) bool {
-			return slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
-				return s.Kind == plan.PruneBackups && slices.ContainsFunc(s.Prune.Remove, func(j plan.Judged) bool { return j.ID == id })
+			return slices.ContainsFunc(p.Steps, func(s document.Step) bool {
+				return s.Kind == document.PruneBackups && slices.ContainsFunc(s.Prune.Remove, func(j document.Judged) bool { return j.ID == id })
 			})
 		}
 		if !deletes(old.ID) || deletes(last.ID) {
@@ -180,7 +181,7 @@ func TestTheDeclaredMachineIsCalledByItsName(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		at := slices.IndexFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.ReadElsewhere })
+		at := slices.IndexFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.ReadElsewhere })
 		if at < 0 {
 			t.Fatalf("%s: %+v", id, p.Hazards)
 		}
@@ -206,7 +207,7 @@ func TestATrialThatPrunesKeepsTheRealSwarmsBackups(t *testing.T) {
 		older, last := madeOn(c.host, plantest.OfEpoch(c.age+time.Hour, "", "")), madeOn(c.host, plantest.OfEpoch(c.age, "", ""))
 		own := madeOn(declaredHost, plantest.OfEpoch(90*time.Minute, plantest.EpochC, ""))
 		m := cluster.Measure{Cluster: own.Cluster, Block: own.Backup, SwarmID: own.SwarmID, Epoch: plantest.EpochC, EpochKnown: true, Now: plantest.ObservedAt}
-		verdicts, err := keeping.Judge(m, plan.KeepRules{Last: 1, TimeZone: "UTC"}, []state.Backup{own, last, older})
+		verdicts, err := keeping.Judge(m, document.KeepRules{Last: 1, TimeZone: "UTC"}, []state.Backup{own, last, older})
 		if err != nil || verdicts[1].Keep != c.stays || verdicts[2].Keep != c.stays {
 			t.Errorf("%s: %+v (%v)", name, verdicts, err)
 		}
@@ -251,7 +252,7 @@ func TestANamedBackupIsCompletedFromItsOwnBranch(t *testing.T) {
 	}).With(plantest.Ruled(3, plantest.AllRungs, ""))
 	g.Restore = named.ID
 	p := plantest.Protected(t, g, "")
-	at := slices.IndexFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && s.DataRestore.Name == "pg" })
+	at := slices.IndexFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume && s.DataRestore.Name == "pg" })
 	if at < 0 {
 		t.Fatalf("%s; %s", p.Summary, plantest.UnmetText(p))
 	}
@@ -281,7 +282,7 @@ func TestTheCopiesOfAnotherBranchAgeOut(t *testing.T) {
 		own.Epoch, own.ParentEpoch = plantest.EpochC, c.parent
 		m := cluster.Measure{Cluster: own.Cluster, Block: own.Backup, SwarmID: own.SwarmID, Epoch: plantest.EpochC, EpochKnown: true, Now: plantest.ObservedAt}
 		list := []state.Backup{own, other(0, "w1"), other(1, "w1"), other(2, "m2"), other(3, "m2")}
-		verdicts, err := keeping.Judge(m, plan.KeepRules{Last: 1, TimeZone: "UTC"}, list)
+		verdicts, err := keeping.Judge(m, document.KeepRules{Last: 1, TimeZone: "UTC"}, list)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -53,7 +54,7 @@ func TestAnotherVersionKeepsNoManagerOfALivingSwarmDown(t *testing.T) {
 	h.Runs, h.Service.ExitedAt = []state.HostRun{r}, r.StoppedAt
 	plantest.Keep(st, plantest.OfEpoch(time.Hour, plantest.EpochB, ""))
 	p := plantest.Build(t, cfg, st)
-	if !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Start && s.Node == "m2" }) {
+	if !slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.Start && s.Node == "m2" }) {
 		t.Errorf("m2 is left down: %s; %s", p.Summary, plantest.UnmetText(p))
 	}
 }
@@ -139,7 +140,9 @@ func TestLatestDataIsOfTheSwarmThatAnswers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		restores := func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && strings.Contains(s.Reason, own.ID) }
+		restores := func(s document.Step) bool {
+			return s.Kind == document.RestoreVolume && strings.Contains(s.Reason, own.ID)
+		}
 		if !slices.ContainsFunc(p.Steps, restores) || plantest.Warns(p, code, other.ID) != c.tells {
 			t.Errorf("%s: %+v; %+v", name, p.Steps, p.Hazards)
 		}
@@ -194,7 +197,7 @@ func TestATrialsVolumeIsToldOf(t *testing.T) {
 func TestAnObjectOfOneVersionNamesTheOther(t *testing.T) {
 	own, other := plantest.HeldData(90*time.Minute), plantest.HeldData(10*time.Minute)
 	own.Epoch, other.Epoch = plantest.EpochA, plantest.EpochC
-	planned := func(part string, holder state.Backup) *plan.Plan {
+	planned := func(part string, holder state.Backup) *document.Plan {
 		g := plantest.HeldCase("versions", "", []string{part}, nil)
 		g.State.Swarm.Epoch = plantest.EpochA
 		plantest.Keep(g.State, other, own)

@@ -5,9 +5,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestDatabaseInAnonymousVolume: neither a restore nor a backup scales its service to 0.
@@ -42,8 +44,8 @@ func TestDatabaseInAnonymousVolume(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				isNamed := slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return strings.Contains(u.Reason, volume+" on w1") })
-				if stops := slices.Contains(plantest.KindsOf(p), plan.Quiesce); stops == c.refused || isNamed != c.refused {
+				isNamed := slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return strings.Contains(u.Reason, volume+" on w1") })
+				if stops := slices.Contains(plantest.KindsOf(p), document.Quiesce); stops == c.refused || isNamed != c.refused {
 					t.Errorf("stops the service: %v, names the volume: %v\n%s", stops, isNamed, plantest.InLines(p))
 				}
 			})

@@ -9,9 +9,11 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func volumeMount(name string) []state.DataMount {
@@ -19,17 +21,17 @@ func volumeMount(name string) []state.DataMount {
 }
 
 // containerSteps returns the steps on data and containers, each with the names that it is about.
-func containerSteps(p *plan.Plan) string {
+func containerSteps(p *document.Plan) string {
 	var steps []string
 	for _, s := range p.Steps {
 		switch {
 		case len(s.Containers) > 0:
-			steps = append(steps, fmt.Sprint(s.Kind, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Name })))
-		case s.Kind == plan.RestoreVolume:
+			steps = append(steps, fmt.Sprint(s.Kind, lists.Map(s.Containers, func(c document.ContainerWork) string { return c.Name })))
+		case s.Kind == document.RestoreVolume:
 			steps = append(steps, s.DataRestore.Name)
 		case s.Await != nil && len(s.Await.Containers)+len(s.Await.Lacks) > 0:
 			steps = append(steps, fmt.Sprintf("await %d, lacks %d", len(s.Await.Containers), len(s.Await.Lacks)))
-		case s.Kind == plan.Quiesce || s.Kind == plan.Resume:
+		case s.Kind == document.Quiesce || s.Kind == document.Resume:
 			steps = append(steps, string(s.Kind))
 		}
 	}
@@ -65,8 +67,8 @@ func TestWhichContainersABackupTakes(t *testing.T) {
 		var containers, sources []string
 		for _, s := range p.Steps {
 			containers = append(containers, lists.Map(s.StoredContainers, state.BackupContainer.ID)...)
-			if s.Kind == plan.ArchiveData {
-				sources = append(sources, lists.Map(s.Data.Sources, plan.DataSource.ID)...)
+			if s.Kind == document.ArchiveData {
+				sources = append(sources, lists.Map(s.Data.Sources, document.DataSource.ID)...)
 			}
 		}
 		if have := strings.Join(slices.Concat(containers, sources), " "); have != want {
@@ -88,7 +90,7 @@ func TestContainersInARecovery(t *testing.T) {
 			want: "notes, media, restore-containers[album proxy], resume, await 1, lacks 0"},
 		"nor is one that ended again and again": {edit: func(b *state.Backup) { b.Containers[0].Restarting = true },
 			want: "notes, media, restore-containers[album proxy], resume, await 1, lacks 0"},
-		"one is left out": {exclude: []string{"container.album"}, want: "notes, media, restore-containers[proxy], resume, await 1, lacks 0"},
+		"one is left out":      {exclude: []string{"container.album"}, want: "notes, media, restore-containers[proxy], resume, await 1, lacks 0"},
 		"its data is left out": {exclude: []string{"volume.media"}, want: "notes, restore-containers[proxy], resume, await 1, lacks 0"},
 		"an earlier backup has it": {edit: func(b *state.Backup) { b.Containers[0].Missing = true },
 			want: "notes, media, restore-containers[album proxy], resume, await 2, lacks 0"},
@@ -135,7 +137,7 @@ func TestAContainerFromAnEarlierBackupMountsTheRestoredAnonymousVolume(t *testin
 		}
 		plantest.Keep(st, newest, earlier)
 	}).With(plantest.Ruled(3, plantest.AllRungs, "")), "")
-	made := lists.Find(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreContainers }).Containers
+	made := lists.Find(p.Steps, func(s document.Step) bool { return s.Kind == document.RestoreContainers }).Containers
 	if len(made) != 1 || made[0].Volumes[former] != restored {
 		t.Errorf("the steps %s make %+v", containerSteps(p), made)
 	}
@@ -207,7 +209,7 @@ func TestContainersInALivingSwarm(t *testing.T) {
 		if g.Only = c.only; len(c.only) > 0 {
 			g.Restore = "latest"
 		}
-		if p := plantest.Protected(t, g, ""); containerSteps(p) != c.want || lists.Find(p.Unmet, func(plan.Unmet) bool { return true }).Code != c.refusal {
+		if p := plantest.Protected(t, g, ""); containerSteps(p) != c.want || lists.Find(p.Unmet, func(cluster.Unmet) bool { return true }).Code != c.refusal {
 			t.Errorf("%s: the steps are\n%s\nwant\n%s\nunmet: %+v", name, containerSteps(p), c.want, p.Unmet)
 		}
 	}
@@ -234,7 +236,7 @@ func TestComposeFilesThatCanNotBeFoundOutAreNamed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if have := slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return strings.Contains(h.Text, "${STAGE}.env") }); have != want {
+		if have := slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return strings.Contains(h.Text, "${STAGE}.env") }); have != want {
 			t.Errorf("with %q the hazards are %+v", lines, p.Hazards)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -102,7 +103,7 @@ func TestServicesThatMayNotFindTheirRestoredData(t *testing.T) {
 				g.Config = strings.Replace(g.Config, `["db_postgres"]`, c.quiesce, 1)
 			}
 			p, err := plan.Build(plantest.Given(t, g))
-			if err != nil || !slices.Contains(plantest.KindsOf(p), plan.RestoreVolume) {
+			if err != nil || !slices.Contains(plantest.KindsOf(p), document.RestoreVolume) {
 				t.Fatal(err, plantest.InLines(p))
 			}
 			have := plantest.ToldBy(p, diag.DataReplaced, diag.NotAsItWas, diag.DataLeftBehind)
@@ -131,10 +132,10 @@ func TestLatestNamesTheDataOfAnotherMachine(t *testing.T) {
 			real.ID = "20250301T000000Z-0a1b2c"
 			r.Backups = []state.Backup{plantest.BeganEmpty(r.Backups[0], on, "f0e1d2c3b4a5"), real}
 			p, err := plan.Build(in)
-			if err != nil || !slices.Contains(plantest.KindsOf(p), plan.RestoreVolume) {
+			if err != nil || !slices.Contains(plantest.KindsOf(p), document.RestoreVolume) {
 				t.Fatal(err, plantest.InLines(p))
 			}
-			at := slices.IndexFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.ReadElsewhere })
+			at := slices.IndexFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.ReadElsewhere })
 			if at < 0 || !strings.HasSuffix(p.Hazards[at].Remedy, "requeen plan -restore="+real.ID+" -only=volume.pgdata") || p.Hazards[at].Step != 0 {
 				t.Errorf("%s has what was on the first w1, and said is:\n%+v", real.ID, p.Hazards)
 			}
@@ -154,10 +155,10 @@ func TestDataOfBeforeARecovery(t *testing.T) {
 		after.Data[0].ShrunkFrom = shrunkFrom
 		r.Backups, in.Restore = []state.Backup{after, before}, after.ID
 		p, err := plan.Build(in)
-		if err != nil || !slices.Contains(plantest.KindsOf(p), plan.RestoreVolume) {
+		if err != nil || !slices.Contains(plantest.KindsOf(p), document.RestoreVolume) {
 			t.Fatal(err, plantest.InLines(p))
 		}
-		if slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.ReadElsewhere }) != isOffered {
+		if slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.ReadElsewhere }) != isOffered {
 			t.Errorf("shrunk from %d: %+v", shrunkFrom, p.Hazards)
 		}
 	}

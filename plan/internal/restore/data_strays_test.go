@@ -6,9 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -35,9 +37,9 @@ func TestNoServiceIsStoppedThatCantStartAgain(t *testing.T) {
 	in.Config.Nodes[1].Availability, plantest.Member(in.State, "m2").Availability = schema.AvailabilityPause, schema.AvailabilityPause
 	p := plantest.Built(t, in.Config, in.State)
 	told := regexp.MustCompile(`(?s)\bdb\b.*(paused|accepts no task)|(paused|accepts no task).*\bdb\b`)
-	if slices.Contains(plantest.KindsOf(p), plan.Quiesce) &&
-		!slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return told.MatchString(h.Text) }) &&
-		!slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return told.MatchString(u.Reason) }) {
+	if slices.Contains(plantest.KindsOf(p), document.Quiesce) &&
+		!slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return told.MatchString(h.Text) }) &&
+		!slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return told.MatchString(u.Reason) }) {
 		t.Errorf("db is scaled to 0 and can't start on m2 again, of which nothing is said:\n%s\n%+v", plantest.InLines(p), p.Hazards)
 	}
 }

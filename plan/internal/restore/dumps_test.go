@@ -6,9 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 const ordersBlock = "  database \"orders\" {\n    service = \"shop_db\"\n    kind = \"postgresql\"\n  }\n"
@@ -67,11 +68,11 @@ func TestADumpComesBackWithItsService(t *testing.T) {
 					c.edit(st, b)
 				}
 			})
-			if have := strings.ReplaceAll(plantest.Brought(p), string(plan.CreateObjects), "create"); have != c.want {
+			if have := strings.ReplaceAll(plantest.Brought(p), string(document.CreateObjects), "create"); have != c.want {
 				t.Errorf("have %s\nwant %s\n%s", have, c.want, plantest.InLines(p))
 			}
-			isSaid := slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return strings.Contains(h.Text, c.says) }) ||
-				slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return strings.Contains(u.Reason, c.says) })
+			isSaid := slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return strings.Contains(h.Text, c.says) }) ||
+				slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return strings.Contains(u.Reason, c.says) })
 			if c.says != "" && !isSaid {
 				t.Errorf("the plan does not say %q: %+v %+v", c.says, p.Hazards, p.Unmet)
 			}
@@ -108,8 +109,8 @@ func TestARecoveryFeedsOnlyAServerWithoutData(t *testing.T) {
 			plantest.Keep(st, b)
 		}).With(plantest.Ruled(3, plantest.AllRungs, ""))
 		p := plantest.Protected(t, g, ordersBlock)
-		at := slices.IndexFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume })
-		lacks := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Await != nil && len(s.Await.Lacks) > 0 })
+		at := slices.IndexFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume })
+		lacks := slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Await != nil && len(s.Await.Lacks) > 0 })
 		if len(p.Steps) == 0 || at >= 0 != c.isFed || lacks != c.isLacks {
 			t.Fatalf("%s:\n%s", name, plantest.InLines(p))
 		}

@@ -8,9 +8,11 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // withApplications returns the input of a case whose backup block has applications.
@@ -49,9 +51,9 @@ func TestAContainerWaitsForItsExcludedData(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			isWaiting := slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.ExcludedDataMissing })
-			restores := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume })
-			creates := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreContainers })
+			isWaiting := slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.ExcludedDataMissing })
+			restores := slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume })
+			creates := slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.RestoreContainers })
 			if isWaiting != c.isStillWaiting || creates == c.isStillWaiting || restores != (c.restore != "") {
 				t.Errorf("%s; %s", plantest.StepsOf(p), plantest.UnmetText(p))
 			}
@@ -69,7 +71,7 @@ func TestNoTaskMustReturnToARestoredVolumeWithoutFiles(t *testing.T) {
 			b.Data[0].Files = files
 			plantest.Keep(st, b)
 		}), "")
-		wait := lists.Find(p.Steps, func(s plan.Step) bool { return s.Await != nil }).Await
+		wait := lists.Find(p.Steps, func(s document.Step) bool { return s.Await != nil }).Await
 		if wait == nil || len(wait.Volumes) != want {
 			t.Errorf("with %d entries, the plan waits for %+v", files, wait)
 		}

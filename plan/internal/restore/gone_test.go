@@ -14,7 +14,7 @@ import (
 
 // afterDeletions plans with ten days of backups, one every six hours. They have the shop, the service lone and the
 // container proxy until so many backups ago; the swarm has none of them. The newest backup comes first.
-func afterDeletions(t *testing.T, restore, only string, shopGone, loneGone, proxyGone int) (*plan.Plan, []state.Backup) {
+func afterDeletions(t *testing.T, restore, only string, shopGone, loneGone, proxyGone int) (*document.Plan, []state.Backup) {
 	t.Helper()
 	in := plantest.Given(t, plantest.HeldCase("gone", "", strings.Split(only, ","), nil))
 	in.Restore, in.State.Host("m1").Storage = restore, &state.Storage{}

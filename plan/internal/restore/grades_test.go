@@ -58,7 +58,7 @@ func TestARecoveryTakesTheNewestCopyThatCanStart(t *testing.T) {
 		if c.isOlder {
 			used, offered = offered, used
 		}
-		h := lists.Find(p.Hazards, func(h plan.Hazard) bool {
+		h := lists.Find(p.Hazards, func(h document.Hazard) bool {
 			return h.Task.Commands == "requeen apply -restore="+offered.ID+" -only=volume.pg"
 		})
 		isExplained := strings.Contains(h.Text, c.says) && strings.Contains(h.Text+h.Remedy, "misses 20 h of later changes")
@@ -159,7 +159,7 @@ func TestFilesWithoutTheirImageNameTheRollback(t *testing.T) {
 			}
 			plantest.Keep(st, newest, older)
 		}).With(plantest.Ruled(3, plantest.AllRungs, "")), "")
-		namesRollback := func(h plan.Hazard) bool {
+		namesRollback := func(h document.Hazard) bool {
 			return h.Task.Commands == "requeen apply -restore="+older.ID+" -only=application.shop"
 		}
 		if slices.ContainsFunc(p.Hazards, namesRollback) != isNamed {

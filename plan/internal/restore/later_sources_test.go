@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestARecoveryNamesASourceThatOnlyASuspectBackupHas(t *testing.T) {
@@ -31,10 +31,10 @@ func TestARecoveryNamesASourceThatOnlyASuspectBackupHas(t *testing.T) {
 			c.change(&added)
 			b.Suspect, b.Data = []string{emptied}, append(b.Data, added)
 		})
-		h := lists.Find(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.OlderCopyUsed })
+		h := lists.Find(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.OlderCopyUsed })
 		hasTimes := strings.Contains(h.Text, words.Time(older.TakenAt)) && strings.Contains(h.Text, words.Time(newer.TakenAt))
 		isNamed := hasTimes && h.Task.Commands == "requeen apply -restore="+newer.ID+" -only=volume.wiki"
-		if isNamed != c.isNamed || slices.Contains(apply.NeedsApproval(p), diag.OlderCopyUsed) != c.isNamed {
+		if isNamed != c.isNamed || slices.Contains(document.CodesNeedingApproval(p), diag.OlderCopyUsed) != c.isNamed {
 			t.Errorf("%s: %+v", name, p.Hazards)
 		}
 	}
@@ -91,7 +91,7 @@ func TestATimeReportsNewerCopiesWithoutAnApproval(t *testing.T) {
 		t.Fatal(err)
 	}
 	isOffered := plantest.Warns(p, diag.OlderHoldsData, "requeen apply -restore="+newer.ID+" -only=volume.pgdata")
-	if !isOffered || !slices.Equal(apply.NeedsApproval(p), []string{diag.DataReplaced}) {
+	if !isOffered || !slices.Equal(document.CodesNeedingApproval(p), []string{diag.DataReplaced}) {
 		t.Errorf("%+v", p.Hazards)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestRollbackAcrossAMovedLink(t *testing.T) {
@@ -47,8 +48,8 @@ func TestRollbackAcrossAMovedLink(t *testing.T) {
 					in.Only = append(in.Only, c.named)
 				}
 			})
-			isRestored := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && s.DataRestore.Path == link })
-			asks := slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool {
+			isRestored := slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume && s.DataRestore.Path == link })
+			asks := slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool {
 				return h.Code == diag.LinkMoved && strings.Contains(h.Remedy, "-exclude="+id)
 			})
 			text := plantest.AllWords(p)

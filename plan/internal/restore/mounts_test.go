@@ -10,11 +10,11 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // recoveryWithPaths plans a recovery on empty hosts, of which m1 has the paths.
-func recoveryWithPaths(t *testing.T, sources []string, edit func(*state.Backup), paths ...state.LocalPath) *plan.Plan {
+func recoveryWithPaths(t *testing.T, sources []string, edit func(*state.Backup), paths ...state.LocalPath) *document.Plan {
 	t.Helper()
 	return plantest.Protected(t, plantest.Of("paths", "", func(st *state.State) {
 		b := plantest.WithFound(st, time.Hour, sources...)
@@ -39,7 +39,7 @@ func TestTheOrderOfLinksAndExcludedDirectories(t *testing.T) {
 	})
 	var steps []string
 	for _, s := range p.Steps {
-		if s.Kind == plan.RestoreVolume || s.Kind == plan.MakeMounts {
+		if s.Kind == document.RestoreVolume || s.Kind == document.MakeMounts {
 			steps = append(steps, s.DataRestore.Name+strings.Join(lists.Map(s.Excluded, func(e state.ExcludedPath) string { return "empty " + e.Path }), " "))
 		}
 	}
@@ -80,8 +80,8 @@ func TestAReplacedHostJoinsOnlyWithItsShare(t *testing.T) {
 			plantest.Keep(st, b)
 			st.Host("w1").Storage.Paths = []state.LocalPath{{Path: "/nas/wiki", Real: "/nas/wiki", Kind: state.PathMissing, Mount: "/", Server: server}}
 		}), "")
-		joins := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Join })
-		makesVolume := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.SharedVolume == "volume.wiki" && s.Node == "w1" })
+		joins := slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.Join })
+		makesVolume := slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.SharedVolume == "volume.wiki" && s.Node == "w1" })
 		asksForIt := strings.Contains(fmt.Sprint(p.Unmet), "Mount the nfs4 share nas:/x at /nas on w1")
 		if isMounted := server != ""; joins != isMounted || makesVolume != isMounted || asksForIt == isMounted {
 			t.Errorf("mounted: %t; joins: %t; makes the volume: %t; unmet: %+v", isMounted, joins, makesVolume, p.Unmet)

@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 const emptied = "it holds 0 services, backup x held 9"
@@ -47,7 +47,7 @@ var doubts = map[string]struct {
 }
 
 // planAfterLoss plans a recovery, or the replacement of the worker that had the data.
-func planAfterLoss(t *testing.T, isSwarmLost bool, spoil func(*state.Backup)) (p *plan.Plan, older, newer state.Backup) {
+func planAfterLoss(t *testing.T, isSwarmLost bool, spoil func(*state.Backup)) (p *document.Plan, older, newer state.Backup) {
 	t.Helper()
 	keep := func(st *state.State) {
 		older = plantest.WithFound(st, 25*time.Hour, "volume.pg w1", "volume.blog w1")
@@ -72,9 +72,9 @@ func planAfterLoss(t *testing.T, isSwarmLost bool, spoil func(*state.Backup)) (p
 }
 
 // sourcesFrom returns the names of the sources that a plan restores from a backup, sorted.
-func sourcesFrom(p *plan.Plan, backup string) (names []string) {
+func sourcesFrom(p *document.Plan, backup string) (names []string) {
 	for _, s := range p.Steps {
-		if s.Kind == plan.RestoreVolume && s.DataRestore.Backup == backup {
+		if s.Kind == document.RestoreVolume && s.DataRestore.Backup == backup {
 			names = append(names, s.DataRestore.Name)
 		}
 	}
@@ -89,14 +89,14 @@ func TestEachSourceIsChosenSeparatelyAndAnOlderCopyNeedsApproval(t *testing.T) {
 			if !slices.Equal(sourcesFrom(p, older.ID), c.older) || len(restoredFrom(p)) != 2 || isSwarmLost && p.Recovery.Backup != older.ID {
 				t.Errorf("%s, swarm lost %t: the data come from %v", name, isSwarmLost, restoredFrom(p))
 			}
-			if slices.Contains(apply.NeedsApproval(p), diag.OlderCopyUsed) != (len(c.older) > 0) {
-				t.Errorf("%s, swarm lost %t: approvals %v", name, isSwarmLost, apply.NeedsApproval(p))
+			if slices.Contains(document.CodesNeedingApproval(p), diag.OlderCopyUsed) != (len(c.older) > 0) {
+				t.Errorf("%s, swarm lost %t: approvals %v", name, isSwarmLost, document.CodesNeedingApproval(p))
 			}
 			if plantest.Warns(p, diag.NewerBackupUsed, "swarm state is suspect") != (len(c.older) < 2) {
 				t.Errorf("%s, swarm lost %t: %+v", name, isSwarmLost, p.Hazards)
 			}
 			for _, source := range c.older {
-				h := lists.Find(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.OlderCopyUsed })
+				h := lists.Find(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.OlderCopyUsed })
 				hasTimes := strings.Contains(h.Text, words.Time(older.TakenAt)) && strings.Contains(h.Text, words.Time(newer.TakenAt))
 				if !hasTimes || !strings.Contains(h.Task.Commands, "-restore="+newer.ID) || !strings.Contains(h.Task.Commands, "volume."+source) {
 					t.Errorf("%s, swarm lost %t: %+v", name, isSwarmLost, h)
@@ -137,7 +137,7 @@ func TestANamedBackupNeedsNoApprovalAndTheOfferedCommandIsAccepted(t *testing.T)
 		}
 		in.Restore = in.State.Repositories[0].Backups[0].ID
 		isOffered := plantest.Warns(p, diag.OlderHoldsData, "requeen apply -restore="+in.Restore+" -only=volume.pgdata")
-		if !isOffered || !slices.Equal(apply.NeedsApproval(p), []string{diag.DataReplaced}) {
+		if !isOffered || !slices.Equal(document.CodesNeedingApproval(p), []string{diag.DataReplaced}) {
 			t.Errorf("%s: %+v", name, p.Hazards)
 		}
 		if p, err = plan.Build(in); err != nil || !slices.Equal(restoredFrom(p), []string{in.Restore}) {

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -35,7 +36,7 @@ func (b *twoBackups) deploy() {
 }
 
 // origins lists the sources and objects of a plan, each with its backup.
-func (b *twoBackups) origins(p *plan.Plan) string {
+func (b *twoBackups) origins(p *document.Plan) string {
 	var list []string
 	for _, s := range p.Steps {
 		switch {

@@ -8,17 +8,18 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // lostShop is a swarm whose stack was removed and whose hosts were pruned. The backup has its volume from w1, its
 // directory from m1, and its image.
-func lostShop(t *testing.T, image string, only, exclude []string, edit func(*state.State, *state.Backup)) *plan.Plan {
+func lostShop(t *testing.T, image string, only, exclude []string, edit func(*state.State, *state.Backup)) *document.Plan {
 	t.Helper()
 	return lostShopWith(t, "", image, only, exclude, edit)
 }
 
 // lostShopWith is lostShop with more lines in the backup block.
-func lostShopWith(t *testing.T, lines, image string, only, exclude []string, edit func(*state.State, *state.Backup)) *plan.Plan {
+func lostShopWith(t *testing.T, lines, image string, only, exclude []string, edit func(*state.State, *state.Backup)) *document.Plan {
 	t.Helper()
 	g := plantest.HeldCase("objects", "", only, func(st *state.State, b *state.Backup) {
 		st.Swarm.Services, b.Data = nil, nil
@@ -72,10 +73,10 @@ func TestMissingDataComeBackWithServices(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := lostShop(t, "shop:1"+c.image, strings.Split(c.only, ","), strings.Fields(c.exclude), c.edit)
-			if have := strings.ReplaceAll(plantest.Brought(p), string(plan.CreateObjects), "create"); have != c.want {
+			if have := strings.ReplaceAll(plantest.Brought(p), string(document.CreateObjects), "create"); have != c.want {
 				t.Errorf("have %s\nwant %s\n%s", have, c.want, plantest.InLines(p))
 			}
-			if c.hazard != "" && !slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return strings.Contains(h.Text, c.hazard) }) {
+			if c.hazard != "" && !slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return strings.Contains(h.Text, c.hazard) }) {
 				t.Errorf("no hazard says %q: %+v", c.hazard, p.Hazards)
 			}
 		})

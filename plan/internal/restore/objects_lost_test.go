@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestLatestTakesPartsOfAnImport: somebody has deleted a secret, and an old tar was imported to bring it back.
@@ -104,7 +105,7 @@ func TestServiceWithoutItsVolume(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if have := plantest.Brought(p); !strings.Contains(have, "volume.pgdata on w1, resume, "+string(plan.CreateObjects)) {
+	if have := plantest.Brought(p); !strings.Contains(have, "volume.pgdata on w1, resume, "+string(document.CreateObjects)) {
 		t.Errorf("the volume does not come back before its service: %s", have)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestPortsOnNodes: an engine gives no port to a service on every node while another has it on its own nodes, nor the
@@ -39,7 +40,7 @@ func TestPortsOnNodes(t *testing.T) {
 }
 
 // bringsOf is brings for a backup that holds something else than the shop.
-func bringsOf(t *testing.T, only string, held, now []state.Spec) *plan.Plan {
+func bringsOf(t *testing.T, only string, held, now []state.Spec) *document.Plan {
 	t.Helper()
 	in := plantest.Given(t, plantest.HeldCase("objects", "", []string{only}, nil))
 	r := in.State.Repositories[0]

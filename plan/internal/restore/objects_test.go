@@ -8,10 +8,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // brings plans what -only names out of the newest backup; now is what the swarm holds.
-func brings(t *testing.T, only, exclude []string, now []state.Spec) *plan.Plan {
+func brings(t *testing.T, only, exclude []string, now []state.Spec) *document.Plan {
 	t.Helper()
 	g := plantest.HeldCase("objects", "", only, nil)
 	g.Exclude = exclude

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // crashedUpgrade returns a backup of a database on the image db:15, and a later one in which it can't start on another.
@@ -65,7 +66,7 @@ func TestADatabaseContainerComesFromTheBackupOfItsFiles(t *testing.T) {
 	p := plantest.Restoring(t, cfg, st, "", "")
 	var backups []string
 	for _, s := range p.Steps {
-		if s.Kind == plan.RestoreContainers {
+		if s.Kind == document.RestoreContainers {
 			backups = append(backups, s.Containers[0].Backup)
 		}
 	}

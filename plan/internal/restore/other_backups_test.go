@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // heldApart is a lost swarm whose newest backup lacks the volume of db, which an older one of another block holds.
@@ -22,7 +23,7 @@ type heldApart struct {
 	exclude     []string
 }
 
-func (w *heldApart) plan(t *testing.T, begin, edit func(*heldApart)) *plan.Plan {
+func (w *heldApart) plan(t *testing.T, begin, edit func(*heldApart)) *document.Plan {
 	t.Helper()
 	g := plantest.ReplacedWorker(func(st *state.State) {
 		w.st, w.db, w.night, w.full = st, plantest.DbService(), plantest.WithFound(st, time.Hour, "volume.blog m1"), plantest.WithFound(st, 3*time.Hour, "volume.pg w1")
@@ -42,10 +43,10 @@ func (w *heldApart) plan(t *testing.T, begin, edit func(*heldApart)) *plan.Plan 
 	return p
 }
 
-func (w *heldApart) check(t *testing.T, p *plan.Plan, lacks bool) {
+func (w *heldApart) check(t *testing.T, p *document.Plan, lacks bool) {
 	t.Helper()
 	command := "has it: requeen apply -restore=" + w.full.ID + " -only=" + w.full.Data[0].ID()
-	fails := slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
+	fails := slices.ContainsFunc(p.Steps, func(s document.Step) bool {
 		return s.Await != nil && slices.ContainsFunc(s.Await.Lacks, func(text string) bool { return strings.Contains(text, command) })
 	})
 	if len(p.Steps) == 0 || fails != lacks || p.Recovery != nil && plantest.Warns(p, diag.DataNotHeld, command) != lacks {

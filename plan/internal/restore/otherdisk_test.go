@@ -5,8 +5,10 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestAVolumeIsNotRefusedForAnotherDisk: a volume lies below the engine's data root, which may have a disk of
@@ -41,8 +43,8 @@ func TestARestoreNeedsRoomForItsNotes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	noRoom := func(u plan.Unmet) bool { return u.Code == diag.NoRoom }
-	if slices.Contains(plantest.KindsOf(p), plan.Restore) || !slices.ContainsFunc(p.Unmet, noRoom) {
+	noRoom := func(u cluster.Unmet) bool { return u.Code == diag.NoRoom }
+	if slices.Contains(plantest.KindsOf(p), document.Restore) || !slices.ContainsFunc(p.Unmet, noRoom) {
 		t.Errorf("planned is %q: %+v", plantest.StepsOf(p), p.Unmet)
 	}
 }

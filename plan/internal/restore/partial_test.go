@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // ofShop makes a backup one of the application shop, which has the first source.
@@ -19,9 +20,9 @@ func ofShop(b state.Backup, kind string) state.Backup {
 }
 
 // restoredFrom returns the IDs of the backups from which a plan restores data.
-func restoredFrom(p *plan.Plan) (ids []string) {
+func restoredFrom(p *document.Plan) (ids []string) {
 	for _, s := range p.Steps {
-		if s.Kind == plan.RestoreVolume {
+		if s.Kind == document.RestoreVolume {
 			ids = append(ids, s.DataRestore.Backup)
 		}
 	}
@@ -91,7 +92,7 @@ func TestARefillTakesASourceThatOnlyAPartialBackupHas(t *testing.T) {
 
 // planLostService plans a restore into a swarm that has lost the service shop and its volume. The newest backup is a
 // quick one of an application, and is what an empty restore stands for.
-func planLostService(t *testing.T, application, restore, only string) (p *plan.Plan, quick state.Backup) {
+func planLostService(t *testing.T, application, restore, only string) (p *document.Plan, quick state.Backup) {
 	t.Helper()
 	in := plantest.Given(t, plantest.HeldCase("partial", "", []string{only}, nil))
 	st := in.State

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestARestoredDatabaseNamesItsChangedPasswords(t *testing.T) {
@@ -45,11 +46,11 @@ func TestARestoredDatabaseNamesItsChangedPasswords(t *testing.T) {
 				{Kind: state.PostgreSQL, Name: "shop_web", Method: state.ByBaseBackup}}
 			c.change(&in.State.Parts[0])
 		})
-		text := lists.Find(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.DatabaseLacks }).Text
+		text := lists.Find(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.DatabaseLacks }).Text
 		if (text == "") != (c.says == "") || !strings.Contains(text, c.says) || strings.Contains(fmt.Sprint(p.Hazards), digest) {
 			t.Errorf("%s: the plan says %q", name, text)
 		}
-		if !slices.Contains(plantest.KindsOf(p), plan.RestoreVolume) {
+		if !slices.Contains(plantest.KindsOf(p), document.RestoreVolume) {
 			t.Errorf("%s: nothing is restored: %+v", name, p.Unmet)
 		}
 	}

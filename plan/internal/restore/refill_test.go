@@ -8,7 +8,6 @@ import (
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -48,7 +47,7 @@ func TestAReplacedHostIsFilledBeforeItJoins(t *testing.T) {
 			if have := plantest.StepsOf(p); have != c.steps {
 				t.Errorf("the steps are %q, want %q; unmet: %+v", have, c.steps, p.Unmet)
 			}
-			if c.hazard != "" && !slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return strings.Contains(h.Text, c.hazard) }) {
+			if c.hazard != "" && !slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return strings.Contains(h.Text, c.hazard) }) {
 				t.Errorf("no hazard says %q: %+v", c.hazard, p.Hazards)
 			}
 		})
@@ -87,7 +86,7 @@ func TestANewClusterWithoutABackupWaitsForItsServices(t *testing.T) {
 
 func TestNestedDirectories(t *testing.T) {
 	const inner = "  directory \"db\" {\n    node = \"m1\"\n    path = \"/srv/app/db\"\n  }\n"
-	restore := func(only ...string) *plan.Plan {
+	restore := func(only ...string) *document.Plan {
 		g := plantest.Of("nested", "", func(st *state.State) {
 			b := plantest.WithFound(st, time.Hour, "directory.db m1", "directory./srv/app m1")
 			b.Data[0].Found = false
@@ -119,7 +118,7 @@ func TestARecoveryTakesLackingDataFromAnEarlierBackup(t *testing.T) {
 	p := plantest.Protected(t, g, "")
 	from := map[string]string{}
 	for _, s := range p.Steps {
-		if s.Kind == plan.RestoreVolume {
+		if s.Kind == document.RestoreVolume {
 			from[s.DataRestore.Name] = s.DataRestore.Backup
 		}
 	}

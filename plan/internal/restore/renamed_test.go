@@ -10,10 +10,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // intoAnother plans a restore on a swarm in which each of the volumes db_pgdata, stage and sidecar has a service.
-func intoAnother(t *testing.T, part string, isInterrupted bool) *plan.Plan {
+func intoAnother(t *testing.T, part string, isInterrupted bool) *document.Plan {
 	t.Helper()
 	user := func(name string, volumes ...string) state.Application {
 		return state.Application{Name: name, Mode: state.ModeReplicated, Replicas: 1, Tasks: []state.PlannedTask{{NodeID: plantest.IDOf("w1"), Running: true}},
@@ -44,7 +45,7 @@ func TestARestoreIntoAnotherPlaceStopsOnlyItsUsers(t *testing.T) {
 	} {
 		for _, isInterrupted := range []bool{false, true} {
 			p := intoAnother(t, part, isInterrupted)
-			have := lists.Map(lists.Filter(p.Steps, plan.Step.RestoresSource), func(s plan.Step) string {
+			have := lists.Map(lists.Filter(p.Steps, document.Step.RestoresSource), func(s document.Step) string {
 				return fmt.Sprintf("%s on %s %v %s", s.DataRestore.Volume+s.DataRestore.Path, s.Node, s.DataRestore.Services, s.Risk)
 			})
 			if !slices.Equal(have, []string{want}) {

@@ -9,9 +9,11 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 const failedRestore = "20250309T020000Z-aaaaaa"
@@ -47,7 +49,7 @@ func TestOneOfTwoFailedApplicationsIsRestoredAlone(t *testing.T) {
 		t.Fatalf("%v: %s %+v", err, plantest.StepsOf(p), p.Unmet)
 	}
 	r := p.Steps[0].DataRestore
-	got := fmt.Sprint(r.Services, r.InPlaceOf, r.TakesOver[failedRestore], lists.Map(p.Steps[1].Containers, func(c plan.ContainerWork) string { return c.Name }))
+	got := fmt.Sprint(r.Services, r.InPlaceOf, r.TakesOver[failedRestore], lists.Map(p.Steps[1].Containers, func(c document.ContainerWork) string { return c.Name }))
 	if want := "[db_postgres db_web] [] [volume.pgdata container.adminer@w1] [adminer]"; got != want || len(p.Unmet) > 0 {
 		t.Errorf("got %s, want %s; unmet: %+v", got, want, p.Unmet)
 	}
@@ -86,9 +88,9 @@ func TestLackOfRoomKeepsNoOtherApplicationDown(t *testing.T) {
 			t.Fatal(err)
 		}
 		const lack = "volume.pgdata needs"
-		warns := slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.DataMayNotFit && strings.Contains(h.Text, lack) })
-		refuses := slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return strings.Contains(u.Reason, lack) })
-		hasBoth := lists.Count(p.Steps, plan.Step.RestoresSource) == 2 // the failing step keeps its service stopped
+		warns := slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.DataMayNotFit && strings.Contains(h.Text, lack) })
+		refuses := slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return strings.Contains(u.Reason, lack) })
+		hasBoth := lists.Count(p.Steps, document.Step.RestoresSource) == 2 // the failing step keeps its service stopped
 		if warns != c.restores || hasBoth != c.restores || refuses == c.restores {
 			t.Errorf("%s: %s\n%+v\n%+v", name, plantest.StepsOf(p), p.Hazards, p.Unmet)
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestRestoreThatCantBePlannedDoesNothing: a backup is due, and a restore was typed that there is
@@ -43,26 +43,26 @@ func TestRestoreThatCantBePlannedDoesNothing(t *testing.T) {
 func TestLostLabelsAreTold(t *testing.T) {
 	for name, c := range map[string]struct {
 		have, want string
-		risk       plan.Risk
+		risk       document.Risk
 		says       string
 	}{
-		"another one":               {"disk", `{ zone = "a" }`, plan.Interrupts, "gets the label zone=a and loses disk=x. Tasks that need that label have to leave the node."},
-		"none":                      {"disk", `{}`, plan.Interrupts, "gets no labels and loses disk=x. Tasks that need that label have to leave the node."},
-		"a value":                   {"zone", `{ zone = "a" }`, plan.Interrupts, "gets the label zone=a and loses zone=x. Tasks that need that label have to leave the node."},
-		"one that no service needs": {"rack", `{}`, plan.Safe, "gets no labels and loses rack=x."},
-		"one more":                  {"disk", `{ zone = "a", disk = "x" }`, plan.Safe, "gets the labels disk=x zone=a."},
+		"another one":               {"disk", `{ zone = "a" }`, document.Interrupts, "gets the label zone=a and loses disk=x. Tasks that need that label have to leave the node."},
+		"none":                      {"disk", `{}`, document.Interrupts, "gets no labels and loses disk=x. Tasks that need that label have to leave the node."},
+		"a value":                   {"zone", `{ zone = "a" }`, document.Interrupts, "gets the label zone=a and loses zone=x. Tasks that need that label have to leave the node."},
+		"one that no service needs": {"rack", `{}`, document.Safe, "gets no labels and loses rack=x."},
+		"one more":                  {"disk", `{ zone = "a", disk = "x" }`, document.Safe, "gets the labels disk=x zone=a."},
 	} {
 		st := plantest.Observed(3)
 		plantest.Member(st, "w1").Labels = map[string]string{c.have: "x"}
-		if c.risk == plan.Interrupts {
+		if c.risk == document.Interrupts {
 			plantest.Member(st, "m1").Labels = map[string]string{c.have: "x"} // the service can move to m1
 			st.Swarm.Applications = []state.Application{{Name: "web", Constraints: []string{"node.labels." + c.have + "==x"}}}
 		}
 		cfg := plantest.LoadText(t, strings.Replace(plantest.Config(3), `"worker"`, `"worker"`+"\n  labels = "+c.want, 1))
 		p := plantest.Built(t, cfg, st)
-		var found []plan.Step
+		var found []document.Step
 		for _, s := range p.Steps {
-			if s.Kind == plan.UpdateNode {
+			if s.Kind == document.UpdateNode {
 				found = append(found, s)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestRollback(t *testing.T) {
@@ -128,7 +129,7 @@ func TestRollback(t *testing.T) {
 				c.only = "application.shop"
 			}
 			p := plantest.BadRelease(t, c.only, c.exclude, c.edit)
-			isRight := plantest.Brought(p) == c.steps || c.steps == "any" && !slices.ContainsFunc(p.Steps, plan.Step.RestoresData)
+			isRight := plantest.Brought(p) == c.steps || c.steps == "any" && !slices.ContainsFunc(p.Steps, document.Step.RestoresData)
 			if !isRight || !strings.Contains(plantest.AllWords(p), c.says) {
 				t.Errorf("have %s\nwant %s\nand %q in:\n%s", plantest.Brought(p), c.steps, c.says, plantest.AllWords(p))
 			}

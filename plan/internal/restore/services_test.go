@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 var dbVolume = state.ServiceVolume{Service: "db", Target: "/data"}
@@ -28,22 +29,22 @@ func withAnonymous(containers ...string) *state.Storage {
 	return s
 }
 
-func hazardTexts(p *plan.Plan, code string) string {
-	return strings.Join(lists.Map(lists.Filter(p.Hazards, func(h plan.Hazard) bool { return h.Code == code }), func(h plan.Hazard) string { return h.Text }), " ")
+func hazardTexts(p *document.Plan, code string) string {
+	return strings.Join(lists.Map(lists.Filter(p.Hazards, func(h document.Hazard) bool { return h.Code == code }), func(h document.Hazard) string { return h.Text }), " ")
 }
 
 // serviceSteps returns the steps that change services or restore their data.
-func serviceSteps(p *plan.Plan) string {
+func serviceSteps(p *document.Plan) string {
 	var steps []string
 	for _, s := range p.Steps {
 		switch s.Kind {
-		case plan.Quiesce:
+		case document.Quiesce:
 			steps = append(steps, fmt.Sprint("stop ", s.DataRestore.Services))
-		case plan.Adapt:
+		case document.Adapt:
 			steps = append(steps, fmt.Sprint("mount ", s.Adapt.Volumes, " drop ", s.Adapt.Dropped))
-		case plan.RestoreVolume:
+		case document.RestoreVolume:
 			steps = append(steps, fmt.Sprint(strings.ReplaceAll(s.DataRestore.Volume, dbVolume.Named(), "NAMED"), " for ", s.DataRestore.Services))
-		case plan.AwaitServices:
+		case document.AwaitServices:
 			steps = append(steps, fmt.Sprint("await ", s.Await.Services))
 		default:
 		}
@@ -71,8 +72,8 @@ func TestWhichAnonymousVolumesOfServicesABackupTakes(t *testing.T) {
 			t.Fatal(err)
 		}
 		var sources []string
-		for _, s := range lists.Filter(p.Steps, func(s plan.Step) bool { return s.Kind == plan.ArchiveData }) {
-			sources = append(sources, lists.Map(s.Data.Sources, func(d plan.DataSource) string { return d.ID() + " " + d.Volume[:1] })...)
+		for _, s := range lists.Filter(p.Steps, func(s document.Step) bool { return s.Kind == document.ArchiveData }) {
+			sources = append(sources, lists.Map(s.Data.Sources, func(d document.DataSource) string { return d.ID() + " " + d.Volume[:1] })...)
 		}
 		isNamed := strings.Contains(hazardTexts(p, diag.DataUnprotected), "volume.db:/data")
 		if have := strings.Join(sources, ", "); have != c.want || isNamed != c.isUncovered {
@@ -147,7 +148,7 @@ func TestServicesInALivingSwarm(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		isDestructive := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Risk == plan.Destructive })
+		isDestructive := slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Risk == document.Destructive })
 		if have := serviceSteps(p); have != want || !isDestructive {
 			t.Errorf("%s: the steps are\n%s\nwant\n%s\ndestructive: %v, unmet: %+v", only, have, want, isDestructive, p.Unmet)
 		}

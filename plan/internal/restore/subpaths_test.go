@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // inSharedDirectory gives shop a folder and a route file in /srv, which blog mounts whole. A proxy mounts all routes.
@@ -112,7 +113,7 @@ func TestInnerSources(t *testing.T) {
 				}
 			})
 			var restored []string
-			for _, s := range lists.Filter(p.Steps, plan.Step.RestoresData) {
+			for _, s := range lists.Filter(p.Steps, document.Step.RestoresData) {
 				r := s.DataRestore
 				if r.Kind == state.DataDirectory {
 					restored = append(restored, strings.TrimPrefix(r.Path, "/srv/")+map[bool]string{true: "!"}[r.Replace])

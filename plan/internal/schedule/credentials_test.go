@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -19,7 +18,7 @@ import (
 func installCurrent(t *testing.T, in plan.Input) *state.HostSchedule {
 	t.Helper()
 	steps := plantest.PlanOf(t, in).Steps
-	put := lists.Find(steps, func(s plan.Step) bool { return s.Kind == plan.PutSchedule })
+	put := lists.Find(steps, func(s document.Step) bool { return s.Kind == document.PutSchedule })
 	installed := plantest.Placed("state")
 	installed.Declared = put.Schedule.Declared
 	in.State.Host(put.Node).Schedules = []state.HostSchedule{installed}
@@ -74,8 +73,8 @@ func TestInstalledCredentialsAreKeptUnlessReplaced(t *testing.T) {
 			if have := p.Steps[0].Schedule.CredentialChanges(); !reflect.DeepEqual(have, c.want) {
 				t.Errorf("the credentials are %+v, want %+v", have, c.want)
 			}
-			if slices.Contains(apply.NeedsApproval(p), diag.CredentialsReplaced) != (len(c.want.Replaced) > 0) {
-				t.Errorf("the plan needs the approvals %v", apply.NeedsApproval(p))
+			if slices.Contains(document.CodesNeedingApproval(p), diag.CredentialsReplaced) != (len(c.want.Replaced) > 0) {
+				t.Errorf("the plan needs the approvals %v", document.CodesNeedingApproval(p))
 			}
 		})
 	}
@@ -114,8 +113,8 @@ func TestSFTPKeyIsRevokedWithItsSchedule(t *testing.T) {
 			var steps []string
 			for _, s := range plantest.PlanOf(t, in).Steps {
 				switch {
-				case s.Kind == plan.Authorize:
-				case s.Kind == plan.Revoke && s.Schedule.Access.Key == "ssh-ed25519 KEY":
+				case s.Kind == document.Authorize:
+				case s.Kind == document.Revoke && s.Schedule.Access.Key == "ssh-ed25519 KEY":
 					steps = append(steps, "revoke "+s.Schedule.Access.Server)
 				default:
 					steps = append(steps, string(s.Kind)+" "+s.Node)

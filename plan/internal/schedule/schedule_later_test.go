@@ -6,6 +6,7 @@ import (
 
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestWhichPlansAnnounceTheSchedule(t *testing.T) {
@@ -25,7 +26,7 @@ func TestWhichPlansAnnounceTheSchedule(t *testing.T) {
 		"only the swarm":       {restore([]string{plan.PartSwarm}, nil), true},
 	} {
 		p := plantest.Protected(t, c.Golden, plantest.NightlyOnW1)
-		if slices.ContainsFunc(p.Steps, plan.Step.Schedules) || len(p.LaterSchedules) != 1 || p.LaterSchedules[0].LacksData != c.lacksData {
+		if slices.ContainsFunc(p.Steps, document.Step.Schedules) || len(p.LaterSchedules) != 1 || p.LaterSchedules[0].LacksData != c.lacksData {
 			t.Errorf("%s: %s; announced are %+v", name, p.Summary, p.LaterSchedules)
 		}
 	}

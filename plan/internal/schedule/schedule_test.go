@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestScheduleSettles: what a step has put there leaves nothing to do, and each thing
@@ -37,7 +38,7 @@ func TestScheduleSettles(t *testing.T) {
 		"cluster":       func(s *state.HostSchedule) { s.Cluster = "test" },
 	} {
 		spoil(settled())
-		if s := plantest.ScheduleStep(t, in); s == nil || s.Kind != plan.PutSchedule {
+		if s := plantest.ScheduleStep(t, in); s == nil || s.Kind != document.PutSchedule {
 			t.Errorf("%s: nothing is planned", name)
 		}
 	}
@@ -80,7 +81,7 @@ func TestScheduleThatStoresElsewhereNeedsApproval(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		asks := slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.ScheduleForeign && h.Node == c.node })
+		asks := slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.ScheduleForeign && h.Node == c.node })
 		if asks != c.needsApproval || len(p.Steps) == 0 || p.Steps[0].Destroys() != asks {
 			t.Errorf("%s: hazards %+v, steps %+v", name, p.Hazards, p.Steps)
 		}

@@ -8,12 +8,11 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -41,8 +40,8 @@ func ties(spec *swarm.ServiceSpec, home state.Home) {
 }
 
 // outcomesOf returns a plan's forecast as "name outcome nodes".
-func outcomesOf(p *plan.Plan) string {
-	return strings.Join(lists.Map(p.Applications, func(f plan.Forecast) string {
+func outcomesOf(p *document.Plan) string {
+	return strings.Join(lists.Map(p.Applications, func(f document.Forecast) string {
 		if f.Refused {
 			return f.Name + " refused"
 		}
@@ -50,13 +49,13 @@ func outcomesOf(p *plan.Plan) string {
 	}), "; ")
 }
 
-func unmetCodes(p *plan.Plan) string {
-	return strings.Join(lists.Map(p.Unmet, func(u plan.Unmet) string { return u.Code }), " ")
+func unmetCodes(p *document.Plan) string {
+	return strings.Join(lists.Map(p.Unmet, func(u cluster.Unmet) string { return u.Code }), " ")
 }
 
 // shapeSteps returns the steps that are not those of a backup.
-func shapeSteps(p *plan.Plan) string {
-	return plantest.StepsOf(&plan.Plan{Steps: lists.Filter(p.Steps, func(s plan.Step) bool { return s.Backup == "" })})
+func shapeSteps(p *document.Plan) string {
+	return plantest.StepsOf(&document.Plan{Steps: lists.Filter(p.Steps, func(s document.Step) bool { return s.Backup == "" })})
 }
 
 func TestAChangeOfNodesPartsNoServiceFromItsData(t *testing.T) {
@@ -285,7 +284,7 @@ func TestAChangeOfNodesPartsNoServiceFromItsData(t *testing.T) {
 			w := newTeam(t)
 			c.edit(w)
 			p := w.plan()
-			have := []string{shapeSteps(p), outcomesOf(p), unmetCodes(p), strings.Join(apply.NeedsApproval(p), " ")}
+			have := []string{shapeSteps(p), outcomesOf(p), unmetCodes(p), strings.Join(document.CodesNeedingApproval(p), " ")}
 			if want := []string{c.steps, c.outcomes, c.unmet, c.approval}; !slices.Equal(have, want) {
 				t.Errorf("steps, outcomes, unmet goals and approvals are\n%q, want\n%q\n%+v\n%+v", have, want, p.Applications, p.Unmet)
 			}
@@ -303,7 +302,7 @@ func TestAStepThatLeavesAServiceWithoutANodeIsNotSafe(t *testing.T) {
 	w.deploy("web", "", []string{"node.labels.gpu!=true", "node.hostname==w1"}, "w1")
 	w.backUp()
 	w.set("w1", `labels = { gpu = "true" }`)
-	if p := w.plan(); outcomesOf(p) != "web no_node" || p.Steps[0].Risk != plan.Interrupts || len(apply.NeedsApproval(p)) > 0 {
+	if p := w.plan(); outcomesOf(p) != "web no_node" || p.Steps[0].Risk != document.Interrupts || len(document.CodesNeedingApproval(p)) > 0 {
 		t.Errorf("%s: %+v", outcomesOf(p), p.Steps)
 	}
 }
@@ -313,11 +312,11 @@ func TestNoManagerIsStoppedUnderItsVolumes(t *testing.T) {
 	w := newTeam(t)
 	w.deploy("redis", "keys", nil, "m2")
 	w.deploy("web", "", nil, "m3", "m3")
-	if p := w.plan(); lists.Find(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Stop }).Node != "m3" || outcomesOf(p) != "web restarts m1,m2,m3,w1,w2" {
+	if p := w.plan(); lists.Find(p.Steps, func(s document.Step) bool { return s.Kind == document.Stop }).Node != "m3" || outcomesOf(p) != "web restarts m1,m2,m3,w1,w2" {
 		t.Errorf("m3 is not the one that is stopped: %s; %s", plantest.StepsOf(p), outcomesOf(p))
 	}
 	w.deploy("files", "/srv/files", nil, "m3")
-	if p := w.plan(); slices.Contains(plantest.KindsOf(p), plan.Stop) || !slices.Contains(plantest.KindsOf(p), plan.Verify) || len(p.Applications) > 0 {
+	if p := w.plan(); slices.Contains(plantest.KindsOf(p), document.Stop) || !slices.Contains(plantest.KindsOf(p), document.Verify) || len(p.Applications) > 0 {
 		t.Errorf("no follower is copied while it runs: %s; %s", plantest.StepsOf(p), outcomesOf(p))
 	}
 }
@@ -339,7 +338,7 @@ func TestADrainTiesAServiceThatADownNodeCouldRunLater(t *testing.T) {
 	w.backUp()
 	w.kill("w2")
 	drains(w, "w1")
-	if p := w.plan(); !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Tie != nil && s.Tie.Home == state.Home(plantest.IDOf("w1")) }) {
+	if p := w.plan(); !slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Tie != nil && s.Tie.Home == state.Home(plantest.IDOf("w1")) }) {
 		t.Errorf("redis starts empty once w2 is back: %s", plantest.StepsOf(p))
 	}
 }
@@ -367,7 +366,7 @@ func TestNoApplySucceedsWhileAServiceLacksTheDataOfALostNode(t *testing.T) {
 	w.services, w.tasks = nil, nil
 	w.deploy("redis", "keys", nil, "w2")
 	p := w.plan()
-	if u := lists.Find(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.DataLeftBehind }); !u.Fails || outcomesOf(p) != "redis without_data w2" || p.Move != nil {
+	if u := lists.Find(p.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.DataLeftBehind }); !u.Fails || outcomesOf(p) != "redis without_data w2" || p.Move != nil {
 		t.Errorf("the plan is %s; %+v; %+v", outcomesOf(p), p.Unmet, p.Move)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // The service has left its data on w1 and runs on w2, so the backup has recognised a database only in w2's copy.
@@ -37,7 +37,7 @@ func TestOnlyItsFullNameRestoresACopyAwayFromHome(t *testing.T) {
 				p := w.build(in)
 				var restored []string
 				for _, s := range p.Steps {
-					if s.Kind == plan.RestoreVolume || s.Kind == plan.RestoreFiles {
+					if s.Kind == document.RestoreVolume || s.Kind == document.RestoreFiles {
 						restored = append(restored, s.DataRestore.Name)
 					}
 				}
@@ -80,7 +80,7 @@ func TestLatestMeansTheLastDumpFromTheHome(t *testing.T) {
 		in.Restore, in.Only = asked, []string{"database.orders"}
 		p, restored := w.build(in), ""
 		for _, s := range p.Steps {
-			if s.Kind == plan.RestoreVolume {
+			if s.Kind == document.RestoreVolume {
 				restored = s.DataRestore.Backup
 			}
 		}

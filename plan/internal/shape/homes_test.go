@@ -14,7 +14,6 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -146,8 +145,8 @@ func TestOnlyARestoreOrAnApprovalChangesAHome(t *testing.T) {
 	}
 }
 
-func plannedSources(p *plan.Plan) (list []string) {
-	for _, s := range lists.Filter(p.Steps, func(s plan.Step) bool { return s.Data != nil }) {
+func plannedSources(p *document.Plan) (list []string) {
+	for _, s := range lists.Filter(p.Steps, func(s document.Step) bool { return s.Data != nil }) {
 		for _, d := range s.Data.Sources {
 			marks := map[bool]string{d.IsLeftBehind: " left", d.AwayOn != "": " away", d.IsAccepted: " accepted"}
 			list = append(list, d.ID()+" on "+d.Node+marks[true])
@@ -231,9 +230,9 @@ func withOldCopy(w *team) {
 	plantest.Keep(w.st, b)
 }
 
-func restoredSources(p *plan.Plan) string {
-	steps := lists.Filter(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume })
-	return strings.Join(lists.Map(steps, func(s plan.Step) string { return s.DataRestore.Name + " on " + s.Node }), "; ")
+func restoredSources(p *document.Plan) string {
+	steps := lists.Filter(p.Steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume })
+	return strings.Join(lists.Map(steps, func(s document.Step) string { return s.DataRestore.Name + " on " + s.Node }), "; ")
 }
 
 func TestAnOldCopyIsNotRestored(t *testing.T) {
@@ -378,7 +377,7 @@ func TestTheLossOfAStraysDataIsRecorded(t *testing.T) {
 	if len(p.Troubles) != 1 || p.Troubles[0].Name != "redis" || !p.Troubles[0].Fails {
 		t.Errorf("the plan has the troubles %+v", p.Troubles)
 	}
-	recordsLoss := func(s plan.Step) bool {
+	recordsLoss := func(s document.Step) bool {
 		return s.Await != nil && strings.Contains(strings.Join(s.Await.Lacks, " "), "-only=volume.keys")
 	}
 	if !slices.ContainsFunc(p.Steps, recordsLoss) {

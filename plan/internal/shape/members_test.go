@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -38,14 +37,14 @@ func TestAnOldMemberNeedsAnApproval(t *testing.T) {
 		w := replacedMember(t, "a", "a")
 		edit(w)
 		p := w.plan()
-		if !slices.Contains(apply.NeedsApproval(p), diag.OldMemberReturns) || !strings.Contains(outcomesOf(p), "cache_west "+string(document.Affected)) {
-			t.Fatalf("%s: the plan needs %v, and says %s", name, apply.NeedsApproval(p), outcomesOf(p))
+		if !slices.Contains(document.CodesNeedingApproval(p), diag.OldMemberReturns) || !strings.Contains(outcomesOf(p), "cache_west "+string(document.Affected)) {
+			t.Fatalf("%s: the plan needs %v, and says %s", name, document.CodesNeedingApproval(p), outcomesOf(p))
 		}
 		if s := p.Stores[0]; s.BackupBlock == "" || len(s.Living) != 1 || s.Living[0].Node != "w2" {
 			t.Errorf("%s: the living member is not backed up first: %+v", name, s)
 		}
 	}
-	if p := replacedMember(t, "a", "b").plan(); len(p.Stores)+len(apply.NeedsApproval(p)) > 0 {
+	if p := replacedMember(t, "a", "b").plan(); len(p.Stores)+len(document.CodesNeedingApproval(p)) > 0 {
 		t.Errorf("two unrelated servers are one store: %+v", p.Stores)
 	}
 }
@@ -62,10 +61,10 @@ func withRoles(t *testing.T, kind, lost, living string) *team {
 }
 
 func TestOnlyAnOldPrimaryOfPostgreSQLNeedsAnApproval(t *testing.T) {
-	if p := withRoles(t, state.PostgreSQL, "primary", "secondary").plan(); !slices.Contains(apply.NeedsApproval(p), diag.OldMemberReturns) {
-		t.Errorf("an old primary needs only %v", apply.NeedsApproval(p))
+	if p := withRoles(t, state.PostgreSQL, "primary", "secondary").plan(); !slices.Contains(document.CodesNeedingApproval(p), diag.OldMemberReturns) {
+		t.Errorf("an old primary needs only %v", document.CodesNeedingApproval(p))
 	}
-	if p := withRoles(t, state.PostgreSQL, "secondary", "primary").plan(); len(p.Stores) != 1 || len(p.Stores[0].Unaffected) != 1 || len(apply.NeedsApproval(p)) > 0 {
-		t.Errorf("a standby needs %v, and the run judges %+v", apply.NeedsApproval(p), p.Stores)
+	if p := withRoles(t, state.PostgreSQL, "secondary", "primary").plan(); len(p.Stores) != 1 || len(p.Stores[0].Unaffected) != 1 || len(document.CodesNeedingApproval(p)) > 0 {
+		t.Errorf("a standby needs %v, and the run judges %+v", document.CodesNeedingApproval(p), p.Stores)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 const (
@@ -184,7 +185,7 @@ func TestCutOverWithOtherCredentialsNeedsApproval(t *testing.T) {
 		installed.OtherCredentials = others
 		in.State.Host("w1").Schedules = []state.HostSchedule{installed}
 		p := plantest.PlanOf(t, in)
-		if asks := slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == "RQ518" }); asks != (others != nil) {
+		if asks := slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == "RQ518" }); asks != (others != nil) {
 			t.Errorf("with the other credentials %v:\n%s", others, plantest.AllWords(p))
 		}
 	}

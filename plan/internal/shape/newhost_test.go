@@ -8,9 +8,11 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // succession is an old host with a service and a container, and the new host that gets them.
@@ -47,8 +49,8 @@ func (s *succession) edit(edit func(*succession)) {
 	edit(s)
 }
 
-var successions = map[string]func(*testing.T, func(*succession)) *plan.Plan{
-	"recovery": func(t *testing.T, edit func(*succession)) *plan.Plan {
+var successions = map[string]func(*testing.T, func(*succession)) *document.Plan{
+	"recovery": func(t *testing.T, edit func(*succession)) *document.Plan {
 		var s succession
 		g := plantest.Of("recovery", "", func(st *state.State) {
 			plantest.Lost(st)
@@ -59,7 +61,7 @@ var successions = map[string]func(*testing.T, func(*succession)) *plan.Plan{
 		})
 		return plantest.Protected(t, g.With(s.config(plantest.Ruled(3, plantest.AllRungs, ""))), "")
 	},
-	"refill": func(t *testing.T, edit func(*succession)) *plan.Plan {
+	"refill": func(t *testing.T, edit func(*succession)) *document.Plan {
 		var s succession
 		g := plantest.ReplacedWorker(func(st *state.State) {
 			plantest.Keep(st, s.backUp(st, "w1", edit))
@@ -68,7 +70,7 @@ var successions = map[string]func(*testing.T, func(*succession)) *plan.Plan{
 		})
 		return plantest.Protected(t, g.With(s.config(g.Config)), "")
 	},
-	"move": func(t *testing.T, edit func(*succession)) *plan.Plan {
+	"move": func(t *testing.T, edit func(*succession)) *document.Plan {
 		st, arriving := movingSwarm(), plantest.Observed(3)
 		plantest.WipedHost(arriving, "w1")
 		s := succession{old: st.Host("w1"), next: arriving.Host("w1"), service: &st.Swarm.Applications[0]}
@@ -124,9 +126,9 @@ func TestANewHostIsComparedWithTheOldOne(t *testing.T) {
 		for way, planned := range successions {
 			t.Run(name+" in a "+way, func(t *testing.T) {
 				p := planned(t, c.edit)
-				codes := slices.Concat(lists.Map(p.Hazards, func(h plan.Hazard) string { return h.Code }), lists.Map(p.Unmet, func(u plan.Unmet) string { return u.Code }))
+				codes := slices.Concat(lists.Map(p.Hazards, func(h document.Hazard) string { return h.Code }), lists.Map(p.Unmet, func(u cluster.Unmet) string { return u.Code }))
 				codes = lists.SortedUnique(lists.Filter(codes, func(code string) bool { return code == diag.HostUnfit || code == diag.HostDiffers }))
-				arrives := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume || s.Kind == plan.StopOld })
+				arrives := slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume || s.Kind == document.StopOld })
 				if strings.Join(codes, " ") != c.code || arrives == (c.code == diag.HostUnfit) || !strings.Contains(plantest.AllWords(p), c.says) {
 					t.Errorf("want the code %q and the words %q; the data arrive: %t; got:\n%s", c.code, c.says, arrives, plantest.AllWords(p))
 				}

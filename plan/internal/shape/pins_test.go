@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // rejoin gives a worker another ID, and removes its old entry.
@@ -72,7 +72,7 @@ func TestAPinFollowsItsHostAcrossBackups(t *testing.T) {
 			w.backUpAgain(2 * time.Hour)
 			w.backUpAgain(time.Hour)
 			p := w.plan()
-			adapt := lists.Find(p.Steps, func(s plan.Step) bool { return s.Adapt != nil })
+			adapt := lists.Find(p.Steps, func(s document.Step) bool { return s.Adapt != nil })
 			if (adapt.Adapt == nil) != (c.want == "") || !strings.Contains(adapt.Reason, c.want) {
 				t.Errorf("the steps are %q, and do not write %q: %s", shapeSteps(p), c.want, adapt.Reason)
 			}
@@ -84,7 +84,7 @@ func TestAPinFollowsItsHostAcrossBackups(t *testing.T) {
 }
 
 func TestATieToAHostFromATemplateFitsNoOther(t *testing.T) {
-	tiesOf := func(p *plan.Plan) (homes []state.Home) {
+	tiesOf := func(p *document.Plan) (homes []state.Home) {
 		for _, s := range p.Steps {
 			if s.Tie != nil {
 				homes = append(homes, s.Tie.Home)

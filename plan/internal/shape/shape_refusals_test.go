@@ -6,9 +6,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/testing/plantest"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestTheBlocksOfARefusalMakeItAMove(t *testing.T) {
@@ -118,7 +118,7 @@ func TestADeadWorkersJoinIsHeldUntilItHasASuccessor(t *testing.T) {
 				t.Fatalf("the join is not held: %s; %+v", plantest.StepsOf(refused), refused.Unmet)
 			}
 			w.write(refused.Unmet[0].HCL)
-			if p := w.plan(); outcomesOf(p) != "shop_db restored w3" || len(p.Unmet)+len(apply.NeedsApproval(p)) > 0 {
+			if p := w.plan(); outcomesOf(p) != "shop_db restored w3" || len(p.Unmet)+len(document.CodesNeedingApproval(p)) > 0 {
 				t.Errorf("with\n%s\nthe plan is %s; %+v", refused.Unmet[0].HCL, outcomesOf(p), p.Unmet)
 			}
 		})

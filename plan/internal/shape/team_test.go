@@ -19,6 +19,7 @@ import (
 	"github.com/requeen/requeen/internal/world/engine"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // team is a swarm of three managers and two workers whose backup finds the applications, as that of init does. Its services
@@ -193,7 +194,7 @@ func (w *team) input() plan.Input {
 		AcceptedLosses: w.accepted, Move: plan.MoveRequest{Ahead: true}}
 }
 
-func (w *team) build(in plan.Input) *plan.Plan {
+func (w *team) build(in plan.Input) *document.Plan {
 	w.t.Helper()
 	p, err := plan.Build(in)
 	if err != nil {
@@ -202,4 +203,4 @@ func (w *team) build(in plan.Input) *plan.Plan {
 	return p
 }
 
-func (w *team) plan() *plan.Plan { return w.build(w.input()) }
+func (w *team) plan() *document.Plan { return w.build(w.input()) }

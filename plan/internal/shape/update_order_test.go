@@ -8,7 +8,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestThePlanAfterAKilledRunRestoresUpdateSettings(t *testing.T) {
@@ -16,8 +16,8 @@ func TestThePlanAfterAKilledRunRestoresUpdateSettings(t *testing.T) {
 		w := recordedOnW1(t)
 		w.services[0].Spec.Labels = map[string]string{state.StopFirstOverrideLabel: "order=start-first"}
 		w.services[0].UpdateStatus = &swarm.UpdateStatus{State: update}
-		restores := func(s plan.Step) bool {
-			return s.Kind == plan.Resume && strings.Contains(s.Reason, "own update settings")
+		restores := func(s document.Step) bool {
+			return s.Kind == document.Resume && strings.Contains(s.Reason, "own update settings")
 		}
 		if got := slices.ContainsFunc(w.plan().Steps, restores); got != want {
 			t.Errorf("%s: the plan has the step: %v", update, got)

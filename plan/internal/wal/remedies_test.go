@@ -8,7 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestRemedyForLostDataKeepsTheWAL(t *testing.T) {
@@ -17,7 +17,7 @@ func TestRemedyForLostDataKeepsTheWAL(t *testing.T) {
 	for i := range recovery.State.Hosts {
 		recovery.State.Hosts[i].Storage = nil // The plan can't tell whether the volume has data, and explains both cases.
 	}
-	remedyOf := func(p *plan.Plan) string {
+	remedyOf := func(p *document.Plan) string {
 		match := regexp.MustCompile(`-restore=(\S+) -only=volume.pg`).FindStringSubmatch(plantest.AllWords(p))
 		if match == nil {
 			t.Fatalf("the plan offers no restore:\n%s\n%s", plantest.AllWords(p), plantest.UnmetText(p))

@@ -10,7 +10,6 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -31,7 +30,7 @@ func TestNoticeOfANewSlot(t *testing.T) {
 		"given up by the server": {edit: givenUp, namesOther: true},
 	} {
 		steps := planWithBlock(t, running(test.edit)).Steps
-		notice := lists.Find(steps, func(s plan.Step) bool { return s.Kind == document.CreateSlot }).Notice
+		notice := lists.Find(steps, func(s document.Step) bool { return s.Kind == document.CreateSlot }).Notice
 		if strings.Contains(notice, "slot cdc") != test.namesOther || strings.Contains(notice, "ignore_slots") != test.namesPatroni {
 			t.Errorf("%s: the notice is %q", name, notice)
 		}

@@ -81,15 +81,17 @@ func inputWith(t *testing.T, g plantest.Golden, lines string) plan.Input {
 	return plantest.Given(t, g)
 }
 
-func planWithBlock(t *testing.T, g plantest.Golden) *plan.Plan {
+func planWithBlock(t *testing.T, g plantest.Golden) *document.Plan {
 	t.Helper()
 	return plantest.PlanOf(t, inputWith(t, g, pointInTimeBlock))
 }
 
-func has(p *plan.Plan, kind plan.Kind) bool { return slices.Contains(plantest.KindsOf(p), kind) }
+func has(p *document.Plan, kind document.Kind) bool {
+	return slices.Contains(plantest.KindsOf(p), kind)
+}
 
 // onlyReplay returns the plan's replay with its base backup, or zero values.
-func onlyReplay(p *plan.Plan) (_ document.Replay, backup string) {
+func onlyReplay(p *document.Plan) (_ document.Replay, backup string) {
 	for _, s := range p.Steps {
 		if len(s.Replays()) > 0 {
 			return s.Replays()[0], s.DataRestore.Backup
@@ -99,15 +101,15 @@ func onlyReplay(p *plan.Plan) (_ document.Replay, backup string) {
 }
 
 func TestSlotsFollowTheBlock(t *testing.T) {
-	if p := planWithBlock(t, running(nil)); has(p, document.CreateSlot) || has(p, document.DropSlot) || has(p, plan.Verify) {
+	if p := planWithBlock(t, running(nil)); has(p, document.CreateSlot) || has(p, document.DropSlot) || has(p, document.Verify) {
 		t.Errorf("a server whose WAL is stored gets the steps %s", plantest.StepsOf(p))
 	}
 	justAdvanced := running(func(_ *state.State, db *state.LocalDatabase) { db.WAL.KeptFrom = positionAt(0) })
-	if p := planWithBlock(t, justAdvanced); has(p, plan.Verify) {
+	if p := planWithBlock(t, justAdvanced); has(p, document.Verify) {
 		t.Errorf("a run between the listing and the server's answer causes the steps %s", plantest.StepsOf(p))
 	}
 	withoutSlot := running(func(_ *state.State, db *state.LocalDatabase) { db.HasWALSlot, db.WAL.KeptFrom = false, 0 })
-	if p := planWithBlock(t, withoutSlot); !has(p, document.CreateSlot) || !has(p, plan.Verify) {
+	if p := planWithBlock(t, withoutSlot); !has(p, document.CreateSlot) || !has(p, document.Verify) {
 		t.Errorf("a server without a slot gets the steps %s; %s", plantest.StepsOf(p), plantest.UnmetText(p))
 	}
 	if p := plantest.Protected(t, running(nil), ""); !has(p, document.DropSlot) {

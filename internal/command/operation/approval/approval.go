@@ -18,7 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -66,22 +66,22 @@ func (g Given) WithReplacedDirectoriesAccepted(cfg *schema.Config, st *state.Sta
 
 // Ask asks the user to approve a plan, unless -auto-approve or -digest makes that unnecessary. A destructive plan needs
 // the cluster's name as the answer. Ask returns flags, the approval from the command line, with the answer added.
-func Ask(ws *workspace.Workspace, p *plan.Plan, flags apply.Approval) (apply.Approval, error) {
+func Ask(ws *workspace.Workspace, p *document.Plan, flags apply.Approval) (apply.Approval, error) {
 	return ask(ws, p, flags, "Nothing was changed.")
 }
 
 // AskAfterRun is Ask for a command that has already finished an interrupted run, and so has changed something.
-func AskAfterRun(ws *workspace.Workspace, p *plan.Plan, flags apply.Approval) (apply.Approval, error) {
+func AskAfterRun(ws *workspace.Workspace, p *document.Plan, flags apply.Approval) (apply.Approval, error) {
 	return ask(ws, p, flags, "No step of the new plan was run.")
 }
 
 // ask implements Ask. consequence is printed if the plan is not approved.
-func ask(ws *workspace.Workspace, p *plan.Plan, flags apply.Approval, consequence string) (apply.Approval, error) {
+func ask(ws *workspace.Workspace, p *document.Plan, flags apply.Approval, consequence string) (apply.Approval, error) {
 	if ws.AutoApprove || flags.Digest != "" {
 		return flags, nil
 	}
 	confirm, question, answer := ws.RequireTypedAnswer, "\nRun these steps? Type \"yes\" to run them: ", "yes"
-	if needed := apply.NeedsApproval(p); len(needed) > 0 && len(flags.Codes) == 0 {
+	if needed := document.CodesNeedingApproval(p); len(needed) > 0 && len(flags.Codes) == 0 {
 		question = fmt.Sprintf("\n%s (%s).\nTo run it, type the cluster's name: ",
 			view.DescribeApprovalReason(p, needed), strings.Join(needed, ", "))
 		confirm, answer = ws.RequireTypedClusterName, p.Cluster
@@ -104,7 +104,7 @@ func (e DeclinedError) Unwrap() error { return e.SilentExitStatus }
 // NeedsNewApprovalError returns the error for an interrupted run that needs a new approval. missing is the error of apply.Check.
 func NeedsNewApprovalError(run workspace.InterruptedRun, missing error) diag.Diagnostic {
 	row, _ := diag.Lookup(diag.ApprovalLapsed)
-	needed := apply.NeedsApproval(run.Plan)
+	needed := document.CodesNeedingApproval(run.Plan)
 	detail := fmt.Sprintf("It started at %s: %s. It has not replaced or destroyed anything yet. "+
 		"The next steps need your approval (%s). Nothing was changed.",
 		words.Time(run.BeganAt), run.Plan.Summary, strings.Join(needed, ", "))
@@ -118,7 +118,7 @@ func NeedsNewApprovalError(run workspace.InterruptedRun, missing error) diag.Dia
 
 // StaleRunApprovalCoversPlan reports whether the approval of an interrupted run, which was closed as stale, also covers
 // a new plan, and prints why. digest is the value of -digest, or "".
-func StaleRunApprovalCoversPlan(ws *workspace.Workspace, run workspace.InterruptedRun, p *plan.Plan, digest string) bool {
+func StaleRunApprovalCoversPlan(ws *workspace.Workspace, run workspace.InterruptedRun, p *document.Plan, digest string) bool {
 	if digest != "" && digest != run.PlanDigest {
 		return false
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/testing/fixture"
 	"github.com/requeen/requeen/internal/testing/workspacetest"
 	"github.com/requeen/requeen/internal/world/privatedir"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 // Nobody is asked where nobody can answer, or nobody is to be asked: the error says
 // which, and how it is done without a question.
 func TestNobodyIsAsked(t *testing.T) {
-	p := &plan.Plan{Cluster: "prod", Steps: []plan.Step{{ID: 1, Kind: plan.Stop, Node: "m1", Risk: plan.Interrupts}}}
+	p := &document.Plan{Cluster: "prod", Steps: []document.Step{{ID: 1, Kind: document.Stop, Node: "m1", Risk: document.Interrupts}}}
 	s := workspacetest.New(t, io.Discard, io.Discard)
 	s.In = strings.NewReader("yes\n")
 	for questions, why := range map[bool]string{false: "-input=false is set", true: "not a terminal"} {
@@ -54,8 +54,8 @@ func TestNobodyIsAsked(t *testing.T) {
 // TestLapsedNamesTheWaysOn: to approve it again, and to give it up.
 func TestLapsedNamesTheWaysOn(t *testing.T) {
 	c := workspace.InterruptedRun{PlanDigest: "sha256:ab", Journal: apply.Journal{BeganAt: time.Date(2025, 3, 10, 3, 0, 0, 0, time.UTC)},
-		Plan: &plan.Plan{Summary: "1 recovery", Hazards: []plan.Hazard{{Code: "RQ125", Step: 1}},
-			Steps: []plan.Step{{ID: 1, Kind: plan.Restore, Risk: plan.Destructive}}}}
+		Plan: &document.Plan{Summary: "1 recovery", Hazards: []document.Hazard{{Code: "RQ125", Step: 1}},
+			Steps: []document.Step{{ID: 1, Kind: document.Restore, Risk: document.Destructive}}}}
 	text := NeedsNewApprovalError(c, apply.Check(c.Plan, c.PlanDigest, apply.Approval{Digest: "sha256:other"})).Error()
 	for _, want := range []string{"2025-03-10 03:00 UTC", "Nothing was changed", "requeen abandon", "-approve=RQ125", "sha256:ab"} {
 		if !strings.Contains(text, want) {

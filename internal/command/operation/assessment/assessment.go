@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
@@ -42,7 +42,7 @@ func NewAssessor(ws *workspace.Workspace) *Assessor {
 type NewBackups struct {
 	Made []state.Backup
 	// MissingSourcesByBackupID lists the sources that each backup lacks, by its ID.
-	MissingSourcesByBackupID map[string][]apply.LeftOut
+	MissingSourcesByBackupID map[string][]ports.LeftOut
 }
 
 // HasRegularBackupOfBlock reports whether there is a new regular backup of a block.

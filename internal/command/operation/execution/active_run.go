@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
@@ -21,7 +22,7 @@ import (
 	"github.com/requeen/requeen/internal/world/effects"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/engine"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // activeRun serves the callbacks of package apply during one run, and collects what they report.
@@ -69,9 +70,9 @@ func (a *activeRun) newStepEffects() *effects.World {
 }
 
 // wrapSink returns its sink unchanged. The lab's build replaces it, to inspect the daemons after every step.
-var wrapSink = func(_ *workspace.Workspace, _ *plan.Plan, sink apply.Sink) apply.Sink { return sink }
+var wrapSink = func(_ *workspace.Workspace, _ *document.Plan, sink ports.Sink) ports.Sink { return sink }
 
-func (a *activeRun) newPorts(world *effects.World) apply.Ports {
+func (a *activeRun) newPorts(world *effects.World) ports.Ports {
 	all := world.Ports()
 	all.Observer, all.Clock = a.tracker, workspace.SystemClock{}
 	all.Sink = wrapSink(a.ws, a.job.Plan, a.newSink())
@@ -115,7 +116,7 @@ func (a *activeRun) recordPendingChecks(ctx context.Context, seen *state.State, 
 	return err
 }
 
-func isMoveStage(p *plan.Plan) bool { return p.Move != nil && p.Move.Stage != "" }
+func isMoveStage(p *document.Plan) bool { return p.Move != nil && p.Move.Stage != "" }
 
 func (a *activeRun) saveKnownBackupLists(ctx context.Context) {
 	a.tracker.Knowledge = a.planner.Observer.VanishedBackupDetector.SaveListsAndNoteLosses(ctx,
@@ -130,8 +131,8 @@ func (a *activeRun) saveKnownBackupLists(ctx context.Context) {
 // redeployed with new data would give a suspect one.
 func (a *activeRun) refreshPlannedSourceDirectories(ctx context.Context) {
 	steps := a.job.Plan.Steps
-	reads := lists.Filter(steps, func(step plan.Step) bool { return step.Kind == plan.ArchiveData && step.Data != nil })
-	if len(reads) == 0 || slices.ContainsFunc(steps, plan.Step.RestoresData) {
+	reads := lists.Filter(steps, func(step document.Step) bool { return step.Kind == document.ArchiveData && step.Data != nil })
+	if len(reads) == 0 || slices.ContainsFunc(steps, document.Step.RestoresData) {
 		return
 	}
 	st, err := a.tracker.ObserveStorage(ctx)

@@ -27,7 +27,7 @@ import (
 // CompareWithBackups returns a task for each part that differs from its backup, outside a run.
 func (e *Executor) CompareWithBackups(
 	ctx context.Context, known observation.Knowledge, list []document.Comparison,
-) []plan.Hazard {
+) []document.Hazard {
 	a := e.newActiveRun(PriorProgress{Basis: planning.Basis{Known: known}}, Job{})
 	tasks, _ := a.compareWithBackups(ctx, a.newStepEffects(), list)
 	return tasks
@@ -37,7 +37,7 @@ func (e *Executor) CompareWithBackups(
 // containers among them. A comparison that fails counts as a difference.
 func (a *activeRun) compareWithBackups(
 	ctx context.Context, world *effects.World, list []document.Comparison,
-) (tasks []plan.Hazard, faults []state.Debt) {
+) (tasks []document.Hazard, faults []state.Debt) {
 	for _, one := range list {
 		c := backupComparison{
 			Comparison: one, ws: a.ws, world: world, excludedParts: slices.Concat(a.job.Request.Exclude, one.Excluded),
@@ -63,7 +63,7 @@ type backupComparison struct {
 	// excludedParts lists the parts that the plan leaves out, or the command that continues it.
 	excludedParts []string
 
-	tasks []plan.Hazard
+	tasks []document.Hazard
 	// pendingChecksForDifferences holds a pending check for each service or container that differs from the backup.
 	pendingChecksForDifferences []state.Debt
 }
@@ -73,7 +73,7 @@ func (c *backupComparison) isExcluded(part string) bool {
 }
 
 func (c *backupComparison) addTask(cause, instruction string, commands ...string) {
-	task := plan.Hazard{Code: diag.NotAsItWas, Text: words.Sentence(cause), Remedy: instruction}
+	task := document.Hazard{Code: diag.NotAsItWas, Text: words.Sentence(cause), Remedy: instruction}
 	c.tasks = append(c.tasks, task.AsTask(document.TaskMissing, commands...))
 }
 
@@ -82,7 +82,7 @@ func (c *backupComparison) addTask(cause, instruction string, commands ...string
 func (c *backupComparison) compareAndRecordPendingCheck(name, node string, compare func()) {
 	before := len(c.tasks)
 	compare()
-	texts := lists.Map(c.tasks[before:], func(h plan.Hazard) string { return h.Text + " " + h.Remedy })
+	texts := lists.Map(c.tasks[before:], func(h document.Hazard) string { return h.Text + " " + h.Remedy })
 	if len(texts) == 0 {
 		return
 	}

@@ -8,14 +8,13 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/engine"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
 func reportedBy(compare func(*backupComparison)) string {
 	c := &backupComparison{Comparison: document.Comparison{Backup: "B"}}
 	compare(c)
-	return strings.Join(lists.Map(c.tasks, func(h plan.Hazard) string { return h.Text + " " + h.Task.Commands }), "\n")
+	return strings.Join(lists.Map(c.tasks, func(h document.Hazard) string { return h.Text + " " + h.Task.Commands }), "\n")
 }
 
 func TestComparedService(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/command/operation/interrupt"
@@ -14,11 +13,12 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/recording"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/rules/review"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/statemgr"
 	"github.com/requeen/requeen/internal/world/observe"
-	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/stale"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // CheckPlanFileAgainstRecord checks a plan file against the state record, before anything is locked or backed up. It
@@ -147,8 +147,8 @@ func (c *savedPlanConfirmation) checkApprovalCoversNewPlan(ctx context.Context, 
 	}
 	if differences := review.DescribeUnapprovedEffects(reviewed, now); len(differences) > 0 {
 		differences = append(review.DescribeNewUnmetGoals(reviewed, current), differences...)
-		return &apply.StaleError{Begun: isResumed, Changes: lists.Map(differences, func(text string) plan.Change {
-			return plan.Change{Kind: stale.EffectsChanged, Text: text, Remedy: diag.Remedy(diag.PlanStale)}
+		return &apply.StaleError{Begun: isResumed, Changes: lists.Map(differences, func(text string) stale.Change {
+			return stale.Change{Kind: stale.EffectsChanged, Text: text, Remedy: diag.Remedy(diag.PlanStale)}
 		})}
 	}
 	c.droppedStepIDs = review.ObsoleteStepIDs(saved, current)
@@ -165,7 +165,7 @@ func (c *savedPlanConfirmation) checkApprovalCoversNewPlan(ctx context.Context, 
 }
 
 // reasonToOmit returns why a step must not run, or "". It implements apply.Request.Omits.
-func (c *savedPlanConfirmation) reasonToOmit(step plan.Step) string {
+func (c *savedPlanConfirmation) reasonToOmit(step document.Step) string {
 	switch reviewed := c.prior.Approvals.EarlierReviewedEffects; {
 	case slices.Contains(c.droppedStepIDs, step.ID):
 		return "a new plan no longer has this step"

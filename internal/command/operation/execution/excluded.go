@@ -13,7 +13,6 @@ import (
 	"github.com/requeen/requeen/internal/world/effects"
 	"github.com/requeen/requeen/internal/world/effects/restore"
 	"github.com/requeen/requeen/internal/world/host"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -48,7 +47,7 @@ func ExcludedPatterns(c *cluster.Cluster, aside restore.Aside) (patterns []strin
 
 // tasksForExcludedSetAsideFiles returns a task for each place where the run has set aside files that no undo brings back: backups
 // exclude them now, and the restored backup did not.
-func (a *activeRun) tasksForExcludedSetAsideFiles(ctx context.Context, world *effects.World) (tasks []plan.Hazard) {
+func (a *activeRun) tasksForExcludedSetAsideFiles(ctx context.Context, world *effects.World) (tasks []document.Hazard) {
 	if len(world.Restores.Asides()) == 0 || a.tracker.Latest == nil {
 		return nil
 	}
@@ -61,7 +60,7 @@ func (a *activeRun) tasksForExcludedSetAsideFiles(ctx context.Context, world *ef
 		if file == "" {
 			continue
 		}
-		tasks = append(tasks, plan.Hazard{Code: diag.DataReplaced, Node: aside.Node,
+		tasks = append(tasks, document.Hazard{Code: diag.DataReplaced, Node: aside.Node,
 			Text: fmt.Sprintf("The restore has set aside files that your backups now exclude, such as %q. "+
 				"Undoing the restore does not bring them back.", file),
 			Remedy: fmt.Sprintf("On %s, move the files that you need from %s to %s.", aside.Node, aside.Path, aside.Place),

@@ -17,7 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
 	"github.com/requeen/requeen/internal/world/host"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Executor runs plans in one workspace. It keeps nothing from one run to the next.
@@ -39,7 +39,7 @@ func (e *Executor) RefreshSourcesAndMarkLosses(ctx context.Context, prior PriorP
 	if job.Origin != JustPlanned {
 		a.refreshPlannedSourceDirectories(ctx)
 	}
-	if slices.ContainsFunc(job.Plan.Steps, plan.Step.Writes) {
+	if slices.ContainsFunc(job.Plan.Steps, document.Step.Writes) {
 		e.planner.Observer.VanishedBackupDetector.MarkSuspectAfterNewLosses(ctx)
 	}
 	return a.tracker.Knowledge
@@ -73,8 +73,8 @@ func (e *Executor) Execute(ctx context.Context, prior PriorProgress, job Job, in
 }
 
 // findUserTasks returns what a run leaves to the user.
-func (a *activeRun) findUserTasks(ctx context.Context, world *effects.World, run Run) []plan.Hazard {
-	var hazards []plan.Hazard
+func (a *activeRun) findUserTasks(ctx context.Context, world *effects.World, run Run) []document.Hazard {
+	var hazards []document.Hazard
 	if run.HasPassedAllRestoreSteps() && !run.LacksData { // otherwise the error names the parts, and how to continue
 		differences, faults := a.compareWithBackups(ctx, world, run.Plan.Comparisons)
 		hazards = differences
@@ -126,7 +126,7 @@ func (e *Executor) ExecuteMoveStage(ctx context.Context, prior PriorProgress, st
 
 // ExecuteInSandbox runs a plan in the workspace of a drill. It takes no locks, and records nothing in the swarm.
 func (e *Executor) ExecuteInSandbox(
-	ctx context.Context, p *plan.Plan, journalRoot string, sink apply.Sink, drill ports.Drill,
+	ctx context.Context, p *document.Plan, journalRoot string, sink ports.Sink, drill ports.Drill,
 ) error {
 	encoded, err := planning.Encode(p)
 	if err != nil {
@@ -152,9 +152,9 @@ func (e *Executor) RecheckAwaitedServices(ctx context.Context, known observation
 }
 
 // WithProbeReuseIfHostsUnchanged returns a context that lets a plan reuse the hosts' recent probes, if its steps change no host.
-func WithProbeReuseIfHostsUnchanged(ctx context.Context, p *plan.Plan) context.Context {
-	changesHost := func(s plan.Step) bool {
-		onlyReads := s.Kind == plan.ArchiveData || s.Kind == plan.Verify || s.Live
+func WithProbeReuseIfHostsUnchanged(ctx context.Context, p *document.Plan) context.Context {
+	changesHost := func(s document.Step) bool {
+		onlyReads := s.Kind == document.ArchiveData || s.Kind == document.Verify || s.Live
 		return !onlyReads && !s.OnRepository()
 	}
 	if slices.ContainsFunc(p.Steps, changesHost) {

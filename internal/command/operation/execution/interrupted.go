@@ -6,7 +6,8 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/planning"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/rules/stale"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // CloseInterruptedRun closes the journal of an interrupted run that can't be finished. It restarts a manager that the
@@ -54,13 +55,13 @@ func (a *activeRun) checkRecoveryIsReversible(ctx context.Context) error {
 
 // UndoRecoveryWithoutJournal undoes a recovery for which this machine has no journal. The caller must hold the locks.
 func (e *Executor) UndoRecoveryWithoutJournal(ctx context.Context, prior PriorProgress, left apply.LeftOnHosts) Run {
-	a := e.newActiveRun(prior, Job{EncodedPlan: planning.EncodedPlan{Plan: &plan.Plan{}}})
+	a := e.newActiveRun(prior, Job{EncodedPlan: planning.EncodedPlan{Plan: &document.Plan{}}})
 	err := left.GiveUp(ctx, a.newPorts(a.newStepEffects()))
 	return a.withCollectedResults(Run{Purpose: ForAuxiliaryWork, Err: err})
 }
 
 // FindChangesMakingPlanStale returns the changes in the cluster that make the plan of an interrupted run stale. It runs no step.
-func (e *Executor) FindChangesMakingPlanStale(ctx context.Context, prior PriorProgress, job Job) ([]plan.Change, Run) {
+func (e *Executor) FindChangesMakingPlanStale(ctx context.Context, prior PriorProgress, job Job) ([]stale.Change, Run) {
 	a := e.newActiveRun(prior, job)
 	changes, err := apply.Outdated(ctx, a.newPorts(a.newStepEffects()), a.newRequest(nil))
 	return changes, a.withCollectedResults(Run{Purpose: ForAuxiliaryWork, Err: err})

@@ -11,7 +11,6 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/view"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -20,11 +19,11 @@ import (
 type Progress struct {
 	planning.Basis
 	// Plan is the last plan that apply has taken up, by which the command's result is judged. It is nil before the first.
-	Plan *plan.Plan
+	Plan *document.Plan
 	// Runs lists the runs in their order, without their observations.
 	Runs []Run
 	// UserTasks lists what the user has to do afterwards.
-	UserTasks []plan.Hazard
+	UserTasks []document.Hazard
 }
 
 // WithRun returns the progress after a run.
@@ -47,7 +46,7 @@ func (p Progress) WithMoveRun(run Run) Progress {
 }
 
 // WithTasks returns the progress with more tasks. It skips those that are already listed.
-func (p Progress) WithTasks(tasks ...plan.Hazard) Progress {
+func (p Progress) WithTasks(tasks ...document.Hazard) Progress {
 	p.UserTasks = lists.AppendIfAbsent(slices.Clip(p.UserTasks), tasks...)
 	return p
 }
@@ -67,7 +66,7 @@ func (p Progress) MayHaveChangedApplications() bool {
 }
 
 // ViewOfLastRun returns the view of the last run of a plan, or nil if there is none.
-func (p Progress) ViewOfLastRun(shown *plan.Plan) *view.Run {
+func (p Progress) ViewOfLastRun(shown *document.Plan) *view.Run {
 	for _, run := range slices.Backward(p.Runs) {
 		if run.Plan == shown && run.View != nil {
 			return run.View
@@ -121,7 +120,7 @@ func (p Progress) PriorForNextRun() PriorProgress {
 }
 
 // UserTasksAmongHazards returns the hazards that ask the user to do something. Their restore commands get the workspace's -as-of.
-func UserTasksAmongHazards(ws *workspace.Workspace, hazards ...plan.Hazard) (tasks []plan.Hazard) {
+func UserTasksAmongHazards(ws *workspace.Workspace, hazards ...document.Hazard) (tasks []document.Hazard) {
 	const restoreCommand = "requeen apply -restore="
 	addAsOf := strings.NewReplacer(restoreCommand, "requeen apply"+workspace.AsOfFlagSuffix(ws.AsOf)+" -restore=")
 	for _, h := range hazards {
@@ -134,7 +133,7 @@ func UserTasksAmongHazards(ws *workspace.Workspace, hazards ...plan.Hazard) (tas
 }
 
 // BackUpRestoredStateTask returns the task of backing up a restored state, for the given reason.
-func BackUpRestoredStateTask(reason string) plan.Hazard {
-	task := plan.Hazard{Code: diag.LeftAsItIs, Text: reason, Remedy: "Back up the restored state"}
+func BackUpRestoredStateTask(reason string) document.Hazard {
+	task := document.Hazard{Code: diag.LeftAsItIs, Text: reason, Remedy: "Back up the restored state"}
 	return task.AsTask(document.TaskRequired, "requeen apply -backup")
 }

@@ -7,18 +7,17 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
 // recordRestoredSources records the sources that some steps have restored. It implements apply.Request.RecordRestored. The
 // recovery of a lost host repeats those restores that were complete.
-func (a *activeRun) recordRestoredSources(ctx context.Context, seen *state.State, steps []plan.Step) {
+func (a *activeRun) recordRestoredSources(ctx context.Context, seen *state.State, steps []document.Step) {
 	done := *a.job.Plan
 	done.Steps = steps
 	parts := document.RevertedBy(&done, cluster.Join(a.ws.Config(), seen), a.ws.Now())
 	for i, part := range parts {
-		parts[i].IsComplete = slices.ContainsFunc(steps, func(step plan.Step) bool {
+		parts[i].IsComplete = slices.ContainsFunc(steps, func(step document.Step) bool {
 			d := step.DataRestore
 			replacesAllFiles := d.Inside == nil && (d.Replace || d.Gone)
 			return d.Kind+"."+d.Name == part.ID && replacesAllFiles
@@ -34,7 +33,7 @@ func (a *activeRun) recordRestoredSources(ctx context.Context, seen *state.State
 // the amended run.
 func (e *Executor) RecordRestoresRecoveryWouldUndo(ctx context.Context, run Run) Run {
 	p, a := run.Plan, run.active
-	restores := p.Rollback != nil || slices.ContainsFunc(p.Steps, plan.Step.RestoresData)
+	restores := p.Rollback != nil || slices.ContainsFunc(p.Steps, document.Step.RestoresData)
 	if !restores || run.Known.Swarm() == nil {
 		return run
 	}

@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/asked"
+	"github.com/requeen/requeen/internal/command/operation/asked"
 	"github.com/requeen/requeen/internal/command/operation/observation"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Options are a command's settings for the run of a plan.
@@ -76,7 +76,7 @@ const (
 // Run is the result of one call to package apply. It describes that call alone, and Progress collects those of a command.
 type Run struct {
 	apply.Result
-	Plan    *plan.Plan
+	Plan    *document.Plan
 	Purpose RunPurpose
 	Began   time.Time
 	// Err is nil if the run has succeeded.
@@ -95,7 +95,7 @@ type Run struct {
 
 	// ContainerHostnameTasks and UserTasks are what the user has to do afterwards. ContainerHostnameTasks concern the
 	// container hostnames under which restored data is stored, and UserTasks everything else.
-	ContainerHostnameTasks, UserTasks []plan.Hazard
+	ContainerHostnameTasks, UserTasks []document.Hazard
 	// HasPrintedBackupVerdict reports that a verdict on the run's backups was printed. AtRiskApplications lists the
 	// applications that it has found at risk or unprotected.
 	HasPrintedBackupVerdict bool
@@ -123,7 +123,7 @@ func (r Run) HasRecoveredSwarmAndData() bool {
 	if !isOfStep || failure.Step == 0 {
 		return r.Err == nil
 	}
-	return !slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+	return !slices.ContainsFunc(r.Plan.Steps, func(s document.Step) bool {
 		bringsBack := s.OfRecovery() || s.RestoresData() || r.Plan.Creates()
 		return bringsBack && s.ID >= failure.Step
 	})

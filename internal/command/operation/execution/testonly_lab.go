@@ -12,11 +12,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/engine"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // With the build tag lab, RQ_TESTONLY_MARGINS=FILE makes apply ask the managers after every step how many of them exist
@@ -26,10 +26,10 @@ func init() {
 	if file == "" {
 		return
 	}
-	wrapSink = func(ws *workspace.Workspace, p *plan.Plan, sink apply.Sink) apply.Sink {
-		return SinkFunc(func(e apply.Event) {
+	wrapSink = func(ws *workspace.Workspace, p *document.Plan, sink ports.Sink) ports.Sink {
+		return SinkFunc(func(e ports.Event) {
 			sink.Event(e)
-			if e.Type == apply.StepDone {
+			if e.Type == ports.StepDone {
 				compareMargin(ws, file, p.Steps[e.Step-1], possibleMargins(p, e.Step-1))
 			}
 		})
@@ -42,11 +42,11 @@ const marginTimeout = 20 * time.Second
 
 // possibleMargins returns the quorum margins that the swarm may have after a step. There are several during a backup,
 // because the host starts and unlocks its daemon by itself once the copy is made.
-func possibleMargins(p *plan.Plan, step int) []plan.Margin {
-	margins := []plan.Margin{p.Steps[step].Margin}
+func possibleMargins(p *document.Plan, step int) []document.Margin {
+	margins := []document.Margin{p.Steps[step].Margin}
 	if first := p.Steps[step]; first.Backup != "" {
 		for _, next := range p.Steps[step+1:] {
-			if next.Node != first.Node || next.Kind == plan.Verify {
+			if next.Node != first.Node || next.Kind == document.Verify {
 				break
 			}
 			margins = append(margins, next.Margin)
@@ -56,8 +56,8 @@ func possibleMargins(p *plan.Plan, step int) []plan.Margin {
 }
 
 // compareMargin polls until the observed margin matches a forecast one, and appends both to a file.
-func compareMargin(ws *workspace.Workspace, file string, step plan.Step, expected []plan.Margin) {
-	var seen plan.Margin
+func compareMargin(ws *workspace.Workspace, file string, step document.Step, expected []document.Margin) {
+	var seen document.Margin
 	var account string
 	for until := time.Now().Add(marginTimeout); ; {
 		seen, account = observeMargin(ws)
@@ -83,8 +83,8 @@ func compareMargin(ws *workspace.Workspace, file string, step plan.Step, expecte
 
 // matchesMargin reports whether an observed margin is one of the expected ones. Without a quorum the number of managers
 // can't be observed.
-func matchesMargin(expected []plan.Margin, seen plan.Margin) bool {
-	return slices.ContainsFunc(expected, func(m plan.Margin) bool {
+func matchesMargin(expected []document.Margin, seen document.Margin) bool {
+	return slices.ContainsFunc(expected, func(m document.Margin) bool {
 		if seen.Managers == 0 {
 			return m.Spare < 0
 		}
@@ -94,7 +94,7 @@ func matchesMargin(expected []plan.Margin, seen plan.Margin) bool {
 
 // observeMargin asks all declared managers in parallel, and returns the margin that one with a quorum sees, or zero. A
 // manager counts as down if its own daemon says so, whatever the leader still believes.
-func observeMargin(ws *workspace.Workspace) (plan.Margin, string) {
+func observeMargin(ws *workspace.Workspace) (document.Margin, string) {
 	declared := ws.Config().Nodes
 	accounts, inactive := make([][]state.SwarmNode, len(declared)), make([]string, len(declared))
 	var all sync.WaitGroup
@@ -116,7 +116,7 @@ func observeMargin(ws *workspace.Workspace) (plan.Margin, string) {
 	}
 	all.Wait()
 	for _, nodes := range accounts {
-		m := plan.Margin{}
+		m := document.Margin{}
 		text := ""
 		for _, n := range nodes {
 			if !n.Votes() {
@@ -134,7 +134,7 @@ func observeMargin(ws *workspace.Workspace) (plan.Margin, string) {
 			return m, text
 		}
 	}
-	return plan.Margin{}, fmt.Sprintf("no manager has a quorum in sight; not at work: %q", inactive)
+	return document.Margin{}, fmt.Sprintf("no manager has a quorum in sight; not at work: %q", inactive)
 }
 
 // askNodes asks one daemon for the swarm's nodes, and reports whether it is an active manager.

@@ -13,7 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/workspacetest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -38,7 +38,7 @@ func TestAQuickBackupFailsForItsDataOnAnUndeclaredNode(t *testing.T) {
 	cfg.Backups[0].Applications = &schema.Applications{Images: schema.ImagesNone}
 	s := workspacetest.With(t, cfg)
 	prior := PriorProgress{Basis: planning.Basis{Known: observation.WithInventory(s, st)}}
-	a := NewExecutor(planning.NewPlanner(s), assessment.NewAssessor(s)).newActiveRun(prior, Job{EncodedPlan: planning.EncodedPlan{Plan: &plan.Plan{}}})
+	a := NewExecutor(planning.NewPlanner(s), assessment.NewAssessor(s)).newActiveRun(prior, Job{EncodedPlan: planning.EncodedPlan{Plan: &document.Plan{}}})
 	for only, want := range map[string]int{"application.shop": 1, "application.blog": 0} {
 		quick := state.Backup{ID: "quick", Kind: state.KindQuick, Backup: cfg.Backups[0].Name, Only: []string{only}}
 		if texts := a.describeBackupGaps(t.Context(), apply.Result{Backups: []state.Backup{quick}}); len(texts) != want {

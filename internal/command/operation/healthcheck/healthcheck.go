@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -279,7 +279,7 @@ func (k *check) healthExpectations(ctx context.Context, st *state.State) health.
 func (c *Checker) JudgeOnce(ctx context.Context, workloads []state.Debt) ([]health.Finding, error) {
 	st, err := c.observer.Observe(host.WithCachedProbes(ctx), observe.Options{})
 	if err != nil || st.Swarm == nil {
-		return nil, cmp.Or(err, apply.ErrNoManager)
+		return nil, cmp.Or(err, ports.ErrNoManager)
 	}
 	expected := health.Expected{
 		Owed: state.Owed{Debts: workloads}, ContainerStatesByID: queryStandaloneContainerStates(ctx, c.ws, workloads),

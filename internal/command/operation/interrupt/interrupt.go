@@ -34,7 +34,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository/wait"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // IsInterruptError reports whether an error was caused by a signal or a cancelled context.
@@ -56,7 +56,7 @@ func NewHandler(cancelled <-chan struct{}) *Handler { return &Handler{cancelled:
 
 // WatchSignalsDuringRun catches signals while a plan runs. It returns a channel that the first interrupt closes, and a
 // function that must be called when the run has ended.
-func (h *Handler) WatchSignalsDuringRun(p *plan.Plan) (interrupted <-chan struct{}, stop func()) {
+func (h *Handler) WatchSignalsDuringRun(p *document.Plan) (interrupted <-chan struct{}, stop func()) {
 	interrupted, stopCatching := CatchSignals(p)
 	if h.cancelled != nil {
 		interrupted = h.cancelled
@@ -111,7 +111,7 @@ func isClosed(c <-chan struct{}) bool {
 //
 // SIGHUP and SIGPIPE are ignored. The terminal or a pager may go away, and the first Ctrl-C also ends a tee. None of
 // that may abort a step.
-func CatchSignals(p *plan.Plan) (interrupted <-chan struct{}, stop func()) {
+func CatchSignals(p *document.Plan) (interrupted <-chan struct{}, stop func()) {
 	signals, ignored := make(chan os.Signal, 2), make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	signal.Notify(ignored, syscall.SIGHUP, syscall.SIGPIPE)
@@ -138,9 +138,9 @@ func CatchSignals(p *plan.Plan) (interrupted <-chan struct{}, stop func()) {
 }
 
 // forcedExitMessage describes what a plan may leave behind if the process exits in the middle of a step.
-func forcedExitMessage(p *plan.Plan) string {
-	allSteps := func(match func(plan.Step) bool) bool { return lists.Count(p.Steps, match) == len(p.Steps) }
-	restoresSingleFiles := func(s plan.Step) bool { return s.Kind == plan.RestoreFiles && len(s.DataRestore.Routes) == 0 }
+func forcedExitMessage(p *document.Plan) string {
+	allSteps := func(match func(document.Step) bool) bool { return lists.Count(p.Steps, match) == len(p.Steps) }
+	restoresSingleFiles := func(s document.Step) bool { return s.Kind == document.RestoreFiles && len(s.DataRestore.Routes) == 0 }
 	switch {
 	case p.Move.IsCutOver():
 		return "\nStopped immediately. The applications may be down. To continue: requeen apply -cut-over. " +
@@ -148,25 +148,25 @@ func forcedExitMessage(p *plan.Plan) string {
 	case p.Maintains():
 		return "\nStopped immediately. A reboot or an installation that has started continues, and its node stays " +
 			"drained. To continue: requeen apply"
-	case p.Recovery != nil && p.Recovery.Rung != plan.RungStart:
+	case p.Recovery != nil && p.Recovery.Rung != document.RungStart:
 		return "\nStopped immediately. Until this recovery is complete, Docker may not start on its hosts, " +
 			"even after a reboot. To see which hosts: requeen status. To continue: requeen apply"
 	case slices.ContainsFunc(p.Steps, restoresSingleFiles):
 		return "\nStopped immediately. Some of the files may already be restored. To continue: requeen apply"
-	case p.Rollback != nil || allSteps(plan.Step.RestoresData):
+	case p.Rollback != nil || allSteps(document.Step.RestoresData):
 		return "\nStopped immediately. Services that wait for their data stay down. To continue: requeen apply"
-	case slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce }):
+	case slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Kind == document.Quiesce }):
 		return "\nStopped immediately. Some services may be scaled to 0 and stay down. " +
 			"A stopped manager is restarted by its own host. To continue: requeen apply. " +
 			"To give the run up and start the services again: requeen abandon"
-	case allSteps(plan.Step.BringsObjects):
+	case allSteps(document.Step.BringsObjects):
 		return "\nStopped immediately. Finished steps are not undone. To continue: requeen apply"
-	case allSteps(plan.Step.OnRepository):
+	case allSteps(document.Step.OnRepository):
 		return "\nStopped immediately. Deleted backups are gone, and an unfinished copy does not count. " +
 			"To continue: requeen apply"
-	case allSteps(plan.Step.Schedules):
+	case allSteps(document.Step.Schedules):
 		return "\nStopped immediately. To continue: requeen apply"
-	case allSteps(plan.Step.Shapes):
+	case allSteps(document.Step.Shapes):
 		return "\nStopped immediately. The swarm still finishes the current step. To continue: requeen apply"
 	}
 	return "\nStopped immediately. A stopped manager is restarted by its own host. To continue: requeen apply"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestMain(m *testing.M) {
@@ -19,7 +19,7 @@ func TestMain(m *testing.M) {
 
 // Whoever interrupts a backup twice while it reads a database is told that the database is down.
 func TestTheSecondInterruptNamesWhatStaysDown(t *testing.T) {
-	p := &plan.Plan{Steps: []plan.Step{{Kind: plan.Quiesce, Backup: "state"}, {Kind: plan.ArchiveData, Backup: "state"}, {Kind: plan.Resume, Backup: "state"}, {Kind: plan.Stop, Backup: "state"}}}
+	p := &document.Plan{Steps: []document.Step{{Kind: document.Quiesce, Backup: "state"}, {Kind: document.ArchiveData, Backup: "state"}, {Kind: document.Resume, Backup: "state"}, {Kind: document.Stop, Backup: "state"}}}
 	for _, want := range []string{"scaled to 0", "requeen apply", "requeen abandon"} {
 		if text := forcedExitMessage(p); !strings.Contains(text, want) {
 			t.Errorf("%q is not in: %s", want, text)
@@ -29,7 +29,7 @@ func TestTheSecondInterruptNamesWhatStaysDown(t *testing.T) {
 
 // unread is a run that says something once nobody reads it any more, and loses its terminal.
 func unread() {
-	first, stop := CatchSignals(&plan.Plan{})
+	first, stop := CatchSignals(&document.Plan{})
 	defer stop()
 	fmt.Println("step 1")
 	for _, s := range []syscall.Signal{syscall.SIGHUP, syscall.SIGTERM} {

@@ -8,7 +8,7 @@ import (
 	"os"
 	"os/user"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/state"
@@ -37,20 +37,20 @@ func HighestRunTokenOnHosts(st *state.State) uint64 {
 // LockClusterIfManagerAnswers takes the cluster's lock for the named run. It returns nil if no manager answers, because the swarm
 // stores the lock.
 func LockClusterIfManagerAnswers(
-	ctx context.Context, ws *workspace.Workspace, locker apply.Locker, st *state.State, run string,
-) (apply.ClusterLock, error) {
+	ctx context.Context, ws *workspace.Workspace, locker ports.Locker, st *state.State, run string,
+) (ports.ClusterLock, error) {
 	if st.Swarm == nil {
 		return nil, nil
 	}
-	return locker.LockCluster(ctx, apply.LockRequest{Cluster: ws.Config().Cluster.Name, SwarmID: st.Swarm.ID, Run: run,
-		Owner: ProcessOwnerName(), Above: HighestRunTokenOnHosts(st), Through: apply.Through(st),
+	return locker.LockCluster(ctx, ports.LockRequest{Cluster: ws.Config().Cluster.Name, SwarmID: st.Swarm.ID, Run: run,
+		Owner: ProcessOwnerName(), Above: HighestRunTokenOnHosts(st), Through: ports.AvailableManagers(st),
 		AreSchedulesCurrent: st.SchedulesRunOnly(ws.Version)})
 }
 
 // Locker takes the cluster's lock and the locks of repositories.
 type Locker interface {
-	apply.Locker
-	Lock(ctx context.Context, repository, run string, above uint64) (apply.Lock, error)
+	ports.Locker
+	Lock(ctx context.Context, repository, run string, above uint64) (ports.Lock, error)
 }
 
 // Request names the locks that LockClusterAndRepositories takes besides the cluster's.
@@ -68,7 +68,7 @@ type Request struct {
 func LockClusterAndRepositories(
 	ctx context.Context, ws *workspace.Workspace, locker Locker, st *state.State, request Request,
 ) (token uint64, release func(), err error) {
-	var locks []apply.Lock
+	var locks []ports.Lock
 	release = func() {
 		for _, l := range locks {
 			_ = l.Release(context.WithoutCancel(ctx)) // it becomes stale by itself
@@ -87,8 +87,8 @@ func LockClusterAndRepositories(
 		switch {
 		case err == nil:
 			locks, token = append(locks, held), max(token, held.Number())
-		case clusterLock != nil && errors.Is(err, apply.ErrNoRepositoryLock): // the cluster's lock excludes other runs
-		case errors.As(err, new(*apply.HeldError)), request.MaySkipFailedRepository == nil,
+		case clusterLock != nil && errors.Is(err, ports.ErrNoRepositoryLock): // the cluster's lock excludes other runs
+		case errors.As(err, new(*ports.HeldError)), request.MaySkipFailedRepository == nil,
 			!request.MaySkipFailedRepository(name, err):
 			return 0, release, err
 		}
@@ -99,10 +99,10 @@ func LockClusterAndRepositories(
 	return token, release, err
 }
 
-// ExplainLockHeldError turns an *apply.HeldError into a diagnostic with the consequence for this command, and advice on how to
+// ExplainLockHeldError turns an *ports.HeldError into a diagnostic with the consequence for this command, and advice on how to
 // wait. It returns any other error unchanged.
 func ExplainLockHeldError(err error, consequence, howToWait string) error {
-	held, isHeld := errors.AsType[*apply.HeldError](err)
+	held, isHeld := errors.AsType[*ports.HeldError](err)
 	if !isHeld {
 		return err
 	}
@@ -116,7 +116,7 @@ func ExplainLockHeldError(err error, consequence, howToWait string) error {
 }
 
 // ContextCancelledOnLockLoss returns a context that is cancelled when a lock is lost.
-func ContextCancelledOnLockLoss(ctx context.Context, held apply.Lock) (context.Context, context.CancelFunc) {
+func ContextCancelledOnLockLoss(ctx context.Context, held ports.Lock) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		select {
@@ -137,6 +137,6 @@ func RequestHeartbeatFromQuietHolder(ctx context.Context, ws *workspace.Workspac
 	}
 	if held := st.Swarm.Lock; held.IsQuiet && st.ObservedAt.Sub(held.AliveAt) >= state.LockStale/2 {
 		// If this fails, a dead holder is only noticed later.
-		_ = effects.New(ws.EffectsOptions()).Locks.RequestHeartbeat(ctx, st.Swarm.ID, apply.Through(st))
+		_ = effects.New(ws.EffectsOptions()).Locks.RequestHeartbeat(ctx, st.Swarm.ID, ports.AvailableManagers(st))
 	}
 }

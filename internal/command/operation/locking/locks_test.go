@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/fixture"
 	"github.com/requeen/requeen/internal/testing/workspacetest"
@@ -19,7 +19,7 @@ func TestLockAll(t *testing.T) {
 	s := workspacetest.With(t, &schema.Config{})
 	answers := &state.State{Swarm: &state.Swarm{ID: "sw"}, Hosts: []state.Host{{Name: "m1", RunToken: 7}}}
 	silent := &state.State{Hosts: answers.Hosts}
-	held, away := &apply.HeldError{Lock: state.Lock{Number: 12, Owner: "op@laptop"}}, errors.New("it is not mounted")
+	held, away := &ports.HeldError{Lock: state.Lock{Number: 12, Owner: "op@laptop"}}, errors.New("it is not mounted")
 	heldNAS := *held
 	heldNAS.Repository = "nas"
 	for name, tt := range map[string]struct {
@@ -29,7 +29,7 @@ func TestLockAll(t *testing.T) {
 		err     error
 	}{
 		"all":                           {answers, nil, []string{"", "nas"}, nil},
-		"another run holds the swarm's": {answers, map[string]error{"": held, "nas": apply.ErrNoRepositoryLock}, nil, held},
+		"another run holds the swarm's": {answers, map[string]error{"": held, "nas": ports.ErrNoRepositoryLock}, nil, held},
 		"the repository is away":        {answers, map[string]error{"nas": away}, []string{""}, nil},
 		"no manager answers":            {silent, nil, []string{"nas"}, nil},
 		"another run holds nas":         {silent, map[string]error{"nas": &heldNAS}, nil, &heldNAS},

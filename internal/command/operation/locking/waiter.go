@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/command/operation/interrupt"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/repository/lock"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -94,8 +96,8 @@ func (w *Waiter) ShouldReplanAfterWait(err error) bool {
 // IsLockedByAnotherRun reports whether an error means that another run holds a lock.
 func IsLockedByAnotherRun(err error) bool {
 	switch {
-	case errors.As(err, new(*apply.HeldError)),
-		errors.As(err, new(*apply.BusyError)),
+	case errors.As(err, new(*ports.HeldError)),
+		errors.As(err, new(*journal.BusyError)),
 		errors.As(err, new(*lock.LockedError)):
 		return true
 	}
@@ -105,11 +107,11 @@ func IsLockedByAnotherRun(err error) bool {
 
 // describeHolder returns what an error says about the other run. The text is the same for each attempt.
 func describeHolder(err error) string {
-	if held, is := errors.AsType[*apply.HeldError](err); is {
+	if held, is := errors.AsType[*ports.HeldError](err); is {
 		return held.Error()
 	}
 	if locked, is := errors.AsType[*lock.LockedError](err); is {
-		return (&apply.HeldError{Repository: locked.URL, Lock: locked.Lock}).Error()
+		return (&ports.HeldError{Repository: locked.URL, Lock: locked.Lock}).Error()
 	}
 	if d, is := errors.AsType[diag.Diagnostic](err); is {
 		return d.Summary
@@ -126,7 +128,7 @@ func (e RetryableError) Unwrap() error { return e.Cause }
 // MarkRetryableIfOtherRunCaused wraps an error in a *RetryableError if another run has caused it before the first step.
 // It returns any other error unchanged.
 func MarkRetryableIfOtherRunCaused(err error) error {
-	isLocked := errors.As(err, new(*apply.HeldError)) || errors.As(err, new(*apply.BusyError))
+	isLocked := errors.As(err, new(*ports.HeldError)) || errors.As(err, new(*journal.BusyError))
 	refusal, isStale := errors.AsType[*apply.StaleError](err)
 	if isLocked || isStale && !refusal.Begun {
 		return &RetryableError{err}

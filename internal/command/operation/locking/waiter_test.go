@@ -10,17 +10,19 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/command/operation/interrupt"
 	"github.com/requeen/requeen/internal/repository/lock"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/workspacetest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestLockTimeout: every error by which a lock refuses is waited out, and no other.
 func TestLockTimeout(t *testing.T) {
-	held := &apply.HeldError{Repository: "nas", Lock: state.Lock{Number: 12, Owner: "bob@ci pid 7"}}
+	held := &ports.HeldError{Repository: "nas", Lock: state.Lock{Number: 12, Owner: "bob@ci pid 7"}}
 	other := errors.New("no space left")
 	for name, tt := range map[string]struct {
 		limit time.Duration
@@ -32,7 +34,7 @@ func TestLockTimeout(t *testing.T) {
 		"nobody is in the way": {limit: time.Hour, errs: []error{nil}, tries: 1},
 		"it ends":              {limit: time.Hour, errs: []error{held, held, nil}, tries: 3, told: "Waiting for another run, at most 1h: repository \"nas\" is locked by another run: bob@ci pid 7"},
 		"a copy's lock":        {limit: time.Hour, errs: []error{&lock.LockedError{Lock: held.Lock}, &lock.LockedError{Lock: held.Lock, Age: time.Minute}, nil}, tries: 3, told: "bob@ci pid 7"},
-		"this machine's":       {limit: time.Hour, errs: []error{&apply.BusyError{Journal: "/x"}, nil}, tries: 2, told: "Another process on this machine"},
+		"this machine's":       {limit: time.Hour, errs: []error{&journal.BusyError{Journal: "/x"}, nil}, tries: 2, told: "Another process on this machine"},
 		"in words of its own":  {limit: time.Hour, errs: []error{ExplainLockHeldError(held, "Nothing was changed", "wait until it ends"), nil}, tries: 2, told: "Another run holds the lock of repository \"nas\""},
 		"without the flag":     {errs: []error{held}, want: held, tries: 1},
 		"it does not end":      {limit: 10 * time.Millisecond, errs: []error{held}, want: held, told: "at most 1s"},
@@ -64,7 +66,7 @@ func TestInterruptEndsTheWait(t *testing.T) {
 	s := workspacetest.New(t, io.Discard, cancellingWriter{stop})
 	s.LockTimeout = time.Hour
 	waiter := NewWaiter(s, interrupt.NewHandler(nil))
-	if err := waiter.RetryWhileLocked(ctx, func() error { return &apply.HeldError{} }); !errors.Is(err, context.Canceled) {
+	if err := waiter.RetryWhileLocked(ctx, func() error { return &ports.HeldError{} }); !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
 }
@@ -98,7 +100,7 @@ func TestAnInterruptWhileTheLockIsAskedFor(t *testing.T) {
 	waiter.retryDelay = time.Millisecond
 	tries := 0
 	err := waiter.RetryWhileLocked(t.Context(), func() error { // as a run does it
-		interrupted, stop := waiter.interrupts.WatchSignalsDuringRun(&plan.Plan{})
+		interrupted, stop := waiter.interrupts.WatchSignalsDuringRun(&document.Plan{})
 		defer stop()
 		if tries++; tries > 1 {
 			return nil // the lock is free, and the plan is run
@@ -107,7 +109,7 @@ func TestAnInterruptWhileTheLockIsAskedFor(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-interrupted
-		return &apply.HeldError{Repository: "nas"}
+		return &ports.HeldError{Repository: "nas"}
 	})
 	if tries > 1 || !errors.Is(err, apply.ErrInterrupted) && !errors.Is(err, context.Canceled) {
 		t.Errorf("after Ctrl-C it went on, and ran the plan at try %d: %v", tries, err)

@@ -18,8 +18,8 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/rules/census"
+	"github.com/requeen/requeen/internal/rules/keeping"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan/keeping"
 )
 
 // VanishedBackupDetector keeps this machine's list of the backups in each repository, by which it detects backups that

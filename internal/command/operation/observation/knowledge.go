@@ -11,7 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/internal/world/observe"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Knowledge holds the newest observations of a command. A stage takes it from the stage before, and returns an updated
@@ -136,7 +136,7 @@ func WithFormerCopiesAbandoned(st *state.State, dataIDs []string) *state.State {
 }
 
 // BackupBeforeRollback returns the backup that was made before a rollback, or nil if the newest observation lists none.
-func (k Knowledge) BackupBeforeRollback(rollback *plan.Rollback) *state.Backup {
+func (k Knowledge) BackupBeforeRollback(rollback *document.Rollback) *state.Backup {
 	if k.Latest == nil {
 		return nil
 	}

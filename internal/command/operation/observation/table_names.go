@@ -8,13 +8,13 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/contents"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // DecryptTableNamesForRestore decrypts the names of the tables from before a loss, for each copy that a plan restores and that
 // has lost rows. It reports whether st has changed. Without the names, a plan names only the source.
-func DecryptTableNamesForRestore(ctx context.Context, ws *workspace.Workspace, p *plan.Plan, st *state.State) (hasChanged bool) {
-	for _, step := range lists.Filter(p.Steps, plan.Step.RestoresSource) {
+func DecryptTableNamesForRestore(ctx context.Context, ws *workspace.Workspace, p *document.Plan, st *state.State) (hasChanged bool) {
+	for _, step := range lists.Filter(p.Steps, document.Step.RestoresSource) {
 		b := workspace.BackupRef{Repository: step.Repository, ID: step.DataRestore.Backup}.FindInObservation(st)
 		source, _ := state.SplitSourceAndRestoreTarget(step.DataRestore.Kind + "." + step.DataRestore.Name)
 		if b == nil || !b.Holds(source) || !b.Source(source).HasLostRows() {

@@ -19,6 +19,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/contents"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // maxBackupsDecryptedPerRecovery limits how many backups a command decrypts for a recovery. It tries the next one
@@ -27,7 +28,7 @@ const maxBackupsDecryptedPerRecovery = 4
 
 // decryptRecoveryBackup decrypts the backup from which a plan restores the swarm, unless that was tried already or this
 // machine lacks the keys. It reports whether st has changed.
-func (b *builder) decryptRecoveryBackup(ctx context.Context, p *plan.Plan, st *state.State) bool {
+func (b *builder) decryptRecoveryBackup(ctx context.Context, p *document.Plan, st *state.State) bool {
 	openings := b.ws.DecryptedBackupCache().DecryptionResultByBackup
 	if !restoresSwarm(p) || len(openings) >= maxBackupsDecryptedPerRecovery {
 		return false
@@ -74,7 +75,7 @@ func (b *builder) decrypt(ctx context.Context, ref workspace.BackupRef, backup s
 
 // compareSwarmWithDecryptedBackup decrypts the backup from which a plan restores single objects, and compares it with
 // the swarm. It reports whether st has changed.
-func (b *builder) compareSwarmWithDecryptedBackup(ctx context.Context, p *plan.Plan, st *state.State) bool {
+func (b *builder) compareSwarmWithDecryptedBackup(ctx context.Context, p *document.Plan, st *state.State) bool {
 	if p.Opens == nil || b.ws.HostConnections() == nil || ctx.Err() != nil {
 		return false
 	}
@@ -108,7 +109,7 @@ func (b *builder) compareSwarmWithDecryptedBackup(ctx context.Context, p *plan.P
 // readBackupAndSwarmObjects fills parts with a backup's objects, and with those of the swarm that they would be
 // restored into: the running one, or the one that the plan restores first.
 func (b *builder) readBackupAndSwarmObjects(
-	ctx context.Context, p *plan.Plan, st *state.State, backup *state.Backup, parts *state.Parts,
+	ctx context.Context, p *document.Plan, st *state.State, backup *state.Backup, parts *state.Parts,
 ) (err error) {
 	reader := b.ws.SharedCachingEffects().Contents
 	if restoresSwarm(p) {
@@ -189,9 +190,9 @@ func (b *builder) addContainerChanges(ctx context.Context, backup *state.Backup,
 }
 
 // findRequestedFilesInBackup looks up the files of -files in their backup, and reports whether st has changed.
-func (b *builder) findRequestedFilesInBackup(ctx context.Context, p *plan.Plan, st *state.State) bool {
-	step := lists.FindPointer(p.Steps, func(step *plan.Step) bool {
-		return step.Kind == plan.RestoreFiles && len(step.DataRestore.Routes) == 0
+func (b *builder) findRequestedFilesInBackup(ctx context.Context, p *document.Plan, st *state.State) bool {
+	step := lists.FindPointer(p.Steps, func(step *document.Step) bool {
+		return step.Kind == document.RestoreFiles && len(step.DataRestore.Routes) == 0
 	})
 	if step == nil || len(st.Chosen) > 0 {
 		return false
@@ -242,7 +243,7 @@ func CountAndSizeSelectedFiles(
 
 // findApplicationPathsInSharedDirs answers a plan's queries for the applications' paths in shared directories, and
 // reports whether st has changed.
-func (b *builder) findApplicationPathsInSharedDirs(ctx context.Context, p *plan.Plan, st *state.State) bool {
+func (b *builder) findApplicationPathsInSharedDirs(ctx context.Context, p *document.Plan, st *state.State) bool {
 	if len(p.OwnedQueries) == 0 || b.ws.HostConnections() == nil {
 		return false
 	}

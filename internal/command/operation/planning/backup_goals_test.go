@@ -7,9 +7,10 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/locking"
-	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // goldenPlan reads a plan of plan/testdata.
@@ -44,13 +45,13 @@ func TestWhatAScheduleRuns(t *testing.T) {
 
 // TestBackupOnly: a schedule's run does nothing that nobody has looked at.
 func TestBackupOnly(t *testing.T) {
-	for _, s := range []plan.Step{{Kind: plan.Stop, Backup: "state", Risk: plan.Interrupts}, {Kind: plan.PruneBackups, Backup: "state", Risk: plan.Safe}} {
-		if err := CheckNoStepNeedsReview(&plan.Plan{Steps: []plan.Step{s}}); err != nil {
+	for _, s := range []document.Step{{Kind: document.Stop, Backup: "state", Risk: document.Interrupts}, {Kind: document.PruneBackups, Backup: "state", Risk: document.Safe}} {
+		if err := CheckNoStepNeedsReview(&document.Plan{Steps: []document.Step{s}}); err != nil {
 			t.Errorf("%s: %v", s.Kind, err)
 		}
 	}
-	for _, s := range []plan.Step{{Kind: plan.Promote}, {Kind: plan.Init, Recovery: "r"}, {Kind: plan.Fence, Risk: plan.Destructive}, {Kind: plan.PutSchedule}, {Kind: plan.RemoveNode}} {
-		if CheckNoStepNeedsReview(&plan.Plan{Steps: []plan.Step{s}}) == nil {
+	for _, s := range []document.Step{{Kind: document.Promote}, {Kind: document.Init, Recovery: "r"}, {Kind: document.Fence, Risk: document.Destructive}, {Kind: document.PutSchedule}, {Kind: document.RemoveNode}} {
+		if CheckNoStepNeedsReview(&document.Plan{Steps: []document.Step{s}}) == nil {
 			t.Errorf("%s is run", s.Kind)
 		}
 	}
@@ -58,20 +59,20 @@ func TestBackupOnly(t *testing.T) {
 
 // TestNotMade: only what keeps this backup from being made is its failure.
 func TestNotMade(t *testing.T) {
-	verify := []plan.Step{{Kind: plan.Verify, Backup: "state"}}
-	other := plan.Unmet{Code: diag.RunInProgress, Goal: `backup "other": a verified backup`}
-	busy := plan.Unmet{Code: diag.RunInProgress, Goal: `backup "state": a verified backup`}
-	if err := CheckBackupPlanned(&plan.Plan{Steps: verify, Unmet: []plan.Unmet{other}}, "state", true); err != nil {
+	verify := []document.Step{{Kind: document.Verify, Backup: "state"}}
+	other := cluster.Unmet{Code: diag.RunInProgress, Goal: `backup "other": a verified backup`}
+	busy := cluster.Unmet{Code: diag.RunInProgress, Goal: `backup "state": a verified backup`}
+	if err := CheckBackupPlanned(&document.Plan{Steps: verify, Unmet: []cluster.Unmet{other}}, "state", true); err != nil {
 		t.Errorf("made, and told is %v", err)
 	}
-	if err := CheckBackupPlanned(&plan.Plan{}, "state", false); err != nil {
+	if err := CheckBackupPlanned(&document.Plan{}, "state", false); err != nil {
 		t.Errorf("not asked for, and told is %v", err)
 	}
 	var again *locking.RetryableError
-	if err := CheckBackupPlanned(&plan.Plan{Unmet: []plan.Unmet{busy}}, "state", true); !errors.As(err, &again) {
+	if err := CheckBackupPlanned(&document.Plan{Unmet: []cluster.Unmet{busy}}, "state", true); !errors.As(err, &again) {
 		t.Errorf("a run is in progress, and told is %v", err)
 	}
-	if err := CheckBackupPlanned(&plan.Plan{Steps: verify[:0]}, "state", true); err == nil || errors.As(err, &again) {
+	if err := CheckBackupPlanned(&document.Plan{Steps: verify[:0]}, "state", true); err == nil || errors.As(err, &again) {
 		t.Errorf("nothing was made, and told is %v", err)
 	}
 }

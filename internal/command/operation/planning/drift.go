@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -25,7 +26,7 @@ func (p *Planner) FindDrift(st *state.State, now time.Time) (*plan.Drift, error)
 		return nil, err
 	}
 	add := func(goal, node, reason string) {
-		drift.Differs = append(drift.Differs, plan.Unmet{Code: diag.ScheduleDiffers, About: cluster.Goal{Value: goal},
+		drift.Differs = append(drift.Differs, cluster.Unmet{Code: diag.ScheduleDiffers, About: cluster.Goal{Value: goal},
 			Node: node, Reason: reason, Remedy: "To install the declared settings: requeen apply"}.Worded())
 	}
 	value := func(parts []string) string { return cmp.Or(strings.Join(parts, ", "), "none") }
@@ -37,7 +38,7 @@ func (p *Planner) FindDrift(st *state.State, now time.Time) (*plan.Drift, error)
 		}
 	}
 	for _, step := range planned.Steps {
-		if step.Kind == plan.TakeSchedule {
+		if step.Kind == document.TakeSchedule {
 			add(fmt.Sprintf("the schedule of backup %q is as declared", step.Schedule.Backup), step.Node, step.Reason)
 		}
 	}

@@ -8,27 +8,26 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/savedtext"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/repository/layout"
-	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
 // EncodedPlan is a plan with the content and the digest of its file. Journals, locks and approvals refer to that digest.
 type EncodedPlan struct {
-	Plan   *plan.Plan
+	Plan   *document.Plan
 	Digest string
 	Bytes  []byte
 }
 
 // Encode returns a plan with the content and the digest that its file would have.
-func Encode(p *plan.Plan) (EncodedPlan, error) {
+func Encode(p *document.Plan) (EncodedPlan, error) {
 	content, digest, err := planfile.Encode(p)
 	return EncodedPlan{Plan: p, Digest: digest, Bytes: content}, err
 }
@@ -40,7 +39,7 @@ func PlanOfInterruptedRun(run workspace.InterruptedRun) EncodedPlan {
 
 // ReadPlan reads a plan file that the user has named, and returns the plan and its digest. If the file is no plan, the
 // error suggests the command that was probably meant.
-func ReadPlan(file string) (*plan.Plan, string, error) {
+func ReadPlan(file string) (*document.Plan, string, error) {
 	p, digest, err := planfile.Read(file)
 	altered, isAltered := errors.AsType[*planfile.AlteredError](err)
 	switch {
@@ -84,7 +83,7 @@ func isBackupIDOrLatest(typed string) bool {
 }
 
 // CheckSameConfig returns an error for a plan that was made from another configuration.
-func CheckSameConfig(cfg *schema.Config, p *plan.Plan) error {
+func CheckSameConfig(cfg *schema.Config, p *document.Plan) error {
 	if p.Cluster == cfg.Cluster.Name && p.ConfigSHA256 == cfg.SHA256 {
 		return nil
 	}
@@ -98,6 +97,6 @@ func CheckSameConfig(cfg *schema.Config, p *plan.Plan) error {
 }
 
 // NewReview returns what a person needs to review a plan file and to apply it. chdir is the value of -chdir.
-func NewReview(p *plan.Plan, digest, file, chdir string) view.Review {
-	return view.Review{Plan: p, Digest: digest, File: file, Dir: chdir, Approvals: apply.NeedsApproval(p)}
+func NewReview(p *document.Plan, digest, file, chdir string) view.Review {
+	return view.Review{Plan: p, Digest: digest, File: file, Dir: chdir, Approvals: document.CodesNeedingApproval(p)}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/approval"
 	"github.com/requeen/requeen/internal/command/operation/interrupt"
 	"github.com/requeen/requeen/internal/command/operation/locking"
@@ -23,6 +24,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Planner makes the plans of one workspace. It keeps only the answers that are expensive to get again.
@@ -62,7 +64,7 @@ type Basis struct {
 // Result is the result of the plan stage.
 type Result struct {
 	// Plan is nil if planning has failed.
-	Plan *plan.Plan
+	Plan *document.Plan
 	// Basis is the given one, with the plan's observation and the data that it lets the approvals accept. It is valid
 	// even if planning has failed.
 	Basis Basis
@@ -106,12 +108,12 @@ func (p *Planner) newBuilder(basis Basis, request Request) *builder {
 		noLock: p.Workspace.NoLock}
 }
 
-func (b *builder) result(p *plan.Plan) Result {
+func (b *builder) result(p *document.Plan) Result {
 	b.basis.Known = b.tracker.Knowledge
 	return Result{Plan: p, Basis: b.basis}
 }
 
-func (b *builder) planUnlessInterrupted(ctx context.Context) (*plan.Plan, error) {
+func (b *builder) planUnlessInterrupted(ctx context.Context) (*document.Plan, error) {
 	if err := b.Interrupts.Err(); err != nil {
 		return nil, err
 	}
@@ -128,11 +130,11 @@ func (b *builder) planUnlessInterrupted(ctx context.Context) (*plan.Plan, error)
 }
 
 // DescribeOtherActiveRun returns a plan's description of another run that is active on a host, or "" if it names none.
-func DescribeOtherActiveRun(p *plan.Plan) string {
-	return lists.Find(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.RunInProgress }).Reason
+func DescribeOtherActiveRun(p *document.Plan) string {
+	return lists.Find(p.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.RunInProgress }).Reason
 }
 
-func (b *builder) plan(ctx context.Context) (*plan.Plan, error) {
+func (b *builder) plan(ctx context.Context) (*document.Plan, error) {
 	recorded := b.ws.ObservationFromFile()
 	switch {
 	case b.ws.AsOf != "" && (b.request.conflictsWithRestore() || recorded != nil):
@@ -159,7 +161,7 @@ func (b *builder) plan(ctx context.Context) (*plan.Plan, error) {
 }
 
 // readsNoBackup reports whether a plan for a running swarm reads no backup, so that -as-of has no purpose.
-func (b *builder) readsNoBackup(p *plan.Plan) bool {
+func (b *builder) readsNoBackup(p *document.Plan) bool {
 	if b.request.Restore != "" || b.tracker.Swarm() == nil {
 		return false
 	}
@@ -171,7 +173,7 @@ func (b *builder) readsNoBackup(p *plan.Plan) bool {
 
 // planCutOver plans a cut-over in the workspace that can see the move's record. What it observes there does not describe
 // this builder's configuration, so it is not added to the builder's Knowledge.
-func (b *builder) planCutOver(ctx context.Context) (*plan.Plan, error) {
+func (b *builder) planCutOver(ctx context.Context) (*document.Plan, error) {
 	planner := NewPlanner(b.ws.WithConfig(observation.MoveRecordConfig(b.ws.ConfigAsLoaded())))
 	known, err := planner.Observer.ObserveAndUpdateKnowledge(ctx, observation.Knowledge{}, observe.Options{})
 	if err != nil {
@@ -194,7 +196,7 @@ func (b *builder) planCutOver(ctx context.Context) (*plan.Plan, error) {
 
 // planFromObservationFile plans from the observation in a file. It fails if the plan would give a node a label whose
 // value the file hides.
-func (b *builder) planFromObservationFile(recorded *state.State) (*plan.Plan, error) {
+func (b *builder) planFromObservationFile(recorded *state.State) (*document.Plan, error) {
 	p, err := b.build(recorded, recorded.ObservedAt)
 	if err != nil {
 		return nil, err
@@ -229,7 +231,7 @@ const (
 
 // planOnceQuorumIsKnown observes and plans until it is clear whether the quorum is lost: a leader is seen, the disks
 // prove the loss, or an election has had its time. It returns the last observation even if no plan could be made from it.
-func (b *builder) planOnceQuorumIsKnown(ctx context.Context, options observe.Options) (*plan.Plan, *state.State, error) {
+func (b *builder) planOnceQuorumIsKnown(ctx context.Context, options observe.Options) (*document.Plan, *state.State, error) {
 	options.TryLocks = !b.noLock
 	for isFirst := true; ; isFirst = false {
 		st, err := b.tracker.ObserveWith(ctx, options)
@@ -260,7 +262,7 @@ func (b *builder) planOnceQuorumIsKnown(ctx context.Context, options observe.Opt
 
 // planUntilQuestionsAnswered plans from one observation. Planning does no I/O, so a plan may contain questions instead.
 // Their answers are added to the observation, and the plan is built again until none is left.
-func (b *builder) planUntilQuestionsAnswered(ctx context.Context, st *state.State) (*plan.Plan, error) {
+func (b *builder) planUntilQuestionsAnswered(ctx context.Context, st *state.State) (*document.Plan, error) {
 	b.addCachedAnswers(st)
 	b.basis.Approvals = b.basis.Approvals.WithReplacedDirectoriesAccepted(b.ws.Config(), st)
 	b.testRepositoryAccessForRecovery(ctx, st)
@@ -280,8 +282,8 @@ func (b *builder) planUntilQuestionsAnswered(ctx context.Context, st *state.Stat
 }
 
 // answerNextQuestion adds the answer to a plan's first open question to st, and reports whether there was one.
-func (b *builder) answerNextQuestion(ctx context.Context, p *plan.Plan, st *state.State) bool {
-	for _, answer := range []func(context.Context, *plan.Plan, *state.State) bool{
+func (b *builder) answerNextQuestion(ctx context.Context, p *document.Plan, st *state.State) bool {
+	for _, answer := range []func(context.Context, *document.Plan, *state.State) bool{
 		b.compareSwarmWithDecryptedBackup,
 		b.findRequestedFilesInBackup,
 		b.findApplicationPathsInSharedDirs,
@@ -306,7 +308,7 @@ func (b *builder) addCachedAnswers(st *state.State) {
 }
 
 // build calls plan.Build. The same observation and time give the same plan, whether or not they come from a file.
-func (b *builder) build(st *state.State, now time.Time) (*plan.Plan, error) {
+func (b *builder) build(st *state.State, now time.Time) (*document.Plan, error) {
 	r := b.request
 	in := plan.Input{
 		Config: b.ws.Config(),
@@ -334,7 +336,7 @@ func (b *builder) build(st *state.State, now time.Time) (*plan.Plan, error) {
 		return p, err
 	}
 	if b.basis.Approvals.MayOverwriteUnusableStateRecord() {
-		p.Unmet = slices.DeleteFunc(p.Unmet, plan.Unmet.IsUnusableStateRecord)
+		p.Unmet = slices.DeleteFunc(p.Unmet, cluster.Unmet.IsUnusableStateRecord)
 	}
 	b.addReplanInputsToPlan(p, st)
 	in.Maintenance, in.ReplaceCredentials = plan.MaintenanceRequest{}, false // the following checks plan recoveries

@@ -17,11 +17,11 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/internal/state/statefile"
 	"github.com/requeen/requeen/internal/testing/workspacetest"
 	"github.com/requeen/requeen/internal/world/observe"
-	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestPlanOfFileIsThatOfTheLook: of every golden observation, the plan made from its
@@ -126,7 +126,7 @@ func TestAHiddenLabelIsPlannedRight(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", what, err)
 		}
-		changes := func(p *plan.Plan) (list []plan.Step) {
+		changes := func(p *document.Plan) (list []document.Step) {
 			for _, step := range p.Steps {
 				step.Reason = "" // which repeats a value that is lost
 				list = append(list, step)
@@ -143,7 +143,7 @@ func TestAHiddenLabelIsPlannedRight(t *testing.T) {
 // no plan follows, and no other run is waited for.
 func TestAnInterruptInTheLastStepCounts(t *testing.T) {
 	s := NewPlanner(workspacetest.New(t, io.Discard, io.Discard))
-	first, stop := s.Interrupts.WatchSignalsDuringRun(&plan.Plan{})
+	first, stop := s.Interrupts.WatchSignalsDuringRun(&document.Plan{})
 	if err := syscall.Kill(os.Getpid(), syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -92,7 +93,7 @@ const restoreDiffTimeout = 30 * time.Second
 
 // restoreDiff returns what a requested restore changes in the running swarm. It returns nil for any other plan, if the
 // backup was not decrypted, or if no manager answers.
-func (p *Planner) restoreDiff(shown *plan.Plan) *view.RestoreDiff {
+func (p *Planner) restoreDiff(shown *document.Plan) *view.RestoreDiff {
 	if !restoresSwarm(shown) || !shown.Recovery.Asked || p.Workspace.HostConnections() == nil {
 		return nil
 	}
@@ -117,7 +118,7 @@ const notableTrafficBytes = 1 << 30
 // recoveryTrafficAdvice describes how much of a recovery's data pass through this machine, and how to avoid that. It
 // returns "" if little does, or if this machine is a node. direct holds the repositories from which hosts fetch
 // incremental data themselves.
-func recoveryTrafficAdvice(cfg *schema.Config, st *state.State, p *plan.Plan, direct map[string]bool) string {
+func recoveryTrafficAdvice(cfg *schema.Config, st *state.State, p *document.Plan, direct map[string]bool) string {
 	var total, fromBucket int64
 	byNode, largest := map[string]int64{}, ""
 	for _, step := range p.Steps {
@@ -153,7 +154,7 @@ func recoveryTrafficAdvice(cfg *schema.Config, st *state.State, p *plan.Plan, di
 }
 
 // restoresResticVolumeOrDirectory reports whether a restore is of a volume or directory that restic holds. repo may be nil.
-func restoresResticVolumeOrDirectory(repo *state.Repository, r *plan.DataRestore) bool {
+func restoresResticVolumeOrDirectory(repo *state.Repository, r *document.DataRestore) bool {
 	isTree := r.Kind == state.DataVolume || r.Kind == state.DataDirectory
 	return isTree && repo != nil && slices.ContainsFunc(repo.Backups, func(b state.Backup) bool {
 		return b.ID == r.Backup && slices.ContainsFunc(b.Stored, state.StoredObject.InRestic)

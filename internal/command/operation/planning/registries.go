@@ -6,7 +6,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // AssumeImagesAbsent makes plans treat some images as missing from their registries, without asking.
@@ -18,7 +18,7 @@ func (p *Planner) AssumeImagesAbsent(images []string) {
 }
 
 // checkImagesInRegistries asks whether the images that a restore needs can be pulled, and reports whether st has new answers.
-func (b *builder) checkImagesInRegistries(ctx context.Context, p *plan.Plan, st *state.State) bool {
+func (b *builder) checkImagesInRegistries(ctx context.Context, p *document.Plan, st *state.State) bool {
 	containers := containersNeedingRegistryLookup(p, st)
 	if len(p.Images)+len(containers) == 0 || b.ws.HostConnections() == nil || ctx.Err() != nil {
 		return false
@@ -56,13 +56,13 @@ func (b *builder) checkImagesInRegistries(ctx context.Context, p *plan.Plan, st 
 
 // containersNeedingRegistryLookup returns the containers that a plan restores without loading their images, and whose
 // images were not asked about yet.
-func containersNeedingRegistryLookup(p *plan.Plan, st *state.State) (list []ports.ContainerRestore) {
+func containersNeedingRegistryLookup(p *document.Plan, st *state.State) (list []ports.ContainerRestore) {
 	for _, s := range p.Steps {
-		unasked := lists.Filter(s.Containers, func(c plan.ContainerWork) bool {
+		unasked := lists.Filter(s.Containers, func(c document.ContainerWork) bool {
 			_, isAsked := st.Registries[c.ImageKey()]
 			return !isAsked && !c.LoadsImage
 		})
-		if s.Kind == plan.RestoreContainers && len(unasked) > 0 {
+		if s.Kind == document.RestoreContainers && len(unasked) > 0 {
 			list = append(list,
 				ports.ContainerRestore{Shape: ports.Shape{Node: s.Node}, Repository: s.Repository, List: unasked})
 		}

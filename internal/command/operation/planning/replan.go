@@ -22,8 +22,8 @@ import (
 // two can be compared. reviewed are the saved plan's effects. It returns basis.Known with its own observation, but no
 // inventory.
 func (p *Planner) ReplanWithSavedRequest(
-	ctx context.Context, basis Basis, saved *plan.Plan, reviewed review.Effects,
-) (*plan.Plan, observation.Knowledge, error) {
+	ctx context.Context, basis Basis, saved *document.Plan, reviewed review.Effects,
+) (*document.Plan, observation.Knowledge, error) {
 	mayReplaceRecord := basis.Approvals.MayOverwriteUnusableStateRecord()
 	basis.Approvals = approval.Given{AcceptedCurrentCopyDataIDs: saved.Request.Accepted}
 	if mayReplaceRecord {
@@ -42,7 +42,7 @@ func (p *Planner) ReplanWithSavedRequest(
 }
 
 // planWithoutDecrypting plans as a machine without the backup's keys would.
-func (b *builder) planWithoutDecrypting(ctx context.Context) (*plan.Plan, error) {
+func (b *builder) planWithoutDecrypting(ctx context.Context) (*document.Plan, error) {
 	st, err := b.tracker.ObserveWith(ctx, observe.Options{Containers: true, Storage: true})
 	if err != nil {
 		return nil, err
@@ -85,7 +85,7 @@ func (r Request) withoutOwnLockAndLaterBackups(st *state.State) *state.State {
 }
 
 // addReplanInputsToPlan adds to a plan what a later apply needs to plan again, and to compare the two plans.
-func (b *builder) addReplanInputsToPlan(p *plan.Plan, st *state.State) {
+func (b *builder) addReplanInputsToPlan(p *document.Plan, st *state.State) {
 	r := b.request
 	p.Request = &document.Request{Backup: r.Backup, Create: r.CreateSwarm,
 		CutOver: r.CutOver, SkipBackup: r.SkipBackupBeforeRollback,
@@ -107,8 +107,8 @@ func (b *builder) addReplanInputsToPlan(p *plan.Plan, st *state.State) {
 }
 
 // restoresSwarm reports whether a plan replaces the swarm with the one in a backup.
-func restoresSwarm(p *plan.Plan) bool {
-	return p.Recovery != nil && p.Recovery.Rung == plan.RungRestore
+func restoresSwarm(p *document.Plan) bool {
+	return p.Recovery != nil && p.Recovery.Rung == document.RungRestore
 }
 
 func hasDecryptedBackup(st *state.State) bool {
@@ -118,8 +118,8 @@ func hasDecryptedBackup(st *state.State) bool {
 }
 
 // addRemovedServicesToHazard adds the removed services to the hazard that approves their removal, which every format shows.
-func addRemovedServicesToHazard(p *plan.Plan) {
-	hazard := lists.FindPointer(p.Hazards, func(h *plan.Hazard) bool { return h.Code == diag.StateGoesBack })
+func addRemovedServicesToHazard(p *document.Plan) {
+	hazard := lists.FindPointer(p.Hazards, func(h *document.Hazard) bool { return h.Code == diag.StateGoesBack })
 	if hazard == nil || len(p.RemovedServices) == 0 {
 		return
 	}
@@ -131,7 +131,7 @@ func addRemovedServicesToHazard(p *plan.Plan) {
 }
 
 // requestOf returns the request that a plan was made for. The plans of earlier releases record only their targets.
-func requestOf(p *plan.Plan) Request {
+func requestOf(p *document.Plan) Request {
 	r := p.Request
 	if r == nil {
 		return Request{Targets: p.Targets}
@@ -145,15 +145,15 @@ func requestOf(p *plan.Plan) Request {
 // RemainingRequest returns what is left of an interrupted run's request. The hosts and the swarm record what is left of a
 // recovery or of a volume's restore, and every plan continues that. Asking for it again would restore it a second time.
 func RemainingRequest(run workspace.InterruptedRun) Request {
-	left := lists.Filter(run.Plan.Steps, func(s plan.Step) bool { return !slices.Contains(run.Done, s.ID) })
-	restores := func(s plan.Step) bool { return s.OfRecovery() || s.RestoresData() || s.BringsObjects() }
-	isRecorded := func(s plan.Step) bool {
-		stopsForRestore := s.Kind == plan.Quiesce && s.RestoresData()
+	left := lists.Filter(run.Plan.Steps, func(s document.Step) bool { return !slices.Contains(run.Done, s.ID) })
+	restores := func(s document.Step) bool { return s.OfRecovery() || s.RestoresData() || s.BringsObjects() }
+	isRecorded := func(s document.Step) bool {
+		stopsForRestore := s.Kind == document.Quiesce && s.RestoresData()
 		return s.OfRecovery() || stopsForRestore && slices.Contains(run.Intended, s.ID)
 	}
 	r := requestOf(run.Plan)
 	r.ReplaceCredentials = false // this shell may have other credentials than those that were approved
-	r.Backup = r.Backup && slices.ContainsFunc(left, func(s plan.Step) bool { return s.Kind == plan.Verify })
+	r.Backup = r.Backup && slices.ContainsFunc(left, func(s document.Step) bool { return s.Kind == document.Verify })
 	switch {
 	case !slices.ContainsFunc(left, restores):
 		r.Exclude = nil

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/apply/asked"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/catalog"
+	"github.com/requeen/requeen/internal/command/operation/asked"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
@@ -57,7 +57,7 @@ type Request struct {
 	// AfterRestore is set for the backup that follows a restore.
 	AfterRestore *state.AfterRestore
 	// OnlyInstallSchedules asks for the installation of these schedules, and nothing else.
-	OnlyInstallSchedules []plan.LaterSchedule
+	OnlyInstallSchedules []document.LaterSchedule
 	// OnlyPrune asks for the removal of the backups that no rule keeps, and nothing else.
 	OnlyPrune bool
 	// IsQuiet suppresses the notices on the progress of planning.

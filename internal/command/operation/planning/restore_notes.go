@@ -9,7 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/atomicfile"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // pruneProtectionNote protects a backup that a saved plan restores. It is stored beside the journals, so that no prune from this
@@ -27,7 +27,7 @@ func pruneProtectionNotesDir(ws *workspace.Workspace) string {
 }
 
 // ProtectBackupsFromLocalPrune keeps this machine's prunes from removing the backups that a saved plan restores.
-func ProtectBackupsFromLocalPrune(ws *workspace.Workspace, p *plan.Plan) error {
+func ProtectBackupsFromLocalPrune(ws *workspace.Workspace, p *document.Plan) error {
 	until := p.BegunUntil()
 	if until.IsZero() || p.AsOf != "" { // no removal changes the past
 		return nil

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/testing/workspacetest"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -18,7 +18,7 @@ import (
 func TestRestoresAreNoted(t *testing.T) {
 	s := workspacetest.With(t, &schema.Config{Cluster: schema.Cluster{Name: "prod"}})
 	now := time.Date(2025, 3, 10, 3, 0, 0, 0, time.UTC)
-	p := &plan.Plan{Recovery: &plan.Recovery{Rung: plan.RungRestore, Backup: "20250309T220000Z-0a1b2c", Expires: now.Add(time.Hour)}}
+	p := &document.Plan{Recovery: &document.Recovery{Rung: document.RungRestore, Backup: "20250309T220000Z-0a1b2c", Expires: now.Add(time.Hour)}}
 	if err := ProtectBackupsFromLocalPrune(s, p); err != nil {
 		t.Fatal(err)
 	}
@@ -28,14 +28,14 @@ func TestRestoresAreNoted(t *testing.T) {
 	if have := BackupIDsOfPendingRestores(s, now.Add(time.Hour)); len(have) > 0 {
 		t.Errorf("it restores %v, and has expired", have)
 	}
-	data := &plan.Plan{Expires: now.Add(time.Hour), Steps: []plan.Step{{Kind: plan.RestoreVolume, DataRestore: &plan.DataRestore{Backup: "20250308T220000Z-0a1b2c"}}}}
+	data := &document.Plan{Expires: now.Add(time.Hour), Steps: []document.Step{{Kind: document.RestoreVolume, DataRestore: &document.DataRestore{Backup: "20250308T220000Z-0a1b2c"}}}}
 	if err := ProtectBackupsFromLocalPrune(s, data); err != nil {
 		t.Fatal(err)
 	}
 	if have := BackupIDsOfPendingRestores(s, now); !slices.Equal(have, []string{"20250308T220000Z-0a1b2c", "20250309T220000Z-0a1b2c"}) {
 		t.Errorf("it restores %v", have)
 	}
-	p.Recovery.Rung = plan.RungForce
+	p.Recovery.Rung = document.RungForce
 	p.Recovery.Backup = "20250309T230000Z-0a1b2c"
 	if err := ProtectBackupsFromLocalPrune(s, p); err != nil || len(BackupIDsOfPendingRestores(s, now)) != 2 {
 		t.Errorf("%v, %v", err, BackupIDsOfPendingRestores(s, now))

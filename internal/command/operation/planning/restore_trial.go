@@ -8,7 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // PlanTrialRestore observes the hosts, and plans the restore of one copy of a backup that the caller has just decrypted. It
@@ -43,7 +43,7 @@ func hideOtherBackupCopies(st *state.State, ref workspace.BackupRef) {
 }
 
 // restoreNodeOrReason returns the node onto which a plan restores a backup, or else why it does not restore that backup.
-func restoreNodeOrReason(p *plan.Plan, ref workspace.BackupRef) (onto, whyNot string) {
+func restoreNodeOrReason(p *document.Plan, ref workspace.BackupRef) (onto, whyNot string) {
 	if restoresSwarm(p) && p.Recovery.Backup == ref.ID && p.Recovery.Repository == ref.Repository {
 		return p.Recovery.Node, ""
 	}

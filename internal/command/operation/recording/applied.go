@@ -7,13 +7,13 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/review"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/stale"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // IsSupersededByLaterApply reports whether another configuration has been applied since a plan was made.
-func IsSupersededByLaterApply(p *plan.Plan, applied state.Applied) bool {
+func IsSupersededByLaterApply(p *document.Plan, applied state.Applied) bool {
 	isLater := applied.At.After(p.PlannedAt)
 	if p.Request != nil {
 		isLater = applied.Generation > p.Request.Generation
@@ -22,20 +22,20 @@ func IsSupersededByLaterApply(p *plan.Plan, applied state.Applied) bool {
 }
 
 // CheckNotSuperseded returns an *apply.StaleError for a superseded plan. hasBegun reports that the plan's run has begun.
-func CheckNotSuperseded(p *plan.Plan, seen *state.State, hasBegun bool) error {
+func CheckNotSuperseded(p *document.Plan, seen *state.State, hasBegun bool) error {
 	if seen.Swarm == nil || !IsSupersededByLaterApply(p, seen.Swarm.Record.Applied) {
 		return nil
 	}
 	applied := seen.Swarm.Record.Applied
 	text := fmt.Sprintf("Another configuration (%.12s…) was applied at %s, after this plan was made. The plan could undo it.",
 		applied.ConfigSHA256, words.Time(applied.At))
-	change := plan.Change{Kind: stale.Superseded, Text: text, Remedy: diag.Remedy(diag.PlanStale)}
-	return &apply.StaleError{Changes: []plan.Change{change}, Begun: hasBegun}
+	change := stale.Change{Kind: stale.Superseded, Text: text, Remedy: diag.Remedy(diag.PlanStale)}
+	return &apply.StaleError{Changes: []stale.Change{change}, Begun: hasBegun}
 }
 
 // UnusableRecordMayHideLaterApply reports whether an unusable state record could hide an apply that is later than the
 // command's plan file. It is false for a recovery, which never waits for the record.
-func (r Recorder) UnusableRecordMayHideLaterApply(p *plan.Plan, seen *state.State) bool {
+func (r Recorder) UnusableRecordMayHideLaterApply(p *document.Plan, seen *state.State) bool {
 	if r.Approvals.PlanFileDigest == "" || r.Approvals.MayOverwriteUnusableStateRecord() || p.Recovery != nil {
 		return false
 	}
@@ -43,7 +43,7 @@ func (r Recorder) UnusableRecordMayHideLaterApply(p *plan.Plan, seen *state.Stat
 }
 
 // MarkApplyBegunOrFinished changes the state record's entry on the last apply to say that a plan has begun or finished.
-func (r Recorder) MarkApplyBegunOrFinished(applied *state.Applied, p *plan.Plan, isFinished bool) {
+func (r Recorder) MarkApplyBegunOrFinished(applied *state.Applied, p *document.Plan, isFinished bool) {
 	switch {
 	case applied.ConfigSHA256 == p.ConfigSHA256, !review.AppliesConfiguration(p):
 	case applied.ConfigSHA256 == "" && len(review.EffectsOf(p).Changes) == 0: // it was in force before it was first recorded

@@ -12,7 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/protection"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -22,7 +22,7 @@ const protectionRecordTimeout = 30 * time.Second
 // applied, so that later plans can show changes to them. A partial plan shows no such changes, so it records none. It
 // returns known, with a new observation if it needed one.
 func (r Recorder) RecordBackupProtectionSettings(
-	ctx context.Context, observer *observation.Observer, known observation.Knowledge, p *plan.Plan,
+	ctx context.Context, observer *observation.Observer, known observation.Knowledge, p *document.Plan,
 ) observation.Knowledge {
 	if known.Latest == nil && len(p.Protection) > 0 { // a saved plan without steps has observed nothing
 		var err error
@@ -36,7 +36,7 @@ func (r Recorder) RecordBackupProtectionSettings(
 	return known
 }
 
-func (r Recorder) writeProtection(ctx context.Context, p *plan.Plan, seen *state.State) {
+func (r Recorder) writeProtection(ctx context.Context, p *document.Plan, seen *state.State) {
 	cfg := r.Workspace.Config()
 	record := state.AppliedProtection{At: r.Workspace.Now().UTC()}
 	for i := range cfg.Backups {
@@ -71,7 +71,7 @@ func (r Recorder) writeProtection(ctx context.Context, p *plan.Plan, seen *state
 }
 
 // mayHideProtectionChange reports whether the protection may differ from the last recorded one, although a plan lists no change.
-func mayHideProtectionChange(cfg *schema.Config, p *plan.Plan, last *state.AppliedProtection) bool {
+func mayHideProtectionChange(cfg *schema.Config, p *document.Plan, last *state.AppliedProtection) bool {
 	if last == nil {
 		return !comparesProtectionWithoutRecord(p)
 	}
@@ -85,15 +85,15 @@ func mayHideProtectionChange(cfg *schema.Config, p *plan.Plan, last *state.Appli
 
 // comparesProtectionWithoutRecord reports whether a plan compares the protection even without a record. Only the complete
 // plan of a recovery, of a new swarm or of a backup does.
-func comparesProtectionWithoutRecord(p *plan.Plan) bool {
+func comparesProtectionWithoutRecord(p *document.Plan) bool {
 	switch {
 	case len(p.Targets) > 0:
 		return false
 	case p.Recovery != nil, p.Creates():
 		return true
 	}
-	backsUp := slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Kind == plan.Verify })
-	return backsUp && !slices.ContainsFunc(p.Steps, plan.Step.RestoresData)
+	backsUp := slices.ContainsFunc(p.Steps, func(step document.Step) bool { return step.Kind == document.Verify })
+	return backsUp && !slices.ContainsFunc(p.Steps, document.Step.RestoresData)
 }
 
 // recordedProtectionOfBlock returns the recorded protection of a backup block. For a new block that is what other blocks gave its

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/operation/execution"
@@ -16,14 +16,14 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
 // Summary holds the last lines of a command. The zero value prints nothing.
 type Summary struct {
-	UserTasks []plan.Hazard
+	UserTasks []document.Hazard
 	// UnrelatedUnhealthyWorkloads lists the workloads that are unwell for reasons that requeen has not caused.
 	UnrelatedUnhealthyWorkloads []health.Finding
 	// ApplyResult is nil unless the command is an apply.
@@ -31,7 +31,7 @@ type Summary struct {
 
 	// lastEffectiveRollback is the last rollback that has changed something, and backupBeforeRollback the backup from
 	// before it. Both may be nil.
-	lastEffectiveRollback *plan.Rollback
+	lastEffectiveRollback *document.Rollback
 	backupBeforeRollback  *state.Backup
 }
 
@@ -86,7 +86,7 @@ func OfApply(progress execution.Progress, findings []health.Finding, err error) 
 func (s Summary) Print(ws *workspace.Workspace) {
 	if ws.JSON {
 		for _, h := range document.Tasks(s.UserTasks, document.TaskOptional, document.TaskMissing, document.TaskRequired) {
-			writeNote(ws, apply.Event{Node: h.Node, Text: h.Text, Remedy: h.Remedy})
+			writeNote(ws, ports.Event{Node: h.Node, Text: h.Text, Remedy: h.Remedy})
 		}
 		s.printRollbackUndoCommand(ws)
 		s.printUnrelatedUnhealthyWorkloads(ws)
@@ -100,8 +100,8 @@ func (s Summary) Print(ws *workspace.Workspace) {
 	}
 }
 
-func writeNote(ws *workspace.Workspace, note apply.Event) {
-	note.Type, note.At = apply.Note, ws.Now().UTC()
+func writeNote(ws *workspace.Workspace, note ports.Event) {
+	note.Type, note.At = ports.Note, ws.Now().UTC()
 	execution.WriteEventLine(ws.Out, note)
 }
 
@@ -121,7 +121,7 @@ func PrintFindingsThatFailApply(ws *workspace.Workspace, failing []health.Findin
 		return
 	}
 	for _, t := range problems {
-		writeNote(ws, apply.Event{Node: t.Node, Text: t.Name + " " + t.Text, Remedy: view.RemedyText(t)})
+		writeNote(ws, ports.Event{Node: t.Node, Text: t.Name + " " + t.Text, Remedy: view.RemedyText(t)})
 	}
 }
 
@@ -164,7 +164,7 @@ func (s Summary) printUnrelatedUnhealthyWorkloads(ws *workspace.Workspace) {
 	})
 	text := "Not caused by requeen: " + strings.Join(each, ", ") + "."
 	if ws.JSON {
-		writeNote(ws, apply.Event{Text: text, Remedy: "To see why: requeen status"})
+		writeNote(ws, ports.Event{Text: text, Remedy: "To see why: requeen status"})
 		return
 	}
 	ws.PrintfWrappedUnlessJSON("%s To see why:\n$ %s", text, view.Typed(ws.Chdir, "status"))

@@ -13,7 +13,6 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/testing/workspacetest"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -47,15 +46,15 @@ func TestLastLines(t *testing.T) {
 	ws := workspacetest.New(t, &out, io.Discard)
 	ws.Chdir, ws.AsOf = "prod", "3d"
 	var progress execution.Progress
-	addTasks := func(hazards ...plan.Hazard) {
+	addTasks := func(hazards ...document.Hazard) {
 		progress = progress.WithTasks(execution.UserTasksAmongHazards(ws, hazards...)...)
 	}
-	restart := plan.Hazard{Text: "Old file.", Remedy: "Restart"}.AsTask(document.TaskRequired, "docker restart a", "docker restart b")
-	addTasks(restart, restart, plan.Hazard{Text: "No task."}, plan.Hazard{Text: "Set aside.", Remedy: "Remove it"}.AsTask(document.TaskOptional, "docker rm c"))
+	restart := document.Hazard{Text: "Old file.", Remedy: "Restart"}.AsTask(document.TaskRequired, "docker restart a", "docker restart b")
+	addTasks(restart, restart, document.Hazard{Text: "No task."}, document.Hazard{Text: "Set aside.", Remedy: "Remove it"}.AsTask(document.TaskOptional, "docker rm c"))
 	if parts := document.Tasks(progress.UserTasks, document.TaskMissing); len(parts) > 0 {
 		t.Errorf("nothing is missing, but: %v", parts)
 	}
-	addTasks(plan.Hazard{Text: "Empty.", Remedy: "Restore it"}.AsTask(document.TaskMissing, "requeen apply -restore=B -only=volume.v"))
+	addTasks(document.Hazard{Text: "Empty.", Remedy: "Restore it"}.AsTask(document.TaskMissing, "requeen apply -restore=B -only=volume.v"))
 	if len(document.Tasks(progress.UserTasks, document.TaskMissing)) == 0 {
 		t.Error("a missing part does not fail the command")
 	}

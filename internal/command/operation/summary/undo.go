@@ -4,13 +4,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // printRollbackUndoCommand prints the command that undoes a rollback, if the command has run one or a part of it.
@@ -23,7 +23,7 @@ func (s Summary) printRollbackUndoCommand(ws *workspace.Workspace) {
 	command := view.Typed(ws.Chdir, "apply -restore="+b.ID+" "+strings.Join(flags, " "))
 	limit := "holds the state of " + words.Time(b.FirstRead()) + ". Later writes are only in the data that was set aside"
 	if ws.JSON {
-		writeNote(ws, apply.Event{Backup: b.ID, Text: "this backup undoes the rollback. It " + limit, Remedy: command})
+		writeNote(ws, ports.Event{Backup: b.ID, Text: "this backup undoes the rollback. It " + limit, Remedy: command})
 		return
 	}
 	ws.PrintfWrappedUnlessJSON("\nBackup %s %s.\nTo undo the rollback:\n$ %s\n", b.ID, limit, command)
@@ -31,7 +31,7 @@ func (s Summary) printRollbackUndoCommand(ws *workspace.Workspace) {
 
 // rollbackUndoFlags returns the flags that select what a rollback has replaced, in the backup that was made before it. For a
 // service that ran outside its data home, that is the copy on the node where it ran.
-func rollbackUndoFlags(r *plan.Rollback, b *state.Backup) []string {
+func rollbackUndoFlags(r *document.Rollback, b *state.Backup) []string {
 	flags := slices.Clone(r.UndoParts)
 	var excluded []string
 	for _, flag := range flags {

@@ -44,7 +44,7 @@ func (r *Runner) makeBackupsAfterJob(
 // MakeBackupsAnnouncedByPlan makes the backups that a finished plan has announced. They are planned only now, because their
 // data are found in the running swarm. Like a schedule's backups, they need no review. It returns the first failure.
 func (r *Runner) MakeBackupsAnnouncedByPlan(
-	ctx context.Context, progress execution.Progress, finished *plan.Plan, options execution.Options,
+	ctx context.Context, progress execution.Progress, finished *document.Plan, options execution.Options,
 ) (_ execution.Progress, err error) {
 	options.Approval = apply.Approval{} // it was for the finished plan
 	byApplications := func(b document.FollowingBackup) string { return strings.Join(b.Only, ",") }
@@ -63,7 +63,7 @@ func (r *Runner) MakeBackupsAnnouncedByPlan(
 
 // makeAnnouncedBackupsInOneRun makes the following backups of the same applications in one run. It adds their plan to job.
 func (r *Runner) makeAnnouncedBackupsInOneRun(
-	ctx context.Context, progress execution.Progress, finished *plan.Plan, job execution.Job,
+	ctx context.Context, progress execution.Progress, finished *document.Plan, job execution.Job,
 	group []document.FollowingBackup,
 ) (execution.Progress, error) {
 	request := planning.Request{Backup: true, IsBackupAroundOtherPlan: true,

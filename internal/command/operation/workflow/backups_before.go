@@ -19,6 +19,7 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // safetyBackupPinDuration is how long a backup that was made before a risky plan stays pinned.
@@ -96,7 +97,7 @@ func safetyBackupRequest(block string, applications []string) planning.Request {
 // executeBackupWithoutReporting runs a plan of backups without hooks, messages or a verdict. It returns the backup of a block if
 // that was made, even if the run has failed for another reason.
 func (r *Runner) executeBackupWithoutReporting(
-	ctx context.Context, progress execution.Progress, p *plan.Plan, block string,
+	ctx context.Context, progress execution.Progress, p *document.Plan, block string,
 ) (*state.Backup, execution.Progress, error) {
 	encoded, err := planning.Encode(p)
 	if err = errors.Join(err, planning.CheckNoStepNeedsReview(p)); err != nil {
@@ -134,9 +135,9 @@ func pinSafetyBackup(ctx context.Context, ws *workspace.Workspace, b *state.Back
 }
 
 // replacedSourcesMissingFrom returns the sources that a plan replaces, and of which a backup has no complete copy.
-func replacedSourcesMissingFrom(p *plan.Plan, b *state.Backup) (ids []string) {
+func replacedSourcesMissingFrom(p *document.Plan, b *state.Backup) (ids []string) {
 	for _, step := range p.Steps {
-		if step.Kind != plan.RestoreVolume || step.DataRestore.Gone {
+		if step.Kind != document.RestoreVolume || step.DataRestore.Gone {
 			continue
 		}
 		id := step.DataRestore.Kind + "." + step.DataRestore.Name

@@ -14,7 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/world/observe"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -63,7 +63,7 @@ func (r *Runner) executeStepsAndBackupHooks(ctx context.Context, progress execut
 }
 
 // ExecuteForBackupRun is Execute for the plan of a backup run, which needs no approval and installs no schedules.
-func (r *Runner) ExecuteForBackupRun(ctx context.Context, progress execution.Progress, p *plan.Plan) (execution.Progress, error) {
+func (r *Runner) ExecuteForBackupRun(ctx context.Context, progress execution.Progress, p *document.Plan) (execution.Progress, error) {
 	encoded, err := planning.Encode(p)
 	if err != nil {
 		return progress, err
@@ -123,7 +123,7 @@ func markRepositories(
 }
 
 // adviseRotatingRestoredSecrets prints that a recovery with -as-of has also restored the secrets that an intruder may know.
-func adviseRotatingRestoredSecrets(ws *workspace.Workspace, p *plan.Plan) {
+func adviseRotatingRestoredSecrets(ws *workspace.Workspace, p *document.Plan) {
 	if p.Recovery.MakesCluster() {
 		ws.PrintfWrappedUnlessJSON("\nThe old passwords and keys were restored too. After a break-in, replace them: " +
 			"requeen explain break-in\n")

@@ -10,7 +10,6 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/interrupt"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/world/host"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -24,7 +23,7 @@ func (r *Runner) writeMetricsOfNewSchedules(ctx context.Context, run execution.R
 		return
 	}
 	for _, step := range run.Plan.Steps {
-		if step.Kind != plan.PutSchedule || step.Schedule.Textfile == "" || !isInstalledAsPlanned(run, step) {
+		if step.Kind != document.PutSchedule || step.Schedule.Textfile == "" || !isInstalledAsPlanned(run, step) {
 			continue
 		}
 		if err := r.writeMetricsOn(ctx, step.Node, step.Schedule); err != nil {
@@ -34,7 +33,7 @@ func (r *Runner) writeMetricsOfNewSchedules(ctx context.Context, run execution.R
 }
 
 // isInstalledAsPlanned reports whether the schedule of a step was last seen on its host, with a writable textfile.
-func isInstalledAsPlanned(run execution.Run, step plan.Step) bool {
+func isInstalledAsPlanned(run execution.Run, step document.Step) bool {
 	seen := run.Known.Latest
 	if seen == nil || seen.Host(step.Node) == nil {
 		return false

@@ -9,16 +9,18 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/asked"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/approval"
+	"github.com/requeen/requeen/internal/command/operation/asked"
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/recording"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
@@ -100,7 +102,7 @@ func (r *Runner) CloseRunWithStalePlan(
 	r.Workspace.PrintfWrappedUnlessJSON("  The run can't continue: %s\n",
 		strings.TrimSpace(describeChanges(refusal.Changes)+" "+refusal.Back))
 	seen := progress.Known.Latest
-	hasLapsed := !run.HasBegunDestructiveWork() && len(apply.NeedsApproval(run.Plan)) > 0
+	hasLapsed := !run.HasBegunDestructiveWork() && len(document.CodesNeedingApproval(run.Plan)) > 0
 	switch {
 	case hasLapsed, run.Plan.Move != nil, seen == nil:
 		return nil, progress, nil
@@ -112,8 +114,8 @@ func (r *Runner) CloseRunWithStalePlan(
 	return &run, progress, nil
 }
 
-func describeChanges(changes []plan.Change) string {
-	return strings.Join(lists.Map(changes, func(c plan.Change) string { return words.Sentence(c.Text) }), " ")
+func describeChanges(changes []stale.Change) string {
+	return strings.Join(lists.Map(changes, func(c stale.Change) string { return words.Sentence(c.Text) }), " ")
 }
 
 // resumption builds the result of one call to Resume.
@@ -151,7 +153,7 @@ func (s *resumption) refuseUnmatchedExcludes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if u := lists.FindPointer(p.Unmet, func(u *plan.Unmet) bool { return u.Code == diag.NameUnmatched }); u != nil {
+	if u := lists.FindPointer(p.Unmet, func(u *cluster.Unmet) bool { return u.Code == diag.NameUnmatched }); u != nil {
 		return diag.Diagnostic{Severity: diag.Error, Code: u.Code, Summary: "The interrupted run does not continue",
 			Detail: u.Reason, Remedy: u.Remedy}
 	}
@@ -224,7 +226,7 @@ func isInterruptedDumpRestoreUnwanted(cfg *schema.Config, options execution.Opti
 		return false
 	}
 	isOtherRequest := options.Request.Restore != "" && !options.RequestForResumeComparison().Same(run.ForResumeComparison())
-	return slices.ContainsFunc(run.Plan.Steps, func(step plan.Step) bool {
+	return slices.ContainsFunc(run.Plan.Steps, func(step document.Step) bool {
 		isLastTried := slices.Index(run.Tried, step.ID) == max(len(run.Tried)-1, 0)
 		if !isLastTried || step.DataRestore == nil || step.DataRestore.Dump == nil {
 			return false
@@ -254,7 +256,7 @@ func (s *resumption) decideWhetherRunContinues(ctx context.Context, run workspac
 		ws.PrintfWrappedUnlessJSON("requeen gives up the interrupted run, because you requested a restore: %s\n",
 			run.Plan.Summary)
 		return false, s.undoOrCloseRun(ctx, run)
-	case run.HasBegunDestructiveWork(), run.Running, len(apply.NeedsApproval(run.Plan)) == 0:
+	case run.HasBegunDestructiveWork(), run.Running, len(document.CodesNeedingApproval(run.Plan)) == 0:
 		return true, nil
 	}
 

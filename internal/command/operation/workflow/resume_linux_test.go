@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/requeen/requeen/internal/command/operation/execution"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // typing is a terminal at which somebody types a line.
@@ -47,11 +47,11 @@ func TestAnInterruptedRestoreIsApprovedAgain(t *testing.T) {
 		at := time.Now().UTC().Add(-time.Minute).Truncate(time.Second)
 		id := at.Format("20060102T150405Z") + "-cccccc"
 		var said bytes.Buffer
-		s := withCutRun(t, &said, &plan.Plan{Summary: "1 recovery, from backup " + newestBackup, PlannedAt: at,
-			Recovery: &plan.Recovery{ID: id, Rung: plan.RungRestore, Node: "m1", Repository: "nas", Backup: newestBackup, Expires: at.Add(time.Hour)},
-			Hazards:  []plan.Hazard{{Code: "RQ131", Step: 2}},
-			Steps: []plan.Step{{ID: 1, Kind: plan.Hold, Node: "m1", Risk: plan.Interrupts, Recovery: id},
-				{ID: 2, Kind: plan.Restore, Node: "m1", Risk: plan.Destructive, Recovery: id}},
+		s := withCutRun(t, &said, &document.Plan{Summary: "1 recovery, from backup " + newestBackup, PlannedAt: at,
+			Recovery: &document.Recovery{ID: id, Rung: document.RungRestore, Node: "m1", Repository: "nas", Backup: newestBackup, Expires: at.Add(time.Hour)},
+			Hazards:  []document.Hazard{{Code: "RQ131", Step: 2}},
+			Steps: []document.Step{{ID: 1, Kind: document.Hold, Node: "m1", Risk: document.Interrupts, Recovery: id},
+				{ID: 2, Kind: document.Restore, Node: "m1", Risk: document.Destructive, Recovery: id}},
 		}, `"type":"begin"`, `"type":"intent","step":1`)
 		runs, err := s.InterruptedRuns()
 		if err != nil || len(runs) != 1 {

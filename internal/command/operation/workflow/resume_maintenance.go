@@ -3,11 +3,9 @@ package workflow
 import (
 	"slices"
 
-	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
 
@@ -18,14 +16,14 @@ func isMaintenancePlannedAgain(request planning.Request, run workspace.Interrupt
 	if !run.Plan.Maintains() || run.Running {
 		return false
 	}
-	return request.CancelsReboots() || hasRecordedMaintenance(run) && len(apply.NeedsApproval(run.Plan)) > 0
+	return request.CancelsReboots() || hasRecordedMaintenance(run) && len(document.CodesNeedingApproval(run.Plan)) > 0
 }
 
 // haveRebootsEndedElsewhere reports whether another run has finished or cancelled the reboots of an interrupted run. A
 // request for reboots is then a new one, which the old reboots don't fulfil. observe returns nil if it fails.
 func haveRebootsEndedElsewhere(run workspace.InterruptedRun, observe func() *state.State) bool {
 	boots := run.Plan.Boots()
-	mayHaveEndedItself := slices.ContainsFunc(run.Plan.Steps, func(step plan.Step) bool {
+	mayHaveEndedItself := slices.ContainsFunc(run.Plan.Steps, func(step document.Step) bool {
 		return step.Kind == document.LeaveMaintenance && step.Maintenance.IsLast && slices.Contains(run.Tried, step.ID)
 	})
 	hasRecordedReboots := len(boots) > 0 && hasRecordedMaintenance(run)
@@ -45,7 +43,7 @@ func haveRebootsEndedElsewhere(run workspace.InterruptedRun, observe func() *sta
 }
 
 func hasRecordedMaintenance(run workspace.InterruptedRun) bool {
-	return slices.ContainsFunc(run.Plan.Steps, func(step plan.Step) bool {
+	return slices.ContainsFunc(run.Plan.Steps, func(step document.Step) bool {
 		return step.Kind == document.EnterMaintenance && slices.Contains(run.Done, step.ID)
 	})
 }

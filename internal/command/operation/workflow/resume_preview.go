@@ -3,17 +3,16 @@ package workflow
 import (
 	"slices"
 
-	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/asked"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/command/operation/asked"
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -51,7 +50,7 @@ func isStageOfDeclaredMove(cfg *schema.Config, run workspace.InterruptedRun) boo
 // the warnings of locks that a continued run takes over. JSON output has no preview.
 func PreviewResume(
 	ws *workspace.Workspace, planned planning.Result, request planning.Request,
-) (*plan.Plan, []view.InterruptedRun, error) {
+) (*document.Plan, []view.InterruptedRun, error) {
 	runs, err := ws.InterruptedRuns()
 	if err != nil || ws.JSON {
 		return planned.Plan, nil, err
@@ -72,9 +71,9 @@ func PreviewResume(
 			haveRebootsEndedElsewhere(run, func() *state.State { return seen })
 		continues := fate == asked.GoesOn && !isUnwanted
 		previews = append(previews, view.InterruptedRun{Plan: run.Plan, Continues: continues,
-			NeedsApproval: !run.HasBegunDestructiveWork() && len(apply.NeedsApproval(run.Plan)) > 0})
+			NeedsApproval: !run.HasBegunDestructiveWork() && len(document.CodesNeedingApproval(run.Plan)) > 0})
 		if continues && seen != nil && ownsAllLocks(run, seen) {
-			shown.Hazards = lists.Filter(shown.Hazards, func(h plan.Hazard) bool { return h.Code != diag.LockHeld })
+			shown.Hazards = lists.Filter(shown.Hazards, func(h document.Hazard) bool { return h.Code != diag.LockHeld })
 		}
 	}
 	return &shown, previews, nil

@@ -15,11 +15,12 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/internal/testing/fixture"
 	"github.com/requeen/requeen/internal/testing/workspacetest"
 	"github.com/requeen/requeen/internal/world/privatedir"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -40,14 +41,14 @@ func TestACodeApprovesNoOtherRestore(t *testing.T) {
 	s := workspacetest.Open(t, io.Discard, &schema.Config{Cluster: schema.Cluster{Name: "prod"}})
 	const wrong, right = "20260228T030000Z-aaaaaa", "20260301T030000Z-bbbbbb"
 	at := time.Now().UTC().Add(-time.Minute).Truncate(time.Second)
-	restore := plan.DataRestore{ID: at.Format("20060102T150405Z") + "-cccccc", Backup: wrong, Services: []string{"db"}}
+	restore := document.DataRestore{ID: at.Format("20060102T150405Z") + "-cccccc", Backup: wrong, Services: []string{"db"}}
 	volume := restore
 	volume.Kind, volume.Name, volume.Volume, volume.Replace = "volume", "pgdata", "pgdata", true
-	raw, digest, err := planfile.Encode(&plan.Plan{FormatVersion: plan.FormatVersion, Cluster: "prod", Summary: "data out of backup " + wrong, PlannedAt: at, Expires: at.Add(time.Hour),
-		Hazards: []plan.Hazard{{Code: "RQ135", Step: 2}},
-		Steps: []plan.Step{{ID: 1, Kind: plan.Quiesce, Node: "m1", Risk: plan.Interrupts, DataRestore: &restore},
-			{ID: 2, Kind: plan.RestoreVolume, Node: "m1", Repository: "nas", Risk: plan.Destructive, DataRestore: &volume},
-			{ID: 3, Kind: plan.Resume, Node: "m1", Risk: plan.Safe, DataRestore: &restore}}})
+	raw, digest, err := planfile.Encode(&document.Plan{FormatVersion: document.FormatVersion, Cluster: "prod", Summary: "data out of backup " + wrong, PlannedAt: at, Expires: at.Add(time.Hour),
+		Hazards: []document.Hazard{{Code: "RQ135", Step: 2}},
+		Steps: []document.Step{{ID: 1, Kind: document.Quiesce, Node: "m1", Risk: document.Interrupts, DataRestore: &restore},
+			{ID: 2, Kind: document.RestoreVolume, Node: "m1", Repository: "nas", Risk: document.Destructive, DataRestore: &volume},
+			{ID: 3, Kind: document.Resume, Node: "m1", Risk: document.Safe, DataRestore: &restore}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,14 +86,14 @@ func TestTheSameRestoreIsGoneOnWith(t *testing.T) {
 	s := workspacetest.Open(t, &said, &schema.Config{Cluster: schema.Cluster{Name: "prod"}})
 	const backup = "20260301T030000Z-bbbbbb"
 	at := time.Now().UTC().Add(-time.Minute).Truncate(time.Second)
-	restore := plan.DataRestore{ID: at.Format("20060102T150405Z") + "-cccccc", Backup: backup, Services: []string{"db"}}
+	restore := document.DataRestore{ID: at.Format("20060102T150405Z") + "-cccccc", Backup: backup, Services: []string{"db"}}
 	volume := restore
 	volume.Kind, volume.Name, volume.Volume, volume.Replace = "volume", "pgdata", "pgdata", true
-	raw, digest, err := planfile.Encode(&plan.Plan{FormatVersion: plan.FormatVersion, Cluster: "prod", Summary: "data out of backup " + backup, PlannedAt: at, Expires: at.Add(time.Hour),
-		Hazards: []plan.Hazard{{Code: "RQ135", Step: 2}},
-		Steps: []plan.Step{{ID: 1, Kind: plan.Quiesce, Node: "m1", Risk: plan.Interrupts, DataRestore: &restore},
-			{ID: 2, Kind: plan.RestoreVolume, Node: "m1", Repository: "nas", Risk: plan.Destructive, DataRestore: &volume},
-			{ID: 3, Kind: plan.Resume, Node: "m1", Risk: plan.Safe, DataRestore: &restore}}})
+	raw, digest, err := planfile.Encode(&document.Plan{FormatVersion: document.FormatVersion, Cluster: "prod", Summary: "data out of backup " + backup, PlannedAt: at, Expires: at.Add(time.Hour),
+		Hazards: []document.Hazard{{Code: "RQ135", Step: 2}},
+		Steps: []document.Step{{ID: 1, Kind: document.Quiesce, Node: "m1", Risk: document.Interrupts, DataRestore: &restore},
+			{ID: 2, Kind: document.RestoreVolume, Node: "m1", Repository: "nas", Risk: document.Destructive, DataRestore: &volume},
+			{ID: 3, Kind: document.Resume, Node: "m1", Risk: document.Safe, DataRestore: &restore}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,20 +132,20 @@ func TestTheSameRestoreIsGoneOnWith(t *testing.T) {
 func TestTheSameRestoreWithoutAVolumeIsAnotherOne(t *testing.T) {
 	at := time.Now().UTC().Add(-time.Minute).Truncate(time.Second)
 	id := at.Format("20060102T150405Z") + "-cccccc"
-	data := plan.DataRestore{ID: id, Backup: newestBackup, Services: []string{"db", "shop"}}
-	volume := func(step int, name string) plan.Step {
+	data := document.DataRestore{ID: id, Backup: newestBackup, Services: []string{"db", "shop"}}
+	volume := func(step int, name string) document.Step {
 		d := data
 		d.Kind, d.Name, d.Volume, d.Replace = "volume", name, name, true
-		return plan.Step{ID: step, Kind: plan.RestoreVolume, Node: "w1", Repository: "nas", Risk: plan.Destructive, DataRestore: &d, Recovery: id}
+		return document.Step{ID: step, Kind: document.RestoreVolume, Node: "w1", Repository: "nas", Risk: document.Destructive, DataRestore: &d, Recovery: id}
 	}
-	s := withCutRun(t, io.Discard, &plan.Plan{Summary: "1 recovery, from backup " + newestBackup + "; restore volume.pgdata and volume.uploads", PlannedAt: at, Asked: plan.AskedBy(newestBackup, nil, nil),
-		Recovery: &plan.Recovery{ID: id, Rung: plan.RungRestore, Node: "m1", Repository: "nas", Backup: newestBackup, Asked: true, Expires: at.Add(time.Hour)},
-		Hazards:  []plan.Hazard{{Code: "RQ131", Step: 2}, {Code: "RQ131", Step: 3}, {Code: "RQ135", Step: 4}, {Code: "RQ135", Step: 5}},
-		Steps: []plan.Step{{ID: 1, Kind: plan.Prepare, Node: "m1", Risk: plan.Safe, Recovery: id},
-			{ID: 2, Kind: plan.Restore, Node: "m1", Risk: plan.Destructive, Recovery: id},
-			{ID: 3, Kind: plan.Init, Node: "m1", Risk: plan.Destructive, Recovery: id},
+	s := withCutRun(t, io.Discard, &document.Plan{Summary: "1 recovery, from backup " + newestBackup + "; restore volume.pgdata and volume.uploads", PlannedAt: at, Asked: plan.AskedBy(newestBackup, nil, nil),
+		Recovery: &document.Recovery{ID: id, Rung: document.RungRestore, Node: "m1", Repository: "nas", Backup: newestBackup, Asked: true, Expires: at.Add(time.Hour)},
+		Hazards:  []document.Hazard{{Code: "RQ131", Step: 2}, {Code: "RQ131", Step: 3}, {Code: "RQ135", Step: 4}, {Code: "RQ135", Step: 5}},
+		Steps: []document.Step{{ID: 1, Kind: document.Prepare, Node: "m1", Risk: document.Safe, Recovery: id},
+			{ID: 2, Kind: document.Restore, Node: "m1", Risk: document.Destructive, Recovery: id},
+			{ID: 3, Kind: document.Init, Node: "m1", Risk: document.Destructive, Recovery: id},
 			volume(4, "pgdata"), volume(5, "uploads"),
-			{ID: 6, Kind: plan.Resume, Node: "m1", Risk: plan.Safe, DataRestore: &data, Recovery: id}},
+			{ID: 6, Kind: document.Resume, Node: "m1", Risk: document.Safe, DataRestore: &data, Recovery: id}},
 	}, `"type":"begin"`, `"type":"intent","step":1`)
 	runs, err := s.InterruptedRuns()
 	if err != nil || len(runs) != 1 || runs[0].PlanReadErr != nil || runs[0].HasBegunDestructiveWork() {
@@ -161,12 +162,12 @@ func TestTheSameRestoreWithoutAVolumeIsAnotherOne(t *testing.T) {
 const newestBackup = "20260301T030000Z-bbbbbb"
 
 // withCutRun is a workspace without hosts whose journals have a run that was cut.
-func withCutRun(t *testing.T, said io.Writer, p *plan.Plan, records ...string) *workspace.Workspace {
+func withCutRun(t *testing.T, said io.Writer, p *document.Plan, records ...string) *workspace.Workspace {
 	t.Helper()
 	_, dir := fixture.Holding(t, "nas", newestBackup)
 	cfg := &schema.Config{Cluster: schema.Cluster{Name: "prod"}, Repositories: []schema.Repository{{Name: "nas", URL: "file://" + dir, Plaintext: true}}}
 	s := workspacetest.Open(t, said, cfg)
-	p.FormatVersion, p.Cluster = plan.FormatVersion, "prod"
+	p.FormatVersion, p.Cluster = document.FormatVersion, "prod"
 	raw, digest, err := planfile.Encode(p)
 	if err != nil {
 		t.Fatal(err)
@@ -196,11 +197,11 @@ func TestLatestTypedAgainRestoresOnce(t *testing.T) {
 		at := time.Now().UTC().Add(-time.Minute).Truncate(time.Second)
 		id := at.Format("20060102T150405Z") + "-cccccc"
 		var said bytes.Buffer
-		s := withCutRun(t, &said, &plan.Plan{Summary: "1 recovery, from backup " + newestBackup, PlannedAt: at, Asked: plan.AskedBy(asked, nil, nil),
-			Recovery: &plan.Recovery{ID: id, Rung: plan.RungRestore, Node: "m1", Repository: "nas", Backup: newestBackup, Asked: true, Expires: at.Add(time.Hour)},
-			Hazards:  []plan.Hazard{{Code: "RQ131", Step: 1}},
-			Steps: []plan.Step{{ID: 1, Kind: plan.Restore, Node: "m1", Risk: plan.Destructive, Recovery: id},
-				{ID: 2, Kind: plan.Init, Node: "m1", Risk: plan.Destructive, Recovery: id}},
+		s := withCutRun(t, &said, &document.Plan{Summary: "1 recovery, from backup " + newestBackup, PlannedAt: at, Asked: plan.AskedBy(asked, nil, nil),
+			Recovery: &document.Recovery{ID: id, Rung: document.RungRestore, Node: "m1", Repository: "nas", Backup: newestBackup, Asked: true, Expires: at.Add(time.Hour)},
+			Hazards:  []document.Hazard{{Code: "RQ131", Step: 1}},
+			Steps: []document.Step{{ID: 1, Kind: document.Restore, Node: "m1", Risk: document.Destructive, Recovery: id},
+				{ID: 2, Kind: document.Init, Node: "m1", Risk: document.Destructive, Recovery: id}},
 			// It was cut right before its end, so that nothing is left to be done on hosts.
 		}, `"type":"begin"`, `"type":"intent","step":1`, `"type":"outcome","step":1`, `"type":"intent","step":2`, `"type":"outcome","step":2`)
 		s.AutoApprove = true
@@ -222,14 +223,14 @@ func TestLatestTypedAgainRestoresOnce(t *testing.T) {
 // types apply -restore=latest -only=volume.pgdata then has the backup finished first, out of the broken database, for as
 // long as that takes; and it is what latest names after that. See TestLatestIsFromBeforeTheCommand in internal/testing/others.
 func TestNoBackupIsFinishedBeforeARestore(t *testing.T) {
-	data := &plan.DataWork{Services: []string{"db"}, Sources: []plan.DataSource{{Kind: "volume", Name: "pgdata", Node: "w1", Volume: "pgdata", Quiesce: []string{"db"}}}}
-	on := func(id int, kind plan.Kind) plan.Step {
-		return plan.Step{ID: id, Kind: kind, Node: "m1", Backup: "state", Repository: "nas", Risk: plan.Interrupts, Data: data}
+	data := &document.DataWork{Services: []string{"db"}, Sources: []document.DataSource{{Kind: "volume", Name: "pgdata", Node: "w1", Volume: "pgdata", Quiesce: []string{"db"}}}}
+	on := func(id int, kind document.Kind) document.Step {
+		return document.Step{ID: id, Kind: kind, Node: "m1", Backup: "state", Repository: "nas", Risk: document.Interrupts, Data: data}
 	}
-	s := withCutRun(t, io.Discard, &plan.Plan{Summary: "1 backup", PlannedAt: time.Now().UTC().Add(-time.Minute).Truncate(time.Second),
-		Steps: []plan.Step{on(1, plan.Quiesce), on(2, plan.ArchiveData), on(3, plan.Resume),
-			{ID: 4, Kind: plan.Stop, Node: "m2", Backup: "state", Repository: "nas", Risk: plan.Interrupts},
-			{ID: 5, Kind: plan.Verify, Node: "m2", Backup: "state", Repository: "nas", Risk: plan.Safe}},
+	s := withCutRun(t, io.Discard, &document.Plan{Summary: "1 backup", PlannedAt: time.Now().UTC().Add(-time.Minute).Truncate(time.Second),
+		Steps: []document.Step{on(1, document.Quiesce), on(2, document.ArchiveData), on(3, document.Resume),
+			{ID: 4, Kind: document.Stop, Node: "m2", Backup: "state", Repository: "nas", Risk: document.Interrupts},
+			{ID: 5, Kind: document.Verify, Node: "m2", Backup: "state", Repository: "nas", Risk: document.Safe}},
 	}, `"type":"begin"`, `"type":"intent","step":1`)
 	runs, err := s.InterruptedRuns()
 	if err != nil || len(runs) != 1 {
@@ -246,9 +247,9 @@ func TestNoBackupIsFinishedBeforeARestore(t *testing.T) {
 // next apply leaves volume.pgdata out.
 func TestWhatIsLeftOutIsNotTriedAgain(t *testing.T) {
 	s := workspacetest.With(t, &schema.Config{Cluster: schema.Cluster{Name: "prod"}})
-	raw, digest, err := planfile.Encode(&plan.Plan{FormatVersion: plan.FormatVersion, Cluster: "prod", Recovery: &plan.Recovery{}, Steps: []plan.Step{
-		{ID: 1, Kind: plan.Quiesce, DataRestore: &plan.DataRestore{ID: "r", Services: []string{"db"}}},
-		{ID: 2, Kind: plan.RestoreVolume, Risk: plan.Destructive, DataRestore: &plan.DataRestore{ID: "r", Kind: "volume", Name: "pgdata", Replace: true}}}})
+	raw, digest, err := planfile.Encode(&document.Plan{FormatVersion: document.FormatVersion, Cluster: "prod", Recovery: &document.Recovery{}, Steps: []document.Step{
+		{ID: 1, Kind: document.Quiesce, DataRestore: &document.DataRestore{ID: "r", Services: []string{"db"}}},
+		{ID: 2, Kind: document.RestoreVolume, Risk: document.Destructive, DataRestore: &document.DataRestore{ID: "r", Kind: "volume", Name: "pgdata", Replace: true}}}})
 	if err != nil {
 		t.Fatal(err)
 	}

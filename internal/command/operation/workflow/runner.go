@@ -18,7 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/recording"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/world/observe"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Runner holds the stages of one workspace. It has no state of its own.
@@ -67,7 +67,7 @@ func (r *Runner) Observe(
 // Plan observes, and makes a plan that is about to run.
 func (r *Runner) Plan(
 	ctx context.Context, progress execution.Progress, request planning.Request,
-) (*plan.Plan, execution.Progress, error) {
+) (*document.Plan, execution.Progress, error) {
 	result, err := r.Planner.PlanUnlessInterrupted(ctx, progress.Basis, request)
 	progress.Basis = result.Basis
 	return result.Plan, progress, err
@@ -77,7 +77,7 @@ func (r *Runner) Plan(
 // it returns the plan that names that run.
 func (r *Runner) PlanAfterOtherRunsEnd(
 	ctx context.Context, progress execution.Progress, request planning.Request, waiter *locking.Waiter,
-) (p *plan.Plan, _ execution.Progress, err error) {
+) (p *document.Plan, _ execution.Progress, err error) {
 	for {
 		p, progress, err = r.Plan(ctx, progress, request)
 		if err != nil || planning.DescribeOtherActiveRun(p) == "" {

@@ -20,15 +20,15 @@ import (
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
 // DeclaredSchedules returns all schedules of a configuration.
-func DeclaredSchedules(cfg *schema.Config) (list []plan.LaterSchedule) {
+func DeclaredSchedules(cfg *schema.Config) (list []document.LaterSchedule) {
 	for _, b := range cfg.Backups {
 		if b.Schedule != nil {
-			list = append(list, plan.LaterSchedule{Backup: b.Name, Node: b.Schedule.On})
+			list = append(list, document.LaterSchedule{Backup: b.Name, Node: b.Schedule.On})
 		}
 	}
 	return list
@@ -37,7 +37,7 @@ func DeclaredSchedules(cfg *schema.Config) (list []plan.LaterSchedule) {
 // schedulesAnnouncedByRun returns the schedules that a run's plan has announced. It marks those whose data are not all
 // back, unless the run or a backup in following has stored the data anyway: a scheduled backup can do no further harm
 // then.
-func schedulesAnnouncedByRun(cfg *schema.Config, run execution.Run, following []state.Backup) []plan.LaterSchedule {
+func schedulesAnnouncedByRun(cfg *schema.Config, run execution.Run, following []state.Backup) []document.LaterSchedule {
 	list := slices.Clone(run.Plan.LaterSchedules)
 	for i, l := range list {
 		block := cfg.Backup(l.Backup)
@@ -53,7 +53,7 @@ func schedulesAnnouncedByRun(cfg *schema.Config, run execution.Run, following []
 // InstallSchedulesAndJoinErrors installs the schedules with which a recovery, a move or the replacement of a host ends.
 // earlier is what has failed since the swarm was back. It is returned, followed by the error for any missing schedule.
 func (r *Runner) InstallSchedulesAndJoinErrors(
-	ctx context.Context, progress execution.Progress, finished *plan.Plan, due []plan.LaterSchedule, earlier error,
+	ctx context.Context, progress execution.Progress, finished *document.Plan, due []document.LaterSchedule, earlier error,
 ) (execution.Progress, error) {
 	step := progress.ViewOfLastRun(finished).BeginScheduleStep()
 	progress, err := r.installSchedules(ctx, progress, due, step)
@@ -77,14 +77,14 @@ func (r *Runner) InstallSchedulesAndJoinErrors(
 
 // InstallSchedules plans and installs some schedules, and nothing else.
 func (r *Runner) InstallSchedules(
-	ctx context.Context, progress execution.Progress, due []plan.LaterSchedule,
+	ctx context.Context, progress execution.Progress, due []document.LaterSchedule,
 ) (execution.Progress, error) {
 	return r.installSchedules(ctx, progress, due, nil)
 }
 
 // installSchedules is InstallSchedules with the numbered step that shows the run. step may be nil.
 func (r *Runner) installSchedules(
-	ctx context.Context, progress execution.Progress, due []plan.LaterSchedule, step *view.PostPlanStepProgress,
+	ctx context.Context, progress execution.Progress, due []document.LaterSchedule, step *view.PostPlanStepProgress,
 ) (execution.Progress, error) {
 	p, progress, err := r.Plan(ctx, progress, planning.Request{OnlyInstallSchedules: due, IsQuiet: r.Workspace.JSON})
 	if err == nil && len(p.Steps) > 0 {
@@ -103,13 +103,13 @@ func (r *Runner) installSchedules(
 // ExecuteScheduleInstallPlan runs a plan that only installs schedules. It needs no review, because a recovery's plan
 // has announced it, or node add asks for it.
 func (r *Runner) ExecuteScheduleInstallPlan(
-	ctx context.Context, progress execution.Progress, p *plan.Plan,
+	ctx context.Context, progress execution.Progress, p *document.Plan,
 ) (execution.Progress, error) {
 	return r.executeScheduleInstallPlan(ctx, progress, p, nil)
 }
 
 func (r *Runner) executeScheduleInstallPlan(
-	ctx context.Context, progress execution.Progress, p *plan.Plan, shownAs *view.PostPlanStepProgress,
+	ctx context.Context, progress execution.Progress, p *document.Plan, shownAs *view.PostPlanStepProgress,
 ) (execution.Progress, error) {
 	for _, step := range p.Steps {
 		if !step.Schedules() {
@@ -133,11 +133,11 @@ func (r *Runner) executeScheduleInstallPlan(
 
 // CheckSchedulesPlanned returns the goals that a plan of schedules does not reach as an error. An unreachable node that
 // hosts none of the schedules is only a warning, which it prints.
-func CheckSchedulesPlanned(ws *workspace.Workspace, p *plan.Plan, due []plan.LaterSchedule) error {
+func CheckSchedulesPlanned(ws *workspace.Workspace, p *document.Plan, due []document.LaterSchedule) error {
 	var causes diag.Diagnostics
 	for _, u := range p.Unmet {
 		cause := cluster.UnmetError(u)
-		hostsSchedule := slices.ContainsFunc(due, func(l plan.LaterSchedule) bool { return l.Node == u.Node })
+		hostsSchedule := slices.ContainsFunc(due, func(l document.LaterSchedule) bool { return l.Node == u.Node })
 		if u.Code != diag.ScheduleUnplaced || hostsSchedule {
 			causes = append(causes, cause)
 			continue
@@ -149,7 +149,7 @@ func CheckSchedulesPlanned(ws *workspace.Workspace, p *plan.Plan, due []plan.Lat
 }
 
 // isScheduleInstalledAndWorking reports whether an observation shows a working schedule on its host. seen may be nil.
-func isScheduleInstalledAndWorking(cfg *schema.Config, seen *state.State, l plan.LaterSchedule) bool {
+func isScheduleInstalledAndWorking(cfg *schema.Config, seen *state.State, l document.LaterSchedule) bool {
 	if seen == nil || seen.Host(l.Node) == nil {
 		return false
 	}
@@ -159,7 +159,7 @@ func isScheduleInstalledAndWorking(cfg *schema.Config, seen *state.State, l plan
 
 // missingSchedulesError returns the last message of a recovery whose schedules are not in place. It says what is back,
 // which backups will not be made, why, and what to type.
-func missingSchedulesError(finished *plan.Plan, missing []string, cause, earlier error) diag.Diagnostic {
+func missingSchedulesError(finished *document.Plan, missing []string, cause, earlier error) diag.Diagnostic {
 	lack := "a schedule could not be updated"
 	if len(missing) > 0 {
 		lack = "no scheduled backup runs for " + words.List(words.Quoted(missing))
@@ -189,10 +189,10 @@ func missingSchedulesError(finished *plan.Plan, missing []string, cause, earlier
 }
 
 // describeWhatPlanAchieved returns a clause on what a finished plan has achieved, given the error that it has ended with.
-func describeWhatPlanAchieved(finished *plan.Plan, err error) string {
+func describeWhatPlanAchieved(finished *document.Plan, err error) string {
 	failure, isOfStep := errors.AsType[*apply.RunError](err)
 	servicesFail := isOfStep && (failure.Diag.Code == diag.ServicesDown || failure.Diag.Code == diag.ApplicationsNotBack)
-	awaitsServices := slices.ContainsFunc(finished.Steps, func(s plan.Step) bool { return s.Kind == plan.AwaitServices })
+	awaitsServices := slices.ContainsFunc(finished.Steps, func(s document.Step) bool { return s.Kind == document.AwaitServices })
 	switch {
 	case finished.Creates():
 		return "The swarm is created"

@@ -6,18 +6,19 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/locking"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
-func recoveryWithBackup() *plan.Plan {
-	return &plan.Plan{
-		Steps:          []plan.Step{{ID: 1, Kind: plan.Init, Recovery: "r"}, {ID: 2, Kind: plan.AwaitServices, DataRestore: &plan.DataRestore{}}, {ID: 3, Kind: plan.Verify}},
-		LaterSchedules: []plan.LaterSchedule{{Backup: "apps"}, {Backup: "state"}},
+func recoveryWithBackup() *document.Plan {
+	return &document.Plan{
+		Steps:          []document.Step{{ID: 1, Kind: document.Init, Recovery: "r"}, {ID: 2, Kind: document.AwaitServices, DataRestore: &document.DataRestore{}}, {ID: 3, Kind: document.Verify}},
+		LaterSchedules: []document.LaterSchedule{{Backup: "apps"}, {Backup: "state"}},
 	}
 }
 
@@ -60,7 +61,7 @@ func TestAMissingScheduleIsSaidPlainly(t *testing.T) {
 	}
 	for _, code := range []string{diag.ServicesDown, diag.ApplicationsNotBack} {
 		down := &apply.RunError{Diag: diag.Diagnostic{Code: code}}
-		if d := missingSchedulesError(recoveryWithBackup(), nil, &apply.HeldError{}, down); !strings.HasPrefix(d.Summary, "The swarm is back") || locking.IsLockedByAnotherRun(d) {
+		if d := missingSchedulesError(recoveryWithBackup(), nil, &ports.HeldError{}, down); !strings.HasPrefix(d.Summary, "The swarm is back") || locking.IsLockedByAnotherRun(d) {
 			t.Errorf("%+v", d)
 		}
 	}

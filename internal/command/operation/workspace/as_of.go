@@ -13,7 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -118,8 +118,8 @@ func (w *Workspace) SwitchRepositoriesToAsOf(value string) (switchBack func()) {
 
 // SwitchRepositoriesToPlansAsOf calls SwitchRepositoriesToAsOf with the value that a plan's steps need. A restore that
 // began without -as-of may be continued with it.
-func (w *Workspace) SwitchRepositoriesToPlansAsOf(p *plan.Plan) (switchBack func()) {
-	onlyRestores := len(BackupIDsRestoredByPlan(p)) > 0 && !slices.ContainsFunc(p.Steps, plan.Step.Writes)
+func (w *Workspace) SwitchRepositoriesToPlansAsOf(p *document.Plan) (switchBack func()) {
+	onlyRestores := len(BackupIDsRestoredByPlan(p)) > 0 && !slices.ContainsFunc(p.Steps, document.Step.Writes)
 	if p.AsOf == "" && onlyRestores {
 		return w.SwitchRepositoriesToAsOf(w.AsOf)
 	}

@@ -6,16 +6,16 @@ import (
 	"os"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/asked"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/internal/command/operation/asked"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // InterruptedRun is a run that was started on this machine, and whose journal is still open.
 type InterruptedRun struct {
 	apply.Journal
-	Plan        *plan.Plan // nil if Broken is set
+	Plan        *document.Plan // nil if Broken is set
 	PlanDigest  string
 	PlanReadErr error // the reason why the journal's plan can't be read, or nil
 }
@@ -31,7 +31,7 @@ func (r InterruptedRun) ForResumeComparison() asked.Cut {
 }
 
 // MoveStage returns the stage of a move that the run carries out, or "".
-func (r InterruptedRun) MoveStage() plan.MoveStage {
+func (r InterruptedRun) MoveStage() document.MoveStage {
 	if r.Plan == nil || r.Plan.Move == nil {
 		return ""
 	}
@@ -68,8 +68,8 @@ func (w *Workspace) FindInterruptedRun(digest string) (*InterruptedRun, error) {
 const InterruptedRunRemedy = "Type requeen apply to finish it or clean it up, or requeen abandon to give it up."
 
 // BackupIDsRestoredByPlan returns the IDs of the backups from which a plan restores a swarm, objects or data.
-func BackupIDsRestoredByPlan(p *plan.Plan) (ids []string) {
-	if p.Recovery != nil && p.Recovery.Rung == plan.RungRestore && p.Recovery.Backup != "" {
+func BackupIDsRestoredByPlan(p *document.Plan) (ids []string) {
+	if p.Recovery != nil && p.Recovery.Rung == document.RungRestore && p.Recovery.Backup != "" {
 		ids = append(ids, p.Recovery.Backup)
 	}
 	for _, step := range p.Steps {

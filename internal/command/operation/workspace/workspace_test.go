@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/runfiles/journal"
+	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/internal/testing/workspacetest"
 	"github.com/requeen/requeen/internal/world/privatedir"
-	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -49,14 +49,14 @@ func TestAsOfChoosesRepositories(t *testing.T) {
 }
 
 func TestAsOfFollowsThePlan(t *testing.T) {
-	restore := &plan.Recovery{Rung: plan.RungRestore, Backup: "b"}
+	restore := &document.Recovery{Rung: document.RungRestore, Backup: "b"}
 	for _, test := range []struct {
 		typed, want string
-		plan        plan.Plan
+		plan        document.Plan
 	}{
-		{"", "/then", plan.Plan{AsOf: "/then", Recovery: restore}},
-		{"/then", "/then", plan.Plan{Recovery: restore}},
-		{"/then", "", plan.Plan{Steps: []plan.Step{{Kind: plan.Verify, Repository: "nas"}}}},
+		{"", "/then", document.Plan{AsOf: "/then", Recovery: restore}},
+		{"/then", "/then", document.Plan{Recovery: restore}},
+		{"/then", "", document.Plan{Steps: []document.Step{{Kind: document.Verify, Repository: "nas"}}}},
 	} {
 		s := workspacetest.With(t, &schema.Config{Repositories: []schema.Repository{{Name: "nas", URL: "file:///b"}}})
 		s.SwitchRepositoriesToAsOf(test.typed)
@@ -85,7 +85,7 @@ func TestHowLongHostsAreWaitedFor(t *testing.T) {
 
 func TestNamesakesShareNoRun(t *testing.T) {
 	s := workspacetest.Open(t, io.Discard, &schema.Config{Cluster: schema.Cluster{Name: "swarm"}})
-	raw, digest, err := planfile.Encode(&plan.Plan{FormatVersion: plan.FormatVersion, Cluster: "swarm", SwarmID: "own", Fingerprint: plan.Fingerprint{SwarmID: "replaced"}})
+	raw, digest, err := planfile.Encode(&document.Plan{FormatVersion: document.FormatVersion, Cluster: "swarm", SwarmID: "own", Fingerprint: document.Fingerprint{SwarmID: "replaced"}})
 	if err != nil {
 		t.Fatal(err)
 	}

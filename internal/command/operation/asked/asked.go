@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Latest asks for the newest backup.
@@ -31,12 +32,12 @@ type Wish struct {
 // Cut is a run that was begun and has not finished.
 type Cut struct {
 	apply.Journal
-	Plan *plan.Plan
+	Plan *document.Plan
 }
 
 // Restores tells whether the run brings back a swarm, data or objects, whatever else it does.
 func (c Cut) Restores() bool {
-	return c.Plan.Recovery != nil || slices.ContainsFunc(c.Plan.Steps, func(s plan.Step) bool { return s.RestoresData() || s.BringsObjects() })
+	return c.Plan.Recovery != nil || slices.ContainsFunc(c.Plan.Steps, func(s document.Step) bool { return s.RestoresData() || s.BringsObjects() })
 }
 
 // Fate is what becomes of a run that was cut.
@@ -92,7 +93,7 @@ func (w Wish) Same(c Cut) bool {
 			return false
 		}
 		if of == w.Restore {
-			return of != Latest || c.Plan.Replaced(c.Intended) || len(apply.NeedsApproval(c.Plan)) == 0
+			return of != Latest || c.Plan.Replaced(c.Intended) || len(document.CodesNeedingApproval(c.Plan)) == 0
 		}
 		return w.ofBackup(c.Plan)
 	}
@@ -100,7 +101,7 @@ func (w Wish) Same(c Cut) bool {
 }
 
 // elsewhere tells whether a swarm is asked for on another manager than the one onto which a plan restores it.
-func (w Wish) elsewhere(p *plan.Plan) bool {
+func (w Wish) elsewhere(p *document.Plan) bool {
 	return p.Recovery != nil && w.Onto != "" && w.Onto != p.Recovery.Node
 }
 
@@ -117,13 +118,13 @@ func split(flags []string) (backup string, parts []string) {
 }
 
 // ofBackup tells whether all that a plan restores is of the backup that is asked for. Latest may be another one by now.
-func (w Wish) ofBackup(p *plan.Plan) bool {
+func (w Wish) ofBackup(p *document.Plan) bool {
 	backups, _ := restored(p)
 	return len(backups) > 0 && !slices.ContainsFunc(backups, func(id string) bool { return !state.NamesBackup(w.Restore, id) })
 }
 
 // ofParts tells whether a plan restores the parts that are asked for. It is for plans that do not say what they were asked.
-func (w Wish) ofParts(p *plan.Plan) bool {
+func (w Wish) ofParts(p *document.Plan) bool {
 	_, parts := restored(p)
 	if len(w.Only) == 0 {
 		return p.Recovery != nil && len(w.Exclude) == 0
@@ -143,11 +144,11 @@ func (w Wish) names(parts []string) bool {
 func (w Wish) covers(c Cut) bool {
 	_, parts := restored(c.Plan)
 	namesAll := len(parts) > 0 && len(w.Files) == 0 && w.names(parts)
-	return namesAll && !slices.ContainsFunc(c.Plan.Steps, func(s plan.Step) bool { return s.BringsObjects() || s.Shapes() })
+	return namesAll && !slices.ContainsFunc(c.Plan.Steps, func(s document.Step) bool { return s.BringsObjects() || s.Shapes() })
 }
 
 // restored are the backups from which a plan restores, and the parts.
-func restored(p *plan.Plan) (backups, parts []string) {
+func restored(p *document.Plan) (backups, parts []string) {
 	for _, s := range p.Steps {
 		switch {
 		case s.RestoresSource():
@@ -166,12 +167,12 @@ func restored(p *plan.Plan) (backups, parts []string) {
 }
 
 // part names what a restore-volume step brings back.
-func part(s plan.Step) string { return s.DataRestore.Kind + "." + s.DataRestore.Name }
+func part(s document.Step) string { return s.DataRestore.Kind + "." + s.DataRestore.Name }
 
 // LeavesOut tells whether a restore of data would still bring some that are not wanted any more. Its services wait, and the
 // swarm says so: a new plan ends that, or goes on with the rest. A recovery goes on without them.
 func (w Wish) LeavesOut(c Cut) bool {
-	return c.Plan.Recovery == nil && !c.Running && slices.ContainsFunc(c.Plan.Steps, func(s plan.Step) bool {
+	return c.Plan.Recovery == nil && !c.Running && slices.ContainsFunc(c.Plan.Steps, func(s document.Step) bool {
 		return s.RestoresSource() && plan.NamedBy(w.Exclude, part(s))
 	})
 }
@@ -190,9 +191,9 @@ func (w Wish) FinishedElsewhere(c Cut, st *state.State, now time.Time) bool {
 	if w.Restore == "" || !w.Same(c) || now.Sub(c.LastAt) >= stillMeant || st.Swarm == nil || c.Plan.Recovery != nil && st.Swarm.Epoch != c.Plan.Recovery.ID {
 		return false
 	}
-	return c.Restores() && !slices.ContainsFunc(c.Plan.Steps, func(s plan.Step) bool {
-		if s.Kind != plan.RestoreVolume {
-			return s.BringsObjects() || s.Kind == plan.RestoreFiles && len(s.DataRestore.Routes) == 0
+	return c.Restores() && !slices.ContainsFunc(c.Plan.Steps, func(s document.Step) bool {
+		if s.Kind != document.RestoreVolume {
+			return s.BringsObjects() || s.Kind == document.RestoreFiles && len(s.DataRestore.Routes) == 0
 		}
 		h := st.Host(s.Node)
 		if h == nil {
@@ -205,7 +206,7 @@ func (w Wish) FinishedElsewhere(c Cut, st *state.State, now time.Time) bool {
 
 // ofSwarm tells whether a recovery brings back the swarm that is asked for, with no less data than that. While there was
 // no swarm, nobody could make a later backup.
-func (w Wish) ofSwarm(p *plan.Plan) bool {
+func (w Wish) ofSwarm(p *document.Plan) bool {
 	if p.Recovery == nil || p.Recovery.Backup == "" || w.elsewhere(p) || !w.wants(plan.PartSwarm) {
 		return false
 	}
@@ -229,7 +230,7 @@ func (w Wish) wants(part string) bool {
 // Unwanted are the parts that a plan would still restore and that are to be left out, by their names: those that are excluded,
 // and those that are not named beside a whole swarm. A restore of data alone leaves out nothing by not naming it: an
 // application has all of its data from one backup.
-func (w Wish) Unwanted(p *plan.Plan) (parts []string) {
+func (w Wish) Unwanted(p *document.Plan) (parts []string) {
 	swarm := p.Recovery != nil && w.Restore != "" && w.wants(plan.PartSwarm)
 	isUnwanted := func(part string) bool { return plan.NamedBy(w.Exclude, part) || swarm && !w.wants(part) }
 	for _, s := range p.Steps {
@@ -241,7 +242,7 @@ func (w Wish) Unwanted(p *plan.Plan) (parts []string) {
 }
 
 // Wanted are the parts of a plan that are asked for by a restore, by their names.
-func (w Wish) Wanted(p *plan.Plan) (parts []string) {
+func (w Wish) Wanted(p *document.Plan) (parts []string) {
 	for _, s := range p.Steps {
 		if w.Restore != "" && s.RestoresSource() && w.wants(part(s)) {
 			parts = append(parts, part(s))
@@ -254,13 +255,13 @@ func (w Wish) Wanted(p *plan.Plan) (parts []string) {
 func (c Cut) atEnd() bool {
 	last := -1
 	for i, s := range c.Plan.Steps {
-		followsStart := s.Kind == plan.AwaitServices || s.DataRestore != nil && len(s.DataRestore.Routes) > 0
+		followsStart := s.Kind == document.AwaitServices || s.DataRestore != nil && len(s.DataRestore.Routes) > 0
 		if restores := s.Replaces() || s.RestoresData() || s.BringsObjects(); restores && !followsStart {
 			last = i
 		}
 	}
 	for i, s := range c.Plan.Steps {
-		if (i > last || i == last && s.Kind == plan.Resume) && slices.Contains(c.Tried, s.ID) {
+		if (i > last || i == last && s.Kind == document.Resume) && slices.Contains(c.Tried, s.ID) {
 			return true
 		}
 	}
@@ -275,7 +276,7 @@ func (w Wish) BackedUpBy(c Cut, has []state.Backup, since time.Time) (blocks []s
 	}
 	old := map[string]bool{}
 	for _, s := range c.Plan.Steps {
-		if s.Kind == plan.Archive || s.Kind == plan.ArchiveData {
+		if s.Kind == document.Archive || s.Kind == document.ArchiveData {
 			old[s.Backup] = old[s.Backup] || s.Run != "" || slices.Contains(c.Intended, s.ID)
 		}
 	}

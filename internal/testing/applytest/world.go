@@ -265,7 +265,7 @@ func (w *World) violate(format string, args ...any) {
 	w.violations = append(w.violations, fmt.Sprintf(format, args...))
 }
 
-// Clock is an apply.Clock that moves only when somebody waits on it.
+// Clock is an ports.Clock that moves only when somebody waits on it.
 type Clock struct {
 	mu    sync.Mutex
 	now   time.Time

@@ -3,9 +3,9 @@ package progress
 import (
 	"fmt"
 
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/runfiles/journal"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Sequence is the steps of a plan that share one run on a host: stop, archive, start,
@@ -14,14 +14,14 @@ type Sequence struct {
 	Own bool // of this plan; false: an earlier run's
 	// Purpose is what its steps are for. Those that are not for a backup stand by themselves:
 	// such sequences are in no list of those to settle or to bring back.
-	Purpose plan.Purpose
+	Purpose document.Purpose
 	// OnData tells that its steps are on the applications' data; Of is the backup that
 	// they belong to, nil where they only bring services back. Data are those of a backup.
 	OnData bool
 	Of     *Sequence
 	Data   []*Sequence
 
-	Steps []plan.Step
+	Steps []document.Step
 	ID    string // the backup's ID; "" until an own sequence's stop is intended
 	Facts journal.Facts
 
@@ -44,7 +44,7 @@ type Sequences struct {
 }
 
 // Group finds out which steps of a plan belong together.
-func Group(p *plan.Plan) (*Sequences, error) {
+func Group(p *document.Plan) (*Sequences, error) {
 	g := &Sequences{ByStep: map[int]*Sequence{}}
 	for _, s := range p.Steps {
 		q, err := g.add(s)
@@ -58,14 +58,14 @@ func Group(p *plan.Plan) (*Sequences, error) {
 
 // add finds the step's sequence, or begins one. A step that is not for a backup stands by
 // itself.
-func (g *Sequences) add(s plan.Step) (*Sequence, error) {
+func (g *Sequences) add(s document.Step) (*Sequence, error) {
 	if before := g.ByStep[s.ID-1]; s.Maintains() && before != nil && before.Last().Maintains() && before.Last().Node == s.Node {
 		before.Steps = append(before.Steps, s) // the maintenance of one node is one sequence
 		return before, nil
 	}
-	if of := s.Purpose(); of != plan.ForBackup {
-		alone := &Sequence{Purpose: of, Steps: []plan.Step{s}}
-		if of == plan.ForRecovery {
+	if of := s.Purpose(); of != document.ForBackup {
+		alone := &Sequence{Purpose: of, Steps: []document.Step{s}}
+		if of == document.ForRecovery {
 			alone.ID = s.Recovery
 		}
 		return alone, nil
@@ -78,7 +78,7 @@ func (g *Sequences) add(s plan.Step) (*Sequence, error) {
 		if s.Run == "" && !s.BeginsBackup() {
 			return nil, fmt.Errorf("step %d (%s %s): nothing begins its backup before it", s.ID, s.Kind, s.Node)
 		}
-		q = &Sequence{Purpose: plan.ForBackup, Own: s.Run == "", ID: s.Run}
+		q = &Sequence{Purpose: document.ForBackup, Own: s.Run == "", ID: s.Run}
 		g.Backups = append(g.Backups, q)
 	}
 	q.Steps = append(q.Steps, s)
@@ -86,7 +86,7 @@ func (g *Sequences) add(s plan.Step) (*Sequence, error) {
 }
 
 // find finds the latest sequence that the step belongs to.
-func (g *Sequences) find(s plan.Step) *Sequence {
+func (g *Sequences) find(s document.Step) *Sequence {
 	if s.BeginsBackup() {
 		return nil
 	}
@@ -104,14 +104,14 @@ func (g *Sequences) find(s plan.Step) *Sequence {
 
 // addData does so for a step on data: a quiesce step goes with what follows up to its resume
 // step, and a reading stands alone where nothing is brought to rest.
-func (g *Sequences) addData(s plan.Step) *Sequence {
-	if g.open == nil || s.Kind == plan.Quiesce || s.Backup != g.open.First().Backup || s.Kind == plan.ArchiveData && g.open.Reading() != 0 {
-		g.open = &Sequence{Purpose: plan.ForBackup, OnData: true}
+func (g *Sequences) addData(s document.Step) *Sequence {
+	if g.open == nil || s.Kind == document.Quiesce || s.Backup != g.open.First().Backup || s.Kind == document.ArchiveData && g.open.Reading() != 0 {
+		g.open = &Sequence{Purpose: document.ForBackup, OnData: true}
 		g.data = append(g.data, g.open)
 	}
 	q := g.open
 	q.Steps = append(q.Steps, s)
-	if s.Kind == plan.Resume {
+	if s.Kind == document.Resume {
 		g.open = nil
 	}
 	return q
@@ -157,28 +157,28 @@ func (g *Sequences) StepsFrom(first int) []int {
 }
 
 func (q *Sequence) ids() []int {
-	return lists.Map(q.Steps, func(s plan.Step) int { return s.ID })
+	return lists.Map(q.Steps, func(s document.Step) int { return s.ID })
 }
 
 // First is the step that begins the sequence.
-func (q *Sequence) First() plan.Step { return q.Steps[0] }
+func (q *Sequence) First() document.Step { return q.Steps[0] }
 
 // Last is the step that ends it.
-func (q *Sequence) Last() plan.Step { return q.Steps[len(q.Steps)-1] }
+func (q *Sequence) Last() document.Step { return q.Steps[len(q.Steps)-1] }
 
 // Step is the sequence's step of a kind.
-func (q *Sequence) Step(k plan.Kind) (plan.Step, bool) {
+func (q *Sequence) Step(k document.Kind) (document.Step, bool) {
 	for _, s := range q.Steps {
 		if s.Kind == k {
 			return s, true
 		}
 	}
-	return plan.Step{}, false
+	return document.Step{}, false
 }
 
 // Reading is the ID of the step that reads data, 0 where there is none.
 func (q *Sequence) Reading() int {
-	s, _ := q.Step(plan.ArchiveData)
+	s, _ := q.Step(document.ArchiveData)
 	return s.ID
 }
 
@@ -192,12 +192,12 @@ func (q *Sequence) ShareID() {
 // MetBy says how the goal of a sequence was reached before it began.
 func (q *Sequence) MetBy() string {
 	switch q.Purpose {
-	case plan.ForData:
+	case document.ForData:
 		return "the data is already restored"
-	case plan.ForRecovery:
+	case document.ForRecovery:
 		return "This recovery has already finished, and its swarm answers"
-	case plan.ForBackup, plan.ForShape, plan.ForKeeping, plan.ForSchedule, plan.ForObjects, plan.ForMove,
-		plan.ForMaintenance, plan.ForWAL:
+	case document.ForBackup, document.ForShape, document.ForKeeping, document.ForSchedule, document.ForObjects, document.ForMove,
+		document.ForMaintenance, document.ForWAL:
 	}
 	return "the repository already has a recent enough backup"
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Standing describes the progress of a restore: which sources are in place, and which services wait for it.
@@ -16,7 +16,7 @@ type Standing struct {
 	Services []state.Application // Services lists all services of the swarm.
 	Waiting  []string            // Waiting names the services that are stopped for the restore.
 	// Back lists the sources that are already restored, and Pending the remaining ones.
-	Back, Pending []*plan.DataRestore
+	Back, Pending []*document.DataRestore
 	// Aliases maps each directory that a service mounts to its other paths, such as through symlinks.
 	Aliases map[string][]string
 }
@@ -27,7 +27,7 @@ func (s Standing) Startable() (services, sources []string) {
 	isBlocked := map[string]bool{}
 	for i := range s.Services {
 		a := &s.Services[i]
-		if slices.ContainsFunc(s.Pending, func(source *plan.DataRestore) bool { return s.Needs(a, source) }) {
+		if slices.ContainsFunc(s.Pending, func(source *document.DataRestore) bool { return s.Needs(a, source) }) {
 			isBlocked[applicationKey(a)] = true
 		}
 	}
@@ -61,7 +61,7 @@ func (s Standing) Directories() (dirs []string) {
 func applicationKey(a *state.Application) string { return cmp.Or(a.Stack, "service "+a.Name) }
 
 // Needs reports whether a service uses a source on any node, or is declared to wait for it.
-func (s Standing) Needs(a *state.Application, source *plan.DataRestore) bool {
+func (s Standing) Needs(a *state.Application, source *document.DataRestore) bool {
 	switch {
 	case slices.Contains(source.Services, a.Name):
 		return true
@@ -108,15 +108,15 @@ const (
 
 // Waves groups each node's restore steps into the batches that are unpacked together, and keeps their order. The result
 // is empty if there is only one step, with a small source.
-func Waves(steps []plan.Step) map[string][][]plan.Step {
-	waves, bytes := map[string][][]plan.Step{}, map[string]int64{}
+func Waves(steps []document.Step) map[string][][]document.Step {
+	waves, bytes := map[string][][]document.Step{}, map[string]int64{}
 	for _, s := range steps {
 		list, size := waves[s.Node], s.DataRestore.Bytes
 		if last := len(list) - 1; last >= 0 && canJoinBatch(list[last], s) && bytes[s.Node]+size <= maxBatchBytes {
 			list[last] = append(list[last], s)
 			bytes[s.Node] += size
 		} else {
-			waves[s.Node], bytes[s.Node] = append(list, []plan.Step{s}), size
+			waves[s.Node], bytes[s.Node] = append(list, []document.Step{s}), size
 		}
 	}
 	if len(steps) == 1 && steps[0].DataRestore.Bytes < WorthUnpacking {
@@ -125,7 +125,7 @@ func Waves(steps []plan.Step) map[string][][]plan.Step {
 	return waves
 }
 
-func canJoinBatch(wave []plan.Step, s plan.Step) bool {
+func canJoinBatch(wave []document.Step, s document.Step) bool {
 	areSmall := max(wave[0].DataRestore.Bytes, s.DataRestore.Bytes) < unpackAloneThresholdBytes
 	return areSmall && len(wave) < maxBatchSources && wave[0].Repository == s.Repository
 }

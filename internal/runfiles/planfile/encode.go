@@ -7,7 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // MaxSize bounds a plan document. A plan of seven managers and a hundred
@@ -23,7 +23,7 @@ const (
 
 // Encode gives a plan's document and its digest, "sha256:" and 64 hexadecimal
 // digits.
-func Encode(p *plan.Plan) (document []byte, digest string, err error) {
+func Encode(p *document.Plan) (document []byte, digest string, err error) {
 	if p == nil {
 		return nil, "", errors.New("there is no plan to encode")
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func TestAnApplicationWaitsOnlyForItsOwnData(t *testing.T) {
@@ -21,8 +21,8 @@ func TestAnApplicationWaitsOnlyForItsOwnData(t *testing.T) {
 			{Name: "server"}, {Name: "client"}, {Name: "running"},
 		},
 		Waiting: []string{"blog", "media_db", "media_web", "linked", "server", "client"},
-		Back:    []*plan.DataRestore{{Kind: "volume", Name: "posts", Volume: "posts"}, {Kind: "volume", Name: "index", Volume: "index"}},
-		Pending: []*plan.DataRestore{{Path: "/srv/films"}, {Dump: &state.Dump{Service: "server"}, Services: []string{"client"}}},
+		Back:    []*document.DataRestore{{Kind: "volume", Name: "posts", Volume: "posts"}, {Kind: "volume", Name: "index", Volume: "index"}},
+		Pending: []*document.DataRestore{{Path: "/srv/films"}, {Dump: &state.Dump{Service: "server"}, Services: []string{"client"}}},
 		Aliases: map[string][]string{"/films": {"/srv/films"}},
 	}
 	services, sources := s.Startable()
@@ -42,20 +42,20 @@ func TestWaves(t *testing.T) {
 		"nobody waits for a large one":        {[]int64{1, 2, 10_000, 3}, "[[1 2] [10000] [3]]"},
 		"a wave is bounded":                   {[]int64{250, 250, 250, 250, 250}, "[[250 250 250 250] [250]]"},
 	} {
-		var steps []plan.Step
+		var steps []document.Step
 		for _, size := range c.megabytes {
 			for _, node := range []string{"m1", "w1"} {
-				steps = append(steps, plan.Step{Node: node, DataRestore: &plan.DataRestore{Bytes: size << 20}})
+				steps = append(steps, document.Step{Node: node, DataRestore: &document.DataRestore{Bytes: size << 20}})
 			}
 		}
-		sizes := lists.Map(Waves(steps)["w1"], func(wave []plan.Step) []int64 {
-			return lists.Map(wave, func(s plan.Step) int64 { return s.DataRestore.Bytes >> 20 })
+		sizes := lists.Map(Waves(steps)["w1"], func(wave []document.Step) []int64 {
+			return lists.Map(wave, func(s document.Step) int64 { return s.DataRestore.Bytes >> 20 })
 		})
 		if got := fmt.Sprint(sizes); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}
-	if waves := Waves([]plan.Step{{Node: "w1", DataRestore: &plan.DataRestore{Bytes: 1 << 20}}}); len(waves) > 0 {
+	if waves := Waves([]document.Step{{Node: "w1", DataRestore: &document.DataRestore{Bytes: 1 << 20}}}); len(waves) > 0 {
 		t.Errorf("one small source has no step of its own: %v", waves)
 	}
 }

@@ -4,28 +4,28 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/requeen/requeen/apply/journal"
-	"github.com/requeen/requeen/apply/progress"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/apply/internal/progress"
+	"github.com/requeen/requeen/internal/runfiles/journal"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // nightly makes a backup with a database, copies it into another repository, and removes an old one there.
-func nightly() *plan.Plan {
-	database := &plan.DataWork{Sources: []plan.DataSource{{Kind: "volume", Name: "db"}}}
-	return &plan.Plan{Cluster: "prod", Steps: []plan.Step{
-		{ID: 1, Kind: plan.Quiesce, Node: "m1", Backup: "state", Repository: "nas", Data: database},
-		{ID: 2, Kind: plan.ArchiveData, Node: "m1", Backup: "state", Repository: "nas", Data: database},
-		{ID: 3, Kind: plan.Resume, Node: "m1", Backup: "state", Repository: "nas", Data: database},
-		{ID: 4, Kind: plan.Stop, Node: "m2", Backup: "state", Repository: "nas"},
-		{ID: 5, Kind: plan.Archive, Node: "m2", Backup: "state", Repository: "nas"},
-		{ID: 6, Kind: plan.Start, Node: "m2", Backup: "state", Repository: "nas"},
-		{ID: 7, Kind: plan.Verify, Node: "m2", Backup: "state", Repository: "nas"},
-		{ID: 8, Kind: plan.CopyBackup, Backup: "state", Repository: "bucket", Copy: &plan.Copying{From: "nas"}},
-		{ID: 9, Kind: plan.PruneBackups, Backup: "state", Repository: "bucket", Prune: &plan.Prune{}},
+func nightly() *document.Plan {
+	database := &document.DataWork{Sources: []document.DataSource{{Kind: "volume", Name: "db"}}}
+	return &document.Plan{Cluster: "prod", Steps: []document.Step{
+		{ID: 1, Kind: document.Quiesce, Node: "m1", Backup: "state", Repository: "nas", Data: database},
+		{ID: 2, Kind: document.ArchiveData, Node: "m1", Backup: "state", Repository: "nas", Data: database},
+		{ID: 3, Kind: document.Resume, Node: "m1", Backup: "state", Repository: "nas", Data: database},
+		{ID: 4, Kind: document.Stop, Node: "m2", Backup: "state", Repository: "nas"},
+		{ID: 5, Kind: document.Archive, Node: "m2", Backup: "state", Repository: "nas"},
+		{ID: 6, Kind: document.Start, Node: "m2", Backup: "state", Repository: "nas"},
+		{ID: 7, Kind: document.Verify, Node: "m2", Backup: "state", Repository: "nas"},
+		{ID: 8, Kind: document.CopyBackup, Backup: "state", Repository: "bucket", Copy: &document.Copying{From: "nas"}},
+		{ID: 9, Kind: document.PruneBackups, Backup: "state", Repository: "bucket", Prune: &document.Prune{}},
 	}}
 }
 
-func track(t *testing.T, p *plan.Plan, records ...journal.Record) *progress.Tracker {
+func track(t *testing.T, p *document.Plan, records ...journal.Record) *progress.Tracker {
 	t.Helper()
 	of, err := progress.Group(p)
 	if err != nil {

@@ -10,13 +10,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // documents are the golden plans.
 func documents(t testing.TB) map[string][]byte {
 	t.Helper()
-	paths, err := filepath.Glob("../testdata/*/plan.json")
+	paths, err := filepath.Glob("../../../plan/testdata/*/plan.json")
 	if err != nil || len(paths) < 20 {
 		t.Fatalf("%d golden plans (%v)", len(paths), err)
 	}
@@ -158,7 +158,7 @@ func TestWriteAndRead(t *testing.T) {
 }
 
 func TestWriteFails(t *testing.T) {
-	p := &plan.Plan{}
+	p := &document.Plan{}
 	dir := t.TempDir()
 	if err := Write(filepath.Join(dir, "gone", "plan"), p); err == nil {
 		t.Error("into no directory: no error")

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // AlteredError says that a document is not the one that its digest was made
@@ -38,18 +38,18 @@ func (e *AlteredError) Is(target error) bool {
 type VersionError struct{ Version int }
 
 func (e *VersionError) Error() string {
-	if e.Version > plan.FormatVersion {
-		return fmt.Sprintf("the plan file has format version %d; this requeen reads %d: use the requeen that made it, or a newer one, or plan again with this one", e.Version, plan.FormatVersion)
+	if e.Version > document.FormatVersion {
+		return fmt.Sprintf("the plan file has format version %d; this requeen reads %d: use the requeen that made it, or a newer one, or plan again with this one", e.Version, document.FormatVersion)
 	}
-	return fmt.Sprintf("the plan file has format version %d; this requeen reads %d: plan again", e.Version, plan.FormatVersion)
+	return fmt.Sprintf("the plan file has format version %d; this requeen reads %d: plan again", e.Version, document.FormatVersion)
 }
 
 var digestForm = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 // Decode reads a document: its digest is verified first, then its version, then
 // every key. What Encode does not write is refused.
-func Decode(document []byte) (p *plan.Plan, digest string, err error) {
-	body, digest, err := split(document)
+func Decode(encoded []byte) (p *document.Plan, digest string, err error) {
+	body, digest, err := split(encoded)
 	if err != nil {
 		return nil, "", err
 	}
@@ -60,12 +60,12 @@ func Decode(document []byte) (p *plan.Plan, digest string, err error) {
 	if err := json.Unmarshal(whole, &version); err != nil {
 		return nil, "", fmt.Errorf("the plan file is not a JSON document: %w", err)
 	}
-	if version.FormatVersion != plan.FormatVersion {
+	if version.FormatVersion != document.FormatVersion {
 		return nil, "", &VersionError{version.FormatVersion}
 	}
 	dec := json.NewDecoder(bytes.NewReader(whole))
 	dec.DisallowUnknownFields()
-	p = new(plan.Plan)
+	p = new(document.Plan)
 	if err := dec.Decode(p); err != nil {
 		return nil, "", fmt.Errorf("the plan file can't be read: %w", err)
 	}
@@ -75,7 +75,7 @@ func Decode(document []byte) (p *plan.Plan, digest string, err error) {
 	if err != nil {
 		return nil, "", err
 	}
-	if !bytes.Equal(again, document) {
+	if !bytes.Equal(again, encoded) {
 		return nil, "", &AlteredError{"its formatting differs from how requeen writes plans"}
 	}
 	return p, digest, nil

@@ -5,25 +5,25 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/runfiles/journal"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Tracker answers how far the run of a plan has come.
 type Tracker struct {
 	*Sequences
-	plan    *plan.Plan
+	plan    *document.Plan
 	journal *journal.File
 }
 
 // Track follows a plan by its journal.
-func Track(p *plan.Plan, of *Sequences, by *journal.File) *Tracker { return &Tracker{of, p, by} }
+func Track(p *document.Plan, of *Sequences, by *journal.File) *Tracker { return &Tracker{of, p, by} }
 
 // Begun tells whether a step of the sequence was intended.
 func (t *Tracker) Begun(q *Sequence) bool {
-	return slices.ContainsFunc(q.Steps, func(s plan.Step) bool { return t.journal.Intended(s.ID) })
+	return slices.ContainsFunc(q.Steps, func(s document.Step) bool { return t.journal.Intended(s.ID) })
 }
 
 // Open tells whether a sequence was begun and is not at its end.
@@ -53,40 +53,40 @@ func (t *Tracker) AnyOpen() bool {
 // MayBeDown tells whether a manager that this plan stops, or services that it brings to
 // rest, may not be back.
 func (t *Tracker) MayBeDown() bool {
-	return slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
+	return slices.ContainsFunc(t.plan.Steps, func(s document.Step) bool {
 		q := t.ByStep[s.ID]
 		return (q.Own || q.OnData) && t.Open(q)
 	})
 }
 
 // HasStopped tells whether a step of the recovery has stopped a manager.
-func (t *Tracker) HasStopped(s plan.Step) bool {
+func (t *Tracker) HasStopped(s document.Step) bool {
 	return s.Kind.HoldsEngine() && t.journal.Done(s.ID)
 }
 
 // Replacing is the first step that was begun and replaces or destroys something.
-func (t *Tracker) Replacing() (plan.Step, bool) {
+func (t *Tracker) Replacing() (document.Step, bool) {
 	for _, s := range t.plan.Steps {
 		if s.Replaces() && t.journal.Effective(s.ID) {
 			return s, true
 		}
 	}
-	return plan.Step{}, false
+	return document.Step{}, false
 }
 
 // LetsRun tells whether a step has withheld services for a restore that is the run's own.
-func (t *Tracker) LetsRun(s plan.Step) bool {
-	return s.RestoresData() && s.Kind == plan.Quiesce && t.journal.Intended(s.ID) && t.plan.Opened(s.DataRestore.ID)
+func (t *Tracker) LetsRun(s document.Step) bool {
+	return s.RestoresData() && s.Kind == document.Quiesce && t.journal.Intended(s.ID) && t.plan.Opened(s.DataRestore.ID)
 }
 
 // AllDone tells that the journal has every step's outcome.
 func (t *Tracker) AllDone() bool {
-	return !slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool { return !t.IsDone(s) })
+	return !slices.ContainsFunc(t.plan.Steps, func(s document.Step) bool { return !t.IsDone(s) })
 }
 
 // MadeFor is the backup that a sequence of this plan has stored where a step copies
 // from, "" where somebody else has made it.
-func (t *Tracker) MadeFor(s plan.Step) string {
+func (t *Tracker) MadeFor(s document.Step) string {
 	for _, q := range t.Backups {
 		if first := q.First(); q.Own && !q.Met && first.Backup == s.Backup && first.Repository == s.Copy.From {
 			return q.ID
@@ -100,7 +100,7 @@ func (t *Tracker) DataOf(q *Sequence) []ports.StoredData {
 	var list []ports.StoredData
 	for _, d := range q.Data {
 		for _, s := range d.Steps {
-			if s.Kind != plan.ArchiveData {
+			if s.Kind != document.ArchiveData {
 				continue
 			}
 			for _, source := range s.Data.Sources {
@@ -114,7 +114,7 @@ func (t *Tracker) DataOf(q *Sequence) []ports.StoredData {
 }
 
 // LeftBehind tells whether the run goes on without the step's host already.
-func (t *Tracker) LeftBehind(s plan.Step) bool {
+func (t *Tracker) LeftBehind(s document.Step) bool {
 	return t.plan.LetsBack(s) && slices.Contains(t.Behind(), s.Node)
 }
 
@@ -164,13 +164,13 @@ func (t *Tracker) recallID(q *Sequence) {
 }
 
 // IsDone reports whether the journal has a step's outcome.
-func (t *Tracker) IsDone(s plan.Step) bool { return t.journal.Done(s.ID) }
+func (t *Tracker) IsDone(s document.Step) bool { return t.journal.Done(s.ID) }
 
 // Remains reports whether a step is still to be done: it has no outcome, and its goal is not met.
-func (t *Tracker) Remains(s plan.Step) bool { return !t.IsDone(s) && !t.ByStep[s.ID].Met }
+func (t *Tracker) Remains(s document.Step) bool { return !t.IsDone(s) && !t.ByStep[s.ID].Met }
 
 // Next is the first step that is still to be done.
-func (t *Tracker) Next() (s plan.Step, left bool) {
+func (t *Tracker) Next() (s document.Step, left bool) {
 	for _, s = range t.plan.Steps {
 		if t.Remains(s) {
 			return s, true
@@ -180,17 +180,17 @@ func (t *Tracker) Next() (s plan.Step, left bool) {
 }
 
 // KindOf is the kind of a step by its ID, "" where the plan has none of it.
-func (t *Tracker) KindOf(step int) plan.Kind {
-	return lists.Find(t.plan.Steps, func(s plan.Step) bool { return s.ID == step }).Kind
+func (t *Tracker) KindOf(step int) document.Kind {
+	return lists.Find(t.plan.Steps, func(s document.Step) bool { return s.ID == step }).Kind
 }
 
 // BackupOf is the backup that a step is for, nil where something else may rest on the step.
-func (t *Tracker) BackupOf(s plan.Step) *Sequence {
+func (t *Tracker) BackupOf(s document.Step) *Sequence {
 	q := t.ByStep[s.ID]
 	if q.OnData {
 		q = q.Of
 	}
-	if q == nil || s.Backup == "" || !slices.Contains(t.Backups, q) || !q.Own && s.Kind != plan.Verify && s.Kind != plan.CleanUp {
+	if q == nil || s.Backup == "" || !slices.Contains(t.Backups, q) || !q.Own && s.Kind != document.Verify && s.Kind != document.CleanUp {
 		return nil
 	}
 	return q
@@ -204,18 +204,18 @@ func (t *Tracker) BackupLeft() bool {
 // Restores tells whether a swarm or data are still to be brought back. One that only has to prove
 // itself by a command is back, and needs a backup.
 func (t *Tracker) Restores() bool {
-	return slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
-		return t.Remains(s) && !s.Kind.Judges() && (s.Purpose() == plan.ForRecovery || s.Purpose() == plan.ForData)
+	return slices.ContainsFunc(t.plan.Steps, func(s document.Step) bool {
+		return t.Remains(s) && !s.Kind.Judges() && (s.Purpose() == document.ForRecovery || s.Purpose() == document.ForData)
 	})
 }
 
 // Shapes tells whether a step that changes the cluster's shape is still to be done.
 func (t *Tracker) Shapes() bool {
-	return slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool { return s.Shapes() && !t.IsDone(s) })
+	return slices.ContainsFunc(t.plan.Steps, func(s document.Step) bool { return s.Shapes() && !t.IsDone(s) })
 }
 
 // Shaped tells whether the plan has such steps at all.
-func (t *Tracker) Shaped() bool { return slices.ContainsFunc(t.plan.Steps, plan.Step.Shapes) }
+func (t *Tracker) Shaped() bool { return slices.ContainsFunc(t.plan.Steps, document.Step.Shapes) }
 
 // OnlyBacksUp tells whether the run is about backups alone by now: what else was begun has to be gone
 // on with, or given up.
@@ -225,13 +225,13 @@ func (t *Tracker) OnlyBacksUp() bool { return !t.Restores() && !t.Shapes() }
 // by itself what is to be copied and removed there, and no later backup is to wait for a
 // repository that is away.
 func (t *Tracker) OnlyOnRepositories() bool {
-	left := slices.DeleteFunc(slices.Clone(t.plan.Steps), func(s plan.Step) bool { return !t.Remains(s) })
-	return len(left) > 0 && !slices.ContainsFunc(left, func(s plan.Step) bool { return !s.OnRepository() })
+	left := slices.DeleteFunc(slices.Clone(t.plan.Steps), func(s document.Step) bool { return !t.Remains(s) })
+	return len(left) > 0 && !slices.ContainsFunc(left, func(s document.Step) bool { return !s.OnRepository() })
 }
 
 // MakesRoom tells whether all that is left to do in a repository is to remove backups.
 func (t *Tracker) MakesRoom(name string) bool {
-	return !slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
+	return !slices.ContainsFunc(t.plan.Steps, func(s document.Step) bool {
 		return s.Repository == name && !isPrune(s) && !t.journal.Done(s.ID)
 	})
 }
@@ -239,7 +239,7 @@ func (t *Tracker) MakesRoom(name string) bool {
 // StoresNothing tells whether all that is left to do in a repository is to read backups, or to
 // remove them: that needs no room there.
 func (t *Tracker) StoresNothing(name string) bool {
-	return !slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
+	return !slices.ContainsFunc(t.plan.Steps, func(s document.Step) bool {
 		addsToRepository := s.Repository == name && s.Writes() && !isPrune(s)
 		return addsToRepository && !t.journal.Done(s.ID)
 	})
@@ -247,27 +247,27 @@ func (t *Tracker) StoresNothing(name string) bool {
 
 // ReadsOnly tells whether all that is left to do in a repository is to read backups.
 func (t *Tracker) ReadsOnly(name string) bool {
-	return !slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
+	return !slices.ContainsFunc(t.plan.Steps, func(s document.Step) bool {
 		return s.Repository == name && s.Writes() && !t.journal.Done(s.ID)
 	})
 }
 
 // OldCopy tells whether a step is for what a backup left that was cut before a recovery.
-func (t *Tracker) OldCopy(s plan.Step) bool {
-	return t.plan.Recovery != nil && s.Run != "" && (s.Kind == plan.Verify || s.Kind == plan.CleanUp)
+func (t *Tracker) OldCopy(s document.Step) bool {
+	return t.plan.Recovery != nil && s.Run != "" && (s.Kind == document.Verify || s.Kind == document.CleanUp)
 }
 
 // SkipsData tells of a step on data that its backup was made by somebody else meanwhile;
 // what was brought to rest is brought back all the same.
-func (t *Tracker) SkipsData(q *Sequence, s plan.Step) bool {
-	return q.Of != nil && q.Of.Met && (s.Kind != plan.Resume || !t.Begun(q))
+func (t *Tracker) SkipsData(q *Sequence, s document.Step) bool {
+	return q.Of != nil && q.Of.Met && (s.Kind != document.Resume || !t.Begun(q))
 }
 
 // CommandsLeft names the commands that come after data and that may not have run. Only the
 // journal knows of them: once it is closed nobody runs them.
 func (t *Tracker) CommandsLeft() (texts []string) {
 	for _, s := range t.plan.Steps {
-		if q := t.ByStep[s.ID]; s.Kind != plan.Resume || !q.OnData || !t.Begun(q) || t.journal.Done(s.ID) {
+		if q := t.ByStep[s.ID]; s.Kind != document.Resume || !q.OnData || !t.Begun(q) || t.journal.Done(s.ID) {
 			continue
 		}
 		for _, c := range s.Data.Commands {
@@ -282,4 +282,6 @@ func (t *Tracker) CommandsLeft() (texts []string) {
 	return texts
 }
 
-func isPrune(s plan.Step) bool { return s.Kind == plan.PruneBackups || s.Kind == plan.PruneWAL }
+func isPrune(s document.Step) bool {
+	return s.Kind == document.PruneBackups || s.Kind == document.PruneWAL
+}

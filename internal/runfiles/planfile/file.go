@@ -6,12 +6,12 @@ import (
 	"os"
 
 	"github.com/requeen/requeen/internal/base/atomicfile"
-	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Write puts a plan's document at path with mode 0600, so that at any time
 // there is the old file or the whole new one, also after a power cut.
-func Write(path string, p *plan.Plan) error {
+func Write(path string, p *document.Plan) error {
 	document, _, err := Encode(p)
 	if err != nil {
 		return err
@@ -23,7 +23,7 @@ func Write(path string, p *plan.Plan) error {
 }
 
 // Read reads and verifies the document at path.
-func Read(path string) (p *plan.Plan, digest string, err error) {
+func Read(path string) (p *document.Plan, digest string, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, "", err

@@ -4,8 +4,9 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/apply/asked"
+	"github.com/requeen/requeen/internal/command/operation/asked"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // TestDataAloneAreNotTheWholeSwarm: somebody types apply -restore=ID, reads that the swarm is rolled
@@ -13,10 +14,10 @@ import (
 // alone, whatever codes he types.
 func TestDataAloneAreNotTheWholeSwarm(t *testing.T) {
 	const backup = "20260301T030000Z-bbbbbb"
-	whole := asked.Cut{Journal: apply.Journal{Tried: []int{1}}, Plan: &plan.Plan{Asked: plan.AskedBy(backup, nil, nil),
-		Recovery: &plan.Recovery{ID: "r", Rung: plan.RungRestore, Backup: backup, Node: "m1", Asked: true},
-		Steps: []plan.Step{{ID: 1, Kind: plan.Prepare, Node: "m1", Recovery: "r"}, {ID: 2, Kind: plan.Restore, Node: "m1", Recovery: "r", Risk: plan.Destructive},
-			{ID: 3, Kind: plan.RestoreVolume, Node: "w1", Recovery: "r", Risk: plan.Destructive, DataRestore: &plan.DataRestore{ID: "r", Backup: backup, Kind: "volume", Name: "pgdata", Replace: true}}}}}
+	whole := asked.Cut{Journal: apply.Journal{Tried: []int{1}}, Plan: &document.Plan{Asked: plan.AskedBy(backup, nil, nil),
+		Recovery: &document.Recovery{ID: "r", Rung: document.RungRestore, Backup: backup, Node: "m1", Asked: true},
+		Steps: []document.Step{{ID: 1, Kind: document.Prepare, Node: "m1", Recovery: "r"}, {ID: 2, Kind: document.Restore, Node: "m1", Recovery: "r", Risk: document.Destructive},
+			{ID: 3, Kind: document.RestoreVolume, Node: "w1", Recovery: "r", Risk: document.Destructive, DataRestore: &document.DataRestore{ID: "r", Backup: backup, Kind: "volume", Name: "pgdata", Replace: true}}}}}
 	stands := func() (bool, error) { return true, nil }
 	if fate, err := (asked.Wish{Restore: backup, Exclude: []string{"swarm"}}).Fate(whole, stands); fate != asked.GivenUp || err != nil {
 		t.Errorf("apply -restore=%s -exclude=swarm goes on with the restore of the whole swarm (fate %d, %v)", backup, fate, err)

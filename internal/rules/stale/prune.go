@@ -3,9 +3,9 @@ package stale
 import (
 	"slices"
 
+	"github.com/requeen/requeen/internal/rules/keeping"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/plan/keeping"
 )
 
 // prunes compares what is still to be removed with what is there. That somebody else
