@@ -276,7 +276,7 @@ func (r *runner) forgetFetchedInVain(ctx context.Context, err error) {
 // forgetFetched removes the data that the recovery has fetched ahead onto a host, with the volumes that it has made for
 // them. Data that stay are in nobody's way.
 func (l LeftOnHosts) forgetFetched(ctx context.Context, runPorts ports.Ports, h state.Host) {
-	if len(h.DataRestores) > 0 && runPorts.Stopper != nil { // a holder that stays makes ForgetData fail, which is reported
+	if len(h.DataRestores) > 0 { // a holder that stays makes ForgetData fail, which is reported
 		_ = runPorts.Stopper.ReleaseHolders(ctx, h.Name, []state.PlaceholderContainerOwner{{RestoreID: l.Recovery}})
 	}
 	for _, left := range h.DataRestores {

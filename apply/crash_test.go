@@ -30,7 +30,7 @@ func TestAWaitEndsWhenTheEngineHasCrashed(t *testing.T) {
 	w.Elect(24 * time.Hour)
 	q, p, began := runtest.Approved(runtest.RecoveryPlan(t, w), t.TempDir()), w.Process(), w.Clock.Now()
 	ports := p.Ports()
-	ports.Observer = crashing{p}
+	ports.Observer = applytest.ObserverFunc(crashing{p}.Observe)
 	_, err := apply.Start(context.Background(), ports, q)
 	if took := w.Clock.Now().Sub(began); err == nil || !strings.Contains(err.Error(), "panic: something new") || took > 30*time.Second {
 		t.Errorf("after %s: %v", took, err)

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -53,7 +54,7 @@ func TestNobodyIsSentAwayFromHisData(t *testing.T) {
 	w.Apps["db"].Scale, w.Apps["db"].Recorded, on = 3, "", "node3"
 	ports := w.Process().Ports()
 	r := redeployed{ports.Data, ports.Observer, &on}
-	ports.Data, ports.Observer = r, r
+	ports.Data, ports.Observer = r, applytest.ObserverFunc(r.Observe)
 	_, err := apply.Start(t.Context(), ports, runtest.Request(p, root))
 	var failed *apply.RunError
 	if on != "node2" || errors.As(err, &failed) && strings.Contains(failed.Diag.Detail, "without its data") {

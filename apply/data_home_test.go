@@ -61,7 +61,7 @@ func TestNoRunEndsWellWithAServiceAwayFromItsData(t *testing.T) {
 			process := w.Process()
 			runPorts := process.Ports()
 			away := &startsAway{Observer: runPorts.Observer, home: home}
-			runPorts.Observer = away
+			runPorts.Observer = applytest.ObserverFunc(away.Observe)
 			w.Hook = func(c applytest.Call) error {
 				away.back = away.back || c.Port == "ServiceResumed" || c.Port == "Released"
 				return nil
@@ -102,7 +102,7 @@ func TestARestoredServiceIsToldWhereItsDataAre(t *testing.T) {
 	p.Steps[1].DataRestore.Services = []string{"db", "proxy"}
 	ports := w.Process().Ports()
 	told := &runtest.Homed{Recoverer: ports.Recoverer}
-	ports.Recoverer, ports.Observer = told, uploads{ports.Observer}
+	ports.Recoverer, ports.Observer = told, applytest.ObserverFunc(uploads{ports.Observer}.Observe)
 	if _, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir())); err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +138,7 @@ func TestAReplicaIsNotSentToThePrimarysVolume(t *testing.T) {
 	p.Steps[1].DataRestore.Services = []string{"db", "proxy"}
 	ports := w.Process().Ports()
 	told := &runtest.Homed{Recoverer: ports.Recoverer}
-	ports.Recoverer, ports.Observer = told, replicated{ports.Observer}
+	ports.Recoverer, ports.Observer = told, applytest.ObserverFunc(replicated{ports.Observer}.Observe)
 	_, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir()))
 	if on := told.Homes["proxy"]; told.Homes["db"] != "node1" || on == "node1" {
 		t.Errorf("proxy worked on m2, on its own volume, and is sent to %s, onto that of db: %v", on, told.Homes)
@@ -185,7 +185,7 @@ func TestNoServiceIsWokenThatAnotherRunReads(t *testing.T) {
 	w, p := runtest.WithData(nil)
 	ports := w.Process().Ports()
 	r := &restedByOthers{Data: ports.Data, Observer: ports.Observer}
-	ports.Data, ports.Observer = r, r
+	ports.Data, ports.Observer = r, applytest.ObserverFunc(r.Observe)
 	if _, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir())); err != nil {
 		t.Fatal(err)
 	}
@@ -231,7 +231,7 @@ func TestNoBackupEndsWellWithItsDatabaseDown(t *testing.T) {
 	process := w.Process()
 	runPorts := process.Ports()
 	d := &drained{Data: runPorts.Data, Observer: runPorts.Observer}
-	runPorts.Data, runPorts.Observer = d, d
+	runPorts.Data, runPorts.Observer = d, applytest.ObserverFunc(d.Observe)
 	_, err := apply.Start(t.Context(), runPorts, runtest.Request(p, t.TempDir()))
 	if !d.back {
 		t.Fatal("db was never scaled back: ", err)
@@ -291,7 +291,7 @@ func TestEveryServiceOfARestoredVolumeFindsIt(t *testing.T) {
 			ports := w.Process().Ports()
 			told := &runtest.Homed{Recoverer: ports.Recoverer}
 			c.Observer = ports.Observer
-			ports.Recoverer, ports.Observer = told, c.pair
+			ports.Recoverer, ports.Observer = told, applytest.ObserverFunc(c.pair.Observe)
 			_, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir()))
 			if d := cmp.Diff(c.want, told.Homes); d != "" {
 				t.Errorf("pgdata is restored on m1, and the services are sent elsewhere (the run ends with: %v): %s", err, d)

@@ -240,7 +240,7 @@ func (r *runner) syncDisks(ctx context.Context) error {
 	}
 	call, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
-	err := r.Optional.SyncDisks(call, lists.Map(nodes, r.LastObservedHost))
+	err := r.ports.Recoverer.SyncDisks(call, lists.Map(nodes, r.LastObservedHost))
 	if err == nil || errors.Is(err, ports.ErrDisk) || ctx.Err() != nil {
 		return err
 	}

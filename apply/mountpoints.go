@@ -22,7 +22,7 @@ func (r *runner) observeStorageForShareCheck(ctx context.Context) error {
 	if len(r.remainingBareMountPointRestores()) == 0 {
 		return nil
 	}
-	return r.ObserveWith(ctx, r.Optional.ObserveStorage)
+	return r.ObserveWith(ctx, r.Observer.ObserveStorage)
 }
 
 // detectNewlyMountedShares returns a change for each bare mount point to be restored on which a share is now mounted.

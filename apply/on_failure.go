@@ -122,7 +122,7 @@ func (f *failurePolicy) affectsWholeRun(ctx context.Context, s document.Step, fa
 	var run *RunError
 	isOfJournal := errors.As(failure, &run) && runerr.TraitsOf(run).OfJournal
 	cannotContinue := f.LatestObservation.Swarm == nil || f.Plan.Move != nil || isOfJournal
-	return mustEnd || cannotContinue || f.Optional.EarlyStarter == nil
+	return mustEnd || cannotContinue
 }
 
 // continueWithoutRejoiningHost lets the run continue without a host that was only to rejoin a running swarm, and that is

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,7 +33,7 @@ func newRunner(p ports.Ports, req Request) *runner {
 		Observer:          p.Observer,
 		Clock:             p.Clock,
 		Sink:              p.Sink,
-		Optional:          runstate.OptionalPortsWithFallbacks(p),
+		Operator:          p.Operator,
 		Request:           req,
 		Plan:              req.Plan,
 		LatestObservation: &state.State{},
@@ -128,37 +127,6 @@ func (r *runner) validatePlan() error {
 			if err := k.Validate(s); err != nil {
 				return err
 			}
-		}
-	}
-	return checkRequiredPorts(r.ports, r.Plan)
-}
-
-// checkRequiredPorts returns an error if a port that the plan needs is nil.
-func checkRequiredPorts(p ports.Ports, pl *document.Plan) error {
-	switch {
-	case pl.Recovery != nil && p.Recoverer == nil:
-		return errors.New("this program does not support recoveries")
-	case runstate.RestoresData(pl) && p.Recoverer == nil:
-		return errors.New("this program does not support restoring data")
-	}
-	for _, s := range pl.Steps {
-		needsApplications := s.Kind == document.LoadImage || s.Kind == document.Adapt || s.Tie != nil
-		hasContainers := len(s.Containers) > 0 || s.Await != nil && len(s.Await.Containers) > 0
-		switch {
-		case s.Shapes() && p.Shaper == nil:
-			return errors.New("this program does not support changing nodes or swarm settings")
-		case s.Maintains() && p.Maintainer == nil:
-			return errors.New("this program does not support reboots and upgrades")
-		case (s.WAL != nil || len(s.Replays()) > 0) && p.WALKeeper == nil:
-			return errors.New("this program does not support storing or replaying PostgreSQL's WAL")
-		case s.BringsObjects() && p.Objects == nil:
-			return errors.New("this program does not support restoring swarm objects")
-		case needsApplications && p.Applications == nil:
-			return errors.New("this program does not support loading images or adapting services")
-		case hasContainers && p.Containers == nil:
-			return restore.ErrNoContainers
-		case s.Schedules() && p.Scheduler == nil:
-			return errors.New("this program does not support installing schedules")
 		}
 	}
 	return nil
@@ -287,7 +255,7 @@ func (r *runner) checkResticAvailable(ctx context.Context) error {
 			continue
 		}
 		for _, node := range nodesNeedingRestic(s, r.LatestObservation) {
-			if err := r.Optional.ReadyRestic(ctx, node); err != nil && runerr.CodeOf(err, "") == diag.ResticMissing {
+			if err := r.ports.Data.ReadyRestic(ctx, node); err != nil && runerr.CodeOf(err, "") == diag.ResticMissing {
 				return err
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
@@ -41,7 +42,7 @@ func TestARunOutlivesABrokenNetwork(t *testing.T) {
 		w.Clock.Advance(10 * time.Minute)
 		process := w.Process()
 		ports := process.Ports()
-		ports.Observer = cutOff{process}
+		ports.Observer = applytest.ObserverFunc(cutOff{process}.Observe)
 		if _, err := apply.Start(t.Context(), ports, q); err == nil || !strings.Contains(err.Error(), "No host can be reached") || !strings.Contains(err.Error(), "no route to host") {
 			t.Errorf("%v", err)
 		}

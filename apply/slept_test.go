@@ -98,7 +98,7 @@ func TestARestoreThatWakesBeforeItsNetworkStopsNoMoreManagers(t *testing.T) {
 			w, q := askedOf(t, 5)
 			ports := w.Process().Ports()
 			o := &offline{Locker: ports.Locker, Observer: ports.Observer, w: w}
-			ports.Locker, ports.Observer = o, o
+			ports.Locker, ports.Observer = o, applytest.ObserverFunc(o.Observe)
 			slept := false
 			w.Hook = func(c applytest.Call) error {
 				switch {

@@ -16,6 +16,33 @@ type Applications interface {
 	// AdaptService changes the placement constraints, the image and the volumes of a service, and returns a description
 	// of each change. It returns a *NoServiceError if the service does not exist.
 	AdaptService(ctx context.Context, a Adaptation) (changes []string, err error)
+
+	// StageImage transfers an image without tagging it, so that a later LoadImage only has to set the tag.
+	StageImage(ctx context.Context, l ImageLoad, progress func(StoreProgress)) (ImageLoaded, error)
+	// PullImage pulls an image unless the node has it. It moves no tag.
+	PullImage(ctx context.Context, image RegistryImage) error
+	// Storage lists the containers and images of a node.
+	Storage(ctx context.Context, node string) (state.Storage, error)
+
+	// SendHelper uploads requeen's helper program to a node's host.
+	SendHelper(ctx context.Context, node string) error
+	// LoadImages is like LoadImage for several images of one node and one repository, none of which replaces an
+	// existing image. After an error it returns the results of the loads that have finished. progress gets the index of
+	// the current load.
+	LoadImages(ctx context.Context, loads []ImageLoad, progress func(int, StoreProgress)) ([]ImageLoaded, error)
+
+	// Connect attaches a service or a container to a network, unless it is already attached. For a container, s names
+	// its node.
+	Connect(ctx context.Context, s Shape, a state.Attachment) error
+
+	// DetachedTasks returns the names of a node's running containers that have lost all their networks, by service
+	// name.
+	DetachedTasks(ctx context.Context, node string) (map[string][]string, error)
+	// StopTasks stops the named task containers on the node that s names.
+	StopTasks(ctx context.Context, s Shape, names []string) error
+
+	// LiveMounts returns the mounts of a node's running containers that isWanted selects, as the containers see them.
+	LiveMounts(ctx context.Context, node, machineID string, isWanted func(state.LiveMount) bool) ([]state.LiveMount, error)
 }
 
 // ImageLoad is a request to load an image from a backup on a node.
@@ -61,64 +88,11 @@ type Adaptation struct {
 	Restart bool
 }
 
-// ImageStager is an optional extension of Applications that transfers images to nodes while their applications still
-// run. No method moves a tag.
-type ImageStager interface {
-	// StageImage transfers an image without tagging it, so that a later LoadImage only has to set the tag.
-	StageImage(ctx context.Context, l ImageLoad, progress func(StoreProgress)) (ImageLoaded, error)
-	// PullImage pulls an image unless the node has it.
-	PullImage(ctx context.Context, image RegistryImage) error
-	// Storage lists the containers and images of a node.
-	Storage(ctx context.Context, node string) (state.Storage, error)
-}
-
 // RegistryImage is a request to pull an image from its registry on a node.
 type RegistryImage struct {
 	Node, Reference string
 	// Service, Repository and Backup identify the backed-up service spec whose registry login is used.
 	Service, Repository, Backup string
-}
-
-// Prefetcher is an optional extension of Applications that makes transfers ahead of their steps. If a transfer fails,
-// its step repeats it.
-type Prefetcher interface {
-	// SendHelper uploads requeen's helper program to a node's host.
-	SendHelper(ctx context.Context, node string) error
-	// LoadImages is like LoadImage for several images of one node and one repository, none of which replaces an
-	// existing image. After an error it returns the results of the loads that have finished. progress gets the index of
-	// the current load.
-	LoadImages(ctx context.Context, loads []ImageLoad, progress func(int, StoreProgress)) ([]ImageLoaded, error)
-}
-
-// Connector is an optional extension of Applications that attaches services and containers to networks.
-type Connector interface {
-	// Connect attaches a service or a container to a network, unless it is already attached. For a container, s names
-	// its node.
-	Connect(ctx context.Context, s Shape, a state.Attachment) error
-}
-
-// TaskInspector is an optional extension of Applications that finds and stops tasks that have lost their networks.
-type TaskInspector interface {
-	// DetachedTasks returns the names of a node's running containers that have lost all their networks, by service
-	// name.
-	DetachedTasks(ctx context.Context, node string) (map[string][]string, error)
-	// StopTasks stops the named task containers on the node that s names.
-	StopTasks(ctx context.Context, s Shape, names []string) error
-}
-
-// MountInspector is an optional extension of Applications that inspects mounts from inside running containers.
-type MountInspector interface {
-	// LiveMounts returns the mounts of a node's running containers that isWanted selects, as the containers see them.
-	LiveMounts(ctx context.Context, node, machineID string, isWanted func(state.LiveMount) bool) ([]state.LiveMount, error)
-}
-
-// MountMaker is an optional extension of DataRestorer that creates empty volumes and directories for applications to
-// mount. It leaves existing ones unchanged.
-type MountMaker interface {
-	// MakeDirectory creates an empty directory with its recorded owner and mode, and the symlinks that led to it.
-	MakeDirectory(ctx context.Context, d DataRestore, e state.ExcludedPath) error
-	// MakeVolume creates the volume of d's source with its recorded driver, options and labels.
-	MakeVolume(ctx context.Context, d DataRestore) error
 }
 
 // Objects restores individual swarm objects, such as services and networks, from a backup into a running swarm.

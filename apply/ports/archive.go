@@ -38,6 +38,10 @@ type Archive interface {
 	// Sweep removes what uploads and removals that were cut left, once it is older
 	// than any that may still be under way.
 	Sweep(ctx context.Context, repository string) error
+
+	// PruneSnapshots removes the incremental data that no backup needs. Unless backups were released, it does so
+	// only where much has gathered. It may be interrupted anywhere. The notes say what waits, and what is damaged.
+	PruneSnapshots(ctx context.Context, repository string, released bool, progress func(StoreProgress)) (notes []string, err error)
 }
 
 // StoreRequest is a copy to be made a backup.
@@ -188,10 +192,3 @@ func (e *RetainedError) Error() string {
 
 // Unwrap gives what the storage said.
 func (e *RetainedError) Unwrap() error { return e.Err }
-
-// SnapshotPruner is an Archive whose backups may be incremental.
-type SnapshotPruner interface {
-	// PruneSnapshots removes the incremental data that no backup needs. Unless backups were released, it does so
-	// only where much has gathered. It may be interrupted anywhere. The notes say what waits, and what is damaged.
-	PruneSnapshots(ctx context.Context, repository string, released bool, progress func(StoreProgress)) (notes []string, err error)
-}

@@ -35,6 +35,18 @@ type Data interface {
 	// StoreData reads the source and stores its archive under the ID of the backup that is
 	// being made, in place of what a cut earlier try left of it.
 	StoreData(ctx context.Context, r DataRequest, progress func(StoreProgress)) (StoredData, error)
+
+	// StoreTogether is StoreData for several sources of one node at once. progress gets the index of a request, and may
+	// be called concurrently.
+	StoreTogether(ctx context.Context, list []DataRequest, progress func(int, StoreProgress)) []DataResult
+
+	// ReadyRestic checks the restic of this machine, and that of a node unless node is "". It changes nothing
+	// but that the program is put on the host.
+	ReadyRestic(ctx context.Context, node string) error
+
+	// ReadShare reads the day's share of a node's stored data. Damage is no error: it is recorded, and the node's
+	// next backup uploads everything anew.
+	ReadShare(ctx context.Context, repository, node string, progress func(StoreProgress)) error
 }
 
 // DataCommand is a command on a host, or in a container that a service has there.
@@ -74,13 +86,7 @@ type DataRequest struct {
 	Rendezvous Rendezvous `json:"-"`
 }
 
-// DataTogether is a Data that can read several sources of one node at once.
-type DataTogether interface {
-	// StoreTogether is StoreData for each request. progress gets the index of one, and may be called side by side.
-	StoreTogether(ctx context.Context, list []DataRequest, progress func(int, StoreProgress)) []DataResult
-}
-
-// Operator is an optional part of Data and of Recoverer: the machine that runs requeen, through which all data pass.
+// Operator is the machine that runs requeen, through which all data pass.
 type Operator interface {
 	// NodesAtOnce returns for how many nodes its memory allows transfers side by side. Full archives take more.
 	NodesAtOnce(areArchives bool) int
@@ -115,21 +121,6 @@ type NotAtRestError struct{ Service string }
 
 func (e *NotAtRestError) Error() string {
 	return "a deployment or an autoscaler has scaled service " + e.Service + " up again"
-}
-
-// ResticKeeper may be implemented by a run's Data port. The run then finds out before its first effect whether
-// restic runs wherever services will wait for it.
-type ResticKeeper interface {
-	// ReadyRestic checks the restic of this machine, and that of a node unless node is "". It changes nothing
-	// but that the program is put on the host.
-	ReadyRestic(ctx context.Context, node string) error
-}
-
-// ShareReader is a Data that finds damage in earlier incremental backups before the next one builds on them.
-type ShareReader interface {
-	// ReadShare reads the day's share of a node's stored data. Damage is no error: it is recorded, and the node's
-	// next backup uploads everything anew.
-	ReadShare(ctx context.Context, repository, node string, progress func(StoreProgress)) error
 }
 
 // Workloads are services, and containers outside the swarm.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -56,7 +57,7 @@ type DataRestore struct {
 	LatestToken func() uint64
 	// Unmakes has ForgetData also remove the volume at Path, which the restore has made, if that is empty and unused.
 	Unmakes bool
-	// OnlyStage makes the RestoreData of a Stager end once the data lie beside their place.
+	// OnlyStage makes RestoreData end once the data lie beside their place.
 	OnlyStage bool
 	// Incomplete is called before a damaged source is unpacked without the files that loss names. Its error ends the
 	// restore with nothing unpacked, and so does a nil function.
@@ -129,10 +130,27 @@ type DataRestorer interface {
 	// Released tells whether no service waits for this restore any more, and the swarm
 	// knows of none.
 	Released(ctx context.Context, d DataRestore) (all bool, seen string, err error)
-}
 
-// EarlyStarter is a DataRestorer that can let applications run while others still wait for their data.
-type EarlyStarter interface {
+	// StageData lays the data of a restore-volume step beside their place, so that RestoreData has only to swap them
+	// in. It changes nothing in the place. Data that it can't lay there now are checked as by ReadyData.
+	StageData(ctx context.Context, d DataRestore, progress func(StoreProgress)) error
+
+	// UnpackTogether lays the data of empty places beside them. A source that it has left out has no Place.
+	// RestoreData restores such a source, and continues from any point at which this method or FillTogether failed.
+	UnpackTogether(ctx context.Context, list []DataRestore, progress func(StoreProgress)) ([]Unpacked, error)
+	// FillTogether moves those data into the places that are still empty and unused, and calls Replacing before.
+	FillTogether(ctx context.Context, list []DataRestore, unpacked []Unpacked) (isFilled []bool, err error)
+
+	// RestoreFiles puts paths of d's source back, and sets aside the files that differ from them. bytes is the room
+	// that they need. It can be repeated, and also reports with an error what it has done.
+	RestoreFiles(ctx context.Context, d DataRestore, paths []string, bytes int64, progress func(StoreProgress)) (FilesRestored, error)
+
+	// MakeDirectory creates an empty directory with its recorded owner and mode, and the symlinks that led to it.
+	// An existing one stays unchanged.
+	MakeDirectory(ctx context.Context, d DataRestore, e state.ExcludedPath) error
+	// MakeVolume creates the volume of d's source with its recorded driver, options and labels, unless it exists.
+	MakeVolume(ctx context.Context, d DataRestore) error
+
 	// Aliases returns the other names of directories that services mount: those by which they compare as text with
 	// the path of one of the places, whatever links and mounts lead to them.
 	Aliases(ctx context.Context, places []DataRestore, dirs []string) (map[string][]string, error)
@@ -140,15 +158,20 @@ type EarlyStarter interface {
 	// scale back. The restore continues for the others. The ID of a stopped container counts as a source, and the record
 	// of a rollback gets d.Record.Rollback.
 	ReleaseEarly(ctx context.Context, d DataRestore, sources []string) error
-}
 
-// TogetherRestorer is a DataRestorer that can restore many empty places of one node at the cost of one. RestoreData
-// restores every source that it leaves out, and continues from any point at which it failed.
-type TogetherRestorer interface {
-	// UnpackTogether lays the data of empty places beside them. A source that it has left out has no Place.
-	UnpackTogether(ctx context.Context, list []DataRestore, progress func(StoreProgress)) ([]Unpacked, error)
-	// FillTogether moves those data into the places that are still empty and unused, and calls Replacing before.
-	FillTogether(ctx context.Context, list []DataRestore, unpacked []Unpacked) (isFilled []bool, err error)
+	// StartTimeline replays the WAL of a data directory in d's source, on which no server may run, and returns the new
+	// timeline. It returns a *TimelineError if the server can only continue on its old one. It may be repeated.
+	StartTimeline(ctx context.Context, d DataRestore, s RestoredServer) (StartedTimeline, error)
+
+	// RefillStandby replaces the data of the standby that runs on d's source by those of its primary, and makes its slot.
+	// name is that of a PostgreSQL service or standalone container. A server that is no standby stays as it is.
+	RefillStandby(ctx context.Context, d DataRestore, name string) error
+
+	// AskMember returns the replication status of a store's member on a node.
+	AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error)
+
+	// SyncDisks makes what was written on the hosts survive a power cut.
+	SyncDisks(ctx context.Context, hosts []state.Host) error
 }
 
 // Unpacked is a source whose data lie beside their place.
@@ -170,36 +193,10 @@ func (e *DataUsedError) Error() string {
 	return e.Source + " on " + e.Node + " is in use by " + strings.Join(e.Containers, ", ")
 }
 
-// Stager is a DataRestorer that can fetch data while their application still runs.
-type Stager interface {
-	// StageData lays the data of a restore-volume step beside their place, so that RestoreData has only to swap them
-	// in. It changes nothing in the place. Data that it can't lay there now are checked as by ReadyData.
-	StageData(ctx context.Context, d DataRestore, progress func(StoreProgress)) error
-}
-
-// FilesRestorer is a DataRestorer that can put single files back while their volume or directory is in use.
-type FilesRestorer interface {
-	// RestoreFiles puts paths of d's source back, and sets aside the files that differ from them. bytes is the room
-	// that they need. It can be repeated, and also reports with an error what it has done.
-	RestoreFiles(ctx context.Context, d DataRestore, paths []string, bytes int64, progress func(StoreProgress)) (FilesRestored, error)
-}
-
 // FilesRestored is what came of putting single files back.
 type FilesRestored struct {
 	Added, Replaced, Unchanged int      // files, without directories
 	Asides                     []string // the directories on the host that hold the replaced ones
-}
-
-// AheadCopier is a Recoverer that copies the data of a move to their new node while the old one still uses them.
-// A later restore on that node takes the copies, and transfers only what has changed since.
-type AheadCopier interface {
-	// CopyAhead brings the copies that one node keeps for a move to the state of the requests' backup, and removes those
-	// of other sources. It touches no place, and makes no volume. All requests are of one node and one repository.
-	CopyAhead(ctx context.Context, list []DataRestore, progress func(StoreProgress)) (CopiedAhead, error)
-	// PullAhead pulls an image by its digest.
-	PullAhead(ctx context.Context, node, digest string) error
-	// DropAhead removes all of the cluster's copies from a node.
-	DropAhead(ctx context.Context, d DataRestore) error
 }
 
 // CopiedAhead is the outcome of CopyAhead.
@@ -212,23 +209,7 @@ type CopiedAhead struct {
 	LeftOut []string
 }
 
-// StandbyKeeper is a DataRestorer that can make a PostgreSQL standby follow its primary. name is that of a service, or
-// of a container outside the swarm. A server that is no standby stays as it is, and is no error.
-type StandbyKeeper interface {
-	// RefillStandby replaces the data of the standby that runs on d's source by those of its primary, and makes its slot.
-	RefillStandby(ctx context.Context, d DataRestore, name string) error
-	// CheckStandby returns why a standby on a node does not follow its primary. A run asks a MemberAsker instead.
-	CheckStandby(ctx context.Context, node, name string) error
-}
-
-// TimelineStarter is a DataRestorer that can make a restored PostgreSQL primary continue on a new timeline.
-type TimelineStarter interface {
-	// StartTimeline replays the WAL of a data directory in d's source, on which no server may run, and returns the new
-	// timeline. It returns a *TimelineError if the server can only continue on its old one. It may be repeated.
-	StartTimeline(ctx context.Context, d DataRestore, s RestoredServer) (StartedTimeline, error)
-}
-
-// StartedTimeline is the result of TimelineStarter.StartTimeline.
+// StartedTimeline is the result of DataRestorer.StartTimeline.
 type StartedTimeline struct {
 	// Number is that of the new timeline, or 0 if the data directory needs none.
 	Number int

@@ -3,9 +3,6 @@ package ports
 import (
 	"context"
 	"errors"
-
-	"github.com/requeen/requeen/internal/application/database"
-	"github.com/requeen/requeen/internal/state"
 )
 
 // Rendezvous lets a node that is being backed up wait for the other nodes that have members of the same replicated
@@ -23,12 +20,6 @@ type Meeting struct {
 	ID       string // ID identifies this attempt to read the data. A resumed attempt has a new ID.
 	Nodes    int    // Nodes is the number of nodes that have announced the store.
 	AllAgree bool   // AllAgree is set if all of those nodes voted true, and none has given up.
-}
-
-// MemberAsker is an optional extension of DataRestorer that queries the members of replicated stores.
-type MemberAsker interface {
-	// AskMember returns the replication status of a store's member on a node.
-	AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error)
 }
 
 // ErrNotAskable is returned if requeen has no client that can query this kind of store.

@@ -8,52 +8,35 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Ports is what a run needs of the world.
+// Ports is what a run needs of the world. Only Locker may be nil.
 type Ports struct {
 	Observer Observer
 	Hosts    Hosts
 	Archive  Archive
-	// Locker may be nil where no other run can be at work on the cluster: then the
-	// repositories' locks are all that keeps runs apart.
-	Locker Locker
-	// Recoverer may be nil where no plan with a recovery is run.
-	Recoverer Recoverer
-	// Shaper may be nil where no plan that changes the cluster's shape is run.
-	Shaper Shaper
-	// Maintainer may be nil if no plan reboots nodes or upgrades Docker.
-	Maintainer Maintainer
-	// WALKeeper may be nil if no backup has a point_in_time block.
-	WALKeeper WALKeeper
-	// Scheduler may be nil where no plan that puts schedules on hosts is run.
-	Scheduler Scheduler
-	// Objects may be nil where no plan that brings single objects back is run.
-	Objects Objects
-	// Data may be nil where no plan with steps on the applications' data is run.
-	Data Data
-	// Applications may be nil where no plan loads images or adapts services.
+	// Locker is nil if no other run can be at work on the cluster. Only the repositories' locks then keep runs apart.
+	Locker       Locker
+	Recoverer    Recoverer
+	Shaper       Shaper
+	Maintainer   Maintainer
+	WALKeeper    WALKeeper
+	Scheduler    Scheduler
+	Objects      Objects
+	Data         Data
 	Applications Applications
-	// Containers may be nil where no plan has steps on containers outside the swarm.
-	Containers Containers
-	// Stopper may be nil where no plan stops anything.
-	Stopper Stopper
-	Clock   Clock
-	Sink    Sink
+	Containers   Containers
+	Stopper      Stopper
+	Operator     Operator
+	Clock        Clock
+	Sink         Sink
 }
 
 // Observer looks at the world again: before the first effect, and where a guard
 // asks for it.
 type Observer interface {
 	Observe(ctx context.Context) (*state.State, error)
-}
-
-// EngineObserver is an Observer that can save the probes of hosts, which are most of an observation's cost.
-type EngineObserver interface {
-	// ObserveEngines is Observe, but the facts of a host's system and disks may be five seconds old.
+	// ObserveEngines is Observe, but the facts of a host's system and disks may be five seconds old. Probing them is
+	// most of an observation's cost.
 	ObserveEngines(ctx context.Context) (*state.State, error)
-}
-
-// StorageObserver is an Observer that can also read what the hosts keep for applications.
-type StorageObserver interface {
 	// ObserveStorage is Observe, with each host's Storage.
 	ObserveStorage(ctx context.Context) (*state.State, error)
 }
@@ -63,11 +46,8 @@ type Clock interface {
 	Now() time.Time
 	// After fires once d has passed.
 	After(d time.Duration) <-chan time.Time
-}
-
-// Sleeper is a Clock that tells how long its machine has slept in all, as a laptop does. The run's
-// heartbeats stood still meanwhile, and another run may have taken its locks over.
-type Sleeper interface {
+	// Slept returns how long this machine has been suspended in total. The run's heartbeats stood still meanwhile, so
+	// another run may have taken over its locks.
 	Slept() time.Duration
 }
 

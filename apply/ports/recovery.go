@@ -165,4 +165,13 @@ type Recoverer interface {
 	// Joined tells whether a manager of the swarm has the node, ready, and
 	// reachable where it is a manager.
 	Joined(ctx context.Context, op Operation) (joined bool, seen string, err error)
+
+	// CopyAhead brings the copies that one node keeps for a move to the state of the requests' backup, and removes those
+	// of other sources. It touches no place, and makes no volume. All requests are of one node and one repository.
+	// A later restore on that node takes the copies, and transfers only what has changed since.
+	CopyAhead(ctx context.Context, list []DataRestore, progress func(StoreProgress)) (CopiedAhead, error)
+	// PullAhead pulls an image by its digest.
+	PullAhead(ctx context.Context, node, digest string) error
+	// DropAhead removes all of the cluster's copies from a node.
+	DropAhead(ctx context.Context, d DataRestore) error
 }

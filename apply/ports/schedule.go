@@ -15,18 +15,19 @@ type Scheduler interface {
 	// ReadySchedule finds out before the first effect whether all that a schedule needs
 	// is at hand. It changes nothing but that the program is put on the host.
 	ReadySchedule(ctx context.Context, s ScheduleAt) error
-	// PutSchedule puts a schedule on the host, or what of it is not as it is to be.
-	PutSchedule(ctx context.Context, s ScheduleAt) error
 	// TakeSchedule takes one away. A run that is under way ends first.
 	TakeSchedule(ctx context.Context, s ScheduleAt) error
-}
 
-// Rehearser is a Scheduler that can try a schedule on its host.
-type Rehearser interface {
-	// PutRehearsed is PutSchedule, and then tries there what the runs need. It returns the nodes that it
-	// could not try. If the rehearsal fails, the error is a list of diagnostics, one for each finding.
-	// The schedule then stays on the host, marked as not rehearsed.
-	PutRehearsed(ctx context.Context, s ScheduleAt) (untried []string, err error)
+	// PutSchedule installs or updates a schedule, and then checks on its host what the runs need. It returns the nodes
+	// that it could not check. If the check fails, the error is a list of diagnostics, one for each finding. The
+	// schedule then stays on the host, marked as not rehearsed.
+	PutSchedule(ctx context.Context, s ScheduleAt) (untried []string, err error)
+
+	// Authorize makes the schedule's key unless it is there. On another node than the schedule's
+	// it also adds the key to authorized_keys, and tries the login.
+	Authorize(ctx context.Context, a AccessAt) error
+	// Revoke removes the key from the authorized_keys of the node or of an SFTP server, or the key itself from the schedule's host.
+	Revoke(ctx context.Context, a AccessAt) error
 }
 
 // ScheduleAt is a schedule of a backup on a node, as a port is told of it. It holds no
@@ -60,16 +61,6 @@ var ErrCredentialsRefused = errors.New("the new credentials have failed their te
 // ErrKeyNotRevoked means that an SFTP server may still accept a schedule's key, and that the schedule has forgotten
 // that server all the same.
 var ErrKeyNotRevoked = errors.New("the key may still be authorized")
-
-// Authorizer is a Scheduler that gives schedules their own ssh logins. What holds for the
-// methods of Scheduler holds for these.
-type Authorizer interface {
-	// Authorize makes the schedule's key unless it is there. On another node than the schedule's
-	// it also adds the key to authorized_keys, and tries the login.
-	Authorize(ctx context.Context, a AccessAt) error
-	// Revoke removes the key from the authorized_keys of the node or of an SFTP server, or the key itself from the schedule's host.
-	Revoke(ctx context.Context, a AccessAt) error
-}
 
 // AccessAt is the login of a schedule on a node.
 type AccessAt struct {

@@ -129,13 +129,15 @@ type Shaper interface {
 	// Converged tells whether that was done and the update is over; the error of one
 	// that is not to get there is an *UpdateStoppedError.
 	Converged(ctx context.Context, s Shape) (converged bool, seen string, err error)
-}
 
-// SwarmCreator is a Shaper that can make a new swarm.
-type SwarmCreator interface {
 	// CreateSwarm makes the node the only manager of a new swarm, which is marked as the cluster's. It refuses a host
 	// whose engine is in no swarm and that holds anything of one. After ErrNoManager it is to be called again.
 	CreateSwarm(ctx context.Context, s Shape) error
+
+	// CheckPort connects from the first host of Shape.Through to the node's swarm port, at which something
+	// listens for that moment. Its error is a *PortClosedError where the connection fails; any other says
+	// why the port could not be tried.
+	CheckPort(ctx context.Context, s Shape) error
 }
 
 // NotJoinedError is a join that an engine has given up.
@@ -174,14 +176,6 @@ func (e *UpdatingError) Error() string {
 type NoServiceError struct{ Service string }
 
 func (e *NoServiceError) Error() string { return "the swarm has no service " + e.Service }
-
-// PortChecker is a Shaper that can try the swarm port of a node that is no manager yet.
-type PortChecker interface {
-	// CheckPort connects from the first host of Shape.Through to the node's swarm port, at which something
-	// listens for that moment. Its error is a *PortClosedError where the connection fails; any other says
-	// why the port could not be tried.
-	CheckPort(ctx context.Context, s Shape) error
-}
 
 // PortClosedError says that a manager's host does not reach the swarm port of a node.
 type PortClosedError struct {

@@ -93,7 +93,7 @@ func (r *reading) all(ctx context.Context, nodes map[string][]document.DataSourc
 	r.sideBySide = len(nodes) > 1
 	atOnce := plan.DataNodesAtOnce
 	if r.sideBySide {
-		atOnce = max(atOnce, r.t.Optional.NodesAtOnce(slices.ContainsFunc(r.t.Step.Data.Sources, func(s document.DataSource) bool { return !s.Incremental })))
+		atOnce = max(atOnce, r.t.Operator.NodesAtOnce(slices.ContainsFunc(r.t.Step.Data.Sources, func(s document.DataSource) bool { return !s.Incremental })))
 	}
 	names, meetings := slices.Sorted(maps.Keys(nodes)), &nodeBarrier{id: r.t.Clock.Now().UTC().Format(state.IDTime), changed: make(chan struct{})}
 	parties := lists.Map(names, func(name string) *barrierNode {
@@ -312,7 +312,7 @@ func (r *reading) mountsOf(ctx context.Context, sources []document.DataSource) f
 	node := sources[0].Node
 	machineID := r.request(sources[0]).Host.MachineID
 	mounts := sync.OnceValue(func() []state.LiveMount {
-		list, _ := r.t.Optional.LiveMounts(ctx, node, machineID, func(m state.LiveMount) bool { return innermostSource(sources, m) != "" })
+		list, _ := r.t.runner.Services.Applications.LiveMounts(ctx, node, machineID, func(m state.LiveMount) bool { return innermostSource(sources, m) != "" })
 		return list
 	})
 	go mounts()

@@ -106,7 +106,7 @@ func (r *reading) backUpSourceBatch(
 		}
 	}
 	if len(group) > 1 {
-		results = r.t.Optional.StoreTogether(call, requests, progress)
+		results = r.t.runner.Data.StoreTogether(call, requests, progress)
 	} else {
 		stored, err := r.t.runner.Data.StoreData(call, requests[0], func(p ports.StoreProgress) { progress(0, p) })
 		results = []ports.DataResult{{Stored: stored, Err: err}}

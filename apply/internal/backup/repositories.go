@@ -232,7 +232,7 @@ func (t *copyOrPruneTask) tryPruneUnusedSnapshots(ctx context.Context, released 
 	}
 	notes, err := runTransferWithStallTimeout(ctx,
 		t.Task, func(call context.Context, tell func(ports.StoreProgress)) ([]string, error) {
-			return t.Optional.PruneSnapshots(call, t.Step.Repository, released, tell)
+			return t.runner.Archive.PruneSnapshots(call, t.Step.Repository, released, tell)
 		})
 	for _, note := range notes {
 		t.Note(t.Step, "%s", note)

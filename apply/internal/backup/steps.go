@@ -182,7 +182,7 @@ func (r *Runner) checkNodeSnapshots(ctx context.Context, s document.Step, node s
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r.Locks.WhileLocked(ctx, cancel)
-	err := r.Optional.ReadShare(ctx, s.Repository, node, func(ports.StoreProgress) {
+	err := r.Data.ReadShare(ctx, s.Repository, node, func(ports.StoreProgress) {
 		if r.IsStopRequested() {
 			cancel()
 		}

@@ -220,10 +220,10 @@ const longSleep = 30 * time.Second
 
 // Awake looks at everything that this run rests on, if the machine has slept since it did so last.
 func (r *Set) Awake(ctx context.Context) error {
-	if r.Optional.Slept()-r.sleptBefore < longSleep {
+	if r.Clock.Slept()-r.sleptBefore < longSleep {
 		return nil
 	}
-	slept := r.Optional.Slept()
+	slept := r.Clock.Slept()
 	if err := r.StillHolds(ctx); err != nil {
 		return err
 	}

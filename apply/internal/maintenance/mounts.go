@@ -38,7 +38,7 @@ func (t *task) checkContainerMounts(ctx context.Context) error {
 // may show what lies below it.
 func (t *task) findSuspectMounts(ctx context.Context) (suspects []state.LiveMount, err error) {
 	h := t.LastObservedHost(t.Step.Node)
-	mounts, err := t.Optional.LiveMounts(ctx, t.Step.Node, h.MachineID, func(state.LiveMount) bool { return true })
+	mounts, err := t.runner.Restores.Applications.LiveMounts(ctx, t.Step.Node, h.MachineID, func(state.LiveMount) bool { return true })
 	if err != nil {
 		return nil, err
 	}

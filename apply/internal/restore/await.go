@@ -199,7 +199,7 @@ func (t *awaitTask) replaceTasksMissingNetworks(ctx context.Context, list []heal
 		return false
 	}
 	for _, node := range t.NodesWithRunningEngine() {
-		detached, err := t.Optional.DetachedTasks(ctx, node)
+		detached, err := t.runner.Applications.DetachedTasks(ctx, node)
 		for _, f := range lists.Filter(services, func(f health.Finding) bool { return len(detached[f.Name]) > 0 }) {
 			const cause = "Docker has started its task without networks"
 			at := slices.IndexFunc(list, func(o health.Finding) bool { return o.ID() == f.ID() })
@@ -215,7 +215,7 @@ func (t *awaitTask) replaceTasksMissingNetworks(ctx context.Context, list []heal
 			t.watch.ForgetService(f.Name)
 			s := t.PortRequest()
 			s.Node, s.Host = node, t.LastObservedHost(node)
-			err = errors.Join(err, t.Optional.StopTasks(ctx, s, detached[f.Name]))
+			err = errors.Join(err, t.runner.Applications.StopTasks(ctx, s, detached[f.Name]))
 		}
 		if err != nil {
 			t.Note(t.Step, "Tasks on %s may run without their networks: %s", node, runerr.OneText(err))
@@ -443,9 +443,7 @@ func (t *awaitTask) checkStillRunning(ctx context.Context) error {
 // restartStuckServices replaces tasks that stay pending although a node fits. Where the plan has announced it, it also
 // replaces the tasks of services that the swarm has stopped restarting. It reports whether there were any.
 func (t *awaitTask) restartStuckServices(ctx context.Context, list []health.Finding) (found bool) {
-	for _, f := range lists.Filter(list, func(f health.Finding) bool {
-		return f.Node == "" && t.runner.Applications != nil
-	}) {
+	for _, f := range lists.Filter(list, func(f health.Finding) bool { return f.Node == "" }) {
 		if t.Plan.MayForce(f.Name) && t.watch.ClaimForcedUpdateIfNeeded(t.LatestObservation, f) {
 			t.Result.Forced = append(t.Result.Forced, f.Name)
 			t.Note(t.Step, "Swarm has stopped restarting %s, so requeen replaces its tasks", f.Name)

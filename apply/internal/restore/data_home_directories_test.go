@@ -52,7 +52,7 @@ func TestEachServiceStartsWhereItsDirectoryIs(t *testing.T) {
 			p.Steps[1].DataRestore = &onM1
 			ports, worked := w.Process().Ports(), map[string]state.Home{"db": "node1", "proxy": "node2"}
 			told := &runtest.Homed{Recoverer: ports.Recoverer}
-			ports.Recoverer, ports.Observer = told, directories{ports.Observer, worked}
+			ports.Recoverer, ports.Observer = told, applytest.ObserverFunc(directories{ports.Observer, worked}.Observe)
 			if _, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir())); err != nil {
 				t.Error(err)
 			}
@@ -108,7 +108,7 @@ func TestAMovedServiceStartsWhereItsDataCameTo(t *testing.T) {
 	next.Steps[0].ID, next.Steps[0].DataRestore.Services = 1, []string{"db", "proxy"}
 	ports := w.Process().Ports()
 	told := &runtest.Homed{Recoverer: ports.Recoverer}
-	ports.Recoverer, ports.Observer = told, moved{ports.Observer, told}
+	ports.Recoverer, ports.Observer = told, applytest.ObserverFunc(moved{ports.Observer, told}.Observe)
 	if _, err := apply.Start(t.Context(), ports, runtest.Request(next, t.TempDir())); err != nil {
 		t.Error(err)
 	}

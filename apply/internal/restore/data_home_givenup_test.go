@@ -30,7 +30,7 @@ func TestAGivenUpRestoreStartsNothingOnAnOldVolume(t *testing.T) {
 	w.Hook = nil
 	ports := w.Process().Ports()
 	told := &runtest.Homed{Recoverer: ports.Recoverer}
-	ports.Recoverer, ports.Observer = told, moved{ports.Observer, told}
+	ports.Recoverer, ports.Observer = told, applytest.ObserverFunc(moved{ports.Observer, told}.Observe)
 	if err := apply.GiveUp(t.Context(), ports, q); err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
-	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -151,11 +150,11 @@ func createEmptyMounts(ctx context.Context, t *task) error {
 	if source := t.Step.SharedVolume; source != "" {
 		d.Kind, d.Name, _ = strings.Cut(source, ".")
 		d.Volume = state.UnescapeSourceNameWithoutNode(d.Name)
-		return t.WrapActionError(ctx, "Creating "+source+" on "+t.Step.Node, t.Optional.MakeVolume(ctx, d))
+		return t.WrapActionError(ctx, "Creating "+source+" on "+t.Step.Node, t.runner.Recoverer.MakeVolume(ctx, d))
 	}
 	for _, e := range t.Step.Excluded {
-		err := t.Optional.MakeDirectory(ctx, d, e)
-		if err != nil && (t.MustEndRun(ctx, err) || errors.Is(err, runstate.ErrOperationUnsupported)) {
+		err := t.runner.Recoverer.MakeDirectory(ctx, d, e)
+		if err != nil && t.MustEndRun(ctx, err) {
 			return t.WrapActionError(ctx, "Creating "+e.Path+" on "+t.Step.Node, err)
 		}
 		if err != nil {
@@ -188,7 +187,7 @@ func (t *task) attachToNetworks(ctx context.Context) error {
 			if a.Node != "" {
 				s.Node, s.Host = a.Node, t.LastObservedHost(a.Node)
 			}
-			return t.Optional.Connect(ctx, s, a)
+			return t.runner.Applications.Connect(ctx, s, a)
 		})
 		switch {
 		case err == nil:

@@ -109,10 +109,10 @@ func (r *Runner) restoreDependencyGraph(ctx context.Context) DependentIDsByID {
 	places := lists.Map(directories, func(s document.Step) ports.DataRestore { return r.task(s).restoreRequest() })
 	var aliases map[string][]string
 	dirs := restoring.Standing{Services: r.LatestObservation.Swarm.Applications}.Directories()
-	if starter := r.Optional.EarlyStarter; starter != nil && len(dirs) > 0 {
+	if len(dirs) > 0 {
 		call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 		defer cancel()
-		aliases, _ = starter.Aliases(call, places, dirs)
+		aliases, _ = r.Recoverer.Aliases(call, places, dirs)
 	}
 	return BuildDependencyGraph(r.Plan, r.LatestObservation, aliases)
 }

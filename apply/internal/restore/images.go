@@ -249,7 +249,7 @@ func (t *task) prefetchImages(ctx context.Context) {
 		current, transfer := -1, m.NewTransfer("")
 		loaded, _ := step.WithIdleTimeout(ctx, t.Step.Timeout(),
 			func(ctx context.Context, moved func()) ([]ports.ImageLoaded, error) {
-				return t.Optional.LoadImages(ctx, loads[node], func(i int, p ports.StoreProgress) {
+				return t.runner.Applications.LoadImages(ctx, loads[node], func(i int, p ports.StoreProgress) {
 					mu.Lock()
 					defer mu.Unlock()
 					if i > current {

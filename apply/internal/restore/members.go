@@ -117,7 +117,7 @@ func (t *awaitTask) verifyReplicatedStore(ctx context.Context, s document.StoreR
 // returns the result for each. A secondary that was not restored, or whose backup is newer than another member's, may
 // have the newest data and is left unchanged.
 func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreReturn) (map[replicaMemberKey]error, error) {
-	if t.Optional.StandbyKeeper == nil || !database.RestoreRebuildsSecondaries(s.Kind) {
+	if !database.RestoreRebuildsSecondaries(s.Kind) {
 		return nil, nil
 	}
 	stepOf := func(m document.StoreMember) document.Step {
@@ -142,7 +142,7 @@ func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreRetur
 			return nil, err
 		}
 		t.Emit(ports.Event{Type: ports.StepProgress, Text: "reseeding the standbys of " + s.Store + " from their primary"})
-		unfilled[replicaMemberKey{m.Member.Service, m.Node}] = t.Optional.StandbyKeeper.RefillStandby(ctx,
+		unfilled[replicaMemberKey{m.Member.Service, m.Node}] = t.runner.Recoverer.RefillStandby(ctx,
 			t.runner.task(step).restoreRequest(), m.Member.Service)
 	}
 	return unfilled, nil
@@ -184,7 +184,7 @@ func (t *awaitTask) queryMemberReplicationStatus(
 		}
 	}
 	parallel.EachIndex(len(list), parallel.Unlimited, func(i int) {
-		list[i].current, list[i].err = t.Optional.AskMember(ctx, list[i].node, list[i].Membership)
+		list[i].current, list[i].err = t.runner.Recoverer.AskMember(ctx, list[i].node, list[i].Membership)
 	})
 	hasOldPrimary := slices.ContainsFunc(list, func(m memberReplicationStatus) bool {
 		return m.isRestored && m.current.Role == database.Primary

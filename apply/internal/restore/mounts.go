@@ -33,10 +33,10 @@ func (t *awaitTask) checkRestoredMounts(ctx context.Context) (texts []string) {
 			})
 		}
 		isRestored := func(m state.LiveMount) bool { return len(stepsOf(m)) > 0 }
-		mounts, err := t.Optional.LiveMounts(ctx, node, t.LastObservedHost(node).MachineID, isRestored)
+		mounts, err := t.runner.Applications.LiveMounts(ctx, node, t.LastObservedHost(node).MachineID, isRestored)
 		if err != nil || slices.ContainsFunc(mounts, func(m state.LiveMount) bool { return m.IsUnreadable }) {
 			// a container may have been exiting
-			mounts, err = t.Optional.LiveMounts(ctx, node, t.LastObservedHost(node).MachineID, isRestored)
+			mounts, err = t.runner.Applications.LiveMounts(ctx, node, t.LastObservedHost(node).MachineID, isRestored)
 		}
 		if err != nil {
 			text := fmt.Sprintf("It is not known whether the containers on %s see the restored data: %s", node,
@@ -168,12 +168,12 @@ func (r *Runner) backupOrStubByID(id string) *state.Backup {
 // image than at the backup.
 func (t *awaitTask) imageMismatchMessagesByService(ctx context.Context) map[string]string {
 	known := lists.Filter(t.Plan.Images, func(image document.ServiceImage) bool { return len(image.IDs) > 0 })
-	if t.Optional.ImageStager == nil || len(known) == 0 {
+	if len(known) == 0 {
 		return nil
 	}
 	wrong := map[string]string{}
 	for _, node := range t.NodesWithRunningEngine() {
-		storage, err := t.Optional.ImageStager.Storage(ctx, node)
+		storage, err := t.runner.Applications.Storage(ctx, node)
 		if err != nil {
 			t.Note(t.Step, "the images of the tasks on %s could not be compared with the backup: %s", node,
 				runerr.OneText(err))

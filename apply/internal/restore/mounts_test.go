@@ -59,7 +59,7 @@ func TestARestoreFailsIfAContainerDoesNotSeeItsData(t *testing.T) {
 		all := engine.Ports()
 		all.Applications = engine
 		if c.before != nil {
-			all.Observer = notingObserver{all.Observer, *c.before}
+			all.Observer = applytest.ObserverFunc(notingObserver{all.Observer, *c.before}.Observe)
 		}
 		_, err := apply.Start(t.Context(), all, runtest.Request(p, t.TempDir()))
 		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {

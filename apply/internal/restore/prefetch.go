@@ -31,7 +31,7 @@ func (r *Runner) StartHelperProgramUploads(ctx context.Context) {
 	atOnce := r.maxConcurrentNodes()
 	var sending sync.WaitGroup
 	sending.Go(func() {
-		parallel.Each(slices.Sorted(maps.Keys(waves)), atOnce, func(node string) { _ = r.Optional.SendHelper(ctx, node) })
+		parallel.Each(slices.Sorted(maps.Keys(waves)), atOnce, func(node string) { _ = r.Applications.SendHelper(ctx, node) })
 	})
 	r.stopHelperUploads = func() {
 		cancel()
@@ -65,7 +65,7 @@ func (r *Runner) StartPrefetchToNewHosts(ctx context.Context, next document.Step
 	awaitsManager := slices.ContainsFunc(steps, func(s document.Step) bool {
 		return s.Kind == document.Join && s.Join.Role == state.RoleManager
 	})
-	isOperatorsManager := func(h state.Host) bool { return !r.joinsAsWorker(h.Name) && r.Optional.IsOperator(h) }
+	isOperatorsManager := func(h state.Host) bool { return !r.joinsAsWorker(h.Name) && r.Operator.IsOperator(h) }
 	if awaitsManager && slices.ContainsFunc(r.LatestObservation.Hosts, isOperatorsManager) {
 		return
 	}

@@ -51,7 +51,7 @@ func (r *Runner) StageDataBeforeStoppingServices(ctx context.Context) error {
 func (t *task) stageOrVerifyData(ctx context.Context) error {
 	source := RestoredSourceID(t.Step)
 	when := " of backup " + t.Step.DataRestore.Backup + " before anything is stopped"
-	if t.Optional.Stager == nil || t.Step.DataRestore.Dump != nil || t.runner.mayBeInsideOtherTarget(t.Step) {
+	if t.Step.DataRestore.Dump != nil || t.runner.mayBeInsideOtherTarget(t.Step) {
 		t.Run.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("Checking " + source + when), Routine: t.Routine})
 		return t.runner.Recoverer.ReadyData(ctx, t.restoreRequest())
 	}
@@ -84,7 +84,7 @@ func (t *task) stageOrVerifyData(ctx context.Context) error {
 		}
 		transfer := t.runner.progressMeter().NewTransfer(source, meterPart(t.Step, t.Step.Node))
 		defer transfer.FinishAllPartsExcept()
-		return struct{}{}, t.Optional.Stager.StageData(call, t.restoreRequest(), transfer.WrapProgress(report))
+		return struct{}{}, t.runner.Recoverer.StageData(call, t.restoreRequest(), transfer.WrapProgress(report))
 	})
 	return err
 }
@@ -158,7 +158,7 @@ func (r *Runner) hasRestoreBegun(s document.Step) bool {
 // StageImagesAndNetworks transfers images to their nodes and creates the swarm's networks, before a restore into a running swarm
 // stops anything. The image steps then only have to set tags.
 func (r *Runner) StageImagesAndNetworks(ctx context.Context) error {
-	if r.Optional.ImageStager == nil || r.Plan.Recovery != nil || len(r.Plan.Steps) == 0 {
+	if r.Plan.Recovery != nil || len(r.Plan.Steps) == 0 {
 		return nil
 	}
 	stop := slices.IndexFunc(r.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Quiesce && s.RestoresData() })
@@ -208,7 +208,7 @@ func (t *task) stageImageOrNetwork(ctx context.Context) error {
 			Text:    t.Routine.Mark("Loading " + RestoredSourceID(s) + " before anything is stopped"),
 			Routine: t.Routine,
 		})
-		if err := t.loadAndProtectImageOnNodes(ctx, t.Optional.ImageStager.StageImage, stagedImageID); err != nil {
+		if err := t.loadAndProtectImageOnNodes(ctx, t.runner.Applications.StageImage, stagedImageID); err != nil {
 			return stagingError(RestoredSourceID(s)+" can't be loaded",
 				"Fix that, then run the same command again. To continue without the image, add: -exclude="+
 					RestoredSourceID(s), err)
@@ -253,10 +253,10 @@ func (r *Runner) pullImagesForRunningServices(ctx context.Context) error {
 				Repository: image.Repository,
 				Backup:     image.Backup,
 			}
-			err := r.Optional.ImageStager.PullImage(ctx, pull)
+			err := r.Applications.PullImage(ctx, pull)
 			pull.Backup = r.newestBackupIDIn(image.Repository)
 			if err != nil && pull.Backup > image.Backup { // the older backup's registry login may have expired
-				err = r.Optional.ImageStager.PullImage(ctx, pull)
+				err = r.Applications.PullImage(ctx, pull)
 			}
 			return err
 		})

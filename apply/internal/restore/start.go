@@ -2,7 +2,6 @@ package restore
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -29,8 +28,8 @@ func resumeWorkloads(ctx context.Context, t *task) error {
 		return err
 	}
 	t.assignServicesToDataNodes()
-	if starter := t.Optional.EarlyStarter; starter != nil && len(t.failuresStayingStopped()) > 0 {
-		return t.resumeAllButFailed(ctx, starter)
+	if len(t.failuresStayingStopped()) > 0 {
+		return t.resumeAllButFailed(ctx)
 	}
 	return t.changeSwarmForRestore(ctx, "Scaling the services back up", t.runner.Recoverer.Release)
 }
@@ -51,7 +50,7 @@ func (t *task) servicesToResume() []string {
 }
 
 // resumeAllButFailed ends the restore for all applications except the failed ones that stay stopped.
-func (t *task) resumeAllButFailed(ctx context.Context, starter ports.EarlyStarter) error {
+func (t *task) resumeAllButFailed(ctx context.Context) error {
 	stopped := t.failuresStayingStopped()
 	record := lists.Find(t.LastKnownSwarm.Restores, func(r state.RestoreRecord) bool {
 		return r.ID == t.Step.DataRestore.ID
@@ -62,7 +61,7 @@ func (t *task) resumeAllButFailed(ctx context.Context, starter ports.EarlyStarte
 		if d.Services = services; d.Record.Rollback != nil {
 			d.Record.Rollback.Parts = stopped.RetryFlags(t.Plan)
 		}
-		return starter.ReleaseEarly(ctx, d, slices.DeleteFunc(slices.Concat(record.Sources, record.Stopped), stopped.ContainsID))
+		return t.runner.Recoverer.ReleaseEarly(ctx, d, slices.DeleteFunc(slices.Concat(record.Sources, record.Stopped), stopped.ContainsID))
 	})
 }
 
@@ -136,10 +135,7 @@ func (t *task) startStoppedContainers(ctx context.Context) error {
 		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
-		err := ErrNoContainers
-		if t.runner.Containers != nil {
-			err = t.startContainers(ctx, node, byNode[node])
-		}
+		err := t.startContainers(ctx, node, byNode[node])
 		if err != nil && !t.MustEndRun(ctx, err) {
 			names := strings.Join(byNode[node], " ")
 			err = t.Record(notRunningJournalRecord(names, node,
@@ -152,9 +148,6 @@ func (t *task) startStoppedContainers(ctx context.Context) error {
 	}
 	return nil
 }
-
-// ErrNoContainers is returned if a plan acts on standalone containers, but the Containers port is nil.
-var ErrNoContainers = errors.New("this program does not support starting or stopping containers")
 
 // isContainerStoppedPermanently reports whether a rollback has stopped a container permanently.
 func (r *Runner) isContainerStoppedPermanently(name, node string) bool {
@@ -190,8 +183,7 @@ func awaitResumedServices(ctx context.Context, t *task) (seen string, err error)
 // restores the data of others. A restore into a running swarm starts nothing early, so that it can be abandoned as a
 // whole.
 func (t *task) startRestoredApplicationsEarly(ctx context.Context) error {
-	starter := t.Optional.EarlyStarter
-	if starter == nil || !t.IsEpochStartedByPlan(t.Step.DataRestore.ID) || t.isDatabaseRestorePending() {
+	if !t.IsEpochStartedByPlan(t.Step.DataRestore.ID) || t.isDatabaseRestorePending() {
 		return nil
 	}
 	standing, directories := t.restoreProgressAndDirectories()
@@ -200,7 +192,7 @@ func (t *task) startRestoredApplicationsEarly(ctx context.Context) error {
 		call, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 		defer cancel()
 		var err error
-		if standing.Aliases, err = starter.Aliases(call, directories, dirs); err != nil {
+		if standing.Aliases, err = t.runner.Recoverer.Aliases(call, directories, dirs); err != nil {
 			t.Note(t.Step, "no service starts early, because it is not known which directories are the same: %s",
 				runerr.OneText(err))
 			return ctx.Err()
@@ -214,7 +206,7 @@ func (t *task) startRestoredApplicationsEarly(ctx context.Context) error {
 	err := t.changeSwarmForRestore(ctx, "Starting "+words.Some(services),
 		func(ctx context.Context, d ports.DataRestore) error {
 			d.Services = services
-			return starter.ReleaseEarly(ctx, d, sources)
+			return t.runner.Recoverer.ReleaseEarly(ctx, d, sources)
 		})
 	switch {
 	case err == nil:

@@ -291,7 +291,7 @@ func restoreFiles(ctx context.Context, t *task) (err error) {
 	r, report := t.Step.DataRestore, transfer.WrapProgress(t.RestoreProgressReporter(transfer.Name, transfer.Meter))
 	t.filesResult, err = step.WithIdleTimeout(ctx, t.Step.Timeout(),
 		func(call context.Context, moved func()) (ports.FilesRestored, error) {
-			return t.Optional.RestoreFiles(call, t.restoreRequest(), r.Paths, r.Bytes, func(p ports.StoreProgress) {
+			return t.runner.Recoverer.RestoreFiles(call, t.restoreRequest(), r.Paths, r.Bytes, func(p ports.StoreProgress) {
 				moved()
 				report(p)
 			})

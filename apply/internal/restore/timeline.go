@@ -19,8 +19,7 @@ import (
 // startTimelines makes each PostgreSQL primary in the step's restored source continue on a new timeline. A server for
 // which that is impossible still has to start, so the run only reports it.
 func (t *task) startTimelines(ctx context.Context) error {
-	starter := t.Optional.TimelineStarter
-	if starter == nil || t.volumeResult.Kept || t.Step.DataRestore.Dump != nil {
+	if t.volumeResult.Kept || t.Step.DataRestore.Dump != nil {
 		return nil
 	}
 	held := t.runner.manifestEntryForSource(t.Step.DataRestore.Backup, RestoredSourceID(t.Step))
@@ -44,7 +43,7 @@ func (t *task) startTimelines(ctx context.Context) error {
 			return err
 		}
 		t.Emit(ports.Event{Type: ports.StepProgress, Text: "replaying the WAL of " + name})
-		timeline, err := starter.StartTimeline(ctx, t.restoreRequest(), server)
+		timeline, err := t.runner.Recoverer.StartTimeline(ctx, t.restoreRequest(), server)
 		failure, staysOnTimeline := errors.AsType[*ports.TimelineError](err)
 		_, isInUse := errors.AsType[*ports.DataUsedError](err)
 		switch {

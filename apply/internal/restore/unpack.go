@@ -22,7 +22,7 @@ import (
 const nodeConcurrencyFloor = 4
 
 func (r *Runner) maxConcurrentNodes() int {
-	return max(nodeConcurrencyFloor, r.Optional.NodesAtOnce(true))
+	return max(nodeConcurrencyFloor, r.Operator.NodesAtOnce(true))
 }
 
 var errOnlyUnpacked = errors.New("the data is unpacked, and its step moves it into place")
@@ -168,7 +168,7 @@ func (u *backgroundUnpack) stageBatch(ctx context.Context, r *Runner, w *unpackB
 	parts := lists.Map(w.steps, func(s document.Step) meter.SourceTransferKey { return meterPart(s, s.Node) })
 	if ctx.Err() == nil {
 		transfer := u.meter.NewTransfer(meter.TransferName(parts), parts...)
-		w.unpacked, _ = r.Optional.UnpackTogether(ctx, w.requests, transfer.WrapProgress(u.newProgressCallback()))
+		w.unpacked, _ = r.Recoverer.UnpackTogether(ctx, w.requests, transfer.WrapProgress(u.newProgressCallback()))
 		transfer.FinishAllPartsExcept(lists.Filter(parts, func(p meter.SourceTransferKey) bool {
 			return !w.isUnpacked(slices.Index(parts, p))
 		})...)
@@ -229,7 +229,7 @@ func (t *task) moveBatchIntoPlace(ctx context.Context, report func(ports.StorePr
 	if err := t.Locks.MayAct(); err != nil {
 		return err
 	}
-	isFilled, _ := t.Optional.FillTogether(ctx, lists.Map(tasks, (*task).restoreRequest), unpacked)
+	isFilled, _ := t.runner.Recoverer.FillTogether(ctx, lists.Map(tasks, (*task).restoreRequest), unpacked)
 	for i, is := range isFilled {
 		if is {
 			t.runner.batchResultsByStepID[tasks[i].Step.ID] = ports.DataRestored{

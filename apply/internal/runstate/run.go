@@ -23,7 +23,7 @@ type Run struct {
 	Observer ports.Observer
 	Clock    ports.Clock
 	Sink     ports.Sink
-	Optional OptionalPorts
+	Operator ports.Operator
 
 	Request  Request
 	Plan     *document.Plan

@@ -71,7 +71,7 @@ const placeholderRemovalTaskTimeout = 30 * time.Second
 // ReleaseHolders removes the holder containers that are no longer needed, including those of earlier runs. If wait is
 // set, it first waits briefly for the tasks of the services that this run has scaled.
 func (r *ServiceScaler) ReleaseHolders(ctx context.Context, wait bool) {
-	if r.Stopper == nil || r.Data == nil || r.LatestObservation == nil || ctx.Err() != nil {
+	if r.LatestObservation == nil || ctx.Err() != nil {
 		return
 	}
 	for _, s := range r.Plan.Steps {
@@ -130,7 +130,7 @@ func (r *ServiceScaler) holdersThatNodesNeed(
 ) func(node string, h state.PlaceholderContainerOwner) bool {
 	isOfWorkload := func(h state.PlaceholderContainerOwner) bool { return h.RestoreID == "" }
 	if slices.ContainsFunc(owners, isOfWorkload) {
-		if seen, err := r.Optional.ObserveEngines(ctx); err == nil && seen.Swarm != nil {
+		if seen, err := r.Observer.ObserveEngines(ctx); err == nil && seen.Swarm != nil {
 			return seen.NodeNeedsHolder
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // ConstrainToJoinedNodes constrains the services that wait for a declared node to the node ID that its host got when it
 // joined. If that fails the services stay unscheduled, and the next plan sets their constraints.
 func (r *ServiceScaler) ConstrainToJoinedNodes(ctx context.Context) {
-	mayAct := r.Applications != nil && r.LatestObservation.Swarm != nil && r.Locks.MayAct() == nil
+	mayAct := r.LatestObservation.Swarm != nil && r.Locks.MayAct() == nil
 	if !mayAct || !r.mayServiceAwaitNodeJoin() {
 		return
 	}

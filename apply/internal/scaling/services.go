@@ -219,7 +219,7 @@ func (r *ServiceScaler) ResumeServicesAfterLockFailure(ctx context.Context) {
 // time, so the plan has no steps for them, but it must have died if this run holds the cluster lock. The next plan may
 // be a day away.
 func (r *ServiceScaler) ResumeServicesOfCrashedRun(ctx context.Context) {
-	if !r.Locks.HoldsCluster() || r.Data == nil || r.Plan.Recovery != nil {
+	if !r.Locks.HoldsCluster() || r.Plan.Recovery != nil {
 		return
 	}
 	// A run of an older release takes no cluster lock, so it may still be active.
@@ -233,7 +233,7 @@ func (r *ServiceScaler) ResumeServicesOfCrashedRun(ctx context.Context) {
 // ResumeServicesAfterRecovery scales up stopped services once a recovery has brought the swarm back. The plan could not see
 // the services that a run had stopped before the loss of the quorum interrupted it.
 func (r *ServiceScaler) ResumeServicesAfterRecovery(ctx context.Context) {
-	if r.Plan.Recovery == nil || r.hasResumedAfterRecovery || r.Data == nil {
+	if r.Plan.Recovery == nil || r.hasResumedAfterRecovery {
 		return
 	}
 	if r.Locks.IsReplacingSwarm() || r.Observe(ctx) != nil || r.LatestObservation.Swarm == nil {

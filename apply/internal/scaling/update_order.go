@@ -18,7 +18,7 @@ const serviceUpdateWaitTimeout = 10 * time.Minute
 // RevertStopFirstOverrides restores the update settings of the services that the run has overridden with stop-first. A
 // service whose update does not finish keeps the override, and a later plan has a step for that service.
 func (r *ServiceScaler) RevertStopFirstOverrides(ctx context.Context) {
-	if r.Data == nil || !slices.ContainsFunc(r.Plan.Steps, mayReplaceTasks) || !r.mayHaveUpdateConfigOverrides() {
+	if !slices.ContainsFunc(r.Plan.Steps, mayReplaceTasks) || !r.mayHaveUpdateConfigOverrides() {
 		return
 	}
 	t := r.task(document.Step{Kind: document.Resume, TimeoutSeconds: 60})

@@ -115,18 +115,15 @@ func (t *task) installedSchedule(ctx context.Context) (*state.HostSchedule, erro
 	return h.Schedule(t.Plan.Cluster, t.Step.Schedule.Backup), nil
 }
 
-// installSchedule installs the step's schedule on its host, and runs a preflight check if the port supports that.
+// installSchedule installs the step's schedule on its host, and runs a preflight check.
 func installSchedule(ctx context.Context, t *task) error {
 	var findings diag.Diagnostics
 	var areCredentialsRefused bool
 	err := t.callScheduler(ctx,
 		fmt.Sprintf("The schedule of backup %q could not be installed on %s", t.Step.Schedule.Backup, t.Step.Node),
 		func(s ports.Scheduler, ctx context.Context, at ports.ScheduleAt) (err error) {
-			if t.Optional.Rehearser == nil {
-				return s.PutSchedule(ctx, at)
-			}
 			t.preflightSummary = ". Its preflight check passed"
-			untried, err := t.Optional.Rehearser.PutRehearsed(ctx, at)
+			untried, err := s.PutSchedule(ctx, at)
 			if len(untried) > 0 {
 				t.preflightSummary += ", but skipped " + words.List(untried) + ", which this machine can't reach now"
 			}
@@ -253,11 +250,11 @@ func authorizeScheduleSSHKey(ctx context.Context, t *task) error {
 			"If it can't, remove authorize and give root on %[1]s its own ssh key. Then continue: requeen apply", a.On,
 			a.Port, a.Address, a.From, a.User)
 	}
-	return t.changeAccess(ctx, "authorized", remedy, ports.Authorizer.Authorize)
+	return t.changeAccess(ctx, "authorized", remedy, ports.Scheduler.Authorize)
 }
 
 func revokeScheduleSSHKey(ctx context.Context, t *task) error {
-	return t.changeAccess(ctx, "revoked", fixAndContinueRemedy, ports.Authorizer.Revoke)
+	return t.changeAccess(ctx, "revoked", fixAndContinueRemedy, ports.Scheduler.Revoke)
 }
 
 const fixAndContinueRemedy = "Once this is fixed, continue: requeen apply"
@@ -280,12 +277,12 @@ func guardSSHEndpointIdentities(ctx context.Context, t *task) error {
 func (t *task) changeAccess(
 	ctx context.Context,
 	done, remedy string,
-	act func(ports.Authorizer, context.Context, ports.AccessAt) error,
+	act func(ports.Scheduler, context.Context, ports.AccessAt) error,
 ) error {
 	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
 	s := t.Step.Schedule
-	err := act(t.Optional, call, ports.AccessAt{
+	err := act(t.runner.Scheduler, call, ports.AccessAt{
 		Access:      *s.Access,
 		Cluster:     t.Plan.Cluster,
 		Backup:      s.Backup,

@@ -13,7 +13,7 @@ var createSwarmKind = kind{
 	CheckPreconditions: guardCreateSwarm,
 	Act: func(ctx context.Context, t *task) error {
 		return t.RetryWhileSwarmBusy(ctx, "Creating the swarm", func(ctx context.Context) error {
-			return t.Optional.CreateSwarm(ctx, t.PortRequest())
+			return t.runner.Shaper.CreateSwarm(ctx, t.PortRequest())
 		})
 	},
 	Wait: func(ctx context.Context, t *task) (string, error) {

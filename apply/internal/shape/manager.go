@@ -83,7 +83,7 @@ func (t *task) guardSwarmPortReachable(ctx context.Context) error {
 func (t *task) checkPort(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, runstate.HostCallTimeout)
 	defer cancel()
-	return t.Optional.CheckPort(ctx, t.PortRequest())
+	return t.runner.Shaper.CheckPort(ctx, t.PortRequest())
 }
 
 func openPortRemedy(e *ports.PortClosedError) string {

@@ -24,7 +24,7 @@ func precopyToMoveTarget(ctx context.Context, t *task) error {
 			return runerr.ErrInterrupted
 		}
 		t.Emit(ports.Event{Type: ports.StepProgress, Text: "pulling " + digest})
-		if err := t.Optional.PullAhead(ctx, t.Step.Node, digest); err != nil {
+		if err := t.runner.Restores.Recoverer.PullAhead(ctx, t.Step.Node, digest); err != nil {
 			t.Note(t.Step, "%s could not be pulled in advance (%s). The swarm pulls it when the service starts", digest,
 				runerr.OneText(err))
 		}
@@ -44,7 +44,7 @@ func precopyToMoveTarget(ctx context.Context, t *task) error {
 			m.AddExpectedBytes(copies, meter.UnknownSize) // until the differences are known
 			transfer := m.NewTransfer("the copies on "+t.Step.Node, copies)
 			report := transfer.WrapProgress(t.RestoreProgressReporter("the copies", m))
-			copied, err := t.Optional.CopyAhead(call, list, func(p ports.StoreProgress) {
+			copied, err := t.runner.Restores.Recoverer.CopyAhead(call, list, func(p ports.StoreProgress) {
 				moved()
 				transfer.SetTotalSize(p.Total)
 				if report(p); t.IsStopRequested() {

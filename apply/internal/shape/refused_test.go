@@ -172,11 +172,6 @@ func TestShapeStepsSayWhatTheyDo(t *testing.T) {
 			t.Errorf("%s: %v, calls %d", s.Kind, err, w.Calls())
 		}
 	}
-	ports := w.Process().Ports()
-	ports.Shaper = nil
-	if _, err := apply.Start(t.Context(), ports, runtest.Request(shapePlan(w, []document.Step{on(document.Demote, "m2", "node2")}), t.TempDir())); err == nil || !strings.Contains(err.Error(), "changing nodes") {
-		t.Errorf("without ports: %v", err)
-	}
 }
 
 // mended is a change that fails for a reason, and goes on once that is mended.

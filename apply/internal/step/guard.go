@@ -185,7 +185,7 @@ func (t *Task) canReuseHostProbes() bool {
 // repositories each time, but the hosts only every few seconds.
 func (t *Task) ObserveSwarm(ctx context.Context) error {
 	if t.areHostProbesCurrent {
-		return t.ObserveWith(ctx, t.Optional.ObserveEngines)
+		return t.ObserveWith(ctx, t.Observer.ObserveEngines)
 	}
 	err := t.Observe(ctx)
 	t.areHostProbesCurrent = err == nil && t.canReuseHostProbes()

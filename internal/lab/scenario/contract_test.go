@@ -35,7 +35,7 @@ func (s *swarm) keepsTheContract(t *testing.T) {
 		node = "m3"
 	}
 	world := effects.New(effectsOf(cfg, pool)).Ports()
-	world.Observer, world.Clock = looking{cfg, pool}, passing{}
+	world.Observer, world.Clock = applytest.ObserverFunc(looking{cfg, pool}.Observe), passing{}
 	applytest.Contract(t, applytest.Contracted{
 		Ports:   world,
 		Other:   effects.New(effectsOf(cfg, pool)).Ports().Archive,
@@ -73,4 +73,5 @@ func (l looking) Observe(ctx context.Context) (*state.State, error) {
 type passing struct{}
 
 func (passing) Now() time.Time                         { return time.Now() }
+func (passing) Slept() time.Duration                   { return 0 }
 func (passing) After(d time.Duration) <-chan time.Time { return time.After(d) }

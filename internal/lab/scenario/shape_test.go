@@ -36,7 +36,7 @@ func (s *swarm) real() (ports.Ports, *schema.Config) {
 	must(s.t, err)
 	s.t.Cleanup(func() { _ = pool.Close() })
 	world := effects.New(effectsOf(cfg, pool)).Ports()
-	world.Observer, world.Clock, world.Sink, world.Locker = looking{cfg, pool}, passing{}, s, nil
+	world.Observer, world.Clock, world.Sink, world.Locker = applytest.ObserverFunc(looking{cfg, pool}.Observe), passing{}, s, nil
 	return world, cfg
 }
 

@@ -293,9 +293,6 @@ func (c Contracted) tokens(ctx context.Context, t *testing.T, run ports.Run) {
 	if _, found, err := c.Ports.Hosts.RunStatus(ctx, run.Node, older.ID); found || err != nil {
 		t.Errorf("a run that was refused: found %v, %v", found, err)
 	}
-	if c.Ports.Recoverer == nil {
-		return
-	}
 	for what, change := range map[string]func(*ports.Operation){
 		"an older token":  func(op *ports.Operation) { op.Token-- },
 		"another machine": func(op *ports.Operation) { op.Host.MachineID = "another" },

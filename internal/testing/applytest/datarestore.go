@@ -36,8 +36,6 @@ type appData struct {
 	Containers     map[string]*Container
 	HeldContainers map[string]Container
 	stopped        map[string]*Container // whose definitions their hosts keep
-	// RestoresTogether has no effect: every process is a ports.TogetherRestorer.
-	RestoresTogether bool
 }
 
 // Place is where data are.

@@ -411,8 +411,8 @@ func (p *Process) ReadySchedule(_ context.Context, s ports.ScheduleAt) error {
 }
 
 // PutSchedule is ports.Scheduler's.
-func (p *Process) PutSchedule(_ context.Context, s ports.ScheduleAt) error {
-	return p.w.call("PutSchedule", s.Node, func() error {
+func (p *Process) PutSchedule(_ context.Context, s ports.ScheduleAt) (untried []string, _ error) {
+	return nil, p.w.call("PutSchedule", s.Node, func() error {
 		h := p.w.host(s.Node)
 		if err := h.admit(s.Token); err != nil {
 			return err

@@ -193,3 +193,17 @@ func (w *World) Stops() int { return w.stops }
 
 // Violations are the rules that were broken.
 func (w *World) Violations() []string { return w.violations }
+
+// ObserveEngines is Observe: the world has no probes to reuse.
+func (p *Process) ObserveEngines(ctx context.Context) (*state.State, error) { return p.Observe(ctx) }
+
+// ObserveStorage is Observe.
+func (p *Process) ObserveStorage(ctx context.Context) (*state.State, error) { return p.Observe(ctx) }
+
+// ObserverFunc is a ports.Observer that makes every kind of observation with one function. A test that changes what a
+// run sees needs it: a type that embeds an observer and overrides Observe leaves the other methods unchanged.
+type ObserverFunc func(context.Context) (*state.State, error)
+
+func (f ObserverFunc) Observe(ctx context.Context) (*state.State, error)        { return f(ctx) }
+func (f ObserverFunc) ObserveEngines(ctx context.Context) (*state.State, error) { return f(ctx) }
+func (f ObserverFunc) ObserveStorage(ctx context.Context) (*state.State, error) { return f(ctx) }

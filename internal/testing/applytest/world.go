@@ -184,7 +184,7 @@ func (p *Process) drop(gone chan struct{}) {
 
 // Ports are the world as the process sees it.
 func (p *Process) Ports() ports.Ports {
-	return ports.Ports{Observer: p, Hosts: p, Archive: p, Locker: p, Recoverer: p, Shaper: p, Scheduler: p, Objects: p, Data: p, Stopper: p, Applications: p, Containers: p, Clock: p.w.Clock, Sink: p}
+	return ports.Ports{Observer: p, Hosts: p, Archive: p, Locker: p, Recoverer: p, Shaper: p, Scheduler: p, Objects: p, Data: p, Stopper: p, Applications: p, Containers: p, Operator: p, Clock: p.w.Clock, Sink: p}
 }
 
 // Event keeps an event.

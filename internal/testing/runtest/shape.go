@@ -46,3 +46,6 @@ func (s SeenAs) Observe(ctx context.Context) (*state.State, error) {
 	}
 	return st, err
 }
+
+func (s SeenAs) ObserveEngines(ctx context.Context) (*state.State, error) { return s.Observe(ctx) }
+func (s SeenAs) ObserveStorage(ctx context.Context) (*state.State, error) { return s.Observe(ctx) }

@@ -11,13 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/scaling"
 )
 
-// These types combine the effects of several subpackages, because some released ports span more than one.
-// TestTheWorldHasEveryOptionalPort checks that they lack no method.
+// These types combine the effects of several subpackages, because some ports span more than one.
 type (
-	hosts struct {
-		*backup.Effects
-		ports.DiskSyncer
-	}
 	archive struct {
 		*backup.Effects
 		*locks.Locker
@@ -26,7 +21,6 @@ type (
 	data struct {
 		*backup.Effects
 		*scaling.Scaler
-		reach.LocalMachine
 	}
 	restorer struct {
 		*restore.Effects
@@ -35,7 +29,6 @@ type (
 	recoverer struct {
 		*recovery.Effects
 		restorer
-		reach.LocalMachine
 	}
 )
 
@@ -44,7 +37,7 @@ type (
 func (w *World) Ports() ports.Ports {
 	restores := restorer{w.Restores, w.Scaling}
 	return ports.Ports{
-		Hosts:        hosts{w.Backups, w.Restores},
+		Hosts:        w.Backups,
 		Archive:      archive{w.Backups, w.Locks, w.Contents},
 		Locker:       w.Locks,
 		Recoverer:    recoverer{Effects: w.Recoveries, restorer: restores},
@@ -57,5 +50,6 @@ func (w *World) Ports() ports.Ports {
 		Stopper:      w.Scaling,
 		Applications: w.Restores,
 		Containers:   restores,
+		Operator:     reach.LocalMachine{},
 	}
 }

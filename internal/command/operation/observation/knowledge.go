@@ -68,11 +68,7 @@ type Tracker struct {
 	observer *Observer
 }
 
-var (
-	_ ports.Observer        = (*Tracker)(nil)
-	_ ports.EngineObserver  = (*Tracker)(nil)
-	_ ports.StorageObserver = (*Tracker)(nil)
-)
+var _ ports.Observer = (*Tracker)(nil)
 
 // Track returns a Tracker that starts with what is already known.
 func (o *Observer) Track(known Knowledge) *Tracker { return &Tracker{Knowledge: known, observer: o} }

@@ -114,7 +114,7 @@ func (room *Effects) StoreTogether(ctx context.Context, list []ports.DataRequest
 	return results
 }
 
-// ReadyRestic is ports.ResticKeeper's.
+// ReadyRestic is ports.Data's.
 func (room *Effects) ReadyRestic(ctx context.Context, node string) error {
 	if lack := room.Reach.Pool.LocalRestic().LackHere(); lack.Exists() {
 		return host.MissingResticError(lack)
@@ -130,7 +130,7 @@ func (room *Effects) ReadyRestic(ctx context.Context, node string) error {
 	return err
 }
 
-// ReadShare is ports.ShareReader's.
+// ReadShare is ports.Data's.
 func (room *Effects) ReadShare(ctx context.Context, name, node string, progress func(ports.StoreProgress)) error {
 	repo, err := room.Reach.OpenRepositoryForBackup(ctx, name, reach.WithReadBackProgress(progress))
 	if err != nil {

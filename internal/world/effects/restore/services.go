@@ -14,7 +14,7 @@ import (
 )
 
 // Connect attaches a service or a standalone container to a network, unless it is attached already. It implements
-// ports.Connector.
+// ports.Applications.
 func (e *Effects) Connect(ctx context.Context, s ports.Shape, a state.Attachment) error {
 	if a.Node == "" {
 		return e.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) error {
@@ -27,12 +27,12 @@ func (e *Effects) Connect(ctx context.Context, s ports.Shape, a state.Attachment
 }
 
 // DetachedTasks returns the names of a node's running task containers that have lost all their networks, by service. It
-// implements ports.TaskInspector.
+// implements ports.Applications.
 func (e *Effects) DetachedTasks(ctx context.Context, node string) (names map[string][]string, err error) {
 	return reach.QueryEngine(ctx, e.Reach, node, reach.EngineCallTimeout, (*engine.Client).TasksWithoutNetworkEndpoints)
 }
 
-// StopTasks kills the named task containers on s.Node. It implements ports.TaskInspector.
+// StopTasks kills the named task containers on s.Node. It implements ports.Applications.
 func (e *Effects) StopTasks(ctx context.Context, s ports.Shape, names []string) error {
 	return e.Scaling.OnEngineAfterGuardCheck(ctx, s, func(ctx context.Context, c *engine.Client) error {
 		return c.KillContainers(ctx, names)
@@ -43,7 +43,7 @@ func (e *Effects) StopTasks(ctx context.Context, s ports.Shape, names []string) 
 const mountInspectionTimeout = time.Minute
 
 // LiveMounts returns the selected mounts of a node's running containers, as the containers' own processes see them. It
-// implements ports.MountInspector.
+// implements ports.Applications.
 func (e *Effects) LiveMounts(
 	ctx context.Context, node, machineID string, isWanted func(state.LiveMount) bool,
 ) ([]state.LiveMount, error) {
@@ -115,24 +115,14 @@ func (e *Effects) BringBack(ctx context.Context, o ports.ObjectsBack, progress f
 }
 
 // RefillStandby replaces the data of a PostgreSQL standby with a fresh copy from its primary. It implements
-// ports.StandbyKeeper.
+// ports.DataRestorer.
 func (e *Effects) RefillStandby(ctx context.Context, d ports.DataRestore, name string) error {
 	source := state.BackupData{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path}
 	return e.Reach.Sources.RefillPostgresStandbyFromPrimary(ctx, ports.DataRequest{Source: source, Host: d.Host}, name)
 }
 
-// CheckStandby returns an error if a PostgreSQL standby on a node is not replicating from its primary. It implements
-// ports.StandbyKeeper.
-func (e *Effects) CheckStandby(ctx context.Context, node, name string) error {
-	standing, err := e.AskMember(ctx, node, state.Membership{Kind: state.PostgreSQL, Service: name})
-	if standing.Fault != "" {
-		return errors.New(standing.Fault)
-	}
-	return err
-}
-
 // AskMember queries one member of a replicated database on a node, and returns its replication status. It implements
-// ports.MemberAsker.
+// ports.DataRestorer.
 func (e *Effects) AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error) {
 	return e.Reach.Sources.AskMember(ctx, node, m)
 }

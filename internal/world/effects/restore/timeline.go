@@ -32,7 +32,7 @@ const (
 )
 
 // StartTimeline replays the WAL of a restored PostgreSQL primary in a temporary container, which starts a timeline that
-// its backups, its former data and its mounted directories do not know. It implements ports.TimelineStarter.
+// its backups, its former data and its mounted directories do not know. It implements ports.DataRestorer.
 func (e *Effects) StartTimeline(
 	ctx context.Context, d ports.DataRestore, s ports.RestoredServer,
 ) (started ports.StartedTimeline, _ error) {

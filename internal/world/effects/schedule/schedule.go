@@ -44,19 +44,6 @@ func (room *Effects) ReadySchedule(ctx context.Context, s ports.ScheduleAt) erro
 	return err
 }
 
-// PutSchedule puts a schedule with all that it needs on the host, without a rehearsal.
-func (room *Effects) PutSchedule(ctx context.Context, s ports.ScheduleAt) error {
-	h, with, err := room.hostAndInstallation(ctx, s)
-	if err != nil {
-		return err
-	}
-	schedule, err := room.scheduledWithPrograms(ctx, h, s, with, nil)
-	if err != nil {
-		return err
-	}
-	return h.PutSchedule(ctx, schedule)
-}
-
 func (room *Effects) hostAndInstallation(ctx context.Context, s ports.ScheduleAt) (host.Machine, reach.ScheduleInstallation, error) {
 	h, err := room.Reach.Host(s.Node)
 	if err != nil {
@@ -132,9 +119,9 @@ func anyWithin(paths []string, dirs ...string) bool {
 // probeTime bounds the writing or removal of a probe in one repository.
 const probeTime = 30 * time.Second
 
-// PutRehearsed puts a schedule on its host, and rehearses it there. Where the host gives no verdict, the
+// PutSchedule puts a schedule on its host, and rehearses it there. Where the host gives no verdict, the
 // probes stay: the runs then look for them before they store anything.
-func (room *Effects) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untried []string, err error) {
+func (room *Effects) PutSchedule(ctx context.Context, s ports.ScheduleAt) (untried []string, err error) {
 	h, with, err := room.hostAndInstallation(ctx, s)
 	if err != nil {
 		return nil, err

@@ -9,13 +9,12 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// A Process has every optional port that the real world has, so that faults meet the paths of real runs. A call whose
-// effect the world does not model is still a point of its hook.
+// A call whose effect the world does not model is still a point of its hook, so that faults meet the paths of real runs.
 
 func noEffect() error            { return nil }
 func noEffectOnHost(*host) error { return nil }
 
-// StoreTogether is ports.DataTogether's. A fault of the call costs all sources, since they share one snapshot.
+// StoreTogether is ports.Data's. A fault of the call costs all sources, since they share one snapshot.
 func (p *Process) StoreTogether(ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress)) []ports.DataResult {
 	results := make([]ports.DataResult, len(list))
 	for i, r := range list {
@@ -27,7 +26,6 @@ func (p *Process) StoreTogether(ctx context.Context, list []ports.DataRequest, p
 	return results
 }
 
-// RestoreFiles is ports.FilesRestorer's.
 func (p *Process) RestoreFiles(_ context.Context, d ports.DataRestore, paths []string, _ int64, _ func(ports.StoreProgress)) (out ports.FilesRestored, err error) {
 	err = p.atHost("RestoreFiles", d.Shape, func(*host) error {
 		if p.w.Damaged == d.Name {
@@ -39,7 +37,6 @@ func (p *Process) RestoreFiles(_ context.Context, d ports.DataRestore, paths []s
 	return out, err
 }
 
-// CopyAhead is ports.AheadCopier's.
 func (p *Process) CopyAhead(_ context.Context, list []ports.DataRestore, _ func(ports.StoreProgress)) (ports.CopiedAhead, error) {
 	if len(list) == 0 {
 		return ports.CopiedAhead{}, nil
@@ -47,59 +44,44 @@ func (p *Process) CopyAhead(_ context.Context, list []ports.DataRestore, _ func(
 	return ports.CopiedAhead{Sources: len(list)}, p.atHost("CopyAhead", list[0].Shape, noEffectOnHost)
 }
 
-// PullAhead is ports.AheadCopier's.
 func (p *Process) PullAhead(_ context.Context, node, _ string) error {
 	return p.w.call("PullAhead", node, noEffect)
 }
 
-// DropAhead is ports.AheadCopier's.
 func (p *Process) DropAhead(_ context.Context, d ports.DataRestore) error {
 	return p.atHost("DropAhead", d.Shape, noEffectOnHost)
 }
 
-// MakeDirectory is ports.MountMaker's.
 func (p *Process) MakeDirectory(_ context.Context, d ports.DataRestore, _ state.ExcludedPath) error {
 	return p.atHost("MakeDirectory", d.Shape, noEffectOnHost)
 }
 
-// MakeVolume is ports.MountMaker's.
 func (p *Process) MakeVolume(_ context.Context, d ports.DataRestore) error {
 	return p.atHost("MakeVolume", d.Shape, noEffectOnHost)
 }
 
-// Authorize is ports.Authorizer's.
 func (p *Process) Authorize(_ context.Context, a ports.AccessAt) error {
 	return p.w.call("Authorize", a.Node, noEffect)
 }
 
-// Revoke is ports.Authorizer's.
 func (p *Process) Revoke(_ context.Context, a ports.AccessAt) error {
 	return p.w.call("Revoke", a.Node, noEffect)
 }
 
-// ReadyRestic is ports.ResticKeeper's.
 func (p *Process) ReadyRestic(_ context.Context, node string) error {
 	return p.w.call("ReadyRestic", node, noEffect)
 }
 
-// ReadShare is ports.ShareReader's.
 func (p *Process) ReadShare(_ context.Context, _, _ string, _ func(ports.StoreProgress)) error {
 	return p.w.call("ReadShare", "", noEffect)
 }
 
-// PruneSnapshots is ports.SnapshotPruner's.
 func (p *Process) PruneSnapshots(_ context.Context, _ string, _ bool, _ func(ports.StoreProgress)) ([]string, error) {
 	return nil, p.w.call("PruneSnapshots", "", noEffect)
 }
 
-// CheckPort is ports.PortChecker's.
 func (p *Process) CheckPort(_ context.Context, s ports.Shape) error {
 	return p.w.call("CheckPort", s.Node, noEffect)
-}
-
-// PutRehearsed is ports.Rehearser's.
-func (p *Process) PutRehearsed(ctx context.Context, s ports.ScheduleAt) ([]string, error) {
-	return nil, p.PutSchedule(ctx, s)
 }
 
 // The calls below go to all nodes at once, so they are no points of the hook.
@@ -109,45 +91,40 @@ func (p *Process) KeepVolumes(context.Context, string, []string) ([]ports.Anonym
 	return nil, nil
 }
 
-// LiveMounts is ports.MountInspector's. The world's tasks have no processes, and so no mount to examine.
+// LiveMounts is ports.Applications's. The world's tasks have no processes, and so no mount to examine.
 func (p *Process) LiveMounts(context.Context, string, string, func(state.LiveMount) bool) ([]state.LiveMount, error) {
 	return nil, nil
 }
 
-// RefillStandby is ports.StandbyKeeper's. No server of the world is a standby, so the call is only a point of its hook.
+// RefillStandby is ports.DataRestorer's. No server of the world is a standby, so the call is only a point of its hook.
 func (p *Process) RefillStandby(_ context.Context, d ports.DataRestore, _ string) error {
 	return p.atHost("RefillStandby", d.Shape, noEffectOnHost)
 }
 
-// StartTimeline is ports.TimelineStarter's. No server of the world archives its WAL.
+// StartTimeline is ports.DataRestorer's. No server of the world archives its WAL.
 func (p *Process) StartTimeline(context.Context, ports.DataRestore, ports.RestoredServer) (ports.StartedTimeline, error) {
 	return ports.StartedTimeline{}, nil
 }
 
-// AskMember is ports.MemberAsker's. No container of the world has a store's client.
+// AskMember is ports.DataRestorer's. No container of the world has a store's client.
 func (p *Process) AskMember(context.Context, string, state.Membership) (database.Standing, error) {
 	return database.Standing{}, ports.ErrNotAskable
 }
 
-// CheckStandby is ports.StandbyKeeper's.
-func (p *Process) CheckStandby(context.Context, string, string) error { return nil }
-
-// Connect is ports.Connector's. The world has no networks, so the call is only a point of its hook.
+// Connect is ports.Applications's. The world has no networks, so the call is only a point of its hook.
 func (p *Process) Connect(_ context.Context, s ports.Shape, _ state.Attachment) error {
 	return p.atHost("Connect", s, noEffectOnHost)
 }
 
-// DetachedTasks is ports.TaskInspector's. No task of the world loses a network.
+// DetachedTasks is ports.Applications's. No task of the world loses a network.
 func (p *Process) DetachedTasks(context.Context, string) (map[string][]string, error) {
 	return nil, nil
 }
 
-// StopTasks is ports.TaskInspector's.
 func (p *Process) StopTasks(_ context.Context, s ports.Shape, _ []string) error {
 	return p.atHost("StopTasks", s, noEffectOnHost)
 }
 
-// SyncDisks is ports.DiskSyncer's.
 func (p *Process) SyncDisks(_ context.Context, hosts []state.Host) error {
 	return p.w.call("SyncDisks", hosts[0].Name, noEffect)
 }
