@@ -5,6 +5,8 @@ package docs
 import (
 	_ "embed" // the pages
 	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
 )
 
 // Guide is a page that the program holds: who has nothing but the program has it, too.
@@ -31,7 +33,7 @@ var Guides = []Guide{
 		section(restoreByHand, "Import a backup made without requeen")},
 	{"restore-by-hand", "Restore a backup where requeen can't run", restoreByHand},
 	{"protect-bucket", "Keep an intruder from deleting the backups", protectBucket},
-	{"codes", "What each RQ code means, and what to do", codes},
+	{"codes", "What each RQ code means, and what to do", diag.Guide()},
 	{"language", "The configuration language: blocks, attributes and functions", language},
 }
 
@@ -76,8 +78,6 @@ var (
 	restoreByHand string
 	//go:embed how-to/protect-bucket.md
 	protectBucket string
-	//go:embed reference/codes.md
-	codes string
 	//go:embed reference/language.md
 	language string
 )

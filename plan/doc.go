@@ -14,7 +14,7 @@
 // What a plan says is in package document.
 // Package simulation checks what those packages plan, and internal/rules/stale tells whether a plan still fits.
 //
-// Why it decides as it does stands in docs/background/safety.md: comments all over the module cite the
+// Why it decides as it does stands in plan/safety.md: comments all over the module cite the
 // rules on that page by number, as in "safety rule 4".
 //
 // What can't be done is no error but an Unmet goal with its reason and remedy,

@@ -26,13 +26,7 @@ type Drill struct {
 var drillSpec = &blockSpec{
 	name: "drill", count: "at most one",
 	doc: "Tests backups by restoring them in isolation. With `time_per_day`, the schedule starts applications from its new backup. With `every` and `on`, requeen tests the swarm's state: if the last successful drill is older than `every`, the next new backup is tested before it is stored.",
-	effect: "With `every`, a second Docker daemon starts on the host. It has no network and no images, and writes " +
-		"only to memory. It creates a cluster from the backup, which must contain every service, secret, config, " +
-		"network and node. The data of volumes and directories is unpacked below /var/tmp, and the commands in their " +
-		"own drill blocks check it. If there is not enough space, the data is only read. This needs the repository's " +
-		"identity.\n\nIf something is missing, the backup is stored as suspect, and does not satisfy max_age. If the " +
-		"drill can't run, for example because the host is down, the backup is stored anyway, and `status` reports " +
-		"that. To run a drill by hand, type `requeen backup drill`.",
+	effect: "[Drills](drills.md) describes both kinds. To run one by hand, type `requeen backup drill`.",
 	attrs: []attrSpec{
 		{name: "time_per_day", typ: "duration", doc: "How long the schedule may spend on application drills per calendar day. A single drill may use up to a week's budget of time and gigabytes, which is deducted from the following days. Drills run after the backup is stored, starting with the application that has gone longest without passing one. They need no identity.",
 			misuse: []string{"less than a minute, or more than 6 hours"}},

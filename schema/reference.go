@@ -7,20 +7,39 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// Reference is the language's reference page, as Markdown, made from the same
-// tables that configurations are read by.
-func Reference() string {
+// Reference returns the whole reference of the language as Markdown. It is made from the tables by which
+// configurations are read.
+func Reference() string { return reference(wholeReference) }
+
+// referenceDetail selects how much a reference says.
+type referenceDetail int
+
+const (
+	wholeReference referenceDetail = iota
+	// manualPage omits what validate prints when it rejects something, and the results of the functions.
+	manualPage
+)
+
+func reference(detail referenceDetail) string {
 	var b strings.Builder
 	b.WriteString(referenceHead)
+	if detail == manualPage {
+		b.WriteString("`requeen schema` prints this page with the values that each attribute rejects, and with the " +
+			"result of each function.\n\n")
+	}
 	told := told{}
 	for _, s := range topLevel {
-		told.block(&b, s, s.name, 2)
+		told.block(&b, s, s.name, 2, detail)
 	}
 	b.WriteString(referenceExpressions)
-	b.WriteString("| function | result |\n|---|---|\n")
-	for _, name := range referenceFunctions() {
-		doc := functionDocs[name]
-		fmt.Fprintf(&b, "| `%s` | %s |\n", doc[0], doc[1])
+	if detail == manualPage {
+		b.WriteString(strings.Join(wrapNames(referenceFunctions()), "\n") + "\n")
+	} else {
+		b.WriteString("| function | result |\n|---|---|\n")
+		for _, name := range referenceFunctions() {
+			doc := functionDocs[name]
+			fmt.Fprintf(&b, "| `%s` | %s |\n", doc[0], doc[1])
+		}
 	}
 	b.WriteString(referenceLeftOut)
 	for _, line := range wrapNames(keysOf(leftOut)) {
@@ -46,7 +65,7 @@ func (t told) once(text, block string) string {
 	return text
 }
 
-func (t told) block(b *strings.Builder, s *blockSpec, path string, level int) {
+func (t told) block(b *strings.Builder, s *blockSpec, path string, level int, detail referenceDetail) {
 	title := path
 	if s.label != "" {
 		title += ` "…"`
@@ -57,8 +76,12 @@ func (t told) block(b *strings.Builder, s *blockSpec, path string, level int) {
 		fmt.Fprintf(b, " Label: %s.", s.label)
 	}
 	b.WriteString("\n\n")
+	columns := []string{"attribute", "type", "default", "meaning"}
+	if detail == wholeReference {
+		columns = append(columns, "rejected values")
+	}
 	if len(s.attrs) > 0 {
-		b.WriteString("| attribute | type | default | meaning | rejected values |\n|---|---|---|---|---|\n")
+		fmt.Fprintf(b, "| %s |\n|%s\n", strings.Join(columns, " | "), strings.Repeat("---|", len(columns)))
 	}
 	for _, a := range s.attrs {
 		def := a.def
@@ -72,7 +95,7 @@ func (t told) block(b *strings.Builder, s *blockSpec, path string, level int) {
 		if a.secret {
 			doc += " May be sensitive."
 		}
-		row := []string{"`" + a.name + "`", a.typ, def, doc, strings.Join(a.misuse, "; ")}
+		row := []string{"`" + a.name + "`", a.typ, def, doc, strings.Join(a.misuse, "; ")}[:len(columns)]
 		for i := range row {
 			row[i] = strings.ReplaceAll(row[i], "|", "\\|")
 		}
@@ -81,7 +104,7 @@ func (t told) block(b *strings.Builder, s *blockSpec, path string, level int) {
 	if len(s.attrs) > 0 {
 		b.WriteString("\n")
 	}
-	if len(s.misuse) > 0 {
+	if len(s.misuse) > 0 && detail == wholeReference {
 		b.WriteString("Errors and warnings:\n\n")
 		for _, m := range s.misuse {
 			fmt.Fprintf(b, "- %s\n", m)
@@ -98,7 +121,7 @@ func (t told) block(b *strings.Builder, s *blockSpec, path string, level int) {
 	for _, n := range s.blocks {
 		if key := fmt.Sprintf("%p", n); t[key] == "" {
 			t[key] = s.name
-			t.block(b, n, path+" / "+n.name, level+1)
+			t.block(b, n, path+" / "+n.name, level+1, detail)
 		} else {
 			again[t[key]] = append(again[t[key]], "`"+n.name+"`")
 		}

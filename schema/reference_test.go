@@ -6,7 +6,20 @@ import (
 	"testing"
 )
 
-func TestReferenceIsCurrent(t *testing.T) { golden(t, "../docs/reference/language.md", Reference()) }
+func TestReferenceIsCurrent(t *testing.T) {
+	golden(t, "../docs/reference/language.md", reference(manualPage))
+}
+
+func TestWholeReferenceHasWhatTheManualOmits(t *testing.T) {
+	whole := Reference()
+	for _, want := range []string{
+		"| anything but 25 lower-case letters and digits |\n", "- both at and every, or neither\n", "| `abs(number)` | ",
+	} {
+		if !strings.Contains(whole, want) {
+			t.Errorf("the reference lacks %q", want)
+		}
+	}
+}
 
 func TestReferenceExamplesLoad(t *testing.T) {
 	var src []string

@@ -23,8 +23,6 @@ an upgrade, for example. ID may be shortened.
 The pin is stored in each configured repository that holds the backup. Copies that are made
 later are pinned too. Pinning a backup again changes the reason.
 
-Earlier releases of requeen ignore pins, so their prune can remove the backup.
-
 Exit status: 0 if every copy of the backup is pinned; 1 after an error, or if a repository
 can't be reached.`,
 		Example:           "  requeen backup pin latest -reason=upgrade\n  requeen backup pin 20250310T030001Z-5f0c9a",

@@ -25,8 +25,8 @@ No configuration is needed, and nothing is contacted.
 
 As the bucket's administrator, and not on the server: turn on versioning, set the expiry
 rule, and create a key with the policy. Export that key, check it with requeen validate
--repository, and give it to the schedule with requeen apply. The steps for each provider:
-requeen explain protect-bucket
+-repository, and give it to the schedule with requeen apply -replace-credentials. The steps
+for each provider: requeen explain protect-bucket
 
 Exit status: 0 if the text was printed; 1 after an error.`,
 		Example: `  requeen backup policy s3://backups/swarm > policy.json

@@ -12,8 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 )
 
-// page is what there is to say of one command. The help, the page of all
-// commands and the man pages are the same text in three forms.
+// page is what there is to say of one command. The help, the man pages and the page of all commands are made from it.
 type page struct {
 	Path     string // "requeen backup list"
 	Name     string // "list"
@@ -79,7 +78,7 @@ var variables = []variableRow{
 	{"NO_COLOR", "disables colours"},
 }
 
-// more is the annotation of a command with what only its man page and docs/reference/commands.md have.
+// more is the annotation of a command with what only its man page has.
 const more = "more"
 
 // whole is all of a command's text.

@@ -113,7 +113,7 @@ func TestBlocks(t *testing.T) {
 			}
 		}
 		for _, c := range p.Inline {
-			if strings.HasPrefix(c.Text, "requeen ") && filepath.Base(p.File) != "codes.md" {
+			if strings.HasPrefix(c.Text, "requeen ") {
 				if err := parses(c.Text, false); err != nil {
 					t.Errorf("%s:%d: %s: %v", p.File, c.Line, c.Text, err)
 				}
@@ -147,7 +147,7 @@ var (
 // TestSafetyRules holds the page and the comments together: each rule that is cited is on
 // the page, and each that is on the page is cited where it is kept.
 func TestSafetyRules(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(repositoryRoot, "docs", "background", "safety.md"))
+	page, err := os.ReadFile(filepath.Join(repositoryRoot, "plan", "safety.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +163,7 @@ func TestSafetyRules(t *testing.T) {
 		for _, m := range rulesCited.FindAllStringSubmatch(string(data), -1) {
 			for _, n := range ruleNumber.FindAllString(m[1], -1) {
 				if _, there := cited[n]; !there {
-					t.Errorf("%s cites safety rule %s, which docs/background/safety.md does not have", path, n)
+					t.Errorf("%s cites safety rule %s, which plan/safety.md does not have", path, n)
 				}
 				cited[n] = true
 			}
@@ -175,7 +175,7 @@ func TestSafetyRules(t *testing.T) {
 	}
 	for n, is := range cited {
 		if !is {
-			t.Errorf("no comment cites safety rule %s of docs/background/safety.md", n)
+			t.Errorf("no comment cites safety rule %s of plan/safety.md", n)
 		}
 	}
 }

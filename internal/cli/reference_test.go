@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -14,8 +15,9 @@ const referenceHead = `# The commands
 <!-- Made from the commands' own help by go generate ./internal/cli; don't edit. -->
 
 Every flag is written ` + "`-name`" + ` or ` + "`--name`" + `, and its value ` + "`-name VALUE`" + ` or ` + "`-name=VALUE`" + `. ` + "`-help`" + `
-after any command shows what stands here. The same as man pages: ` + "`requeen man -out DIR`" + `.
-
+after a command describes it in full, and so does its man page, such as ` + "`man requeen-plan`" + `. See also
+[Exit statuses](exit-statuses.md). ` + "`requeen lab`" + `, which starts disposable swarms for experiments, has
+[its own page](../../internal/lab/commands.md).
 `
 
 const labHead = `# The lab's commands
@@ -30,7 +32,7 @@ func TestCommandsPageIsFresh(t *testing.T) {
 	root.Commands = slices.DeleteFunc(root.Commands, isLab)
 	golden(t, "../../docs/reference/commands.md", commandsReference(root))
 	var b strings.Builder
-	lab.each(func(p *page) { referencePage(&b, p, nil) })
+	lab.each(func(p *page) { referencePage(&b, p, paragraphs(p.whole()), nil) })
 	golden(t, "../lab/commands.md", labHead+b.String())
 }
 
@@ -38,17 +40,23 @@ func TestCommandsPageIsFresh(t *testing.T) {
 func commandsReference(root *page) string {
 	var b strings.Builder
 	b.WriteString(referenceHead)
-	root.each(func(p *page) {
-		if p != root {
-			fmt.Fprintf(&b, "- [`%s`](#%s) %s\n", strings.TrimPrefix(p.Path, "requeen "), anchor(p.Path), lowerFirst(p.Short))
-		}
-	})
 	shared := sharedFlags(root)
-	root.each(func(p *page) { referencePage(&b, p, shared) })
+	root.each(func(p *page) { referencePage(&b, p, introduction(p), shared) })
 	b.WriteString("\n## Shared flags\n" + flagTable(shared))
-	b.WriteString("\n## Exit statuses\n\n" + statusTable(root.Statuses))
 	b.WriteString("\n## Environment\n\n" + variableTable())
 	return b.String()
+}
+
+func TestPageOfExitStatusesHasEach(t *testing.T) {
+	text, err := os.ReadFile("../../docs/reference/exit-statuses.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range rootPage().Statuses {
+		if row := fmt.Sprintf("| %d | %s |\n", s.Status, s.Meaning); !strings.Contains(string(text), row) {
+			t.Errorf("docs/reference/exit-statuses.md lacks the row\n%s", row)
+		}
+	}
 }
 
 // sharedFlags returns the flags that mean the same in three or more commands, with one meaning for each name.
@@ -65,12 +73,21 @@ func sharedFlags(root *page) (shared []flagRow) {
 	return slices.CompactFunc(shared, func(a, b flagRow) bool { return a.Name == b.Name })
 }
 
-func referencePage(b *strings.Builder, p *page, shared []flagRow) {
+// introduction returns the first paragraph of a command's help, with the list that follows it.
+func introduction(p *page) []string {
+	parts := paragraphs(p.Text)
+	if len(parts) > 1 && isLiteral(parts[1]) {
+		return parts[:2]
+	}
+	return parts[:1]
+}
+
+func referencePage(b *strings.Builder, p *page, text []string, shared []flagRow) {
 	fmt.Fprintf(b, "\n## %s\n", p.Path)
 	if p.Usage != p.Path {
 		fmt.Fprintf(b, "\n```text\n%s\n```\n", p.Usage)
 	}
-	for _, part := range paragraphs(p.whole()) {
+	for _, part := range text {
 		if isLiteral(part) {
 			fmt.Fprintf(b, "\n```text\n%s\n```\n", unindent(part))
 		} else {
@@ -106,15 +123,6 @@ func flagTable(flags []flagRow) string {
 	return b.String()
 }
 
-func statusTable(rows []statusRow) string {
-	var b strings.Builder
-	b.WriteString("| status | meaning |\n|---|---|\n")
-	for _, s := range rows {
-		fmt.Fprintf(&b, "| %d | %s |\n", s.Status, s.Meaning)
-	}
-	return b.String()
-}
-
 func variableTable() string {
 	var b strings.Builder
 	b.WriteString("| variable | meaning |\n|---|---|\n")
@@ -128,6 +136,3 @@ func variableTable() string {
 func markdown(text string) string {
 	return strings.NewReplacer("*", `\*`, "_", `\_`, "<", "&lt;", "|", `\|`).Replace(text)
 }
-
-// anchor is the fragment that a heading gets: lower case, blanks as hyphens.
-func anchor(heading string) string { return strings.ReplaceAll(strings.ToLower(heading), " ", "-") }

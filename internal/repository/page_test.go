@@ -25,6 +25,7 @@ import (
 
 const (
 	formatPage  = "../../docs/reference/backup-format.md"
+	keysPage    = "README.md"
 	restorePage = "../../docs/how-to/restore-by-hand.md"
 )
 
@@ -52,22 +53,27 @@ func pageBlock(t *testing.T, name string) string {
 // TestPageTellsEveryKey holds the page on the format to the manifest that is written.
 func TestPageTellsEveryKey(t *testing.T) {
 	told := map[string]bool{}
-	for _, c := range readPage(t, formatPage).Inline {
+	for _, c := range readPage(t, keysPage).Inline {
 		told[c.Text] = true
 	}
 	for _, v := range []any{state.Backup{}, state.RaftReport{}, state.Member{}, state.Objects{}, state.StoredObject{}, state.Lock{}, state.Checks{}, state.Signature{}} {
 		typ := reflect.TypeOf(v)
 		for i := range typ.NumField() {
 			if key, _, _ := strings.Cut(typ.Field(i).Tag.Get("json"), ","); !told[key] {
-				t.Errorf("docs/reference/backup-format.md does not tell %s's key %q", typ.Name(), key)
+				t.Errorf("%s does not tell %s's key %q", keysPage, typ.Name(), key)
 			}
 		}
 	}
-	for _, name := range []string{layout.ManifestName, layout.LockDir + "/", "000012.json", "000012.heartbeat", "000012.released",
-		layout.StoredFileName("swarm.tar", false), layout.StoredFileName("config.tar", false)} {
-		data, err := os.ReadFile(formatPage)
-		if err != nil || !strings.Contains(string(data), name) {
-			t.Errorf("docs/reference/backup-format.md does not tell %s (%v)", name, err)
+	for file, names := range map[string][]string{
+		formatPage: {layout.ManifestName, layout.LockDir + "/",
+			layout.StoredFileName("swarm.tar", false), layout.StoredFileName("config.tar", false)},
+		keysPage: {"000012.json", "000012.heartbeat", "000012.released"},
+	} {
+		data, err := os.ReadFile(file)
+		for _, name := range names {
+			if err != nil || !strings.Contains(string(data), name) {
+				t.Errorf("%s does not tell %s (%v)", file, name, err)
+			}
 		}
 	}
 }

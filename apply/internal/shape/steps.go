@@ -161,7 +161,7 @@ func (t *task) awaitChange(
 }
 
 // workerCertificateDelay is how long a running engine gets after its demotion to obtain a worker certificate. That
-// takes 6 s, and only the engine itself can report it (docs/background/engine-versions.md).
+// takes 6 s, and only the engine itself can report it (internal/world/engine/README.md).
 const workerCertificateDelay = 30 * time.Second
 
 // awaitWorkerCertificate waits until a manager that this plan has demoted has had time to obtain a worker certificate.

@@ -1235,7 +1235,7 @@ var codes = []Code{
 			"deployment from that record can undo a rollback, and an application that was deleted in the panel is " +
 			"missing from the record.",
 		"Correct the panel's record before you save or deploy the application in the panel. For details: requeen " +
-			"help panels"},
+			"explain panels"},
 	{DependencyStays, Hazard, "An application is rolled back without one that it depends on",
 		"A variable or an argument of the application names a service or container of another application on a " +
 			"shared network. That application's data is not rolled back, or the application no longer exists.",

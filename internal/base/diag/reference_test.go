@@ -53,17 +53,14 @@ func TestSortPutsPlacesFirst(t *testing.T) {
 	}
 }
 
-// reference is the table of codes as the page docs/reference/codes.md; a test
-// fails when the page is stale.
+// reference returns docs/reference/codes.md, which lists the codes with their titles.
 func reference() string {
 	var b strings.Builder
 	b.WriteString("# RQ codes\n\n<!-- Generated from the table in codes.go; don't edit. -->\n\n" +
-		"- **refusal**: the plan can't reach a goal, or a run can't start. Other goals are not affected.\n" +
-		"- **destructive**: must be approved, by digest, by code, or by typing the cluster's name.\n" +
-		"- **hazard**: a risk to consider before you approve the plan.\n" +
-		"- **notice**: for information only.\n")
+		"`requeen explain RQ188` prints what a code means and what to do, and `requeen explain codes` prints that " +
+		"for all.\n\n" + classesMarkdown + "\n| code | class | title |\n|---|---|---|\n")
 	for _, c := range Codes() {
-		fmt.Fprintf(&b, "\n## %s: %s\n\n*%s.* %s\n\n**What to do:** %s\n", c.ID, c.Title, c.Class, c.Meaning, c.Remedy)
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", c.ID, c.Class, c.Title)
 	}
 	return b.String()
 }

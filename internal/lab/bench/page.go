@@ -84,7 +84,7 @@ func (r *Results) page() (string, error) {
 		"ours":       func(section, start string) string { return r.row(section, start).Ours.rough() },
 		"other":      func(section, start string) string { return r.row(section, start).Other.rough() },
 	}
-	machines := lists.SortedUnique(lists.Map(r.Sections, func(s Section) string { return s.Machine.words() }))
+	machines := lists.SortedUnique(lists.Map(r.Sections, func(s Section) string { return s.Machine.size() }))
 	var page strings.Builder
 	err := template.Must(template.New("page").Funcs(values).Parse(pageTemplate)).Execute(&page, struct{ Table, Machine string }{r.table(figures), strings.Join(machines, ", or ")})
 	return page.String(), err

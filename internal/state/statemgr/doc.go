@@ -2,7 +2,7 @@
 // observe: which nodes hold each service's current data, pending checks, and approvals.
 //
 // The record is one label of the swarm, and each manager has a copy on its disk. Refresh selects the current version
-// for an observation, and Manager writes the next one. docs/reference/state-record.md describes the format.
+// for an observation, and Manager writes the next one. README.md describes the format.
 //
 // To store something new, add a field to Record, and copy it to state.Swarm in Refresh. The format version stays the
 // same, because older releases preserve fields that they do not know.

@@ -190,7 +190,7 @@ func IsContainerUp(c state.Container) bool {
 // WarnOfStoppingSurvivorContainers adds a warning about the standalone containers that end when a step stops the engine
 // of a surviving manager. The containers of tasks are reported separately. Forcing a new cluster on the running engine
 // would not save any task: the engine removes the swarm's containers anyway, and waits for an election
-// (docs/background/engine-versions.md).
+// (internal/world/engine/README.md).
 func (p *Checks) WarnOfStoppingSurvivorContainers(step int, n *cluster.Node) {
 	if n.Host.ContainersLooked != state.Present {
 		return // The plan reports elsewhere that the containers are unknown.
