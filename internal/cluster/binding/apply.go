@@ -48,7 +48,7 @@ type Event struct {
 	Kind           EventKind
 	Host           state.HomeHost
 	Directory      state.DirectoryIdentity // the directory of a host that becomes a home, if it is known
-	DirectoryFault state.DirectoryFault    // set only for Lost
+	DirectoryFault state.DirectoryFault    // set only for DirectoryLost
 	At             time.Time
 	RestoreID      string
 }

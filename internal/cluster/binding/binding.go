@@ -19,7 +19,7 @@ const (
 	Missing              Role = "missing"     // the host should have the current data, but has another directory or none
 	FormerReplicaHome    Role = "spare"       // the copy was the home of a replica that the service no longer has
 	LastUsedOutsideHome  Role = "visited"     // the service last ran on this copy; a constraint that excludes the host ends this
-	PossiblyMovedByHand  Role = "moved"       // like Visited, but the data may have been copied by hand; no constraint ends this
+	PossiblyMovedByHand  Role = "moved"       // like LastUsedOutsideHome, but maybe copied by hand; no constraint ends this
 	Diverged             Role = "diverged"    // the service wrote to the copy, and left it without an operator's decision
 	HasUnexplainedWrites Role = "unexplained" // the service or another program has changed the copy
 	WritesGivenUp        Role = "retired"     // an operator has given up the writes to the copy

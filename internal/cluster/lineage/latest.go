@@ -196,7 +196,7 @@ func (s Selector) SelectLatest(wants ...BackupPredicate) Choice {
 }
 
 // NewestOnLikeliestBranch returns the newest usable backup on the running swarm's branch, or else on the likeliest
-// branch, or nil. Unlike Select it is never ambiguous, so it is meant for reports and advice.
+// branch, or nil. Unlike SelectLatest it is never ambiguous, so it is meant for reports and advice.
 func (s Selector) NewestOnLikeliestBranch(wants ...BackupPredicate) *Candidate {
 	if s.runningSwarmEpochs != nil {
 		return s.newestMatching(s.isOnBranchFunc(s.runningSwarmEpochs), wants)

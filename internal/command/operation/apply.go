@@ -130,7 +130,7 @@ func (c *Commands) finishInterruptedRuns(
 	return c.applyRemainderOfStaleRun(ctx, opts, result, waiter)
 }
 
-// applyRemainderOfStaleRun plans, approves and runs what is left of the request of resumed.closed.
+// applyRemainderOfStaleRun plans, approves and runs what is left of the request of resumed.runClosedAsStale.
 func (c *Commands) applyRemainderOfStaleRun(
 	ctx context.Context, opts ApplyOptions, resumed resumeResult, waiter *locking.Waiter,
 ) (resumeResult, error) {

@@ -9,8 +9,8 @@ import (
 )
 
 // SealedKey gives the encrypted unlock key that BeginBackup kept with a run
-// (BackupRun.SealedKey), nil when it kept none. It is the key of the time of the
-// stop: after a rotation no live manager tells it any more (safety rule 11).
+// (BackupRun.SealedKey), or an empty slice if it kept none. It is the key of the time
+// of the stop: after a rotation no live manager tells it any more (safety rule 11).
 func (h *Host) SealedKey(ctx context.Context, id string) ([]byte, error) {
 	if err := checkName("backup ID", id); err != nil {
 		return nil, err

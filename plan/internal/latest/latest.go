@@ -396,7 +396,8 @@ func (p *Finder) IsBeforeTimeLimit(b *state.Backup) bool {
 	return p.timeRequest.before.IsZero() || b.Taken().Before(p.timeRequest.before)
 }
 
-// AllBackups returns all backups, including partial and unusable ones.
+// AllBackups returns the backups that the selector considers, newest first, including partial and unusable ones. It
+// omits those that the selector rules out by their kind, such as undo backups and, by default, safety copies.
 func (p *Finder) AllBackups() []lineage.Candidate {
 	return p.selector.AcceptingPartialBackups().SelectLatest().NewerSkipped
 }
