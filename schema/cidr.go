@@ -2,8 +2,10 @@ package schema
 
 import (
 	"math/big"
+	"net"
 	"net/netip"
 
+	"github.com/apparentlymart/go-cidr/cidr"
 	"github.com/zclconf/go-cty/cty"
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/gocty"
@@ -22,14 +24,12 @@ var cidrHostFunc = function.New(&function.Spec{
 		if err != nil {
 			return cty.NilVal, err
 		}
-		size := new(big.Int).Lsh(big.NewInt(1), uint(p.Addr().BitLen()-p.Bits()))
-		if num.Sign() < 0 {
-			num.Add(num, size)
-		}
-		if num.Sign() < 0 || num.Cmp(size) >= 0 {
+		host, err := cidr.HostBig(ipNet(p), num)
+		if err != nil {
+			size := new(big.Int).Lsh(big.NewInt(1), uint(p.Addr().BitLen()-p.Bits()))
 			return cty.NilVal, function.NewArgErrorf(1, "%s has no such host: it has %s addresses", p, size)
 		}
-		return cty.StringVal(plus(p.Addr(), num).String()), nil
+		return cty.StringVal(addrIn(p, host).String()), nil
 	},
 })
 
@@ -45,8 +45,7 @@ var cidrNetmaskFunc = function.New(&function.Spec{
 		if !p.Addr().Is4() {
 			return cty.NilVal, function.NewArgErrorf(0, "IPv6 networks have no netmask")
 		}
-		mask := ^uint32(0) << (32 - p.Bits())
-		return cty.StringVal(netip.AddrFrom4([4]byte{byte(mask >> 24), byte(mask >> 16), byte(mask >> 8), byte(mask)}).String()), nil
+		return cty.StringVal(net.IP(ipNet(p).Mask).String()), nil
 	},
 })
 
@@ -59,13 +58,9 @@ var cidrSubnetFunc = function.New(&function.Spec{
 		if err != nil {
 			return cty.NilVal, err
 		}
-		var newbits int
-		if err := gocty.FromCtyValue(args[1], &newbits); err != nil {
-			return cty.NilVal, function.NewArgError(1, err)
-		}
-		total := p.Addr().BitLen()
-		if newbits < 0 || newbits > total-p.Bits() {
-			return cty.NilVal, function.NewArgErrorf(1, "%s can be extended by 0 to %d bits", p, total-p.Bits())
+		newbits, err := newBitsArg(args[1], 1, p, 0)
+		if err != nil {
+			return cty.NilVal, err
 		}
 		num, err := wholeArg(args[2], 2)
 		if err != nil {
@@ -74,9 +69,11 @@ var cidrSubnetFunc = function.New(&function.Spec{
 		if num.Sign() < 0 || num.BitLen() > newbits {
 			return cty.NilVal, function.NewArgErrorf(2, "%d bits can't hold %s", newbits, num)
 		}
-		bits := p.Bits() + newbits
-		num.Lsh(num, uint(total-bits))
-		return cty.StringVal(netip.PrefixFrom(plus(p.Addr(), num), bits).String()), nil
+		subnet, err := cidr.SubnetBig(ipNet(p), newbits, num)
+		if err != nil {
+			return cty.NilVal, err
+		}
+		return cty.StringVal(netip.PrefixFrom(addrIn(p, subnet.IP), p.Bits()+newbits).String()), nil
 	},
 })
 
@@ -102,13 +99,31 @@ func wholeArg(v cty.Value, index int) (*big.Int, error) {
 	return n, nil
 }
 
-// plus is the address n above a, which is known to exist.
-func plus(a netip.Addr, n *big.Int) netip.Addr {
-	sum := new(big.Int).SetBytes(a.AsSlice())
-	out := make([]byte, a.BitLen()/8)
-	sum.Add(sum, n).FillBytes(out)
-	r, _ := netip.AddrFromSlice(out)
-	return r
+// newBitsArg returns the number of bits, at least fewest, by which the argument at index extends a prefix.
+func newBitsArg(v cty.Value, index int, p netip.Prefix, fewest int) (newbits int, err error) {
+	if err := gocty.FromCtyValue(v, &newbits); err != nil {
+		return 0, function.NewArgError(index, err)
+	}
+	if most := p.Addr().BitLen() - p.Bits(); newbits < fewest || newbits > most {
+		return 0, function.NewArgErrorf(index, "%s can be extended by %d to %d bits", p, fewest, most)
+	}
+	return newbits, nil
+}
+
+// ipNet converts a prefix for package cidr. That package miscalculates IPv4-mapped networks such as
+// ::ffff:10.0.0.0/120, so it gets them as IPv4, and addrIn maps its results back.
+func ipNet(p netip.Prefix) *net.IPNet {
+	addr, hostBits := p.Addr().Unmap(), p.Addr().BitLen()-p.Bits()
+	return &net.IPNet{IP: addr.AsSlice(), Mask: net.CIDRMask(addr.BitLen()-hostBits, addr.BitLen())}
+}
+
+// addrIn converts an address to the family of the prefix from which it was calculated.
+func addrIn(p netip.Prefix, ip net.IP) netip.Addr {
+	if p.Addr().Is6() {
+		ip = ip.To16()
+	}
+	addr, _ := netip.AddrFromSlice(ip)
+	return addr
 }
 
 var cidrSubnetsFunc = function.New(&function.Spec{
@@ -120,27 +135,25 @@ var cidrSubnetsFunc = function.New(&function.Spec{
 		if err != nil {
 			return cty.NilVal, err
 		}
-		total := p.Addr().BitLen()
-		end := new(big.Int).Lsh(big.NewInt(1), uint(total-p.Bits()))
-		next := new(big.Int) // the first address that is not given away, counted from the network's
+		network := ipNet(p)
+		bits, total := network.Mask.Size()
+		var subnet *net.IPNet
 		var out []cty.Value
 		for i, arg := range args[1:] {
-			var newbits int
-			if err := gocty.FromCtyValue(arg, &newbits); err != nil {
-				return cty.NilVal, function.NewArgError(i+1, err)
+			newbits, err := newBitsArg(arg, i+1, p, 1)
+			if err != nil {
+				return cty.NilVal, err
 			}
-			if newbits < 1 || newbits > total-p.Bits() {
-				return cty.NilVal, function.NewArgErrorf(i+1, "%s can be extended by 1 to %d bits", p, total-p.Bits())
+			hasWrapped := false
+			if i == 0 {
+				subnet = &net.IPNet{IP: network.IP, Mask: net.CIDRMask(bits+newbits, total)}
+			} else {
+				subnet, hasWrapped = cidr.NextSubnet(subnet, bits+newbits)
 			}
-			size := new(big.Int).Lsh(big.NewInt(1), uint(total-p.Bits()-newbits))
-			// A network begins at a multiple of its size.
-			next.Add(next, new(big.Int).Sub(size, big.NewInt(1)))
-			next.Div(next, size).Mul(next, size)
-			if new(big.Int).Add(next, size).Cmp(end) > 0 {
+			if hasWrapped || !network.Contains(subnet.IP) {
 				return cty.NilVal, function.NewArgErrorf(i+1, "%s has no addresses left for this network", p)
 			}
-			out = append(out, cty.StringVal(netip.PrefixFrom(plus(p.Addr(), next), p.Bits()+newbits).String()))
-			next.Add(next, size)
+			out = append(out, cty.StringVal(netip.PrefixFrom(addrIn(p, subnet.IP), p.Bits()+newbits).String()))
 		}
 		if len(out) == 0 {
 			return cty.ListValEmpty(cty.String), nil

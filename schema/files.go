@@ -105,10 +105,11 @@ func (l *loader) readOne(name, path string) (parsedFile, bool) {
 		return parsedFile{}, false
 	}
 	// One text has one meaning and one digest, whichever editor or checkout has saved it.
-	if at := invalidUTF8(savedtext.ToUTF8(data)); at >= 0 {
-		l.src[name] = data
+	text := savedtext.ToUTF8(data)
+	if at := invalidUTF8(text); at >= 0 {
+		l.src[name] = text
 		l.spoil(name)
-		l.notUTF8(name, data, at)
+		l.notUTF8(name, text, at)
 		return parsedFile{}, false
 	}
 	data = savedtext.ToUTF8WithUnixNewlines(data)
@@ -120,7 +121,11 @@ func (l *loader) readOne(name, path string) (parsedFile, bool) {
 // notUTF8 tells of the first byte that is not UTF-8.
 func (l *loader) notUTF8(name string, data []byte, at int) {
 	pos := hcl.Pos{Line: 1 + bytes.Count(data[:at], []byte("\n")), Column: 1, Byte: at}
-	l.err(hcl.Range{Filename: name, Start: pos, End: pos}, "File is not UTF-8", fmt.Sprintf("The byte at offset %d is not UTF-8.", at), "Store the file as UTF-8.")
+	detail := fmt.Sprintf("The byte at offset %d is not UTF-8.", at)
+	if data[at] == 0 {
+		detail = fmt.Sprintf("The byte at offset %d is zero, as in UTF-16 without a byte order mark.", at)
+	}
+	l.err(hcl.Range{Filename: name, Start: pos, End: pos}, "File is not UTF-8", detail, "Store the file as UTF-8.")
 }
 
 // spoil notes that a file was not read, or not all of it: what seems to be
@@ -277,11 +282,11 @@ func plainError(err error) string {
 	return err.Error()
 }
 
-// invalidUTF8 is the offset of the first byte that is not UTF-8, or -1.
+// invalidUTF8 returns the offset of the first byte that can't be part of UTF-8 text, or -1. That includes a zero byte.
 func invalidUTF8(data []byte) int {
 	for i := 0; i < len(data); {
 		r, n := utf8.DecodeRune(data[i:])
-		if r == utf8.RuneError && n == 1 {
+		if r == 0 || r == utf8.RuneError && n == 1 {
 			return i
 		}
 		i += n

@@ -49,6 +49,8 @@ func TestFunctions(t *testing.T) {
 		`cidrsubnets("10.1.0.0/16", 1, 1, 1)`:        ``,
 		`cidrsubnets("10.1.0.0/16", 0)`:              ``,
 		`cidrsubnets("10.1.0.0/16", 17)`:             ``,
+		`cidrsubnets("0.0.0.0/0", 1, 1)`:             `["0.0.0.0/1","128.0.0.0/1"]`,
+		`cidrsubnets("0.0.0.0/0", 1, 1, 1)`:          ``,
 		`cidrsubnets("fd00::/48", 16, 16)`:           `["fd00::/64","fd00:0:0:1::/64"]`,
 		`issensitive("a")`:                           `false`,
 		`issensitive(env("S"))`:                      `true`,

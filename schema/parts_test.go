@@ -107,6 +107,7 @@ func TestCIDRFunctions(t *testing.T) {
 		`cidrhost("10.0.0.0/32", 1)`:               "",
 		`cidrhost("255.255.255.255/0", 16)`:        "0.0.0.16",
 		`cidrhost("fd00:fd12:3456:7890::/56", 34)`: "fd00:fd12:3456:7800::22",
+		`cidrhost("::ffff:10.0.0.0/120", 5)`:       "::ffff:10.0.0.5",
 		`cidrhost("::/0", -1)`:                     "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff",
 		`cidrhost("10.0.0.0/24", 1.5)`:             "",
 		`cidrhost("10.0.0.0", 1)`:                  "",

@@ -73,3 +73,16 @@ backup "state" {
 		}
 	}
 }
+
+func TestUTF16WithoutMarkIsRefused(t *testing.T) {
+	wide := func(ascii string) string { return strings.Join(strings.Split(ascii, ""), "\x00") + "\x00" }
+	for want, config := range map[string]string{
+		"UTF-16 without a byte order mark": wide(least),
+		"dump.sh is not UTF-8 text":        least + `locals { script = file("dump.sh") }`,
+	} {
+		dir := writeFiles(t, oneFile(config), txtar.File{Name: "dump.sh", Data: []byte(wide("set -e\n"))})
+		if _, problems := Load(dir, Options{}); len(problems) != 1 || !strings.Contains(problems[0].Detail, want) {
+			t.Errorf("want %q, got %v", want, problems)
+		}
+	}
+}

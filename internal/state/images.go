@@ -3,6 +3,9 @@ package state
 import (
 	"regexp"
 	"strings"
+	"sync"
+
+	dockerref "github.com/distribution/reference"
 )
 
 // These constants name Docker's two image stores, and are the values of BackupImage.Store.
@@ -27,18 +30,43 @@ func IsImageID(reference string) bool { return imageIDPattern.MatchString(refere
 // SplitImage splits an image reference into NAME:TAG, normalised as docker image ls shows it, and the digest, which is
 // "" if the reference has none.
 func SplitImage(reference string) (tag, digest string) {
-	tag, digest, _ = strings.Cut(reference, "@")
-	hubPrefixes := []string{"docker.io/library/", "docker.io/", "index.docker.io/library/", "index.docker.io/", "library/"}
-	for _, prefix := range hubPrefixes {
-		if short, found := strings.CutPrefix(tag, prefix); found {
-			tag = short
-			break
-		}
+	name, digest, _ := strings.Cut(reference, "@")
+	return parseImageName(name).tag, digest
+}
+
+// DockerHub is the registry of an image whose name begins with no other.
+const DockerHub = "docker.io"
+
+// ImageRegistry returns the registry of an image reference, with its port if it has one.
+func ImageRegistry(reference string) string {
+	name, _, _ := strings.Cut(reference, "@")
+	return parseImageName(name).registry
+}
+
+// QualifiedImageRepository returns the repository of an image reference with its registry, such as
+// docker.io/library/nginx.
+func QualifiedImageRepository(reference string) string {
+	name, _, _ := strings.Cut(reference, "@")
+	return parseImageName(name).qualifiedRepository
+}
+
+type imageName struct{ tag, registry, qualifiedRepository string }
+
+// parsedImageNames caches parseImageName, because parsing takes microseconds and plans compare the images of all
+// services with those of all containers.
+var parsedImageNames sync.Map
+
+// parseImageName normalises a reference without a digest. One that is no valid name, such as an ID, stays as it is.
+func parseImageName(name string) imageName {
+	if cached, isCached := parsedImageNames.Load(name); isCached {
+		return cached.(imageName)
 	}
-	if ImageRepository(tag) == tag && !IsImageID(tag) {
-		tag += ":latest"
+	parsed := imageName{tag: name, registry: DockerHub, qualifiedRepository: name}
+	if named, err := dockerref.ParseNormalizedNamed(name); err == nil {
+		parsed = imageName{dockerref.FamiliarString(dockerref.TagNameOnly(named)), dockerref.Domain(named), named.Name()}
 	}
-	return tag, digest
+	parsedImageNames.Store(name, parsed)
+	return parsed
 }
 
 // TagForRestoredImage returns the tag that a restore gives to an image when it loads it. Loading may not preserve a digest or an

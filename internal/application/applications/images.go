@@ -83,15 +83,7 @@ func (f *sourceFinder) backedUpImage(id string) *state.BackupImage {
 // ContainerdFetchLayersCommand returns the ctr command that downloads the missing layers of an image into containerd's
 // store. `docker pull` can't do that, because it skips layers that are already unpacked.
 func (s Source) ContainerdFetchLayersCommand() string {
-	tag, _ := state.SplitImage(s.VolumePathOrImageReference)
-	name := state.ImageRepository(tag)
-	if !strings.Contains(name, "/") {
-		name = "library/" + name
-	}
-	if registryHost(name) == "docker.io" {
-		name = "docker.io/" + name
-	}
-	return "ctr -n moby content fetch " + name + "@" + s.ImageID
+	return "ctr -n moby content fetch " + state.QualifiedImageRepository(s.VolumePathOrImageReference) + "@" + s.ImageID
 }
 
 // imageOfTaskContainer returns the image that a task's container runs. It returns nil if the container was not created
@@ -151,15 +143,11 @@ func (f *sourceFinder) isInExternalRegistry(reference string, n *Node, image *st
 
 // registryHost returns the registry host in an image's name, without its port. The default is "docker.io".
 func registryHost(repository string) string {
-	first, _, hasPath := strings.Cut(repository, "/")
-	looksLikeHost := strings.ContainsAny(first, ".:") || first == "localhost"
-	if !hasPath || !looksLikeHost {
-		return "docker.io"
-	}
-	if host, _, err := net.SplitHostPort(first); err == nil {
+	registry := state.ImageRegistry(repository)
+	if host, _, err := net.SplitHostPort(registry); err == nil {
 		return host
 	}
-	return first
+	return registry
 }
 
 // publicRegistryDomains are the domains of public registry services, which can't be running in a user's swarm.

@@ -89,7 +89,7 @@ func containsPrivateKeyOrToken(file string) bool {
 	}
 	defer f.Close()
 	data, _ := io.ReadAll(io.LimitReader(f, maxKeyFileSize))
-	text := savedtext.ToUTF8(data)
+	text := bytes.ReplaceAll(savedtext.ToUTF8(data), []byte{0}, nil) // a key in any encoding must not be overwritten
 	return !bytes.Contains(text, []byte(`"format_version"`)) && diag.HasSecret(string(text))
 }
 

@@ -112,8 +112,9 @@ func newPassphraseError(path, remedy string) error {
 func newUnusableIdentityError(path string, cause error) error {
 	return &repoerr.Error{
 		Kind: repoerr.ErrNoIdentity, What: fmt.Sprintf("identity file %s holds no usable identity", path), Cause: cause,
-		Why:    "Encrypted backups can't be decrypted without one",
-		Remedy: "use the file that requeen keygen or age-keygen wrote, or an OpenSSH private key of type ed25519 or rsa",
+		Why: "Encrypted backups can't be decrypted without one",
+		Remedy: "use the file that requeen keygen or age-keygen wrote, or an OpenSSH private key of type ed25519 or rsa, " +
+			"saved as UTF-8",
 	}
 }
 

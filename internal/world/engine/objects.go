@@ -265,19 +265,10 @@ func loginFor(repository, now, held string) string {
 	switch {
 	case repository == now:
 		return ""
-	case held == "" && registryOf(repository) != registryOf(now):
+	case held == "" && state.ImageRegistry(repository) != state.ImageRegistry(now):
 		return nobody
 	}
 	return held
-}
-
-// registryOf is the host of a repository, "" for Docker Hub.
-func registryOf(repository string) string {
-	host, _, named := strings.Cut(repository, "/")
-	if !named || !strings.ContainsAny(host, ".:") && host != "localhost" {
-		return ""
-	}
-	return strings.TrimPrefix(host, "docker.io")
 }
 
 // repositoryOf is the name of a service's image without its tag and digest.

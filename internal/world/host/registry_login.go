@@ -54,8 +54,8 @@ func (h *Host) RegistryLogin(ctx context.Context, reference string) string {
 // from a credential helper. The function argument runs a script as that user, and returns its output.
 func readStoredRegistryLogin(reference string, runScript func(script string, args ...string) []byte) registryLogin {
 	login := registryLogin{Server: dockerHubCredentialsKey}
-	if name, _ := state.SplitImage(reference); state.HasRegistryHost(name) || strings.HasPrefix(name, "localhost/") {
-		login.Server = registryHost(name)
+	if registry := state.ImageRegistry(reference); registry != state.DockerHub {
+		login.Server = registry
 	}
 	var config struct {
 		Auths map[string]struct {
