@@ -21,6 +21,9 @@ import (
 var update = flag.Bool("update", false, "write the golden cases anew")
 
 func TestGolden(t *testing.T) {
+	if *update {
+		writeObservations(t, plantest.Goldens())
+	}
 	seen := map[string]bool{}
 	for _, g := range plantest.Goldens() {
 		if seen[g.Name] {
@@ -43,7 +46,7 @@ func TestGolden(t *testing.T) {
 func runGolden(t *testing.T, g plantest.Golden) {
 	dir := filepath.Join("testdata", g.Name)
 	agree(t, filepath.Join(dir, "config.rq.hcl"), []byte("# "+g.About+"\n\n"+g.Config))
-	agree(t, filepath.Join(dir, "state.json"), indent(t, g.State))
+	checkStoredObservation(t, g)
 	in := g.Input(t)
 	p, err := plan.Build(in)
 	if err != nil {

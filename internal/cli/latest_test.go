@@ -3,7 +3,6 @@ package cli
 import (
 	"archive/tar"
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plancase"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -102,12 +102,9 @@ func withHistory(t *testing.T, history []stored) (in plan.Input, ids []string) {
 			t.Fatal(err)
 		}
 	}
-	const golden = "../../plan/testdata/restore-asked/"
-	in = plan.Input{State: new(state.State), Now: time.Now().UTC().Truncate(time.Second), Restore: "latest"}
-	observed, err := os.ReadFile(golden + "state.json")
-	must(err)
-	must(json.Unmarshal(observed, in.State))
-	text, err := os.ReadFile(golden + "config.rq.hcl")
+	golden := plancase.Dir("restore-asked")
+	in = plan.Input{State: plancase.State(t, golden), Now: time.Now().UTC().Truncate(time.Second), Restore: "latest"}
+	text, err := os.ReadFile(filepath.Join(golden, "config.rq.hcl"))
 	must(err)
 	dir := t.TempDir()
 	before, rest, _ := strings.Cut(string(text), `repository "local" {`)

@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -27,6 +26,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/statefile"
 	"github.com/requeen/requeen/internal/testing/applytest"
+	"github.com/requeen/requeen/internal/testing/plancase"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
@@ -98,14 +98,9 @@ func goldenCases(t *testing.T) []goldenCase {
 	}
 	var list []goldenCase
 	for _, file := range append(dirs, examples...) {
-		c := goldenCase{dir: filepath.Dir(file), name: filepath.Base(filepath.Dir(file)), state: new(state.State)}
-		observed, err := os.ReadFile(filepath.Join(c.dir, "state.json"))
-		if err == nil {
-			err = json.Unmarshal(observed, c.state)
-		}
-		if err == nil {
-			c.bytes, err = os.ReadFile(file)
-		}
+		c := goldenCase{dir: filepath.Dir(file), name: filepath.Base(filepath.Dir(file))}
+		c.state = plancase.State(t, c.dir)
+		c.bytes, err = os.ReadFile(file)
 		if err == nil {
 			c.plan, _, err = planfile.Decode(c.bytes)
 		}

@@ -2,7 +2,6 @@ package view_test
 
 import (
 	"bytes"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
@@ -15,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plancase"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -23,19 +23,7 @@ var update = flag.Bool("update", false, "write the screens anew")
 // report judges one of plan's golden cases.
 func report(t *testing.T, name string, change func(*schema.Config, *state.State)) *status.Report {
 	t.Helper()
-	dir := filepath.Join("..", "..", "..", "plan", "testdata", name)
-	cfg, ds := schema.Load(dir, schema.Options{})
-	if cfg == nil {
-		t.Fatal(ds)
-	}
-	data, err := os.ReadFile(filepath.Join(dir, "state.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	st := new(state.State)
-	if err := json.Unmarshal(data, st); err != nil {
-		t.Fatal(err)
-	}
+	cfg, st := plancase.Load(t, name)
 	if change != nil {
 		change(cfg, st)
 	}
@@ -52,7 +40,7 @@ func TestStatusScreens(t *testing.T) {
 		"fresh": opened, "due": nil, "all-locked": nil, "all-stopped": nil, "all-unknown": nil, "damaged-newest": nil, "large": large, "troubles": troubles, "recovered": recovered, "data-away": opened,
 	} {
 		from := name
-		if _, err := os.Stat(filepath.Join("..", "..", "..", "plan", "testdata", name)); err != nil {
+		if _, err := os.Stat(plancase.Dir(name)); err != nil {
 			from = "fresh"
 		}
 		r := report(t, from, change)

@@ -2,24 +2,19 @@ package status_test
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plancase"
 	"github.com/requeen/requeen/plan"
 )
 
 // TestAFaultIsToldOnce: why a host or a repository can't be looked at stands in one finding.
 func TestAFaultIsToldOnce(t *testing.T) {
-	cases, err := filepath.Glob(filepath.Join("..", "..", "..", "plan", "testdata", "*", "state.json"))
-	if err != nil || len(cases) == 0 {
-		t.Fatal(err)
-	}
-	for _, file := range cases {
-		name := filepath.Base(filepath.Dir(file))
+	for _, name := range plancase.Names(t) {
 		var st *state.State
 		r := judged(t, name, func(in *status.Input) { st = in.State })
 		once := func(node string, p *state.Problem) {
@@ -67,12 +62,7 @@ func TestTheCauseComesFirst(t *testing.T) {
 // TestTheWordsOfAProblemDecideNothing: whatever a problem says, the same is told of it, once. The
 // letter e is in every text, and the other words are in none.
 func TestTheWordsOfAProblemDecideNothing(t *testing.T) {
-	cases, err := filepath.Glob(filepath.Join("..", "..", "..", "plan", "testdata", "*", "state.json"))
-	if err != nil || len(cases) == 0 {
-		t.Fatal(err)
-	}
-	for _, file := range cases {
-		name := filepath.Base(filepath.Dir(file))
+	for _, name := range plancase.Names(t) {
 		problems := 0
 		as := told(t, name, func(int, *state.Problem) { problems++ })
 		if problems == 0 {

@@ -1,34 +1,20 @@
 package status_test
 
 import (
-	"encoding/json"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plancase"
 	"github.com/requeen/requeen/schema"
 )
 
 // judged judges one of plan's golden cases after a change.
 func judged(t *testing.T, name string, change func(*status.Input)) *status.Report {
 	t.Helper()
-	dir := filepath.Join("..", "..", "..", "plan", "testdata", name)
-	cfg, ds := schema.Load(dir, schema.Options{})
-	if cfg == nil {
-		t.Fatal(ds)
-	}
-	data, err := os.ReadFile(filepath.Join(dir, "state.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	st := new(state.State)
-	if err := json.Unmarshal(data, st); err != nil {
-		t.Fatal(err)
-	}
+	cfg, st := plancase.Load(t, name)
 	for i := range st.Repositories {
 		for k := range st.Repositories[i].Backups {
 			st.Repositories[i].Backups[k].OpenedAt = st.ObservedAt.Add(-time.Hour)
@@ -160,22 +146,15 @@ func TestVerdicts(t *testing.T) {
 // Of every case that plan knows a report can be made, and it is fine only
 // where a plan has nothing to do.
 func TestEveryCase(t *testing.T) {
-	entries, err := os.ReadDir(filepath.Join("..", "..", "..", "plan", "testdata"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, e := range entries {
-		if _, err := os.Stat(filepath.Join("..", "..", "..", "plan", "testdata", e.Name(), "state.json")); err != nil {
-			continue
-		}
-		r := judged(t, e.Name(), nil)
+	for _, name := range plancase.Names(t) {
+		r := judged(t, name, nil)
 		for _, b := range r.Backups {
 			if b.Due && r.Verdict != status.Attention {
-				t.Errorf("%s: a backup is due, and the verdict is %s", e.Name(), r.Verdict)
+				t.Errorf("%s: a backup is due, and the verdict is %s", name, r.Verdict)
 			}
 		}
 		if r.Verdict == status.Fine && r.Condition.Name != "healthy" {
-			t.Errorf("%s: fine, and %s", e.Name(), r.Condition.Name)
+			t.Errorf("%s: fine, and %s", name, r.Condition.Name)
 		}
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -14,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plancase"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
@@ -67,12 +66,8 @@ type server struct {
 }
 
 func newServer(t *testing.T) *server {
-	dir := filepath.Join("..", "..", "..", "plan", "testdata", "fresh")
-	cfg, ds := schema.Load(dir, schema.Options{})
-	base, err := os.ReadFile(filepath.Join(dir, "state.json"))
-	if cfg == nil || err != nil {
-		t.Fatal(ds, err)
-	}
+	cfg, _ := plancase.Load(t, "fresh")
+	base := plancase.StateJSON(t, plancase.Dir("fresh"))
 	s := &server{t: t, cfg: cfg, base: base, isOff: map[string]bool{}, stored: map[string]volume{}}
 	st := s.parsed()
 	s.now, s.model = st.ObservedAt, st.Repositories[0].Backups[0]

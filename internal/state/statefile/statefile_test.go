@@ -2,7 +2,6 @@ package statefile
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -16,21 +15,14 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plancase"
 	"github.com/requeen/requeen/internal/testing/seed"
 )
 
 // observed is one of plan's golden states.
 func observed(t testing.TB) *state.State {
 	t.Helper()
-	data, err := os.ReadFile("../../../plan/testdata/force/state.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	st := new(state.State)
-	if err := json.Unmarshal(data, st); err != nil {
-		t.Fatal(err)
-	}
-	return st
+	return plancase.State(t, plancase.Dir("force"))
 }
 
 func document(t testing.TB) []byte {

@@ -1,18 +1,14 @@
 package plantest
 
 import (
-	"bytes"
-	"encoding/json"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plancase"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/schema"
 )
 
 // Golden is a case under testdata: its configuration and observation stand
@@ -35,32 +31,10 @@ type Golden struct {
 	Steps   string                   // the kinds and nodes in order
 }
 
-// casesDir returns plan/testdata, from the directory of package plan or of one of its rooms.
-func casesDir() string {
-	if _, err := os.Stat("build.go"); err == nil {
-		return "testdata"
-	}
-	return "../../testdata"
-}
-
 // Input reads the case's files.
 func (g Golden) Input(t testing.TB) plan.Input {
 	t.Helper()
-	dir := filepath.Join(casesDir(), g.Name)
-	cfg, ds := schema.Load(dir, schema.Options{})
-	if cfg == nil {
-		t.Fatalf("%s: %v", dir, ds)
-	}
-	data, err := os.ReadFile(filepath.Join(dir, "state.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	st := new(state.State)
-	dec := json.NewDecoder(bytes.NewReader(data))
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(st); err != nil {
-		t.Fatal(err)
-	}
+	cfg, st := plancase.Load(t, g.Name)
 	return plan.Input{Config: cfg, State: st, Now: st.ObservedAt, ToolVersion: "0.1.0", Backup: g.Backup, HelperSystems: g.helpers, Restore: g.Restore, Onto: g.onto, NoLock: g.NoLock, Prune: g.Prune,
 		Only: g.Only, Exclude: g.Exclude, Schedules: g.Later}
 }

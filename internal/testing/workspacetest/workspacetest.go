@@ -2,8 +2,6 @@
 package workspacetest
 
 import (
-	"encoding/json"
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -13,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plancase"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -81,10 +80,7 @@ func GoldenCases(t *testing.T, root string) (list []GoldenCase) {
 	}
 	for _, file := range append(files, examples...) {
 		c := GoldenCase{Dir: filepath.Dir(file), Name: filepath.Base(filepath.Dir(file))}
-		observed, err := os.ReadFile(filepath.Join(c.Dir, "state.json"))
-		if err = errors.Join(err, json.Unmarshal(observed, &c.State)); err != nil {
-			t.Fatalf("%s: %v", c.Dir, err)
-		}
+		c.State = plancase.State(t, c.Dir)
 		list = append(list, c)
 	}
 	return list

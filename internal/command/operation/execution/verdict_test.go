@@ -1,9 +1,6 @@
 package execution
 
 import (
-	"encoding/json"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
@@ -12,22 +9,14 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/observation"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plancase"
 	"github.com/requeen/requeen/internal/testing/workspacetest"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
 func TestAQuickBackupFailsForItsDataOnAnUndeclaredNode(t *testing.T) {
-	dir := filepath.Join("..", "..", "..", "..", "plan", "testdata", "fresh")
-	cfg, ds := schema.Load(dir, schema.Options{})
-	raw, err := os.ReadFile(filepath.Join(dir, "state.json"))
-	if cfg == nil || err != nil {
-		t.Fatal(ds, err)
-	}
-	st := new(state.State)
-	if err := json.Unmarshal(raw, st); err != nil {
-		t.Fatal(err)
-	}
+	cfg, st := plancase.Load(t, "fresh")
 	st.Swarm.Applications = []state.Application{{Name: "shop_db", Stack: "shop", Mode: state.ModeReplicated, Replicas: 1,
 		Mounts: []state.DataMount{{Type: state.MountVolume, Source: "shop_data"}}, Tasks: []state.PlannedTask{{Slot: 1, NodeID: st.Host("w1").NodeID(), Running: true}}}}
 	st.Hosts = slices.DeleteFunc(st.Hosts, func(h state.Host) bool { return h.Name == "w1" })

@@ -1,31 +1,18 @@
 package planning
 
 import (
-	"encoding/json"
-	"errors"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plancase"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/schema"
 )
 
 // That the restore of a copy can be planned is proved of the copy that was looked at,
 // though another repository comes before it.
 func TestTheCopyThatWasOpenedIsPlanned(t *testing.T) {
-	dir := filepath.Join("..", "..", "..", "..", "plan", "testdata", "copies-restore")
-	cfg, ds := schema.Load(dir, schema.Options{})
-	if ds.HasErrors() {
-		t.Fatal(ds)
-	}
-	var st *state.State
-	data, err := os.ReadFile(filepath.Join(dir, "state.json"))
-	if err = errors.Join(err, json.Unmarshal(data, &st)); err != nil {
-		t.Fatal(err)
-	}
+	cfg, st := plancase.Load(t, "copies-restore")
 	for i := range st.Repositories {
 		b := &st.Repositories[i].Backups[0]
 		b.Problem, b.Suspect, b.Opening = nil, nil, &state.Opening{}
