@@ -157,6 +157,13 @@ func (c *Cluster) MakeDirectory(name, dir string) {
 	c.host(name).makeDirectory(dir)
 }
 
+// SetDirectoryIdentity gives a directory the inode number and the birth time that a frozen record has of it.
+func (c *Cluster) SetDirectoryIdentity(name, dir string, inodeNumber int64, born time.Time) {
+	defer c.lock()()
+	found := c.host(name).find(dir)
+	found.number, found.born = inodeNumber, born
+}
+
 // SetShareMounted mounts or unmounts the share at simulator.SharePath. Running containers keep what they have mounted.
 func (c *Cluster) SetShareMounted(name string, isMounted bool) {
 	defer c.lock()()
