@@ -239,6 +239,17 @@ func TestCheckResultsAreRecorded(t *testing.T) {
 	})
 }
 
+// swarmkit checks certificates by the system's clock, which only a synctest bubble can set.
+func TestBackupIsVerifiedAfterItsCertificateHasExpired(t *testing.T) {
+	oldest := frozenBackups[0]
+	simulate(t, dayAfter.AddDate(10, 0, 0), func(t *testing.T, s simulation) {
+		oldest.copyTo(s.operator)
+		s.upload(oldest.dir(), s.repositoryURL())
+		expectText(t, s.succeed("backup verify -level=raft "+oldest.id), oldest.raftPosition)
+		s.listed(oldest.id)
+	})
+}
+
 func TestAlteredManifestsAreRefused(t *testing.T) {
 	for _, b := range lists.Filter(frozenBackups, func(b frozenBackup) bool { return b.isSigned }) {
 		t.Run(b.name+"/"+b.id, func(t *testing.T) {
