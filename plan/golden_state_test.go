@@ -84,8 +84,13 @@ func unmarshalExactly(data []byte, v any) error {
 
 // checkStoredObservation fails if a case's files do not give the observation that plantest builds for it.
 func checkStoredObservation(t *testing.T, g plantest.Golden) {
-	stored, built := indent(t, plancase.State(t, plancase.Dir(g.Name))), indent(t, g.State)
-	if diff := cmp.Diff(string(stored), string(built)); diff != "" {
+	var stored, built map[string]any
+	err := errors.Join(
+		unmarshalExactly(plancase.StateJSON(t, plancase.Dir(g.Name)), &stored), unmarshalExactly(indent(t, g.State), &built))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(stored, built); diff != "" {
 		t.Errorf("the observation of %s (-file +now): go test ./plan -update\n%s", g.Name, diff)
 	}
 }

@@ -5,7 +5,6 @@
 package plancase
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -69,10 +68,8 @@ func Load(t testing.TB, name string) (*schema.Config, *state.State) {
 // State returns the observation in the directory of a case or of an example.
 func State(t testing.TB, dir string) *state.State {
 	t.Helper()
-	decoder := json.NewDecoder(bytes.NewReader(StateJSON(t, dir)))
-	decoder.DisallowUnknownFields()
 	st := new(state.State)
-	if err := decoder.Decode(st); err != nil {
+	if err := json.Unmarshal(StateJSON(t, dir), st); err != nil {
 		t.Fatalf("%s: %v", dir, err)
 	}
 	return st
