@@ -55,11 +55,14 @@ func (p *DestinationResolver) nodeNameForDumpRecord(held state.BackupData, cfg *
 }
 
 // SkipsSourceAlthoughWanted reports whether a restore skips the source held although it is wanted. That applies to a dump whose
-// server's files are restored too, a system directory of the host, an outdated copy, and a local copy whose path is now
-// on a network share. Naming the source in -only generally overrides this.
+// server's files are restored too or postponed, a system directory of the host, an outdated copy, and a local copy whose
+// path is now on a network share. Naming the source in -only generally overrides this.
 func (p *DestinationResolver) SkipsSourceAlthoughWanted(
 	b *state.Backup, held state.BackupData, wanted func(id string) bool,
 ) bool {
+	if p.waitsWithExcludedFiles(b, held) {
+		return true
+	}
 	if held.Dump == nil || slices.Contains(p.In.Only, held.ID()) ||
 		cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
 		isUnwanted := isSystemDirWithoutAppData(b, held) || p.wouldRestoreLocalCopyOntoShare(b, held)

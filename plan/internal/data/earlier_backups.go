@@ -159,9 +159,9 @@ func (p *DestinationResolver) remedyForSourceNotInBackup(id string, current *sta
 // start an application without data that the application is waiting for, unless EndsWaitFor allows that.
 func (p *DestinationResolver) TakeOverInterruptedRestores(goal cluster.Goal, r *Restore) *cluster.Unmet {
 	isBrought := func(source string) bool { return includesSource(r.Sources, source) }
-	isStopped := func(service string) bool {
+	isAffected := func(service string) bool {
 		return slices.ContainsFunc(r.Sources, func(d RestoredSource) bool {
-			return slices.Contains(d.Destination.Quiesce, service)
+			return slices.Contains(d.Destination.Quiesce, service) || d.IsDump() && d.Destination.Dump.Service == service
 		})
 	}
 	var own []string
@@ -170,7 +170,7 @@ func (p *DestinationResolver) TakeOverInterruptedRestores(goal cluster.Goal, r *
 		own = append(own, lists.Map(d.Destination.Quiesce, p.Cluster.Workloads.ApplicationOf)...)
 	}
 	for _, former := range cluster.PendingRestores(p.Cluster.Observed) {
-		overlaps := slices.ContainsFunc(slices.Concat(former.Waiting, former.Again), isStopped) ||
+		overlaps := slices.ContainsFunc(slices.Concat(former.Waiting, former.Again), isAffected) ||
 			slices.ContainsFunc(former.Sources, isBrought)
 		if !overlaps {
 			continue

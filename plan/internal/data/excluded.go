@@ -44,7 +44,7 @@ func (p *DestinationResolver) RestoreLocationOf(b *state.Backup, held state.Back
 }
 
 // MissingExcludedSources returns the sources of the backup that -exclude names, that are worth restoring, and that are
-// not in place. It omits a database's files if r loads its dump instead.
+// not in place. It omits a database's files if -only asks for its dump instead.
 func (p *DestinationResolver) MissingExcludedSources(r Restore) []state.BackupData {
 	b := r.From.Backup
 	return lists.Filter(b.Data, func(held state.BackupData) bool {
@@ -61,13 +61,31 @@ func (p *DestinationResolver) isExcludedAndMissing(b *state.Backup, held state.B
 	return isWorthRestoring && !p.isInPlace(b, held)
 }
 
-// isReplacedByDump reports whether held has the files of a database whose dump is selected.
+// isReplacedByDump reports whether held has the files of a database whose dump -only names.
 func (p *DestinationResolver) isReplacedByDump(b *state.Backup, held state.BackupData) bool {
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
-		if d.Dump == nil || d.Missing || !p.FlagsSelectPart(d.ID()) {
-			return false
-		}
-		return slices.ContainsFunc(held.Databases, func(db state.Database) bool { return db.Name == d.Dump.Service })
+		return !d.Missing && p.FlagsSelectPartExplicitly(d.ID()) && p.isDumpOf(b, d, held)
+	})
+}
+
+// isDumpOf reports whether dump was taken from a server that keeps its data in files, a source of backup b.
+func (p *DestinationResolver) isDumpOf(b *state.Backup, dump, files state.BackupData) bool {
+	if dump.Dump == nil || files.Dump != nil || files.Kind == state.DataImage {
+		return false
+	}
+	return slices.ContainsFunc(files.Databases, func(db state.Database) bool { return db.Name == dump.Dump.Service }) ||
+		ServiceMountsAsData(&state.Application{Mounts: dump.Dump.Mounts}, p.RestoreLocationOf(b, files))
+}
+
+// waitsWithExcludedFiles reports whether a dump is not loaded because its server waits for excluded files. Those and
+// their WAL may have later commits, and the server would replace them in the next backup.
+func (p *DestinationResolver) waitsWithExcludedFiles(b *state.Backup, dump state.BackupData) bool {
+	isNamedByFlag := state.AnyPatternMatchesID(slices.Concat(p.In.Only, p.In.Exclude), dump.ID())
+	if dump.Dump == nil || isNamedByFlag {
+		return false
+	}
+	return slices.ContainsFunc(b.Data, func(files state.BackupData) bool {
+		return p.isDumpOf(b, dump, files) && p.isExcludedAndMissing(b, files) && !p.AcceptsLossOf(files.ID())
 	})
 }
 
@@ -106,7 +124,7 @@ func (p *Planner) PostponeExcludedData(r *Restore, isResponsible func(state.Back
 }
 
 // PostponeIfMissing keeps the workloads of an excluded source of backup b stopped if the source is missing, unless its
-// loss is approved or a dump takes its place.
+// loss is approved or -only names a dump in its place.
 func (p *Planner) PostponeIfMissing(r *Restore, b *state.Backup, held state.BackupData) {
 	if !p.Places.isExcludedAndMissing(b, held) {
 		return
@@ -213,6 +231,7 @@ func (p *Planner) SplitPendingRestore(r *cluster.PendingRestore) (wanted []strin
 			}
 		case p.AcceptsLossOf(source):
 			p.Plan.GivenUp = append(p.Plan.GivenUp, source)
+			wanted = lists.AppendIfAbsent(wanted, p.dumpsWaitingWith(r, source)...)
 		case isLeftOut:
 			postponed.Sources = append(postponed.Sources, source)
 			postponed.Services = lists.SortedUnique(append(postponed.Services, p.servicesWaitingFor(r, source)...))
@@ -220,11 +239,36 @@ func (p *Planner) SplitPendingRestore(r *cluster.PendingRestore) (wanted []strin
 			wanted = append(wanted, source)
 		}
 	}
+	waitingDumps := lists.Filter(wanted, func(id string) bool {
+		b := p.Places.findBackupWithPart(id, r.Backup)
+		return b != nil && b.Source(id) != nil && b.Source(id).Dump != nil &&
+			slices.Contains(postponed.Services, b.Source(id).Dump.Service)
+	})
+	wanted = lists.Filter(wanted, func(id string) bool { return !slices.Contains(waitingDumps, id) })
+	postponed.Sources = append(postponed.Sources, lists.Filter(waitingDumps, func(id string) bool {
+		return slices.Contains(r.Sources, id)
+	})...)
 	postponed.Containers = lists.Filter(wanted, func(id string) bool {
 		b := p.Places.findBackupWithPart(id, r.Backup)
 		return b != nil && b.Container(id) != nil && p.Containers.applicationUsesAny(b, b.Container(id).Application, postponed.Sources)
 	})
 	return slices.DeleteFunc(wanted, func(id string) bool { return slices.Contains(postponed.Containers, id) }), postponed
+}
+
+// dumpsWaitingWith returns the IDs of the dumps that are loaded once the loss of an excluded source is approved. A server
+// that somebody has started since keeps its current data.
+func (p *Planner) dumpsWaitingWith(r *cluster.PendingRestore, source string) (ids []string) {
+	b, holder := p.backupByID(r.Backup), p.Places.findBackupWithPart(source, r.Backup)
+	if b == nil || holder == nil || !slices.Contains(r.Excluded, source) {
+		return nil
+	}
+	for _, d := range b.Data {
+		isAvailable := !d.Missing && p.FlagsSelectPart(d.ID()) && !p.AcceptsLossOf(d.ID()) && !slices.Contains(r.Sources, d.ID())
+		if isAvailable && p.Places.isDumpOf(holder, d, *holder.Source(source)) && slices.Contains(r.Waiting, d.Dump.Service) {
+			ids = append(ids, d.ID())
+		}
+	}
+	return ids
 }
 
 // servicesWaitingFor returns the services of a pending restore that need a source. Any may need one that no backup lists.
@@ -249,19 +293,61 @@ func (p *Planner) ReportPostponedData(backupID string, postponed document.Postpo
 	if len(p.Plan.Steps) > 0 {
 		when = " afterwards"
 	}
-	names := slices.Concat(postponed.Services, postponed.Containers)
+	started := p.workloadsStartedAnyway(postponed)
+	names := lists.Filter(slices.Concat(postponed.Services, postponed.Containers), func(name string) bool {
+		return !slices.Contains(started, name)
+	})
 	reason := fmt.Sprintf("%s %s excluded from a restore, and %s missing.", words.Some(ids),
 		words.Plural(len(ids), "was", "were"), words.Plural(len(ids), "is", "are"))
 	if len(names) > 0 {
 		reason += fmt.Sprintf(" %s must stay stopped without %s.", words.Some(names), it)
 	}
+	without := "To start without " + it
+	if len(started) > 0 {
+		reason += fmt.Sprintf(" %s %s started anyway, perhaps by a deployment, and no backup gets what %s.",
+			words.Some(started), words.Plural(len(started), "was", "were"), words.Plural(len(started), "it writes", "they write"))
+		when, without = when+" and move those writes aside", "To give "+it+" up and keep the current data"
+	}
 	p.AddUnmetGoal(cluster.Unmet{
 		Code:   diag.ExcludedDataMissing,
 		About:  cluster.Goal{Value: "restore " + words.Some(ids)},
 		Reason: reason,
-		Remedy: fmt.Sprintf("To restore %s%s: requeen apply -restore=%s -only=%s. To start without %[1]s: requeen apply %[5]s",
-			it, when, p.restoreArgumentFor(backupID, ids), words.Argument(strings.Join(ids, ",")), selection.ApproveLossFlag(ids)),
+		Remedy: fmt.Sprintf("To restore %s%s: requeen apply -restore=%s -only=%s. %s: requeen apply %s", it, when,
+			p.restoreArgumentFor(backupID, ids), words.Argument(strings.Join(ids, ",")), without, selection.ApproveLossFlag(ids)),
 	})
+}
+
+// workloadsStartedAnyway returns the postponed services and containers that somebody has started without their data,
+// and that the plan does not stop.
+func (p *Planner) workloadsStartedAnyway(postponed document.Postponed) (names []string) {
+	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
+		names = append(names, lists.Filter(r.Again, func(name string) bool {
+			stops := func(s document.Step) bool {
+				return s.Kind == document.Quiesce && s.DataRestore != nil && slices.Contains(s.DataRestore.Services, name)
+			}
+			return slices.Contains(postponed.Services, name) && !slices.ContainsFunc(p.Plan.Steps, stops)
+		})...)
+	}
+	return append(lists.SortedUnique(names), lists.Filter(postponed.Containers, func(id string) bool {
+		b := p.Places.findBackupWithPart(id, "")
+		return b != nil && p.Cluster.Locator.ContainerPresence(*b.Container(id)) == state.Present
+	})...)
+}
+
+// describeWritesInNoBackup returns a sentence, after a full stop, on what services have written to a source while they
+// were to wait for it. It returns "" if none was started.
+func (p *Planner) describeWritesInNoBackup(source string) string {
+	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
+		if !slices.Contains(r.Excluded, source) {
+			continue
+		}
+		started := lists.Filter(p.servicesWaitingFor(r, source), func(name string) bool { return slices.Contains(r.Again, name) })
+		if len(started) > 0 {
+			return fmt.Sprintf(". No backup has what %s %s written there since %s started without the excluded data",
+				words.Some(started), words.Plural(len(started), "has", "have"), words.Plural(len(started), "it", "they"))
+		}
+	}
+	return ""
 }
 
 // restoreArgumentFor returns the value of -restore for postponed sources: that of the given backup if it has good copies

@@ -155,9 +155,9 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	case gone:
 		p.finder.WarnOfOtherBranch(r.From.Backup, other)
 	case r.ReplacesExistingData:
-		unseen := ""
+		unseen := p.describeWritesInNoBackup(d.BackupRecord.ID())
 		if p.In.Restore == "latest" {
-			unseen = p.finder.UnreadRepositoriesNote() + other
+			unseen += p.finder.UnreadRepositoriesNote() + other
 		}
 		p.AddHazard(diag.DataReplaced, id, d.Destination.Node,
 			"The current data of %s on %s is replaced by %s %s ago (%s). It is moved aside, not deleted%s",

@@ -28,7 +28,9 @@ func TestADumpComesBackWithItsService(t *testing.T) {
 		edit          func(*state.State, *state.Backup)
 		want, says    string
 	}{
-		"its volume is left out": {only: "stack.shop", exclude: "volume.shop_1", want: fed},
+		"its volume is left out": {only: "stack.shop", exclude: "volume.shop_1", says: "would start without volume.shop_1"},
+		"it is named in place of the volume": {only: "stack.shop,database.orders", exclude: "volume.shop_1",
+			want: strings.Replace(fed, "on m1", "on m1 replacing", 1)},
 		"its volume is there": {only: "stack.shop", want: "image, create at home, await-services", says: "database.orders is not restored",
 			edit: func(st *state.State, _ *state.Backup) {
 				st.Host("w1").Storage.Volumes = []state.LocalVolume{{Name: "shop_1"}}

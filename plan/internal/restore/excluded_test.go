@@ -77,3 +77,76 @@ func TestNoTaskMustReturnToARestoredVolumeWithoutFiles(t *testing.T) {
 		}
 	}
 }
+
+// A dump is older than the commits in the stored WAL of its server's files, so it replaces them only on request.
+func TestADumpWaitsWithItsServersExcludedFiles(t *testing.T) {
+	const files, dump = "volume.shop_1", "database.orders"
+	for name, c := range map[string]struct {
+		isWaiting, isRecovery   bool
+		only, exclude, accepted []string
+		restored                string
+		waits                   bool
+	}{
+		"a recovery":              {isRecovery: true, exclude: []string{files}, waits: true},
+		"a recovery, approved":    {isRecovery: true, exclude: []string{files}, accepted: []string{files}, restored: dump},
+		"a replacement":           {exclude: []string{files}, waits: true},
+		"a replacement, approved": {exclude: []string{files}, accepted: []string{files}, restored: dump},
+		"a later apply":           {isWaiting: true, waits: true},
+		"a later approval":        {isWaiting: true, accepted: []string{files}, restored: dump},
+		"the files later":         {isWaiting: true, only: []string{files}, restored: files},
+		"the dump alone later":    {isWaiting: true, only: []string{dump}},
+		"the dump later, approved": {
+			isWaiting: true, only: []string{dump}, exclude: []string{files}, accepted: []string{files}, restored: dump,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			edit := func(st *state.State) {
+				b := plantest.WithFound(st, time.Hour, files+" w1")
+				b.Data[0].Databases = []state.Database{{Kind: state.PostgreSQL, Name: "shop_db", Method: state.ByBaseBackup}}
+				holdOrders(st, &b)
+				db := plantest.DbService()
+				db.Name, db.Stack, db.Mounts[0].Source = "shop_db", "shop", "shop_1"
+				st.Swarm.Applications = []state.Application{db}
+				for i := range st.Hosts {
+					st.Hosts[i].Storage = &state.Storage{}
+				}
+				switch {
+				case c.isRecovery:
+					b.Opening = &state.Opening{Store: &state.Store{Applications: st.Swarm.Applications}}
+					plantest.Lost(st)
+					for _, name := range []string{"m1", "m2", "m3"} {
+						plantest.Wiped(st, name)
+					}
+				case c.isWaiting:
+					st.Swarm.Applications[0].Replicas, st.Swarm.Applications[0].Tasks = 0, nil
+					r := state.RestoreRecord{ID: "20250309T020000Z-aaaaaa", Backup: b.ID, Repository: "local",
+						Sources: []string{files}, Gone: []string{files}, Excluded: []string{files},
+						Services: map[string]string{"shop_db": "1"}}
+					st.Swarm.Restores = []state.RestoreRecord{r}
+					st.Swarm.Services = []state.ServiceScale{{Name: "shop_db", Mode: state.ModeReplicated, Scale: "1", Waits: r.Waits()}}
+				}
+				plantest.Keep(st, b)
+			}
+			g := plantest.ReplacedWorker(edit)
+			if c.isWaiting {
+				g = plantest.Of(name, "", edit).With(plantest.Ruled(3, plantest.AllRungs, ""))
+			}
+			g.Config = strings.Replace(g.Config, "  swarm {", ordersBlock+"  swarm {", 1)
+			in := withApplications(t, g)
+			if in.Only, in.Exclude, in.AcceptedLosses = c.only, c.exclude, c.accepted; c.only != nil {
+				in.Restore = "latest"
+			}
+			p, err := plan.Build(in)
+			if err != nil {
+				t.Fatal(err)
+			}
+			restored := lists.Map(lists.Filter(p.Steps, document.Step.RestoresSource), func(s document.Step) string {
+				return s.DataRestore.Kind + "." + s.DataRestore.Name
+			})
+			waits := slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.ExcludedDataMissing })
+			if strings.Join(restored, ",") != c.restored || waits != c.waits || c.accepted == nil && len(p.GivenUp) > 0 {
+				t.Errorf("restores %v and gives up %v: %s; %s", restored, p.GivenUp, plantest.StepsOf(p), plantest.UnmetText(p))
+			}
+		})
+	}
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/plan/internal/latest"
+	"github.com/requeen/requeen/plan/internal/selection"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -56,7 +57,7 @@ func (p *ReplacementHostRestorer) ChooseDataToRestore() {
 	}
 	f, newest := &p.choice, p.finder.NewestUsable(p.finder.IsFullApplicationBackup)
 	if newest == nil {
-		f.unmet = p.checkRepositoriesReadable()
+		f.unmet = p.checkRepositoriesReadable(hosts)
 		return
 	}
 	to := p.targetAfterJoin(newest.Backup, hosts)
@@ -92,23 +93,48 @@ func (p *ReplacementHostRestorer) isRefillPossible() bool {
 	return hasApplications && p.Cluster.Quorum.IsSwarmUsable()
 }
 
-// checkRepositoriesReadable returns an unmet goal if a repository with the applications' backups can't be read. It
-// returns nil otherwise, or if -exclude is given.
-func (p *ReplacementHostRestorer) checkRepositoriesReadable() *cluster.Unmet {
+// checkRepositoriesReadable returns an unmet goal if a repository with the applications' backups can't be read. Without
+// a backup no data can be postponed, so the hosts join only if -exclude names all data, and the loss of the data that
+// they are known to lack is approved.
+func (p *ReplacementHostRestorer) checkRepositoriesReadable(hosts []*cluster.Node) *cluster.Unmet {
 	at := slices.IndexFunc(p.BackupNeeds, func(n *cluster.Need) bool { return n.Block.Applications != nil && n.Repo == nil })
-	if at < 0 || len(p.In.Exclude) > 0 {
+	if at < 0 {
 		return nil
+	}
+	lost := p.sourceIDsOnPredecessorsOf(hosts)
+	excludesAllData := state.AnyPatternMatchesID(p.In.Exclude, "volume.*") && state.AnyPatternMatchesID(p.In.Exclude, "directory.*")
+	if excludesAllData && len(lists.Filter(lost, p.AcceptsLossOf)) == len(lost) {
+		p.Plan.GivenUp = append(p.Plan.GivenUp, lost...)
+		return nil
+	}
+	flags := excludeAllDataFlag
+	if len(lost) > 0 {
+		flags += " " + selection.ApproveLossFlag(lost)
 	}
 	return &cluster.Unmet{
 		Code: diag.BackupUnfit,
 		Reason: fmt.Sprintf("Repository %q can't be read, and may hold data for this node.",
 			p.BackupNeeds[at].Block.Repository),
-		Remedy: "Make the repository reachable, then plan again. " + joinWithoutDataRemedy,
+		Remedy: "Make the repository reachable, then plan again. " +
+			"To join now and let services start there without their data, apply with " + flags,
 	}
 }
 
-// joinWithoutDataRemedy is the remedy that lets a host join before its data is restored.
-const joinWithoutDataRemedy = "To join before the data is restored: -exclude='volume.*,directory.*'"
+// sourceIDsOnPredecessorsOf returns the IDs of the data whose recorded home is a lost node that one of hosts replaces.
+func (p *ReplacementHostRestorer) sourceIDsOnPredecessorsOf(hosts []*cluster.Node) (ids []string) {
+	isReplaced := func(on state.HomeHost) bool {
+		return p.isNodeDownOrRemoved(on.NodeID) && slices.Contains(hosts, p.Cluster.Membership.Successor(on.Name, on.NodeID))
+	}
+	for _, home := range p.Cluster.Homes.All() {
+		if slices.ContainsFunc(home.Hosts, isReplaced) {
+			ids = append(ids, home.ID)
+		}
+	}
+	return lists.SortedUnique(ids)
+}
+
+// excludeAllDataFlag lets a host join without a restore of its data.
+const excludeAllDataFlag = "-exclude='volume.*,directory.*'"
 
 // hasServiceConstrainedToLostNode reports whether a service has no task because its constraint names a node that has
 // been replaced, and no step adapts that constraint yet. This can happen after an interrupted refill.
@@ -244,7 +270,8 @@ func (p *ReplacementHostRestorer) choosePartsJoiningHostsLack(c *lineage.Candida
 			return &cluster.Unmet{
 				Code:   diag.BackupUnfit,
 				Reason: unreadable(d.BackupRecord),
-				Remedy: "Run the plan on a machine that has the repository's identity file. " + joinWithoutDataRemedy,
+				Remedy: "Run the plan on a machine that has the repository's identity file. " +
+					"To join before the data is restored: " + excludeAllDataFlag,
 			}
 		default:
 			before.Sources = append(before.Sources, d)
