@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"cmp"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/requeen/requeen/internal/state"
@@ -20,11 +22,35 @@ func IsRepositoryLostWith(cfg *schema.Config, st *state.State, repository, node 
 	if !isKnown {
 		return false
 	}
-	if slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, server) {
+	if server == "" || isLoopback(server) {
 		return node == st.ObservedOn
 	}
 	h := st.Host(node)
-	return server == declared.Connection.SSH.Host || server == declared.Address || h != nil && server == h.Hostname
+	isOwnName := server == declared.Address || h != nil && server == h.Hostname
+	return isOwnName || server == declared.Connection.SSH.Host && !isOtherSSHServer(r, declared.Connection.SSH.Port)
+}
+
+// MayRepositoryBeForwarded reports whether the named repository is served at a loopback address. That server may store the
+// files on this machine, or pass them on as rclone and SSH tunnels do.
+func MayRepositoryBeForwarded(cfg *schema.Config, st *state.State, repository string) bool {
+	server, _ := repositoryServer(cfg.Repository(repository), st.Repository(repository))
+	return isLoopback(server)
+}
+
+func isLoopback(server string) bool {
+	return slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, server)
+}
+
+// isOtherSSHServer reports whether a repository uses SFTP on another port than a node's SSH. A router may forward the
+// ports of one name to several machines.
+func isOtherSSHServer(r *schema.Repository, nodePort int) bool {
+	const defaultPort = 22
+	at, err := url.Parse(r.URL)
+	if err != nil || at.Scheme != "sftp" {
+		return false
+	}
+	port, _ := strconv.Atoi(at.Port()) // 0 if the URL has none
+	return cmp.Or(port, defaultPort) != cmp.Or(nodePort, defaultPort)
 }
 
 // repositoryServer returns the name or address of the machine that stores a repository, or "" for the machine that runs

@@ -5,35 +5,64 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 )
 
-// UnsafeStoreCopy is a running data store whose files a backup block reads, although the store's manual forbids that.
+// UnsafeStoreCopy is a copy of a data store's files from which the store may not come back.
 type UnsafeStoreCopy struct {
-	store database.UnsafeToCopyDataStore
-	// Mounted is the volume or directory with the store's files, and IDInBlock is the block's source that contains it.
-	Mounted   applications.Source
-	IDInBlock string
-	Container state.LocalContainer
+	state.UnsafeStore
+	// CopiedSource is the block's source that contains the store's files.
+	CopiedSource *Source
 }
 
 // Reason returns a clause on why the copy may be unusable.
 func (u UnsafeStoreCopy) Reason() string {
-	return fmt.Sprintf("%s of %s may not be restorable from %s, because its documentation does not support copying "+
-		"its files while it runs", u.store.Title, cmp.Or(u.Container.Service, u.Container.Name), u.IDInBlock)
+	cause := "its documentation does not support copying its files while it runs"
+	if u.UnsavedKind != "" {
+		cause = "it could not be made to write a snapshot"
+	}
+	return fmt.Sprintf("%s of %s may not be restorable from %s, because %s", u.Title, u.Workload, u.CopiedSource.ID(), cause)
 }
 
-// Remedy returns the advice on making the copy safe, and on declaring that it is not needed.
-func (u UnsafeStoreCopy) Remedy() string {
-	return fmt.Sprintf("Give %s a block with quiesce, or with a before command that %s. If the data is backed up "+
-		"elsewhere or can be rebuilt, add to the applications block: exclude = [%q]",
-		u.Mounted.ID(), u.store.OwnBackupPhrase, u.Mounted.ID())
+// IsSafeFromNowOn reports whether the configuration stops the store for a backup, or has a command that prepares it.
+func (u UnsafeStoreCopy) IsSafeFromNowOn() bool {
+	return slices.Contains(u.CopiedSource.Quiesce, u.Workload) || u.CopiedSource.BeforeCommand != nil
 }
 
-// UnsafeStoreCopies returns the running stores that a block copies without quiesce and without a before command.
-func (ss *Sources) UnsafeStoreCopies(n *Need) (list []UnsafeStoreCopy) {
+// UnsafeStoreRemedy returns the advice on making a copy safe, and on declaring that it is not needed.
+func (ss *Sources) UnsafeStoreRemedy(u UnsafeStoreCopy) string {
+	settings := "a before command that " + database.OwnBackupPhraseOf(u.Title)
+	if ss.workloads.ServiceByName(u.Workload) != nil {
+		settings = fmt.Sprintf("quiesce = [%q], or %s", u.Workload, settings)
+	}
+	fix := fmt.Sprintf("give %s a block with %s", u.Source, settings)
+	statement := fmt.Sprintf("the applications block: exclude = [%q]", u.Source)
+	if !u.CopiedSource.IsDiscovered { // exclude applies only to discovered sources
+		mounted := SourceFromID(u.Source)
+		fix = fmt.Sprintf("give the block of %s %s", u.CopiedSource.ID(), settings)
+		statement = fmt.Sprintf("the cluster block: disposable = [%q]",
+			mounted.Kind+"."+state.DiscoveredSourceName(cmp.Or(mounted.Volume, mounted.Path), ""))
+	}
+	if u.UnsavedKind != "" {
+		fix = database.KindByName(u.UnsavedKind).Snapshot.FailureRemedy + ". Alternatively, " + fix
+	}
+	return words.Capital(fix) + ". If the data is backed up elsewhere or can be rebuilt, add to " + statement
+}
+
+// IsStoreCoveredElsewhere reports whether the configuration declares that a block's copy of a store is not needed.
+func (ss *Sources) IsStoreCoveredElsewhere(n *Need, u UnsafeStoreCopy) bool {
+	if ss.durability.IsDisposable(u.Source) {
+		return true
+	}
+	a := n.Block.Applications
+	return u.CopiedSource.IsDiscovered && a != nil && SourceFromID(u.Source).matchesAnyPattern(a.Exclude)
+}
+
+// RunningUnsafeStores returns the running stores on a block's sources whose manuals forbid copying their files.
+func (ss *Sources) RunningUnsafeStores(n *Need) (list []UnsafeStoreCopy) {
 	for _, s := range ss.Inventory().Sources {
 		if s.Kind == state.DataImage || s.IsFile {
 			continue
@@ -44,10 +73,11 @@ func (ss *Sources) UnsafeStoreCopies(n *Need) (list []UnsafeStoreCopy) {
 			if !isUnsafe || !store.MayKeepDataIn(subject, c.MountTargets) {
 				continue
 			}
-			if id := ss.idInBlock(n, s); id != "" && !ss.isCopiedAtRest(id) {
-				list = append(list, UnsafeStoreCopy{store: store, Mounted: s, IDInBlock: id, Container: c})
+			id := ss.idInBlock(n, s)
+			if at := slices.IndexFunc(n.Sources, func(d *Source) bool { return d.ID() == id }); at >= 0 {
+				found := state.UnsafeStore{Title: store.Title, Workload: cmp.Or(c.Service, c.Name), Source: s.ID()}
+				list = lists.AppendIfAbsent(list, UnsafeStoreCopy{UnsafeStore: found, CopiedSource: n.Sources[at]})
 			}
-			break
 		}
 	}
 	return list
@@ -60,10 +90,4 @@ func (ss *Sources) imageNameOf(c state.LocalContainer) string {
 		return a.Image
 	}
 	return c.Image
-}
-
-func (ss *Sources) isCopiedAtRest(id string) bool {
-	return slices.ContainsFunc(ss.All, func(s *Source) bool {
-		return s.ID() == id && (len(s.Quiesce) > 0 || s.BeforeCommand != nil)
-	})
 }

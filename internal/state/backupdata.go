@@ -164,6 +164,8 @@ type BackupData struct {
 
 	// Databases are those that ran on it.
 	Databases []Database `json:"databases,omitempty"`
+	// UnsafeStores are the data stores that ran on it, and that this copy may not bring back.
+	UnsafeStores []UnsafeStore `json:"unsafe_stores,omitempty"`
 	// EarlierCorruption lists the databases in which an earlier backup found corrupt pages, if this one could not verify
 	// their pages because the server was stopped or had to be paused.
 	EarlierCorruption []Database `json:"earlier_corruption,omitempty"`

@@ -131,6 +131,8 @@ type DataSource struct {
 	Dump       *state.Dump        `json:"dump,omitempty"`       // of the kind database
 	// Layout is set where a found source lies behind links, on a share, or on a file system of its own.
 	Layout *state.Layout `json:"layout,omitempty"`
+	// UnsafeStores are the data stores that run on it while it is read, although their manuals forbid that.
+	UnsafeStores []state.UnsafeStore `json:"unsafe_stores,omitempty"`
 	// Databases are those that were seen to run on it, with the method that is tried first.
 	Databases []state.Database `json:"databases,omitempty"`
 	// Application is the stack, the Compose project, or the service or container on its own that it belongs to.

@@ -148,7 +148,7 @@ func (t *dataTask) backupData(s document.DataSource) state.BackupData {
 	d := state.BackupData{Kind: s.Kind, Name: s.Name, Node: s.Node, Volume: s.Volume, Path: s.Path, Consistency: s.Consistency, Quiesced: slices.Clone(s.Quiesce),
 		Exclude: s.Exclude, Found: s.Found, File: s.File, Shared: s.Shared, Containers: s.Containers, Dump: s.Dump, Layout: s.Layout,
 		Application: s.Application, OtherApplications: s.OtherApplications, Owned: s.Owned, MayShrink: s.MayShrink, Crashing: s.Crashing, Unused: s.Unused,
-		IsLeftBehind: s.IsLeftBehind, AwayOn: s.AwayOn, Durability: s.Durability}
+		IsLeftBehind: s.IsLeftBehind, AwayOn: s.AwayOn, Durability: s.Durability, UnsafeStores: s.UnsafeStores}
 	if s.Anonymous {
 		d.Anonymous = s.Volume
 	}

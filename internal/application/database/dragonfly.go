@@ -9,7 +9,8 @@ var dragonflyScript string
 var dragonfly = Kind{
 	Name: "dragonfly", DisplayName: "Dragonfly", ShellFunctions: dragonflyScript, SaveOnlyProcessName: "dragonfly",
 	Snapshot: SnapshotMethod{
-		FailureRemedy: "A snapshot needs redis-cli in the container, a socket or a port without TLS, " +
+		IsBestEffort: true,
+		FailureRemedy: "A snapshot needs redis-cli in the container, a socket or a port without client certificates, " +
 			"and the password in --requirepass or DFLY_requirepass",
 	},
 }

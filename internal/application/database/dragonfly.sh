@@ -14,8 +14,31 @@ setting() { # NAME DEFAULT
 	printf %s "$result"
 }
 
+# An entrypoint may export settings that the container's own environment lacks, such as a password from a secret.
+import_environment() {
+	while IFS= read -r variable; do
+		case ${variable%%=*} in
+		*[!A-Za-z0-9_]*) ;;
+		DFLY_*) export "${variable?}" ;;
+		esac
+	done <<-END
+		$(tr '\0' '\n' 2>/dev/null <"/proc/$pid/environ")
+	END
+}
+
+uses_tls() {
+	case $(setting tls false) in true | yes | 1) return ;; esac
+	printf '%s\n' "$flags" | grep -qxE -e '--?tls'
+}
+
 ask() {
-	if [ -n "$socket" ]; then redis-cli -s "$socket" "$@"; else redis-cli -h "$host" -p "$port" "$@"; fi 2>&1
+	if [ -n "$socket" ]; then
+		redis-cli -s "$socket" "$@"
+	elif uses_tls; then # its certificate does not name the container's own address
+		redis-cli -h "$host" -p "$port" --tls --insecure "$@"
+	else
+		redis-cli -h "$host" -p "$port" "$@"
+	fi 2>&1
 }
 
 list_snapshots() {
@@ -38,6 +61,7 @@ replace_own_snapshot() { # FILES BEFORE THE SAVE, one a line
 save_process() { # PID DIRECTORY…
 	pid=$1
 	shift
+	import_environment
 	flags=$(tr '\0' '\n' <"/proc/$pid/cmdline")
 	flag_file=$(setting flagfile '')
 	[ -z "$flag_file" ] || flags=$(cat "$flag_file" && printf '\n%s' "$flags") || fail "its flag file can't be read"

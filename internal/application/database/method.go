@@ -65,6 +65,8 @@ type SnapshotMethod struct {
 	ConnectionArgsAndEnv func(ServerContainerInfo) (args, env []string)
 	// FailureRemedy is the advice for a failed snapshot. It consists of sentences, without the final full stop.
 	FailureRemedy string
+	// IsBestEffort reports that a backup succeeds without a new snapshot, and only puts the application at risk.
+	IsBestEffort bool
 }
 
 // ServerContainerInfo describes the container of a running server, as far as that is needed to work out how to log in.

@@ -74,3 +74,13 @@ func UnsafeToCopyStoreForImage(repository string) (store UnsafeToCopyDataStore, 
 	}
 	return UnsafeToCopyDataStore{}, false
 }
+
+// OwnBackupPhraseOf completes "a before command that" for the store with the given title.
+func OwnBackupPhraseOf(title string) string {
+	for _, store := range unsupportedStores {
+		if store.Title == title {
+			return store.OwnBackupPhrase
+		}
+	}
+	return "makes it save its data"
+}

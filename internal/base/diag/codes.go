@@ -610,10 +610,11 @@ var codes = []Code{
 			"consumers must be set up again. To keep such rows in future backups, use ALTER TABLE … SET LOGGED, or " +
 			"add a database block."},
 	{StoreUnsupported, Hazard, "A data store may not be restorable from its files",
-		"The container runs a data store whose documentation does not support backups by copying files. requeen " +
-			"stores the files anyway, and the application is at risk.",
+		"A data store runs while its files are copied, and its documentation does not support that, or Dragonfly could " +
+			"not be made to save. requeen stores the files anyway, and the application is at risk until a safe copy exists.",
 		"Give the source a block with quiesce, or with a before command that makes the store write its own backup. " +
-			"If the data is backed up elsewhere or can be rebuilt, add the source to exclude in the applications block."},
+			"If the data is backed up elsewhere or can be rebuilt, add the source to exclude in the applications block. " +
+			"If a volume or directory block copies it, add it to disposable in the cluster block instead."},
 	{BackupsOnDataHost, Hazard, "The only backups are on the host that has the data",
 		"The repository is on the disks of a node that has an application's data, or that is the only manager. If " +
 			"that host is lost, its backups are lost with it. Backups still succeed, but the application is at risk.",
@@ -1289,7 +1290,7 @@ var codes = []Code{
 	{ExcludedDataMissing, Refusal, "Excluded data is missing",
 		"-exclude has left data out of a restore, and the data is not in place. Its services stay stopped, and its " +
 			"containers are not created, so that no empty copy becomes the latest one. Meanwhile apply exits 1, and " +
-			"no backup is deleted.",
+			"no backup is deleted. If you start such a service yourself, no backup gets its writes.",
 		"Run the printed restore. To start without the data instead: requeen apply -approve=RQ188:volume.NAME"},
 	{NotCreated, Refusal, "The swarm can't be created",
 		"-create is for a cluster that never had a swarm. Every host must be empty, and every repository must be " +

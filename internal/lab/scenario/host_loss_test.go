@@ -20,7 +20,8 @@ docker tag localhost/box:1 localhost/elasticsearch:8
 docker run -d --name search --dns 127.0.0.1 --stop-signal KILL -v index:/usr/share/elasticsearch/data -v kept:/repo \
 	localhost/elasticsearch:8 sh -c 'echo 1 >/usr/share/elasticsearch/data/a; echo 1 >/repo/a; sleep 9999999'
 docker run -d --name keys --dns 127.0.0.1 --stop-signal KILL -v keys:/data -w /data -e PATH=/usr/bin:/bin localhost/redis:1 \
-	sh -c 'cp /usr/bin/redis-server /dragonfly; exec /dragonfly --set-proc-title no --save "" --port 7000 --requirepass sesame'
+	sh -c 'cp /usr/bin/redis-server /dragonfly; export DFLY_requirepass=sesame; echo requirepass sesame >/password.conf
+		exec /dragonfly /password.conf --set-proc-title no --save "" --port 7000'
 create site --dns 127.0.0.1 --constraint node.hostname==m1 --mount src=site,dst=/data $registry/site:1 sleep 9999999
 write 1
 docker logout $registry`
@@ -76,9 +77,14 @@ func TestProtectedSurvivesItsHost(t *testing.T) {
 
 	s.replace(`repository "backups" {`, "repository \"backups\" {\n  survives_host_loss = true")
 	s.requeen(2, "status", "search is at risk", `exclude = ["volume.index"]`)
-	s.replace("applications {}", "applications {\n    exclude = [\"volume.index\"]\n    images = \"local\"\n  }")
+	s.replace("  applications {}\n", "  applications {\n    exclude = [\"volume.index\"]\n    images = \"local\"\n  }\n")
 	s.requeen(0, "apply -auto-approve -backup", "3 protected")
 	s.requeen(0, "status")
+
+	s.on("m1", "docker exec keys redis-cli -p 7000 -a sesame config set requirepass other")
+	s.requeen(0, "backup run state", "keys is at risk")
+	s.requeen(2, "status", diag.StoreUnsupported, "Dragonfly of keys")
+	s.on("m1", "docker exec keys redis-cli -p 7000 -a other config set requirepass sesame")
 
 	s.on("r1", "docker exec registry rm -r /images/docker/registry/v2/repositories/site")
 	s.requeen(0, "backup run state", "site is at risk")

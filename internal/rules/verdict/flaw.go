@@ -38,7 +38,7 @@ const (
 	LowSpace              FlawKind = "room"       // the repository's storage is filling up
 	Vanished              FlawKind = "vanished"   // backups are gone that requeen did not remove
 	BackupsOnDataHost     FlawKind = "same host"  // the only backups are on the host that has the data
-	UnsafeStoreCopy       FlawKind = "unsafe"     // a data store's files are copied although its manual forbids that
+	UnsafeStoreCopy       FlawKind = "unsafe"     // a data store may not come back from the copy of its files
 	UnconfirmedImage      FlawKind = "image"      // an image is in no backup, and no registry was seen to have it
 	NoRetention           FlawKind = "retention"  // the backup block has no keep block
 )

@@ -38,7 +38,7 @@ func (j *judge) checkRecoveryFromHostLoss(protections []cluster.Protection) {
 		j.checkBackupsOnHost(n, protections)
 	}
 	for _, n := range j.Needs {
-		j.checkUnsafeStoreCopies(n)
+		j.checkUnsafeStoreCopies(n, protections)
 		j.checkUnstoredImages(n, protections)
 	}
 }
@@ -59,7 +59,9 @@ func (j *judge) addSetupFlaw(f Flaw) {
 type backupsOnHost struct {
 	block, repository string // a block and its repository on the host that has the part, if there is one
 	hasCopyElsewhere  bool
-	applications      []string
+	// mayBeForwarded is set if that repository is served at a loopback address, and so may store its files elsewhere.
+	mayBeForwarded bool
+	applications   []string
 }
 
 // checkBackupsOnHost adds a flaw for the applications with a part that is lost with a node's host, and whose only backups
@@ -81,6 +83,9 @@ func (j *judge) checkBackupsOnHost(host *cluster.Node, protections []cluster.Pro
 			case !j.mayHaveBackup(repository, n.Block.Name, source):
 			case !isLost(repository):
 				p.hasCopyElsewhere = true
+			case p.mayBeForwarded:
+			case cluster.MayRepositoryBeForwarded(j.Cluster.Declared, j.Cluster.Observed, repository):
+				p.block, p.repository, p.mayBeForwarded = n.Block.Name, repository, true
 			case p.block == "":
 				p.block, p.repository = n.Block.Name, repository
 			}
@@ -103,17 +108,28 @@ func (j *judge) checkBackupsOnHost(host *cluster.Node, protections []cluster.Pro
 	}
 	for _, key := range slices.Sorted(maps.Keys(parts)) {
 		if p := parts[key]; p.block != "" && !p.hasCopyElsewhere {
-			j.addSetupFlaw(Flaw{
-				Kind: BackupsOnDataHost, Code: diag.BackupsOnDataHost, BackupBlockName: p.block, Node: node,
-				Applications: p.applications,
-				causeTemplate: fmt.Sprintf("if %s is lost, the only backups are lost with it, because repository %q is on that host",
-					node, p.repository),
-				remedy: fmt.Sprintf("Change the url of repository %q to another machine or a bucket, or add a second "+
-					"repository with copies. If its files outlive %s anyway, add to its block: survives_host_loss = true",
-					p.repository, node),
-			})
+			j.addSetupFlaw(p.flaw(node))
 		}
 	}
+}
+
+func (p *backupsOnHost) flaw(node string) Flaw {
+	f := Flaw{
+		Kind: BackupsOnDataHost, Code: diag.BackupsOnDataHost, BackupBlockName: p.block, Node: node,
+		Applications: p.applications,
+		causeTemplate: fmt.Sprintf("if %s is lost, the only backups are lost with it, because repository %q is on that host",
+			node, p.repository),
+		remedy: fmt.Sprintf("Change the url of repository %q to another machine or a bucket, or add a second "+
+			"repository with copies. If its files outlive %s anyway, add to its block: survives_host_loss = true",
+			p.repository, node),
+	}
+	if p.mayBeForwarded {
+		f.causeTemplate = fmt.Sprintf("if %s is lost, the only backups may be lost with it, because the server of "+
+			"repository %q runs on that host", node, p.repository)
+		f.remedy = fmt.Sprintf("If that server stores the files on %s, add a repository elsewhere to copies. If it passes "+
+			"them on, as rclone or an SSH tunnel does, add to repository %q: survives_host_loss = true", node, p.repository)
+	}
+	return f
 }
 
 // mayHaveBackup reports whether a repository may have a backup of a block that holds a source, or any backup of the block
@@ -147,19 +163,46 @@ func (j *judge) applicationsWithServices() []string {
 	return lists.Map(j.Cluster.Observed.Swarm.Applications, func(a state.Application) string { return cmp.Or(a.Stack, a.Name) })
 }
 
-// checkUnsafeStoreCopies adds a flaw for each running data store whose files a block copies although that is unsafe.
-func (j *judge) checkUnsafeStoreCopies(n *cluster.Need) {
-	for _, u := range j.Cluster.Sources.UnsafeStoreCopies(n) {
-		if j.Cluster.Durability.IsDisposable(u.Mounted.ID()) {
-			continue
+// checkUnsafeStoreCopies adds a flaw for each data store that the newest good copy of its files may not bring back.
+func (j *judge) checkUnsafeStoreCopies(n *cluster.Need, protections []cluster.Protection) {
+	sources := j.Cluster.Sources
+	running := sources.RunningUnsafeStores(n)
+	for _, s := range j.sourcesOf(n, protections) {
+		for _, u := range unsafeStoresInNewestGoodCopy(s, running) {
+			if sources.IsStoreCoveredElsewhere(n, u) {
+				continue
+			}
+			f := Flaw{
+				Kind: UnsafeStoreCopy, Code: diag.StoreUnsupported, BackupBlockName: n.Block.Name,
+				Node: s.node, Sources: []string{s.id},
+				Applications:  []string{j.Cluster.Workloads.ApplicationOf(u.Workload)},
+				causeTemplate: u.Reason(), remedy: sources.UnsafeStoreRemedy(u),
+			}
+			if u.IsSafeFromNowOn() {
+				f.remedy = backUpNowRemedy
+			}
+			j.addSetupFlaw(f)
 		}
-		j.addSetupFlaw(Flaw{
-			Kind: UnsafeStoreCopy, Code: diag.StoreUnsupported, BackupBlockName: n.Block.Name,
-			Node: u.Mounted.ReadFromNodeName, Sources: []string{u.IDInBlock},
-			Applications:  []string{u.Container.Application()},
-			causeTemplate: u.Reason(), remedy: u.Remedy(),
+	}
+}
+
+// unsafeStoresInNewestGoodCopy returns the stores that a source's newest good copy lists as unsafe. Older manifests list
+// none, so the running stores count for a copy that was made without quiesce and without a before command.
+func unsafeStoresInNewestGoodCopy(s sourceWithBackups, running []cluster.UnsafeStoreCopy) []cluster.UnsafeStoreCopy {
+	good := cmp.Or(s.newerBackupUnderFormerName, s.newestGoodBackup)
+	if good == nil || s.observedSource == nil {
+		return nil
+	}
+	held := cmp.Or(good.Source(s.id), s.observedSource.CopyInBackup(good))
+	switch {
+	case held == nil:
+		return nil
+	case len(held.UnsafeStores) > 0 || held.Consistency == state.DataQuiesced || held.Consistency == state.DataCommands:
+		return lists.Map(held.UnsafeStores, func(store state.UnsafeStore) cluster.UnsafeStoreCopy {
+			return cluster.UnsafeStoreCopy{UnsafeStore: store, CopiedSource: s.observedSource}
 		})
 	}
+	return lists.Filter(running, func(u cluster.UnsafeStoreCopy) bool { return u.CopiedSource.ID() == s.id })
 }
 
 // checkUnstoredImages adds a flaw for each image that a block leaves to its registry, unless the registry has confirmed

@@ -2,6 +2,7 @@ package verdict_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -52,6 +54,62 @@ func runsSQLServer(_ *schema.Config, st *state.State) {
 	st.Host("w1").Storage.Containers[0].Stack = "shop"
 }
 
+// declaresVolume gives the volume of shop a block of its own.
+func declaresVolume(quiesce ...string) setupChange {
+	return func(cfg *schema.Config, _ *state.State) {
+		cfg.Backups[0].Data = []schema.Data{
+			{Kind: schema.DataVolume, Name: "shop_data", Volume: "shop_data", Node: "w1", Quiesce: quiesce, Timeout: time.Hour},
+		}
+	}
+}
+
+func hasOtherService(_ *schema.Config, st *state.State) {
+	st.Swarm.Services = append(st.Swarm.Services, state.ServiceScale{Name: "blog", Mode: state.ModeReplicated, Replicas: 1})
+}
+
+func disposable(cfg *schema.Config, _ *state.State) {
+	cfg.Cluster.Disposable = []string{"volume.shop_data"}
+}
+
+func stopsContainer(_ *schema.Config, st *state.State) {
+	st.Host("w1").Storage.Containers[0].Running = false
+}
+
+// backedUp records in the newest backup how a plan would copy the volume of shop now.
+func backedUp(cfg *schema.Config, st *state.State) {
+	p, err := plan.Build(plan.Input{Config: cfg, State: st, Now: st.ObservedAt, ToolVersion: "test", Backup: true})
+	if err != nil {
+		panic(err)
+	}
+	held := st.Repositories[0].Backups[0].Source("volume.shop_data")
+	for _, s := range p.Steps {
+		if s.Data != nil && len(s.Data.Sources) > 0 {
+			held.Consistency, held.UnsafeStores = s.Data.Sources[0].Consistency, s.Data.Sources[0].UnsafeStores
+		}
+	}
+}
+
+func dragonflyDidNotSave(_ *schema.Config, st *state.State) {
+	st.Repositories[0].Backups[0].Source("volume.shop_data").UnsafeStores = []state.UnsafeStore{
+		{Title: "Dragonfly", Workload: "shop_main", Source: "volume.shop_data", UnsavedKind: "dragonfly"},
+	}
+}
+
+func sftpBehindRouter(repositoryPort string) setupChange {
+	return func(cfg *schema.Config, _ *state.State) {
+		cfg.Node("w1").Connection.SSH.Host, cfg.Node("w1").Connection.SSH.Port = "home.example", 2201
+		cfg.Repositories[0].URL = "sftp://backup@home.example:" + repositoryPort + "/backups"
+	}
+}
+
+func copiesThroughRclone(survivesHostLoss bool) setupChange {
+	return func(cfg *schema.Config, st *state.State) {
+		secondRepository(true)(cfg, st)
+		offsite := cfg.Repository("offsite")
+		offsite.URL, offsite.SurvivesHostLoss = "s3://backups/swarm?endpoint=http://127.0.0.1:9900", survivesHostLoss
+	}
+}
+
 // runsPulledImage gives shop an image with a digest, which images = "local" leaves to its registry.
 func runsPulledImage(asked ...state.UnstoredImage) setupChange {
 	return func(cfg *schema.Config, st *state.State) {
@@ -75,6 +133,7 @@ func TestProtectedMeansThatItComesBackAfterItsHostIsLost(t *testing.T) {
 	for name, c := range map[string]struct {
 		changes    []setupChange
 		code       string
+		remedy     string
 		isExpected bool
 	}{
 		"the repository is on no node":       {},
@@ -88,6 +147,26 @@ func TestProtectedMeansThatItComesBackAfterItsHostIsLost(t *testing.T) {
 		"another repository has copies":      {changes: []setupChange{runOn("w1"), secondRepository(true)}},
 		"the other repository is empty":      {changes: []setupChange{runOn("w1"), secondRepository(false)}, code: diag.BackupsOnDataHost},
 		"it is declared to survive":          {changes: []setupChange{runOn("w1"), survives}},
+
+		"SFTP has the node's name and port": {changes: []setupChange{sftpBehindRouter("2201")}, code: diag.BackupsOnDataHost},
+		"SFTP has another port":             {changes: []setupChange{sftpBehindRouter("2202")}},
+		"rclone is declared":                {changes: []setupChange{runOn("w1"), copiesThroughRclone(true)}},
+		"rclone is not declared": {changes: []setupChange{runOn("w1"), copiesThroughRclone(false)},
+			code: diag.BackupsOnDataHost, remedy: `repository "offsite": survives_host_loss`},
+
+		"quiesce is new": {changes: []setupChange{runsSQLServer, backedUp, declaresVolume("shop_main")},
+			code: diag.StoreUnsupported, remedy: "-backup"},
+		"quiesce is newer than an older manifest": {changes: []setupChange{runsSQLServer, declaresVolume("shop_main")},
+			code: diag.StoreUnsupported, remedy: "-backup"},
+		"quiesce was used": {changes: []setupChange{runsSQLServer, declaresVolume("shop_main"), backedUp}},
+		"quiesce names another service": {changes: []setupChange{runsSQLServer, hasOtherService, declaresVolume("blog"), backedUp},
+			code: diag.StoreUnsupported, remedy: `quiesce = ["shop_main"]`},
+		"the store has stopped since": {changes: []setupChange{runsSQLServer, backedUp, stopsContainer},
+			code: diag.StoreUnsupported, remedy: `exclude = ["volume.shop_data"]`},
+		"the store has a block": {changes: []setupChange{runsSQLServer, declaresVolume(), backedUp, exclude("volume.shop_data")},
+			code: diag.StoreUnsupported, remedy: `disposable = ["volume.shop_data"]`},
+		"its block is disposable": {changes: []setupChange{runsSQLServer, declaresVolume(), backedUp, disposable}},
+		"Dragonfly did not save":  {changes: []setupChange{dragonflyDidNotSave}, code: diag.StoreUnsupported, remedy: "redis-cli"},
 
 		"a store is copied while it runs": {changes: []setupChange{runsSQLServer}, code: diag.StoreUnsupported},
 		"the store is excluded":           {changes: []setupChange{runsSQLServer, exclude("volume.shop_data")}},
@@ -116,6 +195,8 @@ func TestProtectedMeansThatItComesBackAfterItsHostIsLost(t *testing.T) {
 			}
 			if warnings := r.SetupWarnings(block); (len(warnings) == 1) != shop.IsAlarming() {
 				t.Errorf("the warnings are %v", warnings)
+			} else if len(warnings) == 1 && !strings.Contains(warnings[0].Remedy, c.remedy) {
+				t.Errorf("the remedy lacks %s: %s", c.remedy, warnings[0].Remedy)
 			}
 		})
 	}

@@ -198,7 +198,8 @@ func (s *server) read(id string, source document.DataSource) state.BackupData {
 		machine = state.MachineMark(host.MachineID)
 	}
 	d := state.BackupData{Kind: source.Kind, Name: source.Name, Node: source.Node, Machine: machine, Found: true, Application: source.Application, Missing: source.LeftOut != "",
-		IsLeftBehind: source.IsLeftBehind, AwayOn: source.AwayOn, IsAccepted: source.IsAccepted}
+		IsLeftBehind: source.IsLeftBehind, AwayOn: source.AwayOn, IsAccepted: source.IsAccepted,
+		Consistency: source.Consistency, UnsafeStores: source.UnsafeStores}
 	if d.Missing {
 		return d
 	}

@@ -171,6 +171,9 @@ func recordDatabaseResults(out *ports.StoredData, list []foundDatabase, failures
 	for _, failure := range failures {
 		out.Fallbacks = append(out.Fallbacks, failure.Error())
 	}
+	for _, db := range lists.Filter(list, foundDatabase.hasFailedBestEffortSave) {
+		out.Data.UnsafeStores = lists.AppendIfAbsent(slices.Clip(out.Data.UnsafeStores), db.asUnsafeStore(out.Data))
+	}
 	for _, db := range slices.DeleteFunc(slices.Clone(list), foundDatabase.isOmittedFromManifest) {
 		out.Fallbacks = append(out.Fallbacks, db.omissionMessages()...)
 		out.Data.Databases = append(out.Data.Databases, db.Database)

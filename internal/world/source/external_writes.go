@@ -95,10 +95,26 @@ func (db foundDatabase) onlySavesOnRequest() bool {
 	return database.KindByName(db.Kind).SaveOnlyProcessName != ""
 }
 
+// hasFailedBestEffortSave reports whether the server wrote no snapshot, and the backup succeeds regardless.
+func (db foundDatabase) hasFailedBestEffortSave() bool {
+	return db.Method == state.ByOldSnapshot && database.KindByName(db.Kind).Snapshot.IsBestEffort
+}
+
+// asUnsafeStore returns the manifest's record of a server on the source d that has failed to save.
+func (db foundDatabase) asUnsafeStore(d state.BackupData) state.UnsafeStore {
+	source := d.ID()
+	if !d.Found {
+		source = d.Kind + "." + state.DiscoveredSourceName(cmp.Or(d.Volume, d.Path), "")
+	}
+	return state.UnsafeStore{
+		Title: database.KindByName(db.Kind).DisplayName, Workload: db.Name, Source: source, UnsavedKind: db.Kind,
+	}
+}
+
 // isOmittedFromManifest reports whether the database is left out of the backup's manifest, because requeen can neither
 // count its rows nor start it on its own. A server that only saves on request is listed only if its copy is flawed.
 func (db foundDatabase) isOmittedFromManifest() bool {
-	if db.isFileStore() {
+	if db.isFileStore() || db.hasFailedBestEffortSave() {
 		return true
 	}
 	return db.onlySavesOnRequest() && !db.IsFlawed()

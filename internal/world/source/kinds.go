@@ -171,7 +171,9 @@ func (filesKind) addToBatch(ctx context.Context, b *snapshotBatch, it *batchItem
 		it.databases = list
 		it.result.Data.Member = b.detectReplicatedStoreMembership(ctx, it.req, list, seen.Markers)
 		if !slices.ContainsFunc(list, foundDatabase.IsByTool) {
-			needsPause := func(db foundDatabase) bool { return db.Method == state.ByPause || db.IsFlawed() }
+			needsPause := func(db foundDatabase) bool {
+				return db.Method == state.ByPause || db.IsFlawed() && !db.hasFailedBestEffortSave()
+			}
 			it.hasDatabaseNeedingConsistentCopy = it.result.Data.HasLogInContainer || slices.ContainsFunc(list, needsPause)
 			it.hasIdleDatabaseFiles = isIdle || len(it.fileBasedDatabases.relativeDirs) > 0
 			return nil

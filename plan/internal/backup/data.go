@@ -355,7 +355,7 @@ func (p *DataBackupPlanner) QuiesceHazards(s document.Step) {
 func (p *DataBackupPlanner) ArchiveHazards(s document.Step) {
 	var live []string
 	p.warnOfPausedDatabases(s)
-	p.warnOfUnsafeLiveDatastoreCopies(s)
+	p.markUnsafeStoreCopies(s)
 	p.warnOfPausedContainers(s)
 	p.warnOfOmittedIncrementalSources(s)
 	for _, d := range s.Data.Sources {

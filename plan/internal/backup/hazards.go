@@ -251,16 +251,23 @@ func (p *DataBackupPlanner) warnOfPausedDatabases(s document.Step) {
 		data.DescribeDatabaseList(paused), words.Span(limit))
 }
 
-// warnOfUnsafeLiveDatastoreCopies adds a hazard for each data store whose files step s reads while the store is running,
-// although the store's manual forbids that.
-func (p *DataBackupPlanner) warnOfUnsafeLiveDatastoreCopies(s document.Step) {
+// markUnsafeStoreCopies records in step s each data store whose files it reads while the store is running, although the
+// store's manual forbids that. It adds a hazard unless the configuration declares that the copy is not needed.
+func (p *DataBackupPlanner) markUnsafeStoreCopies(s document.Step) {
+	sources := p.Cluster.Sources
 	for _, n := range lists.Filter(p.BackupNeeds, func(n *cluster.Need) bool { return n.Block.Name == s.Backup }) {
-		for _, u := range p.Cluster.Sources.UnsafeStoreCopies(n) {
-			isRead := func(d document.DataSource) bool { return d.ID() == u.IDInBlock && d.LeftOut == "" }
-			if slices.ContainsFunc(s.Data.Sources, isRead) {
+		for _, u := range sources.RunningUnsafeStores(n) {
+			read := lists.FindPointer(s.Data.Sources, func(d *document.DataSource) bool {
+				return d.ID() == u.CopiedSource.ID() && d.LeftOut == ""
+			})
+			if read == nil || u.IsSafeFromNowOn() {
+				continue
+			}
+			read.UnsafeStores = lists.AppendIfAbsent(read.UnsafeStores, u.UnsafeStore)
+			if !sources.IsStoreCoveredElsewhere(n, u) {
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
-					Code: diag.StoreUnsupported, Step: s.ID, Node: u.Mounted.ReadFromNodeName,
-					Text: u.Reason() + ".", Remedy: u.Remedy(),
+					Code: diag.StoreUnsupported, Step: s.ID, Node: read.Node,
+					Text: u.Reason() + ".", Remedy: sources.UnsafeStoreRemedy(u),
 				})
 			}
 		}
