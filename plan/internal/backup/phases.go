@@ -216,7 +216,8 @@ func (p *Planner) MarkDueIfDataNowReadable() {
 		return // No manager is stopped during a recovery.
 	}
 	for _, n := range p.TargetedBackupNeeds() {
-		if n.Newest == nil || n.Due || n.Unmet {
+		followsSteps := slices.Contains(p.Plan.FirstBackups, n.Block.Name)
+		if n.Newest == nil || n.Due || n.Unmet || followsSteps {
 			continue
 		}
 		p.Cluster.DueBackups.MarkDueForData(n, p.In.Now)
