@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // RecoveryFileName is the name of the file in pg_wal that holds a Recovery. It is written after the stored WAL, because
@@ -18,12 +19,18 @@ type Recovery struct {
 	Settings WALSettings
 	// Tablespaces are the directories of the tablespaces that the WAL creates. The server's user has to own them.
 	Tablespaces []string
-	// UnfinishedDrops may have begun before Stop. The replay fails if one of them has left a database unusable.
+	// UnfinishedDrops may have begun before Stop, and have not committed by then. The replay fails if one of them has
+	// left a database unusable.
 	UnfinishedDrops []Drop
 }
 
-// Drop is a transaction that may drop a database. Database is that database's OID, or 0 if it is not known.
-type Drop struct{ XID, Database uint32 }
+// Drop is a transaction that may drop a database.
+type Drop struct {
+	XID      uint32
+	Database uint32 // Database is that database's OID, or 0 if it is not known.
+	// SafeTarget is a time up to which a replay ends before the transaction's first record, or zero if none is known.
+	SafeTarget time.Time
+}
 
 // WALSettings holds the settings whose changes a server writes to its WAL.
 type WALSettings struct {
@@ -49,7 +56,11 @@ func (r Recovery) File() []byte {
 		file = fmt.Appendf(file, "end %d\n", r.End)
 	}
 	for _, drop := range r.UnfinishedDrops {
-		file = fmt.Appendf(file, "dropping_xid %d\ndropping_oid %d\n", drop.XID, drop.Database)
+		file = fmt.Appendf(file, "drop %d %d", drop.XID, drop.Database)
+		if !drop.SafeTarget.IsZero() {
+			file = fmt.Appendf(file, " %s", drop.SafeTarget.UTC().Format(time.RFC3339))
+		}
+		file = append(file, '\n')
 	}
 	if s := r.Settings; s.HaveChanged {
 		for i, name := range limitNames {
@@ -68,6 +79,7 @@ func (r Recovery) File() []byte {
 type ReplayResult struct {
 	Timeline int
 	// InvalidDatabases names the databases that an interrupted DROP DATABASE had left unusable on the original server too.
+	// With a target, they are those that were unusable in the base backup already.
 	InvalidDatabases []string
 	// HasUnloggedTables reports that the replay has left some tables empty, because the WAL lacks their rows.
 	HasUnloggedTables bool

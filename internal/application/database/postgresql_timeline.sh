@@ -187,8 +187,20 @@ recover_with_libraries() { # WORK LIBRARIES
 	recover "$1" '' || fail "$cause; and without shared_preload_libraries: $(cause_in "$1/log")"
 }
 
-# check_databases fails if the replay has stopped within a DROP DATABASE. It prints the other unusable databases: the
-# original server had those too, so refusing them would refuse every later time.
+# safe_time_of prints the time to restore instead, and fails if no recorded drop has made a database unusable. A drop marks
+# the database as invalid right before it deletes its row, which sets XMAX.
+safe_time_of() { # OID XMAX
+	recorded drop | {
+		while read -r xid database safe; do
+			[ "$xid" = "$2" ] || { [ "$2" = 0 ] && [ "$database" = "$1" ]; } || continue
+			echo "$safe" && exit 0
+		done
+		exit 1
+	}
+}
+
+# check_databases fails if a replay up to a time has made a database unusable. It prints the other unusable databases:
+# those of the base backup, and all after a replay to the end of the WAL.
 check_databases() { # WORK
 	for opened in template1 postgres; do
 		echo "copy (select oid, xmax, datconnlimit, dattablespace, datname from pg_database) to '$1/databases'" |
@@ -196,13 +208,13 @@ check_databases() { # WORK
 		! [ -s "$1/databases" ] || break
 	done
 	if ! [ -s "$1/databases" ]; then
-		[ -z "$(recorded dropping_xid)" ] || fail "its databases can't be listed: $(cause_in "$1/log")"
+		[ -z "$(recorded drop)" ] || fail "its databases can't be listed: $(cause_in "$1/log")"
 		return 0
 	fi
 	while read -r oid xmax connections tablespace name; do
 		if [ "$connections" != -2 ] && { [ -d "base/$oid" ] || [ "$tablespace" != 1663 ]; }; then continue; fi
-		if recorded dropping_oid | grep -qx "$oid" || { [ "$xmax" != 0 ] && recorded dropping_xid | grep -qx "$xmax"; }; then
-			fail "DROP DATABASE $name had already begun at that time, so only an earlier time has that database"
+		if safe=$(safe_time_of "$oid" "$xmax"); then
+			fail "DROP DATABASE $name had already begun at that time, so only an earlier time has that database${safe:+, such as $safe}"
 		fi
 		printf 'invalid %s\n' "$name"
 	done <"$1/databases"

@@ -3,6 +3,8 @@
 package postgresql
 
 import (
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -99,12 +101,13 @@ func TestRestoreIntoDropDatabaseFails(t *testing.T) {
 	}, 15, 18)
 }
 
-// TestInvalidDatabaseBlocksNoLaterTime interrupts drops, so that the server itself keeps invalid databases.
-func TestInvalidDatabaseBlocksNoLaterTime(t *testing.T) {
+// TestReplayOfInterruptedDrops interrupts drops, so that the server itself keeps invalid databases.
+func TestReplayOfInterruptedDrops(t *testing.T) {
 	forVersions(t, func(m *machine) {
 		s, base := m.newShopServer()
 		s.query("create database cancelled")
 		s.query("create database crashed")
+		s.nextSecond()
 		resume := s.beginDrop("cancelled")
 		s.query("select pg_cancel_backend(pid) from pg_stat_activity where query like 'drop%'")
 		s.await("select not exists (select from pg_stat_activity where query like 'drop%')")
@@ -118,13 +121,33 @@ func TestInvalidDatabaseBlocksNoLaterTime(t *testing.T) {
 		target := s.nextSecond()
 		s.store()
 		restored := m.server("restored")
-		for _, at := range []time.Time{target, {}} {
+		toleratesBoth := func(base walchain.Base, at time.Time) {
+			t.Helper()
 			s.restoresOrders(restored, base, at, "101")
 			restored.stop("fast")
 			if got := slices.Sorted(slices.Values(s.lastReplay.InvalidDatabases)); !slices.Equal(got, []string{"cancelled", "crashed"}) {
 				t.Errorf("the replay to %s names the invalid databases %q", at, got)
 			}
 		}
+		toleratesBoth(base, time.Time{})
+
+		refusal := s.tryToReplay(restored, base, target)
+		advice := regexp.MustCompile(`had already begun.*such as (\S+Z)`).FindStringSubmatch(fmt.Sprint(refusal))
+		if advice == nil {
+			t.Fatalf("the replay to a time after the drops has ended with %v", refusal)
+		}
+		advised, err := time.Parse(time.RFC3339, advice[1])
+		must(t, err)
+		s.restoresOrders(restored, base, advised, "100")
+		restored.expect("select count(*) from pg_database where datname in ('cancelled', 'crashed') and datconnlimit = -1", "2")
+		restored.stop("fast")
+
+		laterBase := s.makeBase("later")
+		s.nextSecond()
+		target = s.nextSecond()
+		s.query("drop database cancelled")
+		s.store()
+		toleratesBoth(laterBase, target)
 	}, 15, 18)
 }
 

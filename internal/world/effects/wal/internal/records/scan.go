@@ -2,6 +2,7 @@ package records
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -29,7 +30,6 @@ var (
 	endOfRecovery      = kind{xlogManager, 0x90}
 	commit             = kind{transactionManager, 0x00}
 	prepare            = kind{transactionManager, 0x10}
-	abort              = kind{transactionManager, 0x20}
 	commitPrepared     = kind{transactionManager, 0x30}
 	abortPrepared      = kind{transactionManager, 0x40}
 	createTablespace   = kind{tablespaceManager, 0x00}
@@ -56,24 +56,24 @@ type Scan struct {
 	// replayed holds the settings up to stop, and seen those up to the current record.
 	replayed, seen database.WALSettings
 	tablespaces    []string
-	// databasesByXID has the transactions that may drop a database, and have not ended before stop. A value is the
-	// database's OID, or 0 if no record has named it yet.
-	databasesByXID map[uint32]uint32
-	// endedXIDs lists those of them that have ended after stop.
-	endedXIDs []uint32
+	// drops has the transactions that may drop a database, and have not committed before stop, by their IDs.
+	drops map[uint32]database.Drop
+	// undatedXIDs lists those of them whose first record follows the last replayed commit, at lastCommit.
+	undatedXIDs []uint32
+	lastCommit  time.Time
 }
 
 // NewScan returns a scan of the WAL from the segment at start on. A zero target stands for all of that WAL. fork is the
 // position at which the last timeline begins, or 0 if the base backup is on that timeline.
 func NewScan(start, fork state.LSN, target time.Time) *Scan {
-	return &Scan{target: target, fork: fork, next: start, databasesByXID: map[uint32]uint32{}}
+	return &Scan{target: target, fork: fork, next: start, drops: map[uint32]database.Drop{}}
 }
 
 // Clone returns a copy that continues on its own.
 func (s *Scan) Clone() *Scan {
 	c := *s
-	c.tablespaces, c.endedXIDs = slices.Clone(s.tablespaces), slices.Clone(s.endedXIDs)
-	c.databasesByXID = maps.Clone(s.databasesByXID)
+	c.tablespaces, c.undatedXIDs = slices.Clone(s.tablespaces), slices.Clone(s.undatedXIDs)
+	c.drops = maps.Clone(s.drops)
 	return &c
 }
 
@@ -95,19 +95,16 @@ func (s *Scan) visit(r record) {
 	}
 	switch k := r.kind(); {
 	case k.manager == databaseManager:
-		s.databasesByXID[r.xid()] = order.Uint32(r.data(4))
+		s.noteDrop(r.xid(), order.Uint32(r.data(4)))
 	case s.hasPassedTarget:
-	case k == deleteRow && changesSharedCatalog(r) && s.databasesByXID[r.xid()] == 0:
-		s.databasesByXID[r.xid()] = 0
-	case k == abort:
-		s.noteEnd(r.xid())
+	case k == deleteRow && changesSharedCatalog(r):
+		s.noteDrop(r.xid(), 0)
 	case k == commit || k == prepare || k == commitPrepared || k == abortPrepared:
 		if s.hasPassedTarget = !s.target.IsZero() && !timeOf(r).Before(s.target); !s.hasPassedTarget {
-			s.noteEnd(r.xid())
+			s.noteCommit(r)
 			s.replayUpToHere()
 		}
 	case k == shutdownCheckpoint || k == endOfRecovery:
-		s.endedXIDs = slices.Collect(maps.Keys(s.databasesByXID))
 		// A replay that stops before the timeline which it follows would write a history that runs backwards.
 		if s.fork != 0 && r.start >= s.fork {
 			s.fork = 0
@@ -123,19 +120,32 @@ func (s *Scan) visit(r record) {
 	}
 }
 
-func (s *Scan) noteEnd(xid uint32) {
-	if _, mayDrop := s.databasesByXID[xid]; mayDrop {
-		s.endedXIDs = append(s.endedXIDs, xid)
+// noteDrop notes a record of a transaction that may drop a database. oid is 0 if the record does not name the database.
+func (s *Scan) noteDrop(xid, oid uint32) {
+	drop, isKnown := s.drops[xid]
+	if !isKnown {
+		drop = database.Drop{XID: xid, SafeTarget: s.lastCommit}
+		s.undatedXIDs = append(s.undatedXIDs, xid)
 	}
+	drop.Database = cmp.Or(oid, drop.Database)
+	s.drops[xid] = drop
+}
+
+// noteCommit notes a commit that is replayed. A replay up to its time ends with the previous commit, and thus before the
+// drops that have begun since.
+func (s *Scan) noteCommit(r record) {
+	s.lastCommit = timeOf(r).Truncate(time.Second).UTC()
+	for _, xid := range s.undatedXIDs {
+		drop := s.drops[xid]
+		drop.SafeTarget = s.lastCommit
+		s.drops[xid] = drop
+	}
+	s.undatedXIDs = s.undatedXIDs[:0]
+	delete(s.drops, r.xid())
 }
 
 // replayUpToHere moves the stop behind the current record.
-func (s *Scan) replayUpToHere() {
-	for _, xid := range s.endedXIDs {
-		delete(s.databasesByXID, xid)
-	}
-	s.stop, s.replayed, s.endedXIDs = 0, s.seen, s.endedXIDs[:0]
-}
+func (s *Scan) replayUpToHere() { s.stop, s.replayed = 0, s.seen }
 
 // Recovery returns how to replay the segments, which end on a timeline. It fails if they are damaged before the target.
 // Without a target, the replay itself shows whether it reaches their end.
@@ -151,8 +161,8 @@ func (s *Scan) Recovery(timeline int, end state.LSN) (database.Recovery, error) 
 		return recovery, damagedAt(s.next)
 	}
 	recovery.Stop, recovery.Settings = uint64(s.stop), s.replayed
-	for _, xid := range slices.Sorted(maps.Keys(s.databasesByXID)) {
-		recovery.UnfinishedDrops = append(recovery.UnfinishedDrops, database.Drop{XID: xid, Database: s.databasesByXID[xid]})
+	for _, xid := range slices.Sorted(maps.Keys(s.drops)) {
+		recovery.UnfinishedDrops = append(recovery.UnfinishedDrops, s.drops[xid])
 	}
 	return recovery, nil
 }

@@ -145,7 +145,11 @@ func TestScanListsUnfinishedDrops(t *testing.T) {
 	l.commit(4, -time.Second)
 	l.commit(3, time.Second)
 	got, err := l.scan(target)
-	if want := []database.Drop{{XID: 3, Database: 103}}; err != nil || !slices.Equal(got.UnfinishedDrops, want) {
+	want := []database.Drop{
+		{XID: 1, Database: 101, SafeTarget: target.Add(-time.Minute).UTC()},
+		{XID: 3, Database: 103, SafeTarget: target.Add(-time.Second).UTC()},
+	}
+	if err != nil || !slices.Equal(got.UnfinishedDrops, want) {
 		t.Errorf("the unfinished drops are %v, want %v; %v", got.UnfinishedDrops, want, err)
 	}
 }
