@@ -24,6 +24,7 @@ func TestRestoresInAWebRootAndOfAMember(t *testing.T) {
 	first := "-restore=" + realHost{s}.firstBackup()
 
 	s.on("m1", "echo secret >/srv/www/uploads/shell && chmod 644 /srv/www/uploads/shell")
+	s.prints(s.run("plan", first, "-only=application.uploader"), "inside a mount of site")
 	s.applies(0, first, "-only=application.uploader")
 	s.succeeds("m1", "grep -x secret /srv/www/uploads.requeen-*/shell && docker exec site grep -x kept /www/uploads/photo")
 	if seen := s.on("m1", "docker exec site grep -rs secret /www || true"); seen != "" {

@@ -76,6 +76,9 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 		what += ". " + finished
 		notice = words.Sentence(finished)
 	}
+	if readers := describeSetAsideReaders(d); readers != "" && r.ReplacesExistingData && !back && !gone {
+		what, notice = what+". "+readers, strings.TrimSpace(notice+" "+words.Sentence(readers))
+	}
 	replays := p.replaysFor(r, d)
 	if text := p.describeReplays(b, d.BackupRecord, replays); text != "" {
 		what, notice = what+"."+strings.TrimSuffix(text, "."), strings.TrimSpace(notice+text)

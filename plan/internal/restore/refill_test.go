@@ -103,6 +103,23 @@ func TestNestedDirectories(t *testing.T) {
 	}
 }
 
+func TestThePlanNamesWhoCanReadSetAsideFiles(t *testing.T) {
+	for mounted, isNamed := range map[string]bool{"/srv/www": true, "/srv/www/uploads": false, "/srv/other": false, "/": false} {
+		g := plantest.Of("nested", "", func(st *state.State) {
+			plantest.Keep(st, plantest.WithFound(st, time.Hour, "directory./srv/www/uploads m1"))
+			st.Host("m1").Storage = &state.Storage{Containers: []state.LocalContainer{
+				{Name: "site", Running: true, Mounts: []state.DataMount{{Type: state.MountBind, Source: mounted, ReadOnly: true}}},
+			}}
+		}).With(plantest.Ruled(3, plantest.AllRungs, ""))
+		g.Restore, g.Only = "latest", []string{"directory.*"}
+		p := plantest.Protected(t, g, "")
+		namesSite := func(s document.Step) bool { return strings.Contains(s.Notice, "inside a mount of site") }
+		if len(p.Steps) == 0 || slices.ContainsFunc(p.Steps, namesSite) != isNamed {
+			t.Errorf("site mounts %s, and the plan has %+v, %+v", mounted, p.Steps, p.Unmet)
+		}
+	}
+}
+
 func TestARecoveryTakesLackingDataFromAnEarlierBackup(t *testing.T) {
 	var newest, earlier state.Backup
 	g := plantest.Of("earlier", "", func(st *state.State) {
