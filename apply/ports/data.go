@@ -139,8 +139,10 @@ type Stop struct {
 	RestoreID string
 	// Holds lists, by node, what Halt takes out of use apart from the Workloads, or for longer than they are held.
 	Holds map[string][]PruneProtectionRequest
-	// GivesUpData is set if the workloads' data on the Nodes is being abandoned, so that nothing is held.
-	GivesUpData bool
+	// BestEffortOn lists the nodes on which a holder that does not start prevents nothing.
+	BestEffortOn []string
+	// Unheld may be nil. It is called before Halt for each node that lacks a holder and does not prevent the stop.
+	Unheld func(node string, cause error)
 	// Halt scales some of the services to 0, and stops some of the containers. The last call has all workloads.
 	Halt func(context.Context, Workloads) error
 	// Unsaved is called for each service or container that may lose writes; name is "" where a whole node could not
@@ -150,9 +152,6 @@ type Stop struct {
 
 // HoldsOn returns all that must be held on a node before Halt is called.
 func (s Stop) HoldsOn(node string) []PruneProtectionRequest {
-	if s.GivesUpData {
-		return nil
-	}
 	holds := slices.Clone(s.Holds[node])
 	for _, name := range s.Services {
 		holds = append(holds, PruneProtectionRequest{Service: name})

@@ -8,8 +8,12 @@ type PlaceholderContainerOwner struct {
 	TemporarilyStoppedService string // the name of a service that a run has stopped temporarily
 	RestoreID                 string // the ID of a restore, a recovery or a move
 	// PermanentlyStoppedService and PermanentlyStoppedContainer are the name of a service or container that a run has
-	// stopped permanently. A container that goes down with its Docker daemon has such a holder, too.
+	// stopped permanently.
 	PermanentlyStoppedService, PermanentlyStoppedContainer string
+	// InterruptedContainer is the name of a container that goes down with its Docker daemon, and is to run again.
+	InterruptedContainer string
+	// AbandonedMoveID is the ID of a move whose applications have run on this node, and have returned to their old ones.
+	AbandonedMoveID string
 }
 
 // RecordsOwnerAsStopped reports whether the swarm still records that the service or the restore's workloads that h identifies
@@ -27,7 +31,7 @@ func (s *Swarm) RecordsOwnerAsStopped(h PlaceholderContainerOwner) bool {
 		isScaledToZero := a.Mode == ModeReplicated && a.Replicas == 0
 		return isScaledToZero || slices.Contains(a.Constraints, UnsatisfiableStopConstraint)
 	}
-	if h.PermanentlyStoppedContainer != "" { // only the container's Docker daemon knows its state
+	if h.RestoreID == "" { // only the holder's Docker daemon knows whether it is needed
 		return false
 	}
 	if slices.ContainsFunc(s.Restores, func(r RestoreRecord) bool { return r.ID == h.RestoreID }) {

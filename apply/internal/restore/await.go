@@ -215,7 +215,8 @@ func (t *awaitTask) replaceTasksMissingNetworks(ctx context.Context, list []heal
 			t.watch.ForgetService(f.Name)
 			s := t.PortRequest()
 			s.Node, s.Host = node, t.LastObservedHost(node)
-			err = errors.Join(err, t.runner.Applications.StopTasks(ctx, s, detached[f.Name]))
+			stop := func(ctx context.Context) error { return t.runner.Applications.StopTasks(ctx, s, detached[f.Name]) }
+			err = errors.Join(err, t.runner.Services.ForStep(t.Task).HoldUpdatedServicesThen(ctx, []string{f.Name}, stop))
 		}
 		if err != nil {
 			t.Note(t.Step, "Tasks on %s may run without their networks: %s", node, runerr.OneText(err))

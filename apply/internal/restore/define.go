@@ -182,13 +182,7 @@ func (t *task) attachToNetworks(ctx context.Context) error {
 			continue
 		}
 		a := c.Attachment
-		err := t.ChangeSwarmWithRetry(ctx, "Connecting "+a.Name, func(ctx context.Context) error {
-			s := t.PortRequest()
-			if a.Node != "" {
-				s.Node, s.Host = a.Node, t.LastObservedHost(a.Node)
-			}
-			return t.runner.Applications.Connect(ctx, s, a)
-		})
+		err := t.attach(ctx, a)
 		switch {
 		case err == nil:
 			t.Note(t.Step, "Reconnected %s to network %s", a.Name, a.Network)
@@ -202,6 +196,23 @@ func (t *task) attachToNetworks(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// attach attaches a container or a service to a network. That replaces the tasks of a service.
+func (t *task) attach(ctx context.Context, a state.Attachment) error {
+	connect := func(ctx context.Context) error {
+		return t.ChangeSwarmWithRetry(ctx, "Connecting "+a.Name, func(ctx context.Context) error {
+			s := t.PortRequest()
+			if a.Node != "" {
+				s.Node, s.Host = a.Node, t.LastObservedHost(a.Node)
+			}
+			return t.runner.Applications.Connect(ctx, s, a)
+		})
+	}
+	if a.Node != "" {
+		return connect(ctx)
+	}
+	return t.services.HoldUpdatedServicesThen(ctx, []string{a.Name}, connect)
 }
 
 func guardObjects(ctx context.Context, t *task) error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -29,10 +30,10 @@ func (r *ServiceScaler) HoldWorkloadsOfStepThen(ctx context.Context, base *step.
 	case evictsTasks(s):
 		return t.holdNodeThen(ctx, ports.PruneProtectionRequest{EachService: true}, act)
 	case s.Kind == document.Rebalance:
-		return t.holdUpdatedServicesThen(ctx, []string{s.Service}, act)
+		return t.HoldUpdatedServicesThen(ctx, []string{s.Service}, act)
 	case s.Kind == document.UpdateService && s.Objects != nil:
 		names := lists.Map(s.Objects.Objects, func(o document.ObjectBack) string { return o.Name })
-		return t.holdUpdatedServicesThen(ctx, names, act)
+		return t.HoldUpdatedServicesThen(ctx, names, act)
 	}
 	return act(ctx)
 }
@@ -47,10 +48,18 @@ func evictsTasks(s document.Step) bool {
 
 // holdThen calls act once the holders run. The nodes in mustAnswer are known to run something that act ends.
 func (t *Task) holdThen(ctx context.Context, holds holdsByNode, mustAnswer []string, act func(context.Context) error) error {
-	s := ports.Stop{RunsOn: mustAnswer, Holds: holds, Halt: func(ctx context.Context, _ ports.Workloads) error { return act(ctx) }}
+	return t.holdAsRequestedThen(ctx, ports.Stop{RunsOn: mustAnswer, Holds: holds}, act)
+}
+
+// holdAsRequestedThen completes a request that has only holds, and calls act once their holders run.
+func (t *Task) holdAsRequestedThen(ctx context.Context, s ports.Stop, act func(context.Context) error) error {
+	s.Halt = func(ctx context.Context, _ ports.Workloads) error { return act(ctx) }
 	for _, h := range t.LatestObservation.Hosts {
-		if len(holds[h.Name]) > 0 {
+		if len(s.Holds[h.Name]) > 0 {
 			s.Nodes = append(s.Nodes, h.Name)
+		}
+		if slices.ContainsFunc(s.Holds[h.Name], func(r ports.PruneProtectionRequest) bool { return r.EachContainer }) {
+			t.services.rememberEarlierHolders(ctx, h.Name)
 		}
 	}
 	return t.stop(ctx, s)
@@ -81,8 +90,8 @@ func (t *Task) holdNodeThen(ctx context.Context, h ports.PruneProtectionRequest,
 	return t.holdThen(ctx, holdsByNode{host.Name: {h}}, mustAnswer, act)
 }
 
-// holdUpdatedServicesThen holds the services with volumes whose tasks an update replaces.
-func (t *Task) holdUpdatedServicesThen(ctx context.Context, names []string, act func(context.Context) error) error {
+// HoldUpdatedServicesThen calls act once the services with volumes are held whose tasks it replaces.
+func (t *Task) HoldUpdatedServicesThen(ctx context.Context, names []string, act func(context.Context) error) error {
 	swarm := t.LatestObservation.Swarm
 	names = lists.Filter(names, func(name string) bool {
 		return swarm != nil && swarm.Application(name) != nil && swarm.Application(name).HasVolume()
@@ -97,27 +106,64 @@ func (t *Task) holdUpdatedServicesThen(ctx context.Context, names []string, act 
 			return ports.PruneProtectionRequest{Service: name}
 		})
 	}
-	t.services.MarkPlaceholdersForRemoval(names...)
-	return t.holdThen(ctx, holds, runsOn, act)
+	if len(runsOn) > 0 {
+		t.services.MarkPlaceholdersForRemoval(names...)
+	}
+	s := ports.Stop{RunsOn: runsOn, Holds: holds}
+	if t.Plan.Recovery != nil { // The applications of all nodes wait for the update, and the missing holder has been noted.
+		s.BestEffortOn = runsOn
+	}
+	return t.holdAsRequestedThen(ctx, s, act)
 }
 
-// holdForRecoveryThen holds the volumes of all tasks, once for each node that answers. An engine removes its task
-// containers when it leaves its swarm, or finds itself in a new one.
+// holdForRecoveryThen holds the volumes and images of all tasks on the nodes that answer, because an engine removes its
+// task containers when it leaves its swarm, or finds itself in a new one. Where the recovery stops Docker, it also holds
+// the standalone containers. A node that has to stop before the new swarm is made needs its holders from the first step on.
+// Any other node fails only the step that ends its workloads, and is tried again before the new swarm is made.
 func (t *Task) holdForRecoveryThen(ctx context.Context, act func(context.Context) error) error {
 	if t.Step.Kind == document.AwaitServices || t.Plan.Recovery == nil || t.Plan.Recovery.Rung == document.RungStart {
 		return act(ctx)
 	}
-	protection, holds := &t.services.protection, holdsByNode{}
-	nodes := lists.Filter(t.NodesWithRunningEngine(), func(node string) bool {
-		return !slices.Contains(protection.protectedNodes, node)
-	})
-	for _, node := range nodes {
-		holds[node] = []ports.PruneProtectionRequest{{RestoreID: t.Step.Recovery, IncludesAllTaskVolumes: true}}
+	protection, effect := &t.services.protection, t.Step.Kind.Effect()
+	makeID := t.nextStepID(func(s document.Step) bool { return s.Kind.Effect() == document.SwarmMade })
+	var nodes, unheld []string
+	s := ports.Stop{Holds: holdsByNode{}, Unheld: func(node string, cause error) {
+		unheld = append(unheld, node)
+		if !slices.Contains(protection.unprotectedNodes, node) {
+			protection.unprotectedNodes = append(protection.unprotectedNodes, node)
+			t.Note(t.Step, "Do not prune %s until this run ends, because its volumes and images are not protected from a prune: %s",
+				node, runerr.OneText(cause))
+		}
+	}}
+	for _, node := range t.NodesWithRunningEngine() {
+		endsWorkloads := t.Step.Node == node &&
+			(effect == document.EngineHeld || effect == document.SwarmMade || effect == document.NodeJoins)
+		isDue := !slices.Contains(protection.unprotectedNodes, node) || endsWorkloads || effect == document.SwarmMade
+		if !isDue || slices.Contains(protection.protectedNodes, node) {
+			continue
+		}
+		nodes = append(nodes, node)
+		s.Holds[node] = []ports.PruneProtectionRequest{
+			{RestoreID: t.Step.Recovery, IncludesAllTaskVolumes: true, IncludesContainerImages: true},
+		}
+		stopID := t.nextStepID(func(s document.Step) bool { return s.Node == node && s.Kind.Effect() == document.EngineHeld })
+		if stopID != 0 {
+			s.Holds[node] = append(s.Holds[node], ports.PruneProtectionRequest{EachContainer: true})
+		}
+		if isStoppedForNewSwarm := stopID != 0 && stopID < makeID; !endsWorkloads && !isStoppedForNewSwarm {
+			s.BestEffortOn = append(s.BestEffortOn, node)
+		}
 	}
-	return t.holdThen(ctx, holds, nil, func(ctx context.Context) error {
-		protection.protectedNodes = append(protection.protectedNodes, nodes...)
+	return t.holdAsRequestedThen(ctx, s, func(ctx context.Context) error {
+		held := lists.Filter(nodes, func(node string) bool { return !slices.Contains(unheld, node) })
+		protection.protectedNodes = append(protection.protectedNodes, held...)
 		return act(ctx)
 	})
+}
+
+// nextStepID returns the ID of the first matching step that is not done, or 0.
+func (t *Task) nextStepID(matches func(document.Step) bool) int {
+	return lists.Find(t.Plan.Steps, func(s document.Step) bool { return matches(s) && !t.Journal.Done(s.ID) }).ID
 }
 
 // HoldContainersThen calls act once the volumes of standalone containers on the step's node are held.

@@ -25,7 +25,11 @@ import (
 type pruneProtection struct {
 	// scaledServices lists the services that this run has scaled or evicted. Their holders may be from an earlier run.
 	scaledServices []string
-	protectedNodes []string // protectedNodes lists the nodes on which this run protects the volumes of all tasks.
+	// protectedNodes lists the nodes on which this run's recovery holds all tasks, and unprotectedNodes those on which
+	// that has failed at least once.
+	protectedNodes, unprotectedNodes []string
+	// earlierHolders has a key for each node whose containers this run interrupts, with the holders that it found there.
+	earlierHolders map[string][]state.PlaceholderContainerOwner
 }
 
 // NotePruneProtectionFailure emits a note that something which the run has restored got no holder. The run continues,
@@ -99,15 +103,23 @@ func (r *ServiceScaler) ReleaseHolders(ctx context.Context, wait bool) {
 	owners := lists.AppendIfAbsent(nil, slices.Concat(held...)...)
 	unneeded, lacking := r.ownersWhoseServicesHaveTasks(ctx, r.ownersNoLongerKeptStopped(ctx, owners), wait)
 	isStillNeeded := r.holdersThatNodesNeed(ctx, unneeded)
-	failed = append(failed, ForEachNodeConcurrently(nodes, func(i int, node string) error {
+	missing := make([][]state.Debt, len(nodes))
+	failed = append(failed, ForEachNodeConcurrently(nodes, func(i int, node string) (err error) {
 		released := lists.Filter(held[i], func(h state.PlaceholderContainerOwner) bool {
 			return slices.Contains(unneeded, h) && !isStillNeeded(node, h)
 		})
 		if len(released) == 0 {
 			return nil
 		}
-		return r.Stopper.ReleaseHolders(ctx, node, released)
+		if err := r.Stopper.ReleaseHolders(ctx, node, released); err != nil {
+			return err
+		}
+		missing[i], err = r.checksForContainersNotBack(ctx, node, released)
+		return err
 	})...)
+	if debts := slices.Concat(missing...); len(debts) > 0 {
+		r.AddPendingChecks(ctx, debts...)
+	}
 	for _, err := range failed {
 		r.Emit(ports.Event{
 			Type: ports.Note,

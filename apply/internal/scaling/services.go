@@ -103,16 +103,22 @@ func (t *Task) ChangeService(
 }
 
 // AdaptServiceIfExists applies a change to one service, and returns descriptions of what was changed. A service that no longer
-// exists is not an error.
+// exists is not an error. A change that replaces tasks is made once the service is held.
 func (t *Task) AdaptServiceIfExists(
 	ctx context.Context,
 	doing, name string,
 	change ports.Adaptation,
 ) (changes []string, err error) {
-	err = t.ChangeService(ctx, doing+" service "+name, name, func(ctx context.Context, s ports.Shape) (err error) {
-		change.Shape = s
-		changes, err = t.services.Applications.AdaptService(ctx, change)
-		return err
+	var replaced []string
+	if change.Tie == nil && !change.Stop { // A tie leaves the tasks alone, and a permanent stop has its own holder.
+		replaced = []string{name}
+	}
+	err = t.HoldUpdatedServicesThen(ctx, replaced, func(ctx context.Context) error {
+		return t.ChangeService(ctx, doing+" service "+name, name, func(ctx context.Context, s ports.Shape) (err error) {
+			change.Shape = s
+			changes, err = t.services.Applications.AdaptService(ctx, change)
+			return err
+		})
 	})
 	if runerr.IsA[*ports.NoServiceError](err) {
 		return changes, nil

@@ -38,20 +38,28 @@ func (c *cutOverRun) StopNew(ctx context.Context, m *state.Move) error {
 					" back, then: requeen abandon. If that host is off and stays off: requeen abandon -move"}
 		}
 	}
-	if !m.Whole {
-		err = errors.Join(c.oldSwarmEffects.StopWorkloads(ctx, m, reached, true, c.noteDatabaseSaveFailure),
-			c.drainNewNodes(ctx, m))
-	}
-	for _, name := range reached {
-		at := ports.Shape{Cluster: view.Config().Cluster.Name, Node: name, Token: max(locking.HighestRunTokenOnHosts(st), 1),
-			Host: *st.Host(name)}
-		err = errors.Join(err, c.mover.swarmEffects(view, c.swarmID).ClearTargetNode(ctx, m, at))
-	}
+	newNodes := c.mover.swarmEffects(view, c.swarmID)
+	err = newNodes.HoldTargetVolumesThen(ctx, m, reached, c.noteUnheldTarget, func(ctx context.Context) (err error) {
+		if !m.Whole {
+			err = errors.Join(c.oldSwarmEffects.StopWorkloads(ctx, m, reached, true, c.noteDatabaseSaveFailure),
+				c.drainNewNodes(ctx, m))
+		}
+		for _, name := range reached {
+			at := ports.Shape{Cluster: view.Config().Cluster.Name, Node: name, Token: max(locking.HighestRunTokenOnHosts(st), 1),
+				Host: *st.Host(name)}
+			err = errors.Join(err, newNodes.ClearTargetNode(ctx, m, at))
+		}
+		return err
+	})
 	if m.Whole && err == nil {
 		c.removeVolumeHolderContainers(ctx, m, view, reached)
 		err = c.removeSchedules(ctx, view, reached)
 	}
 	return err
+}
+
+func (c *cutOverRun) noteUnheldTarget(node string, cause error) {
+	c.printNote("the data written on " + node + " is not protected from a prune: " + diag.Hide(cause.Error()))
 }
 
 // didDockerAnswer reports whether the Docker daemon of a node answered in an observation.

@@ -93,7 +93,11 @@ func TestMoveWithinASwarm(t *testing.T) {
 	client.forgets(next)
 	client.servedBy("m1")
 	s.hasNodes("m1", "m1 w1")
-	s.hasNoHolders("m1", "w1", next)
+	s.hasNoHolders("m1", "w1")
+	const listVolumes = "docker volume ls -q --filter name=notes"
+	if before := s.on(next, listVolumes); before == "" || s.on(next, "{ "+pruneAll+"; } >/dev/null; "+listVolumes) != before {
+		t.Errorf("a prune after the return has deleted the volumes %q on %s", before, next)
+	}
 
 	s.prints(s.does(cutOver...), "node.hostname=="+next)
 	client.servedBy(next)

@@ -36,6 +36,8 @@ const (
 	restoreHolderLabelPrefix          = "restore "
 	stoppedServiceHolderLabelPrefix   = "stopped service "
 	stoppedContainerHolderLabelPrefix = "stopped container "
+	interruptedHolderLabelPrefix      = "interrupted container "
+	abandonedMoveHolderLabelPrefix    = "abandoned move "
 
 	// holderVolumesMountPath is the directory in a holder container below which the protected volumes are mounted.
 	holderVolumesMountPath = "/.requeen-volumes"
@@ -51,7 +53,7 @@ const (
 	holderListTimeout = 20 * time.Second
 )
 
-// ErrNoHolder means that a Docker daemon answers, but does not start a holder for something that needs one.
+// ErrNoHolder means that a Docker daemon answers, but does not start a holder for a workload that runs there.
 var ErrNoHolder = errors.New("no holder has started")
 
 // PruneProtection lists volumes and images to protect from `docker system prune`, and the service, container or restore for which
@@ -60,7 +62,9 @@ type PruneProtection struct {
 	Owner state.PlaceholderContainerOwner
 	// ContainerNames names standalone containers whose volumes are protected.
 	ContainerNames []string
-	// IncludesContainerImages also protects the images of Containers.
+	// ServiceNames names services whose containers' volumes are protected.
+	ServiceNames []string
+	// IncludesContainerImages also protects the images of all containers whose volumes are protected.
 	IncludesContainerImages bool
 	// IncludesAllTaskVolumes protects the volumes of all services' containers.
 	IncludesAllTaskVolumes bool
@@ -81,16 +85,41 @@ func (h PruneProtection) perOwner(all []container.Summary) (holds []PruneProtect
 	var services []string
 	for _, s := range all {
 		switch service := s.Labels[labelServiceName]; {
-		case isHolderContainer(s) || s.State == container.StateExited || s.State == container.StateDead:
+		case isHolderContainer(s) || hasEnded(s):
 		case service != "" && h.EachService && !slices.Contains(services, service):
 			services = append(services, service)
 			holds = append(holds, PruneProtection{Owner: state.PlaceholderContainerOwner{TemporarilyStoppedService: service}})
 		case service == "" && h.EachContainer && s.State != container.StateCreated:
-			holds = append(holds, PruneProtection{Owner: state.PlaceholderContainerOwner{PermanentlyStoppedContainer: nameOf(s)},
+			holds = append(holds, PruneProtection{Owner: state.PlaceholderContainerOwner{InterruptedContainer: nameOf(s)},
 				ContainerNames: []string{nameOf(s)}, IncludesContainerImages: true})
 		}
 	}
 	return holds
+}
+
+func hasEnded(s container.Summary) bool {
+	return s.State == container.StateExited || s.State == container.StateDead
+}
+
+// covers reports whether a container is one of those whose volumes are protected.
+func (h PruneProtection) covers(s container.Summary) bool {
+	service := s.Labels[labelServiceName]
+	if service == "" {
+		return slices.Contains(h.ContainerNames, nameOf(s))
+	}
+	return h.IncludesAllTaskVolumes || slices.Contains(h.ServiceNames, service) ||
+		service == h.Owner.TemporarilyStoppedService || service == h.Owner.PermanentlyStoppedService
+}
+
+// lastingOwner returns the owner of a holder. Nobody expects a container back that Docker removes when it stops (--rm).
+func (c *Client) lastingOwner(ctx context.Context, owner state.PlaceholderContainerOwner) state.PlaceholderContainerOwner {
+	if name := owner.InterruptedContainer; name != "" {
+		one, err := c.api.ContainerInspect(ctx, name)
+		if errdefs.IsNotFound(err) || err == nil && one.HostConfig.AutoRemove {
+			return state.PlaceholderContainerOwner{PermanentlyStoppedContainer: name}
+		}
+	}
+	return owner
 }
 
 // SleepProgramFinder returns the host's sleep executable, which an idle holder container runs. It is called only if a
@@ -112,6 +141,10 @@ func holderLabelValue(owner state.PlaceholderContainerOwner) string {
 		return stoppedServiceHolderLabelPrefix + owner.PermanentlyStoppedService
 	case owner.PermanentlyStoppedContainer != "":
 		return stoppedContainerHolderLabelPrefix + owner.PermanentlyStoppedContainer
+	case owner.InterruptedContainer != "":
+		return interruptedHolderLabelPrefix + owner.InterruptedContainer
+	case owner.AbandonedMoveID != "":
+		return abandonedMoveHolderLabelPrefix + owner.AbandonedMoveID
 	}
 	return restoreHolderLabelPrefix + owner.RestoreID
 }
@@ -123,7 +156,7 @@ func pruneProtectionOwnerOf(s container.Summary) (state.PlaceholderContainerOwne
 	name := label[strings.LastIndexByte(label, ' ')+1:]
 	owners := []state.PlaceholderContainerOwner{
 		{TemporarilyStoppedService: name}, {RestoreID: name}, {PermanentlyStoppedService: name},
-		{PermanentlyStoppedContainer: name},
+		{PermanentlyStoppedContainer: name}, {InterruptedContainer: name}, {AbandonedMoveID: name},
 	}
 	owner := lists.Find(owners, func(o state.PlaceholderContainerOwner) bool { return holderLabelValue(o) == label })
 	return owner, owner != state.PlaceholderContainerOwner{}
@@ -131,7 +164,7 @@ func pruneProtectionOwnerOf(s container.Summary) (state.PlaceholderContainerOwne
 
 func holderOwnerName(owner state.PlaceholderContainerOwner) string {
 	return cmp.Or(owner.TemporarilyStoppedService, owner.PermanentlyStoppedService,
-		owner.PermanentlyStoppedContainer, owner.RestoreID)
+		owner.PermanentlyStoppedContainer, owner.InterruptedContainer, owner.AbandonedMoveID, owner.RestoreID)
 }
 
 // ProtectFromPrune protects volumes and images from a prune by starting idle holder containers that use them. It keeps
@@ -146,7 +179,8 @@ func (c *Client) ProtectFromPrune(ctx context.Context, sleep SleepProgramFinder,
 	}
 	slices.SortFunc(all, func(a, b container.Summary) int { return cmp.Compare(b.Created, a.Created) })
 	holds := slices.Concat(lists.Map(requests, func(h PruneProtection) []PruneProtection { return h.perOwner(all) })...)
-	err = errors.Join(parallel.Map(holds, maxParallelHolderOperations, func(h PruneProtection) error {
+	return errors.Join(parallel.Map(holds, maxParallelHolderOperations, func(h PruneProtection) error {
+		h.Owner = c.lastingOwner(ctx, h.Owner)
 		holders := containersWithLabel(all, state.HolderLabel, holderLabelValue(h.Owner))
 		running := lists.Filter(holders, func(s container.Summary) bool {
 			return s.State == container.StateRunning
@@ -158,12 +192,13 @@ func (c *Client) ProtectFromPrune(ctx context.Context, sleep SleepProgramFinder,
 					return c.startHolderIfUnprotected(ctx, h.Owner, content, running, sleep)
 				})
 			})
-		return errors.Join(imagesErr, errors.Join(contentErrs...))
+		err := errors.Join(imagesErr, errors.Join(contentErrs...))
+		runsHere := slices.ContainsFunc(all, func(s container.Summary) bool { return h.covers(s) && !hasEnded(s) })
+		if err != nil && runsHere && ctx.Err() == nil && !errors.Is(err, ErrUnreachable) {
+			return &noHolderError{err}
+		}
+		return err
 	})...)
-	if err != nil && ctx.Err() == nil && !errors.Is(err, ErrUnreachable) {
-		return &noHolderError{err}
-	}
-	return err
 }
 
 // noHolderError marks an error as ErrNoHolder without changing its text.
@@ -186,10 +221,7 @@ func (h PruneProtection) objectsPerHolder(all []container.Summary) []pruneProtec
 	if service := h.Owner.PermanentlyStoppedService; service != "" {
 		return []pruneProtectedObjects{{volumes: volumeNamesOfService(all, service, h.Volumes)}}
 	}
-	users := lists.Filter(all, func(s container.Summary) bool {
-		isTask := s.Labels[labelServiceName] != ""
-		return slices.Contains(h.ContainerNames, nameOf(s)) || (h.IncludesAllTaskVolumes && isTask)
-	})
+	users := lists.Filter(all, h.covers)
 	if h.IncludesContainerImages {
 		return lists.Map(words.GroupBy(users, func(s container.Summary) string { return s.ImageID }), firstImageAndAllVolumes)
 	}
@@ -381,22 +413,44 @@ func (c *Client) listHolderContainers(ctx context.Context) ([]container.Summary,
 	return callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true, Filters: labelled})
 }
 
-// ReleasePruneProtection removes the holder containers of the given owners, but not their volumes. It keeps the holder of a
-// container that a run has left stopped, as long as that container exists and is still stopped.
+// isHolderNeeded reports whether the state of the Docker daemon's containers keeps a holder from being released.
+func isHolderNeeded(holder container.Summary, owner state.PlaceholderContainerOwner, all []container.Summary) bool {
+	isRunning := func(s container.Summary) bool { return !hasEnded(s) && s.State != container.StateCreated }
+	running := lists.Filter(all, func(s container.Summary) bool { return isRunning(s) && !isHolderContainer(s) })
+	usedVolumes := volumesMountedBy(running)
+	volumes := volumesOf(holder.Mounts)
+	hasUnusedVolume := slices.ContainsFunc(volumes, func(name string) bool { return !slices.Contains(usedVolumes, name) })
+	switch {
+	case owner.PermanentlyStoppedContainer != "":
+		return slices.ContainsFunc(all, func(s container.Summary) bool {
+			return nameOf(s) == owner.PermanentlyStoppedContainer && !isRunning(s)
+		})
+	case owner.InterruptedContainer != "":
+		name := owner.InterruptedContainer
+		stoppedLabel := holderLabelValue(state.PlaceholderContainerOwner{PermanentlyStoppedContainer: name})
+		isLeftStopped := len(containersWithLabel(all, state.HolderLabel, stoppedLabel)) > 0
+		if isLeftStopped || slices.Contains(lists.Map(running, nameOf), name) {
+			return false
+		}
+		isImageUsed := slices.ContainsFunc(running, func(s container.Summary) bool { return s.ImageID == holder.ImageID })
+		return hasUnusedVolume || len(volumes) == 0 && !isImageUsed
+	}
+	return owner.AbandonedMoveID != "" && hasUnusedVolume
+}
+
+// ReleasePruneProtection removes the holder containers of the given owners, but not their volumes. It keeps the holder
+//   - of a container that a run has left stopped, as long as that container exists and is still stopped,
+//   - of an interrupted container, until a container of that name runs or others use its volumes, even if a prune has
+//     removed the container,
+//   - of an abandoned move, until running containers use its volumes.
 func (c *Client) ReleasePruneProtection(ctx context.Context, owners []state.PlaceholderContainerOwner) error {
-	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
+	all, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
 		return err
 	}
-	stopped := lists.Map(lists.Filter(list, func(s container.Summary) bool {
-		return s.State == container.StateExited || s.State == container.StateCreated
-	}), nameOf)
-	released := lists.Filter(owners, func(o state.PlaceholderContainerOwner) bool {
-		return !slices.Contains(stopped, o.PermanentlyStoppedContainer)
-	})
-	labels := lists.Map(released, holderLabelValue)
-	list = lists.Filter(list, func(s container.Summary) bool {
-		return slices.Contains(labels, s.Labels[state.HolderLabel])
+	list := lists.Filter(all, func(s container.Summary) bool {
+		owner, isHolder := pruneProtectionOwnerOf(s)
+		return isHolder && slices.Contains(owners, owner) && !isHolderNeeded(s, owner, all)
 	})
 	return errors.Join(parallel.Map(list, maxParallelHolderOperations, func(s container.Summary) error {
 		return c.do(ctx, "remove "+nameOf(s), func(ctx context.Context) error {

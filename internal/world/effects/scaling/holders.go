@@ -1,7 +1,6 @@
 package scaling
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -27,21 +26,32 @@ func holderContainersTimeout(workloads int) time.Duration {
 // assumedWorkloadsPerNode determines the timeout for holding all workloads of a node, whose number only its engine knows.
 const assumedWorkloadsPerNode = 50
 
-// holdBeforeStop starts the holders that a stop needs on all its nodes. A node that does not answer is passed over,
-// unless something is known to stop there.
+// holdBeforeStop starts the holders that a stop needs on all its nodes. A node whose holders don't start is passed
+// over, unless the caller or the node's engine knows of a running workload that would stop there.
 func (scaler *Scaler) holdBeforeStop(ctx context.Context, s ports.Stop) error {
 	failures := parallel.Map(s.Nodes, parallel.Unlimited, func(node string) error {
-		err := scaler.startHolders(ctx, node, s.HoldsOn(node))
-		if err == nil || !errors.Is(err, engine.ErrNoHolder) && !slices.Contains(s.RunsOn, node) {
-			return nil
-		}
-		return diag.Diagnostic{Severity: diag.Error, Code: diag.NoHolder, Node: node,
-			Summary: "The volumes and images on " + node + " can't be protected from a prune",
-			Detail: "The idle container that keeps them in use did not start, so the step has stopped nothing: " +
-				words.Sentence(diag.Hide(strings.ReplaceAll(err.Error(), "\n", "; "))),
-			Remedy: diag.Remedy(diag.NoHolder)}
+		return scaler.startHolders(ctx, node, s.HoldsOn(node))
 	})
-	return cmp.Or(ctx.Err(), cmp.Or(failures...))
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	for i, node := range s.Nodes {
+		err := failures[i]
+		endsWorkload := errors.Is(err, engine.ErrNoHolder) || slices.Contains(s.RunsOn, node)
+		if err != nil && endsWorkload && !slices.Contains(s.BestEffortOn, node) {
+			return diag.Diagnostic{Severity: diag.Error, Code: diag.NoHolder, Node: node,
+				Summary: "The volumes and images on " + node + " can't be protected from a prune",
+				Detail: "The idle container that keeps them in use did not start, so the step has stopped nothing: " +
+					words.Sentence(diag.Hide(strings.ReplaceAll(err.Error(), "\n", "; "))),
+				Remedy: diag.Remedy(diag.NoHolder)}
+		}
+	}
+	for i, node := range s.Nodes {
+		if failures[i] != nil && s.Unheld != nil {
+			s.Unheld(node, failures[i])
+		}
+	}
+	return nil
 }
 
 // StartHolders starts idle containers on a node that keep the volumes and images in h in use, so that a prune does not
@@ -61,13 +71,13 @@ func (scaler *Scaler) startHolders(ctx context.Context, node string, requests []
 	workloads := 0
 	holds := lists.Map(requests, func(h ports.PruneProtectionRequest) engine.PruneProtection {
 		workloads += max(1, len(h.ContainerNames)+len(h.LoadedImages))
-		if h.EachService || h.EachContainer {
+		if h.EachService || h.EachContainer || h.IncludesAllTaskVolumes {
 			workloads += assumedWorkloadsPerNode
 		}
 		return engine.PruneProtection{
 			Owner: h.Owner(), ContainerNames: h.ContainerNames, IncludesContainerImages: h.IncludesContainerImages,
 			IncludesAllTaskVolumes: h.IncludesAllTaskVolumes, Volumes: h.Volumes, UnusedLoadedImageRefs: h.LoadedImages,
-			EachService: h.EachService, EachContainer: h.EachContainer,
+			EachService: h.EachService, EachContainer: h.EachContainer, ServiceNames: h.ServiceNames,
 		}
 	})
 	timeout := reach.SlowEngineCallTimeout + holderContainersTimeout(workloads) // a prune may cause several attempts

@@ -105,8 +105,8 @@ const moveWorkloadStopTimeout = 15 * time.Minute
 
 // StopWorkloads stops the move's services, and those of its standalone containers that are on the given nodes, and waits until
 // the tasks have ended. It marks the services so that no other run scales them up. It calls onUnsaved for each workload
-// that may lose writes, like ports.Stop.Unsaved. A return to the old nodes gives up the data on the new ones, so a new
-// node that can't start a holder does not prevent it.
+// that may lose writes, like ports.Stop.Unsaved. A new node that can't start a holder does not prevent a return to the
+// old ones.
 func (s MoveOperations) StopWorkloads(
 	ctx context.Context, m *state.Move, nodes []string, isReturn bool, onUnsaved func(string, error) error,
 ) error {
@@ -137,8 +137,11 @@ func (s MoveOperations) StopWorkloads(
 				})
 		})...)
 	}
-	err := s.effects.Scaling.Stop(ctx, ports.Stop{Workloads: all, Nodes: nodes, RunsOn: nodes, RestoreID: m.ID,
-		GivesUpData: isReturn, Unsaved: onUnsaved, Halt: halt})
+	stop := ports.Stop{Workloads: all, Nodes: nodes, RunsOn: nodes, RestoreID: m.ID, Unsaved: onUnsaved, Halt: halt}
+	if isReturn {
+		stop.BestEffortOn = nodes
+	}
+	err := s.effects.Scaling.Stop(ctx, stop)
 	for until := time.Now().Add(moveWorkloadStopTimeout); err == nil; err = wait.Sleep(ctx, taskPollInterval) {
 		haveEnded, seen, err := s.effects.Scaling.Withheld(ctx, ports.DataRestore{Shape: s.swarm, Services: all.Services})
 		switch {
@@ -151,6 +154,25 @@ func (s MoveOperations) StopWorkloads(
 		}
 	}
 	return err
+}
+
+// HoldTargetVolumesThen calls stop once the volumes are held that a return leaves on the given target nodes. Their
+// holders outlast the return. It calls onUnheld for each node on which they don't start, and calls stop all the same.
+func (s MoveOperations) HoldTargetVolumesThen(
+	ctx context.Context, m *state.Move, nodes []string, onUnheld func(string, error), stop func(context.Context) error,
+) error {
+	holds, successors := map[string][]ports.PruneProtectionRequest{}, m.Successors()
+	for _, node := range nodes {
+		isRestoredHere := func(o state.MovedContainer) bool { return o.IsHeld && successors[o.Node] == node }
+		holds[node] = []ports.PruneProtectionRequest{{
+			AbandonedMoveID:        m.ID,
+			ServiceNames:           lists.Map(m.Stopped(), func(o state.MovedService) string { return o.Name }),
+			ContainerNames:         containerNames(lists.Filter(m.Containers, isRestoredHere)),
+			IncludesAllTaskVolumes: m.Whole || m.ReplacesNodes(),
+		}}
+	}
+	return s.effects.Scaling.Stop(ctx, ports.Stop{Nodes: nodes, BestEffortOn: nodes, Holds: holds, Unheld: onUnheld,
+		Halt: func(ctx context.Context, _ ports.Workloads) error { return stop(ctx) }})
 }
 
 // SetPlacementConstraints sets the placement constraints of each service in the move to what constraintsOf returns for that
