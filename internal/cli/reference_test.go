@@ -30,10 +30,23 @@ func TestCommandsPageIsFresh(t *testing.T) {
 	isLab := func(p *page) bool { return p.Name == "lab" }
 	lab := lists.Find(root.Commands, isLab)
 	root.Commands = slices.DeleteFunc(root.Commands, isLab)
+	root.each(func(p *page) { p.Flags = flagsForUsers(p.Flags) })
 	golden(t, "../../docs/reference/commands.md", commandsReference(root))
 	var b strings.Builder
 	lab.each(func(p *page) { referencePage(&b, p, paragraphs(p.whole()), nil) })
 	golden(t, "../lab/commands.md", labHead+b.String())
+}
+
+// flagsForUsers omits the flags that only schedules pass. It also removes the condition from those that make a plan,
+// so that they are shared with requeen plan.
+func flagsForUsers(flags []flagRow) (kept []flagRow) {
+	for _, f := range flags {
+		if !strings.HasPrefix(f.Usage, "for schedules:") {
+			f.Usage = strings.TrimPrefix(f.Usage, "without FILE: ")
+			kept = append(kept, f)
+		}
+	}
+	return kept
 }
 
 // commandsReference is docs/reference/commands.md: every command, in the order of the help.
@@ -42,7 +55,8 @@ func commandsReference(root *page) string {
 	b.WriteString(referenceHead)
 	shared := sharedFlags(root)
 	root.each(func(p *page) { referencePage(&b, p, introduction(p), shared) })
-	b.WriteString("\n## Shared flags\n" + flagTable(shared))
+	b.WriteString("\n## Shared flags\n\nThe flags that choose what is planned can't be combined with a plan file.\n" +
+		flagTable(shared))
 	b.WriteString("\n## Environment\n\n" + variableTable())
 	return b.String()
 }
