@@ -49,12 +49,12 @@ func flagsForUsers(flags []flagRow) (kept []flagRow) {
 	return kept
 }
 
-// commandsReference is docs/reference/commands.md: every command, in the order of the help.
+// commandsReference is docs/reference/commands.md: the flags and examples of every command.
 func commandsReference(root *page) string {
 	var b strings.Builder
 	b.WriteString(referenceHead)
 	shared := sharedFlags(root)
-	root.each(func(p *page) { referencePage(&b, p, introduction(p), shared) })
+	root.each(func(p *page) { referencePage(&b, p, []string{p.Short + "."}, shared) })
 	b.WriteString("\n## Shared flags\n\nThe flags that choose what is planned can't be combined with a plan file.\n" +
 		flagTable(shared))
 	b.WriteString("\n## Environment\n\n" + variableTable())
@@ -85,15 +85,6 @@ func sharedFlags(root *page) (shared []flagRow) {
 	})
 	slices.SortStableFunc(shared, func(a, b flagRow) int { return strings.Compare(a.Name, b.Name) })
 	return slices.CompactFunc(shared, func(a, b flagRow) bool { return a.Name == b.Name })
-}
-
-// introduction returns the first paragraph of a command's help, with the list that follows it.
-func introduction(p *page) []string {
-	parts := paragraphs(p.Text)
-	if len(parts) > 1 && isLiteral(parts[1]) {
-		return parts[:2]
-	}
-	return parts[:1]
 }
 
 func referencePage(b *strings.Builder, p *page, text []string, shared []flagRow) {

@@ -27,11 +27,15 @@ func TestReferenceIsFresh(t *testing.T) {
 func TestCodesAreWholeAndUnique(t *testing.T) {
 	form := regexp.MustCompile(`^RQ[1-9][0-9]{2}$`)
 	seen := map[string]bool{}
+	page, guide := reference(), Guide()
 	for _, c := range Codes() {
 		if !form.MatchString(c.ID) || seen[c.ID] {
 			t.Errorf("%q is no code, or stands twice", c.ID)
 		}
 		seen[c.ID] = true
+		if !strings.Contains(page, "| "+c.ID+" |") || !strings.Contains(guide, "## "+c.ID+": ") {
+			t.Errorf("the page or the guide lacks %s", c.ID)
+		}
 		for _, text := range []string{c.Title, c.Meaning, c.Remedy, string(c.Class)} {
 			if strings.TrimSpace(text) == "" {
 				t.Errorf("%s lacks its title, meaning, remedy or class", c.ID)
@@ -58,9 +62,14 @@ func reference() string {
 	var b strings.Builder
 	b.WriteString("# RQ codes\n\n<!-- Generated from the table in codes.go; don't edit. -->\n\n" +
 		"`requeen explain RQ188` prints what a code means and what to do, and `requeen explain codes` prints that " +
-		"for all.\n\n" + classesMarkdown + "\n| code | class | title |\n|---|---|---|\n")
-	for _, c := range Codes() {
-		fmt.Fprintf(&b, "| %s | %s | %s |\n", c.ID, c.Class, c.Title)
+		"for all.\n")
+	for _, group := range classMeanings {
+		fmt.Fprintf(&b, "\n## Class: %s\n\n%s\n\n| code | title |\n|---|---|\n", group.class, group.meaning)
+		for _, c := range Codes() {
+			if c.Class == group.class {
+				fmt.Fprintf(&b, "| %s | %s |\n", c.ID, c.Title)
+			}
+		}
 	}
 	return b.String()
 }
