@@ -68,13 +68,13 @@ func TestStopsUnderAPruneLoop(t *testing.T) {
 	s.on("m1", "docker volume create unused")
 	s.succeeds("m1", "! docker volume inspect unused")
 	s.on("m1", "docker volume inspect once && docker image inspect localhost/once:1")
-	s.applies(0, "-restore=latest", "-only=container.once@m1", "-skip-backup")
+	s.applies(0, "-restore=latest", "-only=container.once@m1")
 	s.succeeds("m1", "docker exec once grep -x kept /once/value")
 	s.on("m1", "docker update --restart always once")
 	has("a backup that stops Docker", "1 1")
 
 	writes("2")
-	s.applies(0, "-restore=latest", "-only=volume.rows,volume.notes", "-skip-backup")
+	s.applies(0, "-restore=latest", "-only=volume.rows,volume.notes")
 	has("a restore", "1 1")
 
 	writes("3")
@@ -93,7 +93,7 @@ func TestStopsUnderAPruneLoop(t *testing.T) {
 	has("a reboot", "3 3")
 
 	writes("4")
-	s.applies(0, "-restore=latest", "-only=swarm", "-skip-backup") // it restores neither volumes nor images
+	s.applies(0, "-restore=latest", "-only=swarm") // it restores neither volumes nor images
 	has("a recovery", "4 4")
 
 	s.edit(`node "w1" {`, "node \"w1\" {\n takes = [\"site\"]")
