@@ -132,7 +132,7 @@ func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed revie
 			Effects: effects, ExpectedOutcome: expected, Markdown: page.Markdown(),
 			HasSteps: len(p.Steps) > 0, PlannedAt: p.PlannedAt,
 		}
-		planned.OnlyRestoresOrBacksUp = !review.AppliesConfiguration(p)
+		planned.OmitsConfiguration = len(p.Targets) > 0 || !review.AppliesConfiguration(p)
 		planned.ConfigInputFiles = configurationFilePaths(a.Config())
 		if until := p.BegunUntil(); !until.IsZero() {
 			planned.Lifetime = until.Sub(p.PlannedAt)

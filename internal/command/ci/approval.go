@@ -101,7 +101,7 @@ func (r *Runner) findApprover(
 // approval covers no change of hooks, schedule.environment or direct that an earlier merge has made.
 func (r *Runner) whyEarlierMergesNeedOwnApproval(ctx context.Context, m plannedMerge) (string, error) {
 	var problems []string
-	for _, merge := range m.earlierUnappliedMerges {
+	for _, merge := range m.allUnappliedMerges {
 		if !merge.mayNeedOwnApprovalIn(m.plan, m.request) {
 			continue
 		}

@@ -55,9 +55,9 @@ type Plan struct {
 	// ConfigInputFiles lists the files that the configuration reads, relative to its directory.
 	ConfigInputFiles []string
 	HasSteps         bool
-	// OnlyRestoresOrBacksUp is set if the plan only restores the parts, or makes the backups, that its request names.
-	OnlyRestoresOrBacksUp bool
-	PlannedAt             time.Time
+	// OmitsConfiguration is set if the plan is limited to the targets, restores or backups that its request names.
+	OmitsConfiguration bool
+	PlannedAt          time.Time
 	// Lifetime is how long after PlannedAt an apply may start. It is 0 if the plan does not expire.
 	Lifetime time.Duration
 }

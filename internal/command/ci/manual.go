@@ -154,7 +154,7 @@ func (r *Runner) planOrApplyManualRun(ctx context.Context) error {
 		reviewed.Deletions = nil
 	}
 	for _, merge := range waiting {
-		merge.comment.OmitsConfiguration = p.OnlyRestoresOrBacksUp
+		merge.comment.OmitsConfiguration = p.OmitsConfiguration
 	}
 	return r.applyManually(ctx, waiting, reviewed)
 }

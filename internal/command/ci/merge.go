@@ -51,8 +51,9 @@ type plannedMerge struct {
 	request      Request
 	plan         *Plan
 	planResult   Result
-	// earlierUnappliedMerges lists the earlier merges whose changes the plan may contain.
-	earlierUnappliedMerges []unappliedMerge
+	// allUnappliedMerges lists the earlier merges that are unapplied, and earlierUnappliedMerges those of them whose
+	// changes the plan may apply.
+	allUnappliedMerges, earlierUnappliedMerges []unappliedMerge
 }
 
 // planAndApplyOrRefuseMerge plans a merged pull request, and applies or refuses the plan.
@@ -97,13 +98,13 @@ func (r *Runner) planAndApplyOrRefuseMerge(ctx context.Context, pull forge.PullR
 		return err
 	}
 	c.EarlierRequestsConcluded = len(unfinished) == 0
-	earlier, err := r.findEarlierMergesInPlan(ctx, pull, p)
+	earlier, err := r.findUnappliedMergesBefore(ctx, pull, request, p)
 	if err != nil {
 		return err
 	}
 	return r.applyIfApproved(ctx, plannedMerge{
 		pull: pull, comment: c, requestFiles: files, request: request,
-		plan: p, planResult: result, earlierUnappliedMerges: earlier,
+		plan: p, planResult: result, allUnappliedMerges: earlier, earlierUnappliedMerges: mergesInPlan(earlier, p),
 	})
 }
 
@@ -189,7 +190,7 @@ const applyingMessage = "If no job is running, the job was killed before it coul
 	"Rerun the merge's job to see the remaining steps."
 
 func (r *Runner) applyAndReport(ctx context.Context, m plannedMerge, approved review.Effects) error {
-	m.comment.OmitsConfiguration = m.plan.OnlyRestoresOrBacksUp
+	m.comment.OmitsConfiguration = m.plan.OmitsConfiguration
 	if err := r.writeComment(ctx, m.comment, statusApplying, applyingMessage); err != nil {
 		return err
 	}

@@ -152,12 +152,12 @@ func (r *Runner) warnIfNoApprovalCounts(ctx context.Context, pull forge.PullRequ
 // commentOnUnrelatedEffects writes the comment of a pull request that has not caused the effects of its plan. The record
 // gets no effects, so an approval of this pull request covers none.
 func (r *Runner) commentOnUnrelatedEffects(ctx context.Context, c *comment, p *Plan, output string) error {
-	earlier, err := r.findEarlierMergesInPlan(ctx, placeholderPullMergedAt(r.Forge.ServerTime()), p)
+	earlier, err := r.findUnappliedMergesBefore(ctx, placeholderPullMergedAt(r.Forge.ServerTime()), nil, p)
 	if err != nil {
 		return err
 	}
 	message := driftMessage
-	if len(earlier) > 0 {
+	if earlier = mergesInPlan(earlier, p); len(earlier) > 0 {
 		message = describeUnappliedMerges(earlier) + "\nThis pull request changes neither the configuration nor a " +
 			"request. If those changes are still unapplied at its merge, its job applies them with their own " +
 			"approvals, or fails."

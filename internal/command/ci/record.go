@@ -62,7 +62,7 @@ type record struct {
 	WrittenAt time.Time `json:"written_at"`
 	// PlanBytes is the length of the plan at the end of the comment.
 	PlanBytes int `json:"plan_bytes"`
-	// OmitsConfiguration is Plan.OnlyRestoresOrBacksUp of the plan that a job has started to apply.
+	// OmitsConfiguration is Plan.OmitsConfiguration of the plan that a job has started to apply.
 	OmitsConfiguration bool `json:"omits_configuration,omitempty"`
 	// FoundOnlyDrift is set if the merge's job found effects that belong neither to this merge nor to an earlier one.
 	FoundOnlyDrift bool `json:"found_only_drift,omitempty"`

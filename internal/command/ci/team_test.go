@@ -45,7 +45,7 @@ func (c *fakeCluster) Plan(_ context.Context, request Request, reviewed review.E
 		if reviewed.Backup != "" {
 			p.Effects.Backup, p.Effects.BackupsAsOf = reviewed.Backup, reviewed.BackupsAsOf
 		}
-		if p.OnlyRestoresOrBacksUp = c.restoresOnly; c.restoresOnly {
+		if p.OmitsConfiguration = c.restoresOnly; c.restoresOnly {
 			changes = nil
 		}
 		changes = append([]string{"restore " + p.Effects.Backup}, changes...)

@@ -43,30 +43,37 @@ func (m unappliedMerge) mayHaveChangesIn(p *Plan) bool {
 	})
 }
 
-// mayNeedOwnApprovalIn reports whether a plan may contain a change of the merge that no other approval covers. The plan
-// of a request may install such a change with a schedule, without listing it.
+// mayNeedOwnApprovalIn reports whether a plan may use a change of the merge that no other approval covers. The plan of
+// a request may run a changed hook, or install it with a schedule, without listing the change.
 func (m unappliedMerge) mayNeedOwnApprovalIn(p *Plan, request Request) bool {
 	needsOwnApproval := func(c review.Change) bool { return c.NeedsOwnApproval }
-	planned := lists.Filter(p.Effects.Changes, needsOwnApproval)
+	planned, mayUseUnlisted := lists.Filter(p.Effects.Changes, needsOwnApproval), len(request) > 0
 	if m.hasRequest || !m.comment.listsAllChangesOf(m.pull.HeadCommit) {
-		return len(planned) > 0
+		return mayUseUnlisted || len(planned) > 0
 	}
 	return slices.ContainsFunc(lists.Filter(m.comment.Effects.Changes, needsOwnApproval), func(old review.Change) bool {
-		return len(request) > 0 || slices.ContainsFunc(planned, func(c review.Change) bool { return c.Text == old.Text })
+		return mayUseUnlisted || slices.ContainsFunc(planned, func(c review.Change) bool { return c.Text == old.Text })
 	})
 }
 
-// findEarlierMergesInPlan returns the unapplied merges before pull whose changes the plan may contain.
-func (r *Runner) findEarlierMergesInPlan(ctx context.Context, pull forge.PullRequest, p *Plan) ([]unappliedMerge, error) {
-	if p.Effects.HasOnlyRoutineBackups() || p.OnlyRestoresOrBacksUp {
+// mergesInPlan returns the merges whose changes a plan may apply.
+func mergesInPlan(merges []unappliedMerge, p *Plan) []unappliedMerge {
+	return lists.Filter(merges, func(m unappliedMerge) bool { return !p.OmitsConfiguration && m.mayHaveChangesIn(p) })
+}
+
+// findUnappliedMergesBefore returns the unapplied merges before pull. It does not look for any if the plan needs no
+// approval.
+func (r *Runner) findUnappliedMergesBefore(
+	ctx context.Context, pull forge.PullRequest, request Request, p *Plan,
+) ([]unappliedMerge, error) {
+	if !needsApproval(request, p.Effects) {
 		return nil, nil
 	}
 	earlier, err := r.mergesBefore(ctx, pull)
 	if err != nil {
 		return nil, err
 	}
-	unapplied, err := r.findUnappliedMerges(ctx, earlier, p.ConfigInputFiles)
-	return lists.Filter(unapplied, func(m unappliedMerge) bool { return m.mayHaveChangesIn(p) }), err
+	return r.findUnappliedMerges(ctx, earlier, p.ConfigInputFiles)
 }
 
 // findUnappliedMerges returns the unapplied merges among merged, which is sorted newest first.
@@ -117,7 +124,7 @@ func (r *Runner) checkNoConfigLeftUnapplied(ctx context.Context, pull forge.Pull
 	if p == nil {
 		return ErrJobFailedAndLogged
 	}
-	unapplied = lists.Filter(unapplied, func(m unappliedMerge) bool { return m.mayHaveChangesIn(p) })
+	unapplied = mergesInPlan(unapplied, p)
 	if len(unapplied) == 0 {
 		return nil
 	}

@@ -63,3 +63,23 @@ func TestCIAppliesAHookBesideAnotherUnapprovedMerge(t *testing.T) {
 		p.job(forge.PushEvent, p.review(p.Open("cluster.rq.hcl")), 0, "writer has approved")
 	})
 }
+
+// These plans list no changed settings, but their backups run the hooks of the commit.
+func TestCIRequestCoversNoEarlierHook(t *testing.T) {
+	for _, request := range []string{"-reboot -target=w1", "-backup -target=backup.state", rollbackRequest} {
+		t.Run(request, func(t *testing.T) {
+			inPipelineWithHook(t, func(p *pipeline) {
+				p.mergeWithoutReview(changeHook)
+				p.job(forge.PushEvent, p.review(p.request(request)), 1, "Pull request 2 may change a hook")
+			})
+		})
+	}
+}
+
+func TestCITargetedRequestLeavesAnEarlierMergeUnapplied(t *testing.T) {
+	inPipelineWithHook(t, func(p *pipeline) {
+		p.mergeWithoutReview(changeAge)
+		p.job(forge.PushEvent, p.review(p.request("-reboot -target=w1")), 1,
+			"Error: Pull request 2 is merged, but has not been applied")
+	})
+}
