@@ -34,8 +34,8 @@ var serverNamePattern = regexp.MustCompile(`^[\w:][\w.:-]*$`)
 var sftpArgumentEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // AddSFTPRoute adds an ssh_config entry with which a schedule's runs on this host reach an SFTP server. It tries the
-// login, and does not keep an entry that fails to reach the repository's directory. The runs then use root's own SSH
-// configuration. from is the host's address from which the runs must connect, or "" for any.
+// login first. If that fails to reach the repository's directory, the runs keep their earlier entry, or else use root's
+// own SSH configuration. from is the host's address from which the runs must connect, or "" for any.
 func (h *Host) AddSFTPRoute(ctx context.Context, a ScheduleAccessGuard, l SFTPLogin, from string) error {
 	isKey := l.HostKey != "" && publicKeyPattern.FindString(l.HostKey) == l.HostKey
 	hasValidNames := serverNamePattern.MatchString(l.Alias) &&

@@ -31,18 +31,28 @@ make)
 	;;
 route)
 	at=$own/nodes/$1
-	mkdir -p "$own/nodes" && rm -f "$at.conf" || refuse 104 "$own/nodes can't be written"
-	put "$at.known_hosts" "$4"
+	mkdir -p "$own/nodes" || refuse 104 "$own/nodes can't be written"
+	# The repositories on a server share its route, so that one stays. A node's missing route makes the next plan try again.
+	[ -n "$5" ] || rm -f "$at.conf" || refuse 104 "$at.conf can't be removed"
+	put "$at.trial_hosts" "$4"
 	put "$at.trial" "$3"
+	known="UserKnownHostsFile=\"$at.trial_hosts\""
 	if [ -n "$5" ]; then
 		case $2 in *:*) server="[$2]" ;; *) server=$2 ;; esac
-		said=$(printf '%s\n' "$5" | timeout 30 sftp -b - -F "$at.trial" -o ConnectTimeout=15 -o LogLevel=ERROR -- "$server" 2>&1 >/dev/null)
+		said=$(printf '%s\n' "$5" |
+			timeout 30 sftp -b - -F "$at.trial" -o "$known" -o ConnectTimeout=15 -o LogLevel=ERROR -- "$server" 2>&1 >/dev/null)
 	else
-		said=$(timeout 50 ssh -n -F "$at.trial" -o BatchMode=yes -o ConnectTimeout=20 -o LogLevel=ERROR -- "$2" true 2>&1)
-	fi || refuse 114 "the schedule's key does not get from here to $1: $(reason "${said:-no answer}" | tr -d '\r')"
-	mv -f "$at.trial" "$at.conf" || refuse 104 "$at.conf can't be written"
+		said=$(timeout 50 ssh -n -F "$at.trial" -o "$known" -o BatchMode=yes -o ConnectTimeout=20 -o LogLevel=ERROR -- "$2" true 2>&1)
+	fi || {
+		rm -f "$at.trial" "$at.trial_hosts"
+		refuse 114 "the schedule's key does not get from here to $1: $(reason "${said:-no answer}" | tr -d '\r')"
+	}
+	mv -f "$at.trial_hosts" "$at.known_hosts" && mv -f "$at.trial" "$at.conf" || refuse 104 "$at.conf can't be written"
 	;;
-forget) rm -f "$own/nodes/$1.conf" "$own/nodes/$1.trial" "$own/nodes/$1.known_hosts" || refuse 104 "$own/nodes can't be written" ;;
+forget)
+	at=$own/nodes/$1
+	rm -f "$at.conf" "$at.known_hosts" "$at.trial" "$at.trial_hosts" || refuse 104 "$own/nodes can't be written"
+	;;
 remove) rm -rf "$own" || refuse 104 "$own can't be removed" ;;
 esac
 sync -f "$dir" || refuse 104 "$own can't be synced"
