@@ -9,7 +9,6 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/operation/execution"
-	"github.com/requeen/requeen/internal/command/operation/interrupt"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
@@ -20,7 +19,7 @@ const maxNamedWorkloads = 3
 
 // AfterMaintenance sends an alarm if a command's reboots or upgrades have left a node or an application down. It then
 // discards the good news of the backups from before, with their heartbeats. findings are those of the command's last
-// check, and err is its final error.
+// check, and err is its final error. An interrupt is no exception, because a CI timeout sends the same signals as a person.
 func (s *Notifier) AfterMaintenance(progress execution.Progress, findings []health.Finding, err error) {
 	hasMaintained := slices.ContainsFunc(progress.Runs, func(run execution.Run) bool {
 		return run.HasBegunStep && run.Plan != nil && run.Plan.Maintains()
@@ -33,9 +32,7 @@ func (s *Notifier) AfterMaintenance(progress execution.Progress, findings []heal
 		return
 	}
 	maps.DeleteFunc(s.unsentEventByBlock, func(_ string, e hookEvent) bool { return e.Event == eventSucceeded })
-	if !interrupt.IsInterruptError(err) { // whoever interrupts a run is told what it leaves behind
-		s.deliverAndWarn(deliveriesToAllRecipients(s.Config(), message))
-	}
+	s.deliverAndWarn(deliveriesToAllRecipients(s.Config(), message))
 }
 
 // maintenanceAlarm returns the message for a maintenance that has ended with err. seen may be nil.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/command/notify/notifytest"
 	"github.com/requeen/requeen/internal/testing/simulator"
+	"github.com/requeen/requeen/internal/world/forge"
 )
 
 // A maintenance raises an alarm exactly if it leaves a node or an application down.
@@ -49,6 +50,19 @@ func TestNotificationsOfAMaintenance(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCancelledMaintenanceReportsItsDrainedNode(t *testing.T) {
+	receiver := notifytest.HTTP(t)
+	inPipeline(t, forge.GitHub, func(p *pipeline) {
+		p.play("deploy blog database free w1")
+		must(t, addNotifyBlock(receiver.Address))
+		p.play("requeen fmt")
+		pull := p.review(p.request("-reboot -target=w1"))
+		p.cluster.BeforeStop = func(simulator.Task) string { p.cancel(); return "" }
+		p.job(forge.PushEvent, pull, 130, "drained")
+	})
+	receiver.Expect(t, "sim: the maintenance of w1 has stopped", false)
 }
 
 func addNotifyBlock(address string) error {
