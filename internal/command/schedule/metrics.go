@@ -80,8 +80,8 @@ func (s *Runner) writeMetrics(
 		s.removeMarker(textfileMarker) // Metrics that can be written again must not report the earlier failure.
 	}
 	r, known, err := s.monitor.BuildReport(ctx, known, status.Defaults())
-	if err == nil {
-		err = s.writeTextfile(opts, textfileMarker, opts.Textfile, view.MetricsOf(r, series))
+	if err != nil {
+		return known, s.recordUnwrittenTextfile(opts, textfileMarker, opts.Textfile, err)
 	}
-	return known, err
+	return known, s.writeTextfile(opts, textfileMarker, opts.Textfile, view.MetricsOf(r, series))
 }

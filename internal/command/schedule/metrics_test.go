@@ -1,9 +1,13 @@
 package schedule
 
 import (
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/command/operation/observation"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -32,5 +36,20 @@ func TestEachSeriesHasOneWriter(t *testing.T) {
 		if !seriesOf(cfg, "elsewhere")(series) || !seriesOf(cfg, "silent")(series) {
 			t.Errorf("the only writer of its file leaves out %q", series)
 		}
+	}
+}
+
+func TestMetricsWithoutAReportAreAProblem(t *testing.T) {
+	s := newRunner(t, &schema.Config{Cluster: schema.Cluster{Name: "prod"}})
+	// A file in place of the journals' directory fails the report.
+	if err := os.WriteFile(filepath.Join(s.JournalRoot(), "prod"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	opts := BackupRunOptions{Name: "state", On: "m1", Given: t.TempDir(), Textfile: filepath.Join(t.TempDir(), "a.prom")}
+	if _, err := s.writeMetrics(t.Context(), opts, observation.Knowledge{}); err == nil {
+		t.Fatal("the metrics were written")
+	}
+	if problem, err := os.ReadFile(filepath.Join(s.JournalRoot(), textfileMarker)); !strings.Contains(string(problem), "a.prom") {
+		t.Errorf("status is told %q (%v)", problem, err)
 	}
 }

@@ -33,11 +33,19 @@ func (s *Runner) writeTextfile(opts BackupRunOptions, marker, file, text string)
 		err = statuscommand.WriteMetricsFile(file, text)
 	}
 	if err != nil {
-		problem := fmt.Appendf(nil, "%s: %v", file, withoutPath(err))
-		return errors.Join(err, atomicfile.Write(filepath.Join(s.JournalRoot(), marker), problem))
+		return s.recordUnwrittenTextfile(opts, marker, file, err)
 	}
 	s.removeMarker(marker)
 	return nil
+}
+
+// recordUnwrittenTextfile writes a schedule's marker file. It returns cause, with any error of its own.
+func (s *Runner) recordUnwrittenTextfile(opts BackupRunOptions, marker, file string, cause error) error {
+	if opts.Given == "" {
+		return cause
+	}
+	problem := file + ": " + diag.Hide(withoutPath(cause).Error())
+	return errors.Join(cause, atomicfile.Write(filepath.Join(s.JournalRoot(), marker), []byte(problem)))
 }
 
 func (s *Runner) removeMarker(marker string) {
