@@ -81,6 +81,7 @@ func (p *planner) hazards() {
 	p.backups.Data.WarnOfDataNotBackedUp()
 	p.openableHazards()
 	p.strayScheduleHazards()
+	p.schedules.NoteKeptCredentials()
 	p.withoutLock()
 	slices.SortStableFunc(p.Plan.Hazards, func(a, b document.Hazard) int {
 		return cmp.Or(cmp.Compare(a.Step, b.Step), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Node, b.Node))

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
@@ -17,6 +18,13 @@ func CredentialProvider(variable string) string {
 
 // IsCredential reports whether an environment variable belongs to the credentials of a storage provider.
 func IsCredential(variable string) bool { return CredentialProvider(variable) != "" }
+
+// SelectsStorage reports whether a credential decides which server or account a repository is on.
+func SelectsStorage(variable string) bool {
+	isOfRclone := strings.HasPrefix(variable, "RCLONE_") && strings.HasSuffix(variable, "_ENDPOINT")
+	return isOfRclone || slices.Contains(
+		[]string{"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_DOMAIN"}, variable)
+}
 
 // InstalledCredentials returns the names of the storage credentials that the schedule of a cluster's backup block has
 // on the host.

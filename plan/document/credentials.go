@@ -6,13 +6,15 @@ import "slices"
 type Credentials struct {
 	// Kept lists the variables that keep their installed values.
 	Kept []string `json:"kept,omitempty"`
-	// From is the node from which the kept values are copied, if the schedule moves.
+	// From is the node from which the kept values are copied, unless the schedule has them itself.
 	From string `json:"from,omitempty"`
+	// FromBackup is the backup block whose schedule has the kept values, if that is another block.
+	FromBackup string `json:"from_backup,omitempty"`
 	// Replaced lists the variables that get the values of the shell that applies the plan. They need an approval, and
 	// are tested on the host before they are installed.
 	Replaced []string `json:"replaced,omitempty"`
 	// Checksum is a 16-bit checksum of the credentials in the shell that made the plan. A shell with other credentials
-	// can't apply the step. It is absent if nothing is replaced, or if the plan was made from an observation file.
+	// can't apply the step. It is absent if any shell may, or if the plan was made from an observation file.
 	Checksum string `json:"checksum,omitempty"`
 }
 

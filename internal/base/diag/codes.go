@@ -194,6 +194,7 @@ const (
 	ScheduleUnrehearsed   = "RQ274"
 	ScheduleDiffers       = "RQ275"
 	CredentialsReplaced   = "RQ518"
+	CredentialsKept       = "RQ529"
 	KeyNotRevoked         = "RQ519"
 	ScheduleUnitFailed    = "RQ520"
 	NoSuchService         = "RQ260"
@@ -713,9 +714,13 @@ var codes = []Code{
 		"Check that the storage is available and allows access, then try again. If a lifecycle rule moves backups to " +
 			"cold storage, exclude manifest.json from that rule."},
 	{CredentialsReplaced, Destructive, "A schedule's storage credentials are replaced",
-		"The schedule gets the storage credentials of the shell that runs apply, in place of those that it has. " +
+		"The schedule gets the storage credentials of the shell that runs apply, in place of those that are in use. " +
 			"Anyone who breaks into the schedule's host can use them, so they must not be an administrator's.",
 		"Check that this shell has the credentials that are meant for the server, and approve this code."},
+	{CredentialsKept, Notice, "A schedule keeps its storage credentials",
+		"This shell has other storage credentials than a schedule, as an administrator's shell usually does. " +
+			"The plan does not install them, so the schedule fails if its own key is revoked.",
+		"Only if this shell has the server's new key: requeen apply -replace-credentials"},
 	{KeyNotRevoked, Hazard, "A schedule's key could not be revoked",
 		"All other steps were done. requeen does not contact that SFTP server again.",
 		"If the server still exists, delete the line with that key from the login's .ssh/authorized_keys."},

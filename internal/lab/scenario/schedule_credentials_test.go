@@ -16,7 +16,7 @@ import (
 
 const scheduleValues = "/var/lib/requeen/schedules/*/files/values/"
 
-// TestScheduleCredentials applies from shells with other keys, rotates the key, and moves the schedule.
+// TestScheduleCredentials applies from shells with other keys, rotates the key, and moves and renames the schedule.
 func TestScheduleCredentials(t *testing.T) {
 	s := &shop{swarm: newSwarm(t, lab.Options{Name: "creds", Suite: "sid", Managers: 1, Workers: 1}), manager: "m1"}
 	here, err := s.lab.Operator()
@@ -67,6 +67,11 @@ func TestScheduleCredentials(t *testing.T) {
 	s.does(rotate...)
 	hasKey("w1", objectstore.AdminKey)
 	s.on("w1", startNight)
+
+	s.env = append(s.env, objectstore.ServerKey.Env()...)
+	s.replaceInConfig(`backup "state"`, `backup "nightly"`)
+	s.prints(s.does("apply", "-auto-approve", "-approve=RQ175"), "RQ529")
+	hasKey("w1", objectstore.AdminKey)
 
 	dropIns := "/etc/systemd/system/requeen-schedule-$(ls /var/lib/requeen/schedules).service.d"
 	s.on("w1", "mkdir "+dropIns+" && printf '[Service]\\nEnvironmentFile=/missing\\n' >"+dropIns+"/lab.conf")

@@ -133,6 +133,9 @@ func scheduleAttributes(s *document.Schedule) []layout.Attribute {
 	}
 	if c := s.CredentialChanges(); len(c.Kept) > 0 {
 		attributes = append(attributes, attribute("credentials that it keeps", strings.Join(c.Kept, ", ")))
+		if c.FromBackup != "" {
+			attributes = append(attributes, attribute("copied from the schedule", `"`+c.FromBackup+`"`))
+		}
 	}
 	values := s.ValuesFromShell()
 	if s.SignKey {

@@ -21,34 +21,38 @@ func (p *Planner) scheduleWithCredentials(b schema.Backup) *document.Schedule {
 }
 
 // credentialChanges decides where the storage credentials of the schedule of b come from. Installed ones are kept unless
-// the request replaces them. The result is nil if none are installed.
+// the request replaces them. The result is nil if the cluster has none that the shell's could displace.
 func (p *Planner) credentialChanges(b schema.Backup) *document.Credentials {
 	var c document.Credentials
 	var installed []string
-	if holder := p.credentialHolder(b); holder != nil {
-		installed = p.installedCredentials(holder, b)
-		if holder.Declared.Name != b.Schedule.On {
-			c.From = holder.Declared.Name
-		}
+	holder := p.credentialHolder(b)
+	if holder != nil {
+		installed = holder.Credentials
 	}
-	replacesAll := p.In.ReplaceCredentials || installed == nil && p.uncheckedFormerNode(b) != ""
-	for _, name := range lists.Filter(b.Schedule.Environment, state.IsCredential) {
-		isOfSameProvider := func(other string) bool {
-			return state.CredentialProvider(other) == state.CredentialProvider(name)
-		}
+	var reliesOnShell bool
+	replacesAll := p.In.ReplaceCredentials || holder == nil && p.uncheckedFormerNode(b) != ""
+	for _, name := range credentialNames(b) {
 		switch {
 		case replacesAll:
 			c.Replaced = append(c.Replaced, name)
 		case slices.Contains(installed, name):
 			c.Kept = append(c.Kept, name)
-		case slices.ContainsFunc(installed, isOfSameProvider): // a further variable can override the installed ones
+		case len(ofSameProvider(installed, name)) > 0: // a further variable can override the installed ones
+			c.Replaced = append(c.Replaced, name)
+		case !p.isProviderInUse(b, name):
+		case p.isShellKeyInstalled(b, name):
+			reliesOnShell = true
+		default:
 			c.Replaced = append(c.Replaced, name)
 		}
 	}
-	if len(c.Kept) == 0 {
-		c.From = ""
+	if len(c.Kept) > 0 && (holder.node != b.Schedule.On || holder.Backup != b.Name) {
+		c.From = holder.node
+		if holder.Backup != b.Name {
+			c.FromBackup = holder.Backup
+		}
 	}
-	if len(c.Replaced) > 0 {
+	if len(c.Replaced) > 0 || reliesOnShell {
 		c.Checksum = p.In.Here.CredentialChecksums[b.Name]
 	} else if len(c.Kept) == 0 {
 		return nil
@@ -56,59 +60,68 @@ func (p *Planner) credentialChanges(b schema.Backup) *document.Credentials {
 	return &c
 }
 
-func (p *Planner) installedCredentials(n *cluster.Node, b schema.Backup) []string {
-	return n.Host.InstalledCredentials(p.Cluster.Declared.Cluster.Name, b.Name)
-}
-
-// credentialHolder returns the node that has the storage credentials of the schedule of b: the schedule's declared
-// node, or else the one that the schedule moves from. It returns nil if no node is known to have any.
-func (p *Planner) credentialHolder(b schema.Backup) *cluster.Node {
-	holds := func(n *cluster.Node) bool {
-		return isReachableAndIdentified(n) && len(p.installedCredentials(n, b)) > 0
-	}
-	if n := p.Cluster.Membership.Node(b.Schedule.On); holds(n) {
-		return n
-	}
-	return lists.Find(p.Cluster.Membership.Nodes, holds)
-}
-
-// uncheckedFormerNode returns the node that the schedule of b moves from, if that node can't be checked for credentials.
-// The schedule that follows a recovery has none, because the recovery's plan has announced it.
-func (p *Planner) uncheckedFormerNode(b schema.Backup) string {
-	on := p.Cluster.Membership.Node(b.Schedule.On)
-	if len(p.In.Schedules) > 0 || on.Host.Schedule(p.Cluster.Declared.Cluster.Name, b.Name) != nil {
-		return ""
-	}
-	var newest state.Backup
-	for _, r := range p.Cluster.Observed.Repositories {
-		for _, made := range r.Backups {
-			if made.Backup == b.Name && made.ScheduledOn != "" && made.TakenAt.After(newest.TakenAt) {
-				newest = made
-			}
-		}
-	}
-	if former := p.Cluster.Membership.Node(newest.ScheduledOn); former != nil && !isReachableAndIdentified(former) {
-		return newest.ScheduledOn
-	}
-	return ""
-}
-
-// outlivesMove reports whether the schedule on node n is removed only once its declared node has it, because that node
-// still needs its credentials, or a test of the new ones.
-func (p *Planner) outlivesMove(n *cluster.Node, backup string) bool {
-	b := p.Cluster.Declared.Backup(backup)
-	return b != nil && b.Schedule != nil && b.Schedule.On != n.Declared.Name && p.credentialHolder(*b) == n
-}
-
 // addCredentialHazard asks for the approval of a step that installs credentials in place of others.
 func (p *Planner) addCredentialHazard(b schema.Backup, step int, replaced []string) {
 	outcome := "They replace its current credentials once they have passed a test on that host"
-	if former := p.uncheckedFormerNode(b); former != "" && p.credentialHolder(b) == nil {
-		outcome = "Its current credentials are on " + former + ", which can't be checked"
+	switch former := p.uncheckedFormerNode(b); {
+	case p.credentialHolder(b) != nil:
+	case former != "":
+		outcome = "The credentials that were in use are on " + former + ", which can't be checked"
+	default:
+		outcome = "No installed schedule is known to have these values"
 	}
 	p.AddHazard(diag.CredentialsReplaced, step, b.Schedule.On,
 		"The schedule of backup %q on %s gets the values of %s from this shell. %s",
 		b.Name, b.Schedule.On, words.List(replaced), outcome)
+}
+
+// keptDifferentCredentials returns the credentials that the schedule of b keeps although this shell has other values.
+func (p *Planner) keptDifferentCredentials(b schema.Backup) []string {
+	holder := p.credentialHolder(b)
+	if holder == nil {
+		return nil
+	}
+	return lists.Filter(credentialNames(b), func(name string) bool { return slices.Contains(holder.OtherCredentials, name) })
+}
+
+// NoteKeptCredentials names the schedules that keep other storage credentials than this shell has. Otherwise somebody who
+// rotates a key would take the apply for its installation. The plans that follow another in one apply do not repeat it.
+func (p *Planner) NoteKeptCredentials() {
+	if p.In.First || len(p.In.Schedules) > 0 {
+		return
+	}
+	for _, b := range cluster.SortedBackups(p.Cluster.Declared) {
+		replaces := func(s document.Step) bool {
+			return s.Kind == document.PutSchedule && s.Schedule.Backup == b.Name && p.In.ReplaceCredentials
+		}
+		if b.Schedule == nil || slices.ContainsFunc(p.Plan.Steps, replaces) {
+			continue
+		}
+		if names := p.keptDifferentCredentials(b); len(names) > 0 {
+			p.AddHazard(diag.CredentialsKept, 0, b.Schedule.On,
+				"The schedule of backup %q keeps its own %s. This shell has other values", b.Name, words.List(names))
+		}
+	}
+}
+
+// reportOtherStorage adds an unmet goal if a schedule keeps a variable that leads it to another storage than this shell.
+func (p *Planner) reportOtherStorage(goal cluster.Goal, b schema.Backup, want document.Schedule) {
+	holder := p.credentialHolder(b)
+	if holder == nil || p.In.ReplaceCredentials {
+		return
+	}
+	// If the files are unchanged, only env() can have changed the repository's URL.
+	hasOtherURL := holder.Declared == want.Declared && p.foreignSchedule(holder.HostSchedule) != ""
+	names := lists.Filter(p.keptDifferentCredentials(b), func(name string) bool {
+		return state.SelectsStorage(name) || hasOtherURL && slices.Contains(p.Cluster.Declared.Outside.Environment, name)
+	})
+	if len(names) > 0 {
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.ScheduleUnplaced, About: goal, Node: b.Schedule.On, Fails: true,
+			Reason: fmt.Sprintf("The schedule has another %s than this shell, so it stores its backups elsewhere.",
+				words.List(names)),
+			Remedy: "If the schedule is right, correct this shell. If the storage has changed, set the key that is " +
+				"meant for the server, then run: " + state.ReplaceCredentialsCommand})
+	}
 }
 
 // reportPostponedReplacement adds an unmet goal if the request replaces credentials, and the plan changes no schedule.
@@ -137,6 +150,9 @@ func describeKeptCredentials(c document.Credentials) string {
 	switch {
 	case len(c.Kept) == 0:
 		return ""
+	case c.FromBackup != "":
+		return fmt.Sprintf(" Copies the installed values of %s from the schedule of backup %q on %s.",
+			words.List(c.Kept), c.FromBackup, c.From)
 	case c.From != "":
 		return fmt.Sprintf(" Copies the installed values of %s from %s.", words.List(c.Kept), c.From)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/protection"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
@@ -33,22 +34,50 @@ func TestInstalledCredentialsAreKeptUnlessReplaced(t *testing.T) {
 	}
 	move := func(in *plan.Input) { in.Config.Backups[0].Schedule.On = "m1" }
 	replace := func(in *plan.Input) { in.ReplaceCredentials = true }
+	differ := func(in *plan.Input) { in.State.Host("w1").Schedules[0].OtherCredentials = key }
+	rename := func(in *plan.Input) { in.Config.Backups[0].Name = "hourly" }
+	// addBlock declares a second scheduled block, which has the repository of the installed schedule only if isShared.
+	addBlock := func(in *plan.Input, isShared bool) {
+		second := in.Config.Backups[0]
+		second.Name = "hourly"
+		in.Config.Backups = append(in.Config.Backups, second)
+		if !isShared {
+			in.State.Host("w1").Schedules[0].StoresIn = ""
+		}
+	}
+	wasOnRemovedNode := func(in *plan.Input) {
+		in.State.Host("w1").Schedules = nil
+		in.State.Host("m1").Protection = &state.AppliedProtection{Blocks: []state.Protection{{Backup: "state",
+			Settings: []state.ProtectionSetting{{Name: protection.ScheduleHost, Values: []string{"w9"}}}}}}
+	}
+	inherited := document.Credentials{Kept: key, From: "w1", FromBackup: "state"}
+	replaced := document.Credentials{Replaced: key, Checksum: "beef"}
 	for name, c := range map[string]struct {
 		edit  func(*plan.Input)
 		steps string
 		want  document.Credentials
 	}{
-		"a shell with others":  {func(in *plan.Input) { in.State.Host("w1").Schedules[0].OtherCredentials = key }, "", document.Credentials{}},
+		"a shell with others":  {differ, "", document.Credentials{}},
 		"a shell with none":    {func(in *plan.Input) { in.Here.Unset = key }, "", document.Credentials{}},
 		"a first installation": {func(in *plan.Input) { in.State.Host("w1").Schedules = nil }, "schedule w1", document.Credentials{}},
 		"a new release": {func(in *plan.Input) { in.ToolVersion, in.Here.Unset = "0.2.0", key },
 			"schedule w1", document.Credentials{Kept: key}},
-		"a replacement":            {replace, "schedule w1", document.Credentials{Replaced: key, Checksum: "beef"}},
-		"a replacement by nothing": {func(in *plan.Input) { replace(in); in.Here.Unset = key }, "", document.Credentials{}},
-		"a second provider":        {declare(azure), "schedule w1", document.Credentials{Kept: key}},
-		"a further variable":       {declare(token), "schedule w1", document.Credentials{Kept: key, Replaced: []string{token}, Checksum: "beef"}},
-		"a move":                   {move, "schedule m1, unschedule w1", document.Credentials{Kept: key, From: "w1"}},
-		"a move that fails":        {func(in *plan.Input) { move(in); in.State.Host("m1").MachineID = "" }, "", document.Credentials{}},
+		"a replacement":                     {replace, "schedule w1", document.Credentials{Replaced: key, Checksum: "beef"}},
+		"a replacement by nothing":          {func(in *plan.Input) { replace(in); in.Here.Unset = key }, "", document.Credentials{}},
+		"a second provider":                 {declare(azure), "schedule w1", document.Credentials{Kept: key}},
+		"a further variable":                {declare(token), "schedule w1", document.Credentials{Kept: key, Replaced: []string{token}, Checksum: "beef"}},
+		"a move":                            {move, "schedule m1, unschedule w1", document.Credentials{Kept: key, From: "w1"}},
+		"a move that fails":                 {func(in *plan.Input) { move(in); in.State.Host("m1").MachineID = "" }, "", document.Credentials{}},
+		"a renamed block":                   {rename, "schedule w1, unschedule w1", inherited},
+		"a second block for the repository": {func(in *plan.Input) { addBlock(in, true); differ(in) }, "schedule w1", inherited},
+		"a second block with another key":   {func(in *plan.Input) { addBlock(in, false); differ(in) }, "schedule w1", replaced},
+		"a second block with the same key": {func(in *plan.Input) { addBlock(in, false) }, "schedule w1",
+			document.Credentials{Checksum: "beef"}},
+		"a move from a removed node":          {wasOnRemovedNode, "schedule w1", replaced},
+		"a renamed block from a removed node": {func(in *plan.Input) { wasOnRemovedNode(in); rename(in) }, "schedule w1", replaced},
+		"a move from a removed node without a record": {func(in *plan.Input) {
+			in.State.Host("w1").Schedules, in.State.Repositories[0].Backups[0].ScheduledOn = nil, "w9"
+		}, "schedule w1", replaced},
 		"a move from a host that is down": {func(in *plan.Input) {
 			move(in)
 			in.State.Repositories[0].Backups[0].ScheduledOn = "w1"
@@ -57,10 +86,12 @@ func TestInstalledCredentialsAreKeptUnlessReplaced(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := plantest.CaseInput(t, "schedule-every")
-			installCurrent(t, in).Credentials = key
-			in.Here.CredentialChecksums = map[string]string{"state": "beef"}
+			installed := installCurrent(t, in)
+			installed.Credentials, installed.StoresIn = key, in.Config.Repositories[0].Location()
+			in.Here.CredentialChecksums = map[string]string{"state": "beef", "hourly": "beef"}
 			c.edit(&in)
 			p := plantest.PlanOf(t, in)
+			p.Steps = lists.Filter(p.Steps, document.Step.Schedules) // a new block also has its first backup
 			if have := plantest.StepsOf(p); have != c.steps {
 				t.Fatalf("the steps are %q, want %q", have, c.steps)
 			}
@@ -75,6 +106,45 @@ func TestInstalledCredentialsAreKeptUnlessReplaced(t *testing.T) {
 			}
 			if slices.Contains(document.CodesNeedingApproval(p), diag.CredentialsReplaced) != (len(c.want.Replaced) > 0) {
 				t.Errorf("the plan needs the approvals %v", document.CodesNeedingApproval(p))
+			}
+		})
+	}
+}
+
+func TestPlanNamesCredentialsThatItDoesNotInstall(t *testing.T) {
+	const secret, endpoint = "AWS_SECRET_ACCESS_KEY", "AWS_ENDPOINT_URL"
+	for name, c := range map[string]struct {
+		other          []string
+		edit           func(*plan.Input)
+		isNamed, fails bool
+	}{
+		"the same key":       {nil, func(*plan.Input) {}, false, false},
+		"no steps":           {[]string{secret}, func(*plan.Input) {}, true, false},
+		"a backup":           {[]string{secret}, func(in *plan.Input) { in.Backup = true }, true, false},
+		"a new release":      {[]string{secret}, func(in *plan.Input) { in.ToolVersion = "0.2.0" }, true, false},
+		"a partial plan":     {[]string{secret}, func(in *plan.Input) { in.Targets = []string{"m1"} }, true, false},
+		"another endpoint":   {[]string{endpoint}, func(*plan.Input) {}, true, true},
+		"a changed provider": {[]string{endpoint, secret}, func(in *plan.Input) { in.ReplaceCredentials = true }, false, false},
+		"another bucket from env()": {[]string{"AWS_BUCKET"}, func(in *plan.Input) {
+			in.State.Host("w1").Schedules[0].StoresIn = "s3://former"
+		}, true, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := plantest.CaseInput(t, "schedule-every")
+			names := []string{"AWS_BUCKET", endpoint, secret}
+			in.Config.Backups[0].Schedule.Environment, in.Config.Outside.Environment = names, names[:1]
+			installed := installCurrent(t, in)
+			installed.Credentials, installed.OtherCredentials = names, c.other
+			c.edit(&in)
+			p := plantest.PlanOf(t, in)
+			if slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.CredentialsKept }) != c.isNamed {
+				t.Errorf("the hazards are %+v", p.Hazards)
+			}
+			if p.ExpectedResultIfStepsSucceed().Fails() != c.fails {
+				t.Errorf("the plan should fail: %t. Its unmet goals are %+v", c.fails, p.Unmet)
+			}
+			if slices.Contains(document.CodesNeedingApproval(p), diag.CredentialsKept) {
+				t.Error("keeping the credentials needs an approval")
 			}
 		})
 	}

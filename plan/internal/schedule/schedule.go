@@ -89,14 +89,20 @@ func (p *Planner) scheduleOf(b schema.Backup) document.Schedule {
 
 // declaredSchedules plans the steps that make the hosts' schedules what is declared.
 func (p *Planner) declaredSchedules() {
-	afterMove := map[string]*cluster.Node{} // by the backup's name
+	type holder struct {
+		node     *cluster.Node
+		schedule state.HostSchedule
+		heirs    []string
+	}
+	var holders []holder
 	for _, n := range p.Cluster.Membership.Nodes {
 		for _, have := range n.Host.Schedules {
-			switch {
-			case have.Cluster != p.Cluster.Declared.Cluster.Name || n.Doubt != nil || n.Host.Looked != state.Present:
-			case p.outlivesMove(n, have.Backup):
-				afterMove[have.Backup] = n
-			default:
+			if have.Cluster != p.Cluster.Declared.Cluster.Name || n.Doubt != nil || n.Host.Looked != state.Present {
+				continue
+			}
+			if heirs := p.credentialHeirs(n.Declared.Name, have.Backup); len(heirs) > 0 {
+				holders = append(holders, holder{n, have, heirs})
+			} else {
 				p.unschedule(n, have)
 			}
 		}
@@ -104,10 +110,13 @@ func (p *Planner) declaredSchedules() {
 	for _, n := range p.Cluster.Membership.Nodes { // once no run of a schedule that goes is at work
 		p.planSSHRevocations(n)
 	}
+	isPlaced := map[string]bool{}
 	for _, b := range cluster.SortedBackups(p.Cluster.Declared) {
-		isPlaced := b.Schedule != nil && !p.awaitsDocker(b.Schedule.On) && p.schedule(b)
-		if former := afterMove[b.Name]; isPlaced && former != nil {
-			p.unschedule(former, *former.Host.Schedule(p.Cluster.Declared.Cluster.Name, b.Name))
+		isPlaced[b.Name] = b.Schedule != nil && !p.awaitsDocker(b.Schedule.On) && p.schedule(b)
+	}
+	for _, h := range holders {
+		if !slices.ContainsFunc(h.heirs, func(name string) bool { return !isPlaced[name] }) {
+			p.unschedule(h.node, h.schedule)
 		}
 	}
 }
@@ -174,6 +183,7 @@ func (p *Planner) schedule(b schema.Backup) bool {
 	want := *p.scheduleWithCredentials(b)
 	want.Helpers = p.carriedHelpers(n, b.Name)
 	credentials := want.CredentialChanges()
+	p.reportOtherStorage(goal, b, want)
 	why := cmp.Or(p.scheduleDiffers(n, want), p.whySFTPLoginsChange(n, b.Name))
 	if why == "" && len(credentials.Replaced) > 0 {
 		why = "its storage credentials are replaced"

@@ -44,7 +44,6 @@ func (p *Planner) PrintPreview(encoded EncodedPlan, seen *state.State, preview P
 		return terminal.WriteRedactedJSONLines(ws.Out, view.PlanLines(shown, encoded.Digest, extra...)...)
 	}
 	printObservationFileInfo(ws)
-	printKeptCredentials(ws, shown, seen)
 	if diff != nil {
 		ws.Screen(ws.Out).RestoreDiff(*diff)
 	}

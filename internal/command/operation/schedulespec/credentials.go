@@ -20,7 +20,10 @@ func addCredentials(cfg *schema.Config, seen *state.State, b *schema.Backup, out
 	out.LocalCredentials, out.CredentialChecksum = localCredentials(b.Schedule)
 	for _, name := range out.CredentialNames {
 		isInstalled := func(h state.Host) bool {
-			return slices.Contains(h.InstalledCredentials(cfg.Cluster.Name, b.Name), name)
+			return slices.ContainsFunc(h.Schedules, func(s state.HostSchedule) bool {
+				isSource := s.Backup == b.Name || s.StoresIn == repositoryLocation(cfg, b.Name)
+				return s.Cluster == cfg.Cluster.Name && isSource && slices.Contains(s.Credentials, name)
+			})
 		}
 		if _, isSet := out.LocalCredentials[name]; !isSet && seen != nil && !slices.ContainsFunc(seen.Hosts, isInstalled) {
 			return unsetVariableError(name, b)
@@ -57,14 +60,9 @@ func CredentialChecksums(cfg *schema.Config) map[string]string {
 }
 
 // otherCredentialNames returns the installed credentials of a schedule that have another value on this machine.
-func otherCredentialNames(cfg *schema.Config, installed *state.HostSchedule, fingerprints map[string]string) []string {
-	b := cfg.Backup(installed.Backup)
-	if b == nil || b.Schedule == nil {
-		return nil
-	}
-	local, _ := localCredentials(b.Schedule)
+func otherCredentialNames(installed *state.HostSchedule, fingerprints map[string]string) []string {
 	return lists.Filter(installed.Credentials, func(name string) bool {
-		value, isSet := local[name]
-		return isSet && !host.Printed(fingerprints[name], value)
+		value, isSet := os.LookupEnv(name)
+		return isSet && !host.Printed(fingerprints[name], []byte(value))
 	})
 }

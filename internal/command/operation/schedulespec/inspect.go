@@ -38,7 +38,9 @@ func markStaleInstalledValues(ws *workspace.Workspace, st *state.State) {
 			if installed.Cluster != ws.Config().Cluster.Name {
 				continue
 			}
-			installed.OtherCredentials = otherCredentialNames(ws.Config(), installed, fingerprints)
+			if isScheduledRun := ws.ScheduleNodeName != ""; !isScheduledRun { // each schedule may have its own key
+				installed.OtherCredentials = otherCredentialNames(installed, fingerprints)
+			}
 			if wanted, err := BuildInstallation(ws, st, installed.Backup); err == nil { // it fails for an undeclared schedule
 				installed.Stale = staleValueNames(fingerprints, wanted)
 			}

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -30,7 +31,7 @@ func (room *Effects) installationFor(ctx context.Context, s ports.ScheduleAt) (r
 	var former map[string][]byte
 	if from := s.Credentials.From; from != "" {
 		err := room.Reach.OnHost(from, func(h host.Machine) (err error) {
-			former, err = h.ScheduleFiles(ctx, s.Cluster, s.Backup)
+			former, err = h.ScheduleFiles(ctx, s.Cluster, cmp.Or(s.Credentials.FromBackup, s.Backup))
 			return err
 		})
 		if err != nil {
