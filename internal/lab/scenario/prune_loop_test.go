@@ -78,6 +78,7 @@ func TestStopsUnderAPruneLoop(t *testing.T) {
 	has("a restore", "1 1")
 
 	writes("3")
+	s.edit(`availability = "active"`, "")
 	s.edit(`node "m1" {`, "node \"m1\" {\n availability = \"drain\"")
 	s.applies(0)
 	// uutils refuses to run if the kernel has executed a file with another name.
