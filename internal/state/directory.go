@@ -114,8 +114,3 @@ type HomeDirectory struct {
 func (h DataHome) IsShare() bool {
 	return slices.ContainsFunc(h.Directories, func(d HomeDirectory) bool { return d.Identity.Share != "" })
 }
-
-// Faults returns the recorded directories that have a fault, and so may not hold the service's data.
-func (h DataHome) Faults() []HomeDirectory {
-	return lists.Filter(h.Directories, func(d HomeDirectory) bool { return d.Fault != "" })
-}

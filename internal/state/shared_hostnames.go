@@ -54,14 +54,8 @@ func (s *Swarm) hasUniqueHostname(n *SwarmNode) bool {
 
 // Tie returns a placement constraint that matches only node n, even after all configured hosts have joined. It uses the
 // hostname if that is unique, and otherwise the node ID.
-func (st *State) Tie(n *SwarmNode) string { return constraintForNode(n, st.hasUniqueHostname(n)) }
-
-// Tie returns a placement constraint that matches only node n among the swarm's current nodes. State.Tie also considers
-// the hosts that have not joined yet.
-func (s *Swarm) Tie(n *SwarmNode) string { return constraintForNode(n, s.hasUniqueHostname(n)) }
-
-func constraintForNode(n *SwarmNode, byHostname bool) string {
-	if byHostname {
+func (st *State) Tie(n *SwarmNode) string {
+	if st.hasUniqueHostname(n) {
 		return "node.hostname==" + n.Hostname
 	}
 	return "node.id==" + n.ID

@@ -13,10 +13,6 @@ import (
 // change.
 func (d *BackupData) IsSuspect() bool { return d.Suspect != "" || d.ShrunkFrom > 0 }
 
-// IsRuined reports whether the copy is unusable, because its database can't start or its service had started again with
-// empty data.
-func (d *BackupData) IsRuined() bool { return d.Grade() == GradeRuined }
-
 // SuspectWords returns why the copy is suspect, as the rest of a sentence about its source. For a backup that records
 // only ShrunkFrom, it describes the loss of bytes.
 func (d *BackupData) SuspectWords() string {

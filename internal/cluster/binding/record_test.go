@@ -57,7 +57,7 @@ func TestRecordsOfOlderReleases(t *testing.T) {
 			if diff := cmp.Diff(c.want, rolesOf(b)); diff != "" {
 				t.Error(diff)
 			}
-			stored := b.ToRecord(Verdict{FaultyDirectories: record.Faults()})
+			stored := b.ToRecord(Verdict{FaultyDirectories: record.Directories})
 			if diff := cmp.Diff(record.Hosts, stored.Hosts) + cmp.Diff(record.Directories, stored.Directories); diff != "" {
 				t.Errorf("an older release would find other homes: %s", diff)
 			}

@@ -204,12 +204,6 @@ func directory(root, cluster, digest string) string {
 	return filepath.Join(root, cluster, strings.TrimPrefix(digest, "sha256:"))
 }
 
-// Exists reports whether this machine has a journal of a plan.
-func Exists(root, cluster, digest string) bool {
-	_, err := os.Stat(filepath.Join(directory(root, cluster, digest), journalName))
-	return err == nil
-}
-
 // HasFinished reports whether a run of a plan has come to its end on this machine. A run that was closed has not.
 func HasFinished(root, cluster, digest string) bool {
 	data, _ := os.ReadFile(filepath.Join(directory(root, cluster, digest), journalName)) // without one there is no record

@@ -1,7 +1,0 @@
-package placement
-
-import "github.com/requeen/requeen/internal/state"
-
-func init() {
-	state.UnmetConstraintsFunc, state.ConstraintsAfterMoveFunc = UserConstraintsIfUnsatisfiable, ConstraintsAfterMove
-}
