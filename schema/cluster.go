@@ -33,8 +33,7 @@ var clusterSpec = &blockSpec{
 			misuse: []string{"anything but an unlock key (`SWMKEY-1-…`)", "a key written directly in the configuration, or set with autolock = false (warning)"}},
 		{name: "prune_nodes", typ: "bool", def: "false", doc: "Removes nodes that are not in the configuration.", effect: "A manager is demoted first. The node's tasks stop, and restart on other eligible nodes. Then the node is removed by force. If requeen can't tell which entry in the swarm belongs to a declared node, it removes none."},
 		{name: "strict_status", typ: "bool", def: "true", doc: "Makes `status` report a problem if a service has been down or short of replicas for five minutes, whatever the cause, or if it could be scheduled away from its data. With `false`, these are only notes.", effect: "`status` then exits 2. `apply` and scheduled runs are not affected."},
-		{name: "quiet_lock", typ: "bool", def: "false", doc: "Writes the heartbeat of the cluster's lock every five minutes, or when another run asks for it, instead of every 15 seconds.",
-			effect: "With many volumes, that keeps the raft log small. Set it only after everyone has upgraded to a release that supports this attribute. An older release would [take the lock from a live run](../../internal/state/statemgr/README.md#size-and-the-raft-log)."},
+		{name: "quiet_lock", typ: "bool", def: "false", doc: "Has no effect. It is accepted because the configurations in backups may contain it."},
 		{name: "remove_down_after", typ: "duration", def: "never", doc: "How long a node may be down before it counts as dead: " + durationForm + ".", effect: "A declared node that is down for longer, and that ssh can't reach either, is removed by force. A manager is demoted first. Nodes in `recovery { assume_dead }` stay listed.",
 			misuse: []string{"less than a minute: a reboot takes longer than that"}},
 		{name: "disposable", typ: "list of patterns", def: "logs and caches", doc: "Additional volumes and directories that you can afford to lose, such as `volume.shop_thumbnails`. `*` is a wildcard. [Disposable data](sources.md#disposable-data) is backed up, but never raises an alarm or blocks a drain.",
@@ -98,7 +97,7 @@ func (l *loader) readClusterBlock(c *content) {
 	l.readAutolock(c, &out)
 	strict := l.bool(c, "strict_status", scope{})
 	out.LenientStatus = strict.ok && !strict.val
-	out.QuietLock = l.bool(c, "quiet_lock", scope{}).val
+	l.bool(c, "quiet_lock", scope{}) // only checked, because it has no effect
 	out.PruneNodes = l.bool(c, "prune_nodes", scope{}).val
 	out.RemoveDownAfter = l.atLeast(c, "remove_down_after", time.Minute, "a reboot takes longer than that")
 	out.Rebalance = l.readRebalance(c)

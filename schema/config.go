@@ -54,7 +54,6 @@ type Cluster struct {
 
 	PruneNodes      bool          // nodes of the swarm that are not declared are to be removed
 	LenientStatus   bool          `json:",omitempty"` // strict_status = false: a service that is down for its own reasons is only a note
-	QuietLock       bool          `json:",omitempty"` // the cluster's lock has fewer heartbeats
 	RemoveDownAfter time.Duration // how long a node is down before it is taken for dead; 0 = never
 	Rebalance       []string      // names of services to be spread again after nodes were added
 	Disposable      []string      `json:",omitempty"` // patterns of sources whose loss does no harm

@@ -90,9 +90,6 @@ func (w *sourceWriter) cluster(c *Cluster, keyVariable string) {
 	if c.LenientStatus {
 		w.line("strict_status", "false")
 	}
-	if c.QuietLock {
-		w.line("quiet_lock", "true")
-	}
 	if c.PruneNodes {
 		w.line("prune_nodes", "true")
 	}

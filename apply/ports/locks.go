@@ -44,8 +44,6 @@ type LockRequest struct {
 	// Locked are the repositories whose locks the run takes next, and which another held
 	// when they were looked at: it may have died with all of its locks.
 	Locked []string
-	// AreSchedulesCurrent reports that no host can have a schedule that runs another version of requeen.
-	AreSchedulesCurrent bool
 }
 
 // ClusterLock is the cluster's lock in a run's hands. That no manager answers is no loss

@@ -81,10 +81,10 @@ type Lock struct {
 	// operator's clock. A repository's does not tell it.
 	AliveAt time.Time `json:"alive_at,omitzero"`
 	// Cluster tells of a repository's lock that its run takes the cluster's, too, for as long
-	// as it changes more than repositories. Runs of earlier releases know no other lock, and
-	// one that began while no manager answered has no other.
+	// as it changes more than repositories. A run that began while no manager answered has no other.
 	Cluster bool `json:"cluster,omitempty"`
 	// IsQuiet reports that the holder of the cluster's lock writes a heartbeat only every five minutes, or on request.
+	// It is false while a request is unanswered.
 	IsQuiet bool `json:"is_quiet,omitempty"`
 }
 

@@ -1,9 +1,6 @@
 package state
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // LockLabel is the label on the swarm's spec that keeps the cluster's lock: who changes
 // the cluster now, or else the number of the last run that did (package clusterlock).
@@ -13,7 +10,7 @@ const LockLabel = "io.requeen.lock"
 // dead.
 const LockStale = 60 * time.Second
 
-// QuietLockInterval is how often the holder of a quiet lock writes its record if no other run asks for a heartbeat.
+// QuietLockInterval is how often the holder of the cluster's lock writes its record if no other run asks for a heartbeat.
 const QuietLockInterval = 5 * time.Minute
 
 // Alive tells whether the holder of a cluster's lock was at work at the time of the look.
@@ -28,17 +25,4 @@ func (l *Lock) Alive(observedAt time.Time) bool {
 		limit += QuietLockInterval
 	}
 	return observedAt.Sub(l.AliveAt) < limit
-}
-
-// SchedulesRunOnly reports whether all schedules on the hosts are known to run a version of requeen. A host that has
-// not answered may have any schedule. One without a connection can't have been given one.
-func (s *State) SchedulesRunOnly(version string) bool {
-	isOther := func(schedule HostSchedule) bool { return schedule.Version != version }
-	for _, h := range s.Hosts {
-		isUnknown := h.Looked != Present && h.Target != "none"
-		if isUnknown || slices.ContainsFunc(h.Schedules, isOther) {
-			return false
-		}
-	}
-	return true
 }

@@ -23,14 +23,13 @@ func (r *Set) lockClusterOrMarkPending(ctx context.Context) error {
 		through := r.managersForLocking()
 		lock, err := r.lockOnce(ctx, "", func(ctx context.Context) (ports.Lock, error) {
 			return r.Locker.LockCluster(ctx, ports.LockRequest{
-				Cluster:             r.Plan.Cluster,
-				SwarmID:             r.swarmIDStoringClusterLock(),
-				Run:                 r.Request.Digest,
-				Owner:               r.Request.Owner,
-				Above:               max(r.HighestLock(), r.highestToken()),
-				Through:             through,
-				Locked:              r.repositoriesLockedByOthers(),
-				AreSchedulesCurrent: r.LatestObservation.SchedulesRunOnly(r.Request.ToolVersion),
+				Cluster: r.Plan.Cluster,
+				SwarmID: r.swarmIDStoringClusterLock(),
+				Run:     r.Request.Digest,
+				Owner:   r.Request.Owner,
+				Above:   max(r.HighestLock(), r.highestToken()),
+				Through: through,
+				Locked:  r.repositoriesLockedByOthers(),
 			})
 		})
 		if err == nil {

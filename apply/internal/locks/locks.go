@@ -71,7 +71,7 @@ func (r *Set) lockNeed(repository string) (need lockRequirement, found bool) {
 			return need, true
 		}
 	}
-	return lockRequirement{repositoryName: repository, optional: true, reason: toExcludeOlderReleases}, false
+	return lockRequirement{repositoryName: repository, optional: true, reason: toExcludeRunsWithoutManager}, false
 }
 
 // Take takes the locks of the table, all with one number: it is the token that the hosts compare, and
@@ -133,7 +133,7 @@ func (r *Set) continuesWithout(name string, err error) bool {
 	switch {
 	case !need.optional, runerr.IsInterrupt(err), runerr.IsHeld(err) && !isShared:
 		return false
-	case need.reason == toExcludeOlderReleases:
+	case need.reason == toExcludeRunsWithoutManager:
 		r.Emit(ports.Event{Type: ports.Note, Error: err.Error(),
 			Text: "Continuing without the lock of repository " + strconv.Quote(name) + ", which no step uses"})
 	case isShared && need.deadline == atStart:

@@ -42,9 +42,9 @@ const (
 	// forStepsAfterRecovery means that a half-finished recovery uses the repository later, but must bring the swarm
 	// back first.
 	forStepsAfterRecovery
-	// toExcludeOlderReleases means that no remaining step uses the repository. It is locked only to exclude runs of
-	// older releases, which do not know the cluster lock.
-	toExcludeOlderReleases
+	// toExcludeRunsWithoutManager means that no remaining step uses the repository. It is locked only to exclude
+	// runs to which no manager answers, because they can't see the cluster lock.
+	toExcludeRunsWithoutManager
 )
 
 // lockDecisionInputs holds the facts that decide which locks a run needs, besides the plan and its progress.
@@ -77,7 +77,7 @@ func requiredLocks(p *document.Plan, run *progress.Tracker, at lockDecisionInput
 		}
 		isUsed := slices.ContainsFunc(p.Steps, func(s document.Step) bool { return s.Repository == name && !run.IsDone(s) })
 		if isCovered && !isUsed {
-			need.reason = toExcludeOlderReleases
+			need.reason = toExcludeRunsWithoutManager
 		} else if isCovered && swarmComesFirst {
 			need.reason = forStepsAfterRecovery
 		}
@@ -90,9 +90,9 @@ func requiredLocks(p *document.Plan, run *progress.Tracker, at lockDecisionInput
 // repositoriesToLock returns the sorted names of the repositories to lock. These are the repositories of the remaining
 // steps, and after an interruption all that the plan uses, since a stale lock may be left in any of them.
 //
-// Steps that change the cluster's shape use no repository but lock every declared one, because a run of an older
-// release locks at least one of them and knows no other lock. Steps that begin while no manager answers lock every
-// reachable one, since nothing else makes them visible to another run.
+// Steps that change the cluster's shape use no repository but lock every declared one, because they may leave the
+// swarm without a leader for a moment, and a recovery must not begin then. Steps that begin while no manager answers
+// lock every reachable one, since nothing else makes them visible to another run.
 func repositoriesToLock(p *document.Plan, run *progress.Tracker, at lockDecisionInputs) []string {
 	names := map[string]bool{}
 	for _, s := range p.Steps {

@@ -60,7 +60,7 @@ func TestLockTable(t *testing.T) {
 	optional := func(name string, when lockNeededBy, why lockReason) lockRequirement {
 		return lockRequirement{name, true, when, why}
 	}
-	unused := func(name string) lockRequirement { return optional(name, atStart, toExcludeOlderReleases) }
+	unused := func(name string) lockRequirement { return optional(name, atStart, toExcludeRunsWithoutManager) }
 	copies := optional("bucket", beforeFirstUse, forCopiesOnly)
 
 	for _, c := range []struct {
@@ -79,15 +79,15 @@ func TestLockTable(t *testing.T) {
 		{"an interrupted try may have left a lock where it has finished", backup, 2, lockDecisionInputs{resumed: true},
 			[]lockRequirement{copies, required("nas")}},
 		{"a finished run takes its locks to release them", backup, 3, lockDecisionInputs{resumed: true, holdsClusterLock: true},
-			[]lockRequirement{cluster, optional("bucket", beforeFirstUse, toExcludeOlderReleases), unused("nas")}},
-		{"reshaping locks every repository against older releases", reshaping, 0, lockDecisionInputs{holdsClusterLock: true},
+			[]lockRequirement{cluster, optional("bucket", beforeFirstUse, toExcludeRunsWithoutManager), unused("nas")}},
+		{"reshaping locks every repository against runs without a manager", reshaping, 0, lockDecisionInputs{holdsClusterLock: true},
 			[]lockRequirement{cluster, unused("away"), unused("bucket"), unused("nas")}},
 		{"without the cluster's lock it needs all of them", reshaping, 0, lockDecisionInputs{},
 			[]lockRequirement{cluster, required("away"), required("bucket"), required("nas")}},
 		{"reshaping needs the repository of a copy too", reshapingWithBackup, 0, lockDecisionInputs{holdsClusterLock: true},
 			[]lockRequirement{cluster, unused("away"), required("bucket"), required("nas")}},
 		{"without a manager every repository that answers is locked", planOf(recovery.Recovery, recovery.Steps[:3]...), 0, lockDecisionInputs{isClusterLockPending: true},
-			[]lockRequirement{clusterLater, optional("bucket", beforeFirstUse, toExcludeOlderReleases), required("nas")}},
+			[]lockRequirement{clusterLater, optional("bucket", beforeFirstUse, toExcludeRunsWithoutManager), required("nas")}},
 		{"a recovery that has replaced nothing waits for its repository", recovery, 1, lockDecisionInputs{resumed: true, isClusterLockPending: true},
 			[]lockRequirement{clusterLater, copies, required("nas")}},
 		{"once it has, the swarm comes first", recovery, 2, lockDecisionInputs{resumed: true, isClusterLockPending: true},

@@ -228,9 +228,9 @@ func (r *ServiceScaler) ResumeServicesOfCrashedRun(ctx context.Context) {
 	if !r.Locks.HoldsCluster() || r.Plan.Recovery != nil {
 		return
 	}
-	// A run of an older release takes no cluster lock, so it may still be active.
-	isLockedByOlderRelease := func(repo state.Repository) bool { return repo.Lock != nil && !repo.Lock.Cluster }
-	if slices.ContainsFunc(r.LatestObservation.Repositories, isLockedByOlderRelease) {
+	// A run that began while no manager answered has no cluster lock, so it may still be active.
+	isLockedWithoutCluster := func(repo state.Repository) bool { return repo.Lock != nil && !repo.Lock.Cluster }
+	if slices.ContainsFunc(r.LatestObservation.Repositories, isLockedWithoutCluster) {
 		return
 	}
 	r.resumeStoppedServicesOutsidePlan(ctx)

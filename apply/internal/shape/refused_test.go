@@ -232,7 +232,7 @@ func TestShapeTakesEveryLock(t *testing.T) {
 	}
 
 	w = applytest.New(3)
-	w.Seize("offsite", "sha256:another") // by an older release, which knows no other lock
+	w.Seize("offsite", "sha256:another") // by a run to which no manager has answered
 	var held *ports.HeldError
 	if _, err, _ := runtest.Start(w.Process(), runtest.Request(shapePlan(w, steps), t.TempDir())); !errors.As(err, &held) || shape(w) != "m1 m2 m3 |  | " {
 		t.Errorf("with another's lock: %v, %s", err, shape(w))

@@ -44,7 +44,7 @@ func (l *label) Change(_ context.Context, change func(string) (string, bool)) er
 	return nil
 }
 
-func take(t *testing.T, l *label, who string, above uint64) *Held {
+func take(t *testing.T, l Place, who string, above uint64) *Held {
 	t.Helper()
 	h, err := Take(t.Context(), l, Options{Owner: who, Run: "sha256:" + who, Nonce: who, Above: above})
 	if err != nil {

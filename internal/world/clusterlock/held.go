@@ -65,7 +65,7 @@ func (h *Held) beat(ctx context.Context) {
 		call, end := context.WithTimeout(ctx, callTime)
 		pause = beatEvery
 		var err error
-		if h.own().IsQuiet && time.Since(writtenAt).Abs() < state.QuietLockInterval {
+		if time.Since(writtenAt).Abs() < state.QuietLockInterval {
 			err = h.Check(call)
 		} else if err = h.change(call, func(r *record) { r.Beat++ }); err == nil {
 			writtenAt = time.Now().Round(0)
@@ -89,7 +89,7 @@ func (h *Held) change(ctx context.Context, change func(*record)) error {
 	err := h.at.Change(ctx, func(value string) (string, bool) {
 		taken = ""
 		switch old := parse(value); {
-		case old.Nonce == own.Nonce && own.IsQuiet && !old.IsQuiet: // another run has requested a heartbeat
+		case old.Nonce == own.Nonce && !old.IsQuiet: // another run has requested a heartbeat
 			next.Beat = old.Beat + 1
 			return next.String(), true
 		case old.Nonce == own.Nonce, old.Number < own.Number:

@@ -39,15 +39,6 @@ func (l *timedLabel) isSeenAlive() (isAlive bool) {
 	return isAlive
 }
 
-func takeQuietly(t *testing.T, at Place) *Held {
-	t.Helper()
-	h, err := Take(t.Context(), at, Options{Owner: "one", Nonce: "one", IsQuiet: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return h
-}
-
 func expectHeld(t *testing.T, at Place, nonce string) {
 	t.Helper()
 	began := time.Now()
@@ -63,30 +54,10 @@ func expectHeld(t *testing.T, at Place, nonce string) {
 	}
 }
 
-// Earlier releases request nothing, and take a lock whose value has not changed for state.LockStale.
-func TestOrdinaryLockChangesWithoutRequests(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := &timedLabel{}
-		h, err := Take(t.Context(), l, Options{Nonce: "one"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer h.Leave()
-		for range 600 {
-			time.Sleep(time.Second)
-			l.becomes(func() {
-				if age := time.Since(l.writtenAt); age > state.LockStale/4 {
-					t.Fatalf("the value has not changed for %s", age)
-				}
-			})
-		}
-	})
-}
-
 func TestQuietHolderIsSeenAliveBetweenHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &timedLabel{}
-		defer takeQuietly(t, l).Leave()
+		defer take(t, l, "one", 0).Leave()
 		for second := range 1200 {
 			if time.Sleep(time.Second); !l.isSeenAlive() {
 				t.Fatalf("the holder counts as dead after %d seconds", second)
@@ -98,7 +69,7 @@ func TestQuietHolderIsSeenAliveBetweenHeartbeats(t *testing.T) {
 func TestQuietHolderAnswersEachRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &timedLabel{}
-		one := takeQuietly(t, l)
+		one := take(t, l, "one", 0)
 		time.Sleep(2*time.Minute + time.Second)
 		var waiters [3]chan struct{}
 		for i, nonce := range []string{"two", "three", "four"} {
@@ -122,22 +93,6 @@ func TestQuietHolderAnswersEachRequest(t *testing.T) {
 	})
 }
 
-func TestDeadQuietHolderIsReplacedAMinuteAfterTheRequest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := &label{}
-		one := takeQuietly(t, l)
-		dies(one)
-		began := time.Now()
-		defer take(t, l, "two", 0).Leave()
-		if took := time.Since(began); took < state.LockStale || took > state.LockStale+2*lookEvery {
-			t.Errorf("taken over after %s", took)
-		}
-		if one.Check(t.Context()) == nil || Holder(l.value).Owner != "two" {
-			t.Errorf("the former holder has not lost the lock: %s", l.value)
-		}
-	})
-}
-
 // losesRequests is a label whose writes fail unless they change the holder.
 type losesRequests struct{ *label }
 
@@ -156,7 +111,7 @@ func (l losesRequests) Change(ctx context.Context, change func(string) (string, 
 func TestQuietLockIsNotTakenWithoutARequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &label{}
-		defer takeQuietly(t, l).Leave()
+		defer take(t, l, "one", 0).Leave()
 		ctx, cancel := context.WithTimeout(t.Context(), 3*state.LockStale)
 		defer cancel()
 		if h, err := Take(ctx, losesRequests{l}, Options{Nonce: "two"}); err == nil {
@@ -170,7 +125,7 @@ func TestRequestShowsWhetherTheHolderIsAlive(t *testing.T) {
 	for _, isAlive := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			l := &timedLabel{}
-			h := takeQuietly(t, l)
+			h := take(t, l, "one", 0)
 			defer h.Leave()
 			if !isAlive {
 				dies(h)
@@ -190,11 +145,11 @@ func TestRequestShowsWhetherTheHolderIsAlive(t *testing.T) {
 
 func TestReservedLockBecomesQuietWhenItIsTaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &label{value: Reserved(Options{Owner: "one", Nonce: "one", IsQuiet: true}, 12)}
+		l := &label{value: Reserved(Options{Owner: "one", Nonce: "one"}, 12)}
 		if Holder(l.value).IsQuiet {
 			t.Errorf("nobody answers requests for %s", l.value)
 		}
-		defer takeQuietly(t, l).Leave()
+		defer take(t, l, "one", 0).Leave()
 		if lock := Holder(l.value); !lock.IsQuiet || lock.Number != 12 {
 			t.Errorf("taken as %s", l.value)
 		}

@@ -85,7 +85,7 @@ func manyHomes(nodes, volumes int) (homes []state.DataHome) {
 
 // logOfAnHour returns what a run adds to the raft log if it holds the lock for an hour, and changes the state record
 // at its start and at its end.
-func logOfAnHour(t *testing.T, isQuiet bool) (entries, bytes int) {
+func logOfAnHour(t *testing.T) (entries, bytes int) {
 	t.Helper()
 	swarm := newLoggedSwarm(t)
 	update := func(change func(*statemgr.Record)) {
@@ -97,7 +97,7 @@ func logOfAnHour(t *testing.T, isQuiet bool) (entries, bytes int) {
 	update(func(r *statemgr.Record) { r.Homes = manyHomes(100, 1000) })
 	swarm.entries, swarm.bytes = 0, 0
 
-	held, err := Take(t.Context(), swarm, Options{Nonce: NewNonce(), IsQuiet: isQuiet})
+	held, err := Take(t.Context(), swarm, Options{Nonce: NewNonce()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,12 +113,10 @@ func logOfAnHour(t *testing.T, isQuiet bool) (entries, bytes int) {
 func TestRaftLogOfAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limit = 10_000_000
-		entries, bytes := logOfAnHour(t, false)
-		quietEntries, quietBytes := logOfAnHour(t, true)
-		t.Logf("each entry: %d kB; ordinary lock: %d entries, %.1f MB; quiet lock: %d entries, %.1f MB",
-			bytes/entries/1000, entries, float64(bytes)/1e6, quietEntries, float64(quietBytes)/1e6)
-		if quietBytes >= limit || 10*quietBytes > bytes {
-			t.Errorf("a quiet lock must log less than %d bytes, and a tenth of what an ordinary one logs", limit)
+		entries, bytes := logOfAnHour(t)
+		t.Logf("%d entries, %.1f MB", entries, float64(bytes)/1e6)
+		if bytes >= limit {
+			t.Errorf("an hour under the lock must log less than %d bytes", limit)
 		}
 	})
 }

@@ -23,14 +23,10 @@ type Options struct {
 	Run   string // the plan's digest
 	Nonce string // of this process: NewNonce. A record that has it is taken for its own
 	Above uint64 // the lock's number will exceed it
-	// IsQuiet selects a quiet lock, which a release that does not request heartbeats would take from its holder.
-	IsQuiet bool
 }
 
 const (
-	// beatEvery is how often a holder shows that it lives. Each time is an update of the
-	// swarm, which makes somebody else's fail that falls between their reading and their
-	// writing: so it is seldom.
+	// beatEvery is how often a holder reads its record, and answers a request for a heartbeat.
 	beatEvery = 15 * time.Second
 	// beatAgain is how soon it tries again where the place does not answer: once it does,
 	// it must hear of this run before others take it for dead.
@@ -87,7 +83,7 @@ func claim(ctx context.Context, at Place, o Options, seen *watch) (mine record, 
 			return value, old.IsQuiet && !seen.alive
 		}
 		mine = o.record(max(old.Number, o.Above) + 1)
-		mine.IsQuiet = o.IsQuiet
+		mine.IsQuiet = true
 		if old.Nonce == o.Nonce && old.Number > o.Above {
 			mine.Number = old.Number
 		}

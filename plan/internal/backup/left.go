@@ -313,10 +313,10 @@ func (p *Planner) ResumeServices() {
 }
 
 // dataRepository is the repository under whose lock services get their scale back, beside
-// the cluster's: one that is locked by a run of an older release, which shows by that alone
-// that it is at work; else that of the first backup with data, or of the first, that can be
-// used and is free. Where there is none the cluster's lock is enough: no service stays down
-// for a repository that is away, or into which a copy is being made for hours.
+// the cluster's: one that is locked by a run to which no manager has answered, which shows
+// by that alone that it is at work; else that of the first backup with data, or of the first,
+// that can be used and is free. Where there is none the cluster's lock is enough: no service
+// stays down for a repository that is away, or into which a copy is being made for hours.
 func (p *Planner) dataRepository() string {
 	var names, others []string
 	for _, b := range cluster.SortedBackups(p.Cluster.Declared) {

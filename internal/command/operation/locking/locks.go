@@ -43,8 +43,7 @@ func LockClusterIfManagerAnswers(
 		return nil, nil
 	}
 	return locker.LockCluster(ctx, ports.LockRequest{Cluster: ws.Config().Cluster.Name, SwarmID: st.Swarm.ID, Run: run,
-		Owner: ProcessOwnerName(), Above: HighestRunTokenOnHosts(st), Through: ports.AvailableManagers(st),
-		AreSchedulesCurrent: st.SchedulesRunOnly(ws.Version)})
+		Owner: ProcessOwnerName(), Above: HighestRunTokenOnHosts(st), Through: ports.AvailableManagers(st)})
 }
 
 // Locker takes the cluster's lock and the locks of repositories.

@@ -27,7 +27,6 @@ func (w *Workspace) EffectsOptions() reach.Options {
 		NewSwarm: reach.SwarmInitOptions{DataPathPort: cfg.Cluster.DataPathPort, DefaultAddrPool: cfg.Cluster.DefaultAddrPool,
 			SubnetSize: cfg.Cluster.DefaultAddrPoolMaskLength},
 		UnlockKeyPlaceholder: schema.WithheldUnlockKey,
-		QuietLock:            cfg.Cluster.QuietLock,
 		ScheduleNodeName:     w.ScheduleNodeName,
 		Now:                  w.Now,
 		MaxAgeByBackupBlock:  map[string]time.Duration{},

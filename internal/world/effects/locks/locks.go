@@ -35,8 +35,7 @@ type Locker struct {
 
 // LockCluster takes the lock that a label of the swarm's spec keeps.
 func (locker *Locker) LockCluster(ctx context.Context, r ports.LockRequest) (ports.ClusterLock, error) {
-	o := clusterlock.Options{Owner: r.Owner, Run: r.Run, Nonce: locker.Nonce, Above: r.Above,
-		IsQuiet: locker.Reach.QuietLock && r.AreSchedulesCurrent}
+	o := clusterlock.Options{Owner: r.Owner, Run: r.Run, Nonce: locker.Nonce, Above: r.Above}
 	locker.locksAs.Store(&o)
 	label := &lockLabel{locker: locker, swarmID: r.SwarmID, through: r.Through}
 	for _, name := range r.Locked {
@@ -63,7 +62,7 @@ func (locker *Locker) ForceUnlock(ctx context.Context, number uint64) (*state.Lo
 	return clusterlock.ForceUnlock(ctx, label, number)
 }
 
-// RequestHeartbeat asks the holder of a quiet lock of the cluster to show that it is alive.
+// RequestHeartbeat asks the holder of the cluster's lock to show that it is alive.
 func (locker *Locker) RequestHeartbeat(ctx context.Context, swarmID string, through []ports.Manager) error {
 	return clusterlock.RequestHeartbeat(ctx, &lockLabel{locker: locker, swarmID: swarmID, through: through})
 }

@@ -260,8 +260,6 @@ type Options struct {
 	UnlockKeyPlaceholder string
 	// ScheduleInstallationFor returns what must be installed on a host for the schedule of the backup block with the given label.
 	ScheduleInstallationFor func(backup string) (ScheduleInstallation, error)
-	// QuietLock is the setting quiet_lock, which makes the cluster lock write its heartbeat less often.
-	QuietLock bool
 	// ScheduleNodeName is the configured name of the node whose schedule started this run, or "" if the run is not a
 	// scheduled one.
 	ScheduleNodeName string
