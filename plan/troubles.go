@@ -57,7 +57,7 @@ func (p *planner) hasCrashOrUnfinishedUpdate(f health.Finding) bool {
 // mayResolveProblem reports whether the plan may resolve the problem f, because it restores or restarts the service or
 // container, or gives up its data.
 func (p *planner) mayResolveProblem(f health.Finding) bool {
-	if f.State == health.Differs && f.Debt != nil && p.restoresSourceOfEachFault(f.Debt.AllFaults()) {
+	if f.State == health.Differs && f.Debt != nil && p.restoresSourceOfEachFault(f.Debt.Faults) {
 		return true
 	}
 	if f.State == health.WithoutData {

@@ -215,7 +215,7 @@ func (dh *DataHomes) unfinishedRestoreTargetNode(held state.BackupData) *Node {
 	}
 	for _, r := range PendingRestores(dh.Observed) {
 		for _, n := range dh.membership.Nodes {
-			// An older release records no targets, so only the host's own record shows the restore.
+			// If the targets are unknown, only the host's own record shows the restore.
 			isTarget := r.Targets[held.ID()] == n.Declared.Name || n.Host.Restore(r.ID, held.ID()) != nil
 			if isTarget && n.Host.Looked == state.Present {
 				return n

@@ -8,8 +8,8 @@ import (
 )
 
 // PendingRestore is a restore of data that is not at its end. The swarm's own spec tells of
-// it; of one that the first version of requeen began only the labels of its services do,
-// and then it has no services and no time.
+// it. If that record is missing, as after another tool has erased the swarm's labels, only the
+// labels of its services do, and then it has no services and no time.
 type PendingRestore struct {
 	state.RestoreRecord
 	Waiting []string // the services that it keeps from starting

@@ -63,18 +63,8 @@ func UniqueFaultTexts(faults []Fault) []string {
 	return lists.AppendIfAbsent(nil, lists.Map(faults, func(f Fault) string { return f.Text })...)
 }
 
-// AllFaults returns the faults of the pending check, and converts those that an earlier release stored as text only.
-func (d Debt) AllFaults() []Fault {
-	if len(d.Faults) > 0 || d.Fault == "" {
-		return d.Faults
-	}
-	return lists.Map(strings.Split(d.Fault, FaultTextSeparator), func(text string) Fault {
-		return ParseLegacyFault(text, d.IsFaultOfData)
-	})
-}
-
 // WithFaults returns a copy of the pending check with exactly the given faults. It also sets Fault and IsFaultOfData,
-// which earlier releases read.
+// which summarize them.
 func (d Debt) WithFaults(faults ...Fault) Debt {
 	d.Faults = append([]Fault(nil), faults...)
 	d.Fault = strings.Join(UniqueFaultTexts(faults), FaultTextSeparator)

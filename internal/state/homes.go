@@ -50,8 +50,8 @@ type DataHome struct {
 	// HasUnseenWrites reports that a copy on one of the other hosts has writes that the current data lack, and that the
 	// service left that host without a person's decision. Changing the placement constraints does not clear that alarm.
 	HasUnseenWrites bool `json:"has_unseen_writes,omitempty"`
-	// Roles classify the copies on other hosts that may have writes which the current data lack. They are ignored if
-	// IsUndecided, IsMovedByHand and HasUnseenWrites contradict them, since older releases do not update the roles.
+	// Roles classify the copies on other hosts that may have writes which the current data lack. IsUndecided,
+	// IsMovedByHand and HasUnseenWrites summarize them.
 	Roles []HomeRole `json:"roles,omitempty"`
 	// DefinedAt is when the service's constraints had last been replaced, by its creation or a recovery of the swarm,
 	// as of the last time that it was seen on a host without its current data.
@@ -69,6 +69,19 @@ type HomeRole struct {
 	Role string `json:"role"`
 }
 
+// These constants are the values of HomeRole.Role.
+const (
+	CopyVisited     = "visited"
+	CopyMoved       = "moved"
+	CopyDiverged    = "diverged"
+	CopyUnexplained = "unexplained"
+)
+
+// HasRole reports whether a copy on another host has one of the roles.
+func (h DataHome) HasRole(roles ...string) bool {
+	return slices.ContainsFunc(h.Roles, func(r HomeRole) bool { return slices.Contains(roles, r.Role) })
+}
+
 // DirectoryWriters records what writes to the copies of a service's directory on other hosts, and so whether a change
 // there must be blamed on the service.
 type DirectoryWriters string
@@ -82,7 +95,7 @@ const (
 // KnownWriters returns the hosts on which writes to the data raise no new alarm: the hosts with current or spare data
 // and, while a conflict is already being reported, the other hosts.
 func (h DataHome) KnownWriters() []HomeHost {
-	if h.IsUndecided {
+	if len(h.Roles) > 0 {
 		return slices.Concat(h.Hosts, h.Spares, h.Others)
 	}
 	return slices.Concat(h.Hosts, h.Spares)

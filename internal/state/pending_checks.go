@@ -69,10 +69,9 @@ type Debt struct {
 	HasUncheckedData bool `json:"has_unchecked_data,omitempty"`
 	// Volumes lists the volumes that the service's tasks must use, each with the node that holds it.
 	Volumes []NodeVolume `json:"volumes,omitempty"`
-	// Faults are the differences between the restored service or container and its backup. Earlier releases stored only
-	// their text.
+	// Faults are the differences between the restored service or container and its backup.
 	Faults []Fault `json:"faults,omitempty"`
-	// Fault holds the texts of all faults, separated by blank lines, for earlier releases.
+	// Fault holds the texts of all faults, separated by blank lines.
 	Fault string `json:"fault,omitempty"`
 	// FaultRuns are the IDs of the tasks, or identify the run of the container, in which a fault of the definition, the
 	// image or a mount was found. That fault lasts while one of them is running. The list is absent until they are

@@ -24,7 +24,7 @@ type RestoreRecord struct {
 	// only where nothing is.
 	Replace bool     `json:"replace,omitempty"`
 	Sources []string `json:"sources"` // as BackupData.ID, sorted
-	// Targets are the names of the nodes that get the sources, by source. Older releases have not recorded them.
+	// Targets are the names of the nodes that get the sources, by source. They are absent if unknown.
 	Targets map[string]string `json:"targets,omitempty"`
 	// Gone are the sources of which nothing was in place when the restore was planned.
 	Gone []string `json:"gone,omitempty"`

@@ -145,7 +145,7 @@ func (t *awaitTask) isAwaitedAfterJoin(d state.Debt) bool {
 
 // recordDifferenceFromBackup records a pending check whose faults describe how a service or container differs from its backup.
 func (t *awaitTask) recordDifferenceFromBackup(ctx context.Context, d state.Debt) {
-	d = d.WithFaults(lists.Map(d.AllFaults(), withoutSecrets)...)
+	d = d.WithFaults(lists.Map(d.Faults, withoutSecrets)...)
 	d.Action, d.MayBeUnhealthy = state.ActionRestored, true
 	t.AddPendingChecks(ctx, d)
 }

@@ -39,7 +39,7 @@ func (r *Run) mergePendingChecks(debts []state.Debt) state.Owed {
 
 // ClearFaultsOfRestoredIDs removes the faults that earlier runs have recorded for the given parts, which this run has restored.
 func (r *Run) ClearFaultsOfRestoredIDs(ctx context.Context, parts []string) {
-	hasFault := func(d state.Debt) bool { return d.Fault != "" }
+	hasFault := func(d state.Debt) bool { return len(d.Faults) > 0 }
 	if len(parts) > 0 && r.LatestObservation.Swarm.Owed != nil &&
 		slices.ContainsFunc(r.LatestObservation.Swarm.Owed.Debts, hasFault) {
 		r.tryWritePendingChecks(ctx, state.Owed{Restored: parts})

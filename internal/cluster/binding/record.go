@@ -2,14 +2,13 @@ package binding
 
 import (
 	"slices"
-	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
-// ToRecord returns the stored form of a binding, with the faults of its verdict. Older releases read and update all its
-// fields except Roles, CreatedOrRecoveredAt and Writers.
+// ToRecord returns the stored form of a binding, with the faults of its verdict. The flags that summarize the
+// roles are part of that form: a record without them is read as having no conflict.
 func (b Binding) ToRecord(v Verdict) state.DataHome {
 	h := state.DataHome{Service: b.Service, ID: b.SourceID, Since: b.LastRestoreID, ServiceCreatedAt: b.ServiceCreatedAt,
 		ReviewedAt: b.WritesReviewedAt, Writers: b.Writers, IsAccepted: b.NewDataCause == ByApproval,
@@ -46,8 +45,7 @@ func (b Binding) ToRecord(v Verdict) state.DataHome {
 	return h
 }
 
-// FromRecord converts a stored record, written by any release, to a binding. For a network share, the record has only
-// the names of the hosts.
+// FromRecord converts a stored record to a binding. For a network share, the record has only the names of the hosts.
 func FromRecord(h state.DataHome) Binding {
 	b := Binding{Service: h.Service, SourceID: h.ID, LastRestoreID: h.Since, WritesReviewedAt: h.ReviewedAt,
 		ServiceCreatedAt: h.ServiceCreatedAt, ServiceDefinedAt: h.DefinedAt, Writers: h.Writers}
@@ -71,13 +69,8 @@ func FromRecord(h state.DataHome) Binding {
 		}
 		b.Copies = append(b.Copies, c)
 	}
-	others := Binding{Copies: lists.Map(h.Others, func(host state.HomeHost) Copy { return storedCopy(h, host) })}
-	if !others.rolesAgreeWithStoredFlags(h) {
-		others.Copies = copiesFromStoredFlags(h)
-	}
-	b.Copies = append(b.Copies, others.Copies...)
-	if b.ServiceDefinedAt.IsZero() { // an older release saw the misplaced service after both times
-		b.ServiceDefinedAt = slices.MaxFunc([]time.Time{h.ReviewedAt, h.ServiceCreatedAt}, time.Time.Compare)
+	for _, host := range h.Others {
+		b.Copies = append(b.Copies, storedCopy(h, host))
 	}
 	return b
 }
@@ -88,34 +81,4 @@ func storedCopy(h state.DataHome, host state.HomeHost) Copy {
 		role = WritesGivenUp
 	}
 	return Copy{Host: host, Role: role}
-}
-
-// rolesAgreeWithStoredFlags reports whether the stored roles of the other copies still hold. An older release keeps the
-// roles when it changes the flags, and puts the copy that was last used first.
-func (b Binding) rolesAgreeWithStoredFlags(h state.DataHome) bool {
-	if !h.IsUndecided && !h.HasUnseenWrites {
-		return len(b.conflictingCopies()) == 0
-	}
-	isFirstInConflict := len(b.Copies) > 0 && b.Copies[0].Role.IsConflict()
-	return isFirstInConflict &&
-		h.HasUnseenWrites == b.hasCopyWithRole(Diverged, HasUnexplainedWrites) &&
-		h.IsMovedByHand == b.hasCopyWithRole(PossiblyMovedByHand)
-}
-
-// copiesFromStoredFlags derives the roles of the copies that are not homes from the flags that an older release has
-// stored. Such a release lists the copy that was last used first.
-func copiesFromStoredFlags(h state.DataHome) (copies []Copy) {
-	for i, host := range h.Others {
-		role := LastUsedOutsideHome
-		switch {
-		case h.HasUnseenWrites:
-			role = Diverged
-		case !h.IsUndecided, i > 0:
-			role = WritesGivenUp
-		case h.IsMovedByHand:
-			role = PossiblyMovedByHand
-		}
-		copies = append(copies, Copy{Host: host, Role: role})
-	}
-	return copies
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/statemgr"
 )
 
 func rolesOf(b Binding) map[string]Role {
@@ -18,8 +19,8 @@ func rolesOf(b Binding) map[string]Role {
 	return roles
 }
 
-// The records are as releases up to 682e5215 have them in an observation.
-func TestRecordsOfOlderReleases(t *testing.T) {
+// The records are as they are stored. Those that have only flags, or outdated roles, are migrated first.
+func TestStoredRecords(t *testing.T) {
 	const onW1, others = `"hosts":[{"name":"w1","node_id":"1"}]`, `,"others":[{"name":"w2","node_id":"2"},{"name":"w3","node_id":"3"}]`
 	const storedRoles = `,"roles":[{"node":"w2","role":"visited"},{"node":"w3","role":"visited"}]`
 	for name, c := range map[string]struct {
@@ -49,20 +50,22 @@ func TestRecordsOfOlderReleases(t *testing.T) {
 			onW1 + others + `,"roles":[{"node":"w2","role":"diverged"}],"has_unseen_writes":true`, map[string]Role{"w1": Home, "w2": Diverged, "w3": WritesGivenUp}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var record state.DataHome
-			if err := json.Unmarshal([]byte("{"+c.record+"}"), &record); err != nil {
+			var records []state.DataHome
+			if err := json.Unmarshal([]byte("[{"+c.record+"}]"), &records); err != nil {
 				t.Fatal(err)
 			}
+			statemgr.MigrateEntries(records, nil)
+			record := records[0]
 			b := FromRecord(record)
 			if diff := cmp.Diff(c.want, rolesOf(b)); diff != "" {
 				t.Error(diff)
 			}
 			stored := b.ToRecord(Verdict{FaultyDirectories: record.Directories})
 			if diff := cmp.Diff(record.Hosts, stored.Hosts) + cmp.Diff(record.Directories, stored.Directories); diff != "" {
-				t.Errorf("an older release would find other homes: %s", diff)
+				t.Errorf("the next record has other homes: %s", diff)
 			}
 			if stored.HasUnseenWrites != record.HasUnseenWrites || stored.IsUndecided != (record.IsUndecided || record.HasUnseenWrites) {
-				t.Errorf("an older release would find another alarm: %+v", stored)
+				t.Errorf("the next record has other flags: %+v", stored)
 			}
 		})
 	}
@@ -74,7 +77,12 @@ func TestABindingSurvivesItsRecord(t *testing.T) {
 			b := Binding{Service: "db", SourceID: "directory./srv/db", LastRestoreID: "20260105T100000Z", NewDataCause: cause, NewDataSince: noon,
 				WritesReviewedAt: noon, ServiceCreatedAt: noon.Add(-time.Hour), ServiceDefinedAt: noon, Writers: state.WrittenByOtherPrograms,
 				Copies: []Copy{{w1, Missing, oldDirectory, state.DirectoryRecreated}, {Host: w2, Role: role}, {Host: w3, Role: WritesGivenUp}}}
-			if diff := cmp.Diff(b, FromRecord(b.ToRecord(Verdict{}))); diff != "" {
+			if !role.isLastUsedCopy() {
+				b.ServiceDefinedAt = time.Time{} // It is only stored while it matters.
+			}
+			records := []state.DataHome{b.ToRecord(Verdict{})}
+			statemgr.MigrateEntries(records, nil)
+			if diff := cmp.Diff(b, FromRecord(records[0])); diff != "" {
 				t.Errorf("%s, %s: %s", role, cause, diff)
 			}
 		}

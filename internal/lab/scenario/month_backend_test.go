@@ -173,6 +173,11 @@ func (b *labBackend) EraseSwarmLabels(string) error {
 	return nil
 }
 
+func (b *labBackend) SwarmLabel(_, _ string) (string, error) {
+	b.unsupported("reading a label of the swarm")
+	return "", nil
+}
+
 func (b *labBackend) SetSwarmLabel(_, _, _ string) error {
 	b.unsupported("setting a label of the swarm")
 	return nil

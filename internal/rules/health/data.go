@@ -136,7 +136,8 @@ func sentBackLabelFlagIfNeeded(st *state.State, a *state.Application) string {
 		for _, n := range st.Swarm.Nodes {
 			hasTask := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID == n.ID })
 			isNode := func(o state.HomeHost) bool { return o.NodeID == n.ID }
-			needsLabel := (h.IsMovedByHand || h.HasUnseenWrites) && slices.ContainsFunc(h.Others, isNode)
+			needsLabel := h.HasRole(state.CopyMoved, state.CopyDiverged, state.CopyUnexplained) &&
+				slices.ContainsFunc(h.Others, isNode)
 			if hasTask && (needsLabel || !slices.ContainsFunc(h.KnownWriters(), isNode)) {
 				nodes = lists.AppendIfAbsent(nodes, st.NodeArgument(&n))
 			}

@@ -8,15 +8,9 @@ import (
 )
 
 func TestOnlyARestoreOfItsSourceEndsAFault(t *testing.T) {
-	const noFiles = "Service web on w1 has no files at /data, and had some at the backup. To restore them again:\n" +
-		"$ requeen apply -restore=B -only=volume.web@w1"
-	const otherOwner = "Service web on w1 sees another owner of /data than user 33, who had it at the backup. On w1:\n" +
-		"$ chown -hR --from=7 33 /var/lib/docker/volumes/web/_data"
 	for name, debt := range map[string]state.Debt{
-		"typed":                 state.Debt{}.WithFaults(state.NewNotRestoredFault("See directory./data", "volume.web@w1")),
-		"of a later release":    state.Debt{}.WithFaults(state.Fault{Kind: "new", Sources: []string{"volume.web@w1"}}),
-		"released, no files":    {Fault: noFiles, IsFaultOfData: true},
-		"released, other owner": {Fault: otherOwner, IsFaultOfData: true},
+		"typed":              state.Debt{}.WithFaults(state.NewNotRestoredFault("See directory./data", "volume.web@w1")),
+		"of a later release": state.Debt{}.WithFaults(state.Fault{Kind: "new", Sources: []string{"volume.web@w1"}}),
 	} {
 		record := MergePendingChecks(&state.Owed{Debts: []state.Debt{debt}}, state.Owed{
 			Debts:    []state.Debt{{Action: state.ActionRestored, Run: "later"}},

@@ -242,7 +242,7 @@ func (f *Finding) markIfDiffersFromBackup(debt *state.Debt) {
 	wasFaulty := func(run string) bool { return slices.Contains(debt.FaultRuns, run) }
 	isReplaced := len(debt.FaultRuns) > 0 && len(f.runningTaskOrStartIDs) > 0 &&
 		!slices.ContainsFunc(f.runningTaskOrStartIDs, wasFaulty)
-	faults := debt.AllFaults()
+	faults := debt.Faults
 	if isReplaced {
 		faults = faultsConcerningData(*debt)
 	}

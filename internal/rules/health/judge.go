@@ -107,7 +107,7 @@ func (j *judge) allFindings() (list []Finding) {
 		list = append(list, j.serviceFinding(&j.swarm.Applications[i]))
 	}
 	list = append(list, j.containerFindings()...)
-	if restoreCheck := j.pendingCheckByWorkloadID[state.Debt{}.ID()]; restoreCheck != nil && len(restoreCheck.AllFaults()) > 0 {
+	if restoreCheck := j.pendingCheckByWorkloadID[state.Debt{}.ID()]; restoreCheck != nil && len(restoreCheck.Faults) > 0 {
 		f := Finding{Running: 1, Wanted: 1}
 		f.markIfDiffersFromBackup(restoreCheck)
 		list = append(list, f)

@@ -71,7 +71,7 @@ func TestWhatFailsApplyAndStatus(t *testing.T) {
 		"the drain is reverted":     {onlyOnW1, Expected{DeclaredNodesByID: declaring(""), Owed: owing(state.Debt{MayWait: true})}, Short, true, always, `availability = "active" in node "w1"`},
 		"an older release's tie":    {tied, Expected{DeclaredNodesByID: declaring("")}, Short, true, always, "requeen has stopped it"},
 		"no node has room for it":   {state.Application{Replicas: 1, Tasks: []state.PlannedTask{{Slot: 1}}, Failure: "no suitable node (insufficient resources on 1 node)"}, Expected{DeclaredNodesByID: declaring("drain")}, Short, false, always, "insufficient resources"},
-		"its data are not restored": {runs, Expected{Owed: owing(state.Debt{Fault: "It has no files.", IsFaultOfData: true, FaultRuns: []string{"t0"}})}, Differs, true, always, "It has no files."},
+		"its data are not restored": {runs, Expected{Owed: owing(state.Debt{FaultRuns: []string{"t0"}}.WithFaults(state.Fault{Kind: state.FaultNoFiles, Text: "It has no files."}))}, Differs, true, always, "It has no files."},
 		"drained by hand":           {onlyOnW1, Expected{DeclaredNodesByID: declaring("")}, Short, false, always, "is down"},
 		"its node is down":          {state.Application{Replicas: 1, Constraints: []string{"node.id==w2"}, Tasks: []state.PlannedTask{{Slot: 1}}}, Expected{}, Short, false, always, state.ReplaceLostHostAdvice("w2")},
 		"a replica waits":           {oneOfTwo, Expected{DeclaredNodesByID: declaring("drain"), Owed: owing(state.Debt{Replicas: 2, MayWait: true})}, Waits, false, never, "has 1 of 2 replicas"},
@@ -87,8 +87,8 @@ func TestWhatFailsApplyAndStatus(t *testing.T) {
 		"it lacks its data":         {runs, Expected{MisplacedByService: stray}, WithoutData, true, always, "-approve=RQ188:volume.db"},
 		"they are given up":         {runs, Expected{MisplacedByService: stray, Owed: state.Owed{GivenUp: []string{"volume.db"}}}, Runs, false, never, ""},
 		"restored elsewhere":        {runs, Expected{Owed: owing(state.Debt{Volumes: []state.NodeVolume{{Volume: "db", Node: "w1"}}})}, WithoutData, true, always, "the volume db is on w1"},
-		"it differs":                {runs, Expected{Owed: owing(state.Debt{Fault: "It has another image.", FaultRuns: []string{"t1"}})}, Differs, true, always, "-approve=RQ451:service.db"},
-		"it was deployed since":     {runs, Expected{Owed: owing(state.Debt{Fault: "It has another image.", FaultRuns: []string{"t0"}})}, Runs, false, never, ""},
+		"it differs":                {runs, Expected{Owed: owing(state.Debt{FaultRuns: []string{"t1"}}.WithFaults(state.Fault{Kind: state.FaultImage, Text: "It has another image."}))}, Differs, true, always, "-approve=RQ451:service.db"},
+		"it was deployed since":     {runs, Expected{Owed: owing(state.Debt{FaultRuns: []string{"t0"}}.WithFaults(state.Fault{Kind: state.FaultImage, Text: "It has another image."}))}, Runs, false, never, ""},
 		"a global one waits":        {state.Application{Mode: state.ModeGlobal, Constraints: []string{"node.id==w1"}}, Expected{DeclaredNodesByID: declaring("drain")}, Waits, false, never, ""},
 		"a global one is idle":      {state.Application{Mode: state.ModeGlobal, Constraints: []string{"node.platform.os==windows"}}, Expected{}, Idle, false, never, ""},
 		"a global one runs":         {state.Application{Mode: state.ModeGlobal, Tasks: []state.PlannedTask{{ID: "t1", NodeID: "m1", Running: true}, {ID: "t2", NodeID: "w2"}}}, Expected{}, Runs, false, never, ""},
@@ -180,8 +180,8 @@ func TestADebtIsSettledOnlyOnceItIsKept(t *testing.T) {
 }
 
 func TestAPartThatARestoreLacksStaysOwedUntilItIsRestored(t *testing.T) {
-	record := state.Owed{Debts: []state.Debt{{Action: state.ActionRestored, Run: "first", IsFaultOfData: true,
-		Fault: "volume.a is not restored." + state.FaultTextSeparator + "To restore it: requeen plan -only=volume.ab"}}}
+	record := state.Owed{Debts: []state.Debt{state.Debt{Action: state.ActionRestored, Run: "first"}.WithFaults(
+		state.NewNotRestoredFault("a is not restored.", "volume.a"), state.NewNotRestoredFault("ab is not restored.", "volume.ab"))}}
 	for _, part := range []string{"volume.a", "volume.ab"} {
 		record = MergePendingChecks(&record, state.Owed{Debts: []state.Debt{{Action: state.ActionRestored, Run: part}}})
 		failing := FindingsThatFailApply(Judge(observed(), Expected{Owed: record}))
@@ -192,15 +192,6 @@ func TestAPartThatARestoreLacksStaysOwedUntilItIsRestored(t *testing.T) {
 	}
 	if failing := FindingsThatFailApply(Judge(observed(), Expected{Owed: record})); len(failing) > 0 {
 		t.Errorf("after both restores: %+v", failing)
-	}
-}
-
-func TestAVolumeWithAnOrdinaryNameEndsOnlyItsOwnFault(t *testing.T) {
-	const other = "The copy of volume.uploads is incomplete. An older backup has the files."
-	record := state.Owed{Debts: []state.Debt{{Action: state.ActionRestored, IsFaultOfData: true,
-		Fault: other + state.FaultTextSeparator + "Service web on w1 can't use the volume backup, whose owner is no user of its container."}}}
-	if left := MergePendingChecks(&record, state.Owed{Restored: []string{"volume.backup", "volume.copy", "volume.files"}}).Debts[0].Fault; left != other {
-		t.Errorf("the faults that stay: %q", left)
 	}
 }
 

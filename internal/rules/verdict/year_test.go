@@ -237,7 +237,7 @@ func (y *year) moveHome(a *application) {
 	home := lists.FindPointer(y.homes, func(d *state.DataHome) bool { return d.ID == a.source() })
 	isInUse := func(host state.HomeHost) bool { return host.Name == a.node }
 	home.Hosts, home.Others = lists.Filter(home.Others, isInUse), home.Hosts
-	home.IsAccepted, home.IsUndecided = false, false
+	home.IsAccepted, home.Roles = false, nil
 }
 
 // day lets data grow, and draws a cure and an event. It returns the event's name.

@@ -12,9 +12,10 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/savedtext"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/statemgr"
 )
 
-// Read reads the document at path.
+// Read reads the document at path, and converts what it has of the state record to today's form.
 func Read(path string) (*Observation, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -33,6 +34,9 @@ func Read(path string) (*Observation, error) {
 			return nil, d
 		}
 		return nil, err
+	}
+	if o.Swarm != nil {
+		statemgr.MigrateEntries(o.Swarm.Homes, o.Swarm.Owed)
 	}
 	return o, nil
 }

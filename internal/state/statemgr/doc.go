@@ -5,5 +5,6 @@
 // for an observation, and Manager writes the next one. README.md describes the format.
 //
 // To store something new, add a field to Record, and copy it to state.Swarm in Refresh. The format version stays the
-// same, because older releases preserve fields that they do not know.
+// same, because every release preserves the fields that it does not know. migrate.go converts old stored forms, so that
+// other packages see only today's.
 package statemgr

@@ -12,7 +12,7 @@ import (
 // Backend writes the state record to an observed swarm's labels and to its managers' disks.
 type Backend interface {
 	// UpdateLabels calls change with the swarm's current labels, and sets the labels that it returns, in one update
-	// with a version check. It may call change several times.
+	// with a version check. It removes those whose value is "". It may call change several times.
 	UpdateLabels(ctx context.Context, seen *state.State, change func(current map[string]string) map[string]string) error
 	// WriteRecordCopy replaces the copy of the state record on a host's disk with text.
 	WriteRecordCopy(ctx context.Context, cluster string, host state.Host, text string) error
@@ -87,15 +87,22 @@ func (m RecordWriter) computeUpdatedRecordAndLabels(
 		next.Serial = next.highestSerial + 1
 	}
 	text := next.encodeKeepingUnknownFields()
-	changed := next.legacyLabels()
-	changed[state.StateRecordLabel] = text
-	changed[state.EpochLabel] = next.Epoch
-	changed[state.ParentEpochLabel] = next.ParentEpoch
-	changed[state.ReplacedEpochsLabel] = next.ReplacedEpochs
+	changed := map[string]string{
+		state.StateRecordLabel:    text,
+		state.EpochLabel:          next.Epoch,
+		state.ParentEpochLabel:    next.ParentEpoch,
+		state.ReplacedEpochsLabel: next.ReplacedEpochs,
+	}
 	if isMoveLabelUnreadable(labels[state.MoveLabel]) {
 		changed[state.MoveLabel] = ""
 	}
 	maps.DeleteFunc(changed, func(name, value string) bool { return labels[name] == value })
+	for _, name := range legacyLabels {
+		// Even an empty one must go. A schedule that has not been renewed yet would prefer it to the record.
+		if _, exists := labels[name]; exists {
+			changed[name] = ""
+		}
+	}
 	return text, changed, nil
 }
 

@@ -29,6 +29,7 @@ var hostNames = []string{"m1", "m2", "w1"}
 func (f *fakeSwarm) UpdateLabels(_ context.Context, _ *state.State, change func(labels) labels) error {
 	if changed := change(f.labels); len(changed) > 0 {
 		maps.Copy(f.labels, changed)
+		maps.DeleteFunc(f.labels, func(name, value string) bool { _, isChanged := changed[name]; return isChanged && value == "" })
 		f.updates++
 	}
 	return nil
@@ -127,36 +128,6 @@ func TestUnusableRecordNeedsForce(t *testing.T) {
 				t.Errorf("after forcing: %+v, %v", info, err)
 			}
 		})
-	}
-}
-
-// These labels are in the format of the releases without a state record.
-const (
-	releasedHomes = `{"hosts":[{"name":"w1","node_id":"n1"},{"name":"w2"}],"data":[{"service":"db","id":"volume.pg","hosts":[1],"others":[0],"is_undecided":true}]}`
-	releasedOwed  = `{"debts":[{"name":"db","action":"restored","replicas":1}],"given_up":["volume.old"],"reverted":[{"id":"volume.pg","outdated_at":"2025-03-10T03:00:00Z"}]}`
-)
-
-func TestLegacyLabelsAreMigrated(t *testing.T) {
-	f := &fakeSwarm{labels: labels{legacyHomesLabel: releasedHomes, legacyPendingLabel: releasedOwed}}
-	f.update(t, noChange)
-	f.labels = labels{legacyHomesLabel: `{"hosts":[],"data":[]}`} // erased, and then guessed by an older release
-	want := []state.DataHome{{Service: "db", ID: "volume.pg", IsUndecided: true,
-		Hosts: []state.HomeHost{{Name: "w2"}}, Others: []state.HomeHost{{Name: "w1", NodeID: "n1"}}}}
-	swarm := f.observe().Swarm
-	if diff := cmp.Diff(want, swarm.Homes) + cmp.Diff(releasedOwed, swarm.Owed.Label()); diff != "" || f.updates != 1 {
-		t.Errorf("after %d updates: %s", f.updates, diff)
-	}
-}
-
-func TestChangesByOlderReleasesCount(t *testing.T) {
-	f := &fakeSwarm{labels: labels{legacyHomesLabel: releasedHomes, legacyPendingLabel: releasedOwed}}
-	f.update(t, noChange)
-	f.labels[legacyPendingLabel] = ""
-	f.labels[legacyHomesLabel] = `{"hosts":[{"name":"w1"}],"data":[{"service":"db","id":"volume.pg","hosts":[0]}]}`
-	f.update(t, noChange)
-	s := f.observe().Swarm
-	if s.Homes[0].Hosts[0].Name != "w1" || len(s.Owed.Debts) > 0 || len(s.Owed.Reverted) != 1 || s.Record.Serial != 2 {
-		t.Errorf("the record is %s", f.labels[state.StateRecordLabel])
 	}
 }
 

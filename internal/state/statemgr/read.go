@@ -74,8 +74,8 @@ type currentRecord struct {
 	highestSerial uint64 // the highest serial among all versions, including unusable ones
 }
 
-// readCurrentRecord selects the best version of the record among the swarm's labels and the hosts' copies, and merges
-// the legacy labels into it.
+// readCurrentRecord selects the best version of the record among the swarm's labels and the hosts' copies, and converts
+// it to today's form.
 func readCurrentRecord(st *state.State, labels map[string]string) (r currentRecord) {
 	label := decodeRecord(labels[state.StateRecordLabel])
 	epoch := cmp.Or(labels[state.EpochLabel], label.Epoch)
@@ -91,7 +91,7 @@ func readCurrentRecord(st *state.State, labels map[string]string) (r currentReco
 	sortByEpochThenNewest(versions, epoch)
 	r.decodedRecord = lists.Find(versions, func(s decodedRecord) bool { return s.status == state.RecordPresent })
 	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.copyNodeName, Applied: r.Applied}
-	r.mergeLegacyLabels(labels, isEpochKnown)
+	r.migrate(labels)
 
 	r.Epoch, r.ParentEpoch, r.ReplacedEpochs = epoch, labels[state.ParentEpochLabel], labels[state.ReplacedEpochsLabel]
 	if len(versions) > 0 {
@@ -142,25 +142,6 @@ func sortByEpochThenNewest(versions []decodedRecord, epoch string) {
 	slices.SortStableFunc(versions, func(a, b decodedRecord) int {
 		return cmp.Or(cmp.Compare(rank(b), rank(a)), cmp.Compare(b.Serial, a.Serial))
 	})
-}
-
-// mergeLegacyLabels merges what older releases have written to the legacy labels into the record. If a host's copy was
-// selected, the swarm's record label is outdated, and so are the legacy labels. Only new pending checks are then taken
-// from them, and only if the swarm has lost its epoch label, as it does when another tool replaces its labels.
-func (r *currentRecord) mergeLegacyLabels(labels map[string]string, isEpochKnown bool) {
-	if r.copyNodeName != "" {
-		if !isEpochKnown {
-			r.addLegacyPendingChecks(labels)
-		}
-		return
-	}
-	switch unreadable := r.importLegacyLabels(labels); {
-	case r.status == state.RecordPresent:
-	case unreadable != "":
-		r.markUnreadable(describeLabel(unreadable))
-	case !r.Equal(Record{}):
-		r.info.Status = state.RecordPresent
-	}
 }
 
 // markIfUnusable marks the selected record as unusable if the version s is unreadable or from a newer release.

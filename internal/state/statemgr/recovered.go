@@ -25,7 +25,7 @@ func PredictAfterRecovery(hosts []state.Host, swarmID string, labels map[string]
 		}
 	}
 	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.copyNodeName}
-	r.mergeLegacyLabels(labels, true)
+	r.migrate(labels)
 	r.markIfUnusable(label)
 	return r.Homes, r.info
 }

@@ -31,6 +31,7 @@ type Backend interface {
 	SetShareMounted(host string, isMounted bool)
 	SetStorageDown(isDown bool)
 	EraseSwarmLabels(manager string) error
+	SwarmLabel(manager, name string) (string, error)
 	SetSwarmLabel(manager, name, value string) error
 	RemoveRecordCopy(host string)
 	RemoveHolds(host string)

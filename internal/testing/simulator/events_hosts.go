@@ -94,12 +94,7 @@ var hostEvents = []event{
 	{usage: "set-label NAME TEXT", isHarmful: true, needsManager: true, run: func(r *Run, a arguments) {
 		r.must(r.backend.SetSwarmLabel(r.manager().name, a.words[0], strings.Join(a.words[1:], " ")))
 	}},
-	{usage: "old-labels", needsManager: true, run: func(r *Run, _ arguments) {
-		r.must(r.backend.SetSwarmLabel(r.manager().name, "io.requeen.state", ""))
-		for _, h := range r.hosts {
-			r.backend.RemoveRecordCopy(h.name)
-		}
-	}},
+	{usage: "old-labels", needsManager: true, run: (*Run).replaceRecordWithLegacyLabels},
 	{usage: "storage down|up", weight: 1, isHarmful: true, isInstant: true, run: func(r *Run, a arguments) {
 		r.isStorageDown = a.words[0] == "down"
 		r.backend.SetStorageDown(r.isStorageDown)

@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/url"
 	"strconv"
 	"strings"
@@ -91,12 +92,21 @@ func (c *Client) ChangeLabel(ctx context.Context, label string, change func(valu
 	})
 }
 
-// ChangeLabels sets the labels that change returns for the swarm's current ones, in one update.
+// ChangeLabels sets the labels that change returns for the swarm's current ones, in one update. It removes those
+// whose new value is "".
 func (c *Client) ChangeLabels(ctx context.Context, change func(current map[string]string) map[string]string) error {
 	return c.updateSwarm(ctx, "change the labels of the swarm", swarm.UpdateFlags{}, func(spec *swarm.Spec) error {
-		if !changeSwarm(spec, state.SwarmChange{}, change(spec.Labels)) {
+		labels := map[string]string{}
+		maps.Copy(labels, spec.Labels)
+		for name, value := range change(spec.Labels) {
+			if labels[name] = value; value == "" {
+				delete(labels, name)
+			}
+		}
+		if maps.Equal(labels, spec.Labels) {
 			return errUnchanged
 		}
+		spec.Labels = labels
 		return nil
 	})
 }

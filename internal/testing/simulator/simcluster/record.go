@@ -33,3 +33,13 @@ func (c *Cluster) SetSwarmLabel(manager, name, value string) error {
 	record.Spec.Annotations.Labels[name] = value
 	return s.Store.Update(func(tx store.Tx) error { return store.UpdateCluster(tx, record) })
 }
+
+// SwarmLabel returns the value of one of the swarm's labels, or "".
+func (c *Cluster) SwarmLabel(manager, name string) (string, error) {
+	defer c.lock()()
+	s, err := c.host(manager).managedSwarm()
+	if err != nil {
+		return "", err
+	}
+	return s.record().Spec.Annotations.Labels[name], nil
+}
