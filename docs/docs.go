@@ -39,9 +39,6 @@ var Guides = []Guide{
 
 // GuideOf finds a guide by its name.
 func GuideOf(name string) (Guide, bool) {
-	if name == "data-by-hand" { // a released name, which people may have in their notes
-		name = "restore-by-hand"
-	}
 	for _, g := range Guides {
 		if g.Name == name {
 			return g, true

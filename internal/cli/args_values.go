@@ -44,7 +44,7 @@ func checkEmpty(cmd *cobra.Command, args []string) error {
 			if name := flagIn(cmd, value); name != "" {
 				d.Detail = fmt.Sprintf("It is directly followed by the flag -%s. %s", name, maybe)
 				wrong = d
-			} else if value == "" && !mayBeEmpty(cmd.Name(), f.Name) {
+			} else if value == "" {
 				wrong = d
 			}
 		}
@@ -59,15 +59,6 @@ func flagIn(cmd *cobra.Command, word string) string {
 		return ""
 	}
 	return name
-}
-
-// mayBeEmpty tells whether an empty value does what the command does without the flag, and was taken by the first
-// release: scripts that make and verify backups every night may have it.
-func mayBeEmpty(command, flag string) bool {
-	if flag == "repository" { // all of them, where that changes nothing
-		return slices.Contains([]string{"list", "show", "verify", "diff", "get"}, command)
-	}
-	return slices.Contains([]string{"approve", "textfile", "journal", "chdir", "level"}, flag)
 }
 
 // checkPaths refuses paths in flags that are none: a shell expands no ~ behind a =, and no $HOME in

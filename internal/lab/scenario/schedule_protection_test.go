@@ -22,10 +22,10 @@ func (s *swarm) protectionIsUnchanged() {
 	}
 }
 
-// retentionShrinks adds keep rules beside a schedule that an earlier release has installed, and plans from an observation.
+// retentionShrinks adds keep rules where only the schedule has the old ones, and plans from an observation.
 func (s *swarm) retentionShrinks(node string) {
 	s.t.Helper()
-	s.on(node, "rm /var/lib/requeen/protection/* && cd /var/lib/requeen/schedules/*/files && sed -i /^protection=/d meta && xargs sha256sum <paths >sums")
+	s.on(node, "rm /var/lib/requeen/protection/*")
 	s.does("observe", "-out", "seen.json")
 	s.edit("  schedule {\n", "  keep { last = 50 }\n  schedule {\n")
 	s.planSays([]string{"Less protection:", "keep = all -> last 50 # 0 of"}, "-state", "seen.json")

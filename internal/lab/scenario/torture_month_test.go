@@ -3,7 +3,6 @@
 package scenario
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -14,13 +13,13 @@ func TestMonthOn29(t *testing.T) {
 	newLabBackend(t, "mn", "moby").replayAll(drawFrom("the month on 29", monthScripts(t)...))
 }
 
-// lastRelease is the commit of a release that has no record of homes, and leaves a moved volume under its name.
-const lastRelease = "67d48fe8"
+// buildWithoutHomes is the commit of a build that has no record of homes, and leaves a moved volume under its name.
+const buildWithoutHomes = "67d48fe8"
 
 // TestMonthAfterRelease takes over a swarm that a release has backed up and moved. The copy that the release has left
 // must raise no alarm, until the service starts on it.
 func TestMonthAfterRelease(t *testing.T) {
-	released := releasedProgram(t)
+	released := programOf(t, buildWithoutHomes)
 	b := newLabBackend(t, "mr", "sid")
 	run := b.newRun(t)
 	b.program = released
@@ -43,15 +42,12 @@ func TestMonthAfterRelease(t *testing.T) {
 		expect tasks notes@m1`))
 }
 
-// releasedProgram builds lastRelease from git's history, unless RQ_LAB_RELEASE names that program.
-func releasedProgram(t *testing.T) string {
-	if path := os.Getenv("RQ_LAB_RELEASE"); path != "" {
-		return path
-	}
+// programOf builds requeen at a commit of git's history.
+func programOf(t *testing.T, commit string) string {
 	const script = `git -C ../../.. archive "$0" | tar -x -C "$1" && CGO_ENABLED=0 go -C "$1" build -ldflags '-s -w' -o requeen ./cmd/requeen`
 	dir := t.TempDir()
-	if out, err := exec.CommandContext(t.Context(), "bash", "-o", "pipefail", "-c", script, lastRelease, dir).CombinedOutput(); err != nil {
-		t.Fatalf("building %s: %v\n%s", lastRelease, err, out)
+	if out, err := exec.CommandContext(t.Context(), "bash", "-o", "pipefail", "-c", script, commit, dir).CombinedOutput(); err != nil {
+		t.Fatalf("building %s: %v\n%s", commit, err, out)
 	}
 	return filepath.Join(dir, "requeen")
 }

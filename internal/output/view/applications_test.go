@@ -89,7 +89,23 @@ func manyServices() view.Review {
 		}
 		p.Services = append(p.Services, s)
 	}
-	return view.Review{Plan: p, Digest: "sha256:0", File: "a.plan"}
+	return view.Review{Plan: withForecasts(p), Digest: "sha256:0", File: "a.plan"}
+}
+
+// withForecasts gives a recovery's plan a forecast for each of its services.
+func withForecasts(p *document.Plan) *document.Plan {
+	var troubles, others []document.Forecast
+	for _, s := range p.Services {
+		f := document.Forecast{Name: s.Name, Application: s.Name, Outcome: document.Starts, Text: "runs afterwards."}
+		if len(s.Problems) > 0 {
+			f.Outcome, f.Text = document.MayNotRun, "may not run: "+strings.Join(s.Problems, "; ")+"."
+			troubles = append(troubles, f)
+		} else if s.Ran {
+			others = append(others, f)
+		}
+	}
+	p.Applications = append(troubles, others...)
+	return p
 }
 
 func TestPlansOfApplications(t *testing.T) {

@@ -27,27 +27,6 @@ var outcomePhrases = map[document.Outcome][2]string{
 	document.Starts:      {"starts", "start"},
 }
 
-// forecastsOf returns what the plan expects to happen to each service. For a recovery that an older release has
-// planned, it converts Plan.Services.
-func forecastsOf(p *document.Plan) []document.Forecast {
-	if len(p.Applications) > 0 {
-		return p.Applications
-	}
-	var troubles, others []document.Forecast
-	for _, s := range p.Services {
-		if len(s.Problems) > 0 {
-			troubles = append(troubles, document.Forecast{
-				Name: s.Name, Application: s.Name, Outcome: document.MayNotRun,
-				Text: "may not run: " + strings.Join(s.Problems, "; ") + ".",
-			})
-		} else if s.Ran {
-			others = append(others,
-				document.Forecast{Name: s.Name, Application: s.Name, Outcome: document.Starts, Text: "runs afterwards."})
-		}
-	}
-	return append(troubles, others...)
-}
-
 // describeOutcomeCounts returns the number of services and containers with each outcome as a phrase, or "" if the plan has no
 // forecast.
 func describeOutcomeCounts(p *document.Plan) string {
@@ -56,7 +35,7 @@ func describeOutcomeCounts(p *document.Plan) string {
 		return f.Outcome == document.NoNode && f.Replicas != nil && f.Replicas.Most > 0
 	}
 	for _, outcome := range document.Outcomes {
-		all := lists.Filter(forecastsOf(p), func(f document.Forecast) bool { return f.Outcome == outcome && !f.Refused })
+		all := lists.Filter(p.Applications, func(f document.Forecast) bool { return f.Outcome == outcome && !f.Refused })
 		short := lists.Count(all, isShort)
 		if n := len(all) - short; n > 0 {
 			parts = append(parts, words.Count(n, outcomePhrases[outcome][0], outcomePhrases[outcome][1]))
@@ -65,7 +44,7 @@ func describeOutcomeCounts(p *document.Plan) string {
 			parts = append(parts, words.Count(short, "lacks replicas", "lack replicas"))
 		}
 	}
-	if n := lists.Count(forecastsOf(p), func(f document.Forecast) bool { return f.Refused }); n > 0 {
+	if n := lists.Count(p.Applications, func(f document.Forecast) bool { return f.Refused }); n > 0 {
 		parts = slices.Insert(parts, 0, words.Count(n, "would be without its data", "would be without their data"))
 	}
 	if p.Untouched > 0 {
@@ -75,7 +54,7 @@ func describeOutcomeCounts(p *document.Plan) string {
 }
 
 func hasForecastProblem(p *document.Plan) bool {
-	return slices.ContainsFunc(forecastsOf(p), func(f document.Forecast) bool { return f.Outcome.IsTrouble() })
+	return slices.ContainsFunc(p.Applications, func(f document.Forecast) bool { return f.Outcome.IsTrouble() })
 }
 
 // impactSection returns the section on how the plan affects the applications, the quorum, and the consequences of
@@ -92,7 +71,7 @@ func (v planView) forecastDiff() (diff layout.Diff) {
 	if v.isCompact {
 		remainingRows = 0
 	}
-	news := lists.Filter(forecastsOf(v.Plan), func(f document.Forecast) bool {
+	news := lists.Filter(v.Plan.Applications, func(f document.Forecast) bool {
 		return f.Refused || !v.isListedAsCurrentProblem(f.Name+" "+f.Text, f.Remedy)
 	})
 	key := func(f document.Forecast) string { return fmt.Sprint(f.Text, f.Remedy, f.Unjudged, f.Refused) }

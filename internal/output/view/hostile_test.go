@@ -52,6 +52,7 @@ func poisoned(text string) *document.Plan {
 	p.Services = []document.ServiceForecast{{Name: text, Problems: []string{text}}, {Name: text, Ran: true, Image: text, Data: []string{text}, Nodes: []string{text}}}
 	p.LaterSchedules = []document.LaterSchedule{{Backup: text, Node: text, Text: text}}
 	change := document.ProtectionChange{Backup: text, Setting: text, Old: []string{text}, New: []string{text, text}, Effect: text}
+	withForecasts(p)
 	p.Protection = []document.ProtectionChange{change, change}
 	p.Protection[0].Less = true
 	p.FirstBackups, p.NotChecked = []string{text}, []string{text}

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/runfiles/planfile"
@@ -20,7 +19,7 @@ func panelPlan(t *testing.T, name string) *document.Plan {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return p
+	return withForecasts(p)
 }
 
 func TestPlansUnderAPanel(t *testing.T) {
@@ -56,20 +55,6 @@ func TestAnOutcomeHidesNoLoss(t *testing.T) {
 	for _, want := range []string{`"worker" stays stopped`, `"job" stays stopped`, "A side effect.",
 		"The copy is older. Use the newer one.", "A volume is lost [" + diag.NotAsItWas + "] Restore it.",
 		"A port is taken [" + diag.PartUnfit + "]"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("%q is not in:\n%s", want, text)
-		}
-	}
-}
-
-func TestAnEarlierReleasesPlanShowsSideEffects(t *testing.T) {
-	p := panelPlan(t, "rollback")
-	restore := lists.FindPointer(p.Steps, func(s *document.Step) bool { return s.Kind == document.RestoreVolume })
-	restore.Reason += " The job runs again."
-	p.Steps = append(p.Steps, document.Step{ID: 90, Kind: document.RetireOld, Reason: "Takes w1 out of the swarm."},
-		document.Step{ID: 91, Kind: document.Adapt, Reason: "Connects a to the network b. A service gets new tasks for that."})
-	text := unwrapped(planText(view.Screen{}, p))
-	for _, want := range []string{"The job runs again.", "Takes w1 out of the swarm.", "gets new tasks"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in:\n%s", want, text)
 		}

@@ -142,7 +142,7 @@ func (v planView) stepRow(group []document.Step) layout.Row {
 
 // stepDetails returns what must be reviewed with a step: its side effects, the commands that it runs, and its sources.
 func (v planView) stepDetails(step document.Step) []layout.Block {
-	text := v.sideEffectNotice(step)
+	text := step.Notice
 	if v.isVerbose {
 		text = step.Reason + "\nThen " + DescribeQuorumMargin(step.Margin) + "."
 		if codes := stepHazardCodes(v.Plan, step.ID); len(codes) > 0 {
@@ -174,24 +174,6 @@ func (v planView) stepDetails(step document.Step) []layout.Block {
 		details = append(details, layout.Paragraph{Text: "Writes the new key to " + to.File + ", encrypted."})
 	}
 	return append(append(details, v.discoveredSourcesTable(step), v.retention(step.Prune)), v.figures[step.ID]...)
-}
-
-// redundantSentenceCounts maps each kind of step that can have a notice to the number of sentences at the start of its
-// reason that only repeat the step's row and the diff.
-var redundantSentenceCounts = map[document.Kind]int{
-	document.StopOld: 0, document.StartNew: 0, document.RetireOld: 0,
-	document.Adapt: 1, document.Rebalance: 2, document.RestoreVolume: 2, document.UpdateService: 2, document.Prepare: 3,
-}
-
-// sideEffectNotice returns the description of a step's side effects, or "". Plans from earlier releases have no Notice
-// field, so their side effects are taken from the end of the reason.
-func (v planView) sideEffectNotice(step document.Step) string {
-	covered, canHaveNotice := redundantSentenceCounts[step.Kind]
-	if isCurrent := v.Request != nil || step.Notice != ""; isCurrent || !canHaveNotice {
-		return step.Notice
-	}
-	sentences := strings.SplitAfter(step.Reason, ". ")
-	return strings.Join(sentences[min(covered, len(sentences)):], "")
 }
 
 // labeledRedactedCommand returns a label, and below it a shell command with its secrets hidden.

@@ -21,7 +21,7 @@ func serverRecovery(t *testing.T) *document.Plan {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return p
+	return withForecasts(p)
 }
 
 func planText(s view.Screen, p *document.Plan) string {

@@ -445,8 +445,5 @@ func (s *service) undecidablePlacementRules(nodes []*Node) (rules []string) {
 	for _, n := range nodes {
 		rules = lists.AppendIfAbsent(rules, s.schedulingRequirements().UndecidableRequirements(n.schedulerFilterProperties())...)
 	}
-	if s.world.lacksNodeDescriptions {
-		rules = append(rules, "the platforms, plugins and restart policies, which an older release has not observed")
-	}
 	return rules
 }

@@ -36,8 +36,6 @@ type World struct {
 	// skipsForcedUpdates is set if requeen does not force an update of a service that Swarm has stopped restarting.
 	// That is the case after a simulated node failure, and during a cut-over.
 	skipsForcedUpdates bool
-	// lacksNodeDescriptions is set if the observation has no node descriptions, because an older release made it.
-	lacksNodeDescriptions bool
 	// needsNoRestore reports whether the recovery deliberately does not restore a mount. It is nil unless the World
 	// simulates a recovery.
 	needsNoRestore func(m state.DataMount) bool
@@ -101,7 +99,6 @@ func NewObservedWorld(c *cluster.Cluster) *World {
 		return w
 	}
 	swarm := c.Observed.Swarm
-	w.lacksNodeDescriptions = !slices.ContainsFunc(swarm.Nodes, func(n state.SwarmNode) bool { return n.Description != nil })
 	for _, entry := range swarm.Nodes {
 		n := &Node{SwarmNode: entry, Declared: c.Membership.NodeByEntryID(entry.ID), wasLostBeforeChanges: entry.Down()}
 		if n.Name = cmp.Or(entry.Hostname, entry.ID); n.Declared != nil {

@@ -52,8 +52,6 @@ func (n BackupRunResult) ShouldSendHeartbeat() bool {
 type History struct {
 	// Troubles holds the problems that have been reported and still exist, keyed by the values of Flaw.StableKeys.
 	Troubles map[string]Trouble `json:"troubles,omitempty"`
-	// Trouble is set after a run with problems by older releases, which do not have Troubles.
-	Trouble string `json:"trouble,omitempty"`
 	// Warned holds the texts of the warnings that have already been sent.
 	Warned []string `json:"warned,omitempty"`
 	// Applications and LastGood hold the block's applications and the time of their last good backup, for use by a run
@@ -61,9 +59,6 @@ type History struct {
 	Applications []string  `json:"applications,omitempty"`
 	LastGood     time.Time `json:"last_good,omitzero"`
 }
-
-// rewordedWarnings converts the texts that older releases have stored in History.Warned to their current wording.
-var rewordedWarnings = strings.NewReplacer("A deployment can ruin ", "A deployment can corrupt ")
 
 // Trouble records one problem that a notification has reported, with when it began and when it was last reported.
 type Trouble struct {
@@ -152,16 +147,10 @@ func (n BackupRunResult) CompareWithHistory(before History) Notification {
 			out.EndedProblems = append(out.EndedProblems, t)
 		}
 	}
-	if before.Trouble != "" && len(n.Flaws) == 0 {
-		out.EndedProblems = append(out.EndedProblems, Trouble{
-			Text: "the problem from the last run", Applications: out.NextHistory.Applications,
-		})
-	}
 	hasNoEntries := len(before.Applications)+len(before.Troubles)+len(before.Warned) == 0
 	if isFirstRunHere := before.LastGood.IsZero() && hasNoEntries; isFirstRunHere {
 		before.Warned = n.alreadyReportedChanges()
 	}
-	before.Warned = lists.Map(before.Warned, rewordedWarnings.Replace)
 	silenced := slices.Concat(before.Warned, n.changesLeftToSchedule())
 	out.OneTimeWarnings = lists.Filter(n.OneTimeWarnings, func(w state.Problem) bool {
 		return !slices.Contains(silenced, w.Text)
@@ -222,7 +211,7 @@ func (n Notification) markReported() {
 // reports the same new and ended problems again.
 func (n Notification) HistoryIfUndelivered(before History) History {
 	h := n.NextHistory
-	h.Troubles, h.Trouble, h.Warned = maps.Clone(h.Troubles), before.Trouble, before.Warned
+	h.Troubles, h.Warned = maps.Clone(h.Troubles), before.Warned
 	for key, t := range h.Troubles {
 		t.ReportedAt = before.Troubles[key].ReportedAt
 		h.Troubles[key] = t

@@ -20,11 +20,3 @@ func TestAWarningIsSentOnce(t *testing.T) {
 		t.Error("a second message is due")
 	}
 }
-
-func TestARewordedWarningIsNotSentAgain(t *testing.T) {
-	const rest = " db. Its update order is start-first, so two servers write to the same files."
-	night := verdict.BackupRunResult{OneTimeWarnings: []state.Problem{{Text: "A deployment can corrupt" + rest}}}
-	if night.CompareWithHistory(verdict.History{Warned: []string{"A deployment can ruin" + rest}}).IsDue {
-		t.Error("the warning is sent again after an upgrade")
-	}
-}

@@ -164,7 +164,7 @@ type HelperRunner interface {
 type ScheduleInstaller interface {
 	PutSchedule(ctx context.Context, s Schedule) error
 	TakeSchedule(ctx context.Context, cluster, backup, machineID string, token uint64) error
-	ScheduleFiles(ctx context.Context, cluster, backup string) (map[string][]byte, error)
+	ScheduleValues(ctx context.Context, cluster, backup string) (map[string][]byte, error)
 	UploadHelpersForPlatforms(ctx context.Context, systems []string) ([]byte, error)
 	RunPreflightCheck(ctx context.Context, s Schedule) (r RehearsalResult, err error)
 	TrySchedule(ctx context.Context, s Schedule) (RehearsalResult, error)

@@ -90,21 +90,3 @@ func TestScheduleTakesItsMetricsAlong(t *testing.T) {
 		}
 	}
 }
-
-// TestScheduleOfAnOlderRequeenTakesItsMetricsAlong: what it put there tells of its textfile in
-// its command alone.
-func TestScheduleOfAnOlderRequeenTakesItsMetricsAlong(t *testing.T) {
-	f := newScheduleHost(t)
-	old := f.path("with a space.prom")
-	s := theSchedule()
-	s.Units.Flags.Textfile = old
-	f.scheduled(s)
-	meta := f.path("state/schedules/prod:state/files/meta")
-	write(t, meta, strings.Split(read(t, meta), "textfile=")[0], 0o600)
-	write(t, old, "requeen_attention 1\n", 0o644)
-	s.Units.Flags.Textfile = f.path("new.prom")
-	f.scheduled(s)
-	if exists(old) {
-		t.Error("the file of before is there, and hides what the new one tells")
-	}
-}

@@ -1,28 +1,20 @@
 package schedulespec
 
 import (
-	"cmp"
 	"context"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/requeen/requeen/internal/command/operation/workspace"
-	"github.com/requeen/requeen/internal/rules/protection"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/host"
-	"github.com/requeen/requeen/internal/world/privatedir"
-	"github.com/requeen/requeen/schema"
 )
 
 // AddScheduleDriftToObservation adds to an observation how its installed schedules differ from the declared ones.
 func AddScheduleDriftToObservation(ctx context.Context, ws *workspace.Workspace, st *state.State) {
 	markStaleInstalledValues(ws, st)
-	readSchedulesOfEarlierReleases(ctx, ws, st)
 	markSkippedPreflightChecksDue(st)
 	markSchedulesWithOutdatedLogins(ctx, ws, st)
 }
@@ -68,59 +60,6 @@ func staleValueNames(fingerprints map[string]string, wanted reach.ScheduleInstal
 	}
 	slices.Sort(names)
 	return names
-}
-
-const oldScheduleTimeout = 30 * time.Second
-
-// readSchedulesOfEarlierReleases finds the repository and the protection of the schedules that earlier releases have
-// installed. Those schedules do not record them, so their configuration is read. If that fails, both stay unknown.
-func readSchedulesOfEarlierReleases(ctx context.Context, ws *workspace.Workspace, st *state.State) {
-	ctx, cancel := context.WithTimeout(ctx, oldScheduleTimeout)
-	defer cancel()
-	for i := range st.Hosts {
-		for k := range st.Hosts[i].Schedules {
-			installed := &st.Hosts[i].Schedules[k]
-			h, isConnected := ws.Host(st.Hosts[i].Name)
-			isKnown := installed.StoresIn != "" && installed.Protection != nil
-			if !isConnected || isKnown || installed.Cluster != ws.Config().Cluster.Name {
-				continue
-			}
-			files, err := h.ScheduleFiles(ctx, installed.Cluster, installed.Backup)
-			if err != nil {
-				continue
-			}
-			if cfg := installedConfig(ctx, files); cfg != nil && cfg.Backup(installed.Backup) != nil {
-				installed.StoresIn = cmp.Or(installed.StoresIn, repositoryLocation(cfg, installed.Backup))
-				installed.Protection = protection.Summarize(cfg, cfg.Backup(installed.Backup))
-			}
-		}
-	}
-}
-
-// installedConfig loads a schedule's configuration as its runs do, or returns nil. The files stay in memory.
-func installedConfig(ctx context.Context, files map[string][]byte) *schema.Config {
-	dir, err := privatedir.New(ctx, "schedule")
-	if err != nil {
-		return nil
-	}
-	defer func() { _ = dir.Close() }()
-	opts := schema.Options{Environ: []string{}}
-	for name, text := range files {
-		if variable, is := strings.CutPrefix(name, "values/"+InputVariableKeyPrefix); is {
-			opts.Inputs = append(opts.Inputs, schema.Input{Name: variable, Value: string(text)})
-			continue
-		}
-		if variable, is := strings.CutPrefix(name, "values/"); is {
-			opts.Environ = append(opts.Environ, variable+"="+string(text))
-			continue
-		}
-		file := filepath.Join(dir.Dir(), filepath.FromSlash(name))
-		if os.MkdirAll(filepath.Dir(file), 0o700) != nil || os.WriteFile(file, text, 0o600) != nil {
-			return nil
-		}
-	}
-	cfg, _ := schema.Load(filepath.Join(dir.Dir(), "config"), opts)
-	return cfg
 }
 
 // markSkippedPreflightChecksDue makes a schedule's preflight check due again once a node answers that it had to skip.

@@ -31,7 +31,7 @@ func (room *Effects) installationFor(ctx context.Context, s ports.ScheduleAt) (r
 	var former map[string][]byte
 	if from := s.Credentials.From; from != "" {
 		err := room.Reach.OnHost(from, func(h host.Machine) (err error) {
-			former, err = h.ScheduleFiles(ctx, s.Cluster, cmp.Or(s.Credentials.FromBackup, s.Backup))
+			former, err = h.ScheduleValues(ctx, s.Cluster, cmp.Or(s.Credentials.FromBackup, s.Backup))
 			return err
 		})
 		if err != nil {
@@ -48,7 +48,7 @@ func (room *Effects) installationFor(ctx context.Context, s ports.ScheduleAt) (r
 			with.PreservedValueNames = append(with.PreservedValueNames, name)
 			continue
 		case slices.Contains(s.Credentials.Kept, name):
-			value, isKnown = former["values/"+name]
+			value, isKnown = former[name]
 			problem = "is no longer installed, so it can't be kept"
 		}
 		if !isKnown {

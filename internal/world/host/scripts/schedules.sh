@@ -18,7 +18,6 @@ schedule_damage() { # DIR UNIT: sets damage to the first thing that is not as it
 	(cd "$1/files" && sha256sum -c --status sums 2>/dev/null) || return
 	sums=$newline$(sha256sum "$1"/files/unit.* "$units/$2.service" "$units/$2.timer" "$units/$2.target" 2>/dev/null)$newline
 	for u in service timer target; do
-		[ "$u" != target ] || [ -f "$1/files/unit.target" ] || continue # put there by an older requeen
 		damage="$2.$u was changed"
 		sum=${sums%%"  $1/files/unit.$u$newline"*}
 		sum=${sum##*"$newline"}

@@ -9,12 +9,6 @@ textfile_of() { # BASE: of a schedule
 			;;
 		esac
 	done <"$1/files/meta"
-	# An older requeen told it in the command alone, as its last word.
-	sed -n '/^ExecStart=/{s/.* "\{0,1\}-textfile=//;t found
-		d
-		:found
-		s/"$//;s/%%/%/g;s/\$\$/$/g;p
-	}' "$1/files/unit.service" 2>/dev/null
 }
 
 drop_textfile() { # FILE: unless a schedule writes it
