@@ -112,7 +112,7 @@ func logOfAnHour(t *testing.T) (entries, bytes int) {
 
 func TestRaftLogOfAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const limit = 10_000_000
+		const limit = 6_000_000
 		entries, bytes := logOfAnHour(t)
 		t.Logf("%d entries, %.1f MB", entries, float64(bytes)/1e6)
 		if bytes >= limit {
