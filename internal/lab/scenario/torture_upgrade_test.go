@@ -29,7 +29,8 @@ func TestScheduleOfLastRelease(t *testing.T) {
 	s.on("m1", "docker service create --quiet --no-resolve-image --dns 127.0.0.1 --restart-delay 1s --name notes "+
 		"--constraint node.hostname==w1 --mount source=notes,target=/data "+waitingImage)
 	s.on("w1", "echo text >/var/lib/docker/volumes/notes/_data/note")
-	s.sharedRepository("m1")
+	shared := s.shareRepository("m1")
+	s.edit("file://"+s.repository(), "file://"+shared)
 	s.reachesOthers("m1")
 	s.edit("backup \"state\" {\n", "backup \"state\" {\n  applications {}\n"+scheduleBlock("m1"))
 	s.program = released
@@ -37,29 +38,29 @@ func TestScheduleOfLastRelease(t *testing.T) {
 	s.stopTimer("m1")
 	s.program, s.installed = "", s.scheduleVersion()
 
+	s.edit(shared+`"`, shared+`"`+"\n  survives_host_loss = true") // which the last release does not know
 	s.run("status") // reports the stopped timer
-	s.does("backup", "run", "state")
-	s.does("apply", "-auto-approve", "-target=w1")
+	s.exits(0, "backup", "run", "state")
+	s.exits(0, "apply", "-auto-approve", "-target=w1")
 	s.scheduleKeepsRecord()
 
 	s.moveNotes("w1", "m1")
-	s.refuses([]string{diag.DataLeftBehind}, "backup", "run", "state")
+	s.exits(1, "backup", "run", "state")
 	if out := s.scheduleKeepsRecord(); !strings.Contains(out, diag.DataLeftBehind) {
 		t.Errorf("the schedule does not report the service without its data:\n%s", out)
 	}
 	s.moveNotes("m1", "w1")
-	s.does("backup", "run", "state")
+	s.exits(0, "backup", "run", "state")
 	s.scheduleWaitsForLock()
 
-	s.does("apply", "-auto-approve")
-	s.does("apply", "-auto-approve") // The first may only finish the killed run.
+	s.exits(0, "apply", "-auto-approve")
 	if s.scheduleVersion() == s.installed {
 		t.Error("apply has not renewed the schedule")
 	}
 	s.stopTimer("m1")
 	s.scheduleBacksUp(func() {})
 	s.hasNoLegacyLabels()
-	s.does("backup", "verify", "latest")
+	s.exits(0, "backup", "verify", "latest")
 }
 
 // upgradedSwarm has a schedule on m1, and a service notes whose data is on w1.
@@ -72,6 +73,14 @@ const scheduleFiles = "/var/lib/requeen/schedules/*/files"
 
 func (s *upgradedSwarm) scheduleVersion() string {
 	return s.on("m1", "sha256sum "+scheduleFiles+"/requeen")
+}
+
+// exits checks a command's exit status, and lets the test continue either way.
+func (s *upgradedSwarm) exits(status int, args ...string) {
+	s.t.Helper()
+	if r := s.run(args...); r.status != status {
+		s.t.Errorf("requeen %s: exit %d, want %d", strings.Join(args, " "), r.status, status)
+	}
 }
 
 func (s *upgradedSwarm) labels() (labels map[string]string) {
@@ -148,7 +157,7 @@ func (s *upgradedSwarm) scheduleBacksUp(meanwhile func()) string {
 	status, out := s.on("m1", "cat /run/scheduled.status"), s.on("m1", "cat /run/scheduled.out")
 	s.t.Logf("the scheduled run exits %s:\n%s", status, out)
 	if status != "0" && !strings.Contains(out, diag.DataLeftBehind) {
-		s.t.Fatal("the scheduled run has failed")
+		s.t.Error("the scheduled run has failed")
 	}
 	manifests, err := filepath.Glob(filepath.Join(s.repository(), s.lab.Name(), "2*", "manifest.json"))
 	must(s.t, err)
@@ -161,7 +170,7 @@ func (s *upgradedSwarm) scheduleBacksUp(meanwhile func()) string {
 			return out
 		}
 	}
-	s.t.Fatalf("the backup has no good copy from w1: %+v", made.Data)
+	s.t.Errorf("the backup has no good copy from w1: %+v", made.Data)
 	return out
 }
 
