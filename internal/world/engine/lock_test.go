@@ -36,6 +36,18 @@ func TestChangeLabel(t *testing.T) {
 	}
 }
 
+func TestChangeLabelsRemovesEmptyOnes(t *testing.T) {
+	r := newReplay(t, "1.41", map[string]answer{"GET /swarm": swarmAt(12, false), "POST /swarm/update": {}})
+	change := func(map[string]string) map[string]string { return map[string]string{"team": "", "site": "a"} }
+	if err := r.client().ChangeLabels(t.Context(), change); err != nil {
+		t.Fatal(err)
+	}
+	sent := fields(t, r.sent("POST /swarm/update")[0])
+	if at(sent, "Labels.team") != nil || at(sent, "Labels.site") != "a" {
+		t.Errorf("sent %v", sent)
+	}
+}
+
 func swarmWith(labels map[string]string, changed time.Time) swarm.Swarm {
 	var s swarm.Swarm
 	s.Spec.Labels, s.UpdatedAt = labels, changed

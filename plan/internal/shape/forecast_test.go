@@ -171,7 +171,7 @@ func TestAChangeOfNodesPartsNoServiceFromItsData(t *testing.T) {
 				w.backUp()
 				drains(w, "w1")
 			},
-			steps: "update-node w1, await-services m1", outcomes: "web restarts m1,m2,m3,w2", says: "engine.labels.disk==ssd the platforms, plugins and restart policies"},
+			steps: "update-node w1, await-services m1", outcomes: "web restarts m1,m2,m3,w2", says: "engine.labels.disk==ssd"},
 		"no other node has the reserved memory": {
 			edit: func(w *team) {
 				w.deploy("web", "", []string{"node.role==manager"}, "m1", "m2", "m3").TaskTemplate.Resources = &swarm.ResourceRequirements{Reservations: &swarm.Resources{MemoryBytes: 5 << 30}}
