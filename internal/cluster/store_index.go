@@ -107,12 +107,9 @@ func (x *dataStoreIndex) addBackedUpSource(d *state.BackupData) {
 	}
 	hasCache := slices.ContainsFunc(d.Databases, isCache)
 	hasDatabase := len(d.Instances) > 0 || lists.Count(d.Databases, isCache) < len(d.Databases)
-	// Earlier releases recorded a database's files only by withholding MayShrink.
-	hadDatabaseFiles := d.Durability == state.Durable && d.Lasting != nil &&
-		!d.MayShrink && state.IsLogOrCacheName(subject)
 	v, isOfService := d.ServiceVolume()
 	switch {
-	case d.Durability == state.DurableStore, hasDatabase, hadDatabaseFiles:
+	case d.Durability == state.DurableStore, hasDatabase:
 		x.storeVolumesAndPaths[subject] = true
 		for _, instance := range d.Instances {
 			x.storeVolumesAndPaths[path.Join(subject, instance.Directory)] = true

@@ -223,6 +223,7 @@ func (r *Repository) read(ctx context.Context, id string, there []store.Object, 
 		b.Problem = nil
 	}
 	b.Pinned = r.pinOf(ctx, id, there)
+	b.Migrate()
 	if forged != "" {
 		b.Problem = notSigned(forged)
 	}

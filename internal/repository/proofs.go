@@ -71,7 +71,7 @@ func (r *Repository) readDrillResults(ctx context.Context) (proofs []state.Proof
 		}
 		var some []state.Proof
 		if json.Unmarshal(data, &some) == nil { // a corrupt file is skipped, so its applications are drilled again
-			proofs = append(some, proofs...)
+			proofs = append(lists.Map(some, state.Proof.Migrated), proofs...)
 		}
 	}
 	return drillResultsToKeep(proofs), files, nil

@@ -27,11 +27,10 @@ type Proof struct {
 	Certain bool          `json:"certain,omitempty"`
 	Took    time.Duration `json:"took,omitempty"`  // the time until the application was running again
 	Bytes   int64         `json:"bytes,omitempty"` // the number of bytes that were restored
-	// Postponed reports that other drills had left too little of the day's time. Older results lack it, so use
-	// IsPostponed.
+	// Postponed reports that other drills had left too little of the day's time. The application keeps its
+	// place in the queue.
 	Postponed bool `json:"postponed,omitempty"`
-	// Incomplete reports that nothing was started, because a part is not in the backup. Older results lack it, so use
-	// IsIncomplete.
+	// Incomplete reports that nothing was started, because a part is not in the backup.
 	Incomplete bool `json:"incomplete,omitempty"`
 	// Spent is the time that counts against a schedule's daily budget for drills. It is 0 for a manual drill.
 	Spent time.Duration `json:"spent,omitempty"`

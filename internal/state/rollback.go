@@ -14,5 +14,5 @@ type RollbackRecord struct {
 // IsUndo reports whether the backup is pinned because it holds the state that a rollback replaced, and so can undo that
 // rollback.
 func (b *Backup) IsUndo() bool {
-	return b.Pinned != nil && b.Pinned.UndoneRollback() != ""
+	return b.Pinned != nil && b.Pinned.Undoes != ""
 }

@@ -8,13 +8,12 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/plan/document"
 )
 
 // recordMissingDataFaults records faults for the data that the plan does not restore, and for files that were lost
 // without an approval. It leaves out services that wait for a lost node, which have their own health check.
 func (t *awaitTask) recordMissingDataFaults(ctx context.Context) {
-	faults := lists.Filter(t.faultsAnnouncedByPlan(), func(f state.Fault) bool { return f.Kind != state.FaultLostNode })
+	faults := lists.Filter(t.Step.Await.Faults, func(f state.Fault) bool { return f.Kind != state.FaultLostNode })
 	isLossApproved := slices.Contains(t.Request.Approval.Codes, diag.IncompleteCopy)
 	for _, s := range volumeSteps(t.Plan.Steps) {
 		if loss := t.Journal.Complaints[s.ID]; len(loss) > 0 && t.runner.hasRestoredData(s) && !isLossApproved {
@@ -25,21 +24,6 @@ func (t *awaitTask) recordMissingDataFaults(ctx context.Context) {
 	if len(faults) > 0 {
 		t.recordDifferenceFromBackup(ctx, state.Debt{}.WithFaults(faults...))
 	}
-}
-
-// faultsAnnouncedByPlan returns the faults that the plan has announced. For a plan of an earlier release, it derives them from
-// their texts.
-func (t *awaitTask) faultsAnnouncedByPlan() []state.Fault {
-	if len(t.Step.Await.Faults) > 0 {
-		return t.Step.Await.Faults
-	}
-	return lists.Map(t.Step.Await.Lacks, func(text string) state.Fault {
-		isItsForecast := func(f document.Forecast) bool { return strings.HasPrefix(text, f.Name+" "+f.Text) }
-		if slices.ContainsFunc(t.Plan.Applications, isItsForecast) {
-			return state.Fault{Kind: state.FaultLostNode, Text: text}
-		}
-		return state.ParseLegacyFault(text, true)
-	})
 }
 
 // withoutSecrets returns the fault with the secrets in its text redacted, so that it can be stored.

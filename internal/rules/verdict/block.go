@@ -148,7 +148,7 @@ func (j *judge) recordSwarmObjectCopies() {
 // isApplicationNewSince reports whether an application is new since backup b, which then has none of its services,
 // containers or data. An image or a directory that was backed up for other applications does not count.
 func (j *judge) isApplicationNewSince(name string, b *state.Backup) bool {
-	isUnlisted := b.Applications != nil && b.Applications[name] == "" // older manifests list no applications
+	isUnlisted := b.Applications != nil && b.Applications[name] == "" // nil means unknown
 	hasData := slices.ContainsFunc(j.applications[name].Sources, func(c Copy) bool {
 		held := j.sourceCopyInBackup(c.BackupID, c.Source).BackupData
 		hasKnownUsers := held != nil && (held.Application != "" || isUnlisted)

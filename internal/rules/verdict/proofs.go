@@ -83,11 +83,11 @@ type drillHistory struct {
 // inconclusive could never end the alarm.
 func drillHistoryOf(all []state.Proof, application string) (r drillHistory) {
 	for _, p := range slices.Backward(all) {
-		if p.Application != application || p.IsPostponed() {
+		if p.Application != application || p.Postponed {
 			continue
 		}
 		r.failuresSinceLastPass = slices.DeleteFunc(r.failuresSinceLastPass, func(f state.Proof) bool {
-			return f.IsIncomplete() && f.Backup != p.Backup && !p.Certain
+			return f.Incomplete && f.Backup != p.Backup && !p.Certain
 		})
 		r.hasRepeatedResult = p.Result == r.last.Result && min(p.Bytes, r.last.Bytes) > 0
 		switch r.last = p; p.Result {

@@ -150,8 +150,8 @@ func (l dataLoss) isRestoredIn(d state.BackupData) bool {
 	return isRestoreFromBefore && l.isSameOrReplacementSource(&d) && l.isMostlyPresentIn(&d)
 }
 
-// followsRestore reports whether a copy is the first after a restore. Releases up to 682e5215 did not record the time
-// of the restored backup, so their restores count as from before any loss.
+// followsRestore reports whether a copy is the first after a restore. If the time of the restored backup is
+// unknown, the restore counts as from before any loss.
 func followsRestore(d state.BackupData) bool {
 	return !d.RestoredAsOf.IsZero() || isFirstAfterRestore(d)
 }

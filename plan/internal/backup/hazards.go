@@ -305,32 +305,7 @@ func (p *DataBackupPlanner) describeIncrementalStep(n *cluster.Need, sources []d
 	if n.Block.Direct {
 		text += ". The hosts write to the storage themselves"
 	}
-	if bytes := p.bytesInLegacyResticLayout(n, sources); bytes > 0 {
-		text += fmt.Sprintf(". The last backup used one restic repository per source. "+
-			"This backup starts one per node, so it uploads all data once more (%s)", words.Size(bytes))
-	}
 	return text
-}
-
-// bytesInLegacyResticLayout returns the total size of those of sources that the block's newest backup stores in format
-// 3, with one restic repository per source. The next backup uploads that data again.
-func (p *DataBackupPlanner) bytesInLegacyResticLayout(n *cluster.Need, sources []document.DataSource) (bytes int64) {
-	r := p.Cluster.Observed.Repository(n.Block.Repository)
-	if r == nil {
-		return 0
-	}
-	at := slices.IndexFunc(r.Backups, func(b state.Backup) bool {
-		return b.Backup == n.Block.Name && b.Kind == state.KindRegular
-	})
-	if at < 0 {
-		return 0
-	}
-	for _, s := range sources {
-		if d := r.Backups[at].Source(s.ID()); d != nil && d.Folder == "" && r.Backups[at].SnapshotOf(*d).ID != "" {
-			bytes += d.Bytes
-		}
-	}
-	return bytes
 }
 
 // containerHasHealthCheck reports whether the named standalone container on the given node has a health check.

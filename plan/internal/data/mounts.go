@@ -227,8 +227,8 @@ func unmountedShareRefusal(held state.BackupData, nodes []*cluster.Node) []sourc
 	}}
 }
 
-// describeShare returns a description of the network share that held was on, and its mount point. Older backups record
-// neither, so it falls back to "a share" and the source's own directory.
+// describeShare returns a description of the network share that held was on, and its mount point. If they are
+// unknown, it returns "a share" and the source's own directory.
 func describeShare(held state.BackupData) (share, point string) {
 	if held.Layout == nil && held.File {
 		return "a share", path.Dir(held.RealPath())

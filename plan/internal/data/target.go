@@ -1,7 +1,6 @@
 package data
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -73,27 +72,17 @@ func (p *DestinationResolver) fileOwnerMismatch(c *lineage.Candidate, d Restored
 }
 
 // nodeAtBackupTime returns a node with the host settings that it had at the time of backup b. If the node was down then,
-// the settings come from an earlier backup. Older releases recorded only the managers' data roots and one address.
+// the settings come from an earlier backup.
 func (p *DestinationResolver) nodeAtBackupTime(b *state.Backup, name, id string) state.BackupNode {
-	setupIn := func(b *state.Backup) state.Setup {
-		return lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.NodeID == id }).Setup
-	}
-	old := state.BackupNode{Name: name, NodeID: id, Setup: setupIn(b)}
+	old := state.BackupNode{Name: name, NodeID: id, Setup: b.NodeSetup(name, id)}
 	if old.Setup.DataRoot != "" {
 		return old
 	}
-	if b.DataRoots[name] == "" {
-		hasEarlierSetup := func(o *state.Backup) bool { return o.TakenAt.Before(b.TakenAt) && setupIn(o).DataRoot != "" }
-		if c := p.finder.NewestUsable(hasEarlierSetup); c != nil {
-			old.Setup = setupIn(c.Backup)
-			return old
-		}
+	hasEarlierSetup := func(o *state.Backup) bool {
+		return o.TakenAt.Before(b.TakenAt) && o.NodeSetup("", id).DataRoot != ""
 	}
-	old.Setup.DataRoot = b.DataRoots[name]
-	old.Setup.Machine = cmp.Or(lists.Find(b.Data, func(d state.BackupData) bool { return d.Node == name }).Machine,
-		lists.Find(b.Containers, func(c state.BackupContainer) bool { return c.Node == name }).Machine)
-	if b.Node == name {
-		old.Setup.Address = state.HostOf(b.Address)
+	if c := p.finder.NewestUsable(hasEarlierSetup); c != nil {
+		old.Setup = c.Backup.NodeSetup("", id)
 	}
 	return old
 }

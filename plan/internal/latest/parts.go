@@ -109,7 +109,7 @@ func hasPart(b *state.Backup, part string) bool {
 	isNamed := func(id string) bool { return state.AnyPatternMatchesID([]string{part}, id) }
 	return selection.BackupHasMatchingPart(b, isNamed) || slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		d.Path = d.Subject()
-		if d.Owned == nil { // Backups of earlier releases do not list the paths.
+		if d.Owned == nil { // The applications' paths are unknown.
 			return d.Kind == state.DataDirectory && len(d.OtherApplications) > 0 && state.IsPathWithin(part, d.ID())
 		}
 		if state.IsPathWithin(part, d.ID()) && selection.NamesDeploymentPanelPath(b, part) {

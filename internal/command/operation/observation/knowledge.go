@@ -136,7 +136,7 @@ func (k Knowledge) BackupBeforeRollback(rollback *document.Rollback) *state.Back
 	if k.Latest == nil {
 		return nil
 	}
-	undoesIt := func(b *state.Backup) bool { return b.IsUndo() && b.Pinned.UndoneRollback() == rollback.ID }
+	undoesIt := func(b *state.Backup) bool { return b.IsUndo() && b.Pinned.Undoes == rollback.ID }
 	for _, repo := range k.Latest.Repositories {
 		if b := lists.FindPointer(repo.Backups, undoesIt); b != nil {
 			return b
