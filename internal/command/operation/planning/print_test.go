@@ -23,8 +23,7 @@ func TestTrafficNote(t *testing.T) {
 	if note := recoveryTrafficAdvice(cfg, &state.State{}, small, nil); note != "" {
 		t.Errorf("with little data: %q", note)
 	}
-	cfg.Nodes[1].Connection.Local = true
-	if note := recoveryTrafficAdvice(cfg, &state.State{}, p, nil); note != "" {
+	if note := recoveryTrafficAdvice(cfg, &state.State{ObservedOn: "w1"}, p, nil); note != "" {
 		t.Errorf("on the new host: %q", note)
 	}
 }
