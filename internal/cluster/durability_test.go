@@ -28,6 +28,7 @@ func TestDurability(t *testing.T) {
 		{Kind: state.DataVolume, Name: "stream_logs@w1", Found: true, Durability: state.DurableStore},
 		{Kind: state.DataVolume, Name: "older_logs", Found: true, Lasting: &state.Lasting{Files: 1}},
 		{Kind: state.DataVolume, Name: "stopped:/data", Found: true, Anonymous: "f00d", Databases: []state.Database{{Kind: database.Redis, Method: state.BySnapshot}}}}}
+	backup.Migrate()
 	c := cluster.Join(cfg, &state.State{
 		Hosts:        []state.Host{{Name: "w1", Storage: storage}},
 		Repositories: []state.Repository{{Name: "backups", Backups: []state.Backup{backup}}},

@@ -15,7 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/state/statemgr"
 )
 
-// Read reads the document at path, and converts what it has of the state record to today's form.
+// Read reads the document at path, and converts its state record and its backups to today's form.
 func Read(path string) (*Observation, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -37,6 +37,11 @@ func Read(path string) (*Observation, error) {
 	}
 	if o.Swarm != nil {
 		statemgr.MigrateEntries(o.Swarm.Homes, o.Swarm.Owed)
+	}
+	for _, r := range o.Repositories {
+		for i := range r.Backups {
+			r.Backups[i].Migrate()
+		}
 	}
 	return o, nil
 }
