@@ -46,6 +46,20 @@ func (p *Planner) warnOfDatabaseOmissions(r Restore, held state.BackupData) {
 	}
 }
 
+// warnOfUnsafeStores adds a hazard for each data store that the copy in held may not bring back.
+func (p *Planner) warnOfUnsafeStores(held state.BackupData) {
+	for _, store := range held.UnsafeStores {
+		problem := "was running while its files were copied, so it may not start on them"
+		if store.UnsavedKind != "" {
+			problem = "could not be made to save for this backup, so its data may be much older than the backup"
+		}
+		p.Plan.Hazards = lists.AppendIfAbsent(p.Plan.Hazards, document.Hazard{
+			Code: diag.StoreUnsupported, Text: fmt.Sprintf("%s in %s %s.", store.Title, store.Workload, problem),
+			Remedy: "Check its data after the restore.",
+		}.AsTask(document.TaskRequired))
+	}
+}
+
 // warnOfNewUnloggedTables adds a hazard for each replayed database whose running server has unlogged tables, if its copy
 // in held had none.
 func (p *Planner) warnOfNewUnloggedTables(held state.BackupData, replays []document.Replay) {

@@ -130,6 +130,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 		"To leave that path unchanged, add: "+words.Argument("-exclude="+d.BackupRecord.ID()))
 	p.warnOfFlawedCopy(id, r, d.BackupRecord)
 	p.warnOfDatabaseOmissions(r, d.BackupRecord)
+	p.warnOfUnsafeStores(d.BackupRecord)
 	p.warnOfNewUnloggedTables(d.BackupRecord, replays)
 	p.warnOfTimesAroundReplays(id, r, d, replays)
 	p.warnOfCopyFromOtherMachine(p.Places.LendingBackupByID(r.From, d.BackupRecord.Earlier), d.BackupRecord)
