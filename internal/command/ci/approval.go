@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/review"
@@ -105,7 +106,10 @@ func (r *Runner) whyEarlierMergesNeedOwnApproval(ctx context.Context, m plannedM
 		if !merge.mayNeedOwnApprovalIn(m.plan, m.request) {
 			continue
 		}
-		problem, err := r.whyEffectsAreNotApproved(ctx, merge.pull, merge.comment)
+		// A plan's expiry limits its steps. The review of its settings still holds.
+		reviewed := *merge.comment
+		reviewed.ExpiresAt = time.Time{}
+		problem, err := r.whyEffectsAreNotApproved(ctx, merge.pull, &reviewed)
 		if err != nil {
 			return "", err
 		}
