@@ -119,6 +119,11 @@ func (r *ServiceScaler) ReleaseHolders(ctx context.Context, wait bool) {
 	})...)
 	if debts := slices.Concat(missing...); len(debts) > 0 {
 		r.AddPendingChecks(ctx, debts...)
+		for _, d := range debts {
+			r.Emit(ports.Event{Type: ports.Note, Text: fmt.Sprintf("A requeen-holder-* container on %s keeps the volumes "+
+				"and the image of %s until that runs again. If it is finished for good, remove the holder with docker rm -f",
+				d.Node, d.Name)})
+		}
 	}
 	for _, err := range failed {
 		r.Emit(ports.Event{
