@@ -19,7 +19,7 @@ func newForceUnlockCommand(a *app) *cobra.Command {
 repositories. NUMBER is in the message of the command that was refused. If the run is in
 fact still active, it notices that and starts no further step.
 
-You rarely need this: if a run has died, the next apply takes over its lock after a minute.
+You rarely need this: if a run has died, apply -lock-timeout=2m takes over its lock.
 With -repository, requeen removes only the lock of that repository and contacts no host. On
 a terminal, it asks for confirmation.`,
 		Example: "  requeen force-unlock 12",

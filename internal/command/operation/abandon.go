@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/command/move"
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/command/operation/locking"
 	"github.com/requeen/requeen/internal/command/operation/observation"
 	"github.com/requeen/requeen/internal/command/operation/summary"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
@@ -72,6 +73,7 @@ func (c *Commands) abandonRuns(ctx context.Context) (progress execution.Progress
 		}
 		waiting = plan.Waiting(ws.Config(), st)
 	}
+	locking.RequestHeartbeatFromQuietHolder(ctx, ws, st) // so that the next try can tell whether the holder has died
 	if obstacles := slices.Concat(found.obstacles, waiting); len(obstacles) > 0 {
 		row, _ := diag.Lookup(diag.NotGivenUp)
 		return progress, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: row.Title,
@@ -92,7 +94,8 @@ func errorIfMaintenanceUnfinished(c *cluster.Cluster) error {
 		detail += " The node may still be drained, and the services with data on it are then down."
 	}
 	if c.Observed.IsMaintenanceRunning() {
-		detail, remedy = "Its run still holds the cluster's lock.", "Stop that run with Ctrl-C where it runs, or wait for it."
+		detail, remedy = "Its run still holds the cluster's lock.", 
+			"Stop that run with Ctrl-C where it runs, or wait for it. If it has died, try again in a minute."
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.MaintenanceUnfinished,
 		Summary: "abandon can't end a reboot or an upgrade", Detail: detail, Remedy: remedy}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/command/operation/locking"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -17,9 +18,24 @@ func TestRunYieldsOnlyToRunningMaintenance(t *testing.T) {
 			Swarm:       &state.Swarm{Lock: &state.Lock{Run: holder, AliveAt: now}},
 			Maintenance: &state.Maintenance{Run: "sha256:maintenance", Boots: map[string]string{"m1": "boot"}},
 		}
-		yields, err := newRunner(t, nil).yieldToMaintenance(BackupRunOptions{On: "m1"}, &document.Plan{}, seen)
+		yields, err := newRunner(t, nil).yieldToMaintenance(t.Context(), BackupRunOptions{On: "m1"}, &document.Plan{}, seen)
 		if yields != want || err != nil {
 			t.Errorf("with the lock of %s: yields = %t, error = %v", holder, yields, err)
 		}
+	}
+}
+
+func TestRunWaitsForTheHeartbeatOfASilentMaintenance(t *testing.T) {
+	const run = "sha256:maintenance"
+	now := time.Now()
+	seen := &state.State{
+		ObservedAt:  now,
+		Hosts:       []state.Host{{Name: "m1", BootID: "boot"}},
+		Swarm:       &state.Swarm{Lock: &state.Lock{Run: run, IsQuiet: true, AliveAt: now.Add(-2 * state.LockStale)}},
+		Maintenance: &state.Maintenance{Run: run, Boots: map[string]string{"m1": "boot"}},
+	}
+	yields, err := newRunner(t, nil).yieldToMaintenance(t.Context(), BackupRunOptions{On: "m1"}, &document.Plan{}, seen)
+	if !yields || !locking.IsRetryable(err) {
+		t.Errorf("yields = %t, error = %v, want another try", yields, err)
 	}
 }

@@ -229,7 +229,7 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions, progress 
 	if err != nil {
 		return progress, err
 	}
-	if yields, err := s.yieldToMaintenance(opts, p, progress.Known.Latest); yields {
+	if yields, err := s.yieldToMaintenance(ctx, opts, p, progress.Known.Latest); yields {
 		return progress, err
 	}
 	newest := newestCounting(p, opts.Name)
