@@ -15,7 +15,6 @@ import (
 	"github.com/requeen/requeen/internal/command/move"
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/locking"
-	"github.com/requeen/requeen/internal/command/operation/locking"
 	"github.com/requeen/requeen/internal/command/operation/observation"
 	"github.com/requeen/requeen/internal/command/operation/summary"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
@@ -94,7 +93,7 @@ func errorIfMaintenanceUnfinished(c *cluster.Cluster) error {
 		detail += " The node may still be drained, and the services with data on it are then down."
 	}
 	if c.Observed.IsMaintenanceRunning() {
-		detail, remedy = "Its run still holds the cluster's lock.", 
+		detail, remedy = "Its run still holds the cluster's lock.",
 			"Stop that run with Ctrl-C where it runs, or wait for it. If it has died, try again in a minute."
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.MaintenanceUnfinished,

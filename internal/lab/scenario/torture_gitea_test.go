@@ -154,5 +154,5 @@ func (m *team) validatesFork() {
 func (m *team) refusesAnotherArchive() {
 	archive := filepath.Join(m.root, "requeen.tar.gz")
 	must(m.t, os.WriteFile(archive, []byte(m.read(archive)+"\x00"), 0o600)) // tar would still unpack it
-	m.manualJob("", "").fails("archive: FAILED") // the runner may drop what a failed step prints last
+	m.manualJob("", "").fails("archive: FAILED")                            // the runner may drop what a failed step prints last
 }

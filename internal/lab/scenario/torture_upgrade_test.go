@@ -39,7 +39,7 @@ func TestScheduleOfLastRelease(t *testing.T) {
 	s.program, s.installed = "", s.scheduleVersion()
 
 	s.edit(shared+`"`, shared+`"`+"\n  survives_host_loss = true") // which the last release does not know
-	s.run("status") // reports the stopped timer
+	s.run("status")                                                // reports the stopped timer
 	s.exits(0, "backup", "run", "state")
 	s.exits(0, "apply", "-auto-approve", "-target=w1")
 	s.scheduleKeepsRecord()

@@ -128,7 +128,7 @@ func (p *Planner) reportOtherStorage(goal cluster.Goal, b schema.Backup, want do
 }
 
 // hasBackupOfLastRun reports whether the repository of b, as this shell reads it, has the backup of a schedule's last run.
-func (p *Planner) hasBackupOfLastRun(b schema.Backup, s state.HostSchedule) bool {
+func (p *Planner) hasBackupOfLastRun(b schema.Backup, s *state.HostSchedule) bool {
 	r := p.Cluster.Observed.Repository(b.Repository)
 	return r != nil && s.Last != nil &&
 		slices.ContainsFunc(r.Backups, func(made state.Backup) bool { return made.ID == s.Last.BackupID })
