@@ -17,7 +17,7 @@ import (
 
 var (
 	// unscanned matches what is no product code, the frozen decoders, and the packages that read other programs' messages.
-	unscanned = regexp.MustCompile(`(_test\.go|[/_]released\.go|/testdata|/applytest|/apitest)$|^\.\w|^bin$|` +
+	unscanned = regexp.MustCompile(`(_test\.go|[/_]released\.go|/migrate\.go|/testdata|/applytest|/apitest)$|^\.\w|^bin$|` +
 		`^internal/(lab|testing|world/(engine|host/ssh|host/systemd)|command/notify/(sanitize|heartbeat)\.go|repository/(store|restic|encryption))$`)
 	matching = regexp.MustCompile(`^strings\.(Contains|Has\w+|Cut\w*|(Last)?Index|Trim(Prefix|Suffix)|Replace\w*|EqualFold)$`)
 	phrase   = regexp.MustCompile(`[a-z][,:]? | [a-z]`)

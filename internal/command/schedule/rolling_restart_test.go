@@ -7,6 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/locking"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
 )
 
 func TestRunYieldsOnlyToRunningMaintenance(t *testing.T) {
@@ -34,7 +35,8 @@ func TestRunWaitsForTheHeartbeatOfASilentMaintenance(t *testing.T) {
 		Swarm:       &state.Swarm{Lock: &state.Lock{Run: run, IsQuiet: true, AliveAt: now.Add(-2 * state.LockStale)}},
 		Maintenance: &state.Maintenance{Run: run, Boots: map[string]string{"m1": "boot"}},
 	}
-	yields, err := newRunner(t, nil).yieldToMaintenance(t.Context(), BackupRunOptions{On: "m1"}, &document.Plan{}, seen)
+	runner := newRunner(t, &schema.Config{})
+	yields, err := runner.yieldToMaintenance(t.Context(), BackupRunOptions{On: "m1"}, &document.Plan{}, seen)
 	if !yields || !locking.IsRetryable(err) {
 		t.Errorf("yields = %t, error = %v, want another try", yields, err)
 	}

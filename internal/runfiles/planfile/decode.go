@@ -78,7 +78,7 @@ func Decode(encoded []byte) (p *document.Plan, digest string, err error) {
 	if !bytes.Equal(again, encoded) {
 		return nil, "", &AlteredError{"its formatting differs from how requeen writes plans"}
 	}
-	migrate(p)
+	p.Migrate()
 	return p, digest, nil
 }
 
