@@ -33,6 +33,8 @@ var Guides = []Guide{
 		section(restoreByHand, "Import a backup made without requeen")},
 	{"restore-by-hand", "Restore a backup where requeen can't run", restoreByHand},
 	{"protect-bucket", "Keep an intruder from deleting the backups", protectBucket},
+	{"latest", "Which backup latest means, and which copy is restored", latest},
+	{"restores", "What a restore selects, and what happens to excluded data", restores},
 	{"codes", "What each RQ code means, and what to do", diag.Guide()},
 	{"language", "The configuration language: blocks, attributes and functions", language},
 }
@@ -75,6 +77,10 @@ var (
 	restoreByHand string
 	//go:embed how-to/protect-bucket.md
 	protectBucket string
+	//go:embed reference/latest.md
+	latest string
+	//go:embed reference/restores.md
+	restores string
 	//go:embed reference/language.md
 	language string
 )
