@@ -17,7 +17,11 @@ func (v planView) expectedResultParagraph() layout.Paragraph {
 	result := v.ExpectedResultIfStepsSucceed()
 	line := layout.Paragraph{Label: "Result", Text: resultSentence(result)}
 	showsProblem := len(v.Troubles) > 0 || hasForecastProblem(v.Plan) && v.Recovery == nil
+	followsInterruptedRun := slices.ContainsFunc(v.interrupted, func(r InterruptedRun) bool { return r.Continues })
 	switch {
+	case result.Fails() && followsInterruptedRun: // This plan does not know what that run will still do.
+		line.Text = "The result depends on the interrupted run. If that does not solve the problems, " + line.Text
+		line.Tone = layout.Warning
 	case result.Fails():
 		line.Tone = layout.Critical
 	case len(result.Causes) == 0 && !result.LeavesGoalsToNextApply && !showsProblem:
