@@ -85,6 +85,8 @@ first
 .BR requeen\-import (1),
 .BR requeen\-restore\-by\-hand (1),
 .BR requeen\-protect\-bucket (1),
+.BR requeen\-latest (1),
+.BR requeen\-restores (1),
 .BR requeen\-codes (1),
 .BR requeen\-language (1)
 `
