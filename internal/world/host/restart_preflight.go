@@ -79,13 +79,20 @@ func CommandCheck(command string) string {
 	return "set -- " + strings.Join(args, " ") + "\n" + scripts.CheckCommand
 }
 
-const literalWord = `[\w./][\w./+@:,-]*`
+const (
+	literalWord = `[\w./][\w./+@:,-]*`
+	// literalAssignment matches the assignment of a value without expansions.
+	literalAssignment = `\w+=(?:[\w./+@:,=-]*|'[^']*'|"[\w\s./+@:,=-]*")`
+	// scriptOption matches a shell's option after which the first operand is still a script, unlike -c and -s.
+	scriptOption = `-[aCefnuvx]*o\s+\w+|-[aCefnuvx]+|--`
+)
 
 var (
 	// firstCommandPattern matches the start of a command: assignments and wrappers that don't affect where its program
-	// is found, an optional shell, and a literal word.
-	firstCommandPattern = regexp.MustCompile(`^\s*(?:(?:\w+=[\w./+@:,-]*|exec|env|sudo)\s+)*` +
-		`(?:((?:/usr)?(?:/bin/)?(?:ba|da)?sh)\s+)?(` + literalWord + `)(?:\s*$|\s*[;&|]|\s+[^\s(])`)
+	// is found, an optional shell with its options, and a literal word.
+	firstCommandPattern = regexp.MustCompile(`^\s*(?:(?:` + literalAssignment + `|exec|env|sudo)\s+)*` +
+		`(?:((?:/usr)?(?:/bin/)?(?:ba|da)?sh)\s+(?:(?:` + scriptOption + `)\s+)*)?` +
+		`(` + literalWord + `)(?:\s*$|\s*[;&|]|\s+[^\s(])`)
 	// fallbackPattern matches an alternative, which may succeed without the first program, unless it only exits.
 	fallbackPattern = regexp.MustCompile(`\|\|\s*(\w*)`)
 )
