@@ -20,6 +20,7 @@ func (ss *Sources) Inventory() *applications.Inventory {
 		}
 		if ss.quorum.IsSwarmUsable() {
 			in.Swarm, in.CurrentDataLocations = ss.Observed.Swarm, ss.homes.inventoryHomes()
+			in.AwaitedSourceIDs = AwaitedExcludedIDs(ss.Observed)
 		}
 		ss.cachedInventory = applications.DiscoverSources(in)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -31,6 +32,9 @@ func (ss *Sources) ReadObstacle(d *Source) Obstacle {
 	case n.Doubt != nil:
 		return Obstacle{Code: n.Doubt.Code, Text: fmt.Sprintf("%s can't be identified with certainty (%s)", d.Node,
 			n.Doubt.Code)}
+	}
+	if IsExcludedAndAwaited(ss.Observed, d.ID()) {
+		return Obstacle{Code: diag.DataUnusable, Text: applications.AwaitedSourceReason}
 	}
 	if ss.homes.DirectoryFault(d) == state.DirectoryNotMounted {
 		return Obstacle{Code: diag.DataUnusable, Text: "its network share is not mounted on " + d.Node}

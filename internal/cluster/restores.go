@@ -113,3 +113,22 @@ func IsRestorePending(st *state.State, source string) bool {
 		return slices.ContainsFunc(r.Sources, fills) && !r.Ending
 	})
 }
+
+// AwaitedExcludedIDs returns the IDs of the missing data that -exclude has left out of a restore, and of the containers
+// that wait for it.
+func AwaitedExcludedIDs(st *state.State) (ids []string) {
+	if st.Swarm == nil {
+		return nil
+	}
+	for _, r := range st.Swarm.Restores {
+		if !r.Ending {
+			ids = append(ids, r.Excluded...)
+		}
+	}
+	return ids
+}
+
+// IsExcludedAndAwaited reports whether AwaitedExcludedIDs has the ID of a source or container.
+func IsExcludedAndAwaited(st *state.State, id string) bool {
+	return slices.Contains(AwaitedExcludedIDs(st), id)
+}

@@ -156,5 +156,5 @@ func (w *Workloads) HasOnlyRemovedContainers(d *Source) bool {
 	if len(d.Services) > 0 || slices.ContainsFunc(d.Containers, exists) {
 		return false
 	}
-	return d.IsDiscovered && len(d.Containers) > 0
+	return d.IsDiscovered && len(d.Containers) > 0 && !IsExcludedAndAwaited(w.Observed, d.ID())
 }

@@ -356,19 +356,7 @@ func (f *sourceFinder) addMissingSourcesAsUnreadable() {
 		isMissedByContainers := len(d.Containers) > 0 && !isThere
 		switch {
 		case isUnchecked && (d.Kind != state.DataImage || isMissedByContainers):
-			s := f.ensureSource(key)
-			s.UnreadableReason = d.Node + " was not checked"
-			s.IsFile = d.File
-			s.IsOnNetworkShare = d.Shared
-			s.hasNonExcludedUser = true
-			s.lastLayoutIfUnreadable = d.Layout
-			s.Containers = d.Containers
-			if d.Anonymous != "" {
-				s.AnonymousVolumeOwner = state.UnescapeSourceNameWithoutNode(d.Name)
-			}
-			if v, isOfService := d.ServiceVolume(); isOfService {
-				s.Services = insertSortedUnique(s.Services, v.Service)
-			}
+			f.ensureSource(key).setUnreadableAsBackedUp(d, d.Node+" was not checked")
 		case idle != nil && !isThere:
 			s := f.ensureSource(key)
 			s.UnreadableReason = "its service has no running task"
@@ -389,6 +377,44 @@ func (f *sourceFinder) addMissingSourcesAsUnreadable() {
 				s.addUser(userForService(a))
 			}
 			inUse[onAnyNode] = true
+		}
+	}
+}
+
+// setUnreadableAsBackedUp marks s as unreadable, and takes its users and its layout from the backed-up source d.
+func (s *Source) setUnreadableAsBackedUp(d state.BackupData, reason string) {
+	s.UnreadableReason = reason
+	s.IsFile = d.File
+	s.IsOnNetworkShare = d.Shared
+	s.hasNonExcludedUser = true
+	s.lastLayoutIfUnreadable = d.Layout
+	s.Containers = d.Containers
+	if d.Anonymous != "" {
+		s.AnonymousVolumeOwner = state.UnescapeSourceNameWithoutNode(d.Name)
+	}
+	if v, isOfService := d.ServiceVolume(); isOfService {
+		s.Services = insertSortedUnique(s.Services, v.Service)
+	}
+}
+
+// AwaitedSourceReason is the clause that explains why no backup reads a source in DiscoveryInput.AwaitedSourceIDs.
+const AwaitedSourceReason = "the data was excluded from a restore, and has not been restored since"
+
+// addAwaitedSources adds, as unreadable, the awaited sources that nothing else keeps listed. Their containers do not
+// exist yet and their services have no tasks, so they would otherwise seem to be abandoned.
+func (f *sourceFinder) addAwaitedSources() {
+	for _, d := range f.PreviouslyDiscoveredSources {
+		if !slices.Contains(f.AwaitedSourceIDs, d.ID()) {
+			continue
+		}
+		isListed := false
+		for key := range f.sources {
+			isSamePlace := key.node == d.Node || d.Shared || f.nodeByName(d.Node) == nil
+			isListed = isListed || isSamePlace && key.kind == d.Kind && key.subject == d.Subject()
+		}
+		if !isListed {
+			key := sourceKey{kind: d.Kind, node: d.Node, subject: d.Subject()}
+			f.ensureSource(key).setUnreadableAsBackedUp(d, AwaitedSourceReason)
 		}
 	}
 }

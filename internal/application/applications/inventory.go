@@ -43,6 +43,8 @@ type DiscoveryInput struct {
 	// inventory until it is known to be no longer needed.
 	PreviouslyDiscoveredSources []state.BackupData
 	CurrentDataLocations        []CurrentDataLocation
+	// AwaitedSourceIDs are the missing sources that were excluded from a restore, and for which workloads wait.
+	AwaitedSourceIDs []string
 }
 
 // Source is a volume, file, directory or image that applications use, and that a backup may include.
@@ -195,6 +197,7 @@ func DiscoverSources(in DiscoveryInput) *Inventory {
 	f.addMissingSourcesAsUnreadable()
 	f.markCurrentAndStaleCopies()
 	f.addSourcesLostFromDataNode()
+	f.addAwaitedSources()
 	f.addImagesOnlyInBackups()
 	f.addUndiscoveredSources()
 	f.addDatabasesFromBackups()

@@ -194,6 +194,7 @@ func (j *judge) goals() {
 		}
 		f := Finding{Severity: severity, Code: u.Code, Node: u.Node, Text: u.Reason, Remedy: u.Remedy, because: u.Because}
 		f.explains.addresses = u.Code == diag.AddressesExchanged
+		f.explains.excludedData = u.Code == diag.ExcludedDataMissing
 		if u.Code == diag.ServiceWaits && !u.Fails {
 			f.follows.unavailableNodeName = j.awaitedHosts[u.About.Subject]
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/rules/verdict"
 )
 
@@ -25,7 +26,8 @@ func (j *judge) checkProtection() {
 		// These kinds are skipped, because the findings on backup blocks, unprotected sources and services cover them
 		// in more detail.
 		skippedKinds := []verdict.FlawKind{verdict.Overdue, verdict.NewApplication, verdict.NotIncluded, verdict.Misplaced}
-		if !slices.Contains(skippedKinds, f.Kind) {
+		isUnmetGoal := f.Code == diag.ExcludedDataMissing && j.hasExcludedDataGoal()
+		if !slices.Contains(skippedKinds, f.Kind) && !isUnmetGoal {
 			j.add(Finding{
 				Severity: severity, Code: f.Code, Node: f.Node, Text: f.Text() + ".",
 				Remedy: f.Remedy(), because: f.ObservedCause,

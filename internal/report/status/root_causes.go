@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/verdict"
@@ -16,12 +17,16 @@ type rootCause struct {
 	unavailableNodeName string // a declared node whose host can't be reached, or has yet to join the swarm
 	dueBackupBlock      string // a backup block whose next backup is due, and can be made
 	addresses           bool   // nodes answer at each other's addresses
+	excludedData        bool   // workloads wait for data that was excluded from a restore
 }
 
 // rootCauseOfFlaw returns what a flaw is a consequence of, or the zero value if the flaw needs its own remedy.
 func (j *judge) rootCauseOfFlaw(f verdict.Flaw) rootCause {
 	if isUnread := f.Kind == verdict.Missing || f.Kind == verdict.UncheckedNode; isUnread && j.hasExchangedAddress(f.Node) {
 		return rootCause{addresses: true}
+	}
+	if f.Code == diag.ExcludedDataMissing {
+		return rootCause{excludedData: true}
 	}
 	if f.IsOfUnreachableHost {
 		return rootCause{unavailableNodeName: f.Node}

@@ -75,12 +75,17 @@ func (j *judge) isReportedElsewhere(f health.Finding) bool {
 	waitsForExcludedData := func(r *cluster.PendingRestore) bool {
 		return r.HasOnlyExcludedSources() && slices.Contains(r.Waiting, f.Name)
 	}
-	hasGoal := slices.ContainsFunc(j.plan.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.ExcludedDataMissing })
-	if f.State == health.Stopped && hasGoal && slices.ContainsFunc(cluster.PendingRestores(j.in.State), waitsForExcludedData) {
+	if f.State == health.Stopped && j.hasExcludedDataGoal() &&
+		slices.ContainsFunc(cluster.PendingRestores(j.in.State), waitsForExcludedData) {
 		return true
 	}
 	isItsGoal := func(u cluster.Unmet) bool {
 		return u.Code == diag.ServiceWaits && f.Name != "" && u.About.Subject == f.Name
 	}
 	return slices.ContainsFunc(j.plan.Unmet, isItsGoal)
+}
+
+// hasExcludedDataGoal reports whether the plan says that workloads wait for excluded data, and how to end that.
+func (j *judge) hasExcludedDataGoal() bool {
+	return slices.ContainsFunc(j.plan.Unmet, func(u cluster.Unmet) bool { return u.Code == diag.ExcludedDataMissing })
 }

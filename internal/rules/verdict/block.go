@@ -187,6 +187,9 @@ func (j *judge) checkStandaloneContainers(n *cluster.Need) {
 		return
 	}
 	for _, c := range n.Newest.Containers {
+		if cluster.IsExcludedAndAwaited(j.Cluster.Observed, c.ID()) {
+			continue // The source for which it waits has the flaw.
+		}
 		if c.Missing {
 			j.addMissingSourceFlaw(n, sourceWithBackups{id: c.ID(), node: c.Node, applications: []string{c.Application}})
 		} else if !j.Cluster.Quorum.IsSwarmUsable() {

@@ -56,6 +56,9 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 		if s.observedSource != nil && j.Cluster.Workloads.HasOnlyRemovedContainers(s.observedSource) {
 			s.applications = lists.Filter(s.applications, func(name string) bool { return j.applications[name] != nil })
 		}
+		if cluster.IsExcludedAndAwaited(j.Cluster.Observed, s.id) && s.newestBackup != nil {
+			s.applications = j.applicationsWaitingFor(*s)
+		}
 		if len(s.applications) == 0 {
 			s.applications = []string{s.id}
 		}
@@ -106,6 +109,10 @@ func (j *judge) checkSource(n *cluster.Need, s sourceWithBackups) {
 		for _, name := range s.applications {
 			j.ensureApplication(name).isIncludedInBackups = true
 		}
+	}
+	if cluster.IsExcludedAndAwaited(j.Cluster.Observed, s.id) && !isDisposable {
+		j.addAwaitedSourceFlaw(n, s)
+		return
 	}
 	if n.Newest == nil || n.Unsure != nil || isDisposable {
 		return
