@@ -197,7 +197,7 @@ func guardDataRestore(ctx context.Context, t *task) error {
 	defer t.OverrideTimeout(min(hostAnswerTimeout, t.Step.Timeout()))()
 	return t.CheckPreconditions(ctx, func() []stale.Change {
 		switch {
-		case t.Step.Kind == document.Resume || t.Step.Kind == document.Adapt:
+		case t.Step.Kind == document.Resume || t.Step.Kind == document.Adapt || t.Step.Kind == document.MakeMounts:
 			return nil
 		case t.Step.Kind == document.RestoreVolume && t.wasRestoreEndedElsewhere():
 			return []stale.Change{runerr.Change(stale.ServicesBack, t.Step.Node,

@@ -42,6 +42,7 @@ var hostEvents = []event{
 		r.destroyed = slices.Concat(r.destroyed, a.host.deleted, without(stored, r.storedWrites()))
 		r.forgetLostCopies()
 	}},
+	{usage: "stop-provisioning", run: func(r *Run, _ arguments) { r.provisionsNoDirectories = true }},
 	{usage: "replace HOST", weight: 1, isHarmful: true, run: (*Run).replaceHost,
 		requires: func(r *Run, a arguments) bool { return isInSwarm(r, a) && a.host != r.hosts[0] }}, // that has the schedule
 	{usage: "readdress HOST NAME", isHarmful: true, run: func(r *Run, a arguments) {
@@ -124,7 +125,7 @@ func (r *Run) createHosts(a arguments) {
 func (r *Run) provision(h *host) {
 	for _, s := range r.services {
 		switch {
-		case s.kind == kindBind:
+		case s.kind == kindBind && !r.provisionsNoDirectories:
 			r.backend.MakeDirectory(h.name, s.directory())
 		case s.kind == kindAgent:
 			r.backend.MakeDirectory(h.name, "/var/log")

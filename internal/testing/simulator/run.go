@@ -46,6 +46,9 @@ var ErrNotApplicable = errors.New("the event is not applicable")
 
 // Run is a script in progress.
 type Run struct {
+	// provisionsNoDirectories is set if new hosts lack the directories that bind services mount.
+	provisionsNoDirectories bool
+
 	// Script has the events so far, and Log everything that requeen has printed.
 	Script []string
 	Log    strings.Builder

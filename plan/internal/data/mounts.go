@@ -18,23 +18,25 @@ import (
 
 const makeMountsTimeout = 15 * time.Minute
 
-// mountExcludedFromBackup is a bind mount that was excluded from a backup, with the node on which it belongs now.
-type mountExcludedFromBackup struct {
+// mountWithoutData is a bind mount that was excluded from a backup or is given up, with the node on which it belongs now.
+type mountWithoutData struct {
 	state.ExcludedPath
-	node *cluster.Node
+	node      *cluster.Node
+	isGivenUp bool
+	parents   []state.Parent // the directories above it that root does not own
 }
 
-// excludedMounts returns the bind mounts that were excluded from the backup of r, whose nodes are reachable, and which
-// -exclude does not name.
-func (p *Planner) excludedMounts(r Restore) (list []mountExcludedFromBackup) {
+// mountsWithoutData returns the bind mounts that were excluded from the backup of r, whose nodes are reachable, and which
+// -exclude does not name, followed by those that are given up.
+func (p *Planner) mountsWithoutData(r Restore) (list []mountWithoutData) {
 	for _, e := range r.From.Backup.Excluded {
 		n := p.Cluster.Membership.Successor(e.Node, e.NodeID)
 		if isReachableAndIdentified(n) &&
 			!state.AnyPatternMatchesID(p.In.Exclude, state.DataDirectory+"."+state.DiscoveredSourceName(e.Path, e.Node)) {
-			list = append(list, mountExcludedFromBackup{e, n})
+			list = append(list, mountWithoutData{ExcludedPath: e, node: n})
 		}
 	}
-	return list
+	return append(list, p.givenUpMounts(r)...)
 }
 
 // isReachableAndIdentified reports whether n is not nil, its host answered, and its identity is not in doubt.
@@ -43,14 +45,14 @@ func isReachableAndIdentified(n *cluster.Node) bool {
 }
 
 // mayBeMissing reports whether the path was observed to be missing, or was not observed and the node is a new machine.
-func (e mountExcludedFromBackup) mayBeMissing() bool {
+func (e mountWithoutData) mayBeMissing() bool {
 	content := e.node.ContentAt(&cluster.Source{Kind: state.DataDirectory, Path: e.Path})
 	isNewHost := e.Machine != state.MachineMark(e.node.Host.MachineID)
 	return content == cluster.ContentMissing || content == cluster.ContentUnknown && isNewHost
 }
 
 // mayBeInside reports whether the excluded path, or the target of its symbolic link, may be inside the restored source d.
-func (e mountExcludedFromBackup) mayBeInside(d RestoredSource) bool {
+func (e mountWithoutData) mayBeInside(d RestoredSource) bool {
 	holds := func(dir string) bool {
 		return dir != "" && (state.IsPathWithin(e.Path, dir) || state.IsPathWithin(e.RealPath(), dir))
 	}
@@ -65,7 +67,7 @@ func (p *Planner) addStepsCreatingMissingMounts(r Restore, after *RestoredSource
 	if after == nil {
 		p.addStepsCreatingShareVolumes(r)
 	}
-	p.addStepsRecreatingExcludedDirs(r, func(e mountExcludedFromBackup) bool {
+	p.addStepsCreatingEmptyDirectories(r, func(e mountWithoutData) bool {
 		switch {
 		case slices.ContainsFunc(rest, e.mayBeInside):
 			return false
@@ -80,22 +82,31 @@ func (p *Planner) addStepsCreatingMissingMounts(r Restore, after *RestoredSource
 			return slices.Contains(r.ExtraWorkloadsToAwait.Services, a.Name) && ServiceMountsAsData(&a, place)
 		})
 		isWholeSwarm := r.Purpose == PurposeRecovery || r.Purpose == PurposeContinuation
-		return (isWholeSwarm || isMounted) && e.mayBeMissing()
+		return (isWholeSwarm || isMounted || e.isGivenUp) && e.mayBeMissing()
 	})
 }
 
-// addStepsRecreatingExcludedDirs adds steps that recreate the chosen excluded directories, empty. An excluded file only gets
+// addStepsCreatingEmptyDirectories adds steps that create the chosen directories, empty. A file only gets
 // a hazard, because an empty file could start its application without settings or passwords.
-func (p *Planner) addStepsRecreatingExcludedDirs(r Restore, chosen func(mountExcludedFromBackup) bool) {
-	list := lists.Filter(p.excludedMounts(r), chosen)
-	for _, group := range words.GroupBy(list, func(e mountExcludedFromBackup) string { return e.node.Declared.Name }) {
-		n := group[0].node
+func (p *Planner) addStepsCreatingEmptyDirectories(r Restore, chosen func(mountWithoutData) bool) {
+	list := lists.Filter(p.mountsWithoutData(r), chosen)
+	for _, group := range words.GroupBy(list, func(e mountWithoutData) string {
+		return fmt.Sprint(e.node.Declared.Name, e.isGivenUp)
+	}) {
+		n, lack := group[0].node, "Backup "+r.From.Backup.ID+" excludes"
+		reason := "Creates the excluded %s %s on %s: empty, with the original owner and mode"
+		if group[0].isGivenUp {
+			lack, reason = "You gave up", "Creates the empty %s %s on %s. The owner is root, and the mode "+givenUpDirectoryMode
+		}
 		var directories []state.ExcludedPath
 		var paths, files []string
 		for _, e := range group {
 			if e.File {
 				files = append(files, e.Path)
 			} else {
+				for _, parent := range e.parents {
+					directories = append(directories, state.ExcludedPath{Path: parent.Path, Owner: parent.Owner, Mode: parent.Mode})
+				}
 				directories = append(directories, e.ExcludedPath)
 				paths = append(paths, e.Path)
 			}
@@ -104,8 +115,8 @@ func (p *Planner) addStepsRecreatingExcludedDirs(r Restore, chosen func(mountExc
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 				Code: diag.DataNotHeld,
 				Node: n.Declared.Name,
-				Text: fmt.Sprintf("Backup %s excludes the %s %s. No empty file is made in its place.",
-					r.From.Backup.ID, words.Plural(len(files), "file", "files"), words.List(files)),
+				Text: fmt.Sprintf("%s the %s %s. No empty file is made in its place.",
+					lack, words.Plural(len(files), "file", "files"), words.List(files)),
 				Remedy: fmt.Sprintf("A service that mounts a missing file does not start. "+
 					"Put the %s on %s yourself.", words.Plural(len(files), "file", "files"), n.Declared.Name),
 			}.AsTask(document.TaskRequired))
@@ -113,16 +124,15 @@ func (p *Planner) addStepsRecreatingExcludedDirs(r Restore, chosen func(mountExc
 		if len(directories) > 0 {
 			id := p.AddRestoreStep(n, document.MakeMounts, document.Safe, makeMountsTimeout,
 				document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
-				"Creates the excluded %s %s on %s: empty, with the original owner and mode",
-				words.Plural(len(paths), "directory", "directories"), words.Few(paths, 8), n.Declared.Name)
+				reason, words.Plural(len(paths), "directory", "directories"), words.Few(paths, 8), n.Declared.Name)
 			p.Plan.Steps[id-1].Excluded = directories
 		}
 	}
 }
 
-// isRecreatedEmpty reports whether dir was excluded from the backup, so that a recovery recreates it empty.
+// isRecreatedEmpty reports whether dir was excluded from the backup or is given up, so that a recovery recreates it empty.
 func (p *Planner) isRecreatedEmpty(r Restore, dir string) bool {
-	return slices.ContainsFunc(p.excludedMounts(r), func(e mountExcludedFromBackup) bool {
+	return slices.ContainsFunc(p.mountsWithoutData(r), func(e mountWithoutData) bool {
 		return !e.File && state.MountSourceMatches(dir, e.Path)
 	})
 }

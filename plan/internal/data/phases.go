@@ -145,7 +145,7 @@ func (p *Planner) restoreOntoJoiningHosts(r Restore) {
 		d.Destination.Quiesce = nil
 		p.addRestoreVolumeStep(r, d)
 	}
-	p.addStepsRecreatingExcludedDirs(r, func(e mountExcludedFromBackup) bool {
+	p.addStepsCreatingEmptyDirectories(r, func(e mountWithoutData) bool {
 		return slices.Contains(r.Target.JoiningNodes, e.node) && e.mayBeMissing()
 	})
 	for _, held := range r.From.Backup.Data {
@@ -201,6 +201,7 @@ func (r Restore) withServices(keep func(state.Application) bool) Restore {
 // swarm objects are restored only after that, so that their failure keeps no other service down.
 func (p *Planner) AddRestartWorkloadsSteps(r Restore) {
 	p.warnOfSourcesFromOlderBackups(r)
+	p.warnOfGivenUpSources(r)
 	hasRecord := r.Purpose == PurposeRecovery && r.HasSourcesImagesOrContainers() ||
 		r.Purpose == PurposeContinuation && len(r.Sources) == 0
 	if hasRecord || p.needsResumeRecordInSwarm(r) {

@@ -64,6 +64,52 @@ func TestAContainerWaitsForItsExcludedData(t *testing.T) {
 	}
 }
 
+func TestTheApprovalOfALossCreatesOnlyAMissingLocalDirectory(t *testing.T) {
+	const site = "directory./srv/site"
+	for name, c := range map[string]struct {
+		path             string
+		isFile, isShared bool
+		created          string
+	}{
+		"a missing directory": {path: state.PathMissing, created: "/srv 1000:1000,/srv/site 0:0"},
+		"an empty directory":  {path: state.PathEmpty},
+		"a file":              {path: state.PathMissing, isFile: true},
+		"a network share":     {path: state.PathMissing, isShared: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := withApplications(t, plantest.Of(name, "", func(st *state.State) {
+				for i := range st.Hosts {
+					st.Hosts[i].Storage = &state.Storage{Paths: []state.LocalPath{{Path: "/srv/site", Kind: c.path}}}
+				}
+				b := plantest.WithFound(st, time.Hour, site+" m1")
+				b.Data[0].File, b.Data[0].Shared = c.isFile, c.isShared
+				b.Data[0].Layout = &state.Layout{Real: "/srv/site", Parents: []state.Parent{{Path: "/srv", Owner: "1000:1000", Mode: "750"}}}
+				mounts := []state.DataMount{{Type: state.MountBind, Source: "/srv/site"}}
+				b.Containers = []state.BackupContainer{plantest.HeldContainer("site", "m1", mounts)}
+				plantest.Keep(st, b)
+				parts := []string{b.Containers[0].ID(), site}
+				st.Swarm.Restores = []state.RestoreRecord{
+					{ID: "20250309T020000Z-aaaaaa", Backup: b.ID, Repository: "local", Sources: parts, Gone: parts, Excluded: parts},
+				}
+			}).With(plantest.Ruled(3, plantest.AllRungs, "")))
+			in.AcceptedLosses = []string{site}
+			p, err := plan.Build(in)
+			if err != nil {
+				t.Fatal(err)
+			}
+			step := lists.Find(p.Steps, func(s document.Step) bool { return s.Kind == document.MakeMounts })
+			created := lists.Map(step.Excluded, func(e state.ExcludedPath) string { return e.Path + " " + e.Owner })
+			start := lists.Find(p.Steps, func(s document.Step) bool { return s.Kind == document.RestoreContainers })
+			if strings.Join(created, ",") != c.created || start.ID <= step.ID {
+				t.Errorf("creates %v: %s; %s", created, plantest.StepsOf(p), plantest.UnmetText(p))
+			}
+			if !slices.ContainsFunc(p.Hazards, func(h document.Hazard) bool { return h.Code == diag.DataLeftBehind }) {
+				t.Errorf("the plan does not say that the data is given up: %+v", p.Hazards)
+			}
+		})
+	}
+}
+
 func TestNoTaskMustReturnToARestoredVolumeWithoutFiles(t *testing.T) {
 	for files, want := range map[int64]int{1: 0, 5: 1} { // the first entry is the volume's own directory
 		p := plantest.Protected(t, plantest.ReplacedWorker(func(st *state.State) {
