@@ -291,7 +291,7 @@ func TestEveryServiceOfARestoredVolumeFindsIt(t *testing.T) {
 			ports := w.Process().Ports()
 			told := &runtest.Homed{Recoverer: ports.Recoverer}
 			c.Observer = ports.Observer
-			ports.Recoverer, ports.Observer = told, applytest.ObserverFunc(c.pair.Observe)
+			ports.Recoverer, ports.Observer = told, applytest.ObserverFunc(c.Observe)
 			_, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir()))
 			if d := cmp.Diff(c.want, told.Homes); d != "" {
 				t.Errorf("pgdata is restored on m1, and the services are sent elsewhere (the run ends with: %v): %s", err, d)

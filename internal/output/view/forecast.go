@@ -71,7 +71,7 @@ func (v planView) forecastDiff() (diff layout.Diff) {
 	if v.isCompact {
 		remainingRows = 0
 	}
-	news := lists.Filter(v.Plan.Applications, func(f document.Forecast) bool {
+	news := lists.Filter(v.Applications, func(f document.Forecast) bool {
 		return f.Refused || !v.isListedAsCurrentProblem(f.Name+" "+f.Text, f.Remedy)
 	})
 	key := func(f document.Forecast) string { return fmt.Sprint(f.Text, f.Remedy, f.Unjudged, f.Refused) }
