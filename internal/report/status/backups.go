@@ -147,6 +147,9 @@ func (j *judge) backup(f plan.Freshness, b Backup) {
 		j.find(CannotTell, diag.FreshnessUnknown, "", fmt.Sprintf("Backup %q: %s", b.Name, f.Reason), f.Remedy)
 	case f.Due:
 		due := Finding{Severity: NeedsHand, Text: fmt.Sprintf("Backup %q is overdue: %s.", b.Name, f.Reason), Remedy: "To make one now: requeen apply"}
+		if isRecent := f.Newest != nil && j.in.Now.Sub(f.Newest.TakenAt) < f.Block.MaxAge; isRecent && len(f.Lacks) > 0 {
+			due.Text = fmt.Sprintf("Backup %q lacks a copy: %s.", b.Name, f.Reason)
+		}
 		due.explains.dueBackupBlock = b.Name
 		for _, u := range j.plan.Unmet {
 			if u.About == f.About {

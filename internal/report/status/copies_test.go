@@ -30,6 +30,9 @@ func TestCopies(t *testing.T) {
 		}
 		found := c.finding == ""
 		for _, f := range r.Findings {
+			if name == "copies-missing" && strings.Contains(f.Text, "overdue") {
+				t.Errorf("a recent backup is called overdue: %s", f.Text)
+			}
 			found = found || strings.Contains(f.Text, c.finding)
 		}
 		if !found {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
@@ -44,5 +45,28 @@ func TestTheRefillOfAnEmptyHostIsNoInterruptedRestore(t *testing.T) {
 		if strings.Contains(f.Text, "interrupted") {
 			t.Errorf("no restore has begun, but status says: %s", f.Text)
 		}
+	}
+}
+
+func TestTheDataOfALostContainerIsNotUnused(t *testing.T) {
+	g := plantest.ReplacedWorker(func(st *state.State) {
+		for i := range st.Hosts {
+			st.Hosts[i].Storage = &state.Storage{}
+		}
+		b := plantest.WithFound(st, time.Hour, "volume.notes w1")
+		b.Data[0].Containers = []string{"notes"}
+		b.Containers = []state.BackupContainer{
+			plantest.HeldContainer("notes", "w1", []state.DataMount{{Type: state.MountVolume, Source: "notes"}}),
+		}
+		plantest.Keep(st, b)
+	})
+	g.Config = strings.Replace(g.Config, "  swarm {", "  applications {}\n  swarm {", 1)
+	in := plantest.Given(t, g)
+	r, err := status.Judge(status.Input{Config: in.Config, State: in.State, Now: in.Now, Thresholds: status.Defaults()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(r.Applications.Unused) > 0 {
+		t.Errorf("unused: %+v", r.Applications.Unused)
 	}
 }

@@ -76,13 +76,18 @@ func hasImageChangedSinceBackup(p cluster.Protection) bool {
 }
 
 // findUnusedSources returns the sources in a block's newest backup that no application uses any more. Sources on
-// unchecked nodes are not returned, because they stay in the inventory.
+// unchecked nodes are not returned, because they stay in the inventory. Neither are those of a host that has yet to
+// rejoin, or that a restore still owes: their containers were lost, not removed.
 func findUnusedSources(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource) {
 	if n.Newest == nil {
 		return nil
 	}
 	for _, d := range n.Newest.Data {
 		if d.Missing || d.Kind == state.DataImage || c.Durability.IsDisposableInBackup(d) {
+			continue
+		}
+		if node := c.Membership.Successor(d.Node, d.NodeID); node != nil && node.Fresh() ||
+			cluster.IsRestorePending(c.Observed, d.ID()) {
 			continue
 		}
 		if d.Found && !isInUse(c.Sources.Inventory(), d) || !d.Found && isDeclaredVolumeGone(c.Membership, n, d) {
