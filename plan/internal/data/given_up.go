@@ -10,7 +10,6 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // A manifest does not have the owner and the mode of a source. These are what Docker gives a directory that it creates.
@@ -85,8 +84,8 @@ func (p *Planner) warnOfGivenUpSources(r Restore) {
 		h := document.Hazard{
 			Code: diag.DataLeftBehind,
 			Text: fmt.Sprintf("%s is given up, and is not restored. Its users start with whatever is there, "+
-				"or with nothing, and the next backup makes that the latest copy.", s.ID()),
-			Remedy: "To go on waiting for the data instead, leave out " + selection.ApproveLossFlag([]string{s.ID()}) + ".",
+				"or with nothing, and backups read it again.", s.ID()),
+			Remedy: "To go on waiting for the data instead, leave it out of -approve.",
 		}
 		if !slices.ContainsFunc(p.Plan.Hazards, func(o document.Hazard) bool { return o.Text == h.Text }) {
 			p.Plan.Hazards = append(p.Plan.Hazards, h)
