@@ -112,11 +112,8 @@ func (p *Planner) reportOtherStorage(goal cluster.Goal, b schema.Backup, want do
 	}
 	// If the files are unchanged, only env() can have changed the repository's URL.
 	hasOtherURL := holder.Declared == want.Declared && p.foreignSchedule(holder.HostSchedule) != ""
-	// One storage can have two addresses, such as an internal and a public one.
-	isSameStorage := p.hasBackupOfLastRun(b, holder.HostSchedule)
 	names := lists.Filter(p.keptDifferentCredentials(b), func(name string) bool {
-		return state.SelectsStorage(name) && !isSameStorage ||
-			hasOtherURL && slices.Contains(p.Cluster.Declared.Outside.Environment, name)
+		return state.SelectsStorage(name) || hasOtherURL && slices.Contains(p.Cluster.Declared.Outside.Environment, name)
 	})
 	if len(names) > 0 {
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.ScheduleUnplaced, About: goal, Node: b.Schedule.On, Fails: true,
@@ -125,13 +122,6 @@ func (p *Planner) reportOtherStorage(goal cluster.Goal, b schema.Backup, want do
 			Remedy: "If the schedule is right, correct this shell. If the storage has changed, set the key that is " +
 				"meant for the server, then run: " + state.ReplaceCredentialsCommand})
 	}
-}
-
-// hasBackupOfLastRun reports whether the repository of b, as this shell reads it, has the backup of a schedule's last run.
-func (p *Planner) hasBackupOfLastRun(b schema.Backup, s *state.HostSchedule) bool {
-	r := p.Cluster.Observed.Repository(b.Repository)
-	return r != nil && s.Last != nil &&
-		slices.ContainsFunc(r.Backups, func(made state.Backup) bool { return made.ID == s.Last.BackupID })
 }
 
 // reportPostponedReplacement adds an unmet goal if the request replaces credentials, and the plan changes no schedule.

@@ -125,10 +125,6 @@ func TestPlanNamesCredentialsThatItDoesNotInstall(t *testing.T) {
 		"a partial plan":     {[]string{secret}, func(in *plan.Input) { in.Targets = []string{"m1"} }, true, false},
 		"another endpoint":   {[]string{endpoint}, func(*plan.Input) {}, true, true},
 		"a changed provider": {[]string{endpoint, secret}, func(in *plan.Input) { in.ReplaceCredentials = true }, false, false},
-		"another address of the same storage": {[]string{endpoint}, func(in *plan.Input) {
-			made := in.State.Repositories[0].Backups[0]
-			in.State.Host("w1").Schedules[0].Last = &state.ScheduledRun{OK: true, EndedAt: made.TakenAt, BackupID: made.ID}
-		}, true, false},
 		"another bucket from env()": {[]string{"AWS_BUCKET"}, func(in *plan.Input) {
 			in.State.Host("w1").Schedules[0].StoresIn = "s3://former"
 		}, true, true},
