@@ -25,7 +25,9 @@ func (s *Runner) yieldToMaintenance(
 	if seen.Swarm == nil || opts.On == "" { // Without a leader, the lock can't be read.
 		return true, &locking.RetryableError{Cause: errors.New("a reboot or an upgrade of the nodes is not finished")}
 	}
-	if seen.ObservedAt.Sub(seen.Swarm.Lock.AliveAt) >= state.LockStale { // Its run may have died since.
+	// A request for a heartbeat also renews AliveAt. Only the holder's answer makes the lock quiet again.
+	lock := seen.Swarm.Lock
+	if hasRecentHeartbeat := lock.IsQuiet && seen.ObservedAt.Sub(lock.AliveAt) < state.LockStale; !hasRecentHeartbeat {
 		locking.RequestHeartbeatFromQuietHolder(ctx, s.Workspace, seen)
 		return true, &locking.RetryableError{Cause: errors.New("a reboot or an upgrade of the nodes may still be running")}
 	}

@@ -16,7 +16,7 @@ func TestRunYieldsOnlyToRunningMaintenance(t *testing.T) {
 		seen := &state.State{
 			ObservedAt:  now,
 			Hosts:       []state.Host{{Name: "m1", BootID: "boot"}},
-			Swarm:       &state.Swarm{Lock: &state.Lock{Run: holder, AliveAt: now}},
+			Swarm:       &state.Swarm{Lock: &state.Lock{Run: holder, IsQuiet: true, AliveAt: now}},
 			Maintenance: &state.Maintenance{Run: "sha256:maintenance", Boots: map[string]string{"m1": "boot"}},
 		}
 		yields, err := newRunner(t, nil).yieldToMaintenance(t.Context(), BackupRunOptions{On: "m1"}, &document.Plan{}, seen)
@@ -29,15 +29,20 @@ func TestRunYieldsOnlyToRunningMaintenance(t *testing.T) {
 func TestRunWaitsForTheHeartbeatOfASilentMaintenance(t *testing.T) {
 	const run = "sha256:maintenance"
 	now := time.Now()
-	seen := &state.State{
-		ObservedAt:  now,
-		Hosts:       []state.Host{{Name: "m1", BootID: "boot"}},
-		Swarm:       &state.Swarm{Lock: &state.Lock{Run: run, IsQuiet: true, AliveAt: now.Add(-2 * state.LockStale)}},
-		Maintenance: &state.Maintenance{Run: run, Boots: map[string]string{"m1": "boot"}},
-	}
-	runner := newRunner(t, &schema.Config{})
-	yields, err := runner.yieldToMaintenance(t.Context(), BackupRunOptions{On: "m1"}, &document.Plan{}, seen)
-	if !yields || !locking.IsRetryable(err) {
-		t.Errorf("yields = %t, error = %v, want another try", yields, err)
+	for name, lock := range map[string]*state.Lock{
+		"silent for long":       {Run: run, IsQuiet: true, AliveAt: now.Add(-2 * state.LockStale)},
+		"an unanswered request": {Run: run, AliveAt: now},
+	} {
+		seen := &state.State{
+			ObservedAt:  now,
+			Hosts:       []state.Host{{Name: "m1", BootID: "boot"}},
+			Swarm:       &state.Swarm{Lock: lock},
+			Maintenance: &state.Maintenance{Run: run, Boots: map[string]string{"m1": "boot"}},
+		}
+		runner := newRunner(t, &schema.Config{})
+		yields, err := runner.yieldToMaintenance(t.Context(), BackupRunOptions{On: "m1"}, &document.Plan{}, seen)
+		if !yields || !locking.IsRetryable(err) {
+			t.Errorf("%s: yields = %t, error = %v, want another try", name, yields, err)
+		}
 	}
 }
