@@ -161,7 +161,7 @@ func (b *labBackend) PowerOn(string)                { b.unsupported("powering a 
 func (b *labBackend) ExchangeAddresses(_, _ string) { b.unsupported("exchanging addresses") }
 
 func (b *labBackend) SetHostname(host, hostname string) {
-	b.on(host, "echo "+hostname+" | tee /etc/hostname >/proc/sys/kernel/hostname && systemctl restart docker")
+	b.on(host, "echo "+hostname+" >/etc/hostname && hostname -F /etc/hostname && systemctl restart docker")
 }
 
 func (b *labBackend) SetStorageDown(bool) { b.unsupported("an outage of the storage") }
