@@ -154,6 +154,8 @@ func (ss *Sources) declaredSource(b *schema.Backup, d schema.Data) *Source {
 		Exclude: d.Exclude, Timeout: d.Timeout, IsOptional: d.OnError == schema.OnErrorContinue,
 		ShrinkAllowance: applications.ShrinkAllowance{MayEntireSourceShrink: d.MayShrink, FilePatterns: d.MayShrinkFiles},
 	}
+	// Data that waits for its restore must not hold up the backups of the other applications.
+	s.IsOptional = s.IsOptional || IsExcludedAndAwaited(ss.Observed, s.ID())
 	if d.Dump != nil {
 		if n := cmp.Or(ss.workloads.nodeOfOnlyTask(d.Dump.Service), ss.quorum.PreferredManager()); n != nil {
 			s.Node = n.Declared.Name
