@@ -435,14 +435,16 @@ func isHolderNeeded(holder container.Summary, owner state.PlaceholderContainerOw
 		isImageUsed := slices.ContainsFunc(running, func(s container.Summary) bool { return s.ImageID == holder.ImageID })
 		return hasUnusedVolume || len(volumes) == 0 && !isImageUsed
 	}
-	return owner.AbandonedMoveID != "" && hasUnusedVolume
+	// A later move to this node does not use all of the volumes again, since tasks get new anonymous ones.
+	isAnyVolumeUsed := slices.ContainsFunc(volumes, func(name string) bool { return slices.Contains(usedVolumes, name) })
+	return owner.AbandonedMoveID != "" && len(volumes) > 0 && !isAnyVolumeUsed
 }
 
 // ReleasePruneProtection removes the holder containers of the given owners, but not their volumes. It keeps the holder
 //   - of a container that a run has left stopped, as long as that container exists and is still stopped,
 //   - of an interrupted container, until a container of that name runs or others use its volumes, even if a prune has
 //     removed the container,
-//   - of an abandoned move, until running containers use its volumes.
+//   - of an abandoned move, until a running container uses one of its volumes.
 func (c *Client) ReleasePruneProtection(ctx context.Context, owners []state.PlaceholderContainerOwner) error {
 	all, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
