@@ -16,7 +16,7 @@ var commandEvents = []event{
 	{usage: "backup", weight: 4, run: func(r *Run, _ arguments) { r.backUp() }},
 	{usage: "status", weight: 2, isInstant: true, run: func(r *Run, _ arguments) { r.status() }},
 	{usage: "check", weight: 1, run: func(r *Run, _ arguments) { r.check() }},
-	{usage: "requeen TEXT", isInstant: true, run: func(r *Run, a arguments) { r.requeen(r.takeFault(), a.words...) }},
+	{usage: "requeen TEXT", isInstant: true, run: typeCommand},
 	{usage: "restore latest|first|middle source|database|application|service|wildcard|files|missing|swarm|only-swarm SERVICE",
 		weight: 10, requires: canRestore, run: (*Run).restore},
 	{usage: "accept SERVICE", weight: 2, requires: canAccept, run: func(r *Run, a arguments) { r.apply(acceptFlag + a.service.source()) }},
@@ -58,6 +58,26 @@ var commandEvents = []event{
 	{usage: "kill NUMBER TEXT", weight: 3, isInstant: true, run: func(r *Run, a arguments) {
 		r.fault = Fault{Nth: a.number, Pattern: strings.Join(a.words, " "), Kills: true}
 	}},
+}
+
+// typeCommand runs requeen with the given arguments. A confirmed return from a move gives up what was written on the
+// nodes that the services leave, if requeen has said that this stays there.
+func typeCommand(r *Run, a arguments) {
+	before := map[*service][]Task{}
+	for _, s := range r.services {
+		before[s] = r.tasksOf(s)
+	}
+	result := r.requeen(r.takeFault(), a.words...)
+	if a.words[0] != "abandon" || result.Status != 0 || !strings.Contains(unwrap(result.Stdout), "is not copied back") {
+		return
+	}
+	for s, tasks := range before {
+		for _, t := range tasks {
+			if !slices.ContainsFunc(r.tasksOf(s), func(now Task) bool { return now.Host == t.Host }) {
+				r.giveUpWritesOn(s, t.Host)
+			}
+		}
+	}
 }
 
 // canAccept requires a second copy about which requeen may ask.
