@@ -79,6 +79,11 @@ func (w *Workloads) applicationsOfSource(d *Source) (names []string) {
 			names = append(names, cmp.Or(w.history.newestBackupEntry(d.ID(), d.Node).Application, name))
 		}
 	}
+	if len(names) == 0 && IsExcludedAndAwaited(w.Observed, d.ID()) { // no task shows who waits for it
+		if last := w.history.newestBackupEntry(d.ID(), d.Node); last.Application != "" {
+			names = append([]string{last.Application}, last.OtherApplications...)
+		}
+	}
 	slices.Sort(names)
 	names = slices.Compact(names)
 	if at := slices.IndexFunc(names, func(name string) bool {
