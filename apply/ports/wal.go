@@ -37,6 +37,8 @@ type StoredWAL struct {
 	IsNewStream bool
 	// WasSlotDropped reports that the replication slot had gone since the last call, although the server kept running.
 	WasSlotDropped bool
+	// HasFoundDamage reports that a stored batch has turned out to be damaged while it was copied.
+	HasFoundDamage bool
 	// Uncopied has the errors of the repositories that lack the WAL, which another one has.
 	Uncopied error
 }

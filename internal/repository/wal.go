@@ -179,16 +179,30 @@ func completeBatches(objects []store.Object) (batches []state.WALBatch) {
 	slices.SortFunc(batches, func(a, b state.WALBatch) int {
 		return cmp.Or(cmp.Compare(a.End, b.End), cmp.Compare(a.Start, b.Start), a.Until.Compare(b.Until))
 	})
-	return slices.DeleteFunc(batches, func(b state.WALBatch) bool { return b.HasSegments() && !hasArchive[b] })
+	batches = slices.DeleteFunc(batches, func(b state.WALBatch) bool { return b.HasSegments() && !hasArchive[b] })
+	noteByBatch := lastWALNotes(objects)
+	for i, b := range batches {
+		batches[i].IsDamaged = noteByBatch[b].isDamaged
+	}
+	return batches
 }
 
-// Manifest returns the manifest of a batch. One that is damaged or not signed as required is a repoerr.ErrManifest.
+// Manifest returns the manifest of a batch. One that is damaged or not signed as required is a *WALDamageError.
 func (w WALArchive) Manifest(ctx context.Context, s *state.WALStream, b state.WALBatch) (WALManifest, error) {
-	m, _, err := w.readManifest(ctx, s, b)
-	if err != nil && !errors.Is(err, repoerr.ErrManifest) {
+	m, _, err := w.readManifestOrRecordDamage(ctx, s, b)
+	return m, err
+}
+
+func (w WALArchive) readManifestOrRecordDamage(
+	ctx context.Context, s *state.WALStream, b state.WALBatch,
+) (m WALManifest, raw []byte, err error) {
+	switch m, raw, err = w.readManifest(ctx, s, b); {
+	case errors.Is(err, repoerr.ErrManifest):
+		err = w.recordDamage(ctx, s, b, err)
+	case err != nil:
 		err = w.failed(w.manifestKey(s, b)+" can't be read", err)
 	}
-	return m, err
+	return m, raw, err
 }
 
 func (w WALArchive) readManifest(ctx context.Context, s *state.WALStream, b state.WALBatch) (m WALManifest, raw []byte, err error) {

@@ -54,7 +54,8 @@ func (w WALArchive) writeArchive(
 	if err := w.repo.store.SyncDirectory(ctx, w.streamPrefix(s)); err != nil {
 		return stored, w.failed(what, err)
 	}
-	return stored, w.readArchive(ctx, s, stored, func(io.Reader) error { return nil })
+	_, err = w.readArchive(ctx, s, stored, func(io.Reader) error { return nil })
+	return stored, err
 }
 
 // Commit signs a batch's manifest and stores it durably.
@@ -109,9 +110,10 @@ func (w WALArchive) RemoveIdleBatches(ctx context.Context, s *state.WALStream, l
 	}
 }
 
-// CopyBatch stores another repository's batch in this one. The two must have the same recipients.
+// CopyBatch stores another repository's batch in this one. The two must have the same recipients. A
+// *WALDamageError is about the other repository's copy.
 func (w WALArchive) CopyBatch(ctx context.Context, from WALArchive, s *state.WALStream, b state.WALBatch) error {
-	m, data, err := from.readManifest(ctx, s, b)
+	m, data, err := from.readManifestOrRecordDamage(ctx, s, b)
 	if err != nil {
 		return err
 	}
@@ -122,7 +124,7 @@ func (w WALArchive) CopyBatch(ctx context.Context, from WALArchive, s *state.WAL
 	}
 	if m.Archive != nil {
 		_, err = w.writeArchive(ctx, s, m.Archive.Name, func(out io.Writer) error {
-			return from.readArchive(ctx, s, *m.Archive, func(in io.Reader) error {
+			return from.readArchiveOrRecordDamage(ctx, m, func(in io.Reader) error {
 				_, err := io.Copy(out, in)
 				return err
 			})

@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -55,6 +56,14 @@ type WALBatch struct {
 	// Until is the time before which all commits lie in this batch or in earlier ones, by the host's clock. It is absent
 	// if the same run had more to store.
 	Until time.Time `json:"until,omitzero"`
+	// IsDamaged reports that the last check of this repository's copy has failed. No manifest has it.
+	IsDamaged bool `json:"is_damaged,omitempty"`
+}
+
+// Intact returns the batch without the mark of damage, for comparing it with another repository's copy.
+func (b WALBatch) Intact() WALBatch {
+	b.IsDamaged = false
+	return b
 }
 
 // HasSegments reports whether the batch has an archive.
@@ -62,6 +71,11 @@ func (b WALBatch) HasSegments() bool { return b.End > b.Start }
 
 // SegmentStart returns the start of the segment that contains a position.
 func (s *WALStream) SegmentStart(position LSN) LSN { return position - position%s.SegmentBytes }
+
+// HasDamage reports whether any batch is marked as damaged.
+func (s *WALStream) HasDamage() bool {
+	return slices.ContainsFunc(s.Batches, func(b WALBatch) bool { return b.IsDamaged })
+}
 
 // End returns the position up to which the stream is stored.
 func (s *WALStream) End() LSN {

@@ -547,7 +547,8 @@ var codes = []Code{
 	{SourcesDamaged, Notice, "Stored data is damaged",
 		"A file that several incremental backups share is missing or has changed. The sources that depend on it are " +
 			"marked as damaged in every backup. The rest of those backups is intact, and a restore recovers as much " +
-			"as it can. The next backup uploads the node's data again.",
+			"as it can. The next backup uploads the node's data again. Or a file of stored WAL is damaged, and the " +
+			"times that need it can be restored only if another repository has it.",
 		"Check the storage's disk. After a break-in, -as-of can read a bucket's old versions or a NAS's snapshots " +
 			"until they expire: requeen explain break-in. To see which backups are affected: requeen backup list"},
 	{DataWhileWritten, Notice, "Data is read while it may change",
@@ -1095,8 +1096,9 @@ var codes = []Code{
 			"since then. The server keeps its WAL up to max_slot_wal_keep_size.",
 		"To store the WAL now, or see why that fails: requeen backup wal NAME"},
 	{WALGap, Refusal, "The stored WAL of a database has a gap",
-		"No backup leads to the newest stored WAL. The server has exceeded max_slot_wal_keep_size, has lost its " +
-			"replication slot, or has got other data. No time since the gap can be restored until the next backup.",
+		"No backup leads to the newest stored WAL. A stored file is damaged, or the server has exceeded " +
+			"max_slot_wal_keep_size, has lost its replication slot, or has got other data. No time since the gap can be " +
+			"restored until the next backup.",
 		"To start a new window with a backup: requeen apply"},
 	{TimeNotRestorable, Refusal, "A database can't be restored to that time",
 		"The time lies in none of the windows that the database's backups and stored WAL cover. requeen does not choose " +

@@ -7,11 +7,14 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/catalog"
+	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/walchain"
 	"github.com/requeen/requeen/internal/world/effects/wal"
+	"github.com/requeen/requeen/schema"
 )
 
 // withWALUpToNamedTime adds the stored WAL that brings a database to the time that an argument names. It returns h as it
@@ -34,7 +37,8 @@ func (s *Commands) withWALUpToNamedTime(
 		}
 	}
 	var err error
-	if h.replay, err = wal.FindReplay(ctx, h.db.Name, base, target, h.repo); errors.Is(err, wal.ErrNoRoute) {
+	repositories := withOtherPlaces(h.repo, open, block)
+	if h.replay, err = wal.FindReplay(ctx, h.db.Name, base, target, repositories...); errors.Is(err, wal.ErrNoRoute) {
 		return h, diag.Diagnostic{Severity: diag.Error, Code: diag.TimeNotRestorable,
 			Summary: fmt.Sprintf("%s can't be dumped as of %s", h.db.Name, words.Second(target.UTC())),
 			Detail:  fmt.Sprintf("The stored WAL does not lead from backup %s to that time.", h.backupID),
@@ -45,4 +49,13 @@ func (s *Commands) withWALUpToNamedTime(
 		_, _ = fmt.Fprintf(s.Err, "The WAL of %s is replayed up to %s.\n", h.db.Name, words.Second(target.UTC()))
 	}
 	return h, err
+}
+
+// withOtherPlaces returns a repository, followed by the other open ones in which a backup block stores its WAL. block may
+// be nil.
+func withOtherPlaces(first *repository.Repository, open catalog.Catalog, block *schema.Backup) []*repository.Repository {
+	others := lists.Filter(open.RepositoriesInConfigOrder(), func(r *repository.Repository) bool {
+		return r != first && block != nil && block.HasPlace(r.Name())
+	})
+	return append([]*repository.Repository{first}, others...)
 }

@@ -37,6 +37,9 @@ func (s *Commands) verifyWAL(
 			if !isBase || s.Config().WALBackup(db.Name) == nil {
 				continue
 			}
+			if err := wal.RecheckDamage(ctx, repo, db.Name); err != nil {
+				return list, err
+			}
 			replay, err := wal.FindReplay(ctx, db.Name, base, time.Time{}, repo)
 			if errors.Is(err, wal.ErrNoRoute) { // The backup is newer than the WAL, or its WAL has expired.
 				continue
@@ -48,7 +51,8 @@ func (s *Commands) verifyWAL(
 				return list, diag.Diagnostic{Severity: diag.Error, Code: diag.WALGap,
 					Summary: fmt.Sprintf("Backup %s is intact, but the WAL of %s after it is not", b.ID, db.Name),
 					Detail:  words.Capital(words.Sentence(err.Error())),
-					Remedy:  "No time after that WAL can be restored from this backup. To make a new one: requeen apply -backup"}
+					Remedy: "No time after that WAL can be restored from this backup, unless another repository has it intact. " +
+						"To make a new backup: requeen apply -backup"}
 			}
 			list = append(list, verifiedWAL{Database: db.Name, Until: replay.Until(), IsDecrypted: decrypts})
 		}
@@ -58,7 +62,7 @@ func (s *Commands) verifyWAL(
 
 func verifyReplay(ctx context.Context, replay *wal.Replay, decrypts bool) error {
 	if replay.Stream().Until().After(replay.Until()) {
-		return fmt.Errorf("the WAL after %s is missing", words.Second(replay.Until().UTC()))
+		return fmt.Errorf("the WAL after %s is damaged or missing", words.Second(replay.Until().UTC()))
 	}
 	if decrypts {
 		return replay.WriteArchive(ctx, io.Discard)

@@ -136,7 +136,8 @@ func (s *Runner) storeWALOf(
 		return walResult{problem: notStored(block, database, err)}
 	}
 	result.stored = stored
-	isGapUnlikely := isScheduled && !stored.IsNewStream && past.ProblemSince.IsZero() && s.Now().Sub(past.CheckedAt) < gapCheckInterval
+	hasNews := stored.IsNewStream || stored.HasFoundDamage
+	isGapUnlikely := isScheduled && !hasNews && past.ProblemSince.IsZero() && s.Now().Sub(past.CheckedAt) < gapCheckInterval
 	if !isGapUnlikely {
 		result.problem, past.CheckedAt = s.checkForGap(ctx, block, database), s.Now()
 	}
@@ -192,6 +193,9 @@ func (s *Runner) checkForGap(ctx context.Context, block *schema.Backup, database
 		problem := notStored(block, database, failure)
 		problem.Summary = "It is unknown whether a backup leads to the WAL of " + database
 		return problem
+	case archive.IsDamagedAtGap():
+		return &diag.Diagnostic{Severity: diag.Error, Code: diag.WALGap, Summary: "The stored WAL of " + database + " is damaged",
+			Detail: gapDetail, Remedy: diag.Remedy(diag.WALGap)}
 	}
 	return &diag.Diagnostic{Severity: diag.Error, Code: diag.WALGap, Summary: "The stored WAL of " + database + " has a gap",
 		Detail: gapDetail + " That happens if the server exceeds max_slot_wal_keep_size, loses its replication slot, " +

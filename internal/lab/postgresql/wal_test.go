@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -194,6 +193,7 @@ func TestIdleServerStoresNoSegments(t *testing.T) {
 }
 
 // TestCopyReplacesDamagedWAL expects a replay to fail on a damaged batch, unless another repository has caught up with it.
+// The next run then repairs the batch.
 func TestCopyReplacesDamagedWAL(t *testing.T) {
 	forVersions(t, func(m *machine) {
 		s, restored := m.newWALServer(), m.server("restored")
@@ -214,10 +214,15 @@ func TestCopyReplacesDamagedWAL(t *testing.T) {
 		s.restoresTo(restored, base, end, s.commitsBefore(end))
 		restored.stop("fast")
 
-		s.repositories = s.repositories[:1]
-		if err := s.tryToReplay(restored, base, end); err == nil || !strings.Contains(err.Error(), "damaged") {
-			t.Errorf("the replay of damaged WAL has ended with %v", err)
+		both := s.repositories
+		s.repositories = both[:1]
+		if err := s.tryToReplay(restored, base, end); err == nil || !s.archive(base).IsDamagedAtGap() {
+			t.Errorf("the replay of damaged WAL has ended with %v, and left the windows %v", err, s.archive(base).Windows())
 		}
+		s.repositories = both
+		s.store()
+		s.repositories = both[:1]
+		s.restoresTo(restored, base, end, s.commitsBefore(end))
 	}, 18)
 }
 

@@ -300,6 +300,7 @@ func (s *walShop) recoversWithAllCommits() {
 func (s *walShop) damagedWALChangesNothing() {
 	s.t.Helper()
 	entry := s.commitsAndAwaitsTheTimer()
+	s.stopsWALTimer() // Its runs would send an alarm.
 	archives, err := filepath.Glob(filepath.Join(s.bucketDir, "*.wal", "shop_db", "*", "*.age"))
 	must(s.t, err)
 	flipBytes := func() {
@@ -314,7 +315,13 @@ func (s *walShop) damagedWALChangesNothing() {
 	s.refuses([]string{diag.WALNotReplayed}, append([]string{"apply", "-auto-approve"}, restoreFlags(entry.at.Add(-3*time.Second))...)...)
 	s.holdsExactly(entry)
 	s.refuses([]string{diag.WALGap}, "backup", "verify", "latest")
+	if r := s.run("status"); r.status == 0 || !hasText(r.both(), "is damaged") {
+		s.t.Errorf("status exits with %d after damage was found:\n%s", r.status, r.both())
+	}
 	flipBytes()
+	s.does("backup", "verify", "latest")
+	s.startsWALTimer()
+	s.commitsAndAwaitsTheTimer()
 	s.appliesWithoutAlarm()
 }
 

@@ -26,7 +26,7 @@ const (
 	Misplaced             FlawKind = "away"       // a service runs without its data
 	Damaged               FlawKind = "damaged"    // the repository has lost part of the newest copy
 	NewDamage             FlawKind = "damage"     // this run found damage; the repository and node are appended to the kind
-	OldDamage             FlawKind = "old damage" // earlier backups have damaged sources
+	OldDamage             FlawKind = "old damage" // earlier backups have damaged sources, or stored WAL is damaged
 	Inconsistent          FlawKind = "torn"       // the copy may be inconsistent, because the source changed while it was read
 	CorruptPages          FlawKind = "corrupt"    // a database in the newest copy has pages with wrong checksums
 	WALBehind             FlawKind = "wal behind" // the WAL of a running database has not been stored for three intervals

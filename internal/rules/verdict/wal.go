@@ -17,6 +17,7 @@ import (
 // A database that is stopped writes no WAL.
 func (j *judge) checkStoredWAL(n *cluster.Need) {
 	for _, database := range n.Block.WALDatabases() {
+		j.noteDamagedWAL(n, database)
 		server := j.Cluster.Observed.WALServer(database)
 		isRefused := server != nil && server.Problem != nil && server.Problem.Code != "" // every plan reports that
 		if server == nil || isRefused || n.Repo == nil {
@@ -36,6 +37,21 @@ func (j *judge) checkStoredWAL(n *cluster.Need) {
 			f.State = ""
 		}
 		j.flaws = append(j.flaws, f)
+	}
+}
+
+// noteDamagedWAL adds a notice for each repository with damaged WAL of a database. The alarm is that of a gap, and ends
+// with the next backup.
+func (j *judge) noteDamagedWAL(n *cluster.Need, database string) {
+	for _, r := range n.Places {
+		if slices.ContainsFunc(r.WAL, func(s state.WALStream) bool { return s.Database == database && s.HasDamage() }) {
+			j.flaws = append(j.flaws, Flaw{
+				Kind: OldDamage, BackupBlockName: n.Block.Name, Code: diag.SourcesDamaged, RaisesNoAlarm: true,
+				Sources:       []string{database},
+				causeTemplate: fmt.Sprintf("repository %q has damaged WAL of %s", r.Name, sourcesPlaceholder),
+				remedy:        "Check the storage's disk. If you repair the files, then run: requeen backup verify latest",
+			})
+		}
 	}
 }
 
@@ -60,8 +76,12 @@ func (j *judge) walFlaw(n *cluster.Need, database string, server *state.WALServe
 			causeTemplate: fmt.Sprintf("the WAL of %s was last stored %s ago, and is due every %s",
 				sourcesPlaceholder, words.Span(lag), words.Span(n.Block.PointInTime.Every))}
 	case archive.HasGap() && cluster.ActiveLock(st) == nil: // An active run may be making the base backup.
+		fault := "has a gap"
+		if archive.IsDamagedAtGap() {
+			fault = "is damaged"
+		}
 		return Flaw{Kind: WALGap, Code: diag.WALGap, remedy: diag.Remedy(diag.WALGap),
-			causeTemplate: "the stored WAL of " + sourcesPlaceholder + " has a gap, so its newest commits can't be restored"}
+			causeTemplate: "the stored WAL of " + sourcesPlaceholder + " " + fault + ", so its newest commits can't be restored"}
 	}
 	return Flaw{}
 }

@@ -54,6 +54,7 @@ func Of(database string, repositories ...state.Repository) Archive {
 			a.addBases(&r.Backups[i])
 		}
 	}
+	a.useIntactCopies()
 	slices.SortStableFunc(a.Bases, func(x, y Base) int { return x.EndedAt.Compare(y.EndedAt) })
 	return a
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Route is the stored WAL that leads from a base backup into one stream, as far as none is missing.
+// Route is the stored WAL that leads from a base backup into one stream, as far as none is missing or damaged.
 type Route struct {
 	Base Base
 	// Window is empty while the stream does not reach beyond the base backup.
@@ -139,12 +139,13 @@ func (a Archive) ancestorLeg(base Base, of Stream, index int, start, end state.L
 	return Leg{}, false
 }
 
-// legFrom returns the batches of a stream that follow a position without a missing segment. Two runs at the same time
-// may have stored batches that overlap.
+// legFrom returns the batches of a stream that follow a position without a missing or damaged segment. Two runs at the
+// same time may have stored batches that overlap.
 func legFrom(s Stream, start state.LSN) Leg {
 	leg := Leg{Stream: s, Start: start, End: start}
 	for _, b := range s.Batches {
-		if b.Start <= leg.End && b.End >= leg.End {
+		isUsable := !b.IsDamaged || b.End == start // A replay reads no batch that ends where it begins.
+		if isUsable && b.Start <= leg.End && b.End >= leg.End {
 			leg.Batches, leg.End = append(leg.Batches, b), b.End
 		}
 	}

@@ -17,6 +17,11 @@ func batch(start, end state.LSN, until int) state.WALBatch {
 	return state.WALBatch{Start: start, End: end, Until: minute(until)}
 }
 
+func damaged(b state.WALBatch) state.WALBatch {
+	b.IsDamaged = true
+	return b
+}
+
 func stream(id string, startedAt int, history []state.WALFork, batches ...state.WALBatch) Stream {
 	return Stream{Repository: "backups", WALStream: &state.WALStream{
 		ID: id, Mark: "shop", Machines: []string{"w1"}, Timeline: len(history) + 1, History: history,
@@ -57,6 +62,16 @@ func TestWindows(t *testing.T) {
 		"a deleted batch": {
 			[]Stream{stream("a", 0, nil, batch(0, 30, 5), batch(40, 60, 15))}, []Base{early}, []Window{window(3, 5)}, true,
 		},
+		"a damaged last batch": {
+			[]Stream{stream("a", 0, nil, batch(0, 30, 5), damaged(batch(30, 60, 15)))}, []Base{early}, []Window{window(3, 5)}, true,
+		},
+		"a backup after a damaged batch": {
+			[]Stream{stream("a", 0, nil, batch(0, 30, 5), damaged(batch(30, 60, 15)), batch(60, 70, 20))},
+			[]Base{early, base("late", 60, 14)}, []Window{window(3, 5), window(14, 20)}, false,
+		},
+		"a damaged batch that another one overlaps": {
+			[]Stream{stream("a", 0, nil, damaged(batch(0, 30, 5)), batch(0, 40, 6))}, []Base{early}, []Window{window(3, 6)}, false,
+		},
 		"an idle server": {
 			[]Stream{stream("a", 0, nil, batch(0, 30, 5), batch(30, 30, 50))}, []Base{early}, []Window{window(3, 50)}, false,
 		},
@@ -77,6 +92,25 @@ func TestWindows(t *testing.T) {
 		if got := archive.Windows(); !slices.Equal(got, test.want) || archive.HasGap() != test.hasGap {
 			t.Errorf("%s: got %v and a gap: %t, want %v and %t", name, got, archive.HasGap(), test.want, test.hasGap)
 		}
+	}
+}
+
+func TestAnyIntactCopyOfABatchServes(t *testing.T) {
+	withDamage := func(name string, indexes ...int) state.Repository {
+		s := stream("a", 0, nil, batch(0, 30, 5), batch(30, 40, 10), batch(40, 50, 15), batch(50, 60, 20))
+		for _, i := range indexes {
+			s.Batches[i].IsDamaged = true
+		}
+		return state.Repository{Name: name, Looked: state.Present, WAL: []state.WALStream{*s.WALStream}}
+	}
+	first, early := withDamage("first", 1, 3), base("early", 20, 3)
+	archive := Of("", first, withDamage("second", 2, 3))
+	archive.Bases = []Base{early}
+	if got := archive.Windows(); !slices.Equal(got, []Window{window(3, 15)}) || !archive.IsDamagedAtGap() {
+		t.Errorf("the windows are %v, and damage has left a gap: %t", got, archive.IsDamagedAtGap())
+	}
+	if !first.WAL[0].Batches[1].IsDamaged {
+		t.Error("the observation has lost a mark of damage")
 	}
 }
 

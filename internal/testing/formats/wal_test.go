@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -29,13 +30,16 @@ func readWALArchive(t *testing.T, repo *repository.Repository) walchain.Archive 
 	return walchain.Of("shop_db", state.Repository{Name: "backups", Looked: state.Present, Backups: backups, WAL: streams})
 }
 
-// The gap is the time for which a restore has stopped the server. The second window is on that restore's timeline.
-func TestStoredWALCoversItsTimes(t *testing.T) {
-	var windows []string
-	for _, w := range readWALArchive(t, frozenWAL.open(t)).Windows() {
+func windowsOf(archive walchain.Archive) (windows []string) {
+	for _, w := range archive.Windows() {
 		windows = append(windows, w.From.Format(time.TimeOnly)+" to "+w.To.Format(time.TimeOnly))
 	}
-	expectEqual(t, "the windows", windows, []string{"06:06:11 to 06:07:15", "06:07:30 to 06:07:52"})
+	return windows
+}
+
+// The gap is the time for which a restore has stopped the server. The second window is on that restore's timeline.
+func TestStoredWALCoversItsTimes(t *testing.T) {
+	expectEqual(t, "the windows", windowsOf(readWALArchive(t, frozenWAL.open(t))), []string{"06:06:11 to 06:07:15", "06:07:30 to 06:07:52"})
 }
 
 func TestStoredWALIsReadAcrossTimelines(t *testing.T) {
@@ -76,4 +80,10 @@ func TestBaseBackupIsVerifiedWithItsWAL(t *testing.T) {
 	expectText(t, o.expectCheckIsRecorded(walBase), "the WAL of shop_db is complete and unchanged up to")
 	expectEqual(t, "PG_VERSION", o.succeed("backup files -out - "+walBase+" shop_pgdata PG_VERSION"), "15\n")
 	expectText(t, o.succeed("backup files -out - "+walBase+" shop_pgdata backup_label"), "START TIMELINE: 1")
+}
+
+func TestNotesOfDamageEndAWindow(t *testing.T) {
+	repo := frozenWAL.open(t)
+	must(t, os.CopyFS("repository", os.DirFS(filepath.Join(testdata, "wal-notes"))))
+	expectEqual(t, "the windows", windowsOf(readWALArchive(t, repo)), []string{"06:06:11 to 06:07:15"})
 }

@@ -50,6 +50,11 @@ func storeHistory(st *state.State) {
 	st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 30*time.Hour, time.Hour)}
 }
 
+// damageBatch marks the batch of storeHistory as damaged that has the hour after an age.
+func damageBatch(st *state.State, age time.Duration) {
+	st.Repositories[0].WAL[0].Batches[30-age/time.Hour].IsDamaged = true
+}
+
 // running is a healthy swarm whose service db runs PostgreSQL on w1.
 func running(edit func(*state.State, *state.LocalDatabase)) plantest.Golden {
 	return plantest.Of("running", "", func(st *state.State) {
@@ -123,12 +128,22 @@ func TestSlotsFollowTheBlock(t *testing.T) {
 	}
 }
 
+func TestOnlyDamageAfterTheNewestBackupMakesOneDue(t *testing.T) {
+	for age, isDue := range map[time.Duration]bool{3 * time.Hour: true, 10 * time.Hour: false} {
+		p := planWithBlock(t, running(func(st *state.State, _ *state.LocalDatabase) { damageBatch(st, age) }))
+		if has(p, document.Verify) != isDue {
+			t.Errorf("with damage from %s ago, the steps are %s", age, plantest.StepsOf(p))
+		}
+	}
+}
+
 func TestRestoreToATime(t *testing.T) {
 	withGap := func(st *state.State, _ *state.LocalDatabase) {
 		st.Repositories[0].WAL = []state.WALStream{
 			hourlyStream("a", 30*time.Hour, 20*time.Hour), hourlyStream("b", 10*time.Hour, time.Hour),
 		}
 	}
+	withDamage := func(st *state.State, _ *state.LocalDatabase) { damageBatch(st, 3*time.Hour) }
 	for name, test := range map[string]struct {
 		age, baseAge time.Duration // baseAge is 0 if the time must be refused.
 		edit         func(*state.State, *state.LocalDatabase)
@@ -140,6 +155,8 @@ func TestRestoreToATime(t *testing.T) {
 		"before a gap":                  {age: 21 * time.Hour, baseAge: 29 * time.Hour, edit: withGap},
 		"in a gap":                      {age: 15 * time.Hour, edit: withGap},
 		"between a gap and next backup": {age: 7 * time.Hour, edit: withGap},
+		"right before damage":           {age: 3 * time.Hour, baseAge: 5 * time.Hour, edit: withDamage},
+		"after damage":                  {age: time.Minute, edit: withDamage},
 		"in the future":                 {age: -time.Hour},
 	} {
 		g := running(test.edit)
@@ -259,6 +276,10 @@ func TestLateWALAndGapsAreAlarms(t *testing.T) {
 			plantest.Keep(st, baseBackup(st, 30*time.Minute))
 			st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 2*time.Hour, time.Hour)}
 		}, ""},
+		"damage": {func(st *state.State, db *state.LocalDatabase) {
+			storedUntil(time.Minute)(st, db)
+			damageBatch(st, 3*time.Hour)
+		}, diag.WALGap},
 		"a gap": {func(st *state.State, _ *state.LocalDatabase) {
 			st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 30*time.Hour, 4*time.Hour), hourlyStream("b", 2*time.Hour, 0)}
 		}, diag.WALGap},

@@ -3,7 +3,6 @@ package wal
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
@@ -22,6 +21,8 @@ type place struct {
 	repo    *repository.Repository
 	streams []repository.StoredStream
 	err     error // err is why the repository can't be used in this run.
+	// hasNewDamage reports that this run has found one of its batches damaged.
+	hasNewDamage bool
 }
 
 // placeList holds a backup block's repositories, in the order in which they are tried.
@@ -35,6 +36,21 @@ func (e *Effects) openPlaces(ctx context.Context, database string, names []strin
 	}
 	places.list(ctx, database)
 	return places
+}
+
+// listedPlaces lists a database's streams in repositories that are open.
+func listedPlaces(ctx context.Context, database string, repositories []*repository.Repository) placeList {
+	places := placeList(lists.Map(repositories, func(r *repository.Repository) *place { return &place{repo: r} }))
+	places.list(ctx, database)
+	return places
+}
+
+// archive returns the streams of the repositories that could be listed, without their base backups.
+func (places placeList) archive(database string) walchain.Archive {
+	return walchain.Of(database, lists.Map(places.usable(), func(p *place) state.Repository {
+		streams := lists.Map(p.streams, func(s repository.StoredStream) state.WALStream { return s.WALStream })
+		return state.Repository{Name: p.repo.Name(), Looked: state.Present, WAL: streams}
+	})...)
 }
 
 func (places placeList) close() {
@@ -66,7 +82,7 @@ func (places placeList) list(ctx context.Context, database string) {
 	})
 }
 
-// copyMissing gives each repository the batches that it has missed, and lists the repositories afresh.
+// copyMissing gives each repository the batches that it has missed or that are damaged there, and lists the repositories afresh.
 func (places placeList) copyMissing(ctx context.Context, database string) {
 	if len(places.usable()) < 2 {
 		return
@@ -85,15 +101,23 @@ func (to *place) copyMissing(ctx context.Context, from *place, database string) 
 	hasCopied := false
 	for _, stream := range from.streams {
 		own := lists.Find(to.streams, func(s repository.StoredStream) bool { return s.ID == stream.ID })
-		missing := to.missingBatches(stream.WALStream, own.Batches)
+		missing, damaged := to.neededBatches(stream.WALStream, own.Batches)
+		var last state.WALBatch
 		for _, b := range missing {
-			if err := to.repo.WAL().CopyBatch(ctx, from.repo.WAL(), &stream.WALStream, b); err != nil {
+			switch err := to.repo.WAL().CopyBatch(ctx, from.repo.WAL(), &stream.WALStream, b); {
+			case isDamage(err):
+				from.hasNewDamage = true
+			case err != nil:
 				return err
+			default:
+				hasCopied, last = true, b
 			}
-			hasCopied = true
 		}
-		if len(missing) > 0 {
-			to.repo.WAL().RemoveIdleBatches(ctx, &own.WALStream, missing[len(missing)-1])
+		to.repo.WAL().RemoveIdleBatches(ctx, &own.WALStream, last)
+		for _, b := range damaged {
+			// A storage that lets nothing be replaced keeps the damaged copy, and still takes new batches.
+			err := to.repo.WAL().RepairBatch(ctx, from.repo.WAL(), &stream.WALStream, b)
+			hasCopied, from.hasNewDamage = hasCopied || err == nil, from.hasNewDamage || isDamage(err)
 		}
 	}
 	if hasCopied {
@@ -102,19 +126,35 @@ func (to *place) copyMissing(ctx context.Context, from *place, database string) 
 	return err
 }
 
-// missingBatches returns the batches of another repository's stream that this one lacks. It leaves out what lies before
-// this repository's own WAL, which a prune has deleted here and perhaps could not delete there.
-func (to *place) missingBatches(stream state.WALStream, own []state.WALBatch) []state.WALBatch {
-	if len(own) == 0 {
-		if len(to.streams) > 0 && stream.ID < to.streams[0].ID {
-			return nil
-		}
-		return stream.Batches
+// neededBatches returns the intact batches of another repository's stream that are missing or damaged in this one. It
+// leaves out what lies before this repository's own WAL, which a prune has deleted here and perhaps could not delete there.
+func (to *place) neededBatches(stream state.WALStream, own []state.WALBatch) (missing, damaged []state.WALBatch) {
+	if len(own) == 0 && len(to.streams) > 0 && stream.ID < to.streams[0].ID {
+		return nil, nil
 	}
-	return lists.Filter(stream.Batches, func(b state.WALBatch) bool {
-		isSuperseded := !b.HasSegments() && !b.Until.After(state.LastWALTime(own))
-		return b.End > own[0].Start && !isSuperseded && !slices.Contains(own, b)
-	})
+	isDamagedByBatch, ownUntil := damageByBatch(own), state.LastWALTime(own)
+	for _, b := range stream.Batches {
+		isDamagedHere, isHere := isDamagedByBatch[b.Intact()]
+		isSuperseded := !b.HasSegments() && !b.Until.After(ownUntil)
+		isPruned := len(own) > 0 && b.End <= own[0].Start
+		switch {
+		case b.IsDamaged:
+		case isDamagedHere:
+			damaged = append(damaged, b)
+		case !isHere && !isSuperseded && !isPruned:
+			missing = append(missing, b)
+		}
+	}
+	return missing, damaged
+}
+
+// damageByBatch has an entry for each batch, which says whether that is damaged.
+func damageByBatch(batches []state.WALBatch) map[state.WALBatch]bool {
+	isDamaged := make(map[state.WALBatch]bool, len(batches))
+	for _, b := range batches {
+		isDamaged[b.Intact()] = b.IsDamaged
+	}
+	return isDamaged
 }
 
 // PruneWAL deletes expired WAL from a repository.

@@ -49,23 +49,18 @@ type Replay struct {
 func FindReplay(
 	ctx context.Context, name string, base walchain.Base, target time.Time, repositories ...*repository.Repository,
 ) (*Replay, error) {
-	places := placeList(lists.Map(repositories, func(r *repository.Repository) *place { return &place{repo: r} }))
-	places.list(ctx, name)
-	r := &Replay{Target: target}
-	archive := walchain.Archive{Database: name}
-	for _, p := range places.usable() {
-		for i := range p.streams {
-			stream := walchain.Stream{WALStream: &p.streams[i].WALStream, Repository: p.repo.Name()}
-			if archive.Streams = append(archive.Streams, stream); stream.Mark == cmp.Or(base.Mark, stream.Mark) {
-				r.HighestTimeline = max(r.HighestTimeline, stream.Timeline)
-			}
+	places := listedPlaces(ctx, name, repositories)
+	archive := places.archive(name)
+	r := &Replay{Target: target, repositories: lists.Map(places.usable(), func(p *place) *repository.Repository { return p.repo })}
+	for _, stream := range archive.Streams {
+		if stream.Mark == cmp.Or(base.Mark, stream.Mark) {
+			r.HighestTimeline = max(r.HighestTimeline, stream.Timeline)
 		}
-		r.repositories = append(r.repositories, p.repo)
 	}
 	var exists bool
 	if r.Route, exists = archive.RouteTo(base, target); !exists {
 		if archive.LacksWALAfter(base) {
-			return nil, cmp.Or(places.failures(), fmt.Errorf("the first WAL after backup %s is missing", base.Backup))
+			return nil, cmp.Or(places.failures(), fmt.Errorf("the first WAL after backup %s is damaged or missing", base.Backup))
 		}
 		to := "any later time"
 		if !target.IsZero() {

@@ -47,9 +47,7 @@ type Server struct {
 
 // Store is Effects.StoreWAL for a server that has been found, and repositories that are open.
 func Store(ctx context.Context, s Server, repositories ...*repository.Repository) (ports.StoredWAL, error) {
-	places := placeList(lists.Map(repositories, func(r *repository.Repository) *place { return &place{repo: r} }))
-	places.list(ctx, s.Name)
-	return places.store(ctx, s)
+	return listedPlaces(ctx, s.Name, repositories).store(ctx, s)
 }
 
 func (places placeList) store(ctx context.Context, s Server) (stored ports.StoredWAL, _ error) {
@@ -72,6 +70,7 @@ func (places placeList) store(ctx context.Context, s Server) (stored ports.Store
 		if to.err == nil {
 			places.copyMissing(ctx, s.Name)
 			r.result.Uncopied, r.result.WasSlotDropped = places.failures(), wasSlotDropped
+			r.result.HasFoundDamage = slices.ContainsFunc(places, func(p *place) bool { return p.hasNewDamage })
 			return r.result, nil
 		}
 		if r.hasServerFailed {

@@ -1,0 +1,113 @@
+package repository
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"strconv"
+
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Whoever finds a batch damaged stores a note beside it, and a later check that finds it intact stores another one. The
+// notes of a batch are numbered, and the last one counts. So a listing shows the damage, and a storage that only lets
+// objects be added can hold both results.
+
+const damagedNoteWord, intactNoteWord = "damaged", "intact"
+
+var walNoteSuffixPattern = regexp.MustCompile(`^\.([0-9]{1,9})\.(` + damagedNoteWord + `|` + intactNoteWord + `)$`)
+
+type walNote struct {
+	number    int
+	isDamaged bool
+}
+
+// lastWALNotes returns the last note of each batch in a stream's directory that has one.
+func lastWALNotes(objects []store.Object) map[state.WALBatch]walNote {
+	noteByBatch := map[state.WALBatch]walNote{}
+	for _, o := range objects {
+		if extension := path.Ext(o.Key); extension != "."+damagedNoteWord && extension != "."+intactNoteWord {
+			continue
+		}
+		b, suffix, isBatch := parseBatchName(path.Base(o.Key))
+		parts := walNoteSuffixPattern.FindStringSubmatch(suffix)
+		if !isBatch || parts == nil {
+			continue
+		}
+		if number, _ := strconv.Atoi(parts[1]); number > noteByBatch[b].number {
+			noteByBatch[b] = walNote{number: number, isDamaged: parts[2] == damagedNoteWord}
+		}
+	}
+	return noteByBatch
+}
+
+// WALDamageError reports that a repository's copy of a batch is damaged.
+type WALDamageError struct {
+	Cause error
+	// Unrecorded is why the repository has no note of the damage, or nil if it has one.
+	Unrecorded error
+}
+
+func (e *WALDamageError) Error() string {
+	if e.Unrecorded != nil {
+		return fmt.Sprintf("%v. The damage could not be recorded: %v", e.Cause, e.Unrecorded)
+	}
+	return e.Cause.Error()
+}
+
+func (e *WALDamageError) Unwrap() error { return e.Cause }
+
+// recordDamage notes that a batch is damaged, and returns the error for that.
+func (w WALArchive) recordDamage(ctx context.Context, s *state.WALStream, b state.WALBatch, cause error) error {
+	return &WALDamageError{Cause: cause, Unrecorded: w.recordCheck(ctx, s, b, true)}
+}
+
+// recordCheck stores the result of a check, unless the batch's last note has that result already.
+func (w WALArchive) recordCheck(ctx context.Context, s *state.WALStream, b state.WALBatch, isDamaged bool) error {
+	store.InvalidateCache(w.repo.store, w.streamPrefix(s))
+	objects, err := w.repo.store.List(ctx, w.streamPrefix(s))
+	if err != nil {
+		return err
+	}
+	named, _, _ := parseBatchName(batchName(b) + walManifestSuffix) // A name has only whole seconds.
+	last := lastWALNotes(objects)[named]
+	if last.isDamaged == isDamaged {
+		return nil
+	}
+	word := intactNoteWord
+	if isDamaged {
+		word = damagedNoteWord
+	}
+	// Two runs that find the same write the same object, so neither fails.
+	key := fmt.Sprintf("%s%s.%d.%s", w.streamPrefix(s), batchName(b), last.number+1, word)
+	return w.repo.addNote(ctx, key, []byte(word+"\n"))
+}
+
+// CheckBatch reads a batch back and records the result. It needs no identity. Damage is a *WALDamageError.
+func (w WALArchive) CheckBatch(ctx context.Context, s *state.WALStream, b state.WALBatch) error {
+	m, err := w.Manifest(ctx, s, b)
+	if err == nil {
+		err = w.VerifyBatch(ctx, m)
+	}
+	if err != nil || !b.IsDamaged {
+		return err
+	}
+	return w.recordIntact(ctx, s, b)
+}
+
+func (w WALArchive) recordIntact(ctx context.Context, s *state.WALStream, b state.WALBatch) error {
+	if err := w.recordCheck(ctx, s, b, false); err != nil {
+		return w.failed(w.streamPrefix(s)+batchName(b)+" is intact again, but that can't be recorded", err)
+	}
+	return nil
+}
+
+// RepairBatch replaces a damaged batch with another repository's copy.
+func (w WALArchive) RepairBatch(ctx context.Context, from WALArchive, s *state.WALStream, b state.WALBatch) error {
+	if err := w.CopyBatch(ctx, from, s, b); err != nil {
+		return err
+	}
+	return w.recordIntact(ctx, s, b)
+}
