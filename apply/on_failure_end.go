@@ -145,7 +145,7 @@ const (
 	endedOldCopyUnusable
 	// endedHostRefusedBackup means that the host refused to begin the backup, and would refuse again.
 	endedHostRefusedBackup
-	// endedDamagedData means that the archive to be restored is damaged, which no retry can fix.
+	// endedDamagedData means that the archive or the WAL to be restored is damaged, which no retry can fix.
 	endedDamagedData
 	// endedIndependentStepsDone means that all steps are done that do not depend on the failed ones.
 	endedIndependentStepsDone
@@ -176,7 +176,7 @@ func (f *failurePolicy) attemptOutcomeAfter(ctx context.Context, err error) atte
 		return endedOldCopyUnusable
 	case f.backups.HasHostRefusedBackup(run):
 		return endedHostRefusedBackup
-	case f.restores.DamagedData(run):
+	case f.restores.DamagedData(run), runerr.IsA[*ports.WALDamagedError](run):
 		return endedDamagedData
 	case f.Result.Unmade != nil && !f.Progress.AnyOpen():
 		return endedIndependentStepsDone

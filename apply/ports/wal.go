@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/state/walchain"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -68,3 +69,10 @@ type Replayed struct {
 	// HasUnloggedTables reports that the server had unlogged tables at that time, which are now empty.
 	HasUnloggedTables bool
 }
+
+// WALDamagedError reports that a replay has met damage, which no retry can get past.
+type WALDamagedError struct{ Failure diag.Diagnostic }
+
+func (e *WALDamagedError) Error() string { return e.Failure.Error() }
+
+func (e *WALDamagedError) Unwrap() error { return e.Failure }

@@ -8,13 +8,16 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/walchain"
 )
 
@@ -56,6 +59,7 @@ func TestPointInTime(t *testing.T) {
 	s.replacesWorkerWithAllCommits()
 	if torture() {
 		s.recoversWithAllCommits()
+		s.recoversUpToDamage()
 	}
 	if len(s.messages) > 0 {
 		t.Errorf("a message without a cause:\n%s", <-s.messages)
@@ -286,14 +290,59 @@ func (s *walShop) killedUploadLosesNothing() {
 func (s *walShop) recoversWithAllCommits() {
 	s.t.Helper()
 	entry := s.commitsAndAwaitsTheTimer()
+	s.replacesAllHosts()
+	s.applies(0)
+	s.holdsExactly(entry)
+	s.commitsAndAwaitsTheTimer()
+}
+
+func (s *walShop) replacesAllHosts() {
+	s.t.Helper()
 	for _, node := range []string{"m1", "w1"} {
 		must(s.t, s.lab.Break(s.ctx, node, lab.Destroy, lab.BreakOptions{}))
 	}
 	must(s.t, os.RemoveAll(s.journal))
 	s.atOnce([]string{"m1", "w1"}, func(node string) error { return s.lab.Heal(s.ctx, node) })
-	s.applies(0)
-	s.holdsExactly(entry)
+}
+
+// recoversUpToDamage damages the WAL after a run, and loses all hosts before anything has noticed that. The recovery must
+// name that run's time, and both ways of going on must be open.
+func (s *walShop) recoversUpToDamage() {
+	s.t.Helper()
 	s.commitsAndAwaitsTheTimer()
+	s.stopsWALTimer()
+	windows, intact := s.windows(), s.walArchives()
+	lastIntact := windows[len(windows)-1].To
+	entry := ledgerEntry{lastIntact, s.commitsBefore(lastIntact)}
+	s.commitsForSomeSeconds()
+	s.does("backup", "wal", "state")
+	s.flipsAByteIn(lists.Filter(s.walArchives(), func(file string) bool { return !slices.Contains(intact, file) }))
+	s.replacesAllHosts()
+
+	restore := []string{"-restore=" + state.TimeArgument(lastIntact), "-only=volume.shop_pgdata"}
+	s.prints(s.applies(1), diag.WALNotReplayed, strings.Join(restore, " "))
+	s.prints(s.run("plan"), diag.OlderCopyUsed, "damaged or missing")
+	s.does(append([]string{"apply", "-auto-approve", "-approve=" + diag.DataReplaced}, restore...)...)
+	s.holdsExactly(entry)
+	s.appliesWithoutAlarm()
+	s.commitsAndAwaitsTheTimer()
+}
+
+func (s *walShop) walArchives() []string {
+	s.t.Helper()
+	archives, err := filepath.Glob(filepath.Join(s.bucketDir, "*.wal", "shop_db", "*", "*.age"))
+	must(s.t, err)
+	return archives
+}
+
+func (s *walShop) flipsAByteIn(files []string) {
+	s.t.Helper()
+	for _, file := range files {
+		content, err := os.ReadFile(file)
+		must(s.t, err)
+		content[len(content)/2] ^= 1
+		must(s.t, os.WriteFile(file, content, 0o600))
+	}
 }
 
 // damagedWALChangesNothing expects a restore that needs a damaged batch to fail, and to leave the current data running.
@@ -301,24 +350,15 @@ func (s *walShop) damagedWALChangesNothing() {
 	s.t.Helper()
 	entry := s.commitsAndAwaitsTheTimer()
 	s.stopsWALTimer() // Its runs would send an alarm.
-	archives, err := filepath.Glob(filepath.Join(s.bucketDir, "*.wal", "shop_db", "*", "*.age"))
-	must(s.t, err)
-	flipBytes := func() {
-		for _, file := range archives {
-			content, err := os.ReadFile(file)
-			must(s.t, err)
-			content[len(content)/2] ^= 1
-			must(s.t, os.WriteFile(file, content, 0o600))
-		}
-	}
-	flipBytes()
+	archives := s.walArchives()
+	s.flipsAByteIn(archives)
 	s.refuses([]string{diag.WALNotReplayed}, append([]string{"apply", "-auto-approve"}, restoreFlags(entry.at.Add(-3*time.Second))...)...)
 	s.holdsExactly(entry)
 	s.refuses([]string{diag.WALGap}, "backup", "verify", "latest")
 	if r := s.run("status"); r.status == 0 || !hasText(r.both(), "is damaged") {
 		s.t.Errorf("status exits with %d after damage was found:\n%s", r.status, r.both())
 	}
-	flipBytes()
+	s.flipsAByteIn(archives)
 	s.does("backup", "verify", "latest")
 	s.startsWALTimer()
 	s.commitsAndAwaitsTheTimer()

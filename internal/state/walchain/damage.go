@@ -2,6 +2,7 @@ package walchain
 
 import (
 	"slices"
+	"time"
 
 	"github.com/requeen/requeen/internal/state"
 )
@@ -32,3 +33,18 @@ func (a *Archive) useIntactCopies() {
 
 // IsDamagedAtGap reports whether damage may be why no base backup leads to the newest WAL.
 func (a Archive) IsDamagedAtGap() bool { return a.HasGap() && a.Newest().HasDamage() }
+
+// UnreachableUntil returns up to when a base backup's server has stored WAL that lies after all windows, because some WAL
+// before it is damaged or missing. It returns the zero time if there is none.
+func (a Archive) UnreachableUntil(base Base) (until time.Time) {
+	reached := base.EndedAt
+	if windows := a.Windows(); len(windows) > 0 && windows[len(windows)-1].To.After(reached) {
+		reached = windows[len(windows)-1].To
+	}
+	for _, s := range a.Streams {
+		if stored := s.Until(); base.mayContinueIn(s) && stored.After(reached) && stored.After(until) {
+			until = stored
+		}
+	}
+	return until
+}

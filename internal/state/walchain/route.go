@@ -31,6 +31,29 @@ func (r Route) Stream() Stream { return r.lastLeg().Stream }
 // End returns the position after the route's last segment.
 func (r Route) End() state.LSN { return r.lastLeg().End }
 
+// LastTimeBefore returns the last time that the route reaches without one of its batches, or the zero time.
+func (r Route) LastTimeBefore(leg Leg, b state.WALBatch) (last time.Time) {
+	for _, earlier := range r.Legs {
+		batches, isLeg := earlier.Batches, earlier.Stream == leg.Stream
+		if isLeg {
+			batches = batches[:slices.Index(batches, b)]
+		} else {
+			batches = batches[:len(batches)-1] // The last one may go on after the fork.
+		}
+		from := r.Base.EndedAt
+		if earlier.Stream == r.Stream() {
+			from = r.From
+		}
+		if until := state.LastWALTime(batches); !until.Before(from) {
+			last = until
+		}
+		if isLeg {
+			break
+		}
+	}
+	return last
+}
+
 // RouteTo returns the route from a base backup to a time, or to the latest time that it can reach if target is zero.
 // The route ends with the first batch that covers the target.
 func (a Archive) RouteTo(base Base, target time.Time) (_ Route, exists bool) {

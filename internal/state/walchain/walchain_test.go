@@ -143,6 +143,23 @@ func TestRouteLeavesATimelineAtItsFork(t *testing.T) {
 	}
 }
 
+func TestLastTimeBeforeABatchHasNoUndoneCommits(t *testing.T) {
+	archive := Archive{Streams: []Stream{
+		stream("a", 0, nil, batch(0, 30, 5), batch(30, 90, 15)),
+		stream("b", 20, []state.WALFork{{Timeline: 1, At: 45}}, batch(40, 60, 25), batch(60, 70, 30)),
+	}}
+	route, _ := archive.RouteTo(base("early", 20, 3), time.Time{})
+	var got []time.Time
+	for _, leg := range route.Legs {
+		for _, b := range leg.Batches {
+			got = append(got, route.LastTimeBefore(leg, b))
+		}
+	}
+	if want := []time.Time{{}, minute(5), minute(5), minute(25)}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 func TestOnlyAHoleIsMissingWAL(t *testing.T) {
 	archive := Archive{Streams: []Stream{stream("a", 0, nil, batch(20, 40, 5), batch(60, 80, 15))}}
 	for end, isMissing := range map[state.LSN]bool{10: false, 30: false, 50: true, 70: false, 90: false} {

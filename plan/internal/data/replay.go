@@ -36,7 +36,8 @@ func (p *Planner) replaysFor(r Restore, d RestoredSource) (replays []document.Re
 		case pending != nil:
 			var isRecorded bool
 			target, isRecorded = pending.ReplayTo[database]
-			replaysToTarget, replaysAll = !target.IsZero(), isRecorded
+			isAllUnreachable := !hasWAL && !planner.UnreachableUntil(backup, held, database).IsZero()
+			replaysToTarget, replaysAll = !target.IsZero(), isRecorded && !isAllUnreachable
 		case !target.IsZero():
 			replaysToTarget = planner.Reaches(backup, held, database, target)
 			replaysAll = !all.StoredUntil.IsZero() && all.StoredUntil.Before(target)
@@ -50,6 +51,15 @@ func (p *Planner) replaysFor(r Restore, d RestoredSource) (replays []document.Re
 		}
 	}
 	return replays
+}
+
+// wantsLaterCommits reports whether a database that is restored without a target should get as many commits as possible.
+func (p *Planner) wantsLaterCommits(r Restore, d RestoredSource, database string) bool {
+	if pending := p.continuedRestore(r, d.BackupRecord.ID()); pending != nil {
+		_, isRecorded := pending.ReplayTo[database]
+		return isRecorded
+	}
+	return !p.finder.RequestedTime().IsZero() || p.finder.ChoosesBackupAutomatically() && p.bringsLostDataBack(r, d)
 }
 
 // continuedRestore returns the interrupted restore of a source that r finishes as it was planned, or nil.
@@ -108,8 +118,13 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 	b := backupActuallyStoringSource(r.From.Backup, held)
 	for _, database := range planner.DatabasesIn(b.ID, held) {
 		replay := lists.Find(replays, func(r document.Replay) bool { return r.Database == database })
-		if replay.Target.IsZero() && p.In.Move.Stage == "" && !wal.GoesElsewhere(held) {
-			planner.WarnOfNewerWAL(database, cmp.Or(replay.StoredUntil, b.TakenAt))
+		restoredAt, unreachableUntil := cmp.Or(replay.StoredUntil, b.TakenAt), planner.UnreachableUntil(b.ID, held, database)
+		switch {
+		case !replay.Target.IsZero() || p.In.Move.Stage != "" || wal.GoesElsewhere(held):
+		case !unreachableUntil.IsZero() && p.wantsLaterCommits(r, d, database):
+			planner.RequireApprovalOfLostCommits(database, b.ID, restoredAt, unreachableUntil)
+		default:
+			planner.WarnOfNewerWAL(database, restoredAt)
 		}
 	}
 	until := replayedUntil(replays)

@@ -125,6 +125,32 @@ func restoreCommand(database string, at time.Time) string {
 	return fmt.Sprintf("requeen plan -restore=%s -only=%s.%s", state.TimeArgument(at), state.DatabaseIDPrefix, database)
 }
 
+// UnreachableUntil returns up to when WAL is stored that can't be replayed on a database's copy in a backup's source, or
+// the zero time.
+func (p Planner) UnreachableUntil(backup string, held state.BackupData, database string) time.Time {
+	base, isBase := walchain.BaseIn(backup, held, database)
+	if !isBase {
+		return time.Time{}
+	}
+	return p.archiveOf(database).UnreachableUntil(base)
+}
+
+// RequireApprovalOfLostCommits adds the hazard that a database, which is to get all stored commits, gets only those before
+// restoredAt.
+func (p Planner) RequireApprovalOfLostCommits(database, backup string, restoredAt, storedUntil time.Time) {
+	hazard := document.Hazard{
+		Code: diag.OlderCopyUsed,
+		Text: fmt.Sprintf("%s is restored as of %s, because the WAL after that is damaged or missing. "+
+			"It misses %s of later commits, which were stored up to %s.", database, words.Second(restoredAt.UTC()),
+			words.Span(storedUntil.Sub(restoredAt)), words.Second(storedUntil.UTC())),
+		Remedy: "Approve this. If you can repair that WAL, do so first, and then run: requeen backup verify " + backup,
+	}
+	if unlisted := p.archiveOf(database).Unlisted; len(unlisted) > 0 {
+		hazard.Text += " Repository " + words.List(words.Quoted(unlisted)) + " can't be read now, and may have it intact."
+	}
+	p.Plan.Hazards = append(p.Plan.Hazards, hazard)
+}
+
 // WarnOfNewerWAL adds a hazard if a database has stored WAL from after the time to which the plan restores it.
 func (p Planner) WarnOfNewerWAL(database string, restoredAt time.Time) {
 	archive := p.archiveOf(database)

@@ -220,6 +220,37 @@ func TestLostHostsGetAllStoredWAL(t *testing.T) {
 	}
 }
 
+func TestLostHostsGetTheIntactWALWithAnApproval(t *testing.T) {
+	for name, test := range map[string]struct {
+		edit          func(*state.State)
+		until         time.Time
+		needsApproval bool
+	}{
+		"damage before the backup": {func(st *state.State) { damageBatch(st, 10*time.Hour) }, ago(time.Hour), false},
+		"damage after the backup":  {func(st *state.State) { damageBatch(st, 3*time.Hour) }, ago(3 * time.Hour), true},
+		"damage in the last batch": {func(st *state.State) { damageBatch(st, 2*time.Hour) }, ago(2 * time.Hour), true},
+		"no intact WAL":            {func(st *state.State) { damageBatch(st, 5*time.Hour) }, time.Time{}, true},
+		"a lost slot": {func(st *state.State) {
+			st.Repositories[0].WAL = []state.WALStream{hourlyStream("a", 30*time.Hour, 4*time.Hour), hourlyStream("b", 2*time.Hour, 0)}
+		}, ago(4 * time.Hour), true},
+	} {
+		store := func(st *state.State) {
+			storeHistory(st)
+			test.edit(st)
+		}
+		recovery := plantest.AllWiped("recovery", "")
+		store(recovery.State)
+		for _, g := range []plantest.Golden{plantest.ReplacedWorker(store), recovery} {
+			p := planWithBlock(t, g)
+			replay, _ := onlyReplay(p)
+			needsApproval := slices.Contains(document.CodesNeedingApproval(p), diag.OlderCopyUsed)
+			if !replay.StoredUntil.Equal(test.until) || needsApproval != test.needsApproval || !has(p, document.RestoreVolume) {
+				t.Errorf("%s, %s: the replay is %+v\n%s\n%s", name, g.Name, replay, plantest.AllWords(p), plantest.UnmetText(p))
+			}
+		}
+	}
+}
+
 func TestUnlistedWALIsNotTakenForNone(t *testing.T) {
 	p := planWithBlock(t, plantest.ReplacedWorker(func(st *state.State) {
 		storeHistory(st)

@@ -51,15 +51,15 @@ const (
 )
 
 // Fate tells what becomes of a run, now that this is asked for. What has begun to replace something is finished first,
-// whatever comes after it, with three exceptions: a swarm that still answers, which stands tells, keeps its managers; a
-// swarm that is wanted on another manager, since the first may be broken; and data of which all parts are wanted
-// from another backup.
+// whatever comes after it, with four exceptions: a swarm that still answers, which stands tells, keeps its managers; a
+// swarm that is wanted on another manager, since the first may be broken; data of which all parts are wanted
+// from another backup; and an unfinished replay of WAL whose data are wanted as of another time.
 func (w Wish) Fate(c Cut, stands func() (bool, error)) (Fate, error) {
 	replaced, data := c.Plan.Replaced(c.Intended), c.Plan.Recovery == nil && c.Restores()
 	switch {
 	case c.Running || w.Restore == "" || w.Digest != "" && w.Digest == c.Digest || w.Same(c):
 		return GoesOn, nil
-	case data && w.covers(c), replaced && w.rollsBackAgain(c):
+	case data && w.covers(c), replaced && (w.rollsBackAgain(c) || w.replacesReplay(c)):
 		return Closed, nil
 	case !replaced: // also a backup: it would be the latest, and a prune may remove what is asked for
 		return GivenUp, nil
@@ -78,6 +78,27 @@ func (w Wish) Fate(c Cut, stands func() (bool, error)) (Fate, error) {
 // rollsBackAgain reports whether all applications of a rollback are asked for in another way, as by its undo.
 func (w Wish) rollsBackAgain(c Cut) bool {
 	return c.Plan.Rollback != nil && w.names(lists.Map(c.Plan.Rollback.Applications, func(name string) string { return "application." + name }))
+}
+
+// replacesReplay reports whether a run has stopped at a replay of WAL, and that step's data are asked for by name. To
+// finish the run first would repeat a replay that may fail again, and whose result is not wanted.
+func (w Wish) replacesReplay(c Cut) bool {
+	if len(w.Files) > 0 || c.Plan.Rollback != nil || c.Plan.Move != nil {
+		return false
+	}
+	return slices.ContainsFunc(c.Plan.Steps, func(s document.Step) bool {
+		if len(s.Replays()) == 0 || !slices.Contains(c.Tried, s.ID) || slices.Contains(c.Done, s.ID) {
+			return false
+		}
+		names := []string{part(s)}
+		for _, replay := range s.Replays() {
+			names = append(names, state.DatabaseIDPrefix+"."+replay.Database)
+		}
+		if s.Origin != nil && s.Origin.Application != "" {
+			names = append(names, "application."+s.Origin.Application)
+		}
+		return slices.ContainsFunc(names, func(name string) bool { return w.names([]string{name}) })
+	})
 }
 
 // Same tells whether a run restores what is asked for: the same parts of the same backup, onto the same node.
@@ -118,7 +139,11 @@ func split(flags []string) (backup string, parts []string) {
 }
 
 // ofBackup tells whether all that a plan restores is of the backup that is asked for. Latest may be another one by now.
+// A backup's ID asks for no WAL.
 func (w Wish) ofBackup(p *document.Plan) bool {
+	if slices.ContainsFunc(p.Steps, func(s document.Step) bool { return len(s.Replays()) > 0 }) {
+		return false
+	}
 	backups, _ := restored(p)
 	return len(backups) > 0 && !slices.ContainsFunc(backups, func(id string) bool { return !state.NamesBackup(w.Restore, id) })
 }

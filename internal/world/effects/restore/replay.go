@@ -69,13 +69,30 @@ func replayFailure(d ports.DataRestore, replay ports.Replay, cause error) error 
 	if told, isDiagnostic := errors.AsType[diag.Diagnostic](cause); isDiagnostic {
 		detail = words.Sentence(told.Summary) + " " + told.Detail
 	}
-	return diag.Diagnostic{
+	restoreCommand := func(argument string) string {
+		return fmt.Sprintf("requeen plan -restore=%s -only=%s", argument, words.Argument(d.Kind+"."+d.Name))
+	}
+	failure := diag.Diagnostic{
 		Severity: diag.Error, Code: diag.WALNotReplayed, Node: d.Node,
 		Summary: "The WAL of " + replay.Database + " could not be replayed",
 		Detail:  "The cause: " + words.Sentence(diag.Hide(detail)) + " Its current data is unchanged.",
-		Remedy: fmt.Sprintf("Fix the cause and repeat the command, or name an earlier time in -restore. "+
-			"To restore the backup without WAL: requeen plan -restore=%s -only=%s", d.Backup, words.Argument(d.Kind+"."+d.Name)),
+		Remedy: "Fix the cause and repeat the command, or name an earlier time in -restore. " +
+			"To restore the backup without WAL: " + restoreCommand(d.Backup),
 	}
+	incomplete, isIncomplete := errors.AsType[*wal.IncompleteError](cause)
+	switch {
+	case !isIncomplete:
+		return failure
+	case incomplete.IntactUntil.IsZero():
+		failure.Remedy = "No WAL after the backup is intact. To restore the backup alone: " + restoreCommand(d.Backup)
+	default:
+		failure.Detail += " The last intact time is " + words.Second(incomplete.IntactUntil.UTC()) + "."
+		failure.Remedy = "To restore it to that time: " + restoreCommand(state.TimeArgument(incomplete.IntactUntil))
+	}
+	if incomplete.IsDamaged {
+		return &ports.WALDamagedError{Failure: failure}
+	}
+	return failure
 }
 
 func (e *Effects) replayStoredWAL(
@@ -142,8 +159,8 @@ func (e *Effects) findStoredWAL(
 		stored, err = wal.FindReplay(ctx, planned.Database, base, planned.Target, repositories...)
 	}
 	if err == nil && stored.Until().Before(planned.StoredUntil) {
-		err = fmt.Errorf("the WAL that can be read now ends at %s, but the plan has shown %s",
-			words.Second(stored.Until().UTC()), words.Second(planned.StoredUntil.UTC()))
+		err = &wal.IncompleteError{IntactUntil: stored.Until(), Cause: fmt.Errorf(
+			"the WAL that can be read now ends before %s, which the plan has shown", words.Second(planned.StoredUntil.UTC()))}
 	}
 	return stored, err
 }

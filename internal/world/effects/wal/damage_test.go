@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/requeen/requeen/internal/repository"
@@ -11,7 +12,8 @@ func TestDamageIsRememberedUntilACheckPasses(t *testing.T) {
 		r := newRepository(t, "first", 4)
 		for range 2 {
 			r.flip(3, extension)
-			if _, err := readAll(t, r.Repository); !isDamage(err) {
+			_, err := readAll(t, r.Repository)
+			if incomplete, is := errors.AsType[*IncompleteError](err); !is || !incomplete.IsDamaged || incomplete.IntactUntil != minute(2) {
 				t.Errorf("%s: the replay has ended with %v", extension, err)
 			}
 			must(t, RecheckDamage(t.Context(), r.Repository, testDatabase))

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -25,6 +26,20 @@ import (
 
 // ErrNoRoute reports that the stored WAL does not lead from a base backup to the requested time.
 var ErrNoRoute = errors.New("the stored WAL does not lead")
+
+// IncompleteError reports that the stored WAL ends, or is damaged, before the time that a replay has to reach.
+type IncompleteError struct {
+	Cause error
+	// IntactUntil is the last time to which the same base backup can be restored, as far as is known. It is zero if there
+	// is none.
+	IntactUntil time.Time
+	// IsDamaged reports that no repository has an intact copy of the next batch, so that no retry can help.
+	IsDamaged bool
+}
+
+func (e *IncompleteError) Error() string { return e.Cause.Error() }
+
+func (e *IncompleteError) Unwrap() error { return e.Cause }
 
 // Replay is the stored WAL that one replay needs.
 type Replay struct {
@@ -66,7 +81,11 @@ func FindReplay(
 		if !target.IsZero() {
 			to = words.Second(target.UTC())
 		}
-		return nil, cmp.Or(places.failures(), fmt.Errorf("%w from backup %s to %s", ErrNoRoute, base.Backup, to))
+		noRoute := fmt.Errorf("%w from backup %s to %s", ErrNoRoute, base.Backup, to)
+		if furthest, exists := archive.RouteTo(base, time.Time{}); exists && furthest.To.Before(target) {
+			noRoute = &IncompleteError{Cause: noRoute, IntactUntil: furthest.To}
+		}
+		return nil, cmp.Or(places.failures(), noRoute)
 	}
 	return r, r.measure(ctx)
 }
@@ -114,23 +133,40 @@ func neededBatches(leg walchain.Leg) []state.WALBatch {
 	return lists.Filter(leg.Batches, func(b state.WALBatch) bool { return b.HasSegments() && b.End > leg.Start })
 }
 
-// withBatch calls use with each repository's copy of a batch, until that succeeds. It returns the first error otherwise.
+// withBatch calls use with each repository's copy of a batch, until that succeeds.
 func (r *Replay) withBatch(
 	ctx context.Context, leg walchain.Leg, b state.WALBatch, use func(repository.WALArchive, repository.WALManifest) error,
-) (first error) {
-	for _, repo := range r.repositories {
-		m, err := repo.WAL().Manifest(ctx, leg.Stream.WALStream, b)
-		if err == nil {
-			err = use(repo.WAL(), m)
+) error {
+	err := withAnyCopy(r.repositories, func(from repository.WALArchive) error {
+		m, err := from.Manifest(ctx, leg.Stream.WALStream, b)
+		if err != nil {
+			return err
 		}
-		if err == nil {
+		return use(from, m)
+	})
+	if isDamage(err) {
+		return &IncompleteError{Cause: err, IntactUntil: r.LastTimeBefore(leg, b), IsDamaged: true}
+	}
+	return err
+}
+
+// withAnyCopy calls use for each repository until that succeeds. The error is damage only if every repository has a
+// damaged copy or none.
+func withAnyCopy(repositories []*repository.Repository, use func(repository.WALArchive) error) error {
+	var failure, damage, absence error
+	for _, repo := range repositories {
+		switch err := use(repo.WAL()); {
+		case err == nil:
 			return nil
-		}
-		if first == nil || repo.Name() == leg.Stream.Repository {
-			first = err
+		case isDamage(err):
+			damage = cmp.Or(damage, err)
+		case errors.Is(err, fs.ErrNotExist):
+			absence = cmp.Or(absence, err)
+		default:
+			failure = cmp.Or(failure, err)
 		}
 	}
-	return first
+	return cmp.Or(failure, damage, absence)
 }
 
 // Until returns the time before which the replay restores all commits.
