@@ -13,6 +13,8 @@ func newBackupCopyCommand(a *app) *cobra.Command {
 		Long: `Copies a backup into another repository, under the same ID. requeen checks every file while
 it copies and again afterwards. If the copy is interrupted, run the same command again.
 
+The stored WAL that follows the backup is copied too. Repeat the command to add newer WAL.
+
 If both repositories have the same recipients, no key is needed. Otherwise requeen decrypts
 the backup and encrypts it for the other repository.
 

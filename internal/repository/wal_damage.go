@@ -94,20 +94,13 @@ func (w WALArchive) CheckBatch(ctx context.Context, s *state.WALStream, b state.
 	if err != nil || !b.IsDamaged {
 		return err
 	}
-	return w.recordIntact(ctx, s, b)
+	return w.RecordIntact(ctx, s, b)
 }
 
-func (w WALArchive) recordIntact(ctx context.Context, s *state.WALStream, b state.WALBatch) error {
+// RecordIntact takes back the note of a batch's damage, once the batch has been read back or stored again.
+func (w WALArchive) RecordIntact(ctx context.Context, s *state.WALStream, b state.WALBatch) error {
 	if err := w.recordCheck(ctx, s, b, false); err != nil {
 		return w.failed(w.streamPrefix(s)+batchName(b)+" is intact again, but that can't be recorded", err)
 	}
 	return nil
-}
-
-// RepairBatch replaces a damaged batch with another repository's copy.
-func (w WALArchive) RepairBatch(ctx context.Context, from WALArchive, s *state.WALStream, b state.WALBatch) error {
-	if err := w.CopyBatch(ctx, from, s, b); err != nil {
-		return err
-	}
-	return w.recordIntact(ctx, s, b)
 }

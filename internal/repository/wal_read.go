@@ -5,11 +5,9 @@ import (
 	"context"
 	"crypto/sha256"
 	"io"
-	"strings"
 
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/encryption"
-	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
@@ -30,7 +28,7 @@ func (w WALArchive) ReadBatch(ctx context.Context, m WALManifest, use func(io.Re
 		return nil
 	}
 	var identities *encryption.Identities
-	if !strings.HasSuffix(m.Archive.Name, layout.UnencryptedSuffix) {
+	if !m.isPlaintext() {
 		if identities, err = encryption.LoadIdentities(w.repo.identity); err != nil {
 			return err
 		}

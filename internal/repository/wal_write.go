@@ -110,32 +110,6 @@ func (w WALArchive) RemoveIdleBatches(ctx context.Context, s *state.WALStream, l
 	}
 }
 
-// CopyBatch stores another repository's batch in this one. The two must have the same recipients. A
-// *WALDamageError is about the other repository's copy.
-func (w WALArchive) CopyBatch(ctx context.Context, from WALArchive, s *state.WALStream, b state.WALBatch) error {
-	m, data, err := from.readManifestOrRecordDamage(ctx, s, b)
-	if err != nil {
-		return err
-	}
-	if _, fault := w.decodeManifest(data); fault != "" { // this repository has other verify keys
-		if data, err = w.encodeManifest(m); err != nil {
-			return err
-		}
-	}
-	if m.Archive != nil {
-		_, err = w.writeArchive(ctx, s, m.Archive.Name, func(out io.Writer) error {
-			return from.readArchiveOrRecordDamage(ctx, m, func(in io.Reader) error {
-				_, err := io.Copy(out, in)
-				return err
-			})
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return w.writeManifest(ctx, m, data)
-}
-
 // abandonedStreamAge is the age from which a stream without any batch counts as the remains of a killed run.
 const abandonedStreamAge = 24 * time.Hour
 

@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/repourl"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/wal"
 )
 
 // CopyOptions are the options of CopyBackup. Exactly one of ToRepositoryName and ToURL must be set.
@@ -32,11 +33,13 @@ type copiedBackup struct {
 	// IsReencrypted reports that the backup was encrypted again for the target. Otherwise the stored objects are
 	// identical.
 	IsReencrypted bool `json:"encrypted_anew"`
-	// AlreadyExisted reports that the target already had the backup, so nothing was written.
+	// AlreadyExisted reports that the target already had the backup, so at most its WAL was written.
 	AlreadyExisted bool `json:"was_there"`
+	// WAL is the stored WAL that follows the backup's databases.
+	WAL []wal.Copied `json:"wal,omitempty"`
 }
 
-// CopyBackup copies a backup into another repository.
+// CopyBackup copies a backup into another repository, with the stored WAL that follows it.
 func (s *Commands) CopyBackup(ctx context.Context, opts CopyOptions, id string) error {
 	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
@@ -64,21 +67,29 @@ func (s *Commands) CopyBackup(ctx context.Context, opts CopyOptions, id string) 
 	if err != nil {
 		return err
 	}
+	if result.WAL, err = s.copyWAL(ctx, opts, open, to, from, b); err != nil {
+		return err
+	}
 	if s.JSON {
 		return terminal.WriteJSONLines(s.Out, result)
 	}
+	_, _ = fmt.Fprintln(s.Out, result.describeBackup())
+	s.showCopiedWAL(result.WAL)
+	return nil
+}
+
+func (c copiedBackup) describeBackup() string {
 	encryption := "unchanged"
 	switch {
-	case result.AlreadyExisted:
-		fmt.Fprintf(s.Out, "Backup %s is already in repository %q, so nothing was copied.\n", result.ID, result.To)
-		return nil
-	case result.IsReencrypted:
+	case c.AlreadyExisted && len(c.WAL) > 0:
+		return fmt.Sprintf("Backup %s is already in repository %q.", c.ID, c.To)
+	case c.AlreadyExisted:
+		return fmt.Sprintf("Backup %s is already in repository %q, so nothing was copied.", c.ID, c.To)
+	case c.IsReencrypted:
 		encryption = "re-encrypted"
 	}
-	fmt.Fprintf(s.Out, "Copied backup %s from repository %q to %q: %d files, %s, %s.\n", result.ID,
-		result.From, result.To,
-		result.Objects, words.Size(result.StoredBytes), encryption)
-	return nil
+	return fmt.Sprintf("Copied backup %s from repository %q to %q: %d files, %s, %s.", c.ID, c.From, c.To,
+		c.Objects, words.Size(c.StoredBytes), encryption)
 }
 
 func (opts CopyOptions) validate() error {

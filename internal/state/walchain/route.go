@@ -58,7 +58,7 @@ func (r Route) LastTimeBefore(leg Leg, b state.WALBatch) (last time.Time) {
 // The route ends with the first batch that covers the target.
 func (a Archive) RouteTo(base Base, target time.Time) (_ Route, exists bool) {
 	var best Route
-	for _, r := range a.routesFrom(base) {
+	for _, r := range a.RoutesFrom(base) {
 		fits := !r.isEmpty() && (target.IsZero() || r.Contains(target))
 		if fits && (!exists || r.To.After(best.To)) {
 			best, exists = r, true
@@ -83,7 +83,7 @@ func (a Archive) RouteTo(base Base, target time.Time) (_ Route, exists bool) {
 
 // LacksWALAfter reports whether a stream has WAL from before and after a base backup's end, but not the WAL in between.
 func (a Archive) LacksWALAfter(base Base) bool {
-	return len(a.routesFrom(base)) == 0 && slices.ContainsFunc(a.Streams, func(s Stream) bool {
+	return len(a.RoutesFrom(base)) == 0 && slices.ContainsFunc(a.Streams, func(s Stream) bool {
 		surroundsEnd := len(s.Batches) > 0 && s.Batches[0].Start <= base.End && base.End < s.End()
 		return surroundsEnd && s.Timeline == base.Timeline && base.mayContinueIn(s)
 	})
@@ -91,12 +91,13 @@ func (a Archive) LacksWALAfter(base Base) bool {
 
 func (a Archive) allRoutes() (routes []Route) {
 	for _, base := range a.Bases {
-		routes = append(routes, a.routesFrom(base)...)
+		routes = append(routes, a.RoutesFrom(base)...)
 	}
 	return routes
 }
 
-func (a Archive) routesFrom(base Base) (routes []Route) {
+// RoutesFrom returns the route from a base backup into each stream that it leads to.
+func (a Archive) RoutesFrom(base Base) (routes []Route) {
 	for _, stream := range a.Streams {
 		if r, exists := a.route(base, stream); exists {
 			routes = append(routes, r)

@@ -38,12 +38,17 @@ func windowsOf(archive walchain.Archive) (windows []string) {
 }
 
 // The gap is the time for which a restore has stopped the server. The second window is on that restore's timeline.
+var frozenWindows = []string{"06:06:11 to 06:07:15", "06:07:30 to 06:07:52"}
+
 func TestStoredWALCoversItsTimes(t *testing.T) {
-	expectEqual(t, "the windows", windowsOf(readWALArchive(t, frozenWAL.open(t))), []string{"06:06:11 to 06:07:15", "06:07:30 to 06:07:52"})
+	expectEqual(t, "the windows", windowsOf(readWALArchive(t, frozenWAL.open(t))), frozenWindows)
 }
 
 func TestStoredWALIsReadAcrossTimelines(t *testing.T) {
-	repo := frozenWAL.open(t)
+	expectSegmentsUpToSecondTimeline(t, frozenWAL.open(t))
+}
+
+func expectSegmentsUpToSecondTimeline(t *testing.T, repo *repository.Repository) {
 	archive := readWALArchive(t, repo)
 	route, exists := archive.RouteTo(archive.Bases[0], walTime(7, 50))
 	if !exists {
@@ -86,4 +91,27 @@ func TestNotesOfDamageEndAWindow(t *testing.T) {
 	repo := frozenWAL.open(t)
 	must(t, os.CopyFS("repository", os.DirFS(filepath.Join(testdata, "wal-notes"))))
 	expectEqual(t, "the windows", windowsOf(readWALArchive(t, repo)), []string{"06:06:11 to 06:07:15"})
+}
+
+// The copy is not encrypted, so that every archive has to be opened and stored anew.
+func TestBaseBackupIsCopiedWithItsWAL(t *testing.T) {
+	o := newOperator(t, withoutHosts(dayAfter))
+	frozenWAL.copyTo(o)
+	plainURL, stickURL := "file://"+filepath.Join(o.dir, "plain"), "file://"+filepath.Join(o.dir, "stick")
+	plain := fmt.Sprintf("repository \"plain\" {\n  url = %q\n  plaintext = true\n}\n", plainURL)
+	must(t, os.WriteFile("plain.rq.hcl", []byte(plain), 0o600))
+	for target, options := range map[string]repository.Options{
+		"-to plain":           {URL: plainURL},
+		"-to-url " + stickURL: {URL: stickURL, IdentityFile: identityFile, VerifyKeys: []string{verifyKey}},
+	} {
+		command := "backup copy -from backups " + target + " " + walBase
+		expectText(t, o.succeed(command), "the WAL of shop_db up to 2027-01-06 06:07:52")
+		expectText(t, o.succeed(command), "with 0 new batches")
+		options.Cluster = "prod"
+		repo, err := repository.Open(t.Context(), options)
+		must(t, err)
+		expectEqual(t, "the windows", windowsOf(readWALArchive(t, repo)), frozenWindows)
+		expectSegmentsUpToSecondTimeline(t, repo)
+		must(t, repo.Close())
+	}
 }

@@ -65,6 +65,11 @@ func (places placeList) usable() placeList {
 	return lists.Filter(places, func(p *place) bool { return p.err == nil })
 }
 
+// repositories returns those that have not failed.
+func (places placeList) repositories() []*repository.Repository {
+	return lists.Map(places.usable(), func(p *place) *repository.Repository { return p.repo })
+}
+
 // first returns the first repository that has not failed, or nil.
 func (places placeList) first() *place {
 	return lists.Find(places, func(p *place) bool { return p.err == nil })
@@ -116,7 +121,10 @@ func (to *place) copyMissing(ctx context.Context, from *place, database string) 
 		to.repo.WAL().RemoveIdleBatches(ctx, &own.WALStream, last)
 		for _, b := range damaged {
 			// A storage that lets nothing be replaced keeps the damaged copy, and still takes new batches.
-			err := to.repo.WAL().RepairBatch(ctx, from.repo.WAL(), &stream.WALStream, b)
+			err := to.repo.WAL().CopyBatch(ctx, from.repo.WAL(), &stream.WALStream, b)
+			if err == nil {
+				err = to.repo.WAL().RecordIntact(ctx, &stream.WALStream, b)
+			}
 			hasCopied, from.hasNewDamage = hasCopied || err == nil, from.hasNewDamage || isDamage(err)
 		}
 	}

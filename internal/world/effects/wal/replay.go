@@ -66,7 +66,7 @@ func FindReplay(
 ) (*Replay, error) {
 	places := listedPlaces(ctx, name, repositories)
 	archive := places.archive(name)
-	r := &Replay{Target: target, repositories: lists.Map(places.usable(), func(p *place) *repository.Repository { return p.repo })}
+	r := &Replay{Target: target, repositories: places.repositories()}
 	for _, stream := range archive.Streams {
 		if stream.Mark == cmp.Or(base.Mark, stream.Mark) {
 			r.HighestTimeline = max(r.HighestTimeline, stream.Timeline)
