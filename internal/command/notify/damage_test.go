@@ -25,6 +25,13 @@ func TestNotifyDamage(t *testing.T) {
 	n.expect("shop is not backed up: The disk is full\nLast good backup: none", false)
 }
 
+func TestNotifyDamagedWAL(t *testing.T) {
+	n := newNotified(t)
+	n.result.WALDamage = []assessment.WALDamage{{Repository: "offsite", Database: "shop_db", Batches: []*repository.WALDamageError{{}}}}
+	n.run(nil, n.backup())
+	n.expect("Stored WAL of shop_db is damaged in repository \"offsite\"\nThat affects 1 batch.", true)
+}
+
 func TestAPartialTraceDoesNotRuleOutLoss(t *testing.T) {
 	for _, isPartial := range []bool{true, false} {
 		text := assessment.DamageDetail(repository.ResticDamageFinding{Cause: "a pack has changed", IsScanPartial: isPartial})

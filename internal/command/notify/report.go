@@ -11,7 +11,6 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/drill"
 	"github.com/requeen/requeen/internal/command/operation/assessment"
-	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -43,7 +42,7 @@ func (s *Notifier) buildRunResult(e hookEvent, outcome assessment.VerdictInput) 
 			failure.Code, failure.Node = e.Code, e.where
 		}
 		r.MadeNoBackup = true
-		r.Flaws = append([]verdict.Flaw{failure}, damageFlaws(outcome.Damage, e.Backup, false)...)
+		r.Flaws = append([]verdict.Flaw{failure}, damageFlaws(outcome, e.Backup, false)...)
 		vanished := lists.Filter(v.AlarmingFlaws(e.Backup), func(f verdict.Flaw) bool { return f.Kind == verdict.Vanished })
 		r.Flaws = append(r.Flaws, vanished...)
 		return r
@@ -56,7 +55,7 @@ func (s *Notifier) buildRunResult(e hookEvent, outcome assessment.VerdictInput) 
 		r.Flaws = append(r.Flaws, verdict.NewFlawWithoutApplications("run "+e.Code, e.Backup,
 			"the backup was made, but its run failed: "+failureCause(e), remedyForNotification(e.Remedy)))
 	}
-	r.Flaws = append(r.Flaws, damageFlaws(outcome.Damage, e.Backup, e.Event == eventSucceeded && r.ShouldSendHeartbeat())...)
+	r.Flaws = append(r.Flaws, damageFlaws(outcome, e.Backup, e.Event == eventSucceeded && r.ShouldSendHeartbeat())...)
 	if newest == nil {
 		newest, r.IsSkippedForFreshBackup = &s.RecentBackupThatSkippedRun, true
 	}
@@ -152,16 +151,20 @@ func remedyForNotification(remedy string) string {
 
 // damageFlaws converts the damage that a run has found in the repositories to flaws for its notification. Similar
 // findings share one flaw.
-func damageFlaws(damage []repository.ResticDamageFinding, block string, isNewBackupWhole bool) (list []verdict.Flaw) {
+func damageFlaws(outcome assessment.VerdictInput, block string, isNewBackupWhole bool) (list []verdict.Flaw) {
 	remedy := diag.Remedy(diag.SourcesDamaged)
 	if isNewBackupWhole {
 		remedy = "The new backup is intact. " + remedy
 	}
-	for _, alike := range words.GroupBy(damage, assessment.DamageSummary) {
+	for _, alike := range words.GroupBy(outcome.Damage, assessment.DamageSummary) {
 		f := alike[len(alike)-1]
 		name := string(verdict.NewDamage) + " " + f.ResticName + " " + f.Node
 		list = append(list,
 			verdict.NewFlawWithoutApplications(name, block, assessment.DamageSummary(f)+". "+assessment.DamageDetail(f), remedy))
+	}
+	for _, d := range outcome.WALDamage {
+		name := string(verdict.NewDamage) + " " + d.Repository + " WAL of " + d.Database
+		list = append(list, verdict.NewFlawWithoutApplications(name, block, d.Summary()+". "+d.Detail(), assessment.WALDamageRemedy))
 	}
 	return list
 }

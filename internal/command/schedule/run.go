@@ -264,7 +264,12 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions, progress 
 	}
 	ctx = execution.WithProbeReuseIfHostsUnchanged(ctx, p)
 	if len(p.Steps) > 0 {
-		if progress, err = s.stages.ExecuteForBackupRun(ctx, progress, p); err != nil {
+		before := progress.Known.Latest
+		progress, err = s.stages.ExecuteForBackupRun(ctx, progress, p)
+		if progress.BackupsOfLastPlanRun().HasRegularBackupOfBlock(opts.Name) {
+			s.checkWALAfterBackup(ctx, opts, before)
+		}
+		if err != nil {
 			return s.checkApplicationsAfterBackupRun(ctx, progress, locking.MarkRetryableIfOtherRunCaused(err))
 		}
 		for _, b := range progress.BackupsOfLastPlanRun().Made {

@@ -55,6 +55,7 @@ func TestPointInTime(t *testing.T) {
 		s.damagedWALChangesNothing()
 		s.lostSlotRaisesAlarm()
 		s.verifiesAndDrills()
+		s.nightChecksWAL()
 	}
 	s.replacesWorkerWithAllCommits()
 	if torture() {
@@ -393,4 +394,30 @@ func (s *walShop) verifiesAndDrills() {
 	s.commitsAndAwaitsTheTimer()
 	s.prints(s.does("backup", "verify", "latest"), "the WAL of shop_db")
 	s.prints(s.does("backup", "drill", "-on", "w1"), "WAL")
+}
+
+// nightChecksWAL expects a scheduled run to find damage in the day's WAL. The damage stays,
+// and must hold up nothing that follows.
+func (s *walShop) nightChecksWAL() {
+	s.t.Helper()
+	s.commitsAndAwaitsTheTimer()
+	s.stopsWALTimer() // Its runs would send an alarm.
+	archives := s.walArchives()
+	s.flipsAByteIn(archives[len(archives)-1:])
+
+	unit := "requeen-schedule-" + s.lab.Name() + ":state.service"
+	setFreshUnit := func(from, to string) {
+		s.on("m1", fmt.Sprintf(`sed -Ei --follow-symlinks 's/(-fresh=[0-9]+)%s/\1%s/' "$(systemctl show -P FragmentPath %s)"
+			systemctl daemon-reload`, from, to, unit))
+	}
+	setFreshUnit("s", "ns") // Otherwise the run finds a fresh backup.
+	s.on("m1", startNight)
+	setFreshUnit("ns", "s")
+	night := s.on("m1", "journalctl --sync; journalctl -o cat _TRANSPORT=stdout -u 'requeen-schedule-*'")
+	s.prints(result{stdout: night}, diag.SourcesDamaged)
+	s.awaitsMessage("Stored WAL of shop_db is damaged")
+
+	s.startsWALTimer()
+	s.commitsAndAwaitsTheTimer()
+	s.appliesWithoutAlarm()
 }

@@ -60,6 +60,7 @@ type VerdictInput struct {
 	// LatestObservationWithData is the newest observation with the applications' data, or nil if none is up to date.
 	LatestObservationWithData *state.State
 	Damage                    []repository.ResticDamageFinding
+	WALDamage                 []WALDamage
 
 	checkers   *adviceCheckerCache // may be nil
 	checkerKey checkerKey
@@ -76,6 +77,7 @@ func (a *Assessor) VerdictInput(known observation.Knowledge, givenUp []string, b
 		LatestObservation:         known.Latest,
 		LatestObservationWithData: observation.WithFormerCopiesAbandoned(known.ObservationWithHostData(), givenUp),
 		Damage:                    damage,
+		WALDamage:                 a.Damage.WALFindings(),
 		checkers:                  &a.checkers,
 		checkerKey: checkerKey{
 			a.ws.Config(), known.Latest, known.ObservationWithHostData(), fmt.Sprint(ids, givenUp, damage),

@@ -18,8 +18,9 @@ import (
 type DamageLog struct {
 	ws *workspace.Workspace
 
-	mu       sync.Mutex
-	findings []repository.ResticDamageFinding
+	mu          sync.Mutex
+	findings    []repository.ResticDamageFinding
+	walFindings []WALDamage
 }
 
 // InstallRepositoryCallbacks changes the options of repositories, so that they report damage to the log, and wait for a

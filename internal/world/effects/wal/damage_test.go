@@ -53,3 +53,17 @@ func TestDamageHoldsUpNoOtherCopy(t *testing.T) {
 	}
 	expectReach(t, 1, first.Repository)
 }
+
+func TestReadBackFindsAllNewDamageSinceATime(t *testing.T) {
+	r := newRepository(t, "first", 5)
+	for _, n := range []int{1, 3, 5} {
+		r.flip(n, ".zst")
+	}
+	for _, want := range []int{2, 0} {
+		if damage, err := ReadBack(t.Context(), r.Repository, testDatabase, minute(3)); len(damage) != want || err != nil {
+			t.Errorf("it has found %v, want %d batches: %v", damage, want, err)
+		}
+	}
+	r.flip(1, ".zst")
+	expectReach(t, 2, r.Repository)
+}

@@ -75,7 +75,8 @@ func FindReplay(
 	var exists bool
 	if r.Route, exists = archive.RouteTo(base, target); !exists {
 		if archive.LacksWALAfter(base) {
-			return nil, cmp.Or(places.failures(), fmt.Errorf("the first WAL after backup %s is damaged or missing", base.Backup))
+			lack := &IncompleteError{Cause: fmt.Errorf("the first WAL after backup %s is damaged or missing", base.Backup)}
+			return nil, cmp.Or[error](places.failures(), lack)
 		}
 		to := "any later time"
 		if !target.IsZero() {

@@ -1,0 +1,77 @@
+package schedule
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/requeen/requeen/internal/command/operation/assessment"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/wal"
+	"github.com/requeen/requeen/schema"
+)
+
+// walCheckTimeout limits the work on the WAL that follows a backup, for which the run's notification has to wait.
+const walCheckTimeout = time.Hour
+
+// checkWALAfterBackup reads back the WAL that a block has stored since its previous backup, in each of its repositories.
+// before is the observation from before the new backup, whose prune may have deleted the previous one.
+func (s *Runner) checkWALAfterBackup(ctx context.Context, opts BackupRunOptions, before *state.State) {
+	block := s.Config().Backup(opts.Name)
+	if block.PointInTime == nil || s.stages.Interrupts.Err() != nil {
+		return
+	}
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
+	defer stop()
+	limited, cancel := context.WithTimeout(ctx, walCheckTimeout)
+	defer cancel()
+	since := uncheckedSince(before, block.Name, s.ScheduleNodeName != "")
+	for _, name := range block.Places() {
+		if err := s.readBackWAL(limited, block, name, since); err != nil && ctx.Err() == nil {
+			s.Warn(fmt.Sprintf("The WAL in repository %q could not be read back", name), err)
+		}
+	}
+}
+
+// uncheckedSince returns the time from which a block's WAL has to be read back: that of its newest regular backup. A
+// schedule counts only scheduled backups, because apply reads no WAL back. WAL from before the oldest usable backup is
+// left out, since nothing leads to it, and it may be from before the repository required signatures.
+func uncheckedSince(seen *state.State, block string, isScheduled bool) time.Time {
+	var previous time.Time
+	oldestUsable := seen.ObservedAt
+	for _, r := range seen.Repositories {
+		for _, b := range r.Backups {
+			if b.Backup != block || b.Problem != nil || b.TakenAt.After(seen.ObservedAt) {
+				continue
+			}
+			if b.TakenAt.Before(oldestUsable) {
+				oldestUsable = b.TakenAt
+			}
+			hasChecked := b.Kind == state.KindRegular && (b.ScheduledOn != "" || !isScheduled)
+			if hasChecked && b.TakenAt.After(previous) {
+				previous = b.TakenAt
+			}
+		}
+	}
+	return cmp.Or(previous, oldestUsable)
+}
+
+func (s *Runner) readBackWAL(ctx context.Context, block *schema.Backup, name string, since time.Time) error {
+	repo, err := s.OpenRepository(ctx, *s.Config().Repository(name))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = repo.Close() }()
+	for _, database := range block.PointInTime.Databases {
+		damage, err := wal.ReadBack(ctx, repo, database, since)
+		if len(damage) > 0 {
+			s.stages.Assessor.Damage.AddWALDamage(assessment.WALDamage{Repository: name, Database: database, Batches: damage})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
