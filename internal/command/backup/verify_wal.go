@@ -61,7 +61,7 @@ func (s *Commands) verifyWAL(
 }
 
 func verifyReplay(ctx context.Context, replay *wal.Replay, decrypts bool) error {
-	if replay.Stream().Until().After(replay.Until()) {
+	if replay.IsCutByDamage || replay.Stream().Until().After(replay.Until()) {
 		return fmt.Errorf("the WAL after %s is damaged or missing", words.Second(replay.Until().UTC()))
 	}
 	if decrypts {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -47,4 +48,16 @@ func (a Archive) UnreachableUntil(base Base) (until time.Time) {
 		}
 	}
 	return until
+}
+
+// IsCutByDamage reports whether a base backup would lead to a later time if no batch were damaged.
+func (a Archive) IsCutByDamage(base Base) bool {
+	repaired := Archive{Streams: lists.Map(a.Streams, func(s Stream) Stream {
+		intact := *s.WALStream
+		intact.Batches = lists.Map(s.Batches, state.WALBatch.Intact)
+		return Stream{&intact, s.Repository}
+	})}
+	reached, _ := a.RouteTo(base, time.Time{})
+	furthest, _ := repaired.RouteTo(base, time.Time{})
+	return furthest.To.After(reached.To)
 }

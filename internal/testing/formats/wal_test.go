@@ -91,6 +91,9 @@ func TestNotesOfDamageEndAWindow(t *testing.T) {
 	repo := frozenWAL.open(t)
 	must(t, os.CopyFS("repository", os.DirFS(filepath.Join(testdata, "wal-notes"))))
 	expectEqual(t, "the windows", windowsOf(readWALArchive(t, repo)), []string{"06:06:11 to 06:07:15"})
+	if archive := readWALArchive(t, repo); !archive.IsCutByDamage(archive.Bases[0]) {
+		t.Error("the backup counts as leading to all of its WAL")
+	}
 }
 
 // The copy is not encrypted, so that every archive has to be opened and stored anew.

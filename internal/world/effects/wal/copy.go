@@ -53,8 +53,8 @@ func (c *copier) copyRoutes(ctx context.Context, to *repository.Repository, from
 	}
 	archive := sources.archive(database)
 	routes := archive.RoutesFrom(c.base)
+	c.result.IsIncomplete = archive.LacksWALAfter(c.base) || archive.IsCutByDamage(c.base)
 	if len(routes) == 0 {
-		c.result.IsIncomplete = archive.LacksWALAfter(c.base)
 		return nil
 	}
 	targets := listedPlaces(ctx, database, []*repository.Repository{to})
@@ -75,7 +75,8 @@ func (c *copier) copyRoutes(ctx context.Context, to *repository.Repository, from
 	}
 	targets.list(ctx, database)
 	reached, _ := targets.archive(database).RouteTo(c.base, time.Time{})
-	c.result.Until, c.result.IsIncomplete = reached.To, storedUntil.After(reached.To) && storedUntil.After(c.base.EndedAt)
+	endsEarly := storedUntil.After(reached.To) && storedUntil.After(c.base.EndedAt)
+	c.result.Until, c.result.IsIncomplete = reached.To, c.result.IsIncomplete || endsEarly
 	return targets.failures()
 }
 

@@ -48,6 +48,8 @@ type Replay struct {
 	Target time.Time
 	// HighestTimeline is the highest timeline of which the server has stored any WAL.
 	HighestTimeline int
+	// IsCutByDamage reports that the base backup would lead to later WAL if none were known to be damaged.
+	IsCutByDamage bool
 	// UsedBytes is about the disk space that the segments take without the zeros at their ends.
 	UsedBytes int64
 	// Tablespaces are the directories that the replay needs for the tablespaces which the WAL creates. WriteEntries sets it.
@@ -66,7 +68,7 @@ func FindReplay(
 ) (*Replay, error) {
 	places := listedPlaces(ctx, name, repositories)
 	archive := places.archive(name)
-	r := &Replay{Target: target, repositories: places.repositories()}
+	r := &Replay{Target: target, IsCutByDamage: archive.IsCutByDamage(base), repositories: places.repositories()}
 	for _, stream := range archive.Streams {
 		if stream.Mark == cmp.Or(base.Mark, stream.Mark) {
 			r.HighestTimeline = max(r.HighestTimeline, stream.Timeline)
@@ -74,7 +76,7 @@ func FindReplay(
 	}
 	var exists bool
 	if r.Route, exists = archive.RouteTo(base, target); !exists {
-		if archive.LacksWALAfter(base) {
+		if archive.LacksWALAfter(base) || target.IsZero() && r.IsCutByDamage {
 			lack := &IncompleteError{Cause: fmt.Errorf("the first WAL after backup %s is damaged or missing", base.Backup)}
 			return nil, cmp.Or[error](places.failures(), lack)
 		}
