@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/internal/backup"
@@ -39,7 +40,7 @@ func DeclaresDump(cfg *schema.Config, name string, dump *state.Dump) bool {
 
 // AskedBy returns the -restore, -only and -exclude flags of a restore request, sorted and without duplicates.
 func AskedBy(restore string, only, exclude []string) []string {
-	list := []string{"-restore=" + restore}
+	list := []string{cmdline.StoredBackupPrefix + restore}
 	for _, part := range only {
 		list = append(list, "-only="+part)
 	}

@@ -3,6 +3,7 @@
 //   - diag provides errors with RQ codes and remedies, and hides secrets in messages.
 //   - sensitive masks the values of labels that hold a password or a key.
 //   - words formats numbers, lists, times and sizes for messages.
+//   - cmdline writes the commands that messages recommend, quoted for a shell.
 //   - goaltext turns a plan's unmet goals into sentences.
 //   - runlog writes the debug log that RQ_LOG enables.
 //   - savedtext normalises the encoding and line endings of text files.

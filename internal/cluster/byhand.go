@@ -6,6 +6,7 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -151,7 +152,9 @@ func (q *Quorum) forkRemedy() string {
 			newer.Repository))
 	}
 	if q.recoveries.wasSwarmCreatedAfter(lines) {
-		return fmt.Sprintf("To keep the new swarm: move the old one's backups out of the repository (%s), then plan again. To restore the old swarm and keep the current application data: requeen plan -only=swarm -restore=latest", words.Some(where))
+		return fmt.Sprintf("To keep the new swarm: move the old one's backups out of the repository (%s), "+
+			"then plan again. To restore the old swarm and keep the current application data: %s",
+			words.Some(where), cmdline.PlanRestore(cmdline.Latest, "swarm"))
 	}
 	return fmt.Sprintf("If that recovery was only a trial on other machines, stop nothing: "+
 		"move its backups out of the repository (%s), then plan again. "+

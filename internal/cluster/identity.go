@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -192,7 +193,8 @@ func overUnmet(cfg *schema.Config, st *state.State, code, old, begun string) *Un
 			"Either someone ran docker swarm init over the old one, or these are the hosts of another cluster. "+
 			"Nothing is planned until you choose.",
 			old, begun, BegunWords(st)),
-		Remedy: "If these are the hosts of another cluster, correct their addresses. " + keep + ". To bring the old swarm back and move the new one aside: requeen plan -restore=latest"}
+		Remedy: "If these are the hosts of another cluster, correct their addresses. " + keep +
+			". To bring the old swarm back and move the new one aside: " + cmdline.PlanRestore(cmdline.Latest).String()}
 }
 
 // BegunWords tell since when a swarm that answers is there, and what it holds.

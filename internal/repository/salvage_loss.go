@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/repository/repoerr"
@@ -63,8 +65,9 @@ func (s *SalvagedSource) DescribeLoss(d state.BackupData) string {
 // versions. It is a *PartialLossError unless the whole source is lost.
 func (s *SalvagedSource) LossError(ctx context.Context, d state.BackupData) error {
 	if s.IsAllLost() {
-		return s.repo.refuse(repoerr.ErrDigest, d.ID()+" can't be read", s.DescribeLoss(d),
-			s.SuggestLastIntactBackup(ctx, d), nil)
+		remedy, restore := s.SuggestLastIntactBackup(ctx, d)
+		return &repoerr.Error{Kind: repoerr.ErrDigest, Code: diag.BackupDamaged, URL: s.repo.url,
+			What: d.ID() + " can't be read", Why: s.DescribeLoss(d), Remedy: remedy, Restore: restore}
 	}
 	err := s.repo.refuse(repoerr.ErrDigest, "a part of "+d.ID()+" can't be read", s.DescribeLoss(d),
 		s.SuggestOlderVersions(ctx, d, downloadFilesCommand), nil)
@@ -133,9 +136,9 @@ func downloadFilesCommand(backup string, d state.BackupData, paths []string) str
 	return "requeen backup files -out older " + backup + " " + strings.Join(arguments, " ")
 }
 
-// SuggestLastIntactBackup returns a message with the command that restores the source d from the newest older backup in which it
-// is completely readable, or a message that there is none.
-func (s *SalvagedSource) SuggestLastIntactBackup(ctx context.Context, d state.BackupData) string {
+// SuggestLastIntactBackup returns the restore of the source d from the newest older backup in which it is completely
+// readable, and a message that recommends it. If there is none, the restore is nil and the message says so.
+func (s *SalvagedSource) SuggestLastIntactBackup(ctx context.Context, d state.BackupData) (string, *cmdline.Restore) {
 	for _, b := range s.repo.olderBackupsWithSource(ctx, s.backup, d.ID()) {
 		isWhole := func(paths []string) bool {
 			older := s.salvageFromOlderBackup(ctx, b, d.ID(), paths)
@@ -145,11 +148,12 @@ func (s *SalvagedSource) SuggestLastIntactBackup(ctx context.Context, d state.Ba
 		isWholeArchive := !o.InRestic() && s.repo.checkStored(ctx, b.ID, o) == nil
 		// Trying the lost paths first rules most backups out without reading all of the source.
 		if isWholeArchive || isWhole(s.listedLostPaths()) && (s.IsAllLost() || isWhole(nil)) {
-			return fmt.Sprintf("Its last complete copy is from %s. To restore that: requeen apply -restore=%s -only=%s",
-				words.Time(b.TakenAt), b.ID, words.Argument(d.ID()))
+			restore := cmdline.ApplyRestore(b.ID, d.ID())
+			return fmt.Sprintf("Its last complete copy is from %s. To restore that: %s",
+				words.Time(b.TakenAt), restore), &restore
 		}
 	}
-	return "No complete older copy was found"
+	return "No complete older copy was found", nil
 }
 
 // VerifySnapshotOpenable returns an ErrDigest if the key or the snapshot file that an object in restic needs is

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/requeen/requeen/internal/base/cmdline"
 )
 
 // A source that an applications block discovers is named after its subject: the volume's name, the directory's path or
@@ -103,22 +105,17 @@ func matchesGlobAcrossSlashes(pattern, text string) bool {
 	return pattern == text || err == nil && isMatch
 }
 
-// RestoreArguments returns the requeen arguments that restore exactly the source with the given ID, or a
-// comma-separated list of sources, from this backup. An ID without @NODE also matches the copies from other nodes, so
-// the arguments exclude those.
-func (b *Backup) RestoreArguments(id string) []string { return b.RestoreArgumentsWith(b.ID, id) }
-
-// RestoreArgumentsWith is RestoreArguments with another value of -restore that leads to this backup.
-func (b *Backup) RestoreArgumentsWith(restore, id string) []string {
-	arguments := []string{"apply", "-restore=" + restore, "-only=" + id}
-	named := strings.Split(id, ",")
+// RestoreOf returns the request to restore exactly the named sources from this backup. An ID without @NODE also matches
+// the copies from other nodes, so the request excludes those.
+func (b *Backup) RestoreOf(named ...string) cmdline.Restore {
+	restore := cmdline.ApplyRestore(b.ID, named...)
 	for _, other := range b.Data {
 		if other.IsLeftBehind || slices.Contains(named, other.ID()) {
 			continue
 		}
 		if slices.ContainsFunc(named, func(id string) bool { return strings.HasPrefix(other.ID(), id+"@") }) {
-			arguments = append(arguments, "-exclude="+other.ID())
+			restore = restore.Excluding(other.ID())
 		}
 	}
-	return arguments
+	return restore
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -276,8 +277,8 @@ func (t *awaitTask) reportOccupiedRestoreTargets(ctx context.Context) (texts []s
 		isNeeded := held.Found && !held.Shared && !held.Durability.IsDisposable()
 		if isOnNewHost && !wasRestoredSince && isNeeded && !t.runner.wasRestoredWithEnclosingSource(s, held) {
 			texts = append(texts, fmt.Sprintf("%s is not restored, because its target on %s contains other data. "+
-				"To replace that data: requeen plan -restore=%s -only=%s",
-				RestoredSourceID(s), s.Node, restoreArgument(s.DataRestore.Backup, s), words.Argument(RestoredSourceID(s))))
+				"To replace that data: %s",
+				RestoredSourceID(s), s.Node, cmdline.PlanRestore(restoreArgument(s.DataRestore.Backup, s), RestoredSourceID(s))))
 			for _, a := range t.LatestObservation.Swarm.Applications {
 				if a.MountsVolume(s.DataRestore.Volume) || s.DataRestore.Path != "" && a.UsesPath(s.DataRestore.Path) {
 					t.recordDifferenceFromBackup(ctx,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -51,8 +52,8 @@ func restoreContainers(ctx context.Context, t *task) error {
 			t.Note(t.Step, "the existing container %s was stopped and renamed to %s", c.Name, made[i].Aside)
 		}
 		why := words.Clause(made[i].Problem) +
-			t.runner.remedyUnlessMoving(fmt.Sprintf(". Once that is fixed: requeen apply -restore=%s -only=%s",
-				t.Step.DataRestore.Backup, c.Source))
+			t.runner.remedyUnlessMoving(". Once that is fixed: "+
+				cmdline.ApplyRestore(t.Step.DataRestore.Backup, c.Source).String())
 		isLeftover := !c.Start && t.Plan.Recovery != nil && !slices.Contains(t.containersToStop(), c.Name)
 		switch {
 		case made[i].Problem == "" && c.Start:

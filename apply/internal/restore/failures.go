@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/runfiles/journal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/walchain"
@@ -159,8 +159,8 @@ func (f FailedApplications) CauseAndRetryMessages(p *document.Plan) (lines []str
 		isAllRecorded := g.Stopped && p.Rollback == nil && !slices.ContainsFunc(p.Steps, createsOrUpdatesServices)
 		if !isAllRecorded {
 			steps := lists.Filter(p.Steps, func(s document.Step) bool { return again.hasAll(SourceAndWorkloadIDs(s)) })
-			command += " -restore=" + restoreArgument(backupIDOf(p, g.Restore), steps...) + " " +
-				strings.Join(lists.Map(again.RetryFlags(p), words.Argument), " ")
+			command = cmdline.ApplyRestore(restoreArgument(backupIDOf(p, g.Restore), steps...)).
+				WithStoredParts(again.RetryFlags(p)).String()
 		}
 		causes := lists.Map(own, func(g journal.GivenUp) string { return g.Cause })
 		lines = append(lines,

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
@@ -293,9 +293,8 @@ func (t *awaitTask) memberRejoinInstructions(s document.StoreReturn, m memberRep
 	case database.SecondariesMayDivergeSilently(s.Kind):
 		return "Fill the replicas from the primary, and set their replication up again, as the store's manual says"
 	case database.RestoreRebuildsSecondaries(s.Kind) && m.current.Fault != "" && len(m.sourceIDs) > 0:
-		arguments := t.runner.backupOrStubByID(s.Backup).RestoreArguments(strings.Join(m.sourceIDs, ","))
-		return "To set its data aside, and fill it from the primary: requeen " +
-			strings.Join(lists.Map(arguments, words.Argument), " ")
+		return "To set its data aside, and fill it from the primary: " +
+			t.runner.backupOrStubByID(s.Backup).RestoreOf(m.sourceIDs...).String()
 	}
 	return "To see why: docker service logs " + m.Service
 }
@@ -320,8 +319,8 @@ func (t *awaitTask) checksForMembersLosingWrites(
 			continue
 		}
 		text := fmt.Sprintf("Member %s on %s has lost writes to an older member of %s. Backup %s has them. "+
-			"Stop the older member, and then: requeen plan -restore=%[4]s -only=%s",
-			now.Service, now.node, s.Store, b.ID, words.Argument(saved.ID()))
+			"Stop the older member, and then: %s",
+			now.Service, now.node, s.Store, b.ID, cmdline.PlanRestore(b.ID, saved.ID()))
 		fault := state.Fault{Kind: state.FaultLostWrites, Sources: []string{saved.ID()}, Node: now.node, Text: text}
 		faults = append(faults, state.Debt{Name: now.Service}.WithFaults(fault))
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/words"
@@ -143,8 +144,8 @@ func diagnoseRestoredMount(swarm *state.Swarm, m state.LiveMount, node string, b
 		return "", ""
 	case before[0].HasFiles && !m.Seen.HasFiles:
 		return state.FaultNoFiles, fmt.Sprintf("%s on %s has no files at %s, and had some at the backup. "+
-			"To restore them again:\n$ requeen apply -restore=%s -only=%s",
-			subject, node, m.Target, before[0].backupID, words.Argument(before[0].source))
+			"To restore them again:\n$ %s",
+			subject, node, m.Target, cmdline.ApplyRestore(before[0].backupID, before[0].source))
 	case !hasItsOwner && before[0].Owner != state.UnmappedOwner:
 		return state.FaultOwner, fmt.Sprintf("%s on %s sees another owner of %s than user %d, "+
 			"who had it at the backup. On %[2]s:\n$ chown -hR --from=%[5]d %[6]d %[7]s",

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/scaling"
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -127,22 +128,23 @@ func (r *Runner) withOtherBackupRemedyIfDamaged(damaged document.Step, err error
 	if !errors.As(err, &run) || !r.DamagedData(run) {
 		return err
 	}
-	if strings.Contains(run.Diag.Remedy, "requeen apply -restore=") { // the remedy already offers another copy
+	if run.Diag.Restore != nil { // the remedy already offers another copy
 		return err
 	}
 	own := r.droppedIfStepFails(damaged)
 	if r.Plan.Rollback != nil {
 		run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) +
-			" To roll back to another backup: requeen apply -restore=ID " +
-			strings.Join(lists.Map(own.RetryFlags(r.Plan), words.Argument), " ")
+			" To roll back to another backup: " +
+			cmdline.ApplyRestore(cmdline.AnyBackup).WithStoredParts(own.RetryFlags(r.Plan)).String()
 		return err
 	}
 	left := lists.Filter(lists.Map(volumeSteps(r.Plan.Steps), RestoredSourceID), own.ContainsID)
 	run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) +
 		fmt.Sprintf(" To restore from an older backup, "+
-			"which requeen backup list shows: requeen plan -restore=ID -only=%s -out older.plan, "+
+			"which requeen backup list shows: %s -out older.plan, "+
 			"then requeen apply older.plan. "+
-			"To continue without %s: %s.", strings.Join(left, ","), RestoredSourceID(damaged), commandToGoOnWithout(damaged))
+			"To continue without %s: %s.",
+			cmdline.PlanRestore(cmdline.AnyBackup, left...), RestoredSourceID(damaged), commandToGoOnWithout(damaged))
 	return err
 }
 

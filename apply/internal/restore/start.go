@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -79,8 +80,8 @@ func (t *task) startContainers(ctx context.Context, node string, names []string)
 		wasRemoved := unseen == nil && !wasThere
 		remedy := ". Once that is fixed, run on that node: docker start " + name
 		if wasRemoved {
-			remedy = ". To bring it back: requeen apply -restore=" + t.Step.DataRestore.Backup + " -only=" +
-				state.ContainerID(name, node)
+			remedy = ". To bring it back: " +
+				cmdline.ApplyRestore(t.Step.DataRestore.Backup, state.ContainerID(name, node)).String()
 		}
 		if problems[name] != "" {
 			if err := t.Record(notRunningJournalRecord(name, node,

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -134,9 +135,8 @@ func describeVolumeOutcome(_ context.Context, t *task) (string, error) {
 		t.runner.manifestEntryForSource(d.Backup, RestoredSourceID(t.Step))):
 		return t.Routine.Mark("it was restored with its parent directory"), nil
 	case r.Kept:
-		return fmt.Sprintf("Not restored, because %s is not empty. To replace its contents: requeen plan "+
-			"-restore=%s -only=%s.%s",
-			r.Place, restoreArgument(d.Backup, t.Step), d.Kind, d.Name), nil
+		return fmt.Sprintf("Not restored, because %s is not empty. To replace its contents: %s",
+			r.Place, cmdline.PlanRestore(restoreArgument(d.Backup, t.Step), d.Kind+"."+d.Name)), nil
 	case r.Before:
 		return t.Routine.Mark("it was already restored") + aside, nil
 	case len(t.Journal.Complaints[t.Step.ID]) > 0 && d.Dump == nil:

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
@@ -85,8 +86,8 @@ func storeWAL(ctx context.Context, t *task) error {
 	}
 	t.outcome = fmt.Sprintf("Stored the WAL of %s up to %s", name, words.Second(stored.Until.UTC()))
 	if t.Step.WAL.PrecedesRestore {
-		t.outcome += fmt.Sprintf(". To undo the restore of the database later: requeen apply -restore=%s -only=%s",
-			state.TimeArgument(stored.Until), words.Argument(restoredPart(t.Plan, name)))
+		t.outcome += ". To undo the restore of the database later: " +
+			cmdline.ApplyRestore(state.TimeArgument(stored.Until), restoredPart(t.Plan, name)).String()
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
@@ -47,6 +48,9 @@ type Diagnostic struct {
 	Node     string   `json:"node,omitempty"`    // the node's name in the configuration, where it is about one
 	Subject  *Range   `json:"subject,omitempty"` // where in the configuration, where it is about that
 	Snippet  string   `json:"snippet,omitempty"` // the source line or lines of Subject, without line numbers
+
+	// Restore is the restore that Remedy recommends in place of the failed one, or nil.
+	Restore *cmdline.Restore `json:"-"`
 }
 
 // Error makes a Diagnostic an error of one line or more.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -69,7 +70,8 @@ func (s *Commands) DiffBackups(ctx context.Context, args []string) error {
 	}) {
 		screen := terminal.ScreenOf(s.Out)
 		screen.CheckAdvice = s.restoreAdviceRewriter(ctx, inventory)
-		screen.Offer("To restore what is missing: requeen plan -restore=" + ids[0] + " -only=missing" + workspace.AsOfFlagSuffix(s.AsOf))
+		screen.Offer("To restore what is missing: " +
+			cmdline.PlanRestore(ids[0], plan.PartMissing).Command(s.Invocation))
 	}
 	if slices.ContainsFunc(backup.Data, func(d state.BackupData) bool { return d.Kind == state.DataVolume || d.Kind == state.DataDirectory }) {
 		_, _ = fmt.Fprintln(s.Err, "Files are not compared. To compare them between two backups, add: -in VOLUME")

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/catalog"
@@ -261,7 +262,7 @@ func (s *Commands) unpack(p *picks, entries *archive.Entries, dir, source string
 		return diag.Diagnostic{Severity: diag.Error,
 			Summary: words.Count(left, "file was", "files were") + " left out", Detail: "See the list above.",
 			Remedy: "to get those files too, " +
-				"restore the whole volume or directory: requeen plan -restore=latest -only=" + source}
+				"restore the whole volume or directory: " + cmdline.PlanRestore(cmdline.Latest, source).String()}
 	}
 	return nil
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/catalog"
-	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/repository"
@@ -73,8 +72,7 @@ func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 	}
 	screen := s.Screen(s.Out)
 	screen.CheckAdvice = s.restoreAdviceRewriter(ctx, nil)
-	screen.WriteFoundFiles(f.sortedVersions(), opts.ShowAllVersions,
-		view.Typed(s.Chdir, "apply"+workspace.AsOfFlagSuffix(s.AsOf)))
+	screen.WriteFoundFiles(f.sortedVersions(), opts.ShowAllVersions)
 	return f.errorIfIncompleteOrEmpty(len(backups))
 }
 

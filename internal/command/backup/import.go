@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -250,19 +251,20 @@ func (s *Commands) showImported(done imported, p contents.Proved) {
 	for _, note := range notes(b, p) {
 		row("note", "%s", note)
 	}
-	fmt.Fprintf(s.Out, "To restore it: requeen apply -restore=%s%s\n", b.ID, onto(s.Config(), b))
+	fmt.Fprintf(s.Out, "To restore it: %s\n",
+		cmdline.ApplyRestore(b.ID).OntoNode(onto(s.Config(), b)).Command(s.Invocation))
 }
 
-// onto is the flag that a restore of an import needs, "" where the configuration says onto which manager.
+// onto is the -onto that a restore of an import needs, "" where the configuration says onto which manager.
 func onto(cfg *schema.Config, b state.Backup) string {
 	managers := planning.ManagerNames(cfg)
 	switch {
 	case cfg.Recovery != nil && cfg.Recovery.RestoreOnto != "", slices.Contains(managers, b.Node):
 		return ""
 	case len(managers) == 1:
-		return " -onto=" + managers[0]
+		return managers[0]
 	}
-	return " -onto=NODE"
+	return cmdline.AnyNode
 }
 
 // notes are what somebody should know who restores it.

@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/catalog"
-	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/rules/specdiff"
@@ -84,7 +83,7 @@ func (s *Commands) ShowRowCountHistory(ctx context.Context, opts FindOptions) er
 		}
 		if !slices.ContainsFunc(shown[i+1:], hasSameCommand) {
 			lastGood := lists.Find(backups, func(b searchedBackup) bool { return b.ID == before.LastBackup })
-			screen.WriteTableRestoreCommand(h, lastGood.Backup, s.Chdir, workspace.AsOfFlagSuffix(s.AsOf))
+			screen.WriteTableRestoreCommand(h, lastGood.Backup)
 		}
 	}
 	return err

@@ -14,7 +14,6 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/command/operation/observation"
-	"github.com/requeen/requeen/internal/command/operation/workspace"
 	statuscommand "github.com/requeen/requeen/internal/command/status"
 	"github.com/requeen/requeen/internal/output/ui"
 	"github.com/requeen/requeen/internal/output/view"
@@ -77,11 +76,10 @@ func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
 	isOld := !u.overviewExpiresAt.IsZero() && s.Now().After(u.overviewExpiresAt)
 	if u.hostObservationDone == nil || isOld && mayRenew {
 		found := s.planner.Observer.ObserveRepositories(context.WithoutCancel(ctx))
-		u.overview = ui.Overview{Config: s.Config(), Repositories: found, CommandPrefix: "requeen"}
+		u.overview = ui.Overview{Config: s.Config(), Repositories: found, Invocation: s.Invocation}
 		if s.Chdir != "" { // the command may be pasted in any directory
-			u.overview.CommandPrefix = strings.TrimSpace(view.Typed(s.Config().Dir, ""))
+			u.overview.Invocation.Chdir = s.Config().Dir
 		}
-		u.overview.CommandPrefix += workspace.AsOfFlagSuffix(s.AsOf)
 		u.hostObservationDone = make(chan struct{})
 		u.overviewExpiresAt = time.Time{}
 		u.searches = map[*repository.Repository]*repository.Search{}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/repository"
@@ -95,7 +96,7 @@ func SingleSourceNamed(b *state.Backup, name string) (*state.BackupData, error) 
 	case len(found) > 0 && !slices.ContainsFunc(found, hasFiles):
 		return nil, refuse(matchedIDs[0]+" is an image",
 			"requeen backup files reads volumes, directories and single files.",
-			"to load the image on its nodes: requeen plan -restore="+b.ID+" -only="+matchedIDs[0])
+			"to load the image on its nodes: "+cmdline.PlanRestore(b.ID, matchedIDs[0]).String())
 	case len(found) == 2 && found[0].Kind != found[1].Kind:
 		return nil, refuse(fmt.Sprintf("%q is a volume and a directory", name), "Backup "+b.ID+" holds both.",
 			"name one of them: "+words.List(matchedIDs))

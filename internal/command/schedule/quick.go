@@ -6,6 +6,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -52,8 +53,8 @@ func (s *Runner) runSelectedApplicationsBackup(
 			Remedy:  "follow the advice in the note above, then make the backup again"}
 	}
 	if err == nil {
-		s.PrintfUnlessJSON("To go back to this state: requeen apply -restore=%s -only=%s\n", b.ID,
-			words.Argument(strings.Join(opts.Only, ",")))
+		s.PrintfUnlessJSON("To go back to this state: %s\n",
+			cmdline.ApplyRestore(b.ID, opts.Only...).Command(s.Invocation))
 	}
 	return progress, locking.MarkRetryableIfOtherRunCaused(err)
 }

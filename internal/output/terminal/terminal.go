@@ -21,6 +21,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/output/view"
@@ -28,6 +29,9 @@ import (
 
 // Terminal holds the standard streams of a command, and the flags that affect its prompts and output.
 type Terminal struct {
+	// Invocation holds -chdir and -as-of, which recommended commands repeat.
+	cmdline.Invocation
+
 	In              io.Reader
 	Out, Err        io.Writer
 	NoInput         bool // a prompt fails instead of asking
@@ -62,6 +66,7 @@ func ScreenOf(w io.Writer) view.Screen {
 func (t *Terminal) Screen(w io.Writer) view.Screen {
 	s := ScreenOf(w)
 	s.Compact, s.Verbose, s.Reasons = t.CompactWarnings, t.Verbose, t.RetentionReasonsCommand
+	s.Invocation = t.Invocation
 	return s
 }
 

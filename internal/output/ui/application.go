@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/verdict"
@@ -75,8 +76,8 @@ func (p *page) applicationPage(name, id string) string {
 	p.writeSearchForm(name, "")
 	p.writeMarkup("</div>")
 	if b.Source(name) == nil {
-		p.writeRequeenCommand("Roll the whole application back to this time", "apply", "-restore="+b.ID,
-			"-only=application."+name)
+		p.writeRestoreCommand("Roll the whole application back to this time",
+			cmdline.ApplyRestore(b.ID, "application."+name))
 	}
 	for _, d := range sourcesOfApplication(a, b) {
 		p.writeSourceCard(b, d)
@@ -143,7 +144,7 @@ func (p *page) writeSourceCard(b *state.Backup, d state.BackupData) {
 
 // writeSourceRestoreCommand writes the command that restores one source from a backup.
 func (p *page) writeSourceRestoreCommand(purpose string, b *state.Backup, id string) {
-	p.writeRequeenCommand(purpose, b.RestoreArguments(id)...)
+	p.writeRestoreCommand(purpose, b.RestoreOf(id))
 }
 
 // warnOfUnassignedSources warns that the page may omit declared sources, which can't be assigned to applications until

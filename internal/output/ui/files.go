@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
@@ -46,7 +47,7 @@ func (p *page) writePathRestoreCommand(at BackupPath, d *state.BackupData) {
 		p.writeSourceRestoreCommand("Restore all of "+d.ID(), p.backupByID(at.BackupID), at.SourceID)
 		return
 	}
-	p.writeRequeenCommand("Restore this path", "apply", "-restore="+at.BackupID, "-only="+at.SourceID, "-files="+at.Path)
+	p.writeRestoreCommand("Restore this path", cmdline.ApplyRestore(at.BackupID, at.SourceID).WithFiles(at.Path))
 }
 
 // directoryListingPage returns one page of a directory's listing, with directories first. number counts from 1.

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
@@ -83,18 +84,13 @@ func (p *page) end() string {
 	return p.text.String()
 }
 
-// writeRequeenCommand writes a requeen command with the arguments. If an argument has control characters, it writes a
-// note instead.
-func (p *page) writeRequeenCommand(purpose string, arguments ...string) {
-	line := p.CommandPrefix
-	for _, a := range arguments {
-		if replaceControlCharacters(a) != a {
-			p.writeMarkup(`<p class="soft">This name can't be typed. Restore a folder above it.</p>`)
-			return
-		}
-		line += " " + words.Argument(a)
+// writeRestoreCommand writes the command of a restore. If a name has control characters, it writes a note instead.
+func (p *page) writeRestoreCommand(purpose string, r cmdline.Restore) {
+	if line := r.String(); replaceControlCharacters(line) != line {
+		p.writeMarkup(`<p class="soft">This name can't be typed. Restore a folder above it.</p>`)
+		return
 	}
-	p.writeCommandLine(purpose, line)
+	p.writeCommandLine(purpose, r.Command(p.Invocation))
 }
 
 // writeCommandLine writes a command line with a button that copies it. Each word gets an element of its own, since

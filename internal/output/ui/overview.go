@@ -90,8 +90,8 @@ func (p *page) writeFindings() {
 		p.writeMarkup(`<div class="note {}">{}`, class, f.Text)
 		purpose, command, rest := words.CutSuggestedCommand(f.Remedy)
 		for ; command != ""; purpose, command, rest = words.CutSuggestedCommand(rest) {
-			if arguments, isOwn := strings.CutPrefix(command, "requeen "); isOwn && !p.omitsPrivateDetails {
-				command = p.CommandPrefix + " " + arguments
+			if !p.omitsPrivateDetails {
+				command = p.Invocation.AddTo(command)
 			}
 			p.writeCommandLine(purpose, command)
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
@@ -40,10 +41,10 @@ type Store interface {
 type Overview struct {
 	Config         *schema.Config
 	Repositories   []state.Repository
-	Report         *status.Report // nil while the hosts are being checked, or if the check has failed
-	HostCheckError error          // why the check of the hosts has failed
-	Now            time.Time      // in the reader's time zone
-	CommandPrefix  string         // the beginning of each command, such as requeen -chdir=prod
+	Report         *status.Report     // nil while the hosts are being checked, or if the check has failed
+	HostCheckError error              // why the check of the hosts has failed
+	Now            time.Time          // in the reader's time zone
+	Invocation     cmdline.Invocation // the flags that the commands on the pages repeat
 }
 
 // BackupPath identifies a path inside one source of a backup. The path "" is the source's root.

@@ -1,6 +1,10 @@
 package ui
 
-import "net/http"
+import (
+	"net/http"
+
+	"github.com/requeen/requeen/internal/base/cmdline"
+)
 
 // serveDatabaseTables serves the page with the database tables of a source in one backup, largest first.
 func (r *authorizedRequest) serveDatabaseTables() {
@@ -19,7 +23,8 @@ func (r *authorizedRequest) serveDatabaseTables() {
 			p.writeMarkup(`<tr><td>{}</td><td class="number">{}</td></tr>`, t.Name, t.RowsWords())
 		}
 		p.endTable()
-		p.writeRequeenCommand("Find out when a table lost its rows", "backup", "rows", "-in="+at.SourceID)
+		p.writeCommandLine("Find out when a table lost its rows",
+			p.Invocation.AddTo("requeen backup rows "+cmdline.Flag("in", at.SourceID)))
 	}
 	r.respondHTML(http.StatusOK, p.end())
 }

@@ -32,7 +32,7 @@ func backupOf(daysAgo int) state.Backup {
 type fakeStore struct{ Store }
 
 func (fakeStore) Overview(context.Context, bool) Overview {
-	return Overview{Now: today, CommandPrefix: "requeen",
+	return Overview{Now: today,
 		Config: &schema.Config{Cluster: schema.Cluster{Name: "prod"}, Backups: []schema.Backup{{Name: "state", Repository: "nas"}},
 			Repositories: []schema.Repository{{Name: "nas", URL: "sftp://me@nas/secret-place"}}},
 		Repositories: []state.Repository{{Name: "nas", URL: "sftp://me@nas/secret-place", Looked: state.Present, Backups: []state.Backup{backupOf(0)}}},

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
@@ -11,9 +12,10 @@ import (
 
 func TestRestoreCommandsKeepAsOf(t *testing.T) {
 	out := &strings.Builder{}
-	Screen{Out: out}.WriteFoundFiles([]FoundFile{{LastBackup: "b"}}, false, "requeen apply -as-of=/then")
-	Screen{Out: out}.WriteTableRestoreCommand(&RowCountHistory{Source: "volume.db", Spans: []RowCountSpan{{}}}, state.Backup{ID: "b"}, "", " -as-of=/then")
-	if text := out.String(); !strings.Contains(text, "apply -as-of=/then -restore=b ") || !strings.HasSuffix(text, "-only=volume.db -as-of=/then\n") {
+	screen := Screen{Out: out, Invocation: cmdline.Invocation{AsOf: "/then"}}
+	screen.WriteFoundFiles([]FoundFile{{Version: Version{Source: "volume.files"}, LastBackup: "b"}}, false)
+	screen.WriteTableRestoreCommand(&RowCountHistory{Source: "volume.db", Spans: []RowCountSpan{{}}}, state.Backup{ID: "b"})
+	if text := out.String(); strings.Count(text, "requeen apply -as-of=/then -restore=b -only=volume.") != 2 {
 		t.Error(text)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/words"
 )
 
@@ -25,9 +26,8 @@ type FoundFile struct {
 // maxShownFileVersions is how many versions of files a search shows without the flag -all.
 const maxShownFileVersions = 40
 
-// WriteFoundFiles writes the versions of each file, and the command that restores the last one. apply is the beginning of
-// that command.
-func (s Screen) WriteFoundFiles(list []FoundFile, all bool, apply string) {
+// WriteFoundFiles writes the versions of each file, and the command that restores the last one.
+func (s Screen) WriteFoundFiles(list []FoundFile, all bool) {
 	if len(list) == 0 {
 		return
 	}
@@ -53,18 +53,19 @@ func (s Screen) WriteFoundFiles(list []FoundFile, all bool, apply string) {
 		s.table("  ", nil, rows)
 	}
 	s.printf("\n")
-	s.Offer(fileRestoreAdvice(shown[len(shown)-1], apply))
+	s.Offer(fileRestoreAdvice(shown[len(shown)-1], s.Invocation))
 }
 
 // fileRestoreAdvice returns a text that ends with the command that restores a version of a file, on a line of its own.
-func fileRestoreAdvice(f FoundFile, apply string) string {
-	command := apply + " -restore=" + f.LastBackup + " -only=" + words.Argument(plain(f.Source))
+func fileRestoreAdvice(f FoundFile, invocation cmdline.Invocation) string {
+	restore := cmdline.ApplyRestore(f.LastBackup, plain(f.Source))
 	switch {
 	case f.IsWholeSource:
-		return "To restore the last version listed, which restarts the applications that use it:\n" + command
+		return "To restore the last version listed, which restarts the applications that use it:\n" +
+			restore.Command(invocation)
 	case plain(f.Path) != f.Path:
-		return "The path of the last version listed can't be typed. Restore a folder above it instead:\n" + command +
-			" -files=FOLDER"
+		return "The path of the last version listed can't be typed. Restore a folder above it instead:\n" +
+			restore.WithFiles("FOLDER").Command(invocation)
 	}
-	return "To restore the last version listed:\n" + command + " -files=" + words.Argument(f.Path)
+	return "To restore the last version listed:\n" + restore.WithFiles(f.Path).Command(invocation)
 }

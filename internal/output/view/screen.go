@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/output/layout"
 )
@@ -35,6 +36,8 @@ type Screen struct {
 	Next string
 	// Interrupted are the runs that come before the plan that is shown.
 	Interrupted []InterruptedRun
+	// Invocation holds the flags that recommended commands repeat.
+	Invocation cmdline.Invocation
 	// CheckAdvice returns a message without the restores that the planner refuses. It may be nil.
 	CheckAdvice func(message string) string
 

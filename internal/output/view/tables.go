@@ -3,7 +3,6 @@ package view
 import (
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -112,9 +111,9 @@ func (s Screen) WriteRowCountHistory(h *RowCountHistory) {
 	s.printf("\n\n")
 }
 
-// WriteTableRestoreCommand writes the command that restores a table's source from a backup. dir is the value of -chdir.
-func (s Screen) WriteTableRestoreCommand(h *RowCountHistory, b state.Backup, dir, asOfFlag string) {
+// WriteTableRestoreCommand writes the command that restores a table's source from a backup.
+func (s Screen) WriteTableRestoreCommand(h *RowCountHistory, b state.Backup) {
 	s.paragraph("", plain("To restore all of "+h.Source+" as it was before "+h.Spans[0].Name+
 		" lost its rows, which discards all later writes:"))
-	s.Offer(plain(Typed(dir, strings.Join(lists.Map(b.RestoreArguments(h.Source), words.Argument), " ")+asOfFlag)))
+	s.Offer(plain(b.RestoreOf(h.Source).Command(s.Invocation)))
 }

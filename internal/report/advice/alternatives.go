@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 )
@@ -31,7 +32,7 @@ func (c *RestoreCommandChecker) textForRefusedCommand(r restoreRequest, typed st
 				reduced := strings.TrimPrefix(typed, "$ ") + " " + flag
 				remedies = append(remedies, sentence[:at[0]]+": "+reduced+finalPeriod(sentence))
 			}
-		case !strings.Contains(sentence, "-restore=") || c.offersSafeAlternative(sentence, r, u):
+		case !strings.Contains(sentence, cmdline.StoredBackupPrefix) || c.offersSafeAlternative(sentence, r, u):
 			remedies = append(remedies, sentence)
 		default:
 			hasDropped = true

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -36,7 +37,7 @@ var (
 
 // findRestoreCommands returns the restore commands in a message that can be typed unchanged.
 func findRestoreCommands(text string) (list []restoreCommand) {
-	if !strings.Contains(text, "-restore=") {
+	if !strings.Contains(text, cmdline.StoredBackupPrefix) {
 		return nil
 	}
 	for _, at := range commandRegexp.FindAllStringIndex(text, -1) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -115,5 +116,5 @@ func (j *judge) noteUnusedSources(list []UnusedSource) {
 	}
 	text := fmt.Sprintf("Backup %s holds %s, which no application uses any more.", id, words.Few(names, maxListedNames))
 	restore := j.cluster.History.RestoreArgumentForLostData(id, lists.Map(list, func(s UnusedSource) string { return s.Source })...)
-	j.find(Note, "", "", text, fmt.Sprintf("%s: requeen plan -restore=%s -only=missing", condition, restore))
+	j.find(Note, "", "", text, condition+": "+cmdline.PlanRestore(restore, "missing").String())
 }

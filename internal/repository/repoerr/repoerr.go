@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 )
@@ -51,13 +52,14 @@ var ErrNoConditionalWrites = fmt.Errorf("%w: it has no conditional writes", ErrL
 // Error says what failed, in which repository, why that matters and what to do.
 // It is a diag.Diagnostic for errors.As.
 type Error struct {
-	Kind   error  // one of the Err variables
-	Code   string // RQ code, where there is one
-	What   string
-	URL    string // without credentials; empty where no repository is involved
-	Why    string
-	Remedy string
-	Cause  error
+	Kind    error  // one of the Err variables
+	Code    string // RQ code, where there is one
+	What    string
+	URL     string // without credentials; empty where no repository is involved
+	Why     string
+	Remedy  string
+	Restore *cmdline.Restore // the restore that Remedy recommends, or nil
+	Cause   error
 }
 
 // Error gives it all in one line.
@@ -104,7 +106,7 @@ func (e *Error) As(target any) bool {
 	}
 	*d = diag.Diagnostic{
 		Severity: diag.Error, Code: e.Code, Summary: e.What,
-		Detail: words.Sentence(e.detail()), Remedy: e.Remedy,
+		Detail: words.Sentence(e.detail()), Remedy: e.Remedy, Restore: e.Restore,
 	}
 	if e.URL != "" {
 		d.Summary = "Repository " + e.URL + ": " + e.What

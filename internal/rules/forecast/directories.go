@@ -3,7 +3,6 @@ package forecast
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -101,13 +100,14 @@ func restoreRemedy(history *cluster.BackupHistory, baselines []lostSourceBackup)
 			parts = lists.AppendIfAbsent(parts, b.copy.Data.ID())
 		}
 	}
-	remedy := "To restore the data, which sets any newer files aside: requeen "
+	remedy := "To restore the data, which sets any newer files aside: "
 	isDirectory := func(b lostSourceBackup) bool { return locationFromSourceID(b.sourceID).kind == state.DataDirectory }
 	if slices.ContainsFunc(baselines, isDirectory) {
 		remedy = "If the directory's disk is not mounted, mount it and restart the task. " + remedy
 	}
-	arguments := backup.RestoreArgumentsWith(history.RestoreArgumentForLostData(backup.ID, parts...), strings.Join(parts, ","))
-	return remedy + strings.Join(lists.Map(arguments, words.Argument), " ")
+	restore := backup.RestoreOf(parts...)
+	restore.Backup = history.RestoreArgumentForLostData(backup.ID, parts...)
+	return remedy + restore.String()
 }
 
 // wasDataMovedByHand reports whether a service that runs outside its home node has a current copy of all its data there,

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -246,9 +247,8 @@ func (r *Result) misplacementRemedies() (remedies []string) {
 				home.Name))
 		}
 		if r.NewestBackupID != "" {
-			remedies = append(remedies, fmt.Sprintf(
-				"To restore the data on the node where the service runs now: requeen plan -restore=%s -only=%s",
-				r.RestoreArgument(), words.Argument(strings.Join(r.SourceIDsInBackup, ","))))
+			remedies = append(remedies, "To restore the data on the node where the service runs now: "+
+				cmdline.PlanRestore(r.RestoreArgument(), r.SourceIDsInBackup...).String())
 		}
 		return remedies
 	case wouldLeaveOtherData && canBeBrought:
@@ -291,8 +291,7 @@ func (r *Result) moveDataRemedy() string {
 	if lists.Count(r.Data, isBackedUp) < len(r.Data) {
 		return bring + ", back the data up first. That run prints the restore command: requeen apply -backup"
 	}
-	return bring + fmt.Sprintf(", which sets its newer writes aside: requeen apply -restore=%s -only=%s",
-		r.NewestBackupID, words.Argument(strings.Join(r.Data, ",")))
+	return bring + ", which sets its newer writes aside: " + cmdline.ApplyRestore(r.NewestBackupID, r.Data...).String()
 }
 
 // homeVolumes returns the service's volumes and directories, each with the ID of a node that holds its current data.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/placement"
@@ -29,7 +30,7 @@ var (
 
 const thenApplySuffix = ", and then: requeen apply"
 
-const restoreMissingHint = " If a backup has it: requeen plan -restore=latest -only=missing"
+var restoreMissingHint = " If a backup has it: " + cmdline.PlanRestore(cmdline.Latest, "missing").String()
 
 // setReplicaCountsAndState fills in a finding's replica counts, and the state, cause and remedy that follow from them.
 func (j *judge) setReplicaCountsAndState(f *Finding, a *state.Application, r replicaCounts) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
@@ -64,7 +65,7 @@ func (j *judge) pendingContainerFinding(debt *state.Debt) Finding {
 	case s.IsUnknown:
 		f.State, f.Remedy = Starting, "To check again: requeen status"
 	case s == state.ContainerState{}:
-		f.Remedy = "Create it again. If a backup has it: requeen plan -restore=latest -only=" + words.Argument(debt.ID())
+		f.Remedy = "Create it again. If a backup has it: " + cmdline.PlanRestore(cmdline.Latest, debt.ID()).String()
 	}
 	if answered := j.ContainerStatesByID[debt.ID()]; answered.Started != "" {
 		f.runningTaskOrStartIDs = []string{answered.Started}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -106,9 +107,10 @@ func (r Report) groupedDataLossWarnings(changes []state.DataChange) (list []Data
 		case len(names) > 0:
 			remedy = "The loss is in " + words.Few(names, maxListedNames) + ". " + remedy
 		}
+		restore := r.restoreOf(c.Before, strings.Split(part, ",")...).Excluding(r.sharedVolumeIDs(c)...)
 		change.Problem = state.Problem{
 			Code:   diag.DataChanged,
-			Remedy: r.applyRemedyEdit(remedy + r.restoreCommand(c.Before, part) + r.excludeSharedVolumesFlags(c)),
+			Remedy: r.applyRemedyEdit(remedy + restore.String()),
 			Text: fmt.Sprintf("%s. Backup %s has the earlier data, and stays until %s.",
 				text, c.Before, c.RetainedUntil().Format(time.DateOnly)),
 		}
@@ -117,11 +119,11 @@ func (r Report) groupedDataLossWarnings(changes []state.DataChange) (list []Data
 	return list
 }
 
-// excludeSharedVolumesFlags returns the -exclude flags that stop the restore of a removed application from overwriting
-// volumes that other applications still use.
-func (r Report) excludeSharedVolumesFlags(c state.DataChange) (flags string) {
+// sharedVolumeIDs returns the volumes that the restore of a removed application must not overwrite, because other
+// applications still use them.
+func (r Report) sharedVolumeIDs(c state.DataChange) (ids []string) {
 	if c.Kind != state.SourceAbandoned {
-		return ""
+		return nil
 	}
 	for _, d := range r.sourceCopyInBackup(c.Before, c.Source).backup.Data {
 		users := applicationsOf(&d)
@@ -130,10 +132,10 @@ func (r Report) excludeSharedVolumesFlags(c state.DataChange) (flags string) {
 		}
 		isWholeVolume := d.Kind == state.DataVolume && len(d.Owned) == 0
 		if isWholeVolume && slices.Contains(users, c.Application) && slices.ContainsFunc(r.Applications, isOtherUser) {
-			flags += " " + words.Argument("-exclude="+d.ID())
+			ids = append(ids, d.ID())
 		}
 	}
-	return flags
+	return ids
 }
 
 func isWholeSourceShrunk(c state.DataChange) bool {
@@ -153,7 +155,6 @@ func (all backupsByID) sourceCopyInBackup(id, source string) pastCopy {
 	return pastCopy{b.Source(source), b}
 }
 
-func (all backupsByID) restoreCommand(id, part string) string {
-	return "requeen " + strings.Join(lists.Map(all.sourceCopyInBackup(id, part).backup.RestoreArguments(part),
-		words.Argument), " ")
+func (all backupsByID) restoreOf(id string, parts ...string) cmdline.Restore {
+	return cmp.Or(all[id], &state.Backup{ID: id}).RestoreOf(parts...)
 }

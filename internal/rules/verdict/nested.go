@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -46,14 +45,10 @@ func copyWithinOuterDirectory(b *state.Backup, d state.BackupData) *state.Backup
 	return &included
 }
 
-// excludeNestedFlag returns the -exclude flag that stops the restore of a directory from overwriting the sources nested
-// in it, or "" if there are none.
-func excludeNestedFlag(c pastCopy) string {
+// nestedSourceIDs returns the sources that are nested in a directory, and that its restore must not overwrite.
+func nestedSourceIDs(c pastCopy) []string {
 	nested := lists.Filter(c.backup.Data, func(d state.BackupData) bool {
 		return c.BackupData != nil && d.IsNestedIn(*c.BackupData)
 	})
-	if len(nested) == 0 {
-		return ""
-	}
-	return " -exclude=" + words.Argument(strings.Join(lists.Map(nested, state.BackupData.ID), ","))
+	return lists.Map(nested, state.BackupData.ID)
 }

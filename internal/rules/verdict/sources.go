@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -199,7 +200,7 @@ func (j *judge) addMissingSourceFlaw(n *cluster.Need, s sourceWithBackups) {
 		f.causeTemplate, f.remedy, f.ObservedCause = describeUnreachableNode(node), unreachableNodeRemedy(node), cluster.Cause{}
 		if f.IsOfUnreachableHost = s.observedSource == nil || s.observedSource.IsDiscovered; !f.IsOfUnreachableHost {
 			f.remedy += ". If the node is gone for good, declare the data on another node, " +
-				"then: requeen plan -restore=latest -only=" + s.id
+				"then: " + cmdline.PlanRestore(cmdline.Latest, s.id).String()
 		}
 	case s.elsewhere != "":
 		f.causeTemplate, f.remedy = sourcesPlaceholder+" is not in use any more. "+s.elsewhere, diag.Remedy(diag.DataNotFresh)
@@ -219,9 +220,9 @@ func (j *judge) addMissingSourceFlaw(n *cluster.Need, s sourceWithBackups) {
 			f.remedy = "Its service does not have this data (" + diag.DataLeftBehind + "). " +
 				"To see the choices: requeen status"
 		} else if s.newestGoodBackup != nil && j.isSourceMissingOrEmpty(s) {
+			backup := j.Cluster.History.RestoreArgumentForLostData(s.newestGoodBackup.ID, s.id)
 			f.remedy = "To do without the source, leave it out of the configuration. To restore its last good copy: " +
-				"requeen plan -restore=" + j.Cluster.History.RestoreArgumentForLostData(s.newestGoodBackup.ID, s.id) +
-				" -only=" + words.Argument(s.id)
+				cmdline.PlanRestore(backup, s.id).String()
 		}
 	case n.Newest.Source(s.id) == nil || n.Newest.Source(s.id).Skipped: // the obstacle no longer exists
 		f.remedy = backUpNowRemedy
@@ -375,7 +376,8 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 			part = "application." + d.Application
 		}
 	}
-	restore := "If data is lost: " + j.restoreCommand(from, part) + excludeNestedFlag(j.sourceCopyInBackup(from, d.ID()))
+	restore := "If data is lost: " +
+		j.restoreOf(from, part).Excluding(nestedSourceIDs(j.sourceCopyInBackup(from, d.ID()))...).String()
 	if len(d.Crashing) > 0 && from == "latest" {
 		restore = "The log of " + d.Crashing[0] + " says why. No backup has a good copy"
 	} else if len(d.Crashing) > 0 {
@@ -384,7 +386,7 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 	if d.Replaces != "" && d.Replaces != d.ID() {
 		good := j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool { return b.HoldsWhole(d.Replaces) })
 		restore = "If that is a mistake, mount " + d.Replaces + " again. If it is gone: " +
-			j.restoreCommand(backupIDOrLatest(good), d.Replaces)
+			j.restoreOf(backupIDOrLatest(good), d.Replaces).String()
 	}
 	if advice := state.DeclareDisposableAdvice(d.ID()); advice != "" && len(d.OtherApplications)+len(d.Instances) == 0 {
 		restore += ". " + advice

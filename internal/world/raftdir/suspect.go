@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
@@ -121,8 +122,10 @@ func regress(r state.RaftReport, base []state.Backup) string {
 		return ""
 	}
 	return fmt.Sprintf("its log ends at term %d, index %d, that of backup %s at term %d, index %d: the swarm went back. "+
-		"To bring back what that lost, and keep the applications' data as they are: requeen plan -only=swarm -restore=%s. To go on with what it has now, and have backups that count: requeen plan -only=swarm -restore=ID, with the ID of this very backup",
-		r.Term, r.Index, highest.ID, highest.Raft.Term, highest.Raft.Index, highest.ID)
+		"To bring back what that lost, and keep the applications' data as they are: %s. "+
+		"To go on with what it has now, and have backups that count: %s, with the ID of this very backup",
+		r.Term, r.Index, highest.ID, highest.Raft.Term, highest.Raft.Index,
+		cmdline.PlanRestore(highest.ID, "swarm"), cmdline.PlanRestore(cmdline.AnyBackup, "swarm"))
 }
 
 // wentBack tells whether a log lacks what an earlier one of its epoch had for good. Managers that were

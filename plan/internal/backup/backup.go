@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -353,7 +354,7 @@ func (p *Planner) unmetForStaleSource(n *cluster.Need, s cluster.Coverage) clust
 		u.Remedy = "Once the data can be read, the next plan backs it up."
 		if s.Newest != nil {
 			u.Remedy += fmt.Sprintf(" If %s is gone for good, declare %s on another node, "+
-				"then restore it there: requeen plan -restore=latest -only=%s", s.Node, s.ID(), s.ID())
+				"then restore it there: %s", s.Node, s.ID(), cmdline.PlanRestore(cmdline.Latest, s.ID()))
 		}
 		return u
 	}
@@ -416,11 +417,10 @@ func (p *Planner) reportBackupsWaitingForNodes(needs []*cluster.Need) {
 
 // unreadableDiscoveredSourceRemedy returns the remedy for an automatically discovered source that can't be read.
 func unreadableDiscoveredSourceRemedy(s cluster.Coverage) string {
-	id := words.Argument(s.ID())
 	remedy := fmt.Sprintf("Once the data can be read, the next plan backs it up. "+
 		"To stop backing it up, add %q to exclude in the applications block.", s.ID())
 	if s.Newest != nil {
-		remedy += " To restore it: requeen plan -restore=latest -only=" + id
+		remedy += " To restore it: " + cmdline.PlanRestore(cmdline.Latest, s.ID()).String()
 	}
 	return remedy
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -322,7 +323,8 @@ func (p *DataBackupPlanner) wayBack(d *cluster.Source) string {
 	if v := n.Host.Volume(d.Volume); v == nil || v.Looked != state.Absent || p.finder.NewestUsable(held) == nil {
 		return ""
 	}
-	return "To restore it before a service starts with an empty one: requeen plan -restore=latest -only=" + d.ID() + ". "
+	return "To restore it before a service starts with an empty one: " +
+		cmdline.PlanRestore(cmdline.Latest, d.ID()).String() + ". "
 }
 
 // ResumeHazard tells of services that get back what a cut run took from them.

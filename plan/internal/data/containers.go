@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -93,8 +94,7 @@ func (p *ContainerChooser) AddContainersToRestore(
 		case !isReachableAndIdentified(c.Node):
 			if isAskedFor || isTakenOver || isContinued {
 				leaveOut(fmt.Sprintf("Container %s is not restored: %s can't be reached, or no node replaces it. "+
-					"Once that is fixed: requeen apply -restore=%s -only=%s.",
-					held.Name, held.Node, b.ID, held.ID()))
+					"Once that is fixed: %s.", held.Name, held.Node, cmdline.ApplyRestore(b.ID, held.ID())))
 			}
 		case !wanted(c) && !isTakenOver || isSettled():
 		case p.applicationUsesAny(b, held.Application, r.Postponed.Sources):
@@ -110,7 +110,7 @@ func (p *ContainerChooser) AddContainersToRestore(
 			}
 		case r.ImagesUnreadable:
 			leaveOut(fmt.Sprintf("Container %s is not restored: the backup can't be read from this machine. "+
-				"Once it can be read: requeen apply -restore=%s -only=%s.", held.Name, b.ID, held.ID()))
+				"Once it can be read: %s.", held.Name, cmdline.ApplyRestore(b.ID, held.ID())))
 		case held.Missing:
 			leaveOut(fmt.Sprintf("Container %s is not restored: it could not be read when backup %s was made.",
 				held.Name, b.ID))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -126,7 +127,7 @@ func (p *DestinationResolver) whyDumpCannotBeLoaded(b *state.Backup, d *schema.D
 	case comesBack || !p.Cluster.Quorum.IsSwarmUsable():
 	case a == nil:
 		return "The swarm has no service " + d.Service + " to load the dump into",
-			fmt.Sprintf("Deploy it, or restore it too: requeen plan -restore=%s -only=service.%s.", b.ID, d.Service)
+			fmt.Sprintf("Deploy it, or restore it too: %s.", cmdline.PlanRestore(b.ID, "service."+d.Service))
 	case len(unknown) > 0:
 		return "The swarm has no service " + words.List(unknown) + ", which is listed in clients",
 			"Correct clients in the database block. To list the names: docker service ls."
@@ -194,8 +195,8 @@ func (p *Planner) addRestoreDumpStep(r Restore, d RestoredSource) {
 // WarnOfSkippedDump adds a hazard for a dump that is not restored because its database service still has its files.
 func (p *Planner) WarnOfSkippedDump(b *state.Backup, held state.BackupData) {
 	p.AddHazard(diag.DataKept, 0, "", "%s is not restored, since %s still has the files of %s. "+
-		"To restore it afterwards: requeen plan -restore=%s -only=%[1]s",
-		held.ID(), held.Node, held.Dump.Service, b.ID)
+		"To restore it afterwards: %s",
+		held.ID(), held.Node, held.Dump.Service, cmdline.PlanRestore(b.ID, held.ID()))
 }
 
 // FaultsForUnloadedDumps returns a fault for each dump that a recovery does not load although its server may start without data.
@@ -210,7 +211,7 @@ func (p *Planner) FaultsForUnloadedDumps(r Restore) (faults []state.Fault) {
 			p.WarnOfSkippedDump(b, held)
 		default:
 			text := fmt.Sprintf("%s is not restored, and %s may start without its data. "+
-				"If it does: requeen plan -restore=latest -only=%[1]s", held.ID(), held.Dump.Service)
+				"If it does: %s", held.ID(), held.Dump.Service, cmdline.PlanRestore(cmdline.Latest, held.ID()))
 			faults = append(faults, state.NewNotRestoredFault(text, held.ID()))
 		}
 	}

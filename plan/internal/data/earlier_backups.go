@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -115,8 +116,8 @@ func (p *DestinationResolver) WarnOfDataNotInBackup(c *lineage.Candidate, target
 		also := ""
 		if other := p.NewestOtherBackupWithSource(id, c.Backup, d.Block); other != nil {
 			also = ". Backup " + other.ID + " (" + words.Span(p.In.Now.Sub(other.TakenAt)) +
-				" old) has it. To restore it once the swarm is back: requeen plan -restore=" +
-				p.Cluster.History.RestoreArgumentForLostData(other.ID, id) + " -only=" + id
+				" old) has it. To restore it once the swarm is back: " +
+				cmdline.PlanRestore(p.Cluster.History.RestoreArgumentForLostData(other.ID, id), id).String()
 		}
 		p.AddHazard(diag.DataNotHeld, 0, target.Declared.Name,
 			"Backup %s does not hold %s. Services that use it start with their current data, or with none%s",
@@ -147,8 +148,8 @@ func (p *DestinationResolver) remedyForSourceNotInBackup(id string, current *sta
 		if listed := current.Source(id); listed != nil {
 			id = other.CopyOf(*listed).ID()
 		}
-		return fmt.Sprintf("Backup %s (%s old) has it: requeen plan -restore=%s -only=%s.", other.ID,
-			words.Span(p.In.Now.Sub(other.TakenAt)), other.ID, id)
+		return fmt.Sprintf("Backup %s (%s old) has it: %s.", other.ID,
+			words.Span(p.In.Now.Sub(other.TakenAt)), cmdline.PlanRestore(other.ID, id))
 	}
 	return "Use another backup."
 }

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -312,8 +312,8 @@ func (p *Planner) ReportPostponedData(backupID string, postponed document.Postpo
 		Code:   diag.ExcludedDataMissing,
 		About:  cluster.Goal{Value: "restore " + words.Some(ids)},
 		Reason: reason,
-		Remedy: fmt.Sprintf("To restore %s%s: requeen apply -restore=%s -only=%s. %s: requeen apply %s", it, when,
-			p.restoreArgumentFor(backupID, ids), words.Argument(strings.Join(ids, ",")), without, selection.ApproveLossFlag(ids)),
+		Remedy: fmt.Sprintf("To restore %s%s: %s. %s: requeen apply %s", it, when,
+			cmdline.ApplyRestore(p.restoreArgumentFor(backupID, ids), ids...), without, selection.ApproveLossFlag(ids)),
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/application/panels"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -114,7 +115,7 @@ func (f individualFilesRestore) findFileRemedy(name string) string {
 }
 
 func (f individualFilesRestore) fullRestoreCommand() string {
-	return "requeen apply -restore=" + f.backup.ID + " -only=" + f.source.ID()
+	return cmdline.ApplyRestore(f.backup.ID, f.source.ID()).String()
 }
 
 func (f individualFilesRestore) extractFilesCommand() string {

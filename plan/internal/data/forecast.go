@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -15,7 +16,6 @@ import (
 	"github.com/requeen/requeen/internal/rules/forecast"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // RecordRecoveryForecast records in the plan what a recovery does to each service and container. It returns the
@@ -164,8 +164,7 @@ func lostManagerDataRemedy(world *forecast.World, r forecast.Result) string {
 		return fmt.Sprintf("If %s is gone for good, "+
 			"add replaces = [%[1]q] to the block of its replacement, and then: requeen apply", home.Name)
 	case r.NewestBackupID != "":
-		return fmt.Sprintf("To restore the data: requeen plan -restore=%s%s",
-			r.RestoreArgument(), selection.FormatListFlag("only", r.SourceIDsInBackup))
+		return "To restore the data: " + cmdline.PlanRestore(r.RestoreArgument(), r.SourceIDsInBackup...).String()
 	}
 	return ""
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -139,7 +140,7 @@ func (p *Planner) warnOfChangedDatabaseImage(r Restore, holder *state.Backup, he
 			Remedy: "If the database does not start, restore the files together with their image",
 			Text: fmt.Sprintf("The database in %s was written by %s, but will run with %s. "+
 				"A different major version can't start with these files.", held.ID(), was, now),
-		}.AsTask(document.TaskRequired, restoreCommand(holder, "application."+held.Application)))
+		}.AsTask(document.TaskRequired, holder.RestoreOf("application."+held.Application).String()))
 	}
 }
 
@@ -198,8 +199,9 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 	offer := ""
 	subject := fmt.Sprintf("The copy of %s in backup %s", id, holder.Backup.ID)
 	if better != nil {
-		offer = fmt.Sprintf(". Backup %s (%s old) has a better copy: requeen plan -restore=%[1]s -only=%[3]s",
-			better.Backup.ID, words.Span(p.In.Now.Sub(better.Backup.TakenAt)), held.ID())
+		offer = fmt.Sprintf(". Backup %s (%s old) has a better copy: %s",
+			better.Backup.ID, words.Span(p.In.Now.Sub(better.Backup.TakenAt)),
+			cmdline.PlanRestore(better.Backup.ID, held.ID()))
 	}
 	if isDamaged {
 		p.AddHazard(diag.SourcesDamaged, step, "",
@@ -224,7 +226,7 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 	var commands []string
 	if better != nil {
 		h.Remedy, commands = "If data is missing, restore the good copy",
-			[]string{restoreCommand(better.Backup, held.ID())}
+			[]string{better.Backup.RestoreOf(held.ID()).String()}
 		if gap := holder.Backup.TakenAt.Sub(better.Backup.TakenAt); gap > 0 {
 			h.Remedy = "If data is missing, restore the older copy, which misses " + words.Span(gap) + " of later changes"
 		}
@@ -250,10 +252,6 @@ func manifestSourceID(held state.BackupData) string {
 	}
 	id, _ := state.SplitSourceAndRestoreTarget(held.ID())
 	return id
-}
-
-func restoreCommand(b *state.Backup, source string) string {
-	return "requeen " + strings.Join(lists.Map(b.RestoreArguments(source), words.Argument), " ")
 }
 
 // describeTablesWithLostRows returns a sentence that names the tables which have lost rows in a copy of source. It returns "" if

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -266,8 +267,8 @@ func (p *Planner) warnOfOutdatedMembers(s document.StoreReturn, back []restoredO
 		remedy = "The database's own procedure is to remove the member, and to add it again empty. To leave it empty: " + empty
 	}
 	if isAskedFor {
-		remedy = strings.TrimSpace(fmt.Sprintf("%s To roll back all members instead: "+
-			"requeen plan -restore=%s -only=application.%s", remedy, s.Backup, s.Application))
+		remedy = strings.TrimSpace(fmt.Sprintf("%s To roll back all members instead: %s",
+			remedy, cmdline.PlanRestore(s.Backup, selection.ApplicationPrefix+s.Application)))
 	}
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OldMemberReturns, Text: text, Remedy: remedy})
 }
@@ -332,8 +333,8 @@ func (p *Planner) warnOfMixedPointsInTime(store state.ReplicatedStore, back []re
 			Text: fmt.Sprintf("The members of %s would come from different backups: %s from %s, "+
 				"and the others from %s. A member may then fail to rejoin the others.",
 				store.Words(), words.List(ids), older[0].backup.ID, newest),
-			Remedy: fmt.Sprintf("To take all from one backup, add -restore=%s. "+
-				"To leave the older ones empty, add: %s", older[0].backup.ID, selection.GiveUpFlags(ids)),
+			Remedy: fmt.Sprintf("To take all from one backup, add %s. To leave the older ones empty, add: %s",
+				cmdline.Flag("restore", older[0].backup.ID), selection.GiveUpFlags(ids)),
 		})
 	} else if len(restored) > 1 && store.IsApart() {
 		p.AddHazard(diag.ServiceWontRun, 0, "",

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -167,9 +168,9 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 			"The current data of %s on %s is replaced by %s %s ago (%s). It is moved aside, not deleted%s",
 			where, d.Destination.Node, those, words.Span(p.In.Now.Sub(asOf)), words.Time(asOf), unseen)
 	default:
+		backup := p.Cluster.History.RestoreArgumentForLostData(b.ID, d.BackupRecord.ID())
 		p.AddHazard(diag.DataKept, id, d.Destination.Node, "If %s on %s holds any data, that data is kept and nothing is "+
-			"restored. To replace it: requeen plan -restore=%s -only=%s",
-			where, d.Destination.Node, p.Cluster.History.RestoreArgumentForLostData(b.ID, d.BackupRecord.ID()), d.BackupRecord.ID())
+			"restored. To replace it: %s", where, d.Destination.Node, cmdline.PlanRestore(backup, d.BackupRecord.ID()))
 	}
 }
 
@@ -251,7 +252,7 @@ func (p *Planner) warnOfCopyFromOtherMachine(from *lineage.Candidate, held state
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ReadElsewhere,
 		Text: fmt.Sprintf("Backup %s has %s as it was on %s. Backup %s (%s old) has it as it was on %s.",
 			from.Backup.ID, id, here, other.Backup.ID, words.Span(p.In.Now.Sub(other.Backup.TakenAt)), there),
-		Remedy: fmt.Sprintf("To restore that one instead: requeen plan -restore=%s -only=%s", other.Backup.ID, id)})
+		Remedy: "To restore that one instead: " + cmdline.PlanRestore(other.Backup.ID, id).String()})
 }
 
 // descendsViaRestore reports whether held is a good copy from the host that replaced the host in the backup earlier, and
@@ -430,17 +431,17 @@ func (l ImageLoad) ReplacesTaggedImage() bool {
 }
 
 // UnfinishedRollbackRefusal returns the refusal to end the interrupted rollback r with a restore of only data, because the
-// services would start with their newer specs. flags are appended to the command that finishes the rollback.
+// services would start with their newer specs. The command that finishes the rollback leaves out the excluded parts.
 func (p *DestinationResolver) UnfinishedRollbackRefusal(
-	goal cluster.Goal, r *cluster.PendingRestore, flags ...string,
+	goal cluster.Goal, r *cluster.PendingRestore, excluded ...string,
 ) *cluster.Unmet {
-	flags = lists.Map(slices.Concat(r.Rollback.Parts, flags), words.Argument)
-	restore := p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, r.Sources...)
+	restore := cmdline.ApplyRestore(p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, r.Sources...)).
+		WithStoredParts(r.Rollback.Parts).Excluding(excluded...)
 	return &cluster.Unmet{
 		Code:   diag.RollbackUnfinished,
 		About:  goal,
 		Reason: "A rollback to backup " + r.Backup + " was interrupted, and its applications are stopped.",
-		Remedy: "To finish it: requeen apply -restore=" + restore + " " + strings.Join(flags, " "),
+		Remedy: "To finish it: " + restore.String(),
 	}
 }
 
@@ -478,9 +479,9 @@ func (p *DestinationResolver) DescribeLostAnonymousVolume(b *state.Backup, held 
 	}
 	return fmt.Sprintf("Service %s starts with an empty anonymous volume at %s, "+
 		"because the engine of %s is restarted. Its files remain on that node, in the volume %s. "+
-		"Mount that volume, or restore them: requeen plan -restore=%s -only=%s", v.Service, v.Target, n.Declared.Name,
-		cmp.Or(n.AnonymousVolumeName(v), held.Anonymous), p.Cluster.History.RestoreArgumentForLostData(b.ID, held.ID()),
-		words.Argument(held.ID()))
+		"Mount that volume, or restore them: %s", v.Service, v.Target, n.Declared.Name,
+		cmp.Or(n.AnonymousVolumeName(v), held.Anonymous),
+		cmdline.PlanRestore(p.Cluster.History.RestoreArgumentForLostData(b.ID, held.ID()), held.ID()))
 }
 
 // describeDisplacedAnonymousVolume returns a sentence on what happens to the newer data that a service has at the mount point of

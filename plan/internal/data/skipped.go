@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -25,9 +25,8 @@ func (p *Planner) WarnOfSkippedLogsAndCaches(r Restore, isLost func(state.Backup
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
 			Text: fmt.Sprintf("%s from %s looks like a log or a cache, so it is not restored.", held.ID(), held.Node),
-			Remedy: fmt.Sprintf("If its files matter, add it to durable in the cluster block, and plan again. "+
-				"To restore it afterwards: requeen plan -restore=%s -only=%s", cmp.Or(held.Earlier, b.ID),
-				words.Argument(held.ID()))})
+			Remedy: "If its files matter, add it to durable in the cluster block, and plan again. " +
+				"To restore it afterwards: " + cmdline.PlanRestore(cmp.Or(held.Earlier, b.ID), held.ID()).String()})
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -297,8 +298,8 @@ func (p *Finder) RefuseIfBackupIsPartial(goal cluster.Goal, b *state.Backup, ask
 		Reason: fmt.Sprintf("Backup %s holds only the data of %s. "+
 			"Other applications would be restored without their data.",
 			b.ID, words.List(b.Only)),
-		Remedy: "Name a backup of all applications, such as -restore=latest. Or restore what this one holds: " +
-			"requeen plan -restore=" + b.ID + selection.FormatListFlag("only", b.Only),
+		Remedy: "Name a backup of all applications, such as " + cmdline.Flag("restore", cmdline.Latest) +
+			". Or restore what this one holds: " + cmdline.PlanRestore(b.ID, b.Only...).String(),
 	})
 	return true
 }

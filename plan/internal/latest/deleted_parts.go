@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -76,8 +77,8 @@ func (p *Search) pastBackups() (list []*pastBackup, advice string) {
 		switch {
 		case choice.IsAmbiguous():
 			return list,
-				"A backup from another branch of the swarm's history may hold the missing part: -restore=" +
-					choice.OnOtherBranches[0].Backup.ID + ". "
+				"A backup from another branch of the swarm's history may hold the missing part: " +
+					cmdline.Flag("restore", choice.OnOtherBranches[0].Backup.ID) + ". "
 		case choice.NewerUnreadable != nil:
 			return list, "Backup " + choice.NewerUnreadable.Backup.ID + " can't be read now, so older ones were not searched. "
 		case choice.Latest == nil:
@@ -141,7 +142,8 @@ func (p *Search) newestBackupWithRequestedParts(
 	last = lists.Find(slices.Concat(changed[:min(len(changed), maxChangedBackupsSearched)],
 		all[:min(len(all), newestBackupsAlwaysSearched)]), holds)
 	if last == nil && len(all) > newestBackupsAlwaysSearched {
-		advice += "If it was lost earlier, name an older backup (requeen backup list): -restore=ID. "
+		advice += "If it was lost earlier, name an older backup (requeen backup list): " +
+			cmdline.Flag("restore", cmdline.AnyBackup) + ". "
 	}
 	// A newer backup may have the parts too: manifests show no change if one object was added while another was
 	// deleted, and a damaged backup may have been skipped.
@@ -304,14 +306,13 @@ func (p *Search) OpenBackupWithMissingParts(goal cluster.Goal, newest *state.Par
 					"Backup %s (%s old) is the last one with %s.",
 					parts.Backup, age, words.Few(gone, selection.MaxNamesInWarning)),
 			}
-			flags := selection.OnlyAndExcludeFlags([]string{strings.Join(gone, ",")}, nil)
+			restore := cmdline.ApplyRestore(parts.Backup, gone...)
 			if (len(gone) > selection.MaxNamesInWarning || len(p.In.Exclude) > 0) &&
 				slices.Contains(p.In.Only, selection.SelectAllMissingParts) {
-				flags = selection.OnlyAndExcludeFlags([]string{selection.SelectAllMissingParts},
-					selection.ExcludesForSuggestedRestore(p.In.Exclude, parts.Held, parts.HeldAttachments))
+				restore = cmdline.ApplyRestore(parts.Backup, selection.SelectAllMissingParts).
+					Excluding(selection.ExcludesForSuggestedRestore(p.In.Exclude, parts.Held, parts.HeldAttachments)...)
 			}
-			p.EarlierDeletionTasks = append(p.EarlierDeletionTasks, h.AsTask(document.TaskOptional,
-				"requeen apply -restore="+parts.Backup+" "+strings.Join(lists.Map(flags, words.Argument), " ")))
+			p.EarlierDeletionTasks = append(p.EarlierDeletionTasks, h.AsTask(document.TaskOptional, restore.String()))
 		}
 	}
 	return used, nil
@@ -394,7 +395,8 @@ func (p *Search) WarnOfEarlierDeletions(b *state.Backup) {
 		Code: diag.OlderHoldsData,
 		Text: fmt.Sprintf("%s %s already missing when backup %s was made, and %s not restored.", words.Few(ids, 8),
 			words.Plural(len(ids), "was", "were"), b.ID, words.Plural(len(ids), "is", "are")),
-		Remedy: "If you need that data: requeen plan -restore=" + older.Backup.ID + " -only=missing",
+		Remedy: "If you need that data: " +
+			cmdline.PlanRestore(older.Backup.ID, selection.SelectAllMissingParts).String(),
 	})
 }
 

@@ -3,7 +3,6 @@ package latest
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -107,6 +106,5 @@ func (p *Finder) skippedSourcesHazard(base, later *state.Backup, lost []state.Ba
 	if len(p.Plan.Steps) == 0 { // There is nothing to approve.
 		h.Code = diag.OlderHoldsData
 	}
-	arguments := lists.Map(later.RestoreArguments(strings.Join(ids, ",")), words.Argument)
-	return h.AsTask(document.TaskOptional, "requeen "+strings.Join(arguments, " "))
+	return h.AsTask(document.TaskOptional, later.RestoreOf(ids...).String())
 }

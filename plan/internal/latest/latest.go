@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -371,17 +372,7 @@ const ProvideIdentityRemedy = "Put the identity file on this machine, " +
 // RestoreCommand returns the plan command that repeats the current -only and -exclude with another backup. onto is the value
 // of -onto, or "" to omit that flag.
 func (p *Finder) RestoreCommand(backup, onto string) string {
-	command := "requeen plan -restore=" + backup
-	if onto != "" {
-		command += " -onto=" + onto
-	}
-	if len(p.In.Only) > 0 {
-		command += selection.FormatListFlag("only", p.In.Only)
-	}
-	if len(p.In.Exclude) > 0 {
-		command += selection.FormatListFlag("exclude", p.In.Exclude)
-	}
-	return command
+	return cmdline.PlanRestore(backup, p.In.Only...).Excluding(p.In.Exclude...).OntoNode(onto).String()
 }
 
 // LacksIdentity reports whether a repository is encrypted and has no identity, so that requeen can't decrypt its backups.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -281,9 +280,5 @@ func (p *Finder) restoreNewerCopiesCommand(group []skippedNewerCopy) string {
 			parts = lists.AppendIfAbsent(parts, o.part)
 		}
 	}
-	arguments := newer.RestoreArguments(strings.Join(parts, ","))
-	for _, path := range p.In.Files {
-		arguments = append(arguments, "-files="+path)
-	}
-	return "requeen " + strings.Join(lists.Map(arguments, words.Argument), " ")
+	return newer.RestoreOf(parts...).WithFiles(p.In.Files...).String()
 }

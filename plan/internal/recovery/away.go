@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -37,7 +38,7 @@ func cantStart(n *cluster.Node, code string, goal cluster.Goal, removes ...clust
 	}
 	u.Reason += " The recovery would not fix that problem, so nothing is replaced."
 	if d.Repair == cluster.FixByHand && d.Origin == cluster.CausedBySwarmObjects {
-		u.Remedy = "To go back to a backup: requeen plan -restore=latest"
+		u.Remedy = "To go back to a backup: " + cmdline.PlanRestore(cmdline.Latest).String()
 	}
 	return u
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -176,7 +177,7 @@ func (p *strategyBase) reportForkedHistory() bool {
 			"and move their backups out of the repository. Then plan again."
 	}
 	if !p.isNewestEpochOnAnyHost() {
-		remedy += " If none of them runs anywhere: requeen plan -restore=latest"
+		remedy += " If none of them runs anywhere: " + cmdline.PlanRestore(cmdline.Latest).String()
 	}
 	p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: p.LeaderGoal(),
 		Reason: words.Sentence(reason + strings.Join(seen, "; ")), Remedy: remedy})

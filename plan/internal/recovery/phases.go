@@ -3,6 +3,7 @@ package recovery
 import (
 	"fmt"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -201,9 +202,10 @@ func (p *Planner) ReportRecreatedSwarm() {
 	p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: cluster.Goal{Value: "the swarm holds what it held before"},
 		Reason: fmt.Sprintf("The swarm has the same ID as in backup %s, but it is a new one%s. "+
 			"That happens when a manager starts without its raft log.", c.Backup.ID, cluster.BegunWords(p.Cluster.Observed)),
-		Remedy: "To restore the old swarm and keep the current application data: requeen plan -only=swarm -restore=latest. " +
+		Remedy: "To restore the old swarm and keep the current application data: " +
+			cmdline.PlanRestore(cmdline.Latest, "swarm").String() + ". " +
 			"To keep the new swarm instead, deploy everything again, then type: requeen apply -backup, " +
-			"and requeen plan -only=swarm -restore=ID with the ID of that new backup."})
+			"and " + cmdline.PlanRestore(cmdline.AnyBackup, "swarm").String() + " with the ID of that new backup."})
 }
 
 // StartInactiveNodes brings back the declared nodes that are members of a working swarm but are inactive. It adds steps

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -120,7 +121,7 @@ func (p *restoring) warnOfOtherEpochs(restored *state.Backup) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.StateGoesBack,
 			Text: fmt.Sprintf("Another version of the swarm, from %s, is not restored. Its newest backup is %s.",
 				cluster.EpochName(epoch), other.ID),
-			Remedy: "To restore that version instead: requeen plan -restore=" + other.ID})
+			Remedy: "To restore that version instead: " + cmdline.PlanRestore(other.ID).String()})
 	}
 }
 

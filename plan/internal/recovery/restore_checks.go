@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -255,8 +256,9 @@ func (p *restoring) checkHostForRestore(c *lineage.Candidate, n *cluster.Node) *
 			"Backup %s was made with engine %s, but %s has the older engine %s, which may not be able to read it",
 			b.ID, b.EngineVersion, n.Declared.Name, h.Engine.Version)
 		u.Remedy = fmt.Sprintf("Install Docker %s or newer on %s, then plan again. "+
-			"Or choose a manager that has it: requeen plan -restore=%s -onto=NODE",
-			state.EngineMajorMinor(b.EngineVersion), n.Declared.Name, b.ID)
+			"Or choose a manager that has it: %s",
+			state.EngineMajorMinor(b.EngineVersion), n.Declared.Name,
+			cmdline.PlanRestore(b.ID).OntoNode(cmdline.AnyNode))
 		return u
 	case known && free < estimateMaxSwarmDirBytes(b)+cluster.ExtraRoom:
 		return refuse(diag.NoRoom, "%s has %s free, but the restored state needs %s",

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -111,7 +112,8 @@ func (p *startManagersStrategy) rungStart() bool {
 				u.Remedy += fmt.Sprintf(". To continue without %s, and lose the writes that only it has, "+
 					"type on that host: %s", n.Declared.Name, n.Aside())
 			case n.Diagnosis().Origin != cluster.CausedByHost:
-				u.Remedy += ". The cause seems to be in the swarm's state. To go back to a backup: requeen plan -restore=latest"
+				u.Remedy += ". The cause seems to be in the swarm's state. To go back to a backup: " +
+					cmdline.PlanRestore(cmdline.Latest).String()
 			}
 			u.Code, u.About = diag.NotHealthy, p.LeaderGoal()
 			p.AddUnmetGoal(*u)
@@ -218,7 +220,10 @@ func (p *startManagersStrategy) leftQuorum(old []*cluster.Node) {
 	if epoch, known := old[0].Epoch(); known {
 		holds = "the state of " + cluster.EpochName(epoch)
 	}
-	remedy := p.readFirst() + "To get the newer state: requeen plan -restore=latest. If that recovery was only a trial elsewhere, move its backups out of the repository and start the engines by hand, on " + cluster.Names(old) + ": systemctl start " + old[0].Host.Service.Typed() + "."
+	remedy := p.readFirst() + "To get the newer state: " + cmdline.PlanRestore(cmdline.Latest).String() +
+		". If that recovery was only a trial elsewhere, move its backups out of the repository " +
+		"and start the engines by hand, on " + cluster.Names(old) +
+		": systemctl start " + old[0].Host.Service.Typed() + "."
 	if slices.ContainsFunc(old, func(n *cluster.Node) bool { return n.Host.SwarmDir.Locked || n.State.State == cluster.NodeLocked }) {
 		remedy += " Then unlock all of them at once, without waiting for one to finish: docker swarm unlock"
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -94,8 +95,8 @@ func (p *Planner) chooseNewerPartialBackups(
 					Text: fmt.Sprintf("%s is not restored from its newest backup, %s (%s old). %s", name,
 						n.Backup.ID, words.Span(p.In.Now.Sub(n.Backup.TakenAt)), why),
 					Remedy: fmt.Sprintf("Protect that backup from pruning: requeen backup pin %s. "+
-						"To use it after this plan: requeen apply -restore=%[1]s -only=%s",
-						n.Backup.ID, selection.ApplicationPrefix+name),
+						"To use it after this plan: %s",
+						n.Backup.ID, cmdline.ApplyRestore(n.Backup.ID, selection.ApplicationPrefix+name)),
 				})
 			}
 		}
@@ -263,8 +264,8 @@ func (p *Planner) recordNewerBackupsUsed(r *data.Restore) {
 					Code: diag.OlderHoldsData,
 					Text: fmt.Sprintf("A rollback of %s began after backup %s was made. "+
 						"That backup may hold the release that was rolled back.", name, n.Backup.ID),
-					Remedy: "If so, roll it back again after this plan: requeen apply -restore=ID -only=" +
-						selection.ApplicationPrefix + name,
+					Remedy: "If so, roll it back again after this plan: " +
+						cmdline.ApplyRestore(cmdline.AnyBackup, selection.ApplicationPrefix+name).String(),
 				})
 			}
 		}

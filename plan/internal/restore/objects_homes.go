@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -272,7 +273,7 @@ func (b objectData) warnOfConflictingDataCopies(h cluster.Home) {
 				diag.DataLeftBehind+") until you choose a copy.")
 		} else if holder != nil {
 			b.warnOfWritesLeftOnHost(h, host, "That copy no longer exists. To restore it from its last backup: "+
-				"requeen plan -restore="+holder.ID+" -only="+words.Argument(id))
+				cmdline.PlanRestore(holder.ID, id).String())
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -55,9 +56,9 @@ func (b objectChoice) refuseStartWithEmptyVolume(s state.Spec) {
 				"Service %s could start with an empty volume on another node: "+
 					"%s is on %s, which %s, and a backup has its data", s.Name, d.Volume, d.Node, why)
 		} else if n != nil && n.PresenceOf(d, state.BackupData{}) == state.Absent && !b.from.Backup.HoldsAny(d.ID()) {
-			b.refuse(s, fmt.Sprintf("To start it with an empty volume, apply with %s. Or restore its data first: "+
-				"requeen plan -restore=%s -only=%s", selection.ApproveLossFlag([]string{d.ID()}),
-				b.Cluster.History.RestoreArgumentForLostData(other.Backup.ID, d.ID()), d.ID()),
+			b.refuse(s, fmt.Sprintf("To start it with an empty volume, apply with %s. Or restore its data first: %s",
+				selection.ApproveLossFlag([]string{d.ID()}),
+				cmdline.PlanRestore(b.Cluster.History.RestoreArgumentForLostData(other.Backup.ID, d.ID()), d.ID())),
 				"Service %s would start with an empty volume: "+
 					"%s no longer exists on %s, and backup %s does not have its data",
 				s.Name, d.Volume, d.Node, b.parts.Backup)

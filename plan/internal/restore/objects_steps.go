@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -343,7 +344,7 @@ func (b objectWriter) warnOfDangling() {
 			_, name, _ := strings.Cut(part, ".")
 			commands := []string{repointCommand(s, part, name)}
 			if selection.FindObjectByPartName(b.parts.Live, part) == nil && !isAsked(part) {
-				commands = slices.Insert(commands, 0, "requeen apply -restore=latest -only="+part)
+				commands = slices.Insert(commands, 0, cmdline.ApplyRestore(cmdline.Latest, part).String())
 			}
 			b.reportMissing(fmt.Sprintf("Service %s can't start a task: "+
 				"it refers to the deleted %s, and a new one with that name has a different ID.", s.Name, part),
@@ -365,7 +366,7 @@ func (b objectChoice) reportOtherValues() {
 			continue
 		}
 		name := cmp.Or(selection.RequestedNewObjectName(b.In.Only, held), held.Name+"_old")
-		commands := []string{fmt.Sprintf("requeen apply -restore=%s -only=%s=%s", b.parts.Backup, part, name)}
+		commands := []string{cmdline.ApplyRestore(b.parts.Backup, part+"="+name).String()}
 		b.reportMissing(fmt.Sprintf("The current %s %s has a different value than in the backup, and can't be changed.",
 			held.Kind, held.Name),
 			"Unless you want the current value (-exclude="+part+"), use the old one under another name",

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster/lineage"
@@ -106,8 +107,7 @@ func (p *Planner) addOlderDatabaseSpecSteps(r *data.Restore) {
 				Code: diag.ServiceWontRun,
 				Text: fmt.Sprintf("%s gets the files of backup %s, but keeps its newer definition. %s",
 					s.Words(), id, why),
-				Remedy: fmt.Sprintf("If it does not start: requeen apply -restore=%s -only=service.%s,%s",
-					id, s.Name, s.source),
+				Remedy: "If it does not start: " + cmdline.ApplyRestore(id, "service."+s.Name, s.source).String(),
 			})
 			continue
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -68,9 +69,9 @@ func (p *Planner) faultsForDataOnlyInOtherBackups(r *data.Restore) (faults []sta
 				share = ", and the network share may no longer have the data"
 			}
 			text := fmt.Sprintf("%s is not restored: backup %s does not include it%s. "+
-				"Backup %s of block %q (%s old) has it: requeen apply -restore=%s -only=%s",
+				"Backup %s of block %q (%s old) has it: %s",
 				held.ID(), own.ID, share, b.ID, b.Backup, words.Span(p.In.Now.Sub(b.TakenAt)),
-				p.Cluster.History.RestoreArgumentForLostData(b.ID, held.ID()), words.Argument(held.ID()))
+				cmdline.ApplyRestore(p.Cluster.History.RestoreArgumentForLostData(b.ID, held.ID()), held.ID()))
 			faults = append(faults, state.NewNotRestoredFault(text, held.ID()))
 		}
 	}

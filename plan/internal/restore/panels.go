@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/application/panels"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -88,7 +89,7 @@ func (b objectWriter) warnOfUnrestoredDependencies(r data.Restore) {
 			text, backup = text+" This backup does not hold it.", "latest"
 		}
 		hazard := document.Hazard{Code: diag.DependencyStays, Text: text, Remedy: "To restore " + name + " too"}
-		command := "requeen apply -restore=" + backup + " " + words.Argument("-only="+selection.ApplicationPrefix+name)
+		command := cmdline.ApplyRestore(backup, selection.ApplicationPrefix+name).String()
 		if backup != b.parts.Backup && !isGone {
 			hazard.Remedy, command = "To find a backup that has both", "requeen backup list"
 		}
@@ -268,7 +269,7 @@ func (b objectWriter) restorePanelRecordRemedy(
 ) (instruction string, commands []string) {
 	commands = b.restoreFileCommands(panel.ApplicationRecordPath)
 	if panel.ApplicationRecordPath == "" && slices.Contains(latest.ApplicationsInBackup(b.parts, b.from.Backup), owner) {
-		commands = []string{"requeen apply -restore=" + b.parts.Backup + " -only=" + selection.ApplicationPrefix + owner}
+		commands = []string{cmdline.ApplyRestore(b.parts.Backup, selection.ApplicationPrefix+owner).String()}
 	}
 	if len(commands) == 0 {
 		return "This backup does not have the panel's record, " + cmp.Or(panel.ApplicationRecordPath,
@@ -299,6 +300,6 @@ func (b objectWriter) restoreFileCommands(file string) []string {
 	if d == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("requeen apply -restore=%s -only=%s -files=%s", b.parts.Backup,
-		words.Argument(d.ID()), strings.TrimPrefix(file, d.Subject()+"/"))}
+	restore := cmdline.ApplyRestore(b.parts.Backup, d.ID()).WithFiles(strings.TrimPrefix(file, d.Subject()+"/"))
+	return []string{restore.String()}
 }

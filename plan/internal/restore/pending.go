@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -71,7 +72,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		!slices.ContainsFunc(r.Waiting, func(name string) bool { return !slices.Contains(postponed.Services, name) })
 	switch {
 	case r.Rollback != nil && !r.Ending && !r.Declined && len(wanted) > 0:
-		p.AddUnmetGoal(*p.places.UnfinishedRollbackRefusal(goal, r, selection.OnlyAndExcludeFlags(nil, p.In.Exclude)...))
+		p.AddUnmetGoal(*p.places.UnfinishedRollbackRefusal(goal, r, p.In.Exclude...))
 		return
 	case r.Ending || cluster.IsRestoreComplete(p.Cluster.Membership.Nodes, r) && !r.NewerSpecs:
 		end("All its data is in place. Scales the waiting services back up")
@@ -115,9 +116,8 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	list, u := choose(c, func(id string) bool { return slices.Contains(wanted, id) })
 	if u = cmp.Or(unfit, unread, u); u != nil {
 		if len(possible) > 0 && len(r.Newer) == 0 {
-			without = " To restore the other data now: requeen apply -restore=" +
-				p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, possible...) +
-				selection.FormatListFlag("only", possible) + "." + without
+			backup := p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, possible...)
+			without = " To restore the other data now: " + cmdline.ApplyRestore(backup, possible...).String() + "." + without
 		}
 		stuck(diag.LeftoverStuck, "A data restore was interrupted, and can't continue: "+u.Reason,
 			"To continue the restore, resolve that problem and plan again."+without)
@@ -184,9 +184,9 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 	keep := KeepPlaces(r, wanted)
 	if !cluster.HasNoEarlierData(p.Cluster.Membership.Nodes, r) {
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.DescribePendingRestoreServices(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
-			Remedy: fmt.Sprintf("Choose which data to keep. To keep the current data: %[3]s. "+
-				"To go back to the backup and move the current data aside: requeen plan -restore=%[1]s%[2]s",
-				p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, wanted...), selection.FormatListFlag("only", wanted), keep)})
+			Remedy: fmt.Sprintf("Choose which data to keep. To keep the current data: %s. "+
+				"To go back to the backup and move the current data aside: %s", keep,
+				cmdline.PlanRestore(p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, wanted...), wanted...))})
 		return
 	}
 	next.ID, next.ReplacesExistingData, next.SupersededRestoreIDs, next.FirstStepReason = p.Data.NewRestoreID(next.From), true, []string{r.ID}, since

@@ -3,6 +3,7 @@ package restore
 import (
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
@@ -155,8 +156,9 @@ func (p *Planner) PlanRestOfInterruptedRestores() {
 			remedy = "This plan brings the nodes back first. After that, exclude the data again, " +
 				"or it will be restored: requeen apply" + selection.FormatListFlag("exclude", p.In.Exclude)
 		} else if r.Backup != "" && len(r.Sources) > 0 && len(r.Newer) == 0 {
-			remedy += " To restore the data now, without waiting for the nodes: requeen plan -restore=" +
-				p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, r.Sources...) + selection.FormatListFlag("only", r.Sources)
+			backup := p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, r.Sources...)
+			remedy += " To restore the data now, without waiting for the nodes: " +
+				cmdline.PlanRestore(backup, r.Sources...).String()
 		}
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: goal(r), Remedy: remedy,
 			Reason: "A data restore was interrupted. It continues once the nodes are back."})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -14,7 +15,6 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
-	"github.com/requeen/requeen/plan/internal/selection"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -54,8 +54,7 @@ func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *clust
 			isThisSource := func(id string) bool { return id == held.ID() }
 			if u := p.places.RefuseUnmountedShares(c.Backup, isThisSource, p.Cluster.Membership.Nodes); u != nil {
 				leaveOut(fmt.Sprintf("%s Mount the share on that host, then start its services again. "+
-					"If its data is lost, restore it afterwards: requeen plan -restore=%s -only=%s",
-					u.Reason, restore(), words.Argument(held.ID())))
+					"If its data is lost, restore it afterwards: %s", u.Reason, cmdline.PlanRestore(restore(), held.ID())))
 			} else if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
 				lost = append(lost, held.ID())
 			} else if text := p.places.DescribeLostAnonymousVolume(c.Backup, held, n); text != "" {
@@ -65,8 +64,8 @@ func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *clust
 		case !held.Shared && (n == nil || n.IsManager()) && !to.ServicesKnown: // Otherwise the forecast names its service.
 			leaveOut(fmt.Sprintf("%s was on %s, which is lost, so its service may start without it. "+
 				"To restore it on another node, remove the block of %[2]s, add replaces = [%[2]q] to the other "+
-				"node's block, and plan again. Afterwards run: requeen plan -restore=%s -only=%s", held.ID(), held.Node,
-				restore(), words.Argument(held.ID())))
+				"node's block, and plan again. Afterwards run: %s", held.ID(), held.Node,
+				cmdline.PlanRestore(restore(), held.ID())))
 		}
 	}
 	for _, u := range p.places.CheckReplacementHosts(c.Backup, to.Services, p.Cluster.Membership.Nodes) {
@@ -80,9 +79,9 @@ func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *clust
 			why = u.Reason
 		}
 		if len(lost) > 0 {
-			text := fmt.Sprintf("%s %s not restored. %s Once that is fixed: requeen plan -restore=%s%s", words.Few(lost,
-				8), words.Plural(len(lost), "is", "are"), why, p.Cluster.History.RestoreArgumentForLostData(c.Backup.ID, lost...),
-				selection.FormatListFlag("only", lost))
+			text := fmt.Sprintf("%s %s not restored. %s Once that is fixed: %s",
+				words.Few(lost, 8), words.Plural(len(lost), "is", "are"), why,
+				cmdline.PlanRestore(p.Cluster.History.RestoreArgumentForLostData(c.Backup.ID, lost...), lost...))
 			lacks = append(lacks, p.faultsForLostSources(c.Backup, lost, text)...)
 		}
 	} else {
@@ -223,8 +222,8 @@ func (p *Planner) faultsForUnreadSources(r data.Restore) (faults []state.Fault) 
 		sources := []string{held.ID()}
 		if other := p.places.NewestOtherBackupWithSource(held.ID(), b, b.Backup); other != nil {
 			id := other.CopyOf(held).ID()
-			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%s -only=%s",
-				other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), p.Cluster.History.RestoreArgumentForLostData(other.ID, id), id)
+			text += fmt.Sprintf(" Backup %s (%s old) has it: %s", other.ID, words.Span(p.In.Now.Sub(other.TakenAt)),
+				cmdline.PlanRestore(p.Cluster.History.RestoreArgumentForLostData(other.ID, id), id))
 			sources = lists.AppendIfAbsent(sources, id)
 		}
 		faults = append(faults, state.NewNotRestoredFault(text, sources...))

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/rules/forecast"
@@ -376,8 +376,8 @@ func (p *ReplacementHostRestorer) belongsOnReplacementHosts(hosts []*cluster.Nod
 			Node: d.Node,
 			Text: fmt.Sprintf("%s was on %s, whose host is lost. Its service now runs on %s, without this data.",
 				held.ID(), held.Node, d.Node),
-			Remedy: fmt.Sprintf("To restore the data on that node: requeen plan -restore=%s -only=%s",
-				p.Cluster.History.RestoreArgumentForLostData(cmp.Or(held.Earlier, b.ID), held.ID()), words.Argument(held.ID())),
+			Remedy: "To restore the data on that node: " + cmdline.PlanRestore(
+				p.Cluster.History.RestoreArgumentForLostData(cmp.Or(held.Earlier, b.ID), held.ID()), held.ID()).String(),
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)
 		p.choice.restoreAfterJoin.ExtraWorkloadsToAwait.Faults = append(p.choice.restoreAfterJoin.ExtraWorkloadsToAwait.Faults,
@@ -514,7 +514,7 @@ func (p *ReplacementHostRestorer) chooseDumpsToLoad(
 			Code: diag.DataLeftBehind,
 			Text: fmt.Sprintf("%s ran on %s, whose host is lost. Its dump is not restored by this plan.",
 				held.Dump.Service, held.Node),
-			Remedy: fmt.Sprintf("Once the service runs: requeen plan -restore=%s -only=%s", from.Backup.ID, held.ID()),
+			Remedy: "Once the service runs: " + cmdline.PlanRestore(from.Backup.ID, held.ID()).String(),
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)
 		p.choice.restoreAfterJoin.ExtraWorkloadsToAwait.Faults = append(p.choice.restoreAfterJoin.ExtraWorkloadsToAwait.Faults,

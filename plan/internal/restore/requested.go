@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -55,7 +56,7 @@ func (p *Planner) planRequestedDataRestore() {
 			About:  goal,
 			Reason: "No manager of the swarm is available, so the services that use the data can't be stopped.",
 			Remedy: "Recover the swarm first: requeen plan. Or restore the swarm together with its data: " +
-				"requeen plan -restore=" + c.Backup.ID,
+				cmdline.PlanRestore(c.Backup.ID).String(),
 		})
 		return
 	}

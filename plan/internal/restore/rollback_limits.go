@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -255,8 +256,8 @@ func (b objectWriter) warnOfUnrestoredStackParts(r data.Restore) {
 				Code: diag.LeftAsItIs,
 				Text: fmt.Sprintf("stack.%s restores only specs and missing parts. It does not change: %s.",
 					name, strings.Join(kept, "; ")),
-				Remedy: fmt.Sprintf("To roll back the whole application: requeen apply -restore=%s -only=%s%s",
-					b.parts.Backup, selection.ApplicationPrefix, name),
+				Remedy: "To roll back the whole application: " +
+					cmdline.ApplyRestore(b.parts.Backup, selection.ApplicationPrefix+name).String(),
 			})
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -129,8 +130,8 @@ func (p *Planner) lostDataRemedy(r forecast.Result) string {
 	case r.NewestBackupID == "":
 		return "To start it empty: " + excludeDataCommand(r)
 	}
-	return fmt.Sprintf("To restore the data on %s: requeen apply -restore=%s -only=%s",
-		heir.Declared.Name, r.RestoreArgument(), words.Argument(strings.Join(r.SourceIDsInBackup, ",")))
+	return fmt.Sprintf("To restore the data on %s: %s",
+		heir.Declared.Name, cmdline.ApplyRestore(r.RestoreArgument(), r.SourceIDsInBackup...))
 }
 
 // excludeDataCommand returns the command that lets the given services start without their data.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/sensitive"
@@ -292,8 +293,9 @@ func (s *changePlanner) move(n *cluster.Node) {
 	if u := s.undemotable(n.Entry, n, false); u != nil {
 		u.Reason = fmt.Sprintf("%s has the address %s in the swarm, but is declared with %s. To change that, it must leave and join again. %s", n.Declared.Name, n.OtherAddress(), n.Declared.Address, u.Reason)
 		if s.Sim.Margin().Managers == 1 { // and every join goes to the address that it advertises
-			u.Remedy = fmt.Sprintf("If %s still leads to %s, declare another manager and let it join first. If it does not, no node can join, and the swarm must be rebuilt at %[3]s: requeen apply -backup, then requeen plan -only=swarm -restore=latest",
-				n.OtherAddress(), n.Declared.Name, n.Declared.Address)
+			u.Remedy = fmt.Sprintf("If %s still leads to %s, declare another manager and let it join first. "+
+				"If it does not, no node can join, and the swarm must be rebuilt at %s: requeen apply -backup, then %s",
+				n.OtherAddress(), n.Declared.Name, n.Declared.Address, cmdline.PlanRestore(cmdline.Latest, "swarm"))
 		}
 		s.refuseGoal(goal, n.Declared.Name, *u)
 		change, goals := nodeChange(s.Cluster, n)

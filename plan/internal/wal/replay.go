@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -122,7 +123,7 @@ func (p Planner) Describe(replay document.Replay, backup string, held state.Back
 
 // restoreCommand returns the command that plans the restore of a database to a time.
 func restoreCommand(database string, at time.Time) string {
-	return fmt.Sprintf("requeen plan -restore=%s -only=%s.%s", state.TimeArgument(at), state.DatabaseIDPrefix, database)
+	return cmdline.PlanRestore(state.TimeArgument(at), state.DatabaseIDPrefix+"."+database).String()
 }
 
 // UnreachableUntil returns up to when WAL is stored that can't be replayed on a database's copy in a backup's source, or

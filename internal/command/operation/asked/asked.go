@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -129,7 +130,7 @@ func (w Wish) elsewhere(p *document.Plan) bool {
 // split takes the flags apart that asked for a plan: the backup, and the parts of it.
 func split(flags []string) (backup string, parts []string) {
 	for _, flag := range flags {
-		if id, is := strings.CutPrefix(flag, "-restore="); is {
+		if id, is := strings.CutPrefix(flag, cmdline.StoredBackupPrefix); is {
 			backup = id
 		} else {
 			parts = append(parts, flag)

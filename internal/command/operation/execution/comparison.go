@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/application/panels"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -93,7 +94,7 @@ func (c *backupComparison) compareAndRecordPendingCheck(name, node string, compa
 }
 
 func (c *backupComparison) restoreCommand(part string) string {
-	return "requeen apply -restore=" + c.Backup + " -only=" + words.Argument(part)
+	return cmdline.ApplyRestore(c.Backup, part).String()
 }
 
 func (c *backupComparison) compareServices(ctx context.Context) error {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/command/operation/assessment"
@@ -119,13 +120,16 @@ func (p Progress) PriorForNextRun() PriorProgress {
 	return PriorProgress{Basis: p.Basis, DataIDsWithAbandonedCopies: p.DataIDsWithAbandonedCopies()}
 }
 
-// UserTasksAmongHazards returns the hazards that ask the user to do something. Their restore commands get the workspace's -as-of.
+// UserTasksAmongHazards returns the hazards that ask the user to do something. Their commands get the workspace's
+// -as-of now, because the workspace returns to the present before the tasks are printed.
 func UserTasksAmongHazards(ws *workspace.Workspace, hazards ...document.Hazard) (tasks []document.Hazard) {
-	const restoreCommand = "requeen apply -restore="
-	addAsOf := strings.NewReplacer(restoreCommand, "requeen apply"+workspace.AsOfFlagSuffix(ws.AsOf)+" -restore=")
+	asOf := cmdline.Invocation{AsOf: ws.AsOf}
 	for _, h := range hazards {
+		if h.Task.Commands != "" && ws.AsOf != "" {
+			h.Remedy = strings.TrimSuffix(h.Task.Instruction, ":")
+			h = h.AsTask(h.Task.Kind, lists.Map(strings.Split(h.Task.Commands, "\n"), asOf.AddTo)...)
+		}
 		if h.Task.Kind != "" {
-			h.Task.Commands, h.Remedy = addAsOf.Replace(h.Task.Commands), addAsOf.Replace(h.Remedy)
 			tasks = append(tasks, h)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/savedtext"
 	"github.com/requeen/requeen/internal/base/words"
@@ -52,8 +53,8 @@ func ReadPlan(file string) (*document.Plan, string, error) {
 			Detail: words.Sentence(file+": "+altered.Reason) + " Nothing was done.", Remedy: row.Remedy}
 	case errors.Is(err, fs.ErrNotExist) && isBackupIDOrLatest(file):
 		return nil, "", flagError(fmt.Sprintf("%q is a backup, and this command needs a plan file", file), "Nothing was done.",
-			fmt.Sprintf("to see what its restore would do: requeen plan -restore=%[1]s. "+
-				"To see what is in it: requeen backup show %[1]s", file))
+			fmt.Sprintf("to see what its restore would do: %s. To see what is in it: requeen backup show %s",
+				cmdline.PlanRestore(file), file))
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, "", flagError(fmt.Sprintf("There is no plan file %q", file), "Nothing was done.",
 			"to make one: requeen plan -out "+words.Argument(file))

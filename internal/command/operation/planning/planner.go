@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
@@ -154,7 +155,8 @@ func (b *builder) plan(ctx context.Context) (*document.Plan, error) {
 	}
 	if !b.basis.HasFinishedInterruptedRun {
 		return nil, workspace.InvalidAsOfError("The swarm is running, and there is nothing to restore",
-			"to restore anyway, add -restore=latest. For new backups and the schedule, leave out -as-of")
+			"to restore anyway, add "+cmdline.Flag("restore", cmdline.Latest)+
+				". For new backups and the schedule, leave out -as-of")
 	}
 	b.ws.SwitchRepositoriesToAsOf("") // -as-of was meant for the finished run
 	return b.plan(ctx)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -112,7 +113,7 @@ func (r Request) observeOptions(cfg *schema.Config) observe.Options {
 
 // ValidateFlags returns an error for flags that are malformed, or can't be combined. noLock is set for -lock=false.
 func (r Request) ValidateFlags(noLock bool) error {
-	if err := catalog.CheckLatest(r.Restore, "-restore="); err != nil {
+	if err := catalog.CheckLatest(r.Restore, cmdline.StoredBackupPrefix); err != nil {
 		return err
 	}
 	if err := cmp.Or(r.validateFilesFlag(), r.checkRenames(), r.checkPartNames(), r.checkPartCombination()); err != nil {
@@ -139,7 +140,7 @@ func (r Request) ValidateFlags(noLock bool) error {
 			"remove those flags")
 	case r.Onto != "" && !isRestore:
 		return flagError("-onto needs -restore", "-onto names the manager for a restore, but there is no -restore.",
-			"add -restore=latest, or name the manager in recovery { restore_onto }")
+			"add "+cmdline.Flag("restore", cmdline.Latest)+", or name the manager in recovery { restore_onto }")
 	case r.Backup && isRestore:
 		return flagError("-backup and -restore can't be used together",
 			"A restore already ends with a backup of the new cluster.",

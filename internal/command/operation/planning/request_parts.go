@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -67,7 +68,7 @@ func (r Request) checkPartCombination() error {
 	case r.Restore == "" && (len(r.Only) > 0 || !restoresSwarm):
 		return flagError("-only and -exclude=swarm need -restore",
 			"These flags choose parts for a restore, but there is no -restore.",
-			"add -restore=latest, or the ID of a backup")
+			"add "+cmdline.Flag("restore", cmdline.Latest)+", or the ID of a backup")
 	case r.SkipBackupBeforeRollback && !slices.ContainsFunc(r.Only, isApplication):
 		return flagError("-skip-backup needs -only=application.NAME",
 			"Only the rollback of an application makes a backup first.", "remove -skip-backup")

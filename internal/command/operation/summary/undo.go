@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
-	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -19,8 +19,8 @@ func (s Summary) printRollbackUndoCommand(ws *workspace.Workspace) {
 	if b == nil || len(s.lastEffectiveRollback.UndoParts) == 0 {
 		return
 	}
-	flags := lists.Map(rollbackUndoFlags(s.lastEffectiveRollback, b), words.Argument)
-	command := view.Typed(ws.Chdir, "apply -restore="+b.ID+" "+strings.Join(flags, " "))
+	undo := cmdline.ApplyRestore(b.ID).WithStoredParts(rollbackUndoFlags(s.lastEffectiveRollback, b))
+	command := undo.Command(cmdline.Invocation{Chdir: ws.Chdir}) // -as-of would hide the new backup
 	limit := "holds the state of " + words.Time(b.FirstRead()) + ". Later writes are only in the data that was set aside"
 	if ws.JSON {
 		writeNote(ws, ports.Event{Backup: b.ID, Text: "this backup undoes the rollback. It " + limit, Remedy: command})

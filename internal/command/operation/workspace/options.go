@@ -19,8 +19,6 @@ type Options struct {
 	Dependencies
 	// Version is the version of this program.
 	Version string
-	// Chdir is the value of -chdir, which suggested commands repeat.
-	Chdir string
 	// ArgsForAsOfSuggestion is the command line of a command that accepts -as-of and was typed without it. It is nil for other
 	// commands, and once -as-of has been suggested.
 	ArgsForAsOfSuggestion []string
@@ -28,7 +26,6 @@ type Options struct {
 	VariableInputs      []schema.Input // -var and -var-file, in their order
 	ObservationFilePath string         // a file with an observation, which replaces the hosts and repositories
 	OnlyRepositoryName  string         // the only repository to work on, or "" for all
-	AsOf                string         // the time or the snapshot at which repositories are read, or "" for the present
 	JournalDir          string         // the directory of the journals, or "" for the default
 	HostTimeoutOverride time.Duration  // the timeout for every host, or 0 for the declared ones
 	LockTimeout         time.Duration  // how long to wait for another run's lock

@@ -33,7 +33,8 @@ func TestAsOfChoosesRepositories(t *testing.T) {
 		"2026-03-12":               "in the future",
 		"snapshots/monday":         "neither a time nor an absolute path",
 	} {
-		s := &workspace.Options{AsOf: typed}
+		s := &workspace.Options{}
+		s.AsOf = typed
 		s.Now = func() time.Time { return time.Date(2026, 3, 10, 12, 0, 0, 0, time.UTC) }
 		s.Err = io.Discard
 		all := []schema.Repository{{Name: "aws", URL: "s3://b"}, {Name: "nas", URL: "sftp://nas/b"}, {Name: "disk", URL: "file:///b"}, {Name: "google", URL: "gs://b"}}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/repository"
@@ -109,7 +110,7 @@ func DamagedBackupError(backup, why string) error {
 	return diag.Diagnostic{
 		Severity: diag.Error, Code: diag.BackupDamaged, Summary: "Backup " + backup + " can't be restored", Detail: why,
 		Remedy: "Use another backup: requeen backup list shows all backups, " +
-			"and requeen plan -restore=ID selects one.",
+			"and " + cmdline.PlanRestore(cmdline.AnyBackup).String() + " selects one.",
 	}
 }
 

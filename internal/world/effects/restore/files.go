@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/application/panels"
 	"github.com/requeen/requeen/internal/application/traefik"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
@@ -55,7 +56,7 @@ func (e *Effects) RestoreFiles(
 		}
 		write = func(to io.Writer) error { _, err := to.Write(merged); return err }
 	}
-	whole := "Restore all of it: requeen apply -restore=" + d.Backup + " -only=" + held.ID()
+	whole := "Restore all of it: " + cmdline.ApplyRestore(d.Backup, held.ID()).String()
 	d.Replace = len(d.Routes) == 0 // the middlewares file is not replaced; it only gains entries
 	restore := func(place reach.DataLocation) error {
 		if err := e.checkSymlinksUnchanged(ctx, h, d, held, place); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/repository"
@@ -70,7 +71,7 @@ func replayFailure(d ports.DataRestore, replay ports.Replay, cause error) error 
 		detail = words.Sentence(told.Summary) + " " + told.Detail
 	}
 	restoreCommand := func(argument string) string {
-		return fmt.Sprintf("requeen plan -restore=%s -only=%s", argument, words.Argument(d.Kind+"."+d.Name))
+		return cmdline.PlanRestore(argument, d.Kind+"."+d.Name).String()
 	}
 	failure := diag.Diagnostic{
 		Severity: diag.Error, Code: diag.WALNotReplayed, Node: d.Node,

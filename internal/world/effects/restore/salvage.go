@@ -10,8 +10,8 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
@@ -103,10 +103,11 @@ func (e *Effects) salvageAndCacheSource(
 	case s.IsAllLost():
 		s.refusalErr = s.LossError(ctx, held)
 	case slices.ContainsFunc(s.Lost, func(l repository.LostEntry) bool { return mayBelongToDatabase(held, l) }):
+		remedy, restore := s.SuggestLastIntactBackup(ctx, held)
 		s.refusalErr = diag.Diagnostic{
 			Severity: diag.Error, Code: diag.BackupDamaged, Summary: "A database in " + held.ID() + " is damaged",
 			Detail: s.DescribeLoss(held) + " A database is not restored with a file missing.",
-			Remedy: s.SuggestLastIntactBackup(ctx, held),
+			Remedy: remedy, Restore: restore,
 		}
 	case len(s.Lost) > 0:
 		s.lossMessage = s.DescribeLoss(held) + " " + s.SuggestOlderVersions(ctx, held, restoreFilesCommand)
@@ -119,11 +120,7 @@ func (e *Effects) salvageAndCacheSource(
 
 // restoreFilesCommand returns the requeen command line that restores the given files of a source from a backup.
 func restoreFilesCommand(backup string, d state.BackupData, paths []string) string {
-	command := "requeen apply -restore=" + backup + " -only=" + words.Argument(d.ID())
-	for _, name := range paths {
-		command += " -files=" + words.Argument(name)
-	}
-	return command
+	return cmdline.ApplyRestore(backup, d.ID()).WithFiles(paths...).String()
 }
 
 // checkRestorePermitted returns nil if the readable part of the source may be restored, and otherwise the reason
