@@ -21,6 +21,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/internal/wal"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/runfiles/journal"
@@ -317,7 +318,7 @@ func (e *NotApprovedError) Diagnostic() diag.Diagnostic {
 	d := diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved,
 		Summary: "Some destructive steps are not approved",
 		Detail:  "Missing: " + strings.Join(e.Missing, ", ") + ". Nothing was changed.",
-		Remedy: "Review the plan. Then approve these steps with -approve=" + strings.Join(e.Missing, ",") +
+		Remedy: "Review the plan. Then approve these steps with " + cmdline.Approve(e.Missing...) +
 			", or the whole plan with -digest."}
 	if e.Digest != "" {
 		d.Summary = "This is not the plan that was approved"

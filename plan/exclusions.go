@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -34,7 +35,7 @@ func (p *planner) refusalsForUnmatchedExcludes(exclude []string) (list []cluster
 		list = append(list, cluster.Unmet{
 			Code:  diag.NameUnmatched,
 			About: cluster.Goal{Value: "leave out " + pattern},
-			Reason: "-exclude=" + words.Argument(pattern) +
+			Reason: cmdline.Exclude(pattern) +
 				" matches nothing that requeen has found in the backups or the applications. Nothing is changed.",
 			Remedy: words.DidYouMean(pattern, candidates, diag.Remedy(diag.NameUnmatched)),
 		})

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/savedtext"
 	"github.com/requeen/requeen/internal/base/words"
@@ -353,7 +354,7 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 	}
 	chdir := ""
 	if filepath.Clean(f.out) != "." {
-		chdir = " -chdir=" + f.out
+		chdir = " " + cmdline.Flag("chdir", f.out)
 	}
 	step := 1
 	next := func(format string, args ...any) {

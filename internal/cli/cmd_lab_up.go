@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/lab"
 )
 
@@ -49,9 +51,10 @@ that is stored next to the swarm protects nothing.`,
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "Lab %s is up after %.1f s. Its configuration is in %s:\n\n  export "+
-				"RQ_SSH_CONFIG=%s\n  requeen -chdir=%s plan\n\nIts tasks start within half a minute. "+
+				"RQ_SSH_CONFIG=%s\n  requeen %s plan\n\nIts tasks start within half a minute. "+
 				"To log in to a node: requeen lab ssh%s m1\n",
-				l.Name(), time.Since(start).Seconds(), l.Dir(), l.SSHConfig(), l.Dir(), labNameFlagUnlessDefault(l.Name()))
+				l.Name(), time.Since(start).Seconds(), l.Dir(), words.Argument(l.SSHConfig()), cmdline.Flag("chdir", l.Dir()),
+				labNameFlagUnlessDefault(l.Name()))
 			return nil
 		},
 	}

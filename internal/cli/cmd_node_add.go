@@ -86,7 +86,8 @@ func (a *app) buildNodeFiles(ctx context.Context, names []string, target schema.
 	if target.Host != "" && len(chosen) > 1 {
 		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-ssh works for only one node",
 			Detail: fmt.Sprintf("There are %d nodes to add. Nothing was changed.", len(chosen)),
-			Remedy: "name one: requeen node add " + chosen[0].Hostname + " -ssh " + target.String()}
+			Remedy: "name one: requeen node add " + words.Argument(chosen[0].Hostname) +
+				" -ssh " + words.Argument(target.String())}
 	}
 	cfg := schema.Config{Cluster: declared.Cluster, Nodes: slices.Clone(declared.Nodes)}
 	for _, n := range chosen {
@@ -161,7 +162,7 @@ func (a *app) verifyHostAndBuildNodeBlock(
 		return initialize.Adopted{}, diag.Diagnostic{Severity: diag.Error, Code: code, Summary: "Can't add " + name,
 			Detail: words.Sentence(why) + " Nothing was changed.",
 			Remedy: strings.TrimSpace(remedy + " To use another address or user: requeen node add " +
-				n.Hostname + " -ssh USER@HOST")}
+				words.Argument(n.Hostname) + " -ssh USER@HOST")}
 	}
 	if login.SSH.Host == "" {
 		return refuse("", "The swarm does not know its address", "")

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -79,5 +80,5 @@ func UnmetForUnusableRecord(info state.RecordInfo) *Unmet {
 	}
 	return &Unmet{Code: diag.RecordUnusable, About: Goal{Value: goalReadRecord},
 		Reason: info.Reason + " Until that is resolved, only backups and recoveries may change applications.",
-		Remedy: remedy + ": requeen apply -approve=" + diag.RecordUnusable}
+		Remedy: remedy + ": requeen apply " + cmdline.Approve(diag.RecordUnusable)}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -148,7 +149,8 @@ func (t *task) withoutEngines(ctx context.Context) (text string) {
 			when = fmt.Sprintf("%s may have writes that no running manager has. Get Docker to start there, with its "+
 				"previous version if an upgrade broke it. Only if you can afford to lose those writes", op.Node)
 		}
-		text += fmt.Sprintf(" %s, plan without it: mv -T %s %s.left on %s, then requeen apply.", when, dir, dir, op.Node)
+		text += fmt.Sprintf(" %s, plan without it: mv -T %s %s on %s, then requeen apply.",
+			when, words.Argument(dir), words.Argument(dir+".left"), op.Node)
 	}
 	return text
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -83,11 +84,11 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 		remedy = continueRemedy
 	}
 	if len(approvals) > 0 {
-		remedy += ". To start them without the missing data instead: requeen apply -exclude=" +
-			strings.Join(pendingSources, ",") + " -approve=" + strings.Join(approvals, ",")
+		remedy += ". To start them without the missing data instead: requeen apply " +
+			cmdline.Exclude(pendingSources...) + " " + cmdline.Approve(approvals...)
 	} else if len(pendingSources) > 0 {
-		remedy += ". To start them with the current data instead: requeen plan -exclude=" +
-			strings.Join(pendingSources, ",") + " -out now.plan, then requeen apply now.plan"
+		remedy += ". To start them with the current data instead: requeen plan " +
+			cmdline.Exclude(pendingSources...) + " -out now.plan, then requeen apply now.plan"
 	}
 	return strings.Join(texts, " "), remedy
 }

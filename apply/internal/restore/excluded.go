@@ -3,6 +3,7 @@ package restore
 import (
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -44,9 +45,9 @@ func lossApproval(source string) string { return diag.DataLeftBehind + ":" + sou
 func commandToGoOnWithout(s document.Step) string {
 	source := RestoredSourceID(s)
 	if s.DataRestore.Gone {
-		return "requeen apply -exclude=" + source + " -approve=" + lossApproval(source)
+		return "requeen apply " + cmdline.Exclude(source) + " " + cmdline.Approve(lossApproval(source))
 	}
-	return "requeen plan -exclude=" + source + " -out now.plan, then requeen apply now.plan"
+	return "requeen plan " + cmdline.Exclude(source) + " -out now.plan, then requeen apply now.plan"
 }
 
 // leavesOutMissingData reports whether skipping the step would start a workload on an empty target without an approval.
@@ -80,7 +81,7 @@ func (t *task) keepUsersStopped() error {
 		Restore: d.ID,
 		Stopped: true,
 		Parts:   BuildDependencyGraph(t.Plan, &seen, nil).WithTransitiveDependents(parts...),
-		Cause: source + " is excluded, and is missing. To give it up, apply with -approve=" + lossApproval(source) +
+		Cause: source + " is excluded, and is missing. To give it up, apply with " + cmdline.Approve(lossApproval(source)) +
 			". To restore it, leave -exclude out.",
 	}
 	if err := t.Record(journal.Record{Type: journal.Failed, Text: g.Cause, GivenUp: &g}); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
@@ -57,7 +58,7 @@ func loadImage(ctx context.Context, t *task) error {
 	}
 	err = t.WrapActionError(ctx, "Loading "+RestoredSourceID(t.Step), err)
 	if run, is := errors.AsType[*runerr.RunError](err); is {
-		run.Diag.Remedy += ". To continue without the image: requeen apply -exclude=" + RestoredSourceID(t.Step)
+		run.Diag.Remedy += ". To continue without the image: requeen apply " + cmdline.Exclude(RestoredSourceID(t.Step))
 	}
 	return err
 }
@@ -197,7 +198,7 @@ func (r *Runner) PrepareContainers(ctx context.Context) error {
 		return nil
 	}
 	err := containersNotReadyError(strings.Join(lacks, " "),
-		" To restore the rest, add: -exclude="+strings.Join(sources, ","), errNoImage)
+		" To restore the rest, add: "+cmdline.Exclude(sources...), errNoImage)
 	if r.Plan.Recovery != nil { // continuing would stop the whole swarm
 		return err
 	}

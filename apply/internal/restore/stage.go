@@ -113,7 +113,7 @@ func dataStagingFailedError(s document.Step, err error) error {
 			Summary: fmt.Sprintf("%s can't be restored on %s", id, s.Node),
 			Detail:  words.Sentence(err.Error()),
 			Remedy: "Once this is fixed, run requeen apply again. " +
-				"To restore without it, plan with -exclude=" + id + ".",
+				"To restore without it, plan with " + cmdline.Exclude(id) + ".",
 		}
 	}
 	d.Severity, d.Node = diag.Error, s.Node
@@ -212,8 +212,8 @@ func (t *task) stageImageOrNetwork(ctx context.Context) error {
 		})
 		if err := t.loadAndProtectImageOnNodes(ctx, t.runner.Applications.StageImage, stagedImageID); err != nil {
 			return stagingError(RestoredSourceID(s)+" can't be loaded",
-				"Fix that, then run the same command again. To continue without the image, add: -exclude="+
-					RestoredSourceID(s), err)
+				"Fix that, then run the same command again. To continue without the image, add: "+
+					cmdline.Exclude(RestoredSourceID(s)), err)
 		}
 	case s.Kind == document.CreateObjects && s.Objects.Kind == "network":
 		if err := t.runner.Objects.BringBack(ctx, ports.ObjectsBack{
@@ -266,10 +266,10 @@ func (r *Runner) pullImagesForRunningServices(ctx context.Context) error {
 			continue
 		}
 		remedy := fmt.Sprintf("Pull it on %s, after docker login if necessary, "+
-			"then run the same command again: docker pull %s", words.List(image.Nodes), image.Pull)
+			"then run the same command again: docker pull %s", words.List(image.Nodes), words.Argument(image.Pull))
 		if r.Plan.Rollback != nil && image.Pin != "" {
-			remedy += ". To keep the current image, add: -exclude=" + state.DataImage + "." +
-				state.DiscoveredSourceName(image.Reference, "")
+			remedy += ". To keep the current image, add: " +
+				cmdline.Exclude(state.DataImage+"."+state.DiscoveredSourceName(image.Reference, ""))
 		}
 		err := stagingError("The image of service "+image.Service+" can't be pulled", remedy, failed[0])
 		if err := r.OnStagingFailure(ctx, r.Plan.Steps[0], err, ServicePrefix+image.Service); err != nil {

@@ -249,8 +249,8 @@ func (t *task) requireApprovalForMissingFiles(loss string, replacesData bool) er
 	text := "The copy of " + source + " is incomplete. " + loss
 	refusal := diag.Diagnostic{Severity: diag.Error, Code: diag.IncompleteCopy, Node: t.Step.Node,
 		Summary: "An incomplete copy would replace " + source, Detail: words.Sentence(loss),
-		Remedy: "Use another backup. Or, to restore it without these files, repeat the command with -approve=" +
-			strings.Join(append(document.CodesNeedingApproval(t.Plan), diag.IncompleteCopy), ",")}
+		Remedy: "Use another backup. Or, to restore it without these files, repeat the command with " +
+			cmdline.Approve(append(document.CodesNeedingApproval(t.Plan), diag.IncompleteCopy)...)}
 	recorded := t.Journal.Complaints[t.Step.ID]
 	switch {
 	// an earlier attempt was allowed

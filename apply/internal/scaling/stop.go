@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -152,5 +153,6 @@ func describePreservedVolume(node string, v ports.AnonymousVolume, isRestored bo
 		until = "for at least a week"
 	}
 	return fmt.Sprintf("%s starts again with %[6]s at %[2]s. The old one, %[7]s, stays on %[3]s %[4]s. "+
-		"To get its files: docker cp %[5]s:%[2]s DIR", v.Service, v.Target, node, until, v.Keeper, next, v.Name)
+		"To get its files: docker cp %[5]s DIR",
+		v.Service, v.Target, node, until, words.Argument(v.Keeper+":"+v.Target), next, v.Name)
 }

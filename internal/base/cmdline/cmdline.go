@@ -15,7 +15,8 @@ func Flag(name string, values ...string) string {
 // Only returns the -only flag for parts of a backup.
 func Only(parts ...string) string { return Flag("only", parts...) }
 
+// Approve returns the -approve flag for codes, each of which may be followed by a colon and its subject.
+func Approve(codes ...string) string { return Flag("approve", codes...) }
+
 // Exclude returns the -exclude flag for parts of a backup.
 func Exclude(parts ...string) string { return Flag("exclude", parts...) }
-
-

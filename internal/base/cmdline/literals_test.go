@@ -18,6 +18,8 @@ var (
 	// manual matches the files with the help and the explanations of codes, whose examples are fixed texts.
 	manual      = regexp.MustCompile(`^internal/(cli/(cmd_\w+|args_command)|base/diag/codes)\.go$`)
 	restoreFlag = regexp.MustCompile(`\B-restore=`)
+	// filledInFlag matches prose with a flag whose value is appended or formatted, and so may lack its quotes.
+	filledInFlag = regexp.MustCompile(`[ (]-(only|exclude|files|approve|onto|target|chdir|as-of)=([a-z]+\.)?(%|$)`)
 	// filledInRestore matches a -restore flag whose value is appended or formatted.
 	filledInRestore = regexp.MustCompile(`-restore=(%|$)`)
 )
@@ -27,6 +29,14 @@ func TestOnlyThisPackageWritesARestoreCommand(t *testing.T) {
 		isExample := manual.MatchString(at.Filename) && !filledInRestore.MatchString(text)
 		if restoreFlag.MatchString(text) && !isExample {
 			t.Errorf("%s: %q: use cmdline.Restore", at, text)
+		}
+	})
+}
+
+func TestOnlyThisPackageFillsANameIntoAFlag(t *testing.T) {
+	forEachProductLiteral(t, func(at token.Position, text string) {
+		if filledInFlag.MatchString(text) {
+			t.Errorf("%s: %q: use cmdline.Flag", at, text)
 		}
 	})
 }

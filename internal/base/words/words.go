@@ -91,6 +91,14 @@ func Argument(s string) string {
 	if plain {
 		return s
 	}
+	return SingleQuoted(s)
+}
+
+// Arguments joins texts as words of a shell's command line.
+func Arguments(list []string) string { return strings.Join(lists.Map(list, Argument), " ") }
+
+// SingleQuoted is Argument with quotes even where a shell needs none.
+func SingleQuoted(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 

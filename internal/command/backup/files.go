@@ -182,7 +182,7 @@ func (p *picks) missed(id, source string) error {
 	return diag.Diagnostic{Severity: diag.Error, Summary: "No file in " + source + " matches " + words.List(none),
 		Detail: "All its files in backup " + id + " were searched.",
 		Remedy: fmt.Sprintf("list the files: requeen backup files %s %s. "+
-			"To search all backups: requeen backup find NAME", id, source)}
+			"To search all backups: requeen backup find NAME", id, words.Argument(source))}
 }
 
 func (s *Commands) listEntry(e archive.Entry) error {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/atomicfile"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -124,7 +125,7 @@ func (s *Commands) showNextAfterGet(opts GetOptions, files []string) {
 	if len(opts.Hosts) > 0 {
 		next = "apply" + flags + "    # shows the recovery, and asks before it changes anything"
 	}
-	next = "requeen -chdir=" + opts.Out + " " + next
+	next = "requeen " + cmdline.Flag("chdir", opts.Out) + " " + next
 	if s.SuggestedAsOfCommand() != "" {
 		s.PrintfUnlessJSON("Backups were lost, so an intruder may have made this one. Only if there was no break-in: %s\n", next)
 		next = s.SuggestedAsOfCommand()

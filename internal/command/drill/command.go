@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -138,7 +139,7 @@ func (s *Driller) printResult(p DrillLine) (status error) {
 	text = strings.Join(append([]string{text}, p.Log...), "\n  ")
 	if p.Result == state.ProofFailed {
 		text += "\nIf it fails in production too, repair it there and make a new backup.\nTo try an older backup:\n" +
-			"  requeen backup drill ID -only=application." + p.Application
+			"  requeen backup drill ID " + cmdline.Only("application."+p.Application)
 	}
 	if len(p.Ports) > 0 {
 		text += "\n\nThe test copy runs until you press Ctrl-C. Any changes to it will be discarded."

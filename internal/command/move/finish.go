@@ -134,7 +134,7 @@ func (c *cutOverRun) describeOutcome(m *state.Move, newView *clusterView) (text 
 		if len(c.approvedPlan.Move.SetAside) > 0 {
 			add(document.TaskOptional,
 				fmt.Sprintf("Delete the data that was set aside on %s once you trust the move", old),
-				"requeen host cleanup -without-copy "+strings.Join(m.Origins(), " "))
+				"requeen host cleanup -without-copy "+words.Arguments(m.Origins()))
 		}
 		if seen := newView.lastObservation(); seen != nil && len(cluster.Differences(newView.Config(), seen)) > 0 {
 			add(document.TaskRequired, "Apply the node changes that were postponed during the move", "requeen apply")

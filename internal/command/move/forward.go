@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -71,13 +72,13 @@ func (c *cutOverRun) CatchUp(ctx context.Context) (*state.Move, error) {
 		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved,
 			Summary: "Services would lose placement constraints",
 			Detail:  "The warnings above name them. Nothing was stopped.",
-			Remedy:  "To move anyway, add: -approve=" + diag.ConstraintDropped}
+			Remedy:  "To move anyway, add: " + cmdline.Approve(diag.ConstraintDropped)}
 	}
 	if lacksApproval(diag.LinkMoved) {
 		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved,
 			Summary: "The move would replace data behind symbolic links that differ from those on the old hosts",
 			Detail:  "The warnings above name them. Nothing was stopped.",
-			Remedy:  "To move anyway, add: -approve=" + diag.LinkMoved}
+			Remedy:  "To move anyway, add: " + cmdline.Approve(diag.LinkMoved)}
 	}
 	if m, err = c.replanApprovedMove(ctx); err != nil { // the copy may have taken hours
 		return nil, err

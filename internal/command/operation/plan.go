@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/schedulespec"
 	"github.com/requeen/requeen/internal/command/operation/workflow"
@@ -250,6 +251,6 @@ func (c *Commands) SaveObservation(ctx context.Context, file string) error {
 	drift := plan.FindDrift(ws.Config(), st, st.ObservedAt)
 	fmt.Fprintf(ws.Out, "Cluster %s is %s. %s\n", drift.Cluster, drift.Condition.Name, drift.Condition.Reason)
 	terminal.ScreenOf(ws.Out).Unseen(drift.Unseen)
-	fmt.Fprintf(ws.Out, "Saved in %s. To plan from it: requeen plan -state %s\n", file, file)
+	fmt.Fprintf(ws.Out, "Saved in %s. To plan from it: requeen plan -state %s\n", file, words.Argument(file))
 	return planErr
 }

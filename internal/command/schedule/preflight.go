@@ -180,7 +180,7 @@ func sftpKeySetupRemedy(s *schema.Schedule, address, givenDir string) string {
 	}
 	before, key := " If root has no key, make one first: ssh-keygen -t ed25519 -N ''.", ""
 	if s.Authorize {
-		before, key = "", "-i "+filepath.Join(filepath.Dir(givenDir), "ssh", "key.pub")+" "
+		before, key = "", "-i "+words.Argument(filepath.Join(filepath.Dir(givenDir), "ssh", "key.pub"))+" "
 	}
 	return fmt.Sprintf("Root on %s needs its own login to that server.%s If the URL names an alias, "+
 		"define it in /root/.ssh/config on that host. "+

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
@@ -110,7 +111,7 @@ func (v planView) conditions() layout.Block {
 		result = v.expectedResultParagraph()
 	}
 	if len(v.approvals) > 0 {
-		how := "Confirm it when apply asks, or pass its digest or -approve=" + strings.Join(v.approvals, ",")
+		how := "Confirm it when apply asks, or pass its digest or " + cmdline.Approve(v.approvals...)
 		if v.isApprovedByReview {
 			how = "Approving " + words.List(v.approvals) + " is part of this review."
 		}

@@ -9,6 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
@@ -71,7 +72,7 @@ func Typed(dir, command string) string {
 	if dir == "" {
 		return "requeen " + command
 	}
-	return "requeen -chdir=" + words.Argument(plain(dir)) + " " + command
+	return "requeen " + cmdline.Flag("chdir", plain(dir)) + " " + command
 }
 
 // marked is a name for an HTML comment, which it can't end.

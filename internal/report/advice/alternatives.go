@@ -56,11 +56,11 @@ func (c *RestoreCommandChecker) findAcceptedExcludeFlag(r restoreRequest, u *clu
 		if match == nil {
 			break
 		}
-		excluded = append(excluded, strings.Split(match[1], ",")...)
+		excluded = append(excluded, strings.Split(shellUnquoter.Replace(match[1]), ",")...)
 		reduced := r
 		reduced.exclude = slices.Concat(r.exclude, excluded)
 		if u = c.planOrReuseRefusal(reduced); u == nil {
-			return words.Argument("-exclude=" + strings.Join(excluded, ",")), true
+			return cmdline.Exclude(excluded...), true
 		}
 	}
 	return "", false

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -95,7 +96,7 @@ func (j *judge) stored(b *Backup, newest *state.Backup) {
 		case s.Backup != b.Name || s.Kind != state.KindRegular:
 			continue
 		case len(s.Suspect) > 0:
-			severity, remedy := NeedsHand, "Inspect it: requeen backup show "+s.ID+". If it failed a drill, make a new backup: requeen apply -backup. If you emptied the swarm on purpose, confirm that once: requeen apply -backup -approve="+diag.SuspectBackup
+			severity, remedy := NeedsHand, "Inspect it: requeen backup show "+s.ID+". If it failed a drill, make a new backup: requeen apply -backup. If you emptied the swarm on purpose, confirm that once: requeen apply -backup "+cmdline.Approve(diag.SuspectBackup)
 			if newest != nil && newest.TakenAt.After(s.TakenAt) {
 				severity, remedy = Note, "To inspect it: requeen backup show "+s.ID
 			}

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // usual are where a swarm directory lies in a directory that somebody names.
@@ -125,7 +127,7 @@ func locate(ctx context.Context, from string) (string, error) {
 	if len(list) > 1 {
 		return "", refuse(fmt.Sprintf("%s holds %d swarm directories", from, len(list)),
 			"They are: "+strings.Join(list[:min(len(list), 10)], ", ")+".",
-			"choose one: requeen backup import "+list[len(list)-1])
+			"choose one: requeen backup import "+words.Argument(list[len(list)-1]))
 	}
 	return list[0], nil
 }

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/requeen/requeen/internal/base/words"
 )
 
 // found gives the one swarm directory that was taken, else says why there is none, or which
@@ -79,9 +81,10 @@ func (c *collector) nothing() error {
 // unpacks is what to type to get at an archive that was found.
 func (c *collector) unpacks() string {
 	if c.from != "" {
-		return fmt.Sprintf("requeen backup import '%s'", filepath.Join(c.from, c.packed))
+		return "requeen backup import " + words.SingleQuoted(filepath.Join(c.from, c.packed))
 	}
-	return fmt.Sprintf("tar xOf FILE --wildcards '*%s' | requeen backup import -", asPattern.Replace(path.Base(c.packed)))
+	return fmt.Sprintf("tar xOf FILE --wildcards %s | requeen backup import -",
+		words.SingleQuoted("*"+asPattern.Replace(path.Base(c.packed))))
 }
 
 // asPattern writes a name such as swarm[1].tar as a pattern that fits it alone.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -37,7 +38,7 @@ func (j *judge) markIfWithoutData(f *Finding, a *state.Application, debt *state.
 	f.State, f.Lack = WithoutData, ""
 	f.withoutDataText, f.Copies, f.Remedy = misplaced.Text, misplaced.CopiesDescription, misplaced.Remedy
 	codes := lists.Map(f.Data, func(id string) string { return diag.DataLeftBehind + ":" + id })
-	f.GiveUp = "requeen apply -approve=" + words.Argument(strings.Join(codes, ","))
+	f.GiveUp = "requeen apply " + cmdline.Approve(codes...)
 	switch f.DirectoryFault = misplaced.DirectoryFault; {
 	case misplaced.IsDataMovedByHand: // the other remedies would discard the service's newer writes
 		f.Remedy, f.GiveUp = strings.TrimSpace("If you moved the data yourself: "+f.GiveUp+"\n"+f.Remedy), ""

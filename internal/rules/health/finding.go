@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
@@ -255,5 +256,5 @@ func (f *Finding) markIfDiffersFromBackup(debt *state.Debt) {
 
 // dismissCheckCommand returns the requeen command that dismisses a pending check.
 func dismissCheckCommand(debt *state.Debt) string {
-	return "requeen apply -approve=" + words.Argument(diag.ServicesDown+":"+debt.ID())
+	return "requeen apply " + cmdline.Approve(diag.ServicesDown+":"+debt.ID())
 }

@@ -76,7 +76,8 @@ func ReplaceNodeConstraintRemedy(st *state.State, service string, pins []string,
 		return "Find the ID of its node with docker node ls, because no other node has its data. Then, on a manager: " +
 			command + "node.id==ID " + service
 	}
-	return "To update the constraint to the current node, on a manager: " + command + st.Tie(n) + " " + service
+	return "To update the constraint to the current node, on a manager: " + command +
+		words.Argument(st.Tie(n)) + " " + service
 }
 
 func constraintRemovalFlags(constraints []string) string {

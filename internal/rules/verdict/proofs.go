@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -145,8 +146,8 @@ func (j *judge) checkDrills() {
 			a.Drills.HasFailed = r.last.Result == state.ProofFailed && !isDrillExcluded(j.Cluster.Declared, name)
 			if cause := r.alarmReason(); cause != "" && !isDrillExcluded(j.Cluster.Declared, name) {
 				remedy := "If it can't run in isolation, list it in drill { exclude }. " +
-					"To see its log, or to test it after a fix and a new backup: requeen backup drill -only=" +
-					words.Argument("application."+name)
+					"To see its log, or to test it after a fix and a new backup: requeen backup drill " +
+					cmdline.Only("application."+name)
 				j.flaws = append(j.flaws, Flaw{
 					Kind: FailedDrill, State: AtRisk, Applications: []string{name}, Sources: []string{"application." + name},
 					BackupBlockName: n.Block.Name, Code: diag.DrillFailed, causeTemplate: cause, remedy: remedy,

@@ -391,5 +391,5 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 	if advice := state.DeclareDisposableAdvice(d.ID()); advice != "" && len(d.OtherApplications)+len(d.Instances) == 0 {
 		restore += ". " + advice
 	}
-	return restore + ". If it was on purpose: requeen apply -backup -approve=" + words.Argument(diag.DataShrunk+":"+d.ID())
+	return restore + ". If it was on purpose: requeen apply -backup " + cmdline.Approve(diag.DataShrunk+":"+d.ID())
 }

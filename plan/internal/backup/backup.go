@@ -360,7 +360,8 @@ func (p *Planner) unmetForStaleSource(n *cluster.Need, s cluster.Coverage) clust
 	}
 	u.Reason += fmt.Sprintf(" It could not be read when backup %s was made. The next backup tries again.", n.Newest.ID)
 	u.Remedy = fmt.Sprintf("The output of that run says why. "+
-		"Fix it, then try again now: requeen apply -backup -target=%s%s", draft.BackupTargetPrefix, n.Block.Name)
+		"Fix it, then try again now: requeen apply -backup %s",
+		cmdline.Flag("target", draft.BackupTargetPrefix+n.Block.Name))
 	return u
 }
 

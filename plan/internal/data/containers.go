@@ -146,8 +146,8 @@ func (p *ContainerChooser) sharedNetworkNamespaceRefusal(r *Restore) *cluster.Un
 					Reason: fmt.Sprintf("Container %s shares the network of container %s, "+
 						"and could not start after %[2]s is replaced.", o.Name, c.BackupRecord.Name),
 					Remedy: fmt.Sprintf("Stop that container, and recreate it afterwards. "+
-						"Or, if it was recreated together with %s, add: -only=application.%s", c.BackupRecord.Name,
-						o.Application()),
+						"Or, if it was recreated together with %s, add: %s", c.BackupRecord.Name,
+						cmdline.Only("application."+o.Application())),
 				}
 			}
 		}

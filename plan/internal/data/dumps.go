@@ -144,7 +144,7 @@ func (p *Planner) addRestoreDumpStep(r Restore, d RestoredSource) {
 	isLost := r.Purpose == PurposeRecovery && p.Cluster.Locator.DumpedFilesPresence(d.BackupRecord) == state.Absent
 	isNew := !r.ReplacesExistingData || d.OnlyIfMissing || isLost
 	risk, current := document.Destructive, "The current data is dumped to a file on "+d.Destination.Node+" first"
-	remedy := "To keep the current data, plan with -exclude=" + d.BackupRecord.ID() + "."
+	remedy := "To keep the current data, plan with " + cmdline.Exclude(d.BackupRecord.ID()) + "."
 	switch was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, r.ID, d.BackupRecord.ID()); {
 	case was != nil && was.Phase == state.RestoreDone:
 		isNew, risk, current = true, document.Safe, "This was done before the interruption, and is not done again"

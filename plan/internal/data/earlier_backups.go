@@ -192,7 +192,7 @@ func (p *DestinationResolver) TakeOverInterruptedRestores(goal cluster.Goal, r *
 		parts := p.pendingPartIDsOfApplications(former, own)
 		isOwnPart := func(source string) bool { return slices.Contains(parts, source) }
 		if needed := lists.Filter(left, isOwnPart); len(needed) > 0 {
-			without, finish := "-exclude="+needed[0], "Finish that restore first (requeen plan without -restore), or restore"
+			without, finish := cmdline.Exclude(needed[0]), "Finish that restore first (requeen plan without -restore), or restore"
 			if former.WasMissing(needed[0]) {
 				without = selection.GiveUpFlags(needed[:1])
 			}
@@ -205,7 +205,8 @@ func (p *DestinationResolver) TakeOverInterruptedRestores(goal cluster.Goal, r *
 				Reason: fmt.Sprintf("An interrupted restore has not yet restored %s from backup %s. "+
 					"This restore would start %s without that data.", needed[0], former.Backup,
 					cmp.Or(DescribePendingRestoreServices(former), "its services")),
-				Remedy: fmt.Sprintf("%s %s too (-only=%[2]s), or go on without it (%s).", finish, needed[0], without),
+				Remedy: fmt.Sprintf("%s %s too (%s), or go on without it (%s).",
+					finish, needed[0], cmdline.Only(needed[0]), without),
 			}
 		}
 		if r.PartsTakenOverByRestoreID == nil {

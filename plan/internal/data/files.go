@@ -119,7 +119,7 @@ func (f individualFilesRestore) fullRestoreCommand() string {
 }
 
 func (f individualFilesRestore) extractFilesCommand() string {
-	return "requeen backup files -out found -- " + f.backup.ID + " " + f.source.ID() + " " +
+	return "requeen backup files -out found -- " + f.backup.ID + " " + words.Argument(f.source.ID()) + " " +
 		strings.Join(lists.Map(f.relativePaths, words.Argument), " ")
 }
 
@@ -192,7 +192,7 @@ func (f individualFilesRestore) requestedFilesRefusal(c *state.ChosenFiles) *clu
 			"Backup %s has no %s in %s. -files takes full paths relative to the volume or directory, without wildcards",
 			f.backup.ID, quotedPathList(c.Missing), f.source.ID())
 	case c.Link != "":
-		return f.refuse(diag.FilesUnfit, "Add: "+words.Argument("-files="+c.LinkTarget),
+		return f.refuse(diag.FilesUnfit, "Add: "+cmdline.Flag("files", c.LinkTarget),
 			"%q is a hard link. The backup stores its content only under the name %q", c.Link, c.LinkTarget)
 	}
 	return nil

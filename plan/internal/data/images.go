@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -13,7 +14,6 @@ import (
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // imageLoadStallTimeout is how long loading an image may go without progress. Docker reports nothing while it unpacks an
@@ -494,7 +494,7 @@ func (p *ImageChooser) RefuseUnavailableImages(goal cluster.Goal) *cluster.Unmet
 	remedy := diag.Remedy(diag.ImageGone)
 	if p.Plan.Move == nil {
 		remedy = "Push the image to its registry again, or name another backup. " +
-			"To run the current image with the restored data, add" + selection.FormatListFlag("exclude", parts)
+			"To run the current image with the restored data, add " + cmdline.Exclude(parts...)
 	}
 	return &cluster.Unmet{Code: diag.ImageGone, About: goal, Reason: strings.Join(reasons, " "), Remedy: remedy}
 }
@@ -509,8 +509,8 @@ func (p *ImageChooser) warnOfUnavailableContainerImage(b *state.Backup, c Contai
 			Code: diag.ServiceWontRun,
 			Text: fmt.Sprintf("Container %s can't be recreated: the image that it ran (%s) is not in the backup, "+
 				"on %s or in a registry.", c.BackupRecord.Name, c.BackupRecord.Image, c.Node.Declared.Name),
-			Remedy: "Load that image on the node, or name another backup. To restore the rest, add" +
-				selection.FormatListFlag("exclude", []string{work.Source}),
+			Remedy: "Load that image on the node, or name another backup. To restore the rest, add " +
+				cmdline.Exclude(work.Source),
 		})
 	}
 }

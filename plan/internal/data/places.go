@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -267,7 +268,7 @@ func (p *DestinationResolver) mergeRefusals(b *state.Backup, list []sourceRefusa
 	if leavesSomething := len(p.In.Only) == 0 || slices.ContainsFunc(p.In.Only, isOther); leavesSomething {
 		without := words.Plural(len(list), "it (its", "them (their")
 		remedies = append(remedies, "To continue without "+without+
-			" services then keep the current data, or stay stopped if there is none):"+selection.FormatListFlag("exclude", ids))
+			" services then keep the current data, or stay stopped if there is none): "+cmdline.Exclude(ids...))
 	}
 	return &cluster.Unmet{
 		Code:   list[0].code,

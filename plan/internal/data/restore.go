@@ -128,7 +128,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 		links.TargetNeedingApproval = nil // Nothing is replaced a second time.
 	}
 	p.allowChangedSymlinks(id, d.BackupRecord, links,
-		"To leave that path unchanged, add: "+words.Argument("-exclude="+d.BackupRecord.ID()))
+		"To leave that path unchanged, add: "+cmdline.Exclude(d.BackupRecord.ID()))
 	p.warnOfFlawedCopy(id, r, d.BackupRecord)
 	p.warnOfDatabaseOmissions(r, d.BackupRecord)
 	p.warnOfUnsafeStores(d.BackupRecord)
@@ -385,7 +385,7 @@ func (p *Planner) StartOnNodeRemedy(n *cluster.Node, excluding []string, service
 	for _, c := range excluding {
 		text += " --constraint-rm " + words.Argument(c)
 	}
-	text += " --constraint-add " + p.Cluster.Observed.Tie(on)
+	text += " --constraint-add " + words.Argument(p.Cluster.Observed.Tie(on))
 	if scaled {
 		text += " --replicas 1"
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -112,7 +113,7 @@ func (p *Planner) dataRemedy(r forecast.Result) string {
 			"or set max_replicas_per_node so that no other node can take a replica."
 	}
 	command := strings.Replace(p.repeatCommand(), "apply", "plan", 1)
-	return remedy + " To go on without the data: " + command + " -exclude=" + words.Argument(strings.Join(r.Data, ","))
+	return remedy + " To go on without the data: " + command + " " + cmdline.Exclude(r.Data...)
 }
 
 // findAwaited selects the services and containers that must run again after the node's restart, given the services

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -59,9 +60,9 @@ func (p *Planner) reportLeftOut() {
 	if p.ownHost == "" {
 		return
 	}
-	request := "apply -target=" + p.ownHost
+	request := "apply " + cmdline.Flag("target", p.ownHost)
 	if p.In.Maintenance.Reboot != "" {
-		request = "apply -reboot -target=" + p.ownHost
+		request = "apply -reboot " + cmdline.Flag("target", p.ownHost)
 	}
 	p.AddUnmetGoal(cluster.Unmet{
 		Code:   diag.MaintenanceRefused,
@@ -92,7 +93,7 @@ func (p *Planner) reportUnknownRebootNeeds() {
 	}
 	names, command := words.Some(p.unknownNeed), "requeen apply -reboot"
 	for _, name := range p.unknownNeed {
-		command += " -target=" + words.Argument(name)
+		command += " " + cmdline.Flag("target", name)
 	}
 	p.AddUnmetGoal(cluster.Unmet{
 		Code:  diag.RebootNeedUnknown,
@@ -172,7 +173,7 @@ func (p *Planner) commandFor(targets []string) string {
 		command += " -reboot=" + string(mode)
 	}
 	for _, target := range targets {
-		command += " -target=" + words.Argument(target)
+		command += " " + cmdline.Flag("target", target)
 	}
 	return command
 }

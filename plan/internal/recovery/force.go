@@ -197,7 +197,8 @@ func (p *forceNewClusterStrategy) heldSurvivor(n *cluster.Node) bool {
 	if id == "" || p.Cluster.Recoveries.Interrupted()[id] && (n.Phase(id) != state.RecoveryFenced || p.Cluster.Recoveries.HasEvidenceOfInterruption(id)) {
 		return false
 	}
-	remedy := fmt.Sprintf("Let its engine start again, then plan again. On %s: rm %s", n.Declared.Name, strings.Join(n.Host.Service.Holds, " "))
+	remedy := fmt.Sprintf("Let its engine start again, then plan again. On %s: rm %s", n.Declared.Name,
+		words.Arguments(n.Host.Service.Holds))
 	if first := p.remedyToRuleOutNewerCluster(n); first != "" {
 		remedy = words.Capital(first) + ". Then plan again."
 	}

@@ -112,8 +112,8 @@ func (p *restoring) unmetForUnsupportedPlatforms(c *lineage.Candidate) (lacks []
 		Reason: fmt.Sprintf("%s %s for %s, but the hosts are %s.",
 			words.Few(ids, 8), words.Plural(len(ids), "is", "are"), words.List(platforms), words.List(systems)),
 		Remedy: "Use hosts of the old architecture. Or exclude the stored images, " +
-			"and rebuild the ones that are in no registry on the new hosts: requeen apply" +
-			selection.FormatListFlag("exclude", ids),
+			"and rebuild the ones that are in no registry on the new hosts: requeen apply " +
+			cmdline.Exclude(ids...),
 	})
 }
 

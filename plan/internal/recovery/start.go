@@ -54,7 +54,7 @@ func (p *startManagersStrategy) mayHaveJoined(lack int) {
 				"and nobody copied it to the host, someone joined %s after that recovery. If not, "+
 				"the state is older than the recovery, and the engine may start only if the new cluster is gone "+
 				"for good. To let it start, type this on %[1]s, and then plan again: rm %[5]s",
-				name, words.Argument(n.Host.SwarmDir.Path), n.Host.Service.Holds[0], name, strings.Join(n.Host.Service.Holds, " ")))
+				name, words.Argument(n.Host.SwarmDir.Path), n.Host.Service.Holds[0], name, words.Arguments(n.Host.Service.Holds)))
 	}
 }
 

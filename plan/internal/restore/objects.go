@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -106,7 +107,7 @@ func (b objectChoice) take(s state.Spec, as, by string) {
 	}
 	there := selection.CollidingLiveObject(b.parts.Live, s, name)
 	if why := s.Fields["unreadable"].Value; why != "" {
-		b.refuse(s, "Leave it out: -exclude="+s.Part()+".", "The backup's entry for the service can't be read: %s", words.Clause(why))
+		b.refuse(s, "Leave it out: "+cmdline.Exclude(s.Part())+".", "The backup's entry for the service can't be read: %s", words.Clause(why))
 		return
 	}
 	if s.Kind == "service" && !b.withData && b.waitsForData(s.Name) {
@@ -116,7 +117,7 @@ func (b objectChoice) take(s state.Spec, as, by string) {
 	}
 	if there == nil {
 		if i := slices.IndexFunc(b.parts.Live, func(o state.Spec) bool { return o.Kind == s.Kind && strings.EqualFold(o.Name, name) }); i >= 0 {
-			b.refuse(s, "Remove the existing object, or leave out the one from the backup: -exclude="+s.Part()+".",
+			b.refuse(s, "Remove the existing object, or leave out the one from the backup: "+cmdline.Exclude(s.Part())+".",
 				"The swarm already has the %s %s, so it can't also have %s: names must differ in more "+
 					"than upper and lower case", s.Kind, b.parts.Live[i].Name, name)
 			return
@@ -137,11 +138,12 @@ func (b objectChoice) take(s state.Spec, as, by string) {
 		b.warnOfDifferingNetwork(*there, slices.Concat(changes, subnets))
 	case s.Kind == "network" && len(changes) > 0:
 		b.stay = append(b.stay, there.Part())
-		b.refuse(s, fmt.Sprintf("Leave it as it is (-exclude=%s). Or remove it once nothing uses it (docker network rm %s), then plan again.", s.Part(), s.Name),
+		b.refuse(s, fmt.Sprintf("Leave it as it is (%s). Or remove it once nothing uses it (docker network rm %s), "+
+			"then plan again.", cmdline.Exclude(s.Part()), words.Argument(s.Name)),
 			"Network %s already exists and differs from the one in the backup (%s). An existing network can't be changed%s", s.Name, describeNetworkDifferences(slices.Concat(changes, subnets)), inUse(b.users(there.Part())))
 	case len(changes) == 0:
 	case s.Kind == "service" && there.Fields["mode"] != s.Fields["mode"]:
-		b.refuse(s, "Remove it (docker service rm "+name+") and plan again, or leave it out: -exclude="+s.Part()+".",
+		b.refuse(s, "Remove it (docker service rm "+name+") and plan again, or leave it out: "+cmdline.Exclude(s.Part())+".",
 			"Service %s is %s now and was %s in the backup, and the mode of a service can't be changed", name, there.Fields["mode"].Value, s.Fields["mode"].Value)
 	case s.Kind == "service":
 		if there.Fields["replicas"].Value == "0" || b.restoreUnpinsFromVolumeNode(*there, s) {
@@ -151,7 +153,8 @@ func (b objectChoice) take(s state.Spec, as, by string) {
 		b.bringAlong(s)
 	case by != "" || !b.named(s): // see reportOtherValues
 	default:
-		b.refuse(s, fmt.Sprintf("To restore the old one under another name: -only=%s=%s_old. Then point the service to it.", s.Part(), name),
+		b.refuse(s, fmt.Sprintf("To restore the old one under another name: %s. Then point the service to it.",
+			cmdline.Only(s.Part()+"="+name+"_old")),
 			"A %s %s already exists with another value, and a %s can't be changed%s", s.Kind, name, s.Kind, inUse(b.users(s.Kind+"."+name)))
 	}
 }
@@ -188,12 +191,12 @@ func (b objectChoice) bringAlong(s state.Spec) {
 		held, there := selection.FindObjectByPartName(b.parts.Held, need), selection.FindObjectByPartName(b.parts.Live, need)
 		switch {
 		case held != nil && selection.IsObjectExcluded(b.In.Exclude, *held) && selection.CollidingLiveObject(b.parts.Live, *held, held.Name) == nil:
-			b.refuse(s, "Create an object with that name first, or leave the service out too: -exclude="+s.Part(),
+			b.refuse(s, "Create an object with that name first, or leave the service out too: "+cmdline.Exclude(s.Part()),
 				"Service %s needs %s, which -exclude leaves out and the swarm does not have", s.Name, need)
 		case held != nil:
 			b.take(*held, "", s.Name)
 		case there == nil:
-			b.refuse(s, "Create it first, or leave the service out: -exclude="+s.Part(), "Service %s needs %s, which neither the backup nor the swarm has", s.Name, need)
+			b.refuse(s, "Create it first, or leave the service out: "+cmdline.Exclude(s.Part()), "Service %s needs %s, which neither the backup nor the swarm has", s.Name, need)
 		}
 	}
 	if s.Reverted {

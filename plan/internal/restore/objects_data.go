@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -130,7 +131,7 @@ func (b objectData) missingSourceIDsToRestore() (ids []string) {
 			Code: diag.NodeNotChecked,
 			Text: fmt.Sprintf("%s could not be checked, and %s not restored.", words.Few(unchecked, 8),
 				words.Plural(len(unchecked), "is", "are")),
-			Remedy: "To restore a part that is missing, name it: -only=" + unchecked[0],
+			Remedy: "To restore a part that is missing, name it: " + cmdline.Only(unchecked[0]),
 		})
 	}
 	return ids

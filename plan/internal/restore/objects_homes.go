@@ -294,7 +294,7 @@ func (b objectData) refuseIfDataNodeInactive(r data.Restore) {
 		}
 		if needsNewTask := home.Down() || mayRestart || !b.updateKeepsRunningTasks(o); needsNewTask {
 			b.refuse(o.Spec, "Make that node ready and active first, or replace it if it is lost. "+
-				"To restore everything else: -exclude="+o.Part(),
+				"To restore everything else: "+cmdline.Exclude(o.Part()),
 				"The data of service %s is on %s, which does not accept tasks now", o.Name, home.Hostname)
 		}
 	}
@@ -326,7 +326,7 @@ func (b objectData) refuseIfDataNodeLost(r data.Restore) {
 			hasOnlyLostHosts := len(h.Hosts) > 0 && lists.Count(h.Hosts, isLost) == len(h.Hosts) && len(h.Others) == 0
 			if isNeeded && hasOnlyLostHosts && !isRestored && !b.refused {
 				b.refuse(o.Spec, "Restore that data from another backup first. To abandon the data and start "+
-					"the service empty: requeen apply -approve="+words.Argument(diag.DataLeftBehind+":"+h.ID),
+					"the service empty: requeen apply "+cmdline.Approve(diag.DataLeftBehind+":"+h.ID),
 					"Service %s would start without %s, which was on the lost node %s and is not in this backup",
 					o.Name, h.ID, h.Hosts[0].Name)
 			}
@@ -351,7 +351,7 @@ func (b objectData) refuseIfExcludedDataMissing(r data.Restore) {
 				continue
 			}
 			b.refuse(o.Spec, "To start it without that data, apply with "+selection.ApproveLossFlag([]string{held.ID()})+
-				". To restore everything else: -exclude="+o.Part(),
+				". To restore everything else: "+cmdline.Exclude(o.Part()),
 				"Service %s would start without %s, which is excluded and is missing", o.Name, held.ID())
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -189,7 +190,7 @@ func (b objectChoice) warnOfDifferingNetwork(live state.Spec, changes []specdiff
 		b.AddHazard(diag.NotAsItWas, 0, "", "%s", text)
 		return
 	}
-	b.reportMissing(text, "Unless you want to keep the current network (-exclude="+live.Part()+
+	b.reportMissing(text, "Unless you want to keep the current network ("+cmdline.Exclude(live.Part())+
 		"), remove the network and its services, and repeat the restore.")
 }
 
@@ -203,7 +204,8 @@ func (b objectChoice) prepareOrRefuseNetwork(o *objectMade) bool {
 		}
 		if slices.Contains(n.Networks, o.Name) {
 			b.refuse(o.Spec,
-				fmt.Sprintf("Remove the local network on %s (docker network rm %s), then plan again.", n.Name, o.Name),
+				fmt.Sprintf("Remove the local network on %s (docker network rm %s), then plan again.",
+					n.Name, words.Argument(o.Name)),
 				"%s has a local network named %s, so the swarm can't have a network with that name", n.Name, o.Name)
 			return false
 		}
@@ -211,14 +213,15 @@ func (b objectChoice) prepareOrRefuseNetwork(o *objectMade) bool {
 		if len(n.Drivers) > 0 &&
 			!slices.ContainsFunc(o.Drivers, func(d string) bool { return slices.Contains(n.Drivers, d) }) {
 			b.refuse(o.Spec,
-				"Install the driver on every node first (docker plugin install), or leave the network out: -exclude="+
-					o.Part(),
+				"Install the driver on every node first (docker plugin install), or leave the network out: "+
+					cmdline.Exclude(o.Part()),
 				"Network %s needs the network driver %s, which %s does not have", o.Name, driver, n.Name)
 			return false
 		}
 		if from := o.Fields["config-from"].Value; from != "" && !slices.Contains(n.Networks, from) {
 			b.refuse(o.Spec, fmt.Sprintf("Create the config-only network on every node first: "+
-				"docker network create --config-only … %s. Or leave the network out: -exclude=%s", from, o.Part()),
+				"docker network create --config-only … %s. Or leave the network out: %s",
+				words.Argument(from), cmdline.Exclude(o.Part())),
 				"Network %s takes its settings from the config-only network %s, which %s does not have",
 				o.Name, from, n.Name)
 			return false

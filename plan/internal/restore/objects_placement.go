@@ -52,7 +52,7 @@ func (b objectChoice) refuseStartWithEmptyVolume(s state.Spec) {
 			continue
 		}
 		if why, remedy := b.whyVolumeNodeIsUnavailable(s, d); why != "" {
-			b.refuse(s, remedy+". To restore everything else: -exclude="+s.Part(),
+			b.refuse(s, remedy+". To restore everything else: "+cmdline.Exclude(s.Part()),
 				"Service %s could start with an empty volume on another node: "+
 					"%s is on %s, which %s, and a backup has its data", s.Name, d.Volume, d.Node, why)
 		} else if n != nil && n.PresenceOf(d, state.BackupData{}) == state.Absent && !b.from.Backup.HoldsAny(d.ID()) {
@@ -139,7 +139,7 @@ func (b objectWriter) warnIfNotConstrainedToVolume(o objectMade) {
 		if b.mayStartAwayFromVolume(s, d) {
 			remedy := fmt.Sprintf("If that happens, constrain the service to that node: "+
 				"docker service update --constraint-add %s %s",
-				b.Cluster.Observed.Tie(n.Entry), s.Name)
+				words.Argument(b.Cluster.Observed.Tie(n.Entry)), s.Name)
 			if slices.ContainsFunc(volumes, func(o *cluster.Source) bool { return o.Node != d.Node }) {
 				remedy = "Don't constrain the service to one node, because its volumes are on several nodes. " +
 					"To see where its tasks run: docker service ps " + s.Name
@@ -240,8 +240,8 @@ func (b objectChoice) warnIfConstraintHasStaleNodeID(s state.Spec, constraint st
 		Text: fmt.Sprintf("Service %s %s: its constraint %s refers to %s, which got a new ID when it rejoined the swarm.",
 			s.Name, text, constraint, now[0].Name),
 		Remedy: fmt.Sprintf("Once the service exists: "+
-			"docker service update --constraint-rm '%s' --constraint-add 'node.id%s%s' %s",
-			constraint, c.Operator(), now[0].ID, s.Name),
+			"docker service update --constraint-rm %s --constraint-add %s %s",
+			words.SingleQuoted(constraint), words.SingleQuoted("node.id"+c.Operator()+now[0].ID), s.Name),
 	})
 	return true
 }
@@ -338,14 +338,14 @@ func (b objectChoice) refuseOrWarnOfPortConflicts() {
 	for i, s := range planned {
 		for _, o := range stay {
 			if ports := conflictingPorts(s.Spec, o, true); len(ports) > 0 && o.Name != s.Name {
-				b.refuse(s.Spec, fmt.Sprintf("Leave this service out (-exclude=%s), or remove %s from %s: %s", s.Part(),
+				b.refuse(s.Spec, fmt.Sprintf("Leave this service out (%s), or remove %s from %s: %s", cmdline.Exclude(s.Part()),
 					words.Plural(len(ports), "the port", "the ports"), o.Name, unpublishPortsCommand(o, ports)),
 					"Service %s publishes %s, which %s uses now", s.Name, describePorts(ports), o.Name)
 			}
 		}
 		for _, o := range planned[i+1:] {
 			if ports := conflictingPorts(s.Spec, o.Spec, false); len(ports) > 0 {
-				b.refuse(s.Spec, fmt.Sprintf("Leave one of them out: -exclude=%s, or -exclude=%s", s.Part(), o.Part()),
+				b.refuse(s.Spec, fmt.Sprintf("Leave one of them out: %s, or %s", cmdline.Exclude(s.Part()), cmdline.Exclude(o.Part())),
 					"Services %s and %s both publish %s in the backup", s.Name, o.Name, describePorts(ports))
 			} else if ports := conflictingPorts(s.Spec, o.now, true); len(ports) > 0 {
 				b.refuse(s.Spec, fmt.Sprintf("Remove %s from %s first: %s",

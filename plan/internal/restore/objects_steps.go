@@ -369,7 +369,7 @@ func (b objectChoice) reportOtherValues() {
 		commands := []string{cmdline.ApplyRestore(b.parts.Backup, part+"="+name).String()}
 		b.reportMissing(fmt.Sprintf("The current %s %s has a different value than in the backup, and can't be changed.",
 			held.Kind, held.Name),
-			"Unless you want the current value (-exclude="+part+"), use the old one under another name",
+			"Unless you want the current value ("+cmdline.Exclude(part)+"), use the old one under another name",
 			append(commands, lists.Map(users, func(s state.Spec) string { return repointCommand(s, part, name) })...)...)
 	}
 }

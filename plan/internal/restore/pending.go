@@ -202,9 +202,9 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 // KeepPlaces returns the command that lets the services of a pending restore run without some of its sources. The loss of
 // those that were missing needs an approval.
 func KeepPlaces(r *cluster.PendingRestore, sources []string) string {
-	exclude := selection.FormatListFlag("exclude", sources)
+	exclude := cmdline.Exclude(sources...)
 	if missing := lists.Filter(sources, r.WasMissing); len(missing) > 0 {
-		return "requeen apply" + exclude + " " + selection.ApproveLossFlag(missing)
+		return "requeen apply " + exclude + " " + selection.ApproveLossFlag(missing)
 	}
-	return "requeen plan" + exclude + " -out now.plan, then requeen apply now.plan"
+	return "requeen plan " + exclude + " -out now.plan, then requeen apply now.plan"
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/plan/internal/draft"
 	"github.com/requeen/requeen/plan/internal/hosts"
 	"github.com/requeen/requeen/plan/internal/latest"
-	"github.com/requeen/requeen/plan/internal/selection"
 )
 
 // Planner adds the restores of applications to a plan.
@@ -154,7 +153,7 @@ func (p *Planner) PlanRestOfInterruptedRestores() {
 		remedy := "Run requeen apply to bring the nodes back, then plan again."
 		if slices.ContainsFunc(r.Sources, func(source string) bool { return !p.FlagsSelectPart(source) }) {
 			remedy = "This plan brings the nodes back first. After that, exclude the data again, " +
-				"or it will be restored: requeen apply" + selection.FormatListFlag("exclude", p.In.Exclude)
+				"or it will be restored: requeen apply " + cmdline.Exclude(p.In.Exclude...)
 		} else if r.Backup != "" && len(r.Sources) > 0 && len(r.Newer) == 0 {
 			backup := p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, r.Sources...)
 			remedy += " To restore the data now, without waiting for the nodes: " +

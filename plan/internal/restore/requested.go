@@ -252,8 +252,8 @@ func (p *Planner) planRequestedParts() {
 	r, u := b.dataChoice().buildNamedOrMissingRestore()
 	for _, o := range b.updated {
 		if withData { // The data would be restored before the release that it belongs to.
-			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll back its "+
-				"whole application: -only="+selection.ApplicationPrefix+selection.ApplicationNameOf(o.Spec),
+			b.refuse(o.Spec, "Restore the service first ("+cmdline.Only(o.Part())+"), then its data. Or roll back its "+
+				"whole application: "+cmdline.Only(selection.ApplicationPrefix+selection.ApplicationNameOf(o.Spec)),
 				"Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
 		}
 	}

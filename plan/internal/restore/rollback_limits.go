@@ -27,8 +27,8 @@ func (b *rollback) refuseChangesToSharedParts(r data.Restore) {
 	refuse := func(id string, users []string) {
 		others := lists.SortedUnique(slices.DeleteFunc(users, b.FlagsSelectApplication))
 		if len(others) > 0 && !state.AnyPatternMatchesID(b.unexpandedOnlySelectors, id) {
-			b.refuseRollback(diag.SharedPart, fmt.Sprintf("To leave it as it is, add -exclude=%[1]s. "+
-				"To roll it back for all applications that use it, add -only=%[1]s", words.Argument(id)),
+			b.refuseRollback(diag.SharedPart, fmt.Sprintf("To leave it as it is, add %s. "+
+				"To roll it back for all applications that use it, add %s", cmdline.Exclude(id), cmdline.Only(id)),
 				"%s also %s %s, and would be changed by the rollback", words.Some(others),
 				words.Plural(len(others), "uses", "use"), id)
 		}
@@ -117,7 +117,7 @@ func (b *rollback) refuseIncompleteRollback() {
 	}
 	if len(ids) > 0 {
 		b.refuseRollback(diag.DataUnfit,
-			"Name another backup (requeen backup list). Or keep the current data: add"+selection.FormatListFlag("exclude", ids),
+			"Name another backup (requeen backup list). Or keep the current data: add "+cmdline.Exclude(ids...),
 			"Backup %s does not hold %s, so the old release would run on the current data",
 			b.parts.Backup, words.Few(ids, 8))
 	}
@@ -220,8 +220,8 @@ func (b *rollback) imagesNotRolledBack() (excluded, unknown []string) {
 // another image than at the time of the backup, because success can't be claimed then.
 func (b *rollback) finishOrRefuseEmptyRollback(r data.Restore) {
 	if _, unknown := b.imagesNotRolledBack(); len(unknown) > 0 {
-		b.refuseRollback(diag.DataUnfit, b.unrestorableImageRemedy()+". To keep the current image, add"+
-			selection.FormatListFlag("exclude", lists.Map(unknown, data.ImageSelector)),
+		b.refuseRollback(diag.DataUnfit, b.unrestorableImageRemedy()+". To keep the current image, add "+
+			cmdline.Exclude(lists.Map(unknown, data.ImageSelector)...),
 			"%s Nothing else needs to be changed", b.unknownImagesMessage(unknown))
 		return
 	}

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
@@ -34,7 +34,7 @@ func (b *rollback) excludeRelinkedReadOnlyFiles() {
 		b.fileIDsWithChangedSymlinks = append(b.fileIDsWithChangedSymlinks, held.ID())
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: place.Node,
 			Text:   fmt.Sprintf("%s is not rolled back. %s", place.Path, moved.DescribeChanges(held)),
-			Remedy: "To overwrite the current file too, add: " + words.Argument("-only="+held.ID())})
+			Remedy: "To overwrite the current file too, add: " + cmdline.Only(held.ID())})
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/application/applications"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -174,7 +175,7 @@ func unmetForUnreadableDirectory(b *state.Backup, outer state.BackupData, why st
 		Code:   diag.BackupUnfit,
 		About:  cluster.Goal{Value: "restore the applications' files in " + outer.Path},
 		Reason: words.Sentence(fmt.Sprintf("%s of backup %s can't be read: %s", outer.ID(), b.ID, why)),
-		Remedy: "Name another backup. To keep the current files, add -exclude=" + words.Argument(outer.ID()),
+		Remedy: "Name another backup. To keep the current files, add " + cmdline.Exclude(outer.ID()),
 	}
 }
 

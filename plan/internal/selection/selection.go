@@ -56,11 +56,6 @@ func BackupHasMatchingPart(b *state.Backup, wanted func(id string) bool) bool {
 // PartSwarm names the swarm itself among the parts of a backup.
 const PartSwarm = "swarm"
 
-// FormatListFlag formats a command-line flag with its values separated by commas, and with a leading space.
-func FormatListFlag(name string, values []string) string {
-	return " -" + name + "=" + strings.Join(values, ",")
-}
-
 // IsStackSelector reports whether a part has the form stack.NAME.
 func IsStackSelector(part string) bool { return strings.HasPrefix(part, "stack.") }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -113,7 +114,7 @@ func NeedsNewApprovalError(run workspace.InterruptedRun, missing error) diag.Dia
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.ApprovalLapsed, Summary: row.Title, Detail: detail,
 		Remedy: "To give it up: requeen abandon. To continue, run requeen apply on a terminal: it shows the plan and asks. " +
-			"Or without a question: requeen apply -auto-approve -approve=" + strings.Join(needed, ",")}
+			"Or without a question: requeen apply -auto-approve " + cmdline.Approve(needed...)}
 }
 
 // StaleRunApprovalCoversPlan reports whether the approval of an interrupted run, which was closed as stale, also covers

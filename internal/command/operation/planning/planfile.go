@@ -54,7 +54,7 @@ func ReadPlan(file string) (*document.Plan, string, error) {
 	case errors.Is(err, fs.ErrNotExist) && isBackupIDOrLatest(file):
 		return nil, "", flagError(fmt.Sprintf("%q is a backup, and this command needs a plan file", file), "Nothing was done.",
 			fmt.Sprintf("to see what its restore would do: %s. To see what is in it: requeen backup show %s",
-				cmdline.PlanRestore(file), file))
+				cmdline.PlanRestore(file), words.Argument(file)))
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, "", flagError(fmt.Sprintf("There is no plan file %q", file), "Nothing was done.",
 			"to make one: requeen plan -out "+words.Argument(file))

@@ -106,14 +106,14 @@ func (r Request) checkRenames() error {
 			why = "It needs one name on each side of the equals sign, without wildcards."
 		case isVolume && strings.HasPrefix(place, state.DataVolume+"."):
 			why = "Only the old name takes the prefix \"volume.\"."
-			remedy = "use -only=" + old + "=" + strings.TrimPrefix(into, state.DataVolume+".")
+			remedy = "use " + cmdline.Only(old+"="+strings.TrimPrefix(into, state.DataVolume+"."))
 		case isVolume && !volumeNamePattern.MatchString(place):
 			why = fmt.Sprintf("%q is not the name of a volume.", place)
 		case !isVolume && !path.IsAbs(place):
 			why = fmt.Sprintf("%q is not an absolute path.", place)
 		case subject != state.DiscoveredSourceName(path.Clean(place), ""):
 			why = "The new path is not in the normalized form that backups use."
-			remedy = "use -only=" + old + "=" + state.DiscoveredSourceName(path.Clean(place), node)
+			remedy = "use " + cmdline.Only(old+"="+state.DiscoveredSourceName(path.Clean(place), node))
 		case len(r.Files) > 0 || lists.Count(r.Only, isVolumeOrDirectory) < len(r.Only):
 			why = "OLD=NEW can be combined only with other volumes and directories, and not with -files."
 			remedy = "restore the rest with a separate command"

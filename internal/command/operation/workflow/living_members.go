@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/application/database"
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/parallel"
@@ -84,8 +85,7 @@ func checkMembersSurviveOldPrimary(ctx context.Context, ws *workspace.Workspace,
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.ReplicaErased,
 			Summary: "An old master could erase the keys of its running replica", Detail: cause + " Nothing was changed.",
 			Remedy: fmt.Sprintf("To keep the keys, %s, and apply again. To continue at the risk of losing them, "+
-				"add: -approve=%s",
-				promote, diag.ReplicaErased)}
+				"add: %s", promote, cmdline.Approve(diag.ReplicaErased))}
 	}
 	return nil
 }

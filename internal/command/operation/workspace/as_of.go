@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -28,7 +29,7 @@ func AsOfFlagSuffix(value string) string {
 	if value == "" {
 		return ""
 	}
-	return " -as-of=" + words.Argument(value)
+	return " " + cmdline.Flag("as-of", value)
 }
 
 // splitAsOf splits [NAME=]TIME or [NAME=]PATH. The prefix includes its "=".
