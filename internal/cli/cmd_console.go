@@ -32,7 +32,7 @@ When the input is a pipe, the exit status is 1 if an expression failed.`,
 
 func (a *app) console() error {
 	c, ds := schema.OpenConsole(".", schema.Options{Inputs: a.VariableInputs, Environ: a.Environ()})
-	terminal.ScreenOf(a.Err).Diagnostics(ds)
+	a.ScreenOf(a.Err).Diagnostics(ds)
 	person := terminal.IsTerminal(a.In)
 	prompt := func(text string) {
 		if person {
@@ -75,13 +75,13 @@ var keyBegins = regexp.MustCompile(`-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----\s*\n`)
 
 func (a *app) evaluate(c *schema.Console, text string) bool {
 	if keyBegins.MatchString(text) {
-		terminal.ScreenOf(a.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Error, Summary: "That is a private key, not an expression",
+		a.ScreenOf(a.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Error, Summary: "That is a private key, not an expression",
 			Remedy: `to read a file, type: file("NAME")`}})
 		return false
 	}
 	value, ds := c.Eval(strings.TrimSpace(text))
 	if len(ds) > 0 {
-		terminal.ScreenOf(a.Err).Diagnostics(ds)
+		a.ScreenOf(a.Err).Diagnostics(ds)
 	}
 	if ds.HasErrors() {
 		return false

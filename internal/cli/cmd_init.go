@@ -170,7 +170,7 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	if err := writeNew(f.out, text); err != nil {
 		return err
 	}
-	terminal.ScreenOf(a.Err).Diagnostics(made.Diagnostics)
+	a.ScreenOf(a.Err).Diagnostics(made.Diagnostics)
 	var ci *pipeline.Result
 	if setup != nil {
 		ci, err = a.writeCIFiles(ctx, setup, f.out)
@@ -341,7 +341,7 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 	path := filepath.Join(f.out, initFile)
 	a.PrintfWrappedUnlessJSON("Wrote %s: the swarm %s with %s and %s.\n\n", path, made.Config.Cluster.ID, words.Count(managers, "manager", "managers"), words.Count(len(made.Config.Nodes)-managers, "worker", "workers"))
 	if !in.ForRecovery {
-		terminal.FullWidthScreen(a.Out).WriteFirstBackupSources(used)
+		a.FullWidthScreen(a.Out).WriteFirstBackupSources(used)
 		notes := append([]string{retentionSummary(made.Config.Backups[0].Keep)}, oneTimeSetupAdvice(made.Config, managers)...)
 		if used != nil {
 			if d := status.EstimateInitialDownloads(made.Config, used); d.IsWorthReducing() {

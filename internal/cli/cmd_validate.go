@@ -59,7 +59,7 @@ Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 			if ds.HasErrors() {
 				return ds
 			}
-			terminal.ScreenOf(a.Err).Diagnostics(ds)
+			a.ScreenOf(a.Err).Diagnostics(ds)
 			managers := len(planning.ManagerNames(cfg))
 			a.PrintfWrappedUnlessJSON("The configuration is valid: cluster %q with %s and %s, %s, in %s.\n", cfg.Cluster.Name,
 				words.Count(managers, "manager", "managers"), words.Count(len(cfg.Nodes)-managers, "worker", "workers"), words.Count(len(cfg.Backups), "backup", "backups"), words.Count(len(cfg.Files), "file", "files"))
@@ -90,7 +90,7 @@ func (a *app) sayRepositories(found []backup.RepositoryCheck) error {
 			a.PrintfWrappedUnlessJSON("requeen did not test changes to the bucket's settings, or other keys on the server. " +
 				"For the result with the schedule's key: requeen status -all")
 		}
-		terminal.ScreenOf(a.Err).Diagnostics(ds)
+		a.ScreenOf(a.Err).Diagnostics(ds)
 	}
 	if len(broken) > 0 {
 		return broken

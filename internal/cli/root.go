@@ -118,7 +118,7 @@ func (a *app) printResultAndGetExitStatus(err error) int {
 	case errors.Is(err, apply.ErrInterrupted):
 		a.Noticef("%v", err)
 	default:
-		terminal.ScreenOf(a.Err).Diagnostics(terminal.ErrorDiagnostics(err))
+		a.ScreenOf(a.Err).Diagnostics(terminal.ErrorDiagnostics(err))
 	}
 	a.summary.Print(a.Workspace)
 	return operation.ExitStatus(err)

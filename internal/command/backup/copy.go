@@ -61,7 +61,7 @@ func (s *Commands) CopyBackup(ctx context.Context, opts CopyOptions, id string) 
 	if first, err := to.FirstUse(); err != nil {
 		return err
 	} else if first != nil && first.Root {
-		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{beginsOnRoot(to.Name(), first)})
+		s.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{beginsOnRoot(to.Name(), first)})
 	}
 	result, err := s.copyWithLock(ctx, to, from, b)
 	if err != nil {

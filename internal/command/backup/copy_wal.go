@@ -10,7 +10,6 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
-	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/walchain"
@@ -39,7 +38,7 @@ func (s *Commands) copyWAL(
 					Remedy:  "Fix the cause, and run the same command again."})
 			}
 			if copied.IsIncomplete {
-				terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{incompleteCopyWarning(copied, b)})
+				s.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{incompleteCopyWarning(copied, b)})
 			}
 			if copied.IsIncomplete || !copied.Until.IsZero() {
 				list = append(list, copied)

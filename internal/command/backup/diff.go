@@ -63,12 +63,12 @@ func (s *Commands) DiffBackups(ctx context.Context, args []string) error {
 	if s.JSON {
 		return terminal.WriteJSONLines(s.Out, view.BackupDiff{First: ids[0], Second: ids[1], Objects: list, NotChecked: unchecked})
 	}
-	terminal.ScreenOf(s.Out).SpecDiff(ids[0], ids[1], list)
-	terminal.ScreenOf(s.Out).DiffNotChecked(unchecked)
+	s.ScreenOf(s.Out).SpecDiff(ids[0], ids[1], list)
+	s.ScreenOf(s.Out).DiffNotChecked(unchecked)
 	if ids[1] == live && slices.ContainsFunc(list, func(o specdiff.Object) bool {
 		return o.Change == specdiff.Removed && (slices.Contains(plan.ObjectKinds, o.Kind) || slices.Contains(planning.DataKinds, o.Kind))
 	}) {
-		screen := terminal.ScreenOf(s.Out)
+		screen := s.ScreenOf(s.Out)
 		screen.CheckAdvice = s.restoreAdviceRewriter(ctx, inventory)
 		screen.Offer("To restore what is missing: " +
 			cmdline.PlanRestore(ids[0], plan.PartMissing).Command(s.Invocation))

@@ -43,7 +43,7 @@ func (s *Commands) DiffFiles(ctx context.Context, args []string, source string) 
 	if s.JSON {
 		return terminal.WriteJSONLines(s.Out, view.BackupDiff{First: ids[0], Second: ids[1], Objects: list})
 	}
-	terminal.ScreenOf(s.Out).SpecDiff(ids[0], ids[1], list)
+	s.ScreenOf(s.Out).SpecDiff(ids[0], ids[1], list)
 	return nil
 }
 

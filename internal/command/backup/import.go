@@ -140,7 +140,7 @@ func (s *Commands) stored(ctx context.Context, p contents.Proved) (done imported
 	if first, err := repo.FirstUse(); err != nil {
 		return done, err
 	} else if first != nil && first.Root && declared.Name != importedName {
-		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{beginsOnRoot(repo.Name(), first)})
+		s.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{beginsOnRoot(repo.Name(), first)})
 	}
 	done.Repository = repo.Name()
 	b := &p.Manifest

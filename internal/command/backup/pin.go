@@ -47,8 +47,8 @@ func (s *Commands) changePinInAllRepositories(
 		return err
 	}
 	if newState == "pinned" && !canBeRestored(&b) {
-		fmt.Fprintf(s.Err, "Warning: backup %s is not known to be restorable. To check it: requeen backup verify %s\n",
-			b.ID, b.ID)
+		fmt.Fprintf(s.Err, "Warning: backup %s is not known to be restorable. To check it: %s\n",
+			b.ID, s.Invocation.AddTo("requeen backup verify "+b.ID))
 	}
 	var names []string
 	var failures []error

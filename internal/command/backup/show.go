@@ -51,7 +51,7 @@ func (s *Commands) ListBackups(ctx context.Context, verbose bool) error {
 	if s.JSON {
 		return errors.Join(terminal.WriteJSONLines(s.Out, list), errors.Join(unlisted...))
 	}
-	screen := terminal.ScreenOf(s.Out)
+	screen := s.ScreenOf(s.Out)
 	screen.Verbose = verbose
 	screen.Backups(list, s.Now())
 	return errors.Join(unlisted...)
@@ -88,7 +88,7 @@ func (s *Commands) ShowBackup(ctx context.Context, opts ShowOptions, id string) 
 	}
 	shown := shownBackup{Backup: b}
 	var secrets map[string][]byte
-	screen := terminal.ScreenOf(s.Out)
+	screen := s.ScreenOf(s.Out)
 	screen.All, screen.Verbose = opts.All, opts.Verbose
 	if opts.Contents || len(opts.Reveal) > 0 {
 		list, values, why, err := s.contents(ctx, repo, b, opts.Reveal)

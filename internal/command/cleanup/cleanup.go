@@ -52,8 +52,8 @@ func (s *Cleaner) CleanHosts(ctx context.Context, nodes []string, withoutCopy bo
 		}
 	} else {
 		observation.ReportHostsUncheckedForLeftovers(s.Workspace, st, nodes)
-		terminal.ScreenOf(s.Out).Asides(list.asides, s.Now())
-		terminal.ScreenOf(s.Out).Holders(list.holders, s.Now())
+		s.ScreenOf(s.Out).Asides(list.asides, s.Now())
+		s.ScreenOf(s.Out).Holders(list.holders, s.Now())
 	}
 	if may.none() || s.JSON && !s.AutoApprove {
 		return nil

@@ -6,7 +6,6 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan/document"
@@ -34,8 +33,8 @@ func (s *mover) precopyBackupToNewNodes(ctx context.Context, p *document.Plan) e
 	if _, err := g.precopyBackupAndPlanRestore(ctx, &m.Move); err != nil {
 		return err
 	}
-	s.PrintfWrappedUnlessJSON("\nNothing runs on the new nodes yet. To copy later changes, apply again. To move:\n$ %s\n",
-		view.Typed(s.Chdir, "apply -cut-over"))
+	s.PrintfWrappedUnlessJSON("\nNothing runs on the new nodes yet. To copy later changes, apply again. " +
+		"To move:\n$ requeen apply -cut-over\n")
 	return nil
 }
 

@@ -6,9 +6,9 @@ import (
 	"os"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/output/terminal"
-	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/schema"
 )
@@ -29,7 +29,8 @@ func (s *Notifier) NotifyOfUnloadableConfig(name, on string, isScheduled bool, g
 	}
 	machine, _ := os.Hostname()
 	dir, _ := os.Getwd()
-	remedy := "Correct the configuration. To see the details: " + view.Typed(dir, "validate")
+	remedy := "Correct the configuration. To see the details: " +
+		cmdline.Invocation{Chdir: dir}.AddTo("requeen validate")
 	if isScheduled {
 		remedy = "Install the schedule again: requeen apply"
 	}

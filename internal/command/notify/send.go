@@ -16,7 +16,6 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/drill"
 	"github.com/requeen/requeen/internal/command/operation/assessment"
-	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
@@ -170,7 +169,7 @@ func (s *Notifier) deliverAndWarn(all []delivery) {
 	runDeliveries(all)
 	for _, d := range all {
 		if d.err != nil {
-			terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{d.diagnostic(diag.Warning)})
+			s.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{d.diagnostic(diag.Warning)})
 		}
 	}
 }
@@ -269,7 +268,7 @@ func (s *Notifier) writeHistory(result verdict.BackupRunResult, h verdict.Histor
 		err = atomicfile.Write(file, append(text, '\n'))
 	}
 	if err != nil {
-		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{{
+		s.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{{
 			Severity: diag.Warning,
 			Summary:  fmt.Sprintf("The result of backup %q could not be saved for the next notification", result.Block),
 			Detail:   words.Sentence(err.Error()),

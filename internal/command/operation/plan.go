@@ -15,7 +15,6 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/workflow"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
-	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/runfiles/planfile"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/statefile"
@@ -104,7 +103,7 @@ func (c *Commands) saveAndPrintPlan(opts PlanOptions, planned planning.Result) e
 		}
 		ws.RetentionReasonsCommand = saved.Reasons()
 	case isPlain: // otherwise that command would plan something else
-		ws.RetentionReasonsCommand = view.Typed(ws.Chdir, "plan -json"+workspace.AsOfFlagSuffix(ws.AsOf))
+		ws.RetentionReasonsCommand = ws.Invocation.AddTo("requeen plan -json" + workspace.AsOfFlagSuffix(ws.AsOf))
 	}
 
 	var preview planning.Preview
@@ -250,7 +249,8 @@ func (c *Commands) SaveObservation(ctx context.Context, file string) error {
 	}
 	drift := plan.FindDrift(ws.Config(), st, st.ObservedAt)
 	fmt.Fprintf(ws.Out, "Cluster %s is %s. %s\n", drift.Cluster, drift.Condition.Name, drift.Condition.Reason)
-	terminal.ScreenOf(ws.Out).Unseen(drift.Unseen)
-	fmt.Fprintf(ws.Out, "Saved in %s. To plan from it: requeen plan -state %s\n", file, words.Argument(file))
+	ws.ScreenOf(ws.Out).Unseen(drift.Unseen)
+	fmt.Fprintf(ws.Out, "Saved in %s. To plan from it: %s\n",
+		file, ws.Invocation.AddTo("requeen plan -state "+words.Argument(file)))
 	return planErr
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/summary"
 	"github.com/requeen/requeen/internal/command/operation/workflow"
-	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -52,7 +51,7 @@ func (c *Commands) planPrune(ctx context.Context, isDryRun bool) (job execution.
 		return job, progress, err
 	}
 	if len(ws.VariableInputs) == 0 { // otherwise that command would judge by other values
-		ws.RetentionReasonsCommand = view.Typed(ws.Chdir, "backup prune -dry-run -json")
+		ws.RetentionReasonsCommand = ws.Invocation.AddTo("requeen backup prune -dry-run -json")
 	}
 	if job.EncodedPlan, err = c.encodeAndPrintPlan(p, progress); err != nil {
 		return job, progress, err

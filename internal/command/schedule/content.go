@@ -13,6 +13,10 @@ import (
 
 // openGiven opens the workspace with what was put beside the program on a schedule's host.
 func (s *Runner) openGiven(opts BackupRunOptions) error {
+	if opts.On != "" {
+		// A schedule's copy of the configuration has no identity, so a recommended restore must not use it.
+		s.Invocation.Chdir = ""
+	}
 	inputs, environ, err := opts.values()
 	if err != nil {
 		return err

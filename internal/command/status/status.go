@@ -91,7 +91,7 @@ func (s *Monitor) showLossPerHostFailure(ctx context.Context, isAll bool) error 
 		enc.SetIndent("", "  ")
 		return enc.Encode(table)
 	}
-	screen := terminal.FullWidthScreen(s.Out)
+	screen := s.FullWidthScreen(s.Out)
 	screen.All = isAll
 	screen.WriteHostLosses(table.Losses, table.At)
 	return nil
@@ -120,7 +120,7 @@ func (s *Monitor) showStatus(r *status.Report, opts StatusOptions) error {
 		}
 		return enc.Encode(r)
 	}
-	screen := terminal.FullWidthScreen(s.Out)
+	screen := s.FullWidthScreen(s.Out)
 	if opts.Watch && screen.Live {
 		fmt.Fprint(s.Out, "\x1b[H\x1b[2J")
 	}

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/requeen/requeen/internal/base/cmdline"
 )
 
 // MaxWidth is the width of text in a log and on a wide terminal.
@@ -32,6 +34,8 @@ type TextOptions struct {
 	Color bool
 	// IsUnwrapped turns off line wrapping, whatever Width is.
 	IsUnwrapped bool
+	// Invocation holds the flags that are added to each recommended requeen command.
+	Invocation cmdline.Invocation
 }
 
 var logTextOptions = TextOptions{Width: MaxWidth}
@@ -122,7 +126,7 @@ func (w *textWriter) writeWrapped(head, body styledText, indent string) {
 	}
 	for _, part := range parts {
 		if part.isCommand {
-			w.writeLine(indent + indentStep + part.text)
+			w.writeLine(indent + indentStep + Plain(w.Invocation.AddTo(part.text)))
 			continue
 		}
 		for _, line := range wrap(part.text, available, w.Width-len(indent)) {

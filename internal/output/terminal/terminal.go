@@ -47,8 +47,8 @@ var liveLines view.LiveLines
 
 // ScreenOf returns a screen for a stream. Colours and lines that update in place are used only on a terminal, and
 // colours only if NO_COLOR is not set.
-func ScreenOf(w io.Writer) view.Screen {
-	s := view.Screen{Out: w}
+func (t *Terminal) ScreenOf(w io.Writer) view.Screen {
+	s := view.Screen{Out: w, Invocation: t.Invocation}
 	f, ok := w.(*os.File)
 	if !ok || !term.IsTerminal(int(f.Fd())) {
 		return s
@@ -62,17 +62,16 @@ func ScreenOf(w io.Writer) view.Screen {
 	return s
 }
 
-// Screen returns a screen for a stream, configured by the command's flags.
+// Screen returns a screen for a stream that also follows -compact-warnings and -verbose.
 func (t *Terminal) Screen(w io.Writer) view.Screen {
-	s := ScreenOf(w)
+	s := t.ScreenOf(w)
 	s.Compact, s.Verbose, s.Reasons = t.CompactWarnings, t.Verbose, t.RetentionReasonsCommand
-	s.Invocation = t.Invocation
 	return s
 }
 
 // Noticef writes wrapped text to standard error.
 func (t *Terminal) Noticef(format string, args ...any) {
-	ScreenOf(t.Err).Prose(fmt.Sprintf(format, args...))
+	t.ScreenOf(t.Err).Prose(fmt.Sprintf(format, args...))
 }
 
 // IsTerminal reports whether r reads from a terminal, so that a person can answer a prompt.
@@ -111,7 +110,7 @@ func (t *Terminal) confirm(question, answer, hint, no, flag string) error {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't ask for your approval here",
 			Detail: why + " " + no, Remedy: "add " + flag}
 	}
-	screen := ScreenOf(t.Out)
+	screen := t.ScreenOf(t.Out)
 	screen.Prompt(question)
 	line, _ := bufio.NewReader(t.In).ReadString('\n')
 	reply := strings.TrimSpace(line)
@@ -181,8 +180,8 @@ func PrintableText(text string) string {
 
 // FullWidthScreen returns a screen with the terminal's full width, since a table is easier to read without wrapping. If out
 // is not a terminal, the width comes from COLUMNS.
-func FullWidthScreen(out io.Writer) view.Screen {
-	s := ScreenOf(out)
+func (t *Terminal) FullWidthScreen(out io.Writer) view.Screen {
+	s := t.ScreenOf(out)
 	if f, ok := out.(*os.File); ok {
 		if width, _, err := term.GetSize(int(f.Fd())); err == nil {
 			s.Width = width

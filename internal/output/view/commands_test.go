@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/cmdline/cmdlinetest"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -28,7 +29,6 @@ func commandsInRecovery(t *testing.T, screen Screen, path string) (commands [][]
 	out := &strings.Builder{}
 	screen.Out, screen.Verbose = out, true
 	screen.Plan(p, "")
-	t.Log(out)
 	for line := range strings.Lines(out.String()) {
 		if line = strings.TrimSpace(line); strings.HasPrefix(line, "requeen ") {
 			commands = append(commands, cmdlinetest.ShellWords(t, line))
@@ -44,5 +44,15 @@ func TestAPrintedRestoreNamesItsDirectoryInAShell(t *testing.T) {
 		if !slices.ContainsFunc(commands, func(words []string) bool { return slices.Contains(words, only) }) {
 			t.Errorf("no command has %s: %q", only, commands)
 		}
+	}
+}
+
+func TestAPrintedRestoreRepeatsChdirAndAsOf(t *testing.T) {
+	screen := Screen{Invocation: cmdline.Invocation{Chdir: "my prod", AsOf: "/snapshots/#1"}}
+	commands := commandsInRecovery(t, screen, "/srv/app")
+	want := []string{"-chdir=my prod", "plan", "-as-of=/snapshots/#1"}
+	lacksFlags := func(words []string) bool { return !slices.Equal(words[:len(want)], want) }
+	if len(commands) == 0 || slices.ContainsFunc(commands, lacksFlags) {
+		t.Errorf("got %q, want each to start with %q", commands, want)
 	}
 }

@@ -34,7 +34,8 @@ func (s Screen) planView(p *document.Plan) planView {
 }
 
 func (s Screen) writeDocument(blocks ...layout.Block) {
-	_, _ = io.WriteString(s.Out, layout.Document(blocks).Text(layout.TextOptions{Width: s.Width, Color: s.Color}))
+	options := layout.TextOptions{Width: s.Width, Color: s.Color, Invocation: s.Invocation}
+	_, _ = io.WriteString(s.Out, layout.Document(blocks).Text(options))
 }
 
 // Plan writes a plan. The digest is the last line, and is never wrapped.
@@ -59,7 +60,7 @@ func titled(title string, blocks ...layout.Block) layout.Section {
 func (v planView) body() layout.Document {
 	return slices.Concat(
 		layout.Document{v.header()}, lists.Map(v.interrupted, InterruptedRun.section),
-		layout.Document{titled("Current problems", problemDiff(v.Troubles, "", !v.isVerbose && !v.isReview))},
+		layout.Document{titled("Current problems", problemDiff(v.Troubles, !v.isVerbose && !v.isReview))},
 		v.diffSections(),
 		layout.Document{v.survivors(), v.impactSection(), v.steps()},
 		v.warnings(), layout.Document{v.partial()}, v.unmetDiagnostics(), v.decisionDiagnostics())

@@ -31,9 +31,8 @@ func remediesOf(t document.Trouble) []string {
 }
 
 // problemDiff returns a diff of the problems of services and containers. Problems that differ only in their names share
-// an entry. If isShort is true, it lists only the first few of those that fail no apply. dir is the value of -chdir.
-func problemDiff(troubles []document.Trouble, dir string, isShort bool) (diff layout.Diff) {
-	withDir := strings.NewReplacer(": requeen ", ": "+Typed(dir, ""), "; requeen ", "; "+Typed(dir, ""))
+// an entry. If isShort is true, it lists only the first few of those that fail no apply.
+func problemDiff(troubles []document.Trouble, isShort bool) (diff layout.Diff) {
 	groups := words.GroupBy(troubles, func(t document.Trouble) string { return fmt.Sprint(t.Text, t.Fails, remediesOf(t)) })
 	for i, group := range groups {
 		action, text := layout.Update, plain(group[0].Text)
@@ -48,18 +47,18 @@ func problemDiff(troubles []document.Trouble, dir string, isShort bool) (diff la
 		subjects := lists.Map(group, func(t document.Trouble) string {
 			return health.Finding{Name: t.Name, Node: t.Node}.Subject()
 		})
-		remedy := diag.Hide(withDir.Replace(strings.Join(remediesOf(group[0]), "\n")))
+		remedy := diag.Hide(strings.Join(remediesOf(group[0]), "\n"))
 		diff = append(diff, changeOf(action, words.Few(subjects, defaultMaxTableRows), text+"\n"+remedy))
 	}
 	return diff
 }
 
-// WriteFailingProblems writes the problems of services and containers that make an apply fail. dir is the value of -chdir.
-func (s Screen) WriteFailingProblems(troubles []document.Trouble, dir string) {
+// WriteFailingProblems writes the problems of services and containers that make an apply fail.
+func (s Screen) WriteFailingProblems(troubles []document.Trouble) {
 	if len(troubles) > 0 {
 		s.printf("\n")
 		s.writeDocument(layout.Section{
-			Title: "Not as planned", Tone: layout.Danger, Blocks: []layout.Block{problemDiff(troubles, dir, false)},
+			Title: "Not as planned", Tone: layout.Danger, Blocks: []layout.Block{problemDiff(troubles, false)},
 		})
 		s.printf("\n")
 	}

@@ -64,15 +64,7 @@ func (r Review) typed(command string) string {
 	if strings.HasPrefix(file, "-") { // else it would be read as a flag
 		file = "./" + file
 	}
-	return Typed(r.Dir, command+" "+words.Argument(plain(file)))
-}
-
-// Typed is a command as one types it where -chdir named dir, "" where there was none.
-func Typed(dir, command string) string {
-	if dir == "" {
-		return "requeen " + command
-	}
-	return "requeen " + cmdline.Flag("chdir", plain(dir)) + " " + command
+	return cmdline.Invocation{Chdir: plain(r.Dir)}.AddTo("requeen " + command + " " + words.Argument(plain(file)))
 }
 
 // marked is a name for an HTML comment, which it can't end.

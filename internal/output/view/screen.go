@@ -98,7 +98,9 @@ func (s Screen) Offer(message string) {
 func (s Screen) columns() int { return min(cmp.Or(s.Width, layout.MaxWidth), layout.MaxWidth) }
 
 func (s Screen) indented(indent string, blocks ...layout.Block) {
-	options := layout.TextOptions{Width: s.columns() - len(indent), Color: s.Color, IsUnwrapped: s.isUnwrapped}
+	options := layout.TextOptions{
+		Width: s.columns() - len(indent), Color: s.Color, IsUnwrapped: s.isUnwrapped, Invocation: s.Invocation,
+	}
 	for line := range strings.Lines(layout.Document(blocks).Text(options)) {
 		s.printf("%s%s", indent, line)
 	}

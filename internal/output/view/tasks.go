@@ -17,14 +17,14 @@ func (s Screen) WriteMoveOutcome(text string) {
 }
 
 // WriteTasksLeftToUser writes the work that a command leaves to the user. Optional tasks come first, so that every command below
-// "Left to do" is required. dir is the value of -chdir.
-func (s Screen) WriteTasksLeftToUser(hazards []document.Hazard, dir string) {
-	s.writeUserTaskList("Optional:", document.Tasks(hazards, document.TaskOptional), dir)
-	s.writeUserTaskList("Left to do:", document.Tasks(hazards, document.TaskMissing, document.TaskRequired), dir)
+// "Left to do" is required.
+func (s Screen) WriteTasksLeftToUser(hazards []document.Hazard) {
+	s.writeUserTaskList("Optional:", document.Tasks(hazards, document.TaskOptional))
+	s.writeUserTaskList("Left to do:", document.Tasks(hazards, document.TaskMissing, document.TaskRequired))
 }
 
 // writeUserTaskList writes a list of tasks under a heading. Hazards with the same remedy share one entry.
-func (s Screen) writeUserTaskList(heading string, hazards []document.Hazard, dir string) {
+func (s Screen) writeUserTaskList(heading string, hazards []document.Hazard) {
 	if len(hazards) > 0 {
 		s.printf("\n%s\n", s.paint(bold, heading))
 	}
@@ -36,10 +36,7 @@ func (s Screen) writeUserTaskList(heading string, hazards []document.Hazard, dir
 		causes := lists.Map(group, func(h document.Hazard) string { return h.Text })
 		row := layout.Row{Cells: []string{mark, strings.TrimSpace(strings.Join(append(causes, task.Instruction), " "))}}
 		for command := range strings.Lines(task.Commands) {
-			if arguments, isOwn := strings.CutPrefix(command, "requeen "); isOwn {
-				command = Typed(dir, arguments)
-			}
-			row.Details = append(row.Details, layout.Code(strings.TrimSpace(command)))
+			row.Details = append(row.Details, layout.Code(s.Invocation.AddTo(strings.TrimSpace(command))))
 		}
 		s.writeDocument(layout.Table{Rows: []layout.Row{row}})
 	}

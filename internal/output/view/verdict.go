@@ -23,14 +23,14 @@ func describeProtectionCounts(applications []verdict.Application) string {
 }
 
 // WriteProtectionSummary writes the summary at the end of a run: the number of applications in each state of
-// protection, and each flaw with its remedy. dir is the value of -chdir.
-func (s Screen) WriteProtectionSummary(applications []verdict.Application, flaws []verdict.Flaw, dir string) {
+// protection, and each flaw with its remedy.
+func (s Screen) WriteProtectionSummary(applications []verdict.Application, flaws []verdict.Flaw) {
 	if len(applications) > 0 {
 		s.printf("\n%s\n", s.paint(bold, "Applications: "+describeProtectionCounts(applications)+"."))
 	}
 	for _, f := range flaws {
 		s.paragraph("  ", plain(f.Text()+"."))
-		s.paragraph("    ", strings.ReplaceAll(f.Remedy(), ": requeen ", ": "+Typed(dir, "")))
+		s.paragraph("    ", f.Remedy())
 	}
 }
 

@@ -260,7 +260,7 @@ func (j *judge) runs() {
 				}
 				remedy := "To finish it or clean it up: requeen apply"
 				if run.Cluster != j.in.Config.Cluster.Name {
-					remedy = fmt.Sprintf("It belongs to the cluster %q. With that cluster's configuration, run: requeen apply", run.Cluster)
+					remedy = fmt.Sprintf("It belongs to the cluster %q. With that cluster's configuration, run: requeen -chdir=DIR apply", run.Cluster)
 				}
 				j.find(NeedsHand, diag.UnfinishedRun, h.Name, text, remedy)
 			}

@@ -9,7 +9,6 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
-	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -46,7 +45,7 @@ func (l *DamageLog) add(f repository.ResticDamageFinding) {
 	})
 	l.findings = append(l.findings, f)
 	if !isReported {
-		terminal.ScreenOf(l.ws.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.SourcesDamaged,
+		l.ws.ScreenOf(l.ws.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.SourcesDamaged,
 			Summary: DamageSummary(f), Detail: DamageDetail(f) + ".", Remedy: diag.Remedy(diag.SourcesDamaged)}})
 	}
 }

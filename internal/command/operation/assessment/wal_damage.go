@@ -6,7 +6,6 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
 )
 
@@ -38,7 +37,7 @@ func (l *DamageLog) AddWALDamage(d WALDamage) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.walFindings = append(l.walFindings, d)
-	terminal.ScreenOf(l.ws.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.SourcesDamaged,
+	l.ws.ScreenOf(l.ws.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.SourcesDamaged,
 		Summary: d.Summary(), Detail: d.Detail() + ".", Remedy: WALDamageRemedy}})
 }
 

@@ -29,7 +29,7 @@ func newView(ws *workspace.Workspace, p *document.Plan) *view.Run {
 }
 
 func runScreen(ws *workspace.Workspace) view.Screen {
-	screen := terminal.ScreenOf(ws.Out)
+	screen := ws.ScreenOf(ws.Out)
 	screen.Verbose = ws.Verbose
 	return screen
 }

@@ -70,14 +70,10 @@ func (a *activeRun) printVerdictIfBackedUp(ctx context.Context, result apply.Res
 				"are protected. To check: requeen status\n")
 		return nil, false
 	}
-	dir := a.ws.Chdir
-	if a.ws.ScheduleNodeName != "" { // a schedule's copy of the configuration has no identity, so it can't restore
-		dir = ""
-	}
 	flaws := lists.Filter(slices.Concat(v.Flaws, v.NewDataLossNotices()), func(f verdict.Flaw) bool {
 		return slices.Contains(blocks, f.BackupBlockName)
 	})
 	alarming := lists.Filter(v.Applications, verdict.Application.IsAlarming)
-	a.ws.Screen(a.ws.Out).WriteProtectionSummary(v.Applications, flaws, dir)
+	a.ws.Screen(a.ws.Out).WriteProtectionSummary(v.Applications, flaws)
 	return lists.Map(alarming, func(app verdict.Application) string { return app.Name }), true
 }

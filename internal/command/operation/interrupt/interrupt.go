@@ -125,7 +125,7 @@ func CatchSignals(p *document.Plan) (interrupted <-chan struct{}, stop func()) {
 		}
 		select {
 		case <-signals:
-			terminal.ScreenOf(os.Stderr).Prose(forcedExitMessage(p))
+			new(terminal.Terminal).ScreenOf(os.Stderr).Prose(forcedExitMessage(p))
 			os.Exit(diag.ExitInterrupted)
 		case <-done:
 		}

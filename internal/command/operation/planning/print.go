@@ -64,7 +64,7 @@ func (p *Planner) PrintDrift(drift *plan.Drift) error {
 		return terminal.WriteRedactedJSONLines(ws.Out, view.DriftLines(drift, ws.Version, observationFileJSONLines(ws)...)...)
 	}
 	printObservationFileInfo(ws)
-	terminal.ScreenOf(ws.Out).Drift(drift)
+	ws.ScreenOf(ws.Out).Drift(drift)
 	return nil
 }
 
@@ -75,7 +75,7 @@ func observationFileInfo(ws *workspace.Workspace) view.Observation {
 // printObservationFileInfo prints the name and the age of the observation file, if the plan is made from one.
 func printObservationFileInfo(ws *workspace.Workspace) {
 	if ws.ObservationFromFile() != nil {
-		terminal.ScreenOf(ws.Out).Observation(observationFileInfo(ws))
+		ws.ScreenOf(ws.Out).Observation(observationFileInfo(ws))
 	}
 }
 

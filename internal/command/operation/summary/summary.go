@@ -93,7 +93,7 @@ func (s Summary) Print(ws *workspace.Workspace) {
 		return
 	}
 	s.printUnrelatedUnhealthyWorkloads(ws)
-	ws.Screen(ws.Out).WriteTasksLeftToUser(s.UserTasks, ws.Chdir)
+	ws.Screen(ws.Out).WriteTasksLeftToUser(s.UserTasks)
 	s.printRollbackUndoCommand(ws)
 	if s.ApplyResult != nil {
 		ws.Screen(ws.Out).WriteResultLine(s.resultLine())
@@ -117,7 +117,7 @@ func PrintFindingsThatFailApply(ws *workspace.Workspace, failing []health.Findin
 		return t
 	})
 	if !ws.JSON {
-		ws.Screen(ws.Out).WriteFailingProblems(problems, ws.Chdir)
+		ws.Screen(ws.Out).WriteFailingProblems(problems)
 		return
 	}
 	for _, t := range problems {
@@ -167,5 +167,5 @@ func (s Summary) printUnrelatedUnhealthyWorkloads(ws *workspace.Workspace) {
 		writeNote(ws, ports.Event{Text: text, Remedy: "To see why: requeen status"})
 		return
 	}
-	ws.PrintfWrappedUnlessJSON("%s To see why:\n$ %s", text, view.Typed(ws.Chdir, "status"))
+	ws.PrintfWrappedUnlessJSON("%s To see why:\n$ requeen status", text)
 }

@@ -1,6 +1,7 @@
 package summary
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -19,14 +20,16 @@ func (s Summary) printRollbackUndoCommand(ws *workspace.Workspace) {
 	if b == nil || len(s.lastEffectiveRollback.UndoParts) == 0 {
 		return
 	}
+	screen := ws.Screen(ws.Out)
+	screen.Invocation.AsOf = "" // it would hide the new backup
 	undo := cmdline.ApplyRestore(b.ID).WithStoredParts(rollbackUndoFlags(s.lastEffectiveRollback, b))
-	command := undo.Command(cmdline.Invocation{Chdir: ws.Chdir}) // -as-of would hide the new backup
+	command := undo.Command(screen.Invocation)
 	limit := "holds the state of " + words.Time(b.FirstRead()) + ". Later writes are only in the data that was set aside"
 	if ws.JSON {
 		writeNote(ws, ports.Event{Backup: b.ID, Text: "this backup undoes the rollback. It " + limit, Remedy: command})
 		return
 	}
-	ws.PrintfWrappedUnlessJSON("\nBackup %s %s.\nTo undo the rollback:\n$ %s\n", b.ID, limit, command)
+	screen.Prose(fmt.Sprintf("\nBackup %s %s.\nTo undo the rollback:\n$ %s\n", b.ID, limit, command))
 }
 
 // rollbackUndoFlags returns the flags that select what a rollback has replaced, in the backup that was made before it. For a

@@ -19,7 +19,6 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/recording"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
-	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/rules/stale"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
@@ -285,7 +284,7 @@ func (s *resumption) obtainNewApproval(run workspace.InterruptedRun) (isApproved
 	case s.options.IsBackupRun:
 		warning := approval.NeedsNewApprovalError(run, missing)
 		warning.Severity = diag.Warning
-		terminal.ScreenOf(ws.Err).Diagnostics(diag.Diagnostics{warning})
+		ws.ScreenOf(ws.Err).Diagnostics(diag.Diagnostics{warning})
 		return false, nil
 	case ws.AutoApprove, flags.Digest != "", ws.NoPromptReason() != "":
 		return false, approval.NeedsNewApprovalError(run, missing)

@@ -9,7 +9,6 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
-	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -34,7 +33,7 @@ func WarnOfInterruptedRuns(ws *workspace.Workspace) error {
 			remedy = "requeen apply may first restore the backup, regardless of this plan. " +
 				"To keep the swarm instead, as long as it has its quorum: requeen abandon"
 		}
-		terminal.ScreenOf(ws.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.UnfinishedRun,
+		ws.ScreenOf(ws.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.UnfinishedRun,
 			Summary: row.Title, Detail: "Its plan is " + run.PlanDigest + ", and its journal is in " + run.Dir + ".",
 			Remedy: remedy}})
 	}

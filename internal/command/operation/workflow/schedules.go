@@ -143,7 +143,7 @@ func CheckSchedulesPlanned(ws *workspace.Workspace, p *document.Plan, due []docu
 			continue
 		}
 		cause.Severity, cause.Summary = diag.Warning, "The schedule can't log in to "+u.Node+" yet"
-		terminal.ScreenOf(ws.Err).Diagnostics(diag.Diagnostics{cause})
+		ws.ScreenOf(ws.Err).Diagnostics(diag.Diagnostics{cause})
 	}
 	return causes.Err()
 }

@@ -54,7 +54,7 @@ func (o *Options) JournalRoot() string {
 
 // Warn prints a warning about a failure that does not affect the backup.
 func (o *Options) Warn(summary string, err error) {
-	terminal.ScreenOf(o.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Summary: summary,
+	o.ScreenOf(o.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Summary: summary,
 		Detail: err.Error() + ". The backup itself is fine."}})
 }
 
