@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
@@ -17,6 +18,8 @@ import (
 type Cluster struct {
 	Declared *schema.Config
 	Observed *state.State
+	// Advisor checks the restores that messages about the cluster recommend. Join leaves it nil.
+	Advisor cmdline.Advisor
 
 	Membership *Membership
 	History    *BackupHistory

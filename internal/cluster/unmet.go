@@ -22,6 +22,16 @@ type Unmet struct {
 	About Goal `json:"-"`
 	// Because is what of the observation the reason repeats.
 	Because Cause `json:"-"`
+	// Exclusion is set if a refused restore may work without some of its parts.
+	Exclusion *Exclusion `json:"-"`
+}
+
+// Exclusion is the remedy of repeating a refused restore without some of its parts.
+type Exclusion struct {
+	Parts   []string
+	Purpose string // the words before the command, such as "To restore everything else"
+	// OtherRemedies is the unmet goal's remedy without this one.
+	OtherRemedies string
 }
 
 // Worded returns the unmet goal with its text.

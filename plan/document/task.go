@@ -1,6 +1,10 @@
 package document
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/cmdline"
+)
 
 // TaskKind is the importance of a Task that a run leaves to the user.
 type TaskKind string
@@ -29,6 +33,16 @@ func (h Hazard) AsTask(kind TaskKind, commands ...string) Hazard {
 	}
 	h.Remedy = strings.TrimSpace(h.Task.Instruction + " " + strings.Join(commands, " && "))
 	return h
+}
+
+// AsRestoreTask is AsTask with the command of a restore. If the advisor refuses that restore, the task has no command,
+// and its instruction gives the reason.
+func (h Hazard) AsRestoreTask(kind TaskKind, advisor cmdline.Advisor, r cmdline.Restore) Hazard {
+	if refusal := advisor.Refusal(r); refusal != "" {
+		h.Remedy = strings.TrimSuffix(h.Remedy, ".") + ": " + refusal
+		return h.AsTask(kind)
+	}
+	return h.AsTask(kind, r.String())
 }
 
 // Tasks returns the hazards that have a task of one of the given kinds, in the order of those kinds.

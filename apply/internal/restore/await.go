@@ -278,7 +278,8 @@ func (t *awaitTask) reportOccupiedRestoreTargets(ctx context.Context) (texts []s
 		if isOnNewHost && !wasRestoredSince && isNeeded && !t.runner.wasRestoredWithEnclosingSource(s, held) {
 			texts = append(texts, fmt.Sprintf("%s is not restored, because its target on %s contains other data. "+
 				"To replace that data: %s",
-				RestoredSourceID(s), s.Node, cmdline.PlanRestore(restoreArgument(s.DataRestore.Backup, s), RestoredSourceID(s))))
+				RestoredSourceID(s), s.Node,
+				cmdline.PlanRestore(restoreArgument(s.DataRestore.Backup, s), RestoredSourceID(s))))
 			for _, a := range t.LatestObservation.Swarm.Applications {
 				if a.MountsVolume(s.DataRestore.Volume) || s.DataRestore.Path != "" && a.UsesPath(s.DataRestore.Path) {
 					t.recordDifferenceFromBackup(ctx,

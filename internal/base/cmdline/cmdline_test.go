@@ -13,7 +13,8 @@ func TestAShellPassesEveryValueOnUnchanged(t *testing.T) {
 		want := []string{"-chdir=" + name, "apply", "-as-of=" + name, "-restore=2026-03-10 14:00", "-onto=" + name,
 			"-only=" + name + ",b", "-exclude=" + name, "-files=" + name, "-files=c"}
 		invocation := Invocation{Chdir: name, AsOf: name}
-		for _, line := range []string{r.Command(invocation), invocation.AddTo(r.String()), invocation.AddTo(r.Command(invocation))} {
+		whole := r.Command(invocation)
+		for _, line := range []string{whole, invocation.AddTo(r.String()), invocation.AddTo(whole)} {
 			if got := cmdlinetest.ShellWords(t, line); !slices.Equal(got, want) {
 				t.Errorf("%s:\n got %q\nwant %q", line, got, want)
 			}

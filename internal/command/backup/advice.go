@@ -3,40 +3,41 @@ package backup
 import (
 	"context"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/report/advice"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
 )
 
-// restoreAdviceRewriter returns a function that rewrites a message by replacing the restore commands that the planner
-// would refuse. inventory is an observation that includes the hosts' data, or nil. If it is nil, the hosts are
-// contacted only to confirm a refusal, because they show whether a node was renamed or its data has moved.
-func (s *Commands) restoreAdviceRewriter(ctx context.Context, inventory *state.State) func(message string) string {
-	newChecker := func(st *state.State) *advice.RestoreCommandChecker {
+// restoreAdvisor returns the advisor for the restores that a command offers. inventory is an observation that includes
+// the hosts' data, or nil. If it is nil, the hosts are contacted only to confirm a refusal, because they show whether a
+// node was renamed or its data has moved.
+func (s *Commands) restoreAdvisor(ctx context.Context, inventory *state.State) cmdline.Advisor {
+	newChecker := func(st *state.State) *advice.Checker {
 		return advice.NewCheckerForAfterRun(plan.Input{Config: s.Config(), State: st, Now: s.Now().UTC()})
 	}
-	var offline *advice.RestoreCommandChecker
-	return func(message string) string {
+	var offline *advice.Checker
+	return func(r cmdline.Restore) string {
 		if hasNoNodes := s.Config() == nil || len(s.Config().Nodes) == 0; hasNoNodes || s.AsOf != "" {
-			return message
+			return ""
 		}
 		if inventory != nil {
-			return newChecker(inventory).ReplaceRefusedCommands(message)
+			return newChecker(inventory).Refusal(r)
 		}
 		if offline == nil {
 			repositories := s.planner.Observer.ObserveRepositories(ctx)
 			offline = newChecker(&state.State{Cluster: s.Config().Cluster.Name, Repositories: repositories})
 		}
-		if offline.ReplaceRefusedCommands(message) == message {
-			return message
+		if offline.Refusal(r) == "" {
+			return ""
 		}
 		if s.Open() == nil {
 			inventory, _ = s.planner.Observer.Observe(ctx, observe.Options{Storage: true})
 		}
 		if inventory == nil { // the hosts could not be observed, so the refusal stands
-			return offline.ReplaceRefusedCommands(message)
+			return offline.Refusal(r)
 		}
-		return newChecker(inventory).ReplaceRefusedCommands(message)
+		return newChecker(inventory).Refusal(r)
 	}
 }

@@ -69,9 +69,8 @@ func (s *Commands) DiffBackups(ctx context.Context, args []string) error {
 		return o.Change == specdiff.Removed && (slices.Contains(plan.ObjectKinds, o.Kind) || slices.Contains(planning.DataKinds, o.Kind))
 	}) {
 		screen := s.ScreenOf(s.Out)
-		screen.CheckAdvice = s.restoreAdviceRewriter(ctx, inventory)
-		screen.Offer("To restore what is missing: " +
-			cmdline.PlanRestore(ids[0], plan.PartMissing).Command(s.Invocation))
+		screen.Advisor = s.restoreAdvisor(ctx, inventory)
+		screen.Offer("To restore what is missing: ", cmdline.PlanRestore(ids[0], plan.PartMissing))
 	}
 	if slices.ContainsFunc(backup.Data, func(d state.BackupData) bool { return d.Kind == state.DataVolume || d.Kind == state.DataDirectory }) {
 		_, _ = fmt.Fprintln(s.Err, "Files are not compared. To compare them between two backups, add: -in VOLUME")

@@ -71,7 +71,7 @@ func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 			"To search one, add: -in %s\n", words.Few(f.skippedStreamSourceIDs, 5), words.Argument(f.skippedStreamSourceIDs[0]))
 	}
 	screen := s.Screen(s.Out)
-	screen.CheckAdvice = s.restoreAdviceRewriter(ctx, nil)
+	screen.Advisor = s.restoreAdvisor(ctx, nil)
 	screen.WriteFoundFiles(f.sortedVersions(), opts.ShowAllVersions)
 	return f.errorIfIncompleteOrEmpty(len(backups))
 }

@@ -63,7 +63,7 @@ func (s *Commands) ShowRowCountHistory(ctx context.Context, opts FindOptions) er
 	screen := s.Screen(s.Out)
 	shown := search.historiesToShow()
 	screen.All = opts.ShowAllVersions
-	screen.CheckAdvice = s.restoreAdviceRewriter(ctx, nil)
+	screen.Advisor = s.restoreAdvisor(ctx, nil)
 	if len(shown) == 0 {
 		_, _ = fmt.Fprintln(s.Out, "The row counts show no table that has lost most of its rows. "+
 			"To see the counts of one table: requeen backup rows TABLE")

@@ -53,19 +53,18 @@ func (s Screen) WriteFoundFiles(list []FoundFile, all bool) {
 		s.table("  ", nil, rows)
 	}
 	s.printf("\n")
-	s.Offer(fileRestoreAdvice(shown[len(shown)-1], s.Invocation))
+	s.Offer(fileRestoreAdvice(shown[len(shown)-1]))
 }
 
-// fileRestoreAdvice returns a text that ends with the command that restores a version of a file, on a line of its own.
-func fileRestoreAdvice(f FoundFile, invocation cmdline.Invocation) string {
+// fileRestoreAdvice returns the restore of a version of a file, and the line that introduces its command.
+func fileRestoreAdvice(f FoundFile) (string, cmdline.Restore) {
 	restore := cmdline.ApplyRestore(f.LastBackup, plain(f.Source))
 	switch {
 	case f.IsWholeSource:
-		return "To restore the last version listed, which restarts the applications that use it:\n" +
-			restore.Command(invocation)
+		return "To restore the last version listed, which restarts the applications that use it:\n", restore
 	case plain(f.Path) != f.Path:
-		return "The path of the last version listed can't be typed. Restore a folder above it instead:\n" +
-			restore.WithFiles("FOLDER").Command(invocation)
+		return "The path of the last version listed can't be typed. Restore a folder above it instead:\n",
+			restore.WithFiles("FOLDER")
 	}
-	return "To restore the last version listed:\n" + restore.WithFiles(f.Path).Command(invocation)
+	return "To restore the last version listed:\n", restore.WithFiles(f.Path)
 }

@@ -38,8 +38,8 @@ type Screen struct {
 	Interrupted []InterruptedRun
 	// Invocation holds the flags that recommended commands repeat.
 	Invocation cmdline.Invocation
-	// CheckAdvice returns a message without the restores that the planner refuses. It may be nil.
-	CheckAdvice func(message string) string
+	// Advisor checks the restores that Offer writes.
+	Advisor cmdline.Advisor
 
 	isUnwrapped bool
 }
@@ -83,15 +83,13 @@ func (s Screen) printf(format string, args ...any) {
 // painted is what paint writes around a text.
 var painted = regexp.MustCompile(`\x1b\[(0|1|2|31|32|33|36)m`)
 
-// Offer writes a message with a restore command, which is never wrapped. If the planner refuses that, it writes why.
-func (s Screen) Offer(message string) {
-	if s.CheckAdvice != nil {
-		if checked := s.CheckAdvice(message); checked != message {
-			s.Prose(checked)
-			return
-		}
+// Offer writes purpose and the command of a restore, which is never wrapped. If the restore is refused, it writes why.
+func (s Screen) Offer(purpose string, r cmdline.Restore) {
+	if refusal := s.Advisor.Refusal(r); refusal != "" {
+		s.Prose(purpose + refusal)
+		return
 	}
-	s.printf("%s\n", message)
+	s.printf("%s%s\n", purpose, plain(r.Command(s.Invocation)))
 }
 
 // columns is the width at which text wraps.

@@ -115,5 +115,5 @@ func (s Screen) WriteRowCountHistory(h *RowCountHistory) {
 func (s Screen) WriteTableRestoreCommand(h *RowCountHistory, b state.Backup) {
 	s.paragraph("", plain("To restore all of "+h.Source+" as it was before "+h.Spans[0].Name+
 		" lost its rows, which discards all later writes:"))
-	s.Offer(plain(b.RestoreOf(h.Source).Command(s.Invocation)))
+	s.Offer("", b.RestoreOf(h.Source))
 }

@@ -1,88 +1,89 @@
 package advice
 
 import (
-	"regexp"
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/plan"
 )
 
-// maxExclusionAttempts limits how many times more parts are excluded from a refused command. Each attempt may be
+// maxExclusionAttempts limits how many times more parts are excluded from a refused restore. Each attempt may be
 // refused for a new reason.
 const maxExclusionAttempts = 3
 
-// excludeFlagPattern matches an -exclude flag at the end of a planner's remedy. The user is meant to add that flag to
-// the refused command.
-var excludeFlagPattern = regexp.MustCompile(`: -exclude=(.+?)(?:\. [A-Z].*|\.? ?)$`)
+const listBackupsRemedy = "To see the other backups: requeen backup list"
 
-// textForRefusedCommand returns the text that replaces a refused command: the reason for the refusal, followed by those of the
-// planner's remedies that would work.
-func (c *RestoreCommandChecker) textForRefusedCommand(r restoreRequest, typed string, u *cluster.Unmet) string {
-	var remedies []string
-	isPartly, hasDropped := false, false
-	for _, sentence := range strings.SplitAfter(u.Remedy, ". ") {
-		sentence = strings.TrimSpace(sentence)
-		switch at := excludeFlagPattern.FindStringIndex(sentence); {
-		case at != nil:
-			if flag, works := c.findAcceptedExcludeFlag(r, u); works {
-				isPartly = true
-				reduced := strings.TrimPrefix(typed, "$ ") + " " + flag
-				remedies = append(remedies, sentence[:at[0]]+": "+reduced+finalPeriod(sentence))
-			}
-		case !strings.Contains(sentence, cmdline.StoredBackupPrefix) || c.offersSafeAlternative(sentence, r, u):
-			remedies = append(remedies, sentence)
-		default:
-			hasDropped = true
+// explainRefusal returns the text that takes the place of a refused restore: the planner's reason, followed by those of
+// its remedies that would work.
+func (c *Checker) explainRefusal(r cmdline.Restore, u *cluster.Unmet) string {
+	u = cmp.Or(c.plannerRefusal(r, c.advisorOfAlternativesTo(r)), u)
+	remedy, isPartly := u.Remedy, false
+	if u.Exclusion != nil {
+		remedy = u.Exclusion.OtherRemedies
+		var rest cmdline.Restore
+		if rest, isPartly = c.acceptedRest(r, u); isPartly {
+			remedy = strings.TrimSpace(words.Sentence(remedy) + " " + u.Exclusion.Purpose + ": " + rest.String())
 		}
 	}
-	if hasDropped && len(remedies) == 0 {
-		remedies = []string{"To see the other backups: requeen backup list"}
-	}
-	return strings.TrimSpace(r.refusalSentence(isPartly) + " " + words.Sentence(u.Reason) + " " + strings.Join(remedies, " "))
+	text := refusalSentence(r, isPartly) + " " + words.Sentence(u.Reason) + " " + cmp.Or(remedy, listBackupsRemedy)
+	return words.Clause(strings.TrimSpace(text))
 }
 
-// finalPeriod returns "." if the sentence ends with a period, and "" otherwise.
-func finalPeriod(sentence string) string { return sentence[len(strings.TrimSuffix(sentence, ".")):] }
-
-// findAcceptedExcludeFlag returns an -exclude flag that makes the planner accept a refused request, and whether one was
-// found.
-func (c *RestoreCommandChecker) findAcceptedExcludeFlag(r restoreRequest, u *cluster.Unmet) (flag string, works bool) {
-	var excluded []string
-	for range maxExclusionAttempts {
-		match := excludeFlagPattern.FindStringSubmatch(u.Remedy)
-		if match == nil {
-			break
-		}
-		excluded = append(excluded, strings.Split(shellUnquoter.Replace(match[1]), ",")...)
-		reduced := r
-		reduced.exclude = slices.Concat(r.exclude, excluded)
-		if u = c.planOrReuseRefusal(reduced); u == nil {
-			return cmdline.Exclude(excluded...), true
-		}
+// acceptedRest returns a refused restore without the parts that the planner refuses, and whether it accepts that.
+func (c *Checker) acceptedRest(r cmdline.Restore, u *cluster.Unmet) (rest cmdline.Restore, isAccepted bool) {
+	for attempt := 0; attempt < maxExclusionAttempts && u != nil && u.Exclusion != nil; attempt++ {
+		r = r.Excluding(u.Exclusion.Parts...)
+		u = c.planOrReuseRefusal(r)
 	}
-	return "", false
+	return r, u == nil
 }
 
-// offersSafeAlternative reports whether a sentence recommends restores that the planner accepts and that undo no more
-// than the refused restore. Restoring an older backup, or the whole swarm instead of one source, would discard data
+// advisorOfAlternativesTo returns the advisor for the remedies of a refused restore. It accepts only the restores that
+// undo no more than that one. Restoring an older backup, or the whole swarm instead of one source, would discard data
 // that was never lost.
-func (c *RestoreCommandChecker) offersSafeAlternative(sentence string, refused restoreRequest, u *cluster.Unmet) bool {
-	alternatives := findRestoreCommands(sentence)
-	return len(alternatives) > 0 && !slices.ContainsFunc(alternatives, func(a restoreCommand) bool {
-		isWider := a.restoresSwarm() && !refused.restoresSwarm()
-		return isWider || c.mayPredateRefusedBackup(a.backup, refused.backup, u) || c.planOrReuseRefusal(a.restoreRequest) != nil
-	})
+func (c *Checker) advisorOfAlternativesTo(refused cmdline.Restore) cmdline.Advisor {
+	return func(other cmdline.Restore) string {
+		isWider := restoresSwarm(other) && !restoresSwarm(refused)
+		switch {
+		case isWider || c.mayPredate(other.Backup, refused.Backup):
+			return "that restore may discard newer data. " + listBackupsRemedy
+		case c.isRefused(other):
+			return refusalSentence(other, false) + " " + listBackupsRemedy
+		}
+		return ""
+	}
 }
 
-// mayPredateRefusedBackup reports whether backup id may be older than the refused backup. The result is false only if
-// id is known to be the same backup or a newer one.
-func (c *RestoreCommandChecker) mayPredateRefusedBackup(id, refusedID string, u *cluster.Unmet) bool {
-	if id == refusedID || refusedID == "latest" && strings.HasSuffix(u.Goal, " "+id) {
-		return false
+// mayPredate reports whether one value of -restore may name an older backup than another. The result is false only if
+// it is known to name the same backup or a newer one.
+func (c *Checker) mayPredate(argument, other string) bool {
+	reference := c.namedBackup(other)
+	return argument != other && (reference.ID == "" || c.namedBackup(argument).TakenAt.Before(reference.TakenAt))
+}
+
+func restoresSwarm(r cmdline.Restore) bool {
+	return (len(r.Only) == 0 || slices.Contains(r.Only, plan.PartSwarm)) && !slices.Contains(r.Exclude, plan.PartSwarm)
+}
+
+// refusalSentence returns the sentence that says that a restore is refused. isPartly is set if the restore would work
+// with some parts excluded.
+func refusalSentence(r cmdline.Restore, isPartly bool) string {
+	subject, backup := words.Some(r.Only), "backup "+r.Backup
+	switch {
+	case restoresSwarm(r):
+		subject = "the swarm"
+	case len(r.Only) == 0 || slices.Contains(r.Only, plan.PartMissing):
+		subject = "the missing parts"
 	}
-	refused := c.namedBackup(refusedID)
-	return refused.ID == "" || c.namedBackup(id).TakenAt.Before(refused.TakenAt)
+	if r.Backup == cmdline.Latest {
+		backup = "the latest backup"
+	}
+	if isPartly {
+		return subject + " can be restored from " + backup + " only in part."
+	}
+	return subject + " can't be restored from " + backup + " now."
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
@@ -22,11 +23,11 @@ func TestARefusedRecoveryIsPrintedWithItsExclusion(t *testing.T) {
 	in := caseInput(t, "data-restore-lost")
 	in.Config.Backups[0].Data = in.Config.Backups[0].Data[1:]
 	c := NewCheckerForNow(in)
-	got := c.ReplaceRefusedCommands("If all its managers are lost for good: requeen plan -restore=latest")
+	got := c.Refusal(cmdline.PlanRestore(cmdline.Latest))
 	if !strings.HasSuffix(got, ": requeen plan -restore=latest -exclude=volume.pgdata") {
 		t.Errorf("the command that works is missing: %s", got)
 	}
-	if again := c.ReplaceRefusedCommands(got); again != got {
+	if again := c.Refusal(cmdline.PlanRestore(cmdline.Latest).Excluding("volume.pgdata")); again != "" {
 		t.Errorf("the printed command is refused: %s", again)
 	}
 }
@@ -39,7 +40,7 @@ func TestOnlyANewerBackupIsOfferedInPlaceOfARefusedOne(t *testing.T) {
 		if isOffered {
 			slices.Reverse(in.State.Repositories[0].Backups)
 		}
-		got := NewCheckerForNow(in).ReplaceRefusedCommands("To restore it: requeen apply -restore=" + lacking.ID + " -only=volume.pgdata")
+		got := NewCheckerForNow(in).Refusal(cmdline.ApplyRestore(lacking.ID, "volume.pgdata"))
 		if strings.Contains(got, "-restore="+other.ID) != isOffered || !strings.Contains(got, ": requeen ") {
 			t.Errorf("with a backup that is %s old: %s", age, got)
 		}
@@ -48,8 +49,8 @@ func TestOnlyANewerBackupIsOfferedInPlaceOfARefusedOne(t *testing.T) {
 
 func TestTheRestoreOfAVolumeIsNotWidenedToTheSwarm(t *testing.T) {
 	in := caseInput(t, "data-restore-no-swarm")
-	got := NewCheckerForNow(in).ReplaceRefusedCommands("To restore it: requeen apply -restore=" + in.State.Repositories[0].Backups[0].ID + " -only=volume.pgdata")
-	if strings.Contains(got, "-restore=") {
+	got := NewCheckerForNow(in).Refusal(cmdline.ApplyRestore(in.State.Repositories[0].Backups[0].ID, "volume.pgdata"))
+	if !strings.HasSuffix(got, "Recover the swarm first: requeen plan") {
 		t.Error(got)
 	}
 }
@@ -57,11 +58,10 @@ func TestTheRestoreOfAVolumeIsNotWidenedToTheSwarm(t *testing.T) {
 func TestAnotherRestoreFromTheSameBackupIsOffered(t *testing.T) {
 	in := caseInput(t, "data-restore")
 	id := in.State.Repositories[0].Backups[0].ID
-	refused := restoreRequest{backup: id, only: []string{"database.shop"}}
+	refused := cmdline.PlanRestore(id, "database.shop")
 	for only, isOffered := range map[string]bool{"service.db_postgres": true, "volume.unknown": false} {
-		remedy := "Deploy it, or restore it too: requeen plan -restore=" + id + " -only=" + only + "."
-		got := NewCheckerForNow(in).textForRefusedCommand(refused, "", &cluster.Unmet{Reason: "The swarm lacks its service", Remedy: remedy})
-		if strings.HasSuffix(got, remedy) != isOffered {
+		got := NewCheckerForNow(in).advisorOfAlternativesTo(refused).Refusal(cmdline.PlanRestore(id, only))
+		if (got == "") != isOffered {
 			t.Errorf("%s: %s", only, got)
 		}
 	}
@@ -76,5 +76,23 @@ func TestATimeNamesTheNewestBackupBeforeIt(t *testing.T) {
 	}
 	if got := c.namedBackup(state.TimeArgument(newest.TakenAt)); got.ID == newest.ID {
 		t.Errorf("the time of backup %s names that backup", newest.ID)
+	}
+}
+
+func TestAPlanGivesTheReasonInPlaceOfARefusedRestore(t *testing.T) {
+	in := caseInput(t, "data-restore-no-swarm")
+	offersWholeRestore := func(in plan.Input) bool {
+		p, err := BuildPlan(in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return slices.ContainsFunc(p.Unmet, func(u cluster.Unmet) bool { return strings.Contains(u.Remedy, "-restore=") })
+	}
+	if !offersWholeRestore(in) {
+		t.Error("the restore of the whole backup is not offered")
+	}
+	in.Config.Backups[0].Data = in.Config.Backups[0].Data[:1] // the backup now has a directory without a block
+	if offersWholeRestore(in) {
+		t.Error("a refused restore is offered")
 	}
 }

@@ -116,5 +116,5 @@ func (j *judge) noteUnusedSources(list []UnusedSource) {
 	}
 	text := fmt.Sprintf("Backup %s holds %s, which no application uses any more.", id, words.Few(names, maxListedNames))
 	restore := j.cluster.History.RestoreArgumentForLostData(id, lists.Map(list, func(s UnusedSource) string { return s.Source })...)
-	j.find(Note, "", "", text, condition+": "+cmdline.PlanRestore(restore, "missing").String())
+	j.find(Note, "", "", text, condition+": "+j.cluster.Advisor.Offer(cmdline.PlanRestore(restore, "missing")))
 }

@@ -83,7 +83,8 @@ func judgeAside(a *Aside, cfg *schema.Config, st *state.State, h state.Host) {
 		switch {
 		case r.ID != a.Recovery:
 		case r.Cluster != "" && r.Cluster != cfg.Cluster.Name:
-			keep(fmt.Sprintf("it belongs to the cluster %q", r.Cluster), "With that cluster's configuration, run: requeen -chdir=DIR host cleanup")
+			keep(fmt.Sprintf("it belongs to the cluster %q", r.Cluster),
+				"With that cluster's configuration, run: requeen -chdir=DIR host cleanup")
 			return
 		case r.Idle():
 			keep("its recovery stopped before it replaced anything", "To delete it: requeen abandon")

@@ -22,7 +22,8 @@ func judgeData(a *Aside, cfg *schema.Config, st *state.State) {
 	keep := func(why, remedy string) { a.Why, a.Remedy = why, remedy }
 	switch {
 	case a.Cluster != "" && a.Cluster != cfg.Cluster.Name:
-		keep(fmt.Sprintf("it belongs to the cluster %q", a.Cluster), "With that cluster's configuration, run: requeen -chdir=DIR host cleanup")
+		keep(fmt.Sprintf("it belongs to the cluster %q", a.Cluster),
+			"With that cluster's configuration, run: requeen -chdir=DIR host cleanup")
 	case a.IsLeftBehind:
 		judgeLeftBehind(a, st)
 	case isAbandonedStage(a, st):

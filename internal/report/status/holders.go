@@ -49,7 +49,8 @@ func judgeHolder(v state.VolumeHolder, cfg *schema.Config, st *state.State, h st
 			return false, "recovery " + r.ID + " still keeps Docker stopped on that host", "To continue the recovery: requeen plan"
 		case r.ID != v.Recovery:
 		case r.Cluster != "" && r.Cluster != cfg.Cluster.Name:
-			return false, fmt.Sprintf("it belongs to the cluster %q", r.Cluster), "With that cluster's configuration, run: requeen -chdir=DIR host cleanup"
+			return false, fmt.Sprintf("it belongs to the cluster %q", r.Cluster),
+				"With that cluster's configuration, run: requeen -chdir=DIR host cleanup"
 		case r.Idle():
 			return false, "its recovery stopped on this host before it replaced anything", "To delete it: requeen abandon"
 		case r.Held || r.Phase != state.RecoveryLifted:

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/report/advice"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -21,7 +22,8 @@ import (
 
 // Judge makes the report. The error is plan's: a mistake of the program.
 func Judge(in Input) (*Report, error) {
-	p, err := plan.Build(plan.Input{Config: in.Config, State: in.State, Now: in.Now, ToolVersion: in.ToolVersion, Here: in.Here})
+	planInput := plan.Input{Config: in.Config, State: in.State, Now: in.Now, ToolVersion: in.ToolVersion, Here: in.Here}
+	p, err := advice.BuildPlanForUnmetGoals(planInput)
 	if err != nil {
 		return nil, err
 	}
@@ -33,6 +35,7 @@ func Judge(in Input) (*Report, error) {
 		Nodes: []Node{}, Backups: []Backup{}, Repositories: []Repository{}, Unfinished: append([]Run{}, in.Unfinished...), Findings: []Finding{},
 	}}
 	j.cluster = cluster.Join(in.Config, in.State)
+	j.cluster.Advisor = advice.NewCheckerForNow(planInput).Refusal
 	j.needs = j.cluster.DueBackups.Needs(in.Now, nil)
 	if s := in.State.Swarm; s != nil {
 		j.r.Autolock = s.Autolock
@@ -63,7 +66,6 @@ func Judge(in Input) (*Report, error) {
 	j.restores()
 	j.runs()
 	j.settle()
-	j.replaceRefusedRestoreCommands()
 	return j.r, nil
 }
 
@@ -260,7 +262,8 @@ func (j *judge) runs() {
 				}
 				remedy := "To finish it or clean it up: requeen apply"
 				if run.Cluster != j.in.Config.Cluster.Name {
-					remedy = fmt.Sprintf("It belongs to the cluster %q. With that cluster's configuration, run: requeen -chdir=DIR apply", run.Cluster)
+					remedy = fmt.Sprintf("It belongs to the cluster %q. "+
+						"With that cluster's configuration, run: requeen -chdir=DIR apply", run.Cluster)
 				}
 				j.find(NeedsHand, diag.UnfinishedRun, h.Name, text, remedy)
 			}

@@ -64,7 +64,7 @@ func (j *judge) sources(f plan.Freshness, b *Backup) {
 		isEmptied := s.Emptied != nil && s.Newest.Source(s.ID).Empty() && j.cluster.History.NewestUsableBackupSince(s.Newest.TakenAt, j.in.Now, hasFiles) == nil
 		if isEmptied && !out.Disposable && out.Suspect == "" && !s.Newest.Source(s.ID).MayShrink {
 			j.find(Note, "", s.Node, fmt.Sprintf("%s was empty in backup %s. Backup %s (%s) is the newest with data in it, so requeen keeps it.", s.ID, s.Newest.ID, s.Emptied.ID, ago(j.in.Now, s.Emptied.TakenAt)),
-				"If it should not be empty, restore it: "+cmdline.PlanRestore(cmdline.Latest, s.ID).String())
+				"If it should not be empty, restore it: "+j.cluster.Advisor.Offer(cmdline.PlanRestore(cmdline.Latest, s.ID)))
 		}
 	}
 }

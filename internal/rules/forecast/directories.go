@@ -55,7 +55,7 @@ func (s *service) findDirectoryFault() (stray health.MisplacedService, isWrong b
 		case state.DirectoryRecreated:
 			stray.Remedy = "No restore can bring the files back. If you have your own copy, put it into the volume first."
 		default:
-			stray.Remedy = restoreRemedy(c.History, baselines)
+			stray.Remedy = restoreRemedy(c, baselines)
 		}
 		return stray, true
 	}
@@ -85,7 +85,7 @@ type lostSourceBackup struct {
 
 // restoreRemedy returns a remedy with the command that restores the lost data. The command covers only the sources
 // that are in the same backup as the first one.
-func restoreRemedy(history *cluster.BackupHistory, baselines []lostSourceBackup) string {
+func restoreRemedy(c *cluster.Cluster, baselines []lostSourceBackup) string {
 	if baselines = lists.Filter(baselines, func(b lostSourceBackup) bool { return b.copy != nil }); len(baselines) == 0 {
 		return "To see which backups have the data: requeen backup list"
 	}
@@ -106,8 +106,8 @@ func restoreRemedy(history *cluster.BackupHistory, baselines []lostSourceBackup)
 		remedy = "If the directory's disk is not mounted, mount it and restart the task. " + remedy
 	}
 	restore := backup.RestoreOf(parts...)
-	restore.Backup = history.RestoreArgumentForLostData(backup.ID, parts...)
-	return remedy + restore.String()
+	restore.Backup = c.History.RestoreArgumentForLostData(backup.ID, parts...)
+	return remedy + c.Advisor.Offer(restore)
 }
 
 // wasDataMovedByHand reports whether a service that runs outside its home node has a current copy of all its data there,

@@ -15,6 +15,7 @@ import (
 // and the swarm's state record.
 func HealthExpectations(c *cluster.Cluster) health.Expected {
 	expected := health.Expected{
+		Advisor:            c.Advisor,
 		DeclaredNodesByID:  map[string]health.DeclaredNode{},
 		MisplacedByService: map[string]health.MisplacedService{},
 		DataNodesByService: map[string][]*state.SwarmNode{},

@@ -248,7 +248,7 @@ func (r *Result) misplacementRemedies() (remedies []string) {
 		}
 		if r.NewestBackupID != "" {
 			remedies = append(remedies, "To restore the data on the node where the service runs now: "+
-				cmdline.PlanRestore(r.RestoreArgument(), r.SourceIDsInBackup...).String())
+				c.Advisor.Offer(cmdline.PlanRestore(r.RestoreArgument(), r.SourceIDsInBackup...)))
 		}
 		return remedies
 	case wouldLeaveOtherData && canBeBrought:
@@ -291,7 +291,8 @@ func (r *Result) moveDataRemedy() string {
 	if lists.Count(r.Data, isBackedUp) < len(r.Data) {
 		return bring + ", back the data up first. That run prints the restore command: requeen apply -backup"
 	}
-	return bring + ", which sets its newer writes aside: " + cmdline.ApplyRestore(r.NewestBackupID, r.Data...).String()
+	return bring + ", which sets its newer writes aside: " +
+		r.service.world.cluster.Advisor.Offer(cmdline.ApplyRestore(r.NewestBackupID, r.Data...))
 }
 
 // homeVolumes returns the service's volumes and directories, each with the ID of a node that holds its current data.

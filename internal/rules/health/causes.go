@@ -30,7 +30,9 @@ var (
 
 const thenApplySuffix = ", and then: requeen apply"
 
-var restoreMissingHint = " If a backup has it: " + cmdline.PlanRestore(cmdline.Latest, "missing").String()
+func (j *judge) restoreMissingHint() string {
+	return " If a backup has it: " + j.Advisor.Offer(cmdline.PlanRestore(cmdline.Latest, "missing"))
+}
 
 // setReplicaCountsAndState fills in a finding's replica counts, and the state, cause and remedy that follow from them.
 func (j *judge) setReplicaCountsAndState(f *Finding, a *state.Application, r replicaCounts) {
@@ -66,11 +68,11 @@ func (j *judge) setReplicaCountsAndState(f *Finding, a *state.Application, r rep
 	case missingImagePattern.MatchString(a.Failure):
 		image, _ := state.SplitImage(a.Image)
 		f.markMissingImagePathOrNode(LacksImage, image, "the image "+image+" is missing",
-			"Push, build or load the image."+restoreMissingHint)
+			"Push, build or load the image."+j.restoreMissingHint())
 	case missingMountSourcePattern.MatchString(a.Failure):
 		f.markMissingImagePathOrNode(LacksSource, missingMountPath(a),
 			"the mounted path "+cmp.Or(missingMountPath(a), "of a volume")+" is missing",
-			"Create the path on the node."+restoreMissingHint)
+			"Create the path on the node."+j.restoreMissingHint())
 	case plugins.Exists():
 		f.markMissingImagePathOrNode(LacksNode, missingPluginPattern.FindString(a.Failure),
 			plugins.Cause(), plugins.InstallAdvice()+thenApplySuffix)

@@ -65,7 +65,8 @@ func (j *judge) pendingContainerFinding(debt *state.Debt) Finding {
 	case s.IsUnknown:
 		f.State, f.Remedy = Starting, "To check again: requeen status"
 	case s == state.ContainerState{}:
-		f.Remedy = "Create it again. If a backup has it: " + cmdline.PlanRestore(cmdline.Latest, debt.ID()).String()
+		f.Remedy = "Create it again. If a backup has it: " +
+			j.Advisor.Offer(cmdline.PlanRestore(cmdline.Latest, debt.ID()))
 	}
 	if answered := j.ContainerStatesByID[debt.ID()]; answered.Started != "" {
 		f.runningTaskOrStartIDs = []string{answered.Started}

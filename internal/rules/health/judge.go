@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -28,6 +29,8 @@ type Expected struct {
 	// ContainerStatesByID holds the freshly queried states of standalone containers, keyed by ID. For any other container, its
 	// host's list of containers is used.
 	ContainerStatesByID map[string]state.ContainerState
+	// Advisor checks the restores that the remedies recommend.
+	Advisor cmdline.Advisor
 }
 
 // DeclaredNode holds the settings of a configuration's node block that affect the health of services.

@@ -217,7 +217,7 @@ func (j *judge) checkDatabasesWithoutVolume(n *cluster.Need) {
 		remedy := diag.Remedy(diag.DatabaseHomeless)
 		if last != nil {
 			remedy = "The database had a volume before. Mount that volume again. If the volume is gone: " +
-				j.restoreOf(last.ID, state.DatabaseIDPrefix+"."+db.Name).String()
+				j.Cluster.Advisor.Offer(j.restoreOf(last.ID, state.DatabaseIDPrefix+"."+db.Name))
 		}
 		j.recordLastGoodCopy(names, "", last)
 		j.flaws = append(j.flaws, Flaw{

@@ -110,7 +110,7 @@ func (r Report) groupedDataLossWarnings(changes []state.DataChange) (list []Data
 		restore := r.restoreOf(c.Before, strings.Split(part, ",")...).Excluding(r.sharedVolumeIDs(c)...)
 		change.Problem = state.Problem{
 			Code:   diag.DataChanged,
-			Remedy: r.applyRemedyEdit(remedy + restore.String()),
+			Remedy: remedy + r.advisor.Offer(restore),
 			Text: fmt.Sprintf("%s. Backup %s has the earlier data, and stays until %s.",
 				text, c.Before, c.RetainedUntil().Format(time.DateOnly)),
 		}

@@ -56,7 +56,7 @@ func (j *judge) addCorruptPagesFlaw(n *cluster.Need, s sourceWithBackups, db sta
 		remedy += ". No backup has a good copy. After a repair: " + backUp
 	default:
 		remedy += ". The next backup checks it. To go back to the last good copy: " +
-			j.restoreOf(good, s.id).String()
+			j.Cluster.Advisor.Offer(j.restoreOf(good, s.id))
 	}
 	j.flaws = append(j.flaws, Flaw{
 		Kind: CorruptPages, State: AtRisk, Applications: j.applicationsAffectedBy(db, s), BackupBlockName: n.Block.Name,

@@ -222,7 +222,7 @@ func (j *judge) addMissingSourceFlaw(n *cluster.Need, s sourceWithBackups) {
 		} else if s.newestGoodBackup != nil && j.isSourceMissingOrEmpty(s) {
 			backup := j.Cluster.History.RestoreArgumentForLostData(s.newestGoodBackup.ID, s.id)
 			f.remedy = "To do without the source, leave it out of the configuration. To restore its last good copy: " +
-				cmdline.PlanRestore(backup, s.id).String()
+				j.Cluster.Advisor.Offer(cmdline.PlanRestore(backup, s.id))
 		}
 	case n.Newest.Source(s.id) == nil || n.Newest.Source(s.id).Skipped: // the obstacle no longer exists
 		f.remedy = backUpNowRemedy
@@ -377,7 +377,7 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 		}
 	}
 	restore := "If data is lost: " +
-		j.restoreOf(from, part).Excluding(nestedSourceIDs(j.sourceCopyInBackup(from, d.ID()))...).String()
+		j.Cluster.Advisor.Offer(j.restoreOf(from, part).Excluding(nestedSourceIDs(j.sourceCopyInBackup(from, d.ID()))...))
 	if len(d.Crashing) > 0 && from == "latest" {
 		restore = "The log of " + d.Crashing[0] + " says why. No backup has a good copy"
 	} else if len(d.Crashing) > 0 {
@@ -386,7 +386,7 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 	if d.Replaces != "" && d.Replaces != d.ID() {
 		good := j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool { return b.HoldsWhole(d.Replaces) })
 		restore = "If that is a mistake, mount " + d.Replaces + " again. If it is gone: " +
-			j.restoreOf(backupIDOrLatest(good), d.Replaces).String()
+			j.Cluster.Advisor.Offer(j.restoreOf(backupIDOrLatest(good), d.Replaces))
 	}
 	if advice := state.DeclareDisposableAdvice(d.ID()); advice != "" && len(d.OtherApplications)+len(d.Instances) == 0 {
 		restore += ". " + advice

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
@@ -90,7 +91,7 @@ type Report struct {
 	lastGoodBackupTimeByBlock map[string]time.Time          // the time of each block's newest good backup
 	unrepairedChangesByBlock  map[string][]state.DataChange // the unrepaired data changes in each block's newest good backup
 	backupsByID
-	editRemedy func(string) string // set by WithEditedRemedies; may be nil
+	advisor cmdline.Advisor // checks the restores that Changes recommends
 }
 
 // Judge decides for each application whether the backups protect it, and finds the flaws of the backups and
@@ -117,7 +118,9 @@ func Judge(in Input) Report {
 	j.noteUnprotectedSources(protections)
 	j.checkMisplacedServices()
 	j.checkDrills()
-	return j.buildReport(protections)
+	r := j.buildReport(protections)
+	r.advisor = in.Cluster.Advisor
+	return r
 }
 
 type judge struct {

@@ -348,7 +348,7 @@ func (p *Planner) unmetForStaleSource(n *cluster.Need, s cluster.Coverage) clust
 	if o := p.Cluster.Sources.ReadObstacle(s.Source); o.Code != "" {
 		u.Reason, u.Because = u.Reason+" It can't be read now: "+words.Sentence(o.Text), o.Because
 		if s.IsDiscovered {
-			u.Remedy = unreadableDiscoveredSourceRemedy(s)
+			u.Remedy = p.unreadableDiscoveredSourceRemedy(s)
 			return u
 		}
 		u.Remedy = "Once the data can be read, the next plan backs it up."
@@ -417,11 +417,11 @@ func (p *Planner) reportBackupsWaitingForNodes(needs []*cluster.Need) {
 }
 
 // unreadableDiscoveredSourceRemedy returns the remedy for an automatically discovered source that can't be read.
-func unreadableDiscoveredSourceRemedy(s cluster.Coverage) string {
+func (p *Planner) unreadableDiscoveredSourceRemedy(s cluster.Coverage) string {
 	remedy := fmt.Sprintf("Once the data can be read, the next plan backs it up. "+
 		"To stop backing it up, add %q to exclude in the applications block.", s.ID())
 	if s.Newest != nil {
-		remedy += " To restore it: " + cmdline.PlanRestore(cmdline.Latest, s.ID()).String()
+		remedy += " To restore it: " + p.Offer(cmdline.PlanRestore(cmdline.Latest, s.ID()))
 	}
 	return remedy
 }

@@ -324,7 +324,7 @@ func (p *DataBackupPlanner) wayBack(d *cluster.Source) string {
 		return ""
 	}
 	return "To restore it before a service starts with an empty one: " +
-		cmdline.PlanRestore(cmdline.Latest, d.ID()).String() + ". "
+		p.Offer(cmdline.PlanRestore(cmdline.Latest, d.ID())) + ". "
 }
 
 // ResumeHazard tells of services that get back what a cut run took from them.

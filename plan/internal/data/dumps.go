@@ -127,7 +127,7 @@ func (p *DestinationResolver) whyDumpCannotBeLoaded(b *state.Backup, d *schema.D
 	case comesBack || !p.Cluster.Quorum.IsSwarmUsable():
 	case a == nil:
 		return "The swarm has no service " + d.Service + " to load the dump into",
-			fmt.Sprintf("Deploy it, or restore it too: %s.", cmdline.PlanRestore(b.ID, "service."+d.Service))
+			fmt.Sprintf("Deploy it, or restore it too: %s.", p.Offer(cmdline.PlanRestore(b.ID, "service."+d.Service)))
 	case len(unknown) > 0:
 		return "The swarm has no service " + words.List(unknown) + ", which is listed in clients",
 			"Correct clients in the database block. To list the names: docker service ls."
@@ -211,7 +211,7 @@ func (p *Planner) FaultsForUnloadedDumps(r Restore) (faults []state.Fault) {
 			p.WarnOfSkippedDump(b, held)
 		default:
 			text := fmt.Sprintf("%s is not restored, and %s may start without its data. "+
-				"If it does: %s", held.ID(), held.Dump.Service, cmdline.PlanRestore(cmdline.Latest, held.ID()))
+				"If it does: %s", held.ID(), held.Dump.Service, p.Offer(cmdline.PlanRestore(cmdline.Latest, held.ID())))
 			faults = append(faults, state.NewNotRestoredFault(text, held.ID()))
 		}
 	}

@@ -148,8 +148,9 @@ func (p *DestinationResolver) remedyForSourceNotInBackup(id string, current *sta
 		if listed := current.Source(id); listed != nil {
 			id = other.CopyOf(*listed).ID()
 		}
-		return fmt.Sprintf("Backup %s (%s old) has it: %s.", other.ID,
-			words.Span(p.In.Now.Sub(other.TakenAt)), cmdline.PlanRestore(other.ID, id))
+		has := fmt.Sprintf("Backup %s (%s old) has it: ", other.ID, words.Span(p.In.Now.Sub(other.TakenAt)))
+		offer := p.In.Advisor.OfferIfAccepted(has, cmdline.PlanRestore(other.ID, id))
+		return cmp.Or(offer, "To see the other backups: requeen backup list") + "."
 	}
 	return "Use another backup."
 }

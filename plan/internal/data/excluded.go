@@ -313,7 +313,8 @@ func (p *Planner) ReportPostponedData(backupID string, postponed document.Postpo
 		About:  cluster.Goal{Value: "restore " + words.Some(ids)},
 		Reason: reason,
 		Remedy: fmt.Sprintf("To restore %s%s: %s. %s: requeen apply %s", it, when,
-			cmdline.ApplyRestore(p.restoreArgumentFor(backupID, ids), ids...), without, selection.ApproveLossFlag(ids)),
+			p.Offer(cmdline.ApplyRestore(p.restoreArgumentFor(backupID, ids), ids...)),
+			without, selection.ApproveLossFlag(ids)),
 	})
 }
 

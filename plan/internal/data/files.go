@@ -115,7 +115,7 @@ func (f individualFilesRestore) findFileRemedy(name string) string {
 }
 
 func (f individualFilesRestore) fullRestoreCommand() string {
-	return cmdline.ApplyRestore(f.backup.ID, f.source.ID()).String()
+	return f.Offer(cmdline.ApplyRestore(f.backup.ID, f.source.ID()))
 }
 
 func (f individualFilesRestore) extractFilesCommand() string {

@@ -53,7 +53,7 @@ func (p *Planner) RecordRecoveryForecast(r Restore) (awaited []string, faults []
 		isOfLostManager := p.Plan.Recovery.Rung == document.RungForce && slices.ContainsFunc(result.HomeNodes, r.isLostManager)
 		switch {
 		case isOfLostManager && result.Outcome.IsTrouble():
-			result.Remedy = lostManagerDataRemedy(world, result)
+			result.Remedy = p.lostManagerDataRemedy(world, result)
 			text := strings.TrimSpace(a.Name + " " + result.Text + " " + result.Remedy)
 			faults = append(faults, state.Fault{Kind: state.FaultLostNode, Text: text})
 		case f.Ran:
@@ -156,7 +156,7 @@ func constraintsAfterForcedCluster(r Restore, results []forecast.Result) (list [
 }
 
 // lostManagerDataRemedy returns the remedy that gives a service the data of a lost manager back, or "" if there is none.
-func lostManagerDataRemedy(world *forecast.World, r forecast.Result) string {
+func (p *Planner) lostManagerDataRemedy(world *forecast.World, r forecast.Result) string {
 	switch home := r.HomeNodes[0]; {
 	case world.Successor(home) == nil && home.Declared != nil:
 		return state.ReplaceLostHostAdvice(home.Declared.Declared.Name)
@@ -164,7 +164,7 @@ func lostManagerDataRemedy(world *forecast.World, r forecast.Result) string {
 		return fmt.Sprintf("If %s is gone for good, "+
 			"add replaces = [%[1]q] to the block of its replacement, and then: requeen apply", home.Name)
 	case r.NewestBackupID != "":
-		return "To restore the data: " + cmdline.PlanRestore(r.RestoreArgument(), r.SourceIDsInBackup...).String()
+		return "To restore the data: " + p.Offer(cmdline.PlanRestore(r.RestoreArgument(), r.SourceIDsInBackup...))
 	}
 	return ""
 }

@@ -140,7 +140,7 @@ func (p *Planner) warnOfChangedDatabaseImage(r Restore, holder *state.Backup, he
 			Remedy: "If the database does not start, restore the files together with their image",
 			Text: fmt.Sprintf("The database in %s was written by %s, but will run with %s. "+
 				"A different major version can't start with these files.", held.ID(), was, now),
-		}.AsTask(document.TaskRequired, holder.RestoreOf("application."+held.Application).String()))
+		}.AsRestoreTask(document.TaskRequired, p.In.Advisor, holder.RestoreOf("application."+held.Application)))
 	}
 }
 
@@ -201,7 +201,7 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 	if better != nil {
 		offer = fmt.Sprintf(". Backup %s (%s old) has a better copy: %s",
 			better.Backup.ID, words.Span(p.In.Now.Sub(better.Backup.TakenAt)),
-			cmdline.PlanRestore(better.Backup.ID, held.ID()))
+			p.Offer(cmdline.PlanRestore(better.Backup.ID, held.ID())))
 	}
 	if isDamaged {
 		p.AddHazard(diag.SourcesDamaged, step, "",
@@ -223,10 +223,8 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 	if held.IsSuspect() {
 		h.Code, h.Text = diag.DataShrunk, subject+" is suspect: "+held.Doubt()+"."+p.describeTablesWithLostRows(holder, id)
 	}
-	var commands []string
 	if better != nil {
-		h.Remedy, commands = "If data is missing, restore the good copy",
-			[]string{better.Backup.RestoreOf(held.ID()).String()}
+		h.Remedy = "If data is missing, restore the good copy"
 		if gap := holder.Backup.TakenAt.Sub(better.Backup.TakenAt); gap > 0 {
 			h.Remedy = "If data is missing, restore the older copy, which misses " + words.Span(gap) + " of later changes"
 		}
@@ -241,7 +239,12 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 			kind = document.TaskMissing
 		}
 	}
-	p.Plan.Hazards = append(p.Plan.Hazards, h.AsTask(kind, commands...))
+	if better != nil {
+		h = h.AsRestoreTask(kind, p.In.Advisor, better.Backup.RestoreOf(held.ID()))
+	} else {
+		h = h.AsTask(kind)
+	}
+	p.Plan.Hazards = append(p.Plan.Hazards, h)
 }
 
 // manifestSourceID returns the ID under which manifests list held. It differs from held.ID() if only a folder of the

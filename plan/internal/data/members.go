@@ -268,7 +268,7 @@ func (p *Planner) warnOfOutdatedMembers(s document.StoreReturn, back []restoredO
 	}
 	if isAskedFor {
 		remedy = strings.TrimSpace(fmt.Sprintf("%s To roll back all members instead: %s",
-			remedy, cmdline.PlanRestore(s.Backup, selection.ApplicationPrefix+s.Application)))
+			remedy, p.Offer(cmdline.PlanRestore(s.Backup, selection.ApplicationPrefix+s.Application))))
 	}
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OldMemberReturns, Text: text, Remedy: remedy})
 }

@@ -265,17 +265,20 @@ func (p *DestinationResolver) mergeRefusals(b *state.Backup, list []sourceRefusa
 		}
 	}
 	isOther := func(part string) bool { return !slices.Contains(ids, part) }
+	var exclusion *cluster.Exclusion
 	if leavesSomething := len(p.In.Only) == 0 || slices.ContainsFunc(p.In.Only, isOther); leavesSomething {
-		without := words.Plural(len(list), "it (its", "them (their")
-		remedies = append(remedies, "To continue without "+without+
-			" services then keep the current data, or stay stopped if there is none): "+cmdline.Exclude(ids...))
+		exclusion = &cluster.Exclusion{Parts: ids, OtherRemedies: strings.Join(remedies, " "),
+			Purpose: "To continue without " + words.Plural(len(list), "it (its", "them (their") +
+				" services then keep the current data, or stay stopped if there is none)"}
+		remedies = append(remedies, exclusion.Purpose+": "+cmdline.Exclude(ids...))
 	}
 	return &cluster.Unmet{
-		Code:   list[0].code,
-		About:  cluster.Goal{Value: "restore " + words.Some(ids) + " from backup " + b.ID},
-		Node:   node,
-		Reason: strings.Join(reasons, " "),
-		Remedy: strings.Join(remedies, " "),
+		Code:      list[0].code,
+		About:     cluster.Goal{Value: "restore " + words.Some(ids) + " from backup " + b.ID},
+		Node:      node,
+		Reason:    strings.Join(reasons, " "),
+		Remedy:    strings.Join(remedies, " "),
+		Exclusion: exclusion,
 	}
 }
 

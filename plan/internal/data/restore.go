@@ -170,7 +170,8 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	default:
 		backup := p.Cluster.History.RestoreArgumentForLostData(b.ID, d.BackupRecord.ID())
 		p.AddHazard(diag.DataKept, id, d.Destination.Node, "If %s on %s holds any data, that data is kept and nothing is "+
-			"restored. To replace it: %s", where, d.Destination.Node, cmdline.PlanRestore(backup, d.BackupRecord.ID()))
+			"restored. To replace it: %s", where, d.Destination.Node,
+			p.Offer(cmdline.PlanRestore(backup, d.BackupRecord.ID())))
 	}
 }
 
@@ -252,7 +253,7 @@ func (p *Planner) warnOfCopyFromOtherMachine(from *lineage.Candidate, held state
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ReadElsewhere,
 		Text: fmt.Sprintf("Backup %s has %s as it was on %s. Backup %s (%s old) has it as it was on %s.",
 			from.Backup.ID, id, here, other.Backup.ID, words.Span(p.In.Now.Sub(other.Backup.TakenAt)), there),
-		Remedy: "To restore that one instead: " + cmdline.PlanRestore(other.Backup.ID, id).String()})
+		Remedy: "To restore that one instead: " + p.Offer(cmdline.PlanRestore(other.Backup.ID, id))})
 }
 
 // descendsViaRestore reports whether held is a good copy from the host that replaced the host in the backup earlier, and
@@ -441,7 +442,7 @@ func (p *DestinationResolver) UnfinishedRollbackRefusal(
 		Code:   diag.RollbackUnfinished,
 		About:  goal,
 		Reason: "A rollback to backup " + r.Backup + " was interrupted, and its applications are stopped.",
-		Remedy: "To finish it: " + restore.String(),
+		Remedy: "To finish it: " + p.Offer(restore),
 	}
 }
 
@@ -481,7 +482,7 @@ func (p *DestinationResolver) DescribeLostAnonymousVolume(b *state.Backup, held 
 		"because the engine of %s is restarted. Its files remain on that node, in the volume %s. "+
 		"Mount that volume, or restore them: %s", v.Service, v.Target, n.Declared.Name,
 		cmp.Or(n.AnonymousVolumeName(v), held.Anonymous),
-		cmdline.PlanRestore(p.Cluster.History.RestoreArgumentForLostData(b.ID, held.ID()), held.ID()))
+		p.Offer(cmdline.PlanRestore(p.Cluster.History.RestoreArgumentForLostData(b.ID, held.ID()), held.ID())))
 }
 
 // describeDisplacedAnonymousVolume returns a sentence on what happens to the newer data that a service has at the mount point of

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -51,6 +52,7 @@ func New(in Input) *Draft {
 	} else {
 		p.Cluster = cluster.JoinAs(in.Config, in.State, id)
 	}
+	p.Cluster.Advisor = in.Advisor
 	p.Sim = simulation.Begin(p.Cluster)
 	p.InitialQuorumMargin = p.Sim.Margin()
 	p.Plan = &document.Plan{
@@ -64,6 +66,9 @@ func New(in Input) *Draft {
 	}
 	return p
 }
+
+// Offer returns the command of a restore that the user can type next, or the reason why it would be refused.
+func (p *Draft) Offer(r cmdline.Restore) string { return p.In.Advisor.Offer(r) }
 
 // IsAnotherRunActive reports whether another requeen run is active on any host.
 func (p *Draft) IsAnotherRunActive() bool { return len(p.NodesWithOtherActiveRun) > 0 }

@@ -3,6 +3,7 @@ package draft
 import (
 	"time"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
@@ -16,7 +17,9 @@ type Input struct {
 	// Zone is the time zone of a date or time in Restore. A nil Zone means UTC.
 	Zone        *time.Location
 	ToolVersion string
-	Backup      bool // Backup requests every declared backup, even if its newest one is recent enough.
+	// Advisor checks the restores that the plan's messages recommend. It changes nothing but their text.
+	Advisor cmdline.Advisor
+	Backup  bool // Backup requests every declared backup, even if its newest one is recent enough.
 	// Create builds the declared swarm from empty hosts (-create). It has no effect once that swarm exists.
 	Create bool
 	// Made lists the backup blocks whose requested backup already exists, because an interrupted run with the same

@@ -299,7 +299,7 @@ func (p *Finder) RefuseIfBackupIsPartial(goal cluster.Goal, b *state.Backup, ask
 			"Other applications would be restored without their data.",
 			b.ID, words.List(b.Only)),
 		Remedy: "Name a backup of all applications, such as " + cmdline.Flag("restore", cmdline.Latest) +
-			". Or restore what this one holds: " + cmdline.PlanRestore(b.ID, b.Only...).String(),
+			". Or restore what this one holds: " + p.Offer(cmdline.PlanRestore(b.ID, b.Only...)),
 	})
 	return true
 }

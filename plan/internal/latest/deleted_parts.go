@@ -312,7 +312,8 @@ func (p *Search) OpenBackupWithMissingParts(goal cluster.Goal, newest *state.Par
 				restore = cmdline.ApplyRestore(parts.Backup, selection.SelectAllMissingParts).
 					Excluding(selection.ExcludesForSuggestedRestore(p.In.Exclude, parts.Held, parts.HeldAttachments)...)
 			}
-			p.EarlierDeletionTasks = append(p.EarlierDeletionTasks, h.AsTask(document.TaskOptional, restore.String()))
+			p.EarlierDeletionTasks = append(p.EarlierDeletionTasks,
+				h.AsRestoreTask(document.TaskOptional, p.In.Advisor, restore))
 		}
 	}
 	return used, nil
@@ -396,7 +397,7 @@ func (p *Search) WarnOfEarlierDeletions(b *state.Backup) {
 		Text: fmt.Sprintf("%s %s already missing when backup %s was made, and %s not restored.", words.Few(ids, 8),
 			words.Plural(len(ids), "was", "were"), b.ID, words.Plural(len(ids), "is", "are")),
 		Remedy: "If you need that data: " +
-			cmdline.PlanRestore(older.Backup.ID, selection.SelectAllMissingParts).String(),
+			p.Offer(cmdline.PlanRestore(older.Backup.ID, selection.SelectAllMissingParts)),
 	})
 }
 

@@ -106,5 +106,5 @@ func (p *Finder) skippedSourcesHazard(base, later *state.Backup, lost []state.Ba
 	if len(p.Plan.Steps) == 0 { // There is nothing to approve.
 		h.Code = diag.OlderHoldsData
 	}
-	return h.AsTask(document.TaskOptional, later.RestoreOf(ids...).String())
+	return h.AsRestoreTask(document.TaskOptional, p.In.Advisor, later.RestoreOf(ids...))
 }

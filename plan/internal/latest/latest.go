@@ -372,7 +372,7 @@ const ProvideIdentityRemedy = "Put the identity file on this machine, " +
 // RestoreCommand returns the plan command that repeats the current -only and -exclude with another backup. onto is the value
 // of -onto, or "" to omit that flag.
 func (p *Finder) RestoreCommand(backup, onto string) string {
-	return cmdline.PlanRestore(backup, p.In.Only...).Excluding(p.In.Exclude...).OntoNode(onto).String()
+	return p.Offer(cmdline.PlanRestore(backup, p.In.Only...).Excluding(p.In.Exclude...).OntoNode(onto))
 }
 
 // LacksIdentity reports whether a repository is encrypted and has no identity, so that requeen can't decrypt its backups.

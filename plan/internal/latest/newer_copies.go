@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -251,21 +252,22 @@ func (p *Finder) skippedCopiesHazard(group []skippedNewerCopy) document.Hazard {
 		return h
 	}
 	if o.code != diag.OlderCopyUsed {
-		h.Remedy = "To restore the newer copy: " + p.restoreNewerCopiesCommand(group)
+		h.Remedy = "To restore the newer copy: " + p.Offer(p.restoreOfNewerCopies(group))
 		return h
 	}
 	h.Remedy = "To try the newer copy, pin its backup now (requeen backup pin " +
 		o.newer.ID + "), and run this command after the plan"
 	if o.newer.IsDamaged(o.sourceIDIn(o.newer)) {
 		h.Remedy = "If another repository has the newer backup, add it to the configuration. Then"
+		return h.AsTask(document.TaskOptional, p.restoreOfNewerCopies(group).String())
 	}
-	return h.AsTask(document.TaskOptional, p.restoreNewerCopiesCommand(group))
+	return h.AsRestoreTask(document.TaskOptional, p.In.Advisor, p.restoreOfNewerCopies(group))
 }
 
-// restoreNewerCopiesCommand returns the command that restores the skipped newer copies. If the plan also restores
-// services and the newer backup is partial, the command names whole applications, because their data may need a newer
+// restoreOfNewerCopies returns the request to restore the skipped newer copies. If the plan also restores
+// services and the newer backup is partial, the request names whole applications, because their data may need a newer
 // release.
-func (p *Finder) restoreNewerCopiesCommand(group []skippedNewerCopy) string {
+func (p *Finder) restoreOfNewerCopies(group []skippedNewerCopy) cmdline.Restore {
 	newer := group[0].newer
 	restoresServices := slices.ContainsFunc(p.Plan.Steps, document.Step.BringsObjects)
 	var parts []string
@@ -280,5 +282,5 @@ func (p *Finder) restoreNewerCopiesCommand(group []skippedNewerCopy) string {
 			parts = lists.AppendIfAbsent(parts, o.part)
 		}
 	}
-	return newer.RestoreOf(parts...).WithFiles(p.In.Files...).String()
+	return newer.RestoreOf(parts...).WithFiles(p.In.Files...)
 }

@@ -24,7 +24,9 @@ func crashes(n *cluster.Node) *cluster.Unmet {
 
 // cantStart refuses a new cluster on an engine whose failure the recovery does not remove: state would be
 // replaced, and all other managers stopped, before that shows. Nobody can try by hand what a recovery holds.
-func cantStart(n *cluster.Node, code string, goal cluster.Goal, removes ...cluster.EngineFailureOrigin) *cluster.Unmet {
+func cantStart(
+	p *draft.Draft, n *cluster.Node, code string, goal cluster.Goal, removes ...cluster.EngineFailureOrigin,
+) *cluster.Unmet {
 	d := n.Diagnosis()
 	isPast := !d.Crashed || !d.WouldFailAgain() && n.State.State == cluster.NodeEmpty // nothing is replaced on an empty host
 	if isPast || slices.Contains(removes, d.Origin) || n.FencedBy() != "" {
@@ -38,7 +40,7 @@ func cantStart(n *cluster.Node, code string, goal cluster.Goal, removes ...clust
 	}
 	u.Reason += " The recovery would not fix that problem, so nothing is replaced."
 	if d.Repair == cluster.FixByHand && d.Origin == cluster.CausedBySwarmObjects {
-		u.Remedy = "To go back to a backup: " + cmdline.PlanRestore(cmdline.Latest).String()
+		u.Remedy = "To go back to a backup: " + p.Offer(cmdline.PlanRestore(cmdline.Latest))
 	}
 	return u
 }

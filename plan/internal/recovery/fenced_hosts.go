@@ -177,7 +177,7 @@ func (p *strategyBase) reportForkedHistory() bool {
 			"and move their backups out of the repository. Then plan again."
 	}
 	if !p.isNewestEpochOnAnyHost() {
-		remedy += " If none of them runs anywhere: " + cmdline.PlanRestore(cmdline.Latest).String()
+		remedy += " If none of them runs anywhere: " + p.Offer(cmdline.PlanRestore(cmdline.Latest))
 	}
 	p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: p.LeaderGoal(),
 		Reason: words.Sentence(reason + strings.Join(seen, "; ")), Remedy: remedy})

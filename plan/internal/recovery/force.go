@@ -239,7 +239,7 @@ func (p *forceNewClusterStrategy) compared(list []*cluster.Node) {
 // stopped, nil where nothing has (safety rule 25): what shows only then costs the
 // containers that run there.
 func (p *forceNewClusterStrategy) notReadyToForce(n *cluster.Node) *cluster.Unmet {
-	if u := cantStart(n, diag.NotHealthy, p.LeaderGoal(), cluster.CausedBySwarmDirectory); u != nil && !p.Cluster.Recoveries.HasSwappedDirectory(n) {
+	if u := cantStart(p.Draft, n, diag.NotHealthy, p.LeaderGoal(), cluster.CausedBySwarmDirectory); u != nil && !p.Cluster.Recoveries.HasSwappedDirectory(n) {
 		return u
 	}
 	looks := []func(*cluster.Voter) cluster.Obstacle{hosts.ClockSkewObstacle, hosts.LiveRestoreObstacle}

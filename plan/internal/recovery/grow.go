@@ -19,7 +19,7 @@ import (
 // withoutCrashed leaves out the nodes whose engines fail for a cause that a join does not remove.
 func (p *rejoinStrategy) withoutCrashed(list []*cluster.Node) []*cluster.Node {
 	return slices.DeleteFunc(list, func(n *cluster.Node) bool {
-		u := cantStart(n, diag.NodeDiffers, goalBack(n), cluster.CausedBySwarmDirectory, cluster.CausedBySwarmObjects)
+		u := cantStart(p.Draft, n, diag.NodeDiffers, goalBack(n), cluster.CausedBySwarmDirectory, cluster.CausedBySwarmObjects)
 		if u != nil && !cluster.IsUnexpectedlyInactive(p.Cluster.Declared, n) { // of which StartInactiveNodes says it
 			p.AddUnmetGoal(*u)
 		}

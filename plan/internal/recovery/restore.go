@@ -121,7 +121,7 @@ func (p *restoring) warnOfOtherEpochs(restored *state.Backup) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.StateGoesBack,
 			Text: fmt.Sprintf("Another version of the swarm, from %s, is not restored. Its newest backup is %s.",
 				cluster.EpochName(epoch), other.ID),
-			Remedy: "To restore that version instead: " + cmdline.PlanRestore(other.ID).String()})
+			Remedy: "To restore that version instead: " + p.Offer(cmdline.PlanRestore(other.ID))})
 	}
 }
 

@@ -226,7 +226,7 @@ func (p *restoring) checkHostForRestore(c *lineage.Candidate, n *cluster.Node) *
 	if u := p.checkNotBlockedByOldRecovery(n, goal); u != nil {
 		return u
 	}
-	if u := cantStart(n, diag.BackupUnfit, goal, cluster.CausedBySwarmDirectory, cluster.CausedBySwarmObjects); u != nil {
+	if u := cantStart(p.Draft, n, diag.BackupUnfit, goal, cluster.CausedBySwarmDirectory, cluster.CausedBySwarmObjects); u != nil {
 		return u
 	}
 	if d := newhost.CheckInitAddressIsUnambiguous(p.Cluster.Declared.Cluster, &h); d != nil {

@@ -54,7 +54,8 @@ func (p *startManagersStrategy) mayHaveJoined(lack int) {
 				"and nobody copied it to the host, someone joined %s after that recovery. If not, "+
 				"the state is older than the recovery, and the engine may start only if the new cluster is gone "+
 				"for good. To let it start, type this on %[1]s, and then plan again: rm %[5]s",
-				name, words.Argument(n.Host.SwarmDir.Path), n.Host.Service.Holds[0], name, words.Arguments(n.Host.Service.Holds)))
+				name, words.Argument(n.Host.SwarmDir.Path), n.Host.Service.Holds[0], name,
+				words.Arguments(n.Host.Service.Holds)))
 	}
 }
 
@@ -113,7 +114,7 @@ func (p *startManagersStrategy) rungStart() bool {
 					"type on that host: %s", n.Declared.Name, n.Aside())
 			case n.Diagnosis().Origin != cluster.CausedByHost:
 				u.Remedy += ". The cause seems to be in the swarm's state. To go back to a backup: " +
-					cmdline.PlanRestore(cmdline.Latest).String()
+					p.Offer(cmdline.PlanRestore(cmdline.Latest))
 			}
 			u.Code, u.About = diag.NotHealthy, p.LeaderGoal()
 			p.AddUnmetGoal(*u)
@@ -220,7 +221,7 @@ func (p *startManagersStrategy) leftQuorum(old []*cluster.Node) {
 	if epoch, known := old[0].Epoch(); known {
 		holds = "the state of " + cluster.EpochName(epoch)
 	}
-	remedy := p.readFirst() + "To get the newer state: " + cmdline.PlanRestore(cmdline.Latest).String() +
+	remedy := p.readFirst() + "To get the newer state: " + p.Offer(cmdline.PlanRestore(cmdline.Latest)) +
 		". If that recovery was only a trial elsewhere, move its backups out of the repository " +
 		"and start the engines by hand, on " + cluster.Names(old) +
 		": systemctl start " + old[0].Host.Service.Typed() + "."

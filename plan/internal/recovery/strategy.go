@@ -145,7 +145,7 @@ func (p *Planner) reportManagersSeenAsWorkers() bool {
 	p.AddUnmetGoal(cluster.Unmet{Code: diag.UndeclaredManager, About: p.LeaderGoal(),
 		Reason: fmt.Sprintf("%s %s of a swarm, so it may be running with other managers. A restore would make a second swarm.",
 			cluster.Names(list), words.Plural(len(list), "is a worker", "are workers")),
-		Remedy: remedy + " If all its managers are lost for good: " + cmdline.PlanRestore(cmdline.Latest).String()})
+		Remedy: remedy + " If all its managers are lost for good: " + p.Offer(cmdline.PlanRestore(cmdline.Latest))})
 	return true
 }
 
@@ -221,7 +221,7 @@ func (p *Planner) reportUnreadableRaftLogs() bool {
 				"and that may be newer than every backup. So no backup is restored over it: %s", n.Declared.Name,
 				words.Clause(n.Host.SwarmDir.RaftProblem.Text))),
 			Remedy: "Make that state readable, then plan again. If that is impossible, restore a backup, " +
-				"which moves that state aside: " + cmdline.PlanRestore(cmdline.Latest).String()})
+				"which moves that state aside: " + p.Offer(cmdline.PlanRestore(cmdline.Latest))})
 	}
 	return found
 }
@@ -283,10 +283,10 @@ func (p *Planner) reportRaftStateLeftSetAside() bool {
 // copy which an interrupted recovery has stored if it is newer than every backup, and otherwise the latest backup.
 func (p *strategyBase) commandToRestoreNewestState() string {
 	if c, _ := p.finder.NewestBackup(true); c != nil && c.Backup.Kind == state.KindSafety {
-		return fmt.Sprintf("%s (the state of %s at %s)", cmdline.PlanRestore(c.Backup.ID), c.Backup.Node,
+		return fmt.Sprintf("%s (the state of %s at %s)", p.Offer(cmdline.PlanRestore(c.Backup.ID)), c.Backup.Node,
 			words.Time(c.Backup.TakenAt))
 	}
-	return cmdline.PlanRestore(cmdline.Latest).String()
+	return p.Offer(cmdline.PlanRestore(cmdline.Latest))
 }
 
 // WarnOfInterruptedRecoveries adds warnings about what interrupted recoveries have left behind: prepared swarm

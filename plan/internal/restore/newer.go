@@ -96,7 +96,7 @@ func (p *Planner) chooseNewerPartialBackups(
 						n.Backup.ID, words.Span(p.In.Now.Sub(n.Backup.TakenAt)), why),
 					Remedy: fmt.Sprintf("Protect that backup from pruning: requeen backup pin %s. "+
 						"To use it after this plan: %s",
-						n.Backup.ID, cmdline.ApplyRestore(n.Backup.ID, selection.ApplicationPrefix+name)),
+						n.Backup.ID, p.Offer(cmdline.ApplyRestore(n.Backup.ID, selection.ApplicationPrefix+name))),
 				})
 			}
 		}

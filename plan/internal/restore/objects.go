@@ -90,6 +90,7 @@ func (b *objectsBack) nothingToDo() {
 func (b *objectsBack) refuse(s state.Spec, remedy, format string, args ...any) {
 	b.refused = true
 	u := cluster.Unmet{Code: diag.PartUnfit, About: cluster.Goal{Value: "bring back " + s.Part() + " from backup " + b.parts.Backup}, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy}
+	u.Exclusion = &cluster.Exclusion{Parts: []string{s.Part()}, Purpose: "To restore the other parts", OtherRemedies: remedy}
 	if !slices.ContainsFunc(b.Plan.Unmet, func(o cluster.Unmet) bool { return o.Reason == u.Reason }) { // several services may need it
 		b.AddUnmetGoal(u)
 	}
@@ -107,7 +108,8 @@ func (b objectChoice) take(s state.Spec, as, by string) {
 	}
 	there := selection.CollidingLiveObject(b.parts.Live, s, name)
 	if why := s.Fields["unreadable"].Value; why != "" {
-		b.refuse(s, "Leave it out: "+cmdline.Exclude(s.Part())+".", "The backup's entry for the service can't be read: %s", words.Clause(why))
+		b.refuse(s, "Leave it out: "+cmdline.Exclude(s.Part())+".",
+			"The backup's entry for the service can't be read: %s", words.Clause(why))
 		return
 	}
 	if s.Kind == "service" && !b.withData && b.waitsForData(s.Name) {
@@ -196,7 +198,8 @@ func (b objectChoice) bringAlong(s state.Spec) {
 		case held != nil:
 			b.take(*held, "", s.Name)
 		case there == nil:
-			b.refuse(s, "Create it first, or leave the service out: "+cmdline.Exclude(s.Part()), "Service %s needs %s, which neither the backup nor the swarm has", s.Name, need)
+			b.refuse(s, "Create it first, or leave the service out: "+cmdline.Exclude(s.Part()),
+				"Service %s needs %s, which neither the backup nor the swarm has", s.Name, need)
 		}
 	}
 	if s.Reverted {

@@ -58,7 +58,7 @@ func (b objectChoice) refuseStartWithEmptyVolume(s state.Spec) {
 		} else if n != nil && n.PresenceOf(d, state.BackupData{}) == state.Absent && !b.from.Backup.HoldsAny(d.ID()) {
 			b.refuse(s, fmt.Sprintf("To start it with an empty volume, apply with %s. Or restore its data first: %s",
 				selection.ApproveLossFlag([]string{d.ID()}),
-				cmdline.PlanRestore(b.Cluster.History.RestoreArgumentForLostData(other.Backup.ID, d.ID()), d.ID())),
+				b.Offer(cmdline.PlanRestore(b.Cluster.History.RestoreArgumentForLostData(other.Backup.ID, d.ID()), d.ID()))),
 				"Service %s would start with an empty volume: "+
 					"%s no longer exists on %s, and backup %s does not have its data",
 				s.Name, d.Volume, d.Node, b.parts.Backup)
@@ -338,14 +338,16 @@ func (b objectChoice) refuseOrWarnOfPortConflicts() {
 	for i, s := range planned {
 		for _, o := range stay {
 			if ports := conflictingPorts(s.Spec, o, true); len(ports) > 0 && o.Name != s.Name {
-				b.refuse(s.Spec, fmt.Sprintf("Leave this service out (%s), or remove %s from %s: %s", cmdline.Exclude(s.Part()),
+				b.refuse(s.Spec, fmt.Sprintf("Leave this service out (%s), or remove %s from %s: %s",
+					cmdline.Exclude(s.Part()),
 					words.Plural(len(ports), "the port", "the ports"), o.Name, unpublishPortsCommand(o, ports)),
 					"Service %s publishes %s, which %s uses now", s.Name, describePorts(ports), o.Name)
 			}
 		}
 		for _, o := range planned[i+1:] {
 			if ports := conflictingPorts(s.Spec, o.Spec, false); len(ports) > 0 {
-				b.refuse(s.Spec, fmt.Sprintf("Leave one of them out: %s, or %s", cmdline.Exclude(s.Part()), cmdline.Exclude(o.Part())),
+				b.refuse(s.Spec, fmt.Sprintf("Leave one of them out: %s, or %s",
+					cmdline.Exclude(s.Part()), cmdline.Exclude(o.Part())),
 					"Services %s and %s both publish %s in the backup", s.Name, o.Name, describePorts(ports))
 			} else if ports := conflictingPorts(s.Spec, o.now, true); len(ports) > 0 {
 				b.refuse(s.Spec, fmt.Sprintf("Remove %s from %s first: %s",

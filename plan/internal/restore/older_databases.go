@@ -107,7 +107,7 @@ func (p *Planner) addOlderDatabaseSpecSteps(r *data.Restore) {
 				Code: diag.ServiceWontRun,
 				Text: fmt.Sprintf("%s gets the files of backup %s, but keeps its newer definition. %s",
 					s.Words(), id, why),
-				Remedy: "If it does not start: " + cmdline.ApplyRestore(id, "service."+s.Name, s.source).String(),
+				Remedy: "If it does not start: " + p.Offer(cmdline.ApplyRestore(id, "service."+s.Name, s.source)),
 			})
 			continue
 		}

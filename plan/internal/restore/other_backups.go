@@ -71,7 +71,7 @@ func (p *Planner) faultsForDataOnlyInOtherBackups(r *data.Restore) (faults []sta
 			text := fmt.Sprintf("%s is not restored: backup %s does not include it%s. "+
 				"Backup %s of block %q (%s old) has it: %s",
 				held.ID(), own.ID, share, b.ID, b.Backup, words.Span(p.In.Now.Sub(b.TakenAt)),
-				cmdline.ApplyRestore(p.Cluster.History.RestoreArgumentForLostData(b.ID, held.ID()), held.ID()))
+				p.Offer(cmdline.ApplyRestore(p.Cluster.History.RestoreArgumentForLostData(b.ID, held.ID()), held.ID())))
 			faults = append(faults, state.NewNotRestoredFault(text, held.ID()))
 		}
 	}

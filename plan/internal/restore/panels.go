@@ -89,11 +89,13 @@ func (b objectWriter) warnOfUnrestoredDependencies(r data.Restore) {
 			text, backup = text+" This backup does not hold it.", "latest"
 		}
 		hazard := document.Hazard{Code: diag.DependencyStays, Text: text, Remedy: "To restore " + name + " too"}
-		command := cmdline.ApplyRestore(backup, selection.ApplicationPrefix+name).String()
 		if backup != b.parts.Backup && !isGone {
-			hazard.Remedy, command = "To find a backup that has both", "requeen backup list"
+			hazard.Remedy = "To find a backup that has both"
+			hazard = hazard.AsTask(kind, "requeen backup list")
+		} else {
+			hazard = hazard.AsRestoreTask(kind, b.In.Advisor, cmdline.ApplyRestore(backup, selection.ApplicationPrefix+name))
 		}
-		b.Plan.Hazards = append(b.Plan.Hazards, hazard.AsTask(kind, command))
+		b.Plan.Hazards = append(b.Plan.Hazards, hazard)
 	}
 }
 
@@ -215,9 +217,8 @@ func (b objectWriter) addDeploymentPanelUserTasks(r data.Restore) {
 				instruction+".")
 		}
 		if len(deleted) > 0 && !restoresRecord {
-			instruction, commands := b.restorePanelRecordRemedy(panel, recordOwner)
 			message := panelRecordNotRestoredMessage(panel, deleted) + panel.DeletedApplicationNote
-			b.addRequiredPanelTask(message, instruction, commands...)
+			b.addPanelRecordTask(message, panel, recordOwner)
 		}
 	}
 }
@@ -262,18 +263,18 @@ func panelRecordSideEffectsMessage(panel panels.DeploymentPanel) string {
 		", and the panel forgets the applications created since this backup."
 }
 
-// restorePanelRecordRemedy returns the instruction and the commands for restoring a panel's record of its applications. owner
-// is the application that stores the record.
-func (b objectWriter) restorePanelRecordRemedy(
-	panel panels.DeploymentPanel, owner string,
-) (instruction string, commands []string) {
-	commands = b.restoreFileCommands(panel.ApplicationRecordPath)
+// addPanelRecordTask adds the task of restoring a panel's record of its applications. owner is the application that
+// stores the record.
+func (b objectWriter) addPanelRecordTask(cause string, panel panels.DeploymentPanel, owner string) {
+	restore := b.restoreOfFile(panel.ApplicationRecordPath)
 	if panel.ApplicationRecordPath == "" && slices.Contains(latest.ApplicationsInBackup(b.parts, b.from.Backup), owner) {
-		commands = []string{cmdline.ApplyRestore(b.parts.Backup, selection.ApplicationPrefix+owner).String()}
+		restore = new(cmdline.ApplyRestore(b.parts.Backup, selection.ApplicationPrefix+owner))
 	}
-	if len(commands) == 0 {
-		return "This backup does not have the panel's record, " + cmp.Or(panel.ApplicationRecordPath,
-			selection.ApplicationPrefix+owner) + ". Restore it from another backup", []string{"requeen backup list"}
+	if restore == nil {
+		record := cmp.Or(panel.ApplicationRecordPath, selection.ApplicationPrefix+owner)
+		b.addRequiredPanelTask(cause, "This backup does not have the panel's record, "+record+
+			". Restore it from another backup", "requeen backup list")
+		return
 	}
 	cost := panelRecordSideEffectsMessage(panel)
 	others := lists.Filter(b.liveWorkloads(), func(w panels.Workload) bool {
@@ -283,8 +284,9 @@ func (b objectWriter) restorePanelRecordRemedy(
 		cost += " It also rolls back " +
 			words.Some(lists.Map(others, func(w panels.Workload) string { return w.Name })) + ", data included."
 	}
-	return cost + " If the application was deployed through the panel and is missing from it, run this" + panel.ReloadInstruction,
-		commands
+	task := document.Hazard{Code: diag.PanelDiffers, Text: cause, Remedy: cost +
+		" If the application was deployed through the panel and is missing from it, run this" + panel.ReloadInstruction}
+	b.Plan.Hazards = append(b.Plan.Hazards, task.AsRestoreTask(document.TaskRequired, b.In.Advisor, *restore))
 }
 
 // directoryContainsFile reports whether a source is a directory that was backed up, and file is a path inside that
@@ -293,13 +295,13 @@ func directoryContainsFile(d state.BackupData, file string) bool {
 	return d.Kind == state.DataDirectory && !d.Missing && strings.HasPrefix(file, d.Subject()+"/")
 }
 
-// restoreFileCommands returns the command that restores a single file of a host, or nil if the backup lacks the file's
+// restoreOfFile returns the request to restore a single file of a host, or nil if the backup lacks the file's
 // directory.
-func (b objectWriter) restoreFileCommands(file string) []string {
+func (b objectWriter) restoreOfFile(file string) *cmdline.Restore {
 	d := lists.FindPointer(b.from.Backup.Data, func(d *state.BackupData) bool { return directoryContainsFile(*d, file) })
 	if d == nil {
 		return nil
 	}
 	restore := cmdline.ApplyRestore(b.parts.Backup, d.ID()).WithFiles(strings.TrimPrefix(file, d.Subject()+"/"))
-	return []string{restore.String()}
+	return &restore
 }

@@ -117,7 +117,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	if u = cmp.Or(unfit, unread, u); u != nil {
 		if len(possible) > 0 && len(r.Newer) == 0 {
 			backup := p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, possible...)
-			without = " To restore the other data now: " + cmdline.ApplyRestore(backup, possible...).String() + "." + without
+			without = " To restore the other data now: " + p.Offer(cmdline.ApplyRestore(backup, possible...)) + "." + without
 		}
 		stuck(diag.LeftoverStuck, "A data restore was interrupted, and can't continue: "+u.Reason,
 			"To continue the restore, resolve that problem and plan again."+without)
@@ -183,10 +183,11 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 		"%s data from backup %s was restored", names, its, r.Backup)
 	keep := KeepPlaces(r, wanted)
 	if !cluster.HasNoEarlierData(p.Cluster.Membership.Nodes, r) {
+		backup := p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, wanted...)
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.DescribePendingRestoreServices(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
 			Remedy: fmt.Sprintf("Choose which data to keep. To keep the current data: %s. "+
 				"To go back to the backup and move the current data aside: %s", keep,
-				cmdline.PlanRestore(p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, wanted...), wanted...))})
+				p.Offer(cmdline.PlanRestore(backup, wanted...)))})
 		return
 	}
 	next.ID, next.ReplacesExistingData, next.SupersededRestoreIDs, next.FirstStepReason = p.Data.NewRestoreID(next.From), true, []string{r.ID}, since

@@ -157,7 +157,7 @@ func (p *Planner) PlanRestOfInterruptedRestores() {
 		} else if r.Backup != "" && len(r.Sources) > 0 && len(r.Newer) == 0 {
 			backup := p.Cluster.History.RestoreArgumentToRepeat(r.RestoreRecord, r.Sources...)
 			remedy += " To restore the data now, without waiting for the nodes: " +
-				cmdline.PlanRestore(backup, r.Sources...).String()
+				p.Offer(cmdline.PlanRestore(backup, r.Sources...))
 		}
 		p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: goal(r), Remedy: remedy,
 			Reason: "A data restore was interrupted. It continues once the nodes are back."})

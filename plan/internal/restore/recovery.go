@@ -223,7 +223,7 @@ func (p *Planner) faultsForUnreadSources(r data.Restore) (faults []state.Fault) 
 		if other := p.places.NewestOtherBackupWithSource(held.ID(), b, b.Backup); other != nil {
 			id := other.CopyOf(held).ID()
 			text += fmt.Sprintf(" Backup %s (%s old) has it: %s", other.ID, words.Span(p.In.Now.Sub(other.TakenAt)),
-				cmdline.PlanRestore(p.Cluster.History.RestoreArgumentForLostData(other.ID, id), id))
+				p.Offer(cmdline.PlanRestore(p.Cluster.History.RestoreArgumentForLostData(other.ID, id), id)))
 			sources = lists.AppendIfAbsent(sources, id)
 		}
 		faults = append(faults, state.NewNotRestoredFault(text, sources...))

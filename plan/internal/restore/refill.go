@@ -376,8 +376,8 @@ func (p *ReplacementHostRestorer) belongsOnReplacementHosts(hosts []*cluster.Nod
 			Node: d.Node,
 			Text: fmt.Sprintf("%s was on %s, whose host is lost. Its service now runs on %s, without this data.",
 				held.ID(), held.Node, d.Node),
-			Remedy: "To restore the data on that node: " + cmdline.PlanRestore(
-				p.Cluster.History.RestoreArgumentForLostData(cmp.Or(held.Earlier, b.ID), held.ID()), held.ID()).String(),
+			Remedy: "To restore the data on that node: " + p.Offer(cmdline.PlanRestore(
+				p.Cluster.History.RestoreArgumentForLostData(cmp.Or(held.Earlier, b.ID), held.ID()), held.ID())),
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)
 		p.choice.restoreAfterJoin.ExtraWorkloadsToAwait.Faults = append(p.choice.restoreAfterJoin.ExtraWorkloadsToAwait.Faults,

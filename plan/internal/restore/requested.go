@@ -55,8 +55,8 @@ func (p *Planner) planRequestedDataRestore() {
 			Code:   diag.NotHealthy,
 			About:  goal,
 			Reason: "No manager of the swarm is available, so the services that use the data can't be stopped.",
-			Remedy: "Recover the swarm first: requeen plan. Or restore the swarm together with its data: " +
-				cmdline.PlanRestore(c.Backup.ID).String(),
+			Remedy: "Recover the swarm first: requeen plan" + p.In.Advisor.OfferIfAccepted(
+				". Or restore the swarm together with its data: ", cmdline.PlanRestore(c.Backup.ID)),
 		})
 		return
 	}

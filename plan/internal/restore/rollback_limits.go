@@ -257,7 +257,7 @@ func (b objectWriter) warnOfUnrestoredStackParts(r data.Restore) {
 				Text: fmt.Sprintf("stack.%s restores only specs and missing parts. It does not change: %s.",
 					name, strings.Join(kept, "; ")),
 				Remedy: "To roll back the whole application: " +
-					cmdline.ApplyRestore(b.parts.Backup, selection.ApplicationPrefix+name).String(),
+					b.Offer(cmdline.ApplyRestore(b.parts.Backup, selection.ApplicationPrefix+name)),
 			})
 		}
 	}

@@ -122,8 +122,8 @@ func (p Planner) Describe(replay document.Replay, backup string, held state.Back
 }
 
 // restoreCommand returns the command that plans the restore of a database to a time.
-func restoreCommand(database string, at time.Time) string {
-	return cmdline.PlanRestore(state.TimeArgument(at), state.DatabaseIDPrefix+"."+database).String()
+func (p Planner) restoreCommand(database string, at time.Time) string {
+	return p.Offer(cmdline.PlanRestore(state.TimeArgument(at), state.DatabaseIDPrefix+"."+database))
 }
 
 // UnreachableUntil returns up to when WAL is stored that can't be replayed on a database's copy in a backup's source, or
@@ -161,7 +161,7 @@ func (p Planner) WarnOfNewerWAL(database string, restoredAt time.Time) {
 	case last >= 0 && windows[last].To.After(restoredAt):
 		hazard.Text = fmt.Sprintf("%s is restored as of %s, but could be restored to any time up to %s.",
 			database, words.Second(restoredAt.UTC()), words.Second(windows[last].To.UTC()))
-		hazard.Remedy = "To restore it to that time: " + restoreCommand(database, windows[last].To)
+		hazard.Remedy = "To restore it to that time: " + p.restoreCommand(database, windows[last].To)
 	case archive.StoredUntil().After(restoredAt):
 		hazard.Text = fmt.Sprintf("%s is restored as of %s. Its later WAL follows a gap, and can't be replayed.",
 			database, words.Second(restoredAt.UTC()))
@@ -205,7 +205,8 @@ func (p Planner) RefuseTime(goal cluster.Goal, database string, target time.Time
 	}
 	for _, w := range slices.Backward(windows) {
 		if w.To.Before(target) && !target.After(p.In.Now) {
-			remedies = append(remedies, "To restore it to the last possible time before that: "+restoreCommand(database, w.To))
+			remedies = append(remedies,
+				"To restore it to the last possible time before that: "+p.restoreCommand(database, w.To))
 			break
 		}
 	}

@@ -113,12 +113,12 @@ func (o VerdictInput) Verdict() Verdict {
 	}
 	markDamagedBackups(&st, o.Damage)
 	c, now := cluster.Join(o.Config, &st), o.At.UTC()
+	c.Advisor = o.checkers.getOrStore(o.checkerKey, newChecker(plan.Input{Config: o.Config, State: &st, Now: now})).Refusal
 	report := verdict.Judge(verdict.Input{
 		Cluster: c, Needs: c.DueBackups.Needs(now, nil), Now: now,
 		ReadErrorBySourceID: unread, AreCopiesUnobserved: len(o.Made) > 0,
 	})
-	checker := o.checkers.getOrStore(o.checkerKey, newChecker(plan.Input{Config: o.Config, State: &st, Now: now}))
-	return Verdict{report.WithEditedRemedies(checker.ReplaceRefusedCommands), c}
+	return Verdict{report, c}
 }
 
 // addBackupToObservation lists a backup in the first of its block's repositories that could be read.
@@ -146,12 +146,12 @@ func ErrorIfBackupSuspect(b *state.Backup) error {
 		Detail: strings.Join(b.Suspect, "; ") + ". It does not count as a recent backup.", Remedy: row.Remedy}
 }
 
-// adviceCheckerCache holds the advice.RestoreCommandChecker of the last verdict, so that the next one does not plan the
+// adviceCheckerCache holds the advice.Checker of the last verdict, so that the next one does not plan the
 // same restores again.
 type adviceCheckerCache struct {
 	mu   sync.Mutex
 	key  checkerKey
-	last *advice.RestoreCommandChecker
+	last *advice.Checker
 }
 
 // checkerKey identifies the input of a verdict.
@@ -163,7 +163,7 @@ type checkerKey struct {
 }
 
 // getOrStore returns the cached checker for a key, and otherwise stores and returns fresh. The cache may be nil.
-func (c *adviceCheckerCache) getOrStore(key checkerKey, fresh *advice.RestoreCommandChecker) *advice.RestoreCommandChecker {
+func (c *adviceCheckerCache) getOrStore(key checkerKey, fresh *advice.Checker) *advice.Checker {
 	if c == nil {
 		return fresh
 	}

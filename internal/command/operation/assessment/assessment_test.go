@@ -14,7 +14,7 @@ func TestVerdictsShareACheckerUntilTheirInputChanges(t *testing.T) {
 	in := plantest.Given(t, plantest.DataRestoreCases()[0])
 	ws := workspacetest.With(t, in.Config)
 	s, known, backups := NewAssessor(ws), observation.WithInventory(ws, in.State), NewBackups{}
-	checker := func() *advice.RestoreCommandChecker {
+	checker := func() *advice.Checker {
 		s.VerdictInput(known, nil, backups).Verdict()
 		return s.checkers.last
 	}

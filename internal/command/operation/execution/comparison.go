@@ -39,9 +39,15 @@ func (e *Executor) CompareWithBackups(
 func (a *activeRun) compareWithBackups(
 	ctx context.Context, world *effects.World, list []document.Comparison,
 ) (tasks []document.Hazard, faults []state.Debt) {
+	var advisor cmdline.Advisor
+	if a.tracker.Latest != nil && a.ws.AsOf == "" {
+		in := plan.Input{Config: a.ws.Config(), State: a.tracker.Latest, Now: a.ws.Now().UTC()}
+		advisor = advice.NewCheckerForAfterRun(in).Refusal
+	}
 	for _, one := range list {
 		c := backupComparison{
-			Comparison: one, ws: a.ws, world: world, excludedParts: slices.Concat(a.job.Request.Exclude, one.Excluded),
+			Comparison: one, ws: a.ws, world: world, advisor: advisor,
+			excludedParts: slices.Concat(a.job.Request.Exclude, one.Excluded),
 		}
 		if err := errors.Join(c.compareMounts(ctx), c.compareServices(ctx), c.compareContainers(ctx)); err != nil {
 			c.addTask("The result could not be compared with the backup: "+diag.Hide(err.Error()), "Compare it yourself",
@@ -49,18 +55,15 @@ func (a *activeRun) compareWithBackups(
 		}
 		tasks, faults = append(tasks, c.tasks...), append(faults, c.pendingChecksForDifferences...)
 	}
-	if a.tracker.Latest != nil && a.ws.AsOf == "" { // replace the restore commands that the planner would refuse
-		checker := advice.NewCheckerForAfterRun(plan.Input{Config: a.ws.Config(), State: a.tracker.Latest, Now: a.ws.Now().UTC()})
-		tasks = lists.Map(tasks, checker.ReplaceRefusedInHazard)
-	}
 	return tasks, faults
 }
 
 // backupComparison finds the parts that differ from one backup.
 type backupComparison struct {
 	document.Comparison
-	ws    *workspace.Workspace
-	world *effects.World
+	ws      *workspace.Workspace
+	world   *effects.World
+	advisor cmdline.Advisor
 	// excludedParts lists the parts that the plan leaves out, or the command that continues it.
 	excludedParts []string
 
@@ -93,8 +96,10 @@ func (c *backupComparison) compareAndRecordPendingCheck(name, node string, compa
 	c.pendingChecksForDifferences = append(c.pendingChecksForDifferences, pending.WithFaults(fault))
 }
 
-func (c *backupComparison) restoreCommand(part string) string {
-	return cmdline.ApplyRestore(c.Backup, part).String()
+// addRestoreTask adds the task of restoring a part from the backup again.
+func (c *backupComparison) addRestoreTask(cause, instruction, part string) {
+	task := document.Hazard{Code: diag.NotAsItWas, Text: words.Sentence(cause), Remedy: instruction}
+	c.tasks = append(c.tasks, task.AsRestoreTask(document.TaskMissing, c.advisor, cmdline.ApplyRestore(c.Backup, part)))
 }
 
 func (c *backupComparison) compareServices(ctx context.Context) error {
@@ -116,10 +121,10 @@ func (c *backupComparison) compareServices(ctx context.Context) error {
 
 func (c *backupComparison) compareService(held, live state.Spec) {
 	if live.Name == "" {
-		c.addTask("Service "+held.Name+" is gone", "Restore it", c.restoreCommand(held.Part()))
+		c.addRestoreTask("Service "+held.Name+" is gone", "Restore it", held.Part())
 	} else if paths := specdiff.DifferencesAfterRestore(held, live); len(paths) > 0 {
-		c.addTask("Service "+held.Name+" differs from the backup in "+words.Few(paths, 8), "Restore it",
-			c.restoreCommand(held.Part()))
+		c.addRestoreTask("Service "+held.Name+" differs from the backup in "+words.Few(paths, 8), "Restore it",
+			held.Part())
 	}
 }
 
@@ -148,7 +153,7 @@ func (c *backupComparison) compareContainers(ctx context.Context) error {
 
 func (c *backupComparison) compareContainer(container document.ComparedContainer, held, live state.Spec) {
 	if live.Name == "" {
-		c.addTask("Container "+held.Name+" is gone", "Restore it", c.restoreCommand(container.Source))
+		c.addRestoreTask("Container "+held.Name+" is gone", "Restore it", container.Source)
 		return
 	}
 	var settings, updateFlags []string
@@ -166,8 +171,8 @@ func (c *backupComparison) compareContainer(container document.ComparedContainer
 		}
 	}
 	if len(settings) > 0 {
-		c.addTask("Container "+held.Name+" differs from the backup in "+words.Few(settings, 8), "Restore it",
-			c.restoreCommand(container.Source))
+		c.addRestoreTask("Container "+held.Name+" differs from the backup in "+words.Few(settings, 8), "Restore it",
+			container.Source)
 	}
 	if len(updateFlags) > 0 {
 		c.addTask("Container "+held.Name+" differs from the backup in its restart policy or limits",
@@ -205,7 +210,7 @@ func (c *backupComparison) compareMounts(ctx context.Context) (err error) {
 // what the host has at the mount's path.
 func (c *backupComparison) compareKeptMount(ctx context.Context, m document.KeptMount, pathKind string) error {
 	addTask := func(cause, part string) {
-		c.addTask(cause, "Unless you want the current state, restore it", c.restoreCommand(part))
+		c.addRestoreTask(cause, "Unless you want the current state, restore it", part)
 		if m.Optional {
 			c.tasks[len(c.tasks)-1].Task.Kind = document.TaskOptional
 		}

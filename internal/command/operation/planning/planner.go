@@ -333,7 +333,7 @@ func (b *builder) build(st *state.State, now time.Time) (*document.Plan, error) 
 	}
 	in.Move.Ahead, in.Move.CutOver, in.ReplaceCredentials = true, r.CutOver, r.ReplaceCredentials
 	in.HelperSystems, in.HelperLacks = FindHelperProgramsForHostSystems(st)
-	p, err := plan.Build(in)
+	p, err := advice.BuildPlan(in)
 	if err != nil {
 		return p, err
 	}
@@ -341,10 +341,7 @@ func (b *builder) build(st *state.State, now time.Time) (*document.Plan, error) 
 		p.Unmet = slices.DeleteFunc(p.Unmet, cluster.Unmet.IsUnusableStateRecord)
 	}
 	b.addReplanInputsToPlan(p, st)
-	in.Maintenance, in.ReplaceCredentials = plan.MaintenanceRequest{}, false // the following checks plan recoveries
-	if isFinal := p.Opens == nil; isFinal {
-		advice.ReplaceRefusedCommandsInPlan(in, p)
-	}
+	in.Maintenance, in.ReplaceCredentials = plan.MaintenanceRequest{}, false // the following check plans recoveries
 	if b.isForReview() {
 		p.IfLost = loss.ScenariosChangedByPlan(in, p)
 	}
