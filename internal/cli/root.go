@@ -70,6 +70,8 @@ type app struct {
 
 	// summary holds the last lines of the command's output, which are printed after its error.
 	summary summary.Summary
+	// chdirFlag is the value of -chdir, which applyChdirFlag passes on to the workspace.
+	chdirFlag string
 }
 
 func newApp(dependencies workspace.Dependencies, in io.Reader, out, errOut io.Writer) *app {
@@ -153,7 +155,7 @@ If the swarm is lost: requeen explain recovery`,
 		SilenceUsage:  true,
 		Version:       version,
 	}
-	root.PersistentFlags().StringVar(&a.Chdir, "chdir", "",
+	root.PersistentFlags().StringVar(&a.chdirFlag, "chdir", "",
 		"switch to `DIR` first: use its configuration, and resolve relative paths from it")
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		if err := errors.Join(checkEmpty(cmd, args), checkPaths(cmd), checkEnvironment()); err != nil {
@@ -206,13 +208,14 @@ If the swarm is lost: requeen explain recovery`,
 
 // applyChdirFlag changes the process's working directory to the value of -chdir, if that flag is set.
 func (a *app) applyChdirFlag() error {
-	if a.Chdir == "" {
+	if a.chdirFlag == "" {
 		return nil
 	}
-	if err := os.Chdir(a.Chdir); err != nil {
+	if err := os.Chdir(a.chdirFlag); err != nil {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Can't open the directory of -chdir",
 			Detail: err.Error() + ".", Remedy: "name the directory with the *.rq.hcl files"}
 	}
+	a.Chdir = a.chdirFlag // only now, so that a usage error does not repeat it
 	return nil
 }
 

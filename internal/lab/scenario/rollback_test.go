@@ -80,7 +80,7 @@ func TestRollback(t *testing.T) {
 
 	s.killedAt("update-service", "apply", restore, "-only=application.data,application.notes", "-auto-approve", rollbackApproval)
 	s.refuses([]string{"RQ238", "does not continue", "Did you mean volume.data_files?"}, "apply", "-exclude=volume.files", "-auto-approve")
-	s.prints(s.run("plan"), "RQ282", "-only=application.data -only=application.notes")
+	s.prints(s.run("plan"), "RQ282", "-only=application.data,application.notes")
 	s.undoOf(s.does("apply", "-auto-approve"))
 	s.runs("old", "200000", good)
 	s.does("backup", "run", "state")

@@ -80,7 +80,7 @@ var suspects = map[string]struct {
 			at("b2", 2, func(b *state.Backup) { b.Raft.Term, b.Raft.Index, b.Raft.Commit = 6, 480, 480 }),
 			at("b1", 1, func(b *state.Backup) { b.Raft.Commit = 1000 }),
 		},
-		reasons: []string{"requeen plan -only=swarm -restore=b1"},
+		reasons: []string{"requeen plan -restore=b1 -only=swarm"},
 	},
 	"an entry that was never committed": {
 		report:  func(r *state.RaftReport) { r.Term, r.Index = 6, 999 },
@@ -195,7 +195,7 @@ func TestEmptiedOnPurpose(t *testing.T) {
 		t.Errorf("the next one is suspect: %q", got)
 	}
 	few.Index = 1
-	if got := raftdir.Suspect(few, earlier, true); len(got) != 1 || !strings.Contains(got[0], "went back") || !strings.Contains(got[0], "requeen plan -only=swarm -restore=b2") {
+	if got := raftdir.Suspect(few, earlier, true); len(got) != 1 || !strings.Contains(got[0], "went back") || !strings.Contains(got[0], "requeen plan -restore=b2 -only=swarm") {
 		t.Errorf("a swarm that went back: %q", got)
 	}
 }

@@ -19,7 +19,7 @@ func TestASwarmThatLostItsLogIsTold(t *testing.T) {
 		if empty {
 			st.Swarm.CreatedAt = plantest.ObservedAt.Add(-10 * time.Minute)
 		}
-		if p := plantest.Build(t, cfg, st); plantest.Says(p, diag.NotHealthy, "requeen plan -only=swarm -restore=latest") != empty {
+		if p := plantest.Build(t, cfg, st); plantest.Says(p, diag.NotHealthy, "requeen plan -restore=latest -only=swarm") != empty {
 			t.Errorf("empty %v: %s; %+v", empty, p.Summary, p.Unmet)
 		}
 	}
@@ -35,7 +35,7 @@ func TestARecoveredSwarmThatLostItsLogIsTold(t *testing.T) {
 		b.ParentEpoch, b.Raft.Members = parent, b.Raft.Members[:1]
 		plantest.Keep(st, b)
 		st.Swarm.CreatedAt = plantest.ObservedAt.Add(-10 * time.Minute)
-		if p := plantest.Build(t, cfg, st); !plantest.Says(p, diag.NotHealthy, "requeen plan -only=swarm -restore=latest") || plantest.Says(p, diag.NotHealthy, "trial") {
+		if p := plantest.Build(t, cfg, st); !plantest.Says(p, diag.NotHealthy, "requeen plan -restore=latest -only=swarm") || plantest.Says(p, diag.NotHealthy, "trial") {
 			t.Errorf("after %q: %s; %s", parent, p.Summary, plantest.UnmetText(p))
 		}
 		if p := plantest.Restoring(t, cfg, st, "latest", ""); plantest.RungOf(p) != document.RungRestore {

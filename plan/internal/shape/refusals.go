@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/sensitive"
@@ -133,7 +134,7 @@ func (p *Planner) dataLossRemedyWithoutBlocks(r forecast.Result, home *forecast.
 		return "Remove the service from cluster.rebalance."
 	case home.Declared != nil && !home.Declared.Entry.TakesTasks() && !r.LeavesDataBehind:
 		return fmt.Sprintf(`Activate %s first: give it availability = "active", `+
-			`and run requeen apply -target=%[1]s. Then apply the rest.`, home.Name)
+			`and run requeen apply %s. Then apply the rest.`, home.Name, cmdline.Flag("target", home.Name))
 	case home.Drained() && !home.IsOutOfSwarm() && len(r.NodesWithoutData) > 0:
 		return fmt.Sprintf(`To let it wait for %s, give %s availability = "pause" meanwhile.`,
 			home.Name, words.List(lists.Map(r.NodesWithoutData, func(n *forecast.Node) string { return n.Name })))
