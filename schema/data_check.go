@@ -3,6 +3,7 @@ package schema
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/hcl/v2"
 
@@ -12,11 +13,13 @@ import (
 // defaultDataRoot is an engine's data root where data_root says nothing.
 const defaultDataRoot = "/var/lib/docker"
 
-// checkData looks at what a data source can't know of the nodes and of the others.
+// checkData looks at what a data source can't know of the nodes and of the others. It moves the data of a replaced node
+// to its successor.
 func (l *loader) checkData(b Backup, places []dataPlaces) {
 	first := map[string]hcl.Range{}
-	for i, d := range b.Data {
-		at := places[i]
+	for i := range b.Data {
+		b.Data[i].Node = l.nameOfNodeOrSuccessor(b.Data[i].Node)
+		d, at := b.Data[i], places[i]
 		what := d.Volume + d.Path
 		if d.Node == "" || what == "" {
 			continue
@@ -29,6 +32,14 @@ func (l *loader) checkData(b Backup, places []dataPlaces) {
 		}
 		l.checkDataNode(d, at)
 	}
+}
+
+// nameOfNodeOrSuccessor returns name, unless no such node is declared and another one replaces it.
+func (l *loader) nameOfNodeOrSuccessor(name string) string {
+	if l.cfg.Node(name) != nil {
+		return name
+	}
+	return cmp.Or(lists.Find(l.cfg.Nodes, func(n Node) bool { return slices.Contains(n.Replaces, name) }).Name, name)
 }
 
 func (l *loader) checkDataNode(d Data, at dataPlaces) {

@@ -63,7 +63,7 @@ func JoinAs(cfg *schema.Config, st *state.State, id Identity) *Cluster {
 		membership: membership, history: history, durability: durability, quorum: quorum, workloads: workloads,
 	}
 	sources := &Sources{
-		Declared: cfg, Observed: st,
+		Declared: homes.configWithCurrentDataNodes(), Observed: st,
 		membership: membership, history: history, durability: durability, quorum: quorum, workloads: workloads,
 		homes: homes,
 	}

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -62,7 +61,7 @@ func (due *DueBackups) coverageOf(n *Need, now time.Time) []Coverage {
 		if s.Last = s.Newest; s.Newest == nil || s.Newest != n.Newest {
 			s.Last, _ = newest(func(b *state.Backup, _ string) bool { return d.CopyInBackup(b) != nil }, d.ID())
 		}
-		s.Elsewhere = cmp.Or(due.sources.describeMisplacedService(d), due.homes.describeMovedHome(d))
+		s.Elsewhere = due.sources.describeMisplacedService(d)
 		s.Late = s.Newest == nil || now.Sub(s.Newest.TakenAt) >= n.Block.MaxAge || s.Elsewhere != ""
 		if s.Newest != nil && !s.Newest.HoldsWhole(d.ID()) {
 			s.Emptied, s.EmptiedIn = newest((*state.Backup).HoldsWhole, d.ID())
@@ -100,6 +99,9 @@ func (ss *Sources) IsNewSince(d *Source, newest *state.Backup) bool {
 func (ss *Sources) describeMisplacedService(d *Source) string {
 	n := ss.membership.Node(d.Node)
 	if d.Kind != schema.DataVolume || n == nil || n.NodeID() == "" || ss.Observed.Swarm == nil {
+		return ""
+	}
+	if d.DeclaredNode != "" { // the source follows its data home, whose verdict reports a misplaced service
 		return ""
 	}
 	text := ""

@@ -1,8 +1,6 @@
 package cluster
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/requeen/requeen/internal/application/applications"
@@ -150,25 +148,3 @@ func (dh *DataHomes) IsAcceptedSinceLastBackup(d *Source) bool {
 
 // IsOldCopy reports whether a source is an old copy of a service's data, on a node that is not the data home.
 func (s *Source) IsOldCopy() bool { return s.inventoryEntry.IsOutdatedCopyOnOtherNode }
-
-// describeMovedHome returns a sentence if a declared source is an old copy, because its service's data has moved to
-// another node. It returns "" otherwise.
-func (dh *DataHomes) describeMovedHome(d *Source) string {
-	id := d.Kind + "." + state.DiscoveredSourceName(cmp.Or(d.Volume, d.Path), "")
-	n := dh.membership.Node(d.Node)
-	if d.IsDiscovered || len(d.Containers) > 0 {
-		return ""
-	}
-	for _, h := range dh.All() {
-		hasMoved := h.ID == id && (h.IsAccepted || dh.membership.isOneOfHosts(n, h.Others))
-		homes, misplaced := dh.homeAndMisplacedHosts(h.ID)
-		if !hasMoved || len(homes) != 1 || len(misplaced) != 0 {
-			continue
-		}
-		if home := dh.membership.NodeOfHost(homes[0]); home != nil && home != n {
-			return fmt.Sprintf("The data of %s is on %s now, but the block of %s still has node = %q",
-				h.Service, homes[0].Name, d.ID(), d.Node)
-		}
-	}
-	return ""
-}

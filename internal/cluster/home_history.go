@@ -24,13 +24,13 @@ func (s *Source) isWithin(subject string) bool {
 }
 
 // volumeOrPathOf returns the volume name or the path of a source in a backup. For a declared source it comes from the
-// configuration, and is "" if the block no longer exists.
+// block, if that still exists.
 func volumeOrPathOf(cfg *schema.Config, d *state.BackupData) string {
 	if d.Found {
 		return state.UnescapeSourceNameWithoutNode(d.Name)
 	}
 	block := lists.Find(declaredDataBlocks(cfg), func(o schema.Data) bool { return o.ID() == d.ID() })
-	return cmp.Or(block.Volume, block.Path)
+	return cmp.Or(block.Volume, block.Path, d.Location())
 }
 
 func declaredDataBlocks(cfg *schema.Config) (list []schema.Data) {

@@ -105,6 +105,9 @@ func (ss *Sources) Protections(needs []*Need) (list []Protection) {
 // idInBlock returns the ID under which a backup block backs up a source, or "" if it does not.
 func (ss *Sources) idInBlock(n *Need, s applications.Source) string {
 	block := n.Block
+	if current := ss.Declared.Backup(block.Name); current != nil {
+		block.Data = current.Data
+	}
 	if d := s.ExplicitlyDeclaringDataBlock(block); d != nil {
 		return d.ID()
 	}

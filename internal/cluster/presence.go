@@ -23,33 +23,27 @@ type BackupDataLocator struct {
 
 // CurrentLocationOf returns a new Source that describes where a backed-up source belongs now. ok is false if that is not known.
 //
-// A block that declares a source of the same name decides, preferably one in the backup's own backup block. A
-// discovered source belongs on the node where its services run instead of on its data home, else on that home, else on
-// the successor of the node that it was read on.
+// A block of the same name decides, preferably one in the backup's own backup block, and else a block that has only
+// been given another label. Any other source belongs on the node where its services run instead of on its data home,
+// else on that home, else on the successor of the node that it was read on.
 func (loc *BackupDataLocator) CurrentLocationOf(b *state.Backup, held state.BackupData) (place *Source, ok bool) {
 	if _, into := state.SplitSourceAndRestoreTarget(held.Name); into != "" {
 		return loc.renamedRestoreTarget(held, into), true
 	}
-	var declared, found *Source
-	for _, s := range loc.sources.All {
-		switch {
-		case s.Kind != held.Kind || s.Name != held.Name:
-		case s.IsDiscovered:
-			found = s
-		case declared == nil || s.Block == b.Backup:
-			declared = s
-		}
-	}
+	declared, found := loc.currentSourcesOf(b, held)
 	if declared != nil {
 		own := *declared
-		own.Node = cmp.Or(loc.membership.successorNameByOldName[own.Node], own.Node)
+		own.Name, own.Node = held.Name, cmp.Or(loc.membership.successorNameByOldName[own.Node], own.Node)
 		return &own, true
 	}
-	if !held.Found {
+	node, subject := "", held.Location()
+	if subject == "" {
 		return &Source{}, false
 	}
-	node, subject := "", held.Subject()
-	misplaced := loc.homes.misplacedNodeOfCopy(held)
+	var misplaced *Node
+	if discoveredNameOf(held) == held.Name {
+		misplaced = loc.homes.misplacedNodeOfCopy(held)
+	}
 	isRedirected := loc.membership.successorNameByOldName != nil
 	isFoundReadable := found != nil && found.inventoryEntry.UnreadableReason == ""
 	former := loc.membership.Successor(held.Node, held.NodeID)
@@ -75,6 +69,34 @@ func (loc *BackupDataLocator) CurrentLocationOf(b *state.Backup, held state.Back
 		place.Volume, place.ReplacedAnonymousVolume = v.Named(), &v
 	}
 	return place, node != ""
+}
+
+// currentSourcesOf returns the declared and the discovered source that correspond to a backed-up one. Either may be nil.
+func (loc *BackupDataLocator) currentSourcesOf(b *state.Backup, held state.BackupData) (declared, found *Source) {
+	var relabelled *Source
+	for _, s := range loc.sources.All {
+		switch {
+		case s.Kind != held.Kind:
+		case s.IsDiscovered && s.Name == discoveredNameOf(held):
+			found = s
+		case !s.IsDiscovered && s.Name == held.Name && (declared == nil || s.Block == b.Backup):
+			declared = s
+		case s.IsDeclaredFor(held):
+			relabelled = s
+		}
+	}
+	if held.Found {
+		return declared, cmp.Or(found, relabelled)
+	}
+	return cmp.Or(declared, relabelled), found
+}
+
+// discoveredNameOf returns the name that a backed-up source has without a block, or "" if its location is unknown.
+func discoveredNameOf(held state.BackupData) string {
+	if held.Found {
+		return held.Name
+	}
+	return state.DiscoveredSourceName(held.Location(), "")
 }
 
 // fitsRestoredConstraints reports whether a service that mounts place may run on n once the backup's swarm state is
@@ -112,7 +134,7 @@ func (loc *BackupDataLocator) PresenceOnHosts(b *state.Backup, held state.Backup
 		return state.Present
 	case len(loc.NodesStillHolding(b, held)) > 0:
 		return state.Present
-	case !placed && held.Found: // the source's node is gone
+	case !placed && held.Location() != "": // the source's node is gone
 		return state.Absent
 	case !placed || loc.membership.Node(d.Node) == nil:
 		return state.Unknown

@@ -15,6 +15,7 @@ import (
 // Sources resolves the volumes, directories, images and dumps that the backup blocks back up, and decides whether each
 // can be read now.
 type Sources struct {
+	// Declared is the configuration, in which each volume and directory block names the node with its current data.
 	Declared *schema.Config
 	Observed *state.State
 	All      []*Source // the sources of all backup blocks
@@ -40,6 +41,7 @@ type Source struct {
 
 	// Node, Volume and Path locate the source. For a dump, Node is the node that runs its service now.
 	Node, Volume, Path string
+	DeclaredNode       string // the node that the source's block names, if its service's data has moved from there to Node
 	Image              *state.BackupImage
 	Dump               *schema.Dump
 	// IsFile, IsShared and Bytes are set only for a discovered source, as in applications.Source.
@@ -89,6 +91,17 @@ func (s *Source) CopyInBackup(b *state.Backup) *state.BackupData {
 	})
 }
 
+// FollowsDataHome reports whether the source's node comes from where its data is, and not from a block.
+func (s *Source) FollowsDataHome() bool { return s.IsDiscovered || s.DeclaredNode != "" }
+
+// IsDeclaredFor reports whether the source's block, whatever its label, describes the data of a backed-up source.
+func (s *Source) IsDeclaredFor(held state.BackupData) bool {
+	if s.IsDiscovered || s.Kind != held.Kind || held.Location() == "" || held.IsLeftBehind {
+		return false
+	}
+	return cmp.Or(s.Volume, s.Path) == held.Location() && (s.Node == held.Node || s.DeclaredNode == held.Node)
+}
+
 // OfBlock returns the sources of a backup block: the declared ones in their order, then the discovered ones.
 func (ss *Sources) OfBlock(block string) []*Source {
 	return lists.Filter(ss.All, func(s *Source) bool { return s.Block == block })
@@ -97,10 +110,15 @@ func (ss *Sources) OfBlock(block string) []*Source {
 func (ss *Sources) resolveAll() {
 	for i := range ss.Declared.Backups {
 		b := &ss.Declared.Backups[i]
-		for _, d := range b.Data {
-			if !d.Found {
-				ss.All = append(ss.All, ss.declaredSource(b, d))
+		for k, d := range b.Data {
+			if d.Found {
+				continue
 			}
+			s := ss.declaredSource(b, d)
+			if asWritten := ss.homes.Declared.Backups[i].Data[k]; asWritten.Node != d.Node {
+				s.DeclaredNode = asWritten.Node
+			}
+			ss.All = append(ss.All, s)
 		}
 		if b.Applications != nil {
 			for _, found := range ss.Inventory().SourcesIncludedBy(*b) {

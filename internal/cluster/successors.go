@@ -111,7 +111,8 @@ func (loc *BackupDataLocator) nodeWithAllDataOf(b *state.Backup, nodeID string) 
 func (loc *BackupDataLocator) hasOtherCopyForNode(b *state.Backup, held state.BackupData, node string) bool {
 	return slices.ContainsFunc(b.Data, func(o state.BackupData) bool {
 		isCopy := o.Kind == held.Kind && o.Name != held.Name &&
-			state.UnescapeSourceNameWithoutNode(o.Name) == state.UnescapeSourceNameWithoutNode(held.Name)
+			state.UnescapeSourceNameWithoutNode(discoveredNameOf(o)) ==
+				state.UnescapeSourceNameWithoutNode(discoveredNameOf(held))
 		if !isCopy || o.Missing || loc.homes.IsOldCopyInBackup(b, o) {
 			return false
 		}

@@ -40,6 +40,8 @@ type BackupData struct {
 	Kind string `json:"kind"` // DataVolume, DataDirectory, DataImage or DataDatabase
 	Name string `json:"name"` // the label of its block, or the DiscoveredSourceName of one that was found
 	Node string `json:"node"` // the node's name in the configuration
+	// DeclaredNode is the node that its block named, if its service's data had moved from there to Node.
+	DeclaredNode string `json:"declared_node,omitempty"`
 	// Object is its name in Stored, such as volume-pgdata.tar.zst.age; empty where
 	// Missing.
 	Object string `json:"object,omitempty"`
@@ -180,7 +182,8 @@ type BackupData struct {
 	// PassedOver is the doubt about the later copy, where that is the reason for Earlier.
 	PassedOver string `json:"-"`
 
-	// What follows is in DataFile only, and in no manifest (Public).
+	// What follows is in DataFile only, and in no manifest (Public), except for a Volume that equals its block's label.
+	// An observation adds Volume or Path if the source's block no longer exists.
 
 	Volume   string            `json:"volume,omitempty"`   // its name for the engine
 	Path     string            `json:"path,omitempty"`     // of a directory
@@ -199,6 +202,15 @@ func (d BackupData) ID() string { return d.Kind + "." + d.Name }
 // Subject returns the volume's name for the engine, or the path, of a found source.
 func (d BackupData) Subject() string {
 	return cmp.Or(d.Anonymous, UnescapeSourceNameWithoutNode(d.Name))
+}
+
+// Location returns the volume's name for the engine, or the path. It is "" for a declared source of which only the
+// label is known.
+func (d BackupData) Location() string {
+	if d.Found {
+		return d.Subject()
+	}
+	return cmp.Or(d.Volume, d.Path)
 }
 
 // HasLoneSQLite reports whether a SQLite file in it is mounted alone, so that its latest writes were in a container.
@@ -294,7 +306,10 @@ func MachineMark(machineID string) string {
 // Public is what of it a manifest may tell.
 func (d BackupData) Public() BackupData {
 	d.Mounted = d.Mounted || len(d.Options) > 0 || d.Driver != "" && d.Driver != "local"
-	d.Volume, d.Path, d.Driver, d.Labels, d.Options, d.Quiesced, d.Failure = "", "", "", nil, nil, nil, ""
+	if isOwnLabel := !d.Found && d.Volume == d.Name; !isOwnLabel {
+		d.Volume = ""
+	}
+	d.Path, d.Driver, d.Labels, d.Options, d.Quiesced, d.Failure = "", "", nil, nil, nil, ""
 	d.Exclude, d.Apart, d.Resolved = nil, nil, d.Resolved.digestsOnly()
 	if d.Contents != nil {
 		d.Contents = lists.Map(d.Contents, Contents.Public)

@@ -75,6 +75,8 @@ type DataSource struct {
 	Node   string `json:"node"`             // the node's name in the configuration
 	Volume string `json:"volume,omitempty"` // its name for the engine
 	Path   string `json:"path,omitempty"`   // of a directory
+	// DeclaredNode is the node that its block names, if its service's data has moved from there to Node.
+	DeclaredNode string `json:"declared_node,omitempty"`
 	// Consistency is how sure it is that what is read is of one moment: quiesced,
 	// commands, paused or live.
 	Consistency    string   `json:"consistency"`

@@ -149,6 +149,7 @@ func (t *dataTask) backupData(s document.DataSource) state.BackupData {
 		Exclude: s.Exclude, Found: s.Found, File: s.File, Shared: s.Shared, Containers: s.Containers, Dump: s.Dump, Layout: s.Layout,
 		Application: s.Application, OtherApplications: s.OtherApplications, Owned: s.Owned, MayShrink: s.MayShrink, Crashing: s.Crashing, Unused: s.Unused,
 		IsLeftBehind: s.IsLeftBehind, AwayOn: s.AwayOn, Durability: s.Durability, UnsafeStores: s.UnsafeStores}
+	d.DeclaredNode = s.DeclaredNode
 	if s.Anonymous {
 		d.Anonymous = s.Volume
 	}

@@ -237,8 +237,8 @@ func HostPathsToInspect(swarm *state.Swarm, h *state.Host, listed []state.Backup
 	}
 	for _, d := range listed {
 		paths = insertSortedUnique(paths, d.RealPath())
-		if d.Kind == state.DataDirectory && d.Found {
-			paths = insertSortedUnique(paths, state.UnescapeSourceNameWithoutNode(d.Name))
+		if d.Kind == state.DataDirectory {
+			paths = insertSortedUnique(paths, d.Location())
 		}
 		if d.Dump == nil {
 			continue

@@ -123,7 +123,7 @@ func DataRestoreCases() []Golden {
 		waitingToo("data-restore-awaited", "A restore is asked for of a service that waits for other data, of which a restore was cut.").want("", "RQ236"),
 		waitingToo("data-restore-awaited-excluded", "The same, and what it waits for is left out by name.", "volume.pgdata").
 			want("quiesce m1, restore-volume m1, resume m1, await-services m1", "RQ135"),
-		HeldCase("data-restore-undeclared", "The backup holds a volume that no block declares any more.", volume, nil).
+		HeldCase("data-restore-undeclared", "The backup holds a volume that no block declares any more, and its location is not decrypted.", volume, nil).
 			With(strings.Replace(HeldConfig(AllRungs), `volume "pgdata"`, `volume "other"`, 1)).want("", "RQ236"),
 		HeldCase("data-restore-not-held", "What is asked for is not in the backup.", []string{"volume.redis"}, nil).want("", "RQ236"),
 		HeldCase("data-restore-missing", "The backup was made without the volume.", volume, func(_ *state.State, b *state.Backup) {

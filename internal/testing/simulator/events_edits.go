@@ -19,6 +19,10 @@ var editEvents = []event{
 		run: func(r *Run, a arguments) {
 			r.writeConfiguration(volumeBlock(a.service).ReplaceAllString(r.configuration(), ""))
 		}},
+	{usage: "relabel-volume SERVICE NAME", isHarmful: true, isInstant: true, run: func(r *Run, a arguments) {
+		header := fmt.Sprintf("  volume %q {", a.words[len(a.words)-1])
+		r.writeConfiguration(volumeBlock(a.service).ReplaceAllString(r.configuration(), header+"$1"))
+	}},
 	{usage: "exclude SERVICE", weight: 1, isHarmful: true, isInstant: true, requires: canExclude, run: func(r *Run, a arguments) {
 		a.service.isExcluded, a.service.backedUp = true, nil
 		r.setApplications(fmt.Sprintf("{\n    exclude = [%q]\n  }", a.service.source()))
@@ -65,7 +69,7 @@ func (r *Run) renameBlock(a arguments) {
 }
 
 func volumeBlock(s *service) *regexp.Regexp {
-	return regexp.MustCompile(`(?ms)^  volume "` + s.volume() + `" \{.*?^  \}\n`)
+	return regexp.MustCompile(`(?m)^  volume "\w+" \{(\n.*\n    volume = "` + s.volume() + `"\n  \}\n)`)
 }
 
 // canDeclareVolume requires a service that is tied to its host, since the block names that host.

@@ -70,8 +70,8 @@ func (l *look) possibleRestorePaths(repositories []state.Repository) []string {
 	for _, r := range repositories {
 		for i := range r.Backups {
 			for _, d := range r.Backups[i].Data {
-				if d.Kind == state.DataDirectory && d.Found {
-					paths = append(paths, d.Subject())
+				if d.Kind == state.DataDirectory {
+					paths = append(paths, d.Location())
 				}
 				paths = append(paths, d.RealPath())
 				paths = append(paths, lists.Map(d.Links(), func(o state.Link) string { return o.Path })...)

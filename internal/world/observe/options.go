@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
 )
 
 // Options say how long a look may take. The zero value takes the defaults.
@@ -53,6 +54,8 @@ type Options struct {
 	Usage bool
 	// OpenStore is repository.Options.OpenStore.
 	OpenStore store.Opener
+	// ReadSources decrypts the list of a backup's sources. If it is nil, the sources of removed blocks get no location.
+	ReadSources func(ctx context.Context, r schema.Repository, backupID string) ([]state.BackupData, error)
 	// SeenRepositories is repository.Options.Seen.
 	SeenRepositories string
 	// Manifests and Upkeep are those of repository.Options.

@@ -76,6 +76,7 @@ func (l *look) list(ctx context.Context, d schema.Repository) (r state.Repositor
 		return r, err
 	}
 	r.Looked = state.Present
+	l.locateSourcesOfRemovedBlocks(ctx, d, r.Backups)
 	if l.o.Storage && l.cfg.StoresWALIn(d.Name) {
 		if r.WAL, err = repository.WALStreams(ctx); err != nil { // the backups can be used all the same
 			r.WALProblem = repositoryProblem(err)

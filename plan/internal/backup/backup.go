@@ -352,7 +352,7 @@ func (p *Planner) unmetForStaleSource(n *cluster.Need, s cluster.Coverage) clust
 			return u
 		}
 		u.Remedy = "Once the data can be read, the next plan backs it up."
-		if s.Newest != nil {
+		if s.Newest != nil && !s.FollowsDataHome() {
 			u.Remedy += fmt.Sprintf(" If %s is gone for good, declare %s on another node, "+
 				"then restore it there: %s", s.Node, s.ID(), cmdline.PlanRestore(cmdline.Latest, s.ID()))
 		}

@@ -99,7 +99,7 @@ func (p *DataBackupPlanner) dataSource(d *cluster.Source) document.DataSource {
 	s.IsLeftBehind, s.IsAccepted = d.IsOldCopy(), p.Cluster.Homes.IsAcceptedSinceLastBackup(d)
 	s.IsOtherDirectory, s.IsRenewed = p.Cluster.Homes.DirectoryFault(d).IsOtherDirectory(), p.Cluster.Homes.WasRedeployedWithNewData(d)
 	s.RestoredFrom = p.Cluster.History.RevertedToBackupID(d, p.In.Now)
-	s.Durability = d.Durability
+	s.Durability, s.DeclaredNode = d.Durability, d.DeclaredNode
 	if away := p.Cluster.Homes.OnlyMisplacedNode(d.ID()); away != nil {
 		s.AwayOn = away.Declared.Name
 	}
@@ -241,9 +241,12 @@ func sourceNames(list []document.DataSource) string {
 	var names []string
 	var found []document.DataSource
 	for _, s := range list {
-		if s.Found {
+		switch {
+		case s.Found:
 			found = append(found, s)
-		} else {
+		case s.DeclaredNode != "":
+			names = append(names, fmt.Sprintf("%s %q on %s (moved from %s)", s.Kind, s.Name, s.Node, s.DeclaredNode))
+		default:
 			names = append(names, fmt.Sprintf("%s %q on %s", s.Kind, s.Name, s.Node))
 		}
 	}

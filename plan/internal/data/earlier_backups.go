@@ -109,7 +109,10 @@ func (p *DestinationResolver) WarnOfDataNotInBackup(c *lineage.Candidate, target
 	var list []string
 	for _, d := range p.Cluster.Sources.All {
 		id := d.ID()
-		if d.IsDiscovered || c.Backup.Holds(id) || !p.FlagsSelectPart(id) || slices.Contains(list, id) {
+		isHeld := c.Backup.Holds(id) || slices.ContainsFunc(c.Backup.Data, func(held state.BackupData) bool {
+			return !held.Missing && d.IsDeclaredFor(held)
+		})
+		if d.IsDiscovered || isHeld || !p.FlagsSelectPart(id) || slices.Contains(list, id) {
 			continue
 		}
 		list = append(list, id)

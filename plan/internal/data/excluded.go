@@ -31,13 +31,13 @@ func (r Restore) PostponedPayload() *document.Postponed {
 }
 
 // RestoreLocationOf returns the location to which a backed-up source would be restored. Unlike
-// Locator.CurrentLocationOf, it also works for a source whose block has been removed from the configuration.
+// Locator.CurrentLocationOf, it takes the label for the volume's name if the location is unknown.
 func (p *DestinationResolver) RestoreLocationOf(b *state.Backup, held state.BackupData) *cluster.Source {
 	place, _ := p.Cluster.Locator.CurrentLocationOf(b, held)
 	if place.Kind == "" {
-		place = &cluster.Source{Kind: held.Kind, Path: held.Path}
+		place = &cluster.Source{Kind: held.Kind}
 		if held.Kind == state.DataVolume {
-			place.Volume = cmp.Or(held.Volume, held.Name)
+			place.Volume = held.Name
 		}
 	}
 	return place

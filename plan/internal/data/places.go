@@ -311,7 +311,7 @@ func (p *DestinationResolver) resolveSourceDestination(
 	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == held.Object })
 	n := p.Cluster.Membership.Node(cfg.Node)
 	switch {
-	case !placed && held.Found:
+	case !placed && held.Location() != "":
 		return refuse(diag.DataUnfit, "",
 			fmt.Sprintf("Write replaces = [%q] into the node that takes its place.", held.Node),
 			"%s was on %s, which is not in the configuration", id, held.Node)
@@ -322,13 +322,13 @@ func (p *DestinationResolver) resolveSourceDestination(
 			b.ID, id)
 	case !placed:
 		return refuse(diag.DataUnfit, "",
-			fmt.Sprintf("Declare %s %q in backup %q, with the node to restore it to.", held.Kind, held.Name, b.Backup),
-			"Backup %s holds %s of %s, but no backup block declares it any more, "+
-				"so requeen does not know where to restore it",
-			b.ID, id, held.Node)
+			fmt.Sprintf("Plan on a machine with the repository's identity, or declare %s %q in backup %q again.",
+				held.Kind, held.Name, b.Backup),
+			"The block of %s no longer exists, and backup %s can't be decrypted here to find its location on %s",
+			id, b.ID, held.Node)
 	case at < 0:
 		return refuse(diag.DataUnfit, "", "Use another backup.", "Backup %s lists %s, but has no archive of it", b.ID, id)
-	case !isReachableAndIdentified(n) && cfg.IsDiscovered:
+	case !isReachableAndIdentified(n) && cfg.FollowsDataHome():
 		return refuse(diag.DataUnfit, cfg.Node, fmt.Sprintf("Bring %[1]s back, or give it the address of a new host. "+
 			"Or remove its block, and write replaces = [%[1]q] into another node.", cfg.Node),
 			"%s belongs on %s, which can't be reached", id, cfg.Node)

@@ -5,8 +5,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// RefuseMissingOrUndeclaredSources returns a refusal for the requested sources that are missing from backup b, or for which the
-// configuration declares no location. It returns nil if there are none. The check needs no running swarm, and repairing
+// RefuseMissingOrUndeclaredSources returns a refusal for the requested sources that are missing from backup b, or whose
+// location is unknown. It returns nil if there are none. The check needs no running swarm, and repairing
 // the swarm does not change its result.
 func (p *DestinationResolver) RefuseMissingOrUndeclaredSources(b *state.Backup) *cluster.Unmet {
 	var refusals []sourceRefusal

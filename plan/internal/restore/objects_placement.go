@@ -75,7 +75,7 @@ func (b objectChoice) whyVolumeNodeIsUnavailable(s state.Spec, d *cluster.Source
 	switch {
 	case !b.mayStartAwayFromVolume(s, d):
 		return "", ""
-	case n.Host.Looked != state.Present && d.IsDiscovered:
+	case n.Host.Looked != state.Present && d.FollowsDataHome():
 		return "can't be reached", fmt.Sprintf("Bring %[1]s back first. "+
 			"If it is lost, remove its block, and add replaces = [%[1]q] to another node's block", d.Node)
 	case n.Host.Looked != state.Present:

@@ -1,4 +1,4 @@
-# The backup holds a volume that no block declares any more.
+# The backup holds a volume that no block declares any more, and its location is not decrypted.
 
 cluster "prod" {
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/schedulespec"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/contents"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/schema"
 )
@@ -46,7 +47,7 @@ func NewObserver(ws *workspace.Workspace) *Observer {
 // Observe reads the hosts, the swarm and the repositories. The options select what else is read.
 func (o *Observer) Observe(ctx context.Context, options observe.Options) (*state.State, error) {
 	ws := o.ws
-	options.Now, options.OpenStore = ws.Now, ws.OpenRepositoryStorage
+	options.Now, options.OpenStore, options.ReadSources = ws.Now, ws.OpenRepositoryStorage, o.readSources
 	options.Manifests, options.Upkeep, options.Drilled = &ws.ManifestCache, ws.DailyMaintenanceDir, ws.BackupBeingDrilled()
 	options.SeenRepositories = catalog.SeenRepositoriesDir(ws.JournalRoot())
 	options.DataRoots, options.Slow, options.Deaf = maps.Clone(o.lastDockerDataRootByNode),
@@ -82,7 +83,18 @@ func (o *Observer) ObserveAndUpdateKnowledge(ctx context.Context, known Knowledg
 // ObserveRepositories reads only the repositories, and contacts no host.
 func (o *Observer) ObserveRepositories(ctx context.Context) []state.Repository {
 	return observe.Repositories(ctx, o.ws.Config(), observe.Options{Now: o.ws.Now, OpenStore: o.ws.OpenRepositoryStorage,
-		SeenRepositories: catalog.SeenRepositoriesDir(o.ws.JournalRoot()), Manifests: &o.ws.ManifestCache})
+		SeenRepositories: catalog.SeenRepositoriesDir(o.ws.JournalRoot()), Manifests: &o.ws.ManifestCache,
+		ReadSources: o.readSources})
+}
+
+// readSources decrypts the list of a backup's sources.
+func (o *Observer) readSources(ctx context.Context, r schema.Repository, backupID string) ([]state.BackupData, error) {
+	repo, err := o.ws.OpenRepository(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = repo.Close() }()
+	return contents.ReadEncryptedSourceList(ctx, repo, backupID)
 }
 
 // IsHostWithoutSwarmState reports whether a host was reached, is in no swarm, and has no state of one on its disk.
