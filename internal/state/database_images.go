@@ -17,6 +17,12 @@ func (b *Backup) ImageOf(name string) string {
 	return lists.Find(b.Containers, func(c BackupContainer) bool { return c.Name == name }).Image
 }
 
+// ImageOfServer returns the image reference that a database server ran at the time of the backup, or "" if the backup
+// does not record it. If the image is stored under several references, it chooses preferred.
+func (b *Backup) ImageOfServer(db Database, preferred string) string {
+	return cmp.Or(b.ImageOf(db.Name), b.storedImageReference(db.Image, preferred))
+}
+
 // storedImageReference returns a reference under which the backup stores the image with the given ID, or "" if it does
 // not store that image. Among several references, it chooses preferred.
 func (b *Backup) storedImageReference(id, preferred string) (reference string) {
@@ -40,7 +46,7 @@ var majorVersionPattern = regexp.MustCompile(`:(?:v|pg)?(\d+)[^/@:]*(?:@|$)`)
 func (b *Backup) ImageChange(source BackupData, imageOf func(name string) string) (was, now string) {
 	for _, db := range source.Databases {
 		now = imageOf(db.Name)
-		was = cmp.Or(b.ImageOf(db.Name), b.storedImageReference(db.Image, now))
+		was = b.ImageOfServer(db, now)
 		if was == "" || now == "" || isSameMajorVersion(was, now) {
 			continue
 		}

@@ -49,7 +49,7 @@ type LocalDatabase struct {
 	HasWALSlot bool `json:"has_wal_slot,omitempty"`
 	// WAL is set for a PostgreSQL server that a point_in_time block names.
 	WAL     *WALServer `json:"wal,omitempty"`
-	Program string     `json:"-"` // the path of the server's executable in the container
+	Program string     `json:"program,omitempty"` // the path of the server's executable in the container
 	// Title is the process title that a Redis or Valkey server shows in place of its command line.
 	Title string `json:"-"`
 	// Addresses are the socket paths and ADDRESS:PORT pairs on which a Redis or Valkey server listens in its container.

@@ -200,6 +200,7 @@ const (
 	NoSuchService         = "RQ260"
 	FilesUnfit            = "RQ286"
 	DatabaseFiles         = "RQ287"
+	OtherMajorVersion     = "RQ535"
 	DataUnusable          = "RQ261"
 	ResticMissing         = "RQ262"
 	BackupPartial         = "RQ283"
@@ -1173,6 +1174,10 @@ var codes = []Code{
 		"A database's files are consistent only as a set, and the database must not run while they are replaced.",
 		"To restore the whole volume or directory, leave out -files. To download a file to this machine: requeen " +
 			"backup files"},
+	{OtherMajorVersion, Refusal, "The database's files are of another major version",
+		"PostgreSQL starts only on the files of its own major version. The restore would stop a working server, and " +
+			"leave one that crashes.",
+		"Roll back the whole application, which restores the files together with their image. The plan prints the command."},
 	{ReplicaErased, Destructive, "An old master could erase its replica",
 		"A Redis or Valkey replica replaces its keys with those of its master, however old they are. The plan brings " +
 			"back an outdated or empty member, while a running member follows no running master, or can't be queried.",

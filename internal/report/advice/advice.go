@@ -109,9 +109,9 @@ func (c *Checker) plannerRefusal(r cmdline.Restore, alternatives cmdline.Advisor
 	}
 	refusals := c.refusalsOf(r, c.in.State, alternatives)
 	if len(refusals) == 0 && hasData && slices.ContainsFunc(r.Only, plan.IsObject) {
-		// Data alone can't finish an interrupted rollback, but the request itself can.
+		// Data alone can't finish an interrupted rollback or change a database's image, but the request itself can.
 		refusals = lists.Filter(c.refusalsOf(data, c.in.State, alternatives), func(u cluster.Unmet) bool {
-			return u.Code != diag.RollbackUnfinished
+			return u.Code != diag.RollbackUnfinished && u.Code != diag.OtherMajorVersion
 		})
 	}
 	return lists.FindPointer(refusals, func(*cluster.Unmet) bool { return true })

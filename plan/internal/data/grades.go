@@ -119,9 +119,11 @@ func (p *Planner) describeStandbyRebuild(r Restore) string {
 		"and checks that all standbys replicate."
 }
 
-// warnOfChangedDatabaseImage adds a hazard if the database files in held will run under another image than the one that
+// warnOfChangedDatabaseImage adds a hazard if the database files in d will run under another image than the one that
 // wrote them.
-func (p *Planner) warnOfChangedDatabaseImage(r Restore, holder *state.Backup, held state.BackupData) {
+func (p *Planner) warnOfChangedDatabaseImage(r Restore, d RestoredSource) {
+	held := d.BackupRecord
+	holder := p.Places.LendingBackupByID(r.From, held.Earlier).Backup
 	if r.Purpose == PurposeRollback || held.Application == "" {
 		return
 	}
@@ -140,7 +142,8 @@ func (p *Planner) warnOfChangedDatabaseImage(r Restore, holder *state.Backup, he
 			Remedy: "If the database does not start, restore the files together with their image",
 			Text: fmt.Sprintf("The database in %s was written by %s, but will run with %s. "+
 				"A different major version can't start with these files.", held.ID(), was, now),
-		}.AsRestoreTask(document.TaskRequired, p.In.Advisor, holder.RestoreOf("application."+held.Application)))
+		}.AsRestoreTask(document.TaskRequired, p.In.Advisor,
+			cmdline.ApplyRestore(p.argumentForSameState(r, d), "application."+held.Application)))
 	}
 }
 
@@ -178,7 +181,6 @@ func (p *Planner) WarnOfDatabasesNotInBackup(b *state.Backup, isRestored func(na
 // backup with a better copy, if there is one.
 func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 	holder := p.Places.LendingBackupByID(r.From, held.Earlier)
-	p.warnOfChangedDatabaseImage(r, holder.Backup, held)
 	id := manifestSourceID(held)
 	grade := held.Grade()
 	isDamaged := holder.Backup.IsDamaged(id)

@@ -124,7 +124,7 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 		case !unreachableUntil.IsZero() && p.wantsLaterCommits(r, d, database):
 			planner.RequireApprovalOfLostCommits(database, b.ID, restoredAt, unreachableUntil)
 		default:
-			planner.WarnOfNewerWAL(database, restoredAt)
+			planner.WarnOfNewerWAL(database, restoredAt, p.databasesWithWAL(r))
 		}
 	}
 	until := replayedUntil(replays)
@@ -147,6 +147,15 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 	if users := p.usersOfOtherFiles(r, d, replays); len(users) > 0 {
 		warnOfOlder(fmt.Sprintf("The data of %s in %s", words.Some(users), held.ID()), b.FirstRead())
 	}
+}
+
+// databasesWithWAL returns the databases in r whose WAL is stored.
+func (p *Planner) databasesWithWAL(r Restore) (names []string) {
+	for _, d := range r.fileSources() {
+		backup := backupActuallyStoringSource(r.From.Backup, d.BackupRecord).ID
+		names = append(names, wal.Planner{Draft: p.Draft}.DatabasesIn(backup, d.BackupRecord)...)
+	}
+	return names
 }
 
 // usersOfOtherFiles returns the services, or else the applications, that share a source with its replayed databases and

@@ -129,6 +129,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	}
 	p.allowChangedSymlinks(id, d.BackupRecord, links,
 		"To leave that path unchanged, add: "+cmdline.Exclude(d.BackupRecord.ID()))
+	p.warnOfChangedDatabaseImage(r, d)
 	p.warnOfFlawedCopy(id, r, d.BackupRecord)
 	p.warnOfDatabaseOmissions(r, d.BackupRecord)
 	p.warnOfUnsafeStores(d.BackupRecord)

@@ -38,13 +38,14 @@ type Draft struct {
 	SwarmAfterSteps *forecast.World
 
 	cachedHealthFindings []health.Finding // caches the result of InitialHealthFindings
-	// unexpandedOnlyFlagValues is In.Only as the user typed it, before its selectors were expanded to sources.
-	unexpandedOnlyFlagValues []string
+	// unexpandedOnlyFlagValues and unexpandedExcludeFlagValues are In.Only and In.Exclude as the user typed them, before
+	// their selectors were expanded to sources.
+	unexpandedOnlyFlagValues, unexpandedExcludeFlagValues []string
 }
 
 // New joins the configuration with the observation, and returns a plan without steps.
 func New(in Input) *Draft {
-	p := &Draft{In: in, unexpandedOnlyFlagValues: slices.Clone(in.Only)}
+	p := &Draft{In: in, unexpandedOnlyFlagValues: slices.Clone(in.Only), unexpandedExcludeFlagValues: slices.Clone(in.Exclude)}
 	id := cluster.Identify(in.Config, in.State)
 	if in.Restore != "" && p.FlagsSelectPart(selection.PartSwarm) {
 		p.Cluster = cluster.JoinAs(in.Config, in.State, id.ReplaceBegun())
@@ -69,6 +70,14 @@ func New(in Input) *Draft {
 
 // Offer returns the command of a restore that the user can type next, or the reason why it would be refused.
 func (p *Draft) Offer(r cmdline.Restore) string { return p.In.Advisor.Offer(r) }
+
+// OnlyAsTyped returns the values of -only before their selectors were expanded to sources.
+func (p *Draft) OnlyAsTyped() []string { return p.unexpandedOnlyFlagValues }
+
+// OfferParts is Offer for the plan of a restore of some parts, with the current -exclude.
+func (p *Draft) OfferParts(backup string, only ...string) string {
+	return p.Offer(cmdline.PlanRestore(backup, only...).Excluding(p.unexpandedExcludeFlagValues...))
+}
 
 // IsAnotherRunActive reports whether another requeen run is active on any host.
 func (p *Draft) IsAnotherRunActive() bool { return len(p.NodesWithOtherActiveRun) > 0 }

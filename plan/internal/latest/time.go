@@ -57,7 +57,7 @@ func (p *Finder) resolveTimeToBackupID() {
 	if len(unreached) > 0 {
 		if c = p.earlierBaseBackup(c, replayed); c == nil {
 			byID := p.RestoreCommand(newest.Backup.ID, p.In.Onto)
-			request.refusal = new(wal.Planner{Draft: p.Draft}.RefuseTime(goal, unreached[0], request.target, byID))
+			request.refusal = new(wal.Planner{Draft: p.Draft}.RefuseTime(goal, unreached[0], request.target, byID, replayed))
 			return
 		}
 	}

@@ -104,6 +104,9 @@ func (p *Planner) planRequestedDataRestore() {
 		isRequested := func(c data.Container) bool { return p.FlagsSelectPartExplicitly(c.BackupRecord.ID()) }
 		lacks, u = p.Data.Containers.AddContainersToRestore(&r, isRequested)
 	}
+	if u == nil {
+		u = p.Data.RefuseFilesOfOtherMajorVersion(goal, r, func(string) bool { return false })
+	}
 	if u == nil && len(lacks) == 0 {
 		p.comparisons.planComparisonOfRequested(r, nil)
 	}
@@ -250,6 +253,11 @@ func (p *Planner) planRequestedParts() {
 	}
 	b.choice().choose()
 	r, u := b.dataChoice().buildNamedOrMissingRestore()
+	if u == nil {
+		u = p.Data.RefuseFilesOfOtherMajorVersion(goal, r, func(service string) bool {
+			return slices.ContainsFunc(b.updated, func(o objectMade) bool { return o.Name == service })
+		})
+	}
 	for _, o := range b.updated {
 		if withData { // The data would be restored before the release that it belongs to.
 			b.refuse(o.Spec, "Restore the service first ("+cmdline.Only(o.Part())+"), then its data. Or roll back its "+

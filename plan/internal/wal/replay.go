@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/base/cmdline"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
@@ -121,9 +120,24 @@ func (p Planner) Describe(replay document.Replay, backup string, held state.Back
 		replay.Database, onBase, p.inBothZones(replay.StoredUntil), words.Span(p.In.Now.Sub(replay.StoredUntil)))
 }
 
-// restoreCommand returns the command that plans the restore of a database to a time.
-func (p Planner) restoreCommand(database string, at time.Time) string {
-	return p.Offer(cmdline.PlanRestore(state.TimeArgument(at), state.DatabaseIDPrefix+"."+database))
+// restoreCommand returns the command that plans the restore of a database to a time. all lists the databases with
+// stored WAL that the current restore includes. The command keeps the user's -only, unless the WAL of another of them
+// does not reach that time.
+func (p Planner) restoreCommand(database string, at time.Time, all []string) string {
+	ends := lists.Map(all, func(name string) (end time.Time) {
+		for _, w := range p.archiveOf(name).Windows() {
+			if w.Contains(at) {
+				return at
+			} else if w.To.Before(at) {
+				end = w.To
+			}
+		}
+		return end
+	})
+	if common := walchain.CommonEnd(ends); len(p.OnlyAsTyped()) > 0 && !common.IsZero() {
+		return p.OfferParts(state.TimeArgument(common), p.OnlyAsTyped()...)
+	}
+	return p.OfferParts(state.TimeArgument(at), state.DatabaseIDPrefix+"."+database)
 }
 
 // UnreachableUntil returns up to when WAL is stored that can't be replayed on a database's copy in a backup's source, or
@@ -152,8 +166,9 @@ func (p Planner) RequireApprovalOfLostCommits(database, backup string, restoredA
 	p.Plan.Hazards = append(p.Plan.Hazards, hazard)
 }
 
-// WarnOfNewerWAL adds a hazard if a database has stored WAL from after the time to which the plan restores it.
-func (p Planner) WarnOfNewerWAL(database string, restoredAt time.Time) {
+// WarnOfNewerWAL adds a hazard if a database has stored WAL from after the time to which the plan restores it. all lists
+// the databases with stored WAL that the plan restores.
+func (p Planner) WarnOfNewerWAL(database string, restoredAt time.Time, all []string) {
 	archive := p.archiveOf(database)
 	hazard := document.Hazard{Code: diag.NewerWALUnused}
 	windows := archive.Windows()
@@ -161,7 +176,7 @@ func (p Planner) WarnOfNewerWAL(database string, restoredAt time.Time) {
 	case last >= 0 && windows[last].To.After(restoredAt):
 		hazard.Text = fmt.Sprintf("%s is restored as of %s, but could be restored to any time up to %s.",
 			database, words.Second(restoredAt.UTC()), words.Second(windows[last].To.UTC()))
-		hazard.Remedy = "To restore it to that time: " + p.restoreCommand(database, windows[last].To)
+		hazard.Remedy = "To restore it to that time: " + p.restoreCommand(database, windows[last].To, all)
 	case archive.StoredUntil().After(restoredAt):
 		hazard.Text = fmt.Sprintf("%s is restored as of %s. Its later WAL follows a gap, and can't be replayed.",
 			database, words.Second(restoredAt.UTC()))
@@ -177,8 +192,8 @@ func (p Planner) WarnOfNewerWAL(database string, restoredAt time.Time) {
 }
 
 // RefuseTime returns the refusal to restore a database to a time that no backup reaches. byID is the command that
-// restores the last backup before that time instead, or "".
-func (p Planner) RefuseTime(goal cluster.Goal, database string, target time.Time, byID string) cluster.Unmet {
+// restores the last backup before that time instead, or "". all lists the requested databases with stored WAL.
+func (p Planner) RefuseTime(goal cluster.Goal, database string, target time.Time, byID string, all []string) cluster.Unmet {
 	archive := p.reachableArchive(database)
 	windows := archive.Windows()
 	spans := lists.Map(windows, func(w walchain.Window) string {
@@ -205,8 +220,8 @@ func (p Planner) RefuseTime(goal cluster.Goal, database string, target time.Time
 	}
 	for _, w := range slices.Backward(windows) {
 		if w.To.Before(target) && !target.After(p.In.Now) {
-			remedies = append(remedies,
-				"To restore it to the last possible time before that: "+p.restoreCommand(database, w.To))
+			remedies = append(remedies, "To restore it to the last possible time before that: "+
+				p.restoreCommand(database, w.To, all))
 			break
 		}
 	}
