@@ -62,7 +62,7 @@ func (s *shop) keepsARollbackThroughALoss() {
 	// The undo still works. Its own backup fails, which a machine without the journal sees, too.
 	const failing = "volume \"shop\" {\n node = \"w1\"\n before { command = [\"false\"] }\n }\n  applications {}"
 	s.edit("applications {}", failing)
-	s.prints(s.applies(0, append(undo, "-skip-backup")...), "Warning", "The backup after this run has failed")
+	s.prints(s.applies(1, append(undo, "-skip-backup")...), "restored, but not backed up")
 	serves("ruined")
 	must(s.t, os.RemoveAll(s.journal))
 	s.prints(s.exitsWith(2, "status"), "a recovery would undo that restore")

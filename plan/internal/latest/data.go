@@ -49,11 +49,15 @@ func (p *Finder) IsCopyAcceptable(b *state.Backup, d state.BackupData) bool {
 // that c could not read, for example because a node was down, comes from the newest earlier backup on the same branch
 // and in the same repository. If isAutomatic is set, requeen has chosen c itself, and sources whose copies are not good
 // enough are replaced as well: by a good copy from a later backup with a suspect swarm state, or else from an earlier
-// backup.
+// backup. So are the copies of databases that a restore has undone.
 func (p *Finder) FillGapsFromOtherBackups(c *lineage.Candidate, isAutomatic bool) *lineage.Candidate {
-	if isAutomatic {
-		c = p.withCopiesFromLaterSuspectBackups(c)
+	if !isAutomatic {
+		return p.fillGapsFromEarlierBackups(c, false)
 	}
+	return p.WithCopiesOnNewestTimeline(p.fillGapsFromEarlierBackups(p.withCopiesFromLaterSuspectBackups(c), true))
+}
+
+func (p *Finder) fillGapsFromEarlierBackups(c *lineage.Candidate, isAutomatic bool) *lineage.Candidate {
 	repository := p.Cluster.Observed.Repository(c.Repository)
 	isLacking := func(d state.BackupData) bool {
 		if d.Missing {

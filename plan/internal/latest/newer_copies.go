@@ -48,11 +48,12 @@ func (p *Finder) WarnOfChosenCopies() {
 		if _, isKnown := later[c.backup]; !isKnown {
 			later[c.backup] = p.laterBackups(c.backup)
 		}
+		p.noteUndoneCopy(c, later[c.backup])
 		// The two groups are searched separately, so that a copy from after the time in -restore does not hide one from
 		// before that time.
 		for _, isAfterTime := range []bool{false, true} {
 			among := lists.Filter(later[c.backup], func(b *state.Backup) bool {
-				return p.isAfterNamedTime(b) == isAfterTime && !p.wasDiscardedByEarlierRestore(c, b)
+				return p.isAfterNamedTime(b) == isAfterTime && !p.wasDiscardedByEarlierRestore(c, b) && !p.isReplacedThroughWAL(c, b)
 			})
 			for _, newer := range p.newerBackupsToReport(c, among) {
 				passed = append(passed,

@@ -53,7 +53,7 @@ func (p *Planner) WithNewerPartialBackups(base *lineage.Candidate) *lineage.Cand
 		_, why := p.diffNewerSpecs(n, c)
 		return why
 	})
-	return p.withImagesMatchingDatabaseFiles(p.mergeNewerBackups(base, p.newerBackups, services))
+	return p.withImagesMatchingDatabaseFiles(p.finder.WithCopiesOnNewestTimeline(p.mergeNewerBackups(base, p.newerBackups, services)))
 }
 
 // chooseNewerPartialBackups finds the newest good partial backup of each application, and stores the result in

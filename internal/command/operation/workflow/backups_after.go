@@ -20,11 +20,12 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// makeBackupsAfterJob makes the backups that follow a job. After a recovery or a restore their failure is only a warning, since
-// the restored state stands. With -create or -backup, in contrast, the backup itself was asked for.
+// makeBackupsAfterJob makes the backups that follow a job's run. Their failure is an error if a backup was asked for,
+// with -create or -backup, or if a later recovery would undo a restore. Otherwise it is only a warning.
 func (r *Runner) makeBackupsAfterJob(
-	ctx context.Context, progress execution.Progress, job execution.Job,
+	ctx context.Context, progress execution.Progress, job execution.Job, run execution.Run,
 ) (execution.Progress, error) {
+	earlierRuns := len(progress.Runs)
 	progress, err := r.MakeBackupsAnnouncedByPlan(ctx, progress, job.Plan, job.Options)
 	if err == nil || interrupt.IsInterruptError(err) {
 		return progress, err
@@ -37,8 +38,39 @@ func (r *Runner) makeBackupsAfterJob(
 		causes[i].Severity = diag.Warning
 	}
 	r.Workspace.Screen(r.Workspace.Err).Diagnostics(causes)
+	if parts := restoredPartsWithoutBackup(run, progress.Runs[earlierRuns:]); len(parts) > 0 {
+		return progress, diag.Diagnostic{Severity: diag.Error,
+			Summary: words.Some(parts) + words.Plural(len(parts), " is", " are") + " restored, but not backed up",
+			Detail:  "The backup after the restore has failed. Until there is one, a recovery may undo the restore.",
+			Remedy:  "fix the cause above, and then: requeen apply -backup"}
+	}
 	task := execution.BackUpRestoredStateTask("The backup after this run has failed, so a recovery may use an older state.")
 	return progress.WithTasks(task), nil
+}
+
+// restoredPartsWithoutBackup returns the sources and applications whose restore a later recovery would undo, because the
+// later runs have not backed them up. It returns nil for a recovery whose backup the user has not chosen.
+func restoredPartsWithoutBackup(restore execution.Run, later []execution.Run) []string {
+	if recovery := restore.Plan.Recovery; recovery != nil && !recovery.Asked {
+		return nil
+	}
+	return lists.Filter(restore.PartsRestoredFromOlderBackup, func(part string) bool {
+		return !slices.ContainsFunc(later, func(run execution.Run) bool {
+			return slices.ContainsFunc(run.Backups, func(b state.Backup) bool { return holdsCompletely(&b, part) })
+		})
+	})
+}
+
+// holdsCompletely reports whether a backup holds a source, or all the data of an application.
+func holdsCompletely(b *state.Backup, part string) bool {
+	name, isApplication := strings.CutPrefix(part, "application.")
+	if !isApplication {
+		return b.Holds(part)
+	}
+	return state.IncludesApplication(b.Only, name) && !slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
+		mayBeOwn := !d.Found || d.Application == name || slices.Contains(d.OtherApplications, name)
+		return d.Missing && mayBeOwn && d.Image == nil && !d.Durability.IsDisposable()
+	})
 }
 
 // MakeBackupsAnnouncedByPlan makes the backups that a finished plan has announced. They are planned only now, because their

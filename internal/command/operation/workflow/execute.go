@@ -37,7 +37,7 @@ func (r *Runner) Execute(ctx context.Context, progress execution.Progress, job e
 	progress, err := progress.WithRun(run), run.Err
 
 	if err == nil && len(p.FollowingBackups()) > 0 && !ws.NoLock {
-		progress, err = r.makeBackupsAfterJob(ctx, progress, job)
+		progress, err = r.makeBackupsAfterJob(ctx, progress, job, run)
 		if err = cmp.Or(err, unmarked); err == nil {
 			progress, err = r.recheckAwaitedServices(ctx, progress, run)
 		}
