@@ -21,6 +21,11 @@ func Declined(st *state.State, restore string) bool {
 	})
 }
 
+// IsPartOfDatabase reports whether a path in a backed-up source overlaps a database's files, which -files can't restore.
+func IsPartOfDatabase(held state.BackupData, path string) bool {
+	return data.DescribeDatabaseOverlappingPath(held, path) != ""
+}
+
 // PartSwarm is the name by which -only and -exclude select the swarm's own state in a backup. Data is named like its
 // block: volume.pgdata, directory.traefik.
 const PartSwarm = selection.PartSwarm

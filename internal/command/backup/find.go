@@ -18,6 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
 )
 
 // FindOptions are the options of FindFiles and ShowRowCountHistory.
@@ -194,6 +195,7 @@ func (f *fileSearch) addMatch(backup string, d *state.BackupData, m repository.M
 		f.versions[v] = &view.FoundFile{Version: v, FirstBackup: backup}
 	}
 	f.versions[v].LastBackup = backup
+	f.versions[v].IsPartOfDatabase = plan.IsPartOfDatabase(*d, m.Path)
 	f.versions[v].BackupCount++
 }
 

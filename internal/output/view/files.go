@@ -21,6 +21,7 @@ type FoundFile struct {
 	Version
 	FirstBackup, LastBackup string // the IDs of the first and the last of those backups
 	BackupCount             int
+	IsPartOfDatabase        bool // in LastBackup
 }
 
 // maxShownFileVersions is how many versions of files a search shows without the flag -all.
@@ -62,6 +63,8 @@ func fileRestoreAdvice(f FoundFile) (string, cmdline.Restore) {
 	switch {
 	case f.IsWholeSource:
 		return "To restore the last version listed, which restarts the applications that use it:\n", restore
+	case f.IsPartOfDatabase:
+		return "The last version listed is a part of a database. To restore all of it, which discards all later writes:\n", restore
 	case plain(f.Path) != f.Path:
 		return "The path of the last version listed can't be typed. Restore a folder above it instead:\n",
 			restore.WithFiles("FOLDER")
