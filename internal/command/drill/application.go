@@ -59,6 +59,7 @@ type drillRun struct {
 	sandbox                *host.Sandbox
 	checker                *healthcheck.Checker // checks the workloads in the sandbox
 	sandboxEffects         *effects.World       // reaches only the sandbox
+	hasReplayedWAL         bool
 	proof                  state.Proof
 }
 
@@ -291,6 +292,9 @@ func (d *drillRun) restoreIntoSandbox(ctx context.Context) *drillProblem {
 	p := planned.Plan
 	if err == nil && len(p.Unmet) > 0 {
 		err = errors.New(strings.Join(lists.Map(p.Unmet, func(u cluster.Unmet) string { return u.Reason }), " "))
+	}
+	if err == nil {
+		err = d.addReplaysToPlan(ctx, p)
 	}
 	if err != nil {
 		return inconclusiveProblem("its restore can't be planned: %s", workspace.DescribeErrorWithoutRemedy(err))

@@ -112,5 +112,8 @@ func (d *drillRun) describeCheckedContent() string {
 	if d.ExpectedPageText != "" {
 		parts = append(parts, "its page")
 	}
+	if d.hasReplayedWAL && len(parts) > 0 { // A replay alone does not tell the application from an empty installation.
+		parts = append(parts, "a replay of its WAL")
+	}
 	return words.Some(parts)
 }

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/command/operation/assessment"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/effects/wal"
 	"github.com/requeen/requeen/schema"
 )
@@ -27,11 +29,24 @@ func (s *Runner) checkWALAfterBackup(ctx context.Context, opts BackupRunOptions,
 	defer stop()
 	limited, cancel := context.WithTimeout(ctx, walCheckTimeout)
 	defer cancel()
+	if opts.Last != "" && block.DrillBudget != nil {
+		s.storeWALForDrills(limited, block)
+	}
 	since := uncheckedSince(before, block.Name, s.ScheduleNodeName != "")
 	for _, name := range block.Places() {
 		if err := s.readBackWAL(limited, block, name, since); err != nil && ctx.Err() == nil {
 			s.Warn(fmt.Sprintf("The WAL in repository %q could not be read back", name), err)
 		}
+	}
+}
+
+// storeWALForDrills stores the WAL that follows the new backup. The run's temporary key opens only what the run itself
+// has stored, so the drills can replay nothing else.
+func (s *Runner) storeWALForDrills(ctx context.Context, block *schema.Backup) {
+	effects := &wal.Effects{Reach: reach.New(s.EffectsOptions())}
+	for _, database := range block.PointInTime.Databases {
+		// The runs of the WAL timer report a database whose WAL can't be stored.
+		_, _ = effects.StoreWAL(ctx, ports.WALSource{Database: database, Repositories: block.Places()})
 	}
 }
 

@@ -55,7 +55,7 @@ func TestPointInTime(t *testing.T) {
 		s.damagedWALChangesNothing()
 		s.lostSlotRaisesAlarm()
 		s.verifiesAndDrills()
-		s.nightChecksWAL()
+		s.nightChecksAndReplaysWAL()
 	}
 	s.replacesWorkerWithAllCommits()
 	if torture() {
@@ -396,12 +396,12 @@ func (s *walShop) verifiesAndDrills() {
 	s.prints(s.does("backup", "drill", "-on", "w1"), "WAL")
 }
 
-// nightChecksWAL expects a scheduled run to find damage in the day's WAL. The damage stays,
-// and must hold up nothing that follows.
-func (s *walShop) nightChecksWAL() {
+// nightChecksAndReplaysWAL expects a scheduled run to find damage in the day's WAL, and its drill to replay the WAL after
+// the new backup. The damage stays, and must hold up nothing that follows.
+func (s *walShop) nightChecksAndReplaysWAL() {
 	s.t.Helper()
 	s.commitsAndAwaitsTheTimer()
-	s.stopsWALTimer() // Its runs would send an alarm.
+	s.stopsWALTimer() // The drill can't decrypt what its runs store.
 	archives := s.walArchives()
 	s.flipsAByteIn(archives[len(archives)-1:])
 
@@ -414,7 +414,7 @@ func (s *walShop) nightChecksWAL() {
 	s.on("m1", startNight)
 	setFreshUnit("ns", "s")
 	night := s.on("m1", "journalctl --sync; journalctl -o cat _TRANSPORT=stdout -u 'requeen-schedule-*'")
-	s.prints(result{stdout: night}, diag.SourcesDamaged)
+	s.prints(result{stdout: night}, diag.SourcesDamaged, "a replay of its WAL")
 	s.awaitsMessage("Stored WAL of shop_db is damaged")
 
 	s.startsWALTimer()

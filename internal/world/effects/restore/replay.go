@@ -39,6 +39,9 @@ func (e *Effects) withReplays(
 			if d.Replace && !d.Gone {
 				replay.Server.Asides = []string{r.Place}
 			}
+			if e.Reach.InDrillSandbox { // A drill's server reaches no archive, so none is searched for timelines.
+				replay.Server.Mounts = nil
+			}
 			if err := e.replayStoredWAL(ctx, d, held, replay, staged); err != nil {
 				return cmp.Or(ctx.Err(), replayFailure(d, replay, err))
 			}
