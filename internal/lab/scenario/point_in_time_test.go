@@ -325,8 +325,9 @@ func (s *walShop) recoversUpToDamage() {
 	s.prints(s.run("plan"), diag.OlderCopyUsed, "damaged or missing")
 	s.does(append([]string{"apply", "-auto-approve", "-approve=" + diag.DataReplaced}, restore...)...)
 	s.holdsExactly(entry)
-	s.appliesWithoutAlarm()
+	s.does("apply", "-auto-approve") // The failed recovery has not installed the schedule.
 	s.commitsAndAwaitsTheTimer()
+	s.appliesWithoutAlarm()
 }
 
 func (s *walShop) walArchives() []string {
