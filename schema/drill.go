@@ -25,7 +25,7 @@ type Drill struct {
 
 var drillSpec = &blockSpec{
 	name: "drill", count: "at most one",
-	doc: "Tests backups by restoring them in isolation. With `time_per_day`, the schedule starts applications from its new backup. With `every` and `on`, requeen tests the swarm's state: if the last successful drill is older than `every`, the next new backup is tested before it is stored.",
+	doc:    "Tests backups by restoring them in isolation. With `time_per_day`, the schedule starts applications from its new backup. With `every` and `on`, requeen tests the swarm's state: if the last successful drill is older than `every`, the next new backup is tested before it is stored.",
 	effect: "[Drills](drills.md) describes both kinds. To run one by hand, type `requeen backup drill`.",
 	attrs: []attrSpec{
 		{name: "time_per_day", typ: "duration", doc: "How long the schedule may spend on application drills per calendar day. A single drill may use up to a week's budget of time and gigabytes, which is deducted from the following days. Drills run after the backup is stored, starting with the application that has gone longest without passing one. They need no identity.",
