@@ -79,9 +79,11 @@ func (w *Workloads) applicationsOfSource(d *Source) (names []string) {
 			names = append(names, cmp.Or(w.history.newestBackupEntry(d.ID(), d.Node).Application, name))
 		}
 	}
-	if len(names) == 0 && IsExcludedAndAwaited(w.Observed, d.ID()) { // no task shows who waits for it
-		if last := w.history.newestBackupEntry(d.ID(), d.Node); last.Application != "" {
-			names = append([]string{last.Application}, last.OtherApplications...)
+	if len(names) == 0 && IsExcludedAndAwaited(w.Observed, d.ID()) { // No task shows who waits for it.
+		for _, a := range w.Observed.Swarm.Applications {
+			if d.isMountedBy(&a) {
+				names = append(names, cmp.Or(stackOf(w.Observed, a.Name), a.Name))
+			}
 		}
 	}
 	slices.Sort(names)
