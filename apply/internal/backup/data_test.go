@@ -15,7 +15,7 @@ import (
 )
 
 func TestDataIsReadWhileItsServiceIsDown(t *testing.T) {
-	w, p := runtest.WithData(nil)
+	w, p := runtest.WithData(func(s *document.DataSource) { s.Volume = "shop_pgdata" }) // which its label does not tell
 	res, err, _ := runtest.Start(w.Process(), runtest.Request(p, t.TempDir()))
 	if err != nil {
 		t.Fatal(err)
