@@ -71,6 +71,9 @@ func reportEachSecond(ctx context.Context, report func()) (stop func()) {
 func replayFailure(d ports.DataRestore, replay ports.Replay, cause error) error {
 	detail := cause.Error()
 	if told, isDiagnostic := errors.AsType[diag.Diagnostic](cause); isDiagnostic {
+		if told.Code == diag.NoRoom { // It has its own remedy, and says nothing about the WAL.
+			return cause
+		}
 		detail = words.Sentence(told.Summary) + " " + told.Detail
 	}
 	restoreCommand := func(argument string) string {

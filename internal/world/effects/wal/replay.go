@@ -59,6 +59,8 @@ type Replay struct {
 	libraries []string
 	// repositories are tried in order for each batch.
 	repositories []*repository.Repository
+	// listingErr is why further repositories could not be listed.
+	listingErr error
 }
 
 // FindReplay finds the WAL from a base backup up to target, or all stored WAL if target is zero. It reads the manifests,
@@ -69,6 +71,7 @@ func FindReplay(
 	places := listedPlaces(ctx, name, repositories)
 	archive := places.archive(name)
 	r := &Replay{Target: target, IsCutByDamage: archive.IsCutByDamage(base), repositories: places.repositories()}
+	r.listingErr = places.failures()
 	for _, stream := range archive.Streams {
 		if stream.Mark == cmp.Or(base.Mark, stream.Mark) {
 			r.HighestTimeline = max(r.HighestTimeline, stream.Timeline)
@@ -147,10 +150,13 @@ func (r *Replay) withBatch(
 		}
 		return use(from, m)
 	})
-	if isDamage(err) {
-		return &IncompleteError{Cause: err, IntactUntil: r.LastTimeBefore(leg, b), IsDamaged: true}
+	if !isDamage(err) {
+		return err
 	}
-	return err
+	if r.listingErr != nil {
+		err = fmt.Errorf("%v; another repository may have it intact, but can't be read: %v", err, r.listingErr)
+	}
+	return &IncompleteError{Cause: err, IntactUntil: r.LastTimeBefore(leg, b), IsDamaged: r.listingErr == nil}
 }
 
 // withAnyCopy calls use for each repository until that succeeds. The error is damage only if every repository has a
