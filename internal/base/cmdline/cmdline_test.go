@@ -14,7 +14,7 @@ func TestAShellPassesEveryValueOnUnchanged(t *testing.T) {
 			"-only=" + name + ",b", "-exclude=" + name, "-files=" + name, "-files=c"}
 		invocation := Invocation{Chdir: name, AsOf: name}
 		whole := r.Command(invocation)
-		for _, line := range []string{whole, invocation.AddTo(r.String()), invocation.AddTo(whole)} {
+		for _, line := range []string{whole, invocation.WithGlobalFlags(r.String()), invocation.WithGlobalFlags(whole)} {
 			if got := cmdlinetest.ShellWords(t, line); !slices.Equal(got, want) {
 				t.Errorf("%s:\n got %q\nwant %q", line, got, want)
 			}
@@ -35,7 +35,7 @@ func TestACommandGetsOnlyTheFlagsThatApplyToIt(t *testing.T) {
 		"docker exec requeen status":               "",
 		"rm 'a; requeen status'":                   "",
 	} {
-		if got := (Invocation{Chdir: "d", AsOf: "T"}).AddTo(line); got != want && (want != "" || got != line) {
+		if got := (Invocation{Chdir: "d", AsOf: "T"}).WithGlobalFlags(line); got != want && (want != "" || got != line) {
 			t.Errorf("%s: got %s", line, got)
 		}
 	}

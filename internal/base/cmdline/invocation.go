@@ -23,9 +23,9 @@ var (
 		`^(requeen(?: -(?:` + quotedPattern + `|\S)*)*) (backup [a-z]+|[a-z][a-z-]*)(.*)$`)
 )
 
-// AddTo returns a command line in which each requeen command has those flags of the invocation that apply to it. A
+// WithGlobalFlags returns a command line in which each requeen command has those flags of the invocation that apply to it. A
 // command that already has a flag keeps its own value.
-func (i Invocation) AddTo(line string) string {
+func (i Invocation) WithGlobalFlags(line string) string {
 	if i == (Invocation{}) {
 		return line
 	}

@@ -48,7 +48,7 @@ func (s *Commands) changePinInAllRepositories(
 	}
 	if newState == "pinned" && !canBeRestored(&b) {
 		fmt.Fprintf(s.Err, "Warning: backup %s is not known to be restorable. To check it: %s\n",
-			b.ID, s.Invocation.AddTo("requeen backup verify "+b.ID))
+			b.ID, s.WithGlobalFlags("requeen backup verify "+b.ID))
 	}
 	var names []string
 	var failures []error

@@ -30,7 +30,7 @@ func (s *Notifier) NotifyOfUnloadableConfig(name, on string, isScheduled bool, g
 	machine, _ := os.Hostname()
 	dir, _ := os.Getwd()
 	remedy := "Correct the configuration. To see the details: " +
-		cmdline.Invocation{Chdir: dir}.AddTo("requeen validate")
+		cmdline.Invocation{Chdir: dir}.WithGlobalFlags("requeen validate")
 	if isScheduled {
 		remedy = "Install the schedule again: requeen apply"
 	}

@@ -65,7 +65,7 @@ func (c *Commands) abandonRuns(ctx context.Context) (progress execution.Progress
 			return progress, err
 		}
 		if st.UnfinishedMaintenance().IsZero() {
-			fmt.Fprintln(ws.Out, "Done. To see what to do next: "+ws.Invocation.AddTo("requeen plan"))
+			fmt.Fprintln(ws.Out, "Done. To see what to do next: "+ws.WithGlobalFlags("requeen plan"))
 		}
 		if st, err = c.observeInterruptibly(ctx, observe.Options{}); err != nil {
 			return progress, err

@@ -103,7 +103,7 @@ func (c *Commands) saveAndPrintPlan(opts PlanOptions, planned planning.Result) e
 		}
 		ws.RetentionReasonsCommand = saved.Reasons()
 	case isPlain: // otherwise that command would plan something else
-		ws.RetentionReasonsCommand = ws.Invocation.AddTo("requeen plan -json" + workspace.AsOfFlagSuffix(ws.AsOf))
+		ws.RetentionReasonsCommand = ws.WithGlobalFlags("requeen plan -json" + workspace.AsOfFlagSuffix(ws.AsOf))
 	}
 
 	var preview planning.Preview
@@ -251,6 +251,6 @@ func (c *Commands) SaveObservation(ctx context.Context, file string) error {
 	fmt.Fprintf(ws.Out, "Cluster %s is %s. %s\n", drift.Cluster, drift.Condition.Name, drift.Condition.Reason)
 	ws.ScreenOf(ws.Out).Unseen(drift.Unseen)
 	fmt.Fprintf(ws.Out, "Saved in %s. To plan from it: %s\n",
-		file, ws.Invocation.AddTo("requeen plan -state "+words.Argument(file)))
+		file, ws.WithGlobalFlags("requeen plan -state "+words.Argument(file)))
 	return planErr
 }

@@ -51,7 +51,7 @@ func (c *Commands) planPrune(ctx context.Context, isDryRun bool) (job execution.
 		return job, progress, err
 	}
 	if len(ws.VariableInputs) == 0 { // otherwise that command would judge by other values
-		ws.RetentionReasonsCommand = ws.Invocation.AddTo("requeen backup prune -dry-run -json")
+		ws.RetentionReasonsCommand = ws.WithGlobalFlags("requeen backup prune -dry-run -json")
 	}
 	if job.EncodedPlan, err = c.encodeAndPrintPlan(p, progress); err != nil {
 		return job, progress, err

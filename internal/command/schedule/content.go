@@ -15,7 +15,7 @@ import (
 func (s *Runner) openGiven(opts BackupRunOptions) error {
 	if opts.On != "" {
 		// A schedule's copy of the configuration has no identity, so a recommended restore must not use it.
-		s.Invocation.Chdir = ""
+		s.Chdir = ""
 	}
 	inputs, environ, err := opts.values()
 	if err != nil {

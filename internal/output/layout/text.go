@@ -126,7 +126,7 @@ func (w *textWriter) writeWrapped(head, body styledText, indent string) {
 	}
 	for _, part := range parts {
 		if part.isCommand {
-			w.writeLine(indent + indentStep + Plain(w.Invocation.AddTo(part.text)))
+			w.writeLine(indent + indentStep + Plain(w.Invocation.WithGlobalFlags(part.text)))
 			continue
 		}
 		for _, line := range wrap(part.text, available, w.Width-len(indent)) {

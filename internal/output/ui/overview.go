@@ -91,7 +91,7 @@ func (p *page) writeFindings() {
 		purpose, command, rest := words.CutSuggestedCommand(f.Remedy)
 		for ; command != ""; purpose, command, rest = words.CutSuggestedCommand(rest) {
 			if !p.omitsPrivateDetails {
-				command = p.Invocation.AddTo(command)
+				command = p.Invocation.WithGlobalFlags(command)
 			}
 			p.writeCommandLine(purpose, command)
 		}

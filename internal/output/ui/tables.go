@@ -24,7 +24,7 @@ func (r *authorizedRequest) serveDatabaseTables() {
 		}
 		p.endTable()
 		p.writeCommandLine("Find out when a table lost its rows",
-			p.Invocation.AddTo("requeen backup rows "+cmdline.Flag("in", at.SourceID)))
+			p.Invocation.WithGlobalFlags("requeen backup rows "+cmdline.Flag("in", at.SourceID)))
 	}
 	r.respondHTML(http.StatusOK, p.end())
 }

@@ -64,7 +64,7 @@ func (r Review) typed(command string) string {
 	if strings.HasPrefix(file, "-") { // else it would be read as a flag
 		file = "./" + file
 	}
-	return cmdline.Invocation{Chdir: plain(r.Dir)}.AddTo("requeen " + command + " " + words.Argument(plain(file)))
+	return cmdline.Invocation{Chdir: plain(r.Dir)}.WithGlobalFlags("requeen " + command + " " + words.Argument(plain(file)))
 }
 
 // marked is a name for an HTML comment, which it can't end.

@@ -36,7 +36,7 @@ func (s Screen) writeUserTaskList(heading string, hazards []document.Hazard) {
 		causes := lists.Map(group, func(h document.Hazard) string { return h.Text })
 		row := layout.Row{Cells: []string{mark, strings.TrimSpace(strings.Join(append(causes, task.Instruction), " "))}}
 		for command := range strings.Lines(task.Commands) {
-			row.Details = append(row.Details, layout.Code(s.Invocation.AddTo(strings.TrimSpace(command))))
+			row.Details = append(row.Details, layout.Code(s.Invocation.WithGlobalFlags(strings.TrimSpace(command))))
 		}
 		s.writeDocument(layout.Table{Rows: []layout.Row{row}})
 	}
