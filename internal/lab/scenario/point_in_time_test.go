@@ -17,7 +17,6 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/walchain"
 )
 
@@ -307,7 +306,7 @@ func (s *walShop) replacesAllHosts() {
 }
 
 // recoversUpToDamage damages the WAL after a run, and loses all hosts before anything has noticed that. The recovery must
-// name that run's time, and both ways of going on must be open.
+// name a time with all earlier commits, and both ways of going on must be open.
 func (s *walShop) recoversUpToDamage() {
 	s.t.Helper()
 	s.commitsAndAwaitsTheTimer()
@@ -320,8 +319,13 @@ func (s *walShop) recoversUpToDamage() {
 	s.flipsAByteIn(lists.Filter(s.walArchives(), func(file string) bool { return !slices.Contains(intact, file) }))
 	s.replacesAllHosts()
 
-	restore := []string{"-restore=" + state.TimeArgument(lastIntact), "-only=volume.shop_pgdata"}
-	s.prints(s.applies(1), diag.WALNotReplayed, strings.Join(restore, " "))
+	// The time may be earlier than lastIntact, if nothing was committed in between.
+	failed := s.applies(1)
+	s.prints(failed, diag.WALNotReplayed)
+	restore := strings.Fields(regexp.MustCompile(`-restore=\S+Z -only=volume.shop_pgdata`).FindString(failed.both()))
+	if len(restore) == 0 {
+		s.t.Fatal("the failed recovery names no time")
+	}
 	s.prints(s.run("plan"), diag.OlderCopyUsed, "damaged or missing")
 	s.does(append([]string{"apply", "-auto-approve", "-approve=" + diag.DataReplaced}, restore...)...)
 	s.holdsExactly(entry)
