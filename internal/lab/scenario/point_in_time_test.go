@@ -331,6 +331,9 @@ func (s *walShop) recoversUpToDamage() {
 	s.holdsExactly(entry)
 	s.does("apply", "-auto-approve") // The failed recovery has not installed the schedule.
 	s.commitsAndAwaitsTheTimer()
+	for len(s.messages) > 0 { // Without that schedule, the WAL may have been late.
+		s.prints(result{stdout: <-s.messages}, "the WAL of shop_db was last stored")
+	}
 	s.appliesWithoutAlarm()
 }
 
