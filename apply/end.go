@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/rules/outcome"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -47,14 +48,17 @@ func sayLeftOut(backup string, list []ports.LeftOut) (texts []string) {
 	return texts
 }
 
-// failedSources is the error of a run whose backups lack a source that an applications block has found.
+// failedSources is the error of a run whose backups lack a source that no block allows to be omitted.
 func (r *runner) failedSources() error {
 	var texts []string
 	for _, b := range r.Result.Backups {
 		mayBeMissing := func(l ports.LeftOut) bool {
 			d := b.Source(l.Source)
 			return d == nil ||
-				!outcome.MissingSource{IsDiscovered: d.Found, IsDisposable: d.Durability.IsDisposable(), IsRepositoryFull: d.NoRoomIn != ""}.FailsApply()
+				!outcome.MissingSource{
+					IsDiscovered: d.Found, IsDisposable: d.Durability.IsDisposable(), IsRepositoryFull: d.NoRoomIn != "",
+					IsAwaited: r.LatestObservation != nil && cluster.IsExcludedAndAwaited(r.LatestObservation, d.ID()),
+				}.FailsApply()
 		}
 		for _, text := range sayLeftOut(b.ID, slices.DeleteFunc(slices.Clone(r.Result.LeftOut[b.ID]), mayBeMissing)) {
 			texts = append(texts, text+".")

@@ -35,11 +35,14 @@ type MissingSource struct {
 	IsDiscovered     bool
 	IsDisposable     bool
 	IsRepositoryFull bool // IsRepositoryFull is set if the source was omitted because the repository is too full.
+	// IsAwaited is set if workloads wait for the source, which a restore has left out. No block has allowed that omission.
+	IsAwaited bool
 }
 
 // FailsApply reports whether omitting the source from a backup makes the apply fail.
 func (s MissingSource) FailsApply() bool {
-	return s.IsDiscovered && (!s.IsDisposable || s.IsRepositoryFull)
+	isUnpermitted := s.IsDiscovered || s.IsAwaited
+	return isUnpermitted && (!s.IsDisposable || s.IsRepositoryFull)
 }
 
 // ProblemWorkload is a service or a standalone container that has a problem at the end of an apply.
