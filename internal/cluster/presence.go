@@ -75,11 +75,12 @@ func (loc *BackupDataLocator) CurrentLocationOf(b *state.Backup, held state.Back
 func (loc *BackupDataLocator) currentSourcesOf(b *state.Backup, held state.BackupData) (declared, found *Source) {
 	var relabelled *Source
 	for _, s := range loc.sources.All {
+		hasSameLabel := !s.IsDiscovered && s.Name == held.Name
 		switch {
 		case s.Kind != held.Kind:
 		case s.IsDiscovered && s.Name == discoveredNameOf(held):
 			found = s
-		case !s.IsDiscovered && s.Name == held.Name && (declared == nil || s.Block == b.Backup):
+		case hasSameLabel && (declared == nil || s.Block == b.Backup):
 			declared = s
 		case s.IsDeclaredFor(held):
 			relabelled = s

@@ -96,7 +96,8 @@ func (s *Source) FollowsDataHome() bool { return s.IsDiscovered || s.DeclaredNod
 
 // IsDeclaredFor reports whether the source's block, whatever its label, describes the data of a backed-up source.
 func (s *Source) IsDeclaredFor(held state.BackupData) bool {
-	if s.IsDiscovered || s.Kind != held.Kind || held.Location() == "" || held.IsLeftBehind {
+	isCurrentAndLocated := !held.IsLeftBehind && held.Location() != ""
+	if s.IsDiscovered || s.Kind != held.Kind || !isCurrentAndLocated {
 		return false
 	}
 	return cmp.Or(s.Volume, s.Path) == held.Location() && (s.Node == held.Node || s.DeclaredNode == held.Node)

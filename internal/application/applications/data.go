@@ -410,7 +410,8 @@ func (f *sourceFinder) addAwaitedSources() {
 		isListed := false
 		for key := range f.sources {
 			isSamePlace := key.node == d.Node || d.Shared || f.nodeByName(d.Node) == nil
-			isListed = isListed || isSamePlace && key.kind == d.Kind && key.subject == d.Subject()
+			isSameData := key.kind == d.Kind && key.subject == d.Subject()
+			isListed = isListed || isSamePlace && isSameData
 		}
 		if !isListed {
 			key := sourceKey{kind: d.Kind, node: d.Node, subject: d.Subject()}

@@ -42,7 +42,8 @@ func (i Invocation) WithGlobalFlags(line string) string {
 		if i.Chdir != "" && readsConfiguration(subcommand) && !hasFlag("chdir") {
 			program += " " + Flag("chdir", i.Chdir)
 		}
-		if i.AsOf != "" && (readsBackups(subcommand) || hasFlag("restore")) && !hasFlag("as-of") {
+		usesStoredBackups := readsBackups(subcommand) || hasFlag("restore")
+		if i.AsOf != "" && usesStoredBackups && !hasFlag("as-of") {
 			subcommand += " " + Flag("as-of", i.AsOf)
 		}
 		return program + " " + subcommand + arguments

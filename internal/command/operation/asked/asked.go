@@ -60,7 +60,7 @@ func (w Wish) Fate(c Cut, stands func() (bool, error)) (Fate, error) {
 	switch {
 	case c.Running || w.Restore == "" || w.Digest != "" && w.Digest == c.Digest || w.Same(c):
 		return GoesOn, nil
-	case data && w.covers(c), replaced && (w.rollsBackAgain(c) || w.replacesReplay(c)):
+	case data && w.covers(c), replaced && w.supersedes(c):
 		return Closed, nil
 	case !replaced: // also a backup: it would be the latest, and a prune may remove what is asked for
 		return GivenUp, nil
@@ -80,6 +80,9 @@ func (w Wish) Fate(c Cut, stands func() (bool, error)) (Fate, error) {
 func (w Wish) rollsBackAgain(c Cut) bool {
 	return c.Plan.Rollback != nil && w.names(lists.Map(c.Plan.Rollback.Applications, func(name string) string { return "application." + name }))
 }
+
+// supersedes reports whether this request takes the place of a run that has begun to replace data.
+func (w Wish) supersedes(c Cut) bool { return w.rollsBackAgain(c) || w.replacesReplay(c) }
 
 // replacesReplay reports whether a run has stopped at a replay of WAL, and that step's data are asked for by name. To
 // finish the run first would repeat a replay that may fail again, and whose result is not wanted.
