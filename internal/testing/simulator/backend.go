@@ -4,7 +4,10 @@
 // A script runs on a Backend: in memory (package simcluster), or on the lab's real engines.
 package simulator
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // Backend is a cluster, and the machine on which requeen is typed. A method fails the test if it can't do its work.
 type Backend interface {
@@ -77,7 +80,8 @@ type Invocation struct {
 
 // Fault selects one outside call of a command. The zero value selects none.
 type Fault struct {
-	// Pattern is a part of the names of the calls that count, such as "w1 Probe" or "POST /services".
+	// Pattern is a part of the names of the calls that count, such as "w1 Probe" or "POST /services". A * stands
+	// for any text.
 	Pattern string
 	Nth     int // from 1
 	// Kills ends the command at that call. Otherwise only the call fails.
@@ -86,6 +90,17 @@ type Fault struct {
 	Lasts bool
 	// LosesReply lets the call take effect before it fails.
 	LosesReply bool
+}
+
+// Matches reports whether a call counts.
+func (f Fault) Matches(call string) bool {
+	for part := range strings.SplitSeq(f.Pattern, "*") {
+		_, rest, isFound := strings.Cut(call, part)
+		if call = rest; !isFound {
+			return false
+		}
+	}
+	return true
 }
 
 // Result is how a command has ended.

@@ -37,11 +37,14 @@ func (r *Run) backupNamed(id string) knownBackup {
 
 func (r *Run) inFirstBackup(s *service) []string { return r.backups[0].holds[s] }
 
-// chooseBackup returns the value of -restore for latest, first or middle, or "" if retention has left no such backup.
+// chooseBackup returns the value of -restore for latest, first, middle or noted, or "" if there is none.
 // middle is the newest known backup that is neither the first nor the newest one.
 func (r *Run) chooseBackup(which string) string {
 	if which == "latest" {
 		return which
+	}
+	if which == "noted" {
+		return r.notedTime
 	}
 	if which == "middle" && len(r.backups) < 2 {
 		return ""
@@ -80,7 +83,8 @@ func (r *Run) noteBackup(command func() Result) {
 	}
 	if command().Status == 0 {
 		for s, writes := range held {
-			s.backedUp, s.isKnown, s.hasNewApproval = writes, true, false
+			s.formerlyBackedUp, s.backedUp, s.isKnown, s.hasNewApproval = s.backedUp, writes, true, false
+			s.goodBackupsInARow, s.hasDamagedWAL = s.goodBackupsInARow+1, false
 		}
 	}
 }

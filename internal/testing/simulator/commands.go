@@ -80,7 +80,7 @@ type savedPlan struct {
 	*document.Plan
 	file, digest, configuration string
 	flags                       []string
-	// backedUp is each service's field of that name, as of the review.
+	// backedUp is each service's field of that name, as of the review. It includes the stored WAL if all is replayed.
 	backedUp     map[*service][]string
 	hasSucceeded bool
 	// followsRun is set if the plan has said that apply first finishes an interrupted run, and then plans again.
@@ -107,7 +107,9 @@ func (r *Run) plan(flags []string) *savedPlan {
 	r.must(err)
 	p.followsRun = strings.Contains(unwrap(r.last.Stdout), "an interrupted run; see above")
 	for _, s := range r.services {
-		p.backedUp[s] = s.backedUp
+		if p.backedUp[s] = s.backedUp; p.replaysAllWAL() {
+			p.backedUp[s] = s.recoverable()
+		}
 	}
 	return p
 }
@@ -279,32 +281,55 @@ func (r *Run) noteApprovedChanges(p *savedPlan, s *service, before []string, res
 	s.wasReported = s.wasReported || s.kind == kindShare && dropsWrites
 	// Writes that died with their host, and that no backup has, are given up by a recovery or an approved empty start.
 	if p.Recovery != nil && r.backsUpData || startsWithoutData(p.Plan, s) {
-		s.acknowledged = without(s.acknowledged, without(r.destroyed, s.backedUp))
+		s.acknowledged = without(s.acknowledged, without(r.destroyed, s.recoverable()))
 	}
-	if !replacesData(p.Plan, s) || p.hasSucceeded {
-		return
+	if replacesData(p.Plan, s) && !p.hasSucceeded {
+		r.noteReplacedData(p, s, before, result)
 	}
-	restored := p.backedUp[s]
-	if requested != "" && requested != "latest" {
+}
+
+// noteReplacedData updates the model after a plan that restores all of a service's data has run.
+func (r *Run) noteReplacedData(p *savedPlan, s *service, before []string, result Result) {
+	requested := flagValue(p.flags, "-restore=")
+	restored, undone := p.backedUp[s], r.writesAfterBackup(requested, before)
+	at, isTime := p.requestedTime(s)
+	if isTime {
+		restored, undone = s.writesAt(at)
+	} else if requested != "" && requested != "latest" {
 		restored = r.backupNamed(requested).holds[s]
 	}
+	lacksOnlyBackup := result.Status != 0 && failedBackup.Matches(result.Hit) && r.hasUndone(s, undone)
+	if lacksOnlyBackup {
+		r.lackingOnlyBackup = append(r.lackingOnlyBackup, p.Plan)
+	}
+	isDone := result.Status == 0 || lacksOnlyBackup
 	s.acknowledged, s.diverged, s.cause = intersection(s.acknowledged, restored), nil, r.event
-	s.backedUp = intersection(s.backedUp, s.acknowledged)
+	if isTime && isDone { // that time may lie on a timeline which an earlier restore has left
+		s.acknowledged = restored
+	}
+	s.backedUp, s.goodBackupsInARow = intersection(s.backedUp, s.acknowledged), 0
 	if requested != "" {
 		s.discarded = nil
 	}
 	// No backup follows the restore of a removed service's volume. A recovery brings that service back as it last ran.
 	undoesWrites := r.event == "restore" && !slices.Contains(p.flags, "-only=missing") && !s.isRemoved
-	if result.Status == 0 && undoesWrites && len(r.harms) == 0 {
-		s.discarded = r.writesAfterBackup(requested, before)
+	isUndisturbed := len(r.harms) == 0 || lacksOnlyBackup && slices.Equal(r.harms, []string{"fault"})
+	if isDone && (undoesWrites && isUndisturbed || isTime && !s.isRemoved) {
+		s.discarded = undone
 	}
-	if len(r.tasksOf(s)) == 0 || r.dataProblem(s) != "" || result.Status != 0 {
+	if len(r.tasksOf(s)) == 0 || r.dataProblem(s) != "" || !isDone {
 		return
 	}
 	r.acceptCurrentData(s)
-	if requested != "" && result.Hit == "" && len(r.harms) == 0 {
-		s.discarded = without(before, s.acknowledged)
+	if requested != "" && isUndisturbed {
+		s.discarded = lists.AppendIfAbsent(s.discarded, without(before, s.acknowledged)...)
 	}
+}
+
+// hasUndone reports whether a service runs again, without some writes that a restore was to remove.
+func (r *Run) hasUndone(s *service, writes []string) bool {
+	tasks := r.tasksOf(s)
+	return len(writes) > 0 && len(tasks) > 0 && len(intersection(writes, tasks[0].Files)) == 0
 }
 
 // writesAfterBackup returns writes that a requested backup can't hold, so that its restore must remove them.

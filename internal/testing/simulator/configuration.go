@@ -34,7 +34,7 @@ func (r *Run) configure(a arguments) {
 	kind := a.words[0]
 	args := []string{"init", "-name", clusterName, "-from", "ssh://root@" + r.hosts[0].address,
 		"-repository", "file://" + filepath.Join(r.dir, "repository"), "-new-identity", "identity.txt"}
-	if kind == "scheduled" {
+	if kind == "scheduled" || kind == "point-in-time" {
 		args = append(args, "-schedule", "03:10")
 	}
 	r.must(os.MkdirAll(filepath.Join(r.dir, "repository"), 0o700))
@@ -42,6 +42,8 @@ func (r *Run) configure(a arguments) {
 	r.backsUpData, r.usesDefaults, r.harms = kind != "swarm-only", kind == "minimal", nil
 	recovery := blockPattern("recovery").FindString(r.configuration())
 	switch kind {
+	case "point-in-time":
+		r.enableWAL()
 	case "minimal":
 		r.writeMinimalConfiguration("swarm {}\n  applications {}", "")
 	case "live":

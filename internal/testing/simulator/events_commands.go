@@ -11,13 +11,13 @@ import (
 
 // commandEvents are what people and pipelines do with requeen.
 var commandEvents = []event{
-	{usage: "configure init|scheduled|minimal|live|swarm-only", run: (*Run).configure},
+	{usage: "configure init|scheduled|point-in-time|minimal|live|swarm-only", requires: canConfigure, run: (*Run).configure},
 	{usage: "apply TEXT", weight: 4, run: func(r *Run, a arguments) { r.apply(a.words...) }},
 	{usage: "backup", weight: 4, run: func(r *Run, _ arguments) { r.backUp() }},
 	{usage: "status", weight: 2, isInstant: true, run: func(r *Run, _ arguments) { r.status() }},
 	{usage: "check", weight: 1, run: func(r *Run, _ arguments) { r.check() }},
 	{usage: "requeen TEXT", isInstant: true, run: typeCommand},
-	{usage: "restore latest|first|middle source|database|application|service|wildcard|files|missing|swarm|only-swarm SERVICE",
+	{usage: "restore latest|first|middle|noted source|database|application|service|wildcard|files|missing|swarm|only-swarm SERVICE",
 		weight: 10, requires: canRestore, run: (*Run).restore},
 	{usage: "accept SERVICE", weight: 2, requires: canAccept, run: func(r *Run, a arguments) { r.apply(acceptFlag + a.service.source()) }},
 	{usage: "declare HOST drain|active", weight: 3, isHarmful: true, isInstant: true,
@@ -119,7 +119,7 @@ func (r *Run) restore(a arguments) {
 	case "database", "application", "service":
 		flags = append(flags, "-only="+selector+"."+s.name)
 	}
-	isHeld := r.isCovered(s) && len(r.backupNamed(id).holds[s]) > 0
+	isHeld := r.isCovered(s) && len(r.backupNamed(id).holds[s]) > 0 && id != r.notedTime // which may lie in a gap
 	mustSucceed := a.words[1] == "source" && isHeld && hasOneTask(r, a) && len(r.harms) == 0 && r.fault == Fault{}
 	if result := r.apply(flags...); mustSucceed {
 		r.expectSuccess(result)

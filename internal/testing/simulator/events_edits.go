@@ -49,7 +49,8 @@ var (
 // canExclude allows one exclusion at a time, of data that have no block of their own.
 func canExclude(r *Run, a arguments) bool {
 	hasExclusion := slices.ContainsFunc(r.services, func(s *service) bool { return s.isExcluded })
-	return r.backsUpData && a.service.isDurable() && !hasExclusion && !volumeBlock(a.service).MatchString(r.configuration())
+	hasBlock := a.service.storesWAL || volumeBlock(a.service).MatchString(r.configuration())
+	return r.backsUpData && a.service.isDurable() && !hasExclusion && !hasBlock
 }
 
 func (r *Run) setApplications(body string) {

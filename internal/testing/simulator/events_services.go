@@ -52,6 +52,7 @@ var serviceEvents = []event{
 	{usage: "deploy-afresh SERVICE HOST", weight: 1, needsManager: true, requires: canDeployAfresh, run: func(r *Run, a arguments) {
 		s := a.service
 		r.removeVolume(s, "service rm "+s.name)
+		r.stopStoringWAL(s)
 		r.services = slices.DeleteFunc(r.services, func(o *service) bool { return o == s })
 		r.deploy(arguments{host: a.host, words: []string{s.name, s.kind, "tied"}})
 		r.service(s.name).isAfresh = true
@@ -59,6 +60,7 @@ var serviceEvents = []event{
 	{usage: "remove SERVICE", weight: 1, needsManager: true, requires: isDeployed, run: func(r *Run, a arguments) {
 		a.service.isRemoved = true
 		r.docker("service rm " + a.service.name)
+		r.stopStoringWAL(a.service)
 	}},
 	{usage: "delete SERVICE", weight: 1, needsManager: true, isHarmful: true, requires: hasVolume, run: func(r *Run, a arguments) {
 		a.service.isRemoved = true

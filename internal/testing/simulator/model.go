@@ -56,6 +56,10 @@ type service struct {
 	writers map[string]Task
 	// backedUp are the acknowledged writes as of the newest good backup.
 	backedUp []string
+	// formerlyBackedUp are those as of the good backup before it.
+	formerlyBackedUp []string
+	// goodBackupsInARow counts the good backups since its data were restored or any harm was done.
+	goodBackupsInARow int
 	// discarded are the writes that a requested restore has undone. No recovery may bring them back.
 	discarded []string
 	// lastSeen are the writes that its last task had when it wrote.
@@ -64,6 +68,8 @@ type service struct {
 	records int
 	// cause is the event after which a task first lacked writes.
 	cause string
+
+	walModel
 }
 
 func (s *service) isDurable() bool {
@@ -134,7 +140,9 @@ func (r *Run) acknowledge(t Task) string {
 		return ""
 	}
 	name := writeName(r.nextNumber())
-	s.lastSeen = append(t.writes(), name)
+	if s.lastSeen = append(t.writes(), name); s.kind == kindDatabase {
+		s.noteCommit(t, name)
+	}
 	switch {
 	case !s.isDurable():
 	case r.awaitsRestore(s):
@@ -166,6 +174,9 @@ func (r *Run) settle() {
 		}
 	}
 	if isEmptied := len(r.services) > 0 && !slices.ContainsFunc(r.services, func(s *service) bool { return !s.isRemoved }); isEmptied {
+		r.harm()
+	}
+	if r.hasDamage {
 		r.harm()
 	}
 	r.log("tasks: " + r.describeTasks())
@@ -233,9 +244,9 @@ func (r *Run) forgetLostCopies() {
 	}
 }
 
-// giveUpDeletedWrites drops the acknowledged writes that are on no disk and in no good backup.
+// giveUpDeletedWrites drops the acknowledged writes that are on no disk, and that no recovery brings.
 func (r *Run) giveUpDeletedWrites(s *service) {
-	s.acknowledged = intersection(s.acknowledged, slices.Concat(r.storedWrites(), s.backedUp))
+	s.acknowledged = intersection(s.acknowledged, slices.Concat(r.storedWrites(), s.recoverable()))
 }
 
 // giveUpWritesOn drops the acknowledged writes that only one host has, after the user was told that they stay there.
@@ -246,5 +257,7 @@ func (r *Run) giveUpWritesOn(s *service, hostName string) {
 
 // awaitsRestore reports whether a later command may continue an approved restore of a service's data.
 func (r *Run) awaitsRestore(s *service) bool {
-	return slices.ContainsFunc(r.unfinished, func(p *document.Plan) bool { return replacesData(p, s) })
+	return slices.ContainsFunc(r.unfinished, func(p *document.Plan) bool {
+		return replacesData(p, s) && !slices.Contains(r.lackingOnlyBackup, p)
+	})
 }

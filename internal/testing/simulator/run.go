@@ -75,6 +75,8 @@ type Run struct {
 	backsUpData    bool
 	backups        []knownBackup
 	saved          *savedPlan
+	notedTime      string // a value for -restore
+	hasDamage      bool   // in a stored object
 	// usesDefaults is set for the configuration minimal. permissions are the kinds of recovery that were added to it.
 	usesDefaults bool
 	permissions  []string
@@ -84,6 +86,8 @@ type Run struct {
 	destroyed []string
 	// unfinished are the approved plans of failed runs, which a later command may continue.
 	unfinished []*document.Plan
+	// lackingOnlyBackup are those of them that have restored their data, and have failed in the backup that follows.
+	lackingOnlyBackup []*document.Plan
 	// isPlanningAgain is set while an apply first finishes an interrupted run. The plan that it then prints is approved, too.
 	isPlanningAgain bool
 
@@ -136,7 +140,7 @@ func (r *Run) Play(script string) error {
 
 // Do runs one event, after which every task writes. It returns a *Violation if an invariant is broken.
 func (r *Run) Do(line string) error {
-	words := strings.Fields(line)
+	words := strings.Fields(strings.ReplaceAll(line, notedTimeVariable, r.notedTime))
 	e := lists.Find(events, func(e event) bool { return e.verb() == words[0] })
 	if e.usage == "" {
 		return fmt.Errorf("there is no event %q; README.md of the simulator lists them", words[0])
@@ -148,6 +152,11 @@ func (r *Run) Do(line string) error {
 	if e.needsManager && r.manager() == nil || e.requires != nil && !e.requires(r, args) {
 		return fmt.Errorf("%w (a manager answers: %t; tasks: %s; harmful events since the last check: %v)",
 			ErrNotApplicable, r.manager() != nil, r.describeTasks(), r.harms)
+	}
+	for _, s := range r.services {
+		if len(r.harms) > 0 {
+			s.goodBackupsInARow = 0
+		}
 	}
 	r.event, r.statuses, r.Script = e.verb(), nil, append(r.Script, line)
 	r.log("\n=== " + line)

@@ -10,15 +10,9 @@ import (
 
 // StagedData is a directory next to a restore's target, which holds the backup's files and is not in use.
 type StagedData struct {
-	Path      string
-	host      *Host
-	machineID string
-}
-
-// AddWAL unpacks a tar archive of WAL files into a directory.
-func (s StagedData) AddWAL(ctx context.Context, directory string, archive io.Reader) error {
-	args := []string{s.machineID, directory}
-	return s.host.refused(s.host.Run(ctx, ssh.Command{Script: scripts.AddWAL, Args: args, Stdin: archive, Root: true, IsBulk: true}))
+	Path string
+	// AddWAL unpacks a tar archive of WAL files into a directory.
+	AddWAL func(ctx context.Context, directory string, archive io.Reader) error
 }
 
 // prepareStagedData passes the files that an attempt has unpacked to r.Prepare.
@@ -27,5 +21,9 @@ func (h *Host) prepareStagedData(ctx context.Context, r DataRestore, attempt str
 	if err != nil {
 		return err
 	}
-	return r.Prepare(ctx, StagedData{Path: paths[len(paths)-1], host: h, machineID: r.MachineID})
+	addWAL := func(ctx context.Context, directory string, archive io.Reader) error {
+		args := []string{r.MachineID, directory}
+		return h.refused(h.Run(ctx, ssh.Command{Script: scripts.AddWAL, Args: args, Stdin: archive, Root: true, IsBulk: true}))
+	}
+	return r.Prepare(ctx, StagedData{Path: paths[len(paths)-1], AddWAL: addWAL})
 }

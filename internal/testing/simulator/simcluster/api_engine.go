@@ -122,8 +122,10 @@ func createContainer(r request) (containertypes.CreateResponse, error) {
 	if o.name != "" && r.host.container(o.name) != nil {
 		return containertypes.CreateResponse{}, conflict("The container name " + o.name + " is already in use")
 	}
-	volumes := lists.Filter(spec.HostConfig.Mounts, func(m mount.Mount) bool { return m.Type == mount.TypeVolume })
-	err := r.host.createContainer(o, volumes)
+	isReplay := strings.HasPrefix(o.name, "requeen-replay-")
+	err := r.host.createContainer(o, lists.Filter(spec.HostConfig.Mounts, func(m mount.Mount) bool {
+		return m.Type == mount.TypeVolume || m.Type == mount.TypeBind && isReplay
+	}))
 	return containertypes.CreateResponse{ID: o.id}, err
 }
 
@@ -133,9 +135,15 @@ func attachContainer(r request) ([]byte, error) {
 	if o == nil {
 		return nil, notFound("No such container: " + r.id)
 	}
+	stdout, stderr, status := r.host.runOnRestoredData(o)
+	return outputFrames(fmt.Sprintf("%s%s%03d", stdout, o.name, status), stderr), nil
+}
+
+func outputFrames(stdout, stderr string) []byte {
 	var frames bytes.Buffer
-	mustGet(io.WriteString(stdcopy.NewStdWriter(&frames, stdcopy.Stdout), r.host.runOnRestoredData(o)+o.name+"000"))
-	return frames.Bytes(), nil
+	mustGet(io.WriteString(stdcopy.NewStdWriter(&frames, stdcopy.Stderr), stderr))
+	mustGet(io.WriteString(stdcopy.NewStdWriter(&frames, stdcopy.Stdout), stdout))
+	return frames.Bytes()
 }
 
 // execResult is the outcome of a command in a container, which runs as soon as it is created.
@@ -149,15 +157,12 @@ func createExec(r request) (containertypes.ExecCreateResponse, error) {
 	if o == nil || !o.isRunning {
 		return containertypes.ExecCreateResponse{}, conflict("container " + r.id + " is not running")
 	}
-	stdout, stderr, status := o.execute(args)
+	stdout, stderr, status := r.host.cluster.execute(o, args)
 	if isStreamed := len(args) > 3 && strings.HasPrefix(args[3], "requeen-"); isStreamed { // see engine.ExecRequest.GuaranteesCompleteOutput
 		stdout += fmt.Sprintf("%s%03d", args[3], status)
 	}
-	var frames bytes.Buffer
-	mustGet(io.WriteString(stdcopy.NewStdWriter(&frames, stdcopy.Stderr), stderr))
-	mustGet(io.WriteString(stdcopy.NewStdWriter(&frames, stdcopy.Stdout), stdout))
 	id := digest(fmt.Sprint(len(r.host.execs)))
-	r.host.execs[id] = execResult{containertypes.ExecInspect{ExitCode: status}, frames.Bytes()}
+	r.host.execs[id] = execResult{containertypes.ExecInspect{ExitCode: status}, outputFrames(stdout, stderr)}
 	return containertypes.ExecCreateResponse{ID: id}, nil
 }
 

@@ -4,6 +4,7 @@
 //   - swarm.go and agent.go run swarmkit's control loops, and turn tasks into containers.
 //   - api_*.go serve Docker's HTTP API to requeen's real client. docker.go is the docker command.
 //   - machine*.go implement host.Machine in place of ssh and the shell scripts.
+//   - database.go and wal*.go answer the commands that requeen runs in PostgreSQL's containers.
 //   - process.go counts a command's outside calls, and injects failures.
 //
 // The hosts have no helper binary, so incremental backups take their documented fallback to full archives. Drills,
@@ -41,6 +42,7 @@ type Cluster struct {
 	closed     chan struct{}
 
 	databaseStarts int
+	writesWAL      bool
 }
 
 // New returns a cluster without hosts. It writes raft files into the scratch directory.
@@ -232,7 +234,7 @@ func (c *Cluster) Write(t simulator.Task, names ...string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, name := range names {
-		c.host(t.Host).container(t.ID).data().write(name, name)
+		c.write(c.host(t.Host).container(t.ID), name)
 	}
 }
 
@@ -241,7 +243,7 @@ func (c *Cluster) Remove(t simulator.Task, names ...string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, name := range names {
-		delete(c.host(t.Host).container(t.ID).data().entries, name)
+		c.remove(c.host(t.Host).container(t.ID), name)
 	}
 }
 

@@ -113,7 +113,7 @@ func (m *machine) stopContainer(o *container) {
 	}
 	if m.cluster.BeforeStop != nil && o.taskID() != "" && o.data() != nil {
 		if name := m.cluster.BeforeStop(m.task(o)); name != "" {
-			o.data().write(name, name)
+			m.cluster.write(o, name)
 		}
 	}
 	o.exit(0)

@@ -65,6 +65,21 @@ func (n *inode) read(name string) string {
 	return ""
 }
 
+func (n *inode) remove(name string) {
+	if parent := n.find(path.Dir(name)); parent != nil {
+		delete(parent.entries, path.Base(name))
+	}
+}
+
+// copy returns a new directory with the same files and times.
+func (n *inode) copy() *inode {
+	copied := newDirectory()
+	for name, file := range n.files() {
+		copied.write(name, file.content).modified = file.modified
+	}
+	return copied
+}
+
 func (n *inode) isEmpty() bool { return n == nil || len(n.entries) == 0 }
 
 // walk visits all entries below a directory in the order of their names, until visit returns false.

@@ -23,6 +23,8 @@ const (
 	dataRoot     = "/var/lib/docker"
 	swarmPath    = dataRoot + "/swarm"
 	engineSocket = "/var/run/docker.sock"
+	// stagingPath holds the data of restores that replay WAL, until these take their places.
+	stagingPath = "/staging"
 )
 
 // machine is a host with its engine.
@@ -45,13 +47,15 @@ type machine struct {
 	records state.Host
 	// staged has copies of swarm directories and unpacked data, by the ID of their backup, recovery or restore.
 	staged map[string]*inode
+	// staging is the file system at stagingPath.
+	staging *inode
 
 	restarts restarts
 }
 
 func (c *Cluster) newMachine(name, address string) *machine {
 	return &machine{cluster: c, name: name, hostname: name, address: address, machineID: c.newID()[:32], bootID: c.newID()[:32],
-		isUp: true, isEngineUp: true, root: newDirectory(), images: map[string]string{},
+		isUp: true, isEngineUp: true, root: newDirectory(), staging: newDirectory(), images: map[string]string{},
 		restarts: restarts{engineVersion: engineVersion},
 		volumes:  map[string]volume.Volume{}, execs: map[string]execResult{}, staged: map[string]*inode{}}
 }
@@ -63,6 +67,9 @@ func (m *machine) isOnShare(name string) bool {
 func (m *machine) fileSystem(name string) (root *inode, relative string) {
 	if m.isOnShare(name) {
 		return m.cluster.share, strings.TrimPrefix(name, simulator.SharePath)
+	}
+	if state.IsPathWithin(name, stagingPath) {
+		return m.staging, strings.TrimPrefix(name, stagingPath)
 	}
 	return m.root, name
 }

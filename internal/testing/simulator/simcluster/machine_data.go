@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -93,7 +94,9 @@ func (m *machine) replace(r host.DataRestore, dir *inode, isLeftBehind bool) {
 }
 
 func (l *login) RestoreData(ctx context.Context, r host.DataRestore, open func(context.Context) (io.ReadCloser, error)) (done host.DataRestored, err error) {
+	var dir *inode
 	err = l.change(ctx, "RestoreData begin", r.MachineID, r.Guard().Token, func(m *machine) {
+		dir = m.staged[r.ID] // a second replay might get further than the first
 		isEmpty := m.find(r.Place).isEmpty()
 		done.Before, done.Asides = m.isRestored(r.ID), m.asidesOf(r.ID)
 		if done.Kept = !done.Before && r.Fill && !isEmpty; !done.Kept {
@@ -103,15 +106,16 @@ func (l *login) RestoreData(ctx context.Context, r host.DataRestore, open func(c
 	if err != nil || done.Before || done.Kept {
 		return done, err
 	}
-	archive, err := open(ctx)
-	if err != nil {
-		return done, err
+	if dir == nil {
+		if dir, err = l.unpackAndPrepare(ctx, r, open); err != nil {
+			return done, err
+		}
 	}
-	dir, err := unpack(archive)
-	if err := errors.Join(err, archive.Close()); err != nil {
-		return done, err
-	}
-	err = l.change(ctx, "RestoreData unpack", r.MachineID, r.Guard().Token, func(m *machine) { m.restoreRecord(r.ID).Phase = state.RestoreUnpacked })
+	err = l.change(ctx, "RestoreData unpack", r.MachineID, r.Guard().Token, func(m *machine) {
+		if m.restoreRecord(r.ID).Phase = state.RestoreUnpacked; r.Prepare != nil {
+			m.staged[r.ID] = dir
+		}
+	})
 	if err != nil || r.OnlyStage {
 		return done, err
 	}
@@ -120,9 +124,37 @@ func (l *login) RestoreData(ctx context.Context, r host.DataRestore, open func(c
 	}
 	err = l.change(ctx, "RestoreData finish", r.MachineID, r.Guard().Token, func(m *machine) {
 		m.replace(r, dir, false)
+		delete(m.staged, r.ID)
 		done.Asides = m.asidesOf(r.ID)
 	})
 	return done, err
+}
+
+func (l *login) unpackAndPrepare(ctx context.Context, r host.DataRestore, open func(context.Context) (io.ReadCloser, error)) (*inode, error) {
+	archive, err := open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	dir, err := unpack(archive)
+	if err := errors.Join(err, archive.Close()); err != nil || r.Prepare == nil {
+		return dir, err
+	}
+	err = l.change(ctx, "RestoreData locate", r.MachineID, r.Guard().Token, func(m *machine) { m.staging.entries[r.ID] = dir })
+	if err != nil {
+		return nil, err
+	}
+	return dir, r.Prepare(ctx, host.StagedData{Path: path.Join(stagingPath, r.ID), AddWAL: l.addWAL})
+}
+
+func (l *login) addWAL(ctx context.Context, directory string, archive io.Reader) error {
+	added, err := unpack(archive)
+	if err != nil {
+		return err
+	}
+	return l.do(ctx, "AddWAL", func(m *machine) error {
+		maps.Copy(m.find(directory).entries, added.entries)
+		return nil
+	})
 }
 
 func (l *login) SetDataAside(ctx context.Context, r host.DataRestore) (asides []string, err error) {
@@ -152,6 +184,7 @@ func (l *login) LookData(ctx context.Context, r host.DataRestore) (host.DataPlac
 func (l *login) ForgetData(ctx context.Context, r host.DataRestore) (isReplaced bool, err error) {
 	err = l.change(ctx, "ForgetData", r.MachineID, r.Guard().Token, func(m *machine) {
 		if isReplaced = m.isRestored(r.ID); !isReplaced {
+			delete(m.staged, r.ID)
 			m.records.DataRestores = slices.DeleteFunc(m.records.DataRestores, func(o state.HostRestore) bool { return o.ID == r.ID })
 		}
 	})

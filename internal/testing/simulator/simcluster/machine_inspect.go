@@ -139,7 +139,9 @@ func (l *login) ReadFiles(ctx context.Context, paths []string) map[string][]byte
 	contents := map[string][]byte{}
 	_ = l.do(ctx, "ReadFiles", func(m *machine) error { // without an answer the files have no entry
 		for _, name := range paths {
-			contents[name] = []byte(m.find(name).read(""))
+			if contents[name] = []byte(m.find(name).read("")); name == "/etc/machine-id" {
+				contents[name] = []byte(m.machineID + "\n")
+			}
 		}
 		return nil
 	})

@@ -3,7 +3,6 @@ package simcluster
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 
 	"github.com/requeen/requeen/internal/state"
@@ -59,7 +58,7 @@ func (p *Process) countCall(name string) bool {
 	if p.hit != "" && p.fault.Kills {
 		return true
 	}
-	if !strings.Contains(name, p.fault.Pattern) {
+	if !p.fault.Matches(name) {
 		return false
 	}
 	if p.matches++; p.matches < p.fault.Nth || p.matches > p.fault.Nth && !p.fault.Lasts {

@@ -2,10 +2,12 @@ package simcluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -23,6 +25,22 @@ type storage struct {
 type object struct {
 	content  []byte
 	modified time.Time
+}
+
+// Objects lists the keys of all stored objects, oldest first.
+func (c *Cluster) Objects() []string {
+	defer c.lock()()
+	objects := c.storage.objects
+	return slices.SortedFunc(maps.Keys(objects), func(a, b string) int {
+		return cmp.Or(objects[a].modified.Compare(objects[b].modified), strings.Compare(a, b))
+	})
+}
+
+// Damage changes the byte in the middle of an object.
+func (c *Cluster) Damage(key string) {
+	defer c.lock()()
+	content := c.storage.objects[key].content
+	content[len(content)/2] ^= 0xFF
 }
 
 // OpenStore implements workspace.Dependencies.OpenStore, for URLs of any scheme.

@@ -1,0 +1,87 @@
+package simulator
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+)
+
+// ObjectStore is a Backend whose stored objects can be damaged. Other backends have no damage events.
+type ObjectStore interface {
+	// Objects lists the keys of the objects in all repositories, oldest first.
+	Objects() []string
+	// Damage changes one byte of an object.
+	Damage(key string)
+}
+
+// damageEvents are failures of the storage. Nobody tells requeen of a damaged object.
+var damageEvents = []event{
+	{usage: "damage-wal SERVICE", weight: 1, isHarmful: true, run: (*Run).damageWAL,
+		requires: func(r *Run, a arguments) bool {
+			return !a.service.hasDamagedWAL && r.newestObject(walArchives(a.service)) != ""
+		}},
+	{usage: "damage-backup SERVICE", weight: 1, isHarmful: true, requires: canDamageBackup, run: (*Run).damageBackup},
+	{usage: "fail-backup", weight: 1, isInstant: true, requires: hasObjectStore, run: func(r *Run, _ arguments) {
+		r.fault = failedBackup
+	}},
+}
+
+// failedBackup keeps a command from storing any backup, and from nothing else.
+var failedBackup = Fault{Nth: 1, Pattern: "storage write */manifest.json", Lasts: true}
+
+func hasObjectStore(r *Run, _ arguments) bool {
+	_, isStore := r.backend.(ObjectStore)
+	return isStore
+}
+
+func walArchives(s *service) *regexp.Regexp {
+	return regexp.MustCompile(`\.wal/` + s.name + `/.*\.tar\.zst`)
+}
+
+func dataObjects(s *service) *regexp.Regexp {
+	return regexp.MustCompile(backupID.String() + `/(volume|directory)[^/]*` + s.name + `[^/]*\.tar\.zst`)
+}
+
+// newestObject returns the key of the last stored object that matches a pattern, or "".
+func (r *Run) newestObject(pattern *regexp.Regexp) string {
+	if store, isStore := r.backend.(ObjectStore); isStore {
+		keys := store.Objects()
+		slices.Reverse(keys)
+		return lists.Find(keys, pattern.MatchString)
+	}
+	return ""
+}
+
+// damage may justify an alarm at any later time, since requeen finds it only when it reads the object.
+func (r *Run) damage(key string) {
+	r.log("damaged: " + key)
+	r.hasDamage = true
+	r.backend.(ObjectStore).Damage(key)
+}
+
+// damageWAL damages the newest batch of a database, which cuts off all WAL up to the next backup.
+func (r *Run) damageWAL(a arguments) {
+	s, key := a.service, r.newestObject(walArchives(a.service))
+	r.damage(key)
+	s.hasDamagedWAL, s.goodBackupsInARow = true, 0
+	s.walRuns = slices.DeleteFunc(s.walRuns, func(run walRun) bool { return run.lastBatch == key })
+}
+
+// canDamageBackup requires an earlier copy, without which nothing could be recovered.
+func canDamageBackup(r *Run, a arguments) bool {
+	s := a.service
+	hasEarlierCopy := len(intersection(s.formerlyBackedUp, s.backedUp)) > 0
+	return hasEarlierCopy && r.newestObject(dataObjects(s)) != "" && !r.hasDamage && len(r.harms) == 0
+}
+
+// damageBackup damages the newest copy of a service's data. The copy before it leads through the same WAL, and has the
+// same restores in force, only if nothing has happened between the two.
+func (r *Run) damageBackup(a arguments) {
+	s := a.service
+	r.damage(r.newestObject(dataObjects(s)))
+	s.backedUp = intersection(s.formerlyBackedUp, s.backedUp)
+	if s.goodBackupsInARow < 2 {
+		s.walRuns, s.discarded, s.hasDamagedWAL = nil, nil, s.storesWAL
+	}
+}
