@@ -1108,10 +1108,10 @@ var codes = []Code{
 	{WALNotReplayed, Refusal, "The WAL of a database could not be replayed",
 		"The replay has failed, or has ended before its target. It works on a copy, so the current data is unchanged.",
 		"Restore to an earlier time, or name the backup's ID to restore it without WAL."},
-	{OtherDataOlder, Hazard, "An application's other data is older than its database",
-		"The database gets its stored WAL, but the application's volumes and directories are restored as the backup has " +
-			"them. Rows may refer to files that are missing.",
-		"Check the application afterwards. To restore everything as of the backup, name its ID in -restore."},
+	{OtherDataOlder, Hazard, "An application's data is restored from different times",
+		"A database gets its stored WAL, or a source comes from another backup than the others. Rows may refer to files " +
+			"that are missing.",
+		"Check the application afterwards. To restore everything as of one backup, name its ID in -restore."},
 	{NewerWALUnused, Hazard, "A restore does not use the newest stored WAL",
 		"The database could be restored to a later time than this plan does.",
 		"To restore to a later time, name it in -restore."},

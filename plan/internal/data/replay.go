@@ -2,7 +2,6 @@ package data
 
 import (
 	"cmp"
-	"fmt"
 	"path"
 	"slices"
 	"time"
@@ -22,7 +21,7 @@ import (
 //   - An interrupted restore replays what its record says.
 //   - A time in -restore is the target. If the flags name the source, a time that can't be reached has been refused.
 //     Otherwise, as with -only=missing, the replay gets as close as the stored WAL does.
-//   - If requeen chooses the backup in order to bring lost data back, all stored WAL is replayed.
+//   - If requeen chooses the backup in order to bring lost data back or to make a copy, all stored WAL is replayed.
 //   - A backup that is named by its ID, or that is to undo later writes, gets none.
 func (p *Planner) replaysFor(r Restore, d RestoredSource) (replays []document.Replay) {
 	planner, held := wal.Planner{Draft: p.Draft}, d.BackupRecord
@@ -71,14 +70,15 @@ func (p *Planner) continuedRestore(r Restore, source string) *cluster.PendingRes
 }
 
 // bringsLostDataBack reports whether the restore of a source is meant to give the newest state. Any other restore undoes
-// writes, and so does one that passes over a newer copy in which data were lost.
+// writes, and so does one that passes over a newer copy in which data were lost. A copy under another name undoes
+// nothing, whatever its destination holds.
 func (p *Planner) bringsLostDataBack(r Restore, d RestoredSource) bool {
 	if r.Purpose == PurposeRecovery {
 		return true
 	}
 	id, taken := d.BackupRecord.ID(), backupActuallyStoringSource(r.From.Backup, d.BackupRecord).TakenAt
 	avoidsLoss := !p.FlagsSelectPart(selection.PartSwarm) && p.Cluster.History.HasLostRowsSince(id, taken)
-	replacesData := r.ReplacesExistingData && !d.OnlyIfMissing && !d.IsDestinationEmpty()
+	replacesData := r.ReplacesExistingData && !d.OnlyIfMissing && !d.IsDestinationEmpty() && !wal.GoesElsewhere(d.BackupRecord)
 	return !replacesData && !avoidsLoss
 }
 
@@ -112,7 +112,7 @@ func (p *Planner) describeReplays(b *state.Backup, held state.BackupData, replay
 }
 
 // warnOfTimesAroundReplays adds hazards for a database that gets neither a requested time nor its newest WAL, and for
-// the data of its application or in its source that are older than the database.
+// the other files in its source, which are older than the database.
 func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource, replays []document.Replay) {
 	planner, held := wal.Planner{Draft: p.Draft}, d.BackupRecord
 	b := backupActuallyStoringSource(r.From.Backup, held)
@@ -127,25 +127,10 @@ func (p *Planner) warnOfTimesAroundReplays(step int, r Restore, d RestoredSource
 			planner.WarnOfNewerWAL(database, restoredAt, p.databasesWithWAL(r))
 		}
 	}
-	until := replayedUntil(replays)
-	if until.IsZero() {
-		return
-	}
-	warnOfOlder := func(what string, taken time.Time) {
-		p.AddHazard(diag.OtherDataOlder, step, d.Destination.Node, "%s is restored as of %s, and is %s older than the database %s",
-			what, words.Time(taken), words.Span(until.Sub(taken)), replays[0].Database)
-	}
-	older := lists.Filter(r.Sources, func(o RestoredSource) bool {
-		isOfApplication := held.Application != "" && o.BackupRecord.Application == held.Application
-		return isOfApplication && !p.Cluster.Durability.IsDisposableInBackup(o.BackupRecord) && len(p.replaysFor(r, o)) == 0
-	})
-	if len(older) > 0 {
-		ids := lists.Map(older, func(o RestoredSource) string { return o.BackupRecord.ID() })
-		warnOfOlder(fmt.Sprintf("The other data of %s (%s)", held.Application, words.Some(ids)),
-			backupActuallyStoringSource(r.From.Backup, older[0].BackupRecord).FirstRead())
-	}
-	if users := p.usersOfOtherFiles(r, d, replays); len(users) > 0 {
-		warnOfOlder(fmt.Sprintf("The data of %s in %s", words.Some(users), held.ID()), b.FirstRead())
+	if until, users := replayedUntil(replays), p.usersOfOtherFiles(r, d, replays); !until.IsZero() && len(users) > 0 {
+		p.AddHazard(diag.OtherDataOlder, step, d.Destination.Node,
+			"The data of %s in %s is restored as of %s, and is %s older than the database %s",
+			words.Some(users), held.ID(), words.Time(b.FirstRead()), words.Span(until.Sub(b.FirstRead())), replays[0].Database)
 	}
 }
 

@@ -340,3 +340,23 @@ func TestOlderFilesOfOtherServicesNeedApproval(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyGetsItsWALAndAWarningWhateverItsVolumesHold(t *testing.T) {
+	for _, exists := range []bool{false, true} {
+		g := running(func(st *state.State, _ *state.LocalDatabase) {
+			newest := &st.Repositories[0].Backups[0]
+			withUploads := plantest.WithFound(st, 5*time.Hour, "volume.pg w1", "volume.uploads w1")
+			withUploads.Data[0], withUploads.Data[1].Application = newest.Data[0], "db"
+			newest.Data, newest.Stored = withUploads.Data, withUploads.Stored
+			if storage := st.Host("w1").Storage; exists {
+				storage.Volumes = append(storage.Volumes, state.LocalVolume{Name: "pg2"}, state.LocalVolume{Name: "uploads2"})
+			}
+		})
+		g.Restore, g.Only = "latest", []string{"volume.pg=pg2", "volume.uploads=uploads2"}
+		p := planWithBlock(t, g)
+		replay, _ := onlyReplay(p)
+		if !replay.StoredUntil.Equal(ago(time.Hour)) || !plantest.Warns(p, diag.OtherDataOlder, "volume.uploads=uploads2 is up to 4 h") {
+			t.Errorf("if the volumes exist (%t), the replay is %+v\n%s\n%s", exists, replay, plantest.AllWords(p), plantest.UnmetText(p))
+		}
+	}
+}
