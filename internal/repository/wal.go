@@ -59,10 +59,12 @@ type WALManifest struct {
 	Signature  *state.Signature    `json:"signature,omitempty"`
 }
 
-// StoredStream is a stream with all its batches, and the manifest of the last one.
+// StoredStream is a stream with all its batches, and the last of their manifests that is valid.
 type StoredStream struct {
 	state.WALStream
 	Last WALManifest
+	// LastChecked is the batch up to which it has been read back, or the zero batch.
+	LastChecked state.WALBatch
 }
 
 const walManifestSuffix, partialBatchWord = ".json", "partial"
@@ -128,23 +130,37 @@ func (w WALArchive) readStreams(ctx context.Context, database string) (streams [
 	}
 	for _, dir := range slices.Sorted(maps.Keys(byStream)) {
 		named := state.WALStream{Database: path.Dir(dir), ID: path.Base(dir)}
-		// A batch with an invalid manifest counts as missing.
-		for batches := completeBatches(byStream[dir]); len(batches) > 0; batches = batches[:len(batches)-1] {
-			last, _, err := w.readManifest(ctx, &named, batches[len(batches)-1])
+		batches := committedBatches(byStream[dir])
+		for i, b := range slices.Backward(batches) {
+			last, _, err := w.readManifest(ctx, &named, b)
 			if errors.Is(err, repoerr.ErrManifest) {
 				continue
 			}
 			if err != nil {
 				return nil, err
 			}
-			stream := StoredStream{WALStream: last.Stream, Last: last}
-			stream.Batches = batches
+			stream := StoredStream{WALStream: last.Stream, Last: last, LastChecked: lastCheckedBatch(byStream[dir])}
+			stream.Batches = w.withInvalidBatches(batches[:i+1], batches[i+1:])
 			streams = append(streams, stream)
 			break
 		}
 	}
 	slices.SortStableFunc(streams, func(a, b StoredStream) int { return strings.Compare(a.ID, b.ID) })
 	return streams, nil
+}
+
+// withInvalidBatches appends the batches with invalid manifests that end a stream, as damaged ones. It leaves out those
+// that no run can have stored there, or that hold nothing.
+func (w WALArchive) withInvalidBatches(valid, invalid []state.WALBatch) []state.WALBatch {
+	batches := slices.Clone(valid)
+	for _, b := range invalid {
+		continuesStream := b.Start <= batches[len(batches)-1].End && b.Until.After(state.LastWALTime(batches))
+		if continuesStream && b.HasSegments() && !b.Until.After(w.repo.clock.Now()) {
+			b.IsDamaged = true
+			batches = append(batches, b)
+		}
+	}
+	return batches
 }
 
 // objectsByStream lists the files of each stream's directory, by DATABASE/STREAM.
@@ -165,8 +181,8 @@ func (w WALArchive) objectsByStream(ctx context.Context, database string) (map[s
 	return byStream, err
 }
 
-// completeBatches returns the batches that have a manifest, and an archive if they need one, sorted by their end.
-func completeBatches(objects []store.Object) (batches []state.WALBatch) {
+// committedBatches returns the batches that have a manifest, sorted by their end. One that lacks its archive is damaged.
+func committedBatches(objects []store.Object) (batches []state.WALBatch) {
 	hasArchive := map[state.WALBatch]bool{}
 	for _, o := range objects {
 		switch b, suffix, isBatch := parseBatchName(path.Base(o.Key)); {
@@ -179,10 +195,9 @@ func completeBatches(objects []store.Object) (batches []state.WALBatch) {
 	slices.SortFunc(batches, func(a, b state.WALBatch) int {
 		return cmp.Or(cmp.Compare(a.End, b.End), cmp.Compare(a.Start, b.Start), a.Until.Compare(b.Until))
 	})
-	batches = slices.DeleteFunc(batches, func(b state.WALBatch) bool { return b.HasSegments() && !hasArchive[b] })
 	noteByBatch := lastWALNotes(objects)
 	for i, b := range batches {
-		batches[i].IsDamaged = noteByBatch[b].isDamaged
+		batches[i].IsDamaged = noteByBatch[b].isDamaged || b.HasSegments() && !hasArchive[b]
 	}
 	return batches
 }

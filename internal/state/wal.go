@@ -38,7 +38,7 @@ type WALStream struct {
 	ServerStartedAt time.Time `json:"server_started_at"`
 	// Machines identifies the hosts on which the server has run, as BackupData.Machine does.
 	Machines []string `json:"machines"`
-	// Batches are sorted by their end. A batch whose files are missing is left out.
+	// Batches are sorted by their end. A batch whose manifest is missing is left out.
 	Batches []WALBatch `json:"batches,omitempty"`
 }
 
@@ -56,7 +56,7 @@ type WALBatch struct {
 	// Until is the time before which all commits lie in this batch or in earlier ones, by the host's clock. It is absent
 	// if the same run had more to store.
 	Until time.Time `json:"until,omitzero"`
-	// IsDamaged reports that the last check of this repository's copy has failed. No manifest has it.
+	// IsDamaged reports that this repository's copy is incomplete, or has failed its last check. No manifest has it.
 	IsDamaged bool `json:"is_damaged,omitempty"`
 }
 

@@ -18,7 +18,7 @@ import (
 // walCheckTimeout limits the work on the WAL that follows a backup, for which the run's notification has to wait.
 const walCheckTimeout = time.Hour
 
-// checkWALAfterBackup reads back the WAL that a block has stored since its previous backup, in each of its repositories.
+// checkWALAfterBackup reads back the WAL of a block that no run has read yet, in each of its repositories.
 // before is the observation from before the new backup, whose prune may have deleted the previous one.
 func (s *Runner) checkWALAfterBackup(ctx context.Context, opts BackupRunOptions, before *state.State) {
 	block := s.Config().Backup(opts.Name)
@@ -32,9 +32,9 @@ func (s *Runner) checkWALAfterBackup(ctx context.Context, opts BackupRunOptions,
 	if opts.Last != "" && block.DrillBudget != nil {
 		s.storeWALForDrills(limited, block)
 	}
-	since := uncheckedSince(before, block.Name, s.ScheduleNodeName != "")
+	span := spanToCheck(before, block.Name, s.ScheduleNodeName != "")
 	for _, name := range block.Places() {
-		if err := s.readBackWAL(limited, block, name, since); err != nil && ctx.Err() == nil {
+		if err := s.readBackWAL(limited, block, name, span); err != nil && ctx.Err() == nil {
 			s.Warn(fmt.Sprintf("The WAL in repository %q could not be read back", name), err)
 		}
 	}
@@ -50,10 +50,17 @@ func (s *Runner) storeWALForDrills(ctx context.Context, block *schema.Backup) {
 	}
 }
 
-// uncheckedSince returns the time from which a block's WAL has to be read back: that of its newest regular backup. A
-// schedule counts only scheduled backups, because apply reads no WAL back. WAL from before the oldest usable backup is
-// left out, since nothing leads to it, and it may be from before the repository required signatures.
-func uncheckedSince(seen *state.State, block string, isScheduled bool) time.Time {
+// checkSpan limits the WAL that a run reads back.
+type checkSpan struct {
+	// since is the time of the oldest usable backup. Nothing leads to the WAL before it, which may also be from before the
+	// repository required signatures.
+	since time.Time
+	// previousRun is the time of the last backup after which a run has read WAL back, or zero.
+	previousRun time.Time
+}
+
+// spanToCheck returns the span for a block. A schedule counts only scheduled backups, because apply reads no WAL back.
+func spanToCheck(seen *state.State, block string, isScheduled bool) checkSpan {
 	var previous time.Time
 	oldestUsable := seen.ObservedAt
 	for _, r := range seen.Repositories {
@@ -70,23 +77,26 @@ func uncheckedSince(seen *state.State, block string, isScheduled bool) time.Time
 			}
 		}
 	}
-	return cmp.Or(previous, oldestUsable)
+	return checkSpan{since: oldestUsable, previousRun: previous}
 }
 
-func (s *Runner) readBackWAL(ctx context.Context, block *schema.Backup, name string, since time.Time) error {
+func (s *Runner) readBackWAL(ctx context.Context, block *schema.Backup, name string, span checkSpan) error {
 	repo, err := s.OpenRepository(ctx, *s.Config().Repository(name))
 	if err != nil {
 		return err
 	}
 	defer func() { _ = repo.Close() }()
+	var failure error
 	for _, database := range block.PointInTime.Databases {
-		damage, err := wal.ReadBack(ctx, repo, database, since)
-		if len(damage) > 0 {
-			s.stages.Assessor.Damage.AddWALDamage(assessment.WALDamage{Repository: name, Database: database, Batches: damage})
+		checked, err := wal.ReadBack(ctx, repo, database, span.since)
+		found := assessment.WALDamage{Repository: name, Database: database, Batches: checked.NewDamage}
+		if hasFailedBefore := checked.UnreadSince.Before(span.previousRun); hasFailedBefore && ctx.Err() == nil {
+			found.UnreadSince = checked.UnreadSince
 		}
-		if err != nil {
-			return err
+		if len(found.Batches) > 0 || !found.UnreadSince.IsZero() {
+			s.stages.Assessor.Damage.AddWALDamage(found)
 		}
+		failure = cmp.Or(failure, err)
 	}
-	return nil
+	return failure
 }

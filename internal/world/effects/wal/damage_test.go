@@ -2,7 +2,9 @@ package wal
 
 import (
 	"errors"
+	"os"
 	"testing"
+	"time"
 
 	"github.com/requeen/requeen/internal/repository"
 )
@@ -60,10 +62,41 @@ func TestReadBackFindsAllNewDamageSinceATime(t *testing.T) {
 		r.flip(n, ".zst")
 	}
 	for _, want := range []int{2, 0} {
-		if damage, err := ReadBack(t.Context(), r.Repository, testDatabase, minute(3)); len(damage) != want || err != nil {
-			t.Errorf("it has found %v, want %d batches: %v", damage, want, err)
+		if got, err := ReadBack(t.Context(), r.Repository, testDatabase, minute(3)); len(got.NewDamage) != want || err != nil {
+			t.Errorf("it has found %v, want %d batches: %v", got, want, err)
 		}
 	}
 	r.flip(1, ".zst")
 	expectReach(t, 2, r.Repository)
+}
+
+func TestReadBackGoesOnWhereTheStorageHasFailed(t *testing.T) {
+	r := newRepository(t, "first", 4)
+	r.flip(2, ".zst")
+	repair := r.failReadsOf(2)
+	if got, err := ReadBack(t.Context(), r.Repository, testDatabase, time.Time{}); err == nil || got.UnreadSince != minute(2) {
+		t.Errorf("with a failing storage it has found %+v: %v", got, err)
+	}
+	repair()
+	r.flip(1, ".zst") // That batch has been read, and is not read again.
+	if got, err := ReadBack(t.Context(), r.Repository, testDatabase, time.Time{}); len(got.NewDamage) != 1 || err != nil {
+		t.Errorf("the next run has found %+v: %v", got, err)
+	}
+}
+
+func TestLossAtTheEndOfAStreamIsDamage(t *testing.T) {
+	for name, lose := range map[string]func(testRepository){
+		"a missing archive":  func(r testRepository) { must(t, os.Remove(r.file(4, ".zst"))) },
+		"a damaged manifest": func(r testRepository) { r.flip(4, ".json") },
+	} {
+		first, second := newRepository(t, "first", 4), newRepository(t, "second", 4)
+		lose(first)
+		places := listedPlaces(t.Context(), testDatabase, []*repository.Repository{first.Repository, second.Repository})
+		if until := places[:1].archive(testDatabase).UnreachableUntil(testBase); until != minute(4) {
+			t.Errorf("after %s, the WAL is known to be lost up to %s", name, until)
+		}
+		expectReach(t, 3, first.Repository)
+		places.copyMissing(t.Context(), testDatabase)
+		expectReach(t, 4, first.Repository)
+	}
 }

@@ -133,7 +133,7 @@ func (r *run) store(ctx context.Context) error {
 // findStream reserves the server's WAL, and returns the stream whose last segment the server has, or nil. Before it gives
 // up it lists the repository again, since another run may have stored more and let the server remove that segment.
 func (r *run) findStream(ctx context.Context) (progress database.WALProgress, _ *repository.StoredStream, err error) {
-	lastSegment := func(s repository.StoredStream) string { return r.segmentName(s.End() - r.segmentBytes()) }
+	lastSegment := func(s repository.StoredStream) string { return r.segmentName(s.Last.Batch.End - r.segmentBytes()) }
 	for attempt := range 2 {
 		if attempt > 0 {
 			if r.to.streams, err = r.to.repo.WAL().Streams(ctx, r.server.Name); err != nil {

@@ -1,13 +1,19 @@
 package wal
 
 import (
+	"context"
+	"io"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/store/file"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/walchain"
 )
@@ -28,14 +34,20 @@ func must(t *testing.T, err error) {
 
 type testRepository struct {
 	*repository.Repository
-	t   *testing.T
-	dir string
+	t       *testing.T
+	dir     string
+	storage *failingStorage
 }
 
 // newRepository returns a repository with the batches 1 to count.
 func newRepository(t *testing.T, name string, count int) testRepository {
 	dir := filepath.Join(t.TempDir(), name)
-	repo, err := repository.Open(t.Context(), repository.Options{Name: name, URL: "file://" + dir, Cluster: "shop", Plaintext: true})
+	storage := &failingStorage{}
+	repo, err := repository.Open(t.Context(), repository.Options{Name: name, URL: "file://" + dir, Cluster: "shop", Plaintext: true,
+		OpenStore: func(o store.Options) store.Store {
+			storage.Store = file.Open(o)
+			return storage
+		}})
 	must(t, err)
 	t.Cleanup(func() { must(t, repo.Close()) })
 	stream := state.WALStream{Database: testDatabase, ID: "20270104T000000Z-aaaaaa", Timeline: 1, SegmentBytes: testSegmentBytes}
@@ -45,20 +57,45 @@ func newRepository(t *testing.T, name string, count int) testRepository {
 		must(t, err)
 		must(t, repo.WAL().Commit(t.Context(), repository.WALManifest{Stream: stream, Batch: b, Archive: &stored}))
 	}
-	return testRepository{repo, t, dir}
+	return testRepository{repo, t, dir, storage}
 }
 
-// flip damages a batch's file with an extension, or repairs it if it was damaged that way.
-func (r testRepository) flip(n int, extension string) {
+// file returns the path of a batch's file with an extension.
+func (r testRepository) file(n int, extension string) string {
 	r.t.Helper()
 	files, err := filepath.Glob(filepath.Join(r.dir, "shop.wal", testDatabase, "*", "*-"+minute(n).Format(state.IDTime)+"*"+extension))
 	if err != nil || len(files) != 1 {
 		r.t.Fatalf("batch %d has the files %v: %v", n, files, err)
 	}
-	content, err := os.ReadFile(files[0])
+	return files[0]
+}
+
+// flip damages a batch's file with an extension, or repairs it if it was damaged that way.
+func (r testRepository) flip(n int, extension string) {
+	r.t.Helper()
+	content, err := os.ReadFile(r.file(n, extension))
 	must(r.t, err)
 	content[0] ^= 1
-	must(r.t, os.WriteFile(files[0], content, 0o600))
+	must(r.t, os.WriteFile(r.file(n, extension), content, 0o600))
+}
+
+// failReadsOf makes the storage fail to return a batch's archive, until repair is called.
+func (r testRepository) failReadsOf(n int) (repair func()) {
+	r.storage.failing = filepath.Base(r.file(n, ".zst"))
+	return func() { r.storage.failing = "" }
+}
+
+// failingStorage fails to open the files with one name.
+type failingStorage struct {
+	store.Store
+	failing string
+}
+
+func (s *failingStorage) Open(ctx context.Context, key string) (io.ReadCloser, error) {
+	if path.Base(key) == s.failing {
+		return nil, syscall.EIO
+	}
+	return s.Store.Open(ctx, key)
 }
 
 // readAll reads the WAL after testBase, and returns the minute that it reaches.
