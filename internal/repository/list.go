@@ -35,6 +35,22 @@ func (r *Repository) List(ctx context.Context) ([]state.Backup, error) {
 
 // ListWithAbsences is List, and also returns the notes on absent backups.
 func (r *Repository) ListWithAbsences(ctx context.Context) ([]state.Backup, []state.Absence, error) {
+	list, objects, err := r.listBackups(ctx)
+	return list, r.parseAbsenceRecords(objects), err
+}
+
+// ListWithNotes is ListWithAbsences, and also returns the notes on restores.
+func (r *Repository) ListWithNotes(ctx context.Context) ([]state.Backup, []state.Absence, []state.RestoreNote, error) {
+	list, objects, err := r.listBackups(ctx)
+	var restores []state.RestoreNote
+	for _, file := range r.readRestoreNotes(ctx, objects) {
+		restores = append(restores, file.notes...)
+	}
+	return list, r.parseAbsenceRecords(objects), restores, err
+}
+
+// listBackups returns the backups, and all of the cluster's objects.
+func (r *Repository) listBackups(ctx context.Context) ([]state.Backup, []store.Object, error) {
 	objects, err := r.store.List(ctx, r.clusterKeyPrefix())
 	if err != nil {
 		return nil, nil, repoerr.Failed(r.url, "it can't be listed", "It may hold backups that requeen can't see",
@@ -55,7 +71,7 @@ func (r *Repository) ListWithAbsences(ctx context.Context) ([]state.Backup, []st
 	}
 	sortNewestFirst(list)
 	state.ClearUnusedObjectSuspicions(list)
-	return list, r.parseAbsenceRecords(objects), nil
+	return list, objects, nil
 }
 
 // byPlace divides the cluster's objects into those under each backup's ID, and the shared ones.

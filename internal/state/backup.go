@@ -29,6 +29,8 @@ type Repository struct {
 	WAL []WALStream `json:"wal,omitempty"`
 	// WALProblem is why the stored WAL could not be listed.
 	WALProblem *Problem `json:"wal_problem,omitempty"`
+	// Restores are its notes on restores.
+	Restores []RestoreNote `json:"restores,omitempty"`
 	// Usage is nil where it was not measured. No plan needs it, so it is in no file.
 	Usage *Usage `json:"-"`
 	// Proofs are the results of the applications' drills. They are in no file either.

@@ -67,6 +67,9 @@ func (s *Commands) CopyBackup(ctx context.Context, opts CopyOptions, id string) 
 	if err != nil {
 		return err
 	}
+	if err := to.CopyRestoreNotes(ctx, from, b); err != nil {
+		return err
+	}
 	if result.WAL, err = s.copyWAL(ctx, opts, open, to, from, b); err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ const (
 	ManifestName      = "manifest.json"
 	LockDir           = "lock"
 	SharedImagesDir   = "images"
+	RestoresDir       = "restored"
 	UnencryptedSuffix = ".zst"
 	encryptedSuffix   = ".zst.age"
 	// BaseFormatVersion is the format version of manifests that refer to neither shared objects nor restic snapshots.

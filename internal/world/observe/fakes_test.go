@@ -278,9 +278,9 @@ type fakeRepository struct {
 
 func (r *fakeRepository) URL() string { return "file:///shown" }
 
-func (r *fakeRepository) ListWithAbsences(ctx context.Context) ([]state.Backup, []state.Absence, error) {
+func (r *fakeRepository) ListWithNotes(ctx context.Context) ([]state.Backup, []state.Absence, []state.RestoreNote, error) {
 	list, err := r.List(ctx)
-	return list, nil, err
+	return list, nil, nil, err
 }
 
 func (r *fakeRepository) List(ctx context.Context) ([]state.Backup, error) {

@@ -98,7 +98,7 @@ type engineAPI interface {
 // repositoryAPI is one cluster's part of a repository.
 type repositoryAPI interface {
 	URL() string // without credentials
-	ListWithAbsences(ctx context.Context) ([]state.Backup, []state.Absence, error)
+	ListWithNotes(ctx context.Context) ([]state.Backup, []state.Absence, []state.RestoreNote, error)
 	Proofs(ctx context.Context) ([]state.Proof, error)
 	WALStreams(ctx context.Context) ([]state.WALStream, error)
 	ReadLock(ctx context.Context) (*state.Lock, error)

@@ -24,7 +24,7 @@ func (l *look) repository(parent context.Context, d schema.Repository) state.Rep
 		r.URL = got.URL
 	}
 	if got.Looked == state.Present {
-		r.Absences, r.WAL, r.WALProblem = got.Absences, got.WAL, got.WALProblem
+		r.Absences, r.Restores, r.WAL, r.WALProblem = got.Absences, got.Restores, got.WAL, got.WALProblem
 		r.Looked, r.Backups, r.Lock, r.Proofs = got.Looked, got.Backups, got.Lock, got.Proofs
 		r.FirstUse, r.NoConditionalWrites, r.Room = got.FirstUse, got.NoConditionalWrites, got.Room
 	}
@@ -72,7 +72,7 @@ func (l *look) list(ctx context.Context, d schema.Repository) (r state.Repositor
 	}
 	defer func() { err = errors.Join(err, repository.Close()) }()
 	r.URL = repository.URL()
-	if r.Backups, r.Absences, err = repository.ListWithAbsences(ctx); err != nil {
+	if r.Backups, r.Absences, r.Restores, err = repository.ListWithNotes(ctx); err != nil {
 		return r, err
 	}
 	r.Looked = state.Present

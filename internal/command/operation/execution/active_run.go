@@ -34,6 +34,7 @@ type activeRun struct {
 	recorder recording.Recorder
 
 	unrecordedPendingChecks []state.Owed
+	notedRestores           []string // the parts whose restore the repositories have been told of
 	containerHostnameTasks  *ContainerHostnameTasks
 	view                    *view.Run
 }

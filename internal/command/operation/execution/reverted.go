@@ -23,6 +23,7 @@ func (a *activeRun) recordRestoredSources(ctx context.Context, seen *state.State
 			return d.Kind+"."+d.Name == part.ID && replacesAllFiles
 		})
 	}
+	a.noteRestores(ctx, seen, &done, parts)
 	if len(parts) > 0 {
 		_ = a.recordPendingChecks(ctx, seen, state.Owed{Reverted: parts}) // the check stage tries again
 	}
@@ -46,6 +47,9 @@ func (e *Executor) RecordRestoresRecoveryWouldUndo(ctx context.Context, run Run)
 	run.PartsRestoredFromOlderBackup = lists.Map(parts, func(part state.RevertedPart) string { return part.ID })
 	if !run.LacksData {
 		run.PartsRestoredFromLatest = p.CompletelyRestored()
+		a.noteRestores(ctx, run.Known.Latest, p, parts)
+	} else { // Which parts were replaced completely is not known.
+		a.noteRestores(ctx, run.Known.Latest, &document.Plan{PlannedAt: p.PlannedAt}, parts)
 	}
 	if len(parts) == 0 {
 		return run

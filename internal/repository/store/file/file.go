@@ -220,7 +220,7 @@ func foreign(dir string) bool {
 		return strings.ContainsAny(filepath.Base(dir)[:1], "@#.")
 	}
 	_, err := layout.ParseBackupIDTime(name)
-	return err != nil && name != layout.LockDir && name != layout.SharedImagesDir
+	return err != nil && name != layout.LockDir && name != layout.SharedImagesDir && name != layout.RestoresDir
 }
 
 func (s *fileStore) ListNames(_ context.Context, prefix string) ([]string, error) {
