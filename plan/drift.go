@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/rules/forecast"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
@@ -219,15 +220,13 @@ func NewestWith(st *state.State, like state.Backup, id string) *state.Backup {
 	for i := range st.Repositories {
 		in.Repositories = append(in.Repositories, &st.Repositories[i])
 	}
-	holds := func(b *state.Backup) bool { return b.Holds(id) }
+	source := restorepoint.ByID(id)
 	if listed := like.Source(id); listed != nil {
-		holds = func(b *state.Backup) bool { return b.CopyOf(*listed) != nil }
+		source = restorepoint.Like(*listed)
 	}
 	selector := lineage.NewSelector(in, &state.Swarm{Epoch: like.Epoch, ParentEpoch: like.ParentEpoch})
-	if best := selector.AcceptingPartialBackups().NewestOnLikeliestBranch(func(b *state.Backup) bool { return b.Backup == like.Backup && holds(b) }); best != nil {
-		return best.Backup
-	}
-	return nil
+	q := restorepoint.Of(source, restorepoint.Newest).In(func(b *state.Backup) bool { return b.Backup == like.Backup })
+	return restorepoint.Chooser{Observed: st, Backups: selector.AcceptingPartialBackups()}.Choose(q).Backup
 }
 
 // AtRest are the services that a run has left without tasks, and that wait for no data.

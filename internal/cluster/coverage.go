@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -47,41 +48,36 @@ func (due *DueBackups) coverageOf(n *Need, now time.Time) []Coverage {
 	if len(n.Sources) == 0 {
 		return list
 	}
-	selector := due.history.LatestSelector(n.Places, now).ForSingleSources()
-	newest := func(holds func(*state.Backup, string) bool, id string) (*state.Backup, *state.Repository) {
-		best := selector.NewestOnLikeliestBranch(func(b *state.Backup) bool { return holds(b, id) && m.Sound(b) })
-		if best == nil {
-			return nil, nil
-		}
-		return best.Backup, due.Observed.Repository(best.Repository)
-	}
+	chooser := NewChooser(due.history.Declared, due.Observed, due.history.LatestSelector(n.Places, now).ForSingleSources())
+	choose := func(q restorepoint.Query) restorepoint.Point { return chooser.Choose(q.In(m.Sound)) }
 	for _, d := range n.Sources {
-		s := Coverage{Source: d}
-		s.Newest, s.In = newest((*state.Backup).Holds, d.ID())
+		s, source := Coverage{Source: d}, restorepoint.ByID(d.ID())
+		newest := choose(restorepoint.Of(source, restorepoint.Newest))
+		s.Newest, s.In = newest.Backup, due.Observed.Repository(newest.Repository)
 		if s.Last = s.Newest; s.Newest == nil || s.Newest != n.Newest {
-			s.Last, _ = newest(func(b *state.Backup, _ string) bool { return d.CopyInBackup(b) != nil }, d.ID())
+			s.Last = choose(restorepoint.Of(restorepoint.Source{CopyIn: d.CopyInBackup}, restorepoint.Newest)).Backup
 		}
 		s.Elsewhere = due.sources.describeMisplacedService(d)
 		s.Late = s.Newest == nil || now.Sub(s.Newest.TakenAt) >= n.Block.MaxAge || s.Elsewhere != ""
 		if s.Newest != nil && !s.Newest.HoldsWhole(d.ID()) {
-			s.Emptied, s.EmptiedIn = newest((*state.Backup).HoldsWhole, d.ID())
-		}
-		if s.Newest != nil && s.Emptied == nil && !s.Newest.HoldsAny(d.ID()) {
-			s.Emptied, s.EmptiedIn = newest((*state.Backup).HoldsAny, d.ID())
+			if better := choose(restorepoint.Of(source, restorepoint.UndoLoss).WithFiles()); better.Backup != s.Newest {
+				s.Emptied, s.EmptiedIn = better.Backup, due.Observed.Repository(better.Repository)
+			}
 		}
 		list = append(list, s)
 	}
 	return list
 }
 
+// ChooseSoundCopy returns the best copy among the sound backups of a block.
+func (due *DueBackups) ChooseSoundCopy(n *Need, now time.Time, q restorepoint.Query) restorepoint.Point {
+	backups := due.history.LatestSelector(n.Places, now).AcceptingPartialBackups()
+	return NewChooser(due.history.Declared, due.Observed, backups).Choose(q.In(due.MeasureFor(n.Block.Name, now).Sound))
+}
+
 // NewestSoundBackup returns the newest sound backup of a block that has something, or nil.
 func (due *DueBackups) NewestSoundBackup(n *Need, now time.Time, has func(*state.Backup) bool) *state.Backup {
-	m := due.MeasureFor(n.Block.Name, now)
-	selector := due.history.LatestSelector(n.Places, now).AcceptingPartialBackups()
-	if best := selector.NewestOnLikeliestBranch(func(b *state.Backup) bool { return has(b) && m.Sound(b) }); best != nil {
-		return best.Backup
-	}
-	return nil
+	return due.ChooseSoundCopy(n, now, restorepoint.Query{}.In(has)).Backup
 }
 
 // IsNewSince reports whether a found source has appeared since a backup, and the next one can take it.

@@ -3,7 +3,7 @@
 // [Join] returns a [Cluster], which consists of these parts. Each depends only on parts above it:
 //
 //   - [Membership] matches the declared nodes to hosts and to entries in the swarm's node list.
-//   - [BackupHistory] finds backups, and the copies of data in them.
+//   - [BackupHistory] finds backups, and the copies of data in them. Package restorepoint chooses among those.
 //   - [DurabilityRules] decides which data are disposable.
 //   - [Recoveries] reconstructs interrupted recoveries and the swarm's epochs.
 //   - [RaftLogs] compares the logs on the managers' disks.

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/application/applications"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -133,6 +134,11 @@ func (bh *BackupHistory) NewestUsableBackup(has func(*state.Backup) bool) *state
 // NewestCopy returns the newest backed-up copy that counts accepts of the volume or directory with an ID, or of a
 // directory that contains it. It returns nil if there is none.
 func (bh *BackupHistory) NewestCopy(id string, counts func(*state.BackupData) bool) *BackupCopy {
+	return bh.BestCopy(id, restorepoint.Newest, counts)
+}
+
+// BestCopy is NewestCopy for the copy that suits a purpose best.
+func (bh *BackupHistory) BestCopy(id string, purpose restorepoint.Purpose, counts func(*state.BackupData) bool) *BackupCopy {
 	place := SourceFromID(id)
 	find := func(b *state.Backup) *state.BackupData {
 		return lists.FindPointer(b.Data, func(d *state.BackupData) bool {
@@ -143,8 +149,8 @@ func (bh *BackupHistory) NewestCopy(id string, counts func(*state.BackupData) bo
 			return place.isWithin(volumeOrPathOf(bh.Declared, d)) && !isOmitted && counts(d)
 		})
 	}
-	if b := bh.NewestUsableBackup(func(b *state.Backup) bool { return find(b) != nil }); b != nil {
-		return &BackupCopy{b, find(b)}
+	if point := bh.Choose(restorepoint.Of(restorepoint.Source{CopyIn: find}, purpose)); point.Backup != nil {
+		return &BackupCopy{point.Backup, point.Copy}
 	}
 	return nil
 }

@@ -6,24 +6,21 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/state"
 )
 
-// BackupThatRecoveryWouldUse returns the backup from which a recovery would take a source or an application, or nil.
+// BackupThatRecoveryWouldUse returns the backup from which a recovery would take a source or an application, or nil. It
+// leaves out the WAL.
 func (bh *BackupHistory) BackupThatRecoveryWouldUse(part string, now time.Time) *state.Backup {
-	application, isApplication := strings.CutPrefix(part, "application.")
-	selector := bh.LatestSelector(bh.ObservedRepositories(), now).AcceptingPartialBackups()
-	found := selector.NewestOnLikeliestBranch(func(b *state.Backup) bool {
-		if !isApplication {
-			return b.Holds(part) && b.Grade(part).CanStart()
-		}
-		block := bh.Declared.Backup(b.Backup)
-		return block != nil && block.Applications != nil && state.IncludesApplication(b.Only, application)
-	})
-	if found == nil {
-		return nil
+	q := restorepoint.Of(restorepoint.ByID(part), restorepoint.Recovery).OnlyFit()
+	if application, isApplication := strings.CutPrefix(part, "application."); isApplication {
+		q = restorepoint.Query{}.In(func(b *state.Backup) bool {
+			block := bh.Declared.Backup(b.Backup)
+			return block != nil && block.Applications != nil && state.IncludesApplication(b.Only, application)
+		})
 	}
-	return found.Backup
+	return bh.ChooserAt(now).Choose(q).Backup
 }
 
 // HasBackupSinceRestore reports whether a backup is known to hold a source or application as it is since it was

@@ -1,12 +1,11 @@
 package cluster
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/walchain"
 	"github.com/requeen/requeen/schema"
@@ -35,49 +34,43 @@ func (bh *BackupHistory) RestoreArgumentForLostData(backupID string, sourceIDs .
 	if !StoresWAL(bh.Declared) {
 		return backupID
 	}
-	backups := bh.ReadableManifestsOfSwarm()
-	slices.SortFunc(backups, func(a, b state.Backup) int { return strings.Compare(b.ID, a.ID) })
+	named := bh.NewestUsableBackup(func(b *state.Backup) bool { return b.ID == backupID })
+	if named == nil { // A time would not select it.
+		return backupID
+	}
 	var ends []time.Time
-	for _, source := range sourceIDs {
-		// A restore takes a source that the backup could not read from an earlier one.
-		backup := lists.Find(backups, func(b state.Backup) bool { return b.ID <= backupID && b.Holds(source) })
-		if backup.ID == "" {
-			continue
-		}
-		if bh.HasLostRowsSince(source, backup.TakenAt) {
+	for _, id := range sourceIDs {
+		q := restorepoint.Of(restorepoint.ByID(id), restorepoint.Recovery)
+		q.Replays = true
+		point := bh.Choose(q.In(func(b *state.Backup) bool { return !b.TakenAt.After(named.TakenAt) }))
+		if point.Backup != nil && bh.HasLostRowsSince(id, point.Backup.TakenAt) {
 			return backupID
 		}
-		ends = append(ends, bh.endsOfWALAfter(backup, *backup.Source(source))...)
+		ends = append(ends, lists.Map(point.Databases, func(r restorepoint.Reach) time.Time { return r.Until })...)
 	}
 	// A time selects only among the backups before it.
-	named := lists.Find(backups, func(b state.Backup) bool { return b.ID == backupID })
 	if end := walchain.CommonEnd(ends); end.After(named.TakenAt) {
 		return state.TimeArgument(end)
 	}
 	return backupID
 }
 
-// endsOfWALAfter returns the latest time to which each database with a point_in_time block in a backup's source can be
-// restored. That time is zero if no WAL follows the database's copy.
-func (bh *BackupHistory) endsOfWALAfter(backup state.Backup, held state.BackupData) (ends []time.Time) {
-	for _, db := range held.PostgreSQLPrimaries() {
-		name := cmp.Or(db.Name, bh.Observed.PostgreSQLAsOf(backup.ID, held.ID(), db.Directory).Name)
-		if bh.Declared.WALBackup(name) == nil {
-			continue
-		}
-		var end time.Time
-		if base, isBase := walchain.BaseIn(backup.ID, held, name); isBase {
-			end = WALArchive(bh.Declared, bh.Observed, name).LatestTimeWithBasesUpTo(base)
-		}
-		ends = append(ends, end)
-	}
-	return ends
-}
-
-// HasLostRowsSince reports whether a backup after a time has found that a database in a source has lost rows.
+// HasLostRowsSince reports whether a backup after a time has found that a database in a source has lost rows. A loss
+// does not count if the stored WAL shows that a restore has undone it.
 func (bh *BackupHistory) HasLostRowsSince(source string, since time.Time) bool {
 	return slices.ContainsFunc(bh.ReadableManifestsOfSwarm(), func(b state.Backup) bool {
-		return b.TakenAt.After(since) && b.Holds(source) && b.Source(source).HasLostRows()
+		hasLoss := b.TakenAt.After(since) && b.Holds(source) && b.Source(source).HasLostRows()
+		return hasLoss && !bh.isUndone(&b, source)
+	})
+}
+
+// isUndone reports whether a recovery passes over a backup's copy of a source because a restore has undone it.
+func (bh *BackupHistory) isUndone(b *state.Backup, source string) bool {
+	q := restorepoint.Of(restorepoint.ByID(source), restorepoint.Recovery)
+	q.Replays = true
+	point := bh.Choose(q.In(func(o *state.Backup) bool { return !o.TakenAt.After(b.TakenAt) }))
+	return point.Backup != nil && slices.ContainsFunc(point.PassedOver(), func(s restorepoint.Skip) bool {
+		return s.Backup.ID == b.ID && s.Cause == restorepoint.Undone
 	})
 }
 

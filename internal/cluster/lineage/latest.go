@@ -2,6 +2,7 @@ package lineage
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -21,12 +22,6 @@ type Candidate struct {
 
 // BackupPredicate is a predicate that reports whether a backup holds what a command needs.
 type BackupPredicate func(*state.Backup) bool
-
-// CopyTestsStrictestFirst are the tests for a backup's copy of a data source, from the strictest to the weakest: the
-// copy is good, is not empty, or exists.
-var CopyTestsStrictestFirst = []func(b *state.Backup, source string) bool{
-	(*state.Backup).HoldsWhole, (*state.Backup).HoldsAny, (*state.Backup).Holds,
-}
 
 // ReasonUnusableAsLatest returns why a backup can't be chosen as "latest" and has to be named by its ID, or "" if it
 // can be chosen.
@@ -67,7 +62,7 @@ type Selector struct {
 
 	now                time.Time
 	epochs             Lineage
-	backups            []Candidate
+	backups            []Candidate       // by epoch and time, newest first
 	epochSortKeys      map[string]string // the sort key of each epoch, by the epoch's name
 	unreplacedBranches []map[string]bool // the branches that no later epoch has replaced, the likeliest first
 	runningSwarmEpochs map[string]bool   // the epochs on the branch of the running swarm, or nil
@@ -88,6 +83,7 @@ func NewSelector(in Input, live *state.Swarm) Selector {
 	for name := range l {
 		s.epochSortKeys[name] = "@" + l.sortKey(name) // "@" sorts after the epochs that only imported backups have
 	}
+	slices.SortStableFunc(s.backups, func(a, b Candidate) int { return s.compareByTime(b.Backup, a.Backup) })
 	names := slices.SortedFunc(maps.Keys(l), func(a, b string) int {
 		return cmp.Compare(s.epochSortKeys[b], s.epochSortKeys[a])
 	})
@@ -156,18 +152,26 @@ func (c Choice) DescribeAmbiguity() string {
 		which + words.List(list)
 }
 
-// SelectLatest returns the newest usable backup that the first want accepts, else the second, and so on. The running swarm
-// decides between branches. It never overrules a result that the backups give by themselves, because a command that
-// queries no host has given that result. The choice is ambiguous in that case.
+// A Picker returns the best of the usable backups of one branch, which come newest first, or nil.
+type Picker func(backups iter.Seq[*Candidate]) *Candidate
+
+// SelectLatest returns the newest usable backup that the first want accepts, else the second, and so on.
 func (s Selector) SelectLatest(wants ...BackupPredicate) Choice {
+	return s.Select(s.newestMatching(wants))
+}
+
+// Select picks a backup on each branch. The running swarm decides between branches. It never overrules a result that the
+// backups give by themselves, because a command that queries no host has given that result. The choice is ambiguous in
+// that case.
+func (s Selector) Select(pick Picker) Choice {
 	var c Choice
 	var answers []*Candidate
 	for _, branch := range s.unreplacedBranches {
-		answers = lists.AppendIfAbsent(answers, s.newestMatching(s.isOnBranchFunc(branch), wants))
+		answers = lists.AppendIfAbsent(answers, pick(s.usableAmong(s.isOnBranchFunc(branch))))
 	}
 	isAgreed := len(answers) == 1
 	if s.runningSwarmEpochs != nil {
-		answers = lists.AppendIfAbsent([]*Candidate{s.newestMatching(s.isOnBranchFunc(s.runningSwarmEpochs), wants)}, answers...)
+		answers = lists.AppendIfAbsent([]*Candidate{pick(s.OnLikeliestBranch())}, answers...)
 	}
 	if liveDecides := s.runningSwarmEpochs != nil && !isAgreed; liveDecides || len(answers) == 1 {
 		c.Latest = answers[0]
@@ -179,7 +183,7 @@ func (s Selector) SelectLatest(wants ...BackupPredicate) Choice {
 	}
 	// A wrong clock, or two swarms that ran side by side, are worth mentioning, but are no reason to refuse.
 	if c.Latest != nil && len(c.OnOtherBranches) == 0 {
-		if other := s.newestMatching(s.isOfConcurrentEpochFunc(c.Latest.Backup), wants); other != nil {
+		if other := pick(s.usableAmong(s.isOfConcurrentEpochFunc(c.Latest.Backup))); other != nil {
 			c.OnOtherBranches = append(c.OnOtherBranches, *other)
 		}
 	}
@@ -195,14 +199,26 @@ func (s Selector) SelectLatest(wants ...BackupPredicate) Choice {
 	return c
 }
 
-// NewestOnLikeliestBranch returns the newest usable backup on the running swarm's branch, or else on the likeliest
-// branch, or nil. Unlike SelectLatest it is never ambiguous, so it is meant for reports and advice.
-func (s Selector) NewestOnLikeliestBranch(wants ...BackupPredicate) *Candidate {
-	if s.runningSwarmEpochs != nil {
-		return s.newestMatching(s.isOnBranchFunc(s.runningSwarmEpochs), wants)
-	}
-	return s.newestMatching(s.isOnBranchFunc(s.unreplacedBranches[0]), wants)
+// NewestOnLikeliestBranch returns the newest backup of OnLikeliestBranch that a predicate accepts, or nil. Unlike
+// SelectLatest it is never ambiguous, so it is meant for reports and advice.
+func (s Selector) NewestOnLikeliestBranch(want BackupPredicate) *Candidate {
+	return s.newestMatching([]BackupPredicate{want})(s.OnLikeliestBranch())
 }
+
+// OnLikeliestBranch returns the usable backups on the running swarm's branch, or else on the likeliest one, newest first.
+func (s Selector) OnLikeliestBranch() iter.Seq[*Candidate] {
+	return s.usableAmong(s.isOnBranchFunc(s.likeliestBranch()))
+}
+
+func (s Selector) likeliestBranch() map[string]bool {
+	if s.runningSwarmEpochs != nil || len(s.unreplacedBranches) == 0 { // The zero Selector has no backups.
+		return s.runningSwarmEpochs
+	}
+	return s.unreplacedBranches[0]
+}
+
+// ReasonUnusable is ReasonUnusableAsLatest at the selector's time.
+func (s Selector) ReasonUnusable(b *state.Backup) string { return ReasonUnusableAsLatest(b, s.now) }
 
 // AcceptingPartialBackups returns a selector that also accepts backups of only some applications. It is for choosing single
 // sources.
@@ -256,23 +272,30 @@ func (s Selector) isOfConcurrentEpochFunc(other *state.Backup) BackupPredicate {
 	}
 }
 
-func (s Selector) newestMatching(among BackupPredicate, wants []BackupPredicate) (best *Candidate) {
-	for _, want := range wants {
+func (s Selector) usableAmong(among BackupPredicate) iter.Seq[*Candidate] {
+	return func(yield func(*Candidate) bool) {
 		for i, c := range s.backups {
-			b := c.Backup
-			isBetter := among(b) && (best == nil || s.compare(b, best.Backup) > 0)
-			if !isBetter || !s.isEligible(b) {
-				continue
+			if among(c.Backup) && s.isEligible(c.Backup) && s.isUsable(c.Backup) && !yield(&s.backups[i]) {
+				return
 			}
-			if s.isUsable(b) && want(b) {
-				best = &s.backups[i]
-			}
-		}
-		if best != nil {
-			break
 		}
 	}
-	return best
+}
+
+func (s Selector) newestMatching(wants []BackupPredicate) Picker {
+	return func(backups iter.Seq[*Candidate]) (best *Candidate) {
+		for i := 0; i < len(wants) && best == nil; i++ {
+			for c := range backups {
+				if (best == nil || s.compare(c.Backup, best.Backup) > 0) && wants[i](c.Backup) {
+					best = c
+				}
+				if best != nil && !s.AcceptsSafetyCopies { // Only safety copies are not in the order of compare.
+					break
+				}
+			}
+		}
+		return best
+	}
 }
 
 // compare orders backups by epoch, then by time. Safety copies are ordered by their raft logs, because the manager may
@@ -284,5 +307,9 @@ func (s Selector) compare(a, b *state.Backup) int {
 	if haveLogs && (a.Kind == state.KindSafety || b.Kind == state.KindSafety) {
 		byLog = cmp.Or(cmp.Compare(x.Term, y.Term), cmp.Compare(x.Index, y.Index))
 	}
-	return cmp.Or(cmp.Compare(s.epochSortKeys[a.Epoch], s.epochSortKeys[b.Epoch]), byLog, a.TakenAt.Compare(b.TakenAt))
+	return cmp.Or(byLog, s.compareByTime(a, b))
+}
+
+func (s Selector) compareByTime(a, b *state.Backup) int {
+	return cmp.Or(cmp.Compare(s.epochSortKeys[a.Epoch], s.epochSortKeys[b.Epoch]), a.TakenAt.Compare(b.TakenAt))
 }

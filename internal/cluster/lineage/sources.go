@@ -48,18 +48,30 @@ func (s Selector) isGoodCopyInSuspectBackup(b *state.Backup, d state.BackupData)
 // NewerBackupsOnBranch returns the backups on the swarm's branch that are newer than the given one, newest first. They
 // may be partial or unusable.
 func (s Selector) NewerBackupsOnBranch(than *state.Backup) []Candidate {
-	branch := s.runningSwarmEpochs
-	if branch == nil {
-		branch = s.unreplacedBranches[0]
-	}
+	isOnBranch := s.isOnBranchFunc(s.likeliestBranch())
 	s = s.AcceptingPartialBackups()
 	s.PostRestoreBackupFilter = nil
 	later := lists.Filter(s.backups, func(c Candidate) bool {
-		if !s.isEligible(c.Backup) || !s.isOnBranchFunc(branch)(c.Backup) {
-			return false
-		}
-		return c.Backup.TakenAt.After(than.TakenAt) && s.compare(c.Backup, than) > 0
+		isLater := c.Backup.TakenAt.After(than.TakenAt) && s.compare(c.Backup, than) > 0
+		return isLater && s.isEligible(c.Backup) && isOnBranch(c.Backup)
 	})
 	slices.SortStableFunc(later, func(a, b Candidate) int { return s.compare(b.Backup, a.Backup) })
 	return later
+}
+
+// MisdatedBackups returns the IDs of the backups that were dated in the future when another one was made, and whose date
+// has passed since.
+func (s Selector) MisdatedBackups() map[string]bool {
+	isMisdated := map[string]bool{}
+	for _, c := range s.backups {
+		for _, id := range c.Backup.Misdated {
+			isMisdated[id] = true
+		}
+	}
+	for _, c := range s.backups {
+		if c.Backup.TakenAt.After(s.now) {
+			delete(isMisdated, c.Backup.ID)
+		}
+	}
+	return isMisdated
 }

@@ -25,6 +25,7 @@ type Catalog struct {
 	Now                   func() time.Time
 	SkippedBackupNotes    io.Writer             // receives notes about the backups that "latest" skips
 	OnSuspectedBackupLoss func(context.Context) // called if a repository seems to have lost backups; may be nil
+	ReplaysWAL            bool                  // makes a time mean the backup from which a database's WAL leads there
 
 	latestMayBePartialBackup bool // allows "latest" to be a backup of only some applications
 }

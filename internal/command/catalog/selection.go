@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -47,23 +48,32 @@ func (o Catalog) FindBackup(ctx context.Context, id string) (*repository.Reposit
 	return o.BestCopy(copies, err, func(state.Backup) bool { return true })
 }
 
-// FindWhole finds a backup to read, and a whole copy of it where there is one. For wants, see [lineage.Selector.Select].
+// FindWhole finds a backup to read, and a whole copy of it where there is one. It is the newest that the first want accepts,
+// else the second, and so on.
 func (o Catalog) FindWhole(ctx context.Context, id string, wants ...lineage.BackupPredicate) (*repository.Repository, state.Backup, error) {
 	copies, err := o.Find(ctx, id, false, wants...)
 	return o.BestCopy(copies, err, IsWhole)
 }
 
-// FindSource finds a backup to read one source from, which may be partial. For held, see byGrade. A copy that its
-// service has left behind comes last, unless the name has its node.
+// FindSource finds a backup to read one source from, which may be partial. held returns the source's ID in a backup, or
+// "". A copy that its service has left behind comes last, unless the name has its node.
 func (o Catalog) FindSource(ctx context.Context, id, name string, held func(*state.Backup) string) (*repository.Repository, state.Backup, error) {
 	o.latestMayBePartialBackup = true
-	current := func(b *state.Backup) string {
-		if d := b.Source(held(b)); d != nil && (!d.IsLeftBehind || strings.Contains(name, "@")) {
-			return d.ID()
+	anyCopy := func(b *state.Backup) *state.BackupData { return b.Source(held(b)) }
+	current := func(b *state.Backup) *state.BackupData {
+		if d := anyCopy(b); d != nil && (!d.IsLeftBehind || strings.Contains(name, "@")) {
+			return d
 		}
-		return ""
+		return nil
 	}
-	return o.FindWhole(ctx, id, append(byGrade(current), byGrade(held)...)...)
+	var queries []restorepoint.Query
+	for _, copyIn := range []func(*state.Backup) *state.BackupData{current, anyCopy} {
+		q := restorepoint.Of(restorepoint.Source{CopyIn: copyIn}, restorepoint.UndoLoss)
+		q.NeedsFiles = true
+		queries = append(queries, q)
+	}
+	copies, err := o.find(ctx, id, false, queries)
+	return o.BestCopy(copies, err, IsWhole)
 }
 
 func (o Catalog) BestCopy(copies []lineage.Candidate, err error, isGood func(state.Backup) bool) (*repository.Repository, state.Backup, error) {
@@ -76,7 +86,16 @@ func (o Catalog) BestCopy(copies []lineage.Candidate, err error, isGood func(sta
 
 // Find returns the copies of one backup, in the order of the configuration. id is its ID, a unique prefix of that, its short ID,
 // "latest", or a time. A backup that is named by its ID is found also where another repository can't be listed.
-func (o Catalog) Find(ctx context.Context, id string, checks bool, wants ...lineage.BackupPredicate) (copies []lineage.Candidate, err error) {
+func (o Catalog) Find(ctx context.Context, id string, checks bool, wants ...lineage.BackupPredicate) ([]lineage.Candidate, error) {
+	var queries []restorepoint.Query
+	for _, want := range wants {
+		queries = append(queries, restorepoint.Query{}.In(want))
+	}
+	return o.find(ctx, id, checks, queries)
+}
+
+// find is Find for the first of some queries that has an answer.
+func (o Catalog) find(ctx context.Context, id string, checks bool, queries []restorepoint.Query) (copies []lineage.Candidate, err error) {
 	if err := CheckLatest(id, ""); err != nil {
 		return nil, err
 	}
@@ -98,7 +117,10 @@ func (o Catalog) Find(ctx context.Context, id string, checks bool, wants ...line
 	}
 	state.PropagateDrillResults(lists)
 	if typed := id; isChosen {
-		if id, err = o.latest(lists, before, checks, wants); err != nil {
+		if isTime && o.ReplaysWAL {
+			o.listWAL(ctx, lists)
+		}
+		if id, err = o.latest(lists, before, checks, queries); err != nil {
 			return nil, err
 		}
 		if isTime {
@@ -128,14 +150,24 @@ func (o Catalog) Find(ctx context.Context, id string, checks bool, wants ...line
 
 // latest returns the ID that "latest" means without a live swarm, and says which backups that passes over.
 // Unless before is zero, later backups do not count.
-func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool, wants []lineage.BackupPredicate) (string, error) {
-	selector := o.selector(lists)
-	if selector.TakenBefore = before; o.latestMayBePartialBackup {
-		selector.PartialBackupFilter = func(b *state.Backup) bool {
-			return slices.ContainsFunc(wants, func(want lineage.BackupPredicate) bool { return want(b) })
+func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool, queries []restorepoint.Query) (string, error) {
+	isWanted := func(b *state.Backup) bool {
+		return slices.ContainsFunc(queries, func(q restorepoint.Query) bool { return q.Admits(lineage.Candidate{Backup: b}) })
+	}
+	chooser := cluster.ChooserWithoutHosts(o.Config, lists, o.Now())
+	if chooser.Backups.TakenBefore = before; o.latestMayBePartialBackup {
+		chooser.Backups.PartialBackupFilter = isWanted
+	}
+	var point restorepoint.Point
+	for _, q := range queries {
+		if q.ComparesBranches = true; o.ReplaysWAL {
+			q.At = before.Truncate(time.Second)
+		}
+		if point = chooser.Choose(q); point.Backup != nil || point.Branches.IsAmbiguous() {
+			break
 		}
 	}
-	c, now := selector.SelectLatest(wants...), o.Now()
+	c, now := point.Branches, o.Now()
 	refuse := func(code, summary, detail, remedy string) (string, error) {
 		return "", diag.Diagnostic{Severity: diag.Error, Code: code, Summary: summary, Detail: detail, Remedy: remedy}
 	}
@@ -151,7 +183,7 @@ func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool,
 	case c.Latest == nil: // no plan restores any, but the newest can still be shown, checked or read
 		for _, n := range c.NewerSkipped {
 			fault := lineage.ReasonUnusableAsLatest(n.Backup, now)
-			if fault != "" && slices.ContainsFunc(wants, func(want lineage.BackupPredicate) bool { return want(n.Backup) }) {
+			if fault != "" && isWanted(n.Backup) {
 				fmt.Fprintf(o.SkippedBackupNotes, "There is no usable backup. Using %s, though %s\n", n.Backup.ID, words.Sentence(words.Clause(fault)))
 				return n.Backup.ID, nil
 			}
@@ -183,7 +215,7 @@ func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool,
 	lacks := func(n lineage.Candidate) bool {
 		return n.Backup.Backup == latest.Backup && lineage.ReasonUnusableAsLatest(n.Backup, now) == ""
 	}
-	if at := slices.IndexFunc(c.NewerSkipped, lacks); at >= 0 && len(c.OnOtherBranches) == 0 {
+	if at := slices.IndexFunc(c.NewerSkipped, lacks); at >= 0 && len(c.OnOtherBranches) == 0 && len(point.Databases) == 0 {
 		fmt.Fprintln(o.SkippedBackupNotes, passedOver(c.NewerSkipped[at].Backup, latest))
 	}
 	return latest.ID, nil
@@ -200,25 +232,10 @@ func passedOver(newer, latest *state.Backup) string {
 		newer.ID, cmp.Or(newer.Address, newer.Node), latest.ID, cmp.Or(latest.Address, latest.Node))
 }
 
-// selector chooses among the backups of the swarm that cluster.id names, else of the one that has made the newest.
-func (o Catalog) selector(lists []state.Repository) lineage.Selector {
-	var repositories []*state.Repository
-	var newest state.Backup
-	for i := range lists {
-		repositories = append(repositories, &lists[i])
-		for _, b := range lists[i].Backups {
-			if b.Problem == nil && b.Kind == state.KindRegular && b.TakenAt.After(newest.TakenAt) {
-				newest = b
-			}
-		}
+// listWAL adds the stored WAL to the listings of the repositories. A replay reports a listing that fails.
+func (o Catalog) listWAL(ctx context.Context, lists []state.Repository) {
+	for i, r := range lists {
+		lists[i].Looked = state.Present
+		lists[i].WAL, _ = o.RepositoriesByName[r.Name].WALStreams(ctx)
 	}
-	return lineage.NewSelector(cluster.LineageInput(o.Config, cmp.Or(o.Config.Cluster.ID, newest.SwarmID), repositories, o.Now()), nil)
-}
-
-// byGrade returns the wants for a source of data, the best copy first. held returns the source's ID in a backup, or "".
-func byGrade(held func(*state.Backup) string) (wants []lineage.BackupPredicate) {
-	for _, grade := range lineage.CopyTestsStrictestFirst {
-		wants = append(wants, func(b *state.Backup) bool { return grade(b, held(b)) })
-	}
-	return wants
 }

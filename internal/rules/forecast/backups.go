@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -35,10 +36,11 @@ func (w *World) backupToRestore(p dataLocation, home *Node) *cluster.BackupCopy 
 	if newest == nil || !home.wasLostBeforeChanges || !newest.Data.IsSuspect() {
 		return newest
 	}
-	isGood := func(d *state.BackupData) bool {
-		return !d.IsSuspect() && !d.IsLeftBehind && d.ID() == newest.Data.ID()
+	isSameSource := func(d *state.BackupData) bool { return !d.IsLeftBehind && d.ID() == newest.Data.ID() }
+	if good := w.cluster.History.BestCopy(p.sourceID(), restorepoint.UndoLoss, isSameSource); !good.Data.IsSuspect() {
+		return good
 	}
-	return cmp.Or(w.cluster.History.NewestCopy(p.sourceID(), isGood), newest)
+	return newest
 }
 
 // backupMadeWhileMisplaced returns the newest backup of a volume or directory if its service was running on another

@@ -135,20 +135,6 @@ func (a Archive) StoredUpTo(now time.Time) Archive {
 	return a
 }
 
-// LatestTimeWithBasesUpTo returns the latest time that a base backup or an earlier one leads to, or the zero time. An
-// earlier one leads further if the database was restored to a time before the later one.
-func (a Archive) LatestTimeWithBasesUpTo(last Base) (latest time.Time) {
-	for _, base := range a.Bases {
-		if base.EndedAt.After(last.EndedAt) {
-			break
-		}
-		if route, exists := a.RouteTo(base, time.Time{}); exists && route.To.After(latest) {
-			latest = route.To
-		}
-	}
-	return latest
-}
-
 // maxEndSpread is how far apart the WAL of several databases may end if one run has stored it.
 const maxEndSpread = time.Minute
 

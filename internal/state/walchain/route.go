@@ -31,6 +31,11 @@ func (r Route) Stream() Stream { return r.lastLeg().Stream }
 // End returns the position after the route's last segment.
 func (r Route) End() state.LSN { return r.lastLeg().End }
 
+// IsRestoredAfter reports whether the route begins before a time, and ends on a timeline that has begun after it.
+func (r Route) IsRestoredAfter(at time.Time) bool {
+	return r.Base.EndedAt.Before(at) && r.Stream().Timeline > r.Base.Timeline && r.Stream().ServerStartedAt.After(at)
+}
+
 // LastTimeBefore returns the last time that the route reaches without one of its batches, or the zero time.
 func (r Route) LastTimeBefore(leg Leg, b state.WALBatch) (last time.Time) {
 	for _, earlier := range r.Legs {

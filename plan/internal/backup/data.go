@@ -319,11 +319,11 @@ func (p *DataBackupPlanner) BackupUnmet(n *cluster.Need) *cluster.Unmet {
 // wayBack is how a volume that is gone comes back out of a backup, "" where it is there, or no backup
 // holds any of it.
 func (p *DataBackupPlanner) wayBack(d *cluster.Source) string {
-	n, held := p.Cluster.Membership.Node(d.Node), func(b *state.Backup) bool { return b.HoldsAny(d.ID()) }
+	n := p.Cluster.Membership.Node(d.Node)
 	if n == nil || d.Kind != schema.DataVolume {
 		return ""
 	}
-	if v := n.Host.Volume(d.Volume); v == nil || v.Looked != state.Absent || p.finder.NewestUsable(held) == nil {
+	if v := n.Host.Volume(d.Volume); v == nil || v.Looked != state.Absent || p.finder.CopyOfLostData(d.ID()) == nil {
 		return ""
 	}
 	return "To restore it before a service starts with an empty one: " +

@@ -39,7 +39,7 @@ func (p *Finder) warnOfSkippedLaterBackups() {
 	if base == nil {
 		return
 	}
-	later := lists.Filter(p.laterBackups(base), func(b *state.Backup) bool {
+	later := lists.Filter(p.chooserAmong(p.selector).NewerThan(base), func(b *state.Backup) bool {
 		return b.Problem == nil && lineage.ReasonUnusableAsLatest(b, p.In.Now) != "" && !p.isAfterNamedTime(b)
 	})
 	whole := lists.Find(later, func(b *state.Backup) bool { return !b.IsPartial() })

@@ -57,7 +57,12 @@ func NewFinder(d *draft.Draft) *Finder {
 // selectLatest returns the backup that s selects, and records the search in p.lastChoice. It returns nil and a reason if the
 // choice is ambiguous or a newer backup is unreadable, and nil and "" if no backup matches.
 func (p *Finder) selectLatest(s lineage.Selector, wants ...lineage.BackupPredicate) (c *lineage.Candidate, why string) {
-	p.lastChoice = s.SelectLatest(wants...)
+	return p.recordChoice(s.SelectLatest(wants...))
+}
+
+// recordChoice is selectLatest for a finished search.
+func (p *Finder) recordChoice(choice lineage.Choice) (c *lineage.Candidate, why string) {
+	p.lastChoice = choice
 	c, unread := p.lastChoice.Latest, p.lastChoice.NewerUnreadable
 	switch {
 	case p.lastChoice.IsAmbiguous():
@@ -259,7 +264,7 @@ func (p *Finder) UsableCopy(c *lineage.Candidate) *lineage.Candidate {
 // CopyInRepository returns the manifest that repository r has of a backup, or nil if r does not have the backup or could not be
 // read.
 func (p *Finder) CopyInRepository(r *state.Repository, backup *state.Backup) *state.Backup {
-	if r.Looked != state.Present {
+	if r == nil || r.Looked != state.Present {
 		return nil
 	}
 	for i := range r.Backups {

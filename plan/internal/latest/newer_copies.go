@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/selection"
@@ -43,21 +44,18 @@ func (p *Finder) WarnOfChosenCopies() {
 	}
 	copies := p.restoredCopies()
 	var passed []skippedNewerCopy
-	later := map[*state.Backup][]*state.Backup{} // later caches the backups that were made after each restored backup.
+	chooser := cluster.NewChooser(p.Cluster.Declared, p.Cluster.Observed, p.selector)
 	for _, c := range copies {
-		if _, isKnown := later[c.backup]; !isKnown {
-			later[c.backup] = p.laterBackups(c.backup)
-		}
-		p.noteUndoneCopy(c, later[c.backup])
+		skips := chooser.PointOf(c.backup, c.source, len(c.step.Replays()) > 0).PassedOver()
+		p.noteOlderBaseBackup(c, skips)
 		// The two groups are searched separately, so that a copy from after the time in -restore does not hide one from
 		// before that time.
 		for _, isAfterTime := range []bool{false, true} {
-			among := lists.Filter(later[c.backup], func(b *state.Backup) bool {
-				return p.isAfterNamedTime(b) == isAfterTime && !p.wasDiscardedByEarlierRestore(c, b) && !p.isReplacedThroughWAL(c, b)
+			among := lists.Filter(skips, func(s restorepoint.Skip) bool {
+				return p.isAfterNamedTime(s.Backup) == isAfterTime && !s.LosesNothing() && !p.wasDiscardedByEarlierRestore(c, s.Backup)
 			})
-			for _, newer := range p.newerBackupsToReport(c, among) {
-				passed = append(passed,
-					skippedNewerCopy{c, newer, p.skippedCopyCode(c, newer), p.skippedCopyCause(c, newer)})
+			for _, skip := range p.skipsToReport(c, among) {
+				passed = append(passed, skippedNewerCopy{c, skip.Backup, p.skippedCopyCode(c, skip.Backup), describeCause(skip)})
 			}
 		}
 	}
@@ -117,41 +115,57 @@ func (p *Finder) manifestWithSource(backup, source string) *state.Backup {
 	return nil
 }
 
-// laterBackups returns the backups that were made after the given one, newest first. It omits unsigned backups, and
-// backups that only appear later because of a wrong clock.
-func (p *Finder) laterBackups(than *state.Backup) (later []*state.Backup) {
-	misdated := state.FutureDatedBackupIDs(p.Cluster.History.ReadableManifestsOfSwarm(), p.In.Now)
-	for _, o := range p.selector.NewerBackupsOnBranch(than) {
-		b := p.UsableCopy(&o).Backup
-		wasMadeEarlier := slices.Contains(misdated, b.ID) && !b.TakenAt.After(p.In.Now)
-		if !cluster.Unsigned(b) && !wasMadeEarlier {
-			later = append(later, b)
-		}
-	}
-	return later
-}
-
 // isAfterNamedTime reports whether -restore is a time, and b was made at or after that time.
 func (p *Finder) isAfterNamedTime(b *state.Backup) bool {
 	return p.timeRequest.argument != "" && !p.IsBeforeTimeLimit(b)
 }
 
-// newerBackupsToReport returns the backups to mention for a restored copy: the result of backupWithNewerCopy, and also
-// the newest backup with a trusted copy, which a newer flawed copy would otherwise hide.
-func (p *Finder) newerBackupsToReport(c restoredCopy, later []*state.Backup) []*state.Backup {
-	isTrusted := func(b *state.Backup) bool { return c.hasFilesIn(b) && b.Grade(c.sourceIDIn(b)).IsTrusted() }
-	found := lists.AppendIfAbsent(nil, p.backupWithNewerCopy(c, later), lists.Find(later, isTrusted))
-	return lists.Filter(found, func(b *state.Backup) bool { return b != nil })
+// skipsToReport returns the newer backups to mention for a restored copy. The first is the newest one that has files of
+// the source, or else could not read it (in a recovery), or else has it empty. The second is the newest one with a trusted
+// copy, which a newer flawed copy would otherwise hide.
+func (p *Finder) skipsToReport(c restoredCopy, skips []restorepoint.Skip) []restorepoint.Skip {
+	hasFiles := func(s restorepoint.Skip) bool { return c.hasFilesIn(s.Backup) }
+	newest := cmp.Or(
+		lists.Find(skips, hasFiles),
+		lists.Find(skips, func(s restorepoint.Skip) bool { return p.Plan.Recovery != nil && c.failedToReadIn(s.Backup) }),
+		lists.Find(skips, func(s restorepoint.Skip) bool { return s.Copy != nil && !c.source.Empty() }))
+	trusted := lists.Find(skips, func(s restorepoint.Skip) bool { return hasFiles(s) && s.Cause != restorepoint.Untrusted })
+	return lists.Filter(lists.AppendIfAbsent(nil, newest, trusted), func(s restorepoint.Skip) bool { return s.Backup != nil })
 }
 
-// backupWithNewerCopy returns the newest backup in later that has files of the restored source. Failing that, it
-// returns the newest one that could not read the source (in a recovery), and then the newest one in which the source
-// has become empty. It returns nil if there is none.
-func (p *Finder) backupWithNewerCopy(c restoredCopy, later []*state.Backup) *state.Backup {
-	return cmp.Or(
-		lists.Find(later, c.hasFilesIn),
-		lists.Find(later, func(b *state.Backup) bool { return p.Plan.Recovery != nil && c.failedToReadIn(b) }),
-		lists.Find(later, func(b *state.Backup) bool { return b.CopyOf(c.source) != nil && !c.source.Empty() }))
+// describeCause returns a clause on why a newer copy is not used, or "" if nothing is wrong with that copy.
+func describeCause(skip restorepoint.Skip) string {
+	switch skip.Cause {
+	case restorepoint.Untrusted:
+		return "In that backup " + skip.Detail
+	case restorepoint.Empty:
+		return "In that backup the source is empty"
+	case restorepoint.Unusable:
+		return "That backup is not used: " + skip.Detail
+	}
+	return ""
+}
+
+// noteOlderBaseBackup explains why c does not come from the newest backup, if that loses nothing.
+func (p *Finder) noteOlderBaseBackup(c restoredCopy, skips []restorepoint.Skip) {
+	if undone := lists.Find(skips, func(s restorepoint.Skip) bool { return s.Cause == restorepoint.Undone }); undone.Backup != nil {
+		undo := undone.Backup.ID
+		if !undone.Until.IsZero() {
+			undo = state.TimeArgument(undone.Until)
+		}
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
+			Text: fmt.Sprintf("%s comes from backup %s and its WAL, because the database was restored to a time before backup %s (%s).",
+				c.part, c.backup.ID, undone.Backup.ID, words.Time(undone.Backup.TakenAt)),
+			Remedy: "To undo that restore afterwards: " + cmdline.PlanRestore(undo, c.part).String()})
+		return
+	}
+	replayed := lists.Find(skips, func(s restorepoint.Skip) bool { return s.Cause == restorepoint.Replayed && s.Copy != nil })
+	if replayed.Backup != nil {
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
+			Text: fmt.Sprintf("%s comes from backup %s and its WAL, which has all commits of the newer backup %s (%s).",
+				c.part, c.backup.ID, replayed.Backup.ID, words.Time(replayed.Backup.TakenAt)),
+			Remedy: "If it has other files than the database's, check them afterwards, since they are not replayed."})
+	}
 }
 
 // hasFilesIn reports whether b has a non-empty copy of the same source.
@@ -205,20 +219,6 @@ func (p *Finder) skippedCopyCode(c restoredCopy, newer *state.Backup) string {
 // sourceIDIn returns the ID that the restored source has in b, or its own ID if b has no copy of it.
 func (c restoredCopy) sourceIDIn(b *state.Backup) string {
 	return cmp.Or(b.CopyOf(c.source), &c.source).ID()
-}
-
-// skippedCopyCause returns a clause on why the copy in the backup newer is not used, or "" if nothing is wrong with
-// that copy.
-func (p *Finder) skippedCopyCause(c restoredCopy, newer *state.Backup) string {
-	switch id, fault := c.sourceIDIn(newer), lineage.ReasonUnusableAsLatest(newer, p.In.Now); {
-	case !newer.Grade(id).IsTrusted():
-		return "In that backup " + newer.Doubt(id)
-	case !c.hasFilesIn(newer):
-		return "In that backup the source is empty"
-	case fault != "":
-		return "That backup is not used: " + fault
-	}
-	return ""
 }
 
 // groupKey returns a string that is equal for all skipped copies that one warning can describe together.

@@ -37,33 +37,15 @@ func (p *Finder) isSuspectInAllRepositories(id string) bool {
 	return isListed
 }
 
-// withCopiesFromLaterSuspectBackups returns c with its sources replaced by good copies from newer backups that were
-// skipped because their swarm state is suspect. A rollback gets no such copies, because it returns an application to a
-// single point in time.
-func (p *Finder) withCopiesFromLaterSuspectBackups(c *lineage.Candidate) *lineage.Candidate {
-	isSuspect := func(o lineage.Candidate) bool { return len(o.Backup.Suspect) > 0 }
-	if p.IsRollback() || !slices.ContainsFunc(p.selector.NewerBackupsOnBranch(c.Backup), isSuspect) {
-		return c
+// mayLendLaterCopy reports whether the source d of b may come from a newer backup, which was skipped only because its swarm
+// state is suspect.
+func (p *Finder) mayLendLaterCopy(later, b *state.Backup, d state.BackupData) bool {
+	isLater := later.Epoch == b.Epoch && later.TakenAt.After(b.TakenAt) && p.IsBeforeTimeLimit(later)
+	if !isLater || !later.Holds(d.ID()) || !p.isSuspectInAllRepositories(later.ID) {
+		return false
 	}
-	b := *c.Backup
-	b.Data = slices.Clone(b.Data)
 	restoresServices := p.FlagsSelectPart(selection.PartSwarm) || slices.ContainsFunc(p.In.Only, selection.SelectsSwarmObjects)
-	for i, d := range b.Data {
-		later := p.sourceSelector.NewestOnLikeliestBranch(func(o *state.Backup) bool {
-			if !isRegularOrQuick(o) || !o.Holds(d.ID()) {
-				return false
-			}
-			isLater := o.Epoch == b.Epoch && o.TakenAt.After(b.TakenAt)
-			if !isLater || !p.IsBeforeTimeLimit(o) || !p.IsCopyAcceptable(o, *o.Source(d.ID())) {
-				return false
-			}
-			return p.isSuspectInAllRepositories(o.ID) && (!restoresServices || ranSameImages(c.Backup, o, d))
-		})
-		if later != nil && p.DecryptionProblem(later) == "" {
-			replaceCopy(&b, &b.Data[i], later.Backup)
-		}
-	}
-	return &lineage.Candidate{Backup: &b, Repository: c.Repository}
+	return !restoresServices || ranSameImages(b, later, d)
 }
 
 // ranSameImages reports whether the services that may use a source ran the same images in two backups. An older release

@@ -10,7 +10,6 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/internal/selection"
 	"github.com/requeen/requeen/plan/internal/wal"
@@ -44,22 +43,19 @@ func (p *Finder) resolveTimeToBackupID() {
 	}
 	defer func() { p.selector.TakenBefore = time.Time{} }()
 	goal := cluster.RestoreGoal(request.argument)
-	newest, why := p.RequestedBackup()
-	if newest == nil {
+	c, why := p.RequestedBackup()
+	if c == nil {
 		if len(p.lastChoice.NewerSkipped) == 0 && !p.lastChoice.IsAmbiguous() {
 			why = "no readable repository has a good backup from before " + words.LocalTime(request.before)
 		}
 		request.refusal = new(p.NoBackupGoal(goal, why))
 		return
 	}
-	c := newest
 	replayed, unreached := p.replayedDatabases(c.Backup)
 	if len(unreached) > 0 {
-		if c = p.earlierBaseBackup(c, replayed); c == nil {
-			byID := p.RestoreCommand(newest.Backup.ID, p.In.Onto)
-			request.refusal = new(wal.Planner{Draft: p.Draft}.RefuseTime(goal, unreached[0], request.target, byID, replayed))
-			return
-		}
+		byID := p.RestoreCommand(c.Backup.ID, p.In.Onto)
+		request.refusal = new(wal.Planner{Draft: p.Draft}.RefuseTime(goal, unreached[0], request.target, byID, replayed))
+		return
 	}
 	p.In.Restore = c.Backup.ID
 	request.summarySuffix = fmt.Sprintf("; %s means backup %s of %s", words.Argument(request.argument),
@@ -104,26 +100,6 @@ func (p *Finder) requestsDatabaseInside(held state.BackupData) bool {
 		directory := path.Join(held.Subject(), db.Directory)
 		return slices.ContainsFunc(named, func(inner string) bool { return state.IsPathWithin(directory, inner) })
 	})
-}
-
-// earlierBaseBackup returns the newest backup before c from which all the databases reach the requested time, or nil. The
-// copies in c itself may have ended after that time, or may not be online copies.
-func (p *Finder) earlierBaseBackup(c *lineage.Candidate, databases []string) *lineage.Candidate {
-	hazards := len(p.Plan.Hazards)
-	for c != nil && c.Backup.Taken().Before(p.timeRequest.before) {
-		p.Plan.Hazards = p.Plan.Hazards[:hazards]
-		p.timeRequest.before = c.Backup.Taken()
-		p.selector.TakenBefore = p.timeRequest.before
-		if c, _ = p.RequestedBackup(); c == nil {
-			break
-		}
-		found, unreached := p.replayedDatabases(c.Backup)
-		if len(unreached) == 0 && len(found) >= len(databases) {
-			return c
-		}
-	}
-	p.Plan.Hazards = p.Plan.Hazards[:hazards]
-	return nil
 }
 
 // RequestedTime returns the time that -restore names, or the zero time if it names none.

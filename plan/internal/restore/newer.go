@@ -53,7 +53,15 @@ func (p *Planner) WithNewerPartialBackups(base *lineage.Candidate) *lineage.Cand
 		_, why := p.diffNewerSpecs(n, c)
 		return why
 	})
-	return p.withImagesMatchingDatabaseFiles(p.finder.WithCopiesOnNewestTimeline(p.mergeNewerBackups(base, p.newerBackups, services)))
+	return p.withImagesMatchingDatabaseFiles(p.withChosenNewerBackups(base, services))
+}
+
+// withChosenNewerBackups returns base merged with p.newerBackups, with the best copy of each source that they replace.
+func (p *Planner) withChosenNewerBackups(base *lineage.Candidate, services []state.Application) *lineage.Candidate {
+	if len(p.newerBackups) == 0 {
+		return base
+	}
+	return p.finder.FillGapsFromOtherBackups(p.mergeNewerBackups(base, p.newerBackups, services), true)
 }
 
 // chooseNewerPartialBackups finds the newest good partial backup of each application, and stores the result in

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/restorepoint"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/walchain"
 	"github.com/requeen/requeen/plan/document"
@@ -18,19 +19,8 @@ import (
 )
 
 // DatabasesIn returns the databases in a backup's source whose WAL a point_in_time block stores.
-func (p Planner) DatabasesIn(backup string, held state.BackupData) (names []string) {
-	if held.IsLeftBehind {
-		return nil
-	}
-	for _, db := range held.PostgreSQLPrimaries() {
-		if db.Name == "" { // the server was stopped during the backup
-			db = p.Cluster.Observed.PostgreSQLAsOf(backup, held.ID(), db.Directory)
-		}
-		if p.Cluster.Declared.WALBackup(db.Name) != nil {
-			names = append(names, db.Name)
-		}
-	}
-	return names
+func (p Planner) DatabasesIn(backup string, held state.BackupData) []string {
+	return restorepoint.DatabasesWithWAL(p.Cluster.Declared, p.Cluster.Observed, backup, held)
 }
 
 // liveServer returns the running server that can still hand over the WAL after the stored one. A restore of the swarm
@@ -43,8 +33,8 @@ func (p Planner) liveServer(database string) (_ server, exists bool) {
 	return servers[0], p.archiveOf(database).IsContinuedBy(servers[0].WAL)
 }
 
-// reachableArchive returns a database's archive together with the WAL that its running server has yet to hand over.
-func (p Planner) reachableArchive(database string) walchain.Archive {
+// ReachableArchive returns a database's archive together with the WAL that its running server has yet to hand over.
+func (p Planner) ReachableArchive(database string) walchain.Archive {
 	if _, isLive := p.liveServer(database); isLive {
 		return p.archiveOf(database).StoredUpTo(p.In.Now)
 	}
@@ -54,7 +44,7 @@ func (p Planner) reachableArchive(database string) walchain.Archive {
 // Reaches reports whether a database's copy in a backup's source can be brought to a time.
 func (p Planner) Reaches(backup string, held state.BackupData, database string, target time.Time) bool {
 	base, isBase := walchain.BaseIn(backup, held, database)
-	_, hasRoute := p.reachableArchive(database).RouteTo(base, target)
+	_, hasRoute := p.ReachableArchive(database).RouteTo(base, target)
 	return isBase && hasRoute
 }
 
@@ -194,7 +184,7 @@ func (p Planner) WarnOfNewerWAL(database string, restoredAt time.Time, all []str
 // RefuseTime returns the refusal to restore a database to a time that no backup reaches. byID is the command that
 // restores the last backup before that time instead, or "". all lists the requested databases with stored WAL.
 func (p Planner) RefuseTime(goal cluster.Goal, database string, target time.Time, byID string, all []string) cluster.Unmet {
-	archive := p.reachableArchive(database)
+	archive := p.ReachableArchive(database)
 	windows := archive.Windows()
 	spans := lists.Map(windows, func(w walchain.Window) string {
 		return "from " + words.Second(w.From.UTC()) + " to " + words.Second(w.To.UTC())
