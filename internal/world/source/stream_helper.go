@@ -32,6 +32,8 @@ type orderedDatabase struct {
 	Paths, Containers []string
 	Survey            database.Survey
 	PageSettings      database.PageSettings
+	// NeedsWALBase stands for an empty Database.WAL, which the copy fills in, and which JSON omits.
+	NeedsWALBase bool
 }
 
 // streamOutcome is the result of writing a stream. The helper prints it as JSON on its last line, after streamOutcomePrefix.
@@ -95,6 +97,9 @@ func (o streamOrder) writeStream(ctx context.Context, doors func(*host.Pool) Clu
 	}
 	defer func() { _ = pool.Close() }()
 	for _, db := range o.Databases {
+		if db.NeedsWALBase {
+			db.Database.WAL = &state.WALBase{}
+		}
 		o.Stream.Databases = append(o.Stream.Databases, foundDatabase{
 			Database: db.Database, server: db.Server, pathsInSource: db.Paths, writerContainers: db.Containers, survey: db.Survey,
 			pageSettings: db.PageSettings,
@@ -115,7 +120,7 @@ func (s stream) encodeHelperRequest(socket string) ([]byte, error) {
 	for _, db := range s.Databases {
 		survey := database.Survey{Links: db.survey.Links}
 		o.Databases = append(o.Databases, orderedDatabase{
-			db.Database, db.server, db.pathsInSource, db.writerContainers, survey, db.pageSettings,
+			db.Database, db.server, db.pathsInSource, db.writerContainers, survey, db.pageSettings, db.WAL != nil,
 		})
 	}
 	return json.Marshal(o)
